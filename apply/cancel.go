@@ -23,8 +23,8 @@ type CancelResult struct {
 	// is ExitDone.
 	Exit     Exit                   `json:"exit"`
 	Canceled []state.TopicPartition `json:"canceled,omitempty"`
-	// Refused lists the moves that continue, because Kafka refused to cancel them or because cancelling
-	// would take the partition offline.
+	// Refused lists the moves that continue, because Kafka refused to cancel them, or because a cancel would stop
+	// writes or leave too many replicas.
 	Refused []Left `json:"refused,omitempty"`
 	// Repairs lists the moves that were left alone, because their partitions refuse writes without them.
 	Repairs []state.TopicPartition `json:"repairs,omitempty"`
@@ -57,7 +57,7 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	if err := preemptAndObserve(s); err != nil {
 		return CancelResult{}, err
 	}
-	if all && s.View.DeniesMoves() {
+	if all && s.View.RefusesToListMoves() {
 		return CancelResult{}, &Refusal{
 			Code:    "unsupported",
 			Summary: "The cluster does not list its moves",
@@ -160,7 +160,8 @@ func movesToCancel(
 	for tp, p := range s.View.Partitions {
 		switch {
 		case !p.InFlight():
-			// An earlier cancel may have been killed after it stopped the move, but before it restored the replica order.
+			// A cancel takes two requests: one stops the move, and one restores the replica order. An earlier cancel may
+			// have been killed between the two. Its move is then listed again, so that moves.Cancel restores the order.
 			m, wasCancelRequested := s.Recorded.Cancels[tp]
 			if wasCancelRequested && mayBeRolledBack(s.View, m, p) {
 				toCancel = append(toCancel, m)
@@ -191,10 +192,14 @@ func mayBeRolledBack(v *session.View, m plans.Move, p *state.Partition) bool {
 	if state.SameSet(p.Replicas, m.Before) {
 		return true
 	}
-	// Either the view is stale, or another tool has moved the partition since. For example, after a cancel of
-	// [1 2] -> [1 3], a broker that is behind still shows [1 2 3].
+	// The replicas match neither list. If another tool has moved the partition since, it must be left alone. But the
+	// view can also be out of date, and then the cancel may have worked. There are two signs of that.
+	if v.Unconfirmed[m.Topic] {
+		return true // The metadata lacks the topic, so the view shows the partition as it was last seen.
+	}
+	// After a cancel of [1 2] -> [1 3], a broker that is behind still shows [1 2 3].
 	oldAndNew := state.Union(slices.Clone(m.Before), m.After...)
-	return v.Unconfirmed[m.Topic] || state.SameSet(p.Replicas, oldAndNew)
+	return state.SameSet(p.Replicas, oldAndNew)
 }
 
 // unrecordedMove describes a running move that is not in the journal. Kafka shows the old replicas, but not their
@@ -215,8 +220,12 @@ func unrecordedMove(
 	return m, len(m.Before) <= 1
 }
 
-// lastKnownReplicas returns the replica list of each partition in the journal's plan. That is the planned
-// list if the partition's move has ended, and otherwise the list before the plan.
+// lastKnownReplicas returns the replica list that the journal's plan suggests for each of its partitions. It is the
+// only source for the replica order before a move that is not in the journal. Without a readable plan, the result is
+// empty, and the order counts as unknown.
+//
+// The steps are read in order, and a later step replaces the list from an earlier one. For example, a reassign step
+// [1 2] -> [3 2] gives [3 2] if that move has ended as planned, and otherwise [1 2].
 func lastKnownReplicas(s *session.Session) map[state.TopicPartition][]state.BrokerID {
 	out := map[state.TopicPartition][]state.BrokerID{}
 	if s.Recorded.Begin == nil || len(s.Recorded.Begin.Plan) == 0 {
@@ -234,6 +243,8 @@ func lastKnownReplicas(s *session.Session) map[state.TopicPartition][]state.Brok
 			case step.Kind == plans.ElectLeaders && out[m.Key()] != nil:
 				// An election changes no replicas, so the list from the partition's earlier step stays.
 			default:
+				// This is a move that has ended, or a step of another kind, such as a demotion or the creation of a topic.
+				// Steps of other kinds are assumed to have run.
 				out[m.Key()] = m.After
 			}
 		}
@@ -247,29 +258,36 @@ func endCancel(s *session.Session, temp *settings.Settings, res *CancelResult) e
 	if err := moves.ObserveMoves(s); err != nil {
 		return err
 	}
-	var ended []plans.Move
+	var noLongerRunning []plans.Move
 	wanted := temporary.Wanted{}
 	for _, m := range s.Recorded.SortedMoves() {
 		if p := s.View.Partition(m.Key()); p != nil && p.InFlight() {
 			wanted.Keep(moves.ThrottleKeys(m.Topic, p.Replicas)...)
 			wanted.Keep(temporary.MinISRKey(m.Topic))
 		} else {
-			ended = append(ended, m)
+			noLongerRunning = append(noLongerRunning, m)
 		}
 	}
+	// The journal lists only the log dir moves that may still run, so each of them keeps its throttle.
 	for request := range s.Recorded.LogDirMoves {
 		wanted.Keep(temporary.LogDirRateKey(request.Broker))
 	}
-	if err := s.RecordLost(ended); err != nil {
+	// The journal calls a move lost if it is over, but has completed no task of the plan.
+	if err := s.RecordLost(noLongerRunning); err != nil {
 		return err
 	}
 	if err := temp.ReleaseAll(wanted); err != nil {
 		return err
 	}
-	// RecordLost has taken the ended moves out of s.Recorded.Moves, so that has only the moves that still run.
-	runningExceptRepairs := len(s.Recorded.Moves) - len(res.Repairs)
-	if len(res.Refused) > 0 || runningExceptRepairs > 0 || s.Recorded.Complete() {
+	if s.Recorded.Complete() || hasMovesBesidesRepairs(s, res) {
 		return nil
 	}
 	return s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder, Cancelled: true})
+}
+
+// hasMovesBesidesRepairs reports whether a cancel was refused, or the journal has more moves than the repairs that
+// Cancel has spared. Call it after RecordLost, when s.Recorded.Moves has only the moves that still run. It assumes that
+// all spared repairs are among those moves.
+func hasMovesBesidesRepairs(s *session.Session, res *CancelResult) bool {
+	return len(res.Refused) > 0 || len(s.Recorded.Moves) > len(res.Repairs)
 }

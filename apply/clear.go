@@ -18,7 +18,8 @@ import (
 )
 
 // ClearThrottles removes replication throttles that other tools, or a run with a lost journal, have left
-// behind. If it fails partway, it returns the throttles that it has removed along with the error.
+// behind. If ballast has set a throttle over an earlier value, the earlier value is restored. If ClearThrottles fails
+// partway, it returns the throttles that it has removed along with the error.
 //
 // It calls choose for each throttle that can be removed. A cluster-wide default is passed once, as a
 // broker without a name. If a move in progress needs a chosen throttle, the error is a *Refusal, because
@@ -43,7 +44,7 @@ func ClearThrottles(
 		return nil, err
 	}
 	// The user can take minutes to choose, and a move or a refill can start in that time. So read the cluster again.
-	live, err := s.SnapshotOf(nil) // This reads all topics. With nil, it waits for the configs and size of none.
+	live, err := s.SnapshotOf(nil) // The argument lists the topics to wait for. It does not limit the snapshot.
 	if err != nil {
 		return nil, err
 	}
@@ -54,15 +55,14 @@ func ClearThrottles(
 		return nil, err
 	}
 	if s.Recorded.Begin == nil {
+		// No plan has begun, so the removals get a begin record of their own. It has no plan, and cannot be resumed.
 		if err := s.Begin(&journal.Begin{}); err != nil {
 			return nil, err
 		}
 	}
-	// Removing throttles needs only the settings part of a run, so the plan is empty.
-	tempSettings := newParts(s, Options{Plan: &plans.Plan{}}).settings
-	removed, err := removeThrottles(s, tempSettings, chosen)
-	mustStayResumable := s.Recorded.Unfinished() // An apply cannot be resumed after an end record.
-	if err == nil && !mustStayResumable {
+	removed, err := removeThrottles(s, settingsWithoutPlan(s), chosen)
+	// If the journal has an unfinished apply, an end record would end that apply, and -resume could not continue it.
+	if err == nil && !s.Recorded.Unfinished() {
 		err = s.Record(journal.Record{Kind: journal.KindEnd})
 	}
 	return lists.Filter(chosen, func(t temporary.Throttle) bool { return slices.Contains(removed, t.Key()) }), err
@@ -122,51 +122,60 @@ func chooseThrottles(
 // not show enough to rule that out.
 func checkUnused(throttles []temporary.Throttle, v *session.View) error {
 	removes := lists.Set(lists.Map(throttles, func(t temporary.Throttle) temporary.Key { return t.Key() }))
+	if err := checkMovesAreVisible(removes, v); err != nil {
+		return err
+	}
 	var uses []string
-	// noteUse adds the line "USE needs THROTTLE" to uses if a needed throttle would be removed.
-	noteUse := func(use string, needed ...temporary.Key) {
-		for _, key := range needed {
-			clusterDefault := temporary.Key{Type: key.Type, Name: key.Name} // The same config, without a broker ID.
-			if removes[key] || removes[clusterDefault] {
-				uses = append(uses, fmt.Sprintf("%s needs %s", use, key))
-				return
-			}
-		}
-	}
-
-	// First refuse if there could be moves that the view does not show.
-	if v.MovesUnknown {
-		uses = append(uses, "the controller does not list the moves in progress")
-	}
-	for _, b := range v.Brokers {
-		if b.Alive && b.LogDirs == nil {
-			// noteUse completes the sentence with "needs THROTTLE".
-			use := fmt.Sprintf("broker %d does not report its log dirs, and a move between them", b.ID)
-			noteUse(use, temporary.LogDirRateKey(b.ID))
-		}
-	}
-	if len(uses) > 0 {
-		return &Refusal{
-			Code:    "throttle_in_use",
-			Items:   uses,
-			Summary: "Cannot check whether moves in progress need these throttles",
-			Next:    "Check that the brokers answer, and that ballast has Describe on the cluster.",
-		}
-	}
-
 	for tp, p := range v.Partitions {
-		if p.InFlight() {
-			noteUse(fmt.Sprintf("%s to %v", tp, p.Target()), moves.ThrottleKeys(tp.Topic, p.Replicas)...)
+		if !p.InFlight() {
+			continue
+		}
+		if key, found := firstRemoved(removes, moves.ThrottleKeys(tp.Topic, p.Replicas)...); found {
+			uses = append(uses, fmt.Sprintf("%s to %v needs %s", tp, p.Target(), key))
 		}
 	}
 	for _, m := range plans.LogDirMovesInFlight(v.Snapshot) {
-		noteUse(fmt.Sprintf("%s to %q", m.TopicPartition, m.To), temporary.LogDirRateKey(m.Broker))
+		if key, found := firstRemoved(removes, temporary.LogDirRateKey(m.Broker)); found {
+			uses = append(uses, fmt.Sprintf("%s to %q needs %s", m.TopicPartition, m.To, key))
+		}
 	}
 	return session.RefuseIfAny(uses, "throttle_in_use",
 		"Moves in progress need these throttles. Without them, they would copy at full speed",
 		"Wait for the moves.",
 		diag.Remedy{Purpose: "To see them", Command: phrase.StatusCommand},
 		diag.Remedy{Purpose: "To cancel them instead", Command: phrase.CancelAllCommand})
+}
+
+// checkMovesAreVisible returns a *Refusal if a move that the view does not show could need a throttle in removes.
+func checkMovesAreVisible(removes map[temporary.Key]bool, v *session.View) error {
+	var reasons []string
+	if v.MovesUnknown {
+		reasons = append(reasons, "the controller does not list the moves in progress")
+	}
+	for _, b := range v.Brokers {
+		if mayHideMoves := b.Alive && b.LogDirs == nil; !mayHideMoves {
+			continue
+		}
+		if key, found := firstRemoved(removes, temporary.LogDirRateKey(b.ID)); found {
+			reasons = append(reasons,
+				fmt.Sprintf("broker %d does not report its log dirs, and a move between them needs %s", b.ID, key))
+		}
+	}
+	return session.RefuseIfAny(reasons, "throttle_in_use",
+		"Cannot check whether moves in progress need these throttles",
+		"Check that the brokers answer, and that ballast has Describe on the cluster.")
+}
+
+// firstRemoved returns the first of the needed throttles that is in removes. A broker's throttle also counts as
+// removed if removes has the cluster-wide default of that config, which the broker may inherit.
+func firstRemoved(removes map[temporary.Key]bool, needed ...temporary.Key) (temporary.Key, bool) {
+	for _, key := range needed {
+		clusterDefault := temporary.Key{Type: key.Type, Name: key.Name} // The same config, without a broker ID.
+		if removes[key] || removes[clusterDefault] {
+			return key, true
+		}
+	}
+	return temporary.Key{}, false
 }
 
 // checkNoRefillNeeds returns a *Refusal if a broker that refills its disk needs one of the throttles.
@@ -188,20 +197,13 @@ func checkNoRefillNeeds(throttles []temporary.Throttle, live *state.Snapshot) er
 func removeThrottles(
 	s *session.Session, temp *settings.Settings, chosen []temporary.Throttle,
 ) ([]temporary.Key, error) {
-	// Reuse the code that restores ballast's own temporary settings. That code needs a record for each throttle.
-	records := lists.Map(chosen, func(t temporary.Throttle) temporary.Setting {
-		return temporary.Setting{Key: t.Key(), Prior: t.Prior, Ours: []string{t.Value}}
-	})
+	records := lists.Map(chosen, settingToRestore)
 	slices.SortFunc(records, func(a, b temporary.Setting) int { return a.Compare(b.Key) })
 	shown, err := s.ReadConfigs(settings.KeysOf(records), nil)
 	if err != nil {
 		return nil, err
 	}
-	// Go on only with the throttles that still have the value that the user saw.
-	records = lists.Filter(records, func(r temporary.Setting) bool {
-		const inheritedMinISR = 0 // It does not matter for a throttle.
-		return temporary.Release(r, shown[r.Key].Observed, inheritedMinISR) == temporary.Restore
-	})
+	records = lists.Filter(records, func(r temporary.Setting) bool { return canRemoveThrottle(r, shown[r.Key].Observed) })
 	errs, err := temp.Alter(journal.OpRestore, records, settings.PriorValue)
 	if err != nil {
 		return nil, err
@@ -219,4 +221,19 @@ func removeThrottles(
 			diag.Remedy{Purpose: "To see what is left", Command: phrase.FullStatusCommand})
 	}
 	return settings.KeysOf(removed), temp.Forget(settings.KeysOf(removed))
+}
+
+// settingToRestore describes a throttle as one of ballast's temporary settings, so that the code that restores those
+// settings can remove the throttle. A restore writes Prior. For a throttle of another tool, Prior is nil, so the
+// restore deletes the config.
+func settingToRestore(t temporary.Throttle) temporary.Setting {
+	return temporary.Setting{Key: t.Key(), Prior: t.Prior, Ours: []string{t.Value}}
+}
+
+// canRemoveThrottle reports whether the brokers still show the value that the user chose to remove, or already show the
+// value after the removal. For example, the user chose a rate of 10 MB/s, and another tool has since set 50 MB/s.
+// That throttle must stay. A throttle that cannot be read stays too.
+func canRemoveThrottle(throttle temporary.Setting, shown temporary.Observed) bool {
+	const inheritedMinISR = 0 // Release uses this argument only for a min ISR.
+	return temporary.Release(throttle, shown, inheritedMinISR) == temporary.Restore
 }

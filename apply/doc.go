@@ -3,13 +3,14 @@
 //
 // A run is a loop of rounds. Each round reads the cluster, finishes the tasks that are done, starts
 // those that are ready, and waits. A first run, a resumed run and a run on another machine all use the
-// same loop. The journal (package journal) records what the cluster does not show. Read
-// internal/step/kind.go and loop.go first.
+// same loop. The journal (package journal) records what the cluster does not show, such as the value
+// that a config had before ballast changed it temporarily. Read internal/step/kind.go and loop.go first.
 //
 // This package and its sub-packages use these terms:
 //
 //	step       a change in the plan
 //	task       a part of a step that succeeds or fails on its own, such as one partition's move
+//	kind       the code for one type of step, such as creating a topic (step.Kind)
 //	move       the reassignment of a partition
 //	copy       one new replica of a move, while it catches up
 //	view       the cluster as one round has read it
@@ -17,7 +18,8 @@
 //	blocker    the reason why a gate is closed
 //	late       carried out by the controller, but not yet shown by the brokers
 //	postponed  blocked for so long that the run no longer waits for the task
-//	hold       a temporary override that holds min.insync.replicas down while a topic gains replicas
+//	hold       a temporary override that lowers min.insync.replicas while a topic gains replicas, so that
+//	           Kafka does not refuse writes while the new replicas catch up
 //	ours       started or set by ballast, according to the journal
 //
 // The main files are:

@@ -17,10 +17,10 @@ import (
 const removalTimeout = 10 * time.Second
 
 // reportDrained emits an event for each broker that the plan has emptied, and returns the messages of these events. It
-// also warns if such a broker votes in the metadata quorum. Brokers that are not empty are reported in plans.Remainder.
+// also warns if such a broker votes in the metadata quorum. Brokers that are not empty are listed in Result.Remainder.
 func reportDrained(s *session.Session, plan *plans.Plan, live *state.Snapshot) (messages []string) {
 	if len(plan.Steps) == 0 {
-		return nil // The brokers were empty before this run.
+		return nil // The plan has moved nothing, so it has emptied no broker.
 	}
 	loads := live.Loads()
 	var drained []plans.Broker
@@ -38,42 +38,50 @@ func reportDrained(s *session.Session, plan *plans.Plan, live *state.Snapshot) (
 			"Check them with kafka-metadata-quorum before you remove a drained broker", err)
 	}
 	voters := lists.Map(quorum, func(v state.Voter) state.BrokerID { return v.ID })
-	deadline := s.Clock.Now().Add(removalTimeout)
+	deadline := s.Clock.Now().Add(removalTimeout) // All brokers share this deadline.
 	for _, planned := range drained {
 		id := planned.ID
-		broker := []state.BrokerID{id}
+		thisBroker := []state.BrokerID{id}
 		if slices.Contains(voters, id) {
 			message := fmt.Sprintf("Broker %d votes in the metadata quorum, with %v. "+
 				"Before you stop it for good, remove its vote: kafka-metadata-quorum remove-controller",
-				id, state.Without(voters, broker))
-			s.Emit(event.Event{Kind: event.Warning, Brokers: broker, Message: message})
+				id, state.Without(voters, thisBroker))
+			s.Emit(event.Event{Kind: event.Warning, Brokers: thisBroker, Message: message})
 		}
 		found := awaitEmptyLogDirs(s, id, deadline)
 		kind := event.Drained
-		if found.hasReplicas {
+		if found.outcome == drainRefilled {
 			kind = event.Warning // A script may remove every broker for which it sees event.Drained.
 		}
-		s.Emit(event.Event{Kind: kind, Brokers: broker, Message: found.message})
+		s.Emit(event.Event{Kind: kind, Brokers: thisBroker, Message: found.message})
 		messages = append(messages, found.message)
 	}
 	return messages
 }
 
-// drainedBroker is the state of a broker that the run has emptied.
+// drainedBroker says what ballast has found on a broker after moving all its replicas away.
 type drainedBroker struct {
+	outcome drainOutcome
+	// message explains the outcome to the user.
 	message string
-	// isEmpty means that nothing is left on the broker. A broker that is down counts as empty.
-	isEmpty bool
-	// hasReplicas means that the broker has got replicas again.
-	hasReplicas bool
 }
+
+// drainOutcome says what is left on a drained broker.
+type drainOutcome int
+
+const (
+	drainComplete   drainOutcome = iota // The broker's log dirs are empty, or the broker is down.
+	drainUnreadable                     // The broker's log dirs cannot be read.
+	drainLeftData                       // The log dirs have data, but no visible partition uses it.
+	drainRefilled                       // The broker has got replicas again, for example those of a new topic.
+)
 
 // awaitEmptyLogDirs waits until a drained broker has deleted the data of its former replicas, or until the deadline. It
 // returns the state of the broker at that point.
 func awaitEmptyLogDirs(s *session.Session, id state.BrokerID, deadline time.Time) drainedBroker {
 	for {
 		found := describeDrained(s, id)
-		if found.isEmpty || !s.Clock.Now().Before(deadline) {
+		if found.outcome == drainComplete || !s.Clock.Now().Before(deadline) {
 			return found
 		}
 		if err := s.Sleep(max(500*time.Millisecond, s.Poll.Rounds(1))); err != nil {
@@ -86,34 +94,43 @@ func awaitEmptyLogDirs(s *session.Session, id state.BrokerID, deadline time.Time
 	}
 }
 
-// describeDrained describes a broker that the run has emptied.
+// describeDrained reads the log dirs of a drained broker once, and returns what is left on the broker.
 func describeDrained(s *session.Session, b state.BrokerID) drainedBroker {
 	if !s.View.Alive[b] {
-		return drainedBroker{message: fmt.Sprintf("Broker %d is down, and no partition needs it", b), isEmpty: true}
+		return drainedBroker{outcome: drainComplete, message: fmt.Sprintf("Broker %d is down, and no partition needs it", b)}
 	}
-	dirs, errs, err := s.Cluster.LogDirs(s.ReadCtx, []state.BrokerID{b})
-	if err == nil {
-		err = errs[0]
-	}
+	left, err := partitionsInLogDirs(s, b)
 	if err != nil {
 		message := fmt.Sprintf("Broker %d has no replicas, but its log dirs cannot be read (%v)", b, err)
-		return drainedBroker{message: message}
+		return drainedBroker{outcome: drainUnreadable, message: message}
 	}
-	left := lists.Map(dirs[0].Replicas, func(r state.ReplicaSize) state.TopicPartition { return r.TopicPartition })
 	isAssigned := func(tp state.TopicPartition) bool {
 		p := s.View.Partition(tp)
 		return p != nil && slices.Contains(p.Replicas, b)
 	}
-	if inUse := lists.Filter(left, isAssigned); len(inUse) > 0 { // For instance, a topic was created meanwhile.
+	if inUse := lists.Filter(left, isAssigned); len(inUse) > 0 {
 		message := fmt.Sprintf("Broker %d has replicas again: %s. Drain it again before you remove it",
 			b, phrase.List("%s", inUse))
-		return drainedBroker{message: message, hasReplicas: true}
+		return drainedBroker{outcome: drainRefilled, message: message}
 	}
 	if len(left) > 0 {
 		message := fmt.Sprintf("Broker %d can be removed, unless it has topics that ballast cannot see. "+
 			"Its log dirs have directories that no visible partition uses: %s",
 			b, phrase.List("%s", left))
-		return drainedBroker{message: message}
+		return drainedBroker{outcome: drainLeftData, message: message}
 	}
-	return drainedBroker{message: fmt.Sprintf("Broker %d is empty, and can be removed", b), isEmpty: true}
+	return drainedBroker{outcome: drainComplete, message: fmt.Sprintf("Broker %d is empty, and can be removed", b)}
+}
+
+// partitionsInLogDirs returns the partitions that have data in any log dir of a broker.
+func partitionsInLogDirs(s *session.Session, b state.BrokerID) ([]state.TopicPartition, error) {
+	perBroker, errPerBroker, err := s.Cluster.LogDirs(s.ReadCtx, []state.BrokerID{b})
+	if err != nil {
+		return nil, err
+	}
+	if err := errPerBroker[0]; err != nil {
+		return nil, err
+	}
+	replicas := perBroker[0].Replicas
+	return lists.Map(replicas, func(r state.ReplicaSize) state.TopicPartition { return r.TopicPartition }), nil
 }

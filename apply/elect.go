@@ -15,17 +15,21 @@ import (
 
 // ElectResult describes what Elect did.
 type ElectResult struct {
-	// Exit is ExitStopped if a partition still lacks its preferred leader, or after an error. Otherwise it is ExitDone.
+	// Exit is ExitStopped if Left or Reason is set. Otherwise it is ExitDone.
 	Exit    Exit                   `json:"exit"`
 	Elected []state.TopicPartition `json:"elected,omitempty"`
 	// Left lists the partitions whose preferred leader was not elected, with the reasons.
-	Left   []Left `json:"left,omitempty"`
+	Left []Left `json:"left,omitempty"`
+	// Reason is the text of an error that occurred after the elections had begun, or "".
 	Reason string `json:"reason,omitempty"`
 }
 
-// Elect elects the preferred leader of every partition that has another leader. It skips a partition unless
-// the function wanted accepts its topic and its preferred leader. The argument pace limits how many leaders
-// change per interval. The elections are never unclean (KIP-460). An error means that nothing was written.
+// Elect elects the preferred leader of every partition that has another leader and is not moving. The elections are
+// never unclean (KIP-460).
+//   - wanted selects the partitions. It gets a partition's topic and preferred leader.
+//   - pace limits how many leaders change per interval.
+//
+// An error means that nothing was written, and that the result has no meaning.
 func Elect(
 	ctx context.Context, e Env, wanted func(topic string, leader state.BrokerID) bool, pace config.Elections,
 ) (ElectResult, error) {
@@ -53,19 +57,22 @@ func Elect(
 	// the elections are recorded as part of it.
 	ownsJournal := !s.Recorded.Unfinished()
 	if ownsJournal {
+		// The record has no plan, because elections are never resumed.
 		if err := s.Begin(&journal.Begin{}); err != nil {
 			return ElectResult{}, err
 		}
 	}
+	// Carry out the elections with the same loop that applies a plan.
 	run := newParts(s, Options{Plan: p})
 	// Do not restore the throttles and min ISRs in the journal. They belong to another run's moves.
 	run.settings.KeepAll = true
-	elections := kinds.NewElectLeaders(run.session, run.health, run.leaderChanges)
-	l := newLoop(run, []step.Kind{elections}, nil) // This plan has no answers from earlier runs.
+	elections := kinds.NewElectLeaders(s, run.health, run.leaderChanges)
+	var requestsOfEarlierRuns map[journal.Request]journal.Outcome // There are none, because the plan is new.
+	l := newLoop(run, []step.Kind{elections}, requestsOfEarlierRuns)
 	err = l.runRounds()
 	if ownsJournal && !s.JournalLost {
 		// Record the end even after an error, because elections leave nothing to resume.
-		recordErr := run.session.Record(journal.Record{Kind: journal.KindEnd})
+		recordErr := s.Record(journal.Record{Kind: journal.KindEnd})
 		err = cmp.Or(err, recordErr)
 	}
 	var res ElectResult
@@ -101,8 +108,10 @@ func electionSteps(v *session.View, wanted func(topic string, leader state.Broke
 				Topic:   tp.Topic,
 			})
 		}
-		s := &out[len(out)-1]
-		s.Moves = append(s.Moves, plans.Move{Topic: tp.Topic, Partition: tp.Partition, Before: p.Replicas, After: p.Replicas})
+		// A step lists its partitions as moves. An election keeps the replicas, so Before and After are the same.
+		election := plans.Move{Topic: tp.Topic, Partition: tp.Partition, Before: p.Replicas, After: p.Replicas}
+		topicStep := &out[len(out)-1]
+		topicStep.Moves = append(topicStep.Moves, election)
 	}
 	return out
 }

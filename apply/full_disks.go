@@ -20,25 +20,14 @@ func fullDisks(l *loop) (warnings []string) {
 	if len(suspects) == 0 {
 		return nil
 	}
-	live, err := l.session.Cluster.Snapshot(l.session.ReadCtx)
-	if err != nil {
-		live = &state.Snapshot{} // An empty snapshot gives no forecasts, so newFullDisk uses the last readings.
-	}
-	// Each partition gets the higher of two write rates: its growth during the run, or the last rate of its producers.
-	live.MeasureGrowth(l.job.Initial.Snapshot, l.session.Clock.Now().Sub(l.job.Initial.At))
-	for tp, rate := range l.disks.WriteRates {
-		if p := live.Partition(tp); p != nil && rate > p.WriteRate.BytesPerSecond {
-			p.WriteRate = state.KnownRate(rate)
-		}
-	}
-	forecast := state.NewDiskForecast(live, live, nil) // The run is over, so the live cluster is also the planned one.
+	forecast := forecastDisks(l)
 	var filling, nearlyFull []fullDisk
 	for _, dir := range suspects {
 		d := newFullDisk(dir, forecast.LogDir(dir.Broker, dir.Path))
 		switch {
 		case d.fills && d.fullIn <= findings.FullSoon:
 			filling = append(filling, d)
-		case d.NearlyFull():
+		case d.reading.NearlyFull():
 			nearlyFull = append(nearlyFull, d)
 		}
 	}
@@ -56,27 +45,52 @@ func fullDisks(l *loop) (warnings []string) {
 	return warnings
 }
 
-// fullDisk is a log dir at the end of a run. If fills is true, fullIn is the time until the log dir is full.
-type fullDisk struct {
-	*disks.LogDir
-	forecast *state.Disk
-	fullIn   time.Duration
-	fills    bool
-}
-
-// newFullDisk takes the free space from the forecast, or from the run's last reading if the forecast is nil.
-func newFullDisk(dir *disks.LogDir, forecast *state.Disk) fullDisk {
-	d := fullDisk{LogDir: new(*dir), forecast: forecast} // Copy dir, so that the run's reading stays as it is.
-	if forecast != nil {
-		d.Usable.Bytes = forecast.Capacity - forecast.Used
+// forecastDisks reads the cluster, and forecasts how its disks fill after the run. If the read fails, the forecast
+// knows no log dirs. The warnings then rest on the run's last readings, and cannot say when a log dir fills up.
+func forecastDisks(l *loop) *state.DiskForecast {
+	live, err := l.session.Cluster.Snapshot(l.session.ReadCtx)
+	if err != nil {
+		live = &state.Snapshot{}
 	}
-	d.fullIn, d.fills = forecast.FullIn() // A nil forecast never fills.
-	return d
+	// Each partition gets the higher of two write rates: its growth during the run, or the last rate of its producers.
+	live.MeasureGrowth(l.job.Initial.Snapshot, l.session.Clock.Now().Sub(l.job.Initial.At))
+	for tp, rate := range l.disks.WriteRates {
+		if p := live.Partition(tp); p != nil && rate > p.WriteRate.BytesPerSecond {
+			p.WriteRate = state.KnownRate(rate)
+		}
+	}
+	return state.NewDiskForecast(live, live, nil) // The run is over, so the live cluster is also the planned one.
 }
 
-// describeFreeSpace returns a sentence without a full stop.
+// fullDisk is a log dir that may be nearly full at the end of a run, or soon after.
+type fullDisk struct {
+	// reading has the log dir's capacity and its latest known free space.
+	reading *disks.LogDir
+	// forecast is nil if the log dir has none.
+	forecast *state.Disk
+	// If fills is true, fullIn is the time until the log dir is full.
+	fullIn time.Duration
+	fills  bool
+}
+
+// String names the log dir.
+func (d fullDisk) String() string { return d.reading.String() }
+
+// newFullDisk combines the run's last reading of a log dir with its forecast, which can be nil.
+func newFullDisk(lastReading *disks.LogDir, forecast *state.Disk) fullDisk {
+	if forecast == nil {
+		return fullDisk{reading: lastReading}
+	}
+	updated := *lastReading
+	updated.Usable.Bytes = forecast.Capacity - forecast.Used // The forecast comes from a newer read of the cluster.
+	fullIn, fills := forecast.FullIn()
+	return fullDisk{reading: &updated, forecast: forecast, fullIn: fullIn, fills: fills}
+}
+
+// describeFreeSpace says how much of a log dir is free, in a sentence without a full stop.
 func describeFreeSpace(d fullDisk) string {
-	return fmt.Sprintf("The %s has only %s of %s free", d, phrase.Bytes(d.Usable.Bytes), phrase.Bytes(d.Total.Bytes))
+	free, total := phrase.Bytes(d.reading.Usable.Bytes), phrase.Bytes(d.reading.Total.Bytes)
+	return fmt.Sprintf("The %s has only %s of %s free", d, free, total)
 }
 
 // fullDiskWarning joins the lead, which describes one log dir, the names of the other log dirs, and advice.

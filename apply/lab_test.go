@@ -265,7 +265,7 @@ func (m *memoryLog) OnPreempt(_ context.Context, stop func([]byte)) { m.askToSto
 
 func (m *memoryLog) Name() string                                 { return "memory" }
 func (m *memoryLog) Topic() string                                { return "" }
-func (m *memoryLog) Session() time.Duration                       { return 0 }
+func (m *memoryLog) LockExpiry() time.Duration                    { return 0 }
 func (m *memoryLog) Lock(context.Context, []byte) error           { return nil }
 func (m *memoryLog) Held(context.Context) error                   { return nil }
 func (m *memoryLog) Holder(context.Context) ([]byte, bool, error) { return nil, false, nil }

@@ -35,22 +35,27 @@ type lagWatch struct {
 	// throttle, which proves that they are not behind.
 	isThrottled bool
 	watched     map[*step.Task]*sightings
-	// lastCatchUp is when a broker last showed a write that was late.
+	// lastCatchUp is when a broker last showed a write that was late. The loop also sets it when a late task completes.
 	lastCatchUp time.Time
 	// askAgain is the earliest time to ask a broker that gave no answer. One that hangs must not slow every round.
 	askAgain map[state.BrokerID]time.Time
 
-	// behind lists the brokers that are late with a write, and blocker describes these writes.
-	behind  []state.BrokerID
-	blocker *event.Blocker
+	// allBehind lists the brokers that are behind with any task for which isDelayed is true.
+	// blocker describes those tasks.
+	allBehind []state.BrokerID
+	blocker   *event.Blocker
 }
 
 // sightings is what single brokers have shown of one task.
 type sightings struct {
-	// since is when the watch on the task began, and lastAsked is when single brokers were last asked about it.
-	since, lastAsked time.Time
-	// shownBy lists the brokers that have ever shown the write. behind lists those whose last answer lacked it.
-	shownBy, behind []state.BrokerID
+	// since is when the watch on the task began.
+	since time.Time
+	// shownBy lists the brokers that have ever shown the write. It only grows.
+	shownBy []state.BrokerID
+	// behind lists the brokers that lacked the write in the latest set of answers. Each new set replaces the list.
+	behind []state.BrokerID
+	// behindAsOf is when behind was last replaced.
+	behindAsOf time.Time
 	// isDisputed means that the brokers' last answers about the task's topic differed from each other.
 	isDisputed bool
 }
@@ -86,7 +91,7 @@ func (w *lagWatch) note(t *step.Task, answers *step.Answers) {
 	}
 	sighted.shownBy = state.Union(sighted.shownBy, answers.ShownBy...)
 	sighted.behind = answers.Behind
-	sighted.lastAsked = w.session.View.At
+	sighted.behindAsOf = w.session.View.At
 }
 
 // isUndone reports whether a broker that has shown the write no longer does.
@@ -113,7 +118,7 @@ func whyNotVerified(sighted *sightings, otherCause string) string {
 	return why
 }
 
-// update sums up a round's checks, and makes the late tasks wait at the gate.
+// update sums up a round's checks, and makes the delayed tasks wait at the gate.
 func (w *lagWatch) update(tasks []*step.Task) {
 	now := w.session.View.At
 	// Stop watching the finished tasks, and the pending tasks for which the view shows nothing unexpected.
@@ -121,36 +126,45 @@ func (w *lagWatch) update(tasks []*step.Task) {
 		isPendingAsPlanned := t.Status == step.Pending && t.MismatchSince.IsZero()
 		return t.Finished() || isPendingAsPlanned
 	})
-	w.behind = nil
+	w.allBehind = nil
 	w.blocker = nil
 	if len(w.watched) == 0 {
 		return
 	}
-	delayed := lists.Filter(tasks, w.hasBrokersBehind)
+	delayed := lists.Filter(tasks, w.isDelayed)
 	if len(delayed) == 0 {
 		return
 	}
 	for _, t := range delayed {
-		w.behind = state.Union(w.behind, w.watched[t].behind...)
+		w.allBehind = state.Union(w.allBehind, w.watched[t].behind...)
 	}
-	slices.Sort(w.behind)
-	w.blocker = event.MetadataBlocker(w.behind, "the "+describeTasks(delayed))
+	slices.Sort(w.allBehind)
+	w.blocker = event.MetadataBlocker(w.allBehind, "the "+describeTasks(delayed))
 	for _, t := range delayed {
-		// Report the lag in place of the task's own blocker. For example, a copy looks stalled while its receiver is
-		// behind, but the lag is the real cause.
-		hasBlockerOtherThanPause := t.Blocker != nil && t.Blocker.Gate != event.PauseGate
-		if t.Late || hasBlockerOtherThanPause {
+		if waitsBecauseOfLag(t) {
 			t.WaitFor(w.blocker, now)
 		}
 	}
 }
 
-// hasBrokersBehind reports whether brokers are behind with a task. There are two cases:
+// waitsBecauseOfLag reports whether a delayed task should get the lag as its blocker.
+func waitsBecauseOfLag(t *step.Task) bool {
+	if t.Late {
+		return true
+	}
+	if t.Blocker == nil {
+		return false // The task advances in spite of the lag.
+	}
+	// A copy looks stalled while its receiver is behind, but the lag is the real cause. A pause is different: it slows
+	// the copy with or without lag.
+	return t.Blocker.Gate != event.PauseGate
+}
+
+// isDelayed reports whether the run waits for brokers to show the write of a task. A task is delayed in two cases:
 //   - The task is late: the view lacks its write.
-//   - The view shows the task in progress, but some broker lacks the write. That broker gets session.LateAfter from
-//     the start of the watch to catch up. This case ends when the wait is overdue, so that one broker cannot hold up
-//     the run forever.
-func (w *lagWatch) hasBrokersBehind(t *step.Task) bool {
+//   - The view shows the task in progress, but some broker stays behind. This case ends when the wait is overdue, so
+//     that one broker cannot hold up the run forever.
+func (w *lagWatch) isDelayed(t *step.Task) bool {
 	sighted := w.watched[t]
 	if sighted == nil {
 		return false
@@ -158,11 +172,15 @@ func (w *lagWatch) hasBrokersBehind(t *step.Task) bool {
 	if t.Late {
 		return true
 	}
-	if t.Seen != step.StageInProgress || len(sighted.behind) == 0 {
-		return false
-	}
-	hadTimeToCatchUp := sighted.lastAsked.Sub(sighted.since) >= session.LateAfter
-	return hadTimeToCatchUp && !w.isOverdue(sighted.since)
+	return t.Seen == step.StageInProgress && sighted.someStayBehind() && !w.isOverdue(sighted.since)
+}
+
+// someStayBehind reports whether a broker still lacked the write after it had session.LateAfter to catch up.
+//
+// The time of the answer counts, and not the current time. For example, a broker lacks the write 100 ms after the watch
+// began. That is normal, and the answer does not become a sign of lag just because the next round is 5 s later.
+func (s *sightings) someStayBehind() bool {
+	return len(s.behind) > 0 && s.behindAsOf.Sub(s.since) >= session.LateAfter
 }
 
 // gate returns why a task must wait for the brokers' metadata before it starts, or nil. There are two reasons:
@@ -175,10 +193,10 @@ func (w *lagWatch) gate(t *step.Task) *event.Blocker {
 		return event.MetadataBlocker(nil, "the result of an earlier move of "+t.Partition().String())
 	}
 	kind, isPlacer := t.Kind.(step.Placer)
-	if len(w.behind) == 0 || !isPlacer || t.IsUrgent() {
+	if len(w.allBehind) == 0 || !isPlacer || t.IsUrgent() {
 		return nil
 	}
-	if state.Overlap(kind.Receivers(t), w.behind) {
+	if state.Overlap(kind.Receivers(t), w.allBehind) {
 		return w.blocker
 	}
 	return nil
@@ -199,73 +217,86 @@ func (w *lagWatch) askBrokers() {
 			topicsByBroker[id] = append(topicsByBroker[id], t.Topic)
 		}
 	}
-	metadata := w.read(topicsByBroker)
+	metadata := w.readUnlessSilent(topicsByBroker)
 	for t, brokers := range brokersByTask {
 		answering := lists.Filter(brokers, func(id state.BrokerID) bool { return metadata[id] != nil })
 		w.watched[t].isDisputed = slices.ContainsFunc(answering, func(id state.BrokerID) bool {
 			return !showSame(t, metadata[id], metadata[answering[0]])
 		})
-		kind, isPlacer := t.Kind.(step.Placer)
-		if !isPlacer || t.Status != step.Submitted {
-			continue
+		// Only a Placer can find its write in the metadata. Other kinds can pass their answers to watch, from Kind.Check.
+		if kind, isPlacer := t.Kind.(step.Placer); isPlacer && t.Status == step.Submitted {
+			w.note(t, w.answersOf(t, kind, brokers, metadata))
 		}
-		var answers step.Answers
-		for _, id := range answering {
-			topic := metadata[id].Topic(t.Topic)
-			answers.Add(id, topic != nil && kind.IsShown(t, topic))
-		}
-		// A broker that was behind stays behind while it gives no answer.
-		for _, id := range state.Without(brokers, answering) {
-			if slices.Contains(w.watched[t].behind, id) {
-				answers.Behind = append(answers.Behind, id)
-			}
-		}
-		w.note(t, &answers)
 	}
 }
 
-// brokersToAsk returns the brokers whose metadata can tell more about a task.
-//
-// A witness is a live broker that has shown the task's write. If the write later disappears from the witness, somebody
-// has undone the write. candidate has at most one broker, which is asked if the task has no witness yet.
-func (w *lagWatch) brokersToAsk(t *step.Task, candidate []state.BrokerID) []state.BrokerID {
-	v, sighted := w.session.View, w.watched[t]
-	kind, isPlacer := t.Kind.(step.Placer)
-	_, isCopier := t.Kind.(step.Copier)
-	looksChanged := t.Seen == step.StageConflict || t.Seen == step.StageAltered
-	isLatePlacement := isPlacer && t.Late
-	switch {
-	case t.Topic == "", t.Step == nil:
+// answersOf returns which of the asked brokers show the write of a task. metadata has an entry for each broker that
+// has answered. An asked broker that was behind stays behind while it gives no answer.
+func (w *lagWatch) answersOf(
+	t *step.Task, kind step.Placer, asked []state.BrokerID, metadata map[state.BrokerID]*state.Snapshot,
+) *step.Answers {
+	answering := lists.Filter(asked, func(id state.BrokerID) bool { return metadata[id] != nil })
+	var answers step.Answers
+	for _, id := range answering {
+		topic := metadata[id].Topic(t.Topic)
+		answers.Add(id, topic != nil && kind.IsShown(t, topic))
+	}
+	for _, id := range state.Without(asked, answering) {
+		if slices.Contains(w.watched[t].behind, id) {
+			answers.Behind = append(answers.Behind, id)
+		}
+	}
+	return &answers
+}
+
+// brokersToAsk returns the brokers whose metadata can tell more about a task. witnessCandidate is as for
+// brokersToAskAboutCopy.
+func (w *lagWatch) brokersToAsk(t *step.Task, witnessCandidate []state.BrokerID) []state.BrokerID {
+	if t.Topic == "" || isOfEarlierRun(t) {
 		return nil
-	case looksChanged, isLatePlacement:
+	}
+	kind, isPlacer := t.Kind.(step.Placer)
+	looksChanged := t.Seen == step.StageConflict || t.Seen == step.StageAltered
+	if looksChanged || (isPlacer && t.Late) {
 		// The view is not as expected. Compare all brokers, to tell lag from a real change.
-		return v.LiveBrokers()
+		return w.session.View.LiveBrokers()
 	}
-	copiesToBrokers := isPlacer && isCopier && len(kind.Receivers(t)) > 0
-	if !copiesToBrokers {
-		return nil // The remaining cases are only about copies to other brokers.
+	_, isCopier := t.Kind.(step.Copier)
+	if isPlacer && isCopier && len(kind.Receivers(t)) > 0 {
+		return w.brokersToAskAboutCopy(t, kind.Receivers(t), witnessCandidate)
 	}
+	return nil
+}
+
+// brokersToAskAboutCopy is the part of brokersToAsk for a task that copies to the given receivers, and is not late.
+//
+// Such a task needs a witness, which is a live broker that has shown the write. If the view later loses the write, the
+// task becomes late, and all brokers are asked. A witness that then lacks the write proves that the write was undone.
+// witnessCandidate has at most one broker, which is asked only while the task has no witness.
+func (w *lagWatch) brokersToAskAboutCopy(t *step.Task, receivers, witnessCandidate []state.BrokerID) []state.BrokerID {
+	v, sighted := w.session.View, w.watched[t]
 	if w.isOverdue(sighted.since) {
 		return nil // The run no longer waits for brokers to show this task.
 	}
-	if w.hasBrokersBehind(t) {
+	if w.isDelayed(t) {
 		// More brokers may be behind, so ask each broker that has not shown the write yet.
 		return state.Without(v.LiveBrokers(), sighted.shownBy)
 	}
 	// The copy goes as planned. Check that its receivers know of it, and that it has a witness.
 	var brokers []state.BrokerID
 	if !w.isThrottled { // With a throttle, the receivers have already proved that they are not behind.
-		brokers = v.Live(state.Without(kind.Receivers(t), sighted.shownBy))
+		brokers = v.Live(state.Without(receivers, sighted.shownBy))
 	}
 	hasWitness := len(v.Live(sighted.shownBy)) > 0
 	if !hasWitness {
-		brokers = state.Union(brokers, candidate...)
+		brokers = state.Union(brokers, witnessCandidate...)
 	}
 	return brokers
 }
 
-// read is like metadataOfEach, but skips the brokers that have recently given no answer.
-func (w *lagWatch) read(topics map[state.BrokerID][]string) map[state.BrokerID]*state.Snapshot {
+// readUnlessSilent is like metadataOfEach, but skips the brokers that have recently given no answer. It removes those
+// brokers from topics.
+func (w *lagWatch) readUnlessSilent(topics map[state.BrokerID][]string) map[state.BrokerID]*state.Snapshot {
 	now := w.session.Clock.Now()
 	maps.DeleteFunc(topics, func(id state.BrokerID, _ []string) bool { return now.Before(w.askAgain[id]) })
 	metadata := metadataOfEach(w.session, topics)

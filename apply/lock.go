@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"ballast/apply/internal/moves"
 	"ballast/apply/internal/session"
 	"ballast/apply/journal"
+	"ballast/state"
 )
 
 // startSession starts the session of a command. It fails if e lacks a required field. Otherwise the caller
@@ -25,17 +25,22 @@ func startSession(ctx context.Context, e Env) (*session.Session, error) {
 // errNoPlan is the error of a command that needs Options.Plan and has none.
 var errNoPlan = errors.New("apply.Options.Plan is nil: set it to a plan")
 
+// firstReadTimeout is how long lockAndObserve retries a failed read of the metadata. The value is a rough choice: it
+// is the time that ballast also gives busy brokers to show a write.
+const firstReadTimeout = state.LagTimeout
+
 // lockAndObserve takes the journal's lock and reads the cluster's metadata.
 func lockAndObserve(s *session.Session) error {
 	if err := s.Lock(); err != nil {
 		return err
 	}
-	return s.Observe(moves.CancelTimeout)
+	return s.Observe(firstReadTimeout)
 }
 
 // Lock takes the journal's lock, and returns what earlier runs have recorded. Call it to plan while
-// holding the lock, and then pass the same journal to Run. The error is a *Refusal if another run holds
-// the lock for longer than e.LockTimeout. The journal still holds the lock after Lock returns.
+// holding the lock, and then pass the same journal to Run. To release the lock, close the journal.
+//
+// The error is a *Refusal if another run holds the lock for longer than e.LockTimeout.
 func Lock(ctx context.Context, e Env) (*journal.State, error) {
 	s, err := startSession(ctx, e)
 	if err != nil {

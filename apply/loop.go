@@ -84,13 +84,8 @@ func newLoop(r parts, kinds []step.Kind, answers map[journal.Request]journal.Out
 				// the run send a request that nobody has reviewed.
 				continue
 			}
-			answer, sent := answers[journal.Request{Op: journal.Op(name), Item: t.Item()}]
-			if sent && answer != journal.Refused {
-				t.Ours = true
-				t.SetStatus(step.Submitted)
-			}
-			if answer == journal.Accepted {
-				t.Reply = step.CarriedOut
+			if answer, sent := answers[journal.Request{Op: journal.Op(name), Item: t.Item()}]; sent {
+				resumeAfter(t, answer)
 			}
 		}
 		l.tasks = append(l.tasks, tasks...)
@@ -99,6 +94,19 @@ func newLoop(r parts, kinds []step.Kind, answers map[journal.Request]journal.Out
 	l.dependencies = newDependencies(r.job.Plan.Steps, l.tasks)
 	l.dependencies.update()
 	return l
+}
+
+// resumeAfter puts a new task into the state in which an earlier run's request has left it.
+func resumeAfter(t *step.Task, answer journal.Outcome) {
+	if answer == journal.Refused {
+		return // The request has changed nothing, so the task stays pending.
+	}
+	// The request was accepted, or it got no answer and may have been carried out.
+	t.Ours = true
+	t.SetStatus(step.Submitted)
+	if answer == journal.Accepted {
+		t.Reply = step.CarriedOut
+	}
 }
 
 func isUnfinished(t *step.Task) bool { return !t.Finished() }
@@ -141,6 +149,7 @@ func (l *loop) runRounds() error {
 func (l *loop) nextWait() time.Duration {
 	now := l.session.Clock.Now()
 	wait := l.session.Poll.Next(now, session.Latest(l.lastChange, l.settings.Written))
+	// A round writes settings after it has read its view. Hurry changes the wait only in a rehearsal.
 	wroteSettingsThisRound := !l.settings.Written.Before(l.session.View.At)
 	return l.session.Poll.Hurry(wait, wroteSettingsThisRound, l.leaderChanges.UntilRenewal(now))
 }
@@ -178,7 +187,8 @@ func (l *loop) finish() error {
 			switch {
 			case t.Finished(): // It is reported below.
 			case cannotStartSoon && !checksAllTasks:
-				t.Seen = step.StageUnknown // This keeps the task from starting until a later round has checked it.
+				// Skip the check. Task.PreconditionMet is now false, so the task cannot start until a later round checks it.
+				t.Seen = step.StageUnknown
 			default:
 				l.updateStatus(t, l.check(t))
 			}
@@ -248,7 +258,7 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 		}
 		t.MismatchSince = time.Time{}
 		t.WaitFor(cmp.Or(moves.SlowedByPause(l.session, l.job, t), seen.Blocker), now)
-		l.lag.watch(t, nil)
+		l.lag.watch(t, nil) // From now on, lagWatch.askBrokers finds out which brokers show the task.
 	case step.StageUnknown:
 		t.WaitFor(event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.", "%s", seen.Why), now)
 	case step.StageAltered, step.StageConflict:
@@ -279,32 +289,46 @@ func (l *loop) awaitWrite(t *step.Task, seen step.Observation) {
 	now := l.session.View.At
 	isPastGracePeriod := t.NoteMismatch(now)
 	t.Late = now.Sub(t.MismatchSince) >= session.LateAfter
-	sightings := l.lag.watch(t, seen.Answers)
-	info := t.Kind.Info()
-	// Usually, a write counts as reverted only with proof: one broker has shown it, and no longer does.
-	// A move of an earlier run needs no proof, because the run watches it only to remove its throttle.
-	// A write that bypasses the controller needs none either, because stale metadata cannot hide such a write.
-	needsNoProof := isOfEarlierRun(t) || info.BypassesMetadata
-	isPresumedReverted := needsNoProof && seen.Stage == step.StageNotStarted
+	sighted := l.lag.watch(t, seen.Answers)
 	switch {
-	case isPastGracePeriod && (isPresumedReverted || sightings.isUndone()):
-		l.failOutdated(t, info.WhyReverted)
+	case isPastGracePeriod && countsAsReverted(t, seen, sighted):
+		l.failOutdated(t, t.Kind.Info().WhyReverted)
 	case l.lag.isOverdue(t.MismatchSince):
-		l.failOutdated(t, whyNotVerified(sightings, seen.Why))
+		l.failOutdated(t, whyNotVerified(sighted, seen.Why))
 	case !t.Late: // A late task gets its blocker from lagWatch.update.
 		t.WaitFor(nil, now)
 	}
 }
 
+// countsAsReverted reports whether a write is missing because somebody has reverted it, and not because brokers are
+// behind. Usually that takes proof: for example, broker 2 has shown the new config, and now shows the old one again.
+// Two kinds of task need no proof, once the cluster looks as it did before the write. The stage in seen must be
+// StageNotStarted or StageLate.
+func countsAsReverted(t *step.Task, seen step.Observation, sighted *sightings) bool {
+	if sighted.isUndone() {
+		return true
+	}
+	if seen.Stage == step.StageLate {
+		return false // Kind.Check itself blames the brokers' lag.
+	}
+	if isOfEarlierRun(t) {
+		// No proof can come, because lagWatch asks no broker about such a move. The run watches the move only to
+		// remove its throttle, so a wrong verdict fails no step of the plan.
+		return true
+	}
+	// A broker shows a write that bypasses the controller at once, so lag cannot explain why the write is missing.
+	return t.Kind.Info().BypassesMetadata
+}
+
 // awaitAgreement handles a task that the view contradicts. The view is one broker's answer, so the task fails only
 // once the other brokers show the same, or have had enough time for that.
 func (l *loop) awaitAgreement(t *step.Task, seen step.Observation) {
-	isDisputed := l.lag.watch(t, nil).isDisputed
+	sighted := l.lag.watch(t, nil) // lagWatch.askBrokers compares the brokers' answers at the end of each round.
 	isPastGracePeriod := t.NoteMismatch(l.session.View.At)
 	if !isPastGracePeriod {
 		return
 	}
-	if isDisputed && !l.lag.isOverdue(t.MismatchSince) {
+	if sighted.isDisputed && !l.lag.isOverdue(t.MismatchSince) {
 		t.WaitFor(event.MetadataBlocker(nil, fmt.Sprintf("the same state of topic %q", t.Topic)), l.session.View.At)
 		return
 	}
@@ -315,13 +339,13 @@ func (l *loop) awaitAgreement(t *step.Task, seen step.Observation) {
 	l.failOutdated(t, seen.Why, remedies...)
 }
 
-// fail gives up on a task. The pending tasks with the same address fail as well, because the plan's
-// assumptions about that address no longer hold. If the topic was deleted, all of its tasks fail.
+// fail gives up on a task in a way that lets a later run resume it. See failAs.
 func (l *loop) fail(t *step.Task, why string, remedies ...diag.Remedy) {
 	l.failAs(t, step.Failed, why, remedies)
 }
 
-// failAs is like fail, with the status Failed or Outdated.
+// failAs gives up on a task with the status Failed or Outdated, and reports that. Unless the task's kind has
+// Info.FailsAlone, other tasks with the same address fail too.
 func (l *loop) failAs(t *step.Task, status step.Status, why string, remedies []diag.Remedy) {
 	t.FailAs(status, why)
 	t.Remedies = remedies
@@ -336,12 +360,18 @@ func (l *loop) failAs(t *step.Task, status step.Status, why string, remedies []d
 		Message:    fmt.Sprintf("Gave up on %s: %s", t.Subject(), why),
 		Remedies:   remedies,
 	})
-	if t.Kind.Info().FailsAlone {
-		return
+	if !t.Kind.Info().FailsAlone {
+		l.failOthersAtAddress(t)
 	}
-	deleted := t.Topic != "" && l.session.View.Topic(t.Topic) == nil
+}
+
+// failOthersAtAddress fails the pending tasks that have the address of a failed task, because the plan's assumptions
+// about that address no longer hold. For example, if the move of orders-0 fails, the move of orders-1 does not start.
+// Submitted tasks continue, unless the topic was deleted.
+func (l *loop) failOthersAtAddress(failed *step.Task) {
+	isTopicDeleted := failed.Topic != "" && l.session.View.Topic(failed.Topic) == nil
 	for _, other := range l.tasks {
-		if other.Address == t.Address && (other.Status == step.Pending || deleted) {
+		if other.Address == failed.Address && (other.Status == step.Pending || isTopicDeleted) {
 			other.Fail("") // Only the task that caused the failure has a reason.
 		}
 	}
@@ -354,7 +384,7 @@ func (l *loop) failOutdated(t *step.Task, why string, remedies ...diag.Remedy) {
 }
 
 // retry schedules a task's request again, with exponential backoff, after the last one had no effect. The
-// task fails once it has been tried for gate_timeout.
+// task fails once gate_timeout has passed since t.FirstTry, but not before session.MetadataGracePeriod has.
 func (l *loop) retry(t *step.Task, cause error) {
 	now := l.session.Clock.Now()
 	if t.Retries == 0 {
@@ -395,6 +425,7 @@ func (l *loop) start() error {
 			return err
 		}
 		tookLong := len(tasks) > 0 && l.session.Clock.Now().Sub(checkedView.At) > maxViewAge
+		// A kind that cancels moves can read the cluster again. The remaining tasks were checked against the old view.
 		viewWasReplaced := l.session.View != checkedView
 		if tookLong || viewWasReplaced {
 			break // The remaining kinds start in the next round, with new metadata.
@@ -486,14 +517,15 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 		return err
 	}
 	l.lastChange = l.session.Clock.Now()
-	var transient error
+	var transient error // The report shows the last error that a retry can overcome.
 	var overQuota []*step.Task
+	// step.Send has marked every task as submitted. A task stays so unless its case below retries or fails it.
 	for i, t := range tasks {
 		err := errs[i]
 		t.Reply = info.ReplyOf(err)
 		outcome := session.OutcomeOf(err)
 		switch {
-		case wasAccepted(t): // step.Send has already marked the task as submitted.
+		case wasAccepted(t): // A later round checks the effect.
 		case outcome == session.Unanswered: // It may have been carried out. If not, updateStatus retries it later.
 			transient = err
 		case errors.Is(err, kerr.ThrottlingQuotaExceeded):
@@ -529,10 +561,10 @@ func (l *loop) waitForQuota(tasks []*step.Task, othersPassed bool) {
 	now := l.session.Clock.Now()
 	for _, t := range tasks {
 		if othersPassed {
-			t.FirstTry = now
+			t.FirstTry = now // retry measures gate_timeout from this time.
 		}
 		l.retry(t, errors.New("it exceeds the quota controller_mutation_rate. Raise that quota, or gate_timeout"))
-		t.NextTry = now.Add(quotaPoll)
+		t.NextTry = now.Add(quotaPoll) // A fixed interval replaces the backoff that retry has chosen.
 	}
 	if len(tasks) > 0 && now.Sub(l.quotaReported) >= session.RepeatEvery {
 		l.quotaReported = now
@@ -577,20 +609,32 @@ func (l *loop) postpone() {
 		if t.Blocker == nil {
 			continue
 		}
-		hasTimedOut := l.session.View.At.Sub(t.BlockedSince) >= l.job.Limits.GateTimeout.Duration()
-		stopsWaiting := t.Blocker.Lasting || (hasTimedOut && !t.Blocker.IsLag()) // Lag has its own timeout. See lag.go.
-		// A blocker counts as a change only the first time that it postpones a task. Otherwise a gate that
-		// keeps opening and closing would keep the run alive forever.
-		startsPostponement := stopsWaiting && !t.Postponed
-		if startsPostponement && !slices.Contains(t.PostponedBy, t.Blocker.Key()) {
+		wasPostponed := t.Postponed
+		t.Postponed = l.stopsWaitingFor(t)
+		if wasPostponed || !t.Postponed {
+			continue
+		}
+		// A gate that keeps opening and closing postpones the same task again and again. Only the first time is
+		// reported and sets lastChange. Otherwise checkDeadlines would never find the run idle, and never end it.
+		if !slices.Contains(t.PostponedBy, t.Blocker.Key()) {
 			t.PostponedBy = append(t.PostponedBy, t.Blocker.Key())
 			newlyPostponed = append(newlyPostponed, t)
 			l.lastChange = l.session.View.At
 		}
-		t.Postponed = stopsWaiting
 	}
 	reportPostponed(l.session, lists.Filter(newlyPostponed, func(t *step.Task) bool { return !t.Unrelated }))
 	l.dependencies.update()
+}
+
+// stopsWaitingFor reports whether the run should no longer wait for a task. The task must have a blocker.
+func (l *loop) stopsWaitingFor(t *step.Task) bool {
+	if t.Blocker.Lasting {
+		return true // The gate is not expected to open.
+	}
+	if t.Blocker.IsLag() {
+		return false // A wait for brokers that are behind has its own timeout. See lag.go.
+	}
+	return l.session.View.At.Sub(t.BlockedSince) >= l.job.Limits.GateTimeout.Duration()
 }
 
 // wantedSettings returns the temporary settings, such as throttles, that the tasks need now.
@@ -615,9 +659,10 @@ func (l *loop) outOfTime(next []*step.Task) error {
 
 // checkDeadlines returns an error if none of the tasks that could start would finish within -max-duration.
 // It also returns one if nothing has happened for a long time, for example because a gate keeps opening
-// and closing.
+// and closing. At least one task must be active.
 func (l *loop) checkDeadlines() error {
 	// A task is next if the run waits for it, and no other task must come first. It may already be in progress.
+	// The list is never empty, because every chain of waiting tasks begins with an active task that is not waiting.
 	next := lists.Filter(l.tasks, func(t *step.Task) bool { return t.Active() && !t.Blocked() })
 	lacksOnlyTime := func(t *step.Task) bool { return t.Turn == step.TooLong && t.Blocker == nil }
 	if lists.All(next, lacksOnlyTime) {
@@ -626,14 +671,20 @@ func (l *loop) checkDeadlines() error {
 	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Status == step.Submitted && !t.Postponed }) {
 		l.lastInProgress = l.session.View.At
 	}
-	// The limit leaves room for the waits that are normal: at gates, and for the next leader changes.
+	if idle := l.session.View.At.Sub(session.Latest(l.lastInProgress, l.lastChange)); idle > l.idleLimit() {
+		return fmt.Errorf("the %s could not start for %s", describeTasks(next), phrase.Round(idle))
+	}
+	return nil
+}
+
+// idleLimit returns how long a run can be idle before it stops. The limit must exceed the waits that are normal:
+// gate_timeout at a gate, and the time until leaders can change again. The second gate_timeout and the minute are a
+// rough margin.
+func (l *loop) idleLimit() time.Duration {
 	limit := 2*l.job.Limits.GateTimeout.Duration() + l.job.Limits.Elections.Every.Duration() + time.Minute
 	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Blocker.IsLag() }) {
 		// A task can wait twice for brokers that are behind: to show the end of an earlier move, and to show its throttle.
 		limit += 2 * state.LagTimeout
 	}
-	if idle := l.session.View.At.Sub(session.Latest(l.lastInProgress, l.lastChange)); idle > limit {
-		return fmt.Errorf("the %s could not start for %s", describeTasks(next), phrase.Round(idle))
-	}
-	return nil
+	return limit
 }

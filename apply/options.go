@@ -32,8 +32,8 @@ type Options struct {
 	// Principal is ballast's own principal, as "User:NAME" and quoted for a shell. It appears in the
 	// suggested command that grants a missing right.
 	Principal string
-	// Rate lets the user change the speed during the run. The throttle is multiplied by each value that
-	// arrives. The channel can be nil.
+	// Rate delivers factors with which the user changes the speed during the run. Each factor multiplies the current
+	// throttle, so 0.5 followed by 0.5 leaves a quarter of it. The channel can be nil.
 	Rate <-chan float64
 	// Throttle replaces the plan's throttle, unless it is nil. It is in bytes per second, and 0 turns the
 	// throttle off.
@@ -62,7 +62,7 @@ type Options struct {
 // Exit is a run's exit status.
 type Exit int
 
-// The exit statuses of a run.
+// The exit statuses of a run. The status 2 is for commands that find changes or drift, so a run never has it.
 const (
 	ExitDone    Exit = 0 // The cluster is verified to be as requested.
 	ExitRefused Exit = 1 // The run has written nothing.
@@ -99,11 +99,12 @@ type Result struct {
 	// Cordoned lists the brokers whose cordon was set or removed.
 	Cordoned []state.BrokerID `json:"cordoned,omitempty"`
 
-	// Finished is true if all steps were carried out. Exit is then ExitDone, unless plans.Unmet.Fails is true for an
-	// entry of Remainder.
+	// Finished is true if all steps were carried out. A finished run can still end with ExitStopped, because of an
+	// entry in Remainder.
 	Finished bool `json:"finished"`
-	// Remainder lists the requested changes that the cluster still lacks. Unfinished steps are not listed here,
-	// but in Left, InFlight, LogDirMoves, Deferred and Failed.
+	// Remainder lists the requested changes that the cluster lacks, although no step is left to make them. Either the
+	// plan had no step for the change, or the final check did not find the step's result. Some entries are harmless,
+	// and do not affect Exit. See plans.Unmet.Fails.
 	Remainder []plans.Unmet `json:"remainder,omitempty"`
 	Verified  Verified      `json:"verified,omitzero"`
 	// Drained has a sentence about each broker that the plan has emptied.
@@ -117,18 +118,21 @@ type Result struct {
 	StoppedBy string `json:"stopped_by,omitempty"`
 	// Blockers lists what the run was still waiting for when it gave up.
 	Blockers []event.Blocker `json:"holds,omitempty"`
-	// Left lists the parts of the plan that did not start.
+
+	// The next five fields list the unfinished parts of the plan, by what has become of them.
+
+	// Left lists the parts that did not start, except for those in Deferred and Failed.
 	Left []Left `json:"left,omitempty"`
 	// InFlight lists ballast's moves between brokers that continue after the run.
 	InFlight []state.OngoingReassignment `json:"in_flight,omitempty"`
 	// LogDirMoves lists ballast's moves between log dirs that continue after the run.
 	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
-	// Deferred lists the parts of the plan that were postponed, or that depend on a part that was not
-	// done.
+	// Deferred lists the postponed parts. A part is also postponed if it depends on a part that was not done.
 	Deferred []Left `json:"deferred,omitempty"`
 	// Failed lists the parts of the plan that the run gave up on.
 	Failed []Left `json:"failed,omitempty"`
-	// Throttles lists the throttles of ballast that are still set, each with its earlier value.
+
+	// Throttles lists the throttles that ballast has set and not yet removed, with the values that they have replaced.
 	Throttles []event.ThrottleChange `json:"throttles,omitempty"`
 	// HeldMinISR lists the topics whose min.insync.replicas is still lowered.
 	HeldMinISR []HeldMinISR `json:"held_min_isr,omitempty"`

@@ -39,14 +39,7 @@ func Pause(ctx context.Context, e Env, length time.Duration, reason string) (Pau
 	if err := s.Preempt(); err != nil {
 		return PauseResult{}, err
 	}
-	now := s.Clock.Now().UTC()
-	s.Pause = &journal.Pause{User: s.Holder.User, Host: s.Holder.Host, Since: now, Until: now.Add(length), Reason: reason}
-	if earlier := s.Recorded.PauseAt(now); earlier != nil && earlier.Until.After(s.Pause.Until) {
-		s.Warn("Another pause lasts longer than this one, and stays in effect")
-		s.Pause = earlier
-	} else if earlier != nil {
-		s.Warn("This pause extends another. Copies were %s", earlier)
-	}
+	s.Pause = choosePause(s, length, reason)
 	if err := s.Record(journal.Record{Kind: journal.KindPause, Pause: s.Pause}); err != nil {
 		return PauseResult{}, err
 	}
@@ -61,14 +54,33 @@ func Pause(ctx context.Context, e Env, length time.Duration, reason string) (Pau
 	return PauseResult{Pause: s.Pause, Slowdown: slowdown}, nil
 }
 
+// choosePause returns the pause to record. If another pause is in effect, choosePause warns of it, and returns the
+// pause that ends later. That pause keeps its own user and reason.
+func choosePause(s *session.Session, length time.Duration, reason string) *journal.Pause {
+	now := s.Clock.Now().UTC()
+	wanted := &journal.Pause{User: s.Holder.User, Host: s.Holder.Host, Since: now, Until: now.Add(length), Reason: reason}
+	existing := s.Recorded.PauseAt(now)
+	if existing == nil {
+		return wanted
+	}
+	if existing.Until.After(wanted.Until) {
+		s.Warn("Another pause lasts longer than this one, and stays in effect")
+		return existing
+	}
+	s.Warn("This pause extends another. Copies were %s", existing) // A pause prints as "paused by USER …".
+	return wanted
+}
+
+// slowCopies reads the cluster, and lowers the throttles of ballast's copies in progress.
 func slowCopies(s *session.Session) (moves.Slowdown, error) {
 	snap, err := s.Cluster.Snapshot(s.ReadCtx)
 	if err != nil {
 		return moves.Slowdown{}, err
 	}
 	s.SetView(snap)
-	r := newParts(s, Options{Plan: &plans.Plan{}})
-	return moves.Slow(s, r.job, r.settings)
+	// Throttles are written through the parts of a run. A pause has no steps to apply, so its plan is empty.
+	runParts := newParts(s, Options{Plan: &plans.Plan{}})
+	return moves.Slow(s, runParts.job, runParts.settings)
 }
 
 // UnpauseResult describes what Unpause did, and what waits for the next run.
@@ -117,7 +129,9 @@ func obeyPause(s *session.Session, ignore bool) {
 	}
 }
 
-// notePause sets Pause and StoppedBy. Blockers must be set first.
+// notePause adds to a run's result how other commands have interfered with the run. It sets res.Pause if a pause has
+// held back a task, which it learns from res.Blockers. So the caller must set res.Blockers first. It sets
+// res.StoppedBy if the command pause or cancel has asked the run to stop.
 func (res *Result) notePause(s *session.Session) {
 	if slices.ContainsFunc(res.Blockers, func(b event.Blocker) bool { return b.Gate == event.PauseGate }) {
 		res.Pause = s.Pause

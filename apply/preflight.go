@@ -22,6 +22,9 @@ import (
 // preflight holds the checks that can refuse a plan before the first write. New, saved and resumed plans
 // all pass the same checks. The checks run under the journal's lock, and they rely on the live cluster
 // instead of on what the plan says about itself.
+//
+// The checks use two views of the cluster. They differ if an earlier run has left a hold, which is a min ISR that
+// ballast has lowered temporarily. session.View has the lowered value, and job.Initial has the value before the hold.
 type preflight struct {
 	session *session.Session
 	job     *step.Job
@@ -106,9 +109,9 @@ func CheckPlan(p *plans.Plan) error {
 		return &Refusal{Code: "errored_plan", Summary: "This plan has errors and cannot be applied", Next: next}
 	}
 	var losses []string
-	// To consent to a loss, the user adds a line to a block of the configuration. blocksByLine lists the blocks that
-	// need each line.
-	blocksByLine := map[string][]string{}
+	// To consent to a loss, the user declares allow_data_loss in a block of the configuration. The keys of
+	// blocksByDeclaration are the texts to declare, and its values name the blocks that need each text.
+	blocksByDeclaration := map[string][]string{}
 	for _, c := range plans.ChangesWithoutConsent(p) {
 		for _, edit := range c.Config {
 			if edit.LosesData() {
@@ -119,19 +122,21 @@ func CheckPlan(p *plans.Plan) error {
 		if c.Source != nil {
 			block += " (" + c.Source.Place() + ")"
 		}
-		line := c.NeededConsent().Line()
-		blocksByLine[line] = append(blocksByLine[line], block)
+		declaration := c.NeededConsent().Line()
+		blocksByDeclaration[declaration] = append(blocksByDeclaration[declaration], block)
 	}
 	for _, c := range plans.ValueChangesWithoutConsent(p) {
 		for _, v := range lists.Filter(c.Values, func(v plans.ValueEdit) bool { return len(v.Losses) > 0 }) {
 			losses = append(losses, v.Name+" deletes "+v.LossWords())
 		}
-		line := c.NeededConsent().Line()
-		blocksByLine[line] = append(blocksByLine[line], fmt.Sprintf("%s (%s)", c.Entity.Words(), c.Source.Place()))
+		declaration := c.NeededConsent().Line()
+		block := fmt.Sprintf("%s (%s)", c.Entity.Words(), c.Source.Place())
+		blocksByDeclaration[declaration] = append(blocksByDeclaration[declaration], block)
 	}
 	const maxRemedies = 10
-	remedies := lists.Map(slices.Sorted(maps.Keys(blocksByLine)), func(line string) diag.Remedy {
-		return diag.Remedy{Purpose: "If you agree to the loss", In: phrase.List("%s", blocksByLine[line]), Declare: line}
+	remedies := lists.Map(slices.Sorted(maps.Keys(blocksByDeclaration)), func(declaration string) diag.Remedy {
+		blocks := phrase.List("%s", blocksByDeclaration[declaration])
+		return diag.Remedy{Purpose: "If you agree to the loss", In: blocks, Declare: declaration}
 	})
 	return session.RefuseIfAny(losses, "data_loss", "This plan deletes records, and the configuration does not allow it",
 		"", remedies[:min(len(remedies), maxRemedies)]...)
@@ -147,21 +152,30 @@ func (p preflight) approved() error {
 
 // notStale refuses a plan if the cluster has changed in a way that matters to it.
 //
-// A hold is a min ISR that ballast has lowered temporarily, for example from 3 to 2. A plan that assumes 3 is compared
-// with the value from before the hold. A plan that assumes 2 is compared with the live value.
+// A hold must not count as such a change. Suppose that an earlier run holds a min ISR of 3 at 2:
+//   - A plan normally assumes 3, because planning undoes the journal's holds. So this check undoes the hold, too.
+//   - A plan that was made without that journal assumes 2. It is compared with the live value.
 func (p preflight) notStale() error {
-	isUnknownToPlan := func(setting temporary.Setting) bool {
-		assumed := p.job.Plan.Assumptions.Overrides[setting.Of][setting.Name]
-		planAssumesTemporaryValue := setting.IsOurs(&assumed)
-		return !planAssumesTemporaryValue
+	var holdsToUndo []temporary.Setting // This can include throttles, which WithoutHolds ignores.
+	for _, setting := range p.session.Recorded.SortedSettings() {
+		if !p.assumesTemporaryValue(setting) {
+			holdsToUndo = append(holdsToUndo, setting)
+		}
 	}
-	unknownToPlan := lists.Filter(p.session.Recorded.SortedSettings(), isUnknownToPlan)
-	beforeHolds := temporary.WithoutHolds(p.session.View.Snapshot, unknownToPlan)
+	beforeHolds := temporary.WithoutHolds(p.session.View.Snapshot, holdsToUndo)
 	items := plans.Stale(p.job.Plan, beforeHolds)
 	return session.RefuseIfStale(append(items, p.unplannedHolds()...))
 }
 
-// unplannedHolds describes each min ISR that the run would have to lower further than the plan shows.
+// assumesTemporaryValue reports whether the plan expects a topic's config to have the value that ballast has set
+// temporarily, instead of the value from before.
+func (p preflight) assumesTemporaryValue(setting temporary.Setting) bool {
+	assumed := p.job.Plan.Assumptions.Overrides[setting.Of][setting.Name]
+	return setting.IsOurs(&assumed)
+}
+
+// unplannedHolds describes each min ISR that the run would have to lower further than the plan shows. For
+// example, somebody has raised a topic's min ISR from 2 to 3 since the plan was made, and the copies need a hold at 2.
 func (p preflight) unplannedHolds() (items []string) {
 	for _, topic := range slices.Sorted(maps.Keys(p.job.MinISRHolds)) {
 		needed := p.job.MinISRHolds[topic]
@@ -294,14 +308,22 @@ func (p preflight) warnOfLeftovers() {
 	p.session.Advise(fmt.Sprintf("%s not in the journal, and will stay: %s",
 		english.Plural(len(throttles), "throttle is", "throttles are"), phrase.Fold(throttles, 2, temporary.Key.String)),
 		diag.Remedy{Purpose: "If no move needs them, run", Command: phrase.ClearThrottlesCommand})
-	low, inherited := temporary.LowMinISRs(live)
+	p.warnOfLowMinISRs(throttles)
+}
+
+// warnOfLowMinISRs warns of min ISRs that may be holds of a run whose journal was lost. A low min ISR alone can be
+// intended. So the warning needs a sign of an unfinished copy: a leftover list of throttled followers on the topic.
+func (p preflight) warnOfLowMinISRs(leftoverThrottles []temporary.Key) {
+	low, inherited := temporary.LowMinISRs(p.job.Initial.Snapshot)
 	for _, t := range low {
-		hasLeftoverThrottle := slices.Contains(throttles, temporary.TopicKey(t.Name, state.FollowerList))
+		hasLeftoverThrottle := slices.Contains(leftoverThrottles, temporary.TopicKey(t.Name, state.FollowerList))
 		if hasLeftoverThrottle {
 			key := temporary.MinISRKey(t.Name)
+			// The earlier value is unknown. For a setting without one, UndoCommand deletes the override.
+			deleteOverride := temporary.Setting{Key: key}.UndoCommand()
 			p.session.Warn("%s is below the inherited %d. "+
 				"If an earlier apply has lowered it, restore it after the topic's moves: %s",
-				key, inherited, temporary.Setting{Key: key}.UndoCommand())
+				key, inherited, deleteOverride)
 		}
 	}
 }

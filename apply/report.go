@@ -31,21 +31,25 @@ func reportSent(s *session.Session, info step.Info, tasks []*step.Task, transien
 			Message:  fmt.Sprintf("Checking the %s again after an error: %v", describeTasks(tasks), transient),
 		})
 	}
-	accepted := lists.Filter(tasks, func(t *step.Task) bool { return t.Reply != step.Unconfirmed })
+	if info.Started == "" {
+		return // This kind of step is quick, so only its end is reported.
+	}
+	accepted := lists.Filter(tasks, wasAccepted)
 	partitions := step.PartitionsOf(accepted)
-	isQuick := info.Started == "" // Only slow kinds of steps have a word for their start, such as "Moving".
-	if isQuick || len(partitions) == 0 {
+	if len(partitions) == 0 {
 		return
 	}
 	e := event.Event{Kind: event.Submitted, StepKind: info.Kind, Partitions: partitions}
 	count := phrase.Count(len(partitions), "partition")
-	e.Message = fmt.Sprintf("%s %s: %s", info.Started, count, phrase.List("%s", partitions))
-	if kind, ok := accepted[0].Kind.(step.Batcher); ok {
+	if kind, isBatcher := accepted[0].Kind.(step.Batcher); isBatcher {
 		e.Batch = batches.add(kind.DescribeBatch(accepted))
 		e.Message = fmt.Sprintf("Batch %d: gates passed, moving %s", e.Batch.Number, count)
 		if e.Batch.Bytes > 0 {
 			e.Message += " (" + phrase.Bytes(e.Batch.Bytes) + ")"
 		}
+	} else {
+		// info.Started is a verb such as "Moving".
+		e.Message = fmt.Sprintf("%s %s: %s", info.Started, count, phrase.List("%s", partitions))
 	}
 	s.Emit(e)
 }
@@ -74,21 +78,14 @@ func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Tas
 	ours := map[string][]*step.Task{}
 	already := map[string][]*step.Task{}
 	for _, t := range ended {
-		isInPlan := t.Step != nil
+		isInPlan := t.Step != nil // A task has no step if it only follows a move that an earlier run has started.
 		if t.Status != step.Succeeded || !isInPlan {
 			continue
 		}
 		verb := doneVerb(info, t)
-		switch {
-		case t.Ours:
+		if t.Ours { // A run of this plan has sent the task's request.
 			ours[verb] = append(ours[verb], t)
-		case len(t.Step.Needs) > 0:
-			// A step that needs another is often done as its side effect, like an election after a move. That is not
-			// worth an event.
-		case t.Move != nil && t.Blocked():
-			// The partition got its planned replicas while the move waited for another task, such as a demotion.
-			// That is not worth an event either.
-		default:
+		} else if !isExpectedSideEffect(t) {
 			already[verb] = append(already[verb], t)
 		}
 	}
@@ -120,6 +117,16 @@ func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Tas
 	}
 }
 
+// isExpectedSideEffect reports whether a task that succeeded without a request was probably done by another task of
+// the plan. Such a task gets no event.
+func isExpectedSideEffect(t *step.Task) bool {
+	// A step is often done by a step that it needs. For example, a move can elect the planned leader.
+	needsOtherStep := len(t.Step.Needs) > 0
+	// A partition can get its planned replica list while its move waits for another task, such as a demotion.
+	isWaitingMove := t.Move != nil && t.Blocked()
+	return needsOtherStep || isWaitingMove
+}
+
 // doneVerb returns the word for what a task has done, such as "Created".
 func doneVerb(info step.Info, t *step.Task) string {
 	if t.Step != nil && t.Step.Cordon != nil && !*t.Step.Cordon {
@@ -149,65 +156,80 @@ func reportPostponed(s *session.Session, tasks []*step.Task) {
 const reportWaitsAfter = 3 * time.Second
 
 // waitReporter reports what the tasks wait for. It emits an event when a new blocker appears, when the
-// last one ends, and every 30 seconds in between.
+// last one ends, and at intervals of session.RepeatEvery in between. It also measures the waits for the run's result.
 type waitReporter struct {
-	// reported is when the last event about a wait was emitted.
-	reported time.Time
+	// lastEventAt is when the last GateWaiting event was emitted.
+	lastEventAt time.Time
 	// blockers has the keys of the blockers that the previous call of report found.
 	blockers map[string]bool
 	// longest has the longest wait at each gate, in seconds.
 	longest map[string]float64
-	// reportedSince has the gates at which tasks are waiting now, each with the time of its first report.
-	reportedSince map[string]time.Time
+	// firstSeenClosed has the gates that are closed now, each with the time at which report first saw it closed.
+	firstSeenClosed map[string]time.Time
 }
 
-// measureGates updates w.longest. The wait at a gate is the smaller of two times, because each can be too long:
-//   - The time that a task has waited includes its waits at earlier gates.
-//   - The time that the gate has been closed includes the waits of earlier tasks.
-func (w *waitReporter) measureGates(now time.Time, blockers []event.Blocker) {
-	reportedSince := map[string]time.Time{}
-	for _, b := range blockers {
-		reportedSince[b.Gate] = cmp.Or(w.reportedSince[b.Gate], now)
-		// A wait is first reported when it is already reportWaitsAfter old.
-		gateClosedFor := reportWaitsAfter + now.Sub(reportedSince[b.Gate])
-		waitAtGate := min(b.Seconds, gateClosedFor.Seconds())
-		if w.longest == nil {
-			w.longest = map[string]float64{}
-		}
-		w.longest[b.Gate] = max(w.longest[b.Gate], waitAtGate)
-	}
-	w.reportedSince = reportedSince
-}
-
-func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks []*step.Task) {
+// report is called once per round with all tasks. It ignores waits that are shorter than reportWaitsAfter.
+// The argument gateTimeout is only shown in the events. This function does not enforce it.
+func (w *waitReporter) report(s *session.Session, gateTimeout config.Seconds, tasks []*step.Task) {
 	now := s.View.At
 	blocked := lists.Filter(tasks, func(t *step.Task) bool { return t.Blocker != nil && t.Active() })
 	isWorthReporting := func(t *step.Task) bool { return now.Sub(t.BlockedSince) >= reportWaitsAfter }
 	blockers := blockersOf(now, lists.Filter(blocked, isWorthReporting))
-	w.measureGates(now, blockers)
+	w.noteClosedGates(now, blockers)
+	w.noteLongestWaits(now, blockers)
 	hasNews := slices.ContainsFunc(blockers, func(b event.Blocker) bool { return !w.blockers[b.Key()] })
-	isDue := hasNews || now.Sub(w.reported) >= session.RepeatEvery
+	isDue := hasNews || now.Sub(w.lastEventAt) >= session.RepeatEvery
 	switch {
 	case len(blockers) == 0 && len(w.blockers) > 0:
 		s.Emit(event.Event{Kind: event.GateOpen, Message: "No longer waiting"})
 	case len(blockers) > 0 && isDue:
-		w.reported = now
+		w.lastEventAt = now
 		waited := slices.Max(lists.Map(blockers, func(b event.Blocker) float64 { return b.Seconds }))
-		limit := float64(timeout)
-		if lists.All(blockers, func(b event.Blocker) bool { return b.IsLag() }) {
-			// Waits for lagging brokers have their own timeout. It restarts whenever a broker catches up, so the
-			// total wait can be longer.
-			limit = max(state.LagTimeout.Seconds(), waited)
-		}
 		s.Emit(event.Event{
 			Kind:     event.GateWaiting,
 			Blockers: blockers,
 			Waited:   waited,
-			Timeout:  limit,
+			Timeout:  shownTimeout(blockers, gateTimeout, waited),
 			Message:  "Waiting: " + phrase.List("%s", blockers),
 		})
 	}
 	w.blockers = lists.Set(lists.Map(blockers, event.Blocker.Key))
+}
+
+// shownTimeout returns the time limit that an event shows for a wait. The result and waited are in seconds.
+func shownTimeout(blockers []event.Blocker, gateTimeout config.Seconds, waited float64) float64 {
+	if lists.All(blockers, func(b event.Blocker) bool { return b.IsLag() }) {
+		// A wait for lagging brokers has its own timeout, which restarts whenever a broker catches up. So the wait can
+		// outlast state.LagTimeout. The shown limit then grows with the wait, so that it never appears to be exceeded.
+		return max(state.LagTimeout.Seconds(), waited)
+	}
+	return float64(gateTimeout)
+}
+
+// noteClosedGates updates w.firstSeenClosed. It adds the gates that have closed, and drops those that have opened.
+func (w *waitReporter) noteClosedGates(now time.Time, blockers []event.Blocker) {
+	closedNow := map[string]time.Time{}
+	for _, b := range blockers {
+		closedNow[b.Gate] = cmp.Or(w.firstSeenClosed[b.Gate], now)
+	}
+	w.firstSeenClosed = closedNow
+}
+
+// noteLongestWaits updates w.longest. No clock measures how long one task has waited at one gate, so the function takes
+// the smaller of two upper limits:
+//   - The task's whole wait. This is too long if the task has waited 30s for disk space, and then 5s for a broker.
+//   - The time for which the gate has been closed. This is too long if other tasks have waited there earlier.
+func (w *waitReporter) noteLongestWaits(now time.Time, blockers []event.Blocker) {
+	for _, b := range blockers {
+		wholeWaitOfTask := b.Seconds
+		// Add reportWaitsAfter, because report ignores a wait until it is that old.
+		gateClosedFor := reportWaitsAfter + now.Sub(w.firstSeenClosed[b.Gate])
+		waitAtGate := min(wholeWaitOfTask, gateClosedFor.Seconds())
+		if w.longest == nil { // The map stays nil in a run without waits.
+			w.longest = map[string]float64{}
+		}
+		w.longest[b.Gate] = max(w.longest[b.Gate], waitAtGate)
+	}
 }
 
 // blockersOf returns the distinct blockers of the given tasks, which must all be blocked. Each has the

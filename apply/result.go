@@ -23,12 +23,15 @@ import (
 
 // finishRun ends a run after its loop. It restores the temporary settings, verifies the result, and records in
 // the journal how the run ended. The argument stop is the reason why the loop ended early, or nil.
+//
+// There are three outcomes:
+//   - All steps are done, and the cluster has all that was requested.
+//   - All steps are done, but the cluster still lacks something. That needs a new plan. See conclude.
+//   - Steps or temporary settings are left for -resume. See concludeUnfinished.
 func finishRun(l *loop, o Options, stop error) Result {
 	l.session.Stopping = true
-	// -ignore-pause lasts only as long as the run. Load the pause again, so that the cleanup below sets the
-	// pause's lower throttle for the copies that continue.
-	l.session.Pause = cmp.Or(l.session.Pause, l.session.Recorded.PauseAt(l.session.Clock.Now()))
-	writable := !l.session.JournalLost && l.session.Ctx.Err() == nil
+	stopIgnoringPause(l.session)
+	writable := canCleanUp(l.session)
 	if writable {
 		endCleanUp := l.session.AllowCleanUp()
 		defer endCleanUp()
@@ -49,13 +52,26 @@ func finishRun(l *loop, o Options, stop error) Result {
 	res.Elapsed = (l.session.Elapsed() + l.session.Recorded.Spent).Seconds()
 	res.Earlier = l.session.Recorded.Spent.Seconds()
 
-	res.Reason = res.reason(stop) // Ask again, because endPlan can fail.
+	res.Reason = res.reason(stop) // If endPlan has failed, its error is now the reason.
 	if res.Reason == "" {
 		res.conclude(l.session)
 	} else {
 		res.concludeUnfinished(l.session, stop, writable)
 	}
 	return res
+}
+
+// stopIgnoringPause makes the session obey the journal's pause, if there is one. A run with -ignore-pause has set
+// s.Pause to nil, but that flag must not affect the copies that continue after the run. With s.Pause set,
+// loop.wantedSettings returns the lower throttle of a pause, and the cleanup writes that throttle.
+func stopIgnoringPause(s *session.Session) {
+	s.Pause = cmp.Or(s.Pause, s.Recorded.PauseAt(s.Clock.Now()))
+}
+
+// canCleanUp reports whether the run can still write to the cluster and the journal. After the first Ctrl-C it can,
+// because only the second one ends s.Ctx.
+func canCleanUp(s *session.Session) bool {
+	return !s.JournalLost && s.Ctx.Err() == nil
 }
 
 // undoTemporaryChanges undoes the run's temporary changes, except for the settings that moves in progress still need.
@@ -101,7 +117,7 @@ func (res *Result) omitUnrelatedMoves() {
 }
 
 // checkOnceMore is for a run that stops early. It finishes the tasks that have ended since the last round. It ignores
-// errors, because the run reports only its first reason to stop.
+// errors, because the run already has a reason to stop.
 func (l *loop) checkOnceMore() {
 	const noRetry = 0
 	if err := l.session.Observe(noRetry); err == nil {
@@ -172,8 +188,10 @@ func (res *Result) endPlan(l *loop, o Options) error {
 	if left := l.settings.Unused(wanted); len(left) > 0 {
 		return fmt.Errorf("%s could not be restored", phrase.List("%s", settings.KeysOf(left)))
 	}
-	copies := res.Counts.ReplicasAdded + res.Counts.LogDirMoves
-	res.Verified.ThrottlesRemoved = copies > 0 && len(l.session.Recorded.Settings) == 0
+	// Only copies are throttled. A plan without copies must not report that it has removed its throttles.
+	hasCopied := res.Counts.ReplicasAdded+res.Counts.LogDirMoves > 0
+	res.Verified.ThrottlesRemoved = hasCopied && len(l.session.Recorded.Settings) == 0
+	// A run with nothing to do records no plan (see recordStart). The journal then has no plan, or one that has ended.
 	if l.session.Recorded.Begin == nil || l.session.Recorded.Complete() {
 		return nil
 	}
@@ -199,13 +217,12 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 		return l.session.View.Alive[m.Broker]
 	})
 	for _, t := range l.tasks {
-		needsUnfinishedMove := t.Move != nil && t.UnmetNeed != nil && t.UnmetNeed.Move != nil
 		switch {
 		case t.Step == nil, t.Status == step.Succeeded: // It is not a part of this plan, or is done.
 		case t.Failure != "":
 			res.Failed = append(res.Failed, t.Left())
 			res.Outdated = res.Outdated || t.Status == step.Outdated
-		case needsUnfinishedMove: // That move is of the same partition, so the partition is already listed.
+		case isHeldUpBySamePartition(t): // Only the earlier task is listed, so that the partition appears once.
 		case t.Postponed, t.UnmetNeed != nil:
 			res.Deferred = appendLeft(res.Deferred, t.Left())
 		case t.Status != step.Submitted: // A submitted task is in progress, so it does not count as left.
@@ -215,6 +232,17 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 	res.Blockers = blockersOf(l.session.View.At, lists.Filter(l.tasks, func(t *step.Task) bool {
 		return t.Blocker != nil && (stoppedEarly || t.Postponed)
 	}))
+}
+
+// isHeldUpBySamePartition reports whether a task cannot start because an earlier task for its partition has failed or
+// was postponed. For example, the election of a partition's new leader needs the move of that partition.
+func isHeldUpBySamePartition(t *step.Task) bool {
+	if t.UnmetNeed == nil {
+		return false
+	}
+	// Move is set in each task that changes the replicas or the leader of one partition. One such task needs another
+	// only if both have the same partition. See prerequisite.counterparts.
+	return t.Move != nil && t.UnmetNeed.Move != nil
 }
 
 // appendLeft appends a part of the plan to a list. If the part differs from the last entry only in its partitions,
@@ -246,7 +274,7 @@ func (res *Result) reason(stop error) string {
 		return "a pause holds back the rest of the plan"
 	case parts > 0:
 		return english.Plural(parts, "part of the plan was not applied", "parts of the plan were not applied")
-	case res.movesInProgress() > 0:
+	case res.movesInProgress() > 0: // Without a stop, the loop ends only once it has given up waiting for these moves.
 		return english.Plural(res.movesInProgress(), "move makes no progress", "moves make no progress")
 	case len(res.Throttles) > 0:
 		return phrase.Count(len(res.Throttles), "throttle") + " of this run could not be removed"
@@ -297,11 +325,19 @@ func (res *Result) countChange(v *session.View, c plans.Change, topic topicOutco
 		return // Only an update can count in part.
 	}
 	done := completedPart(v, c, topic)
-	updatedTopics := sum.TopicsUpdate
-	sum.Add(done.Edits())
 	if topic.unfinished {
-		sum.TopicsUpdate = updatedTopics // The edits count, but the topic does not count as updated yet.
+		addPartialUpdate(sum, &done)
+	} else {
+		sum.Add(done.Edits())
 	}
+}
+
+// addPartialUpdate counts the edits of an unfinished update, but does not count its topic as updated. For example,
+// if a topic's config is set and its move has failed, the summary gets one changed config and no updated topic.
+func addPartialUpdate(sum *plans.Summary, done *plans.Change) {
+	updatedTopics := sum.TopicsUpdate
+	sum.Add(done.Edits()) // Add also counts the topic as updated.
+	sum.TopicsUpdate = updatedTopics
 }
 
 // completedPart returns a copy of a change that has only the edits that are done. Use it only for counting.
@@ -357,7 +393,7 @@ func (res *Result) countTask(t *step.Task) {
 	}
 }
 
-// countOutsideTopics adds a succeeded task to a summary, if its step is not part of a topic's change.
+// countOutsideTopics adds the step of a succeeded task to a summary, if the step is not part of a topic's change.
 // Result.count adds the changes of topics.
 func countOutsideTopics(sum *plans.Summary, s *plans.Step) {
 	switch s.Kind {

@@ -20,8 +20,8 @@ import (
 	"ballast/state"
 )
 
-// Run carries out a plan. An error means that nothing was written. If the run leaves something undone, the
-// error is nil, and the result has ExitStopped and a Reason.
+// Run carries out a plan. An error means that the run has not changed the cluster. If the run leaves something
+// undone, the error is nil, and the result has ExitStopped and a Reason.
 //
 // A run can be killed at any moment. Running it again leads to the same final state.
 func Run(ctx context.Context, o Options) (Result, error) {
@@ -44,6 +44,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if announcesStart {
 		s.Emit(event.Event{Kind: event.Started, Steps: len(l.job.Plan.Steps), Message: startMessage(l.job.Plan, l.health)})
 	}
+	// Even a plan without steps can need the loop, which also watches and cleans up what earlier runs have left.
 	needsLoop := len(l.tasks) > 0 || hasLeftovers
 	if !needsLoop {
 		return finishRun(l, o, nil), nil
@@ -52,8 +53,11 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	return finishRun(l, o, stopReason), nil
 }
 
-// prepare does everything before the first write to the cluster. It takes the lock, reads the cluster,
-// runs the preflight, and records the start in the journal.
+// prepare does everything before the first write to the cluster. It takes the lock, loads the plan of a resumed run,
+// reads the cluster and the pause, runs the preflight, and records the start in the journal.
+//
+// A resumed run gets its plan and its throttle only in prepare's copy of o. So the caller must take the plan from the
+// returned loop, and not from its own Options.
 func prepare(s *session.Session, o Options) (*loop, error) {
 	if err := s.Lock(); err != nil {
 		return nil, err
@@ -65,7 +69,7 @@ func prepare(s *session.Session, o Options) (*loop, error) {
 	}
 	snap, err := initialSnapshot(s, o)
 	if err != nil {
-		return nil, cmp.Or(s.StopReason(), err)
+		return nil, cmp.Or(s.StopReason(), err) // If the run was interrupted, report that instead of the failed read.
 	}
 	s.SetView(snap)
 	obeyPause(s, o.IgnorePause)
@@ -93,8 +97,7 @@ func initialSnapshot(s *session.Session, o Options) (*state.Snapshot, error) {
 	return s.Cluster.Snapshot(s.ReadCtx)
 }
 
-// resume sets o.Plan to the unfinished plan in the journal. If this run has no -throttle, resume also reuses the
-// plan's last -throttle, but only if that is lower than the configured throttle.
+// resume sets o.Plan to the unfinished plan in the journal. It can also set o.Throttle; see reuseSlowerThrottle.
 func resume(s *session.Session, o *Options) (err error) {
 	begin := s.Recorded.Begin
 	seeWhatIsLeft := diag.Remedy{Purpose: "To see what is left", Command: phrase.PlanCommand}
@@ -129,21 +132,32 @@ func resume(s *session.Session, o *Options) (err error) {
 	if o.Settings != nil {
 		o.Plan.Apply = *o.Settings
 	}
-	if o.Throttle != nil || begin.Throttle == nil {
-		return nil
-	}
-	earlier, configured := *begin.Throttle, o.Plan.Apply.BytesPerSecond // 0 means no limit.
-	// Reuse the earlier throttle only if it was slower. Otherwise a forged journal record could lift the limit.
-	wasSlower := earlier > 0 && (configured == 0 || earlier < configured)
-	switch {
-	case wasSlower:
-		o.Throttle = begin.Throttle
-	case earlier != configured:
-		s.Warn("This run uses the configured throttle, %s. "+
-			"To keep the throttle of the earlier run, add: -throttle %s",
-			throttleFlag(configured), throttleFlag(earlier))
+	if o.Throttle == nil && begin.Throttle != nil { // Only the earlier run had the flag -throttle.
+		reuseSlowerThrottle(s, o, begin.Throttle)
 	}
 	return nil
+}
+
+// reuseSlowerThrottle sets o.Throttle to the -throttle of the earlier run, if that is slower than the configured
+// throttle. A faster value only causes a warning. The value comes from the journal, and somebody who can write to the
+// journal must not be able to lift the limit with it.
+//
+// For example, the configured throttle is 50 MB/s. After -throttle 10MB/s, the resumed run keeps 10 MB/s. After
+// -throttle 200MB/s or -throttle none, it returns to 50 MB/s.
+func reuseSlowerThrottle(s *session.Session, o *Options, earlierFlag *int64) {
+	const unlimited = 0
+	earlier, configured := *earlierFlag, o.Plan.Apply.BytesPerSecond
+	if earlier == configured {
+		return
+	}
+	wasSlower := earlier > 0 && (configured == unlimited || earlier < configured)
+	if wasSlower {
+		o.Throttle = earlierFlag
+		return
+	}
+	s.Warn("This run uses the configured throttle, %s. "+
+		"To keep the throttle of the earlier run, add: -throttle %s",
+		throttleFlag(configured), throttleFlag(earlier))
 }
 
 // throttleFlag formats a rate in bytes per second as a value of the flag -throttle.

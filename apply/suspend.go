@@ -16,13 +16,14 @@ import (
 // runs, and makes it the current plan again afterwards.
 
 // suspendedPlans returns the unfinished plans in the journal that must be kept while the given plan runs,
-// oldest first. A plan without a limited scope replaces all of them.
+// oldest first. A plan without a limited scope replaces all of them. An earlier plan that cannot be decoded or encoded
+// is dropped without an error.
 func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 	if !plan.Scope.Limited || !s.Recorded.Unfinished() {
 		return nil
 	}
 	begin := s.Recorded.Begin
-	latest := journal.Suspended{
+	interrupted := journal.Suspended{
 		Plan:     begin.Plan,
 		Outline:  begin.Outline,
 		Throttle: begin.Throttle,
@@ -30,18 +31,12 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 	}
 	changedTopics := lists.Set(lists.Map(plan.Changes, func(c plans.Change) string { return c.Topic }))
 	var kept []journal.Suspended
-	for _, earlier := range append(slices.Clone(begin.Suspended), latest) {
+	for _, earlier := range append(slices.Clone(begin.Suspended), interrupted) {
 		earlierPlan, err := earlier.Begin().DecodePlan(s.Journal.Name())
 		if err != nil || replaces(plan, earlierPlan) {
 			continue
 		}
-		for _, c := range earlierPlan.Changes {
-			if len(c.Config) == 0 && changedTopics[c.Topic] {
-				// The new plan may change this topic's configs, which would make the earlier plan stale.
-				// The earlier plan changes none of these configs, so stop comparing them.
-				delete(earlierPlan.Assumptions.Overrides, c.Topic)
-			}
-		}
+		allowConfigChanges(earlierPlan, changedTopics)
 		earlier.Plan, err = journal.EncodePlan(earlierPlan)
 		if err == nil {
 			kept = append(kept, earlier)
@@ -50,14 +45,28 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 	return kept
 }
 
-// replaces reports whether the new plan makes an earlier plan unnecessary, because it covers all of that plan's work.
+// allowConfigChanges edits an earlier plan, so that it can still be resumed after the configs of the given topics have
+// changed. It does so only for the topics in which the earlier plan changes no config.
 //
-// The plan of a Git merge has Scope.ByKeys set: it applies only the values that the merged commits changed.
-// Such a plan replaces the plan of any earlier merge, and no other plan. The earlier merge's unfinished work stays in
-// the journal as pending changes.
+// For example, the earlier plan moves the replicas of topic "orders", and the new plan sets that topic's retention.ms.
+// -resume compares the topic's overrides with those in Assumptions.Overrides, and would refuse the earlier plan as
+// stale. Without an entry for the topic, -resume skips that comparison.
+func allowConfigChanges(earlier *plans.Plan, topics map[string]bool) {
+	for _, c := range earlier.Changes {
+		if len(c.Config) == 0 && topics[c.Topic] {
+			delete(earlier.Assumptions.Overrides, c.Topic)
+		}
+	}
+}
+
+// replaces reports whether an earlier plan can be dropped when the new plan starts. In general, that requires the scope
+// of the new plan to cover all of the earlier plan's work.
 func replaces(plan, earlier *plans.Plan) bool {
+	// Scope.ByKeys marks the plan of a Git merge, which applies only the values that the merged commits changed.
 	isMerge, isEarlierMerge := plan.Scope.ByKeys, earlier.Scope.ByKeys
 	if isMerge {
+		// A merge replaces the plan of an earlier merge, and no other plan. The earlier merge loses no work,
+		// because the journal lists the merged changes that are not applied yet separately from the plan.
 		return isEarlierMerge
 	}
 	for address := range earlier.Work() {
@@ -68,19 +77,20 @@ func replaces(plan, earlier *plans.Plan) bool {
 	return true
 }
 
-// hasTargets reports whether the plan was made with -target. Such a run does not wait for moves of earlier
-// runs outside of its plan. Those moves continue, and keep their temporary settings.
+// hasTargets reports whether the plan was made with -target.
 func hasTargets(plan *plans.Plan) bool { return len(plan.Targets) > 0 }
 
-// onlyUnrelatedRemain reports whether all that is left are moves outside of the run's -target, and the
-// temporary settings that these moves need. Such a run counts as done.
+// onlyUnrelatedRemain reports whether all that is left are unrelated moves, and the temporary settings that these moves
+// need. A move is unrelated if an earlier run has started it, and this run has a -target that leaves it out. The run
+// does not wait for unrelated moves, so it counts as done.
 func (l *loop) onlyUnrelatedRemain() bool {
 	unfinished := lists.Filter(l.tasks, isUnfinished)
 	allAreUnrelated := lists.All(unfinished, func(t *step.Task) bool { return t.Unrelated })
 	if len(unfinished) == 0 || !allAreUnrelated {
 		return false
 	}
-	return len(l.settings.Unused(l.wantedSettings())) == 0
+	leftToRestore := l.settings.Unused(l.wantedSettings())
+	return len(leftToRestore) == 0
 }
 
 // recordEnd records that the plan is done. If there are suspended plans, the latest of them becomes the plan that
@@ -89,14 +99,14 @@ func recordEnd(s *session.Session, unmet string) error {
 	if err := s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder, Note: unmet}); err != nil {
 		return err
 	}
-	suspended := s.Recorded.Begin.Suspended
+	suspended := s.Recorded.Begin.Suspended // Recorded.Begin still describes the plan that has just ended.
 	if len(suspended) == 0 {
 		return nil
 	}
 	last := len(suspended) - 1
 	begin := suspended[last].Begin()
 	begin.Suspended = suspended[:last]
-	// If this second record is lost, only -resume is affected: a new plan finds the work that is left.
+	// If the run stops before this record is written, -resume finds no plan. A new plan finds the remaining work.
 	if err := s.Record(journal.Record{Kind: journal.KindBegin, Holder: &s.Holder, Begin: begin}); err != nil {
 		return err
 	}

@@ -32,7 +32,8 @@ type Verified struct {
 }
 
 // verify compares what the plan asks for with the cluster. It lists the differences in Remainder, and counts the
-// matches in Verified. It returns a snapshot, or nil if the cluster cannot be read.
+// matches in Verified. It returns a snapshot, or nil if the cluster cannot be read. A plan without steps has changed
+// nothing, so it is compared with the run's last view, and Verified stays empty.
 func (res *Result) verify(s *session.Session, awaitAgreement func(context.Context, []string)) *state.Snapshot {
 	plan := res.Plan
 	if len(plan.Steps) == 0 {
@@ -48,26 +49,46 @@ func (res *Result) verify(s *session.Session, awaitAgreement func(context.Contex
 // compareUntilSettled compares the cluster with the plan, and retries if it finds a surprise. A surprise is a
 // difference that is neither listed in Plan.Unmet nor temporary, such as a created topic that is missing.
 //
-// The cause may be a broker with old metadata. So the retries continue until the surprises are gone, the brokers keep
-// agreeing on them, or state.LagTimeout has passed.
+// The cause may be a broker with old metadata. So a try with surprises also asks all live brokers whether they show
+// the same. Each try overwrites res.Remainder and res.Verified, so the last try alone decides the result.
 func (res *Result) compareUntilSettled(s *session.Session) *state.Snapshot {
 	const longestWait = 2 * time.Second
 	expected := lists.Set(lists.Map(res.Plan.Unmet, plans.Unmet.String))
 	isSurprise := func(u plans.Unmet) bool { return u.State != plans.Temporary && !expected[u.String()] }
-	progress := settling{began: s.Clock.Now()}
+	began := s.Clock.Now()
 	wait := session.ShortestWait
+	agreementsInARow := 0
+	var lag session.LagReporter
 	for try := 1; ; try++ {
 		isRetry := try > 1
 		live := res.compare(s, isRetry)
-		if !slices.ContainsFunc(res.Remainder, isSurprise) {
+		surprises := lists.Filter(res.Remainder, isSurprise)
+		if len(surprises) == 0 {
 			return live
 		}
-		isFinal := progress.askBrokersAndMark(s, res, isSurprise)
-		if isFinal || s.Sleep(wait) != nil {
+		waited := s.Clock.Now().Sub(began)
+		if brokersDisagree(s, res.Plan, surprises) {
+			agreementsInARow = 0
+			lag.Report(s, "the same result of the plan") // The user reads "brokers do not show the same result ...".
+			markUnverified(res.Remainder, isSurprise)
+		} else {
+			agreementsInARow++
+		}
+		if areSurprisesFinal(agreementsInARow, waited) || s.Sleep(wait) != nil {
 			return live
 		}
 		wait = min(2*wait, longestWait)
 	}
+}
+
+// areSurprisesFinal reports whether the retries can end although surprises remain. Either the brokers have kept
+// agreeing on the surprises, or the time is up.
+//
+// One agreement is not enough. For example, compare reads from a broker that does not show a new topic yet. That broker
+// catches up just before all brokers are asked. The brokers then agree, but the surprise is outdated.
+func areSurprisesFinal(agreementsInARow int, waited time.Duration) bool {
+	isSettled := agreementsInARow >= 2 && waited >= session.MetadataGracePeriod
+	return isSettled || waited >= state.LagTimeout
 }
 
 // compare reads the cluster once, and sets Remainder and Verified. It returns nil if the cluster cannot be read.
@@ -84,37 +105,11 @@ func (res *Result) compare(s *session.Session, isRetry bool) *state.Snapshot {
 		res.Verified = Verified{}
 		return live
 	}
-	res.Remainder = plan.Remainder(withResults(s, plan, live))
+	addResults(s, plan, live)
+	// A min ISR that ballast has lowered temporarily must not count as a difference.
+	res.Remainder = plan.Remainder(temporary.WithoutHolds(live, s.Recorded.SortedSettings()))
 	res.Verified = countVerified(plan, res.Remainder)
 	return live
-}
-
-// settling follows what the brokers say about surprises, from one try to the next.
-type settling struct {
-	began time.Time
-	// agreements counts the tries in a row in which the brokers have agreed.
-	agreements int
-	lag        session.LagReporter
-}
-
-// askBrokersAndMark asks all live brokers about the surprises in res. If the brokers disagree, it calls markUnverified.
-// It reports whether res is final, because the brokers have kept agreeing or because the time is up.
-func (st *settling) askBrokersAndMark(
-	s *session.Session, res *Result, isSurprise func(plans.Unmet) bool,
-) (isFinal bool) {
-	waited := s.Clock.Now().Sub(st.began)
-	if brokersDisagree(s, res.Plan, lists.Filter(res.Remainder, isSurprise)) {
-		st.agreements = 0
-		const notYetShown = "the same result of the plan"
-		st.lag.Report(s, notYetShown)
-		markUnverified(res.Remainder, isSurprise)
-	} else {
-		st.agreements++
-	}
-	// One agreement is not enough. A broker can give old metadata to compare, and catch up just before this check.
-	// The brokers then agree, but res is outdated.
-	isSettled := st.agreements >= 2 && waited >= session.MetadataGracePeriod
-	return isSettled || waited >= state.LagTimeout
 }
 
 // markUnverified changes the state of each unexpected Conflict to Unverified. A conflict would claim that somebody
@@ -128,8 +123,14 @@ func markUnverified(remainder []plans.Unmet, isSurprise func(plans.Unmet) bool) 
 	}
 }
 
-// finalMetadata returns metadata from after the plan's last step, which the caller can modify. For a plan without
-// moves, the first try reuses the last round's metadata, because no cleanup has happened since.
+// finalMetadata returns metadata from after the plan's last step. It reuses the last round's view, except in three
+// cases:
+//   - This is a retry, so the earlier metadata may have been outdated.
+//   - The view still shows topics that were missing from the last metadata.
+//   - The plan has moves, and the run has cleaned up after them since the last round.
+//
+// The caller can set the fields of the snapshot, and of its topics and brokers. The partitions may be shared with the
+// view, so the caller can change them only if the plan has moves.
 func finalMetadata(s *session.Session, plan *plans.Plan, isRetry bool) (*state.Snapshot, error) {
 	isMove := func(step plans.Step) bool { return step.Kind == plans.Reassign || step.Kind == plans.MoveLogDir }
 	viewHasStaleTopics := len(s.View.Unconfirmed) > 0
@@ -141,9 +142,9 @@ func finalMetadata(s *session.Session, plan *plans.Plan, isRetry bool) (*state.S
 	return &live, nil
 }
 
-// withResults reads the results of a plan that metadata does not show: configs, log dirs, ACLs and values such as
-// quotas. It stores them in live, and returns the snapshot to compare with the plan. Unreadable parts stay unknown.
-func withResults(s *session.Session, plan *plans.Plan, live *state.Snapshot) *state.Snapshot {
+// addResults reads the results of a plan that metadata does not show: configs, log dirs, ACLs and values such as
+// quotas. It stores them in live. A failed read is no error here: that part of live just stays unknown.
+func addResults(s *session.Session, plan *plans.Plan, live *state.Snapshot) {
 	addConfigs(s, plan, live)
 	addLogDirs(s, plan, live)
 	if len(plan.Access) > 0 {
@@ -153,14 +154,13 @@ func withResults(s *session.Session, plan *plans.Plan, live *state.Snapshot) *st
 		kinds := lists.Map(plan.Values, func(c plans.ValueChange) *state.ValueKind { return c.Kind() })
 		_ = s.Cluster.AddValues(s.ReadCtx, live, slices.Compact(kinds))
 	}
-	// A min ISR that ballast has lowered temporarily must not count as a difference.
-	return temporary.WithoutHolds(live, s.Recorded.SortedSettings())
 }
 
-// topicsToVerify returns the topics of a plan's steps. For a drain it returns nil, which stands for all topics.
+// topicsToVerify returns the topics whose metadata must be read. For Cluster.Metadata, nil means all topics, and an
+// empty list means none.
 func topicsToVerify(plan *plans.Plan) []string {
 	if len(plan.Drains()) > 0 {
-		return nil
+		return nil // A replica of any topic could still be on a drained broker.
 	}
 	topics := slices.Concat(
 		lists.Map(plan.Changes, func(c plans.Change) string { return c.Topic }),
@@ -169,8 +169,8 @@ func topicsToVerify(plan *plans.Plan) []string {
 	return state.NotNil(lists.SortedUnique(topics)) // A plan without topics must not read all of them.
 }
 
-// addConfigs reads the configs and cordons that a plan changes, and stores them in live. It skips a topic or a broker
-// if any of its changed configs cannot be read.
+// addConfigs reads the configs and cordons that a plan changes, and stores them in live. The Config of such a topic or
+// broker then has only the changed keys. If any of these keys cannot be read, the topic or broker stays as it is.
 func addConfigs(s *session.Session, plan *plans.Plan, live *state.Snapshot) {
 	var keys []temporary.Key
 	for e := range plan.Edits() {

@@ -19,37 +19,58 @@ import (
 
 // brokersDisagree reports whether the brokers that answer differ in what they show of the missing results.
 func brokersDisagree(s *session.Session, plan *plans.Plan, missing []plans.Unmet) bool {
+	ask := questionsAbout(plan, missing)
+	return disagreeOnTopics(s, ask) ||
+		disagreeOnConfigs(s, ask.configs) ||
+		disagreeOnACLs(s, ask.acls) ||
+		disagreeOnValues(s, ask.valueChanges)
+}
+
+// brokerQuestions lists what each broker is asked about.
+type brokerQuestions struct {
+	// allTopics is set if a drain is unfinished. Any topic can have a replica on the draining broker.
+	allTopics bool
+	// topics are the topics whose partitions and replicas are compared, unless allTopics is set.
+	topics  []string
+	configs []temporary.Key
+	acls    []state.ACL
+	// valueChanges are the changes of plain values, such as the quotas of a user.
+	valueChanges []*plans.ValueChange
+}
+
+// questionsAbout returns what to ask the brokers about the missing results. If any result of an address is missing,
+// such as one config of a topic, the questions cover all edits of that address. There are no questions about cordons
+// and log dirs.
+func questionsAbout(plan *plans.Plan, missing []plans.Unmet) brokerQuestions {
+	var ask brokerQuestions
+	ask.allTopics = slices.ContainsFunc(missing, func(u plans.Unmet) bool { return u.Field == plans.FieldDrain })
 	isMissing := lists.Set(lists.Map(missing, func(u plans.Unmet) plans.Address { return u.Address }))
-	var topics []string
-	var configs []temporary.Key
-	var values []*plans.ValueChange
-	var acls []state.ACL
 	for e := range plan.Edits() {
 		switch {
 		case !isMissing[e.Address]:
 			continue
-		case e.Config != nil:
-			topics = append(topics, e.Topic())
-			configs = append(configs, temporary.TopicKey(e.Topic(), e.Item))
-		case e.Change != nil: // This is any other edit of a topic.
-			topics = append(topics, e.Topic())
-		case e.Value != nil:
-			wholeChange := e.Values
-			values = append(values, wholeChange)
+		case e.Config != nil: // The edit changes a config of a topic.
+			ask.topics = append(ask.topics, e.Topic())
+			ask.configs = append(ask.configs, temporary.TopicKey(e.Topic(), e.Item))
+		case e.Change != nil: // The edit changes anything else of a topic.
+			ask.topics = append(ask.topics, e.Topic())
+		case e.Value != nil: // The edit changes one plain value. e.Values is the whole change that it belongs to.
+			ask.valueChanges = append(ask.valueChanges, e.Values)
 		case e.ACL != nil:
-			acls = append(acls, *e.ACL)
+			ask.acls = append(ask.acls, *e.ACL)
 		}
 	}
-	hasDrain := slices.ContainsFunc(missing, func(u plans.Unmet) bool { return u.Field == plans.FieldDrain })
-	if hasDrain {
-		if disagreeOnReplicas(s, nil) { // A drain concerns all topics.
-			return true
-		}
-	} else if len(topics) > 0 && disagreeOnReplicas(s, topics) {
-		return true
+	// The edits of one change follow each other, and each has appended the same pointer. Keep only one of them.
+	ask.valueChanges = slices.Compact(ask.valueChanges)
+	return ask
+}
+
+// disagreeOnTopics compares the partitions and replicas of the topics in question.
+func disagreeOnTopics(s *session.Session, ask brokerQuestions) bool {
+	if ask.allTopics {
+		return disagreeOnReplicas(s, nil)
 	}
-	values = slices.Compact(values) // A change with several edits was appended once for each of them.
-	return disagreeOnConfigs(s, configs) || disagreeOnACLs(s, acls) || disagreeOnValues(s, values)
+	return len(ask.topics) > 0 && disagreeOnReplicas(s, ask.topics)
 }
 
 // disagreeOnReplicas compares the partitions and replicas of the named topics, or of all topics for nil.
@@ -78,6 +99,7 @@ func disagreeOnConfigs(s *session.Session, keys []temporary.Key) bool {
 	return slices.ContainsFunc(keys, func(key temporary.Key) bool { return shown[key].IsDisputed() })
 }
 
+// disagreeOnACLs compares which of the given ACLs each broker lacks. Differences in other ACLs do not count.
 func disagreeOnACLs(s *session.Session, acls []state.ACL) bool {
 	readAbsent := func(id state.BrokerID) ([]state.ACL, bool) {
 		live, err := s.Cluster.ACLsFrom(s.ReadCtx, id)

@@ -20,7 +20,8 @@ type AbsentPrincipal struct {
 	Source              diag.Source `json:"-"`
 }
 
-// AbsentPrincipal returns the absent_principal block with the given name, or nil.
+// AbsentPrincipal returns the absent_principal block with the given name, or nil. It relies on
+// d.AbsentPrincipals being sorted by name.
 func (d *Desired) AbsentPrincipal(name string) *AbsentPrincipal {
 	compareName := func(a AbsentPrincipal, name string) int { return strings.Compare(a.Name, name) }
 	i, found := slices.BinarySearchFunc(d.AbsentPrincipals, name, compareName)
@@ -35,12 +36,12 @@ func (d *Desired) HasPrincipals() bool { return len(d.Principals)+len(d.AbsentPr
 
 // readAbsentPrincipals returns the absent_principal blocks without errors, sorted by name.
 func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
-	first := map[string]instance{}
+	accepted := map[string]instance{} // It has the blocks without errors so far, by name.
 	for _, in := range l.instances("absent_principal") {
 		b := l.openInstance(in)
 		p := AbsentPrincipal{Name: in.name, Source: sourceOf(in.syntax.DefRange)}
 		read(b, "allow_cluster_lockout", &p.AllowClusterLockout, asBool)
-		earlier, isRepeated := first[in.name]
+		earlier, isRepeated := accepted[in.name]
 		switch {
 		case in.nameUnknown: // There is no name to check. The block has already failed with an error about that.
 		case !isName(in.name, principalName) || strings.HasSuffix(in.name, ":*"):
@@ -54,8 +55,8 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 			b.fail("duplicate_block", "Duplicate absent_principal "+phrase.Quote(in.name),
 				in.duplicateAdvice(earlier), in.nameAt)
 		}
-		if !*b.failed {
-			first[in.name] = in
+		if !*b.failed { // Both read and b.fail set this flag when they report an error.
+			accepted[in.name] = in
 			absent = append(absent, p)
 		}
 	}
@@ -83,12 +84,14 @@ func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 				warn(absent, "access", p.Source)
 			}
 			p.ACLs = denials
-			p.RuleACLCount = len(denials) // Every denial comes from a rule (a deny block), and none from an attribute.
+			// RuleACLCount counts the ACLs that come from allow and deny blocks. Every denial comes from a deny block.
+			p.RuleACLCount = len(denials)
 		}
 	}
-	for _, b := range d.Values {
-		if absent := d.AbsentPrincipal(b.Principal()); absent != nil {
-			warn(absent, b.Block, b.Source)
+	for _, values := range d.Values {
+		if absent := d.AbsentPrincipal(values.Principal()); absent != nil {
+			blockType := values.Block // For example, "quota".
+			warn(absent, blockType, values.Source)
 		}
 	}
 	d.Values = slices.DeleteFunc(d.Values, func(b ValueBlock) bool { return d.AbsentPrincipal(b.Principal()) != nil })

@@ -38,12 +38,14 @@ func CanDeclare(acl state.ACL) bool {
 }
 
 // SpellResource returns a resource as it is written in an allow or deny block, such as
-// "topic:orders.*". It also returns the pattern_type to write with it, which is "" if the text is enough.
+// "topic:orders.*". It also returns the pattern_type to write with it. That is byLastCharacter, or "", if the block
+// needs no pattern_type.
 func SpellResource(r state.Resource) (string, PatternType) {
 	if r == state.WholeCluster {
 		return string(state.OnCluster), byLastCharacter
 	}
 	text := string(r.Kind) + ":" + r.Glob()
+	// The text alone is enough if reading it back gives the same resource.
 	if parsed, err := parseResource(text, byLastCharacter); err == nil && parsed == r {
 		return text, byLastCharacter
 	}
@@ -118,7 +120,7 @@ func readRule(b *block, principal string, team *Team) (acls []state.ACL) {
 			for _, host := range r.hosts {
 				acl := state.ACL{Principal: principal, Resource: resource, Operation: operation, Host: host, Deny: denies}
 				if b.loader.budget.Spend(costOf(acl, team)) != nil {
-					return nil
+					return nil // The budget keeps its error, and the loader reports it later; see reportBudget.
 				}
 				acls = append(acls, acl)
 			}
@@ -159,6 +161,7 @@ func checkUnusualNames(b *block, team *Team, principal string, hosts []string) {
 // whole request fail, including the ACLs of other teams in that request.
 func isTooLong(text string) bool { return len(text) > math.MaxInt16 }
 
+// readRuleAttributes reads the attributes of an allow or deny block, and reports invalid values.
 func readRuleAttributes(b *block) aclRule {
 	// b.lines still has the attributes of the principal's earlier blocks. Start a new map, so that isSet sees only the
 	// attributes of this block.
@@ -173,8 +176,9 @@ func readRuleAttributes(b *block) aclRule {
 		return asOneOf(state.Operations...)(cty.StringVal(text))
 	}))
 	read(b, "hosts", &r.hosts, asEach(func(host string) (string, error) { return host, nil }))
+	// These two attributes are required. checkNames has reported a missing one, but accepts "resources = null".
+	// Such an attribute has an expression, but does not count as set.
 	for _, name := range []string{"resources", "operations"} {
-		// An attribute that is written as null has an expression, but does not count as set.
 		if e := b.expression(name); e != nil && !b.isSet(name) {
 			b.fail("invalid_value", "Invalid value for "+name, "It is null. Use a list, or remove the block.", e.Range())
 		}

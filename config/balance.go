@@ -18,7 +18,7 @@ import (
 type ClusterBalance struct {
 	// By has the measures to balance, sorted. Nil means every measure for which figures are known.
 	By []Measure
-	// Tolerance is how far a broker's load can be from its share, as a fraction: 0.1 is 10 %.
+	// Tolerance is how far a broker's load can be from its fair share of the total, as a fraction: 0.1 is 10 %.
 	Tolerance float64
 	// MaxCopy is how many bytes one plan can copy for the sake of balance. Nil means no limit. With 0, only
 	// leaders change.
@@ -48,6 +48,7 @@ func (b *ClusterBalance) Uses(m Measure) bool {
 // readBalance reads the balance block. It returns nil if there is none, or if it has errors.
 func (l *loader) readBalance() *ClusterBalance {
 	b := l.openSingle("balance") // b is an empty block if none is declared.
+	// Each call of read keeps the default if its attribute is missing, and sets b.failed if the attribute is invalid.
 	out := &ClusterBalance{Tolerance: DefaultTolerance, Source: sourceOf(b.at)}
 	read(b, "by", &out.By, asMeasures)
 	read(b, "tolerance", &out.Tolerance, asTolerance)
@@ -95,7 +96,8 @@ func asTolerance(v cty.Value) (float64, error) {
 	return percent / 100, nil
 }
 
-// asBalance accepts the balance attribute of a topic's replicas or leaders.
+// asBalance accepts the balance attribute of a topic's replicas or leaders. That attribute concerns only the one
+// topic. Somebody who writes "cluster" there wants the top-level balance block, so the error points to that block.
 func asBalance(v cty.Value) (Balance, error) {
 	if word, _ := asText(v); word == "cluster" {
 		return "", errors.New(`use "keep" or "topic". ` + habits.UseBalanceBlock)

@@ -24,7 +24,10 @@ func (l *loader) readJournal() Journal {
 	read(b, "topic", &topic, asJournalTopic)
 	if j.Backend == KafkaJournal {
 		j.Topic = topic
-	} else if b.isSet("topic") && !*b.failed {
+		return j
+	}
+	// After an error, the backend may be local only because "kafka" is misspelt. The topic would then not be unused.
+	if b.isSet("topic") && !*b.failed {
 		a := b.attribute("topic")
 		b.fail("unused_attribute", "Unused attribute topic",
 			"A local journal is a file. Remove the line, or set backend = \"kafka\".", a.SrcRange)
@@ -51,13 +54,15 @@ func (l *loader) readApply() Apply {
 	return a
 }
 
+// readBrokers returns the declared brokers, sorted by id. A block with an invalid id declares no broker, but is still
+// read, so that the user sees its other errors too.
 func (l *loader) readBrokers() []Broker {
 	var out []Broker
 	first := map[string]instance{}
 	for _, in := range l.instances("broker") {
 		b := l.openInstance(in)
 		id, isValid := parseID(in.name)
-		if !isValid && !in.nameUnknown {
+		if !isValid && !in.nameUnknown { // An unknown name already has an error, in "name" or "for_each".
 			b.fail("invalid_broker_id", "Invalid broker id "+phrase.Quote(in.name),
 				"Use the broker's number, for instance: broker \"3\" { … }", in.nameAt)
 		}
@@ -67,27 +72,38 @@ func (l *loader) readBrokers() []Broker {
 			continue
 		}
 		first[in.name] = in
-		broker := Broker{ID: state.BrokerID(id), Weight: 1, Source: sourceOf(b.at)}
-		leaders := true
-		read(b, "drain", &broker.Drain, asBool)
-		read(b, "leaders", &leaders, asBool)
-		read(b, "dead", &broker.Dead, asBool)
-		broker.NoLeaders = !leaders
-		// Writing out a default value has an effect that a missing attribute does not have:
-		//   - leaders = true gives the broker its share of leaders back.
-		//   - drain = false removes the broker's cordon, unless the broker is dead.
-		broker.Leads = b.isSet("leaders") && leaders
-		broker.Undrain = b.isSet("drain") && !broker.Drain && !broker.Dead
-		read(b, "rack", &broker.Rack, asText)
-		read(b, "weight", &broker.Weight, asInteger(1, 10_000))
-		read(b, "disk", &broker.Disk, positive(asBytes))
-		broker.LogDirs = readLogDirs(b)
+		broker := readBrokerBlock(b, state.BrokerID(id))
 		if isValid {
 			out = append(out, broker)
 		}
 	}
 	slices.SortFunc(out, func(a, b Broker) int { return int(a.ID) - int(b.ID) })
 	return out
+}
+
+// readBrokerBlock reads the attributes of one broker block.
+//
+// The attributes leaders and drain have three states: true, false and missing. So each is stored in two fields, which
+// are both false if the attribute is missing:
+//
+//	leaders = false  NoLeaders  the broker should lead no partition
+//	leaders = true   Leads      the broker gets its share of leaders back
+//	drain = true     Drain      all replicas move away from the broker
+//	drain = false    Undrain    the broker's cordon is removed, unless the broker is dead
+func readBrokerBlock(b *block, id state.BrokerID) Broker {
+	broker := Broker{ID: id, Weight: 1, Source: sourceOf(b.at)}
+	leaders := true
+	read(b, "drain", &broker.Drain, asBool)
+	read(b, "leaders", &leaders, asBool)
+	read(b, "dead", &broker.Dead, asBool)
+	broker.NoLeaders = !leaders
+	broker.Leads = b.isSet("leaders") && leaders
+	broker.Undrain = b.isSet("drain") && !broker.Drain && !broker.Dead
+	read(b, "rack", &broker.Rack, asText)
+	read(b, "weight", &broker.Weight, asInteger(1, 10_000))
+	read(b, "disk", &broker.Disk, positive(asBytes))
+	broker.LogDirs = readLogDirs(b)
+	return broker
 }
 
 func (l *loader) readClasses() []BrokerClass {
@@ -148,7 +164,7 @@ func asSeconds(v cty.Value) (Seconds, error) {
 	return Seconds(d.Seconds()), err
 }
 
-// positive wraps a converter so that it also rejects zero.
+// positive wraps a converter that rejects negative values, so that it also rejects zero.
 func positive[T int64 | Seconds](convert func(cty.Value) (T, error)) func(cty.Value) (T, error) {
 	return func(v cty.Value) (T, error) {
 		n, err := convert(v)
@@ -206,13 +222,14 @@ func asWriteDelay(v cty.Value) (Seconds, error) {
 	return delay, nil
 }
 
-// asElections accepts an object with the attributes "count" and "every".
+// asElections accepts an object such as { count = 50, every = "10s" }. A missing attribute keeps its default.
 func asElections(v cty.Value) (Elections, error) {
 	out := DefaultApply().Elections
 	fields, err := asFields(v, "count", "every")
 	if err != nil {
 		return out, err
 	}
+	// asFields returns each value as text, but a converter takes a cty.Value.
 	if count := fields["count"]; count != "" {
 		out.Count, err = asInteger(1, 100_000)(cty.StringVal(count))
 		if err != nil {

@@ -18,8 +18,10 @@ type Cache struct {
 	work int64
 }
 
-// Work returns how much parsing and evaluating all loads with this cache have done. The unit is the whole budget
-// of a top folder, which takes a few seconds to spend. Unlike elapsed time, the result is the same on every machine.
+// Work returns how much parsing and evaluating all loads with this cache have done. A caller that loads many commits
+// uses it to decide when to stop. Unlike elapsed time, the result is the same on every machine.
+//
+// A result of 1 stands for budget.Total, the most work that one top folder may cause. That work takes a few seconds.
 func (c *Cache) Work() float64 { return float64(c.work) / budget.Total }
 
 // teamFolder is the result of evaluating a team's folder. Loads share it, so they must not change it.
@@ -34,7 +36,7 @@ type teamFolder struct {
 }
 
 // cachedFolder is like evaluateFolder, but reuses the last result if neither the team's folder nor the top folder
-// has changed.
+// has changed. The argument hidden has the variables and locals that the team cannot use.
 func (l *loader) cachedFolder(d *Desired, team *Team, hidden map[string]bool) *teamFolder {
 	cache, treeID := l.options.Cache, l.options.FolderIDs[team.Name]
 	readsOnlySomeTopics := l.options.Only.Topic != nil
@@ -42,6 +44,8 @@ func (l *loader) cachedFolder(d *Desired, team *Team, hidden map[string]bool) *t
 		return l.evaluateFolder(d, team, hidden)
 	}
 	topFolderHash := l.inputHash.Sum(nil)
+	// The arguments d, team and hidden come from the top folder's files, so topFolderHash stands for them. The values
+	// of Options.Vars are not inputs, because in the load of a commit they affect only the cluster block.
 	// HasGeneralError is an input, because an earlier error suppresses follow-up errors in the team's folder.
 	inputs := fmt.Sprintf("%s %x %q %q %t", treeID, topFolderHash, l.clusterName(), l.ownPrincipal, l.HasGeneralError)
 	if cache.folders == nil {
@@ -77,5 +81,5 @@ func (l *loader) noteWork(files []*hclfile.File, initialBudget int) {
 	}
 }
 
-// parsingCost is the work of parsing one byte.
+// parsingCost is the work of parsing one byte, in the units of package budget.
 const parsingCost = 10

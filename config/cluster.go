@@ -23,10 +23,10 @@ import (
 // which of its attributes can use credentials.
 
 // readCluster reads the block of the chosen cluster. With Options.Offline, values that come from secrets stay
-// unknown. That is not an error, because ballast does not connect then.
+// unknown. That is not an error, because ballast does not connect then. readCluster also sets l.ownPrincipal.
 func (l *loader) readCluster() Cluster {
-	// The budget limits the cost of evaluating expressions. This block gets its own budget, so that the length
-	// of a password cannot make other blocks fail.
+	// All blocks normally share one budget for evaluating expressions, and larger values use up more of it. This block
+	// gets a fresh budget, so that a long password cannot use up what other blocks need.
 	restoreBudget := l.budget.SetAside()
 	defer restoreBudget()
 	l.readSensitiveVariables()
@@ -63,11 +63,13 @@ func (l *loader) readCluster() Cluster {
 		l.add(diag.WarningAt("secret_in_clear", "Credentials are sent without encryption",
 			fmt.Sprintf("SASL mechanism %s sends them in plain text. Add a tls block.", c.SASL.Mechanism), sasl.at))
 	}
-	clusterBlocks, distinctLabels := len(l.blocks["cluster"]), len(l.clusters)
-	hasDuplicateLabel := clusterBlocks > distinctLabels
-	c.Broken = *b.failed || hasDuplicateLabel
+	c.Broken = *b.failed || l.hasDuplicateCluster() // An error in the tls or sasl block also sets b.failed.
 	return c
 }
+
+// hasDuplicateCluster reports whether two cluster blocks have the same name. chooseCluster has already reported that
+// error, and has put each name into l.clusters only once.
+func (l *loader) hasDuplicateCluster() bool { return len(l.blocks["cluster"]) > len(l.clusters) }
 
 // principalOf returns the principal that a sasl block logs in as, or "" if that is not known without secrets.
 func (l *loader) principalOf(sasl *block) string {
@@ -88,7 +90,11 @@ func (l *loader) principalOf(sasl *block) string {
 	return ""
 }
 
+// readTLS reads the tls block. It returns nil if the cluster has none.
 func (l *loader) readTLS(b *block) *TLS {
+	if !b.exists() {
+		return nil
+	}
 	b.useOwnLines()
 	t := &TLS{Source: sourceOf(b.at), Lines: b.lines}
 	read(b, "ca_file", &t.CAFile, l.asPath)
@@ -99,6 +105,13 @@ func (l *loader) readTLS(b *block) *TLS {
 	readSecret(b, "key_pem", &t.KeyPEM)
 	readSecret(b, "key_password", &t.KeyPassword)
 	read(b, "server_name", &t.ServerName, asNonEmptyText)
+	checkTLSAttributes(b)
+	return t
+}
+
+// checkTLSAttributes reports a certificate or key that is given both as a file and as text. It also reports an
+// incomplete client certificate.
+func checkTLSAttributes(b *block) {
 	has := map[string]bool{}
 	for _, part := range []string{"ca", "cert", "key"} {
 		file := part + "_file"
@@ -115,10 +128,6 @@ func (l *loader) readTLS(b *block) *TLS {
 		b.fail("incomplete_certificate", "Incomplete client certificate",
 			"Set both cert_file and key_file, or neither. For text instead of files, use cert_pem and key_pem.", b.at)
 	}
-	if !b.exists() {
-		return nil
-	}
-	return t
 }
 
 // asCertificates accepts PEM text that is not secret.
@@ -131,7 +140,7 @@ func asCertificates(v cty.Value) (string, error) {
 }
 
 // saslAttributes lists the attributes that each SASL mechanism uses. Those of GSSAPI and AWS_MSK_IAM are
-// optional.
+// optional. OAUTHBEARER can use token_file instead of token.
 var saslAttributes = map[string][]string{
 	SASLPlain:       {"username", "password"},
 	SASLScram256:    {"username", "password"},
@@ -141,7 +150,11 @@ var saslAttributes = map[string][]string{
 	SASLMSKIAM:      {"region"},
 }
 
+// readSASL reads the sasl block. It returns nil if the cluster has none.
 func (l *loader) readSASL(b *block) *SASL {
+	if !b.exists() {
+		return nil
+	}
 	b.useOwnLines()
 	s := &SASL{Source: sourceOf(b.at), Lines: b.lines}
 	asMechanism := asOneOf(SASLPlain, SASLScram256, SASLScram512, SASLOAuthBearer, SASLKerberos, SASLMSKIAM)
@@ -155,9 +168,6 @@ func (l *loader) readSASL(b *block) *SASL {
 	read(b, "ticket_cache_file", &s.TicketCacheFile, l.asPath)
 	read(b, "service_name", &s.ServiceName, asNonEmptyText)
 	read(b, "region", &s.Region, asNonEmptyText)
-	if !b.exists() {
-		return nil
-	}
 	if s.Mechanism != "" {
 		checkSASLAttributes(b, s.Mechanism)
 	}
@@ -194,7 +204,7 @@ func checkSASLAttributes(b *block, mechanism string) {
 func readSecret(b *block, name string, to *Secret) {
 	if b.loader.options.Offline {
 		if a := b.attribute(name); a != nil {
-			b.lines[name] = sourceOf(a.SrcRange)
+			b.lines[b.prefix+name] = sourceOf(a.SrcRange) // This entry makes b.isSet(name) true.
 		}
 		return
 	}

@@ -31,49 +31,67 @@ func (d *Desired) IsOtherCluster(name string) bool {
 	return name != d.Cluster.Name && slices.Contains(d.Clusters, name)
 }
 
-// chooseCluster finds the cluster block that the options ask for, and reports whether loading can
-// continue. If not, it adds an error, except in two cases: the files are an earlier version that
-// lacks the cluster (see Options.EarlierThan), or a file could not be parsed, which is already
-// reported.
+// chooseCluster decides which cluster the files are evaluated for, and reports whether loading can continue. It sets
+// l.clusters and l.identities. If it chooses a block, it also sets l.cluster and the HCL variable cluster.name.
 func (l *loader) chooseCluster() bool {
 	blocks := l.uniqueBlocks("cluster")
 	l.clusters = lists.Map(blocks, func(b *hcl.Block) string { return b.Labels[0] })
 	l.identities = l.readIdentities(blocks)
-	name := l.options.Cluster
-	if current := l.options.EarlierThan; current != nil {
-		// These files are an earlier version of the configuration, in which the cluster can have another label.
-		earlier, exists := current.Identities.Match(current.Identity(), l.identities)
-		if !exists {
-			return false
-		}
-		name = earlier.Label
+	wanted, ok := l.wantedClusterLabel()
+	if !ok {
+		return false // This is no error: an old commit can be from before the cluster was declared.
 	}
-	if name == "" && len(blocks) == 0 {
+	if wanted == "" && len(blocks) == 0 {
 		return true // There is no cluster to choose.
 	}
-	switch {
-	case name == "" && len(blocks) == 1:
-		l.cluster = blocks[0]
-	case slices.Contains(l.clusters, ""):
-		unnamed := blocks[slices.Index(l.clusters, "")]
-		l.add(diag.ErrorAt("invalid_name", "Empty name of a cluster",
-			"With several clusters, each needs a name for -cluster.", unnamed.DefRange))
-		return false
-	case slices.Contains(l.clusters, name):
-		l.cluster = blocks[slices.Index(l.clusters, name)]
-	case l.isIncomplete: // The block could be in a file that could not be parsed.
-		return false
-	case name == "":
-		flags := lists.Map(l.clusters, func(name string) string { return "-cluster " + phrase.ShellWord(name) })
-		l.add(diag.ErrorAt("cluster_not_chosen", "The configuration has several clusters",
-			"Choose one with "+english.WordSeries(flags, "or")+".", hcl.Range{}))
-		return false
-	default:
-		l.reportUnknownCluster(name, hcl.Range{})
+	l.cluster = l.selectClusterBlock(blocks, wanted)
+	if l.cluster == nil {
 		return false
 	}
 	l.ctx.Variables["cluster"] = cty.ObjectVal(map[string]cty.Value{"name": cty.StringVal(l.clusterName())})
 	return true
+}
+
+// wantedClusterLabel returns the label that the options ask for, or "" if they ask for none.
+//
+// If Options.LaterVersion is set, the files are an old commit, and the wanted cluster is that of the later version. Its
+// block can have been renamed since, so the result is its old label. ok is false if the old commit lacks the cluster.
+func (l *loader) wantedClusterLabel() (label string, ok bool) {
+	later := l.options.LaterVersion
+	if later == nil {
+		return l.options.Cluster, true
+	}
+	earlier, ok := later.Identities.Match(later.Identity(), l.identities)
+	return earlier.Label, ok
+}
+
+// selectClusterBlock returns the block with the wanted label. If no label is wanted, it returns the only block.
+// Otherwise it returns nil, and the loader has an error that says why. The labels of the blocks must be in l.clusters.
+func (l *loader) selectClusterBlock(blocks []*hcl.Block, wanted string) *hcl.Block {
+	wantsLabel := wanted != ""
+	if !wantsLabel && len(blocks) == 1 {
+		return blocks[0] // This block needs no name, so even cluster "" { … } is accepted.
+	}
+	// From here on, the choice is by label. The flag -cluster cannot choose a block whose label is empty.
+	if unnamed := slices.Index(l.clusters, ""); unnamed >= 0 {
+		l.add(diag.ErrorAt("invalid_name", "Empty name of a cluster",
+			"With several clusters, each needs a name for -cluster.", blocks[unnamed].DefRange))
+		return nil
+	}
+	if i := slices.Index(l.clusters, wanted); i >= 0 {
+		return blocks[i]
+	}
+	if l.isIncomplete {
+		return nil // The block could be in a file that could not be parsed. That file's error is already reported.
+	}
+	if wantsLabel {
+		l.reportUnknownCluster(wanted, hcl.Range{})
+		return nil
+	}
+	flags := lists.Map(l.clusters, func(name string) string { return "-cluster " + phrase.ShellWord(name) })
+	l.add(diag.ErrorAt("cluster_not_chosen", "The configuration has several clusters",
+		"Choose one with "+english.WordSeries(flags, "or")+".", hcl.Range{}))
+	return nil
 }
 
 // clusterName returns the label of the chosen cluster, or "" if there is no cluster block.
@@ -122,13 +140,32 @@ func hasClustersPerElement(syntax *hcl.Block) bool {
 	return hasForEach && attributes["clusters"] != nil && usesVariable(attributes["clusters"].Expr, "each")
 }
 
-// existsInCluster reports whether the clusters attribute of a block includes the chosen cluster.
+// existsInCluster checks the clusters attribute of a block, and reports whether the block applies to the chosen
+// cluster. A block whose attribute has an error applies to no cluster.
 //
-// It also adds the attribute's errors and warnings to the loader. The errors name no topic or principal, so they stop
-// all changes of the folder; see diag.IsGeneralError.
+// The errors and warnings go to the loader. The errors name no topic or principal, so a plan cannot leave out just
+// this block; see diag.IsGeneralError.
 func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 	b := l.openUnchecked(syntax, ctx)
-	var names []string
+	names, ok := l.readClustersAttribute(b, syntax)
+	if !ok {
+		return false
+	}
+	if names == nil {
+		return true // Without a list, the block is in all clusters.
+	}
+	// The elements of a for_each share their "on" blocks. An "on" block that one element does not use can be meant for
+	// another element. So warn only if all elements have the same clusters.
+	if !hasClustersPerElement(syntax) {
+		b.warnOfUnusedOverrides(names)
+	}
+	return slices.Contains(names, l.clusterName())
+}
+
+// readClustersAttribute returns the names in the clusters attribute of b, which was opened from syntax. The list is nil
+// if the attribute is absent or null. ok is false if the attribute is invalid, names an unknown cluster, or is missing
+// although it is required.
+func (l *loader) readClustersAttribute(b *block, syntax *hcl.Block) (names []string, ok bool) {
 	read(b, "clusters", &names, asClusterNames)
 	if !b.isSet("clusters") && len(l.clusters) > 1 && schema.NeedsClusters(syntax.Type) {
 		detail := fmt.Sprintf("With several clusters, each %s block must say which ones it is for. "+
@@ -138,16 +175,10 @@ func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 	for _, name := range names {
 		if !slices.Contains(l.clusters, name) {
 			l.reportUnknownCluster(name, b.expression("clusters").Range())
-			return false
+			return nil, false
 		}
 	}
-	// Do not warn if the elements of for_each can be in different clusters. This element may be only in prod, while
-	// another element needs the block on "dev" { … }.
-	if names != nil && !hasClustersPerElement(syntax) {
-		b.warnOfUnusedOverrides(names)
-	}
-	includesChosen := names == nil || slices.Contains(names, l.clusterName()) // Without a list, it is in all clusters.
-	return !*b.failed && includesChosen
+	return names, !*b.failed
 }
 
 // warnOfUnusedOverrides warns of each "on" block that names a cluster in which b does not exist. An example is
@@ -178,7 +209,7 @@ func asClusterNames(v cty.Value) ([]string, error) {
 	return names, err
 }
 
-// override returns the inner block on "NAME" { … } for the chosen cluster, or nil if there is none. It checks the
+// override returns the inner "on" block whose label is the chosen cluster, or nil if there is none. It checks the
 // labels of all "on" blocks, because one with a misspelled label would silently apply to no cluster.
 func (b *block) override() *block {
 	var chosen *block

@@ -283,7 +283,7 @@ func TestOnlyTheChosenClustersSecretsAreNeeded(t *testing.T) {
 
 func TestAnEarlierVersionWithoutTheClusterHasItsOwnLabelsAndTheDefaultSettings(t *testing.T) {
 	later := declaredFor(t, write(t, "main.hcl", devAndProd), "dev")
-	l := Load(write(t, "main.hcl", "cluster \"prod\" {}\napply { max_moves_per_broker = 1 }"), Options{EarlierThan: later})
+	l := Load(write(t, "main.hcl", "cluster \"prod\" {}\napply { max_moves_per_broker = 1 }"), Options{LaterVersion: later})
 	if diff := cmp.Diff(DefaultApply(), l.Desired.Apply); diff != "" || !slices.Equal(l.Clusters, []string{"prod"}) {
 		t.Errorf("it has the clusters %q, and these other settings:\n%s", l.Clusters, diff)
 	}

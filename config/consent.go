@@ -16,8 +16,8 @@ import (
 	"ballast/state"
 )
 
-// Consent is the attribute allow_data_loss of a topic or of the broker defaults. It says which changes can
-// delete records. The zero value allows none.
+// Consent is the attribute allow_data_loss of a topic or of the broker defaults. It says which changes are
+// allowed to delete records. The zero value allows none.
 type Consent struct {
 	// Any is set by allow_data_loss = true, which allows every loss.
 	Any bool
@@ -83,7 +83,8 @@ func (c Consent) MarshalJSON() ([]byte, error) {
 	return json.Marshal(c.Values)
 }
 
-// topicConfigName returns the name under which topics inherit a broker default. It returns other names unchanged.
+// topicConfigName translates the name of a broker default, such as log.retention.ms, to that of the topic config, such
+// as retention.ms. Package topicconfig knows units and valid values by the latter. Other names are returned unchanged.
 func topicConfigName(name string) string {
 	if key := state.BrokerDefaults.Key(name); key != nil {
 		return key.Topic
@@ -91,8 +92,9 @@ func topicConfigName(name string) string {
 	return name
 }
 
-// asConsent returns a converter for allow_data_loss. The function nameOf returns the name that a topic config
-// has in the block, or "" if the block cannot set it.
+// asConsent returns a converter for allow_data_loss in one kind of block. The keys of the map must be spelled as that
+// block spells its configs: retention.ms in a topic block, but log.retention.ms in the broker defaults. nameOf returns
+// that spelling, or "" if the block cannot set the config.
 func asConsent(nameOf func(state.TopicConfig) string) func(cty.Value) (Consent, error) {
 	names := lists.Map(state.TopicConfigs, nameOf)
 	names = lists.Filter(names, func(name string) bool { return name != "" })

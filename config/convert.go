@@ -18,17 +18,18 @@ import (
 )
 
 // This file has the converters for the values of attributes. Each is named asX, and turns a cty value into a Go value.
-// Its error tells the user what to write instead. Callers pass a converter to [read].
+// Its error tells the user what to write instead. Callers pass a converter to [read], which handles the value null
+// itself. The file also has a few helpers for converters.
 
-// convertValue converts a value to the cty type t, and then to the Go type T. The argument use describes a valid
-// value for the error: "a string" gives the error "use a string".
-func convertValue[T any](v cty.Value, t cty.Type, use string) (out T, err error) {
+// convertValue converts a value to the cty type t, and then to the Go type T. expected describes a valid value for the
+// error: "a string" gives the error "use a string".
+func convertValue[T any](v cty.Value, t cty.Type, expected string) (out T, err error) {
 	v, err = convert.Convert(v, t)
 	if err == nil {
 		err = gocty.FromCtyValue(v, &out)
 	}
 	if err != nil {
-		return out, errors.New("use " + use)
+		return out, errors.New("use " + expected)
 	}
 	return out, nil
 }
@@ -51,10 +52,10 @@ func asNonEmptyText(v cty.Value) (string, error) {
 // asInteger returns a converter for whole numbers from low to high.
 func asInteger(low, high int) func(cty.Value) (int, error) {
 	return func(v cty.Value) (int, error) {
-		use := fmt.Sprintf("a whole number from %d to %d", low, high)
-		n, err := convertValue[int](v, cty.Number, use)
+		expected := fmt.Sprintf("a whole number from %d to %d", low, high)
+		n, err := convertValue[int](v, cty.Number, expected)
 		if err == nil && (n < low || n > high) {
-			err = errors.New("use " + use)
+			err = errors.New("use " + expected)
 		}
 		return n, err
 	}
@@ -63,10 +64,10 @@ func asInteger(low, high int) func(cty.Value) (int, error) {
 // asDecimal returns a converter for numbers from low to high.
 func asDecimal(low, high float64) func(cty.Value) (float64, error) {
 	return func(v cty.Value) (float64, error) {
-		use := fmt.Sprintf("a number from %v to %v", low, high)
-		f, err := convertValue[float64](v, cty.Number, use)
+		expected := fmt.Sprintf("a number from %v to %v", low, high)
+		f, err := convertValue[float64](v, cty.Number, expected)
 		if err == nil && (f < low || f > high) {
-			err = errors.New("use " + use)
+			err = errors.New("use " + expected)
 		}
 		return f, err
 	}
@@ -96,19 +97,19 @@ func asBytes(v cty.Value) (int64, error) {
 	if v.Type() == cty.String {
 		return units.ParseBytes(v.AsString())
 	}
-	const use = `a size such as "500GB"`
-	n, err := convertValue[int64](v, cty.Number, use)
+	const expected = `a size such as "500GB"`
+	n, err := convertValue[int64](v, cty.Number, expected)
 	if err == nil && n < 0 {
-		err = errors.New("use " + use)
+		err = errors.New("use " + expected)
 	}
 	return n, err
 }
 
 // asList returns a converter for lists without duplicates, whose elements have the type t. A list can be
 // empty.
-func asList[T comparable](t cty.Type, use string) func(cty.Value) ([]T, error) {
+func asList[T comparable](t cty.Type, expected string) func(cty.Value) ([]T, error) {
 	return func(v cty.Value) ([]T, error) {
-		list, err := convertValue[[]T](v, cty.List(t), use)
+		list, err := convertValue[[]T](v, cty.List(t), expected)
 		if err != nil {
 			return nil, err
 		}
@@ -182,6 +183,7 @@ func joinFirstErrors(errs []error) error {
 // values that are not null, as text.
 func asFields(v cty.Value, names ...string) (map[string]string, error) {
 	fields := english.WordSeries(names, "and")
+	// The values are pointers, because a Go string cannot hold null.
 	given, err := convertValue[map[string]*string](v, cty.Map(cty.String), "an object with "+fields)
 	if err != nil {
 		return nil, err
@@ -198,8 +200,8 @@ func asFields(v cty.Value, names ...string) (map[string]string, error) {
 	return texts, nil
 }
 
-// asEach returns a converter for a list of one or more strings. It converts each string with the
-// given function.
+// asEach returns a converter for a list of one or more different strings. It converts each string with the given
+// function. It is meant for the lists of an ACL rule, where an empty list leaves the whole block without effect.
 func asEach[T any](parse func(string) (T, error)) func(cty.Value) ([]T, error) {
 	return func(v cty.Value) (out []T, err error) {
 		texts, err := asStrings(v)

@@ -34,14 +34,15 @@ const namedDefaults = "named defaults"
 
 // readDefaults reads all defaults blocks.
 func (l *loader) readDefaults(d *Desired) {
-	b := l.openSingle("defaults")
+	b := l.openSingle("defaults") // If there is no block without a name, b is an empty block.
 	for _, name := range []string{"topics", "undeclared"} {
 		if e := b.expression(name); e != nil {
 			b.fail("invalid_block", "A defaults block with "+name+" needs a name",
 				`Add one, for instance: defaults "dlq" { … }`, e.Range())
 		}
 	}
-	l.defaults = readLayers(b)
+	// The loader keeps the layer even if it has errors, to find out which topics inherit an invalid setting.
+	l.defaults = readMergedLayer(b)
 	if !l.options.IgnoreContradictions {
 		for _, problem := range checkTopic(&l.defaults.Settings, d) {
 			l.add(problem)
@@ -56,6 +57,7 @@ func (l *loader) readDefaults(d *Desired) {
 	slices.SortFunc(d.Patterns, func(a, b Pattern) int { return strings.Compare(a.Name, b.Name) })
 }
 
+// readPattern reads a defaults block that has a name.
 func (l *loader) readPattern(syntax *hcl.Block) Pattern {
 	b := l.open(syntax, l.ctx)
 	p := Pattern{Name: syntax.Labels[0], Topics: readTopicGlobs(b)}
@@ -63,9 +65,11 @@ func (l *loader) readPattern(syntax *hcl.Block) Pattern {
 	if p.Topics == nil {
 		p.Topics = []string{"*"} // The block has an error, and could be meant for any topic.
 	}
-	// Topics inherit the source lines in b.lines. Drop the lines of the two attributes that were read above.
+	// Reading an attribute records its source line in b.lines. readMergedLayer uses that map as the Lines of the
+	// settings, which each matching topic inherits. The attributes "topics" and "undeclared" are not settings of a
+	// topic, so remove their entries first.
 	clear(b.lines)
-	p.layer = *readLayers(b)
+	p.layer = *readMergedLayer(b)
 	statedPaths := slices.Collect(maps.Keys(p.stated))
 	if p.Undeclared && !slices.ContainsFunc(statedPaths, appliesToUndeclared) {
 		l.add(diag.WarningAt("unused_attribute", "undeclared = true has no effect here",
@@ -186,24 +190,11 @@ func (p *Pattern) matchesUndeclared(topic string) bool {
 // The diagnostics are errors about this topic, such as defaults that disagree.
 func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	matches := slices.DeleteFunc(d.patternsOf(topic), func(p *Pattern) bool { return !p.matchesUndeclared(topic) })
-	placesAll := d.Unmanaged.Replicas == UnmanagedPlace
-	hasRules := len(matches) > 0 || placesAll
+	hasRules := len(matches) > 0 || d.Unmanaged.Replicas == UnmanagedPlace
 	if !hasRules || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
 		return nil, nil
 	}
-	// Start with base rules, which the named defaults then override. With SpreadKeep, no replica moves only because
-	// of its rack.
-	below := Topic{Replicas: Replicas{RackSpread: SpreadKeep}}
-	if placesAll {
-		below = Topic{Replicas: d.Defaults.Replicas, Leaders: d.Defaults.Leaders, Lines: d.Defaults.Lines}
-	}
-	t := matches.overlayOn(below)
-	t.Name = topic
-	t.Source = d.Unmanaged.Source
-	t.Partitions = 0
-	t.Replicas.Pin = nil
-	t.IgnoreConfig = []string{"*"}
-	maps.DeleteFunc(t.Config, func(key, _ string) bool { return key != state.MinISRConfig })
+	t := d.mergeUndeclaredRules(topic, matches)
 	if topic == d.Journal.Topic {
 		adaptToJournal(&t)
 		if !d.hasEnoughReplicasForJournal(&t) {
@@ -216,17 +207,43 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	if matches.passesErrorTo(&t) || d.isBrokenClass(t.Replicas.Class) {
 		return nil, nil // Load has already reported the error.
 	}
-	t.Source = matches[0].Settings.Source
-	var errs []diag.Diagnostic
+	t.Source = matches[0].Settings.Source // Errors point to the first named defaults block, not to the unmanaged block.
+	return &t, d.checkUndeclaredRules(&t, matches)
+}
+
+// mergeUndeclaredRules merges the defaults that apply to an undeclared topic. It keeps only the settings that such a
+// topic inherits. The Source of the result is the unmanaged block.
+func (d *Desired) mergeUndeclaredRules(topic string, matches patterns) Topic {
+	// Start with base rules, which the named defaults then override. With SpreadKeep, no replica moves only because
+	// of its rack.
+	base := Topic{Replicas: Replicas{RackSpread: SpreadKeep}}
+	if d.Unmanaged.Replicas == UnmanagedPlace {
+		base = Topic{Replicas: d.Defaults.Replicas, Leaders: d.Defaults.Leaders, Lines: d.Defaults.Lines}
+	}
+	t := matches.overlayOn(base)
+	t.Name = topic
+	t.Source = d.Unmanaged.Source
+	t.Partitions = 0
+	t.Replicas.Pin = nil
+	maps.DeleteFunc(t.Config, func(key, _ string) bool { return key != state.MinISRConfig })
+	// A plan must not reset the configs that the topic has in the cluster. IgnoreConfig protects only the keys that
+	// are missing from Config, so a min.insync.replicas in Config still applies.
+	t.IgnoreConfig = []string{"*"}
+	return t
+}
+
+// checkUndeclaredRules returns the errors in the rules of an undeclared topic. A conflict between named defaults is
+// an error only if the topic inherits the attribute. For example, a conflict about partitions is ignored.
+func (d *Desired) checkUndeclaredRules(rules *Topic, matches patterns) (errs []diag.Diagnostic) {
 	for _, c := range matches.conflicts() {
 		if appliesToUndeclared(c.path) {
-			errs = append(errs, c.diagnostic(topic))
+			errs = append(errs, c.diagnostic(rules.Name))
 		}
 	}
-	for _, problem := range checkTopic(&t, d) {
-		errs = append(errs, problem.About(topic))
+	for _, problem := range checkTopic(rules, d) {
+		errs = append(errs, problem.About(rules.Name))
 	}
-	return &t, errs
+	return errs
 }
 
 // journalMinISR is the min.insync.replicas of a new journal.
@@ -250,7 +267,7 @@ func adaptToJournal(rules *Topic) {
 }
 
 // hasEnoughReplicasForJournal reports whether rules from adaptToJournal keep the journal writable while a broker
-// is down. Every repair needs the journal.
+// is down. That takes at least one replica more than journalMinISR. Every repair needs the journal.
 func (d *Desired) hasEnoughReplicasForJournal(rules *Topic) bool {
 	if rules.ReplicationFactor != 0 {
 		return rules.ReplicationFactor > journalMinISR
@@ -265,8 +282,9 @@ func (d *Desired) hasEnoughReplicasForJournal(rules *Topic) bool {
 	if allowsAllBrokers {
 		return true
 	}
-	// The rules name racks or a class, and the configuration does not say how many brokers those have. Assume room
-	// for one replica in each listed rack, and for a topic with the default replication factor.
+	// The rules name racks or a class, and the configuration does not say how many brokers those have. So take the
+	// larger of two guesses: each listed rack has one broker, or there are enough brokers for the default replication
+	// factor.
 	assumedBrokers := max(len(r.Racks), d.Defaults.ReplicationFactor)
 	return assumedBrokers > journalMinISR
 }

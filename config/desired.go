@@ -16,7 +16,7 @@ import (
 
 // Desired is an evaluated configuration: how the cluster should be. It is plain data, and its topics already
 // include their defaults. It is encoded as JSON to compute Digest, so a field with the tag json:"-" does not
-// count for the digest.
+// count for the digest. The function digest also leaves out Files and the credentials.
 type Desired struct {
 	// Cluster is the cluster that the files were evaluated for.
 	Cluster Cluster
@@ -54,6 +54,7 @@ type Desired struct {
 	// Digest is "sha256:…" over the declared values. It does not depend on their files and lines.
 	Digest string
 
+	// IgnoredWarnings has the ignore_warning blocks.
 	IgnoredWarnings IgnoredWarnings `json:",omitempty"`
 
 	// AbsentPrincipals are sorted by name. Principals and Values have no grants or quotas for them.
@@ -94,10 +95,13 @@ func (d *Desired) Expects(t *state.Topic) bool {
 // IsFromDefaults reports whether a topic inherits an attribute, such as "config.retention.ms", from a defaults
 // block.
 func (d *Desired) IsFromDefaults(t *Topic, attribute string) bool {
-	// An inherited attribute keeps the line that it has in the defaults block.
 	at, isDeclared := t.Lines[attribute]
+	if !isDeclared {
+		return false
+	}
+	// The attribute is inherited if a defaults block declares it in the same file and line as t.Lines says.
 	inPattern := func(p Pattern) bool { return p.Settings.Lines[attribute] == at }
-	return isDeclared && (d.Defaults.Lines[attribute] == at || slices.ContainsFunc(d.Patterns, inPattern))
+	return d.Defaults.Lines[attribute] == at || slices.ContainsFunc(d.Patterns, inPattern)
 }
 
 // Cluster says how to reach the cluster. Planning from a snapshot does not need it.
@@ -203,18 +207,20 @@ func (s Secret) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, hiddenTex
 func (s Secret) MarshalText() ([]byte, error) { return []byte(hiddenText), nil }
 
 // Broker is a broker block.
+//
+// For the attributes drain and leaders, writing out the default value is not the same as leaving the attribute out.
+// So each has two fields: Drain and Undrain, and NoLeaders and Leads. Without the attribute, both fields are false.
 type Broker struct {
 	ID state.BrokerID
-	// Drain asks to move all replicas away from the broker.
+	// Drain means drain = true: all replicas must move away from the broker.
 	Drain bool
-	// Undrain means that the block explicitly has drain = false, which also removes the broker's cordon.
-	// Without the attribute, Drain and Undrain are both false. Undrain is always false if Dead is true.
+	// Undrain means drain = false: the broker's cordon is removed. A Dead broker ignores drain = false.
 	Undrain bool
 	// NoLeaders means leaders = false: the broker keeps its replicas, but should lead no partition.
 	NoLeaders bool
-	// Leads means that the block explicitly has leaders = true, which gives the broker its share of leaders back.
+	// Leads means leaders = true: the broker gets its share of leaders back.
 	Leads bool
-	// Dead means that the broker will never come back, so all of its replicas are replaced.
+	// Dead means that the broker will never come back, so all of its replicas are replaced. It does not set Drain.
 	Dead bool
 	// Rack is used if the broker is down and the metadata lacks its rack. It is "" if not declared.
 	Rack string
@@ -291,7 +297,7 @@ func (t *Topic) At(attribute string) diag.Source { return lineOf(t.Lines, attrib
 
 // IsKeyless reports whether the topic is declared with keyed = false. Without that attribute, records can have keys.
 func (t *Topic) IsKeyless() bool {
-	_, isDeclared := t.Lines["keyed"]
+	_, isDeclared := t.Lines["keyed"] // Only an attribute that is written out has a line.
 	return isDeclared && !t.Keyed
 }
 
@@ -311,7 +317,7 @@ type Replicas struct {
 
 // Leaders are the leader preferences of a topic.
 type Leaders struct {
-	// Racks, Brokers and Sites are each in order of preference.
+	// Brokers are preferred over Racks, and Racks over Sites. Each list is in order of preference.
 	Racks   []string         `json:"racks,omitempty"`
 	Brokers []state.BrokerID `json:"brokers,omitempty"`
 	Sites   []string         `json:"sites,omitempty"`
@@ -346,6 +352,7 @@ type RackSpread string
 // These are the values of the attribute rack_spread.
 const (
 	// SpreadDefault acts like SpreadEven if all live brokers have a rack, and like SpreadNone if none has one.
+	// A mix of the two is an error.
 	SpreadDefault RackSpread = ""
 	// SpreadEven gives each rack the replication factor divided by the number of racks, rounded up or down.
 	SpreadEven RackSpread = "even"
@@ -363,7 +370,9 @@ type Balance string
 
 // These are the values of the attributes replicas.balance and leaders.balance.
 const (
-	BalanceKeep  Balance = "keep"
+	// BalanceKeep changes replicas or leaders only if another rule requires it.
+	BalanceKeep Balance = "keep"
+	// BalanceTopic spreads the topic's replicas or leaders evenly over the brokers.
 	BalanceTopic Balance = "topic"
 )
 
@@ -392,8 +401,9 @@ type Unmanaged struct {
 // Keeps reports whether all undeclared topics stay on a draining broker. Topics that match Exclude stay either way.
 func (u Unmanaged) Keeps() bool { return u.Replicas == "" || u.Replicas == UnmanagedKeep }
 
-// UnmanagedReplicas says what happens to the replicas of topics that nobody declared. A loaded configuration
-// defaults to UnmanagedDrain. The value "" acts like UnmanagedKeep.
+// UnmanagedReplicas says what happens to the replicas of topics that nobody declared. Loading sets
+// UnmanagedDrain if the files do not have the attribute. So the value "" occurs only in an Unmanaged that code has
+// built, and there it acts like UnmanagedKeep.
 type UnmanagedReplicas string
 
 // These are the values of the attribute unmanaged.replicas.
@@ -438,7 +448,7 @@ type Apply struct {
 	// MaxMovesPerBroker limits the replicas that are copied to one broker at a time, and also those that are
 	// copied from one broker.
 	MaxMovesPerBroker int `json:"max_moves_per_broker"`
-	// MaxBatchPartitions limits the partitions that move at a time.
+	// MaxBatchPartitions limits the partitions that move at a time in the whole cluster.
 	MaxBatchPartitions int `json:"max_batch_partitions"`
 	// MaxBatchBytes is a limit per broker. It limits the total size of the replicas that are copied to one broker
 	// at a time, and also of those that are copied from one broker.
@@ -453,7 +463,8 @@ type Apply struct {
 	StallTimeout Seconds `json:"stall_timeout_seconds"`
 	Elections
 	// ReclaimFirst frees disk space first: apply deletes topics and shortens retentions before it moves replicas.
-	ReclaimFirst bool         `json:"reclaim_first"`
+	ReclaimFirst bool `json:"reclaim_first"`
+	// OnFailedGate says what happens to a copy once StallTimeout has passed.
 	OnFailedGate OnFailedGate `json:"on_failed_gate"`
 }
 
@@ -494,7 +505,9 @@ type OnFailedGate string
 
 // These are the values of the attribute on_failed_gate.
 const (
-	StopOnFailedGate   OnFailedGate = "stop"
+	// StopOnFailedGate stops waiting, but leaves the move and its throttle in place.
+	StopOnFailedGate OnFailedGate = "stop"
+	// CancelOnFailedGate cancels the move.
 	CancelOnFailedGate OnFailedGate = "cancel"
 )
 

@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 )
 
-// digest returns "sha256:…" over the declared values. Files, lines, comments and credentials do
-// not count.
+// digest returns "sha256:…" over the declared values. The settings for TLS and for logging in do not count.
+// Neither do positions in the files: their fields have the tag json:"-".
 func digest(d Desired) string {
 	d.Cluster.TLS = nil
 	d.Cluster.SASL = nil
@@ -24,6 +24,7 @@ func digest(d Desired) string {
 // DeclaresSameAs reports whether two configurations differ at most in how they connect to the cluster.
 func (d *Desired) DeclaresSameAs(other *Desired) bool {
 	digestWithoutConnection := func(d Desired) string {
+		// Hosted comes from place_replicas. It is the only setting of the cluster block that says what to plan.
 		d.Cluster = Cluster{Hosted: d.Cluster.Hosted}
 		return digest(d)
 	}

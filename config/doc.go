@@ -10,14 +10,21 @@
 //     such as readApply in blocks.go,
 //  3. describe it in docs/reference/language.md, and use it in an example there. Tests compare the two.
 //
-// clusters.go chooses one of several clusters. identity.go matches the cluster blocks of two commits by
-// their ids. instances.go evaluates name and for_each. team_folders.go reads the folders of teams, and
-// defaults.go reads the defaults blocks. topic_checks.go reports settings that contradict each other. read.go
-// and convert.go have the tools with which every block is read.
+// These are the other main files:
 //
-// A configuration can come from a stranger's pull request, so it is not trusted. Package hclfile lets it read
-// only files inside its directory. secrets.go hides passwords from its expressions, and internal/budget limits
-// the time and memory that they can use.
+//	clusters.go          chooses one of several clusters
+//	identity.go          finds the same cluster in two Git commits of a configuration, by its id
+//	instances.go         evaluates name and for_each
+//	team_folders.go      reads the folders of teams
+//	defaults.go          reads the defaults blocks
+//	topic_checks.go      reports settings that contradict each other
+//	read.go, convert.go  have the tools with which every block is read
+//
+// A configuration can come from a stranger's pull request, so it is not trusted:
+//
+//   - Package hclfile reads no files outside the configuration's directory.
+//   - secrets.go hides passwords from expressions.
+//   - internal/budget limits the time and memory that expressions can use.
 //
 // Package importer does the reverse: it writes the topics of a cluster as HCL.
 package config

@@ -20,7 +20,7 @@ import (
 )
 
 // This file evaluates single expressions. It keeps them within the budget, and turns their errors into
-// diagnostics.
+// diagnostics. It also has the language's function file().
 
 // scope says what an expression sees, and how its errors are reported.
 type scope struct {
@@ -35,8 +35,10 @@ type scope struct {
 	allowsUnknown bool
 }
 
-// evaluate returns the value of an expression, and reports its errors. It returns false unless the whole value
-// is known. If the evaluation fails, the value is cty.NilVal.
+// evaluate returns the value of an expression, and reports its errors. It has three outcomes:
+//   - The whole value is known: the value and true.
+//   - The value or a part of it is unknown: that value and false.
+//   - The evaluation fails: cty.NilVal and false.
 func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 	if l.budget.Err != nil {
 		l.reportBudget(e.Range())
@@ -66,18 +68,28 @@ func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 		return cty.NilVal, false
 	}
 	known := v.IsWhollyKnown()
-	isUnexpectedlyUnknown := !known && !in.allowsUnknown
-	// A variable or local with an error is unknown, and that error is already reported. Without an earlier
-	// error, the cause must be a null that was passed to a function.
-	if isUnexpectedlyUnknown && !l.HasGeneralError {
-		const detail = "It passes null to a function. Give that input a value."
-		l.add(diag.ErrorAt("invalid_expression", "The expression has no value", detail, e.Range()).About(in.topic))
+	if !known && !in.allowsUnknown {
+		l.explainUnknown(e, in.topic)
 	}
 	return v, known
 }
 
-// checkReferences reports whether all variables and locals in references are declared, and adds an error for
-// each that is not. It adds none if a file could not be parsed, because the declaration could be in that file.
+// explainUnknown makes sure that the user sees an error for an expression that should have a value, but is unknown.
+// There are two causes:
+//   - The expression uses a variable or local that has an error. That error is already reported. It is about no
+//     single topic or principal, so it has set HasGeneralError.
+//   - The expression passes null to a function. The literal null has no type, and some functions of cty answer such
+//     an argument with an unknown value instead of an error.
+func (l *loader) explainUnknown(e hclsyntax.Expression, topic string) {
+	if l.HasGeneralError {
+		return
+	}
+	const detail = "It passes null to a function. Give that input a value."
+	l.add(diag.ErrorAt("invalid_expression", "The expression has no value", detail, e.Range()).About(topic))
+}
+
+// checkReferences reports whether all references are valid, and adds the referenceError of each invalid one.
+// It adds no error if a file could not be parsed, because the declaration could be in that file.
 func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool {
 	ok := true
 	for _, t := range references {
@@ -93,12 +105,7 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 			continue
 		}
 		ok = false
-		// Charge the budget for referenceError's search for a similar name. Comparing two names looks at every
-		// pair of their letters. The estimate assumes that both names have the same length.
-		candidates := len(l.variables) + len(l.locals)
-		letterPairs := len(name) * len(name)
-		costPerCandidate := budget.ExpressionCost + letterPairs/budget.LetterPairsPerUnit
-		_ = l.budget.Spend(candidates * costPerCandidate) // An error stays in l.budget.Err.
+		_ = l.budget.Spend(l.nameSearchCost(name)) // If the budget runs out, l.budget.Err stops the next search.
 		if !l.isIncomplete {
 			l.add(problem.About(topic))
 		}
@@ -106,7 +113,19 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 	return ok
 }
 
-// referenceError returns the error for a reference such as var.NAME that has nothing to refer to, or else nil.
+// nameSearchCost estimates the work of finding the declared name that is most similar to a misspelled one. Without
+// this cost, a file with thousands of misspelled names could keep ballast busy for a long time.
+//
+// Comparing two names looks at every pair of their letters. The estimate assumes that all names have the same length.
+func (l *loader) nameSearchCost(name string) int {
+	candidates := len(l.variables) + len(l.locals)
+	letterPairs := len(name) * len(name)
+	costPerCandidate := budget.ExpressionCost + letterPairs/budget.LetterPairsPerUnit
+	return candidates * costPerCandidate
+}
+
+// referenceError returns an error if a reference such as var.NAME is to an undeclared variable or local, to an unset
+// variable, or to a cluster that has no block. Otherwise it returns nil.
 func (l *loader) referenceError(t hcl.Traversal, name string) *diag.Diagnostic {
 	switch t.RootName() {
 	case "var":
@@ -165,10 +184,9 @@ func (l *loader) evaluateCondition(condition, message hclsyntax.Expression, in s
 // isFalse reports whether a condition is known to be false. It adds an error if the condition is null or not
 // a bool. A value of the wrong type, such as a list, is an error even while the value is unknown.
 func (l *loader) isFalse(condition hclsyntax.Expression, in scope) bool {
-	v, _ := l.evaluate(condition, in)
-	hasFailed := v == cty.NilVal
-	if hasFailed {
-		return false
+	v, _ := l.evaluate(condition, in) // An unknown value goes on to the check of its type.
+	if v == cty.NilVal {
+		return false // The evaluation has failed, and its error is reported.
 	}
 	holds, err := convert.Convert(v, cty.Bool)
 	if err != nil || holds.IsNull() {
@@ -200,24 +218,13 @@ func (l *loader) reportBudget(at hcl.Range) {
 // file() can read only within the given folder.
 func (l *loader) functions(folder string) map[string]function.Function {
 	out := pureFunctions(l.budget)
-	out["file"] = l.fileFunction(folder, noSecrets)
+	out["file"] = l.fileFunction(func(path string) (cty.Value, error) { return l.readOrdinaryFile(folder, path) })
 	return out
 }
 
-// fileFunction returns the language's file(), which reads a text file. It reads only within the
-// given folder, which is "teams/NAME/" for a team and "" for the whole configuration. Paths are
-// always relative to the configuration's directory.
-//
-// The argument access decides the rest:
-//   - allSecrets: the file can contain credentials.
-//   - environmentOnly: a file with credentials is an error.
-//   - noSecrets: a file with credentials is an error, and any other file is noted as an input of the cache.
-func (l *loader) fileFunction(folder string, access secretAccess) function.Function {
-	dir := l.source
-	isForCredential := access == allSecrets
-	if isForCredential && !l.options.Offline {
-		dir = hclfile.Disk(l.dir) // Credentials come from the disk, because a commit has none, or only encrypted ones.
-	}
+// fileFunction returns the language's file(path), which returns the text of a file. The argument read does the
+// reading. A path is always relative to the configuration's directory.
+func (l *loader) fileFunction(read func(path string) (cty.Value, error)) function.Function {
 	return function.New(&function.Spec{
 		Params: []function.Parameter{{Name: "path", Type: cty.String}},
 		Type:   function.StaticReturnType(cty.String),
@@ -225,24 +232,51 @@ func (l *loader) fileFunction(folder string, access secretAccess) function.Funct
 			if err := l.budget.Spend(budget.FileCost); err != nil {
 				return cty.NilVal, err
 			}
-			path := args[0].AsString()
-			src, err := hclfile.ReadWithin(dir, folder, path)
-			readsCredentialFromCommit := isForCredential && l.options.Offline && l.options.Commit != nil
-			if err != nil && readsCredentialFromCommit {
-				return cty.UnknownVal(cty.String), nil // The file can still exist on the machine that connects.
-			}
-			budgetErr := l.budget.Spend(len(src) / budget.FileBytesPerUnit)
-			if err = cmp.Or(err, budgetErr); err != nil {
-				return cty.NilVal, err
-			}
-			if !isForCredential && credentialText.Match(src) {
-				return cty.NilVal, fmt.Errorf("%s has credentials, which only the cluster block can read",
-					phrase.Quote(path))
-			}
-			if access == noSecrets {
-				l.noteInput(path, src) // If this file changes, the cache must not reuse the teams' folders.
-			}
-			return cty.StringVal(string(src)), budget.CheckText(string(src))
+			return read(args[0].AsString())
 		},
 	})
+}
+
+// readOrdinaryFile is file() for every expression that is not a credential. It refuses a file with credentials. It
+// reads only within the given folder, which is "teams/NAME/" for a team and "" for the whole configuration.
+func (l *loader) readOrdinaryFile(folder, path string) (cty.Value, error) {
+	src, readErr := hclfile.ReadWithin(l.source, folder, path)
+	budgetErr := l.budget.Spend(len(src) / budget.FileBytesPerUnit)
+	if err := cmp.Or(readErr, budgetErr); err != nil {
+		return cty.NilVal, err
+	}
+	if credentialText.Match(src) {
+		return cty.NilVal, fmt.Errorf("%s has credentials, which only the cluster block can read", phrase.Quote(path))
+	}
+	l.noteInput(path, src) // If this file changes, the cache must not reuse the teams' folders.
+	return fileValue(src)
+}
+
+// readCredentialFile is file() for the credentials in the cluster block.
+//
+// A command that connects reads the file from the disk, because a commit has no credentials, or only encrypted ones.
+// An offline command needs no credentials. So if it cannot read the file from a commit, the value is merely unknown.
+// The file can still exist on the machine that connects.
+func (l *loader) readCredentialFile(path string) (cty.Value, error) {
+	dir := l.source
+	if !l.options.Offline {
+		dir = hclfile.Disk(l.dir)
+	}
+	src, readErr := hclfile.ReadWithin(dir, "", path)
+	if readErr != nil && l.options.Offline && l.options.Commit != nil {
+		return cty.UnknownVal(cty.String), nil
+	}
+	budgetErr := l.budget.Spend(len(src) / budget.FileBytesPerUnit)
+	if err := cmp.Or(readErr, budgetErr); err != nil {
+		return cty.NilVal, err
+	}
+	return fileValue(src)
+}
+
+// fileValue returns the content of a file as a string, unless budget.CheckText rejects the content.
+func fileValue(src []byte) (cty.Value, error) {
+	if err := budget.CheckText(string(src)); err != nil {
+		return cty.NilVal, err
+	}
+	return cty.StringVal(string(src)), nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -34,6 +33,7 @@ var functionCosts = map[string]func(args []cty.Value) int{
 		return budget.CostOf(separator) * countElements(lists...)
 	},
 	"indent": func(args []cty.Value) int {
+		// indent adds spaces after each newline. Assume the most spaces that checkIndent allows.
 		text := budget.TextOf(args[1])
 		return strings.Count(text, "\n") * maxPadding / budget.BytesPerUnit
 	},
@@ -46,27 +46,19 @@ var functionCosts = map[string]func(args []cty.Value) int{
 		digits := args[0]
 		return budget.CostOf(digits) * budget.CostOf(digits) // Parsing a big number takes quadratic time.
 	},
-	"tolist":    conversionCost,
-	"tomap":     conversionCost,
-	"toset":     conversionCost,
-	"csvdecode": func(args []cty.Value) int { return budget.ExpressionCost * len(budget.TextOf(args[0])) },
-	"trim": func(args []cty.Value) int {
-		// Each character of the text can be compared with each character of the cutset.
-		text, cutset := args[0], args[1]
-		return budget.CostOf(text) * budget.CostOf(cutset) / budget.ExpressionCost
+	"tolist": conversionCost,
+	"tomap":  conversionCost,
+	"toset":  conversionCost,
+	"csvdecode": func(args []cty.Value) int {
+		// Each byte can be a comma, which adds a field. Building a field is charged like evaluating an expression.
+		maxFields := len(budget.TextOf(args[0]))
+		return budget.ExpressionCost * maxFields
 	},
+	"trim":            trimCost,
 	"setunion":        setCost,
 	"setintersection": setCost,
 	"setsubtract":     setCost,
-	"formatlist": func(args []cty.Value) int {
-		// formatlist calls format once per row. Assume that each row has the largest element of every list.
-		largestRow := slices.Clone(args)
-		for i, arg := range args {
-			largestRow[i] = largestElement(arg)
-		}
-		maxRows := countElements(args[1:]...)
-		return maxRows * formatCost(largestRow)
-	},
+	"formatlist":      formatListCost,
 	"setproduct": func(args []cty.Value) int {
 		rows := 1
 		rowCost := 0
@@ -78,9 +70,19 @@ var functionCosts = map[string]func(args []cty.Value) int{
 	},
 }
 
-// conversionCost is the cost of finding one type for all elements of a tuple or an object.
+// trimCost is the cost of a call of trim(), which can compare each character of the text with each character of the
+// cutset. The work thus grows with the product of the two sizes.
+func trimCost(args []cty.Value) int {
+	// Comparing characters is cheap, so only a part of the product is charged. The divisor is a rough choice.
+	const discount = 8
+	text, cutset := args[0], args[1]
+	return budget.CostOf(text) * budget.CostOf(cutset) / discount
+}
+
+// conversionCost is the cost of finding one type for all elements of a tuple or an object. cty compares the types of
+// all pairs of elements. If the types in a tuple differ, it has more work, which budget.UnificationCost estimates.
 func conversionCost(args []cty.Value) int {
-	const comparisonsPerUnit = 40
+	const comparisonsPerUnit = 40 // This is a rough choice.
 	if t := args[0].Type(); !t.IsTupleType() && !t.IsObjectType() {
 		return 0
 	}
@@ -88,9 +90,12 @@ func conversionCost(args []cty.Value) int {
 	return comparisons/comparisonsPerUnit + budget.UnificationCost(args[0])
 }
 
-// setCost is the cost of combining sets. It is high because cty hashes and sorts each element
-// several times.
-func setCost(args []cty.Value) int { return 3 * budget.SetElementCost * countElements(args...) }
+// setCost is the cost of combining sets. An element can be hashed or sorted in each of three passes: cty converts the
+// arguments, copies them into working sets, and combines those sets.
+func setCost(args []cty.Value) int {
+	const passes = 3
+	return passes * budget.SetElementCost * countElements(args...)
+}
 
 // formatCost is the cost of a call of format(). Each verb, such as %s, can repeat the largest
 // argument or pad it.
@@ -101,7 +106,21 @@ func formatCost(args []cty.Value) int {
 	return budget.CostOf(args[0]) + strings.Count(layout, "%")*verbCost + paddingCost
 }
 
-// widthAndPrecision matches the start of a verb, such as "%-8.2" in "%-8.2f". It captures both numbers.
+// formatListCost is the cost of a call of formatlist(), which calls format() once per row. Row i consists of element i
+// of each list. Each row is charged as if it had the largest element of every list.
+func formatListCost(args []cty.Value) int {
+	layout, lists := args[0], args[1:]
+	largestCall := []cty.Value{layout}
+	for _, list := range lists {
+		largestCall = append(largestCall, largestElement(list))
+	}
+	// There are as many rows as one list has elements. The sum over all lists is a simple upper bound.
+	maxRows := countElements(lists...)
+	return maxRows * formatCost(largestCall)
+}
+
+// widthAndPrecision matches the start of a verb, such as "%-8.2" in "%-8.2f". It captures both numbers. Three digits
+// are enough, because checkFormat rejects a call with a longer number.
 var widthAndPrecision = regexp.MustCompile(`%[-+# 0]*([0-9]{0,3})\.?([0-9]{0,3})`)
 
 // paddingOf returns how many bytes the widths and precisions of a layout can add to the arguments.
@@ -128,6 +147,7 @@ func elementsOrSelf(v cty.Value) []cty.Value {
 	return v.AsValueSlice()
 }
 
+// countElements returns how many elements the values have together. A value that is not a collection counts as 1.
 func countElements(values ...cty.Value) (n int) {
 	for _, v := range values {
 		n += len(elementsOrSelf(v))
@@ -135,6 +155,8 @@ func countElements(values ...cty.Value) (n int) {
 	return n
 }
 
+// largestElement returns the element of a collection that has the highest budget.CostOf. It returns the number 0 for an
+// empty collection, and the value itself if that is not a collection.
 func largestElement(v cty.Value) cty.Value {
 	largest := cty.Zero
 	largestCost := budget.CostOf(largest)
@@ -157,6 +179,7 @@ const (
 // Any other width or precision is below maxPadding.
 var oversizedVerb = regexp.MustCompile(`%[^a-zA-Z%]*?([0-9]{4,}|\*)`)
 
+// checkFormat rejects a layout whose padding could produce a huge string.
 func checkFormat(args []cty.Value) error {
 	if len(args) == 0 {
 		return nil
@@ -168,6 +191,7 @@ func checkFormat(args []cty.Value) error {
 	return nil
 }
 
+// checkIndent rejects an indentation of more than maxPadding spaces.
 func checkIndent(args []cty.Value) error {
 	spaces := args[0]
 	if spaces.IsKnown() && !spaces.IsNull() && spaces.GreaterThan(cty.NumberIntVal(maxPadding)).True() {
@@ -204,6 +228,7 @@ func checkJSON(args []cty.Value) error {
 	}
 }
 
+// checkProduct rejects a call of setproduct() with more than maxCombinations combinations.
 func checkProduct(args []cty.Value) error {
 	n := 1
 	for _, a := range args {

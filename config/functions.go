@@ -84,7 +84,7 @@ var standardFunctions = map[string]function.Function{
 	"setproduct": withCheck(stdlib.SetProductFunc, checkProduct),
 }
 
-// checkNumberText applies the limits for texts to the argument of tonumber.
+// checkNumberText keeps tonumber from converting a text such as "1e999999" to a huge number.
 func checkNumberText(args []cty.Value) error {
 	return budget.CheckText(budget.TextOf(args[0]))
 }
@@ -99,7 +99,9 @@ func pureFunctions(b *budget.Budget) map[string]function.Function {
 		"sum":            sum,
 	}
 	maps.Copy(out, standardFunctions)
-	for name, cost := range functionCosts { // One call can be charged more than once; see withCheck.
+	// The budget is charged before the checks of standardFunctions run. It is charged each time that withCheck runs
+	// the check, which can be more than once per call.
+	for name, cost := range functionCosts {
 		out[name] = withCheck(out[name], func(args []cty.Value) error { return b.Spend(cost(args)) })
 	}
 	for name, call := range budget.RegexCalls {
@@ -140,7 +142,7 @@ var partitionsFor = function.New(&function.Spec{
 			}
 			rates[i] = rate
 		}
-		const roundingError = 1e-9      // Without it, an imprecise division could add a partition.
+		const roundingError = 1e-9      // An imprecise quotient such as 3.0000000000000004 must give 3, and not 4.
 		const maxExactInteger = 1 << 53 // Above it, a float64 cannot hold every integer.
 		target, producer, consumer := rates[0], rates[1], rates[2]
 		perPartition := min(producer, consumer)
@@ -162,6 +164,7 @@ func asRate(v cty.Value) (float64, error) {
 	return float64(rate), err
 }
 
+// sum is the language's function sum. It adds up a list of numbers.
 var sum = function.New(&function.Spec{
 	Params: []function.Parameter{{Name: "list", Type: cty.List(cty.Number)}},
 	Type:   function.StaticReturnType(cty.Number),
@@ -177,8 +180,11 @@ var sum = function.New(&function.Spec{
 	},
 })
 
-// withCheck returns a function that calls check on its arguments before it calls f. The check runs whenever cty
-// asks for the type of the result, which can be more than once per call.
+// withCheck returns a function that calls check on its arguments before any code of f runs.
+//
+// cty calls a function in two steps: Type finds the type of the result, and Impl computes the result. The check is in
+// Type, because that step can already be expensive. For example, jsondecode parses its text to find the type. cty can
+// call Type more than once per call, so the check can also run more than once.
 func withCheck(f function.Function, check func([]cty.Value) error) function.Function {
 	return function.New(&function.Spec{
 		Params:   f.Params(),
@@ -193,8 +199,8 @@ func withCheck(f function.Function, check func([]cty.Value) error) function.Func
 	})
 }
 
-// withCheckOnce is like withCheck, but runs the check exactly once per call. It is meant for
-// checks that are expensive themselves.
+// withCheckOnce is like withCheck, but is meant for checks that are expensive themselves. The check is in Impl, so it
+// runs once per call. Type must then not call f, which is still unchecked. So Type says that any type is possible.
 func withCheckOnce(f function.Function, check func([]cty.Value) error) function.Function {
 	return function.New(&function.Spec{
 		Params:   f.Params(),
@@ -209,14 +215,18 @@ func withCheckOnce(f function.Function, check func([]cty.Value) error) function.
 	})
 }
 
-// lookup replaces cty's lookup, whose result is unknown if any element is unknown. If a map has the key, this lookup
-// returns the element even if other elements are unknown. Objects and missing keys are left to cty's lookup.
+// lookup is the language's function lookup(MAP, KEY, DEFAULT). Unlike stdlib.LookupFunc, it returns a known element of
+// a map whose other elements are unknown.
+//
+// A policy needs that when it is checked without a cluster. In topic.config, only the values that the files state are
+// then known, and lookup(topic.config, "retention.ms", "") must still find such a value.
 var lookup = function.New(&function.Spec{
 	Params: stdlib.LookupFunc.Params(),
 	Type:   stdlib.LookupFunc.ReturnTypeForValues,
 	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
 		elements, key := args[0], args[1]
-		if elements.Type().IsMapType() && elements.HasIndex(key).RawEquals(cty.True) {
+		isKnownKeyOfMap := elements.Type().IsMapType() && elements.HasIndex(key).RawEquals(cty.True)
+		if isKnownKeyOfMap {
 			return elements.Index(key), nil
 		}
 		return stdlib.LookupFunc.Call(args)

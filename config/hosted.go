@@ -10,8 +10,8 @@ import (
 // This file has the rules for hosted clusters, which are declared with place_replicas = false. Such a cluster
 // chooses brokers and leaders itself, so a declaration that asks for a placement is an error.
 
-// EffectiveSnapshot returns the snapshot that plans and reports should use. For a hosted cluster that is
-// state.Snapshot.Hosted, and for any other it is s itself.
+// EffectiveSnapshot returns the snapshot that plans and reports should use. It returns s.Hosted() for a hosted
+// cluster, and s itself for any other.
 func (c *Cluster) EffectiveSnapshot(s *state.Snapshot) *state.Snapshot {
 	if c.Hosted {
 		return s.Hosted()
@@ -53,7 +53,8 @@ func (l *loader) checkHosted(d *Desired) {
 	}
 }
 
-// checkHosted reports the first rule of a topic that asks for placement on a hosted cluster.
+// checkHosted reports the first rule of a topic that asks for placement on a hosted cluster. Values that never
+// move an existing replica or leader are allowed, such as rack_spread = "none" and balance = "keep".
 func (c *topicCheck) checkHosted() {
 	if !c.desired.Cluster.Hosted {
 		return

@@ -42,22 +42,24 @@ func (all Identities) WithID(id string) (Identity, bool) {
 	return Identity{}, false
 }
 
-// Match finds the same cluster in two versions of the configuration. The lists all and other have the blocks of
-// the two versions. Given the block own from all, Match returns the matching block from other.
+// Match finds the same cluster in another version of the configuration. The block own is one of the receiver's blocks.
+// Match returns the block of otherVersion that stands for the same cluster.
 //
 // Blocks match by id. If either block has no id, they match if their labels are equal, or if each version has
-// only one block.
-func (all Identities) Match(own Identity, other Identities) (Identity, bool) {
-	if slices.Contains(other, own) {
+// only one block. A match by id wins over a match by label.
+func (all Identities) Match(own Identity, otherVersion Identities) (Identity, bool) {
+	if slices.Contains(otherVersion, own) {
 		return own, true
 	}
-	if block, found := other.WithID(own.ID); found {
+	if block, found := otherVersion.WithID(own.ID); found {
 		return block, true
 	}
-	areOnlyBlocks := len(all) == 1 && len(other) == 1
-	for _, candidate := range other {
-		if _, isTaken := all.WithID(candidate.ID); isTaken {
-			continue // The candidate already matches a different block by id.
+	// No block of otherVersion has the id of own, so try to match without ids.
+	areOnlyBlocks := len(all) == 1 && len(otherVersion) == 1
+	for _, candidate := range otherVersion {
+		// For example, "prod" was renamed to "old" and kept its id. A new block "prod" must not match the former "prod".
+		if _, matchesAnotherBlock := all.WithID(candidate.ID); matchesAnotherBlock {
+			continue
 		}
 		isCounterpart := candidate.Label == own.Label || areOnlyBlocks
 		if isCounterpart && own.CouldBe(candidate) {
@@ -100,28 +102,38 @@ func (l *loader) readIdentities(blocks []*hcl.Block) Identities {
 // statedID returns the cluster_id of a block as evaluated from the files alone, or "". Flags and
 // the environment do not affect the result.
 func (l *loader) statedID(b *hcl.Block) string {
-	stated := idAttribute(b)
-	if stated == nil || l.options.skipsIDs {
+	attribute := idAttribute(b)
+	if attribute == nil || l.options.skipsIDs {
 		return ""
 	}
-	evaluator := l
-	if len(stated.Expr.Variables()) > 0 {
-		// Locals can depend on cluster.name, so they are evaluated for the block's own cluster.
-		// skipsIDs keeps this nested Load from starting yet another one.
-		evaluator = Load(l.dir, Options{
-			Cluster: b.Labels[0], Commit: l.options.Commit, Edited: l.options.Edited,
-			Offline: true, Blocks: []string{"cluster"}, skipsIDs: true,
-		}).loader
-		if evaluator == nil || idAttribute(evaluator.cluster) == nil {
-			return ""
-		}
-		stated = idAttribute(evaluator.cluster)
+	if len(attribute.Expr.Variables()) > 0 {
+		return l.loadID(b.Labels[0])
 	}
-	id, _ := evaluator.plainText(stated.Expr)
+	id, _ := l.plainText(attribute.Expr)
 	return id
 }
 
-// idAttribute returns the cluster_id attribute of a block. It returns nil if either does not exist.
+// loadID is statedID for a cluster_id that refers to other values, such as local.ids[cluster.name]. These values can
+// differ by cluster, so loadID loads the files again for the cluster with the given label.
+func (l *loader) loadID(label string) string {
+	// The options have no Vars, VarFiles or Env, so only the files decide the id. skipsIDs keeps this Load from
+	// calling loadID again.
+	nested := Load(l.dir, Options{
+		Cluster: label, Commit: l.options.Commit, Edited: l.options.Edited,
+		Offline: true, Blocks: []string{"cluster"}, skipsIDs: true,
+	}).loader
+	if nested == nil {
+		return ""
+	}
+	attribute := idAttribute(nested.cluster)
+	if attribute == nil {
+		return ""
+	}
+	id, _ := nested.plainText(attribute.Expr)
+	return id
+}
+
+// idAttribute returns the cluster_id attribute of a block. It returns nil if b is nil or lacks the attribute.
 func idAttribute(b *hcl.Block) *hclsyntax.Attribute {
 	if b == nil {
 		return nil
@@ -129,27 +141,40 @@ func idAttribute(b *hcl.Block) *hclsyntax.Attribute {
 	return b.Body.(*hclsyntax.Body).Attributes["cluster_id"]
 }
 
-// checkIdentity reports an error if the cluster_id of the chosen block is not unique, or not in the files.
-// The check applies only if there are several cluster blocks. Commands that load only some blocks skip it, so that
-// they still work during an incident.
+// checkIdentity reports an error if the cluster_id of the chosen block comes from outside of the files, or if another
+// block has the same id. The check applies only if there are several cluster blocks. Commands that load only some
+// blocks skip it, so that they still work during an incident.
 func (l *loader) checkIdentity(d *Desired) {
-	stated := idAttribute(l.cluster)
+	attribute := idAttribute(l.cluster)
 	loadsOnlySomeBlocks := l.options.Blocks != nil
-	if len(l.clusters) < 2 || stated == nil || loadsOnlySomeBlocks {
+	if len(l.clusters) < 2 || attribute == nil || loadsOnlySomeBlocks {
 		return
 	}
 	own := d.Identity()
-	// The id comes from outside of the files in two cases:
-	//  1. A flag or the environment has set it. It then differs from own.ID, which comes from the files alone.
-	//  2. It needs an env() or a variable that has no value in this run. It then cannot be evaluated.
-	isOutsideOfFiles := own.ID != d.Cluster.ClusterID || !l.quietValue(stated.Expr).IsKnown()
-	// Another error can also prevent the evaluation, so report this error only if there is no other.
-	if isOutsideOfFiles && !diag.HasErrors(l.All) {
+	// Another error can also prevent the evaluation of the id, so report this error only if there is no other.
+	if l.isIDFromOutside(d, attribute) && !diag.HasErrors(l.All) {
 		l.add(diag.ErrorAt("invalid_value", "The cluster_id of cluster "+phrase.Quote(own.Label)+" is not in the files",
 			"With several clusters, it cannot come from env() or -var: a wrong value would send a job to another cluster. "+
-				"Write the id as a string.", stated.Expr.Range()))
+				"Write the id as a string.", attribute.Expr.Range()))
 		return
 	}
+	l.checkUniqueID(d, own)
+}
+
+// isIDFromOutside reports whether the cluster_id attribute of the chosen block takes its value from a flag or from
+// the environment.
+func (l *loader) isIDFromOutside(d *Desired, attribute *hclsyntax.Attribute) bool {
+	idInFiles, idInThisRun := d.Identity().ID, d.Cluster.ClusterID
+	if idInFiles != idInThisRun {
+		return true
+	}
+	// The ids are also equal if both are "". That happens with cluster_id = env("ID") in an offline command, which does
+	// not read the environment. quietValue cannot evaluate such an expression.
+	return !l.quietValue(attribute.Expr).IsKnown()
+}
+
+// checkUniqueID reports an error if several cluster blocks have the id of own.
+func (l *loader) checkUniqueID(d *Desired, own Identity) {
 	same := lists.Filter(d.Identities, func(block Identity) bool { return own.ID != "" && block.ID == own.ID })
 	if len(same) > 1 {
 		blocks := l.blocks["cluster"]

@@ -38,7 +38,7 @@ func TestWhichEarlierBlockIsTheSameCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			later := declaredFor(t, write(t, "main.hcl", clusterBlocks(test.later)), "dev")
-			l := Load(write(t, "main.hcl", clusterBlocks(test.earlier)+`topic "t" { name = cluster.name }`), Options{EarlierThan: later})
+			l := Load(write(t, "main.hcl", clusterBlocks(test.earlier)+`topic "t" { name = cluster.name }`), Options{LaterVersion: later})
 			got := strings.Join(lists.Map(l.Desired.Topics, func(t Topic) string { return t.Name }), " ")
 			if got != test.want || len(l.Diagnostics) > 0 {
 				t.Errorf("earlier label = %q, want %q\n%s", got, test.want, printed(t, l))

@@ -48,7 +48,7 @@ func (l *loader) instances(kind string) []instance {
 }
 
 // expandForEach returns the instances of a block with for_each. If for_each has an error, it returns one
-// instance whose name is unknown.
+// instance whose name is unknown. If the evaluation budget runs out, it reports an error and returns no instances.
 func (l *loader) expandForEach(syntax *hcl.Block, forEach *hclsyntax.Attribute) []instance {
 	body := syntax.Body.(*hclsyntax.Body)
 	elements, ok := l.forEachElements(forEach.Expr)
@@ -90,6 +90,7 @@ func (l *loader) expandForEach(syntax *hcl.Block, forEach *hclsyntax.Attribute) 
 func (l *loader) instanceOf(syntax *hcl.Block, ctx *hcl.EvalContext) instance {
 	in := instance{name: syntax.Labels[0], nameAt: syntax.LabelRanges[0], syntax: syntax, ctx: ctx}
 	if name := syntax.Body.(*hclsyntax.Body).Attributes["name"]; name != nil {
+		// Only the name is read here. Unknown and missing attributes are reported later, by openInstance.
 		b := l.openUnchecked(syntax, ctx)
 		in.nameAt = name.Expr.Range()
 		read(b, "name", &in.name, asText)

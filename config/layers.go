@@ -18,9 +18,16 @@ import (
 )
 
 // The settings of a topic come in layers. From bottom to top, these are the defaults block without a name, the
-// named defaults that match the topic, and the topic's own block. Each layer replaces only the attributes that
-// it states. An "on" block, which has the overrides for one cluster, is merged into the layer of the block
-// around it.
+// named defaults that match the topic, and the topic's own block. Each layer replaces the attributes that it
+// states. It can also discard inherited configs; see layer.hides. An "on" block, which has the overrides for one
+// cluster, is merged into the layer of the block around it.
+//
+// An error in a defaults block should affect only the topics that it concerns. So a layer records two kinds of errors:
+//   - An invalid attribute, such as partitions = "many", concerns only the topics that inherit that attribute.
+//   - An error that could affect any attribute, such as a duplicate replicas block, makes the whole layer broken.
+//
+// The flag block.failed cannot tell the two apart, because every error sets it. The flag is a pointer, which a block
+// shares with its inner blocks. To check one part of a block alone, this file gives that part a new flag.
 
 // settings are the attributes that topics and defaults share, except Kafka's configs.
 var settings = []setting{
@@ -79,15 +86,15 @@ type layer struct {
 	broken bool
 }
 
-// readLayers reads the settings of a topic or defaults block, overridden by its "on" block for the cluster.
-func readLayers(b *block) *layer {
+// readMergedLayer reads the settings of a topic or defaults block, overridden by its "on" block for the cluster.
+func readMergedLayer(b *block) *layer {
+	// Open the "on" block first, so that an error such as a misspelled cluster name makes the layer of b broken.
 	override := b.override()
 	merged := readLayer(b)
 	if override == nil {
 		return merged
 	}
-	// Give the "on" block its own failed flag. With b's flag, one invalid value in b would mark the whole "on"
-	// layer as broken. That would break even the topics that do not inherit the value.
+	// An invalid attribute of b may have set the shared flag by now. readLayer would take that for a broken "on" block.
 	override.failed = new(bool)
 	top := readLayer(override)
 	*b.failed = *b.failed || *override.failed
@@ -103,10 +110,10 @@ func readLayers(b *block) *layer {
 	return merged
 }
 
-// readLayer reads the settings of one block.
+// readLayer reads the settings of one block, without its "on" blocks. If b has already failed, the layer is broken.
 func readLayer(b *block) *layer {
 	innerBlocks := map[string]*block{"replicas": b.innerBlock("replicas"), "leaders": b.innerBlock("leaders")}
-	// The errors so far, such as a duplicate inner block, break the whole layer. An invalid attribute below does not.
+	// No attribute of the layer has been read yet. So any error up to here concerns the block as a whole.
 	isBroken := *b.failed
 	out := &layer{
 		// Lines is the same map as b.lines, to which s.read adds each attribute below.
@@ -124,40 +131,53 @@ func readLayer(b *block) *layer {
 			continue
 		}
 		out.stated[s.path] = sourceOf(e.Range())
-		// Each attribute gets its own failed flag, so that an invalid default breaks only the topics that
-		// inherit it.
-		attempt := *owner
-		attempt.failed = new(bool)
-		s.read(&attempt, name, &out.Settings)
-		if *attempt.failed {
+		if isValid := s.readInto(&out.Settings, owner, name); !isValid {
 			*b.failed = true
 			out.invalid = append(out.invalid, s.path)
 		}
 	}
+	out.addConfigs(b)
+	return out
+}
+
+// readInto reads the attribute with the given name into its field of t, and reports whether the value is valid. It uses
+// a new failed flag, so the errors of other attributes do not count, and b.failed stays as it is.
+func (s setting) readInto(t *Topic, b *block, name string) (isValid bool) {
+	attempt := *b
+	attempt.failed = new(bool)
+	s.read(&attempt, name, t)
+	return !*attempt.failed
+}
+
+// addConfigs reads Kafka's configs from a block into the layer. Each config has the path "config.KEY". readConfig
+// records no source lines, so this method adds them.
+func (l *layer) addConfigs(b *block) {
 	config := b.expression("config")
-	out.clearsConfig = config != nil && isConstantNull(config)
+	l.clearsConfig = config != nil && isConstantNull(config)
 	configs, keysKnown := readConfig(b)
 	if !keysKnown {
-		out.broken = true
+		l.broken = true
 	}
 	for key, c := range configs {
 		path := "config." + key
-		out.stated[path] = sourceOf(c.at)
-		if isNull := c.text == "" && !c.invalid; isNull {
+		l.stated[path] = sourceOf(c.at)
+		isNull := c.text == "" && !c.invalid // An empty string is not a valid value of a config.
+		if isNull {
 			continue // A null only hides the value of lower layers.
 		}
-		out.Settings.Lines[path] = sourceOf(c.at)
+		l.Settings.Lines[path] = sourceOf(c.at)
 		if c.invalid {
-			out.invalid = append(out.invalid, path)
+			l.invalid = append(l.invalid, path)
 		} else {
-			out.Settings.Config[key] = c.text
+			l.Settings.Config[key] = c.text
 		}
 	}
-	return out
 }
 
 // overlay returns the settings of below, overridden by those of the layers. The layers have equal rank: each can
 // hide attributes of below, but not those of another layer. So all layers hide first, and only then add their values.
+//
+// If two layers state the same attribute, the later value is used. patterns.conflicts finds such disagreements.
 func overlay(below Topic, layers ...*layer) Topic {
 	t := below
 	t.Config = map[string]string{}
@@ -173,7 +193,7 @@ func overlay(below Topic, layers ...*layer) Topic {
 		maps.Copy(t.Lines, l.Settings.Lines)
 		for _, s := range settings {
 			if l.states(s.path) {
-				s.copy(&t, &l.Settings)
+				s.copy(&t, &l.Settings) // For a null, this copies the zero value, which undoes the default.
 			}
 		}
 	}
@@ -185,7 +205,10 @@ func (l *layer) states(path string) bool {
 	return ok
 }
 
-// hides reports whether this layer discards the value that lower layers give to an attribute.
+// hides reports whether this layer discards the value that lower layers give to an attribute. A layer hides:
+//   - each attribute that it states, even as null,
+//   - all configs, if it has config = null,
+//   - the configs that match its ignore_config, such as retention.ms for ignore_config = ["retention.*"].
 func (l *layer) hides(path string) bool {
 	key, isConfig := strings.CutPrefix(path, "config.")
 	if isConfig && (l.clearsConfig || wildcard.MatchAny(l.Settings.IgnoreConfig, key)) {
@@ -231,8 +254,7 @@ func asPerRack(v cty.Value) (map[string]int, error) {
 	return out, err
 }
 
-// asPins accepts a map of lists of broker ids by partition. It reports all
-// mistakes at once.
+// asPins accepts a map of lists of broker ids by partition. Its error lists the first few mistakes.
 func asPins(v cty.Value) (map[int32][]state.BrokerID, error) {
 	if !v.Type().IsObjectType() && !v.Type().IsMapType() {
 		return nil, errors.New(`use a map such as { "0" = [1, 4, 7] }`)

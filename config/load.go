@@ -26,10 +26,10 @@ type Options struct {
 	// Cluster is the label of the cluster block to evaluate the files for. It can be "" unless
 	// there are several.
 	Cluster string
-	// EarlierThan is nil, or a later version of the configuration that is being loaded. The files are then evaluated
-	// for the cluster of that later version, and the field Cluster is ignored. If the files lack that cluster, they
-	// declare nothing. See Identities.Match.
-	EarlierThan *Desired
+	// LaterVersion is set to load an old commit of a configuration. It is the result of loading a newer commit, and
+	// it chooses the cluster in place of the field Cluster. A label would not do, because the cluster block can have
+	// been renamed in between (see Identities.Match). An old commit that lacks the cluster declares nothing.
+	LaterVersion *Desired
 
 	// Vars has values of variables as NAME=VALUE. If a name occurs twice, the last value wins.
 	Vars []string
@@ -42,8 +42,8 @@ type Options struct {
 	// no password, no sensitive variable and no call of env.
 	Offline bool
 
-	// Commit is nil, or has the files of the directory as they are in a git commit. These files alone then
-	// decide what is declared. Vars, VarFiles, Env and the files on the disk affect only the cluster block.
+	// Commit is nil, or has the files of the directory as they are in a git commit. With a Commit, only its files
+	// decide what is declared, while Vars, VarFiles, Env and the files on the disk affect only the cluster block.
 	Commit hclfile.Dir
 	// Cache is optional, and can be shared by several loads that set Commit. It needs FolderIDs.
 	Cache *Cache
@@ -59,7 +59,7 @@ type Options struct {
 	// their files. What their teams declare is therefore unknown, and these teams are Broken.
 	Submodules []string
 
-	// Blocks is nil, or has the only kinds of blocks to read from the top folder, such as "cluster".
+	// Blocks is nil, or has the only kinds of blocks to read, such as "cluster". The folders of teams are skipped.
 	// Errors in other blocks are then not reported, and cost nothing.
 	Blocks []string
 
@@ -86,9 +86,9 @@ type Part struct {
 
 // Loaded is a configuration that has been read.
 type Loaded struct {
-	// Desired is nil if a file of the top folder could not be parsed or evaluated. Otherwise it marks what has
-	// errors: such topics are listed in Desired.Broken, and such principals and teams have their field Broken
-	// set.
+	// Desired is nil if no cluster could be chosen, or if a file of the top folder (see Load) could not be parsed or
+	// evaluated. Otherwise it marks what has errors: such topics are listed in Desired.Broken, and such principals and
+	// teams have their field Broken set.
 	Desired *Desired
 	// Diagnostics are in the order of the files.
 	Diagnostics []diag.Diagnostic
@@ -97,7 +97,7 @@ type Loaded struct {
 
 	// files is keyed by the file names that diagnostics use.
 	files map[string]*hclfile.File
-	// loader is nil if the directory has no files.
+	// loader is nil if there was nothing to evaluate: no files, or an old commit that lacks the cluster.
 	loader *loader
 }
 
@@ -208,11 +208,13 @@ type loader struct {
 	defaults *layer
 	// ownPrincipal is the principal that ballast connects as. It is "" unless it is known without secrets.
 	ownPrincipal string
-	// skippedVariables are declared, but not evaluated, because the blocks of Options.Blocks do not use them.
+	// skippedVariables are declared, but not evaluated, because the blocks of Options.Blocks do not use them. They are
+	// remembered so that a value for one of them is not an error, and so that CanShowVariable knows them.
 	skippedVariables map[string]*variable
 	// policyBudgets maps a team's name to the budget that is left for evaluating policies on its topics.
 	policyBudgets map[string]budget.Budget
-	budget        *budget.Budget
+	// budget limits the work of evaluating this folder.
+	budget *budget.Budget
 	// inputHash is a hash of the files that the top folder has read. See noteInput.
 	inputHash hash.Hash
 }
@@ -232,10 +234,9 @@ func newLoader(dir string, o Options) *loader {
 	return l
 }
 
-// load evaluates the files. The order matters: later blocks use the results of earlier ones.
+// load evaluates the files of the top folder, and then the folders of the teams that they declare.
 func (l *loader) load(files []*hclfile.File) *Loaded {
-	const initialBudget = budget.Total
-	defer l.noteWork(files, initialBudget)
+	defer l.noteWork(files, budget.Total) // This adds the cost of the load to Cache.Work.
 	d := &Desired{}
 	for _, f := range files {
 		l.noteInput(f.Name, f.Src)
@@ -243,11 +244,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 		d.Files = append(d.Files, f.Name)
 	}
 	if !l.chooseCluster() {
-		if len(l.All) > 0 { // The diagnostics tell the user what is wrong.
-			return l.result(nil)
-		}
-		// The files are an earlier version that lacks the cluster, so they declare nothing for it.
-		return &Loaded{Desired: Empty().Desired, Clusters: l.clusters}
+		return l.resultWithoutCluster()
 	}
 	d.Clusters, d.Identities = l.clusters, l.identities
 	// List the folders before dropOtherClusters removes the teams of other clusters. Otherwise warnOfUnreadFiles would
@@ -256,9 +253,28 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 		team := Team{Name: b.Labels[0]}
 		return team.Folder()
 	})
+	l.readAllBlocks(d)
+	if l.budget.Err != nil {
+		l.reportBudget(hcl.Range{}) // This adds nothing if an expression has already reported it.
+	}
+	if l.isIncomplete || l.budget.Err != nil {
+		return l.result(nil)
+	}
+	d.Digest = digest(*d)
+	l.warnOfUnreadFiles(allTeamFolders)
+	l.warnOfMisnamedFiles()
+	return l.result(d)
+}
+
+// readAllBlocks evaluates the blocks for the chosen cluster, and fills d. The order of its steps matters.
+func (l *loader) readAllBlocks(d *Desired) {
+	// Variables and locals come first, because the expressions of the other blocks refer to them. That includes the
+	// attribute clusters, which dropOtherClusters evaluates.
 	l.readVariables()
 	l.readLocals()
 	l.dropOtherClusters()
+
+	// These blocks are about the cluster as a whole. A step that takes d needs fields that the steps above it have set.
 	d.Cluster = l.readCluster()
 	l.checkIdentity(d)
 	d.Journal = l.readJournal()
@@ -272,22 +288,27 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 	d.Policies = l.readPolicies()
 	d.IgnoredWarnings = l.readIgnoredWarnings()
 	d.Teams = l.readTeams(d.Journal)
+
+	// These blocks declare what the cluster contains.
 	l.readDefaults(d)
-	d.Principals = l.readPrincipals(nil)
+	d.Principals = l.readPrincipals(nil) // The top folder belongs to no team.
 	d.AbsentPrincipals = l.readAbsentPrincipals()
 	d.Values = l.readValues()
-	l.readTopics(d)
+	l.readTopics(d) // This also reads the folders of the teams, and adds their principals to d.
+
+	// This comes last, because it needs the grants of all folders.
 	l.ignoreAbsentPrincipals(d)
-	if l.budget.Err != nil {
-		l.reportBudget(hcl.Range{}) // This adds nothing if an expression has already reported it.
-	}
-	if l.isIncomplete || l.budget.Err != nil {
+}
+
+// resultWithoutCluster returns the result of a load for which chooseCluster has found no cluster.
+//
+// Only one such case leaves no diagnostic: the files are an old commit that lacks the cluster (see
+// Options.LaterVersion). These files declare nothing for the cluster. With any diagnostic, the load has failed.
+func (l *loader) resultWithoutCluster() *Loaded {
+	if hasDiagnostics := len(l.All) > 0; hasDiagnostics {
 		return l.result(nil)
 	}
-	d.Digest = digest(*d)
-	l.warnOfUnreadFiles(allTeamFolders)
-	l.warnOfMisnamedFiles()
-	return l.result(d)
+	return &Loaded{Desired: Empty().Desired, Clusters: l.clusters}
 }
 
 func (l *loader) result(d *Desired) *Loaded {
@@ -304,7 +325,7 @@ func (l *loader) addFile(f *hclfile.File) {
 		l.isIncomplete = true
 		return
 	}
-	l.budget.Meter(f.Body)
+	l.budget.Meter(f.Body) // This changes the syntax tree, so that evaluating it spends from the budget.
 	// An hcl.BodySchema cannot make a label optional, so take out the named defaults before applying the schema.
 	body := *f.Body
 	body.Blocks = nil
@@ -367,28 +388,37 @@ func (l *loader) onlyNeeded(files []*hclfile.File) []*hclfile.File {
 	return files
 }
 
-// removeUnneeded does the work of onlyNeeded for one file. It adds the variables that it removes to
-// l.skippedVariables.
+// removeUnneeded does the work of onlyNeeded for one file, by changing its syntax tree. A block that matches no case
+// of the switch is removed.
 func (l *loader) removeUnneeded(file *hclsyntax.Body, used hclfile.NameSet) {
-	isUnusedLocal := func(name string, _ *hclsyntax.Attribute) bool { return !used.Has("local", name) }
 	var kept hclsyntax.Blocks
 	for _, b := range file.Blocks {
+		isVariable := b.Type == "variable" && len(b.Labels) == 1
 		switch {
 		case b.Type == "locals":
-			b.Body.Blocks = nil // A block inside of locals is an error, which must not stop the command.
-			maps.DeleteFunc(b.Body.Attributes, isUnusedLocal)
+			keepUsedLocals(b.Body, used)
 			kept = append(kept, b)
 		case hclfile.CouldBeOneOf(l.options.Blocks, b.Type): // A misspelled type is kept, so that it is reported.
 			kept = append(kept, b)
-		case b.Type == "variable" && len(b.Labels) == 1:
-			if name := b.Labels[0]; used.Has("var", name) {
-				kept = append(kept, b)
-			} else {
-				mayBeSensitive := b.Body.Attributes["sensitive"] != nil
-				l.skippedVariables[name] = &variable{name: name, sensitive: mayBeSensitive}
-			}
+		case isVariable && used.Has("var", b.Labels[0]):
+			kept = append(kept, b)
+		case isVariable:
+			l.noteSkippedVariable(b)
 		}
 	}
 	file.Blocks = kept
-	file.Attributes = nil
+	file.Attributes = nil // An attribute outside of any block is an error, which must not stop the command.
+}
+
+// keepUsedLocals removes everything from the body of a locals block, except for the locals that are used.
+func keepUsedLocals(body *hclsyntax.Body, used hclfile.NameSet) {
+	body.Blocks = nil // A block inside of locals is an error, which must not stop the command.
+	maps.DeleteFunc(body.Attributes, func(name string, _ *hclsyntax.Attribute) bool { return !used.Has("local", name) })
+}
+
+// noteSkippedVariable adds the variable of a block to l.skippedVariables. The block is not evaluated, so the variable
+// counts as sensitive if it has the attribute sensitive at all, even as sensitive = false.
+func (l *loader) noteSkippedVariable(b *hclsyntax.Block) {
+	name := b.Labels[0]
+	l.skippedVariables[name] = &variable{name: name, sensitive: b.Body.Attributes["sensitive"] != nil}
 }

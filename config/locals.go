@@ -32,7 +32,8 @@ func (l *loader) localOf(name string) *local {
 	return nil
 }
 
-// readLocals evaluates the locals blocks, and makes their values available as the object local.
+// readLocals evaluates the locals blocks, and makes their values available as local.NAME. It leaves out the
+// hidden locals, which are those that a team's folder is not allowed to use.
 func (l *loader) readLocals() {
 	for _, b := range l.blocks["locals"] {
 		body := b.Body.(*hclsyntax.Body)
@@ -60,7 +61,8 @@ func (l *loader) readLocals() {
 // of locals whose evaluation led here. At most one cycle is reported per local, because a few
 // locals can form very many cycles.
 func (l *loader) evaluateLocal(current *local, path []string) {
-	if current.started || l.budget.Err != nil {
+	isOverBudget := l.budget.Err != nil // The budget limits the work of evaluating a folder.
+	if current.started || isOverBudget {
 		return
 	}
 	current.started = true
@@ -92,6 +94,7 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 	}
 	ctx := l.ctx.NewChild()
 	ctx.Variables = map[string]cty.Value{"local": l.withoutHidden("local", needs)}
+	// A local with an error has an unknown value. Allow such values, so that using that local is not a second error.
 	if v, ok := l.evaluate(current.attr.Expr, scope{ctx: ctx, allowsUnknown: true}); ok {
 		current.value = v
 	}

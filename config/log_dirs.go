@@ -38,23 +38,22 @@ func (d LogDir) Empties() bool { return d.Drain || d.Dead }
 // readLogDirs reads the log_dir blocks of a broker block, and sorts them by path.
 func readLogDirs(broker *block) LogDirs {
 	var dirs []LogDir
-	first := map[string]*block{}
+	firstByPath := map[string]*block{}
+	// For a broker without log_dir blocks, innerBlocks returns one empty placeholder, which has no label.
 	for _, b := range broker.innerBlocks("log_dir") {
 		dir := LogDir{Source: sourceOf(b.at)}
 		// The attributes are read first, so that invalid values are reported even if the labels are wrong.
 		read(b, "drain", &dir.Drain, asBool)
 		read(b, "dead", &dir.Dead, asBool)
 		if len(b.labels) != 1 {
-			// Either checkNames has reported the wrong number of labels, or b is the empty placeholder that
-			// innerBlocks returns for a broker without log_dir blocks.
-			continue
+			continue // Either b is the placeholder, or checkNames has reported the wrong number of labels.
 		}
 		dir.Path = b.labels[0]
-		if earlier := first[dir.Path]; earlier != nil {
+		if earlier := firstByPath[dir.Path]; earlier != nil {
 			b.loader.add(duplicateError("log_dir "+phrase.Quote(dir.Path), "duplicate_log_dir", earlier.at, b.at))
 			continue
 		}
-		first[dir.Path] = b
+		firstByPath[dir.Path] = b
 		dirs = append(dirs, dir)
 	}
 	slices.SortFunc(dirs, func(a, b LogDir) int { return cmp.Compare(a.Path, b.Path) })

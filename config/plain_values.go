@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/diag"
@@ -50,6 +51,7 @@ func (d *Desired) ValueBlock(e state.Entity) *ValueBlock {
 func (d *Desired) ValueKinds() []*state.ValueKind {
 	return lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool {
 		hasBlock := slices.ContainsFunc(d.Values, func(b ValueBlock) bool { return b.Block == kind.Block })
+		// An absent_principal block requires that its principal has no quota, even if no quota block exists.
 		mayBelongToAbsentPrincipal := kind.PrincipalOf != nil && len(d.AbsentPrincipals) > 0
 		return hasBlock || mayBelongToAbsentPrincipal
 	})
@@ -81,9 +83,11 @@ func (l *loader) readValues() (blocks []ValueBlock) {
 			b := l.openInstance(in)
 			e := state.Entity{Block: kind.Block, Name: in.name}
 			if kind == state.Quotas {
+				// A quota is named after its clients. So blocks with different labels are duplicates if they
+				// select the same clients.
 				e.Name = readQuotaEntity(b, in).String()
 			}
-			// A block with errors can have an empty name, so do not report it as a duplicate.
+			// All quota blocks with invalid clients get the name "", but they are not duplicates of each other.
 			if earlier, isRepeated := seen[e]; isRepeated && !*b.failed {
 				b.fail("duplicate_block", "Duplicate "+e.Words(), in.duplicateAdvice(earlier), in.nameAt)
 			}
@@ -128,7 +132,7 @@ func readValueAttributes(b *block, v *ValueBlock) {
 			}
 			return asValue(kind, key, given)
 		})
-		if text != "" {
+		if text != "" { // The text stays empty if the attribute is missing, null or invalid.
 			v.Values[key.Name] = text
 		}
 	}
@@ -178,15 +182,23 @@ func (b *block) asValues(kind *state.ValueKind, config cty.Value) (map[string]st
 			b.fail("invalid_config_value", "Invalid value for config "+phrase.Quote(key.Name), phrase.Sentence(err), at)
 			continue
 		}
-		written, _ := asConfigText(given) // asValue has succeeded, so this cannot fail.
-		if warning := topicconfig.CheckBareNumber(key.Topic, written, at); warning.Code != "" {
-			warning.Summary = "Very small value for config " + phrase.Quote(key.Name)
-			b.loader.add(warning)
-		}
+		warnOfBareConfig(b, key, given, at)
 		values[key.Name] = text
 		b.lines[key.Name] = sourceOf(at)
 	}
 	return values, nil
+}
+
+// warnOfBareConfig warns of a valid number without a unit that is so low that the unit was probably forgotten, as in
+// "log.retention.ms" = 7. Only topic configs have a lowest usual value. So a key is judged like the topic config that
+// inherits it, and a key that no topic inherits gets no warning.
+func warnOfBareConfig(b *block, key *state.ValueKey, given cty.Value, at hcl.Range) {
+	written, _ := asConfigText(given) // The value is valid, so this cannot fail.
+	if warning := topicconfig.CheckBareNumber(key.Topic, written, at); warning.Code != "" {
+		// Name the key that the user wrote, instead of the topic config.
+		warning.Summary = "Very small value for config " + phrase.Quote(key.Name)
+		b.loader.add(warning)
+	}
 }
 
 // adviceForKey says why a config cannot be declared, and what to write instead.
@@ -241,28 +253,45 @@ func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (strin
 	if err != nil {
 		return "", err
 	}
+	if canonical == "" {
+		return "", errors.New("it is empty; remove the line")
+	}
+	if err := checkValueRange(kind, key, canonical); err != nil {
+		return "", err
+	}
+	if key.Type == state.TypeDouble {
+		canonical = javaDoubleText(canonical)
+	}
+	// The value must also be valid for the topic config that inherits it, such as retention.ms for log.retention.ms.
+	// If no topic config inherits it, key.Topic is "", and CheckValue checks only the length.
+	return canonical, topicconfig.CheckValue(key.Topic, canonical)
+}
+
+// checkValueRange checks the range of a quota, a number of threads or a limit of connections. It accepts all other
+// keys. The value must be canonical.
+func checkValueRange(kind *state.ValueKind, key *state.ValueKey, canonical string) error {
 	const largestExact = 1 << 53                   // Kafka stores a quota as a double.
-	number, _ := strconv.ParseFloat(canonical, 64) // It is used only if the key is numeric.
+	number, _ := strconv.ParseFloat(canonical, 64) // All keys that are checked below have numeric values.
 	isValidQuota := number > 0 && number <= largestExact
 	limitsConnections := key.Name == "max.connections" || key.Name == "max.connection.creation.rate"
 	switch {
-	case canonical == "":
-		return "", errors.New("it is empty; remove the line")
 	case kind == state.Quotas && !isValidQuota:
-		return "", errors.New("use a number above 0 and below 9e15. For no limit, remove the line")
+		return errors.New("use a number above 0 and below 9e15. For no limit, remove the line")
 	case slices.Contains(state.ThreadCounts, key.Name) && number < 1:
-		return "", errors.New("use 1 or more")
+		return errors.New("use 1 or more")
 	case limitsConnections && number < 1:
-		return "", errors.New("use 1 or more. With 0, Kafka refuses all connections, so nobody could undo the change. " +
+		return errors.New("use 1 or more. With 0, Kafka refuses all connections, so nobody could undo the change. " +
 			"For no limit, use 2147483647")
 	}
-	if key.Type == state.TypeDouble {
-		// Kafka is written in Java, which does not accept Go's spelling of infinity.
-		javaInfinity := strings.NewReplacer("+Inf", "Infinity", "-Inf", "-Infinity")
-		canonical = javaInfinity.Replace(strconv.FormatFloat(number, 'f', -1, 64))
-	}
-	// The value must also be valid for the topic config that inherits it, such as retention.ms for log.retention.ms.
-	return canonical, topicconfig.CheckValue(key.Topic, canonical)
+	return nil
+}
+
+// javaDoubleText rewrites a canonical double for Kafka. The result has no exponent, and spells infinity as Java does.
+// For example, "1e+06" becomes "1000000", and "+Inf" becomes "Infinity".
+func javaDoubleText(canonical string) string {
+	number, _ := strconv.ParseFloat(canonical, 64) // A canonical double always parses.
+	javaInfinity := strings.NewReplacer("+Inf", "Infinity", "-Inf", "-Infinity")
+	return javaInfinity.Replace(strconv.FormatFloat(number, 'f', -1, 64))
 }
 
 // withoutUnit replaces a size, a rate or a duration by the number that Kafka takes.
@@ -303,20 +332,27 @@ func canDeclareEntity(e state.Entity) bool {
 		return false
 	case kind.IsSingle:
 		return e.Name == ""
-	case kind != state.Quotas:
-		return e.Name != "" && isRepresentable(e.Name)
+	case kind == state.Quotas:
+		return canDeclareQuota(e.Name)
 	}
-	// For a quota, check that reading its block would give the same entity again.
-	selectors := kind.SelectorsOf(e.Name)
-	if selectors == nil { // The block needs no principal, client_id or ip, because its label is the principal.
-		selectors = map[string]string{state.QuotaPrincipal: e.Name}
+	return e.Name != "" && isRepresentable(e.Name)
+}
+
+// canDeclareQuota reports whether a quota block can select exactly the entity with the given name. It takes the
+// attributes that such a block would have, reads them, and checks that the same name results. For example, no block
+// can select a user whose name is "app*", because quotaEntityOf rejects that name as a pattern.
+func canDeclareQuota(name string) bool {
+	selectors := state.Quotas.SelectorsOf(name)
+	if selectors == nil {
+		// The block would have only a label, as in quota "User:app". readQuotaEntity takes that label as the principal.
+		selectors = map[string]string{state.QuotaPrincipal: name}
 	}
 	entity, _, err := quotaEntityOf(selectors)
-	return err == nil && entity.String() == e.Name
+	return err == nil && entity.String() == name
 }
 
 // readQuotaEntity reads which clients a quota block limits. The attributes principal, client_id and ip choose
-// them. If the block has none of these, its name is the principal.
+// them. If the block has none of these, its name is the principal. After an error, the result is nil.
 func readQuotaEntity(b *block, in instance) state.QuotaEntity {
 	selectors := map[string]string{}
 	for _, attribute := range state.Quotas.Selectors {
@@ -350,34 +386,60 @@ func readQuotaEntity(b *block, in instance) state.QuotaEntity {
 func quotaEntityOf(selectors map[string]string) (entity state.QuotaEntity, invalidAttribute string, err error) {
 	entity = state.QuotaEntity{}
 	for _, attribute := range slices.Sorted(maps.Keys(selectors)) {
-		name := selectors[attribute]
-		if attribute == state.QuotaPrincipal && name != state.Wildcard {
-			var isUser bool
-			name, isUser = strings.CutPrefix(name, "User:")
-			if !isUser {
-				return nil, attribute, errors.New(`write it as "User:NAME". ` +
-					`To select clients in another way, set client_id, ip, or principal = "*"`)
-			}
-		}
-		_, addressErr := netip.ParseAddr(name)
-		isWholeName := name != "" && name == strings.TrimSpace(name) && !strings.HasSuffix(name, state.Wildcard)
-		switch {
-		case attribute == state.QuotaIP && len(selectors) > 1:
+		if attribute == state.QuotaIP && len(selectors) > 1 {
 			return nil, attribute, errors.New("a quota for an address cannot have a principal or a client_id. Write two blocks")
-		case name == state.Wildcard:
-			entity[attribute] = nil // This is Kafka's default entity.
-		case attribute == state.QuotaIP && addressErr != nil:
-			return nil, attribute, errors.New(`use one IP address, or "*" for each address`)
-		case name == "<default>":
-			return nil, attribute, errors.New("this value would match only a client with exactly that name. " +
-				`For the default entity, write "*"`)
-		case !isWholeName || !isRepresentable(name):
-			return nil, attribute, errors.New(`use a whole name, or "*" for the default entity. Quotas have no other patterns`)
-		default:
-			entity[attribute] = &name
 		}
+		if selectsDefaultEntity(attribute, selectors[attribute]) {
+			entity[attribute] = nil // In a QuotaEntity, nil stands for the default entity.
+			continue
+		}
+		name, err := quotaNameOf(attribute, selectors[attribute])
+		if err != nil {
+			return nil, attribute, err
+		}
+		entity[attribute] = &name
 	}
 	return entity, "", nil
+}
+
+// selectsDefaultEntity reports whether the value of principal, client_id or ip selects Kafka's default entity, whose
+// quota applies to clients without their own. That value is "*". For a principal, it can also be "User:*".
+func selectsDefaultEntity(attribute, value string) bool {
+	return value == state.Wildcard || (attribute == state.QuotaPrincipal && value == "User:"+state.Wildcard)
+}
+
+// quotaNameOf returns Kafka's name for the one user, client id or address that the value of an attribute selects. For
+// example, principal = "User:app" selects the user "app".
+func quotaNameOf(attribute, value string) (string, error) {
+	switch attribute {
+	case state.QuotaPrincipal:
+		user, isUser := strings.CutPrefix(value, "User:")
+		if !isUser {
+			return "", errors.New(`write it as "User:NAME". ` +
+				`To select clients in another way, set client_id, ip, or principal = "*"`)
+		}
+		return user, checkQuotaName(user)
+	case state.QuotaIP:
+		if _, err := netip.ParseAddr(value); err != nil {
+			return "", errors.New(`use one IP address, or "*" for each address`)
+		}
+	}
+	return value, checkQuotaName(value)
+}
+
+// checkQuotaName rejects names that are probably mistakes. Kafka compares a name literally, so a quota for "app*" or
+// for "app " would not limit the client "app".
+func checkQuotaName(name string) error {
+	if name == "<default>" {
+		return errors.New("this value would match only a client with exactly that name. " +
+			`For the default entity, write "*"`)
+	}
+	isPadded := name != strings.TrimSpace(name)
+	looksLikePattern := strings.HasSuffix(name, state.Wildcard)
+	if name == "" || isPadded || looksLikePattern || !isRepresentable(name) {
+		return errors.New(`use a whole name, or "*" for the default entity. Quotas have no other patterns`)
+	}
+	return nil
 }
 
 // checkQuotaKeys reports the keys that Kafka refuses for the block's entity.

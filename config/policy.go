@@ -31,8 +31,9 @@ type Policy struct {
 
 	// usesEdits is true if the condition or the message can read plan.edits.
 	usesEdits bool
-	reads     []policyRead
-	evaluate  func(PolicyInput) []diag.Diagnostic
+	// reads lists the parts of the variables topic, change and plan that the condition reads.
+	reads    []policyRead
+	evaluate func(PolicyInput) []diag.Diagnostic
 }
 
 // Policy returns the policy with the given name, or nil.
@@ -47,7 +48,10 @@ func (d *Desired) Policy(name string) *Policy {
 func (p *Policy) Applies(topic string) bool { return wildcard.MatchAny(p.Topics, topic) }
 
 // Evaluate returns a diagnostic if the condition is false for the topic, or if
-// it cannot be evaluated. All policies of a configuration share their budgets, so calls must not be concurrent.
+// it cannot be evaluated.
+//
+// Calls must not be concurrent, even for different policies of a configuration. Each call spends from a shared
+// [budget.Budget], which limits the work of evaluating expressions.
 func (p *Policy) Evaluate(in PolicyInput) []diag.Diagnostic { return p.evaluate(in) }
 
 // readPolicies reads the policy blocks.
@@ -109,11 +113,7 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	restoreBudget := l.usePolicyBudget(p, in.Topic.Team)
 	defer restoreBudget()
 	if p.usesEdits && in.Plan.Edits != nil {
-		// Raise the limits in proportion to the length of plan.edits. A large drain can have more
-		// edits than the usual limits allow.
-		allowance := in.Plan.Edits.addTo(ctx.Variables)
-		l.budget.Slack = allowance // This raises the limit for a single value.
-		l.budget.Left += allowance
+		l.provideEdits(in.Plan.Edits, ctx)
 	}
 	// Use a copy of the loader with no diagnostics, so that evaluation.All gets only those of this evaluation.
 	// The copy still spends l.budget.
@@ -132,17 +132,28 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	return evaluation.All
 }
 
-// usePolicyBudget replaces l.budget for one evaluation of a policy, and returns a function that restores it.
+// provideEdits sets plan.edits in ctx, and raises l.budget in proportion to the length of that list. The drain of a
+// large broker can have so many edits that the list would exceed the usual limits.
+func (l *loader) provideEdits(edits *PolicyEdits, ctx *hcl.EvalContext) {
+	allowance := edits.addTo(ctx.Variables)
+	l.budget.Slack = allowance // The list is a single value, and can exceed the size limit of a value by this much.
+	l.budget.Left += allowance // This pays for reading the list.
+}
+
+// usePolicyBudget replaces l.budget for one evaluation of a policy. The returned function saves what the team has left
+// for its next evaluation, and then puts the original budget back.
 //
-// A policy about the whole plan gets a fresh budget. Other policies spend the budget of the topic's team, so that
-// one team's topics cannot make policies fail for other teams. Each evaluation adds budget.PolicyAllowance.
+// A policy about the whole plan gets budget.Total each time. All other policies share one budget per team, which starts
+// at budget.Total. So one team's topics cannot make policies fail for other teams. In both cases, each evaluation adds
+// budget.PolicyAllowance.
 func (l *loader) usePolicyBudget(p Policy, team string) (restore func()) {
 	original := *l.budget
 	available, teamHasBudget := l.policyBudgets[team]
 	if p.OfPlan || !teamHasBudget {
 		available = budget.Budget{Left: budget.Total}
 	}
-	// An exhausted budget stays exhausted, so that a policy that cannot be evaluated never passes.
+	// Err is copied, so an exhausted budget stays exhausted. Reported is not copied, so each later evaluation reports
+	// that error again. Otherwise, a policy that cannot be evaluated would return no diagnostic, and so would pass.
 	*l.budget = budget.Budget{Left: available.Left + budget.PolicyAllowance, Err: available.Err}
 	return func() {
 		if !p.OfPlan {

@@ -21,12 +21,16 @@ func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
 	unknown := unknownPolicyValues()
 	for i := range d.Policies {
 		p := &d.Policies[i]
+		if p.OfPlan {
+			continue
+		}
 		for j := range d.Topics {
 			t := &d.Topics[j]
-			if p.OfPlan || !p.Applies(t.Name) {
+			if !p.Applies(t.Name) {
 				continue
 			}
 			in := PolicyInput{Topic: PolicyTopic{Name: t.Name, Team: d.TeamOf(t.Name)}}
+			// The policy reads its variables from in.declared. in.Topic selects the topic to report and the team's budget.
 			in.declared = map[string]cty.Value{
 				"topic":  p.declaredTopic(t, in.Topic.Team, unknown["topic"].Type()),
 				"change": unknown["change"],
@@ -38,26 +42,32 @@ func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
 	return failures
 }
 
-// certainFailures evaluates a policy whose input is partly unknown. It drops the evaluation errors that might not
+// certainFailures evaluates a policy whose input is partly unknown. It returns only the diagnostics that would also
 // occur with the real values.
+//
+// Evaluate returns a violation if the condition is false, and an evaluation error if an expression fails. A condition
+// whose result is unknown is not a violation.
 func (p *Policy) certainFailures(in PolicyInput) []diag.Diagnostic {
 	failures := p.Evaluate(in)
 	isViolation := func(d diag.Diagnostic) bool { return d.Code == "policy" }
 	if slices.ContainsFunc(failures, isViolation) {
-		// The condition is false, so any other error is from error_message. That can read an inherited config,
-		// which only the cluster knows.
+		// The condition was evaluated, so any evaluation error is from error_message. Drop such errors, because the
+		// message can read an inherited config, which only the cluster knows.
 		return lists.Filter(failures, isViolation)
 	}
-	// Only evaluation errors are left. They are certain only if all values that the condition reads are known.
-	ctx := &hcl.EvalContext{Variables: in.declared}
-	isUnknown := func(r policyRead) bool {
-		v, _ := r.path.TraverseAbs(ctx) // If TraverseAbs fails, it returns an unknown value.
-		return !v.IsWhollyKnown()
-	}
-	if slices.ContainsFunc(p.reads, isUnknown) {
-		return nil
+	if p.conditionReadsUnknown(in.declared) {
+		return nil // An evaluation error might not occur with the real values.
 	}
 	return failures
+}
+
+// conditionReadsUnknown reports whether the condition reads a value that is unknown or missing in the variables.
+func (p *Policy) conditionReadsUnknown(variables map[string]cty.Value) bool {
+	ctx := &hcl.EvalContext{Variables: variables}
+	return slices.ContainsFunc(p.reads, func(r policyRead) bool {
+		v, _ := r.path.TraverseAbs(ctx) // If TraverseAbs fails, it returns an unknown value.
+		return !v.IsWhollyKnown()
+	})
 }
 
 // unknownPolicyValues returns the variables of a policy, with their types but without values.
@@ -91,10 +101,14 @@ func (p *Policy) declaredTopic(t *Topic, team string, topicType cty.Type) cty.Va
 	return cty.ObjectVal(values)
 }
 
-// declaredConfig returns topic.config with the keys that the topic states or the condition reads.
+// declaredConfig returns topic.config as far as the files tell.
 //
-// Only the cluster knows which other keys the topic inherits. So the whole map is unknown if the condition reads
-// all of it, or tests for a key that the topic does not state.
+// The real map also has the keys that the topic inherits, which only the cluster knows. The result leaves those keys
+// out, except that each key that the condition reads gets an unknown value. So topic.config["retention.ms"] is unknown
+// for a topic that inherits its retention, and does not fail for lack of the key.
+//
+// Such an incomplete map would mislead a condition that reads the whole map, or that tests whether an unstated key
+// exists, as contains(keys(topic.config), "retention.ms") does. For those conditions, the whole map is unknown.
 func (p *Policy) declaredConfig(t *Topic) cty.Value {
 	unknown := cty.UnknownVal(cty.Map(cty.String))
 	values := map[string]cty.Value{}
@@ -115,7 +129,7 @@ func (p *Policy) declaredConfig(t *Topic) cty.Value {
 		values[key] = cty.UnknownVal(cty.String)
 	}
 	for key, value := range t.Config {
-		values[key] = cty.StringVal(value)
+		values[key] = cty.StringVal(value) // A stated value replaces an unknown one.
 	}
 	if len(values) == 0 { // cty.MapVal panics on an empty map.
 		return unknown

@@ -10,7 +10,13 @@ import (
 )
 
 // PolicyEdit is one value that a plan changes. Policies see it as an element of the list plan.edits.
-type PolicyEdit struct{ Address, Field, Item, Before, After string }
+// docs/reference/language.md lists the possible values.
+type PolicyEdit struct {
+	Address       string // Address is the object that changes, such as "topic.orders".
+	Field         string // Field is the part of the object, such as "partitions" or "config".
+	Item          string // Item is the entry of a field that has several, such as "retention.ms". Otherwise it is "".
+	Before, After string
+}
 
 // PolicyEdits is the list plan.edits. It can be very long, so it is built once, and only if a
 // policy uses it.
@@ -19,7 +25,9 @@ type PolicyEdits struct {
 	list *cty.Value
 }
 
-// editAllowance is added to the budget of a policy for each edit that it can read.
+// editAllowance is added to a policy's budget for each edit, so that a policy can loop over the edits of a large plan.
+// The budget limits the work of evaluating HCL, and one unit is about the work for one element of a list (see package
+// budget). The number is a rough choice.
 const editAllowance = 1_000
 
 var editType = cty.Object(map[string]cty.Type{
@@ -30,25 +38,32 @@ var editType = cty.Object(map[string]cty.Type{
 // reading the list.
 func (e *PolicyEdits) addTo(variables map[string]cty.Value) (allowance int) {
 	if e.list == nil {
-		var elements []cty.Value
-		for edit := range e.All {
-			elements = append(elements, cty.ObjectVal(map[string]cty.Value{
-				"address": cty.StringVal(edit.Address),
-				"field":   cty.StringVal(edit.Field),
-				"item":    cty.StringVal(edit.Item),
-				"before":  cty.StringVal(edit.Before),
-				"after":   cty.StringVal(edit.After),
-			}))
-		}
-		e.list = new(cty.ListValEmpty(editType))
-		if len(elements) > 0 {
-			e.list = new(cty.ListVal(elements))
-		}
+		e.list = new(e.buildList())
 	}
 	setEdits(variables, *e.list)
 	return e.list.LengthInt() * editAllowance
 }
 
+// buildList converts all edits to a cty list.
+func (e *PolicyEdits) buildList() cty.Value {
+	var elements []cty.Value
+	for edit := range e.All {
+		elements = append(elements, cty.ObjectVal(map[string]cty.Value{
+			"address": cty.StringVal(edit.Address),
+			"field":   cty.StringVal(edit.Field),
+			"item":    cty.StringVal(edit.Item),
+			"before":  cty.StringVal(edit.Before),
+			"after":   cty.StringVal(edit.After),
+		}))
+	}
+	if len(elements) == 0 {
+		return cty.ListValEmpty(editType) // ListVal panics without elements.
+	}
+	return cty.ListVal(elements)
+}
+
+// setEdits sets plan.edits in variables, which must already have the object plan. A cty object cannot be changed, so
+// setEdits replaces plan with a copy.
 func setEdits(variables map[string]cty.Value, list cty.Value) {
 	plan := variables["plan"].AsValueMap()
 	plan["edits"] = list

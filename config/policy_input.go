@@ -14,10 +14,10 @@ type PolicyInput struct {
 	Change PolicyChange `cty:"change"`
 	Plan   PolicyPlan   `cty:"plan"`
 
-	// declared replaces the fields above if a policy is checked without a cluster, and is nil otherwise. It has the
-	// values that the files declare. The other values are unknown.
+	// declared is set only if a policy is checked without a cluster. The policy then sees it instead of Topic, Change
+	// and Plan. It has the values that the files declare. The other values are unknown.
 	declared map[string]cty.Value
-	// converted caches the fields above as cty values. It is nil until Convert is called.
+	// converted caches Topic, Change and Plan as cty values. It is nil until Convert is called.
 	converted map[string]cty.Value
 }
 
@@ -25,7 +25,7 @@ type PolicyInput struct {
 // the fields have no effect.
 func (in *PolicyInput) Convert() { in.converted = in.variables() }
 
-// PolicyTopic is a topic as it will be after the plan.
+// PolicyTopic is a topic as it will be after the plan. A topic that the plan deletes has its current values.
 type PolicyTopic struct {
 	Name string `cty:"name"`
 	// Team is "" if the topic belongs to no team.
@@ -84,19 +84,27 @@ type PolicyPlan struct {
 	// Risks has the codes of all warnings of the plan, including those that ignore_warning turns off.
 	Risks []string `cty:"risks"`
 
-	// Edits supplies the list plan.edits. Nil stands for an empty list. The field has no cty tag, because
-	// PolicyEdits.addTo builds the list only if a policy uses it.
+	// Edits supplies the list plan.edits. Nil stands for an empty list. The list can be long, so PolicyEdits.addTo
+	// builds it only for a policy that uses it. The field has no cty tag, which makes the conversion skip it.
 	Edits *PolicyEdits
 }
 
-// variables returns the variables of a policy's expressions.
+// variables returns the variables of a policy's expressions: topic, change and plan.
+//
+// With a cluster, plan.edits is an empty list in the result. The caller owns the map, so PolicyEdits.addTo can put the
+// real list there. Without a cluster, the result is in.declared itself.
 func (in PolicyInput) variables() map[string]cty.Value {
 	if in.declared != nil {
 		return in.declared
 	}
 	if in.converted != nil {
-		return maps.Clone(in.converted) // A policy that uses plan.edits changes its copy.
+		return maps.Clone(in.converted)
 	}
+	return in.convertFields()
+}
+
+// convertFields returns Topic, Change and Plan as cty values, with an empty list as plan.edits.
+func (in PolicyInput) convertFields() map[string]cty.Value {
 	t, err := gocty.ImpliedType(in)
 	if err != nil {
 		panic(err) // The struct types above are fixed, so this is a bug in them.
@@ -105,17 +113,20 @@ func (in PolicyInput) variables() map[string]cty.Value {
 	if err != nil {
 		panic(err)
 	}
-	// Go's nil maps and slices become null, on which lookup and contains would fail.
-	v, _ = cty.Transform(v, func(_ cty.Path, v cty.Value) (cty.Value, error) {
-		switch t := v.Type(); {
-		case v.IsNull() && t.IsMapType():
-			return cty.MapValEmpty(t.ElementType()), nil
-		case v.IsNull() && t.IsListType():
-			return cty.ListValEmpty(t.ElementType()), nil
-		}
-		return v, nil
-	})
+	v, _ = cty.Transform(v, emptyIfNull) // emptyIfNull returns no error.
 	variables := v.AsValueMap()
-	setEdits(variables, cty.ListValEmpty(editType)) // PolicyEdits.addTo sets the real list if a policy uses it.
+	setEdits(variables, cty.ListValEmpty(editType))
 	return variables
+}
+
+// emptyIfNull replaces a null map or list by an empty one. Go's nil maps and slices are converted to null, on which
+// a policy's calls of lookup and contains would fail.
+func emptyIfNull(_ cty.Path, v cty.Value) (cty.Value, error) {
+	switch t := v.Type(); {
+	case v.IsNull() && t.IsMapType():
+		return cty.MapValEmpty(t.ElementType()), nil
+	case v.IsNull() && t.IsListType():
+		return cty.ListValEmpty(t.ElementType()), nil
+	}
+	return v, nil
 }

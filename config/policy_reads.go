@@ -21,23 +21,29 @@ type policyRead struct {
 	// the word is "delete".
 	word *string
 	// asksForKey means that the condition tests whether a key exists, as in contains(keys(topic.config), "a").
-	// The path then ends with that key.
+	// The path then ends with that key. Only policy_declared.go uses this field.
 	asksForKey bool
 }
 
-// ReadsTheSame reports whether all values that the condition reads are equal in two inputs. It returns false
-// if the condition reads plan.edits. It also returns false if the condition reads no value, as in a change
-// freeze, because such a failure does not depend on the topic.
+// ReadsTheSame reports whether the condition reads at least one value, and finds the same values in both inputs.
+// The planner passes a topic's input without and with the plan. If the result is true, the plan has nothing to do
+// with the topic's failure, and the planner lowers that failure to a warning.
 func (p *Policy) ReadsTheSame(a, b PolicyInput) bool {
-	if p.usesEdits || len(p.reads) == 0 {
+	if len(p.reads) == 0 {
+		// A policy such as "condition = false" forbids every change of its topics. That failure must stay an error.
+		return false
+	}
+	if p.usesEdits {
+		// The method variables leaves plan.edits empty, so the comparison below would miss a difference there.
 		return false
 	}
 	first, second := &hcl.EvalContext{Variables: a.variables()}, &hcl.EvalContext{Variables: b.variables()}
 	return lists.All(p.reads, func(r policyRead) bool { return r.valueIn(first).RawEquals(r.valueIn(second)) })
 }
 
-// valueIn returns what the condition learns from the reference. Without r.word, that is the value at r.path.
-// With r.word, it is a bool: whether that value is the word, or is a list that contains the word.
+// valueIn returns the value that ReadsTheSame compares for the reference. Without r.word, that is the value at r.path,
+// even if the condition only asks whether that key exists. With r.word, it is a bool: whether the value at r.path is
+// the word, or is a list that contains the word.
 func (r policyRead) valueIn(ctx *hcl.EvalContext) cty.Value {
 	v, _ := r.path.TraverseAbs(ctx) // A missing key gives cty.DynamicVal, so two missing keys compare as equal.
 	if r.word == nil {
@@ -55,6 +61,7 @@ func (r policyRead) valueIn(ctx *hcl.EvalContext) cty.Value {
 // change.action with a word.
 func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
 	// First assume that each reference reads its whole value. Both maps are keyed by the reference's source range.
+	// paths keeps each path as it is written, while the entries of reads are replaced below.
 	paths := map[hcl.Range]hcl.Traversal{}
 	reads := map[hcl.Range]policyRead{}
 	for _, path := range condition.Variables() {
@@ -69,6 +76,8 @@ func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
 		if !isSelection {
 			return nil
 		}
+		// The range is in paths only if s.whole is a plain reference, such as topic.config. If s.whole is a larger
+		// expression, the references inside it still count as reading their whole values.
 		at := s.whole.Range()
 		path, isReference := paths[at]
 		text, isConstant := l.plainText(s.part)

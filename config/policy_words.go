@@ -19,35 +19,52 @@ import (
 // policyActions are the values of change.action.
 var policyActions = []string{"create", "update", "delete", "none"}
 
-// editFields are the values of plan.edits[*].field.
+// editFields are the values of plan.edits[*].field. They repeat the constants of plans.Field that occur in edits.
 var editFields = []string{
 	"exists", "partitions", "replication_factor", "config", "replicas", "leaders", "cordon", "log_dir", "acl", "value",
 }
 
-// checkPolicyWords reports unknown warning codes, actions and parts of plan.edits in an expression.
+// checkPolicyWords reports the unknown words in an expression: warning codes, actions, attributes of an edit, and
+// values of an edit's attribute "field".
 func (l *loader) checkPolicyWords(e hclsyntax.Expression) {
+	// loops has all loops visited so far, including those that have ended. loopOf picks the one that encloses a
+	// reference. VisitAll visits a node before its children, so outer loops come before inner ones.
 	var loops []*hclsyntax.ForExpr
 	_ = hclsyntax.VisitAll(e, func(node hclsyntax.Node) hcl.Diagnostics {
 		if loop, isLoop := node.(*hclsyntax.ForExpr); isLoop {
 			loops = append(loops, loop)
 		}
 		if pair := comparedIn(node); pair != nil {
-			// The words can be on either side: change.action == "create", or "create" == change.action.
-			left, right := pair[0], pair[1]
-			leftOrigin, rightOrigin := originOf(left, loops), originOf(right, loops)
-			l.checkActionsAndRisks(leftOrigin, rightOrigin)
-			l.checkActionsAndRisks(rightOrigin, leftOrigin)
-			l.checkFields(editAttribute(left, loops), rightOrigin)
-			l.checkFields(editAttribute(right, loops), leftOrigin)
+			l.checkComparison(pair[0], pair[1], loops)
 		}
 		if reference, isReference := node.(*hclsyntax.ScopeTraversalExpr); isReference && len(reference.Traversal) > 1 {
-			if name := editAttribute(reference, loops); name != "" && !editType.HasAttribute(name) {
-				l.add(diag.ErrorAt("invalid_expression", "An edit has no attribute "+phrase.Quote(name),
-					"Use address, field, item, before or after.", reference.SrcRange))
-			}
+			l.checkEditAttribute(reference, loops)
 		}
 		return nil
 	})
+}
+
+// checkComparison reports the unknown words in a comparison. Each check runs in both directions, because the words can
+// be on either side: change.action == "create", or "create" == change.action.
+func (l *loader) checkComparison(left, right hclsyntax.Expression, loops []*hclsyntax.ForExpr) {
+	leftOrigin, rightOrigin := originOf(left, loops), originOf(right, loops)
+	l.checkActionsAndRisks(leftOrigin, rightOrigin)
+	l.checkActionsAndRisks(rightOrigin, leftOrigin)
+	// editAttribute follows loop variables itself, so it takes the operand instead of the origin.
+	if editAttribute(left, loops) == "field" {
+		l.checkFields(rightOrigin)
+	}
+	if editAttribute(right, loops) == "field" {
+		l.checkFields(leftOrigin)
+	}
+}
+
+// checkEditAttribute reports a reference to an attribute that edits lack, as in [for e in plan.edits : e.adress].
+func (l *loader) checkEditAttribute(reference *hclsyntax.ScopeTraversalExpr, loops []*hclsyntax.ForExpr) {
+	if name := editAttribute(reference, loops); name != "" && !editType.HasAttribute(name) {
+		l.add(diag.ErrorAt("invalid_expression", "An edit has no attribute "+phrase.Quote(name),
+			"Use address, field, item, before or after.", reference.SrcRange))
+	}
 }
 
 // comparedIn returns the two operands of a node that compares values or their elements, or nil.
@@ -121,26 +138,17 @@ func editAttribute(e hclsyntax.Expression, loops []*hclsyntax.ForExpr) string {
 //	plan.edits[0].field               "field"
 //	plan.edits[*].field               "field"
 //	[for e in plan.edits : e.field]   "field"
+//
+// A list has the same path as each of its elements. The path has a meaning only if readsEdits is true.
 func pathInEdit(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) (path []string, readsEdits bool) {
 	switch e := hcl.UnwrapExpression(withoutConversions(expression)).(type) {
-	case *hclsyntax.ScopeTraversalExpr:
-		if i := loopOf(e, loops); i >= 0 {
-			path, readsEdits = pathInEdit(loops[i].CollExpr, loops[:i])
-			afterLoopVariable := e.Traversal[1:]
-			return append(path, stepNames(afterLoopVariable)...), readsEdits
-		}
-		names := namesIn(e.Traversal)
-		if slices.Equal(names, []string{"plan", "edits"}) {
-			return nil, true
-		}
-		const listIndex = "" // See stepNames.
-		oneEdit := []string{"plan", "edits", listIndex}
-		if len(names) >= len(oneEdit) && slices.Equal(names[:len(oneEdit)], oneEdit) {
-			return names[len(oneEdit):], true
-		}
-	case *hclsyntax.ForExpr:
-		return pathInEdit(e.ValExpr, append(slices.Clip(loops), e))
-	case *hclsyntax.SplatExpr:
+	case *hclsyntax.ScopeTraversalExpr: // Such as plan.edits[0].field, or e.field.
+		return pathInReference(e, loops)
+	case *hclsyntax.ForExpr: // Such as [for e in plan.edits : e.field].
+		// The elements come from the loop's body, which can use the loop's variable.
+		loopsAroundBody := append(slices.Clip(loops), e)
+		return pathInEdit(e.ValExpr, loopsAroundBody)
+	case *hclsyntax.SplatExpr: // Such as plan.edits[*].field.
 		if afterSplat, isPath := hcl.UnwrapExpression(e.Each).(*hclsyntax.RelativeTraversalExpr); isPath {
 			path, readsEdits = pathInEdit(e.Source, loops)
 			return append(path, stepNames(afterSplat.Traversal)...), readsEdits
@@ -149,12 +157,29 @@ func pathInEdit(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) (pa
 	return nil, false
 }
 
-// checkFields reports unknown field names in a comparison with an edit's attribute "field". It ignores other
-// attributes.
-func (l *loader) checkFields(attribute string, words hclsyntax.Expression) {
-	if attribute != "field" {
-		return
+// pathInReference is pathInEdit for a reference.
+func pathInReference(e *hclsyntax.ScopeTraversalExpr, loops []*hclsyntax.ForExpr) (path []string, readsEdits bool) {
+	if i := loopOf(e, loops); i >= 0 {
+		// A loop variable is an element of the loop's collection, so its path begins with the collection's path.
+		collection, outerLoops := loops[i].CollExpr, loops[:i]
+		path, readsEdits = pathInEdit(collection, outerLoops)
+		afterLoopVariable := e.Traversal[1:]
+		return append(path, stepNames(afterLoopVariable)...), readsEdits
 	}
+	names := namesIn(e.Traversal)
+	if slices.Equal(names, []string{"plan", "edits"}) {
+		return nil, true
+	}
+	const listIndex = "" // namesIn gives this name to an index such as [0].
+	oneEdit := []string{"plan", "edits", listIndex}
+	if len(names) >= len(oneEdit) && slices.Equal(names[:len(oneEdit)], oneEdit) {
+		return names[len(oneEdit):], true
+	}
+	return nil, false
+}
+
+// checkFields reports the words that are not among editFields, such as "confg" in e.field == "confg".
+func (l *loader) checkFields(words hclsyntax.Expression) {
 	for _, word := range l.wordsOutside(words, editFields) {
 		detail := "No edit has this field. `ballast help policy` lists the fields." + phrase.DidYouMean(word, editFields)
 		l.add(diag.ErrorAt("invalid_value", "Unknown field "+phrase.Quote(word), detail, words.Range()))
@@ -165,7 +190,7 @@ func (l *loader) checkFields(attribute string, words hclsyntax.Expression) {
 // It ignores subjects other than change.action, change.risks and plan.risks.
 func (l *loader) checkActionsAndRisks(subject, words hclsyntax.Expression) {
 	reference, isReference := subject.(*hclsyntax.ScopeTraversalExpr)
-	isEarlierVersion := l.options.EarlierThan != nil
+	isEarlierVersion := l.options.LaterVersion != nil
 	if !isReference || isEarlierVersion { // An older ballast may have had other words.
 		return
 	}
@@ -187,7 +212,8 @@ func (l *loader) checkActionsAndRisks(subject, words hclsyntax.Expression) {
 // maxUnknownWords limits the errors about one list.
 const maxUnknownWords = 10
 
-// wordsOutside returns the strings in a constant expression that are not among the valid ones.
+// wordsOutside returns up to maxUnknownWords strings of an expression that are not among the valid ones. It returns
+// none if the expression cannot be evaluated while loading, such as change.action.
 func (l *loader) wordsOutside(e hclsyntax.Expression, valid []string) (words []string) {
 	for _, v := range cty.DeepValues(l.quietValue(e)) {
 		word := budget.TextOf(v)

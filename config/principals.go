@@ -50,7 +50,7 @@ type Activity struct {
 	Kind      state.ResourceKind
 }
 
-// Activities are the attributes of a principal block.
+// Activities are the attributes of a principal block that grant ACLs.
 var Activities = []Activity{
 	{Attribute: "writes", Operation: state.OpWrite, Kind: state.OnTopic},
 	{Attribute: "reads", Operation: state.OpRead, Kind: state.OnTopic},
@@ -59,12 +59,24 @@ var Activities = []Activity{
 	{Attribute: "owns", Operation: state.OpAll, Kind: state.OnTopic},
 }
 
-// In these patterns, \pC is a control or other invisible character, and \PC is any other character.
+// These are the parts of the pattern principalName. The class \pC has the control and other invisible characters.
+const (
+	principalType     = `[A-Za-z]\w*`
+	literalStar       = `\*`
+	visibleChars      = `[^\pC]*`
+	visibleExceptStar = `[^*\pC]`
+)
+
 var (
-	// principalName matches TYPE:* and TYPE:NAME, unless NAME ends in *.
-	principalName = regexp.MustCompile(`^[A-Za-z]\w*:(\*|\PC*[^*\pC])$`)
+	// principalName matches "User:app" and the wildcard "User:*". It rejects "User:app*", which looks like a prefix,
+	// although Kafka has no prefixes for principals.
+	principalName = regexp.MustCompile(
+		`^` + principalType + `:(` + literalStar + `|` + visibleChars + visibleExceptStar + `)$`)
+	// topicOrPrefix matches a topic's name with an optional star at the end, such as "orders" or "orders.*".
 	topicOrPrefix = regexp.MustCompile(`^[A-Za-z0-9._-]*\*?$`)
-	nameOrPrefix  = regexp.MustCompile(`^[^*\pC]*\*?$`)
+	// nameOrPrefix is the same for groups and transactional ids. It allows any visible character except a star
+	// before the end.
+	nameOrPrefix = regexp.MustCompile(`^[^*\pC]*\*?$`)
 )
 
 // acl returns the ACL that one name in the attribute grants. It returns false if the name is invalid.
@@ -103,7 +115,8 @@ func AttributeOf(acl state.ACL) string {
 	if i < 0 || !isName(acl.Principal, principalName) {
 		return ""
 	}
-	// The attribute would grant another ACL if this one is, for example, a DENY rule or limited to a host.
+	// Build the ACL that the attribute would grant, and compare the two. An attribute always allows, and for all hosts.
+	// So they differ if acl is, for example, a DENY rule or limited to a host.
 	if granted, valid := Activities[i].acl(acl.Principal, acl.Glob()); !valid || granted != acl {
 		return ""
 	}
@@ -121,6 +134,7 @@ func (l *loader) readPrincipals(team *Team) (principals []Principal) {
 		if team != nil {
 			p.Folder = team.Name
 		}
+		// The errors of this block get this address.
 		l.address = Grantee{Principal: p.Name, Team: p.Folder}.Address()
 		b := l.openInstance(in)
 		for _, activity := range Activities {
@@ -133,21 +147,30 @@ func (l *loader) readPrincipals(team *Team) (principals []Principal) {
 		}
 		read(b, "allow_cluster_lockout", &p.AllowClusterLockout, asBool)
 		checkPrincipal(b, &p, in.nameAt)
-		p.Broken = *b.failed
+		p.Broken = *b.failed // Any error above sets b.failed, also one in an allow or deny block.
 		principals = append(principals, p)
 	}
 	return principals
 }
 
-// checkPrincipal reports an invalid principal name, and a principal that a team is not allowed to declare.
-func checkPrincipal(b *block, p *Principal, label hcl.Range) {
+// isValidPrincipalName reports whether the principal block b can have the given name.
+//
+// A block with an attribute such as "writes" must match principalName, because a name such as "User:app*" is likely a
+// mistake there. Any other block needs only the colon of TYPE:NAME, so that allow and deny blocks can describe the
+// ACLs of unusual principals, which Kafka accepts.
+func isValidPrincipalName(b *block, name string) bool {
 	hasActivity := slices.ContainsFunc(Activities, func(a Activity) bool { return b.attribute(a.Attribute) != nil })
-	// Kafka accepts any name, and so do allow and deny blocks. In a block with attributes such as
-	// "writes", an unusual name is more likely a mistake.
-	isLikelyMistake := hasActivity && !isName(p.Name, principalName)
+	if hasActivity {
+		return isName(name, principalName)
+	}
+	return strings.Contains(name, ":")
+}
+
+// checkPrincipal adds an error for an invalid principal name, or for a principal that a team must not declare.
+func checkPrincipal(b *block, p *Principal, label hcl.Range) {
 	inTeamFolder := p.Folder != ""
 	switch {
-	case !strings.Contains(p.Name, ":"), isLikelyMistake:
+	case !isValidPrincipalName(b, p.Name):
 		b.fail("invalid_name", "Invalid principal "+phrase.Quote(p.Name),
 			`Write it as TYPE:NAME, such as "User:app". The only wildcard is "User:*".`, label)
 	case inTeamFolder && p.AllowClusterLockout:

@@ -31,7 +31,10 @@ type block struct {
 	path string
 	// prefix begins the keys that this block adds to b.lines, such as "replicas." in "replicas.racks".
 	prefix string
-	// lines records the place of each attribute that was read and is not null.
+	// lines records the place of each attribute that was read and is not null. It is also how isSet knows what is set.
+	//
+	// A block shares this map with its inner blocks, and prefix keeps their keys apart. But two inner blocks of the
+	// same type have the same prefix. To tell their attributes apart, give each a map of its own; see useOwnLines.
 	lines map[string]diag.Source
 	// failed is true after an error. A block shares it with its inner blocks.
 	failed *bool
@@ -108,7 +111,8 @@ func (b *block) innerBlock(name string) *block {
 }
 
 // innerBlocks opens the inner blocks of a type. If there is none, it returns a list of one empty
-// block, whose method exists returns false.
+// block, so that innerBlock always has a block to return. Reading an attribute of the empty block does nothing. A
+// caller that must skip the empty block can recognize it, because its method exists returns false.
 func (b *block) innerBlocks(name string) []*block {
 	var out []*block
 	for _, syntax := range b.body.Blocks {
@@ -161,7 +165,8 @@ func (b *block) attribute(name string) *hclsyntax.Attribute {
 	return b.body.Attributes[name]
 }
 
-// isSet reports whether an attribute has been read and is not null. An invalid value counts as set.
+// isSet reports whether an attribute has been read and is not null. An invalid value counts as set. Call read
+// first: until then, isSet is false even if the block has the attribute.
 func (b *block) isSet(name string) bool {
 	_, ok := b.lines[b.prefix+name]
 	return ok
@@ -232,12 +237,14 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 	return d
 }
 
-// hintForUnknownName returns advice about a name that the block at path cannot have, or "".
+// hintForUnknownName returns advice about a name that the block at path cannot have, or "". The first hint that applies
+// wins, so the hints for particular blocks come before the general ones.
 func hintForUnknownName(name, path string) string {
 	isOnlyForTopics := schema.HasName("topic", name) && !schema.HasName("defaults", name)
 	if strings.HasPrefix(path, "defaults") && isOnlyForTopics {
 		return fmt.Sprintf("Only topic blocks can set %s.", name)
 	}
+	// A block of the type "on" overrides attributes of its parent block for one cluster.
 	parent, isInOnBlock := strings.CutSuffix(path, ".on")
 	if isInOnBlock && schema.HasName(parent, name) && !schema.HasName(path, name) {
 		return fmt.Sprintf("An on block cannot have %s. Move it to the %s block.", name, parent)
@@ -259,6 +266,11 @@ func hintForUnknownName(name, path string) string {
 	if hint := habits.Hint(habits.Name, name); hint != "" {
 		return hint
 	}
+	return hintForConfigKey(name, path)
+}
+
+// hintForConfigKey returns advice for an unknown name that may belong in the block's map config, or "".
+func hintForConfigKey(name, path string) string {
 	if !schema.HasName(path, "config") {
 		return ""
 	}
@@ -267,6 +279,7 @@ func hintForUnknownName(name, path string) string {
 		return `Kafka's configs go into a map: config = { "KEY" = … }`
 	}
 	similarKey := topicconfig.SuggestKey(name)
+	// min.insync.replicas has the attribute min_insync_replicas, so the map would be the wrong advice for it.
 	hasOwnAttribute := similarKey == state.MinISRConfig
 	if similarKey != "" && !hasOwnAttribute {
 		return fmt.Sprintf("Kafka's topic configs go into a map: config = { %q = … }", similarKey)

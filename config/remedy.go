@@ -12,12 +12,19 @@ import (
 	"ballast/state"
 )
 
-// FitRemedy adapts a remedy to the files. If the remedy declares a broker, unmanaged or balance block that already
-// exists, the result asks the user to edit that block. With several clusters, a new broker or defaults block gets a
-// clusters attribute.
+// FitRemedy adapts a remedy that declares top-level blocks to the files, so that the user can follow it as printed:
+//   - If the remedy has one block and the files already have that block, the result asks to add the lines there.
+//     For example, `broker "3" { drain = true }` becomes `drain = true`, and Remedy.In names the existing block.
+//   - If the remedy has several blocks, it keeps all of them. A note lists those that the files already have.
+//   - If the files describe several clusters, a new broker or defaults block is limited to the current cluster.
+//
+// Any other remedy is returned unchanged.
 func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
+	if r.In != "" || r.Declare == "" {
+		return r
+	}
 	file, problems := hclsyntax.ParseConfig([]byte(r.Declare), "", hcl.InitialPos)
-	if r.In != "" || r.Declare == "" || problems.HasErrors() {
+	if problems.HasErrors() {
 		return r
 	}
 	blocks := file.Body.(*hclsyntax.Body).Blocks
@@ -26,16 +33,14 @@ func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 		text := string(block.Range().SliceBytes(file.Bytes))
 		header := string(block.DefRange().SliceBytes(file.Bytes))
 		body := strings.TrimSpace(r.Declare[block.OpenBraceRange.End.Byte:block.CloseBraceRange.Start.Byte])
-		source := sourceOfBlock(d, block)
-		exists := source.File != ""
-		needsClusters := (block.Type == "broker" || block.Type == "defaults") && len(d.Identities) > 1
-		switch {
-		case exists && len(blocks) == 1: // The remedy becomes "add these lines to that block".
-			r.In = header + " (" + source.Place() + ")"
-			text = body
-		case exists: // The remedy has several blocks, so a note lists the existing ones.
-			existing = append(existing, header+" ("+source.Place()+")")
-		case needsClusters:
+		if source := d.sourceOfExisting(block); source.File != "" {
+			headerAndPlace := header + " (" + source.Place() + ")"
+			if len(blocks) == 1 {
+				r.In, r.Declare = headerAndPlace, body
+				return r
+			}
+			existing = append(existing, headerAndPlace)
+		} else if d.needsClustersAttribute(block) {
 			text = fmt.Sprintf("%s {\n  clusters = [%q]\n  %s\n}", header, d.Cluster.Name, body)
 		}
 		declarations = append(declarations, text)
@@ -48,8 +53,16 @@ func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 	return r
 }
 
-// sourceOfBlock returns the place of a block that can be declared only once. It is zero if the files lack that block.
-func sourceOfBlock(d *Desired, block *hclsyntax.Block) diag.Source {
+// needsClustersAttribute reports whether a new block must name the current cluster. For example, a remedy drains
+// broker 3 of prod. Without clusters = ["prod"], its block would also apply to broker 3 of every other cluster.
+func (d *Desired) needsClustersAttribute(block *hclsyntax.Block) bool {
+	hasSeveralClusters := len(d.Identities) > 1
+	return hasSeveralClusters && (block.Type == "broker" || block.Type == "defaults")
+}
+
+// sourceOfExisting returns where the files already declare a block of a remedy, or the zero Source if they do not.
+// It looks only for broker, unmanaged and balance blocks, which cannot be declared twice.
+func (d *Desired) sourceOfExisting(block *hclsyntax.Block) diag.Source {
 	switch {
 	case block.Type == "broker" && len(block.Labels) == 1:
 		if id, err := strconv.ParseInt(block.Labels[0], 10, 32); err == nil {

@@ -40,9 +40,9 @@ func ChangedBlocks(base, head *Loaded) []BlockChange {
 	for _, kind := range reviewedBlocks {
 		before := base.loader.describeBlocks(kind)
 		after := head.loader.describeBlocks(kind)
-		both := maps.Clone(before)
-		maps.Copy(both, after)
-		for _, name := range slices.Sorted(maps.Keys(both)) {
+		inEither := maps.Clone(before)
+		maps.Copy(inEither, after)
+		for _, name := range slices.Sorted(maps.Keys(inEither)) {
 			if !slices.Equal(before[name], after[name]) {
 				changes = append(changes, BlockChange{
 					Block:  name,
@@ -76,7 +76,7 @@ func joinLines(lines, earlier []reviewLine) string {
 	return text.String()
 }
 
-// describeBlocks returns the lines of each block of a kind, by its header. The loader is
+// describeBlocks returns the lines of each block of a kind, by its header. The receiver is
 // nil if there is no configuration.
 func (l *loader) describeBlocks(kind string) map[string][]reviewLine {
 	blocks := map[string][]reviewLine{}
@@ -101,7 +101,9 @@ func (l *loader) describeBlocks(kind string) map[string][]reviewLine {
 func (l *loader) describeBody(header string, body *hclsyntax.Body, indent string, inCluster bool) []reviewLine {
 	lines := []reviewLine{{shown: indent + header + " {"}}
 	for _, name := range slices.Sorted(maps.Keys(body.Attributes)) {
-		if name == "clusters" { // Adding or removing another cluster changes nothing for this one.
+		// dropOtherClusters has removed the blocks that are not for the chosen cluster. So if an edit of this attribute
+		// affects the chosen cluster, the whole block appears as new or as removed.
+		if name == "clusters" {
 			continue
 		}
 		e := body.Attributes[name].Expr
@@ -131,25 +133,38 @@ var publicAttributes = []string{
 // mistake.
 const maxShownPath = 120
 
-// hideCredentials hides an attribute of the cluster block, unless it is known to be harmless.
+// hideCredentials takes the lines that describe an attribute of the cluster block, and returns lines without secrets:
+//   - A public attribute, or a call such as env("KAFKA_PASSWORD"), is shown as it is.
+//   - For an attribute such as key_file, the path is shown. The file's content is compared too, so that a replaced
+//     file counts as a change.
+//   - Any other attribute is compared, but not shown.
 func (l *loader) hideCredentials(name string, e hclsyntax.Expression, lines []reviewLine) []reviewLine {
+	if isEnvWithoutDefault(e) || slices.Contains(publicAttributes, name) {
+		return lines
+	}
+	value, isText := l.plainText(e)
+	isPath := strings.HasSuffix(name, "_file") && isText && !looksLikePastedKey(value)
+	if !isPath {
+		return []reviewLine{hide(lines)}
+	}
+	// A file that is unreadable, or outside of the configuration's directory, counts as empty.
+	const wholeDirectory = ""
+	content, _ := hclfile.ReadWithin(l.source, wholeDirectory, value)
+	lines[0].hidden = string(content) // The first line has the attribute's value.
+	return lines
+}
+
+// isEnvWithoutDefault reports whether e has the form env("NAME"), which is safe to show. In env("NAME", "default"),
+// the default could be a secret.
+func isEnvWithoutDefault(e hclsyntax.Expression) bool {
 	call, isCall := hcl.UnwrapExpression(e).(*hclsyntax.FunctionCallExpr)
-	// env("NAME") is safe to show. In env("NAME", "default"), the default could be a secret.
-	isEnvWithoutDefault := isCall && call.Name == "env" && len(call.Args) == 1
-	if isEnvWithoutDefault || slices.Contains(publicAttributes, name) {
-		return lines
-	}
-	path, isText := l.plainText(e)
+	return isCall && call.Name == "env" && len(call.Args) == 1
+}
+
+// looksLikePastedKey reports whether the value of an attribute such as key_file could be the key instead of its path.
+func looksLikePastedKey(value string) bool {
 	const pemMarker = "-----"
-	looksLikeKey := len(path) > maxShownPath || strings.Contains(path, pemMarker)
-	if strings.HasSuffix(name, "_file") && isText && !looksLikeKey {
-		// Show the path, and compare the content too, so that the review reports a replaced file.
-		// A file that is unreadable, or outside of the configuration's directory, counts as empty.
-		content, _ := hclfile.ReadWithin(l.source, "", path)
-		lines[0].hidden = string(content)
-		return lines
-	}
-	return []reviewLine{hide(lines)}
+	return len(value) > maxShownPath || strings.Contains(value, pemMarker)
 }
 
 // hide merges lines into one that is compared, but not shown.
@@ -161,10 +176,10 @@ func hide(lines []reviewLine) reviewLine {
 	return reviewLine{shown: hiddenText, hidden: all.String()}
 }
 
-// describeExpression returns the value of an expression as one reviewLine.
+// describeExpression returns the lines that describe an expression. Usually that is one line with its value.
 //
-// If the value is unknown or uses env, it returns the source text instead, and then one comment for each variable,
-// local and file that the expression uses:
+// If quietValue does not know the value, or if the expression uses env, the first line has the source text instead.
+// One comment follows for each input of the expression, so that a changed input also changes the lines:
 //
 //	env(var.name)
 //	# var.name = "KAFKA_USER"
@@ -172,15 +187,7 @@ func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
 	if v := l.quietValue(e); v.IsWhollyKnown() && len(callsOf(e, "env")) == 0 {
 		return []reviewLine{{shown: hclfile.ValueText(v)}}
 	}
-	inputs := map[string]hclsyntax.Expression{}
-	for _, t := range e.Variables() {
-		if t.RootName() == "var" || t.RootName() == "local" {
-			inputs[l.text(t.SourceRange())] = &hclsyntax.ScopeTraversalExpr{Traversal: t, SrcRange: t.SourceRange()}
-		}
-	}
-	for _, call := range callsOf(e, "file") {
-		inputs[l.text(call.Range())] = call
-	}
+	inputs := l.inputsOf(e)
 	lines := []reviewLine{{shown: l.text(e.Range())}}
 	for _, name := range slices.Sorted(maps.Keys(inputs)) {
 		v := l.quietValue(inputs[name])
@@ -194,7 +201,25 @@ func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
 	return lines
 }
 
+// inputsOf returns the variables, locals and calls of file() that an expression uses. Each key is the source text of
+// an input, such as var.name. Each value is an expression that evaluates only that input.
+func (l *loader) inputsOf(e hclsyntax.Expression) map[string]hclsyntax.Expression {
+	inputs := map[string]hclsyntax.Expression{}
+	for _, t := range e.Variables() {
+		if t.RootName() == "var" || t.RootName() == "local" {
+			inputs[l.text(t.SourceRange())] = &hclsyntax.ScopeTraversalExpr{Traversal: t, SrcRange: t.SourceRange()}
+		}
+	}
+	for _, call := range callsOf(e, "file") {
+		inputs[l.text(call.Range())] = call
+	}
+	return inputs
+}
+
 // quietValue evaluates an expression without reporting its errors. After an error, the value is unknown.
+//
+// It evaluates in l.ctx, which has no env() and no sensitive variables, and whose file() refuses files that look like
+// credentials. So the use of such a secret is an error, and gives an unknown value.
 func (l *loader) quietValue(e hclsyntax.Expression) cty.Value {
 	v, diags := l.budget.Evaluate(e, l.ctx)
 	if diags.HasErrors() {
@@ -229,5 +254,7 @@ func callsOf(node hclsyntax.Node, function string) []*hclsyntax.FunctionCallExpr
 	slices.SortFunc(calls, func(a, b *hclsyntax.FunctionCallExpr) int {
 		return a.NameRange.Start.Byte - b.NameRange.Start.Byte
 	})
-	return slices.Compact(calls) // A call that budget.Meter has wrapped is found twice.
+	// Budget.Meter puts wrapper nodes around expressions, to measure their cost. VisitAll visits both a wrapper and the
+	// call inside it, and UnwrapExpression gives the same call for both. Remove these duplicates.
+	return slices.Compact(calls)
 }

@@ -51,30 +51,18 @@ var credentialAttributes = []string{"password", "token", "cert_pem", "key_pem", 
 //   - shown is for the attributes whose values appear in messages, such as bootstrap,
 //   - private is for the attributes that can hold credentials.
 //
-// An environment variable that was read in the private scope counts as a credential. From then on, env() refuses
-// that variable in the shown scope.
+// The caller must evaluate the private attributes first. Each environment variable that they read counts as a
+// credential, and env() then refuses that variable in the shown scope.
 func (l *loader) clusterScopes() (shown, private scope) {
-	// The keys are names of environment variables. The private env() adds to this map, and the shown env() checks it.
-	isCredential := map[string]bool{}
+	isCredential := l.credentialEnvNames() // The private env() adds to this map, and the shown env() checks it.
 	variables := map[string]cty.Value{}
 	for name, v := range l.variables {
 		variables[name] = v.value
-		isCredential[variablePrefix+name] = v.sensitive
-	}
-	// Mark the environment variables that any cluster reads its credentials from. This searches the syntax, because
-	// the blocks of the other clusters are never evaluated.
-	for _, e := range l.credentialExpressions() {
-		for _, call := range callsOf(e, "env") {
-			if len(call.Args) > 0 {
-				name, _ := l.plainText(call.Args[0])
-				isCredential[name] = true
-			}
-		}
 	}
 	private = scope{ctx: l.ctx.NewChild(), secrets: allSecrets, seesOutsideValues: true, allowsUnknown: l.options.Offline}
 	private.ctx.Variables = map[string]cty.Value{"var": cty.ObjectVal(variables)}
 	private.ctx.Functions = map[string]function.Function{
-		"file": l.fileFunction("", allSecrets),
+		"file": l.fileFunction(l.readCredentialFile),
 		"env": l.envFunction(func(name string) error {
 			isCredential[name] = true
 			return nil
@@ -97,6 +85,27 @@ func (l *loader) clusterScopes() (shown, private scope) {
 		}),
 	}
 	return shown, private
+}
+
+// credentialEnvNames finds the environment variables that are known to hold credentials before the cluster block is
+// evaluated. Their names map to true.
+func (l *loader) credentialEnvNames() map[string]bool {
+	isCredential := map[string]bool{}
+	// If var.password is sensitive, env("BALLAST_VAR_password") would be another way to read it.
+	for name, v := range l.variables {
+		isCredential[variablePrefix+name] = v.sensitive
+	}
+	// The environment can hold the credentials of the other clusters too. Their blocks are never evaluated, so search
+	// the syntax of all cluster blocks for calls of env.
+	for _, e := range l.credentialExpressions() {
+		for _, call := range callsOf(e, "env") {
+			if len(call.Args) > 0 {
+				name, _ := l.plainText(call.Args[0])
+				isCredential[name] = true
+			}
+		}
+	}
+	return isCredential
 }
 
 // envFunction returns the language's function env(name) or env(name, default). It calls the
@@ -132,9 +141,15 @@ func (l *loader) envFunction(check func(name string) error) function.Function {
 	})
 }
 
-// checkSecretAccess reports whether an expression uses only the secrets that its scope allows, and
-// adds an error if not. This is not what protects the secrets, because the scope's context lacks
-// them anyway. Its purpose is a clear error that HCL's try() cannot hide.
+// checkSecretAccess reports whether an expression uses only the inputs that its scope allows, and adds an error for
+// each other input. It checks these rules:
+//   - Only the cluster block can call env().
+//   - Only credentials can use a sensitive variable.
+//   - The files in a team's folder cannot use the credentialInputs, which l.hidden lists.
+//   - If the configuration comes from a Git commit, most expressions need their variables' values from that commit.
+//
+// These checks are not what protects the secrets, because the scope's context lacks the secrets anyway. Their purpose
+// is a clear error that HCL's try() cannot hide.
 func (l *loader) checkSecretAccess(e hclsyntax.Expression, references []hcl.Traversal, in scope) bool {
 	ok := true
 	refuse := func(code, summary, detail string, at hcl.Range) {
@@ -162,7 +177,6 @@ func (l *loader) checkSecretAccess(e hclsyntax.Expression, references []hcl.Trav
 			refuse("sensitive_value", "A team cannot use "+name,
 				"It is part of the cluster's credentials. Use another variable or local.", t.SourceRange())
 		case isVariable && !in.seesOutsideValues:
-			// This expression must get its value from the commit, and not from a flag or the environment.
 			if !l.checkInCommit(v, t.SourceRange()) {
 				ok = false
 			}
@@ -173,7 +187,8 @@ func (l *loader) checkSecretAccess(e hclsyntax.Expression, references []hcl.Trav
 
 const hiddenDetail = "The reason is not shown because it could reveal a secret."
 
-// withoutSecrets removes the values and details from the diagnostics of an expression that can see secrets.
+// withoutSecrets removes the values and details from the diagnostics of an expression that can see secrets. Any
+// expression that calls env() counts as such, because env() cannot recognize every credential by its name.
 func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, in scope) hcl.Diagnostics {
 	if len(diags) == 0 {
 		return diags
@@ -184,37 +199,54 @@ func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, i
 	}
 	out := make(hcl.Diagnostics, len(diags))
 	for i, d := range diags {
-		hidden := *d
-		hidden.Expression = nil
-		hidden.EvalContext = nil
-		if !l.namesOnlyItsInput(d) {
-			hidden.Detail = hiddenDetail
+		redacted := *d
+		redacted.Expression = nil
+		redacted.EvalContext = nil
+		if !l.canShowReason(d) {
+			redacted.Detail = hiddenDetail
 		}
-		out[i] = &hidden
+		out[i] = &redacted
 	}
 	return out
 }
 
-// namesOnlyItsInput reports whether d is safe to show because it reveals only the name of an environment
-// variable or a file. That is true for the error of a call of env or file whose argument is known without
-// secrets.
-func (l *loader) namesOnlyItsInput(d *hcl.Diagnostic) bool {
-	call, ok := d.Expression.(*hclsyntax.FunctionCallExpr)
-	if !ok || (call.Name != "env" && call.Name != "file") {
+// canShowReason reports whether the detail of an error is sure to reveal no secret. That holds if env or file itself
+// has failed, as in "the environment variable KAFKA_PASSWORD is not set". Such an error quotes only the name or path
+// that was passed, so that argument must be free of secrets.
+func (l *loader) canShowReason(d *hcl.Diagnostic) bool {
+	call, ok := failedInputCall(d)
+	if !ok {
 		return false
 	}
 	if len(call.Args) == 0 {
 		return true
 	}
-	// The error quotes the argument, as in env(ARGUMENT). So the argument must not reveal anything.
-	argument := call.Args[0]
-	if readsFile := len(callsOf(argument, "file")) > 0; readsFile {
+	return l.isFreeOfSecrets(call.Args[0], d.EvalContext)
+}
+
+// failedInputCall returns the call of env or file that has failed with the error d. It returns false for other errors.
+//
+// It must not match a call that has succeeded, and whose result another function rejects. In tonumber(env("PASSWORD")),
+// the error of tonumber quotes the password, and HCL sets d.Expression to the argument env("PASSWORD"). The type tells
+// the two cases apart: budget.Meter wraps every argument of a function, so a rejected argument is never a bare
+// FunctionCallExpr. So do not call hcl.UnwrapExpression here. TestAnErrorDoesNotQuoteTheEnvironment covers this case.
+func failedInputCall(d *hcl.Diagnostic) (*hclsyntax.FunctionCallExpr, bool) {
+	call, isCall := d.Expression.(*hclsyntax.FunctionCallExpr)
+	return call, isCall && (call.Name == "env" || call.Name == "file")
+}
+
+// isFreeOfSecrets reports whether the text that an expression has in the context withSecrets owes nothing to a secret.
+//
+// It evaluates the expression with and without access to secrets, and compares the results. It is not enough that the
+// evaluation without secrets succeeds: try(var.password, "x") then gives "x", but gives the password in withSecrets.
+func (l *loader) isFreeOfSecrets(e hclsyntax.Expression, withSecrets *hcl.EvalContext) bool {
+	// The comparison can miss a secret in a file. A file with nothing but a password does not match credentialText, so
+	// both evaluations can read that file.
+	if readsFile := len(callsOf(e, "file")) > 0; readsFile {
 		return false
 	}
-	// The error quotes the value that the argument had with access to secrets. That value is safe to show if the
-	// argument has the same value without that access.
-	textWithoutSecrets, isKnown := l.plainText(argument)
-	valueWithSecrets, _ := argument.Value(d.EvalContext)
+	textWithoutSecrets, isKnown := l.plainText(e)
+	valueWithSecrets, _ := e.Value(withSecrets)
 	return isKnown && textWithoutSecrets == budget.TextOf(valueWithSecrets)
 }
 
@@ -231,36 +263,45 @@ func (l *loader) credentialExpressions() (found []hclsyntax.Expression) {
 	return found
 }
 
-// credentialInputs returns the variables and locals that the credentials of any cluster are made from, as
-// "var.NAME" and "local.NAME". A local that uses such an input could reveal it, and so is included too.
+// credentialInputs returns the variables and locals that could reveal a credential of any cluster, as "var.NAME" and
+// "local.NAME". With password = local.pw and pw = var.raw, these are local.pw, var.raw, and every local that uses one
+// of them.
 func (l *loader) credentialInputs() map[string]bool {
 	inputs := map[string]bool{}
-	var add func(e hclsyntax.Expression)
-	add = func(e hclsyntax.Expression) {
-		for _, name := range l.namesOf(valueReferences(e)) {
-			if !inputs[name] {
-				inputs[name] = true
-				if other := l.localOf(name); other != nil {
-					add(other.attr.Expr)
-				}
-			}
+	for _, e := range l.credentialExpressions() {
+		l.addValueSources(inputs, e)
+	}
+	l.addLocalsThatUse(inputs)
+	return inputs
+}
+
+// addValueSources adds to inputs the variables and locals whose values can become part of the value of e, directly or
+// through other locals. In local.passwords[var.stage], var.stage only picks a password, and is not added.
+func (l *loader) addValueSources(inputs map[string]bool, e hclsyntax.Expression) {
+	for _, name := range l.namesOf(valueReferences(e)) {
+		if inputs[name] {
+			continue
+		}
+		inputs[name] = true
+		if source := l.localOf(name); source != nil {
+			l.addValueSources(inputs, source.attr.Expr)
 		}
 	}
-	for _, e := range l.credentialExpressions() {
-		add(e)
-	}
-	// Add the locals that use an input. Repeat, since each added local can be used by yet another one.
+}
+
+// addLocalsThatUse adds to inputs the locals that use an input, directly or through other locals. Every kind of use
+// counts, because even a condition such as var.raw == "abc" ? 1 : 2 reveals something about the input.
+func (l *loader) addLocalsThatUse(inputs map[string]bool) {
 	isInput := func(name string) bool { return inputs[name] }
 	for foundMore := len(inputs) > 0; foundMore; {
 		countBefore := len(inputs)
-		for name, other := range l.locals {
-			if slices.ContainsFunc(l.namesOf(other.attr.Expr.Variables()), isInput) {
+		for name, candidate := range l.locals {
+			if slices.ContainsFunc(l.namesOf(candidate.attr.Expr.Variables()), isInput) {
 				inputs["local."+name] = true
 			}
 		}
 		foundMore = len(inputs) > countBefore
 	}
-	return inputs
 }
 
 // valueReferences returns the references whose values can become part of an expression's result. It leaves out

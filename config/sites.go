@@ -60,6 +60,7 @@ func (l *loader) readSites() (sites Sites) {
 			continue
 		}
 		read(b, "racks", &site.Racks, asNames)
+		// Racks is also nil if the attribute is invalid. In that case, read has reported an error and set b.failed.
 		if site.Racks == nil && !*b.failed {
 			b.fail("missing_attribute", "Site "+phrase.Quote(site.Name)+" has no racks",
 				`List them, for instance: racks = ["e1", "e2"]`, syntax.DefRange)
@@ -70,7 +71,7 @@ func (l *loader) readSites() (sites Sites) {
 				detail := fmt.Sprintf("Site %s (%s) already lists this rack. Remove the rack from one of the two sites.",
 					phrase.Quote(first.Name), first.Source.Place())
 				b.fail("rack_in_two_sites", "Rack "+phrase.Quote(rack)+" is in two sites", detail, b.expression("racks").Range())
-				break
+				break // One such error per block is enough.
 			}
 			siteOf[rack] = site
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/hclfile"
+	"ballast/internal/lists"
 )
 
 // Starter returns the text of the first configuration, which `ballast init` writes. The configuration is valid
@@ -17,26 +18,9 @@ import (
 //   - brokers is the number of brokers, or 0 if that is unknown.
 //   - hasGroups says whether the cluster supports consumer groups. Without them, the journal is local.
 func Starter(c Cluster, brokers int, hasGroups bool) []byte {
-	text := func(s string) string { return hclfile.ValueText(cty.StringVal(s)) }
-	var addresses []string
-	for _, address := range c.Bootstrap {
-		addresses = append(addresses, text(address))
-	}
-	var connection []string
-	if len(addresses) > 0 {
-		connection = append(connection, "bootstrap = ["+strings.Join(addresses, ", ")+"]")
-	} else if c.PropertiesFile == "" {
-		connection = append(connection, `bootstrap = ["localhost:9092"]`)
-	}
-	if c.PropertiesFile != "" {
-		connection = append(connection, "properties_file = "+text(c.PropertiesFile))
-	}
-	if c.Hosted {
-		connection = append(connection, "place_replicas = false")
-	}
 	id := "# cluster_id = \"…\" # refuse any other cluster"
 	if c.ClusterID != "" {
-		id = "cluster_id = " + text(c.ClusterID) + " # refuse any other cluster"
+		id = "cluster_id = " + quoteHCL(c.ClusterID) + " # refuse any other cluster"
 	}
 	journal := starterJournal
 	if !hasGroups {
@@ -44,8 +28,8 @@ func Starter(c Cluster, brokers int, hasGroups bool) []byte {
 			"journal {\nbackend = \"local\"\n}"
 	}
 	placeholders := strings.NewReplacer(
-		"NAME", text(cmp.Or(c.Name, "main")),
-		"CONNECTION", strings.Join(connection, "\n"),
+		"NAME", quoteHCL(cmp.Or(c.Name, "main")),
+		"CONNECTION", starterConnection(c),
 		"CLUSTER_ID", id,
 		"JOURNAL", journal,
 		"DEFAULTS", starterDefaults(c, brokers),
@@ -54,12 +38,35 @@ func Starter(c Cluster, brokers int, hasGroups bool) []byte {
 	return out
 }
 
+// starterConnection returns the lines of the cluster block that say how to reach the cluster, and whether it is hosted.
+func starterConnection(c Cluster) string {
+	var lines []string
+	switch {
+	case len(c.Bootstrap) > 0:
+		lines = append(lines, "bootstrap = ["+strings.Join(lists.Map(c.Bootstrap, quoteHCL), ", ")+"]")
+	case c.PropertiesFile == "": // Neither an address nor a file with addresses is known, so write an example.
+		lines = append(lines, `bootstrap = ["localhost:9092"]`)
+	}
+	if c.PropertiesFile != "" {
+		lines = append(lines, "properties_file = "+quoteHCL(c.PropertiesFile))
+	}
+	if c.Hosted {
+		lines = append(lines, "place_replicas = false")
+	}
+	return strings.Join(lines, "\n")
+}
+
+// quoteHCL returns a text as a string literal of HCL.
+func quoteHCL(s string) string { return hclfile.ValueText(cty.StringVal(s)) }
+
 // StarterReplication returns a replication factor and a min ISR with which a cluster accepts new topics and
 // writes to them. The min ISR is 0 if topics should not set one. The number of brokers is 0 if it is unknown.
 func StarterReplication(c Cluster, brokers int) (factor, minISR int) {
 	const usual = 3
 	switch {
-	case c.Hosted: // Some services list one broker in place of many, and refuse a min ISR.
+	case c.Hosted:
+		// Ignore the number of brokers, because some services list one broker in place of many. Set no min ISR,
+		// because some services refuse it.
 		return usual, 0
 	case brokers == 0 || brokers >= usual:
 		return usual, usual - 1

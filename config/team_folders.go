@@ -45,6 +45,8 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 	}
 	team.Broken = folder.isBroken
 	for _, problem := range folder.diagnostics {
+		// An error without an address would stop every plan. With the team's address, it stops only this team's changes.
+		// A Broken team declares no topics or principals, so all of its errors are about the team.
 		if problem.Address == "" || team.Broken {
 			problem.Address = team.Address()
 		}
@@ -55,36 +57,49 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 	return lists.Map(folder.topics, func(t *declaration) *declaration { return new(*t) })
 }
 
-// evaluateFolder reads and evaluates the files of a team.
+// evaluateFolder reads and evaluates the files of a team. l is the loader of the top folder.
 func (l *loader) evaluateFolder(d *Desired, team *Team, hidden map[string]bool) *teamFolder {
 	own := l.loaderFor(team, hidden)
 	names := own.addTeamFiles(team)
 	own.readLocals()
 	own.dropOtherClusters()
 	principals := own.readPrincipals(team)
-	var topics []*declaration
-	for _, t := range own.readDeclarations(d) {
+	topics := own.readOwnTopics(d, team)
+	own.dropSyntax(names, topics)
+
+	found := own.folderDiagnostics(team)
+	files := lists.Map(names, func(name string) *hclfile.File { return own.files[name] })
+	own.noteWork(files, budget.OfTeam)
+	// own.HasGeneralError can come from the top folder, so search the team's own diagnostics instead.
+	hasOwnGeneralError := slices.ContainsFunc(found, diag.IsGeneralError)
+	if own.isIncomplete || own.budget.Err != nil || hasOwnGeneralError {
+		return &teamFolder{files: files, diagnostics: firstErrors(found), isBroken: true}
+	}
+	return &teamFolder{files: files, diagnostics: found, topics: topics, principals: principals}
+}
+
+// readOwnTopics returns the topics and absent topics in a team's files. It reports and leaves out those that do not
+// belong to the team.
+func (l *loader) readOwnTopics(d *Desired, team *Team) (topics []*declaration) {
+	for _, t := range l.readDeclarations(d) {
 		if hasInvalidGlobs := team.Topics == nil; hasInvalidGlobs {
 			t.broken = true // The owner cannot be checked. The error in the team block is already reported.
-		} else if !own.checkOwner(d, team, t) {
+		} else if !l.checkOwner(d, team, t) {
 			continue
 		}
 		topics = append(topics, t)
 	}
+	return topics
+}
 
-	l.dropSyntax(names, topics)
-
-	found := own.Sorted()
-	if own.budget.Err != nil { // The exhausted budget may have caused the other errors, so they are dropped.
-		own.reportBudget(team.Source.Range())
-		found = slices.DeleteFunc(own.Sorted(), func(e diag.Diagnostic) bool { return e.Code != "too_expensive" })
+// folderDiagnostics returns the diagnostics of a team's loader in file order. If the budget has run out, it reports
+// that, and returns only that error. The exhausted budget may have caused the other errors.
+func (l *loader) folderDiagnostics(team *Team) []diag.Diagnostic {
+	if l.budget.Err == nil {
+		return l.Sorted()
 	}
-	files := lists.Map(names, func(name string) *hclfile.File { return l.files[name] })
-	own.noteWork(files, budget.OfTeam)
-	if own.isIncomplete || own.budget.Err != nil || slices.ContainsFunc(found, diag.IsGeneralError) {
-		return &teamFolder{files: files, diagnostics: firstErrors(found), isBroken: true}
-	}
-	return &teamFolder{files: files, diagnostics: found, topics: topics, principals: principals}
+	l.reportBudget(team.Source.Range())
+	return slices.DeleteFunc(l.Sorted(), func(e diag.Diagnostic) bool { return e.Code != "too_expensive" })
 }
 
 // dropSyntax frees the syntax trees of a team's files once they are evaluated. With hundreds of teams, the
@@ -114,17 +129,20 @@ func firstErrors(diags []diag.Diagnostic) []diag.Diagnostic {
 }
 
 // loaderFor returns the loader of a team's folder, which cannot use the hidden variables and locals.
+//
+// The result starts as a copy of the top folder's loader, so it has the same cluster, defaults and options. Both
+// loaders share the map of files. The team gets its own diagnostics, budget, blocks, locals and evaluation context.
 func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
-	own := *l // Both loaders share the maps that are not replaced below, such as files.
+	own := *l
 	own.team = team
-	// An error in the top folder can leave variables and locals unknown. While HasGeneralError is set, a team's
-	// expression that uses such a value causes no second error.
+	// If a variable of the top folder has an error, a team's expression that uses the variable has no value.
+	// HasGeneralError keeps that expression from being reported as a second error.
 	own.Set = diag.Set{HasGeneralError: l.HasGeneralError}
 	own.budget = &budget.Budget{Left: budget.OfTeam}
 	own.blocks = map[string][]*hcl.Block{}
 	own.locals = maps.Clone(l.locals)
 	own.hidden = hidden
-	own.ctx = &hcl.EvalContext{
+	own.ctx = &hcl.EvalContext{ // readLocals adds the object local later.
 		Functions: own.functions(team.Folder()),
 		Variables: map[string]cty.Value{"var": own.withoutHidden("var", l.ctx.Variables["var"].AsValueMap())},
 	}
@@ -134,7 +152,8 @@ func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 	return &own
 }
 
-// addTeamFiles reads the files in a team's folder, and returns their names.
+// addTeamFiles reads the files in a team's folder, and returns their names. It reports the paths and blocks that a
+// team cannot have.
 func (l *loader) addTeamFiles(team *Team) (names []string) {
 	l.checkTeamFolder(team.Folder())
 	const bytesPerFile = 200 // This is added to each file's size, so that the number of empty files is limited too.
@@ -193,8 +212,10 @@ func (l *loader) checkTeamFolder(folder string) {
 		"It changes how git checks out files. Remove it, or move its lines to the top of the repository.")
 }
 
-// checkOwner reports whether a team can declare a topic, and adds an error if not. The error is a general one,
-// which makes this team Broken. An error about the topic would stop the plans of the topic's owner instead.
+// checkOwner reports whether a team can declare a topic, and adds an error if not.
+//
+// Suppose that team "shop" declares a topic of team "billing". An error with that topic's address would stop the plans
+// of "billing", which did nothing wrong. So the error has no address. Such a general error makes "shop" Broken.
 func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	if t.nameUnknown || team.OwnsTopic(t.name) {
 		return true
@@ -216,7 +237,7 @@ func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 }
 
 // WithoutTeams returns a copy of the configuration in which the named teams and all of their topics are
-// Broken, so that plans leave them alone. The copy has the same Digest.
+// Broken, so that plans leave them alone. The copy lacks the principals of those teams, and has the same Digest.
 func (d *Desired) WithoutTeams(names []string) *Desired {
 	out := *d
 	out.Teams, out.Broken = slices.Clone(d.Teams), slices.Clone(d.Broken)
@@ -238,6 +259,7 @@ func (d *Desired) WithoutTeams(names []string) *Desired {
 			out.Absent = append(out.Absent, t)
 		}
 	}
+	// Principal.Folder is the name of a team, not a path.
 	out.Principals = lists.Filter(d.Principals, func(p Principal) bool { return !slices.Contains(names, p.Folder) })
 	out.sortTopics()
 	return &out

@@ -43,13 +43,21 @@ func (t *Team) OwnsTopic(name string) bool {
 
 // owns reports whether every name that an ACL resource covers belongs to the team.
 func (t *Team) owns(r state.Resource) bool {
-	name, isPrefix := r.Prefix()
-	matches := slices.ContainsFunc(t.Topics, func(glob string) bool {
-		// The prefix "pay" also covers "payroll". So the glob "pay*" owns that prefix, but the glob "pay" does not.
-		allowsAnyEnding := strings.HasSuffix(glob, "*")
-		return wildcard.Match(glob, name) && (!isPrefix || allowsAnyEnding)
-	})
+	matches := slices.ContainsFunc(t.Topics, func(glob string) bool { return globCovers(glob, r) })
 	return matches && TeamsCanOwn(r.Kind) && !t.reachesJournal(r)
+}
+
+// globCovers reports whether a glob matches every name that an ACL resource covers.
+//
+// A prefix covers all names that begin with it: the prefix "pay" also covers "payroll". So the glob must match the
+// prefix, and must end in a * that matches whatever follows. The glob "pay*" covers that prefix, but "pay" does not.
+// The resource "*" covers all names, and counts as the empty prefix.
+func globCovers(glob string, r state.Resource) bool {
+	name, isPrefix := r.Prefix()
+	if isPrefix && !strings.HasSuffix(glob, "*") {
+		return false
+	}
+	return wildcard.Match(glob, name)
 }
 
 // TeamsCanOwn reports whether a team's topic globs apply to a kind of resource.
@@ -110,7 +118,8 @@ func (d *Desired) ExpandTargets(targets []string) ([]string, error) {
 	var expanded []string
 	for _, target := range targets {
 		if strings.HasPrefix(target, "principal.") {
-			expanded = append(expanded, "team.*."+target)
+			expanded = append(expanded, "team.*."+target, target)
+			continue
 		}
 		name, hasTeamPrefix := strings.CutPrefix(target, "team.")
 		isWholeTeam := hasTeamPrefix && !strings.Contains(name, ".") // unlike "team.a.principal.User:app"
@@ -145,6 +154,7 @@ const maxGlobs = 1000
 // maxGlobs.
 func asValidTopicGlobs(v cty.Value) ([]string, error) {
 	globs, err := asTopicGlobs(v)
+	// asTopicGlobs can return globs together with an error. The errors below then take precedence over err.
 	if len(globs) > maxGlobs {
 		return nil, fmt.Errorf("use at most %d globs", maxGlobs)
 	}

@@ -17,9 +17,10 @@ import (
 // a method of topicCheck and add it to this list.
 var topicChecks = []func(c *topicCheck){
 	(*topicCheck).checkValues,
-	(*topicCheck).checkHosted,
+	(*topicCheck).checkHosted, // See hosted.go.
 	(*topicCheck).checkBrokers,
-	(*topicCheck).checkRacks,
+	(*topicCheck).checkDistinctRacks,
+	(*topicCheck).checkPerRack,
 	(*topicCheck).checkPins,
 	(*topicCheck).checkLeaders,
 }
@@ -48,17 +49,17 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 	return c.found
 }
 
-// desiredForTopicChecks hides the drains from the topic checks if the files come from a git commit, as they do when a
-// merge is applied. Otherwise it returns d.
+// desiredForTopicChecks returns the configuration against which a topic block is checked. That is d, unless the files
+// come from a git commit, as they do when a merge is applied. Then it is a copy of d in which no broker drains.
 //
-// For example, a merged commit drains broker 3, and a topic is pinned to broker 3. Apply must leave that topic in
-// place instead of failing. The planner still checks the topics that change.
+// For example, a merged commit drains broker 3, and a topic is pinned to broker 3. An error from checkPins would make
+// the apply fail, but the apply must only leave that topic in place. The planner still checks the topics that change.
 func (l *loader) desiredForTopicChecks(d *Desired) *Desired {
 	if l.options.Commit == nil {
 		return d
 	}
 	withoutDrains := *d
-	withoutDrains.Brokers = nil
+	withoutDrains.Brokers = nil // The checks read nothing but Drain from the broker blocks.
 	return &withoutDrains
 }
 
@@ -103,8 +104,8 @@ func (c *topicCheck) checkBrokers() {
 		c.fail("unknown_broker_class", "replicas.class", "Unknown broker_class "+phrase.Quote(class),
 			"%s", cmp.Or(phrase.DidYouMean(class, names), "Declare it: broker_class "+phrase.Quote(class)+" { … }"))
 	}
-	if allowsAllBrokers := c.allowed == nil; allowsAllBrokers {
-		return
+	if c.allowed == nil {
+		return // No list limits the brokers, so only the cluster knows how many there are.
 	}
 	notDraining := slices.DeleteFunc(slices.Clone(c.allowed), c.desired.drains)
 	needed := max(c.ReplicationFactor, 1) // The factor is 0 if it is not declared.
@@ -119,16 +120,30 @@ func (c *topicCheck) checkBrokers() {
 	}
 }
 
-func (c *topicCheck) checkRacks() {
+// checkDistinctRacks checks that replicas.racks lists a rack for each replica, if rack_spread = "distinct" needs that.
+func (c *topicCheck) checkDistinctRacks() {
 	r := &c.Replicas
+	if r.PerRack != nil || c.pinsAllPartitions() {
+		return // Both per_rack and pin override rack_spread.
+	}
 	rf := c.ReplicationFactor
-	allPinned := c.Partitions > 0 && len(r.Pin) >= c.Partitions
-	needsRackPerReplica := r.RackSpread == SpreadDistinct && r.PerRack == nil && !allPinned
-	if needsRackPerReplica && r.Racks != nil && rf > len(r.Racks) {
+	if r.RackSpread == SpreadDistinct && r.Racks != nil && rf > len(r.Racks) {
 		c.fail("too_few_racks", "replicas.rack_spread", "Too few racks",
 			"rack_spread = \"distinct\" needs a rack for each of the %d replicas, but %s has %d.",
 			rf, c.cite("replicas.racks"), len(r.Racks))
 	}
+}
+
+// pinsAllPartitions reports whether every partition has a pin. Counting the pins is enough, because checkPins reports
+// a pin for a partition that does not exist.
+func (c *topicCheck) pinsAllPartitions() bool {
+	return c.Partitions > 0 && len(c.Replicas.Pin) >= c.Partitions
+}
+
+// checkPerRack checks that per_rack uses only allowed racks, and that its numbers add up to the replication factor.
+func (c *topicCheck) checkPerRack() {
+	r := &c.Replicas
+	rf := c.ReplicationFactor
 	total := 0
 	for _, rack := range slices.Sorted(maps.Keys(r.PerRack)) {
 		total += r.PerRack[rack]
@@ -198,7 +213,7 @@ func (c *topicCheck) checkLeaders() {
 }
 
 // allowedBrokers returns the brokers that both replicas.brokers and replicas.class allow, and a text that
-// cites these attributes. The list is nil if neither attribute names any brokers.
+// cites these attributes. If neither attribute names any brokers, the list is nil and the text has no meaning.
 func (c *topicCheck) allowedBrokers() (allowed []state.BrokerID, allowedBy string) {
 	var ofClass []state.BrokerID
 	for _, class := range c.desired.Classes {

@@ -24,7 +24,7 @@ import (
 
 // configValue is the value of a Kafka config in one block.
 type configValue struct {
-	// text is "" if the value is null.
+	// text is "" if the value is null. A null hides the value that the block would inherit from defaults.
 	text    string
 	invalid bool
 	at      hcl.Range
@@ -33,35 +33,48 @@ type configValue struct {
 // readConfig reads the attributes "config" and "min_insync_replicas" of a block. It returns false
 // if "config" is invalid as a whole, so that its keys are unknown.
 func readConfig(original *block) (configs map[string]configValue, keysKnown bool) {
-	// Each call of read adds the attribute's name to b.lines, where b.isSet looks it up. These two names must stay out of
-	// the original's lines, because Topic.Lines lists each config as "config.KEY". So b is a copy with its own map.
-	// Errors still reach the original, because b.failed is a pointer.
-	b := *original
-	b.lines = map[string]diag.Source{}
-	read(&b, "config", &configs, b.asConfigs)
-	keysKnown = configs != nil || !b.isSet("config")
+	// Topic.Lines must list each config as "config.KEY", and must have no entry "config" or "min_insync_replicas". The
+	// function read would add these two entries. So it gets a copy of the block, whose lines are thrown away.
+	b := original.withScratchLines()
+	read(b, "config", &configs, b.asConfigs)
+	// configs is still nil if the attribute is missing, null or invalid. Of these, only an invalid one counts as set.
+	isInvalid := configs == nil && b.isSet("config")
 	if configs == nil {
 		configs = map[string]configValue{}
 	}
+	b.addMinISR(configs)
+	return configs, !isInvalid
+}
 
+// withScratchLines returns a copy of the block with its own, empty map of lines. An error in the copy still marks the
+// original as failed, because the field failed is a pointer.
+func (b *block) withScratchLines() *block {
+	scratch := *b
+	scratch.lines = map[string]diag.Source{}
+	return &scratch
+}
+
+// addMinISR adds the attribute min_insync_replicas to configs, as the config min.insync.replicas.
+func (b *block) addMinISR(configs map[string]configValue) {
 	attribute := b.attribute("min_insync_replicas")
 	if attribute == nil {
-		return configs, keysKnown
+		return
 	}
 	var minISR int
-	read(&b, "min_insync_replicas", &minISR, asInteger(1, maxReplicas))
+	read(b, "min_insync_replicas", &minISR, asInteger(1, maxReplicas))
 	if first, twice := configs[state.MinISRConfig]; twice {
 		b.fail("duplicate_config", "Duplicate min.insync.replicas",
 			fmt.Sprintf("It is also at %s. Remove one of them.", place(first.at)), attribute.SrcRange)
 	}
-	c := configValue{at: attribute.SrcRange}
-	if minISR > 0 {
-		c.text = strconv.Itoa(minISR)
+	isNull := !b.isSet("min_insync_replicas")
+	switch {
+	case isNull:
+		configs[state.MinISRConfig] = configValue{at: attribute.SrcRange}
+	case minISR == 0: // read has rejected the value.
+		configs[state.MinISRConfig] = configValue{invalid: true, at: attribute.SrcRange}
+	default:
+		configs[state.MinISRConfig] = configValue{text: strconv.Itoa(minISR), at: attribute.SrcRange}
 	}
-	// minISR stays 0 if the value is null or invalid. Of these two, only an invalid value counts as set.
-	c.invalid = minISR == 0 && b.isSet("min_insync_replicas")
-	configs[state.MinISRConfig] = c
-	return configs, keysKnown
 }
 
 // asConfigs accepts the value of the block's config attribute. It reports each invalid entry
@@ -121,19 +134,9 @@ func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, 
 	// For an unknown key, topicconfig.Check searches for a similar one. That work counts against the loader's budget.
 	needsSuggestion := !known && !topicconfig.IsVendorKey(key)
 	if needsSuggestion && b.loader.budget.Spend(len(key)*budget.SuggestionCost) != nil {
-		return "", true
+		return "", true // The loader reports an exhausted budget later.
 	}
-	given, err := asConfigText(v)
-	if err == nil {
-		text, err = topicconfig.InKafkaUnits(key, given)
-	}
-	// If the value is a word from another tool, such as "forever", a hint replaces any error from above.
-	if hint := habits.Hint(habits.Value, given); hint != "" && info.Type == state.TypeLong {
-		err = errors.New(hint)
-	}
-	if hint := habits.Hint(habits.Retention, given); hint != "" && slices.Contains(retentionLimits, key) {
-		err = errors.New(hint)
-	}
+	given, text, err := parseConfigValue(key, info.Type, v)
 	if err != nil {
 		b.fail("invalid_config_value", "Invalid value for config "+phrase.Quote(key), phrase.Sentence(err), at)
 		return "", true
@@ -149,10 +152,37 @@ func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, 
 		*b.failed = true
 		return text, true
 	}
-	if info.Type != state.TypeList {
-		text, _ = topicconfig.Canonical(info.Type, text) // For instance, " 5" becomes "5", so that callers can parse numbers.
+	if info.Type == state.TypeList {
+		return text, false // Canonical would sort the list.
 	}
+	// For instance, " 5" becomes "5", so that callers can parse numbers. An unknown key has no type, so its text stays.
+	text, _ = topicconfig.Canonical(info.Type, text)
 	return text, false
+}
+
+// parseConfigValue returns a config's value as the file gives it, such as "7d", and in Kafka's units, such as
+// "604800000". A word from another tool, such as "forever", is an error that says what to write instead.
+func parseConfigValue(key string, t state.ConfigType, v cty.Value) (given, inKafkaUnits string, err error) {
+	given, err = asConfigText(v)
+	if hint := hintForConfigValue(key, t, given); hint != "" {
+		return "", "", errors.New(hint)
+	}
+	if err != nil {
+		return "", "", err
+	}
+	inKafkaUnits, err = topicconfig.InKafkaUnits(key, given)
+	return given, inKafkaUnits, err
+}
+
+// hintForConfigValue says what to write in place of a word from another tool. It returns "" for any other value.
+func hintForConfigValue(key string, t state.ConfigType, given string) string {
+	if hint := habits.Hint(habits.Retention, given); hint != "" && slices.Contains(retentionLimits, key) {
+		return hint
+	}
+	if t == state.TypeLong {
+		return habits.Hint(habits.Value, given)
+	}
+	return ""
 }
 
 // asConfigText accepts a single value, or a list, which it joins with commas.

@@ -15,6 +15,7 @@ import (
 
 // This file reads the topic and absent_topic blocks, and checks their names.
 
+// These are the highest numbers of partitions and replicas that a configuration can state.
 const (
 	maxPartitions = 1_000_000
 	maxReplicas   = 32_767
@@ -27,10 +28,12 @@ type declaration struct {
 	// Exactly one of topic and absent is set.
 	topic  *Topic
 	absent *AbsentTopic
+	// broken means that the declaration has an error, or inherits one from defaults or from a broker class.
 	broken bool
 }
 
-// readDeclarations reads the topic and absent_topic blocks of the loader's files.
+// readDeclarations reads the topic and absent_topic blocks of the loader's files. If the budget runs out while it
+// reads a topic, it reports that and returns nil.
 func (l *loader) readDeclarations(d *Desired) []*declaration {
 	var all []*declaration
 	for _, in := range l.instances("topic") {
@@ -41,6 +44,7 @@ func (l *loader) readDeclarations(d *Desired) []*declaration {
 		}
 		t := l.openTopic(in)
 		l.readTopic(t, d)
+		// Once the budget has run out, every call of Spend fails. So this also fails if readTopic has used it up.
 		if l.budget.Spend(len(t.topic.Config)*budget.ConfigCost) != nil {
 			l.reportBudget(in.syntax.DefRange)
 			return nil
@@ -78,7 +82,9 @@ func (l *loader) readTopics(d *Desired) {
 	l.checkTopicNames(all, d)
 	for _, t := range all {
 		if CheckTopicName(t.name) != nil {
-			continue // The error is reported. No live topic has such a name, so d.Broken need not protect it.
+			// The name is invalid, or it is "" because it could not be evaluated. Both errors are already reported.
+			// No live topic has such a name, so d.Broken need not protect it.
+			continue
 		}
 		switch {
 		case t.broken:
@@ -98,37 +104,53 @@ func (d *Desired) sortTopics() {
 	d.Broken = lists.SortedUnique(d.Broken)
 }
 
-// readTopic reads the block of a topic, merges it with its defaults, and checks the result.
+// readTopic reads the block of a topic, merges it with its defaults, and checks the result. It sets t.topic and
+// t.broken.
+//
+// A topic's settings come from three layers, each of which overrides the one before: the defaults block without a
+// name (l.defaults), the named defaults blocks whose globs match the topic, and the topic's own block.
 func (l *loader) readTopic(t *declaration, d *Desired) {
-	own := readLayers(t.block)
+	own := readMergedLayer(t.block)
 	if l.budget.Spend(comparisonCost(&own.Settings)) != nil {
-		own = &layer{} // The lists are too long to check. readDeclarations reports the exhausted budget.
+		// Checking the block's lists would take too long, so go on without its settings. The resulting topic is
+		// never used: readDeclarations sees the exhausted budget, reports it and returns no topics.
+		own = &layer{}
 	}
 	namedDefaults := d.patternsOf(t.name)
-	defaults := namedDefaults.overlayOn(l.defaults.Settings)
+	mergedDefaults := namedDefaults.overlayOn(l.defaults.Settings)
 
-	topic := overlay(inheritedBy(t.name, defaults), own)
+	topic := overlay(inheritedBy(t.name, mergedDefaults), own)
 	topic.Name = t.name
 	topic.Source = own.Settings.Source
 	t.topic = &topic
 
-	errs := checkTopic(&topic, l.desiredForTopicChecks(d))
-	for _, c := range namedDefaults.conflicts() {
-		// Two defaults blocks can disagree about an attribute, as long as the topic does not inherit it.
-		if isInherited := !own.hides(c.path); isInherited {
-			errs = append(errs, c.diagnostic(t.name))
-		}
+	var contradictions []diag.Diagnostic
+	if !l.options.IgnoreContradictions {
+		contradictions = slices.Concat(
+			checkTopic(&topic, l.desiredForTopicChecks(d)),
+			inheritedConflicts(t.name, namedDefaults, own),
+		)
 	}
-	if l.options.IgnoreContradictions {
-		errs = nil
-	}
-	for _, problem := range errs {
+	for _, problem := range contradictions {
 		l.add(problem.About(t.name))
 	}
+	hasErrorInBlock := *t.block.failed // readMergedLayer has already reported such errors.
 	inheritsError := l.defaults.passesErrorTo(&topic) ||
 		namedDefaults.passesErrorTo(&topic) ||
 		d.isBrokenClass(topic.Replicas.Class)
-	t.broken = *t.block.failed || len(errs) > 0 || inheritsError
+	t.broken = hasErrorInBlock || len(contradictions) > 0 || inheritsError
+}
+
+// inheritedConflicts returns an error for each attribute that a topic inherits from named defaults that disagree about
+// it. For example, two matching defaults blocks set partitions to 3 and to 6. That is an error, unless the topic's own
+// block sets partitions too.
+func inheritedConflicts(topic string, namedDefaults patterns, own *layer) (errs []diag.Diagnostic) {
+	for _, c := range namedDefaults.conflicts() {
+		if !own.hides(c.path) {
+			errs = append(errs, c.diagnostic(topic))
+		}
+	}
+	return errs
 }
 
 // maxTopicName is the longest topic name (Kafka's class Topic).
@@ -156,7 +178,6 @@ func CheckTopicName(name string) error {
 // The declarations include those of teams. A team's errors must not use up the top folder's budget, so this
 // function calls l.Set.Add instead of l.add.
 func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
-	j := d.Journal
 	byName := map[string]*declaration{}
 	byMetricName := map[string]*declaration{}
 	for _, t := range all {
@@ -171,9 +192,9 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 			report("invalid_topic_name", "Invalid topic name", phrase.Sentence(err))
 			continue
 		}
-		if t.name == j.Topic {
+		if t.name == d.Journal.Topic {
 			report("journal_topic_declared", "Topic "+phrase.Quote(t.name)+" holds the journal",
-				fmt.Sprintf("ballast manages this topic itself (%s). Remove the block.", j.Source.Place()))
+				fmt.Sprintf("ballast manages this topic itself (%s). Remove the block.", d.Journal.Source.Place()))
 		}
 		if first := byName[t.name]; first != nil {
 			first.broken = true
@@ -210,27 +231,32 @@ func (l *loader) reportCollision(d *Desired, first, second *declaration) {
 	l.Set.Add(collision.About(second.name))
 }
 
-// comparisonCost estimates the work of checking the lists of a topic against each other. The checks compare:
-//
-//   - each config key with ignore_config
-//   - each rack with replicas.racks
-//   - each broker with replicas.brokers
-//
-// Comparing two lists costs the product of their sizes. The size of a list of names is in bytes, because long names
-// take longer to compare.
+// comparisonCost estimates, in units of the budget, the work of checking the lists in a topic's block against each
+// other. Comparing two lists costs the product of their sizes, so without this charge two long lists could make the
+// checks very slow. The size of a list of names is in bytes, because long names take longer to compare.
 func comparisonCost(t *Topic) int {
+	// Both numbers are rough choices.
+	const (
+		inheritedBytes     = 100 // t has no defaults yet. This stands for the config keys or racks that they add.
+		comparisonsPerUnit = 16
+	)
 	bytesOf := func(names ...[]string) int { return len(strings.Join(slices.Concat(names...), ",")) }
-	const inheritedBytes = 100 // This estimates the keys and racks that come from defaults.
+
+	// Each config key is compared with ignore_config.
 	keyBytes := bytesOf(slices.Collect(maps.Keys(t.Config))) + inheritedBytes
+	keyWork := keyBytes * bytesOf(t.IgnoreConfig)
+
+	// Each rack or site in leaders, and each rack in replicas.per_rack, is compared with replicas.racks.
 	rackBytes := bytesOf(t.Leaders.Racks, t.Leaders.Sites, slices.Collect(maps.Keys(t.Replicas.PerRack)))
 	allowedRackBytes := bytesOf(t.Replicas.Racks) + inheritedBytes
+	rackWork := rackBytes * allowedRackBytes
+
+	// Each broker in leaders.brokers and in replicas.pin is compared with replicas.brokers.
 	brokers := len(t.Leaders.Brokers)
 	for _, pin := range t.Replicas.Pin {
 		brokers += len(pin)
 	}
-	const comparisonsPerUnit = 16
-	keyWork := keyBytes * bytesOf(t.IgnoreConfig)
-	rackWork := rackBytes * allowedRackBytes
 	brokerWork := brokers * len(t.Replicas.Brokers)
+
 	return (keyWork + rackWork + brokerWork) / comparisonsPerUnit
 }

@@ -25,9 +25,9 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 		if before == nil || bytes.Equal(before, after) || !wordOn.Match(after) {
 			continue
 		}
-		oldValuesByHeader := valuesByHeader(file, before)
+		oldTextsByHeader := valuesByHeader(file, before)
 		for _, b := range blocksOf(file, after) {
-			oldValues, existed := oldValuesByHeader[headerOf(b)]
+			oldTexts, existed := oldTextsByHeader[headerOf(b)]
 			if !existed {
 				continue
 			}
@@ -35,8 +35,8 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 			for _, path := range slices.Sorted(maps.Keys(unused)) {
 				at := unused[path].Range()
 				current := statedText{path: path, text: string(at.SliceBytes(after))}
-				if oldValues[current] {
-					continue // The value was not edited.
+				if oldTexts[current] {
+					continue // The base has the same text at this path, so the value was not edited.
 				}
 				name := phrase.OneLine(strings.TrimPrefix(path, "config."))
 				summary := fmt.Sprintf("No cluster uses the new %s of %s", name, headerOf(b))
@@ -53,13 +53,10 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 var wordOn = regexp.MustCompile(`\bon\b`)
 
 // overriddenEverywhere returns the values of a block that none of its clusters uses, by path. It returns none
-// if the block does not exist in the chosen cluster.
+// if the block does not exist in d.Cluster, which is the cluster under review.
 func overriddenEverywhere(b *hclsyntax.Block, d *Desired) map[string]hclsyntax.Expression {
 	values, overrides := hclfile.StatedValues(b), hclfile.Overrides(b)
-	clusters := d.Clusters
-	if list, isList := values["clusters"].(*hclsyntax.TupleConsExpr); isList {
-		clusters = lists.SortedUnique(lists.Map(list.Exprs, hclfile.LiteralText))
-	}
+	clusters := clustersOfBlock(values["clusters"], d.Clusters)
 	if !slices.Contains(clusters, d.Cluster.Name) {
 		return nil
 	}
@@ -80,6 +77,19 @@ func overriddenEverywhere(b *hclsyntax.Block, d *Desired) map[string]hclsyntax.E
 		}
 	}
 	return overridden
+}
+
+// clustersOfBlock returns the clusters in which a block exists, without evaluating anything. attribute is the
+// expression of the block's attribute "clusters", or nil if the block has none.
+//
+// A computed list, as in `clusters = local.x`, counts as all clusters. A computed element becomes the name "", which is
+// no cluster's name. So an unknown cluster never makes a value look overridden everywhere.
+func clustersOfBlock(attribute hclsyntax.Expression, all []string) []string {
+	list, isList := attribute.(*hclsyntax.TupleConsExpr)
+	if !isList {
+		return all
+	}
+	return lists.SortedUnique(lists.Map(list.Exprs, hclfile.LiteralText))
 }
 
 // statedText is a value as it is written in a block. For `partitions = 2 * 6`, the path is "partitions" and the

@@ -43,24 +43,24 @@ type variable struct {
 	defaultExpr hclsyntax.Expression
 	sensitive   bool
 	validations []*block
-	// input is nil unless a value is given from outside of the block.
+	// input is the value from -var, -var-file or the environment, or nil.
 	input *input
 	// failed means that the block has an error.
 	failed bool
-	// unset marks a variable without a value that is meant for other clusters (see isForOtherClusters). The missing
+	// unset is true if the variable has no value, and only other clusters use it (see isForOtherClusters). The missing
 	// value is an error only if an evaluated expression refers to the variable.
 	unset bool
 	// value is what the cluster block sees. It is unknown if there is an error.
 	value cty.Value
 }
 
-// input is a value that is given for a variable. It is either an expression from a file, or a text from -var
-// or the environment.
+// input is the unevaluated value of a variable. It is either an expression (from a -var-file or a
+// default), or a text (from -var or the environment).
 type input struct {
 	expr hclsyntax.Expression
 	text string
-	// The field from names the origin of the value, such as "-var", for messages.
-	from string
+	// origin says where the value comes from, such as "-var". It appears in messages.
+	origin string
 }
 
 // variablePrefix begins the names of the environment variables that give values to variables.
@@ -70,7 +70,7 @@ const variablePrefix = "BALLAST_VAR_"
 func (l *loader) readVariables() {
 	l.variables = map[string]*variable{}
 	for _, b := range l.blocks["variable"] {
-		v := l.readVariable(b)
+		v := l.readVariableBlock(b)
 		if first := l.variables[v.name]; first != nil {
 			l.add(duplicateError("variable "+phrase.Quote(v.name), "duplicate_variable", first.at, v.at))
 			continue
@@ -85,22 +85,32 @@ func (l *loader) readVariables() {
 		if v.sensitive {
 			continue // See readSensitiveVariables.
 		}
-		hasValue := v.input != nil || v.defaultExpr != nil
-		switch {
-		case !hasValue && l.isForOtherClusters(v):
-			v.unset = true
-		case l.isOutsideOfCommit(v): // The cluster block sees the input, and other blocks see at most the default.
-			if v.defaultExpr != nil {
-				forOtherBlocks[name] = l.evaluateDefault(v)
-			}
-			l.evaluateForClusterBlock(v)
-		default:
-			l.evaluateVariable(v)
-			forOtherBlocks[name] = v.value
+		if value, exists := l.decideValue(v); exists {
+			forOtherBlocks[name] = value
 		}
 	}
 	l.ctx.Variables["var"] = cty.ObjectVal(forOtherBlocks)
 	l.validateVariables()
+}
+
+// decideValue sets v.value, which the cluster block sees, and returns the value that all other blocks see. The two
+// differ only when a commit is loaded; see the example at the top of this file.
+//
+// If the other blocks get no value, exists is false. referenceError or checkInCommit then reports each use.
+func (l *loader) decideValue(v *variable) (forOtherBlocks cty.Value, exists bool) {
+	hasDefault := v.defaultExpr != nil
+	hasValue := v.input != nil || hasDefault
+	if !hasValue && l.isForOtherClusters(v) {
+		v.unset = true
+		return cty.NilVal, false
+	}
+	if l.isOutsideOfCommit(v) {
+		defaultValue := l.evaluateDefault(v)
+		l.evaluateForClusterBlock(v)
+		return defaultValue, hasDefault
+	}
+	l.evaluateVariable(v)
+	return v.value, true
 }
 
 // readSensitiveVariables decides the values of the sensitive variables, which only the cluster block sees.
@@ -119,10 +129,16 @@ func (l *loader) readSensitiveVariables() {
 
 // isForOtherClusters reports whether the blocks of other clusters use a variable, and the chosen one does not.
 func (l *loader) isForOtherClusters(v *variable) bool {
-	return slices.ContainsFunc(l.blocks["cluster"], v.isUsedBy) && !v.isUsedBy(l.cluster)
+	return l.isUsedByAnyCluster(v) && !v.isUsedBy(l.cluster)
 }
 
-// isUsedBy reports whether an expression in a block refers to the variable.
+// isUsedByAnyCluster reports whether any cluster block uses a variable, whether or not that cluster is the chosen one.
+func (l *loader) isUsedByAnyCluster(v *variable) bool {
+	return slices.ContainsFunc(l.blocks["cluster"], v.isUsedBy)
+}
+
+// isUsedBy reports whether an expression in a block refers to the variable directly. A use through a local does not
+// count.
 func (v *variable) isUsedBy(b *hcl.Block) bool {
 	// UsedNames takes blocks of package hclsyntax, and searches only those of the given kinds.
 	blocks := []*hclsyntax.Block{{Type: b.Type, Body: b.Body.(*hclsyntax.Body)}}
@@ -148,7 +164,7 @@ func (l *loader) evaluateDefault(v *variable) cty.Value {
 	if v.defaultExpr == nil {
 		return cty.DynamicVal
 	}
-	return l.evaluateInput(v, &input{expr: v.defaultExpr, from: "default"}, cty.DynamicVal)
+	return l.evaluateInput(v, &input{expr: v.defaultExpr, origin: "default"}, cty.DynamicVal)
 }
 
 // missing is the error for a variable without a value.
@@ -158,24 +174,23 @@ func (v *variable) missing() diag.Diagnostic {
 	return diag.ErrorAt("missing_variable", "No value for variable "+phrase.Quote(v.name), detail, v.at)
 }
 
-// isOutsideOfCommit reports whether a commit is being loaded, and the variable's value is not in that commit.
-// That is the case if the value is given from outside, or if the variable has no default. Sensitive variables do
-// not count, because only the cluster block can use them anyway.
+// isOutsideOfCommit reports whether a commit is being loaded, and that commit does not decide the variable's value.
+// Either an input overrides the default, or there is no default. Sensitive variables do not count, because only the
+// cluster block can use them anyway.
 func (l *loader) isOutsideOfCommit(v *variable) bool {
 	usesDefault := v.input == nil && v.defaultExpr != nil
 	return l.options.Commit != nil && !v.sensitive && !usesDefault
 }
 
-// evaluateForClusterBlock evaluates a variable whose value is not in the commit, if a cluster block needs the value.
-// Otherwise v.value stays unknown.
+// evaluateForClusterBlock sets v.value for a variable whose value is not in the commit. Only cluster blocks can use
+// such a value. If none of them uses the variable, v.value stays unknown, and an input for it is an error.
 func (l *loader) evaluateForClusterBlock(v *variable) {
 	// The value can differ between jobs, so it must not use up the evaluation budget of the commit.
 	restoreBudget := l.budget.SetAside()
 	defer restoreBudget()
-	isUsedByCluster := slices.ContainsFunc(l.blocks["cluster"], v.isUsedBy)
-	if !isUsedByCluster {
+	if !l.isUsedByAnyCluster(v) {
 		if v.input != nil {
-			l.add(notInCommitError(v, v.at)) // Only a cluster block could use this input.
+			l.add(notInCommitError(v, v.at))
 		}
 		return
 	}
@@ -189,7 +204,7 @@ func (l *loader) evaluateForClusterBlock(v *variable) {
 func notInCommitError(v *variable, at hcl.Range) diag.Diagnostic {
 	origin, fix := "It has no default.", "Give it a default."
 	if v.input != nil {
-		origin, fix = "It comes from "+v.input.from+".", "Remove that value, and make it the default."
+		origin, fix = "It comes from "+v.input.origin+".", "Remove that value, and make it the default."
 	}
 	summary := "Variable " + phrase.Quote(v.name) + " must get its value from its default"
 	detail := origin + " In a review and a merge, only the cluster block can use values from flags or the environment, " +
@@ -207,14 +222,19 @@ func (l *loader) checkInCommit(v *variable, at hcl.Range) bool {
 		return true
 	}
 	d := notInCommitError(v, at)
-	fallsBackToDefault := l.team != nil && v.defaultExpr != nil
-	if fallsBackToDefault {
+	if isInTeamFolder := l.team != nil; isInTeamFolder && v.defaultExpr != nil {
 		d.Severity = diag.SeverityWarning
+		l.addForFolder(d)
+		return true
 	}
-	// An error here concerns the whole folder. l.add would attribute the error to the current block only.
-	l.Set.Add(d)
-	return fallsBackToDefault
+	l.addForFolder(d)
+	return false
 }
+
+// addForFolder reports a diagnostic without an address. An error without an address stops all changes of the folder
+// that is being read; see diag.IsGeneralError. l.add cannot do this: inside a principal block, it fills in that
+// principal's address.
+func (l *loader) addForFolder(d diag.Diagnostic) { l.Set.Add(d) }
 
 // publicVariables returns the Variables for an hcl.EvalContext. The only key is "var". Its object has the values
 // that the cluster block sees, except for the sensitive ones.
@@ -228,7 +248,8 @@ func (l *loader) publicVariables() map[string]cty.Value {
 	return map[string]cty.Value{"var": cty.ObjectVal(values)}
 }
 
-// validateVariables evaluates the validation blocks.
+// validateVariables evaluates the validation blocks. They see the same values as the cluster block, except for secrets.
+// A condition that refers to a sensitive variable is an error, even in that variable's own block.
 func (l *loader) validateVariables() {
 	// In a commit, a variable without a default can stay unknown. Its conditions then cannot be checked.
 	in := scope{ctx: l.ctx.NewChild(), seesOutsideValues: true, allowsUnknown: l.options.Commit != nil}
@@ -247,7 +268,8 @@ func (l *loader) validateVariables() {
 	}
 }
 
-func (l *loader) readVariable(syntax *hcl.Block) *variable {
+// readVariableBlock reads one variable block. It does not decide the value yet.
+func (l *loader) readVariableBlock(syntax *hcl.Block) *variable {
 	b := l.open(syntax, l.ctx)
 	v := &variable{name: syntax.Labels[0], at: syntax.DefRange, declaredType: cty.DynamicPseudoType, value: cty.DynamicVal}
 	if !hclsyntax.ValidIdentifier(v.name) {
@@ -283,7 +305,7 @@ func (l *loader) inputs() map[string]*input {
 			continue
 		}
 		if text, ok := l.options.Env(variablePrefix + name); ok {
-			out[name] = &input{text: text, from: variablePrefix + name}
+			out[name] = &input{text: text, origin: variablePrefix + name}
 		}
 	}
 	for _, path := range l.options.VarFiles {
@@ -292,7 +314,7 @@ func (l *loader) inputs() map[string]*input {
 				l.reportUndeclared(diag.SeverityWarning, a.Name, a.NameRange)
 				continue
 			}
-			out[a.Name] = &input{expr: a.Expr, from: path}
+			out[a.Name] = &input{expr: a.Expr, origin: path}
 		}
 	}
 	for _, arg := range l.options.Vars {
@@ -303,7 +325,7 @@ func (l *loader) inputs() map[string]*input {
 		case l.variables[name] == nil:
 			l.reportUndeclared(diag.SeverityError, name, hcl.Range{})
 		default:
-			out[name] = &input{text: text, from: "-var"}
+			out[name] = &input{text: text, origin: "-var"}
 		}
 	}
 	return out
@@ -346,22 +368,11 @@ func (l *loader) reportUndeclared(severity diag.Severity, name string, at hcl.Ra
 // evaluateInput returns the value that an input gives to a variable. After reporting an error, it returns an
 // unknown value. defaultValue can be unknown, and only helps to choose the type of a text: see textType.
 func (l *loader) evaluateInput(v *variable, in *input, defaultValue cty.Value) cty.Value {
-	textType := v.textType(defaultValue)
 	at := v.at
-	wanted := v.declaredType
-	var value cty.Value
-	var err error
-	switch {
-	case in.expr != nil:
+	if in.expr != nil {
 		at = in.expr.Range()
-		value, err = constantValue(in.expr)
-	case textType.IsPrimitiveType(): // The text is taken literally, so -var env=prod needs no quotes.
-		wanted = textType
-		value = cty.StringVal(in.text)
-		err = budget.CheckText(in.text)
-	default:
-		value, err = l.parseValue(in.from, in.text)
 	}
+	value, wanted, err := l.unconvertedValue(v, in, defaultValue)
 	if l.budget.SpendOn(value) != nil {
 		l.reportBudget(at)
 		return cty.DynamicVal
@@ -382,10 +393,25 @@ func (l *loader) evaluateInput(v *variable, in *input, defaultValue cty.Value) c
 	return converted
 }
 
+// unconvertedValue returns the value of an input as it is written, and the type to convert that value to. The value is
+// a valid cty.Value even if there is an error, so the caller can charge it to the budget.
+func (l *loader) unconvertedValue(v *variable, in *input, defaultValue cty.Value) (cty.Value, cty.Type, error) {
+	if in.expr != nil {
+		value, err := constantValue(in.expr)
+		return value, v.declaredType, err
+	}
+	if textType := v.textType(defaultValue); textType.IsPrimitiveType() {
+		// The text is taken literally, so -var env=prod needs no quotes.
+		return cty.StringVal(in.text), textType, budget.CheckText(in.text)
+	}
+	value, err := l.parseValue(in.origin, in.text)
+	return value, v.declaredType, err
+}
+
 // invalidInput returns the error for an input that gives no value of the wanted type. cause can be nil. It is not
 // shown for a sensitive variable, because it could quote the secret.
 func (v *variable) invalidInput(in *input, wanted cty.Type, cause error, at hcl.Range) diag.Diagnostic {
-	detail := fmt.Sprintf("The value from %s must have type %s", in.from, typeexpr.TypeString(wanted))
+	detail := fmt.Sprintf("The value from %s must have type %s", in.origin, typeexpr.TypeString(wanted))
 	if cause != nil && !v.sensitive {
 		detail += ": " + cause.Error()
 	}

@@ -32,12 +32,13 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 	for _, syntax := range l.uniqueBlocks("ignore_warning") {
 		b := l.open(syntax, l.ctx)
 		code := syntax.Labels[0]
-		var topics []string
+		var topics []string // It stays nil if the attribute is missing, null or invalid. An empty list is invalid.
 		read(b, "topics", &topics, asTopicGlobs)
-		isOldCommit := l.options.EarlierThan != nil
+		isOldCommit := l.options.LaterVersion != nil
 		if !isOldCommit { // An old commit can use the codes of an older ballast, and cannot be edited.
 			checkIgnoredCode(b, code, syntax.LabelRanges[0])
 		}
+		// A block with errors is left out. Otherwise invalid topics would turn the warning off everywhere.
 		if !*b.failed {
 			ignored[code] = topics
 		}

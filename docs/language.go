@@ -28,6 +28,7 @@ func Language() (sections []Section) {
 		name := strings.ToLower(strings.ReplaceAll(heading, " ", "-"))
 		sections = append(sections, Section{Name: name, Markdown: strings.TrimSpace(body)})
 	}
+	// The first part is the introduction. Its heading is the document's title, which the pattern does not match.
 	sections[0].Name = "language"
 	return sections
 }
@@ -43,8 +44,8 @@ func Warning(code string) string {
 		if len(cells) != 4 {
 			continue
 		}
-		codes, meaning := cells[1], cells[2]
-		if strings.Contains(codes, "`"+code+"`") {
+		codeCell, meaning := cells[1], cells[2]
+		if strings.Contains(codeCell, "`"+code+"`") {
 			return strings.TrimSpace(meaning)
 		}
 	}

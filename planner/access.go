@@ -11,13 +11,14 @@ import (
 	"ballast/state"
 )
 
-// This file compares the declared ACLs with the live ones.
+// This file compares the declared ACLs with the live ones. It also checks a plan's changes of ACLs: they must not lock
+// out ballast or the brokers, and the configuration must ask for them.
 
 // planAccess compares the principal blocks with the ACLs of the snapshot, within p.Scope, and sets p.Access.
 func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
 	compared := accessInScope(d, s, p.Scope)
 	// Without an authorizer, an absent_principal block has no ACLs to revoke. The block must not fail the plan,
-	// because it can still remove quotas.
+	// because it can still remove quotas. But ACLs that another block declares for the principal must still fail it.
 	if s.Access != nil && !s.Access.Authorizer {
 		compared = slices.DeleteFunc(compared, func(a *config.Access) bool { return a.IsAbsent && len(a.Declared) == 0 })
 	}
@@ -32,10 +33,12 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 		r.fail(code, "", compared[0].Block.Source, summary, advice)
 		return
 	}
-	// Kafka does not tell ballast its own principal, so ballast must guess:
-	//   - live.Reader has the likely principals. No absent_principal block can remove them.
-	//   - possiblyOwn has the likely principals, and can have more. No team can declare them.
-	possiblyOwn := live.OwnPrincipals()
+	// Kafka does not tell ballast its own principal, so ballast must guess. The two checks below use different guesses:
+	//   - live.Reader has the principals that ballast's credentials usually map to. No absent_principal block can
+	//     remove them.
+	//   - possiblyOwn has the same principals. If none of them can change ACLs, the guess may be wrong, so possiblyOwn
+	//     then also has the principals that can. No team can declare any of them.
+	possiblyOwn := live.OwnPrincipals() // It is empty if live is nil.
 	for _, a := range compared {
 		address, at := plans.AccessAddress(a.Grantee), a.Block.Source
 		change := plans.AccessChange{Grantee: a.Grantee, Source: at, Grants: a.Missing(), Revocations: a.Surplus()}
@@ -67,21 +70,29 @@ func checkLockouts(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagn
 	for _, block := range d.Principals {
 		hasBlock[config.Grantee{Principal: block.Name, Team: block.Folder}] = true
 	}
-	// isByTeam reports whether a team's files can be the cause of a change to the grantee's ACLs.
-	isByTeam := func(g config.Grantee) bool {
-		if g.Team == "" {
-			return false
-		}
-		hasTeamBlock := hasBlock[g]
-		hasTopFolderBlock := hasBlock[config.Grantee{Principal: g.Principal}]
-		teamMayHaveRemovedBlock := !hasTeamBlock && !hasTopFolderBlock
-		return hasTeamBlock || teamMayHaveRemovedBlock
-	}
+	// A team must not take any right from ballast. So Lockouts reports errors instead of warnings for a team's changes.
+	isByTeam := func(g config.Grantee) bool { return teamMayCauseChange(g, hasBlock) }
 	r.list = append(r.list, plans.Lockouts(p, s, isByTeam)...)
 }
 
-// undeclaredAccess names the first change of ACLs that a configuration does not ask for, or
-// returns "".
+// teamMayCauseChange reports whether a team's files can be the cause of a change to a grantee's ACLs. The set hasBlock
+// has the grantee of each principal block.
+func teamMayCauseChange(g config.Grantee, hasBlock map[config.Grantee]bool) bool {
+	if g.Team == "" {
+		return false // The ACLs belong to no team.
+	}
+	if hasBlock[g] {
+		return true // The team's own block manages the ACLs.
+	}
+	if hasBlock[config.Grantee{Principal: g.Principal}] {
+		return false // The top folder's block manages the ACLs.
+	}
+	// No block manages the ACLs, and yet they change. So a merge has removed a block, which may have been the team's.
+	return true
+}
+
+// undeclaredAccess names the first change of ACLs that a configuration does not ask for, or returns "". The result
+// continues a sentence about the plan, such as `has allow_cluster_lockout for "User:app"`.
 func undeclaredAccess(d *config.Desired, changes []plans.AccessChange) string {
 	for _, c := range changes {
 		if c.AllowClusterLockout && !d.AllowsClusterLockout(c.Principal) {
@@ -89,7 +100,8 @@ func undeclaredAccess(d *config.Desired, changes []plans.AccessChange) string {
 		}
 	}
 	grants, revocations := plans.ChangedACLs(changes)
-	// Ask what the configuration would revoke if the cluster had exactly the ACLs that the changes revoke.
+	// There is no snapshot here, so pretend that the cluster has exactly the ACLs that the changes revoke. Surplus then
+	// says which of these the configuration would revoke too. The declared ACLs do not depend on the cluster.
 	var declared, revocable []state.ACL
 	for _, a := range d.Access(revocations) {
 		if !a.Broken {
@@ -132,7 +144,9 @@ func accessInMerge(d *config.Desired, s *state.Snapshot, scope plans.Scope, vali
 			byGrantee[a.Grantee] = &inScope
 		}
 	}
-	// Add the live ACLs. If the merge has removed a principal's block, an empty one stands in, so its ACLs are revoked.
+	// Add the live ACLs. Their grantee has no entry yet if it declares no ACL in the scope. That happens if the merge has
+	// only removed ACLs from a block, or has removed the whole block. The grantee then gets an entry that declares
+	// nothing, so its live ACLs in the scope are revoked.
 	for _, acl := range lists.Filter(s.ACLs(), isInScope) {
 		g := d.GranteeOf(acl)
 		if byGrantee[g] == nil {

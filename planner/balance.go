@@ -13,7 +13,7 @@ import (
 )
 
 // This file translates the balance block into a goal for package placement, and summarizes what placement
-// achieved.
+// achieved and what stood in its way.
 
 // measure is one kind of load, as package placement, the configuration and the plan document each name it.
 type measure struct {
@@ -41,9 +41,16 @@ func balanceCanMove(d *config.Desired, t *topicModel) bool {
 	if d.Balance == nil || !t.planned() || !hasRules || t.isJournal {
 		return false
 	}
-	// A topic with a block has roleDeclared only inside the scope. d.Topic also finds a block outside of the scope.
-	hasBlock := t.role == roleDeclared || d.Topic(t.name) != nil
-	return hasBlock || d.Unmanaged.Replicas == config.UnmanagedPlace
+	return hasTopicBlock(d, t) || d.Unmanaged.Replicas == config.UnmanagedPlace
+}
+
+// hasTopicBlock reports whether the configuration has a topic block for a topic, inside or outside of the plan's scope.
+func hasTopicBlock(d *config.Desired, t *topicModel) bool {
+	if t.role == roleDeclared {
+		return true
+	}
+	// A declared topic outside of the scope has another role, such as rolePassive, so look it up by name.
+	return d.Topic(t.name) != nil
 }
 
 // balancesLeaders reports whether the balance block decides who leads a topic's partitions.
@@ -78,12 +85,7 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 	if block.Uses(config.ByDisk) {
 		shortfall.UnknownCapacity = unknownCapacities(c)
 	}
-	// ByNetwork stands for both NetworkIn and NetworkOut. It is listed twice only if just one of them is balanced.
-	type outcome struct {
-		declared   config.Measure
-		isBalanced bool
-	}
-	isInShortfall := map[outcome]bool{}
+	var unmeasuredLoads []findings.UnmeasuredLoad
 	for _, m := range measures {
 		lacksCapacities := m.declared == config.ByDisk && len(shortfall.UnknownCapacity) > 0
 		if !block.Uses(m.declared) || lacksCapacities {
@@ -97,14 +99,26 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 		if m.Measure == placement.NetworkOut {
 			goal.LacksTraffic = !isKnownWellEnough
 		}
-		key := outcome{m.declared, isKnownWellEnough}
-		if len(unmeasured) > 0 && !isInShortfall[key] {
-			isInShortfall[key] = true
-			load := findings.UnmeasuredLoad{Measure: m.shown, Partitions: unmeasured, IsBalanced: isKnownWellEnough}
-			shortfall.Unmeasured = append(shortfall.Unmeasured, load)
+		load := findings.UnmeasuredLoad{Measure: m.shown, Partitions: unmeasured, BalancesAnyway: isKnownWellEnough}
+		if len(unmeasured) > 0 && !repeatsNetworkIn(load, unmeasuredLoads) {
+			unmeasuredLoads = append(unmeasuredLoads, load)
 		}
 	}
+	shortfall.Unmeasured = append(shortfall.Unmeasured, unmeasuredLoads...)
 	return goal
+}
+
+// repeatsNetworkIn reports whether a finding about NetworkOut would only repeat an earlier one about NetworkIn.
+//
+// The configuration has one measure for both directions, so the user normally gets one finding about unknown traffic.
+// NetworkOut gets a second finding only if the plan balances one direction but not the other.
+func repeatsNetworkIn(load findings.UnmeasuredLoad, earlier []findings.UnmeasuredLoad) bool {
+	if load.Measure != plans.NetworkOut {
+		return false
+	}
+	return slices.ContainsFunc(earlier, func(other findings.UnmeasuredLoad) bool {
+		return other.Measure == plans.NetworkIn && other.BalancesAnyway == load.BalancesAnyway
+	})
 }
 
 // unmeasuredPartitions returns the partitions whose load is unknown, and the total number of partitions.
@@ -118,8 +132,8 @@ func unmeasuredPartitions(s *state.Snapshot, m placement.Measure) (unmeasured []
 	return unmeasured, all
 }
 
-// summarizeBalance returns what the plan does for the balance block, or nil without such a block. Pass the
-// topics in the order in which package placement got them.
+// summarizeBalance returns what the plan does for the balance block. Without such a block, the argument result is nil,
+// and so is the summary. Pass the topics in the order in which package placement got them.
 func summarizeBalance(c *clusterModel, topics []*topicModel, result *placement.BalanceReport) *plans.Balance {
 	if result == nil {
 		return nil
@@ -191,9 +205,17 @@ func addObstacles(c *clusterModel, topics []*topicModel, result *placement.Balan
 	shortfall.BrokersByRack, shortfall.BrokersBySite = c.byRack(c.eligible(nil)), c.bySite(c.eligible(nil))
 	for _, t := range topics {
 		shortfall.EvensTopics = shortfall.EvensTopics || t.rules.EvenReplicas || t.rules.EvenLeaders
-		staysForLackOfBlock := !balanceCanMove(c.config, t) && !c.config.Mentions(t.name) && len(t.errors) == 0
-		if staysForLackOfBlock {
+		if staysBecauseUndeclared(c.config, t) {
 			shortfall.UndeclaredTopics = append(shortfall.UndeclaredTopics, t.name)
 		}
 	}
+}
+
+// staysBecauseUndeclared reports whether the balance leaves a topic alone because the configuration does not declare
+// it. The advice for such topics is unmanaged { replicas = "place" }.
+func staysBecauseUndeclared(d *config.Desired, t *topicModel) bool {
+	if balanceCanMove(d, t) || d.Mentions(t.name) {
+		return false
+	}
+	return len(t.errors) == 0 // A topic with errors would stay even with that setting.
 }

@@ -13,12 +13,15 @@ import (
 // bottleneckFactor is how many times slower a limit on concurrent moves must make a plan to count as its bottleneck.
 const bottleneckFactor = 1.5
 
-// bindingLimit returns the limit that slows a plan's moves the most. Call addTransfers first.
+// bindingLimit returns the limit that slows a plan's moves the most. It needs the bytes that each broker sends and
+// receives, so addTransfers must have filled p.Brokers.
 func bindingLimit(p *plans.Plan, sim *simulation) plans.Limit {
 	limit, seconds := slowestLink(p, sim)
 	if elections := electionSeconds(p); elections > seconds {
 		limit, seconds = plans.LimitElections, elections
 	}
+	// The controller needs time for each move, even for one without data. Without a minimum, this time would be the
+	// bottleneck of every small plan that copies nothing.
 	const negligibleSeconds = 1
 	if overhead := float64(len(sim.moves)) / movesPerSecond; overhead > max(seconds, negligibleSeconds) {
 		limit, seconds = plans.LimitController, overhead
@@ -35,7 +38,7 @@ func bindingLimit(p *plans.Plan, sim *simulation) plans.Limit {
 func slowestLink(p *plans.Plan, sim *simulation) (limit plans.Limit, seconds float64) {
 	limit = rateLimit(p.Apply)
 	consider := func(l plans.Limit, bytes, throttle int64) {
-		const writeRate = 0
+		const writeRate = 0 // Leave out the producers, so that the result is a lower bound.
 		if needed := schedule.CopySeconds(bytes, throttle, writeRate); needed > seconds {
 			limit, seconds = l, needed
 		}
@@ -61,9 +64,10 @@ func rateLimit(a config.Apply) plans.Limit {
 	return plans.LimitLink
 }
 
-// concurrencyLimit lifts the limits on concurrent moves one after another, and returns the one that makes the
-// simulation much shorter. It returns "" if none does. Each limit stays lifted while the next ones are tried.
-// The limit per broker is not removed, but only made four times as high.
+// concurrencyLimit returns the limit on concurrent moves that slows the plan much, or "" if none does.
+//
+// It relaxes the limits one after another, and simulates the plan again each time. A relaxed limit stays relaxed. So if
+// two limits must both be relaxed to speed up the plan, the result is the one that is tried later.
 func concurrencyLimit(l schedule.Limits, sim *simulation) plans.Limit {
 	moves := lists.Map(sim.moves, func(m *move) *schedule.Move { return &m.Move })
 	isMuchShorter := func() bool { return bottleneckFactor*schedule.Simulate(moves, l, sim.brokers).Seconds < sim.Seconds }
@@ -71,7 +75,7 @@ func concurrencyLimit(l schedule.Limits, sim *simulation) plans.Limit {
 	if isMuchShorter() {
 		return plans.LimitBatchPartitions
 	}
-	l.PerBroker *= 4
+	l.PerBroker *= 4 // The factor is a rough choice for "much higher".
 	if isMuchShorter() {
 		return plans.LimitMovesPerBroker
 	}

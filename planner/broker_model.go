@@ -5,7 +5,7 @@ import (
 	"ballast/state"
 )
 
-// brokerModel is what the snapshot and the configuration say about one broker.
+// brokerModel is what the snapshot and the configuration say about one broker. doc.go defines "scope" and "eligible".
 type brokerModel struct {
 	// Broker is copied from the snapshot. If it has no rack there, it gets the declared one.
 	state.Broker
@@ -31,7 +31,8 @@ type brokerModel struct {
 	// cordons is true if apply cordons the broker, false if apply removes its cordon, and nil if the cordon stays
 	// as it is.
 	cordons *bool
-	weight  int64
+	// weight is how much load the broker should have, relative to the others. An ordinary broker has 1.
+	weight int64
 	// disk is the declared capacity in bytes, or 0.
 	disk int64
 
@@ -48,27 +49,35 @@ type brokerModel struct {
 }
 
 // declare adds what the broker's block says.
-func (b *brokerModel) declare(d *config.Broker) {
-	b.dead = d.Dead && !b.Alive
-	b.drains = d.Drain || b.dead
-	b.demoted = d.NoLeaders
-	b.promoted = d.Leads && !b.drains
-	b.weight = int64(max(1, d.Weight))
-	if _, supportsCordon := b.Config[state.CordonConfig]; supportsCordon && b.Alive {
-		switch {
-		case d.Drain && !b.Cordoned:
-			b.cordons = new(true)
-		case d.Undrain && b.Cordoned: // The block has an explicit drain = false.
-			b.cordons = new(false)
-			b.uncordon()
-		}
-	}
-	b.disk = d.Disk
-	b.logDirBlocks = d.LogDirs
-	b.closeLogDirs(d.LogDirs)
+func (b *brokerModel) declare(block *config.Broker) {
+	b.dead = block.Dead && !b.Alive // For a running broker, dead = true is a mistake. The planner reports broker_alive.
+	b.drains = block.Drain || b.dead
+	b.demoted = block.NoLeaders
+	b.promoted = block.Leads && !b.drains
+	b.weight = int64(max(1, block.Weight))
+	b.declareCordon(block)
+	b.disk = block.Disk
+	b.logDirBlocks = block.LogDirs
+	b.closeLogDirs(block.LogDirs)
 	if b.Rack == "" {
 		// Kafka's metadata does not have the rack of a broker that is down.
-		b.Rack = d.Rack
+		b.Rack = block.Rack
+	}
+}
+
+// declareCordon decides whether apply changes the broker's cordon, which makes Kafka keep new replicas off the broker.
+// drain = true sets the cordon, and an explicit drain = false removes it.
+func (b *brokerModel) declareCordon(block *config.Broker) {
+	_, supportsCordon := b.Config[state.CordonConfig] // A broker without this feature does not list the config.
+	if !supportsCordon || !b.Alive {
+		return
+	}
+	switch {
+	case block.Drain && !b.Cordoned:
+		b.cordons = new(true) // The model needs no other change: b.drains already keeps new replicas away.
+	case block.Undrain && b.Cordoned:
+		b.cordons = new(false)
+		b.uncordon() // This lets the same plan place replicas on the broker.
 	}
 }
 
@@ -81,7 +90,8 @@ func (b *brokerModel) isFitToLead(p *state.Partition) bool {
 	return b.isAllowedToLead() && b.ReplicaState(p).CanLead()
 }
 
-// isDown reports whether a broker does not run. A broker that this plan empties does not count.
+// isDown reports whether a broker does not run, and is expected to come back with its replicas. A broker that drains is
+// not expected to, because this plan empties it.
 func (b *brokerModel) isDown() bool { return !b.Alive && !b.drains }
 
 // isEligibleOnceBack reports whether a broker is down, and can get new replicas once it is back.
@@ -89,7 +99,9 @@ func (b *brokerModel) isEligibleOnceBack() bool {
 	return b.isDown() && !b.noNewReplicas && !b.Unregistered
 }
 
-// isRestarting reports whether a broker is down, and worth waiting for. A broker without replicas is probably retired.
+// isRestarting reports whether a broker is down, and worth waiting for. Two kinds of brokers are not worth it:
+//   - A broker without replicas is probably retired.
+//   - A cordoned broker takes no new replicas until somebody removes its cordon.
 func (b *brokerModel) isRestarting() bool {
 	return b.isEligibleOnceBack() && b.hasReplicas && !b.Cordoned
 }

@@ -17,7 +17,7 @@ func brokerTable(topo *topology, before, after *state.Snapshot) []plans.Broker {
 			Rack:    b.Rack,
 			Site:    b.site,
 			Drains:  b.drains,
-			Dead:    b.drains && b.dead,
+			Dead:    b.dead,
 			Cordons: b.cordons,
 			Before:  loadsBefore[i],
 			After:   loadsAfter[i],
@@ -26,7 +26,8 @@ func brokerTable(topo *topology, before, after *state.Snapshot) []plans.Broker {
 	return out
 }
 
-// brokerLoads returns what each broker holds once all moves in flight have ended.
+// brokerLoads returns what each broker holds once all moves in flight have ended, in the order of topo.brokers.
+// Every broker with a replica in s must be in topo. Load.Leaders counts preferred leaders, not present ones.
 func brokerLoads(topo *topology, s *state.Snapshot) []plans.Load {
 	out := make([]plans.Load, len(topo.brokers))
 	for i := range s.Topics {
@@ -38,7 +39,7 @@ func brokerLoads(topo *topology, s *state.Snapshot) []plans.Load {
 				if p.Size.Known {
 					load.Bytes += p.Size.Bytes
 				}
-				if position == 0 {
+				if isPreferredLeader := position == 0; isPreferredLeader {
 					load.Leaders++
 				}
 			}

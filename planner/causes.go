@@ -13,24 +13,37 @@ import (
 // change, such as "broker.3". Scopes and merges use causes. A reason names the rule behind a change, such as
 // "rack", for the readers of a plan.
 
-// causesOf returns the value of plans.Assignment.Causes. The list has at most one entry per copy, so an address can
-// repeat. An assignment without copies counts as one copy. The causes are, in this order:
-//  1. the brokers that replicas must leave,
-//  2. the demoted brokers, if nothing is copied,
-//  3. the promoted broker,
-//  4. the balance block.
+// causesOf returns the value of plans.Assignment.Causes, which has at most one entry per copy. A copy without an entry
+// is caused by the topic's own block. An assignment without copies counts as one copy.
 //
-// If the topic's own declaration can change existing partitions, the remaining copies belong to the topic, and are not
-// listed. An assignment that only cancels a drain's move is an exception: it lists all brokers that the move leaves.
+// For example, [1 2] -> [1 3 4] has two copies. Suppose that broker 2 drains, and the topic asks for a third replica.
+// The result is then only "broker.2", and the second copy counts as the topic's.
 //
-// For example, [1 2] -> [1 3 4] has two copies. If broker 2 drains and the topic asks for a third replica, the
-// result is only "broker.2".
+// An assignment that only cancels a drain's move is an exception: it lists all brokers that the move was leaving.
 func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Address {
-	var causes []plans.Address
 	p := &t.live.Partitions[a.Partition]
 	if a.OnlyCancels() && revertsDrain(c, t, p) {
 		return lists.Map(p.Removing, plans.BrokerAddress) // These brokers have drain = false, which cancels the move.
 	}
+	causes := brokerAndBalanceCauses(c, t, p, a)
+	maxCauses := max(1, a.Copies())
+	if !t.startsMoves() {
+		// The topic's block cannot have caused a copy, so every copy needs an entry.
+		for len(causes) < maxCauses {
+			causes = append(causes, otherCause(c, t, causes))
+		}
+	}
+	return causes[:min(len(causes), maxCauses)]
+}
+
+// brokerAndBalanceCauses returns the broker blocks and the balance block that ask for an assignment. An address can
+// repeat. The order is a priority, because causesOf drops the last entries if there are more causes than copies:
+//  1. the brokers that replicas must leave,
+//  2. the demoted brokers, if nothing is copied,
+//  3. the promoted broker,
+//  4. the balance block, once for each of its copies.
+func brokerAndBalanceCauses(c *clusterModel, t *topicModel, p *state.Partition, a *plans.Assignment) []plans.Address {
+	var causes []plans.Address
 	for _, id := range state.Without(a.Before, a.After) {
 		if c.broker(id).drains || c.broker(id).evicts(p) {
 			causes = append(causes, plans.BrokerAddress(id))
@@ -42,7 +55,6 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 	if a.EndsDemotion() { // reasonsFor has found a promoted broker, so promotedBy is not nil.
 		causes = append(causes, plans.BrokerAddress(promotedBy(c.topology, t, p, a.After).ID))
 	}
-	maxCauses := max(1, a.Copies())
 	if balanced, ok := t.balanced[a.Partition]; ok {
 		forBalance := balanced.Copies
 		if state.SameSet(a.Before, a.After) {
@@ -50,16 +62,12 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 		}
 		causes = append(causes, slices.Repeat([]plans.Address{plans.BalanceAddress}, forBalance)...)
 	}
-	if !t.startsMoves() {
-		// A copy without an entry would count as the topic's, so give every copy an entry.
-		for len(causes) < maxCauses {
-			causes = append(causes, otherCause(c, t, causes))
-		}
-	}
-	return causes[:min(len(causes), maxCauses)]
+	return causes
 }
 
-// demotedBy returns the brokers with leaders = false that lead a partition now, or that get a later place in its list.
+// demotedBy returns the brokers with leaders = false that lead a partition, or that get a later place in its list.
+// A broker leads if it is the present leader, or the first live broker of the old list. The result can name the present
+// leader twice.
 func demotedBy(topo *topology, t *topicModel, a *plans.Assignment) []state.BrokerID {
 	return lists.Filter(slices.Concat([]state.BrokerID{a.LeaderBefore}, a.Before), func(id state.BrokerID) bool {
 		if !topo.broker(id).demoted {
@@ -67,9 +75,9 @@ func demotedBy(topo *topology, t *topicModel, a *plans.Assignment) []state.Broke
 		}
 		oldPosition := slices.Index(a.Before, id)
 		isLaterIn := func(list []state.BrokerID) bool { return slices.Index(list, id) > oldPosition } // false if absent
-		// A lower replication factor can remove the broker from a.After. The list with all brokers still has it.
-		withAllBrokers := unmovedList(topo, t, &t.live.Partitions[a.Partition])
-		getsLaterPlace := isLaterIn(withAllBrokers) || isLaterIn(a.After)
+		// A lower replication factor can remove the broker from a.After. So also look at the old list in its new order.
+		reordered := unmovedList(topo, t, &t.live.Partitions[a.Partition])
+		getsLaterPlace := isLaterIn(reordered) || isLaterIn(a.After)
 		leads := id == a.LeaderBefore || id == topo.firstAlive(a.Before)
 		return leads || getsLaterPlace
 	})
@@ -81,7 +89,8 @@ func promotedBy(topo *topology, t *topicModel, p *state.Partition, after []state
 	// Either placement promotes the broker, or the partition returns to its pinned order after a demotion.
 	_, byPlacement := slices.BinarySearch(t.promoted, p.ID)
 	getsPinnedList := t.want != nil && slices.Equal(t.want.Replicas.Pin[p.ID], after)
-	// The pinned order counts as a promotion only if this plan does not apply the pin for its own sake.
+	// If the topic's rules are in the scope, the plan follows the pin anyway, and the pin is the reason. Outside of the
+	// scope, only a promotion makes the plan reorder the list as pinned. See onlyPromotes.
 	byPin := getsPinnedList && !t.choosesBrokers(p.ID)
 	if !byPlacement && !byPin {
 		return nil
@@ -102,7 +111,7 @@ func promotedBy(topo *topology, t *topicModel, p *state.Partition, after []state
 }
 
 // otherCause returns the cause of a copy that has none yet, if the topic's own declaration starts no moves. The
-// argument known has the causes of the assignment's other copies.
+// argument known has the causes of the assignment's other copies. The topic's address is only the last resort.
 func otherCause(c *clusterModel, t *topicModel, known []plans.Address) plans.Address {
 	switch {
 	case len(known) > 0:
@@ -120,7 +129,7 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 		return ""
 	}
 	after := t.after[p.ID]
-	onlyDemotes := state.SameSet(p.Target(), after) && demotionOf(c, t, p, after) != nil
+	onlyDemotes := state.SameSet(p.Target(), after) && demotionList(c, t, p, after) != nil
 	planAgreesWithMove := onlyDemotes || slices.Equal(p.Target(), after)
 	if !planAgreesWithMove {
 		return ""
@@ -134,8 +143,8 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 	}
 	// A broker that gets no new replicas is usually being drained outside of the scope. If the move only replaces
 	// replicas and leaves such a broker, it belongs to that drain, and apply need not wait for it.
-	isClosed := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas }
-	servesOtherDrain := slices.ContainsFunc(p.Removing, isClosed)
+	getsNoNewReplicas := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas }
+	servesOtherDrain := slices.ContainsFunc(p.Removing, getsNoNewReplicas)
 	onlyReplaces := len(p.Adding) == len(p.Removing)
 	switch {
 	case servesOtherDrain && onlyReplaces:
@@ -169,12 +178,12 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	}
 	addIf(pinned, plans.ReasonPin)
 	addIf(len(before) != len(after), plans.ReasonReplicationFactor)
-	forced := reasonsToLeave(c, t, p, removed)
+	forced := forcedReasons(c, t, p, removed)
 	reasons = append(reasons, slices.Compact(slices.Sorted(slices.Values(forced)))...)
 
 	// Infer a reason only if more replicas are replaced than the forced removals and the balance block explain.
-	// A pin explains all of them.
-	balanced, isBalanced := t.balanced[p.ID]
+	// A pin explains all of them. The inferred reason is added further down, at its place in the fixed order.
+	balanced, isBalanced := t.balanced[p.ID] // If the balance block leaves the partition alone, balanced.Copies is 0.
 	replaced := min(len(added), len(removed))
 	explained := len(forced) + balanced.Copies
 	var inferred plans.Reason
@@ -194,8 +203,8 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	return reasons
 }
 
-// reasonsToLeave returns one reason for each removed broker that a declaration forces the partition to leave.
-func reasonsToLeave(c *clusterModel, t *topicModel, p *state.Partition, removed []state.BrokerID) []plans.Reason {
+// forcedReasons returns one reason for each removed broker that a declaration forces the partition to leave.
+func forcedReasons(c *clusterModel, t *topicModel, p *state.Partition, removed []state.BrokerID) []plans.Reason {
 	var reasons []plans.Reason
 	for _, id := range removed {
 		if reason := reasonToLeave(c, t, p, c.broker(id)); reason != "" {

@@ -33,8 +33,9 @@ func planChanges(c *clusterModel, topics []*topicModel) []plans.Change {
 		if change == nil {
 			continue
 		}
+		// A deletion is always declared, so it always gets a source. Other changes can be for undeclared topics.
 		declaredAt := t.source("")
-		if isDeclared := declaredAt.File != "" || t.role == roleAbsent; isDeclared {
+		if t.role == roleAbsent || declaredAt.File != "" {
 			change.Source = &declaredAt
 		}
 		change.Hosted = c.config.Cluster.Hosted
@@ -102,24 +103,11 @@ func changeOf(c *clusterModel, t *topicModel) *plans.Change {
 	return out
 }
 
-// factorChange returns how the replication factor of an existing topic changes, or nil. It ignores the partitions
-// that do not get the declared factor: those that are pinned to another number of brokers, and those that wait for
-// a replica, a broker or disk space.
+// factorChange returns how the replication factor of an existing topic changes, or nil. The factor before the change
+// is the most common one among the partitions that get the declared factor.
 func factorChange(t *topicModel) *plans.BeforeAfter {
 	factor := t.want.ReplicationFactor
-	affected := *t.live
-	if len(t.want.Replicas.Pin) > 0 || t.hasWaiting() {
-		affected.Partitions = make([]state.Partition, 0, len(t.live.Partitions))
-		for _, p := range t.live.Partitions {
-			if pin, pinned := t.want.Replicas.Pin[p.ID]; pinned && len(pin) != factor {
-				continue
-			}
-			if t.waits(p.ID) {
-				continue
-			}
-			affected.Partitions = append(affected.Partitions, p)
-		}
-	}
+	affected := state.Topic{Partitions: partitionsGettingFactor(t)}
 	was := affected.UsualFactor()
 	declaresFactor := factor != 0
 	affectsAnyPartition := was != 0 // UsualFactor is 0 for a topic without partitions.
@@ -129,43 +117,71 @@ func factorChange(t *topicModel) *plans.BeforeAfter {
 	return nil
 }
 
+// partitionsGettingFactor returns the live partitions that get the declared replication factor. It leaves out those
+// that are pinned to another number of brokers, and those that wait for a replica, a broker or disk space.
+func partitionsGettingFactor(t *topicModel) []state.Partition {
+	if len(t.want.Replicas.Pin) == 0 && !t.hasWaiting() {
+		return t.live.Partitions
+	}
+	return lists.Filter(t.live.Partitions, func(p state.Partition) bool {
+		if pin, isPinned := t.want.Replicas.Pin[p.ID]; isPinned && len(pin) != t.want.ReplicationFactor {
+			return false
+		}
+		return !t.waits(p.ID)
+	})
+}
+
 // newAssignment returns the assignment of an existing partition, and whether anything changes. That can be its
 // replica list, or only its leader.
+//
+// If the partition is already moving, the assignment starts from the target of that move. During the move
+// [1 2] -> [1 3], Before is [1 3].
 func newAssignment(
 	c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID,
 ) (plans.Assignment, bool) {
 	before := p.Target()
 	a := plans.Assignment{Partition: p.ID, Before: before, After: after}
 	a.LeaderBefore, a.LeaderAfter = p.Leader, c.firstAlive(after)
-	a.Interim = demotionOf(c, t, p, after)
+	a.Interim = demotionList(c, t, p, after)
 	markReplacement(c, t, p, &a)
-	replacesRunningMove := a.Origin != nil || a.Retargets // markReplacement sets these for a cancel or a retarget.
-	demotesDuringMove := p.InFlight() && a.Interim != nil
-	reordersRunningMove := demotesDuringMove && state.SameSet(before, after)
-	if replacesRunningMove || reordersRunningMove {
-		a.Reasons = []plans.Reason{plans.ReasonTakeover}
-	} else if p.InFlight() {
-		a.Reasons = []plans.Reason{plans.ReasonInFlight}
-	}
-	if slices.Equal(before, after) {
+	a.Reasons = reasonsOfRunningMove(p, &a)
+
+	if slices.Equal(before, after) { // The list stays, so only the leader can change.
 		a.Reasons = append(a.Reasons, plans.ReasonLeader)
+		demotesDuringMove := p.InFlight() && a.Interim != nil
 		return a, demotesDuringMove || needsElection(c.topology, t, p)
 	}
-	if a.OnlyCancels() && a.Copies() > 0 {
-		// A cancel copies no data. For example, if the running move [1 2] -> [1 3] is cancelled, Before is [1 3] and
-		// After is [1 2]. Broker 2 looks like a new replica, but it still has its data.
+	// A cancel can seem to need copies. If the move [1 2] -> [1 3] is cancelled, Before is [1 3] and After is [1 2].
+	// Broker 2 looks like a new replica, but it still has its data. The code below would take it for a real copy.
+	if onlySeemsToCopy := a.OnlyCancels() && a.Copies() > 0; onlySeemsToCopy {
 		a.Bytes = new(int64(0))
 		return a, true
 	}
 	if added := state.CountWithout(after, before); p.Size.Known && added > 0 {
 		a.Bytes = new(p.CopySize().Bytes * int64(added))
 	}
-	a.Reasons = slices.Insert(reasonsFor(c, t, p, before, after), 0, a.Reasons...)
+	a.Reasons = append(a.Reasons, reasonsFor(c, t, p, before, after)...)
 	return a, true
 }
 
-// brokerChanges returns the brokers whose cordon changes. The result is the first value of Plan.Brokers. The planner
-// later replaces it with the result of brokerTable.
+// reasonsOfRunningMove returns the reason that says what an assignment does about the partition's running move.
+// Apply either takes over the move, which means that it changes the move at once, or it waits for the move to end.
+// Without a running move, the result is empty, but not nil.
+func reasonsOfRunningMove(p *state.Partition, a *plans.Assignment) []plans.Reason {
+	if !p.InFlight() {
+		return []plans.Reason{}
+	}
+	cancelsMove := a.Origin != nil
+	// A demotion reorders the list at once. But if After also has other brokers, that change still has to wait.
+	onlyReordersMove := a.Interim != nil && state.SameSet(a.Before, a.After)
+	if cancelsMove || a.Retargets || onlyReordersMove {
+		return []plans.Reason{plans.ReasonTakeover}
+	}
+	return []plans.Reason{plans.ReasonInFlight}
+}
+
+// brokerChanges returns the brokers whose cordon changes. Plan.Brokers has only these brokers at first. The planner
+// later replaces them with the result of brokerTable.
 func brokerChanges(topo *topology) (out []plans.Broker) {
 	for i := range topo.brokers {
 		if b := &topo.brokers[i]; b.cordons != nil {
@@ -175,7 +191,7 @@ func brokerChanges(topo *topology) (out []plans.Broker) {
 	return out
 }
 
-// temporaryMinISRs returns the topics whose min.insync.replicas apply lowers during their copies.
+// temporaryMinISRs returns the topics that need a lower min.insync.replicas during their copies.
 func temporaryMinISRs(c *clusterModel, topics []*topicModel) (out []plans.TemporaryMinISR) {
 	for _, t := range topics {
 		if t.change == nil || t.live == nil {
@@ -189,8 +205,10 @@ func temporaryMinISRs(c *clusterModel, topics []*topicModel) (out []plans.Tempor
 }
 
 // declaredPlacementRules returns a topic's placement rules for the plan document, such as "replicas.racks" with
-// the value `["r1"]`. The names are the JSON names of the fields of config.Replicas and config.Leaders. Rules that
-// have their default value are left out.
+// the value `["r1"]`. The names are the JSON names of the fields of config.Replicas and config.Leaders. If the topic
+// has a broker class, the result also has "broker_class.brokers" or "broker_class.racks" for the members of the class.
+//
+// Rules that are not set are left out, and so is the default balance = "keep".
 func declaredPlacementRules(d *config.Desired, want *config.Topic) map[string]string {
 	blocks := map[string]any{"replicas": want.Replicas, "leaders": want.Leaders}
 	if class := d.Class(want.Replicas.Class); class != nil {
@@ -198,10 +216,7 @@ func declaredPlacementRules(d *config.Desired, want *config.Topic) map[string]st
 	}
 	rules := map[string]string{}
 	for block, fields := range blocks {
-		doc, _ := json.Marshal(fields) // Lists, maps, strings and bools always encode.
-		values := map[string]json.RawMessage{}
-		_ = json.Unmarshal(doc, &values)
-		for name, value := range values {
+		for name, value := range jsonFieldsOf(fields) {
 			isDefault := name == "balance" && string(value) == `"keep"`
 			if !isDefault {
 				rules[block+"."+name] = string(value)
@@ -212,6 +227,15 @@ func declaredPlacementRules(d *config.Desired, want *config.Topic) map[string]st
 		return nil
 	}
 	return rules
+}
+
+// jsonFieldsOf returns the fields of a config.Replicas or a config.Leaders as JSON, by their JSON names. All fields
+// have the option omitempty, so the result has only those that are set.
+func jsonFieldsOf(rules any) map[string]json.RawMessage {
+	doc, _ := json.Marshal(rules) // Lists, maps, strings and bools always encode.
+	fields := map[string]json.RawMessage{}
+	_ = json.Unmarshal(doc, &fields)
+	return fields
 }
 
 // markDataLoss marks each config change that makes Kafka delete data. The order of steps, the views, the policies

@@ -20,10 +20,12 @@ type clusterModel struct {
 	declared *config.Desired
 	snapshot *state.Snapshot
 	scope    plans.Scope
-	configs  configResolver
+	// configs is about the Kafka configs of topics, and not about the configuration.
+	configs configResolver
 	// forecast returns how the disks fill without a plan. The result is cached.
 	forecast func() *state.DiskForecast
-	// ours reports whether ballast has started the move of a partition to the given replicas. See Options.Ours.
+	// ours reports whether ballast has started the move of a partition to the given replicas. It can be nil.
+	// See Options.Ours.
 	ours func(state.TopicPartition, []state.BrokerID) bool
 	// knowsOwnMoves is Options.KnowsOwnMoves.
 	knowsOwnMoves bool
@@ -78,6 +80,7 @@ const (
 
 // whyIneligible returns why a topic cannot get new replicas on a broker, or the constant usable if it can.
 func (c *clusterModel) whyIneligible(want *config.Topic, b *brokerModel) ineligibility {
+	// noNewReplicas has two causes: a log_dir block, or a broker block outside of the scope that empties the broker.
 	isClosedByLogDir := b.noNewReplicas && len(b.emptiedDirs) > 0
 	drainsOutsideScope := b.noNewReplicas && !isClosedByLogDir
 	switch {
@@ -104,8 +107,11 @@ func (c *clusterModel) eligible(want *config.Topic) []int16 {
 	return c.brokersWhere(func(b *brokerModel) bool { return c.whyIneligible(want, b) == usable })
 }
 
-// declaredFactor returns the replication factor in a topic's declaration, or 0. It does so even if the factor is
-// outside of the scope, in which case t.want lacks it. t.want must not be nil.
+// declaredFactor returns the replication factor that the configuration declares for a topic, or 0. t.want must not be
+// nil.
+//
+// It prefers the topic's block in c.declared, because the factor is removed from t.want if it is outside of the scope.
+// For a topic without a block, t.want has the rules for undeclared topics.
 func (c *clusterModel) declaredFactor(t *topicModel) int {
 	return cmp.Or(c.declared.Topic(t.name), t.want).ReplicationFactor
 }

@@ -53,7 +53,7 @@ func (r configResolver) minISR(configs map[string]state.ConfigValue) int {
 
 // declaredMinISR returns the min.insync.replicas that a topic has once its configs are as declared.
 func (r configResolver) declaredMinISR(t *topicModel) int {
-	declared := r.after(t, r.changes(t))
+	declared := r.afterChanges(t, r.changes(t))
 	return r.minISR(declared)
 }
 
@@ -71,33 +71,40 @@ func (r configResolver) changes(t *topicModel) []plans.ConfigChange {
 
 // overridesToSet returns a change for each declared config that is not yet an override with the declared value.
 func (r configResolver) overridesToSet(t *topicModel) (out []plans.ConfigChange) {
-	live := orEmpty(t.live).Config
 	for key, value := range t.want.Config {
-		set := plans.ConfigChange{Name: key, After: &value, AfterSource: state.SourceTopic}
-		now, known := live[key]
-		if known {
-			set.Before = &now.Value
-			set.BeforeSource = now.Source
-		} else if t.live == nil {
-			// A new topic has no Before. Compare the declared value with the value that the topic would inherit.
-			now, known = r.inheritance.Inherited(key)
-		}
-		same := known && topicconfig.SameValue(key, now.Value, value)
-		if same && now.Source == state.SourceTopic {
+		now, known := r.valueWithoutPlan(t, key)
+		hasDeclaredValue := known && topicconfig.SameValue(key, now.Value, value)
+		isOverride := now.Source == state.SourceTopic
+		if hasDeclaredValue && isOverride {
 			continue
 		}
 		// If the topic already inherits the declared value, the override only pins it against a new default.
-		set.Pins = same
+		set := plans.ConfigChange{Name: key, After: &value, AfterSource: state.SourceTopic, Pins: hasDeclaredValue}
+		if t.live != nil && known { // A new topic has no Before.
+			set.Before = &now.Value
+			set.BeforeSource = now.Source
+		}
 		out = append(out, set)
 	}
 	return out
+}
+
+// valueWithoutPlan returns the value that a topic's config has if the plan does not set it. An existing topic shows
+// that value, whether it is an override or inherited. A new topic would inherit it from the brokers.
+func (r configResolver) valueWithoutPlan(t *topicModel, key string) (value state.ConfigValue, known bool) {
+	if t.live == nil {
+		return r.inheritance.Inherited(key)
+	}
+	value, known = t.live.Config[key]
+	return value, known
 }
 
 // overridesToReset returns a change for each override that the topic's block lacks, if the plan can reset it.
 func (r configResolver) overridesToReset(t *topicModel) (out []plans.ConfigChange) {
 	for key, now := range orEmpty(t.live).Config {
 		_, isDeclared := t.want.Config[key]
-		if isDeclared || !t.changesConfig(key) || now.Source != state.SourceTopic {
+		isInScope := t.changesConfig(key)
+		if isDeclared || !isInScope || now.Source != state.SourceTopic {
 			continue
 		}
 		if topicconfig.IsForeignKey(key, t.ignoredKeys()) || slices.Contains(r.notResettable, key) {
@@ -118,9 +125,9 @@ func (r configResolver) overridesToReset(t *topicModel) (out []plans.ConfigChang
 	return out
 }
 
-// after returns the configs that a topic has after the given changes.
-func (r configResolver) after(t *topicModel, changes []plans.ConfigChange) map[string]state.ConfigValue {
-	live := map[string]state.ConfigValue{}
+// afterChanges returns the configs that a topic has after the given changes.
+func (r configResolver) afterChanges(t *topicModel, changes []plans.ConfigChange) map[string]state.ConfigValue {
+	live := map[string]state.ConfigValue{} // A new topic starts with an empty map. Nil would mean unreadable.
 	if t.live != nil {
 		live = t.live.Config
 	}
@@ -131,7 +138,8 @@ func (r configResolver) after(t *topicModel, changes []plans.ConfigChange) map[s
 	return r.afterStep(live, steps)
 }
 
-// afterStep returns a topic's configs after a step. It does not modify its arguments.
+// afterStep returns a topic's configs after a step. It does not modify its arguments. A StepConfig describes only the
+// topic's override, so a nil After means that the topic inherits the value again.
 func (r configResolver) afterStep(
 	configs map[string]state.ConfigValue, changes []plans.StepConfig,
 ) map[string]state.ConfigValue {

@@ -17,13 +17,16 @@ import (
 // This file checks that a saved plan does only what a configuration declares. The plan file can come from an
 // untrusted source.
 
-// Undeclared names the first change of a plan that a configuration does not ask for, such
-// as `deletes topic "a"`, or returns "". Which of the allowed brokers get the replicas is up
-// to the plan, since that depends on the cluster.
+// Undeclared names the first change of a plan that a configuration does not ask for, such as `deletes topic "a"`,
+// or returns "". The plan must come from Make or plans.Decode, so that its changes do not contradict themselves.
+//
+// Two things are not checked:
+//   - Which of the allowed brokers get the replicas. That choice depends on the cluster.
+//   - The order of a partition's replicas, and so its leader.
 func Undeclared(d *config.Desired, p *plans.Plan) string {
 	before := snapshotBefore(p)
 	c := newClusterModel(d, before)
-	topics := map[string]*topicModel{}
+	topics := map[string]*topicModel{} // It gets an entry for each change, because before has all changed topics.
 	for _, t := range selectTopics(d, before) {
 		topics[t.name] = t
 	}
@@ -33,9 +36,7 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 		}
 	}
 	for _, m := range p.LogDirMoves {
-		blocks := d.DeclaredBroker(m.Broker).LogDirs
-		hasCause := blocks.At(m.From).Drain || d.Balance.Uses(config.ByDisk)
-		if !hasCause || blocks.At(m.To).Empties() {
+		if !allowsLogDirMove(d, m) {
 			return fmt.Sprintf("moves %s to log dir %q of broker %d", m.TopicPartition, m.To, m.Broker)
 		}
 	}
@@ -45,6 +46,16 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 		}
 	}
 	return cmp.Or(undeclaredAccess(d, p.Access), undeclaredValues(d, p.Values))
+}
+
+// allowsLogDirMove reports whether the configuration asks for a move between two log dirs of a broker. The move must
+// serve the drain of its source, or a balance by disk. Its destination must be neither draining nor dead.
+func allowsLogDirMove(d *config.Desired, m plans.LogDirMove) bool {
+	blocks := d.DeclaredBroker(m.Broker).LogDirs
+	if blocks.At(m.To).Empties() {
+		return false
+	}
+	return blocks.At(m.From).Drain || d.Balance.Uses(config.ByDisk)
 }
 
 // allowsCordonChanges reports whether the configuration allows all that a plan does to a broker's cordon.
@@ -69,10 +80,12 @@ func allowsCordonChanges(d *config.Desired, b *plans.Broker) bool {
 	})
 }
 
-// snapshotBefore returns the brokers and the changed partitions as the plan found them.
+// snapshotBefore returns the brokers and the changed partitions as the plan found them. The snapshot has a topic for
+// each change, even for a creation. A topic has only its changed partitions, so a partition's id is not its index.
+//
+// The plan's brokers and old replica lists can be trusted, because apply compares them with the live cluster.
 func snapshotBefore(p *plans.Plan) *state.Snapshot {
 	s := &state.Snapshot{}
-	// These brokers can be trusted, because apply refuses the plan if the cluster has other ones.
 	for _, b := range p.Assumptions.Brokers {
 		s.Brokers = append(s.Brokers, state.Broker{ID: b.ID, Rack: b.Rack})
 	}
@@ -89,63 +102,106 @@ func snapshotBefore(p *plans.Plan) *state.Snapshot {
 // undeclaredChange says what a change does that the configuration does not ask for, or returns "". The result is
 // the start of a phrase that ends with the topic: "adds partitions to" becomes `adds partitions to topic "a"`.
 func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) string {
-	changesPartitions := change.Partitions != nil || len(change.Assignments) > 0
-	if changesPartitions && change.Hosted != c.config.Cluster.Hosted {
+	switch {
+	case ignoresPlaceReplicas(c.config, change):
 		return "ignores place_replicas for"
-	}
-	keepsPartitionCount := change.Action == plans.Update && change.Partitions == nil
-	if specialtopics.IsKafkasOwn(t.name) && !keepsPartitionCount {
-		return "breaks Kafka's own"
-	}
-	if change.Action == plans.Delete {
-		if t.role != roleAbsent || !allowsDeletion(t.absent, change) {
-			return "deletes"
+	case breaksKafkasOwnTopic(change):
+		return "breaks Kafka's own" // The whole phrase is: breaks Kafka's own topic "__consumer_offsets".
+	case change.Action == plans.Delete:
+		if allowsDeletion(t, change) {
+			return ""
 		}
-		return ""
-	}
-	createsPartitions := change.Action == plans.Create || change.Partitions != nil
-	if createsPartitions && t.role != roleDeclared {
+		return "deletes"
+	case lacksNeededDeclaration(t, change):
 		return "changes"
-	}
-	if !t.followsDeclaration() && len(change.Config) > 0 {
-		return "changes"
-	}
-	if change.Partitions != nil && change.Partitions.After != t.want.Partitions {
+	// From here on, t.want is set if the change creates the topic, adds partitions or changes configs.
+	case change.Partitions != nil && change.Partitions.After != t.want.Partitions:
 		return "adds partitions to"
-	}
-	if change.Hosted && change.Action == plans.Create && change.ReplicationFactor.After != t.want.ReplicationFactor {
+	case createsHostedTopicWithOtherFactor(t, change):
 		return "changes the number of replicas of"
-	}
-	if change.AllowDataLoss && (t.want == nil || !givesConsent(t.want.AllowDataLoss, change.NeededConsent())) {
+	case claimsUndeclaredConsent(t, change):
 		return "allows data loss in"
 	}
 	for i := range change.Config {
-		if k := &change.Config[i]; !asksFor(t, k) {
-			return "changes " + k.Name + " of"
+		if configChange := &change.Config[i]; !asksFor(t, configChange) {
+			return "changes " + configChange.Name + " of"
 		}
 	}
 	for i := range change.Assignments {
-		a := change.Assignments[i]
-		what := undeclaredMove(c, t, change.Action, &a)
-		if a.Origin != nil {
-			// Apply cancels the running move Origin -> Before. So the move Origin -> After must be allowed, too.
-			fromOrigin := a
-			fromOrigin.Before = a.Origin
-			what = cmp.Or(what, undeclaredMove(c, t, change.Action, &fromOrigin))
-		}
-		if what != "" {
+		if what := undeclaredAssignment(c, t, change.Action, &change.Assignments[i]); what != "" {
 			return what
 		}
 	}
 	return ""
 }
 
-// allowsDeletion reports whether an absent_topic block allows everything that the deletion of its topic may remove.
-func allowsDeletion(block *config.AbsentTopic, change *plans.Change) bool {
+// ignoresPlaceReplicas reports whether a change of partitions disagrees with the configuration about who places the
+// replicas. Hosted means place_replicas = false: the cluster places them, and the change has no assignments.
+// So a plan that falsely claims to be hosted would escape all checks of the placement rules.
+func ignoresPlaceReplicas(d *config.Desired, change *plans.Change) bool {
+	changesPartitions := change.Partitions != nil || len(change.Assignments) > 0
+	return changesPartitions && change.Hosted != d.Cluster.Hosted
+}
+
+// breaksKafkasOwnTopic reports whether a change creates, deletes or adds partitions to a topic that the brokers
+// depend on. For example, more partitions in __consumer_offsets would map groups to partitions without their offsets.
+func breaksKafkasOwnTopic(change *plans.Change) bool {
+	createsOrDeletes := change.Action != plans.Update
+	changesPartitionCount := change.Partitions != nil
+	return specialtopics.IsKafkasOwn(change.Topic) && (createsOrDeletes || changesPartitionCount)
+}
+
+// allowsDeletion reports whether a topic has an absent_topic block that allows everything that the deletion may remove.
+func allowsDeletion(t *topicModel, change *plans.Change) bool {
+	if t.role != roleAbsent {
+		return false
+	}
+	block := t.absent
 	isWithinLimit := change.MaxBytes != nil && *change.MaxBytes <= block.MaxBytes
 	addsRemote := change.AllowRemote && !block.AllowRemote
 	addsUnknownSize := change.AllowUnknownSize && !block.AllowUnknownSize
 	return isWithinLimit && !addsRemote && !addsUnknownSize
+}
+
+// lacksNeededDeclaration reports whether a creation or an update needs a declaration that the topic does not have.
+// New partitions need the topic's own block. For configs, the rules for undeclared topics are enough, because these
+// rules can set min.insync.replicas. Moves need no declaration, because a drain can also move undeclared topics.
+func lacksNeededDeclaration(t *topicModel, change *plans.Change) bool {
+	if createsPartitions := change.Action == plans.Create || change.Partitions != nil; createsPartitions {
+		return t.role != roleDeclared
+	}
+	return len(change.Config) > 0 && !t.followsDeclaration()
+}
+
+// createsHostedTopicWithOtherFactor reports whether a hosted change creates a topic with a replication factor that is
+// not the declared one. In all other changes, the assignments decide the factor, and undeclaredMove checks them.
+// For a creation, t.want must be set. plans.Decode ensures that each creation has a ReplicationFactor.
+func createsHostedTopicWithOtherFactor(t *topicModel, change *plans.Change) bool {
+	return change.Hosted && change.Action == plans.Create && change.ReplicationFactor.After != t.want.ReplicationFactor
+}
+
+// claimsUndeclaredConsent reports whether a change claims consent to a loss of data that the topic's allow_data_loss
+// does not cover.
+func claimsUndeclaredConsent(t *topicModel, change *plans.Change) bool {
+	if !change.AllowDataLoss {
+		return false
+	}
+	return t.want == nil || !givesConsent(t.want.AllowDataLoss, change.NeededConsent())
+}
+
+// undeclaredAssignment is undeclaredMove for an assignment that may replace a running move.
+//
+// For example, the move [1 2] -> [1 3] is running, and the plan wants [1 4]. Origin is then [1 2], and Before is [1 3].
+// Apply cancels the running move, and starts [1 2] -> [1 4]. The configuration must allow both the change of the
+// target, [1 3] -> [1 4], and the new move.
+func undeclaredAssignment(c *clusterModel, t *topicModel, action plans.Action, a *plans.Assignment) string {
+	what := undeclaredMove(c, t, action, a)
+	if a.Origin == nil {
+		return what
+	}
+	newMove := *a
+	newMove.Before = a.Origin
+	return cmp.Or(what, undeclaredMove(c, t, action, &newMove))
 }
 
 // undeclaredMove says what a change of a partition does that the topic's rules do not allow, or returns "".
@@ -179,22 +235,48 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 }
 
 // allowsMoveWithoutRules reports whether a topic without rules can make a move. The move must keep the number of
-// replicas. It must also leave a broker that is being emptied, or return to brokers whose drain has ended.
+// replicas. It must also leave a broker that is being emptied, or cancel a move whose drain has ended.
 func allowsMoveWithoutRules(c *clusterModel, t *topicModel, a *plans.Assignment, added, removed []state.BrokerID) bool {
-	isBeingEmptied := func(id state.BrokerID) bool {
-		emptiesLogDir := slices.ContainsFunc(c.broker(id).logDirBlocks, config.LogDir.Empties)
-		return c.broker(id).drains || emptiesLogDir
+	if !canLeaveBrokersWithoutRules(t) || len(added) != len(removed) {
+		return false
 	}
-	hasUndrain := func(id state.BrokerID) bool { return c.config.DeclaredBroker(id).Undrain }
-	// After drain = false, a plan can cancel a running move. The replicas then return to the broker.
-	cancelsDrainMove := a.OnlyCancels() && lists.All(added, hasUndrain)
-	hasCause := slices.ContainsFunc(removed, isBeingEmptied) || cancelsDrainMove
-	canMove := slices.Contains([]topicRole{roleLeavesDraining, roleLeavesDead, roleAbsent, roleBroken}, t.role)
-	return canMove && hasCause && len(added) == len(removed)
+	return hasBrokerBeingEmptied(c, removed) || cancelsMoveOfEndedDrain(c.config, a, added)
 }
 
-// undeclaredBrokerUse names an added broker that is not eligible or whose rack gets too many replicas, or returns "".
-// The result is the start of a phrase, as in undeclaredChange.
+// canLeaveBrokersWithoutRules reports whether a plan can move a topic without rules off draining or dead brokers.
+func canLeaveBrokersWithoutRules(t *topicModel) bool {
+	switch t.role {
+	case roleLeavesDraining, roleLeavesDead:
+		return true
+	case roleAbsent:
+		// A plan with -target broker.3 does not delete the topic, so it moves the topic off broker 3.
+		return true
+	case roleBroken:
+		// The topic's rules are unknown. The plan may have been made before the declaration got its errors.
+		return true
+	default:
+		return false
+	}
+}
+
+// hasBrokerBeingEmptied reports whether one of the brokers drains, or has a log dir that must end up empty.
+func hasBrokerBeingEmptied(c *clusterModel, ids []state.BrokerID) bool {
+	return slices.ContainsFunc(ids, func(id state.BrokerID) bool {
+		b := c.broker(id)
+		return b.drains || slices.ContainsFunc(b.logDirBlocks, config.LogDir.Empties)
+	})
+}
+
+// cancelsMoveOfEndedDrain reports whether an assignment only returns replicas to brokers with drain = false.
+// For example, the drain of broker 2 has started the move [1 2] -> [1 3], and the broker now has drain = false. The
+// assignment that cancels this move is [1 3] -> [1 2], so its added broker is 2.
+func cancelsMoveOfEndedDrain(d *config.Desired, a *plans.Assignment, added []state.BrokerID) bool {
+	hasDrainFalse := func(id state.BrokerID) bool { return d.DeclaredBroker(id).Undrain }
+	return a.OnlyCancels() && lists.All(added, hasDrainFalse)
+}
+
+// undeclaredBrokerUse returns "uses broker N for" if the added broker N is not eligible, or if its rack gets too many
+// replicas. Otherwise it returns "". The result is the start of a phrase, as in undeclaredChange.
 func undeclaredBrokerUse(c *clusterModel, t *topicModel, a *plans.Assignment, added []state.BrokerID) string {
 	for _, id := range added {
 		if b := c.broker(id); b.Unregistered || b.drains || !c.allows(t.want, b) {
@@ -240,13 +322,19 @@ func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 	}
 }
 
-// asksFor reports whether the topic's declaration asks for the config change k.
-func asksFor(t *topicModel, k *plans.ConfigChange) bool {
-	_, plannedOverride := k.Step().Own()
-	canReset := t.role == roleDeclared && !topicconfig.IsForeignKey(k.Name, t.ignoredKeys())
-	if plannedOverride == plans.Absent && !canReset {
+// asksFor reports whether the topic's declaration asks for a config change. t.want must be set.
+// It compares the topic's overrides, and ignores the values that the topic inherits from the brokers.
+func asksFor(t *topicModel, change *plans.ConfigChange) bool {
+	_, overrideAfter := change.Step().Own()
+	if overrideAfter == plans.Absent && !canRemoveOverride(t, change.Name) {
 		return false
 	}
-	declaredOverride := plans.SetOrAbsent(plans.ValueIn(t.want.Config, k.Name))
-	return plans.ConfigKey(t.name, k.Name).Same(plannedOverride, declaredOverride)
+	declaredOverride := plans.SetOrAbsent(plans.ValueIn(t.want.Config, change.Name))
+	return plans.ConfigKey(t.name, change.Name).Same(overrideAfter, declaredOverride)
+}
+
+// canRemoveOverride reports whether a plan can remove an override of a topic because it is not declared. Only a
+// topic's own block lists all of its overrides. Even then, a key that another tool owns must stay.
+func canRemoveOverride(t *topicModel, key string) bool {
+	return t.role == roleDeclared && !topicconfig.IsForeignKey(key, t.ignoredKeys())
 }

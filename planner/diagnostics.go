@@ -60,8 +60,10 @@ func newDiagnostic(
 	return d
 }
 
-// supersedes reports whether r has a diagnostic that replaces a warning of package config about a config key.
-// The planner knows which keys the brokers support, so its diagnostic for the same line is more exact.
+// supersedes reports whether a warning from loading the files only repeats a diagnostic in r.
+//
+// For example, a topic sets the misspelt key "retenton.ms". The loader, which has no cluster, can only warn that it
+// does not know the key. The planner reports for the same line that the brokers do not support the key.
 func (r *diagnostics) supersedes(warning *diag.Diagnostic) bool {
 	isAboutKey := warning.Code == "unknown_config_key" || warning.Code == "vendor_config_key"
 	return isAboutKey && slices.ContainsFunc(r.list, func(d diag.Diagnostic) bool {

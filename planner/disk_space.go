@@ -23,7 +23,8 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 		return nil
 	}
 	if space.capacity > 0 {
-		// The broker may report more free space than the sizes of its replicas leave. Use the lower figure.
+		// So far, free can rest on the broker's report. That report shows more space than the partition sizes leave if,
+		// for example, the broker's replicas are smaller than those sizes. Placement gets the more cautious figure.
 		free = min(free, space.capacity-use.total)
 	}
 	disk := &placement.Disk{Capacity: space.capacity, Free: free, Released: use.leaving}
@@ -36,9 +37,9 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 	if c.config.Balance.Uses(config.ByDisk) {
 		disk.NeededSoon = spaceNeededSoon(c, b.ID)
 	}
-	if c.config.Apply.ReclaimFirst { // Topics are deleted before the copies start.
+	if c.config.Apply.ReclaimFirst { // Topics are deleted before the copies start, so the copies can use their space.
 		disk.Free += use.deleted
-	} else {
+	} else { // Released is all space that becomes free later. Deleted is the part of it that comes too late for copies.
 		disk.Released += use.deleted
 		disk.Deleted = use.deleted
 	}
@@ -46,8 +47,8 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 }
 
 // placementLogDirs returns the log dir of each replica of an existing partition, on brokers with several log dirs.
-// Dir is -1 if the log dir is closed or unknown, or if ballast cannot choose log dirs. Moving such a replica away
-// makes no room for other replicas.
+// Dir is -1 if the log dir is closed or unknown, or if ballast cannot choose log dirs. If such a replica moves away,
+// placement does not count on its space for a copy.
 func placementLogDirs(c *clusterModel, p *state.Partition) (out []placement.ReplicaDir) {
 	for _, id := range p.Target() {
 		b := c.broker(id)
@@ -73,8 +74,11 @@ func placementLogDirs(c *clusterModel, p *state.Partition) (out []placement.Repl
 	return out
 }
 
-// reserveUnlocated sets Reserved for each open log dir, so that the free space of the log dirs agrees with that of the
+// reserveUnlocated sets Reserved for each open log dir, so that the free space of the log dirs adds up to that of the
 // whole broker. The two can differ, because the broker may have to fetch data whose log dir or size is unknown.
+//
+// For example, two log dirs have 60 GB and 40 GB free, and a copy of 10 GB will arrive in one of them. The broker has
+// 90 GB free, so the log dirs reserve 6 GB and 4 GB.
 func (l *layout) reserveUnlocated(space brokerSpace) {
 	freeOnBroker, known := space.freeAfterArrivals(l.use)
 	if !known {
@@ -84,20 +88,29 @@ func (l *layout) reserveUnlocated(space brokerSpace) {
 		l.reserveToEqualize(freeOnBroker)
 		return
 	}
-	var freeInDirs int64 // This accounts only for the data whose log dir is known.
-	for _, d := range l.OpenDirs() {
-		freeInDirs += d.Total - l.before(d).used - l.before(d).leftToCopy
-	}
-	// The excess can be negative, for example if freeAfterArrivals has found a part of a copy already on the disk.
-	// Reserving a negative amount adds free space. That is safe only if the broker has reported its free space.
-	excess := freeInDirs - freeOnBroker
-	if excess > 0 || space.free.Known {
-		l.reserveInProportion(excess)
+	freeInDirs := l.freeAfterLocatedArrivals()
+	switch {
+	case freeInDirs > freeOnBroker:
+		l.reserveInProportion(freeInDirs - freeOnBroker)
+	case space.free.Known:
+		// The log dirs may have too little free space, because they subtract the whole of a copy that reports no progress.
+		// The broker's report can show that a part of that copy is already on the disk. A negative reserve gives that
+		// space back. Without a report, freeOnBroker is only an estimate, so the log dirs keep their lower figure.
+		l.reserveInProportion(freeInDirs - freeOnBroker) // The amount is negative or 0.
 	}
 }
 
+// freeAfterLocatedArrivals returns the free bytes of the open log dirs, once the data whose log dir is known has
+// arrived. The plan's own moves do not count.
+func (l *layout) freeAfterLocatedArrivals() (free int64) {
+	for _, d := range l.OpenDirs() {
+		free += d.Total - l.before(d).used - l.before(d).leftToCopy
+	}
+	return free
+}
+
 // reserveToEqualize leaves each open log dir with an equal share of the broker's free space. It is for brokers on
-// which ballast cannot choose log dirs. Nothing must be reserved yet.
+// which ballast cannot choose log dirs. It expects Reserved to be 0.
 func (l *layout) reserveToEqualize(freeOnBroker int64) {
 	open := l.OpenDirs()
 	for _, d := range open {
@@ -181,25 +194,33 @@ func (s brokerSpace) freeAfterArrivals(use diskUse) (free int64, known bool) {
 		return freeByReplicaSizes, s.capacity > 0
 	}
 	freeByReport := s.free.Bytes - use.arriving - s.toRefill(use)
-	// A copy that reports no progress can make freeByReport too low. Say that 4 GB of a 10 GB copy have arrived. The
-	// broker's report already lacks these 4 GB, and use.arriving still has all 10 GB. So 4 GB are subtracted twice.
-	gap := freeByReplicaSizes - freeByReport
-	copiesExplainGap := 0 < gap && gap <= use.arrivingUnreported
-	if s.capacity > 0 && copiesExplainGap {
+	if s.capacity > 0 && use.unreportedCopiesExplain(freeByReplicaSizes-freeByReport) {
 		return freeByReplicaSizes, true
 	}
 	return freeByReport, true
 }
 
-// toRefill returns the bytes that the out-of-sync replicas must still fetch. For replicas that report no size, it
-// makes an estimate: if the disk holds 5 GB less than expected, they lack 5 GB, but at most their full size.
+// unreportedCopiesExplain reports whether copies without a reported progress can explain a gap. The gap is the free
+// space that the sizes of the replicas leave, minus the free space that follows from the broker's report.
+//
+// Say that 4 GB of such a copy of 10 GB have arrived. The reported free space already lacks these 4 GB, and u.arriving
+// still has all 10 GB. So 4 GB are subtracted twice, and that is the gap. This copy cannot explain a gap of 30 GB.
+// Something else then uses the disk, such as data that is not Kafka's, and only the report shows that use.
+func (u *diskUse) unreportedCopiesExplain(gap int64) bool {
+	return 0 < gap && gap <= u.arrivingUnreported
+}
+
+// toRefill returns the bytes that the out-of-sync replicas must still fetch.
+//
+// Some of these replicas may report no size. The use of the disk shows how much they lack. For example, the disk
+// would hold 100 GB if they were complete, but holds 95 GB. Then they lack 5 GB, but at most their full size.
 func (s brokerSpace) toRefill(use diskUse) int64 {
-	if !s.free.Known || s.capacity == 0 {
+	if !s.free.Known || s.capacity == 0 { // The use of the disk is unknown.
 		return use.behind
 	}
-	expectedUse := use.total - use.arriving - use.behind
-	actualUse := s.capacity - s.free.Bytes
-	missing := max(0, expectedUse-actualUse)
+	usedIfComplete := use.total - use.arriving - use.behind // This has the replicas without a size at their full size.
+	usedNow := s.capacity - s.free.Bytes
+	missing := max(0, usedIfComplete-usedNow)
 	return use.behind + min(missing, use.behindUnreported)
 }
 
@@ -224,8 +245,7 @@ type diskUse struct {
 	deleted int64
 }
 
-// diskUses returns the diskUse of each broker, by index. Replicas in log dirs that accept no new ones do not
-// count.
+// diskUses returns the diskUse of each broker, by index. Offline replicas and replicas in closed log dirs do not count.
 func diskUses(topo *topology, topics []*topicModel) []diskUse {
 	uses := make([]diskUse, len(topo.brokers))
 	for _, t := range topics {

@@ -13,7 +13,7 @@
 //	takeover.go     which of ballast's running moves are replaced, and which leaders leave demoted brokers at once
 //	log_dirs.go     which log dir of a broker holds each replica; package logdirs decides
 //	hosted.go       replaces the stages about brokers if the cluster places replicas itself
-//	unmet.go        what is still not true after the plan; unmovable.go plans again if a topic cannot move
+//	unmet.go        which declarations the plan leaves unfulfilled; unmovable.go plans again if a topic cannot move
 //	verify.go       checks the result of the steps, which replay.go runs in memory
 //	summary.go      totals, and what the plan assumes; broker_table.go compares the brokers
 //	estimate.go     how long the moves take; space_checks.go fails a plan that does not fit on the disks
@@ -25,13 +25,15 @@
 // Topics are sorted by name, and a partition's id is its index. The comments use these terms:
 //
 //	eligible  a broker is eligible for a topic if the broker can get new replicas of that topic
-//	scope     the part of the configuration that a plan can act on; -target limits the scope to some
-//	          addresses or settings; a merged pull request limits it to single keys, such as one config of a topic
+//	key       one setting, such as the retention.ms of one topic
+//	scope     the part of the configuration that a plan can act on; -target limits it to some addresses or settings;
+//	          in the plan for a merged pull request, the scope has only the keys that the commits changed
 //	list      the ordered replicas of a partition, such as [1 2 3]; the first is the preferred leader
 //	pin       a list that the configuration declares for one partition
 //	move      the reassignment of a partition; a move is in flight if Kafka has already started it
 //	copy      a replica that a move adds: [1 2 3] -> [1 4 5] has two copies
-//	down      a broker that does not run; a dead broker is also declared never to come back
+//	down      a broker that does not run
+//	dead      a broker with dead = true, which declares that it is down and will never come back
 //	demoted   a broker with leaders = false; a promoted one has leaders = true
 //	domain    a rack or a site; its bounds are the fewest and the most replicas that a partition can have there
 //

@@ -11,7 +11,7 @@ type EligibleBroker struct {
 	// Rack and Site are "" if the broker has none.
 	Rack string
 	Site string
-	// Weight is the broker's share of the load. An ordinary broker has 1.
+	// Weight is the broker's share of the load, relative to other brokers. An ordinary broker has 1.
 	Weight int
 }
 
@@ -19,8 +19,8 @@ type EligibleBroker struct {
 func Eligible(d *config.Desired, s *state.Snapshot, t *config.Topic) []EligibleBroker {
 	c := newClusterModel(d, s)
 	out := []EligibleBroker{}
-	for _, at := range c.eligible(t) {
-		b := &c.brokers[at]
+	for _, index := range c.eligible(t) {
+		b := &c.brokers[index]
 		out = append(out, EligibleBroker{ID: b.ID, Rack: b.Rack, Site: b.site, Weight: int(b.weight)})
 	}
 	return out

@@ -38,7 +38,7 @@ func (m *move) hasKnownSize() bool { return m.Bytes >= 0 }
 // simulation is how apply would schedule the moves of a plan if nothing went wrong.
 type simulation struct {
 	moves []*move
-	// brokers has each broker's existing throttles, before the first move.
+	// brokers has each broker's existing throttles, except for those that apply replaces with its own.
 	brokers []schedule.Broker
 	schedule.Simulation
 	// filling has the disks that would fill during the run, unless moves free space on them.
@@ -85,9 +85,9 @@ func scheduledMoves(c *clusterModel, topics []*topicModel) []*move {
 
 // movesOf returns the moves of a topic's existing partitions whose replica lists change.
 func movesOf(c *clusterModel, t *topicModel) []move {
-	out := make([]move, 0, len(t.assignments()))
-	isAwaited := t.change != nil && t.change.AwaitsMoves(c.config.Apply)
 	assignments := t.assignments()
+	out := make([]move, 0, len(assignments))
+	isAwaited := t.change != nil && t.change.AwaitsMoves(c.config.Apply)
 	for i := range assignments {
 		a := &assignments[i]
 		isNewPartition := len(a.Before) == 0
@@ -101,29 +101,25 @@ func movesOf(c *clusterModel, t *topicModel) []move {
 	return out
 }
 
+// newMove returns the move that takes a partition from a.StartsFrom() to a.After. If a partition moves in two stages,
+// appendStages calls newMove once per stage, with an assignment that describes only that stage.
 func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 	topo := c.topology
 	p := &t.live.Partitions[a.Partition]
-	startsFrom, leader := a.StartsFrom(), p.Leader
-	if a.Interim != nil {
-		leader = a.Interim[0] // A demotion or a handover elects this broker before the move starts.
-	}
+	startsFrom, leader := a.StartsFrom(), leaderAtStart(p, a)
 	m := schedule.Move{
 		Bytes:     unknownSize,
 		Source:    schedule.None,
 		NewLeader: leader != state.NoLeader && !slices.Contains(a.After, leader),
 		WriteRate: p.WriteRate.BytesPerSecond,
 	}
-	// To and From are parts of one buffer, which saves an allocation per move.
+	// To and From are parts of one buffer, which often saves an allocation.
 	buffer := make([]int32, 0, max(len(a.Before), len(a.After)))
 	buffer = appendIndexesWithout(buffer, topo, a.After, startsFrom)
 	added := len(buffer)
 	buffer = appendIndexesWithout(buffer, topo, startsFrom, a.After)
 	m.To, m.From = slices.Clip(buffer[:added]), slices.Clip(buffer[added:])
-	m.Need = needOf(c, t, p, topo.countOnline(p, startsFrom), topo.countOnline(p, a.After))
-	if m.Need.Unwritable && c.snapshot.Writable(p, minISRDuringMoves(c, t)) {
-		m.Need.Unwritable = false // The plan restores writes before the move, by lowering the min ISR.
-	}
+	m.Need = needOfMove(c, t, p, a)
 	if p.Size.Known {
 		m.Bytes = p.CopySize().Bytes
 		m.Skipped = p.Size.Bytes - m.Bytes
@@ -132,6 +128,22 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 		m.Source = int32(topo.broker(leader).index)
 	}
 	return move{Move: m, topic: t, assignment: a}
+}
+
+// leaderAtStart returns the broker that leads a partition when its move starts.
+func leaderAtStart(p *state.Partition, a *plans.Assignment) state.BrokerID {
+	if a.Interim != nil {
+		return a.Interim[0] // A demotion or a handover elects this broker before the move starts.
+	}
+	return p.Leader
+}
+
+// needOfMove returns how urgent a move is when it starts. A partition that refuses writes now may accept them by then,
+// because a plan that lowers the min ISR does so before its moves.
+func needOfMove(c *clusterModel, t *topicModel, p *state.Partition, a *plans.Assignment) schedule.Need {
+	need := needOf(c, t, p, c.topology.countOnline(p, a.StartsFrom()), c.topology.countOnline(p, a.After))
+	need.Unwritable = need.Unwritable && !c.snapshot.Writable(p, minISRDuringMoves(c, t))
+	return need
 }
 
 // appendIndexesWithout appends the indexes of the brokers that are in list, but not in other.
@@ -146,6 +158,10 @@ func appendIndexesWithout(indexes []int32, topo *topology, list, other []state.B
 
 // addExistingThrottles limits the speed of brokers that have a throttle which apply does not
 // replace, such as one that another tool has left.
+//
+// A broker has one rate per direction, so existingThrottle returns either that rate or 0. Taking the maximum over the
+// moves therefore finds the rate if it limits any of them. As a simplification, the simulation then applies the rate to
+// all moves of the broker.
 func addExistingThrottles(c *clusterModel, sim *simulation) {
 	// In is the rate at which a broker receives copies, and Out the rate at which it sends them. If apply has its own
 	// throttle, that replaces In. It replaces Out only if it is set on both sides.
@@ -206,9 +222,10 @@ func addTransfers(table []plans.Broker, sim *simulation) {
 // movesPerSecond is how many partitions without data Kafka moves per second.
 const movesPerSecond = 200
 
-// estimateDuration returns how long the moves between brokers take. Call addTransfers first.
+// estimateDuration returns the estimate for the moves between brokers: how long they take, how much they copy, and what
+// limits them. Call addTransfers first.
 func estimateDuration(p *plans.Plan, sim *simulation) plans.Estimate {
-	seconds := max(sim.Seconds, electionSeconds(p))
+	seconds := max(sim.Seconds, electionSeconds(p)) // The estimate assumes that copies and elections overlap.
 	seconds += slowStartSeconds(p, sim)
 	overheadSeconds := len(sim.moves) / movesPerSecond
 	out := plans.Estimate{Seconds: int64(math.Ceil(seconds)) + int64(overheadSeconds)}
@@ -257,35 +274,47 @@ func crossRackBytes(table []plans.Broker, sim *simulation) (bytes int64) {
 func addRepairTimes(e *plans.Estimate, sim *simulation) {
 	for i, m := range sim.moves {
 		ended := int64(math.Ceil(sim.Ended[i]))
-		hasOfflineReplica := m.Live < len(m.assignment.StartsFrom())
-		if m.IsRepair() && hasOfflineReplica {
+		if m.rebuildsLostReplica() {
 			e.RestoredSeconds = max(e.RestoredSeconds, ended)
 		}
-		if m.Urgency() != schedule.RefusesWrites {
-			continue
-		}
-		minISR, _ := m.topic.live.MinISR()
-		becomesWritable := m.LiveAfter >= min(minISR, len(m.assignment.After))
-		if becomesWritable {
-			e.Unwritable++ // It counts the partitions that refuse writes now, and that the plan makes writable.
-			e.WritableSeconds = max(e.WritableSeconds, ended, 1)
+		if m.makesWritable() {
+			const leastSeconds = 1 // A move without known bytes can end at second 0 of the simulation.
+			e.Unwritable++
+			e.WritableSeconds = max(e.WritableSeconds, ended, leastSeconds)
 		}
 	}
 }
 
-// slowStartSeconds returns the extra time that apply needs if it copies partitions that have producers. It
-// first measures their write delay, and then raises the rate gradually.
+// rebuildsLostReplica reports whether the move adds an online replica to a partition that has an offline one. IsRepair
+// alone is also true if the move only raises the replication factor of a healthy partition.
+func (m *move) rebuildsLostReplica() bool {
+	hasOfflineReplica := m.Live < len(m.assignment.StartsFrom())
+	return m.IsRepair() && hasOfflineReplica
+}
+
+// makesWritable reports whether the partition refuses writes before the move, and accepts them afterwards.
+func (m *move) makesWritable() bool {
+	if m.Urgency() != schedule.RefusesWrites {
+		return false
+	}
+	minISR, _ := m.topic.live.MinISR()
+	effectiveMinISR := min(minISR, len(m.assignment.After)) // The min ISR counts only up to the replication factor.
+	return m.LiveAfter >= effectiveMinISR
+}
+
+// slowStartSeconds returns the extra time that apply needs if it copies partitions that have producers. Apply first
+// measures their write delay, and then raises the rate gradually. All numbers here are rough.
 func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
-	const measuringSeconds, rampSeconds = 1.5, 8
 	isWritten := func(m *move) bool { return m.addsReplicas() && m.WriteRate > 0 }
 	adaptsRate := p.Apply.BytesPerSecond != 0 && p.Apply.MaxWriteDelay != 0
 	if !adaptsRate || !slices.ContainsFunc(sim.moves, isWritten) {
 		return 0
 	}
-	// Short copies end during the ramp. For example, copies that take 0.5 seconds at the full rate need half of it.
-	const copiedDuringRamp = 1 // The unit is seconds at the full rate.
-	shareOfRamp := min(1, sim.Seconds/copiedDuringRamp)
-	return measuringSeconds + rampSeconds*shareOfRamp
+	const measuringSeconds = 1.5
+	// Raising the rate to its full value delays a run by 8 seconds. A very short run ends before the rate is full, so
+	// its delay is smaller. The estimate is 8 times the simulated time: a run of 0.5 seconds is delayed by 4 seconds.
+	const longestDelay, delayPerSecond = 8, 8
+	return measuringSeconds + min(longestDelay, delayPerSecond*sim.Seconds)
 }
 
 // slowCopies returns the partitions whose copies may never catch up with their producers. The argument is
@@ -324,16 +353,22 @@ func electionSeconds(p *plans.Plan) float64 {
 	elections := 0
 	for _, change := range p.Changes {
 		for _, a := range change.Assignments {
-			if a.LeaderBefore != state.NoLeader && a.LeaderBefore != a.LeaderAfter {
-				elections++
-			}
-			electsTemporaryLeader := a.Interim != nil && a.Interim[0] != a.LeaderAfter
-			if electsTemporaryLeader {
-				elections++
-			}
+			elections += electionsOf(&a)
 		}
 	}
 	return plans.LimitsOf(p.Apply).ElectionSeconds(elections)
+}
+
+// electionsOf counts one election if a partition ends with another leader, and one more if it has a temporary leader
+// during its move. So the leaders 1 -> 3 count as one election, and 1 -> 2 -> 3 as two.
+func electionsOf(a *plans.Assignment) (elections int) {
+	if endsWithOtherLeader := a.LeaderBefore != state.NoLeader && a.LeaderBefore != a.LeaderAfter; endsWithOtherLeader {
+		elections++
+	}
+	if hasTemporaryLeader := a.Interim != nil && a.Interim[0] != a.LeaderAfter; hasTemporaryLeader {
+		elections++
+	}
+	return elections
 }
 
 // estimateLogDirMoves adds the moves between log dirs to a plan's estimate. They run after the moves between
@@ -352,7 +387,9 @@ func estimateLogDirMoves(c *clusterModel, p *plans.Plan) {
 		p.Estimate.Bytes += *m.Bytes
 		p.Estimate.WriteRate += writeRate
 	}
-	if longest > float64(p.Estimate.Seconds) {
+	// LimitedBy names the limit of the longer phase. Only the rate limits the moves between log dirs.
+	secondsBetweenBrokers := float64(p.Estimate.Seconds)
+	if longest > secondsBetweenBrokers {
 		p.Estimate.LimitedBy = rateLimit(p.Apply)
 	}
 	p.Estimate.Seconds += int64(math.Ceil(longest))

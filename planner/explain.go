@@ -50,8 +50,9 @@ type Alternative struct {
 	// Allowed is set if no rule forbids the broker.
 	Allowed bool `json:"allowed"`
 	// Copies is how many more copies the alternative needs than the plan: 1, 0 or -1.
-	Copies int    `json:"copies"`
-	Bytes  *int64 `json:"bytes,omitempty"`
+	Copies int `json:"copies"`
+	// Bytes is Copies times the size of a copy, so it can be negative. It is nil if Copies is 0 or the size is unknown.
+	Bytes *int64 `json:"bytes,omitempty"`
 	// Verdict names the rule against the broker, or else what choosing it would cost.
 	Verdict string `json:"verdict"`
 }
@@ -79,35 +80,49 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 	if a.refusal != nil {
 		return nil, fmt.Errorf("nothing can be planned, so there is nothing to explain: %s", a.refusal.Summary)
 	}
-	const noSuchPartition = "partition %s-%d exists neither in the cluster nor in the configuration"
 	i := slices.IndexFunc(a.topics, func(t *topicModel) bool { return t.name == name })
 	if i < 0 {
-		return nil, fmt.Errorf(noSuchPartition, name, partition)
+		return nil, noSuchPartitionError(name, partition)
 	}
 	t := a.topics[i]
 	if earlierError, isUnmovable := a.unmovable[name]; isUnmovable {
 		t.errors = append(t.errors, earlierError) // The final attempt has not tried to move the topic.
 	}
-	switch {
-	case t.rules != nil && int(partition) < len(t.after):
-		return explainPartition(a.cluster, a.topics, t, partition), nil
-	case len(t.errors) > 0:
-		return nil, fmt.Errorf("topic %q cannot be planned: %s", name, t.errors[0].Summary)
-	case t.isDeleted() && t.live != nil:
-		return nil, fmt.Errorf("the plan deletes topic %q, so it has no placement", name)
-	case t.isJournal && !t.outOfScope:
-		const format = "topic %q is ballast's journal, which moves only for a drain, or by rules for undeclared topics"
-		return nil, fmt.Errorf(format, name)
-	case t.role == roleBroken:
-		return nil, fmt.Errorf("topic %q has errors: run ballast plan to see them", name)
-	case a.postponed.has(plans.TopicAddress(name)):
-		return nil, fmt.Errorf("the change of topic %q must wait for more disk space: run ballast plan to see why", name)
-	case t.outOfScope:
-		return nil, fmt.Errorf("topic %q is outside of the scope: add -target %s", name, plans.TopicAddress(name))
+	// t.rules is nil if placement has left the topic out. t.after has a replica list for each partition.
+	isKnownToPlacement := t.rules != nil && int(partition) < len(t.after)
+	if !isKnownToPlacement {
+		return nil, whyNotPlaced(&a, t, partition)
 	}
-	return nil, fmt.Errorf(noSuchPartition, name, partition)
+	// The topic can still have errors. The explanation then lists them in Failed.
+	return explainPartition(a.cluster, a.topics, t, partition), nil
 }
 
+// whyNotPlaced returns the error for a partition that placement has not seen. It gives the first reason that applies.
+func whyNotPlaced(a *attempt, t *topicModel, partition int32) error {
+	name := t.name
+	switch {
+	case len(t.errors) > 0:
+		return fmt.Errorf("topic %q cannot be planned: %s", name, t.errors[0].Summary)
+	case t.isDeleted() && t.live != nil:
+		return fmt.Errorf("the plan deletes topic %q, so it has no placement", name)
+	case t.isJournal && !t.outOfScope:
+		const format = "topic %q is ballast's journal, which moves only for a drain, or by rules for undeclared topics"
+		return fmt.Errorf(format, name)
+	case t.role == roleBroken:
+		return fmt.Errorf("topic %q has errors: run ballast plan to see them", name)
+	case a.postponed.has(plans.TopicAddress(name)):
+		return fmt.Errorf("the change of topic %q must wait for more disk space: run ballast plan to see why", name)
+	case t.outOfScope:
+		return fmt.Errorf("topic %q is outside of the scope: add -target %s", name, plans.TopicAddress(name))
+	}
+	return noSuchPartitionError(name, partition)
+}
+
+func noSuchPartitionError(topic string, partition int32) error {
+	return fmt.Errorf("partition %s-%d exists neither in the cluster nor in the configuration", topic, partition)
+}
+
+// explainPartition explains a partition that placement has seen. Replicas is empty unless the plan places the topic.
 func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, partition int32) *Explanation {
 	e := &Explanation{
 		Topic:     t.name,
@@ -125,10 +140,8 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 	if !t.planned() {
 		return e
 	}
-	for _, a := range t.assignments() {
-		if a.Partition == partition {
-			e.Reasons = a.Reasons
-		}
+	if assignment := t.assignment(partition); assignment != nil {
+		e.Reasons = assignment.Reasons
 	}
 	var loadIfMoved loadDescriber
 	// A change for failover only reorders followers, so it serves no measure.
@@ -138,36 +151,37 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 	} else {
 		loadIfMoved = replicaCountsIfMoved(topics, t)
 	}
-	// A contender is an allowed broker that needs no extra copy. Only its disk or its load can speak against it.
-	whyNotChosen := func(contender Alternative, chosen state.BrokerID) string {
-		advantage := ""
-		if contender.Copies < 0 {
-			advantage = "one copy fewer, but "
-		}
-		spared := sparedDisk(c, t, partition, chosen)
-		if spared != nil && spared.Broker == c.broker(contender.Broker).index {
-			return advantage + fmt.Sprintf("its disk would be %.0f %% full", 100*spared.UsedWithCopy)
-		}
-		return advantage + loadIfMoved(chosen, contender.Broker)
-	}
-	for _, id := range e.After {
-		replica := ExplainedReplica{Broker: id, Rack: c.broker(id).Rack, Others: []Alternative{}}
-		replica.Kept = slices.Contains(e.Before, id)
-		for i := range c.brokers {
-			other := &c.brokers[i]
-			if other.Unregistered || slices.Contains(e.After, other.ID) {
-				continue
-			}
-			a := alternativeOn(c, t, e, id, other)
-			if a.isContender() {
-				a.Verdict = whyNotChosen(a, id)
-			}
-			replica.Others = append(replica.Others, a)
-		}
-		replica.Why = whyThere(c, t, &replica, partition)
-		e.Replicas = append(e.Replicas, replica)
+	for _, chosen := range e.After {
+		e.Replicas = append(e.Replicas, explainReplica(c, t, e, chosen, loadIfMoved))
 	}
 	return e
+}
+
+// explainReplica explains the replica on the chosen broker. It compares that broker with each registered broker that
+// gets no replica of the partition.
+func explainReplica(
+	c *clusterModel, t *topicModel, e *Explanation, chosen state.BrokerID, loadIfMoved loadDescriber,
+) ExplainedReplica {
+	replica := ExplainedReplica{
+		Broker: chosen,
+		Rack:   c.broker(chosen).Rack,
+		Kept:   slices.Contains(e.Before, chosen),
+		Others: []Alternative{},
+	}
+	for i := range c.brokers {
+		other := &c.brokers[i]
+		if other.Unregistered || slices.Contains(e.After, other.ID) {
+			continue
+		}
+		swap := replicaSwap{
+			cluster: c, topic: t, partition: e.Partition,
+			before: e.Before, planned: e.After,
+			chosen: chosen, other: other,
+		}
+		replica.Others = append(replica.Others, swap.alternative(loadIfMoved))
+	}
+	replica.Why = whyThere(c, t, &replica, e.Partition)
+	return replica
 }
 
 // isContender reports whether the broker is allowed, and needs no more copies than the plan's choice.
@@ -176,9 +190,9 @@ func (a Alternative) isContender() bool { return a.Allowed && a.Copies <= 0 }
 // sparedDisk returns the fuller disk that placement avoided by sending a partition's copy to the receiver. It returns
 // nil if the receiver was not chosen for its free space.
 func sparedDisk(c *clusterModel, t *topicModel, partition int32, receiver state.BrokerID) *placement.SparedDisk {
-	for i, s := range t.spared {
+	for i, s := range t.sparedDisks {
 		if s.Partition == partition && s.Receiver == c.broker(receiver).index {
-			return &t.spared[i]
+			return &t.sparedDisks[i]
 		}
 	}
 	return nil
@@ -219,6 +233,8 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 	case p.Pin != nil:
 		return []string{"pinned to this list"}
 	case isImmovable(p):
+		// p does not record why it cannot move, so the text lists likely causes. Either the topic moves only for drains
+		// and no replica of p has to leave its broker, or the state of one of its brokers holds the partition back.
 		return []string{
 			"it does not move: no drain needs that, or one of its brokers is down, is cordoned or has a failed disk",
 		}
@@ -262,14 +278,28 @@ func isImmovable(p *placement.Partition) bool {
 	return !rulesCanMove && !balanceCanMove
 }
 
-// explainedBounds returns how many replicas of a partition each rack and site can have, as placement saw it.
-// Placement counts a broker that is down or cordoned as usable if it can keep its replica.
+// explainedBounds returns how many replicas of a partition each rack and site can have. It returns nil if the partition
+// has no rack rule.
+//
+// The bounds depend on the number of usable brokers in each rack. Like placement, this function counts the eligible
+// brokers, and also those that can keep their replica. For example, if the only broker of a rack is down, that rack can
+// still have the replica that is already there.
 func explainedBounds(topo *topology, t *topicModel, p *placement.Partition) []placement.Bound {
-	ineligibleButKept := lists.Filter(p.Replicas, func(b int16) bool {
-		canStay := topo.brokers[b].isDown() || slices.Contains(p.Stays, b)
-		return canStay && !t.rules.IsEligible(b) && !slices.Contains(p.Lost, b)
+	alsoUsable := lists.Filter(p.Replicas, func(at int16) bool {
+		return !t.rules.IsEligible(at) && mayStayIneligible(topo, p, at)
 	})
-	return boundsOf(topo, t, p, int(p.RF), ineligibleButKept...)
+	return boundsOf(topo, t, p, int(p.RF), alsoUsable...)
+}
+
+// mayStayIneligible reports whether the replica on the broker with index at can stay, even if that broker is not
+// eligible. It must agree with the method isExempt of package placement.
+func mayStayIneligible(topo *topology, p *placement.Partition, at int16) bool {
+	if slices.Contains(p.Lost, at) {
+		return false // The broker has lost its replica, for example with a failed disk.
+	}
+	canComeBack := topo.brokers[at].isDown()
+	staysDueToScope := slices.Contains(p.Stays, at) // The plan's scope does not include moving this replica away.
+	return canComeBack || staysDueToScope
 }
 
 // replicasAfter counts the replicas of the given topics on each broker after the plan.
@@ -285,61 +315,105 @@ func replicasAfter(topics ...*topicModel) map[state.BrokerID]int {
 	return out
 }
 
-// alternativeOn returns what it would cost to put the replica on the other broker instead of on b, or the
-// rule that forbids that. It leaves the Verdict of a contender empty.
-func alternativeOn(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerID, other *brokerModel) Alternative {
-	a := Alternative{Broker: other.ID, Rack: other.Rack, Verdict: ruleAgainst(c, t, e, b, other)}
-	a.Allowed = a.Verdict == ""
-	isNewPartition := len(e.Before) == 0
-	if !a.Allowed || isNewPartition {
-		return a
+// replicaSwap is a choice that the plan has not made: one replica is on the other broker instead of the chosen one.
+// For example, if planned is [1 2 3], chosen is 3 and other is 4, the list after the swap has the brokers 1, 2 and 4.
+type replicaSwap struct {
+	cluster   *clusterModel
+	topic     *topicModel
+	partition int32
+	// before and planned are the replica lists before and after the plan. before is empty for a new partition.
+	before, planned []state.BrokerID
+
+	chosen state.BrokerID
+	other  *brokerModel
+}
+
+// alternative returns the rule that forbids the swap, or else what the swap would cost.
+func (s replicaSwap) alternative(loadIfMoved loadDescriber) Alternative {
+	if rule := s.ruleAgainst(); rule != "" {
+		return Alternative{Broker: s.other.ID, Rack: s.other.Rack, Verdict: rule}
 	}
-	if alternativeNeedsCopy := !slices.Contains(e.Before, other.ID); alternativeNeedsCopy {
-		a.Copies++
+	a := Alternative{Broker: s.other.ID, Rack: s.other.Rack, Allowed: true, Copies: s.extraCopies()}
+	if a.Copies != 0 {
+		if size := s.topic.live.Partitions[s.partition].CopySize(); size.Known {
+			a.Bytes = new(int64(a.Copies) * size.Bytes)
+		}
 	}
-	if planNeedsCopy := !slices.Contains(e.Before, b); planNeedsCopy {
-		a.Copies--
-	}
-	if size := t.live.Partitions[e.Partition].CopySize(); a.Copies != 0 && size.Known {
-		a.Bytes = new(int64(a.Copies) * size.Bytes)
-	}
-	if a.Copies > 0 {
+	switch {
+	case a.Copies > 0:
 		a.Verdict = "one more copy"
+	case a.Copies < 0:
+		a.Verdict = "one copy fewer, but " + s.drawback(loadIfMoved)
+	default:
+		a.Verdict = s.drawback(loadIfMoved)
 	}
 	return a
 }
 
-// ruleAgainst returns the rule that forbids putting the replica on the other broker instead of on b, or
-// "".
-func ruleAgainst(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerID, other *brokerModel) string {
-	p := &t.rules.Partitions[e.Partition]
+// extraCopies returns how many more copies the swap needs than the plan: 1, 0 or -1. A broker needs a copy unless it
+// already has a replica. For a new partition, neither broker has one, so the result is 0.
+func (s replicaSwap) extraCopies() int {
+	chosenHasReplica := slices.Contains(s.before, s.chosen)
+	otherHasReplica := slices.Contains(s.before, s.other.ID)
+	switch {
+	case chosenHasReplica == otherHasReplica:
+		return 0
+	case chosenHasReplica:
+		return 1
+	}
+	return -1
+}
+
+// drawback says what speaks against an allowed swap that needs no extra copy. That is the other broker's disk if
+// placement has avoided that disk, and otherwise the load.
+func (s replicaSwap) drawback(loadIfMoved loadDescriber) string {
+	spared := sparedDisk(s.cluster, s.topic, s.partition, s.chosen)
+	if spared != nil && spared.Broker == s.other.index { // Package placement names brokers by index.
+		return fmt.Sprintf("its disk would be %.0f %% full", 100*spared.UsedWithCopy)
+	}
+	return loadIfMoved(s.chosen, s.other.ID)
+}
+
+// ruleAgainst returns the rule that forbids the swap, or "".
+func (s replicaSwap) ruleAgainst() string {
+	c, t := s.cluster, s.topic
+	p := &t.rules.Partitions[s.partition]
 	if p.Pin != nil {
 		return "is not in the pin"
 	}
 	if isImmovable(p) {
 		return "the partition does not move"
 	}
-	if why := c.whyIneligible(t.want, other); why != usable {
+	if why := c.whyIneligible(t.want, s.other); why != usable {
 		return "is " + string(why)
 	}
-	list := append(state.Without(e.After, []state.BrokerID{b}), other.ID)
-	if t.rules.LeaderRequired && !hasPreferredPlace(c.topology, t.rules, c.alive(list)) {
+	swapped := append(state.Without(s.planned, []state.BrokerID{s.chosen}), s.other.ID)
+	if t.rules.LeaderRequired && !hasPreferredPlace(c.topology, t.rules, c.alive(swapped)) {
 		return "no replica would be in the required place for leaders"
 	}
-	bounds := explainedBounds(c.topology, t, p)
+	return s.domainRuleAgainst(swapped, explainedBounds(c.topology, t, p))
+}
+
+// domainRuleAgainst returns the bound of a domain (a rack or a site) that the swapped replica list breaks, or "".
+func (s replicaSwap) domainRuleAgainst(swapped []state.BrokerID, bounds []placement.Bound) string {
 	if bounds == nil {
 		return ""
 	}
-	held := c.countByDomain(c.indexes(list))
+	c := s.cluster
+	chosen := c.broker(s.chosen)
+	afterSwap := c.countByDomain(c.indexes(swapped))
+	// A domain that the replica enters must not have too many replicas.
 	for d := range c.namedDomains {
-		gainsReplica := c.isIn(other, d) && !c.isIn(c.broker(b), d)
-		if gainsReplica && held[d.index] > bounds[d.index].Max {
-			heldInPlan := held[d.index] - 1
-			return fmt.Sprintf("%s has %d of at most %d replicas", d, heldInPlan, bounds[d.index].Max)
+		gainsReplica := c.isIn(s.other, d) && !c.isIn(chosen, d)
+		if gainsReplica && afterSwap[d.index] > bounds[d.index].Max {
+			withoutSwap := afterSwap[d.index] - 1
+			return fmt.Sprintf("%s has %d of at most %d replicas", d, withoutSwap, bounds[d.index].Max)
 		}
 	}
+	// A domain of the chosen broker must have enough replicas. A swap within the domain keeps the count, so such a swap
+	// fails only if the planned list has too few replicas there as well.
 	for d := range c.namedDomains {
-		if c.isIn(c.broker(b), d) && held[d.index] < bounds[d.index].Min {
+		if c.isIn(chosen, d) && afterSwap[d.index] < bounds[d.index].Min {
 			return fmt.Sprintf("%s needs at least %d", d, bounds[d.index].Min)
 		}
 	}
@@ -362,8 +436,8 @@ func replicaCountsIfMoved(topics []*topicModel, t *topicModel) loadDescriber {
 // measureIfMoved describes the load in the measure for which the balance block changes a partition.
 func measureIfMoved(c *clusterModel, topics []*topicModel, explained *topicModel, partition int32) loadDescriber {
 	measure := explained.balanced[partition].Serves
-	loadOn := func(id state.BrokerID, t *topicModel, partition int) int64 {
-		return t.rules.Partitions[partition].LoadOn(c.broker(id).index, c.indexes(t.after[partition]), measure)
+	loadOn := func(id state.BrokerID, t *topicModel, i int) int64 {
+		return t.rules.Partitions[i].LoadOn(c.broker(id).index, c.indexes(t.after[i]), measure)
 	}
 	total := map[state.BrokerID]int64{}
 	for _, t := range topics {

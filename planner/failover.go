@@ -7,10 +7,12 @@ import (
 	"ballast/state"
 )
 
-// compareFailover returns what happens if any one broker, rack or site fails after the plan, with the figures
-// before the plan for comparison. It returns nil if fewer than two brokers are alive.
+// compareFailover returns what happens if any one broker, rack or site fails after the plan. For comparison, the
+// result also has the leader count and the traffic for a failure before the plan. It returns nil if fewer than two
+// brokers are alive.
 func compareFailover(d *config.Desired, before, after *state.Snapshot) *plans.FailoverImpact {
-	// Both placements are judged with the brokers and the rates from before the plan.
+	// MostLeaders and Failover take the brokers and rates from their receiver, and the placement of the replicas from
+	// their argument. All calls have the same receiver, so that their results differ only because of the placement.
 	cluster := before
 	mostAfter, worstBroker := cluster.MostLeaders(after)
 	if hasTooFewBrokers := worstBroker == state.NoLeader; hasTooFewBrokers {

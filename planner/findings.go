@@ -19,9 +19,9 @@ import (
 // It also sets the field InEffect of the plan's changes.
 func (r *diagnostics) addPlanFindings(c *clusterModel, p *plans.Plan, afterPlan *state.Snapshot) {
 	changes := changesByAddress(p)
-	// Every broker matters to a plan that chooses brokers for new replicas.
 	choosesBrokers := p.Summary.TopicsCreate+p.Summary.PartitionsAdded+p.Summary.ReplicasAdded > 0
 	findings.AddLimitsInEffect(c.declared, c.snapshot, afterPlan, p)
+	// Compare the cluster with and without the plan. The moves in flight end in both cases.
 	afterMovesInFlight := replayAfterMovesInFlight(c.snapshot, c.topology).snapshot()
 	found := findings.Compare(c.declared, findings.Change{
 		Live:    c.snapshot,
@@ -29,6 +29,7 @@ func (r *diagnostics) addPlanFindings(c *clusterModel, p *plans.Plan, afterPlan 
 		With:    afterPlan,
 		Plan:    p,
 		InScope: func(a plans.Address) bool {
+			// Every broker matters to a plan that chooses brokers for new replicas.
 			return p.Scope.Has(a) || changes[a] != nil || (choosesBrokers && a.IsBroker())
 		},
 	})
@@ -49,11 +50,11 @@ func (r *diagnostics) addFindings(d *config.Desired, found []findings.Finding) {
 	r.list = append(r.list, findings.Warnings(found, d.IgnoredWarnings)...)
 }
 
-// riskCodesOf returns the codes of the diagnostics that are findings. It returns one sorted list of all codes, and
-// one for each topic.
-func riskCodesOf(found []diag.Diagnostic) (all []string, byTopic map[string][]string) {
+// riskCodesOf returns the codes of the diagnostics that come from findings, such as "slow_repair". It returns one
+// sorted list of all these codes, and one for each topic.
+func riskCodesOf(list []diag.Diagnostic) (all []string, byTopic map[string][]string) {
 	byTopic = map[string][]string{}
-	for _, d := range found {
+	for _, d := range list {
 		if d.IsFinding() {
 			all = append(all, d.Codes()...)
 			for _, topic := range d.Topics() {

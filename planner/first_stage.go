@@ -15,17 +15,13 @@ import (
 // For example, brokers 2 and 3 are dead, and the min ISR is 2. The repair [1 2 3] -> [1 4 5] first moves to [1 4 3],
 // which restores writes with one copy.
 
-// planFirstStages sets plans.Assignment.FirstStage. A move stays whole if one of its brokers is short of disk space,
-// because the order of such copies is already fixed.
+// planFirstStages sets plans.Assignment.FirstStage for the moves that are worth splitting.
 func planFirstStages(c *clusterModel, topics []*topicModel, disks *diskPlan) {
 	received := bytesByBroker{}
 	for _, t := range topics {
 		for i := range t.assignments() {
 			a := &t.change.Assignments[i]
-			if a.Copies() < 2 {
-				continue
-			}
-			if disks.involvesBrokerShortOfSpace(a) {
+			if a.Copies() < 2 || disks.isOrderedForSpace(a) {
 				continue
 			}
 			a.FirstStage = firstStageOf(c, t, a, received)
@@ -36,53 +32,72 @@ func planFirstStages(c *clusterModel, topics []*topicModel, disks *diskPlan) {
 	}
 }
 
-// involvesBrokerShortOfSpace reports whether a move takes or frees space on a broker that is short of disk space.
-func (d *diskPlan) involvesBrokerShortOfSpace(a *plans.Assignment) bool { return d.moves[a] != nil }
+// isOrderedForSpace reports whether a move takes or frees space on a broker that is short of disk space. The function
+// orderForSpace has already given such a move one turn for all of its copies, so the move must not be split.
+func (d *diskPlan) isOrderedForSpace(a *plans.Assignment) bool { return d.moves[a] != nil }
 
 type bytesByBroker map[state.BrokerID]int64
 
 // firstStageOf returns the replica list after the first stage, or nil if the partition moves in one stage. The map
 // received has the bytes that each broker gets in other first stages. The brokers with the fewest are preferred.
+//
+// Each copy of the first stage replaces a lost replica, which is an offline replica that the move removes. So the first
+// stage keeps the replication factor, and drops no replica that works.
 func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received bytesByBroker) []state.BrokerID {
 	p := &t.live.Partitions[a.Partition]
-	neededForWrites := minISRDuringMoves(c, t) - len(p.ISR)
-	if neededForWrites < 1 || p.Leader == state.NoLeader || p.InFlight() {
-		return nil
+	if p.Leader == state.NoLeader {
+		return nil // New replicas fetch from the leader, so no copy can restore writes.
 	}
+	if p.InFlight() {
+		return nil // Apply has no stages for a move that follows or replaces a running move.
+	}
+	neededForWrites := minISRDuringMoves(c, t) - len(p.ISR)
+	if neededForWrites < 1 {
+		return nil // The partition accepts writes, or its min ISR is unknown.
+	}
+
 	isOffline := func(id state.BrokerID) bool { return !c.broker(id).ReplicaState(p).Online() }
 	isRefused := func(id state.BrokerID) bool { return c.broker(id).isRefusedInLists() }
 	added, removed := state.Without(a.After, a.Before), state.Without(a.Before, a.After)
-
-	// Each copy of the first stage replaces one lost replica.
 	lost := lists.Filter(removed, isOffline)
 	// Kafka refuses a list that names an unregistered or cordoned broker, so these replicas cannot stay.
 	mustReplaceNow := lists.Filter(lost, isRefused)
-	copies := max(neededForWrites, len(mustReplaceNow))
-	needsAllCopies := copies >= len(added)
-	hasTooFewToReplace := len(lost) < copies
-	if needsAllCopies || hasTooFewToReplace {
-		return nil
+	copyCount := max(neededForWrites, len(mustReplaceNow))
+	if copyCount >= len(added) {
+		return nil // No copy would be left for a second stage.
 	}
-	lostByUrgency := slices.Concat(mustReplaceNow, state.Without(lost, mustReplaceNow))
-	replacedLater := lostByUrgency[copies:]
+	if copyCount > len(lost) {
+		return nil // Some copy would have no lost replica to replace.
+	}
 
+	// In [1 2 3] -> [1 4 3] -> [1 4 5], the second stage adds broker 5 and removes broker 3.
 	slices.SortStableFunc(added, func(x, y state.BrokerID) int { return cmp.Compare(received[x], received[y]) })
-	addedLater := added[copies:]
-
-	// An old replica that only the second stage removes is a placeholder. In [1 2 3] -> [1 4 3] -> [1 4 5], broker 3
-	// holds the place of broker 5.
+	addedLater := added[copyCount:]
+	lostByUrgency := slices.Concat(mustReplaceNow, state.Without(lost, mustReplaceNow))
 	removedButOnline := state.Without(removed, lost)
-	placeholders := slices.Concat(removedButOnline, replacedLater)
-	first := slices.Concat(state.Without(a.After, addedLater), placeholders)
+	removedLater := slices.Concat(removedButOnline, lostByUrgency[copyCount:])
+	firstStage := slices.Concat(state.Without(a.After, addedLater), removedLater)
 
-	// Before Kafka 4.3, a move does not end while its list has an offline replica. Apply must then submit the second
-	// stage during the first. That works only if the second stage drops a replica; see plans.RunningMove.ReplacementBy.
-	mayHang := slices.ContainsFunc(first, isOffline)
-	secondStageDropsReplica := len(placeholders) > 0
-	if (mayHang && !secondStageDropsReplica) || slices.ContainsFunc(first, isRefused) {
+	if slices.ContainsFunc(firstStage, isRefused) {
+		return nil // A replica that is not lost can be on a refused broker too, such as one that is cordoned for a drain.
+	}
+	if firstStageCanHang(firstStage, removedLater, isOffline) {
 		return nil
 	}
-	return first
+	return firstStage
+}
+
+// firstStageCanHang reports whether a first stage might neither end nor give way to the second stage, which removes the
+// replicas in removedLater. The answer is the same for all versions of Kafka.
+//
+// Before Kafka 4.3, a move does not end while its list has an offline replica. Apply then replaces the running first
+// stage with the second stage. That works only if the second stage removes a replica: see
+// plans.RunningMove.ReplacementBy.
+//
+// For example, brokers 2 and 3 are offline in [1 2 3] -> [1 3 4 5]. The first stage [1 3 4] would wait for broker 3.
+// The second stage only adds broker 5, so it could not replace the first stage.
+func firstStageCanHang(firstStage, removedLater []state.BrokerID, isOffline func(state.BrokerID) bool) bool {
+	return slices.ContainsFunc(firstStage, isOffline) && len(removedLater) == 0
 }
 
 // isRefusedInLists reports whether Kafka is known to refuse a replica list that names the broker, once the plan has set

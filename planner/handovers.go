@@ -10,6 +10,10 @@ import (
 	"ballast/state"
 )
 
+// This file plans handovers. New replicas fetch from the leader, so a draining broker that leads many partitions limits
+// the speed of their copies. A handover lets another replica lead during the copy. For the move [1 2 3] -> [2 3 4],
+// apply first submits [2 3 1] and elects broker 2. Broker 4 then fetches from broker 2.
+
 // planHandovers moves leaderships to other replicas before the copies start, if that shortens the run. It sets Interim
 // and Handover of the assignments. The final replicas and leaders stay as planned.
 func planHandovers(c *clusterModel, topics []*topicModel) {
@@ -20,15 +24,15 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 			moves = append(moves, &ofTopic[i])
 		}
 	}
-	// Leader changes are rate-limited and handovers go first, so they could delay an urgent move.
-	changesLeaderUrgently := func(m *move) bool { return m.NewLeader && m.Urgency() >= schedule.DiskFills }
+	// Leader changes are rate-limited and handovers go first, so they could delay an emergency that needs a new
+	// leader. If there is even one such move, the plan gets no handovers.
+	changesLeaderUrgently := func(m *move) bool { return m.NewLeader && m.Urgency().IsEmergency() }
 	if slices.ContainsFunc(moves, changesLeaderUrgently) {
 		return
 	}
 	scheduled := lists.Map(moves, func(m *move) *schedule.Move { return &m.Move })
-	successors := func(i int) []int32 {
-		return lists.Map(successorsOf(c, moves[i]), func(id state.BrokerID) int32 { return int32(c.broker(id).index) })
-	}
+	// Package schedule names moves and brokers by their indexes.
+	successors := func(moveIndex int) []int32 { return successorIndexes(c, moves[moveIndex]) }
 	limits := plans.LimitsOf(c.config.Apply)
 	handovers := schedule.Handovers(scheduled, successors, len(c.brokers), limits)
 	// The elections delay the copies. Do without handovers if a disk would fill meanwhile.
@@ -43,39 +47,61 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 	}
 }
 
-// successorsOf returns the replicas that can lead a partition during its copy. If the planned leader already has a
-// replica, it is the only choice, since that saves an election. Otherwise another replica can lead only if the present
-// leader drains, and the topic has no leader preference or pin.
+// successorIndexes returns the result of successorsOf as indexes into c.brokers.
+func successorIndexes(c *clusterModel, m *move) []int32 {
+	return lists.Map(successorsOf(c, m), func(id state.BrokerID) int32 { return int32(c.broker(id).index) })
+}
+
+// successorsOf returns the replicas that can lead a partition during its copy.
 func successorsOf(c *clusterModel, m *move) []state.BrokerID {
 	a := m.assignment
 	p := &m.topic.live.Partitions[a.Partition]
-	// A handover submits the current replicas to Kafka in another order.
-	preventsReorder := func(id state.BrokerID) bool {
-		b := c.broker(id)
-		// Kafka refuses a replica list with a cordoned broker. Apply lifts a cordon only if the broker has drain = true.
-		staysCordoned := b.Cordoned && !c.declared.DeclaredBroker(id).Drain
-		return b.ReplicaState(p) != state.InSync || staysCordoned
-	}
 	alreadyChangesLeader := a.Interim != nil
-	if alreadyChangesLeader || p.InFlight() || slices.ContainsFunc(a.Before, preventsReorder) {
+	if alreadyChangesLeader || p.InFlight() || !canReorderReplicas(c, p, a.Before) {
 		return nil
 	}
 	staying := lists.Filter(a.After, func(id state.BrokerID) bool {
 		return slices.Contains(a.Before, id) && c.broker(id).isAllowedToLead()
 	})
-	if slices.Contains(staying, a.After[0]) {
-		return a.After[:1]
+	if plannedLeader := a.After[0]; slices.Contains(staying, plannedLeader) {
+		return a.After[:1] // Any other successor would need a second election after the copy.
 	}
-	choosesLeader := func(t *config.Topic) bool {
-		return t != nil && (t.Leaders.Places() > 0 || t.Replicas.Pin[p.ID] != nil)
-	}
-	// Look for a leader rule in two places. An undeclared topic has only the rules in the plan. A rule that -target
-	// leaves out is only in the topic's block, and must still hold.
-	rulesInPlan := m.topic.want
-	topicBlock := c.declared.Topic(m.topic.name)
-	hasLeaderRule := choosesLeader(rulesInPlan) || choosesLeader(topicBlock)
-	if hasLeaderRule || !c.declared.DeclaredBroker(p.Leader).Drain {
+	// The planned leader cannot lead yet, as in [1 2 3] -> [4 2 3]. Broker 2 or 3 can stand in for it, but only if
+	// broker 1 is draining and the user has not said which brokers should lead.
+	if hasLeaderRule(c, m.topic, p.ID) || !c.declared.DeclaredBroker(p.Leader).Drain {
 		return nil
 	}
 	return staying
+}
+
+// canReorderReplicas reports whether apply can submit a partition's replicas in another order, as a handover does.
+// All replicas must be in sync, and none can be on a broker that stays cordoned.
+//
+// Kafka refuses every replica list with a cordoned broker. If the broker has drain = true, apply lifts the cordon
+// while the leaders move, and then restores it. Apply leaves other cordons in place.
+func canReorderReplicas(c *clusterModel, p *state.Partition, replicas []state.BrokerID) bool {
+	for _, id := range replicas {
+		b := c.broker(id)
+		staysCordoned := b.Cordoned && !c.declared.DeclaredBroker(id).Drain
+		if b.ReplicaState(p) != state.InSync || staysCordoned {
+			return false
+		}
+	}
+	return true
+}
+
+// hasLeaderRule reports whether the configuration says which brokers should lead a partition.
+func hasLeaderRule(c *clusterModel, t *topicModel, partition int32) bool {
+	// Read the topic's block directly, because t.want can be nil if -target leaves the topic out.
+	if prefersOrPinsLeader(c.declared.Topic(t.name), partition) {
+		return true
+	}
+	// A topic without a block can get rules from a defaults block with undeclared = true. Those rules are in t.want.
+	return prefersOrPinsLeader(t.want, partition)
+}
+
+// prefersOrPinsLeader reports whether a topic's rules prefer some brokers, racks or sites for its leaders, or pin the
+// replica list of a partition. The rules can be nil.
+func prefersOrPinsLeader(rules *config.Topic, partition int32) bool {
+	return rules != nil && (rules.Leaders.Places() > 0 || rules.Replicas.Pin[partition] != nil)
 }

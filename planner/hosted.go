@@ -8,7 +8,9 @@ import (
 	"ballast/state"
 )
 
-// This file plans for clusters that do not let ballast place replicas.
+// This file handles clusters that limit what ballast can do:
+//   - A hosted cluster places replicas itself. planHosted makes its plan.
+//   - A cluster in which ballast places replicas can still lack a request or a config. checkOffered reports that.
 
 // planHosted runs the remaining stages of Make for a cluster that places replicas itself. Such a plan has numbers
 // of partitions and replicas, but names no brokers.
@@ -22,26 +24,35 @@ func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options,
 		after := replayed.complete(p)
 		p.Summary = summarize(p, topics)
 		p.Assumptions = assumptionsOf(c, topics)
-		p.Unmet = blockedFactorChanges(c, topics)
+		p.Unmet = uncheckableFactors(c, topics)
 		r.addPlanFindings(c, p, after)
 		checkCompletePlan(c, topics, p, after, o, r)
 	}
 	addErrorsOf(r, topics)
 }
 
-// blockedFactorChanges returns the changes of a replication factor that stay pending, because the cluster does not
-// show the topic's current factor. It checks only topics for which the plan is limited to some settings (topicKeys).
-func blockedFactorChanges(c *clusterModel, topics []*topicModel) (unmet []plans.Unmet) {
+// uncheckableFactors returns a Blocked entry for each topic whose replication factor the scope asks for by key, but
+// whose live factor the cluster does not show.
+//
+// For example, a merge changes replication_factor from 2 to 3. A hosted plan never has a step for that change:
+// checkHostedFactor only reports an error if the live factor differs. If the live factor is unknown, the plan has
+// neither a step nor an error. The entry then keeps the merge from recording the change as done.
+func uncheckableFactors(c *clusterModel, topics []*topicModel) (unmet []plans.Unmet) {
 	const unknown = 0
 	for _, t := range topics {
-		isFactorInScope := t.keys != nil && len(t.keys.factorPartitions) > 0
-		if isFactorInScope && c.snapshot.HostedFactor(t.live) == unknown {
+		if t.hasFactorKeyInScope() && c.snapshot.HostedFactor(t.live) == unknown {
 			key := plans.TopicKey(t.name, plans.FieldReplicationFactor, "")
 			const reason = "the cluster does not show the replication factor"
 			unmet = append(unmet, plans.Unmet{Key: key, State: plans.Blocked, Reason: reason})
 		}
 	}
 	return unmet
+}
+
+// hasFactorKeyInScope reports whether the scope lists single settings of an existing topic, as the scope of a merge
+// does, and the replication factor is among them. It is false if the scope has the topic as a whole.
+func (t *topicModel) hasFactorKeyInScope() bool {
+	return t.keys != nil && len(t.keys.factorPartitions) > 0
 }
 
 // hostedChangeOf is changeOf for a cluster that places replicas itself.
@@ -63,7 +74,7 @@ func hostedChangeOf(c *clusterModel, t *topicModel) *plans.Change {
 // checkOffered refuses the edits that need a request or a config that the cluster does not offer. It reports one
 // error for each declaration that causes such edits.
 func checkOffered(c *clusterModel, p *plans.Plan, r *diagnostics) {
-	if missing := c.snapshot.NotOffered; len(missing.Requests)+len(missing.Configs) == 0 {
+	if notOffered := c.snapshot.NotOffered; len(notOffered.Requests)+len(notOffered.Configs) == 0 {
 		return
 	}
 	reported := map[plans.Address]bool{}
@@ -75,6 +86,8 @@ func checkOffered(c *clusterModel, p *plans.Plan, r *diagnostics) {
 		}
 		reported[cause] = true
 		summary := fmt.Sprintf("The cluster does not offer %s, which %s needs", missing, cause.Words())
+		// If the cause is a declared topic, the error points to the topic's block. For any other cause, such as a
+		// draining broker, the error has only the address. e.Change is set, since moves and elections belong to a topic.
 		if topic, isTopic := cause.Topic(); isTopic && e.Change.Source != nil {
 			r.fail("not_offered", topic, *e.Change.Source, summary, "", plans.HostedAdvice)
 		} else {
@@ -86,7 +99,8 @@ func checkOffered(c *clusterModel, p *plans.Plan, r *diagnostics) {
 // missingFor returns the request or config that an edit needs and the cluster lacks, or "".
 func missingFor(c *clusterModel, e *plans.Edit) string {
 	var needed []state.API
-	isMove := e.Field == plans.FieldReplicas && e.Before != plans.Absent
+	isNewPartition := e.Before == plans.Absent // A new partition is created on its brokers, without a move.
+	isMove := e.Field == plans.FieldReplicas && !isNewPartition
 	if isMove {
 		needed = []state.API{state.AlterReassignmentsAPI, state.ListReassignmentsAPI}
 	} else if e.Field == plans.FieldLeaders {

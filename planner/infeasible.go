@@ -18,19 +18,21 @@ import (
 
 // This file has the errors of topics that cannot be placed, and their advice.
 
-// checkPlacement rejects a topic if Kafka would refuse its placement, or if a partition would have
-// replicas only on brokers that are down. It reports whether the placement is acceptable.
+// checkPlacement reports whether a topic's placement is acceptable. If it is not, checkPlacement adds an error to t.
+//
+// A placement is not acceptable if Kafka would refuse it, or if it takes away a partition's last online replica.
+// An example of the latter is [1 2] -> [1] while broker 1 is down.
 func checkPlacement(topo *topology, t *topicModel) bool {
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
-		was := p.Target()
-		if topo.countOnline(p, t.after[i]) == 0 && topo.countOnline(p, was) > 0 {
+		before := p.Target() // If a move is in flight, the plan starts from the result of that move.
+		if topo.countOnline(p, t.after[i]) == 0 && topo.countOnline(p, before) > 0 {
 			t.reject("no_live_replica", t.source("replication_factor"),
 				fmt.Sprintf("The rules would leave %s without a live replica", partitionName(t.name, int32(i))),
 				fmt.Sprintf("It is on brokers %v now. "+
 					"Of these, %v are alive but must not keep it, and no other broker is eligible. "+
 					"Nothing is planned for this topic. Add brokers, drain later, or drain those that are down, too.",
-					was, topo.online(p, was)))
+					before, topo.online(p, before)))
 			return false
 		}
 	}
@@ -62,6 +64,9 @@ func checkNewPartitions(topo *topology, t *topicModel) bool {
 
 // whyFrozen says why the rules cannot change the replicas of an existing partition, and what to do. The text
 // completes the sentence "The partition cannot move because …".
+//
+// placement_input.go freezes a partition without recording why. So whyFrozen tests the possible causes again, and names
+// the first that applies. If none applies, it assumes that a pin is the cause.
 func whyFrozen(topo *topology, t *topicModel, partition int32) (string, []diag.Remedy) {
 	p := &t.live.Partitions[partition]
 	isCordoned := func(id state.BrokerID) bool { return topo.broker(id).Cordoned }
@@ -91,7 +96,7 @@ func whyFrozen(topo *topology, t *topicModel, partition int32) (string, []diag.R
 // ruleWording has the parts of the error about a placement rule that a topic cannot meet.
 type ruleWording struct {
 	attribute, problem, fix string
-	// relax is the remedy that turns the rule off. It can be nil.
+	// relax has the remedy that turns the rule off, or is empty.
 	relax []diag.Remedy
 }
 
@@ -150,18 +155,18 @@ var relaxSpread = diag.Remedy{
 // rejectInfeasible reports the rule that a topic cannot meet, and the brokers that the topic can use. The advice
 // is to wait for some brokers or to lift their cordons if that helps, and otherwise to relax the rule.
 func rejectInfeasible(c *clusterModel, input *placement.Problem, t *topicModel, failure *placement.Infeasible) {
-	rule := wordingFor(c, t, failure)
-	source := t.source(rule.attribute)
+	wording := wordingFor(c, t, failure)
+	source := t.source(wording.attribute)
 	if isUndeclared := t.want == nil; isUndeclared {
 		source = c.config.Unmanaged.Source
 	}
 
-	problem, advice, remedies := rule.problem, "To fix this, "+rule.fix+".", rule.relax
+	problem, advice, remedies := wording.problem, "To fix this, "+wording.fix+".", wording.relax
 	if awaited := downBrokersThatHelp(c, input, t); len(awaited) > 0 {
 		problem = phrase.Brokers(awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
 		advice, remedies = waitAdvice(awaited), nil
 	} else if needed := cordonedBrokersThatHelp(c, input, t); len(needed) > 0 {
-		advice = fmt.Sprintf("To fix this, lift the cordon of %s. Otherwise, %s.", phrase.Brokers(needed), rule.fix)
+		advice = fmt.Sprintf("To fix this, lift the cordon of %s. Otherwise, %s.", phrase.Brokers(needed), wording.fix)
 	}
 
 	summary := fmt.Sprintf("Cannot place %s of %s: %s (%s)",
@@ -174,21 +179,27 @@ func rejectInfeasible(c *clusterModel, input *placement.Problem, t *topicModel, 
 
 // wordingFor returns the failed rule's entry of infeasibleRules, adapted to what the topic declares.
 func wordingFor(c *clusterModel, t *topicModel, failure *placement.Infeasible) ruleWording {
-	rule := infeasibleRules[failure.Rule]
+	wording := infeasibleRules[failure.Rule]
 	if isUndeclared := t.want == nil; isUndeclared {
-		rule.fix = "add brokers, drain fewer at once, or list the topic in unmanaged.exclude"
-		rule.relax = nil
-		return rule
+		wording.fix = "add brokers, drain fewer at once, or list the topic in unmanaged.exclude"
+		wording.relax = nil
+		return wording
 	}
-	// If the cluster has enough eligible brokers, the error points to the attributes that keep the topic off them.
-	// c.eligible(nil) returns the brokers that a topic without such attributes can use.
-	fitsUnrestricted := failure.Rule == placement.RuleEnoughBrokers && len(c.eligible(nil)) >= failure.Need
-	restrictions := brokerRestrictions(t.want)
-	if fitsUnrestricted && len(restrictions) > 0 {
-		rule.attribute = restrictions[0]
-		rule.fix = "lower replication_factor, or allow more brokers in " + strings.Join(restrictions, " and ")
+	if restrictions := brokerRestrictions(t.want); len(restrictions) > 0 && fitsWithoutRestrictions(c, failure) {
+		wording.attribute = restrictions[0] // An error can point to only one place in the configuration.
+		wording.fix = "lower replication_factor, or allow more brokers in " + strings.Join(restrictions, " and ")
 	}
-	return rule
+	return wording
+}
+
+// fitsWithoutRestrictions reports whether a topic has too few eligible brokers, although the cluster has enough. For
+// example, the topic needs 3 brokers and the cluster has 6, but replicas.brokers allows only 2 of them. The advice to
+// add brokers would then be wrong.
+func fitsWithoutRestrictions(c *clusterModel, failure *placement.Infeasible) bool {
+	if failure.Rule != placement.RuleEnoughBrokers {
+		return false
+	}
+	return len(c.eligible(nil)) >= failure.Need // nil stands for a topic without restrictions.
 }
 
 // describeShortfall compares what a rule needs with what is possible, as in `2 needed in rack "a", 1 possible`.
@@ -232,29 +243,33 @@ func cordonedBrokersThatHelp(c *clusterModel, input *placement.Problem, t *topic
 	return brokersThatHelp(c, input, t, candidates)
 }
 
-// brokersThatHelp returns the candidates that must become eligible so that a topic can be placed. It leaves out the
-// racks that the topic can do without. It returns nil if even all candidates together are not enough.
-func brokersThatHelp(c *clusterModel, problem *placement.Problem, t *topicModel, candidates []int16) []state.BrokerID {
-	if !isFeasibleWith(c, problem, t, candidates) {
+// brokersThatHelp returns candidates with which a topic could be placed, if they became eligible. It returns nil if
+// even all candidates together are not enough.
+//
+// It leaves out whole racks that the topic can do without, but no single brokers. For example, if the topic lacks
+// one broker in rack a, the result has all candidates in rack a, and none in rack b.
+func brokersThatHelp(c *clusterModel, input *placement.Problem, t *topicModel, candidates []int16) []state.BrokerID {
+	if !isFeasibleWith(c, input, t, candidates) {
 		return nil
 	}
-	// Drop the candidates of one rack at a time, if the remaining ones are still enough.
+	// Try to drop each rack, starting with the last. So if either of two racks would do, the first by name remains.
 	for _, rack := range slices.Backward(c.racks) {
 		others := lists.Filter(candidates, func(at int16) bool { return c.brokers[at].Rack != rack })
-		if len(others) < len(candidates) && isFeasibleWith(c, problem, t, others) {
+		if len(others) < len(candidates) && isFeasibleWith(c, input, t, others) {
 			candidates = others
 		}
 	}
 	return c.ids(candidates)
 }
 
-// isFeasibleWith reports whether a topic could be placed if the given brokers were also eligible. A broker
-// with an unknown rack may be in any rack that the topic needs. So with such a broker, rules about racks are ignored.
-func isFeasibleWith(c *clusterModel, problem *placement.Problem, t *topicModel, more []int16) bool {
+// isFeasibleWith reports whether a topic that placement has rejected could be placed if more brokers were eligible.
+// It changes neither input nor t.
+func isFeasibleWith(c *clusterModel, input *placement.Problem, t *topicModel, more []int16) bool {
 	if len(more) == 0 {
-		return false
+		return false // Placement has already failed without more brokers.
 	}
-	brokers := slices.Clone(problem.Brokers)
+	// Pretend that the additional brokers are running and eligible.
+	brokers := slices.Clone(input.Brokers)
 	for _, at := range more {
 		brokers[at].Alive, brokers[at].Restarts = true, false
 	}
@@ -263,10 +278,12 @@ func isFeasibleWith(c *clusterModel, problem *placement.Problem, t *topicModel, 
 	slices.Sort(eligible)
 	rules.Eligible = slices.Compact(eligible)
 	if len(c.withoutRack(more)) > 0 {
+		// A broker that is down may report its rack only once it is back. That may be just the rack that the topic
+		// needs, so ignore the rules that depend on racks.
 		rules.RackSpread = placement.SpreadNone
 		rules.LeaderRequired = false
 	}
-	return placement.Feasible(&placement.Problem{Brokers: brokers, Racks: problem.Racks, Sites: problem.Sites}, &rules)
+	return placement.Feasible(&placement.Problem{Brokers: brokers, Racks: input.Racks, Sites: input.Sites}, &rules)
 }
 
 // brokerRestrictions returns the attributes that keep a topic off brokers.

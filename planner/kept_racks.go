@@ -12,7 +12,9 @@ import (
 // of its rack.
 
 // keptBounds returns a partition's bounds for rack_spread = "keep". They are the bounds of an even spread, widened
-// just enough that no replica moves because of its rack or site. It returns nil if an eligible broker has no rack.
+// just enough that no replica moves because of its rack or site.
+//
+// It returns nil if no spread can be computed: no broker is eligible, or an eligible broker has no rack.
 func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []placement.Bound {
 	// A broker does not count for the spread if its replica is lost and will not be rebuilt.
 	if len(p.Lost) > 0 {
@@ -22,7 +24,7 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 		return nil
 	}
 	eligibleIn := topo.countByDomain(eligible)
-	withFewestMoves := spreadWithFewestMoves(topo, p, eligible)
+	countsAfterMoves := spreadWithFewestMoves(topo, p, eligible)
 	bounds := topo.domains.EvenBounds(p.RF, eligibleIn)
 
 	keepsFactor := len(p.Replicas) == int(p.RF)
@@ -30,12 +32,12 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 	switch {
 	case mustKeepRacks(topo, p, eligible):
 		for rack := range topo.racks {
-			bounds[rack] = placement.Exactly(withFewestMoves[rack])
+			bounds[rack] = placement.Exactly(countsAfterMoves[rack])
 		}
 	case keepsFactor:
 		capForAbsentRacks(topo, p, eligibleIn, bounds)
 	}
-	return widenToInclude(bounds, withFewestMoves)
+	return widenToInclude(bounds, countsAfterMoves)
 }
 
 // capForAbsentRacks lowers the racks' upper bounds in place, as if the absent racks took their share of the replicas.
@@ -49,7 +51,8 @@ func capForAbsentRacks(topo *topology, p *placement.Partition, eligibleIn []int1
 	isInAbsentRack := func(b *brokerModel) bool {
 		return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0
 	}
-	// The rack of a broker that is down can be unknown. So assume that each of these brokers has a rack of its own.
+	// The rack of a broker that is down can be unknown, so the absent racks cannot always be counted. Count their brokers
+	// instead. That can overestimate the racks, which can only make the cap stricter.
 	maxAbsentRacks := len(topo.brokersWhere(isInAbsentRack))
 	if maxAbsentRacks == 0 {
 		return
@@ -62,9 +65,11 @@ func capForAbsentRacks(topo *topology, p *placement.Partition, eligibleIn []int1
 	}
 }
 
-// mustKeepRacks reports whether a partition needs no new replicas, and has a replica whose rack is
-// unknown. Its replicas must then stay in their racks. Otherwise a move could put a second replica into
-// the unknown rack.
+// mustKeepRacks reports whether each rack must keep exactly the number of replicas that it has. That is so if the
+// partition needs no new replica, and one of its replicas is on a broker whose rack is unknown.
+//
+// For example, broker 3 of [1 2 3] is down, so it is not eligible, and its rack is unknown. If the replica on broker 1
+// moved to another rack, that could be the very rack of broker 3.
 func mustKeepRacks(topo *topology, p *placement.Partition, eligible []int16) bool {
 	mustLeave := func(at int16) bool { return !canStayOn(topo, p, eligible, at) }
 	isComplete := len(p.Replicas) == int(p.RF) && !slices.ContainsFunc(p.Replicas, mustLeave)
@@ -85,20 +90,21 @@ func canStayOn(topo *topology, p *placement.Partition, eligible []int16, at int1
 func spreadWithFewestMoves(topo *topology, p *placement.Partition, eligible []int16) []int16 {
 	staying := lists.Filter(p.Replicas, func(at int16) bool { return canStayOn(topo, p, eligible, at) })
 	held := topo.countByDomain(staying)
-	byReplicas := func(a, b int16) int { return topo.compareReplicas(held, a, b) }
+	byFullness := func(a, b int16) int { return topo.compareRackFullness(held, a, b) }
 	rackOf := func(at int16) int16 { return topo.brokers[at].rackIndex }
 	if surplus := len(staying) - int(p.RF); surplus >= 0 {
-		// The order breaks ties: of equally full racks, the first one loses a replica.
+		// Each turn takes a replica from the fullest rack, according to held. A rack that becomes empty can stay in the
+		// list, since it is never the fullest. The list is sorted so that the rack with the lowest index wins a tie.
 		racks := slices.Sorted(slices.Values(lists.Map(staying, rackOf)))
 		for range surplus {
-			topo.domains.Add(held, slices.MaxFunc(racks, byReplicas), -1)
+			topo.domains.Add(held, slices.MaxFunc(racks, byFullness), -1)
 		}
 		return held
 	}
 	candidates := lists.Filter(eligible, func(at int16) bool { return !slices.Contains(p.Replicas, at) })
 	openRacks := lists.Map(candidates, rackOf) // A rack appears once for each of its candidates.
 	for n := len(staying); n < int(p.RF) && len(openRacks) > 0; n++ {
-		rack := slices.MinFunc(openRacks, byReplicas)
+		rack := slices.MinFunc(openRacks, byFullness)
 		topo.domains.Add(held, rack, 1)
 		taken := slices.Index(openRacks, rack)
 		openRacks = slices.Delete(openRacks, taken, taken+1)
@@ -106,8 +112,8 @@ func spreadWithFewestMoves(topo *topology, p *placement.Partition, eligible []in
 	return held
 }
 
-// compareReplicas orders two racks by the number of replicas in their sites, and then by the number in the racks
+// compareRackFullness orders two racks by the number of replicas in their sites, and then by the number in the racks
 // themselves. The argument held counts the replicas of one partition in each domain.
-func (t *topology) compareReplicas(held []int16, a, b int16) int {
+func (t *topology) compareRackFullness(held []int16, a, b int16) int {
 	return cmp.Or(cmp.Compare(held[t.domains.SiteOf(a)], held[t.domains.SiteOf(b)]), cmp.Compare(held[a], held[b]))
 }

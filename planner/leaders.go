@@ -13,6 +13,7 @@ import (
 
 // This file orders replica lists for demotions and leader rules. If these allow several orders, package
 // placement chooses one. A broker is demoted if it has leaders = false, and promoted if it has leaders = true.
+// The followers in a list are also called successors, because Kafka fails over to them in their order.
 
 // openLeaderChoices marks the partitions whose leaders placement can choose again, and reports whether it marked any.
 // There are two marks:
@@ -30,7 +31,7 @@ func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Par
 			if live[i].InFlight() {
 				continue
 			}
-			hasStandIn = leaderIsStandIn(topo, t, &live[i], p)
+			hasStandIn = losesPreferredLeader(topo, t, &live[i], p)
 		}
 		if (hasStandIn || hasPromotedBroker) && !t.hasFixedOrder(int32(i)) {
 			p.HasStandIn = hasStandIn
@@ -41,22 +42,29 @@ func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Par
 	return found
 }
 
-// leaderIsStandIn reports whether a replica only stands in for the preferred leader, until placement chooses a new one:
-//   - If the partition stays on its brokers: a demotion has already put another broker first in its list.
-//   - Otherwise: the preferred leader is down and is also drained or demoted, or its replica leaves a failed log dir.
+// losesPreferredLeader reports whether the preferred leader that a partition has in the snapshot must be replaced.
+// The replica that is next in the list then only stands in, until placement has chosen the new preferred leader.
 //
-// live is the partition in the snapshot, and p is the same partition as the input of placement.
-func leaderIsStandIn(topo *topology, t *topicModel, live *state.Partition, p *placement.Partition) bool {
-	preferred := topo.broker(live.Replicas[0])
-	staysOnItsBrokers := !t.planned() || p.Frozen
+// current is the partition in the snapshot, and input is the same partition as placement gets it.
+func losesPreferredLeader(topo *topology, t *topicModel, current *state.Partition, input *placement.Partition) bool {
+	preferred := topo.broker(current.Replicas[0])
+	staysOnItsBrokers := !t.planned() || input.Frozen
 	if staysOnItsBrokers {
-		firstInPlan := &topo.brokers[p.Replicas[0]]
-		return preferred.demoted && firstInPlan.ID != preferred.ID
+		// The input has the list from unmovedList, which has applied the demotions. If broker 1 is demoted, [1 2 3] has
+		// become [2 3 1]. Broker 2 is first only because it was next in the list, so placement can choose broker 3.
+		firstInInput := &topo.brokers[input.Replicas[0]] // input.Replicas has broker indexes, not ids.
+		return preferred.demoted && firstInInput.ID != preferred.ID
 	}
-	// A broker that is merely down can return and lead again. A live broker can lead until it is replaced.
-	willNotLeadAgain := !preferred.Alive && (preferred.drains || preferred.demoted)
-	leavesFailedLogDir := preferred.replacesFailed(live)
-	return leavesFailedLogDir || willNotLeadAgain
+	return isLostAsLeader(preferred, current)
+}
+
+// isLostAsLeader reports whether a broker cannot lead a partition now, and will not lead it later either. A broker
+// that is merely down can return and lead again. A draining broker that runs can lead until its replica is replaced.
+func isLostAsLeader(b *brokerModel, p *state.Partition) bool {
+	if b.Alive {
+		return b.replacesFailed(p) // Its replica is in a failed log dir, and is rebuilt elsewhere.
+	}
+	return b.drains || b.demoted
 }
 
 // hasFixedOrder reports whether a pin or a vendor's placement constraint decides the order of a partition's list.
@@ -69,8 +77,8 @@ func withAllowedOrder(topo *topology, t *topicModel, p *state.Partition, list []
 	return withOrderedSuccessors(topo, t, p, withAllowedLeader(topo, p, list))
 }
 
-// withOrderedSuccessors returns the orderOfSuccessors of a replica list, or the list itself if it must keep
-// its order for now.
+// withOrderedSuccessors returns a replica list with its followers sorted by orderOfSuccessors. It returns the list
+// unchanged if the followers cannot be reordered now.
 func withOrderedSuccessors(topo *topology, t *topicModel, p *state.Partition, list []state.BrokerID) []state.BrokerID {
 	ordered := orderOfSuccessors(topo, t, p, list)
 	if !slices.Equal(ordered, list) && canReorderFollowers(topo, p, list) {
@@ -83,13 +91,17 @@ func withOrderedSuccessors(topo *topology, t *topicModel, p *state.Partition, li
 const demotedRank = math.MaxInt16
 
 // orderOfSuccessors returns a replica list whose followers are sorted by the topic's leader preference, with demoted
-// brokers last. Kafka fails over in that order. Declarations outside of the scope never cause a reorder.
+// brokers last. Kafka fails over in that order.
+//
+// Declarations outside of the scope never cause a reorder, but a reorder respects them. Suppose that broker 2 is
+// demoted outside of the scope. Then [1 2 3 4] stays as it is. But if the topic prefers the leaders 1 and 4, the list
+// changes anyway, and becomes [1 4 3 2].
 func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list []state.BrokerID) []state.BrokerID {
-	isDemoted := func(id state.BrokerID) bool { return topo.broker(id).demoted }
+	isDemotedInScope := func(id state.BrokerID) bool { return topo.broker(id).demoted }
 	hasUnknownRack := func(id state.BrokerID) bool { return topo.broker(id).hasUnknownRack() }
 	hasPreference := t.choosesOrder() && t.want.Leaders.Places() > 0
 	isRanked := hasPreference && !slices.ContainsFunc(list, hasUnknownRack)
-	if !isRanked && !slices.ContainsFunc(list, isDemoted) {
+	if !isRanked && !slices.ContainsFunc(list, isDemotedInScope) {
 		return list
 	}
 	rank := func(id state.BrokerID) int16 {
@@ -102,10 +114,9 @@ func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list [
 		return 0
 	}
 	byRank := func(a, b state.BrokerID) int { return cmp.Compare(rank(a), rank(b)) }
-	// A follower that is demoted outside of the scope does not cause a reorder. But if the other followers cause
-	// one, that follower goes last too.
-	inScope := lists.Filter(list[1:], func(id state.BrokerID) bool { return !topo.broker(id).demotedOutsideScope })
-	if slices.IsSortedFunc(inScope, byRank) || t.hasFixedOrder(p.ID) {
+	canCauseReorder := func(id state.BrokerID) bool { return !topo.broker(id).demotedOutsideScope }
+	isInOrder := slices.IsSortedFunc(lists.Filter(list[1:], canCauseReorder), byRank)
+	if isInOrder || t.hasFixedOrder(p.ID) {
 		return list
 	}
 	list = slices.Clone(list)
@@ -135,12 +146,10 @@ func canReorderFollowers(topo *topology, p *state.Partition, list []state.Broker
 // withAllowedLeader returns a replica list for a partition, with another broker first if necessary. There are two
 // reasons for that: a demoted broker would lead, or a changed list begins with a replica that Kafka cannot elect.
 //
-// A list that names an unregistered broker is returned unchanged, since Kafka would refuse any new order.
+// A list that names an unregistered broker is returned unchanged, since Kafka would refuse any new order. A cordoned
+// broker does not prevent the reorder here, because apply can lift ballast's own cordons. See markOwnCordons.
 func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
-	wouldLead := topo.broker(topo.firstAlive(list))
-	// Apply elects the first replica of a changed list, so that replica must be able to lead.
-	isAliveButCannotLead := wouldLead.Alive && !wouldLead.ReplicaState(p).CanLead()
-	cannotBeElected := isAliveButCannotLead && !slices.Equal(list, p.Target())
+	cannotBeElected := electionWouldFail(topo, p, list)
 	needsOtherLeader := violatesDemotion(topo, p, list) || cannotBeElected
 	if !needsOtherLeader || topo.namesUnregistered(list) {
 		return list
@@ -149,10 +158,22 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 	if i < 0 && cannotBeElected {
 		i = indexOfFallbackLeader(topo, p, list)
 	}
-	if i <= 0 {
-		return list // No replica qualifies, or the best one is first already.
+	if i < 0 {
+		return list // No replica qualifies.
+	}
+	if i == 0 {
+		return list // The list is right already. For example, it is [1 2 3], but the demoted broker 2 leads now.
 	}
 	return ledBy(topo, list, list[i])
+}
+
+// electionWouldFail reports whether changing a partition's replicas to list would ask for a leader that Kafka cannot
+// elect. Apply elects the first replica of a changed list, so that replica must be able to lead. Brokers that are
+// down are skipped: in the new list [1 2 3] with broker 1 down, the replica on broker 2 must be able to lead.
+func electionWouldFail(topo *topology, p *state.Partition, list []state.BrokerID) bool {
+	wouldLead := topo.broker(topo.firstAlive(list))
+	isAliveButCannotLead := wouldLead.Alive && !wouldLead.ReplicaState(p).CanLead()
+	return isAliveButCannotLead && !slices.Equal(list, p.Target())
 }
 
 // violatesDemotion reports whether a broker with leaders = false leads a partition, or would lead it with the given
@@ -241,9 +262,12 @@ func leaderRank(b *brokerModel, l *config.Leaders) int16 {
 	return int16(l.Places())
 }
 
-// hasPreferredPlace reports whether a list has a broker that the topic's leader preference names.
+// hasPreferredPlace reports whether a list has a broker that the topic's leader preference names, either
+// directly or by its rack or site. The topic must have a leader preference.
 func hasPreferredPlace(topo *topology, rules *placement.Topic, list []state.BrokerID) bool {
-	isPreferred := func(id state.BrokerID) bool { return rules.LeaderRank[topo.broker(id).index] < rules.LeaderRanks }
+	// With 2 ranks in the preference, the named brokers have rank 0 or 1, and all others have rank 2.
+	rankOfUnnamed := rules.LeaderRanks
+	isPreferred := func(id state.BrokerID) bool { return rules.LeaderRank[topo.broker(id).index] < rankOfUnnamed }
 	return slices.ContainsFunc(list, isPreferred)
 }
 

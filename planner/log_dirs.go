@@ -15,13 +15,16 @@ import (
 // This file counts what each log dir holds, and lets package logdirs choose the log dir of each replica. That is the
 // last stage of placement. Only findOverflow runs before placement.
 
-// layout is what the log dirs of one broker hold. A broker that reports no log dirs gets one without a path.
+// layout is what the log dirs of one broker hold. If a broker reports no log dirs, Dirs has a single log dir whose
+// path is "", which stands for the broker's whole disk.
 type layout struct {
 	logdirs.Broker
 	owner *brokerModel
-	use   diskUse
+	// use has the sizes of the broker's replicas, summed over all log dirs.
+	use diskUse
 	// choosesDirs is set if the broker runs, and has several log dirs or a draining one. Otherwise no replica can
-	// change its log dir, so Broker.Replicas lists only the new replicas.
+	// change its log dir, so Broker.Replicas lists only the new replicas. If choosesDirs is set, the broker has
+	// reported its log dirs, so Dirs is indexed like owner.LogDirs. Fixed can still forbid every choice.
 	choosesDirs bool
 	// present has the content of each log dir before the plan, indexed like Dirs.
 	present []dirContent
@@ -68,6 +71,7 @@ func newLayouts(c *clusterModel, topics []*topicModel, wanted func(*brokerModel)
 	}
 	for _, at := range chosen {
 		l := layouts[at]
+		// So far, present counts only the replicas. Correct it first, because Used and the reserve build on it.
 		l.useReportedSizes()
 		for i, d := range l.Dirs {
 			d.Used = l.present[i].used + l.present[i].leftToCopy + l.growth[d]
@@ -77,6 +81,7 @@ func newLayouts(c *clusterModel, topics []*topicModel, wanted func(*brokerModel)
 	return layouts
 }
 
+// newLayout returns the layout of a broker, without any replicas yet.
 func newLayout(c *clusterModel, b *brokerModel, use diskUse) *layout {
 	l := &layout{owner: b, use: use, choosesDirs: b.Alive && (len(b.LogDirs) > 1 || b.drainsLogDir())}
 	l.Headroom = max(1, c.config.Apply.DiskHeadroom)
@@ -98,7 +103,11 @@ func newLayout(c *clusterModel, b *brokerModel, use diskUse) *layout {
 }
 
 // useReportedSizes corrects the capacity and the present use of each log dir whose free space the broker reports.
-// Unlike the sum of the replicas, the reported sizes also cover data that is not Kafka's.
+// Unlike the sum of the replicas, the reported sizes also cover data that is not Kafka's. Call it after
+// all replicas have been added.
+//
+// The corrected use is the capacity minus the free space. So the free space is always right, but the use can be
+// negative if the capacity is only an estimate: 100 GB of capacity with 120 GB free give a use of -20 GB.
 func (l *layout) useReportedSizes() {
 	for i, reported := range l.owner.LogDirs {
 		if !reported.Usable.Known {
@@ -120,11 +129,18 @@ func (l *layout) useReportedSizes() {
 func (l *layout) before(d *logdirs.Dir) *dirContent { return &l.present[slices.Index(l.Dirs, d)] }
 
 // dirOf returns the log dir that has the broker's replica of a partition, or nil if it is unknown or has failed.
+// If the broker reports no log dirs, the unknown path "" selects the log dir that stands for the whole disk.
 func (l *layout) dirOf(p *state.Partition) *logdirs.Dir {
 	if slices.Contains(p.Offline, l.owner.ID) {
 		return nil
 	}
 	return l.dir(l.owner.LogDirOf(p))
+}
+
+// destinationOf returns the log dir to which the broker is already moving its replica of a partition, or nil. Call it
+// only if choosesDirs is set. Every log dir then has a path, so the "" of a replica that is not moving matches none.
+func (l *layout) destinationOf(p *state.Partition) *logdirs.Dir {
+	return l.dir(p.Future[l.owner.ID].Path)
 }
 
 // dir returns the log dir with a path, or nil.
@@ -152,15 +168,15 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 
 	switch {
 	case t.isDeleted():
-		if deletesBeforeCopies := c.config.Apply.ReclaimFirst; deletesBeforeCopies {
+		// Copies can use a deleted topic's space only with ReclaimFirst. Otherwise apply deletes after all moves.
+		if c.config.Apply.ReclaimFirst {
 			l.growth[dir] -= size
 		}
 	case !staysOnBroker(t, p, id):
-		// The replica is gone after the plan, but takes its space until its move ends.
-		l.growth[dir] -= size
-		dir.Leaving += size
+		l.growth[dir] -= size // The replica is gone after the plan.
+		dir.Leaving += size   // But it takes its space until its move ends.
 		if l.gainsSpaceFrom(t.assignment(p.ID)) {
-			dir.Freed += size
+			dir.Freed += size // The move is the plan's own, so copies can wait for it and then use the space.
 		}
 	case l.choosesDirs:
 		addStayingReplica(c, l, t, p, dir)
@@ -169,29 +185,35 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 
 // addStayingReplica adds a replica that stays on its broker, but may change its log dir. The replica is in dir now.
 func addStayingReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition, dir *logdirs.Dir) {
-	id, size := l.owner.ID, p.Size.Bytes
 	tp := state.TopicPartition{Topic: t.name, Partition: p.ID}
-	destination := l.dir(p.Future[id].Path)
+	destination := l.destinationOf(p)
 	switch {
-	case destination != nil: // The replica is already moving to another log dir.
-		// The old log dir holds the whole replica until the move ends, and none of it after the plan.
-		l.growth[dir] -= size
-		dir.Leaving += size
-		// The new log dir already holds the copied part, and grows by the rest.
-		leftToCopy := max(0, size-p.Future[id].Bytes)
-		copied := size - leftToCopy
-		l.before(destination).used += copied
-		l.growth[destination] += leftToCopy
-		move := l.move(tp, dir, destination, state.Size{Bytes: leftToCopy, Known: p.Size.Known})
-		move.InFlight = true
-		l.inFlight = append(l.inFlight, move)
+	case destination != nil:
+		l.addRunningDirMove(tp, p, dir, destination)
 	case dir.Drains && t.isOnExcludeList(c.config):
 		l.stays = append(l.stays, tp)
 	default:
 		movable := p.Size.Known && balanceCanMove(c.config, t)
-		replica := &logdirs.Replica{TopicPartition: tp, Size: size, From: dir, To: dir, Movable: movable}
+		replica := &logdirs.Replica{TopicPartition: tp, Size: p.Size.Bytes, From: dir, To: dir, Movable: movable}
 		l.Replicas = append(l.Replicas, replica)
 	}
+}
+
+// addRunningDirMove adds a replica that is already moving from one log dir of the broker to another.
+func (l *layout) addRunningDirMove(tp state.TopicPartition, p *state.Partition, from, to *logdirs.Dir) {
+	size := p.Size.Bytes
+	// The old log dir holds the whole replica until the move ends, and none of it after the plan.
+	l.growth[from] -= size
+	from.Leaving += size
+	// The new log dir already holds the copied part, and grows by the rest.
+	leftToCopy := max(0, size-p.Future[l.owner.ID].Bytes)
+	copied := size - leftToCopy
+	l.before(to).used += copied
+	l.growth[to] += leftToCopy
+
+	move := l.move(tp, from, to, state.Size{Bytes: leftToCopy, Known: p.Size.Known})
+	move.InFlight = true
+	l.inFlight = append(l.inFlight, move)
 }
 
 // staysOnBroker reports whether a replica stays on its broker. Before placement has run, only moves in flight
@@ -242,13 +264,22 @@ func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Ass
 		replica := &logdirs.Replica{TopicPartition: tp, Movable: true}
 		if !isNewPartition {
 			p := &t.live.Partitions[a.Partition]
-			if slices.Contains(p.Replicas, id) && staysOnBroker(t, p, id) {
-				continue // The replica stays: the plan replaces the move that would remove it.
+			if keepsPresentReplica(t, p, id) {
+				continue // Nothing is copied, and addReplica has already counted the replica.
 			}
 			replica.Size = p.Size.Bytes
 		}
 		l.Replicas = append(l.Replicas, replica)
 	}
+}
+
+// keepsPresentReplica reports whether a broker has a replica of a partition now, and keeps it.
+//
+// That can be true although the broker is not in the assignment's Before, because Before is the target of a move in
+// flight. For example, [1 2] -> [2 3] is in flight, and the plan replaces it with a move to [1 2]. Before is [2 3] and
+// After is [1 2]. So broker 1 looks new, but it still has its replica.
+func keepsPresentReplica(t *topicModel, p *state.Partition, id state.BrokerID) bool {
+	return slices.Contains(p.Replicas, id) && staysOnBroker(t, p, id)
 }
 
 func (l *layout) hasOpenDir() bool {
@@ -257,6 +288,8 @@ func (l *layout) hasOpenDir() bool {
 
 func mustBeAvoided(d state.LogDir) bool { return d.Cordoned || d.NearlyFull() }
 
+// move returns the plan's entry for a move between two log dirs. Its Cause is the broker's block if the move empties a
+// draining log dir, and the balance block otherwise.
 func (l *layout) move(tp state.TopicPartition, from, to *logdirs.Dir, size state.Size) plans.LogDirMove {
 	move := plans.LogDirMove{TopicPartition: tp, Broker: l.owner.ID, From: from.Path, To: to.Path}
 	move.Cause = plans.BalanceAddress
@@ -271,7 +304,7 @@ func (l *layout) move(tp state.TopicPartition, from, to *logdirs.Dir, size state
 
 // placeInLogDirs chooses the log dirs of copies, empties draining log dirs, and evens out the others. It sets
 // p.LogDirMoves, and the LogDirs and DiskTurn of each assignment. The function ours, which can be nil, reports
-// whether ballast started a running move between log dirs.
+// whether ballast started a running move between log dirs. The result says how the copies get their disk space.
 func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours func(state.AlterLogDir) bool) *diskPlan {
 	layouts := newLayouts(c, topics, func(*brokerModel) bool { return true })
 	var balanced []*logdirs.Broker
@@ -284,23 +317,30 @@ func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours f
 	if len(balanced) > 0 {
 		logdirs.Balance(balanced, c.config.Balance.Tolerance, copyBudgetLeft(c, p))
 	}
+	// To make all copies fit, orderForSpace can send some to other log dirs. Apply runs the moves between log dirs
+	// after the copies. So DropMovesWithoutSpace must come after orderForSpace.
 	disks := orderForSpace(c, topics, layouts)
 	p.LogDirMoves = nil
 	for _, l := range withChoiceOfDirs(layouts) {
 		l.DropMovesWithoutSpace()
 		recordLayout(c, l, topics, p)
 		for _, move := range l.inFlight {
-			isOurs := ours != nil && ours(move.Request())
-			// Apply waits for a running move if it serves a drain, or if ballast started it for the balance.
-			servesDrain := move.Cause == plans.BrokerAddress(l.owner.ID)
-			servesBalance := isOurs && c.config.Balance != nil
-			if servesDrain || servesBalance {
+			if awaitsDirMove(c, move, ours) {
 				p.LogDirMoves = append(p.LogDirMoves, move)
 			}
 		}
 	}
 	slices.SortFunc(p.LogDirMoves, plans.CompareLogDirMoves)
 	return disks
+}
+
+// awaitsDirMove reports whether apply waits for a move between log dirs that is already running. It does if the move
+// empties a draining log dir, or if ballast started the move and the configuration has a balance block.
+func awaitsDirMove(c *clusterModel, move plans.LogDirMove, ours func(state.AlterLogDir) bool) bool {
+	isOurs := ours != nil && ours(move.Request())
+	servesDrain := move.Cause == plans.BrokerAddress(move.Broker) // See layout.move.
+	servesBalance := isOurs && c.config.Balance != nil
+	return servesDrain || servesBalance
 }
 
 // withChoiceOfDirs returns the layouts that have choosesDirs set. The plan shows the log dirs of only these.
@@ -314,7 +354,8 @@ func balancesLogDirs(c *clusterModel, l *layout, p *plans.Plan) bool {
 	return balancing && !c.snapshot.FixedLogDirs && !l.owner.drains
 }
 
-// copyBudgetLeft returns the bytes of max_copy that the balance between brokers has not used.
+// copyBudgetLeft returns the bytes of max_copy that the balance between brokers has not used. Call it only
+// if the plan balances, so that p.Balance is set.
 func copyBudgetLeft(c *clusterModel, p *plans.Plan) int64 {
 	if c.config.Balance.MaxCopy == nil {
 		return math.MaxInt64
@@ -322,7 +363,8 @@ func copyBudgetLeft(c *clusterModel, p *plans.Plan) int64 {
 	return *c.config.Balance.MaxCopy - p.Balance.Bytes
 }
 
-// recordLayout writes the decisions for one broker into the plan.
+// recordLayout writes the decisions for one broker into the plan. It adds to l.stays the replicas that could not
+// leave a draining log dir.
 func recordLayout(c *clusterModel, l *layout, topics []*topicModel, p *plans.Plan) {
 	for _, r := range l.Replicas {
 		switch {
@@ -360,7 +402,7 @@ func summarizeLogDirs(c *clusterModel, layouts []*layout, p *plans.Plan) {
 			b.LogDirs = append(b.LogDirs, plans.LogDir{
 				Path:       d.Path,
 				TotalBytes: d.Total,
-				UsedBefore: max(0, l.present[i].used),
+				UsedBefore: max(0, l.present[i].used), // See useReportedSizes for why a use can be negative.
 				UsedAfter:  max(0, d.Used),
 				Offline:    l.owner.LogDirs[i].Offline,
 				Closed:     isClosedByConfig,
@@ -374,8 +416,9 @@ func summarizeLogDirs(c *clusterModel, layouts []*layout, p *plans.Plan) {
 func findOverflow(c *clusterModel, topics []*topicModel) {
 	canLeaveBroker := func(r *logdirs.Replica) bool {
 		t := topicNamed(topics, r.Topic)
-		others := state.Without(c.ids(c.eligible(t.want)), t.live.Partitions[r.Partition].Target())
-		return t.planned() && !t.isPinned(r.Partition) && len(others) > 0
+		eligible := c.ids(c.eligible(t.want))
+		eligibleWithoutReplica := state.Without(eligible, t.live.Partitions[r.Partition].Target())
+		return t.planned() && !t.isPinned(r.Partition) && len(eligibleWithoutReplica) > 0
 	}
 	for _, l := range newLayouts(c, topics, (*brokerModel).drainsLogDir) {
 		if l == nil {

@@ -17,7 +17,8 @@ import (
 
 // Make returns the plan that takes a cluster from a snapshot to a configuration. The snapshot must be normalized,
 // as every snapshot from a file or a cluster is. If a part of the configuration cannot be planned, the plan is
-// Errored and its diagnostics say why. It still has all changes that do not depend on that part.
+// Errored and its diagnostics say why. It still has all changes that do not depend on that part, and
+// Plan.CanApply says whether those changes can run.
 func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	return finalAttempt(d, s, o).plan
 }
@@ -30,17 +31,18 @@ type attempt struct {
 	topics  []*topicModel
 	// refusal is the error of a cluster for which nothing can be planned, or nil.
 	refusal *diag.Diagnostic
-	// postponed is what this attempt has left out for lack of disk space. suggested is what another attempt should
-	// leave out.
+	// postponed has the changes that this attempt has put off for lack of disk space. suggested has the changes that
+	// another attempt should put off.
 	postponed, suggested postponement
 	// unmovable has the topics that stay where they are because of their errors. finalAttempt sets it.
 	unmovable unmovableTopics
 }
 
-// finalAttempt plans until it finds nothing more to leave out, and returns the attempt whose plan counts.
+// finalAttempt returns the attempt whose plan counts. A topic that cannot move must not stop a drain, a repair or the
+// balance. So if an attempt fails because of such topics, the next attempt keeps their replicas where they are.
+// This repeats until an attempt finds no new unmovable topic.
 func finalAttempt(d *config.Desired, s *state.Snapshot, o Options) attempt {
 	a := makeOrPostpone(d, s, o)
-	// A topic that cannot move must not stop a drain, a repair or the balance. So plan again without moving it.
 	unmovable := unmovableTopics{}
 	for {
 		if foundMore := unmovable.addFrom(a.plan); !foundMore {
@@ -51,7 +53,10 @@ func finalAttempt(d *config.Desired, s *state.Snapshot, o Options) attempt {
 		o.ConfigDiagnostics = slices.DeleteFunc(slices.Clone(o.ConfigDiagnostics), unmovable.explains)
 		a = makeOrPostpone(d, s, o)
 	}
-	unmovable.report(a.plan)
+	// The last attempt has not tried to move these topics, so its plan does not say why they stay. Add their errors.
+	// The plan's digest stays valid, because it covers no diagnostics, no scope and no unmet keys.
+	unmovable.forgetStillFailing(a.plan)
+	unmovable.recordIn(a.plan)
 	a.unmovable = unmovable
 	return a
 }
@@ -64,13 +69,21 @@ func makeOrPostpone(d *config.Desired, s *state.Snapshot, o Options) attempt {
 		return whole
 	}
 	reduced := runStages(d, s, o, whole.suggested)
-	if !reduced.plan.Errored && reduced.plan.Summary.ReplicasAdded > 0 {
+	if canRunRepair(reduced.plan) {
 		return reduced
 	}
-	return whole
+	return whole // Postponing does not help, so the user gets the original error about disk space.
 }
 
-// runStages runs the stages of the planner, without the postponed changes.
+// canRunRepair reports whether a plan without the postponed changes is of use. It must have no errors, and it must
+// still add replicas, since the changes were postponed only to make room for the copies of a repair.
+func canRunRepair(reduced *plans.Plan) bool {
+	return !reduced.Errored && reduced.Summary.ReplicasAdded > 0
+}
+
+// runStages runs the stages of the planner, without the postponed changes. The stages fill in the plan p, keep their
+// decisions in the models c and topics, and add their errors and warnings to r. The attempt points to the same plan
+// and models, so it has all that the stages write.
 func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postponement) attempt {
 	p := newPlan(d, s, o)
 	r := &diagnostics{}
@@ -78,8 +91,8 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 	if o.WhatIf {
 		s, p.WhatIf = withFutureBrokers(d, s)
 	}
-	scope, unknownTargets := ScopeOf(d, s, o)
-	p.Scope = postponed.narrow(scope, d, s)
+	requestedScope, unknownTargets := ScopeOf(d, s, o)
+	p.Scope = postponed.narrow(requestedScope, d, s) // The stages do not plan what is outside of this scope.
 	c, topics := newScopedModel(d, s, p.Scope)
 	c.ours, c.inheritedCopies = o.Ours, o.InheritedCopies
 	c.knowsOwnMoves = o.KnowsOwnMoves
@@ -115,15 +128,18 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 	reportOnBrokers(c, topics, p, after, disks, sim, r)
 	checkCompletePlan(c, topics, p, after, o, r)
 	addErrorsOf(r, topics)
-	postponed.report(p, scope, r)
+	postponed.reportAndRestoreScope(p, requestedScope, r)
 	finish(p, d, o, r)
 	a.suggested = suggestPostponement(c, topics, p, sim)
 	return a
 }
 
-// planTopics chooses brokers, leaders and log dirs, and adds the changes of the topics to the plan. Placement knows
-// only whether the copies fit in the end. But each copy needs its disk space when it starts. If no order of the moves
-// gives every copy that space, placement runs again without the blocked moves.
+// planTopics chooses brokers, leaders and log dirs, and adds the changes of the topics to the plan.
+//
+// Placement knows only whether the copies fit in the end. But each copy needs its disk space when it starts. A move
+// is blocked if no order of the moves gives it that space. leaveOutBlocked marks such moves in the topic models, and
+// the next try places the replicas without the marked moves. If a move is still blocked after the last try,
+// checkDiskSpace fails the plan later.
 func planTopics(
 	c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics,
 ) (*placement.Solution, *diskPlan) {
@@ -140,7 +156,7 @@ func planTopics(
 		if tries < maxTries {
 			if leftOutMoves := disks.leaveOutBlocked(c, topics); leftOutMoves {
 				for _, t := range topics {
-					t.after, t.change = nil, nil // Discard the result of this try.
+					t.after, t.change = nil, nil // Discard the result of this try, but keep the marks.
 				}
 				continue
 			}
@@ -152,7 +168,8 @@ func planTopics(
 	}
 }
 
-// planSettings adds the temporary min ISRs, the cordons and the plain values. The plan then has all of its edits.
+// planSettings adds the temporary min ISRs, the cordons, the quotas and the broker defaults. The plan then has all of
+// its edits.
 func planSettings(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics) {
 	p.TemporaryMinISRs = temporaryMinISRs(c, topics)
 	p.Brokers = brokerChanges(c.topology) // These are only the cordons. planRun replaces them with the full table.
@@ -170,7 +187,7 @@ func planRun(
 	planFirstStages(c, topics, disks)
 
 	// For a large plan, the simulation takes as long as the verification and the findings, so it runs alongside
-	// them. It reads only the assignments, which no longer change.
+	// them. It reads the assignments, so the rest of this function must not change them.
 	simulated := make(chan *simulation, 1)
 	go func() { simulated <- simulateMoves(c, topics, disks) }()
 	p.InFlight = movesInFlight(c, topics)
@@ -180,6 +197,8 @@ func planRun(
 
 	p.Summary = summarize(p, topics)
 	p.MovesUndeclared = drainedWithoutBlock(c, p)
+	// So far, p.Brokers has only the brokers whose cordon changes. The full table has the same cordons, so the steps
+	// still follow from the plan.
 	p.Brokers = brokerTable(c.topology, c.snapshot, after)
 	markOwnCordons(c, p)
 	p.Failover = compareFailover(c.declared, c.snapshot, after)
@@ -193,8 +212,10 @@ func estimateRun(c *clusterModel, topics []*topicModel, p *plans.Plan, sim *simu
 	sim.markRelief()
 	addTransfers(p.Brokers, sim)
 	p.Estimate = estimateDuration(p, sim)
-	if slices.ContainsFunc(topics, func(t *topicModel) bool { return len(t.awaitsSpace) > 0 }) {
-		p.Estimate.RestoredSeconds = 0 // Some lost replicas are not rebuilt at all.
+	hasRepairWithoutSpace := func(t *topicModel) bool { return len(t.awaitsSpace) > 0 }
+	if slices.ContainsFunc(topics, hasRepairWithoutSpace) {
+		// The run never rebuilds all lost replicas, so there is no time to show. 0 stands for "no estimate".
+		p.Estimate.RestoredSeconds = 0
 	}
 	estimateLogDirMoves(c, p)
 }
@@ -215,16 +236,14 @@ func reportOnBrokers(
 	r.addFindings(c.declared, findings.DiagnosePlacement(c.declared, c.snapshot, p, facts))
 }
 
-// checkCompletePlan runs the checks that need the finished plan: what -target leaves out, a default min ISR that
-// is too high, consent that nothing needs, and the policies.
+// checkCompletePlan runs the checks that need the finished plan. They are about what -target leaves out, deletions of
+// records in tiered storage, a default min ISR that is too high, consent that nothing needs, and the policies.
 func checkCompletePlan(
 	c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, o Options, r *diagnostics,
 ) {
-	// o.Scope is the scope that the caller has asked for, before the targets are applied.
-	isLimitedOnlyByTargets := len(o.Targets) > 0 && !o.Scope.Limited
-	if isLimitedOnlyByTargets {
+	if o.narrowsToTargets() {
 		warnPartial(c, topics, p, r)
-		checkPartialLosses(c.config, c.snapshot, p, r)
+		checkTargetedLosses(c.config, c.snapshot, p, r)
 	}
 	checkRemoteRecords(topics, r)
 	checkDefaultMinISR(c.config, p, after, r)
@@ -262,8 +281,18 @@ type Options struct {
 	// Refused has an entry for each topic whose change the brokers refused in a validate-only request. The error gives
 	// their reason and what to do.
 	Refused map[string]error
-	// RefusedValues has the brokers' reason for each change of plain values that failed a validate-only request.
+	// RefusedValues is like Refused for the changes of quotas and broker defaults. It has the brokers' reason.
 	RefusedValues map[state.Entity]string
+}
+
+// narrowsToTargets reports whether the plan would cover the whole configuration, if it were not for the targets. That
+// is the case for `ballast plan -target topic.orders`.
+//
+// It is not the case if the caller passes a limited Scope of its own, as the merge of a pull request does. Targets
+// then add to the addresses of that scope, and leaving them out would not give the whole plan.
+func (o Options) narrowsToTargets() bool {
+	callerCoversEverything := !o.Scope.Limited
+	return callerCoversEverything && len(o.Targets) > 0
 }
 
 // Errored returns the plan of a run that failed before it could plan anything. The diagnostics say why. Its digest
@@ -330,17 +359,9 @@ func checkCluster(c *clusterModel, r *diagnostics) bool {
 	return len(r.list) == 0
 }
 
-// checkSites reports an error for each rack that is in no site, and returns whether the plan can be made. A plan
-// with a limited scope that places no replicas is not checked. That way, a new rack does not block the change of a
-// config.
+// checkSites reports an error for each rack that is in no site, and returns whether the plan can be made.
 func checkSites(c *clusterModel, topics []*topicModel, r *diagnostics) bool {
-	emptiesSomething := func(b config.Broker) bool { return b.Drain || b.Dead || len(b.LogDirs) > 0 }
-	mayPlaceReplicas := func(t *topicModel) bool { return t.startsMoves() || t.grows() }
-	hasReasonToPlace := c.config.Balance != nil ||
-		slices.ContainsFunc(c.config.Brokers, emptiesSomething) ||
-		slices.ContainsFunc(topics, mayPlaceReplicas)
-	needsSites := !c.scope.Limited || hasReasonToPlace
-	if !needsSites || c.config.Cluster.Hosted {
+	if !needsSites(c, topics) {
 		return true
 	}
 	outside := findings.BrokersWithoutSite(c.declared, c.snapshot)
@@ -348,6 +369,28 @@ func checkSites(c *clusterModel, topics []*topicModel, r *diagnostics) bool {
 		r.fail(f.Code, "", f.Source, f.Summary, f.Detail, f.Remedies...)
 	}
 	return len(outside) == 0
+}
+
+// needsSites reports whether a rack that is in no site must stop the plan.
+func needsSites(c *clusterModel, topics []*topicModel) bool {
+	if c.config.Cluster.Hosted {
+		return false // The cluster places the replicas itself.
+	}
+	if c.scope.Limited {
+		// A new rack must not block a plan that only changes a config, for example.
+		return mayPlaceReplicas(c, topics)
+	}
+	return true
+}
+
+// mayPlaceReplicas reports whether the balance block, a broker block or a topic in the scope can make the plan choose
+// brokers for replicas.
+func mayPlaceReplicas(c *clusterModel, topics []*topicModel) bool {
+	mayMoveReplicasAway := func(b config.Broker) bool { return b.Drain || b.Dead || len(b.LogDirs) > 0 }
+	movesOrGrows := func(t *topicModel) bool { return t.startsMoves() || t.grows() }
+	return c.config.Balance != nil ||
+		slices.ContainsFunc(c.config.Brokers, mayMoveReplicasAway) ||
+		slices.ContainsFunc(topics, movesOrGrows)
 }
 
 // finish completes a plan with its sorted diagnostics and its digest. The configuration is nil if it could

@@ -41,19 +41,12 @@ func checkMinFree(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 	if len(dirs) == 0 {
 		return
 	}
-	canWait := map[state.TopicPartition]bool{}
+	hasCopyThatCanWait := map[state.TopicPartition]bool{}
 	for _, m := range sim.moves {
-		canWait[m.partition()] = len(causesThatCanWait(c, m)) > 0
+		hasCopyThatCanWait[m.partition()] = len(causesThatCanWait(c, m)) > 0
 	}
 	dirs = lists.Filter(dirs, func(dir overfilledDir) bool {
-		var bytesThatCanWait int64
-		for _, replica := range dir.copies {
-			movesWithinBroker := replica.Moves() // Such a move can always wait.
-			if movesWithinBroker || canWait[replica.TopicPartition] {
-				bytesThatCanWait += replica.Size
-			}
-		}
-		return bytesThatCanWait > state.TinyGrowth(dir.Total)
+		return dir.bytesThatCanWait(hasCopyThatCanWait) > state.TinyGrowth(dir.Total)
 	})
 	if len(dirs) == 0 {
 		return
@@ -68,9 +61,22 @@ func checkMinFree(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 	refusal := diskFullError(c, disks, sim, fullest.layout.owner, detail)
 	refusal.Remedies = append(refusal.Remedies, diag.Remedy{
 		Purpose: "To fill the disks anyway",
-		Declare: "apply { disk_headroom = 1 }",
+		Declare: "apply { disk_headroom = 1 }", // With a headroom of 1, state.MinFree is 0.
 	})
 	r.list = append(r.list, refusal)
+}
+
+// bytesThatCanWait returns the size of the copies to this log dir that can wait. A copy between two log dirs of one
+// broker can always wait. A copy from another broker is judged by its partition: if any copy of the partition can
+// wait, all of them count, even an urgent one.
+func (d overfilledDir) bytesThatCanWait(hasCopyThatCanWait map[state.TopicPartition]bool) (bytes int64) {
+	for _, replica := range d.copies {
+		isBetweenLogDirs := replica.Moves()
+		if isBetweenLogDirs || hasCopyThatCanWait[replica.TopicPartition] {
+			bytes += replica.Size
+		}
+	}
+	return bytes
 }
 
 func (d overfilledDir) percentUsed() float64 {
@@ -87,8 +93,9 @@ func (d overfilledDir) describe() string {
 		disk, d.percentUsed(), phrase.Bytes(max(0, d.FreeAfterPlan())), state.MinFreePercent)
 }
 
-// causesThatCanWait returns one address for each copy that can wait: that of the declaration which causes the copy.
-// The result is nil if the move needs no space. A copy can wait unless it is urgent:
+// causesThatCanWait returns the cause of each copy of a move that can wait. A cause is the address of the block that
+// asks for the copy, such as "broker.2" for the block that drains broker 2. The result is nil if the partition is
+// empty, or if its size is unknown. A copy can wait unless it is urgent:
 //
 //   - If the move removes offline replicas, only the copies that replace them are urgent. With broker 3 dead and
 //     broker 2 draining, [1 2 3] -> [1 4 5] has one urgent copy and one that can wait.
@@ -100,15 +107,21 @@ func causesThatCanWait(c *clusterModel, m *move) []plans.Address {
 	removed := state.Without(a.StartsFrom(), a.After)
 	removedOnline := c.online(p, removed)
 	removedOffline := state.Without(removed, removedOnline)
-	copies := len(m.To)
+	copies := len(m.To) // m.To has only the brokers that get a new replica.
 	onlyRepairs := copies <= len(removedOffline)
 	isUrgentAsWhole := len(removedOffline) == 0 && m.Urgency().IsEmergency()
 	if m.Space() == 0 || onlyRepairs || isUrgentAsWhole {
 		return nil
 	}
-	// Leave out the urgent copies. The cause of such a copy is the broker of the offline replica that it replaces.
+	return withoutRepairs(a.ChargedTo(m.topic.name), removedOffline)
+}
+
+// withoutRepairs takes the causes of a move, one for each copy, and deletes those of the copies that replace offline
+// replicas. It recognizes such a copy by its cause, which is the broker block that removes the offline replica.
+//
+// For example, brokers 2 and 3 drain, and broker 3 is dead. The move [1 2 3] -> [1 4 5] then has the causes "broker.2"
+// and "broker.3". Only "broker.2" remains.
+func withoutRepairs(causes []plans.Address, removedOffline []state.BrokerID) []plans.Address {
 	repairCauses := lists.Map(removedOffline, plans.BrokerAddress)
-	return slices.DeleteFunc(a.ChargedTo(m.topic.name), func(cause plans.Address) bool {
-		return slices.Contains(repairCauses, cause)
-	})
+	return slices.DeleteFunc(causes, func(cause plans.Address) bool { return slices.Contains(repairCauses, cause) })
 }

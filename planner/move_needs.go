@@ -17,10 +17,10 @@ import (
 // This file finds the facts that make a move urgent: partitions that refuse writes, and disks that are about
 // to fill. schedule/urgency.go turns them into an order. The file also tracks the repairs that lack disk space.
 
-// needOf returns how urgently a partition needs a move. The arguments live and liveAfter count its online replicas
-// before and after the move.
-func needOf(c *clusterModel, t *topicModel, p *state.Partition, live, liveAfter int) schedule.Need {
-	n := schedule.Need{Live: live, LiveAfter: liveAfter}
+// needOf returns how urgently a partition needs a move. The arguments online and onlineAfter count the partition's
+// online replicas before and after the move.
+func needOf(c *clusterModel, t *topicModel, p *state.Partition, online, onlineAfter int) schedule.Need {
+	n := schedule.Need{Live: online, LiveAfter: onlineAfter}
 	if n.IsRepair() && p.Leader != state.NoLeader {
 		n.Unwritable = !c.snapshot.Writable(p, c.configs.minISR(t.live.Config))
 	}
@@ -43,70 +43,83 @@ func repairOf(c *clusterModel, t *topicModel, p *state.Partition) *schedule.Need
 	return new(needOf(c, t, p, online, onlineAfterRepair))
 }
 
-// markAwaitingSpace notes the partitions whose repair does not fit. This plan leaves them as they are.
-func markAwaitingSpace(t *topicModel, unrepaired []int32) {
-	for _, id := range unrepaired {
-		if t.awaitsSpace == nil {
-			t.awaitsSpace = map[int32]bool{}
-		}
-		t.awaitsSpace[id] = true
-	}
-}
+// runMargin is a safety factor for estimated durations. If work is expected to take one hour, a disk that fills within
+// two hours is treated as filling during that work.
+const runMargin = 2
 
-// spaceNeededSoon returns how many bytes must be free on a broker's disk, so that the disk does not fill during a large
-// copy. The result is at least the disk's reserve. It is 0 if the disk does not fill soon, or has enough free space.
+// largeCopyDuration is a rough figure for the time that copying a large replica takes. The old replica frees no space
+// until the copy has ended, so its disk must hold the writes of that time.
+const largeCopyDuration = 2 * time.Hour
+
+// spaceNeededSoon returns 0 if a broker's disk can wait for a large copy to free space. Otherwise it returns the total
+// free bytes that the disk should have, including the bytes that are already free.
+//
+// For example, a disk of 1000 GB has 50 GB free and grows by 60 GB per hour. The result is 120 GB: two hours of writes.
 func spaceNeededSoon(c *clusterModel, id state.BrokerID) int64 {
-	const largeCopyDuration = 2 * time.Hour
 	d := c.forecast().Broker(id)
+	if d == nil { // The disk's size or use is unknown.
+		return 0
+	}
 	if fullIn, fills := d.FullIn(); !fills || fullIn > runMargin*largeCopyDuration {
 		return 0
 	}
-	maxNeeded := d.Capacity / 4 // Even a very high write rate asks for no more than this.
-	duringCopy := min(d.WrittenIn(largeCopyDuration), maxNeeded)
-	needed := max(state.DiskReserve(d.Capacity), duringCopy)
-	if free := d.Capacity - d.Planned; needed > free {
-		return needed
+	wanted := wantedFreeSpace(d)
+	free := d.Capacity - d.Planned // In c.forecast, Planned does not include the moves of this plan.
+	if free >= wanted {
+		return 0
 	}
-	return 0
+	return wanted
 }
 
-// runMargin is a safety factor for a run's estimated duration. A disk is urgent if it fills within runMargin times
-// that duration.
-const runMargin = 2
+// wantedFreeSpace returns the free bytes that a filling disk should have: room for the writes during a large copy.
+// The result is at least the disk's reserve. It is at most a quarter of the disk, however high the write rate is.
+func wantedFreeSpace(d *state.Disk) int64 {
+	duringCopy := min(d.WrittenIn(largeCopyDuration), d.Capacity/4)
+	return max(state.DiskReserve(d.Capacity), duringCopy)
+}
 
-// fillingDisk is a disk that would fill during the run, with the moves that take replicas off it.
+// fillingDisk is a disk that would fill during the run if no replica left it.
 type fillingDisk struct {
+	// Disk is the forecast without the plan, so it still counts the replicas that will leave.
 	*state.Disk
 	fullIn time.Duration
-	moves  []*move
+	// moves are the moves that free space on the disk.
+	moves []*move
 }
 
-// relieveDisksFirst marks moves as urgent if they keep a disk from filling during the run, and simulates the run again.
-// It marks the smallest moves first, and only as many as the disk needs.
+// relieveDisksFirst marks moves as urgent if they keep a disk from filling during the run. Urgent moves start earlier,
+// so it then simulates the run again.
 func (sim *simulation) relieveDisksFirst(c *clusterModel) {
 	horizon := cappedDuration(runMargin * sim.Seconds)
 	sim.filling = fillingDisks(c, sim.moves, horizon)
 	if len(sim.filling) == 0 {
 		return
 	}
+	// One move can free space on several disks, and keeps the first mark that it gets. The disk that fills soonest is
+	// first in sim.filling, so the move gets the earliest deadline.
 	for _, d := range sim.filling {
-		slices.SortStableFunc(d.moves, func(a, b *move) int { return cmp.Compare(a.Bytes, b.Bytes) })
-		excessBytes := d.UsedAt(horizon) - d.Capacity
-		fullInSeconds := max(1, int64(d.fullIn.Seconds())) // 0 would mean that the disk does not fill.
-		for _, m := range d.moves {
-			if excessBytes < 0 {
-				break
-			}
-			// DiskFullIn makes a move urgent. It may already be set for a disk that fills sooner.
-			if m.DiskFullIn == 0 {
-				m.DiskFullIn = fullInSeconds
-			}
-			excessBytes -= m.Space()
-		}
+		d.markUrgentMoves(horizon)
 	}
 	slices.SortStableFunc(sim.moves, func(a, b *move) int { return schedule.Compare(&a.Move, &b.Move) })
 	scheduled := lists.Map(sim.moves, func(m *move) *schedule.Move { return &m.Move })
 	sim.Simulation = schedule.Simulate(scheduled, plans.LimitsOf(c.config.Apply), sim.brokers)
+}
+
+// markUrgentMoves marks just enough moves as urgent that the disk is not full at the horizon. It takes the smallest
+// moves, because they free their space soonest. The mark is DiskFullIn. A move that already has a mark keeps it.
+func (d *fillingDisk) markUrgentMoves(horizon time.Duration) {
+	slices.SortStableFunc(d.moves, func(a, b *move) int { return cmp.Compare(a.Bytes, b.Bytes) })
+	fullInSeconds := max(1, int64(d.fullIn.Seconds())) // A DiskFullIn of 0 would be no mark.
+	usedAtHorizon := d.UsedAt(horizon)
+	for _, m := range d.moves {
+		if usedAtHorizon < d.Capacity {
+			return
+		}
+		if m.DiskFullIn == 0 {
+			m.DiskFullIn = fullInSeconds
+		}
+		usedAtHorizon -= m.Space()
+	}
 }
 
 // cappedDuration converts simulated seconds to a time.Duration of at most state.ForecastPeriod.
@@ -118,7 +131,7 @@ func cappedDuration(seconds float64) time.Duration {
 // the time until they are full.
 func fillingDisks(c *clusterModel, moves []*move, within time.Duration) (filling []*fillingDisk) {
 	fillingByDisk := map[*state.Disk]*fillingDisk{}
-	hasEnoughSpace := map[*state.Disk]bool{} // This saves repeating the search in FullIn.
+	hasEnoughSpace := map[*state.Disk]bool{} // This avoids a slow call of FullIn for each move.
 	for _, m := range moves {
 		for _, from := range m.From {
 			id := c.brokers[from].ID
@@ -147,7 +160,7 @@ func fillingDisks(c *clusterModel, moves []*move, within time.Duration) (filling
 	return filling
 }
 
-// markRelief marks the assignments that free space on a filling disk, so that apply starts them early.
+// markRelief copies the marks of markUrgentMoves to the plan's assignments, so that apply starts those moves early.
 func (sim *simulation) markRelief() {
 	for _, d := range sim.filling {
 		for _, m := range d.moves {
@@ -166,27 +179,71 @@ func (sim *simulation) lateRelief() (late []findings.LateRelief) {
 		ended[m] = cappedDuration(sim.Ended[i])
 	}
 	for _, d := range sim.filling {
-		// Go through the moves in the order in which they end. Just before each end, test whether the disk is full.
-		var freedBytes, departedWriteRate int64 // Both are sums over the moves that have ended earlier.
-		isFull := func(at time.Duration) bool {
-			// Producers no longer write to the replicas that have left.
-			notWritten := min(d.WrittenIn(at), departedWriteRate*int64(at.Seconds()))
-			return d.UsedAt(at)-freedBytes-notWritten >= d.Capacity
-		}
-		byEnd := func(a, b *move) int { return cmp.Compare(ended[a], ended[b]) }
-		for _, m := range slices.SortedStableFunc(slices.Values(d.moves), byEnd) {
-			if isFull(ended[m]) {
-				isFullAtSecond := func(seconds int) bool { return isFull(cappedDuration(float64(seconds))) }
-				firstFullSecond := sort.Search(int(ended[m].Seconds()), isFullAtSecond)
-				fullIn := cappedDuration(float64(firstFullSecond))
-				late = append(late, findings.LateRelief{Disk: d.Disk, FullIn: fullIn, RelievedIn: ended[m]})
-				break
-			}
-			freedBytes += m.Space()
-			departedWriteRate += m.WriteRate
+		if relief, isLate := d.firstLateRelief(ended); isLate {
+			late = append(late, relief)
 		}
 	}
 	return late
+}
+
+// firstLateRelief finds the first move that ends too late, because the disk is already full. It returns false if there
+// is no such move. The argument ended has the time at which each move ends.
+//
+// A move frees its space only when it ends, so the disk is at its fullest just before a move ends. Only those moments
+// need a test.
+func (d *fillingDisk) firstLateRelief(ended map[*move]time.Duration) (findings.LateRelief, bool) {
+	byEnd := func(a, b *move) int { return cmp.Compare(ended[a], ended[b]) }
+	disk := relievedDisk{forecast: d.Disk}
+	for _, m := range slices.SortedStableFunc(slices.Values(d.moves), byEnd) {
+		if disk.isFullAt(ended[m]) {
+			// fullIn leaves out the departed replicas even for the time before they left. That hides nothing: the
+			// earlier rounds have shown that the disk was not full then.
+			return findings.LateRelief{Disk: d.Disk, FullIn: disk.fullIn(ended[m]), RelievedIn: ended[m]}, true
+		}
+		disk.departedBytes += m.Space()
+		disk.departedWriteRate += m.WriteRate
+	}
+	return findings.LateRelief{}, false
+}
+
+// relievedDisk is a disk from which some replicas have departed. Its times count from the start of the run.
+type relievedDisk struct {
+	// forecast still counts the departed replicas.
+	forecast *state.Disk
+	// departedBytes is the total size that the departed replicas had at the start of the run.
+	departedBytes int64
+	// departedWriteRate is their total write rate, in bytes per second.
+	departedWriteRate int64
+}
+
+// isFullAt reports whether the remaining replicas fill the disk at the given time.
+//
+// It subtracts all that the forecast counts for the departed replicas: their size at the start, and their growth since
+// the start. For a replica of 10 GB that gets 1 MB/s, that is 11 GB after 1000 s. It does not matter when the replica
+// left, because the bytes that were written before then have left with it.
+func (r relievedDisk) isFullAt(at time.Duration) bool {
+	departedWrites := r.departedWriteRate * int64(at.Seconds())
+	// Retention deletes old data, so writes can exceed growth. Subtract no more growth than the whole disk has.
+	departedGrowth := min(departedWrites, r.forecast.WrittenIn(at))
+	return r.forecast.UsedAt(at)-r.departedBytes-departedGrowth >= r.forecast.Capacity
+}
+
+// fullIn returns the time until the remaining replicas fill the disk, to the second. The caller passes
+// a time at which the disk is known to be full.
+func (r relievedDisk) fullIn(knownFullAt time.Duration) time.Duration {
+	isFullAtSecond := func(second int) bool { return r.isFullAt(time.Duration(second) * time.Second) }
+	return time.Duration(sort.Search(int(knownFullAt.Seconds()), isFullAtSecond)) * time.Second
+}
+
+// markAwaitingSpace notes the partitions whose repair does not fit. This plan leaves them as they are.
+// Each of the partitions must need a repair according to repairOf.
+func markAwaitingSpace(t *topicModel, unrepaired []int32) {
+	for _, id := range unrepaired {
+		if t.awaitsSpace == nil {
+			t.awaitsSpace = map[int32]bool{}
+		}
+		t.awaitsSpace[id] = true
+	}
 }
 
 // unrepairedFacts returns the partitions whose repair does not fit, and what would help.
@@ -195,7 +252,7 @@ func unrepairedFacts(c *clusterModel, topics []*topicModel, layouts []*layout) (
 	for _, t := range topics {
 		for _, id := range slices.Sorted(maps.Keys(t.awaitsSpace)) {
 			tp, p := state.TopicPartition{Topic: t.name, Partition: id}, &t.live.Partitions[id]
-			need := repairOf(c, t, p)
+			need := repairOf(c, t, p) // This is not nil, because only repairs await space.
 			facts.Partitions = append(facts.Partitions, tp)
 			missing := need.LiveAfter - need.Live
 			facts.Bytes += p.Size.Bytes * int64(missing)

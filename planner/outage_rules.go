@@ -14,13 +14,41 @@ func lacksSource(topo *topology, p *state.Partition) bool {
 	return isLost(topo, p) || awaitsFailedDisk(topo, p)
 }
 
-// isLost reports whether a partition has no live leader, and one of its replicas is on a broker or log dir that is
-// dead for good. Moving such a partition would not bring the data back.
+// isLost reports whether a partition has no live leader, and one of its replicas is declared dead. Moving such a
+// partition would not bring the data back.
 func isLost(topo *topology, p *state.Partition) bool {
-	hasLiveLeader := topo.broker(p.Leader).Alive
-	return !hasLiveLeader && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
-		return topo.broker(id).dead || topo.broker(id).replacesFailed(p)
-	})
+	if hasLiveLeader(topo, p) {
+		return false
+	}
+	return slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool { return hasDeadReplica(topo.broker(id), p) })
+}
+
+// hasDeadReplica reports whether the configuration gives up a broker's replica of p. Either the broker is declared
+// dead, or the replica is in a failed log dir that a log_dir block empties, for example with dead = true.
+func hasDeadReplica(b *brokerModel, p *state.Partition) bool {
+	return b.dead || b.replacesFailed(p)
+}
+
+// awaitsFailedDisk reports whether a partition has a replica on a failed disk, and no replica that a new move could
+// start from. The plan leaves such a partition where it is, because the disk can come back.
+func awaitsFailedDisk(topo *topology, p *state.Partition) bool {
+	// A replica that is offline although its broker runs is on a failed disk.
+	hasReplicaOnFailedDisk := len(topo.alive(p.Offline)) > 0
+	if !hasReplicaOnFailedDisk {
+		return false
+	}
+	if !hasLiveLeader(topo, p) {
+		return true // Kafka copies a new replica from the leader.
+	}
+	// A live leader is not enough if a move is in flight, because the planner starts from the target of that move.
+	// For example, p moves from [1] to [2], and the disk of broker 2 fails. Broker 1 still leads, but the target [2]
+	// has no online replica.
+	return topo.countOnline(p, p.Target()) == 0
+}
+
+// hasLiveLeader reports whether a partition has a leader, and the leader's broker runs.
+func hasLiveLeader(topo *topology, p *state.Partition) bool {
+	return topo.broker(p.Leader).Alive // Without a leader, the id is unknown, and an unknown broker is not alive.
 }
 
 // withoutSurplusOffline removes offline replicas from a list that is longer than rf. A replica is offline if its broker
@@ -29,8 +57,8 @@ func isLost(topo *topology, p *state.Partition) bool {
 // This choice is not left to package placement, which might pick [1 2] to satisfy a rack rule. A reassignment to
 // [1 2] could hang until broker 2 is back.
 //
-// Replicas in the fullest site and rack go first. Two kinds of brokers stay in the list: those for which isAwaited
-// returns true, and draining ones, which placement removes anyway. So the result can still be longer than rf.
+// Two kinds of brokers stay in the list: those for which isAwaited returns true, and draining ones, which placement
+// removes anyway. So the result can still be longer than rf.
 func withoutSurplusOffline(
 	topo *topology, p *state.Partition, list []state.BrokerID, rf int, isAwaited func(*brokerModel) bool,
 ) []state.BrokerID {
@@ -41,26 +69,24 @@ func withoutSurplusOffline(
 	}
 	list = slices.Clone(list)
 	for len(list) > rf && slices.ContainsFunc(list, isRemovable) {
-		held := topo.countByDomain(topo.indexes(list))
-		candidates := lists.Filter(list, isRemovable)
-		slices.Reverse(candidates) // MaxFunc picks the first of equals, and a tie should remove the later replica.
-		surplus := slices.MaxFunc(candidates, func(a, b state.BrokerID) int {
-			return topo.compareReplicas(held, topo.broker(a).rackIndex, topo.broker(b).rackIndex)
-		})
+		surplus := mostCrowdedReplica(topo, list, lists.Filter(list, isRemovable))
 		list = slices.DeleteFunc(list, func(id state.BrokerID) bool { return id == surplus })
 	}
 	return list
 }
 
-// awaitsFailedDisk reports whether a partition's data may be only in a failed log dir. Such a partition must not
-// move: there is nothing to copy from, and the disk can come back.
-func awaitsFailedDisk(topo *topology, p *state.Partition) bool {
-	// A replica that is offline although its broker runs is on a failed disk.
-	hasReplicaOnFailedDisk := len(topo.alive(p.Offline)) > 0
-	if !hasReplicaOnFailedDisk {
-		return false
+// mostCrowdedReplica returns the candidate whose site has the most replicas of the list. If sites tie, the rack with
+// the most replicas decides. If racks tie too, the last candidate wins. There must be at least one candidate.
+//
+// For example, the list is [1 2 3], and brokers 1 and 2 share a rack. Of the candidates 2 and 3, the result is 2.
+// Removing that replica keeps the partition in both racks.
+func mostCrowdedReplica(topo *topology, list, candidates []state.BrokerID) state.BrokerID {
+	replicasByDomain := topo.countByDomain(topo.indexes(list))
+	most := candidates[0]
+	for _, id := range candidates[1:] {
+		if topo.compareRackFullness(replicasByDomain, topo.broker(id).rackIndex, topo.broker(most).rackIndex) >= 0 {
+			most = id
+		}
 	}
-	hasLiveLeader := topo.broker(p.Leader).Alive
-	isTargetOffline := topo.countOnline(p, p.Target()) == 0 // During a move, the leader can be outside the target.
-	return !hasLiveLeader || isTargetOffline
+	return most
 }

@@ -12,9 +12,11 @@ import (
 
 // This file runs package placement, and checks its solution against the limits of Kafka.
 
-// place chooses the brokers of all partitions, and sets the topicPlacement of each topic. A topic
-// whose rules cannot be met gets an error and keeps its replicas. The second result is what the balance block
-// achieves, or nil without such a block. The third result says why the block does not achieve more.
+// place chooses the brokers of all partitions, and sets the topicPlacement of each topic. A topic whose rules cannot
+// be met gets an error and keeps its replicas.
+//
+// It returns the solution, what the balance block achieves (nil without such a block), and why the block does not
+// achieve more.
 func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.Balance, *findings.Balance) {
 	shortfall := &findings.Balance{}
 	problem := &placement.Problem{
@@ -27,32 +29,60 @@ func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.B
 	for _, t := range topics {
 		t.after = unmovedReplicas(c.topology, t)
 	}
-	// The first apply creates the journal topic. The next plan must not move other topics to even out that new load.
-	// So the journal topic counts as load only if its replica lists have to change. To find that out, place it alone.
-	// That sets its field after, which countsAsLoad reads.
-	if i := slices.IndexFunc(topics, func(t *topicModel) bool { return t.isJournal && t.planned() }); i >= 0 {
-		alone := *problem
-		alone.Balance = nil
-		onlyJournal := topics[i : i+1]
-		solve(c, &alone, onlyJournal, (*topicModel).planned)
-	}
-	solution, placed := solve(c, problem, topics, countsAsLoad)
+	placeJournalAlone(c, *problem, topics)
+	solution, placed := solve(c, problem, topics, joinsPlacement)
 	addObstacles(c, placed, solution.Balance, shortfall)
 	return solution, summarizeBalance(c, placed, solution.Balance), shortfall
 }
 
-// solve adds the chosen topics to the problem and places them. It returns them in the order of the solution.
+// placeJournalAlone finds out whether ballast's journal topic has to move, as it does for a drain. It places the topic
+// without other topics and without balancing. The result is in the topic's field after, where journalMoves reads it.
+func placeJournalAlone(c *clusterModel, problem placement.Problem, topics []*topicModel) {
+	isPlannedJournal := func(t *topicModel) bool { return t.isJournal && t.planned() }
+	if !slices.ContainsFunc(topics, isPlannedJournal) {
+		return
+	}
+	problem.Balance = nil
+	solve(c, &problem, topics, isPlannedJournal)
+}
+
+// joinsPlacement reports whether a topic is part of the problem that places all topics together. Every topic in that
+// problem counts as load, even if it cannot move.
+//
+// The journal topic is normally left out. The first apply creates it, and the next plan must not move other topics
+// just to even out that new load. But if the journal topic has to move, its copies need brokers and disk space like
+// any others, so it joins.
+func joinsPlacement(t *topicModel) bool {
+	if t.isJournal {
+		return journalMoves(t)
+	}
+	exists := t.live != nil || t.planned()
+	return exists && !t.isDeleted()
+}
+
+// journalMoves reports whether the latest placement of the journal topic t changes any of its replica lists.
+// placeJournalAlone must have run.
+func journalMoves(t *topicModel) bool {
+	stays := func(p state.Partition, after []state.BrokerID) bool { return slices.Equal(p.Target(), after) }
+	return t.planned() && !slices.EqualFunc(t.livePartitions(), t.after, stays)
+}
+
+// solve places the topics for which isChosen is true, and stores the result in each of them. It returns the solution,
+// and those topics in the order of the solution.
+//
+// A topic's result can turn out to be unusable. storeSolution then notes the cause in the topic, and solve starts
+// another round. That round places all topics again, because each was placed around the load of the others.
+//
+// The rounds come to an end, because each one before the last gives a topic an error, or a partition a new mark (see
+// markPartitions). Neither is ever removed.
 func solve(
 	c *clusterModel, problem *placement.Problem, topics []*topicModel, isChosen func(*topicModel) bool,
 ) (*placement.Solution, []*topicModel) {
-	// If the placement of one topic is discarded, the load that the other topics counted on changes. So all topics
-	// are placed again. The loop ends, because each repeat rejects a topic, or adds a partition to one of these
-	// sets of topicModel: urgent, leavesCordons, awaitsSpace and awaitsSync.
 	for {
 		placing := lists.Filter(topics, isChosen)
 		for _, t := range placing {
-			// Partitions that wait for a restart are placed too, so that other partitions leave room for them.
-			// awaitRestarts postpones them again afterwards.
+			// Each round also places the partitions that wait for a restart, so that other partitions leave room
+			// for them. awaitRestarts postpones them again afterwards.
 			t.awaitsRestart = nil
 		}
 		problem.Topics = make([]placement.Topic, len(placing))
@@ -64,27 +94,16 @@ func solve(
 			t.eligibleIn = c.countByDomain(t.rules.Eligible)
 		}
 		solution := placement.Solve(problem)
-		accepted := true
+		needsAnotherRound := false
 		for i, t := range placing {
-			if !acceptPlacement(c, problem, t, &solution.Topics[i]) {
-				accepted = false
+			if again := storeSolution(c, problem, t, &solution.Topics[i]); again {
+				needsAnotherRound = true
 			}
 		}
-		if accepted {
+		if !needsAnotherRound {
 			return solution, placing
 		}
 	}
-}
-
-// countsAsLoad reports whether placement counts the topic's replicas. The journal counts only if its lists changed
-// when it was placed alone.
-func countsAsLoad(t *topicModel) bool {
-	if t.isJournal {
-		stays := func(p state.Partition, after []state.BrokerID) bool { return slices.Equal(p.Target(), after) }
-		return t.planned() && !slices.EqualFunc(t.livePartitions(), t.after, stays)
-	}
-	exists := t.live != nil || t.planned()
-	return exists && !t.isDeleted()
 }
 
 // unmovedReplicas returns the unmovedList of each partition of a topic.
@@ -104,34 +123,40 @@ func unmovedList(topo *topology, t *topicModel, p *state.Partition) []state.Brok
 	return withAllowedOrder(topo, t, p, p.Target())
 }
 
-// acceptPlacement stores the solution for a topic. It returns false if it discards the solution, so that placement
-// must run again.
-func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel, s *placement.TopicSolution) bool {
+// storeSolution stores a topic's part of the solution in the topic, and checks it. It reports whether placement must
+// run again.
+func storeSolution(
+	c *clusterModel, problem *placement.Problem, t *topicModel, s *placement.TopicSolution,
+) (again bool) {
 	t.balanced = s.Balanced
 	t.promoted = s.Promoted
 	t.noSpace = s.NoSpace
-	t.spared = s.Spared
-	if t.planned() && s.Infeasible != nil {
-		rejectInfeasible(c, problem, t, s.Infeasible) // This adds an error, so the topic is no longer planned.
-	}
-	if !t.changeable() {
+	t.sparedDisks = s.Spared
+	switch {
+	case !t.changeable():
 		t.after = unmovedReplicas(c.topology, t)
-		return true
-	}
-	storeReplicaLists(c, t, s.Replicas)
-	if !t.planned() {
-		return true // Only the topic's leaders move.
-	}
-	mustPlaceAgain := adjustForWaits(c, t, s.Unrepaired)
-	if mustPlaceAgain {
+		return false
+	case !t.planned():
+		// The topic's replicas stay on their brokers. Only its leaders can change.
+		storeReplicaLists(c, t, s.Replicas)
+		return false
+	case s.Infeasible != nil:
+		// The solution already leaves this topic where it is, so the other topics were placed around the right load.
+		rejectInfeasible(c, problem, t, s.Infeasible)
+		t.after = unmovedReplicas(c.topology, t)
 		return false
 	}
-	// A check that fails also adds its error to the topic.
-	isValid := checkPlacement(c.topology, t) && checkVendorConstraint(c.topology, t)
-	if !isValid {
-		t.after = unmovedReplicas(c.topology, t)
+	storeReplicaLists(c, t, s.Replicas)
+	if hasNewMarks := markPartitions(c, t, s.Unrepaired); hasNewMarks {
+		return true // The next round replaces these lists, so they are not worth checking.
 	}
-	return isValid
+	// A check that fails also adds its error to the topic.
+	if checkPlacement(c.topology, t) && checkVendorConstraint(c.topology, t) {
+		return false
+	}
+	// The topic stays where it is, but the other topics were placed as if it moved.
+	t.after = unmovedReplicas(c.topology, t)
+	return true
 }
 
 // storeReplicaLists sets t.after from the lists of broker indexes that placement has chosen, each in an order that
@@ -143,15 +168,24 @@ func storeReplicaLists(c *clusterModel, t *topicModel, chosen [][]int16) {
 		if i < len(t.livePartitions()) {
 			t.after[i] = withAllowedOrder(c.topology, t, &t.live.Partitions[i], t.after[i])
 		} else {
+			// A new partition has no state except its id. It keeps the leader that placement has chosen.
 			t.after[i] = withOrderedSuccessors(c.topology, t, &state.Partition{ID: int32(i)}, t.after[i])
 		}
 	}
 }
 
-// adjustForWaits notes in the topic which partitions must wait, and which must go to other brokers instead. It reports
-// whether the topic must be placed again. In that case it skips the remaining checks, which would judge lists that
-// are about to be discarded.
-func adjustForWaits(c *clusterModel, t *topicModel, unrepaired []int32) (again bool) {
+// markPartitions marks the partitions that cannot get their lists in t.after, and reports whether any mark is new.
+// The argument unrepaired has the partitions whose repair fits on no disk.
+//
+// A mark is an entry in one of these fields of the topic. It tells the next round of solve what to do differently:
+//
+//	awaitsSpace    leave the partition as it is
+//	leavesCordons  move it off its cordoned brokers too
+//	urgent         place it on live brokers, without waiting for a restarting broker
+//	awaitsSync     leave it as it is
+//
+// The function returns at the first kind of mark that is new, because the next round changes the lists.
+func markPartitions(c *clusterModel, t *topicModel, unrepaired []int32) (again bool) {
 	if len(unrepaired) > 0 {
 		markAwaitingSpace(t, unrepaired)
 		return true
@@ -159,7 +193,10 @@ func adjustForWaits(c *clusterModel, t *topicModel, unrepaired []int32) (again b
 	if markLeavingCordons(c, t) || markUrgent(c, t) {
 		return true
 	}
+	// The partitions that still need a restarting broker can wait for it, so undo their changes in t.after. That needs
+	// no further round, because the room that the solution gives them should stay free.
 	awaitRestarts(c, t)
+	// This comes last, so that it judges only the changes that remain.
 	return markAwaitingSync(c.topology, t)
 }
 
@@ -169,10 +206,11 @@ func adjustForWaits(c *clusterModel, t *topicModel, unrepaired []int32) (again b
 // A plan with a limited scope can leave out a broker's drain, so the cordoned broker keeps its replicas. But Kafka 4.4
 // refuses a list that changes a partition's brokers and keeps a cordoned one. Such a partition must leave it now.
 func markLeavingCordons(c *clusterModel, t *topicModel) (again bool) {
-	isCordonedForDrain := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas && c.broker(id).Cordoned }
 	if !c.scope.Limited {
 		return false
 	}
+	// A drain outside of the scope sets noNewReplicas.
+	isCordonedForDrain := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas && c.broker(id).Cordoned }
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
 		changesBrokers := !state.SameSet(p.Target(), t.after[i])
@@ -188,8 +226,10 @@ func markLeavingCordons(c *clusterModel, t *topicModel) (again bool) {
 	return again
 }
 
-// markAwaitingSync finds the partitions that have a replica in sync now, but would keep only replicas that lag. This
-// plan leaves them as they are. It reports whether the topic must be placed again.
+// markAwaitingSync marks the partitions that have a replica in sync now, but would keep only replicas that lag. An
+// example is [1 2] -> [2] while only broker 1 is in sync. It reports whether the topic must be placed again.
+//
+// A partition that would keep only offline replicas gets no mark. checkPlacement rejects its topic instead.
 func markAwaitingSync(topo *topology, t *topicModel) (again bool) {
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]

@@ -50,12 +50,8 @@ func placementFacts(
 		}
 		facts.Topics = append(facts.Topics, topicFacts(c, t))
 	}
-	copiesByCount := func(t *topicModel) bool { return t.planned() && t.rules.EvenReplicas && hasCopies(t) }
-	facts.CopiesByCount = slices.ContainsFunc(topics, copiesByCount)
-	// With Passive, the rule EvenReplicas starts no moves by itself.
-	evensReplicas := func(t *topicModel) bool { return t.planned() && t.rules.EvenReplicas && !t.rules.Passive }
-	excludesBrokers := func(t *topicModel) bool { return t.planned() && len(t.rules.Eligible) < len(eligible) }
-	facts.EvensReplicaCounts = slices.ContainsFunc(topics, evensReplicas) && !slices.ContainsFunc(topics, excludesBrokers)
+	facts.CopiesByCount = slices.ContainsFunc(topics, getsCopiesByCount)
+	facts.EvensReplicaCounts = evensCountsOverAllBrokers(topics, len(eligible))
 	required := requiredByDomain(c.topology, topics)
 	for d := range c.namedDomains {
 		members := c.ids(c.brokersWhere(func(b *brokerModel) bool { return c.isIn(b, d) }))
@@ -65,17 +61,33 @@ func placementFacts(
 	return facts
 }
 
+// getsCopiesByCount reports whether a topic with balance = "topic" gets copies. Placement then chooses their brokers
+// by the number of replicas.
+func getsCopiesByCount(t *topicModel) bool {
+	return t.planned() && t.rules.EvenReplicas && hasCopies(t)
+}
+
 func hasCopies(t *topicModel) bool {
 	return slices.ContainsFunc(t.assignments(), func(a plans.Assignment) bool { return a.Copies() > 0 })
 }
 
-// remainingTopics returns the topics that keep a replica on a broker although it drains.
+// evensCountsOverAllBrokers reports whether some topic evens out its number of replicas, and every planned topic can
+// use all eligible brokers. Package findings then warns if the brokers end with very different numbers of bytes. If a
+// topic can use only 3 of 6 brokers, its rules may be the cause of that difference.
+func evensCountsOverAllBrokers(topics []*topicModel, eligibleBrokers int) bool {
+	evensReplicas := func(t *topicModel) bool {
+		// Passive rules only guide moves that have another cause, such as a drain.
+		return t.planned() && t.rules.EvenReplicas && !t.rules.Passive
+	}
+	excludesBrokers := func(t *topicModel) bool { return t.planned() && len(t.rules.Eligible) < eligibleBrokers }
+	return slices.ContainsFunc(topics, evensReplicas) && !slices.ContainsFunc(topics, excludesBrokers)
+}
+
+// remainingTopics returns the topics that keep a replica on a broker although it drains, and why they do.
 func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (remaining findings.RemainingTopics) {
 	if !b.drains {
 		return remaining
 	}
-	// If a topic cannot move (t.unmoved), a merge only warns of it. Any other plan has an error for that topic.
-	unmovedIsError := !c.scope.ByKeys
 	isDeclaredDrain := c.config.DeclaredBroker(b.ID).Drain // b.drains is also set for a dead broker.
 	usesBroker := func(replicas []state.BrokerID) bool { return slices.Contains(replicas, b.ID) }
 	for _, t := range topics {
@@ -87,10 +99,11 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 		}
 		remaining.All = append(remaining.All, t.name)
 		switch {
-		case len(t.errors) > 0, t.role == roleBroken, t.unmoved && unmovedIsError:
+		case hasErrorInPlan(c, t):
 			remaining.WithErrors = append(remaining.WithErrors, t.name)
 		case t.isExemptFromDrains():
-			// A topic needs no block to leave a dead broker, so the missing block matters only for drain = true.
+			// An exempt topic has no block that this plan follows. It needs a block to leave a broker with drain = true, but
+			// not to leave a dead broker. So only a declared drain is reported as held up by an undeclared topic.
 			if isDeclaredDrain {
 				remaining.HasUndeclared = true
 			}
@@ -99,6 +112,17 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 		}
 	}
 	return remaining
+}
+
+// hasErrorInPlan reports whether the plan shows an error for a topic.
+//
+// A topic that cannot move (t.unmoved) has an error, with one exception. The plan for a merged pull request covers only
+// the keys that its commits changed (scope.ByKeys), and shows a warning for such a topic instead.
+func hasErrorInPlan(c *clusterModel, t *topicModel) bool {
+	if len(t.errors) > 0 || t.role == roleBroken {
+		return true
+	}
+	return t.unmoved && !c.scope.ByKeys
 }
 
 // isHeldByItsBlock reports whether only the topic's own declaration keeps one of its partitions on a draining broker.
@@ -111,7 +135,8 @@ func isHeldByItsBlock(c *clusterModel, t *topicModel, b *brokerModel) bool {
 	})
 }
 
-// stuckPartitions returns, by reason, the partitions that the plan cannot change because of a broker.
+// stuckPartitions returns the partitions that have a problem because of a broker, by reason. findings.StuckReason
+// describes the reasons. A partition can be listed under several of them.
 func stuckPartitions(
 	c *clusterModel, topics []*topicModel, b *brokerModel,
 ) map[findings.StuckReason][]state.TopicPartition {
@@ -121,36 +146,46 @@ func stuckPartitions(
 			stuck[reason] = append(stuck[reason], t.partitionsWhere(func(i int) bool { return holds(t, i) })...)
 		}
 	}
-	stays := func(t *topicModel, i int) bool { return slices.Contains(t.after[i], b.ID) }
 	if b.staysUnregistered() {
-		collect(findings.Unregistered, func(t *topicModel, i int) bool { return t.planned() && stays(t, i) })
+		collect(findings.Unregistered, func(t *topicModel, i int) bool { return t.planned() && endsOnBroker(t, i, b) })
 	}
 	if b.isRestarting() {
-		collect(findings.Restarting, func(t *topicModel, i int) bool {
-			// A partition that also needs the broker's rack belongs under UnknownRack.
-			return awaitsRestartOf(t, i, b) && !needsRackOf(c.topology, t, b)
-		})
+		collect(findings.Restarting, func(t *topicModel, i int) bool { return isStuckForRestart(c, t, i, b) })
 	}
 	if b.hasUnknownRack() && !b.drains && !b.Unregistered {
 		collect(findings.UnknownRack, func(t *topicModel, i int) bool { return isStuckForUnknownRack(c, t, i, b) })
 	}
-	if b.Alive && b.demoted {
+	if b.Alive && b.demoted { // The first live replica of a list leads, so these partitions keep the demoted leader.
 		collect(findings.NoOtherLeader, func(t *topicModel, i int) bool { return c.firstAlive(t.after[i]) == b.ID })
 	}
 	if b.drains || len(b.logDirBlocks) > 0 {
-		collect(findings.PinOutOfScope, func(t *topicModel, i int) bool {
-			isMovableOutsideScope := t.role == rolePassive && !t.unmoved
-			staysByPin := isMovableOutsideScope && t.isPinned(int32(i)) && stays(t, i)
-			return staysByPin && (b.drains || b.evicts(&t.live.Partitions[i]))
-		})
+		collect(findings.PinOutOfScope, func(t *topicModel, i int) bool { return isStuckForPinOutOfScope(t, i, b) })
 	}
 	isBeingEmptied := b.drains || b.noNewReplicas
-	if b.Cordoned && !isBeingEmptied {
-		collect(findings.Cordoned, func(t *topicModel, i int) bool {
-			return t.planned() && i < len(t.livePartitions()) && slices.Contains(t.live.Partitions[i].Replicas, b.ID)
-		})
+	if b.Cordoned && !isBeingEmptied { // This lists all that the broker holds now, whether or not the plan changes it.
+		collect(findings.Cordoned, func(t *topicModel, i int) bool { return t.planned() && startsOnBroker(t, i, b) })
 	}
 	return stuck
+}
+
+// startsOnBroker reports whether a partition has a replica on a broker before the plan.
+func startsOnBroker(t *topicModel, partition int, b *brokerModel) bool {
+	return partition < len(t.livePartitions()) && slices.Contains(t.live.Partitions[partition].Replicas, b.ID)
+}
+
+// endsOnBroker reports whether a partition has a replica on a broker after the plan.
+func endsOnBroker(t *topicModel, partition int, b *brokerModel) bool {
+	return slices.Contains(t.after[partition], b.ID)
+}
+
+// isStuckForPinOutOfScope reports whether a replica should leave a broker, but a pin outside of the scope keeps it
+// there. For example, broker 3 drains, a partition is pinned to [1 2 3], and -target leaves out the partition's topic.
+//
+// A replica should leave if its broker drains, or if a log_dir block evicts it from the broker.
+func isStuckForPinOutOfScope(t *topicModel, partition int, b *brokerModel) bool {
+	isMovableOutsideScope := t.role == rolePassive && !t.unmoved
+	staysByPin := isMovableOutsideScope && t.isPinned(int32(partition)) && endsOnBroker(t, partition, b)
+	return staysByPin && (b.drains || b.evicts(&t.live.Partitions[partition]))
 }
 
 // awaitsRestartOf reports whether a partition stays as it is until a broker is back.
@@ -158,7 +193,16 @@ func awaitsRestartOf(t *topicModel, partition int, b *brokerModel) bool {
 	return t.planned() && slices.Contains(t.awaitsRestart[int32(partition)], b.ID)
 }
 
-// isStuckForUnknownRack reports whether a partition counts as stuck because of b, whose rack is unknown.
+// isStuckForRestart reports whether a partition waits for b to come back. If the topic also needs b's unknown
+// rack, isStuckForUnknownRack reports the partition instead.
+func isStuckForRestart(c *clusterModel, t *topicModel, partition int, b *brokerModel) bool {
+	return awaitsRestartOf(t, partition, b) && !needsRackOf(c.topology, t, b)
+}
+
+// isStuckForUnknownRack reports whether a partition cannot change because b is down and its rack is unknown. There are
+// two cases:
+//   - The partition waits for brokers to come back. It counts if b is one of them, and the topic needs b's rack.
+//   - The partition waits for no broker, but it is Frozen: the topic's rules must not change its list.
 func isStuckForUnknownRack(c *clusterModel, t *topicModel, partition int, b *brokerModel) bool {
 	if awaitsSomeBroker := t.awaitsRestart[int32(partition)] != nil; awaitsSomeBroker {
 		return awaitsRestartOf(t, partition, b) && needsRackOf(c.topology, t, b)
@@ -167,9 +211,10 @@ func isStuckForUnknownRack(c *clusterModel, t *topicModel, partition int, b *bro
 		return false
 	}
 	// The reason why a partition is Frozen is not recorded. If it has a replica on b, assume that b is the reason.
-	return t.rules.Partitions[partition].Frozen && slices.Contains(t.after[partition], b.ID)
+	return t.rules.Partitions[partition].Frozen && endsOnBroker(t, partition, b)
 }
 
+// logDirFacts returns what the plan means for the log dirs of a broker.
 func logDirFacts(c *clusterModel, l *layout, p *plans.Plan) (facts findings.PlacedLogDirs) {
 	for i, d := range l.Dirs {
 		usedNow := l.present[i].used
@@ -202,12 +247,12 @@ func topicFacts(c *clusterModel, t *topicModel) findings.PlacedTopic {
 	if !t.outOfScope {
 		lacksPlace := func(i int) bool { return !mayHavePreferredPlace(topo, t, t.after[i]) }
 		facts.WithoutLeaderPlace = t.partitionsWhere(lacksPlace)
-		isUsableInPlace := func(b brokerModel) bool {
+		mayTakeLeader := func(b brokerModel) bool {
 			mayBeAllowed := c.allows(t.want, &b) || b.hasUnknownRack()
 			mayBeInPlace := mayHavePreferredPlace(topo, t, []state.BrokerID{b.ID})
 			return mayBeInPlace && mayBeAllowed && !b.drains
 		}
-		facts.LeaderPlaceIsClosed = !slices.ContainsFunc(topo.brokers, isUsableInPlace)
+		facts.LeaderPlaceIsClosed = !slices.ContainsFunc(topo.brokers, mayTakeLeader)
 	}
 	// A drain can take a partition's last replica out of the leader place. A topic outside of the scope (rolePassive)
 	// cannot start another move to make up for that.

@@ -9,7 +9,19 @@ import (
 )
 
 // This file translates brokers, topics and their rules for package placement. It also decides what placement can
-// change: the topic's rules cannot change a Frozen partition, and the balance block can move a Movable one.
+// change in each partition. If the plan does not place a topic, the whole topic is Fixed. In any other topic, a
+// partition is of the first kind that applies:
+//
+//	newPartition       It does not exist yet. Placement chooses its brokers, unless it has a pin.
+//	frozenPartition    It is held back (see isHeldBack), and stays on its brokers. Placement does not see its pin.
+//	pinnedPartition    It gets its pinned list, unless it is Frozen. The balance block never moves it.
+//	unpinnedPartition  It follows the topic's rules, unless it is Frozen. The balance block can move it if it is
+//	                   Movable. A partition can be both Frozen and Movable.
+//
+// Two steps then adjust the partitions of every topic. openLeaderChoices lets placement choose some leaders again, and
+// addStorage clears Movable if the copies of an earlier attempt to balance did not fit.
+//
+// A variable named "at" is a broker's index in topology.brokers.
 
 // placementBrokers returns the brokers as placement sees them.
 func placementBrokers(c *clusterModel, topics []*topicModel) []placement.Broker {
@@ -62,7 +74,8 @@ func placementTopic(c *clusterModel, t *topicModel, balance *placement.Balance) 
 	return in.rules
 }
 
-// addStorage adds what placement must know about the disk space of a topic's partitions.
+// addStorage adds what placement must know about the disk space of a topic's partitions. It also keeps the balance
+// block from moving the partitions whose copies are known not to fit.
 func addStorage(c *clusterModel, t *topicModel, partitions []placement.Partition) {
 	for i := range min(len(t.livePartitions()), len(partitions)) {
 		partitions[i].LogDirs = placementLogDirs(c, &t.live.Partitions[i])
@@ -91,7 +104,8 @@ type topicInput struct {
 	cluster *clusterModel
 	topic   *topicModel
 	// want is an empty declaration if the topic has none.
-	want  *config.Topic
+	want *config.Topic
+	// rules is the result: the topic's rules in the terms of package placement.
 	rules placement.Topic
 	// eligibleIn is the number of eligible brokers in each rack and site.
 	eligibleIn []int16
@@ -106,7 +120,7 @@ type topicInput struct {
 }
 
 func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *topicInput {
-	in := &topicInput{cluster: c, topic: t, want: t.want, newFactor: int16(t.newFactor())}
+	in := &topicInput{cluster: c, topic: t, want: t.want, newFactor: int16(t.factorOfNewPartitions())}
 	if in.want == nil {
 		in.want = &config.Topic{}
 	}
@@ -129,14 +143,7 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	if in.siteHasUnusableRack() {
 		in.rules.EvenReplicas = false
 	}
-	// If the rack rule needs a rack that some broker lacks, the topic gets neither that rule nor the balance. It can
-	// then still leave draining brokers. If the topic follows its declaration, checkRacks has already rejected it.
-	if spread, rackless := rackRule(c, in.want); len(rackless) == 0 {
-		in.rules.RackSpread = spread
-		if balanceCanMove(c.config, t) && in.constraint == nil {
-			in.balance = balance
-		}
-	}
+	in.setRackRuleAndBalance(balance)
 	if in.rules.RackSpread == placement.SpreadPerRack {
 		in.rules.PerRack = perRack(c.topology, in.want)
 	}
@@ -148,20 +155,39 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	return in
 }
 
+// setRackRuleAndBalance sets in.rules.RackSpread and in.balance.
+func (in *topicInput) setRackRuleAndBalance(balance *placement.Balance) {
+	spread, brokersWithoutRack := rackRule(in.cluster, in.want)
+	if len(brokersWithoutRack) > 0 {
+		// The rack rule cannot be followed. If the plan had to apply the rule, checkRacks has rejected the topic. So
+		// this topic is, for example, outside of the scope. It must still be able to leave a draining broker, so it is
+		// placed without a rack rule. The balance block leaves it alone.
+		return
+	}
+	in.rules.RackSpread = spread
+	if balanceCanMove(in.cluster.config, in.topic) && in.constraint == nil {
+		in.balance = balance
+	}
+}
+
 // unusableBrokers returns the registered brokers that a topic's rules allow, but that cannot take its replicas.
-func unusableBrokers(c *clusterModel, want *config.Topic, eligibleAfterRestart []int16) []int16 {
+// The argument eligible is the result of eligibleOnceBack.
+func unusableBrokers(c *clusterModel, want *config.Topic, eligible []int16) []int16 {
 	return c.brokersWhere(func(b *brokerModel) bool {
 		if b.Unregistered || !c.allows(want, b) {
 			return false
 		}
-		canTakeReplicas := c.whyIneligible(want, b) == usable || slices.Contains(eligibleAfterRestart, b.index)
+		canTakeReplicas := c.whyIneligible(want, b) == usable || slices.Contains(eligible, b.index)
 		return !canTakeReplicas
 	})
 }
 
-// hasUnknownShares reports whether the brokers' shares of a topic are unknown for now. They are unknown if
-// the topic is restricted to racks, brokers have different weights, and a restarting broker's rack is
-// unknown. The topic is then not evened out, because a restart must not start moves.
+// hasUnknownShares reports whether the brokers' shares of a topic are unknown for now. The topic is then not evened
+// out, because a restart must not start moves.
+//
+// A broker's share depends on the total weight of the brokers that the topic allows. Suppose that a topic is restricted
+// to rack a, and broker 4 restarts. If the rack of broker 4 is unknown, then so is whether its weight is part of that
+// total. This function considers that only if some broker has more than the default weight of 1.
 func hasUnknownShares(c *clusterModel, want *config.Topic) bool {
 	class := c.config.Class(want.Replicas.Class)
 	isRestrictedToRacks := want.Replicas.Racks != nil || (class != nil && class.Racks != nil)
@@ -194,41 +220,92 @@ func (in *topicInput) siteHasUnusableRack() bool {
 }
 
 // partition returns an existing or a new partition with its rules.
-func (in *topicInput) partition(id int) placement.Partition {
-	topo := in.cluster.topology
-	var p placement.Partition
-	pin, pinned := in.want.Replicas.Pin[int32(id)]
-	if live := in.topic.livePartitions(); id < len(live) {
-		isHeldByPin := pinned && in.pinMustWait(int32(id), pin)
-		wholeTopicStays := in.topic.unmoved || in.topic.awaitsRack
-		if isHeldByPin || wholeTopicStays || in.topic.waits(int32(id)) {
-			return frozenPartition(topo, in.topic, &live[id])
-		}
-		p = in.existing(withoutRevertedDrain(in.cluster, in.topic, &live[id]), pinned)
-		if pinned {
-			if p.Frozen && in.onlyPromotes(&live[id], pin) {
-				// The pin only reorders the replicas, so that a broker with leaders = true leads again. That is
-				// allowed even if no replica can move.
-				p.Frozen = false
-			}
-			pin = withAllowedLeader(topo, &live[id], pin)
-		}
+func (in *topicInput) partition(index int) placement.Partition {
+	id := int32(index)
+	livePartitions := in.topic.livePartitions()
+	if index >= len(livePartitions) {
+		return in.newPartition(id)
+	}
+	live := &livePartitions[index]
+	if in.isHeldBack(id) {
+		return frozenPartition(in.cluster.topology, in.topic, live)
+	}
+	if pin, pinned := in.want.Replicas.Pin[id]; pinned {
+		return in.pinnedPartition(live, pin)
+	}
+	return in.unpinnedPartition(live)
+}
+
+// newPartition returns a partition that the plan creates.
+func (in *topicInput) newPartition(id int32) placement.Partition {
+	p := placement.Partition{RF: in.newFactor, Leader: -1, Size: unknownSize}
+	p.Urgent = in.duringRestart // A new partition does not wait for a restarting broker.
+	if pin, pinned := in.want.Replicas.Pin[id]; pinned {
+		setPin(in.cluster.topology, &p, &state.Partition{Leader: state.NoLeader}, pin)
 	} else {
-		p = placement.Partition{RF: in.newFactor, Leader: -1, Size: unknownSize}
 		p.Movable = in.balance != nil
-		p.Urgent = in.duringRestart // A new partition does not wait for a restarting broker.
-		if pinned {
-			newPartition := &state.Partition{Leader: state.NoLeader}
-			pin = withAllowedLeader(topo, newPartition, pin)
-		}
 	}
-	if pinned {
-		p.Pin = topo.indexes(pin)
-		p.RF = int16(len(pin))
-		p.Movable = false
-	}
-	p.Bounds = in.ownBounds(&p, int32(id), pinned)
+	p.Bounds = in.ownBounds(&p, id)
 	return p
+}
+
+// pinnedPartition returns an existing partition that has a pin, and is not held back.
+func (in *topicInput) pinnedPartition(live *state.Partition, pin []state.BrokerID) placement.Partition {
+	c := in.cluster
+	start := withoutRevertedDrain(c, in.topic, live)
+	p := in.startingPoint(start)
+	needsPin := in.appliesRules(start.ID) || in.hasLeavingReplica(start, p.Replicas)
+	if !needsPin || lacksSource(c.topology, start) {
+		// No replica moves. But a promotion only reorders the list, so the partition can still follow its pin for that.
+		p.Replicas = c.indexes(unmovedList(c.topology, in.topic, start))
+		p.Frozen = !in.onlyPromotes(live, pin)
+	}
+	p.Stays = in.stayingReplicas(start.ID, p.Replicas)
+	setPin(c.topology, &p, live, pin)
+	p.Bounds = in.ownBounds(&p, live.ID)
+	return p
+}
+
+// unpinnedPartition returns an existing partition that has no pin, and is not held back.
+func (in *topicInput) unpinnedPartition(live *state.Partition) placement.Partition {
+	c := in.cluster
+	start := withoutRevertedDrain(c, in.topic, live)
+	p := in.startingPoint(start)
+	waitsForUnknownRack := slices.ContainsFunc(p.Replicas, in.needsUnknownRackOf) && !in.overrulesUnknownRack(start, &p)
+	waitsForRackOrCordon := waitsForUnknownRack || slices.ContainsFunc(p.Replicas, in.isBlockingCordon)
+	if !in.rulesCanChange(start, p.Replicas, waitsForRackOrCordon) {
+		p.Replicas = c.indexes(unmovedList(c.topology, in.topic, start))
+		p.Frozen = true
+	}
+	p.Stays = in.stayingReplicas(start.ID, p.Replicas)
+	p.Movable = !waitsForRackOrCordon && in.allowsBalanceMove(start, &p)
+	p.Bounds = in.ownBounds(&p, live.ID)
+	return p
+}
+
+// setPin makes a pin the list that p must get. If the pin's first broker must not or cannot lead, another broker of the
+// pin comes first. The argument live is the partition's present state.
+func setPin(topo *topology, p *placement.Partition, live *state.Partition, pin []state.BrokerID) {
+	list := withAllowedLeader(topo, live, pin)
+	p.Pin = topo.indexes(list)
+	p.RF = int16(len(list))
+}
+
+// hasPin reports whether the topic's declaration pins a partition.
+func (in *topicInput) hasPin(id int32) bool {
+	_, pinned := in.want.Replicas.Pin[id]
+	return pinned
+}
+
+// isHeldBack reports whether an existing partition stays on its brokers, even if a drain or the balance block would
+// move it. That is so if the partition cannot follow its pin yet, if the whole topic stays, or if an earlier attempt to
+// place the partition has found that it must wait.
+func (in *topicInput) isHeldBack(id int32) bool {
+	if pin, pinned := in.want.Replicas.Pin[id]; pinned && in.pinMustWait(id, pin) {
+		return true
+	}
+	wholeTopicStays := in.topic.unmoved || in.topic.awaitsRack
+	return wholeTopicStays || in.topic.waits(id)
 }
 
 // pinMustWait reports whether an existing partition cannot follow its pin yet. Either the pin needs a broker that is
@@ -243,18 +320,19 @@ func (in *topicInput) pinMustWait(id int32, pin []state.BrokerID) bool {
 	return !canFollowPin
 }
 
-// ownBounds returns the bounds that a partition has in place of those of its topic's rack rule, or nil.
-func (in *topicInput) ownBounds(p *placement.Partition, id int32, pinned bool) []placement.Bound {
+// ownBounds returns the value of placement.Partition.Bounds. If the result is nil, the partition has no bounds of its
+// own, and the topic's rack rule applies. The first case that matches decides.
+func (in *topicInput) ownBounds(p *placement.Partition, id int32) []placement.Bound {
 	topo := in.cluster.topology
 	followsRules := in.topic.choosesBrokers(id)
-	rulesNeedUnknownRack := followsRules && !pinned && slices.ContainsFunc(p.Replicas, in.lacksRackOf)
+	rulesNeedUnknownRack := followsRules && !in.hasPin(id) && slices.ContainsFunc(p.Replicas, in.needsUnknownRackOf)
 	exists := p.Replicas != nil
 	// A drain, for example, can move a partition although this plan does not apply the topic's rules to it.
 	movesForOtherReason := exists && !followsRules && !p.Frozen
 	switch {
-	case p.Frozen && !p.Movable: // A partition that cannot move needs no bounds.
+	case p.Frozen && !p.Movable: // The partition cannot move, so its bounds do not matter.
 		return nil
-	case in.constraint != nil && !in.declaresRacks(): // A declared rack rule wins over the vendor's constraint.
+	case in.constraint != nil && !in.followsDeclaredRackRule(): // A declared rule wins over the vendor's constraint.
 		return in.constraint.bounds(topo, p.Replicas, p.RF)
 	case in.keepsRacks(), rulesNeedUnknownRack:
 		return keptBounds(topo, p, topo.eligibleFor(p, &in.rules))
@@ -289,8 +367,9 @@ func (in *topicInput) onlyEvacuates(live *state.Partition, pin []state.BrokerID)
 	canStay := func(id state.BrokerID) bool { return !mustLeave(id) }
 	isMerge := in.cluster.scope.ByKeys
 	if isMerge && slices.ContainsFunc(pin, mustLeave) {
-		// The pin names a broker that the replica must leave. This partition stays, so that the merge can still move the
-		// topic's other partitions.
+		// For example, broker 3 drains, but the pin is still [1 2 3]. Placement refuses such a pin, and its error keeps
+		// the whole topic from moving (see unmovable.go). Other plans report that error. A merge holds back only this
+		// partition, so that the topic's other partitions still leave broker 3.
 		return false
 	}
 	isUnregistered := func(id state.BrokerID) bool { return in.cluster.broker(id).Unregistered }
@@ -301,11 +380,11 @@ func (in *topicInput) onlyEvacuates(live *state.Partition, pin []state.BrokerID)
 	return len(pin) == len(before) && keepsLeaderIfPossible && keepsOthers && !addsUnregistered
 }
 
-// declaresRacks reports whether the plan follows a declared rule that moves replicas between racks.
-func (in *topicInput) declaresRacks() bool {
-	rules := &in.want.Replicas
-	spreads := rules.RackSpread == config.SpreadEven || rules.RackSpread == config.SpreadDistinct
-	return !in.rules.Passive && (spreads || rules.PerRack != nil)
+// followsDeclaredRackRule reports whether the plan follows a declared rule that moves replicas between racks.
+func (in *topicInput) followsDeclaredRackRule() bool {
+	declared := &in.want.Replicas
+	spreads := declared.RackSpread == config.SpreadEven || declared.RackSpread == config.SpreadDistinct
+	return !in.rules.Passive && (spreads || declared.PerRack != nil)
 }
 
 // keepsRacks reports whether the topic follows rack_spread = "keep".
@@ -313,39 +392,33 @@ func (in *topicInput) keepsRacks() bool {
 	return in.want.Replicas.RackSpread == config.SpreadKeep && in.want.Replicas.PerRack == nil
 }
 
-// existing returns an existing partition. It sets Frozen if the rules cannot change the partition, and Movable if the
-// balance block can. A partition can be both.
-func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Partition {
-	c := in.cluster
-	p := in.startingPoint(live, pinned)
-	waitsForUnknownRack := slices.ContainsFunc(p.Replicas, in.lacksRackOf) && !in.overrulesUnknownRack(live, &p)
-	waitsForRackOrCordon := !pinned && (waitsForUnknownRack || slices.ContainsFunc(p.Replicas, in.isBlockingCordon))
-
-	if !in.rulesCanChange(live, p.Replicas, pinned, waitsForRackOrCordon) {
-		p.Frozen = true
-		p.Replicas = c.indexes(unmovedList(c.topology, in.topic, live))
-	}
-
-	p.Stays = in.stayingReplicas(live.ID, p.Replicas)
-	p.Movable = !waitsForRackOrCordon && in.allowsBalanceMove(live, &p)
-	return p
-}
-
-// rulesCanChange reports whether placement can change the replica list of an existing partition, apart from a balance.
-func (in *topicInput) rulesCanChange(live *state.Partition, replicas []int16, pinned, waitsForRackOrCordon bool) bool {
+// rulesCanChange reports whether placement can change the list of an existing partition without a pin, apart from a
+// balance.
+func (in *topicInput) rulesCanChange(live *state.Partition, replicas []int16, waitsForRackOrCordon bool) bool {
 	c := in.cluster
 	staysUnregistered := func(at int16) bool { return c.brokers[at].staysUnregistered() }
-	keepsUnregistered := !pinned && slices.ContainsFunc(replicas, staysUnregistered)
-	if keepsUnregistered || lacksSource(c.topology, live) {
+	if slices.ContainsFunc(replicas, staysUnregistered) {
+		return false // Kafka refuses any new list that names an unregistered broker.
+	}
+	if lacksSource(c.topology, live) {
 		return false
 	}
-	appliesTopicRules := in.topic.choosesOrder() || in.topic.choosesBrokers(live.ID)
-	if appliesTopicRules {
+	if in.appliesRules(live.ID) {
 		return !waitsForRackOrCordon
 	}
-	// The topic's rules start no change here. The partition changes only if a replica must leave its broker.
-	mustLeave := func(at int16) bool { return in.mustLeave(live, c.brokers[at].ID) }
-	return slices.ContainsFunc(replicas, mustLeave)
+	// The topic's rules start no change here. The partition changes only if a replica must leave its broker, and then
+	// it is not frozen for an unknown rack or a cordon.
+	return in.hasLeavingReplica(live, replicas)
+}
+
+// appliesRules reports whether the plan lets the topic's rules decide the brokers or the order of an existing list.
+func (in *topicInput) appliesRules(partition int32) bool {
+	return in.topic.choosesOrder() || in.topic.choosesBrokers(partition)
+}
+
+// hasLeavingReplica reports whether one of a partition's replicas must leave its broker, as in a drain.
+func (in *topicInput) hasLeavingReplica(live *state.Partition, replicas []int16) bool {
+	return slices.ContainsFunc(replicas, func(at int16) bool { return in.mustLeave(live, in.cluster.brokers[at].ID) })
 }
 
 // stayingReplicas returns the replicas that can stay although their brokers are not eligible.
@@ -373,22 +446,20 @@ func (in *topicInput) allowsBalanceMove(live *state.Partition, p *placement.Part
 
 // startingPoint returns an existing partition with the replicas that placement starts from. It also sets the wanted
 // replication factor, the replicas that are lost, and the urgency.
-func (in *topicInput) startingPoint(live *state.Partition, pinned bool) placement.Partition {
+func (in *topicInput) startingPoint(live *state.Partition) placement.Partition {
 	c := in.cluster
+	pinned := in.hasPin(live.ID)
 	replicas := withOrderedSuccessors(c.topology, in.topic, live, live.Target())
 	rf := len(replicas)
 	repair := repairOf(c, in.topic, live)
 	// An urgent partition does not wait for a restarting broker.
 	isUrgent := in.duringRestart && (pinned || repair != nil || in.topic.urgent[live.ID])
-	waitsForRestartOf := func(b *brokerModel) bool {
-		// in.rules.Eligible includes restarting brokers. So a broker that is both down and eligible is restarting.
-		isEligibleAfterRestart := !b.Alive && in.rules.IsEligible(b.index)
-		return !isUrgent && isEligibleAfterRestart
-	}
 	getsDeclaredFactor := in.want.ReplicationFactor > 0 && !pinned && in.topic.changesFactor(live.ID)
 	if getsDeclaredFactor {
 		rf = in.want.ReplicationFactor
-		fewer := withoutSurplusOffline(c.topology, live, replicas, rf, waitsForRestartOf)
+		// A lower factor removes offline replicas first, except those on a broker that the partition waits for.
+		isAwaited := func(b *brokerModel) bool { return !isUrgent && in.isEligibleAfterRestart(b) }
+		fewer := withoutSurplusOffline(c.topology, live, replicas, rf, isAwaited)
 		if len(fewer) < len(replicas) {
 			replicas = withAllowedLeader(c.topology, live, fewer)
 		}
@@ -411,18 +482,28 @@ func (in *topicInput) startingPoint(live *state.Partition, pinned bool) placemen
 	return p
 }
 
-// isBlockingCordon reports whether a broker is cordoned, and keeps its replicas. Partitions with a replica there must
-// not change, since Kafka refuses new lists that name such a broker.
-func (in *topicInput) isBlockingCordon(at int16) bool {
-	b := &in.cluster.brokers[at]
-	// If the cordon is for a drain outside of the scope, the partition can still change: markLeavingCordons
-	// takes it off that broker.
-	canLeave := b.noNewReplicas && in.topic.startsMoves()
-	return b.Cordoned && !b.drains && !canLeave
+// isEligibleAfterRestart reports whether a broker restarts, and can get the topic's replicas once it is back.
+func (in *topicInput) isEligibleAfterRestart(b *brokerModel) bool {
+	return !b.Alive && in.rules.IsEligible(b.index) // Restarting brokers are the only eligible ones that do not run.
 }
 
-// lacksRackOf reports whether the topic's rules need a broker's rack, but the broker is down and its rack is unknown.
-func (in *topicInput) lacksRackOf(at int16) bool {
+// isBlockingCordon reports whether a broker's cordon keeps the topic's partitions on that broker from changing. Kafka
+// refuses a list that changes a partition's brokers and keeps a cordoned one. So a cordon blocks a partition unless the
+// replica can leave the broker.
+func (in *topicInput) isBlockingCordon(at int16) bool {
+	b := &in.cluster.brokers[at]
+	if !b.Cordoned || b.drains {
+		return false
+	}
+	// Suppose that the broker's drain is outside of the scope, and the topic's own rules move a partition.
+	// markLeavingCordons then takes the partition off the broker as well.
+	leavesWithOwnMove := b.noNewReplicas && in.topic.startsMoves()
+	return !leavesWithOwnMove
+}
+
+// needsUnknownRackOf reports whether the topic's rules need a broker's rack, but the broker is down and its rack is
+// unknown.
+func (in *topicInput) needsUnknownRackOf(at int16) bool {
 	b := &in.cluster.brokers[at]
 	prefersLeadersInRacks := len(in.want.Leaders.Racks)+len(in.want.Leaders.Sites) > 0
 	needsRacks := in.rules.RackSpread != placement.SpreadNone || prefersLeadersInRacks
@@ -441,7 +522,8 @@ func (in *topicInput) overrulesUnknownRack(live *state.Partition, p *placement.P
 		return true
 	}
 	online := in.cluster.countOnline(live, live.Target())
-	onlineAfter := online + int(p.RF) - len(live.Target())
+	onlineAfter := online + int(p.RF) - len(live.Target()) // Each replica that a higher factor adds will be online.
+	// needOf sets Unwritable only if the partition refuses writes now, and the change gives it more online replicas.
 	restoresWrites := needOf(in.cluster, in.topic, live, online, onlineAfter).Unwritable
 	return restoresWrites
 }
@@ -477,22 +559,30 @@ func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
 	if p.Urgent {
 		eligibleIn = topo.countByDomain(eligible)
 	}
-	strict := in.rules.Bounds(topo.domains, p.RF, eligibleIn)
-	bounds := widenToInclude(strict, topo.countByDomain(p.Replicas))
+	ruleBounds := in.rules.Bounds(topo.domains, p.RF, eligibleIn)
+	bounds := widenToInclude(ruleBounds, topo.countByDomain(p.Replicas))
 	if len(topo.sites) == 0 || in.rules.RackSpread == placement.SpreadPerRack {
 		return bounds
 	}
-	// A replica that must move anyway should go to the site that has too few. For example, site a has three replicas
-	// and site b has one. If one of the three is drained, it should go to site b, but the bounds above also allow site a.
-	// So take the sites' bounds from the evenest spread that needs no extra copy.
-	evenest := spreadWithFewestMoves(topo, p, eligible)
-	evenestIsAllowed := slices.EqualFunc(bounds, evenest, placement.Bound.Allows) // Each bound allows its count.
-	if evenestIsAllowed {
-		firstSite := topo.domains.NoRack() + 1 // Sites come after the racks among the domains.
-		boundsForEvenest := widenToInclude(strict, evenest)
-		copy(bounds[firstSite:], boundsForEvenest[firstSite:])
+	// With sites, these bounds can be too wide. Suppose that the rule asks for two replicas in each of two sites, but
+	// site a has three and site b has one. If one of the three is drained, it should go to site b. Yet the widened bounds
+	// also let it go to another broker of site a.
+	//
+	// So count the replicas of each rack and site after the moves that are needed anyway, if each such move goes to the
+	// emptiest site. In the example, both sites then have two. Widen the sites' bounds only as far as those counts need.
+	countsAfterMoves := spreadWithFewestMoves(topo, p, eligible)
+	if !allowsCounts(bounds, countsAfterMoves) {
+		return bounds // Those moves would break the bounds of a rack or a site, so they are no guide.
 	}
-	return bounds
+	firstSite := topo.domains.NoRack() + 1 // Sites come after the racks among the domains.
+	rackBounds := bounds[:firstSite]
+	siteBounds := widenToInclude(ruleBounds, countsAfterMoves)[firstSite:]
+	return slices.Concat(rackBounds, siteBounds)
+}
+
+// allowsCounts reports whether each rack and site can hold its count of replicas. Both lists have one entry per domain.
+func allowsCounts(bounds []placement.Bound, counts []int16) bool {
+	return slices.EqualFunc(bounds, counts, func(bound placement.Bound, count int16) bool { return bound.Allows(count) })
 }
 
 // livePartition returns the state and the load of an existing partition, as if its replicas were on the

@@ -17,10 +17,16 @@ import (
 
 // addPolicyFailures evaluates all policies on the finished plan. A policy about topics is evaluated for each
 // declared or deleted topic, and a policy about the whole plan once. It also warns of unused policies and of an
-// allow_data_loss that nothing needs.
+// allow_data_loss that nothing needs. The argument after is the cluster as it will be after the plan.
 func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
 	topics = lists.Filter(topics, func(t *topicModel) bool { return isSubjectToPolicies(c, t, p) })
 	warnUnusedPolicies(c.config, r)
+	warnUnusedTopicConsent(topics, r)
+	r.list = append(r.list, evaluatePolicies(c, topics, p, r.list, after)...)
+}
+
+// warnUnusedTopicConsent warns of topic blocks with allow_data_loss = true, if the topic's change deletes no records.
+func warnUnusedTopicConsent(topics []*topicModel, r *diagnostics) {
 	for _, t := range topics {
 		losesData := t.change != nil && t.change.LosesData()
 		if t.role == roleDeclared && t.want.AllowDataLoss.Any && !losesData {
@@ -29,19 +35,25 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 				"Remove that line. Otherwise, any future change is allowed to delete records.")
 		}
 	}
-	r.list = append(r.list, evaluatePolicies(c, topics, p, r.list, after)...)
 }
 
-// isSubjectToPolicies reports whether policies check a topic. They skip topics with errors, and otherwise check:
-//   - a declared topic in the scope,
-//   - a topic that the plan changes, if it is declared absent or has a block, even outside of the scope, and
-//   - an existing topic with a block that inherits a new broker default.
+// isSubjectToPolicies reports whether policies check a topic.
 func isSubjectToPolicies(c *clusterModel, t *topicModel, p *plans.Plan) bool {
-	isDeclaredInScope := t.role == roleDeclared
-	hasBlock := c.config.Topic(t.name) != nil
-	hasOwnChange := t.change != nil && (hasBlock || t.role == roleAbsent)
-	inheritsChange := hasBlock && t.live != nil && p.InheritedChange(t.name) != nil
-	return (isDeclaredInScope || hasOwnChange || inheritsChange) && len(t.errors) == 0
+	if len(t.errors) > 0 {
+		return false
+	}
+	if t.role == roleDeclared {
+		return true // The topic has a topic block, and is in the scope.
+	}
+	if t.role == roleAbsent && t.change != nil {
+		return true // The plan deletes the topic.
+	}
+	if c.config.Topic(t.name) == nil {
+		return false // The topic has no topic block.
+	}
+	// The topic's block is outside of the scope. Policies check the topic only if the plan changes it anyway, for
+	// example by a drain or by a new broker default.
+	return t.change != nil || (t.live != nil && p.InheritedChange(t.name) != nil)
 }
 
 // evaluatePolicies returns the diagnostics of all policies for a plan and the given topics. The argument
@@ -68,7 +80,7 @@ func evaluatePolicies(
 			if input == nil {
 				input = &config.PolicyInput{
 					Topic:  policyTopic(c, t, after.Topic(t.name)),
-					Change: wholePolicyChange(t, p.InheritedChange(t.name), risksByTopic[t.name]),
+					Change: policyChange(t, p.InheritedChange(t.name), risksByTopic[t.name]),
 					Plan:   totals,
 				}
 				input.Convert() // All policies share one conversion to HCL values.
@@ -79,13 +91,14 @@ func evaluatePolicies(
 	return out
 }
 
-// wholePolicyChange is like policyChange, but adds the change that the topic inherits from new broker defaults. The
-// argument inherited can be nil. The risks are the codes of the topic's findings, and count only if the topic changes.
-func wholePolicyChange(t *topicModel, inherited *plans.Change, risks []string) config.PolicyChange {
-	change := policyChange(t)
+// policyChange returns the value of the variable "change" in policies. It combines the topic's own change with the
+// change that the topic inherits from new broker defaults. The argument inherited is nil if there is no such change.
+// The risks are the codes of the topic's findings, and count only if the topic changes.
+func policyChange(t *topicModel, inherited *plans.Change, risks []string) config.PolicyChange {
+	change := ownPolicyChange(t)
 	if inherited != nil {
 		keys := lists.Map(inherited.Config, func(k plans.ConfigChange) string { return k.Name })
-		change.Action = string(plans.Update)
+		change.Action = string(plans.Update) // A topic that the plan creates or deletes has no inherited change.
 		change.DeletesRecords = change.DeletesRecords || inherited.LosesData()
 		change.Configs = lists.SortedUnique(append(change.Configs, keys...))
 	}
@@ -140,10 +153,11 @@ func policyEdits(p *plans.Plan) *config.PolicyEdits {
 	}}
 }
 
-// evaluateForTopic returns the diagnostics of a policy for one topic. It is lenient with a topic that already
-// failed the policy before the plan:
-//   - If the topic is outside of the scope, nothing is reported.
-//   - If the plan keeps the topic and changes no value that the condition reads, a violation is only a warning.
+// evaluateForTopic returns the diagnostics of a policy for one topic. It is lenient if the topic already fails the
+// policy without the plan, so that an old violation does not stop unrelated changes.
+//
+// For example, a policy demands 3 replicas, and a topic has 1. A plan that only changes the topic's retention gets a
+// warning. A plan that raises the replication factor to 2 fails, because a new value must meet the policy.
 func evaluateForTopic(
 	c *clusterModel, t *topicModel, policy *config.Policy, input config.PolicyInput, scope plans.Scope,
 ) []diag.Diagnostic {
@@ -151,28 +165,46 @@ func evaluateForTopic(
 	if len(failures) == 0 {
 		return nil
 	}
-	unchanged := unchangedInput(c, t)
-	failedBefore := t.live != nil && len(policy.Evaluate(unchanged)) > 0
-	if failedBefore && !scope.Has(plans.TopicAddress(t.name)) {
-		return nil // A topic outside of the scope must not stop a drain.
+	nameTopicInPolicyErrors(failures)
+	if t.live == nil {
+		return failures // A new topic has no old violations.
 	}
-	isDeleted := input.Change.Action == string(plans.Delete)
-	isOldFailure := failedBefore && !isDeleted
+	withoutPlan := unchangedInput(c, t)
+	if len(policy.Evaluate(withoutPlan)) == 0 {
+		return failures // The plan causes the failure.
+	}
+
+	// The topic fails the policy both with and without the plan.
+	if !scope.Has(plans.TopicAddress(t.name)) {
+		return nil // The plan is about something else, such as a drain, and the topic must not stop it.
+	}
+	if input.Change.Action == string(plans.Delete) {
+		return failures // A deletion is never an unrelated change, although policies still see the topic's old values.
+	}
 	for i := range failures {
-		d := &failures[i]
-		isViolation := d.Code == "policy" // Any other code is an error in the policy itself.
-		namesTopic := d.Topic != ""
-		switch {
-		case !isViolation && namesTopic:
-			d.Detail += fmt.Sprintf(" The policy cannot be evaluated for topic %q.", d.Topic)
-		case isViolation && isOldFailure && policy.ReadsTheSame(unchanged, input):
-			d.Severity = diag.SeverityWarning
+		if isPolicyViolation(failures[i]) && policy.ReadsTheSame(withoutPlan, input) {
+			failures[i].Severity = diag.SeverityWarning // The plan changes no value that the condition reads.
 		}
 	}
 	return failures
 }
 
-// unchangedInput returns the variables of policies for a live topic and a plan without changes.
+// isPolicyViolation reports whether a diagnostic of Policy.Evaluate says that the policy's condition is false. Any
+// other diagnostic is an error in the policy itself, such as an expression that cannot be evaluated.
+func isPolicyViolation(d diag.Diagnostic) bool { return d.Code == "policy" }
+
+// nameTopicInPolicyErrors adds the topic's name to the text of each error in a policy that is about a topic.
+// A violation has that name in its summary already.
+func nameTopicInPolicyErrors(failures []diag.Diagnostic) {
+	for i := range failures {
+		if d := &failures[i]; !isPolicyViolation(*d) && d.Topic != "" {
+			d.Detail += fmt.Sprintf(" The policy cannot be evaluated for topic %q.", d.Topic)
+		}
+	}
+}
+
+// unchangedInput returns the variables of policies for a live topic and a plan without changes. All totals in the
+// variable "plan" are zero.
 func unchangedInput(c *clusterModel, t *topicModel) config.PolicyInput {
 	return config.PolicyInput{Topic: policyTopic(c, t, t.live), Change: noPolicyChange(t.live)}
 }
@@ -189,11 +221,12 @@ func policyTopic(c *clusterModel, t *topicModel, shown *state.Topic) config.Poli
 		Partitions:        len(shown.Partitions),
 		ReplicationFactor: shown.ReplicationFactor(),
 		Keyed:             t.want != nil && t.want.Keyed,
-		Config:            map[string]string{},
+		Config:            policyConfigs(c, shown),
 		ReplicasPerRack:   map[string]int{},
 	}
-	hidesReplicas := c.snapshot.NotOffered.Replicas
-	if hidesReplicas && t.want != nil {
+	// Some clusters show only the leader of each partition as a replica. The true replication factor is then unknown,
+	// so policies see the declared one, both with and without the plan.
+	if c.snapshot.NotOffered.Replicas && t.want != nil {
 		out.ReplicationFactor = c.declaredFactor(t)
 	}
 	for i := range shown.Partitions {
@@ -203,17 +236,26 @@ func policyTopic(c *clusterModel, t *topicModel, shown *state.Topic) config.Poli
 			}
 		}
 	}
-	for key, v := range shown.Config {
-		out.Config[key] = v.Value
-	}
-	// Policies also see the values that the topic inherits.
-	for _, key := range topicconfig.KnownKeys() {
-		if v, ok := c.configs.value(shown.Config, key); ok {
-			out.Config[key] = v
-		}
-	}
 	out.MinInsyncReplicas = topicconfig.IntValue(out.Config[state.MinISRConfig])
 	return out
+}
+
+// policyConfigs returns the value of topic.config in policies. It has every config that the topic shows. For a known
+// key that the topic does not show, it has the value that the topic inherits, if that value is known.
+func policyConfigs(c *clusterModel, topic *state.Topic) map[string]string {
+	values := map[string]string{}
+	for key, v := range topic.Config {
+		values[key] = v.Value
+	}
+	for _, key := range topicconfig.KnownKeys() {
+		if _, isShown := values[key]; isShown {
+			continue
+		}
+		if inherited, isKnown := c.configs.value(topic.Config, key); isKnown {
+			values[key] = inherited
+		}
+	}
+	return values
 }
 
 // noPolicyChange returns the value of the variable "change" for a topic that stays as it is. live can be nil.
@@ -229,8 +271,8 @@ func noPolicyChange(live *state.Topic) config.PolicyChange {
 	return out
 }
 
-// policyChange returns the value of the variable "change" in policies.
-func policyChange(t *topicModel) config.PolicyChange {
+// ownPolicyChange returns the part of the variable "change" that comes from the topic's own change, t.change.
+func ownPolicyChange(t *topicModel) config.PolicyChange {
 	out := noPolicyChange(t.live)
 	if t.change == nil {
 		return out

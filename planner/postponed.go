@@ -16,7 +16,7 @@ import (
 
 // postponement is what a plan leaves out so that its urgent copies can run. The zero value leaves out nothing.
 type postponement struct {
-	// addresses has the causes of the copies that can wait, and what depends on them. It is sorted.
+	// addresses has the postponed addresses, sorted. See addressesThatCanWait.
 	addresses []plans.Address
 	// refusal is the error about disk space that the plan gets if it leaves out nothing.
 	refusal diag.Diagnostic
@@ -29,34 +29,54 @@ func suggestPostponement(c *clusterModel, topics []*topicModel, p *plans.Plan, s
 	if len(errs) != 1 || errs[0].Code != diskFull {
 		return postponement{}
 	}
-	causes := lists.Map(p.LogDirMoves, func(m plans.LogDirMove) plans.Address { return m.Cause })
-	hasRepairWithoutSpace := func(t *topicModel) bool { return len(t.awaitsSpace) > 0 }
-	hasUrgent := slices.ContainsFunc(topics, hasRepairWithoutSpace)
-	for _, m := range sim.moves {
-		canWait := causesThatCanWait(c, m)
-		causes = append(causes, canWait...)
-		copies, copiesThatCanWait := len(m.To), len(canWait) // There is one cause for each copy that can wait.
-		hasUrgentCopy := copiesThatCanWait < copies
-		if m.IsRepair() && m.Space() > 0 && hasUrgentCopy {
-			hasUrgent = true
-		}
-	}
-	if !hasUrgent {
+	if !hasUrgentRepair(c, topics, sim) {
 		return postponement{}
 	}
-	// If a topic is postponed, new broker defaults are postponed too. For example, a higher min.insync.replicas can
-	// stop the writes of a topic that still waits for more replicas.
+	return postponement{addresses: addressesThatCanWait(c, p, sim), refusal: errs[0]}
+}
+
+// hasUrgentRepair reports whether a repair needs disk space now. The repair is either one of the plan's moves, or
+// was left out because no disk had the space for it.
+func hasUrgentRepair(c *clusterModel, topics []*topicModel, sim *simulation) bool {
+	hasRepairWithoutSpace := func(t *topicModel) bool { return len(t.awaitsSpace) > 0 }
+	if slices.ContainsFunc(topics, hasRepairWithoutSpace) {
+		return true
+	}
+	for _, m := range sim.moves {
+		if !m.IsRepair() || m.Space() <= 0 {
+			continue // Only a repair that is known to need space is a reason to postpone other changes.
+		}
+		// There is one cause for each copy that can wait. The other copies are urgent.
+		copies, copiesThatCanWait := len(m.To), len(causesThatCanWait(c, m))
+		if copiesThatCanWait < copies {
+			return true
+		}
+	}
+	return false
+}
+
+// addressesThatCanWait returns the addresses to postpone, sorted. These are the blocks that ask for copies that can
+// wait, such as "broker.2" for the drain of a healthy broker. A copy between two log dirs of a broker can always wait.
+func addressesThatCanWait(c *clusterModel, p *plans.Plan, sim *simulation) []plans.Address {
+	addresses := lists.Map(p.LogDirMoves, func(m plans.LogDirMove) plans.Address { return m.Cause })
+	for _, m := range sim.moves {
+		addresses = append(addresses, causesThatCanWait(c, m)...)
+	}
 	isTopic := func(address plans.Address) bool {
 		_, ok := address.Topic()
 		return ok
 	}
-	for _, change := range p.Values {
-		if change.Kind() == state.BrokerDefaults && slices.ContainsFunc(causes, isTopic) {
-			causes = append(causes, plans.EntityAddress(change.Entity))
+	// If a topic is postponed, new broker defaults are postponed too. For example, a higher min.insync.replicas can
+	// stop the writes of a topic that still waits for more replicas.
+	if slices.ContainsFunc(addresses, isTopic) {
+		for _, change := range p.Values {
+			if change.Kind() == state.BrokerDefaults {
+				addresses = append(addresses, plans.EntityAddress(change.Entity))
+			}
 		}
 	}
-	slices.Sort(causes)
-	return postponement{addresses: slices.Compact(causes), refusal: errs[0]}
+	slices.Sort(addresses)
+	return slices.Compact(addresses)
 }
 
 func (w postponement) has(address plans.Address) bool {
@@ -64,28 +84,44 @@ func (w postponement) has(address plans.Address) bool {
 	return found
 }
 
-// narrow returns a scope without the postponed addresses. The urgent keys of a postponed broker stay in the scope.
+// narrow returns a scope without the postponed addresses. One exception is a postponed broker that has urgentKeys:
+// the broker stays in the scope, limited to those keys. For example, if broker 2 has drain = true and
+// leaders = false, the drain is postponed, but the broker still gives up its leaders.
 func (w postponement) narrow(scope plans.Scope, d *config.Desired, s *state.Snapshot) plans.Scope {
 	if len(w.addresses) == 0 {
 		return scope
 	}
 	addresses := slices.Clone(scope.Addresses)
 	if !scope.Limited {
-		addresses = declaredAddresses(d, s)
+		addresses = declaredAddresses(d, s) // A scope cannot say "everything except", so list everything first.
 	}
+	addresses = slices.DeleteFunc(addresses, w.has)
+	keys := w.remainingKeys(scope, d)
+	for _, key := range keys {
+		addresses = append(addresses, key.Address) // A scope lists the address of each of its keys.
+	}
+	return plans.Scope{
+		Limited:   true,
+		Addresses: slices.Compact(slices.Sorted(slices.Values(addresses))),
+		ByKeys:    scope.ByKeys,
+		Keys:      keys,
+		Unmoved:   scope.Unmoved,
+	}
+}
+
+// remainingKeys returns the Keys of the narrowed scope, sorted. These are the scope's keys at addresses that are not
+// postponed, and those urgentKeys of postponed brokers that the scope includes.
+func (w postponement) remainingKeys(scope plans.Scope, d *config.Desired) []plans.Key {
 	keys := lists.Filter(scope.Keys, func(k plans.Key) bool { return !w.has(k.Address) })
 	for _, b := range d.Brokers {
 		if w.has(plans.BrokerAddress(b.ID)) {
 			keys = append(keys, lists.Filter(urgentKeys(b), scope.HasKey)...)
 		}
 	}
-	addresses = slices.DeleteFunc(addresses, w.has)
-	narrowed := plans.OnlyKeys(keys, addresses...)
-	narrowed.ByKeys, narrowed.Unmoved = scope.ByKeys, scope.Unmoved
-	return narrowed
+	return slices.Compact(slices.SortedFunc(slices.Values(keys), plans.Key.Compare))
 }
 
-// urgentKeys returns the keys of a broker's demotion and of its dead log dirs.
+// urgentKeys returns the keys of a broker's block that are never postponed: its demotion and its dead log dirs.
 func urgentKeys(b config.Broker) (keys []plans.Key) {
 	if b.NoLeaders {
 		keys = append(keys, plans.BrokerKey(b.ID, plans.FieldLeaders, ""))
@@ -98,8 +134,9 @@ func urgentKeys(b config.Broker) (keys []plans.Key) {
 	return keys
 }
 
-// report adds the postponed changes to p.Unmet, and warns of them. It also sets p.Scope back to the requested scope.
-func (w postponement) report(p *plans.Plan, requested plans.Scope, r *diagnostics) {
+// reportAndRestoreScope adds the postponed changes to p.Unmet, and warns of them. On entry, p.Scope is the result of
+// narrow. The function sets p.Scope back to the requested scope.
+func (w postponement) reportAndRestoreScope(p *plans.Plan, requested plans.Scope, r *diagnostics) {
 	if len(w.addresses) == 0 {
 		return
 	}
@@ -107,8 +144,9 @@ func (w postponement) report(p *plans.Plan, requested plans.Scope, r *diagnostic
 	narrowed := p.Scope
 	for _, address := range w.addresses {
 		keys := lists.Filter(requested.KeysOf(address), func(k plans.Key) bool { return !narrowed.HasKey(k) })
+		// A request such as -target broker.2 lists no keys. A Key with only an address then stands for the whole change.
 		if len(keys) == 0 {
-			keys = []plans.Key{{Address: address}} // No single key was left out, so report the whole address.
+			keys = []plans.Key{{Address: address}}
 		}
 		for _, key := range keys {
 			p.Unmet = append(p.Unmet, plans.Unmet{Key: key, State: plans.Blocked, Reason: reason})

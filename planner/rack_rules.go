@@ -41,26 +41,35 @@ func perRack(topo *topology, want *config.Topic) []int16 {
 }
 
 // boundsOf returns how many replicas of a partition each rack and site can hold. It returns nil if the partition
-// has no rack rule. The extra brokers, given by index, count as if they were eligible.
+// has no rack rule. The extra brokers, given by index, count as if the topic could use them.
 func boundsOf(topo *topology, t *topicModel, p *placement.Partition, rf int, extra ...int16) []placement.Bound {
-	if p.Bounds != nil || t.rules.RackSpread == placement.SpreadNone {
-		return p.Bounds
+	if p.Bounds != nil {
+		return p.Bounds // The partition's own bounds override the topic's rule.
 	}
-	eligibleIn := t.eligibleIn
-	if len(p.Lost) > 0 || len(extra) > 0 || p.Urgent {
-		// This partition can have more or fewer eligible brokers than its topic, so count them again.
-		// For example, an urgent partition can use only the brokers that are alive.
-		eligible := slices.Concat(topo.eligibleFor(p, t.rules), extra)
-		eligibleIn = topo.countByDomain(slices.DeleteFunc(eligible, p.IsDropped))
+	if t.rules.RackSpread == placement.SpreadNone {
+		return nil
 	}
-	return t.rules.Bounds(topo.domains, int16(rf), eligibleIn)
+	return t.rules.Bounds(topo.domains, int16(rf), countUsableBrokers(topo, t, p, extra))
+}
+
+// countUsableBrokers returns how many brokers a partition can use in each domain. These are the eligible brokers of
+// its topic and the extra brokers, with two exceptions:
+//   - An urgent partition cannot wait for a restart, so an eligible broker counts only if it is alive.
+//   - A broker does not count if its replica is lost and needs no replacement. See [placement.Partition.IsDropped].
+func countUsableBrokers(topo *topology, t *topicModel, p *placement.Partition, extra []int16) []int16 {
+	isSameAsTopic := len(p.Lost) == 0 && len(extra) == 0 && !p.Urgent
+	if isSameAsTopic {
+		return t.eligibleIn
+	}
+	eligible := slices.Concat(topo.eligibleFor(p, t.rules), extra)
+	return topo.countByDomain(slices.DeleteFunc(eligible, p.IsDropped))
 }
 
 // widenToInclude returns bounds that are widened to allow a number of replicas in each domain.
-func widenToInclude(bounds []placement.Bound, replicas []int16) []placement.Bound {
+func widenToInclude(bounds []placement.Bound, countByDomain []int16) []placement.Bound {
 	widened := make([]placement.Bound, len(bounds))
 	for i, b := range bounds {
-		widened[i] = b.Including(replicas[i])
+		widened[i] = b.Including(countByDomain[i])
 	}
 	return widened
 }

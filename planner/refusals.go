@@ -28,10 +28,6 @@ func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
 		}
 		at := t.source("config." + key)
 		summary := fmt.Sprintf("Unknown config %q in topic %q", key, t.name)
-		advice := "Remove the line."
-		if meant := topicconfig.SuggestKey(key); slices.Contains(allKeys, meant) {
-			advice = fmt.Sprintf("Did you mean %q?", meant)
-		}
 		switch {
 		case c.snapshot.LacksConfig(key):
 			t.reject("not_offered", at,
@@ -39,7 +35,7 @@ func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
 				"No topic shows that config, so it would have no effect. Remove the line.")
 		case allKeys != nil:
 			t.reject("config_key_unsupported", at, summary,
-				"The brokers of this cluster have no such topic config. "+advice)
+				"The brokers of this cluster have no such topic config. "+adviceOnUnknownKey(key, allKeys))
 		case seemsToLack(c, key):
 			r.warn("config_key_unsupported", t.name, at, summary,
 				"Only some releases of Kafka have it, and no topic of the snapshot shows it. "+
@@ -48,9 +44,19 @@ func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
 	}
 }
 
-// seemsToLack reports whether this cluster probably lacks a config that only some releases of Kafka have.
-//   - A key of the current release seems to be missing if the snapshot's topics show other keys, but not this one.
-//   - A key that Kafka has removed seems to be missing if the cluster has no default for it.
+// adviceOnUnknownKey suggests a similar key that the brokers have, or else says to remove the key.
+func adviceOnUnknownKey(key string, allKeys []string) string {
+	if meant := topicconfig.SuggestKey(key); slices.Contains(allKeys, meant) {
+		return fmt.Sprintf("Did you mean %q?", meant)
+	}
+	return "Remove the line."
+}
+
+// seemsToLack guesses whether the cluster lacks a config that only some releases of Kafka have. It is for snapshots
+// without the complete list of keys.
+//   - A key of the current release can be too new for the cluster. It seems to be missing if the snapshot's topics
+//     show many other keys, but not this one.
+//   - A key that Kafka 4 has removed can be too old. It seems to be missing if the cluster has no default for it.
 //   - For any other key, the result is false. Package config already warns of such keys.
 func seemsToLack(c *clusterModel, key string) bool {
 	if _, inCurrentRelease := topicconfig.KnownKey(key); inCurrentRelease {
@@ -78,21 +84,29 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 			fmt.Sprintf("Topic %q: %s", t.name, conflict.Problem),
 			conflict.Advice)
 	}
-	for _, k := range changes {
-		info, isKnownKey := topicconfig.KnownKey(k.Name)
-		value, isSet := t.want.Config[k.Name]
-		isBelowKafka4Min := isKnownKey && isSet && topicconfig.NeedsKafka3(k.Name, value)
-		if isBelowKafka4Min && runsKafka4(c.snapshot) {
-			t.reject("invalid_config_value", t.source("config."+k.Name),
-				fmt.Sprintf("Invalid value for config %q of topic %q", k.Name, t.name),
-				fmt.Sprintf("Since Kafka 4.0, it must be %.0f or more.", info.Valid.Min))
-		}
+	for _, change := range changes {
+		checkKafka4Minimum(c, t, change.Name)
 	}
 	lacksTiering := func(b state.Broker) bool { return b.Config[state.TieredStorageConfig].Value == "false" }
 	if configs.After.Is(state.RemoteStorage, true) && slices.ContainsFunc(c.snapshot.Brokers, lacksTiering) {
 		t.reject("config_conflict", t.source("config."+state.RemoteStorage),
 			fmt.Sprintf("Topic %q cannot use tiered storage in this cluster", t.name),
 			"Set "+state.TieredStorageConfig+" on all brokers first, or remove "+state.RemoteStorage+".")
+	}
+}
+
+// checkKafka4Minimum refuses a declared value that older releases accept, but that is below the minimum of Kafka 4.
+func checkKafka4Minimum(c *clusterModel, t *topicModel, key string) {
+	info, inCurrentRelease := topicconfig.KnownKey(key)
+	value, isDeclared := t.want.Config[key]
+	if !inCurrentRelease || !isDeclared {
+		return // checkConfigKeys handles the keys that Kafka 4 lacks, and a reset has no value to check.
+	}
+	isBelowMinimum := topicconfig.NeedsKafka3(key, value)
+	if isBelowMinimum && runsKafka4(c.snapshot) {
+		t.reject("invalid_config_value", t.source("config."+key),
+			fmt.Sprintf("Invalid value for config %q of topic %q", key, t.name),
+			fmt.Sprintf("Since Kafka 4.0, it must be %.0f or more.", info.Valid.Min))
 	}
 }
 
@@ -133,7 +147,7 @@ func checkCollisions(c *clusterModel, topics []*topicModel) {
 }
 
 // checkInternalTopic refuses to create, delete or grow one of Kafka's own topics, such as __consumer_offsets, or
-// to end its compaction.
+// to end its compaction. Only a declared cleanup.policy can end it, since plans reset no overrides of these topics.
 func checkInternalTopic(t *topicModel) {
 	if !specialtopics.IsKafkasOwn(t.name) {
 		return
@@ -163,7 +177,8 @@ func checkInternalTopic(t *topicModel) {
 	}
 }
 
-// checkHostedFactor refuses to change the replication factor of a topic whose replicas the cluster places.
+// checkHostedFactor refuses to change the replication factor of a topic. Call it only for a hosted cluster, which
+// places the replicas itself.
 func checkHostedFactor(c *clusterModel, t *topicModel) {
 	if t.live == nil || t.want.ReplicationFactor == 0 {
 		return

@@ -19,8 +19,7 @@ type replay struct {
 	configs  configResolver
 	// changed has a copy of each topic that a step has changed, and nil for a deleted topic.
 	changed map[string]*state.Topic
-	// beforeDemotion has the replica list that each demoted partition had before its demotion. The Move.Before of a
-	// later step may be either this old list or the present one.
+	// beforeDemotion has the replica list that each demoted partition had before its demotion. See startsAsPlanned.
 	beforeDemotion map[state.TopicPartition][]state.BrokerID
 }
 
@@ -61,19 +60,26 @@ func (r *replay) topic(name string) *state.Topic {
 }
 
 // mutableTopic returns the replay's own copy of a topic, which the caller can change. It returns nil if the topic
-// does not exist.
+// does not exist, or a step has deleted it.
+//
+// The copy shares its maps, and the slices inside its partitions, with the snapshot. So the caller must replace a list
+// such as Replicas as a whole, and never write to its elements.
 func (r *replay) mutableTopic(name string) *state.Topic {
-	t, ok := r.changed[name]
-	if !ok && r.topic(name) != nil {
-		clone := *r.topic(name)
-		clone.Partitions = slices.Clone(clone.Partitions)
-		t = &clone
-		r.changed[name] = &clone
+	if t, isChanged := r.changed[name]; isChanged {
+		return t
 	}
-	return t
+	original := r.start.Topic(name)
+	if original == nil {
+		return nil
+	}
+	clone := *original
+	clone.Partitions = slices.Clone(clone.Partitions)
+	r.changed[name] = &clone
+	return &clone
 }
 
-// apply carries out as much of a step as it can. It returns why the rest is impossible, or "".
+// apply carries out as much of a step as it can. It returns why the rest is impossible, or "". Of several
+// problems, it returns the last.
 func (r *replay) apply(s *plans.Step) (problem string) {
 	if s.Topic == "" {
 		return ""
@@ -105,15 +111,23 @@ func (r *replay) apply(s *plans.Step) (problem string) {
 				continue
 			}
 			p := &t.Partitions[m.Partition]
-			startsAsPlanned := slices.Equal(p.Replicas, m.Before) || slices.Equal(r.beforeDemotion[m.Key()], m.Before)
-			if !startsAsPlanned {
+			if !r.startsAsPlanned(p, m) {
 				problem = fmt.Sprintf("partition %d is on %v, not on %v", p.ID, p.Replicas, m.Before)
 			}
 			r.move(s.Kind, p, m)
 		}
-	case plans.Cordon, plans.MoveLogDir, plans.Grant, plans.Revoke, plans.SetValues: // These change no topic.
+	case plans.Cordon, plans.MoveLogDir, plans.Grant, plans.Revoke, plans.SetValues:
+		// These steps change no replica list and no topic config. See complete for log dirs, ACLs and values.
 	}
 	return problem
+}
+
+// startsAsPlanned reports whether a partition has the replica list that a move expects.
+//
+// The move can also expect the list from before a demotion. For example, a plan demotes [1 2 3] to [2 3 1], and then
+// moves the partition to [2 3 4]. Both steps come from one assignment, so both have Before = [1 2 3].
+func (r *replay) startsAsPlanned(p *state.Partition, m plans.Move) bool {
+	return slices.Equal(p.Replicas, m.Before) || slices.Equal(r.beforeDemotion[m.Key()], m.Before)
 }
 
 // move carries out a demotion, a reassignment or an election for one partition.
@@ -133,7 +147,7 @@ func (r *replay) move(kind plans.Kind, p *state.Partition, m plans.Move) {
 	}
 }
 
-// addPartitions adds partitions that the topic does not have yet.
+// addPartitions appends a partition for each move. It skips a move that does not have the next free partition id.
 func (r *replay) addPartitions(t *state.Topic, moves []plans.Move) (problem string) {
 	for _, m := range moves {
 		if int(m.Partition) != len(t.Partitions) {
@@ -172,10 +186,12 @@ func (r *replay) setReplicas(p *state.Partition, on []state.BrokerID) {
 	p.Adding = nil
 	p.Removing = nil
 	p.ELR = nil
+	// Usually all replicas are online, and the lines above are the whole result. Otherwise, correct ISR and Offline.
 	isDown := func(b state.BrokerID) bool { return !r.topology.broker(b).Alive }
 	mayHaveOfflineReplicas := len(p.Offline) > 0 || slices.ContainsFunc(on, isDown)
 	if mayHaveOfflineReplicas {
-		p.ISR = r.topology.online(p, on) // A replica that was offline before the move stays offline.
+		// p.Offline still has its value from before the move, so a replica on a failed disk stays offline.
+		p.ISR = r.topology.online(p, on)
 		p.Offline = state.Without(on, p.ISR)
 	}
 	if len(p.ISR) == 0 {
@@ -194,8 +210,11 @@ func (r *replay) snapshotAfter(p *plans.Plan) *state.Snapshot {
 	return r.complete(p)
 }
 
-// complete returns the cluster after a plan whose steps have been applied. It adds what the steps of topics do not
-// show: log dirs, plain values and ACLs. Every prediction of a plan's result comes from here.
+// complete returns the cluster after a plan whose steps have gone through r.apply. Every prediction of a plan's result
+// comes from here.
+//
+// r.apply leaves out log dirs, ACLs, and values such as quotas. complete takes these from the plan's lists of changes,
+// instead of from its steps.
 func (r *replay) complete(p *plans.Plan) *state.Snapshot {
 	for _, change := range p.Changes {
 		for _, a := range change.Assignments {

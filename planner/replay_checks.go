@@ -12,7 +12,7 @@ import (
 type violation struct{ topic, problem string }
 
 // checkSteps applies the steps to a replay. It returns a violation if a step is impossible, leaves a partition
-// without a live replica, or takes it below min.insync.replicas for a while.
+// without a live replica, or takes a partition below min.insync.replicas until a later step restores it.
 func checkSteps(replayed *replay, steps []plans.Step) (violations []violation) {
 	fail := func(s *plans.Step, problem string) {
 		problem = fmt.Sprintf("step %d (%s) %s", s.ID, s.Kind, problem)
@@ -30,6 +30,7 @@ func checkSteps(replayed *replay, steps []plans.Step) (violations []violation) {
 			fail(s, "is impossible: "+problem)
 		}
 		after := replayed.isrSizes(s.Topic)
+		// A step can add partitions or delete the topic. Compare only the partitions that exist before and after it.
 		for p := range min(len(before.byPartition), len(after.byPartition)) {
 			if before.byPartition[p] > 0 && after.byPartition[p] == 0 {
 				fail(s, fmt.Sprintf("leaves partition %d without a live replica", p))
@@ -38,8 +39,9 @@ func checkSteps(replayed *replay, steps []plans.Step) (violations []violation) {
 			}
 		}
 	}
-	// If a partition is still below min ISR after the last step, the configuration has asked for that. If the
-	// partition has recovered, the steps are in the wrong order.
+	// Only a temporary drop is a violation, because it shows that the steps are in the wrong order. For example, a plan
+	// removes a replica first, and lowers min.insync.replicas afterwards. If a partition is still below min ISR after
+	// the last step, the configuration has asked for that.
 	for _, d := range belowMinISR {
 		isRestoredLater := replayed.isrSizes(d.step.Topic).meetsMinISR(d.partition)
 		if isRestoredLater {

@@ -9,12 +9,17 @@ import (
 	"ballast/state"
 )
 
-// A broker's restart can delay a change, but should not affect where the replicas end up. Placement treats a restarting
-// broker as eligible for existing partitions. This file then holds back the partitions whose change needs that broker.
-// If such a change cannot wait, its partition is placed again on live brokers.
+// A broker's restart can delay a change, but should not affect where the replicas end up. The steps are:
+//
+//  1. Placement treats a restarting broker as eligible for existing partitions (eligibleOnceBack).
+//  2. neededRestarts finds the partitions that can get their new list only once that broker is back.
+//  3. markUrgent marks those that cannot wait. If it marks any, the planner returns to step 1. Placement then treats
+//     the broker as down for the urgent partitions.
+//  4. awaitRestarts postpones the partitions that still need the broker.
 
 // eligibleOnceBack returns the indexes of the brokers that are eligible for a topic, or that will be after their
-// restart. It leaves out a restarting broker whose rack is unknown, unless the topic ignores racks.
+// restart. It leaves out a restarting broker in two cases: the topic is new, and so is created on live brokers, or the
+// topic needs the broker's rack, which is unknown.
 func eligibleOnceBack(c *clusterModel, t *topicModel) []int16 {
 	return c.brokersWhere(func(b *brokerModel) bool {
 		if b.isRestarting() {
@@ -32,7 +37,8 @@ func needsRackOf(topo *topology, t *topicModel, b *brokerModel) bool {
 }
 
 // markUrgent adds to t.urgent the partitions whose change needs a restarting broker, but cannot wait for it. It
-// reports whether the topic must be placed again.
+// reports whether the topic must be placed again. The next placement sets Urgent in t.rules for each partition in
+// t.urgent, so no partition is marked twice.
 func markUrgent(c *clusterModel, t *topicModel) (again bool) {
 	for id := range neededRestarts(c, t) {
 		if !t.rules.Partitions[id].Urgent && cannotWait(c, t, &t.live.Partitions[id]) {
@@ -46,31 +52,55 @@ func markUrgent(c *clusterModel, t *topicModel) (again bool) {
 	return again
 }
 
-// cannotWait reports whether a partition's change cannot wait for a restarting broker. That is so in four cases:
-//   - The change adds no replica, and keeps only brokers that are down. Example: [1 2] -> [1] while 1 restarts.
-//   - The change adds no replica and keeps one live broker, while the preferred leader is down.
-//     Example: [1 2] -> [2] while 1 restarts.
-//   - The change adds a replica, and restores writes.
-//   - The change adds a replica, and moves data off a nearly full disk.
+// cannotWait reports whether a change that needs a restarting broker should be made now, with live brokers instead.
 func cannotWait(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	before, after := p.Target(), t.after[p.ID]
+	onlyRemoves := state.CountWithout(after, before) == 0
+	if onlyRemoves {
+		return keepsOnlyStoppedBrokers(c, after) || shrinksToOneWithoutPreferred(c, before, after)
+	}
+	if wouldRestoreWrites(c, t, p) {
+		return true
+	}
+	removed := state.Without(before, after)
+	return slices.ContainsFunc(removed, func(id state.BrokerID) bool { return relievesFullDisk(c, p, id) })
+}
+
+// keepsOnlyStoppedBrokers reports whether all brokers of a new list are down.
+//
+// For example, the factor of [1 2] drops to 1 while broker 1 restarts. Placement counts on broker 1 and chooses [1],
+// which would remove the only replica that is online. As an urgent partition, it gets [2] instead.
+func keepsOnlyStoppedBrokers(c *clusterModel, after []state.BrokerID) bool {
+	return len(c.alive(after)) == 0
+}
+
+// shrinksToOneWithoutPreferred reports whether the new list has one replica, while the old preferred leader is down.
+//
+// Take the example of keepsOnlyStoppedBrokers, but with the rack of broker 1 unknown. Broker 1 is then not eligible, so
+// placement chooses [2] at once. That change would wait until the rack is known (see dependsOnRackOf). This rule lets
+// the partition get [2] now, as it does if the rack is known.
+func shrinksToOneWithoutPreferred(c *clusterModel, before, after []state.BrokerID) bool {
+	return len(after) == 1 && !c.broker(before[0]).Alive
+}
+
+// wouldRestoreWrites reports whether a partition refuses writes now, and its change gives it more online replicas.
+// Every added replica counts as online, because an urgent partition gets its new replicas on live brokers.
+func wouldRestoreWrites(c *clusterModel, t *topicModel, p *state.Partition) bool {
+	before, after := p.Target(), t.after[p.ID]
 	added := state.Without(after, before)
-	if len(added) == 0 {
-		keepsNoLiveBroker := len(c.alive(after)) == 0
-		preferredIsDown := !c.broker(before[0]).Alive
-		return keepsNoLiveBroker || (len(after) == 1 && preferredIsDown)
-	}
-	relievesFullDisk := func(id state.BrokerID) bool {
-		disk := c.forecast().LogDir(id, p.LogDirs.On(id))
-		isNearlyFull := disk != nil && disk.Capacity-disk.Used < state.DiskReserve(disk.Capacity)
-		freesSpace := c.broker(id).Alive && p.Size.Bytes > 0
-		return freesSpace && (isNearlyFull || spaceNeededSoon(c, id) > 0)
-	}
 	kept := state.Without(after, added)
+	onlineBefore := c.countOnline(p, before)
 	onlineAfter := c.countOnline(p, kept) + len(added)
-	need := needOf(c, t, p, c.countOnline(p, before), onlineAfter)
-	restoresWrites := need.Unwritable // needOf sets Unwritable only if the change is a repair.
-	return restoresWrites || slices.ContainsFunc(state.Without(before, after), relievesFullDisk)
+	return needOf(c, t, p, onlineBefore, onlineAfter).Unwritable
+}
+
+// relievesFullDisk reports whether taking a partition off a broker frees space on a disk that is nearly full, or that
+// will fill soon.
+func relievesFullDisk(c *clusterModel, p *state.Partition, id state.BrokerID) bool {
+	disk := c.forecast().LogDir(id, p.LogDirs.On(id))
+	isNearlyFull := disk != nil && disk.Capacity-disk.Used < state.DiskReserve(disk.Capacity)
+	freesSpace := c.broker(id).Alive && p.Size.Bytes > 0
+	return freesSpace && (isNearlyFull || spaceNeededSoon(c, id) > 0)
 }
 
 // awaitRestarts postpones the change of each partition that needs a restarting broker. The other
@@ -80,7 +110,7 @@ func awaitRestarts(c *clusterModel, t *topicModel) {
 	for id := range t.awaitsRestart {
 		t.rules.Partitions[id] = frozenPartition(c.topology, t, &t.live.Partitions[id])
 		t.after[id] = c.ids(t.rules.Partitions[id].Replicas)
-		delete(t.balanced, id)
+		delete(t.balanced, id) // What the balance block changes in this partition is postponed too.
 	}
 }
 
@@ -104,36 +134,45 @@ func neededRestarts(c *clusterModel, t *topicModel) map[int32][]state.BrokerID {
 	return needed
 }
 
-// needsBroker reports whether a partition can get its new brokers only once a restarting broker is back. Until then,
-// Kafka cannot complete a copy to that broker, or a move to a shorter list that includes it.
+// needsBroker reports whether a partition can get its new list only once the restarting broker b is back. Either Kafka
+// needs b to carry out the move, or the planner needs the rack of b to judge the list. In the examples, b is broker 1.
 func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerModel) bool {
 	before, after := p.Target(), t.after[p.ID]
 	isInOld, isInNew := slices.Contains(before, b.ID), slices.Contains(after, b.ID)
-	getsCopy := isInNew && !isInOld
+	// A move to a shorter list that keeps b, such as [1 2 3] -> [1 2], can hang until b is back.
 	isInShorterList := isInNew && len(after) < len(before)
-	switch {
-	case t.rules.Partitions[p.ID].Urgent:
-		// An urgent partition was already placed again, and copies only to live brokers. It still has to wait if the
-		// change only removes replicas, and keeps the restarting broker.
-		addsNoReplica := state.CountWithout(after, before) == 0
-		return isInShorterList && addsNoReplica
-	case getsCopy, isInShorterList:
-		return true
-	case isInOld && !topo.broker(p.Leader).Alive:
-		return true // The partition has no live leader to copy from.
+
+	if t.rules.Partitions[p.ID].Urgent {
+		// Placement has already avoided b as far as it can, and an urgent copy never waits. But a pin, for example, can
+		// still ask for [1 2 3] -> [1 2]. Such a move copies nothing and can hang, so it waits.
+		onlyRemoves := state.CountWithout(after, before) == 0
+		return isInShorterList && onlyRemoves
 	}
-	// The only other reason to wait is that the broker's rack is unknown.
+
+	getsCopy := isInNew && !isInOld
+	// A new replica copies from the leader. If the partition has no live leader, it may need the replica on b to lead.
+	mayHaveToLead := isInOld && !topo.broker(p.Leader).Alive
+	return getsCopy || isInShorterList || mayHaveToLead || dependsOnRackOf(topo, t, p, b)
+}
+
+// dependsOnRackOf reports whether the rack of the restarting broker b is unknown, and a partition's new list could turn
+// out to be a poor choice once that rack is known.
+func dependsOnRackOf(topo *topology, t *topicModel, p *state.Partition, b *brokerModel) bool {
 	if !needsRackOf(topo, t, b) {
 		return false
 	}
-	if isInOld {
-		// The broker could be in any rack, so the change waits if any rack or site would gain or lose a replica.
-		return !slices.Equal(topo.countByDomain(topo.indexes(before)), topo.countByDomain(topo.indexes(after)))
+	before, after := p.Target(), t.after[p.ID]
+	if slices.Contains(before, b.ID) {
+		// The replica on b could be in any rack, so the partition's present spread is unknown. If any rack or site gains
+		// or loses a replica, that spread could get worse.
+		countsBefore := topo.countByDomain(topo.indexes(before))
+		countsAfter := topo.countByDomain(topo.indexes(after))
+		return !slices.Equal(countsBefore, countsAfter)
 	}
 	if t.rules.RackSpread == placement.SpreadPerRack {
 		return false // The topic declares its replicas per rack, so it does not try to span more racks.
 	}
-	// If the new list spans too few racks, the change waits: the broker may be in a rack that the list lacks.
+	// Placement could not choose b. If the new list spans too few racks, b may be in a rack that the list lacks.
 	return costsRack(topo, before, after)
 }
 
@@ -143,7 +182,7 @@ func costsRack(topo *topology, before, after []state.BrokerID) bool {
 	countRacks := func(list []state.BrokerID) int {
 		return len(lists.SortedUnique(lists.Map(list, func(id state.BrokerID) string { return topo.broker(id).Rack })))
 	}
-	added := max(0, len(after)-len(before))
-	possible := min(len(after), countRacks(before)+added)
+	extraReplicas := max(0, len(after)-len(before))
+	possible := min(len(after), countRacks(before)+extraReplicas)
 	return countRacks(after) < possible
 }

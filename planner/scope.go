@@ -14,7 +14,7 @@ import (
 	"ballast/state"
 )
 
-// This file turns -target into a scope, and says which diagnostics matter to a scope.
+// This file turns -target into a scope. It also says which diagnostics matter to a scope, and what a scope leaves out.
 
 // declaredAddresses returns the addresses of all that a configuration declares, sorted. -target matches these
 // addresses, so a new kind of address must be added here.
@@ -47,8 +47,14 @@ func declaredAddresses(d *config.Desired, s *state.Snapshot) (all []plans.Addres
 	return slices.Compact(all)
 }
 
-// ScopeOf returns the scope that Make uses. Without targets, that is o.Scope. With targets, the scope has what they
-// match, and the Addresses and Unmoved of o.Scope. ScopeOf also returns an error for each target that matches nothing.
+// ScopeOf returns the scope that Make uses, and an error for each target that matches nothing. A target selects
+// whole addresses, such as topic.orders, or single settings, such as one config of that topic.
+//
+// Without targets, the result is o.Scope. With targets, it depends on o.Scope:
+//   - If o.Scope is unlimited, the result has only what the targets select.
+//   - If o.Scope is limited, the result also has all of o.Scope.Addresses. Keys in o.Scope are ignored.
+//
+// In every case, the topics in o.Scope.Unmoved stay unmoved.
 func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []diag.Diagnostic) {
 	if len(o.Targets) == 0 {
 		return o.Scope, nil
@@ -119,30 +125,31 @@ func suggestTarget(d *config.Desired, declared []plans.Address, target string) s
 	return phrase.DidYouMeanAs(unquoted, "topic."+target, known)
 }
 
-// DiagnosticsIn returns the diagnostics of a configuration that matter to a plan with a scope.
-// d is nil if the configuration could not be read.
+// DiagnosticsIn returns the diagnostics of a configuration that matter to a plan with a scope. A diagnostic without
+// an address matters to every plan. d is nil if the configuration could not be read.
 func DiagnosticsIn(scope plans.Scope, d *config.Desired, diags []diag.Diagnostic) []diag.Diagnostic {
-	affected := affectedBy(d, scope)
+	relevant := withDependencies(d, scope)
 	return slices.DeleteFunc(slices.Clone(diags), func(found diag.Diagnostic) bool {
-		return found.Address != "" && !affected.Has(plans.Address(found.Address))
+		return found.Address != "" && !relevant.Has(plans.Address(found.Address))
 	})
 }
 
-// affectedBy returns the addresses whose errors stop a plan with a limited scope:
-//   - each address in the scope,
-//   - for a principal, also its block in the top folder, which belongs to no team,
-//   - the team of each address.
-func affectedBy(d *config.Desired, scope plans.Scope) plans.Scope {
+// withDependencies widens a limited scope by the addresses whose errors also stop a plan with that scope:
+//   - An address depends on its team, because all errors of a broken team have the team's address.
+//   - A principal's access to a team's resources depends on the principal's block in the top folder, because that
+//     block can declare ACLs on the resources of any team.
+func withDependencies(d *config.Desired, scope plans.Scope) plans.Scope {
 	if d == nil || !scope.Limited {
 		return scope
 	}
 	addresses := slices.Clone(scope.Addresses)
 	for _, address := range scope.Addresses {
+		// For an address without a team, this adds the team with the empty name.
+		addresses = append(addresses, plans.TeamAddress(address.Team(d)))
 		if g, ok := address.Grantee(); ok {
 			inTopFolder := config.Grantee{Principal: g.Principal} // It has no team.
 			addresses = append(addresses, plans.AccessAddress(inTopFolder))
 		}
-		addresses = append(addresses, plans.TeamAddress(address.Team(d)))
 	}
 	return plans.Only(addresses...)
 }
@@ -159,16 +166,19 @@ func warnPartial(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagno
 	if len(kept) > 0 {
 		detail += fmt.Sprintf("\nNot deleted: %s.", phrase.List("%q", kept))
 	}
-	staysUndrained := func(b *brokerModel) bool {
-		isOnBroker := func(t *topicModel) bool { return t.live != nil && t.live.HasReplicasOn(b.ID) }
-		// A drain outside of the scope sets noNewReplicas. A log_dir block can set it too.
-		return b.noNewReplicas && slices.ContainsFunc(topics, isOnBroker)
-	}
-	if undrained := c.brokersWhere(staysUndrained); len(undrained) > 0 {
+	isUndrained := func(b *brokerModel) bool { return staysUndrained(b, topics) }
+	if undrained := c.brokersWhere(isUndrained); len(undrained) > 0 {
 		detail += fmt.Sprintf("\nThis plan does not drain broker %s.", phrase.List("%d", c.ids(undrained)))
 	}
 	if len(c.config.Policies) > 0 {
 		detail += "\nYour policy blocks are checked only against this part of the plan."
 	}
 	r.warn("partial_plan", "", diag.Source{}, "This is a partial plan", detail)
+}
+
+// staysUndrained reports whether a broker is closed to new replicas, but still has replicas. For example, broker 3
+// has drain = true, and -target selects only a topic. A broker that a log_dir block closes counts too.
+func staysUndrained(b *brokerModel, topics []*topicModel) bool {
+	isOnBroker := func(t *topicModel) bool { return t.live != nil && t.live.HasReplicasOn(b.ID) }
+	return b.noNewReplicas && slices.ContainsFunc(topics, isOnBroker)
 }

@@ -14,6 +14,11 @@ import (
 
 // topicKeys says which settings of an existing topic a plan can change, if its scope is limited to keys.
 // topicModel.keys is nil if there is no such limit.
+//
+// Three kinds of keys let the topic's rules change an existing partition:
+//   - The replicas block lets them choose its brokers and the order of its replicas.
+//   - The leaders block lets them choose only the order, which decides the preferred leader.
+//   - The replication factor lets them choose only the brokers, because replicas must be added or removed.
 type topicKeys struct {
 	// configs has the names of the configs in the scope.
 	configs map[string]bool
@@ -24,11 +29,12 @@ type topicKeys struct {
 }
 
 // limitToKeys removes the settings that are outside of the scope from a topic's declaration. It records the
-// remaining settings in t.keys. A new topic keeps all its settings.
+// remaining settings in t.keys. A new topic is created with all its declared settings.
 func limitToKeys(scope plans.Scope, t *topicModel) {
 	if scope.HasAll(plans.TopicAddress(t.name)) || !t.followsDeclaration() || t.live == nil {
 		return
 	}
+	// The item "" names the field for the whole topic. A replication factor can also have one partition as its item.
 	has := func(field plans.Field, item string) bool { return scope.HasKey(plans.TopicKey(t.name, field, item)) }
 	t.keys = &topicKeys{
 		configs:          map[string]bool{},
@@ -57,22 +63,29 @@ func limitToKeys(scope plans.Scope, t *topicModel) {
 	if len(t.keys.factorPartitions) == 0 {
 		want.ReplicationFactor = 0
 	}
-	onlyLeadersMove := t.keys.leaders && !t.keys.replicas && len(t.keys.factorPartitions) == 0
-	if onlyLeadersMove {
-		want.Replicas.Balance = config.BalanceKeep // A change of the leaders block must not even out the replicas.
+	if t.keys.onlyReorders() {
+		// The planner applies the topic's placement rules for the leaders block, too. If the replicas block asks for
+		// balance, the plan would then copy replicas, although only the leaders block is in the scope.
+		want.Replicas.Balance = config.BalanceKeep
 	}
 	t.want = &want
+}
+
+// onlyReorders reports whether the keys let the topic's rules choose the order of replicas, but no brokers.
+func (k *topicKeys) onlyReorders() bool {
+	return k.leaders && !k.replicas && len(k.factorPartitions) == 0
 }
 
 // changesConfig reports whether the topic's config with the given name is in the scope.
 func (t *topicModel) changesConfig(name string) bool { return t.keys == nil || t.keys.configs[name] }
 
-// changesFactor reports whether an existing partition gets the declared replication factor, if there is one.
+// changesFactor reports whether an existing partition has its replication factor in the scope.
 func (t *topicModel) changesFactor(partition int32) bool {
 	return t.keys == nil || t.keys.factorPartitions[partition]
 }
 
-// startsMoves reports whether the topic's own declaration can change existing partitions.
+// startsMoves reports whether the topic's own declaration can change the brokers or the order of the replicas in any
+// existing partition. topicKeys says which key allows which change.
 func (t *topicModel) startsMoves() bool {
 	if !t.followsDeclaration() {
 		return false
@@ -96,6 +109,8 @@ func (t *topicModel) grows() bool { return t.partitionCount() > len(t.livePartit
 
 // brokerWithin returns a copy of a broker's block that asks only for the changes in a scope.
 func brokerWithin(scope plans.Scope, b config.Broker) config.Broker {
+	// The logDir "" names an attribute of the broker itself. Drain and Undrain are the two values of the attribute
+	// drain, so they share a key. NoLeaders and Leads likewise share the key of the attribute leaders.
 	has := func(field plans.Field, logDir string) bool { return scope.HasKey(plans.BrokerKey(b.ID, field, logDir)) }
 	b.Drain = b.Drain && has(plans.FieldDrain, "")
 	b.Undrain = b.Undrain && has(plans.FieldDrain, "")

@@ -9,10 +9,13 @@ import (
 	"ballast/state"
 )
 
-// This file builds the models for a plan with a scope. Declarations outside of the scope start no change, but the
-// plan still respects them. For example, it puts no new replica on a broker whose drain is outside of the scope.
+// This file builds the models of the cluster and its topics, with which every plan starts. The plan's scope says which
+// declarations to act on: all of them by default, or only some, as with -target. A declaration outside of the scope
+// starts no change, but the plan still respects it. For example, the plan puts no new replica on a broker whose drain
+// is outside of the scope.
 
-// newScopedModel returns the cluster and its topics as a plan with a scope sees them.
+// newScopedModel returns the models of the cluster and its topics. In the cluster's model, the field declared is the
+// whole configuration d, and the field config lacks the broker changes and the balance block outside of the scope.
 func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*clusterModel, []*topicModel) {
 	c := newClusterModel(withinScope(d, scope), s)
 	c.scope = scope
@@ -23,36 +26,53 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 	topics := selectTopics(c.config, s)
 	for _, t := range topics {
 		t.unmoved = scope.IsUnmoved(t.name)
-		// A setting can depend on a move. For example, a higher min ISR can need more replicas. So a topic that cannot
-		// move keeps all of its settings. A merge is the exception, because it checks each setting separately.
-		isMerge := scope.ByKeys
-		skipsAllSettings := t.unmoved && !isMerge
-		if !scope.Has(plans.TopicAddress(t.name)) || skipsAllSettings {
+		if skipsDeclaration(scope, t.name) {
 			excludeFromScope(c, t)
 		}
 		limitToKeys(scope, t)
+		// This must come last. A declared config can ask for observers, but counts only if it is still in the scope.
 		_, t.hasObservers = parseConstraint(t)
 	}
 	return c, topics
 }
 
+// skipsDeclaration reports whether the plan applies nothing of a topic's declaration.
+func skipsDeclaration(scope plans.Scope, topic string) bool {
+	if !scope.Has(plans.TopicAddress(topic)) {
+		return true
+	}
+	if scope.ByKeys {
+		// The plan is for a merged pull request, and covers only the settings that the pull request changed. Such a plan
+		// lists a topic as unmoved only if none of those settings moves replicas (see canPlanWithoutMoving). So a new
+		// retention.ms, for example, is applied even to an unmoved topic.
+		return false
+	}
+	// An unmoved topic has errors that keep its replicas where they are. Its other settings are skipped too, because they
+	// can depend on a move. For example, a block raises the replication factor from 2 to 4, and the min ISR from 1 to 3.
+	// With only the new min ISR, the topic would have too few replicas.
+	return scope.IsUnmoved(topic)
+}
+
 // restrictBrokerOutsideScope keeps the plan from working against the parts of a broker block that are outside of
-// the scope.
-func restrictBrokerOutsideScope(c *clusterModel, declared config.Broker) {
-	b := c.broker(declared.ID)
-	inScope := c.config.DeclaredBroker(declared.ID)
-	mustBeEmptied := declared.Drain || declared.Dead
-	isEmptiedByPlan := inScope.Drain || inScope.Dead
+// the scope. For example, if a drain is outside of the scope, the broker keeps its replicas but gets no new ones.
+func restrictBrokerOutsideScope(c *clusterModel, wholeBlock config.Broker) {
+	b := c.broker(wholeBlock.ID)
+	scopedBlock := c.config.DeclaredBroker(wholeBlock.ID) // This copy asks only for the changes in the scope.
+	mustBeEmptied := wholeBlock.Drain || wholeBlock.Dead
+	isEmptiedByPlan := scopedBlock.Drain || scopedBlock.Dead
 	if mustBeEmptied && !isEmptiedByPlan {
 		b.noNewReplicas = true
 	}
-	b.demotedOutsideScope = declared.NoLeaders && !inScope.NoLeaders
-	isOutsideScope := func(dir config.LogDir) bool { return !slices.Contains(inScope.LogDirs, dir) }
-	b.closeLogDirs(lists.Filter(declared.LogDirs, isOutsideScope)) // newClusterModel has closed the others.
+	b.demotedOutsideScope = wholeBlock.NoLeaders && !scopedBlock.NoLeaders
+
+	// newClusterModel has closed the log dirs that scopedBlock empties. The log dirs that scopedBlock lacks, or has with
+	// a drain or dead flag cleared, must get no new replicas either.
+	isCutByScope := func(dir config.LogDir) bool { return !slices.Contains(scopedBlock.LogDirs, dir) }
+	b.closeLogDirs(lists.Filter(wholeBlock.LogDirs, isCutByScope))
 }
 
-// withinScope returns a configuration without the drains, leader changes and balance that
-// are outside of a scope.
+// withinScope returns a copy of a configuration whose broker blocks ask only for the changes in a scope. The copy has
+// the balance block only if that block is in the scope.
 func withinScope(d *config.Desired, scope plans.Scope) *config.Desired {
 	within := *d
 	if !scope.Has(plans.BalanceAddress) {
@@ -65,35 +85,50 @@ func withinScope(d *config.Desired, scope plans.Scope) *config.Desired {
 	return &within
 }
 
-// excludeFromScope keeps a topic's own declaration from starting any change. Drains and the balance block can
-// still move its replicas, within its rules.
+// excludeFromScope keeps a topic's own declaration from starting any change. To that end, it gives the topic a new
+// role, which says whether other blocks can still move its replicas. For example, with -target broker.3, the drain of
+// broker 3 moves a replica of "orders", but the new partitions that "orders" declares are not created.
 func excludeFromScope(c *clusterModel, t *topicModel) {
 	canStartChange := t.followsDeclaration() || t.role == roleAbsent
 	if !canStartChange {
 		return
 	}
 	t.outOfScope = true
-	if len(t.errors) > 0 { // Errors outside of the scope must not fail the plan, so the topic only counts as load.
+	switch {
+	case len(t.errors) > 0:
+		// Errors outside of the scope must not fail the plan. With roleBroken, the plan leaves the topic as it is.
 		t.errors = nil
 		t.role = roleBroken
-		return
-	}
-	canBeMoved := isOnBrokerInScope(c, t) || c.config.Balance != nil
-	switch {
-	case t.live == nil || !canBeMoved:
+	case !isAffectedByOtherBlocks(c, t):
+		// With roleUnmanaged, the topic's replicas stay where they are.
 		t.role = roleUnmanaged
 		t.want = nil
-	case t.role == roleAbsent: // This plan does not delete the topic, so a drain must move it.
+	case t.role == roleAbsent:
+		// This plan does not delete the topic, so a drain must move it.
 		t.role = roleLeavesDraining
 	default:
-		// The topic keeps its placement rules, but its partition count and replication factor stay as they are.
-		const notDeclared = 0
-		rules := *t.want
-		rules.Partitions = notDeclared
-		rules.ReplicationFactor = notDeclared
+		// With rolePassive, drains and the balance block move the topic within its placement rules.
 		t.role = rolePassive
-		t.want = &rules
+		t.want = withoutDeclaredCounts(*t.want)
 	}
+}
+
+// isAffectedByOtherBlocks reports whether a broker block or the balance block in the scope can have a reason to move
+// a topic's replicas.
+func isAffectedByOtherBlocks(c *clusterModel, t *topicModel) bool {
+	if t.live == nil {
+		return false // The topic does not exist, so it has no replicas.
+	}
+	return isOnBrokerInScope(c, t) || c.config.Balance != nil
+}
+
+// withoutDeclaredCounts returns a copy of a topic's block that declares neither a partition count nor a replication
+// factor. The topic then keeps the live values of both.
+func withoutDeclaredCounts(block config.Topic) *config.Topic {
+	const notDeclared = 0
+	block.Partitions = notDeclared
+	block.ReplicationFactor = notDeclared
+	return &block
 }
 
 // isOnBrokerInScope reports whether a topic has a replica on a broker whose block is in the scope. A replica that is

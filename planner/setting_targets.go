@@ -17,11 +17,11 @@ import (
 
 // This file handles a -target that names one setting, such as topic.orders:retention.ms.
 
-// settingsMatching returns the keys that match the target ADDRESS:SETTING. Both parts are globs, but only
-// an exact ADDRESS matches the broker defaults. Only topics that exist and are declared have settings, so such a
-// target neither creates nor deletes a topic.
+// settingsMatching returns the keys that match the target ADDRESS:SETTING. Both parts are globs. ADDRESS can match:
+//   - The broker defaults, but only if ADDRESS names them without a glob.
+//   - The topics that exist and are declared. Such a target therefore neither creates nor deletes a topic.
 func settingsMatching(d *config.Desired, s *state.Snapshot, address, setting string) (keys []plans.Key) {
-	if setting == "min_insync_replicas" {
+	if setting == "min_insync_replicas" { // This attribute of a topic block sets the config min.insync.replicas.
 		setting = state.MinISRConfig
 	}
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
@@ -59,9 +59,11 @@ func settingsOf(t *topicModel, targetSetting string) (keys []plans.Key) {
 	return keys
 }
 
-// missingTargetForMinISR returns the -target to add if a topic would have fewer replicas than its min ISR, or "" if no
-// target helps. For example, a block raises both numbers, but -target names only the min ISR. The result is then the
-// target of the replication factor. The arguments factor and minISR are the values after the plan.
+// missingTargetForMinISR helps to explain a plan that leaves a topic with fewer replicas than its min ISR. The
+// arguments factor and minISR are the values after that plan, so factor < minISR.
+//
+// The cause can be that a block changes both numbers, and -target names only one of them. The function then returns
+// the target of the other number. It returns "" if no further target helps.
 func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) string {
 	block := c.declared.Topic(t.name)
 	isWholeTopicInScope := t.keys == nil
@@ -69,51 +71,73 @@ func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) 
 	if isWholeTopicInScope || isMerge || block == nil {
 		return ""
 	}
-	declaredMinISR, err := strconv.Atoi(block.Config[state.MinISRConfig])
-	declaresMinISR := err == nil
-	isFactorInScope := len(t.keys.factorPartitions) > 0
-	switch {
-	case !isFactorInScope && block.ReplicationFactor >= minISR:
+	// For example, the block raises the factor from 2 to 4 and the min ISR from 1 to 3. Only the min ISR is targeted.
+	isFactorTargeted := len(t.keys.factorPartitions) > 0
+	if !isFactorTargeted && block.ReplicationFactor >= minISR {
 		return plans.TopicKey(t.name, plans.FieldReplicationFactor, "").Target()
-	case declaresMinISR && declaredMinISR <= factor:
+	}
+	// For example, the block lowers the factor from 4 to 2 and the min ISR from 3 to 1. Only the factor is targeted.
+	// A declared min ISR that fits the factor is below minISR, so the plan does not set it yet.
+	declaredMinISR, err := strconv.Atoi(block.Config[state.MinISRConfig])
+	if err == nil && declaredMinISR <= factor {
 		return plans.TopicKey(t.name, plans.FieldConfig, state.MinISRConfig).Target()
 	}
 	return ""
 }
 
-// checkPartialLosses refuses a change that deletes records if -target leaves out another retention config that differs.
-// For example, retention.ms is targeted, and retention.bytes is not as declared either. allow_data_loss covers the
-// declared values together. A mix of live and declared values can delete more.
-func checkPartialLosses(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
-	refuse := func(other plans.Key, at diag.Source) {
-		r.failAbout(other.Address, plans.ValueUnsafe, at,
-			fmt.Sprintf("The change of %s deletes records, and its %s is not as declared",
-				other.Address.Words(), other.Item),
-			"Together, they can delete more than allow_data_loss covers. "+
-				"Declare the live value, or add -target "+other.Target()+".")
-	}
+// checkTargetedLosses refuses a change that deletes records if -target selects only some of the block's retention
+// changes. The cluster would get a mix of declared and live values, and allow_data_loss does not consent to that mix.
+//
+// For example, a block lowers retention.ms from 7 days to 1 day, and raises retention.bytes from 1 GB to 100 GB. Its
+// author accepts the loss of records that are older than a day. If only retention.ms is targeted, the limit of 1 GB
+// stays, and can delete younger records too.
+func checkTargetedLosses(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
+	checkTargetedTopicLosses(d, s, p, r)
+	checkTargetedDefaultLosses(d, s, p, r)
+}
+
+// checkTargetedTopicLosses is the part of checkTargetedLosses for topic blocks.
+func checkTargetedTopicLosses(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
 	for i := range p.Changes {
-		c := &p.Changes[i]
-		if !c.LosesData() || p.Scope.HasAll(plans.TopicAddress(c.Topic)) {
+		change := &p.Changes[i]
+		if !change.LosesData() || p.Scope.HasAll(plans.TopicAddress(change.Topic)) {
 			continue
 		}
-		if name := c.RetentionLeftDifferent(d.Topic(c.Topic), s.Topic(c.Topic)); name != "" {
-			refuse(plans.TopicKey(c.Topic, plans.FieldConfig, name), d.Topic(c.Topic).Source)
+		block := d.Topic(change.Topic)
+		if leftOut := change.RetentionLeftDifferent(block, s.Topic(change.Topic)); leftOut != "" {
+			refuseMixedRetention(r, plans.TopicKey(change.Topic, plans.FieldConfig, leftOut), block.Source)
 		}
 	}
-	for _, c := range lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() }) {
-		// Plan the block again without -target, to find all its differences.
+}
+
+// checkTargetedDefaultLosses is the part of checkTargetedLosses for the broker defaults, which topics inherit.
+func checkTargetedDefaultLosses(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
+	for _, change := range p.Values {
+		if !change.LosesData() {
+			continue
+		}
+		// Plan the block again to find all its differences. The scope of an empty plan includes every key.
 		var untargeted plans.Plan
 		const noCause = ""
-		addValueChange(&untargeted, s, d.ValueBlock(c.Entity), noCause)
-		for e := range untargeted.Edits() {
-			if p.Scope.HasKey(e.Key) {
+		addValueChange(&untargeted, s, d.ValueBlock(change.Entity), noCause)
+		for edit := range untargeted.Edits() {
+			if p.Scope.HasKey(edit.Key) {
 				continue
 			}
-			inheritedAs := c.Kind().Key(e.Item).Topic // For example, topics inherit log.retention.ms as retention.ms.
-			if state.IsRetentionKey(inheritedAs) {
-				refuse(e.Key, c.Source)
+			// IsRetentionKey needs the name of the topic config, such as retention.ms for the default log.retention.ms.
+			topicConfigName := change.Kind().Key(edit.Item).Topic
+			if state.IsRetentionKey(topicConfigName) {
+				refuseMixedRetention(r, edit.Key, change.Source)
 			}
 		}
 	}
+}
+
+// refuseMixedRetention reports the error of checkTargetedLosses. leftOut is the retention config that is not targeted.
+func refuseMixedRetention(r *diagnostics, leftOut plans.Key, at diag.Source) {
+	r.failAbout(leftOut.Address, plans.ValueUnsafe, at,
+		fmt.Sprintf("The change of %s deletes records, and its %s is not as declared",
+			leftOut.Address.Words(), leftOut.Item),
+		"Together, they can delete more than allow_data_loss covers. "+
+			"Declare the live value, or add -target "+leftOut.Target()+".")
 }

@@ -19,7 +19,7 @@ import (
 type diskPlan struct {
 	// layouts is indexed like the brokers.
 	layouts []*layout
-	// moves has the moves that take or free space on a broker that is short of disk space.
+	// moves has the moves that take or free space on a tight broker; see orderForSpace.
 	moves map[*plans.Assignment]*logdirs.Move
 	// blocked has the moves that never fit, the most urgent first.
 	blocked []*move
@@ -29,8 +29,37 @@ type diskPlan struct {
 // DiskTurn. A broker is tight if it lacks the space to start all of its copies at once.
 func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *diskPlan {
 	disks := &diskPlan{layouts: layouts, moves: map[*plans.Assignment]*logdirs.Move{}}
-	copies := map[state.TopicPartition][]logdirs.Copy{} // It has only the copies that arrive on tight brokers.
 	isTight := lists.Map(layouts, (*layout).IsTight)
+	copies := copiesToTightBrokers(layouts, isTight)
+	if len(copies) == 0 {
+		return disks
+	}
+	// Package logdirs has its own view of a move, m.Disks, which says where the move takes and frees space.
+	var moves []*move
+	for _, m := range scheduledMoves(c, topics) { // The most urgent move comes first.
+		m.Disks = &logdirs.Move{
+			Size:    m.Space(),
+			Urgency: int(m.Urgency()),
+			Copies:  copies[m.partition()],
+			Frees:   dirsFreedBy(m, layouts, isTight),
+		}
+		if len(m.Disks.Copies)+len(m.Disks.Frees) > 0 {
+			moves = append(moves, m)
+		}
+	}
+	// Order writes its result into each m.Disks: the Turn of a move that fits, or the broker that it is BlockedBy.
+	logdirs.Order(lists.Map(moves, func(m *move) *logdirs.Move { return m.Disks }))
+	for _, m := range moves {
+		disks.moves[m.assignment] = m.Disks
+		m.assignment.DiskTurn = m.Disks.Turn
+	}
+	disks.blocked = lists.Filter(moves, func(m *move) bool { return m.Disks.BlockedBy != nil })
+	return disks
+}
+
+// copiesToTightBrokers returns the copies that need space on a tight broker. isTight is indexed like layouts.
+func copiesToTightBrokers(layouts []*layout, isTight []bool) map[state.TopicPartition][]logdirs.Copy {
+	copies := map[state.TopicPartition][]logdirs.Copy{}
 	for i, l := range layouts {
 		for _, r := range l.Replicas {
 			isFromOtherBroker := r.From == nil
@@ -39,31 +68,21 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 			}
 		}
 	}
-	if len(copies) == 0 {
-		return disks
-	}
-	var moves []*move
-	for _, m := range scheduledMoves(c, topics) {
-		m.Disks = &logdirs.Move{Size: m.Space(), Urgency: int(m.Urgency()), Copies: copies[m.partition()]}
-		// Record where the move frees space on tight brokers, since other copies can use that space afterwards.
-		for _, from := range m.From {
-			l := layouts[from]
-			dir := l.dirOf(&m.topic.live.Partitions[m.assignment.Partition])
-			if dir != nil && isTight[from] && l.gainsSpaceFrom(m.assignment) {
-				m.Disks.Frees = append(m.Disks.Frees, logdirs.Location{Broker: &l.Broker, Dir: dir})
-			}
-		}
-		if len(m.Disks.Copies)+len(m.Disks.Frees) > 0 {
-			moves = append(moves, m)
+	return copies
+}
+
+// dirsFreedBy returns the log dirs of tight brokers in which a move frees space for later copies. For example, a move
+// from [1 2] to [2 3] frees space on broker 1 when it ends. isTight is indexed like layouts.
+func dirsFreedBy(m *move, layouts []*layout, isTight []bool) (freed []logdirs.Location) {
+	for _, brokerIndex := range m.From {
+		l := layouts[brokerIndex]
+		livePartition := &m.topic.live.Partitions[m.assignment.Partition]
+		dir := l.dirOf(livePartition)
+		if dir != nil && isTight[brokerIndex] && l.gainsSpaceFrom(m.assignment) {
+			freed = append(freed, logdirs.Location{Broker: &l.Broker, Dir: dir})
 		}
 	}
-	logdirs.Order(lists.Map(moves, func(m *move) *logdirs.Move { return m.Disks }))
-	for _, m := range moves {
-		disks.moves[m.assignment] = m.Disks
-		m.assignment.DiskTurn = m.Disks.Turn
-	}
-	disks.blocked = lists.Filter(moves, func(m *move) bool { return m.Disks.BlockedBy != nil })
-	return disks
+	return freed
 }
 
 // leaveOutBlocked marks the moves to leave out of the plan, and reports whether it marked any. If so, planTopics places
@@ -112,15 +131,16 @@ func checkDiskSpace(c *clusterModel, disks *diskPlan, sim *simulation, r *diagno
 	}
 }
 
-// failDiskFull reports the first broker that lacks the disk space for its copies, even after all other moves have freed
-// space.
+// failDiskFull reports the broker on which the most urgent blocked move never fits, even after all other moves have
+// freed space. The error lists all copies to that broker, whether they are blocked or not.
 func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnostics) {
-	first := disks.blocked[0]
-	full := disks.layoutOfBroker(first.Disks.BlockedBy)
+	blocked := disks.blocked[0]
+	fullLayout := disks.layoutOfBroker(blocked.Disks.BlockedBy)
+	broker, headroom := fullLayout.owner, fullLayout.Headroom
 	var bytes int64
 	var names []state.TopicPartition
-	largest := first
-	for _, m := range sim.copiesTo(full.owner) {
+	largest := blocked
+	for _, m := range sim.copiesTo(broker) {
 		bytes += m.Space()
 		names = append(names, m.partition())
 		if m.Space() > largest.Space() {
@@ -128,15 +148,15 @@ func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 		}
 	}
 	detail := fmt.Sprintf("%s, but the plan copies %s to it (disk_headroom = %g): %s.",
-		describeFree(spaceOf(c, full.owner), full.use), phrase.Bytes(bytes), full.Headroom, phrase.List("%s", names))
+		describeFree(spaceOf(c, broker), fullLayout.use), phrase.Bytes(bytes), headroom, phrase.List("%s", names))
 	if len(names) > 1 {
 		detail += " " + describeLargestCopy(largest.partition(), largest.Space())
 	}
-	if len(full.Dirs) > 1 {
+	if len(fullLayout.Dirs) > 1 {
 		detail += fmt.Sprintf(" A replica must fit into one log dir, and none has %s left for %s.",
-			phrase.Bytes(state.DiskNeeded(first.Space(), full.Headroom)), first.partition())
+			phrase.Bytes(state.DiskNeeded(blocked.Space(), headroom)), blocked.partition())
 	}
-	r.list = append(r.list, diskFullError(c, disks, sim, full.owner, detail))
+	r.list = append(r.list, diskFullError(c, disks, sim, broker, detail))
 }
 
 // layoutOfBroker returns the layout that contains b. Every logdirs.Broker of a disk plan is part of a layout.
@@ -151,14 +171,15 @@ func describeLargestCopy(partition state.TopicPartition, bytes int64) string {
 
 // diskFullError returns the error about a broker with too little space. It adds advice to the given detail.
 func diskFullError(c *clusterModel, disks *diskPlan, sim *simulation, b *brokerModel, detail string) diag.Diagnostic {
-	var blockedByRackRule []*topicModel
+	const copiesToRedirect = 1 // Of each move, only the copy to b needs another broker.
+	var heldByRackRule []*topicModel
 	for _, m := range sim.copiesTo(b) {
-		isListed := slices.Contains(blockedByRackRule, m.topic)
-		if !isListed && fitsWithoutRackRule(c, disks.layouts, m.topic, m.assignment.Partition, 1) {
-			blockedByRackRule = append(blockedByRackRule, m.topic)
+		isListed := slices.Contains(heldByRackRule, m.topic)
+		if !isListed && fitsWithoutRackRule(c, disks.layouts, m.topic, m.assignment.Partition, copiesToRedirect) {
+			heldByRackRule = append(heldByRackRule, m.topic)
 		}
 	}
-	advice, remedies := fewerRacksAdvice(blockedByRackRule)
+	advice, remedies := fewerRacksAdvice(heldByRackRule)
 	summary := fmt.Sprintf("Broker %d has too little disk space for this plan", b.ID)
 	detail = strings.TrimSpace(detail + " Free some space, or allow other brokers. " + advice)
 	return newDiagnostic(diag.SeverityError, diskFull, "", diag.Source{}, summary, detail, remedies...)
@@ -184,21 +205,31 @@ func describeFree(space brokerSpace, use diskUse) string {
 // fitsWithoutRackRule reports whether dropping a partition's rack rule could make room for the given number of copies.
 // Each copy needs an eligible broker that, after the plan, has free space and no replica of the partition.
 func fitsWithoutRackRule(c *clusterModel, layouts []*layout, t *topicModel, partition int32, copies int) bool {
-	p := &t.rules.Partitions[partition]
-	others := lists.Filter(c.eligible(t.want), func(at int16) bool {
-		l := layouts[at]
-		hasRoom := func(d *logdirs.Dir) bool {
-			keepsReserve := d.FreeForCopies()-p.Size >= state.DiskReserve(d.Total)
-			return keepsReserve && logdirs.Fits(p.Size, d.FreeForCopies(), l.Headroom)
-		}
-		return !slices.Contains(t.after[partition], l.owner.ID) && slices.ContainsFunc(l.OpenDirs(), hasRoom)
+	rules := &t.rules.Partitions[partition]
+	hasRackRule := boundsOf(c.topology, t, rules, int(rules.RF)) != nil
+	if !hasRackRule || rules.Pin != nil {
+		return false // A pinned partition gets the brokers of its pin, with or without a rack rule.
+	}
+	brokersWithRoom := lists.Filter(c.eligible(t.want), func(brokerIndex int16) bool {
+		l := layouts[brokerIndex]
+		hasReplica := slices.Contains(t.after[partition], l.owner.ID)
+		return !hasReplica && l.hasComfortableRoom(rules.Size)
 	})
-	rackBounds := boundsOf(c.topology, t, p, int(p.RF))
-	followsRackRule := rackBounds != nil && p.Pin == nil
-	return followsRackRule && len(others) >= copies
+	return len(brokersWithRoom) >= copies
 }
 
-// fewerRacksAdvice says how the given topics can do without the rack of a full broker, or returns "".
+// hasComfortableRoom reports whether an open log dir can take one more copy of the given size, and keep two margins:
+//   - The reserve is a part of the log dir. A log dir with less free space counts as nearly full.
+//   - The headroom is a multiple of the copy's size. A copy cannot start with less free space.
+func (l *layout) hasComfortableRoom(size int64) bool {
+	return slices.ContainsFunc(l.OpenDirs(), func(d *logdirs.Dir) bool {
+		keepsReserve := d.FreeForCopies()-size >= state.DiskReserve(d.Total)
+		return keepsReserve && logdirs.Fits(size, d.FreeForCopies(), l.Headroom)
+	})
+}
+
+// fewerRacksAdvice advises turning off the rack rule of the given topics, so that their copies can go to racks that
+// have space. It returns "" if there are no topics.
 func fewerRacksAdvice(topics []*topicModel) (string, []diag.Remedy) {
 	if len(topics) == 0 {
 		return "", nil
@@ -211,6 +242,8 @@ func fewerRacksAdvice(topics []*topicModel) (string, []diag.Remedy) {
 	advice := "Other racks have space, but the rack rule keeps the copies out."
 	isUndeclared := func(t *topicModel) bool { return t.want == nil }
 	if slices.ContainsFunc(topics, isUndeclared) {
+		// The remedy below cannot go into the block of an undeclared topic, so it must go into the defaults block.
+		// That block applies to undeclared topics only if the configuration has unmanaged { replicas = "place" }.
 		advice += " Undeclared topics follow defaults with unmanaged { replicas = \"place\" }."
 	}
 	if slices.ContainsFunc(topics, func(t *topicModel) bool { return t.want != nil && t.want.Replicas.PerRack != nil }) {

@@ -17,19 +17,27 @@ func summarize(p *plans.Plan, topics []*topicModel) (s plans.Summary) {
 			continue // The edits have counted the topic, or it was not compared.
 		}
 		switch {
-		case t.role == roleDeclared:
-			hasAllSettingsInScope := t.keys == nil
-			wasFullyCompared := len(t.errors) == 0 && hasAllSettingsInScope
-			if wasFullyCompared && !t.hasWaiting() {
-				s.TopicsUnchanged++
-			}
-		case t.role == roleAbsent, t.role == roleBroken, t.isJournal:
-			continue // These are neither unchanged nor unmanaged.
-		default:
+		case isKnownUnchanged(t):
+			s.TopicsUnchanged++
+		case isUnmanagedTopic(t):
 			s.TopicsUnmanaged++
 		}
 	}
 	return s
+}
+
+// isKnownUnchanged reports whether a topic without a change is known to match its block. A topic can also lack a
+// change because it has errors, because some of its settings are outside of the scope, or because its moves must wait.
+func isKnownUnchanged(t *topicModel) bool {
+	hasAllSettingsInScope := t.keys == nil
+	return t.role == roleDeclared && len(t.errors) == 0 && hasAllSettingsInScope && !t.hasWaiting()
+}
+
+// isUnmanagedTopic reports whether the summary counts a topic in the scope as unmanaged. Such a topic has no block, not
+// even an absent_topic block or a block with errors. ballast's own journal does not count.
+func isUnmanagedTopic(t *topicModel) bool {
+	hasBlock := t.role == roleDeclared || t.role == roleAbsent || t.role == roleBroken
+	return !hasBlock && !t.isJournal
 }
 
 // drainedWithoutBlock returns the undeclared topics that the plan takes off a draining or dead broker.
@@ -50,20 +58,28 @@ func drainedWithoutBlock(c *clusterModel, p *plans.Plan) (names []string) {
 func optimality(
 	c *clusterModel, changes []plans.Change, s *plans.Summary, solution *placement.Solution,
 ) plans.Optimality {
-	minLeaderMoves := solution.LeaderMovesBound
-	for i := range changes {
-		for _, a := range changes[i].Assignments {
-			// A demoted broker (leaders = false) must give up the lead even if it keeps its replica.
-			// LeaderMovesBound does not count that.
-			if c.broker(a.LeaderBefore).demoted && slices.Contains(a.After, a.LeaderBefore) {
-				minLeaderMoves++
-			}
-		}
-	}
+	minLeaderMoves := solution.LeaderMovesBound + leaderMovesOffDemoted(c, changes)
+	// The bounds come from placement, and the planned numbers come from the finished plan. min makes sure that the plan
+	// never shows a minimum above its own number.
 	return plans.Optimality{
 		ReplicaCopies: plans.BoundedCount{Planned: s.ReplicasAdded, LowerBound: min(s.ReplicasAdded, solution.CopiesBound)},
 		LeaderMoves:   plans.BoundedCount{Planned: s.LeadersMoved, LowerBound: min(s.LeadersMoved, minLeaderMoves)},
 	}
+}
+
+// leaderMovesOffDemoted counts the partitions whose leader keeps its replica, but must give up the lead because its
+// broker is demoted (leaders = false). For example, [1 2 3] becomes [2 3 1] if broker 1 is demoted. No plan can avoid
+// these leader moves. Solution.LeaderMovesBound lacks them, because it counts only the leader moves that a pin or an
+// ineligible broker forces.
+func leaderMovesOffDemoted(c *clusterModel, changes []plans.Change) (count int) {
+	for i := range changes {
+		for _, a := range changes[i].Assignments {
+			if c.broker(a.LeaderBefore).demoted && slices.Contains(a.After, a.LeaderBefore) {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 // movesInFlight lists the reassignments that already run.
@@ -79,7 +95,7 @@ func movesInFlight(c *clusterModel, topics []*topicModel) []plans.InFlight {
 				Topic:     t.name,
 				Partition: p.ID,
 				Target:    p.Target(),
-				Adding:    append([]state.BrokerID{}, p.Adding...),
+				Adding:    append([]state.BrokerID{}, p.Adding...), // An empty list must be [] in JSON, not null.
 				Removing:  p.Removing,
 				Ours:      c.ownsMove(t, p),
 			}

@@ -9,8 +9,10 @@ import (
 )
 
 // This file plans the changes that take effect without waiting for a copy to end:
-//   - A broker with leaders = false hands over its leaders at once.
+//   - A broker with leaders = false hands over its leaders at once. For each partition, apply submits a reordered
+//     replica list and elects the first broker of that list. This is called a demotion.
 //   - Apply cancels or retargets ballast's own running moves. The moves of other tools are always left to finish.
+//     For example, drain = false cancels the unfinished moves of a drain.
 //   - Apply lifts ballast's own cordons for a while, if they block a demotion.
 
 // ownsMove reports whether a partition has a running reassignment that ballast started.
@@ -18,8 +20,8 @@ func (c *clusterModel) ownsMove(t *topicModel, p *state.Partition) bool {
 	return p.InFlight() && c.ours != nil && c.ours(state.TopicPartition{Topic: t.name, Partition: p.ID}, p.Target())
 }
 
-// demotionOf returns the reordered replica list with which a partition changes its leader at once, before any copy
-// (plans.Assignment.Interim). The argument after is the partition's list at the end of the plan.
+// demotionList returns the replica list that a demotion submits for a partition (plans.Assignment.Interim).
+// The argument after is the partition's list at the end of the plan.
 // The result is nil unless a broker with leaders = false leads the partition, or is its preferred leader.
 //
 // It is also nil if the list cannot be reordered now:
@@ -27,7 +29,7 @@ func (c *clusterModel) ownsMove(t *topicModel, p *state.Partition) bool {
 //   - the list names an unregistered broker,
 //   - another tool is moving the partition, or
 //   - no replica that is allowed to lead is in sync.
-func demotionOf(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) []state.BrokerID {
+func demotionList(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) []state.BrokerID {
 	if !c.broker(p.Leader).demoted && !prefersDemoted(c.topology, p.Target()) {
 		return nil
 	}
@@ -38,53 +40,80 @@ func demotionOf(c *clusterModel, t *topicModel, p *state.Partition, after []stat
 	return interimOrder(c.topology, p, after)
 }
 
-// interimOrder returns a partition's present list, led by a replica that can be elected now, or nil if no replica can.
-// It prefers the planned leader and then the present leader, since both save a later election.
+// interimOrder reorders p.Target(), so that a replica that can be elected now comes first. It returns nil if there
+// is no such replica. The argument after is the partition's list at the end of the plan.
+//
+// For example, the plan is [1 2 3] -> [4 3 2], and broker 1 has leaders = false. Broker 4 has no replica yet, so the
+// result is [3 2 1].
 func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []state.BrokerID {
 	before := p.Target()
-	plannedLeader := after[0]
-	candidates := slices.Concat([]state.BrokerID{plannedLeader, p.Leader}, after, before)
-	for _, id := range candidates {
+	canElectNow := func(id state.BrokerID) bool {
 		b := topo.broker(id)
-		canLeadNow := slices.Contains(before, id) && b.isAllowedToLead() && b.ReplicaState(p) == state.InSync
-		if !canLeadNow {
-			continue
+		return slices.Contains(before, id) && b.isAllowedToLead() && b.ReplicaState(p) == state.InSync
+	}
+	plannedLeader := after[0]
+	if canElectNow(plannedLeader) && state.SameSet(before, after) {
+		return after // The planned list is itself only a new order, so it can be submitted at once.
+	}
+	// The planned leader and the present leader are best, because each of them avoids one election.
+	// Next come the replicas that the plan keeps, and last those that it removes.
+	bestFirst := slices.Concat([]state.BrokerID{plannedLeader, p.Leader}, after, before)
+	for _, id := range bestFirst {
+		if canElectNow(id) {
+			return ledBy(topo, before, id)
 		}
-		if id == plannedLeader && state.SameSet(before, after) {
-			return after // The planned list needs no copy, so it can be submitted at once.
-		}
-		return ledBy(topo, before, id)
 	}
 	return nil
 }
 
-// keepInterimLeaders saves a second election for a moving partition that only needs a demotion. It makes the list of
-// the demotion the partition's final list, so that the run need not wait for the copy.
+// keepInterimLeaders lets the leader that a demotion elects stay the leader, for partitions that are already moving.
+// It does so by replacing the planned list in t.after with the list of the demotion.
+//
+// For example, broker 1 has leaders = false, and a running move to [1 2 4] still copies to broker 4. Placement has
+// planned [4 2 1]. Broker 4 cannot lead yet, so the demotion submits [2 4 1] and elects broker 2. To reach [4 2 1],
+// apply would have to wait for the copy and then elect broker 4. With [2 4 1] as the planned list, it needs neither.
 func keepInterimLeaders(c *clusterModel, t *topicModel) {
-	requiresLeaders := t.want != nil && t.want.Leaders.Required
-	needsOnlyDemotion := !t.startsMoves() && c.config.Balance == nil && !requiresLeaders
-	if !t.changeable() || !needsOnlyDemotion {
+	if !t.changeable() || mayRequirePlannedLeaders(c, t) {
 		return
 	}
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
-		keepsRunningMove := p.InFlight() && state.SameSet(p.Target(), t.after[i])
-		if !keepsRunningMove || t.isPinned(p.ID) {
+		if !canKeepDemotionList(c, t, p, t.after[i]) {
 			continue
 		}
-		interim := demotionOf(c, t, p, t.after[i])
-		if interim == nil {
-			continue
+		if interim := demotionList(c, t, p, t.after[i]); interim != nil {
+			t.after[i] = interim
 		}
-		const isOurs = true // demotionOf returns nil for the moves of other tools.
-		if causeInFlight(c, t, p, isOurs) != "" {
-			continue // A declaration in the scope asks for the running move, so apply waits for the copy anyway.
-		}
-		t.after[i] = interim
 	}
 }
 
+// mayRequirePlannedLeaders reports whether the configuration may ask for the very leaders that placement has chosen
+// for a topic. Another leader is then no substitute. There are three such cases:
+//   - The plan applies the topic's own rules for replicas or leaders.
+//   - The balance block is in the scope.
+//   - The topic's leaders block has required = true.
+func mayRequirePlannedLeaders(c *clusterModel, t *topicModel) bool {
+	return t.startsMoves() || c.config.Balance != nil || (t.want != nil && t.want.Leaders.Required)
+}
+
+// canKeepDemotionList reports whether the list of a demotion could replace the planned list of a partition, and
+// would spare apply the wait for a running move.
+func canKeepDemotionList(c *clusterModel, t *topicModel, p *state.Partition, planned []state.BrokerID) bool {
+	if !p.InFlight() {
+		return false
+	}
+	if !state.SameSet(p.Target(), planned) {
+		return false // The plan needs other brokers, and a demotion only changes the order.
+	}
+	if t.isPinned(p.ID) {
+		return false // The pin declares the order.
+	}
+	// If a declaration in the scope asks for the running move, such as a drain, apply waits for that move in any case.
+	return causeInFlight(c, t, p, c.ownsMove(t, p)) == ""
+}
+
 // markReplacement says in an assignment whether apply cancels or retargets its own running move of the partition.
+// It sets a.Origin for a cancel, a.Retargets for a retarget, and neither in any other case.
 func markReplacement(c *clusterModel, t *topicModel, p *state.Partition, a *plans.Assignment) {
 	if !c.ownsMove(t, p) || state.SameSet(a.Before, a.After) {
 		return
@@ -121,49 +150,61 @@ func withInheritedCopies(s *state.Snapshot, inherited map[state.TopicPartition][
 }
 
 // revertsDrain reports whether the plan cancels one of ballast's running moves, because the drain behind that move is
-// called off. Every broker that the move removes must have drain = false, and all old replicas must be in sync and
-// able to stay.
+// called off. For example, a drain of broker 1 has started the move [1 2 3] -> [4 2 3], and broker 1 now has
+// drain = false. The cancel returns the partition to its old replicas, [1 2 3].
 func revertsDrain(c *clusterModel, t *topicModel, p *state.Partition) bool {
-	changesFactor := len(p.Adding) != len(p.Removing)
-	if !c.ownsMove(t, p) || changesFactor {
+	if !c.ownsMove(t, p) {
 		return false
 	}
 	if c.runningMove(t, p).Inherited != nil {
 		return false // A cancel would keep the inherited copies, and so raise the replication factor.
 	}
-	oldReplicas := state.Without(p.Replicas, p.Adding)
-	for _, id := range oldReplicas {
-		b := c.broker(id)
-		isBeingEmptied := b.drains || b.noNewReplicas || b.evicts(p)
-		canStay := b.ReplicaState(p) == state.InSync && !b.Cordoned && !isBeingEmptied
-		if !canStay {
-			return false
-		}
-		if !slices.Contains(p.Removing, id) {
-			continue
-		}
-		canReturn := callsOffDrain(c, id) && c.allows(t.want, b)
-		if !canReturn {
+	if len(p.Adding) != len(p.Removing) {
+		return false // The move also changes the replication factor, and a cancel would undo that change.
+	}
+	for _, id := range state.Without(p.Replicas, p.Adding) {
+		if !canStayAfterCancel(c, t, p, id) {
 			return false
 		}
 	}
 	return true
 }
 
+// canStayAfterCancel reports whether an old replica of a moving partition can stay on its broker, if the move is
+// cancelled because a drain is called off.
+func canStayAfterCancel(c *clusterModel, t *topicModel, p *state.Partition, id state.BrokerID) bool {
+	b := c.broker(id)
+	if b.ReplicaState(p) != state.InSync {
+		return false // The partition may need the new copy, which the cancel would discard.
+	}
+	mustLeave := b.drains || b.evicts(p) // The broker's block or one of its log_dir blocks removes the replica.
+	refusesReplicas := b.Cordoned || b.noNewReplicas
+	if mustLeave || refusesReplicas {
+		return false
+	}
+	if slices.Contains(p.Removing, id) {
+		// The move leaves this broker. That must be due to the drain alone, and not to a rule of the topic.
+		return callsOffDrain(c, id) && c.allows(t.want, b)
+	}
+	return true
+}
+
 // callsOffDrain reports whether a broker's block has drain = false in order to end a drain. A block can keep that
 // attribute long after a drain, so the attribute counts only in two cases:
-//   - The plan is for a merge. Its scope has only what the merged commits have changed, so the attribute is new.
+//   - The plan is for a merged pull request. Its scope has only the keys that the pull request has changed, so the
+//     attribute is new.
 //   - The plan removes the broker's cordon. A drain sets a cordon, so the drain has not been called off before.
 func callsOffDrain(c *clusterModel, id state.BrokerID) bool {
 	if !c.config.DeclaredBroker(id).Undrain {
 		return false
 	}
-	isMerge := c.scope.ByKeys
+	isForPullRequest := c.scope.ByKeys
 	removesCordon := c.broker(id).cordons != nil // With drain = false, the only possible change is a removal.
-	return isMerge || removesCordon
+	return isForPullRequest || removesCordon
 }
 
-// withoutRevertedDrain returns the partition that placement starts from. That is p, unless the plan cancels its move.
+// withoutRevertedDrain returns the partition that placement starts from. That is p, unless revertsDrain is true.
+// It is then a copy of p as it will be after the cancel.
 func withoutRevertedDrain(c *clusterModel, t *topicModel, p *state.Partition) *state.Partition {
 	if !revertsDrain(c, t, p) {
 		return p
@@ -171,25 +212,35 @@ func withoutRevertedDrain(c *clusterModel, t *topicModel, p *state.Partition) *s
 	reverted := *p
 	reverted.Replicas, reverted.ISR = state.Without(p.Replicas, p.Adding), state.Without(p.ISR, p.Adding)
 	reverted.Adding, reverted.Removing = nil, nil
+	// During a move, Kafka puts the removed replicas at the end of the list, so the old order is lost. Put the present
+	// leader first, because that needs no election.
 	if slices.Contains(reverted.Replicas, p.Leader) {
 		reverted.Replicas = ledBy(c.topology, reverted.Replicas, p.Leader)
 	}
 	return &reverted
 }
 
-// markOwnCordons says in the broker table which cordons belong to a declared drain, and which of them apply can lift
-// for its demotions. A demotion submits a reordered list, and Kafka refuses a list that names a cordoned broker.
-func markOwnCordons(c *clusterModel, p *plans.Plan) {
-	for i := range p.Brokers {
-		row, b := &p.Brokers[i], &c.brokers[i]
+// markOwnCordons sets KeepsCordon and LiftsCordon for each broker of a plan. A demotion submits a reordered list, and
+// Kafka refuses a list that names a cordoned broker. So apply lifts the cordon of a declared drain for the demotion,
+// and restores the cordon afterwards.
+func markOwnCordons(c *clusterModel, plan *plans.Plan) {
+	for i := range plan.Brokers {
+		row, b := &plan.Brokers[i], &c.brokers[i] // brokerTable has made one row per broker, in the same order.
 		_, supportsCordon := b.Config[state.CordonConfig]
 		maySupportCordon := supportsCordon || b.Config == nil // The configs are unknown while it is down, for instance.
-		row.KeepsCordon = c.declared.DeclaredBroker(b.ID).Drain && maySupportCordon
-		// A cordon that this plan sets counts too: a run can set the cordon and postpone its demotions. The run that
-		// resumes the plan must then lift the cordon.
-		planChangesCordon := row.Cordons != nil
-		mayBeCordoned := b.Cordoned || planChangesCordon
-		reordersIt := func(s plans.Step) bool { return s.Reorders(b.ID) }
-		row.LiftsCordon = row.KeepsCordon && mayBeCordoned && slices.ContainsFunc(p.Steps, reordersIt)
+		// c.declared also has the drains that are outside of the scope.
+		hasDeclaredDrain := c.declared.DeclaredBroker(b.ID).Drain
+		row.KeepsCordon = hasDeclaredDrain && maySupportCordon
+		reordersBroker := func(s plans.Step) bool { return s.Reorders(b.ID) }
+		row.LiftsCordon = row.KeepsCordon && mayBeCordonedDuringRun(b, row) &&
+			slices.ContainsFunc(plan.Steps, reordersBroker)
 	}
+}
+
+// mayBeCordonedDuringRun reports whether a demotion can find a draining broker cordoned. Either the broker is cordoned
+// already, or this plan cordons it. A plan cordons a broker after the demotions, but apply can postpone a demotion and
+// set the cordon first. The run that resumes the plan then finds the cordon in place.
+func mayBeCordonedDuringRun(b *brokerModel, row *plans.Broker) bool {
+	planSetsCordon := row.Cordons != nil // With drain = true, the only possible change is a new cordon.
+	return b.Cordoned || planSetsCordon
 }

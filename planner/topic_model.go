@@ -24,10 +24,11 @@ type topicModel struct {
 	want *config.Topic
 	// absent is nil unless the topic has an absent_topic block.
 	absent *config.AbsentTopic
-	// isJournal is set for ballast's journal. It follows the rules for undeclared topics. If no rule applies, it
-	// still leaves draining brokers. The balance block neither counts it nor moves it.
+	// isJournal is set for the topic that holds ballast's journal. The plan treats it as an undeclared topic, with two
+	// exceptions: it always leaves draining brokers, and the balance block neither counts it nor moves it.
 	isJournal bool
-	// outOfScope is set if the topic's declaration is outside of the scope.
+	// outOfScope is set if the topic's declaration is outside of the scope. The role then says whether the topic can
+	// still move for another reason, such as a drain. See excludeFromScope.
 	outOfScope bool
 	// unmoved is set if errors keep the topic from moving. Its replicas stay where they are. See finalAttempt.
 	unmoved bool
@@ -36,13 +37,13 @@ type topicModel struct {
 	// keys says which of the topic's settings are in the scope. It is nil if the whole declaration is.
 	keys *topicKeys
 
-	// errors lists the errors that keep the plan from changing the topic. validateTopics sets them, and
-	// later stages can add more.
+	// errors lists the errors that keep the plan from changing the topic. Most come from validateTopics, but other
+	// stages can add errors too.
 	errors []diag.Diagnostic
 	// awaitsRack is set if the topic's rules name a rack that may be down. Its replicas then stay.
 	awaitsRack bool
 
-	// The function place sets these fields.
+	// These fields belong to the stage in place.go.
 	topicPlacement
 
 	// change is nil if nothing changes. planChanges sets it.
@@ -53,8 +54,8 @@ type topicModel struct {
 type topicRole int
 
 const (
-	// roleUnmanaged only counts as load. The topic is undeclared, or it is outside of the scope and neither a broker
-	// block nor the balance block can move it.
+	// roleUnmanaged keeps its replicas where they are, and they count as load. Only its leaders can change. The topic
+	// is undeclared, or it is outside of the scope and neither a broker block nor the balance block can move it.
 	roleUnmanaged topicRole = iota
 	// roleDeclared follows its topic block.
 	roleDeclared
@@ -66,7 +67,7 @@ const (
 	roleFollowsDefaults
 	// roleAbsent must be deleted.
 	roleAbsent
-	// roleBroken has errors in its declaration. It only counts as load.
+	// roleBroken has errors in its declaration. Its replicas count as load, but not even its leaders change.
 	roleBroken
 	// rolePassive is declared, but outside of the scope. Drains and the balance block move it within its rules.
 	rolePassive
@@ -78,11 +79,11 @@ func (t *topicModel) planned() bool {
 	return len(t.errors) == 0 && (t.followsDeclaration() || onlyLeavesBrokers || t.role == rolePassive)
 }
 
-// changeable reports whether the plan can change the topic. That includes topics whose replicas do not move,
-// because their leaders still have to leave brokers with leaders = false.
+// changeable reports whether the plan can change the topic's replicas, or at least its leaders. The plan does not place
+// the replicas of an unmanaged topic, but that topic's leaders must still leave brokers with leaders = false.
 func (t *topicModel) changeable() bool {
-	onlyLeadersMove := t.role == roleUnmanaged
-	return t.planned() || (t.live != nil && onlyLeadersMove)
+	onlyLeadersMove := t.role == roleUnmanaged && t.live != nil
+	return t.planned() || onlyLeadersMove
 }
 
 // followsDeclaration reports whether the plan brings the topic's replication factor and configs in line
@@ -168,49 +169,56 @@ func selectTopics(d *config.Desired, s *state.Snapshot) []*topicModel {
 	}
 	out := make([]*topicModel, 0, len(known))
 	for _, t := range known {
-		t.assignRole(d)
+		t.isJournal = d.Journal.Topic != "" && t.name == d.Journal.Topic
+		isUndeclared := t.role == roleUnmanaged // The loops above have given every declared topic another role.
+		if isUndeclared {
+			t.applyUndeclaredRules(d)
+		}
+		if t.isJournalThatBlocksDrain(d) {
+			t.role = roleLeavesDraining
+		}
 		out = append(out, t)
 	}
 	slices.SortFunc(out, func(a, b *topicModel) int { return cmp.Compare(a.name, b.name) })
 	return out
 }
 
-// assignRole sets the role of the journal or of an undeclared topic. A topic without a block starts with
-// roleUnmanaged, which is the zero value.
-func (t *topicModel) assignRole(d *config.Desired) {
-	t.isJournal = d.Journal.Topic != "" && t.name == d.Journal.Topic
-	switch {
-	case t.role == roleUnmanaged && d.IsOfBrokenTeam(t.name):
+// applyUndeclaredRules sets the role, the rules (t.want) and the errors of a topic that has no block. If no case below
+// applies, the topic keeps roleUnmanaged.
+func (t *topicModel) applyUndeclaredRules(d *config.Desired) {
+	if d.IsOfBrokenTeam(t.name) { // The team's folder cannot be read, so the topic may have a block there.
 		t.role = roleBroken
-	case t.role == roleUnmanaged && !wildcard.MatchAny(d.Unmanaged.Exclude, t.name):
-		t.useUndeclaredRules(d)
+		return
 	}
-	// Even a topic that got no rules above must leave dead brokers.
-	if t.role == roleUnmanaged && t.onDeadBroker(d) {
-		t.role = roleLeavesDead
-	}
-	drainsReplica := func(b config.Broker) bool { return b.Drain && t.live.HasReplicasOn(b.ID) }
-	if t.isJournal && t.want == nil && slices.ContainsFunc(d.Brokers, drainsReplica) {
-		t.role = roleLeavesDraining
-	}
-}
-
-// onDeadBroker reports whether a topic has a replica on a broker that is declared dead, or on a broker with a log
-// dir that is declared dead.
-func (t *topicModel) onDeadBroker(d *config.Desired) bool {
-	holdsLostReplica := func(b config.Broker) bool { return b.HasDeadPart() && t.live.HasReplicasOn(b.ID) }
-	return slices.ContainsFunc(d.Brokers, holdsLostReplica)
-}
-
-// useUndeclaredRules applies the unmanaged block and the rules by pattern to an undeclared topic.
-func (t *topicModel) useUndeclaredRules(d *config.Desired) {
 	t.want, t.errors = d.UndeclaredRules(t.name)
 	switch {
 	case t.want != nil:
 		t.role = roleFollowsDefaults
-	case d.Unmanaged.Replicas == config.UnmanagedDrain:
+	case d.Unmanaged.Replicas == config.UnmanagedDrain && !t.isOnExcludeList(d):
 		t.role = roleLeavesDraining
+	case t.isOnBrokerWithDeadPart(d): // Even an excluded topic must get its lost replicas back.
+		t.role = roleLeavesDead
 	}
+}
+
+// isJournalThatBlocksDrain reports whether the topic is the journal, has a replica on a draining broker, and has no
+// rules that would move that replica.
+//
+// A drain always moves the journal, because ballast manages that topic itself. For example, with
+// unmanaged { replicas = "keep" }, other topics without rules stay on a draining broker, but the journal leaves it.
+func (t *topicModel) isJournalThatBlocksDrain(d *config.Desired) bool {
+	hasRules := t.want != nil
+	if !t.isJournal || hasRules {
+		return false
+	}
+	return slices.ContainsFunc(d.Brokers, func(b config.Broker) bool { return b.Drain && t.live.HasReplicasOn(b.ID) })
+}
+
+// isOnBrokerWithDeadPart reports whether a topic has a replica on a broker that is declared dead, or on a broker with a
+// log dir that is declared dead.
+func (t *topicModel) isOnBrokerWithDeadPart(d *config.Desired) bool {
+	mayHaveLostReplica := func(b config.Broker) bool { return b.HasDeadPart() && t.live.HasReplicasOn(b.ID) }
+	return slices.ContainsFunc(d.Brokers, mayHaveLostReplica)
 }
 
 // isDeleted reports whether the plan deletes the topic, if it exists.
@@ -234,23 +242,43 @@ func (t *topicModel) factor() int {
 	return t.live.UsualFactor()
 }
 
-// newFactor returns the replication factor of new partitions. Kafka demands that they have as many replicas as
-// partition 0. So the result is the factor that partition 0 has after the plan.
-func (t *topicModel) newFactor() int {
+// factorOfNewPartitions returns the replication factor of the partitions that the plan adds. Kafka demands that they
+// have as many replicas as partition 0, so the result is the factor that partition 0 has after the plan.
+//
+// That can differ from t.factor(). For example, if no factor is declared and only partition 0 has 2 replicas instead
+// of 3, new partitions get 2.
+func (t *topicModel) factorOfNewPartitions() int {
 	if t.want == nil || len(t.livePartitions()) == 0 {
 		return t.factor()
 	}
 	const firstPartition = 0
-	getsDeclaredFactor := t.want.ReplicationFactor > 0 && t.changesFactor(firstPartition)
-	if getsDeclaredFactor {
+	switch {
+	case t.getsDeclaredFactor(firstPartition):
 		return t.want.ReplicationFactor
-	}
-	pin, isPinned := t.want.Replicas.Pin[firstPartition]
-	isPinInScope := t.keys == nil || t.choosesBrokers(firstPartition)
-	if isPinned && isPinInScope {
-		return len(pin)
+	case t.getsPinnedList(firstPartition):
+		return len(t.want.Replicas.Pin[firstPartition])
 	}
 	return len(t.live.Partitions[firstPartition].Target())
+}
+
+// getsDeclaredFactor reports whether the topic declares a replication factor, and the plan applies that factor to an
+// existing partition. t.want must not be nil.
+func (t *topicModel) getsDeclaredFactor(partition int32) bool {
+	return t.want.ReplicationFactor > 0 && t.changesFactor(partition)
+}
+
+// getsPinnedList reports whether an existing partition has a pin that applies in this plan. t.want must not be nil.
+//
+// A scope that is limited to keys can leave the pin out. For example, a merge that only raises the number of partitions
+// does not move partition 0 to its pin.
+func (t *topicModel) getsPinnedList(partition int32) bool {
+	if _, hasPin := t.want.Replicas.Pin[partition]; !hasPin {
+		return false
+	}
+	if isLimitedToKeys := t.keys != nil; isLimitedToKeys {
+		return t.choosesBrokers(partition)
+	}
+	return true
 }
 
 // orEmpty returns a topic without partitions and configs instead of nil.
@@ -266,13 +294,20 @@ func partitionName(topic string, p int32) string {
 	return state.TopicPartition{Topic: topic, Partition: p}.String()
 }
 
-// topicPlacement is the input and the result of placement for one topic.
+// topicPlacement is the input and the result of placement for one topic. Placement runs in rounds: if a partition
+// cannot get the list that one round has chosen, the partition is marked, and the next round respects that mark.
 type topicPlacement struct {
+	// The input of placement:
+
 	// rules is nil if the topic does not count as load.
 	rules *placement.Topic
 	// eligibleIn is the number of eligible brokers in each rack and site.
 	eligibleIn []int16
-	// leavesCordons has the partitions that must leave brokers which are cordoned for a drain outside of the scope.
+
+	// The partitions that need special treatment:
+
+	// leavesCordons has the partitions that must leave a cordoned broker, although that broker's drain is outside of
+	// the scope. Kafka refuses a list that changes a partition's brokers and keeps a cordoned one.
 	leavesCordons map[int32]bool
 	// awaitsSync has the partitions that stay as they are until replicas catch up, each with those replicas.
 	awaitsSync map[int32][]state.BrokerID
@@ -285,6 +320,8 @@ type topicPlacement struct {
 	// urgent has the partitions that cannot wait for a restarting broker, and are placed on live brokers instead.
 	urgent map[int32]bool
 
+	// The result of placement:
+
 	// after has the replica list of each partition after the plan.
 	after [][]state.BrokerID
 	// balanced says for each partition what the balance block changes.
@@ -293,8 +330,9 @@ type topicPlacement struct {
 	promoted []int32
 	// noSpace has the indexes of the brokers that lack the disk space for their share of the topic.
 	noSpace []int16
-	// spared has the copies whose broker was chosen because its disk has more room.
-	spared []placement.SparedDisk
+	// sparedDisks has an entry for each copy that goes to another broker to keep a disk from getting much fuller than
+	// the other disks.
+	sparedDisks []placement.SparedDisk
 }
 
 // waits reports whether placement has found that a partition must stay as it is for now.
@@ -329,7 +367,7 @@ func (t *topicModel) choosesLeaders() bool {
 }
 
 // isOnPinWithBrokerDown reports whether a partition is already on the brokers of its pin, and one of them is down. The
-// partition then stays as it is, and the pin is not an error.
+// partition then stays as it is, and the pin is not an error. t.want must not be nil.
 func isOnPinWithBrokerDown(topo *topology, t *topicModel, partition int32) bool {
 	live := t.livePartitions()
 	pin := t.want.Replicas.Pin[partition]

@@ -24,7 +24,8 @@ type topology struct {
 	sites []string
 	// racksBySite has the indexes of the racks of each site.
 	racksBySite [][]int16
-	// domains numbers the racks and the sites in one sequence.
+	// domains numbers the racks and the sites in one sequence. A rack's number is its index in racks. The next number,
+	// len(racks), stands for the brokers without a rack. The sites follow.
 	domains *placement.Domains
 
 	byID state.ByBroker[*brokerModel]
@@ -84,7 +85,7 @@ func (d domain) isSite() bool { return d.kind == "site" }
 // namedDomains yields the sites, and then the racks.
 func (t *topology) namedDomains(yield func(domain) bool) {
 	for i, name := range t.sites {
-		anyRack := t.racksBySite[i][0]
+		anyRack := t.racksBySite[i][0] // Each rack of the site leads to the site's number.
 		if !yield(domain{index: t.domains.SiteOf(anyRack), kind: "site", name: name}) {
 			return
 		}
@@ -150,7 +151,8 @@ func (t *topology) broker(id state.BrokerID) *brokerModel {
 // has reports whether a broker is registered or has a replica.
 func (t *topology) has(id state.BrokerID) bool { return t.byID.Get(id) != nil }
 
-// rackIndex returns a rack's index in racks. For "" or an unknown rack, it returns len(racks).
+// rackIndex returns a rack's index in racks. For "" or an unknown rack, it returns len(racks), which is the
+// same as domains.NoRack.
 func (t *topology) rackIndex(rack string) int16 {
 	if i, ok := slices.BinarySearch(t.racks, rack); ok {
 		return int16(i)
@@ -178,7 +180,7 @@ func (t *topology) ids(indexes []int16) []state.BrokerID {
 	return out
 }
 
-// indexes is the reverse of ids. All brokers must be known.
+// indexes is the reverse of ids. All brokers must be known, since an unknown id would get the first broker's index.
 func (t *topology) indexes(ids []state.BrokerID) []int16 {
 	out := make([]int16, len(ids))
 	for i, id := range ids {
@@ -198,8 +200,8 @@ func (t *topology) alive(list []state.BrokerID) []state.BrokerID {
 	return out
 }
 
-// eligibleFor returns the brokers that partition p can use: all eligible brokers of its topic, including restarting
-// ones. An urgent partition can use only the eligible brokers that are alive.
+// eligibleFor returns the brokers that partition p can use. The eligible brokers of its topic can include one that is
+// down for a restart. An urgent partition cannot wait for that broker, so it gets only the brokers that are alive.
 func (t *topology) eligibleFor(p *placement.Partition, rules *placement.Topic) []int16 {
 	if !p.Urgent {
 		return rules.Eligible

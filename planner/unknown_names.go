@@ -30,7 +30,8 @@ type nameList struct {
 // replicas, that is an error, so that a typo cannot move data. It is only a warning in these cases:
 //   - The rule is for leaders.
 //   - A broker block declares the name.
-//   - The name may be the rack of a broker that is down (see canAwaitRack).
+//   - The name may be the rack of a broker that is down (see canAwaitRack). checkNames then sets t.awaitsRack,
+//     which keeps all replicas of the topic in place.
 func checkNames(c *clusterModel, t *topicModel, r *diagnostics) {
 	for _, names := range nameLists(c.config, t.want) {
 		for _, rack := range names.racks {
@@ -44,6 +45,7 @@ func checkNames(c *clusterModel, t *topicModel, r *diagnostics) {
 
 func nameLists(d *config.Desired, want *config.Topic) []nameList {
 	perRack := slices.Sorted(maps.Keys(want.Replicas.PerRack))
+	// A rack with a count of 0 gets no replica, so it does not have to exist.
 	perRack = slices.DeleteFunc(perRack, func(rack string) bool { return want.Replicas.PerRack[rack] == 0 })
 	lists := []nameList{
 		{rule: "replicas.racks", racks: want.Replicas.Racks},
@@ -65,18 +67,21 @@ func nameLists(d *config.Desired, want *config.Topic) []nameList {
 const unknownNameAdvice = " The plan skips this topic, so that a typo cannot move its replicas. " +
 	"If you mean a broker or rack that is new or down, declare it in a broker block."
 
+// checkRack reports a rack that none of the cluster's brokers is known to be in. Such a rack can still exist: before
+// Kafka 4.0, a cluster does not report the rack of a broker that is down.
 func (n nameList) checkRack(c *clusterModel, t *topicModel, rack string, r *diagnostics) {
+	if slices.Contains(c.usedRacks(), rack) {
+		return
+	}
 	isDeclared := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool { return b.Rack == rack })
 	switch {
-	case slices.Contains(c.usedRacks(), rack):
-		return
-	case n.onlyLeaders && hasBrokerInUnknownRack(c.topology):
+	case n.onlyLeaders && hasDownBrokerInUnknownRack(c.topology):
 		// The rack may belong to a broker that is down. The rule is only for leaders, so replicas can still move.
 		r.warn("rack_without_brokers", t.name, n.source,
 			fmt.Sprintf("%s names rack %q, which no live broker has", n.rule, rack),
 			listRacks(c.topology, rack)+siteAdvice(c.config, rack)+" Brokers with an unknown rack are down.")
 	case isDeclared || n.onlyLeaders:
-		// The rack is missing, but it is no typo that could move replicas.
+		// No typo can move replicas here. Either a broker block confirms the name, or the rule is only for leaders.
 		r.warn("rack_without_brokers", t.name, n.source,
 			fmt.Sprintf("%s names rack %q, which the cluster does not have", n.rule, rack),
 			listRacks(c.topology, rack)+siteAdvice(c.config, rack))
@@ -139,13 +144,15 @@ func canAwaitRack(topo *topology, t *topicModel) bool {
 		return false
 	}
 	keepsCounts := t.partitionCount() == len(t.live.Partitions) && t.factor() == t.live.UsualFactor()
+	// A dead broker never comes back, so its replicas must be rebuilt on other brokers.
 	hasLostReplicas := func(b brokerModel) bool { return b.dead && t.live.HasReplicasOn(b.ID) }
 	needsRebuild := slices.ContainsFunc(topo.brokers, hasLostReplicas)
-	return keepsCounts && !needsRebuild && hasBrokerInUnknownRack(topo)
+	return keepsCounts && !needsRebuild && hasDownBrokerInUnknownRack(topo)
 }
 
-// hasBrokerInUnknownRack reports whether the rack of a broker that is meant to stay is unknown.
-func hasBrokerInUnknownRack(topo *topology) bool {
+// hasDownBrokerInUnknownRack reports whether a broker is down, and neither Kafka nor a broker block gives its rack.
+// A broker that drains does not count, because it is not meant to hold replicas again.
+func hasDownBrokerInUnknownRack(topo *topology) bool {
 	return slices.ContainsFunc(topo.brokers, func(b brokerModel) bool { return b.hasUnknownRack() && !b.drains })
 }
 

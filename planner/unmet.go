@@ -68,7 +68,8 @@ func unmetPartitions(key plans.Key, problem string, topics []*topicModel, judge 
 }
 
 // whyUnchanged says why the plan does not give a partition the replicas that a declaration asks for. If several
-// reasons apply, it returns the first.
+// reasons apply, it returns the first. It always returns a hindrance, so the caller must already know that the
+// partition does not follow the declaration.
 func whyUnchanged(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
 	down := lists.Filter(after, func(id state.BrokerID) bool { return c.broker(id).isDown() })
@@ -148,20 +149,29 @@ func judgeFactor(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 func judgeReplicas(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	after, pin := t.after[p.ID], t.want.Replicas.Pin[p.ID]
 	isMerge := c.scope.ByKeys
-	isFrozen := t.rules.Partitions[p.ID].Frozen // The topic's rules must not change this replica list.
-	isStopped := func(id state.BrokerID) bool { return !c.broker(id).Alive }
-	switch {
-	case isFrozen && !isReportedElsewhere(c, t, p) && isMisplaced(c, t, p):
+	// Placement applies the rules to every partition that is not frozen, and gives it the brokers of its pin, if any.
+	// So only a frozen partition can stay on the wrong brokers.
+	isFrozen := t.rules.Partitions[p.ID].Frozen
+	if isFrozen && !isReportedElsewhere(c, t, p) && isMisplaced(c, t, p) {
 		return whyUnchanged(c, t, p)
-	case isMerge && (isFrozen || slices.ContainsFunc(after, isStopped)):
-		// The replicas may still have to move, once the list can change and all its brokers run.
+	}
+	// The replicas may still have to move, once the partition is no longer frozen and all its brokers run. That is not
+	// known yet, so it is no drift. But a merge must keep the change pending, or no later merge would make that move.
+	if isMerge && (isFrozen || hasStoppedBroker(c, after)) {
 		return hindrance{plans.Temporary, whyUnchanged(c, t, p).why}
-	case pin != nil && !slices.Equal(after, pin):
-		// The first case handles a partition that stays on the wrong brokers. So here only the order is wrong,
-		// as in [2 1 3] for the pin [1 2 3].
+	}
+	// A pinned partition that gets here is on the brokers of its pin, so only the order can differ. For example, the
+	// pin [1 2 3] gives the list [2 1 3] while broker 1 is out of sync.
+	if pin != nil && !slices.Equal(after, pin) {
 		return hindrance{plans.Temporary, "the pinned leader cannot lead now"}
 	}
 	return hindrance{}
+}
+
+// hasStoppedBroker reports whether a list has a broker that does not run. Unlike brokerModel.isDown, it also counts a
+// broker that is being drained.
+func hasStoppedBroker(c *clusterModel, list []state.BrokerID) bool {
+	return slices.ContainsFunc(list, func(id state.BrokerID) bool { return !c.broker(id).Alive })
 }
 
 // isReportedElsewhere reports whether the entry of a broker, a log dir or the replication factor already names a
@@ -174,7 +184,7 @@ func isReportedElsewhere(c *clusterModel, t *topicModel, p *state.Partition) boo
 	return slices.ContainsFunc(t.after[p.ID], mustLeave) || judgeFactor(c, t, p).exists()
 }
 
-// isMisplaced reports whether a partition that the plan cannot change is known to need other brokers.
+// isMisplaced reports whether a frozen partition is known to need other brokers.
 func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	after := t.after[p.ID]
 	anyBroker := func(holds func(*brokerModel) bool) bool {
@@ -192,6 +202,15 @@ func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	case anyBroker((*brokerModel).hasUnknownRack), t.awaitsRack:
 		return false // The rack rules cannot be checked while a rack is unknown.
 	}
+	return breaksRackRule(c, t, p)
+}
+
+// breaksRackRule reports whether a partition has too many or too few replicas in a rack or a site after the plan.
+//
+// The bounds depend on how many brokers each rack and site offers. Brokers that are down, cordoned or draining
+// (t.rules.Unusable) count here too, so that their absence does not change the bounds.
+func breaksRackRule(c *clusterModel, t *topicModel, p *state.Partition) bool {
+	after := t.after[p.ID]
 	bounds := boundsOf(c.topology, t, &t.rules.Partitions[p.ID], len(after), t.rules.Unusable...)
 	_, isBroken := brokenBound(c.topology, bounds, after, len(after))
 	return isBroken
@@ -217,12 +236,11 @@ func whyLeaderWaits(c *clusterModel, t *topicModel, p *state.Partition) hindranc
 		return hindrance{} // judgeReplicas judges the leader of a pin.
 	}
 	rules := &t.rules.Partitions[p.ID]
-	hasBrokerDown := len(c.alive(t.after[p.ID])) < len(t.after[p.ID])
 	isOutOfSync := func(id state.BrokerID) bool { return slices.Contains(rules.OutOfISR, c.broker(id).index) }
 	switch {
 	case t.hasObservers:
 		return hindrance{plans.Exempt, whyUnchanged(c, t, p).why}
-	case rules.Frozen, hasBrokerDown:
+	case rules.Frozen, hasStoppedBroker(c, t.after[p.ID]):
 		return hindrance{plans.Temporary, whyUnchanged(c, t, p).why}
 	case slices.ContainsFunc(t.after[p.ID], isOutOfSync):
 		return hindrance{plans.Temporary, outOfSync.why}
@@ -231,7 +249,10 @@ func whyLeaderWaits(c *clusterModel, t *topicModel, p *state.Partition) hindranc
 }
 
 // judgeSuccessors keeps a merged change pending while the followers of a list cannot be reordered yet.
-// Their order decides which broker takes over if the leader fails.
+// Their order decides which broker takes over if the leader fails. Other runs keep nothing pending, and get no entry.
+//
+// It reports two of the obstacles in canReorderFollowers: a move in flight, and a first replica that cannot lead.
+// A cordoned, draining or unregistered broker in the list gets no entry here.
 func judgeSuccessors(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
 	isMerge := c.scope.ByKeys
@@ -272,8 +293,8 @@ func unmetOfBroker(c *clusterModel, topics []*topicModel, plan *plans.Plan, bloc
 	if b.promoted && isMerge {
 		add(plans.FieldLeaders, "it cannot get its share of %s", judgePromotion)
 	}
-	canComeBack := !b.Alive && !b.Unregistered
-	if block.Undrain && canComeBack {
+	isDownButRegistered := !b.Alive && !b.Unregistered
+	if block.Undrain && isDownButRegistered {
 		unmet = append(unmet, plans.Unmet{Key: plans.BrokerKey(b.ID, plans.FieldDrain, ""), State: plans.Temporary,
 			Reason: "the broker is down, so its cordon is unknown. Start the broker, or unregister it"})
 	}
@@ -288,20 +309,30 @@ func unmetOfBroker(c *clusterModel, topics []*topicModel, plan *plans.Plan, bloc
 // judgeDrain says why a partition is still on a draining or dead broker when apply ends.
 func judgeDrain(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
 	stays := slices.Contains(t.after[p.ID], b.ID)
-	runningMoveRemovesBroker := slices.Contains(p.Removing, b.ID)
-	applyAwaitsMove := t.planned() || c.ownsMove(t, p)
 	switch {
 	case stays && !b.dead && t.isExemptFromDrains():
 		return excluded
 	case stays:
 		return whyUnchanged(c, t, p)
-	case runningMoveRemovesBroker && !applyAwaitsMove:
-		if !c.knowsOwnMoves {
-			return hindrance{plans.Waiting, "they are still moving"}
-		}
-		return hindrance{plans.Waiting, "another tool still moves them"}
+	case slices.Contains(p.Removing, b.ID):
+		return judgeRunningMove(c, t, p)
 	}
 	return hindrance{}
+}
+
+// judgeRunningMove judges a partition that a move in flight is already taking off a draining or dead broker. The
+// replica stays on that broker until the move ends.
+func judgeRunningMove(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
+	switch {
+	case t.planned():
+		return hindrance{} // The move serves the drain, so apply waits for it, whoever started it. See causeInFlight.
+	case c.ownsMove(t, p):
+		return hindrance{} // ballast has started the move itself.
+	case c.knowsOwnMoves:
+		return hindrance{plans.Waiting, "another tool still moves them"}
+	}
+	// The journal was not read, so it is unknown who started the move.
+	return hindrance{plans.Waiting, "they are still moving"}
 }
 
 // isExemptFromDrains reports whether the plan leaves a topic on draining brokers on purpose. That is so if the
@@ -334,9 +365,9 @@ func judgeLastPlace(c *clusterModel, b *brokerModel, t *topicModel, p *state.Par
 	return judgeSuccessors(c, t, p)
 }
 
-// judgePromotion keeps a merged leaders = true pending, so that a later job can give broker b its leaders back. The
-// change stays pending while b follows a partition but cannot take it over, because b lags or because a broker of the
-// partition restarts.
+// judgePromotion keeps a merged leaders = true pending, so that a later run can give broker b its leaders back. The
+// change stays pending while b is a follower of a partition but cannot take it over, because b lags or because a broker
+// of the partition restarts.
 func judgePromotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
 	restartingAt := slices.IndexFunc(after, func(id state.BrokerID) bool { return c.broker(id).isRestarting() })

@@ -10,8 +10,9 @@ import (
 	"ballast/planner/plans"
 )
 
-// This file keeps a topic that cannot move from stopping a drain, a repair or the balance. Otherwise the rules of one
-// topic could keep all other topics on a dead broker.
+// This file keeps a topic that cannot move from stopping a drain, a repair or the balance. For example, a cluster has
+// three brokers, broker 3 drains, and the topic "wide" needs three replicas. The first plan fails because of "wide".
+// finalAttempt then plans again with "wide" left where it is, so that the other topics still leave broker 3.
 
 // unmovableTopics has the topics that cannot move. It maps the name of each topic to its first error.
 type unmovableTopics map[string]diag.Diagnostic
@@ -21,9 +22,10 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 	if !p.Errored {
 		return false
 	}
-	changesBrokers := hasBrokerWork(p)
-	if !changesBrokers && p.Balance == nil {
-		return false
+	drainsOrRepairs := hasBrokerWork(p)
+	balances := p.Balance != nil
+	if !drainsOrRepairs && !balances {
+		return false // The errors hold up no drain, repair or balance, so they can stop the plan as usual.
 	}
 	for _, d := range p.Diagnostics {
 		name, isTopic := plans.Address(d.Address).Topic()
@@ -31,7 +33,7 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 		if d.Severity != diag.SeverityError || !isTopic || isKnown {
 			continue
 		}
-		if canPlanWithoutMoving(p.Scope, d, changesBrokers) {
+		if canPlanWithoutMoving(p.Scope, d, drainsOrRepairs) {
 			u[name] = d
 			added = true
 		}
@@ -40,8 +42,8 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 }
 
 // canPlanWithoutMoving reports whether the plan can be made again with a topic left where it is, instead of failing
-// with the topic's error. changesBrokers means that the plan has work for a broker block, such as a drain or a repair.
-func canPlanWithoutMoving(scope plans.Scope, topicError diag.Diagnostic, changesBrokers bool) bool {
+// with the topic's error. The plan drains, repairs or balances. If it only balances, drainsOrRepairs is false.
+func canPlanWithoutMoving(scope plans.Scope, topicError diag.Diagnostic, drainsOrRepairs bool) bool {
 	topic := plans.Address(topicError.Address)
 	if isMerge := scope.ByKeys; isMerge {
 		// A merge applies only the changes of a pull request. If one of them moves the topic, it may have caused the
@@ -52,11 +54,13 @@ func canPlanWithoutMoving(scope plans.Scope, topicError diag.Diagnostic, changes
 	if !scope.Has(topic) {
 		return true // The user did not ask to change this topic.
 	}
-	// An error within the scope usually stops the plan. But an error of placement must not stop a drain or a repair.
-	return changesBrokers && isPlacementError(topicError)
+	// The user has asked for this topic, so its error normally stops the plan, even a plan that balances. The exception
+	// is a placement error in a drain or a repair. Stopping there could keep all other topics on a dead broker.
+	return drainsOrRepairs && isPlacementError(topicError)
 }
 
-// hasBrokerWork reports whether a broker block in the plan's scope asks for something that is not true yet.
+// hasBrokerWork reports whether a broker block in the plan's scope asks for something that is not true yet, such as
+// a drain or a repair.
 func hasBrokerWork(p *plans.Plan) bool {
 	for address := range p.Work() {
 		if address.IsBroker() {
@@ -68,21 +72,28 @@ func hasBrokerWork(p *plans.Plan) bool {
 
 // isPlacementError reports whether an error says that a topic does not fit on the brokers that it can use.
 func isPlacementError(d diag.Diagnostic) bool {
-	others := []string{
+	if strings.HasPrefix(d.Code, "infeasible_") {
+		return true
+	}
+	otherPlacementCodes := []string{
 		"invalid_pin", "pin_not_eligible", "no_live_replica", "growth_factor", "placement_constraint", "rack_missing",
 	}
-	return strings.HasPrefix(d.Code, "infeasible_") || slices.Contains(others, d.Code)
+	return slices.Contains(otherPlacementCodes, d.Code)
 }
 
-// report lists the unmovable topics in the final plan's scope, and adds their errors to the plan. In a merge they are
-// warnings, because an error would block the pull request. It first removes from u the topics that still fail.
-func (u unmovableTopics) report(p *plans.Plan) {
-	// A topic that fails even without its moves is not reported as unmovable. Its remaining error blocks the plan.
-	for _, d := range p.Diagnostics {
+// forgetStillFailing removes the topics that have an error even in the final plan, which has not tried to move them.
+// Moving is not the only problem of such a topic, and its remaining error blocks the plan.
+func (u unmovableTopics) forgetStillFailing(final *plans.Plan) {
+	for _, d := range final.Diagnostics {
 		if name, isTopic := plans.Address(d.Address).Topic(); isTopic && d.Severity == diag.SeverityError {
 			delete(u, name)
 		}
 	}
+}
+
+// recordIn sets p.Scope.Unmoved to the names of the topics, and adds the error of each topic to p. A merge gets a
+// warning in place of each error, because an error would block the pull request.
+func (u unmovableTopics) recordIn(p *plans.Plan) {
 	p.Scope.Unmoved = u.names()
 	for _, name := range p.Scope.Unmoved {
 		d := u[name]
@@ -99,9 +110,10 @@ func (u unmovableTopics) report(p *plans.Plan) {
 
 func (u unmovableTopics) names() []string { return slices.Sorted(maps.Keys(u)) }
 
-// explains reports whether an error of the configuration only says that one of the topics cannot move, such as for
-// a pin to a draining broker.
+// explains reports whether an error of the configuration only repeats why a topic in u cannot move. That is the case
+// for a placement error with the same code as the topic's error in u, such as for a pin to a draining broker.
 func (u unmovableTopics) explains(d diag.Diagnostic) bool {
 	name, _ := plans.Address(d.Address).Topic()
-	return isPlacementError(d) && u[name].Code == d.Code
+	firstError, isUnmovable := u[name]
+	return isUnmovable && isPlacementError(d) && d.Code == firstError.Code
 }

@@ -16,9 +16,13 @@ import (
 	"ballast/state"
 )
 
-// validateTopics reports errors of the configuration that depend on the cluster. The plan
-// does not change a topic with errors. The argument refused has the errors from Kafka's own validation, by topic.
+// validateTopics reports the errors of topics and broker blocks that depend on the cluster. The argument refused has
+// the errors from Kafka's own validation, by topic.
+//
+// A check reports an error in one of two ways. t.reject attaches the error to a topic, and the plan then leaves that
+// topic unchanged. r.fail and r.failAbout report the error without taking anything out of the plan.
 func validateTopics(c *clusterModel, topics []*topicModel, refused map[string]error, r *diagnostics) {
+	// The teams come first, so that the topics of a team above its limit do not count towards the plan's limit.
 	checkTeamSizes(c, topics)
 	checkPlanSize(topics, r)
 	checkBrokers(c, r)
@@ -74,7 +78,6 @@ func rejectHidden(c *clusterModel, t *topicModel) {
 }
 
 // checkCordon reports a drain setting that cannot be compared with the broker's cordon, because a read has failed.
-// The broker's log dirs show whether it is cordoned, and its configs show whether it supports cordons.
 //
 // This is usually an error, so that an empty plan cannot hide a difference. A drain that still has replicas to
 // move only gets a warning: its plan is not empty anyway, and the broker may need the drain because it is failing.
@@ -84,17 +87,8 @@ func checkCordon(c *clusterModel, b *config.Broker, r *diagnostics) {
 	if !hasDrainSetting || live == nil || !live.Alive {
 		return
 	}
-	_, supportsCordon := live.Config[state.CordonConfig]
-	dirsFailure, dirsUnread := c.snapshot.FindUnread(state.PartLogDirs, fmt.Sprint(b.ID))
-	configsFailure, configsUnread := c.snapshot.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
-	maySupportCordon := supportsCordon || configsUnread
-	var why state.Unread
-	switch {
-	case dirsUnread && maySupportCordon: // It is unknown whether the broker is cordoned.
-		why = dirsFailure
-	case configsUnread && live.Cordoned != b.Drain: // The cordon differs, but the broker may not support cordons.
-		why = configsFailure
-	default:
+	why, isUnknown := whyCordonIsUnknown(c.snapshot, live, b.Drain)
+	if !isUnknown {
 		return
 	}
 	report := r.failAbout
@@ -105,11 +99,31 @@ func checkCordon(c *clusterModel, b *config.Broker, r *diagnostics) {
 		fmt.Sprintf("Cannot compare the cordon of broker %d with drain = %t", b.ID, b.Drain), findings.WhyUnread(why))
 }
 
+// whyCordonIsUnknown returns the failed read that hides whether a broker's cordon must change, if there is one.
+// Two reads matter. The log dirs show whether the broker is cordoned. The configs show whether it supports cordons.
+func whyCordonIsUnknown(s *state.Snapshot, live *state.Broker, wantsCordon bool) (why state.Unread, isUnknown bool) {
+	configsFailure, configsUnread := s.FindUnread(state.PartBrokerConfig, fmt.Sprint(live.ID))
+	_, hasCordonConfig := live.Config[state.CordonConfig]
+	maySupportCordons := hasCordonConfig || configsUnread
+	if !maySupportCordons {
+		return state.Unread{}, false // The broker has no cordon that could differ.
+	}
+	if dirsFailure, dirsUnread := s.FindUnread(state.PartLogDirs, fmt.Sprint(live.ID)); dirsUnread {
+		return dirsFailure, true
+	}
+	// The log dirs were read, so live.Cordoned is reliable. If it differs, only the configs can show whether the
+	// broker supports the change.
+	if configsUnread && live.Cordoned != wantsCordon {
+		return configsFailure, true
+	}
+	return state.Unread{}, false
+}
+
 // checkBrokers checks the broker blocks against the cluster. A broker with replicas that ballast cannot see must
 // not drain, because the plan would silently leave them there.
 func checkBrokers(c *clusterModel, r *diagnostics) {
 	for _, b := range c.config.Brokers {
-		live := c.broker(b.ID)
+		live := c.broker(b.ID) // An unknown broker is not nil, but counts as down.
 		checkCordon(c, &b, r)
 		hidden, hasHidden := c.snapshot.FindUnread(state.PartReplicas, strconv.Itoa(int(b.ID)))
 		if b.Drain && hasHidden {
@@ -167,29 +181,38 @@ const maxNewReplicas = 600_000
 // would slow down every run for all teams, because each run plans a declared topic again until it exists.
 const maxNewReplicasOfTeam = maxNewReplicas / 20
 
-// newReplicas returns the topics that get new partitions, and the total number of their new replicas.
-func newReplicas(topics []*topicModel) (growing []*topicModel, replicas int) {
+// growingTopics returns the topics whose new partitions count towards the limits on new replicas. It leaves out
+// the topics that have errors, and those that checkPartitions will reject for too many new partitions.
+func growingTopics(topics []*topicModel) (growing []*topicModel) {
 	for _, t := range topics {
 		added := t.partitionCount() - len(t.livePartitions())
-		isTooLarge := added > maxNewPartitions // checkPartitions rejects such a topic.
-		if added > 0 && !isTooLarge && len(t.errors) == 0 {
+		if added > 0 && added <= maxNewPartitions && len(t.errors) == 0 {
 			growing = append(growing, t)
-			replicas += added * max(t.newFactor(), 1)
 		}
 	}
-	return growing, replicas
+	return growing
 }
 
-// checkTeamSizes rejects the growing topics of each team that needs more than its share.
+// countNewReplicas returns how many replicas the new partitions of the given topics have in total.
+func countNewReplicas(growing []*topicModel) (replicas int) {
+	for _, t := range growing {
+		added := t.partitionCount() - len(t.livePartitions())
+		factor := max(t.factorOfNewPartitions(), 1) // The method returns 0 for a new topic that declares no factor.
+		replicas += added * factor
+	}
+	return replicas
+}
+
+// checkTeamSizes rejects the growing topics of each team that needs more than its share. Topics that belong to no
+// team are limited only by checkPlanSize.
 func checkTeamSizes(c *clusterModel, topics []*topicModel) {
-	all, _ := newReplicas(topics)
 	byTeam := map[string][]*topicModel{}
-	for _, t := range all {
+	for _, t := range growingTopics(topics) {
 		team := c.config.TeamOf(t.name)
 		byTeam[team] = append(byTeam[team], t)
 	}
 	for team, growing := range byTeam {
-		_, replicas := newReplicas(growing)
+		replicas := countNewReplicas(growing)
 		if team == "" || replicas <= maxNewReplicasOfTeam {
 			continue
 		}
@@ -206,7 +229,8 @@ const createFewerAdvice = "Declare fewer partitions, or create the topics in sev
 
 // checkPlanSize refuses a plan with too many new replicas, and leaves their topics out.
 func checkPlanSize(topics []*topicModel, r *diagnostics) {
-	growing, replicas := newReplicas(topics)
+	growing := growingTopics(topics)
+	replicas := countNewReplicas(growing)
 	if replicas <= maxNewReplicas {
 		return
 	}
@@ -215,7 +239,7 @@ func checkPlanSize(topics []*topicModel, r *diagnostics) {
 			phrase.Count(replicas, "replica"), phrase.Count(len(growing), "topic")),
 		fmt.Sprintf("The limit is %s. %s", phrase.Count(maxNewReplicas, "replica"), createFewerAdvice))
 	for _, t := range growing {
-		t.role = roleBroken
+		t.role = roleBroken // The later checks and placement skip such a topic. The error above covers all of them.
 	}
 }
 
@@ -245,7 +269,7 @@ func checkPartitions(t *topicModel) {
 }
 
 // checkConfigsReadable reports a topic whose configs could not be read. That is an error if it declares configs,
-// and otherwise a warning.
+// and otherwise a warning. An undeclared topic gets no report if its rules set no configs.
 func checkConfigsReadable(c *clusterModel, t *topicModel, r *diagnostics) {
 	if t.role == roleFollowsDefaults && len(t.want.Config) == 0 {
 		return
@@ -280,28 +304,41 @@ func checkConfigsReadable(c *clusterModel, t *topicModel, r *diagnostics) {
 //
 // Other topics with too few replicas are left to noSpareReplica in package findings.
 func checkMinISR(c *clusterModel, t *topicModel) {
-	rf := t.factor()
-	if !t.planned() || !t.followsDeclaration() || rf == 0 {
+	if !t.planned() || !t.followsDeclaration() {
 		return
 	}
+	rf := t.factor()
+	if rf == 0 {
+		return // No factor is declared, and the topic has no replicas to count.
+	}
 	minISR := c.configs.declaredMinISR(t)
-	_, declaresMinISR := t.want.Config[state.MinISRConfig]
-	// Without a declared value, the plan resets the topic's override. That can raise the min ISR, for example from an
-	// override of 1 to the cluster's default of 2.
-	inheritsMore := !declaresMinISR && t.live != nil && minISR > c.configs.minISR(t.live.Config)
-	isFactorUnknown := c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0
-	if isFactorUnknown {
-		if inheritsMore {
+	// Some hosted clusters show each partition's leader as its only replica. Without a declared factor, rf is then 1,
+	// however many replicas the topic really has. So rf must not be compared with minISR.
+	isFactorHidden := c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0
+	if isFactorHidden {
+		if inheritsHigherMinISR(c, t, minISR) {
 			checkMinISRWithHiddenReplicas(c, t, minISR)
 		}
 		return
 	}
-	lowersFactor := t.want.ReplicationFactor != 0 && rf < orEmpty(t.live).ReplicationFactor()
-	isCausedByDeclaration := declaresMinISR || inheritsMore || lowersFactor
-	if minISR <= rf || !isCausedByDeclaration {
+	if rf >= minISR {
 		return
 	}
-	rejectTooFewReplicas(c, t, rf, minISR)
+	_, declaresMinISR := t.want.Config[state.MinISRConfig]
+	lowersFactor := t.want.ReplicationFactor != 0 && rf < orEmpty(t.live).ReplicationFactor()
+	if declaresMinISR || inheritsHigherMinISR(c, t, minISR) || lowersFactor {
+		rejectTooFewReplicas(c, t, rf, minISR)
+	}
+}
+
+// inheritsHigherMinISR reports whether a topic's min ISR rises to minISRAfter although none is declared. That happens
+// because the plan resets an undeclared override, for example from an override of 1 to the cluster's default of 2.
+func inheritsHigherMinISR(c *clusterModel, t *topicModel, minISRAfter int) bool {
+	_, declaresMinISR := t.want.Config[state.MinISRConfig]
+	if declaresMinISR || t.live == nil {
+		return false
+	}
+	return minISRAfter > c.configs.minISR(t.live.Config)
 }
 
 // checkMinISRWithHiddenReplicas checks a topic that would inherit a higher min ISR, on a cluster that does not list
@@ -394,6 +431,15 @@ func checkPinnedMinISR(c *clusterModel, t *topicModel) {
 
 // checkDeletion checks the limits for deleting a topic that is declared absent. Apply checks them
 // again right before the deletion, and also refuses if the configs are unreadable then.
+//
+// The limit on the topic's size depends on what the cluster reports:
+//
+//   - If the cluster offers no sizes at all, the offsets must show an empty topic, or allow_unknown_size must be set.
+//   - If it offers sizes, but one could not be read, the topic is not deleted. allow_unknown_size does not help.
+//   - If the size is known, it must be at most max_bytes.
+//
+// The size does not include tiered storage. So a tiered topic also needs allow_remote, and must pass
+// checkRemoteRecords.
 func checkDeletion(c *clusterModel, t *topicModel) {
 	if t.live == nil {
 		return
@@ -416,7 +462,7 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
 			fmt.Sprintf("Not all of its partitions have a size that could be read, so max_bytes = %d cannot be checked. "+
 				"ballast needs Describe on the cluster (DescribeLogDirs).", block.MaxBytes))
-	case held.Bytes > block.MaxBytes:
+	case held.Bytes > block.MaxBytes: // An unknown size that the cases above have accepted has 0 bytes.
 		problem := "is too large"
 		if block.MaxBytes == 0 {
 			problem = "is not empty"
@@ -452,6 +498,7 @@ func checkRemoteRecords(topics []*topicModel, r *diagnostics) {
 			continue
 		}
 		if t.live.HasRemoteData() && !t.live.HasNoRecords() {
+			// In the message, "That limit" is a max_bytes above 0. It explains why max_bytes = 1 is enough.
 			r.fail("absent_topic_too_large", t.name, t.absent.Source,
 				fmt.Sprintf("Topic %q can have records in tiered storage, so it will not be deleted", t.name),
 				"Without max_bytes, the topic must be empty. That limit counts only the data on the brokers.",
@@ -460,17 +507,17 @@ func checkRemoteRecords(topics []*topicModel, r *diagnostics) {
 	}
 }
 
-// checkMinISRWithBrokersDown refuses to raise min.insync.replicas above a partition's number of replicas,
-// if a broker that is down keeps the partition from getting more. Apply could never set that value. The
-// check needs the result of placement.
+// checkMinISRWithBrokersDown refuses to raise min.insync.replicas above a partition's number of replicas while one
+// of the partition's brokers is down. Apply could never set that value.
+//
+// For example, a block raises both the replication factor and the min ISR to 3, so checkMinISR accepts it. But a
+// partition stays on [1 2] until broker 3 is back. Only placement finds that out, so planChanges runs this check.
 func checkMinISRWithBrokersDown(c *clusterModel, t *topicModel) {
 	if !t.planned() || !t.followsDeclaration() || t.live == nil {
 		return
 	}
 	for partition, replicas := range t.after {
-		awaitedBrokers := t.awaitsRestart[int32(partition)]
-		downReplicas := state.Without(replicas, c.alive(replicas))
-		down := slices.Concat(awaitedBrokers, downReplicas)
+		down := downBrokersOf(c, t, partition)
 		if len(down) == 0 {
 			continue
 		}
@@ -485,6 +532,13 @@ func checkMinISRWithBrokersDown(c *clusterModel, t *topicModel) {
 			return
 		}
 	}
+}
+
+// downBrokersOf returns the brokers that are down and that a partition depends on. First come the brokers whose
+// restart the partition waits for, and then those that have one of its replicas after the plan.
+func downBrokersOf(c *clusterModel, t *topicModel, partition int) []state.BrokerID {
+	replicas := t.after[partition]
+	return slices.Concat(t.awaitsRestart[int32(partition)], state.Without(replicas, c.alive(replicas)))
 }
 
 // checkLogDirBlocks compares the log_dir blocks that empty a log dir with the log dirs of a live broker.

@@ -14,30 +14,16 @@ import (
 )
 
 // This file plans plain values: settings that are only a key with a value, such as quotas and broker defaults.
+// It also checks these changes, predicts the cluster after them, and compares them with a configuration.
 
 // planValues compares the blocks of plain values with the snapshot, within p.Scope, and sets p.Values. p.Changes
 // must be complete, because it decides which topics inherit a default.
 func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, r *diagnostics) {
-	// Both maps are by kind of block.
-	wasChecked, canPlan := map[string]bool{}, map[string]bool{}
-	for i := range d.Values {
-		b := &d.Values[i]
-		if !p.Scope.Has(plans.EntityAddress(b.Entity)) {
-			continue
-		}
-		// The check has the same result for all blocks of a kind, so only the first block gets the error. But a merge
-		// (`apply -changed`) needs the error on every block, to know which changes stay pending.
-		isMerge := p.Scope.ByKeys
-		if !wasChecked[b.Block] || isMerge {
-			canPlan[b.Block] = checkValuesPlannable(b, s.Values[b.Block], r)
-			wasChecked[b.Block] = true
-		}
-		if canPlan[b.Block] {
-			addValueChange(p, s, b, "")
-		}
+	for _, b := range plannableValueBlocks(d, s, p.Scope, r) {
+		addValueChange(p, s, b, "")
 	}
 	for _, absent := range d.AbsentPrincipals {
-		if key := plans.AbsentKey(absent.Name); p.Scope.HasKey(key) {
+		if p.Scope.HasKey(plans.AbsentKey(absent.Name)) {
 			removeValuesOf(d, s, absent, p, r)
 		}
 	}
@@ -54,8 +40,36 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 	}
 }
 
-// checkValuesPlannable reports whether the values of a block can be planned. If not, it adds an error.
-// set is nil if the snapshot lacks this kind of value. That only causes a warning.
+// plannableValueBlocks returns the blocks in the scope that pass checkValuesPlannable.
+//
+// That check has the same result for all blocks of a kind. If quotas cannot be read, 50 quota blocks would get 50 equal
+// errors. So only the first block of each kind is checked.
+//
+// A merge (`apply -changed`) is the exception. It uses the address of each error to decide which change to leave for
+// a later run. So in a merge, every block is checked and gets its own error.
+func plannableValueBlocks(
+	d *config.Desired, s *state.Snapshot, scope plans.Scope, r *diagnostics,
+) (blocks []*config.ValueBlock) {
+	isMerge := scope.ByKeys
+	canPlanKind := map[string]bool{}
+	for i := range d.Values {
+		b := &d.Values[i]
+		if !scope.Has(plans.EntityAddress(b.Entity)) {
+			continue
+		}
+		if _, wasChecked := canPlanKind[b.Block]; !wasChecked || isMerge {
+			canPlanKind[b.Block] = checkValuesPlannable(b, s.Values[b.Block], r)
+		}
+		if canPlanKind[b.Block] {
+			blocks = append(blocks, b)
+		}
+	}
+	return blocks
+}
+
+// checkValuesPlannable reports whether a block can be planned. If not, it adds an error. The argument set has the
+// cluster's values of the block's kind. If the snapshot lacks them, set is nil, and the block is planned with a
+// warning.
 func checkValuesPlannable(b *config.ValueBlock, set *state.ValueSet, r *diagnostics) bool {
 	address, kind := plans.EntityAddress(b.Entity), b.Kind()
 	switch {
@@ -71,13 +85,15 @@ func checkValuesPlannable(b *config.ValueBlock, set *state.ValueSet, r *diagnost
 		}
 		r.failAbout(address, "not_offered", b.Source, summary,
 			fmt.Sprintf("Remove the %s blocks, or limit them to other clusters with clusters = [\"NAME\"].", kind.Block))
+		return false
 	case set.Unreadable != "":
 		r.failAbout(address, "values_unreadable", b.Source,
 			fmt.Sprintf("The %s could not be read: %s", kind.Noun, set.Unreadable),
 			"Check the rights of ballast's principal. "+
 				fmt.Sprintf("If the cluster does not offer them, remove the %s blocks.", kind.Block))
+		return false
 	}
-	return set.IsKnown()
+	return true
 }
 
 // addValueChange adds the differences between a block and the cluster to a plan. The argument cause is "" for a
@@ -94,7 +110,7 @@ func addValueChange(p *plans.Plan, s *state.Snapshot, b *config.ValueBlock, caus
 		isDeclared := edit.After != nil
 		isManaged := isDeclared || b.Kind().Removes(name)
 		isInScope := cause != "" || p.Scope.HasKey(key)
-		before, after := edit.Own()
+		before, after := plans.SetOrAbsent(edit.Before), plans.SetOrAbsent(edit.After)
 		if isManaged && isInScope && !key.Same(before, after) {
 			c.Values = append(c.Values, plans.ValueEdit{StepConfig: edit})
 		}
@@ -195,6 +211,7 @@ func checkOverridesAppliedFirst(d *config.Desired, c *plans.ValueChange, b *conf
 
 // journalLimits has the lowest values of topic configs with which the journal's topic accepts records. The journal
 // splits a record into pieces of at least 1 KiB, and stamps them with the clock of the machine that runs ballast.
+// The limits are rough choices: 4 KiB leaves ample room for one piece, and 10 seconds allow for clocks that differ.
 var journalLimits = map[string]int64{
 	"max.message.bytes":               4096,
 	"segment.bytes":                   4096,
@@ -258,16 +275,12 @@ func valuesAfter(before map[string]string, edits []plans.ValueEdit) map[string]s
 	return after
 }
 
-// withDefaults returns a topic after a change of the defaults. The topic's own overrides stay, and the new default
-// replaces an inherited value.
-//
-// A topic can also show a per-broker value of the broker that described it. That broker keeps its value, but the
-// replicas on other brokers can get the new default. So the result shows the new default in this case, too.
+// withDefaults returns a topic after a change of the defaults.
 func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 	t.Config = maps.Clone(t.Config)
 	for _, v := range c.Values {
 		topicKey := c.Kind().Key(v.Name).Topic
-		if topicKey == "" || t.Config == nil || t.Config[topicKey].Source == state.SourceTopic {
+		if topicKey == "" || t.Config == nil || ignoresDefault(t, topicKey) {
 			continue
 		}
 		delete(t.Config, topicKey)
@@ -276,6 +289,16 @@ func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 		}
 	}
 	return t
+}
+
+// ignoresDefault reports whether a change of the cluster's default has no effect on a config of a topic. Only the
+// topic's own override ensures that.
+//
+// A value with state.SourceBroker does not. Say broker 1 has its own log.retention.ms, and ballast happens to ask
+// broker 1 for the topic's configs. The snapshot then has that broker's value as the topic's retention.ms. But the
+// topic's replicas on brokers 2 and 3 still follow the default.
+func ignoresDefault(t state.Topic, topicKey string) bool {
+	return t.Config[topicKey].Source == state.SourceTopic
 }
 
 // withClusterConfigs returns a broker after a change of the defaults. Per-broker values override the defaults.
@@ -361,15 +384,20 @@ func undeclaredValues(d *config.Desired, changes []plans.ValueChange) string {
 
 // asksForValue reports whether a block asks for the edit of one of an entity's values.
 func asksForValue(b *config.ValueBlock, entity state.Entity, edit plans.StepConfig) bool {
-	_, planned := edit.Own()
-	if planned == plans.Absent && !entity.Kind().Removes(edit.Name) {
-		return false // The block leaves such a value alone if it does not declare it.
+	planned := plans.SetOrAbsent(edit.After)
+	// A block asks for a removal by leaving the key out. But that does not work for every key. For example, a
+	// broker_defaults block without num.io.threads leaves the cluster's value alone.
+	isRemoval := planned == plans.Absent
+	canAskForRemoval := entity.Kind().Removes(edit.Name)
+	if isRemoval && !canAskForRemoval {
+		return false
 	}
 	declared := plans.SetOrAbsent(plans.ValueIn(b.Values, edit.Name))
 	return plans.ValueKey(entity, edit.Name).Same(planned, declared)
 }
 
-// givesConsent reports whether a block has an allow_data_loss that covers what a change needs.
+// givesConsent reports whether a block has an allow_data_loss that covers what a change needs. Covers alone
+// is not enough: if the change needs nothing, Covers is true even for a block without allow_data_loss.
 func givesConsent(given, needed config.Consent) bool { return given.IsGiven() && given.Covers(needed) }
 
 // warnUnusedConsent warns of a block with allow_data_loss = true, if no change of the plan needs that. An

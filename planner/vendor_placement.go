@@ -21,7 +21,7 @@ const constraintKey = "confluent.placement.constraints"
 //   - empty: The config cannot be parsed, or lists no replicas. All replicas then keep their racks.
 type rackConstraint map[string]int16
 
-// vendorConstraint returns the constraint that the plan sets for a topic, or else the live one, or else nil.
+// vendorConstraint returns the constraint that a topic declares, or else the live one, or else nil.
 func vendorConstraint(t *topicModel) rackConstraint {
 	constraint, _ := parseConstraint(t)
 	return constraint
@@ -64,7 +64,7 @@ func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int
 	for rack, name := range topo.racks {
 		now := held[rack]
 		wanted := now
-		if wasParsed := len(constraint) > 0; wasParsed {
+		if hasCounts := len(constraint) > 0; hasCounts {
 			wanted = constraint[name]
 		}
 		bounds[rack] = placement.Exactly(wanted).Including(now)
@@ -75,6 +75,18 @@ func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int
 		return nil
 	}
 	return bounds
+}
+
+// allows reports whether a partition may go from one replica list to another. The number of replicas in each rack must
+// stay the same, or get closer to the constraint. For a new partition, before is nil.
+func (constraint rackConstraint) allows(topo *topology, before, after []state.BrokerID) bool {
+	bounds := constraint.bounds(topo, topo.indexes(before), int16(len(after)))
+	if bounds == nil {
+		// No list of this length fits the bounds. But in a cluster without racks, there is nothing to check.
+		return len(topo.racks) == 0
+	}
+	_, isBroken := brokenBound(topo, bounds, after, len(after))
+	return !isBroken
 }
 
 // checkVendorConstraint rejects a topic whose declared rules would move replicas against its vendor's constraint.
@@ -92,15 +104,8 @@ func checkVendorConstraint(topo *topology, t *topicModel) bool {
 		if i < len(t.livePartitions()) {
 			before = t.live.Partitions[i].Target()
 		}
-		bounds := constraint.bounds(topo, topo.indexes(before), int16(len(after)))
-		var isViolated bool
-		if bounds != nil {
-			_, isViolated = brokenBound(topo, bounds, after, len(after))
-		} else {
-			// The replicas do not fit into the racks. That is a violation, unless the cluster has no racks at all.
-			isViolated = len(topo.racks) > 0
-		}
-		if isViolated && !state.SameSet(before, after) {
+		// A partition that stays on its brokers is accepted as it is, even if it does not meet the constraint.
+		if !constraint.allows(topo, before, after) && !state.SameSet(before, after) {
 			t.reject("placement_constraint", t.source(""),
 				fmt.Sprintf("Topic %q would be placed against its %s", t.name, constraintKey),
 				fmt.Sprintf("%s would be on brokers %v. "+
@@ -112,17 +117,10 @@ func checkVendorConstraint(topo *topology, t *topicModel) bool {
 	return true
 }
 
-// checkObservers rejects a topic with observers if it needs other replicas. Kafka's own requests cannot say which
+// checkObservers rejects a topic with observers if it needs other replica lists. Kafka's own requests cannot say which
 // replicas are observers. It reports whether the placement is acceptable.
 func checkObservers(t *topicModel) bool {
-	changed := t.partitionsWhere(func(i int) bool {
-		if i >= len(t.livePartitions()) {
-			return true
-		}
-		before := t.live.Partitions[i].Target()
-		isReorderedByPin := t.rules.Partitions[i].Pin != nil && !slices.Equal(before, t.after[i])
-		return !state.SameSet(before, t.after[i]) || isReorderedByPin
-	})
+	changed := t.partitionsWhere(func(i int) bool { return needsOtherList(t, i) })
 	if len(changed) > 0 {
 		t.reject("placement_constraint", t.source(""),
 			fmt.Sprintf("Topic %q has observers, so ballast cannot place its replicas", t.name),
@@ -133,7 +131,20 @@ func checkObservers(t *topicModel) bool {
 	return len(changed) == 0
 }
 
-// restoreObserverLists undoes any reordering of the replica lists of a topic with observers.
+// needsOtherList reports whether a partition of a topic with observers cannot keep its live replica list. That is so
+// if the partition is new, gets other brokers, or is pinned to another order. Any other reordering does not count,
+// because restoreObserverLists undoes it later.
+func needsOtherList(t *topicModel, partition int) bool {
+	if isNew := partition >= len(t.livePartitions()); isNew {
+		return true
+	}
+	before, after := t.live.Partitions[partition].Target(), t.after[partition]
+	isReorderedByPin := t.rules.Partitions[partition].Pin != nil && !slices.Equal(before, after)
+	return !state.SameSet(before, after) || isReorderedByPin
+}
+
+// restoreObserverLists undoes any reordering of the replica lists of a topic with observers. A new order could
+// make an observer the preferred leader.
 func restoreObserverLists(t *topicModel) {
 	if !t.hasObservers {
 		return

@@ -42,14 +42,11 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 	case t.isDeleted() && end != nil:
 		return "it does not delete the topic"
 	case !t.changeable():
-		return ""
+		return "" // The plan has deleted the topic, or cannot change it.
 	case end == nil:
 		return "it does not create the topic"
 	}
-	// Planning again from the end state must find nothing to change.
-	ended := *t
-	ended.live = end
-	if rest := changeOf(c, &ended); rest != nil && !onlyElectsLagging(c.topology, t, rest) {
+	if hasWorkLeft(c, t, end) {
 		return "after its steps, the topic is not as declared"
 	}
 	if c.config.Cluster.Hosted {
@@ -66,9 +63,7 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 		if why := whyAssignmentFails(c.topology, t, &a); why != "" {
 			return fmt.Sprintf("partition %d ends on %v, %s", a.Partition, a.After, why)
 		}
-		preferredLeader := a.After[0]
-		expectsPreferred := a.LeaderAfter == preferredLeader && c.broker(a.LeaderAfter).Alive
-		if leader := end.Partitions[a.Partition].Leader; expectsPreferred && leader != a.LeaderAfter {
+		if leader := end.Partitions[a.Partition].Leader; canElectPreferred(c, &a) && leader != a.LeaderAfter {
 			return fmt.Sprintf("partition %d ends with leader %d, not %d", a.Partition, leader, a.LeaderAfter)
 		}
 	}
@@ -81,11 +76,30 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 	return ""
 }
 
-// onlyElectsLagging reports whether a change consists of assignments alone, and each of them only elects a replica
-// that lags now.
+// hasWorkLeft reports whether a second plan would still change a topic. The argument end is the topic after the replay.
 //
-// A correct plan can leave such a change behind. The plan does not elect a lagging replica. But the replay assumes
-// that the replica catches up during a move, so a second plan would elect it.
+// One kind of change does not count. Suppose that the preferred leader lags now, so the plan does not elect it. The
+// replay assumes that the replica catches up during a move, so a second plan would elect it. The first plan is still
+// correct.
+func hasWorkLeft(c *clusterModel, t *topicModel, end *state.Topic) bool {
+	afterPlan := *t
+	afterPlan.live = end
+	secondChange := changeOf(c, &afterPlan)
+	if secondChange == nil {
+		return false
+	}
+	return !onlyElectsLagging(c.topology, t, secondChange) // Only t shows which replicas lag before the plan.
+}
+
+// canElectPreferred reports whether the preferred leader of an assignment is alive, and is planned as its leader. If
+// that broker is down, the plan holds no election for it, so a.LeaderAfter is only a forecast.
+func canElectPreferred(c *clusterModel, a *plans.Assignment) bool {
+	preferredLeader := a.After[0]
+	return a.LeaderAfter == preferredLeader && c.broker(a.LeaderAfter).Alive
+}
+
+// onlyElectsLagging reports whether a change consists of assignments alone, and each of them only elects a replica
+// that lags in t.live.
 func onlyElectsLagging(topo *topology, t *topicModel, change *plans.Change) bool {
 	electsLagging := func(a plans.Assignment) bool {
 		isElection := slices.Equal(a.Before, a.After) && int(a.Partition) < len(t.livePartitions())
@@ -105,39 +119,47 @@ func whyAssignmentFails(topo *topology, t *topicModel, a *plans.Assignment) stri
 	if topo.namesUnregistered(a.After) {
 		return "with a broker that is not registered"
 	}
-	isElectable := func(id state.BrokerID) bool {
+	// Kafka can elect a replica that is in sync now, or that the move adds, even on a broker with leaders = false.
+	kafkaCanElect := func(id state.BrokerID) bool {
 		return topo.broker(id).ReplicaState(&t.live.Partitions[a.Partition]).CanLead()
 	}
 	// A replica that the move removes counts too: the plan must not trade it for a leader that is out of sync.
-	hasElectable := slices.ContainsFunc(a.After, isElectable) || slices.ContainsFunc(a.Before, isElectable)
-	if hasElectable && !isElectable(a.LeaderAfter) {
+	canElectAny := slices.ContainsFunc(a.After, kafkaCanElect) || slices.ContainsFunc(a.Before, kafkaCanElect)
+	if canElectAny && !kafkaCanElect(a.LeaderAfter) {
 		return "led by a replica that is out of sync"
 	}
 	return ""
 }
 
 // brokenLeaderRule says how a partition breaks leaders = false or leaders.required after the plan, or returns "".
-// A wrong leader counts only if another replica could lead.
 func brokenLeaderRule(topo *topology, t *topicModel, end *state.Partition) string {
 	if topo.namesUnregistered(end.Replicas) || t.hasObservers {
 		return "" // This partition cannot get a new list.
 	}
-	if topo.broker(end.Leader).demoted && len(electable(topo, t, end)) > 0 {
+	// A broker with leaders = false may go on leading if no other replica can take over.
+	if topo.broker(end.Leader).demoted && len(fitLeaders(topo, t, end)) > 0 {
 		return "which has leaders = false"
 	}
+	return brokenRequiredPlace(topo, t, end)
+}
+
+// brokenRequiredPlace says how a partition breaks leaders.required after the plan, or returns "". That setting makes
+// the places that the topic prefers for its leaders mandatory. If the topic prefers rack a, for example, then:
+//   - The partition must have a replica in rack a.
+//   - Its preferred leader must be in rack a, unless no replica there is both eligible and fit to lead.
+func brokenRequiredPlace(topo *topology, t *topicModel, end *state.Partition) string {
 	if !t.planned() || !t.rules.LeaderRequired {
 		return ""
 	}
 	if p := &t.rules.Partitions[end.ID]; p.Frozen || p.Pin != nil {
-		return ""
+		return "" // The topic's rules do not choose the list of this partition.
 	}
-	// With leaders.required, the places that the topic prefers for its leaders are mandatory.
 	isInRequiredPlace := func(id state.BrokerID) bool { return hasPreferredPlace(topo, t.rules, []state.BrokerID{id}) }
 	if !slices.ContainsFunc(end.Replicas, isInRequiredPlace) {
 		return "but has no replica where leaders are required"
 	}
 	isIneligible := func(id state.BrokerID) bool { return !t.rules.IsEligible(topo.broker(id).index) }
-	candidates := slices.DeleteFunc(electable(topo, t, end), isIneligible)
+	candidates := slices.DeleteFunc(fitLeaders(topo, t, end), isIneligible)
 	preferredLeader := end.Replicas[0]
 	if !isInRequiredPlace(preferredLeader) && slices.ContainsFunc(candidates, isInRequiredPlace) {
 		return "but its preferred leader is not where leaders are required"
@@ -145,9 +167,9 @@ func brokenLeaderRule(topo *topology, t *topicModel, end *state.Partition) strin
 	return ""
 }
 
-// electable returns the replicas that can lead a partition after the plan. It leaves out those that lag now,
-// although the replay assumes that they catch up.
-func electable(topo *topology, t *topicModel, end *state.Partition) []state.BrokerID {
+// fitLeaders returns the replicas that are in sync after the plan, and that the configuration allows to lead. It leaves
+// out those that lag now, although the replay assumes that they catch up.
+func fitLeaders(topo *topology, t *topicModel, end *state.Partition) []state.BrokerID {
 	before := &state.Partition{}
 	if live := t.livePartitions(); int(end.ID) < len(live) {
 		before = &live[end.ID]

@@ -13,7 +13,7 @@ import (
 	"ballast/state"
 )
 
-// withFutureBrokers returns a copy of a snapshot that also has the brokers which are declared but do not
+// withFutureBrokers returns a shallow copy of a snapshot that also has the brokers which are declared but do not
 // exist yet, alive and empty. It also returns their ids.
 func withFutureBrokers(d *config.Desired, s *state.Snapshot) (*state.Snapshot, []state.BrokerID) {
 	out := *s
@@ -37,7 +37,9 @@ func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 		return
 	}
 	detail := "It cannot be saved or applied. Plan again without -what-if once the brokers are running."
-	// c.declared is the whole configuration, and c.config is the part of it that the plan can act on.
+	// The new brokers take over data through the balance block, so the warning says how to include that block. If it is
+	// declared (c.declared) but outside the plan's scope (c.config), a flag is enough. If it is not declared, the
+	// remedy below declares it.
 	isBalanceOutOfScope := c.declared.Balance != nil && c.config.Balance == nil
 	if isBalanceOutOfScope {
 		detail += " To see them take over data, add -target balance."

@@ -86,12 +86,19 @@ func (r Resource) Prefix() (string, bool) {
 	return r.Name, r.Prefixed
 }
 
-// Covers reports whether r matches every name that the other resource matches.
+// Covers reports whether r matches every name that the other resource matches. For example, the prefix "orders" covers
+// the name "orders.eu" and the prefix "orders.eu". The name "orders" covers only itself.
 func (r Resource) Covers(other Resource) bool {
+	if r == other {
+		return true
+	}
 	prefix, isPrefix := r.Prefix()
-	otherPrefix, _ := other.Prefix()
-	coversByPrefix := isPrefix && r.Kind == other.Kind && strings.HasPrefix(otherPrefix, prefix)
-	return r == other || coversByPrefix
+	if !isPrefix || r.Kind != other.Kind {
+		return false
+	}
+	// Every name that other matches begins with otherStart, whether other is a prefix or a single name.
+	otherStart, _ := other.Prefix()
+	return strings.HasPrefix(otherStart, prefix)
 }
 
 // Overlaps reports whether two rules share a principal and a resource, and the operation of one rule includes that of
@@ -127,7 +134,7 @@ func (r Resource) Words() string {
 	return words
 }
 
-// String returns the rule without its principal: `Read on topic "orders.*"`.
+// String returns the rule without its principal: `Read on topic "orders.*"`. ResourceNameIn parses this text.
 func (a ACL) String() string {
 	text := string(a.Operation) + " on " + a.Words()
 	if a.Deny {
@@ -214,7 +221,7 @@ func (a ACL) Allows(op Operation, r Resource) bool {
 	return !a.Deny && a.Covers(r) && a.Operation.includes(op)
 }
 
-// admins returns the principals that have the right to change ACLs.
+// admins returns the principals that an ACL allows to change ACLs. It ignores the rules that deny that right.
 func (a *Access) admins() []string {
 	var admins []string
 	for _, acl := range a.ACLs {
@@ -222,15 +229,15 @@ func (a *Access) admins() []string {
 			admins = append(admins, acl.Principal)
 		}
 	}
-	return slices.Compact(admins)
+	return slices.Compact(admins) // a.ACLs is sorted by principal, so duplicates are adjacent.
 }
 
-// OwnPrincipals returns the principals that ballast may be running as when it changes ACLs. Normally these are the
-// principals in Reader.
+// OwnPrincipals guesses which principals are ballast's own. Callers use it, for example, to keep a plan from locking
+// ballast out. For that purpose, one principal too many is safer than one too few.
 //
-// If none of them has the right to change ACLs, the guess may be wrong: the brokers may map the name differently, or
-// apply may use other credentials. The result then also includes every principal that has this right,
-// except for the wildcard AnyUser.
+// The first guess is Reader. It is confirmed if an ACL names one of those principals and allows it to change ACLs.
+// Otherwise the guess may be wrong: the brokers may map the name differently, or apply may use other credentials. The
+// result then also includes every principal that is allowed to change ACLs, except for the wildcard AnyUser.
 func (a *Access) OwnPrincipals() []string {
 	if a == nil {
 		return nil
@@ -242,6 +249,7 @@ func (a *Access) OwnPrincipals() []string {
 	return slices.Concat(a.Reader, admins)
 }
 
+// normalize sorts the ACLs and the groups. It fails if an ACL lacks its kind of resource or its operation.
 func (a *Access) normalize() error {
 	if a == nil {
 		return nil

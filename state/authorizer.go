@@ -25,8 +25,9 @@ func NewAuthorizer(acls []ACL) *Authorizer {
 // ResourceACLs are all ACLs that apply to one resource.
 type ResourceACLs []ACL
 
-// On returns the ACLs of a resource. For a prefix or the wildcard, it returns the ACLs that apply to every matching
-// name.
+// On returns the ACLs that cover a whole resource. For the topic "pay", these are the ACLs on "*", on the name "pay",
+// and on the prefixes "p", "pa" and "pay". If r is a prefix or the wildcard, an ACL must cover all names that r
+// matches. So the prefix "pay" does not get the ACLs on the name "pay", and the wildcard gets only the ACLs on "*".
 func (a *Authorizer) On(r Resource) ResourceACLs {
 	acls := slices.Clone(a.byResource[Resource{Kind: r.Kind, Name: Wildcard}])
 	name, isPrefix := r.Prefix()
@@ -113,7 +114,11 @@ func (acls ResourceACLs) Decide(try Attempt) Verdict {
 	return verdict
 }
 
-// Allow reports whether the ACLs allow a principal an operation from at least one host.
+// Allow reports whether the ACLs allow a principal an operation from at least one host. It is false if there are
+// no ACLs.
+//
+// Only the hosts that the rules name need to be tried. For example, one rule allows the host "*", and another denies
+// 10.0.0.1. The attempt from "*" stands for an address that no rule names, and is allowed.
 func (acls ResourceACLs) Allow(principal string, op Operation) bool {
 	return slices.ContainsFunc(acls, func(acl ACL) bool { return acls.takesEffect(acl, principal, op) })
 }

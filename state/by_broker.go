@@ -16,6 +16,7 @@ func (m *ByBroker[T]) Get(id BrokerID) T {
 	if id >= 0 && int(id) < len(m.small) {
 		return m.small[id]
 	}
+	// A small id beyond the end of the slice was never set. The map lacks it too, and so gives the zero value.
 	return m.other[id]
 }
 

@@ -27,9 +27,9 @@ const (
 	snapshotVersion = 1
 )
 
-// Encode normalizes a snapshot and writes it as a JSON document. The same snapshot always gives the
-// same bytes, and each broker and partition is on a line of its own. It fails if Normalize refuses the
-// snapshot, or if w fails.
+// Encode normalizes a snapshot in place, and writes it as a JSON document. The same snapshot always gives the
+// same bytes, and each broker and partition starts a new line. It fails if Normalize refuses the snapshot, or if
+// w fails.
 func Encode(w io.Writer, s *Snapshot) error {
 	if err := s.Normalize(); err != nil {
 		return fmt.Errorf("cannot write the snapshot: %w", err)
@@ -41,14 +41,24 @@ func Encode(w io.Writer, s *Snapshot) error {
 	return writeLines(w, text)
 }
 
-// writeLines writes compact JSON with a line for each broker, partition and config, so that
-// snapshots can be compared line by line. json.Indent would give every number a line.
+// writeLines adds line breaks to text, so that snapshots can be compared line by line. json.Indent would give every
+// number a line. The text must be valid JSON without spaces between its tokens, as json.Marshal writes it.
+//
+// A line ends in two places: where a list of objects opens, and at a comma that follows an object. The value of a
+// config is an object too, so the second rule also separates configs:
+//
+//	…,"topics":[
+//	{"name":"orders",…,"partitions":[
+//	{"id":0,…},
+//	{"id":1,…}],"config":{"cleanup.policy":{…},
+//	"retention.ms":{…}}},
+//	{"name":"payments",…
 func writeLines(w io.Writer, text []byte) error {
 	out := bufio.NewWriter(w)
-	// depth counts the open brackets. Inside a partition, five are open: {"topics":[{"partitions":[{
-	// Between two partitions, four are open.
-	const partitionDepth = 5
-	depth := 0
+	// A partition should stay on one line, although some of its fields are objects. So a comma ends no line at the depth
+	// of these fields, or deeper. At that depth, five brackets are open: {"topics":[{"partitions":[{
+	const partitionFieldDepth = 5
+	depth := 0 // This is the number of open brackets.
 	inString := false
 	for i := 0; i < len(text); i++ {
 		out.WriteByte(text[i])
@@ -69,8 +79,7 @@ func writeLines(w io.Writer, text []byte) error {
 			depth--
 		case c == ',':
 			followsObject := text[i-1] == '}'
-			isOutsidePartition := depth < partitionDepth
-			if followsObject && isOutsidePartition {
+			if followsObject && depth < partitionFieldDepth {
 				out.WriteByte('\n')
 			}
 		}
@@ -97,8 +106,8 @@ func ReadFile(path string) (*Snapshot, []string, error) {
 }
 
 // Decode reads a snapshot document, and returns the normalized snapshot and any warnings. Errors
-// and warnings refer to the document by the given name, which is usually its path. An unknown field
-// only causes a warning, since a newer version of ballast may have written it.
+// and warnings refer to the document by the given name, which is usually its path. Unknown fields are
+// ignored, since a newer version of ballast may have written them. A warning names one of them.
 func Decode(r io.Reader, name string) (*Snapshot, []string, error) {
 	var text bytes.Buffer
 	if f, ok := r.(*os.File); ok {
@@ -124,8 +133,8 @@ func Decode(r io.Reader, name string) (*Snapshot, []string, error) {
 func decode(text []byte) (*Snapshot, []string, error) {
 	var warnings []string
 	s, err := unmarshal(text, jsonv2.RejectUnknownMembers(true))
-	if unknown, ok := errors.AsType[*jsonv2.SemanticError](err); ok && errors.Is(err, jsonv2.ErrUnknownName) {
-		warnings = append(warnings, fmt.Sprintf("ignored unknown field %q", unknown.JSONPointer.LastToken()))
+	if field, ok := unknownFieldOf(err); ok {
+		warnings = append(warnings, fmt.Sprintf("ignored unknown field %q", field))
 		s, err = unmarshal(text, jsonv2.RejectUnknownMembers(false))
 	}
 	if err != nil {
@@ -136,6 +145,16 @@ func decode(text []byte) (*Snapshot, []string, error) {
 			"there is no cluster_id, so ballast cannot check that a plan is applied to the same cluster")
 	}
 	return s, warnings, nil
+}
+
+// unknownFieldOf returns the name of the field that err rejects as unknown. ok is false for any other error, and
+// for nil.
+func unknownFieldOf(err error) (name string, ok bool) {
+	semantic, ok := errors.AsType[*jsonv2.SemanticError](err)
+	if !ok || !errors.Is(err, jsonv2.ErrUnknownName) {
+		return "", false
+	}
+	return semantic.JSONPointer.LastToken(), true
 }
 
 // unmarshal parses a document. The topics make up nearly all of a document, so a first pass only
@@ -171,25 +190,33 @@ func (s *span) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	return err
 }
 
-// topicDocuments is a pool that lets each topic reuse the partition list of an earlier one.
+// topicDocuments is a pool that saves allocating a list of partitionDocument for every topic. The list is needed only
+// during parsing, because topicDocument.topic converts its items into a new list.
 var topicDocuments = sync.Pool{New: func() any { return &topicDocument{} }}
 
+// unmarshalTopic parses the topic at a position in the document's text. It is safe for concurrent use.
 func unmarshalTopic(text []byte, at span, options jsonv2.Options) (Topic, error) {
 	doc := topicDocuments.Get().(*topicDocument)
 	defer topicDocuments.Put(doc)
-	// Erase the earlier topic, but keep the memory of its partition list.
+	// doc can still point to the replica lists and maps of a Topic that an earlier call has returned. Drop all of
+	// these, and keep only the memory of the partition list itself.
 	clear(doc.Partitions)
 	*doc = topicDocument{Partitions: doc.Partitions[:0]}
 	if err := jsonv2.Unmarshal(text[at.start:at.end], doc, options); err != nil {
-		if invalid, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
-			// The error's position is relative to the topic, but explain needs the position in the document.
-			// The path needs no topic index, because messages leave out indexes.
-			invalid.ByteOffset += at.start
-			invalid.JSONPointer = "/topics" + invalid.JSONPointer
-		}
+		makePositionAbsolute(err, at)
 		return Topic{}, err
 	}
 	return doc.topic()
+}
+
+// makePositionAbsolute corrects the position in a topic's parse error, so that explain can find its line and field
+// in the whole document. For example, the path /partitions/0/isr becomes /topics/partitions/0/isr. The path needs no
+// topic index, because messages leave out indexes.
+func makePositionAbsolute(err error, topic span) {
+	if invalid, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
+		invalid.ByteOffset += topic.start
+		invalid.JSONPointer = "/topics" + invalid.JSONPointer
+	}
 }
 
 func checkHeader(format string, version int) error {

@@ -47,7 +47,8 @@ func IsRetentionKey(key string) bool {
 // ConfigLookup returns the effective value of one topic's config, or false if it is unknown.
 type ConfigLookup func(key string) (value string, known bool)
 
-// Is reports whether a boolean config is known to have the given value.
+// Is reports whether a boolean config is known to have the given value. For an unknown config, both Is(key, true) and
+// Is(key, false) are false.
 func (lookup ConfigLookup) Is(key string, want bool) bool {
 	value, known := lookup(key)
 	return known && strings.EqualFold(strings.TrimSpace(value), strconv.FormatBool(want))
@@ -153,7 +154,9 @@ func copyLagConflicts(configs ConfigLookup, lagKey, localKey, totalKey string) [
 }
 
 // localRetentionConflicts checks the local retention of a tiered topic against its total retention.
-// The local one must not be larger. If copying to tiered storage is off, both must be equal.
+// Kafka has two rules:
+//   - If the total is limited, the local retention must be neither larger nor unlimited.
+//   - If copying to tiered storage is off, both must be equal. This also applies to an unlimited total.
 func localRetentionConflicts(configs ConfigLookup, localKey, totalKey string) []ConfigConflict {
 	local, localKnown := configs.Number(localKey)
 	total, totalKnown := configs.Number(totalKey)

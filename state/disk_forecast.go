@@ -10,6 +10,11 @@ import (
 	"ballast/internal/lists"
 )
 
+// This file sums the forecasts of single replicas per disk. growth.go makes those forecasts, and defines their types:
+//   - A ramp is a change in size at a constant speed, such as 5 GB at 1 MB/s.
+//   - A growth is the forecast of one replica. It has a ramp for the lasting trend. After a sudden rise of the write
+//     rate, it has a second ramp for that surge. At any time, the ramp that gives the larger size applies.
+
 // DiskForecast estimates how full each disk is, now and later. Plans, status, drift and run results all use it. It
 // accounts for copies, write rates, local retention and whole segments. Data in tiered storage needs no space.
 type DiskForecast struct {
@@ -29,10 +34,12 @@ type Disk struct {
 	// Planned is the space in use once all planned replicas are complete, if producers wrote nothing.
 	Planned int64
 	// MovesUnknownSizes means that a replica of unknown size arrives or leaves. Planned does not count it.
+	// The field is set only on the sum of a broker's log dirs.
 	MovesUnknownSizes bool
 	// LogDirs has the working log dirs of a broker that reports several.
 	LogDirs []*Disk
 
+	// broker is set only on the sum of a broker's log dirs.
 	broker *Broker
 	// isDeclared means that Capacity comes from the configuration, because the broker does not report it (as before
 	// Kafka 3.3). Used is then the total size of the broker's replicas.
@@ -61,8 +68,11 @@ type TopicGrowth struct {
 }
 
 // NewDiskForecast forecasts the disks of a cluster. Sizes, rates and free space come from the live snapshot. Replicas
-// and configs come from the planned snapshot, which can be the same as live. The optional callback returns the declared
-// capacity in bytes, or 0, for a broker that does not report its capacity.
+// and configs come from the planned snapshot, which can be the same as live. Every replica of the planned snapshot
+// takes up space for the whole forecast, even if a move in flight is about to remove it.
+//
+// For a broker that does not report its capacity, declared returns the capacity in the configuration, or 0 if there is
+// none. declared can be nil.
 func NewDiskForecast(live, planned *Snapshot, declared func(BrokerID) int64) *DiskForecast {
 	f := &DiskForecast{trafficPeriod: live.TrafficPeriod}
 	for i := range live.Brokers {
@@ -73,11 +83,12 @@ func NewDiskForecast(live, planned *Snapshot, declared func(BrokerID) int64) *Di
 		}
 		f.brokers.Set(b.ID, d)
 	}
-	// First make Disk.Planned the space in use without any replicas. Then add the planned replicas to it.
+	// Disk.Planned is the space in use, minus the live replicas, plus the planned replicas. For example, a disk has
+	// 100 GB in use, of which 90 GB are live replicas. With 120 GB of planned replicas, Planned is 130 GB.
 	for tp, p := range live.Partitions {
 		f.accountForLive(p)
 		if !p.Size.Known {
-			f.markUnknownSize(p, cmp.Or(planned.Partition(tp), &Partition{}))
+			f.markUnknownSize(p, planned.Partition(tp))
 		}
 	}
 	in := NewInheritance(live)
@@ -145,39 +156,42 @@ func (f *DiskForecast) eachDisk(p *Partition, id BrokerID, path string, visit fu
 	}
 }
 
-// accountForLive records the live replicas of a partition on their disks. There are two cases:
-//   - The capacity is declared. Used starts at 0, so each replica is added to Used.
-//   - The broker reports its disk. Planned starts as the space in use, so each replica is subtracted from Planned.
-//
-// In both cases, Used then includes the live replicas, and Planned does not.
+// accountForLive records what the live replicas of a partition hold now, including unfinished copies. A size that is
+// unknown counts as 0.
 func (f *DiskForecast) accountForLive(p *Partition) {
-	recordReplica := func(id BrokerID, path string, bytes int64) {
-		f.eachDisk(p, id, path, func(d *Disk) {
-			if d.isDeclared {
-				d.Used += bytes
-			} else {
-				d.Planned -= bytes
-			}
-		})
-	}
 	for _, id := range p.Replicas {
-		recordReplica(id, p.LogDirs.On(id), p.Size.Bytes-p.LeftToCopy(id))
+		bytesOnDisk := p.Size.Bytes - p.LeftToCopy(id)
+		f.eachDisk(p, id, p.LogDirs.On(id), func(d *Disk) { d.recordLiveReplica(bytesOnDisk) })
 	}
-	for id, future := range p.Future {
-		recordReplica(id, future.Path, future.Bytes)
+	for id, future := range p.Future { // These are the copies between the log dirs of one broker.
+		f.eachDisk(p, id, future.Path, func(d *Disk) { d.recordLiveReplica(future.Bytes) })
+	}
+}
+
+// recordLiveReplica makes Used include a live replica, and makes Planned exclude it.
+func (d *Disk) recordLiveReplica(bytes int64) {
+	if d.isDeclared {
+		d.Used += bytes // Used and Planned both start at 0.
+	} else {
+		d.Planned -= bytes // Used and Planned both start at the reported use, which includes the replica.
 	}
 }
 
 // markUnknownSize handles a partition of unknown size. A broker with a declared capacity gets no forecast if it holds a
-// replica. On the other brokers that gain or lose a replica, it sets MovesUnknownSizes.
+// replica. On the other brokers that gain or lose a replica, it sets MovesUnknownSizes. planned is nil if the plan
+// deletes the partition.
 func (f *DiskForecast) markUnknownSize(live, planned *Partition) {
-	for _, id := range slices.Concat(live.Replicas, planned.Replicas) {
+	var plannedReplicas []BrokerID
+	if planned != nil {
+		plannedReplicas = planned.Replicas
+	}
+	for _, id := range slices.Concat(live.Replicas, plannedReplicas) {
 		d := f.Broker(id)
 		if d == nil {
 			continue
 		}
 		hasReplica := slices.Contains(live.Replicas, id)
-		willHaveReplica := slices.Contains(planned.Replicas, id)
+		willHaveReplica := slices.Contains(plannedReplicas, id)
 		switch {
 		case d.isDeclared && hasReplica: // Its use is the sum of its replicas, so that is unknown, too.
 			f.brokers.Set(id, nil)
@@ -193,37 +207,42 @@ func (f *DiskForecast) addPlanned(in *Inheritance, live, planned *Topic) {
 	markBriefRates(growths, live, f.trafficPeriod)
 	for i := range planned.Partitions {
 		p := &planned.Partitions[i]
+		changesSize := growths != nil && growths[i] != (growth{})
 		for _, id := range p.Replicas {
 			finalDir := cmp.Or(p.Future[id].Path, p.LogDirs.On(id))
 			f.eachDisk(p, id, finalDir, func(d *Disk) {
 				d.Planned += p.Size.Bytes
-				changesSize := growths != nil && growths[i] != (growth{})
 				if changesSize {
-					isLeaving := slices.Contains(p.Removing, id)
-					d.addGrowth(topicOnDisk{name: planned.Name, isChanged: isChanged}, &growths[i], isLeaving)
+					d.addGrowth(planned.Name, isChanged, growths[i].ofReplica(p, id))
 				}
 			})
 		}
 	}
 }
 
-// addGrowth adds a replica of a topic. A replica that is leaving grows until its move ends, which is assumed to
-// take at most a day.
-func (d *Disk) addGrowth(topic topicOnDisk, g *growth, isLeaving bool) {
-	if isLeaving {
-		g = new(*g) // The partition's other replicas share g, so change a copy.
-		g.trend = g.trend.stoppedAfter(Day)
+// ofReplica returns the growth of one replica of p, given the growth g of the partition. A replica that a move in
+// flight removes grows only until that move ends. As a rough guess, the move takes a day.
+func (g *growth) ofReplica(p *Partition, id BrokerID) *growth {
+	if !slices.Contains(p.Removing, id) {
+		return g
 	}
+	leaving := *g // The partition's other replicas share g, so change a copy.
+	leaving.trend = g.trend.stoppedAfter(Day)
+	return &leaving
+}
+
+// addGrowth adds the growth of one replica of a topic. For isChanged, see TopicGrowth.Changed.
+func (d *Disk) addGrowth(topic string, isChanged bool, g *growth) {
 	// Replicas are added topic by topic, so only the last entry can belong to this topic.
-	if len(d.topics) == 0 || d.topics[len(d.topics)-1].name != topic.name {
-		d.topics = append(d.topics, topic)
+	if len(d.topics) == 0 || d.topics[len(d.topics)-1].name != topic {
+		d.topics = append(d.topics, topicOnDisk{name: topic, isChanged: isChanged})
 	}
 	last := &d.topics[len(d.topics)-1]
 	last.replicas = append(last.replicas, g)
 }
 
-// growthAfter returns the change in bytes after the given time. A ramp is one replica's change in size at a
-// constant speed. A replica counts only if include returns true for its ramp.
+// growthAfter returns by how many bytes the disk's replicas have changed after the given time. For each replica, it
+// takes the ramp that applies at that time, and adds that ramp's change if include accepts the ramp.
 //
 // A log at its retention limit grows in cycles: it gains a segment, and then Kafka deletes one. The partitions of one
 // topic peak at about the same time, but different topics do not. So only the topic with the largest cycle counts.
@@ -232,7 +251,7 @@ func (d *Disk) growthAfter(elapsed time.Duration, include func(ramp) bool) int64
 	for i := range d.topics {
 		cycle := 0.0
 		for _, g := range d.topics[i].replicas {
-			r, _ := g.at(elapsed) // This chooses between the trend and the surge.
+			r, _ := g.at(elapsed)
 			if !include(r) {
 				continue
 			}
@@ -266,7 +285,7 @@ func (d *Disk) WrittenIn(period time.Duration) int64 {
 	return d.growthAfter(period, hasWriteRate)
 }
 
-// WithBriefRatesFor returns a copy of the forecast in which brief write rates last only for the given time. A rate is
+// WithBriefRatesFor returns a copy of the Disk in which brief write rates last only for the given time. A rate is
 // brief if it was measured for less than an hour, so it may come from a test or a backfill. The result is nil for a
 // nil Disk.
 func (d *Disk) WithBriefRatesFor(limit time.Duration) *Disk {
@@ -291,22 +310,28 @@ func (d *Disk) WithBriefRatesFor(limit time.Duration) *Disk {
 }
 
 // Lacking returns the bytes of growth within ForecastPeriod for which the disk has no space, or 0.
+//
+// It counts only growth. For example, a disk of 100 GB has 110 GB planned, and grows by 5 GB. It lacks 5 GB, not 15.
 func (d *Disk) Lacking() int64 {
-	limit := max(d.Capacity, d.Planned) // If the planned replicas alone do not fit, that excess is not growth.
+	limit := max(d.Capacity, d.Planned)
 	return max(0, d.UsedAt(ForecastPeriod)-limit)
 }
 
 // FullIn returns the time until growth fills the disk, to the second. It returns false if that does not happen
 // within ForecastPeriod, or if the Disk is nil. Partitions without a rate are not expected to grow.
+//
+// If Planned already exceeds the capacity, the result is 0 and true for a disk that grows, and false for any other.
 func (d *Disk) FullIn() (time.Duration, bool) {
 	if d == nil || d.Lacking() == 0 {
 		return 0, false
 	}
+	// A binary search works because UsedAt never falls over time: replicas that shrink do so at time 0.
 	isFull := func(seconds int) bool { return d.UsedAt(time.Duration(seconds)*time.Second) >= d.Capacity }
 	return time.Duration(sort.Search(int(ForecastPeriod.Seconds()), isFull)) * time.Second, true
 }
 
-// Growing returns the topics that grow on the disk during a period, largest growth first.
+// Growing returns the topics that grow on the disk during a period, largest growth first. Every topic
+// counts with its segment cycle, so the sum can exceed the growth in UsedAt. See growthAfter.
 func (d *Disk) Growing(period time.Duration) (topics []TopicGrowth) {
 	for _, t := range d.topics {
 		sum := TopicGrowth{Topic: t.name, Changed: t.isChanged}
@@ -328,7 +353,8 @@ func (d *Disk) Growing(period time.Duration) (topics []TopicGrowth) {
 	return topics
 }
 
-// Percent returns a number of bytes as a percentage of the capacity, rounded to a tenth.
+// Percent returns a number of bytes as a percentage of the capacity, rounded to a tenth. A negative number
+// counts as 0. The result is never nil.
 func (d *Disk) Percent(bytes int64) *float64 {
 	fraction := float64(max(0, bytes)) / float64(d.Capacity)
 	tenthsOfPercent := math.Round(fraction * 1000)

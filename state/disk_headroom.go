@@ -1,5 +1,10 @@
 package state
 
+// This file defines three separate margins of free disk space:
+//   - The headroom depends on the copy. With a headroom of 1.2, a copy of 100 GB needs 120 GB of free space.
+//   - The reserve is 10 % of the disk. A disk with less free space counts as nearly full.
+//   - The minimum is 5 % of the disk. Ordinary copies must leave that much free.
+
 // DiskNeeded returns the free bytes that a disk must have before a replica of the given size is
 // copied to it. The headroom is the value of the attribute disk_headroom, a multiple of the
 // replica's size. A headroom below 1 counts as 1.

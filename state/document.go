@@ -8,6 +8,9 @@ import (
 
 // This file has the JSON format of a snapshot, which docs/schemas/snapshot.schema.json describes, and the
 // conversions from and to Snapshot. Pointers distinguish a missing value from 0 or false.
+//
+// Configs and a broker's log dirs are nil if they could not be read, which differs from being empty. The tag omitzero
+// keeps that difference: it leaves out nil, but writes an empty list or map.
 
 // snapshotDocument is a Snapshot in JSON. T is the type of a topic:
 //   - Writing uses topicDocument.
@@ -76,9 +79,10 @@ type partitionDocument struct {
 	Bytes    *int64     `json:"bytes,omitempty"`
 	Skipped  int64      `json:"skipped_bytes,omitempty"`
 
-	WriteRate   *int64     `json:"write_bytes_per_second,omitempty"`
-	CurrentRate *int64     `json:"current_write_bytes_per_second,omitempty"`
-	ReadRate    *int64     `json:"read_bytes_per_second,omitempty"`
+	WriteRate   *int64 `json:"write_bytes_per_second,omitempty"`
+	CurrentRate *int64 `json:"current_write_bytes_per_second,omitempty"`
+	ReadRate    *int64 `json:"read_bytes_per_second,omitempty"`
+	// Approximate is one flag for both WriteRate and ReadRate. It is set if either of them is approximate.
 	Approximate bool       `json:"traffic_approximate,omitempty"`
 	Seconds     uint32     `json:"traffic_seconds,omitempty"`
 	Offsets     *Positions `json:"offsets,omitempty"`
@@ -261,6 +265,7 @@ func (t *topicDocument) topic() (Topic, error) {
 	}, nil
 }
 
+// partition converts a partition whose required fields topicDocument.topic has checked.
 func (p *partitionDocument) partition() Partition {
 	out := Partition{
 		ID:        *p.ID,
@@ -279,9 +284,10 @@ func (p *partitionDocument) partition() Partition {
 		Copied:    p.Copied,
 		LogDirs:   p.LogDirs,
 		Future:    p.Future,
+
+		TrafficPeriod:    time.Duration(p.Seconds) * time.Second,
+		CurrentWriteRate: decodeRate(p.CurrentRate),
 	}
-	out.TrafficPeriod = time.Duration(p.Seconds) * time.Second
-	out.CurrentWriteRate = decodeRate(p.CurrentRate)
 	out.markApproximate(p.Approximate)
 	return out
 }

@@ -111,14 +111,15 @@ func (s *Snapshot) MostLeaders(layout *Snapshot) (most int, failed BrokerID) {
 	if len(live.brokers) < 2 {
 		return 0, NoLeader
 	}
+	// The code below identifies a broker by its index in live.brokers. leads counts the partitions that each broker
+	// leads. successors[0] = [1 1 2] means that broker 1 takes over two partitions from broker 0, and broker 2 takes one.
 	leads := make([]int, len(live.brokers))
-	// For each broker, successors lists who takes over each partition that the broker leads.
 	successors := make([][]int32, len(live.brokers))
-	for p := range live.partitions(s, layout) {
-		leader := p.replicas[0]
+	for pt := range live.partitions(s, layout) {
+		leader := pt.replicas[0]
 		leads[leader]++
-		if hasSuccessor := p.electable > 1; hasSuccessor {
-			successor := p.replicas[1]
+		if hasSuccessor := pt.electable > 1; hasSuccessor {
+			successor := pt.replicas[1]
 			successors[leader] = append(successors[leader], successor)
 		}
 	}
@@ -136,6 +137,7 @@ func (s *Snapshot) MostLeaders(layout *Snapshot) (most int, failed BrokerID) {
 	return most, failed
 }
 
+// higher returns the peak with more traffic. Only a can be nil.
 func higher(a, b *Peak) *Peak {
 	if a == nil || b.NetworkOut > a.NetworkOut {
 		return b
@@ -162,7 +164,7 @@ func (s *Snapshot) NetworkOutWithout(failed []BrokerID) map[BrokerID]int64 {
 // liveBrokers numbers the live brokers, so that values per broker can be kept in slices.
 type liveBrokers struct {
 	brokers []*Broker
-	// numberOf holds each broker's index in brokers plus 1. It is 0 for a broker that is not alive.
+	// numberOf holds each broker's index in brokers plus 1, so that the zero value means "not alive".
 	numberOf ByBroker[int32]
 }
 
@@ -198,22 +200,23 @@ type partitionTraffic struct {
 // values share one slice of replicas, so a caller must clone it to keep it.
 func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partitionTraffic] {
 	return func(yield func(partitionTraffic) bool) {
-		var pt partitionTraffic
+		var sharedReplicas []int32
 		unmeasured := &Partition{} // A partition that the measured snapshot lacks counts as idle.
 		for _, topic := range layout.Topics {
 			measuredPartitions := cmp.Or(measured.Topic(topic.Name), &Topic{}).Partitions
 			for i := range topic.Partitions {
 				p := &topic.Partitions[i]
 				asMeasured := unmeasured
-				if i < len(measuredPartitions) {
+				if i < len(measuredPartitions) { // A partition's index is its id in both snapshots.
 					asMeasured = &measuredPartitions[i]
 				}
-				pt = partitionTraffic{
+				pt := partitionTraffic{
 					write:    asMeasured.WriteRate.BytesPerSecond,
 					read:     asMeasured.ReadRate.BytesPerSecond,
-					replicas: pt.replicas[:0],
+					replicas: sharedReplicas[:0],
 				}
 				live.addReplicas(&pt, asMeasured, p)
+				sharedReplicas = pt.replicas
 				hasLeader := p.Leader != NoLeader && pt.electable > 0
 				if hasLeader && !yield(pt) {
 					return
@@ -223,11 +226,11 @@ func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partiti
 	}
 }
 
-// addReplicas fills pt.replicas with the replicas that p has after any move in flight. The argument
-// asMeasured is the same partition at the time of the measurement.
+// addReplicas fills pt.replicas with the online replicas that p has after any move in flight. The argument asMeasured
+// is the same partition at the time of the measurement.
 //
-// A follower that lags in asMeasured counts as lagging, even if p shows it in sync. This keeps the comparison of a
-// planned layout with the measured one fair.
+// For example, p has the replicas [1 2 3 4], broker 3 leads, and broker 1 lags. The order is then [3 2 4 1], and the
+// first three replicas are electable. If a move removes the leader, the first electable replica counts as the leader.
 func (live *liveBrokers) addReplicas(pt *partitionTraffic, asMeasured, p *Partition) {
 	for _, id := range p.Target() {
 		at, isAlive := live.indexOf(id)
@@ -235,23 +238,31 @@ func (live *liveBrokers) addReplicas(pt *partitionTraffic, asMeasured, p *Partit
 			continue
 		}
 		b := live.brokers[at]
-		state := b.ReplicaState(p)
-		measuredState := state
-		if asMeasured != p { // This check only avoids computing the same state twice.
-			measuredState = b.ReplicaState(asMeasured)
-		}
-		// Keep the list in its order: the leader, the other electable replicas, and then the lagging ones.
+		replica := b.ReplicaState(p)
 		switch {
-		case state.CanLead() && id == p.Leader:
+		case replica.CanLead() && id == p.Leader:
 			pt.replicas = slices.Insert(pt.replicas, 0, at)
 			pt.electable++
-		case state.CanLead() && measuredState != Lagging:
-			pt.replicas = slices.Insert(pt.replicas, pt.electable, at)
+		case replica.CanLead() && !laggedWhenMeasured(b, asMeasured, p):
+			pt.replicas = slices.Insert(pt.replicas, pt.electable, at) // It follows the electable replicas so far.
 			pt.electable++
-		case state.Online():
+		case replica.Online():
 			pt.replicas = append(pt.replicas, at)
 		}
 	}
+}
+
+// laggedWhenMeasured reports whether a follower that can lead in p was lagging in asMeasured. Such a follower does not
+// count as electable. A replica that a plan adds did not exist in asMeasured, so it was not lagging.
+//
+// When the planner changes a partition, its layout shows all online replicas as in sync. But a plan does not heal a
+// follower. For example, broker 2 lags in [1 2 3 4], and the plan removes broker 4. If broker 1 fails, broker 3 takes
+// over, both before and after the plan. The planned layout alone would suggest broker 2.
+func laggedWhenMeasured(b *Broker, asMeasured, p *Partition) bool {
+	if asMeasured == p {
+		return false // The follower can lead in p, so there is no need to compute its state again.
+	}
+	return b.ReplicaState(asMeasured) == Lagging
 }
 
 // traffic is a model of the bytes that the live brokers send.
@@ -298,7 +309,8 @@ func (t *traffic) sendsWithout(failed []BrokerID) []int64 {
 		if !isAlive || down[at] {
 			continue
 		}
-		// Take the broker's partitions out of the sums, and add them again as they are without that broker.
+		// Take the broker's partitions out of the sums, and add them again as they are without that broker. The brokers
+		// fail one by one, so a partition on two failed brokers is corrected twice, each time from its latest state.
 		for _, pt := range t.partitionsOn[at] {
 			pt.addTo(sends, down, -1)
 		}

@@ -16,6 +16,7 @@ func ReplaceFile(path string, _ fs.FileMode, encode func(io.Writer) error) error
 		return err
 	}
 	defer os.Remove(f.Name()) // After the rename, this does nothing.
+	// All three calls run, in this order. So f is closed even if encode fails: Windows cannot remove an open file.
 	if err := errors.Join(encode(f), f.Sync(), f.Close()); err != nil {
 		return err
 	}

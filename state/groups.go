@@ -3,19 +3,20 @@ package state
 // GroupType is the protocol that coordinates a group. It is "" on brokers before 3.8.
 type GroupType string
 
-// These are the group types, with Kafka's names. The members of a classic group assign partitions
-// among themselves. In a consumer group, the coordinator assigns them (KIP-848).
+// These are the group types, with Kafka's names. Ordinary consumers can form a group of either of the first two types.
 const (
-	ClassicGroup  GroupType = "classic"
-	ConsumerGroup GroupType = "consumer"
-	ShareGroup    GroupType = "share"   // KIP-932
-	StreamsGroup  GroupType = "streams" // KIP-1071
+	ClassicGroup  GroupType = "classic"  // The members assign the partitions among themselves.
+	ConsumerGroup GroupType = "consumer" // The coordinator assigns the partitions (KIP-848).
+	ShareGroup    GroupType = "share"    // KIP-932
+	StreamsGroup  GroupType = "streams"  // KIP-1071
 )
 
-// ConsumerProtocol is the protocol type of consumers. Kafka Connect has "connect".
+// ConsumerProtocol is the protocol type of consumers. The protocol type says what kind of client the members are,
+// and is not the GroupType. For example, a ClassicGroup of Kafka Connect's workers has the protocol type "connect".
 const ConsumerProtocol = "consumer"
 
-// These group states need special handling. An empty group has no members, but can have offsets.
+// These are two of the values of GroupListing.State. A stable group has members, and is not rebalancing. An empty
+// group has no members, but can have offsets.
 const (
 	GroupStable = "Stable"
 	GroupEmpty  = "Empty"

@@ -64,7 +64,7 @@ type growth struct {
 	// trend is the lasting change, and basis is the evidence for it.
 	trend ramp
 	basis Basis
-	// surge is the growth at Partition.CurrentWriteRate, or zero if that rate is at most twice the mean rate.
+	// surge is the growth after a sudden rise of the write rate, or zero without such a rise. See addSurge.
 	surge ramp
 	// isCyclic means that the log is at its retention limit. It grows only until Kafka deletes its oldest segment.
 	isCyclic bool
@@ -80,9 +80,9 @@ func (g *growth) at(d time.Duration) (ramp, Basis) {
 	return g.trend, g.basis
 }
 
-// growthOfTopic forecasts each partition of a planned topic, or returns nil if none is expected to change. The live
-// topic is nil if it does not exist yet. isChanged reports whether the plan creates the topic, or changes its retention
-// or its number of partitions.
+// growthOfTopic forecasts each partition of a planned topic. A nil result stands for a zero growth of each partition.
+// The live topic is nil if it does not exist yet. isChanged reports whether the plan creates the topic, or changes its
+// retention or its number of partitions.
 func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, isChanged bool) {
 	if planned.Config == nil {
 		return nil, false
@@ -112,7 +112,9 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 		case followsRetention:
 			partitions[i] = growthOf(&live.Partitions[i], old, next)
 			partitions[i].addSurge(&live.Partitions[i], next)
-		case live.Partitions[i].hasMeanRate(): // A compacted or purged log has no trend, but it can surge.
+		case live.Partitions[i].hasMeanRate():
+			// A compacted or purged log has no trend, because ordinary writes need not enlarge it. Only a surge counts, and
+			// it takes a mean rate to tell a surge from ordinary writes.
 			partitions[i].addSurge(&live.Partitions[i], next)
 		}
 	}
@@ -120,7 +122,7 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 }
 
 // markBriefRates sets isBrief in the forecasts of a live topic's partitions. If a partition has no TrafficPeriod, its
-// rates are taken to cover snapshotPeriod.
+// rates are taken to cover snapshotPeriod. live is nil for a new topic, whose forecasts follow no measured rate.
 func markBriefRates(partitions []growth, live *Topic, snapshotPeriod time.Duration) {
 	for i := range partitions {
 		g := &partitions[i]
@@ -154,23 +156,22 @@ func growthOf(p *Partition, old, next Retention) growth {
 	if p.hasSteadyRate(old) {
 		g = steadyGrowth(p, old, next)
 	} else {
-		g = guessedGrowth(p, old.Local, next)
+		g = guessedGrowth(p, old, next)
 	}
 	if g.trend.bytes > 0 {
 		g.trend.bytes = g.trend.after(ForecastPeriod) // Count only the growth that happens within the forecast.
 		return g
 	}
-	// The trend is flat or down. But a low rate can come from a quiet hour. So a partition is expected to shrink only
-	// as far as its retention forces it.
+	// The trend is flat or down. But a low rate can come from a quiet hour, so the trend alone frees no space. The log is
+	// expected to shrink only as far as both the trend and the retention say.
 	size := float64(p.Size.Bytes)
-	lossByTrend := -g.trend.bytes
-	lossByRetention := size - sizeKept(size, old, next)
-	return shrinkingBy(min(lossByTrend, lossByRetention))
+	changeByRetention := sizeKept(size, old, next) - size
+	return shrinkage(max(g.trend.bytes, changeByRetention)) // Neither is positive, so max is the smaller loss.
 }
 
-// shrinkingBy forecasts a log that loses the given bytes at once. Such a forecast has no rate, and is not cyclic.
-func shrinkingBy(bytes float64) growth {
-	return growth{trend: ramp{bytes: -bytes}, basis: SteadyRates}
+// shrinkage forecasts a log whose size changes at once. The change is in bytes, and is negative or 0.
+func shrinkage(change float64) growth {
+	return growth{trend: ramp{bytes: change}, basis: SteadyRates}
 }
 
 // steadyGrowth forecasts a partition with a steady write rate. The log tends to the peak that the next retention
@@ -185,8 +186,9 @@ func steadyGrowth(p *Partition, old, next Retention) growth {
 	return growth{trend: ramp{bytes: next.peakAt(rate) - size, rate: rate}, isCyclic: isCyclic}
 }
 
-// sizeKept estimates how many of a log's bytes remain once the next retention replaces the old one. It assumes
-// that the log spans the old retention time. If a size limit kept the log shorter, more bytes remain.
+// sizeKept estimates how many of a log's bytes remain once the next retention replaces the old one. It assumes that
+// the log holds the writes of the whole old retention time, so half the time keeps half the bytes. The estimate is too
+// low for a log that holds a shorter time of writes, such as a log at its size limit.
 func sizeKept(size float64, old, next Retention) float64 {
 	kept := min(size, next.peak())
 	hadTimeLimit := !math.IsInf(old.Local.Seconds, 1)
@@ -196,55 +198,79 @@ func sizeKept(size float64, old, next Retention) float64 {
 	return kept
 }
 
-// guessedGrowth forecasts a partition without a steady write rate. It assumes that the partition has reached the size
-// that the old limit allows, so only a change of the limit changes its size.
-func guessedGrowth(p *Partition, old Limit, next Retention) growth {
+// guessedGrowth forecasts a partition without a steady write rate. Only a change of the retention limit changes the
+// size of such a log.
+func guessedGrowth(p *Partition, old, next Retention) growth {
 	size, rate := float64(p.Size.Bytes), float64(p.WriteRate.BytesPerSecond)
-	if old == next.Local || size == 0 {
+	if old.Local == next.Local || size == 0 {
 		return growth{}
 	}
-	room := next.peak() - size // It is negative if the log exceeds the new size limit, and +Inf without such a limit.
-	// addedSeconds is negative if the time limit gets shorter, and +Inf if the time limit is removed.
-	addedSeconds := next.Local.Seconds - old.Seconds
-	sizeLimitRises := next.Local.Bytes > old.Bytes && !math.IsInf(room, 1)
-	timeLimitRises := next.Local.Seconds > old.Seconds
-	hadTimeLimit := old.Seconds > 0 && !math.IsInf(old.Seconds, 1)
-	rateImpliesLargerLog := rate*old.Seconds > size
-	switch {
-	case sizeLimitRises && old.IsReachedBy(p.Size):
-		// The log fills the new room at an unknown speed.
-		return growth{trend: ramp{bytes: room}, basis: SizesOnly}
-	case timeLimitRises && rateImpliesLargerLog:
-		// The log is smaller than its rate implies, perhaps because an application purges it. A longer retention would
-		// then add nothing. But that is not certain, so forecast the growth at the measured rate.
-		return growth{trend: ramp{bytes: min(rate*addedSeconds, room), rate: rate}, basis: UnsteadyRates}
-	case hadTimeLimit:
-		// Assume that the log holds the writes of the old retention time. For example, 7 GB under a limit of 7 days
-		// imply 1 GB per day. A limit of 10 days then adds 3 GB, and a limit of 5 days removes 2 GB.
-		impliedRate := size / old.Seconds
-		change := min(impliedRate*addedSeconds, room)
-		if change <= 0 {
-			return shrinkingBy(-change)
-		}
-		return growth{trend: ramp{bytes: change, rate: impliedRate}, basis: SizesOnly}
+	room := next.peak() - size // It is negative if the log exceeds the next peak, and +Inf without a size limit.
+	if fillsHigherSizeLimit(p, old, next) {
+		return growth{trend: ramp{bytes: room}, basis: SizesOnly} // The speed is unknown.
 	}
-	return growth{trend: ramp{bytes: min(0, room)}} // The log shrinks to the new size limit, or stays as it is.
+	if mayGrowAtDoubtfulRate(p, old, next) {
+		bytes := bytesOfAddedTime(rate, old, next)
+		return growth{trend: ramp{bytes: min(bytes, room), rate: rate}, basis: UnsteadyRates}
+	}
+	hadTimeLimit := old.Local.Seconds > 0 && !math.IsInf(old.Local.Seconds, 1)
+	if !hadTimeLimit {
+		return shrinkage(min(0, room)) // The log shrinks to the next peak, or stays as it is.
+	}
+	// Assume that the log holds the writes of the old retention time. For example, 7 GB under a limit of 7 days
+	// imply 1 GB per day. A limit of 10 days then adds 3 GB, and a limit of 5 days removes 2 GB.
+	impliedRate := size / old.Local.Seconds
+	change := min(bytesOfAddedTime(impliedRate, old, next), room)
+	if change <= 0 {
+		return shrinkage(change)
+	}
+	return growth{trend: ramp{bytes: change, rate: impliedRate}, basis: SizesOnly}
 }
 
-// addSurge sets g.surge to the growth at the partition's current write rate. That rate is a surge if it is more than
-// twice the mean rate, or if the partition has no mean rate.
+// fillsHigherSizeLimit reports whether a log is at its size limit, and the plan raises that limit. A log that is full
+// at 10 GB is expected to fill a new limit of 50 GB, too. Removing the limit does not count, because that leaves no
+// size at which the forecast could stop.
+func fillsHigherSizeLimit(p *Partition, old, next Retention) bool {
+	keepsSizeLimit := !math.IsInf(next.peak(), 1)
+	return old.Local.IsReachedBy(p.Size) && next.Local.Bytes > old.Local.Bytes && keepsSizeLimit
+}
+
+// mayGrowAtDoubtfulRate reports whether the plan raises the time limit of a log that is smaller than its measured rate
+// implies. For example, 1 GB per day for 7 days implies 7 GB, but the log holds 1 GB. If an application purges the log,
+// a longer retention adds nothing. That is not certain, so the forecast assumes growth at the measured rate.
+func mayGrowAtDoubtfulRate(p *Partition, old, next Retention) bool {
+	impliedSize := float64(p.WriteRate.BytesPerSecond) * old.Local.Seconds
+	return next.Local.Seconds > old.Local.Seconds && impliedSize > float64(p.Size.Bytes)
+}
+
+// bytesOfAddedTime returns how many more bytes the next time limit keeps than the old one, at a positive write rate.
+// The old time limit must be set. The result is negative if the limit gets shorter. It is +Inf if the limit is removed,
+// and growthOf then counts only the growth within ForecastPeriod.
+func bytesOfAddedTime(rate float64, old, next Retention) float64 {
+	return rate * (next.Local.Seconds - old.Local.Seconds)
+}
+
+// addSurge forecasts how a log grows if its current write rate lasts for surgePeriod. It changes nothing if that rate
+// is ordinary, or if the retention lets the log grow no further at that rate.
+//
+// Otherwise it sets g.surge, and also replaces g.isCyclic, which applies to both the trend and the surge. A time limit
+// allows a larger log at a higher rate, so a log that was near its limit may no longer be.
 func (g *growth) addSurge(p *Partition, r Retention) {
-	rate := float64(p.CurrentWriteRate.BytesPerSecond)
-	isOrdinary := p.hasMeanRate() && rate <= 2*float64(p.WriteRate.BytesPerSecond)
-	if !p.Size.Known || isOrdinary {
+	if !p.Size.Known || p.writesAtOrdinaryRate() {
 		return
 	}
-	size := float64(p.Size.Bytes)
+	size, rate := float64(p.Size.Bytes), float64(p.CurrentWriteRate.BytesPerSecond)
+	// A rate that was not measured is 0. The peak at that rate is 0 too, which leaves no room.
 	if room := r.peakAt(rate) - size; room > 0 {
 		g.surge = ramp{bytes: min(room, rate*surgePeriod.Seconds()), rate: rate}
-		// A time limit allows a larger log at a higher rate. So check again whether the log is near its limit.
 		g.isCyclic = size >= nearLimit*r.Local.BytesAt(rate)
 	}
+}
+
+// writesAtOrdinaryRate reports whether the current write rate is at most twice the mean rate. Without a mean rate to
+// compare with, no rate counts as ordinary.
+func (p *Partition) writesAtOrdinaryRate() bool {
+	return p.hasMeanRate() && float64(p.CurrentWriteRate.BytesPerSecond) <= 2*float64(p.WriteRate.BytesPerSecond)
 }
 
 // hasMeanRate reports whether the write rate covers enough time to compare the current rate with it.
@@ -252,29 +278,33 @@ func (p *Partition) hasMeanRate() bool { return p.WriteRate.Known && p.TrafficPe
 
 // hasSteadyRate reports whether a forecast can rely on a partition's write rate. The exact mean of a whole day is
 // always trusted. Any other rate is in doubt if the log has lost records, and its size limit does not explain that.
-//
-// For example, a log with 7 days of retention has lost records, and holds only 10 minutes of writes at its measured
-// rate. Either that rate is a burst, or an application purges the log. In both cases, the log will not grow to 7 days
-// of writes at that rate.
 func (p *Partition) hasSteadyRate(r Retention) bool {
 	if !p.WriteRate.Known {
 		return false
 	}
-	coversDay := p.TrafficPeriod >= Day && !p.WriteRate.Approximate
-	hasDeletedRecords := p.Offsets != nil && p.Offsets.Earliest > 0
-	mayBePurged := hasDeletedRecords && !r.Local.IsReachedBy(p.Size) // A size limit would explain the deletions.
-	if coversDay {
+	if p.TrafficPeriod >= Day && !p.WriteRate.Approximate {
 		return true
 	}
-	if !mayBePurged {
-		return true
+	hasLostRecords := p.Offsets != nil && p.Offsets.Earliest > 0
+	if hasLostRecords && !r.Local.IsReachedBy(p.Size) {
+		return p.isRatePlausible(r.Local)
 	}
-	// The log may be purged. Trust the rate only if both the log and the measurement cover enough time: half of the
-	// retention time, but at most a day. A TrafficPeriod of 0 is unknown, and does not count against the rate.
-	neededSeconds := min(r.Local.Seconds/2, Day.Seconds())
+	return true
+}
+
+// isRatePlausible checks the write rate of a log that has lost records. If the time limit deleted those records, the
+// log holds the writes of about the whole retention time.
+//
+// Say that a log with 7 days of retention holds only 10 minutes of writes at its measured rate. Either that rate is a
+// burst, or an application purges the log. In both cases, the log will not grow to 7 days of writes at that rate.
+//
+// So both the log and the measurement must cover enough time. As a rule of thumb, that is half of the retention time,
+// but at most a day.
+func (p *Partition) isRatePlausible(limit Limit) bool {
+	neededSeconds := min(limit.Seconds/2, Day.Seconds())
 	secondsInLog := float64(p.Size.Bytes) / float64(max(1, p.WriteRate.BytesPerSecond))
-	isMeasuredLongEnough := p.TrafficPeriod <= 0 || p.TrafficPeriod.Seconds() > neededSeconds
-	return secondsInLog > neededSeconds && isMeasuredLongEnough
+	isPeriodUnknown := p.TrafficPeriod <= 0
+	return secondsInLog > neededSeconds && (isPeriodUnknown || p.TrafficPeriod.Seconds() > neededSeconds)
 }
 
 // growthOfAdded forecasts a partition that is added to a live topic. sibling is one of the existing partitions.

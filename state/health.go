@@ -42,7 +42,7 @@ func (p *Partition) NeedsElection() bool {
 	return stable && len(p.Replicas) > 0 && p.Leader != p.Replicas[0]
 }
 
-// IsOn reports whether the partition exists, has exactly these replicas, and is not moving.
+// IsOn reports whether the partition exists, has exactly these replicas in this order, and is not moving.
 func (p *Partition) IsOn(replicas []BrokerID) bool {
 	return p != nil && !p.InFlight() && slices.Equal(p.Replicas, replicas)
 }
@@ -52,9 +52,12 @@ func (p *Partition) IsMovingTo(replicas []BrokerID) bool {
 	return p != nil && p.InFlight() && slices.Equal(p.Target(), replicas)
 }
 
-// UnderMinISR reports whether the ISR is smaller than minISR. It caps minISR at the number of replicas
-// that the partition had before its move, so starting a move does not change the result. To find out
-// whether writes succeed, use Snapshot.Writable.
+// UnderMinISR reports whether the ISR is smaller than minISR. It judges the partition's health. To find out whether
+// writes succeed, use Snapshot.Writable.
+//
+// For every version of Kafka, UnderMinISR caps minISR at the number of replicas that the partition had before its move.
+// So starting a move does not change the result. For example, with minISR 2, a partition on [1] with broker 1 in sync
+// is not under its min ISR, even during a move to [1 2].
 func (p *Partition) UnderMinISR(minISR int) bool {
 	replicasBeforeMove := len(p.Replicas) - len(p.Adding)
 	return len(p.ISR) < min(minISR, replicasBeforeMove)

@@ -47,8 +47,14 @@ func (in *Inheritance) Effective(configs map[string]ConfigValue, key string) (va
 		v, known = in.Inherited(key)
 		return v.Value, known
 	}
-	// The topic's value stands if it is an override, if all live brokers agree with it, or if no broker shows the key.
-	if v.Source == SourceTopic || allHave(in.brokerValues(key), v.Value) {
+	if v.Source == SourceTopic {
+		return v.Value, true // An override is the same on all brokers.
+	}
+	ofBrokers := in.brokerValues(key)
+	if len(ofBrokers) == 0 {
+		return v.Value, true // No broker shows its default, so nothing contradicts the topic's value.
+	}
+	if allHave(ofBrokers, v.Value) {
 		return v.Value, true
 	}
 	return "", false
@@ -80,32 +86,46 @@ func cached[T any](cache *sync.Map, key string, compute func(key string) T) T {
 	return value.(T)
 }
 
-// find collects the default for a key from the topics without an override and from the brokers. It
-// returns nil unless at least one of them shows a value and all values agree.
+// find returns the default of a topic config. It collects the values that the topics and the brokers show, and returns
+// nil if there is no such value, or if the values differ.
 func (in *Inheritance) find(key string) *ConfigValue {
 	ofBrokers := in.brokerValues(key)
-	var seen []ConfigValue
+	var candidates []ConfigValue
 	for i := range in.snapshot.Topics {
 		v, isShown := in.snapshot.Topics[i].Config[key]
-		// A hosted cluster can force a value on a topic. That value is Fixed, and its Source is not SourceTopic.
-		// New topics probably get the same value, but that is too uncertain for a key that can delete records.
-		isForcedRetention := v.Fixed && IsRetentionKey(key)
-		if isShown && v.Source != SourceTopic && !isForcedRetention {
-			seen = append(seen, v)
-			if len(ofBrokers) > 0 {
-				break // More topics would only repeat what the brokers show.
-			}
+		if !isShown || !revealsDefault(key, v) {
+			continue
+		}
+		candidates = append(candidates, v)
+		// A topic inherits from the brokers. So if the brokers show their defaults, one topic is enough as a
+		// cross-check. Otherwise the topics are the only evidence, and all of them must agree.
+		if len(ofBrokers) > 0 {
+			break
 		}
 	}
-	seen = append(seen, ofBrokers...)
+	candidates = append(candidates, ofBrokers...)
 	// A config without a broker counterpart always has Kafka's own default.
 	if k, ok := TopicConfigNamed(key); ok && k.Broker == "" {
-		seen = append(seen, ConfigValue{Value: k.Default, Source: SourceDefault})
+		candidates = append(candidates, ConfigValue{Value: k.Default, Source: SourceDefault})
 	}
-	if len(seen) == 0 || !allHave(seen, seen[0].Value) {
+	if len(candidates) == 0 || !allHave(candidates, candidates[0].Value) {
 		return nil
 	}
-	return &seen[0]
+	return &candidates[0]
+}
+
+// revealsDefault reports whether one topic's value of a config can be taken as the default of all topics.
+func revealsDefault(key string, v ConfigValue) bool {
+	if v.Source == SourceTopic {
+		return false // An override hides the default.
+	}
+	if v.Fixed {
+		// A hosted cluster has set the value on this topic, and does not let anybody remove it. That other topics get
+		// the same value is only a guess. ballast accepts the guess for a key such as min.insync.replicas. For a key
+		// such as retention.ms, a wrong guess could delete records.
+		return !IsRetentionKey(key)
+	}
+	return true
 }
 
 // brokerValues returns each live broker's default for a topic config. A broker that does not show
@@ -165,7 +185,9 @@ func (b *Broker) TopicDefault(key string) ConfigValue {
 }
 
 // RetentionDefaults returns the names of the broker configs that decide which records a topic without overrides keeps.
-// They include UncleanElection, and TieredStorageConfig, which decides whether a topic can turn on tiered storage.
+// Besides the defaults of the retention keys, these are:
+//   - TieredStorageConfig, which decides whether a topic can turn on tiered storage.
+//   - UncleanElection, because an unclean election loses the records that the new leader lacks.
 func RetentionDefaults() []string {
 	keys := []string{TieredStorageConfig, UncleanElection}
 	for _, other := range retentionUnits {

@@ -5,9 +5,10 @@ import "time"
 // This file computes the mean rates of the last day from the partitions' logs, without waiting for
 // a measurement. A caller takes these steps:
 //
-// First it looks up the FirstRecords for DayQueries, and reads the current offsets into the
-// snapshot. Next it looks up the FirstRecords for RecentQueries, and takes Samples of the logs in
-// DaySampleQueries. Finally it calls MeasureLastDay.
+//  1. It looks up the FirstRecords for DayQueries.
+//  2. Only then does it read the current offsets into the snapshot.
+//  3. It looks up the FirstRecords for RecentQueries, and takes Samples of the logs in DaySampleQueries.
+//  4. It calls MeasureLastDay.
 //
 // The write rate of an unusual log is an estimate:
 //
@@ -36,8 +37,8 @@ const minSteadyPeriod = time.Minute
 // writes. Such a log keeps only its latest records, which may be the end of a burst.
 const minSteadyPeriodIfPurged = time.Hour
 
-// FirstRecord is the first record of a log whose timestamp is at or after OffsetQuery.Since. At is
-// zero if the log has no such record.
+// FirstRecord is the first record of a log whose timestamp is at or after OffsetQuery.Since. For a query with Newest,
+// it is the record with the highest timestamp. At is zero if the log has no such record.
 type FirstRecord struct {
 	Offset int64
 	At     time.Time
@@ -72,10 +73,15 @@ func (s *Snapshot) DayQueries(now time.Time) []OffsetQuery {
 func (s *Snapshot) RecentQueries(day FirstRecords) []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, p *Partition, q *OffsetQuery) bool {
 		log := s.dayLog(t, p, day)
-		isCompactedAndSeemsIdle := log.coverage == noneOfDay && t.Compacted() && log.hasRecords()
-		q.Since = s.TakenAt.Add(-log.age / 4)
-		q.Newest = isCompactedAndSeemsIdle // Newest takes precedence over Since.
-		return log.coverage == partOfDay || isCompactedAndSeemsIdle
+		switch {
+		case log.coverage == partOfDay:
+			q.Since = s.TakenAt.Add(-log.age / 4)
+			return true
+		case log.coverage == noneOfDay && t.Compacted() && log.hasRecords():
+			q.Newest = true
+			return true
+		}
+		return false
 	})
 }
 
@@ -93,6 +99,8 @@ func (s *Snapshot) DaySampleQueries(day FirstRecords) []OffsetQuery {
 // rates are approximate, and Partition.TrafficPeriod says how much they cover. If a required
 // answer is missing, the rates are unknown. Each consumer group that keeps up counts as reading all
 // that is written.
+//
+// A partition on a broker that is low on disk space also gets a CurrentWriteRate, from its sample.
 func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 	s.TrafficPeriod = Day
 	lowOnSpace := s.BrokersLowOnSpace()
@@ -103,13 +111,8 @@ func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 			tp := TopicPartition{Topic: t.Name, Partition: p.ID}
 			log := s.dayLog(t, p, day)
 			log.sample, log.topicGrowth = samples.of(tp)
-			recentRecord, isAnswered := recent[tp]
-			log.recent = recentRecord
-			if lacksRecentAnswer := log.coverage == partOfDay && !isAnswered; lacksRecentAnswer {
-				p.setRates(writes{}) // The rates are unknown.
-			} else {
-				p.setRates(log.writes())
-			}
+			log.addRecent(recent, tp)
+			p.setRates(log.writes())
 			if p.isOnAny(lowOnSpace) {
 				current := log.sampledWrites()
 				p.CurrentWriteRate = rateOf(current.records, current.recordSize, current.period)
@@ -122,7 +125,7 @@ func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 type coverage int
 
 const (
-	// unanswered means that the lookup gave no usable answer.
+	// unanswered means that the log's offsets are unknown, or that a required lookup gave no usable answer.
 	unanswered coverage = iota
 	// wholeDay means that the log has all records of the day.
 	wholeDay
@@ -142,12 +145,14 @@ type dayLog struct {
 	topic *Topic
 	LogReading
 	coverage coverage
-	// first is the first record of the last day, and age is the time since its timestamp.
+	// first is the first record of the last day, and age is the time since its timestamp. The age has no meaning if the
+	// lookup found no record.
 	first FirstRecord
 	age   time.Duration
-	// recent is the answer to the log's query in Snapshot.RecentQueries. With partOfDay, it is the first record in the
-	// last quarter of the covered time. With noneOfDay, it is the newest record of a compacted log.
-	recent FirstRecord
+	// burstHasEnded is set only with partOfDay. It means that the last quarter of the covered time has no record.
+	burstHasEnded bool
+	// newest is set only for a compacted log with noneOfDay. It is the record with the highest timestamp, if known.
+	newest FirstRecord
 	// uploaded is the offset up to which the log is in tiered storage, or nil. See Positions.Uploaded.
 	uploaded *int64
 	sample   sample
@@ -155,15 +160,17 @@ type dayLog struct {
 	topicGrowth logGrowth
 }
 
+// dayLog returns what the offsets and the answers to DayQueries show about a partition. The first case that applies
+// decides the coverage.
 func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 	if p.Offsets == nil {
-		return dayLog{}
+		return dayLog{topic: t, coverage: unanswered}
 	}
 	first, isAnswered := day[TopicPartition{Topic: t.Name, Partition: p.ID}]
 	l := dayLog{topic: t, LogReading: s.logOf(p), first: first, age: s.TakenAt.Sub(first.At), uploaded: p.Offsets.Uploaded}
 	switch {
 	case l.Latest == 0:
-		l.coverage = wholeDay // Nothing was ever written.
+		l.coverage = wholeDay // Nothing was ever written, so the day has 0 records, whatever the lookup says.
 	case !t.allowsTimeLookup():
 		l.coverage = notLookedUp
 	case !isAnswered || first.Offset > l.Latest: // An offset past the end means that the log was truncated.
@@ -178,6 +185,19 @@ func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 		l.coverage = partOfDay
 	}
 	return l
+}
+
+// addRecent adds the answer to the log's query in Snapshot.RecentQueries.
+func (l *dayLog) addRecent(recent FirstRecords, tp TopicPartition) {
+	record, isAnswered := recent[tp]
+	switch {
+	case l.coverage == partOfDay && isAnswered:
+		l.burstHasEnded = record.At.IsZero()
+	case l.coverage == partOfDay:
+		l.coverage = unanswered // Without the answer, a burst cannot be told from steady writes.
+	case l.coverage == noneOfDay:
+		l.newest = record
+	}
 }
 
 func (l dayLog) hasRecords() bool { return l.Earliest < l.Latest }
@@ -255,37 +275,37 @@ func (l dayLog) partialWrites() writes {
 	if l.needsSample() && !l.sample.isTaken() {
 		return writes{}
 	}
-	w := writes{
-		records:     l.Latest - l.first.Offset,
-		recordSize:  l.meanRecordSize(),
-		period:      min(l.age, Day),
-		approximate: true,
-	}
-	if l.hasRemovedRecords() {
-		w.recordSize = l.topicGrowth.recordSize(l.LogReading)
-	}
-	if sampleHasWrites := l.sample.records() > 0; sampleHasWrites {
-		if l.age < minSteadyPeriod {
-			return l.sampledWrites()
-		}
-		return w
+	sampleHasWrites := l.sample.records() > 0
+	if sampleHasWrites && l.age < minSteadyPeriod {
+		return l.sampledWrites() // The log's records cover too little time to give a rate.
 	}
 
-	// No sample shows that writing continues, so the records may come from a burst. Spread them over the whole day if
-	// the writes have stopped, or cover too little time to be called steady.
-	steadyPeriod := minSteadyPeriod
-	if isOnlyPurged := !l.topic.Compacted() && l.isPurged(); isOnlyPurged {
-		steadyPeriod = minSteadyPeriodIfPurged
+	recordSize := l.meanRecordSize()
+	if l.hasRemovedRecords() {
+		recordSize = l.topicGrowth.recordSize(l.LogReading)
 	}
-	burstHasEnded := l.recent.At.IsZero()
-	if burstHasEnded || l.age < steadyPeriod {
-		w.period = Day
+	period := min(l.age, Day)
+	if !sampleHasWrites && l.mayBeBurst() {
+		period = Day
 	}
-	return w
+	return writes{records: l.Latest - l.first.Offset, recordSize: recordSize, period: period, approximate: true}
 }
 
-// idleWrites returns the writes of a log that has no record of the last day. The result is usually
-// zero records, with the period for which the log is known to have been idle.
+// mayBeBurst reports whether the writes to a log have stopped, or cover too little time to be called steady. The
+// records of a burst are spread over the whole day. For example, a nightly job wrote 24 GB an hour ago. Its rate is
+// 1 GB per hour, and not 24.
+func (l dayLog) mayBeBurst() bool {
+	if l.burstHasEnded {
+		return true
+	}
+	if !l.topic.Compacted() && l.isPurged() {
+		return l.age < minSteadyPeriodIfPurged
+	}
+	return l.age < minSteadyPeriod
+}
+
+// idleWrites returns the writes of a log in which neither the lookup nor the sample has found a new record. The result
+// is usually zero records, with the period for which the log is known to have been idle.
 func (l dayLog) idleWrites() writes {
 	retention := l.topic.shownRetention().Local.Seconds
 	switch {
@@ -293,7 +313,9 @@ func (l dayLog) idleWrites() writes {
 		return l.compactedWrites()
 	case l.hasRecords():
 		return writes{period: Day}
-	case l.Size.Bytes > 0: // Its last records were just purged, so it may not be idle.
+	case l.Size.Bytes > 0:
+		// The log has bytes but no records, so its last records were just purged. They may have been written today.
+		// The log is known to have been idle only during the sample.
 		return l.sampledWrites()
 	case retention < Day.Seconds(): // Earlier writes of the day would have expired without a trace.
 		return writes{period: max(time.Second, seconds(retention)), approximate: true}
@@ -304,17 +326,25 @@ func (l dayLog) idleWrites() writes {
 // compactedWrites returns the writes of a compacted log in which a lookup has found no record of the last day. Such a
 // lookup can be wrong, so the log's newest record decides. See Snapshot.RecentQueries.
 func (l dayLog) compactedWrites() writes {
-	newest := l.recent
-	hasNewest := !newest.At.IsZero()
+	if l.newest.At.IsZero() {
+		return writes{period: Day, approximate: true} // Nothing confirms that the log is idle.
+	}
 	snapshotTime := l.At
-	if hasNewest && snapshotTime.Sub(newest.At) < Day {
+	if snapshotTime.Sub(l.newest.At) < Day {
 		// The lookup was wrong. Count the whole log as the day's writes.
 		return writes{records: l.Latest - l.Earliest, recordSize: l.meanRecordSize(), period: Day, approximate: true}
 	}
-	// The log is certainly idle only if nothing but a transaction marker follows the newest record.
-	const recordAndMarker = 2
-	isCertainlyIdle := hasNewest && newest.Offset >= l.Latest-recordAndMarker
-	return writes{period: Day, approximate: !isCertainlyIdle}
+	return writes{period: Day, approximate: !l.endsWithNewest()}
+}
+
+// endsWithNewest reports whether the record with the highest timestamp is also the last record of the log. If it is
+// not, the records after it have timestamps that are out of order, and may have been written today.
+//
+// One offset may follow the record, because a transaction ends with a marker that takes an offset of its own.
+func (l dayLog) endsWithNewest() bool {
+	lastOffset := l.Latest - 1 // Latest is the offset that the next record will get.
+	offsetsAfterNewest := lastOffset - l.newest.Offset
+	return offsetsAfterNewest <= 1
 }
 
 // localWrites estimates the writes of a tiered log as its local records over its local retention
@@ -322,12 +352,14 @@ func (l dayLog) compactedWrites() writes {
 // segments. Retention deletes whole segments, so with ten of them the error is at most a tenth.
 //
 // Local retention waits for the upload, and runs only every few minutes. So localWrites also returns false if the log
-// has a backlog of uploads, or is far larger than its sampled rate implies.
+// has a backlog of uploads, or is far larger than its sampled rate implies. The limits for both are rough choices.
 func (l dayLog) localWrites() (writes, bool) {
 	const (
-		minSegments        = 10
+		minSegments = 10
+		// maxWaitingSegments is how much of the log can wait for its upload without counting as a backlog.
 		maxWaitingSegments = 3
-		maxSampleRatio     = 30
+		// maxSampleRatio is wide, because a sample covers only seconds, and its rate can be far below the mean.
+		maxSampleRatio = 30
 	)
 	retention := l.topic.shownRetention().Local.Seconds
 	hasUsableRetention := retention >= 1 && retention <= maxUsableRetention.Seconds()
@@ -390,9 +422,9 @@ func (p *Partition) setRates(w writes) {
 	p.markApproximate(w.approximate)
 }
 
-// groupsWithin counts the consumer groups that are at most the given number of records behind, and
-// have not missed a deleted record. With a day's records as the limit, it also counts a group that
-// reads once a night.
+// groupsWithin counts the consumer groups that have read some records, are at most the given number of
+// records behind, and have not missed a deleted record. With a day's records as the limit, it also counts
+// a group that reads once a night.
 func (o *Positions) groupsWithin(records float64) (n int64) {
 	for _, committed := range o.Committed {
 		hasReadRecords := committed > 0

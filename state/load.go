@@ -18,7 +18,7 @@ type Usage struct {
 	Seconds int64 `json:"traffic_seconds,omitempty"`
 }
 
-// Load is what a broker has now, including the replicas that moves add or remove.
+// Load counts the replicas, leaders and bytes on a broker. It includes the replicas that moves are adding or removing.
 type Load struct {
 	Replicas int
 	Leaders  int
@@ -44,6 +44,7 @@ func (s *Snapshot) Loads() map[BrokerID]Load {
 	return loads
 }
 
+// add counts the replica that a broker has of partition p.
 func (l *Load) add(p *Partition, broker BrokerID) {
 	l.Replicas++
 	if p.Leader == broker {
@@ -51,9 +52,10 @@ func (l *Load) add(p *Partition, broker BrokerID) {
 	}
 	switch {
 	case slices.Contains(p.Adding, broker):
-		l.Bytes += p.Copied[broker]
+		l.Bytes += p.Copied[broker] // A move is adding the replica, so it holds only what has arrived so far.
 	case p.Size.Known:
-		l.Bytes += p.Size.Bytes - p.LeftToCopy(broker) // A replica that is out of sync can hold less than its leader.
+		missing := p.LeftToCopy(broker) // This is 0 unless the replica is out of sync.
+		l.Bytes += p.Size.Bytes - missing
 	default:
 		l.UnknownSizes++
 	}
@@ -62,11 +64,12 @@ func (l *Load) add(p *Partition, broker BrokerID) {
 // NetworkUsage returns the traffic of each live broker. The rates come from s, and the replicas and leaders come from
 // layout. Pass s as layout for the current traffic, or the snapshot after a plan to predict the traffic.
 //
-// Every replica receives the writes. The leader sends the writes to each follower, and the reads to consumers. The
-// copying of moves in flight is not included.
+// Every replica receives the writes. The leader sends the writes to each follower, and the reads to consumers. A move
+// in flight counts as finished, and its copying is not included. A partition counts only if both snapshots have it:
+// a new partition has no rates yet, and a deleted one has no traffic.
 //
-// A sum is unknown if one of its partitions has an unknown rate. Without any rates, the
-// result is nil.
+// A sum is unknown if one of its partitions has an unknown rate. Without any rates, the result is nil.
+// NetworkUsage does not set Usage.DiskPercent.
 func (s *Snapshot) NetworkUsage(layout *Snapshot) map[BrokerID]Usage {
 	if !slices.ContainsFunc(s.Topics, Topic.HasRates) {
 		return nil
@@ -106,11 +109,13 @@ type networkSums map[BrokerID]*networkSum
 
 type networkSum struct{ in, out rateSum }
 
+// isDown reports whether a broker is missing from the live brokers.
+func (sums networkSums) isDown(id BrokerID) bool { return sums[id] == nil }
+
 // add adds the traffic of one partition, with the rates of the measured partition and the brokers of the placed one.
 func (sums networkSums) add(measured, placed *Partition) {
 	live := slices.DeleteFunc(slices.Clone(placed.Target()), func(id BrokerID) bool {
-		_, isAlive := sums[id]
-		return !isAlive || slices.Contains(placed.Offline, id)
+		return sums.isDown(id) || slices.Contains(placed.Offline, id)
 	})
 	if placed.Leader == NoLeader || len(live) == 0 {
 		return // An offline partition has no traffic.

@@ -130,18 +130,23 @@ func (p *Partition) AddReplica(r ReplicaSize, logDirCount int) {
 	if r.Broker == p.Leader {
 		p.Size = KnownSize(r.Bytes)
 	}
-	// Copied holds the progress of two kinds of replicas:
-	//   - A replica that is out of sync. Without an entry, its progress is unknown.
-	//   - A replica that a move is adding. Without an entry, it has 0 bytes.
-	isAdded := slices.Contains(p.Adding, r.Broker)
-	isOutOfSync := !isAdded && !slices.Contains(p.ISR, r.Broker)
-	hasBegunCopy := isAdded && r.Bytes > 0
-	if isOutOfSync || hasBegunCopy {
+	if p.needsCopiedEntry(r) {
 		if p.Copied == nil {
 			p.Copied = map[BrokerID]int64{}
 		}
 		p.Copied[r.Broker] = r.Bytes
 	}
+}
+
+// needsCopiedEntry reports whether p.Copied must have the size that a broker reports for its replica. p.Copied holds
+// the progress of two kinds of replicas, and a missing entry has a different meaning for each kind.
+func (p *Partition) needsCopiedEntry(r ReplicaSize) bool {
+	if isAddedByMove := slices.Contains(p.Adding, r.Broker); isAddedByMove {
+		return r.Bytes > 0 // An added replica starts empty, so a missing entry already means 0 bytes.
+	}
+	// For an out-of-sync replica, a missing entry means that the progress is unknown. So even 0 bytes need an entry.
+	isOutOfSync := !slices.Contains(p.ISR, r.Broker)
+	return isOutOfSync
 }
 
 // NearlyFull reports whether the volume is known to have less free space than its DiskReserve.
@@ -161,12 +166,15 @@ func (b *Broker) LogDirOf(p *Partition) string {
 // because its replica is out of sync. The result is 0 if the partition's size is unknown, or if the
 // broker has not reported the size of its out-of-sync replica.
 func (p *Partition) LeftToCopy(broker BrokerID) int64 {
-	_, reported := p.Copied[broker]
-	isProgressKnown := reported || slices.Contains(p.Adding, broker) // An added replica without an entry has 0 bytes.
-	if !isProgressKnown || slices.Contains(p.ISR, broker) {
+	if isInSync := slices.Contains(p.ISR, broker); isInSync {
 		return 0
 	}
-	return max(0, p.Size.Bytes-p.Copied[broker])
+	copied, reported := p.Copied[broker]
+	isProgressKnown := reported || slices.Contains(p.Adding, broker) // An added replica without an entry has 0 bytes.
+	if !isProgressKnown {
+		return 0
+	}
+	return max(0, p.Size.Bytes-copied) // If the size is unknown, Size.Bytes is 0, and so is the result.
 }
 
 // BrokerLogDirs is a broker's response to DescribeLogDirs.
@@ -174,8 +182,8 @@ type BrokerLogDirs struct {
 	Broker   BrokerID
 	Dirs     []LogDir
 	Replicas []ReplicaSize
-	// Remote lists the topics with data in a log dir that is not on a disk. Dirs leaves out such
-	// log dirs.
+	// Remote lists the topics with data in remote storage. Some hosted clusters report that storage as a log dir,
+	// such as remote://bucket. Dirs leaves out such log dirs.
 	Remote []string
 }
 
@@ -184,7 +192,8 @@ type ReplicaSize struct {
 	TopicPartition
 	Broker BrokerID
 	Dir    string
-	Bytes  int64
+	// Bytes is negative if the size is unknown.
+	Bytes int64
 	// Future means that this is the unfinished copy of a replica that is moving to Dir.
 	Future bool
 }

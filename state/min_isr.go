@@ -1,8 +1,12 @@
 package state
 
-// CapsMinISR reports whether the cluster caps the min ISR at a partition's number of replicas; see
-// Snapshot.MinISRCapped. If that is unknown, it returns true. This is the cautious answer, because
-// with the cap, a move that adds replicas can raise the required ISR and stop producers.
+// CapsMinISR reports whether the cluster caps min.insync.replicas at a partition's number of replicas.
+//
+// The cap makes some moves dangerous. For example, a partition has 1 replica, and min.insync.replicas is 2. With the
+// cap, acks=all writes need only that 1 replica. As soon as a move adds a second replica, the writes need 2 replicas
+// in sync. So they fail until the new replica has caught up.
+//
+// If the snapshot does not say whether there is a cap, CapsMinISR returns true, so that this danger is not missed.
 func (s *Snapshot) CapsMinISR() bool { return s.MinISRCapped == nil || *s.MinISRCapped }
 
 // RequiredISR returns how many replicas of a partition must be in sync for acks=all writes, given

@@ -21,8 +21,8 @@ const (
 // Normalize sorts a snapshot and checks that a cluster could look like this.
 // Brokers and partitions are sorted by id, topics and log dirs by name; replicas
 // keep their order. Empty sets of brokers become nil. Normalize does not write
-// to a snapshot that is already normalized, so several goroutines can share it. It fails if the snapshot
-// contradicts itself, such as with a broker that is listed twice.
+// to a snapshot that is already normalized, so several goroutines can share it.
+// It fails if the snapshot contradicts itself, such as with a broker that is listed twice.
 func (s *Snapshot) Normalize() error {
 	for i := range s.Brokers {
 		if err := s.Brokers[i].normalize(); err != nil {
@@ -99,13 +99,18 @@ func (t *Topic) normalize(bytesLeft *int64) error {
 		if err := p.normalize(); err != nil {
 			return fmt.Errorf("partition %d: %w", i, err)
 		}
-		maxSize := *bytesLeft / int64(len(p.Replicas)) // Multiplying the size instead could overflow.
-		if p.Size.Bytes > maxSize {
+		if !p.fitsInto(*bytesLeft) {
 			return fmt.Errorf("partition %d: %d bytes are more than a cluster can hold", i, p.Size.Bytes)
 		}
 		*bytesLeft -= p.Size.Bytes * int64(len(p.Replicas))
 	}
 	return checkConfig(t.Config)
+}
+
+// fitsInto reports whether all replicas of a partition together take at most the given bytes. The partition must have
+// a replica. The function divides the bytes, because multiplying the size could overflow.
+func (p *Partition) fitsInto(bytes int64) bool {
+	return p.Size.Bytes <= bytes/int64(len(p.Replicas))
 }
 
 func (p *Partition) normalize() error {
@@ -132,8 +137,9 @@ func (p *Partition) normalize() error {
 	p.LogDirs.Sort()
 	isReplica := func(b BrokerID) bool { return slices.Contains(p.Replicas, b) }
 	anyBroker := func(BrokerID) bool { return true }
+	// All of these calls run, and cmp.Or returns the first error.
 	return cmp.Or(
-		p.checkFigures(),
+		p.checkMeasurements(),
 		sortSet("isr", &p.ISR, isReplica),
 		sortSet("adding", &p.Adding, isReplica),
 		sortSet("removing", &p.Removing, isReplica),
@@ -144,8 +150,8 @@ func (p *Partition) normalize() error {
 	)
 }
 
-// checkFigures rejects rates, offsets and sizes of copies that no partition can have.
-func (p *Partition) checkFigures() error {
+// checkMeasurements rejects impossible rates, offsets and sizes of unfinished replicas.
+func (p *Partition) checkMeasurements() error {
 	for _, rate := range []Rate{p.WriteRate, p.ReadRate, p.CurrentWriteRate} {
 		if rate.BytesPerSecond < 0 || rate.BytesPerSecond > maxRate {
 			return fmt.Errorf("%d bytes per second is not a possible rate", rate.BytesPerSecond)
@@ -155,7 +161,8 @@ func (p *Partition) checkFigures() error {
 		if o.Earliest < 0 || o.Latest < o.Earliest {
 			return fmt.Errorf("offsets cannot run from %d to %d", o.Earliest, o.Latest)
 		}
-		// With tiered storage, a log can start before the part that is on the broker's disk.
+		// Earliest is the first offset on the leader's disk. With tiered storage, the whole log can start before that
+		// offset, but never after it.
 		start, localStart := o.firstReadable(), o.Earliest
 		if start < 0 || start > localStart {
 			return fmt.Errorf("a log cannot start at %d if its local part starts at %d", start, localStart)

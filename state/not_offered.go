@@ -3,17 +3,19 @@ package state
 import "slices"
 
 // NotOffered lists the features of Kafka that a cluster does not have, as is common for hosted
-// services. Unlike with an Unread, asking again does not help. Plans therefore refuse changes that
-// need such a feature, and checks skip it. The zero value describes a cluster that has all
-// features.
+// services. Plans refuse changes that need such a feature, and checks skip it. The zero value
+// describes a cluster that has all features.
+//
+// A read that has only failed is in Snapshot.Unread instead, because asking again can help.
 type NotOffered struct {
 	// Requests has the names of the OptionalAPIs that the cluster lacks, sorted.
 	Requests []string `json:"requests,omitempty"`
 	// Configs has the OptionalConfigs that the cluster lacks, sorted.
 	Configs []string `json:"configs,omitempty"`
-	// ConfigResets are the configs whose overrides the cluster sets itself and never removes, sorted.
+	// ConfigResets has the topic configs that cannot be reset to their defaults, sorted. The cluster sets
+	// them on every topic, and lets nobody remove them.
 	ConfigResets []string `json:"config_resets,omitempty"`
-	// Replicas means that the metadata lists no replicas. Each partition then shows its leader as
+	// Replicas is true if the metadata lists no replicas. Each partition then shows its leader as
 	// its only replica, and replication factors are unknown.
 	Replicas bool `json:"replicas,omitempty"`
 }
@@ -49,7 +51,7 @@ func (s *Snapshot) Lacks(api API) bool { return slices.Contains(s.NotOffered.Req
 // LacksConfig reports whether the cluster does not offer one of OptionalConfigs.
 func (s *Snapshot) LacksConfig(key string) bool { return slices.Contains(s.NotOffered.Configs, key) }
 
-// MarkNotOffered records that the cluster does not offer a request. It copies the list of requests
+// MarkNotOffered records that the cluster does not offer one of OptionalAPIs. It copies the list of requests
 // first, since other snapshots can share it.
 func (s *Snapshot) MarkNotOffered(api API) {
 	if !s.Lacks(api) {
@@ -84,21 +86,27 @@ func (s *Snapshot) Hosted() *Snapshot {
 	return &out
 }
 
-// MovesUnknown reports whether moves can be in flight that the snapshot does not show.
+// MovesUnknown reports whether moves can be in flight that the snapshot does not show. The cause does not matter, so
+// a timeout counts too.
 func (s *Snapshot) MovesUnknown() bool {
 	return s.Lacks(ListReassignmentsAPI) || s.IsUnread(PartReassignments)
 }
 
-// DeniesMoves reports whether the cluster lacks or denies ListPartitionReassignments.
-func (s *Snapshot) DeniesMoves() bool {
+// RefusesToListMoves reports whether the moves are unknown for a cause that a retry does not remove: the cluster
+// lacks ListPartitionReassignments, or denies it to ballast.
+func (s *Snapshot) RefusesToListMoves() bool {
 	isDenial := func(u Unread) bool { return u.What == PartReassignments && u.Cause.IsDenial() }
 	return s.Lacks(ListReassignmentsAPI) || slices.ContainsFunc(s.Unread, isDenial)
 }
 
 // HostedFactor returns the replication factor of a topic in a cluster that places replicas itself,
-// or 0 if it is unknown. Such a cluster temporarily adds replicas when it moves a partition, and
-// may not list its moves. So the factor is the smallest number of replicas of any partition. If the
-// moves are unknown, partitions with a replica out of sync are skipped, since they may be moving.
+// or 0 if it is unknown.
+//
+// Such a cluster temporarily adds replicas when it moves a partition, and may not list its moves. So the
+// factor is the smallest number of replicas of any partition: partitions with 3, 4 and 3 replicas give 3.
+//   - If a move is listed, its partition counts with the replicas that it will have afterwards.
+//   - If the moves are unknown, a partition with a replica out of sync may be moving, and is skipped.
+//     If that leaves no partition, the factor is unknown.
 func (s *Snapshot) HostedFactor(t *Topic) (factor int) {
 	if s.NotOffered.Replicas {
 		return 0

@@ -14,8 +14,9 @@ func (s *Snapshot) IsVoter(id BrokerID) bool {
 	return slices.ContainsFunc(s.Voters, func(v Voter) bool { return v.ID == id })
 }
 
-// MissingVoters returns the voters that are down or lag, sorted. A broker with Unregistered set counts as down.
-// Kafka still counts such a broker as a voter.
+// MissingVoters returns the voters that are down or lag, sorted by id.
+//
+// Unregistering a broker does not remove it from the quorum. Such a broker is never Alive, so it is in the result.
 func (s *Snapshot) MissingVoters() (missing []BrokerID) {
 	for _, v := range s.Voters {
 		b := s.Broker(v.ID) // It is nil for a node that is only a controller.

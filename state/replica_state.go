@@ -9,8 +9,8 @@ type ReplicaState int
 const (
 	// InSync means that the replica is in the ISR.
 	InSync ReplicaState = iota + 1
-	// Arriving means that a move is adding the replica, or that the broker has no replica of the partition yet.
-	// The replica will be in sync once a move has added it.
+	// Arriving means that the replica will be in sync once a move has added it. The move can be in progress, or
+	// only planned: a running broker that has no replica of the partition is also Arriving.
 	Arriving
 	// Lagging means that the replica is not in the ISR, although its broker is running.
 	Lagging
@@ -21,6 +21,9 @@ const (
 )
 
 // ReplicaState returns the state of the broker's replica of a partition. A nil broker is down.
+//
+// The broker need not have a replica yet, so that the planner can judge a list that it proposes. For example, if a
+// partition is on [1 2] and the planner considers [3 2], the state on a running broker 3 is Arriving.
 func (b *Broker) ReplicaState(p *Partition) ReplicaState {
 	switch {
 	case b == nil || !b.Alive:

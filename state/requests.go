@@ -126,8 +126,9 @@ func QuoteValue(value *string) string {
 type Offsets struct {
 	Earliest int64 `json:"earliest"`
 	Latest   int64 `json:"latest"`
-	// CopyFrom is the offset at which a new replica starts if it skips the records that are already
-	// in tiered storage; see SkipTieredConfig. Otherwise it is 0.
+	// CopyFrom is the offset at which a new replica starts to copy. Usually it is 0, and the replica copies the
+	// leader's whole log. With SkipTieredConfig, the replica skips the records that are already in tiered storage,
+	// and CopyFrom is the first offset after those records.
 	CopyFrom int64 `json:"-"`
 }
 
@@ -154,9 +155,10 @@ func (e *Error) Is(target error) bool {
 }
 
 // IsCordonRefusal reports whether Kafka refused a replica list because it names a cordoned broker.
-// Kafka 4.4 does so even if that broker has the replica already. Other invalid lists get the same
-// error code, so the message must be checked
-// (ReplicationControlManager.validateManualPartitionAssignment).
+// Other invalid lists get the same error code, so only the message identifies this refusal. The message comes from
+// ReplicationControlManager.validateManualPartitionAssignment in Kafka's source.
+//
+// Kafka 4.4 refuses such a list even if the cordoned broker already has the replica.
 func IsCordonRefusal(err error) bool {
 	return errors.Is(err, kerr.InvalidReplicaAssignment) && strings.Contains(err.Error(), "are cordoned")
 }

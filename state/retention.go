@@ -12,7 +12,7 @@ const (
 	SegmentMs    = "segment.ms"
 )
 
-// Limit is the maximum age and size of a log or segment. Whichever is reached first applies. An unset field is +Inf.
+// Limit is the maximum age and size of a log or segment. Whichever is reached first applies. +Inf means no limit.
 type Limit struct{ Seconds, Bytes float64 }
 
 // BytesAt returns how many bytes fit within the limit at a write rate, which is in bytes per second.
@@ -22,7 +22,8 @@ func (l Limit) BytesAt(rate float64) float64 {
 	return min(rate*finiteSeconds, l.Bytes)
 }
 
-// IsReachedBy reports whether a log has grown to at least 90% of the size limit.
+// IsReachedBy reports whether a log is at or near the size limit. A log that is almost full counts, too. The
+// threshold of 90% is a rough choice.
 func (l Limit) IsReachedBy(size Size) bool { return float64(size.Bytes) >= 0.9*l.Bytes }
 
 // Retention is how much of each partition a topic keeps.
@@ -34,8 +35,8 @@ type Retention struct {
 	Segment Limit
 }
 
-// RetentionOf returns the retention of a topic. It gets the config values from Assumed. A topic with unknown configs
-// has no limits.
+// RetentionOf returns the retention of a topic. It gets the config values from the method Assumed. A topic with
+// unknown configs has no limits.
 func (in *Inheritance) RetentionOf(t *Topic) Retention {
 	return newRetention(t, func(key string) string { return in.Assumed(t, key) })
 }
@@ -58,11 +59,14 @@ func newRetention(t *Topic, value func(key string) string) Retention {
 		Total:   Limit{Seconds: limit(RetentionMs) / 1000, Bytes: limit(RetentionBytes)},
 		Segment: Limit{Seconds: limit(SegmentMs) / 1000, Bytes: limit(SegmentBytes)},
 	}
+	// A local retention of -2 means "the same as the total". It needs its own check, because limit would read any
+	// negative value as unlimited.
+	hasOwnLocalLimit := func(key string) bool { return t.Tiered() && value(key) != strconv.Itoa(sameAsTotal) }
 	r.Local = r.Total
-	if t.Tiered() && value(LocalRetentionMs) != strconv.Itoa(sameAsTotal) {
+	if hasOwnLocalLimit(LocalRetentionMs) {
 		r.Local.Seconds = limit(LocalRetentionMs) / 1000
 	}
-	if t.Tiered() && value(LocalRetentionBytes) != strconv.Itoa(sameAsTotal) {
+	if hasOwnLocalLimit(LocalRetentionBytes) {
 		r.Local.Bytes = limit(LocalRetentionBytes)
 	}
 	return r

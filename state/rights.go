@@ -42,7 +42,7 @@ func OperationOf(name string) Operation {
 // Right is a permission that ballast needs: an operation on a topic, on a group, or on the cluster.
 type Right struct {
 	Operation Operation
-	// Topic and Group are each a name, Wildcard or "". If both are "", the right is on the cluster.
+	// Topic and Group are each a name, Wildcard or "". At most one is set. If neither is, the right is on the cluster.
 	Topic string
 	Group string
 }
@@ -78,18 +78,26 @@ func (r Right) OnAll() Right {
 	return r
 }
 
-// plainName matches the names that need no quotes in a shell.
-var plainName = regexp.MustCompile(`^[\w.-]*$`)
-
 // GrantCommand returns the kafka-acls command that grants the right. The principal must already be
 // quoted for a shell. If it is "", the command has a placeholder.
 func (r Right) GrantCommand(principal string) string {
-	name := r.resourceName()
-	if !plainName.MatchString(name) {
-		name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
+	const command = "kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %s --operation %s %s"
+	return fmt.Sprintf(command, cmp.Or(principal, "User:NAME"), r.Operation, r.resourceFlag())
+}
+
+// plainName matches the names that need no quotes in a shell.
+var plainName = regexp.MustCompile(`^[\w.-]*$`)
+
+// resourceFlag returns the flag of kafka-acls for the right's resource: --cluster, --topic orders or --group '*'.
+func (r Right) resourceFlag() string {
+	flag, name := "--"+r.kind(), r.resourceName()
+	switch {
+	case name == "":
+		return flag
+	case plainName.MatchString(name):
+		return flag + " " + name
 	}
-	const command = "kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %s --operation %s --%s %s"
-	return strings.TrimSpace(fmt.Sprintf(command, cmp.Or(principal, "User:NAME"), r.Operation, r.kind(), name))
+	return flag + " '" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }
 
 // MissingRightError says which right a request lacked, and how to grant it.

@@ -17,7 +17,9 @@ func (s sample) isTaken() bool { return s.last.At.After(s.first.At) && s.records
 func (s sample) records() int64 { return s.last.Latest - s.first.Latest }
 
 // logGrowth is the sum of what the logs of one topic gained between consecutive readings. It leaves
-// out each pair of readings between which a log shrank.
+// out a pair of readings in two cases:
+//   - The log was truncated: its latest offset fell.
+//   - The log shrank: its size in bytes fell, because compaction or retention removed old records.
 type logGrowth struct {
 	bytes, records int64
 	// hasShrunk means that a log shrank while it was being written to.
@@ -26,7 +28,8 @@ type logGrowth struct {
 
 // recordSize returns the size of a record in bytes. The first case that applies decides:
 //   - If the logs gained bytes and records, it is the mean size of the new records.
-//   - If compaction or retention shrank a log during writes, it is 0, for unknown.
+//   - If compaction or retention shrank a log during writes, it is 0, for unknown. The removed bytes hide
+//     how many bytes the new records have.
 //   - Otherwise, it is the mean size of the records in the given log.
 func (g logGrowth) recordSize(log LogReading) float64 {
 	switch {
@@ -53,21 +56,22 @@ func (s *Snapshot) NewSamples(queries []OffsetQuery) *Samples {
 // Add adds the next readings, which must come from the same leaders as before. It reports whether
 // any log was written to since its first reading.
 func (s *Samples) Add(readings map[TopicPartition]LogReading) (isWritten bool) {
-	for tp, log := range s.logs {
-		if now, isRead := readings[tp]; isRead {
+	for tp, sampled := range s.logs {
+		if next, isRead := readings[tp]; isRead {
 			// Add what the log gained since its last reading to the sum of its topic.
 			topicGrowth := s.topics[tp.Topic]
-			topicGrowth.add(log.last, now)
+			topicGrowth.add(sampled.last, next)
 			s.topics[tp.Topic] = topicGrowth
 
-			log.last = now
-			s.logs[tp] = log
+			sampled.last = next
+			s.logs[tp] = sampled
 		}
-		isWritten = isWritten || log.records() > 0
+		isWritten = isWritten || sampled.records() > 0
 	}
 	return isWritten
 }
 
+// add adds what one log gained between two readings.
 func (g *logGrowth) add(before, after LogReading) {
 	bytes, records := after.Size.Bytes-before.Size.Bytes, after.Latest-before.Latest
 	switch {
@@ -81,6 +85,7 @@ func (g *logGrowth) add(before, after LogReading) {
 	}
 }
 
+// of returns the sample of a partition, and the growth of its whole topic. s can be nil.
 func (s *Samples) of(tp TopicPartition) (sample, logGrowth) {
 	if s == nil {
 		return sample{}, logGrowth{}

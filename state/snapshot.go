@@ -109,13 +109,13 @@ type Snapshot struct {
 	MinISRCapped *bool
 }
 
-// AppliedCommit is a version of the configuration that a merge has applied.
+// AppliedCommit is a Git commit of the configuration that was merged, and that a CI job has then applied.
 type AppliedCommit struct {
 	Commit string `json:"commit"`
 	// Dir is the path of the configuration in its repository.
 	Dir string `json:"directory"`
-	// Teams is set for the older commits in Snapshot.LastApplied. It names the teams whose folders
-	// must be read from this commit. The files directly in Dir are always read.
+	// Teams is set only for the older commits in Snapshot.LastApplied. It names the teams whose folders are still in
+	// effect as this commit has them. To load such a commit, ballast reads these folders and the files directly in Dir.
 	Teams []string `json:"teams,omitempty"`
 }
 
@@ -155,19 +155,22 @@ type Topic struct {
 	// Config is nil if it could not be read.
 	Config map[string]ConfigValue
 
-	// RemoteLogDir means that brokers report a log dir outside their own disks, and the topic has data in it.
+	// RemoteLogDir means that the topic has data in a log dir such as remote://bucket. Some hosted clusters report their
+	// remote storage in this way. Tiered is a separate sign of remote data, which comes from the topic's config.
 	RemoteLogDir bool
 
-	// ShareGroups names the share groups that read the topic (KIP-932), sorted. It is read with the
-	// offsets.
+	// ShareGroups names the share groups that read the topic (KIP-932), sorted. It is nil if there are none, or if the
+	// offsets of groups were not read.
 	ShareGroups []string
 	// Members counts, per group, the members that subscribe to the topic now, even if they commit no offsets. It is
-	// empty if the members were not read.
+	// nil if there are none, or if the members were not read.
 	Members map[string]int
 
-	// TemporaryMinISR is the min ISR in effect while apply has lowered it for a move. Config then
-	// shows the value that apply will restore. At all other times the field is 0. It is not saved
-	// in snapshot files.
+	// TemporaryMinISR is the min ISR in effect while apply has lowered it for a move. At all other times it is 0. It is
+	// not saved in snapshot files.
+	//
+	// For example, if apply has lowered the min ISR from 2 to 1, this field is 1. Config and MinISR then show 2, the
+	// value that apply will restore, so that plans do not mistake the lowered value for drift.
 	TemporaryMinISR int
 }
 
@@ -226,8 +229,8 @@ func KnownSize(n int64) Size { return Size{Bytes: n, Known: true} }
 type ConfigValue struct {
 	Value  string       `json:"value"`
 	Source ConfigSource `json:"source"`
-	// Fixed marks a read-only value that a hosted cluster has set on a topic. Nobody can remove the value, so it does
-	// not count as an override, and its Source is SourceStatic.
+	// Fixed marks a read-only value that a hosted cluster has set on a topic. Nobody can remove the value, so it must
+	// not count as an override. ballast therefore changes its Source from SourceTopic to SourceStatic.
 	Fixed bool `json:"fixed,omitempty"`
 }
 
@@ -282,7 +285,8 @@ func (s *Snapshot) Partitions(yield func(TopicPartition, *Partition) bool) {
 	}
 }
 
-// MinISR returns the topic's effective min.insync.replicas, or false if it is unknown.
+// MinISR returns the topic's own or inherited min.insync.replicas, or false if it is unknown. It reads only Config, and
+// ignores TemporaryMinISR.
 func (t *Topic) MinISR() (int, bool) {
 	n, err := strconv.Atoi(strings.TrimSpace(t.Config[MinISRConfig].Value))
 	if err != nil || n < 1 {
@@ -338,9 +342,11 @@ func (t *Topic) UsualFactor() (usual int) {
 	for i := range t.Partitions {
 		partitionsWith[len(t.Partitions[i].Target())]++
 	}
-	for _, factor := range slices.Sorted(maps.Keys(partitionsWith)) {
-		if partitionsWith[factor] >= partitionsWith[usual] {
-			usual = factor
+	mostPartitions := 0
+	for factor, partitions := range partitionsWith {
+		winsTie := partitions == mostPartitions && factor > usual
+		if partitions > mostPartitions || winsTie {
+			usual, mostPartitions = factor, partitions
 		}
 	}
 	return usual
@@ -362,7 +368,7 @@ func (t *Topic) HasReplicasOn(id BrokerID) bool {
 	return t != nil && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return slices.Contains(p.Target(), id) })
 }
 
-// Target returns the partition's replicas after any move in flight.
+// Target returns the partition's replicas after any move in flight. The result can be p.Replicas itself.
 func (p *Partition) Target() []BrokerID {
 	if len(p.Removing) == 0 {
 		return p.Replicas
@@ -420,8 +426,8 @@ func TopicID(id [16]byte) string {
 	return base64.RawURLEncoding.EncodeToString(id[:])
 }
 
-// ShownConfigKeys returns the config keys that any topic shows, sorted. Some services show only a
-// selection, so it returns nil if there are too few keys to be the complete list.
+// ShownConfigKeys returns the config keys that appear in the Config of at least one topic, sorted. Some hosted clusters
+// hide most keys, so it returns nil if there are too few keys to be the complete list.
 func (s *Snapshot) ShownConfigKeys() []string {
 	const minKafkaKeys = 20 // Every release since Kafka 1.0 has more than 20 topic configs.
 	keys := map[string]bool{}

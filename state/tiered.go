@@ -9,6 +9,14 @@ import (
 	"ballast/internal/lists"
 )
 
+// This file is about topics with tiered storage. The log of such a partition has three offsets that matter here:
+//
+//	Offsets.Start     the first offset that consumers can read
+//	Offsets.Earliest  the first offset on the leader's disk
+//	Offsets.Latest    the end of the log
+//
+// The records from Start up to Earliest are only in tiered storage, and are called remote. The rest is the local log.
+
 // SkipTieredConfig is the broker config with which a new replica starts after the last offset in
 // tiered storage (KIP-1023). Without it, the replica copies all that is on the leader's disk.
 const SkipTieredConfig = "follower.fetch.last.tiered.offset.enable"
@@ -23,6 +31,8 @@ func isTrue(v ConfigValue) bool { return strings.EqualFold(strings.TrimSpace(v.V
 func (s *Snapshot) SkipsTiered() bool {
 	return lists.All(s.Brokers, func(b Broker) bool { return !b.Alive || b.skipsTiered() })
 }
+
+func (b *Broker) skipsTiered() bool { return isTrue(b.Config[SkipTieredConfig]) }
 
 // BytesBefore estimates the bytes of a log before an offset. Kafka does not report them, so the
 // estimate assumes that all records have the same size.
@@ -40,8 +50,6 @@ func (p *Partition) CopySize() Size {
 	return Size{Bytes: max(0, p.Size.Bytes-p.Skipped), Known: p.Size.Known}
 }
 
-func (b *Broker) skipsTiered() bool { return isTrue(b.Config[SkipTieredConfig]) }
-
 // CannotStartCopy reports whether a copy to a broker would be stuck until a producer writes to the partition.
 // The broker can be nil.
 //
@@ -49,7 +57,8 @@ func (b *Broker) skipsTiered() bool { return isTrue(b.Config[SkipTieredConfig]) 
 // are only in tiered storage, the leader has no such offset. This was seen on Kafka 4.4.
 func (t *Topic) CannotStartCopy(p *Partition, to *Broker) bool {
 	isLocalLogEmpty := p.Size == KnownSize(0)
-	mayHaveHadRecords := p.Offsets == nil || p.Offsets.Earliest > 0 // A log that was never written starts at 0.
+	// The local log is also empty if nobody has ever written to the partition. But then it still starts at offset 0.
+	mayHaveHadRecords := p.Offsets == nil || p.Offsets.Earliest > 0
 	isAllRemote := isLocalLogEmpty && mayHaveHadRecords && t.Tiered()
 	return isAllRemote && to != nil && to.skipsTiered()
 }
@@ -107,9 +116,13 @@ func (t *Topic) RemoteRecords() (records int64, known bool) {
 // records are as large as the topic's local records. Without local records, the size is unknown.
 func (t *Topic) RemoteSize() Size {
 	remote, known := t.RemoteRecords()
-	if remote == 0 {
-		return Size{Known: known}
+	if !known {
+		return Size{}
 	}
+	if remote == 0 {
+		return KnownSize(0)
+	}
+	// RemoteRecords could count the remote records, so every partition has offsets.
 	var localRecords int64
 	for i := range t.Partitions {
 		localRecords += t.Partitions[i].Offsets.Latest - t.Partitions[i].Offsets.Earliest
@@ -121,7 +134,9 @@ func (t *Topic) RemoteSize() Size {
 	return Size{Bytes: wholeBytes(float64(remote) * recordSize), Known: recordSize > 0}
 }
 
-// WholeSize estimates the size of a partition including its records in tiered storage, as RemoteSize does.
+// WholeSize estimates the size of a partition including its records in tiered storage. It assumes that remote records
+// are as large as the partition's local records. If the start of the log is unknown, it assumes that no record has
+// expired, so the estimate can be too high.
 func (t *Topic) WholeSize(p *Partition) Size {
 	switch {
 	case !t.Tiered():
@@ -139,9 +154,7 @@ func (t *Topic) WholeSize(p *Partition) Size {
 // RegrownSizes estimates the local size that each partition of a tiered topic will grow back to. A new replica that has
 // skipped the tiered records starts small, and grows until it holds the whole local retention.
 //
-// A partition that gets half as many writes keeps half as many bytes. The estimate takes the latest offset as the
-// measure of writes, and the largest partition as the reference. If the largest has 10 GB at offset 1000, a partition
-// at offset 500 is expected to reach 5 GB. The result is nil if sizes or offsets are unknown.
+// The result is in the order of t.Partitions. It is nil if sizes or offsets are unknown.
 func (t *Topic) RegrownSizes() (bytes []int64) {
 	isUnread := func(p Partition) bool { return p.Offsets == nil || !p.Size.Known }
 	if len(t.Partitions) == 0 || slices.ContainsFunc(t.Partitions, isUnread) {
@@ -149,14 +162,20 @@ func (t *Topic) RegrownSizes() (bytes []int64) {
 	}
 	largest := slices.MaxFunc(t.Partitions, func(a, b Partition) int { return cmp.Compare(a.Size.Bytes, b.Size.Bytes) })
 	for i := range t.Partitions {
-		p := &t.Partitions[i]
-		size := p.Size.Bytes
-		mayHaveSkipped := p.Offsets.Earliest > 0 // A local log that starts at 0 has all records.
-		if mayHaveSkipped {
-			share := min(1, float64(p.Offsets.Latest)/float64(largest.Offsets.Latest))
-			size = max(size, int64(share*float64(largest.Size.Bytes)))
-		}
-		bytes = append(bytes, size)
+		bytes = append(bytes, regrownSize(&t.Partitions[i], &largest))
 	}
 	return bytes
+}
+
+// regrownSize estimates the local size that p will grow back to. The result is at least the present size.
+//
+// The estimate assumes that the topic's largest partition already holds the whole local retention, and that a partition
+// with half as many writes keeps half as many bytes. The latest offset is a rough measure of the writes. For example,
+// if the largest partition has 10 GB at offset 1000, a partition at offset 500 is expected to reach 5 GB.
+func regrownSize(p, largest *Partition) int64 {
+	if p.Offsets.Earliest <= 0 {
+		return p.Size.Bytes // The local log starts at the first record, so nothing was skipped.
+	}
+	share := min(1, float64(p.Offsets.Latest)/float64(largest.Offsets.Latest))
+	return max(p.Size.Bytes, int64(share*float64(largest.Size.Bytes)))
 }

@@ -37,7 +37,7 @@ type ValidValues struct {
 	Words []string
 	// Min and Max are the bounds of a number. Max can be infinite. If both are 0, there are no bounds.
 	Min, Max float64
-	// The field Also is one more valid number outside of the bounds, such as -1 for compression.gzip.level, or "".
+	// Also holds one more valid number outside of the bounds, such as "-1" for compression.gzip.level. It can be "".
 	Also string
 	// MinBefore4 is the minimum in releases before Kafka 4.0, which raised it (KIP-1030). It is 0
 	// if the minimum has not changed.

@@ -38,7 +38,9 @@ type Rate struct {
 // KnownRate returns a rate of n bytes per second.
 func KnownRate(n int64) Rate { return Rate{BytesPerSecond: n, Known: true} }
 
-// OffsetQuery asks a leader for the offsets of a partition.
+// OffsetQuery asks a leader for offsets of a partition. It serves two kinds of request:
+//   - A request for the first and the latest offset, which Tiered and SkipsTiered refine.
+//   - A lookup by time, which finds the one record that Since or Newest describes; see FirstRecord.
 type OffsetQuery struct {
 	TopicPartition
 	Leader BrokerID
@@ -50,9 +52,9 @@ type OffsetQuery struct {
 	// topic, the query then also asks for Offsets.CopyFrom.
 	SkipsTiered bool
 
-	// Since is set only for a lookup by time; see FirstRecord.
+	// Since asks for the first record whose timestamp is at or after this time.
 	Since time.Time
-	// Newest makes a lookup by time ask for the record with the highest timestamp instead (KIP-734).
+	// Newest asks for the record with the highest timestamp (KIP-734). Since is then ignored.
 	Newest bool
 }
 
@@ -121,10 +123,12 @@ type LogReading struct {
 
 // logOf returns the snapshot's reading of a partition's log. The partition must have offsets.
 func (s *Snapshot) logOf(p *Partition) LogReading {
-	return LogReading{At: s.TakenAt, Offsets: p.Offsets.Offsets, Size: p.Size}
+	positions := p.Offsets
+	return LogReading{At: s.TakenAt, Offsets: positions.Offsets, Size: p.Size}
 }
 
-// meanRecordSize returns the bytes per offset of the whole log, or 0 if that is unknown.
+// meanRecordSize returns the bytes per offset of the whole log, or 0 if that is unknown. An unknown Size has 0
+// bytes, so it also gives 0.
 func (r LogReading) meanRecordSize() float64 {
 	if r.Latest <= r.Earliest {
 		return 0
@@ -139,7 +143,7 @@ func (r LogReading) meanRecordSize() float64 {
 // The rate is unknown if no time has passed, if the log was truncated or recreated, or if records
 // were written and their size is unknown.
 func WriteRate(before, after LogReading) Rate {
-	return rateOf(after.Latest-before.Latest, recordSize(before, after), after.At.Sub(before.At))
+	return rateOf(after.Latest-before.Latest, recordSizeBetween(before, after), after.At.Sub(before.At))
 }
 
 // rateOf converts a number of records in a period to bytes per second. The argument size is the
@@ -163,10 +167,9 @@ func wholeSeconds(period time.Duration) time.Duration {
 	return max(time.Second, period.Round(time.Second))
 }
 
-// recordSize returns the bytes per offset, or 0 if that is unknown. If the log has only grown
-// between the readings, this is the mean of the new records. Otherwise it is the mean of the whole
-// log.
-func recordSize(before, after LogReading) float64 {
+// recordSizeBetween returns the bytes per offset, or 0 if that is unknown. If the log has only grown between the
+// readings, this is the mean of the new records. Otherwise it is the mean of the whole log.
+func recordSizeBetween(before, after LogReading) float64 {
 	written := after.Latest - before.Latest
 	growth := after.Size.Bytes - before.Size.Bytes
 	nothingDeleted := before.Size.Known && after.Earliest == before.Earliest
@@ -176,10 +179,22 @@ func recordSize(before, after LogReading) float64 {
 	return cmp.Or(after.meanRecordSize(), before.meanRecordSize())
 }
 
+// compactedRecordSize is like recordSizeBetween, but for a partition of a compacted topic. Compaction can remove
+// records between two snapshots, which hides how much the log has grown. The readings of samples are only about a
+// second apart, so their growth is preferred.
+func compactedRecordSize(tp TopicPartition, before, after LogReading, samples *Samples) float64 {
+	_, growth := samples.of(tp) // The growth is the sum over all sampled partitions of the topic.
+	if growth.records == 0 {
+		// The samples measured no writes, so fall back on this partition's growth between the snapshots. That changes
+		// only the local variable, and not the samples.
+		growth.add(before, after)
+	}
+	return growth.recordSize(after)
+}
+
 // MeasureTraffic sets the rates of all partitions to their mean since an earlier snapshot of the
-// same cluster. A partition's rates are unknown unless both snapshots have its offsets. Compaction
-// hides how much a log has grown, so the record size of a compacted topic comes from samples; see
-// CompactedQueries.
+// same cluster. A partition's rates are unknown unless both snapshots have its offsets. The samples
+// give the record sizes of compacted topics; see CompactedQueries.
 func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 	period := s.TakenAt.Sub(earlier.TakenAt)
 	s.TrafficPeriod = wholeSeconds(period)
@@ -198,25 +213,24 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 		}
 		before, after := earlier.logOf(was), s.logOf(p)
 		if was.Leader != p.Leader {
-			before.Size = Size{} // The sizes of two brokers' logs cannot be compared.
+			// Two brokers' logs can differ in size, so the difference is no growth. Without the earlier size, the
+			// record size comes from the samples or from the whole present log.
+			before.Size = Size{}
 		}
-		size := recordSize(before, after)
 		isCompacted := topic.Compacted()
+		var bytesPerRecord float64
 		if isCompacted {
-			_, growth := samples.of(tp) // This is a copy of the sampled growth of the whole topic.
-			if growth.records == 0 {
-				// The samples saw no writes, so use this partition's growth between the snapshots.
-				growth.add(before, after)
-			}
-			size = growth.recordSize(after)
+			bytesPerRecord = compactedRecordSize(tp, before, after, samples)
+		} else {
+			bytesPerRecord = recordSizeBetween(before, after)
 		}
-		p.WriteRate = rateOf(after.Latest-before.Latest, size, period)
+		p.WriteRate = rateOf(after.Latest-before.Latest, bytesPerRecord, period)
 		if p.isOnAny(lowOnSpace) {
 			p.CurrentWriteRate = p.WriteRate
 		}
 		areGroupsKnown := was.Offsets.Committed != nil && p.Offsets.Committed != nil
 		if areGroupsKnown {
-			p.ReadRate = rateOf(recordsRead(was.Offsets, p.Offsets, period), size, period)
+			p.ReadRate = rateOf(recordsRead(was.Offsets, p.Offsets, period), bytesPerRecord, period)
 		}
 		p.TrafficPeriod = s.TrafficPeriod
 		hasTraffic := p.WriteRate.BytesPerSecond+p.ReadRate.BytesPerSecond > 0
@@ -283,7 +297,8 @@ func (p *Partition) markApproximate(approximate bool) {
 // recordsRead returns how many records all consumer groups read between two readings.
 func recordsRead(before, after *Positions, elapsed time.Duration) int64 {
 	written := after.Latest - before.Latest
-	// A group that keeps up still seems to lag by the records that are written between two of its commits.
+	// A group that keeps up still seems to lag by the records that are written between two of its commits. That is
+	// the write rate times commitDelay, such as 600 records at 100 records per second.
 	normalLag := int64(float64(written) * commitDelay.Seconds() / elapsed.Seconds())
 	var records int64
 	for group, to := range after.Committed {
@@ -291,8 +306,8 @@ func recordsRead(before, after *Positions, elapsed time.Duration) int64 {
 		if !known {
 			from = before.Latest // By default, a new group starts at the end of the log.
 		}
-		from = max(from, before.firstReadable())
-		to = min(to, after.Latest)
+		from = max(from, before.firstReadable()) // A group cannot read the records that were already deleted.
+		to = min(to, after.Latest)               // Records beyond this reading of the log do not count yet.
 		lagBefore, lagAfter := before.Latest-from, after.Latest-to
 		keepsUp := lagBefore <= normalLag && lagAfter <= normalLag
 		switch {

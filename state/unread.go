@@ -10,9 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A read ends in one of three ways: with an answer, with a refusal by the broker (an *Error or
-// ErrClosedOnRequest), or with a *NoAnswerError. This file classifies the two kinds of failure, and
-// records them in a snapshot as Unread entries.
+// This file classifies the failures of reads, and records them in a snapshot as Unread entries. A read can fail in
+// two ways:
+//   - A refusal means that a broker has responded, but without a usable result. The error is usually an *Error.
+//   - A missing answer means that the broker or controller has not responded. The error is usually a *NoAnswerError.
+//
+// Each way has several causes. Two causes of a refusal are final, and are called denials: see Cause.IsDenial.
 
 // NoAnswerError says that a broker has neither answered nor refused a request. It says nothing
 // about what the cluster has or offers.
@@ -135,11 +138,13 @@ func (c Cause) Advice() string {
 	}
 }
 
-// Part is a kind of fact about a cluster that is read on its own, and can therefore be missing on its own. Each Part
-// needs an entry in the parts map.
+// Part is a kind of fact about a cluster that is read on its own, and can therefore be missing on its own.
+//
+// A Part is either one of the constants below, or stands for a kind of plain value, such as quotas. ValueKind.Part
+// makes a Part of the second sort from the kind's block type, such as "quota".
 type Part string
 
-// These parts can be unread. The parts map describes each of them.
+// These parts can be unread. Each of them needs an entry in the parts map.
 const (
 	// PartTopic is whether one topic exists, and its partitions.
 	PartTopic Part = "topic"
@@ -171,16 +176,17 @@ const (
 
 // partInfo describes a Part.
 type partInfo struct {
-	// The field noun completes "cannot read …".
+	// noun completes "cannot read …".
 	noun string
-	// The field of is what the part belongs to: "topic", "broker", "group", or "" for the cluster.
-	of string
-	// The field needs is the right that the read requires. For a part of one topic or group,
-	// Unread.MissingRight replaces Wildcard with the name of that topic or group.
+	// belongsTo says what Unread.Name names: "topic", "broker" or "group". It is "" for a part of the whole cluster.
+	// For example, offsets are requested from each leader, so PartOffsets belongs to a broker.
+	belongsTo string
+	// needs is the right that the read requires. A right without Topic and Group is on the cluster. For a part of one
+	// topic or group, Unread.MissingRight replaces Wildcard with the name of that topic or group.
 	needs Right
 }
 
-// parts describes each Part constant. A ValueKind, such as Quotas, also has a Part, which Part.info describes.
+// parts describes each Part constant.
 var parts = map[Part]partInfo{
 	PartTopic:         {"the partitions", "topic", Right{Operation: OpDescribe, Topic: Wildcard}},
 	PartTopicList:     {"the list of all topics", "", Right{Operation: OpDescribe, Topic: Wildcard}},
@@ -204,6 +210,7 @@ var parts = map[Part]partInfo{
 	PartPlan:          {"the plan of the unfinished apply", "", Right{}},
 }
 
+// info describes a part. It returns the zero partInfo for a part that only a newer version of ballast knows.
 func (p Part) info() partInfo {
 	if kind := p.ValueKind(); kind != nil {
 		return partInfo{noun: "the " + kind.Noun, needs: kind.ToRead}
@@ -219,7 +226,7 @@ func (p Part) ValueKind() *ValueKind { return ValueKindOf(string(p)) }
 func (p Part) Noun() string { return cmp.Or(p.info().noun, strconv.Quote(string(p))) }
 
 // Of returns what the part belongs to: "topic", "broker", "group", or "" for the cluster.
-func (p Part) Of() string { return p.info().of }
+func (p Part) Of() string { return p.info().belongsTo }
 
 // Unread is a part of a cluster that could not be read.
 type Unread struct {
@@ -236,22 +243,29 @@ type Unread struct {
 
 // NewUnread records the error of a read.
 func NewUnread(what Part, name string, err error) Unread {
-	u := Unread{What: what, Name: name, Reason: err.Error(), Cause: CauseOf(err)}
+	u := Unread{What: what, Name: name, Cause: CauseOf(err)}
+	u.Reason = u.reasonFor(err)
 	if noAnswer, ok := errors.AsType[*NoAnswerError](err); ok {
-		u.Reason, u.Address = noAnswer.Error(), noAnswer.Address
-	}
-	kafkaErr, hasErrorCode := errors.AsType[*Error](err)
-	if !hasErrorCode {
-		return u
-	}
-	right, lacksRight := u.MissingRight()
-	switch {
-	case lacksRight: // The broker's message is left out, since it can be a dump of the request.
-		u.Reason = fmt.Sprintf("%s: needs %s on the %s", kafkaErr.Name, right.Operation, right.kind())
-	case u.Cause == CauseDown && kafkaErr.Message != "": // The message is enough, such as "broker 3 is not alive".
-		u.Reason = kafkaErr.Message
+		u.Address = noAnswer.Address
 	}
 	return u
+}
+
+// reasonFor returns the text for u.Reason. It needs only u.What, u.Name and u.Cause.
+func (u Unread) reasonFor(err error) string {
+	if kafkaErr, hasErrorCode := errors.AsType[*Error](err); hasErrorCode {
+		if right, lacksRight := u.MissingRight(); lacksRight {
+			// The broker's message is left out, since it can be a dump of the request.
+			return fmt.Sprintf("%s: needs %s on the %s", kafkaErr.Name, right.Operation, right.kind())
+		}
+		if u.Cause == CauseDown && kafkaErr.Message != "" {
+			return kafkaErr.Message // The message is enough, such as "broker 3 is not alive".
+		}
+	}
+	if noAnswer, ok := errors.AsType[*NoAnswerError](err); ok {
+		return noAnswer.Error() // This leaves out the text of any errors that wrap noAnswer.
+	}
+	return err.Error()
 }
 
 // MissingRight returns the right that the read lacked. It returns false if the read failed for
@@ -286,12 +300,21 @@ func (s *Snapshot) UnexpectedUnread() []Unread {
 // NoBrokerAnswers reports whether all live brokers have failed to answer at their advertised
 // addresses. The snapshot then has only what a bootstrap address has returned.
 func (s *Snapshot) NoBrokerAnswers() bool {
-	answers := func(id BrokerID) bool {
-		// Only the broker itself can report its log dirs, so that read shows whether its address works.
-		u, _ := s.FindUnread(PartLogDirs, fmt.Sprint(id))
-		return !u.Cause.IsConnectionFailure()
+	live := s.LiveBrokers()
+	failures := 0
+	for _, id := range live {
+		if s.cannotConnectTo(id) {
+			failures++
+		}
 	}
-	return len(s.LiveBrokers()) > 0 && !slices.ContainsFunc(s.LiveBrokers(), answers)
+	return len(live) > 0 && failures == len(live)
+}
+
+// cannotConnectTo reports whether the snapshot shows that a broker's advertised address does not work. Only the broker
+// itself can report its log dirs, so that read serves as the test. A refusal or a timeout of the read does not count.
+func (s *Snapshot) cannotConnectTo(id BrokerID) bool {
+	u, isUnread := s.FindUnread(PartLogDirs, fmt.Sprint(id))
+	return isUnread && u.Cause.IsConnectionFailure()
 }
 
 // LacksController reports whether the list of moves, which only the controller has, did not arrive in time.

@@ -101,10 +101,16 @@ func (q QuotaEntity) principal() string {
 	return ""
 }
 
-// selectors returns the HCL attributes that select the entity. It returns nil if the block's label is
-// enough. That is so if the entity is only a user whose name needs no escaping, such as "User:app".
+// isPlainUser reports whether the entity's name is just a principal, as "User:app" is. That is not so for:
+//   - "User:*", the default user, which is no principal
+//   - "User:app/client_id:batch", which has a second part
+//   - "User:a%2Fb", which is the escaped form of the principal "User:a/b"
+func (q QuotaEntity) isPlainUser() bool { return q.String() == q.principal() }
+
+// selectors returns the HCL attributes that select the entity. It returns nil for a plain user, because the block's
+// label is then enough, as in quota "User:app".
 func (q QuotaEntity) selectors() map[string]string {
-	if principalIsWholeName := q.principal() == q.String(); principalIsWholeName {
+	if q.isPlainUser() {
 		return nil
 	}
 	selectors := map[string]string{}
@@ -132,24 +138,26 @@ var BrokerDefaults = &ValueKind{
 	IsSingle: true,
 	ToRead:   Right{Operation: OpDescribeConfigs},
 	ToWrite:  Right{Operation: OpAlterConfigs},
-	// An undeclared key is removed from the cluster only if topics inherit it, such as log.retention.ms.
-	LeavesUndeclaredKey: func(k *ValueKey) bool {
-		isInheritedByTopics := k.Topic != ""
-		return !isInheritedByTopics
-	},
+
+	RemovesUndeclaredKey: isDefaultForTopics,
 }
 
-// ThreadCounts are the broker configs for numbers of threads. One change can at most double or
-// halve them (DynamicThreadPool).
+// isDefaultForTopics reports whether topics inherit a broker config, as they inherit log.retention.ms under the name
+// retention.ms. A broker_defaults block that omits such a config resets it. A block that omits any other config, such
+// as num.io.threads, leaves the cluster's value alone.
+func isDefaultForTopics(k *ValueKey) bool { return k.Topic != "" }
+
+// ThreadCounts are the broker configs for numbers of threads. Kafka refuses a change that more than doubles or halves
+// such a number: from 8 threads, one change can reach 4 to 16.
 var ThreadCounts = []string{
 	"background.threads", "log.cleaner.threads", "num.io.threads", "num.network.threads",
 	"num.recovery.threads.per.data.dir", "num.replica.fetchers",
 }
 
-// dynamicConfigs lists, by type, the keys of BrokerDefaults that are neither ThreadCounts nor
+// otherDynamicConfigs lists, by type, the keys of BrokerDefaults that are neither ThreadCounts nor
 // inherited by topics. The list follows Kafka's class DynamicBrokerConfig, up to Kafka 4.4.
 // Configs that load Java classes are left out.
-var dynamicConfigs = map[ConfigType][]string{
+var otherDynamicConfigs = map[ConfigType][]string{
 	TypeInt: {
 		"group.consumer.assignment.interval.ms", "group.share.assignment.interval.ms", "group.streams.assignment.interval.ms",
 		"group.coordinator.cached.buffer.max.bytes", "log.cleaner.io.buffer.size", "max.connection.creation.rate",
@@ -194,7 +202,7 @@ func brokerDefaultKeys() (keys []ValueKey) {
 	for _, name := range ThreadCounts {
 		add(name, TypeInt, "")
 	}
-	for t, names := range dynamicConfigs {
+	for t, names := range otherDynamicConfigs {
 		for _, name := range names {
 			add(name, t, "")
 		}

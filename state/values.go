@@ -17,6 +17,7 @@ type ValueKind struct {
 	// Noun names the kind's values in messages, such as "quotas".
 	Noun string
 
+	// Keys are the keys that ballast manages.
 	Keys []ValueKey
 	// InConfig means that a block lists the keys in its config map instead of as attributes.
 	InConfig bool
@@ -24,8 +25,8 @@ type ValueKind struct {
 	// its block has no label. If that block is removed, the values stay in the cluster. For other
 	// kinds, removing a block deletes its values.
 	IsSingle bool
-	// Selectors are the attributes with which a block can select its entity. If a block has none of
-	// them, its label is the entity's name.
+	// Selectors names the attributes with which a block can say which entity it is about. For quotas, they are
+	// principal, client_id and ip. If a block has none of them, its label is the entity's name.
 	Selectors []string
 
 	// APIs are the requests that the kind needs and that some clusters lack.
@@ -34,12 +35,12 @@ type ValueKind struct {
 	ToRead, ToWrite Right
 	// PrincipalOf returns the principal that the named entity belongs to, or "". It can be nil.
 	PrincipalOf func(name string) string
-	// SelectorsOf returns the attributes that select the named entity, or nil if a label is enough.
-	// A kind with Selectors must set it.
+	// SelectorsOf returns the values of the Selectors for the named entity, or nil if a label is enough. For the quota
+	// "ip:10.0.0.1", it returns {"ip": "10.0.0.1"}. A kind with Selectors must set it.
 	SelectorsOf func(name string) map[string]string
-	// LeavesUndeclaredKey reports whether a key that the block does not declare stays in the cluster.
+	// RemovesUndeclaredKey reports whether a key is removed from the cluster if the block does not declare it.
 	// If the function is nil, all undeclared keys are removed.
-	LeavesUndeclaredKey func(k *ValueKey) bool
+	RemovesUndeclaredKey func(k *ValueKey) bool
 }
 
 // ValueKey describes a key of a kind.
@@ -86,10 +87,10 @@ func (k *ValueKind) Removes(name string) bool {
 	if key == nil {
 		return false
 	}
-	if k.LeavesUndeclaredKey == nil {
+	if k.RemovesUndeclaredKey == nil {
 		return true
 	}
-	return !k.LeavesUndeclaredKey(key)
+	return k.RemovesUndeclaredKey(key)
 }
 
 // IsInherited reports whether topics inherit some of the kind's keys.
@@ -153,8 +154,10 @@ type ValueSet struct {
 // IsKnown reports whether the set has all values of its kind. A nil set was not read.
 func (set *ValueSet) IsKnown() bool { return set != nil && set.Unreadable == "" && !set.NotOffered }
 
-// ValuesOf returns the values of an entity by key. The caller must not change them. If the values of the entity's kind
-// are not known, known is false and the map can be incomplete.
+// ValuesOf returns the values of an entity by key. The caller must not change them.
+//
+// If the values of the entity's kind are not known, known is false and the map is nil. Broker defaults are the
+// exception: known is still false, but the map has those defaults that the configs of brokers and topics reveal.
 func (s *Snapshot) ValuesOf(e Entity) (values map[string]string, known bool) {
 	set := s.Values[e.Block]
 	switch {
@@ -186,16 +189,16 @@ func (s *Snapshot) shownDefaults() map[string]string {
 				shown[key.Name] = v.Value
 			}
 		}
-		if key.Topic == "" {
+		if shown[key.Name] != "" || key.Topic == "" {
 			continue
 		}
-		// If no broker shows the value, take it from the first topic that inherits it.
+		// No broker shows a value, but a topic that inherits the default can show it.
 		for i := range s.Topics {
-			if isFound := shown[key.Name] != ""; isFound {
-				break
-			}
 			if v := s.Topics[i].Config[key.Topic]; v.Source == SourceCluster {
 				shown[key.Name] = v.Value
+				if v.Value != "" {
+					break
+				}
 			}
 		}
 	}

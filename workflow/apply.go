@@ -16,10 +16,10 @@ import (
 	"ballast/workflow/merge"
 )
 
-// Applied is the outcome of Apply.
+// Applied is the outcome of Apply. Several fields are only for a merge, which is a run of `apply -changed`. A CI job
+// starts such a run to apply the changes that were merged in git.
 type Applied struct {
-	// Exit is apply.ExitDone only if everything that was asked for is applied and recorded. The exception is a
-	// merge that only postpones changes which an earlier CI job has already reported.
+	// Exit is the exit status of the whole command. For a merge, it can differ from Result.Exit; see exitStatus.
 	Exit apply.Exit
 	// Plan is nil if Apply failed before it had a plan.
 	Plan *plans.Plan
@@ -32,6 +32,23 @@ type Applied struct {
 	// Unrecorded is set if the result of a merge could not be written to the journal. The next merge checks
 	// those changes again.
 	Unrecorded error
+
+	// isPostponementReported is true if a merge has left only postponed changes undone, and earlier CI jobs have
+	// already reported all of them.
+	isPostponementReported bool
+}
+
+// exitStatus returns the value for a.Exit if Apply returns no error.
+func (a Applied) exitStatus() apply.Exit {
+	if a.Unapplied != nil || a.Unrecorded != nil {
+		return apply.ExitStopped
+	}
+	if a.isPostponementReported {
+		// A postponed change fails only the first job that reports it. Otherwise a move that waits for a dead broker
+		// would fail the job of every later merge, until that broker is back.
+		return apply.ExitDone
+	}
+	return a.Result.Exit
 }
 
 // Apply makes or reads a plan, checks it and carries it out. With Options.Sandbox, it changes only an embedded
@@ -39,28 +56,20 @@ type Applied struct {
 //
 // An error means that nothing was written, such as for a plan with errors, a wrong digest, a missing right or
 // a lock that another run holds. A run that stops part way returns no error, so check Applied.Exit.
+// If a merge is refused after it has recorded its changes as pending, the refusal is in Applied.Unapplied instead.
 func Apply(ctx context.Context, o Options, request ApplyRequest) (Applied, error) {
 	o.Connect.Writes = true
 	r := &applyRun{ws: newWorkspace(o), request: request.withDefaults()}
 	defer r.close()
 	r.ws.repairFlags = request.repairFlags(o)
 	a, err := r.apply(ctx)
-	if err != nil {
-		a.Result.Exit = apply.ExitRefused
-	}
 	a.Plan = r.Plan
-	isUnfinishedMerge := request.Changed && err == nil && !a.Result.Finished
-	switch {
-	case a.Unapplied != nil, a.Unrecorded != nil:
-		a.Exit = apply.ExitStopped
-	case isUnfinishedMerge:
-		// Unapplied is nil, so an earlier CI job has already reported each postponed change. This run succeeds, so
-		// that a waiting change does not fail every later job. See mergeRun.unappliedError.
-		a.Exit = apply.ExitDone
-	default:
-		a.Exit = a.Result.Exit
+	if err != nil {
+		a.Exit, a.Result.Exit = apply.ExitRefused, apply.ExitRefused
+		return a, err
 	}
-	return a, err
+	a.Exit = a.exitStatus()
+	return a, nil
 }
 
 // applyRun is one call of Apply.
@@ -122,12 +131,12 @@ func (r *applyRun) commit(ctx context.Context) string {
 	return r.ws.commit(ctx)
 }
 
-// choosePlan connects to the cluster, and gets the plan from a file or by planning. Only a new plan needs
-// confirmation.
+// choosePlan connects to the cluster, and sets r.Plan to a saved plan or to a new one. It asks for confirmation only
+// for a new plan. With -resume it only connects, because the plan is in the journal.
 func (r *applyRun) choosePlan(ctx context.Context) error {
 	switch {
 	case r.request.Resume:
-		return r.connectForOlderPlan(ctx)
+		return r.connectWithoutPlanning(ctx)
 	case r.request.PlanFile != "":
 		return r.useSavedPlan(ctx)
 	}
@@ -162,6 +171,7 @@ func (r *applyRun) confirmNewPlan(ctx context.Context, planned Planned) error {
 func (r *applyRun) useNewPlan(planned Planned, notes merge.Notes) error {
 	r.Plan = planned.Plan
 	if planned.Snapshot == nil {
+		// The configuration or the cluster could not be read. The plan has only the errors that say why.
 		r.ws.Options.Reporter.GroupedDiagnostics(r.ws.Loaded, errorsOf(r.Plan))
 		return shownError(r.Plan.Diagnostics)
 	}
@@ -180,7 +190,7 @@ func (r *applyRun) useSavedPlan(ctx context.Context) (err error) {
 	if err := cmp.Or(r.checkPlan(), r.checkDirOfPlan()); err != nil {
 		return err
 	}
-	if err := r.connectForOlderPlan(ctx); err != nil {
+	if err := r.connectWithoutPlanning(ctx); err != nil {
 		return err
 	}
 	labelErr := r.ws.checkLabel("plan", r.Plan.Cluster.Name)
@@ -211,11 +221,12 @@ func (r *applyRun) checkDirOfPlan() error {
 		suggested.SuggestApplyOf(r.request.PlanFile))
 }
 
-// connectForOlderPlan connects to the cluster for a saved or resumed plan. Errors in the configuration matter
-// only if they concern that plan. The method approve checks for those errors later.
-func (r *applyRun) connectForOlderPlan(ctx context.Context) error {
-	emptyScope := plans.Only()
-	r.ws.scope = emptyScope // So an error in one topic's block does not prevent the connection.
+// connectWithoutPlanning connects to the cluster for a saved or resumed plan.
+//
+// An error in the block of topic "a" must not stop a plan that changes only topic "b". So this function ignores the
+// errors of all such blocks. Later, the method approve checks the blocks that the plan concerns.
+func (r *applyRun) connectWithoutPlanning(ctx context.Context) error {
+	r.ws.scope = plans.Only() // This scope has no addresses, and connect ignores errors at addresses outside of it.
 	if err := r.ws.connect(ctx); err != nil {
 		return err
 	}
@@ -269,10 +280,10 @@ func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, erro
 	if ctx.Err() != nil {
 		return apply.Result{}, diag.Interrupted()
 	}
-	// The run itself waits for a missing controller, for up to gate_timeout. So reset the client to its default, with
-	// which a read retries for only a few seconds.
-	const clientDefault = 0
-	r.ws.Client.LimitWaitForController(clientDefault)
+	// workspace.dial has told the client to wait for a missing controller in each read. Turn that off, because the run
+	// does its own waiting, for up to gate_timeout.
+	const doNotWait = 0
+	r.ws.Client.LimitWaitForController(doNotWait)
 	// When ctx ends, it only asks the run to stop. The run must still be able to write its progress to the journal.
 	o.Stop = ctx.Done()
 	result, err := r.request.Execute(context.WithoutCancel(ctx), o)

@@ -20,31 +20,48 @@ import (
 // This file checks a plan against the flags and the configuration. All other checks are in the preflight of
 // package apply, which calls approve before the first write.
 
-// approve checks a plan against the current configuration. A saved plan can be older than the configuration,
-// and a resumed plan could come from anyone with write access to the journal.
+// approve makes p the run's plan, and checks it before the first write. The checks depend on whether the plan is
+// resumed, saved or new.
 func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snapshot) error {
 	r.Plan = p
-	isNewPlan := !r.request.Resume && r.request.PlanFile == ""
-	if isNewPlan {
-		// This process has just made the plan from the configuration, so only the checkout needs another check.
-		// A CI job may have applied a newer commit while this process waited for confirmation or for the lock.
-		// Such a commit stops even a confirmed run, because the person who confirmed the run did not know of it.
-		return r.checkCheckout(ctx, failIfBehind)
-	}
 	if r.request.Resume {
 		r.ws.Options.Reporter.Resuming(p)
-		r.cursorsAtResume = r.ws.Journal.LastRead().Cursors()
+		r.cursorsAtResume = r.ws.Journal.LastRead().Cursors() // recordResumedMerge reads these later.
+		return r.approveResumedPlan(live)
 	}
-	err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.checkPlan(), r.checkDeclarationErrors(), r.checkDeclared())
-	if err != nil {
+	if r.request.PlanFile != "" {
+		return r.approveSavedPlan(ctx, live)
+	}
+	// This process has just made the plan from the configuration, so only the checkout needs another check.
+	// A CI job may have applied a newer commit while this process waited for confirmation or for the lock.
+	// Such a commit stops even a confirmed run, because the person who confirmed the run did not know of it.
+	return r.checkCheckout(ctx, failIfBehind)
+}
+
+// approveResumedPlan checks a plan from the journal. The plan could come from anyone with write access to the journal.
+func (r *applyRun) approveResumedPlan(live *state.Snapshot) error {
+	if err := r.checkAgainstConfiguration(); err != nil {
 		return err
 	}
-	if !r.request.Resume {
-		if err := r.checkCheckout(ctx, r.failOnlyIfAutoApproved()); err != nil {
-			return err
-		}
+	return r.checkPolicies(live)
+}
+
+// approveSavedPlan checks a plan from a file. The plan can be older than the configuration.
+func (r *applyRun) approveSavedPlan(ctx context.Context, live *state.Snapshot) error {
+	if err := r.checkAgainstConfiguration(); err != nil {
+		return err
+	}
+	if err := r.checkCheckout(ctx, r.failOnlyIfAutoApproved()); err != nil {
+		return err
 	}
 	return r.checkPolicies(live)
+}
+
+// checkAgainstConfiguration checks a saved or resumed plan against the flags and the current configuration. It runs all
+// four checks, and returns the first error.
+func (r *applyRun) checkAgainstConfiguration() error {
+	labelErr := r.ws.checkLabel("plan", r.Plan.Cluster.Name)
+	return cmp.Or(labelErr, r.checkPlan(), r.checkDeclarationErrors(), r.checkDeclared())
 }
 
 // checkPlan refuses a plan that does not have the expected digest, has errors, or deletes records without
@@ -59,39 +76,30 @@ func (r *applyRun) checkPlan() error {
 	return apply.CheckPlan(p)
 }
 
-// checkUnattendedLosses refuses -auto-approve for a plan with an unrequested loss of records. A loss is requested if
-// -target names the setting, or if a merged change of the setting is still pending.
+// checkUnattendedLosses refuses -auto-approve for a new plan with an unrequested loss of records. A loss is requested
+// if -target names the setting, or if a merged change of the setting is still pending.
 //
 // For example, a merge lowers a retention with allow_data_loss, and somebody later raises the retention by hand.
 // The old allow_data_loss must not let an unattended run lower it again.
 //
-// The check applies only if CI jobs may run `apply -changed` on the cluster.
+// The check is only for clusters on which CI jobs apply merges with `apply -changed`. Such a job records the last
+// applied commit in the journal, as a cursor. So the check is skipped if the journal is known to have no cursor.
 func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapshot) error {
 	if !r.request.AutoApprove || r.rehearsal != nil {
 		return nil
 	}
-	getsMerges := len(r.ws.Journal.LastRead().Cursors()) > 0 // A cursor records the last commit that a job has applied.
-	isLocal := r.ws.Options.LocalJournal != ""
-	isUnread := live.IsUnread(state.PartJournal)
-	mayGetMerges := getsMerges || isLocal || isUnread // A local or unread journal can hide the cursors.
-	if !mayGetMerges {
+	hasCursors := len(r.ws.Journal.LastRead().Cursors()) > 0
+	isJournalLocal := r.ws.Options.LocalJournal != ""
+	isJournalUnread := live.IsUnread(state.PartJournal)
+	mayHaveCursors := hasCursors || isJournalLocal || isJournalUnread // A local or unread journal can hide the cursors.
+	if !mayHaveCursors {
 		return nil
 	}
-	var unrequested []plans.Key
-	for e := range r.Plan.Edits() {
-		if e.LosesData() && !slices.Contains(r.Plan.Targets, e.Target()) {
-			unrequested = append(unrequested, e.Key)
-		}
-	}
-	if len(unrequested) == 0 {
+	untargeted := untargetedLosses(r.Plan)
+	if len(untargeted) == 0 {
 		return nil
 	}
-	// A pending merged change also requests its loss. If assessOpenChanges fails, the losses stay unrequested.
-	cursor := r.ws.cursorIn(ctx, r.ws.Journal.LastRead())
-	open, assessErr := r.ws.assessOpenChanges(ctx, cursor, observation{snapshot: live})
-	for _, change := range lists.Filter(open, merge.Open.IsPending) {
-		unrequested = slices.DeleteFunc(unrequested, func(key plans.Key) bool { return key == change.Key })
-	}
+	unrequested, assessErr := r.withoutPendingMerges(ctx, untargeted, live)
 	if len(unrequested) == 0 {
 		return nil
 	}
@@ -99,9 +107,9 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 	next := "Somebody may have changed these settings by hand. To keep the records, declare the live values.\n" +
 		"To delete them, name each setting with -target, or leave out -auto-approve."
 	switch {
-	case isUnread:
+	case isJournalUnread:
 		summary = "This plan deletes records, and the journal with the merges cannot be read"
-	case isLocal && !getsMerges:
+	case isJournalLocal && !hasCursors:
 		summary = "This plan deletes records, and -local-journal hides the merges"
 	case assessErr != nil:
 		summary = "This plan deletes records, and ballast cannot check whether a merged commit asks for that"
@@ -115,11 +123,34 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 	}
 }
 
+// untargetedLosses returns the settings whose change deletes records, except for the settings that -target names.
+func untargetedLosses(p *plans.Plan) (keys []plans.Key) {
+	for e := range p.Edits() {
+		if e.LosesData() && !slices.Contains(p.Targets, e.Target()) {
+			keys = append(keys, e.Key)
+		}
+	}
+	return keys
+}
+
+// withoutPendingMerges deletes from keys each setting that has a pending merged change, and returns the rest. The rest
+// is valid even with an error: a setting stays in the list unless its pending change was found.
+func (r *applyRun) withoutPendingMerges(
+	ctx context.Context, keys []plans.Key, live *state.Snapshot,
+) ([]plans.Key, error) {
+	cursor := r.ws.cursorIn(ctx, r.ws.Journal.LastRead())
+	open, err := r.ws.assessOpenChanges(ctx, cursor, observation{snapshot: live})
+	for _, change := range lists.Filter(open, merge.Open.IsPending) {
+		keys = slices.DeleteFunc(keys, func(key plans.Key) bool { return key == change.Key })
+	}
+	return keys, err
+}
+
 // digestAsDeclared returns the digest that the plan would have without the flag -throttle. `ballast plan` has
 // no such flag, so this is the digest that a reviewer has seen.
 func (r *applyRun) digestAsDeclared() string {
 	p := *r.Plan
-	if declared := r.ws.declaredThrottle; declared != nil {
+	if declared := r.ws.declaredThrottle; declared != nil { // It is set only if -throttle has replaced the throttle.
 		p.Apply.Throttle = *declared
 	}
 	return plans.Digest(&p)
@@ -140,13 +171,14 @@ func (r *applyRun) checkDeclarationErrors() error {
 		"Nothing was applied. Fix the errors, and run the command again.")
 }
 
-// checkDeclared refuses a resumed plan that makes a change which the configuration does not declare. Otherwise
-// anyone who can write to a shared journal could change topics. A saved plan can differ from the
-// configuration, so only its changes that delete records are checked. Without a configuration, nothing is checked.
-// A resumed plan then comes from a local journal, because only a configuration can name a shared one for -resume.
+// checkDeclared refuses a plan that makes a change which the configuration does not declare.
+//   - In a resumed plan, it checks all changes. Otherwise anyone who can write to a shared journal could change topics.
+//   - In a saved plan, it checks only the changes that delete records. The rest can differ from the configuration.
 func (r *applyRun) checkDeclared() error {
 	d := r.ws.Loaded.Desired
 	if hasConfiguration := len(d.Files) > 0; !hasConfiguration {
+		// There is nothing to compare the plan with. Skipping the check is safe for -resume, because only a
+		// configuration can name a shared journal. Without a configuration, -resume reads a local journal.
 		return nil
 	}
 	subject, p := "The journal's plan ", r.Plan

@@ -106,10 +106,10 @@ func (q ApplyRequest) check(o Options) error {
 		return diag.Fail("-target cannot be used with a PLAN_FILE",
 			"A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s",
 			phrase.ShellWord(q.PlanFile))
+	case q.Since != "" && !q.Changed:
+		return diag.Fail("-since needs -changed", "To apply what has changed since that commit, add -changed.")
 	case q.Changed:
 		return q.checkChanged(o)
-	case q.Since != "":
-		return diag.Fail("-since needs -changed", "To apply what has changed since that commit, add -changed.")
 	}
 	return nil
 }
@@ -142,11 +142,17 @@ func (q ApplyRequest) repairFlags(o Options) (flags []string) {
 	if q.MaxDuration > 0 {
 		flags = append(flags, "-max-duration", q.MaxDuration.String())
 	}
-	// A saved, expected, targeted, resumed or merged plan may not include the repair. So this run's -auto-approve
-	// covers the repair only if the run accepts any new plan for the whole configuration.
-	acceptsAnyPlan := q.PlanFile == "" && q.ExpectDigest == "" && len(o.Targets) == 0 && !q.Resume && !q.Changed
-	if acceptsAnyPlan && q.AutoApprove {
+	if q.approvesAnyPlan(o) {
 		flags = append(flags, "-auto-approve")
 	}
 	return flags
+}
+
+// approvesAnyPlan reports whether the user has approved in advance whatever plan the whole configuration leads to.
+// Only such an approval also covers a repair. For example, `apply -auto-approve -target topic.orders` approves the
+// changes of one topic, but not the drain of a dead broker.
+func (q ApplyRequest) approvesAnyPlan(o Options) bool {
+	isForOnePlan := q.PlanFile != "" || q.ExpectDigest != "" || q.Resume
+	isForSomeChanges := len(o.Targets) > 0 || q.Changed
+	return q.AutoApprove && !isForOnePlan && !isForSomeChanges
 }

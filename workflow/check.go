@@ -13,10 +13,12 @@ import (
 )
 
 // Check returns the report of `ballast check` for the live cluster or the snapshot file. It waits up to the
-// given time for a live cluster to pass. It fails if there is no verdict, such as for an unreachable cluster.
+// given time for a live cluster to pass. An error means that there is no verdict, as for an unreachable cluster.
 func Check(ctx context.Context, o Options, asked check.Options, wait time.Duration) (*check.Report, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
+	// An error in another block, such as a topic, must not stop the check. ws.declarations still returns those
+	// blocks if it can evaluate them.
 	if len(asked.WithoutSites) > 0 {
 		ws.needOnly("broker", "site")
 	} else {
@@ -37,10 +39,12 @@ func Check(ctx context.Context, o Options, asked check.Options, wait time.Durati
 	return check.Make(check.Observation{Snapshot: snap, FromFile: true}, asked)
 }
 
-// checkLive checks the live cluster repeatedly, and returns the last report. It stops in three cases:
-//   - The cluster passes twice in a row. The second pass gives slower brokers time to learn of a change.
-//   - A failure is permanent.
-//   - A full check ends after the time to wait. Then a single pass is enough.
+// checkLive checks the live cluster repeatedly, and returns the last report. That report is always from a full check
+// (see liveCheck). The loop ends in three cases:
+//   - Two checks in a row succeed. The second check gives slower brokers time to learn of a change.
+//   - A check finds a failure that waiting cannot remove.
+//   - The deadline is over when a full check returns. That check then decides alone, whether it succeeds or fails.
+//     So if wait is 0, there is exactly one check.
 func (ws *workspace) checkLive(ctx context.Context, asked check.Options, wait time.Duration) (*check.Report, error) {
 	if err := ws.loadForCluster(); err != nil {
 		return nil, err
@@ -62,11 +66,11 @@ func (ws *workspace) checkLive(ctx context.Context, asked check.Options, wait ti
 		failure, isTemporary := failureOfCheck(r, err)
 		passedTwice := passed && previousPassed
 		failedPermanently := !passed && !isTemporary
-		// If the deadline passes during a quick check, the loop runs once more, with a full check.
+		// A quick check cannot decide the result. If it ends after the deadline, one full check follows at once.
 		timedOut := wasFull && time.Until(deadline) <= 0
 		if passedTwice || failedPermanently || timedOut {
 			if err == nil {
-				c.prepareRemedies(ctx, r)
+				c.readJournalForRemedies(ctx, r)
 			}
 			return r, err
 		}
@@ -76,9 +80,10 @@ func (ws *workspace) checkLive(ctx context.Context, asked check.Options, wait ti
 		}
 		previousPassed = passed
 
-		// Wait longer between checks if the cluster is slow to read.
+		// Wait longer between checks if the cluster is slow to read, but never beyond the deadline.
 		pause := max(c.backoff(), time.Since(began))
-		if (apply.WallClock{}).Sleep(ctx, min(pause, time.Until(deadline))) != nil {
+		pause = min(pause, time.Until(deadline)) // Sleep returns at once if this is negative.
+		if err := (apply.WallClock{}).Sleep(ctx, pause); err != nil {
 			return nil, diag.Interrupted()
 		}
 	}
@@ -107,10 +112,11 @@ type liveCheck struct {
 	traffic *trafficMeter
 	options check.Options
 
-	// unhealthy is the snapshot that has failed the last full check. It is nil if that check has passed, or could not
-	// read the cluster.
+	// unhealthy is the snapshot of the last full check, if that check has read the cluster and failed. Otherwise it
+	// is nil. Quick checks run only while it is set, because they reuse the configs and the connection of that check.
 	unhealthy *state.Snapshot
-	// fullFailures counts the failed full checks in a row, with no quick report between them. It sets the backoff.
+	// fullFailures counts the full checks that have failed in a row. It sets the backoff. It returns to 0 when a check
+	// succeeds, or when a quick check sees the failure too.
 	fullFailures int
 }
 
@@ -122,9 +128,9 @@ func (c *liveCheck) backoff() time.Duration {
 	return time.Second << doublings
 }
 
-// prepareRemedies reads the state of the journal, if the report suggests remedies. A suggested command depends on
-// whether the journal is down, locked or paused (see fitToJournal).
-func (c *liveCheck) prepareRemedies(ctx context.Context, r *check.Report) {
+// readJournalForRemedies lets the workspace learn whether the journal is down, locked or paused. fitToJournal later
+// adapts the suggested commands to that state. Nothing is read if the report suggests no remedy.
+func (c *liveCheck) readJournalForRemedies(ctx context.Context, r *check.Report) {
 	if slices.ContainsFunc(r.Reasons, func(f check.Finding) bool { return f.Remedies != nil }) {
 		c.ws.noteJournalHealth(c.unhealthy)
 		c.ws.readPauseAndLock(ctx)
@@ -157,26 +163,27 @@ func (c *liveCheck) quickFailure(ctx context.Context) *check.Report {
 	if err != nil {
 		return nil
 	}
-	// The metadata has no configs, so reuse those of the last full check. If a topic lacks them, a full check is needed.
+	// The metadata has no configs. So take from the last full check both the configs of each topic, and the list of
+	// configs that the cluster does not offer.
 	snap.NotOffered.Configs = c.unhealthy.NotOffered.Configs
 	for i := range snap.Topics {
 		earlier := c.unhealthy.Topic(snap.Topics[i].Name)
 		if earlier == nil || earlier.Config == nil {
-			return nil
+			return nil // Only a full check can read the configs of this topic.
 		}
 		snap.Topics[i].Config = earlier.Config
 	}
 	r, err := c.judge(ctx, snap)
 	if err != nil || r.OK || r.FailsPermanently() {
-		return nil
+		return nil // Such a result could end the wait, so a full check must confirm it.
 	}
 	return r
 }
 
-// full reads the whole cluster and checks it. If the read fails, it closes the connections, so that the next check
-// can try another bootstrap address. It then returns no snapshot, and:
-//   - an error, if ctx has ended or the connection has failed.
-//   - a failed report otherwise.
+// full reads the whole cluster and checks it.
+//
+// If the read fails, full closes the connections, so that the next check can try another bootstrap address. The
+// snapshot is then nil. A failed connection or an ended ctx gives an error, and any other cause gives a failed report.
 func (c *liveCheck) full(ctx context.Context) (*check.Report, *state.Snapshot, error) {
 	if c.ws.Client == nil {
 		if err := c.ws.dial(ctx); err != nil {

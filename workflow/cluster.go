@@ -30,7 +30,7 @@ type Cluster struct {
 // reached. The caller must close the result.
 func Open(ctx context.Context, o Options, kinds ...string) (*Cluster, error) {
 	ws := newWorkspace(o)
-	ws.needOnly(kinds...)
+	ws.needOnly(kinds...) // The cluster and journal blocks are always loaded.
 	traffic, err := ws.trafficMeter(measureByDefault)
 	if err != nil {
 		return nil, err
@@ -48,9 +48,9 @@ func (c *Cluster) Close() { c.ws.close() }
 // String names the cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.
 func (c *Cluster) String() string { return c.ws.describeCluster() }
 
-// StatusSource returns what status.Read needs to report on the cluster. It also changes c.Client: all later reads wait
-// at most urgentControllerTimeout for the controller.
-func (c *Cluster) StatusSource() status.Source {
+// PrepareStatusRead shortens the time that all later reads of c.Client wait for the controller, because a status can
+// be reported without a controller. It returns what status.Read needs to report on the cluster.
+func (c *Cluster) PrepareStatusRead() status.Source {
 	c.Client.LimitWaitForController(urgentControllerTimeout)
 	return status.Source{
 		Cluster: measuredCluster{Client: c.Client, Traffic: c.traffic, ws: c.ws},
@@ -59,9 +59,15 @@ func (c *Cluster) StatusSource() status.Source {
 	}
 }
 
-// MarkCancelledChanges keeps later merges from restarting the copies that `ballast cancel` has stopped. The journal's
-// cursors list the merged changes that are still open. The method marks the stopped changes in these cursors, and
-// returns their keys. The caller must hold the journal's lock. It fails if the journal cannot be read or written.
+// MarkCancelledChanges keeps `ballast apply -changed` from restarting the copies that `ballast cancel` has stopped.
+//
+// For example, a commit raises a topic's replication factor, and somebody cancels the copies. The journal still lists
+// that change as unfinished, in a journal.Cursor. The next `apply -changed` would therefore start the copies again.
+// To prevent that, this method marks the change as cancelled in the cursor. merge.Cancelled decides which changes
+// get the mark: those that were copying replicas, except repairs of a dead broker or disk.
+//
+// The result names the marked changes. After an error, it names those that were saved before the error. The caller
+// must hold the journal's lock.
 func (c *Cluster) MarkCancelledChanges(ctx context.Context) (cancelled []plans.Key, err error) {
 	recorded, err := c.Journal.Read(ctx)
 	if err != nil {

@@ -100,31 +100,36 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 	if name != "" || len(cursors) == 0 {
 		return c
 	}
-	// No cursor has this label, but the cluster block may have been renamed. All cursors in the journal are for one
-	// Kafka cluster, and a directory has only one block for that cluster. So look for the cursor that has the same
-	// directory and repository.
-	checkout, openErr := git.Open(ctx, ws.Options.Dir)
+	return cursorOfDirectory(ctx, ws.Options.Dir, cursors) // The cluster block may have been renamed.
+}
+
+// cursorOfDirectory returns the cursor that has the repository and the path of a directory, whatever its label is.
+// All cursors in a journal are for one Kafka cluster, and a directory has only one block for that cluster. So a single
+// match is that block's cursor. With no match or several, the result is the zero Cursor.
+//
+// Unlike renamedCursor, it reads no earlier commits, so it also serves commands that load the working tree.
+func cursorOfDirectory(ctx context.Context, dir string, cursors map[string]journal.Cursor) journal.Cursor {
+	checkout, openErr := git.Open(ctx, dir)
 	if errors.Is(openErr, git.ErrNoRepository) {
 		return journal.Cursor{}
 	}
 	// After any other error, git.Open still returns a checkout with a valid Dir.
 	defer checkout.Close()
-	ofDirectory := lists.Filter(slices.Collect(maps.Values(cursors)), func(c journal.Cursor) bool {
-		if c.Dir != checkout.Dir {
-			return false
-		}
-		// If git fails or the clone is too shallow, the cursor's repository is unknown. Keep the cursor, so that the
-		// caller's checks run and report the problem with git.
-		if openErr != nil {
-			return true
-		}
-		isSameRepository, err := checkout.Contains(ctx, c.FirstCommit)
-		return isSameRepository || err != nil
+	matches := lists.Filter(slices.Collect(maps.Values(cursors)), func(c journal.Cursor) bool {
+		return c.Dir == checkout.Dir
 	})
-	if len(ofDirectory) == 1 {
-		return ofDirectory[0]
+	// If git fails or the clone is too shallow, a cursor may or may not be of this repository. Such a cursor still
+	// matches, so that the caller's checks run and report the problem with git.
+	if openErr == nil {
+		matches = lists.Filter(matches, func(c journal.Cursor) bool {
+			isSameRepository, err := checkout.Contains(ctx, c.FirstCommit)
+			return isSameRepository || err != nil
+		})
 	}
-	return journal.Cursor{}
+	if len(matches) != 1 {
+		return journal.Cursor{}
+	}
+	return matches[0]
 }
 
 // addLastApplied copies the last applied commits from the journal into a snapshot. A review that only has the
@@ -151,12 +156,7 @@ func (m *mergeRun) chooseCursor(
 	h, label := m.history, m.ws.Loaded.Desired.Cluster.Name
 	name, c = cursorOf(cursors, label)
 	if name == "" {
-		// No cursor has this label. A renamed cluster block keeps its cursor and that cursor's name.
-		name, c, err = renamedCursor(ctx, h, cursors)
-		if name == "" { // A new block gets an empty cursor with a new name.
-			name = fmt.Sprintf("%s@%.12s", label, h.Head)
-		}
-		return name, c, err
+		return renamedOrNewCursor(ctx, h, cursors, label)
 	}
 	err = h.CheckAncestor(ctx, c.Commit)
 	switch {
@@ -179,8 +179,23 @@ func (m *mergeRun) chooseCursor(
 	return name, c, nil
 }
 
+// renamedOrNewCursor returns the cursor for a label that no cursor has, and its name in the journal. A renamed cluster
+// block keeps its cursor and that cursor's name. A new block gets an empty cursor with a new name.
+func renamedOrNewCursor(
+	ctx context.Context, h *git.History, cursors map[string]journal.Cursor, label string,
+) (string, journal.Cursor, error) {
+	name, c, err := renamedCursor(ctx, h, cursors)
+	if isRenamed := name != ""; isRenamed || err != nil {
+		return name, c, err
+	}
+	return fmt.Sprintf("%s@%.12s", label, h.Head), journal.Cursor{}, nil
+}
+
 // renamedCursor returns the cursor of the cluster's previous label. The name is "" if the cluster block was
 // not renamed.
+//
+// For example, the head's block is "prod-eu", and a cursor has the label "prod". That cursor is the right one if the
+// head's block was called "prod" in the cursor's commit and directory.
 func renamedCursor(
 	ctx context.Context, h *git.History, cursors map[string]journal.Cursor,
 ) (string, journal.Cursor, error) {
@@ -225,9 +240,9 @@ func (m *mergeRun) suggestSince(commit string) string {
 }
 
 // commitBeforeCluster returns the head's first parent, and reports whether the head adds the cluster block.
-// No job can have run before such a merge, so the parent is the right place to start. It fails if git does.
+// No job can have run before such a merge, so the parent is the right place to start.
 //
-// It reports false in case of doubt. If a renamed or moved block were mistaken for a new one, the removals in its
+// addsCluster is false in case of doubt. If a renamed or moved block were mistaken for a new one, the removals in its
 // merge would never be applied.
 func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, addsCluster bool, err error) {
 	parent, err = h.Parent(ctx)
@@ -255,16 +270,27 @@ func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, ad
 	if len(merge.SharedErrors(before.Loaded)) > 0 {
 		return "", false, nil // The errors could hide a cluster block of the parent.
 	}
-	label, parentLabels := h.Latest.Desired.Cluster.Name, before.Clusters
-	isNewLabel := label != "" && !slices.Contains(parentLabels, label)
-	// A new label is not enough: the parent may have a block for the same cluster under another label.
-	parentConfiguresCluster := !before.IsEmpty() // This can also be true for a parent without any cluster block.
-	parentHasClusterBlock := parentConfiguresCluster && len(parentLabels) > 0
-	// A block that has disappeared may be this one under its old label.
-	removesBlock := slices.ContainsFunc(parentLabels, func(earlier string) bool {
-		return !slices.Contains(h.Latest.Clusters, earlier)
-	})
-	return parent, isNewLabel && !parentHasClusterBlock && !removesBlock, nil
+	return parent, isClusterBlockNew(h.Latest, before), nil
+}
+
+// isClusterBlockNew reports whether the head's cluster block is certainly missing from the parent commit.
+func isClusterBlockNew(head, parent *merge.Version) bool {
+	label := head.Desired.Cluster.Name
+	if label == "" || slices.Contains(parent.Clusters, label) {
+		return false
+	}
+	if len(parent.Clusters) == 0 {
+		return true // The parent has no cluster block at all, although it may already declare topics.
+	}
+	// The parent has blocks with other labels, such as "dev". One of them can be the head's block before a rename.
+	for _, earlier := range parent.Clusters {
+		if !slices.Contains(head.Clusters, earlier) {
+			return false // "dev" is gone, so it may have been renamed.
+		}
+	}
+	// Even if the head still has a block "dev", the parent's "dev" can have the cluster_id of the head's block. The
+	// parent then declares something for this cluster.
+	return parent.IsEmpty()
 }
 
 // readBase returns the configurations that a merge compares the head with. The first is that of the commit
@@ -272,11 +298,11 @@ func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, ad
 // For the merge that adds the cluster block, readBase sets m.options.Since itself.
 func (m *mergeRun) readBase(ctx context.Context) (merge.Versions, error) {
 	if m.options.Since == "" && m.cursor.Commit == "" {
-		parent, isFirstMerge, err := commitBeforeCluster(ctx, m.history)
+		parent, addsCluster, err := commitBeforeCluster(ctx, m.history)
 		if err != nil {
 			return nil, err
 		}
-		if !isFirstMerge {
+		if !addsCluster {
 			return nil, diag.Fail("The journal does not say which commit was applied last",
 				"No job has applied a merge for this cluster block, or the journal was lost. Nothing was applied.\n"+
 					"Pass the last commit that was applied. In a CI workflow, use the input `since`. "+
@@ -315,15 +341,20 @@ func (m *mergeRun) readStart(ctx context.Context) (v *merge.Version, err error) 
 		return nil, merge.Unusable("the configuration of commit %.12s has errors: %s (%s)",
 			commit, first.Summary, place)
 	}
-	// If the commit lacks this cluster, the job applies the whole configuration. That is meant for a new or rebuilt
-	// cluster, and is allowed in only two cases:
-	//   - This is the first job for the cluster block.
-	//   - The commit comes from -since, and declares other clusters. That shows that dir already had a configuration.
-	isFirstJob := m.cursor.Commit == ""
-	declaresAnyCluster := len(v.Clusters) > 0
-	mayLackCluster := isFirstJob || (m.options.Since != "" && declaresAnyCluster)
-	if lacksCluster := v.IsEmpty(); lacksCluster && !mayLackCluster {
+	if lacksCluster := v.IsEmpty(); lacksCluster && !m.canStartWithoutCluster(v) {
 		return nil, merge.Unusable("commit %.12s does not have this cluster in %q", commit, dir)
 	}
 	return v, nil
+}
+
+// canStartWithoutCluster reports whether a job can start from a version that declares nothing for this cluster.
+// Every declared value then counts as changed, so the job applies the whole configuration. That is right for a new or
+// rebuilt cluster. After a mistake, such as a -since from before the directory existed, it could undo manual fixes.
+func (m *mergeRun) canStartWithoutCluster(start *merge.Version) bool {
+	if isFirstJob := m.cursor.Commit == ""; isFirstJob {
+		return true
+	}
+	// After a rebuild, the user passes the last commit that has the old cluster_id. That commit has a cluster block,
+	// although the block is for another cluster.
+	return m.options.Since != "" && len(start.Clusters) > 0
 }

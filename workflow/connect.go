@@ -31,8 +31,11 @@ func dial(ctx context.Context, f ConnectFlags, d *config.Desired) (*kafka.Client
 	return client, nil
 }
 
-// checkIdentity returns an error if the brokers belong to another cluster of the configuration. With several cluster
-// blocks, a command that writes also needs a cluster_id in its block. found is the id that the brokers report.
+// checkIdentity guards against the wrong cluster if the configuration has several cluster blocks, and the selected
+// block has no cluster_id. If the block has one, kafka.Dial has already refused any other cluster. found is the id
+// that the brokers report.
+//
+// It returns an error if found is the cluster_id of another block, or if the command writes to a real cluster.
 func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found string) error {
 	own := d.Identity()
 	hasSeveralClusters := len(d.Identities) > 1
@@ -50,7 +53,6 @@ func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found 
 	if !writesToRealCluster {
 		return nil
 	}
-	// At this point the block has no cluster_id. A matching id returns above, and kafka.Dial refuses a wrong id.
 	err := diag.FailAt(d.Cluster.Source, "missing_attribute", fmt.Sprintf("Cluster %q needs its cluster_id", own.Label),
 		"With several clusters, a wrong address could make ballast change the wrong cluster. Nothing was written.\n"+
 			"Check that the brokers at %s are part of cluster %q.", brokers, own.Label)

@@ -18,7 +18,8 @@ import (
 	"ballast/state/kafka/credentials"
 )
 
-// ConnectFlags are the connection settings from the command line. They override those of the cluster block.
+// ConnectFlags says how a command connects. Bootstrap and CommandConfig come from the command line, and override the
+// settings of the cluster block. The program sets the other fields.
 type ConnectFlags struct {
 	// Bootstrap has addresses of the form HOST:PORT.
 	Bootstrap []string
@@ -39,6 +40,9 @@ type ConnectFlags struct {
 func (f ConnectFlags) SpecifiesCluster() bool {
 	return len(f.Bootstrap) > 0 || f.CommandConfig != ""
 }
+
+// clusterName matches the directory names that are suitable as the label of a cluster block.
+var clusterName = regexp.MustCompile(`^\w[\w.-]*$`)
 
 // clusterBlock returns a cluster block with the same connection settings, for a new configuration in dir. The block
 // is named after the directory if possible, and id is its cluster_id.
@@ -83,11 +87,8 @@ func connectionOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, e
 		o.Proxy = f.Dial
 	}
 	o.ClusterID = block.ClusterID
-	if len(f.Bootstrap) > 0 {
-		o.Bootstrap = f.Bootstrap
-	} else if block.Bootstrap != nil {
-		o.Bootstrap = block.Bootstrap
-	}
+	fromProperties := o.Bootstrap // securityOptions has set these addresses if it has read a properties file.
+	o.Bootstrap = bootstrapAddresses(f.Bootstrap, block.Bootstrap, fromProperties)
 	for _, a := range o.Bootstrap {
 		if err := config.CheckAddress(a); err != nil {
 			return o, diag.Fail("Invalid bootstrap address", "%v", err)
@@ -101,11 +102,25 @@ func connectionOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, e
 	return o, err
 }
 
-// fillInRegion fills in the region that AWS_MSK_IAM needs.
+// bootstrapAddresses returns the addresses to connect to. The flag -bootstrap overrides the cluster block, and the
+// cluster block overrides a properties file.
+func bootstrapAddresses(fromFlag, fromBlock, fromProperties []string) []string {
+	switch {
+	case len(fromFlag) > 0:
+		return fromFlag
+	case fromBlock != nil:
+		return fromBlock
+	}
+	return fromProperties
+}
+
+// fillInRegion fills in the region that AWS_MSK_IAM needs, unless the SASL settings have one. The region comes from the
+// host name of an MSK bootstrap address, or else from the environment.
 func fillInRegion(o *kafka.Options, block config.Cluster) error {
 	if o.SASL == nil || o.SASL.Mechanism != connection.AWSMSKIAM {
 		return nil
 	}
+	// If -bootstrap gives an address without a region, such as localhost:9098, the block's addresses can still have one.
 	fromAddresses := connection.MSKRegion(slices.Concat(o.Bootstrap, block.Bootstrap))
 	o.SASL.Region = cmp.Or(o.SASL.Region, fromAddresses, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
 	if o.SASL.Region != "" {
@@ -139,8 +154,8 @@ func securityOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, err
 	return o, nil
 }
 
-// securityOfBlock returns the options from the sasl and tls blocks of a cluster block. If a setting is invalid, at is
-// the line of that setting.
+// securityOfBlock returns the options from the sasl and tls blocks of a cluster block. If an error is about one
+// setting, at is the line of that setting. Otherwise at is zero.
 func securityOfBlock(block config.Cluster) (o kafka.Options, at diag.Source, err error) {
 	if o.SASL, err = saslOf(block.SASL); err != nil {
 		if invalid, ok := errors.AsType[*credentials.SettingError](err); ok {
@@ -148,11 +163,13 @@ func securityOfBlock(block config.Cluster) (o kafka.Options, at diag.Source, err
 		}
 		return o, at, err
 	}
-	o.TLS, err = tlsOf(block.TLS)
-	if invalid, ok := errors.AsType[*credentials.SettingError](err); ok {
-		at = block.TLS.At(invalid.Setting)
+	if o.TLS, err = tlsOf(block.TLS); err != nil {
+		if invalid, ok := errors.AsType[*credentials.SettingError](err); ok {
+			at = block.TLS.At(invalid.Setting)
+		}
+		return o, at, err
 	}
-	return o, at, err
+	return o, at, nil
 }
 
 func tlsOf(t *config.TLS) (*tls.Config, error) {
@@ -195,6 +212,3 @@ func saslOf(s *config.SASL) (*connection.SASL, error) {
 	}
 	return out, nil
 }
-
-// clusterName matches the directory names that are suitable as the label of a cluster block.
-var clusterName = regexp.MustCompile(`^\w[\w.-]*$`)

@@ -12,7 +12,8 @@ import (
 // This file makes commands fail if the cluster has no controller. The brokers still answer, but from metadata that no
 // longer changes, so a plan or a drift report would be a false all-clear.
 
-// A command waits this long for the controller. A run that has begun waits up to gate_timeout instead.
+// These timeouts limit how long a command waits for the controller. Once an apply has begun to run its steps, it waits
+// up to gate_timeout instead.
 const (
 	// controllerTimeout outlasts a busy or restarting controller, and the default session of ZooKeeper, which is 18 s.
 	controllerTimeout = 25 * time.Second
@@ -20,8 +21,9 @@ const (
 	urgentControllerTimeout = 15 * time.Second
 )
 
-// RequireController returns an error if no controller answers in time, or if ctx ends. It returns nil if the
-// cluster denies or does not support the request that checks the controller.
+// RequireController is for commands that must stop without a controller, such as cancel. It returns an error if no
+// controller answers in time. It returns nil if the cluster denies or does not support the request that checks the
+// controller. It can also return nil if ctx ends first.
 //
 // The time limit is that of c.Client. The workspace sets it to controllerTimeout when it connects to a real cluster.
 func (c *Cluster) RequireController(ctx context.Context) error { return c.ws.requireController(ctx) }
@@ -33,17 +35,19 @@ func (ws *workspace) requireController(ctx context.Context) error {
 	return nil
 }
 
-// CheckController shows an error and returns false if no controller answers within urgentControllerTimeout. It returns
-// true if ctx ends first, because an interruption says nothing about the controller.
+// ProbeControllerUrgently is for pause, which goes on without a controller. It shows an error and returns false if no
+// controller answers within urgentControllerTimeout. It returns true if ctx ends first, because an interruption says
+// nothing about the controller.
 //
 // It also changes c.Client: all later reads wait at most urgentControllerTimeout for the controller.
-func (c *Cluster) CheckController(ctx context.Context) bool {
+func (c *Cluster) ProbeControllerUrgently(ctx context.Context) bool {
 	c.Client.LimitWaitForController(urgentControllerTimeout)
 	err := c.Client.CheckController(ctx)
 	if err == nil || ctx.Err() != nil {
 		return true
 	}
 	d := diag.FromError(ReadError(ctx, err), "")
+	// With -lock-timeout, pause skips this probe, and gives the controller the full timeout of an ordinary read.
 	d.Detail += " To wait for a slow controller, add -lock-timeout 5m."
 	c.ws.show(d)
 	return false

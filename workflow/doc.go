@@ -6,10 +6,15 @@
 //
 //	o := workflow.Options{Dir: "prod"}
 //	planned := workflow.Plan(ctx, o)
+//	if planned.Plan.Errored {
+//		return // Plan returns no error. The plan's diagnostics say what is wrong.
+//	}
 //	applied, err := workflow.Apply(ctx, o, workflow.ApplyRequest{ExpectDigest: planned.Plan.Digest, AutoApprove: true})
 //
-// Plan returns no error: check planned.Plan.Errored. To use an embedded cluster, start one with
-// [ballast/state/sandbox.Start], and put its addresses into Options.Connect.Bootstrap.
+// Here, Apply plans again, and refuses to start if the new plan has another digest.
+//
+// To use an embedded cluster, start one with [ballast/state/sandbox.Start], and put its addresses into
+// Options.Connect.Bootstrap.
 //
 // Read apply.go first. These are the main stages:
 //

@@ -20,22 +20,14 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	ws := newWorkspace(o)
 	defer ws.close()
 	planned, seen := planTargets(ctx, ws, extraReads{acls: true, hidesFindings: true})
-	p := planned.Plan
 	declared := ws.Loaded.Desired
-	if seen.snapshot != nil {
-		// Declaring 6 partitions for a topic that has 12 is an error, which would hide the topic's other differences.
-		// So drop such declarations, and plan again.
-		relaxed := drift.Comparable(declared, seen.snapshot)
-		if relaxed != declared { // Comparable returns the same pointer if it has nothing to relax.
-			p = seen.plan(ctx, relaxed, plans.Scope{}).Plan
-		}
-		attributeErrors(ctx, seen, relaxed, p)
+	if seen.snapshot == nil {
+		return drift.Make(ws.Options.Tool, planned.Plan, nil, declared), false
 	}
+	p := planForDrift(ctx, seen, declared, planned.Plan)
+	// Read the journal before making the report, so that the report mentions a failure of this read.
 	unfinished, isRunning := ws.unfinishedPlan(ctx, seen.snapshot)
 	r = drift.Make(ws.Options.Tool, p, seen.snapshot, declared)
-	if seen.snapshot == nil {
-		return r, false
-	}
 	if ws.Journal != nil {
 		r.Pause = ws.Journal.PauseAt(time.Now())
 	}
@@ -53,12 +45,28 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	} else if unfinished != nil && canResume(declared, unfinished, seen.snapshot) {
 		r.SuggestResume(unfinished)
 	}
-	// If ws.Journal is nil, unfinished is nil too.
-	hasLeftTemporarySettings := unfinished != nil && len(ws.Journal.LastRead().Settings) > 0 // Such as throttles.
-	if hasLeftTemporarySettings {
-		r.FinishApply = ws.Journal.LastRead().NextCommand(seen.snapshot)
+	if unfinished != nil {
+		recorded := ws.Journal.LastRead() // unfinishedPlan has just read the journal.
+		if len(recorded.Settings) > 0 {
+			// The unfinished apply still has temporary settings in the cluster, such as throttles.
+			r.FinishApply = recorded.NextCommand(seen.snapshot)
+		}
 	}
 	return r, true
+}
+
+// planForDrift returns the plan that a drift report is made from. p is the ordinary plan for the declared
+// configuration.
+//
+// An error in a topic's declaration would hide the topic's other differences. An example is a declaration of 6
+// partitions for a topic that has 12. So if drift.Comparable relaxes any such declaration, the plan is made again.
+func planForDrift(ctx context.Context, seen observation, declared *config.Desired, p *plans.Plan) *plans.Plan {
+	relaxed := drift.Comparable(declared, seen.snapshot)
+	if relaxed != declared { // Comparable returns the same pointer if it has nothing to relax.
+		p = seen.plan(ctx, relaxed, plans.Scope{}).Plan
+	}
+	attributeErrors(ctx, seen, relaxed, p)
+	return p
 }
 
 // openChanges returns the merged changes within scope that are not applied yet. It returns none if the journal
@@ -67,7 +75,8 @@ func openChanges(ctx context.Context, ws *workspace, seen observation, scope pla
 	snap := seen.snapshot
 	var cursor journal.Cursor
 	if applied := snap.LastApplied; len(applied) > 0 { // Only a snapshot file has LastApplied.
-		cursor = journal.Cursor{Commit: applied[0].Commit, Dir: applied[0].Dir, Behind: applied[1:]}
+		latest, older := applied[0], applied[1:]
+		cursor = journal.Cursor{Commit: latest.Commit, Dir: latest.Dir, Behind: older}
 	} else if ws.Journal != nil && !snap.IsUnread(state.PartJournal) {
 		cursor = ws.cursorIn(ctx, ws.Journal.LastRead())
 	}

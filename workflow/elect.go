@@ -49,8 +49,10 @@ func (c *Cluster) Demoted() (ids []state.BrokerID) {
 	return ids
 }
 
-// WarnOfReturningLeaders warns if cancelling the reassignments of partitions has made a demoted broker a preferred
-// leader. It does nothing if the metadata cannot be read.
+// WarnOfReturningLeaders warns if a cancel has made a demoted broker a preferred leader again. For example, broker 1
+// is demoted, and the move [1 2] -> [3 2] is cancelled. That restores [1 2], so the next election chooses broker 1.
+//
+// It does nothing if the metadata cannot be read.
 func (c *Cluster) WarnOfReturningLeaders(ctx context.Context, cancelled []state.TopicPartition) {
 	if len(cancelled) == 0 {
 		return

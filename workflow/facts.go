@@ -15,12 +15,14 @@ import (
 // groups. A command can make many plans, but the reader requests each fact only once, even if the read fails.
 type factReader struct {
 	client *kafka.Client
-	// traffic is nil if the command has its rates already, or must not measure them.
+	// traffic measures rates on demand. It is nil if the command has its rates already, or must not measure them.
 	traffic *trafficMeter
 	// hasOffsets means that the snapshot came with the offsets of all topics and groups.
 	hasOffsets bool
-	// askedRates has the topics whose traffic rates were requested. askedGroups is the same for their consumer groups.
-	askedRates, askedGroups map[string]bool
+	// askedRates has the topics whose traffic rates must not be requested again. It matters only if traffic is set.
+	askedRates map[string]bool
+	// askedGroups has the topics whose consumer groups were requested, which means their offsets and their members.
+	askedGroups map[string]bool
 }
 
 // newFactReader returns the reader for a snapshot that was just read.
@@ -31,10 +33,10 @@ func (ws *workspace) newFactReader(t *trafficMeter, snap *state.Snapshot) *factR
 		return r
 	}
 	isMeasured := snap.TrafficPeriod > 0
-	r.hasOffsets = isMeasured // Measuring the traffic reads the offsets, too.
-	userChoseTraffic := ws.Options.Traffic != ""
+	r.hasOffsets = isMeasured                    // Measuring the traffic reads the offsets, too.
+	userChoseTraffic := ws.Options.Traffic != "" // Any value of -traffic turns off the measuring on demand.
 	if !isMeasured && !userChoseTraffic {
-		r.traffic = t // By default, the rates are measured on demand.
+		r.traffic = t
 	}
 	return r
 }
@@ -66,6 +68,8 @@ func (r *factReader) add(ctx context.Context, snap *state.Snapshot, needs findin
 			r.askedGroups[t.Name] = true
 		}
 	}
+	// The facts about partitions are already in snap. Those about whole topics, such as the members of their groups,
+	// are only in part.
 	snap.CopyTraffic(part)
 	snap.Unread = part.Unread
 	return true

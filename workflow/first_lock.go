@@ -15,23 +15,22 @@ import (
 // offsetsTopic is the topic in which Kafka stores consumer groups.
 const offsetsTopic = "__consumer_offsets"
 
-// includeOffsetsTopic makes a drain cover offsetsTopic, if taking the lock may create that topic. It takes the lock
-// early, and plans again if a draining broker has received replicas of the topic. The new plan is shown, checked and
-// confirmed like the first one. With -expect-digest, the plan is never replaced.
-// The argument before is the snapshot that the first plan was made from.
+// includeOffsetsTopic makes a drain cover offsetsTopic. It takes the lock early, and plans again if a draining broker
+// has received replicas of the topic. The new plan is shown, checked and confirmed like the first one. The lock stays
+// held for the run. The argument before is the snapshot that the first plan was made from.
 func (r *applyRun) includeOffsetsTopic(ctx context.Context, before *state.Snapshot) error {
+	if r.request.ExpectDigest != "" {
+		return nil // The user has asked for exactly this plan.
+	}
 	drains := slices.ContainsFunc(r.Plan.Brokers, func(b plans.Broker) bool { return b.Drains })
-	// Planning has opened the journal, so topicLog is set if the journal is in Kafka. A rehearsal uses a local journal.
-	locksWithGroup := r.ws.topicLog != nil && r.rehearsal == nil
-	lockMayCreateTopic := locksWithGroup && before.Topic(offsetsTopic) == nil
-	mayNeedNewPlan := drains && lockMayCreateTopic
-	mustKeepPlan := r.request.ExpectDigest != ""
-	if mustKeepPlan || !mayNeedNewPlan {
+	if !drains || !r.lockMayCreateOffsetsTopic(before) {
 		return nil
 	}
+	// The journal is open already. Opening it with the plan keeps a new journal topic off the draining brokers.
 	if err := r.openJournal(ctx); err != nil {
 		return err
 	}
+	// If the lock creates offsetsTopic, r.lock waits for the brokers to show that topic.
 	if _, err := r.lock(ctx, r.commit(ctx)); err != nil {
 		return err
 	}
@@ -50,4 +49,13 @@ func (r *applyRun) includeOffsetsTopic(ctx context.Context, before *state.Snapsh
 	r.ws.Options.Reporter.Notice(fmt.Sprintf("Kafka has created topic %q for the journal's lock.", offsetsTopic))
 	r.ws.Options.Reporter.Notice("A draining broker has replicas of it, so here is a new plan.")
 	return r.confirmNewPlan(ctx, planToApply(ctx, r.ws))
+}
+
+// lockMayCreateOffsetsTopic reports whether the run's lock is a consumer group in a cluster that lacks offsetsTopic.
+func (r *applyRun) lockMayCreateOffsetsTopic(s *state.Snapshot) bool {
+	if r.rehearsal != nil {
+		return false // A rehearsal uses a local journal.
+	}
+	isJournalInKafka := r.ws.topicLog != nil // Planning has opened the journal, which sets topicLog.
+	return isJournalInKafka && s.Topic(offsetsTopic) == nil
 }

@@ -37,15 +37,17 @@ func jobURL() string {
 	return cmp.Or(os.Getenv("CI_JOB_URL"), os.Getenv("BUILD_URL"))
 }
 
-// commit returns the commit that the configuration comes from, or "" if it is unknown. It prefers git's
-// answer to the variables of GitHub Actions and GitLab CI, because a job can check out a later commit than
-// the one that started it.
+// commit returns the commit that the configuration comes from, or "" if it is unknown. The result can end in
+// "-dirty", as gitCommit describes.
+//
+// The variables of GitHub Actions and GitLab CI are used only if git has no answer. They name the commit that started
+// the job, but the job may have checked out a later commit.
 func (ws *workspace) commit(ctx context.Context) string {
 	return cmp.Or(gitCommit(ctx, ws.Options.Dir), os.Getenv("GITHUB_SHA"), os.Getenv("CI_COMMIT_SHA"))
 }
 
-// gitCommit returns the commit that is checked out in dir, or "". It appends "-dirty" if dir has uncommitted
-// changes, or if git cannot list them.
+// gitCommit returns the commit that is checked out in dir, or "". It appends "-dirty" if Checkout.Uncommitted
+// finds changes in dir, or fails.
 func gitCommit(ctx context.Context, dir string) string {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -42,7 +42,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	defer ws.close()
 	// An import from a snapshot does not connect, so it needs no secrets.
 	ws.Options.Config.Offline = ws.Options.Snapshot != ""
-	isNew, err := ws.loadForImport(o.Update)
+	isNew, err := ws.loadForImport(o.Update) // isNew means that the import adds a cluster block.
 	if err != nil {
 		return nil, err
 	}
@@ -53,6 +53,8 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	if err := ws.checkImportedID(snap); err != nil {
 		return nil, err
 	}
+	// Tell the importer which cluster block to add or to complete. The importer loads the configuration again, and
+	// configOptions selects the cluster for that load.
 	configOptions := ws.Options.Config
 	var whyHosted string
 	if isNew {
@@ -61,13 +63,14 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		}
 		isHosted := whyHosted != ""
 		o.NewCluster = ws.newClusterBlock(snap.ClusterID, isHosted)
+		// A journal in Kafka needs a consumer group as its lock. checkGroupSupport tells the user if groups do not work.
 		o.LocalJournal = !ws.checkGroupSupport(ctx, o.NewCluster)
 		configOptions.Cluster = o.NewCluster.Name
 	} else if !o.Update {
 		o.ClusterID = snap.ClusterID // The importer adds it to the existing cluster block, if that has no id.
 	}
-	block := cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster)
-	if err := ws.checkUnreadForImport(ctx, block.EffectiveSnapshot(snap)); err != nil {
+	clusterBlock := cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster) // The new block, or else the existing one.
+	if err := ws.checkUnreadForImport(ctx, clusterBlock.EffectiveSnapshot(snap)); err != nil {
 		return nil, err
 	}
 	r, err := importer.Import(ws.Options.Dir, configOptions, snap, o)
@@ -103,7 +106,7 @@ func (ws *workspace) warnOfFragileTopics(r importer.Result, snap *state.Snapshot
 	if len(r.Files) == 0 {
 		return
 	}
-	written := lists.Set(lists.Map(r.Files, func(f importer.File) string { return filepath.ToSlash(f.Name) }))
+	isWritten := lists.Set(lists.Map(r.Files, func(f importer.File) string { return filepath.ToSlash(f.Name) }))
 	type problem struct{ code, address string }
 	isReported := map[problem]bool{}
 	for _, d := range r.Diagnostics {
@@ -111,7 +114,7 @@ func (ws *workspace) warnOfFragileTopics(r importer.Result, snap *state.Snapshot
 	}
 	found := lists.Filter(findings.Diagnose(r.Loaded.Desired, snap), func(f findings.Finding) bool {
 		hasNoSpareReplica := f.Code == "min_isr_equals_rf" || f.Code == "rf_below_min_isr"
-		return hasNoSpareReplica && written[f.Source.File] && !isReported[problem{f.Code, string(f.Address)}]
+		return hasNoSpareReplica && isWritten[f.Source.File] && !isReported[problem{f.Code, string(f.Address)}]
 	})
 	ws.Options.Reporter.GroupedDiagnostics(r.Loaded, findings.Diagnostics(found))
 }
@@ -121,17 +124,20 @@ func (ws *workspace) reportSkipped(skipped []importer.Skipped) {
 	for _, group := range lists.GroupBy(skipped, func(s importer.Skipped) string { return s.Reason }) {
 		names := lists.Map(group, func(s importer.Skipped) string { return s.Topic })
 		list := phrase.List("%s", names)
-		isGuessedFromNames := group[0].Glob != ""
-		if isGuessedFromNames { // A person must be able to check each guess, so the list is not shortened.
+		if isSkippedByGuess(group[0]) { // A person must be able to check each guess, so the list is not shortened.
 			list = strings.Join(names, ", ")
 		}
 		count := phrase.Count(len(names), "topic")
 		ws.Options.Reporter.Notice(fmt.Sprintf("Skipped %s, %s: %s", count, group[0].Reason, list))
 	}
-	if slices.ContainsFunc(skipped, func(s importer.Skipped) bool { return s.Glob != "" }) {
+	if slices.ContainsFunc(skipped, isSkippedByGuess) {
 		ws.Options.Reporter.Notice("To manage a skipped topic with ballast anyway, import it with -topic NAME.")
 	}
 }
+
+// isSkippedByGuess reports whether a topic is skipped only because its name suggests that an application manages it.
+// The importer sets Glob for just these topics, to add them to unmanaged.expected.
+func isSkippedByGuess(s importer.Skipped) bool { return s.Glob != "" }
 
 // writeFiles writes the files of an import in order. No file is ever written partially.
 func writeFiles(dir string, changed []importer.File, written func(path string)) error {
@@ -150,22 +156,24 @@ func writeFiles(dir string, changed []importer.File, written func(path string)) 
 	return nil
 }
 
-// loadForImport loads the configuration, and reports whether the import must add a cluster block. A block is added
-// if -cluster gives a new label, or if this is the directory's first import from a live cluster.
+// loadForImport loads the configuration into ws.Loaded, and reports whether the import must add a cluster block.
+// With -update, it never adds one. Otherwise the directory decides:
 //
-// For a new cluster, ws.Loaded gets only the cluster labels. So the new cluster never receives the settings and
-// secrets of other clusters.
+//	The directory has                        The import
+//	a block for the cluster                  uses that block
+//	only blocks for other clusters           adds a block with the label from -cluster
+//	no block, but topics or other objects    extends the files, and adds no block
+//	no block, and no such objects            adds a block if canWriteClusterBlock allows it
 func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	dir, label := ws.Options.Dir, ws.Options.Config.Cluster
 	if err := refuseTeamFolder(dir); err != nil {
 		return false, err
 	}
 	hasFiles := files.HasConfiguration(dir)
-	flagsGiveSource := ws.Options.Snapshot != "" || ws.Options.Connect.SpecifiesCluster()
-	switch {
-	case update && !hasFiles:
+	if !hasFiles && update {
 		return false, diag.Fail("No configuration to update in "+strconv.Quote(dir), "For a first import, leave out -update.")
-	case !flagsGiveSource && !hasFiles:
+	}
+	if !hasFiles && !ws.flagsGiveSource() {
 		return false, diag.Fail("No cluster is configured", "To import one, use -bootstrap HOST:PORT.")
 	}
 	ws.setLoaded(config.Empty())
@@ -174,29 +182,55 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	switch {
 	case update, usesExistingBlock:
 		return false, ws.loadValid()
-	case len(labels) > 0 && !flagsGiveSource:
+	case len(labels) == 0:
+		return ws.loadForFirstCluster(hasFiles)
+	case !ws.flagsGiveSource():
 		return false, diag.Fail("Unknown cluster "+strconv.Quote(label), "%sTo add this cluster, pass its address: %s",
 			phrase.DidYouMeanAs("%q", label, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
 	}
+	ws.startNewCluster(labels)
+	return true, nil
+}
 
-	// The cluster has no block yet.
-	if hasFiles && len(labels) == 0 {
+// loadForFirstCluster is the part of loadForImport for a directory without any cluster block.
+func (ws *workspace) loadForFirstCluster(hasFiles bool) (isNew bool, err error) {
+	if hasFiles {
 		describesCluster, err := ws.loadWithoutClusterBlock()
 		if err != nil {
 			return false, err
 		}
-		if describesCluster || !flagsGiveSource {
-			return false, nil // The import extends the files, and adds no cluster block.
+		if describesCluster {
+			return false, nil
 		}
 	}
-	// A new block needs a label or the addresses of a live cluster. A snapshot has no addresses to write.
-	needsBlock := label != "" || ws.Options.Snapshot == ""
-	if !needsBlock {
+	if !ws.canWriteClusterBlock() {
 		return false, nil
 	}
-	ws.setLoaded(config.Empty()) // Discard what loadWithoutClusterBlock may have loaded.
-	ws.Loaded.Desired.Cluster.Name, ws.Loaded.Desired.Clusters = label, labels
+	ws.startNewCluster(nil)
 	return true, nil
+}
+
+// flagsGiveSource reports whether the flags say what to import: a snapshot file, or a cluster to connect to.
+func (ws *workspace) flagsGiveSource() bool {
+	return ws.Options.Snapshot != "" || ws.Options.Connect.SpecifiesCluster()
+}
+
+// canWriteClusterBlock reports whether the flags give a new cluster block a label or an address. An import from a
+// snapshot writes no address, so only -cluster can give it a block. Without a snapshot, the flags must name a cluster
+// to connect to. If they do not, the import fails later, when it tries to connect.
+func (ws *workspace) canWriteClusterBlock() bool {
+	if ws.Options.Snapshot != "" {
+		return ws.Options.Config.Cluster != ""
+	}
+	return ws.Options.Connect.SpecifiesCluster()
+}
+
+// startNewCluster replaces ws.Loaded with a configuration that has only labels: the one from -cluster, and those of
+// the existing blocks. So the new cluster never receives the settings and secrets of other clusters.
+func (ws *workspace) startNewCluster(existingLabels []string) {
+	ws.setLoaded(config.Empty())
+	ws.Loaded.Desired.Cluster.Name = ws.Options.Config.Cluster
+	ws.Loaded.Desired.Clusters = existingLabels
 }
 
 // loadWithoutClusterBlock loads files that have no cluster block. It reports whether they describe a particular
@@ -352,17 +386,23 @@ var importedParts = []state.Part{
 	state.PartMetadata, state.PartReassignments, state.PartACLs,
 }
 
-// checkUnreadForImport warns of the parts of the cluster that could not be read. It returns an error if
-// reading a needed part failed for a reason other than missing rights. The files would then be incomplete,
-// and a later plan would remove the missing settings from the cluster. It also returns an error if a missing
-// right hides all topics.
+// preventsImport reports whether a part that an import needs is unread because of a failure, such as a timeout. The
+// files would then be incomplete, and a later plan would remove the missing settings from the cluster.
+func preventsImport(u state.Unread) bool {
+	if u.Cause.IsDenial() {
+		return false // A second try would be denied, too. The import goes on with a warning.
+	}
+	if u.Cause == "" {
+		return false // An old snapshot file records no causes, so this may be a denial.
+	}
+	return slices.Contains(importedParts, u.What) || u.What.ValueKind() != nil
+}
+
+// checkUnreadForImport warns of the parts of the cluster that could not be read. It returns an error if such a part
+// prevents the import, or if a missing right hides all topics.
 func (ws *workspace) checkUnreadForImport(ctx context.Context, snap *state.Snapshot) error {
 	unread := snap.UnexpectedUnread()
-	missing := lists.Filter(unread, func(u state.Unread) bool {
-		isImported := slices.Contains(importedParts, u.What) || u.What.ValueKind() != nil
-		mayBeDenial := u.Cause.IsDenial() || u.Cause == "" // An empty cause is unknown.
-		return isImported && !mayBeDenial
-	})
+	missing := lists.Filter(unread, preventsImport)
 	if len(missing) > 0 {
 		first := findings.Unread(missing)[0]
 		return diag.Fail(first.Summary, "%s\nNothing was written.", first.Detail)
@@ -414,19 +454,32 @@ func (ws *workspace) checkImportedID(snap *state.Snapshot) error {
 // checkImportResult returns an error if an import has nothing to write, or if the new files would have
 // errors.
 func (ws *workspace) checkImportResult(r importer.Result, snap *state.Snapshot, o importer.Options) error {
-	clusterHasNoTopics := len(snap.Topics) == 0
-	addsClusterBlock := o.NewCluster != nil
-	isEmpty := clusterHasNoTopics && r.Topics+r.Principals == 0
-	// For an empty cluster, `ballast init` is the better start, unless -cluster asks for a block with that label.
-	prefersInit := isEmpty && addsClusterBlock && ws.Options.Config.Cluster == ""
-	isWorthWriting := len(r.Files) > 0 && !prefersInit
-	switch {
-	case diag.HasErrors(r.Diagnostics):
+	if diag.HasErrors(r.Diagnostics) {
 		first := r.Diagnostics[slices.IndexFunc(r.Diagnostics, diag.IsError)]
 		return diag.Fail("The configuration would have errors", "The first is: %s. %s\n"+
 			"No file was changed. Edit the blocks by hand, or select other topics with -topic.", first.Summary, first.Detail)
-	case o.Update || isWorthWriting:
-		return nil
+	}
+	if o.Update {
+		return nil // An update may find nothing to change.
+	}
+	if len(r.Files) == 0 || ws.prefersInit(r, snap, o) {
+		return ws.nothingToImportError(snap, o)
+	}
+	return nil
+}
+
+// prefersInit reports whether an import would add a block for an empty cluster, with no topics and no principals.
+// `ballast init` is then the better start, unless -cluster asks for a block with that label.
+func (ws *workspace) prefersInit(r importer.Result, snap *state.Snapshot, o importer.Options) bool {
+	isEmpty := len(snap.Topics) == 0 && r.Topics+r.Principals == 0
+	return isEmpty && o.NewCluster != nil && ws.Options.Config.Cluster == ""
+}
+
+// nothingToImportError says why an import writes nothing, and what to do instead.
+func (ws *workspace) nothingToImportError(snap *state.Snapshot, o importer.Options) error {
+	clusterHasNoTopics := len(snap.Topics) == 0
+	addsClusterBlock := o.NewCluster != nil
+	switch {
 	case clusterHasNoTopics && addsClusterBlock:
 		return diag.Fail("The cluster has no topics yet", "To start a configuration for it, run: %s", ws.Suggest("init"))
 	case clusterHasNoTopics:

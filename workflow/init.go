@@ -28,28 +28,27 @@ type Initialized struct {
 func Init(ctx context.Context, o Options) (Initialized, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
-	ws.setLoaded(config.Empty())
+	ws.setLoaded(config.Empty()) // Init loads no files, so give the reporter an empty configuration.
 	result := Initialized{File: filepath.Join(o.Dir, "cluster.hcl")}
-	block := &config.Cluster{Name: o.Config.Cluster}
-	live := &state.Snapshot{}
-	if o.Connect.SpecifiesCluster() {
-		var err error
-		if block, live, err = ws.readForInit(ctx); err != nil {
-			return result, err
-		}
+	block, live, err := ws.readForInit(ctx)
+	if err != nil {
+		return result, err
 	}
 	isUserTopic := func(t state.Topic) bool { return !t.Internal && t.Name != config.DefaultJournalTopic }
 	result.Topics = len(lists.Filter(live.Topics, isUserTopic))
-	canKeepJournal := ws.checkGroupSupport(ctx, block)
-	text := config.Starter(*block, len(live.Brokers), canKeepJournal)
+	hasGroups := ws.checkGroupSupport(ctx, block)
+	text := config.Starter(*block, len(live.Brokers), hasGroups)
 	if err := checkStarterFits(o.Dir, text); err != nil {
 		return result, err
 	}
 	return result, files.Create(result.File, text)
 }
 
-// checkGroupSupport reports whether the cluster supports consumer groups, which the journal's lock needs. It
-// returns true if that is unknown. If it returns false, it shows the reason.
+// checkGroupSupport reports whether consumer groups work on the cluster. A journal in Kafka needs one as its lock.
+// If groups do not work, checkGroupSupport tells the user why.
+//
+// The only problem that it detects is a cluster with too few brokers for __consumer_offsets. It returns true if it
+// cannot count the brokers: without a connection, or for a hosted service, which may list one broker in place of many.
 func (ws *workspace) checkGroupSupport(ctx context.Context, block *config.Cluster) bool {
 	if ws.Client == nil || block.Hosted {
 		return true
@@ -61,8 +60,12 @@ func (ws *workspace) checkGroupSupport(ctx context.Context, block *config.Cluste
 	return problemAndFix == ""
 }
 
-// readForInit returns the cluster's block and its state.
+// readForInit connects to the cluster, and returns its block and its state. If the options do not say how to reach a
+// cluster, it returns a block that has only a name, and an empty state.
 func (ws *workspace) readForInit(ctx context.Context) (*config.Cluster, *state.Snapshot, error) {
+	if !ws.Options.Connect.SpecifiesCluster() {
+		return &config.Cluster{Name: ws.Options.Config.Cluster}, &state.Snapshot{}, nil
+	}
 	if err := ws.dial(ctx); err != nil {
 		return nil, nil, err
 	}
@@ -82,17 +85,25 @@ func (ws *workspace) readForInit(ctx context.Context) (*config.Cluster, *state.S
 	return ws.newClusterBlock(live.ClusterID, isHosted), live, nil
 }
 
-// checkStarterFits refuses a first file that would repeat the blocks of other files in the directory.
+// checkStarterFits refuses to add a first file with the given text to a team's folder, or to a directory that already
+// has a configuration.
 func checkStarterFits(dir string, text []byte) error {
 	if err := refuseTeamFolder(dir); err != nil {
 		return err
 	}
-	withStarter := config.Load(dir, config.Options{Offline: true, Edited: map[string][]byte{"cluster.hcl": text}})
-	isRepeated := func(d diag.Diagnostic) bool { return d.Code == "duplicate_block" }
-	if len(config.ClusterNames(dir)) > 0 || slices.ContainsFunc(withStarter.Diagnostics, isRepeated) {
+	declaresCluster := len(config.ClusterNames(dir)) > 0
+	if declaresCluster || wouldRepeatBlock(dir, text) {
 		return diag.Fail("Directory "+strconv.Quote(dir)+" already has a configuration",
 			"No file was changed. To add a cluster to it: ballast import -cluster NAME -bootstrap HOST:PORT %s",
 			phrase.ShellWord(dir))
 	}
 	return nil
+}
+
+// wouldRepeatBlock reports whether the directory would have a block twice, such as the journal block, if it had a
+// cluster.hcl with the given text. It writes nothing.
+func wouldRepeatBlock(dir string, text []byte) bool {
+	withStarter := config.Load(dir, config.Options{Offline: true, Edited: map[string][]byte{"cluster.hcl": text}})
+	isRepeated := func(d diag.Diagnostic) bool { return d.Code == "duplicate_block" }
+	return slices.ContainsFunc(withStarter.Diagnostics, isRepeated)
 }

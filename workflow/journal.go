@@ -21,7 +21,8 @@ import (
 	"ballast/state/kafka"
 )
 
-// This file opens the journal of a workspace, which is a local file or a topic in the cluster.
+// This file opens the journal of a workspace, which is a local file or a topic in the cluster. It also gives
+// advice if that topic is unavailable, and finds an unfinished apply in the journal.
 
 // openJournal opens the journal that the configuration declares, or the one given with -local-journal. It
 // writes nothing. p is the plan to apply, or nil. If the journal's topic must be created later, the plan
@@ -33,19 +34,23 @@ func (ws *workspace) openJournal(ctx context.Context, p *plans.Plan) error {
 		if err := ws.openLocalJournal(ws.Options.LocalJournal); err != nil {
 			return err
 		}
-		ws.Journal.KnowsOwnMoves = declared.Backend != config.KafkaJournal
+		// A local file that stands in for the journal's topic lacks the moves that earlier runs have recorded there.
+		standsInForTopic := declared.Backend == config.KafkaJournal
+		ws.Journal.KnowsOwnMoves = !standsInForTopic
 		return nil
 	case declared.Backend == config.KafkaJournal:
 		return ws.openTopicJournal(ctx, p)
 	default:
-		// CI jobs keep the journal outside of the checkout, so that a pull request cannot supply a forged one.
+		// The journal is in the configuration's directory, unless BALLAST_JOURNAL_DIR names another one. CI jobs
+		// name one outside of the checkout, so that a pull request cannot supply a forged journal.
 		return ws.openLocalJournal(cmp.Or(os.Getenv("BALLAST_JOURNAL_DIR"), ws.Options.Dir))
 	}
 }
 
 // openTopicJournal opens the journal in the declared topic. p is the plan to apply, or nil.
 func (ws *workspace) openTopicJournal(ctx context.Context, p *plans.Plan) error {
-	declared := ws.Loaded.Desired.Journal
+	d := ws.Loaded.Desired
+	declared := d.Journal
 	// An open log is reused, so that the topic is not read from its start again.
 	if ws.topicLog == nil {
 		log, err := ws.Client.OpenLog(ctx, kafka.LogOptions{
@@ -65,7 +70,6 @@ func (ws *workspace) openTopicJournal(ctx context.Context, p *plans.Plan) error 
 		}
 		ws.setJournal(log)
 	}
-	d := ws.Loaded.Desired
 	isHosted := d.Cluster.Hosted || (p != nil && p.Hosted())
 	avoid := slices.Concat(leavingBrokers(d, p), brokersDeclaredDead(d))
 	ws.topicLog.PlaceTopic(avoid, siteOf(d, p), isHosted)
@@ -96,23 +100,36 @@ func (ws *workspace) setJournal(log journal.Log) {
 	ws.Journal.LimitRestores(ws.declaredMinISR, ws.inheritedMinISR())
 }
 
-// declaredMinISR looks up the declared min ISR of a topic. See journal.DeclaredMinISR.
+// declaredMinISR says what the configuration wants as the min ISR of a topic. There are three answers:
+//   - (value, true): the topic must have this override.
+//   - (nil, true): the topic must have no override, and so inherit the cluster's value.
+//   - (nil, false): the configuration does not say.
 func (ws *workspace) declaredMinISR(topic string) (override *string, isDeclared bool) {
-	d := ws.Loaded.Desired
-	t := d.Topic(topic)
-	// t is also nil if the topic's block has errors. Mentions is true for such a topic.
-	if t == nil && !d.Mentions(topic) {
-		t, _ = d.UndeclaredRules(topic) // A defaults block can set the min ISR of an undeclared topic.
-	}
+	t := rulesOfTopic(ws.Loaded.Desired, topic)
 	if t == nil {
 		return nil, false
 	}
 	if value, isSet := t.Config[state.MinISRConfig]; isSet {
 		return &value, true
 	}
-	// An ignored config has no declared value, not even the inherited one.
-	isIgnored := topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig)
-	return nil, !isIgnored
+	// Leaving a config out normally means that the topic must inherit it. But ignore_config leaves it to another tool.
+	if belongsToOtherTool := topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig); belongsToOtherTool {
+		return nil, false
+	}
+	return nil, true
+}
+
+// rulesOfTopic returns the declaration of a topic. For an undeclared topic, it returns the rules of the defaults
+// blocks that apply to it. It returns nil if there are no rules, or if they are unknown.
+func rulesOfTopic(d *config.Desired, topic string) *config.Topic {
+	if t := d.Topic(topic); t != nil {
+		return t
+	}
+	if d.Mentions(topic) {
+		return nil // For example, the topic's block has errors. It must not be mistaken for an undeclared topic.
+	}
+	t, _ := d.UndeclaredRules(topic)
+	return t
 }
 
 // inheritedMinISR returns a function that reads the min ISR of topics without an override from the cluster. The
@@ -182,7 +199,16 @@ func (ws *workspace) adviseOnJournal(ctx context.Context, err error) error {
 		return fmt.Errorf("%w. Check its brokers, and those of __consumer_offsets.\n"+
 			"An urgent apply can use -local-journal DIR, with a -target. %s", err, localJournalCaution)
 	}
+	return ws.adviseOnDownBrokers(err, down, isLost)
+}
 
+// adviseOnDownBrokers adds two ways out to the error of a journal whose brokers are down. The user can start these
+// brokers. Or the user can declare them dead, and rebuild their replicas in a run with a local journal.
+//
+// isLost means that all replicas of the journal are down, so that there is nothing to rebuild it from. A new journal
+// does not know which commit was applied last, so the next `apply -changed` must be given that commit with -since.
+func (ws *workspace) adviseOnDownBrokers(err error, down []state.BrokerID, isLost bool) error {
+	// The user must add these blocks. There are none if all of the brokers are already declared dead.
 	var deadBrokerBlocks []string
 	for _, id := range down {
 		if !ws.declarations().DeclaredBroker(id).Dead {

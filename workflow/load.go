@@ -20,24 +20,25 @@ import (
 // This file has the ways to load a configuration. Commands differ in which blocks they need, and in whether
 // they work without a configuration.
 
-// load reads the configuration into ws.Loaded. It does not show the diagnostics.
+// load reads the configuration into ws.Loaded. It reads all blocks, unless the command has called needOnly. It does not
+// show the diagnostics.
 func (ws *workspace) load() {
 	needed := ws.Options.Config
-	if needed.Blocks == nil { // All blocks are needed. See needOnly.
+	if ws.needsAllBlocks() {
 		ws.setLoaded(loadDir(ws.Options.Dir, needed))
 		return
 	}
-	// Warnings about the cluster depend on broker and ignore_warning blocks, so try to load those as well. If
-	// that gives errors, load again without them.
+	// Warnings about the cluster depend on broker and ignore_warning blocks, so try to load those as well.
 	extended := needed
 	extended.Blocks = append([]string{"broker", "ignore_warning"}, needed.Blocks...)
 	ws.setLoaded(loadDir(ws.Options.Dir, extended))
 	if diag.HasErrors(ws.Loaded.Diagnostics) {
-		ws.setLoaded(loadDir(ws.Options.Dir, ws.Options.Config))
+		// The errors may be in those extra blocks, which must not stop the command. So load again without them.
+		ws.setLoaded(loadDir(ws.Options.Dir, needed))
 	}
 }
 
-// loadDir is like config.Load, but fills in Options.Submodules from git when it loads all blocks. It refuses a
+// loadDir is like config.Load, but fills in o.Submodules from git when it loads all blocks. It refuses a
 // team's folder.
 func loadDir(dir string, o config.Options) *config.Loaded {
 	if err := refuseTeamFolder(dir); err != nil {
@@ -58,14 +59,19 @@ func (ws *workspace) needOnly(kinds ...string) {
 // needOnlyClusterAndJournal limits loading to the cluster and journal blocks.
 func (ws *workspace) needOnlyClusterAndJournal() { ws.needOnly() }
 
-// declarations returns the whole configuration if it can be evaluated, and otherwise the blocks that are already
-// loaded. It reports no errors. A command that has called needOnly uses the result to diagnose the cluster.
+// needsAllBlocks is true unless the command has called needOnly.
+func (ws *workspace) needsAllBlocks() bool { return ws.Options.Config.Blocks == nil }
+
+// declarations returns as much of the configuration as can be evaluated. It never returns nil, and reports no errors.
+//
+// A command that has called needOnly uses the result to diagnose the cluster. ws.Loaded has only some of the blocks
+// then, so declarations reads the directory again for all of them, and keeps the result in ws.declared. If the files
+// cannot be evaluated, ws.declared stays nil, and the blocks in ws.Loaded have to do.
 func (ws *workspace) declarations() *config.Desired {
-	isPartial := ws.Options.Config.Blocks != nil
-	if isPartial && ws.declared == nil {
-		whole := ws.Options.Config
-		whole.Blocks = nil
-		ws.declared = loadDir(ws.Options.Dir, whole).Desired // It is nil if the files cannot be evaluated.
+	if !ws.needsAllBlocks() && ws.declared == nil {
+		allBlocks := ws.Options.Config
+		allBlocks.Blocks = nil
+		ws.declared = loadDir(ws.Options.Dir, allBlocks).Desired
 	}
 	return cmp.Or(ws.declared, ws.Loaded.Desired, &config.Desired{})
 }
@@ -89,7 +95,7 @@ func (ws *workspace) checkLoaded(scope plans.Scope) error {
 }
 
 // shownError returns an error that matches diag.ErrShown. Its text is the first error among the diagnostics, for
-// a caller without a reporter.
+// a caller without a reporter. If no diagnostic is an error, it returns diag.ErrShown itself.
 func shownError(diags []diag.Diagnostic) error {
 	if i := slices.IndexFunc(diags, diag.IsError); i >= 0 {
 		return shownFailure{&diag.Failure{Diagnostic: diags[i]}}
@@ -100,10 +106,15 @@ func shownError(diags []diag.Diagnostic) error {
 // shownFailure is a failure that the reporter has already received.
 type shownFailure struct{ *diag.Failure }
 
+// Unwrap lets errors.As find the failure, and errors.Is find diag.ErrShown.
 func (e shownFailure) Unwrap() []error { return []error{e.Failure, diag.ErrShown} }
 
-// checkLabel refuses a snapshot or a plan whose label names a cluster block other than the chosen one. A label that no
-// block has is accepted. It compares labels, because cluster_id is optional. The argument what is "snapshot" or "plan".
+// checkLabel refuses a snapshot or a plan that belongs to another cluster of the configuration. The argument what is
+// "snapshot" or "plan", and label is the label of the cluster block that it was made with.
+//
+// For example, the configuration declares the clusters "dev" and "prod", and the command is for "prod". The label "dev"
+// is then refused. The label "old" is accepted, since it names no other declared cluster. The check compares labels
+// and not ids, because a cluster block need not have a cluster_id.
 func (ws *workspace) checkLabel(what, label string) error {
 	d := ws.Loaded.Desired
 	if !d.IsOtherCluster(label) {
@@ -126,7 +137,7 @@ func (ws *workspace) loadOptional() error {
 			"%v\nNothing was written. Pass the directory that has your *.hcl files.", err)
 	}
 	ws.setLoaded(config.Empty())
-	ws.Loaded.Desired.Cluster.Name = ws.Options.Config.Cluster
+	ws.Loaded.Desired.Cluster.Name = ws.Options.Config.Cluster // Without a cluster block, only -cluster gives a name.
 	return nil
 }
 

@@ -23,6 +23,9 @@ import (
 // This file runs `apply -changed`, which applies only what has changed in git since the last applied commit.
 // Package merge decides what to apply. This file reads the inputs for that decision, and updates the
 // journal.Cursor, which records the last applied commit and the open changes.
+//
+// A job is one run of `apply -changed`. A merged change is open until the cluster has it. An open change is pending if
+// each job tries it again. The doc comment of package merge has the other terms.
 
 // applyMerge plans what has changed in git since the last applied commit, records that in the journal as
 // pending, applies it, and records the result.
@@ -43,9 +46,11 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	r.Plan.Unmet = notes.Unmet(r.Plan)
 	options := apply.Options{Env: r.env(m.history.Head), Live: m.live, Began: began, Throttle: m.decision.Throttle}
 	result, refusal := r.run(ctx, options)
-	recordErr := m.recordResult(context.WithoutCancel(ctx), result, refusal)
+	isPostponementReported, recordErr := m.recordResult(context.WithoutCancel(ctx), result, refusal)
+	m.isPostponementReported = isPostponementReported
 	if refusal != nil {
-		// The cluster is unchanged, but the journal now has pending changes.
+		// The cluster is unchanged, but the journal now has pending changes. So the refusal is reported as the reason why
+		// the changes are unapplied, together with the notes and any error from recording them.
 		notStarted := apply.Result{Exit: apply.ExitRefused}
 		return Applied{Result: notStarted, Unapplied: refusal, Notes: m.Notes, Unrecorded: recordErr}, nil
 	}
@@ -54,7 +59,13 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	if m.isPostponementReported { // Postponed changes fail only the first job that reports them.
 		result.Reason += ". An earlier job has reported that, so it does not fail this one"
 	}
-	return Applied{Result: result, Unapplied: m.unappliedError(result), Notes: m.Notes, Unrecorded: recordErr}, nil
+	return Applied{
+		Result:                 result,
+		Unapplied:              m.unappliedError(result),
+		Notes:                  m.Notes,
+		Unrecorded:             recordErr,
+		isPostponementReported: m.isPostponementReported,
+	}, nil
 }
 
 // lock takes the journal's lock for the run that applies the given commit, and returns the contents of the
@@ -67,8 +78,8 @@ func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, err
 		return nil, diag.Interrupted()
 	}
 	isJournalInKafka := r.ws.topicLog != nil
-	isFirstLock := err == nil && isJournalInKafka && recorded.Last.At.IsZero()
-	if isFirstLock {
+	mayBeFirstLock := err == nil && isJournalInKafka && recorded.Last.At.IsZero()
+	if mayBeFirstLock {
 		// Taking the lock may have created the offsets topic. Wait until all brokers show it, so that the plan of a drain
 		// includes its replicas.
 		r.ws.Client.AwaitAgreement(ctx, []string{offsetsTopic})
@@ -100,7 +111,8 @@ type mergeRun struct {
 	decision   *merge.Decision
 	// live is the cluster as it was read under the lock.
 	live *state.Snapshot
-	// isIdle means that the run has nothing to do. It then reads only the metadata.
+	// isIdle means that the run has nothing to do, as after a merge that changes only a README. To save time, such a run
+	// reads only the cluster's metadata, plans only the blocks that need nothing more, and does not look for drift.
 	isIdle bool
 	// isPostponementReported is true if the run has postponed changes, and earlier jobs have reported all of them.
 	// These changes then do not fail this job.
@@ -108,7 +120,9 @@ type mergeRun struct {
 }
 
 // planMerge plans the merged changes that are not applied yet. It takes the lock first, because the previous
-// run could still be changing the cluster and the journal. The mergeRun is nil if no plan was made.
+// run could still be changing the cluster and the journal.
+//
+// If no plan can be made, the mergeRun is nil. The Planned then has no Snapshot, and its Plan has only the errors.
 func planMerge(ctx context.Context, ws *workspace, o mergeOptions) (Planned, *mergeRun) {
 	h, options, err := loadHead(ctx, ws)
 	if err != nil {
@@ -153,6 +167,7 @@ func (m *mergeRun) lockAndObserve(
 	}
 	if meta := m.metadataIfIdle(ctx, base); meta != nil && !m.skipped.HasChanges() {
 		m.isIdle = true
+		// Usually, snapshot is a version of live that is adjusted for planning. An idle run uses the metadata for both.
 		return base, observation{snapshot: meta, live: meta, options: options, client: m.ws.Client}, nil
 	}
 	extra := extraReads{acls: base.HasPrincipals(), values: base.ValueKinds()}
@@ -270,7 +285,7 @@ func withRefusal(ctx context.Context, ws *workspace, snap *state.Snapshot, p *pl
 	if !p.Errored {
 		refusal := refusalByApply(ctx, ws, snap, p)
 		for i := range refusal {
-			refusal[i].Code = plans.RefusedByKafka
+			refusal[i].Code = plans.RefusedByKafka // This code makes package merge record the change as refused.
 		}
 		p.Diagnostics = append(p.Diagnostics, refusal...)
 		p.Errored = len(refusal) > 0
@@ -304,14 +319,18 @@ func (ws *workspace) saveCursor(ctx context.Context, name string, c journal.Curs
 
 // recordResult updates the pending changes in the journal after the run: it removes those that are applied,
 // and records why the others remain. Its arguments are the results of applyRun.run.
-func (m *mergeRun) recordResult(ctx context.Context, result apply.Result, refusal error) error {
+//
+// isPostponementReported is true if the run has postponed changes, and earlier jobs have reported all of them.
+func (m *mergeRun) recordResult(
+	ctx context.Context, result apply.Result, refusal error,
+) (isPostponementReported bool, err error) {
 	if result.JournalLost {
 		// This run can no longer write to the journal. The next run checks the pending changes again.
-		return nil
+		return false, nil
 	}
 	recorded, err := m.ws.Journal.Latest(ctx)
 	if err != nil {
-		return diag.Fail("Cannot read the journal", "%v", err)
+		return false, diag.Fail("Cannot read the journal", "%v", err)
 	}
 	cursor := recorded.Cursors()[m.cursorName]
 	switch {
@@ -323,11 +342,11 @@ func (m *mergeRun) recordResult(ctx context.Context, result apply.Result, refusa
 		openBeforeRun := m.decision.Cursor.Open
 		cursor = merge.Reopen(cursor, openBeforeRun, result.Remainder)
 	case result.OnlyPostponed:
-		cursor, m.isPostponementReported = merge.Postponed(cursor, result.Deferred)
+		cursor, isPostponementReported = merge.Postponed(cursor, result.Deferred)
 	default:
 		cursor = merge.Stopped(cursor, "its run has stopped: "+result.Reason, result.Failed...)
 	}
-	return m.ws.saveCursor(ctx, m.cursorName, cursor)
+	return isPostponementReported, m.ws.saveCursor(ctx, m.cursorName, cursor)
 }
 
 // recordResumedMerge updates the open changes if `apply -resume` has finished the plan of a merge. Without the
@@ -336,37 +355,56 @@ func (r *applyRun) recordResumedMerge(ctx context.Context, result apply.Result) 
 	if !result.Finished || result.JournalLost {
 		return nil
 	}
-	for name, before := range r.cursorsAtResume {
-		if before.Plan == r.Plan.Digest {
-			done := merge.Done(r.ws.Journal.LastRead().Cursors()[name])
-			return r.ws.saveCursor(ctx, name, merge.Reopen(done, before.Open, result.Remainder))
+	for name, beforeRun := range r.cursorsAtResume {
+		if beforeRun.Plan != r.Plan.Digest {
+			continue
 		}
+		afterRun := r.ws.Journal.LastRead().Cursors()[name]
+		// Done drops the applied changes from the cursor. Reopen takes those that have failed the run's final check from
+		// the list before the run, and puts them back.
+		cursor := merge.Reopen(merge.Done(afterRun), beforeRun.Open, result.Remainder)
+		return r.ws.saveCursor(ctx, name, cursor)
 	}
 	return nil
 }
 
-// unappliedError returns an error that lists the changes of this merge that were not applied, or nil if the
-// run is complete.
+// unappliedError returns the error that fails the job, or nil. A job fails in two cases:
+//   - Its plan has left out some of the job's own changes, for example because they conflict.
+//   - Its run has not finished, unless the run has only postponed changes that earlier jobs have reported.
 func (m *mergeRun) unappliedError(result apply.Result) error {
-	own := m.Notes.Own() // A note about one of this run's own changes fails the run.
+	own := m.Notes.Own() // These notes were made with the plan, so they do not cover what failed during the run.
 	if len(own) == 0 && (result.Finished || m.isPostponementReported) {
 		return nil
 	}
-	var lines []string
-	if !result.Finished { // The result of a finished run already lists these changes.
-		lines = own.Lines()
+	err := diag.Fail("Some merged changes are not applied", "%s", strings.Join(unappliedDetail(own, result), "\n"))
+	return diag.WithRemedies(err, unappliedRemedies(own, result)...)
+}
+
+// unappliedDetail returns the lines below the summary of unappliedError.
+func unappliedDetail(own merge.Notes, result apply.Result) []string {
+	outlook := whatLaterJobsDo(own, result)
+	if !result.Finished {
+		return append(firstNoteLines(own), outlook...)
 	}
+	// The printed result of a finished run already lists the changes, so the error does not repeat them.
+	if len(outlook) == 0 {
+		return []string{"The result names them, and says what to do."}
+	}
+	return outlook
+}
+
+// firstNoteLines returns a line for each of the first notes, and a line that counts the others.
+func firstNoteLines(notes merge.Notes) []string {
 	const maxLines = 20
-	if len(lines) > maxLines {
-		lines = append(lines[:maxLines], fmt.Sprintf("And %s.", phrase.Count(len(lines)-maxLines, "other")))
+	lines := notes.Lines()
+	if len(lines) <= maxLines {
+		return lines
 	}
-	var remedies []diag.Remedy
-	if i := slices.IndexFunc(own, func(n merge.Note) bool { return n.Target != "" }); i >= 0 {
-		remedies = append(remedies, diag.Remedy{
-			Purpose: "Declare the live value, or overwrite it",
-			Command: phrase.ApplyCommand.With("-target", own[i].Target),
-		})
-	}
+	return append(lines[:maxLines], fmt.Sprintf("And %s.", phrase.Count(len(lines)-maxLines, "other")))
+}
+
+// whatLaterJobsDo returns a line for each kind of unapplied change. The line says whether later jobs retry that kind.
+func whatLaterJobsDo(own merge.Notes, result apply.Result) (lines []string) {
 	if len(own.With(merge.Conflict)) > 0 {
 		lines = append(lines, "Later jobs do not retry a conflict. The conflict ends once git and the cluster agree.")
 	}
@@ -377,15 +415,22 @@ func (m *mergeRun) unappliedError(result apply.Result) error {
 		lines = append(lines,
 			"No later job starts the cancelled copies again. `ballast drift` shows the command that restarts them.")
 	}
+	return lines
+}
+
+// unappliedRemedies returns the commands that unappliedError suggests.
+func unappliedRemedies(own merge.Notes, result apply.Result) (remedies []diag.Remedy) {
+	if i := slices.IndexFunc(own, func(n merge.Note) bool { return n.Target != "" }); i >= 0 {
+		remedies = append(remedies, diag.Remedy{
+			Purpose: "Declare the live value, or overwrite it",
+			Command: phrase.ApplyCommand.With("-target", own[i].Target),
+		})
+	}
 	if len(own.With(merge.Pending)) > 0 || !result.Finished {
 		remedies = append(remedies, diag.Remedy{
 			Purpose: "The next run continues with the pending changes",
 			Command: phrase.ApplyChangedCommand,
 		})
 	}
-	if len(lines) == 0 && result.Finished { // The error needs some detail, so it points to the list in the result.
-		lines = []string{"The result names them, and says what to do."}
-	}
-	err := diag.Fail("Some merged changes are not applied", "%s", strings.Join(lines, "\n"))
-	return diag.WithRemedies(err, remedies...)
+	return remedies
 }

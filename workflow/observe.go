@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/config/diag"
@@ -35,8 +36,9 @@ type observation struct {
 	lacksJournal bool
 }
 
-// extraReads names the parts of a live cluster to read even if the configuration has no blocks for them.
+// extraReads says how a command's needs differ from what observe reads of a live cluster by default.
 type extraReads struct {
+	// acls and values are read even if the configuration has no blocks for them. An example of a kind of value is quotas.
 	acls   bool
 	values []*state.ValueKind
 	// hidesFindings means that the command does not show the findings of its plans, and needs no facts for them.
@@ -50,8 +52,9 @@ type savedSnapshot struct {
 	err      error
 }
 
-// loadForPlan loads the configuration and the snapshot file, and returns the planner's options. It reads them
-// concurrently, because each takes about as long as the other for thousands of topics.
+// loadForPlan loads the configuration into ws.Loaded, and the file of -snapshot into ws.saved. Both fields also keep
+// their errors. It reads the two concurrently, because each takes about as long as the other for thousands of topics.
+// It returns the planner's options.
 func (ws *workspace) loadForPlan() planner.Options { return ws.loadWithSnapshot(ws.load) }
 
 // loadWithSnapshot is like loadForPlan, but calls loadConfig instead of ws.load. loadConfig must set ws.Loaded.
@@ -88,7 +91,8 @@ func (ws *workspace) openForPlan(ctx context.Context) error {
 	return diag.WithCode("journal_unusable", ws.openJournal(ctx, nil))
 }
 
-// observe reads the snapshot file, or else the cluster and its journal. The configuration must be loaded.
+// observe returns the state to plan from: the file of -snapshot, or else the live cluster and its journal. Call
+// loadForPlan or loadWithSnapshot first, because observe reads neither the configuration nor that file itself.
 func observe(ctx context.Context, ws *workspace, options planner.Options, extra extraReads) (observation, error) {
 	// This also validates -traffic, so it is done even for a snapshot file.
 	traffic, err := ws.trafficMeter(measureOnRequest)
@@ -97,7 +101,7 @@ func observe(ctx context.Context, ws *workspace, options planner.Options, extra 
 	}
 	seen := observation{options: options}
 	if ws.Options.Snapshot != "" {
-		err = seen.readSaved(ws)
+		err = seen.useSavedSnapshot(ws)
 	} else {
 		err = seen.readLive(ctx, ws, traffic, extra)
 	}
@@ -105,14 +109,14 @@ func observe(ctx context.Context, ws *workspace, options planner.Options, extra 
 		return observation{}, err
 	}
 	seen.snapshot = ws.Loaded.Desired.Cluster.EffectiveSnapshot(seen.snapshot)
-	journal := ws.Loaded.Desired.Journal
-	usesTopic := journal.Backend == config.KafkaJournal && ws.Options.LocalJournal == ""
-	seen.lacksJournal = usesTopic && seen.snapshot.Topic(journal.Topic) == nil
+	configured := ws.Loaded.Desired.Journal
+	usesTopic := configured.Backend == config.KafkaJournal && ws.Options.LocalJournal == ""
+	seen.lacksJournal = usesTopic && seen.snapshot.Topic(configured.Topic) == nil
 	return seen, nil
 }
 
-// readSaved uses the file of -snapshot as the state, after checking its cluster label and its age.
-func (seen *observation) readSaved(ws *workspace) error {
+// useSavedSnapshot takes ws.saved as the state, after checking its cluster label and its age.
+func (seen *observation) useSavedSnapshot(ws *workspace) error {
 	saved := ws.saved
 	if saved.err != nil {
 		return diag.WithCode("snapshot_unreadable", saved.err)
@@ -128,8 +132,8 @@ func (seen *observation) readSaved(ws *workspace) error {
 	return nil
 }
 
-// readLive connects to the cluster and reads it. If an apply has temporarily lowered a min ISR, seen.snapshot
-// has the original value. Otherwise a new plan would see the low value as drift, and raise it too early.
+// readLive connects to the cluster, and fills the observation from the cluster and its journal. If only the journal
+// cannot be read, the result is a warning and not an error.
 func (seen *observation) readLive(ctx context.Context, ws *workspace, t *trafficMeter, extra extraReads) error {
 	if err := ws.openForPlan(ctx); err != nil {
 		return err
@@ -142,36 +146,48 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if err := ws.addNeededParts(ctx, snap, extra); err != nil {
 		return ReadError(ctx, err)
 	}
+	// A running apply can have finished a move that snap still shows. As of began, the journal still has that move.
+	// After an error, recorded is empty, but not nil.
 	recorded, journalErr := ws.Journal.ReadAsOf(ctx, began)
 	if ctx.Err() != nil {
 		return diag.Interrupted()
 	}
 	if journalErr != nil {
-		snap.AddUnread(state.NewUnread(state.PartJournal, "", journalErr))
-		seen.options.ConfigDiagnostics = append(seen.options.ConfigDiagnostics, diag.Diagnostic{
-			Severity: diag.SeverityWarning,
-			Code:     plans.JournalUnreadable,
-			Summary:  "Cannot read the journal",
-			Detail:   "ballast cannot recognize its own moves, and apply will refuse the plan: " + journalErr.Error(),
-			Remedies: diag.RemediesOf(journalErr),
-		})
+		seen.noteUnreadJournal(snap, journalErr)
 	}
 	seen.client, seen.live = ws.Client, snap
 	ws.noteJournalHealth(snap)
 	if !extra.hidesFindings {
 		if journalErr == nil {
-			ws.readPauseAndLock(ctx)
+			ws.readPauseAndLock(ctx) // A pause or a held lock changes the remedies of findings; see fitToJournal.
 		}
 		seen.facts = ws.newFactReader(t, snap)
 	}
-	// Tell the planner which moves ballast has started, according to the journal.
-	seen.options.Ours = recorded.OwnsMove
 	seen.options.KnowsOwnMoves = journalErr == nil && ws.Journal.KnowsOwnMoves
-	seen.options.InheritedCopies = recorded.InheritedCopies(snap)
-	seen.options.OursInLogDir = recorded.HasLogDirMove
-	// A hold is a min ISR that an apply has temporarily lowered.
+	seen.noteOwnMoves(snap, recorded)
+	// A hold is a min ISR that an apply has temporarily lowered. Plan from the original value. Otherwise the plan would
+	// see the low value as drift, and raise it too early.
 	seen.snapshot = temporary.WithoutHolds(snap, recorded.SortedSettings())
 	return nil
+}
+
+// noteUnreadJournal marks the journal as unread in snap, and adds a warning for the plan.
+func (seen *observation) noteUnreadJournal(snap *state.Snapshot, err error) {
+	snap.AddUnread(state.NewUnread(state.PartJournal, "", err))
+	seen.options.ConfigDiagnostics = append(seen.options.ConfigDiagnostics, diag.Diagnostic{
+		Severity: diag.SeverityWarning,
+		Code:     plans.JournalUnreadable,
+		Summary:  "Cannot read the journal",
+		Detail:   "ballast cannot recognize its own moves, and apply will refuse the plan: " + err.Error(),
+		Remedies: diag.RemediesOf(err),
+	})
+}
+
+// noteOwnMoves tells the planner which of the moves in snap ballast has started, according to the journal.
+func (seen *observation) noteOwnMoves(snap *state.Snapshot, recorded *journal.State) {
+	seen.options.Ours = recorded.OwnsMove
+	seen.options.InheritedCopies = recorded.InheritedCopies(snap)
+	seen.options.OursInLogDir = recorded.HasLogDirMove
 }
 
 // addNeededParts adds the parts that the configuration or the command needs to a snapshot of the live cluster. It fails
@@ -211,18 +227,23 @@ func declaredNames(d *config.Desired) (names []string) {
 	return names
 }
 
-// readCluster reads the live or embedded cluster. It adds the traffic rates if the flags or the balance need
-// them.
+// readCluster reads the cluster that ws.Client is connected to. The flag -traffic decides whether the result has
+// traffic rates. Without the flag, it has those of the last day if the plan will balance the brokers by traffic.
 func (ws *workspace) readCluster(ctx context.Context, t *trafficMeter, o planner.Options) (*state.Snapshot, error) {
 	if file := ws.Options.Sandbox; file != "" {
 		return readRehearsal(ctx, ws.Client, file)
 	}
 	snap, err := t.read(ctx, ws.Client)
-	hasTrafficFlag := ws.Options.Traffic != ""
-	if err == nil && !hasTrafficFlag && balancesTraffic(ws.Loaded.Desired, o) {
-		err = t.addLastDay(ctx, ws.Client, snap)
+	if err != nil {
+		return snap, err
 	}
-	return snap, err
+	if ws.Options.Traffic != "" {
+		return snap, nil // t.read has followed the flag. With `-traffic none`, even a balance gets no rates.
+	}
+	if balancesTraffic(ws.Loaded.Desired, o) {
+		return snap, t.addLastDay(ctx, ws.Client, snap)
+	}
+	return snap, nil
 }
 
 // balancesTraffic reports whether the plan will balance the brokers by network traffic.
@@ -235,8 +256,9 @@ func balancesTraffic(d *config.Desired, options planner.Options) bool {
 	return scope.Has(plans.BalanceAddress)
 }
 
-// readRehearsal reads the embedded cluster of a rehearsal. Its clock is simulated, so the traffic rates are
-// copied from the snapshot file instead of being measured.
+// readRehearsal reads the cluster of a rehearsal. A rehearsal is an apply to an embedded cluster that was started from
+// a snapshot file, which Options.Sandbox names. The clock of that cluster is simulated, so the traffic rates are copied
+// from the file instead of being measured.
 func readRehearsal(ctx context.Context, client *kafka.Client, file string) (*state.Snapshot, error) {
 	saved, _, err := files.ReadSnapshot(file)
 	if err != nil {

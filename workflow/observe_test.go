@@ -175,7 +175,7 @@ func TestALocalJournalInPlaceOfTheTopicCannotTellWhoHasStartedAMove(t *testing.T
 		}
 		cluster, err := Open(t.Context(), ws.Options)
 		must(t, err)
-		report, err := status.Read(t.Context(), cluster.StatusSource(), nil)
+		report, err := status.Read(t.Context(), cluster.PrepareStatusRead(), nil)
 		cluster.Close()
 		must(t, err)
 		if report.KnowsOwnMoves == isUnknown {

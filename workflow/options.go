@@ -30,9 +30,11 @@ type Options struct {
 	Snapshot string
 	// MaxSnapshotAge is the age above which the snapshot file is refused. 0 allows any age.
 	MaxSnapshotAge time.Duration
-	// Sandbox is the snapshot file that a rehearsal starts from, or "". Only Apply accepts it.
+	// Sandbox is a snapshot file, or "". If it is set, Apply starts an embedded cluster from the file, and changes that
+	// cluster instead of the real one. Such a run is called a rehearsal. No other command accepts Sandbox.
 	Sandbox string
-	// Traffic is DayTraffic, NoTraffic, a duration, or "" for the command's default.
+	// Traffic says how to measure the write rates of partitions. DayTraffic gives the mean of the last day. A duration
+	// such as "30s" measures for that long, and NoTraffic skips measuring. "" means the command's default.
 	Traffic string
 	// SampleInterval is the time between two samples of a partition. Traffic is measured with such samples if the
 	// timestamps of the partition's records do not show its write rate.

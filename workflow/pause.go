@@ -13,6 +13,7 @@ import (
 func (c *Cluster) WarnOfUnguardedDisks(ctx context.Context, length time.Duration) {
 	snap, err := c.traffic.read(ctx, c.Client)
 	if err != nil {
+		// The snapshot is needed only for the disks, so any failure is reported as log dirs that could not be read.
 		c.ws.show(unreadWarnings(state.PartLogDirs, err)...)
 		return
 	}

@@ -44,7 +44,8 @@ func Plan(ctx context.Context, o Options) (result Planned) {
 	return seen.result(final)
 }
 
-// nameCluster adds the cluster's label to a plan that failed early, so that its title still names the cluster.
+// nameCluster adds the cluster's label to a plan that failed early, so that its title still names the cluster. That is
+// the label of the configuration's only cluster, or else the label that the user has asked for.
 func (ws *workspace) nameCluster(planned *Planned) {
 	if p := planned.Plan; p != nil && p.Cluster.Name == "" {
 		p.Cluster.Name = ws.Options.Config.Cluster
@@ -100,7 +101,9 @@ func planTargets(ctx context.Context, ws *workspace, extra extraReads) (Planned,
 	if d == nil {
 		return Planned{Plan: planner.Errored(options, nil)}, observation{}
 	}
-	if ws.Options.Throttle != nil { // The option replaces the throttle in ws.Loaded, so save the declared one.
+	if ws.Options.Throttle != nil {
+		// -throttle overwrites the throttle in the loaded configuration. Keep the declared throttle, which
+		// digestAsDeclared needs to compute the digest that a reviewer has seen.
 		ws.declaredThrottle = new(d.Apply.Throttle)
 		d.Apply.Throttle = *ws.Options.Throttle
 	}
@@ -116,11 +119,13 @@ func unreadablePlan(options planner.Options, err error) *plans.Plan {
 	return planner.Errored(options, []diag.Diagnostic{diag.FromError(err, "cluster_unreadable")})
 }
 
-// plan calls the planner with the observed state, and lets the brokers validate the plan. It plans again each time
-// it learns something new:
-//  1. The findings need ACLs, rates or groups, which it then reads.
-//  2. A hosted cluster has topic configs that nobody can remove.
-//  3. The brokers would refuse some changes. The final plan reports the refusals as errors.
+// plan calls the planner with the observed state, and lets the brokers validate the plan. A plan can reveal that the
+// planner lacked some input. That input is then added, and the plan is made again:
+//  1. The ACLs, rates or groups that the findings need are read into seen.snapshot.
+//  2. The topic configs that a hosted cluster lets nobody remove are marked in seen.snapshot.
+//  3. The changes that the brokers would refuse go into the planner's options. The final plan reports them as errors.
+//
+// The result has no Snapshot yet. The method result adds it.
 func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) Planned {
 	options := seen.options
 	options.Scope = scope

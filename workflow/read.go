@@ -29,8 +29,8 @@ func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 	}
 	ws.warnOfUnread(snap)
 	if err := ws.addLastApplied(ctx, snap); err != nil {
-		reason := strings.Join(strings.Fields(err.Error()), " ")
-		ws.Options.Reporter.Notice("Warning: could not read the last applied commit: " + phrase.Safe(reason))
+		reasonOnOneLine := strings.Join(strings.Fields(err.Error()), " ")
+		ws.Options.Reporter.Notice("Warning: could not read the last applied commit: " + phrase.Safe(reasonOnOneLine))
 	}
 	return snap, nil
 }
@@ -50,6 +50,7 @@ func ReadState(ctx context.Context, o Options) (*config.Loaded, *state.Snapshot,
 func Topics(ctx context.Context, o Options, filter topics.Options) (*topics.Report, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
+	// readFullState loads the configuration into ws.Loaded before it calls this function.
 	ws.wantsTopic = func(t *state.Topic) bool { return filter.Needs(ws.Loaded.Desired, t) }
 	snap, err := ws.readFullState(ctx)
 	if err != nil {
@@ -59,8 +60,11 @@ func Topics(ctx context.Context, o Options, filter topics.Options) (*topics.Repo
 	return topics.Make(ws.Loaded.Desired, snap, filter)
 }
 
-// SavedStatus returns the report of `ballast status` for the file of Options.Snapshot. It fails if that file
-// cannot be read. For a live cluster, see Cluster.StatusSource.
+// SavedStatus returns the report of `ballast status` for the file of Options.Snapshot, which must be set. It fails if
+// that file cannot be read. For a live cluster, see Cluster.PrepareStatusRead.
+//
+// Errors outside of the cluster and journal blocks do not prevent the report. The other blocks only help to diagnose
+// the cluster, so ws.declarations reads them separately and ignores their errors.
 func SavedStatus(ctx context.Context, o Options) (*status.Report, error) {
 	ws := newWorkspace(o)
 	defer ws.close()

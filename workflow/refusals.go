@@ -25,46 +25,55 @@ import (
 
 // refusalsOf returns, for each topic, why the brokers would refuse to create it, add its partitions or change
 // its configs. Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
-// validationErr is set if the brokers did not answer.
+//
+// validationErr is set if a request got no answer. The map then still has the refusals from the other requests.
 func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[string]error, validationErr error) {
 	// A plan with -what-if uses brokers that do not exist, so the cluster would always refuse it.
 	if seen.client == nil || seen.options.WhatIf {
 		return nil, nil
 	}
-	refusals, validationErr := seen.client.Refusals(ctx, trialOf(p))
+	refusals, firstTrialErr := seen.client.Refusals(ctx, trialOf(p))
 	// Ignore temporary refusals, such as that of a new partition on a broker that is down.
 	maps.DeleteFunc(refusals, func(topic string, err error) bool {
 		return errors.Is(err, kerr.InvalidReplicaAssignment) && isRefusalTemporary(seen.snapshot, p.ChangeOf(topic))
 	})
-	// A second trial without replica assignments shows whether the cluster only refuses the choice of brokers.
-	// A hosted cluster needs no second trial, because its first one already had no assignments.
-	onlyAssignmentRefused := map[string]bool{}
-	if len(refusals) > 0 && !p.Hosted() {
-		stillRefused, err := seen.client.Refusals(ctx, trialWithoutAssignments(p))
-		if err == nil {
-			for topic := range refusals {
-				onlyAssignmentRefused[topic] = stillRefused[topic] == nil
-			}
-		}
-		validationErr = cmp.Or(validationErr, err)
-	}
+	onlyAssignmentRefused, secondTrialErr := seen.acceptedWithoutAssignments(ctx, p, refusals)
 	reasons := map[string]error{}
-	for topic, err := range refusals {
-		advice, remedies := refusalAdvice(p.ChangeOf(topic), onlyAssignmentRefused[topic])
-		if errors.Is(err, kerr.TopicAlreadyExists) {
-			advice, remedies = existsUnseen, nil
-		}
-		reasons[topic] = diag.WithRemedies(fmt.Errorf("%s\n%s", phrase.Safe(err.Error()), advice), remedies...)
+	for topic, refusal := range refusals {
+		advice, remedies := refusalAdvice(refusal, p.ChangeOf(topic), onlyAssignmentRefused[topic])
+		reasons[topic] = diag.WithRemedies(fmt.Errorf("%s\n%s", phrase.Safe(refusal.Error()), advice), remedies...)
 	}
-	return reasons, validationErr
+	return reasons, cmp.Or(firstTrialErr, secondTrialErr)
 }
 
-// existsUnseen explains why a plan creates a topic that the controller already has.
-const existsUnseen = "The controller has this topic, but the brokers do not show it. " +
+// acceptedWithoutAssignments repeats the trial of a plan, but lets the cluster choose the brokers of new partitions.
+// It reports for each refused topic whether the refusal is then gone. If so, the cluster probably places replicas
+// itself, and refuses only ballast's choice of brokers. It fails if a request gets no answer.
+func (seen observation) acceptedWithoutAssignments(
+	ctx context.Context, p *plans.Plan, refusals map[string]error,
+) (map[string]bool, error) {
+	// The plan of a hosted cluster has no assignments, so a second trial would equal the first.
+	if len(refusals) == 0 || p.Hosted() {
+		return nil, nil
+	}
+	stillRefused, err := seen.client.Refusals(ctx, trialWithoutAssignments(p))
+	if err != nil {
+		return nil, err
+	}
+	accepted := map[string]bool{}
+	for topic := range refusals {
+		accepted[topic] = stillRefused[topic] == nil
+	}
+	return accepted, nil
+}
+
+// invisibleTopicAdvice explains why a plan creates a topic that the controller already has.
+const invisibleTopicAdvice = "The controller has this topic, but the brokers do not show it. " +
 	"Either they are behind, or ballast may not describe the topic. " +
 	"Try again in a minute, or grant ballast Describe on it."
 
-// valueRefusalsOf is like refusalsOf, but for plain values such as quotas.
+// valueRefusalsOf returns why the brokers would refuse the plan's changes of values such as quotas and broker
+// defaults. The error is set if a request got no answer.
 func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (map[state.Entity]string, error) {
 	if seen.client == nil {
 		return nil, nil
@@ -78,22 +87,33 @@ func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (map
 	return reasons, validationErr
 }
 
-// refusalAdvice says what to do about a change that the brokers refuse. The text follows the brokers' error message.
-func refusalAdvice(change *plans.Change, onlyAssignmentRefused bool) (string, []diag.Remedy) {
+// refusalAdvice says what to do about a change that the brokers refuse. The user reads the text right after the
+// brokers' error message.
+func refusalAdvice(refusal error, change *plans.Change, onlyAssignmentRefused bool) (string, []diag.Remedy) {
+	if errors.Is(refusal, kerr.TopicAlreadyExists) {
+		return invisibleTopicAdvice, nil
+	}
 	if onlyAssignmentRefused {
+		// The brokers accept the change if ballast does not choose where its replicas go.
 		return "They accept it without a choice of brokers.", []diag.Remedy{plans.HostedAdvice}
 	}
-	advice := "Correct the topic's block so that Kafka accepts it."
+	return "Correct the topic's block so that Kafka accepts it.", keepOverrideRemedies(change)
+}
+
+// keepOverrideRemedies suggests ignore_config for the first override that a change removes. It returns nil if the
+// change removes none. Some hosted clusters set topic configs themselves, and refuse to remove them. So a removal is
+// a possible cause of a refusal.
+func keepOverrideRemedies(change *plans.Change) []diag.Remedy {
 	for _, configChange := range change.Config {
-		if newOverride := configChange.Step().After; newOverride == nil {
-			return advice, []diag.Remedy{{
+		if removesOverride := configChange.Step().After == nil; removesOverride {
+			return []diag.Remedy{{
 				Purpose: "To keep an override that the cluster sets itself",
 				In:      "its block",
 				Declare: fmt.Sprintf("ignore_config = [%q]", configChange.Name),
 			}}
 		}
 	}
-	return advice, nil
+	return nil
 }
 
 // trialOf returns the requests of a plan that brokers can validate without carrying them out.
@@ -140,13 +160,13 @@ func newReplicaLists(change *plans.Change) (replicaLists [][]state.BrokerID) {
 // Kafka refuses a list while one of its brokers is down or cordoned. It also refuses a list that is longer or shorter
 // than that of partition 0, for example until a change of the replication factor is done.
 func isRefusalTemporary(snap *state.Snapshot, change *plans.Change) bool {
-	first := snap.Partition(state.TopicPartition{Topic: change.Topic, Partition: 0})
+	partitionZero := snap.Partition(state.TopicPartition{Topic: change.Topic, Partition: 0})
 	refusesReplicas := func(id state.BrokerID) bool {
 		b := snap.Broker(id)
 		return b == nil || !b.Alive || b.Cordoned
 	}
 	return slices.ContainsFunc(newReplicaLists(change), func(list []state.BrokerID) bool {
-		hasOtherFactor := first != nil && len(list) != len(first.Replicas)
+		hasOtherFactor := partitionZero != nil && len(list) != len(partitionZero.Replicas)
 		return slices.ContainsFunc(list, refusesReplicas) || hasOtherFactor
 	})
 }
@@ -179,6 +199,7 @@ func asDiagnostics(err error) []diag.Diagnostic {
 	}}
 }
 
+// creationOf returns the request that creates the topic of a change.
 func creationOf(change *plans.Change) state.NewTopic {
 	topic := state.NewTopic{
 		Name:              change.Topic,
@@ -193,6 +214,7 @@ func creationOf(change *plans.Change) state.NewTopic {
 	return topic
 }
 
+// alterationOf returns the request that sets and removes the config overrides of an existing topic.
 func alterationOf(change *plans.Change) state.AlterConfigs {
 	alter := state.AlterConfigs{Resource: state.ConfigResource{Type: state.TopicResource, Name: change.Topic}}
 	for _, k := range change.Config {

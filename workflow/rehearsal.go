@@ -73,34 +73,49 @@ func (r *applyRun) startRehearsal() error {
 	return nil
 }
 
-// prepareRehearsal sets the bandwidth of the embedded brokers high enough for the plan's throttle, unless
-// -link has set it. Then it shows the speeds that the rehearsal assumes.
+// prepareRehearsal adapts the embedded cluster's links to the plan, and shows the speeds that the rehearsal assumes.
+// Call it after startRehearsal, once the plan is known.
 func (r *applyRun) prepareRehearsal() {
-	limits := r.Plan.Apply
-	rate := limits.Throttle.BytesPerSecond
-	if override := r.ws.Options.Throttle; override != nil {
-		rate = override.BytesPerSecond
-	}
-	if limits.ThrottleSide == config.FollowerSide {
-		// Only receivers are throttled, so one leader can send at this rate to several of them.
-		brokers := len(r.rehearsal.box.Bootstrap())
-		receiversPerLeader := min(limits.MaxMovesPerBroker, brokers)
-		rate *= int64(receiversPerLeader)
-	}
-	speeds := "links of " + phrase.Bytes(r.request.Link) + "/s"
-	if r.request.Link == 0 {
-		link := r.rehearsal.box.WideLink(rate)
-		r.rehearsal.box.SetLink(link)
-		speeds = "links of " + phrase.Bytes(link) + "/s"
-		if rate == 0 {
-			speeds += " and unthrottled copies of " + phrase.Bytes(sandbox.DefaultCopyRate) + "/s"
-		}
-		speeds += " (set with -link)"
-	}
+	speeds := r.setUpLinks()
 	pace := "as fast as possible"
 	if speed := r.request.Speed; speed > 0 {
 		pace = fmt.Sprintf("%g times as fast as real time", speed)
 	}
 	const format = "This is a rehearsal on an embedded cluster with %s.\nIt runs %s. Your cluster is not changed.\n"
 	r.ws.Options.Reporter.Notice(fmt.Sprintf(format, speeds, pace))
+}
+
+// setUpLinks makes the links of the embedded brokers fast enough for the plan's copies, unless the user has chosen a
+// speed with -link. It returns a description of the speeds.
+func (r *applyRun) setUpLinks() string {
+	if r.request.Link != 0 {
+		return "links of " + phrase.Bytes(r.request.Link) + "/s"
+	}
+	copyRate := r.peakCopyRate()
+	link := r.rehearsal.box.WideLink(copyRate)
+	r.rehearsal.box.SetLink(link)
+
+	speeds := "links of " + phrase.Bytes(link) + "/s"
+	if copyRate == 0 {
+		speeds += " and unthrottled copies of " + phrase.Bytes(sandbox.DefaultCopyRate) + "/s"
+	}
+	const howToChangeThem = " (set with -link)"
+	return speeds + howToChangeThem
+}
+
+// peakCopyRate returns an upper bound for the bytes per second that the throttle lets one broker send or receive.
+// It returns 0 if there is no throttle.
+func (r *applyRun) peakCopyRate() int64 {
+	limits := r.Plan.Apply
+	throttle := limits.Throttle.BytesPerSecond
+	if override := r.ws.Options.Throttle; override != nil {
+		throttle = override.BytesPerSecond
+	}
+	if limits.ThrottleSide != config.FollowerSide {
+		return throttle
+	}
+	// Only receivers are throttled. So a leader that serves 3 receivers at 50 MB/s each sends 150 MB/s.
+	runningBrokers := len(r.rehearsal.box.Bootstrap()) // Bootstrap has one address for each running broker.
+	mostReceivers := min(limits.MaxMovesPerBroker, runningBrokers)
+	return throttle * int64(mostReceivers)
 }

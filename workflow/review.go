@@ -100,14 +100,7 @@ func (r *review) plan(ctx context.Context, baseRevision string) (Planned, error)
 		// snapshot, so that a pull request can fix the branch.
 		r.ws.Options.MaxSnapshotAge = 0 // 0 means no limit.
 	}
-	if r.mayReplaceCluster() {
-		r.warnOfOtherCluster(commit)
-		if r.ws.saved.snapshot != nil {
-			// Discard the snapshot and go on. Failing would block the fix: no job can take a new snapshot until the
-			// corrected cluster block is merged.
-			r.ws.saved = savedSnapshot{err: errOtherCluster}
-		}
-	}
+	r.checkClusterID(commit) // This can discard the snapshot, so it must come before every use of the snapshot.
 	if r.awaitsFirstSnapshot() {
 		r.warn("no_snapshot", "This cluster has no snapshot yet",
 			"Without one, the review cannot show copies or conflicts, or check policies. "+
@@ -144,26 +137,27 @@ func (r *review) plan(ctx context.Context, baseRevision string) (Planned, error)
 // first simulates the missing merges, and replaces seen.snapshot with the result.
 func (r *review) planWith(ctx context.Context, seen *observation, isBehind bool) *plans.Plan {
 	observed := seen.snapshot
-	planFromObserved := func(d *config.Desired, scope plans.Scope) *plans.Plan {
+	r.request.Live = observed
+	// planForUser makes the plan that is shown. It starts from whatever seen.snapshot is at the time of the call.
+	planForUser := func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope).Plan }
+	if !isBehind {
+		return r.request.Review(planForUser)
+	}
+
+	// predictJob predicts what a job would do to the observed cluster. Its plans are not shown, and it sends no requests.
+	predictJob := func(d *config.Desired, scope plans.Scope) *plans.Plan {
 		return planner.Make(d, observed, planner.Options{Scope: scope})
 	}
-	r.request.Live = observed
-	caughtUp := observed
-	if isBehind {
-		caughtUp = r.request.CatchUp(planFromObserved)
+	caughtUp := r.request.CatchUp(predictJob)
+	if caughtUp == observed { // CatchUp returns the same pointer if it has simulated nothing.
+		return r.request.Review(planForUser)
 	}
+
 	seen.snapshot = caughtUp
-	isSimulated := caughtUp != observed
-	if isSimulated {
-		// Without a client, the brokers do not validate the plan. They would refuse requests that depend on the
-		// simulated merges, such as a config change of a topic that does not exist yet.
-		seen.client = nil
-	}
-	planFromCaughtUp := func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope).Plan }
-	if !isSimulated {
-		return r.request.Review(planFromCaughtUp)
-	}
-	return r.request.ReviewAfterJob(caughtUp, planFromCaughtUp, planFromObserved)
+	// Without a client, the brokers do not validate the plan. They would refuse requests that depend on the
+	// simulated merges, such as a config change of a topic that does not exist yet.
+	seen.client = nil
+	return r.request.ReviewAfterJob(caughtUp, planForUser, predictJob)
 }
 
 // resolve returns the commit to compare with, which is the common ancestor of baseRevision and the head. If the base
@@ -182,66 +176,116 @@ func (r *review) resolve(ctx context.Context, baseRevision string) (string, erro
 	return common, err
 }
 
-// awaitsFirstSnapshot reports whether a usable -snapshot file is missing because the base branch cannot take one yet.
-// That is the case if the base branch has errors, or does not declare this cluster.
-func (r *review) awaitsFirstSnapshot() bool {
+// isTargetEmpty reports whether the base branch has no configuration for the head's cluster in Target's directory.
+// History.Read evaluates the base branch only for the cluster block that matches the head's block, and blocks with
+// different cluster_ids never match. So Target is empty in three cases:
+//   - The pull request adds the cluster.
+//   - The pull request changes the cluster_id.
+//   - The pull request moves the configuration to another directory, and readBase has not yet found the old one.
+func (r *review) isTargetEmpty() bool {
 	target := r.request.Target
-	isBroken := len(merge.SharedErrors(target.Loaded)) > 0
-	cannotTakeSnapshots := isBroken || target.IsEmpty() || target.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name
-	return cannotTakeSnapshots && r.isSnapshotUnusable()
+	return target.Desired != nil && target.IsEmpty()
 }
 
-// isSnapshotUnusable reports whether -snapshot names a file that does not exist, or that has another cluster id.
-func (r *review) isSnapshotUnusable() bool {
-	_, err := os.Stat(r.ws.Options.Snapshot)
-	isMissing := errors.Is(err, fs.ErrNotExist)
-	isOfOtherCluster := errors.Is(r.ws.saved.err, errOtherCluster)
-	return r.ws.Options.Snapshot != "" && (isMissing || isOfOtherCluster)
-}
-
-// errOtherCluster marks a snapshot that review.plan has discarded.
-var errOtherCluster = errors.New("the snapshot has another cluster id")
-
-// mayReplaceCluster reports whether the head's cluster_id may belong to another cluster than before, such as a rebuilt
-// one. It can return true only if there is no snapshot, or if the snapshot has another id.
-func (r *review) mayReplaceCluster() bool {
-	target, snap, head := r.request.Target, r.ws.saved.snapshot, r.ws.Loaded.Desired
-	declared := head.Identity()
-	if declared.ID == "" {
-		return false
+// checkClusterID handles a cluster that was replaced, for example by rebuilding it under a new id. It warns if the pull
+// request changes the cluster_id, and it discards a snapshot of the old cluster.
+func (r *review) checkClusterID(baseCommit string) {
+	snap := r.ws.saved.snapshot
+	if snap == nil {
+		if r.changesClusterID() {
+			r.warnOfNewCluster(baseCommit)
+		}
+		return
 	}
-	snapshotFits := snap != nil && (snap.ClusterID == declared.ID || snap.ClusterID == "")
-	if snapshotFits {
-		return false
+	if !r.mustDiscard(snap) {
+		return
 	}
-	if snap != nil && head.IsOtherCluster(snap.ClusterName) {
-		return false // checkLabel refuses the snapshot.
-	}
-	// If the pull request adds an id and keeps the addresses, this is still the same cluster. The snapshot is then
-	// kept, so that the plan reports a wrong cluster_id as an error.
-	targetLacksID := target.Desired != nil && !target.IsEmpty() && target.Desired.Identity().ID == ""
-	onlyAddsID := targetLacksID && slices.Equal(target.Desired.Cluster.Bootstrap, head.Cluster.Bootstrap)
-	return !onlyAddsID
-}
-
-// warnOfOtherCluster warns if the pull request has changed a cluster_id, or else if there is a snapshot.
-// Call it only if mayReplaceCluster is true, so that any snapshot is of another cluster.
-func (r *review) warnOfOtherCluster(baseCommit string) {
-	target, snap := r.request.Target, r.ws.saved.snapshot
-	// For example, the id in `cluster "prod"` changes from A to B. The base branch then has no configuration for
-	// cluster B, but it does have the label "prod".
-	isNewCluster := target.Desired != nil && target.IsEmpty()
-	reusesLabel := slices.Contains(target.Clusters, r.ws.Loaded.Desired.Identity().Label)
-	switch {
-	case isNewCluster && reusesLabel:
-		r.warn("stops_merges", "The new cluster_id makes this a new cluster",
-			"Merges no longer reach the old one. "+
-				"To create everything on the new one, run its first job with -since %.12s.", baseCommit)
-	case snap != nil:
+	if r.changesClusterID() {
+		r.warnOfNewCluster(baseCommit)
+	} else {
 		r.warn("no_snapshot", "The snapshot is of another cluster",
 			"Its id is %q, so this review does not use it. "+
 				"If the addresses still lead to that cluster, every job stops.", snap.ClusterID)
 	}
+	r.discardSnapshot()
+}
+
+// changesClusterID reports whether the pull request gives an existing cluster block another cluster_id. For example,
+// the id in `cluster "prod"` changes from A to B. The base branch then has the label "prod", but no configuration for
+// cluster B.
+func (r *review) changesClusterID() bool {
+	head := r.ws.Loaded.Desired.Identity()
+	return head.ID != "" && r.isTargetEmpty() && slices.Contains(r.request.Target.Clusters, head.Label)
+}
+
+func (r *review) warnOfNewCluster(baseCommit string) {
+	r.warn("stops_merges", "The new cluster_id makes this a new cluster",
+		"Merges no longer reach the old one. "+
+			"To create everything on the new one, run its first job with -since %.12s.", baseCommit)
+}
+
+// mustDiscard reports whether a snapshot is to be ignored because its cluster id differs from the head's cluster_id.
+//
+// Planning with such a snapshot fails. After a cluster was rebuilt, that failure would block the pull request with the
+// new id, and no job can take a new snapshot until that pull request is merged. But if the difference points to a
+// mistake, the snapshot is kept, so that the mistake is reported.
+func (r *review) mustDiscard(snap *state.Snapshot) bool {
+	head := r.ws.Loaded.Desired
+	headID := head.Identity().ID
+	switch {
+	case headID == "" || snap.ClusterID == "":
+		return false // There are no two ids to compare.
+	case headID == snap.ClusterID:
+		return false
+	case head.IsOtherCluster(snap.ClusterName):
+		return false // The wrong file was passed, such as the snapshot of "test" for "prod". checkLabel reports that.
+	case r.onlyAddsClusterID():
+		return false // The cluster is still the same, so the added id is wrong. The plan reports that.
+	}
+	return true
+}
+
+// onlyAddsClusterID reports whether the base branch declares the cluster with the head's bootstrap addresses, but
+// without a cluster_id. The head must have a cluster_id.
+func (r *review) onlyAddsClusterID() bool {
+	target := r.request.Target
+	if target.Desired == nil || target.IsEmpty() {
+		return false
+	}
+	keepsAddresses := slices.Equal(target.Desired.Cluster.Bootstrap, r.ws.Loaded.Desired.Cluster.Bootstrap)
+	return keepsAddresses && target.Desired.Identity().ID == ""
+}
+
+// errOtherCluster takes the place of a snapshot that was discarded.
+var errOtherCluster = errors.New("the snapshot has another cluster id")
+
+// discardSnapshot makes the rest of the run treat the -snapshot file like a missing file: reading the snapshot fails,
+// and lacksSnapshot returns true.
+func (r *review) discardSnapshot() { r.ws.saved = savedSnapshot{err: errOtherCluster} }
+
+// lacksSnapshot reports whether -snapshot names a file that was discarded, or that does not exist.
+func (r *review) lacksSnapshot() bool {
+	if r.ws.Options.Snapshot == "" {
+		return false
+	}
+	if errors.Is(r.ws.saved.err, errOtherCluster) {
+		return true
+	}
+	_, err := os.Stat(r.ws.Options.Snapshot)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// awaitsFirstSnapshot reports whether the snapshot is missing because the base branch cannot take one yet. That is the
+// case if the base branch has errors, has no configuration for the cluster, or knows the cluster by another label.
+func (r *review) awaitsFirstSnapshot() bool {
+	if !r.lacksSnapshot() {
+		return false
+	}
+	target := r.request.Target
+	if len(merge.SharedErrors(target.Loaded)) > 0 || r.isTargetEmpty() {
+		return true
+	}
+	return target.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name
 }
 
 // planAfterFailedRead ends a review that could not read its cluster or its snapshot. The review still passes in
@@ -256,7 +300,8 @@ func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planne
 			"%s. %s\nFix that before you merge, or the first job fails.", cause.Summary, cause.Detail)
 		return r.planWithoutCluster(ctx)
 	}
-	isStateUnavailable := r.isSnapshotUnusable() || code == "snapshot_too_old" || code == codeUnreachable
+	lacksSnapshot := r.lacksSnapshot()
+	isStateUnavailable := lacksSnapshot || code == "snapshot_too_old" || code == codeUnreachable
 	if isStateUnavailable {
 		planned, err := r.planWithoutCluster(ctx)
 		if err != nil {
@@ -267,7 +312,7 @@ func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planne
 		}
 		// The pull request may change this cluster, so it fails below.
 	}
-	if r.isSnapshotUnusable() {
+	if lacksSnapshot {
 		failure = diag.FailAt(diag.Source{}, "snapshot_unreadable", "This review needs a snapshot of the cluster",
 			"The -snapshot file does not exist, or comes from another cluster. "+
 				"It may have expired, or its upload may have failed.\n"+newSnapshotAdvice)
@@ -281,7 +326,7 @@ func (r *review) addsConfiguration(ctx context.Context) bool {
 	if len(merge.SharedErrors(target.Loaded)) > 0 || !target.IsEmpty() {
 		return false
 	}
-	// Find returns another directory if the pull request has only moved the configuration.
+	// Target can also be empty because the pull request has moved the configuration. Find then returns the old directory.
 	dir, err := r.history.Find(ctx, target.Commit, "")
 	return err == nil && dir == target.Dir
 }
@@ -309,20 +354,9 @@ func (r *review) planWithoutCluster(ctx context.Context) (Planned, error) {
 }
 
 // lastApplied returns the last applied commits, from the snapshot file or else from the journal.
-// A snapshot does not know the commits that were applied after it was taken, so the review can miss a change.
 func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error) {
 	if r.ws.Options.Snapshot != "" {
-		if r.ws.saved.err != nil {
-			return nil, diag.WithCode("snapshot_unreadable", r.ws.saved.err)
-		}
-		snap, target := r.ws.saved.snapshot, r.request.Target
-		isTargetEmpty := target.Desired != nil && target.IsEmpty()
-		if isTargetEmpty && snap.ClusterName != r.ws.Loaded.Desired.Cluster.Name {
-			// The snapshot was taken for a different configuration of the same Kafka cluster, so its last applied
-			// commits do not apply here.
-			return nil, nil
-		}
-		return snap.LastApplied, nil
+		return r.lastAppliedInSnapshot()
 	}
 	if err := r.connectForReview(ctx); err != nil {
 		return nil, err
@@ -332,7 +366,31 @@ func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error)
 	return c.Applied(), nil
 }
 
-// connectForReview evaluates the cluster block again, now with its secrets, and connects.
+// lastAppliedInSnapshot returns the commits that were the last applied ones when the snapshot was taken. Jobs may have
+// applied more commits since then, so the plan can miss a change.
+func (r *review) lastAppliedInSnapshot() ([]state.AppliedCommit, error) {
+	if r.ws.saved.err != nil {
+		return nil, diag.WithCode("snapshot_unreadable", r.ws.saved.err)
+	}
+	snap := r.ws.saved.snapshot
+	if r.isOfOtherConfiguration(snap) {
+		return nil, nil // The snapshot's commits say nothing about the head's configuration.
+	}
+	return snap.LastApplied, nil
+}
+
+// isOfOtherConfiguration reports whether a snapshot was taken for another configuration than the head's. For example,
+// a pull request adds a directory with `cluster "shop"`, and uses a snapshot that was taken for `cluster "prod"`.
+//
+// Another label alone does not prove that, because the pull request may have renamed the block. After a renaming,
+// however, Target is not empty.
+func (r *review) isOfOtherConfiguration(snap *state.Snapshot) bool {
+	return r.isTargetEmpty() && snap.ClusterName != r.ws.Loaded.Desired.Cluster.Name
+}
+
+// connectForReview connects to the cluster. The head was loaded without secrets, so connectForReview evaluates the
+// cluster block again with them, and puts the result into the loaded configuration. r.request.Head shares that
+// configuration, so it gets the new cluster block too.
 func (r *review) connectForReview(ctx context.Context) error {
 	o := r.ws.Options.Config
 	o.Offline, o.Blocks = false, []string{"cluster"}

@@ -18,6 +18,10 @@ import (
 
 // continueInOtherHistory returns the cursor to continue from if the job has a usable -since. Otherwise it returns an
 // error that says how to continue. The argument why explains why the last applied commit cannot be used.
+//
+// The returned cursor keeps c.Commit, although the head does not contain that commit. This job compares the head with
+// the commit of -since instead, and later adds c.Commit to c.Earlier. A job in the old repository then finds its own
+// commit in c.Earlier, and knows that it is behind.
 func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor, why error) (journal.Cursor, error) {
 	if m.options.Since == "" {
 		return c, m.explainOtherHistory(ctx, c, why, "")
@@ -26,10 +30,19 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 	if err != nil {
 		return c, err
 	}
-	moved, hasAppliedFiles, err := m.moveCursor(ctx, c)
+	sinceCommit, err := m.history.Resolve(ctx, m.options.Since)
 	if err != nil {
 		return c, err
 	}
+	commitOfTree, err := m.history.CommitsByTree(ctx, sinceCommit)
+	if err != nil {
+		return c, err
+	}
+	// commitOfTree has the newest commit for each tree, and none of its commits is newer than sinceCommit. So the lookup
+	// returns sinceCommit exactly if sinceCommit has the tree that was applied last.
+	appliedTree := c.Trees[c.Commit]
+	hasAppliedFiles := commitOfTree[appliedTree] == sinceCommit
+
 	// A cursor from elsewhere may belong to another configuration. Only equal files prove that it belongs to this one.
 	isFromElsewhere := isOtherRepository || c.Dir != m.history.Dir
 	if isFromElsewhere && !hasAppliedFiles {
@@ -37,11 +50,18 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 			"it must name a commit with exactly the files that were applied last.\n", phrase.Quote(m.options.Since))
 		return c, m.explainOtherHistory(ctx, c, why, sinceNote)
 	}
-	return moved, nil
+
+	c = withEquivalentCommits(c, commitOfTree, m.history.Dir)
+	if hasAppliedFiles {
+		// The cursor now belongs to this directory and repository.
+		c.Dir = m.history.Dir
+		c.FirstCommit = "" // lockCursor fills in the first commit of this repository.
+	}
+	return c, nil
 }
 
 // explainOtherHistory returns the error that stops the job, with the advice that fits. It never returns nil.
-// sinceNote is a line that says why -since was refused, or "".
+// sinceNote says why -since was refused, and ends with a newline. It is "" if the job has no -since.
 func (m *mergeRun) explainOtherHistory(ctx context.Context, c journal.Cursor, why error, sinceNote string) error {
 	stop := func(advice string) error {
 		return diag.Fail("Cannot compare with the commit that was applied last",
@@ -84,7 +104,8 @@ func (m *mergeRun) explainOtherHistory(ctx context.Context, c journal.Cursor, wh
 func (m *mergeRun) replacementOfLastApplied(ctx context.Context, c journal.Cursor, lastShared string) (string, error) {
 	h := m.history
 	if lastShared == h.Head {
-		return "", nil // Jobs have already applied the head's whole history.
+		// The head is an applied commit or an ancestor of one, as in a rerun of an old job. Nothing is left to apply.
+		return "", nil
 	}
 	commitOfTree, err := h.CommitsByTree(ctx, h.Head)
 	if err != nil {
@@ -141,53 +162,37 @@ func (m *mergeRun) isOtherRepository(ctx context.Context, c journal.Cursor) (boo
 	return !hasFirstCommit, nil
 }
 
-// lastSharedCommit returns the latest common ancestor of the head and an applied commit, or "".
+// lastSharedCommit returns the commit at which the head's history leaves the applied history, or "" if none is found.
+// For example, jobs have applied A, B and C, and a force push replaces C with D. The result is B.
+//
+// After a force push, the checkout may lack C. So this tries the applied commits from the newest to the oldest, and
+// uses the first one that has a common ancestor with the head.
 func (m *mergeRun) lastSharedCommit(ctx context.Context, c journal.Cursor) (string, error) {
 	for _, applied := range slices.Concat([]string{c.Commit}, c.Earlier) {
 		common, err := m.history.CommonAncestor(ctx, applied)
 		if errors.Is(err, merge.ErrUnusableCommit) {
-			continue
+			continue // The checkout lacks this commit, or the commit is unrelated to the head.
 		}
 		return common, err
 	}
 	return "", nil
 }
 
-// moveCursor adapts a cursor to the history of -since. It replaces each commit in c.Open and c.Behind with a commit
-// that has the same files, if that history has one. It reports whether the commit of -since has the same files as
-// the last applied commit.
-//
-// c.Commit stays unchanged, so that this run later adds it to c.Earlier. A job in the old repository then finds its
-// own commit in c.Earlier, and knows that it is behind.
-func (m *mergeRun) moveCursor(
-	ctx context.Context, c journal.Cursor,
-) (_ journal.Cursor, hasAppliedFiles bool, err error) {
-	since, err := m.history.Resolve(ctx, m.options.Since)
-	if err != nil {
-		return c, false, err
-	}
-	commitOfTree, err := m.history.CommitsByTree(ctx, since)
-	if err != nil {
-		return c, false, err
-	}
+// withEquivalentCommits replaces each commit in c.Open and c.Behind with the commit of the new history that has the
+// same files. A commit without such an equivalent stays. commitOfTree maps the tree ids of the new history to its
+// commits, and dir is the path of the configuration in those commits.
+func withEquivalentCommits(c journal.Cursor, commitOfTree map[string]string, dir string) journal.Cursor {
 	c.Open, c.Behind = slices.Clone(c.Open), slices.Clone(c.Behind)
-	for i, k := range c.Open {
-		if same := commitOfTree[k.SinceTree]; same != "" {
-			c.Open[i].Since, c.Open[i].SinceDir = same, m.history.Dir
+	for i, change := range c.Open {
+		// The Since of a change is the commit that declared its old value. It is unrelated to the flag -since.
+		if equivalent := commitOfTree[change.SinceTree]; equivalent != "" {
+			c.Open[i].Since, c.Open[i].SinceDir = equivalent, dir
 		}
 	}
 	for i, applied := range c.Behind {
-		if same := commitOfTree[c.Trees[applied.Commit]]; same != "" {
-			c.Behind[i].Commit, c.Behind[i].Dir = same, m.history.Dir
+		if equivalent := commitOfTree[c.Trees[applied.Commit]]; equivalent != "" {
+			c.Behind[i].Commit, c.Behind[i].Dir = equivalent, dir
 		}
 	}
-	appliedTree := c.Trees[c.Commit]
-	newestWithAppliedFiles := commitOfTree[appliedTree]
-	hasAppliedFiles = newestWithAppliedFiles == since // since is the newest commit of its own history.
-	if hasAppliedFiles {
-		// The cursor now belongs to this directory and repository.
-		c.Dir = m.history.Dir
-		c.FirstCommit = "" // lockCursor fills in the first commit of this repository.
-	}
-	return c, hasAppliedFiles, nil
+	return c
 }

@@ -45,9 +45,12 @@ func (ws *workspace) noteJournalHealth(s *state.Snapshot) {
 }
 
 // readPauseAndLock reads the pause and the lock, for a command that needs them only to complete its remedies. The
-// Journal remembers the results. A failed read only makes the advice less exact.
+// Journal remembers the results. A failed read only makes the advice less exact, so errors are ignored.
+//
+// If the journal is already open, the function relies on its last read for the pause. It reads the lock only if the
+// journal shows an unfinished apply.
 func (ws *workspace) readPauseAndLock(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second) // This rough limit keeps advice from delaying the command.
 	defer cancel()
 	if ws.Journal == nil {
 		if err := ws.openJournal(ctx, nil); err != nil {
@@ -79,7 +82,9 @@ func (ws *workspace) fitToJournal(r diag.Remedy) diag.Remedy {
 	case r.Repairs && isLocked && ws.unfinishedPlanCovers(r):
 		return diag.Remedy{Notes: []string{"The running apply rebuilds these replicas."}}
 	case r.Repairs && isLocked:
-		r.First, r.Command = phrase.PauseCommand, r.Command.With("-ignore-pause")
+		// A pause makes the other run stop and release the lock. The repair must then run despite that pause.
+		r.First = phrase.PauseCommand
+		r.Command = r.Command.With("-ignore-pause")
 		r.Notes = append(r.Notes, "The pause stops the run that holds the lock. End it after the repair.")
 	case r.Repairs && isPaused:
 		r.Command = r.Command.With("-ignore-pause")
@@ -98,7 +103,8 @@ func (ws *workspace) fitToJournal(r diag.Remedy) diag.Remedy {
 const localJournalCaution = "A local journal bypasses the cluster's lock and any pause. " +
 	"First make sure that no other run is active."
 
-// withLocalJournal makes a repair work without the journal's topic.
+// withLocalJournal makes a repair work without the journal's topic. The value of -local-journal is the directory of
+// the configuration.
 func (ws *workspace) withLocalJournal(r diag.Remedy) diag.Remedy {
 	targets := phrase.TargetFlags(r.Command.Targets())
 	r.Command = phrase.ApplyCommand.With("-local-journal", ws.Options.Dir).With(targets...).With(ws.repairFlags...)
@@ -137,8 +143,14 @@ func (ws *workspace) unfinishedPlanDrains(brokers []string) bool {
 	return true
 }
 
-// fitToUnfinishedPlan replaces the advice to continue a plan if the files no longer ask for that plan, or if
-// dead brokers would block it again.
+// fitToUnfinishedPlan replaces the advice to continue the unfinished plan, if that advice is out of date. Two kinds
+// of command repeat a part of the old plan (see journal.State.NextCommand):
+//
+//   - `apply -resume` repeats the old moves. The files may no longer ask for them, or dead brokers may block them.
+//   - `apply -target ...` makes a new plan for the old targets. The files may no longer ask for that work.
+//
+// The other commands that continue a plan, such as `apply -changed`, take their work from the current files. They
+// stay as they are.
 func (ws *workspace) fitToUnfinishedPlan(r diag.Remedy) diag.Remedy {
 	isResume := slices.Equal(r.Command, phrase.ResumeCommand)
 	continuesTargets := r.Continues && len(r.Command.Targets()) > 0
@@ -149,8 +161,7 @@ func (ws *workspace) fitToUnfinishedPlan(r diag.Remedy) diag.Remedy {
 	if p == nil || len(d.Files) == 0 {
 		return r // There is nothing to compare.
 	}
-	dead := deadBrokersInTheWay(d, p)
-	if isResume && len(dead) > 0 {
+	if dead := deadBrokersInTheWay(d, p); isResume && len(dead) > 0 {
 		return diag.Remedy{
 			Purpose: "First rebuild the replicas of dead brokers",
 			Command: phrase.ApplyBrokersCommand(dead...),
@@ -188,13 +199,15 @@ func isWithdrawn(d *config.Desired, p *plans.Plan) bool {
 }
 
 // asksForBrokerWork reports whether a broker's block still gives a reason for the plan's work on that broker.
+// A drain needs drain = true or dead = true. For other work the test is rough: any of the settings below counts,
+// whether or not that setting has caused the work.
 func asksForBrokerWork(d *config.Desired, p *plans.Plan, id state.BrokerID) bool {
 	b := d.DeclaredBroker(id)
 	asksToEmpty := b.Drain || b.Dead
 	if slices.Contains(p.Drains(), plans.BrokerAddress(id)) {
 		return asksToEmpty
 	}
-	setsLeaders := b.NoLeaders || b.Leads
+	setsLeaders := b.NoLeaders || b.Leads // The block has leaders = false or leaders = true.
 	hasLogDirBlocks := len(b.LogDirs) > 0
 	return asksToEmpty || setsLeaders || b.Undrain || hasLogDirBlocks
 }

@@ -29,11 +29,12 @@ func (in Invocation) Suggest(command string, flags ...string) string {
 }
 
 // withFlags is like Suggest, but takes and returns a phrase.Command.
-func (in Invocation) withFlags(short phrase.Command) phrase.Command {
-	command, words := short.Name(), slices.Clone(short)
+func (in Invocation) withFlags(bare phrase.Command) phrase.Command {
+	command := bare.Name()
 	if command == "" {
-		return short
+		return bare // It runs another program, which does not know ballast's flags.
 	}
+	words := slices.Clone(bare)
 	if in.Options.ThrottleFlag != "" && in.Options.hasFlag(command, "throttle") {
 		words = append(words, "-throttle", in.Options.ThrottleFlag)
 	}
@@ -64,8 +65,10 @@ func (in Invocation) inheritedFlags(command string) (words []string) {
 		}
 	}
 	inherit("cluster", o.Config.Cluster)
-	// After a rehearsal, a suggested apply is a rehearsal, too, and a suggested plan reads the same snapshot.
-	// A command has at most one of the two flags: apply has -sandbox, and commands such as plan have -snapshot.
+	// If this run has used a snapshot file, a suggested command gets that file instead of the connection flags. Apply
+	// takes the file as -sandbox, and commands such as plan take it as -snapshot. No command has both flags.
+	//   - After `apply -sandbox s.json`, both a suggested apply and a suggested plan get s.json.
+	//   - After `plan -snapshot s.json`, only a suggested plan gets s.json. A suggested apply is for the live cluster.
 	snapshot := cmp.Or(o.Snapshot, o.Sandbox)
 	staysOffline := canInherit("sandbox", o.Sandbox) || canInherit("snapshot", snapshot)
 	if staysOffline {
@@ -88,6 +91,7 @@ func (in Invocation) inheritedFlags(command string) (words []string) {
 	return words
 }
 
+// hasFlag reports whether a command has a flag. Without Options.HasFlag, every command has every flag.
 func (o Options) hasFlag(command, flag string) bool {
 	return o.HasFlag == nil || o.HasFlag(command, flag)
 }

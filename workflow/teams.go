@@ -76,7 +76,7 @@ type teamFilter struct {
 
 // separate leaves out the teams that have errors and plans again, until it gets a plan without errors. It
 // records those teams in s.leftOut, and their errors in s.errors. It reports false if no team was left out, or if
-// an error belongs to no team.
+// errors remain that belong to no team in the plan. Each round leaves out at least one more team, so the loop ends.
 func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) (rest Planned, ok bool) {
 	for errs := s.objections(p); len(errs) > 0; errs = s.objections(p) {
 		blamed := lists.Filter(errs, func(d diag.Diagnostic) bool { return s.isIncluded(s.teamOf(d)) })
@@ -140,7 +140,8 @@ func (s *teamFilter) workByTeam(p *plans.Plan) map[string][]plans.Address {
 }
 
 // errorsAlone returns the errors of the teams whose changes fail even if they are planned alone. If changes
-// fail only in combination with those of other teams or with a drain, no team is responsible.
+// fail only in combination with those of other teams or with a drain, no team is responsible. Each returned
+// error has the address of its team.
 func (s *teamFilter) errorsAlone(ctx context.Context, work map[string][]plans.Address) (all []diag.Diagnostic) {
 	try := func(teams []string) (errs []diag.Diagnostic, failed bool) {
 		var addresses []plans.Address
@@ -159,9 +160,10 @@ func (s *teamFilter) errorsAlone(ctx context.Context, work map[string][]plans.Ad
 	return all
 }
 
+// planOnly returns a plan that changes only the given addresses. Without addresses, the plan changes nothing.
 func (s *teamFilter) planOnly(ctx context.Context, addresses []plans.Address) *plans.Plan {
 	alone := s.seen
-	alone.options.Targets = nil
+	alone.options.Targets = nil // The planner would add the -target flags to the scope.
 	return alone.plan(ctx, s.desired, plans.Only(addresses...)).Plan
 }
 
@@ -181,7 +183,7 @@ func (s *teamFilter) earlyRevocations(rest *plans.Plan) (errs []diag.Diagnostic)
 		)
 		for _, revoked := range revocations {
 			revocation := plans.ACLChange{ACL: revoked, Revokes: true}
-			waitsForTeam := slices.ContainsFunc(unapplied, revocation.Needs)
+			waitsForTeam := slices.ContainsFunc(unapplied, func(first plans.ACLChange) bool { return revocation.Needs(first) })
 			if waitsForTeam {
 				errs = append(errs, revocationWaits(revoked, a.Team))
 			}

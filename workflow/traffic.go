@@ -42,7 +42,8 @@ type trafficMeter struct {
 	reporter Reporter
 	isOn     bool
 	// window is the time between the two readings that are compared. 0 means the mean of the last day.
-	window         time.Duration
+	window time.Duration
+	// sampleInterval is the time between two readings of the method sample. Some tests set it to 0.
 	sampleInterval time.Duration
 	// isWanted selects the topics to read. If it is nil, all are read.
 	isWanted func(*state.Topic) bool
@@ -54,7 +55,7 @@ type trafficMeter struct {
 	windowStart *state.Snapshot
 	// nextWindowStart is a newer reading. Once it is one window old, it becomes windowStart.
 	nextWindowStart *state.Snapshot
-	// samples has readings of the compacted topics from the start of the first window.
+	// samples gives the record sizes of compacted topics. It is measured once, and serves all later windows too.
 	samples *state.Samples
 }
 
@@ -125,7 +126,8 @@ func (t *trafficMeter) addLastDay(ctx context.Context, client *kafka.Client, sna
 	return err
 }
 
-// measureLastDay is like addLastDay, but has no cache. Read rates need the consumer groups: see withGroups.
+// measureLastDay is like addLastDay, but has no cache. If withGroups is set, it also fetches the offsets of the
+// consumer groups. Without those offsets, the snapshot gets only the rates of producers.
 func (t *trafficMeter) measureLastDay(
 	ctx context.Context, client *kafka.Client, snap *state.Snapshot, withGroups bool,
 ) error {
@@ -133,20 +135,23 @@ func (t *trafficMeter) measureLastDay(
 	if withGroups {
 		addOffsets = client.AddOffsets
 	}
-	// The order matters if records are deleted between these two reads. If the offsets came first, they would
-	// still count the deleted records.
+	// Look up the day's first record of each log before reading the offsets. Records can be deleted between these two
+	// requests. In the opposite order, the offsets would still count the deleted records as part of the log.
 	firstOfDay := client.FirstRecords(ctx, snap, snap.DayQueries(time.Now()))
 	if err := addOffsets(ctx, snap); err != nil {
 		return err
 	}
+	// Some logs cover only part of the day. A recent record shows whether producers still write to such a log.
 	recentRecords := client.FirstRecords(ctx, snap, snap.RecentQueries(firstOfDay))
+	// For some logs, such as compacted ones, timestamps and sizes do not give the rate. Watch those logs grow.
 	samples := t.sample(ctx, client, snap, snap.DaySampleQueries(firstOfDay))
 	snap.MeasureLastDay(firstOfDay, recentRecords, samples)
 	return ctx.Err()
 }
 
-// sample measures how fast the queried partitions grow, by reading them again after one sampleInterval. If
-// any of them was written to, it takes a few more readings.
+// sample measures how fast the queried partitions grow, starting from their offsets and sizes in snap. It reads the
+// partitions again at fixed times after snap.TakenAt: with a sampleInterval of 1s, after 1s, 2s, 3s and 4s. If the
+// first reading shows no write to any of the partitions, sample stops there.
 func (t *trafficMeter) sample(
 	ctx context.Context, client *kafka.Client, snap *state.Snapshot, queries []state.OffsetQuery,
 ) *state.Samples {
@@ -154,12 +159,9 @@ func (t *trafficMeter) sample(
 		return nil
 	}
 	samples := snap.NewSamples(queries)
-	due := snap.TakenAt
-	for i := range sampleReadings {
-		due = due.Add(t.sampleInterval)
-		// If reading takes longer than the interval, as in a large cluster, some readings are skipped.
-		isLate := i > 0 && t.sampleInterval > 0 && time.Now().After(due)
-		if isLate {
+	for n := 1; n <= sampleReadings; n++ {
+		due := snap.TakenAt.Add(time.Duration(n) * t.sampleInterval)
+		if t.skipsReading(n, due) {
 			continue
 		}
 		if err := (apply.WallClock{}).Sleep(ctx, time.Until(due)); err != nil {
@@ -173,38 +175,66 @@ func (t *trafficMeter) sample(
 	return samples
 }
 
+// skipsReading reports whether sample leaves out its nth reading, which is due at the given time. In a large cluster,
+// one reading can take longer than the interval. Overdue readings are then skipped, so that sampling still ends soon.
+func (t *trafficMeter) skipsReading(n int, due time.Time) bool {
+	if n == 1 {
+		return false // Without any reading, there would be nothing to compare with the snapshot.
+	}
+	if t.sampleInterval <= 0 {
+		return false // Without an interval, every reading would be overdue.
+	}
+	return time.Now().After(due)
+}
+
 // readWindow reads a cluster, and calculates its rates by comparing with an earlier reading. The first call
 // waits for the length of the window. Later calls do not wait: they use a reading that is at least one window
 // old.
 func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
 	if t.windowStart == nil {
-		first, err := t.readWithOffsets(ctx, client)
-		if err != nil {
+		if err := t.awaitFirstWindow(ctx, client); err != nil {
 			return nil, err
 		}
-		var sampling sync.WaitGroup
-		sampling.Go(func() { t.samples = t.sample(ctx, client, first, first.CompactedQueries()) })
-		err = t.reporter.Wait(ctx, "Measuring traffic", t.window)
-		sampling.Wait()
-		if err != nil {
-			return nil, err
-		}
-		t.windowStart = first
 	}
 	snap, err := t.readWithOffsets(ctx, client)
 	if err != nil {
 		return nil, err
 	}
-	// Move the start of the window forward, but only to a reading that is at least one window old.
-	switch {
-	case t.nextWindowStart == nil:
-		t.nextWindowStart = snap
-	case snap.TakenAt.Sub(t.nextWindowStart.TakenAt) >= t.window:
-		t.windowStart = t.nextWindowStart
-		t.nextWindowStart = snap
-	}
+	t.advanceWindowStart(snap)
 	snap.MeasureTraffic(t.windowStart, t.samples)
 	return snap, nil
+}
+
+// awaitFirstWindow takes the first reading as windowStart, and waits for the length of the window. While it waits, it
+// samples the compacted topics.
+func (t *trafficMeter) awaitFirstWindow(ctx context.Context, client *kafka.Client) error {
+	first, err := t.readWithOffsets(ctx, client)
+	if err != nil {
+		return err
+	}
+	var sampling sync.WaitGroup
+	sampling.Go(func() { t.samples = t.sample(ctx, client, first, first.CompactedQueries()) })
+	err = t.reporter.Wait(ctx, "Measuring traffic", t.window)
+	sampling.Wait()
+	if err != nil {
+		return err
+	}
+	t.windowStart = first
+	return nil
+}
+
+// advanceWindowStart keeps windowStart recent, but always at least one window older than the latest reading.
+//
+// For example, the window is 60s, and there are readings at 0s, 60s, 90s and 120s. The readings at 60s and 90s are
+// compared with the one at 0s. At 120s, the reading at 60s is old enough, and becomes windowStart.
+func (t *trafficMeter) advanceWindowStart(latest *state.Snapshot) {
+	switch {
+	case t.nextWindowStart == nil:
+		t.nextWindowStart = latest
+	case latest.TakenAt.Sub(t.nextWindowStart.TakenAt) >= t.window:
+		t.windowStart = t.nextWindowStart
+		t.nextWindowStart = latest
+	}
 }
 
 // readWithOffsets reads a cluster with its offsets. It fails if the metadata cannot be read, or if ctx ends.

@@ -23,8 +23,10 @@ import (
 // This file handles a checkout that is not at the last applied commit. It can be ahead, because jobs were
 // skipped or have not run yet. It can also be behind, like a laptop that has not pulled.
 
-// readSkipped evaluates the commits between the base and the head that change the configuration. The job holds the
-// lock meanwhile, so it fails at once if pause or cancel asks for that lock.
+// readSkipped evaluates the commits between the base (the last applied commit) and the head that change the
+// configuration. If they are too much work, the result counts the rest as unread, which is no error.
+//
+// The job holds the lock meanwhile. If pause or cancel asks for that lock, readSkipped stops and returns an error.
 func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base merge.Versions) (merge.Skipped, error) {
 	latestBase := base[0] // The other versions are older, and only fill in for parts with errors.
 	merged, err := h.MergedSince(ctx, latestBase.Commit, latestBase.Dir, h.Dir)
@@ -50,11 +52,8 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 		stop(diag.Fail("This job has given its lock to "+phrase.Safe(by.String()),
 			"Nothing was applied. The next job applies the merged changes."))
 	})
-	// An unreviewed commit can be very slow to evaluate. So limit the work, relative to what the base and the head cost.
-	const workFactor = 30
-	const extraWork = 10 // In the unit of Cache.Work, which takes a few seconds.
-	workForBaseAndHead := h.Cache.Work()
-	limit := workFactor*workForBaseAndHead + extraWork
+	// The caller has already evaluated the base and the head, so the cache has counted that work.
+	limit := limitForSkipped(h.Cache.Work())
 	canContinue := func() bool { return reading.Err() == nil && h.Cache.Work() < limit }
 	skipped, err := merge.ReadSkipped(base, commits, h.Latest, read, canContinue)
 	if ctx.Err() != nil {
@@ -63,20 +62,30 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 	return skipped, cmp.Or(err, context.Cause(reading))
 }
 
-// assessOpenChanges finds the state of each open change, which is a change that is merged but not yet applied. The
-// cursor lists those up to the last applied commit. Later commits of the checkout can add more.
+// limitForSkipped returns the value of Cache.Work at which readSkipped stops. A limit is needed because a skipped
+// commit can be an unreviewed draft that is very slow to evaluate. One unit of work takes a few seconds.
+func limitForSkipped(workForBaseAndHead float64) float64 {
+	// Both numbers are rough choices.
+	const factor = 30    // A large configuration gets a higher limit.
+	const allowance = 10 // Even a tiny configuration gets this many units.
+	return factor*workForBaseAndHead + allowance
+}
+
+// assessOpenChanges finds the state of each open change, which is a change that is merged but not yet applied. Open
+// changes have two sources:
+//   - cursor.Open lists those up to the last applied commit.
+//   - Later commits of the checkout can add more.
+//
 // assessOpenChanges fails if git cannot confirm the changes.
 func (ws *workspace) assessOpenChanges(
 	ctx context.Context, cursor journal.Cursor, seen observation,
 ) ([]merge.Open, error) {
 	if len(cursor.Open) == 0 {
-		// Only later commits can have open changes now. A checkout at the last applied commit has none.
-		atOtherCommit, err := ws.checkoutIfNotAt(ctx, cursor.Commit)
-		if err != nil {
+		// The code below fails without a repository or without an applied commit. Neither is an error if the cursor has
+		// no change to confirm.
+		mayHaveLaterCommits, err := ws.isAtOtherCommit(ctx, cursor.Commit)
+		if err != nil || !mayHaveLaterCommits {
 			return nil, err
-		}
-		if atOtherCommit == nil {
-			return nil, nil
 		}
 	}
 	checkout, err := git.Open(ctx, ws.Options.Dir)
@@ -92,7 +101,7 @@ func (ws *workspace) assessOpenChanges(
 		return nil, err
 	}
 	if len(merged) == 0 && len(cursor.Open) == 0 {
-		return nil, nil
+		return nil, nil // No later commit changes the configuration.
 	}
 	h, err := checkout.ReadHead(ctx, ws.Options.Dir, ws.Options.Config)
 	if err != nil {
@@ -114,6 +123,7 @@ func (ws *workspace) assessOpenChanges(
 			return nil, err
 		}
 	}
+	// These options tell the planner which of the running moves are ballast's own.
 	open, err := m.Assess(planner.Options{
 		Ours:            seen.options.Ours,
 		KnowsOwnMoves:   seen.options.KnowsOwnMoves,
@@ -121,20 +131,29 @@ func (ws *workspace) assessOpenChanges(
 		InheritedCopies: seen.options.InheritedCopies,
 	})
 	for i := range open {
-		// If no job has seen a change yet, Assess sets Opened to m.Now. The time of the oldest unapplied commit is a
+		// Assess dates a change at m.Now if no job has recorded it yet. The time of the oldest unapplied commit is a
 		// better estimate.
-		isUnseen := open[i].Opened.Equal(m.Now)
-		if isUnseen && len(merged) > 0 {
+		isUnrecorded := open[i].Opened.Equal(m.Now)
+		if isUnrecorded && len(merged) > 0 {
 			open[i].Opened = merged[0].At
 		}
 	}
 	return open, err
 }
 
-// checkoutIfNotAt returns the checkout of the configuration, if it is at another commit than the last applied
-// one. It returns nil otherwise, and also if no commit was applied or the configuration is not in git.
-// It fails if git cannot read the repository.
-func (ws *workspace) checkoutIfNotAt(ctx context.Context, applied string) (*git.Checkout, error) {
+// isAtOtherCommit reports whether the checkout is ahead of the last applied commit, behind it, or on another branch.
+// It returns false if no commit was applied or the configuration is not in git.
+func (ws *workspace) isAtOtherCommit(ctx context.Context, applied string) (bool, error) {
+	checkout, err := ws.openIfHeadDiffers(ctx, applied)
+	return checkout != nil, err
+}
+
+// openIfHeadDiffers opens the checkout of the configuration, to compare it with the last applied commit. It fails if
+// git cannot read the repository. It returns nil if there is nothing to compare:
+//   - No commit was applied.
+//   - The configuration is not in git.
+//   - The head is the last applied commit.
+func (ws *workspace) openIfHeadDiffers(ctx context.Context, applied string) (*git.Checkout, error) {
 	if applied == "" {
 		return nil, nil
 	}
@@ -179,29 +198,38 @@ func (r *applyRun) checkCheckout(ctx context.Context, reaction ifBehind) error {
 		return nil // An earlier call has checked this commit. If it only warned, the run can continue.
 	}
 	r.checkedCommit = cursor.Commit
-	checkout, problem := r.ws.checkoutIfNotAt(ctx, cursor.Commit)
-	if checkout != nil {
-		problem = checkout.CheckAncestor(ctx, cursor.Commit)
-	}
+	isShallow, problem := r.ws.checkHasCommit(ctx, cursor.Commit)
 	if problem == nil {
 		return nil
 	}
 	isBroker := func(target string) bool { return plans.Address(target).IsBroker() }
 	onlyBrokers := len(r.Plan.Targets) > 0 && lists.All(r.Plan.Targets, isBroker)
-	isShallow := false
-	if checkout != nil {
-		isShallow, _ = checkout.IsShallow(ctx) // If git fails, the checkout gets no exception.
-	}
 	d := behindWarning(cursor.Commit, problem, isShallow)
 	if reaction == warnIfBehind || isShallow || onlyBrokers {
 		r.ws.show(d)
 		return nil
 	}
+	// A new run without -auto-approve only warns, and lets a person confirm the plan.
 	again := "run the command again"
 	if r.request.AutoApprove {
 		again += " without -auto-approve"
 	}
 	return diag.Fail(d.Summary, "Nothing was applied. %s\nTo apply these files anyway, %s.", d.Detail, again)
+}
+
+// checkHasCommit returns an error if the checkout lacks the last applied commit, or if git cannot tell. Together with
+// an error, isShallow says whether the checkout is known to be a shallow clone.
+func (ws *workspace) checkHasCommit(ctx context.Context, applied string) (isShallow bool, err error) {
+	checkout, err := ws.openIfHeadDiffers(ctx, applied)
+	if err != nil || checkout == nil {
+		return false, err
+	}
+	problem := checkout.CheckAncestor(ctx, applied)
+	if problem == nil {
+		return false, nil
+	}
+	isShallow, _ = checkout.IsShallow(ctx) // If git fails, the checkout does not count as shallow.
+	return isShallow, problem
 }
 
 // behindWarning returns the warning that a checkout may lack the last applied commit. The argument problem is either a

@@ -38,19 +38,27 @@ func Validate(options Options) Validation {
 		o.Only.Team = func(t *config.Team) bool { return t.Name == v.Team }
 	}
 	v.Loaded = loadDir(v.Dir, o)
-	loads := []*config.Loaded{v.Loaded}
 	if o.Cluster == "" && len(v.Loaded.Clusters) > 1 {
-		loads = nil
-		for _, label := range v.Loaded.Clusters {
-			o.Cluster = label
-			loaded := loadDir(v.Dir, o)
-			v.Loaded.AddFilesOf(loaded)
-			loads = append(loads, loaded)
-		}
+		// A load evaluates the files for only one cluster. The load above had none to choose, so it supplies only the
+		// labels of the clusters and the text of the files.
+		v.check(v.loadEachCluster(o))
+	} else {
+		v.check([]*config.Loaded{v.Loaded})
 	}
-	v.check(loads)
 	v.checkTeamIsDeclared()
 	return v
+}
+
+// loadEachCluster loads the configuration once for each of v.Loaded.Clusters, in that order. It adds the files of these
+// loads to v.Loaded, so that v.Loaded can print the diagnostics of all clusters.
+func (v *Validation) loadEachCluster(o config.Options) (loads []*config.Loaded) {
+	for _, label := range v.Loaded.Clusters {
+		o.Cluster = label
+		loaded := loadDir(v.Dir, o)
+		v.Loaded.AddFilesOf(loaded)
+		loads = append(loads, loaded)
+	}
+	return loads
 }
 
 // check collects the problems of one load, or of one load per cluster in the order of v.Loaded.Clusters.
@@ -84,8 +92,11 @@ func (v *Validation) check(loads []*config.Loaded) {
 // checkTeamIsDeclared adds an error if v.Team has no team block. The team's folder is then never read, so it would
 // seem valid whatever it contains.
 func (v *Validation) checkTeamIsDeclared() {
+	if len(v.Declared) == 0 {
+		return // The files could not be evaluated, so the declared teams are unknown.
+	}
 	hasTeam := func(d *config.Desired) bool { return declaresTeam(d, v.Team) }
-	if v.Team == "" || len(v.Declared) == 0 || slices.ContainsFunc(v.Declared, hasTeam) {
+	if v.Team == "" || slices.ContainsFunc(v.Declared, hasTeam) {
 		return
 	}
 	summary := "Team " + phrase.Quote(v.Team) + " is not declared"
@@ -96,6 +107,9 @@ func (v *Validation) checkTeamIsDeclared() {
 
 // topFolderOf returns the top folder and the team's name if dir is within a configuration's folder
 // teams/NAME. For any other directory, it returns dir and "".
+//
+// The top folder is a relative path if dir is. For example, in the working directory /repo/teams/shop/topics, the
+// results for "." are "../../.." and "shop".
 func topFolderOf(dir string) (top, team string) {
 	folder, err := filepath.Abs(dir)
 	if err != nil {
@@ -104,9 +118,8 @@ func topFolderOf(dir string) (top, team string) {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return dir, ""
 	}
-	// Walk up from dir, and test whether each folder is TOP/teams/TEAM. folder is absolute, so that its names can be
-	// read. top is two levels above folder, and is relative if dir is. For example, if dir is ".", folder can be
-	// "/repo/teams/shop", and top is then "../..".
+	// Walk up from dir, and test whether each folder is TOP/teams/TEAM. The path folder is absolute, so that it has the
+	// names to test. The path top always points two levels above folder.
 	top = filepath.Join(dir, "..", "..")
 	for folder != filepath.Dir(folder) {
 		team = filepath.Base(folder)
@@ -121,8 +134,8 @@ func topFolderOf(dir string) (top, team string) {
 	return dir, ""
 }
 
-// isIndependent reports whether a directory below teams/NAME is a separate configuration. It must have a
-// cluster block, and the top folder must not declare that team for any cluster.
+// isIndependent reports whether dir is a separate configuration, although it lies within top/teams/TEAM. That is so if
+// dir has its own cluster block, and the top folder does not declare the team for any cluster.
 func isIndependent(dir, top, team string) bool {
 	hasClusterBlock := len(config.ClusterNames(dir)) > 0
 	return hasClusterBlock && !config.MayDeclareTeam(top, team)

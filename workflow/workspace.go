@@ -27,7 +27,7 @@ type workspace struct {
 	topicLog *kafka.Log
 	// isJournalDown is true if a journal in Kafka could not be written or locked when the cluster was last read.
 	isJournalDown bool
-	// declared caches the whole configuration for ws.declarations, if Loaded has only some blocks.
+	// declared caches the result of ws.declarations. It is used by commands that load only some kinds of blocks.
 	declared *config.Desired
 	// scope decides which errors in the configuration stop loadValid. Errors at addresses outside of it are
 	// ignored.
@@ -36,7 +36,7 @@ type workspace struct {
 	wantsTopic func(*state.Topic) bool
 	// saved is the snapshot file as loadForPlan has read it.
 	saved savedSnapshot
-	// rehearsedCluster is the cluster label in the snapshot of Options.Sandbox.
+	// rehearsedCluster is the cluster label in the snapshot of Options.Sandbox. It is "" unless apply rehearses.
 	rehearsedCluster string
 	// declaredThrottle keeps the configured throttle after Options.Throttle has overwritten it in Loaded.
 	// Until then it is nil.
@@ -52,7 +52,9 @@ func newWorkspace(o Options) *workspace {
 		o.Reporter = silentReporter{}
 	}
 	ws := &workspace{Invocation: Invocation{Options: o, Loaded: config.Empty()}}
-	ws.Invocation.workspace = ws // A copy of the Invocation can then see what the command has read so far.
+	// The reporter gets a copy of the Invocation in setLoaded. Through this pointer, the copy also sees what the
+	// command reads later.
+	ws.Invocation.workspace = ws
 	return ws
 }
 
@@ -99,19 +101,30 @@ func (ws *workspace) connect(ctx context.Context) error {
 
 // dial connects to the cluster of the loaded configuration, or to the sandbox in which apply rehearses a plan.
 func (ws *workspace) dial(ctx context.Context) (err error) {
-	wantsSandbox := ws.Options.Sandbox != ""
-	hasSandbox := ws.Options.Connect.Embedded // Only apply starts a sandbox, before it dials.
-	if wantsSandbox && !hasSandbox {
-		return diag.Fail("Only apply can rehearse", "Leave out -sandbox. To read the same file, use -snapshot.")
-	}
-	if err := ws.checkLabel("snapshot", ws.rehearsedCluster); err != nil {
+	if err := ws.checkSandbox(); err != nil {
 		return err
 	}
 	ws.Client, err = dial(ctx, ws.Options.Connect, ws.Loaded.Desired)
-	if err == nil && !hasSandbox {
+	if err != nil {
+		return err
+	}
+	if isRealCluster := !ws.Options.Connect.Embedded; isRealCluster {
 		ws.Client.LimitWaitForController(controllerTimeout)
 	}
-	return err
+	return nil
+}
+
+// checkSandbox refuses two wrong uses of -sandbox: with a command other than apply, and with the snapshot of another
+// cluster. Without -sandbox, there is nothing to refuse.
+func (ws *workspace) checkSandbox() error {
+	// Apply starts the sandbox before it dials, and no other command starts one. Another command would therefore
+	// connect to the real cluster, although the user has asked for a sandbox.
+	wantsSandbox := ws.Options.Sandbox != ""
+	isSandboxStarted := ws.Options.Connect.Embedded
+	if wantsSandbox && !isSandboxStarted {
+		return diag.Fail("Only apply can rehearse", "Leave out -sandbox. To read the same file, use -snapshot.")
+	}
+	return ws.checkLabel("snapshot", ws.rehearsedCluster)
 }
 
 // readState loads the configuration, and reads the snapshot file or else the live cluster. With a snapshot
@@ -157,11 +170,13 @@ func (ws *workspace) readFullState(ctx context.Context) (*state.Snapshot, error)
 
 // checkTrafficFlag returns an error if -traffic is invalid, or asks to measure without a live cluster.
 func (ws *workspace) checkTrafficFlag() error {
+	// trafficMeter checks the flag while it parses it. Its argument makes no difference to that check.
 	_, err := ws.trafficMeter(measureOnRequest)
 	return err
 }
 
-// takeSnapshot connects, and reads the cluster with its ACLs, its offsets and its traffic.
+// takeSnapshot connects, and reads the live cluster in full: brokers, topics, offsets, traffic, the controller quorum,
+// and the parts that addSnapshotDetails lists.
 func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) {
 	traffic, err := ws.trafficMeter(measureByDefault)
 	if err != nil {
@@ -180,7 +195,7 @@ func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 			return nil, ReadError(ctx, err)
 		}
 	}
-	if err := ws.addMembersACLsAndValues(ctx, snap); err != nil {
+	if err := ws.addSnapshotDetails(ctx, snap); err != nil {
 		return nil, ReadError(ctx, err)
 	}
 	ws.Client.AddVoters(ctx, snap)
@@ -188,14 +203,14 @@ func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	return ws.Loaded.Desired.Cluster.EffectiveSnapshot(snap), nil
 }
 
-// addMembersACLsAndValues adds these parts to a snapshot:
+// addSnapshotDetails adds these parts to a snapshot:
 //   - the members of consumer groups
 //   - the ACLs
 //   - the broker defaults and the quotas (state.ValueKinds)
 //   - the topic configs that a hosted cluster refuses to reset
 //
 // The last two are left out if the cluster has no controller.
-func (ws *workspace) addMembersACLsAndValues(ctx context.Context, snap *state.Snapshot) error {
+func (ws *workspace) addSnapshotDetails(ctx context.Context, snap *state.Snapshot) error {
 	if err := ws.Client.AddMembers(ctx, snap); err != nil {
 		return err
 	}
@@ -205,9 +220,9 @@ func (ws *workspace) addMembersACLsAndValues(ctx context.Context, snap *state.Sn
 	if snap.LacksController() {
 		return nil
 	}
-	err := ws.Client.AddValues(ctx, snap, state.ValueKinds)
-	ws.Client.AddFixedOverrides(ctx, snap)
-	return err
+	valuesErr := ws.Client.AddValues(ctx, snap, state.ValueKinds)
+	ws.Client.AddFixedOverrides(ctx, snap) // This does not need the values. It records its own failure in snap.Unread.
+	return valuesErr
 }
 
 // describeCluster names the connected cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.
@@ -243,6 +258,7 @@ func ReadError(ctx context.Context, err error) error {
 	case errors.As(err, new(*diag.Failure)):
 		return err
 	case errors.Is(err, state.ErrNoController):
+		// controllerError recognizes a missing controller by the unread list of moves, which only a controller has.
 		return controllerError(state.NewUnread(state.PartReassignments, "", err))
 	case isConnectionFailure(err):
 		return diag.FailAt(diag.Source{}, codeUnreachable, "Cannot connect to the brokers", "%s", withAdvice(err))

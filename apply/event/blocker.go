@@ -35,7 +35,8 @@ type Blocker struct {
 	AwaitsMove bool `json:"-"`
 	// More lists further reasons why the same gate is closed.
 	More []*Blocker `json:"-"`
-	// Until is when a remembered blocker expires. For example, an outage still blocks moves for a while after it ends.
+	// Until is set only if a gate keeps the blocker for later checks. The blocker then applies until that time, even if
+	// its cause is gone. For example, an outage still blocks moves for the time in gate_settle after it has ended.
 	Until time.Time `json:"-"`
 }
 
@@ -73,24 +74,24 @@ const (
 	WaitForReplica = "Wait, or check why it does not catch up."
 )
 
-// PartitionBlocker returns a blocker that is about a partition. The advice says what an operator can do.
-// The last arguments are a format and its values, which say what is wrong.
+// PartitionBlocker returns a blocker that is about a partition. The argument advice becomes the field Do as it is.
+// whyFormat and args are formatted as by fmt.Sprintf, and become the field Why.
 func PartitionBlocker(
-	gate string, tp state.TopicPartition, broker state.BrokerID, advice, why string, args ...any,
+	gate string, tp state.TopicPartition, broker state.BrokerID, advice, whyFormat string, args ...any,
 ) *Blocker {
 	return &Blocker{
 		Gate:      gate,
 		Topic:     tp.Topic,
 		Partition: tp.Partition,
 		Broker:    broker,
-		Why:       fmt.Sprintf(why, args...),
+		Why:       fmt.Sprintf(whyFormat, args...),
 		Do:        advice,
 	}
 }
 
 // ClusterBlocker is like PartitionBlocker, for a problem of a broker or of the whole cluster.
-func ClusterBlocker(gate string, broker state.BrokerID, advice, why string, args ...any) *Blocker {
-	return PartitionBlocker(gate, state.TopicPartition{}, broker, advice, why, args...)
+func ClusterBlocker(gate string, broker state.BrokerID, advice, whyFormat string, args ...any) *Blocker {
+	return PartitionBlocker(gate, state.TopicPartition{}, broker, advice, whyFormat, args...)
 }
 
 // With sets Remedies, and returns b.
@@ -111,7 +112,7 @@ func (b *Blocker) UntilMoved() *Blocker {
 	return b
 }
 
-// Key identifies a blocker from one round to the next.
+// Key identifies a blocker across repeated checks of its gate, even if its text changes.
 func (b Blocker) Key() string {
 	return fmt.Sprintf("%s/%s/%d/%d", b.Gate, b.Topic, b.Partition, b.Broker)
 }

@@ -12,7 +12,7 @@ import (
 // Kind says what an Event is about.
 type Kind string
 
-// The kinds of events.
+// The kinds of events. A "part" of a plan is a step or a piece of one, such as the move of one partition.
 const (
 	Started          Kind = "started"           // The run holds the lock, and the plan has passed the preflight.
 	Already          Kind = "already"           // A part of the plan was already done, so nothing was written for it.
@@ -24,14 +24,14 @@ const (
 	Elected          Kind = "elected"           // Preferred leaders were elected.
 	GateWaiting      Kind = "gate_waiting"      // Parts of the plan are waiting. See Event.Blockers.
 	GateOpen         Kind = "gate_open"         // No part of the plan is waiting any more.
-	Deferred         Kind = "deferred"          // A part is postponed after a long wait. It starts if its gate opens.
+	Deferred         Kind = "deferred"          // The run no longer waits for a part, but starts it if its gate opens.
 	Failed           Kind = "failed"            // A part has failed. The other parts continue.
 	ThrottleSet      Kind = "throttle_set"      // Throttles were set, and the brokers show them.
 	ThrottleRestored Kind = "throttle_restored" // Throttles have their earlier values again.
 	ThrottleLeft     Kind = "throttle_left"     // Somebody else has changed a throttle, so ballast leaves it alone.
 	CordonLifted     Kind = "cordon_lifted"     // The cordon of a draining broker was lifted for a demotion.
 	CordonRestored   Kind = "cordon_restored"   // That cordon was set again.
-	MinISRHeld       Kind = "min_isr_held"      // A topic's min.insync.replicas was lowered to copy replicas.
+	MinISRHeld       Kind = "min_isr_held"      // A topic's min.insync.replicas is kept lower during its copies.
 	MinISRRestored   Kind = "min_isr_restored"  // A topic's min.insync.replicas has its earlier value again.
 	Skipped          Kind = "skipped"           // Something was left out on purpose, such as a dead broker's throttle.
 	Retry            Kind = "retry"             // A read or a write has failed, and will be tried again if needed.
@@ -42,8 +42,9 @@ const (
 	Done             Kind = "done"              // The cluster is as planned.
 )
 
-// Event is something that happens while a plan is carried out. It is plain data; only
-// the fields that go with Kind are set.
+// Event is something that happens while a plan is carried out. It is plain data. Every event has At, Kind and Message.
+// The other fields are set only where they apply. For example, Submitted has Batch, Progressed has Progress, and
+// ThrottleSet has Throttles. GateWaiting has Blockers, the seconds that it has Waited, and the Timeout of the wait.
 type Event struct {
 	At         time.Time              `json:"at"`
 	Kind       Kind                   `json:"event"`

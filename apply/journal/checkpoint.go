@@ -33,21 +33,25 @@ type Checkpoint struct {
 	Unknown UnknownFields `json:",embed"`
 }
 
-// progress is the part of a checkpoint that is about the current plan. It holds what the records since the
-// last begin record added up to.
+// progress is the part of a checkpoint that is mainly about the latest plan. It holds what the records since the last
+// begin record added up to. Holder, Restored and Finished can also stem from earlier plans.
 type progress struct {
 	Begin    *Begin                 `json:"begin,omitempty"`
 	Complete bool                   `json:"complete,omitempty"` // The whole plan has ended. This is State.planEnded.
 	Holder   Holder                 `json:"holder"`             // This is the holder of the last run in the history.
-	Since    time.Time              `json:"since"`
+	Since    time.Time              `json:"since"`              // This is State.runStart.
 	Spent    time.Duration          `json:"spent_ns,omitempty"`
 	Note     string                 `json:"note,omitempty"`
 	Pace     *throttle.Pace         `json:"pace,omitempty"`
 	Ended    []state.TopicPartition `json:"ended,omitempty"` // The moves of these partitions ended as planned.
 	Cancels  []plans.Move           `json:"cancels,omitempty"`
 	Outcomes []requestOutcome       `json:"outcomes,omitempty"`
-	Restored []temporary.Key        `json:"restored,omitempty"` // These settings have Setting.Restored set.
-	Finished []finished             `json:"finished,omitempty"` // These moves and settings were removed recently.
+
+	// Restored lists the entries of Checkpoint.Settings whose field Restored is true. The JSON of a setting omits
+	// that field.
+	Restored []temporary.Key `json:"restored,omitempty"`
+	// Finished holds the moves and settings that have recently left the State.
+	Finished []finished `json:"finished,omitempty"`
 }
 
 // requestOutcome is an entry of State.Outcomes. Its JSON methods are in item.go.
@@ -77,8 +81,8 @@ func (s *State) checkpoint(cluster string) Record {
 		Unknown:     s.unknownInCheckpoint,
 	}
 	return Record{
-		Seq:        1,
-		At:         s.Last.At,
+		Seq:        1,         // The checkpoint becomes the journal's first record.
+		At:         s.Last.At, // State.resume takes the time of the last record as the end of the previous run.
 		Kind:       KindCheckpoint,
 		Pause:      s.pause,
 		Unknown:    s.unknownInRecords,
@@ -86,14 +90,14 @@ func (s *State) checkpoint(cluster string) Record {
 	}
 }
 
-// progress returns the state of the current plan for a checkpoint. Once the plan has ended, it leaves out
-// the plan document and the outcomes of its tasks, which no later run needs.
+// progress returns the state of the latest plan for a checkpoint. Once the plan has ended, no run will continue it.
+// The result then leaves out Pace, Ended, Outcomes and most of Begin.
 func (s *State) progress() *progress {
 	p := &progress{
 		Begin:    s.Begin,
 		Complete: s.planEnded,
 		Holder:   s.history.holder,
-		Since:    s.since,
+		Since:    s.runStart,
 		Spent:    s.Spent,
 		Note:     s.Note,
 		Cancels:  sortedMoves(s.Cancels),
@@ -105,9 +109,7 @@ func (s *State) progress() *progress {
 		}
 	}
 	if s.planEnded {
-		if s.Begin != nil {
-			p.Begin = &Begin{Outline: s.Begin.Outline, Unknown: s.Begin.Unknown}
-		}
+		p.Begin = outlineOnly(s.Begin)
 		return p
 	}
 	p.Pace = s.Pace
@@ -118,7 +120,17 @@ func (s *State) progress() *progress {
 	return p
 }
 
-// restore fills an empty state from a checkpoint.
+// outlineOnly returns a copy of b with only the plan's outline and the fields of newer versions. Above all, the copy
+// lacks Begin.Plan, which is the whole encoded plan. The result is nil if b is nil.
+func outlineOnly(b *Begin) *Begin {
+	if b == nil {
+		return nil
+	}
+	return &Begin{Outline: b.Outline, Unknown: b.Unknown}
+}
+
+// restore fills an empty state from a checkpoint. The pause and State.unknownInRecords are stored in the Record around
+// the checkpoint. State.add reads those two, as it does for every record.
 func (s *State) restore(c *Checkpoint) {
 	for _, move := range c.Moves {
 		s.Moves[move.Key()] = move
@@ -143,20 +155,16 @@ func (s *State) restore(c *Checkpoint) {
 	}
 }
 
+// restoreProgress is the reverse of State.progress. Settings and history.runs must already be restored.
 func (s *State) restoreProgress(p *progress) {
 	s.Begin = p.Begin
 	s.planEnded = p.Complete
-	s.since = p.Since
+	s.runStart = p.Since
 	s.Spent = p.Spent
 	s.Note = p.Note
 	s.Pace = p.Pace
 	s.finished = p.Finished
-	s.history.holder = p.Holder
-	hasUnfinishedPlan := p.Begin != nil && !p.Complete
-	// While history.plan is set, the history adds new records to its last run. So there must be a run.
-	if hasUnfinishedPlan && len(s.history.runs) > 0 {
-		s.history.plan = p.Begin.Outline
-	}
+	s.restoreHistory(p)
 	for _, partition := range p.Ended {
 		s.Ended[partition] = true
 	}
@@ -168,5 +176,18 @@ func (s *State) restoreProgress(p *progress) {
 	}
 	for _, key := range p.Restored {
 		s.markRestored(key)
+	}
+}
+
+// restoreHistory lets the history continue where the checkpoint was taken. For example, if the checkpoint was taken
+// during an apply, the end record of that apply must still set the result of the history's last run. The history does
+// that only while history.plan is set.
+func (s *State) restoreHistory(p *progress) {
+	s.history.holder = p.Holder
+	if len(s.history.runs) == 0 {
+		return // history.plan must stay nil, or history.end would look for the last run of an empty list.
+	}
+	if hasUnfinishedPlan := p.Begin != nil && !p.Complete; hasUnfinishedPlan {
+		s.history.plan = p.Begin.Outline
 	}
 }

@@ -140,7 +140,7 @@ func TestACheckpointAnywhereChangesNothing(t *testing.T) {
 		}
 		comparable := func(records []Record) *State {
 			s := read(t, logOf(t, records...))
-			s.Last, s.firstWrites, s.replaced = Record{At: s.Last.At}, nil, nil
+			s.Last, s.isNewSetting, s.placementsBeforeWrite = Record{At: s.Last.At}, nil, nil
 			if s.Complete() && s.Begin != nil {
 				s.Begin = &Begin{Outline: s.Begin.Outline}
 			}

@@ -26,7 +26,7 @@ import (
 //   - Before a new version is released, add its journals to cmd/ballast/testdata/journals.
 const Version = 5
 
-// oldestVersion is the version of the first release.
+// oldestVersion is the version of the first release. Lower versions were never released.
 const oldestVersion = 5
 
 // UnknownFields holds the members of a JSON object that this version has no field for. They are written
@@ -99,8 +99,7 @@ func Decode(line []byte) (Record, error) {
 // another kind has such content.
 func (r *Record) checkContent() error {
 	hasContent := map[Kind]bool{KindBegin: r.Begin != nil, KindWrite: r.Write != nil, KindAnswer: r.Answer != nil}
-	needsContent := r.Kind == KindBegin || r.Kind == KindWrite || r.Kind == KindAnswer
-	if needsContent && !hasContent[r.Kind] {
+	if has, needsContent := hasContent[r.Kind]; needsContent && !has {
 		return fmt.Errorf("it is a %s record without its content", r.Kind)
 	}
 	for kind, has := range hasContent {

@@ -13,9 +13,12 @@ import (
 	"ballast/state"
 )
 
-// Cursor records how far `apply -changed` has come for one cluster block: the last applied commit, and the
-// merged changes that are still open. The journal only stores cursors. Package merge has the rules for
-// them, and trusts a cursor only as far as git confirms it.
+// A job is one call of `apply -changed`, usually by CI after a merge. A job applies what has changed in git since the
+// last applied commit. A merged change is open as long as the cluster does not have it.
+
+// Cursor records how far the jobs have come for one cluster block: the last applied commit, and the open changes.
+// The journal only stores cursors. Package merge has the rules for them, and trusts a cursor only as far as git
+// confirms it.
 type Cursor struct {
 	// Cluster is the label of the cluster block.
 	Cluster string `json:"cluster,omitempty"`
@@ -26,8 +29,9 @@ type Cursor struct {
 
 	// Commit is the last applied commit. Each of its changes is either in the cluster or in Open.
 	Commit string `json:"commit"`
-	// Behind lists older commits, latest first. Parts of the configuration that have errors in Commit were last
-	// applied from these commits. It is empty if there are no such parts.
+	// Behind lists the older commits that are still in use, latest first. If a team, topic or principal has errors in
+	// Commit, a job uses its last version without errors instead. For example, if Commit breaks the folder of the team
+	// "payments", Behind has the last commit in which that folder was valid.
 	Behind []state.AppliedCommit `json:"behind,omitempty"`
 	// Earlier lists the last few values of Commit, latest first. After a force push, they help to suggest
 	// a commit for -since.
@@ -41,7 +45,8 @@ type Cursor struct {
 	Open []OpenChange `json:"open,omitempty"`
 	// Plan is the digest of the plan that applies the pending changes. OpenChange.Awaits refers to its requests.
 	Plan string `json:"plan,omitempty"`
-	// Stale is true if another plan has written since the open changes were checked, and may have resolved some.
+	// Stale is true if the next job must check the open changes, even if none is pending. It is set if another plan has
+	// written since the last check, and may have resolved some. It is also set if a run's final check finds a conflict.
 	Stale bool `json:"stale,omitempty"`
 
 	// Unknown is carried over by SaveCursor, so callers can ignore it.
@@ -61,10 +66,17 @@ type Cause string
 
 // Only a pending change is tried again. The others stay open until somebody changes the cluster or git.
 const (
-	CausePending   Cause = ""
-	CauseConflict  Cause = "conflict"  // The write would undo a change by hand, or do more than was reviewed.
-	CauseCancelled Cause = "cancelled" // `ballast cancel` has stopped its copies.
-	CauseSkipped   Cause = "skipped"   // It removes access, and appears only in commits that had no job.
+	// CausePending means that the next job tries the change again.
+	CausePending Cause = ""
+	// CauseConflict means that the write would undo a change by hand, or do more than was reviewed.
+	CauseConflict Cause = "conflict"
+	// CauseCancelled means that `ballast cancel` has stopped the change's copies.
+	CauseCancelled Cause = "cancelled"
+	// CauseSkipped marks a removal of access that was missed because no job ran for some commits. For example, one
+	// commit declares an ACL that the cluster already has, and the next commit removes that ACL. A job that covers both
+	// commits sees no difference, so the ACL stays. Jobs report such a removal. They never apply it, because a skipped
+	// commit can be an unreviewed draft.
+	CauseSkipped Cause = "skipped"
 )
 
 // OpenChange is a change that was merged, and that the cluster does not have yet. It does not store the new
@@ -88,31 +100,37 @@ type OpenChange struct {
 
 	// TopicID is set for a deletion. The change deletes the topic only if it still has this id.
 	TopicID string `json:"topic_id,omitempty"`
-	// Closed is set for a change of the replication factor. It lists the partitions that no run writes for this
-	// change: those that are done, are pinned, or conflict.
+	// Closed is set for a change of the replication factor. It lists the partitions that need no further write for this
+	// change, because they are done, are pinned, or conflict.
 	Closed []int32 `json:"closed,omitempty"`
-	// Copied is set for a rebalance. It is the total size in bytes of the copies that were started.
-	Copied int64 `json:"copied,omitempty"`
-	// Copying is true if an unfinished plan copies replicas for the change.
+	// CopiedBytes is set for a rebalance. It is the total size of the copies that were started for the change, and
+	// counts against the balance block's max_copy.
+	CopiedBytes int64 `json:"copied,omitempty"`
+	// Copying is true if an unfinished plan copies replicas for the change. `ballast cancel` uses it to find the
+	// changes that it cancels.
 	Copying bool `json:"copying,omitempty"`
-	// Postponed is true if a job has already failed because a gate of apply postponed the change.
-	Postponed bool `json:"postponed,omitempty"`
+	// PostponementReported keeps one postponed change from failing every job. Apply postpones a change if a gate, such
+	// as a health check, holds the change back. The first such job fails, and sets this field. A later job that
+	// postpones the same change does not fail for that reason.
+	PostponementReported bool `json:"postponed,omitempty"`
 	// Refused is true if Kafka refused the change in the last job. It is stored for commands without write
 	// access, which cannot ask Kafka themselves.
 	Refused bool `json:"refused,omitempty"`
 	// Sent lists the requests for the change whose outcome no run has seen.
 	Sent []Sent `json:"sent,omitempty"`
 
-	// The remaining fields refer to the plan that Cursor.Plan names. Started is true if that plan includes
-	// the change.
+	// The next four fields refer to the plan that Cursor.Plan names.
+
+	// Started is true if the plan includes the change.
 	Started bool `json:"started,omitempty"`
 	// Partial is true if the plan applies only a part of the change. The change then stays pending.
 	Partial bool `json:"partial,omitempty"`
 	// Awaits lists the plan's requests for the change that have not succeeded yet. The change is done when
 	// the last of them succeeds, unless it is Partial.
 	Awaits []Request `json:"awaits,omitempty"`
-	// Copies lists the plan's copies that have not started, and are therefore not counted in Copied.
-	Copies []Copy `json:"copies,omitempty"`
+	// UnsentCopies is set for a rebalance. It lists the plan's copies whose requests were not sent yet. When such a
+	// request is sent, its copy leaves this list and is added to CopiedBytes.
+	UnsentCopies []Copy `json:"copies,omitempty"`
 
 	// Unknown is carried over by SaveCursor, so callers can ignore it.
 	Unknown UnknownFields `json:",embed"`
@@ -141,13 +159,13 @@ type cursorChange struct {
 	Name string `json:"name"`
 	// To is the new cursor, with only those open changes that are new or modified.
 	To Cursor `json:"to"`
-	// Closed lists the keys that are no longer open.
-	Closed []plans.Key `json:"closed,omitempty"`
+	// NoLongerOpen lists the keys that are open in the old cursor, but not in the new one.
+	NoLongerOpen []plans.Key `json:"closed,omitempty"`
 }
 
 // applyTo returns the cursor that results from applying c to the given cursor.
 func (c *cursorChange) applyTo(before Cursor) Cursor {
-	closedOrReplaced := lists.Set(c.Closed)
+	closedOrReplaced := lists.Set(c.NoLongerOpen)
 	for _, open := range c.To.Open {
 		closedOrReplaced[open.Key] = true
 	}
@@ -185,7 +203,7 @@ func deepCopy[T any](v T) (copied T) {
 
 // SaveCursor stores c under a name. It records only how c differs from the stored cursor, and writes
 // nothing if they are equal. The caller must hold the lock. It fails if the lock is lost, if the journal
-// cannot be written, or if an open change is of an unknown kind.
+// cannot be written, or if c has a kind of open change that this version does not know.
 func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now time.Time) error {
 	if i := slices.IndexFunc(c.Open, func(k OpenChange) bool { return !k.IsKnown() }); i >= 0 {
 		return fmt.Errorf("%s is not a kind of change that can be open", c.Open[i].Words())
@@ -193,7 +211,12 @@ func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now tim
 	if err := j.refresh(ctx); err != nil {
 		return err
 	}
-	change := changeBetween(j.state.Cursors()[name], deepCopy(c))
+	// Cursors leaves out the kinds of open changes that only a newer version knows. The difference therefore does not
+	// mention those changes, and they stay open in the journal.
+	stored := j.state.Cursors()[name]
+	// The stored cursor has passed through JSON, which turns an empty list into nil, for example. The new cursor must
+	// pass through JSON too, or equal cursors could look different.
+	change := changeBetween(stored, deepCopy(c))
 	if change == nil {
 		return nil
 	}
@@ -213,18 +236,18 @@ func changeBetween(before, after Cursor) *cursorChange {
 	}
 	var newOrModified []OpenChange
 	for _, open := range after.Open {
-		old := unmatched[open.Key]
+		old, wasOpen := unmatched[open.Key]
 		open.Unknown = old.Unknown
-		if !reflect.DeepEqual(open, old) {
+		if !wasOpen || !reflect.DeepEqual(open, old) {
 			newOrModified = append(newOrModified, open)
 		}
 		delete(unmatched, open.Key)
 	}
-	change := &cursorChange{To: after, Closed: slices.SortedFunc(maps.Keys(unmatched), plans.Key.Compare)}
+	change := &cursorChange{To: after, NoLongerOpen: slices.SortedFunc(maps.Keys(unmatched), plans.Key.Compare)}
 	change.To.Open = newOrModified
 	change.To.Unknown = before.Unknown
 
-	hasSameOpenChanges := len(change.Closed) == 0 && len(newOrModified) == 0
+	hasSameOpenChanges := len(change.NoLongerOpen) == 0 && len(newOrModified) == 0
 	if hasSameOpenChanges && equalExceptOpen(before, change.To) {
 		return nil
 	}
@@ -237,45 +260,54 @@ func equalExceptOpen(a, b Cursor) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// addCursors updates the cursors with a record. If the record shows that the last request of a pending change has
-// succeeded, the change is closed at once, without a cursor record. So even if a run is killed right afterwards, the
-// next run does not apply the change again.
+// addCursors updates the cursors with a record. A cursor record modifies one cursor. The records of a run update the
+// cursor that belongs to the run's plan, and can make the other cursors stale.
+//
+// State.add calls it after s.Begin is up to date, and while s.Last is still the record before r.
 func (s *State) addCursors(r Record) {
 	if r.Cursor != nil {
 		s.cursors[r.Cursor.Name] = r.Cursor.applyTo(s.cursors[r.Cursor.Name])
 	}
 	for name, c := range s.cursors {
-		awaitsCurrentPlan := s.Begin != nil && s.Begin.Outline != nil && s.Begin.Outline.Digest == c.Plan
-		if !awaitsCurrentPlan {
+		belongsToCurrentPlan := s.Begin != nil && s.Begin.Outline != nil && s.Begin.Outline.Digest == c.Plan
+		if belongsToCurrentPlan {
+			c.Open = s.openAfter(r, c.Open)
+		} else if r.Kind == KindWrite && len(c.Open) > 0 {
 			// The cursor does not track this plan's requests, so any write may have resolved some of its open changes.
-			mayResolveChanges := r.Kind == KindWrite && len(c.Open) > 0
-			c.Stale = c.Stale || mayResolveChanges
-			s.cursors[name] = c
-			continue
+			c.Stale = true
 		}
-		sent, over, succeeded := s.requestsIn(r)
-		if len(sent)+len(over) == 0 {
-			continue
-		}
-		stillOpen := make([]OpenChange, 0, len(c.Open))
-		for _, open := range c.Open {
-			open.countCopies(sent)
-			open.noteSent(sent, over, r.At)
-			if isDone := open.advance(succeeded); !isDone {
-				stillOpen = append(stillOpen, open)
-			}
-		}
-		c.Open = stillOpen
 		s.cursors[name] = c
 	}
 }
 
-// requestsIn returns three sets of requests from a record: those that are about to be sent, those that are now over,
-// and those that are over and have succeeded. A request without an answer is not over, and an accepted move is over
-// only when it has ended.
+// openAfter updates the open changes with the requests in a record, and returns the changes that are still open.
+//
+// A change is dropped as soon as its last request has succeeded, without a cursor record. So even if a run is killed
+// right afterwards, the next run does not apply the change again.
+func (s *State) openAfter(r Record, changes []OpenChange) []OpenChange {
+	sent, over, succeeded := s.requestsIn(r)
+	if len(sent)+len(over) == 0 {
+		return changes
+	}
+	stillOpen := make([]OpenChange, 0, len(changes))
+	for _, open := range changes {
+		open.countCopies(sent)
+		open.noteSent(sent, over, r.At)
+		if isDone := open.advance(succeeded); !isDone {
+			stillOpen = append(stillOpen, open)
+		}
+	}
+	return stillOpen
+}
+
+// requestsIn returns what a record says about requests:
+//   - sent has the requests that are about to be sent.
+//   - over has the requests whose outcome is now known. A request without an answer is not over, and an accepted
+//     move is over only when it has ended.
+//   - succeeded says for each request in over whether it has succeeded.
 func (s *State) requestsIn(r Record) (sent, over, succeeded map[Request]bool) {
 	sent, over, succeeded = map[Request]bool{}, map[Request]bool{}, map[Request]bool{}
-	w := s.Last.Write // If r is an answer, it belongs to this write.
+	w := s.Last.Write // s.Last is the record before r. If r is an answer, it belongs to this write.
 	switch {
 	case r.Write != nil:
 		for _, item := range r.Write.Items {
@@ -283,7 +315,7 @@ func (s *State) requestsIn(r Record) (sent, over, succeeded map[Request]bool) {
 		}
 	case r.Answer != nil && w != nil:
 		for i, item := range w.Items {
-			outcome := r.Answer.of(i)
+			outcome := r.Answer.outcomeOf(i)
 			hasSucceeded := outcome == Accepted && w.Op != opReassign // An accepted move has only started.
 			isOver := hasSucceeded || outcome == Refused
 			if isOver {
@@ -302,17 +334,18 @@ func (s *State) requestsIn(r Record) (sent, over, succeeded map[Request]bool) {
 	return sent, over, succeeded
 }
 
-// countCopies removes each copy whose request is being sent from k.Copies, and adds its size to k.Copied.
+// countCopies removes each copy whose request is being sent from k.UnsentCopies, and adds its size to
+// k.CopiedBytes.
 func (k *OpenChange) countCopies(sent map[Request]bool) {
 	var left []Copy
-	for _, c := range k.Copies {
+	for _, c := range k.UnsentCopies {
 		if sent[c.Request] {
-			k.Copied += c.Bytes
+			k.CopiedBytes += c.Bytes
 		} else {
 			left = append(left, c)
 		}
 	}
-	k.Copies = left
+	k.UnsentCopies = left
 }
 
 // noteSent updates k.Sent: it adds the awaited requests that are being sent, and removes the requests that are over.
@@ -321,7 +354,8 @@ func (k *OpenChange) countCopies(sent map[Request]bool) {
 // from 1 to 2, and is killed. The next run finds 1. The request may have failed, or somebody may have set the value
 // back. So that run repeats the request only if it is recent, and otherwise reports a conflict.
 //
-// If k.Expected is empty, no old value is known that a later run could find again, so nothing is added.
+// In this example, 1 is the value in k.Expected. A change without expected values gets no entries in k.Sent, because
+// the next run has no old value to recognize.
 func (k *OpenChange) noteSent(sent, over map[Request]bool, at time.Time) {
 	k.Sent = slices.DeleteFunc(slices.Clone(k.Sent), func(s Sent) bool {
 		return over[s.Request] || sent[s.Request] // A request that is sent again is added below, with the new time.

@@ -1,10 +1,15 @@
-// Package journal records what the next run needs to know and the cluster does not show. That is the
-// plan, each write with its answer, the moves in progress, the earlier values of temporary settings,
-// the last applied git commit, and the merged changes that are still open (not yet applied). A lock
-// keeps other runs out.
+// Package journal records what the next run needs to know and the cluster does not show:
+//   - the plan
+//   - each write to the cluster, with Kafka's answer
+//   - the moves that ballast has started
+//   - the values that temporary settings, such as throttles, had before ballast changed them
+//   - the last applied git commit
+//   - the open changes, which are merged in git but not yet applied
+//
+// A lock keeps other runs out.
 //
 // A journal consists of a checkpoint and the records after it. It is stored in a Log, which is a local
-// file or a topic of the cluster. Read record.go and state.go first.
+// file or a topic of the cluster. Read record.go and state.go first. These are the main files:
 //
 //	record.go      the kinds of records; item.go has the names of tasks in them
 //	state.go       the State that the records add up to

@@ -61,9 +61,9 @@ func (f *file) Name() string { return f.path }
 
 func (f *file) Topic() string { return "" }
 
-// Session returns how long the lock outlives a holder that has died. The operating system releases a file lock
+// LockExpiry returns how long the lock outlives a holder that has died. The operating system releases a file lock
 // at once.
-func (f *file) Session() time.Duration { return 0 }
+func (f *file) LockExpiry() time.Duration { return 0 }
 
 // checkPaths returns an error if the journal's directory or one of its files is a link, a pipe or a
 // device. An attacker can plant such a file, for example with a pull request. A link could redirect writes
@@ -94,6 +94,8 @@ func (f *file) checkPaths() error {
 // has cut off can be ignored, because a run acts on a record only after it is fully written.
 func completeLength(text []byte) int { return bytes.LastIndexByte(text, '\n') + 1 }
 
+// Records returns the complete lines of the file. Checkpoint creates the file atomically, so an intact file has at
+// least one complete line. For a file without any, Records returns one empty record, which Journal reports as damaged.
 func (f *file) Records(context.Context) ([][]byte, error) {
 	text, err := os.ReadFile(f.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -106,7 +108,9 @@ func (f *file) Records(context.Context) ([][]byte, error) {
 	return bytes.Split(completeLines, []byte{'\n'}), nil
 }
 
+// Checkpoint creates the file, or replaces it with a new one. The new file has only the given record.
 func (f *file) Checkpoint(ctx context.Context, record []byte) error {
+	// Close f.out, because a later Append would otherwise write to the replaced file.
 	if err := errors.Join(f.Held(ctx), f.closeFile()); err != nil {
 		return err
 	}
@@ -132,6 +136,8 @@ func syncDir(path string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
+// Append adds a line to the file, which must already exist. Journal ensures that, because it starts each new log with
+// a call of Checkpoint.
 func (f *file) Append(ctx context.Context, record []byte) error {
 	if err := f.Held(ctx); err != nil {
 		return err

@@ -12,9 +12,9 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// This file has the lock of a journal in a local file. The type file has two file locks:
-//   - The running command holds the one in the field lock.
-//   - A command that asks the running command to stop holds the one in the field request.
+// This file locks a local journal. It uses two locks of the operating system:
+//   - The running command holds file.lock.
+//   - A command that asks the running command to stop holds file.request.
 
 // namedLock is a file lock that shows who holds it.
 type namedLock struct {
@@ -47,24 +47,33 @@ func (l namedLock) take(holder []byte) error {
 	return nil
 }
 
-// holder returns who holds the lock. It probes the lock by taking a shared lock for an instant. A run that starts
-// during the probe is refused, so holder probes only if the last holder may still be running.
-func (l namedLock) holder() (holder []byte, held bool, err error) {
-	holder, _ = os.ReadFile(l.holderPath)
-	last := holderOf(holder)
+// isOurs reports whether this namedLock has taken the lock. To find out about other processes, use holder.
+func (l namedLock) isOurs() bool { return l.Locked() }
+
+// holder reports whether any process holds the lock. If held is true, identity describes that process.
+func (l namedLock) holder() (identity []byte, held bool, err error) {
+	identity, _ = os.ReadFile(l.holderPath)
+	last := holderOf(identity)
 	hasLastHolder := last.PID != 0
 	if !hasLastHolder || exitedLocally(last) {
-		return nil, false, nil
+		return nil, false, nil // The lock is free. Do not probe it, because a probe can make another run fail to lock.
 	}
-	probe := flock.New(l.Path(), flock.SetFlag(os.O_RDONLY))
-	free, err := probe.TryRLock()
-	if free {
-		return holder, false, probe.Unlock()
+	held, err = l.probe()
+	return identity, held, err
+}
+
+// probe reports whether any process holds the lock. It finds out by trying to take a shared lock for an instant.
+// During that instant, take fails for every other run, although nobody really holds the lock.
+func (l namedLock) probe() (held bool, err error) {
+	shared := flock.New(l.Path(), flock.SetFlag(os.O_RDONLY))
+	wasFree, err := shared.TryRLock()
+	if wasFree {
+		return false, shared.Unlock()
 	}
 	if err != nil {
-		return holder, false, err
+		return false, err
 	}
-	return holder, true, nil
+	return true, nil
 }
 
 // exitedLocally reports whether a holder ran on this machine and has ended.
@@ -88,8 +97,7 @@ func (f *file) Lock(_ context.Context, holder []byte) (err error) {
 	}
 	ignoreInGit(filepath.Dir(f.path))
 	requester, isRequested, _ := f.request.holder()
-	isOwnRequest := f.request.Locked()
-	if isRequested && !isOwnRequest {
+	if isRequested && !f.request.isOurs() {
 		return heldBy(requester) // Another command has asked for the lock with Preempt, and gets it first.
 	}
 	if err := f.lock.take(holder); err != nil {
@@ -106,7 +114,7 @@ func (f *file) Preempt(ctx context.Context, holder []byte) error {
 		// Lock has succeeded, or has failed for another reason. Either way, nobody needs to stop.
 		return errors.Join(err, f.withdrawRequest())
 	}
-	if f.request.Locked() {
+	if f.request.isOurs() {
 		return err // An earlier call has already made the request.
 	}
 	if requestErr := f.request.take(holder); requestErr != nil {
@@ -116,7 +124,7 @@ func (f *file) Preempt(ctx context.Context, holder []byte) error {
 }
 
 func (f *file) withdrawRequest() error {
-	if !f.request.Locked() {
+	if !f.request.isOurs() {
 		return nil
 	}
 	return f.request.Unlock()
@@ -143,7 +151,7 @@ func (f *file) OnPreempt(ctx context.Context, stop func(requester []byte)) {
 // Held returns an error if the lock is lost. A lock file that was deleted or replaced counts as lost,
 // because a second run could lock the new file.
 func (f *file) Held(context.Context) error {
-	if !f.lock.Locked() {
+	if !f.lock.isOurs() {
 		return fmt.Errorf("the lock %s is not held", f.lock.Path())
 	}
 	if now, err := os.Stat(f.lock.Path()); err != nil || !os.SameFile(f.lockedFile, now) {

@@ -27,8 +27,8 @@ type finished struct {
 	Settings    []temporary.Setting `json:"settings,omitempty"`
 }
 
-// noteFinished remembers the moves and settings that a record is about to remove or replace. It forgets those that
-// are older than keepFinished.
+// noteFinished remembers the moves and settings that a record is about to remove or replace. Call it before the
+// record changes the state. It also drops the entries of s.finished that are older than keepFinished.
 func (s *State) noteFinished(r Record) {
 	for len(s.finished) > 0 && r.At.Sub(s.finished[0].At) > keepFinished {
 		s.finished = s.finished[1:]
@@ -41,7 +41,7 @@ func (s *State) noteFinished(r Record) {
 	case r.Kind == KindWrite && r.Write.Op == opReassign:
 		f.Moves = s.movesReplacedBy(r.Write)
 	case r.Kind == KindAnswer && s.Last.Write != nil:
-		answered := s.Last.Write
+		answered := s.Last.Write // s.Last is the record before r, and an answer directly follows its write.
 		f.Moves = s.movesRetargetedBy(answered)
 	case r.Kind == KindWrite && r.Write.Op == OpSet:
 		f.Settings = s.valuesDroppedBy(r.Write)
@@ -67,8 +67,12 @@ func (s *State) movesReplacedBy(w *Write) (replaced []plans.Move) {
 	return replaced
 }
 
-// movesRetargetedBy returns the moves to which a write has given a new target, each with its earlier target.
-// Call it when the write is answered. Until then, the cluster can still show the earlier target.
+// movesRetargetedBy returns the running moves to which a write gives a new target. Each has its earlier target.
+//
+// These moves are remembered twice: with the time of the write, and again with the time of Kafka's answer. Say a move
+// to [1 3] gets the target [3 4]. The write is recorded at 10:00:00, and the answer at 10:00:05. A command that begins
+// to read the cluster at 10:00:02 can still see [1 3]. ReadAsOf gives that command only what has finished after
+// 10:00:02, so the command needs the second entry to recognize the move as ballast's.
 func (s *State) movesRetargetedBy(w *Write) (earlier []plans.Move) {
 	for _, r := range w.Retargets {
 		move := s.Moves[r.TopicPartition]
@@ -95,7 +99,9 @@ func (s *State) valuesDroppedBy(w *Write) (dropped []temporary.Setting) {
 
 // ReadAsOf reads the journal for a command that has read the cluster first. Pass the time at which that read began.
 // The result still has the moves and temporary settings that a run has finished since then, so it matches the read.
-// A plan can be made from it, since a run checks its plan again under the lock. ReadAsOf fails as Read does.
+//
+// The result can therefore be out of date. It is still safe to plan from it, because a run checks its plan again under
+// the lock. With an error, ReadAsOf returns an empty state, as Read does.
 func (j *Journal) ReadAsOf(ctx context.Context, began time.Time) (*State, error) {
 	recorded, err := j.Latest(ctx)
 	if j.locked {
@@ -107,34 +113,43 @@ func (j *Journal) ReadAsOf(ctx context.Context, began time.Time) (*State, error)
 // withFinishedSince returns a copy of the state that still has the moves and temporary settings that were
 // removed after the given time.
 func (s *State) withFinishedSince(since time.Time) *State {
-	with := *s
-	with.Moves = maps.Clone(s.Moves)
-	with.LogDirMoves = maps.Clone(s.LogDirMoves)
-	with.Settings = maps.Clone(s.Settings)
-	with.finishedMoves = map[state.TopicPartition][]plans.Move{}
+	result := *s
+	result.Moves = maps.Clone(s.Moves)
+	result.LogDirMoves = maps.Clone(s.LogDirMoves)
+	result.Settings = maps.Clone(s.Settings)
+	result.finishedMoves = map[state.TopicPartition][]plans.Move{}
+	// Go from the newest entry to the oldest, because putBack keeps the move or setting that it finds in the state.
 	for _, f := range slices.Backward(s.finished) {
 		if !f.At.After(since) {
 			break
 		}
-		for _, move := range f.Moves {
-			tp := move.Key()
-			addMissing(with.Moves, tp, move)
-			with.finishedMoves[tp] = append(with.finishedMoves[tp], move)
-		}
-		for _, move := range f.LogDirMoves {
-			addMissing(with.LogDirMoves, move.Request(), move)
-		}
-		for _, setting := range f.Settings {
-			if newer, exists := with.Settings[setting.Key]; exists {
-				// Keep the newer setting, but count the older one's values as ballast's too.
-				newer.Ours = slices.Concat(setting.Ours, newer.Ours)
-				with.Settings[setting.Key] = newer
-			} else {
-				with.Settings[setting.Key] = setting
-			}
+		result.putBack(f)
+	}
+	return &result
+}
+
+// putBack adds finished moves and settings to a state whose own moves and settings are newer. It replaces none of the
+// newer ones.
+func (s *State) putBack(f finished) {
+	for _, move := range f.Moves {
+		// Moves has room for only one move per partition, but the reader may have seen any of the partition's moves.
+		// So finishedMoves lists all finished ones, and OwnsMove looks there too.
+		tp := move.Key()
+		addMissing(s.Moves, tp, move)
+		s.finishedMoves[tp] = append(s.finishedMoves[tp], move)
+	}
+	for _, move := range f.LogDirMoves {
+		addMissing(s.LogDirMoves, move.Request(), move)
+	}
+	for _, older := range f.Settings {
+		if newer, exists := s.Settings[older.Key]; exists {
+			// Keep the newer setting, but count the older one's values as ballast's too. Ours lists the oldest value first.
+			newer.Ours = slices.Concat(older.Ours, newer.Ours)
+			s.Settings[older.Key] = newer
+		} else {
+			s.Settings[older.Key] = older
 		}
 	}
-	return &with
 }
 
 func addMissing[K comparable, V any](m map[K]V, key K, value V) {

@@ -31,7 +31,7 @@ type Run struct {
 	Commit  string    `json:"commit,omitempty"` // See Holder.Commit.
 	Plan    Outline   `json:"plan"`
 	Result  Result    `json:"result"`
-	Reason  string    `json:"reason,omitempty"` // It says why the run is not done.
+	Reason  string    `json:"reason,omitempty"` // It says why Result is Stopped or Incomplete.
 }
 
 // Result is how a run ended.
@@ -108,34 +108,44 @@ type history struct {
 	holder Holder         // This is the holder of the last run.
 }
 
+// add updates the history with the next record of the journal.
 func (h *history) add(r Record) {
 	if r.Kind == KindBegin {
 		h.plan = r.Begin.Outline
 	}
 	if h.plan == nil {
-		return
+		return // No plan is open. This skips the runs of elect too, because their begin record has no outline.
 	}
-	ends := r.Kind == KindStop || r.Kind == KindEnd
-	// A cancel, or an apply that finds nothing left to do, writes only an end record. Such a run needs an entry too.
-	isFromNewRun := r.Holder != nil && !r.Holder.isSame(h.holder)
-	if h.startsRun(r) || (ends && isFromNewRun) {
+	if h.needsNewEntry(r) {
 		h.start(r)
 	}
-	if ends {
+	if r.Kind == KindStop || r.Kind == KindEnd {
 		h.end(r)
 	}
 }
 
-// startsRun reports whether a record is a begin or resume record that gets a new entry.
-func (h *history) startsRun(r Record) bool {
-	if r.Kind == KindBegin && r.Begin.Waiting {
-		// No run starts: a suspended plan only waits for -resume again. But h.runs must not be empty while h.plan
-		// is set, because h.end and Journal.History use the last run.
-		return len(h.runs) == 0
+// needsNewEntry reports whether a record opens a new entry in h.runs.
+func (h *history) needsNewEntry(r Record) bool {
+	switch r.Kind {
+	case KindBegin:
+		if r.Begin.Waiting {
+			// This record only makes a suspended plan the current plan again, which is not a run. It still gets an
+			// entry if the history is empty, because h.end and Journal.History need a last entry while a plan is open.
+			return len(h.runs) == 0
+		}
+		return true
+	case KindResume:
+		return true
+	case KindStop, KindEnd:
+		// A cancel, or an apply that finds nothing left to do, writes no begin or resume record. Each run holds the
+		// lock under its own Holder, so a different holder shows that the run has no entry yet.
+		return r.Holder != nil && !r.Holder.isSame(h.holder)
+	default:
+		return false
 	}
-	return r.Kind == KindBegin || r.Kind == KindResume
 }
 
+// start appends an entry for the run that has written a record.
 func (h *history) start(r Record) {
 	h.holder = Holder{}
 	if r.Holder != nil {
@@ -157,6 +167,7 @@ func (h *history) start(r Record) {
 	h.runs = h.runs[max(0, len(h.runs)-maxHistory):]
 }
 
+// end completes the last entry with a stop or end record. Only an end record closes the plan.
 func (h *history) end(r Record) {
 	run := &h.runs[len(h.runs)-1]
 	run.Ended = r.At
@@ -191,7 +202,8 @@ func (j *Journal) History(ctx context.Context) ([]Run, error) {
 	}
 	var runs []Run
 	for _, entry := range slices.Backward(s.history.runs) {
-		// Make MarshalJSON encode only the known fields, because the report's JSON schema has no others.
+		// The stored text can have fields of a newer version, which the report's JSON schema lacks. Drop the text from
+		// this copy of the entry, so that Outline.MarshalJSON encodes only the known fields.
 		entry.Plan.text = nil
 		runs = append(runs, entry.Run)
 	}

@@ -33,12 +33,14 @@ type Request struct {
 	Item
 }
 
-// MoveRequest names the reassignment or the election of a partition.
+// MoveRequest names the reassignment or the election of a partition. The kind must be Reassign, ElectLeaders or
+// Demote, because the partition is read back from the journal only for these kinds.
 func MoveRequest(kind plans.Kind, topic string, partition int32) Request {
 	return Request{Op(kind), Item{Address: plans.TopicAddress(topic), Partition: partition}}
 }
 
-// StepRequest names a step that succeeds or fails as a whole.
+// StepRequest names a step that succeeds or fails as a whole, such as the creation of a topic. For a step that has a
+// task per partition or replica, use MoveRequest or LogDirItem.
 func StepRequest(s *plans.Step) Request {
 	return Request{Op(s.Kind), Item{Address: s.Address, Step: s.ID}}
 }
@@ -63,15 +65,20 @@ func (r Request) compare(other Request) int {
 type storedItem struct {
 	Address plans.Address `json:"address"`
 	// Number is the step, the partition or the broker.
-	Number  int32  `json:"n"`
+	Number int32 `json:"n"`
+	// Replica is Item.Replica, such as "orders-0". Despite its JSON name, it is not Item.Partition.
 	Replica string `json:"partition,omitempty"`
 }
 
+// stored returns the stored form of an item.
 func (i Item) stored() storedItem {
-	number := cmp.Or(int32(i.Step), i.Partition, int32(i.Broker)) // At most one of them is set.
+	// An item uses only one of the three fields, and the other two are 0. So cmp.Or returns the value of the field in
+	// use, even for partition 0 or broker 0.
+	number := cmp.Or(int32(i.Step), i.Partition, int32(i.Broker))
 	return storedItem{Address: i.Address, Number: number, Replica: i.Replica}
 }
 
+// item is the reverse of Item.stored. The op decides which field gets the number.
 func (s storedItem) item(op Op) Item {
 	switch op {
 	case Op(plans.Reassign), Op(plans.ElectLeaders), Op(plans.Demote):
@@ -84,25 +91,29 @@ func (s storedItem) item(op Op) Item {
 	}
 }
 
-// storedRequest is the stored form of Request, Sent, Copy and requestOutcome.
+// storedRequest is the stored form of Request, and of the three types that add one field to it: Sent, Copy and
+// requestOutcome.
 type storedRequest struct {
 	Op Op `json:"op"`
 	storedItem
 
-	// Sent, Copy and requestOutcome each have one field more than Request. The caller passes a pointer to that
-	// field, as in storedRequest{At: &sent.At}. Then encode reads sent.At, and decode writes to sent.At.
+	// At most one of these pointers is set before encode or decode is called. It points at the added field of the value
+	// that is encoded or decoded, as in storedRequest{At: &sent.At}.
 	At      *time.Time `json:"at,omitempty"`
 	Bytes   *int64     `json:"bytes,omitempty"`
 	Outcome *Outcome   `json:"outcome,omitempty"`
 }
 
+// encode returns the JSON of r, together with the added field that s points at.
 func (s storedRequest) encode(r Request) ([]byte, error) {
 	s.Op, s.storedItem = r.Op, r.stored()
 	return marshal(s)
 }
 
+// decode reads JSON into r, and into the added field that s points at. For example,
+// storedRequest{At: &sent.At}.decode(text, &sent.Request) fills all of sent.
 func (s storedRequest) decode(text []byte, r *Request) error {
-	err := unmarshal(text, &s) // This writes through the pointer that the caller has set: At, Bytes or Outcome.
+	err := unmarshal(text, &s) // s is a copy, but its pointer still leads to the caller's field.
 	*r = Request{s.Op, s.item(s.Op)}
 	return err
 }
@@ -140,6 +151,7 @@ func (o *requestOutcome) UnmarshalJSON(text []byte) error {
 // writeFields is Write without its methods, so that encoding it does not call them recursively.
 type writeFields Write
 
+// storedWrite is the stored form of Write. StoredItems replaces Write.Items, which has the tag json:"-".
 type storedWrite struct {
 	writeFields
 	StoredItems []storedItem `json:"items,omitempty"`

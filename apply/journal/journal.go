@@ -17,27 +17,29 @@ import (
 // Log is the storage of a journal: a checkpoint and the records after it, as opaque text. It also has a
 // lock, which is released when the holder's process ends. file.go implements Log with a local file, and
 // package state/kafka with a topic of the cluster.
+//
+// The holder is the run that has the lock. A run identifies itself with an opaque text, which is an encoded Holder.
 type Log interface {
 	// Name returns the log's path or topic, for messages.
 	Name() string
 	// Topic returns the log's topic, or "" for a file.
 	Topic() string
-	// Session returns how long the lock outlives a holder that has died.
-	Session() time.Duration
+	// LockExpiry returns how long the lock outlives a holder that has died.
+	LockExpiry() time.Duration
 	// Lock takes the lock without waiting. If another run holds it, the error has a method HeldBy()
-	// []byte, which returns the holder that the other run passed to Lock.
-	Lock(ctx context.Context, holder []byte) error
+	// []byte, which returns the identity of that run.
+	Lock(ctx context.Context, identity []byte) error
 	// Preempt is like Lock, but also asks the holder to stop. The request stays active until a later call gets the
 	// lock, or until Close. Meanwhile, Lock fails for everybody else.
-	Preempt(ctx context.Context, holder []byte) error
+	Preempt(ctx context.Context, identity []byte) error
 	// OnPreempt calls stop once, from any goroutine, if a request from Preempt is active before ctx ends. It passes the
-	// holder that was given to Preempt. The caller must hold the lock.
+	// identity of the run that has called Preempt. The caller must hold the lock.
 	OnPreempt(ctx context.Context, stop func(requester []byte))
 	// Held returns an error if the lock is lost.
 	Held(ctx context.Context) error
-	// Holder returns the holder that was passed to Lock, and whether the lock is held at all. It does not
+	// Holder returns the identity of the holder, and whether the lock is held at all. It does not
 	// disturb runs that hold the lock or wait for it.
-	Holder(ctx context.Context) (holder []byte, held bool, err error)
+	Holder(ctx context.Context) (identity []byte, held bool, err error)
 	// Records returns all records, oldest first. A log that does not exist yet has none.
 	Records(ctx context.Context) ([][]byte, error)
 	// Checkpoint atomically replaces all records with the given one.
@@ -70,12 +72,14 @@ type Journal struct {
 	version int
 	// records identifies the records that state was built from.
 	records fingerprint
-	// isUpToDate is true if the log was read after Lock, and no write has failed since.
+	// isUpToDate is true after a successful Read, until an attempt to take the lock or a failed write. It proves that
+	// state matches the log only while j holds the lock, because otherwise another run can write at any time.
 	isUpToDate bool
-	// nextCheckpointBytes is the size of the records at which to consider the next checkpoint.
+	// nextCheckpointBytes is the size that the log must reach before the last computed checkpoint is worth writing.
 	nextCheckpointBytes int
 
-	// These two are nil unless LimitRestores was called.
+	// These two tell Read which min ISR the configuration wants for a topic, so that a forged record cannot make
+	// ballast restore a higher one. They are nil unless LimitRestores was called.
 	declaredMinISR  DeclaredMinISR
 	inheritedMinISR InheritedMinISR
 }
@@ -87,10 +91,10 @@ type fingerprint struct {
 	checksum uint32
 }
 
-func (s *fingerprint) add(text []byte) {
-	s.count++
-	s.bytes += len(text)
-	s.checksum = crc32.Update(s.checksum, crc32.IEEETable, text)
+func (f *fingerprint) add(text []byte) {
+	f.count++
+	f.bytes += len(text)
+	f.checksum = crc32.Update(f.checksum, crc32.IEEETable, text)
 }
 
 // Open returns the journal of a cluster that is stored in log. It neither reads nor writes.
@@ -130,7 +134,7 @@ func (j *Journal) lock(ctx context.Context, h Holder, take func(context.Context,
 	var held interface{ HeldBy() []byte }
 	j.heldByAnother = errors.As(err, &held)
 	if j.heldByAnother {
-		return &LockedError{Holder: holderOf(held.HeldBy()), Expires: j.log.Session()}
+		return &LockedError{Holder: holderOf(held.HeldBy()), Expires: j.log.LockExpiry()}
 	}
 	return err
 }
@@ -161,8 +165,10 @@ func (j *Journal) HeldBy(ctx context.Context) (*Holder, error) {
 func (j *Journal) WasHeldByAnother() bool { return j.heldByAnother }
 
 // Read reads the log, and returns the state that its records add up to. It needs no lock. Every call
-// returns the same pointer, and later reads and writes update the state in place. Read also applies the limits
-// from LimitRestores to the state.
+// returns the same pointer, and later reads and writes update the state in place.
+//
+// The state says which min ISR to restore for each topic that a run has changed. After LimitRestores, Read lowers
+// these values to what the configuration declares.
 //
 // With an error, Read returns a separate, empty state. The error is a *DamagedError if a record is
 // invalid.
@@ -202,29 +208,23 @@ func (j *Journal) Latest(ctx context.Context) (*State, error) {
 // LastRead returns the state as of the last Read or Append, without any request.
 func (j *Journal) LastRead() *State { return j.state }
 
-// replay builds the state from the text of all records. It also returns their format version.
+// replay builds the state from the text of all records. It also returns their format version, which is in the first
+// record. It rejects a journal that is older than oldestVersion. It accepts the journal of a newer ballast only if
+// that ballast has left nothing to finish or to restore.
 func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 	s = Empty()
 	for i, text := range texts {
 		line := i + 1
-		r, err := Decode(text)
+		r, err := j.decodeAt(line, text)
 		if err != nil {
-			return nil, 0, j.damagedAt(line, err)
-		}
-		if line == 1 && r.isTooOld() {
-			return nil, 0, fmt.Errorf("%s is too old: this ballast reads journals from version %d on. Nothing was written. "+
-				"Finish or cancel its run with the ballast that wrote it, and then delete the journal. "+
-				"After that, -changed needs -since", j.Name(), oldestVersion)
-		}
-		if err := j.checkPosition(r, int64(line)); err != nil {
-			return nil, 0, j.damagedAt(line, err)
+			return nil, 0, err
 		}
 		if line == 1 {
 			version = r.Checkpoint.Version
 		}
-		// This ballast cannot validate the settings of a newer one. It never restores them either: if any is still
-		// set, s.Outstanding() is true, and the journal is rejected below.
-		if isKnownVersion := version <= Version; isKnownVersion {
+		// A newer ballast may make settings that this one would take for forged, so only older and equal versions are
+		// checked. That is safe: a newer journal with a setting left to restore is rejected after the loop.
+		if version <= Version {
 			if err := checkSettings(r); err != nil {
 				return nil, 0, j.damagedAt(line, err)
 			}
@@ -237,6 +237,25 @@ func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 			"Upgrade this ballast, or use the newer one to finish or cancel that run", j.Name(), version, Version)
 	}
 	return s, version, nil
+}
+
+// decodeAt decodes the record in the given line, and checks that it belongs there. Without an error, the record of
+// line 1 has a Checkpoint.
+func (j *Journal) decodeAt(line int, text []byte) (Record, error) {
+	r, err := Decode(text)
+	if err != nil {
+		return Record{}, j.damagedAt(line, err)
+	}
+	// The earliest formats do not start with a checkpoint, so checkPosition would report them as damaged.
+	if line == 1 && r.isTooOld() {
+		return Record{}, fmt.Errorf("%s is too old: this ballast reads journals from version %d on. Nothing was written. "+
+			"Finish or cancel its run with the ballast that wrote it, and then delete the journal. "+
+			"After that, -changed needs -since", j.Name(), oldestVersion)
+	}
+	if err := j.checkPosition(r, int64(line)); err != nil {
+		return Record{}, j.damagedAt(line, err)
+	}
+	return r, nil
 }
 
 // damagedAt returns the error for an invalid record. Lines count from 1.
@@ -278,7 +297,7 @@ func checkSettings(r Record) error {
 	return errors.Join(lists.Map(settings, temporary.Setting.Validate)...)
 }
 
-// refresh reads the log, unless the state is known to be up to date.
+// refresh reads the log, unless the state is known to be up to date. The caller must hold the lock.
 func (j *Journal) refresh(ctx context.Context) (err error) {
 	if !j.isUpToDate {
 		_, err = j.Read(ctx)
@@ -303,7 +322,7 @@ func (j *Journal) Append(ctx context.Context, r Record) error {
 func (j *Journal) append(ctx context.Context, r Record) error {
 	// A log that is empty, or that has another version, first gets a checkpoint of this version.
 	if j.version != Version {
-		if err := j.checkpoint(ctx, true); err != nil {
+		if err := j.checkpoint(ctx); err != nil {
 			return err
 		}
 	}
@@ -317,36 +336,63 @@ func (j *Journal) append(ctx context.Context, r Record) error {
 	}
 	j.records.add(text)
 	j.state.add(r)
-	// Computing a checkpoint takes time, so it is only tried if the log has grown enough, or after a
-	// record that can make the state smaller.
-	canShrink := r.Kind == KindBegin || r.Kind == KindEnd || r.Kind == KindCursor
-	hasGrown := j.records.bytes >= j.nextCheckpointBytes
-	isWorthTrying := j.records.bytes >= minSaving && (hasGrown || canShrink)
-	// An answer record refers to the write record right before it, so no checkpoint may come between the two.
-	awaitsAnswer := r.Kind == KindWrite
-	if awaitsAnswer || !isWorthTrying {
+	if !j.shouldTryCheckpoint(r) {
 		return nil
 	}
-	return j.checkpoint(ctx, false)
+	return j.checkpointIfWorthwhile(ctx)
+}
+
+// shouldTryCheckpoint reports whether to compute a checkpoint after the given record. Computing one takes time, so it
+// needs a chance of being worth writing: either the log has grown enough, or the record can make the state smaller.
+func (j *Journal) shouldTryCheckpoint(last Record) bool {
+	if last.Kind == KindWrite {
+		return false // An answer record follows. It refers to the record right before it, so that record must stay.
+	}
+	if j.records.bytes < minSaving {
+		return false
+	}
+	hasGrown := j.records.bytes >= j.nextCheckpointBytes
+	canShrink := last.Kind == KindBegin || last.Kind == KindEnd || last.Kind == KindCursor
+	return hasGrown || canShrink
 }
 
 // minSaving is the number of bytes that a checkpoint must save to be worth writing.
 const minSaving = 64 << 10
 
-// checkpoint replaces all records with one checkpoint. Unless force is true, it does so only if that saves
-// at least a third of the log, and at least minSaving bytes. A large state is therefore rewritten only
-// after many small records.
-func (j *Journal) checkpoint(ctx context.Context, force bool) error {
+// worthwhileLogBytes returns the size from which a log is worth replacing with the given checkpoint. The checkpoint
+// must save half of its own size, and at least minSaving bytes. For example, a checkpoint of 200 kB replaces a log of
+// 300 kB or more. A large state is therefore rewritten only after many small records.
+func worthwhileLogBytes(checkpoint []byte) int {
+	neededSaving := max(len(checkpoint)/2, minSaving)
+	return len(checkpoint) + neededSaving
+}
+
+// checkpointIfWorthwhile replaces all records with one checkpoint, if that saves enough bytes. Otherwise it notes the
+// size of the log at which to try again.
+func (j *Journal) checkpointIfWorthwhile(ctx context.Context) error {
 	text, err := Encode(j.state.checkpoint(j.cluster))
 	if err != nil {
 		return err
 	}
-	// For example, a checkpoint of 200 kB must save 100 kB. That is a third of the 300 kB that it then replaces.
-	neededSaving := max(len(text)/2, minSaving)
-	j.nextCheckpointBytes = len(text) + neededSaving
-	if !force && j.records.bytes < j.nextCheckpointBytes {
+	if neededBytes := worthwhileLogBytes(text); j.records.bytes < neededBytes {
+		j.nextCheckpointBytes = neededBytes
 		return nil
 	}
+	return j.replaceRecords(ctx, text)
+}
+
+// checkpoint replaces all records with one checkpoint, even if that saves nothing.
+func (j *Journal) checkpoint(ctx context.Context) error {
+	text, err := Encode(j.state.checkpoint(j.cluster))
+	if err != nil {
+		return err
+	}
+	return j.replaceRecords(ctx, text)
+}
+
+// replaceRecords replaces all records with the text of a checkpoint.
+func (j *Journal) replaceRecords(ctx context.Context, text []byte) error {
+	j.nextCheckpointBytes = worthwhileLogBytes(text)
 	if err := j.log.Checkpoint(ctx, text); err != nil {
 		return err
 	}

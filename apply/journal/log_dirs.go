@@ -8,8 +8,8 @@ import (
 	"ballast/state"
 )
 
-// addLogDirs updates LogDirMoves and Cordons with a record. A move between log dirs is added before its
-// request is sent, and removed when Kafka refuses it or when it is over.
+// addLogDirs updates s.LogDirMoves and s.Cordons with a record. A move between log dirs is added before its request is
+// sent, and removed when Kafka refuses it or when it is over. s.Last must still be the record before r.
 func (s *State) addLogDirs(r Record) {
 	switch {
 	case r.Write != nil:
@@ -18,20 +18,24 @@ func (s *State) addLogDirs(r Record) {
 		}
 	case r.Answer != nil && s.Last.Write != nil: // An answer directly follows the record of its write.
 		for i, move := range s.Last.Write.LogDirMoves {
-			if r.Answer.of(i) == Refused {
+			if r.Answer.outcomeOf(i) == Refused {
 				delete(s.LogDirMoves, move.Request())
 			}
 		}
 	}
-	endedOrLost := r.LogDirMoves // Only the records of ended and lost moves have this field.
-	for _, move := range endedOrLost {
+	s.forgetLogDirMoves(r)
+	maps.Copy(s.Cordons, r.Cordons)
+}
+
+// forgetLogDirMoves removes the moves that a record of KindEnded or KindLost reports as over. Other records list none.
+func (s *State) forgetLogDirMoves(r Record) {
+	for _, move := range r.LogDirMoves {
 		delete(s.LogDirMoves, move.Request())
 		if r.Kind == KindLost {
-			// Forget the request, so that -resume sends it again.
+			// A lost move has not completed its task. Forget that it was requested, so that -resume requests it again.
 			delete(s.Outcomes, Request{Op: Op(plans.MoveLogDir), Item: LogDirItem(&move)})
 		}
 	}
-	maps.Copy(s.Cordons, r.Cordons)
 }
 
 // HasLogDirMove reports whether ballast has sent a request to move a replica to another log

@@ -7,8 +7,10 @@ import (
 	"ballast/internal/phrase"
 )
 
-// Pause is the record of `ballast pause`. While it is in effect, no run starts a copy or balances. `ballast unpause`
-// records the zero Pause. Its Until is in the past on every machine, even on one whose clock is behind.
+// Pause is the record of `ballast pause`. While a pause is in effect, runs start no copies and do not balance the load.
+//
+// `ballast unpause` ends a pause by recording the zero Pause, which has expired on every clock. If it recorded the
+// present time as Until, a machine whose clock is behind would stay paused.
 type Pause struct {
 	User  string    `json:"user,omitempty"`
 	Host  string    `json:"host,omitempty"`
@@ -36,7 +38,8 @@ func (p *Pause) String() string {
 
 // PauseAt returns the pause that is in effect at the given time, or nil.
 //
-// Each machine passes its own time. So if the clock of the machine that paused is behind, the pause ends too early.
+// Until comes from the clock of the machine that ran `ballast pause`, and now comes from the caller's clock. If the
+// caller's clock is five minutes ahead of the other one, the pause ends five minutes early for the caller.
 func (s *State) PauseAt(now time.Time) *Pause {
 	if s.pause == nil || !now.Before(s.pause.Until) {
 		return nil
@@ -44,7 +47,7 @@ func (s *State) PauseAt(now time.Time) *Pause {
 	return s.pause
 }
 
-// WasPaused reports whether the journal has a pause, even one that has ended.
+// WasPaused reports whether the journal has a pause, even one that has expired or was ended by `ballast unpause`.
 func (s *State) WasPaused() bool { return s.pause != nil }
 
 // PauseAt is State.PauseAt for the state of the last Read. It reads nothing.

@@ -36,7 +36,7 @@ func TestAPauseOutlastsPlansAndCheckpoints(t *testing.T) {
 	must(t, j.Lock(t.Context(), Holder{}))
 	must(t, j.Append(t.Context(), Record{Kind: KindPause, Pause: &Pause{Until: until}}))
 	must(t, j.Append(t.Context(), Record{Kind: KindBegin, Begin: &Begin{}}))
-	must(t, j.checkpoint(t.Context(), true))
+	must(t, j.checkpoint(t.Context()))
 	s, err := open(t, dir, "c1").Read(t.Context())
 	must(t, err)
 	if before, at := s.PauseAt(until.Add(-time.Second)), s.PauseAt(until); before == nil || at != nil {

@@ -10,8 +10,8 @@ import (
 )
 
 // A reassignment names all replicas of a partition. If it is based on the metadata of a broker that is behind, it
-// undoes the last move. So the state remembers where ballast has put each partition. It keeps that placement for
-// state.LagTimeout, even if the move, the run or the plan ends sooner.
+// undoes the last move. So State.Placements remembers where ballast has put each partition. A placement is kept for
+// as long as a broker can be behind (state.LagTimeout), even if the move, the run or the plan ends sooner.
 
 // Placement is the set of replicas that ballast has last given to a partition.
 type Placement struct {
@@ -32,17 +32,10 @@ func (p Placement) IsRecent(now time.Time) bool { return now.Sub(p.At).Abs() < s
 func (s *State) addPlacements(r Record) {
 	switch {
 	case r.Kind == KindWrite && r.Write.Op == opReassign:
-		s.replaced = map[state.TopicPartition]Placement{}
-		for _, move := range r.Write.Moves {
-			tp := move.Key()
-			if previous, ok := s.Placements[tp]; ok {
-				s.replaced[tp] = previous
-			}
-			s.Placements[tp] = Placement{TopicPartition: tp, Replicas: move.After, At: r.At, Unanswered: true}
-		}
+		s.placeRequested(r.Write.Moves, r.At)
 	case r.Kind == KindAnswer && s.Last.Write != nil:
 		s.answerPlacements(s.Last.Write, r)
-	case r.Kind == KindEnded || r.Arrived: // In both cases, the partitions have reached the targets of their moves.
+	case r.showsMovesOnTarget():
 		for _, move := range r.Moves {
 			s.place(move, move.After, r.At)
 		}
@@ -50,10 +43,28 @@ func (s *State) addPlacements(r Record) {
 	maps.DeleteFunc(s.Placements, func(_ state.TopicPartition, p Placement) bool { return !p.IsRecent(r.At) })
 }
 
+// showsMovesOnTarget reports whether the record says that the partitions in r.Moves have reached their targets. A
+// record of KindEnded always says so. A record of KindLost says so only if Arrived is set.
+func (r Record) showsMovesOnTarget() bool { return r.Kind == KindEnded || r.Arrived }
+
+// placeRequested sets the placements for a reassignment that is about to be sent. Kafka can still refuse a move, so
+// the overwritten placements are saved in s.placementsBeforeWrite until the answer is recorded.
+func (s *State) placeRequested(moves []plans.Move, at time.Time) {
+	s.placementsBeforeWrite = map[state.TopicPartition]Placement{}
+	for _, move := range moves {
+		tp := move.Key()
+		if previous, ok := s.Placements[tp]; ok {
+			s.placementsBeforeWrite[tp] = previous
+		}
+		s.Placements[tp] = Placement{TopicPartition: tp, Replicas: move.After, At: at, Unanswered: true}
+	}
+}
+
 // answerPlacements confirms the placements of accepted moves, and takes back those of refused and cancelled moves.
+// If Kafka has not answered for a move, its placement stays as it is.
 func (s *State) answerPlacements(w *Write, r Record) {
 	for i, move := range w.Moves {
-		switch outcome := r.Answer.of(i); {
+		switch outcome := r.Answer.outcomeOf(i); {
 		case w.Op == opReassign && outcome == Accepted:
 			s.place(move, move.After, r.At)
 		case w.Op == opReassign && outcome == Refused:
@@ -62,12 +73,12 @@ func (s *State) answerPlacements(w *Write, r Record) {
 			s.place(move, move.Before, r.At)
 		}
 	}
-	s.replaced = nil
+	s.placementsBeforeWrite = nil
 }
 
 // restorePlacement gives a partition the placement that it had before the last request, if it had one.
 func (s *State) restorePlacement(tp state.TopicPartition) {
-	if previous, ok := s.replaced[tp]; ok {
+	if previous, ok := s.placementsBeforeWrite[tp]; ok {
 		s.Placements[tp] = previous
 	} else {
 		delete(s.Placements, tp)

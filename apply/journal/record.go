@@ -21,11 +21,11 @@ const (
 	KindResume     Kind = "resume"     // Another run continues the plan.
 	KindWrite      Kind = "write"      // A write is about to be sent to the cluster.
 	KindAnswer     Kind = "answer"     // The cluster has answered the write in the record before.
-	KindEnded      Kind = "ended"      // Moves of ballast have ended as planned.
-	KindLost       Kind = "lost"       // Moves of ballast are over, but did not end as planned.
+	KindEnded      Kind = "ended"      // Moves of ballast are over, and have completed tasks of the plan.
+	KindLost       Kind = "lost"       // Moves of ballast are over, but have completed no task of the plan.
 	KindReleased   Kind = "released"   // Temporary settings were restored, or somebody else has changed them.
 	KindCordons    Kind = "cordons"    // A drain is about to add log dirs to an existing cordoned.log.dirs.
-	KindLifted     Kind = "lifted"     // The set of lifted cordons that ballast must restore changes.
+	KindLifted     Kind = "lifted"     // The record has a new list of the cordons that ballast must put back.
 	KindCursor     Kind = "cursor"     // A Cursor has changed, for example its last applied commit.
 	KindPace       Kind = "pace"       // The speed of the copies is recorded for `ballast status`.
 	KindPause      Kind = "pause"      // A pause begins, or is lifted.
@@ -43,15 +43,18 @@ type Record struct {
 	Holder *Holder `json:"holder,omitempty"`
 
 	// Each field of this group is set in records of the kind with the same name.
-	Checkpoint *Checkpoint               `json:"checkpoint,omitempty"`
-	Begin      *Begin                    `json:"begin,omitempty"`
-	Write      *Write                    `json:"write,omitempty"`
-	Answer     *Answer                   `json:"answer,omitempty"`
-	Released   []temporary.Key           `json:"released,omitempty"`
-	Cordons    map[state.BrokerID]string `json:"cordons,omitempty"` // See State.Cordons.
-	Lifted     map[state.BrokerID]string `json:"lifted,omitempty"`  // It replaces State.Lifted.
-	Cursor     *cursorChange             `json:"cursor,omitempty"`
-	Pace       *throttle.Pace            `json:"pace,omitempty"`
+	Checkpoint *Checkpoint     `json:"checkpoint,omitempty"`
+	Begin      *Begin          `json:"begin,omitempty"`
+	Write      *Write          `json:"write,omitempty"`
+	Answer     *Answer         `json:"answer,omitempty"`
+	Released   []temporary.Key `json:"released,omitempty"`
+	// Cordons has the value of each broker's cordoned.log.dirs before a drain adds log dirs to that config.
+	Cordons map[state.BrokerID]string `json:"cordons,omitempty"`
+	// Lifted has the value of cordoned.log.dirs to put back on each broker. A demotion lifts a cordon for a while,
+	// because Kafka refuses every replica list that names a cordoned broker. The map replaces all of State.Lifted.
+	Lifted map[state.BrokerID]string `json:"lifted,omitempty"`
+	Cursor *cursorChange             `json:"cursor,omitempty"`
+	Pace   *throttle.Pace            `json:"pace,omitempty"`
 
 	// Pause is set in a pause record, and in the checkpoints that follow such a record.
 	Pause *Pause `json:"pause,omitempty"`
@@ -60,8 +63,8 @@ type Record struct {
 	// Moves and LogDirMoves are set in records of KindEnded and KindLost.
 	Moves       []plans.Move       `json:"moves,omitempty"`
 	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
-	// Arrived is set in a record of KindLost if the partitions have reached the targets of the moves. Such moves
-	// count as lost because they completed no task of the plan.
+	// Arrived is set in a record of KindLost if the partitions are on the targets of the moves. KindLost alone says
+	// nothing about where the replicas are: a move can reach its target without completing a task of the plan.
 	Arrived bool `json:"arrived,omitempty"`
 	// Note says why the run has stopped (KindStop), or why it is incomplete (KindEnd).
 	Note string `json:"note,omitempty"`
@@ -69,7 +72,7 @@ type Record struct {
 	Cancelled bool `json:"cancelled,omitempty"`
 
 	// Unknown holds the fields of newer versions. The next checkpoint keeps the last value of each.
-	// The option "embed" is for the JSON package that codec.go uses.
+	// The option "embed" makes the JSON package of codec.go store them among the other fields of the record.
 	Unknown UnknownFields `json:",embed"`
 }
 
@@ -82,10 +85,10 @@ type Begin struct {
 	// Throttle is the value of the flag -throttle in bytes per second, or nil without the flag.
 	Throttle *int64   `json:"throttle,omitempty"`
 	Baseline Baseline `json:"baseline"`
-	// Suspended lists the unfinished plans that wait for this one to end, oldest first.
+	// Suspended lists the unfinished plans that were set aside until this plan ends, oldest first.
 	Suspended []Suspended `json:"suspended,omitempty"`
-	// Waiting is true if a suspended plan becomes the current plan again. No run starts: the plan waits for
-	// a later -resume.
+	// Waiting is true if the record only makes a suspended plan the current plan again, so that a later -resume
+	// continues that plan. Unlike other begin records, such a record starts no run.
 	Waiting bool `json:"waiting,omitempty"`
 
 	Unknown UnknownFields `json:",embed"`
@@ -118,7 +121,7 @@ const (
 type Write struct {
 	Op Op `json:"op"`
 	// Items names the tasks that the request is for, if Op is a kind of step.
-	Items []Item `json:"-"` // Write.MarshalJSON stores them in another form.
+	Items []Item `json:"-"` // Write.MarshalJSON stores each as a storedItem.
 	// Moves is set if Op is reassign, demote, cancel or reorder.
 	Moves []plans.Move `json:"moves,omitempty"`
 	// Retargets is set for those moves of a reassign that replace a running move without a cancel.
@@ -132,8 +135,9 @@ type Write struct {
 	LogDirs []state.AlterLogDir `json:"log_dirs,omitempty"`
 }
 
-// Answer is the content of an answer record. Its maps hold error messages, by the index of the item in the
-// write. An item that is in neither map was accepted.
+// Answer is the content of an answer record. Its maps hold error messages. A key is an index into the lists of the
+// Write: key 2 is about Moves[2] of a reassign, or about Settings[2] of a set. An index that is in neither map
+// was accepted.
 type Answer struct {
 	Write      int64          `json:"write"`             // This is the Seq of the write record.
 	Refused    map[int]string `json:"refused,omitempty"` // These items were not carried out.

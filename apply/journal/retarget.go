@@ -8,48 +8,61 @@ import (
 	"ballast/state"
 )
 
-// Retarget has the extra data for a move that replaces a running move without a cancel. See plans.Retarget.
+// Retarget records that ballast has given a running move a new target, instead of cancelling that move first.
+// State.Moves then has the new move. Retarget keeps what ballast still needs to know about the earlier move.
 //
-// After a retarget, Kafka no longer lists the earlier move's new replicas in Adding, so a cancel does not remove them.
-// They would stay as extra, unthrottled replicas. If one of them would fill a disk, a run can therefore only warn.
+// Kafka forgets the earlier move. It treats all present replicas as old ones, including those that are still copying:
+//
+//	                             Replicas   Adding
+//	[1 2] is moving to [1 3]     1 2 3      3
+//	the target becomes [3 4]     1 2 3 4    4
+//
+// Broker 3 is still copying, but only the journal shows that now. Such a replica is called an inherited copy.
 type Retarget struct {
 	state.TopicPartition
-	// Copies lists the new replicas of the earlier move.
+	// Copies lists the brokers that the earlier move was adding. In the example, it is [3].
 	Copies []state.BrokerID `json:"copies"`
-	// Earlier is the earlier move's target. It is cleared when Kafka answers the retarget. Until then, either move
-	// may be running.
+	// Earlier is the earlier move's target, [1 3] in the example. It is set only until Kafka answers the retarget,
+	// because until then either move may be running.
 	Earlier []state.BrokerID `json:"earlier,omitempty"`
 }
 
-// OwnsMove reports whether a partition's move to the given replicas is one that ballast has started. It is
-// false if another tool has since redirected the partition to other replicas. Their order does not
-// matter, since a demotion changes it during the move.
+// OwnsMove reports whether a partition's move to the given target is one that ballast has started. It is false if
+// another tool has since redirected the partition to other replicas. The order of the replicas does not matter, since
+// a demotion changes the order during the move.
 func (s *State) OwnsMove(tp state.TopicPartition, target []state.BrokerID) bool {
 	latest, isRecorded := s.Moves[tp]
 	if !isRecorded {
 		return false
 	}
 	hasTarget := func(m plans.Move) bool { return state.SameSet(m.After, target) }
-	// Until Kafka has answered a retarget, the partition may still be moving to the earlier target.
-	isEarlierTarget := state.SameSet(s.Retargets[tp].Earlier, target)
-	return hasTarget(latest) || isEarlierTarget || slices.ContainsFunc(s.finishedMoves[tp], hasTarget)
+	if hasTarget(latest) || s.isTargetBeforeUnansweredRetarget(tp, target) {
+		return true
+	}
+	// The caller may have read the cluster while a move was running that has finished since. See Journal.ReadAsOf.
+	return slices.ContainsFunc(s.finishedMoves[tp], hasTarget)
+}
+
+// isTargetBeforeUnansweredRetarget reports whether ballast has asked Kafka to replace the given target, and has no
+// answer. The partition may then still be moving to that target.
+func (s *State) isTargetBeforeUnansweredRetarget(tp state.TopicPartition, target []state.BrokerID) bool {
+	earlier := s.Retargets[tp].Earlier // Without an unanswered retarget, this is empty and matches no real target.
+	return state.SameSet(earlier, target)
 }
 
 // MoveOf returns a partition's entry in Moves. If a retarget got no answer, and the live partition p still has the
 // earlier target, the result has the earlier target too. p can be nil.
 func (s *State) MoveOf(tp state.TopicPartition, p *state.Partition) plans.Move {
 	m := s.Moves[tp]
-	if earlier := s.Retargets[tp].Earlier; p != nil && state.SameSet(p.Target(), earlier) {
-		m.After = earlier
+	if p != nil && s.isTargetBeforeUnansweredRetarget(tp, p.Target()) {
+		m.After = s.Retargets[tp].Earlier
 	}
 	return m
 }
 
-// InheritedCopies returns, for each retargeted partition, the brokers that the earlier move has added and that Kafka no
-// longer lists in Adding.
-//
-// For example, the move [1 2] -> [1 3] is retargeted to [3 4], and Adding lists only 4. The result has broker 3 while
-// the partition is moving. Afterwards, it has broker 3 only as long as that replica is still catching up.
+// InheritedCopies returns the brokers with an inherited copy, by partition. See Retarget for an example.
+// Callers need these brokers for two reasons: an inherited copy that is unfinished looks like an old replica that lags,
+// and a cancel of the new move does not remove an inherited copy.
 func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][]state.BrokerID {
 	inherited := map[state.TopicPartition][]state.BrokerID{}
 	for tp, r := range s.Retargets {
@@ -57,11 +70,9 @@ func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][
 		if p == nil || !s.OwnsMove(tp, p.Target()) {
 			continue
 		}
-		for _, id := range state.Without(p.Replicas, p.Adding) {
-			if !slices.Contains(r.Copies, id) {
-				continue
-			}
-			if p.InFlight() || live.Broker(id).ReplicaState(p) == state.Lagging {
+		shownAsOld := state.Without(p.Replicas, p.Adding)
+		for _, id := range shownAsOld {
+			if slices.Contains(r.Copies, id) && isStillNewReplica(live, p, id) {
 				inherited[tp] = append(inherited[tp], id)
 			}
 		}
@@ -69,24 +80,35 @@ func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][
 	return inherited
 }
 
-// answerMove records Kafka's answer to a reassignment. If Kafka refused a retarget, the earlier move continues.
+// isStillNewReplica reports whether a replica that a move has added to p still counts as new. Every such replica does
+// while p is moving. Once the move has ended, only a replica that has yet to catch up does.
+func isStillNewReplica(live *state.Snapshot, p *state.Partition, id state.BrokerID) bool {
+	return p.InFlight() || live.Broker(id).ReplicaState(p) == state.Lagging
+}
+
+// answerMove records Kafka's answer to the reassignment m. addWrite has already put m into Moves, as if Kafka would
+// accept it. So a refusal must correct that entry.
 func (s *State) answerMove(m plans.Move, outcome Outcome) {
-	if outcome == Unanswered {
-		return
+	_, isRetarget := s.Retargets[m.Key()]
+	switch {
+	case outcome == Unanswered: // m may be running, so its entry stays.
+	case isRetarget && outcome == Refused:
+		m.After = s.Retargets[m.Key()].Earlier // The partition keeps moving to the earlier target.
+		s.settleRetarget(m)
+	case isRetarget:
+		s.settleRetarget(m)
+	case outcome == Refused:
+		s.forgetMove(m.Key())
 	}
-	tp := m.Key()
-	retarget, isRetarget := s.Retargets[tp]
-	if !isRetarget {
-		if outcome == Refused {
-			s.forgetMove(tp)
-		}
-		return
-	}
-	if outcome == Refused {
-		m.After = retarget.Earlier
-	}
-	retarget.Earlier = nil // The answer has settled which of the two moves is running.
-	s.Moves[tp] = m
+}
+
+// settleRetarget records which move is running, once Kafka has answered a retarget. The partition's entry in Retargets
+// keeps only its Copies, which InheritedCopies reads.
+func (s *State) settleRetarget(running plans.Move) {
+	tp := running.Key()
+	s.Moves[tp] = running
+	retarget := s.Retargets[tp]
+	retarget.Earlier = nil
 	s.Retargets[tp] = retarget
 }
 

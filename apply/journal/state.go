@@ -45,8 +45,8 @@ type State struct {
 	// These hold the JSON fields of newer versions of ballast, so that the next checkpoint keeps them.
 	unknownInRecords, unknownInCheckpoint UnknownFields
 
-	// The second group of fields is about the latest plan. Once that plan has ended, a checkpoint drops
-	// Begin.Plan, Ended and Outcomes.
+	// The second group of fields is about the latest plan. Once that plan has ended, a checkpoint drops Ended,
+	// Outcomes, Pace and most of Begin.
 
 	// Begin is nil if no plan has begun.
 	Begin *Begin
@@ -63,19 +63,21 @@ type State struct {
 	Pace *throttle.Pace
 	// Spent is how long the earlier runs of the plan have taken.
 	Spent time.Duration
-	// since is when the current run began.
-	since time.Time
-	// planEnded is true once the plan has ended. Later records of other commands do not reset it.
+	// runStart is when the current run began, plus the idle time that excludeIdleTime has added. So the run has taken
+	// the time from runStart to Last.At.
+	runStart time.Time
+	// planEnded is set by an end record, and cleared by the next begin or resume record.
 	planEnded bool
 
-	// The third group of fields is about the latest records.
+	// The third group of fields is about the latest records. A write record changes the state as if Kafka will accept
+	// the write. These fields let the following answer record undo what Kafka has refused.
 
 	// Last is the latest record.
 	Last Record
-	// firstWrites marks the settings of the last OpSet write that were not in Settings before it.
-	firstWrites map[temporary.Key]bool
-	// replaced holds the placements from before the last reassignment, until Kafka has answered it.
-	replaced map[state.TopicPartition]Placement
+	// isNewSetting is true for each setting that the last OpSet write has added to Settings, rather than updated.
+	isNewSetting map[temporary.Key]bool
+	// placementsBeforeWrite holds the entries of Placements that an unanswered reassignment has overwritten.
+	placementsBeforeWrite map[state.TopicPartition]Placement
 }
 
 // Outcome is what became of the last request for a task.
@@ -88,8 +90,8 @@ const (
 	Refused
 )
 
-// of returns the outcome of the item at an index of the write's list.
-func (a *Answer) of(i int) Outcome {
+// outcomeOf returns the outcome of the item at an index of the write's list.
+func (a *Answer) outcomeOf(i int) Outcome {
 	if _, refused := a.Refused[i]; refused {
 		return Refused
 	}
@@ -127,15 +129,16 @@ func (s *State) begin(b *Begin, at time.Time) {
 	s.Outcomes = map[Request]Outcome{}
 	s.Pace = nil
 	s.Spent = 0
-	s.since = at
+	s.runStart = at
 	s.planEnded = false
 }
 
 // resume updates the fields about the latest plan, for the run that continues it.
 func (s *State) resume(r Record) {
 	s.Pace = nil
-	s.Spent += s.Last.At.Sub(s.since) // The time between two runs does not count.
-	s.since = r.At
+	previousRunEnd := s.Last.At
+	s.Spent += previousRunEnd.Sub(s.runStart)
+	s.runStart = r.At
 	s.planEnded = false
 	if r.Throttle != nil && s.Begin != nil {
 		begin := *s.Begin // The begin record must not change.
@@ -144,34 +147,49 @@ func (s *State) resume(r Record) {
 	}
 }
 
+// excludeIdleTime keeps the time between the last record and now out of Spent. It is for a pause record, which is
+// written between two runs.
+//
+// For example, a run lasts from 10:00 to 10:05, and `ballast pause` writes a record at 11:00. The next resume takes
+// 11:00 for the end of the run. So runStart becomes 10:55, and the run still counts as 5 minutes.
+func (s *State) excludeIdleTime(now time.Time) {
+	idle := now.Sub(s.Last.At)
+	s.runStart = s.runStart.Add(idle)
+}
+
 // Unfinished reports whether the journal is about an apply that has not ended.
 func (s *State) Unfinished() bool {
 	return s.Begin != nil && !s.planEnded && len(s.Begin.Plan) > 0
 }
 
-// NextCommand returns the command that continues the unfinished apply, or nil if all have ended. The snapshot
-// needs only metadata, and can be nil.
-//
-// A plan that applies only what its commits have changed continues with the same kind of apply. Any other plan is
-// resumed, unless another plan, such as a demotion, has changed the replicas of its partitions. The command is then a
-// new apply with -target flags, because a full apply would also undo manual fixes. If there are too many targets, the
-// command is `ballast plan`.
+// NextCommand returns the command that continues the unfinished apply, or nil if there is no such apply. The snapshot
+// needs only metadata. If it is nil, the plan is assumed to still fit the cluster.
 func (s *State) NextCommand(live *state.Snapshot) phrase.Command {
 	if !s.Unfinished() {
 		return nil
 	}
-	p, err := s.Begin.DecodePlan("")
+	p, err := s.Begin.DecodePlan("") // The argument only appears in the error, which is not shown.
 	if err != nil {
 		return phrase.PlanCommand
 	}
-	appliesOnlyChanged := p.Scope.ByKeys // The plan has only the values that its commits have changed.
-	targetsSingleSettings := !appliesOnlyChanged && len(p.Scope.Keys) > 0
-	switch {
-	case appliesOnlyChanged:
-		return phrase.ApplyChangedCommand
-	case live == nil || !plans.HasStaleReplicas(p, live):
-		return phrase.ResumeCommand
-	case targetsSingleSettings: // Targeting whole addresses would also reset other settings.
+	if p.Scope.ByKeys {
+		return phrase.ApplyChangedCommand // The plan was made for -changed, and the same command continues its work.
+	}
+	if live != nil && plans.HasStaleReplicas(p, live) {
+		return commandForStalePlan(p)
+	}
+	return phrase.ResumeCommand
+}
+
+// commandForStalePlan returns the command that redoes the work of a plan that cannot be resumed. That happens if the
+// plan's partitions have changed since, for example through a demotion.
+//
+// The command is an apply with -target flags, because a full apply would also undo manual fixes elsewhere. If there is
+// no short list of targets, the command is `ballast plan`.
+func commandForStalePlan(p *plans.Plan) phrase.Command {
+	if len(p.Scope.Keys) > 0 {
+		// The plan was limited to single keys, such as one config of a topic. Repeat the plan's own targets, because
+		// targeting the whole topic would also reset its other configs.
 		return phrase.ApplyCommand.With(phrase.TargetFlags(p.Targets)...)
 	}
 	const maxTargets = 10
@@ -195,7 +213,7 @@ func (s *State) add(r Record) {
 	if r.Checkpoint != nil {
 		s.restore(r.Checkpoint)
 	}
-	s.noteFinished(r)
+	s.noteFinished(r) // This reads the moves and settings that the switch is about to remove.
 	switch r.Kind {
 	case KindBegin:
 		s.begin(r.Begin, r.At)
@@ -228,9 +246,7 @@ func (s *State) add(r Record) {
 	case KindPace:
 		s.Pace = r.Pace
 	case KindPause:
-		// No run is active while a pause is recorded. Spent counts from s.since, so make s.since skip the idle time.
-		idle := r.At.Sub(s.Last.At)
-		s.since = s.since.Add(idle)
+		s.excludeIdleTime(r.At)
 	case KindStop:
 		s.Note = r.Note
 	case KindEnd:
@@ -243,7 +259,7 @@ func (s *State) add(r Record) {
 	s.addLogDirs(r)
 	s.addCursors(r)
 	s.addPlacements(r)
-	s.Last = r
+	s.Last = r // This comes last, because the steps above read the previous record.
 }
 
 func (s *State) addWrite(w *Write) {
@@ -266,16 +282,21 @@ func (s *State) addWrite(w *Write) {
 	}
 	s.addRetargets(w.Retargets)
 	if w.Op == OpSet {
-		s.firstWrites = map[temporary.Key]bool{}
+		s.isNewSetting = map[temporary.Key]bool{}
 		for _, setting := range w.Settings {
-			s.firstWrites[setting.Key] = s.Setting(setting.Key) == nil
+			s.isNewSetting[setting.Key] = s.Setting(setting.Key) == nil
 			s.Settings[setting.Key] = setting
 		}
 	}
 }
 
-// reorderMove applies a demotion's replica order to the record of a running move, so that a cancel does not put the
-// demoted broker first again. For example, demoting broker 1 turns [1 2 3] -> [1 2 4] into [2 1 3] -> [2 4 1].
+// reorderMove updates the record of a running move after a demotion. The demotion has the same target as the move, but
+// in another order. A cancel restores the order in Before. So Before gets the new order too, or a cancel would put the
+// demoted broker first again.
+//
+// For example, broker 1 is demoted during [1 2 3] -> [1 2 4], and demotion.After is [2 4 1]. The move keeps [2 1], and
+// broker 3 is leaving. So the record becomes [2 1 3] -> [2 4 1].
+//
 // If Kafka refuses the demotion, the move continues, and its record keeps the new order.
 func (s *State) reorderMove(demotion plans.Move) {
 	if !s.OwnsMove(demotion.Key(), demotion.After) {
@@ -292,21 +313,21 @@ func (s *State) reorderMove(demotion plans.Move) {
 
 func (s *State) addAnswer(w *Write, a *Answer) {
 	for i, item := range w.Items {
-		s.Outcomes[Request{w.Op, item}] = a.of(i)
+		s.Outcomes[Request{w.Op, item}] = a.outcomeOf(i)
 	}
 	for i, move := range w.Moves {
 		if w.Op == opReassign {
-			s.answerMove(move, a.of(i))
+			s.answerMove(move, a.outcomeOf(i))
 		}
 	}
 	for i, written := range w.Settings {
 		// If Kafka has refused the first value of a setting, there is nothing to restore, so forget the
 		// setting. Otherwise it would stay in the journal forever if Kafka refused the restore too.
-		neverSet := w.Op == OpSet && a.of(i) == Refused && s.firstWrites[written.Key]
+		neverSet := w.Op == OpSet && a.outcomeOf(i) == Refused && s.isNewSetting[written.Key]
 		switch {
 		case neverSet:
 			delete(s.Settings, written.Key)
-		case w.Op == OpRestore && a.of(i) == Accepted:
+		case w.Op == OpRestore && a.outcomeOf(i) == Accepted:
 			s.markRestored(written.Key)
 		}
 	}

@@ -11,8 +11,9 @@ type Suspended struct {
 	Baseline Baseline        `json:"baseline"`
 }
 
-// Begin returns the content of a begin record that makes the plan resumable again. The record is marked as
-// Waiting, because it starts no run.
+// Begin returns the content of a begin record that makes this plan the current one again. The record is marked as
+// Waiting: no run starts, and the plan waits for a later -resume. If other plans are still suspended, the caller must
+// add them to the result's field Suspended.
 func (s Suspended) Begin() *Begin {
 	return &Begin{Plan: s.Plan, Outline: s.Outline, Throttle: s.Throttle, Baseline: s.Baseline, Waiting: true}
 }

@@ -9,8 +9,10 @@ import (
 // throttled replica list can change every second. Without History, an older value on a lagging broker would look
 // like somebody else's change.
 //
-// History skips a rate that ends in the digits of Setting.Suffix, because those digits already identify the rate as
-// ballast's. The zero value is ready to use.
+// A throttle rate can change just as often, but needs no history if its Setting has a Suffix. Ballast then makes each
+// rate end in the same digits, such as 1999137 for the suffix "137", and recognizes its own rates by these digits.
+//
+// The zero value is ready to use.
 type History struct {
 	written map[writtenValue]bool
 }
@@ -20,30 +22,32 @@ type writtenValue struct {
 	hash uint64 // Only a hash is kept, because a list can be 32 kB long.
 }
 
-func valueOf(key Key, value string) writtenValue {
+func hashedValue(key Key, value string) writtenValue {
 	hash := fnv.New64a()
 	hash.Write([]byte(value))
 	return writtenValue{key, hash.Sum64()}
 }
 
-// Add remembers the last value in record.Ours, which must not be empty.
+// Add remembers the last value in record.Ours. That list must have at least one value.
 func (h *History) Add(record Setting) {
 	if h.written == nil {
 		h.written = map[writtenValue]bool{}
 	}
 	if value := *record.Latest(); !record.hasSuffix(value) {
-		h.written[valueOf(record.Key, value)] = true
+		h.written[hashedValue(record.Key, value)] = true
 	}
 }
 
-// WithShown handles a lagging broker that still shows an older value. If this run has written the shown value and
-// record.Ours no longer lists it, WithShown returns a copy of the record with that value added to Ours. Otherwise it
-// returns the record itself. Both arguments can be nil.
+// WithShown returns a record that recognizes the value that a lagging broker shows, if this run has written that value.
+// For example, the run has written A, B and C, record.Ours lists only B and C, and a broker still shows A. WithShown
+// then returns a copy of the record with A, B and C, so that the caller does not take A for somebody else's change.
+//
+// If there is nothing to add, WithShown returns the record itself. Both arguments can be nil.
 func (h *History) WithShown(record *Setting, shown *string) *Setting {
 	if record == nil || shown == nil {
 		return record
 	}
-	isOnlyInHistory := !slices.Contains(record.Ours, *shown) && h.written[valueOf(record.Key, *shown)]
+	isOnlyInHistory := !slices.Contains(record.Ours, *shown) && h.written[hashedValue(record.Key, *shown)]
 	if !isOnlyInHistory {
 		return record
 	}

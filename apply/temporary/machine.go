@@ -68,27 +68,41 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 	if record == nil {
 		return setFirst(key, want, seen, attempt)
 	}
-	next := record.with(want, attempt.Suffix, seen.Own)
 	// Until brokers have confirmed ballast's value, the earlier value counts as lag and not as somebody's change.
 	isLagging := !attempt.Confirmed && state.SameOverride(seen.Own, record.Prior)
 	isExpected := record.hasWritten(seen.Own) || isLagging
 	if !isExpected {
 		return setAfterChange(*record, want, seen, attempt)
 	}
-	// If the record is Restored, ballast's last write was Prior, so the wanted value must be written again.
-	lastWriteIsWanted := !record.Restored && state.SameOverride(record.Latest(), next.Latest())
+
+	next := record.afterWriting(want, attempt.Suffix)
+	toWrite := next.Latest() // This is want, with the earlier entries of a list or with the suffix of a rate.
+	// If the record is Restored, ballast's last write was Prior and not Latest.
+	isAlreadyWritten := !record.Restored && state.SameOverride(record.Latest(), toWrite)
 	switch {
-	case lastWriteIsWanted && state.SameOverride(seen.Own, next.Latest()):
+	case isAlreadyWritten && state.SameOverride(seen.Own, toWrite):
 		return InPlace, Setting{}
-	case lastWriteIsWanted && attempt.InTransit:
+	case isAlreadyWritten && attempt.InTransit:
 		return Wait, Setting{}
 	}
+	keepShownValue(&next, *record, seen.Own)
 	return Write, next
+}
+
+// keepShownValue puts the value that brokers show back into next.Ours, if the previous record had it and next has
+// dropped it. Without that value, ballast would take its own write for somebody else's change.
+//
+// A value is dropped only if Ours is full. For example, brokers show a, because the writes of b, c and d have failed.
+// Writing e turns [a b c d] into [b c d e]. keepShownValue makes that [a c d e].
+func keepShownValue(next *Setting, previous Setting, shown *string) {
+	if previous.IsOurs(shown) && !next.IsOurs(shown) {
+		next.Ours[0] = *shown
+	}
 }
 
 // setFirst is Set for a config that ballast has not changed yet.
 func setFirst(key Key, want string, seen Observed, attempt Attempt) (Action, Setting) {
-	next := Setting{Key: key, Prior: seen.Own}.with(want, attempt.Suffix, nil)
+	next := Setting{Key: key, Prior: seen.Own}.afterWriting(want, attempt.Suffix)
 	if state.SameOverride(seen.Own, next.Latest()) {
 		return InPlace, Setting{}
 	}
@@ -122,14 +136,17 @@ func setAfterChange(record Setting, want string, seen Observed, attempt Attempt)
 	default:
 		action = Correct
 	}
-	record.Prior = record.withoutOurs(seen.Own) // The restore will bring back the other party's value.
-	return action, record.with(want, attempt.Suffix, nil)
+	// The other party's change is newer than Prior, so the restore must bring back that change instead. If the other
+	// party has removed the config, Prior becomes nil, and the restore removes the config too.
+	record.Prior = record.withoutOurs(seen.Own)
+	return action, record.afterWriting(want, attempt.Suffix)
 }
 
 func (k Key) isList() bool { return k.Name == state.LeaderList || k.Name == state.FollowerList }
 
 // withoutOurs returns a throttled replica list without the entries that ballast has added, or nil if no
-// others remain. It returns any other config's value unchanged.
+// others remain. For example, ballast has extended "0:1" to "0:1,0:2", and somebody has added "5:3". The result is
+// "0:1,5:3". If the config is not a list, withoutOurs returns the value unchanged.
 func (s Setting) withoutOurs(value *string) *string {
 	if value == nil || !s.isList() {
 		return value
@@ -157,9 +174,9 @@ func entriesOf(lists ...string) map[string]bool {
 	return entries
 }
 
-// with returns the record as it will be after writing the wanted value. A suffix that is not empty replaces the last
-// digits of that value. The argument shown is the value that brokers show now.
-func (s Setting) with(want, suffix string, shown *string) Setting {
+// afterWriting returns the record as it will be after writing the wanted value. A suffix that is not empty replaces the
+// last digits of that value.
+func (s Setting) afterWriting(want, suffix string) Setting {
 	if s.isList() {
 		want = mergeLists(s.Prior, want)
 	}
@@ -168,15 +185,9 @@ func (s Setting) with(want, suffix string, shown *string) Setting {
 		s.Suffix = cmp.Or(s.Suffix, suffix)
 		want = withSuffix(want, s.Suffix)
 	}
-	next := s
-	next.Restored = false
-	next.Ours = s.oursAfterWriting(want)
-	// After several failed writes, brokers still show an old value of ballast's. The record must keep that value.
-	forgetsShown := s.IsOurs(shown) && !next.IsOurs(shown)
-	if forgetsShown {
-		next.Ours[0] = *shown // It takes the place of the oldest value.
-	}
-	return next
+	s.Restored = false
+	s.Ours = s.oursAfterWriting(want)
+	return s
 }
 
 // oursAfterWriting returns a copy of Ours that ends with the wanted value, and has at most keptValues values.
@@ -208,7 +219,7 @@ func mergeLists(prior *string, entries string) string {
 // if that is unknown. It must come from the cluster and not from the journal. That way a restore never
 // lowers a min ISR, even if the record was forged.
 func Release(record Setting, seen Observed, inherited int) Action {
-	asBefore := state.SameOverride(seen.Own, record.Prior)
+	showsPrior := state.SameOverride(seen.Own, record.Prior)
 	switch {
 	case record.Validate() != nil:
 		return Yield
@@ -216,10 +227,11 @@ func Release(record Setting, seen Observed, inherited int) Action {
 		return Wait
 	case seen.Deleted:
 		return Forget
-	case asBefore && record.Restored:
-		return Forget
-	case asBefore:
-		// Ballast's write may still be on its way to the broker. The restore overwrites it.
+	case showsPrior && record.Restored:
+		return Forget // Kafka has accepted the restore, and brokers show it.
+	case showsPrior:
+		// Brokers may show Prior only because ballast's write has not reached them yet. Without a restore, that write
+		// could still take effect, and stay. Once Kafka accepts the restore, a later call takes the case above.
 		return Restore
 	case !record.IsOurs(seen.Own):
 		return Yield
@@ -255,8 +267,8 @@ func parseCount(text string) int {
 }
 
 // WithoutHolds returns a copy of a snapshot in which every min ISR that ballast has lowered temporarily
-// has its earlier value. Plans are made from that copy, so the lowered value is neither reported as drift
-// nor reset too early.
+// has its earlier value. Such a temporary min ISR is called a hold. Plans are made from that copy, so the
+// lowered value is neither reported as drift nor reset too early.
 func WithoutHolds(s *state.Snapshot, records []Setting) *state.Snapshot {
 	out := *s
 	out.Topics = slices.Clone(s.Topics)

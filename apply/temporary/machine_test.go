@@ -167,7 +167,7 @@ func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
 	var history History
 	record := &Setting{Key: rate}
 	for _, value := range []string{"1", "2", "3", "4", "5", "6"} {
-		record = new(record.with(value, "", nil))
+		record = new(record.afterWriting(value, ""))
 		history.Add(*record)
 	}
 	shown := ownValue("1")
@@ -248,7 +248,7 @@ func TestManyValuesOfASteeredRateDoNotPushOutAFixedOne(t *testing.T) {
 	record := Setting{Key: rate, Ours: []string{"5000000"}}
 	for _, values := range [][]string{{"100000", "200000", "300000", "400000"}, {"900", "900", "900", "900"}} {
 		for _, value := range values {
-			record = record.with(value, "137", nil)
+			record = record.afterWriting(value, "137")
 		}
 		if !record.IsOurs(new("5000000")) {
 			t.Errorf("after %v, the record has %v", values, record.Ours)

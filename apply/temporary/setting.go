@@ -99,7 +99,7 @@ type Setting struct {
 	TopicID string `json:"topic_id,omitempty"`
 	// Prior is the value that was set on the resource before, or nil if there was none.
 	Prior *string `json:"prior"`
-	// Inherited is the min ISR that was in effect before, if Prior is nil.
+	// Inherited is the min ISR that was in effect before, if Prior is nil. A throttle has none.
 	Inherited *state.ConfigValue `json:"inherited,omitempty"`
 	// Ours lists the last few values that ballast has written, oldest first.
 	Ours []string `json:"ours"`
@@ -107,6 +107,7 @@ type Setting struct {
 	// in the same three digits, such as 1999137 for "137", and recognizes them by that. See suffix.go.
 	Suffix string `json:"suffix,omitempty"`
 	// Restored is true once Kafka has accepted the restore of Prior. Brokers may not show it yet.
+	// The journal does not store this field with the setting. It derives the field from its record of Kafka's answer.
 	Restored bool `json:"-"`
 }
 
@@ -126,23 +127,27 @@ func (s Setting) IsOfDeletedTopic(live *state.Topic) bool {
 	return live != nil && live.HasDifferentID(recorded)
 }
 
-// IsOurs reports whether a value was written by ballast, and differs from Prior.
+// IsOurs reports whether a value is a change by ballast that a restore must undo. So ballast must have written the
+// value, and the value must differ from Prior. If ballast has written "1000" and Prior is "1000" too, there is nothing
+// to undo. The result is then false, although Ours lists the value.
 func (s Setting) IsOurs(value *string) bool {
 	return s.hasWritten(value) && !state.SameOverride(value, s.Prior)
 }
 
+// hasWritten reports whether a value counts as written by ballast: Ours lists it, or it ends in Suffix.
 func (s Setting) hasWritten(value *string) bool {
 	return value != nil && (slices.Contains(s.Ours, *value) || s.hasSuffix(*value))
 }
 
-// These patterns match the valid values. They are lenient, because Kafka also accepts "+5" as a number and
-// "0:1," as a list.
+// These patterns match the valid values of temporary configs. They are lenient, because Kafka also accepts "+5" as a
+// number and "0:1," as a list.
 var (
 	number      = regexp.MustCompile(`^\+?[0-9]{1,19}$`)
 	replicaList = regexp.MustCompile(`^[*0-9:,]*$`)
 )
 
-// suffixForm matches a valid Setting.Suffix.
+// suffixForm matches a valid Setting.Suffix. NewSuffix never returns one that ends in 0. With a suffix such as "000",
+// the round rates of other tools would count as ballast's.
 var suffixForm = regexp.MustCompile(`^[0-9]{2}[1-9]$`)
 
 // resourceName matches topic names and broker ids. It must exclude shell syntax, because users paste the
@@ -161,7 +166,8 @@ var allowed = map[Key]*regexp.Regexp{
 }
 
 // Validate returns an error for a record that ballast would never write. A run restores whatever the
-// journal says, so without this check a forged journal could change any config.
+// journal says, so without this check a forged journal could change any config. Prior is the only value
+// that is checked, because a restore writes no other.
 func (s Setting) Validate() error {
 	form, ok := allowed[Key{Type: s.Type, Name: s.Name}]
 	if !ok {
@@ -177,14 +183,14 @@ func (s Setting) Validate() error {
 	if s.Prior == nil {
 		return nil
 	}
-	withoutSpaces := strings.Join(strings.Fields(*s.Prior), "")
+	withoutSpaces := strings.Join(strings.Fields(*s.Prior), "") // Kafka accepts spaces, as in "0:1, 0:2".
 	if !form.MatchString(withoutSpaces) {
 		return fmt.Errorf("it has %q for %s", *s.Prior, s.Name)
 	}
 	return nil
 }
 
-// UndoCommand returns the kafka-configs command that restores a topic's setting by hand.
+// UndoCommand returns the kafka-configs command that restores a topic's min ISR by hand. It is not for throttles.
 func (s Setting) UndoCommand() string {
 	change := "--delete-config " + s.Name
 	if s.Prior != nil {

@@ -8,7 +8,8 @@ type Throttle struct {
 	Name     string               `json:"name"`
 	Value    string               `json:"value"`
 	Source   state.ConfigSource   `json:"source"`
-	Ours     bool                 `json:"ours"`
+	// Ours means that ballast has written the value and must undo it. It is false if the same value was there before.
+	Ours bool `json:"ours"`
 	// Prior is the value that ballast will restore. It is set only if ballast has set the throttle and has
 	// overwritten another value.
 	Prior *string `json:"prior,omitempty"`

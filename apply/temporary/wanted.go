@@ -10,12 +10,13 @@ type Wanted map[Key]Want
 
 // Want is the value that a setting should have.
 type Want struct {
-	// Value is the wanted value. If it is empty, the setting is neither written nor restored.
+	// Value is the wanted value. An empty Value leaves the setting as it is: neither written nor restored. See Keep.
 	Value string
-	// Brokers lists the brokers that must confirm a topic's setting.
+	// Brokers lists the brokers that must confirm a topic's setting. A broker's setting is confirmed by that broker.
 	Brokers []state.BrokerID
-	// Steered is true for a rate that changes often. The run gives all such rates the same last three digits, so
-	// that a later run can recognize them (see suffix.go).
+	// Steered is true for a throttle rate that the run keeps adjusting. Such a rate changes too often to record each
+	// value in the journal. Instead, the run signs the values: it makes them all end in the same three digits, such
+	// as 1999137 and 2499137. A later run recognizes ballast's values by those digits. See suffix.go.
 	Steered bool
 	// Awaited is true if a task waits for the brokers to confirm the value. The run reads such a value back in
 	// every round, so that the task starts only after a fresh confirmation.

@@ -19,61 +19,72 @@ type Copy struct {
 	Followers int              // how many followers besides the receivers are alive, whether in sync or not
 	WriteRate int64            // bytes per second that producers write; 0 if unknown
 	Pending   bool             // it has not started yet
-	Lagging   bool             // an old replica is catching up
+
+	// OldReplicaLags means that a replica from before the copy is out of sync, and is catching up.
+	OldReplicaLags bool
 }
 
 // Side is the throttle of one end of a copy.
 type Side struct {
-	List    temporary.Key
-	Rate    string // the name of the brokers' config
-	Brokers []state.BrokerID
+	List       temporary.Key
+	RateConfig string // the name of the brokers' config: state.FollowerRate for receivers, state.LeaderRate for sources
+	Brokers    []state.BrokerID
 }
 
-// Sides returns the throttle of the receivers. If both is true, it also returns the throttle of the sources, except
-// while an old replica catches up. A leader's throttle applies to every follower that is out of sync
-// (ReplicaManager.shouldLeaderThrottle), so it would keep the old replica out of the ISR.
-func (c *Copy) Sides(both bool) []Side {
+// Sides returns the throttle of the receivers. If bothSides is true, it also returns the throttle of the sources.
+//
+// The sources get no throttle while an old replica lags. A throttle on the leader slows down every follower that is
+// out of sync (ReplicaManager.shouldLeaderThrottle), not only the receivers. The old replica could then not catch up.
+func (c *Copy) Sides(bothSides bool) []Side {
 	followerList := temporary.TopicKey(c.Topic, state.FollowerList)
-	sides := []Side{{List: followerList, Rate: state.FollowerRate, Brokers: c.Receivers}}
-	if both && !c.Lagging {
+	sides := []Side{{List: followerList, RateConfig: state.FollowerRate, Brokers: c.Receivers}}
+	if bothSides && !c.OldReplicaLags {
 		leaderList := temporary.TopicKey(c.Topic, state.LeaderList)
-		sides = append(sides, Side{List: leaderList, Rate: state.LeaderRate, Brokers: c.Sources})
+		sides = append(sides, Side{List: leaderList, RateConfig: state.LeaderRate, Brokers: c.Sources})
 	}
 	return sides
 }
 
-// Lists returns the throttled replica lists for some copies, in the form PARTITION:BROKER,…. The function capacity
-// returns how many bytes a list can have. Once a copy overflows a list, that copy and all later copies for that list
-// are left out. The second result has the copies that fit, in the given order.
+// Lists returns the throttled replica lists, in the form PARTITION:BROKER,…, and the copies that are in those lists.
+// The argument copies must have the most important copy first, because the lists may not have room for all of them.
+// The function capacity returns how many bytes a list can have.
 func Lists(
 	copies []*Copy, bothSides bool, capacity func(temporary.Key) int,
 ) (lists map[temporary.Key]string, listed []*Copy) {
-	parts := map[temporary.Key][]string{} // Each copy that fits adds one part, such as "0:4,0:5".
-	// A copy that is left out still counts towards the length of each of its lists. So a full list stays full.
-	length := map[temporary.Key]int{}
-	for _, c := range copies {
-		fits := true
+	listed = copiesThatFit(copies, bothSides, capacity)
+	partsByList := map[temporary.Key][]string{} // Each copy adds one part to a list, such as "0:4,0:5".
+	for _, c := range listed {
 		for _, s := range c.Sides(bothSides) {
-			length[s.List] += len(c.listPart(s)) + len(",")
-			fits = fits && length[s.List] <= capacity(s.List)
-		}
-		if !fits {
-			continue
-		}
-		listed = append(listed, c)
-		for _, s := range c.Sides(bothSides) {
-			parts[s.List] = append(parts[s.List], c.listPart(s))
+			partsByList[s.List] = append(partsByList[s.List], c.listPart(s))
 		}
 	}
 	lists = map[temporary.Key]string{}
-	for key, list := range parts {
-		slices.Sort(list) // the same copies in another order need no throttle update
-		lists[key] = withoutRepeats(strings.Join(list, ","))
+	for key, parts := range partsByList {
+		slices.Sort(parts) // the same copies in another order need no throttle update
+		lists[key] = withoutRepeats(strings.Join(parts, ","))
 	}
 	return lists, listed
 }
 
-// withoutRepeats keeps each entry of a list once. A move and its replacement have entries in common.
+// copiesThatFit returns the copies for which the lists of all their sides have room, in the given order. Once a copy
+// overflows a list, all later copies for that list are left out too. So a short entry never overtakes a longer one.
+func copiesThatFit(copies []*Copy, bothSides bool, capacity func(temporary.Key) int) (fitting []*Copy) {
+	wantedBytes := map[temporary.Key]int{} // This is the length of each list if no copy so far were left out.
+	for _, c := range copies {
+		fits := true
+		for _, s := range c.Sides(bothSides) {
+			wantedBytes[s.List] += len(c.listPart(s)) + len(",")
+			fits = fits && wantedBytes[s.List] <= capacity(s.List)
+		}
+		if fits {
+			fitting = append(fitting, c)
+		}
+	}
+	return fitting
+}
+
+// withoutRepeats keeps each entry of a list once. Entries can repeat if two copies are for the same partition. That
+// happens if a planned move replaces a move that an earlier run has started.
 func withoutRepeats(list string) string {
 	seen := map[string]bool{}
 	entries := strings.Split(list, ",")

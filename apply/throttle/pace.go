@@ -106,26 +106,19 @@ var awaitedAtGate = map[string]string{
 	"writable":         "a new plan",
 }
 
-// Limit returns what limits the copies that run now. With [ByProducers], it also returns the brokers. It
-// returns "" if neither the write delay nor the ceiling limits them, as when links or disks are the
-// bottleneck.
+// Limit returns what limits the copies that run now. Brokers can have different limits, so it returns the first of
+// [ByProducers], [BySlowStart] and [ByCeiling] that applies to any broker. With ByProducers, it also returns the
+// brokers. It returns "" if none of the three applies, as when links or disks are the bottleneck.
 func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
-	// Kafka can deliver as little as three quarters of a throttle, so a little less still counts as the ceiling.
-	const minFractionOfCeiling = 0.7
 	var isAnyRising, isAnyAtCeiling bool
 	for id, b := range r.brokers {
-		throughput, _ := r.throughput(id, quotaWindow)
-		wasCutRecently := now.Sub(b.cutAt) < relapseTime
-		staysCut := wasCutRecently && !b.isRising
-		hasRaisedDelay := !b.isCalm()
-		isSlowedByDelay := hasRaisedDelay || staysCut
 		switch {
 		case b.usableRate() == 0: // It copies nothing.
-		case r.isHeldBelowCeiling(b) && isSlowedByDelay:
+		case r.isHeldBelowCeiling(b) && b.yieldsToProducers(now):
 			slowed = append(slowed, id)
 		case r.isHeldBelowCeiling(b) && b.isRising:
 			isAnyRising = true
-		case r.Of(id) == r.ceiling && throughput >= minFractionOfCeiling*float64(r.ceiling):
+		case r.copiesAtCeiling(id):
 			isAnyAtCeiling = true
 		}
 	}
@@ -141,6 +134,26 @@ func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
 	return "", nil
 }
 
+// yieldsToProducers reports whether the write delay is the reason why a broker's rate is not higher. A low delay does
+// not rule that out, because a cut of the rate soon brings the delay down. So a recent cut counts as well, unless the
+// rate is rising again.
+func (b *broker) yieldsToProducers(now time.Time) bool {
+	if !b.isCalm() {
+		return true
+	}
+	wasCutRecently := now.Sub(b.cutAt) < relapseTime
+	return wasCutRecently && !b.isRising
+}
+
+// copiesAtCeiling reports whether a broker's rate is the ceiling, and its measured throughput comes close to that rate.
+// For example, with a ceiling of 100 MB/s, a broker that copies only 20 MB/s is limited by something else.
+func (r *Rates) copiesAtCeiling(id state.BrokerID) bool {
+	// Kafka can deliver as little as 0.75 of a throttle. This fraction leaves a small margin below that.
+	const minFractionOfCeiling = 0.7
+	throughput, _ := r.throughput(id, quotaWindow) // It is 0 until there are enough measurements.
+	return r.Of(id) == r.ceiling && throughput >= minFractionOfCeiling*float64(r.ceiling)
+}
+
 // HoldsBackCopies reports whether the rate that [Rates.Steer] has chosen keeps any copy below the ceiling.
 func (r *Rates) HoldsBackCopies() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(r.brokers)), r.isHeldBelowCeiling)
@@ -148,7 +161,10 @@ func (r *Rates) HoldsBackCopies() bool {
 
 // isHeldBelowCeiling reports whether a broker's rate is below the ceiling, and its copies would use a higher one.
 func (r *Rates) isHeldBelowCeiling(b *broker) bool {
-	return b.rate < float64(r.ceiling) && (b.isBottleneck || b.movesLogDir)
+	// A copy between brokers gains from a higher rate only on the broker that is its bottleneck. A move between log dirs
+	// involves no other broker, so it can always use the whole rate.
+	wouldUseHigherRate := b.isBottleneck || b.movesLogDir
+	return b.rate < float64(r.ceiling) && wouldUseHigherRate
 }
 
 // AtLowestRate returns the brokers whose write delay has kept their copies at the lowest rate for at least
@@ -172,7 +188,8 @@ func (r *Rates) WorstReading(id state.BrokerID) delay.Reading {
 	return delay.Reading{}
 }
 
-// Report sums up the write delay of the slowest broker during the copies of a run.
+// Report sums up the write delay of the slowest broker during the copies of a run. All numbers are in seconds.
+// Create it with Before set to the delay before the copies. Add fills in the other fields.
 type Report struct {
 	Before        float64          `json:"before_seconds"`
 	Mean          float64          `json:"mean_seconds"`
@@ -183,11 +200,11 @@ type Report struct {
 }
 
 // Add counts a delay that has lasted for the given time, and the brokers that were slowed because of it.
-func (r *Report) Add(delay, lasted time.Duration, slowed []state.BrokerID) {
-	r.Highest = max(r.Highest, delay.Seconds())
+func (r *Report) Add(writeDelay, lasted time.Duration, slowed []state.BrokerID) {
+	r.Highest = max(r.Highest, writeDelay.Seconds())
 	r.Seconds += lasted.Seconds()
 	if r.Seconds > 0 { // This is a running mean, weighted by time.
-		r.Mean += (delay.Seconds() - r.Mean) * lasted.Seconds() / r.Seconds
+		r.Mean += (writeDelay.Seconds() - r.Mean) * lasted.Seconds() / r.Seconds
 	}
 	if len(slowed) > 0 {
 		r.SlowedSeconds += lasted.Seconds()

@@ -44,12 +44,7 @@ type quota struct {
 
 // next adds a demand to the quota's history, and returns the throttle that meets it. It does not set q.value.
 //
-// Kafka compares a throttle with the mean rate over its window. So raising a throttle releases eleven seconds' worth of
-// the increase in one burst. Lowering it stops the copies for seconds, and then lets them run at the old rate. Both
-// patterns repeat in every window, and only small steps are harmless.
-//
-// On a ramp, the steps are large, so the result is the mean demand over the window. For example, after 10 s at 1 MB/s,
-// a demand of 12 MB/s gives a throttle of 2 MB/s. That allows 22 MB in the window, of which 12 MB are left.
+// At rest, the throttle is the demand itself. On a ramp, the demand changes in large steps, which need onRamp.
 func (q *quota) next(now time.Time, want demand) float64 {
 	q.noteDemand(now, want)
 	value := want.total()
@@ -76,10 +71,18 @@ func (q *quota) noteDemand(now time.Time, want demand) {
 // pastWindow is the part of Kafka's window that will still count at the end of the next second.
 const pastWindow = quotaWindow - rampInterval
 
-// onRamp returns the throttle that lets exactly the demand pass in the next second, given the bytes that
-// Kafka has already counted in its window.
+// onRamp returns the throttle that lets exactly the demand pass in the next second.
+//
+// Kafka does not limit each second. It limits the bytes in its whole window, to the throttle times 11 seconds. Say that
+// the last 10 seconds ran at 1 MB/s, and the demand rises to 5.4 MB/s:
+//   - A throttle of 5.4 MB/s would allow 59.4 MB in the window. Only 10 MB are used, so 49.4 MB would pass in a burst.
+//   - The window should hold 10 MB + 5.4 MB. So the right throttle is 15.4 MB / 11 s = 1.4 MB/s.
+//
+// A large step down has the opposite effect: the window is overfull, and the copies stop for seconds.
 func (q *quota) onRamp(now time.Time, want demand) float64 {
 	pastBytes, pastSeconds := q.demanded.lastOf(pastWindow)
+	// Until the first cut, assume that all demanded bytes have passed. A cut shows that copies can delay the producers,
+	// so from then on, use the measured bytes to keep bursts small.
 	wasCut := !want.cutAt.IsZero()
 	isMeasured := len(q.copied) > 1
 	if wasCut && isMeasured {
@@ -92,23 +95,28 @@ func (q *quota) onRamp(now time.Time, want demand) float64 {
 // estimatePassed estimates how many bytes Kafka has counted in the last pastSeconds. The result is between half of
 // demandedBytes and all of them.
 //
-// Copies can run slower than demanded. If 10 MB were demanded and only 6 MB have passed, a throttle that assumes 10 MB
-// releases the other 4 MB in one burst.
+// Copies can run slower than demanded, so the estimate can be wrong in two ways. Say that 6 MB have passed:
+//   - An estimate of 10 MB makes the throttle too high, which releases the other 4 MB in one burst.
+//   - An estimate of 2 MB makes the throttle too low, which stalls the copies.
+//
+// The measured bytes guard against the burst. All that is added to them guards against the stall.
 func (q *quota) estimatePassed(now time.Time, want demand, demandedBytes, pastSeconds float64) float64 {
 	const allowedBurstSeconds = 0.25 // A burst of this many seconds of backlog is tolerated.
 	measuredAt := q.copied[len(q.copied)-1].at
-	unmeasured := min(max(now.Sub(measuredAt), 0), pastWindow)
-	copied, _ := q.copied.lastOf(pastWindow - unmeasured)
-	if copied <= 0 { // nothing has passed lately, so Kafka starts a new window and releases no burst
+	sinceMeasured := min(max(now.Sub(measuredAt), 0), pastWindow)
+	measuredBytes, _ := q.copied.lastOf(pastWindow - sinceMeasured)
+	if measuredBytes <= 0 {
+		// Assume that nothing has passed lately. Kafka then starts a new window, and releases no burst.
 		return demandedBytes
 	}
 	// Assume that the backlog has passed at the demanded rate since the last measurement.
-	backlogSince := (unmeasured.Seconds() + allowedBurstSeconds) * want.backlog
-	// Kafka counts all live writes, but retention can hide them from q.copied. Assume that it hides all of them.
+	backlogSince := (sinceMeasured.Seconds() + allowedBurstSeconds) * want.backlog
+	// Kafka counts all live writes. But q.copied measures how the copies grow, and retention can delete as much as the
+	// producers write. So add all live writes, even if that counts some of them twice.
 	hiddenLiveWrites := pastSeconds * want.live
-	passed := copied + backlogSince + hiddenLiveWrites
-	passed = max(passed, demandedBytes/2) // want.live is only an estimate, so the sum can still be too low.
-	return min(demandedBytes, passed)
+	passed := measuredBytes + backlogSince + hiddenLiveWrites
+	// want.live is only an estimate, so the sum can still be too low. Half of the demand is a rough lower bound.
+	return min(demandedBytes, max(passed, demandedBytes/2))
 }
 
 // isUrgent reports whether a new value must replace q.value at once. There are three reasons:
@@ -131,8 +139,9 @@ func (q *quota) isUrgent(value float64, want demand) bool {
 func (q *quota) isWorthUpdating(value float64, want demand) bool {
 	tolerance := leastChange * want.backlog
 	liveRateError := 0.1 * want.live
-	// An excess in the throttle speeds up the backlog. That is harmless up to a quarter of the backlog's rate, or up to
-	// the low rate at which slow start begins.
+	// The backlog and the live writes share one throttle. If the throttle allows for 10 MB/s of live writes and only
+	// 9 MB/s come, the backlog is copied 1 MB/s faster. Such a speedup is harmless up to a quarter of the backlog's rate,
+	// or up to the low rate at which slow start begins.
 	harmlessSpeedup := max(0.25*want.backlog, firstRate)
 	harmlessExcess := min(liveRateError, harmlessSpeedup)
 	mustRise := value > q.value+tolerance

@@ -11,24 +11,26 @@ import (
 
 // Rates chooses the rates of throttles. All rates are bytes per second.
 //
-// Each broker has one rate for its backlog, the records that its copies still lack. That rate is the
-// ceiling, or less if the write delay is too high (see gate.go). Each of its throttles is that rate, with
-// the live writes of the copied partitions on top. So the start or the end of a copy seldom changes a
-// throttle. If senders have no throttle, a sender's rate is divided among its receivers' throttles
-// instead.
+// Each broker has one rate for its backlog, the records that its copies still lack. That rate is the ceiling, or less
+// if the write delay is too high (see control.go). It does not depend on the number of copies.
+//
+// A throttle must let the backlog and the live writes of the copied partitions pass. For example, a receiver has a
+// rate of 50 MB/s, and producers write 2 MB/s to the partitions that it copies. Its throttle is then 52 MB/s.
+//
+// If senders have no throttle, a sender's rate is divided among its receivers' throttles.
 //
 // A broker's share is the part of its rate that it can use. A broker with a rate of 50 MB/s has a share of
 // 10 MB/s if its only sender has a rate of 10 MB/s.
 type Rates struct {
-	ceiling     int64
-	bothSides   bool // senders get a throttle too, not only receivers
-	isSlowStart bool
-	usual       float64   // the rate of a broker that has not copied yet
-	highest     float64   // the best throughput of any broker while its delay was within the limit
-	began       time.Time // when the first copy was about to start
-	brokers     map[state.BrokerID]*broker
-	quotas      map[temporary.Key]*quota // the state of each throttle
-	inherited   map[temporary.Key]int64  // the throttles that an earlier run has set
+	ceiling      int64
+	bothSides    bool      // senders get a throttle too, not only receivers
+	startsSlowly bool      // StartSlowly was called; this holds for the whole run
+	usual        float64   // the rate of a broker that has not copied yet
+	clusterPeak  float64   // the highest throughput of any broker while its delay was within the limit
+	began        time.Time // when the first copy was about to start
+	brokers      map[state.BrokerID]*broker
+	quotas       map[temporary.Key]*quota // the state of each throttle
+	inherited    map[temporary.Key]int64  // the throttles that an earlier run has set
 }
 
 // NewRates returns rates up to a ceiling, which must be above 0. If bothSides is false, senders get no
@@ -67,8 +69,8 @@ func (r *Rates) Of(id state.BrokerID) int64 {
 	return int64(min(r.usual, float64(r.ceiling)))
 }
 
-// AfterCut returns the rate that should now pass a throttle, including live writes. It returns 0 unless a high write
-// delay has cut that throttle at some time.
+// AfterCut returns the present rate for the backlog plus the live writes, for a throttle that a high write delay has
+// cut at some time. A pause does not lower the result to 0. For a throttle that was never cut, it returns 0.
 func (r *Rates) AfterCut(key temporary.Key) int64 {
 	if q := r.quotas[key]; q != nil && !q.last.cutAt.IsZero() {
 		return int64(q.last.backlog + q.last.live)
@@ -78,6 +80,7 @@ func (r *Rates) AfterCut(key temporary.Key) int64 {
 
 func (r *Rates) rateOf(b *broker) float64 { return min(b.rate, float64(r.ceiling)) }
 
+// floor returns the lowest rate for a backlog.
 func (r *Rates) floor() float64 { return float64(min(minRate, r.ceiling)) }
 
 // Throttles returns the value of each broker's replication throttles, for the copies that run now or that
@@ -91,38 +94,50 @@ func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64
 	flows := r.divideRates(pairs)
 	r.noteShares(flows, hasPendingCopy)
 
-	demands := map[temporary.Key]demand{}
-	for _, c := range copies {
-		for _, s := range c.Sides(r.bothSides) {
-			for _, id := range s.Brokers {
-				key := temporary.BrokerKey(id, s.Rate)
-				want, known := demands[key]
-				if !known {
-					want = r.demandOf(now, id)
-					want.standby = true // until a copy passes this throttle
-				}
-				switch {
-				case s.Rate == state.FollowerRate: // A receiver fetches each new record once.
-					want.live += float64(c.WriteRate)
-					want.standby = false
-				case id == c.Leader: // A leader sends each new record to all followers, also those in sync.
-					want.live += float64(c.WriteRate) * float64(c.Followers+len(c.Receivers))
-					want.standby = false
-				default: // A source that is not the leader sends nothing.
-				}
-				demands[key] = want
-			}
-		}
-	}
+	demands := r.demandsOf(now, copies)
 	if !r.bothSides {
 		r.limitToSenders(now, demands, flows)
 	}
 	return r.choose(now, demands)
 }
 
+// demandsOf returns the demand on each throttle that the copies need.
+func (r *Rates) demandsOf(now time.Time, copies []*Copy) map[temporary.Key]demand {
+	demands := map[temporary.Key]demand{}
+	for _, c := range copies {
+		for _, side := range c.Sides(r.bothSides) {
+			for _, id := range side.Brokers {
+				key := temporary.BrokerKey(id, side.RateConfig)
+				want, known := demands[key]
+				if !known {
+					want = r.demandOf(now, id)
+					want.standby = true // until addCopy finds a copy that passes this throttle
+				}
+				want.addCopy(c, side, id)
+				demands[key] = want
+			}
+		}
+	}
+	return demands
+}
+
+// addCopy adds a copy's live writes to the demand on a broker's throttle, if the copy passes that throttle. A source
+// that is not the leader sends nothing. It has a throttle only in case it becomes the leader.
+func (d *demand) addCopy(c *Copy, side Side, id state.BrokerID) {
+	isReceiver := side.RateConfig == state.FollowerRate
+	switch {
+	case isReceiver: // A receiver fetches each new record once.
+		d.live += float64(c.WriteRate)
+		d.standby = false
+	case id == c.Leader: // A leader sends each new record to all followers, also those in sync.
+		d.live += float64(c.WriteRate) * float64(c.Followers+len(c.Receivers))
+		d.standby = false
+	}
+}
+
 // LogDirThrottles returns the throttle of each broker that moves replicas between its log dirs, or is
 // about to. The map writeRates has an entry for each such broker: the rate at which producers write to its
-// moving replicas.
+// moving replicas. Like Throttles, it also updates the brokers' state.
 func (r *Rates) LogDirThrottles(now time.Time, writeRates map[state.BrokerID]int64) map[temporary.Key]int64 {
 	demands := map[temporary.Key]demand{}
 	for id, writeRate := range writeRates {
@@ -143,27 +158,32 @@ func (r *Rates) demandOf(now time.Time, id state.BrokerID) demand {
 	return demand{backlog: r.rateOf(b), paused: b.paused, ramping: b.isRamping(now), cutAt: b.cutAt}
 }
 
-// choose returns a value for each demand. Kafka logs a broker's whole config at each throttle update, so a broker's
-// throttles change together, and only once per interval unless a change is urgent.
+// choose returns the value of each throttle. Kafka logs a broker's whole config at each throttle update, so updates
+// should be rare. A broker's throttles therefore keep their values until one of them needs an update. Then all of them
+// get their proposed values together.
 func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temporary.Key]int64 {
-	next := r.scheduleUpdates(now, demands)
+	proposed, brokersToUpdate := r.proposeValues(now, demands)
+	for key, value := range proposed {
+		if id, _ := key.Broker(); brokersToUpdate[id] {
+			q := r.quotas[key]
+			q.value, q.updatedAt = value, now
+			r.brokers[id].throttlesUpdatedAt = now
+		}
+	}
 	values := map[temporary.Key]int64{}
 	for key := range demands {
-		id, _ := key.Broker()
-		q := r.quotas[key]
-		brokerUpdatesNow := r.brokers[id].throttlesUpdatedAt.Equal(now)
-		if value, hasNext := next[key]; hasNext && brokerUpdatesNow {
-			q.value, q.updatedAt = value, now
-		}
-		values[key] = int64(math.Round(q.value))
+		values[key] = int64(math.Round(r.quotas[key].value))
 	}
 	return values
 }
 
-// scheduleUpdates returns the value that each throttle would get in a throttle update. If any throttle of a broker
-// needs an update, it sets the broker's throttlesUpdatedAt to now.
-func (r *Rates) scheduleUpdates(now time.Time, demands map[temporary.Key]demand) map[temporary.Key]float64 {
-	next := map[temporary.Key]float64{}
+// proposeValues adds each demand to the history of its throttle, and returns the value that meets the demand. It also
+// returns the brokers that need a throttle update. It leaves out the throttles on standby that already have a value.
+func (r *Rates) proposeValues(
+	now time.Time, demands map[temporary.Key]demand,
+) (proposed map[temporary.Key]float64, brokersToUpdate map[state.BrokerID]bool) {
+	proposed = map[temporary.Key]float64{}
+	brokersToUpdate = map[state.BrokerID]bool{}
 	for key, want := range demands {
 		if earlier := r.inherited[key]; earlier > 0 {
 			want.backlog = min(want.backlog, float64(earlier))
@@ -172,19 +192,26 @@ func (r *Rates) scheduleUpdates(now time.Time, demands map[temporary.Key]demand)
 		if want.standby && q.value > 0 {
 			continue // nothing passes this throttle, so its present value is good enough
 		}
-		next[key] = q.next(now, want)
-		id, _ := key.Broker()
-		b := r.brokers[id]
-		interval := b.interval(now)
-		if want.ramping { // the broker is on a ramp, or one of its senders is (see limitToSenders)
-			interval = rampInterval
-		}
-		isDue := now.Sub(b.throttlesUpdatedAt) >= interval && q.isWorthUpdating(next[key], want)
-		if isDue || q.isUrgent(next[key], want) {
-			b.throttlesUpdatedAt = now
+		proposed[key] = q.next(now, want)
+		if id, _ := key.Broker(); r.brokers[id].needsUpdate(now, q, proposed[key], want) {
+			brokersToUpdate[id] = true
 		}
 	}
-	return next
+	return proposed, brokersToUpdate
+}
+
+// needsUpdate reports whether the broker's throttle q should get the proposed value now. An urgent change is made at
+// once. Any other change must be large enough, and waits until an interval has passed since the broker's last update.
+func (b *broker) needsUpdate(now time.Time, q *quota, proposed float64, want demand) bool {
+	// An earlier call with the same time may already have updated the broker. This throttle then joins that update.
+	if b.throttlesUpdatedAt.Equal(now) || q.isUrgent(proposed, want) {
+		return true
+	}
+	interval := b.interval(now)
+	if want.ramping { // the broker is on a ramp, or one of its senders is (see limitToSenders)
+		interval = rampInterval
+	}
+	return now.Sub(b.throttlesUpdatedAt) >= interval && q.isWorthUpdating(proposed, want)
 }
 
 // brokerPair stands for all copies from one broker to another.
@@ -249,18 +276,31 @@ func (r *Rates) noteShares(flows []flow, hasPendingCopy map[state.BrokerID]bool)
 	}
 	for id, b := range r.brokers {
 		b.share = max(sent[id], received[id])
-		b.isBottleneck = b.share >= 0.9*b.rate
-		// A broker that waits for a slower peer may start a second copy (see SingleCopyRate). That copy raises the
-		// share while it is still pending. So keep waitsForPeer until the copy has started, or it would block itself.
-		if !hasPendingCopy[id] {
-			isUnderused := b.share > 0 && b.share < b.rate/2
-			b.waitsForPeer = isUnderused && b.isCalm()
-		}
+		// A broker that only the ceiling limits has a rate of +Inf, so it is never a bottleneck.
+		const nearlyAll = 0.9
+		b.isBottleneck = b.share >= nearlyAll*b.rate
+		b.noteWaitsForPeer(hasPendingCopy[id])
 	}
+}
+
+// noteWaitsForPeer sets waitsForPeer, which allows a slowed broker a second large copy (see SingleCopyRate).
+//
+// The flag does not change while the broker has a pending copy. For example, a broker with a rate of 20 MB/s receives
+// only 5 MB/s from a slow sender. So the flag is set, and a second copy from a fast sender becomes pending. The share
+// counts pending copies too, and rises to 20 MB/s. Clearing the flag now would forbid the second copy before it starts.
+func (b *broker) noteWaitsForPeer(hasPendingCopy bool) {
+	if hasPendingCopy {
+		return
+	}
+	usesLessThanHalf := b.share > 0 && b.share < b.rate/2
+	b.waitsForPeer = usesLessThanHalf && b.isCalm()
 }
 
 // limitToSenders protects senders that have no throttle of their own. It lowers the demand of each receiver
 // to what its senders can give it. The demand also follows the senders' cuts, pauses and ramps.
+//
+// A receiver has no flow if it is stalled, or if its copies have no leader. Its backlog then gets the lowest rate, but
+// the missing senders do not count as paused.
 func (r *Rates) limitToSenders(now time.Time, demands map[temporary.Key]demand, flows []flow) {
 	for key, want := range demands {
 		id, _ := key.Broker()
@@ -288,6 +328,9 @@ func (r *Rates) limitToSenders(now time.Time, demands map[temporary.Key]demand, 
 
 // NoteCopied records the total bytes that have passed each throttle in this run, at the given time. A total
 // includes the live writes of the copied partitions, less what retention has deleted. A negative total is unknown.
+//
+// For copies between brokers, pass the totals of both the follower and the leader throttle of each broker, even if
+// senders have no throttle. If one of the two is missing, the broker's throughput is unknown.
 func (r *Rates) NoteCopied(at time.Time, bytes map[temporary.Key]int64) {
 	for key, total := range bytes {
 		if q := r.quota(key); total < 0 {
@@ -299,20 +342,10 @@ func (r *Rates) NoteCopied(at time.Time, bytes map[temporary.Key]int64) {
 }
 
 // throughput returns the bytes per second that a broker has received, sent or moved between log dirs, whichever is
-// highest. It covers a span that ends with the last measurement. It returns false if that rate is unknown.
+// highest. It covers a span that ends with the last measurement. It returns false if any of the broker's
+// throttles has too few measurements. The rate has no meaning for a span of 0.
 func (r *Rates) throughput(id state.BrokerID, span time.Duration) (fastest float64, known bool) {
-	b := r.brokers[id]
-	copiesWithPeers := b.share != 0
-	var names []string
-	switch {
-	case b.movesLogDir && copiesWithPeers:
-		names = []string{state.FollowerRate, state.LeaderRate, state.LogDirRate}
-	case b.movesLogDir:
-		names = []string{state.LogDirRate}
-	default:
-		names = []string{state.FollowerRate, state.LeaderRate}
-	}
-	for _, name := range names {
+	for _, name := range r.brokers[id].measuredThrottles() {
 		q := r.quotas[temporary.BrokerKey(id, name)]
 		if q == nil || len(q.copied) < 2 {
 			return 0, false
@@ -321,6 +354,17 @@ func (r *Rates) throughput(id state.BrokerID, span time.Duration) (fastest float
 		fastest = max(fastest, bytes/seconds)
 	}
 	return fastest, true
+}
+
+// measuredThrottles returns the config names of the throttles whose bytes make up the broker's throughput.
+func (b *broker) measuredThrottles() []string {
+	if !b.movesLogDir {
+		return []string{state.FollowerRate, state.LeaderRate}
+	}
+	if b.share == 0 { // it neither sends nor receives a copy
+		return []string{state.LogDirRate}
+	}
+	return []string{state.FollowerRate, state.LeaderRate, state.LogDirRate}
 }
 
 // achieved returns an upper estimate of the bytes per second that a broker has copied lately, or +Inf if
@@ -350,15 +394,14 @@ func (r *Rates) noteCopying(now time.Time, id state.BrokerID) {
 	if r.began.IsZero() {
 		r.began = now
 	}
-	if b.copyingSince.IsZero() {
+	if isFirstCopy := b.copyingSince.IsZero(); isFirstCopy {
 		b.rate = r.usual
 		b.adjustedAt = now
-		if r.isSlowStart {
-			b.rampUntil = r.began.Add(startPeriod)
-			b.isRising = b.isRamping(now)
+		if r.startsSlowly {
+			r.joinFirstRamp(now, b)
 		}
 	}
-	if wasIdle := b.usableRate() == 0; wasIdle {
+	if wasIdle := b.usableRate() == 0; wasIdle { // a broker is idle before its first copy, too
 		b.copyingSince = now
 	}
 }

@@ -25,7 +25,8 @@ type Request struct {
 	// Start is where the classic allocator starts in its list of brokers. If it is nil, a new topic starts at
 	// index 0, and an existing topic starts at the index of partition 0's preferred leader.
 	Start *int
-	// Shift is the replica shift of the classic allocator. Nil means the same as the start index.
+	// Shift decides how far from a partition's leader the classic allocator puts the second replica, in its list of
+	// brokers. Nil means the same as the start index.
 	Shift *int
 	// Seed initializes the random numbers of the striped allocator.
 	Seed int64
@@ -33,8 +34,8 @@ type Request struct {
 	Draws int
 }
 
-// live returns the topic, or nil if it is new.
-func (r *Request) live() *state.Topic { return r.Snapshot.Topic(r.Topic.Name) }
+// existingTopic returns the topic, or nil if it is new.
+func (r *Request) existingTopic() *state.Topic { return r.Snapshot.Topic(r.Topic.Name) }
 
 // replicas has the replicas of each partition of a topic, the preferred leader first.
 type replicas [][]state.BrokerID
@@ -64,17 +65,21 @@ func Make(r Request) *Document {
 		Diagnostics: []diag.Diagnostic{},
 	}
 	var existing replicas
-	if live := r.live(); live != nil {
+	if live := r.existingTopic(); live != nil {
 		existing = replicasOf(live)
 		d.Existing = len(live.Partitions)
 		// Kafka gives new partitions as many replicas as partition 0 has now, even in the middle of a move.
 		d.RF = len(live.Partitions[0].Replicas)
 	}
-	ballast := placeByBallast(&r, d, existing)
-	ballastHasPlacement := len(d.Diagnostics) == 0 // placeByBallast puts its errors there.
-	kafka, err := placeByKafka(&r, d, existing)
-	if err != nil {
-		d.Refused = err.Error()
+	topic := topicToPlace(r.Topic, existing)
+	desired := desiredWithOnly(topic, *r.Desired)
+	d.Brokers = brokers(&r, planner.Eligible(&desired, r.Snapshot, &topic))
+
+	ballast, planErrors := placeByBallast(&r, &desired, existing)
+	d.Diagnostics = append(d.Diagnostics, planErrors...)
+	kafka, refusal := placeByKafka(&r, d, existing)
+	if refusal != nil {
+		d.Refused = refusal.Error()
 	}
 	for p := d.Existing; p < d.Partitions; p++ {
 		row := Row{Partition: int32(p), Kafka: []state.BrokerID{}, Ballast: []state.BrokerID{}}
@@ -93,66 +98,72 @@ func Make(r Request) *Document {
 		b.Kafka = withKafka[b.ID]
 		b.Ballast = withBallast[b.ID]
 	}
-	kafkaHasPlacement := d.Refused == ""
-	if kafkaHasPlacement {
+	if d.Refused == "" {
 		d.Kafka = figures(&r, d, kafka)
 	}
-	if ballastHasPlacement {
+	if len(planErrors) == 0 {
 		d.Ballast = figures(&r, d, ballast)
 	}
 	d.Notes = notes(&r, d, existing, ballast)
 	return d
 }
 
-// placeByBallast plans this topic alone, and returns the replicas that it has after that plan. It
-// sets d.Brokers. If the plan has errors, it adds them to d.Diagnostics and returns the existing
-// replicas.
-func placeByBallast(r *Request, d *Document, existing replicas) replicas {
-	t := r.Topic
-	t.Config = map[string]string{}
+// topicToPlace returns a declaration of the topic that asks for nothing but its new partitions.
+func topicToPlace(t config.Topic, existing replicas) config.Topic {
 	if existing == nil { // The topic is new.
-		t.Config[state.MinISRConfig] = "1" // Any valid min ISR gives the same placement.
-	} else {
-		t.ReplicationFactor = 0 // The topic keeps its live replication factor and configs.
-		t.IgnoreConfig = []string{"*"}
+		t.Config = map[string]string{state.MinISRConfig: "1"} // Any valid min ISR gives the same placement.
+		return t
 	}
-	desired := *r.Desired
+	// The topic keeps its live replication factor and configs, because it declares none.
+	t.ReplicationFactor = 0
+	t.Config = map[string]string{}
+	t.IgnoreConfig = []string{"*"}
+	return t
+}
+
+// desiredWithOnly returns a copy of a configuration in which t is the only topic. The copy keeps the brokers, classes
+// and sites, which placement needs. It drops the declarations that could add other changes or errors to a plan.
+func desiredWithOnly(t config.Topic, desired config.Desired) config.Desired {
 	desired.Topics = []config.Topic{t}
 	desired.Cluster.Hosted = false // The comparison shows ballast's placement even for a hosted cluster.
-	// Drop the declarations that could add other changes or errors to the plan.
 	desired.Absent = nil
 	desired.Policies = nil
 	desired.Principals, desired.AbsentPrincipals, desired.Values = nil, nil, nil
-	desired.Broken = nil
+	desired.Broken = nil // These are the topics whose declarations have errors. A plan would not change them.
 	desired.Balance = nil
 	desired.Unmanaged = config.Unmanaged{}
-	d.Brokers = brokers(r, planner.Eligible(&desired, r.Snapshot, &t))
-	p := planner.Make(&desired, r.Snapshot, planner.Options{Tool: r.Tool})
+	return desired
+}
+
+// placeByBallast makes a plan for desired, and returns the replicas that the requested topic has after that plan. If
+// the plan has errors or does not place the topic, placeByBallast returns the existing replicas and the errors.
+func placeByBallast(r *Request, desired *config.Desired, existing replicas) (replicas, []diag.Diagnostic) {
+	p := planner.Make(desired, r.Snapshot, planner.Options{Tool: r.Tool})
+	var planErrors []diag.Diagnostic
 	for _, diagnostic := range p.Diagnostics {
 		if diagnostic.Severity == diag.SeverityError {
-			d.Diagnostics = append(d.Diagnostics, diagnostic)
+			planErrors = append(planErrors, diagnostic)
 		}
 	}
-	if len(d.Diagnostics) > 0 {
-		return existing
+	if len(planErrors) > 0 {
+		return existing, planErrors
 	}
-	change := p.ChangeOf(t.Name)
+	change := p.ChangeOf(r.Topic.Name)
 	if change == nil {
-		d.Diagnostics = append(d.Diagnostics, diag.Diagnostic{
+		return existing, []diag.Diagnostic{{
 			Severity: diag.SeverityError,
 			Code:     "not_planned",
-			Topic:    t.Name,
-			Summary:  fmt.Sprintf("ballast does not place topic %q", t.Name),
+			Topic:    r.Topic.Name,
+			Summary:  fmt.Sprintf("ballast does not place topic %q", r.Topic.Name),
 			Detail:   "It is the topic of the journal, or one that no plan changes.",
-		})
-		return existing
+		}}
 	}
-	out := make(replicas, d.Partitions)
+	out := make(replicas, r.Topic.Partitions)
 	copy(out, existing)
 	for _, a := range change.Assignments {
 		out[a.Partition] = a.After
 	}
-	return out
+	return out, nil
 }
 
 // brokers returns the registered brokers with what is declared about them.

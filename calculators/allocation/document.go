@@ -37,7 +37,8 @@ type Document struct {
 	RF int `json:"replication_factor"`
 
 	Allocator Allocator `json:"allocator"`
-	// Start and Shift are set for the classic allocator, and Seed for the striped one.
+	// Start and Shift are set for the classic allocator, and Seed for the striped one. They stand for Kafka's random
+	// choices; see the fields of Request.
 	Start *int   `json:"start_index,omitempty"`
 	Shift *int   `json:"shift,omitempty"`
 	Seed  *int64 `json:"seed,omitempty"`
@@ -50,13 +51,15 @@ type Document struct {
 	Kafka *Figures `json:"kafka,omitempty"`
 	// Ballast is nil if no placement meets the topic's rules.
 	Ballast *Figures `json:"ballast,omitempty"`
-	Draws   *Draws   `json:"draws,omitempty"`
-	Notes   []string `json:"notes"`
+	// Draws is nil if none were requested, if Kafka would refuse, or if its placement is not random.
+	Draws *Draws   `json:"draws,omitempty"`
+	Notes []string `json:"notes"`
 	// Diagnostics are the errors that keep ballast from placing the topic.
 	Diagnostics []diag.Diagnostic `json:"diagnostics"`
 }
 
-// Row has both placements of one new partition. Each list begins with the preferred leader.
+// Row has both placements of one new partition. Each list begins with the preferred leader. A list is empty if
+// that side has no placement.
 type Row struct {
 	Partition int32            `json:"partition"`
 	Kafka     []state.BrokerID `json:"kafka"`
@@ -93,7 +96,8 @@ type Span struct {
 type Figures struct {
 	Replicas Span `json:"replicas_per_broker"`
 	Leaders  Span `json:"leaders_per_broker"`
-	// AboveShare is the most replicas that any broker has beyond its share by weight.
+	// AboveShare is the most replicas that any broker has beyond its share by weight. For example, 4 equal brokers
+	// share 10 replicas at 2.5 each. If the fullest has 4, AboveShare is 1.5.
 	AboveShare float64 `json:"replicas_above_share"`
 	// Unused counts the eligible brokers without a replica.
 	Unused int `json:"brokers_unused"`

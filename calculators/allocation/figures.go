@@ -25,12 +25,12 @@ func loadsOf(partitions replicas) map[state.BrokerID]Load {
 	return out
 }
 
-// figures returns how even a placement is. The placement has the existing partitions, followed by the new ones.
-func figures(r *Request, d *Document, placement replicas) *Figures {
-	f := measureBalance(d.Brokers, loadsOf(placement))
-	existingCount := d.Existing
-	newPartitions := placement[existingCount:]
-	f.UnevenRacks = unevenRacks(d.Brokers, newPartitions, r.Desired.Sites.Of)
+// figures returns how even a placement is. The placement has one replica list for each partition of the requested
+// topic. The first doc.Existing lists are those of the existing partitions, and the rest are new.
+func figures(r *Request, doc *Document, placement replicas) *Figures {
+	f := measureBalance(doc.Brokers, loadsOf(placement))
+	newPartitions := placement[doc.Existing:]
+	f.UnevenRacks = unevenRacks(doc.Brokers, newPartitions, r.Desired.Sites.Of)
 	var others replicas
 	for i := range r.Snapshot.Topics {
 		if t := &r.Snapshot.Topics[i]; t.Name != r.Topic.Name {
@@ -38,7 +38,7 @@ func figures(r *Request, d *Document, placement replicas) *Figures {
 		}
 	}
 	if len(others) > 0 {
-		all := measureBalance(d.Brokers, loadsOf(append(others, placement...)))
+		all := measureBalance(doc.Brokers, loadsOf(append(others, placement...)))
 		f.AllReplicas = &all.Replicas
 		f.AllLeaders = &all.Leaders
 	}
@@ -47,6 +47,9 @@ func figures(r *Request, d *Document, placement replicas) *Figures {
 
 // measureBalance returns the Figures that follow from the brokers' loads alone. It leaves the figures about
 // racks and other topics unset.
+//
+// Only eligible brokers count for the balance. The replicas of any other broker count as Dead, Draining or Outside,
+// whichever applies first.
 func measureBalance(brokers []Broker, loads map[state.BrokerID]Load) *Figures {
 	f := &Figures{}
 	totalWeight := 0
@@ -75,6 +78,7 @@ func measureBalance(brokers []Broker, loads map[state.BrokerID]Load) *Figures {
 	f.Leaders = spanOf(leaderCounts)
 	for _, b := range brokers {
 		if b.Eligible {
+			// The share is the broker's part, by weight, of the replicas on eligible brokers.
 			share := float64(totalReplicas*b.Weight) / float64(totalWeight)
 			f.AboveShare = max(f.AboveShare, float64(loads[b.ID].Replicas)-share)
 		}

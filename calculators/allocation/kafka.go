@@ -9,8 +9,11 @@ import (
 	"ballast/state"
 )
 
-// placeByKafka returns the topic's replicas after Kafka's allocator has added partitions. It sets d.Start and
-// d.Shift, or d.Seed, and summarizes random placements in d.Draws. The error says why Kafka would refuse.
+// placeByKafka returns the topic's replicas after Kafka's allocator has added partitions. existing is nil for a new
+// topic. The error says why Kafka would refuse.
+//
+// The caller must have set d.Brokers, d.Partitions, d.Existing and d.RF. placeByKafka sets d.Start and d.Shift, or
+// d.Seed, and summarizes random placements in d.Draws.
 func placeByKafka(r *Request, d *Document, existing replicas) (replicas, error) {
 	var added replicas
 	var err error
@@ -18,6 +21,8 @@ func placeByKafka(r *Request, d *Document, existing replicas) (replicas, error) 
 		d.Seed = &r.Seed
 		added, err = striped(r, d, r.Seed)
 	} else {
+		// r.Start and r.Shift are nil unless the user has chosen them. When Kafka adds partitions to a topic, it uses
+		// the start index as the shift too.
 		d.Start = cmp.Or(r.Start, defaultStart(r))
 		d.Shift = cmp.Or(r.Shift, d.Start)
 		added, err = classic(r, d, *d.Start, *d.Shift)
@@ -64,7 +69,7 @@ func summarizeDraws(brokers []Broker, existing replicas, n int, place func(draw 
 // a new topic, Kafka chooses at random, and defaultStart returns 0.
 func defaultStart(r *Request) *int {
 	at := 0
-	if topic := r.live(); topic != nil && len(topic.Partitions[0].Replicas) > 0 {
+	if topic := r.existingTopic(); topic != nil && len(topic.Partitions[0].Replicas) > 0 {
 		leader := topic.Partitions[0].Replicas[0]
 		if i := slices.IndexFunc(liveBrokers(r), func(b state.Broker) bool { return b.ID >= leader }); i >= 0 {
 			at = i
@@ -74,8 +79,8 @@ func defaultStart(r *Request) *int {
 }
 
 // candidateBrokers returns the brokers that Kafka's controller would consider: all that are not cordoned (KIP-1066).
-// That includes dead brokers, which it calls fenced. If the snapshot lacks the rack of a dead broker, the broker
-// gets the rack that the configuration declares for it.
+// They are sorted by id. They include dead brokers, which Kafka calls fenced. If the snapshot lacks the rack of a dead
+// broker, the broker gets the rack that the configuration declares for it.
 func candidateBrokers(r *Request) (out []state.Broker) {
 	for _, b := range r.Snapshot.Brokers {
 		if !b.Alive && b.Rack == "" {
@@ -88,7 +93,7 @@ func candidateBrokers(r *Request) (out []state.Broker) {
 	return out
 }
 
-// liveBrokers returns the brokers that the classic allocator uses.
+// liveBrokers returns the brokers that the classic allocator uses, sorted by id.
 func liveBrokers(r *Request) []state.Broker {
 	return slices.DeleteFunc(candidateBrokers(r), func(b state.Broker) bool { return !b.Alive })
 }

@@ -9,11 +9,12 @@ import (
 )
 
 // notes returns the sentences that `ballast allocate` prints with the comparison, such as the limits of the
-// simulation.
+// simulation. placeByKafka must have filled in d. existing has the topic's present partitions, and placedByBallast
+// has the same partitions as ballast would place them, followed by any new ones.
 func notes(r *Request, d *Document, existing, placedByBallast replicas) []string {
 	out := []string{}
 	note := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
-	live := r.live()
+	live := r.existingTopic()
 	isNewTopic := live == nil
 	if !isNewTopic {
 		if r.Allocator == Striped {
@@ -31,7 +32,7 @@ func notes(r *Request, d *Document, existing, placedByBallast replicas) []string
 	}
 	if r.Allocator == Striped {
 		note("Kafka places replicas at random. This is one possible placement, for seed %d.", r.Seed)
-	} else if isNewTopic {
+	} else if isNewTopic { // This is the classic allocator, for which d.Start and d.Shift are always set.
 		note("Kafka places replicas at random. This is one possible placement, for start index %d and shift %d.",
 			*d.Start, *d.Shift)
 	}

@@ -10,12 +10,14 @@ import (
 )
 
 // After returns a copy of a snapshot with the topics, partitions and replicas that it will have after a plan.
+// The partitions' other fields, such as Leader and ISR, are not updated.
 func After(s *state.Snapshot, p *plans.Plan) *state.Snapshot {
 	out := *s
 	out.Topics = nil
 	changes := map[string]plans.Change{}
 	for _, c := range p.Changes {
 		changes[c.Topic] = c
+		// A saved plan can create a topic that exists by now. The next loop handles such a topic.
 		if c.Action == plans.Create && s.Topic(c.Topic) == nil {
 			out.Topics = append(out.Topics, withChange(state.Topic{Name: c.Topic}, c))
 		}

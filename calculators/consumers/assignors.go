@@ -24,7 +24,8 @@ const (
 var Assignors = []Assignor{Range, RoundRobin, Sticky, CooperativeSticky}
 
 // In this file, m, t and p are the indexes of a member, a topic and a partition. Partitions are numbered across all
-// topics. A member claims a partition if it reports that it owns the partition.
+// topics. A member claims a partition if it reports that it owns the partition. Each assignor returns a list of
+// owners, in which owners[p] is the member that gets partition p, or the constant nobody.
 
 // assign distributes partitions over members as an assignor does. It also returns how many rebalances that
 // takes.
@@ -46,8 +47,7 @@ func assign(a Assignor, members []member, s *state.Snapshot) (_ Assignment, reba
 }
 
 // rangeAssign follows Kafka's RangeAssignor. For each topic, it gives every subscriber a run of consecutive
-// partitions. If the partitions do not divide evenly, the first subscribers get one more. Like the other
-// assignors, it returns the index of the owner of each partition.
+// partitions. If the partitions do not divide evenly, the first subscribers get one more.
 func (g *indexedGroup) rangeAssign() []int {
 	owners := g.unowned()
 	order := g.memberOrder()
@@ -76,7 +76,7 @@ func (g *indexedGroup) roundRobin() []int {
 	order := g.memberOrder()
 	turn := 0
 	for p, t := range g.topicOf {
-		for !g.subscribes[order[turn]][t] {
+		for !g.subscribes[order[turn]][t] { // This ends, because g has only topics with a subscriber.
 			turn = (turn + 1) % len(order)
 		}
 		owners[p] = order[turn]
@@ -131,7 +131,7 @@ const maxRebalances = 20
 
 // cooperative follows Kafka's CooperativeStickyAssignor (KIP-429). It is like the sticky assignor,
 // but a partition moves in two steps. Its owner gives it up in one rebalance, and the new owner
-// gets it in the next.
+// gets it in the next. To simulate that, cooperative overwrites the claims in g after each rebalance.
 func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 	for rebalances = 1; ; rebalances++ {
 		owners = g.sticky()
@@ -142,7 +142,7 @@ func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 		}
 		// In the next rebalance, each member claims exactly what it has just got.
 		g.presentOwners = owners
-		g.hasStaleClaims = false
+		g.hasUnassignableClaims = false
 		for p, m := range owners {
 			g.claims[p] = nil
 			if m != nobody {
@@ -154,8 +154,8 @@ func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 
 // revokesAny reports whether a member has to give up a partition that it claims. That triggers another rebalance.
 func (g *indexedGroup) revokesAny(owners []int) bool {
-	if g.hasStaleClaims {
-		return true
+	if g.hasUnassignableClaims {
+		return true // No assignor gives out such a partition, so the member loses it.
 	}
 	for p, claimants := range g.claims {
 		if slices.ContainsFunc(claimants, func(m int) bool { return m != owners[p] }) {
@@ -172,16 +172,21 @@ func (g *indexedGroup) withhold(owners []int) {
 		if len(claimants) == 0 {
 			continue // No member has to give it up first.
 		}
-		// Several members can claim one partition, for example if one has missed a rebalance. Kafka's two sticky
-		// algorithms differ in which claimant they accept as the present owner.
-		var keepsOwner bool
-		if sameSubscriptions {
-			keepsOwner = owners[p] == g.presentOwners[p] // only the latest claimant, and nobody after a tie
-		} else {
-			keepsOwner = slices.Contains(claimants, owners[p]) // any claimant
-		}
-		if !keepsOwner {
+		if !g.isAlreadyOwner(owners[p], p, sameSubscriptions) {
 			owners[p] = nobody
 		}
 	}
+}
+
+// isAlreadyOwner reports whether member m can have partition p at once, without waiting for another member to give
+// it up. Several members can claim one partition, for example if one has missed a rebalance. Kafka's two sticky
+// algorithms then differ:
+//   - If all members have the same subscriptions, only the claimant with the highest generation owns the partition.
+//     If two claimants tie, neither does.
+//   - Otherwise, every claimant counts as an owner.
+func (g *indexedGroup) isAlreadyOwner(m, p int, sameSubscriptions bool) bool {
+	if sameSubscriptions {
+		return m == g.presentOwners[p]
+	}
+	return slices.Contains(g.claims[p], m)
 }

@@ -41,13 +41,17 @@ type Topic struct {
 type Group struct {
 	Group string `json:"group"`
 	// Error says why the group could not be read. If it is set, only the group's name is known.
-	Error        string              `json:"error,omitempty"`
-	Type         state.GroupType     `json:"type,omitempty"`
-	ProtocolType string              `json:"protocol_type,omitempty"`
-	State        string              `json:"state,omitempty"`
-	Assignor     string              `json:"assignor,omitempty"`
-	Now          *Spread             `json:"now,omitempty"`
-	Members      []state.GroupMember `json:"members"`
+	Error string `json:"error,omitempty"`
+	// Type says how the group is coordinated, such as "classic", or "consumer" for the protocol of KIP-848.
+	Type state.GroupType `json:"type,omitempty"`
+	// ProtocolType says what the members are, such as "consumer", or "connect" for workers of Kafka Connect.
+	ProtocolType string `json:"protocol_type,omitempty"`
+	State        string `json:"state,omitempty"`
+	Assignor     string `json:"assignor,omitempty"`
+	// Now says how evenly the partitions are spread over the members at present. It is nil for a group that no
+	// assignor can be predicted for, such as a group without members.
+	Now     *Spread             `json:"now,omitempty"`
+	Members []state.GroupMember `json:"members"`
 	// Unassigned has the partitions of subscribed topics that no member has now.
 	Unassigned []state.TopicPartition `json:"unassigned"`
 	// Missing has the subscribed topics that do not exist now.

@@ -66,6 +66,7 @@ func Predict(a Assignor, g *state.Group, s *state.Snapshot) *Forecast {
 	ownedAfter := union(after)
 	f.Added = without(ownedAfter, ownedBefore)
 	f.Gone = without(ownedBefore, ownedAfter)
+	// A partition that a member loses either is gone, or has moved to another member.
 	for _, c := range f.Members {
 		f.Moved = append(f.Moved, without(c.Lost, f.Gone)...)
 	}

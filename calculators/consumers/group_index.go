@@ -21,7 +21,8 @@ type member struct {
 const nobody = -1
 
 // indexedGroup is the form of a consumer group that the assignors work on. Members, topics and partitions are
-// all indexes, which the code calls m, t and p. Partitions are numbered consecutively across all topics.
+// all indexes, which the code calls m, t and p. The partition indexes run across all topics, so they differ from
+// Kafka's partition ids. With topics a and b of 3 partitions each, b-1 has the index 4.
 type indexedGroup struct {
 	// members is sorted by id.
 	members []member
@@ -40,8 +41,8 @@ type indexedGroup struct {
 	claims [][]int
 	// presentOwners[p] is the member with the latest claim to partition p, or the constant nobody.
 	presentOwners []int
-	// hasStaleClaims means that a member claims a partition that does not exist, or that nobody subscribes to.
-	hasStaleClaims bool
+	// hasUnassignableClaims means that a member claims a partition that does not exist, or has no subscriber.
+	hasUnassignableClaims bool
 }
 
 func newGroup(members []member, s *state.Snapshot) *indexedGroup {
@@ -87,7 +88,7 @@ func (g *indexedGroup) addClaims(m int) {
 		t, hasTopic := slices.BinarySearch(g.topics, tp.Topic)
 		exists := hasTopic && tp.Partition >= 0 && int(tp.Partition) < g.partitionCount(t)
 		if !exists {
-			g.hasStaleClaims = true
+			g.hasUnassignableClaims = true
 			continue
 		}
 		p := g.first[t] + int(tp.Partition)
@@ -98,7 +99,8 @@ func (g *indexedGroup) addClaims(m int) {
 func (g *indexedGroup) partitionCount(topic int) int { return g.first[topic+1] - g.first[topic] }
 
 // latestClaim returns the member with the highest generation among those that claim a partition. It
-// returns the constant nobody if there is no claim, or if two members tie.
+// returns the constant nobody if there is no claim, or if two members tie. In a forecast, all members have
+// generation 0, so a partition has an owner only if exactly one member claims it.
 func (g *indexedGroup) latestClaim(claims []int) int {
 	latest := nobody
 	highest := int32(math.MinInt32)
@@ -114,8 +116,8 @@ func (g *indexedGroup) latestClaim(claims []int) int {
 	return latest
 }
 
-// number returns a partition's number within its topic.
-func (g *indexedGroup) number(p int) int { return p - g.first[g.topicOf[p]] }
+// idInTopic returns Kafka's id of the partition with the index p.
+func (g *indexedGroup) idInTopic(p int) int { return p - g.first[g.topicOf[p]] }
 
 // unowned returns a list of owners, indexed by partition, in which no partition has an owner.
 func (g *indexedGroup) unowned() []int { return slices.Repeat([]int{nobody}, len(g.topicOf)) }
@@ -129,7 +131,8 @@ func (g *indexedGroup) assignment(owners []int) Assignment {
 	for p, m := range owners {
 		if m != nobody {
 			id := g.members[m].ID
-			out[id] = append(out[id], state.TopicPartition{Topic: g.topics[g.topicOf[p]], Partition: int32(g.number(p))})
+			tp := state.TopicPartition{Topic: g.topics[g.topicOf[p]], Partition: int32(g.idInTopic(p))}
+			out[id] = append(out[id], tp)
 		}
 	}
 	return out

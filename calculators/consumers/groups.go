@@ -18,7 +18,9 @@ import (
 
 // Cluster is the part of a Kafka client that reads consumer groups.
 type Cluster interface {
+	// ListGroups also returns the brokers whose groups could not be listed.
 	ListGroups(context.Context) ([]state.GroupListing, []state.Unread, error)
+	// DescribeGroups returns one group and one error for each listing. The last result is the error of the whole call.
 	DescribeGroups(context.Context, []state.GroupListing) ([]state.Group, []error, error)
 }
 
@@ -57,7 +59,7 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 			missed = true
 		}
 		r.Groups = append(r.Groups, *g)
-		r.Errors = append(r.Errors, explainUnread(g.Name, errs[i], listed))
+		r.Errors = append(r.Errors, explainGroupError(g.Name, errs[i], listed))
 	}
 	return missed, nil
 }
@@ -84,6 +86,7 @@ func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupList
 			out = append(out, l)
 		}
 	}
+	// Handle the globs that match no listed group: a wildcard is an error, and an exact name is added.
 	for _, glob := range globs {
 		if slices.ContainsFunc(out, func(l state.GroupListing) bool { return wildcard.Match(glob, l.Name) }) {
 			continue
@@ -97,8 +100,8 @@ func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupList
 	return out, nil
 }
 
-// explainUnread returns the error of a group that could not be read, with advice for the common causes.
-func explainUnread(name string, err error, listed []state.GroupListing) error {
+// explainGroupError adds advice to the common errors of DescribeGroups. It returns any other error, or nil, unchanged.
+func explainGroupError(name string, err error, listed []state.GroupListing) error {
 	var answer *state.Error
 	switch {
 	case !errors.As(err, &answer):

@@ -40,7 +40,7 @@ func Make(r *Reading) *Document {
 		Unread:      state.NotNil(r.Unread),
 	}
 	for i := range r.Groups {
-		g := Group{
+		entry := Group{
 			Group:      r.Groups[i].Name,
 			Members:    []state.GroupMember{},
 			Unassigned: []state.TopicPartition{},
@@ -50,17 +50,18 @@ func Make(r *Reading) *Document {
 			Advice:     []string{},
 		}
 		if err := r.Errors[i]; err != nil {
-			g.Error = err.Error()
+			entry.Error = err.Error()
 		} else {
-			r.describe(&g, r.Groups[i], d.Topics)
+			r.describe(&entry, r.Groups[i], d.Topics)
 		}
-		d.Groups = append(d.Groups, g)
+		d.Groups = append(d.Groups, entry)
 	}
 	slices.SortFunc(d.Groups, func(a, b Group) int { return cmp.Compare(a.Group, b.Group) })
 	return d
 }
 
-// describe fills in a group and its forecasts.
+// describe fills in out, which is the document's entry for the group g. changedTopics has the topics that the plan
+// creates, deletes or adds partitions to.
 func (r *Reading) describe(out *Group, g state.Group, changedTopics []Topic) {
 	out.Type = g.Type
 	out.ProtocolType = g.ProtocolType
@@ -69,15 +70,7 @@ func (r *Reading) describe(out *Group, g state.Group, changedTopics []Topic) {
 	// Static members are sorted by instance id, so a restart with a new member id does not reorder the output.
 	g.Members = slices.SortedStableFunc(slices.Values(g.Members), compareMembers)
 	for _, m := range g.Members {
-		m.Topics = state.NotNil(m.Topics)
-		// A Streams group assigns tasks, and task 5 shows up as partition 5 of each topic that it reads.
-		// One of those topics can have fewer partitions, so drop the partitions that do not exist.
-		if g.Type == state.StreamsGroup {
-			isMissing := func(tp state.TopicPartition) bool { return r.Before.Partition(tp) == nil }
-			m.Assigned = slices.DeleteFunc(slices.Clone(m.Assigned), isMissing)
-		}
-		m.Assigned = state.NotNil(m.Assigned)
-		out.Members = append(out.Members, m)
+		out.Members = append(out.Members, r.memberForDocument(&g, m))
 	}
 	if why := whyGroupIsUnpredictable(&g); why != "" {
 		out.Notes = append(out.Notes, why)
@@ -89,8 +82,21 @@ func (r *Reading) describe(out *Group, g state.Group, changedTopics []Topic) {
 	r.predict(out, &g, changedTopics)
 }
 
+// memberForDocument returns a copy of a member of g, as the document shows it. The copy has no nil Topics or Assigned.
+func (r *Reading) memberForDocument(g *state.Group, m state.GroupMember) state.GroupMember {
+	// A Streams group assigns tasks, and task 5 shows up as partition 5 of each topic that it reads.
+	// One of those topics can have fewer partitions, so drop the partitions that do not exist.
+	if g.Type == state.StreamsGroup {
+		isMissing := func(tp state.TopicPartition) bool { return r.Before.Partition(tp) == nil }
+		m.Assigned = slices.DeleteFunc(slices.Clone(m.Assigned), isMissing)
+	}
+	m.Topics = state.NotNil(m.Topics)
+	m.Assigned = state.NotNil(m.Assigned)
+	return m
+}
+
 // predict adds the requested forecasts and the advice to the group's entry in the document. If a
-// forecast is impossible, it adds a note that says why.
+// forecast is impossible, it adds a note that says why. out.Now must already be set.
 func (r *Reading) predict(out *Group, g *state.Group, changedTopics []Topic) {
 	own, whyUnknown := ownAssignor(g)
 	assignors := r.Assignors
@@ -101,7 +107,6 @@ func (r *Reading) predict(out *Group, g *state.Group, changedTopics []Topic) {
 			assignors = []Assignor{own}
 		}
 	}
-	spreadForAdvice := *out.Now // A forecast for the group's own assignor replaces this value.
 	for _, a := range assignors {
 		if why := whyAssignorIsUnpredictable(a, g, r.After); why != "" {
 			if !slices.Contains(out.Notes, why) {
@@ -111,9 +116,6 @@ func (r *Reading) predict(out *Group, g *state.Group, changedTopics []Topic) {
 		}
 		f := Predict(a, g, r.After)
 		f.Own = a == own
-		if f.Own {
-			spreadForAdvice = f.After
-		}
 		out.Forecasts = append(out.Forecasts, *f)
 	}
 	if slices.ContainsFunc(out.Forecasts, func(f Forecast) bool { return !f.Own }) {
@@ -132,7 +134,18 @@ func (r *Reading) predict(out *Group, g *state.Group, changedTopics []Topic) {
 		note := "Members still read topics that the plan deletes: " + names + ". Stop or change them first."
 		out.Notes = append(out.Notes, note)
 	}
-	out.Advice = advice(g, own, spreadForAdvice)
+	out.Advice = advice(g, own, spreadForAdvice(out))
+}
+
+// spreadForAdvice returns the spread that the advice for a group is based on. That is the spread after the plan, as
+// forecast for the group's own assignor. Without such a forecast, it is the group's spread now.
+func spreadForAdvice(entry *Group) Spread {
+	for _, f := range entry.Forecasts {
+		if f.Own {
+			return f.After
+		}
+	}
+	return *entry.Now
 }
 
 // reads reports whether a member subscribes to a topic, or has a partition of it.
@@ -146,6 +159,9 @@ func reads(g *state.Group, topic string) bool {
 // isAffected reports whether a change of topics can affect a group: a member reads
 // one of them, or a member's subscription is unknown.
 func isAffected(g *state.Group, topics []Topic) bool {
+	// A consumer subscribes to a list of topics or to a pattern. If a member shows neither, its subscription is unknown,
+	// as during the rebalance of a classic group. Members with another protocol, such as Connect workers, are not
+	// consumers, so they are expected to show neither.
 	hidesSubscription := func(m state.GroupMember) bool { return len(m.Topics) == 0 && m.Pattern == "" }
 	if g.ProtocolType == state.ConsumerProtocol && slices.ContainsFunc(g.Members, hidesSubscription) {
 		return true

@@ -60,6 +60,8 @@ func racksMatter(
 			fewestRacksOfPartition = min(fewestRacksOfPartition, len(racks))
 		}
 	}
+	// The racks of each partition are a subset of usedRacks. So all partitions are in the same racks, unless one of them
+	// is in fewer racks than usedRacks has.
 	somePartitionLacksUsedRack := fewestRacksOfPartition < len(usedRacks)
 	return hasMemberInUsedRack && somePartitionLacksUsedRack
 }

@@ -15,11 +15,12 @@ type equalShares struct {
 	// minQuota and maxQuota are the even share, rounded down and up.
 	minQuota int
 	maxQuota int
-	// extras is how many more members can keep minQuota+1 partitions. With 11 partitions and 3 members, it starts at 2.
+	// extras is how many more members can keep one partition beyond minQuota. With 11 partitions and 3 members, it
+	// starts at 2. It is 0 from the start if minQuota equals maxQuota.
 	extras int
 	// belowMin has the members with fewer than minQuota partitions.
 	belowMin []int
-	// atMin has the members with exactly minQuota partitions that can get one more.
+	// atMin is the queue of members that have exactly minQuota partitions, and wait for an extra one.
 	atMin []int
 }
 
@@ -55,8 +56,8 @@ func (g *indexedGroup) stickyEqual() []int {
 // keep lets member m keep the partitions that it owns, up to its share. If the member has room for more, keep adds
 // it to belowMin or atMin.
 func (s *equalShares) keep(m int, owned []int) {
-	// The member keeps its lowest partition numbers, whatever the topic: a-0 and b-0 come before a-1.
-	slices.SortStableFunc(owned, func(a, b int) int { return cmp.Compare(s.number(a), s.number(b)) })
+	// The member keeps its lowest partition ids, whatever the topic: a-0 and b-0 come before a-1.
+	slices.SortStableFunc(owned, func(a, b int) int { return cmp.Compare(s.idInTopic(a), s.idInTopic(b)) })
 	kept := min(len(owned), s.minQuota)
 	switch {
 	case len(owned) < s.minQuota:
@@ -81,15 +82,18 @@ func (s *equalShares) give(p, m int) {
 	s.count[m]++
 }
 
-// fill hands out the partitions without an owner. The members below minQuota get them in turn, and then each
-// member in atMin gets one.
+// fill hands out the partitions without an owner. The members in belowMin get them in turn, and join atMin when they
+// reach minQuota. The remaining partitions go to the first members of atMin, one each.
+//
+// atMin cannot run out. Once all members have minQuota partitions, exactly s.extras partitions remain. If any remain,
+// atMin has every member without an extra partition, and a group has more members than extra partitions.
 func (s *equalShares) fill() {
 	turn := 0
 	for p, owner := range s.owners {
 		if owner != nobody {
 			continue
 		}
-		if len(s.belowMin) == 0 { // Only extra partitions are left, and atMin has a member for each.
+		if len(s.belowMin) == 0 {
 			s.give(p, s.atMin[0])
 			s.atMin = s.atMin[1:]
 			continue

@@ -6,6 +6,7 @@ import (
 )
 
 // mixedAssignor computes the sticky assignment for members that subscribe to different topics.
+// It must predict the result of Kafka's AbstractStickyAssignor, so it copies even the odd choices of that class.
 type mixedAssignor struct {
 	*indexedGroup
 	// owners[p] is the member that gets partition p.
@@ -35,20 +36,20 @@ func (g *indexedGroup) stickyMixed() []int {
 		}
 	}
 	all := s.mostConstrainedFirst()
-	var unowned []int
+	var newlyAssigned []int
 	for _, p := range all {
 		if s.owners[p] == nobody {
 			m := s.leastLoaded(p)
 			s.owners[p] = m
 			s.count[m]++
-			unowned = append(unowned, p)
+			newlyAssigned = append(newlyAssigned, p)
 		}
 	}
 	s.initial = slices.Clone(s.owners)
 	// Moving a partition that had no owner disturbs no member, so those move first. Kafka skips this step if a member
 	// has just lost a partition by unsubscribing.
 	if !someUnsubscribed {
-		s.evenOut(unowned)
+		s.evenOut(newlyAssigned)
 	}
 	s.evenOut(all)
 	return s.owners
@@ -71,8 +72,9 @@ func (s *mixedAssignor) leastLoaded(p int) int {
 	return slices.MinFunc(s.subscribers[s.topicOf[p]], func(a, b int) int { return cmp.Compare(s.count[a], s.count[b]) })
 }
 
-// evenOut moves each listed partition to its least loaded subscriber, if its owner has at least two partitions more
-// than that subscriber. It repeats this until no partition moves.
+// evenOut looks for listed partitions whose owner has at least two partitions more than the least loaded subscriber.
+// For each of them, that subscriber gets one partition, which partitionToMove chooses. evenOut repeats this until no
+// partition moves.
 func (s *mixedAssignor) evenOut(list []int) {
 	for again := true; again; {
 		again = false
@@ -85,18 +87,24 @@ func (s *mixedAssignor) evenOut(list []int) {
 	}
 }
 
-// partitionToMove returns p, or a substitute for p that lets fewer partitions change their owner. Suppose that p
-// began at member A and should go to member B. If partition q of the same topic has already moved from B to A, then
-// q goes back to B instead. Partition p stays with its present owner, even if that is no longer A.
-func (s *mixedAssignor) partitionToMove(p, to int) int {
+// partitionToMove returns the partition that a member gets when evenOut wants to give it p. That is usually p itself.
+//
+// The exception keeps two members from swapping partitions of one topic, which would disturb both for no gain. Suppose
+// that orders-1 has moved from member B to member A. Now orders-0 should move from A to B. Then orders-1 returns to B
+// instead. The loads are the same either way, and both partitions end with their initial owners.
+//
+// Like Kafka, this function takes A to be the initial owner of p. If p has since moved on to a member C, it is still A
+// that gives up a partition. C keeps its load until evenOut looks at C's partitions again.
+func (s *mixedAssignor) partitionToMove(p, receiver int) int {
 	initialOwner := s.initial[p]
-	if initialOwner == to {
-		return p
+	if initialOwner == receiver {
+		return p // The partition only returns to its initial owner.
 	}
 	t := s.topicOf[p]
 	topicStart, topicEnd := s.first[t], s.first[t+1]
 	for q := topicStart; q < topicEnd; q++ {
-		if s.initial[q] == to && s.owners[q] == initialOwner {
+		hasMovedTheOtherWay := s.initial[q] == receiver && s.owners[q] == initialOwner
+		if hasMovedTheOtherWay {
 			return q
 		}
 	}

@@ -35,19 +35,20 @@ func whyGroupIsUnpredictable(g *state.Group) string {
 	return ""
 }
 
-// whyAssignorIsUnpredictable returns why one assignor cannot be predicted for a group, or "".
-func whyAssignorIsUnpredictable(a Assignor, g *state.Group, after *state.Snapshot) string {
+// whyAssignorIsUnpredictable returns why one assignor cannot be predicted for a group, or "". A subscription
+// by pattern rules out every assignor. Racks rule out only the assignors that would consider them.
+func whyAssignorIsUnpredictable(a Assignor, g *state.Group, afterPlan *state.Snapshot) string {
 	if slices.ContainsFunc(g.Members, func(m state.GroupMember) bool { return m.Pattern != "" }) {
 		return "Members subscribe with a pattern that the coordinator resolves, so their topics are unknown."
 	}
-	if !looksAtRacks(a, g, after) {
+	if !looksAtRacks(a, g, afterPlan) {
 		return ""
 	}
 	return fmt.Sprintf("Members report their racks, and %s considers them (KIP-881). ballast cannot predict that.", a)
 }
 
 // ownAssignor returns the assignor of a group, or why it cannot be predicted.
-func ownAssignor(g *state.Group) (Assignor, string) {
+func ownAssignor(g *state.Group) (own Assignor, whyUnpredictable string) {
 	if g.Type == state.ConsumerGroup {
 		return "", fmt.Sprintf("The coordinator assigns partitions (KIP-848, assignor %q), which ballast cannot predict. "+
 			"To see what a client assignor would do, use -assignor NAME.", g.Assignor)

@@ -8,7 +8,8 @@ import (
 )
 
 // This file checks whether the brokers can carry the topic. It compares the replicas, network traffic and disk
-// space of each broker with their limits.
+// space of each broker with their limits. It also checks the replication factor, the number of new partitions and the
+// rate of the busiest consumer.
 
 const (
 	// DefaultMaxReplicas is the rule of thumb for replicas per broker in Confluent's
@@ -82,13 +83,20 @@ func (w workload) disk(b *Broker, s share) *Measure {
 	if !known {
 		return nil
 	}
-	// Kafka deletes only whole segments, so a replica can hold up to one segment beyond its retention.
-	segmentSize := min(segmentBytes, w.rate*segmentSeconds)
-	replicaSize := w.rate*float64(w.Retention) + segmentSize
 	replicasPerDir := ceilDiv(s.replicas, dirs)
-	needed := state.DiskNeeded(replicaSize*float64(replicasPerDir), w.DiskHeadroom)
-	alreadyStored := b.TopicBytes / dirs // The topic can keep using the space that it has now.
+	needed := state.DiskNeeded(w.replicaSize()*float64(replicasPerDir), w.DiskHeadroom)
+	// The need includes the data that the topic already has here, so the space of that data counts as available.
+	alreadyStored := b.TopicBytes / dirs
 	return &Measure{Value: roundUp(needed), Limit: free + alreadyStored}
+}
+
+// replicaSize returns the most bytes that one replica holds. Kafka deletes only whole segments, so that is the data of
+// the retention time plus one segment.
+func (w workload) replicaSize() float64 {
+	// Kafka starts a new segment when the last one is full or too old. A slow partition reaches the age limit first.
+	segmentSize := min(segmentBytes, w.rate*segmentSeconds)
+	retentionSeconds := float64(w.Retention)
+	return w.rate*retentionSeconds + segmentSize
 }
 
 // fullestLogDir returns the free space of the fullest log dir that accepts replicas, and
@@ -134,16 +142,21 @@ func checks(in *Input, r *Report) []Check {
 		out = append(out, Check{Code: "consumers", Unit: BytesPerSecond, Alive: busiest})
 	}
 	for i := range out {
-		switch c := &out[i]; {
-		case c.Alive.isBroken() || c.Dead.isBroken():
-			c.Verdict = Broken
-		case c.Unchecked != "":
-			c.Verdict = Unchecked
-		default:
-			c.Verdict = OK
-		}
+		out[i].Verdict = verdictOf(&out[i])
 	}
 	return out
+}
+
+// verdictOf judges the figures of a check. An incomplete check can still be Broken: one broker's disk can be too
+// small while the free space of another broker is unknown.
+func verdictOf(c *Check) Verdict {
+	switch {
+	case c.Alive.isBroken() || c.Dead.isBroken():
+		return Broken
+	case c.Unchecked != "":
+		return Unchecked
+	}
+	return OK
 }
 
 // check compares the brokers with a limit twice: with all of them alive, and after the failure of the broker
@@ -165,29 +178,19 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 	switch {
 	case slices.ContainsFunc(in.Brokers, hasUnknownLimit):
 		c.Unchecked = l.whyUnknown
-	case c.Alive == nil:
+	case c.Alive == nil: // All limits are known, so worst has returned nil for its other reason.
 		c.Unchecked = "the replicas do not fit on the brokers"
 	}
 	return c
 }
 
-// worst returns the measure of the broker that is nearest to its limit, or furthest above it. It returns nil
-// if no broker can be measured. The argument brokers is all of in.Brokers, or those that are left after a failure.
+// worst returns the measure of the broker that is nearest to its limit, or furthest above it. The argument brokers is
+// all of in.Brokers, or those that are left after a failure.
+//
+// It returns nil for two reasons: the replicas do not fit on the brokers, or the limits of all brokers are unknown.
 func (l *brokerLimit) worst(in *Input, r *Report, brokers []Broker) *Measure {
-	if clusterSize := len(in.Brokers); in.RF > clusterSize { // The topic does not fit even with all brokers alive.
-		return nil
-	}
-	rf := min(in.RF, len(brokers)) // If a failure leaves 2 brokers for RF 3, each partition keeps 2 replicas.
-	var shares []share
-	ok := false
-	if in.Spread {
-		shares, ok = spread(brokers, evenDomains(brokers, rf), r.Partitions, rf)
-	}
-	// Ignore the racks if the topic is not spread over them, or if a rack has too few brokers for an even spread.
-	if !ok {
-		shares, ok = spread(brokers, oneDomain(brokers, rf), r.Partitions, rf)
-	}
-	if !ok {
+	shares, fits := sharesOfBrokers(in, r.Partitions, brokers)
+	if !fits {
 		return nil
 	}
 	var worst *Measure
@@ -198,6 +201,24 @@ func (l *brokerLimit) worst(in *Input, r *Report, brokers []Broker) *Measure {
 		}
 	}
 	return worst
+}
+
+// sharesOfBrokers returns each broker's share of the topic, or false if the replicas do not fit.
+//
+// RF 3 does not fit a cluster of 2 brokers. But it fits a cluster of 3 brokers even after one has failed: the topic
+// exists by then, and each partition keeps 2 replicas.
+func sharesOfBrokers(in *Input, partitions int, survivors []Broker) (shares []share, fits bool) {
+	if clusterSize := len(in.Brokers); in.RF > clusterSize {
+		return nil, false
+	}
+	rf := min(in.RF, len(survivors))
+	if in.Spread {
+		if shares, fits = spread(survivors, evenDomains(survivors, rf), partitions, rf); fits {
+			return shares, true
+		}
+	}
+	// Ignore the racks if the topic is not spread over them, or if a rack has too few brokers for an even spread.
+	return spread(survivors, oneDomain(survivors, rf), partitions, rf)
 }
 
 func (m *Measure) isBroken() bool { return m != nil && m.Value > m.Limit }

@@ -3,6 +3,6 @@
 //
 // Read report.go first: it has the input, the result and makeReport. partitions.go
 // counts partitions, share.go spreads them over brokers, and checks.go compares
-// the result with the limits of Kafka and of the brokers. topic.go takes the
-// brokers from a snapshot.
+// the result with the limits of Kafka and of the brokers. topic.go has ForTopic,
+// the entry point for `ballast size`, which finds the brokers that can hold a topic.
 package sizing

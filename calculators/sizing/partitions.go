@@ -27,30 +27,32 @@ func (r *Report) countPartitions(in *Input) {
 	r.Partitions = int(ceilDiv(int64(r.Needed), int64(r.Multiple))) * r.Multiple
 }
 
-// multiple chooses the step for rounding up the number of partitions, and says what the step is based on.
+// multiple returns the number of which the partition count must be a multiple, and says what that number is based on.
 //
-// The goal is that every broker leads exactly its share. With 6 equal brokers, the step is 6, so a need for 20
-// partitions gives 24. With different weights, the step comes from weightUnits. If the topic needs less than one
-// step and in.Spread is set, the step is the number of racks instead, so that at least the racks have equal numbers
-// of leaders. A step given in in.Multiple overrides all of these.
+// The goal is that every broker leads exactly its share. With 6 equal brokers, the number is 6, so a need for 20
+// partitions gives 24. With different weights, the number comes from weightUnits. A topic that needs fewer partitions
+// than that number gets equal numbers of leaders only per rack, or is not rounded at all.
 func multiple(in *Input, r *Report) (int, MultipleOf) {
 	units := weightUnits(in.Brokers)
-	hasEqualWeights := units == r.Brokers // Only equal weights give every broker exactly one unit.
+	brokerCount, rackCount := r.Brokers, r.Racks
+	hasEqualWeights := units == brokerCount // Only equal weights give every broker exactly one unit.
+	canGiveExactShares := r.Needed >= units
 	switch {
 	case in.Multiple > 0:
 		return in.Multiple, OfGiven
-	case hasEqualWeights && r.Needed >= r.Brokers:
-		return r.Brokers, OfBrokers
-	case !hasEqualWeights && r.Needed >= units:
+	case canGiveExactShares && hasEqualWeights:
+		return brokerCount, OfBrokers
+	case canGiveExactShares:
 		return units, OfWeights
-	case r.Racks > 1 && in.Spread:
-		return r.Racks, OfRacks
+	case rackCount > 1 && in.Spread:
+		return rackCount, OfRacks
 	}
 	return 1, OfNothing
 }
 
 // weightUnits returns the fewest partitions that the brokers can lead in exact proportion to their weights. For the
 // weights 2, 2 and 4, that is 1+1+2 = 4. If all brokers have the same weight, it is the number of brokers.
+// The list must not be empty.
 func weightUnits(brokers []Broker) int {
 	sum := int64(0)
 	divisor := int64(0)
@@ -79,6 +81,9 @@ func ceilDiv(a, b int64) int64 {
 // consumersNeeded returns how many members a group needs so that no member gets more traffic than
 // it can read. The argument demand is the topic's throughput, and the argument rate is what one
 // member reads. Both are in bytes per second.
+//
+// For example, 12 partitions with a demand of 60 MB/s carry 5 MB/s each. A member that reads 22 MB/s can take 4 of
+// them, so the group needs 3 members. If one partition is already too much for a member, the result is partitions.
 func consumersNeeded(partitions int, demand, rate int64) int {
 	partitionsPerMember := int64(float64(rate) * float64(partitions) / float64(demand))
 	partitionsPerMember = max(partitionsPerMember, 1) // Members cannot share a partition.

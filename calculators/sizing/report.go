@@ -31,6 +31,7 @@ type Broker struct {
 
 // Input describes the load of a topic, and the brokers that can carry it. Rates are in bytes per second.
 type Input struct {
+	// Tool names the program that makes the report. It is only copied to Report.Tool.
 	Tool  string
 	Topic string
 	// Throughput is the rate at which producers write to the whole topic.
@@ -64,7 +65,8 @@ type Input struct {
 	Network int64
 	// NetworkHeadroom is the percentage of the bandwidth that must stay free.
 	NetworkHeadroom int
-	// DiskHeadroom is the free space that a disk needs, as a multiple of the topic's data on it.
+	// DiskHeadroom is the free space that a disk needs, as a multiple of the topic's data on it. The multiple
+	// includes the data itself: with 1.2, a disk needs 120 GB free for 100 GB of data.
 	DiskHeadroom float64
 }
 
@@ -89,9 +91,9 @@ type Report struct {
 	MultipleOf MultipleOf `json:"multiple_of"`
 	Existing   int        `json:"partitions_before"`
 	Partitions int        `json:"partitions"`
-	// Consumers is how many members a group needs to keep up.
-	Consumers int     `json:"consumers_needed"`
-	Checks    []Check `json:"checks"`
+	// ConsumersNeeded is how many members a group needs to keep up.
+	ConsumersNeeded int     `json:"consumers_needed"`
+	Checks          []Check `json:"checks"`
 	// Broken counts the checks whose limit is exceeded.
 	Broken int `json:"broken"`
 	// HCL is a topic block that declares the result.
@@ -171,7 +173,7 @@ type Measure struct {
 	Failed *state.BrokerID `json:"failed,omitempty"`
 }
 
-// These are the highest values that an Input can have. Anything higher is a mistake.
+// These are the highest values that an Input can have. The caller must enforce them.
 const (
 	MaxPartitions        = 1_000_000
 	MaxGrowth            = 1000
@@ -179,11 +181,11 @@ const (
 	MaxReplicationFactor = math.MaxInt16
 )
 
-// maxRate is a petabyte per second.
+// maxRate is a petabyte per second. makeReport rejects a higher throughput or bandwidth.
 const maxRate = 1e15
 
-// makeReport sizes a topic. It expects values within the limits above. It returns an error if there is
-// no broker, if a rate is out of range, or if the topic would need more than MaxPartitions.
+// makeReport sizes a topic. It fills all of the report except HCL. It returns an error if there is no broker, if a
+// rate is out of range, or if the topic would need more than MaxPartitions before rounding.
 func makeReport(in Input) (*Report, error) {
 	switch {
 	case len(in.Brokers) == 0:
@@ -210,7 +212,7 @@ func makeReport(in Input) (*Report, error) {
 		return nil, fmt.Errorf("it would take %d partitions, but the limit is %d: check the rates that you passed",
 			r.Needed, MaxPartitions)
 	}
-	r.Consumers = consumersNeeded(r.Partitions, r.Demand, in.ConsumerRate)
+	r.ConsumersNeeded = consumersNeeded(r.Partitions, r.Demand, in.ConsumerRate)
 	r.Checks = checks(&in, r)
 	for _, c := range r.Checks {
 		if c.Verdict == Broken {

@@ -82,7 +82,7 @@ func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, 
 	// At the highest level, every broker holds all partitions. A domain that misses its minimum even then has too
 	// few brokers.
 	highestLevel := partitions * levelScale
-	if _, reachesMin := cluster.capacity(brokers, highestLevel, partitions); !reachesMin || len(brokers) == 0 {
+	if _, reachesMin := cluster.heldAt(brokers, highestLevel, partitions); !reachesMin || len(brokers) == 0 {
 		return nil, false
 	}
 	totalWeight := int64(0)
@@ -93,8 +93,9 @@ func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, 
 	out := make([]share, len(brokers))
 	for i, replicas := range cluster.fill(brokers, totalReplicas, partitions) {
 		shareByWeight := func(total int64) int64 { return ceilDiv(total*weight(brokers[i]), totalWeight) }
-		// With different weights, fill can round a share of 4.2 replicas down to 4, but a real placement can give the
-		// broker 5. A gap of more than one replica does not come from rounding, and stays.
+		// Say a broker's weight entitles it to 4.2 replicas. fill can return 4, but a real placement can give it 5, so
+		// count 5. If fill returns 3 or fewer, the cause is a domain's bound and not rounding, so keep that number.
+		// With equal weights, fill already rounds up.
 		roundedUp := min(partitions, shareByWeight(totalReplicas))
 		wasRoundedDown := weightsDiffer && roundedUp == replicas+1
 		if wasRoundedDown {
@@ -108,15 +109,16 @@ func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, 
 
 // fill returns the replicas of each broker, by index, at the lowest level at which a domain holds an amount of
 // replicas. The sum can exceed the amount: for 10 replicas, three equal brokers get 4 each.
+// The level is also high enough for every part to reach its minimum, which can raise the sum further.
 func (d domain) fill(brokers []Broker, amount, partitions int64) map[int]int64 {
 	level := lowestLevel(partitions, func(level int64) bool {
-		n, reachesMin := d.capacity(brokers, level, partitions)
+		n, reachesMin := d.heldAt(brokers, level, partitions)
 		return reachesMin && n >= amount
 	})
 	replicas := map[int]int64{}
 	for _, part := range d.parts {
 		// The part's maximum can cap partAmount. Its brokers then stay below this level, so fill the part separately.
-		partAmount, _ := part.capacity(brokers, level, partitions)
+		partAmount, _ := part.heldAt(brokers, level, partitions)
 		maps.Copy(replicas, part.fill(brokers, partAmount, partitions))
 	}
 	for _, b := range d.brokers {
@@ -135,12 +137,12 @@ func replicasAt(b Broker, level, partitions int64) int64 {
 	return min(rounded, partitions)
 }
 
-// capacity returns how many replicas a domain holds at a level. It also reports whether the domain and
-// all of its parts then reach their minimum.
-func (d domain) capacity(brokers []Broker, level, partitions int64) (sum int64, reachesMin bool) {
+// heldAt returns how many replicas a domain holds at a level, but at most the domain's maximum. It also reports
+// whether the domain and all of its parts then reach their minimum.
+func (d domain) heldAt(brokers []Broker, level, partitions int64) (sum int64, reachesMin bool) {
 	reachesMin = true
 	for _, part := range d.parts {
-		n, partReachesMin := part.capacity(brokers, level, partitions)
+		n, partReachesMin := part.heldAt(brokers, level, partitions)
 		sum += n
 		reachesMin = reachesMin && partReachesMin
 	}

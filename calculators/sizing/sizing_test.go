@@ -177,8 +177,8 @@ func TestLimitsOnPaper(t *testing.T) {
 	if c := r.of("disk"); c.Verdict != Unchecked || c.Alive != nil {
 		t.Errorf("nobody knows the log dirs: %+v", c)
 	}
-	if r.Broken != 0 || r.Consumers != 12 {
-		t.Errorf("got %d broken limits and %d members, want 0 and 12", r.Broken, r.Consumers)
+	if r.Broken != 0 || r.ConsumersNeeded != 12 {
+		t.Errorf("got %d broken limits and %d members, want 0 and 12", r.Broken, r.ConsumersNeeded)
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"ballast/state"
 )
 
+// allocateCommand defines `ballast allocate`. Its flags refer to Kafka's two allocators by name: "striped" is that of
+// KRaft, and "classic" that of ZooKeeper.
 func allocateCommand() *cli.Command {
 	striped, classic := string(allocation.Striped), string(allocation.Classic)
 	allocatorFlag := withDefault(striped,
@@ -81,7 +83,7 @@ func runAllocate(c *cli.Context) error {
 		return fail(fmt.Sprintf("Kafka's %s allocator cannot place these partitions", comparison.Allocator),
 			"%s.", comparison.Refused)
 	case len(comparison.Diagnostics) > 0:
-		return exit(exitError)
+		return exit(exitError) // All diagnostics are errors, and they were printed above.
 	}
 	return nil
 }
@@ -104,11 +106,11 @@ func allocationRequest(c *cli.Context) (allocation.Request, error) {
 		Start:     optionalInt(c, "start-index"),
 		Shift:     optionalInt(c, "shift"),
 	}
-	unused := []string{"start-index", "shift"}
+	ignored := []string{"start-index", "shift"}
 	if r.Allocator == allocation.Classic {
-		unused = []string{"seed"}
+		ignored = []string{"seed"}
 	}
-	for _, name := range unused {
+	for _, name := range ignored {
 		if given(c, name) {
 			return r, fail("-"+name+" has no effect with -allocator "+string(r.Allocator),
 				"The striped allocator takes -seed. The classic allocator takes -start-index and -shift.")
@@ -137,26 +139,43 @@ func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (co
 	}
 	existing := 0
 	if live := snap.Topic(t.Name); live != nil {
+		if err := checkLiveTopic(c, t, live); err != nil {
+			return t, err
+		}
 		existing = len(live.Partitions)
-		if existing == 0 {
-			return t, fail(fmt.Sprintf("Topic %q has no partitions", t.Name), "It is being created or deleted. Try again.")
-		}
-		liveFactor := len(live.Partitions[0].Replicas)
-		if given(c, "replication-factor") && t.ReplicationFactor != liveFactor {
-			return t, fail(fmt.Sprintf("Topic %q has %s", t.Name, phrase.Count(liveFactor, "replica")),
-				"New partitions get the same number of replicas as partition 0. Leave out -replication-factor.")
-		}
 	}
-	if t.Partitions == 0 && !c.IsSet("partitions") {
+	isCountMissing := t.Partitions == 0 && !c.IsSet("partitions") // It is neither declared nor set by the flag.
+	if isCountMissing {
 		return t, fail("-partitions is missing", "Usage: %s", c.Command.UsageText)
 	}
+	return t, checkPartitionTotal(t, existing)
+}
+
+// checkLiveTopic returns an error if Kafka cannot add partitions like those of t to the existing topic.
+func checkLiveTopic(c *cli.Context, t config.Topic, live *state.Topic) error {
+	if len(live.Partitions) == 0 {
+		return fail(fmt.Sprintf("Topic %q has no partitions", t.Name), "It is being created or deleted. Try again.")
+	}
+	// Kafka gives new partitions as many replicas as partition 0 has now, even in the middle of a move. Another factor
+	// is an error only if it is on the command line. One from the configuration or the environment is ignored.
+	liveFactor := len(live.Partitions[0].Replicas)
+	if given(c, "replication-factor") && t.ReplicationFactor != liveFactor {
+		return fail(fmt.Sprintf("Topic %q has %s", t.Name, phrase.Count(liveFactor, "replica")),
+			"New partitions get the same number of replicas as partition 0. Leave out -replication-factor.")
+	}
+	return nil
+}
+
+// checkPartitionTotal returns an error if one request cannot take a topic from the existing number of partitions to
+// t.Partitions. For a new topic, existing is 0.
+func checkPartitionTotal(t config.Topic, existing int) error {
 	if existing > 0 && t.Partitions <= existing {
-		return t, fail(fmt.Sprintf("Topic %q already has %s", t.Name, phrase.Count(existing, "partition")),
+		return fail(fmt.Sprintf("Topic %q already has %s", t.Name, phrase.Count(existing, "partition")),
 			"-partitions is the new total. Use a larger number.")
 	}
 	if added := t.Partitions - existing; added < 1 || added > maxNewPartitions {
-		return t, fail(fmt.Sprintf("Cannot place %d partitions", added),
+		return fail(fmt.Sprintf("Cannot place %d partitions", added),
 			"Kafka accepts 1 to %d partitions in one request.", maxNewPartitions)
 	}
-	return t, nil
+	return nil
 }

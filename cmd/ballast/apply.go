@@ -87,18 +87,25 @@ func runApply(c *cli.Context) error {
 	if err != nil {
 		return endRefused(c, applied.Plan, err)
 	}
-	result := applied.Result
-	reportErr := writeReport(c, applied.Plan, result, applied.Notes, applied.Unapplied)
 	// Without a PLAN_FILE or -resume, the plan is new, and showNewPlan has already printed its errors.
 	showedErrors := file == "" && !c.Bool("resume")
-	printErr := printResult(c, result, showedErrors)
-	code := printErrorsAfterWrites(c, applied.Exit, printErr, applied.Unrecorded, applied.Unapplied, reportErr)
-	if result.Exit == apply.ExitRefused { // No run has started, so there is no result to log.
-		return exit(code)
+	return endApplied(c, applied, showedErrors)
+}
+
+// endApplied reports the outcome of a workflow.Apply that returned no error, and ends the command. The journal or the
+// cluster may have changed by now, so any error from here on gives the exit code 3 instead of 1.
+func endApplied(c *cli.Context, applied workflow.Applied, showedErrors bool) error {
+	reportErr := writeReport(c, applied.Plan, applied.Result, applied.Notes, applied.Unapplied)
+	if applied.Result.Exit == apply.ExitRefused {
+		// With -changed, the run can be refused after the journal has recorded the new commits' changes as pending.
+		// Unapplied then has the reason, and there is no result to print.
+		return exit(printErrorsAfterWrites(c, applied.Exit, applied.Unrecorded, applied.Unapplied, reportErr))
 	}
-	// So far, result.Exit is the exit code of the run alone. The log needs the exit code of the whole command.
-	result.Exit = code
-	return exitWithResult(c, code, result)
+	printErr := printResult(c, applied.Result, showedErrors)
+	code := printErrorsAfterWrites(c, applied.Exit, printErr, applied.Unrecorded, applied.Unapplied, reportErr)
+	logged := applied.Result
+	logged.Exit = code // The JSON log shows the exit code of the whole command, not of the run alone.
+	return exitWithResult(c, code, logged)
 }
 
 // applyRequest turns the flags into a request. The argument file is the PLAN_FILE, or "".
@@ -122,38 +129,46 @@ func applyRequest(c *cli.Context, file string) workflow.ApplyRequest {
 		Events:       events.Event,
 		StartCluster: startRehearsalCluster,
 		Execute: func(_ context.Context, o apply.Options) (apply.Result, error) {
-			// The run gets its context from runInterruptibly, because the first signal must not cancel that context.
-			return runInterruptibly(c, events, func(ctx context.Context) (apply.Result, error) {
-				o.Rate = rateFactors(ctx)
-				o.Events = warnOfLocalJournal(c, o.Events)
-				if isRehearsal := c.String("sandbox") != ""; !isRehearsal {
-					o.Events = saveMemoryInLargeRun(o.Events)
-				}
-				return executePlan(ctx, o)
-			})
+			return executeInterruptibly(c, events, o)
 		},
 	}
+}
+
+// executeInterruptibly carries out a plan. The first Ctrl-C only keeps new work from starting, and the second one
+// cancels the run. So the run uses the context from runInterruptibly, which only the second signal cancels.
+func executeInterruptibly(c *cli.Context, events *render.Events, o apply.Options) (apply.Result, error) {
+	return runInterruptibly(c, events, func(ctx context.Context) (apply.Result, error) {
+		o.Rate = rateFactors(ctx)
+		o.Events = warnOfLocalJournal(c, o.Events)
+		if isRehearsal := c.String("sandbox") != ""; !isRehearsal {
+			o.Events = saveMemoryInLargeRun(o.Events)
+		}
+		return executePlan(ctx, o)
+	})
 }
 
 // withoutUnusedEnvVars drops the values of environment variables that this kind of run does not use, such as
 // BALLAST_SINCE without -changed. Such a variable is not an error, because several commands share one environment.
 // An unused flag that is given on the command line stays in the request, so that workflow.Apply refuses it.
 func withoutUnusedEnvVars(c *cli.Context, request workflow.ApplyRequest) workflow.ApplyRequest {
+	// Only a rehearsal uses -speed and -link. Without -sandbox, either flag is enough to get the request refused.
 	hasRehearsalFlag := given(c, "speed") || given(c, "link")
 	if c.String("sandbox") == "" && !hasRehearsalFlag {
 		request.Speed, request.Link = 0, 0
 	}
+	// Only -changed uses -since.
 	if !request.Changed && !given(c, "since") {
 		request.Since = ""
 	}
+	// -changed does not use -commit, because it always records the commit that it applies.
 	if request.Changed && !given(c, "commit") {
 		request.Commit = ""
 	}
 	return request
 }
 
-// showNewPlan prints a plan and the notes of its merge. The notes come before the run, because the run can
-// take hours or be killed.
+// showNewPlan prints a plan that was just made. With -changed, it also prints the notes, which list the changes in git
+// that the plan does not apply. The notes come before the run, because the run can take hours or be killed.
 func showNewPlan(c *cli.Context, p *plans.Plan, notes merge.Notes) error {
 	if err := printNewPlan(c, p); err != nil {
 		return err
@@ -167,23 +182,26 @@ func showNewPlan(c *cli.Context, p *plans.Plan, notes merge.Notes) error {
 // otherwise still show the success of an earlier run. The plan can be nil.
 func endRefused(c *cli.Context, p *plans.Plan, reason error) error {
 	printError(c.App, reason)
-	// The text of ErrShown, "the errors are shown above", is useless in a report, so the report points to the log.
-	// But an error can wrap both ErrShown and a Failure. The report then keeps the message of the Failure.
-	_, hasOwnMessage := errors.AsType[*diag.Failure](reason)
-	if errors.Is(reason, diag.ErrShown) && !hasOwnMessage {
-		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")
-	}
-	if err := writeReport(c, p, apply.Result{Exit: apply.ExitRefused}, nil, reason); err != nil {
+	if err := writeReport(c, p, apply.Result{Exit: apply.ExitRefused}, nil, reasonForReport(reason)); err != nil {
 		return err
 	}
 	return exit(exitError)
 }
 
-// printResult prints how the run ended, if it has started. It does not repeat the plan's errors if they were shown.
-func printResult(c *cli.Context, result apply.Result, showedErrors bool) error {
-	if result.Exit == apply.ExitRefused {
-		return nil
+// reasonForReport returns the error that the file of -report gives as the reason for a refusal.
+func reasonForReport(reason error) error {
+	if _, hasOwnMessage := errors.AsType[*diag.Failure](reason); hasOwnMessage {
+		return reason
 	}
+	if errors.Is(reason, diag.ErrShown) {
+		// ErrShown only says "the errors are shown above". They are in the log, but not in the report.
+		return fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")
+	}
+	return reason
+}
+
+// printResult prints how the run ended. It does not repeat the plan's errors if they were shown.
+func printResult(c *cli.Context, result apply.Result, showedErrors bool) error {
 	o := textOptions(c)
 	o.ErrorsElsewhere = showedErrors
 	if err := render.Result(c.App.Writer, result, o); err != nil {
@@ -195,10 +213,11 @@ func printResult(c *cli.Context, result apply.Result, showedErrors bool) error {
 	return nil
 }
 
-// writeReport writes the result as Markdown to the file of -report, if that flag is set.
+// writeReport writes the result as Markdown to the file of -report, if that flag is set. The argument failed says
+// why the run was refused, or which changes of -changed conflict or must wait. It can be nil.
 func writeReport(c *cli.Context, p *plans.Plan, result apply.Result, notes merge.Notes, failed error) error {
 	report := render.Report
-	gotSignal := c.Err() != nil
+	gotSignal := c.Err() != nil // The first signal cancels the context in c.
 	if c.Bool("changed") && gotSignal && !result.Finished {
 		report = render.InterruptedMergeReport
 	}

@@ -92,6 +92,10 @@ func findFlag(command *cli.Command, name string) cli.DocGenerationFlag {
 
 // givenFlags yields the name and the value of each flag on the command line. For a flag without a value, it
 // yields "true".
+//
+// c must be the context of a command that runs. The command line then has the "--" that reorderArgs adds.
+// reorderArgs omits the "--" only from lines that run no command: those that ask for help, lack a flag's value,
+// or name no known command.
 func givenFlags(c *cli.Context) iter.Seq2[string, string] {
 	appContext := c.Lineage()[1] // The parent context has the unparsed words, beginning with the command.
 	afterCommand := appContext.Args().Tail()
@@ -126,7 +130,8 @@ func overrides(c *cli.Context, flag, other string) bool { return given(c, flag) 
 
 // refuseEmptyFlags wraps an action, so that it refuses flags with empty values. An empty value usually comes
 // from a shell variable that is not set. If it counted as a missing flag, -target "" would apply everything,
-// and -sandbox "" would change the real cluster.
+// and -sandbox "" would change the real cluster. The wrapper also refuses some empty environment variables, see
+// checkSafeguardVariables.
 func refuseEmptyFlags(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		for name, value := range givenFlags(c) {
@@ -187,14 +192,17 @@ func hintOr(kind habits.Kind, word, fallback string) string {
 }
 
 // invalidValue matches the errors of the flag and cli libraries for an invalid
-// value on the command line or in an environment variable. The groups are the opening words, the quoted value and
-// the flag's name. The errors begin like these:
+// value on the command line or in an environment variable. The errors begin like these:
 //
 //	invalid value "x" for flag -racks:
 //	invalid boolean value "x" for -json:
 //	could not parse "x" as int value from environment variable "BALLAST_RACKS" for flag racks:
-var invalidValue = regexp.MustCompile(
-	`(?s)^(invalid|could not parse) [a-z ]*("(?:[^"\\]|\\.)*") .*?for (?:flag )?-?([a-z-]+): `)
+var invalidValue = regexp.MustCompile(`(?s)` +
+	`^(invalid|could not parse) ` + // Group 1 is the opening words.
+	`[a-z ]*` + // This skips "value " or "boolean value ".
+	`("(?:[^"\\]|\\.)*") ` + // Group 2 is the quoted value, which can have escapes.
+	`.*?` + // This skips the part about an environment variable.
+	`for (?:flag )?-?([a-z-]+): `) // Group 3 is the flag's name.
 
 // explainFlagError rewrites a usage error of the cli library, so that it says which flags and values are
 // valid.
@@ -224,7 +232,7 @@ func explainFlagError(c *cli.Context, err error, inCommand bool) error {
 		valid = "a number"
 	case *cli.BoolFlag:
 		valid = "true or false"
-	case *cli.GenericFlag:
+	case *cli.GenericFlag: // ballast uses this type only for durations.
 		valid = "a duration, such as 90s, 30m, 24h or 7d"
 	}
 	return fail("Invalid "+source+" "+quotedValue, "Use %s. `ballast help -full %s` lists the flags.", valid, command.Name)
@@ -239,16 +247,24 @@ func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 		return fail("Flag -"+name+" must come after the command",
 			"Flags follow the command: ballast COMMAND [flags] [DIR]. `ballast help` lists the commands.")
 	}
+	return fail("`ballast "+command.Name+"` has no flag "+strconv.Quote("-"+name),
+		"%s`ballast help -full %s` lists its flags.", unknownFlagHint(command, name), command.Name)
+}
+
+// unknownFlagHint returns the most specific hint for a flag that a command does not have. The hint ends in a space, so
+// that another sentence can follow. It is "" if there is no hint.
+func unknownFlagHint(command *cli.Command, name string) string {
+	if hintForThisCommand := habits.Hint(habits.Flag, command.Name+" "+name); hintForThisCommand != "" {
+		return hintForThisCommand + " "
+	}
+	if hintForAnyCommand := habits.Hint(habits.Flag, name); hintForAnyCommand != "" {
+		return hintForAnyCommand + " "
+	}
 	var names []string
 	for _, f := range command.Flags {
 		names = append(names, f.Names()[0])
 	}
-	guess := phrase.DidYouMeanAs("-%s", name, names)
-	// A general hint for the flag replaces the guess. A hint for the flag in this command replaces both.
-	hintForAnyCommand := hintOr(habits.Flag, name, guess)
-	hint := hintOr(habits.Flag, command.Name+" "+name, hintForAnyCommand)
-	return fail("`ballast "+command.Name+"` has no flag "+strconv.Quote("-"+name),
-		"%s`ballast help -full %s` lists its flags.", hint, command.Name)
+	return phrase.DidYouMeanAs("-%s", name, names)
 }
 
 // requireArgs returns a hook that checks the number of arguments. Its error message assumes that the upper
@@ -275,23 +291,24 @@ func pathArgument(c *cli.Context) string {
 }
 
 // planArgument interprets an argument that can be a DIR or a PLAN_FILE. It returns the directory of the
-// configuration, and the plan file or "". If the argument is not a DIR, the directory comes from -config.
+// configuration, and the plan file or "". With a PLAN_FILE, or without an argument, the directory is the value of
+// -config, or else the current directory.
 func planArgument(c *cli.Context) (dir, file string, err error) {
-	target := pathArgument(c)
+	path := pathArgument(c)
 	configDir := cmp.Or(c.String("config"), ".")
-	info, err := os.Stat(target)
+	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return "", "", fail("File or directory "+strconv.Quote(target)+" not found",
+		return "", "", fail("File or directory "+strconv.Quote(path)+" not found",
 			"Pass a directory that contains *.hcl files, or save a plan first: ballast plan -out PLAN_FILE")
 	case err != nil:
-		return "", "", fail("Cannot read "+strconv.Quote(target), "%v", err)
+		return "", "", fail("Cannot read "+strconv.Quote(path), "%v", err)
 	case !info.IsDir():
-		return configDir, target, nil
+		return configDir, path, nil
 	case c.NArg() == 0:
 		return configDir, "", nil
 	case given(c, "config"):
 		return "", "", fail("-config cannot be used with a DIR", "Give either a directory or -config, not both.")
 	}
-	return target, "", nil
+	return path, "", nil
 }

@@ -62,16 +62,24 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 		snap, err := assumedBrokers(c)
 		return config.Empty(), snap, err
 	case "snapshot":
-		if isDirGiven := c.NArg() > 0; isDirGiven && !files.HasConfiguration(pathArgument(c)) {
-			// A DIR that the user names must have configuration files. config.Load reports that they are missing.
-			missingFiles := config.Load(o.Dir, o.Config).Diagnostics[0]
-			return nil, nil, &diag.Failure{Diagnostic: missingFiles}
+		if err := checkGivenDir(c, o); err != nil {
+			return nil, nil, err
 		}
-	default:
+	default: // The source is -bootstrap or the configured cluster.
 		// A snapshot from the environment must not override -bootstrap.
 		o.Snapshot = ""
 	}
 	return workflow.ReadState(c.Context, o)
+}
+
+// checkGivenDir fails if the user has named a DIR without configuration files. With a snapshot, workflow.ReadState
+// would accept such a directory, and calculate without the configuration that the user has meant.
+func checkGivenDir(c *cli.Context, o workflow.Options) error {
+	if c.NArg() == 0 || files.HasConfiguration(pathArgument(c)) {
+		return nil
+	}
+	// For such a directory, config.Load returns one error. It says that the directory is unreadable, or has no files.
+	return &diag.Failure{Diagnostic: config.Load(o.Dir, o.Config).Diagnostics[0]}
 }
 
 // assumedBrokers returns the empty cluster that -brokers and -racks describe. Its disk sizes are unknown.

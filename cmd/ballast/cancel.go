@@ -55,8 +55,10 @@ func runCancel(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	// The cluster may have changed by now. So each step runs even if another fails, and the errors are printed last.
+	// apply.Cancel may have written to the cluster. So each step below runs even if another fails, and the errors are
+	// printed last.
 	printErr := render.CancelResult(c.App.Writer, result, textOptions(c))
+	// Record the cancel even after an interrupt, or `apply -changed` would restart the cancelled moves.
 	cancelledChanges, markErr := cluster.MarkCancelledChanges(context.WithoutCancel(c.Context))
 	listErr := render.CancelledChanges(c.App.ErrWriter, cancelledChanges, textOptions(c))
 	cluster.WarnOfReturningLeaders(c.Context, result.Canceled)
@@ -69,10 +71,10 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	if c.Bool("auto-approve") {
 		return nil
 	}
-	readBegan := time.Now()
+	readBegan := time.Now() // The journal is read as of this time, so that it matches the list of moves.
 	moves, err := cluster.Client.Reassignments(c.Context)
-	// Go on if ballast lacks the right to list reassignments. apply.Cancel then cancels none of them, so only log
-	// dir moves need confirmation. With -all, apply.Cancel refuses to run.
+	// If ballast lacks the right to list reassignments, go on with an empty list. That hides nothing from the user:
+	// without this right, apply.Cancel can cancel only moves between log dirs.
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return workflow.ReadError(c.Context, err)
 	}
@@ -86,14 +88,8 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	}
 	dirMoves := plans.LogDirMovesInFlight(snap)
 	if len(moves)+len(dirMoves) == 0 {
-		// There is nothing to cancel yet. Ask anyway if another run could start moves before this command gets the lock.
-		mayBeLocked := holder != nil || holderErr != nil
-		waitsForLock := c.Duration("lock-timeout") > 0 // Another run can take the lock even if it is free now.
-		if mayBeLocked || waitsForLock {
-			return confirm(c, "No move is in progress. "+
-				"Stop the run that holds the lock, and cancel any moves that it starts in the meantime?")
-		}
-		return nil
+		mayBeLocked := holder != nil || holderErr != nil // A lock that cannot be read may be held.
+		return confirmWithoutMoves(c, mayBeLocked)
 	}
 	recorded, err := cluster.Journal.ReadAsOf(c.Context, readBegan)
 	if err != nil {
@@ -116,8 +112,23 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on %s?", toCancel, len(moves)+len(dirMoves), cluster))
 }
 
-// listMoves shows the moves between brokers, and returns how many the command would cancel. It also returns the
-// partitions that refuse writes and whose repair would be cancelled.
+// confirmWithoutMoves handles the case that no move is in progress. Another run may still start moves before this
+// command gets the lock, and apply.Cancel would cancel those. So it asks for confirmation in two cases:
+//   - A run may hold the lock now.
+//   - The user has passed -lock-timeout. Another run can take the lock during that wait.
+func confirmWithoutMoves(c *cli.Context, mayBeLocked bool) error {
+	hasLockTimeout := c.Duration("lock-timeout") > 0
+	if !mayBeLocked && !hasLockTimeout {
+		return nil
+	}
+	return confirm(c, "No move is in progress. "+
+		"Stop the run that holds the lock, and cancel any moves that it starts in the meantime?")
+}
+
+// listMoves prints the moves between brokers, and returns how many the command would cancel. It also returns the
+// partitions whose repair would be cancelled. A repair is a move that lets a partition accept writes again.
+//
+// The list is only a preview. apply.Cancel decides again under the lock, so the cases here must follow its rules.
 func listMoves(
 	c *cli.Context, moves []state.OngoingReassignment, snap *state.Snapshot, recorded *journal.State, knowsOwnMoves bool,
 ) (toCancel int, cancelledRepairs []state.TopicPartition) {
@@ -131,7 +142,7 @@ func listMoves(
 		isRetargeted := inherited[m.TopicPartition] != nil // The move has taken over copies from an earlier move.
 		note := ""
 		switch {
-		case isRetargeted:
+		case isRetargeted: // Not even -all cancels such a move, because Kafka would leave too many replicas.
 			note = "; continues, because it was given a new target"
 		case isRepair && c.Bool("all"):
 			cancelledRepairs = append(cancelledRepairs, m.TopicPartition)

@@ -22,8 +22,8 @@ type commandFilter struct {
 	mutex  sync.Mutex
 	// line describes the current line, to notice "::" at its start.
 	line lineStart
-	// hashes counts the "#" characters of an unfinished marker. It is 1 after "#", and 2 after "##" or "##vso".
-	hashes int
+	// hashes describes the last bytes written, to notice a marker such as "##[" or "##vso[".
+	hashes hashMarker
 }
 
 // lineStart describes the part of a line that has been written.
@@ -34,6 +34,44 @@ const (
 	spacesAndColon                  // The line has one ":" after any spaces, so another ":" would begin a command.
 	otherText                       // The line can no longer begin with "::".
 )
+
+// after returns the state of the line once c has been written.
+func (s lineStart) after(c byte) lineStart {
+	// Any byte above ASCII can be part of a Unicode space. If it is not, the filter only escapes a harmless "::".
+	couldBeSpace := c <= ' ' || c > unicode.MaxASCII
+	switch {
+	case c == '\n' || c == '\r':
+		return onlySpaces
+	case s == onlySpaces && c == ':':
+		return spacesAndColon
+	case s == onlySpaces && couldBeSpace:
+		return onlySpaces
+	}
+	return otherText
+}
+
+// hashMarker says how much of a marker such as "##vso[" the written text ends with.
+type hashMarker int
+
+const (
+	noHashes  hashMarker = iota // The text does not end with the beginning of a marker.
+	oneHash                     // The text ends with a single "#".
+	twoHashes                   // Only lowercase letters or "#" have followed "##", so "[" would complete a marker.
+)
+
+// after returns the state of the marker once c has been written.
+func (m hashMarker) after(c byte) hashMarker {
+	isLowercase := 'a' <= c && c <= 'z'
+	switch {
+	case c == '#' && m == noHashes:
+		return oneHash
+	case c == '#':
+		return twoHashes
+	case m == twoHashes && isLowercase:
+		return twoHashes
+	}
+	return noHashes
+}
 
 // Write implements io.Writer.
 func (f *commandFilter) Write(text []byte) (int, error) {
@@ -47,7 +85,8 @@ func (f *commandFilter) Write(text []byte) (int, error) {
 			escaped = fmt.Appendf(escaped, `\u%04x`, c)
 			copied = i + 1
 		}
-		f.advance(c)
+		f.line = f.line.after(c)
+		f.hashes = f.hashes.after(c)
 	}
 	if escaped == nil {
 		return f.stream.Write(text)
@@ -61,29 +100,6 @@ func (f *commandFilter) Write(text []byte) (int, error) {
 // endsMarker reports whether c would complete a marker if it were written next.
 func (f *commandFilter) endsMarker(c byte) bool {
 	endsColons := c == ':' && f.line == spacesAndColon
-	endsHashes := c == '[' && f.hashes == 2
+	endsHashes := c == '[' && f.hashes == twoHashes
 	return endsColons || endsHashes
-}
-
-// advance records that c was written.
-func (f *commandFilter) advance(c byte) {
-	couldBeSpace := c <= ' ' || c > unicode.MaxASCII // A byte above ASCII can be part of a Unicode space.
-	switch {
-	case c == '\n' || c == '\r':
-		f.line = onlySpaces
-	case f.line == onlySpaces && c == ':':
-		f.line = spacesAndColon
-	case f.line == onlySpaces && couldBeSpace:
-		// The indentation continues.
-	default:
-		f.line = otherText
-	}
-
-	isLetterAfterHashes := f.hashes == 2 && 'a' <= c && c <= 'z' // As in "##vso[".
-	switch {
-	case c == '#':
-		f.hashes = min(f.hashes+1, 2)
-	case !isLetterAfterHashes:
-		f.hashes = 0
-	}
 }

@@ -44,8 +44,12 @@ const completeRequest = "__complete"
 // completionScripts has a script for each shell. The scripts ask ballast for candidates, and complete file
 // names if it has none.
 //
-// By default, bash replaces only the text after the "=" in -format=js. So its script cuts "-format=" off the
-// candidates.
+// The script for bash takes these steps:
+//  1. It splits the line before the cursor into words. Unless a space precedes the cursor, the last word is still
+//     being typed, so the script moves that word from "words" to "current".
+//  2. For a word such as -format=js, it cuts "-format=" off each candidate. By default, bash replaces only the text
+//     after the "=".
+//  3. It quotes each candidate with %q, because bash inserts a candidate into the line as it is.
 var completionScripts = map[string]string{
 	"bash": `# bash completion for ballast
 _ballast() {
@@ -117,10 +121,13 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 	if command == nil {
 		return nil
 	}
-	// The reordered line has the form: ballast COMMAND FLAGS -- ARGUMENTS.
+	// Let reorderArgs tell flags from arguments, as it does for a real command. Its result has the form
+	// `ballast COMMAND FLAGS -- ARGUMENTS`. The "--" is missing in two cases:
+	//   - The last word is a flag that still needs its value, as in `ballast plan -format`.
+	//   - The line asks for help with -h. Then only the value of a flag is completed.
 	line := reorderArgs(app, append([]string{app.Name}, before...))
 	endOfFlags := slices.Index(line, "--")
-	if endOfFlags < 0 { // reorderArgs adds no "--" if the last word is a flag that still needs its value.
+	if endOfFlags < 0 {
 		flag := before[len(before)-1]
 		return flagValues(command, flag, "", before)
 	}
@@ -170,25 +177,32 @@ func flagValues(command *cli.Command, flag, prefix string, before []string) []ca
 // directory. If that finds no label, it tries the current directory, and then its subfolders. The subfolders help
 // if the user has not typed DIR yet.
 func clusterLabels(words []string) []string {
+	if labels := clusterLabelsIn(words); len(labels) > 0 {
+		return labels
+	}
+	if labels := clusterLabelsIn([]string{"."}); len(labels) > 0 {
+		return labels
+	}
 	var subfolders []string
-	// An error only means fewer candidates.
-	entries, _ := os.ReadDir(".")
+	entries, _ := os.ReadDir(".") // An error only means fewer candidates.
 	for _, e := range entries {
 		if e.IsDir() {
 			subfolders = append(subfolders, e.Name())
 		}
 	}
-	currentDir := []string{"."}
-	for _, dirs := range [][]string{words, currentDir, subfolders} {
-		var labels []string
-		for _, dir := range dirs {
-			labels = append(labels, config.ClusterNames(dir)...)
-		}
-		if len(labels) > 0 {
-			return lists.SortedUnique(labels)
-		}
+	return clusterLabelsIn(subfolders)
+}
+
+// clusterLabelsIn returns the sorted labels of the cluster blocks in the given directories, or nil if there are none.
+func clusterLabelsIn(dirs []string) []string {
+	var labels []string
+	for _, dir := range dirs {
+		labels = append(labels, config.ClusterNames(dir)...)
 	}
-	return nil
+	if len(labels) == 0 {
+		return nil
+	}
+	return lists.SortedUnique(labels)
 }
 
 // plainCandidates turns words into candidates that begin with the prefix, and have no help text.

@@ -61,6 +61,7 @@ func runConsumers(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	// The prediction is printed even if the plan has errors or a named group is unreadable. The command then fails.
 	if !isComplete {
 		return exit(exitError)
 	}

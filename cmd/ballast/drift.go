@@ -49,7 +49,8 @@ func runDrift(c *cli.Context) error {
 	r, compared := workflow.Drift(c.Context, optionsOf(c, pathArgument(c)))
 	printWithSource(c, invocationOf(c.App).Loaded, r.Diagnostics)
 	if !compared {
-		// The metrics file is left unchanged, so that an alert can notice the age of the last success.
+		// The cluster or the configuration could not be read. No metrics are written in this case, so that an alert can
+		// notice the age of the last success.
 		if c.Bool("json") {
 			if err := printJSON(c, r); err != nil {
 				return err
@@ -62,13 +63,16 @@ func runDrift(c *cli.Context) error {
 	if err := errors.Join(printErr, writeMetrics(c, r, printed)); err != nil {
 		return err
 	}
-	includesTransient := c.String("include") != ""
+	return exitOfDrift(r, c.String("include") != "")
+}
+
+// exitOfDrift returns the error that gives the command its exit code, or nil for the code 0.
+func exitOfDrift(r *drift.Report, includesTransient bool) error {
 	hasTransient := len(r.Transient)+len(r.Leftovers)+len(r.Pending) > 0
-	hasOnlyTeamErrors := r.Errored && !r.Failed()
 	switch {
 	case r.Failed():
 		return exit(exitError)
-	case hasOnlyTeamErrors:
+	case r.Errored: // The report has errors but has not failed, so all errors are in the files of teams.
 		return exit(exitChanges)
 	case r.Drifted, includesTransient && hasTransient:
 		return exit(exitChanges)

@@ -60,6 +60,8 @@ func runElect(c *cli.Context) error {
 	if electableCount == 0 {
 		return nil
 	}
+	// apply.Elect reads the cluster again once it has the lock. So it gets the rule that selects the partitions, and
+	// not the confirmed list. If leaders have changed since the prompt, the elections differ from that list.
 	isWanted := func(topic string, preferredLeader state.BrokerID) bool {
 		return chosen[topic] && !slices.Contains(demoted, preferredLeader)
 	}
@@ -70,12 +72,15 @@ func runElect(c *cli.Context) error {
 		return err
 	}
 	printErr := render.ElectResult(c.App.Writer, result, textOptions(c))
+	// A failure to print must not give exit code 1, which promises that nothing was written.
 	result.Exit = printErrorsAfterWrites(c, result.Exit, printErr)
 	return exitWithResult(c, result.Exit, result)
 }
 
 // confirmElections lists the partitions that are not led by their preferred leader, and asks for confirmation.
-// It returns how many preferred leaders can be elected.
+// It returns how many preferred leaders can be elected. In two cases it asks nothing and returns 0:
+//   - No partition needs an election. It prints that.
+//   - Some partitions need an election, but all of their preferred leaders are down or out of sync. That is an error.
 func confirmElections(
 	c *cli.Context, cluster *workflow.Cluster, snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID,
 ) (int, error) {

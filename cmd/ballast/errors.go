@@ -28,7 +28,8 @@ func fail(summary, detail string, args ...any) error {
 	return diag.Fail(summary, detail, args...)
 }
 
-// printError prints an error and returns its exit code.
+// printError prints an error and returns its exit code. It prints nothing for nil, for an error of the type exit, or
+// for an error that was already shown.
 func printError(app *cli.App, err error) int {
 	var code exit
 	switch {

@@ -74,7 +74,8 @@ func timeLimitFlag(name, usage string) cli.Flag {
 	return f
 }
 
-// duration is the value of a flag such as "90s" or "7d".
+// duration is the value of a flag such as "90s" or "7d". Read it with cli.Context.Duration, which parses the result of
+// String, and returns 0 for "".
 type duration time.Duration
 
 func (d *duration) Set(text string) error {
@@ -164,17 +165,21 @@ func fullFlag() cli.Flag { return boolFlag("full", "show full lists and tables")
 
 func jsonFlag() cli.Flag {
 	f := boolFlag("json", "print JSON")
-	f.Action = func(c *cli.Context, on bool) error {
-		format := c.String("format")
-		asksForOtherFormat := format != "" && format != formatJSON
-		// If one flag is on the command line and the other comes from the environment, the command line wins.
-		onlyOneIsOnCommandLine := given(c, "json") != given(c, "format")
-		if on && asksForOtherFormat && !onlyOneIsOnCommandLine {
-			return fail("-json and -format "+strconv.Quote(format)+" cannot be used together", "Leave out one of them.")
-		}
+	f.Action = checkJSONFlag
+	return f
+}
+
+// checkJSONFlag refuses -json together with another -format, unless formatOf can tell which of the two wins.
+func checkJSONFlag(c *cli.Context, wantsJSON bool) error {
+	format := c.String("format")
+	wantsOtherFormat := format != "" && format != formatJSON
+	if !wantsJSON || !wantsOtherFormat {
 		return nil
 	}
-	return f
+	if overrides(c, "json", "format") || overrides(c, "format", "json") {
+		return nil // The flag on the command line wins over the one from the environment.
+	}
+	return fail("-json and -format "+strconv.Quote(format)+" cannot be used together", "Leave out one of them.")
 }
 
 func quietFlag() cli.Flag { return boolFlag("quiet", "show only warnings and the summary") }
@@ -231,9 +236,8 @@ func splitList(list string) []string {
 // targetStart is a regular expression for the start of any address of -target, such as "topic." or "balance".
 var targetStart = strings.Join(lists.Map(plans.TargetPrefixes(), prefixPattern), "|")
 
-// nextTarget matches commas or spaces that are followed by the start of an address, such as "topic.", or by
-// the end of the text. A comma or a space alone does not end a target, because it can be part of a principal,
-// as in User:CN=app,OU=eu.
+// nextTarget matches commas or spaces, followed by the start of an address or by the end of the text. Its group 1 is
+// that start, such as "topic.", and is empty at the end of the text.
 var nextTarget = regexp.MustCompile(`[,\s]+(` + targetStart + `|$)`)
 
 // prefixPattern returns the regular expression for the start of one kind of address. A prefix that ends in a dot,
@@ -250,18 +254,25 @@ func prefixPattern(prefix string) string {
 func targets(c *cli.Context) []string {
 	var all []string
 	for _, value := range c.StringSlice("target") {
-		// Put each address with a known prefix on its own line: "topic.a, team.b" becomes "topic.a\nteam.b".
-		lines := nextTarget.ReplaceAllString(value, "\n$1")
-		for line := range strings.Lines(lines) {
-			canNamePrincipal := strings.Contains(line, ":")
-			if canNamePrincipal { // Keep the line whole, because its commas and spaces can be part of the name.
-				all = append(all, strings.TrimSpace(line))
-			} else {
-				all = append(all, splitList(line)...)
-			}
-		}
+		all = append(all, splitTargets(value)...)
 	}
 	return all
+}
+
+// splitTargets splits one value of -target at commas and spaces. However, the name of a principal can contain commas
+// and spaces itself, as in User:CN=app,OU=eu. Such a name always has a colon. So an address with a colon ends only
+// where a known prefix, such as "topic.", starts the next address.
+func splitTargets(value string) (addresses []string) {
+	// Start a new line at each known prefix, and drop the separators: "topic.a, team.b," becomes "topic.a\nteam.b\n".
+	lines := nextTarget.ReplaceAllString(value, "\n$1")
+	for line := range strings.Lines(lines) {
+		if strings.Contains(line, ":") {
+			addresses = append(addresses, strings.TrimSpace(line))
+		} else {
+			addresses = append(addresses, splitList(line)...)
+		}
+	}
+	return addresses
 }
 
 // checkSource refuses flags that mix a snapshot file with a live cluster. BALLAST_BOOTSTRAP in the environment

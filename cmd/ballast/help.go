@@ -43,28 +43,35 @@ func runWithoutCommand(c *cli.Context) error {
 	return unknownCommand(c)
 }
 
-// runHelp explains the command or the block in the first argument, or lists all commands. Some names, such as
-// "apply", are both a command and a block. With -full, it explains both.
+// runHelp explains the command, the block or the warning's code in the first argument. Without an argument, it lists
+// all commands.
 func runHelp(c *cli.Context) error {
 	name := c.Args().First()
-	command := c.App.Command(name)
-	section, isBlock := findSection(name)
-	switch {
-	case name == "":
+	if name == "" {
 		return cli.ShowAppHelp(c)
-	case command == nil && isBlock:
-		return showSection(c, section)
-	case command == nil && docs.Warning(name) != "":
-		return showWarning(c, name)
-	case command == nil:
-		return unknownHelpSubject(c.App, name)
 	}
+	if command := c.App.Command(name); command != nil {
+		return explainCommand(c, command, name)
+	}
+	if section, isBlock := findSection(name); isBlock {
+		return showSection(c, section)
+	}
+	if docs.Warning(name) != "" {
+		return showWarning(c, name)
+	}
+	return unknownHelpSubject(c.App, name)
+}
+
+// explainCommand prints the help of the command that the user has asked for by name. Some names, such as "apply", are
+// both a command and a block. With -full, explainCommand also prints the section of the documentation on that block.
+func explainCommand(c *cli.Context, command *cli.Command, name string) error {
 	if !c.Bool("full") {
 		return printShortHelp(c.App.Writer, command)
 	}
 	if err := printCommandHelp(c.App.Writer, command, command.Flags); err != nil {
 		return err
 	}
+	section, isBlock := findSection(name)
 	if !isBlock {
 		return nil
 	}
@@ -79,7 +86,7 @@ func unknownHelpSubject(app *cli.App, name string) error {
 	guess := phrase.DidYouMeanAs("%q", name, slices.Concat(sectionNames(), commands, diag.WarningCodes()))
 	commandHint := hintOr(habits.Command, name, "")
 	blockHint := hintOr(habits.Name, name, "")
-	hint := cmp.Or(commandHint, blockHint, guess) // The hint is empty, or ends with a space.
+	hint := cmp.Or(commandHint, blockHint, guess) // Each of the three is empty, or ends with a space.
 	return fail("Unknown command or block "+phrase.Quote(name),
 		"%s`ballast help` lists the commands. `ballast help language` lists the blocks.", hint)
 }
@@ -178,32 +185,39 @@ func printCommandHelp(w io.Writer, c *cli.Command, flags []cli.Flag) error {
 	})
 }
 
-// writeDescription wraps paragraphs. A paragraph can end with a list of indented lines. Each of them has a term, and
-// optionally a tab and an explanation, as in "Examples:\n  ballast elect prod\tall topics".
+// writeDescription wraps the paragraphs of a text. A paragraph can end with a list, whose items are lines that begin
+// with two spaces. This paragraph has one item: "Examples:\n  ballast elect prod\tall topics".
 func writeDescription(t *layout.Writer, text string) {
-	const maxTermWidth = 44 // If a list has a wider term, each explanation in that list gets its own line.
-	for paragraph := range strings.SplitSeq(text, "\n\n") {
-		parts := strings.Split(paragraph, "\n  ")
+	const paragraphBreak, itemStart = "\n\n", "\n  "
+	for paragraph := range strings.SplitSeq(text, paragraphBreak) {
+		parts := strings.Split(paragraph, itemStart)
 		prose, items := parts[0], parts[1:]
 		t.Blank()
 		t.Wrapped("", strings.ReplaceAll(prose, "\n", " "))
-		termWidth := 0
-		for _, item := range items {
-			if term, _, isExplained := strings.Cut(item, "\t"); isExplained {
-				termWidth = max(termWidth, len(term))
-			}
+		writeTerms(t, items)
+	}
+}
+
+// writeTerms writes a list in two columns. Each item is a term, optionally followed by a tab and an explanation. A term
+// without a tab does not widen the first column.
+func writeTerms(t *layout.Writer, items []string) {
+	const maxTermWidth = 44 // If the first column is wider, each explanation gets its own line.
+	termWidth := 0
+	for _, item := range items {
+		if term, _, isExplained := strings.Cut(item, "\t"); isExplained {
+			termWidth = max(termWidth, len(term))
 		}
-		for _, item := range items {
-			term, explanation, _ := strings.Cut(item, "\t")
-			switch {
-			case explanation == "":
-				t.Verbatim("  %s", term)
-			case termWidth > maxTermWidth:
-				t.Verbatim("  %s", term)
-				t.Wrapped("      ", explanation)
-			default:
-				t.Wrapped(fmt.Sprintf("  %-*s  ", termWidth, term), explanation)
-			}
+	}
+	for _, item := range items {
+		term, explanation, _ := strings.Cut(item, "\t")
+		switch {
+		case explanation == "":
+			t.Verbatim("  %s", term)
+		case termWidth > maxTermWidth:
+			t.Verbatim("  %s", term)
+			t.Wrapped("      ", explanation)
+		default:
+			t.Wrapped(fmt.Sprintf("  %-*s  ", termWidth, term), explanation)
 		}
 	}
 }

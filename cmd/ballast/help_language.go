@@ -55,8 +55,8 @@ func showSection(c *cli.Context, section docs.Section) error {
 // showWarning explains the code of a warning, and how to turn it off.
 func showWarning(c *cli.Context, code string) error {
 	howToTurnOff := map[diag.Switch]string{
-		diag.Never:      "It cannot be turned off.",
-		diag.Everywhere: "To turn it off:\n```\nignore_warning \"" + code + "\" {}\n```",
+		diag.Never:    "It cannot be turned off.",
+		diag.AsAWhole: "To turn it off:\n```\nignore_warning \"" + code + "\" {}\n```",
 		diag.ByTopic: "To turn off this warning for some topics:\n" +
 			"```\nignore_warning \"" + code + "\" { topics = [\"NAME\"] }\n```",
 	}

@@ -61,19 +61,23 @@ func runImport(c *cli.Context) error {
 	}
 	blocks := importedBlocks(r.Topics, r.Principals, r.Values)
 	files := phrase.Count(len(r.Files), "file")
-	done := fmt.Sprintf("Imported %s into %s.", blocks, files)
-	if o.Update {
+	var done string
+	switch {
+	case o.Update:
 		done = fmt.Sprintf("Updated %s in %s.", blocks, files)
-	} else if r.AddedCluster != "" {
+	case r.AddedCluster != "":
 		done = fmt.Sprintf("Added cluster %s. Updated %s in %s.", phrase.Quote(r.AddedCluster), blocks, files)
+	default:
+		done = fmt.Sprintf("Imported %s into %s.", blocks, files)
 	}
 	next := "shows the remaining differences"
 	if r.Matches {
 		next = "should show no changes"
 	}
+	// The suggested command repeats the user's connection flags, unless import has saved them in the files.
 	in := invocationOf(c.App)
 	if r.SavedConnection {
-		in.Options.Connect = workflow.ConnectFlags{} // The files now have these settings, so the suggestion omits them.
+		in.Options.Connect = workflow.ConnectFlags{}
 	}
 	printNotice(c, "%s\nNext: `%s`, which %s.", done, in.Suggest("plan"), next)
 	return nil

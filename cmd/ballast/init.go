@@ -32,7 +32,7 @@ func runInit(c *cli.Context) error {
 		return err
 	}
 	fmt.Fprintln(c.App.Writer, phrase.Safe(result.File))
-	in := invocationOf(c.App)
+	in := invocationOf(c.App) // This is a copy, so a change affects only the suggestions below.
 	if !in.Options.Connect.SpecifiesCluster() {
 		printNotice(c, "You did not pass -bootstrap, so the new file assumes a three-broker cluster at localhost:9092. "+
 			"Check the bootstrap address and the defaults block.")

@@ -5,14 +5,10 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
-
-	"ballast/apply/event"
 )
 
 func main() {
@@ -21,59 +17,6 @@ func main() {
 		mayChangeGCPercent = true
 	}
 	os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr))
-}
-
-// tuneGarbageCollection delays the first collection until the program uses 128 MB, which makes small plans
-// fast. After that it collects more often than Go's default, so that large plans fit into small containers.
-func tuneGarbageCollection() {
-	const (
-		percent           = 55
-		off               = -1
-		firstCollectionAt = 128 << 20
-	)
-	if os.Getenv("GOMEMLIMIT") != "" {
-		debug.SetGCPercent(percent)
-		return
-	}
-	// With the percentage off, only the memory limit can start a collection.
-	debug.SetGCPercent(off)
-	previousLimit := debug.SetMemoryLimit(firstCollectionAt)
-	// Nothing keeps this object alive, so its cleanup runs after the first collection. The object needs a pointer
-	// field: the runtime packs tiny objects without pointers together, and their cleanups may never run.
-	garbage := &struct{ _ *int }{}
-	runtime.AddCleanup(garbage, func(limit int64) {
-		debug.SetGCPercent(percent)
-		debug.SetMemoryLimit(limit)
-	}, previousLimit)
-}
-
-// mayChangeGCPercent is false in tests, and if the user has set GOGC.
-var mayChangeGCPercent bool
-
-// collectMoreOftenIfHeapIsLarge trades speed for memory. A large heap indicates a large plan, whose run lasts for hours
-// and mostly waits.
-func collectMoreOftenIfHeapIsLarge() {
-	const (
-		largeHeap = 250 << 20
-		percent   = 15
-	)
-	var memory runtime.MemStats
-	runtime.ReadMemStats(&memory)
-	if mayChangeGCPercent && memory.HeapSys > largeHeap {
-		debug.SetGCPercent(percent)
-	}
-}
-
-// saveMemoryInLargeRun checks the size of the heap twice: now, and when the run starts. It returns an event
-// handler that makes the second check, and that passes each event on to the given handler.
-func saveMemoryInLargeRun(next func(event.Event)) func(event.Event) {
-	collectMoreOftenIfHeapIsLarge()
-	return func(e event.Event) {
-		if e.Kind == event.Started {
-			collectMoreOftenIfHeapIsLarge() // A resumed plan was not yet in memory at the first check.
-		}
-		next(e)
-	}
 }
 
 // commands returns all commands, grouped as in the help text.
@@ -115,7 +58,7 @@ func newApp() *cli.App {
 		Version:                   version,
 		Flags:                     []cli.Flag{cli.HelpFlag},
 		Action:                    runWithoutCommand,
-		DisableSliceFlagSeparator: true,
+		DisableSliceFlagSeparator: true, // The library must not split the value of a list flag at commas.
 		OnUsageError:              explainFlagError,
 	}
 	for _, c := range app.Commands {
@@ -141,9 +84,10 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	app.Reader = in
 	app.Writer = out
 	app.ErrWriter = errOut
-	args = readNoColor(app, args)
+	args = readNoColor(app, args) // This also removes a -no-color that precedes the command.
 	app.Before = requireCommandFirst(args)
 	if len(args) > 2 && args[1] == completeRequest {
+		// A shell asks for completions. Its script passes the word at the cursor first, and then the words before it.
 		currentWord, earlierWords := args[2], args[3:]
 		printCompletions(app, currentWord, earlierWords)
 		return exitDone
@@ -154,5 +98,6 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // After the first signal, signals have their default effect again.
-	return printError(app, app.RunContext(ctx, reorderArgs(app, args)))
+	err := app.RunContext(ctx, reorderArgs(app, args))
+	return printError(app, err) // Without an error, this prints nothing and returns exitDone.
 }

@@ -64,8 +64,8 @@ func optionsOf(c *cli.Context, dir string) workflow.Options {
 		ThrottleFlag:   c.String("throttle"),
 		HasFlag:        func(command, flag string) bool { return findFlag(c.App.Command(command), flag) != nil },
 	}
-	takesLock := findFlag(c.Command, "lock-timeout") != nil
-	o.Connect.Writes = takesLock // Only commands that write take the lock.
+	// The commands that write take the journal's lock, so they are the ones that have the flag -lock-timeout.
+	o.Connect.Writes = findFlag(c.Command, "lock-timeout") != nil
 	o.Connect.Dial, _ = c.App.Metadata[dialKey].(func(context.Context, string, string) (net.Conn, error))
 	if interval, isSet := c.App.Metadata[sampleIntervalKey].(time.Duration); isSet {
 		o.SampleInterval = interval
@@ -73,8 +73,9 @@ func optionsOf(c *cli.Context, dir string) workflow.Options {
 	return o
 }
 
-// invocationOf returns the options and the configuration that the command has loaded. Before that, it returns
-// an empty configuration in the current directory.
+// invocationOf returns the options and the configuration that the command has loaded. Package workflow passes them to
+// stderrReporter.Loaded, which stores them in the app. If nothing is loaded yet, invocationOf returns an empty
+// configuration in the current directory.
 func invocationOf(app *cli.App) workflow.Invocation {
 	if in, ok := app.Metadata[invocationKey].(workflow.Invocation); ok {
 		return in

@@ -19,7 +19,7 @@ const (
 	// stopTimeout is the default of -lock-timeout for pause, unpause and cancel. It is long enough for the lock of
 	// a dead process to expire, or for a running process to finish planning.
 	stopTimeout = 2 * time.Minute
-	// timeoutWithoutController limits how long `ballast pause` runs if no controller answers. The command still tries,
+	// timeoutWithoutController limits the attempt to pause if no controller answers. The command still tries,
 	// because an existing journal can record the pause without a controller.
 	timeoutWithoutController = 10 * time.Second
 )
@@ -54,14 +54,7 @@ func runPause(c *cli.Context) error {
 	}
 	defer cluster.Close()
 	length := cmp.Or(c.Duration("for"), defaultPause)
-	lacksController := false
-	if c.IsSet("lock-timeout") {
-		// With -lock-timeout, the user is willing to wait for a slow controller too. So skip the quick check.
-		const usualReadTimeout = 0
-		cluster.Client.LimitWaitForController(usualReadTimeout)
-	} else {
-		lacksController = !cluster.CheckController(c.Context)
-	}
+	lacksController := checkControllerForPause(c, cluster)
 	result, err := runOn(c, cluster, onlyWarnings(c), func(ctx context.Context, env apply.Env) (apply.PauseResult, error) {
 		if lacksController {
 			var cancel context.CancelFunc
@@ -77,18 +70,37 @@ func runPause(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	// Release the lock now, so that an urgent run does not have to wait while WarnOfUnguardedDisks reads the disks.
+	// Closing the journal releases the lock. Do that before the deferred cluster.Close, so that an urgent run does not
+	// have to wait while WarnOfUnguardedDisks reads the disks.
 	closeErr := cluster.Journal.Close()
-	localJournal := "" // It stays empty if the journal is stored in the cluster.
-	if cluster.Config.Journal.Backend != config.KafkaJournal || c.String("local-journal") != "" {
-		localJournal = cluster.Journal.Name()
-	}
-	printErr := render.PauseResult(c.App.Writer, result, localJournal, textOptions(c))
+	printErr := render.PauseResult(c.App.Writer, result, localJournalName(c, cluster), textOptions(c))
 	if !lacksController {
 		cluster.WarnOfUnguardedDisks(c.Context, length)
 	}
 	result.Exit = printErrorsAfterWrites(c, result.Exit, closeErr, printErr)
 	return exitWithResult(c, result.Exit, result)
+}
+
+// checkControllerForPause reports whether the cluster is known to lack a controller, and prints an error if so. It also
+// replaces the short limit that workflow.Open has set on how long reads wait for the controller.
+//
+// A pause is urgent, so by default the controller gets even less time. But a user who passes -lock-timeout is willing
+// to wait. Then the check is skipped, and a slow controller gets the full timeout of an ordinary read.
+func checkControllerForPause(c *cli.Context, cluster *workflow.Cluster) (lacksController bool) {
+	if c.IsSet("lock-timeout") {
+		const noSeparateLimit = 0
+		cluster.Client.LimitWaitForController(noSeparateLimit)
+		return false
+	}
+	return !cluster.ProbeControllerUrgently(c.Context) // The probe lowers the limit, and prints the error.
+}
+
+// localJournalName returns the name of the journal, or "" if the journal is stored in the cluster.
+func localJournalName(c *cli.Context, cluster *workflow.Cluster) string {
+	if cluster.Config.Journal.Backend == config.KafkaJournal && c.String("local-journal") == "" {
+		return ""
+	}
+	return cluster.Journal.Name()
 }
 
 func unpauseCommand() *cli.Command {

@@ -72,36 +72,66 @@ func runPlan(c *cli.Context) error {
 	if explains {
 		return explain(c, in.Loaded, planned)
 	}
-	if out != "" && o.Dir != "." {
-		planned.Plan.Config.Dir = o.Dir // Advice about the saved plan must name this directory.
+	if out != "" {
+		return saveAndPrintPlan(c, planned, o.Dir, out)
 	}
-	madePlan := planned.Snapshot != nil // The snapshot is nil if the cluster was not read.
-	if out != "" && madePlan {
-		write := func(w io.Writer) error { return writePlan(w, planned.Plan) }
-		if err := files.Plan.Write(c.App.Writer, out, write); err != nil {
-			return err
-		}
-	}
-	if err := printNewPlan(c, planned.Plan); err != nil {
+	if err := printPlanAndDiagnostics(c, in.Loaded, planned.Plan); err != nil {
 		return err
-	}
-	if formatOf(c) != formatText {
-		// The plan goes to a file or a program, so the user sees its diagnostics on standard error.
-		printWithSource(c, in.Loaded, planned.Plan.Diagnostics)
-	} else if planned.Plan.Errored {
-		// An empty line separates the summary from the errors.
-		fmt.Fprintln(c.App.ErrWriter)
-		printErrors(c, in.Loaded, planned.Plan)
-	}
-	if out != "" && madePlan {
-		printNotice(c, "\nSaved to %s. %s", strconv.Quote(out), nextAfterSaving(in, planned.Plan, out))
-	} else if out != "" {
-		printNotice(c, "\nNo plan was made, so %s was not written.", strconv.Quote(out))
 	}
 	return planExit(c, planned.Plan)
 }
 
+// saveAndPrintPlan ends `ballast plan -out FILE`. The argument dir is the directory of the configuration.
+//
+// It saves even a plan with errors, which `ballast show` can print again. But if the cluster was not read, then
+// planned.Plan only holds the errors that say why, and the file is not written.
+func saveAndPrintPlan(c *cli.Context, planned workflow.Planned, dir, file string) error {
+	p := planned.Plan
+	if dir != "." {
+		// If `ballast apply FILE` finds no configuration in the current directory, it suggests -config with this one.
+		p.Config.Dir = dir
+	}
+	wasClusterRead := planned.Snapshot != nil
+	if wasClusterRead {
+		write := func(w io.Writer) error { return writePlan(w, p) }
+		if err := files.Plan.Write(c.App.Writer, file, write); err != nil {
+			return err
+		}
+	}
+	in := invocationOf(c.App)
+	if err := printPlanAndDiagnostics(c, in.Loaded, p); err != nil {
+		return err
+	}
+	if wasClusterRead {
+		printNotice(c, "\nSaved to %s. %s", strconv.Quote(file), nextAfterSaving(in, p, file))
+	} else {
+		printNotice(c, "\nNo plan was made, so %s was not written.", strconv.Quote(file))
+	}
+	return planExit(c, p)
+}
+
+// printPlanAndDiagnostics prints a new plan on standard output, and diagnostics with their source lines on standard
+// error. The format decides which diagnostics go to standard error:
+//   - As text, the plan itself shows the warnings, so only the errors go there.
+//   - Any other format is meant for a file or a program, so the user gets all diagnostics there.
+func printPlanAndDiagnostics(c *cli.Context, loaded *config.Loaded, p *plans.Plan) error {
+	if err := printNewPlan(c, p); err != nil {
+		return err
+	}
+	switch {
+	case formatOf(c) != formatText:
+		printWithSource(c, loaded, p.Diagnostics)
+	case p.Errored:
+		fmt.Fprintln(c.App.ErrWriter) // An empty line separates the summary from the errors.
+		printErrors(c, loaded, p)
+	}
+	return nil
+}
+
 // planExit returns the error that gives the plan command its exit code, or nil for 0.
+//
+// With -detailed-exitcode, one known change is enough for the code 2. So declarations that could not be compared with
+// the cluster fail the command only if no change is known.
 func planExit(c *cli.Context, p *plans.Plan) error {
 	pullRequestEditsDeclarations := len(p.ReviewedKeys()) > 0
 	switch {

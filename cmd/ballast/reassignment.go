@@ -51,7 +51,8 @@ func runReassignment(c *cli.Context) error {
 
 // printPins converts a JSON file of kafka-reassign-partitions into topic blocks that pin the same replicas.
 func printPins(c *cli.Context, file string) error {
-	f, err := files.Open(file, "a reassignment", "ballast reassignment PLAN_FILE")
+	const commandThatCreatesFile = "ballast reassignment PLAN_FILE" // The error for a missing file suggests it.
+	f, err := files.Open(file, "a reassignment", commandThatCreatesFile)
 	if err != nil {
 		return err
 	}

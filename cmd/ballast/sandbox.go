@@ -94,8 +94,8 @@ func runSandbox(c *cli.Context) error {
 	}
 	defer box.Close()
 	// Without -link, sandbox.Start has chosen the speed of the links. Calculate it the same way, for the notice.
-	const copyRate = 0 // The default link is sized only for the traffic of clients.
-	link := cmp.Or(linkOf(c), box.WideLink(copyRate))
+	const extraRoomForCopies = 0 // The default link is sized only for the traffic of clients.
+	link := cmp.Or(linkOf(c), box.WideLink(extraRoomForCopies))
 	printNotice(c, "The sandbox is ready, with network links of %s/s. Press Ctrl-C to stop it.", phrase.Bytes(link))
 	fmt.Fprintln(c.App.Writer, strings.Join(box.Bootstrap(), ","))
 	<-c.Done()
@@ -118,7 +118,19 @@ func isSnapshotOverridden(c *cli.Context) bool {
 	return overrides(c, "brokers", "snapshot") || overrides(c, "racks", "snapshot")
 }
 
-// sandboxSnapshot returns the state in which the sandbox starts.
+// snapshotConflictsWith reports whether the flag "brokers" or "racks" contradicts a snapshot that is set. It does not
+// if the flag comes only from the environment and -snapshot is on the command line, because -snapshot then wins.
+func snapshotConflictsWith(c *cli.Context, flag string) bool {
+	return c.IsSet(flag) && !overrides(c, "snapshot", flag) // IsSet also counts environment variables.
+}
+
+// sandboxSnapshot returns the state in which the sandbox starts: the cluster of -snapshot, or an empty cluster of
+// -brokers and -racks. If both kinds of flag are set, the command line wins over the environment:
+//
+//	BALLAST_SNAPSHOT=f ballast sandbox -brokers 3           an empty cluster
+//	BALLAST_BROKERS=3 ballast sandbox -snapshot f           the snapshot
+//	ballast sandbox -snapshot f -brokers 3                  an error
+//	BALLAST_SNAPSHOT=f BALLAST_BROKERS=3 ballast sandbox    an error
 func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	file := c.String("snapshot")
 	if file == "" || isSnapshotOverridden(c) {
@@ -132,9 +144,7 @@ func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 		}
 		return snap, err
 	}
-	// On the command line, -snapshot wins over the variables BALLAST_BROKERS and BALLAST_RACKS.
-	conflicts := func(flag string) bool { return c.IsSet(flag) && !overrides(c, "snapshot", flag) }
-	if conflicts("brokers") || conflicts("racks") {
+	if snapshotConflictsWith(c, "brokers") || snapshotConflictsWith(c, "racks") {
 		return nil, fail("-snapshot cannot be used with -brokers or -racks", "The snapshot has its own brokers.")
 	}
 	snap, _, err := files.ReadSnapshot(file)

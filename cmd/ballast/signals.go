@@ -19,8 +19,9 @@ import (
 
 // This file handles signals for the commands that change a cluster, so that Ctrl-C stops them cleanly.
 
-// brokenPipes receives SIGPIPE, which would otherwise end the process. In `ballast apply 2>&1 | tee log`,
-// Ctrl-C also ends tee, and the run must still be able to clean up.
+// brokenPipes is registered for SIGPIPE, which would otherwise end the process. In `ballast apply 2>&1 | tee log`,
+// Ctrl-C also ends tee, and the run must still be able to clean up. Being registered is the channel's only purpose:
+// nothing reads it, and it stays registered until the process ends.
 var brokenPipes = make(chan os.Signal, 1)
 
 // runOn runs a command of package apply on a cluster, and shows its events.
@@ -42,8 +43,11 @@ func runOn[T any](
 
 // runInterruptibly calls do, which changes a cluster. Signals stop it in two stages:
 //   - On the first signal, the handler in main.go cancels c.Context. That closes Env.Stop, so the run starts
-//     nothing new.
-//   - The second signal cancels the separate context that do receives.
+//     nothing new. This function only tells the user about that signal.
+//   - On the second signal, this function cancels the separate context that do receives.
+//
+// do may return context.Canceled only if it has written nothing. After its first write, an interrupted run must
+// return a result instead.
 func runInterruptibly[T any](
 	c *cli.Context, events *render.Events, do func(ctx context.Context) (T, error),
 ) (result T, err error) {
@@ -53,36 +57,36 @@ func runInterruptibly[T any](
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(signals)
 	signal.Notify(brokenPipes, syscall.SIGPIPE)
+	// A signal that came before Notify is not in the channel, but it has cancelled c.Context.
 	if c.Err() != nil {
 		return result, diag.Interrupted()
 	}
-	awaitSignal := func() (hasArrived bool) {
-		select {
-		case <-signals:
-			return true
-		case <-ctx.Done():
-			return false
-		}
-	}
-	go func() {
-		if !awaitSignal() {
-			return
-		}
-		events.Interrupted()
-		if awaitSignal() {
-			cancel()
-		}
-	}()
+	go cancelOnSecondSignal(ctx, cancel, signals, events)
 	result, err = do(ctx)
 	switch {
 	case errors.As(err, new(*journal.DamagedError)):
 		err = fail("Cannot read the journal", "%v", err)
 	case errors.Is(err, context.Canceled):
-		// Nothing was written: after its first write, an interrupted run returns a result instead of an error.
 		err = diag.Interrupted()
 	}
 	events.End()
 	return result, err
+}
+
+// cancelOnSecondSignal tells the user about the first signal, and calls cancel on the second. It returns early if ctx
+// ends.
+func cancelOnSecondSignal(ctx context.Context, cancel func(), signals <-chan os.Signal, events *render.Events) {
+	select {
+	case <-signals:
+		events.Interrupted()
+	case <-ctx.Done():
+		return
+	}
+	select {
+	case <-signals:
+		cancel()
+	case <-ctx.Done():
+	}
 }
 
 // printErrorsAfterWrites prints the errors of a command that may have changed the cluster, and returns the exit code.

@@ -131,7 +131,7 @@ func rateFlag(name, usage, defaultRate string) cli.Flag {
 	})
 }
 
-// rateOf returns the rate of a flag in bytes per second, or 0 if it is not set.
+// rateOf returns the rate of a flag in bytes per second, or 0 if the flag has neither a value nor a default.
 func rateOf(c *cli.Context, flag string) int64 {
 	// rateFlag has already checked the value.
 	n, _ := units.ParseRate(c.String(flag))

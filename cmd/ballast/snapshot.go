@@ -33,6 +33,7 @@ func runSnapshot(c *cli.Context) error {
 	if out == "" || out == "-" {
 		out = files.StandardOutput
 	}
+	// Find out whether the file can be written before spending time on reading the cluster.
 	if err := files.Snapshot.Check(out); err != nil {
 		return err
 	}
@@ -40,6 +41,7 @@ func runSnapshot(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	// Names from the cluster can contain control characters. Visible writes them as JSON escapes, to protect a terminal.
 	write := func(w io.Writer) error { return state.Encode(layout.Visible(w), snap) }
 	if err := files.Snapshot.Write(c.App.Writer, out, write); err != nil {
 		return err

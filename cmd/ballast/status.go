@@ -48,7 +48,8 @@ const (
 )
 
 func runStatus(c *cli.Context) error {
-	// Without -watch, -every is an error on the command line, but is ignored in the environment.
+	// On the command line, -every needs -watch. A value from an environment variable is ignored without -watch.
+	// The function given sees only the command line, while IsSet also sees environment variables.
 	lacksWatch := given(c, "every") && !c.Bool("watch")
 	isTooOften := c.Bool("watch") && c.IsSet("every") && c.Duration("every") < rateWindow
 	if lacksWatch || isTooOften {
@@ -66,7 +67,7 @@ func runStatus(c *cli.Context) error {
 		return err
 	}
 	defer cluster.Close()
-	from := cluster.StatusSource()
+	from := cluster.PrepareStatusRead()
 	if c.Bool("watch") {
 		return watchStatus(c, from)
 	}
@@ -124,13 +125,7 @@ func watchStatus(c *cli.Context, from status.Source) error {
 		case err != nil:
 			printNotice(c, "Cannot read the cluster: %v", err)
 		default:
-			if clearsScreen {
-				fmt.Fprint(c.App.Writer, eraseScreen)
-				err = render.StatusScreen(c.App.Writer, r, textOptions(c))
-			} else {
-				err = printStatus(c, r)
-			}
-			if err != nil {
+			if err := refreshStatus(c, r, clearsScreen); err != nil {
 				return err
 			}
 			previous = r
@@ -138,6 +133,15 @@ func watchStatus(c *cli.Context, from status.Source) error {
 		_ = sleep(c.Context, every) // It fails only on an interrupt, which also ends the loop.
 	}
 	return nil
+}
+
+// refreshStatus prints one report of -watch. With clearsScreen, the report replaces the previous one.
+func refreshStatus(c *cli.Context, r *status.Report, clearsScreen bool) error {
+	if !clearsScreen {
+		return printStatus(c, r)
+	}
+	fmt.Fprint(c.App.Writer, eraseScreen)
+	return render.StatusScreen(c.App.Writer, r, textOptions(c))
 }
 
 // statusDocument is the output of `ballast status -json`. docs/schemas/status.schema.json describes it.

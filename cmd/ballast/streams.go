@@ -14,6 +14,7 @@ import (
 )
 
 // This file finds out whether an input or output stream is a terminal, and what that terminal can show.
+// It also reads the flag -no-color.
 
 // fileOf returns the file behind a stream, or nil.
 func fileOf(stream any) *os.File {
@@ -49,29 +50,40 @@ func terminalWidth(stream any) int {
 // noColorKey is the key under which cli.App.Metadata has the value of -no-color.
 const noColorKey = "no color"
 
-// readNoColor stores the value of -no-color in the app. As in Terraform, the flag is read before all others. So it can
-// come anywhere, and also applies to errors about the command line. The result is args without any -no-color that
-// precedes the command: "ballast -no-color plan" becomes "ballast plan".
+// readNoColor stores the value of -no-color in the app. As in Terraform, the flag can come anywhere. It is read before
+// the cli library parses args, so that it also applies to errors about the command line.
+//
+// Only the commands declare the flag, so the library would refuse it in front of the command. The result is therefore
+// args without any -no-color that directly follows the program's name: "ballast -no-color plan" becomes "ballast plan".
 func readNoColor(app *cli.App, args []string) (rest []string) {
 	envVar := envVarsOf("no-color")[0]                 // This is BALLAST_NO_COLOR.
 	noColor, _ := strconv.ParseBool(os.Getenv(envVar)) // The cli library reports an invalid value later.
 	for i, arg := range args {
-		name, text, _ := strings.Cut(arg, "=")
-		value, err := strconv.ParseBool(cmp.Or(text, "true")) // A flag without a value is true.
-		nameMatches := name == "-no-color" || name == "--no-color"
+		value, isFlag := parseNoColorFlag(arg)
 		flagsHaveEnded := slices.Contains(args[:i], "--")
-		isNoColorFlag := nameMatches && err == nil && !flagsHaveEnded
-		if isNoColorFlag {
-			noColor = value
-		}
-		precedesCommand := len(rest) <= 1 // So far, rest has at most the program's name.
-		if isNoColorFlag && precedesCommand {
+		if !isFlag || flagsHaveEnded {
+			rest = append(rest, arg)
 			continue
 		}
-		rest = append(rest, arg)
+		noColor = value
+		followsOtherArgument := len(rest) > 1 // rest[0] is the program's name.
+		if followsOtherArgument {
+			rest = append(rest, arg)
+		}
 	}
 	app.Metadata = map[string]any{noColorKey: noColor}
 	return rest
+}
+
+// parseNoColorFlag returns the value of an argument such as "-no-color" or "--no-color=false". isFlag is false for
+// any other argument, and for an invalid value.
+func parseNoColorFlag(arg string) (value, isFlag bool) {
+	name, text, _ := strings.Cut(arg, "=")
+	if name != "-no-color" && name != "--no-color" {
+		return false, false
+	}
+	value, err := strconv.ParseBool(cmp.Or(text, "true")) // A flag without a value is true.
+	return value, err == nil
 }
 
 // usesColor reports whether to use colours on a stream. For NO_COLOR, see no-color.org.

@@ -35,7 +35,8 @@ func streamOptions(c *cli.Context, stream io.Writer) layout.Options {
 // diagnosticOptions returns the options for diagnostics on standard error.
 func diagnosticOptions(c *cli.Context) hclfile.PrintOptions {
 	o := streamOptions(c, c.App.ErrWriter)
-	return hclfile.PrintOptions{Color: o.Color, Width: cmp.Or(o.Width, layout.DefaultWidth), WrapsSummary: o.Width > 0}
+	onTerminal := o.Width > 0 // A pipe or a file has no width.
+	return hclfile.PrintOptions{Color: o.Color, Width: cmp.Or(o.Width, layout.DefaultWidth), WrapsSummary: onTerminal}
 }
 
 // printNotice prints a message and a line break on standard error. It escapes control characters, and wraps long
@@ -67,11 +68,12 @@ func confirm(c *cli.Context, question string) error {
 	return err
 }
 
-// ask asks a question on the terminal and reports whether the answer is "yes".
+// ask asks a question on the terminal and reports whether the answer is "yes". It fails if there is no terminal, or
+// if the user interrupts the command.
 func ask(c *cli.Context, question string) (bool, error) {
 	if !isTerminal(c.App.Reader) {
 		advice := "To go ahead without asking, add -auto-approve."
-		if hasChangedFlag := findFlag(c.Command, "changed") != nil; hasChangedFlag {
+		if findFlag(c.Command, "changed") != nil {
 			advice += " To apply only merged changes, add -changed instead."
 		}
 		return false, fail("`ballast "+c.Command.Name+"` needs confirmation, but has no terminal", "%s", advice)
@@ -81,6 +83,8 @@ func ask(c *cli.Context, question string) (bool, error) {
 	defer fmt.Fprintln(c.App.ErrWriter)
 	resume := pauseWatchdog(c)
 	defer resume()
+	// Reading the terminal cannot be cancelled, so a goroutine does it. After an interrupt, the goroutine stays blocked
+	// until the process exits.
 	answered := make(chan bool, 1)
 	go func() {
 		// Read the whole line, or the shell would run the rest of it as a command.

@@ -67,7 +67,7 @@ func clearThrottles(c *cli.Context, cluster *workflow.Cluster) error {
 	if err != nil && len(removed) == 0 {
 		return err
 	}
-	// If an error came after some removals, report both the removals and the error.
+	// If an error came after some removals, report both. Any error from here on turns ExitDone into ExitStopped.
 	_, printErr := fmt.Fprintf(c.App.Writer, "Removed %s.\n", phrase.Count(len(removed), "throttle"))
 	code := printErrorsAfterWrites(c, apply.ExitDone, err, printErr)
 	return exitWithResult(c, code, removed)

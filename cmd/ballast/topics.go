@@ -58,7 +58,7 @@ func runTopics(c *cli.Context) error {
 		Team:    c.String("team"),
 		Brokers: brokers,
 		Idle:    c.Bool("idle"),
-		ByTeam:  c.String("by") != "",
+		ByTeam:  c.String("by") != "", // The flag accepts only the value "team".
 	})
 	if err != nil {
 		return err

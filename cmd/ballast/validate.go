@@ -42,16 +42,23 @@ func runValidate(c *cli.Context) (err error) {
 	return err
 }
 
-func printValidation(c *cli.Context, v workflow.Validation) error {
-	// Similar diagnostics are merged only if they have the same line and clusters. So the user sees every line to edit.
-	place := func(d diag.Diagnostic) string { return fmt.Sprint(d.File, ":", d.Line, d.Clusters) }
-	var shown []diag.Diagnostic
-	for _, atLine := range lists.GroupBy(v.Diagnostics, place) {
+// mergeSimilarPerLine merges similar diagnostics, but only those with the same file, line and clusters. Merging across
+// lines would hide some of the lines that the user must edit. With -full, the diagnostics are only grouped by line.
+func mergeSimilarPerLine(c *cli.Context, diags []diag.Diagnostic) (shown []diag.Diagnostic) {
+	lineAndClusters := func(d diag.Diagnostic) string { return fmt.Sprint(d.File, ":", d.Line, d.Clusters) }
+	for _, atLine := range lists.GroupBy(diags, lineAndClusters) {
 		if !c.Bool("full") {
 			atLine = render.MergeSimilar(atLine)
 		}
 		shown = append(shown, atLine...)
 	}
+	return shown
+}
+
+// printValidation prints the diagnostics. If none is an error, it also prints that the configuration is valid, once per
+// cluster. It fails only if it cannot print.
+func printValidation(c *cli.Context, v workflow.Validation) error {
+	shown := mergeSimilarPerLine(c, v.Diagnostics)
 	if err := v.Loaded.Print(c.App.ErrWriter, shown, diagnosticOptions(c)); err != nil {
 		return err
 	}

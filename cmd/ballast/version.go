@@ -55,22 +55,35 @@ func runVersion(c *cli.Context) error {
 	return printJSON(c, buildOf(commit, modified, info.Settings))
 }
 
-// buildOf describes this build. If commit is "", it uses the commit from the settings that Go has recorded.
-func buildOf(commit, modified string, recorded []debug.BuildSetting) build {
-	if commit == "" {
-		modified = ""
-		for _, s := range recorded {
-			switch s.Key {
-			case "vcs.revision":
-				commit = s.Value
-			case "vcs.modified":
-				modified = s.Value
-			}
-		}
-	}
-	out := build{Version: version, Commit: commit, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
-	if dirty, err := strconv.ParseBool(modified); err == nil && commit != "" {
-		out.Modified = &dirty
+// buildOf describes this build. The commit comes from the linker, or else from the settings that Go has recorded.
+// Modified is a statement about that commit, so it always comes from the same source.
+func buildOf(linkedCommit, linkedModified string, recorded []debug.BuildSetting) build {
+	out := build{Version: version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	if linkedCommit != "" {
+		out.Commit = linkedCommit
+		out.Modified = boolOrNil(linkedModified)
+	} else if recordedCommit := buildSetting(recorded, "vcs.revision"); recordedCommit != "" {
+		out.Commit = recordedCommit
+		out.Modified = boolOrNil(buildSetting(recorded, "vcs.modified"))
 	}
 	return out
+}
+
+// buildSetting returns the value that Go has recorded for a key, or "".
+func buildSetting(recorded []debug.BuildSetting, key string) (value string) {
+	for _, s := range recorded {
+		if s.Key == key {
+			value = s.Value
+		}
+	}
+	return value
+}
+
+// boolOrNil parses a text such as "true" or "false". It returns nil if the text is empty or is not a boolean.
+func boolOrNil(text string) *bool {
+	value, err := strconv.ParseBool(text)
+	if err != nil {
+		return nil
+	}
+	return &value
 }

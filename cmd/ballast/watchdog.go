@@ -22,8 +22,14 @@ const (
 	// slowWait is how long a command can wait silently for one thing, such as a broker's answer.
 	slowWait = 10 * time.Second
 	// maxSilence is how long a command can be silent for any reason.
-	// It is above 30 seconds, which is how often apply prints a line while it waits or copies.
+	// While apply waits or copies, it prints a line every 30 seconds. maxSilence is longer, so that the watchdog
+	// adds nothing to those lines.
 	maxSilence = 40 * time.Second
+	// reportInterval is the shortest time between two lines of the watchdog.
+	reportInterval = maxSilence
+	// startupGrace replaces slowWait until the command has printed something. It keeps the error "No controller
+	// answers" the first line of the output: a command needs up to 30 seconds to find that error.
+	startupGrace = maxSilence
 )
 
 // usesWatchdog is false in tests whose output must not depend on the machine's speed.
@@ -54,8 +60,8 @@ type watchdog struct {
 	mutex      sync.Mutex
 	lastOutput time.Time // when the command last printed something
 	lastReport time.Time // when the watchdog last printed its own line
-	isPaused   bool
-	hasPrinted bool
+	isPaused   bool      // whether a prompt is waiting for the user's answer
+	hasPrinted bool      // whether the command has printed anything; the watchdog's lines do not count
 	// isMidLine is true if standard error ends in an unfinished line, such as a progress bar.
 	isMidLine bool
 }
@@ -63,6 +69,8 @@ type watchdog struct {
 // startWatchdog starts a watchdog. It wraps the command's streams to see the output, and the command's context to
 // learn what the command waits for.
 func startWatchdog(c *cli.Context) (stop func()) {
+	// The watchdog must keep the unwrapped standard error. It prints while it holds its mutex, so a write to a
+	// watchedStream would deadlock.
 	w := &watchdog{
 		stderr:         c.App.ErrWriter,
 		events:         render.NewEvents(c.App.ErrWriter, eventOptions(c)),
@@ -108,8 +116,11 @@ func (w *watchdog) setPaused(isPaused bool) {
 func (w *watchdog) reportIfDue() {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
-	message := w.dueMessage()
-	if message == "" || w.isPaused {
+	if !w.mayReport() {
+		return
+	}
+	message := w.explainSilence()
+	if message == "" {
 		return
 	}
 	if w.isMidLine {
@@ -120,23 +131,27 @@ func (w *watchdog) reportIfDue() {
 	w.lastReport = time.Now()
 }
 
-// dueMessage returns the line to print now, or "".
-func (w *watchdog) dueMessage() string {
+// mayReport reports whether the watchdog may print a line now. For example, a command prints a line and then waits
+// for a broker. The watchdog may print after 10 seconds, and again after 50 seconds. The caller must hold the mutex.
+func (w *watchdog) mayReport() bool {
+	if w.isPaused || time.Since(w.lastReport) < reportInterval {
+		return false
+	}
 	silence := time.Since(w.lastOutput)
-	reportedRecently := time.Since(w.lastReport) < maxSilence
-	if silence < slowWait || reportedRecently {
-		return ""
+	if w.hasPrinted {
+		return silence >= slowWait
 	}
-	// If the cluster has no controller, the command fails within 30 seconds. No "Waiting for" line should precede that
-	// error. So until the command's first output, wait for maxSilence, which is longer than 30 seconds.
-	if !w.hasPrinted && silence < maxSilence {
-		return ""
-	}
+	return silence >= startupGrace
+}
+
+// explainSilence returns a line that says why the command is silent, or "" if there is nothing to say yet. The
+// caller must hold the mutex.
+func (w *watchdog) explainSilence() string {
 	wait, isWaiting := w.tracker.Oldest()
 	if isWaiting && time.Since(wait.Since) >= slowWait {
 		return fmt.Sprintf("Waiting for %s (%s so far)", wait.What, phrase.Round(time.Since(wait.Since)))
 	}
-	if silence >= maxSilence && !w.expectsSilence {
+	if time.Since(w.lastOutput) >= maxSilence && !w.expectsSilence {
 		return fmt.Sprintf("Still working after %s", phrase.Round(time.Since(w.began)))
 	}
 	return ""

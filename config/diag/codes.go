@@ -10,13 +10,15 @@ type Code struct {
 	// Name is stable, so that programs and policies can rely on it.
 	Name string
 	Kind Kind
-	// Off says whether and how users can turn the finding off.
+	// Off says whether and how users can turn the finding off. The default is Never.
 	Off Switch
 	// Needs are the facts that ballast must read to detect the finding and to describe it fully.
 	Needs Facts
-	// Plural completes the sentence "3 more topics …", as in "will span fewer racks". If Plural is set, findings
-	// about several topics can be shown as one, even if their texts differ (see [Group]).
-	// Leave it "" if the reader needs each topic's own text to judge the problem.
+	// Plural is the end of a sentence that sums up this finding for several topics. For example, "will span fewer
+	// racks" gives "3 more topics will span fewer racks".
+	//
+	// Setting Plural allows [Group] to merge findings whose texts differ. So leave it "" if the reader needs each
+	// topic's own text to judge the problem.
 	Plural string
 }
 
@@ -42,9 +44,9 @@ type Switch int
 
 // The ways to turn a finding off.
 const (
-	Never      Switch = iota // The finding is always shown.
-	Everywhere               // The finding is not about one topic, so it can only be turned off as a whole.
-	ByTopic                  // The finding can be turned off for all topics, or for some.
+	Never    Switch = iota // The finding is always shown.
+	AsAWhole               // The finding is not about one topic, so it can only be turned off as a whole.
+	ByTopic                // The finding can be turned off for all topics, or for some.
 )
 
 // Facts is a set of the parts of a cluster that are costly to read. Commands read these parts only on demand.
@@ -96,7 +98,7 @@ var codes = []Code{
 	{Name: "max_message_bytes_lowered", Kind: Clients, Off: ByTopic, Needs: Traffic | ACLs},
 	{Name: "batches_uncompressed", Kind: Clients, Off: ByTopic, Needs: Traffic | ACLs},
 	{Name: "timestamps_refused", Kind: Clients, Off: ByTopic, Needs: Traffic | ACLs},
-	{Name: "quota_throttles", Kind: Clients, Off: Everywhere, Needs: Groups | Traffic | ACLs},
+	{Name: "quota_throttles", Kind: Clients, Off: AsAWhole, Needs: Groups | Traffic | ACLs},
 	{Name: "timestamps_change", Kind: Clients, Off: ByTopic, Needs: Groups | Traffic | ACLs},
 
 	{Name: "rack_without_site", Kind: Ineffective},
@@ -106,18 +108,18 @@ var codes = []Code{
 	{Name: "config_blocks_upgrade", Kind: Ineffective, Off: ByTopic},
 	{Name: "config_key_unsupported", Kind: Ineffective, Off: ByTopic},
 	{Name: "grant_without_topic", Kind: Ineffective, Off: ByTopic, Plural: "are named by ACLs, but will not exist"},
-	{Name: "grant_denied", Kind: Ineffective, Off: Everywhere, Needs: ACLs},
-	{Name: "principal_misspelt", Kind: Ineffective, Off: Everywhere, Needs: ACLs},
-	{Name: "principal_keeps_access", Kind: Ineffective, Off: Everywhere, Needs: ACLs},
-	{Name: "password_stays", Kind: Ineffective, Off: Everywhere, Needs: ACLs},
-	{Name: "quota_hidden", Kind: Ineffective, Off: Everywhere},
-	{Name: "default_hidden", Kind: Ineffective, Off: Everywhere},
-	{Name: "broker_not_registered", Kind: Ineffective, Off: Everywhere},
-	{Name: "rack_differs", Kind: Ineffective, Off: Everywhere},
+	{Name: "grant_denied", Kind: Ineffective, Off: AsAWhole, Needs: ACLs},
+	{Name: "principal_misspelt", Kind: Ineffective, Off: AsAWhole, Needs: ACLs},
+	{Name: "principal_keeps_access", Kind: Ineffective, Off: AsAWhole, Needs: ACLs},
+	{Name: "password_stays", Kind: Ineffective, Off: AsAWhole, Needs: ACLs},
+	{Name: "quota_hidden", Kind: Ineffective, Off: AsAWhole},
+	{Name: "default_hidden", Kind: Ineffective, Off: AsAWhole},
+	{Name: "broker_not_registered", Kind: Ineffective, Off: AsAWhole},
+	{Name: "rack_differs", Kind: Ineffective, Off: AsAWhole},
 	{Name: "rack_without_brokers", Kind: Ineffective, Off: ByTopic},
-	{Name: "site_without_brokers", Kind: Ineffective, Off: Everywhere},
-	{Name: "log_dir_not_found", Kind: Ineffective, Off: Everywhere},
-	{Name: "policy_unused", Kind: Ineffective, Off: Everywhere},
+	{Name: "site_without_brokers", Kind: Ineffective, Off: AsAWhole},
+	{Name: "log_dir_not_found", Kind: Ineffective, Off: AsAWhole},
+	{Name: "policy_unused", Kind: Ineffective, Off: AsAWhole},
 	{Name: "consent_unused", Kind: Ineffective, Off: ByTopic},
 
 	{Name: "redundancy_lowered", Kind: Risky, Off: ByTopic},
@@ -140,21 +142,21 @@ var codes = []Code{
 	{Name: "may_not_complete", Kind: Risky, Off: ByTopic, Plural: "have moves that may not finish"},
 	{Name: "disk_headroom", Kind: Risky, Off: ByTopic},
 	{Name: "disk_fills_first", Kind: Risky, Needs: Traffic},
-	{Name: "disk_will_fill", Kind: Risky, Off: Everywhere, Needs: Traffic},
-	{Name: "log_dir_nearly_full", Kind: Risky, Off: Everywhere},
-	{Name: "broker_failure", Kind: Risky, Off: Everywhere},
-	{Name: "rack_failure", Kind: Risky, Off: Everywhere},
-	{Name: "site_failure", Kind: Risky, Off: Everywhere},
-	{Name: "broker_load", Kind: Risky, Off: Everywhere},
-	{Name: "load_uneven", Kind: Risky, Off: Everywhere},
-	{Name: "broker_empty", Kind: Risky, Off: Everywhere},
-	{Name: "voter_drained", Kind: Risky, Off: Everywhere},
-	{Name: "leaders_away", Kind: Risky, Off: Everywhere},
-	{Name: "first_acl", Kind: Risky, Off: Everywhere, Needs: ACLs},
-	{Name: "last_acl", Kind: Risky, Off: Everywhere, Needs: ACLs},
-	{Name: "wide_access", Kind: Risky, Off: Everywhere, Needs: ACLs},
-	{Name: "limits_ballast", Kind: Risky, Off: Everywhere, Needs: ACLs},
-	{Name: "reader_without_group", Kind: Risky, Off: Everywhere, Needs: ACLs},
+	{Name: "disk_will_fill", Kind: Risky, Off: AsAWhole, Needs: Traffic},
+	{Name: "log_dir_nearly_full", Kind: Risky, Off: AsAWhole},
+	{Name: "broker_failure", Kind: Risky, Off: AsAWhole},
+	{Name: "rack_failure", Kind: Risky, Off: AsAWhole},
+	{Name: "site_failure", Kind: Risky, Off: AsAWhole},
+	{Name: "broker_load", Kind: Risky, Off: AsAWhole},
+	{Name: "load_uneven", Kind: Risky, Off: AsAWhole},
+	{Name: "broker_empty", Kind: Risky, Off: AsAWhole},
+	{Name: "voter_drained", Kind: Risky, Off: AsAWhole},
+	{Name: "leaders_away", Kind: Risky, Off: AsAWhole},
+	{Name: "first_acl", Kind: Risky, Off: AsAWhole, Needs: ACLs},
+	{Name: "last_acl", Kind: Risky, Off: AsAWhole, Needs: ACLs},
+	{Name: "wide_access", Kind: Risky, Off: AsAWhole, Needs: ACLs},
+	{Name: "limits_ballast", Kind: Risky, Off: AsAWhole, Needs: ACLs},
+	{Name: "reader_without_group", Kind: Risky, Off: AsAWhole, Needs: ACLs},
 
 	{Name: "unread", Kind: Unknown},
 	{Name: "journal_unreadable", Kind: Unknown},
@@ -178,18 +180,18 @@ var codes = []Code{
 	{Name: "copy_too_slow", Kind: Limitation, Off: ByTopic, Needs: Traffic, Plural: "have copies that are too slow"},
 	{Name: "leader_lags", Kind: Limitation, Off: ByTopic, Plural: "have declared leaders that are out of sync"},
 	{Name: "leaders_no_replica", Kind: Limitation, Off: ByTopic, Plural: "lack replicas in the place for their leaders"},
-	{Name: "balance_limited", Kind: Limitation, Off: Everywhere},
-	{Name: "balance_out_of_reach", Kind: Limitation, Off: Everywhere},
-	{Name: "balance_paused", Kind: Limitation, Off: Everywhere},
-	{Name: "broker_cordoned", Kind: Limitation, Off: Everywhere},
-	{Name: "broker_unregistered", Kind: Limitation, Off: Everywhere},
-	{Name: "bytes_uneven", Kind: Limitation, Off: Everywhere},
-	{Name: "leaders_stay", Kind: Limitation, Off: Everywhere},
-	{Name: "log_dirs_fixed", Kind: Limitation, Off: Everywhere},
-	{Name: "log_dirs_may_share", Kind: Limitation, Off: Everywhere},
-	{Name: "pin_outside_scope", Kind: Limitation, Off: Everywhere},
-	{Name: "small_rack", Kind: Limitation, Off: Everywhere},
-	{Name: "throttles_present", Kind: Limitation, Off: Everywhere},
+	{Name: "balance_limited", Kind: Limitation, Off: AsAWhole},
+	{Name: "balance_out_of_reach", Kind: Limitation, Off: AsAWhole},
+	{Name: "balance_paused", Kind: Limitation, Off: AsAWhole},
+	{Name: "broker_cordoned", Kind: Limitation, Off: AsAWhole},
+	{Name: "broker_unregistered", Kind: Limitation, Off: AsAWhole},
+	{Name: "bytes_uneven", Kind: Limitation, Off: AsAWhole},
+	{Name: "leaders_stay", Kind: Limitation, Off: AsAWhole},
+	{Name: "log_dirs_fixed", Kind: Limitation, Off: AsAWhole},
+	{Name: "log_dirs_may_share", Kind: Limitation, Off: AsAWhole},
+	{Name: "pin_outside_scope", Kind: Limitation, Off: AsAWhole},
+	{Name: "small_rack", Kind: Limitation, Off: AsAWhole},
+	{Name: "throttles_present", Kind: Limitation, Off: AsAWhole},
 
 	{Name: "awaits_repair", Kind: MergeCaveat},
 	{Name: "base_replaced", Kind: MergeCaveat},
@@ -217,7 +219,8 @@ var codesByName = func() map[string]Code {
 // mistake in a file.
 func Lookup(name string) Code { return codesByName[name] }
 
-// WarningCodes returns the sorted codes that policies and ignore_warning blocks can refer to.
+// WarningCodes returns the sorted codes that policies can refer to. An ignore_warning block can refer to those of
+// them whose Off is not Never.
 func WarningCodes() []string {
 	isMergeCaveat := func(name string) bool { return Lookup(name).Kind == MergeCaveat }
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(codesByName)), isMergeCaveat)

@@ -109,7 +109,7 @@ func (d *Diagnostic) UnmarshalJSON(text []byte) error {
 	err := json.Unmarshal(text, (*diagnosticFields)(d))
 	if len(d.Remedies) > 0 {
 		withoutRemedies := strings.TrimSuffix(d.Detail, Text("", d.Remedies))
-		d.Detail = strings.TrimSuffix(withoutRemedies, "\n")
+		d.Detail = strings.TrimSuffix(withoutRemedies, "\n") // FullDetail puts a newline before the remedies.
 	}
 	return err
 }
@@ -168,9 +168,25 @@ func (d Diagnostic) Evaluating(e hcl.Expression, ctx *hcl.EvalContext) Diagnosti
 	return d
 }
 
-// IsGeneralError reports whether d is an error without an address. Such an error in the top folder stops every
-// plan. In a team's folder, it stops all changes of that team.
+// IsGeneralError reports whether d is an error without an Address. Such an error is not about one topic or principal,
+// so a plan cannot leave out just that part. In a team's folder, the error stops all changes of that team. In the top
+// folder, it stops every plan.
 func IsGeneralError(d Diagnostic) bool { return d.Severity == SeverityError && d.Address == "" }
+
+// Key returns a text that two diagnostics share if they have the same place, Topic, Summary and FullDetail. Other
+// fields, such as Severity and Code, can differ.
+func (d Diagnostic) Key() string {
+	return fmt.Sprint(d.File, d.Line, d.At.Start.Column, d.Topic, "\x00", d.Summary, "\x00", d.FullDetail())
+}
+
+// Topics returns the topics that the diagnostic is about: SharedBy if that is set, and otherwise only Topic. The list
+// is never empty. For a diagnostic without a topic, it is [""].
+func (d Diagnostic) Topics() []string {
+	if len(d.SharedBy) > 0 {
+		return d.SharedBy
+	}
+	return []string{d.Topic}
+}
 
 // Set collects diagnostics and drops duplicates. The zero value is an empty set.
 type Set struct {
@@ -180,12 +196,7 @@ type Set struct {
 	HasGeneralError bool
 }
 
-// Key returns a text that two diagnostics share if they say the same about the same place.
-func (d Diagnostic) Key() string {
-	return fmt.Sprint(d.File, d.Line, d.At.Start.Column, d.Topic, "\x00", d.Summary, "\x00", d.FullDetail())
-}
-
-// Add adds a diagnostic, unless the set has the same one.
+// Add adds a diagnostic, unless the set has one with the same Key.
 func (s *Set) Add(d Diagnostic) {
 	key := d.Key()
 	if s.seen[key] {
@@ -209,13 +220,4 @@ func (s *Set) Sorted() []Diagnostic {
 		)
 	})
 	return s.All
-}
-
-// Topics returns the topics that the diagnostic is about. Policies see the diagnostic once for each entry.
-// So a diagnostic without a topic has one entry, "".
-func (d Diagnostic) Topics() []string {
-	if len(d.SharedBy) > 0 {
-		return d.SharedBy
-	}
-	return []string{d.Topic}
 }

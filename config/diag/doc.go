@@ -2,6 +2,8 @@
 // hold a list of them.
 //
 // Read diagnostic.go first. failure.go wraps a diagnostic as a Go error that ends a command. hcl.go converts
-// the errors of the hcl library. codes.go has the table of all findings about a cluster or a change, and group.go
-// joins those that say the same about several topics. remedy.go has the advice that can be followed literally.
+// the errors of the hcl library. remedy.go has the advice that a user can copy: lines for a file, or a command.
+//
+// A finding is a diagnostic about a cluster or a change. codes.go lists all kinds of finding. group.go joins findings
+// that say the same about several topics.
 package diag

@@ -50,7 +50,7 @@ func FailAt(at Source, code, summary, detail string, args ...any) error {
 func Interrupted() error { return Fail("Interrupted", "Nothing was applied.") }
 
 // WithCode returns err as a Failure. It sets the code, unless err already has one. It returns nil if err is
-// nil.
+// nil. The Failure does not wrap err, so errors.Is no longer finds err in it.
 func WithCode(code string, err error) error {
 	if err == nil {
 		return nil
@@ -59,11 +59,13 @@ func WithCode(code string, err error) error {
 }
 
 // FromError converts an error to a diagnostic. The first line of a plain error becomes the summary,
-// and the rest becomes the detail. An error without a code gets the given code.
+// and the rest becomes the detail. An error without a code gets the given code. If err wraps a Failure, the
+// result has only the text of that Failure.
 func FromError(err error, code string) Diagnostic {
 	if f, ok := errors.AsType[*Failure](err); ok {
 		d := f.Diagnostic
-		d.Code, d.Remedies = cmp.Or(d.Code, code), RemediesOf(err)
+		d.Code = cmp.Or(d.Code, code)
+		d.Remedies = RemediesOf(err) // An error that wraps f can have its own remedies, which replace those of f.
 		return d
 	}
 	summary, detail, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")

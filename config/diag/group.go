@@ -21,18 +21,19 @@ type Similar struct {
 	Diagnostic
 	// Others are the other topics, sorted. It is empty if the diagnostic is not grouped.
 	Others []string
-	// Plural describes all topics of the group with a plural verb, such as "will span fewer racks". It is "" if their
-	// texts differ only in the name of the topic.
+	// Plural describes all topics of the group with a plural verb, such as "will span fewer racks". It is "" if the
+	// diagnostics of the group differ only in the name of the topic.
 	Plural string
 }
 
 // Group joins diagnostics that differ only in the name of their topic. It also joins these, although their
 // texts differ:
+//   - errors with the same code, if they have more than maxDifferentErrors different texts,
 //   - warnings whose Code has a Plural,
-//   - warnings about clients (the kind Clients) that come from the same source line, and can be turned off,
-//   - errors with the same code, if they have more than maxDifferentErrors different texts.
+//   - warnings about clients (the kind Clients) that come from the same source line, and can be turned off.
 //
-// Groups are in the order of their first members.
+// It works in two steps. First, chooseKeyFunc decides which diagnostics count as alike. Then joinAlike makes a group of
+// those that are alike, if they are about enough topics. Groups are in the order of their first members.
 func Group(all []Diagnostic) (groups []Similar) {
 	keyOf := chooseKeyFunc(all)
 	for _, alike := range lists.GroupBy(all, keyOf) {
@@ -48,8 +49,8 @@ func joinAlike(alike []Diagnostic, key groupKey) []Similar {
 	if len(topics) < key.minTopics() {
 		return lists.Map(alike, ungrouped)
 	}
-	// One topic can have several diagnostics with this key. Show all those of the first topic, and attach the names
-	// of the other topics to the last one.
+	// One topic can have several diagnostics with this key. Show all those of the first topic. Only the last one gets
+	// the names of the other topics, so that these names are printed once, at the end.
 	shown := lists.Filter(alike, func(d Diagnostic) bool { return d.Topic == firstTopic })
 	last := len(shown) - 1
 	group := Similar{
@@ -103,32 +104,46 @@ func (k groupKey) minTopics() int {
 // exactKey joins only diagnostics with the same wording.
 func exactKey(d Diagnostic) groupKey { return groupKey{wording: wordingOf(d)} }
 
-// looseKey also joins diagnostics whose texts differ, in the three cases that Group lists. It is the exactKey with
-// the detail left empty, and in two cases the summary too. For any other diagnostic, it is the same as the exactKey.
+// codeKey joins diagnostics with the same severity and codes, whatever their texts say.
+func codeKey(d Diagnostic, plural string) groupKey {
+	return groupKey{
+		wording: wording{severity: d.Severity, codes: strings.Join(d.Codes(), " ")},
+		plural:  plural,
+	}
+}
+
+// lineKey joins diagnostics that come from the same source line, and whose wordings differ only in the detail.
+func lineKey(d Diagnostic) groupKey {
+	return groupKey{
+		wording: wording{severity: d.Severity, codes: strings.Join(d.Codes(), " "), summary: wordingOf(d).summary},
+		plural:  "will be affected in the same way",
+		line:    Source{File: d.File, Line: d.Line},
+	}
+}
+
+// looseKey returns the key of the widest group that a diagnostic can be part of.
 func looseKey(d Diagnostic) groupKey {
-	key := exactKey(d)
 	if d.Topic == "" {
-		return key
+		return exactKey(d)
 	}
 	code := Lookup(d.Code)
 	isIgnorableClientWarning := code.Kind == Clients && code.Off != Never
 	switch {
 	case d.Severity == SeverityError:
-		key.summary, key.detail = "", ""
-		key.plural = "have errors of this kind"
+		return codeKey(d, "have errors of this kind")
 	case code.Plural != "":
-		key.summary, key.detail = "", ""
-		key.plural = code.Plural
+		return codeKey(d, code.Plural)
 	case isIgnorableClientWarning && d.File != "":
-		key.detail = ""
-		key.plural = "will be affected in the same way"
-		key.line = Source{File: d.File, Line: d.Line}
+		return lineKey(d)
 	}
-	return key
+	return exactKey(d)
 }
 
-// chooseKeyFunc returns the function that gives each diagnostic its key. A diagnostic gets its looseKey if enough
-// diagnostics share that key. Otherwise it gets its exactKey.
+// chooseKeyFunc returns the function that gives each diagnostic its key. A group shows the texts of only one
+// topic, so the looseKey hides information. A diagnostic therefore gets its exactKey, except in these cases:
+//   - An error gets its looseKey if the errors with that key have too many different texts to show them all.
+//   - A warning gets its looseKey if another warning has that key too. A warning that is alone on its source line
+//     keeps its exactKey, and so can still join equal warnings from other lines.
 //
 // For example, 4 errors with the same code and different texts keep their exact keys, so each text is shown. With 40
 // different texts, they all get the same loose key and can form one group.

@@ -46,7 +46,8 @@ func FromHCL(diags hcl.Diagnostics, defaultCode string) []Diagnostic {
 			detail = strings.ReplaceAll(detail, at.Filename, phrase.OneLine(at.Filename))
 		}
 		converted := New(severity, code, d.Summary, detail, at)
-		// The hcl library says "argument", but ballast's manual says "attribute".
+		// The hcl library says "argument", but ballast's manual says "attribute". Errors about function calls have other
+		// codes, and keep the word "argument".
 		if strings.HasSuffix(code, "_attribute") || strings.HasSuffix(code, "_block") {
 			converted.Summary = strings.ReplaceAll(converted.Summary, "argument", "attribute")
 			converted.Detail = strings.ReplaceAll(converted.Detail, "argument", "attribute")
@@ -59,9 +60,8 @@ func FromHCL(diags hcl.Diagnostics, defaultCode string) []Diagnostic {
 	return out
 }
 
-// withoutStackTrace shortens the error of a language function that panicked, as log() does for a
-// negative number. It has to search the message, because HCL's try() keeps only the text of the
-// errors in its arguments.
+// withoutStackTrace replaces the stack trace in the error of a language function that has panicked. For example, log()
+// panics for a negative number. The panic is recognized by its text, because the Go error is lost inside HCL's try().
 func withoutStackTrace(detail string) string {
 	if call, _, panicked := strings.Cut(detail, "panic in function implementation"); panicked {
 		return call + "an argument is out of range."

@@ -10,8 +10,8 @@ import (
 )
 
 // Remedy is advice that can be followed literally: lines for a file, a command, or both. Other advice, such as
-// "start broker 3", is plain text. Only a view turns a remedy into text. Before that, workflow.Invocation.Complete
-// adapts the remedy to the situation, for example by adding flags to its command.
+// "start broker 3", is plain text. A remedy stays in parts until it is printed, so that workflow.Invocation.Complete
+// can first adapt it to the situation, for example by adding flags to its command.
 //
 // If following a Remedy changes something, it needs a case in cmd/ballast/remedy_cases_test.go, or the tests fail.
 // The case provokes the problem, follows the printed remedy, and checks that the problem is gone.
@@ -27,10 +27,13 @@ type Remedy struct {
 	Command phrase.Command `json:"command,omitempty"`
 	// Input is one line that Command reads from its standard input, or "".
 	Input string `json:"input,omitempty"`
-	// Continues is true if Command continues the journal's unfinished plan. A command with -resume need not set it.
+	// Continues is true if Command continues an apply that has stopped. Complete then checks that the files still ask
+	// for the plan of that apply, and otherwise replaces the remedy. Complete recognizes `ballast apply -resume` by
+	// itself, so the field matters only for a command with -target.
 	Continues bool `json:"-"`
-	// Repairs is true if Command is a repair: it rebuilds lost replicas, and is limited to them by -target.
-	// A repair is urgent. So its remedy is adapted to work despite a pause, a held lock or a journal that is down.
+	// Repairs is true if Command rebuilds lost replicas, and is limited to them by -target. That is urgent. So if
+	// something would hold the command up, Complete changes the command instead of adding a note to wait. For example,
+	// it adds -ignore-pause while copies are paused.
 	Repairs bool `json:"repairs,omitempty"`
 
 	// workflow.Invocation.Complete sets the remaining fields.
@@ -43,20 +46,17 @@ type Remedy struct {
 
 // Lines returns the remedy as a user reads it, with control characters escaped. It wraps sentences at the given
 // number of columns, unless that is 0. Text to copy always ends its line, and is never wrapped.
+//
+// A remedy with all parts has this form:
+//
+//	PURPOSE, declare this in IN: DECLARE
+//	Then run: FIRST
+//	Then run: echo INPUT | COMMAND
+//	NOTES
 func (r Remedy) Lines(width int) (lines []string) {
 	width = cmp.Or(width, math.MaxInt32)
-	// add appends a sentence and then toCopy. If toCopy has several lines, they are indented below the sentence.
-	add := func(sentence, toCopy string) {
-		lines = append(lines, phrase.Wrap(phrase.OneLine(sentence), width)...)
-		toCopy = phrase.Safe(toCopy)
-		if strings.Contains(toCopy, "\n") {
-			for line := range strings.SplitSeq(toCopy, "\n") {
-				lines = append(lines, "  "+line)
-			}
-		} else if toCopy != "" {
-			lines[len(lines)-1] += " " + toCopy
-		}
-	}
+	add := func(sentence, toCopy string) { lines = append(lines, instructionLines(sentence, toCopy, width)...) }
+	// The first instruction opens with the purpose, and each later one with "Then run".
 	opening := r.Purpose
 	if r.Declare != "" {
 		instruction := ", declare"
@@ -77,6 +77,21 @@ func (r Remedy) Lines(width int) (lines []string) {
 	}
 	for _, note := range r.Notes {
 		add(note, "")
+	}
+	return lines
+}
+
+// instructionLines returns a wrapped sentence, followed by the text to copy, which can be "". A single line to copy
+// goes at the end of the sentence. Several lines go below the sentence, and are indented.
+func instructionLines(sentence, toCopy string, width int) []string {
+	lines := phrase.Wrap(phrase.OneLine(sentence), width) // Wrap returns at least one line.
+	toCopy = phrase.Safe(toCopy)
+	if strings.Contains(toCopy, "\n") {
+		for line := range strings.SplitSeq(toCopy, "\n") {
+			lines = append(lines, "  "+line)
+		}
+	} else if toCopy != "" {
+		lines[len(lines)-1] += " " + toCopy
 	}
 	return lines
 }

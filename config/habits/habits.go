@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Kind says where a user typed a word that comes from another tool.
+// Kind says where a user typed a word that comes from another tool. Each kind has its own hints.
 type Kind int
 
 const (
@@ -13,7 +13,8 @@ const (
 	Name Kind = iota
 	// Value is a duration or a size in a config.
 	Value
-	// Retention is the value of a config that limits retention, and for which -1 means no limit.
+	// Retention is the value of a config that limits retention, and for which -1 means no limit. Such a value is also
+	// a Value, so the caller asks for both kinds: "forever" has a Retention hint, and "2 weeks" has a Value hint.
 	Retention
 	// Flag is the name of a flag without its dashes, such as "dry-run". A hint for only one command has that
 	// command before the flag: "apply json" stands for `ballast apply -json`.
@@ -69,6 +70,8 @@ var habits = []struct {
 	{Flag, `(under-replicated|unavailable|under-min-isr|at-min-isr)-partitions`,
 		"To see unhealthy partitions, run `ballast status`."},
 	{Flag, `verbose|debug`, "To log requests and gates, set BALLAST_LOG=debug."},
+
+	// These patterns have the form "COMMAND FLAG". Their hints apply only to those commands.
 	{Flag, `(apply|cancel|elect|throttle) (json|format)`, "For progress and the result as JSON, use -log-format json."},
 	{Flag, `(plan|apply) topics?`, "To choose topics, use -target topic.NAME."},
 	{Flag, `plan throttle`,

@@ -22,10 +22,11 @@ type File struct {
 	// lineStarts has the byte offset at which each line starts.
 	lineStarts []int
 	// Body is nil if the file has syntax errors, and after DropBody.
-	Body  *hclsyntax.Body
+	Body *hclsyntax.Body
+	// Diags has the problems that Parse has found.
 	Diags []diag.Diagnostic
 
-	// isDropped is true after DropBody.
+	// isDropped is true after DropBody. It tells Print to parse the text again.
 	isDropped bool
 }
 
@@ -47,8 +48,9 @@ func Parse(name string, src []byte) *File {
 	if !diags.HasErrors() {
 		f.Body = parsed.Body.(*hclsyntax.Body)
 	}
+	// The parser's details can quote the source, and so reveal a secret. ballast's own advice is safe to show.
 	for i, d := range f.Diags {
-		if advice := f.correction(d.Line); advice != "" {
+		if advice := f.syntaxAdvice(d.Line); advice != "" {
 			f.Diags[i].Detail = advice
 		} else if !f.isPrintable(d.Line) {
 			f.Diags[i].Detail = fmt.Sprintf("Look at column %d. Write attributes as NAME = VALUE, and put text in quotes. "+
@@ -58,39 +60,64 @@ func Parse(name string, src []byte) *File {
 	return f
 }
 
-var (
-	unquotedLabel   = regexp.MustCompile(`^\s*(\w+)\s+'?([\w.:/*-]+)'?\s*\{`)
-	identifierLabel = regexp.MustCompile(`^\s*\w+\s+[A-Za-z_][\w-]*\s*\{`)
-	mapAsBlock      = regexp.MustCompile(`(?:^|\{)\s*(config|per_rack|pin)\s*\{`)
-)
-
-// correction returns advice on how to fix the syntax error in a line. It returns "" unless the mistake is a common one.
-func (f *File) correction(line int) string {
+// syntaxAdvice says how to fix the syntax error in a line. It returns "" unless the mistake is a common one.
+func (f *File) syntaxAdvice(line int) string {
 	if line < 1 || line > len(f.lineStarts) {
 		return ""
 	}
-	// HCL accepts a label without quotes if it is an identifier: topic orders { is valid, but topic a.b { is not.
-	text := f.line(line)
-	m := unquotedLabel.FindSubmatch(text)
-	lacksQuotes := m != nil && !identifierLabel.Match(text)
-	if lacksQuotes && f.isPrintable(line) {
-		blockType, label := m[1], m[2]
-		return fmt.Sprintf("Put the label in double quotes: %s %q {", blockType, label)
+	if advice := f.missingQuotesAdvice(line); advice != "" {
+		return advice
 	}
 	return f.missingEqualsAdvice(line)
 }
 
-// missingEqualsAdvice returns advice if a map is written like a block: "config {" instead of "config = {". Otherwise
-// it returns "". The parser fails only when it reaches a key of the map, so the search goes a few lines back.
-func (f *File) missingEqualsAdvice(line int) string {
+var (
+	// labelWithoutDoubleQuotes matches a block's header such as `topic a.b {` or `topic 'a' {`. It captures the block's
+	// type and its label.
+	labelWithoutDoubleQuotes = regexp.MustCompile(`^\s*(\w+)\s+'?([\w.:/*-]+)'?\s*\{`)
+	// identifierLabel matches a block's header whose label is an identifier, such as `topic orders {`.
+	identifierLabel = regexp.MustCompile(`^\s*\w+\s+[A-Za-z_][\w-]*\s*\{`)
+)
+
+// missingQuotesAdvice returns advice if the label of a block needs double quotes. Otherwise it returns "".
+func (f *File) missingQuotesAdvice(line int) string {
+	text := f.line(line)
+	if identifierLabel.Match(text) {
+		return "" // HCL accepts such a label without quotes, so the error has another cause.
+	}
+	m := labelWithoutDoubleQuotes.FindSubmatch(text)
+	if m == nil {
+		return ""
+	}
+	if !f.isPrintable(line) {
+		return "" // The advice would repeat a part of a line that can contain a secret.
+	}
+	blockType, label := m[1], m[2]
+	return fmt.Sprintf("Put the label in double quotes: %s %q {", blockType, label)
+}
+
+// mapAsBlock matches an attribute that is a map, but is opened like a block: `config {`. It captures the name.
+var mapAsBlock = regexp.MustCompile(`(?:^|\{)\s*(config|per_rack|pin)\s*\{`)
+
+// missingEqualsAdvice returns advice if a map is written like a block. Otherwise it returns "".
+//
+//	config {              <- This should be "config = {", but it is a valid start of a block.
+//	  "retention.ms" = 1  <- The parser fails only here, since a name in a block cannot have quotes.
+//
+// So the search starts at the line of the error, and goes a few lines up.
+func (f *File) missingEqualsAdvice(errorLine int) string {
 	const searchedLines = 5
-	firstSearched := max(1, line-searchedLines+1)
-	for at := line; at >= firstSearched; at-- {
-		if at < line && bytes.ContainsRune(f.line(at), '}') {
-			break // A map that begins further up has ended before the error.
+	topLine := max(1, errorLine-searchedLines+1)
+	for line := errorLine; line >= topLine; line-- {
+		text := f.line(line)
+		// A "}" above the error ends any map that could be the cause. A "}" in the error's own line does not, since
+		// that line can be the whole map: config { "retention.ms" = 1 }
+		if line < errorLine && bytes.ContainsRune(text, '}') {
+			return ""
 		}
-		if m := mapAsBlock.FindSubmatch(f.line(at)); m != nil {
-			return fmt.Sprintf("Line %d needs an equals sign, since %s is a map: %[2]s = {", at, m[1])
+		if m := mapAsBlock.FindSubmatch(text); m != nil {
+			name := m[1]
+			return fmt.Sprintf("Line %d needs an equals sign, since %s is a map: %s = {", line, name, name)
 		}
 	}
 	return ""
@@ -114,7 +141,7 @@ func (f *File) line(number int) []byte {
 	return bytes.TrimRight(f.Src[start:end], "\r\n")
 }
 
-// blockAt returns the top-level block around a line, or nil.
+// blockAt returns the top-level block around a line, or nil. f.Body must not be nil.
 func (f *File) blockAt(line int) *hclsyntax.Block {
 	blocks := f.Body.Blocks
 	firstAfterLine := sort.Search(len(blocks), func(i int) bool { return blocks[i].TypeRange.Start.Line > line })

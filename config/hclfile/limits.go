@@ -65,18 +65,19 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 	return nil
 }
 
-// nesting estimates from tokens how deeply the parser will recurse. It counts one level for:
-//   - each open bracket,
-//   - each operator since the last comma or line break inside that bracket. "(", "[" and "%{" are operators too.
+// nesting estimates from tokens how deeply the parser will recurse. The depth is the sum of two counts:
+//   - The open brackets. Quotes, heredocs and "${" count as brackets too.
+//   - The operators in the expressions that have not ended yet. An expression ends at a comma, at its closing
+//     bracket, and in some brackets at a line break.
 //
-// For example, the depth in (a + b + c) reaches 4: two levels for the parenthesis, and one for each plus.
+// For example, the depth in { x = a + b + c } reaches 3: one brace and two operators.
 type nesting struct {
-	// innermost is the last bracket that is not closed yet.
+	// innermost is the last bracket that is not closed yet. Outside of all brackets, it stands for the file.
 	innermost bracket
 	// outer has the brackets around the innermost one.
 	outer []bracket
 	depth int
-	// previous is the last token that was neither a comment nor a line break.
+	// previous is the last token that was neither a comment nor a line break. It serves to recognize "{ for".
 	previous hclsyntax.TokenType
 }
 
@@ -87,6 +88,7 @@ type bracket struct {
 	ignoresNewlines bool
 }
 
+// add updates the depth for the next token of the file.
 func (n *nesting) add(token hclsyntax.Token) {
 	t := token.Type
 	if t == hclsyntax.TokenComment && bytes.HasSuffix(token.Bytes, []byte("\n")) {
@@ -103,9 +105,9 @@ func (n *nesting) add(token hclsyntax.Token) {
 	}
 	switch t {
 	case hclsyntax.TokenOBrack, hclsyntax.TokenOParen, hclsyntax.TokenTemplateControl:
-		// Such a bracket also counts as an operator, because a chain such as a[0][1][2] gets deeper with each index.
-		n.innermost.operators++
-		n.depth++
+		// The chain a[0][1][2] gets deeper with each index, although only one bracket is open at a time. So such a
+		// bracket also counts as an operator of the expression around it. That level remains after the bracket closes.
+		n.addOperator()
 		n.push(bracket{ignoresNewlines: true})
 	case hclsyntax.TokenTemplateInterp:
 		n.push(bracket{ignoresNewlines: true})
@@ -126,11 +128,15 @@ func (n *nesting) add(token hclsyntax.Token) {
 		}
 	case hclsyntax.TokenIdent, hclsyntax.TokenNumberLit, hclsyntax.TokenQuotedLit, hclsyntax.TokenStringLit,
 		hclsyntax.TokenComment, hclsyntax.TokenEqual, hclsyntax.TokenEOF:
-		// These tokens nest nothing. Any other counts as an operator.
+		// These tokens nest nothing.
 	default:
-		n.innermost.operators++
-		n.depth++
+		n.addOperator()
 	}
+}
+
+func (n *nesting) addOperator() {
+	n.innermost.operators++
+	n.depth++
 }
 
 func (n *nesting) push(b bracket) {

@@ -72,7 +72,8 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 const headerPattern = `([a-z_]+)(?:[ \t]+[\w-]+)*[ \t]*["{]`
 
 var (
-	// blockHeader matches the first line of a block, however it is indented.
+	// blockHeader matches the first line of a block, however it is indented. It also matches inner blocks. That is
+	// safe, because a needless match only makes RecoverBlocks keep the errors.
 	blockHeader = regexp.MustCompile(`(?m)^[ \t]*` + headerPattern)
 	// blockBoundary matches where a top-level block begins or ends in a formatted file. That is either a header that
 	// is not indented, or a whole line that starts with "}".
@@ -80,16 +81,9 @@ var (
 )
 
 // RecoverBlocks parses a file with syntax errors block by block, and sets Body to the blocks that
-// are valid. If an invalid part could contain a block of one of the given kinds, it changes
+// are valid. It then clears Diags. If an invalid part could contain a block of one of the given kinds, it changes
 // nothing, so that the errors are still reported.
 func (f *File) RecoverBlocks(kinds []string) {
-	isNeeded := func(header [][]byte) bool {
-		blockType := string(header[1])
-		return CouldBeOneOf(kinds, blockType)
-	}
-	hasNeededBlock := func(text []byte) bool {
-		return slices.ContainsFunc(blockHeader.FindAllSubmatch(text, -1), isNeeded)
-	}
 	if f.Src == nil { // The file could not be read at all.
 		return
 	}
@@ -99,7 +93,7 @@ func (f *File) RecoverBlocks(kinds []string) {
 		text := f.Src[start.Byte:end]
 		if blocks, ok := parseBlocks(f.Name, text, start); ok {
 			body.Blocks = append(body.Blocks, blocks...)
-		} else if hasNeededBlock(text) {
+		} else if mayContainBlock(text, kinds) {
 			return
 		}
 		start = hcl.Pos{Byte: end, Line: start.Line + bytes.Count(text, []byte("\n")), Column: 1}
@@ -108,8 +102,20 @@ func (f *File) RecoverBlocks(kinds []string) {
 	f.Diags = nil
 }
 
+// mayContainBlock reports whether a line of text looks like the header of a block of one of the given kinds.
+func mayContainBlock(text []byte, kinds []string) bool {
+	for _, header := range blockHeader.FindAllSubmatch(text, -1) {
+		blockType := string(header[1])
+		if CouldBeOneOf(kinds, blockType) {
+			return true
+		}
+	}
+	return false
+}
+
 // blockBoundaries returns the byte offsets at which top-level blocks seem to begin or end, followed by the length
-// of the file. It ignores matches inside /* */ comments.
+// of the file. Cutting the file at these offsets gives the blocks and the gaps between them, which can be empty.
+// It ignores matches inside /* */ comments.
 func (f *File) blockBoundaries() (offsets []int) {
 	tokens, _ := hclsyntax.LexConfig(f.Src, f.Name, hcl.InitialPos) // The file is known to have errors.
 	isBlockComment := func(t hclsyntax.Token) bool { return bytes.HasPrefix(t.Bytes, []byte("/*")) }

@@ -12,7 +12,8 @@ import (
 // expressions in other types.
 
 // StatedValues returns the expressions that a block states outside of its "on" blocks. The keys are paths such as
-// "partitions", "config.retention.ms" and "replicas.racks".
+// "partitions", "config.retention.ms" and "replicas.racks". The attribute min_insync_replicas is another way to
+// write a config, so its path is "config.min.insync.replicas".
 //
 // If the config map is computed, as in config = local.x, the path "config" has the whole expression. The same is
 // true if a key of the map is computed. The literal keys of that map still get their own paths.
@@ -61,6 +62,7 @@ func Overrides(b *hclsyntax.Block) map[string]map[string]hclsyntax.Expression {
 func LiteralText(e hclsyntax.Expression) string {
 	switch e := e.(type) {
 	case *hclsyntax.ObjectConsKeyExpr:
+		// HCL parses the bare key in { a = 1 } as a reference, although the key means the text "a".
 		if word, isWord := e.Wrapped.(*hclsyntax.ScopeTraversalExpr); isWord && len(word.Traversal) == 1 {
 			return word.Traversal.RootName()
 		}

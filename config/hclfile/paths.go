@@ -70,10 +70,11 @@ func (d Disk) ReadFile(name string) ([]byte, error) { return os.ReadFile(d.path(
 // ReadLink implements Dir. It returns the errors of package os.
 func (d Disk) ReadLink(name string) (string, error) { return os.Readlink(d.path(name)) }
 
-// ReadWithin reads a file that must be within a folder of the configuration. The folder is
-// "teams/NAME/", or "" for the whole directory. A file outside of it is an error, because a configuration
-// can come from a stranger. An absolute path is also an error, because the configuration could then
-// differ from machine to machine.
+// ReadWithin reads a file that must be within a folder of the configuration. The folder is "teams/NAME/", or "" for
+// the whole directory. The name is relative to dir, so it begins with the folder.
+//
+// A file outside of the folder is an error, because a configuration can come from a stranger. An absolute path is also
+// an error, because the configuration could then differ from machine to machine.
 func ReadWithin(dir Dir, folder, name string) ([]byte, error) {
 	file, size, err := resolve(dir, folder, name)
 	if err != nil {
@@ -116,23 +117,26 @@ func resolve(dir Dir, folder, name string) (file string, size int64, err error) 
 	if !isVisibleWithin(folder, file) {
 		return "", 0, outsideError(folder, name)
 	}
+	// Each round replaces the first link in file by its target, until no link is left.
 	for range maxLinks {
-		head, entry, err := firstLink(dir, file) // If the path has no link, head is the file itself.
-		switch {
-		case err != nil:
+		link, entry, err := firstLink(dir, file)
+		if err != nil {
 			return "", 0, pathError(name, err)
-		case entry.Type.IsRegular():
-			return file, entry.Size, nil
-		case entry.Type != fs.ModeSymlink:
-			return "", 0, fmt.Errorf("%s is not a regular file", phrase.Quote(name))
 		}
-		target, err := dir.ReadLink(head)
+		if link == "" {
+			if !entry.Type.IsRegular() {
+				return "", 0, fmt.Errorf("%s is not a regular file", phrase.Quote(name))
+			}
+			return file, entry.Size, nil
+		}
+		target, err := dir.ReadLink(link)
 		if err != nil {
 			return "", 0, pathError(name, err)
 		}
 		// If a/link points to b, then a/link/c.hcl becomes a/b/c.hcl.
-		tail := strings.TrimPrefix(file, head)
-		file = path.Join(path.Dir(head), filepath.ToSlash(target), tail)
+		afterLink := strings.TrimPrefix(file, link)
+		file = path.Join(path.Dir(link), filepath.ToSlash(target), afterLink)
+		// An absolute target needs its own check: Join turns a and /etc into a/etc, which looks harmless.
 		if filepath.IsAbs(target) || !isVisibleWithin(folder, file) {
 			return "", 0, fmt.Errorf("%s is a symlink that ballast does not follow. "+
 				"A symlink must be relative and must point to a non-hidden file inside its folder. "+
@@ -143,17 +147,21 @@ func resolve(dir Dir, folder, name string) (file string, size int64, err error) 
 		phrase.Quote(name))
 }
 
-// firstLink returns the shortest leading part of a path that is a symbolic link, with its entry. If there is
-// no link, it returns the whole path.
-func firstLink(dir Dir, name string) (head string, entry Entry, err error) {
+// firstLink returns the shortest leading part of a path that is a symbolic link, with the link's entry. If the path
+// has no link, it returns "" and the entry of the whole path.
+func firstLink(dir Dir, name string) (link string, entry Entry, err error) {
+	prefix := ""
 	for part := range strings.SplitSeq(name, "/") {
-		head = path.Join(head, part)
-		entry, err = dir.Stat(head)
-		if err != nil || entry.Type == fs.ModeSymlink {
-			break
+		prefix = path.Join(prefix, part)
+		entry, err = dir.Stat(prefix)
+		if err != nil {
+			return "", Entry{}, err
+		}
+		if entry.Type == fs.ModeSymlink {
+			return prefix, entry, nil
 		}
 	}
-	return head, entry, err
+	return "", entry, nil
 }
 
 func outsideError(folder, name string) error {
@@ -190,7 +198,8 @@ func Read(file string) ([]byte, error) {
 // lfsPointer begins the text that a commit has in place of a file in Git LFS.
 const lfsPointer = "version https://git-lfs.github.com/spec/"
 
-// readText reads a file unless it is very large. It removes the byte order mark that some editors write.
+// readText reads a file, and removes the byte order mark that some editors write. It refuses a very large file, and a
+// pointer to Git LFS.
 func readText(name string, size int64, read func() ([]byte, error)) ([]byte, error) {
 	const marginForByteOrderMark = 16 // CheckLimits applies the exact limit.
 	if size > MaxFileBytes+marginForByteOrderMark {
@@ -209,11 +218,12 @@ func readText(name string, size int64, read func() ([]byte, error)) ([]byte, err
 }
 
 // List returns the names of the *.hcl files in the top folder of a configuration, sorted. It leaves out hidden
-// files, which editors often create. It fails if the directory cannot be listed.
+// files, which editors often create. If the listing fails part of the way, it returns the error with the names so far.
 func List(dir Dir) ([]string, error) {
 	entries, err := dir.List(".")
 	if cause, ok := errors.AsType[*fs.PathError](err); ok {
-		err = pathError(cause.Path, err)
+		directory := cause.Path // A Dir does not tell its own path, so the message takes the path from the error.
+		err = pathError(directory, err)
 	}
 	var names []string
 	for _, e := range entries {
@@ -262,6 +272,8 @@ func ListSubfolders(dir Dir) (found Subfolders) {
 	return found
 }
 
+// add walks a folder, and puts each entry into at most one list. The first case that fits decides, so a link named
+// a.hcl is only in Links. An *.hcl file in the top folder fits no case, because List returns those files.
 func (s *Subfolders) add(dir Dir, folder string) {
 	entries, err := dir.List(folder)
 	if err != nil {
@@ -275,7 +287,7 @@ func (s *Subfolders) add(dir Dir, folder string) {
 		case strings.HasPrefix(e.Name, "."): // Hidden entries are ignored.
 		case e.Type == fs.ModeSymlink:
 			s.Links = append(s.Links, name)
-		case e.Type == Submodule:
+		case e.Type == Submodule: // This must come before IsDir, which is true for a submodule too.
 			s.Skipped = append(s.Skipped, name+"/")
 		case e.Type.IsDir():
 			s.add(dir, name)

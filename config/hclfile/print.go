@@ -50,14 +50,14 @@ func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) 
 	printHeadline(out, d, o)
 	switch {
 	case d.File != "" && d.Line > 0:
-		where := f.describeBlockAt(d.Line)
+		where := f.describeBlockAt(d.Line) // This is "", or a text such as `, in topic "orders"`.
 		// Name the topic too, unless the block's label already does. A defaults or for_each block covers many topics.
 		quotedTopic := phrase.QuoteShort(d.Topic, maxShownLabel)
 		if d.Topic != "" && !strings.Contains(where, quotedTopic) {
 			where += ", for topic " + quotedTopic
 		}
 		fmt.Fprintf(out, "\n  on %s line %d%s", phrase.OneLine(d.File), d.Line, where)
-		if f.isPrintable(d.Line) {
+		if f.isPrintable(d.Line) { // A line that could hold a secret is not shown.
 			fmt.Fprintln(out, ":")
 			printSource(out, d, f, o)
 		} else {
@@ -117,12 +117,14 @@ func printHeadline(out io.Writer, d diag.Diagnostic, o PrintOptions) {
 	fmt.Fprintln(out, severity, o.styled(ansiBold, summary))
 }
 
+// sourceMargin is as wide as the line number before a source line, which is printed like "     12: ".
+const sourceMargin = "         "
+
 // printSource writes a line of the source with its marked part, and the values
 // of the variables in it.
 func printSource(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) {
 	text := f.line(d.Line)
-	from := 0
-	to := 0
+	var from, to int // The marked part is text[from:to]. It is empty if the diagnostic has no mark.
 	hasMark := d.At.End.Byte > 0
 	if hasMark {
 		lineStart := f.lineStarts[d.Line-1]
@@ -131,27 +133,31 @@ func printSource(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) {
 		to = clampToLine(d.At.End.Byte - lineStart)
 	}
 	show := func(part []byte) string { return phrase.Safe(strings.ReplaceAll(string(part), "\t", "  ")) }
-	before := show(text[:from])
-	marked := show(text[from:to])
-	after := show(text[to:])
-	columns := o.Width - len("  12345: ")
+	before, marked, after := o.fitSourceLine(show(text[:from]), show(text[from:to]), show(text[to:]))
+	fmt.Fprintf(out, "  %5d: %s%s%s\n", d.Line, before, o.styled(ansiUnderline, marked), after)
+	if hasMark && !o.Color {
+		padding := strings.Repeat(" ", runewidth.StringWidth(before))
+		carets := strings.Repeat("^", max(1, runewidth.StringWidth(marked)))
+		fmt.Fprintln(out, sourceMargin+padding+carets)
+	}
+	printValues(out, d, f)
+}
+
+// fitSourceLine shortens the three parts of a source line, so that the line fits into the width. The text before the
+// mark gets at most half of the columns, so that the start of the mark is always visible. The marked text can use all
+// remaining columns, and the text after the mark gets what is left.
+func (o PrintOptions) fitSourceLine(before, marked, after string) (string, string, string) {
+	columns := o.Width - len(sourceMargin)
 	if o.Width == 0 || columns < minColumns {
 		columns = fallbackColumns
 	}
-	// The text before the mark gets at most half of the columns, so that the mark is always visible.
 	if width := runewidth.StringWidth(before); width > columns/2 {
 		excess := width - columns/2
 		before = runewidth.TruncateLeft(before, excess, "…")
 	}
 	marked = runewidth.Truncate(marked, columns-runewidth.StringWidth(before), "…")
 	after = runewidth.Truncate(after, max(0, columns-runewidth.StringWidth(before+marked)), "…")
-	fmt.Fprintf(out, "  %5d: %s%s%s\n", d.Line, before, o.styled(ansiUnderline, marked), after)
-	if hasMark && !o.Color {
-		padding := strings.Repeat(" ", runewidth.StringWidth(before))
-		carets := strings.Repeat("^", max(1, runewidth.StringWidth(marked)))
-		fmt.Fprintf(out, "         %s%s\n", padding, carets)
-	}
-	printValues(out, d, f)
+	return before, marked, after
 }
 
 // printValues writes the values of the variables in a failed expression. With for_each, one block declares
@@ -171,7 +177,7 @@ func printValues(out io.Writer, d diag.Diagnostic, f *File) {
 		value := strings.Join(strings.Fields(ValueText(v)), " ")
 		line := fmt.Sprintf("with %s as %s", t.SourceRange().SliceBytes(f.Src), runewidth.Truncate(value, 45, "…"))
 		if !written[line] {
-			fmt.Fprintf(out, "         %s\n", phrase.Safe(line))
+			fmt.Fprintln(out, sourceMargin+phrase.Safe(line))
 		}
 		written[line] = true
 	}

@@ -7,10 +7,10 @@ import (
 )
 
 // TopicIndex speeds up reading a few topics from many versions of a configuration. It remembers which topic
-// each piece of text declares. Versions of a file have most blocks in common, so the blocks of other topics
+// each part of a file declares. Versions of a file have most blocks in common, so the blocks of other topics
 // are parsed only once. The zero value is ready for use.
 type TopicIndex struct {
-	// topics maps the text of a valid topic block to the topic's name. It maps any other valid HCL to "".
+	// topics caches the results of topicOf, for each text that parses.
 	topics map[string]string
 }
 
@@ -19,7 +19,11 @@ var blockStart = regexp.MustCompile(`\n[a-z_]+ ["{]`)
 
 // Filter returns the text of a file without the topic blocks for which keep returns false. It
 // keeps every block that has a "name" attribute, because only evaluation shows which topic such a
-// block declares. If a piece of the file does not parse on its own, Filter returns the whole text.
+// block declares. The remaining blocks can have other line numbers than before.
+//
+// Filter cuts the file into parts at the matches of blockStart. That is only a guess, but both mistakes are harmless:
+//   - After a cut inside a block, a comment or a heredoc, a part does not parse. Filter then returns the whole text.
+//   - After a missed cut, a part has several blocks. Filter keeps such a part.
 func (x *TopicIndex) Filter(src []byte, keep func(topic string) bool) (filtered []byte) {
 	for rest := src; len(rest) > 0; {
 		part := rest
@@ -28,7 +32,7 @@ func (x *TopicIndex) Filter(src []byte, keep func(topic string) bool) (filtered 
 			part = rest[:nextBlock]
 		}
 		topic, parses := x.topicOf(part)
-		if !parses { // The file has an error, or the part ends inside a block, a comment or a heredoc.
+		if !parses { // The cut was wrong, or the file has an error.
 			return src
 		}
 		if topic == "" || keep(topic) {
@@ -39,7 +43,7 @@ func (x *TopicIndex) Filter(src []byte, keep func(topic string) bool) (filtered 
 	return filtered
 }
 
-// topicOf returns the topic that a piece of text declares. It returns "" unless the text is a single topic block
+// topicOf returns the topic that a part of a file declares. It returns "" unless the text is a single topic block
 // whose label is the topic's name.
 func (x *TopicIndex) topicOf(part []byte) (topic string, parses bool) {
 	if topic, isKnown := x.topics[string(part)]; isKnown {

@@ -1,3 +1,3 @@
-// Package schema declares the names of the language: its blocks, their labels and their attributes.
+// Package schema declares the names of the configuration language: its blocks, their labels and their attributes.
 // Package config reads their values.
 package schema

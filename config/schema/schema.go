@@ -33,7 +33,8 @@ const (
 	// ClustersOptional is for blocks that exist in all clusters, unless they have the attribute clusters.
 	ClustersOptional ClustersAttribute = iota
 	// ClustersRequired is for blocks that would do harm in a cluster that they were not written for.
-	// They need the attribute if the configuration has several clusters.
+	// They need the attribute only if the configuration has several clusters. So the schema lists the attribute as
+	// optional, and package config enforces it through NeedsClusters.
 	ClustersRequired
 	// ClustersNotAllowed is for blocks that cannot have the attribute.
 	ClustersNotAllowed
@@ -41,7 +42,10 @@ const (
 
 // Language lists the top-level blocks of the language. Tests check that the code reads each attribute, and
 // that docs/reference/language.md describes it. A locals block is a special case: it can have any attribute.
-var Language = withCommonAttributes(append([]BlockSchema{
+var Language = withCommonAttributes(slices.Concat(fixedBlocks, valueBlocks()))
+
+// fixedBlocks are the top-level blocks that do not come from state.ValueKinds.
+var fixedBlocks = []BlockSchema{
 	{
 		Name:     "variable",
 		Labels:   []string{"name"},
@@ -141,16 +145,18 @@ var Language = withCommonAttributes(append([]BlockSchema{
 		},
 	},
 	{Name: "journal", Optional: []string{"backend", "topic"}},
-}, valueBlocks()...))
+}
 
-// valueBlocks returns a block for each of state.ValueKinds, such as quota.
+// valueBlocks returns a block for each of state.ValueKinds. These blocks, such as quota and broker_defaults, hold
+// settings that are only keys with values.
 func valueBlocks() (blocks []BlockSchema) {
 	for _, kind := range state.ValueKinds {
+		// Selectors are the attributes that say what a block is about, such as the client_id of a quota.
 		b := BlockSchema{Name: kind.Block, Optional: slices.Clone(kind.Selectors)}
-		if !kind.IsSingle {
+		if !kind.IsSingle { // There can be several blocks of this kind, so each needs a name.
 			b.Labels, b.Named = []string{"name"}, true
 		}
-		if kind.InConfig {
+		if kind.InConfig { // The keys are in a map, config = { ... }. Otherwise each key is an attribute.
 			b.Optional = append(b.Optional, "config")
 		} else {
 			b.Optional = append(b.Optional, lists.Map(kind.Keys, func(k state.ValueKey) string { return k.Name })...)

@@ -32,6 +32,8 @@ const (
 
 // specialTopics lists the kinds, which are recognized by name alone. Kafka's own names are fixed, so a change
 // that harms these topics is an error. The other names are only conventions, so such a change is a warning.
+//
+// The order matters, because a name can match several kinds, and Of returns the first one.
 var specialTopics = []Kind{
 	{
 		Owner: ownerKafka, Globs: []string{"__consumer_offsets"}, Compacted: true,
@@ -97,8 +99,10 @@ var specialTopics = []Kind{
 const streamsPartitions = "A Kafka Streams application stops " +
 	"if an internal topic has a different number of partitions than it expects."
 
-// connectGlobs returns the globs for a topic of Kafka Connect or MirrorMaker 2. For the suffix "configs" and
-// the variant "config", they include "*connect-*configs", "*connect-*config" and "mm2-configs.*.internal".
+// connectGlobs returns the globs for one of the three topics of Kafka Connect. MirrorMaker 2 runs on Kafka Connect, so
+// it has these topics too. suffix is the usual last word of the name, and variant is another spelling of that word.
+// For "configs" and "config", the globs include "*connect-*configs", "*connect-*config" and "mm2-configs.*.internal".
+//
 // The globs are wide, to cover names such as "kafkaconnect-configs". They also match "disconnect-status", but a false
 // warning does less harm than a missing one.
 func connectGlobs(suffix, variant string) []string {
@@ -135,7 +139,8 @@ func IsOfStreams(name string) bool {
 }
 
 // MirrorAlias returns the alias of the source cluster if a topic is one that MirrorMaker 2 keeps in
-// a target cluster. Otherwise it returns "".
+// a target cluster. Otherwise it returns "". It also returns "" for "mm2-offset-syncs.ALIAS.internal", because by
+// default that topic is in the source cluster, and has the alias of the target.
 func MirrorAlias(name string) string {
 	if alias, found := strings.CutSuffix(name, ".checkpoints.internal"); found {
 		return alias

@@ -62,7 +62,8 @@ func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
 // IsClean reports whether Check accepts a config with neither an error nor a warning.
 func IsClean(key, value string) bool { return Check(key, value, hcl.Range{}).Code == "" }
 
-// CheckBareNumber never warns of a duration or a size that is at least this large.
+// These are the smallest duration and size that are safe to write without a unit: CheckBareNumber never warns of a
+// number that is at least this large. WithUnit adds a unit below these limits, so that its results cause no warning.
 const (
 	minBareMs    = 10_000
 	minBareBytes = 1 << 20
@@ -111,12 +112,13 @@ func SuggestKey(key string) string {
 			withKafkaUnit = stem + "." + unit
 		}
 	}
-	// Many broker configs are named like a topic config with the prefix "log.".
+	// The first guess that names a topic config, or its broker default, wins. Many broker configs are named like a
+	// topic config with the prefix "log.", so the later guesses drop that prefix.
 	guesses := []string{key, withKafkaUnit, strings.TrimPrefix(key, "log."), strings.TrimPrefix(withKafkaUnit, "log.")}
 	for _, guess := range guesses {
-		for _, known := range state.TopicConfigs {
-			if known.Name == guess || known.Broker == guess {
-				return known.Name
+		for _, config := range state.TopicConfigs {
+			if config.Name == guess || config.Broker == guess {
+				return config.Name
 			}
 		}
 	}

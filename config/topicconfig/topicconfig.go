@@ -1,7 +1,6 @@
 package topicconfig
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -42,31 +41,51 @@ func KnownKeys() []string { return slices.Sorted(maps.Keys(kafkaKeys)) }
 
 // checkValid returns an error if a value of the right type is outside of the config's range or
 // choices.
-func checkValid(key state.TopicConfig, value string) error {
-	valid := key.Valid
-	number := func(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
-	if valid.Words != nil {
-		items := []string{value}
-		if key.Type == state.TypeList {
-			items = listItems(value)
-		}
-		for i, item := range items {
-			isRepeated := slices.Contains(items[:i], item)
-			if !slices.Contains(valid.Words, item) || isRepeated {
-				return fmt.Errorf("use %s", english.WordSeries(valid.Words, "or"))
-			}
-		}
+func checkValid(info state.TopicConfig, value string) error {
+	if err := checkWords(info, value); err != nil {
+		return err
 	}
-	// Min and Max are both 0 for a config without a range.
-	hasRange := valid.Min != valid.Max
-	isAllowedException := value == valid.Also // Such as -1 for compression.gzip.level, whose range is 1 to 9.
-	if !hasRange || isAllowedException {
+	return checkRange(info.Valid, value)
+}
+
+// checkWords returns an error if a config allows only certain words, and the value has another word or repeats one.
+func checkWords(info state.TopicConfig, value string) error {
+	words := info.Valid.Words
+	if words == nil {
 		return nil
 	}
+	items := []string{value}
+	if info.Type == state.TypeList {
+		items = listItems(value)
+	}
+	for i, item := range items {
+		isRepeated := slices.Contains(items[:i], item)
+		if !slices.Contains(words, item) || isRepeated {
+			return fmt.Errorf("use %s", english.WordSeries(words, "or"))
+		}
+	}
+	return nil
+}
+
+// checkRange returns an error if a config has a range, and no release of Kafka accepts the value as within that range.
+//
+// For example, Kafka 4.0 raised the minimum of segment.bytes from 14 to 1048576. The value 1000 passes here, because
+// the cluster may run Kafka 3. NeedsKafka3 finds such values. The error for 5 suggests 1048576, which every release
+// accepts.
+func checkRange(valid state.ValidValues, value string) error {
+	if valid.Min == valid.Max { // A config without a range leaves both at 0.
+		return nil
+	}
+	if value == valid.Also { // For example, compression.gzip.level allows -1 besides its range of 1 to 9.
+		return nil
+	}
+	lowestAccepted := valid.Min
+	if valid.MinBefore4 != 0 {
+		lowestAccepted = valid.MinBefore4
+	}
 	n, err := strconv.ParseFloat(value, 64)
-	// Kafka 4.0 raised some minimums. The check accepts the old minimum, but the error suggests the new one.
-	minOfAnyRelease := cmp.Or(valid.MinBefore4, valid.Min)
-	if err != nil || n < minOfAnyRelease || n > valid.Max {
+	if err != nil || n < lowestAccepted || n > valid.Max {
+		number := func(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 		if math.IsInf(valid.Max, 1) {
 			return fmt.Errorf("use %s or more", number(valid.Min))
 		}
@@ -126,13 +145,7 @@ func Canonical(t state.ConfigType, value string) (string, error) {
 		}
 		return strconv.FormatInt(n, 10), nil
 	case state.TypeDouble:
-		withoutSuffix := strings.TrimRight(text, "fFdD") // Java accepts 0.5f and 0.5d.
-		f, err := strconv.ParseFloat(withoutSuffix, 64)
-		isNumber := err == nil || math.IsInf(f, 0) // Go fails on 1e999, but Java accepts it as infinity.
-		if !isNumber || !javaDouble.MatchString(text) {
-			return "", errors.New("use a number")
-		}
-		return strconv.FormatFloat(f, 'g', -1, 64), nil
+		return canonicalDouble(text)
 	case state.TypeBoolean:
 		text = strings.ToLower(text)
 		if text != "true" && text != "false" {
@@ -149,10 +162,24 @@ func Canonical(t state.ConfigType, value string) (string, error) {
 	return value, nil
 }
 
+// canonicalDouble returns the normal form of a decimal number. Go and Java accept different spellings, so javaDouble
+// decides whether the text is a number, and Go computes its value. For example, only Java accepts "0.5f", and only Go
+// accepts "inf".
+func canonicalDouble(text string) (string, error) {
+	withoutSuffix := strings.TrimRight(text, "fFdD")
+	f, err := strconv.ParseFloat(withoutSuffix, 64)
+	hasValue := err == nil || math.IsInf(f, 0) // For 1e999, Go returns infinity with an error. Java accepts it.
+	if !javaDouble.MatchString(text) || !hasValue {
+		return "", errors.New("use a number")
+	}
+	return strconv.FormatFloat(f, 'g', -1, 64), nil
+}
+
+// javaDouble matches the spellings that Java's Double.parseDouble accepts, except the hexadecimal ones.
+var javaDouble = regexp.MustCompile(`^[+-]?(NaN|Infinity|([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?[fFdD]?)$`)
+
 // javaTrim removes spaces and control characters from both ends, as Java's String.trim does.
 func javaTrim(s string) string { return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' }) }
-
-var javaDouble = regexp.MustCompile(`^[+-]?(NaN|Infinity|([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?[fFdD]?)$`)
 
 // listItems splits a list as Kafka does: at commas with the space around them.
 func listItems(value string) []string {
@@ -181,12 +208,14 @@ var removedKeys = []string{
 func IsRemovedKey(key string) bool { return slices.Contains(removedKeys, key) }
 
 // NeedsKafka3 reports whether Kafka 4.0 and later refuse a config that earlier releases accept, because of its
-// key or its value.
+// key or its value. It assumes that the value passes CheckValue, so it does not check the old minimum again.
 func NeedsKafka3(key, value string) bool {
-	valid := kafkaKeys[key].Valid
-	wasMinRaised := valid.MinBefore4 > 0
-	isBelowMin := float64(IntValue(value)) < valid.Min
-	return IsRemovedKey(key) || (wasMinRaised && isBelowMin)
+	if IsRemovedKey(key) {
+		return true
+	}
+	info, isKnown := kafkaKeys[key]
+	wasMinRaised := isKnown && info.Valid.MinBefore4 > 0
+	return wasMinRaised && float64(IntValue(value)) < info.Valid.Min
 }
 
 // IsVendorKey reports whether only a vendor's brokers have a config key.

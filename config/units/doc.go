@@ -1,2 +1,2 @@
-// Package units reads sizes, rates and durations, as they are written in files and in flags.
+// Package units reads and formats sizes, rates and durations, as they are written in files and in flags.
 package units

@@ -6,9 +6,10 @@ import "strconv"
 const longestMilliseconds = 99_999 * 86_400_000
 
 // FormatMilliseconds returns a duration in the largest unit that divides it, such as "7d". It returns a bare number,
-// without a unit, in these cases:
-//   - n is below 1, or more than 99,999 days.
-//   - Only "ms" divides n, and n is at least minBare. With a minBare of 1000, 999 is "999ms" and 1001 is "1001".
+// without a unit, if n is below 1 or more than 99,999 days.
+//
+// If only "ms" divides n, minBare decides: with a minBare of 1000, 999 is "999ms" and 1001 is "1001". Small numbers
+// get the unit because ballast warns of a small bare number in a configuration. See topicconfig.CheckBareNumber.
 func FormatMilliseconds(n, minBare int64) string {
 	if n <= 0 || n > longestMilliseconds {
 		return strconv.FormatInt(n, 10)
@@ -16,8 +17,8 @@ func FormatMilliseconds(n, minBare int64) string {
 	return format(n, minBare, []unit{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}, {"ms", 1}})
 }
 
-// FormatBytes returns a size in the largest unit that divides it, such as "5GB". It omits the unit "B" if n is
-// negative, or at least minBare.
+// FormatBytes returns a size in the largest unit that divides it, such as "5GB". It returns a bare number if n is
+// negative. If only "B" divides n, minBare decides as in FormatMilliseconds.
 func FormatBytes(n, minBare int64) string {
 	largestFirst := []unit{{"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}, {"B", 1}}
 	return format(n, minBare, largestFirst)
@@ -28,8 +29,7 @@ type unit struct {
 	size int64
 }
 
-// format writes n in the largest unit that divides it. If that is the base unit, a number of at least minBare stays
-// bare, which means without a unit. With a minBare of 1000, 999 bytes are "999B", and 1001 bytes are "1001".
+// format writes n in the first unit that fits, or as a bare number if no unit fits.
 func format(n, minBare int64, largestFirst []unit) string {
 	for _, u := range largestFirst {
 		var fits bool

@@ -13,7 +13,8 @@ import (
 	"ballast/internal/phrase"
 )
 
-// sizePattern is stricter than humanize, which reads the megabits of "50Mb" as megabytes.
+// sizePattern is stricter than humanize, which reads the megabits of "50Mb" as megabytes. The limits on
+// the digits are rough choices that keep huge numbers away from the parser.
 var sizePattern = regexp.MustCompile(`^[0-9]{1,20}(\.[0-9]{1,200})? ?([kKMGTP]i?B|B)?\s*$`)
 
 // ParseBytes reads a size, and returns it in bytes. "500GB" is decimal, "500GiB" is binary, and a number
@@ -39,6 +40,8 @@ func ParseRate(s string) (int64, error) {
 	return n, nil
 }
 
+// daysPattern splits "2d3h" into "2" and "3h", because time.ParseDuration does not know days. It allows five digits,
+// so that the days alone cannot overflow: a time.Duration holds about 106,000 days.
 var daysPattern = regexp.MustCompile(`^([0-9]{1,5})d(.*)$`)
 
 // ParseDuration reads a duration such as "30m", "1h30m" or "2d". For any other text, it returns an error with
@@ -48,7 +51,7 @@ func ParseDuration(s string) (time.Duration, error) {
 	days := time.Duration(0)
 	if m := daysPattern.FindStringSubmatch(s); m != nil {
 		dayCount, afterDays := m[1], m[2]
-		n, _ := strconv.Atoi(dayCount)
+		n, _ := strconv.Atoi(dayCount) // The pattern has matched only digits.
 		days = time.Duration(n) * 24 * time.Hour
 		rest = cmp.Or(afterDays, "0")
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // Command is a suggested command line, as words that start with the program's name. It omits the directory and the
-// connection flags, which views add.
+// connection flags. The code that prints the command adds them.
 type Command []string
 
 // These are the commands that advice often suggests.
@@ -27,7 +27,8 @@ var (
 	FullStatusCommand     = Ballast("status", "-full")
 )
 
-// AnyBootstrap is a placeholder for the cluster's addresses. Views replace it if they know the addresses.
+// AnyBootstrap is a placeholder for the cluster's addresses. The code that prints a command replaces the
+// placeholder if it knows the addresses.
 const AnyBootstrap = "HOST:PORT"
 
 // KafkaTool returns a command of one of Kafka's own tools, with its arguments.

@@ -19,9 +19,9 @@ func CountOutOf(n, total int, noun string) string {
 }
 
 // List joins the first ten items of a list, and counts the rest as Fold does. The first argument is
-// the fmt verb for one item, such as %q for names.
-func List[T any](verb string, items []T) string {
-	return Fold(items, 10, func(item T) string { return fmt.Sprintf(verb, item) })
+// the fmt format for one item, such as %q for names.
+func List[T any](format string, items []T) string {
+	return Fold(items, 10, func(item T) string { return fmt.Sprintf(format, item) })
 }
 
 // Fold names the items of a list up to a limit, and counts the rest: "a, b and 1,200 more".
@@ -34,6 +34,7 @@ func Lines(lines []string, limit int) string {
 	return fold(lines, limit, func(line string) string { return line }, "\n", "\n")
 }
 
+// fold implements Fold and Lines. It puts separator between the names, and beforeRest in front of "and 3 more".
 func fold[T any](items []T, limit int, name func(T) string, separator, beforeRest string) string {
 	var names []string
 	for _, item := range items[:min(len(items), limit)] {
@@ -49,10 +50,10 @@ func fold[T any](items []T, limit int, name func(T) string, separator, beforeRes
 // Bytes returns a size in decimal units, such as "2.9 MB". A negative size counts as 0.
 func Bytes(n int64) string { return humanize.Bytes(uint64(max(n, 0))) }
 
-// NounAndList returns a noun followed by a list, such as "broker 1" or "brokers 1, 2". The fmt verb
+// NounAndList returns a noun followed by a list, such as "broker 1" or "brokers 1, 2". The format
 // is used as in List.
-func NounAndList[T any](noun, verb string, items []T) string {
-	return english.PluralWord(len(items), noun, "") + " " + List(verb, items)
+func NounAndList[T any](noun, format string, items []T) string {
+	return english.PluralWord(len(items), noun, "") + " " + List(format, items)
 }
 
 // Brokers returns "broker 1" or "brokers 1, 2".

@@ -14,7 +14,7 @@ func Quote(s string) string { return QuoteShort(s, 300) }
 // QuoteShort is like Quote, but cuts the text after maxBytes bytes.
 func QuoteShort(s string, maxBytes int) string {
 	if len(s) > maxBytes {
-		s = strings.ToValidUTF8(s[:maxBytes], "") + "…"
+		s = strings.ToValidUTF8(s[:maxBytes], "") + "…" // The cut can split a character. ToValidUTF8 drops that part.
 	}
 	return strconv.Quote(s)
 }
@@ -27,11 +27,14 @@ func Safe(text string) string {
 		if r == '\n' || strconv.IsPrint(r) {
 			b.WriteRune(r)
 		} else {
-			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+			b.WriteString(escapeRune(r))
 		}
 	}
 	return b.String()
 }
+
+// escapeRune returns Go's escape sequence for an unprintable character, such as \t or \x1b.
+func escapeRune(r rune) string { return strings.Trim(strconv.QuoteRune(r), "'") }
 
 // OneLine is like Safe, but also escapes line feeds, so that a name cannot add forged lines to a message.
 func OneLine(name string) string { return strings.ReplaceAll(Safe(name), "\n", `\n`) }

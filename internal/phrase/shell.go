@@ -9,7 +9,10 @@ import (
 var simpleWord = regexp.MustCompile(`^[A-Za-z0-9_@%+=:,./-]+$`)
 
 // ShellWord quotes a word for a POSIX shell, if needed. Messages use it for the commands that they suggest.
-// It escapes control characters with Safe, so a shell reads a word that has one as a different word.
+//
+// The result is safe to print, because [Safe] replaces unprintable characters other than line feeds. For example, a
+// tab becomes the two characters \t. A shell does not turn them back into a tab, so a command with such a word must
+// be corrected by hand.
 func ShellWord(text string) string {
 	if simpleWord.MatchString(text) {
 		return text

@@ -9,27 +9,33 @@ import (
 )
 
 // Nearest returns the candidate that is most similar to a mistyped word, or "" if none is similar enough. It
-// ignores case, and never returns the word itself.
+// ignores case, and never returns the word itself. Of equally similar candidates, it returns the first in sort order.
 func Nearest(given string, candidates []string) string {
 	const maxLength = 100 // The work of a comparison is the product of the two lengths.
 	if len(given) > maxLength {
 		return ""
 	}
-	maxEdits := max(2, len(given)/4)
-	if len(given) < 4 {
-		maxEdits = 1
-	}
 	best := ""
+	editsToBeat := maxTypos(given) + 1
 	for _, candidate := range slices.Sorted(slices.Values(candidates)) {
 		if candidate == given || len(candidate) > maxLength {
 			continue
 		}
-		if edits := levenshtein.Distance(strings.ToLower(given), strings.ToLower(candidate), nil); edits <= maxEdits {
-			best = candidate
-			maxEdits = edits - 1 // A later candidate must be nearer to win.
+		edits := levenshtein.Distance(strings.ToLower(given), strings.ToLower(candidate), nil)
+		if edits < editsToBeat {
+			best, editsToBeat = candidate, edits
 		}
 	}
 	return best
+}
+
+// maxTypos returns how many characters of a word can be wrong, missing or extra for a candidate to still count as
+// similar. Longer words can have more. The numbers are rough choices.
+func maxTypos(word string) int {
+	if len(word) < 4 {
+		return 1
+	}
+	return max(2, len(word)/4)
 }
 
 // DidYouMean returns ` Did you mean "NAME"?` for the nearest candidate, or "" if there is none. The leading

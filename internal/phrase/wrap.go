@@ -7,39 +7,50 @@ import (
 	"github.com/mitchellh/go-wordwrap"
 )
 
-// commandStart matches the first words of the commands that Wrap recognizes without backticks.
-const commandStart = `(ballast (apply|import|init|plan|show|snapshot|status)|kafka-\S+|git|mkdir)`
-
-// A period at the end of a line marks a sentence, unless the period belongs to a path.
+// Wrap keeps code on one line, so that users can copy it. The patterns below find that code. They tell code from
+// a sentence by the end of the line, because only a sentence ends in a full stop:
+//
+//	Run: git fetch origin        is code, and stays on one line
+//	Cause: git cannot fetch.     is a sentence, and can be broken
 const (
-	notPeriod  = `[^.\n]`
-	pathPeriod = `[ ./]\.` // Examples are "git add ." and "ballast plan ..".
-	// arguments matches the rest of a command's line, which can be empty.
+	// leadIn matches the word before the code, such as "Run: ". That word stays on the same line as the code.
+	leadIn = `\S*: `
+	// notPeriod matches the last character of a line that is not a sentence.
+	notPeriod = `[^.\n]`
+	// pathPeriod matches a last period that is part of a path and therefore no full stop, as in `git add .`
+	pathPeriod = `[ ./]\.`
+)
+
+// These patterns match the parts of a command.
+const (
+	// commandStart matches the first words of the commands that Wrap recognizes without backticks.
+	commandStart = `(ballast (apply|import|init|plan|show|snapshot|status)|kafka-\S+|git|mkdir)`
+	// arguments matches the rest of the line, unless the line ends in a full stop. The rest can be empty.
 	arguments = `(.*(` + notPeriod + `|` + pathPeriod + `))?`
 )
 
-// These patterns match HCL on one line.
+// These patterns match the parts of HCL on one line.
 const (
 	hclName  = `[a-z_]+( "[^"]*")?` // It can have a label, as in: broker "1"
 	hclValue = `= .*` + notPeriod
 	hclBody  = `\{.*\}`
 )
 
-// unbreakable matches the text that Wrap keeps on one line, so that users can copy it. Do not combine the patterns:
-// finding all matches would then take quadratic time on a long word with many backticks.
+// unbreakable has a pattern for each kind of code. Do not join the three patterns into one expression: finding all
+// matches would then take quadratic time on a long word with many backticks.
 var unbreakable = []*regexp.Regexp{
 	// HCL from a colon to the end of the line, such as `Set: partitions = 6` or `Add: broker "1" { drain = true }`.
-	regexp.MustCompile(`\S*: ` + hclName + ` (` + hclValue + `|` + hclBody + `)(\n|$)`),
+	regexp.MustCompile(leadIn + hclName + ` (` + hclValue + `|` + hclBody + `)(\n|$)`),
 	// A command from a colon or an indent to the end of the line, such as `Run: ballast plan`.
-	regexp.MustCompile(`(?m)(\S*: |^ +)` + commandStart + `\b` + arguments + `$`),
+	regexp.MustCompile(`(?m)(` + leadIn + `|^ +)` + commandStart + `\b` + arguments + `$`),
 	// Text in backticks.
 	regexp.MustCompile("`[^`\n]*`"),
 }
 
-// Wrap breaks text at spaces into lines of at most width columns. Commands, HCL and text in backticks stay on one
-// line. The text must already be escaped, as by Safe.
+// Wrap breaks text at spaces into lines of at most width columns. It never breaks a word, a command, HCL or text in
+// backticks, so a line with one of these can be longer. The text must already be escaped, as by Safe.
 func Wrap(text string, width int) []string {
-	// Escaped text has no control characters, so NUL can stand in for the spaces that must not break.
+	// Escaped text has no NUL, so NUL can stand in for the spaces that must not break.
 	const keptSpace = "\x00"
 	keepSpaces := func(code string) string { return strings.ReplaceAll(code, " ", keptSpace) }
 	for _, pattern := range unbreakable {

@@ -22,7 +22,7 @@ const (
 )
 
 // match reports whether a pattern matches the whole text. If textHasWildcards is set, a ? in the text also
-// matches any character. After a mismatch, it lets the last * match one more character, and tries again.
+// matches any character.
 func match(pattern, text string, textHasWildcards bool) bool {
 	var p, i int // These are byte offsets in the pattern and in the text.
 	// star is the index of the last * in the pattern so far. starEnd is the end of the text that this *
@@ -40,10 +40,10 @@ func match(pattern, text string, textHasWildcards bool) bool {
 		case hasPatternLeft && (pattern[p] == '?' || textAllowsAny):
 			p += firstRuneLen(pattern[p:])
 			i += firstRuneLen(text[i:])
-		case hasPatternLeft && pattern[p] == text[i]:
+		case hasPatternLeft && pattern[p] == text[i]: // Equal characters have equal bytes, so compare byte by byte.
 			p++
 			i++
-		case star >= 0:
+		case star >= 0: // This is a mismatch. Give the last * one more character, and continue after that *.
 			starEnd += firstRuneLen(text[starEnd:])
 			p = star + 1
 			i = starEnd
@@ -51,6 +51,7 @@ func match(pattern, text string, textHasWildcards bool) bool {
 			return false
 		}
 	}
+	// The text is used up. Only stars can match the empty rest.
 	return strings.Trim(pattern[p:], "*") == ""
 }
 

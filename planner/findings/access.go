@@ -10,8 +10,11 @@ import (
 	"ballast/state"
 )
 
-// This file names the changes of ACLs that do more or less than they seem to. plans.Lockouts checks the effects for the
+// This file warns of ACL changes that do more or less than they seem to. plans.Lockouts checks the effects for the
 // brokers and for ballast.
+//
+// A cluster is called open if its brokers have allow.everyone.if.no.acl.found=true. Everybody can then use a resource
+// that has no ACL. Brokers do not show this config, so ballast can only guess whether a cluster is open.
 
 // diagnoseAccess compares who can do what before and after a plan. c.live is the cluster before the plan, and
 // c.snapshot is the cluster after it.
@@ -31,16 +34,9 @@ func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
 	return found
 }
 
-// firstACLs warns of the resources that get their first ACL. If the cluster allows access by default, other clients
-// lose access to them. A first ACL is normal for a new topic, so a new topic counts only if the cluster may allow
-// access by default.
+// firstACLs warns of the resources that get their first ACL. On an open cluster, other clients lose access to them.
 func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
-	mayAllowByDefault := t.SeemsOpen || len(c.live.ACLs()) == 0 // Without any ACL, clients can only rely on the default.
-	// A changed ACL applies to each of t.Resources. If a resource had no ACL before, that change adds one.
-	closed := lists.Filter(t.Resources, func(r state.Resource) bool {
-		getsFirstACL := len(t.Before.On(r)) == 0 && exists(c.snapshot, r)
-		return getsFirstACL && (mayAllowByDefault || exists(c.live, r))
-	})
+	closed := lists.Filter(t.Resources, func(r state.Resource) bool { return closesToClients(c, t, r) })
 	if len(closed) == 0 {
 		return nil
 	}
@@ -52,16 +48,26 @@ func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 		"Declare every principal that needs access.")
 }
 
-// lastACLs names the resources that lose their last ACL. If the cluster allows access by default, anybody can use them.
+// closesToClients reports whether a plan gives r its first ACL, and may lock out clients that way.
+//
+// r must be one of t.Resources, which are the resources whose ACLs change. So if r had no ACL, the plan adds one.
+func closesToClients(c *cluster, t *plans.AccessTransition, r state.Resource) bool {
+	hadACL := len(t.Before.On(r)) > 0
+	existsAfterPlan := exists(c.snapshot, r)
+	if hadACL || !existsAfterPlan {
+		return false
+	}
+	if existsBeforePlan := exists(c.live, r); existsBeforePlan {
+		return true
+	}
+	// A first ACL is normal for a new topic. It is worth a warning only if there is a sign that the cluster is open.
+	clusterHadNoACLs := len(c.live.ACLs()) == 0
+	return t.SeemsOpen || clusterHadNoACLs
+}
+
+// lastACLs warns of the resources that lose their last ACL. On an open cluster, everybody can then use them.
 func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
-	// A changed ACL applies to each of t.Resources. If a resource has no ACL afterwards, that change removes one.
-	opened := lists.Filter(t.Resources, func(r state.Resource) bool {
-		losesLastACL := len(t.After.On(r)) == 0 && exists(c.snapshot, r)
-		if r.Kind == state.OnGroup { // A group is named only if the cluster seems to allow access by default.
-			return losesLastACL && t.SeemsOpen
-		}
-		return losesLastACL
-	})
+	opened := lists.Filter(t.Resources, func(r state.Resource) bool { return opensToEverybody(c, t, r) })
 	if len(opened) == 0 {
 		return nil
 	}
@@ -71,7 +77,20 @@ func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
 		"To keep access restricted, keep one ACL, such as a grant to ballast's principal.")
 }
 
-// wideGrants names new access for everybody, or to every topic. Such access can be an accident: "${var.prefix}*"
+// opensToEverybody reports whether a plan removes the last ACL of r, and may let everybody in that way.
+//
+// r must be one of t.Resources, which are the resources whose ACLs change. So if r ends with no ACL, it had one before.
+func opensToEverybody(c *cluster, t *plans.AccessTransition, r state.Resource) bool {
+	keepsACL := len(t.After.On(r)) > 0
+	existsAfterPlan := exists(c.snapshot, r)
+	if keepsACL || !existsAfterPlan {
+		return false
+	}
+	// A topic or the cluster always gets the warning. A group gets it only if there is a sign that the cluster is open.
+	return r.Kind != state.OnGroup || t.SeemsOpen
+}
+
+// wideGrants warns of new access for everybody, or to every topic. Such access can be an accident: "${var.prefix}*"
 // matches every topic if the variable is empty.
 func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding {
 	allTopics := state.Resource{Kind: state.OnTopic, Name: state.Wildcard}
@@ -96,7 +115,7 @@ func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding
 		"That includes Kafka's internal topics and ballast's journal. To limit the access, put a prefix before the *.")
 }
 
-// remainingAccess names the revocations that have no effect, because an existing ACL allows the same access.
+// remainingAccess warns of the revocations that have no effect, because an existing ACL allows the same access.
 // An ACL that the same plan adds does not count.
 func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Finding {
 	var kept []state.ACL
@@ -122,21 +141,37 @@ func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Fi
 		phrase.List("%s", lists.SortedUnique(reasons))+". To end the access, remove that ACL, too.")
 }
 
-// stillGrants reports whether another ACL on the same resource still grants the revoked access, at least from one host.
+// stillGrants reports whether some of the revoked access remains because of other, an ACL on the same resource.
+// The authorizer after has the ACLs that exist after the plan.
 func stillGrants(after *state.Authorizer, other, revoked state.ACL) bool {
-	if other.Matches(revoked.Attempt()) && isAllowed(after, revoked) {
+	if isAllowedThrough(after, other, revoked) {
 		return true
 	}
-	// A part of the access may remain. For example, host "*" is revoked, and the other ACL names host 10.0.0.1.
-	fromOtherHost := revoked
-	fromOtherHost.Host = other.Host
-	attempt := fromOtherHost.Attempt()
-	revokedCoversOtherHost := revoked.Matches(attempt) // The principal and the operation are the same.
-	hostsOverlap := other.Host == state.Wildcard || revokedCoversOtherHost
-	return hostsOverlap && other.Matches(attempt) && isAllowed(after, fromOtherHost)
+	// The access may remain for some hosts only. For example, Read from "*" is revoked, and other allows Read from
+	// 10.0.0.1. So ask the same question again for the host of other.
+	return overlapsHost(revoked, other.Host) && isAllowedThrough(after, other, withHost(revoked, other.Host))
 }
 
-// isAllowed reports whether an authorizer allows what a rule names.
+// isAllowedThrough reports whether the ACL grant applies to the principal, host and operation of access, and the
+// authorizer allows that access. The second check fails if a DENY rule applies, even if that rule is grant itself.
+func isAllowedThrough(a *state.Authorizer, grant, access state.ACL) bool {
+	return grant.Matches(access.Attempt()) && isAllowed(a, access)
+}
+
+// overlapsHost reports whether host is "*", or is covered by the host of a rule. For example, a rule for 10.0.0.0/8
+// overlaps "*" and 10.0.0.1, but not 11.0.0.1.
+func overlapsHost(rule state.ACL, host string) bool {
+	return host == state.Wildcard || rule.Matches(withHost(rule, host).Attempt())
+}
+
+// withHost returns a copy of a rule with another host.
+func withHost(rule state.ACL, host string) state.ACL {
+	rule.Host = host
+	return rule
+}
+
+// isAllowed reports whether an authorizer lets the principal of a rule do the rule's operation on the rule's resource,
+// from the rule's host.
 func isAllowed(a *state.Authorizer, rule state.ACL) bool {
 	return a.On(rule.Resource).Decide(rule.Attempt()) == state.Allowed
 }

@@ -19,7 +19,7 @@ type Usage struct {
 	permissions *state.Authorizer
 	// ownerACLs give a principal all rights on a prefix of topics. Its application manages these topics.
 	ownerACLs []state.ACL
-	// groupsOf maps a principal to the consumer groups that its ACLs let it join.
+	// groupsOf maps a principal to the consumer groups that it probably uses. See groupsInACLs.
 	groupsOf map[string][]string
 	// mirrorAliases are the names of the clusters that MirrorMaker copies from.
 	mirrorAliases []string
@@ -46,24 +46,17 @@ type Manager struct {
 // NewUsage returns the usage that a snapshot shows. It considers both the live and the declared ACLs.
 func NewUsage(d *config.Desired, s *state.Snapshot) *Usage { return newUsage(d, s, s.ACLs()) }
 
+// newUsage is like NewUsage, but uses acls instead of the ACLs of s. A caller can thus combine today's clients with the
+// ACLs that the cluster will have after a plan.
 func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 	acls = slices.Clone(acls)
 	for i := range d.Principals {
 		acls = append(acls, d.Principals[i].ACLs...)
 	}
-	u := &Usage{permissions: state.NewAuthorizer(acls), groupsOf: namedGroups(acls)}
+	u := &Usage{permissions: state.NewAuthorizer(acls), groupsOf: groupsInACLs(acls)}
 	u.streams = sync.OnceValue(func() map[string][]string { return streamsTopics(s, u.groupsOf) })
 	ballastPrincipals := s.Access.OwnPrincipals()
-	u.ownerACLs = lists.Filter(acls, func(acl state.ACL) bool {
-		isOnTopicPrefix := acl.Kind == state.OnTopic && acl.Prefixed
-		allowsAll := acl.Operation == state.OpAll && !acl.Deny
-		if !isOnTopicPrefix || !allowsAll {
-			return false
-		}
-		// A principal with all rights on all topics of a team is an administrator, not an application.
-		isWholeTeam := slices.ContainsFunc(d.Teams, func(t config.Team) bool { return slices.Contains(t.Topics, acl.Glob()) })
-		return !isWholeTeam && !slices.Contains(ballastPrincipals, acl.Principal)
-	})
+	u.ownerACLs = lists.Filter(acls, func(acl state.ACL) bool { return isOwnerACL(acl, d.Teams, ballastPrincipals) })
 	for i := range s.Topics {
 		if alias := specialtopics.MirrorAlias(s.Topics[i].Name); alias != "" {
 			u.mirrorAliases = append(u.mirrorAliases, alias)
@@ -72,8 +65,28 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 	return u
 }
 
-// namedGroups returns the groups that each principal can join. A prefix such as "app-" stands for the group "app".
-func namedGroups(acls []state.ACL) map[string][]string {
+// isOwnerACL reports whether an ACL shows that an application manages the topics with a prefix. An example is an ACL
+// that allows User:app all operations on "app-*".
+func isOwnerACL(acl state.ACL, teams []config.Team, ballastPrincipals []string) bool {
+	isOnTopicPrefix := acl.Kind == state.OnTopic && acl.Prefixed
+	allowsAll := acl.Operation == state.OpAll && !acl.Deny
+	if !isOnTopicPrefix || !allowsAll {
+		return false
+	}
+	if slices.Contains(ballastPrincipals, acl.Principal) {
+		return false // ballast has these rights in order to apply topic blocks.
+	}
+	// If a team declares topics = ["shop.*"], a principal with all rights on "shop.*" is that team's administrator, not
+	// an application.
+	isTeamPattern := slices.ContainsFunc(teams, func(t config.Team) bool { return slices.Contains(t.Topics, acl.Glob()) })
+	return !isTeamPattern
+}
+
+// groupsInACLs guesses the consumer groups of each principal from the group ACLs that let it read.
+//
+// It drops a final dash from the name in an ACL, so that the prefix "app-" yields the group "app". That is the form
+// in which streamsTopics looks for the group of a topic such as "app-store-changelog".
+func groupsInACLs(acls []state.ACL) map[string][]string {
 	groups := map[string][]string{}
 	for _, acl := range acls {
 		allowsReads := !acl.Deny && (acl.Operation == state.OpRead || acl.Operation == state.OpAll)
@@ -90,25 +103,32 @@ func (u *Usage) Of(t *state.Topic) Users {
 	topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
 	users.Writers = u.permissions.On(topic).NamedPrincipals(state.OpWrite)
 	users.Readers = u.permissions.On(topic).NamedPrincipals(state.OpRead)
-	groups := lists.Map(users.Groups, func(g Group) string { return g.Name })
-	if users.Groups == nil {
-		// The groups are unknown. Assume that each principal that can read the topic does so with all its groups.
-		for _, principal := range users.Readers {
-			groups = append(groups, u.groupsOf[principal]...)
-		}
-		groups = lists.SortedUnique(groups)
-	}
-	for _, group := range groups {
+	for _, group := range u.groupsReading(users) {
 		internal := u.streams()[group]
 		if internal == nil {
 			continue // The group is not a Kafka Streams application with internal topics.
 		}
+		// An application also reads its own repartition topics. Only the other topics that it reads are its inputs.
 		isInputTopic := !slices.Contains(internal, t.Name)
 		if isInputTopic {
 			users.Streams = append(users.Streams, StreamsApplication{ID: group, Topics: internal})
 		}
 	}
 	return users
+}
+
+// groupsReading returns the names of the groups that read the topic with the given users. If the snapshot does not show
+// the groups, it assumes that each principal in users.Readers reads the topic with all of its groups.
+func (u *Usage) groupsReading(users Users) []string {
+	areGroupsKnown := users.Groups != nil // A topic that is known to have no groups has an empty list, not nil.
+	if areGroupsKnown {
+		return lists.Map(users.Groups, func(g Group) string { return g.Name })
+	}
+	var groups []string
+	for _, principal := range users.Readers {
+		groups = append(groups, u.groupsOf[principal]...)
+	}
+	return lists.SortedUnique(groups)
 }
 
 // ManagerOf returns the application that manages a topic, or the zero Manager.
@@ -146,11 +166,9 @@ func (u *Usage) mirrorSource(topic string) string {
 	return ""
 }
 
-// streamsTopics returns the internal topics of Kafka Streams by application. Their names begin with the
-// application's group and a dash, which TestClientsOnRealKafka confirms. If several groups fit a topic, it belongs
-// to the group with the longest name.
-func streamsTopics(s *state.Snapshot, groupsOf map[string][]string) map[string][]string {
-	// Collect every known group: those that the cluster lists, those in ACLs, and those with members or offsets.
+// knownGroups returns the set of all groups that the cluster lists, that appear in groupsOf, or that have members or
+// offsets.
+func knownGroups(s *state.Snapshot, groupsOf map[string][]string) map[string]bool {
 	groups := map[string]bool{}
 	if s.Access != nil {
 		maps.Copy(groups, lists.Set(s.Access.Groups))
@@ -170,6 +188,14 @@ func streamsTopics(s *state.Snapshot, groupsOf map[string][]string) map[string][
 			}
 		}
 	}
+	return groups
+}
+
+// streamsTopics returns the internal topics of Kafka Streams by application. Their names begin with the application's
+// group and a dash. If several groups fit a topic, the topic belongs to the group with the longest name.
+// TestClientsOnRealKafka confirms that Kafka Streams names its topics this way.
+func streamsTopics(s *state.Snapshot, groupsOf map[string][]string) map[string][]string {
+	groups := knownGroups(s, groupsOf)
 	topics := map[string][]string{}
 	for i := range s.Topics {
 		name := s.Topics[i].Name

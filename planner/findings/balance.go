@@ -40,8 +40,8 @@ type Balance struct {
 type UnmeasuredLoad struct {
 	Measure    plans.Measure
 	Partitions []state.TopicPartition
-	// IsBalanced is set if these partitions are so few that the plan still balances the measure.
-	IsBalanced bool
+	// BalancesAnyway is set if these partitions are so few that the plan still balances the measure.
+	BalancesAnyway bool
 }
 
 // Imbalance is the broker that stays furthest from its share of one kind of load.
@@ -85,10 +85,10 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 		add("balance_paused", summary,
 			"It continues when the broker has fetched its replicas. To wait for that, run `ballast check -wait 1h`.")
 	}
-	// Imbalances that get the same summary and advice share one finding.
-	obstacleOf := func(m Imbalance) obstacleWords { return b.describeObstacle(block, m) }
-	for _, same := range lists.GroupBy(b.Imbalances, obstacleOf) {
-		words := obstacleOf(same[0])
+	// Imbalances that get the same summary and advice share one finding. They also have the same obstacle.
+	wordsFor := func(m Imbalance) obstacleWords { return b.describeObstacle(block, m) }
+	for _, same := range lists.GroupBy(b.Imbalances, wordsFor) {
+		words := wordsFor(same[0])
 		var remedies []diag.Remedy
 		if same[0].Obstacle == placement.ImmovableLoad && len(b.UndeclaredTopics) > 0 {
 			remedies = append(remedies, diag.Remedy{
@@ -102,24 +102,24 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 }
 
 func (u UnmeasuredLoad) describe() (summary, detail string) {
-	var unknown, loadName, fix string
+	var quantity, loadName, fix string
 	switch u.Measure {
 	case plans.DiskUse:
-		unknown, loadName = "size", string(config.ByDisk)
+		quantity, loadName = "size", string(config.ByDisk)
 		fix = "To read sizes, ballast needs a live leader for each partition, " +
 			"and Describe permission on the cluster (DescribeLogDirs)."
 	case plans.NetworkOut:
-		unknown, loadName = "consumer traffic", u.Measure.Words()
+		quantity, loadName = "consumer traffic", u.Measure.Words()
 		fix = "ballast needs Describe on all consumer groups."
-	default:
-		unknown, loadName = "traffic", string(config.ByNetwork)
+	default: // The measure is plans.NetworkIn.
+		quantity, loadName = "traffic", string(config.ByNetwork)
 		fix = "To measure traffic, ballast needs a live leader for each partition, and Describe permission on the topics. " +
 			"A snapshot taken with -traffic none has no traffic data."
 	}
-	summary = fmt.Sprintf("The %s of %s is unknown", unknown, phrase.Count(len(u.Partitions), "partition"))
-	if u.IsBalanced {
+	summary = fmt.Sprintf("The %s of %s is unknown", quantity, phrase.Count(len(u.Partitions), "partition"))
+	if u.BalancesAnyway {
 		partitions := phrase.List("%s", u.Partitions)
-		return summary, fmt.Sprintf("Balance neither counts their %s nor moves them: %s. %s", unknown, partitions, fix)
+		return summary, fmt.Sprintf("Balance neither counts their %s nor moves them: %s. %s", quantity, partitions, fix)
 	}
 	return summary, fmt.Sprintf("This plan does not balance the %s load. %s", loadName, fix)
 }

@@ -73,6 +73,8 @@ func spareBrokerAdvice(c *cluster, partitions []state.TopicPartition) string {
 		"Too few brokers are left to rebuild all replicas: add a broker before a rebuild.")
 }
 
+// adviceForDownBroker returns the detail and the remedies for a broker that is down, and has replicas of the given
+// partitions. On a hosted cluster, the detail only states the effect.
 func adviceForDownBroker(c *cluster, id state.BrokerID, partitions []state.TopicPartition) (string, []diag.Remedy) {
 	effect := fmt.Sprintf("It has replicas of %s.", phrase.Count(len(partitions), "partition"))
 	if c.config.Cluster.Hosted {
@@ -99,8 +101,8 @@ func (c *cluster) withLatestRecordsOn(id state.BrokerID, partitions []state.Topi
 		if p.Leader != state.NoLeader {
 			return false
 		}
-		eligible := slices.Concat(p.ISR, p.ELR)
-		return len(eligible) == 0 || slices.Contains(eligible, id)
+		upToDate := slices.Concat(p.ISR, p.ELR)
+		return len(upToDate) == 0 || slices.Contains(upToDate, id)
 	})
 }
 
@@ -141,30 +143,16 @@ func failedLogDirs(c *cluster) (found []Finding) {
 	return found
 }
 
+// failedLogDir returns the finding for one failed log dir. The finding lists all offline replicas of the broker,
+// including those in its other failed log dirs.
 func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 	offline := c.partitionsWhere(func(p *state.Partition) bool { return slices.Contains(p.Offline, id) })
-	block := c.config.DeclaredBroker(id).LogDirs.At(path)
-	detail := fmt.Sprintf("These partitions have an offline replica on the broker: %s. ", phrase.List("%s", offline))
-	var remedies []diag.Remedy
-	switch {
-	case len(offline) == 0:
-		detail = "No replica remains in this log dir. Replace the disk or remove it from log.dirs, and restart the broker."
-	case block.Empties():
-		detail += "To be rebuilt, they need a leader and another broker. " +
-			"All failed log dirs of the broker must have dead = true."
-	default:
-		detail += "Repair the disk, and restart the broker."
-		remedies = append(remedies, diag.Remedy{
-			Purpose: "To rebuild the offline replicas on other brokers instead",
-			Declare: fmt.Sprintf("broker \"%d\" {\n  log_dir %q { dead = true }\n}", id, path),
-			Command: phrase.ApplyBrokersCommand(id),
-			Repairs: true,
-		})
-	}
+	dirBlock := c.config.DeclaredBroker(id).LogDirs.At(path)
+	detail, remedies := adviceForFailedLogDir(id, path, dirBlock, offline)
 	return Finding{
 		Code:       LogDirFailed,
 		Address:    plans.BrokerAddress(id),
-		Source:     block.Source,
+		Source:     dirBlock.Source,
 		Summary:    fmt.Sprintf("Log dir %q of broker %d has failed", path, id),
 		Detail:     detail,
 		Remedies:   remedies,
@@ -173,55 +161,86 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 	}
 }
 
-// lostPartitions names the partitions whose data was only on brokers or disks that are declared dead. Each special
-// topic, such as __consumer_offsets, gets its own finding, because it must not be deleted.
-func lostPartitions(c *cluster) (found []Finding) {
-	// The tests in cmd/ballast/kafka_lost_test.go follow this advice on real Kafka.
-	const recoverySteps = "To bring these partitions back online, at the cost of lost records:\n" +
-		"  1. Run an unclean election for each partition that has a live replica.\n" +
-		"  2. Start an empty broker with the dead broker's id, and remove dead = true.\n" +
-		"  3. Run an unclean election for each partition that still has no leader."
-	// Step 3 is needed because Kafka 4.4 does not always elect the empty broker by itself.
-
-	const effect = "No live broker has an in-sync replica, so the data stays unavailable unless a dead broker comes back."
-	// Each group becomes one finding. The key of a group is the name of a special topic, or ordinaryTopics.
-	const ordinaryTopics = ""
-	advice := map[string]string{ordinaryTopics: recoverySteps}
-	lost := map[string][]state.TopicPartition{}
-	for _, tp := range c.partitionsWhere(c.isLost) {
-		group := ordinaryTopics
-		if kind, _ := specialtopics.Of(tp.Topic); kind != nil {
-			group = tp.Topic
-			advice[group] = "Keep the topic: " + kind.Owner + " needs its other partitions. " + recoverySteps
-		}
-		lost[group] = append(lost[group], tp)
+// adviceForFailedLogDir returns the detail and the remedies for a failed log dir. The argument offline has the
+// partitions with an offline replica on the broker.
+func adviceForFailedLogDir(
+	id state.BrokerID, path string, dirBlock config.LogDir, offline []state.TopicPartition,
+) (string, []diag.Remedy) {
+	if len(offline) == 0 {
+		return "No replica remains in this log dir. Replace the disk or remove it from log.dirs, and restart the broker.", nil
 	}
-	for _, group := range slices.Sorted(maps.Keys(lost)) {
-		list := lost[group]
-		found = append(found, Finding{
-			Code:       "partitions_lost",
-			Summary:    fmt.Sprintf("%s cannot be recovered: %s", phrase.Count(len(list), "partition"), phrase.List("%s", list)),
-			Detail:     joinSentences(effect, advice[group]),
-			Remedies:   c.uncleanElections(list),
-			Partitions: list,
-			subject:    group,
-		})
+	effect := fmt.Sprintf("These partitions have an offline replica on the broker: %s. ", phrase.List("%s", offline))
+	if dirBlock.Empties() {
+		// The log dir already has dead = true or drain = true, and yet offline replicas remain. So the advice lists what
+		// else a rebuild needs.
+		return effect + "To be rebuilt, they need a leader and another broker. " +
+			"All failed log dirs of the broker must have dead = true.", nil
+	}
+	return effect + "Repair the disk, and restart the broker.", []diag.Remedy{{
+		Purpose: "To rebuild the offline replicas on other brokers instead",
+		Declare: fmt.Sprintf("broker \"%d\" {\n  log_dir %q { dead = true }\n}", id, path),
+		Command: phrase.ApplyBrokersCommand(id),
+		Repairs: true,
+	}}
+}
+
+// lostPartitions names the partitions whose data was only on brokers or disks that are declared dead. All ordinary
+// topics share one finding. Each special topic, such as __consumer_offsets, gets its own finding, because it must not
+// be deleted.
+func lostPartitions(c *cluster) (found []Finding) {
+	var ordinary []state.TopicPartition
+	special := map[string][]state.TopicPartition{} // The key is the topic.
+	for _, tp := range c.partitionsWhere(c.isLost) {
+		if kind, _ := specialtopics.Of(tp.Topic); kind != nil {
+			special[tp.Topic] = append(special[tp.Topic], tp)
+		} else {
+			ordinary = append(ordinary, tp)
+		}
+	}
+	if len(ordinary) > 0 {
+		found = append(found, lostPartitionsFinding(c, ordinary, stepsToRecoverLost))
+	}
+	for _, topic := range slices.Sorted(maps.Keys(special)) {
+		kind, _ := specialtopics.Of(topic)
+		advice := "Keep the topic: " + kind.Owner + " needs its other partitions. " + stepsToRecoverLost
+		finding := lostPartitionsFinding(c, special[topic], advice)
+		finding.subject = topic
+		found = append(found, finding)
 	}
 	return found
 }
 
-// uncleanElections returns the commands for steps 1 and 3 of the advice for lost partitions. It leaves out moving
-// partitions, for which Kafka can elect a new replica that is still empty.
+// lostPartitionsFinding returns one finding for the given lost partitions.
+func lostPartitionsFinding(c *cluster, lost []state.TopicPartition, advice string) Finding {
+	const effect = "No live broker has an in-sync replica, so the data stays unavailable unless a dead broker comes back."
+	return Finding{
+		Code:       "partitions_lost",
+		Summary:    fmt.Sprintf("%s cannot be recovered: %s", phrase.Count(len(lost), "partition"), phrase.List("%s", lost)),
+		Detail:     joinSentences(effect, advice),
+		Remedies:   c.uncleanElections(lost),
+		Partitions: lost,
+	}
+}
+
+// stepsToRecoverLost is the advice for lost partitions. Step 3 is needed because Kafka 4.4 does not always elect the
+// empty broker by itself. The tests in cmd/ballast/kafka_lost_test.go follow these steps on real Kafka.
+const stepsToRecoverLost = "To bring these partitions back online, at the cost of lost records:\n" +
+	"  1. Run an unclean election for each partition that has a live replica.\n" +
+	"  2. Start an empty broker with the dead broker's id, and remove dead = true.\n" +
+	"  3. Run an unclean election for each partition that still has no leader."
+
+// uncleanElections returns the commands for steps 1 and 3 of stepsToRecoverLost. It leaves out moving partitions,
+// for which Kafka can elect a new replica that is still empty.
 func (c *cluster) uncleanElections(lost []state.TopicPartition) (remedies []diag.Remedy) {
 	var forStep1, forStep3 []state.TopicPartition
 	for _, tp := range lost {
-		// For a plan, c.snapshot is a prediction. c.live shows which moves are running now.
-		if live := c.live.Partition(tp); live == nil || live.InFlight() {
+		// For a plan, c.snapshot is a prediction. Only c.live, the state that was read, shows which moves are running.
+		if asRead := c.live.Partition(tp); asRead == nil || asRead.InFlight() {
 			continue
 		}
 		p := c.snapshot.Partition(tp)
-		hasLiveReplica := slices.ContainsFunc(state.Without(p.Replicas, p.Offline), c.alive.Get)
-		if hasLiveReplica {
+		hasOnlineReplica := slices.ContainsFunc(state.Without(p.Replicas, p.Offline), c.alive.Get)
+		if hasOnlineReplica {
 			forStep1 = append(forStep1, tp)
 		} else {
 			forStep3 = append(forStep3, tp)
@@ -248,20 +267,26 @@ func withUncleanElection(r diag.Remedy, partitions []state.TopicPartition) diag.
 	return r
 }
 
-// isLost reports whether a partition's data is lost. All of these must be true:
-//   - No unavailable replica in the ISR or the ELR can return.
-//   - The partition has no live leader.
-//   - The configuration has given up one of its replicas, for example by declaring the broker dead.
+// isLost reports whether a partition's data is lost. For example, the partition [1 2] has no leader, and only broker 1
+// is in its ISR. While broker 1 is merely down, the data can come back. Once broker 1 is declared dead, it is lost.
 func (c *cluster) isLost(p *state.Partition) bool {
-	isGivenUp := func(id state.BrokerID) bool { return c.isGivenUp(p, id) }
-	canReturn := func(id state.BrokerID) bool {
-		isUnavailable := !c.alive.Get(id) || slices.Contains(p.Offline, id)
-		return isUnavailable && !isGivenUp(id)
-	}
-	if slices.ContainsFunc(p.ISR, canReturn) || slices.ContainsFunc(p.ELR, canReturn) {
+	if c.alive.Get(p.Leader) {
 		return false
 	}
-	return !c.alive.Get(p.Leader) && slices.ContainsFunc(p.Target(), isGivenUp)
+	// The replicas in the ISR and the ELR have the latest records. If one of them comes back, so does the data.
+	for _, id := range slices.Concat(p.ISR, p.ELR) {
+		if c.mayComeBack(p, id) {
+			return false
+		}
+	}
+	// Only the configuration can say that an outage is permanent, for example with dead = true.
+	return slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool { return c.isGivenUp(p, id) })
+}
+
+// mayComeBack reports whether a partition's replica is unavailable now, but the configuration still expects it back.
+func (c *cluster) mayComeBack(p *state.Partition, id state.BrokerID) bool {
+	isUnavailable := !c.alive.Get(id) || slices.Contains(p.Offline, id)
+	return isUnavailable && !c.isGivenUp(p, id)
 }
 
 // replicaCounts is how many replicas a broker has, and for how many partitions it is the preferred leader.
@@ -339,6 +364,7 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 		block := c.config.DeclaredBroker(b.ID)
 		shouldLead := b.Alive && !block.Drain && !block.NoLeaders
 		load := loads.Get(b.ID)
+		// A broker can lead only the partitions of which it has a replica. Its share is the average, leadersPerBroker.
 		couldLeadShare := load.replicas >= leadersPerBroker
 		if shouldLead && couldLeadShare && load.leaders == 0 {
 			found = append(found, Finding{
@@ -359,7 +385,7 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 }
 
 // joinBrokersWithoutLeaders replaces the findings of brokersWithoutLeaders with a single one. They start as one
-// finding per broker, so that Compare can tell which of them a plan causes.
+// finding per broker, so that Compare can tell which of them a plan causes. The function overwrites the slice found.
 func joinBrokersWithoutLeaders(found []Finding) []Finding {
 	hasCode := func(f Finding) bool { return f.Code == leadersAway }
 	ids := lists.Map(lists.Filter(found, hasCode), func(f Finding) state.BrokerID {
@@ -374,6 +400,7 @@ func joinBrokersWithoutLeaders(found []Finding) []Finding {
 	joined.Address = ""
 	joined.Summary = phrase.Capitalize(phrase.Brokers(ids)) + " are not the preferred leader of any partition"
 	joined.Detail = "Even after a preferred leader election, these brokers will lead nothing."
+	// The joined finding takes the place of the first one. Nothing before that place is deleted, so the index still fits.
 	others := slices.DeleteFunc(found, hasCode)
-	return slices.Insert(others, first, joined) // The joined finding takes the place of the first one.
+	return slices.Insert(others, first, joined)
 }

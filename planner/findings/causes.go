@@ -21,14 +21,17 @@ import (
 // This file traces unhealthy partitions back to their causes, for the person who must act now.
 
 // Triage returns the findings of a normalized snapshot in two groups. The causes say what has failed, sorted by their
-// harm to clients. Each cause begins with its effect on clients, and ends with what to do. The others are the remaining
-// results of Diagnose: the symptoms, and then the risks.
+// harm to clients. Each cause begins with its effect on clients, and ends with what to do. A missing controller always
+// comes first, and missing voters come last. The others are the remaining results of Diagnose: the symptoms, and then
+// the risks.
 func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 	c := liveCluster(d, s)
 	found := Diagnose(d, s)
 	h := harm{offline: lists.Set(PartitionsOf(found, Offline)), unwritable: lists.Set(PartitionsOf(found, UnderMinISR))}
+	isAboutDownBroker := func(f Finding) bool { return f.Code == BrokerDown }
 	all := slices.Concat(
-		joinDownBrokers(c, found), // The result also has the findings that are not about brokers that are down.
+		joinDownBrokers(c, lists.Filter(found, isAboutDownBroker)),
+		slices.DeleteFunc(slices.Clone(found), isAboutDownBroker),
 		brokersNotRebuilt(c),
 		returnedBrokers(c),
 		laggingBrokers(c),
@@ -36,6 +39,7 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 	)
 	for _, f := range all {
 		if f.Code == "rf_below_min_isr" {
+			// This finding is about a whole topic. isCause and h.effect need the partitions that it harms now.
 			f.Partitions = unwritableThoughInSync(s, found, f.Topic())
 		}
 		if !isCause(&f) {
@@ -67,12 +71,20 @@ func isCause(f *Finding) bool {
 	case "broker_lags":
 		return true
 	case "rf_below_min_isr":
-		return len(f.Partitions) > 0 // Triage has listed only the partitions that refuse writes for this reason.
+		return len(f.Partitions) > 0 // Without a partition that refuses writes, a low replication factor is only a risk.
 	case "disk_will_fill":
-		isNotFullYet := f.figure.timeLeft > 0
-		return isNotFullYet && f.figure.timeLeft < state.Day
+		return fillsWithinADay(f)
 	}
 	return f.Kind() == diag.Broken
+}
+
+// fillsWithinADay reports whether a disk_will_fill finding forecasts a full disk for a time within the next day.
+//
+// A time of 0 does not count. The forecast gives that time to a disk that is full already, but can also give it to a
+// disk whose topics grow at an unknown speed. A log dir that is measured as nearly full gets the finding
+// log_dir_nearly_full, and one that has gone offline gets log_dir_failed.
+func fillsWithinADay(f *Finding) bool {
+	return f.figure.timeLeft > 0 && f.figure.timeLeft < state.Day
 }
 
 // harm has the partitions that are offline, and those that refuse writes.
@@ -124,53 +136,65 @@ func (h harm) adviseLowerMinISR(d *config.Desired, s *state.Snapshot, causes []F
 	}
 }
 
-// sortKey measures the harm of a cause as three counts, the most important first: the partitions that a repair brings
-// back online, all of the cause's offline partitions, and the partitions that refuse writes.
+// sortKey measures the harm of a cause as three counts, the most important first: the partitions that are online again
+// once the cause is gone, all of the cause's offline partitions, and the partitions that refuse writes.
 func (h harm) sortKey(c *cluster, f *Finding) []int {
 	offline, unwritable := h.split(f.Partitions)
-	onlineAfterRepair := offline
-	if id, isBroker := f.Address.Broker(); isBroker {
-		// Starting a broker brings back only the partitions whose latest records it has.
-		onlineAfterRepair = c.withLatestRecordsOn(id, offline)
-	}
-	return []int{len(onlineAfterRepair), len(offline), len(unwritable)}
+	return []int{len(c.onlineAgainWithout(f, offline)), len(offline), len(unwritable)}
 }
 
-// joinDownBrokers replaces the findings of brokers that are down with one finding for each site or rack that has
-// failed completely. Other brokers keep their own findings. All remaining findings follow unchanged.
-func joinDownBrokers(c *cluster, found []Finding) []Finding {
-	brokerOf := func(f Finding) state.BrokerID {
-		id, _ := f.Address.Broker()
-		return id
+// onlineAgainWithout returns those of a cause's offline partitions that are expected to be online once the cause is
+// gone. Starting one broker brings back only the partitions whose latest records it has. Any other cause, such as a
+// rack that is down, is assumed to bring back all of its partitions.
+func (c *cluster) onlineAgainWithout(cause *Finding, offline []state.TopicPartition) []state.TopicPartition {
+	if id, isAboutOneBroker := cause.Address.Broker(); isAboutOneBroker {
+		return c.withLatestRecordsOn(id, offline)
 	}
-	isDown := func(f Finding) bool { return f.Code == BrokerDown }
-	domainOf := func(f Finding) string { return c.failedDomain(brokerOf(f)) }
-	var joined []Finding
-	for _, group := range lists.GroupBy(lists.Filter(found, isDown), domainOf) {
-		ids := lists.Map(group, brokerOf)
-		domain := c.failedDomain(ids[0])
-		if domain == "" || len(ids) == 1 {
+	return offline
+}
+
+// joinDownBrokers takes one finding for each broker that is down. If several of these brokers make up a whole site or
+// rack, it replaces their findings with a single one. The other brokers keep their own findings.
+func joinDownBrokers(c *cluster, down []Finding) (joined []Finding) {
+	domainOf := func(f Finding) string { return c.failedDomain(downBrokerOf(f)) }
+	for _, group := range lists.GroupBy(down, domainOf) {
+		// The group with the domain "" has all brokers that are not part of a failed site or rack.
+		if domain := domainOf(group[0]); domain != "" && len(group) > 1 {
+			joined = append(joined, failedDomainFinding(c, domain, group))
+		} else {
 			joined = append(joined, group...)
-			continue
 		}
-		f := Finding{
-			Code:       BrokerDown,
-			Summary:    fmt.Sprintf("%s is down (%s)", domain, phrase.Brokers(ids)),
-			Remedies:   group[0].Remedies,
-			Partitions: c.partitionsWhere(func(p *state.Partition) bool { return hasAny(p.Target(), ids) }),
-		}
-		hasLatestRecords := func(down Finding) bool { return len(c.withLatestRecordsOn(brokerOf(down), down.Partitions)) > 0 }
-		neededBrokers := lists.Map(lists.Filter(group, hasLatestRecords), brokerOf)
-		f.Detail = joinSentences(
-			fmt.Sprintf("These brokers have replicas of %s.", phrase.Count(len(f.Partitions), "partition")),
-			sentenceIf(!c.config.Cluster.Hosted, "Start them."),
-			sentenceIf(len(neededBrokers) > 0,
-				"The offline partitions need %s, and cannot be rebuilt.", phrase.Brokers(neededBrokers)),
-			sentenceIf(!c.config.Cluster.Hosted, "%s", spareBrokerAdvice(c, f.Partitions)))
-		joined = append(joined, f)
 	}
-	others := slices.DeleteFunc(slices.Clone(found), isDown)
-	return append(joined, others...)
+	return joined
+}
+
+// downBrokerOf returns the broker that a BrokerDown finding of Diagnose is about.
+func downBrokerOf(f Finding) state.BrokerID {
+	id, _ := f.Address.Broker()
+	return id
+}
+
+// failedDomainFinding returns the finding for a site or rack that is down. The argument domain is its name, as
+// failedDomain returns it. The list down has the findings of its brokers.
+func failedDomainFinding(c *cluster, domain string, down []Finding) Finding {
+	ids := lists.Map(down, downBrokerOf)
+	partitions := c.partitionsWhere(func(p *state.Partition) bool { return hasAny(p.Target(), ids) })
+	hasLatestRecords := func(f Finding) bool { return len(c.withLatestRecordsOn(downBrokerOf(f), f.Partitions)) > 0 }
+	neededBrokers := lists.Map(lists.Filter(down, hasLatestRecords), downBrokerOf)
+	detail := joinSentences(
+		fmt.Sprintf("These brokers have replicas of %s.", phrase.Count(len(partitions), "partition")),
+		sentenceIf(!c.config.Cluster.Hosted, "Start them."),
+		sentenceIf(len(neededBrokers) > 0,
+			"The offline partitions need %s, and cannot be rebuilt.", phrase.Brokers(neededBrokers)),
+		sentenceIf(!c.config.Cluster.Hosted, "%s", spareBrokerAdvice(c, partitions)))
+	return Finding{
+		Code:    BrokerDown,
+		Summary: fmt.Sprintf("%s is down (%s)", domain, phrase.Brokers(ids)),
+		Detail:  detail,
+		// The remedy of any one broker covers all brokers that are down and have replicas (see plans.ReplaceLostBrokers).
+		Remedies:   down[0].Remedies,
+		Partitions: partitions,
+	}
 }
 
 // failedDomain names a broker's site if the whole site is down, or its rack if the whole rack is. Otherwise it
@@ -291,21 +315,26 @@ func laggingBrokers(c *cluster) (found []Finding) {
 // returns "" if no backlog is known.
 func (c *cluster) backlogWords(id state.BrokerID, partitions []state.TopicPartition) string {
 	var lacks int64
-	words := ", and lacks "
+	isLowerBound := false
 	for _, tp := range partitions {
 		p := c.snapshot.Partition(tp)
 		if copied, known := p.Copied[id]; known && p.Size.Known {
 			lacks += max(p.CopySize().Bytes-copied, 0)
 		} else {
-			words = ", and lacks at least "
+			isLowerBound = true
 		}
 	}
 	if lacks == 0 {
 		return ""
 	}
-	return words + phrase.Bytes(lacks)
+	if isLowerBound {
+		return ", and lacks at least " + phrase.Bytes(lacks)
+	}
+	return ", and lacks " + phrase.Bytes(lacks)
 }
 
+// adviceForLag says what to do about a broker that is out of sync on the given partitions. It also names the broker's
+// replication throttle, if that applies to one of the partitions.
 func (c *cluster) adviceForLag(b *state.Broker, partitions []state.TopicPartition) string {
 	advice := "After a restart, or with a new disk, it catches up by itself. Restart no other broker until then. " +
 		"If it makes no progress, check its log, disk and network."

@@ -28,7 +28,7 @@ var changeRules = []func(t *topicChange){
 	copiesWithoutLeader,
 	copiesWithoutLocalRecord,
 	deletion,
-	temporaryMinISR,
+	minISRHeld,
 	deletedInUse,
 	grownInUse,
 	unreadRecords,
@@ -89,8 +89,14 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 	)
 }
 
-// describe adds a finding that states an effect of the change. The detail is a list of sentences, and empty ones
-// are skipped. The caller can edit the finding through the returned pointer, until the next finding is added.
+// A rule usually adds its finding with describe or warn. In both, the detail is a list of sentences, and empty ones are
+// skipped. The rule can change the finding through the returned pointer, until it adds the next finding.
+//
+// The findings of a topic become one warning if they have the same Finding.edit, such as "partitions". The most serious
+// of them is shown in full, and each other one only with its Finding.addition. See same_edit.go.
+
+// describe adds a finding that states an effect of the change, and points to the topic's block. The finding becomes a
+// warning of its own, unless the caller sets its edit.
 func (t *topicChange) describe(code, effect string, detail ...string) *Finding {
 	f := aboutChange(t.Change, code, effect, joinSentences(detail...))
 	f.addition = append([]string{effect + "."}, detail...)
@@ -110,8 +116,9 @@ func aboutChange(c *plans.Change, code, effect, detail string) Finding {
 	}
 }
 
-// warn is like describe, but points to the line of the attribute whose edit causes the problem. The attribute is "" for
-// the whole block. The problem continues a sentence about the topic, as in "will be deleted, but is in use".
+// warn adds a finding about a problem that the edit of an attribute causes. The finding points to that attribute, and
+// shares a warning with the other findings about that edit. The attribute is "" for the whole block. The problem
+// continues a sentence about the topic, as in "will be deleted, but is in use".
 func (t *topicChange) warn(code, attribute, problem string, detail ...string) *Finding {
 	f := t.cluster.aboutTopic(code, t.Topic, attribute, problem, joinSentences(detail...))
 	f.edit = t.editOf(attribute)
@@ -150,7 +157,7 @@ func sentenceIf(holds bool, format string, args ...any) string {
 	return fmt.Sprintf(format, args...)
 }
 
-// grows reports whether an existing topic gets more partitions.
+// grows reports whether an existing topic gets more partitions. In an update, t.Partitions is nil if the number stays.
 func (t *topicChange) grows() bool { return t.Action == plans.Update && t.Partitions != nil }
 
 // updates reports whether a config of an existing topic changes.
@@ -178,37 +185,55 @@ func (t *topicChange) isKeyed() bool {
 // and were not tested.
 func harmToOwner(t *topicChange) {
 	kind, _ := specialtopics.Of(t.Topic)
-	// Only some kinds of special topics describe their consequences. LostRecords is empty for the others.
+	// For some kinds, such as MirrorMaker's topics, only the owner is known. All other kinds have LostRecords.
 	areConsequencesKnown := kind != nil && kind.LostRecords != ""
 	if !areConsequencesKnown {
 		return
 	}
-	// The first sentence of harm becomes the finding's effect, and the others its detail.
-	var harm []string
-	// The finding points to cleanup.policy, unless the number of partitions does harm.
-	attribute := "config." + state.CleanupPolicy
-	isNew := t.Action == plans.Create
-	startsWithTooMany := isNew && kind.SinglePartition && t.Partitions.After > 1
-	if t.grows() || startsWithTooMany {
-		harm = append(harm, kind.MorePartitions, partitionsStay)
-		attribute = "partitions"
+	harms := t.harmsTo(kind)
+	if len(harms) == 0 {
+		return
+	}
+	effect := strings.TrimSuffix(harms[0], ".")
+	detail := slices.Concat(harms[1:], []string{"By its name, this topic belongs to " + kind.Owner + "."})
+	f := t.describe("special_topic", effect, detail...)
+	if !t.getsHarmfulPartitions(kind) {
+		t.pointTo(f, "config."+state.CleanupPolicy)
+		return
+	}
+	t.pointTo(f, "partitions")
+	if kind.SinglePartition {
+		f.Remedies = []diag.Remedy{inTopicBlock("To give the topic exactly one partition", "partitions = 1")}
+	}
+}
+
+// harmsTo returns the sentences that say what the change breaks in a special topic of the given kind.
+func (t *topicChange) harmsTo(kind *specialtopics.Kind) (harms []string) {
+	if t.getsHarmfulPartitions(kind) {
+		harms = append(harms, kind.MorePartitions, partitionsStay)
 	}
 	if t.Action == plans.Delete || t.LosesData() {
-		harm = append(harm, kind.LostRecords)
+		harms = append(harms, kind.LostRecords)
 	}
-	setsPolicy := isNew || t.updates(state.CleanupPolicy)
+	setsPolicy := t.Action == plans.Create || t.updates(state.CleanupPolicy)
 	if kind.Compacted && setsPolicy && t.cleanupPolicy() != "compact" {
-		harm = append(harm, kind.Owner+` does not start unless the topic's cleanup.policy is "compact".`)
+		harms = append(harms, kind.Owner+` does not start unless the topic's cleanup.policy is "compact".`)
 	}
-	if len(harm) > 0 {
-		harm = append(harm, "By its name, this topic belongs to "+kind.Owner+".")
-		effect, detail := strings.TrimSuffix(harm[0], "."), harm[1:]
-		f := t.describe("special_topic", effect, detail...)
-		f.edit, f.Source = t.editOf(attribute), t.cluster.source(t.Topic, attribute)
-		if attribute == "partitions" && kind.SinglePartition {
-			f.Remedies = []diag.Remedy{inTopicBlock("To give the topic exactly one partition", "partitions = 1")}
-		}
-	}
+	return harms
+}
+
+// getsHarmfulPartitions reports whether a special topic grows, or is created with several partitions although its owner
+// needs exactly one. For example, Schema Registry does not start if _schemas has three partitions.
+func (t *topicChange) getsHarmfulPartitions(kind *specialtopics.Kind) bool {
+	startsWithTooMany := t.Action == plans.Create && kind.SinglePartition && t.Partitions.After > 1
+	return t.grows() || startsWithTooMany
+}
+
+// pointTo makes a finding point to the line of an attribute, and share a warning with the other findings about that
+// edit. If the attribute has no line, as in a deleted topic, the finding points to the topic's declaration.
+func (t *topicChange) pointTo(f *Finding, attribute string) {
+	f.edit = t.editOf(attribute)
+	f.Source = t.cluster.source(t.Topic, attribute)
 }
 
 const partitionsStay = "Partitions cannot be removed later."
@@ -221,8 +246,8 @@ func inTopicBlock(purpose, line string) diag.Remedy {
 // cleanupPolicy returns the topic's cleanup.policy after the change. The topic must not be deleted.
 func (t *topicChange) cleanupPolicy() string { return t.cluster.value(t.after, state.CleanupPolicy) }
 
-// movesKeys reports whether a topic gets more partitions, and its records can have keys.
-func (t *topicChange) movesKeys() bool {
+// remapsKeys reports whether a topic gets more partitions, and its records can have keys.
+func (t *topicChange) remapsKeys() bool {
 	block := t.cluster.config.Topic(t.Topic)
 	isKeyless := block != nil && block.IsKeyless()
 	// A compacted topic has keys, whatever its block says.
@@ -232,7 +257,7 @@ func (t *topicChange) movesKeys() bool {
 // remappedKeys says that records with keys go to other partitions than before, because producers choose by
 // hash(key) modulo the number of partitions. This comes from Kafka's documentation, and was not tested.
 func remappedKeys(t *topicChange) {
-	if !t.movesKeys() {
+	if !t.remapsKeys() {
 		return
 	}
 	compacted := state.Compacts(t.cleanupPolicy())
@@ -263,10 +288,16 @@ func lowerMinISR(t *topicChange) {
 	}
 }
 
-// temporaryMinISR says that apply lowers min.insync.replicas while it copies. Kafka caps that config at the number
-// of replicas, but during a move it also counts the new replicas, which are not in sync yet. So a partition with 1
-// replica and a min ISR of 2 accepts writes only until its move starts. Package clustertest tests this on real Kafka.
-func temporaryMinISR(t *topicChange) {
+// minISRHeld says that apply lowers min.insync.replicas while it copies. Otherwise the move itself would stop writes.
+//
+// Kafka never requires more in-sync replicas than a partition has replicas. For example, take the move [1] -> [1 2]
+// with min.insync.replicas = 2:
+//   - Before the move, the partition has one replica. Kafka requires one in sync, and accepts writes.
+//   - During the move, the partition has two replicas, so Kafka requires two in sync. But broker 2 is still catching
+//     up, so Kafka refuses writes with acks=all.
+//
+// Package clustertest tests this on real Kafka.
+func minISRHeld(t *topicChange) {
 	if held := t.temporaryMinISR; held != nil {
 		effect := fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies",
 			held.Value, held.Before)
@@ -321,24 +352,35 @@ func deletion(t *topicChange) {
 		t.describe("topic_deleted", "Deletes all records", "The cluster offers no sizes, so their amount is unknown.")
 		return
 	}
+	// From here on, the size is known, or the offsets show that the topic is empty. Every deletion has MaxBytes.
+	maxBytes := *t.MaxBytes
+	limit := phrase.Bytes(maxBytes)
+	if t.before.HasRemoteData() {
+		limit += " on the brokers" // max_bytes does not count the records in tiered storage.
+	}
 	isMoving := slices.ContainsFunc(t.before.Partitions, func(p state.Partition) bool { return p.InFlight() })
-	limit := phrase.Bytes(*t.MaxBytes) + sentenceIf(t.before.HasRemoteData(), " on the brokers")
 	t.describe("topic_deleted", fmt.Sprintf("Deletes all records (%s)", SizeWords(t.before)),
 		sentenceIf(isMoving, "One of its partitions is being moved."),
-		sentenceIf(*t.MaxBytes > size.Bytes, "Your max_bytes allows deleting up to %s.", limit))
+		sentenceIf(maxBytes > size.Bytes, "Your max_bytes allows deleting up to %s.", limit))
 }
 
 // lowerRedundancy warns of a lower replication factor. If the factor stays, it warns of pins that remove replicas.
 func lowerRedundancy(t *topicChange) {
-	if factor := t.ReplicationFactor; factor != nil {
-		if t.Action == plans.Update && factor.After < factor.Before {
-			effect := fmt.Sprintf("The replication factor is lowered from %d to %d", factor.Before, factor.After)
-			f := t.describe("redundancy_lowered", effect,
-				sentenceIf(factor.After == 1, "If a broker is lost, all of its partitions are lost, too."))
-			f.edit = redundancy
-		}
+	factorStays := t.ReplicationFactor == nil
+	if factorStays {
+		pinsToFewerReplicas(t)
 		return
 	}
+	if factor := t.ReplicationFactor; t.Action == plans.Update && factor.After < factor.Before {
+		effect := fmt.Sprintf("The replication factor is lowered from %d to %d", factor.Before, factor.After)
+		f := t.describe("redundancy_lowered", effect,
+			sentenceIf(factor.After == 1, "If a broker is lost, all of its partitions are lost, too."))
+		f.edit = redundancy
+	}
+}
+
+// pinsToFewerReplicas names the partitions whose pin has fewer replicas than they have now, as in [1 2 3] -> [1 2].
+func pinsToFewerReplicas(t *topicChange) {
 	shrinks := func(a *plans.Assignment) bool {
 		return len(a.After) < len(a.Before) && slices.Contains(a.Reasons, plans.ReasonPin)
 	}
@@ -439,12 +481,17 @@ func otherFactorOfNewPartitions(t *topicChange) {
 	usual := oldPartitions.UsualFactor()
 	firstNew := &t.after.Partitions[existing]
 	newFactor := len(firstNew.Target())
-	if usual > 0 && newFactor != usual {
-		f := t.cluster.aboutTopic("growth_factor", t.Topic, "partitions", "",
-			"Kafka gives new partitions as many replicas as partition 0. "+
-				"To give all partitions the same number, declare replication_factor.")
-		f.Summary = fmt.Sprintf("New partitions of topic %q get %s, but most have %d",
-			t.Topic, phrase.Count(newFactor, "replica"), usual)
-		t.found = append(t.found, *f)
+	if usual <= 0 || newFactor == usual {
+		return
 	}
+	t.found = append(t.found, Finding{
+		Code:    "growth_factor",
+		Address: plans.TopicAddress(t.Topic),
+		Source:  t.cluster.source(t.Topic, "partitions"),
+		Summary: fmt.Sprintf("New partitions of topic %q get %s, but most have %d",
+			t.Topic, phrase.Count(newFactor, "replica"), usual),
+		Detail: "Kafka gives new partitions as many replicas as partition 0. " +
+			"To give all partitions the same number, declare replication_factor.",
+		subject: t.Topic,
+	})
 }

@@ -26,8 +26,10 @@ const (
 	maxPastMs            = "message.timestamp.before.max.ms"
 	maxFutureMs          = "message.timestamp.after.max.ms"
 	maxDifferenceMs      = "message.timestamp.difference.max.ms"
-	brokersSetTime       = "LogAppendTime" // This is a value of timestampType.
 )
+
+// brokersSetTime is the value of timestampType with which brokers replace the timestamps of producers.
+const brokersSetTime = "LogAppendTime"
 
 // users returns the clients of the topic, which must exist.
 func (t *topicChange) users() Users { return t.cluster.usage().Of(t.before) }
@@ -51,18 +53,8 @@ func grownInUse(t *topicChange) {
 		return
 	}
 	u := t.users()
-	// An internal topic with 6 partitions becomes too small if the input topic grows from 6 to 8.
-	becomesTooSmall := func(name string) bool {
-		internal := t.cluster.snapshot.Topic(name)
-		if internal == nil {
-			return false
-		}
-		hasEnoughNow := len(internal.Partitions) >= t.Partitions.Before
-		hasEnoughAfter := len(internal.Partitions) >= t.Partitions.After
-		return hasEnoughNow && !hasEnoughAfter
-	}
 	for _, app := range u.Streams {
-		if i := slices.IndexFunc(app.Topics, becomesTooSmall); i >= 0 {
+		if i := slices.IndexFunc(app.Topics, t.outgrows); i >= 0 {
 			problem := fmt.Sprintf("gets more partitions, which stops the Kafka Streams application %q", app.ID)
 			guess := fmt.Sprintf("This is a guess from names: group %q reads the topic, and %q looks like its internal topic.",
 				app.ID, app.Topics[i])
@@ -74,14 +66,26 @@ func grownInUse(t *topicChange) {
 	skipWarning := sentenceIf(len(u.Groups) > 0,
 		"Consumers with auto.offset.reset=latest may skip the first 5 minutes of records in a new partition.")
 	clients := u.describeClients()
-	remapsKeysInUse := t.movesKeys() && clients != ""
+	remapsKeysInUse := t.remapsKeys() && clients != ""
 	if skipWarning != "" || remapsKeysInUse {
 		const problem = "gets more partitions while it is in use"
 		f := t.warn("grown_topic_in_use", "partitions", problem, clients, skipWarning, partitionsStay)
-		// Several findings about the new partitions become one warning. By default, this finding would add all of its
-		// sentences to that warning. Add only those about the clients.
+		// The plan joins all findings about the new partitions into one warning. f.addition is what this finding
+		// adds if it is joined to another one. The sentences about the clients are enough there.
 		f.addition = []string{clients, skipWarning}
 	}
+}
+
+// outgrows reports whether the change gives the topic more partitions than an internal topic of Streams has, although
+// the internal topic had enough for the old number. For example, a topic that grows from 6 partitions to 8 outgrows an
+// internal topic with 6. If the plan also grows the internal topic, its new number of partitions counts.
+func (t *topicChange) outgrows(internalTopic string) bool {
+	internal := t.cluster.snapshot.Topic(internalTopic)
+	if internal == nil {
+		return false
+	}
+	n := len(internal.Partitions)
+	return t.Partitions.Before <= n && n < t.Partitions.After
 }
 
 // unreadRecords names the groups that have not read the records that a change deletes. Kafka deletes
@@ -116,30 +120,44 @@ func unreadRecords(t *topicChange) {
 func recordCount(t *state.Topic, p *state.Partition) int64 { return t.Lag(p, 0) }
 
 // keptShare estimates which share of a partition's records the change keeps, from 0 to 1. The kept records are the
-// newest ones. It assumes steady writes, and returns 0 if the snapshot allows no estimate.
+// newest ones. It assumes steady writes.
+//
+// A share that is too low causes only a needless warning, but one that is too high hides a loss. So in doubt, the
+// estimates below choose the lower share, and 0 if the snapshot allows no estimate.
 func (t *topicChange) keptShare(p *state.Partition) float64 {
-	// Kafka cleans logs only periodically, so even the shortest limit keeps records for about this many
-	// milliseconds.
-	const cleanerDelay = float64(time.Minute / time.Millisecond)
 	kept := 1.0
 	for i := range t.Config {
 		for _, lost := range t.Config[i].Loss {
-			switch lost.Rule {
-			case plans.LossBySize:
-				kept = math.Min(kept, t.shareWithinBytes(p, float64(lost.To)))
-			case plans.LossByAge, plans.LossByCompaction, plans.LossOfTombstones:
-				kept = math.Min(kept, t.shareWithinAge(p, max(float64(lost.To), cleanerDelay)))
-			case plans.LossUnknown:
-				kept = 0
-			case plans.LossOfTieredStorage:
-				// Only the records on the brokers remain. They begin at Offsets.Earliest.
-				local, all := t.before.Lag(p, p.Offsets.Earliest), recordCount(t.before, p)
-				kept = math.Min(kept, float64(local)/float64(max(1, all)))
-			case plans.LossByElection: // Catching up does not protect a consumer from an election.
-			}
+			kept = math.Min(kept, t.shareKeptDespite(lost, p))
 		}
 	}
 	return kept
+}
+
+// minKeptMs is how long records are assumed to stay even with retention.ms = 1, because Kafka cleans logs only
+// periodically. One minute is a rough choice. It prevents warnings about groups that are only seconds behind.
+const minKeptMs = float64(time.Minute / time.Millisecond)
+
+// shareKeptDespite estimates which share of a partition survives one kind of loss. The result can exceed 1.
+func (t *topicChange) shareKeptDespite(lost plans.LostRecords, p *state.Partition) float64 {
+	switch lost.Rule {
+	case plans.LossBySize:
+		limitBytes := float64(lost.To)
+		return t.shareWithinBytes(p, limitBytes)
+	case plans.LossByAge, plans.LossByCompaction, plans.LossOfTombstones:
+		limitMs := max(float64(lost.To), minKeptMs)
+		return t.shareWithinAge(p, limitMs)
+	case plans.LossUnknown:
+		return 0
+	case plans.LossOfTieredStorage:
+		// Only the records on the brokers remain. They begin at Offsets.Earliest.
+		local, all := t.before.Lag(p, p.Offsets.Earliest), recordCount(t.before, p)
+		return float64(local) / float64(max(1, all))
+	case plans.LossByElection:
+		// Catching up does not protect a group from an election. So all records count as kept, and no group is named.
+		return 1
+	}
+	return 1
 }
 
 // shareWithinBytes returns which share of a partition fits into the given size. The result can exceed 1. It is 0 if the
@@ -154,25 +172,31 @@ func (t *topicChange) shareWithinBytes(p *state.Partition, bytes float64) float6
 // shareWithinAge estimates which share of a partition was written in the last ms milliseconds. The result can exceed 1.
 // It is 0 if the snapshot allows no estimate.
 func (t *topicChange) shareWithinAge(p *state.Partition, ms float64) float64 {
-	upperLimit := 1.0 // This share is the whole partition.
-	if rate := p.WriteRate; rate.Known {
-		written := float64(rate.BytesPerSecond) * ms / 1000
-		byRate := t.shareWithinBytes(p, written)
-		// An approximate rate can be a burst, and tiny rates are reported as 1 B/s.
-		mayBeTooHigh := rate.Approximate || rate.BytesPerSecond == 1
-		if !mayBeTooHigh {
-			return byRate
-		}
-		upperLimit = byRate
+	rate := p.WriteRate
+	if !rate.Known {
+		return t.shareOfOldRetention(ms)
 	}
-	// Without a reliable rate, assume that the records span the old retention.ms.
+	writtenBytes := float64(rate.BytesPerSecond) * ms / 1000
+	byRate := t.shareWithinBytes(p, writtenBytes)
+	if rateMayBeTooHigh(rate) {
+		return min(byRate, t.shareOfOldRetention(ms))
+	}
+	return byRate
+}
+
+// rateMayBeTooHigh reports whether a measured rate can be far above the true average. An approximate rate can come from
+// a short burst. And any trickle of records is rounded up to 1 byte per second.
+func rateMayBeTooHigh(rate state.Rate) bool { return rate.Approximate || rate.BytesPerSecond == 1 }
+
+// shareOfOldRetention is an estimate for shareWithinAge that needs no rate. It assumes that the records span the old
+// retention.ms. If that is 7 days, the last day has 1/7 of them. The result is 0 if records did not expire by age.
+func (t *topicChange) shareOfOldRetention(ms float64) float64 {
 	retentionMs, isKnown := t.configs.Before.Number(state.RetentionMs)
 	expiresByAge := isKnown && retentionMs > 0 && t.configs.Before.Has(state.CleanupPolicy, "delete")
 	if !expiresByAge {
 		return 0
 	}
-	byRetention := ms / float64(retentionMs)
-	return min(upperLimit, byRetention)
+	return ms / float64(retentionMs)
 }
 
 // warnProducers adds a finding about records that Kafka will refuse, unless nobody seems to write the topic.
@@ -246,8 +270,9 @@ func tooFewInSync(t *topicChange) {
 	}
 }
 
-// copiesOfLargeBatches warns if a topic gets new replicas while its segments are smaller than its largest batch.
-// If the plan itself changes one of the two sizes, smallSegments reports the problem instead.
+// copiesOfLargeBatches warns if a topic gets new replicas while its segment.bytes is below its max.message.bytes. A new
+// replica cannot copy a batch that is larger than a segment. If the plan itself changes one of the two configs, the
+// general rule in configs.go reports the problem instead.
 func copiesOfLargeBatches(t *topicChange) {
 	if !hasCopies(t.Change) || t.updates(state.SegmentBytes) || t.updates(maxBatchBytes) {
 		return
@@ -272,7 +297,7 @@ func refusedTimestamps(t *topicChange) {
 	} {
 		value, _ := t.configs.After(limit.key)
 		_, _, isLower := t.lowers(limit.key)
-		isLimited := plans.ParseLimit(value) < math.MaxInt64
+		isLimited := plans.ParseLimit(value) < math.MaxInt64 // ParseLimit returns MaxInt64 for "no limit".
 		if isLower || (beginsToApply && isLimited) {
 			// These limits are in milliseconds, and are worded like retention.ms.
 			distance := plans.ConfigWords(state.RetentionMs, value)

@@ -20,13 +20,14 @@ type cluster struct {
 	// the same as snapshot.
 	live *state.Snapshot
 
+	// inheritance has the broker defaults of live, even if a plan changes them. diagnoseInherited covers new defaults.
 	inheritance *state.Inheritance
 	alive       state.ByBroker[bool]
 	racks       state.ByBroker[string]
 	// usage combines the clients of the live state with the ACLs of the state to diagnose. It is worked
 	// out on first use.
 	usage func() *Usage
-	// clientTraffic is also worked out on first use.
+	// clientTraffic returns the result of trafficByPrincipal, which is also worked out on first use.
 	clientTraffic func() map[quotaUse]clientTraffic
 }
 

@@ -16,16 +16,19 @@ import (
 
 // This file names the topic configs that have no effect, do not fit together, or block an upgrade of Kafka.
 
-// configConditions lists the configs that Kafka uses only if another config has a certain value.
-// TestClientsOnRealKafka tests the first entry. The others come from Kafka's documentation, and were not
-// tested.
-var configConditions = []struct {
+// configCondition says that Kafka uses some configs only if another config has a certain value.
+type configCondition struct {
 	keys []string
 	// dependsOn names the other config, and holds reports whether its value lets the keys take effect.
 	dependsOn string
 	holds     func(value string) bool
 	advice    string
-}{
+}
+
+// configConditions lists the conditions that configsWithoutEffect checks.
+// TestClientsOnRealKafka tests the first entry. The others come from Kafka's documentation, and were not
+// tested.
+var configConditions = []configCondition{
 	{
 		keys:      []string{state.RetentionMs, state.RetentionBytes},
 		dependsOn: state.CleanupPolicy, holds: valueContains("delete"),
@@ -78,29 +81,34 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 		}
 		for _, condition := range configConditions {
 			keys := lists.Filter(condition.keys, func(key string) bool { return c.expectsEffect(block, t, key) })
-			if len(keys) == 0 {
+			if len(keys) == 0 || !c.failsConfigCondition(t, condition) {
 				continue
 			}
-			other := condition.dependsOn
-			value, known := c.inheritance.Effective(t.Config, other)
-			// A cluster that does not report remote.storage.enable has no tiered storage.
-			canJudge := known || other == state.RemoteStorage
-			if canJudge && !condition.holds(value) {
-				shownValue := c.value(t, other) // Unlike value, this falls back to Kafka's default.
-				f := c.aboutTopic("config_without_effect", t.Name, "config."+keys[0],
-					fmt.Sprintf("ignores %s, because %s is %q", strings.Join(keys, " and "), other, shownValue),
-					condition.advice+" Otherwise remove the line.")
-				f.subject = t.Name + " " + strings.Join(keys, " ")
-				f.settings = lists.Map(keys, func(key string) plans.Key { return plans.TopicKey(t.Name, plans.FieldConfig, key) })
-				found = append(found, *f)
-			}
+			problem := fmt.Sprintf("ignores %s, because %s is %q",
+				strings.Join(keys, " and "), condition.dependsOn, c.value(t, condition.dependsOn))
+			f := c.aboutTopic("config_without_effect", t.Name, "config."+keys[0], problem,
+				condition.advice+" Otherwise remove the line.")
+			f.subject = t.Name + " " + strings.Join(keys, " ")
+			f.settings = lists.Map(keys, func(key string) plans.Key { return plans.TopicKey(t.Name, plans.FieldConfig, key) })
+			found = append(found, *f)
 		}
 	}
 	return found
 }
 
-// expectsEffect reports whether the author of a topic's block expects a declared config to do something. No effect is
-// expected from:
+// failsConfigCondition reports whether a topic is certain not to meet a condition. For example, nothing is certain
+// if the topic inherits cleanup.policy, and the brokers have different defaults for that config.
+func (c *cluster) failsConfigCondition(t *state.Topic, condition configCondition) bool {
+	if value, known := c.inheritance.Effective(t.Config, condition.dependsOn); known {
+		return !condition.holds(value)
+	}
+	// remote.storage.enable has no broker default, so it is unknown only if the cluster does not report it. Such a
+	// cluster has no tiered storage.
+	return condition.dependsOn == state.RemoteStorage
+}
+
+// expectsEffect reports whether the author of a topic's block expects a config to do something. The block must declare
+// the config, and the topic must have an override for it in c.snapshot. Even then, no effect is expected from:
 //   - Kafka's default value
 //   - a negative value, which means "no limit"
 //   - a line in the defaults block, which may be meant for other topics
@@ -151,26 +159,32 @@ func smallSegment(c *cluster, t *state.Topic) *Finding {
 	return f
 }
 
+// kafka4UpgradeAdvice says what to do about an override that Kafka 4 refuses. There are two causes: Kafka 4 has
+// removed the key, or has raised the key's minimum.
+func kafka4UpgradeAdvice(key string) string {
+	info, existsInKafka4 := state.TopicConfigNamed(key)
+	if !existsInKafka4 {
+		return "Kafka 4.0 has removed this config. Remove it before you upgrade."
+	}
+	return fmt.Sprintf("A broker of Kafka 4 can fail to start with it. "+
+		"Raise it to %.0f or more before you upgrade.", info.Valid.Min)
+}
+
 // configsOfKafka3 names the overrides that Kafka 3 accepts and Kafka 4 does not. A broker does not start
 // if a topic's segment.bytes is too small, as seen on Kafka 4.3. The removed keys come from Kafka's
 // upgrade notes, and were not tested.
 func configsOfKafka3(c *cluster) (found []Finding) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
-		problems := map[string]string{}
+		refusedValues := map[string]string{}
 		for key, v := range t.Config {
 			if v.Source == state.SourceTopic && topicconfig.NeedsKafka3(key, v.Value) {
-				problems[key] = v.Value
+				refusedValues[key] = v.Value
 			}
 		}
-		for _, key := range slices.Sorted(maps.Keys(problems)) {
-			detail := "Kafka 4.0 has removed this config. Remove it before you upgrade."
-			if info, existsInKafka4 := state.TopicConfigNamed(key); existsInKafka4 {
-				detail = fmt.Sprintf("A broker of Kafka 4 can fail to start with it. "+
-					"Raise it to %.0f or more before you upgrade.", info.Valid.Min)
-			}
-			f := c.aboutTopic("config_blocks_upgrade", t.Name, "config."+key,
-				fmt.Sprintf("has %s = %s, which Kafka 4 does not accept", key, phrase.Safe(problems[key])), detail)
+		for _, key := range slices.Sorted(maps.Keys(refusedValues)) {
+			problem := fmt.Sprintf("has %s = %s, which Kafka 4 does not accept", key, phrase.Safe(refusedValues[key]))
+			f := c.aboutTopic("config_blocks_upgrade", t.Name, "config."+key, problem, kafka4UpgradeAdvice(key))
 			f.subject = t.Name + " " + key
 			f.settings = []plans.Key{plans.TopicKey(t.Name, plans.FieldConfig, key)}
 			found = append(found, *f)

@@ -17,9 +17,14 @@ import (
 // causes a warning in the plan and in the result of apply.
 const FullSoon = time.Hour
 
+// imminentWithin is the time within which a full disk counts as an imminent risk; see Finding.isImminent.
+const imminentWithin = 30 * state.Day
+
 // fillingDisks names the brokers whose disks fill up before their topics reach their limits. It returns one finding
-// for all of them, whose detail is about the disk that is full first. If a write rate was measured over less than an
-// hour, the forecast assumes that it lasts for only one day.
+// for all of them, whose detail is about the disk that is full first.
+//
+// A write rate that was measured for less than an hour is called brief. It may come from a test or a backfill, so
+// fillingDisks assumes that producers keep it up for only one day.
 func fillingDisks(c *cluster) []Finding {
 	forecast := state.NewDiskForecast(c.live, c.snapshot, c.config.DiskOf)
 	var filling []*state.Disk
@@ -36,33 +41,42 @@ func fillingDisks(c *cluster) []Finding {
 	}
 	first, left := firstFull(filling)
 	f := describeFilling(c, first, left)
-	who := fmt.Sprintf("broker %d", first.Broker)
-	if brokerCount > 1 {
-		who = phrase.Count(brokerCount, "broker")
-	}
 	bytes := wholeBytes(lacking)
+	f.Summary = fillingSummary(first, left, brokerCount, phrase.Bytes(bytes))
+	// Compare uses the figure to decide whether a plan makes the problem worse.
 	f.figure = figure{value: bytes, words: phrase.Bytes(bytes), zeroWords: "nothing", timeLeft: left}
 	for _, d := range filling {
 		if d.UsedAt(FullSoon) >= d.Capacity {
 			f.fullSoon = append(f.fullSoon, d.Broker)
 		}
 	}
+	return []Finding{f}
+}
+
+// fillingSummary says whose disks fill up, when, and how much space they lack. first is the disk that is full first,
+// and left is the time until then.
+//
+// The summary names no time if that disk is already full, or if a topic on it grows at an unknown speed. The forecast
+// counts such growth as immediate, so the time would mislead.
+func fillingSummary(first *state.Disk, left time.Duration, brokerCount int, lacking string) string {
+	who := fmt.Sprintf("broker %d", first.Broker)
+	if brokerCount > 1 {
+		who = phrase.Count(brokerCount, "broker")
+	}
 	hasUnknownSpeed := func(t state.TopicGrowth) bool { return t.SpeedUnknown }
 	isAlreadyFull := left <= 0
 	switch {
 	case isAlreadyFull || slices.ContainsFunc(first.Growing(left), hasUnknownSpeed):
-		f.Summary = fmt.Sprintf("The disks of %s fill up, and lack %s", who, f.figure.words)
+		return fmt.Sprintf("The disks of %s fill up, and lack %s", who, lacking)
 	case brokerCount > 1:
-		f.Summary = fmt.Sprintf("The disks of %s fill up, the first in %s, and lack %s",
-			who, phrase.Roughly(left), f.figure.words)
-	default:
-		f.Summary = fmt.Sprintf("The disks of %s fill up in %s, and lack %s", who, phrase.Roughly(left), f.figure.words)
+		return fmt.Sprintf("The disks of %s fill up, the first in %s, and lack %s", who, phrase.Roughly(left), lacking)
 	}
-	return []Finding{f}
+	return fmt.Sprintf("The disks of %s fill up in %s, and lack %s", who, phrase.Roughly(left), lacking)
 }
 
-// disksFillingDuringRun names the first disk that fills during a run of more than a day. Unlike fillingDisks, it
-// assumes that briefly measured write rates last for the whole run.
+// disksFillingDuringRun names the first disk that fills during a run of more than a day. It covers the brokers that
+// fillingDisks misses, because their disks fill only if brief write rates last longer than a day. For example, a disk
+// has space for two days of a brief rate, and the run takes five days.
 func disksFillingDuringRun(p *placedPlan) []Finding {
 	duration := p.plan.Estimate.Duration()
 	if duration <= state.Day {
@@ -70,11 +84,12 @@ func disksFillingDuringRun(p *placedPlan) []Finding {
 	}
 	var filling []*state.Disk
 	for _, row := range p.plan.Brokers {
-		broker := p.Disks.Broker(row.ID)
-		if _, lacking := lackingSpace(broker.WithBriefRatesFor(state.Day)); lacking > 0 {
+		withLastingRates := p.Disks.Broker(row.ID)
+		withRatesForOneDay := withLastingRates.WithBriefRatesFor(state.Day)
+		if _, lacking := lackingSpace(withRatesForOneDay); lacking > 0 {
 			continue // fillingDisks names this broker.
 		}
-		disks, _ := lackingSpace(broker)
+		disks, _ := lackingSpace(withLastingRates)
 		isFull := func(d *state.Disk) bool { return d.UsedAt(duration) >= d.Capacity }
 		filling = append(filling, lists.Filter(disks, isFull)...)
 	}
@@ -89,8 +104,9 @@ func disksFillingDuringRun(p *placedPlan) []Finding {
 	return []Finding{aboutPlan("disk_will_fill", summary, detail)}
 }
 
-// lackingSpace returns the disks of a broker that fill up, and the bytes that they lack. One log dir can fill while
-// the others have space. The argument broker is the forecast for all log dirs together, and can be nil.
+// lackingSpace returns the disks of a broker that fill up, and the bytes that they lack. The argument broker is the
+// forecast for all log dirs together, and can be nil. The list can have single log dirs as well as broker itself,
+// because one log dir can fill while the others have space.
 func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
 	if broker == nil {
 		return nil, 0
@@ -101,18 +117,18 @@ func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
 			bytes += float64(lacking)
 		}
 	}
-	// The broker as a whole can lack more than its log dirs: it also counts replicas whose log dir Kafka will choose.
+	// The broker's forecast includes the growth in its log dirs, so adding both numbers would count that growth twice.
+	// The broker's number can be the larger one, because it also counts replicas whose log dir Kafka will choose.
 	if lacking := broker.Lacking(); lacking > 0 {
 		return append(filling, broker), max(bytes, float64(lacking))
 	}
 	return filling, bytes
 }
 
-// firstFull returns the disk that is full first, and the time until then.
+// firstFull returns the disk that is full first, and the time until then. All given disks must fill up.
 func firstFull(filling []*state.Disk) (first *state.Disk, left time.Duration) {
 	for _, d := range filling {
-		// FullIn is costly, so call it only if d is already full one second before the earliest time found so far.
-		if first == nil || d.UsedAt(left-time.Second) >= d.Capacity {
+		if first == nil || isFullBefore(d, left) {
 			first = d
 			left, _ = d.FullIn()
 		}
@@ -123,20 +139,29 @@ func firstFull(filling []*state.Disk) (first *state.Disk, left time.Duration) {
 	return first, left
 }
 
+// isFullBefore reports whether d.FullIn would return less than the given time. It is much cheaper than FullIn, which
+// searches a whole year. FullIn counts whole seconds, and assumes that a full disk stays full. So it is enough to look
+// at the disk one second before the given time.
+func isFullBefore(d *state.Disk, limit time.Duration) bool {
+	return d.UsedAt(limit-time.Second) >= d.Capacity
+}
+
 // describeFilling returns a finding without a summary, which says why a disk fills up in the time that is left.
 func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 	growingUntilFull := d.Growing(max(left, time.Second)) // For a full disk, left is 0 and would show no growth.
 	cause, why := causeOfFilling(d, left, growingUntilFull)
 	isNew := c.live.Topic(cause.Topic) == nil
-	f := Finding{Code: "disk_will_fill", isImminent: left < 30*state.Day}
+	f := Finding{Code: "disk_will_fill", isImminent: left < imminentWithin}
 	f.Detail = joinSentences(why, basisOf(growingUntilFull, c.live.TrafficPeriod), spaceAdvice(c, cause.Topic),
 		sentenceIf(isNew, "retention.bytes limits each partition, not the topic."))
 	if cause.Changed {
 		f.Address = plans.TopicAddress(cause.Topic)
-		f.Source = c.source(cause.Topic, "config."+state.RetentionMs)
 	}
-	if isNew {
+	switch {
+	case isNew: // Point at the config that the last sentence of the detail explains.
 		f.Source = c.source(cause.Topic, "config."+state.RetentionBytes)
+	case cause.Changed:
+		f.Source = c.source(cause.Topic, "config."+state.RetentionMs)
 	}
 	return f
 }
@@ -146,6 +171,8 @@ func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 //   - a growing topic that the plan changes
 //   - the topic that grows most until the disk is full, if less than a day is left
 //   - the topic that grows most within a year
+//
+// The disk must lack space, as Disk.Lacking defines it. Then at least one topic grows within a year.
 func causeOfFilling(
 	d *state.Disk, left time.Duration, growingUntilFull []state.TopicGrowth,
 ) (cause state.TopicGrowth, why string) {
@@ -184,7 +211,8 @@ func fillingDiskName(d *state.Disk) string {
 	return fmt.Sprintf("Broker %d", d.Broker)
 }
 
-// FastestGrowing returns a sentence that names the topics that add most to a disk in the given time.
+// FastestGrowing returns a sentence that names the topics that add most to a disk in the given time. It looks at least
+// one second ahead, because a period of 0 would show no growth.
 func FastestGrowing(d *state.Disk, period time.Duration) string {
 	return "Growing topics: " + phrase.Fold(d.Growing(max(period, time.Second)), 3, func(t state.TopicGrowth) string {
 		return fmt.Sprintf("%q (%s/s)", t.Topic, phrase.Bytes(t.BytesPerSecond))

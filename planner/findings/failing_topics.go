@@ -10,42 +10,50 @@ import (
 	"ballast/state"
 )
 
-// This file keeps a plan from looking like an all-clear while the clients of its topics fail.
+// This file warns about topics that still refuse writes after a plan. Without the warning, an empty plan would suggest
+// that its topics are healthy.
 
 // stillFailing names the partitions in a plan's scope that refuse writes now, and still do after the plan.
 //
 // For example, a plan with -target topic.orders can be empty although that topic's brokers are dead. Rebuilding their
 // replicas needs these brokers in the scope.
 //
-// The argument afterPlan is the cluster that the snapshot c.With describes.
-func stillFailing(afterPlan *cluster, c Change) []Finding {
-	if c.Plan == nil {
+// The argument afterPlan is the cluster that the snapshot change.With describes.
+func stillFailing(afterPlan *cluster, change Change) []Finding {
+	if change.Plan == nil {
 		return nil
 	}
 	var failing []state.TopicPartition
 	var toRebuild []state.BrokerID
-	for tp, p := range c.Live.Partitions {
-		if !failsClients(c.Live, tp, p) || !c.InScope(plans.TopicAddress(tp.Topic)) {
+	for tp, p := range change.Live.Partitions {
+		if !failsClients(change.Live, tp, p) || !change.InScope(plans.TopicAddress(tp.Topic)) {
 			continue
 		}
-		after := c.With.Partition(tp)
-		stillFails := after != nil && failsClients(c.With, tp, after)
-		if !stillFails || afterPlan.isLost(after) { // lostPartitions names the lost ones.
+		after := change.With.Partition(tp)
+		stillFails := after != nil && failsClients(change.With, tp, after)
+		if !stillFails {
 			continue
 		}
-		dead := lists.Filter(after.Replicas, func(id state.BrokerID) bool { return afterPlan.isGivenUp(after, id) })
-		// A plan that covers one of these brokers tries to repair the partition. If it cannot, another finding or an
-		// error says why.
-		if slices.ContainsFunc(dead, func(id state.BrokerID) bool { return c.Plan.Scope.Has(plans.BrokerAddress(id)) }) {
-			continue
+		if afterPlan.isLost(after) {
+			continue // The partition's data is gone, which lostPartitions reports.
+		}
+		givenUp := lists.Filter(after.Replicas, func(id state.BrokerID) bool { return afterPlan.isGivenUp(after, id) })
+		if scopeHasAnyBroker(change.Plan, givenUp) {
+			continue // The plan tries to repair the partition. If it cannot, another finding or an error says why.
 		}
 		failing = append(failing, tp)
-		toRebuild = state.Union(toRebuild, dead...)
+		toRebuild = state.Union(toRebuild, givenUp...)
 	}
 	if len(failing) == 0 {
 		return nil
 	}
-	return []Finding{describeFailing(c.Live, failing, toRebuild)}
+	return []Finding{describeFailing(change.Live, failing, toRebuild)}
+}
+
+// scopeHasAnyBroker reports whether one of the brokers is in a plan's scope. Change.InScope is too wide for this
+// question: it accepts every broker if the plan creates a topic, although such a plan need not rebuild any broker.
+func scopeHasAnyBroker(p *plans.Plan, brokers []state.BrokerID) bool {
+	return slices.ContainsFunc(brokers, func(id state.BrokerID) bool { return p.Scope.Has(plans.BrokerAddress(id)) })
 }
 
 // failsClients reports whether a partition is offline, or refuses writes with acks=all because replicas are out of
@@ -61,8 +69,10 @@ func failsClients(s *state.Snapshot, tp state.TopicPartition, p *state.Partition
 	return isKnown && !s.Writable(p, minISR) && len(p.OutOfSync()) > 0
 }
 
-// isGivenUp reports whether a partition's replica is lost for good. Either its broker is down and declared dead,
-// or the replica is offline and each failed log dir that may hold it is declared dead or draining.
+// isGivenUp reports whether the configuration says that a partition's replica on a broker will not come back. That is
+// so in two cases:
+//   - The broker is down and declared dead.
+//   - The broker is up, but the replica is offline. Each failed log dir that may hold it is declared dead or draining.
 func (c *cluster) isGivenUp(p *state.Partition, id state.BrokerID) bool {
 	block := c.config.DeclaredBroker(id)
 	if !c.alive.Get(id) {
@@ -83,7 +93,7 @@ func (c *cluster) isGivenUp(p *state.Partition, id state.BrokerID) bool {
 // brokers that a plan must target to repair these partitions.
 func describeFailing(live *state.Snapshot, failing []state.TopicPartition, toRebuild []state.BrokerID) Finding {
 	topics := slices.Compact(lists.Map(failing, func(tp state.TopicPartition) string { return tp.Topic }))
-	// The harm only serves to word the detail. All failing partitions refuse writes, and some are also offline.
+	// harm.effect writes the detail, with one line for the offline partitions and one for those that only refuse writes.
 	h := harm{offline: map[state.TopicPartition]bool{}, unwritable: lists.Set(failing)}
 	for _, tp := range failing {
 		h.offline[tp] = live.Partition(tp).Leader == state.NoLeader

@@ -16,6 +16,10 @@ import (
 )
 
 // This file works out what the failure of one broker, rack or site does to partitions.
+//
+// A finding counts every harmed partition, but does not list those that another finding explains. For example, a
+// partition with one replica goes offline if its broker fails, and so also if its rack fails. Both findings count the
+// partition, but only the finding about brokers lists it.
 
 // effect is what a failure does to a partition. A lower value is worse.
 type effect int
@@ -37,7 +41,8 @@ type domains struct {
 	impacts []plans.FailureImpact
 	// indexPlusOne maps a broker to its domain's index in impacts, plus 1. It is 0 for a broker without a domain.
 	indexPlusOne state.ByBroker[int]
-	// exposed lists the harmed partitions for each effect. It leaves out those that another finding reports.
+	// exposed lists the harmed partitions for each effect, sorted by topic and partition. It leaves out those that
+	// another finding reports.
 	exposed [numHarmfulEffects][]exposure
 }
 
@@ -71,10 +76,10 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 	sites = groupBrokers(c, c.site, func(name string) plans.FailureImpact { return plans.FailureImpact{Site: name} })
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
-		minISR := max(1, c.minISR(t))
-		numExisting := 0
+		minISR := max(1, c.minISR(t)) // c.minISR returns 0 if the topic's configs are unreadable.
+		numLivePartitions := 0
 		if live := c.live.Topic(t.Name); live != nil {
-			numExisting = len(live.Partitions)
+			numLivePartitions = len(live.Partitions)
 		}
 		var inSync []state.BrokerID
 		for j := range t.Partitions {
@@ -87,17 +92,24 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 					inSync = append(inSync, id)
 				}
 			}
-			// If one broker's failure harms a new partition, the topic has too few replicas. weakTopics reports that.
-			existsAlready := j < numExisting
-			brokerEffect := brokers.addPartition(tp, inSync, needed, func(effect) bool { return existsAlready })
+			isCreatedByPlan := j >= numLivePartitions // Partition ids start at 0 and have no gaps.
+			brokerEffect := brokers.addPartition(tp, inSync, needed, effectLeftToWeakTopics(isCreatedByPlan))
 			// A rack or a site lists the partition only if its failure is worse than that of any smaller domain.
-			rackEffect := racks.addPartition(tp, inSync, needed, func(e effect) bool { return e.isWorseThan(brokerEffect) })
-			sites.addPartition(tp, inSync, needed, func(e effect) bool {
-				return e.isWorseThan(brokerEffect) && e.isWorseThan(rackEffect)
-			})
+			rackEffect := racks.addPartition(tp, inSync, needed, brokerEffect)
+			sites.addPartition(tp, inSync, needed, min(brokerEffect, rackEffect))
 		}
 	}
 	return brokers, racks, sites
+}
+
+// effectLeftToWeakTopics returns the worst effect of a broker's failure that the rule weakTopics reports instead of
+// this file. If one broker's failure harms a partition that the plan creates, the topic has too few replicas. That is
+// the subject of weakTopics, whatever the effect. Harm to an existing partition is always listed here.
+func effectLeftToWeakTopics(isCreatedByPlan bool) effect {
+	if isCreatedByPlan {
+		return goesOffline
+	}
+	return survives
 }
 
 // groupBrokers returns the racks or the sites, sorted by name. nameOf returns the name of a broker's rack or site,
@@ -124,9 +136,10 @@ func groupBrokers(
 
 // addPartition adds a partition to the impact of each domain whose failure harms it, and returns the worst effect.
 // The argument needed is how many replicas must be in sync for acks=all.
-// shouldList decides whether a harmful effect also adds the partition to d.exposed.
+// The partition is also listed in d.exposed if the effect is worse than reportedElsewhere, which is the worst effect
+// that other findings report for the partition.
 func (d *domains) addPartition(
-	tp state.TopicPartition, inSync []state.BrokerID, needed int, shouldList func(effect) bool,
+	tp state.TopicPartition, inSync []state.BrokerID, needed int, reportedElsewhere effect,
 ) effect {
 	if len(d.impacts) == 0 {
 		return survives
@@ -150,7 +163,7 @@ func (d *domains) addPartition(
 			}
 		}
 		e := d.addLoss(domain, tp, len(inSync), lost, needed)
-		if e != survives && shouldList(e) {
+		if e.isWorseThan(reportedElsewhere) {
 			d.exposed[e] = append(d.exposed[e], exposure{tp, domain})
 		}
 		worst = min(worst, e)
@@ -160,9 +173,9 @@ func (d *domains) addPartition(
 
 // addLoss adds a partition to the impact of a domain whose failure takes some of its in-sync replicas, and returns the
 // effect. A partition that already refuses writes counts only if it goes offline.
-func (d *domains) addLoss(domain int, tp state.TopicPartition, inSync, lost, needed int) effect {
-	impact, remaining := &d.impacts[domain], inSync-lost
-	isWritableNow := inSync >= needed
+func (d *domains) addLoss(domain int, tp state.TopicPartition, numInSync, lost, needed int) effect {
+	impact, remaining := &d.impacts[domain], numInSync-lost
+	isWritableNow := numInSync >= needed
 	switch {
 	case remaining == 0:
 		impact.Offline++
@@ -214,8 +227,7 @@ func failureRisks(c *cluster) (found []Finding) {
 			{cluster: c, domains: sites, noun: "site", effect: e},
 		}
 		for _, r := range risks {
-			// total also counts a worse effect, so that markIfWorse can tell if a plan only makes that effect milder.
-			if len(r.impacts) >= 2 && r.total() > 0 {
+			if r.needsFinding() {
 				found = append(found, r.finding())
 			}
 		}
@@ -227,8 +239,20 @@ func failureRisks(c *cluster) (found []Finding) {
 type failureRisk struct {
 	cluster *cluster
 	*domains
-	noun   string
+	noun   string // "broker", "rack" or "site"
 	effect effect
+}
+
+// needsFinding reports whether some failure has the risk's effect, or a worse one.
+//
+// A worse effect counts because markIfWorse sees the state before a plan only through the finding for the same effect.
+// For example, the failure of rack "a" takes orders-0 offline. After a plan, that failure only makes orders-0 refuse
+// writes. Without an old finding for refusesWrites, markIfWorse would report this improvement as a new risk.
+func (r *failureRisk) needsFinding() bool {
+	if len(r.impacts) < 2 {
+		return false // With a single domain, no placement can survive its failure.
+	}
+	return r.total() > 0
 }
 
 // harmed counts the partitions on which the failure of a domain has the effect.
@@ -305,13 +329,10 @@ func (r *failureRisk) detail(list []exposure) string {
 // The risk is worse if both of these hold:
 //   - The plan exposes another partition (see newExposures).
 //   - The worst failure harms more partitions, or all failures together do.
+//
+// A plan changes neither the list of brokers nor their racks. So the index of a domain means the same before and after.
 func (r *failureRisk) markIfWorse(f, old *Finding) bool {
-	// Without an old finding, compare with a cluster in which no failure does any harm.
-	harmless := &domains{impacts: make([]plans.FailureImpact, len(r.impacts))}
-	before := &failureRisk{domains: harmless, effect: r.effect}
-	if old != nil {
-		before = old.risk
-	}
+	before := r.riskBefore(old)
 	added := r.newExposures(before)
 	if len(added) == 0 {
 		return false
@@ -321,6 +342,16 @@ func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 	}
 	r.describeGrowth(f, before, added)
 	return true
+}
+
+// riskBefore returns the risk without the plan, which the finding old describes. If old is nil, no failure had the
+// effect or a worse one, so all counts of the result are 0.
+func (r *failureRisk) riskBefore(old *Finding) *failureRisk {
+	if old != nil {
+		return old.risk
+	}
+	harmless := &domains{impacts: make([]plans.FailureImpact, len(r.impacts))}
+	return &failureRisk{domains: harmless, effect: r.effect}
 }
 
 // newExposures returns the exposures that the plan adds. It skips the domains whose failure harms no more partitions
@@ -339,25 +370,42 @@ func (r *failureRisk) hasLargerWorstCase(before *failureRisk) bool {
 
 // describeGrowth rewrites the finding f, so that it names the added exposures and the figure without the plan.
 func (r *failureRisk) describeGrowth(f *Finding, before *failureRisk, added []exposure) {
-	harmedBefore := before.harmed(before.worstDomain())
-	if !r.hasLargerWorstCase(before) {
-		// The summary describes the worst case, which has not grown. Describe the worst failure that has grown instead.
+	if r.hasLargerWorstCase(before) {
+		f.Summary += withoutPlanWords(before.harmed(before.worstDomain()))
+	} else {
+		// The usual summary describes the worst case, which has not grown. Describe the worst failure that has grown.
 		byHarm := func(a, b exposure) int { return cmp.Compare(r.harmed(a.domain), r.harmed(b.domain)) }
 		domain := slices.MaxFunc(added, byHarm).domain
-		f.Summary = fmt.Sprintf("If %s fails, %s", r.name(domain), r.harmWords(domain))
-		harmedBefore = before.harmed(domain)
+		f.Summary = fmt.Sprintf("If %s fails, %s", r.name(domain), r.harmWords(domain)) +
+			withoutPlanWords(before.harmed(domain))
 	}
-	f.Summary += " (" + countFigure(harmedBefore).words + " without this plan)"
 	f.Detail, f.newlyAffected = r.detail(added), exposedTopics(added)
 }
 
-// advice says how the given topics can survive the failure, with the brokers that the cluster has. If the topics need
-// different fixes, the advice is for the first topic that needs more than a better placement.
+// withoutPlanWords returns the end of a summary, such as " (1,200 without this plan)".
+func withoutPlanWords(partitions int) string {
+	return " (" + countFigure(partitions).words + " without this plan)"
+}
+
+// advice says how the given topics can survive the failure, with the brokers that the cluster has. It names one fix,
+// even if the topics need different ones. A lack of brokers or replicas comes first, as no placement makes up for it.
 func (r *failureRisk) advice(topics []string) string {
-	if r.noun == "site" {
-		return "Each partition needs enough replicas to meet min.insync.replicas after any one site fails. " +
-			"For example, put 2 replicas in each of two sites."
+	switch r.noun {
+	case "broker":
+		return cmp.Or(r.adviceOnShortage(topics), "These topics need more in-sync replicas.")
+	case "rack":
+		if advice := r.adviceOnShortage(topics); advice != "" {
+			return advice
+		}
+		return r.adviceOnRackPlacement(topics)
 	}
+	return "Each partition needs enough replicas to meet min.insync.replicas after any one site fails. " +
+		"For example, put 2 replicas in each of two sites."
+}
+
+// adviceOnShortage returns the advice for the first topic that cannot survive the failure under any placement. Either
+// the cluster is too small, or the topic has too few replicas for the racks. It returns "" if there is no such topic.
+func (r *failureRisk) adviceOnShortage(topics []string) string {
 	sizes := lists.Filter(r.usableBrokersByDomain(), func(n int) bool { return n > 0 })
 	for _, name := range topics {
 		t := r.cluster.snapshot.Topic(name)
@@ -373,9 +421,12 @@ func (r *failureRisk) advice(topics []string) string {
 				phrase.Count(len(sizes), "rack"), survivors, needed)
 		}
 	}
-	if r.noun == "broker" {
-		return "These topics need more in-sync replicas."
-	}
+	return ""
+}
+
+// adviceOnRackPlacement names the first setting that keeps one of the topics from an even spread over the racks.
+// Without such a setting, it advises that spread.
+func (r *failureRisk) adviceOnRackPlacement(topics []string) string {
 	for _, name := range topics {
 		if advice := r.adviceOnRackRules(r.cluster.snapshot.Topic(name)); advice != "" {
 			return advice

@@ -55,7 +55,7 @@ func unlessHosted(rule func(*cluster) []Finding) func(*cluster) []Finding {
 type Finding struct {
 	// Code is stable, so that programs and policies can rely on it. An example is "broker_down".
 	Code string
-	// Address is the subject of the finding, or its main cause. It is "" for the whole cluster.
+	// Address is what the finding is about, or its main cause. It is "" for the whole cluster.
 	Address plans.Address
 	// Source is the line of the configuration to change. It is zero if there is none.
 	Source diag.Source
@@ -72,33 +72,44 @@ type Finding struct {
 	// partitions that another finding explains are not listed.
 	Partitions []state.TopicPartition
 
-	// isImminent is true if a risk will come true within weeks, even if nothing fails.
-	isImminent bool
 	// topic names the topic that the finding is about, if Address is that of something else, such as a principal.
 	topic string
 	// sharedBy names the topics whose changes together cause the finding.
 	sharedBy []string
-	// subject distinguishes findings with the same code. Compare uses the code and the subject to
-	// recognize the same finding before and after a plan.
-	subject string
-	figure  figure
-	// failsNow is true if a risk has already come true. A plan then shows the finding even if it is old.
+	// isImminent is true if the problem will do harm within weeks even if nothing fails, as a filling disk does.
+	isImminent bool
+	// failsNow is true if clients already fail, although the finding's Kind is less serious.
 	failsNow bool
+
+	// Compare uses the next fields to decide whether a plan shows the finding.
+
+	// subject tells apart the findings with the same code. For example, it is the id of the broker that is down.
+	// Findings with the same code and subject, with and without a plan, are the same problem.
+	subject string
+	// figure is the size of the problem.
+	figure figure
+	// risk is set if the finding says what the failure of a broker, a rack or a site would do. Compare then
+	// compares the risks instead of the figures.
+	risk *failureRisk
 	// fullSoon has the brokers whose disks fill within FullSoon. A plan that copies to such a broker shows the finding
 	// even if it is old.
 	fullSoon []state.BrokerID
-	// edit names what the user changed to cause the finding, such as "partitions" or "retention"; see editOf.
-	// The function Warnings joins the findings with the same address, topic and edit.
-	edit string
-	// addition has the sentences that this finding contributes if it is joined to another finding with the same edit.
-	addition []string
 	// settings lists the declared values that the finding is about, such as one topic config or one ACL. It can be
 	// empty. See Change.coversSettings.
 	settings []plans.Key
-	// newlyAffected are the topics with partitions that are at risk with the plan, but not without it.
+
+	// same_edit.go uses the next fields to show one warning for each edit of the configuration. For example, a user
+	// adds partitions to a topic, and that causes three findings. The most serious one is shown in full. The other
+	// two only add a line each to its Detail.
+
+	// edit names what the user changed, such as "partitions" or "retention". Findings share a warning if they have the
+	// same Address, topic and edit.
+	edit string
+	// addition has the sentences of the line that this finding adds, if another finding is shown in full.
+	addition []string
+	// newlyAffected are the topics that a failure would harm with the plan, but not without it. If there is only one,
+	// the finding shares the warning about that topic's replication factor and min ISR.
 	newlyAffected []string
-	// risk is set if the finding is about a possible failure. The finding is then shown only if it has Partitions.
-	risk *failureRisk
 }
 
 // with returns a copy of the finding with the given remedies.
@@ -127,9 +138,19 @@ type figure struct {
 	// zeroWords is the value zero in words, such as "0" or "nothing". If it is set, the summary of a new problem
 	// ends like "(0 without this plan)".
 	zeroWords string
-	// timeLeft is the time until a future problem begins. The problem is also worse if that time is halved.
+	// timeLeft is the time until a future problem begins, such as a full disk. It is 0 for other problems.
 	timeLeft time.Duration
 }
+
+// isVisiblyLargerThan reports whether the value has risen, and its words show that. Without the second condition, a
+// summary could say "12 GB (12 GB without this plan)".
+func (f figure) isVisiblyLargerThan(old figure) bool {
+	return f.value > old.value && f.words != old.words
+}
+
+// isMuchSoonerThan reports whether a future problem begins in less than half the time, such as in 4 days instead of
+// 10. It is false for other problems, since their timeLeft is 0 in both figures.
+func (f figure) isMuchSoonerThan(old figure) bool { return f.timeLeft < old.timeLeft/2 }
 
 // Diagnose returns the findings of a normalized snapshot, the most serious first. It leaves out those
 // that the configuration turns off.
@@ -175,7 +196,7 @@ type Change struct {
 func Compare(d *config.Desired, c Change) (shown []Finding) {
 	type key struct{ code, subject string }
 	before := map[key]*Finding{}
-	var diagnosing sync.WaitGroup
+	var diagnosing sync.WaitGroup // The clusters with and without the plan are diagnosed in parallel.
 	diagnosing.Go(func() {
 		for _, f := range diagnose(newCluster(d, c.Live, c.Without)) {
 			before[key{f.Code, f.subject}] = &f
@@ -187,14 +208,21 @@ func Compare(d *config.Desired, c Change) (shown []Finding) {
 	diagnosing.Wait()
 	for _, f := range after {
 		old := before[key{f.Code, f.subject}]
-		isFailing := f.Kind() == diag.Broken || f.Kind() == diag.Ineffective || f.failsNow
-		isFailingInScope := isFailing && f.Concerns(c.InScope) && c.coversSettings(f.settings)
-		isNewOrWorse := f.markIfWorse(old)
-		if isNewOrWorse || c.copiesTo(f.fullSoon) || isFailingInScope {
-			shown = append(shown, f)
+		if isNewOrWorse := f.markIfWorse(old); isNewOrWorse {
+			shown = append(shown, f) // Its summary now has the size without the plan.
+		} else if c.hasFailingInScope(&f) || c.copiesTo(f.fullSoon) {
+			shown = append(shown, f) // The problem is old, but it matters to this plan.
 		}
 	}
 	return append(joinBrokersWithoutLeaders(shown), stillFailing(with, c)...)
+}
+
+// hasFailingInScope reports whether a finding is about something that does not work, and that the plan covers. An
+// example is a declared ACL that has no effect. Findings of the kind Outage are left to stillFailing, which names the
+// partitions in scope that keep refusing writes.
+func (c Change) hasFailingInScope(f *Finding) bool {
+	isFailing := f.Kind() == diag.Broken || f.Kind() == diag.Ineffective || f.failsNow
+	return isFailing && f.Concerns(c.InScope) && c.coversSettings(f.settings)
 }
 
 // copiesTo reports whether the plan copies data to any of the given brokers.
@@ -208,35 +236,43 @@ func (c Change) copiesTo(brokers []state.BrokerID) bool {
 	return slices.ContainsFunc(c.Plan.LogDirMoves, movesOnListed) || slices.ContainsFunc(c.Plan.Changes, copiesToListed)
 }
 
-// coversSettings reports whether the plan covers a finding with the given settings. The plan for a Git merge covers
-// only the settings that the merged commits change. Other plans cover all settings.
+// coversSettings reports whether the plan covers one of a finding's settings. Most plans cover all settings at their
+// addresses. A plan for a Git merge covers only the settings that its commits change. For example, a commit that
+// changes a topic's retention.ms does not cover a finding about that topic's segment.bytes.
 func (c Change) coversSettings(settings []plans.Key) bool {
+	if len(settings) == 0 {
+		return true // The finding is not about single settings, so its address alone decides.
+	}
 	isForMerge := c.Plan != nil && c.Plan.Scope.ByKeys
-	if isForMerge && len(settings) > 0 {
+	if isForMerge {
 		return slices.ContainsFunc(settings, c.Plan.Scope.HasKey)
 	}
 	return true
 }
 
-// markIfWorse reports whether a finding is new (old is nil) or worse, and then adds the old figure to its summary. A
-// rise that is too small to change the displayed figure does not count.
+// markIfWorse reports whether a finding is new or worse with a plan. If so, it adds the size without the plan to the
+// summary. old is the same finding without the plan, or nil if there is none.
 func (f *Finding) markIfWorse(old *Finding) bool {
-	if f.risk != nil {
+	switch {
+	case f.risk != nil:
 		return f.risk.markIfWorse(f, old)
+	case old == nil:
+		f.addSizeWithoutPlan(f.figure.zeroWords)
+	case f.figure.isVisiblyLargerThan(old.figure):
+		f.addSizeWithoutPlan(old.figure.words)
+	case f.figure.isMuchSoonerThan(old.figure):
+		f.addSizeWithoutPlan("in " + phrase.Roughly(old.figure.timeLeft))
+	default:
+		return false
 	}
-	addOldFigure := func(words string) { f.Summary += sentenceIf(words != "", " (%s without this plan)", words) }
-	if old == nil {
-		addOldFigure(f.figure.zeroWords)
-		return true
+	return true
+}
+
+// addSizeWithoutPlan ends the summary like "(3 without this plan)". It adds nothing if words is "".
+func (f *Finding) addSizeWithoutPlan(words string) {
+	if words != "" {
+		f.Summary += " (" + words + " without this plan)"
 	}
-	isVisiblyLarger := f.figure.value > old.figure.value && f.figure.words != old.figure.words
-	isMuchSooner := f.figure.timeLeft < old.figure.timeLeft/2
-	if isVisiblyLarger {
-		addOldFigure(old.figure.words)
-	} else if isMuchSooner {
-		addOldFigure("in " + phrase.Roughly(old.figure.timeLeft))
-	}
-	return isVisiblyLarger || isMuchSooner
 }
 
 // Concerns reports whether a scope has the finding's address, or a topic that it affects.

@@ -17,38 +17,47 @@ import (
 // This file names the declared ACLs that cannot work, and the DENY rules that a plan removes.
 // c.live is the cluster as it was read. c.snapshot is the state to diagnose, such as the cluster after a plan.
 
-// ineffectiveGrants names the declared ACLs that cannot give a client access.
-func ineffectiveGrants(c *cluster) (found []Finding) {
+// ineffectiveGrants names the declared ACLs that have no effect: misspelt ones, and ALLOW rules that give no access.
+func ineffectiveGrants(c *cluster) []Finding {
 	if len(c.config.Principals) == 0 {
 		return nil
 	}
 	denials := lists.Filter(c.snapshot.ACLs(), func(acl state.ACL) bool { return acl.Deny })
-	spellings := liveSpellings(c)
-	type identity struct{ code, subject string }
-	indexOf := map[identity]int{} // The values are indexes in found.
+	spellings := undeclaredSpellings(c)
+	var perACL []Finding
 	for i := range c.config.Principals {
 		block := &c.config.Principals[i]
-		meant := usualSpelling(block.Name, spellings)
+		meant := meantPrincipal(block.Name, spellings)
 		for _, acl := range block.ACLs {
-			// ACLs with the same mistake share one finding, which lists them all in its settings.
 			for _, f := range slices.Concat(misspellings(block.Name, meant, acl), c.uselessGrant(acl, denials)) {
-				id := identity{f.Code, f.subject}
-				if earlier, exists := indexOf[id]; exists {
-					found[earlier].settings = append(found[earlier].settings, plans.ACLKey(acl))
-					continue
-				}
 				f.Address, f.Source = plans.AccessAddress(c.config.GranteeOf(acl)), block.Source
-				f.settings = append(f.settings, plans.ACLKey(acl))
-				indexOf[id] = len(found)
-				found = append(found, f)
+				f.settings = []plans.Key{plans.ACLKey(acl)}
+				perACL = append(perACL, f)
 			}
 		}
 	}
-	return found
+	return onePerMistake(perACL)
 }
 
-// misspellings names the principal and the host of an ACL if they match no client. The argument meant is the usual
-// spelling of the principal. The findings have no address yet.
+// onePerMistake keeps the first of all findings with the same code and subject, and adds the settings of the others
+// to it. So a misspelt principal with ten ACLs gets one finding, which lists all ten.
+func onePerMistake(all []Finding) (kept []Finding) {
+	type mistake struct{ code, subject string }
+	indexInKept := map[mistake]int{}
+	for _, f := range all {
+		m := mistake{f.Code, f.subject}
+		if first, exists := indexInKept[m]; exists {
+			kept[first].settings = append(kept[first].settings, f.settings...)
+			continue
+		}
+		indexInKept[m] = len(kept)
+		kept = append(kept, f)
+	}
+	return kept
+}
+
+// misspellings names the principal and the host of an ACL if they match no client. The argument meant comes from
+// meantPrincipal. The findings have no address yet.
 func misspellings(principal, meant string, acl state.ACL) (found []Finding) {
 	if meant != principal {
 		found = append(found, Finding{
@@ -103,8 +112,7 @@ func (c *cluster) uselessGrant(acl state.ACL, denials []state.ACL) (found []Find
 }
 
 // readersWithoutGroup names the declared principals that can read a topic, but cannot join any group. Only a
-// consumer that assigns itself partitions and commits no offsets works like that. TestAccessOnRealKafka
-// tests a consumer without the right to its group.
+// consumer that assigns itself partitions and commits no offsets works like that.
 func readersWithoutGroup(c *cluster) (found []Finding) {
 	hasGroup := map[string]bool{}
 	reads := map[string]state.ACL{}
@@ -163,83 +171,105 @@ func hostAdvice(host string) string {
 	return sentenceIf(spelling != host, "Kafka compares addresses as text. Write it as %q.", spelling)
 }
 
-// lacksTopicOf reports whether an ACL names a single topic that does not exist, and that neither ballast nor the
-// ACL's principal is going to create.
+// lacksTopicOf reports whether an ACL is for a single topic that does not exist, and that nobody is going to create.
 func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 	_, isPrefix := acl.Prefix()
-	namesOneTopic := acl.Kind == state.OnTopic && !isPrefix
-	if !namesOneTopic || c.snapshot.Topic(acl.Name) != nil {
+	isForOneTopic := acl.Kind == state.OnTopic && !isPrefix
+	if !isForOneTopic {
 		return false
 	}
-	d := c.config
-	mayBeDeclared := d.Topic(acl.Name) != nil || slices.Contains(d.Broken, acl.Name) || d.IsOfBrokenTeam(acl.Name)
-	needsNoBlock := acl.Name == d.Journal.Topic || d.Expects(&state.Topic{Name: acl.Name})
-	if mayBeDeclared || needsNoBlock {
+	if c.snapshot.Topic(acl.Name) != nil || isTopicProvidedFor(c.config, acl.Name) {
 		return false
 	}
-	mustBeAbsent := slices.ContainsFunc(d.Absent, func(a config.AbsentTopic) bool { return a.Name == acl.Name })
+	mustBeAbsent := slices.ContainsFunc(c.config.Absent, func(a config.AbsentTopic) bool { return a.Name == acl.Name })
 	if mustBeAbsent {
-		return true
+		return true // An absent_topic block forbids the topic, so neither of the two excuses below applies.
 	}
-	if c.snapshot.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas) {
-		return false // The topic may exist, although the snapshot lacks it.
-	}
-	createsTopic := func(a state.ACL) bool { return a.Allows(state.OpCreate, acl.Resource) }
-	canCreate := slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
-		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, createsTopic)
-	})
-	return !canCreate
+	mayExistUnseen := c.snapshot.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas)
+	isExcused := mayExistUnseen || canCreateTopicOf(c.config, acl)
+	return !isExcused
 }
 
-// liveSpellings helps to find typos in the names of principal blocks. It maps a lower-case name to the principal
-// that has live ACLs but no block. If "User:App" is such a principal, a block for "User:app" is probably misspelt.
+// isTopicProvidedFor reports whether the configuration declares a topic, or expects it to exist without a block.
+// If the topic's block or its team has errors, the topic is assumed to be declared.
+func isTopicProvidedFor(d *config.Desired, topic string) bool {
+	hasErrors := slices.Contains(d.Broken, topic) || d.IsOfBrokenTeam(topic)
+	needsNoBlock := topic == d.Journal.Topic || d.Expects(&state.Topic{Name: topic})
+	return d.Topic(topic) != nil || hasErrors || needsNoBlock
+}
+
+// canCreateTopicOf reports whether a declared ACL lets the principal of acl create the topic of acl. The principal's
+// application may then create the topic itself when it starts.
+func canCreateTopicOf(d *config.Desired, acl state.ACL) bool {
+	allowsCreation := func(a state.ACL) bool { return a.Allows(state.OpCreate, acl.Resource) }
+	return slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
+		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, allowsCreation)
+	})
+}
+
+// meantPrincipal returns the principal that the user probably meant to write. The argument known has principals by
+// their lower-case names. If one of them differs from the usual spelling only in case, that one is meant. Otherwise
+// the usual spelling is meant.
+func meantPrincipal(written string, known map[string]string) string {
+	usual := usualSpelling(written)
+	if principal, exists := known[strings.ToLower(usual)]; exists {
+		return principal
+	}
+	return usual
+}
+
+// undeclaredSpellings returns the principals that have live ACLs but no block, by their lower-case names. If
+// "User:App" is such a principal, a block for "User:app" is probably misspelt.
 //
-// If the declared "User:app" has live ACLs too, both spellings are in use. The result then leaves out "User:App".
-func liveSpellings(c *cluster) map[string]string {
+// But if the declared "User:app" has live ACLs too, both spellings are in use. The result then leaves out "User:App".
+func undeclaredSpellings(c *cluster) map[string]string {
 	declared := map[string]bool{}
 	for i := range c.config.Principals {
 		declared[c.config.Principals[i].Name] = true
 	}
-	undeclared := map[string]string{}
-	for _, acl := range c.live.ACLs() {
-		if !declared[acl.Principal] {
-			undeclared[strings.ToLower(acl.Principal)] = acl.Principal
-		}
-	}
+	declaredAndLive := map[string]bool{} // The keys are lower-case names.
 	for _, acl := range c.live.ACLs() {
 		if declared[acl.Principal] {
-			delete(undeclared, strings.ToLower(acl.Principal))
+			declaredAndLive[strings.ToLower(acl.Principal)] = true
 		}
 	}
-	return undeclared
+	spellings := map[string]string{}
+	for _, acl := range c.live.ACLs() {
+		if lower := strings.ToLower(acl.Principal); !declaredAndLive[lower] {
+			spellings[lower] = acl.Principal
+		}
+	}
+	return spellings
 }
 
-// certificatePart matches a key of a distinguished name, such as "OU=", with the spaces around it. It has two groups:
-//  1. The comma before the key, or "" for the first key. The group starts at the last character of the previous
-//     value, because a comma after a backslash is not a separator.
-//  2. The key.
-var certificatePart = regexp.MustCompile(`(?i)(^|[^\\ ] *,) *(CN|OU|O|L|ST|C|DC|UID|STREET) *= *`)
-
-// usualSpelling returns a principal in the spelling that Kafka gives to clients. The type is "User". A certificate
-// is named as in RFC 2253, with upper-case keys and no spaces around commas. This comes from Kafka's
-// source (DefaultKafkaPrincipalBuilder), and was not tested.
-//
-// The argument spellings comes from liveSpellings. If it has the name, the result is the live spelling.
-func usualSpelling(principal string, spellings map[string]string) string {
+// usualSpelling returns a principal in the spelling that Kafka gives to clients. For example, "user:cn=till , o=shop"
+// becomes "User:CN=till,O=shop". The type is "User". A certificate is named as in RFC 2253, with upper-case keys and
+// no spaces around commas. This comes from Kafka's source (DefaultKafkaPrincipalBuilder), and was not tested.
+func usualSpelling(principal string) string {
 	kind, name, _ := strings.Cut(principal, ":")
 	if strings.EqualFold(kind, "User") {
 		kind = "User"
 	}
-	name = certificatePart.ReplaceAllStringFunc(strings.TrimSpace(name), func(part string) string {
-		m := certificatePart.FindStringSubmatch(part)
-		upToComma, key := m[1], m[2]
-		return strings.ReplaceAll(upToComma, " ", "") + strings.ToUpper(key) + "="
-	})
-	spelling := kind + ":" + name
-	if other, exists := spellings[strings.ToLower(spelling)]; exists {
-		return other
-	}
-	return spelling
+	return kind + ":" + certificateKey.ReplaceAllStringFunc(strings.TrimSpace(name), respellCertificateKey)
+}
+
+// certificateKey matches a key in a certificate's name, together with the text that leads up to the key. The name
+// "cn=till , o=shop" has two matches:
+//
+//	match     group 1  group 2
+//	"cn="     ""       "cn"
+//	"l , o="  "l ,"    "o"
+//
+// The second match starts at the "l" of "till", because the pattern must check the character before the comma. If
+// that character is a backslash, the comma is part of a value, and no key follows.
+var certificateKey = regexp.MustCompile(`(?i)(^|[^\\ ] *,) *(CN|OU|O|L|ST|C|DC|UID|STREET) *= *`)
+
+// respellCertificateKey removes the spaces from a match of certificateKey, and writes the key in upper case. For
+// example, "l , o=" becomes "l,O=".
+func respellCertificateKey(match string) string {
+	groups := certificateKey.FindStringSubmatch(match)
+	beforeKey, key := groups[1], groups[2]
+	return strings.ReplaceAll(beforeKey, " ", "") + strings.ToUpper(key) + "="
 }
 
 // removedDenials names the DENY rules that a plan removes. That widens access, although it looks like a

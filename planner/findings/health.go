@@ -30,7 +30,7 @@ const (
 var healthRules = []struct {
 	code      string
 	one, many string // These end the summary: "1 partition" + one, or "2 partitions" + many.
-	advice    string
+	advice    string // It follows a list of partitions, so it begins with a full stop.
 	// holds reports whether the rule applies. minISR is the topic's min.insync.replicas, or 0 if it is unknown.
 	holds func(s *state.Snapshot, p *state.Partition, minISR int) bool
 }{
@@ -46,11 +46,7 @@ var healthRules = []struct {
 	}, {
 		code: AtMinISR, one: "is at min.insync.replicas", many: "are at min.insync.replicas",
 		advice: ". One more failure stops acks=all writes.",
-		holds: func(_ *state.Snapshot, p *state.Partition, minISR int) bool {
-			isAtMinISR := minISR > 0 && len(p.ISR) == minISR
-			shouldBeInSync := len(p.Replicas) - len(p.Adding)
-			return p.Leader != state.NoLeader && isAtMinISR && shouldBeInSync > minISR
-		},
+		holds:  func(_ *state.Snapshot, p *state.Partition, minISR int) bool { return hasShrunkToMinISR(p, minISR) },
 	}, {
 		code: UnderReplicated, one: "is under-replicated", many: "are under-replicated",
 		holds: func(_ *state.Snapshot, p *state.Partition, _ int) bool {
@@ -63,6 +59,19 @@ var healthRules = []struct {
 	},
 }
 
+// hasShrunkToMinISR reports whether a partition has lost so many in-sync replicas that it has none to spare. For
+// example, it has 3 replicas and a min ISR of 2, and one replica is out of sync.
+func hasShrunkToMinISR(p *state.Partition, minISR int) bool {
+	if p.Leader == state.NoLeader || minISR <= 0 {
+		return false // Writes have already stopped, or the min ISR is unknown.
+	}
+	// A partition with 2 replicas and a min ISR of 2 has none to spare either, but it has lost nothing.
+	fullISRSize := len(p.Replicas) - len(p.Adding)
+	return len(p.ISR) == minISR && fullISRSize > minISR
+}
+
+// unhealthyPartitions returns a finding for each of the healthRules that holds for some partitions. A partition can
+// count in several findings. For example, a partition without a leader also counts as below its min ISR.
 func unhealthyPartitions(c *cluster) (found []Finding) {
 	// affected[r] lists the partitions for which healthRules[r] holds.
 	affected := make([][]state.TopicPartition, len(healthRules))
@@ -71,19 +80,21 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 		minISR, _ := t.MinISR()
 		minISR = cmp.Or(t.TemporaryMinISR, minISR) // While apply has lowered the min ISR, the lower value counts.
 		for j := range t.Partitions {
+			p := &t.Partitions[j]
 			for r := range healthRules {
-				if p := &t.Partitions[j]; healthRules[r].holds(c.snapshot, p, minISR) {
+				if healthRules[r].holds(c.snapshot, p, minISR) {
 					affected[r] = append(affected[r], state.TopicPartition{Topic: t.Name, Partition: p.ID})
 				}
 			}
 		}
 	}
 	for r, rule := range healthRules {
-		// On a hosted cluster, the service chooses the leaders.
-		isUpToTheHost := rule.code == NotPreferred && c.config.Cluster.Hosted
 		n := len(affected[r])
-		if n == 0 || isUpToTheHost {
+		if n == 0 {
 			continue
+		}
+		if rule.code == NotPreferred && c.config.Cluster.Hosted {
+			continue // On a hosted cluster, the service chooses the leaders.
 		}
 		advice := rule.advice
 		var remedies []diag.Remedy
@@ -104,7 +115,8 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 
 // electionAdvice returns advice for partitions that are not led by their preferred leaders. The first match counts:
 //   - A preferred leader is in sync, but is declared dead: no remedy.
-//   - A preferred leader has leaders = false: demote that broker again.
+//   - A preferred leader has leaders = false: demote that broker again. Otherwise Kafka's automatic leader rebalance
+//     (auto.leader.rebalance.enable) can make it the leader.
 //   - A preferred leader is in sync: run an election.
 //   - All preferred leaders are out of sync: no remedy.
 //
@@ -131,26 +143,34 @@ func electionAdvice(d *config.Desired, s *state.Snapshot, partitions []state.Top
 	return ". The preferred leaders are out of sync, so no election helps yet.", nil
 }
 
-// demotedAmongPreferred returns the demoted brokers (leaders = false) among the partitions' preferred leaders, sorted.
-// It skips a partition whose current leader is demoted too, because an election would make nothing worse there.
+// canReturnToDemoted reports whether an election of the preferred leader would move a partition's leadership from
+// a broker that may lead to a demoted one (leaders = false). For example, the replicas are [4 1 2], broker 1 leads, and
+// broker 4 is demoted. If the current leader is demoted too, the result is false: an election makes nothing worse.
+func canReturnToDemoted(d *config.Desired, p *state.Partition) bool {
+	preferred := p.Replicas[0]
+	return d.DeclaredBroker(preferred).NoLeaders && !d.DeclaredBroker(p.Leader).NoLeaders
+}
+
+// demotedAmongPreferred returns the demoted brokers to which the leadership of the partitions can return, sorted.
 func demotedAmongPreferred(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) []state.BrokerID {
 	var demoted []state.BrokerID
 	for _, tp := range partitions {
-		p := s.Partition(tp)
-		preferred := p.Replicas[0]
-		if d.DeclaredBroker(preferred).NoLeaders && !d.DeclaredBroker(p.Leader).NoLeaders {
-			demoted = state.Union(demoted, preferred)
+		if p := s.Partition(tp); canReturnToDemoted(d, p) {
+			demoted = state.Union(demoted, p.Replicas[0])
 		}
 	}
 	slices.Sort(demoted)
 	return demoted
 }
 
-// ReturningLeaders returns a finding if one of the given partitions has a preferred leader with leaders = false. A
-// cancel can cause that, because it restores the replicas from before a demotion.
+// ReturningLeaders returns a finding if the leadership of some of the given partitions can return to a demoted broker.
+//
+// That can happen after a reassignment is cancelled, because the cancel restores the earlier replicas. The restored
+// list can begin with a demoted broker, which is then the preferred leader again.
 func ReturningLeaders(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) []Finding {
 	partitions = lists.Filter(partitions, func(tp state.TopicPartition) bool {
-		return s.Partition(tp) != nil && len(demotedAmongPreferred(d, s, []state.TopicPartition{tp})) > 0
+		p := s.Partition(tp)
+		return p != nil && canReturnToDemoted(d, p)
 	})
 	if len(partitions) == 0 {
 		return nil
@@ -169,7 +189,7 @@ func countFigure(n int) figure {
 	return figure{value: int64(n), words: humanize.Comma(int64(n)), zeroWords: "0"}
 }
 
-// PartitionsOf returns the partitions of the first finding with the given code. It is never nil.
+// PartitionsOf returns the partitions of the first finding with the given code. The result is never nil.
 func PartitionsOf(found []Finding, code string) []state.TopicPartition {
 	if i := slices.IndexFunc(found, func(f Finding) bool { return f.Code == code }); i >= 0 {
 		return state.NotNil(found[i].Partitions)

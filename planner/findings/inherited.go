@@ -2,9 +2,10 @@ package findings
 
 import (
 	"ballast/planner/plans"
+	"ballast/state"
 )
 
-// This file says what a new broker default does to the clients of the topics that inherit it.
+// This file warns about the effects of a new broker default on the clients of the topics that inherit it.
 
 // inheritedRules are the changeRules that say what a changed config does to clients.
 var inheritedRules = []func(t *topicChange){
@@ -38,18 +39,9 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 		if change == nil || after == nil {
 			continue
 		}
-		t := topicChange{Change: change, cluster: c, before: before, after: after}
-		// The topic's own configs do not change. Only its defaults do, and the topic after the plan has the new defaults.
-		var noOwnChanges []plans.ConfigChange
-		t.configs = plans.NewConfigTransition(before, noOwnChanges, c.inheritance)
-		t.configs.After = plans.NewConfigTransition(after, noOwnChanges, c.inheritance).After
-		// An inherited change lacks the old values, because the plan does not record them per topic. Fill them in.
-		for j := range change.Config {
-			inherited := &change.Config[j]
-			if value, known := t.configs.Before(inherited.Name); known {
-				inherited.Before = &value
-			}
-		}
+		configs := transitionBetween(before, after, c.inheritance)
+		fillOldValues(change, configs.Before)
+		t := topicChange{Change: change, cluster: c, before: before, after: after, configs: configs}
 		applicable := inheritedRules
 		if before.Internal {
 			applicable = internalRules
@@ -65,4 +57,26 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 		}
 	}
 	return found
+}
+
+// transitionBetween returns a transition that reads the old configs from the topic before, and the new configs from
+// the topic after. NewConfigTransition cannot do that alone: it derives the new configs from changes of the topic's
+// overrides, and a new default changes no override.
+//
+// Both sides are looked up with liveDefaults, which has the brokers' defaults before the plan.
+func transitionBetween(before, after *state.Topic, liveDefaults *state.Inheritance) plans.ConfigTransition {
+	transition := plans.NewConfigTransition(before, nil, liveDefaults)
+	transition.After = func(key string) (string, bool) { return liveDefaults.Effective(after.Config, key) }
+	return transition
+}
+
+// fillOldValues sets the field Before of each config in a change, if the old value is known. Plan.InheritedChange
+// leaves that field nil, but the rules need it to tell whether a limit is lowered.
+func fillOldValues(change *plans.Change, oldConfigs state.ConfigLookup) {
+	for i := range change.Config {
+		inherited := &change.Config[i]
+		if value, known := oldConfigs(inherited.Name); known {
+			inherited.Before = &value
+		}
+	}
 }

@@ -41,7 +41,9 @@ type retained struct {
 	bySize bool
 }
 
-// retainedBy returns how much data a topic would keep under the given limit.
+// retainedBy returns how much data a topic would keep under the given limit. The size limit applies to each partition,
+// so the busiest partition keeps its records for the shortest time. For example, with limits of 7 days and 10 GB, a
+// partition that gets 5 GB a day keeps 2 days.
 func retainedBy(limit state.Limit, measured *state.Topic) retained {
 	r := retained{seconds: limit.Seconds}
 	for i := range measured.Partitions {
@@ -57,7 +59,7 @@ func retainedBy(limit state.Limit, measured *state.Topic) retained {
 	return r
 }
 
-// longestAge is the age from which a retention counts as unlimited.
+// longestAge stands for "forever": a topic that keeps records for this long or longer counts as having no limit.
 const longestAge = 100 * 365 * state.Day
 
 func (r retained) age() string {
@@ -89,7 +91,7 @@ func retentionLimits(c *cluster, before, after *state.Topic) (oldLimit, newLimit
 }
 
 // retentionInEffect describes how much data a topic keeps before and after a plan, for plans.Change.InEffect. It
-// returns "" if the limits do not change, or if the topic has no measured traffic.
+// returns "" if retentionLimits has no result, if the limits do not change, or if the topic has no measured traffic.
 func retentionInEffect(c *cluster, before, after *state.Topic) string {
 	oldLimit, newLimit, ok := retentionLimits(c, before, after)
 	if !ok || oldLimit == newLimit {
@@ -103,6 +105,19 @@ func retentionInEffect(c *cluster, before, after *state.Topic) string {
 	return fmt.Sprintf("%s -> %s at %s/s", retainedBy(oldLimit, before), retainedBy(newLimit, before), rate)
 }
 
+// switchesToSizeLimit reports whether a change makes retention.ms unlimited, and also changes retention.bytes. For
+// example, a topic goes from 7 days to retention.ms = -1 with 100 GB per partition. Its author wants the size to decide
+// when records are deleted, and needs no warning about that.
+func switchesToSizeLimit(oldLimit, newLimit state.Limit) bool {
+	return math.IsInf(newLimit.Seconds, 1) && newLimit.Bytes != oldLimit.Bytes
+}
+
+// isClearlyShorterThan reports whether records stay for less than 90 % of a time limit. The margin is a rough choice.
+// An infinite limit counts as longestAge. Otherwise even records that stay for centuries would fall short of it.
+func (r retained) isClearlyShorterThan(limitSeconds float64) bool {
+	return r.seconds < 0.9*min(limitSeconds, longestAge.Seconds())
+}
+
 // cappedRetention warns if retention.ms rises, but retention.bytes deletes records sooner.
 func cappedRetention(t *topicChange) {
 	if !t.updates(state.RetentionMs) {
@@ -112,14 +127,11 @@ func cappedRetention(t *topicChange) {
 	if !ok || newLimit.Seconds <= oldLimit.Seconds {
 		return
 	}
-	// If an edit makes retention.ms unlimited and also changes retention.bytes, the size limit is intended.
-	if math.IsInf(newLimit.Seconds, 1) && newLimit.Bytes != oldLimit.Bytes {
+	if switchesToSizeLimit(oldLimit, newLimit) {
 		return
 	}
 	why := fmt.Sprintf("retention.bytes limits each partition to %s. Raise that limit, too.", byteWords(newLimit.Bytes))
-	const clearlyShorter = 0.9 // Warn if records stay for less than 90 % of retention.ms.
-	declaredSeconds := min(newLimit.Seconds, longestAge.Seconds())
-	if kept := retainedBy(newLimit, t.before); kept.seconds < clearlyShorter*declaredSeconds {
+	if kept := retainedBy(newLimit, t.before); kept.isClearlyShorterThan(newLimit.Seconds) {
 		problem := "keeps records for only " + kept.age() + ", although retention.ms rises"
 		t.warn("retention_capped", "config."+state.RetentionMs, problem, UsersOf(t.before).describeProducers(), why)
 		return

@@ -6,6 +6,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -53,48 +54,69 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 	if promotesByTraffic(p) {
 		n.ofAll |= diag.Traffic | diag.Groups
 	}
-	inheritance := state.NewInheritance(s)
-	forecastsDisks := false
-	add := func(c *plans.Change) {
-		live := s.Topic(c.Topic)
-		n.byTopic[c.Topic] |= diag.Needs(topicCodes(c, live)...)
-		if d.Cluster.Hosted {
-			return // The remaining facts are about disks.
-		}
-		configs := plans.NewConfigTransition(live, c.Config, inheritance)
-		if needsSpace(c, configs) {
-			forecastsDisks = true
-			n.byTopic[c.Topic] |= diag.Needs("disk_will_fill")
-			if hasCopies(c) {
-				n.ofAll |= diag.Needs("disk_will_fill", "copy_too_slow")
-			}
-		}
+	changes := allTopicChanges(s, p)
+	for _, c := range changes {
+		n.byTopic[c.Topic] |= diag.Needs(topicCodes(c, s.Topic(c.Topic))...)
 	}
+	if !d.Cluster.Hosted {
+		n.addForDiskForecast(s, changes)
+	}
+	n.addForAbsentTopics(d, s, p)
+	return n
+}
+
+// allTopicChanges returns the changes of a plan, followed by the changes that topics inherit from new broker defaults.
+func allTopicChanges(s *state.Snapshot, p *plans.Plan) (changes []*plans.Change) {
 	for i := range p.Changes {
-		add(&p.Changes[i])
+		changes = append(changes, &p.Changes[i])
 	}
 	for i := range s.Topics {
 		if c := p.InheritedChange(s.Topics[i].Name); c != nil {
-			add(c)
+			changes = append(changes, c)
 		}
 	}
-	// A disk forecast needs the write rates of all topics, not only of those that change.
-	// Measuring a compacted topic takes seconds. So this loop adds compacted topics only if a disk is low on space.
+	return changes
+}
+
+// addForDiskForecast requests write rates if one of the changes can make a disk fill sooner. Topics share disks, so
+// the forecast also needs the rates of topics that do not change.
+func (n *Needs) addForDiskForecast(s *state.Snapshot, changes []*plans.Change) {
+	inheritance := state.NewInheritance(s)
+	growing := lists.Filter(changes, func(c *plans.Change) bool {
+		return needsSpace(c, plans.NewConfigTransition(s.Topic(c.Topic), c.Config, inheritance))
+	})
+	if len(growing) == 0 {
+		return
+	}
+	if slices.ContainsFunc(growing, hasCopies) {
+		// A plan that copies partitions has every topic measured.
+		n.ofAll |= diag.Needs("disk_will_fill", "copy_too_slow")
+		return
+	}
+	rates := diag.Needs("disk_will_fill")
+	for _, c := range growing {
+		n.byTopic[c.Topic] |= rates
+	}
+	// Measuring a compacted topic takes seconds. So the other compacted topics are skipped while all disks have room.
 	isLowOnSpace := len(s.BrokersLowOnSpace()) > 0
 	for i := range s.Topics {
-		t := &s.Topics[i]
-		if forecastsDisks && (isLowOnSpace || !t.Compacted()) {
-			n.byTopic[t.Name] |= diag.Needs("disk_will_fill")
+		if t := &s.Topics[i]; !t.Compacted() || isLowOnSpace {
+			n.byTopic[t.Name] |= rates
 		}
 	}
-	// Without offsets, the planner cannot see that a topic is empty, and may refuse to delete it. That deletion is then
-	// missing from p.Changes. The facts for "deleted_topic_in_use" come with the offsets, so request those facts.
+}
+
+// addForAbsentTopics requests the facts for deleting each topic that is declared absent and still exists.
+//
+// p.Changes may lack such a deletion: the planner may refuse it until the topic's offsets show that the topic is empty.
+// Offsets have no flag in diag.Facts. A live command reads them along with a topic's groups or traffic. So this request
+// also gives the next plan the offsets.
+func (n *Needs) addForAbsentTopics(d *config.Desired, s *state.Snapshot, p *plans.Plan) {
 	for _, absent := range d.Absent {
 		if s.Topic(absent.Name) != nil && p.Scope.Has(plans.TopicAddress(absent.Name)) {
 			n.byTopic[absent.Name] |= diag.Needs("deleted_topic_in_use")
 		}
 	}
-	return n
 }
 
 // promotesByTraffic reports whether a plan needs traffic rates to choose the partitions that a promoted broker leads.
@@ -121,7 +143,9 @@ func clusterCodes(d *config.Desired, p *plans.Plan) (codes []string) {
 		}
 	}
 	for _, c := range p.Values {
+		// Quotas and broker defaults also apply to ballast's own requests.
 		codes = append(codes, "limits_ballast")
+		// A principal that is declared absent has no clients to throttle.
 		isOfAbsentPrincipal := c.Cause != "" // Only an absent_principal block sets Cause.
 		if !isOfAbsentPrincipal && slices.ContainsFunc(c.Values, isByteRate) {
 			codes = append(codes, "quota_throttles")
@@ -186,16 +210,21 @@ func needsSpace(c *plans.Change, configs plans.ConfigTransition) bool {
 	if hasCopies(c) || (addsPartitions && isLimitedBySize) {
 		return true
 	}
-	mayKeepMoreData := func(k plans.ConfigChange) bool {
-		before, isKnown := configs.Before(k.Name)
-		_, after := k.Values()
-		switch k.Name {
-		case state.RetentionMs, state.RetentionBytes, state.SegmentMs, state.SegmentBytes:
-			return !isKnown || plans.ParseLimit(after) > plans.ParseLimit(before)
-		case state.LocalRetentionMs, state.LocalRetentionBytes, state.RemoteStorage, state.CleanupPolicy:
-			return before != after
-		}
-		return false
-	}
+	mayKeepMoreData := func(k plans.ConfigChange) bool { return allowsMoreData(k, configs) }
 	return c.Action == plans.Update && slices.ContainsFunc(c.Config, mayKeepMoreData)
+}
+
+// allowsMoreData reports whether the change of a config may let a topic keep more data on the brokers' disks.
+func allowsMoreData(k plans.ConfigChange, configs plans.ConfigTransition) bool {
+	before, isKnown := configs.Before(k.Name) // k has no earlier value if it is inherited from a broker default.
+	_, after := k.Values()
+	switch k.Name {
+	case state.RetentionMs, state.RetentionBytes, state.SegmentMs, state.SegmentBytes:
+		return !isKnown || plans.ParseLimit(after) > plans.ParseLimit(before)
+	case state.LocalRetentionMs, state.LocalRetentionBytes, state.RemoteStorage, state.CleanupPolicy:
+		// These values cannot be compared by size, so any change counts. For example, local.retention.ms = -2 stands
+		// for the value of retention.ms.
+		return before != after
+	}
+	return false
 }

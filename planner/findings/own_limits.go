@@ -52,17 +52,29 @@ func isByteRate(v plans.ValueEdit) bool {
 
 // loweredOwnLimit returns the limit that applies to ballast after an edit, or false if the edit does not lower it.
 func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) (lowered binding, isLowered bool) {
-	if isBrokerDefault := e.Kind() != state.Quotas; isBrokerDefault {
-		before, after := binding{value: v.Before}, binding{value: v.After}
-		if after.limit() < before.limit() {
-			return after, true
-		}
-		return binding{}, false
+	if e.Kind() == state.Quotas {
+		return loweredOwnQuota(c, e, v)
 	}
+	return loweredBrokerDefault(v)
+}
+
+// loweredBrokerDefault is loweredOwnLimit for a broker default. Such a limit applies to every client, so it is enough
+// to compare the old and the new value. A value that is not set counts as infinite.
+func loweredBrokerDefault(v *plans.ValueEdit) (lowered binding, isLowered bool) {
+	before, after := binding{value: v.Before}, binding{value: v.After}
+	if after.limit() < before.limit() {
+		return after, true
+	}
+	return binding{}, false
+}
+
+// loweredOwnQuota is loweredOwnLimit for an edit of the quota e. Kafka applies only the most specific quota that
+// matches a client. For example, a lower default for all users does not affect ballast if its user has a quota of its
+// own. So this function compares the quotas that apply to ballast before and after the plan.
+func loweredOwnQuota(c *cluster, e state.Entity, v *plans.ValueEdit) (lowered binding, isLowered bool) {
 	beforePlan, afterPlan := c.live, c.snapshot
-	quotaBlock := e.Block
 	for _, own := range ownClients(beforePlan) {
-		ballast := state.Entity{Block: quotaBlock, Name: own.String()}
+		ballast := state.Entity{Block: state.Quotas.Block, Name: own.String()}
 		before, after := bindingOf(beforePlan, ballast, v.Name), bindingOf(afterPlan, ballast, v.Name)
 		// Either the edited quota applies to ballast afterwards, or its removal lets another quota apply.
 		isCausedByEdit := after.quota == e || before.quota == e
@@ -73,8 +85,9 @@ func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) (lowered bi
 	return binding{}, false
 }
 
-// ownClients returns the quota entities that stand for ballast. Its IP address is unknown, and its principal can be
-// unknown too. An unknown part is nil, which selects the default quota.
+// ownClients returns the ways in which a quota can match ballast: by its IP address, and by each of its principals
+// together with its client id. The IP address is unknown, and the principal can be unknown too. An unknown part is
+// nil, so that only the default quota matches it.
 func ownClients(s *state.Snapshot) []state.QuotaEntity {
 	var users []*string
 	for _, principal := range s.Access.OwnPrincipals() {

@@ -10,16 +10,15 @@ import (
 	"ballast/state"
 )
 
-// UnguardedDisks names the disks that could fill during a pause of the given length, while no run watches them. It
-// assumes that all copies in progress finish. It also names each broker that receives a copy, if its space or the
-// size of the copy is unknown.
+// UnguardedDisks names the disks that could fill while a run is paused for the given time. ballast does not watch
+// disks during a pause, but Kafka continues the copies in progress. The forecast assumes that all of them finish.
+// It also names each broker that receives a copy, if its space or the size of the copy is unknown.
 func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) (found []Finding) {
 	forecast := state.NewDiskForecast(s, s, d.DiskOf) // There is no plan, so s is both the live and the planned state.
 	var filling []string
 	for _, id := range s.LiveBrokers() {
 		for _, disk := range separateDisks(forecast.Broker(id)) {
-			peak := max(disk.Used, disk.UsedAt(length))
-			if *disk.Percent(peak) >= unguardedPercent { // Percent never returns nil.
+			if couldFillDuringPause(disk, length) {
 				name := fmt.Sprintf("broker %d", id)
 				if disk.Path != "" {
 					name += fmt.Sprintf(" %q", disk.Path)
@@ -62,6 +61,13 @@ func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) 
 	return found
 }
 
+// couldFillDuringPause reports whether a disk is nearly full at the start or at the end of a pause. The start counts
+// too, because the forecast for the end can be lower: it assumes that moves away from the disk have freed their space.
+func couldFillDuringPause(disk *state.Disk, length time.Duration) bool {
+	atStart, atEnd := disk.Used, disk.UsedAt(length)
+	return *disk.Percent(max(atStart, atEnd)) >= unguardedPercent // Percent never returns nil.
+}
+
 // unguardedPercent is the forecast use from which a disk counts as full. It leaves a margin, because the rates during
 // an incident can be above those of the last day.
 const unguardedPercent = 95
@@ -72,7 +78,7 @@ func separateDisks(broker *state.Disk) []*state.Disk {
 	switch {
 	case broker == nil:
 		return nil
-	case len(broker.LogDirs) > 0:
+	case len(broker.LogDirs) > 0: // LogDirs is set only if the broker reports several.
 		return broker.LogDirs
 	}
 	return []*state.Disk{broker}

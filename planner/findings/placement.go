@@ -6,8 +6,10 @@ import (
 	"ballast/state"
 )
 
-// This file has the facts that the planner reports about the placement that it chose. The rules that turn
-// them into findings are in the files named placement_*.go.
+// This file has the facts that the planner reports about the placement that it chose, and lists the rules that turn
+// them into findings. The rules are defined in the files named placement_*.go.
+//
+// The scope of a plan is the part of the configuration that it can act on. For example, -target limits the scope.
 
 // placementRules report what a plan leaves undone, and what can slow down its copies.
 var placementRules = []func(p *placedPlan) []Finding{
@@ -46,10 +48,12 @@ type Placement struct {
 	Domains []Domain
 	// BrokersByRack counts the eligible brokers for a message: `rack "r1": 2, rack "r2": 1`.
 	BrokersByRack string
-	// EvensReplicaCounts is set if a topic has balance = "topic", and every topic can use every eligible broker.
+	// EvensReplicaCounts is set if a topic has balance = "topic", and every topic can use every eligible broker. If the
+	// brokers then end with very different numbers of bytes, no topic's choice of brokers is the cause. So unevenBytes
+	// can suggest a balance block.
 	EvensReplicaCounts bool
-	// CopiesByCount is set if a topic with balance = "topic" gets copies. Such copies even out the numbers of replicas,
-	// not the use of the disks.
+	// CopiesByCount is set if a topic with balance = "topic" gets copies. Such copies go to the brokers with few
+	// replicas, whatever the size of their disks. So a higher weight could send more of them to a larger disk.
 	CopiesByCount bool
 	// Disks is the forecast of the disks with the plan.
 	Disks state.DiskForecast
@@ -77,7 +81,7 @@ type PlacedBroker struct {
 	// LacksSpaceFor names the topics with balance = "topic" whose share does not fit on the broker.
 	LacksSpaceFor []string
 
-	// Remaining is empty unless the broker drains.
+	// Remaining has the topics that stay on the broker although it drains. It is empty for other brokers.
 	Remaining RemainingTopics
 	// Stuck has the partitions that the plan cannot change as declared because of this broker, by reason.
 	Stuck map[StuckReason][]state.TopicPartition
@@ -104,7 +108,7 @@ const (
 	UnknownRack                      // The broker is down, and rack rules need its rack.
 	Restarting                       // The broker is down, and the change must wait until the broker is back.
 	NoOtherLeader                    // The broker has leaders = false, but still leads the partitions.
-	PinOutOfScope                    // The replicas must leave the broker, but their pins are outside of the scope.
+	PinOutOfScope                    // The replicas must leave the broker, but are pinned in a topic out of scope.
 	Cordoned                         // The broker is cordoned, but does not drain.
 )
 
@@ -122,7 +126,9 @@ type PlacedLogDirs struct {
 }
 
 // PlacedTopic lists the partitions of a topic that still break its rules after the plan.
-// The "leader place" is the brokers, racks or sites that should lead the topic.
+//
+// The "leader place" of a topic is where its leaders block wants the leaders: on certain brokers, racks or sites. A
+// partition can have its leader there only if it has a replica there.
 type PlacedTopic struct {
 	Name string
 	// Rules is the topic's block, or the rules for undeclared topics. It is nil if the topic only leaves draining brokers.
@@ -132,7 +138,8 @@ type PlacedTopic struct {
 	// LeaderPlaceIsClosed is true if no broker in the leader place can take a replica of the topic.
 	LeaderPlaceIsClosed bool
 	// LosingLeaderPlace are the partitions that lose their last replica in the leader place, although the topic sets
-	// leaders.required. That happens only to a topic outside of the plan's scope.
+	// leaders.required. That happens only to a topic outside of the plan's scope: a drain can move its replica out of
+	// the leader place, and the plan cannot start another move to make up for that.
 	LosingLeaderPlace []state.TopicPartition
 	// LaggingLeaders are the partitions whose pin or leader preference names a replica that is out of sync.
 	LaggingLeaders Waiting

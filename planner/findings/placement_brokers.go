@@ -20,21 +20,12 @@ func incompleteDrains(p *placedPlan) (found []Finding) {
 		if len(remaining.All) == 0 {
 			continue
 		}
-		var scopeAdvice string
-		outside := remaining.OutOfScope
-		isMerge := p.plan.Scope.ByKeys // The plan of a merge covers only the values that its commits changed.
-		if len(outside) > 0 && isMerge {
-			scopeAdvice = fmt.Sprintf("The change is pending until the rules of %s let them move.", phrase.List("%q", outside))
-		} else if len(outside) > 0 {
-			scopeAdvice = fmt.Sprintf("A plan that also covers %s may move more: add -target %s.",
-				phrase.List("%q", outside), plans.TopicAddress(outside[0]))
-		}
 		mayBeExcluded := remaining.HasUndeclared && len(p.config.Unmanaged.Exclude) > 0
 		detail := joinSentences(
 			fmt.Sprintf("These topics will still have replicas on the broker: %s.", phrase.List("%q", remaining.All)),
 			sentenceIf(len(remaining.WithErrors) > 0, "Fix the errors of %s.", phrase.List("%q", remaining.WithErrors)),
 			sentenceIf(mayBeExcluded, "Topics in unmanaged.exclude stay until you remove them from that list."),
-			scopeAdvice)
+			outOfScopeAdvice(p.plan.Scope, remaining.OutOfScope))
 		f := p.aboutBroker("drain_incomplete", row.ID, fmt.Sprintf("Broker %d will not be empty", row.ID), detail)
 		if remaining.HasUndeclared && p.config.Unmanaged.Keeps() {
 			f.Remedies = []diag.Remedy{drainUndeclared}
@@ -44,8 +35,24 @@ func incompleteDrains(p *placedPlan) (found []Finding) {
 	return found
 }
 
-// stuckWords has the finding for each StuckReason. The summary is a format for the broker's id and the
-// number of partitions, and the detail is a format for their names.
+// outOfScopeAdvice returns a sentence about topics that stay on a draining broker because their own pins or rules hold
+// them there, and their blocks are outside of the scope. It returns "" if there are no such topics.
+func outOfScopeAdvice(scope plans.Scope, topics []string) string {
+	if len(topics) == 0 {
+		return ""
+	}
+	names := phrase.List("%q", topics)
+	// The plan for a merged pull request covers only the keys that its commits changed. There, "the change" is the
+	// drain that the pull request has declared.
+	if isMerge := scope.ByKeys; isMerge {
+		return fmt.Sprintf("The change is pending until the rules of %s let them move.", names)
+	}
+	return fmt.Sprintf("A plan that also covers %s may move more: add -target %s.", names, plans.TopicAddress(topics[0]))
+}
+
+// stuckWords has the finding for each StuckReason. stuckPartitions fills in the two formats:
+//   - summary gets the broker's id, and a count such as "2 partitions".
+//   - detail gets the names of those partitions.
 var stuckWords = [...]struct {
 	code, summary, detail string
 	// remedies can be nil.
@@ -117,8 +124,8 @@ func stuckPartitions(p *placedPlan) (found []Finding) {
 				summary := fmt.Sprintf(words.summary, row.ID, phrase.Count(len(stuck), "partition"))
 				detail := fmt.Sprintf(words.detail, phrase.List("%s", stuck))
 				f := p.aboutBroker(words.code, row.ID, summary, detail)
-				isDeclaredDead := p.config.DeclaredBroker(row.ID).Dead
-				if isDeclaredDead && !row.Drains { // This plan does not empty the broker, so suggest a plan that does.
+				if p.skipsDeadBroker(&row) {
+					// Whatever the reason is, the way out is a plan that rebuilds the broker's replicas.
 					f.Remedies = []diag.Remedy{Rebuild(row.ID)}
 				} else if words.remedies != nil {
 					f.Remedies = words.remedies(row.ID)
@@ -128,6 +135,12 @@ func stuckPartitions(p *placedPlan) (found []Finding) {
 		}
 	}
 	return found
+}
+
+// skipsDeadBroker reports whether a broker is declared dead, but this plan does not empty it. For example, broker 3
+// has dead = true, and -target selects only a topic.
+func (p *placedPlan) skipsDeadBroker(row *plans.Broker) bool {
+	return p.config.DeclaredBroker(row.ID).Dead && !row.Drains
 }
 
 // incompleteLogDirDrains names the brokers with a draining log dir that will not be empty.
@@ -189,19 +202,23 @@ var balanceDisks = diag.Remedy{Purpose: "To balance bytes, too", Declare: `balan
 
 // unevenBytes suggests the balance block if a plan evens out the numbers of replicas, but not their bytes.
 func unevenBytes(p *placedPlan) []Finding {
-	// The emptiest broker can hold this many percent less than the fullest one without a finding.
-	const maxGapPercent = 20
+	if p.plan.Balance != nil {
+		return nil // The plan already follows a balance block.
+	}
+	if !p.EvensReplicaCounts || p.plan.Summary.ReplicasAdded == 0 {
+		return nil // The plan copies nothing to even out the numbers of replicas over all brokers.
+	}
 	var bytesPerWeight []int64
 	for i, b := range p.Brokers {
 		if b.Eligible {
 			bytesPerWeight = append(bytesPerWeight, p.plan.Brokers[i].After.Bytes/b.Weight)
 		}
 	}
-	copiesToEvenCounts := p.EvensReplicaCounts && p.plan.Summary.ReplicasAdded > 0
-	usesBalanceBlock := p.plan.Balance != nil
-	if !copiesToEvenCounts || usesBalanceBlock || len(bytesPerWeight) == 0 {
+	if len(bytesPerWeight) == 0 {
 		return nil
 	}
+	// If the fullest broker holds 100 GB, there is a finding only if another broker holds less than 80 GB.
+	const maxGapPercent = 20
 	least, most := slices.Min(bytesPerWeight), slices.Max(bytesPerWeight)
 	if (most-least)*100 <= most*maxGapPercent {
 		return nil
@@ -226,41 +243,25 @@ func unevenForLackOfSpace(p *placedPlan) (found []Finding) {
 	return found
 }
 
-// smallDomains warns if rack rules copy replicas to a rack or a site whose brokers then hold far more
-// than the others. The first broker of a new rack is the usual case. Each broker is named only once.
+// smallDomains warns if rack rules copy replicas to a domain (a rack or a site) whose brokers then hold far more
+// than the others. The first broker of a new rack is the usual case.
 func smallDomains(p *placedPlan) (found []Finding) {
-	const maxRatio = 1.5
+	const maxRatio = 1.5 // This is a rough limit for "far more".
 	if p.plan.Summary.ReplicasAdded == 0 {
 		return nil
 	}
-	var named []state.BrokerID // An earlier finding already names these brokers.
+	// A broker can be in both a small site and a small rack. Only the first finding names that broker.
+	var alreadyNamed []state.BrokerID
 	for _, d := range p.Domains {
-		// growing are the domain's brokers that gain replicas, except those in named.
-		var growing []state.BrokerID
-		// otherWeight and otherReplicas are sums over the eligible brokers outside of the domain.
-		var domainWeight, otherWeight, otherReplicas float64
-		for i, b := range p.Brokers {
-			if !b.Eligible {
-				continue
-			}
-			row := &p.plan.Brokers[i]
-			if !slices.Contains(d.Brokers, row.ID) {
-				otherWeight += float64(b.Weight)
-				otherReplicas += float64(row.After.Replicas)
-				continue
-			}
-			domainWeight += float64(b.Weight)
-			if row.After.Replicas > row.Before.Replicas && !slices.Contains(named, row.ID) {
-				growing = append(growing, row.ID)
-			}
-		}
-		if len(growing) == 0 || otherReplicas == 0 {
+		growing := p.brokersWhere(func(b *PlacedBroker, row *plans.Broker) bool {
+			gainsReplicas := b.Eligible && row.After.Replicas > row.Before.Replicas
+			return gainsReplicas && slices.Contains(d.Brokers, row.ID) && !slices.Contains(alreadyNamed, row.ID)
+		})
+		if len(growing) == 0 {
 			continue
 		}
-		// The ratio compares replicas per weight: (RequiredReplicas / domainWeight) / (otherReplicas / otherWeight).
-		ratio := float64(d.RequiredReplicas) * otherWeight / (domainWeight * otherReplicas)
-		if ratio > maxRatio {
-			named = append(named, growing...)
+		if ratio, ok := p.requiredLoadRatio(d); ok && ratio > maxRatio {
+			alreadyNamed = append(alreadyNamed, growing...)
 			summary := fmt.Sprintf("Broker %s will hold %.1f times as many replicas as a broker in other %ss",
 				phrase.List("%d", growing), ratio, d.Kind)
 			detail := fmt.Sprintf("Rack-aware placement requires %s in %s %q, which has few brokers (brokers in %s). "+
@@ -270,4 +271,30 @@ func smallDomains(p *placedPlan) (found []Finding) {
 		}
 	}
 	return found
+}
+
+// requiredLoadRatio compares the replicas that the rack rules require in a domain with the replicas that the other
+// brokers hold after the plan. Both numbers are per unit of weight, and only eligible brokers count. For example, the
+// rules require 90 replicas in a rack with one broker, and six other brokers hold 30 each. The ratio is then 3.
+//
+// The domain's side counts only the required replicas, since the finding blames the rack rules for the load.
+// ok is false if the other brokers hold no replicas.
+func (p *placedPlan) requiredLoadRatio(d Domain) (ratio float64, ok bool) {
+	var domainWeight, otherWeight, otherReplicas float64
+	for i, b := range p.Brokers {
+		if !b.Eligible {
+			continue
+		}
+		if row := &p.plan.Brokers[i]; slices.Contains(d.Brokers, row.ID) {
+			domainWeight += float64(b.Weight)
+		} else {
+			otherWeight += float64(b.Weight)
+			otherReplicas += float64(row.After.Replicas)
+		}
+	}
+	if otherReplicas == 0 {
+		return 0, false
+	}
+	// This equals (RequiredReplicas / domainWeight) / (otherReplicas / otherWeight).
+	return float64(d.RequiredReplicas) * otherWeight / (domainWeight * otherReplicas), true
 }

@@ -67,7 +67,7 @@ func slowCopies(p *placedPlan) []Finding {
 	byWriteRate := func(a, b state.TopicPartition) int { return cmp.Compare(writeRate(a), writeRate(b)) }
 	busiest := slices.MaxFunc(p.SlowCopies, byWriteRate)
 	writes := writeRate(busiest)
-	throttle := max(schedule.NeededThrottle(writes), p.config.Apply.BytesPerSecond)
+	throttle := advisedThrottle(writes, p.config.Apply.BytesPerSecond)
 	summary := fmt.Sprintf("The copy of %s may never catch up with its producers", phrase.List("%s", p.SlowCopies))
 	f := aboutPlan("copy_too_slow", summary,
 		fmt.Sprintf("They write up to %s/s to one partition, so its copy needs %s/s. "+
@@ -77,8 +77,15 @@ func slowCopies(p *placedPlan) []Finding {
 	return []Finding{f}
 }
 
+// advisedThrottle returns the throttle to advise for a partition with the given write rate. It is never below the
+// declared throttle, so that the message does not suggest lowering that. The declared throttle can be high enough
+// while the copy is still too slow, because the sending broker already has a lower throttle of its own.
+func advisedThrottle(writeRate, declared int64) int64 {
+	return max(schedule.NeededThrottle(writeRate), declared)
+}
+
 // existingThrottles names the replication throttles that are already set on the brokers that send or receive copies.
-// Another tool may have left them. It skips the brokers of ballast's running moves.
+// Another tool may have left them. It skips the brokers of ballast's running moves, where throttles are expected.
 func existingThrottles(p *placedPlan) []Finding {
 	var rates []string
 	var inOurMoves []state.BrokerID
@@ -111,9 +118,14 @@ func existingThrottles(p *placedPlan) []Finding {
 		with(diag.Remedy{Purpose: "To remove what is left over", Command: phrase.ClearThrottlesCommand})}
 }
 
-// lowDiskSpace warns of copies to brokers that have little space left at their peak. The topics share one finding.
-// A topic that turns the warning off gets a finding of its own, so that this finding can be hidden without the
-// shared one. Policies still see hidden findings.
+const diskHeadroom = "disk_headroom"
+
+// lowDiskSpace warns of copies to brokers that have little space left at their peak.
+//
+// Normally one finding covers all topics. But an ignore_warning block can turn the warning off for some topics. Such a
+// warning must still be created, because policies see it. It is hidden later, and only as a whole. So each of these
+// topics gets a separate finding. For example, if "a", "b" and "logs" copy to a tight disk, and the warning is off for
+// "logs", the result is one finding for "logs" and one for "a" and "b".
 func lowDiskSpace(p *placedPlan) (found []Finding) {
 	tight := tightDisks(p)
 	if len(tight) == 0 {
@@ -137,8 +149,6 @@ func lowDiskSpace(p *placedPlan) (found []Finding) {
 	return found
 }
 
-const diskHeadroom = "disk_headroom"
-
 // tightDisk is a broker that gets copies, and has little space left at its peak.
 type tightDisk struct {
 	broker state.BrokerID
@@ -147,15 +157,16 @@ type tightDisk struct {
 	summary string
 }
 
+// tightDisks returns the brokers that get copies and are short of space. A broker is short of space if less than its
+// reserve is left at its peak, or if a copy to it must wait until another move has freed space.
 func tightDisks(p *placedPlan) (tight []tightDisk) {
 	for i, row := range p.plan.Brokers {
-		b := &p.Brokers[i]
+		b := &p.Brokers[i] // p.Brokers has the same order as p.plan.Brokers.
 		written := p.Disks.Broker(row.ID).WrittenIn(p.plan.Estimate.Duration())
 		growth := row.Peak.Bytes - row.Before.Bytes + written
 		left := b.Free - growth
 		isTight := b.WaitsForSpace || left < state.DiskReserve(b.Capacity)
-		isFreeUnknown := b.Free < 0
-		if row.BytesIn == 0 || isFreeUnknown || !isTight {
+		if row.BytesIn == 0 || b.isFreeUnknown() || !isTight {
 			continue
 		}
 		summary := fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more",
@@ -165,6 +176,9 @@ func tightDisks(p *placedPlan) (tight []tightDisk) {
 	}
 	return tight
 }
+
+// isFreeUnknown reports whether the broker's free space is unknown.
+func (b *PlacedBroker) isFreeUnknown() bool { return b.Free < 0 }
 
 // disksFilledBy returns the tight disks to which any of the changes copies.
 func disksFilledBy(tight []tightDisk, changes ...*plans.Change) []tightDisk {
@@ -206,8 +220,7 @@ func receivers(assignments []plans.Assignment) (ids []state.BrokerID) {
 // unknownDiskSpace names the brokers that get copies although their free space is unknown.
 func unknownDiskSpace(p *placedPlan) []Finding {
 	unknown := p.brokersWhere(func(b *PlacedBroker, row *plans.Broker) bool {
-		isFreeUnknown := b.Free < 0
-		return row.BytesIn > 0 && isFreeUnknown
+		return row.BytesIn > 0 && b.isFreeUnknown()
 	})
 	if len(unknown) == 0 {
 		return nil
@@ -244,7 +257,8 @@ func sharedFileSystems(p *placedPlan) (found []Finding) {
 // file system. The argument growth has the peak growth of each log dir, in bytes.
 func sharedFileSystemOf(b *state.Broker, growth []int64) []Finding {
 	for i := range growth {
-		// Take log dir i as the first of a group, and look for the others among the log dirs that follow it.
+		// A group is a set of log dirs with equal figures. Search from log dir i onwards, so that each group is found
+		// whole at its first member. For example, if /a and /c are equal, i = 0 finds both, and i = 2 finds only /c.
 		paths, arriving := logDirsLikeFirst(b.LogDirs[i:], growth[i:])
 		free := b.LogDirs[i].Usable.Bytes
 		if len(paths) > 1 && arriving > free {

@@ -36,14 +36,14 @@ func (d plannedDisk) isNoticeable(bytes int64) bool { return bytes > state.TinyG
 // disksFarApart warns if a plan adds data to the disks, and leaves them far apart. A plan that balances the disks has
 // its own findings.
 func disksFarApart(p *placedPlan) []Finding {
-	isBalanceInScope := p.plan.Balance != nil
+	isBalanceInScope := p.plan.Balance != nil // If this is true, the files have a balance block.
 	if isBalanceInScope && p.config.Balance.Uses(config.ByDisk) {
 		return nil
 	}
 	disks := p.plannedDisks()
 	hasCopies := slices.ContainsFunc(disks, func(d plannedDisk) bool { return d.isNoticeable(d.copied) })
-	hasNewPartitions := slices.ContainsFunc(disks, func(d plannedDisk) bool { return d.isNoticeable(d.expected) })
-	if !hasCopies && !hasNewPartitions {
+	expectsGrowth := slices.ContainsFunc(disks, func(d plannedDisk) bool { return d.isNoticeable(d.expected) })
+	if !hasCopies && !expectsGrowth { // This includes the case that disks is empty.
 		return nil
 	}
 	byUse := func(a, b plannedDisk) int { return cmp.Compare(a.percent(), b.percent()) }
@@ -52,25 +52,40 @@ func disksFarApart(p *placedPlan) []Finding {
 		return nil
 	}
 	summary := fmt.Sprintf("Disks will be between %.0f and %.0f %% full", emptiest.percent(), fullest.percent())
-	// Equal numbers of replicas fill a small disk more than a large one. Broker weights make up for that.
-	placesByCount := p.CopiesByCount || hasNewPartitions
-	needsWeight := placesByCount && emptiest.Capacity > fullest.Capacity
+	needsWeight := p.weightsCouldHelp(emptiest, fullest, expectsGrowth)
 	f := aboutPlan("bytes_uneven", summary, joinSentences(
 		fmt.Sprintf("Broker %d is the emptiest, and broker %d the fullest.", emptiest.Broker, fullest.Broker),
-		sentenceIf(hasNewPartitions, "That includes the size that the new partitions can reach."),
+		sentenceIf(expectsGrowth, "That includes the size that the new partitions can reach."),
 		sentenceIf(needsWeight, `New partitions and balance = "topic" ignore the size of disks: `+
 			"give brokers with larger disks a higher weight."),
 		fmt.Sprintf("If the rules keep the replicas on broker %d, enlarge its disk.", fullest.Broker),
 	))
+	return []Finding{withDiskBalanceAdvice(f, p.config.Balance)}
+}
+
+// weightsCouldHelp reports whether the gap can come from placing equal numbers of replicas on disks of unequal size.
+// For example, 100 replicas of 5 GB fill half of a 1 TB disk, but only an eighth of a 4 TB disk. A higher weight would
+// give the larger disk more replicas.
+//
+// Two kinds of replicas are placed by number, without regard to disk size: the replicas of new partitions, and the
+// copies for a topic with balance = "topic". expectsGrowth says whether the plan's new partitions matter to the disks.
+func (p *placedPlan) weightsCouldHelp(emptiest, fullest plannedDisk, expectsGrowth bool) bool {
+	placesByCount := p.CopiesByCount || expectsGrowth
+	return placesByCount && emptiest.Capacity > fullest.Capacity
+}
+
+// withDiskBalanceAdvice tells the user how to balance the disks, for a plan that does not balance them. The argument
+// declared is the balance block of the files, or nil.
+func withDiskBalanceAdvice(f Finding, declared *config.ClusterBalance) Finding {
 	switch {
-	case p.config.Balance == nil:
+	case declared == nil:
 		f = f.with(balanceDisks)
-	case p.config.Balance.Uses(config.ByDisk): // The block would balance the disks, but it is not in the scope.
+	case declared.Uses(config.ByDisk): // The block would balance the disks, so it must be outside of the plan's scope.
 		f.Detail += " This plan leaves out the balance block: apply that afterwards, with -target balance."
 	default:
 		f.Detail += ` To balance bytes, too, add "disk" to the list by in the balance block.`
 	}
-	return []Finding{f}
+	return f
 }
 
 // plannedDisks returns the disks of the eligible brokers whose use after the plan is known.
@@ -88,7 +103,7 @@ func (p *placedPlan) plannedDisks() (disks []plannedDisk) {
 		if !isEligible || !isUseKnown {
 			continue
 		}
-		if planAddsPartitions {
+		if planAddsPartitions { // Otherwise no topic would count, so the forecast is skipped.
 			d.expected = growthOf(topicGetsPartitions, d.Disk)
 		}
 		disks = append(disks, d)
@@ -101,7 +116,7 @@ func growthOf(topics map[string]bool, d *state.Disk) (bytes int64) {
 	free := max(0, d.Capacity-d.Planned)
 	for _, growth := range d.Growing(state.ForecastPeriod) {
 		if topics[growth.Topic] {
-			bytes = min(bytes+growth.Bytes, free)
+			bytes = min(bytes+growth.Bytes, free) // A sum of huge forecasts could overflow, so cap each step.
 		}
 	}
 	return bytes

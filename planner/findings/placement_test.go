@@ -72,7 +72,7 @@ func TestWhatAnUnmeasuredLoadMeansForTheBalance(t *testing.T) {
 		{plans.NetworkIn, false, "The traffic of 1 partition is unknown. This plan does not balance the network load.", "Describe permission on the topics"},
 		{plans.NetworkOut, false, "The consumer traffic of 1 partition is unknown. This plan does not balance the network out load.", "all consumer groups"},
 	} {
-		load := findings.UnmeasuredLoad{Measure: test.measure, Partitions: []state.TopicPartition{{Topic: "a"}}, IsBalanced: test.isBalanced}
+		load := findings.UnmeasuredLoad{Measure: test.measure, Partitions: []state.TopicPartition{{Topic: "a"}}, BalancesAnyway: test.isBalanced}
 		found := findings.DiagnoseBalance(&config.ClusterBalance{}, &findings.Balance{Unmeasured: []findings.UnmeasuredLoad{load}})
 		expect(t, message(only(t, "balance_unknown", found)), test.want, test.fix)
 	}

@@ -67,8 +67,9 @@ func waitingPartitions(p *placedPlan) (found []Finding) {
 	return found
 }
 
-// about returns a finding that points to an attribute of the topic. The argument problem is a format
-// with one %s, for a text such as "3 partitions".
+// about returns a finding about some partitions of the topic, which points to an attribute in the topic's block.
+// problem is a format whose one %s stands for the count of the partitions. For example, "%s would keep no replica in
+// sync" gives the summary `Topic "orders": 3 partitions would keep no replica in sync`. detail is used as it is.
 func (t *PlacedTopic) about(code, attribute, problem string, partitions []state.TopicPartition, detail string) Finding {
 	f := Finding{
 		Code:       code,
@@ -84,7 +85,7 @@ func (t *PlacedTopic) about(code, attribute, problem string, partitions []state.
 }
 
 // unknownMoves warns if the list of moves could not be read, and some topics can have a move in flight.
-// A partition that is being moved always has a replica that is out of sync.
+// It names only the topics with a replica that is out of sync, because a partition that is being moved has one.
 func unknownMoves(p *placedPlan) []Finding {
 	if !p.live.IsUnread(state.PartReassignments) {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"ballast/state"
 )
 
-// This file names the voters of the KRaft quorum that are missing, or that are about to be retired. Neither a drain
-// nor unregistering a broker removes its vote (KIP-853).
+// This file has the findings about controllers: that none answers, and that voters of the KRaft quorum are missing or
+// about to be retired. Neither a drain nor unregistering a broker removes its vote (KIP-853).
 
 // VoterDown is the code of the finding about voters that are down or lag.
 const VoterDown = "voter_down"
@@ -43,6 +43,8 @@ func MissingController(unread []state.Unread) (found []Finding, others []state.U
 	if details, hasDetails := strings.CutPrefix(moves.Reason, state.ErrNoController.Error()+": "); hasDetails {
 		f.Detail += "\nThe last controller: " + phrase.Safe(details) + "."
 	}
+	// The finding explains the unread moves, whose failure is what LacksController has seen. It also explains the other
+	// parts that need the controller. These have the bare text of ErrNoController as their reason.
 	others = lists.Filter(unread, func(u state.Unread) bool {
 		isForLackOfController := u.What == state.PartReassignments || u.Reason == state.ErrNoController.Error()
 		return !isForLackOfController

@@ -1,7 +1,6 @@
 package findings
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -81,27 +80,34 @@ type quotaUse struct{ principal, key string }
 // allClients is the principal of a quotaUse that stands for all clients together.
 const allClients = ""
 
-// trafficByPrincipal divides the traffic of each topic evenly among the principals whose ACLs name it. Kafka does not
-// report traffic by principal.
+// trafficByPrincipal estimates the traffic of each principal. Kafka does not report traffic by principal, so the
+// traffic of each topic is divided evenly among the principals whose ACLs name the topic.
+// The result also has the undivided traffic, under the principal allClients.
 func trafficByPrincipal(c *cluster) map[quotaUse]clientTraffic {
 	all := map[quotaUse]clientTraffic{}
-	add := func(t *state.Topic, key string, topicRate state.Rate, principals []string) {
-		if topicRate.BytesPerSecond == 0 {
-			return
-		}
-		for _, principal := range principals {
-			addTrafficShare(all, quotaUse{principal, key}, t, len(principals))
-		}
-		addTrafficShare(all, quotaUse{allClients, key}, t, 1)
-	}
 	for i := range c.live.Topics {
-		if t := &c.live.Topics[i]; t.HasRates() && !t.Internal {
-			u := c.usage().Of(t)
-			add(t, state.ProducerRate, u.Writes, u.Writers)
-			add(t, state.ConsumerRate, u.Reads, u.Readers)
+		t := &c.live.Topics[i]
+		if !t.HasRates() || t.Internal {
+			continue
+		}
+		usage := c.usage().Of(t)
+		if usage.Writes.BytesPerSecond != 0 {
+			addTopicTraffic(all, state.ProducerRate, t, usage.Writers)
+		}
+		if usage.Reads.BytesPerSecond != 0 {
+			addTopicTraffic(all, state.ConsumerRate, t, usage.Readers)
 		}
 	}
 	return all
+}
+
+// addTopicTraffic adds an equal share of a topic's traffic to each principal, and the whole traffic to allClients.
+// The quota key says whether that traffic is the reads or the writes.
+func addTopicTraffic(all map[quotaUse]clientTraffic, key string, topic *state.Topic, principals []string) {
+	for _, principal := range principals {
+		addTrafficShare(all, quotaUse{principal, key}, topic, len(principals))
+	}
+	addTrafficShare(all, quotaUse{allClients, key}, topic, 1)
 }
 
 // addTrafficShare adds one share of a topic's traffic to all[use]: a third of the traffic if shares is 3. It adds the
@@ -123,20 +129,31 @@ func addTrafficShare(all map[quotaUse]clientTraffic, use quotaUse, topic *state.
 	all[use] = traffic
 }
 
-// quotaInEffect describes the limit before and after the edit of a quota, and the traffic if that is known.
-// It returns "" if that would only repeat the edit.
+// quotaInEffect returns a note for the plan to show with the edit of a quota. The note has the limit in effect before
+// and after the edit, and the traffic if that is known. It is "" if the edit's own old and new value say it all.
 func quotaInEffect(c *cluster, e state.Entity, v *plans.ValueEdit) string {
 	before, after := bindingOf(c.live, e, v.Name), bindingOf(c.snapshot, e, v.Name)
-	words := before.String() + " -> " + after.String()
-	if peak := c.clientTraffic()[quotaUse{e.Principal(), v.Name}].peak(); peak > 0 && e.Principal() != "" {
-		return fmt.Sprintf("%s; by its ACLs, the principal uses up to %s/s per broker", words, phrase.Bytes(peak))
-	}
-	if peak := c.clientTraffic()[quotaUse{allClients, v.Name}].peak(); peak > 0 {
-		return fmt.Sprintf("%s; all clients together use up to %s/s per broker", words, phrase.Bytes(peak))
+	limits := before.String() + " -> " + after.String()
+	if traffic := describeTraffic(c, e, v.Name); traffic != "" {
+		return limits + "; " + traffic
 	}
 	removesValue := v.After == nil // The edit alone does not show which limit applies afterwards.
 	if before.isInherited() || after.isInherited() || removesValue {
-		return words
+		return limits
+	}
+	return ""
+}
+
+// describeTraffic describes the traffic to compare with one key of a quota. That is the traffic of the quota's
+// principal if it is known, and otherwise the traffic of all clients. The result is "" if neither is known.
+func describeTraffic(c *cluster, quota state.Entity, key string) string {
+	if principal := quota.Principal(); principal != "" {
+		if peak := c.clientTraffic()[quotaUse{principal, key}].peak(); peak > 0 {
+			return fmt.Sprintf("by its ACLs, the principal uses up to %s/s per broker", phrase.Bytes(peak))
+		}
+	}
+	if peak := c.clientTraffic()[quotaUse{allClients, key}].peak(); peak > 0 {
+		return fmt.Sprintf("all clients together use up to %s/s per broker", phrase.Bytes(peak))
 	}
 	return ""
 }
@@ -174,26 +191,36 @@ func throttlingQuotas(c *cluster, p *plans.Plan) (found []Finding) {
 }
 
 // throttledBy describes the principals that a changed quota throttles: their limit falls, and ends below their traffic.
+// It checks every user with traffic, because the changed quota can be a default that applies to many users.
 func throttledBy(c *cluster, changed state.Entity, key string) (principals []string) {
+	const topicsShown = 3
 	for use, traffic := range c.clientTraffic() {
 		name, isUser := strings.CutPrefix(use.principal, "User:")
-		if use.key != key || !isUser || use.principal == state.AnyUser {
+		isOneUser := isUser && use.principal != state.AnyUser // In an ACL, "User:*" stands for everybody.
+		if use.key != key || !isOneUser {
 			continue
 		}
-		clients := state.Entity{Block: changed.Block, Name: state.QuotaEntity{state.QuotaPrincipal: &name}.String()}
-		before, after := bindingOf(c.live, clients, key), bindingOf(c.snapshot, clients, key)
-		isCausedByEdit := after.quota == changed || before.quota == changed
-		lowersLimit := isCausedByEdit && after.limit() < before.limit()
-		if lowersLimit && after.limit() < float64(traffic.peak()) {
+		clientsOfUser := state.Entity{Block: changed.Block, Name: state.QuotaEntity{state.QuotaPrincipal: &name}.String()}
+		before, after := bindingOf(c.live, clientsOfUser, key), bindingOf(c.snapshot, clientsOfUser, key)
+		if isLoweredBy(changed, before, after) && after.limit() < float64(traffic.peak()) {
 			principals = append(principals, fmt.Sprintf("%q uses up to %s/s (%s)", use.principal, phrase.Bytes(traffic.peak()),
-				phrase.Fold(traffic.topics, 3, strconv.Quote)))
+				phrase.Fold(traffic.topics, topicsShown, strconv.Quote)))
 		}
 	}
 	slices.Sort(principals)
 	return principals
 }
 
+// isLoweredBy reports whether the limit of some clients falls, and the changed quota is a cause. There are two cases:
+//   - The changed quota applies after the plan. For example, alice gets a quota of 1 MB/s, and had no limit.
+//   - The changed quota applied before the plan. For example, alice loses her 10 MB/s, and gets the default of 1 MB/s.
+func isLoweredBy(changed state.Entity, before, after binding) bool {
+	isCause := after.quota == changed || before.quota == changed
+	return isCause && after.limit() < before.limit()
+}
+
 // commonName reduces the principal of a certificate to its CN, in lower case: "User:CN=till,O=shop" gives "user:till".
+// A principal without a CN is only put in lower case.
 func commonName(principal string) string {
 	kind, name, _ := strings.Cut(strings.ToLower(principal), ":")
 	for part := range strings.SplitSeq(name, ",") {
@@ -205,45 +232,65 @@ func commonName(principal string) string {
 }
 
 // correctlySpeltPrincipals returns the principals that are taken to be spelt correctly: those with ACLs, and those
-// whose principal block has the usual spelling.
+// whose principal block is spelt the way Kafka spells principals. See usualSpelling.
 func correctlySpeltPrincipals(c *cluster) map[string]bool {
 	principals := map[string]bool{}
 	for _, acl := range c.snapshot.ACLs() {
 		principals[acl.Principal] = true
 	}
 	for i := range c.config.Principals {
-		if name := c.config.Principals[i].Name; usualSpelling(name, nil) == name {
+		if name := c.config.Principals[i].Name; usualSpelling(name) == name {
 			principals[name] = true
 		}
 	}
 	return principals
 }
 
-// misspeltQuotas names the declared quotas whose principal is not spelt the way Kafka names its clients.
+// spellingIndex finds the correctly spelt principal that a misspelt one probably stands for.
+type spellingIndex struct {
+	isCorrect map[string]bool
+	// byLooseName has each correct principal under two keys: its whole name in lower case, and its commonName.
+	// For example, "User:CN=till,O=shop" has the keys "user:cn=till,o=shop" and "user:till".
+	byLooseName map[string]string
+}
+
+func newSpellingIndex(c *cluster) spellingIndex {
+	index := spellingIndex{isCorrect: correctlySpeltPrincipals(c), byLooseName: map[string]string{}}
+	for _, principal := range slices.Sorted(maps.Keys(index.isCorrect)) {
+		index.byLooseName[commonName(principal)] = principal
+		index.byLooseName[strings.ToLower(principal)] = principal
+	}
+	return index
+}
+
+// correct returns the principal that was probably meant. If it finds no mistake, it returns the written principal.
+// The examples below assume that the correct principal is "User:CN=till,O=shop".
+func (index spellingIndex) correct(written string) string {
+	if index.isCorrect[written] {
+		return written
+	}
+	// Look up the whole written name, whatever its case and spaces. This corrects "user:cn=till, o=shop" and "User:till".
+	respelt := meantPrincipal(written, index.byLooseName)
+	if index.isCorrect[respelt] {
+		return respelt
+	}
+	// Look up only the CN of the written name. This corrects "User:CN=till" and "User:CN=till,O=store".
+	if withSameCN := index.byLooseName[commonName(respelt)]; withSameCN != "" {
+		return withSameCN
+	}
+	return respelt
+}
+
+// misspeltQuotas reports the declared quotas that probably limit no client, because their principal is misspelt.
 func misspeltQuotas(c *cluster) (found []Finding) {
 	limitsPrincipal := func(b config.ValueBlock) bool { return b.Principal() != "" && len(b.Values) > 0 }
 	quotas := lists.Filter(c.config.Values, limitsPrincipal)
 	if len(quotas) == 0 {
 		return nil
 	}
-	isCorrect := correctlySpeltPrincipals(c)
-	// spellings finds a correct principal by a loose form of its name. For example, both "user:till" and
-	// "user:cn=till,o=shop" lead to "User:CN=till,O=shop".
-	spellings := map[string]string{}
-	for _, principal := range slices.Sorted(maps.Keys(isCorrect)) {
-		spellings[commonName(principal)] = principal
-		spellings[strings.ToLower(principal)] = principal
-	}
+	spellings := newSpellingIndex(c)
 	for _, b := range quotas {
-		if isCorrect[b.Principal()] {
-			continue
-		}
-		// First correct the case and the spaces. If that gives no correct principal, look for one with the same CN.
-		meant := usualSpelling(b.Principal(), spellings)
-		if !isCorrect[meant] {
-			meant = cmp.Or(spellings[commonName(meant)], meant)
-		}
-		if meant != b.Principal() {
+		if meant := spellings.correct(b.Principal()); meant != b.Principal() {
 			summary := fmt.Sprintf("The %s probably limits no client", b.Words())
 			found = append(found, c.aboutValue("principal_misspelt", b.Entity, "", summary,
 				fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant)))

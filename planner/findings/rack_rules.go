@@ -15,11 +15,12 @@ import (
 
 // This file has the advice for a topic that cannot survive the failure of a rack because of its placement rules.
 
-// adviceOnRackRules names the rule of a topic that prevents a safe spread over the racks. It returns "" if there is
-// no such rule.
+// adviceOnRackRules returns advice that names the rule that keeps a topic from a safe spread over the racks. It returns
+// "" if there is no such rule.
 func (r *failureRisk) adviceOnRackRules(t *state.Topic) string {
 	want := r.cluster.config.Topic(t.Name)
 	if want == nil {
+		// Defaults blocks can give rules to a topic without a block. The errors about these rules do not matter here.
 		want, _ = r.cluster.config.UndeclaredRules(t.Name)
 	}
 	if want == nil {
@@ -72,8 +73,7 @@ func (r *failureRisk) adviceOnAllowedRacks(t *state.Topic, rules *config.Replica
 }
 
 // allowedBrokersPerRack counts the brokers that a replicas block allows, for each rack that has any. The result [1, 3]
-// means one broker in one rack, and three in another. Draining and dead brokers do not count. A broker that is down and
-// whose rack is unknown could be in any rack, so it counts in each.
+// means one broker in one rack, and three in another. Draining and dead brokers do not count.
 func (r *failureRisk) allowedBrokersPerRack(rules *config.Replicas) []int {
 	c := r.cluster
 	// r.impacts has an entry for each rack of the cluster. The replicas block can name further racks.
@@ -84,19 +84,24 @@ func (r *failureRisk) allowedBrokersPerRack(rules *config.Replicas) []int {
 		if block := c.config.DeclaredBroker(b.ID); block.Drain || block.Dead {
 			continue
 		}
-		var possibleRacks []string
-		if rack := c.rack(&b); rack != "" {
-			possibleRacks = []string{rack}
-		} else if !b.Alive {
-			possibleRacks = allRacks
-		}
-		for _, rack := range possibleRacks {
+		for _, rack := range c.racksToCountIn(&b, allRacks) {
 			if plans.ExcludedBy(c.config, rules, b.ID, rack) == "" {
 				counts[rack]++
 			}
 		}
 	}
 	return slices.Sorted(maps.Values(counts))
+}
+
+// racksToCountIn returns the racks in which a broker could hold a replica.
+func (c *cluster) racksToCountIn(b *state.Broker, allRacks []string) []string {
+	if rack := c.rack(b); rack != "" {
+		return []string{rack}
+	}
+	if b.Alive {
+		return nil // A running broker reports its rack, so this broker has none.
+	}
+	return allRacks // Kafka does not report the rack of a broker that is down, so the broker could be in any rack.
 }
 
 // countPerRack counts the given brokers in each rack. Brokers without a known rack are counted under "".

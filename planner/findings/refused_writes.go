@@ -13,7 +13,7 @@ import (
 
 // This file advises a lower min ISR if that lets partitions accept writes again without waiting for a copy.
 
-// A plan gives the advice if its copies take at least slowRepairSeconds to restore writes.
+// slowRepairSeconds is how long a plan's copies must take to restore writes for the plan to give the advice.
 const slowRepairSeconds = 60
 
 // slowRepair advises a lower min ISR if the plan's copies take long to restore writes.
@@ -47,7 +47,8 @@ func lowerMinISRAdvice(d *config.Desired, s *state.Snapshot, minISRs map[string]
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		value := writableMinISR(s, t, minISRs[t.Name]) // A missing topic has min ISR 0, so it refuses no writes.
-		// Never advise a lower min ISR for the journal. It must not lose records, and a repair can use a local journal.
+		// Never advise a lower min ISR for ballast's journal, which must not lose records. The repair does not need
+		// that topic to accept writes, because the user can run it with -local-journal.
 		isJournal := t.Name == d.Journal.Topic
 		if value > 0 && !isJournal && !mayNeedEligibleLeaders(s, t) {
 			advised[t.Name] = value
@@ -76,6 +77,7 @@ func lowerMinISRAdvice(d *config.Desired, s *state.Snapshot, minISRs map[string]
 func writableMinISR(s *state.Snapshot, t *state.Topic, minISR int) (value int) {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
+		// With all replicas in sync, a refusal is no outage: the min ISR is then too high for the replication factor.
 		refusesWrites := p.Leader != state.NoLeader && !s.Writable(p, minISR) && len(p.OutOfSync()) > 0
 		if refusesWrites && (value == 0 || len(p.ISR) < value) {
 			value = len(p.ISR)

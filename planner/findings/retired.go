@@ -32,7 +32,8 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 			f.Detail = "ballast does not know such rules. Remove them with kafka-acls."
 			found = append(found, f)
 		}
-		if countGrants(c.snapshot, absent.Name) == countGrants(c.live, absent.Name) {
+		// A plan gives nothing to an absent principal, so equal counts mean that nothing has changed.
+		if countAllowsAndSettings(c.snapshot, absent.Name) == countAllowsAndSettings(c.live, absent.Name) {
 			continue // This plan removes none of the principal's access.
 		}
 		f := base
@@ -48,8 +49,8 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 	return found
 }
 
-// countGrants returns the number of a principal's ALLOW rules plus the number of its settings, such as quotas.
-func countGrants(s *state.Snapshot, principal string) int {
+// countAllowsAndSettings returns the number of a principal's ALLOW rules and settings, such as quotas.
+func countAllowsAndSettings(s *state.Snapshot, principal string) int {
 	n := len(lists.Filter(s.ACLs(), func(acl state.ACL) bool { return acl.Principal == principal && !acl.Deny }))
 	for _, kind := range state.ValueKinds {
 		for _, e := range s.Entities(kind) {

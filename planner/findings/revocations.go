@@ -22,65 +22,125 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 	}
 	// c.live is the cluster as it was read, and c.snapshot is the cluster after the plan.
 	before, after := state.NewAuthorizer(c.live.ACLs()), state.NewAuthorizer(c.snapshot.ACLs())
-	// Only a principal's own ALLOW rule suggests that it uses transactions. A rule for all users, or a DENY, does not.
-	keepsTransactions := lists.Set(transactionalPrincipals(c.snapshot.ACLs()))
-	losingTransactions := lists.Filter(transactionalPrincipals(revocations), func(principal string) bool {
-		return !keepsTransactions[principal] && !keepsTransactions[state.AnyUser]
-	})
+	losingTransactions := principalsLosingTransactions(revocations, c.snapshot.ACLs())
 	for i := range c.live.Topics {
 		t := &c.live.Topics[i]
 		if c.snapshot.Topic(t.Name) == nil {
 			continue // deletedInUse names the users of a deleted topic.
 		}
-		topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
-		add := func(principal, problem string, detail ...string) {
-			const advice = "The ACLs suggest that they use this principal. Stop or move them first."
-			f := Finding{
-				Code:    "revoked_access_in_use",
-				Summary: fmt.Sprintf("Principal %q %s", principal, problem),
-				Detail:  joinSentences(joinSentences(detail...), advice),
-				topic:   t.Name,
-				edit:    "access",
-			}
-			// Warnings can join several findings into one warning. This finding then adds these sentences.
-			f.addition = append([]string{f.Summary + "."}, detail...)
-			if change := causeOf(c, changes, principal, topic); change != nil {
-				f.Address, f.Source = plans.AccessAddress(change.Grantee), change.Source
-			}
-			found = append(found, f)
-		}
 		u := UsersOf(t)
-		stopped := map[string][]Group{} // This maps a principal to its groups that can no longer consume the topic.
-		for _, g := range u.Groups {
-			group := state.Resource{Kind: state.OnGroup, Name: g.Name}
-			if principal := lockedOutPrincipal(before, after, state.OpRead, topic, group); principal != "" {
-				stopped[principal] = append(stopped[principal], g)
-			}
-		}
-		for _, principal := range slices.Sorted(maps.Keys(stopped)) {
-			add(principal, fmt.Sprintf("can no longer consume topic %q, which is in use", t.Name),
-				groupSentence(stopped[principal]))
-		}
-		writer := lockedOutPrincipal(before, after, state.OpWrite, topic)
-		if writer != "" && u.mayBeWritten(t) {
-			// Without traffic, warn only if the writer's ACLs name the topic. A grant on "*" is no sign of use.
-			if u.Writes.BytesPerSecond > 0 {
-				add(writer, fmt.Sprintf("can no longer write topic %q, which is in use", t.Name), u.describeProducers())
-			} else if slices.Contains(before.On(topic).NamedPrincipals(state.OpWrite), writer) {
-				add(writer, fmt.Sprintf("can no longer write topic %q, which may be in use", t.Name),
-					sentenceIf(!u.Writes.Known, "Its traffic was not measured, so it can have producers."),
-					sentenceIf(u.Writes.Known, "No writes were seen, but its producers may only be idle."))
-			}
-		}
-		// These principals may still write the topic, but no longer in transactions.
-		for _, principal := range losingTransactions {
-			if u.mayBeWritten(t) && slices.Contains(after.On(topic).NamedPrincipals(state.OpWrite), principal) {
-				add(principal, fmt.Sprintf("can no longer write topic %q in transactions", t.Name),
-					"It loses its last transactional id, which transactional producers need.", u.describeProducers())
-			}
+		losses := slices.Concat(
+			lossesOfConsumers(before, after, t, u),
+			lossesOfProducers(before, after, t, u),
+			lossesOfTransactions(losingTransactions, after, t, u),
+		)
+		for _, loss := range losses {
+			found = append(found, loss.finding(c, changes, t.Name))
 		}
 	}
 	return found
+}
+
+// accessLoss is something that the clients of a principal can no longer do with a topic.
+type accessLoss struct {
+	principal string
+	// problem completes a sentence that starts with the principal, such as `can no longer write topic "orders"`.
+	problem string
+	// detail has further sentences, about the affected clients.
+	detail []string
+}
+
+// finding returns the finding for a loss of access to a topic. The finding points at the change that causes the loss.
+func (l accessLoss) finding(c *cluster, changes []plans.AccessChange, topic string) Finding {
+	const advice = "The ACLs suggest that they use this principal. Stop or move them first."
+	summary := fmt.Sprintf("Principal %q %s", l.principal, l.problem)
+	f := Finding{
+		Code:    "revoked_access_in_use",
+		Summary: summary,
+		Detail:  joinSentences(joinSentences(l.detail...), advice),
+		topic:   topic,
+		// If one change stops both the consumers and the producers of a topic, the function Warnings joins the two
+		// findings, because they have the same edit. The second finding contributes only its addition.
+		edit:     "access",
+		addition: append([]string{summary + "."}, l.detail...),
+	}
+	if change := causeOf(c, changes, l.principal, state.Resource{Kind: state.OnTopic, Name: topic}); change != nil {
+		f.Address, f.Source = plans.AccessAddress(change.Grantee), change.Source
+	}
+	return f
+}
+
+// lossesOfConsumers returns a loss for each principal whose consumer groups can no longer read a topic. A consumer
+// needs the right to read both the topic and its group.
+func lossesOfConsumers(before, after *state.Authorizer, t *state.Topic, u Users) (losses []accessLoss) {
+	topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
+	lockedOutGroups := map[string][]Group{} // The keys are principals.
+	for _, g := range u.Groups {
+		group := state.Resource{Kind: state.OnGroup, Name: g.Name}
+		if principal := lockedOutPrincipal(before, after, state.OpRead, topic, group); principal != "" {
+			lockedOutGroups[principal] = append(lockedOutGroups[principal], g)
+		}
+	}
+	for _, principal := range slices.Sorted(maps.Keys(lockedOutGroups)) {
+		losses = append(losses, accessLoss{
+			principal: principal,
+			problem:   fmt.Sprintf("can no longer consume topic %q, which is in use", t.Name),
+			detail:    []string{groupSentence(lockedOutGroups[principal])},
+		})
+	}
+	return losses
+}
+
+// lossesOfProducers returns one loss if the likeliest writer of a topic can no longer write it, and otherwise none.
+func lossesOfProducers(before, after *state.Authorizer, t *state.Topic, u Users) []accessLoss {
+	topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
+	writer := lockedOutPrincipal(before, after, state.OpWrite, topic)
+	if writer == "" || !u.mayBeWritten(t) {
+		return nil
+	}
+	if u.Writes.BytesPerSecond > 0 {
+		problem := fmt.Sprintf("can no longer write topic %q, which is in use", t.Name)
+		return []accessLoss{{principal: writer, problem: problem, detail: []string{u.describeProducers()}}}
+	}
+
+	// The write rate is unknown, or it is an approximate 0. The only sign of a producer is then an ACL that names the
+	// topic. A grant on "*" is no such sign.
+	if !slices.Contains(before.On(topic).NamedPrincipals(state.OpWrite), writer) {
+		return nil
+	}
+	problem := fmt.Sprintf("can no longer write topic %q, which may be in use", t.Name)
+	detail := []string{
+		sentenceIf(!u.Writes.Known, "Its traffic was not measured, so it can have producers."),
+		sentenceIf(u.Writes.Known, "No writes were seen, but its producers may only be idle."),
+	}
+	return []accessLoss{{principal: writer, problem: problem, detail: detail}}
+}
+
+// lossesOfTransactions returns a loss for each principal that can still write a topic, but no longer in transactions.
+// The argument principals is the result of principalsLosingTransactions.
+func lossesOfTransactions(principals []string, after *state.Authorizer, t *state.Topic, u Users) (losses []accessLoss) {
+	const why = "It loses its last transactional id, which transactional producers need."
+	topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
+	for _, principal := range principals {
+		if u.mayBeWritten(t) && slices.Contains(after.On(topic).NamedPrincipals(state.OpWrite), principal) {
+			losses = append(losses, accessLoss{
+				principal: principal,
+				problem:   fmt.Sprintf("can no longer write topic %q in transactions", t.Name),
+				detail:    []string{why, u.describeProducers()},
+			})
+		}
+	}
+	return losses
+}
+
+// principalsLosingTransactions returns the principals whose last grant of a transactional id is revoked, sorted. The
+// argument remaining has the ACLs after the plan.
+func principalsLosingTransactions(revoked, remaining []state.ACL) []string {
+	keepsGrant := lists.Set(transactionalPrincipals(remaining))
+	if keepsGrant[state.AnyUser] {
+		return nil // A grant to "User:*" remains, so every principal can still use some transactional id.
+	}
+	return lists.Filter(transactionalPrincipals(revoked), func(principal string) bool { return !keepsGrant[principal] })
 }
 
 // takesAccess reports whether a change of ACLs can take access away: it removes an ACL, or adds a DENY rule.
@@ -90,14 +150,16 @@ func takesAccess(added, removed []state.ACL) bool {
 
 // transactionalPrincipals returns the principals that the ACLs allow to use some transactional id, sorted.
 func transactionalPrincipals(acls []state.ACL) []string {
-	acls = lists.Filter(acls, func(acl state.ACL) bool {
-		return acl.Kind == state.OnTransactionalID && acl.Allows(state.OpWrite, acl.Resource)
+	grants := lists.Filter(acls, func(acl state.ACL) bool {
+		ownIDs := acl.Resource // Any id will do, so each ACL is asked about the ids that it names itself.
+		return acl.Kind == state.OnTransactionalID && acl.Allows(state.OpWrite, ownIDs)
 	})
-	return lists.SortedUnique(lists.Map(acls, func(acl state.ACL) string { return acl.Principal }))
+	return lists.SortedUnique(lists.Map(grants, func(acl state.ACL) string { return acl.Principal }))
 }
 
 // lockedOutPrincipal guesses the principal of a client that needs an operation on all of the given
-// resources. It returns that principal if it loses the right, and "" otherwise.
+// resources. It returns that principal if it loses the right, and "" otherwise. Pass the resource that says most about
+// the client last, because later resources weigh more in the guess.
 //
 // If another principal fits the client equally well and keeps the right, the client may be using that principal,
 // so the result is "".

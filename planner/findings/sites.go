@@ -24,18 +24,10 @@ func brokersWithoutSite(c *cluster) (found []Finding) {
 	if len(sites) == 0 {
 		return nil
 	}
-	byRack := map[string][]state.BrokerID{}
+	byRack := map[string][]state.BrokerID{} // The key "" has the live brokers without a rack.
 	for i := range c.snapshot.Brokers {
 		b := &c.snapshot.Brokers[i]
-		rack := c.rack(b)
-		if sites.Of(rack) != "" {
-			continue
-		}
-		if !b.Alive && rack == "" {
-			continue // The broker may have a rack. The cluster does not show it while the broker is down.
-		}
-		hasReplicas := func(t state.Topic) bool { return t.HasReplicasOn(b.ID) }
-		if b.Alive || slices.ContainsFunc(c.snapshot.Topics, hasReplicas) {
+		if rack := c.rack(b); sites.Of(rack) == "" && c.mustBeInSite(b) {
 			byRack[rack] = append(byRack[rack], b.ID)
 		}
 	}
@@ -58,8 +50,20 @@ func brokersWithoutSite(c *cluster) (found []Finding) {
 	return found
 }
 
-// emptySites names the sites in which the cluster has no broker. It reports nothing while a broker with an unknown
-// rack is down, because that broker can be in any site.
+// mustBeInSite reports whether it is a problem if no site block has a broker's rack.
+func (c *cluster) mustBeInSite(b *state.Broker) bool {
+	if b.Alive {
+		return true
+	}
+	if c.rack(b) == "" {
+		// Kafka does not show the rack of a broker that is down, and no rack is declared. The broker may be in a site.
+		return false
+	}
+	return slices.ContainsFunc(c.snapshot.Topics, func(t state.Topic) bool { return t.HasReplicasOn(b.ID) })
+}
+
+// emptySites returns a finding for each site in which the cluster has no broker. It reports nothing while a broker
+// with an unknown rack is down, because that broker can be in any site.
 func emptySites(c *cluster) (found []Finding) {
 	hasBrokers := map[string]bool{}
 	for i := range c.snapshot.Brokers {

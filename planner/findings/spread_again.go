@@ -25,12 +25,14 @@ func adviseSpread(d *config.Desired, found []Finding) {
 	var first *Finding
 	var topics []string
 	for i := range found {
-		if risk := found[i].risk; risk != nil {
-			topics = append(topics, risk.topicsToSpread()...)
+		if found[i].risk == nil {
+			continue
 		}
-		if first == nil && len(topics) > 0 {
+		ofFinding := found[i].risk.topicsToSpread()
+		if first == nil && len(ofFinding) > 0 {
 			first = &found[i]
 		}
+		topics = append(topics, ofFinding...)
 	}
 	if first == nil {
 		return
@@ -83,24 +85,31 @@ func (r *failureRisk) canSpread(p *state.Partition, usableBrokers []int) bool {
 // canGetRackRule reports whether a new defaults block can give a topic a rack rule. The topic must be undeclared,
 // must not be in unmanaged.exclude, and must have no rule for its replicas yet.
 func canGetRackRule(d *config.Desired, topic string) bool {
-	isDeclared := d.Mentions(topic)
-	if topic == d.Journal.Topic { // Mentions is always true for the journal's topic.
-		isDeclared = d.Topic(topic) != nil
+	return !mayBeDeclared(d, topic) && !wildcard.MatchAny(d.Unmanaged.Exclude, topic) && !hasReplicaRule(d, topic)
+}
+
+// mayBeDeclared reports whether a topic has a block, or could have one in files that have errors.
+func mayBeDeclared(d *config.Desired, topic string) bool {
+	if topic == d.Journal.Topic {
+		return d.Topic(topic) != nil // Mentions is true for the journal's topic even without a block.
 	}
-	if isDeclared || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
-		return false
-	}
+	return d.Mentions(topic)
+}
+
+// hasReplicaRule reports whether the files already say how to place the replicas of an undeclared topic.
+func hasReplicaRule(d *config.Desired, topic string) bool {
 	rules, _ := d.UndeclaredRules(topic)
 	if rules == nil {
-		return true
+		return false
 	}
-	for attribute := range rules.Lines {
-		if strings.HasPrefix(attribute, "replicas.") {
-			return false
+	for path := range rules.Lines { // Lines has the paths that the files set, such as "replicas.racks".
+		if strings.HasPrefix(path, "replicas.") {
+			return true
 		}
 	}
-	// With unmanaged.replicas = "place", a topic can have a rack rule that no attribute declares.
-	return rules.Replicas.RackSpread == config.SpreadKeep
+	// An undeclared topic without a rack rule has SpreadKeep. With unmanaged.replicas = "place", it gets the default
+	// spread instead, even if no file sets rack_spread.
+	return rules.Replicas.RackSpread != config.SpreadKeep
 }
 
 // unusedDefaultsName returns a label that no defaults block has: the given name, with a number if needed.

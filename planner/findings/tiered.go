@@ -61,9 +61,13 @@ func copiesWithoutLocalRecord(t *topicChange) {
 	t.warn("copy_needs_local_record", "", problem, why, state.StartCopyAdvice(brokers[0]))
 }
 
-// conflictingConfigs names the topics whose own configs conflict with a default that they inherit. Kafka accepts
-// such a default, but then refuses all changes of these topics' configs. A conflict that a topic's block causes does
-// not get here, because the planner has already refused that block.
+// conflictingConfigs names the topics with configs that Kafka refuses in combination. Such a topic can exist because
+// Kafka does not check a new default against the topics that inherit it. For example, a tiered topic sets
+// local.retention.ms to 3 days, and the default of its retention.ms drops to 1 day. Kafka accepts that default, but
+// then refuses all changes of the topic's configs.
+//
+// The findings blame a default without checking. If a topic's own block causes the conflict, the planner has already
+// refused that block.
 func conflictingConfigs(c *cluster) (found []Finding) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
@@ -71,8 +75,9 @@ func conflictingConfigs(c *cluster) (found []Finding) {
 			v, isShown := t.Config[key]
 			return v.Value, isShown
 		}
-		const mayTurnTieringOff = false // This checks the configs as they are, not a change of them.
-		if conflicts := state.ConfigConflicts(shown, mayTurnTieringOff); len(conflicts) > 0 {
+		// ConfigConflicts uses wasTiered only to detect a change that turns tiered storage off. No change is checked here.
+		const wasTiered = false
+		if conflicts := state.ConfigConflicts(shown, wasTiered); len(conflicts) > 0 {
 			first := conflicts[0]
 			f := c.aboutTopic("default_conflict", t.Name, "config."+first.Key, "has invalid configs: "+first.Problem,
 				first.Advice+" Until then, no other config of the topic can change, and it cannot move under a throttle.")

@@ -14,11 +14,13 @@ import (
 
 // This file names the topics whose settings make an outage or a loss of records likely.
 //
-// A plan joins the findings that the same edit of a topic causes. The fields edit and addition control that; see
-// same_edit.go.
+// One change of a topic can cause several of these findings. For example, lowering the replication factor to 2 while
+// min.insync.replicas is 2 causes few_replicas and min_isr_equals_rf. A plan shows findings with the same Finding.edit
+// as one warning. The most serious finding is shown in full, and each other finding adds its Finding.addition, if it
+// has one. See same_edit.go.
 
-// weakTopics names the topics with risky settings. It skips undeclared topics that Kafka, ballast or an
-// application manages.
+// weakTopics returns the findings about topics with risky settings. It skips the undeclared topics that need no
+// declaration: the journal, Kafka's own topics, and those that match unmanaged.expected.
 func weakTopics(c *cluster) (found []Finding) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
@@ -74,36 +76,56 @@ func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
 	return f
 }
 
-// noSpareReplica warns if min.insync.replicas is as high as the replication factor, or higher. Since Kafka 3.7,
-// brokers cap the min ISR at the partition's number of replicas. Package clustertest tests that on real Kafka.
+// noSpareReplica warns if producers with acks=all need every replica of a topic, or more replicas than it has.
 func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
-	const attribute = "config." + state.MinISRConfig
-	const ifOneIsDown = "If one broker is down, producers with acks=all fail."
-	minISR := c.minISR(t)
-	if minISR == factor && factor > 1 {
-		asHigh := fmt.Sprintf("as high as the replication factor (%d)", factor)
-		f := c.aboutTopic("min_isr_equals_rf", t.Name, attribute, "has min.insync.replicas "+asHigh, ifOneIsDown)
-		f.Remedies = howToTurnOff(f.Code)
-		f.edit = redundancy
-		f.addition = []string{"min.insync.replicas is " + asHigh + ".", ifOneIsDown}
-		return f
+	minISR := c.minISR(t) // It is 0 if the topic's configs are unreadable.
+	switch {
+	case minISR > factor:
+		return minISRAboveFactor(c, t, factor, minISR)
+	case minISR == factor && factor > 1: // With a single replica, the min ISR is not the problem; see fewReplicas.
+		return minISREqualsFactor(c, t, factor)
 	}
-	if minISR <= factor {
-		return nil
-	}
-	f := c.aboutTopic("rf_below_min_isr", t.Name, attribute,
-		fmt.Sprintf("has %s, but min.insync.replicas is %d", phrase.Count(factor, "replica"), minISR), "")
-	switch capped := c.snapshot.MinISRCapped; {
-	case capped == nil: // It is unknown whether the brokers cap the min ISR at the number of replicas.
-		f.Detail = "Before Kafka 3.7, producers with acks=all fail. In 3.7 and later, they fail if one broker is down."
-	case *capped:
-		f.Detail = ifOneIsDown
+	return nil
+}
+
+const (
+	minISRAttribute      = "config." + state.MinISRConfig
+	failsIfOneBrokerDown = "If one broker is down, producers with acks=all fail."
+)
+
+// minISREqualsFactor returns the finding for a topic with, for example, 2 replicas and min.insync.replicas = 2.
+func minISREqualsFactor(c *cluster, t *state.Topic, factor int) *Finding {
+	asHigh := fmt.Sprintf("as high as the replication factor (%d)", factor)
+	f := c.aboutTopic("min_isr_equals_rf", t.Name, minISRAttribute,
+		"has min.insync.replicas "+asHigh, failsIfOneBrokerDown)
+	f.Remedies = howToTurnOff(f.Code)
+	f.edit = redundancy
+	f.addition = []string{"min.insync.replicas is " + asHigh + ".", failsIfOneBrokerDown}
+	return f
+}
+
+// minISRAboveFactor returns the finding for a topic with, for example, 2 replicas and min.insync.replicas = 3.
+//
+// The effect depends on Kafka's version. Before 3.7, the topic refuses every write with acks=all. Later brokers cap
+// the min ISR at the number of replicas, so the topic accepts such writes while both replicas are in sync.
+func minISRAboveFactor(c *cluster, t *state.Topic, factor, minISR int) *Finding {
+	isKnown := c.snapshot.MinISRCapped != nil
+	failsNow := isKnown && !*c.snapshot.MinISRCapped
+	var effect string
+	switch {
+	case failsNow:
+		effect = "Producers with acks=all fail."
+	case isKnown: // The brokers cap the min ISR.
+		effect = failsIfOneBrokerDown
 	default:
-		f.Detail = "Producers with acks=all fail."
-		f.failsNow = true
+		effect = "Before Kafka 3.7, producers with acks=all fail. In 3.7 and later, they fail if one broker is down."
 	}
-	f.Detail += " Add replicas, or lower min_insync_replicas."
-	f.edit, f.addition = redundancy, []string{f.Summary + ".", f.Detail}
+	f := c.aboutTopic("rf_below_min_isr", t.Name, minISRAttribute,
+		fmt.Sprintf("has %s, but min.insync.replicas is %d", phrase.Count(factor, "replica"), minISR),
+		effect+" Add replicas, or lower min_insync_replicas.")
+	f.failsNow = failsNow
+	f.edit = redundancy
+	f.addition = []string{f.Summary + ".", f.Detail}
 	return f
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // unevenLoad returns one finding if leaders or disks are far from even. It returns none while a broker is down,
-// because the balance block then does nothing.
+// because the balance block then does nothing. It also returns none for a hosted cluster, or if the warning is off.
 func unevenLoad(c *cluster) []Finding {
 	const code = "load_uneven"
 	brokers := lists.Filter(c.snapshot.Brokers, func(b state.Broker) bool {
@@ -39,7 +39,6 @@ func unevenLoad(c *cluster) []Finding {
 // unevenLeaders names the broker that is furthest above its share of preferred leaders, if the gap is large. It
 // returns nil if any topic says where its leaders should be, because leaders are then uneven on purpose.
 func unevenLeaders(c *cluster, brokers []state.Broker) []string {
-	const minFactor, minExcess = 1.5, 10
 	brokers = lists.Filter(brokers, func(b state.Broker) bool { return !c.config.DeclaredBroker(b.ID).NoLeaders })
 	if len(brokers) == 0 || c.hasLeaderPreference() {
 		return nil
@@ -55,11 +54,18 @@ func unevenLeaders(c *cluster, brokers []state.Broker) []string {
 	load := func(b state.Broker) float64 { return leaders(b) / weight(b) }
 	busiest := slices.MaxFunc(brokers, func(a, b state.Broker) int { return cmp.Compare(load(a), load(b)) })
 	share := totalLeaders * weight(busiest) / totalWeight
-	isFarAboveShare := leaders(busiest) >= minFactor*share && leaders(busiest) >= share+minExcess
-	if !isFarAboveShare {
+	if !isFarAboveShare(leaders(busiest), share) {
 		return nil
 	}
 	return []string{fmt.Sprintf("broker %d leads %.0f of %.0f partitions", busiest.ID, leaders(busiest), totalLeaders)}
+}
+
+// isFarAboveShare reports whether a broker is the preferred leader of far more partitions than its share. The gap must
+// be large both as a factor and as a count: 3 leaders instead of 2 are not worth a warning, and neither are 1010
+// instead of 1000. Both thresholds are rough choices.
+func isFarAboveShare(leaders, share float64) bool {
+	const minFactor, minExtraLeaders = 1.5, 10
+	return leaders >= minFactor*share && leaders >= share+minExtraLeaders
 }
 
 // hasLeaderPreference reports whether any declared topic says where its leaders should be.

@@ -29,34 +29,10 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 	}
 	needs := NeedsOf(d, s, p).All()
 	if p.Scope.Has(plans.BalanceAddress) && d.Balance.Uses(config.ByNetwork) {
-		needs |= diag.Groups | diag.Traffic
+		needs |= diag.Groups | diag.Traffic // The outgoing traffic of a broker depends on the consumer groups.
 	}
-	needsAny := func(facts diag.Facts) bool { return needs&facts != 0 }
 	unread := lists.Filter(s.UnexpectedUnread(), func(u state.Unread) bool {
-		switch u.What {
-		case state.PartTopicConfig, state.PartTopicList, state.PartReplicas:
-			return false // The declarations that need these parts have their own errors.
-		case state.PartJournal:
-			return false // Package workflow warns of an unreadable journal.
-		case state.PartACLs:
-			// If the plan covers a principal block, that block already reports the unread ACLs as an error.
-			coversPrincipal := slices.ContainsFunc(d.Principals, func(b config.Principal) bool {
-				return p.Scope.Has(plans.AccessAddress(config.Grantee{Principal: b.Name}))
-			})
-			// Many hosted clusters show their ACLs to nobody.
-			isHiddenByHost := d.Cluster.Hosted && u.Cause.IsDenial()
-			return needsAny(diag.ACLs) && !coversPrincipal && !isHiddenByHost
-		case state.PartGroups:
-			return needsAny(diag.Groups) || len(p.Access) > 0
-		case state.PartGroupOffsets, state.PartGroupMembers:
-			return needsAny(diag.Groups)
-		case state.PartOffsets:
-			return needsAny(diag.Groups | diag.Traffic)
-		default:
-			// A part with a ValueKind, such as the quotas, is declared in blocks that report their own errors.
-			hasOwnErrors := u.What.ValueKind() != nil
-			return !hasOwnErrors
-		}
+		return isNeededByPlan(u, d, p, needs) && !isReportedElsewhere(u, d, p)
 	})
 	// A cluster that refuses to list its moves is probably a hosted one, so add the advice for hosted clusters.
 	isDeniedMoves := func(u state.Unread) bool { return u.What == state.PartReassignments && u.Cause.IsDenial() }
@@ -66,6 +42,44 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 	}
 	others := slices.DeleteFunc(unread, isDeniedMoves)
 	return append(found, unreadParts(others)...)
+}
+
+// isNeededByPlan reports whether a plan misses an unread part. needs has the facts that the plan depends on.
+func isNeededByPlan(u state.Unread, d *config.Desired, p *plans.Plan, needs diag.Facts) bool {
+	needsAny := func(facts diag.Facts) bool { return needs&facts != 0 }
+	switch u.What {
+	case state.PartACLs:
+		// Many hosted clusters show their ACLs to nobody, so plans for these clusters do without them.
+		isHiddenByHost := d.Cluster.Hosted && u.Cause.IsDenial()
+		return needsAny(diag.ACLs) && !isHiddenByHost
+	case state.PartGroups:
+		// Changes of ACLs are checked against the groups that exist.
+		return needsAny(diag.Groups) || len(p.Access) > 0
+	case state.PartGroupOffsets, state.PartGroupMembers:
+		return needsAny(diag.Groups)
+	case state.PartOffsets:
+		return needsAny(diag.Groups | diag.Traffic)
+	default:
+		return true
+	}
+}
+
+// isReportedElsewhere reports whether other code tells the user of an unread part, so that a warning would repeat it.
+func isReportedElsewhere(u state.Unread, d *config.Desired, p *plans.Plan) bool {
+	switch u.What {
+	case state.PartTopicConfig, state.PartTopicList, state.PartReplicas:
+		return true // The declarations that need these parts have their own errors.
+	case state.PartJournal:
+		return true // Package workflow warns of an unreadable journal.
+	case state.PartACLs:
+		// Each principal block in the plan's scope reports the unread ACLs as an error.
+		return slices.ContainsFunc(d.Principals, func(b config.Principal) bool {
+			return p.Scope.Has(plans.AccessAddress(config.Grantee{Principal: b.Name}))
+		})
+	default:
+		// A part with a ValueKind, such as the quotas, is declared in blocks that report their own errors.
+		return u.What.ValueKind() != nil
+	}
 }
 
 // unreadParts returns one finding for each group of parts that are unread for the same reason.
@@ -102,7 +116,8 @@ func WhyUnread(same ...state.Unread) string {
 	return phrase.Safe(strings.TrimSpace(phrase.Lines(reasons, shownReasons) + "\n" + advice))
 }
 
-// partWords names parts, such as "the configs and the log dirs of broker 3".
+// partWords names parts and their owners. Parts with the same owners share the mention of these owners, as in
+// "the configs and the log dirs of broker 3, and the consumer groups of broker 4".
 func partWords(list []state.Unread) string {
 	// suffixes has texts such as " of broker 3", in the order of their first appearance.
 	var suffixes []string

@@ -15,8 +15,11 @@ import (
 // LateRelief is a disk that fills before the plan has freed enough of its space.
 type LateRelief struct {
 	Disk *state.Disk
-	// FullIn is the time until the disk is full, and RelievedIn the time until the next replica leaves it.
-	FullIn, RelievedIn time.Duration
+	// FullIn is the time from the start of the run until the disk is full.
+	FullIn time.Duration
+	// RelievedIn is the time from the start of the run until a replica leaves the full disk. For example, if replicas
+	// leave after 1, 4 and 6 hours, and FullIn is 3 hours, RelievedIn is 4 hours.
+	RelievedIn time.Duration
 }
 
 // Unrepaired describes the lost replicas that a plan does not rebuild, for lack of disk space.
@@ -25,7 +28,7 @@ type Unrepaired struct {
 	Partitions, Unwritable []state.TopicPartition
 	// Bytes is the size of the missing replicas.
 	Bytes int64
-	// RackAdvice is "" unless some of the missing replicas would fit without their rack rule.
+	// RackAdvice and RackRemedies are empty unless some of the missing replicas would fit without their rack rule.
 	RackAdvice   string
 	RackRemedies []diag.Remedy
 }
@@ -48,7 +51,7 @@ func lateRelief(p *placedPlan) (found []Finding) {
 	return found
 }
 
-// incompleteRepair names the partitions that keep a lost replica.
+// incompleteRepair names the partitions whose lost replicas the plan does not rebuild.
 func incompleteRepair(p *placedPlan) []Finding {
 	rest := p.Unrepaired
 	if len(rest.Partitions) == 0 {

@@ -20,6 +20,8 @@ type Users struct {
 	// Groups are the groups with offsets or members, the furthest behind first. If no group was found:
 	//   - Groups is empty, but not nil, if all offsets were read. The topic has no groups.
 	//   - Groups is nil if some offsets could not be read. The topic may have groups.
+	//
+	// If some offsets could not be read, a list that has groups can be incomplete too, and its lags can be too low.
 	Groups []Group
 
 	// Writers and Readers are the principals whose ACLs name the topic or a prefix of it, sorted. Only Usage.Of

@@ -40,8 +40,8 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 			found = append(found, c.aboutValue("principal_misspelt", e, "", fmt.Sprintf("The %s limits no client", e.Words()),
 				fmt.Sprintf("Its user's name begins with \"User:\". Did you mean %q?", "User:"+meant)))
 		}
+		overriding := overridingQuotas(e)
 		for _, key := range slices.Sorted(maps.Keys(quotas[e])) {
-			overriding := overridingQuotas(e)
 			i := slices.IndexFunc(overriding, func(other state.Entity) bool { return quotas[other][key] != "" })
 			if i < 0 {
 				continue
@@ -61,7 +61,11 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 }
 
 // overridingQuotas returns the quotas that would hide e: they match all its clients, and Kafka prefers them (KIP-55).
-// For example, a quota for user alice with the default client id hides a quota for just user alice.
+//   - A quota for just user alice is hidden by a quota for alice with the default client id.
+//   - A quota for just client id "app" is hidden by a quota for the default user, unless that quota names another
+//     client id. The default user matches every user, and Kafka tries all quotas with a user before those without.
+//
+// For any other quota, such as one with both a user and a client id, the result is empty.
 func overridingQuotas(e state.Entity) []state.Entity {
 	q := state.ParseQuotaEntity(e.Name)
 	user, hasUser := q[state.QuotaPrincipal]
@@ -108,14 +112,17 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 	return found
 }
 
-// aboutValue returns a finding that points to a key of a quota or of the broker defaults.
+// aboutValue returns a finding that points to a key of a quota or of the broker defaults. The key is "" if the finding
+// is about the whole quota.
 func (c *cluster) aboutValue(code string, e state.Entity, key, summary, detail string) Finding {
 	f := Finding{
-		Code:     code,
-		Address:  plans.EntityAddress(e),
-		Summary:  summary,
-		Detail:   detail,
-		subject:  e.Address() + " " + key,
+		Code:    code,
+		Address: plans.EntityAddress(e),
+		Summary: summary,
+		Detail:  detail,
+		subject: e.Address() + " " + key,
+		// Findings about the same key share one warning. If another of them is shown in full, this finding adds its
+		// summary and its detail to that warning.
 		edit:     key,
 		addition: []string{summary + ".", detail},
 	}

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// negligible is a difference in utilization that always counts as even. For example, a log dir that is 2.5% full
-	// is even with a mean of 2%, whatever the tolerance is.
+	// negligible is a difference in utilization that is always within the tolerance. For example, a log dir can be
+	// 2.5% full while the broker's mean is 2%, however small the tolerance is.
 	negligible = 0.01
 	// toleranceFactor is the fraction of the tolerance that Balance aims for. The margin keeps a log
 	// dir from leaving the tolerance again as soon as it grows.
@@ -33,6 +33,7 @@ func Balance(brokers []*Broker, tolerance float64, budget int64) {
 		}
 	}
 	// The budget goes first to bringing all brokers within the tolerance. Only the rest is spent on the margin.
+	// The loop ends even if moves cost nothing, because each move leaves its broker more even: see largestAllowed.
 	for _, goal := range []float64{tolerance, tolerance * toleranceFactor} {
 		for improved := true; improved; {
 			improved = false
@@ -120,32 +121,48 @@ func (b *balancer) improve(tolerance float64, budget int64) (cost int64, moved b
 	return 0, false
 }
 
-// pick chooses a replica to move, and returns its index in movable[from]. It takes the largest
-// replica that brings neither log dir past its share. If there is no such replica, it takes the
-// smallest, provided that moving it brings the two log dirs closer together.
+// pick chooses a replica to move, and returns its index in movable[from]. It ignores replicas below minMoveSize, and
+// those above largestAllowed. Of the others, it takes the largest that brings neither log dir past its share. If each
+// of them would bring a log dir past its share, it takes the smallest.
 func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 	replicas := b.movable[from]
-	gap := from.utilization() - to.utilization()
-	// Each moved byte narrows the gap from both sides.
-	narrowingPerByte := 1/float64(from.Total) + 1/float64(to.Total)
-	// Moving this many bytes would leave both log dirs equally full.
-	equalizing := gap / narrowingPerByte
-	// A move can exceed that amount by this factor. At a factor of 2, the two log dirs would only
-	// swap their utilization.
-	const overshoot = 1.8
-	space := min(state.LargestCopy(to.FreeForCopies(), b.Headroom), b.aboveMinFree(to))
-	maxSize := min(int64(overshoot*equalizing), space, budget)
-	surplus := (from.utilization() - b.mean) * float64(from.Total)
-	deficit := (b.mean - to.utilization()) * float64(to.Total)
-	idealSize := min(int64(min(surplus, deficit)), maxSize)
+	maxSize := b.largestAllowed(from, to, budget)
+	idealSize := min(b.largestWithinShares(from, to), maxSize)
 
+	// The replicas are sorted by size, so the number of those that are too small is the index of the next one.
 	firstWorthMoving := countUpTo(replicas, int64(minMoveSize*float64(from.Total)))
 	lastWithinIdeal := countUpTo(replicas, idealSize) - 1
-	index = lastWithinIdeal
-	if index < firstWorthMoving { // No replica is both worth moving and within idealSize.
-		index = firstWorthMoving
+	if lastWithinIdeal >= firstWorthMoving {
+		return lastWithinIdeal, true
 	}
-	return index, index < len(replicas) && replicas[index].Size <= maxSize
+	if firstWorthMoving < len(replicas) && replicas[firstWorthMoving].Size <= maxSize {
+		return firstWorthMoving, true
+	}
+	return 0, false
+}
+
+// largestAllowed returns the size of the largest replica that can move from a fuller log dir to an emptier one. The
+// move must narrow the gap between their utilizations, and must fit into both the target and the budget.
+//
+// Take two log dirs of 1000 GB that hold 700 GB and 300 GB. Moving 200 GB makes them equally full. Moving twice as much
+// would only swap their roles, and the replica could then move back and forth forever. So the limit is 360 GB.
+func (b *balancer) largestAllowed(from, to *Dir, budget int64) int64 {
+	const overshoot = 1.8 // This factor must be less than 2.
+	gap := from.utilization() - to.utilization()
+	narrowingPerByte := 1/float64(from.Total) + 1/float64(to.Total) // Each byte narrows the gap from both sides.
+	equalizingSize := gap / narrowingPerByte
+
+	// The copy must fit with its headroom, and must also leave the target's minimum of free space.
+	space := min(state.LargestCopy(to.FreeForCopies(), b.Headroom), b.aboveMinFree(to))
+	return min(int64(overshoot*equalizingSize), space, budget)
+}
+
+// largestWithinShares returns the most bytes that can move before the source falls below its share, or the target rises
+// above its share. The result is negative if one of them is already past its share.
+func (s shares) largestWithinShares(from, to *Dir) int64 {
+	surplus := (from.utilization() - s.mean) * float64(from.Total)
+	deficit := (s.mean - to.utilization()) * float64(to.Total)
+	return int64(min(surplus, deficit))
 }
 
 // move moves the replica movable[from][index], and returns how many more bytes the broker now

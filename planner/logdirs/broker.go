@@ -15,40 +15,50 @@ type Broker struct {
 	// Headroom is the free space that a copy needs, as a multiple of its size. It is at least 1.
 	Headroom float64
 	// ByShare sends a copy to the log dir that has the lowest used fraction afterwards. Without it, a
-	// copy goes to the log dir with the most free bytes.
+	// copy goes to the log dir with the most unused bytes.
 	ByShare bool
-	// Fixed means that replicas cannot move between the log dirs.
+	// Fixed means that replicas cannot move between the log dirs, because the broker does not support such moves.
 	Fixed bool
 }
 
 // Dir is a log dir. Its sizes are bytes.
 //
-// Three exported methods return its free space. Take a log dir with 45 GB free. The plan copies 20 GB to it, moves 5 GB
-// from it to other brokers, and moves 10 GB from it to another log dir of the same broker:
+// A replica that moves away stays on the disk until its move ends, but is not in Used. Which fields count the replica
+// depends on the move:
 //
-//	FreeAtStart    45 GB  before the plan's moves
+//	a move that is already in flight, to anywhere      Leaving
+//	a move of this plan, to another broker             Leaving and Freed
+//	a move of this plan, to another log dir            movedToOtherDirs
+//
+// Four methods return the free space. Take a log dir with 42 GB free, from which moves in flight are taking 3 GB. The
+// plan copies 20 GB to it, moves 5 GB from it to other brokers, and moves 10 GB from it to another log dir:
+//
+//	freeNow        42 GB  before any move has ended
+//	FreeAtStart    45 GB  42 + 3: after the moves in flight, but before the plan's moves
 //	FreeForCopies  30 GB  45 - 20 + 5: what is left for further copies, which cannot count on the 10 GB
 //	FreeAfterPlan  40 GB  45 - 20 + 5 + 10: after all moves
+//
+// All four also subtract Reserved, which is 0 in this example.
 type Dir struct {
 	Path string
 	// Total is the capacity, or 0 if it is unknown. Every replica is then assumed to fit.
 	Total int64
 	// Used is the used space once the plan has ended, including data that is not Kafka's.
 	Used int64
-	// Leaving is the size of the replicas that move to other brokers, or are already moving to another
-	// log dir. They are not in Used, but stay on the disk until their move ends.
+	// Leaving is the size of the replicas that the plan moves to other brokers, or that moves in flight take away.
 	Leaving int64
-	// Freed is the part of Leaving that the plan's own moves free. The rest belongs to moves that are already in flight.
+	// Freed is the part of Leaving that the plan's own moves free. It stays 0 on a Fixed broker, where Kafka may
+	// put a copy into another log dir than the one that has been freed.
 	Freed int64
-	// Reserved is further space that copies cannot count on.
+	// Reserved is this log dir's part of the space for data that will arrive on the broker in an unknown log dir.
+	// It is negative if the broker as a whole has more free space than the figures of its log dirs show.
 	Reserved int64
 	// Closed means that the log dir gets no replicas.
 	Closed bool
 	// Drains means that all replicas must leave the log dir. Closed must then be set too.
 	Drains bool
 
-	// movedToOtherDirs is the size of the replicas that move to another Dir. They are not in Used, but
-	// stay on the disk until the plan ends.
+	// movedToOtherDirs is the size of the replicas that the plan moves from here to another log dir of the broker.
 	movedToOtherDirs int64
 	// received is the part of Used that the plan copies here, from other brokers or log dirs.
 	received int64
@@ -57,6 +67,9 @@ type Dir struct {
 }
 
 // Replica is a replica that the broker has after the plan.
+//
+// A replica that is already on the broker starts with To equal to From, and the caller counts its Size in From.Used.
+// An arriving replica starts without a log dir, and is counted in none. From then on, put updates To and the sizes.
 type Replica struct {
 	state.TopicPartition
 	Size int64
@@ -102,7 +115,7 @@ func (d *Dir) FreeAfterPlan() int64 { return d.FreeForCopies() + d.movedToOtherD
 // put assigns a replica to a log dir, and updates the used space.
 func (r *Replica) put(d *Dir) {
 	if r.To != nil {
-		r.charge(-r.Size)
+		r.charge(-r.Size) // Give back the space in the previous log dir, while r.To still points to it.
 	}
 	r.To = d
 	r.charge(r.Size)
@@ -189,24 +202,31 @@ func (b *Broker) Place() (unplaced []*Replica) {
 		if !needsDir {
 			continue
 		}
+		if cannotLeaveDir := b.Fixed && r.From != nil; cannotLeaveDir {
+			unplaced = append(unplaced, r)
+			continue
+		}
 		d := b.choose(r.Size)
-		cannotLeaveDir := b.Fixed && r.From != nil
-		if d == nil || cannotLeaveDir {
+		if d == nil {
 			unplaced = append(unplaced, r)
 			continue
 		}
 		r.put(d)
-		// An empty replica will grow. If it counted as 0 bytes, the same log dir would get all empty
-		// replicas. So each replica counts as at least a thousandth of the log dir.
-		dirSize := max(d.Total, d.Used) // Total is 0 if it is unknown.
-		expectedSize := dirSize/1000 + 1
-		d.expectedGrowth += max(0, expectedSize-r.Size)
+		d.expectedGrowth += max(0, d.leastExpectedSize()-r.Size)
 	}
 	return unplaced
 }
 
-// DropOverfillingMoves drops moves between log dirs, the smallest first, until no log dir is overfilled (see
-// Overfills). It drops only the moves for which canDrop returns true, and returns their replicas. Call Place first.
+// leastExpectedSize returns the size to which a small replica in this log dir is expected to grow. If empty replicas
+// counted as 0 bytes, the same log dir would get all of them. A thousandth of the log dir is only a rough choice.
+func (d *Dir) leastExpectedSize() int64 {
+	dirSize := max(d.Total, d.Used) // Total is 0 if it is unknown.
+	return dirSize/1000 + 1         // The result must be positive even if dirSize is 0.
+}
+
+// DropOverfillingMoves drops the moves into a log dir, the smallest first, as long as the plan Overfills that log dir.
+// It drops only moves between log dirs for which canDrop returns true, and returns their replicas. Call Place first,
+// which sorts Replicas by size.
 func (b *Broker) DropOverfillingMoves(canDrop func(*Replica) bool) (dropped []*Replica) {
 	for _, r := range slices.Backward(b.Replicas) {
 		copiesData := r.Moves() && r.Size > 0
@@ -219,7 +239,8 @@ func (b *Broker) DropOverfillingMoves(canDrop func(*Replica) bool) (dropped []*R
 }
 
 // DropMovesWithoutSpace drops the moves between log dirs that do not fit when apply runs them. Apply runs them after
-// the copies from other brokers, the largest first. Call this method last.
+// the copies from other brokers, the largest first. So call this method once all copies have their final log dirs.
+// It relies on Place, which has sorted Replicas with the largest first.
 func (b *Broker) DropMovesWithoutSpace() {
 	moving := lists.Filter(b.Replicas, (*Replica).Moves)
 	targets := lists.Map(moving, func(r *Replica) *Dir { return r.To })

@@ -1,6 +1,6 @@
 // Package logdirs decides whether new replicas fit on the disks, and chooses their log dirs. All sizes are bytes.
 //
-//	fit.go      the rule that placement, the estimate and apply share; read it first
+//	fit.go      whether one copy fits into a log dir, for both planning and apply; read it first
 //	broker.go   log dirs for replicas that arrive on a broker or leave a draining log dir
 //	balance.go  moves that even out the log dirs of a broker
 //	order.go    an order of the moves in which all copies fit

@@ -2,14 +2,15 @@ package logdirs
 
 import "ballast/state"
 
-// Fits reports whether a copy can start in a log dir. The argument free is the space that is left after all other
-// copies, and can be negative. The headroom is the value of disk_headroom. An empty replica always fits.
+// Fits reports whether a copy can start in a log dir. The copy needs its size times headroom, which is the value of
+// disk_headroom. The argument free is the space that is left after all other copies, and can be negative.
 func Fits(size, free int64, headroom float64) bool {
-	return state.DiskNeeded(size, headroom) <= max(0, free)
+	available := max(0, free) // An empty replica fits even where other copies need more space than there is.
+	return state.DiskNeeded(size, headroom) <= available
 }
 
-// Pack chooses the fullest log dir in which a copy fits, and returns its index, or -1 if the copy fits nowhere.
-// The list free has the free bytes of each log dir. Pack subtracts size from the chosen entry.
+// Pack returns the index of the log dir with the least free space in which a copy fits, or -1 if it fits nowhere.
+// The list free has the free bytes of each log dir. Pack subtracts size, without headroom, from the chosen entry.
 // Callers should start with the largest copy (best-fit decreasing).
 func Pack(size int64, free []int64, headroom float64) int {
 	best := -1

@@ -9,8 +9,12 @@ import (
 
 // Ledger tracks the free space during a simulated run. Each log dir grants its space to moves in the order of their
 // turns. Moves are identified by their index in the list that NewLedger gets.
+//
+// For example, take a copy of 100 GB with a headroom of 1.2. The receiving log dir grants it 120 GB. When the move
+// ends, that log dir gets the spare 20 GB back, and the log dir of each removed replica gets 100 GB.
 type Ledger struct {
-	moves    []*Move
+	moves []*Move
+	// headroom is the value of disk_headroom: a copy needs its size times this factor.
 	headroom float64
 	// taken is how much of FreeAtStart is used or granted. It is negative if moves have freed more than they took.
 	taken map[*Dir]int64
@@ -20,7 +24,8 @@ type Ledger struct {
 	awaitedDirCount []int
 }
 
-// NewLedger returns the ledger at the start of a run. Call [Order] first. A nil move never waits.
+// NewLedger returns the ledger at the start of a run. Call [Order] first. Use HasSpace to find the moves that can
+// start at once. A nil entry stands for a move whose brokers all have enough space, so it never waits.
 func NewLedger(moves []*Move, headroom float64) *Ledger {
 	l := &Ledger{
 		moves:           moves,
@@ -49,16 +54,19 @@ func NewLedger(moves []*Move, headroom float64) *Ledger {
 // A move without a turn never waits, so HasSpace is true for it, even if it never fits.
 func (l *Ledger) HasSpace(move int) bool { return l.awaitedDirCount[move] == 0 }
 
-// End releases the headroom of a move, and the space of its old replicas. It returns the moves that have now got
-// all of their space.
+// End releases the spare bytes of a move's copies, and the space of its old replicas. It returns the moves that have
+// now got all of their space. Call it once for each move that has run.
 func (l *Ledger) End(move int) (ready []int) {
 	m := l.moves[move]
-	if m == nil || m.BlockedBy != nil {
+	if m == nil {
 		return nil
 	}
-	headroomBytes := state.DiskNeeded(m.Size, l.headroom) - m.Size
+	if m.BlockedBy != nil {
+		return nil // The move never fits, so the ledger has granted it nothing, and counts none of its space as freed.
+	}
+	spareBytes := state.DiskNeeded(m.Size, l.headroom) - m.Size
 	for _, c := range m.Copies {
-		l.taken[c.Replica.To] -= headroomBytes
+		l.taken[c.Replica.To] -= spareBytes
 		ready = append(ready, l.grant(c.Replica.To)...)
 	}
 	for _, freed := range m.Frees {

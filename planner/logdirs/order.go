@@ -18,14 +18,14 @@ type Move struct {
 	Size int64
 	// Urgency ranks the moves. A higher value comes first, if it fits.
 	Urgency int
-	// Copies are the new replicas.
+	// Copies are the new replicas. Each one is on a different broker.
 	Copies []Copy
 	// Frees has the log dirs of the replicas that are removed at the end.
 	Frees []Location
 
 	// Turn is set by [Order], and starts at 1. It is 0 if the move has no Copies, or is blocked.
 	Turn int
-	// BlockedBy is set by [Order] to a broker that never has the space for the move.
+	// BlockedBy is set by [Order] to a broker on which it has found no space for the move.
 	BlockedBy *Broker
 }
 
@@ -50,11 +50,13 @@ func (b *Broker) IsTight() bool {
 		if r.From != nil {
 			return false // The broker has it already.
 		}
-		dir := r.To
-		allCopies := dir.received
-		return !b.fits(allCopies, dir, dir.freeNow())
+		return !b.fitsAllAtOnce(r.To)
 	})
 }
+
+// fitsAllAtOnce reports whether everything that the plan copies to a log dir, from other brokers or other log dirs,
+// fits before any replica has left. The copies count as one large copy, so their sum needs the headroom.
+func (b *Broker) fitsAllAtOnce(d *Dir) bool { return b.fits(d.received, d, d.freeNow()) }
 
 // WaitsForSpace reports whether a copy to the broker cannot start, even by itself, before other replicas have left.
 func (b *Broker) WaitsForSpace() bool {
@@ -82,8 +84,12 @@ func Order(moves []*Move) {
 	}
 }
 
-// bestTrial tries three ways to choose the log dirs, and returns the first trial in which all moves fit. If there is
-// none, it returns the trial in which the moves keep their given order and can take any log dir.
+// bestTrial tries three ways to choose the log dirs, and returns the first trial in which all moves fit:
+//  1. Each copy goes to its planned log dir.
+//  2. A copy that does not fit into its planned log dir takes any other.
+//  3. Each copy goes to the log dir that packTightly chooses.
+//
+// If all three fail, it returns the trial of the second way in which the moves have their given order.
 func bestTrial(moves []*Move) *trial {
 	planned := func(r *Replica) *Dir { return r.To }
 	if inPlannedDirs, found := search(moves, planned, waitForPreferred); found {
@@ -107,13 +113,14 @@ const (
 	takeAnyDir
 )
 
-// search tries several orders. After each failure, it delays the moves that have taken the space of blocked moves. It
-// returns the trial that succeeds, or else the trial with the given order.
+// search looks for an order in which all moves fit. It tries the given order first, and sorts the moves again after
+// each failure. If no order succeeds, it returns the trial with the given order.
 func search(moves []*Move, preferred func(*Replica) *Dir, fallback dirFallback) (t *trial, found bool) {
 	const maxTrials = 8
 	var first *trial
 	moves = slices.Clone(moves)
-	delays := map[*Move]int{}
+	// timesInTheWay counts, for each move, the failed trials in which it may have taken the space of another move.
+	timesInTheWay := map[*Move]int{}
 	for range maxTrials {
 		t = &trial{preferred: preferred, fallback: fallback}
 		if allFit := t.run(moves); allFit {
@@ -122,21 +129,26 @@ func search(moves []*Move, preferred func(*Replica) *Dir, fallback dirFallback) 
 		if first == nil {
 			first = t
 		}
-		competesWithBlocked := func(c Copy) bool { return len(t.waiting[c.Broker]) > 0 }
 		for _, m := range t.started {
-			if slices.ContainsFunc(m.Copies, competesWithBlocked) {
-				delays[m]++
+			if t.competesWithWaiting(m) {
+				timesInTheWay[m]++
 			}
 		}
+		// Among equally urgent moves, those that were in the way go last. The moves that found no space then come first.
 		slices.SortStableFunc(moves, func(a, b *Move) int {
 			return cmp.Or(
 				cmp.Compare(b.Urgency, a.Urgency), // the most urgent first
-				cmp.Compare(delays[a], delays[b]),
+				cmp.Compare(timesInTheWay[a], timesInTheWay[b]),
 				cmp.Compare(b.Size, a.Size), // the largest first
 			)
 		})
 	}
 	return first, false
+}
+
+// competesWithWaiting reports whether a move copies to a broker on which some move still waits for space.
+func (t *trial) competesWithWaiting(m *Move) bool {
+	return slices.ContainsFunc(m.Copies, func(c Copy) bool { return len(t.waiting[c.Broker]) > 0 })
 }
 
 // packTightly returns a function that gives each copy's log dir. On each broker for which a move had to wait, Pack
@@ -146,8 +158,8 @@ func packTightly(waiting map[*Broker][]*Move) func(*Replica) *Dir {
 	packed := map[*Replica]*Dir{}
 	for b := range waiting {
 		dirs := b.OpenDirs()
-		// Pack chooses all log dirs again, so the space of the planned copies counts as free.
-		free := lists.Map(dirs, func(d *Dir) int64 { return d.FreeForCopies() + d.received })
+		free := lists.Map(dirs, (*Dir).freeForPacking)
+		// Place has sorted the replicas with the largest first, as Pack requires.
 		arriving := lists.Filter(b.Replicas, func(r *Replica) bool { return r.From == nil })
 		for _, r := range arriving {
 			if i := Pack(r.Size, free, b.Headroom); i >= 0 { // Pack subtracts the size from free[i].
@@ -157,6 +169,12 @@ func packTightly(waiting map[*Broker][]*Move) func(*Replica) *Dir {
 	}
 	return func(r *Replica) *Dir { return cmp.Or(packed[r], r.To) }
 }
+
+// freeForPacking returns the space that all copies from other brokers can share in a log dir. FreeForCopies has
+// subtracted two kinds of planned arrivals, and neither takes any of that space:
+//   - The copies from other brokers are the ones that are being packed, so they have no log dir yet.
+//   - The moves from other log dirs run after those copies. DropMovesWithoutSpace drops them if they no longer fit.
+func (d *Dir) freeForPacking() int64 { return d.FreeForCopies() + d.received }
 
 // trial simulates the moves in one order, one move at a time.
 type trial struct {
@@ -170,8 +188,9 @@ type trial struct {
 	chosen map[*Replica]*Dir
 	// growth has the bytes that each log dir has received so far, minus those that have left it.
 	growth map[*Dir]int64
-	// waiting has the moves that lack space on each broker. Once they have all started, the broker stays in the map
-	// with an empty list, so that packTightly still finds it.
+	// waiting has the moves that lack space on each broker. A move is listed only under the first broker on which it
+	// lacks space. A broker whose list has become empty stays in the map, so that packTightly still finds it.
+	// The moves that still wait when the trial ends are blocked.
 	waiting map[*Broker][]*Move
 }
 
@@ -189,7 +208,8 @@ func (t *trial) run(moves []*Move) bool {
 	return true
 }
 
-// try carries out a move if it fits, and then the waiting moves that fit into the space that it frees.
+// try carries out a move if all of its copies fit, and then retries the moves that wait for the space that it frees.
+// If a copy does not fit, try adds the move to t.waiting.
 func (t *trial) try(m *Move) {
 	for _, c := range m.Copies {
 		if t.choose(c) == nil {
@@ -197,6 +217,15 @@ func (t *trial) try(m *Move) {
 			return
 		}
 	}
+	t.carryOut(m)
+	for _, freed := range m.Frees {
+		t.retry(freed)
+	}
+}
+
+// carryOut takes the space for a move's copies, and frees the space of the replicas that the move removes. Each copy
+// must fit. The copies are on different brokers, so none of them takes the space of another.
+func (t *trial) carryOut(m *Move) {
 	for _, c := range m.Copies {
 		d := t.choose(c)
 		t.chosen[c.Replica] = d
@@ -208,26 +237,30 @@ func (t *trial) try(m *Move) {
 	for _, freed := range m.Frees {
 		t.growth[freed.Dir] -= m.Size
 	}
-	for _, freed := range m.Frees {
-		t.retry(freed)
-	}
 }
 
-// retry retries the waiting moves that now fit into a log dir.
-func (t *trial) retry(at Location) {
-	b, free := at.Broker, t.free(at.Dir)
-	for i, m := range t.waiting[b] {
-		// Fitting here is not enough: the copy may have to wait for its preferred log dir, which choose checks.
-		if b.fits(m.Size, at.Dir, free) && t.choose(m.copyTo(b)) != nil {
-			t.waiting[b] = slices.Delete(t.waiting[b], i, i+1)
-			t.try(m)
-			// The free space and t.waiting have changed, so this loop cannot go on. Start over.
-			t.retry(at)
+// retry tries the waiting moves again that can use the space that was freed in a log dir. Each such move either starts,
+// or goes on to wait for another broker. That changes the free space and t.waiting, so each round searches afresh.
+func (t *trial) retry(freed Location) {
+	b := freed.Broker
+	for {
+		i := slices.IndexFunc(t.waiting[b], func(m *Move) bool { return t.canUse(m, freed) })
+		if i < 0 {
 			return
 		}
+		m := t.waiting[b][i]
+		t.waiting[b] = slices.Delete(t.waiting[b], i, i+1)
+		t.try(m)
 	}
 }
 
+// canUse reports whether a waiting move fits into a log dir, and its copy to that broker can start now. Fitting is not
+// enough, because the copy may have to wait for its preferred log dir.
+func (t *trial) canUse(m *Move, at Location) bool {
+	return at.Broker.fits(m.Size, at.Dir, t.free(at.Dir)) && t.choose(m.copyTo(at.Broker)) != nil
+}
+
+// copyTo returns the move's copy to a broker. The move must have one.
 func (m *Move) copyTo(b *Broker) Copy {
 	return m.Copies[slices.IndexFunc(m.Copies, func(c Copy) bool { return c.Broker == b })]
 }

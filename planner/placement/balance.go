@@ -16,24 +16,39 @@ const maxPasses = 5
 // runs both stages again on its own result, as the user's next plan would. It adds the changes that
 // they find, until they find no more.
 func (m *model) balance() (report *BalanceReport, lists []int16) {
-	absent := m.unavailableBrokers()
-	isPaused := len(absent) > 0
+	unavailable := m.unavailableBrokers()
+	isPaused := len(unavailable) > 0
 	m.relieveDisks(isPaused)
 	if isPaused || len(m.usable) == 0 {
-		return &BalanceReport{PausedFor: absent}, m.orderFollowers()
+		return &BalanceReport{PausedFor: unavailable}, m.orderFollowers()
 	}
-	latestPass := newBalancer(m)
-	overBudget := latestPass.run(m.Balance.MaxCopy - m.balanceBytes())
-	latestPass.redirectForFailures()
-	// Each further pass works on a model of its own. m collects the changes of all passes.
-	for pass := 1; pass <= maxPasses && latestPass.changesAnyList(); pass++ {
-		budget := m.Balance.MaxCopy - m.balanceBytes()
+	firstPass := newBalancer(m)
+	overBudget := firstPass.run(m.budgetLeft())
+	firstPass.redirectForFailures()
+	latestPass, overBudget := m.repeatStages(firstPass, overBudget)
+	lists = m.orderFollowers()
+	return latestPass.report(m, overBudget), lists
+}
+
+// repeatStages runs further passes until one changes nothing, and adds their changes to m. A pass runs both stages on
+// a model of its own, which shows the cluster after all earlier passes.
+//
+// It returns the balancer of the latest pass that it has kept, and whether any search has needed more than its budget.
+// The two arguments give the same facts for the first pass, which has worked on m itself.
+func (m *model) repeatStages(firstPass *balancer, isFirstOverBudget bool) (latestPass *balancer, overBudget bool) {
+	latestPass, overBudget = firstPass, isFirstOverBudget
+	for pass := 1; pass <= maxPasses; pass++ {
+		if !latestPass.model.changesAnyList() {
+			break // Another pass would start from the same placement.
+		}
+		budget := m.budgetLeft()
 		next := m.afterPlan()
 		next.followRules()
 		nextPass := newBalancer(next)
-		// The last pass does not search. Otherwise the plan could end with moves that the rules would change again.
-		isLastPass := pass == maxPasses
-		if !overBudget && !isLastPass {
+		// In two cases, a pass only follows the rules, and does not search:
+		//   - An earlier search has already had to limit itself to the budget.
+		//   - It is the last pass. The plan must not end with moves that the rules would change again.
+		if !overBudget && pass < maxPasses {
 			overBudget = nextPass.run(budget)
 		}
 		if !next.copiesAtMost(budget) {
@@ -43,9 +58,11 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 		m.adopt(next)
 		latestPass = nextPass
 	}
-	lists = m.orderFollowers()
-	return latestPass.report(m, overBudget), lists
+	return latestPass, overBudget
 }
+
+// budgetLeft returns the bytes that balancing can still copy.
+func (m *model) budgetLeft() int64 { return m.Balance.MaxCopy - m.balanceBytes() }
 
 // unavailableBrokers returns the brokers that are restarting. It also returns the brokers that are down or
 // refilling, if they have replicas. Balancing pauses while any broker is unavailable. The other brokers do extra
@@ -88,8 +105,7 @@ func (m *model) balanceBytes() (sum int64) {
 }
 
 // afterPlan returns a model of the cluster as it is once the placement so far is applied. The new
-// model has the same partitions and slots. The changes of both models end up in one plan, so the
-// new model's disks still count the copies of m as arriving.
+// model has the same partitions and slots.
 func (m *model) afterPlan() *model {
 	in := *m.Problem
 	in.Topics = slices.Clone(in.Topics)
@@ -100,37 +116,52 @@ func (m *model) afterPlan() *model {
 		for j := range t.Partitions {
 			p := &m.topics[i].partitions[j]
 			t.Partitions[j] = p.afterPlan()
-			if len(p.Lost) > 0 && len(m.Sites) > 0 {
-				// Keep the present bounds. The lost replica is no longer in the list, so new bounds would ignore
-				// its rack, and let the other racks of the site take more replicas.
+			if m.carriesBoundsOver(p) {
 				t.Partitions[j].Bounds = p.bounds
 			}
 		}
 	}
 	next := newModel(&in)
-	for b, d := range m.disks {
-		if d.Disk != nil {
-			// A new model starts with the disks as they are without the plan. Add the effect of the plan so far.
-			freeAtEndWithoutPlan := d.Free + d.Released
-			freedByPlan := d.freeAtEnd - freeAtEndWithoutPlan // It is negative if the disk gets fuller.
-			next.disks[b].freeAtEnd += freedByPlan
-			next.disks[b].arriving = d.arriving
-		}
-	}
+	m.carryDisksOver(next)
 	return next
+}
+
+// carriesBoundsOver reports whether the model from afterPlan must reuse a partition's bounds, instead of computing new
+// ones. That is the case for a partition with a lost replica, if the cluster has sites.
+//
+// Say that the replica on broker 3 is lost, and the plan changes [1 2 3] to [1 2 4]. The next model sees that broker 3
+// is in Lost but not in Replicas. It concludes that the replica was dropped (see Partition.IsDropped), and computes the
+// bounds without broker 3. If the rack of broker 3 has no other broker, the site's replicas are then divided among
+// fewer racks. So the next pass could put more replicas into one rack than the first pass was allowed to.
+func (m *model) carriesBoundsOver(p *partition) bool { return len(p.Lost) > 0 && len(m.Sites) > 0 }
+
+// carryDisksOver adds the effect of m's moves to the disks of a new model. Both models start from the same Disk,
+// which describes the broker before the plan. So the new model does not know about these moves yet.
+func (m *model) carryDisksOver(next *model) {
+	for b, d := range m.disks {
+		if d.Disk == nil {
+			continue
+		}
+		freeAtEndWithoutPlan := d.Free + d.Released
+		freedByPlan := d.freeAtEnd - freeAtEndWithoutPlan // It is negative if the disk gets fuller.
+		// newModel has already adjusted freeAtEnd for the new model's own replicas, so add only the difference.
+		next.disks[b].freeAtEnd += freedByPlan
+		// The changes of both models end up in one plan, so the copies of m are still arriving.
+		next.disks[b].arriving = d.arriving
+	}
 }
 
 // afterPlan returns the partition as it is once the placement so far is applied.
 func (p *partition) afterPlan() Partition {
 	out := *p.Partition
-	out.HasStandIn = false
+	out.HasStandIn = false // The placement so far has already chosen the leader again.
 	if p.keepsBrokersAndLeader() {
 		return out
 	}
 	out.Replicas = p.appendOrdered(make([]int16, 0, len(p.brokers)))
 	out.Leader = p.leader
 	if p.isNew() {
-		out.Size = 0
+		out.Size = 0 // The partition exists now, but is empty. So a later pass can move it without copying any bytes.
 	}
 	return out
 }
@@ -145,17 +176,25 @@ func (m *model) adopt(next *model) {
 		}
 		m.assignAll(p, later.brokers)
 		p.leader = later.leader
-		// Record the reason for the change.
-		switch {
-		case later.balanced:
-			p.balanced, p.balancedFor = true, later.balancedFor
-		case later.promotes:
-			p.promotes = true
-		case p.balanced:
-			// Keep the reason from an earlier pass.
-		default:
-			// Earlier moves have let the rule EvenLeaders spread the topic better. That counts as balancing leaders.
-			p.balanced, p.balancedFor = true, LeaderCount
-		}
+		p.adoptReason(later)
+	}
+}
+
+// adoptReason records why a later pass has changed the partition. The argument later is the same partition in the
+// model of that pass.
+func (p *partition) adoptReason(later *partition) {
+	if later.rebalanced {
+		p.rebalanced, p.balancedFor = true, later.balancedFor
+		return
+	}
+	if later.promotes {
+		p.promotes = true
+		return
+	}
+	// Neither the search nor a promotion has made the change, so the rules have. Usually, earlier moves have let the
+	// rule EvenLeaders spread the topic better. So the change counts as balancing leaders, unless an earlier pass has
+	// already recorded what it balances.
+	if !p.rebalanced {
+		p.rebalanced, p.balancedFor = true, LeaderCount
 	}
 }

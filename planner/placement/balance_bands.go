@@ -9,7 +9,7 @@ import (
 // around its share. The limit is as wide as the tolerance, and a load outside of it starts a
 // search. The band is narrower, and the search tries to bring the load into it.
 
-// band is a range of load, including both ends.
+// band is a range of load, including both ends. A limit has this type too.
 type band struct{ low, high float64 }
 
 var anyLoad = band{low: math.Inf(-1), high: math.Inf(1)}
@@ -31,7 +31,8 @@ type constraint struct {
 	load float64
 	// band is the range that the search tries to reach.
 	band band
-	// perShare is 1 / share, which turns a load into a fraction of the share. setLimits rounds a tiny share up.
+	// perShare is 1 / share, which turns a load into a fraction of the share. If the share is below the negligible
+	// amount or below 1, the larger of those two takes its place.
 	perShare float64
 	// multiplier scales the penalty for a load outside of the band.
 	multiplier float64
@@ -48,7 +49,7 @@ type constraint struct {
 	// immovable is the part of the broker's load that the search cannot move.
 	immovable float64
 	// slackAbove and slackBelow widen the band and the limit, in the unit of the measure. They are 0 unless
-	// the cluster has a hot partition: see tolerateHotPartitions.
+	// the cluster has a hot partition: see setHotSlack.
 	slackAbove, slackBelow float64
 }
 
@@ -71,25 +72,29 @@ func (b *balancer) negligible(broker int16, m Measure) float64 {
 		return 0.999
 	case m.isTraffic():
 		return negligibleRate
-	case b.disks[broker].capacity() == 0:
-		// The capacity is unknown, so 1 MB takes the place of 1 % of the disk.
+	}
+	// The measure is disk use. 1 % of the disk is negligible, or 1 MB if the capacity is unknown.
+	capacity := b.disks[broker].capacity()
+	if capacity == 0 {
 		return 1_000_000
 	}
-	return b.disks[broker].capacity() / 100
+	return capacity / 100
 }
 
-// These are the widths of the bands, as fractions of the tolerance. The search tries the narrow
-// widths first. The gap between a band and the limit absorbs noise and growth, so that the next
-// plan is empty. Counts have no noise, so their bands are wider.
+// These are the widths of the bands. A width says how far a band extends on each side of its center, as a fraction of
+// the tolerance. The search tries the narrow widths first. The gap between a band and the limit absorbs noise and
+// growth, so that the next plan is empty. Counts have no noise, so their bands are wider.
 var (
 	narrowWidths = loads{DiskUse: 0.7, NetworkIn: 0.7, ReplicaCount: 0.9, NetworkOut: 0.7, LeaderCount: 0.9}
 	widerWidths  = loads{DiskUse: 0.95, NetworkIn: 0.8, ReplicaCount: 0.99, NetworkOut: 0.8, LeaderCount: 0.99}
 	widestWidths = loads{DiskUse: 0.99, NetworkIn: 0.95, ReplicaCount: 0.99, NetworkOut: 0.95, LeaderCount: 0.99}
 )
 
-// widen returns the widths to try next, after a search has failed to reach the bands. The argument excess
-// says by how much it failed in each measure. Traffic is noisy, so it needs a large gap between band and limit.
-// The bands for a measure of traffic therefore widen only if the search failed in that measure.
+// widen returns the widths to try next, after a search has failed to reach the bands. Each measure goes from its
+// narrow width to the wider one, then to the widest, and stays there.
+//
+// The argument excess says by how much the search failed in each measure. Traffic is noisy, so it needs a large gap
+// between band and limit. A measure of traffic therefore keeps its width unless the search failed in that measure.
 func widen(widths, excess loads) loads {
 	for m := range Measure(measureCount) {
 		if m.isTraffic() && excess[m] == 0 {
@@ -113,17 +118,27 @@ const (
 	reachMargin = 0.3
 )
 
-// center returns the middle of a constraint's band and limit. That is the broker's share, unless
-// the rules keep the broker far from its share. The center then moves toward the reachable load, until
-// the narrow band includes that load with reachMargin to spare.
+// center returns the middle of a constraint's band and limit. That is normally the broker's share. But if the rules
+// keep the broker far from its share, no search could reach a band around the share. So the center is the point
+// closest to the share that lies within maxCenterOffset of the reachable load.
 //
-// For example, the share is 100 GB, the tolerance is 10 GB, and the reachable load is 80 GB:
-//   - The margin is 0.3 * 10 = 3 GB, so the band's lower edge is at 80 - 3 = 77 GB.
-//   - The center is 0.7 * 10 = 7 GB above the lower edge, at 84 GB.
+// For example, the share is 100 GB, and the offset is 4 GB. With a reachable load of 98 GB, the center is 100 GB.
+// With a reachable load of 80 GB, the center is 84 GB.
 func (b *balancer) center(c *constraint, m Measure) float64 {
-	offsetInTolerances := narrowWidths[m] - reachMargin
-	maxOffset := offsetInTolerances * b.Balance.Tolerance * max(c.share, c.reachable) // This is 4 GB in the example.
-	return clamp(c.share, c.reachable-maxOffset, c.reachable+maxOffset)
+	offset := b.maxCenterOffset(c, m)
+	return clamp(c.share, c.reachable-offset, c.reachable+offset)
+}
+
+// maxCenterOffset returns how far the center can be from the reachable load, so that the narrow band still includes
+// that load with reachMargin to spare. The result is in the unit of the measure.
+//
+// For example, the share is 100 GB, and the tolerance is 10 %, which is 10 GB. The narrow band extends 7 GB from its
+// center, and 3 GB of those are the margin. That leaves an offset of 4 GB.
+func (b *balancer) maxCenterOffset(c *constraint, m Measure) float64 {
+	// bandAround applies the tolerance to the larger of the share and the center. The center is not known yet, so
+	// the reachable load stands in for it.
+	base := max(c.share, c.reachable)
+	return (narrowWidths[m] - reachMargin) * b.Balance.Tolerance * base
 }
 
 // bandAround returns a range around a constraint's center. On each side, the range extends by the given
@@ -136,13 +151,14 @@ func (b *balancer) bandAround(c *constraint, m Measure, ofTolerance, minWidth fl
 	center := b.center(c, m)
 	width := max(ofTolerance*b.Balance.Tolerance*max(c.share, center), minWidth)
 	if m.isCount() {
+		// A count is a whole number. It has no slack, which is only for traffic.
 		return band{low: math.Ceil(center - width), high: math.Floor(center + width)}
 	}
 	return band{low: center - width - c.slackBelow, high: center + width + c.slackAbove}
 }
 
 // setLimits sets the limit of each constraint. It marks a measure as triggered if any broker is
-// outside of its limit.
+// outside of its limit. It never removes that mark.
 func (b *balancer) setLimits() {
 	for broker := range b.constraints {
 		for m := range Measure(measureCount) {
@@ -158,7 +174,8 @@ func (b *balancer) setLimits() {
 	}
 }
 
-// setBands sets the band of each constraint. The widths are fractions of the tolerance.
+// setBands sets the band of each constraint. The widths are fractions of the tolerance. setLimits must have run,
+// because a band depends on whether its measure is triggered.
 func (b *balancer) setBands(widths loads) {
 	for broker := range b.constraints {
 		for m := range Measure(measureCount) {
@@ -168,20 +185,23 @@ func (b *balancer) setBands(widths loads) {
 	}
 }
 
-// minBandWidth returns how far a band extends on each side, even if the broker's share is tiny. The result is in
-// the unit of the measure. The argument ofTolerance is the band's usual width, as a fraction of the tolerance.
+// minBandWidth returns how far a band extends on each side at least, in the unit of the measure. This minimum matters
+// if the broker's share is tiny. The argument ofTolerance is the band's usual width, as a fraction of the tolerance.
+//
+// For example, a broker with a 1000 GB disk has a share of 20 GB, and the tolerance is 10 %, which is 2 GB. But 10 GB
+// are negligible on that disk, so the limit extends by 10 GB. The narrow band normally extends by 0.7 of that, or 7 GB.
 func (b *balancer) minBandWidth(broker int16, m Measure, ofTolerance float64) float64 {
 	negligible := b.negligible(broker, m)
 	if m.isCount() {
 		return negligible // The band must include the share rounded both up and down.
 	}
 	isNarrow := ofTolerance <= narrowWidths[m]
-	if isNarrow && b.triggered[m] {
-		// Replicas move for this measure anyway, so even a negligible difference is worth correcting.
-		// A much smaller minimum lets the tolerance decide the width.
+	if b.triggered[m] && isNarrow {
+		// A negligible difference is too small to start a search. But this measure has started one anyway, so the first
+		// attempt also corrects small differences. The divisor is a rough choice. In the example, the minimum falls to
+		// 1 GB, so the tolerance decides, and the band extends by 0.7 * 2 = 1.4 GB.
 		return negligible / 10
 	}
-	// The limit extends by at least the negligible amount. The band gets its usual fraction of that.
 	return negligible * ofTolerance
 }
 
@@ -197,9 +217,12 @@ func (b *balancer) excess() (sum loads) {
 	return sum
 }
 
-// isWithinBands reports whether all loads are within their bands, or so close that no step is
-// worth its cost.
-func (b *balancer) isWithinBands() bool {
+// isWithinBands reports whether the search has reached its goal. A load may miss its band by a tiny amount, but it
+// must never miss its limit, or the next plan would search again.
+func (b *balancer) isWithinBands() bool { return b.isCloseToBands() && !b.isBeyondLimits(0) }
+
+// isCloseToBands reports whether all loads are within their bands, or so close that no step is worth its cost.
+func (b *balancer) isCloseToBands() bool {
 	// closeEnough is a fraction of the tolerance.
 	const closeEnough = 0.005
 	for _, m := range b.Balance.Measures {
@@ -209,7 +232,7 @@ func (b *balancer) isWithinBands() bool {
 			}
 		}
 	}
-	return !b.isBeyondLimits(0)
+	return true
 }
 
 // isBeyondLimits reports whether some load is outside of its limit by more than the given margin, which is

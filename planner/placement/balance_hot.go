@@ -1,7 +1,5 @@
 package placement
 
-import "slices"
-
 // A hot partition exceeds a broker's share of traffic by itself. The search tries to move all other traffic off its
 // brokers (see capHeavyPartitions). That is not always worthwhile. If the partition has 50 times a broker's share,
 // the search would copy whole disks to cut those brokers' traffic by only 2 %. In such a case, this file lets the
@@ -9,56 +7,73 @@ import "slices"
 //
 // A broker's share is the load that it should have. Its limit is the range around the share that the tolerance allows.
 // Its band is the range that the search tries to reach. Its capped load counts each hot partition as only loadCap.
+// Slack is an extension of both the band and the limit, which lets a broker keep its other traffic.
 
-// searchAroundHotPartitions runs the search, and leaves the result in b. If the traffic on the brokers of hot
-// partitions falls too little, it discards the result and searches again with wider bands. It returns a checkpoint of
-// the placement before the search, with the wider bands if it has used them.
-func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
-	start = b.save()
-	inBefore, outBefore := b.hotPeak(NetworkIn), b.hotPeak(NetworkOut)
+// searchAroundHotPartitions runs the main search, and leaves the result in b. It returns a checkpoint for undoing the
+// search. In a cluster without hot partitions, it only calls search.
+//
+// With hot partitions, the search must lower both the incoming and the outgoing traffic of their brokers enough.
+// Otherwise the whole result is discarded. A second search then has slack in each direction that fell too little.
+func (b *balancer) searchAroundHotPartitions() checkpoint {
+	start := b.save()
+	incomingPeak, outgoingPeak := b.hotPeak(NetworkIn), b.hotPeak(NetworkOut)
 	b.search(start)
 
-	// In each direction, the traffic must fall by at least half the tolerance for the result to be kept.
-	minGain := b.Balance.Tolerance / 2
-	outGoal := outBefore * (1 - minGain)
-	// Elections can lower outgoing traffic, but lowering incoming traffic needs copies. So if the search
-	// copies 20 % of the cluster's data, the incoming traffic must also fall by at least 20 %.
-	copiedFraction := float64(b.spent) / max(1, b.totalLoad()[DiskUse])
-	inGoal := inBefore * (1 - max(minGain, copiedFraction))
-	var missedGoals []Measure
-	if inBefore > 0 && b.hotPeak(NetworkIn) > inGoal {
-		missedGoals = append(missedGoals, NetworkIn)
+	var needSlack []Measure
+	if b.fellTooLittle(NetworkIn, incomingPeak) {
+		needSlack = append(needSlack, NetworkIn)
 	}
-	if outBefore > 0 && b.hotPeak(NetworkOut) > outGoal {
-		missedGoals = append(missedGoals, NetworkOut)
+	if b.fellTooLittle(NetworkOut, outgoingPeak) {
+		needSlack = append(needSlack, NetworkOut)
 	}
-	if len(missedGoals) == 0 {
+	if len(needSlack) == 0 {
 		return start
 	}
-	return b.searchWithWiderBands(start, missedGoals)
+	return b.searchWithSlack(start, needSlack)
 }
 
-// searchWithWiderBands returns to a checkpoint, tolerates the hot partitions in the given measures, and searches again.
-// It returns a checkpoint with the same placement as start, but with the wider bands and limits.
-func (b *balancer) searchWithWiderBands(start checkpoint, measures []Measure) checkpoint {
-	b.restore(start)
+// fellTooLittle reports whether the search has lowered hotPeak by less than neededRelief. It returns false if the
+// measure has no hot partition.
+func (b *balancer) fellTooLittle(m Measure, peakBefore float64) bool {
+	return peakBefore > 0 && b.hotPeak(m) > peakBefore*(1-b.neededRelief(m))
+}
+
+// neededRelief returns the fraction by which hotPeak must fall to justify the search's moves. Both thresholds are
+// rules of thumb:
+//   - Traffic in either direction must fall by half the tolerance.
+//   - Incoming traffic falls only through copies, so it must also fall in proportion to them. If the search copies
+//     20 % of the cluster's data, the peak must fall by 20 %.
+func (b *balancer) neededRelief(m Measure) float64 {
+	halfTolerance := b.Balance.Tolerance / 2
+	if m == NetworkOut {
+		return halfTolerance // Elections can lower outgoing traffic without a copy.
+	}
+	copiedFraction := float64(b.spent) / max(1, b.totalLoad()[DiskUse])
+	return max(halfTolerance, copiedFraction)
+}
+
+// searchWithSlack returns to a checkpoint, adds slack in the given measures, and searches again. It returns a
+// checkpoint for undoing that search. Restoring the returned checkpoint keeps the slack.
+//
+// The result is kept only if it is closer to the limits without slack. Limits with slack cannot judge the result,
+// since each plan derives the slack from the loads that it finds. The slack from placement A could favor placement B,
+// and the slack from B could favor A. Successive plans would then move the same replicas back and forth.
+func (b *balancer) searchWithSlack(withoutSlack checkpoint, measures []Measure) checkpoint {
+	b.restore(withoutSlack)
 	for _, m := range measures {
-		b.tolerateHotPartitions(m)
-		b.triggered[m] = false // setLimits sets it again if a load is outside of even the widened limit.
+		b.setHotSlack(m)
+		b.triggered[m] = false // setLimits sets it again if a load is outside of its limit despite the slack.
 	}
 	b.setLimits()
 	b.setBands(narrowWidths)
-	widenedStart := b.save()
-	stillNeedsSearch := slices.Contains(b.triggered[:], true)
-	if stillNeedsSearch {
-		b.search(widenedStart)
+	withSlack := b.save() // Both checkpoints have the same placement, but different bands and limits.
+	if b.isAnyTriggered() {
+		b.search(withSlack)
 	}
-	// Judge the result by the original limits, which start has. The widened limits depend on the starting placement,
-	// so with them successive plans could alternate between two placements.
-	if !b.isCloserToLimits(start) {
-		b.restore(widenedStart) // This undoes the search, but keeps the wider bands.
+	if !b.isCloserToLimits(withoutSlack) {
+		b.restore(withSlack)
 	}
-	return widenedStart
+	return withSlack
 }
 
 // hotPeak returns the uncapped load of the busiest broker that has a hot partition, or 0 without hot partitions.
@@ -76,15 +91,17 @@ func (b *balancer) hotPeak(m Measure) (peak float64) {
 	return peak
 }
 
-// tolerateHotPartitions widens the bands, so that a broker with a hot partition can keep its other traffic.
+// setHotSlack sets the slack with which a broker with a hot partition can keep its other traffic. The slack takes
+// effect at the next calls of setLimits and setBands.
 //
 // Take a share of 100 MB/s, a band of 93 to 107 MB/s, and a broker with a hot partition and a capped load of 150 MB/s.
 // The top of its band rises to 150 MB/s. It rises no further, so that traffic that an earlier plan removed does not
 // come back. The broker now keeps 50 MB/s more than its share, and the brokers without a hot partition lack that
 // traffic. So the bottoms of their bands fall by 50 MB/s in total.
 //
-// A band rises by at most one share for each hot partition on its broker.
-func (b *balancer) tolerateHotPartitions(m Measure) {
+// A band rises by at most one share for each hot partition on its broker. With a capped load of 300 MB/s, the top
+// would rise only to 207 MB/s, and the search would still try to move the rest away.
+func (b *balancer) setHotSlack(m Measure) {
 	hotOn := b.hotLoads(m)
 	var totalSurplus, otherShares float64
 	for _, broker := range b.usable {
@@ -93,17 +110,16 @@ func (b *balancer) tolerateHotPartitions(m Measure) {
 			otherShares += c.share
 			continue
 		}
-		// Several hot partitions on one broker are worth separating, unless the hottest has nearly all of their load.
-		if worthSeparating := hot.sum > hot.highest*(1+b.Balance.Tolerance); worthSeparating {
-			continue
+		if hot.isWorthSeparating(b.Balance.Tolerance) {
+			continue // This broker gets no slack, so the search still tries to move a hot partition away.
 		}
-		mostTolerated := float64(hot.count) * c.share
+		maxSlack := float64(hot.count) * c.share
 		// The top of this broker's band rises to its load: by 150 - 107 = 43 MB/s in the example.
 		aboveBand := max(0, c.load-c.band.high)
-		c.slackAbove = min(aboveBand, mostTolerated)
+		c.slackAbove = min(aboveBand, maxSlack)
 		// The other brokers lack what this broker has above its share: 150 - 100 = 50 MB/s in the example.
 		aboveShare := max(0, c.load-c.share)
-		totalSurplus += min(aboveShare, mostTolerated)
+		totalSurplus += min(aboveShare, maxSlack)
 	}
 	for _, broker := range b.usable {
 		if c := &b.constraints[broker][m]; hotOn[broker].count == 0 {
@@ -117,6 +133,10 @@ type hotLoad struct {
 	count        int
 	sum, highest float64
 }
+
+// isWorthSeparating reports whether the broker would gain noticeably if it kept only its hottest partition. Separating
+// two partitions of 400 MB/s halves their load on the broker. Separating 4000 MB/s from 20 MB/s gains almost nothing.
+func (h hotLoad) isWorthSeparating(tolerance float64) bool { return h.sum > h.highest*(1+tolerance) }
 
 // hotLoads returns the hotLoad of each broker.
 func (b *balancer) hotLoads(m Measure) []hotLoad {

@@ -49,7 +49,7 @@ func (p *Partition) loadWith(replicas int) loads {
 }
 
 // networkOut returns the bytes per second that a leader sends to its consumers and followers.
-// The argument replicas counts the live replicas, including the leader.
+// The argument replicas includes the leader.
 func networkOut(read, write float64, replicas int) float64 { return read + write*float64(replicas-1) }
 
 // LoadOn returns the load that the partition puts on a broker if it has the given replica list. The
@@ -112,28 +112,31 @@ func (b *balancer) setFractions(m Measure) {
 	for _, broker := range b.usable {
 		sum += weight(broker)
 	}
+	sum = max(1, sum) // The sum is 0 if no broker may lead. Avoid dividing by 0.
 	for _, broker := range b.usable {
-		b.constraints[broker][m].fraction = weight(broker) / max(1, sum)
+		b.constraints[broker][m].fraction = weight(broker) / sum
 	}
 }
 
-// capHeavyPartitions sets loadCap, and computes the load of each constraint with that cap.
+// capHeavyPartitions sets loadCap, which is the most load that the search counts for one partition. It also computes
+// the load of each constraint with that cap.
 //
-// If one partition exceeds a broker's share by itself, no placement can bring its broker within the
-// band. So the search counts such a partition as if it almost filled the band. The partition then
-// gets a broker of its own, and the other brokers share the remaining load. A cap lowers the total
-// load and so the shares, so the computation repeats until the cap converges.
+// If one partition by itself exceeds the largest share of any broker, no placement can bring its broker within the
+// band. So the search counts such a partition as if it almost filled the band. The partition then gets a broker of its
+// own, and the other brokers share the remaining load.
+//
+// A cap lowers the total load, which lowers the shares, which lowers the cap again. So the computation repeats. For
+// example, three equal brokers have one replica of 300 GB, and 60 GB of small ones. With a tolerance of 10%, the cap
+// falls to 127 GB, then to 66 GB, and ends near 33 GB.
 func (b *balancer) capHeavyPartitions() {
 	const maxRepeats = 30
-	// A cap has converged once a repetition keeps this fraction of its value.
+	// A new cap must reduce the heaviest partition to less than this fraction. Otherwise, the cap has converged.
 	const converged = 0.999
-	// The cap is the share plus this fraction of the tolerance. With a share of 100 GB and a tolerance of 10%, the cap
-	// is 106 GB. That is just inside the narrowest band, which ends at 107 GB (see narrowWidths).
-	const toleranceUsed = 0.6
 	for m := range b.loadCap {
 		b.loadCap[m] = math.Inf(1)
 	}
-	heaviest := b.measureLoads()
+	// heaviest starts as the real load of the heaviest partition. Once a measure has a cap, heaviest equals that cap.
+	heaviest := b.recomputeLoads()
 	for range maxRepeats {
 		total := b.totalLoad()
 		lowered := false
@@ -141,14 +144,7 @@ func (b *balancer) capHeavyPartitions() {
 			if m.isCount() {
 				continue
 			}
-			newCap := 0.0
-			for _, broker := range b.usable {
-				share := b.constraints[broker][m].fraction * total[m]
-				tolerated := max(b.Balance.Tolerance*share, b.negligible(broker, m))
-				newCap = max(newCap, share+toleranceUsed*tolerated)
-			}
-			// Lower the cap only if the heaviest partition then counts as noticeably lighter than it does now.
-			if newCap < heaviest[m]*converged {
+			if newCap := b.capForTotal(m, total[m]); newCap < heaviest[m]*converged {
 				b.loadCap[m] = newCap
 				lowered = true
 			}
@@ -156,8 +152,21 @@ func (b *balancer) capHeavyPartitions() {
 		if !lowered {
 			return
 		}
-		heaviest = b.measureLoads()
+		heaviest = b.recomputeLoads()
 	}
+}
+
+// capForTotal returns the load that almost fills the highest band of any broker, if the cluster has the given total
+// load. With a share of 100 GB and a tolerance of 10%, that is 106 GB. The narrowest band ends at 107 GB (see
+// narrowWidths).
+func (b *balancer) capForTotal(m Measure, total float64) (highest float64) {
+	const toleranceUsed = 0.6
+	for _, broker := range b.usable {
+		share := b.constraints[broker][m].fraction * total
+		tolerated := max(b.Balance.Tolerance*share, b.negligible(broker, m))
+		highest = max(highest, share+toleranceUsed*tolerated)
+	}
+	return highest
 }
 
 // isCapped reports whether capHeavyPartitions has found a partition that is too heavy in a measure.
@@ -172,9 +181,9 @@ func (b *balancer) cappedLoad(p *partition) loads {
 	return load
 }
 
-// measureLoads sets the load of each constraint, and returns the highest load of one partition. Each partition
+// recomputeLoads sets the load of each constraint, and returns the highest load of one partition. Each partition
 // counts with its cappedLoad.
-func (b *balancer) measureLoads() (heaviest loads) {
+func (b *balancer) recomputeLoads() (heaviest loads) {
 	byBroker := make([]loads, len(b.Brokers))
 	for i := range b.partitions {
 		p := &b.partitions[i]
@@ -205,7 +214,8 @@ func (b *balancer) totalLoad() (total loads) {
 // loadPool combines the partitions that have the same rules, so that the reachable loads can be
 // computed per pool instead of per partition.
 type loadPool struct {
-	// sample is any one of the partitions. It stands for the rules of all.
+	// sample is any one of the partitions. It stands for all of them, because they have the same eligible brokers, the
+	// same bounds and the same number of replicas, and because their leaders have the same leaderRank.
 	sample *partition
 	// load is the sum over one replica of each partition.
 	load loads
@@ -229,10 +239,10 @@ func (b *balancer) setReachableShares() {
 			brokers[broker] = waterFillBroker{share: b.constraints[broker][m].share, load: immovable[broker][m]}
 		}
 		var roots []waterFillNode
-		for _, p := range pools {
-			roots = append(roots, b.waterFillTree(p, m, brokers))
+		for _, pool := range pools {
+			roots = append(roots, b.waterFillTree(pool, m, brokers))
 		}
-		waterFill(roots)
+		waterFill(roots) // The trees point into brokers, so this adds the load of the pools to that slice.
 		for broker, filled := range brokers {
 			c := &b.constraints[broker][m]
 			c.immovable, c.reachable = immovable[broker][m], filled.load
@@ -273,42 +283,62 @@ func (b *balancer) pools() []loadPool {
 	return pools
 }
 
-// waterFillTree returns the tree of the sites, racks and brokers that can carry one measure of a
-// pool, with the bounds that the pool's rules set for each.
+// waterFillTree returns the tree of the sites, racks and brokers that can carry one measure of a pool. The racks of
+// the tree point to the elements of brokers.
 func (b *balancer) waterFillTree(pool loadPool, m Measure, brokers []waterFillBroker) waterFillNode {
-	t := pool.sample.topic
-	load := pool.load[m]
-	nodeFor := func(bound Bound) waterFillNode {
-		if m.isOfLeader() {
-			// A rack or site that must hold a replica of each partition does not have to lead any.
-			bound.Min = 0
-		}
-		return waterFillNode{minLoad: load * float64(bound.Min), maxLoad: load * float64(bound.Max), perBroker: load}
-	}
-	// nodes has one node for each rack, followed by one node for each site.
-	nodes := lists.Map(pool.sample.bounds, nodeFor)
-	// Build the tree from the bottom: add the brokers to their racks, and then the racks to their sites.
-	for _, broker := range t.Eligible {
-		isLessPreferredLeader := m.isOfLeader() && b.leaderRank(t, broker) > b.leaderRank(t, pool.sample.leader)
-		if brokers[broker].share > 0 && !isLessPreferredLeader {
+	// nodes is indexed by domain, like the bounds: first the racks, and then the sites.
+	nodes := lists.Map(pool.sample.bounds, func(bound Bound) waterFillNode { return pool.domainNode(m, bound) })
+	for _, broker := range pool.sample.topic.Eligible {
+		if brokers[broker].share > 0 && b.canCarry(broker, pool, m) {
 			nodes[b.rackOf[broker]].addBroker(&brokers[broker])
 		}
 	}
+	// A site stores copies of its racks, so the racks must have their brokers by now.
 	for rack := range int16(b.rackCount) {
 		if !nodes[rack].isEmpty() {
 			site := &nodes[b.domains.SiteOf(rack)]
 			site.children = append(site.children, nodes[rack])
 		}
 	}
-	sites := nodes[b.rackCount:]
-	children := slices.DeleteFunc(sites, waterFillNode.isEmpty)
-	if len(b.Sites) == 0 && len(children) > 0 {
-		// Without sites, one domain holds all racks. Skip that level of the tree.
-		children = children[0].children
+	sites := slices.DeleteFunc(nodes[b.rackCount:], waterFillNode.isEmpty)
+	total := pool.total(m)
+	if len(b.Sites) == 0 && len(sites) > 0 {
+		// If no sites are declared, one implicit site holds all racks. Skip that level of the tree.
+		return waterFillNode{minLoad: total, maxLoad: total, children: sites[0].children}
 	}
-	total := load
+	return waterFillNode{minLoad: total, maxLoad: total, children: sites}
+}
+
+// canCarry reports whether the search could give one measure of a pool to an eligible broker.
+//
+// The search never hands a partition to a less preferred leader (see followsLeaderPreference). For example, if a topic
+// prefers leaders in rack a and has them there, the brokers of rack b can get its DiskUse, but not its NetworkOut.
+func (b *balancer) canCarry(broker int16, pool loadPool, m Measure) bool {
 	if !m.isOfLeader() {
-		total *= float64(len(pool.sample.brokers))
+		return true
 	}
-	return waterFillNode{minLoad: total, maxLoad: total, children: children}
+	t := pool.sample.topic
+	currentRank := b.leaderRank(t, pool.sample.leader)
+	return b.leaderRank(t, broker) <= currentRank // A lower rank is more preferred.
+}
+
+// domainNode returns the node of a rack or site, still without brokers or children. It turns the domain's bound from
+// replicas into load. For example, if the partitions of the pool add up to 10 GB, and a rack must hold 1 to 2 replicas
+// of each, the rack gets 10 to 20 GB.
+func (pool loadPool) domainNode(m Measure, bound Bound) waterFillNode {
+	if m.isOfLeader() {
+		// A rack or site that must hold a replica of each partition does not have to lead any.
+		bound.Min = 0
+	}
+	load := pool.load[m]
+	return waterFillNode{minLoad: load * float64(bound.Min), maxLoad: load * float64(bound.Max), perBroker: load}
+}
+
+// total returns the load that all replicas of the pool put on the cluster.
+func (pool loadPool) total(m Measure) float64 {
+	if m.isOfLeader() {
+		return pool.load[m] // Only one replica of each partition leads.
+	}
+	replicas := len(pool.sample.brokers)
+	return pool.load[m] * float64(replicas)
 }

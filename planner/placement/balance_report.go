@@ -7,8 +7,8 @@ import (
 
 // BalanceReport says how even the load is after balancing, and why it is not more even.
 type BalanceReport struct {
-	// PausedFor lists the brokers that restart, and those with replicas that are down or refilling. If there are any,
-	// only full disks were relieved, and Measures is empty.
+	// PausedFor lists the brokers that restart. It also lists the brokers that are down or refilling, if they have
+	// replicas. If the list is not empty, only full disks were relieved, and Measures is empty.
 	PausedFor []int16
 	// Measures has an entry for each of Balance.Measures.
 	Measures []MeasureReport
@@ -70,7 +70,7 @@ func (b *balancer) report(m *model, overBudget bool) *BalanceReport {
 	for i := range m.partitions {
 		p := &m.partitions[i]
 		// p.Replicas has the brokers before the plan, and p.brokers has the brokers after the plan.
-		if len(p.Replicas) > 0 {
+		if existsAlready := len(p.Replicas) > 0; existsAlready {
 			p.addLoad(before, p.loadWith(len(p.Replicas)), p.Replicas, p.Replicas[0])
 		}
 		p.addLoad(after, p.loadWith(len(p.brokers)), p.brokers, p.leader)
@@ -125,65 +125,84 @@ func (d Deviation) isWorseThan(other Deviation) bool {
 	return math.Abs(d.Fraction) > math.Abs(other.Fraction)
 }
 
-// obstacle returns the main reason why a broker stays beyond the tolerance.
-//
-//   - The share is the broker's fair part of the load.
-//   - The center is the load to aim for. It equals the share, unless the rules keep the broker far from its share.
-//   - The limit is the range of loads that the tolerance allows around the center.
+// obstacle returns the main reason why a broker stays too far from its share. If several reasons apply, the first
+// one is reported.
 func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 	c := &b.constraints[broker][m]
-	isOutsideLimit := c.limit.distanceOutside(c.load) > 0
-	shiftedByRules := b.center(c, m) != c.share
-	hasTooMuchImmovable := func(other int16) bool {
-		o := &b.constraints[other][m]
-		return o.immovable > o.share*(1+reachMargin*b.Balance.Tolerance)
-	}
-	lacksSpace := func(other int16) bool {
-		return b.lackedSpace[other] && b.constraints[other][m].load < b.constraints[other][m].share
-	}
-	lacksBudget := overBudget || b.Balance.MaxCopy == 0
 	hasHeavyPartition := b.isCapped(m)
-	switch { // If several reasons apply, the first one is reported.
-	case isOutsideLimit && lacksBudget:
+	// The center is the load that balancing aims for. It differs from the share only if the share is out of reach.
+	isShareOutOfReach := b.center(c, m) != c.share
+	switch {
+	case b.needsMoreBudget(c, overBudget):
 		return CopyLimit
 	case hasHeavyPartition:
 		return HeavyPartition
-	case shiftedByRules && slices.ContainsFunc(b.domainsWithoutShare(m), b.domains.isSite):
-		return UnequalSites
-	case shiftedByRules && len(b.domainsWithoutShare(m)) > 0:
-		return UnequalRacks
-	case shiftedByRules && slices.ContainsFunc(b.usable, hasTooMuchImmovable):
-		return ImmovableLoad
-	case shiftedByRules:
-		return TopicRules
-	case slices.ContainsFunc(b.usable, lacksSpace):
+	case isShareOutOfReach:
+		return b.whyShareIsOutOfReach(m)
+	case b.hasUnderloadedBrokerWithoutSpace(m):
 		return DiskSpace
 	}
 	return NoUsefulStep
 }
 
-// domainsWithoutShare returns the racks and sites whose bounds force them to carry more or less
-// than their share of the movable load. It ignores topics that are restricted to some brokers,
-// since those are reported as TopicRules.
-func (b *balancer) domainsWithoutShare(m Measure) (domains []int16) {
+// needsMoreBudget reports whether MaxCopy is to blame for a broker's load. That takes two things: the budget is used
+// up or 0, and the load is outside of its limit, which is the range that balancing accepts.
+//
+// A load can be far from its share and still within its limit. For example, the share is 100 GB, but the rules let the
+// broker reach only 80 GB. The limit then surrounds 80 GB, and a larger MaxCopy would not help a broker with that load.
+func (b *balancer) needsMoreBudget(c *constraint, overBudget bool) bool {
+	lacksBudget := overBudget || b.Balance.MaxCopy == 0
+	isOutsideLimit := c.limit.distanceOutside(c.load) > 0
+	return lacksBudget && isOutsideLimit
+}
+
+// hasUnderloadedBrokerWithoutSpace reports whether some broker is below its share, and was refused a copy because its
+// disk was too full.
+func (b *balancer) hasUnderloadedBrokerWithoutSpace(m Measure) bool {
+	return slices.ContainsFunc(b.usable, func(broker int16) bool {
+		c := &b.constraints[broker][m]
+		return b.lackedSpace[broker] && c.load < c.share
+	})
+}
+
+// whyShareIsOutOfReach returns the kind of rule that keeps brokers from their shares of a measure.
+func (b *balancer) whyShareIsOutOfReach(m Measure) Obstacle {
+	domains := b.domainsForcedOffShare(m)
+	switch {
+	case slices.ContainsFunc(domains, b.domains.isSite):
+		return UnequalSites
+	case len(domains) > 0:
+		return UnequalRacks
+	case b.hasTooMuchImmovableLoad(m):
+		return ImmovableLoad
+	}
+	return TopicRules
+}
+
+// blameMargin keeps the report from blaming a cause that has only a slight effect. A cause is blamed only if it
+// forces a load away from its share by more than this fraction of the tolerance. With a share of 100 GB and a tolerance
+// of 10 %, that is 3 GB. The threshold is rough. It decides only which obstacle is reported.
+const blameMargin = reachMargin
+
+// hasTooMuchImmovableLoad reports whether, on some broker, the partitions that balancing cannot move exceed the
+// broker's share by themselves. The excess must be beyond blameMargin.
+func (b *balancer) hasTooMuchImmovableLoad(m Measure) bool {
+	return slices.ContainsFunc(b.usable, func(broker int16) bool {
+		c := &b.constraints[broker][m]
+		return c.immovable > c.share*(1+blameMargin*b.Balance.Tolerance)
+	})
+}
+
+// domainsForcedOffShare returns the racks and sites that must carry more or less than their share of the movable
+// load. The difference must be beyond blameMargin.
+//
+// For example, each partition must have one replica in each of three racks. So each rack carries a third of the load.
+// If one rack has only 1 of 7 equal brokers, its share is a seventh, and it is forced to carry more.
+func (b *balancer) domainsForcedOffShare(m Measure) (domains []int16) {
 	if m.isOfLeader() {
-		return nil // The bounds apply to replicas, not to leaders.
+		return nil // The rules for racks and sites apply to replicas, not to leaders.
 	}
-	// possible has the lowest and the highest load that the bounds allow in each domain.
-	possible := make([]band, b.domains.Len())
-	total := 0.0
-	for _, p := range b.pools() {
-		isRestricted := len(p.sample.topic.Eligible) < len(b.usable)
-		if isRestricted {
-			continue
-		}
-		replicationFactor := len(p.sample.brokers)
-		total += p.load[m] * float64(replicationFactor)
-		for domain, bound := range p.sample.bounds {
-			possible[domain].low += p.load[m] * float64(bound.Min)
-			possible[domain].high += p.load[m] * float64(bound.Max)
-		}
-	}
+	possible, total := b.possibleDomainLoads(m)
 	shares := make([]float64, b.domains.Len())
 	for _, broker := range b.usable {
 		share := b.constraints[broker][m].fraction * total
@@ -191,12 +210,34 @@ func (b *balancer) domainsWithoutShare(m Measure) (domains []int16) {
 		shares[b.siteOf[broker]] += share
 	}
 	for domain, share := range shares {
-		margin := (reachMargin*b.Balance.Tolerance + roundingError) * share
+		margin := (blameMargin*b.Balance.Tolerance + roundingError) * share
 		if possible[domain].distanceOutside(share) > margin {
 			domains = append(domains, int16(domain))
 		}
 	}
 	return domains
+}
+
+// possibleDomainLoads returns the lowest and the highest movable load that the rules allow in each rack and site.
+// It also returns the total of the movable load. It ignores topics that are restricted to some brokers, since those
+// are reported as TopicRules.
+func (b *balancer) possibleDomainLoads(m Measure) (possible []band, total float64) {
+	possible = make([]band, b.domains.Len())
+	// The partitions of a pool have the same rules, so one sample stands for all of them.
+	for _, pool := range b.pools() {
+		isRestricted := len(pool.sample.topic.Eligible) < len(b.usable)
+		if isRestricted {
+			continue
+		}
+		loadPerReplica := pool.load[m] // This is the load of one replica of each partition in the pool.
+		replicationFactor := len(pool.sample.brokers)
+		total += loadPerReplica * float64(replicationFactor)
+		for domain, allowedReplicas := range pool.sample.bounds {
+			possible[domain].low += loadPerReplica * float64(allowedReplicas.Min)
+			possible[domain].high += loadPerReplica * float64(allowedReplicas.Max)
+		}
+	}
+	return possible, total
 }
 
 // heaviestPartition returns the partition with the highest load of a measure.

@@ -15,8 +15,9 @@ import (
 //   - Its band is the narrower range that the search tries to reach, such as 93 to 107 GB.
 //   - The excess is the weighted sum of all brokers' distances from their bands.
 //
-// A multiplier scales the penalty for a load outside of its band. The higher it is, the more the search copies for the
-// same gain. Each call of descend starts with one multiplier, and raises it up to a ceiling.
+// The search weighs the cost of each copy against a penalty for loads outside of their bands. A multiplier scales that
+// penalty. The higher the multiplier, the more the search copies for the same gain. The method descend searches while
+// it raises the multipliers from a first value up to a ceiling.
 type balancer struct {
 	*model
 	// constraints has the constraints of each broker.
@@ -28,7 +29,8 @@ type balancer struct {
 	isChanged []bool
 	// loadCap is the most load that one partition counts as (see capHeavyPartitions).
 	loadCap loads
-	// triggered says for each measure whether some broker was outside of its limit at the start.
+	// triggered says for each measure whether some broker was outside of its limit before the search.
+	// searchWithSlack updates it when it extends the limits.
 	triggered [measureCount]bool
 	// counts is the cache of countsOf.
 	counts []*topicCounts
@@ -110,11 +112,14 @@ func newBalancer(m *model) *balancer {
 }
 
 // collectItems finds the partitions that the search can change, and computes what changing each of
-// them costs.
+// them costs. It also sorts the brokers of these partitions.
+//
+// The unit of cost is all data of an average broker. If that broker has 1000 GB in 100 replicas, a copy of 30 GB
+// costs 30/1000 for its bytes, plus a fixed cost of fixedCopyCost/100.
 func (b *balancer) collectItems() {
 	total := b.totalLoad()
 	brokerCount := float64(len(b.usable))
-	var clusterBytes float64
+	var clusterBytes float64 // Unlike total[DiskUse], this counts very large partitions in full.
 	for i := range b.partitions {
 		clusterBytes += float64(b.partitions[i].bytes()) * float64(len(b.partitions[i].brokers))
 	}
@@ -159,39 +164,41 @@ func (p *partition) canBalance() bool {
 	return !lags && (p.Movable || p.ruleCopies > 0)
 }
 
-// run balances the load. The budget is the most bytes that it can copy. It reports whether a larger
-// budget would achieve more.
+// run balances the load, and leaves the result in b. The budget is the most bytes that it can copy. It reports
+// whether the best result needs more bytes than that.
 //
 // It first searches with an unlimited budget, and searches again within the real one only if that result
 // copies too much. So every budget that is large enough gives the same plan.
 func (b *balancer) run(budget int64) (overBudget bool) {
-	triggered := slices.Contains(b.triggered[:], true)
-	if !triggered && !b.changesAnyList() {
+	needsSearch := b.isAnyTriggered()
+	if !needsSearch && !b.changesAnyList() {
 		return false
 	}
-	b.sortItems()
+	b.sortItems() // Checkpoints refer to items by position, so sort before saving the first one.
 	byRules := b.save()
-	defer b.markBalanced(byRules)
+	defer b.markRebalanced(byRules)
 	b.setBands(narrowWidths)
 	b.budget = math.MaxInt64
 	if b.changesAnyList() {
 		b.takeFreeSteps()
 	}
-	if !triggered {
+	if !needsSearch {
 		return false
 	}
-	// This is the main search. It leaves its result in b, and returns a checkpoint for undoing it.
 	beforeSearch := b.searchAroundHotPartitions()
 	if !b.isWorthwhile(beforeSearch) {
 		b.restore(beforeSearch)
-		return false
+		return false // Even an unlimited budget achieves too little.
 	}
-	if b.spent <= budget {
-		return false
+	overBudget = b.spent > budget
+	if overBudget {
+		b.searchWithin(budget, beforeSearch)
 	}
-	b.searchWithin(budget, beforeSearch)
-	return true
+	return overBudget
 }
+
+// isAnyTriggered reports whether some measure needs a search.
+func (b *balancer) isAnyTriggered() bool { return slices.Contains(b.triggered[:], true) }
 
 // sortItems puts the heaviest items first.
 func (b *balancer) sortItems() {
@@ -206,13 +213,16 @@ func (b *balancer) sortItems() {
 }
 
 // searchWithin searches again from the given checkpoint, and spends the budget on the steps that gain most
-// per byte. It keeps even a small gain, since the next plans continue the work with a new budget.
+// per byte.
+//
+// If the search spends any of the budget, even a small gain is kept, since the next plans continue the work with a
+// new budget. A result that spends nothing, such as a few leader changes, must be worthwhile by itself.
 func (b *balancer) searchWithin(budget int64, start checkpoint) {
 	b.restore(start)
 	b.budget = budget
 	b.descend(initialMultiplier, compromiseMultiplier)
-	copiesMoreThanRules := b.spent > 0
-	madeProgress := copiesMoreThanRules && b.excess().sum() < start.excess.sum()
+	usesBudget := b.spent > 0
+	madeProgress := usesBudget && b.excess().sum() < start.excess.sum()
 	keepResult := madeProgress || b.isWorthwhile(start)
 	if !keepResult {
 		b.restore(start)
@@ -233,33 +243,36 @@ func (b *balancer) takeFreeSteps() {
 
 // search brings all brokers into the narrowest bands that it can reach. If even the widest bands
 // are out of reach, it settles for a compromise, with only the steps that gain much per copied
-// byte.
+// byte. The argument start must be a checkpoint of the present placement.
 func (b *balancer) search(start checkpoint) {
-	defer b.setBands(narrowWidths)
+	reached := b.reachBands(start)
+	b.setBands(narrowWidths) // The compromise and the callers all measure the excess from the narrow bands.
+	if !reached {
+		b.descend(initialMultiplier, compromiseMultiplier)
+	}
+}
+
+// reachBands tries to bring all loads into the narrow bands, and after each failure into wider ones. It reports
+// whether an attempt succeeds. If none does, it leaves the placement as it is at start.
+func (b *balancer) reachBands(start checkpoint) bool {
 	widths := narrowWidths
 	for {
 		b.setBands(widths)
-		reachedBands := b.descend(initialMultiplier, maxMultiplier)
-		if !reachedBands {
-			reachedBands = b.retryShuffled(start)
-		}
-		if reachedBands {
+		if b.descend(initialMultiplier, maxMultiplier) || b.retryShuffled(start) {
 			b.undoMarginalSteps()
 			b.centerTraffic(widths)
-			return
+			return true
 		}
+		// Examine the failed attempt before discarding it. No band is wider than the limit, so wider bands will not
+		// help a load that misses its limit by another whole tolerance.
 		wider := widen(widths, b.excess())
-		cannotWiden := wider == widths
-		// No band is wider than the limit, so widening will not help a load that is far outside of its limit.
-		farOutsideLimit := b.isBeyondLimits(b.Balance.Tolerance)
+		widerMayHelp := wider != widths && !b.isBeyondLimits(b.Balance.Tolerance)
 		b.restore(start)
-		if cannotWiden || farOutsideLimit {
-			break
+		if !widerMayHelp {
+			return false
 		}
 		widths = wider
 	}
-	b.setBands(narrowWidths)
-	b.descend(initialMultiplier, compromiseMultiplier)
 }
 
 // retryShuffled searches again from the given checkpoint several times, with the items in other orders. It reports
@@ -275,6 +288,7 @@ func (b *balancer) retryShuffled(start checkpoint) bool {
 	b.shuffled = true
 	defer func() { b.shuffled = false }()
 	for range tries {
+		// Each try visits the items in a new order. The order depends on b.round, which restore does not reset.
 		b.restore(start)
 		if b.descend(maxMultiplier, maxMultiplier) {
 			return true
@@ -286,60 +300,86 @@ func (b *balancer) retryShuffled(start checkpoint) bool {
 
 // isWorthwhile reports whether the placement improves enough on the given checkpoint to justify its moves.
 // If small gains were accepted, noise in the measured traffic would cause one plan after the other.
+//
+// A full repair of a clear imbalance is worthwhile, however much it copies. Any other result must come closer to the
+// limits, and must improve enough in one of the measures that triggered the search.
 func (b *balancer) isWorthwhile(start checkpoint) bool {
-	const noMargin = 0
-	if start.clearlyUneven && !b.isBeyondLimits(noMargin) {
-		return true // The start was worse than noise can explain, and now all loads are within their limits.
+	if b.fixesClearImbalance(start) {
+		return true
 	}
 	if !b.isCloserToLimits(start) {
 		return false
 	}
-	excess := b.excess()
-	totalGain := start.excess.sum() - excess.sum()
 	for _, m := range b.Balance.Measures {
-		if !b.triggered[m] || !b.justifiesCopies(start, m) {
-			continue
-		}
-		// The gain in one measure counts only up to the total gain, since other measures can have got worse.
-		gain := min(totalGain, start.excess[m]-excess[m])
-		removesAThird := gain > 0 && gain >= start.excess[m]/3
-		if removesAThird {
-			return true
-		}
-		if b.helpsOneBrokerMuch(start, m, gain) {
+		if b.triggered[m] && b.improvesEnough(start, m) {
 			return true
 		}
 	}
 	return false
 }
 
-// helpsOneBrokerMuch reports whether some broker has come closer to its band by at least the tolerance. That is
-// worthwhile even if another broker, which no step helps, keeps the excess high.
-//
-// The other brokers must not lose what that broker gains. So excessGain, the fall of the excess, must reach the
-// tolerance too.
-func (b *balancer) helpsOneBrokerMuch(start checkpoint, m Measure, excessGain float64) bool {
-	weightedTolerance := b.Balance.Tolerance * importance[m] // The excess is weighted in the same way.
-	return excessGain >= weightedTolerance && b.largestGain(start, m) >= b.Balance.Tolerance
+// fixesClearImbalance reports whether all loads are now within their limits, although the checkpoint was more uneven
+// than noise can explain.
+func (b *balancer) fixesClearImbalance(start checkpoint) bool {
+	const noMargin = 0
+	return start.clearlyUneven && !b.isBeyondLimits(noMargin)
 }
 
-// justifiesCopies reports whether at least one broker has gained enough in a measure to justify the copies since a
-// checkpoint. It does not add up the brokers' gains, since 1 % on each of many brokers helps none of them.
+// improvesEnough reports whether the progress in one measure since a checkpoint is worth a plan. The progress must
+// justify the copies, and it must be large either for the whole cluster or for one broker.
+func (b *balancer) improvesEnough(start checkpoint, m Measure) bool {
+	if !b.justifiesCopies(start, m) {
+		return false
+	}
+	return b.removesMuchExcess(start, m) || b.helpsOneBrokerMuch(start, m)
+}
+
+// justifiesCopies reports whether at least one broker has made enough progress to justify the copies since a
+// checkpoint. It does not add up the brokers' progress, since 1 % on each of many brokers helps none of them.
 func (b *balancer) justifiesCopies(start checkpoint, m Measure) bool {
 	// noticeable is a fraction of the tolerance.
 	const noticeable = 0.25
 	copiedFraction := float64(b.spent-start.spent) / max(1, b.totalLoad()[DiskUse])
 	if copiedFraction <= 0 {
-		return true
+		return true // There are no further bytes to justify, as when only leaders change.
 	}
-	// Copying 20 % of the cluster's data needs a gain of 20 % of a broker's share.
-	neededGain := max(noticeable*b.Balance.Tolerance, copiedFraction)
-	return b.largestGain(start, m) >= neededGain
+	// As a rule of thumb, copying 20 % of the cluster's data must bring a broker closer by 20 % of its share.
+	needed := max(noticeable*b.Balance.Tolerance, copiedFraction)
+	return b.largestApproach(start, m) >= needed
 }
 
-// largestGain returns the most by which a broker has come closer to its band since a checkpoint, as a fraction of its
-// share.
-func (b *balancer) largestGain(start checkpoint, m Measure) (largest float64) {
+// removesMuchExcess reports whether at least a third of a measure's excess is gone since a checkpoint. The third is a
+// rough choice.
+func (b *balancer) removesMuchExcess(start checkpoint, m Measure) bool {
+	removed := b.excessRemoved(start, m)
+	return removed > 0 && removed >= start.excess[m]/3
+}
+
+// helpsOneBrokerMuch reports whether some broker has come closer to its band by at least the tolerance. That is
+// worthwhile even if another broker, which no step helps, keeps the excess high.
+//
+// The excess must fall by the tolerance too. Otherwise the search may only have moved the overload. For example,
+// broker 1 falls from 125 to 105 GB, but broker 2 rises from 105 to 125 GB.
+func (b *balancer) helpsOneBrokerMuch(start checkpoint, m Measure) bool {
+	if b.largestApproach(start, m) < b.Balance.Tolerance {
+		return false
+	}
+	toleranceAsExcess := b.Balance.Tolerance * importance[m] // The excess multiplies each distance by importance.
+	return b.excessRemoved(start, m) >= toleranceAsExcess
+}
+
+// excessRemoved returns how much a measure's excess has fallen since a checkpoint. If the other measures have got
+// worse in total, it subtracts their rise. So evening out the disks counts for nothing if it upsets traffic as much.
+func (b *balancer) excessRemoved(start checkpoint, m Measure) float64 {
+	excess := b.excess()
+	inAllMeasures := start.excess.sum() - excess.sum()
+	inThisMeasure := start.excess[m] - excess[m]
+	return min(inAllMeasures, inThisMeasure)
+}
+
+// largestApproach returns the most by which a broker has come closer to its band since a checkpoint, as a fraction of
+// its share. With a share of 100 GB and a band up to 107 GB, a fall from 125 to 105 GB is an approach of 0.18.
+func (b *balancer) largestApproach(start checkpoint, m Measure) (largest float64) {
 	for _, broker := range b.usable {
 		c := &b.constraints[broker][m]
 		loadBefore := start.constraints[broker][m].load
@@ -354,24 +394,26 @@ func (b *balancer) largestGain(start checkpoint, m Measure) (largest float64) {
 // This check keeps successive plans from moving the same replicas back and forth. The bands cannot do that: they depend
 // on which measures are triggered, so each of two placements can look better than the other.
 func (b *balancer) isCloserToLimits(start checkpoint) bool {
-	var gain float64
+	var distanceRemoved float64
 	for _, m := range b.Balance.Measures {
 		for _, broker := range b.usable {
 			c := &start.constraints[broker][m]
 			outsideBefore := c.limit.distanceOutside(c.load)
 			outsideNow := c.limit.distanceOutside(b.constraints[broker][m].load)
-			gain += importance[m] * (outsideBefore - outsideNow) * c.perShare
+			distanceRemoved += importance[m] * (outsideBefore - outsideNow) * c.perShare
 		}
 	}
-	return gain > roundingError
+	return distanceRemoved > roundingError
 }
 
-// checkpoint is a placement that the search can return to.
+// checkpoint is a state that the search can return to: a placement, and the constraints by which it is judged.
+// Restoring a checkpoint does not reset the balancer's other fields, such as triggered, round and lackedSpace.
 type checkpoint struct {
 	// brokerOf has the broker of each slot.
 	brokerOf []int16
 	// leaders has the preferred leader of each item.
-	leaders     []int16
+	leaders []int16
+	// constraints has each broker's loads, and also its bands, limits, slack and multipliers.
 	constraints []constraints
 	spent       int64
 	excess      loads
@@ -409,13 +451,13 @@ func (b *balancer) restore(c checkpoint) {
 	b.spent = c.spent
 }
 
-// markBalanced sets the field balanced of the partitions whose brokers or leader differ from the
+// markRebalanced sets the field rebalanced of the partitions whose brokers or leader differ from the
 // checkpoint.
-func (b *balancer) markBalanced(c checkpoint) {
+func (b *balancer) markRebalanced(c checkpoint) {
 	for i := range b.items {
 		it := &b.items[i]
 		gaveUpReplica := func(broker int16) bool { return !has(it.brokers, broker) }
 		moved := slices.ContainsFunc(c.brokers(it.partition), gaveUpReplica)
-		it.balanced = moved || it.leader != c.leaders[i]
+		it.rebalanced = moved || it.leader != c.leaders[i]
 	}
 }

@@ -2,7 +2,7 @@ package placement
 
 import "slices"
 
-// This file has the search of the second stage, which is a penalty method.
+// This file has the search that balances the load, which is the second stage of a placement. It is a penalty method.
 //
 // An item is a partition. A constraint is one measure, such as DiskUse, on one broker. Its share is
 // the load that the broker should have, and its band is the range that the search tries to reach.
@@ -18,6 +18,8 @@ import "slices"
 
 // These constants control the multipliers of penalties. For scale, copying all data of an average
 // broker costs about 1.
+//
+// Each search has a ceiling for its multipliers. ceilingOf scales that ceiling for each constraint.
 const (
 	initialMultiplier = 0.01
 	// compromiseMultiplier is the ceiling if the bands are out of reach. Otherwise the ceiling is
@@ -28,8 +30,7 @@ const (
 	multiplierGrowth = 1.3
 	// fullDiskPriority multiplies the ceiling of DiskUse for a disk that is nearly full.
 	fullDiskPriority = 20
-	// minMultiplierRatio is the lowest ratio between any multiplier and the highest one. Without it,
-	// a heavy partition would be passed from one broker with a low multiplier to the next.
+	// minMultiplierRatio is the fraction of the highest multiplier to which liftLowMultipliers raises all others.
 	minMultiplierRatio = 0.02
 )
 
@@ -37,8 +38,10 @@ const (
 	// linearPenalty adds a linear term to the squared distance. Without it, a load just outside of
 	// its band would never be worth a step.
 	linearPenalty = 0.02
+	// roundingError is the largest difference that counts as an error of floating-point arithmetic.
 	roundingError = 1e-9
-	maxRounds     = 100
+	// maxRounds ends a search that does not end by itself.
+	maxRounds = 100
 )
 
 // penalty returns the constraint's penalty at a load.
@@ -52,8 +55,9 @@ func (c *constraint) penaltyChange(added float64) float64 {
 	return c.penalty(c.load+added) - c.penalty(c.load)
 }
 
-// slope returns the derivative of the penalty at the constraint's load. Penalties are convex, so the
-// slope times a change of load is a lower bound for penaltyChange, and much faster to compute.
+// slope returns the derivative of the penalty at the constraint's load. It gives a fast, optimistic estimate of
+// penaltyChange. The penalty is convex, so it never falls below its tangent. Therefore slope() * added is at most
+// penaltyChange(added), whether added is positive or negative.
 func (c *constraint) slope() float64 {
 	d := c.distance(c.load)
 	if d == 0 {
@@ -67,7 +71,8 @@ func (c *constraint) slope() float64 {
 }
 
 // descend resets the multipliers to firstMultiplier, and searches while it raises them up to the ceiling.
-// It reports whether all loads end within their bands.
+// No multiplier starts above the ceiling times the importance of its measure. descend reports whether all loads end
+// within their bands.
 func (b *balancer) descend(firstMultiplier, ceiling float64) bool {
 	b.updateMultipliers(func(m Measure, _ *constraint) float64 {
 		return min(firstMultiplier, ceiling*importance[m])
@@ -75,34 +80,38 @@ func (b *balancer) descend(firstMultiplier, ceiling float64) bool {
 	return b.takeSteps(ceiling)
 }
 
-// takeSteps runs the rounds of a search. Each round takes the best step of each item, and then
-// raises the multipliers. It stops once all loads are within their bands, or once the multipliers
-// are at their ceiling and a round makes no progress.
+// takeSteps runs the rounds of a search, and reports whether all loads end within their bands. Each round takes the
+// best step of each item, tries swaps if the steps have stalled, and then raises the multipliers.
+//
+// The search gives up after maxRounds, or earlier if a round with the highest multipliers stalls in spite of its swaps.
 func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
 	// Looking for swaps is slow. While the multipliers still rise, only every third round does it.
 	const swapEvery = 3
-	// A round has stalled if it removes less than this fraction of the excess.
-	const minProgress = 0.002
-	rising := true
+	startedAtCeiling := false // This is true if the previous round could raise no multiplier.
 	for round := range maxRounds {
-		before := b.excess().sum()
-		hasStalledSoFar := func() bool { return b.excess().sum() >= before*(1-minProgress) }
+		excessBefore := b.excess().sum()
 		b.stepAll()
-		isSwapRound := !rising || round%swapEvery == 0
-		if isSwapRound && hasStalledSoFar() {
+		isSwapRound := startedAtCeiling || round%swapEvery == 0
+		if isSwapRound && b.hasStalled(excessBefore) {
 			b.swapAll()
 		}
 		if b.isWithinBands() {
 			return true
 		}
-		wasRising := rising
-		rising = b.raiseMultipliers(ceiling)
-		staysAtCeiling := !wasRising && !rising
-		if staysAtCeiling && hasStalledSoFar() {
-			break
+		endedAtCeiling := !b.raiseMultipliers(ceiling)
+		if startedAtCeiling && endedAtCeiling && b.hasStalled(excessBefore) {
+			return false
 		}
+		startedAtCeiling = endedAtCeiling
 	}
 	return false
+}
+
+// hasStalled reports whether the excess, which is the weighted distance of all loads from their bands, has hardly
+// fallen since it was excessBefore.
+func (b *balancer) hasStalled(excessBefore float64) bool {
+	const minProgress = 0.002 // This is a fraction of the excess.
+	return b.excess().sum() >= excessBefore*(1-minProgress)
 }
 
 // stepAll takes the best step of each item that this round visits. The heaviest items come first,
@@ -134,9 +143,11 @@ func (b *balancer) stepAll() {
 // cache. The data is scattered, and the processor can wait for many independent reads at once. This saves
 // a large search a quarter of its time.
 func (b *balancer) prefetch(items []*item) {
+	// The search reads the brokers of every item.
 	for _, it := range items {
 		b.prefetched += int(it.brokers[0])
 	}
+	// A changed item always goes on to bestStep, which also reads the item's partition and topic.
 	for _, it := range items {
 		if b.isChanged[it.index] && len(it.oldBrokers) > 0 {
 			// The sum has no meaning. Only reading these fields matters.
@@ -151,21 +162,22 @@ func (b *balancer) itemsToVisit() (items []*item) {
 	if b.shuffled {
 		order = permutation(len(b.items), b.round)
 	}
-	for i := range b.items {
+	for position := range b.items {
+		i := position
 		if order != nil {
-			i = order[i]
+			i = order[position]
 		}
-		if b.isVisited(i) {
+		if b.isInRound(i) {
 			items = append(items, &b.items[i])
 		}
 	}
 	return items
 }
 
-// isVisited reports whether the item with index i takes part in this round. In a large cluster,
+// isInRound reports whether the item with index i takes part in this round. In a large cluster,
 // each round visits only some of the lighter items. There are many of them, and one is about as
 // useful as another.
-func (b *balancer) isVisited(i int) bool {
+func (b *balancer) isInRound(i int) bool {
 	// Each round visits this many of the heaviest items, and about as many of the others.
 	const perRound = 10_000
 	// A changed item is visited at least once in this many rounds, so that a poor step is soon
@@ -188,7 +200,7 @@ func (b *balancer) updateSlopes() {
 	clear(b.underloaded)
 	b.lowestSlopes = loads{}
 	for _, broker := range b.usable {
-		for m := range b.lowestSlopes {
+		for m := range Measure(measureCount) {
 			b.slopes[broker][m] = b.constraints[broker][m].slope()
 			b.lowestSlopes[m] = min(b.lowestSlopes[m], b.slopes[broker][m])
 		}
@@ -199,28 +211,48 @@ func (b *balancer) updateSlopes() {
 	}
 }
 
-// raiseMultipliers raises the multiplier of each violated constraint. It reports whether any rose.
+// raiseMultipliers raises the multiplier of each violated constraint, up to the constraint's ceiling. It reports
+// whether any of these multipliers rose. It also lets the lowest multipliers follow, which does not count as a rise.
 func (b *balancer) raiseMultipliers(ceiling float64) (rose bool) {
 	highest := 0.0
 	for _, broker := range b.usable {
 		for _, m := range b.Balance.Measures {
 			c := &b.constraints[broker][m]
-			ownCeiling := ceiling * importance[m]
-			isNearlyFullDisk := m == DiskUse && b.disks[broker].pressureAtEnd(0) > plentyOfSpace
-			if isNearlyFullDisk {
-				ownCeiling *= fullDiskPriority
-			}
-			if c.distance(c.load) > 0 && c.multiplier < ownCeiling {
+			ownCeiling := b.ceilingOf(broker, m, ceiling)
+			isViolated := c.distance(c.load) > 0
+			if isViolated && c.multiplier < ownCeiling {
 				c.multiplier = min(c.multiplier*multiplierGrowth, ownCeiling)
 				rose = true
 			}
 			highest = max(highest, c.multiplier)
 		}
 	}
+	b.liftLowMultipliers(highest)
+	return rose
+}
+
+// ceilingOf scales the ceiling of a search for one constraint. If not all bands can be reached, the constraints with
+// higher ceilings win. So bytes and traffic win against counts, and a nearly full disk wins against both.
+func (b *balancer) ceilingOf(broker int16, m Measure, searchCeiling float64) float64 {
+	ceiling := searchCeiling * importance[m]
+	isNearlyFullDisk := m == DiskUse && b.disks[broker].pressureAtEnd(0) >= lowSpace
+	if isNearlyFullDisk {
+		return ceiling * fullDiskPriority
+	}
+	return ceiling
+}
+
+// liftLowMultipliers raises every multiplier to at least minMultiplierRatio times the highest one, even if that
+// exceeds the constraint's ceiling.
+//
+// This keeps a heavy partition from wandering. Suppose that the partition overloads broker 1, whose multiplier has
+// risen to 100. Broker 2 has always been within its band, so its multiplier would still be 0.01. Overloading broker 2
+// would then be almost free, and the partition would move there. Once the multiplier of broker 2 has risen too, the
+// partition would move on to broker 3.
+func (b *balancer) liftLowMultipliers(highest float64) {
 	b.updateMultipliers(func(_ Measure, c *constraint) float64 {
 		return max(c.multiplier, highest*minMultiplierRatio)
 	})
-	return rose
 }
 
 // updateMultipliers sets the multiplier of each balanced measure on each usable broker to the
@@ -238,7 +270,7 @@ func (b *balancer) updateMultipliers(multiplier func(m Measure, c *constraint) f
 // makes the search undo its least useful steps, and then lets them rise again. It keeps the result
 // only if all loads are within their bands at a lower cost.
 func (b *balancer) undoMarginalSteps() {
-	const multiplierCut = 30
+	const multiplierCut = 30 // The multipliers need about 13 rounds to make up for this cut.
 	start := b.save()
 	startCost := b.totalCost()
 	b.updateMultipliers(func(_ Measure, c *constraint) float64 { return c.multiplier / multiplierCut })
@@ -253,14 +285,17 @@ func (b *balancer) undoMarginalSteps() {
 // that it causes another plan.
 //
 // So if there is a heavy partition, centerTraffic brings NetworkOut closer to the shares than the bands
-// require. It copies no more bytes for that. widths has the normal width of each measure's band, as for setBands.
+// require. It copies no more bytes for that.
+//
+// All loads must be within the bands of the given widths (see setBands). If centering pushes a load out of such a
+// band, centerTraffic undoes all of its steps.
 func (b *balancer) centerTraffic(widths loads) {
 	const rounds = 5
 	const centeredWidth = 0.3 // Widths are fractions of the tolerance.
-	const gentleMultiplier = 3
 	// A partition is heavy if it has this fraction of an average broker's load.
 	const heavy = 0.1
 	hasHeavyItem := len(b.items) > 0 && b.items[0].relativeLoad >= heavy // The heaviest item comes first.
+	// There is noise only if NetworkIn or NetworkOut is balanced.
 	hasTrafficNoise := b.noise() != 0
 	if !hasTrafficNoise || !hasHeavyItem {
 		return
@@ -273,6 +308,9 @@ func (b *balancer) centerTraffic(widths loads) {
 	// Only NetworkOut gets a narrower band. A leader change shifts that traffic without a copy.
 	centered[NetworkOut] = centeredWidth
 	b.setBands(centered)
+	// The margin is optional, so NetworkOut gets a low multiplier that pays only for cheap steps. The other measures
+	// get maxMultiplier, which holds them within their bands.
+	const gentleMultiplier = 3
 	b.updateMultipliers(func(m Measure, _ *constraint) float64 {
 		if m == NetworkOut {
 			return gentleMultiplier

@@ -14,6 +14,8 @@ import (
 
 // step changes one partition: it moves a replica, changes the preferred leader, or both.
 type step struct {
+	// item is the partition itself, not a copy. So s.brokers and s.leader show the placement before the step only
+	// until takeStep changes them.
 	*item
 	// The fields from and to are the brokers between which a replica moves. Both have the value none if no
 	// replica moves.
@@ -97,39 +99,49 @@ func (b *balancer) leaderDelta(it *item, broker int16, sign float64) float64 {
 	return sum
 }
 
-// replicaPenaltyBound multiplies a broker's slopes by the load of one replica. Getting the replica adds at least
-// that much to the broker's penalty. Losing the replica saves at most that much.
-func replicaPenaltyBound(slopes, load *loads) float64 {
+// estimateReplicaPenalty estimates the penalty that one replica causes on a broker with the given slopes. The
+// estimate is negative if the replica helps an underloaded broker.
+//
+// The estimate never makes a step look worse than it is, because a slope rises with the load. With an estimate of 3, a
+// broker that gets the replica adds 3 or more to its penalty. A broker that loses the replica saves 3 or less.
+func estimateReplicaPenalty(slopes, load *loads) float64 {
 	// A replica's load in ReplicaCount is always 1.
 	return slopes[DiskUse]*load[DiskUse] + slopes[NetworkIn]*load[NetworkIn] + slopes[ReplicaCount]
 }
 
-// leaderPenaltyBound is like replicaPenaltyBound, for a broker that gets the leadership.
-func leaderPenaltyBound(slopes, load *loads) float64 {
+// estimateLeaderPenalty is like estimateReplicaPenalty, for a broker that gets or loses the leadership.
+func estimateLeaderPenalty(slopes, load *loads) float64 {
 	return slopes[NetworkOut]*load[NetworkOut] + slopes[LeaderCount]
 }
 
-// canGain is a quick test whether any step of an unchanged item could be a gain. It uses only the
-// slopes, and never rules out a step that gains at those slopes. It ignores gains in the spread of a
-// topic's leaders, which do not justify a change by themselves. It rejects most items without
-// reading their partition, which would be a cache miss.
+// canGain is a quick test whether an unchanged item can have a step that gains. It rejects most items without reading
+// their partition, which would be a cache miss. It ignores gains in the spread of a topic's leaders, which do not
+// justify a change by themselves.
+//
+// It estimates the best case for three kinds of step:
+//   - Another of the item's brokers becomes the leader.
+//   - A replica moves.
+//   - A replica moves, and its target becomes the leader.
+//
+// A step can also move a replica and elect one of the remaining brokers. That step needs no test, because it gains
+// only if the move or the election gains by itself.
 func (b *balancer) canGain(it *item) bool {
 	load := &it.load
 	// Any change of leader costs an election, and relieves the old leader's broker.
-	oldLeaderSaves := leaderPenaltyBound(&b.slopes[it.oldLeader], load)
+	oldLeaderSaves := estimateLeaderPenalty(&b.slopes[it.oldLeader], load)
 	netElectionCost := it.electionCost - oldLeaderSaves
 
-	// No target for a copy is better than a broker with the lowest slope in every measure. The target can
-	// also become the leader, which counts only if it is a gain.
-	deltaIfTargetLeads := netElectionCost + leaderPenaltyBound(&b.lowestSlopes, load)
-	cheapestCopy := it.copyCost + replicaPenaltyBound(&b.lowestSlopes, load) + min(0, deltaIfTargetLeads)
+	// The ideal target of a move has the lowest slope in every measure. It becomes the leader only if that gains.
+	idealTarget := &b.lowestSlopes
+	deltaIfTargetLeads := netElectionCost + estimateLeaderPenalty(idealTarget, load)
+	deltaOfCopy := it.copyCost + estimateReplicaPenalty(idealTarget, load)
+	lowestPriceOfMove := deltaOfCopy + min(0, deltaIfTargetLeads)
 
-	// Each of the item's brokers could give its replica away, or become the leader.
 	for _, broker := range it.brokers {
 		slopes := &b.slopes[broker]
-		moveCanGain := replicaPenaltyBound(slopes, load) > cheapestCopy
-		electionCanGain := netElectionCost+leaderPenaltyBound(slopes, load) < 0
-		if moveCanGain || electionCanGain {
+		savedIfReplicaLeaves := estimateReplicaPenalty(slopes, load)
+		deltaIfBrokerLeads := netElectionCost + estimateLeaderPenalty(slopes, load)
+		if savedIfReplicaLeaves > lowestPriceOfMove || deltaIfBrokerLeads < 0 {
 			return true
 		}
 	}
@@ -179,43 +191,56 @@ func (f *stepFinder) consider(s step, delta float64) {
 func (f *stepFinder) considerMovesFrom(from int16) {
 	it := f.it
 	leaveDelta := f.replicaPenalty(it, from, loses)
-	// Returning the replica to one of the item's old brokers needs no copy, so those are tried first.
-	if f.isChanged[it.index] {
-		leaveDelta -= it.replicaCost(from) // If the replica is itself a planned copy, leaving saves that copy.
-		for _, to := range it.oldBrokers {
-			f.considerMove(from, to, leaveDelta)
-		}
+	if !f.isChanged[it.index] {
+		f.considerCopies(from, leaveDelta+it.copyCost)
+		return
 	}
-	copyDelta := leaveDelta + it.copyCost
-	if copyDelta+f.lowestArrivalDelta(&f.lowestSlopes) >= f.bestDelta {
+	// The replica can be a copy that an earlier step has planned. Leaving then refunds the cost of that copy.
+	leaveDeltaWithRefund := leaveDelta - it.replicaCost(from)
+	for _, to := range it.oldBrokers { // These brokers still have the data, so a return needs no copy.
+		f.considerMove(from, to, leaveDeltaWithRefund)
+	}
+	f.considerCopies(from, leaveDeltaWithRefund+it.copyCost)
+}
+
+// considerCopies looks for the best broker to copy a replica to. copyDelta is the part of the delta that is the same
+// for all targets: the cost of the copy, plus the delta of leaving the source.
+func (f *stepFinder) considerCopies(from int16, copyDelta float64) {
+	if copyDelta+f.estimateArrival(&f.lowestSlopes) >= f.bestDelta {
 		return // Even a target with the lowest slopes could not beat the best step so far.
 	}
-	// Underloaded brokers are always worth trying. The other brokers have slopes of 0 at best. They are worth
-	// trying only if a target with such slopes could beat the best step so far.
+	// Only underloaded brokers have negative slopes. The other brokers are worth trying only if a target with slopes
+	// of 0 could beat the best step so far.
 	var zeroSlopes loads
-	triesAllBrokers := copyDelta+f.lowestArrivalDelta(&zeroSlopes) < f.bestDelta
-	for i := range it.topic.groups {
-		g := &it.topic.groups[i]
-		if !f.boundsAllow(it.partition, from, g.rack) {
+	triesAllBrokers := copyDelta+f.estimateArrival(&zeroSlopes) < f.bestDelta
+	for i := range f.it.topic.groups {
+		group := &f.it.topic.groups[i] // A group has eligible brokers of one rack.
+		keepsRackRules := f.boundsAllow(f.it.partition, from, group.rack)
+		if !keepsRackRules {
 			continue
 		}
-		f.considerTargets(from, f.underloaded[g.rack], copyDelta)
+		// considerTargets may try only a few brokers of a list. A call of their own ensures that underloaded brokers,
+		// which are the most promising, are among the tried ones.
+		f.considerTargets(from, f.underloaded[group.rack], copyDelta)
 		if triesAllBrokers {
-			f.considerTargets(from, g.brokers, copyDelta)
+			f.considerTargets(from, group.brokers, copyDelta)
 		}
 	}
 }
 
-// lowestArrivalDelta returns a lower bound for what a target with the given slopes adds to the
-// delta of a move. It allows for the target also becoming the leader, but ignores the target's spreadDelta.
-func (f *stepFinder) lowestArrivalDelta(slopes *loads) float64 {
+// estimateArrival estimates what a target with the given slopes adds to the delta of a move. The target gets the
+// replica, and also becomes the leader if that gains.
+//
+// The search skips a target whose estimate is too high. The estimated penalties are never too high, but the estimate
+// leaves out the target's spreadDelta. So the search can miss a move that is best only because it spreads leaders.
+func (f *stepFinder) estimateArrival(slopes *loads) float64 {
 	load := &f.it.load
-	replica := replicaPenaltyBound(slopes, load)
-	leader := f.handoverDelta + f.it.electionCost + leaderPenaltyBound(slopes, load)
-	if leader < 0 {
-		return replica + leader
+	deltaOfReplica := estimateReplicaPenalty(slopes, load)
+	deltaIfTargetLeads := f.handoverDelta + f.it.electionCost + estimateLeaderPenalty(slopes, load)
+	if deltaIfTargetLeads < 0 {
+		return deltaOfReplica + deltaIfTargetLeads
 	}
-	return replica
+	return deltaOfReplica
 }
 
 // considerTargets tries the given brokers as the target of a copy. In a large cluster, a light partition
@@ -232,12 +257,12 @@ func (f *stepFinder) considerTargets(from int16, brokers []int16, copyDelta floa
 		triesLeft = min(triesLeft, fewBrokers)
 	}
 	// Start at a broker that varies by partition and by round. Go to the end of the list, and then wrap around.
-	seed := f.it.firstSlot + f.round
+	seed := f.it.firstSlot + f.round // Each partition has a different firstSlot.
 	for _, piece := range rotated(brokers, seed) {
 		piece = piece[:min(triesLeft, len(piece))]
 		triesLeft -= len(piece)
 		for _, to := range piece {
-			if copyDelta+f.lowestArrivalDelta(&f.slopes[to]) < f.bestDelta {
+			if copyDelta+f.estimateArrival(&f.slopes[to]) < f.bestDelta {
 				f.considerMove(from, to, copyDelta)
 			}
 		}
@@ -307,6 +332,7 @@ func (b *balancer) takeStep(s step) {
 			b.slopes[to][m] = b.constraints[to][m].slope()
 		}
 	}
+	// countsOf, addedBytes and s.leader read the present placement, so each is used before that placement changes.
 	counts := b.countsOf(s.topic)
 	if s.movesReplica() {
 		b.spent += s.addedBytes()
@@ -323,13 +349,9 @@ func (b *balancer) takeStep(s step) {
 // isAllowed reports whether the partition's rules, the budget and the disks allow a step. If the rules and the
 // budget allow the step but the target's disk does not, isAllowed marks the target in lackedSpace.
 func (b *balancer) isAllowed(s step) bool {
-	// A free step adds no copy and no election. It can give a planned copy or election another broker.
-	if mustBeFree := b.onlyFreeSteps || !s.Movable; mustBeFree {
-		addsElection := s.movesLeader() && s.leader == s.oldLeader
-		movesOldReplica := s.wasOn(s.from)
-		if addsElection || movesOldReplica {
-			return false
-		}
+	mustBeFree := b.onlyFreeSteps || !s.Movable
+	if mustBeFree && !s.isFree() {
+		return false
 	}
 	if !b.followsLeaderPreference(s) {
 		return false
@@ -351,6 +373,15 @@ func (b *balancer) isAllowed(s step) bool {
 		return false
 	}
 	return true
+}
+
+// isFree reports whether a step adds no copy and no election to the plan. For example, the plan so far moves a replica
+// from broker 1 to broker 4. Moving that replica on to broker 5 is free, because the plan still has one copy.
+// Likewise, if the plan already replaces the leader, choosing another new leader is free.
+func (s step) isFree() bool {
+	replacesOldLeader := s.movesLeader() && s.leader == s.oldLeader
+	movesOldReplica := s.wasOn(s.from) // This is false if no replica moves, because from is then none.
+	return !replacesOldLeader && !movesOldReplica
 }
 
 // copiesToFillingDisk reports whether a move needs a copy to a disk that is about to fill.
@@ -456,17 +487,26 @@ func (b *balancer) keepsReplicasSpread(s step) bool {
 	if s.wasOn(s.to) {
 		return true // The replica only returns to where it was before the plan.
 	}
-	topicReplicas := float64(len(s.topic.partitions) * len(s.brokers))
-	shareByWeight := counts.replicasPerWeight * b.weight(s.to)
-	shareByCapacity := b.constraints[s.to][DiskUse].fraction * topicReplicas
-	limit := b.maxConcentration * max(shareByWeight, shareByCapacity)
-	return float64(counts.replicas[s.to]) <= limit // A broker at the limit can still get this one replica.
+	// The limit applies to the count before the step. With a limit of 6, a broker with 6 replicas can get a seventh.
+	limit := b.maxConcentration * b.replicaShare(s.item, counts, s.to)
+	return float64(counts.replicas[s.to]) <= limit
 }
 
-// concentrationLimit returns the factor by which a broker can exceed its share of a topic's
-// replicas and still get one more. If disks have unequal sizes and NetworkIn is balanced, the
-// factor is up to twice as high. Brokers with small disks must then take the topics with much
-// traffic and little data.
+// replicaShare returns a broker's share of the replicas of an item's topic. That is its share by weight, or its share
+// by disk capacity if that is larger. A broker with a large disk should have more data, so it needs more replicas.
+func (b *balancer) replicaShare(it *item, counts *topicCounts, broker int16) float64 {
+	byWeight := counts.replicasPerWeight * b.weight(broker)
+	topicReplicas := float64(len(it.topic.partitions) * len(it.brokers))
+	fractionOfAllData := b.constraints[broker][DiskUse].fraction
+	return max(byWeight, fractionOfAllData*topicReplicas)
+}
+
+// concentrationLimit returns the factor by which a broker can exceed its share of a topic's replicas and still get
+// one more. The usual factor is 1.5, so a share of 4 replicas gives a limit of 6.
+//
+// If disks have unequal sizes and NetworkIn is balanced, brokers with small disks must take the topics with much
+// traffic and little data. The factor then grows with the ratio of the disk sizes, up to twice the usual factor.
+// Both 1.5 and 2 are rough choices.
 func (b *balancer) concentrationLimit() float64 {
 	const usual = 1.5
 	var diskPerWeight []float64
@@ -482,8 +522,10 @@ func (b *balancer) concentrationLimit() float64 {
 	return usual * min(2, largestToSmallest)
 }
 
-// keepsLeadersSpread is like keepsReplicasSpread for preferred leaders. A broker can always lead as many
-// of the topic's partitions as before the plan.
+// keepsLeadersSpread reports whether a step leaves the topic's preferred leaders spread well enough.
+//
+// The topic's skew must not grow if it has EvenLeaders, or if the partition is new. In other topics the skew can grow
+// until a broker leads far more than its share, or as many partitions as before the plan if that is more.
 func (b *balancer) keepsLeadersSpread(s step) bool {
 	if !s.movesLeader() {
 		return true
@@ -497,6 +539,8 @@ func (b *balancer) keepsLeadersSpread(s step) bool {
 	}
 	byWeight := b.maxConcentration * counts.leadersPerWeight * b.weight(s.newLeader)
 	limit := max(byWeight, float64(counts.ledBefore[s.newLeader]))
+	// Unlike for replicas, a broker at the limit gets no more. If the limit is the 7 partitions that the broker led
+	// before the plan, it can return to 7, but cannot reach 8.
 	return float64(counts.leaders[s.newLeader]) < limit
 }
 
@@ -507,13 +551,14 @@ func (b *balancer) spreadDelta(it *item, broker int16, sign float64) float64 {
 	// each. If they lead 6 and 3 partitions, moving a leader saves more than its election costs. With 5 and 3, it
 	// saves less.
 	const spreadCost = 0.6
-	// A large topic can be more uneven. With a share of 40 leaders, the cost is divided by 40 * spreadUnit = 6.
-	const spreadUnit = 0.15
+	// A large topic can be more uneven, so its cost is divided by this fraction of the share. A share of 40 leaders
+	// gives a divisor of 6. A share of 6 or less leaves the cost as it is.
+	const divisorPerLeader = 0.15
 	counts := b.countsOf(it.topic)
 	share := counts.leadersPerWeight * b.weight(broker)
 	distance := float64(counts.leaders[broker]) - share
 	// Half the square of the distance changes by ((distance+sign)² - distance²) / 2.
 	change := sign*distance + 0.5
-	leadersPerUnit := max(1, share*spreadUnit)
-	return spreadCost * it.electionCost * change / leadersPerUnit
+	largeTopicDivisor := max(1, share*divisorPerLeader)
+	return spreadCost * it.electionCost * change / largeTopicDivisor
 }

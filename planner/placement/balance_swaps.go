@@ -29,8 +29,8 @@ type halfSwap struct {
 	moved loads
 	// addedCost is the result of step.cost. It includes no penalties.
 	addedCost float64
-	// spreadDelta is how the step changes the cost of its topic's uneven leaders.
-	spreadDelta float64
+	// addedSpreadCost is how the step changes the cost of its topic's uneven leaders.
+	addedSpreadCost float64
 }
 
 // swap is two steps in opposite directions. A broker gives load to its partner in one, and gets
@@ -67,20 +67,22 @@ func (b *balancer) swapAll() {
 	}
 }
 
-// swappableItems returns, indexed by broker, the items that the broker offers for swaps in this round.
+// swappableItems returns, indexed by broker, the items (partitions) that the broker offers for swaps in this round.
+// Trying all pairs of items would take too long. So a broker offers its heaviest items, and a sample of the lighter
+// ones.
 func (b *balancer) swappableItems() [][]*item {
 	out := make([][]*item, len(b.Brokers))
-	for i := range b.items {
+	for i := range b.items { // The heaviest items come first.
 		it := &b.items[i]
 		if b.onlyFreeSteps && !b.isChanged[it.index] {
-			continue
+			continue // Any step would add a copy or an election to an item that the plan does not change yet.
 		}
-		// draw is pseudo-random, so that each round samples other items.
-		draw := uint32(hash(uint64(i)<<16 + uint64(b.round)))
+		// The seed has the item in its high bits and the round in its low bits, so each round samples other items.
+		seed := uint64(i)<<16 + uint64(b.round)
+		draw := uint32(hash(seed))
 		for _, broker := range it.brokers {
-			isAmongHeaviest := len(out[broker]) < heavySwapItems // The heaviest items come first.
-			others := uint32(max(1, b.replicas[broker]-heavySwapItems))
-			if isAmongHeaviest || isSampled(draw, others) {
+			isAmongHeaviest := len(out[broker]) < heavySwapItems
+			if isAmongHeaviest || b.isInSample(broker, draw) {
 				out[broker] = append(out[broker], it)
 			}
 		}
@@ -88,8 +90,13 @@ func (b *balancer) swappableItems() [][]*item {
 	return out
 }
 
-// isSampled is true for about sampledSwapItems of count items, if each item has a random draw.
-func isSampled(draw, count uint32) bool { return draw%count < sampledSwapItems }
+// isInSample reports whether a broker offers one of its lighter items. The argument draw is the item's pseudo-random
+// number. For example, a broker with 184 replicas has 24 heavy ones and 160 lighter ones. Each lighter one has a chance
+// of 16 in 160, so the sample has about sampledSwapItems items.
+func (b *balancer) isInSample(broker int16, draw uint32) bool {
+	lighterCount := uint32(max(1, b.replicas[broker]-heavySwapItems))
+	return draw%lighterCount < sampledSwapItems
+}
 
 // bestSwap returns the swap of a broker that gains most. If no swap gains, the result's partner is
 // none. items is the result of swappableItems.
@@ -115,15 +122,7 @@ func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 		for _, get := range b.halfSwaps(items[partner], partner, broker) {
 			for i := range gives {
 				give := &gives[i]
-				delta := give.addedCost + get.addedCost
-				// If the brokers trade two leaderships of one topic, each leads as many of its partitions as before.
-				leadersCancel := give.topic == get.topic && give.movesLeader() && get.movesLeader()
-				if !leadersCancel {
-					delta += give.spreadDelta + get.spreadDelta
-				}
-				for _, m := range b.Balance.Measures {
-					delta += b.transferPenalty(m, broker, partner, give.moved[m]-get.moved[m])
-				}
+				delta := b.swapDelta(broker, partner, give, &get)
 				if delta < best.delta && b.canCombine(give.step, get.step) {
 					best = swap{give: *give, get: get, partner: partner, delta: delta}
 				}
@@ -133,9 +132,36 @@ func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 	return best
 }
 
-// halfSwaps returns, for each item, the step that hands the first broker's replica and leadership to the
-// second broker, if that step is allowed. If the second broker already has a replica, only the leadership
-// can move.
+// swapDelta returns how a swap changes the total cost. That is the sum of three parts: the cost of the two steps, the
+// change in the cost of uneven leaders, and the change in the penalties of the two brokers.
+func (b *balancer) swapDelta(broker, partner int16, give, get *halfSwap) float64 {
+	delta := give.addedCost + get.addedCost
+	if !tradesLeadersOfOneTopic(give.step, get.step) {
+		delta += give.addedSpreadCost + get.addedSpreadCost
+	}
+	for _, m := range b.Balance.Measures {
+		netLoadToPartner := give.moved[m] - get.moved[m]
+		delta += b.transferPenalty(m, broker, partner, netLoadToPartner)
+	}
+	return delta
+}
+
+// tradesLeadersOfOneTopic reports whether both steps of a swap move a leadership of the same topic. For example,
+// broker 1 gives the leadership of orders-0 to broker 2, and gets that of orders-5. Each broker then leads as many of
+// the topic's partitions as before, so the spread of the topic's leaders does not change.
+func tradesLeadersOfOneTopic(x, y step) bool {
+	return x.topic == y.topic && x.movesLeader() && y.movesLeader()
+}
+
+// tradesReplicasOfOneTopic reports whether both steps of a swap move a replica of the same topic. Each broker then
+// has as many of the topic's replicas as before, so the spread of the topic's replicas does not change.
+func tradesReplicasOfOneTopic(x, y step) bool {
+	return x.topic == y.topic && x.movesReplica() && y.movesReplica()
+}
+
+// halfSwaps returns the allowed steps by which one broker can give load to another, at most one for each item. A step
+// moves the giver's replica, and also the leadership if the giver has it. If the receiver already has a replica of the
+// item, only the leadership can move.
 func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 	for _, it := range items {
 		if !has(it.brokers, from) {
@@ -157,7 +183,7 @@ func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 		}
 		half := halfSwap{step: s, addedCost: s.cost()}
 		if s.movesLeader() {
-			half.spreadDelta = b.spreadDelta(it, from, loses) + b.spreadDelta(it, to, gets)
+			half.addedSpreadCost = b.spreadDelta(it, from, loses) + b.spreadDelta(it, to, gets)
 		}
 		for m := range Measure(measureCount) {
 			source, target := s.endpoints(m)
@@ -170,16 +196,13 @@ func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 	return out
 }
 
-// canCombine reports whether two opposite steps fit in the budget, and keep their topics spread.
+// canCombine reports whether the two steps of a swap fit in the budget, and keep their topics spread.
 func (b *balancer) canCombine(x, y step) bool {
 	if x.addedBytes()+y.addedBytes() > b.budget-b.spent {
 		return false
 	}
-	sameTopic := x.topic == y.topic
-	replicasCancel := sameTopic && x.movesReplica() && y.movesReplica()
-	leadersCancel := sameTopic && x.movesLeader() && y.movesLeader()
-	replicasSpread := replicasCancel || (b.keepsReplicasSpread(x) && b.keepsReplicasSpread(y))
-	leadersSpread := leadersCancel || (b.keepsLeadersSpread(x) && b.keepsLeadersSpread(y))
+	replicasSpread := tradesReplicasOfOneTopic(x, y) || (b.keepsReplicasSpread(x) && b.keepsReplicasSpread(y))
+	leadersSpread := tradesLeadersOfOneTopic(x, y) || (b.keepsLeadersSpread(x) && b.keepsLeadersSpread(y))
 	return replicasSpread && leadersSpread
 }
 

@@ -5,13 +5,17 @@ import "math"
 // This file finds the most even load that the rules would allow if partitions could be split into
 // arbitrary pieces (a fractional relaxation). The balancer uses the result as each broker's
 // reachable load. The method is water-filling: load always goes to the allowed brokers with the
-// lowest level. A broker's level is its load divided by its share.
+// lowest level.
+//
+// A broker's share is the load that it should have. Its level is its load divided by its share. For example, a broker
+// with a load of 120 GB and a share of 100 GB is at level 1.2.
 
 // waterFillBroker is the share and the load of a broker, for one measure.
 type waterFillBroker struct{ share, load float64 }
 
-// waterFillNode is a part of the cluster that carries the load of one loadPool. The root is the whole
-// cluster, and the leaves are racks. Sites are in between, if there are any.
+// waterFillNode is a part of the cluster that carries the load of one pool. A pool is a group of partitions
+// with the same rules; see loadPool. The root is the whole cluster, and the leaves are racks. Sites are in between,
+// if there are any.
 type waterFillNode struct {
 	// minLoad and maxLoad limit the load that the node gets. They are equal in the root,
 	// which must take the whole load of the pool.
@@ -20,7 +24,8 @@ type waterFillNode struct {
 
 	// Only a rack has these fields.
 	brokers []*waterFillBroker
-	// added has the load that the pool has added to each of the brokers.
+	// added has the part of each broker's load that comes from this pool. The next sweep of waterFill replaces that
+	// part, and leaves the rest of the load alone.
 	added []float64
 	// perBroker is the most that one broker can get: the load of one replica of each of the pool's partitions.
 	perBroker float64
@@ -40,7 +45,8 @@ func (n waterFillNode) isEmpty() bool { return len(n.brokers)+len(n.children) ==
 // (coordinate descent).
 func waterFill(roots []waterFillNode) {
 	const maxSweeps = 20
-	// The loads have converged once a sweep changes them by less than this fraction of a share.
+	// A sweep adds up the largest change that each pool makes on one broker, as a fraction of that broker's share.
+	// The loads have converged once the sum is below this limit.
 	const converged = 0.001
 	for range maxSweeps {
 		change := 0.0
@@ -60,6 +66,7 @@ func (n *waterFillNode) distribute(amount float64) (change float64) {
 	// Find the level at which the node takes the whole amount. Each child or broker then gets its intake at that level.
 	level := findLevel(amount, n.intake)
 	for i := range n.children {
+		// A child's bounds can give it more or less than this level asks for. So each child finds a level of its own.
 		child := &n.children[i]
 		change = max(change, child.distribute(child.boundedIntake(level)))
 	}
@@ -97,10 +104,12 @@ func (n *waterFillNode) boundedIntake(level float64) float64 {
 }
 
 // findLevel returns the level at which the function intake reaches the given amount. It uses bisection, so
-// that function must never fall as the level rises.
+// that function must never fall as the level rises. If no level reaches the amount, the result is highestLevel.
 func findLevel(amount float64, intake func(level float64) float64) float64 {
-	const steps = 40
+	// Levels are near 1 in an even cluster, so this upper end is only a generous guess.
 	const highestLevel = 1 << 16
+	// Halving that range 40 times finds the level to within 2^-24.
+	const steps = 40
 	low, high := 0.0, float64(highestLevel)
 	for range steps {
 		middle := (low + high) / 2

@@ -4,8 +4,12 @@ import (
 	"math/bits"
 )
 
-// This file defines the cost that the first stage minimizes. Its most important part is the skew, a
-// measure of how unevenly replicas or leaders are spread over brokers.
+// This file defines the cost that the first stage minimizes. Two of its parts are skews. A skew measures how
+// unevenly replicas or leaders are spread over brokers.
+
+// cost is what a change costs in the first stage. It has one part for each of the indexes below. Costs compare
+// lexicographically: a later part only breaks ties. A gain is negative.
+type cost [5]int64
 
 // These are the indexes of the parts of a cost, the most important first.
 const (
@@ -37,37 +41,47 @@ func (m *model) marginalSkew(b int16, count int32) int64 {
 	return skew
 }
 
-// topicTotals is what marginalTopicSkew needs to compute a broker's share of a topic. units counts the topic's
-// replicas or leaders. weight is the total weight of the brokers that share them. The zero value means that shares
-// are not used, as when no broker has a weight above 1.
+// topicTotals determines each broker's share of a topic, which is in proportion to the broker's weight. For a topic
+// with 6 replicas on brokers of total weight 5, a broker of weight 2 has a share of 6 · 2/5 = 2.4 replicas.
 //
-// The brokers in Topic.Unusable add their weight too. Otherwise a broker that restarts, or that drains
-// outside of the plan's scope, would change all shares and so cause moves.
-type topicTotals struct{ units, weight int64 }
+// The zero value means that shares are not used, as when no broker has a weight above 1.
+type topicTotals struct {
+	// units counts the topic's replicas or leaders.
+	units int64
+	// weight is the total weight of the brokers that share the units. It includes the brokers in Topic.Unusable.
+	// Otherwise a broker that restarts, or that drains outside of the plan's scope, would change all shares and so
+	// cause moves.
+	weight int64
+}
 
 // marginalTopicSkew is like marginalSkew, for the replicas or leaders of one topic.
 //
 // With marginalSkew, the first replica is cheapest on the broker with the highest weight. That broker would get
-// every small topic. To prevent that, this function makes one exception.
-//
-// A broker's share is its part of the topic, in proportion to its weight. If the share is 2.4 replicas, the third
-// replica rounds it up. If the share is 0.3, the first one does. A replica that rounds a share up costs the same on
-// every broker, so the later parts of the cost decide who gets it.
+// every small topic. To prevent that, a replica that rounds a share up costs the same on every broker. The later parts
+// of the cost then decide who gets that replica.
 func (m *model) marginalTopicSkew(totals topicTotals, b int16, count int32) int64 {
-	if hasWeightedBrokers := totals.weight > 0; hasWeightedBrokers {
-		// These three numbers are multiplied by totals.weight, which keeps them whole.
-		share := totals.units * max(1, m.Brokers[b].Weight)
-		before := int64(count) * totals.weight
-		after := before + totals.weight
-		roundsShareUp := before < share && share < after
-		if roundsShareUp {
-			// For a broker of weight w, the skew count² / w has the slope 2·count / w. At the exact share,
-			// count is totals.units·w / totals.weight. So w cancels out, and all brokers get the same cost.
-			return 2 * totals.units * fixedPoint / totals.weight
-		}
+	usesShares := totals.weight > 0
+	if usesShares && totals.roundsShareUp(m.Brokers[b].Weight, count) {
+		return totals.roundingUpSkew()
 	}
 	return m.marginalSkew(b, count)
 }
+
+// roundsShareUp reports whether one more replica takes a broker from below its share to above it. The broker has
+// count replicas so far. If the share is 2.4, that is true for the third replica. If it is 0.3, for the first one.
+func (t topicTotals) roundsShareUp(brokerWeight int64, count int32) bool {
+	// This tests count < share < count+1. All three numbers are multiplied by t.weight, which keeps them whole.
+	share := t.units * max(1, brokerWeight)
+	before := int64(count) * t.weight
+	after := before + t.weight
+	return before < share && share < after
+}
+
+// roundingUpSkew returns the marginal skew of a replica that rounds a share up. The value meets two needs:
+//   - It is the same for all brokers. It equals 2·share / weight, and each share is in proportion to the weight.
+//   - Each replica still costs a broker more than the one before, as flow.go requires. With a share of 2.4 and a
+//     weight of 2, the first four replicas cost 0.5, 1.5, 2.4 and 3.5. Only the third differs from marginalSkew.
+func (t topicTotals) roundingUpSkew() int64 { return 2 * t.units * fixedPoint / t.weight }
 
 // skewChange returns how the skew of a topic's counts changes if a replica or leader moves to another broker.
 func (m *model) skewChange(totals topicTotals, counts []int32, from, to int16) int64 {
@@ -82,8 +96,8 @@ func (m *model) marginalCost(totals topicTotals, b int16, ofTopic, ofAllTopics i
 	return cost{topicSkew: m.marginalTopicSkew(totals, b, ofTopic), clusterSkew: m.marginalSkew(b, ofAllTopics)}
 }
 
-// moveCost returns the cost of moving a partition's replica away from broker b. The move is free if
-// the replica must be copied or created anyway.
+// moveCost returns the cost of moving a partition's replica away from broker b. If the solver has only planned that
+// replica, b has none of its data yet. Choosing another broker then adds no copy, and is free.
 func (p *partition) moveCost(b int16) cost {
 	if !p.wasOn(b) {
 		return cost{}
@@ -116,10 +130,6 @@ func floorPowerOfTwo(size int64) int64 {
 	}
 	return 1 << (bits.Len64(uint64(size)) - 1)
 }
-
-// cost is what a change costs in the first stage. Costs compare lexicographically: a later part
-// only breaks ties. A gain is negative.
-type cost [5]int64
 
 // less reports whether a is less than b.
 func (a *cost) less(b *cost) bool {

@@ -3,14 +3,15 @@
 // on Kafka's names and ids. It always gives the same answer to the same problem.
 // A copy is a replica whose data must be copied to a new broker. docs/explanations/placement.md has examples.
 //
-// Read problem.go for the input and the output, then solve.go. The solver has two stages,
-// and then orders the followers. All three parts share these files:
+// Read problem.go for the input and the output, then solve.go. The solver meets the rules, then
+// balances the load, and last orders the followers. All three parts share these files:
 //
 //	model.go       the problem in flat arrays, with the placement so far
 //	domains.go     racks and sites, and how many replicas of a partition each can hold
 //	rules.go       where the rules allow a replica, and whether they can be met at all
 //	space.go       where the disks have space for it
-//	tie_breaks.go  repeatable choices between equally good brokers (also pairs.go)
+//	tie_breaks.go  repeatable choices between equally good brokers
+//	pairs.go       one such choice: the broker that shares the fewest partitions with the other replicas
 //
 // # First stage: rules
 //
@@ -24,12 +25,13 @@
 //  3. spread.go corrects that with a min-cost flow (flow.go, cost.go). The flow sends copies elsewhere
 //     until the topic is as even as it can be. With EvenReplicas, the flow also moves replicas that
 //     could stay, the smallest first.
-//  4. level.go makes the choices that are still free: who receives a copy, and which replica is dropped
-//     if several could be. An even topic comes first, and then even bytes and traffic.
+//  4. level.go looks at the load, without adding a copy. If broker 5 leaves the topic as even as 4 does,
+//     but has fewer bytes and less traffic, the copy goes to 5 instead. In the same way, level.go chooses
+//     which replica is dropped if several could be.
 //     level_disks.go then takes copies away from a disk that would end much fuller than the others.
 //  5. leaders.go keeps the preferred leader if it can. Here it cannot, so another min-cost flow
-//     chooses among 2, 3 and 4, for an even number of leaders. level.go breaks ties by traffic.
-//  6. promotion.go gives leaders back to a broker that is no longer demoted.
+//     chooses among the three replicas, for an even number of leaders. level.go breaks ties by traffic.
+//  6. promotion.go gives leaders back to a broker that had to hand them over, and can now lead again.
 //
 // lower_bound.go computes a lower bound for the copies, independently of these steps. repairs.go chooses
 // which lost replicas are rebuilt if the disks cannot hold all of them. spread_greedy.go and spread_queue.go
@@ -42,9 +44,13 @@
 // partitions differ in size and traffic. So this stage is a local search, which improves the
 // placement one step at a time. Its result is not proven to be optimal.
 //
-//	balance.go                repeats the search until nothing changes
+// A step is a small change, such as moving one replica. A broker whose load is too far from its share gets a
+// penalty, and the search takes a step if that saves more in penalties than the step costs. The penalties rise
+// from round to round, so cheap steps come first.
+//
+//	balance.go                repeats both stages on their own result, until nothing changes
 //	relief.go                 before the search: small copies off disks that are about to fill
-//	balance_run.go            one run: whether to search, and which result to keep
+//	balance_run.go            one run of this stage: whether to search, and which result to keep
 //	balance_loads.go          the load and the share of each broker
 //	balance_water_filling.go  the most even load that the rules allow
 //	balance_bands.go          the range of load that is good enough for each broker
@@ -60,7 +66,7 @@
 // sync. So the order of followers decides who carries the load after a failure. Changing it costs
 // neither a copy nor an election.
 //
-//	failover.go         which lists are ordered: those that change, and with a Balance also others
+//	failover.go         which lists get a new order; without a Balance, mostly those that change anyway
 //	failover_loads.go   the load of each broker after each failure
 //	failover_search.go  the best order of each list
 package placement

@@ -14,7 +14,7 @@ import (
 //   - each site,
 //   - the racks in no site, which count as one more site. If there are no sites, it has every rack.
 type Domains struct {
-	// siteOf has the domain of each rack's site.
+	// siteOf is indexed by rack. It has the domain number of the site that contains the rack.
 	siteOf []int16
 	sites  []site
 }
@@ -91,44 +91,56 @@ func (d *Domains) Unbounded(rf int16) []Bound { return slices.Repeat([]Bound{{Ma
 // racks within each site. brokersIn has the number of usable brokers in each domain. The replicas
 // are divided only among the racks and sites that have usable brokers.
 //
-// A rack without usable brokers still gets the same bound as the other racks of its site. It may be
-// unable to meet that minimum, so the caller must adjust the bound.
+// For example, two sites have two racks each, and rf is 3. Each site then gets the bound 1 to 2, and each rack 0 to 1.
+//
+// Two kinds of domains have no usable brokers:
+//   - A site without any stays unbounded, and so do its racks.
+//   - A rack without any, in a site that has some, gets the same bound as the other racks of that site. Its minimum may
+//     be out of reach, so the caller must adjust that bound. For example, Topic.Bounds lifts it for SpreadEven.
 func (d *Domains) EvenBounds(rf int16, brokersIn []int16) []Bound {
-	// A rack is in use if it has usable brokers. The brokers without a rack take no part in the spread.
-	racksInUse := func(s site) (n int) {
-		for _, rack := range s.racks {
-			if brokersIn[rack] > 0 && rack != d.NoRack() {
-				n++
-			}
-		}
-		return n
-	}
-	sitesInUse := 0
+	usableSites := 0
 	for _, s := range d.sites {
-		if racksInUse(s) > 0 {
-			sitesInUse++
+		if d.countUsableRacks(s, brokersIn) > 0 {
+			usableSites++
 		}
 	}
 	bounds := d.Unbounded(rf)
 	for _, s := range d.sites {
-		racks := racksInUse(s)
-		if racks == 0 {
+		usableRacks := d.countUsableRacks(s, brokersIn)
+		if usableRacks == 0 {
 			continue
 		}
-		inSite := Exactly(rf).Split(sitesInUse)
-		if sitesInUse > 1 {
+		inSite := Exactly(rf).Split(usableSites)
+		// A single usable site stays unbounded, because there is no spread over sites to enforce. Its bound would be
+		// exactly rf, which would forbid every replica outside of that site.
+		if usableSites > 1 {
 			bounds[s.domain] = inSite
 		}
 		for _, rack := range s.racks {
-			bounds[rack] = inSite.Split(racks)
+			if rack != d.NoRack() {
+				bounds[rack] = inSite.Split(usableRacks)
+			}
 		}
 	}
-	bounds[d.NoRack()] = Bound{Max: rf} // The loop may have given NoRack a bound, as if it were a real rack.
 	return bounds
 }
 
-// fitsOneMore reports whether a partition can have one more replica in a rack, and still place all of
-// its rf replicas within its bounds. inRack has the replicas that it has so far in each rack.
+// countUsableRacks returns how many racks of a site have usable brokers. The brokers without a rack take no part in the
+// spread over racks, so NoRack does not count.
+func (d *Domains) countUsableRacks(s site, brokersIn []int16) (n int) {
+	for _, rack := range s.racks {
+		if brokersIn[rack] > 0 && rack != d.NoRack() {
+			n++
+		}
+	}
+	return n
+}
+
+// fitsOneMore reports whether a partition can have one more replica in a rack. The new replica must exceed no maximum,
+// and must leave enough of the rf replicas to meet every minimum. inRack has the partition's replicas so far, by rack.
+//
+// For example, rf is 3, and each of three racks needs at least one replica. A second replica in rack 0 does not fit,
+// whatever the maximum of that rack is: the partition would need 2 + 1 + 1 replicas.
 func (d *Domains) fitsOneMore(bounds []Bound, rf int, inRack []int16, rack int16) bool {
 	// needed is the fewest replicas that the partition can end up with: those so far, the new one, and those that
 	// the minimums of racks and sites still ask for.

@@ -14,7 +14,8 @@ import (
 // partition.slotsIn finds a partition's list in that array.
 //
 // Lists that change anyway get the order that gives the most even load after a failure. Other lists are
-// reordered only for a Promoted broker, or if the problem has a Balance.
+// reordered only for a Promoted broker, or if the problem has a Balance. Like all balancing, the reordering for a
+// Balance pauses while a broker is unavailable.
 func (m *model) orderFollowers() []int16 {
 	lists := m.orderChangedLists()
 	m.promote(secondPlace, lists)
@@ -76,7 +77,7 @@ func quietest(partitions []*partition) []*partition {
 
 // orderByCounts orders the lists of the given partitions for an even number of leaders after a failure. To get out of a
 // local optimum, it then also tries orders that are equally good. It keeps such orders only if they lead to a real
-// gain.
+// gain. There must be at least one partition.
 func (m *model) orderByCounts(partitions []*partition, lists []int16) {
 	const maxTieVisits = 20_000
 	const noFixedCost = 0
@@ -131,7 +132,8 @@ func (m *model) failoverMeasure() (Measure, bool) {
 }
 
 // hasFailoverChoice reports whether a search should order a partition's followers. That takes two followers and a
-// preferred leader that is alive. The cluster must also be small enough to keep each broker's load after each failure.
+// preferred leader that is alive. The cluster must also be small enough for the search's memory, which has one load for
+// each pair of a failure and a broker.
 func (m *model) hasFailoverChoice(p *partition) bool {
 	return len(p.brokers) > 2 && m.Brokers[p.leader].Alive && canCountPairs(len(m.Brokers))
 }
@@ -163,9 +165,13 @@ func (m *model) sortBySuccessorRank(p *partition, list []int16) {
 	})
 }
 
-// fixedReorderCost keeps the search from changing many lists for tiny improvements. With this value, an average
-// partition gets a new successor only if that broker has about 2 % less load than the old successor.
-// failoverLoads.search defines the unit.
+// fixedReorderCost keeps the search from changing many lists for tiny improvements. A list gets new successors only if
+// that lowers the penalty by more than 2.5 times the load of an average partition.
+//
+// As a rough guide, an average partition gets a new successor if that broker has 2 % less load than the old one. A
+// broker's penalty is its relative load to the power of 12 (see failoverLoads.penalty). Near a relative load of 1, the
+// slope of that penalty is 12, and at 0.98 it is about 9.6. So moving a load between two such brokers lowers the
+// penalty by about 2.4 times that load.
 const fixedReorderCost = 2.5
 
 // reorder changes the order of followers even in lists that could stay as they are, if that lowers
@@ -181,16 +187,16 @@ func (m *model) reorder(measure Measure, lists []int16) {
 		}
 	}
 	loads := m.loadsAfterFailures(measure, lists)
-	choices := failoverChoices(movable, measure, lists)
-	leastGain := m.gainToReorder()
+	choices := failoverChoices(movable, measure, lists) // These point into lists, so each search changes lists.
+	requiredFraction := m.gainToReorder()
 	for range maxPasses {
 		listsBefore, peaksBefore := slices.Clone(lists), loads.peaks()
 		loads.search(choices, fixedReorderCost, roundsFor(len(choices), maxRounds))
-		if !lowersPeak(measure, peaksBefore, loads.peaks(), leastGain) {
-			copy(lists, listsBefore)
+		if !lowersPeak(measure, peaksBefore, loads.peaks(), requiredFraction) {
+			copy(lists, listsBefore) // Undo this search. loads no longer matches lists, and must not be used again.
 			return
 		}
-		leastGain = gainToContinue * m.Balance.Tolerance
+		requiredFraction = gainToContinue * m.Balance.Tolerance
 	}
 }
 
@@ -201,25 +207,32 @@ const (
 	gainToContinue = 0.1 // This applies once the plan changes lists anyway.
 )
 
+// gainToOverruleTraffic is the least fraction by which the peak must fall if the traffic is unknown. An earlier plan
+// may have ordered the followers by traffic. A plan that does not know the traffic counts leaders instead, and can find
+// that order up to 12 % worse than the best one. Requiring a gain of 15 % keeps the order.
+const gainToOverruleTraffic = 0.15
+
 // gainToReorder returns the fraction by which a peak load must fall to justify reordering. A plan
 // that does nothing else needs a larger gain, so that noise in the measured traffic does not cause
 // a plan by itself.
 func (m *model) gainToReorder() float64 {
-	// An earlier plan may have ordered the followers by traffic. A plan that does not know the traffic counts leaders
-	// instead, and can find that order up to 12 % worse than the best one. Requiring a gain of 15 % keeps the order.
-	const toOverruleTraffic = 0.15
 	tolerance := m.Balance.Tolerance
-	switch {
-	case slices.ContainsFunc(m.partitions, func(p partition) bool { return p.balanced }):
-		// The Balance moves replicas or leaders, so even an order that was chosen by traffic is not worth keeping.
-		return gainToContinue * tolerance
-	case m.Balance.LacksTraffic:
-		return max(toOverruleTraffic, gainToStart*tolerance)
-	case !m.copiesAnything():
-		return gainToStart * tolerance
-	default:
+	if m.rebalancesAnything() {
+		// This plan shifts load between brokers, so no earlier order is worth protecting.
 		return gainToContinue * tolerance
 	}
+	if m.Balance.LacksTraffic {
+		return max(gainToOverruleTraffic, gainToStart*tolerance)
+	}
+	if m.copiesAnything() {
+		return gainToContinue * tolerance
+	}
+	return gainToStart * tolerance
+}
+
+// rebalancesAnything reports whether the second stage has given any partition other brokers or another leader.
+func (m *model) rebalancesAnything() bool {
+	return slices.ContainsFunc(m.partitions, func(p partition) bool { return p.rebalanced })
 }
 
 func (m *model) copiesAnything() bool {
@@ -228,40 +241,54 @@ func (m *model) copiesAnything() bool {
 
 // reorderingAddsElection reports whether a new order of followers would cause an election that the plan
 // does not otherwise have. Apply elects the preferred leader of every changed list.
+//
+// For example, broker 2 leads a partition with the list [1 2 3]. Changing the list to [1 3 2] would also make broker 1
+// the leader.
 func (p *partition) reorderingAddsElection() bool {
-	hasLeaderRules := !p.topic.Passive && (p.topic.EvenLeaders || p.topic.ranks != nil)
-	if hasLeaderRules {
+	if p.topic.enforcesLeaderRules() {
 		return false // The rules elect the preferred leader anyway.
 	}
-	anotherBrokerLeadsNow := p.leader != p.Leader
-	return p.keepsBrokersAndLeader() && anotherBrokerLeadsNow
+	preferredLeader, currentLeader := p.leader, p.Leader
+	return p.keepsBrokersAndLeader() && currentLeader != preferredLeader
 }
 
-// lowersPeak reports whether the peak load after at least one kind of failure has fallen by the
-// given fraction. The sum of the peaks of all kinds must have fallen too.
+// enforcesLeaderRules reports whether the topic has EvenLeaders or a LeaderRank, and these rules cause changes by
+// themselves. The rules of a Passive topic only guide changes that have another cause.
+func (t *topic) enforcesLeaderRules() bool {
+	return !t.Passive && (t.EvenLeaders || t.ranks != nil)
+}
+
+// lowersPeak reports whether the peak load after at least one kind of failure has fallen by the given fraction, and by
+// at least leastNoticeableGain. The sum of the peaks of all kinds must have fallen too.
+//
+// For example, a broker's even share is 20 leaders, and its peak falls from 1.5 to 1.4 times that share. The relative
+// gain is 0.1, and the absolute gain is 2 leaders.
 func lowersPeak(measure Measure, before, after [failureKinds]failoverPeak, fraction float64) bool {
-	// For LeaderCount, a gain of less than half a leader is negligible.
-	negligible := 0.5
-	if measure == NetworkOut {
-		negligible = negligibleRate
-	}
 	var gainsEnough bool
-	var total float64
+	var totalRelativeGain float64
 	for kind := range after {
-		gain := before[kind].relativeLoad - after[kind].relativeLoad
-		total += gain
-		fallsByFraction := gain > fraction*before[kind].relativeLoad
-		absoluteGain := gain * before[kind].share // This is in leaders, or in bytes per second.
-		isNoticeable := absoluteGain >= negligible
-		if fallsByFraction && isNoticeable {
+		relativeGain := before[kind].relativeLoad - after[kind].relativeLoad
+		totalRelativeGain += relativeGain
+		fallsByFraction := relativeGain > fraction*before[kind].relativeLoad
+		absoluteGain := relativeGain * before[kind].share
+		if fallsByFraction && absoluteGain >= leastNoticeableGain(measure) {
 			gainsEnough = true
 		}
 	}
-	return gainsEnough && total > 0
+	return gainsEnough && totalRelativeGain > 0
+}
+
+// leastNoticeableGain returns the smallest fall in a broker's load that justifies reordering. It is in bytes per second
+// for NetworkOut, and in leaders for LeaderCount.
+func leastNoticeableGain(measure Measure) float64 {
+	if measure == NetworkOut {
+		return negligibleRate
+	}
+	return 0.5
 }
 
 // redirectForFailures looks at partitions whose first follower is a new copy. If a failure of the leader would
-// overload that follower, it sends the copy to another broker in the same rack. The move must pass staysInBands.
+// overload that follower, it sends the copy to another broker in the same rack.
 //
 // A partition with two replicas has no order of followers to choose, so it needs a move to get another successor.
 func (b *balancer) redirectForFailures() {
@@ -269,47 +296,53 @@ func (b *balancer) redirectForFailures() {
 	if !ok || b.copiesAtMost(0) { // Without copied bytes, there is nothing to redirect.
 		return
 	}
+	// These lists only forecast the successors. orderFollowers chooses the final order later.
 	lists := b.orderChangedLists()
 	loads := b.loadsAfterFailures(measure, lists)
-	var candidates []int16
 	for i := range b.items {
-		it := &b.items[i]
 		if !b.isChanged[i] {
 			continue
 		}
-		p := it.forFailover(measure, lists)
-		successorIsCopy := len(p.list) >= 2 && !it.wasOn(p.list[1])
-		if !successorIsCopy || !loads.overloads(&p, 1+b.Balance.Tolerance) {
+		it := &b.items[i]
+		forecast := it.forFailover(measure, lists)
+		successorIsCopy := len(forecast.list) >= 2 && !it.wasOn(forecast.list[1])
+		if successorIsCopy && loads.overloads(&forecast, 1+b.Balance.Tolerance) {
+			b.redirectSuccessor(it, &forecast, loads)
+		}
+	}
+}
+
+// redirectSuccessor sends the copy for a partition's first follower to a better broker, if there is one.
+// The item and the forecast describe the same partition. A redirect updates both of them, and the loads.
+func (b *balancer) redirectSuccessor(it *item, forecast *failoverPartition, loads *failoverLoads) {
+	from := forecast.list[1]
+	var candidates []int16
+	for _, to := range it.topic.Eligible {
+		if b.rackOf[to] != b.rackOf[from] {
 			continue
 		}
-		from := p.list[1]
-		candidates = candidates[:0]
-		for _, to := range it.topic.Eligible {
-			if b.rackOf[to] != b.rackOf[from] {
-				continue
-			}
-			if isNewToPartition := !has(p.list, to) && !it.wasOn(to); isNewToPartition {
-				candidates = append(candidates, to)
-			}
+		if isNewToPartition := !has(forecast.list, to) && !it.wasOn(to); isNewToPartition {
+			candidates = append(candidates, to)
 		}
-		stepTo := func(to int16) step { return step{item: it, from: from, to: to, newLeader: it.leader} }
-		isAllowed := func(to int16) bool {
-			s := stepTo(to)
-			return b.staysInBands(s) && b.keepsReplicasSpread(s) && b.isAllowed(s)
-		}
-		if to := loads.redirect(&p, candidates, fixedReorderCost, isAllowed); to != none {
-			b.takeStep(stepTo(to))
-		}
+	}
+	stepTo := func(to int16) step { return step{item: it, from: from, to: to, newLeader: it.leader} }
+	canMoveTo := func(to int16) bool {
+		s := stepTo(to)
+		return b.staysInBands(s) && b.keepsReplicasSpread(s) && b.isAllowed(s)
+	}
+	best := loads.redirect(forecast, candidates, fixedReorderCost, canMoveTo) // This updates forecast and loads.
+	if best != none {
+		b.takeStep(stepTo(best)) // This updates the placement.
 	}
 }
 
 // staysInBands reports whether moving a follower leaves both brokers no further outside of their
 // bands than they are now. A band is the range of load that the search aims for.
 func (b *balancer) staysInBands(s step) bool {
-	for _, m := range [...]Measure{DiskUse, NetworkIn, ReplicaCount} { // Only leaders add to the other measures.
-		source, target := &b.constraints[s.from][m], &b.constraints[s.to][m]
-		worsensSource := source.distance(source.load-s.load[m]) > source.distance(source.load)
-		worsensTarget := target.distance(target.load+s.load[m]) > target.distance(target.load)
+	for _, measure := range [...]Measure{DiskUse, NetworkIn, ReplicaCount} { // Only leaders add to the other measures.
+		source, target := &b.constraints[s.from][measure], &b.constraints[s.to][measure]
+		worsensSource := source.distance(source.load-s.load[measure]) > source.distance(source.load)
+		worsensTarget := target.distance(target.load+s.load[measure]) > target.distance(target.load)
 		if worsensSource || worsensTarget {
 			return false
 		}

@@ -29,7 +29,8 @@ type failoverBroker struct {
 
 // siteIndex returns the index in m.Sites of a broker's site. It returns false if the broker is in no site.
 func (m *model) siteIndex(broker int) (int, bool) {
-	firstSiteDomain := m.rackCount // Domains are numbered with all racks first, and then the sites.
+	// Domains are numbered with all racks first, then m.Sites, and then one extra site for the brokers in no site.
+	firstSiteDomain := m.rackCount
 	index := int(m.siteOf[broker]) - firstSiteDomain
 	return index, index < len(m.Sites)
 }
@@ -47,11 +48,11 @@ func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoad
 	for kind, n := range counts {
 		first[kind] = int32(len(f.failures))
 		for range n {
-			f.failures = append(f.failures, failure{kind: kind, added: make([]float64, len(m.Brokers))})
+			f.failures = append(f.failures, failure{kind: kind, change: make([]float64, len(m.Brokers))})
 		}
 	}
 	for i, b := range m.Brokers {
-		downIn := [failureKinds]int32{brokerFails: int32(i), rackFails: none, siteFails: none}
+		downIn := [failureKinds]int32{brokerFails: first[brokerFails] + int32(i), rackFails: none, siteFails: none}
 		if b.Rack != none {
 			downIn[rackFails] = first[rackFails] + int32(b.Rack)
 		}
@@ -73,7 +74,7 @@ func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoad
 	for i := range f.failures {
 		f.failures[i].even = f.evenLoadAfter(i)
 	}
-	// For example, if 4 brokers share 100 partitions, an average partition is 4/100 of a broker's load.
+	// If 4 brokers share 100 partitions, each leads 25. So an average partition is 1/25 = 4/100 of a broker's load.
 	f.meanPartition = float64(len(m.usable)) / float64(max(1, len(m.partitions)))
 	return f
 }
@@ -106,30 +107,31 @@ type failoverLoads struct {
 	failures []failure
 	// meanPartition is the load of an average partition, as a fraction of an average broker's load.
 	meanPartition float64
-	// These are buffers for takeBestOrder.
+	// These are buffers for withSecond and bestOtherOrder.
 	tried, best []int16
 }
 
 // failure is the loss of one broker, rack or site.
 type failure struct {
 	kind int
-	// added has the change of each broker's load, compared with the baseline.
-	added []float64
+	// change has each broker's load after the failure, minus its baseline. It is negative if the broker loses load.
+	change []float64
 	// even is the load per unit of weight if the surviving brokers shared the load evenly.
 	even float64
 }
 
 // evenLoadAfter returns the load per unit of weight, if the brokers that survive a failure shared it evenly.
+// Brokers that drain or may not lead should carry none of the load, so their weight does not count.
 func (f *failoverLoads) evenLoadAfter(failureIndex int) float64 {
 	var load, weight float64
 	for b, broker := range f.brokers {
-		load += f.baseline[b] + f.failures[failureIndex].added[b]
+		load += f.baseline[b] + f.failures[failureIndex].change[b]
 		survives := broker.usable && !slices.Contains(broker.downIn[:], int32(failureIndex))
 		if survives && broker.mayLead {
 			weight += broker.weight
 		}
 	}
-	return max(1, load) / max(1, weight)
+	return max(1, load) / max(1, weight) // Neither may be 0, since relativeLoadAfter divides by the result.
 }
 
 // failureOf returns the failure of one kind that takes a broker down, or nil if there is none.
@@ -165,26 +167,39 @@ func (f *failoverLoads) add(p *failoverPartition, sign float64) {
 		return
 	}
 	leader := online[0]
-	load := p.load(len(online))
-	f.baseline[leader] += sign * load
+	f.baseline[leader] += sign * p.load(len(online))
+	f.addLeaderFailures(p, online, sign)
+	f.addFollowerFailures(p, online, sign)
+}
+
+// addLeaderFailures is the part of add for the failures that take down the leader, online[0]. The leader loses the
+// partition's load, and its successor takes over.
+func (f *failoverLoads) addLeaderFailures(p *failoverPartition, online []int16, sign float64) {
+	leader, load := online[0], p.load(len(online))
 	next := f.successorsOf(p, online)
-	// If the leader fails, it loses the partition's load, and its successor takes over.
 	for kind, successor := range next.brokers {
-		if failure := f.failureOf(leader, kind); failure != nil {
-			failure.added[leader] -= sign * load
-			if successor != none {
-				failure.added[successor] += sign * next.loads[kind]
-			}
+		failure := f.failureOf(leader, kind)
+		if failure == nil {
+			continue
+		}
+		failure.change[leader] -= sign * load
+		if successor != none {
+			failure.change[successor] += sign * next.loads[kind]
 		}
 	}
+}
+
+// addFollowerFailures is the part of add for the failures that take down a follower, but spare the leader, online[0].
+// The leader no longer sends the partition's writes to that follower.
+func (f *failoverLoads) addFollowerFailures(p *failoverPartition, online []int16, sign float64) {
 	if p.write == 0 {
 		return
 	}
-	// If a follower fails, the leader no longer sends it the partition's writes.
-	for _, b := range online[1:] {
+	leader := online[0]
+	for _, follower := range online[1:] {
 		for kind := range failureKinds {
-			if failure := f.failureOf(b, kind); failure != nil && !f.failTogether(leader, b, kind) {
-				failure.added[leader] -= sign * p.write
+			if failure := f.failureOf(follower, kind); failure != nil && !f.failTogether(leader, follower, kind) {
+				failure.change[leader] -= sign * p.write
 			}
 		}
 	}
@@ -195,23 +210,27 @@ func (f *failoverLoads) add(p *failoverPartition, sign float64) {
 type successors struct {
 	// An entry of brokers is none if no replica survives, or if the leader has no rack or site.
 	brokers [failureKinds]int16
-	loads   [failureKinds]float64
+	// An entry of loads has no meaning if its broker is none.
+	loads [failureKinds]float64
 }
 
 // successorsOf returns the successors that a partition has if its replicas are in the order of the given
-// list.
+// list. It takes list[0] as the leader.
+//
+// Take [1 2 3], where brokers 1 and 2 share a rack. If only broker 1 fails, the successor is broker 2, which then sends
+// to the consumers and to broker 3. If the rack fails, the successor is broker 3, which sends only to the consumers.
 func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) successors {
 	next := successors{brokers: [failureKinds]int16{none, none, none}}
-	ofLeader := &f.brokers[list[0]].downIn
+	leaderFailures := &f.brokers[list[0]].downIn
 	var survivors [failureKinds]int
 	// The loop runs backwards, so the first survivor of the list overwrites all later ones.
 	for _, b := range slices.Backward(list[1:]) {
 		if !f.isOnline(p, b) {
 			continue
 		}
-		for kind, failureIndex := range ofLeader {
-			survivesLeader := failureIndex != none && failureIndex != f.brokers[b].downIn[kind]
-			if survivesLeader {
+		for kind, failureIndex := range leaderFailures {
+			survivesFailure := failureIndex != none && failureIndex != f.brokers[b].downIn[kind]
+			if survivesFailure {
 				next.brokers[kind] = b
 				survivors[kind]++
 			}
@@ -237,7 +256,7 @@ func (s successors) replace(from, to int16) successors {
 // relativeLoadAfter returns a broker's load after a failure, as a multiple of its even share. It first adds
 // extraLoad, which can be negative, to the broker's load.
 func (f *failoverLoads) relativeLoadAfter(failure *failure, b int16, extraLoad float64) float64 {
-	return (f.baseline[b] + failure.added[b] + extraLoad) / (failure.even * f.brokers[b].weight)
+	return (f.baseline[b] + failure.change[b] + extraLoad) / (failure.even * f.brokers[b].weight)
 }
 
 // penalty returns relativeLoadAfter to the power of 12, times the broker's weight. With so high a
@@ -269,9 +288,9 @@ func (f *failoverLoads) penaltyChange(leader int16, present, next successors) (s
 func (f *failoverLoads) replaceSuccessors(leader int16, present, next successors) {
 	for kind, from := range present.brokers {
 		if to := next.brokers[kind]; to != from {
-			added := f.failureOf(leader, kind).added
-			added[from] -= present.loads[kind]
-			added[to] += present.loads[kind]
+			change := f.failureOf(leader, kind).change
+			change[from] -= present.loads[kind]
+			change[to] += present.loads[kind]
 		}
 	}
 }
@@ -295,7 +314,7 @@ type failoverPeak struct {
 	share float64
 }
 
-// peaks returns the peak after each kind of failure.
+// peaks returns the peak after each kind of failure. A broker that has failed has no load, so it is never the peak.
 func (f *failoverLoads) peaks() (highest [failureKinds]failoverPeak) {
 	for i := range f.failures {
 		failure := &f.failures[i]

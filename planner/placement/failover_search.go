@@ -7,112 +7,134 @@ import "iter"
 // failover_loads.go.
 //
 // A partition's successors are the brokers that take over if its leader fails, alone or with its rack or site.
-// A gain is a fall in the penalty.
+// The gain of a change is how much it lowers the sum of penalties, minus the cost of the change. See changeCost.
 
-// search gives each partition its best order, in rounds, until at most 1 % of the partitions still
-// gain. Replacing the original successors has a fixed cost, so a list changes only for a gain above that cost.
-// costInPartitions is that cost, as a multiple of the load of an average partition.
+// A search changes a list only if the gain exceeds one of these limits.
+const (
+	minGainToImprove = roundingError  // The new order must be better than the present one.
+	minGainToTie     = -roundingError // The new order can also be equally good.
+)
+
+// search gives each partition its best order, in rounds, until at most 1 % of the partitions still gain.
+// costInPartitions keeps it from changing lists for tiny improvements. See costAsPenalty.
 func (f *failoverLoads) search(partitions []failoverPartition, costInPartitions float64, rounds int) {
-	atStart := make([][failureKinds]int16, len(partitions))
+	costs := make([]changeCost, len(partitions))
 	for i := range partitions {
-		atStart[i] = f.successorsOf(&partitions[i], partitions[i].list).brokers
+		original := f.successorsOf(&partitions[i], partitions[i].list)
+		costs[i] = changeCost{original: original.brokers, amount: f.costAsPenalty(costInPartitions)}
 	}
-	const takesTies = false
 	for range rounds {
-		gains := 0
+		improved := 0
 		for i := range partitions {
-			if f.takeBestOrder(&partitions[i], atStart[i], costInPartitions*f.meanPartition, takesTies) {
-				gains++
+			if f.takeBestOrder(&partitions[i], costs[i], minGainToImprove) {
+				improved++
 			}
 		}
-		if gains <= len(partitions)/100 {
+		if improved <= len(partitions)/100 {
 			return
 		}
 	}
 }
 
-// searchTies is one round of a search without a fixed cost, in which about half of the partitions
+// changeCost is an extra penalty that a partition has while its successors differ from its original ones.
+// If a search changes [1 2 3 4] to [1 3 2 4], that change must outweigh the cost. A further change to [1 4 2 3] is
+// free, and a return to [1 2 3 4] gets the cost back. With the zero value, all changes are free.
+type changeCost struct {
+	// original has the partition's successors at the start of the search.
+	original [failureKinds]int16
+	amount   float64
+}
+
+// of returns the cost that the partition has with the given successors.
+func (c changeCost) of(s successors) float64 {
+	if s.brokers == c.original {
+		return 0
+	}
+	return c.amount
+}
+
+// costAsPenalty returns the amount of penalty that a change of one list must save.
+//
+// A partition is usually a small part of a broker's load, so the penalty that it can save is about proportional to its
+// load. The cost is therefore a multiple of the load of an average partition. If each broker leads 25 partitions, a
+// costInPartitions of 2.5 is a penalty of 2.5/25 = 0.1. fixedReorderCost explains the factor 2.5.
+func (f *failoverLoads) costAsPenalty(costInPartitions float64) float64 {
+	return costInPartitions * f.meanPartition
+}
+
+// searchTies is one round of a search in which changes are free, and about half of the partitions
 // also accept an order that is only equally good. That helps if loads are equal, since one
 // partition then often gains only after another has changed. It reports whether any partition
 // gained.
 func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (gained bool) {
-	const fixedCost = 0
-	var unusedAtStart [failureKinds]int16 // takeBestOrder needs it only to decide which orders cost fixedCost.
 	for i := range partitions {
+		minGain := minGainToImprove
 		seed := uint64(round)<<32 + uint64(i) // Each round picks another half.
-		takesTies := hash(seed)%2 == 0
-		if f.takeBestOrder(&partitions[i], unusedAtStart, fixedCost, takesTies) {
+		if hash(seed)%2 == 0 {
+			minGain = minGainToTie
+		}
+		if f.takeBestOrder(&partitions[i], changeCost{}, minGain) {
 			gained = true
 		}
 	}
 	return gained
 }
 
-// takeBestOrder gives a partition the order with the lowest sum of penalty and cost, and reports
-// whether that was a gain. The argument atStart has the successors at the start of the search. An order with
-// any other successors costs fixedCost. If takesTies is set, an equally good order also replaces the
-// present one.
-func (f *failoverLoads) takeBestOrder(
-	p *failoverPartition, atStart [failureKinds]int16, fixedCost float64, takesTies bool,
-) bool {
-	list := p.list
-	present := f.successorsOf(p, list)
-	costOf := func(s successors) float64 {
-		if s.brokers == atStart {
-			return 0
-		}
-		return fixedCost
-	}
-	// An order's delta is the change of penalty plus cost. A gain is negative, and a tie is within roundingError of 0.
-	deltaToBeat := -roundingError
-	if takesTies {
-		deltaToBeat = roundingError
-	}
-	f.best = f.best[:0]
-	for order := range f.otherOrders(list) {
-		tried := f.successorsOf(p, order)
-		delta := f.penaltyChange(list[0], present, tried) + costOf(tried) - costOf(present)
-		if delta < deltaToBeat && tried.brokers != present.brokers && f.ranksNoWorse(p, tried, present) {
-			deltaToBeat = delta
-			f.best = append(f.best[:0], order...)
-		}
-	}
-	if len(f.best) == 0 {
+// takeBestOrder gives a partition the order with the highest gain, if that gain exceeds minGain. It updates the list
+// and the loads. It reports whether the new order is better than the old one, so it returns false for a tie.
+func (f *failoverLoads) takeBestOrder(p *failoverPartition, cost changeCost, minGain float64) (gained bool) {
+	present := f.successorsOf(p, p.list)
+	best, gain := f.bestOtherOrder(p, present, cost, minGain)
+	if best == nil {
 		return false
 	}
-	f.replaceSuccessors(list[0], present, f.successorsOf(p, f.best))
-	copy(list, f.best)
-	isGain := deltaToBeat < -roundingError // deltaToBeat is now the delta of the best order.
-	return isGain
+	f.replaceSuccessors(p.list[0], present, f.successorsOf(p, best))
+	copy(p.list, best)
+	return gain > minGainToImprove
 }
 
-// otherOrders yields the orders of a list that can result in other successors. It reuses one buffer
-// for all of them. It tries each follower as the second replica. It varies the third only if the second fails
-// together with the leader, because it is in the same rack or site.
+// bestOtherOrder returns the order with the highest gain among those that change the present successors. The order is
+// nil if no gain exceeds minGain. It is stored in a buffer, so it is valid only until the next call.
+func (f *failoverLoads) bestOtherOrder(
+	p *failoverPartition, present successors, cost changeCost, minGain float64,
+) (best []int16, bestGain float64) {
+	bestGain = minGain
+	for order := range f.otherOrders(p.list) {
+		tried := f.successorsOf(p, order)
+		penaltySaved := -f.penaltyChange(p.list[0], present, tried)
+		gain := penaltySaved - cost.of(tried) + cost.of(present)
+		if gain > bestGain && tried.brokers != present.brokers && f.ranksNoWorse(p, tried, present) {
+			f.best = append(f.best[:0], order...)
+			best, bestGain = f.best, gain
+		}
+	}
+	return best, bestGain
+}
+
+// These are the indexes of the second and the third replica in a list. The leader has index 0.
+const secondIndex, thirdIndex = 1, 2
+
+// otherOrders yields the orders that a search tries instead of the given list. It reuses one buffer for all of them.
 //
-// For [1 2 3 4] in four racks and no sites, it yields [1 3 2 4] and [1 4 2 3]. If brokers 1 and 2 share a rack,
-// it also yields [1 2 4 3].
+// It tries each follower as the second replica. For [1 2 3 4], it yields [1 3 2 4] and [1 4 2 3].
+//
+// If the second replica shares a rack or a site with the leader, one failure can take down both. The third replica
+// then matters too, so each later replica is also tried as the third. If brokers 1 and 2 share a rack, that adds
+// [1 2 4 3].
 func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 	return func(yield func([]int16) bool) {
-		const secondIndex, thirdIndex = 1, 2
-		if len(list) <= thirdIndex {
-			return // Fewer than two followers have only one order.
-		}
-		// list[i] moves to the second place. In the resulting order, the replica at index j moves to the third place.
 		for i := secondIndex; i < len(list); i++ {
-			thirdMatters := f.failTogether(list[0], list[i], rackFails) || f.failTogether(list[0], list[i], siteFails)
-			lastChoice := thirdIndex // The only choice is the replica that is third anyway.
-			if thirdMatters {
-				lastChoice = len(list) - 1
+			isPresentOrder := i == secondIndex
+			if !isPresentOrder && !yield(f.withSecond(list, i)) {
+				return
 			}
-			for j := thirdIndex; j <= lastChoice; j++ {
-				if isPresentOrder := i == secondIndex && j == thirdIndex; isPresentOrder {
-					continue
-				}
-				f.tried = append(f.tried[:0], list...)
-				moveForward(f.tried, i, secondIndex)
-				moveForward(f.tried, j, thirdIndex)
-				if !yield(f.tried) {
+			if !f.shareRackOrSite(list[0], list[i]) {
+				continue
+			}
+			for later := thirdIndex + 1; later < len(list); later++ {
+				order := f.withSecond(list, i)
+				moveForward(order, later, thirdIndex)
+				if !yield(order) {
 					return
 				}
 			}
@@ -120,7 +142,19 @@ func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 	}
 }
 
-// ranksNoWorse reports whether no new successor has a worse successorRank than the one that it replaces.
+// withSecond returns a copy of a list in which list[i] is the second replica. The next call overwrites that copy.
+func (f *failoverLoads) withSecond(list []int16, i int) []int16 {
+	f.tried = append(f.tried[:0], list...)
+	moveForward(f.tried, i, secondIndex)
+	return f.tried
+}
+
+func (f *failoverLoads) shareRackOrSite(a, b int16) bool {
+	return f.failTogether(a, b, rackFails) || f.failTogether(a, b, siteFails)
+}
+
+// ranksNoWorse reports whether each new successor is at least as fit to lead as the one that it replaces. For example,
+// a lagging replica must not replace a healthy one. A lower successorRank is better.
 func (f *failoverLoads) ranksNoWorse(p *failoverPartition, next, present successors) bool {
 	for kind, b := range next.brokers {
 		if b != none && f.rank(p.id, b) > f.rank(p.id, present.brokers[kind]) {
@@ -137,8 +171,9 @@ func moveForward(list []int16, from, to int) {
 	list[to] = moved
 }
 
-// redirect replaces the second replica of a partition with the candidate that gains most. The gain must exceed a fixed
-// cost, as in search. It returns the new broker, or the value none if it changes nothing.
+// redirect gives a partition another successor by changing a broker of its list, instead of the order. It replaces the
+// second replica with the candidate that lowers the penalty most, if that saves more than the cost (see costAsPenalty).
+// It updates the list and the loads, and returns the new broker. It returns the value none if it changes nothing.
 //
 // The caller must pass only candidates that are in the rack of the second replica, and not in the list.
 // redirect skips a candidate that isAllowed rejects. isAllowed can be slow, so it is called last.
@@ -146,12 +181,13 @@ func (f *failoverLoads) redirect(
 	p *failoverPartition, candidates []int16, costInPartitions float64, isAllowed func(to int16) bool,
 ) int16 {
 	present := f.successorsOf(p, p.list)
-	best, lowest := int16(none), -costInPartitions*f.meanPartition
+	best := int16(none)
+	savingToBeat := f.costAsPenalty(costInPartitions)
 	for _, to := range candidates {
 		tried := present.replace(p.list[1], to)
-		delta := f.penaltyChange(p.list[0], present, tried)
-		if delta < lowest && f.ranksNoWorse(p, tried, present) && isAllowed(to) {
-			best, lowest = to, delta
+		penaltySaved := -f.penaltyChange(p.list[0], present, tried)
+		if penaltySaved > savingToBeat && f.ranksNoWorse(p, tried, present) && isAllowed(to) {
+			best, savingToBeat = to, penaltySaved
 		}
 	}
 	if best != none {

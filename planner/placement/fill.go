@@ -18,7 +18,8 @@ func (m *model) fillMissingReplicas() {
 		}
 	}
 	for i, p := range incomplete {
-		if i == 0 || p.topic != incomplete[i-1].topic {
+		startsTopic := i == 0 || p.topic != incomplete[i-1].topic // The partitions of a topic are adjacent.
+		if startsTopic {
 			p.topic.countReplicas(f.ofTopic)
 		}
 		f.complete(p)
@@ -31,7 +32,8 @@ func (m *model) fillMissingReplicas() {
 // filler places missing replicas.
 type filler struct {
 	*model
-	// ofTopic has the number of the current topic's replicas on each broker.
+	// ofTopic has the number of the current topic's replicas on each broker. It is not valid during repack,
+	// which mixes the topics and compares only disk space.
 	ofTopic []int32
 	// inDomain has the number of the current partition's replicas in each domain.
 	inDomain []int16
@@ -42,9 +44,9 @@ type filler struct {
 	byFreeSpace bool
 }
 
-// repack is the fallback if disk space ran out. It places all copies again, the largest first, each
+// repack is the fallback if disk space ran out. It places the copies again, the largest first, each
 // on the broker with the most free space. Small copies then cannot take the only place in which a
-// large copy fits.
+// large copy fits. Partitions that are empty or of unknown size keep their brokers. repack overwrites the given slice.
 func (f *filler) repack(partitions []*partition) {
 	partitions = slices.DeleteFunc(partitions, func(p *partition) bool { return p.bytes() == 0 })
 	for _, p := range partitions {
@@ -61,19 +63,13 @@ func (f *filler) repack(partitions []*partition) {
 	}
 }
 
-// complete chooses brokers for the missing replicas of a partition. The partition needs one replica on a broker whose
-// leader rank is p.neededRank or better (lower). If no kept replica meets that need, the first new replica must.
+// complete chooses brokers for the missing replicas of a partition.
 func (f *filler) complete(p *partition) {
 	for i, b := range p.brokers {
 		if b != none {
 			continue
 		}
-		worstRank := int16(anyRank)
-		bestRankSoFar := p.bestRankOfAll()
-		if bestRankSoFar > p.neededRank {
-			worstRank = p.neededRank
-		}
-		to := f.bestBroker(p, worstRank)
+		to := f.bestBroker(p, p.rankLimitOfNextReplica())
 		if f.pressureWith(p, to, atPeak) >= fullAtPeak {
 			f.ranOutOfSpace = true
 		}
@@ -82,47 +78,73 @@ func (f *filler) complete(p *partition) {
 	}
 }
 
-// maxTies limits how many equally good brokers bestBroker compares by their shared partitions (see
-// pairCounts), since that comparison is slow.
-const maxTies = 16
+// rankLimitOfNextReplica returns the highest leader rank that the broker of the partition's next replica can have.
+// The limit ensures that one replica is on a broker that the topic prefers as a leader.
+//
+// For example, a topic prefers leaders in rack a, whose brokers have rank 0, and p.neededRank is 0. If the partition
+// has no replica in rack a yet, the limit is 0, so the next replica goes there. Further replicas have no limit.
+func (p *partition) rankLimitOfNextReplica() int16 {
+	hasNeededRank := p.bestRankOfAll() <= p.neededRank // A lower rank is better.
+	if hasNeededRank {
+		return anyRank
+	}
+	return p.neededRank
+}
 
 // bestBroker returns the broker for a partition's next replica, among those whose leader rank is
-// worstRank or better. There always is such a broker, since newModel has checked that the rules can
+// at most rankLimit. There always is such a broker, since newModel has checked that the rules can
 // be met.
-func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
+func (f *filler) bestBroker(p *partition, rankLimit int16) int16 {
 	f.countByDomain(p, f.inDomain)
-	best := int16(none)
-	var bestScore [3]int64
-	ties := 0
+	best := brokerChoice{broker: none}
 	for _, g := range p.topic.groups {
-		if g.rank > worstRank || !f.fitsInRack(p, f.inDomain, g.rack) {
+		if g.rank > rankLimit || !f.fitsInRack(p, f.inDomain, g.rack) {
 			continue
 		}
 		// The start in the list depends on the partition, so that ties do not always go to the same broker.
 		twoPieces := rotated(g.brokers, p.firstSlot)
 		for _, piece := range twoPieces {
-			for _, b := range piece {
-				score := f.score(p, b)
-				comparison := slices.Compare(score[:], bestScore[:])
-				isWorse := best != none && comparison > 0
-				if isWorse || !p.canAdd(b) {
-					continue
-				}
-				switch {
-				case best == none || comparison < 0:
-					best = b
-					bestScore = score
-					ties = 1
-				case ties < maxTies: // The scores are equal, so the broker that shares fewer partitions wins.
-					ties++
-					if f.shared.with(b, p.brokers) < f.shared.with(best, p.brokers) {
-						best = b
-					}
-				}
-			}
+			f.improveChoice(&best, p, piece)
 		}
 	}
-	return best
+	return best.broker
+}
+
+// brokerChoice is the best broker that bestBroker has found so far.
+type brokerChoice struct {
+	broker int16
+	score  [3]int64
+	// ties counts the brokers with this score that have been compared, including the first.
+	ties int
+}
+
+// maxTies limits how many brokers with the same score are compared by their shared partitions (see
+// pairCounts), since that comparison is slow. Further brokers with that score are skipped.
+const maxTies = 16
+
+// improveChoice updates best if one of the candidates is a better broker for the partition's next replica. The lower
+// score wins. Among equal scores, the broker that shares fewer partitions with the partition's other brokers wins.
+func (f *filler) improveChoice(best *brokerChoice, p *partition, candidates []int16) {
+	for _, b := range candidates {
+		score := f.score(p, b)
+		comparison := slices.Compare(score[:], best.score[:])
+		isWorse := best.broker != none && comparison > 0
+		if isWorse || !p.canAdd(b) {
+			continue
+		}
+		isBetter := best.broker == none || comparison < 0
+		if isBetter {
+			*best = brokerChoice{broker: b, score: score, ties: 1}
+			continue
+		}
+		if best.ties >= maxTies {
+			continue
+		}
+		best.ties++
+		if f.shared.with(b, p.brokers) < f.shared.with(best.broker, p.brokers) {
+			best.broker = b
+		}
+	}
 }
 
 // score rates a broker for a partition's next replica. Scores compare lexicographically,

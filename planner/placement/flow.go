@@ -13,9 +13,11 @@ import "slices"
 //	-lastUnit[A] + the costs of its arcs + nextUnit[C]
 //
 // To augment along a path means to make its moves, which is done if its cost is negative. A cycle
-// changes no broker's load, but can save copies, because an arc that undoes a move has a negative
-// cost. The flow is optimal if no path and no cycle has a negative cost. The Bellman-Ford algorithm
-// finds both.
+// changes no broker's load, but can undo earlier moves. An arc that undoes a move has a negative
+// cost, because less data has to be copied. The flow is optimal if no path and no cycle has a
+// negative cost. The Bellman-Ford algorithm finds both.
+//
+// A cost has several parts, which are compared in order of priority. See the type cost.
 
 // flow has the costs of the brokers, and the state of the search for paths.
 type flow struct {
@@ -25,17 +27,17 @@ type flow struct {
 	// The flowNetwork keeps both up to date.
 	nextUnit []cost
 	lastUnit []cost
-	// blocked has the units whose move broke a rule together with other moves (see augment). relaxArcs must skip them.
+	// blocked has the units whose move broke a rule together with other moves (see augment).
 	blocked map[int32]bool
 
 	// labels has, for each broker, the cheapest known path that gives it one more unit.
 	labels []pathLabel
 	// relaxed is true if a label has improved in the current pass of Bellman-Ford.
 	relaxed bool
-	// visited marks brokers with the current stamp. Raising stamp starts a new set of marks, so the list never
-	// needs to be cleared. findCycle uses one stamp per walk, and augmentDisjointPaths one for all used paths.
-	visited []int32
-	stamp   int32
+	// reachedByWalk belongs to findCycle. It has the number of the walk that reached each broker, or 0 if no walk did.
+	reachedByWalk []int
+	// onUsedPath belongs to augmentDisjointPaths. It marks the brokers of the paths whose moves were made.
+	onUsedPath []bool
 	// path is the result of tracePath.
 	path []arc
 }
@@ -61,6 +63,7 @@ func (l *pathLabel) hasArc() bool { return l.unit != none }
 // leaderChooser for leaders. Arcs are computed on demand, because every move changes them.
 type flowNetwork interface {
 	// relaxArcs calls flow.relax for each move that the rules would allow if it were the only move.
+	// It must skip the units in flow.blocked. A unit can only be blocked after isLegal has returned false for it.
 	relaxArcs()
 	// move moves a unit, and updates nextUnit and lastUnit of both brokers.
 	move(unit int32, to int16)
@@ -71,10 +74,11 @@ type flowNetwork interface {
 // newFlow returns a flow for a number of brokers. The caller sets its nodes.
 func newFlow(brokers int) *flow {
 	return &flow{
-		nextUnit: make([]cost, brokers),
-		lastUnit: make([]cost, brokers),
-		labels:   make([]pathLabel, brokers),
-		visited:  make([]int32, brokers),
+		nextUnit:      make([]cost, brokers),
+		lastUnit:      make([]cost, brokers),
+		labels:        make([]pathLabel, brokers),
+		reachedByWalk: make([]int, brokers),
+		onUsedPath:    make([]bool, brokers),
 	}
 }
 
@@ -108,15 +112,18 @@ const maxBlocked = 100
 
 // improve makes the moves of a negative cycle if there is one, and otherwise those of the cheapest
 // negative paths. It reports whether it moved anything.
+//
+// If the moves break a rule together, augment blocks one of their units, and improve searches again without that
+// unit. So false means that the last search found nothing negative, or that maxBlocked searches have failed.
 func (f *flow) improve(n flowNetwork) bool {
 	f.blocked = nil
 	for range maxBlocked {
-		if onCycle := f.findShortestPaths(n); onCycle != none {
-			f.tracePath(onCycle)
+		if cycleMember := f.findShortestPaths(n); cycleMember != none {
+			f.tracePath(cycleMember)
 			if f.augment(n) {
 				return true
 			}
-			continue // augment has blocked a unit, so search again without that unit.
+			continue
 		}
 		end := f.cheapestEnd()
 		if end == none {
@@ -127,20 +134,21 @@ func (f *flow) improve(n flowNetwork) bool {
 			f.augmentDisjointPaths(n)
 			return true
 		}
-		// Here too, augment has blocked a unit, and the next search goes without it.
 	}
 	return false
 }
 
 // findShortestPaths runs Bellman-Ford, which labels each broker with the cheapest path to it. If it
-// finds a negative cycle, it returns a broker on that cycle. Otherwise it returns none.
+// finds a negative cycle, it returns a broker on that cycle. Otherwise it returns none, and the
+// labels form no cycle.
 func (f *flow) findShortestPaths(n flowNetwork) int16 {
 	var zero cost
 	// A path can begin at any broker, which then saves the cost of its last unit.
 	for _, b := range f.nodes {
 		f.labels[b] = pathLabel{cost: zero.minus(&f.lastUnit[b]), unit: none}
 	}
-	// A path has fewer arcs than there are nodes, so one pass per node is enough.
+	// A path has fewer arcs than there are nodes, so the labels are final before the last pass. If that pass still
+	// improves a label, there is a negative cycle. Looking for a cycle after every pass can find it sooner.
 	for range f.nodes {
 		f.relaxed = false
 		n.relaxArcs()
@@ -154,20 +162,21 @@ func (f *flow) findShortestPaths(n flowNetwork) int16 {
 	return none
 }
 
-// findCycle follows the labels backwards from each broker. It returns a broker on a cycle, or none
-// if there is no cycle.
+// findCycle returns a broker on a cycle of labels, or none if there is no cycle. Such a cycle is always negative,
+// because relax sets a label only if that lowers the label's cost.
+//
+// It walks backwards along the labels from each broker. A walk that meets its own trail has found a cycle. A walk
+// that meets an earlier walk can stop, because the earlier walk found no cycle from there on.
 func (f *flow) findCycle() int16 {
-	firstStamp := f.stamp + 1 // Lower stamps are left over from earlier calls.
-	for _, start := range f.nodes {
-		f.stamp++ // Each walk has its own stamp.
+	clear(f.reachedByWalk)
+	for i, start := range f.nodes {
+		walk := i + 1
 		b := start
-		// The walk ends where the path begins, or at a broker that this call has already visited.
-		for f.visited[b] < firstStamp && f.labels[b].hasArc() {
-			f.visited[b] = f.stamp
+		for f.reachedByWalk[b] == 0 && f.labels[b].hasArc() {
+			f.reachedByWalk[b] = walk
 			b = f.labels[b].from
 		}
-		visitedByThisWalk := f.visited[b] == f.stamp
-		if visitedByThisWalk {
+		if f.reachedByWalk[b] == walk {
 			return b
 		}
 	}
@@ -228,30 +237,38 @@ func (f *flow) augment(n flowNetwork) bool {
 	return false
 }
 
-// augmentDisjointPaths reuses the labels of the last search. It augments along each further negative
-// path that shares no broker with a path already used. That saves one search per path.
+// augmentDisjointPaths augments along each further negative path of the last search that shares no broker with a
+// used path. That saves one search per path. The caller must just have made the moves of f.path.
+//
+// For example, moves along A -> B change the load of only A and B. So the labels of the path C -> D still show what
+// C and D gain. The two paths could move replicas of the same partition, but augment checks the rules again.
 func (f *flow) augmentDisjointPaths(n flowNetwork) {
-	f.stamp++ // From here on, a broker has the current stamp if it is on a path that was used.
-	f.stampPath()
-	for _, b := range f.nodes {
-		l := &f.labels[b]
-		var zero cost
-		endsNegativePath := l.hasArc() && l.cost.plusLess(&f.nextUnit[b], &zero)
-		if !endsNegativePath || f.visited[b] == f.stamp {
+	clear(f.onUsedPath)
+	f.markPathUsed()
+	for _, end := range f.nodes {
+		if f.onUsedPath[end] || !f.endsNegativePath(end) {
 			continue
 		}
-		f.tracePath(b)
-		overlaps := slices.ContainsFunc(f.path, func(a arc) bool { return f.visited[a.from] == f.stamp })
+		f.tracePath(end)
+		// The end was tested above. The remaining brokers of the path are the sources of its arcs.
+		overlaps := slices.ContainsFunc(f.path, func(a arc) bool { return f.onUsedPath[a.from] })
 		if !overlaps && f.augment(n) {
-			f.stampPath()
+			f.markPathUsed()
 		}
 	}
 }
 
-// stampPath marks the brokers of f.path as visited.
-func (f *flow) stampPath() {
+// endsNegativePath reports whether the cheapest path to a broker, plus the broker's next unit, costs less than zero.
+func (f *flow) endsNegativePath(b int16) bool {
+	var zero cost
+	l := &f.labels[b]
+	return l.hasArc() && l.cost.plusLess(&f.nextUnit[b], &zero)
+}
+
+// markPathUsed adds the brokers of f.path to f.onUsedPath.
+func (f *flow) markPathUsed() {
 	for _, a := range f.path {
-		f.visited[a.from] = f.stamp
-		f.visited[a.to] = f.stamp
+		f.onUsedPath[a.from] = true
+		f.onUsedPath[a.to] = true
 	}
 }

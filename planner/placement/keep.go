@@ -9,12 +9,12 @@ import (
 // goes through the replicas of each partition, the healthiest first. It keeps a replica if the
 // remaining replicas can still be placed within the bounds.
 //
-// No other order would keep more replicas, because the sets of replicas that can stay form a matroid.
-// So no plan can copy fewer replicas than this step leaves missing.
+// No other order would keep more replicas within the bounds. (The sets of replicas that can stay form a matroid.)
+// Only a required leader preference can make this step keep fewer. See choose.
 func (m *model) keepReplicas() {
 	k := keeper{model: m, inRack: make([]int16, m.domains.Len())}
 	for i := range m.partitions {
-		if p := &m.partitions[i]; !p.fixed {
+		if p := &m.partitions[i]; !p.preplaced {
 			kept, neededRank := k.choose(p)
 			p.neededRank = neededRank
 			m.assignAll(p, kept.brokers)
@@ -54,14 +54,16 @@ func (k *keeper) choose(p *partition) (kept selection, neededRank int16) {
 	t := p.topic
 	replicas := k.healthiestFirst(p)
 	unranked := k.selectWithinBounds(p, replicas, none)
-	wantedReplicas := len(p.brokers)
-	needsNewReplica := len(unranked.brokers) != wantedReplicas
+	replicationFactor := len(p.brokers)
+	needsNewReplica := len(unranked.brokers) != replicationFactor
 	hasLeaderPreference := t.ranks != nil
+	// An optional preference never causes a copy. It only influences a copy that is needed anyway.
 	ranksMatter := hasLeaderPreference && (needsNewReplica || t.LeaderRequired)
 	if !ranksMatter {
 		return unranked, anyRank
 	}
 	kept, neededRank = unranked, anyRank
+	hasChosenRank := false
 	for _, rank := range t.allowedRanks(replicas) {
 		ranked, ok := k.selectWithRank(p, replicas, rank)
 		if !ok {
@@ -71,10 +73,10 @@ func (k *keeper) choose(p *partition) (kept selection, neededRank int16) {
 			return ranked, rank // The ranks come best first, so this is the best one that costs nothing.
 		}
 		// With this rank, fewer replicas stay, or fewer that are in sync. Only a required preference is worth that.
-		isFirstPossibleRank := neededRank == anyRank
-		isBestSoFar := isFirstPossibleRank || kept.isWorseThan(ranked)
+		isBestSoFar := !hasChosenRank || kept.isWorseThan(ranked)
 		if t.LeaderRequired && isBestSoFar {
 			kept, neededRank = ranked, rank
+			hasChosenRank = true
 		}
 	}
 	return kept, neededRank
@@ -161,6 +163,7 @@ func (k *keeper) selectWithinBounds(p *partition, replicas []presentReplica, res
 		k.inRack[reservedRack]++
 	}
 	// To save allocations, all selections of a partition share k.chosen. This selection starts after the earlier ones.
+	// It never overwrites them, so each selection stays valid until the next call of choose.
 	first := len(k.chosen)
 	for _, r := range replicas {
 		rack := k.rackOf[r.broker]

@@ -6,12 +6,17 @@ import (
 
 // chooseLeaders chooses each partition's preferred leader among its replicas. It causes no copies.
 //
-// Only the replicas with the best leader rank can lead. If the present leader is one of them, it
-// stays. There are two exceptions: the topic has EvenLeaders, or the leader is only a stand-in for a
-// dead or demoted one.
+// This file deals with three leaders of a partition p:
+//   - The old preferred leader, p.Replicas[0], is first in the replica list that the solver is given.
+//   - The live leader, p.Leader, leads now. After a failover, it differs from the old preferred leader.
+//   - The chosen leader, p.leader, is first in the list after the plan. The brokers of that list are p.brokers.
+//
+// A candidate is a replica that can be made the chosen leader; see canBecomeLeader. Only the candidates with the best
+// leader rank are considered. The old preferred leader usually stays; see initialLeader.
 //
 // A partition whose leader is still to be chosen is called open. A min-cost flow gives the open
-// partitions the leaders that make their topic most even, with the fewest changes.
+// partitions the leaders that make their topic most even, with the fewest changes. levelLeaders then breaks ties by
+// traffic, and promoteLeaders gives leaders back to brokers that are no longer demoted.
 func (m *model) chooseLeaders() {
 	l := &leaderChooser{
 		model:       m,
@@ -23,7 +28,7 @@ func (m *model) chooseLeaders() {
 	openByTopic := make([][]*partition, len(m.topics))
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		if p.fixed && !p.HasStandIn {
+		if p.preplaced && !p.HasStandIn {
 			if len(p.brokers) > 0 {
 				l.setLeader(p, p.brokers[0])
 			}
@@ -88,7 +93,7 @@ func (m *model) leaderRank(t *topic, b int16) int16 {
 	return t.rank(b)
 }
 
-// canBecomeLeader reports whether the replica on broker b can be made the preferred leader. A
+// canBecomeLeader reports whether the replica on broker b is a candidate. Its broker must be eligible. A
 // replica that is out of sync can lead only if all other replicas are out of sync too. A new copy
 // counts as in sync.
 func (p *partition) canBecomeLeader(b int16) bool {
@@ -118,27 +123,47 @@ func (l *leaderChooser) bestCandidateRank(p *partition) int16 {
 }
 
 // initialLeader returns the leader that a partition starts with, and whether the flow can choose another one.
-// The first choice is the present preferred leader, even if it is down. The second choice is the live leader.
-// If neither can keep leading, the result is none. bestRank is the partition's bestCandidateRank.
+// It tries the old preferred leader first, even if that broker is down, and then the live leader.
+// bestRank is the partition's bestCandidateRank.
+//
+// If the result is none and the partition is open, spread chooses the leader. A partition without a candidate is never
+// open. If it gets no leader here, the replicas that stay keep their order; see appendOrdered.
 func (l *leaderChooser) initialLeader(p *partition, bestRank int16) (leader int16, isOpen bool) {
 	hasUndemotedCandidate := bestRank < demotedRank
 	if p.HasStandIn && hasUndemotedCandidate {
-		// The flow chooses the leader anew. It starts from the stand-in if it can, since keeping that saves an election.
-		if has(p.brokers, p.Leader) && l.costToLead(p, p.Leader, bestRank) != cannotLead {
-			return p.Leader, true
-		}
-		return none, true
+		return l.initialLeaderAfterStandIn(p, bestRank), true
 	}
 	if !p.isNew() {
 		for _, b := range [2]int16{p.Replicas[0], p.Leader} {
 			if has(p.brokers, b) && l.canKeepLeading(p, b, bestRank) {
-				evensLeaders := p.topic.EvenLeaders && !p.topic.Passive
-				// The flow handles only leaders that it could choose itself. Any other leader stays.
-				return b, evensLeaders && p.canBecomeLeader(b)
+				return b, p.reopensKeptLeader(b)
 			}
 		}
 	}
 	return none, bestRank != noCandidate
+}
+
+// initialLeaderAfterStandIn returns the leader that a partition with HasStandIn starts with, or none.
+//
+// Such a partition has lost its preferred leader. For example, demoting broker 1 has turned [1 2 3] into [2 3 1].
+// Broker 2 is a stand-in: it is first only because it was next in the list. So the flow can as well choose broker 3.
+// The flow starts from the live leader if that is among the best candidates, because keeping it saves an election.
+func (l *leaderChooser) initialLeaderAfterStandIn(p *partition, bestRank int16) int16 {
+	if has(p.brokers, p.Leader) && l.costToLead(p, p.Leader, bestRank) != cannotLead {
+		return p.Leader
+	}
+	return none
+}
+
+// reopensKeptLeader reports whether the flow can replace broker b, although b can keep leading. The flow does so only
+// to even out the leaders of a topic.
+//
+// A broker can keep leading without being a candidate. For example, broker 1 of [1 2 3] is down for a restart. The flow
+// must leave such a partition alone: relaxArcs subtracts the leadCost of the present leader, and only a candidate has
+// a real cost.
+func (p *partition) reopensKeptLeader(b int16) bool {
+	evensLeaders := p.topic.EvenLeaders && !p.topic.Passive
+	return evensLeaders && p.canBecomeLeader(b)
 }
 
 // rankFor is like leaderRank, but a broker with KeepsLeaders keeps its normal rank for the
@@ -151,20 +176,17 @@ func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 	return l.leaderRank(p.topic, b)
 }
 
-// canKeepLeading reports whether broker b, which is the preferred or the live leader, can stay the
-// leader. bestRank is the partition's bestCandidateRank.
+// canKeepLeading reports whether broker b, which is the old preferred or the live leader, can be the chosen leader.
+// Broker b need not be a candidate. bestRank is the partition's bestCandidateRank.
 func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 	hasUndemotedCandidate := bestRank < demotedRank
-	// Example: the replicas are [1 2 3], broker 1 is down and broker 2 is demoted. With this order, Kafka
-	// fails over to broker 2. So broker 3 must become the preferred leader.
 	if l.isDown(b) && hasUndemotedCandidate && l.failsOverToDemoted(p) {
 		return false
 	}
-	// After a move to other brokers, apply elects the preferred leader. A leader that lags would delay that election.
-	lags := l.Brokers[b].Alive && has(p.OutOfISR, b)
-	if lags && !p.keepsBrokers() && p.hasReplicaInSync() {
+	if l.wouldDelayElection(p, b) {
 		return false
 	}
+	// If b is not a candidate, its rank can be even better than bestRank.
 	rank := l.rankFor(p, b)
 	if rank <= bestRank {
 		return true
@@ -173,35 +195,50 @@ func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 	return p.topic.Passive && rank != demotedRank
 }
 
-// failsOverToDemoted reports whether a broker with NoLeaders leads, or would lead, in place of a
-// preferred leader that is down. An election can only choose the preferred leader. So the only way
-// to take the leadership from the demoted broker is to put another live broker first.
+// wouldDelayElection reports whether apply would have to wait for broker b, although another replica could lead at
+// once. After a move to other brokers, apply elects the chosen leader. Kafka elects only a replica that is in sync.
+func (l *leaderChooser) wouldDelayElection(p *partition, b int16) bool {
+	lags := l.Brokers[b].Alive && has(p.OutOfISR, b)
+	return lags && !p.keepsBrokers() && p.hasReplicaInSync()
+}
+
+// failsOverToDemoted reports whether a demoted broker leads, or would lead, while the old preferred leader is down.
+//
+// For example, the replicas are [1 2 3], broker 1 is down and broker 2 is demoted. Kafka fails over to broker 2.
+// An election can only choose the preferred leader. So broker 2 stops leading only if broker 3 comes first in the list.
 func (l *leaderChooser) failsOverToDemoted(p *partition) bool {
 	mustNotLead := func(b int16) bool { return b != none && l.Brokers[b].NoLeaders && !l.Brokers[b].KeepsLeaders }
-	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int16) bool { return !has(p.brokers, b) })
-	const exceptNoBroker = none
-	successor := l.firstAlive(staying, exceptNoBroker)
-	return mustNotLead(p.Leader) || mustNotLead(successor)
+	return mustNotLead(p.Leader) || mustNotLead(l.firstLiveKeptReplica(p))
+}
+
+// firstLiveKeptReplica returns the first broker of the old replica list that is alive and keeps its replica, or none.
+func (l *leaderChooser) firstLiveKeptReplica(p *partition) int16 {
+	for _, b := range p.Replicas {
+		if has(p.brokers, b) && l.Brokers[b].Alive {
+			return b
+		}
+	}
+	return none
 }
 
 // costToLead returns the cost of making broker b the leader of a partition, or cannotLead. Changing
 // the preferred leader costs more than electing the replica that is already preferred.
-func (l *leaderChooser) costToLead(p *partition, b, bestRank int16) (n int8) {
+func (l *leaderChooser) costToLead(p *partition, b, bestRank int16) (total int8) {
 	const reorderCost = 2
 	const electionCost = 1
 	if !p.canBecomeLeader(b) || l.rankFor(p, b) != bestRank {
 		return cannotLead
 	}
 	if p.isNew() || p.HasStandIn {
-		return 0
+		return 0 // The partition gets a new preferred leader in any case, so all best candidates count as equal.
 	}
 	if b != p.Replicas[0] {
-		n += reorderCost
+		total += reorderCost
 	}
 	if b != p.Leader {
-		n += electionCost
+		total += electionCost
 	}
-	return n
+	return total
 }
 
 // setLeader makes b the preferred leader of a partition.
@@ -230,8 +267,9 @@ func (l *leaderChooser) spread(t *topic, open []*partition) {
 	l.flow.optimize(l)
 }
 
-// leastBusyReplica returns, among the replicas that can lead an open partition, the one on which
-// another leader costs least. The topic's own leaders count first, and those of all topics break ties.
+// leastBusyReplica returns the best candidate of an open partition on which another leader costs least. Every open
+// partition has a candidate. The cost in flow.nextUnit compares the topic's own leaders first, and then the leaders of
+// all topics; see marginalCost.
 func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 	p := l.open[unit]
 	best := int16(none)
@@ -252,9 +290,8 @@ func (l *leaderChooser) updateCosts(b int16) {
 	l.flow.lastUnit[b] = l.marginalCost(l.totals, b, l.ofTopic[b]-1, l.ofAllTopics[b]-1)
 }
 
-// maxExactLeaders is the most open partitions in a topic for which the flow finds the fewest leader changes. With more
-// partitions, every arc costs the same, even one that undoes a change. That is much faster, and causes a few more
-// changes.
+// maxExactLeaders limits the search for the fewest leader changes. If a topic has more open partitions than this, every
+// arc costs the same, even one that undoes a change. That is much faster, and causes a few more changes.
 const maxExactLeaders = 20_000
 
 // relaxArcs offers the leadership of each open partition to its other replicas.

@@ -24,7 +24,7 @@ func (m *model) levelReplicas() {
 	choices := make([]openChoice, 0, arrivals)
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		if p.fixed || p.keepsBrokers() {
+		if p.preplaced || p.keepsBrokers() {
 			continue
 		}
 		for j, b := range p.brokers {
@@ -37,7 +37,7 @@ func (m *model) levelReplicas() {
 	if len(choices) == 0 {
 		return
 	}
-	l := newLeveler(m, choices, unitKind{
+	l := newLeveler(m, choices, choiceKind{
 		measures: []Measure{DiskUse, NetworkIn, ReplicaCount},
 		count:    (*topic).countReplicas,
 		totals:   func(t *topic) topicTotals { return t.replicaTotals },
@@ -83,10 +83,12 @@ func (p *partition) canKeepInstead(kept, other int16) bool {
 	if !p.allows(kept) {
 		return false // A replica that is kept on an ineligible broker stays there (see isExempt).
 	}
-	// disruption rates the harm of removing a replica. It is highest for a replica that is in sync and leads.
-	mattersAsMuch := p.disruption(other) >= p.disruption(kept)
-	ranksAsWell := p.topic.rank(other) <= p.topic.rank(kept)
-	return mattersAsMuch && ranksAsWell
+	// The exchange must not remove a replica that clients would miss more, such as one that is in sync or leads.
+	if p.disruption(kept) > p.disruption(other) {
+		return false
+	}
+	// Nor must it keep a broker that comes later in the topic's leader preference. Rank 0 is the most preferred.
+	return p.topic.rank(other) <= p.topic.rank(kept)
 }
 
 // levelLeaders chooses the leader again for the partitions that get another preferred leader anyway. Among equally good
@@ -111,7 +113,7 @@ func (l *leaderChooser) levelLeaders() {
 		costByReplica := l.leadCost[c.firstSlot:]
 		return costByReplica[slices.Index(c.brokers, b)]
 	}
-	leaders := newLeveler(l.model, choices, unitKind{
+	leaders := newLeveler(l.model, choices, choiceKind{
 		measures: []Measure{NetworkOut, LeaderCount},
 		count:    (*topic).countLeaders,
 		totals:   func(t *topic) topicTotals { return t.leaderTotals },
@@ -131,26 +133,33 @@ func (l *leaderChooser) levelLeaders() {
 // openChoice is a replica or a leadership that could go to another broker at no extra cost.
 type openChoice struct {
 	*partition
-	// broker points into the model, at the broker that has the replica or leadership so far.
+	// broker points into the model, at the broker that has the replica or leadership so far. So *broker changes
+	// whenever the choice is moved.
 	broker *int16
-	load   loads
+	// load is what the choice adds to the load of its broker.
+	load loads
 }
 
-// unitKind has what differs between leveling replicas and leveling leaderships.
-type unitKind struct {
+// choiceKind has what differs between leveling replicas and leveling leaderships.
+type choiceKind struct {
+	// measures lists the loads that move with a choice.
 	measures []Measure
-	count    func(t *topic, byBroker []int32)
-	totals   func(t *topic) topicTotals
-	targets  func(c openChoice) []int16
+	// count fills byBroker with the number of a topic's replicas or leaders on each broker.
+	count func(t *topic, byBroker []int32)
+	// totals returns the topic's totals of replicas or of leaders, which the skew is based on.
+	totals func(t *topic) topicTotals
+	// targets lists the brokers to try for a choice. canPut can still refuse them.
+	targets func(c openChoice) []int16
 	// canPut reports whether a choice can go to a broker: the rules allow it, and it adds no copy or leader change.
 	canPut func(c openChoice, to int16) bool
-	move   func(c openChoice, to int16)
+	// move gives a choice to another broker in the model. Afterwards, *c.broker is that broker.
+	move func(c openChoice, to int16)
 }
 
 // leveler moves and swaps open choices as long as that lowers the cost.
 type leveler struct {
 	*model
-	unitKind
+	choiceKind
 	// load has the load of each broker. ignoreSmallDifferences can adjust the bytes.
 	load []loads
 	// perShare is 1 / share for each broker. So load * perShare is 1 if a broker has exactly its share.
@@ -161,8 +170,9 @@ type leveler struct {
 	ofTopic [][]int32
 }
 
-// level evens out the load by changing open choices. The list must be sorted by topic, and must not be empty. If there
-// are many choices, each tries only a few brokers per round, and different ones in the next round.
+// level evens out the load by changing open choices. The list must not be empty. Choices of the same topic should be
+// next to each other, since swapWithBest looks for a partner nearby. If there are many choices, each tries only a few
+// brokers per round, and different ones in the next round. The first round without a change ends the search.
 func (l *leveler) level(choices []openChoice) {
 	const triesPerRound = 200_000
 	const fewestTries = 8
@@ -191,13 +201,13 @@ func roundsFor(n, limit int) int {
 }
 
 // newLeveler computes the load and the share of each broker, and sets the load of each open choice.
-func newLeveler(m *model, choices []openChoice, kind unitKind) *leveler {
+func newLeveler(m *model, choices []openChoice, kind choiceKind) *leveler {
 	l := &leveler{
-		model:    m,
-		unitKind: kind,
-		load:     make([]loads, len(m.Brokers)),
-		perShare: make([]loads, len(m.Brokers)),
-		ofTopic:  make([][]int32, len(m.topics)),
+		model:      m,
+		choiceKind: kind,
+		load:       make([]loads, len(m.Brokers)),
+		perShare:   make([]loads, len(m.Brokers)),
+		ofTopic:    make([][]int32, len(m.topics)),
 	}
 	assumed := m.assumedLoad()
 	expected := func(p *partition) loads {
@@ -223,33 +233,25 @@ func newLeveler(m *model, choices []openChoice, kind unitKind) *leveler {
 	return l
 }
 
-// smallDifference is a fraction of a share. It equals the default tolerance of the balance block.
+// smallDifference is a fraction of a broker's fair bytes. It equals the default tolerance of the balance block.
 const smallDifference = 0.1
 
-// ignoreSmallDifferences treats brokers that hold about their share of bytes as if they held exactly their share. Such
-// brokers then receive equal amounts. Otherwise a broker that is slightly emptier would receive most copies, and a
-// drain would take as long as that one broker needs.
+// ignoreSmallDifferences lets brokers that are about equally full receive equal amounts. For example, a drain copies
+// 100 GB to two brokers that hold 1050 GB and 950 GB. The most even result sends everything to the second broker. But
+// the drain ends sooner if each broker receives 50 GB.
+//
+// To that end, it changes the bytes in l.load for the rest of the leveling: both brokers count as holding 1000 GB.
+// Only a plan without a Balance does this.
 func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
-	// held has each broker's bytes without the replicas that it receives.
-	held := make([]float64, len(l.Brokers))
-	for _, b := range l.usable {
-		held[b] = l.load[b][DiskUse]
-	}
-	var copied float64
-	for i := range choices {
-		if c := &choices[i]; !c.wasOn(*c.broker) {
-			held[*c.broker] -= c.load[DiskUse]
-			copied += float64(c.bytes())
-		}
-	}
+	held, copied := l.bytesWithoutArrivals(choices)
 	if copied == 0 {
 		return
 	}
-	fair := l.divideByDiskShare(held)
-	if l.bytesToBottlenecks(choices, held, fair) > copied/2 {
-		return // The run waits for the bottlenecks anyway. Equal amounts for the other brokers would save no time.
+	fair := l.divideByDiskShare(held) // what each broker would hold if the held bytes were spread evenly
+	if l.mostBytesGoToBottlenecks(choices, held, fair, copied) {
+		return
 	}
-	// Move each load toward the fair amount, by at most 10 % of it. With a fair 100 GB, 95 counts as 100, and 80 as 90.
+	// Move each load toward the fair bytes, by at most 10 % of them. With a fair 100 GB, 95 counts as 100, and 80 as 90.
 	for _, b := range l.usable {
 		surplus := held[b] - fair[b]
 		limit := smallDifference * fair[b]
@@ -258,21 +260,41 @@ func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
 	}
 }
 
-// bytesToBottlenecks returns how many bytes the plan copies to bottlenecks. A bottleneck is a broker that finishes
-// late even if small differences are ignored. There are two kinds:
+// bytesWithoutArrivals returns the bytes that each usable broker holds without the replicas that it receives. It also
+// returns the total size of the copies among the choices.
+func (l *leveler) bytesWithoutArrivals(choices []openChoice) (held []float64, copied float64) {
+	held = make([]float64, len(l.Brokers))
+	for _, b := range l.usable {
+		held[b] = l.load[b][DiskUse]
+	}
+	for i := range choices {
+		if c := &choices[i]; !c.wasOn(*c.broker) {
+			held[*c.broker] -= c.load[DiskUse]
+			copied += float64(c.bytes())
+		}
+	}
+	return held, copied
+}
+
+// mostBytesGoToBottlenecks reports whether bottlenecks receive more than half of the copied bytes, in the placement
+// before leveling. A bottleneck is a broker that finishes its copies after the others. There are two kinds:
 //   - A restarting broker gets its copies late.
-//   - A broker that holds far less than its fair amount gets more copies than the others.
-func (l *leveler) bytesToBottlenecks(choices []openChoice, held, fair []float64) (sum float64) {
+//   - A broker that holds far less than its fair bytes, such as a new one, gets more copies than the others.
+//
+// The run then waits for the bottlenecks, so equal amounts for the other brokers would save no time. The half is a
+// rule of thumb.
+func (l *leveler) mostBytesGoToBottlenecks(choices []openChoice, held, fair []float64, copied float64) bool {
+	var toBottlenecks float64
 	for i := range choices {
 		c := &choices[i]
 		b := *c.broker
 		holdsFarLess := held[b] < (1-smallDifference)*fair[b]
 		isBottleneck := l.Brokers[b].Restarts || holdsFarLess
 		if isBottleneck && !c.wasOn(b) {
-			sum += float64(c.bytes())
+			toBottlenecks += float64(c.bytes())
 		}
 	}
-	return sum
+	return toBottlenecks > copied/2
 }
 
 // divideByDiskShare adds up the bytes of the usable brokers, and divides the sum in proportion to their shares.
@@ -366,6 +388,9 @@ func (m *model) meanCapacity() float64 {
 
 // gain returns how much more even the brokers become if the given load goes from one to the other. The
 // gain is positive only if the brokers differ by more than a small threshold.
+//
+// Each broker costs load² / share, so the sum is lowest if the loads are in proportion to the shares. In a swap, moved
+// is the difference between two loads, and can be negative.
 func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
 	// closeEnough is that threshold, as a fraction of a share.
 	const closeEnough = 0.005
@@ -384,20 +409,41 @@ func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
 // pairGain is like gain, for the number of partitions that brokers share (see pairCounts). It counts only for
 // new partitions. Small topics would otherwise go to the same few sets of brokers, one after the other.
 func (l *leveler) pairGain(c *openChoice, to int16) float64 {
-	// One shared partition weighs as much as this many replicas.
-	const weight = 4
 	if !c.isNew() {
 		return 0
 	}
+	// The caller adds the result to that of gain, so both need the same unit. The result of gain rises by
+	// gainPerReplica for each replica that the old broker has more than the new one, if their shares are equal.
+	gainPerReplica := l.measureScale[ReplicaCount] * l.perShare[to][ReplicaCount]
+	// One shared partition less is worth as much as a difference of this many replicas.
+	const replicasPerSharedPartition = 4
+	return replicasPerSharedPartition * gainPerReplica * float64(l.fewerShared(c, to))
+}
+
+// fewerShared returns by how much the number of shared partitions falls if a replica goes to another broker. For
+// example, a replica of [1 2 3] moves from 1 to 4. If 1 shares five other partitions with 2 and 3, and 4 shares only
+// two with them, the result is 3.
+func (l *leveler) fewerShared(c *openChoice, to int16) int32 {
 	from := *c.broker
-	// For example, a replica of [1 2 3] moves from 1 to 4. sharedBefore counts the other partitions that 1 shares
-	// with 2 and 3. sharedAfter counts the partitions that 4 shares with 2 and 3.
 	pairsOfThisPartition := int32(len(c.brokers) - 1)
 	sharedBefore := l.shared.with(from, c.brokers) - pairsOfThisPartition
 	sharedWithOldBroker := l.shared.with(to, []int16{from})
 	sharedAfter := l.shared.with(to, c.brokers) - sharedWithOldBroker
-	fewer := sharedBefore - sharedAfter
-	return weight * l.measureScale[ReplicaCount] * l.perShare[to][ReplicaCount] * float64(fewer)
+	return sharedBefore - sharedAfter
+}
+
+// moveEffect says how moving an open choice changes the cost. The zero value is the effect of not moving it.
+type moveEffect struct {
+	skewChange int64   // below 0 if the topic becomes more even
+	gain       float64 // above 0 if the brokers' loads become more even
+}
+
+// isBetterThan compares the skew first. So a more even topic wins even if the loads become less even.
+func (e moveEffect) isBetterThan(other moveEffect) bool {
+	if e.skewChange != other.skewChange {
+		return e.skewChange < other.skewChange
+	}
+	return e.gain > other.gain
 }
 
 // moveToBest moves an open choice to the broker that lowers the cost most, among those that it tries. It reports
@@ -407,21 +453,20 @@ func (l *leveler) moveToBest(c *openChoice, tries int, round int32) bool {
 	// The hash varies the first target by partition, so that the choices do not all try the same few brokers.
 	start := int(hash(uint64(c.firstSlot)) % uint64(len(targets)))
 	triedBefore := int(round) * tries
-	best, bestSkewChange, bestGain := int16(none), int64(0), 0.0
+	best, bestEffect := int16(none), moveEffect{}
 	for i := range min(tries, len(targets)) {
 		to := targets[(start+triedBefore+i)%len(targets)]
 		skewChange := l.topicSkewChange(c, to)
-		if skewChange > bestSkewChange {
-			continue
+		if skewChange > bestEffect.skewChange {
+			continue // No gain can make up for the skew, so save the time to compute it.
 		}
 		// A new replica must not upset the brokers' replica counts, unless the move makes its topic more even.
 		if skewChange == 0 && c.isNew() && l.upsetsCounts(*c.broker, to) {
 			continue
 		}
-		gain := l.gain(*c.broker, to, &c.load) + l.pairGain(c, to)
-		isBetter := skewChange < bestSkewChange || gain > bestGain
-		if isBetter && l.canPut(*c, to) {
-			best, bestSkewChange, bestGain = to, skewChange, gain
+		effect := moveEffect{skewChange: skewChange, gain: l.gain(*c.broker, to, &c.load) + l.pairGain(c, to)}
+		if effect.isBetterThan(bestEffect) && l.canPut(*c, to) {
+			best, bestEffect = to, effect
 		}
 	}
 	if best != none {
@@ -458,8 +503,8 @@ func (l *leveler) swapWithBest(choices []openChoice, at, tries int, round int32)
 		}
 	}
 	if best != nil {
-		from := *c.broker
-		l.put(c, *best.broker)
+		from, to := *c.broker, *best.broker
+		l.put(c, to)
 		l.put(best, from)
 	}
 	return best != nil
@@ -474,22 +519,26 @@ func (l *leveler) topicSkewChange(c *openChoice, to int16) int64 {
 // one of them far from its share. The load of a new partition is only a guess, which must not pile up idle
 // topics on a broker with little data.
 func (l *leveler) upsetsCounts(from, to int16) bool {
-	// A broker is far from its share if the difference exceeds both of these limits.
-	const fewReplicas, fraction = 2, 0.05
-	// excess is how far a broker is above its share once it has the added replicas. It is negative below the share.
-	// Both excess and limit return a fraction of the broker's share.
-	excess := func(b int16, added float64) float64 {
-		return (l.load[b][ReplicaCount]+added)*l.perShare[b][ReplicaCount] - 1
-	}
-	limit := func(b int16) float64 { return max(fraction, fewReplicas*l.perShare[b][ReplicaCount]) }
-	targetAfter, sourceBefore := excess(to, 1), excess(from, 0)
-	isLessEven := targetAfter > sourceBefore // The move raises the higher excess of the two brokers.
-	if !isLessEven {
+	// If the target ends no fuller than the source was, the move does not raise the higher of the two.
+	if l.replicaExcess(to, 1) <= l.replicaExcess(from, 0) {
 		return false
 	}
-	getsTooMany := targetAfter > limit(to)
-	keepsTooFew := excess(from, -1) < -limit(from)
+	getsTooMany := l.replicaExcess(to, 1) > l.replicaTolerance(to)
+	keepsTooFew := l.replicaExcess(from, -1) < -l.replicaTolerance(from)
 	return getsTooMany || keepsTooFew
+}
+
+// replicaExcess returns how far a broker is above its share of replicas once it has the added ones, as a fraction of
+// that share. With a share of 100, 110 replicas give 0.1, and 90 give -0.1.
+func (l *leveler) replicaExcess(b int16, added float64) float64 {
+	return (l.load[b][ReplicaCount]+added)*l.perShare[b][ReplicaCount] - 1
+}
+
+// replicaTolerance returns how far a broker can be from its share of replicas, as a fraction of that share. The
+// tolerance is 5 %, but at least 2 replicas. So a share of 100 gives 0.05, and a share of 10 gives 0.2.
+func (l *leveler) replicaTolerance(b int16) float64 {
+	const fraction, fewReplicas = 0.05, 2
+	return max(fraction, fewReplicas*l.perShare[b][ReplicaCount])
 }
 
 // countsOf returns the number of a topic's replicas or leaders on each broker. The method put keeps the

@@ -17,12 +17,13 @@ import (
 const maxAboveMean = 0.1
 
 // spareFullerDisks sends copies to emptier disks until no disk is too full, or no other broker can take its copies.
+// It also stops after a few rounds.
 func (l *leveler) spareFullerDisks(choices []openChoice) {
 	const maxRounds = 8
 	copies := lists.Filter(choices, openChoice.isRedirectable)
-	// Sort by size per traffic, the highest first. Such copies free the most space for the traffic that they add to
-	// the receiver, whose network may be no faster.
-	// Adding negligibleRate avoids a division by 0.
+	// A redirected copy takes its write traffic along, and a larger disk does not imply a faster network. So start with
+	// the copies that have the most bytes per traffic. Adding negligibleRate avoids a division by 0. firstSlot serves
+	// as the partition's id, which breaks ties.
 	sortHeaviestFirst(copies, func(c *openChoice) (float64, int32) {
 		return float64(c.Size) / float64(c.WriteRate+negligibleRate), c.firstSlot
 	})
@@ -60,17 +61,15 @@ func (l *leveler) redirectCopies(copies []openChoice) (redirected bool) {
 	return redirected
 }
 
-// emptierTarget returns another broker for a copy whose present target ends too full, and otherwise none. Among the
-// brokers that would not end too full with the copy, it takes the one that keeps the topic most even.
+// emptierTarget returns another broker for a copy whose present target ends too full. Among the brokers that would
+// not end too full with the copy, it takes the one that keeps the topic most even. It returns the constant none if the
+// copy needs no other broker, or if there is no such broker.
 func (l *leveler) emptierTarget(c *openChoice) int16 {
-	used := l.disks[*c.broker].usedWith(0)
-	canTake := func(b int16) bool { return l.disks[b].hasCapacity() && l.canPut(*c, b) }
-	// To save time, first look for one much emptier broker. Few brokers are, so the slow canTake rarely runs here.
-	isMuchEmptier := func(b int16) bool { return l.disks[b].isBelow(used-maxAboveMean) && canTake(b) }
-	if !slices.ContainsFunc(c.topic.Eligible, isMuchEmptier) {
+	used := l.disks[*c.broker].usedWith(0) // This includes the copy.
+	if !l.hasMuchEmptierTarget(c, used) {
 		return none
 	}
-	targets := lists.Filter(c.topic.Eligible, canTake)
+	targets := lists.Filter(c.topic.Eligible, func(b int16) bool { return l.canTakeCopy(c, b) })
 	limit := l.meanUsed(append(targets, *c.broker)) + maxAboveMean
 	if used <= limit {
 		return none
@@ -86,6 +85,22 @@ func (l *leveler) emptierTarget(c *openChoice) int16 {
 			cmp.Compare(usedWithCopy(a), usedWithCopy(b)),
 		)
 	})
+}
+
+// hasMuchEmptierTarget reports whether a copy could go to a disk that ends more than maxAboveMean below used, which is
+// how full the copy's present target ends. Without such a disk, the present target cannot be too full. For example, a
+// disk at 70 % is too full only if the mean is below 60 %, and then some disk is below 60 % too.
+//
+// This test only saves time. It calls the slow canTakeCopy for few brokers, whereas the mean needs it for all.
+func (l *leveler) hasMuchEmptierTarget(c *openChoice, used float64) bool {
+	return slices.ContainsFunc(c.topic.Eligible, func(b int16) bool {
+		return l.disks[b].isBelow(used-maxAboveMean) && l.canTakeCopy(c, b)
+	})
+}
+
+// canTakeCopy reports whether a copy can go to broker b, and the capacity of b's disk is known.
+func (l *leveler) canTakeCopy(c *openChoice, b int16) bool {
+	return l.disks[b].hasCapacity() && l.canPut(*c, b)
 }
 
 // meanUsed returns the fraction of the brokers' total capacity that is used after the plan.
@@ -112,7 +127,7 @@ func (m *model) leastUsed() float64 {
 func (d *disk) hasCapacity() bool { return d.Disk != nil && d.Capacity > 0 }
 
 // usedWith returns the fraction of the disk that is used after the plan, with the given number of extra bytes on it.
-// The capacity must be known.
+// The copies that are planned for the disk so far are already counted. The capacity must be known.
 func (d *disk) usedWith(added int64) float64 {
 	return 1 - float64(d.freeAtEnd-added)/float64(d.Capacity)
 }
@@ -132,7 +147,8 @@ type redirectedCopy struct {
 	from, to int16
 }
 
-// addSpared records in the solution the redirected copies that no later step has changed.
+// addSpared records in the solution the redirected copies that no later step has changed. For each copy, it notes
+// how full the first target would have ended with the copy, and how full the new target ends.
 func (s *Solution) addSpared(m *model) {
 	for _, c := range m.redirected {
 		stillApplies := has(c.brokers, c.to) && !has(c.brokers, c.from)

@@ -1,108 +1,138 @@
 package placement
 
 // copiesBound returns a lower bound for the number of copies in any plan that meets the rules and spreads topics as
-// evenly as this plan. Plans show the bound next to their number of copies. The bound uses only the present replicas
-// and the final counts, so it does not depend on how the plan was made.
+// evenly as the model's placement. Plans show the bound next to their number of copies.
 //
-// Each partition must copy the replicas that cannot stay. A topic that must be even has a second bound: if a broker
-// ends with more replicas of the topic than it has now, the extra replicas must arrive as copies or as part of new
-// partitions. The larger of the two bounds counts.
+// Call it after the first stage and before the balance, because the rules do not force the copies of the balance.
 func (m *model) copiesBound() int {
+	// All topics reuse these two lists. They count one topic's replicas on each broker.
 	before := make([]int32, len(m.Brokers))
 	after := make([]int32, len(m.Brokers))
-	bound := 0
+	total := 0
 	for i := range m.topics {
 		t := &m.topics[i]
 		clear(before)
-		// forced is the topic's bound, and created counts the replicas of its new partitions.
-		var forced, created int
+		var forcedByRules, replicasOfNewPartitions int
 		for j := range t.partitions {
 			p := &t.partitions[j]
 			for _, b := range p.Replicas {
 				before[b]++
 			}
 			if p.isNew() {
-				created += len(p.brokers)
+				replicasOfNewPartitions += len(p.brokers)
 			} else {
-				forced += m.forcedCopies(p)
+				forcedByRules += m.forcedCopies(p)
 			}
 		}
-		if t.mustBeEven {
-			t.countReplicas(after)
-			copiedArrivals := m.forcedArrivals(t, before, after) - created // New partitions need no copies.
-			forced = max(forced, copiedArrivals)
+		if !t.mustBeEven {
+			total += forcedByRules
+			continue
 		}
-		bound += forced
+		t.countReplicas(after)
+		// A replica of a new partition arrives at its broker without a copy.
+		forcedByEvenness := m.forcedArrivals(t, before, after) - replicasOfNewPartitions
+		// One copy can serve both the rules and the evenness, so the two numbers must not be added.
+		total += max(forcedByRules, forcedByEvenness)
 	}
-	return bound
+	return total
 }
 
 // forcedCopies returns how many replicas of an existing partition every valid plan must copy.
 //
-// Take a site that must hold 4 replicas, with 1 or 2 in each of its three racks:
-//   - If the racks hold 2, 2 and 0, no rack has too many. But the empty rack needs one of the site's 4 places,
-//     so only 3 replicas can stay.
-//   - If the racks hold 1, 1 and 1, no rack lacks a replica, but the site lacks one.
+// It counts in two ways, because each way misses some copies. Take 4 replicas, of which each of three sites must hold
+// 1 or 2:
+//   - If the sites hold 1, 1 and 1, no site lacks a replica. But only 3 of the 4 replicas exist, so 1 is copied.
+//   - If the sites hold 2, 2 and 0, no site has too many. But the empty site lacks a replica, so 1 is copied.
 func (m *model) forcedCopies(p *partition) int {
-	if p.fixed {
+	if p.preplaced {
 		return p.copies()
 	}
-	t := p.topic
-	present := make([]int16, m.rackCount)
-	lacksRequiredLeader := t.LeaderRequired
+	present := make([]int16, m.rackCount) // It counts by rack, and only on brokers that can keep their replica.
 	for _, b := range p.Replicas {
 		if m.canKeep(p, b) {
 			present[m.rackOf[b]]++
-			if isPreferred := t.rank(b) < t.LeaderRanks; isPreferred {
-				lacksRequiredLeader = false
-			}
 		}
 	}
-	var canStay, mustArrive int16
+	var canStay, lacking int16
 	for _, s := range m.domains.sites {
-		var racksCanKeep, racksLack int16
-		for _, rack := range s.racks {
-			racksCanKeep += min(present[rack], p.bounds[rack].Max)
-			racksLack += max(0, p.bounds[rack].Min-present[rack])
-		}
-		siteCanKeep := p.bounds[s.domain].Max - racksLack // The replicas that the racks lack take up places in the site.
-		siteLacks := p.bounds[s.domain].Min - racksCanKeep
-		canStay += min(racksCanKeep, siteCanKeep)
-		mustArrive += max(racksLack, siteLacks)
+		canStayInSite, lackingInSite := p.compareWithBounds(s, present)
+		canStay += canStayInSite
+		lacking += lackingInSite
 	}
-	copies := int(max(p.RF-canStay, mustArrive))
-	if lacksRequiredLeader {
-		return max(copies, 1) // One replica must move to a broker that is preferred as leader.
+	copies := int(max(p.RF-canStay, lacking))
+	if m.needsCopyForLeader(p) {
+		return max(copies, 1)
 	}
 	return copies
 }
 
-// forcedArrivals returns how many replicas must arrive at brokers in any placement that is as even
-// as this one. The two lists count the topic's replicas on each broker, before and after the plan. Equally
-// even placements differ only in ties: if a last replica adds the same skew on several brokers, any of
-// them can get it.
+// compareWithBounds returns how many of a partition's replicas can stay in a site at most, and how many the site
+// lacks at least. The list present counts the partition's replicas in each rack.
 //
-// Take three brokers and 7 replicas. If they hold 3, 2 and 2 and end with 2, 3 and 2, no replica
-// must arrive: the first broker could as well keep its third replica. If they hold 4, 3 and 0 and
-// end with 3, 2 and 2, two replicas must arrive at the last broker.
-func (m *model) forcedArrivals(t *topic, before, after []int32) (n int) {
-	// A broker's last arrival is avoidable if a broker that loses replicas could keep one more instead, and the
-	// topic would be just as even. Both maps count brokers. Their key is the skew (unevenness) that the broker adds
-	// with its last arrival, or by keeping one more replica.
-	lastArrivals := map[int64]int{}
-	couldKeepOneMore := map[int64]int{}
-	for _, b := range t.Eligible {
-		switch {
-		case before[b] > after[b]:
-			couldKeepOneMore[m.marginalTopicSkew(t.replicaTotals, b, after[b])]++
-		case before[b] < after[b]:
-			lastArrivals[m.marginalTopicSkew(t.replicaTotals, b, after[b]-1)]++
-			allButLast := after[b] - before[b] - 1
-			n += int(allButLast)
+// The site has a minimum and a maximum, and so has each of its racks. Take a site that must hold 4 replicas, with
+// 1 or 2 in each of its three racks:
+//   - If the racks hold 2, 2 and 0, no rack has too many. But the empty rack needs one of the site's 4 places,
+//     so only 3 replicas can stay.
+//   - If the racks hold 1, 1 and 1, no rack lacks a replica, but the site lacks one.
+func (p *partition) compareWithBounds(s site, present []int16) (canStay, lacking int16) {
+	var fitInRacks, lackingInRacks int16
+	for _, rack := range s.racks {
+		rackBound := p.bounds[rack]
+		fitInRacks += min(present[rack], rackBound.Max)
+		lackingInRacks += max(0, rackBound.Min-present[rack])
+	}
+	siteBound := p.bounds[s.domain]
+	canStay = min(fitInRacks, siteBound.Max-lackingInRacks) // The first example: min(4, 4-1) = 3.
+	lacking = max(lackingInRacks, siteBound.Min-fitInRacks) // The second example: max(0, 4-3) = 1.
+	return canStay, lacking
+}
+
+// needsCopyForLeader reports whether the topic requires a leader from its leader preference, but the partition can
+// keep no replica on a broker that the preference names.
+func (m *model) needsCopyForLeader(p *partition) bool {
+	t := p.topic
+	if !t.LeaderRequired {
+		return false
+	}
+	rankOfUnnamed := t.LeaderRanks // With 2 ranks, the named brokers have rank 0 or 1, and all others have rank 2.
+	for _, b := range p.Replicas {
+		if m.canKeep(p, b) && t.rank(b) < rankOfUnnamed {
+			return false
 		}
 	}
-	for skew, arrivals := range lastArrivals {
-		n += max(0, arrivals-couldKeepOneMore[skew])
+	return true
+}
+
+// forcedArrivals returns how many replicas of a topic must arrive at brokers in any placement that is as even as the
+// model's placement. The lists before and after count the topic's replicas on each broker.
+//
+// A broker that ends with more replicas than it has now is a receiver. A broker that ends with fewer is a giver.
+// The result is what all receivers gain, minus the gains that only come from how a tie was broken. Take three brokers
+// and 7 replicas:
+//   - They hold 3, 2, 2 and end with 2, 3, 2. The topic is just as even if the giver keeps its third replica, so the
+//     result is 0.
+//   - They hold 4, 3, 0 and end with 3, 2, 2. The topic is less even if a giver keeps one more, so the result is 2.
+//
+// Skew measures unevenness. Each further replica on a broker adds more skew than the one before. So only the last
+// replica that a receiver gains can tie, and only with the next replica that a giver could keep.
+func (m *model) forcedArrivals(t *topic, before, after []int32) int {
+	gained := 0
+	receiversBySkew := map[int64]int{} // It counts the receivers by the skew that their last replica adds.
+	giversBySkew := map[int64]int{}    // It counts the givers by the skew that keeping one more replica would add.
+	for _, b := range t.Eligible {
+		switch {
+		case after[b] > before[b]:
+			gained += int(after[b] - before[b])
+			withoutLast := after[b] - 1
+			receiversBySkew[m.marginalTopicSkew(t.replicaTotals, b, withoutLast)]++
+		case after[b] < before[b]:
+			giversBySkew[m.marginalTopicSkew(t.replicaTotals, b, after[b])]++
+		}
 	}
-	return n
+	// A receiver and a giver with the same skew are a tie. Each such pair saves one arrival.
+	ties := 0
+	for skew, receivers := range receiversBySkew {
+		ties += min(receivers, giversBySkew[skew])
+	}
+	return gained - ties
 }

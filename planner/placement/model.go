@@ -12,9 +12,9 @@ const none = -1
 // and the slots of a partition are next to each other.
 //
 // The solver has two stages. The first meets the rules of each topic, and the second balances the load of the brokers.
-// A domain is a rack or a site.
 type model struct {
 	*Problem
+	// domains numbers the racks and the sites. Each of them is called a domain.
 	domains *Domains
 	// rackCount is Problem.Racks plus one, since the brokers without a rack count as another rack.
 	rackCount int
@@ -28,9 +28,9 @@ type model struct {
 	partitions []partition
 
 	// brokerOf is the placement so far. It has the broker of each slot, or none for a slot that is
-	// not placed yet.
+	// not placed yet. It can end with spare entries that belong to no partition; see allocate.
 	brokerOf []int16
-	// partitionOf has the index in partitions of each slot's partition.
+	// partitionOf has the index in partitions of each slot's partition. Its length is the number of slots.
 	partitionOf []int32
 
 	// replicas and disks have the number of replicas and the disk space of each broker.
@@ -58,6 +58,7 @@ type topic struct {
 	// full.
 	lackedSpace bool
 
+	// These totals give each broker's share of the topic. They are zero unless a broker has a weight above 1.
 	replicaTotals, leaderTotals topicTotals
 }
 
@@ -82,8 +83,9 @@ type brokerGroup struct {
 	brokers    []int16
 }
 
-// partition is a Partition with its placement so far. Replicas and Leader are the state before
-// the plan. The fields brokers and leader are the state after it.
+// partition is a Partition with its placement so far. The embedded Partition is the input, and the other fields are
+// the solver's state. For example, if the solver replaces broker 1 of [1 2 3] by broker 4, Replicas stays [1 2 3],
+// and the field brokers has 4, 2 and 3.
 type partition struct {
 	*Partition
 	topic *topic
@@ -94,25 +96,27 @@ type partition struct {
 	// id is the index of the partition within its topic.
 	id        int32
 	firstSlot int32
-	// leader is the preferred leader, or none if it is not chosen yet.
+	// leader is the preferred leader after the plan, or none if it is not chosen yet. Partition.Leader is the broker
+	// that leads now.
 	leader int16
 	// One replica must be on a broker whose leader rank is neededRank or better (lower). anyRank requires nothing.
 	neededRank int16
-	// fixed means that the first stage does not choose the partition's brokers. The partition is Frozen or pinned,
-	// or its whole topic is Fixed or infeasible.
-	fixed bool
+	// preplaced means that the partition gets its brokers when the model is built, so the first stage does not choose
+	// them. See addPartitions for the cases. The second stage can still move a preplaced partition that is Movable.
+	preplaced bool
 	// pinned means that the partition gets the list in Pin.
 	pinned bool
 
 	// ruleCopies is the number of copies that the first stage has planned to meet the rules.
 	ruleCopies int16
-	// balanced means that the second stage has changed the partition, mainly to improve the measure
-	// balancedFor.
-	balanced    bool
+	// rebalanced means that the second stage has changed the partition.
+	rebalanced bool
+	// balancedFor is the kind of load, such as DiskUse, that this change has improved most.
 	balancedFor Measure
-	// relievesDisk means that relieveDisks has moved the partition, which the search must not undo.
+	// relievesDisk means that relieveDisks has moved a replica off a disk that is about to fill. The second stage then
+	// leaves the partition alone, so that it does not undo that move.
 	relievesDisk bool
-	// promotes means that the list changes only to move a Promoted broker forward.
+	// promotes means that the replica list changes only to move a Promoted broker forward.
 	promotes bool
 }
 
@@ -120,11 +124,12 @@ type partition struct {
 func newBrokerModel(in *Problem) *model {
 	m := &model{Problem: in, domains: NewDomains(in.Racks, in.Sites), rackCount: in.Racks + 1}
 	for b, broker := range in.Brokers {
-		if broker.Rack == none {
-			broker.Rack = m.domains.NoRack()
+		rack := broker.Rack
+		if rack == none {
+			rack = m.domains.NoRack()
 		}
-		m.rackOf = append(m.rackOf, broker.Rack)
-		m.siteOf = append(m.siteOf, m.domains.SiteOf(broker.Rack))
+		m.rackOf = append(m.rackOf, rack)
+		m.siteOf = append(m.siteOf, m.domains.SiteOf(rack))
 		if (broker.Alive || broker.Restarts) && !broker.Drains {
 			m.usable = append(m.usable, int16(b))
 		}
@@ -132,7 +137,7 @@ func newBrokerModel(in *Problem) *model {
 	return m
 }
 
-// newModel builds the model of a problem. Partitions that are not fixed have no brokers yet.
+// newModel builds the model of a problem. Only the preplaced partitions have brokers yet.
 func newModel(in *Problem) *model {
 	m := newBrokerModel(in)
 	m.topics = make([]topic, len(in.Topics))
@@ -160,8 +165,11 @@ func newModel(in *Problem) *model {
 	return m
 }
 
-// setTotals sets the totals from which each broker's share of the topic is computed if brokers have
-// weights.
+// setTotals sets the totals from which each broker's share of the topic is computed. For example, if a topic has 12
+// replicas and its brokers have a total weight of 6, the share of a broker with weight 2 is 4 replicas.
+//
+// Unusable brokers add their weight too. Otherwise a broker that is down would change the shares of all others, and
+// so cause moves.
 func (m *model) setTotals(t *topic) {
 	var weight, replicas int64
 	for _, b := range slices.Concat(t.Eligible, t.Unusable) {
@@ -174,8 +182,11 @@ func (m *model) setTotals(t *topic) {
 	t.leaderTotals = topicTotals{units: int64(len(t.partitions)), weight: weight}
 }
 
-// allocate allocates the flat arrays at their final size. They must never be reallocated, since
-// topics and partitions hold slices of them.
+// allocate reserves enough room in the flat arrays for all partitions and slots. The arrays must never be
+// reallocated, since topics and partitions hold slices of them.
+//
+// m.partitions and m.partitionOf start empty, and addPartitions appends to them. m.brokerOf has its full length at
+// once. That length is an upper limit, so its last entries can stay unused.
 func (m *model) allocate() {
 	var partitions, slots int
 	for i := range m.Topics {
@@ -183,7 +194,8 @@ func (m *model) allocate() {
 			p := &m.Topics[i].Partitions[j]
 			partitions++
 			// addPartitions gives a partition its slots by RF, Replicas or Pin, so reserve the largest of the three.
-			// An RF above the number of brokers is infeasible, so addPartitions never uses such an RF.
+			// An RF above the number of brokers needs no room. Such an RF makes the topic infeasible, unless the
+			// partition is preplaced anyway. In both cases, addPartitions uses Replicas or Pin instead.
 			possibleRF := min(int(p.RF), len(m.Brokers))
 			slots += max(possibleRF, len(p.Replicas), len(p.Pin))
 		}
@@ -193,7 +205,11 @@ func (m *model) allocate() {
 	m.partitionOf = make([]int32, 0, slots)
 }
 
-// addPartitions adds the partitions of a topic to the model, each with its slots and bounds.
+// addPartitions adds the partitions of a topic to the model, each with its slots and bounds. The first of these
+// cases that applies decides a partition's slots:
+//   - If the topic is Fixed or infeasible, or if the partition is Frozen, it is preplaced on its present Replicas.
+//   - If the partition has a Pin, it is preplaced on that list.
+//   - Otherwise it gets RF empty slots, which the first stage fills.
 func (m *model) addPartitions(t *topic) {
 	first := len(m.partitions)
 	keepsWholeTopic := t.Fixed || t.infeasible != nil
@@ -202,14 +218,14 @@ func (m *model) addPartitions(t *topic) {
 		p := partition{Partition: &t.Partitions[i], topic: t, id: int32(i), leader: none, neededRank: anyRank}
 		switch {
 		case keepsWholeTopic || p.Frozen:
-			m.addFixedSlots(&p, p.Replicas)
+			m.addPreplacedSlots(&p, p.Replicas)
 		case p.Pin != nil:
 			p.pinned = true
-			m.addFixedSlots(&p, p.Pin)
+			m.addPreplacedSlots(&p, p.Pin)
 		default:
 			m.addSlots(&p, int(p.RF))
 		}
-		rulesCanMoveIt, balanceCanMoveIt := !p.fixed, p.Movable
+		rulesCanMoveIt, balanceCanMoveIt := !p.preplaced, p.Movable
 		if !keepsWholeTopic && (rulesCanMoveIt || balanceCanMoveIt) {
 			p.bounds = m.reachableBounds(t, p.Partition, usualBounds)
 		}
@@ -220,17 +236,18 @@ func (m *model) addPartitions(t *topic) {
 
 // addSlots gives n empty slots to p, which must be the next partition that is added to the model.
 func (m *model) addSlots(p *partition, n int) {
-	first := len(m.partitionOf)
+	first := len(m.partitionOf)       // The earlier partitions have taken this many slots.
+	index := int32(len(m.partitions)) // p gets this index when the caller appends it.
 	p.firstSlot = int32(first)
 	p.brokers = m.brokerOf[first : first+n : first+n]
 	for range n {
-		m.partitionOf = append(m.partitionOf, int32(len(m.partitions)))
+		m.partitionOf = append(m.partitionOf, index)
 	}
 }
 
-// addFixedSlots is like addSlots, but places the slots on the brokers of a list.
-func (m *model) addFixedSlots(p *partition, list []int16) {
-	p.fixed = true
+// addPreplacedSlots is like addSlots, but places the slots on the brokers of a list.
+func (m *model) addPreplacedSlots(p *partition, list []int16) {
+	p.preplaced = true
 	m.addSlots(p, len(list))
 	m.assignAll(p, list)
 }
@@ -375,7 +392,7 @@ func (p *partition) copies() int {
 }
 
 // arrivals counts the replicas on brokers that did not have the partition before. Unlike the method
-// copies, it also counts those of a new partition.
+// copies, it also counts those of a new partition. A slot without a broker counts as an arrival too.
 func (p *partition) arrivals() (n int) {
 	for _, b := range p.brokers {
 		if !p.wasOn(b) {

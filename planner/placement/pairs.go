@@ -10,9 +10,12 @@ func canCountPairs(brokers int) bool {
 // pairCounts counts how many partitions each pair of brokers shares. If two brokers share many
 // partitions and one of them fails, the other takes over most of its work. So among equally good
 // brokers, a replica goes to the one that shares the fewest partitions with the rest of the replica list.
+//
+// The methods identify a broker by its index in Problem.Brokers. In a list, none marks a replica without a broker.
 type pairCounts struct {
 	brokers int
-	// counts is nil if the cluster has too many brokers. All pairs then count as equal.
+	// counts is a square table, in which the pair (a, b) has the index a*brokers+b. It is nil if the cluster has too
+	// many brokers. All pairs then count as equal.
 	counts []int32
 }
 

@@ -52,16 +52,18 @@ type Broker struct {
 }
 
 // Disk is the space in all usable log directories of a broker, in bytes.
+//
+// The free space grows in two steps. For example, Free is 100, Released is 50, and Deleted is 20:
+//  1. The moves in flight end and free 30. The plan's copies can use Free + Released - Deleted = 130.
+//  2. After its copies, the plan deletes topics. That frees the other 20, too late for any copy.
 type Disk struct {
 	// Capacity is 0 if it is unknown.
 	Capacity int64
 	// Free is the free space once the copies in flight have arrived. It is negative if they do not fit.
 	Free int64
-	// Released is the space that is not part of Free yet. It has two parts:
-	//   - Moves in flight free space when they end. The plan's copies can use that space.
-	//   - Deleted topics free space only after the plan's copies.
+	// Released is all space that becomes free later, in both of the steps above. It is not part of Free.
 	Released int64
-	// Deleted is the part of Released that comes from deleted topics.
+	// Deleted is the part of Released that becomes free in step 2, when topics are deleted.
 	Deleted int64
 	// LogDirs has the free space of each usable log dir once the moves in flight have ended. It is nil if the
 	// broker has only one log dir.
@@ -111,8 +113,9 @@ type Topic struct {
 	Passive bool
 	// Eligible lists the brokers that can get new replicas of the topic, in ascending order.
 	Eligible []int16
-	// Unusable lists the brokers that the rules allow, but that are down, cordoned or draining. Their
-	// weights still count toward the total, so that their absence does not change the shares of other brokers.
+	// Unusable lists the brokers that the rules allow, but that are not in Eligible, for example because they are
+	// cordoned or draining. A broker that Restarts is in at most one of the two lists. The weights of unusable brokers
+	// still count toward the total, so that their absence does not change the shares of other brokers.
 	Unusable   []int16
 	RackSpread RackSpread
 	// PerRack has the number of replicas in each rack, for SpreadPerRack.
@@ -123,8 +126,9 @@ type Topic struct {
 	EvenReplicas bool
 	// EvenLeaders is like EvenReplicas for preferred leaders.
 	EvenLeaders bool
-	// BalancesLeaders means that the configuration's balance block chooses the topic's leaders. It is set even if
-	// this plan does not balance. A Promoted broker then gets these leaders from balancing, not from its promotion.
+	// BalancesLeaders excludes the topic from the fair share that a promotion gives to a Promoted broker. The caller
+	// sets it if the configuration's balance block chooses the topic's leaders, because balancing already gives each
+	// broker its share of them. The field follows the configuration, so it can be set while Problem.Balance is nil.
 	BalancesLeaders bool
 	// LeaderRank has each broker's rank in the topic's leader preference. Rank 0 is the most
 	// preferred. It is nil if the topic has no preference.
@@ -144,39 +148,47 @@ func (t *Topic) IsEligible(broker int16) bool {
 }
 
 // Partition is one partition as it is now, and its rules.
+//
+// Topic.Fixed and Frozen protect the replica list. This table shows which changes are still possible:
+//
+//	change                              in a Fixed topic   if Frozen
+//	meeting the topic's rules, or Pin   never              never
+//	balancing                           never              if Movable
+//	moving a Promoted broker forward    if Reorderable     if Reorderable
+//	choosing the leader again           if HasStandIn      if HasStandIn
+//
+// A partition with a Pin never has Movable, Reorderable or HasStandIn.
 type Partition struct {
 	// RF is the replication factor that the partition must get.
 	RF int16
 	// Leader is the broker that leads the partition now, or -1 if it has no leader.
 	Leader int16
-	// Frozen means that the rules of the topic must not change the replica list. Movable, Reorderable and
-	// HasStandIn each allow one other kind of change.
+	// Frozen means that the rules of the topic must not change the replica list.
 	Frozen bool
-	// Movable means that a Balance can change the replica list, even if the partition is Frozen. It
-	// is never set together with Pin.
+	// Movable means that a Balance can change the replica list.
 	Movable bool
+	// Reorderable means that a Promoted broker can move forward in the list.
+	Reorderable bool
+	// HasStandIn means that the preferred leader is dead or demoted. The caller has put another replica in its place
+	// for the time being, and Solve makes the final choice of the leader.
+	HasStandIn bool
 	// Urgent means that the partition cannot wait for a broker that Restarts. For this partition, such a
 	// broker is not eligible.
 	Urgent bool
-	// Reorderable means that a Promoted broker can move forward in the list, even if the partition is Frozen
-	// or its topic is Fixed. It is never set together with Pin.
-	Reorderable bool
-	// HasStandIn means that the preferred leader is dead or demoted, and another replica stands in for it. Solve
-	// then chooses the leader again, even if the partition is Frozen or its topic is Fixed. HasStandIn is never set
-	// together with Pin.
-	HasStandIn bool
-	// Replicas is the replica list once all running reassignments have ended. It is nil for a new
-	// partition.
+	// Replicas is the replica list from which Solve starts. It is nil for a new partition. Usually it is the list once
+	// all running reassignments have ended, but the caller can change it first. See Lost for an example.
 	Replicas []int16
 	// OutOfISR lists the replicas that are out of sync or offline, including those that a running
 	// reassignment removes. They become the leader only if no other replica can.
 	OutOfISR []int16
 	// Offline lists the replicas on a failed disk. They can never lead.
 	Offline []int16
-	// Lost lists the brokers whose replica of the partition is lost. They neither keep that replica nor get a new
-	// one. For example, broker 3 of [1 2 3] has a failed disk, so Lost is [3]. Replicas says what happens next:
-	//   - If Replicas is still [1 2 3], the lost replica needs a replacement.
-	//   - If Replicas is already [1 2], RF is lowered to 2, and the lost replica needs no replacement.
+	// Lost lists the brokers that must give up their replica of the partition, and must not get a new one.
+	//
+	// For example, a partition is on [1 2 3], and the disk of broker 3 has failed. Lost is [3] in both of these cases:
+	//   - The replication factor stays 3. The caller passes Replicas [1 2 3], and Solve replaces broker 3.
+	//   - The user lowers the factor to 2. The caller removes broker 3 itself, and passes Replicas [1 2]. Lost then
+	//     keeps Solve from choosing broker 3 again. IsDropped reports this case.
 	Lost []int16
 	// Stays lists the replicas that can stay although their broker is not eligible.
 	Stays []int16
@@ -210,8 +222,9 @@ type Balance struct {
 	// MaxCopy is how many bytes can be copied in addition to the copies that the rules need. If it is
 	// 0, balancing changes only leaders. math.MaxInt64 means no limit.
 	MaxCopy int64
-	// LacksTraffic means that the configuration asks for NetworkOut, but the traffic is unknown. An
-	// earlier plan may have ordered the followers by traffic. This plan should keep that order.
+	// LacksTraffic means that the configuration asks for NetworkOut, but the traffic is unknown. Solve then needs a
+	// larger gain to reorder followers, so that it keeps an order that an earlier plan has chosen by traffic. See
+	// gainToReorder.
 	LacksTraffic bool
 }
 
@@ -238,9 +251,8 @@ type Solution struct {
 	// Copies counts the replicas of existing partitions on brokers that did not have them.
 	// No plan that meets the rules needs fewer than CopiesBound.
 	Copies, CopiesBound int
-	// LeaderMoves counts the existing partitions that get another leader. LeaderMovesBound counts
-	// only the changes that no plan can avoid, because of a pin or because the leader's broker is not
-	// eligible.
+	// LeaderMoves counts the existing partitions that get another leader. LeaderMovesBound is a lower bound for that
+	// number. It counts the leader changes that are due to a pin, or to a leader whose broker is not eligible.
 	LeaderMoves, LeaderMovesBound int
 	// Balance is nil if Problem.Balance is nil.
 	Balance *BalanceReport

@@ -18,11 +18,13 @@ const (
 	secondPlace
 )
 
-// A Promoted broker gets more places only if it has less than promoteBelow of its share, such as 89 places of 100.
+// Beyond the places that the leader rules give it, a Promoted broker gets more only if it has less than promoteBelow
+// of its share, such as 89 places of 100.
 // "leaders = true" can stay in the configuration for good, so small differences must not cause a plan.
 const promoteBelow = 0.9
 
-// promoteLeaders gives the Promoted brokers their share of the preferred leaders.
+// promoteLeaders gives the Promoted brokers their share of the preferred leaders. It sets the leader of each partition
+// that it changes. Its replica lists are only scratch space, because orderFollowers builds the final lists later.
 func (m *model) promoteLeaders() {
 	if !m.promotesAny() {
 		return
@@ -47,32 +49,8 @@ func (m *model) promote(place int, lists []int16) {
 	if !m.promotesAny() {
 		return
 	}
-	r := &promoter{
-		model:   m,
-		place:   place,
-		lists:   lists,
-		share:   make([]float64, len(m.Brokers)),
-		surplus: make([]float64, len(m.Brokers)),
-		sent:    make([]float64, len(m.Brokers)),
-		counts:  map[int][]int32{},
-	}
-	// candidates has, for each Promoted broker, the partitions in which it could take the place.
-	candidates := make([][]*partition, len(m.Brokers))
-	const seed = 0
-	for _, i := range permutation(len(m.partitions), seed) {
-		p := &m.partitions[i]
-		if len(p.brokers) <= place || p.leader == none {
-			continue
-		}
-		contenders := r.contenders(p)
-		r.countHolder(p, 1)
-		r.addShares(p, contenders)
-		for _, b := range contenders {
-			if m.Brokers[b].Promoted && p.canPromote() {
-				candidates[b] = append(candidates[b], p)
-			}
-		}
-	}
+	r := newPromoter(m, place, lists)
+	candidates := r.survey()
 	// First, each broker gets the places that the leader rules of the topics give it.
 	for b := range int16(len(m.Brokers)) {
 		r.handOver(candidates[b], b, r.leaderRulesFavor)
@@ -85,6 +63,29 @@ func (m *model) promote(place int, lists []int16) {
 			r.handOver(candidates[b], b, r.evensShares)
 		}
 	}
+}
+
+// survey computes the share of each broker, and counts the places that the broker holds now. For each Promoted broker,
+// it returns the partitions in which the broker could take the place. Their order is shuffled in a repeatable way, and
+// later decides among equally good partitions.
+func (r *promoter) survey() (candidates [][]*partition) {
+	candidates = make([][]*partition, len(r.Brokers))
+	const seed = 0
+	for _, i := range permutation(len(r.partitions), seed) {
+		p := &r.partitions[i]
+		if len(p.brokers) <= r.place || p.leader == none {
+			continue
+		}
+		contenders := r.contenders(p)
+		r.countHolder(p, 1)
+		r.addShares(p, contenders)
+		for _, b := range contenders {
+			if r.Brokers[b].Promoted && p.canPromote() {
+				candidates[b] = append(candidates[b], p)
+			}
+		}
+	}
+	return candidates
 }
 
 // canPromote reports whether a partition can get another order without waiting for any of its replicas.
@@ -104,8 +105,21 @@ type promoter struct {
 	share, surplus []float64
 	// sent is the outgoing traffic of the partitions in which each broker has the place, in bytes per second.
 	sent []float64
-	// counts is the cache of countsOf.
+	// counts says how often each broker has the place, by group of partitions. countsOf defines the groups.
 	counts map[int][]int32
+}
+
+// newPromoter returns a promoter that has counted nothing yet. Call survey next.
+func newPromoter(m *model, place int, lists []int16) *promoter {
+	return &promoter{
+		model:   m,
+		place:   place,
+		lists:   lists,
+		share:   make([]float64, len(m.Brokers)),
+		surplus: make([]float64, len(m.Brokers)),
+		sent:    make([]float64, len(m.Brokers)),
+		counts:  map[int][]int32{},
+	}
 }
 
 // holder returns the broker that has the place in a partition's list.
@@ -156,7 +170,8 @@ func (r *promoter) addShares(p *partition, contenders []int16) {
 	}
 }
 
-// gain returns by how much the skew of a partition's group falls if broker b gets the place.
+// gain returns how much more even a partition's group gets if broker b takes the place from its holder. It is the fall
+// in the group's skew (see marginalSkew), and is negative if the group gets less even.
 func (r *promoter) gain(p *partition, b int16) int64 {
 	if r.place == firstPlace {
 		return -r.skewChange(p.topic.leaderTotals, r.countsOf(p), r.holder(p), b)
@@ -165,8 +180,11 @@ func (r *promoter) gain(p *partition, b int16) int64 {
 	return -r.skewChange(topicTotals{}, r.countsOf(p), r.holder(p), b)
 }
 
-// leaderRulesFavor reports whether the topic's own leader rules give the place to broker b.
-// Earlier steps have already applied these rules to most topics, but not to those with Topic.Passive.
+// leaderRulesFavor reports whether the topic's own leader rules give the place to broker b. They do if the topic has
+// EvenLeaders and its leaders get more even, or if Topic.LeaderRank prefers broker b to the holder.
+//
+// This matters mainly for Passive topics. Their rules cause no changes by themselves, so the earlier steps have not
+// given broker b these places.
 func (r *promoter) leaderRulesFavor(p *partition, b int16) bool {
 	evensTopic := r.place == firstPlace && p.topic.EvenLeaders && r.gain(p, b) > 0
 	isPreferredToHolder := p.topic.rank(b) < p.topic.rank(r.holder(p))
@@ -216,41 +234,12 @@ func (r *promoter) evensTraffic(p *partition, b int16) bool {
 	return isBusy && receiverAfter < limit
 }
 
-// handOverBusy makes broker b the leader of each partition for which isWanted is true, if that evens out the traffic.
-// It always tries the busiest partition of the busiest broker next. The partitions must be sorted quietest first.
-func (r *promoter) handOverBusy(partitions []*partition, b int16, isWanted func(*partition) bool) {
-	// ledBy has the partitions still to try, by their leader. leaders lists the brokers that have any left.
-	ledBy := make([][]*partition, len(r.Brokers))
-	var leaders []int16
-	for _, p := range partitions {
-		from := r.holder(p)
-		if p.sends() == 0 || !isWanted(p) {
-			continue
-		}
-		if ledBy[from] == nil {
-			leaders = append(leaders, from)
-		}
-		ledBy[from] = append(ledBy[from], p)
-	}
-	byTraffic := func(x, y int16) int { return cmp.Compare(r.sent[x]/r.weight(x), r.sent[y]/r.weight(y)) }
-	for len(leaders) > 0 {
-		from := slices.MaxFunc(leaders, byTraffic)
-		last := len(ledBy[from]) - 1
-		if p := ledBy[from][last]; isWanted(p) && r.evensTraffic(p, b) {
-			r.give(p, b)
-		}
-		ledBy[from] = ledBy[from][:last]
-		if len(ledBy[from]) == 0 {
-			leaders = slices.DeleteFunc(leaders, func(leader int16) bool { return leader == from })
-		}
-	}
-}
-
 // handOver gives broker b the place in each partition for which isWanted is true. The answer can turn false once b
-// has enough places, so the order matters. Each round takes the partitions that reduce the skew most (see gain).
+// has enough places, so the best partitions must come first: those with the highest gain.
 //
-// For the first place, traffic decides the order within a round. Broker b gets busy partitions until the traffic is
-// even. After that, it gets the quietest partitions first.
+// Each place that b gets changes the gain of other partitions. Looking for the highest gain after every place would
+// be slow for a large topic. So handOver works in rounds, and each round accepts all gains close to the highest.
+// A round gives b at least one place, so the loop ends.
 func (r *promoter) handOver(partitions []*partition, b int16, isWanted func(*partition, int16) bool) {
 	partitions = slices.Clone(partitions)
 	if r.place == firstPlace {
@@ -262,29 +251,92 @@ func (r *promoter) handOver(partitions []*partition, b int16, isWanted func(*par
 		if len(partitions) == 0 {
 			return
 		}
-		highest := r.gain(partitions[0], b)
-		for _, p := range partitions {
-			highest = max(highest, r.gain(p, b))
-		}
-		// One round takes all gains within an eighth of the highest, so that a large topic needs few rounds.
-		magnitude := max(highest, -highest) // Even the highest gain can be negative.
-		least := highest - magnitude/8
-		isInRound := func(p *partition) bool { return r.holder(p) != b && r.gain(p, b) >= least && isWanted(p, b) }
+		round := promotionRound{promoter: r, receiver: b, isWanted: isWanted, minGain: r.nearlyBestGain(partitions, b)}
 		if r.place == firstPlace {
-			r.handOverBusy(partitions, b, isInRound)
+			// The receiver gets busy partitions until the traffic is even. After that, it gets the quietest first.
+			round.giveBusy(partitions)
 		}
-		for _, p := range partitions {
-			if isInRound(p) {
-				r.give(p, b)
-			}
+		round.giveInOrder(partitions)
+	}
+}
+
+// nearlyBestGain returns a gain that is an eighth below the highest one that broker b has in the partitions. For
+// example, it returns 70 if the highest gain is 80, and -90 if that is -80. An eighth is only a rough choice.
+func (r *promoter) nearlyBestGain(partitions []*partition, b int16) int64 {
+	highest := r.gain(partitions[0], b)
+	for _, p := range partitions {
+		highest = max(highest, r.gain(p, b))
+	}
+	magnitude := max(highest, -highest)
+	return highest - magnitude/8
+}
+
+// promotionRound is one round of handOver. It gives places to one broker, the receiver.
+type promotionRound struct {
+	*promoter
+	receiver int16
+	// isWanted is the condition that the caller of handOver has passed.
+	isWanted func(*partition, int16) bool
+	// minGain is the lowest gain that the round accepts.
+	minGain int64
+}
+
+// accepts reports whether the receiver should get the place in a partition now. Every call of give changes the counts
+// that the answer depends on. So ask right before each call of give.
+func (r *promotionRound) accepts(p *partition) bool {
+	return r.holder(p) != r.receiver && r.gain(p, r.receiver) >= r.minGain && r.isWanted(p, r.receiver)
+}
+
+// giveInOrder goes through the partitions, and gives the receiver the place in each one that the round accepts.
+func (r *promotionRound) giveInOrder(partitions []*partition) {
+	for _, p := range partitions {
+		if r.accepts(p) {
+			r.give(p, r.receiver)
 		}
 	}
 }
 
-// give moves broker b forward to the place.
+// giveBusy makes the receiver the leader of each partition that the round accepts, if that evens out the traffic. It
+// always tries the busiest partition of the busiest leader next. The partitions must be sorted quietest first.
+func (r *promotionRound) giveBusy(partitions []*partition) {
+	leaders, untried := r.busyByLeader(partitions)
+	byTraffic := func(x, y int16) int { return cmp.Compare(r.sent[x]/r.weight(x), r.sent[y]/r.weight(y)) }
+	for len(leaders) > 0 {
+		from := slices.MaxFunc(leaders, byTraffic)
+		last := len(untried[from]) - 1
+		busiest := untried[from][last]
+		if r.accepts(busiest) && r.evensTraffic(busiest, r.receiver) {
+			r.give(busiest, r.receiver)
+		}
+		untried[from] = untried[from][:last]
+		if len(untried[from]) == 0 {
+			leaders = slices.DeleteFunc(leaders, func(leader int16) bool { return leader == from })
+		}
+	}
+}
+
+// busyByLeader selects the partitions that have traffic, and that the round accepts so far. It returns their leaders,
+// and for each broker the selected partitions that it leads, in the given order.
+func (r *promotionRound) busyByLeader(partitions []*partition) (leaders []int16, ledBy [][]*partition) {
+	ledBy = make([][]*partition, len(r.Brokers))
+	for _, p := range partitions {
+		if p.sends() == 0 || !r.accepts(p) {
+			continue
+		}
+		from := r.holder(p)
+		if ledBy[from] == nil {
+			leaders = append(leaders, from)
+		}
+		ledBy[from] = append(ledBy[from], p)
+	}
+	return leaders, ledBy
+}
+
+// give moves broker b forward to the place, and updates the counts. Broker b is already in the list, so the
+// partition keeps its brokers.
 func (r *promoter) give(p *partition, b int16) {
 	list := p.slotsIn(r.lists)
-	if isUnchanged := slices.Equal(list, p.Replicas); isUnchanged {
+	if isAsBeforePlan := slices.Equal(list, p.Replicas); isAsBeforePlan {
 		p.promotes = true // The promotion is the only reason why this list changes.
 	}
 	r.countHolder(p, -1)

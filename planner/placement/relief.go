@@ -17,7 +17,8 @@ func (m *model) relieveDisks(isPaused bool) {
 	if !slices.Contains(m.Balance.Measures, DiskUse) {
 		return
 	}
-	// lacking returns how many more bytes a broker must free, after the moves that are planned so far.
+	// lacking returns how many more bytes a broker must free, after the moves that are planned so far. Each step
+	// below updates m.disks, and so lowers the result. A result of 0 or less means that the broker needs no relief.
 	lacking := func(broker int16) int64 {
 		d := &m.disks[broker]
 		if d.Disk == nil || m.Brokers[broker].Restarts {
@@ -26,9 +27,9 @@ func (m *model) relieveDisks(isPaused bool) {
 		if d.NeededSoon == 0 && !isPaused {
 			return 0 // The usual balancing handles this disk.
 		}
-		nearlyFullBelow := state.DiskReserve(d.Capacity)
-		needed := max(d.NeededSoon, nearlyFullBelow)
-		return needed - d.freeAtEnd
+		// A disk is nearly full if it has less free space than its reserve. Relief always restores that reserve.
+		wantedFree := max(d.NeededSoon, state.DiskReserve(d.Capacity))
+		return wantedFree - d.freeAtEnd
 	}
 	tooFull := lists.Filter(m.usable, func(broker int16) bool { return lacking(broker) > 0 })
 	if len(tooFull) == 0 {
@@ -46,7 +47,7 @@ func (m *model) relieveDisks(isPaused bool) {
 			}
 			if s, found := b.reliefStep(it, from); found {
 				b.takeStep(s)
-				it.balanced = true
+				it.rebalanced = true
 				it.balancedFor = DiskUse
 				it.relievesDisk = true
 			}
@@ -54,15 +55,20 @@ func (m *model) relieveDisks(isPaused bool) {
 	}
 }
 
-// quickestToMove returns the items with data on a broker, the smallest first. Items that would free only a tiny part of
-// the lacking bytes come last, the largest first.
+// tooManyMoves decides which replicas are tiny. A replica is tiny if freeing the lacking bytes would take more than
+// this many moves of its size. The number is only a rough choice.
+const tooManyMoves = 200
+
+// quickestToMove returns the items with data on a broker, in the order in which to move them away. The smallest come
+// first, because a small copy ends soon. Tiny items are the exception, because each frees almost nothing. They come
+// last, the largest first. For example, if 200 GB are lacking, the order is 1 GB, 50 GB, 900 MB, 1 MB.
 func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
-	tinyBelow := lacking / 200
+	tinyBelow := lacking / tooManyMoves
 	var useful, tiny []*item
 	for i := range b.items {
 		it := &b.items[i]
-		staysOnBroker := it.wasOn(from) && has(it.brokers, from)
-		if !staysOnBroker || it.bytes() == 0 {
+		isStillOnBroker := it.wasOn(from) && has(it.brokers, from)
+		if !isStillOnBroker || it.bytes() == 0 {
 			continue
 		}
 		if it.bytes() < tinyBelow {

@@ -10,8 +10,10 @@ import (
 
 // This file chooses which lost replicas are rebuilt if the remaining disks cannot hold all of them.
 
-// repairsWithoutSpace returns the partitions whose repair must wait, by the index of their topic. It is empty
-// if the placement so far fits. Otherwise the space goes to the repairs in their order of urgency.
+// repairsWithoutSpace returns the ids of the partitions whose repair must wait, by the index of their topic.
+//
+// If all repairs fit in the placement so far, none waits, however little space they leave. Otherwise the space goes to
+// the repairs in their order of urgency, and canAffordRepair applies a stricter test to each of them.
 func (m *model) repairsWithoutSpace() map[int][]int32 {
 	if !m.overfillsForRepairs() {
 		return nil
@@ -42,10 +44,7 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 	for _, p := range repairs {
 		beforeRepair := slices.Clone(p.brokers)
 		f.complete(p)
-		// A full disk would stop far more partitions than one repair protects. So only a partition that
-		// refuses writes is allowed to use up the disk's reserve.
-		mustKeepReserve := !p.Repair.Unwritable
-		if !trial.copiesFit(p, mustKeepReserve) {
+		if !trial.canAffordRepair(p) {
 			trial.assignAll(p, beforeRepair)
 			unrepaired[p.topic.index] = append(unrepaired[p.topic.index], p.id)
 		}
@@ -55,35 +54,60 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 
 // overfillsForRepairs reports whether the placement so far has a repair that does not fit on its disk.
 func (m *model) overfillsForRepairs() bool {
-	const mustKeepReserve = false
 	for i := range m.partitions {
-		if p := &m.partitions[i]; p.Repair != nil && !m.copiesFit(p, mustKeepReserve) {
+		if p := &m.partitions[i]; p.Repair != nil && !m.copiesFit(p) {
 			return true
 		}
 	}
 	return false
 }
 
+// canAffordRepair reports whether a repair that has just been placed can keep its space. A full disk would stop far
+// more partitions than one repair protects. So only a partition that refuses writes can use up a disk's reserve.
+func (m *model) canAffordRepair(p *partition) bool {
+	return m.copiesFit(p) && (p.Repair.Unwritable || m.leavesReserve(p))
+}
+
 // copiesFit reports whether the placed copies of a partition have their headroom, even if they start after all other
-// copies. With mustKeepReserve, peakReservePercent of each disk must also stay free.
-func (m *model) copiesFit(p *partition, mustKeepReserve bool) bool {
-	lacksSpace := func(b int16) bool {
-		if b == none || p.wasOn(b) || m.disks[b].Disk == nil {
+// copies.
+func (m *model) copiesFit(p *partition) bool {
+	for _, d := range m.receivingDisks(p) {
+		// The copy is already charged to the disk. Add its bytes back to get the space in which it starts.
+		freeBeforeCopy := d.freeAfterCopies() + p.bytes()
+		if !logdirs.Fits(p.bytes(), freeBeforeCopy, m.Headroom) {
 			return false
 		}
-		d := &m.disks[b]
-		freeAfterCopies := d.freeAtEnd - d.Deleted // Deleted topics free their space only after the copies.
-		// The copy of p is already charged to the disk, so add its bytes back.
-		freeWithoutThisCopy := freeAfterCopies + p.bytes()
-		if !logdirs.Fits(p.bytes(), freeWithoutThisCopy, m.Headroom) {
-			return true
+		// The copy is already among the copies of d.dirs too. So ask whether those fit, without a further one.
+		const noFurtherCopy = 0
+		if d.dirs != nil && !d.dirs.fits(noFurtherCopy, m.Headroom) {
+			return false
 		}
-		// The log dirs already count this copy, so they need no further bytes.
-		if d.dirs != nil && !d.dirs.fits(0, m.Headroom) {
-			return true
-		}
-		reserve := d.Capacity / 100 * peakReservePercent
-		return mustKeepReserve && d.freeAtEnd < reserve
 	}
-	return p.bytes() == 0 || !slices.ContainsFunc(p.brokers, lacksSpace)
+	return true
+}
+
+// leavesReserve reports whether each disk that gets a copy of a partition has peakReservePercent free after the plan.
+func (m *model) leavesReserve(p *partition) bool {
+	for _, d := range m.receivingDisks(p) {
+		reserve := d.Capacity / 100 * peakReservePercent
+		if d.freeAtEnd < reserve {
+			return false
+		}
+	}
+	return true
+}
+
+// receivingDisks returns the disks that get data from the placed copies of a partition. It leaves out the disks whose
+// space is unknown, because every copy is assumed to fit there.
+func (m *model) receivingDisks(p *partition) (disks []*disk) {
+	if p.bytes() == 0 {
+		return nil
+	}
+	for _, b := range p.brokers {
+		getsCopy := b != none && !p.wasOn(b)
+		if getsCopy && m.disks[b].Disk != nil {
+			disks = append(disks, &m.disks[b])
+		}
+	}
+	return disks
 }

@@ -7,10 +7,12 @@ import (
 
 // This file decides where the rules of a topic allow a replica, and whether the rules can be met at
 // all. The rules for racks and sites are turned into bounds: the fewest and the most replicas of a
-// partition in each rack and site.
+// partition in each rack and site. A domain is a rack or a site: see [Domains].
+//
+// The leader preference of a topic gives each broker a leader rank. Rank 0 is the best, and higher ranks are worse.
+// A partition must have at least one replica on a broker whose rank is partition.neededRank or better.
 
-// anyRank is the neededRank that every broker meets. A broker's leader rank is its place in the topic's leader
-// preference, where 0 is the best. A partition must have a replica on a broker with rank <= neededRank.
+// anyRank is worse than the rank of every broker. As a neededRank, it therefore requires nothing.
 const anyRank = math.MaxInt16
 
 // allows reports whether a broker is eligible for a replica of the partition.
@@ -24,43 +26,44 @@ func (m *model) canKeep(p *partition, b int16) bool { return p.allows(b) || m.is
 // canAdd reports whether a broker is eligible for the partition and has no replica of it yet.
 func (p *partition) canAdd(b int16) bool { return !has(p.brokers, b) && p.allows(b) }
 
-// boundsAllow reports whether a partition's bounds let the replica on a broker move to the given rack.
-func (m *model) boundsAllow(p *partition, from, toRack int16) bool {
-	fromRack := m.rackOf[from]
+// boundsAllow reports whether a partition's bounds let the replica on a broker move to the given rack. It checks the
+// bounds of both racks, and of both sites.
+func (m *model) boundsAllow(p *partition, fromBroker, toRack int16) bool {
+	fromRack := m.rackOf[fromBroker]
 	if fromRack == toRack {
 		return true
 	}
 	if !p.canShift(m.rackOf, fromRack, toRack) {
 		return false
 	}
-	fromSite, toSite := m.siteOf[from], m.domains.SiteOf(toRack)
+	fromSite, toSite := m.siteOf[fromBroker], m.domains.SiteOf(toRack)
 	return fromSite == toSite || p.canShift(m.siteOf, fromSite, toSite)
 }
 
 // canShift reports whether a replica can move from one domain to another without breaking their bounds.
-// Both are racks or both are sites, and domainOf has each broker's domain of that kind.
-func (p *partition) canShift(domainOf []int16, from, to int16) bool {
+// Both are racks or both are sites, and domainOf has each broker's domain of that kind. Every replica of the
+// partition must already have a broker.
+func (p *partition) canShift(domainOf []int16, fromDomain, toDomain int16) bool {
 	var inSource, inTarget int16
 	for _, b := range p.brokers {
 		switch domainOf[b] {
-		case from:
+		case fromDomain:
 			inSource++
-		case to:
+		case toDomain:
 			inTarget++
 		}
 	}
-	return inSource > p.bounds[from].Min && inTarget < p.bounds[to].Max
+	return inSource > p.bounds[fromDomain].Min && inTarget < p.bounds[toDomain].Max
 }
 
-// rulesAllow reports whether the replica on a broker can move to a broker with the given rack and leader
-// rank. The bounds must allow that, and some replica must still have the partition's neededRank
-// afterwards.
-func (m *model) rulesAllow(p *partition, from, toRack, toRank int16) bool {
-	if !m.boundsAllow(p, from, toRack) {
+// rulesAllow reports whether the replica on a broker can move to a broker with the given rack and leader rank. The
+// bounds must allow the move, and some replica must have the partition's neededRank or a better one afterwards.
+func (m *model) rulesAllow(p *partition, fromBroker, toRack, toRank int16) bool {
+	if !m.boundsAllow(p, fromBroker, toRack) {
 		return false
 	}
-	// Either the new broker has the rank, or one of the replicas that stay has it.
-	return toRank <= p.neededRank || p.bestRankExcept(from) <= p.neededRank
+	// Either the new broker's rank is good enough, or the rank of a replica that stays is.
+	return toRank <= p.neededRank || p.bestRankExcept(fromBroker) <= p.neededRank
 }
 
 // canMove reports whether the rules let a replica move between two brokers. It does not check the
@@ -123,7 +126,7 @@ func (t *Topic) Bounds(d *Domains, rf int16, brokersIn []int16) []Bound {
 		bounds := d.EvenBounds(rf, brokersIn)
 		for rack := range realRacks {
 			if brokersIn[rack] == 0 {
-				// A rack without usable brokers takes no part in the spread, so it has no minimum.
+				// A rack without usable brokers takes no part in the spread, so the spread sets no limit for it.
 				bounds[rack] = Bound{Max: rf}
 			}
 		}
@@ -149,41 +152,53 @@ func (t *Topic) Bounds(d *Domains, rf int16, brokersIn []int16) []Bound {
 	}
 }
 
-// boundsOf returns the bounds of a partition, and how many brokers it can use in each domain. A
-// broker that is down counts as usable if it has a replica of the partition. Otherwise restarting a
-// broker could make a valid placement invalid.
+// boundsOf returns the bounds of a partition, and how many brokers it can use in each domain.
+//
+// The broker of a lost replica that needs a replacement counts for the bounds, although the partition cannot use it.
+// Otherwise the loss could weaken the spread. For example, [1 2 3] is spread evenly over three racks, and broker 3 is
+// alone in its rack. If the replica on broker 3 is lost, the bounds still ask for one replica in each rack. Bounds
+// that were computed without broker 3 would allow two replicas in one rack.
 func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []int16) {
-	brokersIn = slices.Clone(t.eligibleIn)
-	// An urgent partition cannot wait for a broker that restarts.
+	brokersIn = m.brokersForBounds(t, p)
+	if p.Bounds != nil {
+		bounds = slices.Clone(p.Bounds)
+	} else {
+		bounds = t.Bounds(m.domains, p.RF, brokersIn)
+	}
+	// Leave only the usable brokers in brokersIn.
+	for _, b := range p.Lost {
+		needsReplacement := !p.IsDropped(b)
+		if t.isEligibleFor(p, b) && needsReplacement {
+			m.domains.Add(brokersIn, m.rackOf[b], -1)
+		}
+	}
+	return bounds, brokersIn
+}
+
+// brokersForBounds returns, for each domain, the number of brokers over which a partition's replicas are spread. These
+// are the brokers that are eligible for the partition, with two exceptions:
+//   - A broker that is not eligible counts if its present replica is exempt, for instance because the broker is down.
+//     Otherwise restarting a broker could make a valid placement invalid.
+//   - An eligible broker does not count if its replica is lost and needs no replacement.
+func (m *model) brokersForBounds(t *topic, p *Partition) []int16 {
+	brokersIn := slices.Clone(t.eligibleIn)
 	if p.Urgent {
+		// A restarting broker is eligible for the topic, but not for a partition that cannot wait.
 		for _, b := range t.restarting {
 			m.domains.Add(brokersIn, m.rackOf[b], -1)
 		}
 	}
-	// A broker that is not eligible still counts if its present replica can stay.
 	for _, b := range p.Replicas {
 		if !t.isEligibleFor(p, b) && m.isExempt(p, b) {
 			m.domains.Add(brokersIn, m.rackOf[b], 1)
 		}
 	}
-	// The broker of a lost replica is not usable. If the replica gets no replacement, the bounds are computed
-	// without that broker.
 	for _, b := range p.Lost {
 		if t.isEligibleFor(p, b) && p.IsDropped(b) {
 			m.domains.Add(brokersIn, m.rackOf[b], -1)
 		}
 	}
-	bounds = slices.Clone(p.Bounds)
-	if bounds == nil {
-		bounds = t.Bounds(m.domains, p.RF, brokersIn)
-	}
-	// If a lost replica gets a replacement, the bounds must stay the same. So its broker is subtracted only now.
-	for _, b := range p.Lost {
-		if t.isEligibleFor(p, b) && !p.IsDropped(b) {
-			m.domains.Add(brokersIn, m.rackOf[b], -1)
-		}
-	}
-	return bounds, brokersIn
+	return brokersIn
 }
 
 // reachableBounds returns the bounds of a partition, with each rack's maximum lowered to its number
@@ -206,7 +221,7 @@ func (m *model) reachableBounds(t *topic, p *Partition, usual map[int16][]Bound)
 }
 
 // internBounds returns the same slice for all equal bounds. Bounds can then be compared by the
-// address of their first element.
+// address of their first element. The result is shared, so it must not be modified.
 func (m *model) internBounds(bounds []Bound) []Bound {
 	var key []byte
 	for _, b := range bounds {
@@ -251,6 +266,7 @@ func (m *model) firstInfeasible(t *topic) *Infeasible {
 }
 
 // infeasible returns the first rule that a partition cannot meet, or nil if it can meet all rules.
+// The caller must fill in the fields Partition and RF.
 func (m *model) infeasible(t *topic, p *Partition) *Infeasible {
 	if p.Pin != nil {
 		return m.infeasiblePin(t, p)
@@ -276,8 +292,8 @@ func (m *model) infeasible(t *topic, p *Partition) *Infeasible {
 // infeasibleBounds returns why rf replicas cannot be placed within the bounds, or nil if they can.
 // brokersIn has the number of usable brokers in each domain.
 func (m *model) infeasibleBounds(t *topic, rf int, bounds []Bound, brokersIn []int16) *Infeasible {
-	// capacity is the most replicas that each domain can hold, given its brokers and the bounds of
-	// its racks.
+	// capacity is the most replicas that each domain can hold. A rack is limited by its maximum and by its brokers.
+	// The capacity of a site is the sum over its racks, which domains.Add maintains.
 	capacity := make([]int16, len(bounds))
 	var racksNeed, racksCanHold, sitesCanHold int
 	for rack := range int16(m.rackCount) {
@@ -297,9 +313,9 @@ func (m *model) infeasibleBounds(t *topic, rf int, bounds []Bound, brokersIn []i
 		}
 	}
 	switch {
-	case racksNeed > rf:
+	case racksNeed > rf: // The minimums of the racks ask for more replicas than the partition has.
 		return &Infeasible{Rule: t.spreadRule(), Need: racksNeed, Have: rf, Domain: none}
-	case racksCanHold < rf:
+	case racksCanHold < rf: // The partition has more replicas than the racks can hold.
 		return &Infeasible{Rule: t.spreadRule(), Need: rf, Have: racksCanHold, Domain: none}
 	case sitesCanHold < rf:
 		return &Infeasible{Rule: RuleSites, Need: rf, Have: sitesCanHold, Domain: none}
@@ -313,8 +329,9 @@ func (m *model) admitsRequiredLeader(t *topic, p *Partition, bounds []Bound) boo
 	noReplicas := make([]int16, m.rackCount)
 	for b := range int16(len(m.Brokers)) {
 		canGet := t.isEligibleFor(p, b) && !has(p.Lost, b)
-		canKeep := p.wasOn(b) && m.isExempt(p, b)
-		canLead := (canGet || canKeep) && t.rank(b) < t.LeaderRanks // Unnamed brokers have the rank LeaderRanks.
+		hasExemptReplica := p.wasOn(b) && m.isExempt(p, b)
+		// The brokers that the preference does not name have the rank LeaderRanks.
+		canLead := (canGet || hasExemptReplica) && t.rank(b) < t.LeaderRanks
 		if canLead && m.domains.fitsOneMore(bounds, int(p.RF), noReplicas, m.rackOf[b]) {
 			return true
 		}
@@ -331,8 +348,8 @@ func (m *model) infeasiblePin(t *topic, p *Partition) *Infeasible {
 		if isUnknown || has(p.Pin[:i], b) {
 			continue
 		}
-		canKeep := p.wasOn(b) && m.isExempt(p, b)
-		if t.isEligibleFor(p, b) || canKeep {
+		hasExemptReplica := p.wasOn(b) && m.isExempt(p, b)
+		if t.isEligibleFor(p, b) || hasExemptReplica {
 			usable++
 		}
 	}

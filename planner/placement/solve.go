@@ -5,16 +5,20 @@ import "slices"
 // Solve places the replicas of a problem and chooses their preferred leaders. It does not
 // change the problem. A topic whose rules cannot be met gets an [Infeasible], and the others are
 // still placed.
+//
+// The caller must check TopicSolution.Unrepaired. If any topic has entries there, the solution overfills disks, and
+// must not be used. Freeze the listed partitions, and call Solve again.
 func Solve(in *Problem) *Solution {
 	m := newModel(in)
 	m.followRules()
+	// These two results describe what the rules need, so they are computed before balancing adds its own copies.
 	out := &Solution{Topics: make([]TopicSolution, len(in.Topics)), CopiesBound: m.copiesBound()}
 	unrepaired := m.repairsWithoutSpace()
-	var finalBrokers []int16 // The final replica lists of all partitions, one after the other.
+	var finalLists []int16 // The replica lists of all partitions, one after the other.
 	if in.Balance != nil {
-		out.Balance, finalBrokers = m.balance()
+		out.Balance, finalLists = m.balance() // Balancing also ends with orderFollowers.
 	} else {
-		finalBrokers = m.orderFollowers()
+		finalLists = m.orderFollowers()
 	}
 	for i := range m.topics {
 		t := &m.topics[i]
@@ -27,9 +31,9 @@ func Solve(in *Problem) *Solution {
 	}
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		list := p.slotsIn(finalBrokers)
+		list := p.slotsIn(finalLists)
 		out.Topics[p.topic.index].add(p, list)
-		out.count(m, p, list)
+		out.addToTotals(m, p, list)
 	}
 	out.addSpared(m)
 	return out
@@ -45,7 +49,7 @@ func (m *model) followRules() {
 		s.spread(&m.topics[i])
 	}
 	m.levelReplicas()
-	s.useReleasedSpace()
+	s.useReleasedSpace() // Moves of later topics may have freed space that earlier topics lacked.
 	m.chooseLeaders()
 	for i := range m.partitions {
 		p := &m.partitions[i]
@@ -53,9 +57,9 @@ func (m *model) followRules() {
 	}
 }
 
-// appendOrdered appends the partition's new replica list to the given slice, which must be empty. The
-// preferred leader comes first. The replicas that stay follow in their old order, and the new replicas
-// come last.
+// appendOrdered appends the partition's new replica list to out, which must be empty. A pinned partition gets its Pin.
+// In other lists, the preferred leader comes first, if one is chosen. The replicas that stay follow in their old order,
+// and the new replicas come last. orderFollowers can change the order of the followers later.
 func (p *partition) appendOrdered(out []int16) []int16 {
 	if p.pinned {
 		return append(out, p.Pin...)
@@ -100,37 +104,56 @@ func (p *partition) keepsBrokersAndLeader() bool {
 	return p.keepsBrokers() && (p.leader == none || p.leader == p.Replicas[0])
 }
 
-// add records the result for a partition.
+// add records a partition's final replica list. If a promotion or the Balance has changed the list, add also records
+// that reason.
 func (s *TopicSolution) add(p *partition, list []int16) {
 	s.Replicas[p.id] = list
-	onlyPromotes := p.promotes && !p.balanced && p.keepsBrokers()
-	if onlyPromotes {
+	if p.changesOnlyForPromotion() {
 		s.Promoted = append(s.Promoted, p.id)
 		return
 	}
-	// Followers are reordered for a more even load after a failover.
-	onlyReordersFollowers := !p.pinned && p.keepsBrokersAndLeader() && !slices.Equal(list, p.Replicas)
-	changedForBalance := p.balanced && !p.keepsBrokersAndLeader()
-	if onlyReordersFollowers || changedForBalance {
+	forFailover := p.changesOnlyForFailover(list)
+	if forFailover || p.changesForBalance() {
 		if s.Balanced == nil {
 			s.Balanced = map[int32]Balanced{}
 		}
-		s.Balanced[p.id] = Balanced{Serves: p.balancedFor, Copies: p.balanceCopies(), Failover: onlyReordersFollowers}
+		s.Balanced[p.id] = Balanced{Serves: p.balancedFor, Copies: p.balanceCopies(), Failover: forFailover}
 	}
 }
 
-// count adds the copies and the leader change that a partition's new list causes to the solution's
-// totals.
-func (s *Solution) count(m *model, p *partition, list []int16) {
+// changesOnlyForPromotion reports whether the list changes only to move a Promoted broker forward. For example,
+// [1 2 3] becomes [3 1 2] because broker 3 is Promoted.
+func (p *partition) changesOnlyForPromotion() bool {
+	return p.promotes && !p.rebalanced && p.keepsBrokers()
+}
+
+// changesOnlyForFailover reports whether the final list only has another order of followers, as when [1 2 3] becomes
+// [1 3 2]. Apart from a pin or a promotion, the only reason for that is a more even load after a broker fails. The
+// caller must rule out a promotion.
+func (p *partition) changesOnlyForFailover(list []int16) bool {
+	return !p.pinned && p.keepsBrokersAndLeader() && !slices.Equal(list, p.Replicas)
+}
+
+// changesForBalance reports whether balancing has given the partition other brokers or another preferred leader. The
+// field rebalanced does not prove that, because the partition may have ended where it was before the plan.
+func (p *partition) changesForBalance() bool { return p.rebalanced && !p.keepsBrokersAndLeader() }
+
+// addToTotals counts the copies and the leader change that a partition's final list causes.
+//
+// Apply elects the preferred leader of every list that changes. For example, broker 2 leads a partition on [1 2 3]. If
+// the list becomes [1 3 2], the leader changes to broker 1. If the list stays as it is, no leader change is counted.
+func (s *Solution) addToTotals(m *model, p *partition, list []int16) {
 	if p.isNew() || slices.Equal(list, p.Replicas) {
 		return
 	}
 	s.Copies += p.copies()
-	if newLeader := m.firstAlive(list, none); newLeader == p.Leader {
+	const exceptNoBroker = none
+	leaderNow, leaderAfterPlan := p.Leader, m.firstAlive(list, exceptNoBroker)
+	if leaderAfterPlan == leaderNow {
 		return
 	}
 	s.LeaderMoves++
-	isForced := p.Leader != none && (p.pinned || !p.allows(p.Leader))
+	isForced := leaderNow != none && (p.pinned || !p.allows(leaderNow))
 	if isForced {
 		s.LeaderMovesBound++
 	}

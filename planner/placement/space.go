@@ -11,6 +11,12 @@ import (
 // This file keeps track of disk space while replicas are placed. A copy must fit on its disk once
 // the plan is applied. If possible, it should also fit at the peak of the run, when copies have
 // arrived but the old replicas have not been deleted yet.
+//
+// A disk has three amounts of free space, for three moments:
+//
+//	freeAtPeak       all copies have arrived, and no replica has left yet
+//	freeAfterCopies  the old replicas have left too
+//	freeAtEnd        the plan's deleted topics are gone too
 
 // disk is the space on a broker under the placement so far, in bytes.
 type disk struct {
@@ -44,7 +50,8 @@ func newDisk(in *Disk, headroom float64) disk {
 	return d
 }
 
-// chargeLogDirs is chargeDisk for the log dirs of broker b, which must be the disk's broker.
+// chargeLogDirs takes the space for a partition's replica from the disk's log dirs. Negative bytes give the space
+// back. b must be the disk's broker.
 func (d *disk) chargeLogDirs(p *Partition, b int16, bytes int64) {
 	if d.dirs != nil {
 		d.dirs.charge(p, b, bytes)
@@ -54,16 +61,20 @@ func (d *disk) chargeLogDirs(p *Partition, b int16, bytes int64) {
 	}
 }
 
+// freeAfterCopies returns the free space once all moves have ended. The plan deletes topics only after the copies, so
+// a copy cannot use the space of those topics.
+func (d *disk) freeAfterCopies() int64 { return d.freeAtEnd - d.Deleted }
+
 // fits reports whether a further copy fits on the disk, even if it starts after all other copies.
 func (d *disk) fits(size int64, headroom float64) bool {
-	freeAfterCopies := d.freeAtEnd - d.Deleted // Deleted topics free their space only after the copies.
-	if !logdirs.Fits(size, freeAfterCopies, headroom) {
+	if !logdirs.Fits(size, d.freeAfterCopies(), headroom) {
 		return false
 	}
 	return d.dirs == nil || d.dirs.fits(size, headroom)
 }
 
-// packing says whether the copies to a broker fit into its log dirs.
+// packing says whether the copies to a broker fit into its log dirs. A replica that the broker already has occupies a
+// known log dir. A copy has no log dir yet, so packing only remembers its size, and tries out where it could go.
 type packing struct {
 	// free has the space of each log dir without the copies, once other replicas have left.
 	free []int64
@@ -71,6 +82,7 @@ type packing struct {
 	copies []int64
 	copied int64
 	// isPacked means that left and overflows are up to date. The method pack computes them on demand.
+	// They depend on the headroom, so all calls of fits on one packing must pass the same headroom.
 	isPacked bool
 	// left has the free space of each log dir with the copies in it.
 	left []int64
@@ -83,16 +95,20 @@ type packing struct {
 func (k *packing) charge(p *Partition, b int16, bytes int64) {
 	k.isPacked = false
 	i := slices.IndexFunc(p.LogDirs, func(r ReplicaDir) bool { return r.Broker == b })
-	if hasLogDir := i >= 0; hasLogDir {
-		// If Dir is none, moving the replica away makes no room for copies, so there is nothing to track.
-		if dir := p.LogDirs[i].Dir; dir != none {
-			k.free[dir] -= bytes
-		}
+	if isCopy := i < 0; isCopy {
+		k.chargeCopy(p.bytes(), bytes)
 		return
 	}
-	// The replica is a copy, which has no log dir yet. Add its size to the sorted list, or remove it from there.
+	// If Dir is none, moving the replica away makes no room for copies, so there is nothing to track.
+	if dir := p.LogDirs[i].Dir; dir != none {
+		k.free[dir] -= bytes
+	}
+}
+
+// chargeCopy adds a copy of the given size if bytes is positive. If bytes is negative, it removes such a copy, which
+// an earlier call must have added.
+func (k *packing) chargeCopy(size, bytes int64) {
 	k.copied += bytes
-	size := p.bytes()
 	at, _ := slices.BinarySearch(k.copies, size)
 	if bytes > 0 {
 		k.copies = slices.Insert(k.copies, at, size)
@@ -159,9 +175,10 @@ type pressure int
 
 const (
 	plentyOfSpace pressure = iota
-	// lowSpace means that less than state.DiskReserve is free once the plan is applied.
+	// lowSpace means that less than state.DiskReserve (10 %) is free once the plan is applied.
 	lowSpace
-	// belowMinFree means that a log dir has less than state.MinFree once the plan is applied.
+	// belowMinFree means that less than state.MinFree (5 %) is free once the plan is applied, either on the whole
+	// disk or on a log dir that must take a copy.
 	belowMinFree
 	// criticalSpace means that less than criticalPercent is free once the plan is applied.
 	criticalSpace
@@ -174,13 +191,16 @@ const (
 // These limits for free space are in percent of a disk's capacity.
 const (
 	criticalPercent = 3
-	// peakReservePercent is kept free for producers during the run. The reserve is never more than
-	// half of the free space.
+	// peakReservePercent is kept free for producers during the run. freeAtPeak limits this reserve to half of the
+	// free space. leavesReserve, for repairs, asks for the whole reserve.
 	peakReservePercent = 5
 )
 
 // newDisks returns the disks as they would be without any replica of the problem. model.assign then
 // charges each replica to its disk when it places it.
+//
+// For example, a disk has 50 GB free and holds one replica of 10 GB. It starts with a freeAtEnd of 60 GB. If the
+// replica stays, chargeDisk takes the 10 GB again. If the replica moves away, the 10 GB are free for copies.
 func newDisks(in *Problem) []disk {
 	disks := make([]disk, len(in.Brokers))
 	for b := range disks {
@@ -211,10 +231,10 @@ func (p *Partition) usesDiskOf(b int16) bool { return !has(p.Lost, b) && !has(p.
 // chargeDisk takes the space for a replica of a partition from the disk of broker b. Negative bytes
 // give the space back.
 func (m *model) chargeDisk(p *partition, b int16, bytes int64) {
-	if p.usesDiskOf(b) {
+	if p.usesDiskOf(b) { // A replica in a failed log dir takes none of the usable space.
 		m.disks[b].freeAtEnd -= bytes
 	}
-	if !p.wasOn(b) {
+	if isCopy := !p.wasOn(b); isCopy {
 		m.disks[b].arriving += bytes
 	}
 	m.disks[b].chargeLogDirs(p.Partition, b, bytes)
@@ -222,8 +242,11 @@ func (m *model) chargeDisk(p *partition, b int16, bytes int64) {
 
 // pressureAtEnd grades the disk after the plan, with the given number of extra bytes on it.
 func (d *disk) pressureAtEnd(added int64) pressure {
+	if d.Disk == nil {
+		return plentyOfSpace
+	}
 	free := d.freeAtEnd - added
-	if d.Disk == nil || free >= state.DiskReserve(d.Capacity) {
+	if free >= state.DiskReserve(d.Capacity) {
 		return plentyOfSpace
 	}
 	critical := d.Capacity / 100 * criticalPercent
@@ -276,11 +299,23 @@ func (m *model) hasSpace(p *partition, from, to int16, when moment) bool {
 		return m.disks[to].pressureAtEnd(p.bytes()) < full
 	}
 	targetPressure := m.pressureWith(p, to, when)
-	breaksMinFree := targetPressure >= belowMinFree && m.disks[to].minFree > 0 && p.bytes() > 0
-	if breaksMinFree && p.wasOn(from) {
+	isOptionalCopy := p.wasOn(from)
+	if isOptionalCopy && m.disks[to].breaksMinFree(p.bytes(), targetPressure) {
 		return false
 	}
 	return m.disks[from].canGiveTo(targetPressure)
+}
+
+// breaksMinFree reports whether a copy leaves less than state.MinFree free on the disk. The argument withCopy is the
+// disk's pressure with that copy.
+func (d *disk) breaksMinFree(size int64, withCopy pressure) bool {
+	if d.minFree <= 0 {
+		return false // The disk has no minimum, although it can still reach a higher grade such as criticalSpace.
+	}
+	if size <= 0 {
+		return false // An empty copy takes no space, even from a disk that is already below the minimum.
+	}
+	return withCopy >= belowMinFree
 }
 
 // canGiveTo reports whether a replica can go from this disk to one that then has the given pressure. The
@@ -297,26 +332,32 @@ func (m *model) brokersWithoutSpace(t *topic) []int16 {
 	}
 	counts := make([]int32, len(m.Brokers))
 	t.countReplicas(counts)
-	// skewOfLast is how much a broker's last replica adds to the topic's unevenness.
-	skewOfLast := func(b int16) int64 {
-		countWithoutLast := counts[b] - 1
-		return m.marginalTopicSkew(t.replicaTotals, b, countWithoutLast)
-	}
-	mostLoaded := slices.MaxFunc(t.Eligible, func(a, b int16) int { return cmp.Compare(skewOfLast(a), skewOfLast(b)) })
+	mostLoaded := m.mostLoadedBroker(t, counts)
 	var out []int16
 	for _, to := range t.Eligible {
+		// A broker has too few replicas if taking one from the most loaded broker would make the topic more even.
 		hasTooFew := m.skewChange(t.replicaTotals, counts, mostLoaded, to) < 0
 		if !hasTooFew {
 			continue
 		}
 		for i := range t.partitions {
-			if p := &t.partitions[i]; !p.fixed && m.onlySpacePrevents(p, to, counts) {
+			if p := &t.partitions[i]; !p.preplaced && m.onlySpacePrevents(p, to, counts) {
 				out = append(out, to)
 				break
 			}
 		}
 	}
 	return out
+}
+
+// mostLoadedBroker returns the eligible broker whose last replica adds most to a topic's unevenness. With equal
+// weights, that is the broker with the most replicas. The argument counts has the topic's replicas per broker.
+func (m *model) mostLoadedBroker(t *topic, counts []int32) int16 {
+	skewOfLast := func(b int16) int64 {
+		countWithoutLast := counts[b] - 1
+		return m.marginalTopicSkew(t.replicaTotals, b, countWithoutLast)
+	}
+	return slices.MaxFunc(t.Eligible, func(a, b int16) int { return cmp.Compare(skewOfLast(a), skewOfLast(b)) })
 }
 
 // onlySpacePrevents reports whether moving a replica of the partition to a broker would make the

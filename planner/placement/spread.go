@@ -13,6 +13,7 @@ import (
 //   - A node of the flow is a broker. An arc is the move of a slot from one broker to another.
 //   - A group has the eligible brokers with the same rack and leader rank (see brokerGroup).
 //   - A queue has the slots that one broker can give to one group. Its head is the cheapest of these slots.
+//   - An old broker of a partition is one that has a replica before the plan. A return is a move to an old broker.
 type spreader struct {
 	*model
 	flow  *flow
@@ -23,8 +24,7 @@ type spreader struct {
 	inDomain []int16
 	// queues has one queue for each pair of a brokerGroup and a broker (see spread_queue.go).
 	queues []queue
-	// blockedSeen is the size of flow.blocked when the heads of the queues were cached. If the size
-	// changes, the heads are out of date.
+	// blockedSeen is the size of flow.blocked at the last call of invalidateHeadsIfBlockedChanged.
 	blockedSeen int
 	// sources is the memory for the list that findSources returns.
 	sources []int16
@@ -36,8 +36,9 @@ type spreader struct {
 	displaced []*partition
 	// isDisplaced says for each partition of the topic whether it is in the list displaced.
 	isDisplaced []bool
-	// returnBudget is how many more times a displaced partition can be tested for a return.
-	returnBudget int
+	// returnTestsLeft limits the search for returns. Each test of a displaced partition uses up one. While it is
+	// 0 or less, the flow is offered no returns.
+	returnTestsLeft int
 }
 
 func newSpreader(m *model) *spreader {
@@ -63,19 +64,26 @@ func (s *spreader) spread(t *topic) bool {
 		return false
 	}
 	s.prepare(t)
-	hasNothingToReturn := len(s.displaced) == 0 // This must be read first, since the greedy moves add to the list.
-	isSimpleCase := hasNothingToReturn && s.hasOnlyFixedRackRules(t)
+	isSimple := s.isSimpleCase() // Ask now, because the greedy moves add to s.displaced.
 	movedGreedily := s.moveGreedily()
-	if isSimpleCase && !t.lackedSpace {
-		// Any broker of a rack can take any replica in that rack, so the greedy result is already
-		// optimal.
+	// A move that fails for lack of disk space sets lackedSpace. The brokers of a rack are then not interchangeable,
+	// so a path of several moves may still help.
+	if isSimple && !t.lackedSpace {
 		return movedGreedily
 	}
-	s.returnBudget = 0 // The second phase allows no returns.
+	s.returnTestsLeft = 0 // The second phase allows no returns.
 	movedByPaths := s.flow.optimize(s)
-	s.returnBudget = maxReturnTests
+	s.returnTestsLeft = maxReturnTests
 	movedByReturns := s.flow.optimize(s)
 	return movedGreedily || movedByPaths || movedByReturns
+}
+
+// isSimpleCase reports whether greedy moves alone give the best result for the prepared topic, provided that the disks
+// have space. That takes two conditions:
+//   - No partition is displaced. Greedy moves do not know that a return saves a copy.
+//   - The brokers of a rack are interchangeable, so a replica can go straight to the emptiest broker of its rack.
+func (s *spreader) isSimpleCase() bool {
+	return len(s.displaced) == 0 && s.hasOnlyExactRackRules(s.topic)
 }
 
 // useReleasedSpace spreads again those topics that lacked disk space, since moves of later topics
@@ -89,7 +97,7 @@ func (s *spreader) useReleasedSpace() {
 			if !t.mustBeEven || !t.lackedSpace {
 				continue
 			}
-			if movedReplica := s.spread(t); movedReplica {
+			if s.spread(t) {
 				moved = true
 			}
 		}
@@ -105,22 +113,28 @@ func (t *topic) hasReplicasToSpread() bool {
 	for i := range t.partitions {
 		p := &t.partitions[i]
 		hasChoice := t.mustBeEven || p.isNew() || p.copies() > 0
-		if hasChoice && !p.fixed {
+		if hasChoice && !p.preplaced {
 			return true
 		}
 	}
 	return false
 }
 
-// hasOnlyFixedRackRules reports whether the rules require exactly 0 or exactly 1 replica of a partition in each
-// rack, and nothing else. A replica can then move only within its rack.
-func (m *model) hasOnlyFixedRackRules(t *topic) bool {
+// hasOnlyExactRackRules reports whether the rules require exactly 0 or exactly 1 replica of a partition in each
+// rack, and nothing else. An example is 3 replicas that must be in 3 racks, in a cluster that has only these racks.
+// A replica can then move only within its rack.
+func (m *model) hasOnlyExactRackRules(t *topic) bool {
 	allowsChoiceOrSeveral := func(b Bound) bool { return b.Min != b.Max || b.Max > 1 }
 	for i := range t.partitions {
 		p := &t.partitions[i]
-		mayExcludeBrokers := len(p.Lost) > 0 || p.Urgent // Such a partition may not be allowed on all eligible brokers.
-		hasLooseBound := p.bounds != nil && slices.ContainsFunc(p.bounds[:m.rackCount], allowsChoiceOrSeveral)
-		if mayExcludeBrokers || hasLooseBound {
+		if len(p.Lost) > 0 || p.Urgent {
+			return false // Such a partition may not be allowed on all eligible brokers.
+		}
+		if p.bounds == nil {
+			continue // The partition cannot move.
+		}
+		rackBounds := p.bounds[:m.rackCount] // The bounds of the sites follow those of the racks.
+		if slices.ContainsFunc(rackBounds, allowsChoiceOrSeveral) {
 			return false
 		}
 	}
@@ -143,7 +157,7 @@ func (s *spreader) prepare(t *topic) {
 	}
 	for i := range t.partitions {
 		p := &t.partitions[i]
-		if p.fixed {
+		if p.preplaced {
 			continue
 		}
 		p.neededRank = p.rankToKeep()
@@ -152,8 +166,8 @@ func (s *spreader) prepare(t *topic) {
 			continue
 		}
 		isSmallestSoFar := s.smallest == nil || p.Size < s.smallest.Size
-		canMove := t.mustBeEven || p.arrivals() > 0
-		if isSmallestSoFar && canMove {
+		hasMovableReplica := t.mustBeEven || p.arrivals() > 0
+		if isSmallestSoFar && hasMovableReplica {
 			s.smallest = p
 		}
 		s.enqueueAll(p)
@@ -190,10 +204,12 @@ func (s *spreader) markDisplaced(p *partition) {
 	}
 }
 
-// updateCosts stores in the flow what the last replica on a broker costs, and what one more would cost.
+// updateCosts stores in the flow what one more replica on a broker would cost, and what its last replica costs. It
+// also drops the cached heads of the broker's queues, which depend on these costs.
 func (s *spreader) updateCosts(b int16) {
-	s.flow.nextUnit[b] = s.marginalCost(s.topic.replicaTotals, b, s.ofTopic[b], s.replicas[b])
-	s.flow.lastUnit[b] = s.marginalCost(s.topic.replicaTotals, b, s.ofTopic[b]-1, s.replicas[b]-1)
+	ofTopic, ofAllTopics := s.ofTopic[b], s.replicas[b]
+	s.flow.nextUnit[b] = s.marginalCost(s.topic.replicaTotals, b, ofTopic, ofAllTopics)
+	s.flow.lastUnit[b] = s.marginalCost(s.topic.replicaTotals, b, ofTopic-1, ofAllTopics-1)
 	s.invalidateHeads(b)
 }
 
@@ -265,13 +281,7 @@ func (s *spreader) isLegal(slot int32) bool {
 // relaxArcs offers each broker the cheapest replica that it can take, as an arc of the flow. Most
 // brokers of a group can take the same replica, so it is looked up once per group.
 func (s *spreader) relaxArcs() {
-	// A cached head could be a slot that the flow has blocked since.
-	if len(s.flow.blocked) != s.blockedSeen {
-		s.blockedSeen = len(s.flow.blocked)
-		for _, b := range s.flow.nodes {
-			s.invalidateHeads(b)
-		}
-	}
+	s.invalidateHeadsIfBlockedChanged()
 	for g := range s.topic.groups {
 		sources, from := s.findSources(g)
 		if from == none {
@@ -290,11 +300,25 @@ func (s *spreader) relaxArcs() {
 			}
 		}
 	}
-	if s.returnBudget > 0 {
-		s.returnBudget -= len(s.displaced)
+	if s.returnTestsLeft > 0 {
+		s.returnTestsLeft -= len(s.displaced)
 		for _, p := range s.displaced {
 			s.relaxReturnArcs(p)
 		}
+	}
+}
+
+// invalidateHeadsIfBlockedChanged drops all cached heads if flow.blocked has changed. A head must be the cheapest slot
+// of its queue that is not blocked.
+//
+// Comparing sizes is enough. Between two searches, the flow either adds a slot to that set or empties the set.
+func (s *spreader) invalidateHeadsIfBlockedChanged() {
+	if len(s.flow.blocked) == s.blockedSeen {
+		return
+	}
+	s.blockedSeen = len(s.flow.blocked)
+	for _, b := range s.flow.nodes {
+		s.invalidateHeads(b)
 	}
 }
 
@@ -322,12 +346,14 @@ func (s *spreader) findSources(g int) (all []int16, cheapest int16) {
 
 // relaxArcsTo is the slow path of relaxArcs, for a broker that cannot take its group's cheapest
 // replica. From each of the sources, it offers the cheapest replica that this broker can take.
+//
+// Scanning a queue is slow, so a source is skipped if disk space rules out every copy from it. A copy must fit on the
+// target's disk, and must not leave that disk fuller than the source's disk. The type pressure grades both conditions.
+// If even the topic's smallest partition fails them, so do all larger ones.
 func (s *spreader) relaxArcsTo(g int, sources []int16, to int16) {
-	// A copy must fit on the target's disk, and must not leave that disk under more pressure than the source's disk.
-	// If even the smallest partition fails this test, all partitions do, so the source is skipped.
-	leastTargetPressure := s.pressureWith(s.smallest, to, s.fitsAt())
+	targetWithSmallestCopy := s.pressureWith(s.smallest, to, s.fitsAt())
 	for _, from := range sources {
-		if !s.disks[from].canGiveTo(leastTargetPressure) {
+		if !s.disks[from].canGiveTo(targetWithSmallestCopy) {
 			s.topic.lackedSpace = true
 			continue
 		}
@@ -346,9 +372,7 @@ func (s *spreader) relaxArcsTo(g int, sources []int16, to int16) {
 	}
 }
 
-// relaxReturnArcs offers the replicas of a partition to the old brokers that it has left. Such a
-// return can save a copy. The cost of the arc ignores the saved bytes, because counting them makes
-// the search too slow in large clusters.
+// relaxReturnArcs offers the replicas of a partition to the old brokers that it has left.
 func (s *spreader) relaxReturnArcs(p *partition) {
 	for _, to := range p.Replicas {
 		if !p.canAdd(to) {
@@ -360,12 +384,21 @@ func (s *spreader) relaxReturnArcs(p *partition) {
 			if mustStay || !s.canMove(p, from, to) || !s.accepts(p, from, to) {
 				continue
 			}
-			arcCost := cost{changeCount: -1} // The replica returns to an old broker, which saves its copy.
-			if p.wasOn(from) {
-				// One old replica stays in place of another, which saves no copy.
-				arcCost = cost{disruption: p.disruption(from) - p.disruption(to)}
-			}
+			arcCost := p.returnCost(from, to)
 			s.flow.relax(from, to, slot, &arcCost)
 		}
 	}
+}
+
+// returnCost returns the cost of moving a replica to an old broker that the partition has left. Say the partition
+// was on [1 2 3], and is now placed on [4 2 3]. There are two kinds of return to broker 1:
+//   - From 4, giving [1 2 3]. That saves the copy to 4. The cost ignores the saved bytes, because counting them makes
+//     the search too slow in large clusters.
+//   - From 2, giving [4 1 3]. The copy to 4 is still needed, but the plan now removes the replica on 2 instead of the
+//     one on 1. So the cost is the disruption of removing 2, minus that of removing 1.
+func (p *partition) returnCost(from, to int16) cost {
+	if savesCopy := !p.wasOn(from); savesCopy {
+		return cost{changeCount: -1}
+	}
+	return cost{disruption: p.disruption(from) - p.disruption(to)}
 }

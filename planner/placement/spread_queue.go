@@ -6,13 +6,17 @@ import (
 
 // The spreader (see spread.go) often needs the cheapest replica that a broker could give to a group
 // of brokers. This file keeps those replicas in priority queues, so that the spreader does not have
-// to scan all partitions for each move.
+// to scan all partitions for each move. A replica is identified by its slot (see model.go).
 
-// queue has the replicas that one broker could give to one brokerGroup, the cheapest first. Entries
-// are deleted lazily: the entry of a replica that has moved stays until it reaches the front.
+// queue has the replicas that one broker could give to one brokerGroup, the cheapest first.
+//
+// An entry becomes outdated if its replica moves, or if the rules no longer let the replica go to the group. The entry
+// is deleted only when it reaches the front. A later move in the same partition can make the rules allow the replica
+// again, so spreader.move then queues the partition's replicas anew.
 type queue struct {
 	entries entryHeap
-	// head caches the first usable entry, until the broker's load or its queue changes.
+	// head caches the result of findHead while headValid is true. invalidateHeads must be called when the broker's
+	// costs change, when the broker gets a new entry, and when flow.blocked changes.
 	head      candidate
 	headValid bool
 }
@@ -30,7 +34,8 @@ type candidate struct {
 // queue returns the queue of the replicas that broker b could give to the group with index g.
 func (s *spreader) queue(g int, b int16) *queue { return &s.queues[g*len(s.Brokers)+int(b)] }
 
-// resetQueues provides empty queues for the topic, and reuses their memory.
+// resetQueues provides empty queues for the topic, and reuses their memory. The queues still have the cached heads of
+// the previous topic. The caller must drop those heads, which prepare does by calling updateCosts for each broker.
 func (s *spreader) resetQueues() {
 	n := len(s.topic.groups) * len(s.Brokers)
 	for len(s.queues) < n {
@@ -69,15 +74,16 @@ func (s *spreader) enqueue(p *partition, slot int32) {
 	}
 }
 
-// sortKey packs the cost of a move into one number that sorts like the cost. The low bits are a
+// sortKey packs a result of moveCost into one number that sorts like that cost. The low bits are a
 // hash of the slot, which puts equal costs in an arbitrary order. Otherwise every broker would give
 // away the same partitions first, and all their replicas would move together.
 func sortKey(c cost, slot int32) uint64 {
+	// moveCost has rounded the bytes to a power of two, so their bit length sorts exactly like the bytes.
 	sizeClass := uint64(bits.Len64(uint64(c[copiedBytes])))
 	tie := hash(uint64(slot)) >> 32
-	return uint64(c[changeCount])<<63 | // bit 63: one move counts as 0 or 1 changes
-		sizeClass<<48 | // bits 48 to 62
-		uint64(c[disruption])<<32 | // bits 32 to 47
+	return uint64(c[changeCount])<<63 | // bit 63: the count is either 0 or 1
+		sizeClass<<48 | // bits 48 to 62: at most 64
+		uint64(c[disruption])<<32 | // bits 32 to 47: at most 7
 		tie // bits 0 to 31
 }
 

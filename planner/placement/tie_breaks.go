@@ -56,19 +56,32 @@ func sortHeaviestFirst[T any](items []T, describe func(*T) (weight float64, id i
 		}
 		return cmp.Compare(a.tie, b.tie)
 	})
-	// Position i must now get the item at keys[i].from. These moves form cycles. For from = [2 0 1], item 0 is set
-	// aside, item 2 fills gap 0, item 1 fills gap 2, and item 0 fills gap 1.
-	// A finished position gets its own index as from, so that its item does not move again.
-	for start := range keys {
-		setAside := items[start]
-		gap := start
-		for keys[gap].from != start {
-			from := keys[gap].from
-			items[gap] = items[from]
-			keys[gap].from = gap
-			gap = from
+	from := make([]int, len(keys))
+	for i, k := range keys {
+		from[i] = k.from
+	}
+	rearrange(items, from)
+}
+
+// rearrange moves the item at position from[i] to position i, for every i, without a second list of items. It
+// overwrites from.
+//
+// It takes one item out, which leaves a gap. Filling that gap leaves another gap, and so on, until the gap is where the
+// first item belongs. For [a b c] and from = [2 0 1], the steps are [_ b c], [c b _], [c _ b] and [c a b].
+func rearrange[T any](items []T, from []int) {
+	for start := range items {
+		if from[start] == start {
+			continue // This position already has its item.
 		}
-		items[gap] = setAside
-		keys[gap].from = gap
+		takenOut := items[start]
+		gap := start
+		for from[gap] != start {
+			source := from[gap]
+			items[gap] = items[source]
+			from[gap] = gap // Marks the position as done.
+			gap = source
+		}
+		items[gap] = takenOut
+		from[gap] = gap
 	}
 }

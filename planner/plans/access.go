@@ -60,8 +60,8 @@ func ChangedACLs(changes []AccessChange) (grants, revocations []state.ACL) {
 }
 
 // checkAccess returns an error if a change has an ACL that the block of its principal could not
-// declare. Only an edited plan has such an ACL. A view would show it under the wrong principal or
-// as another right, and so hide it from the reviewer.
+// declare. Only an edited plan has such an ACL. The printed plan would show that ACL under the wrong principal or
+// as a different permission, and so hide it from the person who approves the plan.
 func checkAccess(changes []AccessChange) error {
 	for _, c := range changes {
 		for _, acl := range slices.Concat(c.Grants, c.Revocations) {
@@ -85,7 +85,8 @@ type ACLChange struct {
 // right that neither the old nor the new configuration gives it, or lose a right that both give it. A grant never
 // waits for a revocation.
 //
-// The steps of a plan are always in a safe order. Call Needs before leaving a change out of a plan.
+// Use Needs before leaving a change out of a plan: if first is left out, every c that needs it must be left out too.
+// The order of the steps within a plan does not depend on Needs. It comes from the broader rule in aclStep.
 func (c ACLChange) Needs(first ACLChange) bool {
 	var needs bool
 	switch {
@@ -126,7 +127,7 @@ func (o *stepBuilder) addGrants(changes []AccessChange) {
 			o.add(Step{Kind: Grant, Address: AccessAddress(c.Grantee), ACLs: denied})
 		}
 	}
-	denials := o.stepsOf(Grant)
+	denials := o.stepsOf(Grant) // So far, every Grant step creates DENY rules.
 	for _, c := range changes {
 		if allowed, _ := SplitDenials(c.Grants); allowed != nil {
 			o.add(aclStep(Grant, c.Grantee, allowed, denials))
@@ -137,41 +138,40 @@ func (o *stepBuilder) addGrants(changes []AccessChange) {
 // addRevocations adds the steps that delete ACLs. They are the last steps of a plan. Each runs only
 // if the grants that can replace its ACLs succeeded, so a client does not lose access in between. A
 // DENY rule is deleted only after the ALLOW rules that it can limit.
-//
-// Revocations start once the quick steps have ended. They do not wait for steps that copy data,
-// because a leaked password must not stay useful until a drain ends. To keep waits_for short, only
-// the first revocation lists the quick steps. The other revocations wait for the first.
 func (o *stepBuilder) addRevocations(changes []AccessChange) {
-	stepsBefore := len(o.steps)
-	firstRevocationID := stepsBefore + 1 // IDs count from 1.
-	revoke := func(g config.Grantee, acls []state.ACL, earlier []Step) {
-		s := aclStep(Revoke, g, acls, earlier)
-		if isFirst := len(o.steps) == stepsBefore; isFirst {
-			o.add(s, o.quickStepIDs()...)
-		} else {
-			o.add(s, firstRevocationID)
-		}
-	}
 	grants := o.stepsOf(Grant)
 	for _, c := range changes {
 		if allowed, _ := SplitDenials(c.Revocations); allowed != nil {
-			revoke(c.Grantee, allowed, grants)
+			o.addRevocation(aclStep(Revoke, c.Grantee, allowed, grants))
 		}
 	}
 	grantsAndRevokedAllows := slices.Concat(grants, o.stepsOf(Revoke))
 	for _, c := range changes {
 		if _, denied := SplitDenials(c.Revocations); denied != nil {
-			revoke(c.Grantee, denied, grantsAndRevokedAllows)
+			o.addRevocation(aclStep(Revoke, c.Grantee, denied, grantsAndRevokedAllows))
 		}
 	}
+}
+
+// addRevocation adds one step that deletes ACLs. The steps in s.Needs must succeed before s starts. In addition, s
+// waits until the steps of quickStepIDs have ended, with or without success. It does not wait for steps that copy
+// data, because a leaked password must not stay useful until a drain ends.
+//
+// To keep waits_for short, only the first revocation lists the quick steps. The others wait for the first.
+func (o *stepBuilder) addRevocation(s Step) {
+	if o.firstRevocation == 0 {
+		o.firstRevocation = o.add(s, o.quickStepIDs()...)
+		return
+	}
+	o.add(s, o.firstRevocation)
 }
 
 // quickStepIDs returns the IDs of the grants, and of the topic changes that neither copy data nor wait for other steps.
 func (o *stepBuilder) quickStepIDs() (ids []int) {
 	for _, s := range o.steps {
-		isQuick := slices.Contains([]Kind{CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind)
-		startsAtOnce := len(s.WaitsFor) == 0 // Otherwise even a quick step could be waiting for a copy.
-		if s.Kind == Grant || (isQuick && startsAtOnce) {
+		copiesNothing := slices.Contains([]Kind{CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind)
+		startsAtOnce := len(s.WaitsFor) == 0 // Otherwise the step could be waiting for a copy.
+		if s.Kind == Grant || (copiesNothing && startsAtOnce) {
 			ids = append(ids, s.ID)
 		}
 	}
@@ -189,6 +189,7 @@ func (o *stepBuilder) stepsOf(kind Kind) (steps []Step) {
 
 // aclStep returns a step that grants or revokes ACLs. The step needs the success of each earlier
 // step whose ACLs can apply to the same client: both have the same principal, or one has User:*.
+// Unlike ACLChange.Needs, this rule ignores resources and operations, so it can make a step wait needlessly.
 func aclStep(kind Kind, g config.Grantee, acls []state.ACL, earlier []Step) Step {
 	s := Step{Kind: kind, Address: AccessAddress(g), ACLs: acls}
 	for i := range earlier {

@@ -38,7 +38,8 @@ type AccessTransition struct {
 	changed *state.Authorizer
 	// changeOf has the change that grants or revokes each ACL.
 	changeOf map[state.ACL]*AccessChange
-	// showsUnprotected is true if ballast can see a topic that has no ACL.
+	// showsUnprotected is true if the snapshot has a topic without ACLs. Kafka shows such a topic only to super users,
+	// unless the cluster is open. So this is evidence about ballast's own access, and SeemsOpen about other clients.
 	showsUnprotected bool
 }
 
@@ -60,22 +61,20 @@ func NewAccessTransition(p *Plan, live *state.Snapshot) *AccessTransition {
 	}
 	all := resourcesOf(p, live)
 	t.Resources = lists.Filter(all, func(r state.Resource) bool { return len(t.changed.On(r)) > 0 })
-	for _, r := range all {
-		if hasACL := len(t.Before.On(r)) > 0; hasACL {
-			continue
-		}
-		if r.Kind == state.OnTopic && live.Topic(r.Name) != nil {
-			t.showsUnprotected = true
-		}
-		// Only ballast writes to the journal, so its records do not show that other clients have access.
+	unprotected := lists.Filter(all, func(r state.Resource) bool { return len(t.Before.On(r)) == 0 })
+	t.showsUnprotected = slices.ContainsFunc(unprotected, func(r state.Resource) bool {
+		return r.Kind == state.OnTopic && live.Topic(r.Name) != nil
+	})
+	t.SeemsOpen = slices.ContainsFunc(unprotected, func(r state.Resource) bool {
+		// The journal is a topic and a group (its lock) with the same name. Only ballast uses them, so they do not show
+		// that other clients have access.
 		isJournal := r.Name == p.Journal.Topic
-		if !t.SeemsOpen && !isJournal {
-			t.SeemsOpen = hasClients(live, r)
-		}
-	}
+		return !isJournal && hasClients(live, r)
+	})
 	return t
 }
 
+// resourcesOf returns the cluster, the existing topics and groups, and the topics that the plan creates.
 func resourcesOf(p *Plan, live *state.Snapshot) []state.Resource {
 	all := []state.Resource{state.WholeCluster}
 	for i := range live.Topics {
@@ -110,7 +109,7 @@ func (t *AccessTransition) Cause(r state.Resource) *AccessChange {
 	return t.changeOf[t.changed.On(r)[0]]
 }
 
-// lostRight is an attempt that works before a plan, and fails after it.
+// lostRight is an attempt that may work before a plan, and may fail after it.
 type lostRight struct {
 	state.Attempt
 	resource state.Resource
@@ -119,32 +118,45 @@ type lostRight struct {
 }
 
 // lostRights returns the rights that a principal loses on a resource. It tries each operation from each host that an
-// ACL names, both before and after the plan. A lost right appears once for each changed ACL that causes the loss.
+// ACL names, and from the wildcard host. A lost right appears once for each changed ACL that causes the loss. isOpen
+// says whether to assume that everyone can use a resource without ACLs.
 //
-// isOpen means that a resource without ACLs seems open to everyone. Adding the first ACL can then remove rights.
-// Revoking the last ALLOW counts as a loss even with isOpen, because the resource may not really be open.
+// In doubt, a right counts as lost. Before the plan, an attempt may work unless the ACLs deny it. After the plan, it is
+// safe only if an ALLOW certainly covers it. So revoking the last ALLOW is a loss even with isOpen, because the
+// resource may not really be open.
 func (t *AccessTransition) lostRights(
 	principal string, r state.Resource, isOpen bool, operations ...state.Operation,
 ) (lost []lostRight) {
-	before, after, changed := t.Before.On(r), t.After.On(r), t.changed.On(r)
+	before, after := t.Before.On(r), t.After.On(r)
 	hosts := lists.Map(slices.Concat(before, after), func(acl state.ACL) string { return acl.Host })
 	for _, host := range lists.SortedUnique(append(hosts, state.Wildcard)) {
 		certainAfter := certainFor(host, after)
 		for _, op := range operations {
 			try := state.Attempt{Principal: principal, Host: host, Operation: op}
-			decisionBefore, decisionAfter := before.Decide(try), certainAfter.Decide(try)
-			if decisionBefore == state.Denied || decisionAfter == state.Allowed {
+			mayWorkBefore := before.Decide(try) != state.Denied
+			isSafeAfter := certainAfter.Decide(try) == state.Allowed
+			if !mayWorkBefore || isSafeAfter {
 				continue
 			}
-			endsOpenAccess := decisionBefore == state.Unprotected && isOpen
-			for _, acl := range changed {
-				if endsOpenAccess || restrictsAttempt(acl, try, after) {
-					lost = append(lost, lostRight{Attempt: try, resource: r, cause: acl})
-				}
+			for _, acl := range t.causesOfLoss(try, r, isOpen) {
+				lost = append(lost, lostRight{Attempt: try, resource: r, cause: acl})
 			}
 		}
 	}
 	return lost
+}
+
+// causesOfLoss returns the changed ACLs that can make an attempt on a resource fail. There may be none.
+func (t *AccessTransition) causesOfLoss(try state.Attempt, r state.Resource, isOpen bool) state.ResourceACLs {
+	changed := t.changed.On(r)
+	wasOpenToEveryone := isOpen && len(t.Before.On(r)) == 0
+	if wasOpenToEveryone {
+		// All changed ACLs are new, since there was none to revoke. Any one of them ends the open access, even if it is
+		// for another principal.
+		return changed
+	}
+	after := t.After.On(r)
+	return lists.Filter(changed, func(acl state.ACL) bool { return restrictsAttempt(acl, try, after) })
 }
 
 // restrictsAttempt reports whether a changed ACL is a new DENY or a revoked ALLOW that matches the attempt.

@@ -8,8 +8,15 @@ import (
 	"ballast/state"
 )
 
-// Address names something that a plan can change, such as "topic.orders" or "broker.4".
-// Steps, targets, keys and the journal all use addresses.
+// Address names something that a plan can change. Steps, targets, keys and the journal all use addresses.
+// These are the main forms, with the functions that make them:
+//
+//	topic.orders                   TopicAddress
+//	broker.4                       BrokerAddress
+//	principal.User:app             AccessAddress, for the ACLs of a principal
+//	team.shop.principal.User:app   AccessAddress, for the ACLs of a principal that belong to a team
+//	quota.User:app                 EntityAddress, for a block of plain values
+//	broker_defaults                EntityAddress, for such a block without a name
 type Address string
 
 // BalanceAddress is the address of the balance block, which evens out the load of the brokers.
@@ -43,7 +50,7 @@ func (a Address) Broker() (state.BrokerID, bool) {
 // IsBroker reports whether the address is that of a broker.
 func (a Address) IsBroker() bool { return strings.HasPrefix(string(a), "broker.") }
 
-// Words returns the address as part of a sentence: `topic "orders"` or "broker 4".
+// Words returns the address as part of a sentence, such as `topic "orders"` or "broker 4".
 func (a Address) Words() string {
 	if name, ok := a.Topic(); ok {
 		return "topic " + strconv.Quote(name)

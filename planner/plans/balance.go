@@ -9,6 +9,7 @@ import (
 // Balance describes what a plan does because of the balance block, which asks for an even load on
 // the brokers.
 type Balance struct {
+	// TolerancePercent is how far a broker's load may be from its share, in percent of that share.
 	TolerancePercent float64 `json:"tolerance_percent"`
 	// Copies counts the replicas that are copied only for balance, and not because a placement rule
 	// requires it.
@@ -23,14 +24,19 @@ type Balance struct {
 	PausedFor []state.BrokerID `json:"paused_for,omitempty"`
 }
 
-// MeasureBalance says how evenly one kind of load is spread, before and after the plan. Each
-// percentage is the largest distance of any broker from its share, to one decimal place.
+// MeasureBalance says how evenly one kind of load is spread, before and after the plan.
+//
+// A broker's share is the load that it should have. Each percentage is the distance of the worst broker from its
+// share, in percent of that share, to one decimal place. With a share of 200 GB, both 170 GB and 230 GB give 15.
 type MeasureBalance struct {
 	Measure       Measure `json:"measure"`
 	BeforePercent float64 `json:"before_percent"`
 	AfterPercent  float64 `json:"after_percent"`
-	// Obstacle says why a broker stays outside of the tolerance, such as "max_copy". It is empty if
-	// all brokers are within the tolerance, or if the excess is too small to matter.
+	// Obstacle says why a broker stays outside of the tolerance. It is a placement.Obstacle, such as "max_copy".
+	//
+	// It is empty if all brokers are within the tolerance. It is also empty if the distances are too small to justify
+	// a plan, although AfterPercent can then exceed the tolerance. For example, a broker with a share of 2.5 replicas
+	// is 20% away with 3 replicas, but cannot get any closer.
 	Obstacle string `json:"obstacle,omitempty"`
 }
 

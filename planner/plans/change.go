@@ -109,7 +109,8 @@ const (
 	// ReasonFailover means that only the order of followers changes, which decides who leads after a
 	// broker fails.
 	ReasonFailover Reason = "failover"
-	ReasonPin      Reason = "pin"
+	// ReasonPin means that the topic's block pins the partition to another replica list.
+	ReasonPin Reason = "pin"
 	// ReasonPromotion means that a broker with leaders = true moves forward in the replica list. It is set only
 	// if nothing else causes the new list.
 	ReasonPromotion Reason = "promotion"
@@ -135,6 +136,11 @@ func ExcludedBy(d *config.Desired, rules *config.Replicas, id state.BrokerID, ra
 // Assignment is one partition that is new, moves or gets another leader. Before and After are
 // replica lists, with the preferred leader first. Before is empty for a new partition. If the
 // partition is already being reassigned, Before is the target of that reassignment.
+//
+// Apply usually moves the partition straight from Before to After. Four fields describe other ways to get there:
+//   - Interim changes the leader before the move starts.
+//   - FirstStage splits the move in two. It is only for a partition that is not moving yet.
+//   - Origin and Retargets are two ways to replace a move that is already running. At most one of them is set.
 type Assignment struct {
 	Partition int32            `json:"partition"`
 	Before    []state.BrokerID `json:"before"`
@@ -149,11 +155,12 @@ type Assignment struct {
 	// that one no longer has enough space.
 	LogDirs state.ReplicaDirs `json:"log_dirs,omitempty"`
 	Reasons []Reason          `json:"reasons"`
-	// Causes names the broker blocks and the balance block that cause this assignment. It has at most one entry per
-	// new replica, or at most one entry if no replica is new. The topic's own block is left out: ChargedTo adds it.
+	// Causes says which declarations are responsible for the copies. Each entry is a broker block or the balance
+	// block, and accounts for one copy, so an address can repeat. The topic's own block is responsible for all copies
+	// without an entry. An assignment that copies nothing counts as one copy here.
 	//
-	// For example, [1 2] -> [2 3 4] has two new replicas. One replaces the draining broker 1, and the other raises
-	// the topic's replication factor. Causes is ["broker.1"].
+	// For example, [1 2] -> [2 3 4] has two copies. One replaces the draining broker 1, and the other raises the
+	// topic's replication factor. Causes is ["broker.1"]. ChargedTo returns both broker 1 and the topic.
 	Causes []Address `json:"causes,omitempty"`
 	// Interim is Before in another order, with an in-sync replica first. It is set if the leader must change at once,
 	// without waiting for a copy. For [1 2 3] -> [2 3 4], a demote step can submit [2 3 1] and elect broker 2.
@@ -168,14 +175,15 @@ type Assignment struct {
 	// Origin is set if apply cancels one of ballast's running moves instead of waiting for it. The running move is
 	// Origin -> Before. Cancelling it returns the partition to Origin, so the new move is Origin -> After.
 	Origin []state.BrokerID `json:"origin,omitempty"`
-	// Retargets is true if apply submits After while its own move to Before still runs. Copied data is then kept.
+	// Retargets is true if apply changes the target of one of ballast's running moves from Before to After, without
+	// cancelling the move. Brokers that are in both lists keep the data that they have copied so far.
 	Retargets bool `json:"retargets,omitempty"`
 	// DiskFullIn is set if the move starts early, to free space on a disk that would fill during the run. It
 	// is the time in seconds that this disk had left when the plan was made.
 	DiskFullIn int64 `json:"disk_full_in_seconds,omitempty"`
-	// DiskTurn is the move's position in the queue for disk space, counted from 1. It is set only if a receiving
-	// broker lacks the space to start all of its copies at once. The move with turn 2 can start before the one with
-	// turn 1, but only if enough space remains for turn 1.
+	// DiskTurn is the move's position in the order in which moves get disk space. The whole plan has one such order,
+	// counted from 1. It has only the moves that take or free space on a broker that cannot start all of its copies at
+	// once. A move can start before its turn, but must leave the space that waiting moves with lower turns need.
 	DiskTurn int `json:"disk_turn,omitempty"`
 }
 
@@ -200,6 +208,9 @@ func (c *Change) Assignment(partition int32) *Assignment {
 }
 
 // Copies returns how many brokers are in After but not in Before. It returns 0 for a new partition.
+//
+// It also counts a broker that only returns because a running move is cancelled. If [1 2] -> [1 3] is cancelled, Before
+// is [1 3] and After is [1 2]. Copies is then 1, although broker 2 still has its data. OnlyCancels detects that case.
 func (a *Assignment) Copies() int {
 	if len(a.Before) == 0 {
 		return 0
@@ -226,12 +237,16 @@ func (a *Assignment) OnlyCancels() bool { return a.Origin != nil && state.SameSe
 // After. Such a state follows a demotion, a first stage, or the cancellation of an earlier move.
 func (a *Assignment) IsStopover(replicas []state.BrokerID) bool {
 	if len(replicas) == 0 {
-		return false
+		return false // An empty list would match every field below that is not set.
 	}
-	return slices.Equal(replicas, a.Interim) || state.SameSet(replicas, a.FirstStage) || state.SameSet(replicas, a.Origin)
+	// Interim has the same brokers as Before, so only the order shows that the demotion has happened.
+	isDemoted := slices.Equal(replicas, a.Interim)
+	hasEndedFirstStage := state.SameSet(replicas, a.FirstStage)
+	isCancelled := state.SameSet(replicas, a.Origin)
+	return isDemoted || hasEndedFirstStage || isCancelled
 }
 
-// CopySize returns the size of one copy of the partition. The size is unknown if nothing is copied.
+// CopySize returns the size of one copy of the partition. The size is unknown if Bytes is nil or Copies is 0.
 func (a *Assignment) CopySize() state.Size {
 	if a.Bytes == nil || a.Copies() == 0 {
 		return state.Size{}

@@ -37,7 +37,7 @@ func Encode(w io.Writer, p *Plan) error {
 }
 
 // Decode reads a plan document. It refuses a document that is truncated, was edited, or has unknown fields.
-// It also refuses other formats and versions. Errors begin with the name of the file.
+// It also refuses other formats and versions, and a plan made with -what-if. Errors begin with the name of the file.
 func Decode(r io.Reader, name string) (*Plan, error) {
 	p, err := decode(r)
 	if err != nil {
@@ -96,6 +96,8 @@ func checkNotEdited(p *Plan) error {
 	if err := checkChanges(p.Changes); err != nil {
 		return err
 	}
+	// The checksum is computed from the plan encoded again, not from the bytes of the file. So a change of white space
+	// is no edit, and each field of a plan must encode to the same text after it was decoded.
 	checksum, err := writeUpToChecksum(io.Discard, p)
 	if err != nil {
 		return err
@@ -107,25 +109,31 @@ func checkNotEdited(p *Plan) error {
 	return nil
 }
 
-// writeUpToChecksum writes the document up to the value of its last field, which is the checksum.
-// It returns the checksum of what it wrote. It streams the text, since a document can have 100 MB.
+// writeUpToChecksum writes the document up to the value of its last field, which is the checksum. It returns the
+// checksum of what it wrote. To find that place, it encodes the plan with an empty checksum, and drops the end:
+//
+//	encoded:      {"format":…,"checksum":""}
+//	written:      {"format":…,"checksum":
+//	Encode adds:                         "sha256:…"}
+//
+// It streams the text, since a document can have 100 MB.
 func writeUpToChecksum(w io.Writer, p *Plan) (checksum string, err error) {
-	// The plan is encoded with an empty checksum. The last bytes are then cut off, to make room for the real one.
 	const emptyEnd = `""}`
 	doc := *p
 	doc.Checksum = ""
 	// One goroutine encodes the plan into the pipe, while this one hashes and writes the text.
-	r, pipe := io.Pipe()
+	pipeReader, pipeWriter := io.Pipe()
 	var encoding sync.WaitGroup
 	encoding.Go(func() {
-		out := bufio.NewWriterSize(pipe, chunkBytes)
+		out := bufio.NewWriterSize(pipeWriter, chunkBytes)
+		// Unlike the Encoder of encoding/json, MarshalWrite writes as it goes, and adds no line break at the end.
 		err := jsonv2.MarshalWrite(out, &doc, jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
-		pipe.CloseWithError(cmp.Or(err, out.Flush()))
+		pipeWriter.CloseWithError(cmp.Or(err, out.Flush()))
 	})
 	defer encoding.Wait()
-	defer r.Close() // This runs before Wait. It unblocks the goroutine if the copy fails.
+	defer pipeReader.Close() // This runs before Wait. It unblocks the goroutine if the copy fails.
 	hash := sha256.New()
-	if err := copyAllBut(io.MultiWriter(w, hash), r, len(emptyEnd)); err != nil {
+	if err := copyAllBut(io.MultiWriter(w, hash), pipeReader, len(emptyEnd)); err != nil {
 		return "", err
 	}
 	return "sha256:" + hex.EncodeToString(hash.Sum(nil)), nil
@@ -134,11 +142,12 @@ func writeUpToChecksum(w io.Writer, p *Plan) (checksum string, err error) {
 // chunkBytes is how many bytes of a document are written at once.
 const chunkBytes = 256 << 10
 
-// copyAllBut copies all but the last n bytes of a stream.
+// copyAllBut copies all but the last n bytes of a stream. The stream can end at any time, so the n bytes that were
+// read last always stay in the buffer.
 func copyAllBut(w io.Writer, r io.Reader, n int) error {
 	in := bufio.NewReaderSize(r, chunkBytes+n)
 	for {
-		_, err := in.Peek(n + 1)
+		_, err := in.Peek(n + 1) // Read until the buffer has at least one byte that can be written.
 		if err == io.EOF {
 			return nil // At most n bytes are left.
 		}
@@ -154,10 +163,13 @@ func copyAllBut(w io.Writer, r io.Reader, n int) error {
 	}
 }
 
-// Digest returns a hash of what apply would do, in the form "sha256:…". It covers the cluster id,
-// the settings of apply, the journal's location and all changes. It leaves out what only informs a
-// reader: sizes, positions in files, reasons and messages. So a plan in a review and the plan at
-// deployment have the same digest if they make the same changes.
+// Digest returns a hash of the changes that apply would make, in the form "sha256:…". It covers the cluster id,
+// the settings of apply, the journal's location and all changes. It leaves out two kinds of fields:
+//   - Fields that only inform a reader: sizes, positions in files, reasons and messages.
+//   - Fields that say how a move gets to its new replicas, such as when it starts and which log dir a copy uses.
+//
+// Both kinds can differ from one snapshot to the next. Without them, a plan in a review and the plan at deployment
+// have the same digest if they make the same changes.
 func Digest(p *Plan) string {
 	h := sha256.New()
 	enc := json.NewEncoder(h)
@@ -169,9 +181,9 @@ func Digest(p *Plan) string {
 	const batchSize = 64
 	var texts [batchSize]bytes.Buffer
 	for batch := range slices.Chunk(p.Changes, batchSize) {
-		lists.InParallel(len(batch), func(i int) { _ = json.NewEncoder(&texts[i]).Encode(withoutExplanations(batch[i])) })
+		lists.InParallel(len(batch), func(i int) { _ = json.NewEncoder(&texts[i]).Encode(partInDigest(batch[i])) })
 		for i := range batch {
-			_, _ = texts[i].WriteTo(h)
+			_, _ = texts[i].WriteTo(h) // This also empties the buffer for the next batch.
 		}
 	}
 	for _, minISR := range p.TemporaryMinISRs {
@@ -198,8 +210,9 @@ func Digest(p *Plan) string {
 	return "sha256:" + hex.EncodeToString(h.Sum(nil))
 }
 
-// withoutExplanations returns a copy of a change without the fields that only inform a reader.
-func withoutExplanations(c Change) Change {
+// partInDigest returns a copy of a change without the fields that Digest leaves out.
+func partInDigest(c Change) Change {
+	// These fields only inform a reader.
 	c.Source = nil
 	c.Risks = nil
 	c.Rules = nil
@@ -208,21 +221,22 @@ func withoutExplanations(c Change) Change {
 	c.Config = slices.Clone(c.Config)
 	for i := range c.Config {
 		k := &c.Config[i]
-		k.Pins = false
-		// DataLoss is only the wording of the field Loss, which stays in the digest.
-		k.DataLoss = ""
+		k.Pins = false  // It only says that the new override equals the inherited value.
+		k.DataLoss = "" // It is only the wording of the field Loss, which stays in the digest.
 	}
 	c.Assignments = slices.Clone(c.Assignments)
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		a.LogDirs = nil
+		// These fields describe the move and its reasons.
 		a.Causes = nil
 		a.LeaderBefore = 0
 		a.Bytes = nil
 		a.Reasons = nil
+		// These fields say where and when the move gets its disk space. They depend on how full the disks are.
+		a.LogDirs = nil
 		a.DiskFullIn = 0
 		a.DiskTurn = 0
-		// These only say how apply gets to After. They depend on the live leader and on the journal.
+		// These fields say by which steps apply gets to After. They depend on the live partition and on the journal.
 		a.Interim, a.Handover = nil, false
 		a.Origin, a.Retargets = nil, false
 		a.FirstStage = nil

@@ -28,7 +28,7 @@ func (c *Change) NeededConsent() config.Consent {
 	needed := config.Consent{Values: map[string]*string{}}
 	for i := range c.Config {
 		if k := &c.Config[i]; k.LosesData() {
-			needed.Values[k.Name] = k.Step().After
+			needed.Values[k.Name] = k.Step().After // This is the new override, or nil if the override is removed.
 		}
 	}
 	return needed
@@ -46,7 +46,11 @@ func (c *ValueChange) NeededConsent() config.Consent {
 }
 
 // RetentionLeftDifferent returns the name of a retention config that the change leaves alone, although its live value
-// differs from the declaration. It returns "" if there is none.
+// differs from the declaration. It returns "" if there is none. Neither want nor live may be nil.
+//
+// Consent applies to the declared values together, so callers refuse a loss of records while such a config is left.
+// For example, a block declares 1 day and 100 GB, and the change sets only the 1 day. A live limit of 1 GB would stay,
+// and could delete records that are younger than a day.
 func (c *Change) RetentionLeftDifferent(want *config.Topic, live *state.Topic) string {
 	for _, name := range keysOf(live.Overrides(), want.Config) {
 		if !state.IsRetentionKey(name) || c.Changed(name) != nil {
@@ -91,14 +95,14 @@ func UnconsentedLosses(c *Change, live *state.Snapshot) []string {
 	transition := NewConfigTransition(topic, pending, state.NewInheritance(live))
 	var out []string
 	for i := range pending {
-		shown := &pending[i]
-		now := transition.Describe(shown.Name)
-		planShowsLoss := shown.Loss.covers(now.Loss)
+		inPlan := &pending[i]
+		inCluster := transition.Describe(inPlan.Name) // This is the same change, starting from the live values.
+		planShowsLoss := inPlan.Loss.covers(inCluster.Loss)
 		hasConsent := c.AllowDataLoss && planShowsLoss
-		if !now.LosesData() || hasConsent {
+		if !inCluster.LosesData() || hasConsent {
 			continue
 		}
-		sentence := fmt.Sprintf("topic %q loses %s: %s", c.Topic, now.DataLoss, now.Words())
+		sentence := fmt.Sprintf("topic %q loses %s: %s", c.Topic, inCluster.DataLoss, inCluster.Words())
 		if !planShowsLoss {
 			sentence += ", which the plan does not show"
 		}

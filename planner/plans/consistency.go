@@ -43,47 +43,69 @@ func (c *Change) checkAction() error {
 	return nil
 }
 
-// checkAssignments checks that the assignments are sorted by partition. It also checks that the assignments
-// of new partitions match the counts in c.Partitions.
+// checkAssignments checks that the assignments are sorted by partition, and that each is valid. It also checks that
+// the new partitions match c.Partitions. If a topic grows from 3 to 5 partitions, they must be exactly 3 and 4.
 func (c *Change) checkAssignments() error {
-	// c.Partitions is nil if the number does not change. Counting that as 0 -> 0 makes any new partition an error.
-	count := cmp.Or(c.Partitions, &BeforeAfter{})
 	if c.Hosted {
-		failsToGrow := c.Action != Delete && c.Partitions != nil && count.After <= count.Before
-		// A hosted cluster places the replicas itself. So a plan can raise the number of partitions, but assign none.
-		if len(c.Assignments) > 0 || failsToGrow {
-			return errors.New("it does more than add partitions, but the cluster places its replicas")
-		}
-		return nil
+		return c.checkHostedChange()
+	}
+	// The new partitions must have the ids from nextNew up to, but not including, endOfNew. That range is empty if
+	// the number of partitions does not change.
+	var nextNew, endOfNew int
+	if c.Partitions != nil {
+		nextNew, endOfNew = c.Partitions.Before, c.Partitions.After
 	}
 	previous := int32(-1)
-	nextNewPartition := count.Before
 	for _, a := range c.Assignments {
-		isNew := len(a.Before) == 0
-		demotesLeaderFirst, cancelsRunningMove := a.Interim != nil, a.Origin != nil
-		isUnexpectedNew := isNew && int(a.Partition) != nextNewPartition
-		isUnexpectedExisting := !isNew && c.Action != Update // Only an update can assign a partition that exists.
-		switch {
-		case a.Partition <= previous:
+		if a.Partition <= previous {
 			return fmt.Errorf("partition %d is out of order", a.Partition)
-		case len(a.After) == 0:
-			return fmt.Errorf("partition %d has no replicas", a.Partition)
-		case demotesLeaderFirst && (isNew || !isReordering(a.Interim, a.Before)):
-			return fmt.Errorf("the demotion of partition %d changes its replicas", a.Partition)
-		case a.FirstStage != nil && !a.isPartWay(a.FirstStage):
-			return fmt.Errorf("the first stage of partition %d is not a part of its move", a.Partition)
-		case cancelsRunningMove && (isNew || state.SameSet(a.Before, a.After)):
-			return fmt.Errorf("partition %d cancels a move without replacing it", a.Partition)
-		case isUnexpectedNew, isUnexpectedExisting:
+		}
+		previous = a.Partition
+		if err := a.checkReplicaLists(); err != nil {
+			return err
+		}
+		isNew := len(a.Before) == 0
+		isUnexpectedNew := isNew && int(a.Partition) != nextNew
+		isUnexpectedExisting := !isNew && c.Action != Update // Only an update can assign a partition that exists.
+		if isUnexpectedNew || isUnexpectedExisting {
 			return fmt.Errorf("partition %d does not match its number of partitions", a.Partition)
 		}
 		if isNew {
-			nextNewPartition++
+			nextNew++
 		}
-		previous = a.Partition
 	}
-	if c.Action != Delete && nextNewPartition != count.After {
+	if c.Action != Delete && nextNew != endOfNew {
 		return errors.New("its new partitions do not match its number of partitions")
+	}
+	return nil
+}
+
+// checkHostedChange checks a change in a cluster that places replicas itself. Such a change must have no assignments.
+// If it creates or updates a topic and has a number of partitions, that number must rise.
+func (c *Change) checkHostedChange() error {
+	setsPartitionCount := c.Action != Delete && c.Partitions != nil
+	failsToGrow := setsPartitionCount && c.Partitions.After <= c.Partitions.Before
+	if len(c.Assignments) > 0 || failsToGrow {
+		return errors.New("it does more than add partitions, but the cluster places its replicas")
+	}
+	return nil
+}
+
+// checkReplicaLists checks that After has replicas, and that the optional lists agree with Before and After:
+//   - Interim only changes the leader before the move, so it must have the brokers of Before.
+//   - FirstStage splits the move in two, so it must lie between Before and After.
+//   - Origin cancels a running move whose target is Before. The new target, After, must have other brokers.
+func (a *Assignment) checkReplicaLists() error {
+	isNew := len(a.Before) == 0
+	switch {
+	case len(a.After) == 0:
+		return fmt.Errorf("partition %d has no replicas", a.Partition)
+	case a.Interim != nil && (isNew || !isReordering(a.Interim, a.Before)):
+		return fmt.Errorf("the demotion of partition %d changes its replicas", a.Partition)
+	case a.FirstStage != nil && !a.isPartWay(a.FirstStage):
+		return fmt.Errorf("the first stage of partition %d is not a part of its move", a.Partition)
+	case a.Origin != nil && (isNew || state.SameSet(a.Before, a.After)):
+		return fmt.Errorf("partition %d cancels a move without replacing it", a.Partition)
 	}
 	return nil
 }
@@ -106,7 +128,8 @@ func (a *Assignment) isPartWay(list []state.BrokerID) bool {
 }
 
 // checkLosses checks that a config change has a description of lost records if and only if it loses
-// records. People read the description in DataLoss, but LosesData, consent and the digest use Loss.
+// records. The user reads that description, DataLoss, but the plan's digest does not cover it. Without this check,
+// somebody could remove the description from a plan that still deletes records.
 func (c *Change) checkLosses() error {
 	for i := range c.Config {
 		if k := &c.Config[i]; k.LosesData() != (k.DataLoss != "") {

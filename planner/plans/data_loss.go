@@ -18,8 +18,10 @@ type ConfigTransition struct {
 }
 
 // NewConfigTransition returns the transition that the changes cause in a topic. The argument topic is nil for
-// a new topic. Only the new overrides are taken from the changes. All other values come from the topic and
-// the cluster, so the result is right even if the cluster has changed since the plan.
+// a new topic.
+//
+// A change also records old and inherited values, but these are from the time of the plan, and can be out of date. So
+// only the value that a change sets on the topic is used. All other values come from topic and cluster.
 func NewConfigTransition(topic *state.Topic, changes []ConfigChange, cluster *state.Inheritance) ConfigTransition {
 	if topic == nil {
 		topic = &state.Topic{Config: map[string]state.ConfigValue{}}
@@ -28,11 +30,12 @@ func NewConfigTransition(topic *state.Topic, changes []ConfigChange, cluster *st
 	after := func(key string) (string, bool) {
 		i := slices.IndexFunc(changes, func(k ConfigChange) bool { return k.Name == key })
 		if i < 0 {
-			return before(key)
+			return before(key) // The key does not change.
 		}
 		if newOverride := changes[i].Step().After; newOverride != nil {
-			return *newOverride, true
+			return *newOverride, true // The change sets the key on the topic.
 		}
+		// The change removes the key from the topic, which then inherits the cluster's value.
 		inherited, known := cluster.Inherited(key)
 		return inherited.Value, known
 	}
@@ -53,19 +56,42 @@ func (t ConfigTransition) Loss(key string) RecordLoss {
 	case state.CleanupPolicy:
 		return t.lostToNewPolicy()
 	case state.RemoteStorage:
-		if mayBe(t.Before, key, true) && mayBe(t.After, key, false) {
+		if t.mayTurnOff(key) {
 			return RecordLoss{{Rule: LossOfTieredStorage}}
 		}
 	case state.UncleanElection:
-		if mayBe(t.Before, key, false) && mayBe(t.After, key, true) {
+		if t.mayTurnOn(key) {
 			return t.lostToUncleanElection()
 		}
 	}
 	return nil
 }
 
-// mayBe reports whether a boolean config can have the given value. An unknown config can have either value.
-func mayBe(lookup state.ConfigLookup, key string, value bool) bool { return !lookup.Is(key, !value) }
+// mayTurnOn reports whether a boolean config may go from false to true. An unknown value may be either.
+func (t ConfigTransition) mayTurnOn(key string) bool {
+	isRuledOut := t.Before.Is(key, true) || t.After.Is(key, false)
+	return !isRuledOut
+}
+
+// mayTurnOff reports whether a boolean config may go from true to false. An unknown value may be either.
+func (t ConfigTransition) mayTurnOff(key string) bool {
+	isRuledOut := t.Before.Is(key, false) || t.After.Is(key, true)
+	return !isRuledOut
+}
+
+// mayKeepPolicy reports whether cleanup.policy may contain a policy both before and after the change. An unknown
+// cleanup.policy may contain any policy.
+func (t ConfigTransition) mayKeepPolicy(policy string) bool {
+	return t.Before.MayHave(state.CleanupPolicy, policy) && t.After.MayHave(state.CleanupPolicy, policy)
+}
+
+// mayGainPolicy reports whether cleanup.policy may lack a policy before the change, and contain it afterwards. For
+// example, going from "compact" to "compact,delete" keeps "compact" and gains "delete". If the old value is unknown,
+// a policy in the new value counts both as kept and as gained.
+func (t ConfigTransition) mayGainPolicy(policy string) bool {
+	mayLackBefore := !t.Before.Has(state.CleanupPolicy, policy)
+	return mayLackBefore && t.After.MayHave(state.CleanupPolicy, policy)
+}
 
 // CanDeleteRecords reports whether any change of a key can delete records. It asks Loss about the worst case: all
 // values are unknown, and a partition has no leader.
@@ -77,17 +103,16 @@ func CanDeleteRecords(key string) bool {
 }
 
 // lostToLowerLimit returns the records that are lost because a limit such as retention.ms is lowered. The
-// limit has an effect only under the given cleanup policy. If the topic gets that policy only with this
-// change, lostToNewPolicy reports the loss instead.
+// limit has an effect only under the given cleanup policy, so this function covers a topic that keeps that policy.
+// lostToNewPolicy covers a topic that gains it.
 func (t ConfigTransition) lostToLowerLimit(key, policy string) RecordLoss {
-	mayKeepPolicy := t.Before.MayHave(state.CleanupPolicy, policy) && t.After.MayHave(state.CleanupPolicy, policy)
-	if !mayKeepPolicy {
+	if !t.mayKeepPolicy(policy) {
 		return nil
 	}
 	oldValue, _ := t.Before(key)
 	oldLimit := ParseLimit(oldValue) // An unknown old value is "", and so counts as no limit.
 	if newValue, known := t.After(key); known && ParseLimit(newValue) >= oldLimit {
-		return nil
+		return nil // The limit stays or rises.
 	}
 	return t.beyondLimit(key, oldLimit)
 }
@@ -101,7 +126,7 @@ var limitRules = map[string]LossRule{
 }
 
 // beyondLimit returns the records that exceed the new value of a limit such as retention.ms. The argument
-// from is the limit that was in effect before, or noLimit.
+// from is the limit that was in effect before, or noLimit. If the new value is unknown, the loss is LossUnknown.
 func (t ConfigTransition) beyondLimit(key string, from int64) RecordLoss {
 	value, known := t.After(key)
 	if !known {
@@ -120,21 +145,21 @@ func (t ConfigTransition) beyondLimit(key string, from int64) RecordLoss {
 // lostToNewPolicy returns the records that are lost because cleanup.policy gains "delete" or
 // "compact".
 func (t ConfigTransition) lostToNewPolicy() (loss RecordLoss) {
-	mayGain := func(policy string) bool {
-		return !t.Before.Has(state.CleanupPolicy, policy) && t.After.MayHave(state.CleanupPolicy, policy)
+	mayGainDelete, mayGainCompact := t.mayGainPolicy("delete"), t.mayGainPolicy("compact")
+	if !mayGainDelete && !mayGainCompact {
+		return nil
 	}
-	_, isKnown := t.After(state.CleanupPolicy)
-	if !isKnown && (mayGain("compact") || mayGain("delete")) {
+	if _, known := t.After(state.CleanupPolicy); !known {
 		return RecordLoss{{Rule: LossUnknown}}
 	}
-	if mayGain("delete") {
+	if mayGainDelete {
 		// Retention had no effect without "delete", so both of its limits count as lowered from noLimit.
 		loss = append(t.beyondLimit(state.RetentionMs, noLimit), t.beyondLimit(state.RetentionBytes, noLimit)...)
 		for i := range loss {
 			loss[i].EvenLatest = true // Unlike compaction, retention also deletes the latest record of a key.
 		}
 	}
-	if mayGain("compact") {
+	if mayGainCompact {
 		loss = append(loss, LostRecords{Rule: LossByCompaction})
 	}
 	return loss
@@ -169,8 +194,8 @@ func ParseLimit(value string) int64 {
 	return n
 }
 
-// Describe returns a ConfigChange with the effective values of a key and the records that it loses.
-// BeforeSource and AfterSource are not set.
+// Describe returns a ConfigChange with the effective values of a key, and the records that their change deletes.
+// BeforeSource and AfterSource are not set, so do not call Step on the result or pass it to NewConfigTransition.
 func (t ConfigTransition) Describe(key string) ConfigChange {
 	k := ConfigChange{Name: key}
 	k.SetLoss(t.Loss(key))

@@ -33,7 +33,7 @@ var (
 const (
 	Absent  = "absent"
 	Present = "present"
-	// Unknown is the value of a config that the cluster does not show. An [OwnValue] is never Unknown.
+	// Unknown is the value of a config that the cluster does not show.
 	Unknown = "unknown"
 )
 
@@ -45,9 +45,9 @@ func TopicKey(topic string, field Field, item string) Key {
 // ConfigKey returns the key of a config of a topic.
 func ConfigKey(topic, name string) Key { return TopicKey(topic, FieldConfig, name) }
 
-// BrokerKey returns the key of a value of a broker, or of one of its log dirs.
-func BrokerKey(id state.BrokerID, field Field, logDir string) Key {
-	return Key{Address: BrokerAddress(id), Field: field, Item: logDir}
+// BrokerKey returns the key of a value of a broker. The item can be a log dir, or for FieldLogDir a partition.
+func BrokerKey(id state.BrokerID, field Field, item string) Key {
+	return Key{Address: BrokerAddress(id), Field: field, Item: item}
 }
 
 // Words returns the key as part of a sentence, such as `topic "orders": retention.ms`.
@@ -83,12 +83,13 @@ func (k Key) Compare(other Key) int {
 // Edit is one value that a plan changes.
 type Edit struct {
 	Key
-	// Before and After are the values in effect, as policies see them. For a topic's config they can be inherited or
-	// Unknown. To compare an edit with a cluster, use [Edit.Own], which leaves out inherited values.
+	// Before and After are the values that apply, as policies see them. For example, if a topic loses its override of
+	// retention.ms, After is the default that the topic then inherits. To compare an edit with a cluster, use
+	// [Edit.Own], which returns Absent instead of that default.
 	Before, After string
 	// Causes has the addresses of the declarations that ask for the edit, and is never empty.
-	// It starts with one cause for each copy: if Copies is 2, Causes[0] and Causes[1] ask for the two copies.
-	// Any later entries ask for the edit, but for none of its copies.
+	// It starts with one cause for each copy, so an address can repeat. For example, if the balance block asks for both
+	// copies of a move, Causes has its address twice. Any later entries ask for the edit, but for none of its copies.
 	Causes []Address
 	// Copies counts the replicas that are copied to another broker or another log dir.
 	Copies int
@@ -136,7 +137,7 @@ func (e *Edit) Topic() string {
 
 // Edits returns everything that the plan changes. Topics come first, in the order of Changes. Moves
 // between log dirs, cordons, ACLs and plain values follow. Reassignments that the plan only waits
-// for are not edits.
+// for are not edits. A move between log dirs is an edit even if it is already running, but then has no Copies.
 //
 // Scopes, summaries, policies and drift read edits, so a new kind of change must be added here.
 func (p *Plan) Edits() iter.Seq[Edit] {
@@ -223,57 +224,76 @@ func (e Edit) withCount(field Field, count BeforeAfter) Edit {
 	return e.with(field, "", strconv.Itoa(count.Before), strconv.Itoa(count.After))
 }
 
-// withConfig returns a copy of a topic's edit for one config change.
-func (e Edit) withConfig(k *ConfigChange) Edit {
-	e = e.with(FieldConfig, k.Name, Unknown, Unknown)
-	e.Config = k
+// withConfig returns a copy of a topic's edit for one config change. A new topic had no configs, so Before is Absent.
+func (e Edit) withConfig(change *ConfigChange) Edit {
+	e.Config = change
 	if e.Change.Action == Create {
-		e.Before = Absent
-	} else if k.Before != nil {
-		e.Before = *k.Before
+		return e.with(FieldConfig, change.Name, Absent, valueOrUnknown(change.After))
 	}
-	if k.After != nil {
-		e.After = *k.After
-	}
-	return e
+	return e.with(FieldConfig, change.Name, valueOrUnknown(change.Before), valueOrUnknown(change.After))
 }
 
-// edits yields an edit if the partition's replica list changes, and another if its leader changes.
-// An assignment that keeps its replica list is an election, and always yields the edit of the leader.
-// Both edits are based on e, whose only cause is the topic's address. It returns false as soon as yield does.
+// valueOrUnknown returns the value, or Unknown for nil.
+func valueOrUnknown(value *string) string {
+	if value == nil {
+		return Unknown
+	}
+	return *value
+}
+
+// edits yields up to two edits of a partition: first for its replica list, and then for its leader. Both have the same
+// Causes. They are based on e, whose only cause is the topic's address. It returns false as soon as yield does.
 func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	partition := strconv.Itoa(int(a.Partition))
 	e.Assignment = a
-	// Causes needs an entry for each cause and for each copy. If the topic alone is enough, avoid an allocation.
-	needsMoreCauses := len(a.Causes) > 0 || a.Copies() > 1
-	if needsMoreCauses {
-		e.Causes = a.chargedTo(e.Address)
+	// If the topic is the only cause of at most one copy, e.Causes is already right. Keeping it saves an allocation.
+	if len(a.Causes) > 0 || a.Copies() > 1 {
+		e.Causes = a.editCauses(e.Address)
 	}
-	if len(a.After) < len(a.Before) && !slices.Contains(e.Causes, e.Address) {
-		// Only the topic's own block can lower the number of replicas, so it is one of the causes.
-		e.Causes = append(e.Causes, e.Address)
-	}
-	onlyElects := slices.Equal(a.Before, a.After)
-	if !onlyElects {
+	if !slices.Equal(a.Before, a.After) {
 		move := e.with(FieldReplicas, partition, brokersText(a.Before), brokersText(a.After))
 		move.Copies, move.CopySize = a.Copies(), a.CopySize()
 		if !yield(move) {
 			return false
 		}
 	}
-	if len(a.Before) == 0 {
-		return true // A new partition has no leader to change.
+	if a.hasLeaderEdit() {
+		return yield(e.with(FieldLeaders, partition, leaderText(a.LeaderBefore), brokersText(a.After[:1])))
 	}
-	changesLeader := a.LeaderBefore != a.After[0]
-	hasLeaderEdit := changesLeader || onlyElects // Without this edit, an election would yield no edit at all.
-	if !hasLeaderEdit {
-		return true
+	return true
+}
+
+// editCauses returns Edit.Causes for the edits of an assignment. These are the causes that ChargedTo returns, and the
+// topic if the number of replicas falls. Only the topic's own block can lower that number.
+//
+// For example, [1 2 3] -> [2 4] replaces the draining broker 1, and lowers the replication factor. Its causes are
+// broker 1 for the one copy, and then the topic.
+func (a *Assignment) editCauses(topic Address) []Address {
+	causes := a.chargedTo(topic)
+	if len(a.After) < len(a.Before) && !slices.Contains(causes, topic) {
+		return append(causes, topic)
 	}
-	leader := Absent
-	if a.LeaderBefore != state.NoLeader {
-		leader = strconv.Itoa(int(a.LeaderBefore))
+	return causes
+}
+
+// hasLeaderEdit reports whether an assignment yields an edit of FieldLeaders. That edit goes from the live leader to
+// the preferred leader After[0], even if the preferred leader is down.
+func (a *Assignment) hasLeaderEdit() bool {
+	switch {
+	case len(a.Before) == 0:
+		return false // A new partition has no leader to change.
+	case slices.Equal(a.Before, a.After):
+		return true // The assignment is only an election, so this is its only edit.
 	}
-	return yield(e.with(FieldLeaders, partition, leader, brokersText(a.After[:1])))
+	return a.LeaderBefore != a.After[0]
+}
+
+// leaderText returns the id of a leader, or Absent for state.NoLeader.
+func leaderText(id state.BrokerID) string {
+	if id == state.NoLeader {
+		return Absent
+	}
+	return strconv.Itoa(int(id))
 }
 
 // brokersText returns "1,2,3", or Absent for an empty list.

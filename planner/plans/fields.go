@@ -11,7 +11,11 @@ import (
 // Field is a kind of value at an address. If a field has several values, the item (Key.Item) selects one.
 type Field string
 
-// These are the fields that edits change.
+// These are the fields that edits change. The comments describe their meaning in an edit.
+//
+// FieldReplicas and FieldLeaders have a second meaning in a key with the item "". There, they name a declaration:
+//   - On a topic, they name its placement rules for replicas and for leaders.
+//   - On a broker, FieldLeaders names the attribute leaders, as in leaders = false.
 const (
 	// FieldExists says whether a topic is Absent or Present.
 	FieldExists Field = "exists"
@@ -54,15 +58,17 @@ const (
 	FieldAbsent Field = "absent"
 )
 
-// FieldInfo says where a field occurs, and how a merge treats it.
+// FieldInfo says where a field occurs, and how a merge treats it. A merge is a run of `apply -changed`, which
+// applies the difference between two commits.
 type FieldInfo struct {
 	// Blocks has the kinds of addresses that have the field, as Address.Block returns them.
 	Blocks []string
-	// IsDerived is true if the configuration has no attribute for the field, so the field is in no diff of two
-	// commits. FieldReplicas and FieldLeaders are not derived, because they also stand for a topic's placement rules.
+	// IsDerived is true if the field occurs only in edits, and nobody can declare it. For example, the planner
+	// chooses the log dir of a replica. Such a field never differs between two commits.
 	IsDerived bool
 
 	// canConflict is true if the declared value is stored in the cluster, where somebody could change it by hand.
+	// It is false for FieldReplicas: the declared value is a set of placement rules, which the cluster does not store.
 	canConflict bool
 	// canMove is true if the field can change the replicas or leaders of existing partitions.
 	canMove bool
@@ -71,7 +77,7 @@ type FieldInfo struct {
 }
 
 // Fields describes every field. The journal, merges, drift and -target read this table.
-// TestEveryAttributeIsMergedAndReverted fails for a row that no merge exercises.
+// A new field that is not derived needs a case in TestEveryAttributeIsMergedAndReverted, or that test fails.
 var Fields = map[Field]FieldInfo{
 	FieldExists:            {Blocks: []string{"topic"}, canConflict: true},
 	FieldPartitions:        {Blocks: []string{"topic"}, canConflict: true},
@@ -100,19 +106,23 @@ func TargetPrefixes() []string {
 	prefixes := []string{teamPrefix}
 	for _, info := range Fields {
 		for _, block := range info.Blocks {
-			if block == "apply" {
-				continue // The apply block causes no change.
-			}
-			kind := state.ValueKindOf(block)
-			hasNoName := Address(block) == BalanceAddress || (kind != nil && kind.IsSingle)
-			if hasNoName {
-				prefixes = append(prefixes, block)
-			} else {
-				prefixes = append(prefixes, block+".")
+			if block != "apply" { // The apply block causes no change, so it is no target.
+				prefixes = append(prefixes, targetPrefixOf(block))
 			}
 		}
 	}
 	return lists.SortedUnique(prefixes)
+}
+
+// targetPrefixOf returns how a -target for a kind of block begins. A block that exists only once has no name, so
+// its prefix has no dot.
+func targetPrefixOf(block string) string {
+	kind := state.ValueKindOf(block)
+	existsOnlyOnce := Address(block) == BalanceAddress || (kind != nil && kind.IsSingle)
+	if existsOnlyOnce {
+		return block
+	}
+	return block + "."
 }
 
 // TopicAttributes are the settings of a topic that -target can name besides its configs.
@@ -141,7 +151,7 @@ func (k Key) Setting() string {
 	return ""
 }
 
-// Target returns the narrowest -target that has the key, such as "topic.orders:retention.ms" or "broker.4".
+// Target returns the narrowest -target that covers the key, such as "topic.orders:retention.ms" or "broker.4".
 // A target that names a setting of a topic works only if the topic already exists.
 func (k Key) Target() string {
 	if setting := k.Setting(); setting != "" {

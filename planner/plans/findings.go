@@ -35,6 +35,7 @@ func (p *Plan) AddFindings(found []diag.Diagnostic, ignored config.IgnoredWarnin
 		} else {
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
+		// If the changes of several topics cause one warning together, d.Topic is "", and d.Topics lists those topics.
 		for _, topic := range d.Topics() {
 			if change := changes[topic]; change != nil && isWarningFinding {
 				change.addRisks(d, isIgnored)
@@ -49,11 +50,15 @@ func (c *Change) addRisks(d diag.Diagnostic, isIgnored bool) {
 	}
 }
 
-// recordIgnored keeps the code of a warning that is turned off, for policies.
+// recordIgnored keeps the code of a warning that is turned off, because policies must still see it.
+//
+// For plan.risks, which covers the whole plan, IgnoredWarnings has every such code. For change.risks, which covers one
+// topic, the place of the code depends on the topic:
+//   - A topic with a Change has its codes in the Risks of that Change. AddFindings adds them.
+//   - A topic that inherits a changed broker default can lack a Change, so IgnoredByTopic has its codes.
+//   - Any other topic does not change. Policies see no risks for it, so its codes need not be kept by topic.
 func (p *Plan) recordIgnored(d diag.Diagnostic) {
 	p.IgnoredWarnings = lists.SortedUnique(append(p.IgnoredWarnings, d.Code))
-	// Policies also need the warning's topic. Usually the Risks of the topic's Change tell them. A topic that inherits
-	// a changed default may have no Change, so IgnoredByTopic keeps its codes.
 	inheritsChangedDefault := p.InheritedChange(d.Topic) != nil
 	if !inheritsChangedDefault {
 		return
@@ -64,8 +69,9 @@ func (p *Plan) recordIgnored(d diag.Diagnostic) {
 	p.IgnoredByTopic[d.Topic] = lists.SortedUnique(append(p.IgnoredByTopic[d.Topic], d.Code))
 }
 
-// FindingsForPolicies returns the findings of a plan together with those that are turned off. For a finding that is
-// turned off, only the code and the topic are known. A finding can appear more than once.
+// FindingsForPolicies returns the plan's Diagnostics together with the findings that are turned off. It collects those
+// findings from the three places that recordIgnored describes, so they have only a code, and at most a topic.
+// A finding can appear more than once, and the order is not defined.
 func (p *Plan) FindingsForPolicies() []diag.Diagnostic {
 	all := slices.Clone(p.Diagnostics)
 	for _, code := range p.IgnoredWarnings {

@@ -18,8 +18,9 @@ const (
 // GatesBeforeMoves lists the gates that a batch must pass, in the order of their checks.
 var GatesBeforeMoves = []string{GateBrokersAlive, GateInSync, GateDiskSpace}
 
-// Gates returns the gates that guard the moves of a plan. It leaves out those that are turned off, or that lack
-// the facts to check every move.
+// Gates returns the gates that the text of a plan lists as guarding its moves. Apply does not use this list. A gate is
+// left out if it is turned off. GateDiskSpace is also left out if a size or a broker's free space is unknown, because
+// that gate then cannot check every copy.
 func (p *Plan) Gates() (gates []string) {
 	copiesData := p.Summary.ReplicasAdded > 0 || len(p.LogDirMoves) > 0
 	lacksDiskFacts := p.Estimate.UnknownSizes > 0 ||
@@ -46,15 +47,20 @@ func (p *Plan) Gates() (gates []string) {
 func (p *Plan) waitsForSync() bool {
 	for _, c := range p.Changes {
 		for _, a := range c.Assignments {
-			liveBefore := len(a.Before) - p.deadReplicasRemoved(a)
-			gainsLiveReplicas := len(a.After) > liveBefore
 			onlyReorders := Move{Before: a.Before, After: a.After}.OnlyReordersFollowers()
-			if !gainsLiveReplicas && !onlyReorders {
+			if !p.gainsLiveReplicas(a) && !onlyReorders {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// gainsLiveReplicas reports whether a move adds more replicas than it removes live ones. [1 2 3] -> [1 2 4] adds one
+// replica. That is a gain if broker 3 is dead, but not if broker 3 is alive.
+func (p *Plan) gainsLiveReplicas(a Assignment) bool {
+	growth := len(a.After) - len(a.Before)
+	return growth+p.deadReplicasRemoved(a) > 0 // Removing a dead replica lowers growth, but loses no live replica.
 }
 
 // deadReplicasRemoved counts the replicas that a move takes off dead brokers or dead log dirs.

@@ -26,7 +26,8 @@ type InheritedLoss struct {
 const hiddenTopics = "(hidden topics)"
 
 // LaterTopics is an entry in a list of topic names. A pull request is checked against a snapshot, and merged later.
-// The entry stands for the topics that are created in between.
+// The entry stands for the topics that are created in between. Package merge adds LaterTopics to the snapshot as the
+// name of an unread topic, so topicsWithPlaceholders makes a placeholder for it.
 const LaterTopics = "(later topics)"
 
 // String returns the loss as the object of a sentence: `records older than 1 day in topic "orders"`.
@@ -66,7 +67,7 @@ func (c *ValueChange) InheritedAs(topicKey string) *ValueEdit {
 	return nil
 }
 
-// FindInheritingTopics sets Topics and Losses in each edit of the change. topicChanges has the
+// FindInheritingTopics replaces Topics and Losses in each edit of the change. topicChanges has the
 // changes of topics that are applied before this change, sorted by name. A topic that topicChanges
 // creates or deletes is skipped, since it has no records to lose.
 func (c *ValueChange) FindInheritingTopics(s *state.Snapshot, topicChanges []Change) {
@@ -108,62 +109,95 @@ func topicsWithPlaceholders(s *state.Snapshot) (topics []*state.Topic) {
 }
 
 // addInheritingTopic adds a topic, and the records that it loses, to each edit whose default it inherits. The
-// argument own is the plan's change of the topic itself, which is applied first and can add or remove
-// overrides.
+// argument own is as in the type topicWithDefaults.
 func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritance *state.Inheritance) {
-	transition := c.inheritedTransition(t, own, inheritance)
-	for i := range c.Values {
-		topicKey := c.Kind().Key(c.Values[i].Name).Topic
-		if v := c.inheritedEdit(t, own, topicKey); v != nil {
+	configs := topicWithDefaults{
+		topic:          t,
+		own:            own,
+		afterOwnChange: NewConfigTransition(t, own.Config, inheritance).After,
+		defaults:       c,
+		inheritance:    inheritance,
+	}
+	transition := ConfigTransition{topic: t, Before: configs.withOldDefaults, After: configs.withNewDefaults}
+	for _, topicKey := range c.topicKeys() {
+		if v := configs.inheritedEdit(topicKey); v != nil {
 			v.Topics = append(v.Topics, t.Name)
 			v.addLoss(t.Name, transition.Loss(topicKey))
 		}
 	}
 }
 
-// inheritedEdit is like InheritedAs, but for one topic: it returns nil if the topic overrides the config key after
-// its own change. A topic whose configs are unknown is assumed to inherit every default.
-func (c *ValueChange) inheritedEdit(t *state.Topic, own *Change, key string) *ValueEdit {
-	source := t.Config[key].Source
-	if planned := own.Changed(key); planned != nil {
+// topicKeys returns the names of the topic configs whose defaults the change edits, such as "retention.ms" for an edit
+// of "log.retention.ms".
+func (c *ValueChange) topicKeys() (keys []string) {
+	for i := range c.Values {
+		if key := c.Kind().Key(c.Values[i].Name).Topic; key != "" {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// topicWithDefaults looks up the configs of one topic before and after a change of the broker defaults. The topic's
+// own change is applied before the defaults change, so both lookups include the own change.
+type topicWithDefaults struct {
+	topic *state.Topic
+	// own is the plan's change of the topic itself, which can add or remove overrides. It is empty if there is none.
+	own *Change
+	// afterOwnChange returns the topic's effective configs with own applied, and with the defaults in the snapshot.
+	afterOwnChange state.ConfigLookup
+	// defaults is the change of the broker defaults.
+	defaults    *ValueChange
+	inheritance *state.Inheritance
+}
+
+// inheritedEdit returns the edit of the default that the topic inherits as the config key. It returns nil if that
+// default does not change, or if the topic overrides the key after its own change. A topic whose configs are unknown is
+// assumed to inherit every default.
+func (t topicWithDefaults) inheritedEdit(key string) *ValueEdit {
+	source := t.topic.Config[key].Source
+	if planned := t.own.Changed(key); planned != nil {
 		source = planned.AfterSource
 	}
 	if source == state.SourceTopic {
 		return nil
 	}
-	return c.InheritedAs(key)
+	return t.defaults.InheritedAs(key)
 }
 
-// inheritedTransition returns a topic's configs with the old defaults and with the new ones. Both sides include the
-// topic's own change.
-func (c *ValueChange) inheritedTransition(
-	t *state.Topic, own *Change, inheritance *state.Inheritance,
-) ConfigTransition {
-	withOwnChange := NewConfigTransition(t, own.Config, inheritance).After
-	withOldDefaults := func(key string) (string, bool) {
-		v := c.inheritedEdit(t, own, key)
-		switch {
-		case v == nil:
-			return withOwnChange(key)
-		case v.Before != nil:
-			return *v.Before, true
-		case t.Config == nil: // The topic's configs are unknown, so use what other topics inherit.
-			value, known := inheritance.Inherited(key)
-			return value.Value, known
-		}
-		return withOwnChange(key) // The edit adds the default, so the topic's configs show the old value.
+// withOldDefaults returns the value of a config of the topic before the defaults change.
+func (t topicWithDefaults) withOldDefaults(key string) (value string, known bool) {
+	edit := t.inheritedEdit(key)
+	if edit == nil {
+		return t.afterOwnChange(key)
 	}
-	withNewDefaults := func(key string) (string, bool) {
-		v := c.inheritedEdit(t, own, key)
-		switch {
-		case v == nil:
-			return withOwnChange(key)
-		case v.After == nil: // The edit removes the default. The cluster does not show which value applies then.
-			return "", false
-		}
-		return *v.After, true
+	if edit.Before == nil {
+		return t.withoutDefault(key)
 	}
-	return ConfigTransition{topic: t, Before: withOldDefaults, After: withNewDefaults}
+	return *edit.Before, true
+}
+
+// withoutDefault returns the value that the topic inherits for a key whose broker default is not set yet. That value
+// comes from the brokers' own configs, or is built into Kafka. For example, a plan sets log.retention.ms for the first
+// time. Until then, the topic inherits Kafka's built-in 7 days, which only the snapshot shows.
+func (t topicWithDefaults) withoutDefault(key string) (value string, known bool) {
+	if t.topic.Config == nil { // The topic's configs are unknown, so use what other topics inherit.
+		inherited, known := t.inheritance.Inherited(key)
+		return inherited.Value, known
+	}
+	return t.afterOwnChange(key)
+}
+
+// withNewDefaults returns the value of a config of the topic after the defaults change.
+func (t topicWithDefaults) withNewDefaults(key string) (value string, known bool) {
+	edit := t.inheritedEdit(key)
+	if edit == nil {
+		return t.afterOwnChange(key)
+	}
+	if edit.After == nil { // The edit removes the default. The cluster does not show which value applies then.
+		return "", false
+	}
+	return *edit.After, true
 }
 
 // addLoss records what a topic loses. Topics with the same loss share one entry.
@@ -186,14 +220,15 @@ func (v *ValueEdit) addLoss(topic string, loss RecordLoss) {
 // The snapshot must be complete, and include the entity's values. topicChanges is as in FindInheritingTopics.
 func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, topicChanges []Change) (sentences []string) {
 	values, _ := live.ValuesOf(c.Entity)
-	planned := c.Pending(values)
-	// Find the losses again on a copy, so that planned keeps the losses that the plan shows.
-	now := ValueChange{Entity: c.Entity, Values: slices.Clone(planned)}
-	now.FindInheritingTopics(live, topicChanges)
-	for i, v := range now.Values {
+	// The edits in shown and in current.Values are the same, in the same order. Only their topics and losses differ:
+	// shown keeps those of the plan, and current gets those of the live cluster.
+	shown := c.Pending(values)
+	current := ValueChange{Entity: c.Entity, Values: slices.Clone(shown)}
+	current.FindInheritingTopics(live, topicChanges)
+	for i, v := range current.Values {
 		for _, lost := range v.Losses {
 			lost.Topics = lists.Filter(lost.Topics, func(topic string) bool {
-				hasConsent := c.AllowDataLoss && planned[i].showsLoss(topic, lost.Loss)
+				hasConsent := c.AllowDataLoss && shown[i].showsLoss(topic, lost.Loss)
 				return !hasConsent
 			})
 			if len(lost.Topics) > 0 {

@@ -46,6 +46,10 @@ func (p *Plan) CanApply() bool {
 	if !p.Errored {
 		return true
 	}
-	// If Errored is set but no diagnostic explains it, the plan must not run either.
-	return len(p.LeftOut()) > 0 && !slices.ContainsFunc(p.Diagnostics, StopsPlan)
+	if slices.ContainsFunc(p.Diagnostics, StopsPlan) {
+		return false
+	}
+	// LeaveOut sets Errored too, so a part that is left out explains the flag. Without such a part, the error is unknown,
+	// and the plan must not run.
+	return len(p.LeftOut()) > 0
 }

@@ -13,10 +13,16 @@ import (
 
 // This file finds out whether a change of ACLs takes a right from the brokers, or from ballast itself.
 //
-// A cluster is called open if it allows access by default (allow.everyone.if.no.acl.found=true). Everyone can then use
-// a resource until it gets its first ACL. Brokers do not show that setting, so ballast has to infer it:
-//   - provesOpen is the strong evidence.
-//   - SeemsOpen is the weak evidence. mayRelyOnOpenAccess adds that the cluster resource has no ACL yet.
+// ballast cannot read two broker settings that matter here, so it infers them from the snapshot:
+//   - super.users lists the principals that need no ACL, and so can lose no right.
+//   - allow.everyone.if.no.acl.found=true makes the cluster "open". Everyone can then use a resource until the
+//     resource gets its first ACL. For example, the first ALLOW for User:app on a topic shuts out everybody else.
+
+// These are values for the argument isOpen of lostRights.
+const (
+	assumeOpen   = true  // A resource's first ACL takes the rights of everyone whom that ACL does not allow.
+	assumeClosed = false // Only a new DENY or a revoked ALLOW takes a right.
+)
 
 // ClusterLockout is the code for a change that can take ClusterAction from the brokers.
 const ClusterLockout = "cluster_lockout"
@@ -26,7 +32,8 @@ const ClusterLockout = "cluster_lockout"
 //
 // The loss of ClusterAction is an error, unless the change has AllowClusterLockout. It is also an error if ballast
 // loses a right that it needs to plan, to use its journal, or to apply and undo this plan. The loss of any other right
-// of ballast is a warning, unless isByTeam reports that a team's files cause it.
+// of ballast is a warning, unless isByTeam reports that a team's files cause it. A DENY for everybody on a host that
+// ballast does not seem to use is always only a warning.
 func Lockouts(p *Plan, live *state.Snapshot, isByTeam func(config.Grantee) bool) (found []diag.Diagnostic) {
 	t := NewAccessTransition(p, live)
 	all := slices.Concat(t.ballastLockouts(isByTeam), t.brokerLockouts(), t.firstClusterACLLockouts())
@@ -43,13 +50,12 @@ func Lockouts(p *Plan, live *state.Snapshot, isByTeam func(config.Grantee) bool)
 }
 
 // brokerLockouts protects every principal that has ClusterAction, because Kafka does not say which principal the
-// brokers use.
+// brokers use. It leaves brokers that work without any ACL to firstClusterACLLockouts.
 func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 	acls := slices.Concat(t.Before.On(state.WholeCluster), t.After.On(state.WholeCluster))
 	var all []lostRight
 	for _, principal := range lists.SortedUnique(lists.Map(acls, func(acl state.ACL) string { return acl.Principal })) {
-		const isOpen = false // firstClusterACLLockouts covers a cluster that allows access by default.
-		all = append(all, t.lostRights(principal, state.WholeCluster, isOpen, state.OpClusterAction)...)
+		all = append(all, t.lostRights(principal, state.WholeCluster, assumeClosed, state.OpClusterAction)...)
 	}
 	for _, lostToACL := range lists.GroupBy(all, func(l lostRight) state.ACL { return l.cause }) {
 		names := slices.Compact(lists.Map(lostToACL, func(l lostRight) string { return l.Principal }))
@@ -70,10 +76,12 @@ func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
 	if !t.mayRelyOnOpenAccess() {
 		return nil
 	}
-	after := t.After.On(state.WholeCluster)
+	// The cluster resource has no ACL before the plan, so the plan grants all of these.
+	firstACLs := t.After.On(state.WholeCluster)
 	ballastPrincipals := t.live.Access.Reader
-	canAlter := func(principal string) bool { return after.Allow(principal, state.OpAlter) }
-	servesBrokers := slices.ContainsFunc(after, func(acl state.ACL) bool { return acl.Operation == state.OpClusterAction })
+	canAlter := func(principal string) bool { return firstACLs.Allow(principal, state.OpAlter) }
+	namesClusterAction := func(acl state.ACL) bool { return acl.Operation == state.OpClusterAction }
+	servesBrokers := slices.ContainsFunc(firstACLs, namesClusterAction)
 	servesBallast := slices.ContainsFunc(ballastPrincipals, canAlter)
 	newACLs, _ := ChangedACLs(t.plan.Access)
 	_, denials := SplitDenials(newACLs)
@@ -83,14 +91,14 @@ func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
 	const why = "It adds the cluster's first ACL, and allow.everyone.if.no.acl.found seems to be true. " +
 		"Unless they are super users, this plan must also grant ClusterAction to the brokers and Alter to ballast, " +
 		"and add no DENY."
-	for _, acl := range after {
+	for _, acl := range firstACLs {
 		found = append(found, clusterLockout(t.changeOf[acl], why))
 	}
 	return found
 }
 
-// clusterLockout returns the diagnostic for a change that can take the brokers' ClusterAction. The effect was seen on
-// Kafka 4.4.
+// clusterLockout returns the diagnostic for a change that can take the brokers' ClusterAction. The outage that its
+// text describes was seen on Kafka 4.4.
 func clusterLockout(c *AccessChange, why string) diag.Diagnostic {
 	const code, summary = ClusterLockout, "This plan can lock the brokers out"
 	why += " Without ClusterAction, all partitions go offline, and you cannot restore the ACL through any broker."
@@ -104,6 +112,7 @@ func clusterLockout(c *AccessChange, why string) diag.Diagnostic {
 	})
 }
 
+// ballastLockouts returns an error or a warning for each right that ballast loses.
 func (t *AccessTransition) ballastLockouts(isByTeam func(config.Grantee) bool) (found []diag.Diagnostic) {
 	needed := t.neededRights()
 	for _, lost := range t.lostByBallast() {
@@ -111,7 +120,7 @@ func (t *AccessTransition) ballastLockouts(isByTeam func(config.Grantee) bool) (
 		why := lost.sentence(fmt.Sprintf("ballast's own principal %q", lost.Principal)) + ". "
 		isNeeded := slices.Contains(needed[lost.resource], lost.Operation)
 		switch {
-		case t.bansUnknownHost(lost):
+		case bansHost(lost.cause) && !t.seemsToRunOnHost(lost):
 			found = append(found, c.limitsBallast(why+"Check that ballast never runs on that host."))
 		case isNeeded || isByTeam(c.Grantee):
 			const advice = "Remove that change, or first grant ballast this permission through another ACL."
@@ -132,12 +141,17 @@ func (c *AccessChange) locksOutBallast(detail string) diag.Diagnostic {
 	return c.diagnostic(diag.SeverityError, "locks_out_ballast", "This plan would lock ballast out", detail)
 }
 
-// bansUnknownHost reports whether a right is lost to a DENY rule for everybody on one host, and no ACL suggests that
-// ballast runs there. An existing ACL suggests that if it names a host and matches ballast's attempt.
-func (t *AccessTransition) bansUnknownHost(lost lostRight) bool {
-	namesAttemptsHost := func(acl state.ACL) bool { return acl.Host != state.Wildcard && acl.Matches(lost.Attempt) }
-	bansOneHost := lost.cause.Deny && lost.cause.Principal == state.AnyUser && lost.cause.Host != state.Wildcard
-	return bansOneHost && !slices.ContainsFunc(t.Before.On(lost.resource), namesAttemptsHost)
+// bansHost reports whether an ACL is a DENY for everybody on one host, such as 192.0.2.1.
+func bansHost(acl state.ACL) bool {
+	return acl.Deny && acl.Principal == state.AnyUser && acl.Host != state.Wildcard
+}
+
+// seemsToRunOnHost reports whether ballast seems to run on the host from which it loses a right. The only hint is an
+// existing ACL for that right that names the host, such as an ALLOW for ballast's principal from 192.0.2.1.
+func (t *AccessTransition) seemsToRunOnHost(lost lostRight) bool {
+	return slices.ContainsFunc(t.Before.On(lost.resource), func(acl state.ACL) bool {
+		return acl.Host != state.Wildcard && acl.Matches(lost.Attempt)
+	})
 }
 
 // usedOperations are the operations that ballast uses outside of its journal. docs/guides/connect.md lists them.
@@ -149,8 +163,26 @@ var usedOperations = map[state.ResourceKind][]state.Operation{
 	},
 }
 
-// lostByBallast returns the rights that ballast uses and loses, also on topics and groups that do not exist yet.
+// lostByBallast returns the rights that ballast uses and loses. Which losses count depends on where each of ballast's
+// principals seems to get its rights from: from ACLs, from an open cluster, or from super.users.
 func (t *AccessTransition) lostByBallast() (lost []lostRight) {
+	resources := t.resourcesToCheck()
+	for _, principal := range t.live.Access.OwnPrincipals() {
+		switch {
+		case t.isAdminByACL(principal):
+			lost = append(lost, t.lostByAdmin(principal, resources)...)
+		case t.mayRelyOnOpenAccess():
+			lost = append(lost, t.lostWithOpenAccess(principal, resources)...)
+		default:
+			lost = append(lost, t.lostByLikelySuperUser(principal, resources)...)
+		}
+	}
+	return lost
+}
+
+// resourcesToCheck returns the resources that a changed ACL applies to. It adds the names and patterns in the changed
+// ACLs themselves, such as the topic "*", to cover the topics and groups that do not exist yet.
+func (t *AccessTransition) resourcesToCheck() []state.Resource {
 	resources := slices.Clone(t.Resources)
 	grants, revocations := ChangedACLs(t.plan.Access)
 	for _, acl := range slices.Concat(grants, revocations) {
@@ -158,20 +190,7 @@ func (t *AccessTransition) lostByBallast() (lost []lostRight) {
 			resources = append(resources, acl.Resource)
 		}
 	}
-	for _, principal := range t.live.Access.OwnPrincipals() {
-		isOpen := t.provesOpen(principal)
-		isRealLoss := t.realLossFilter(principal)
-		for _, r := range resources {
-			onResource := t.lostRights(principal, r, isOpen, usedOperations[r.Kind]...)
-			lost = append(lost, lists.Filter(onResource, isRealLoss)...)
-		}
-		mayBeOpen := isOpen || t.mayRelyOnOpenAccess() // For the journal, weaker evidence is enough.
-		for _, right := range journalRights(t.plan.Journal) {
-			onJournal := t.lostRights(principal, right.Resource, mayBeOpen, right.Operation)
-			lost = append(lost, lists.Filter(onJournal, isRealLoss)...)
-		}
-	}
-	return lost
+	return resources
 }
 
 // isAdminByACL reports whether an ACL gives a principal Alter on the cluster before the plan. Such a principal is
@@ -180,45 +199,78 @@ func (t *AccessTransition) isAdminByACL(principal string) bool {
 	return t.Before.On(state.WholeCluster).Allow(principal, state.OpAlter)
 }
 
-// provesOpen reports whether the snapshot proves that the cluster is open. It does if the principal that took it is
-// probably no super user, and could still see a topic that has no ACL.
-func (t *AccessTransition) provesOpen(principal string) bool {
+// lostByAdmin returns the losses of a principal that depends on ACLs. Every loss counts.
+func (t *AccessTransition) lostByAdmin(principal string, resources []state.Resource) []lostRight {
+	// Only an open cluster shows a topic without ACLs to a principal that is no super user.
 	tookSnapshot := slices.Contains(t.live.Access.Reader, principal)
-	return t.isAdminByACL(principal) && tookSnapshot && t.showsUnprotected
+	isOpen := tookSnapshot && t.showsUnprotected
+	return slices.Concat(t.lostOnResources(principal, resources, isOpen), t.lostOnJournal(principal, isOpen))
 }
 
-// mayRelyOnOpenAccess reports whether the cluster seems to be open, and has no ACL on the cluster resource yet.
-// The brokers and ballast may then have their rights only by default.
+// mayRelyOnOpenAccess reports whether the brokers and ballast may have their rights only because the cluster is open.
+// That is possible if clients use resources without ACLs, and the cluster resource has no ACL either.
 func (t *AccessTransition) mayRelyOnOpenAccess() bool {
 	return t.SeemsOpen && len(t.Before.On(state.WholeCluster)) == 0
 }
 
-// realLossFilter returns a test of whether a principal really loses a right. A super user loses nothing, so a loss
-// counts only if something suggests that the principal depends on ACLs.
-func (t *AccessTransition) realLossFilter(principal string) func(lostRight) bool {
-	isAdmin := t.isAdminByACL(principal)
-	mayRelyOnOpen := t.mayRelyOnOpenAccess()
-	return func(l lostRight) bool {
-		if isAdmin || l.cause.Principal == principal {
-			return true // Somebody wrote an ACL for this principal, so it is probably no super user.
-		}
-		// The principal may have the right only because the cluster is open. A DENY rule or a first ACL then ends it.
-		return mayRelyOnOpen && (l.cause.Deny || l.isSideEffectOfFirstACL())
-	}
+// lostWithOpenAccess returns the losses of a principal that either relies on an open cluster, or is a super user. The
+// snapshot cannot tell which. A loss counts if its cause is one of these:
+//   - an ACL that names the principal;
+//   - a new DENY, such as one for User:* on all topics;
+//   - the first ACL on the journal's topic or group. The first ACL on any other resource does not count.
+func (t *AccessTransition) lostWithOpenAccess(principal string, resources []state.Resource) []lostRight {
+	lost := slices.Concat(t.lostOnResources(principal, resources, assumeClosed), t.lostOnJournal(principal, assumeOpen))
+	return lists.Filter(lost, func(l lostRight) bool {
+		return l.isCausedByOwnACL() || l.cause.Deny || l.isSideEffectOfFirstACL()
+	})
 }
 
-// journalRights returns the resources and operations that a journal uses.
-func journalRights(j config.Journal) (rights []state.ACL) {
+// lostByLikelySuperUser returns the losses of a principal that seems to get its rights neither from ACLs nor from an
+// open cluster. A super user loses nothing, so a change of the ACLs for User:* does not count.
+func (t *AccessTransition) lostByLikelySuperUser(principal string, resources []state.Resource) []lostRight {
+	lost := slices.Concat(t.lostOnResources(principal, resources, assumeClosed), t.lostOnJournal(principal, assumeClosed))
+	return lists.Filter(lost, lostRight.isCausedByOwnACL)
+}
+
+// isCausedByOwnACL reports whether the changed ACL names the principal that loses the right. Such a loss always
+// counts, because an ACL for a principal suggests that the principal is no super user.
+func (l lostRight) isCausedByOwnACL() bool { return l.cause.Principal == l.Principal }
+
+// lostOnResources returns which of the usedOperations a principal loses on the given resources.
+func (t *AccessTransition) lostOnResources(
+	principal string, resources []state.Resource, isOpen bool,
+) (lost []lostRight) {
+	for _, r := range resources {
+		lost = append(lost, t.lostRights(principal, r, isOpen, usedOperations[r.Kind]...)...)
+	}
+	return lost
+}
+
+// lostOnJournal returns which of the journalRights a principal loses.
+func (t *AccessTransition) lostOnJournal(principal string, isOpen bool) (lost []lostRight) {
+	for _, right := range journalRights(t.plan.Journal) {
+		lost = append(lost, t.lostRights(principal, right.resource, isOpen, right.operation)...)
+	}
+	return lost
+}
+
+// resourceRight is the right to one operation on one resource.
+type resourceRight struct {
+	resource  state.Resource
+	operation state.Operation
+}
+
+// journalRights returns the rights that a journal in Kafka uses. Its lock is a consumer group with its topic's name.
+func journalRights(j config.Journal) []resourceRight {
 	if j.Backend != config.KafkaJournal {
 		return nil
 	}
-	for _, op := range []state.Operation{state.OpRead, state.OpWrite, state.OpDescribe} {
-		rights = append(rights, state.ACL{Resource: state.Resource{Kind: state.OnTopic, Name: j.Topic}, Operation: op})
+	topic := state.Resource{Kind: state.OnTopic, Name: j.Topic}
+	lock := state.Resource{Kind: state.OnGroup, Name: j.Topic}
+	return []resourceRight{
+		{topic, state.OpRead}, {topic, state.OpWrite}, {topic, state.OpDescribe},
+		{lock, state.OpRead}, {lock, state.OpDescribe},
 	}
-	for _, op := range []state.Operation{state.OpRead, state.OpDescribe} {
-		rights = append(rights, state.ACL{Resource: state.Resource{Kind: state.OnGroup, Name: j.Topic}, Operation: op})
-	}
-	return rights
 }
 
 // neededRights returns the operations that ballast needs to plan, to use its journal, to change ACLs back, and to
@@ -230,12 +282,13 @@ func (t *AccessTransition) neededRights() map[state.Resource][]state.Operation {
 			needed[r] = append(needed[r], operations...)
 		}
 	}
+	// To plan, ballast describes the cluster and the topics. Of the patterns in resourcesToCheck, only "*" is needed.
 	allTopics := state.Resource{Kind: state.OnTopic, Name: state.Wildcard}
 	for _, r := range slices.Concat(t.Resources, []state.Resource{allTopics}) {
 		needIf(r.Kind != state.OnGroup, r, state.OpDescribe, state.OpDescribeConfigs)
 	}
 	for _, right := range journalRights(t.plan.Journal) {
-		needed[right.Resource] = append(needed[right.Resource], right.Operation)
+		needed[right.resource] = append(needed[right.resource], right.operation)
 	}
 	configuresBrokers := len(t.plan.Values)+len(t.plan.LogDirMoves) > 0 ||
 		slices.ContainsFunc(t.plan.Brokers, func(b Broker) bool { return b.Cordons != nil })

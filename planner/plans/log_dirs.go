@@ -16,8 +16,8 @@ type LogDirMove struct {
 	To     string         `json:"to"`
 	// Bytes is how much is left to copy, or nil if that is unknown.
 	Bytes *int64 `json:"bytes,omitempty"`
-	// Cause is the block that asks for the move: the broker block if the source log dir is drained, and otherwise
-	// BalanceAddress.
+	// Cause is the address of the block that asks for the move. A move that drains a log dir has the address of the
+	// broker. Every other move has BalanceAddress.
 	Cause Address `json:"cause"`
 	// InFlight is true if the move is already running. Apply then only waits for it.
 	InFlight bool `json:"in_flight,omitempty"`
@@ -81,14 +81,7 @@ func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 	if len(moves) == 0 {
 		return
 	}
-	reassignStepsOf := map[state.BrokerID][]int{}
-	for _, stepID := range o.reassigns {
-		for _, m := range o.step(stepID).Moves {
-			for _, broker := range slices.Concat(m.Before, m.After) {
-				reassignStepsOf[broker] = append(reassignStepsOf[broker], stepID)
-			}
-		}
-	}
+	reassignStepsOf := o.reassignStepsByBroker()
 	type group struct {
 		broker state.BrokerID
 		cause  Address
@@ -97,12 +90,10 @@ func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 	for _, m := range moves {
 		g := group{broker: m.Broker, cause: m.Cause}
 		if _, hasStep := stepIDs[g]; !hasStep {
-			step := Step{Kind: MoveLogDir, Address: m.Cause, Broker: &g.broker, Throttle: o.settings.BytesPerSecond}
-			waitsFor := reassignStepsOf[m.Broker]
-			if o.lastDeletion != 0 { // With reclaim_first, topics are deleted before any move.
-				waitsFor = append(waitsFor, o.lastDeletion)
-			}
-			stepIDs[g] = o.add(step, waitsFor...)
+			emptyStep := Step{Kind: MoveLogDir, Address: m.Cause, Broker: &g.broker, Throttle: o.settings.BytesPerSecond}
+			// With reclaim_first, topics are deleted before any move. Otherwise lastDeletion is 0, which o.add ignores.
+			waitsFor := slices.Concat(reassignStepsOf[m.Broker], []int{o.lastDeletion})
+			stepIDs[g] = o.add(emptyStep, waitsFor...)
 		}
 		step := o.step(stepIDs[g])
 		step.LogDirMoves = append(step.LogDirMoves, m)
@@ -110,7 +101,21 @@ func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 	}
 }
 
-// LogDirBytes returns how many bytes the moves between log dirs copy, without unknown sizes.
+// reassignStepsByBroker returns, for each broker, the ids of the reassign steps in which the broker has a replica
+// before or after a move. An id can occur several times.
+func (o *stepBuilder) reassignStepsByBroker() map[state.BrokerID][]int {
+	stepIDs := map[state.BrokerID][]int{}
+	for _, stepID := range o.reassigns {
+		for _, m := range o.step(stepID).Moves {
+			for _, broker := range slices.Concat(m.Before, m.After) {
+				stepIDs[broker] = append(stepIDs[broker], stepID)
+			}
+		}
+	}
+	return stepIDs
+}
+
+// LogDirBytes returns how many bytes the moves between log dirs copy. A move of unknown size counts as 0.
 func (p *Plan) LogDirBytes() int64 {
 	var sum int64
 	for i := range p.LogDirMoves {

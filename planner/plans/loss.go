@@ -26,7 +26,7 @@ type LostRecords struct {
 
 	// Partitions lists the offline partitions. It is set only for LossByElection.
 	Partitions []int32 `json:"partitions,omitempty"`
-	// EvenLatest is true if the topic's cleanup policy was just "compact" until now. It kept the latest
+	// EvenLatest is true if the topic's cleanup policy was "compact" without "delete". That policy kept the latest
 	// record of each key forever, and can now lose that record too.
 	EvenLatest bool `json:"even_latest,omitempty"`
 }
@@ -62,8 +62,9 @@ func (r LostRecords) isPartOf(whole LostRecords) bool {
 	if whole.Rule == LossUnknown {
 		return true
 	}
-	// A limit falls from From to To, and the records in between are lost.
-	// So lowering 10 days to 7 is a part of lowering 30 days to 5.
+	// A limit falls from From to To, and the records in between are lost. So lowering 10 days to 7 is a part of
+	// lowering 30 days to 5. A nil From counts as infinitely high. If a rule does not use a field, the field is zero in
+	// both losses, and passes its comparison.
 	fromIsNoHigher := whole.From == nil || (r.From != nil && *r.From <= *whole.From)
 	toIsNoLower := r.To >= whole.To
 	isExtra := func(partition int32) bool { return !slices.Contains(whole.Partitions, partition) }
@@ -79,6 +80,7 @@ func (l RecordLoss) String() string {
 		parts = append(parts, lost.words())
 	}
 	text := strings.Join(slices.Compact(parts), " and ")
+	// The suffix continues the words of the last entry, so that entry decides.
 	if len(l) > 0 && l[len(l)-1].EvenLatest {
 		text += ", even the latest of a key"
 	}

@@ -25,36 +25,31 @@ type TemporaryMinISR struct {
 	Weakened int `json:"weakened,omitempty"`
 }
 
-// TemporaryMinISRFor returns how far min.insync.replicas must be lowered for the moves of a change that are
-// not done yet. It returns nil if the value can stay. minISR is the topic's value before the change, or 0 if
-// that is unknown.
-func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinISR {
+// TemporaryMinISRFor returns how far min.insync.replicas must be lowered for the moves of a change that have not
+// started yet. It returns nil if the value can stay. liveMinISR is the topic's value before the change. If
+// liveMinISR is 0, which means unknown, the result is nil.
+//
+// Apply also calls this function when it resumes a plan, so the snapshot can show moves that have started or ended.
+// Those moves do not count. If an earlier run has lowered the value for a move in flight, apply keeps it lowered.
+func TemporaryMinISRFor(c *Change, s *state.Snapshot, liveMinISR int) *TemporaryMinISR {
 	t := s.Topic(c.Topic)
 	if c.Action != Update || t == nil || !s.CapsMinISR() {
 		return nil
 	}
-	minISR = c.MinISRDuringMoves(minISR)
-	lowered := TemporaryMinISR{Topic: c.Topic, Value: minISR, Before: minISR}
+	usualMinISR := c.MinISRDuringMoves(liveMinISR)
+	lowered := TemporaryMinISR{Topic: c.Topic, Value: usualMinISR, Before: usualMinISR}
 	for _, a := range c.Assignments {
 		exists := 0 <= a.Partition && int(a.Partition) < len(t.Partitions)
 		isNew := len(a.Before) == 0
 		if isNew || !exists {
 			continue
 		}
-		p := &t.Partitions[a.Partition]
-		replicas := p.Target()
-		// To replace a running move, apply first cancels it. If the partition heads for a.After, that has happened.
-		replacesRunningMove := a.Origin != nil
-		mustStillCancel := replacesRunningMove && !state.SameSet(replicas, a.After)
-		if mustStillCancel {
-			// After the cancel, the new move starts from the old replicas.
-			replicas = state.Without(p.Replicas, p.Adding)
-		}
-		if gainsReplica := state.CountWithout(a.After, replicas) > 0; gainsReplica {
-			lowered.Value = min(lowered.Value, len(replicas))
+		start := startOfRemainingMove(&t.Partitions[a.Partition], &a)
+		if gainsReplica := state.CountWithout(a.After, start) > 0; gainsReplica {
+			lowered.Value = min(lowered.Value, len(start))
 		}
 	}
-	if lowered.Value == minISR {
+	if lowered.Value == usualMinISR {
 		return nil
 	}
 	for i := range t.Partitions {
@@ -65,16 +60,32 @@ func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinI
 	return &lowered
 }
 
-// MinISRDuringMoves returns a topic's min ISR while its partitions move, given the value before the change. A plan
-// lowers the value before the moves, and raises it after them. The change can be nil.
-func (c *Change) MinISRDuringMoves(before int) int {
+// startOfRemainingMove returns the replicas from which a partition still has to move to a.After. If the partition
+// is already on the brokers of a.After, or is moving to them, the result has those same brokers.
+func startOfRemainingMove(p *state.Partition, a *Assignment) []state.BrokerID {
+	planCancelsEarlierMove := a.Origin != nil
+	headsForAfter := state.SameSet(p.Target(), a.After)
+	if planCancelsEarlierMove && !headsForAfter {
+		// For example, [1] -> [1 2] is running, and a.After is [1 3]. Apply cancels the running move, which drops
+		// broker 2. So the planned move starts from [1].
+		return state.Without(p.Replicas, p.Adding)
+	}
+	return p.Target()
+}
+
+// MinISRDuringMoves returns the lower of a topic's live min ISR and the min ISR that the change sets. The lower one
+// is in effect during the moves, because a plan applies a decrease before the moves and an increase after them.
+// For example, the result is 2 both for a change from 3 to 2 and for a change from 2 to 3.
+//
+// The result ignores any TemporaryMinISR. The change can be nil.
+func (c *Change) MinISRDuringMoves(liveMinISR int) int {
 	if c == nil {
-		return before
+		return liveMinISR
 	}
-	if k := c.Changed(state.MinISRConfig); k != nil && k.After != nil {
-		return min(before, topicconfig.IntValue(*k.After))
+	if setting := c.Changed(state.MinISRConfig); setting != nil && setting.After != nil {
+		return min(liveMinISR, topicconfig.IntValue(*setting.After))
 	}
-	return before
+	return liveMinISR
 }
 
 // RestoresWrites reports whether a move to the given replicas gives more online replicas to a partition that refuses
@@ -85,5 +96,9 @@ func RestoresWrites(s *state.Snapshot, p *state.Partition, after []state.BrokerI
 		return len(lists.Filter(replicas, func(id state.BrokerID) bool { return s.Broker(id).ReplicaState(p).Online() }))
 	}
 	refusesWrites := minISR > 0 && !s.Writable(p, minISR)
-	return refusesWrites && online(after) > online(state.Without(p.Replicas, p.Adding))
+	if !refusesWrites {
+		return false
+	}
+	replicasBeforeMove := state.Without(p.Replicas, p.Adding)
+	return online(after) > online(replicasBeforeMove)
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"ballast/config"
-	"ballast/internal/lists"
 	"ballast/planner/schedule"
 	"ballast/state"
 )
@@ -15,8 +14,8 @@ import (
 // Order returns the steps that carry out a plan, and which steps each of them waits for. The steps
 // follow from the plan's other fields alone, so Decode can compute them again to detect an edit.
 //
-// The steps of different topics do not wait for one another, with one exception. Deletions of
-// topics come after all reassignments, or before them if reclaim_first is set.
+// Most steps wait only for other steps of the same topic. Deletions of topics are an exception. They
+// come after all reassignments, or before them if reclaim_first is set.
 func Order(p *Plan) []Step {
 	changes := p.Changes
 	inFlight := p.InFlight
@@ -54,6 +53,8 @@ type stepBuilder struct {
 	// lastDeletion is the step that all moves wait for if reclaim_first is set. It is 0 if there is
 	// none.
 	lastDeletion int
+	// firstRevocation is the id of the first step that deletes ACLs. It is 0 until there is one.
+	firstRevocation int
 	// uncordons has the id of the step that removes each broker's cordon.
 	uncordons map[state.BrokerID]int
 	// demotions has the id of each topic's demote step.
@@ -82,19 +83,12 @@ func topicUpdates(changes []Change, inFlight []InFlight) (out []*Change) {
 	return out
 }
 
-// add appends a step, and returns its id. The step waits for the steps with the given ids. Ids of 0 are ignored.
-//
-// Kafka refuses a replica list that names a cordoned broker. So a step with such a list needs the step that removes the
-// cordon: it runs only if the removal succeeds. A demotion does not need the removal. It only waits for the removal to
-// end, which addCordonsAndDemotions arranges.
+// add appends a step, and returns its id. The step waits for the steps in after and in s.Needs. A step in after only
+// has to end, but a step in s.Needs must succeed. Ids of 0 are ignored.
 func (o *stepBuilder) add(s Step, after ...int) int {
 	s.ID = len(o.steps) + 1
 	s.Address = cmp.Or(s.Address, TopicAddress(s.Topic))
-	for broker, uncordon := range o.uncordons {
-		if s.Kind != Demote && s.submitsListWith(broker) {
-			s.need(uncordon)
-		}
-	}
+	o.needUncordons(&s)
 	slices.Sort(s.Needs)
 	for _, id := range slices.Concat(after, s.Needs) {
 		if id > 0 {
@@ -105,6 +99,21 @@ func (o *stepBuilder) add(s Step, after ...int) int {
 	s.WaitsFor = slices.Compact(s.WaitsFor)
 	o.steps = append(o.steps, s)
 	return s.ID
+}
+
+// needUncordons lets a step run only if the cordons that would block it were removed. For example, Kafka refuses the
+// move [1 2] -> [1 3] while broker 3 is cordoned. Order adds the removals before any step that submits a replica list.
+//
+// A demotion is tried even if a removal fails. addDemotions only makes it wait until the removals have ended.
+func (o *stepBuilder) needUncordons(s *Step) {
+	if s.Kind == Demote {
+		return
+	}
+	for broker, uncordonID := range o.uncordons {
+		if s.submitsListWith(broker) {
+			s.need(uncordonID)
+		}
+	}
 }
 
 // step returns the step with an id. The pointer is valid until the next add.
@@ -145,9 +154,11 @@ func (s *Step) submitsListWith(id state.BrokerID) bool {
 	})
 }
 
-// addCordonsAndDemotions adds the demotions, and the steps that set or remove cordons. Kafka refuses every
-// replica list that names a cordoned broker. So cordons are removed first, and are set after the demotions
-// that they would block. A drain does not wait for its broker's cordon to be set.
+// addCordonsAndDemotions adds the demotions, and the steps that set or remove cordons.
+//
+// Kafka refuses every replica list that names a cordoned broker, and that includes the demotion [1 2 3] -> [2 3 1].
+// So the demotions wait until cordons are removed, and a new cordon on broker 1 waits for that demotion. A drain
+// does not wait for its broker's cordon to be set.
 func (o *stepBuilder) addCordonsAndDemotions(brokers []Broker, demotionSteps []Step) {
 	var cordonsAfterDemotions []Step
 	for _, b := range brokers {
@@ -163,13 +174,28 @@ func (o *stepBuilder) addCordonsAndDemotions(brokers []Broker, demotionSteps []S
 			o.add(s)
 		}
 	}
-	for _, s := range demotionSteps {
-		o.demotions[s.Topic] = o.add(s, slices.Collect(maps.Values(o.uncordons))...)
-	}
+	o.addDemotions(demotionSteps)
 	for _, cordon := range cordonsAfterDemotions {
-		blocked := lists.Filter(demotionSteps, func(s Step) bool { return s.Reorders(*cordon.Broker) })
-		o.add(cordon, lists.Map(blocked, func(s Step) int { return o.demotions[s.Topic] })...)
+		o.add(cordon, o.demotionsNaming(*cordon.Broker)...)
 	}
+}
+
+// addDemotions adds the demote steps. Each of them waits for all steps that remove a cordon.
+func (o *stepBuilder) addDemotions(steps []Step) {
+	uncordonIDs := slices.Collect(maps.Values(o.uncordons))
+	for _, s := range steps {
+		o.demotions[s.Topic] = o.add(s, uncordonIDs...)
+	}
+}
+
+// demotionsNaming returns the ids of the demote steps that submit a replica list with the broker in it.
+func (o *stepBuilder) demotionsNaming(broker state.BrokerID) (ids []int) {
+	for _, id := range o.demotions {
+		if o.step(id).Reorders(broker) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 func (o *stepBuilder) addCreation(c *Change) {
@@ -256,6 +282,7 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 	if len(added) > 0 {
 		o.add(Step{Kind: AddPartitions, Topic: c.Topic, Moves: added}, reassignID)
 	}
+	// A hosted cluster places replicas itself. Its change has no assignments, so the step gets only the new count.
 	if c.Hosted && c.Partitions != nil {
 		o.add(Step{Kind: AddPartitions, Topic: c.Topic, Partitions: c.Partitions})
 	}
@@ -265,13 +292,13 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 		o.add(elect, o.demotions[c.Topic])
 	}
 	if len(late) > 0 {
-		last := Step{Kind: SetConfig, Topic: c.Topic, Config: late}
+		setLate := Step{Kind: SetConfig, Topic: c.Topic, Config: late}
 		// The late changes were validated only in combination with the early ones.
-		last.need(earlyID)
-		if last.Changed(state.MinISRConfig) != nil {
-			last.need(reassignID) // A higher min.insync.replicas could stop producers if the new replicas are missing.
+		setLate.need(earlyID)
+		if setLate.Changed(state.MinISRConfig) != nil {
+			setLate.need(reassignID) // A higher min.insync.replicas could stop producers if new replicas are missing.
 		}
-		o.add(last, reassignID)
+		o.add(setLate, reassignID)
 	}
 }
 
@@ -286,9 +313,11 @@ func (c *Change) AwaitsMoves(settings config.Apply) bool {
 func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) int {
 	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond}
 	s.Moves = make([]Move, 0, len(c.Assignments))
-	for _, f := range moving {
-		if replicas, onlyWaits := awaitedReplicas(f, c.Assignment(f.Partition)); onlyWaits {
-			s.Moves = append(s.Moves, unchangedMove(c.Topic, f.Partition, replicas))
+	// The step lists the running moves that it only waits for, and the moves that it submits. No partition is in both
+	// groups: if the step only waits for a partition, the partition's list does not change any further.
+	for _, running := range moving {
+		if a := c.Assignment(running.Partition); onlyWaitsFor(running, a) {
+			s.Moves = append(s.Moves, unchangedMove(c.Topic, running.Partition, targetAfterDemotion(running, a)))
 		}
 	}
 	for i := range c.Assignments {
@@ -317,35 +346,54 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 	return id
 }
 
-// awaitedReplicas reports whether the reassign step only waits for a running reassignment, and returns the replica list
-// that it waits for. The argument a is the partition's assignment, or nil.
-func awaitedReplicas(running *InFlight, a *Assignment) (replicas []state.BrokerID, onlyWaits bool) {
+// onlyWaitsFor reports whether the reassign step waits for a running move, and submits nothing for its partition.
+// The argument a is the partition's assignment, or nil.
+//
+// A wanted move already goes to the planned brokers, so waiting is usually enough. But a demotion can leave those
+// brokers in another order than the planned one. If Interim is [2 4 1] and After is [4 2 1], the step submits After.
+func onlyWaitsFor(running *InFlight, a *Assignment) bool {
 	if !running.Wanted {
-		return nil, false
+		return false
 	}
+	isDemoted := a != nil && a.Interim != nil
+	if isDemoted {
+		return slices.Equal(a.Interim, a.After)
+	}
+	return true
+}
+
+// targetAfterDemotion returns the replica list that a running move ends with. A demotion reorders that list.
+// The argument a is the partition's assignment, or nil.
+func targetAfterDemotion(running *InFlight, a *Assignment) []state.BrokerID {
 	if a != nil && a.Interim != nil {
-		// The demotion makes Interim the target. If After has another order, the step must also submit After.
-		return a.Interim, slices.Equal(a.Interim, a.After)
+		return a.Interim
 	}
-	return running.Target, true
+	return running.Target
 }
 
 // reassignmentOf returns an assignment's move for the reassign step.
-//
-// A demoted partition has three lists in turn: Before, Interim and After, such as [1 2 3], [2 3 1] and [2 3 4]. Its
-// move usually still starts from Before, because apply accepts Interim in place of Before.
 func reassignmentOf(topic string, a *Assignment, moving []*InFlight) Move {
 	m := moveOf(topic, a)
-	if a.Interim == nil {
-		return m
-	}
-	switch {
-	case findInFlight(moving, a.Partition) != nil:
-		m.Before = a.Interim // The demotion makes Interim the target of the running move.
-	case slices.Equal(a.Before, a.After):
-		m.Before = a.Interim // With [1 2 3], [2 1 3] and [1 2 3], a move from Before would seem to change nothing.
+	if startsFromInterim(a, moving) {
+		m.Before = a.Interim
 	}
 	return m
+}
+
+// startsFromInterim reports whether the reassign step names Interim, and not Before, as the start of a move.
+//
+// A demoted partition has three lists in turn, such as Before [1 2 3], Interim [2 3 1] and After [2 3 4]. The step
+// normally names Before, like the assignment. Apply starts the move from either list, since the demotion may have
+// been postponed. The step names Interim in two cases:
+//   - The partition is already moving. The demotion then makes Interim the target of the running move.
+//   - After equals Before, as in [1 2 3] -> [2 1 3] -> [1 2 3]. addReassign would drop a move from Before as
+//     unchanged, and the partition would stay on Interim.
+func startsFromInterim(a *Assignment, moving []*InFlight) bool {
+	if a.Interim == nil {
+		return false
+	}
+	isMoving := findInFlight(moving, a.Partition) != nil
+	return isMoving || slices.Equal(a.Before, a.After)
 }
 
 func findInFlight(moving []*InFlight, partition int32) *InFlight {
@@ -366,14 +414,16 @@ func needsElection(a *Assignment, moving []*InFlight) bool {
 	isMoving := findInFlight(moving, a.Partition) != nil
 	demotionSetsFinalList := slices.Equal(a.Interim, a.After)
 	if isMoving && demotionSetsFinalList {
-		// The demotion elects the leader, and must not wait for the end of the copy.
+		// The demotion already elects the final leader. An election step would only wait for the running copy.
 		return false
 	}
-	// If a running move drops the current leader, Kafka picks another leader when that move ends. So even a plan that
-	// ends with the current leader must elect it again.
+	if a.LeaderBefore != a.LeaderAfter {
+		return true
+	}
+	// The plan ends with the current leader. But if a running move drops that leader, Kafka picks another one when the
+	// move ends. The current leader must then be elected again.
 	runningTarget := a.Before // For a moving partition, Before is the target of the running move.
-	leaderIsLeaving := isMoving && !slices.Contains(runningTarget, a.LeaderBefore)
-	return a.LeaderBefore != a.LeaderAfter || leaderIsLeaving
+	return isMoving && !slices.Contains(runningTarget, a.LeaderBefore)
 }
 
 // copySeconds returns how long the busiest broker needs to send or receive a topic's copies, if

@@ -14,12 +14,17 @@ import (
 
 // This file is the one place that reads the value of a key from a cluster, compares two values, and words them.
 // Runs, merges, drift reports and the check for stale plans all use it, so they cannot disagree.
+//
+// A config is a setting of a topic. A plain value is a setting of an entity, such as a quota or a broker default.
 
 // OwnValue is the value that is set directly on a topic or another object, and not inherited. For example, if a topic
 // has no override of retention.ms, its own value is Absent, although a default is in effect. Values in effect have the
-// type string, so the compiler refuses to compare them with an OwnValue.
+// type string, so that the two kinds cannot be compared by accident.
 //
-// An OwnValue is Absent, Present, a Number, or the result of SetTo. Journals store it in this form.
+// Journals store an OwnValue as it is. Its form depends on the field:
+//   - A config or a plain value is Absent, or a quoted text. See SetTo.
+//   - A count is written in digits. See Number.
+//   - The existence of a topic or an ACL is Present or Absent. These constants are untyped, so they also fit a string.
 type OwnValue string
 
 // SetTo returns the own value of a config or a plain value that is set to a text. The text is quoted, so that no text
@@ -106,20 +111,32 @@ func (k Key) Read(live *state.Snapshot) Reading {
 
 func (k Key) readTopic(live *state.Snapshot, name string) Reading {
 	t := live.Topic(name)
-	_, isHidden := live.FindUnread(state.PartTopic, name)
-	switch {
-	case t == nil && isHidden:
-		return Reading{WhyUnknown: "ballast has no permission to describe the topic"}
-	case k.Field == FieldExists:
-		return presentIf(t != nil)
-	case t == nil:
-		return Reading{}
-	case k.Field == FieldPartitions:
+	if t == nil {
+		return k.readMissingTopic(live, name)
+	}
+	switch k.Field {
+	case FieldExists:
+		return Reading{Value: Present}
+	case FieldPartitions:
 		return Reading{Value: Number(len(t.Partitions))}
-	case k.Field == FieldConfig && t.Config == nil:
-		return Reading{WhyUnknown: "the configs of the topic cannot be read"}
-	case k.Field == FieldConfig:
+	case FieldConfig:
+		if t.Config == nil {
+			return Reading{WhyUnknown: "the configs of the topic cannot be read"}
+		}
 		return Reading{Value: Override(t, k.Item)}
+	default:
+		return Reading{}
+	}
+}
+
+// readMissingTopic reads the key of a topic that is not in the snapshot. The topic is either hidden from ballast, or
+// does not exist.
+func (k Key) readMissingTopic(live *state.Snapshot, name string) Reading {
+	if _, isHidden := live.FindUnread(state.PartTopic, name); isHidden {
+		return Reading{WhyUnknown: "ballast has no permission to describe the topic"}
+	}
+	if k.Field == FieldExists {
+		return Reading{Value: Absent}
 	}
 	return Reading{}
 }
@@ -172,22 +189,38 @@ func (k Key) Same(a, b OwnValue) bool {
 // Show returns a value of the key as a person would say it, such as "7 days" or "unset". It rounds, so use ShowApart
 // if a sentence has several values.
 func (k Key) Show(v OwnValue) string {
-	entity, isEntity := k.Address.Entity()
-	text := v.Text()
-	isMaxBytes := k.Field == FieldConsent && v.Int() > 0 // No other attribute of FieldConsent is a number.
-	switch {
-	case isMaxBytes:
-		return phrase.Bytes(v.Int())
-	case k.Field != FieldConfig && k.Field != FieldValue:
+	switch k.Field {
+	case FieldConfig, FieldValue:
+		return k.showSetting(v)
+	case FieldConsent:
+		return showConsent(v)
+	default:
 		return string(v)
-	case text == nil:
+	}
+}
+
+// showSetting is Show for a config or a plain value.
+func (k Key) showSetting(v OwnValue) string {
+	text := v.Text()
+	if text == nil {
 		return unset
-	case needsQuotes(*text):
+	}
+	if needsQuotes(*text) {
 		return string(v) // SetTo has already quoted it.
-	case isEntity:
+	}
+	if entity, isEntity := k.Address.Entity(); isEntity {
 		return ValueWords(entity, k.Item, text)
 	}
 	return ConfigWords(k.Item, *text)
+}
+
+// showConsent is Show for an attribute that allows a destructive change. The attribute max_bytes is a positive number,
+// which is shown as a size. The others, such as allow_remote, are not numbers.
+func showConsent(v OwnValue) string {
+	if maxBytes := v.Int(); maxBytes > 0 {
+		return phrase.Bytes(maxBytes)
+	}
+	return string(v)
 }
 
 // unset is the word for a config or a plain value that is Absent.
@@ -209,15 +242,15 @@ func (k Key) ShowApart(values ...OwnValue) []string {
 	return lists.Map(values, k.showExactly)
 }
 
+// showExactly is like Show, but neither rounds nor adds a unit. It returns "604800000" instead of "7 days".
 func (k Key) showExactly(v OwnValue) string {
-	text := v.Text()
-	switch {
-	case v == Absent:
-		return k.Show(v)
-	case text == nil, needsQuotes(*text):
-		return string(v)
+	if v == Absent {
+		return k.Show(v) // There is nothing to round.
 	}
-	return *text
+	if text := v.Text(); text != nil && !needsQuotes(*text) {
+		return *text
+	}
+	return string(v) // A text keeps the quotes of SetTo. A number has none.
 }
 
 // DescribeDifference returns a sentence without a full stop, such as "it is 30 days, declared 7 days".
@@ -226,8 +259,8 @@ func (k Key) DescribeDifference(live, declared OwnValue) string {
 	return fmt.Sprintf("it is %s, declared %s", words[0], words[1])
 }
 
-// DescribeConflict describes a live value that is neither as before a planned change nor as after it. Somebody else
-// has set such a value. For any other value, it returns "".
+// DescribeConflict describes a live value that somebody else has set. It returns "" if the live value is the old or
+// the new value of the planned change.
 func (k Key) DescribeConflict(live OwnValue, planned StepConfig) string {
 	before, after := planned.Own()
 	if k.Same(live, before) || k.Same(live, after) {

@@ -16,8 +16,8 @@ import (
 // meaning. Revision is for ballast itself, which applies only plans of its own revision. It changes
 // if the digest or the order of steps is computed differently.
 //
-// Decode verifies the checksum of a saved plan by encoding the plan again. So a new field must have
-// omitempty, or else it needs a new revision.
+// Decode verifies the checksum of a saved plan by encoding the plan again. A new field that is always written would
+// change the text of older plans, and thus their checksum. So it needs omitempty or omitzero, or else a new revision.
 const (
 	Format   = "ballast-plan"
 	Version  = 1
@@ -78,8 +78,11 @@ type Plan struct {
 	// IgnoredWarnings has the sorted codes of the warnings that ignore_warning blocks have removed
 	// from Diagnostics.
 	IgnoredWarnings []string `json:"ignored_warnings,omitempty"`
-	// IgnoredByTopic has the codes of ignored warnings, but only for topics that inherit a changed broker default.
-	// Such a topic can lack a Change, so policies cannot rely on Change.Risks for its codes.
+	// IgnoredByTopic lets policies see which ignored warnings belong to a topic. It maps topic names to codes.
+	//
+	// Policies normally find these codes in the Risks of the topic's Change. But if a plan changes a broker default,
+	// such as log.retention.ms, it also affects the topics that inherit the default, and those need not have a Change.
+	// IgnoredByTopic has entries only for such inheriting topics.
 	IgnoredByTopic map[string][]string `json:"ignored_warnings_by_topic,omitempty"`
 	Assumptions    Assumptions         `json:"bound"`
 	// Checksum covers the whole document. It must remain the last field, because Encode appends it to
@@ -145,13 +148,17 @@ type Broker struct {
 	Drains bool `json:"drains,omitempty"`
 	// Dead is true if the replicas must leave because the broker has dead = true.
 	Dead bool `json:"dead,omitempty"`
-	// KeepsCordon is true if apply restores the broker's cordon after lifting it for a while. It is set for each broker
-	// with drain = true, also outside of the scope, unless the broker's configs show that it does not support cordons.
+
+	// The next three fields are about the broker's cordon. A cordoned broker accepts no new replicas (KIP-1066).
+
+	// KeepsCordon is true if the files want the broker to stay cordoned: it has drain = true, and is not known to lack
+	// support for cordons. The scope of the plan does not matter. If this run or an earlier one has lifted the cordon
+	// of such a broker, apply restores the cordon.
 	KeepsCordon bool `json:"keeps_cordon,omitempty"`
-	// LiftsCordon is true if apply can lift the broker's cordon while demotions reorder its partitions.
+	// LiftsCordon is true if apply may lift the cordon for a while. It implies KeepsCordon. A demotion moves
+	// leadership by submitting a reordered replica list, and Kafka refuses any list that names a cordoned broker.
 	LiftsCordon bool `json:"lifts_cordon,omitempty"`
-	// Cordons is true if apply cordons the broker, and false if apply removes the cordon. It is nil if the
-	// cordon stays as it is. A cordoned broker accepts no new replicas (KIP-1066).
+	// Cordons is the lasting change of the cordon: true sets the cordon, false removes it, and nil leaves it as it is.
 	Cordons  *bool `json:"cordons,omitempty"`
 	Before   Load  `json:"before"`
 	Peak     Load  `json:"peak"`
@@ -209,8 +216,8 @@ type FailureImpact struct {
 type Estimate struct {
 	Bytes   int64 `json:"bytes"`
 	Seconds int64 `json:"seconds"`
-	// Unwritable counts the partitions that refuse writes with acks=all, and that the plan's copies make
-	// writable. WritableSeconds is the time until the last of these moves has ended.
+	// Unwritable counts the partitions that refuse writes with acks=all now, but accept them again thanks to the
+	// plan's copies. WritableSeconds is the time until all of these partitions accept writes.
 	Unwritable      int   `json:"unwritable_partitions,omitempty"`
 	WritableSeconds int64 `json:"writable_seconds,omitempty"`
 	// RestoredSeconds is the time until all replicas of dead brokers are rebuilt on other brokers.

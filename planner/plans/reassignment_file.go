@@ -33,13 +33,15 @@ type ReassignedPartition struct {
 }
 
 // ReassignmentOf returns all existing partitions that a plan moves or reorders, with their replicas
-// after the plan. It leaves out new partitions, since Kafka's tool cannot create them.
+// after the plan. It leaves out new partitions, since Kafka's tool cannot create them. It also leaves
+// out partitions that keep their replica list, and change only a log dir.
 func ReassignmentOf(p *Plan) ReassignmentFile {
 	d := ReassignmentFile{Version: 1, Partitions: []ReassignedPartition{}}
 	for _, c := range p.Changes {
 		for _, a := range c.Assignments {
-			partitionExists := c.Action == Update && len(a.Before) > 0
-			if partitionExists && !slices.Equal(a.Before, a.After) {
+			topicStays := c.Action == Update // The plan neither creates nor deletes the topic.
+			partitionExists := len(a.Before) > 0
+			if topicStays && partitionExists && !slices.Equal(a.Before, a.After) {
 				moved := ReassignedPartition{Topic: c.Topic, Partition: a.Partition, Replicas: a.After, LogDirs: logDirsOf(a)}
 				d.Partitions = append(d.Partitions, moved)
 			}
@@ -52,7 +54,7 @@ func ReassignmentOf(p *Plan) ReassignmentFile {
 // dir.
 const anyLogDir = "any"
 
-// logDirsOf returns a log dir for each replica of an assignment, or nil if it chooses none.
+// logDirsOf returns a log dir for each replica of an assignment, or nil if the plan chooses no log dir.
 func logDirsOf(a Assignment) (paths []string) {
 	if len(a.LogDirs) == 0 {
 		return nil
@@ -121,6 +123,7 @@ func checkNumbersPresent(text []byte) error {
 	return nil
 }
 
+// check returns an error for an unsupported version, or for the first invalid or repeated partition.
 func (d ReassignmentFile) check() error {
 	if d.Version != 1 {
 		return fmt.Errorf("version %d is not supported, only version 1", d.Version)
@@ -147,28 +150,33 @@ func (d ReassignmentFile) check() error {
 	return nil
 }
 
-// topicHeader is the beginning of a topic block, up to the first pin.
-const topicHeader = `topic %q {
+// pinnedTopicFormat is the format of a topic block. Its arguments are the topic's name and the lines of its pins.
+const pinnedTopicFormat = `topic %q {
   ignore_config = ["*"] # keeps the configs that the topic has
 
   replicas {
     pin = {
+%s    }
+  }
+}
 `
 
-// WritePins writes the file as HCL topic blocks that pin each partition to its replicas. The caller
-// must validate the topic names, because they are not escaped for HCL. It fails only if the writer does.
+// WritePins writes the file as HCL topic blocks with a pin for each partition. A pin, such as "0" = [1, 2, 3],
+// declares the exact replicas of a partition. WritePins fails only if the writer does.
+//
+// The caller must validate the topic names. They are quoted by Go's rules, so HCL would evaluate a ${...} in a name.
 func (d ReassignmentFile) WritePins(w io.Writer) error {
 	rows := slices.SortedFunc(slices.Values(d.Partitions), func(a, b ReassignedPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	var b strings.Builder
 	for _, ofTopic := range lists.GroupBy(rows, func(p ReassignedPartition) string { return p.Topic }) {
-		fmt.Fprintf(&b, topicHeader, ofTopic[0].Topic)
+		var pins strings.Builder
 		for _, p := range ofTopic {
 			replicas := strings.ReplaceAll(fmt.Sprint(p.Replicas), " ", ", ") // [1 2 3] becomes [1, 2, 3].
-			fmt.Fprintf(&b, "      \"%d\" = %s\n", p.Partition, replicas)
+			fmt.Fprintf(&pins, "      \"%d\" = %s\n", p.Partition, replicas)
 		}
-		b.WriteString("    }\n  }\n}\n")
+		fmt.Fprintf(&b, pinnedTopicFormat, ofTopic[0].Topic, pins.String())
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

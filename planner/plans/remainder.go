@@ -25,15 +25,8 @@ func (p *Plan) Remainder(live *state.Snapshot) []Unmet {
 	}
 	for e := range p.Edits() {
 		u := e.compareWith(live)
-		if u.isNone() {
-			continue
-		}
-		if e.Assignment != nil && e.Assignment.EndsDemotion() {
-			u.State = Exempt // Moving leaders back to a broker after its demotion never counts as drift.
-		}
-		conflictsWithDeletion := u.State == Conflict && e.Change != nil && e.Change.isGoneFrom(live)
-		if conflictsWithDeletion && !p.asksForTopic(&e) {
-			u.State = Exempt // Only a drain or the balance wanted the edit, and a deleted topic needs no move.
+		if !u.isNone() && p.isExempt(&e, u, live) {
+			u.State = Exempt
 		}
 		add(u, e.Key, e.Causes...)
 	}
@@ -54,6 +47,15 @@ func (p *Plan) Remainder(live *state.Snapshot) []Unmet {
 	return remainder
 }
 
+// isExempt reports whether a run may succeed although the cluster lacks the edit e. u is the result of e.compareWith.
+func (p *Plan) isExempt(e *Edit, u Unmet, live *state.Snapshot) bool {
+	if e.Assignment != nil && e.Assignment.EndsDemotion() {
+		return true // Moving leaders back to a broker after its demotion never counts as drift.
+	}
+	conflictsWithDeletion := u.State == Conflict && e.Change != nil && e.Change.isGoneFrom(live)
+	return conflictsWithDeletion && p.canDoWithoutTopic(e)
+}
+
 // isGoneFrom reports whether the change's topic was deleted, even if a new topic has the same name.
 func (c *Change) isGoneFrom(live *state.Snapshot) bool {
 	t := live.Topic(c.Topic)
@@ -64,12 +66,14 @@ func (c *Change) isGoneFrom(live *state.Snapshot) bool {
 	return areIDsKnown && t.ID != c.TopicID
 }
 
-// asksForTopic reports whether the request needs the topic of an edit to exist. It is false if the topic is in the
-// plan only because of a drain or the balance.
-func (p *Plan) asksForTopic(e *Edit) bool {
+// canDoWithoutTopic reports whether the topic of an edit is in the plan only because of a drain or the balance. Such a
+// topic may be deleted during the run. For example, a drain of broker 4 moves the undeclared topic "tmp". If somebody
+// deletes "tmp", the move is never made, but the drain still gets what it wanted.
+func (p *Plan) canDoWithoutTopic(e *Edit) bool {
 	isCausedByTopic := slices.Contains(e.Causes, e.Address)
-	isDeclaredInScope := e.Change.Source != nil && p.Scope.HasAll(e.Address)
-	return isCausedByTopic || isDeclaredInScope
+	isDeclared := e.Change.Source != nil
+	isDeclaredInScope := isDeclared && p.Scope.HasAll(e.Address)
+	return !isCausedByTopic && !isDeclaredInScope
 }
 
 // assigns reports whether the plan has an assignment for a partition.
@@ -78,31 +82,45 @@ func (p *Plan) assigns(tp state.TopicPartition) bool {
 	return c != nil && c.Assignment(tp.Partition) != nil
 }
 
-// correctForDrain returns the remainder, adjusted to what a draining broker really holds. It removes the entry for
-// the drain if the broker is empty after all. It adds one if the broker got new replicas after the plan was made.
+// correctForDrain returns the remainder, adjusted to what a draining broker really holds:
+//   - If the broker is empty after all, the entries for its drain = true or dead = true are removed.
+//   - If the broker got new replicas after the plan was made, an entry for the drain is added.
 func (b *Broker) correctForDrain(live *state.Snapshot, remainder []Unmet) []Unmet {
-	// A replica that is still moving away keeps the broker from being empty, but does not count as staying.
-	var staying []state.TopicPartition
-	isEmpty := true
-	for tp, p := range live.Partitions {
-		isEmpty = isEmpty && !slices.Contains(p.Replicas, b.ID)
-		if slices.Contains(p.Target(), b.ID) {
+	drain, dead := BrokerKey(b.ID, FieldDrain, ""), BrokerKey(b.ID, FieldDead, "")
+	if isEmptyBroker(live, b.ID) {
+		return slices.DeleteFunc(remainder, func(u Unmet) bool { return u.Key == drain || u.Key == dead })
+	}
+	staying := partitionsStayingOn(live, b.ID)
+	plannedCount := b.After.Replicas
+	if len(staying) <= plannedCount {
+		return remainder
+	}
+	isFailedEditOfBroker := func(u Unmet) bool { return u.Fails() && slices.Contains(u.Causes, drain.Address) }
+	if slices.ContainsFunc(remainder, isFailedEditOfBroker) {
+		return remainder // The failed edit can explain the extra replicas, so they need not be new.
+	}
+	reason := fmt.Sprintf(StillHasReplicas, PartitionWords(staying)) + ", because it got new ones after the plan was made"
+	return append(remainder, Unmet{Key: drain, State: Waiting, Reason: reason})
+}
+
+// isEmptyBroker reports whether a broker has no replica, not even one that is moving away.
+func isEmptyBroker(live *state.Snapshot, id state.BrokerID) bool {
+	for _, partition := range live.Partitions {
+		if slices.Contains(partition.Replicas, id) {
+			return false
+		}
+	}
+	return true
+}
+
+// partitionsStayingOn returns the partitions that have a replica on a broker once the moves in flight have ended.
+func partitionsStayingOn(live *state.Snapshot, id state.BrokerID) (staying []state.TopicPartition) {
+	for tp, partition := range live.Partitions {
+		if slices.Contains(partition.Target(), id) {
 			staying = append(staying, tp)
 		}
 	}
-	drain, dead := BrokerKey(b.ID, FieldDrain, ""), BrokerKey(b.ID, FieldDead, "")
-	brokerAddress := drain.Address
-	isFailedEditOfBroker := func(u Unmet) bool { return u.Fails() && slices.Contains(u.Causes, brokerAddress) }
-	keepsMoreThanPlanned := len(staying) > b.After.Replicas
-	switch {
-	case isEmpty:
-		return slices.DeleteFunc(remainder, func(u Unmet) bool { return u.Key == drain || u.Key == dead })
-	case keepsMoreThanPlanned && !slices.ContainsFunc(remainder, isFailedEditOfBroker):
-		// No failed edit explains the extra replicas, so they are new.
-		reason := fmt.Sprintf(StillHasReplicas, PartitionWords(staying)) + ", because it got new ones after the plan was made"
-		return append(remainder, Unmet{Key: drain, State: Waiting, Reason: reason})
-	}
-	return remainder
+	return staying
 }
 
 // isNone reports whether u is the zero value. The comparisons in this file return that if there is nothing to report.
@@ -160,24 +178,30 @@ func (k Key) describeUndone(now, planned OwnValue) string {
 	return "it is now " + shownNow
 }
 
-// compareAssignment is compareWith for the replicas or the leader of a partition.
+// compareAssignment is compareWith for the edits of a partition. A partition has up to two edits: one for its replica
+// list, and one for its leader. If the live list differs from the planned list, only one of the edits reports that.
 func (e *Edit) compareAssignment(live *state.Snapshot) Unmet {
 	a := e.Assignment
 	tp := state.TopicPartition{Topic: e.Change.Topic, Partition: a.Partition}
-	ofReplicas := compareReplicas(live, tp, a.After)
-	onlyElects := slices.Equal(a.Before, a.After)
-	switch {
-	case e.Field == FieldLeaders && ofReplicas.isNone():
+	listProblem := compareReplicas(live, tp, a.After)
+	if e.Field == FieldReplicas {
+		return listProblem
+	}
+
+	// e is the edit of the leader. The leader is checked only if the list has no problem.
+	if listProblem.isNone() {
 		hasOtherLeader := live.Partition(tp).Leader != a.After[0]
 		return unmetIf(hasOtherLeader, Temporary, "%s is not led by its preferred leader", tp)
-	case e.Field == FieldReplicas:
-		return ofReplicas
-	case onlyElects: // The partition has no edit of its replicas, so the edit of its leader reports wrong replicas.
-		return ofReplicas
 	}
-	return Unmet{} // The partition also has an edit of its replicas, which reports the difference.
+	hasListEdit := !slices.Equal(a.Before, a.After)
+	if hasListEdit {
+		return Unmet{} // The edit of the list reports listProblem.
+	}
+	return listProblem
 }
 
+// compareReplicas returns the zero value if a partition has the planned replica list, and all of these replicas are
+// in sync. If not, it returns the state and the reason.
 func compareReplicas(live *state.Snapshot, tp state.TopicPartition, planned []state.BrokerID) Unmet {
 	switch p := live.Partition(tp); {
 	case p == nil:

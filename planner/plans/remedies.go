@@ -24,14 +24,18 @@ func ReplaceBroker(id state.BrokerID) diag.Remedy {
 	}
 }
 
-// ReplaceLostBrokers is like ReplaceBroker, but also covers the other brokers that are down and have replicas. One
-// run must repair them all. Otherwise the first run could spend the time and space that more urgent partitions need.
+// ReplaceLostBrokers is like ReplaceBroker, but also covers the other brokers that are down and have replicas.
+//
+// The remedy repairs all these brokers in one run, because a run can order only its own moves by urgency. Suppose that
+// brokers 4 and 5 are down. A run for broker 4 alone could spend time and disk space on partitions that still accept
+// writes, while a partition of broker 5 refuses them.
 func ReplaceLostBrokers(id state.BrokerID, s *state.Snapshot) diag.Remedy {
 	lost := []state.BrokerID{id}
 	live := lists.Set(s.LiveBrokers())
 	for _, p := range s.Partitions {
 		for _, replica := range p.Replicas {
-			isPlaceholder := replica < 0 // In a plan, it stands for a broker that the cluster will choose.
+			// In the predicted result of a plan, a negative id stands for a broker that the cluster has yet to choose.
+			isPlaceholder := replica < 0
 			if !live[replica] && !isPlaceholder {
 				lost = state.Union(lost, replica)
 			}
@@ -59,7 +63,7 @@ var HostedAdvice = diag.Remedy{
 
 // CancelForeignMoves returns the remedy that cancels only the given moves of another tool, and keeps all throttles.
 // It leaves out a move whose old replicas are all out of sync, because its cancel could lose records. If that leaves
-// no move, the result is nil.
+// no move, the result is nil. The partitions of all moves must exist in s.
 func CancelForeignMoves(s *state.Snapshot, moves ...state.TopicPartition) []diag.Remedy {
 	file := ReassignmentFile{Version: 1}
 	for _, tp := range moves {

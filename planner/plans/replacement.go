@@ -19,7 +19,8 @@ const (
 	CannotReplace                        // The running move can neither finish nor be cancelled without harm.
 )
 
-// RunningMove is one of ballast's moves in progress.
+// RunningMove is one of ballast's moves in progress. A copy is a replica that the move adds. The copy is finished
+// once it is in the ISR.
 type RunningMove struct {
 	*state.Partition
 	// Inherited lists the copies that the move took over from an earlier move, by a Retarget. For example, a move that
@@ -32,47 +33,96 @@ type RunningMove struct {
 	IsOnline func(state.BrokerID) bool
 }
 
-// ReplacementBy returns how to replace the running move with a move to the given replicas. If possible, it keeps the
-// copies that the new list still needs.
+// ReplacementBy returns how to replace the running move with a move to newList. If possible, it keeps the copies that
+// newList needs.
+func (m RunningMove) ReplacementBy(newList []state.BrokerID) Replacement {
+	// These three ways discard no copy that newList needs.
+	switch {
+	case m.isWorthFinishing(newList):
+		return FinishFirst
+	case len(m.neededCopies(newList)) == 0 && m.canCancel(newList):
+		return CancelFirst
+	case m.canRetarget(newList):
+		return Retarget
+	}
+	// The remaining ways can waste work. Finishing may complete copies that newList then drops. A cancel discards
+	// unfinished copies that the new move must start again.
+	switch {
+	case m.canFinish(newList):
+		return FinishFirst
+	case m.canCancel(newList):
+		return CancelFirst
+	}
+	return CannotReplace
+}
+
+// isWorthFinishing reports whether the running move does only work that newList needs, and the new move can wait.
 //
-// A new list can be submitted during a move only if it both adds and drops replicas, compared with all present
-// replicas. The reason is in Kafka's ReplicationControlManager.changePartitionReassignment:
+// For example, [1 2 3] -> [1 2 4] is running, and newList is [1 4 5]. The new move only has to replace broker 2. That
+// can wait if broker 2 is online. If broker 2 is offline, the new move is urgent, and waits only for a repair.
+func (m RunningMove) isWorthFinishing(newList []state.BrokerID) bool {
+	needsAllCopies := len(m.neededCopies(newList)) == len(m.copies())
+	restoresRemovedReplica := state.Overlap(m.Removing, newList)
+	if !needsAllCopies || restoresRemovedReplica {
+		return false
+	}
+	droppedByNewMove := state.Without(m.Target(), newList)
+	if m.allOnline(droppedByNewMove) {
+		return true
+	}
+	return m.isRepairing(newList) // Starting the new move's copies now would only slow the repair down.
+}
+
+// canRetarget reports whether Kafka handles newList correctly if it is submitted during the move. For that, newList
+// must both add and drop replicas, compared with all present replicas. The reason is in Kafka's
+// ReplicationControlManager.changePartitionReassignment:
 //
 //   - If the list adds no replica, the controller does not update the partition's adding replicas.
 //   - If the list drops no replica, the controller does not update the partition's removing replicas.
 //
 // In both cases the move hangs, or ends on the wrong brokers.
-func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
-	target := m.Target()
-	added := state.Without(m.Adding, m.Removing) // A replica that is in both lists is not in the target.
-	keptCopies := lists.Filter(added, func(id state.BrokerID) bool { return slices.Contains(after, id) })
-	// The new list keeps the result of the move if it has all that the move adds, and nothing that the move removes.
-	keepsResult := len(keptCopies) == len(added) && !state.Overlap(m.Removing, after)
-	isStillCopying := state.CountWithout(keptCopies, m.ISR) > 0
-	hasFinishedCopy := state.Overlap(keptCopies, m.ISR) // The new list needs that copy, and a cancel would discard it.
-	canCancel := len(m.Inherited) == 0 && !hasFinishedCopy
-	// The move is a repair if it is still copying to online brokers, and removes no replica that is online.
-	removesOnlyOffline := !slices.ContainsFunc(m.Removing, m.IsOnline)
-	isRepairing := isStillCopying && m.allOnline(added) && removesOnlyOffline
-	addsAndDrops := state.CountWithout(after, m.Replicas) > 0 && state.CountWithout(m.Replicas, after) > 0
-	// The new move is urgent if it drops an offline replica that the running move would leave in place.
-	newMoveCanWait := m.allOnline(state.Without(target, after))
-	// The cases go from the cheapest way to the last resort.
-	switch {
-	case keepsResult && newMoveCanWait:
-		return FinishFirst // No copy is wasted.
-	case keepsResult && isRepairing:
-		return FinishFirst // Starting the new move's copies now would only slow the repair down.
-	case len(keptCopies) == 0 && canCancel:
-		return CancelFirst // The new list needs none of the move's copies.
-	case addsAndDrops:
-		return Retarget
-	case m.allOnline(target), isRepairing:
-		return FinishFirst // This can waste copies, but the move is able to end.
-	case canCancel:
-		return CancelFirst
+func (m RunningMove) canRetarget(newList []state.BrokerID) bool {
+	addsReplica := state.CountWithout(newList, m.Replicas) > 0
+	dropsReplica := state.CountWithout(m.Replicas, newList) > 0
+	return addsReplica && dropsReplica
+}
+
+// canFinish reports whether the running move can be expected to end, so that it is safe to wait for it.
+//
+// An offline replica in the move's target can make the move hang. A repair is still expected to end, because its copies
+// go to online brokers and are under way. If the move hangs after those copies, it no longer counts as a repair.
+func (m RunningMove) canFinish(newList []state.BrokerID) bool {
+	return m.allOnline(m.Target()) || m.isRepairing(newList)
+}
+
+// canCancel reports whether the running move can be cancelled without harm.
+func (m RunningMove) canCancel(newList []state.BrokerID) bool {
+	if len(m.Inherited) > 0 {
+		return false // Kafka would keep the inherited copies, and the partition would have too many replicas.
 	}
-	return CannotReplace
+	// A cancel drops even the finished copies. The partition must not lose a replica in sync that newList keeps.
+	dropsNeededReplicaInSync := state.Overlap(m.neededCopies(newList), m.ISR)
+	return !dropsNeededReplicaInSync
+}
+
+// isRepairing reports whether the running move is restoring redundancy with a copy that newList needs. A repair copies
+// only to online brokers, and removes only offline replicas. An example is [1 2 3] -> [1 2 4] while broker 3 is down
+// and broker 4 is catching up.
+func (m RunningMove) isRepairing(newList []state.BrokerID) bool {
+	isStillCopying := state.CountWithout(m.neededCopies(newList), m.ISR) > 0
+	removesOnlyOffline := !slices.ContainsFunc(m.Removing, m.IsOnline)
+	return isStillCopying && m.allOnline(m.copies()) && removesOnlyOffline
+}
+
+// copies returns the replicas that the move adds to its target. An inherited copy that the Retarget has dropped is in
+// both Adding and Removing, and does not count.
+func (m RunningMove) copies() []state.BrokerID {
+	return state.Without(m.Adding, m.Removing)
+}
+
+// neededCopies returns the move's copies that are also in newList.
+func (m RunningMove) neededCopies(newList []state.BrokerID) []state.BrokerID {
+	return lists.Filter(m.copies(), func(id state.BrokerID) bool { return slices.Contains(newList, id) })
 }
 
 func (m RunningMove) allOnline(brokers []state.BrokerID) bool {

@@ -3,12 +3,12 @@ package plans
 import (
 	"slices"
 
-	"ballast/config"
 	"ballast/internal/lists"
 )
 
-// Scope is the set of addresses that a plan can change. Flags such as -target and -changed limit
-// it. Declarations outside of the scope still restrict where replicas can go, but cause no changes.
+// Scope says what a plan can change: whole addresses such as a topic, or single keys such as one of its configs.
+// Flags such as -target and -changed limit it. Declarations outside of the scope still restrict where replicas can
+// go, but cause no changes.
 //
 // There are four kinds of scope:
 //
@@ -37,36 +37,61 @@ type Scope struct {
 	Unmoved []string `json:"unmoved,omitempty"`
 }
 
-// OnlyKeys returns the scope of exactly these keys. For each key of an ACL, the caller must also pass the address of
-// the ACL's grantee. That address includes the grantee's team, which the key's own address lacks.
+// Only returns the scope of exactly these addresses. Without arguments, it returns a scope in which a plan
+// changes nothing.
+func Only(addresses ...Address) Scope {
+	sorted := slices.Sorted(slices.Values(addresses))
+	return Scope{Limited: true, Addresses: slices.Compact(sorted)}
+}
+
+// OnlyKeys returns the scope of exactly these keys. Its Addresses are those of the keys, plus the given ones. A given
+// address adds no keys.
+//
+// For each key of an ACL, the caller must pass the address of the ACL's grantee. The key has an address such as
+// "principal.User:app", but a plan reports the ACL's errors at "team.payments.principal.User:app".
 func OnlyKeys(keys []Key, addresses ...Address) Scope {
 	for _, key := range keys {
 		addresses = append(addresses, key.Address)
 	}
 	scope := Only(addresses...)
 	scope.ByKeys = true
-	scope.Keys = slices.Compact(slices.SortedFunc(slices.Values(keys), Key.Compare))
+	scope.Keys = sortedUniqueKeys(keys)
 	return scope
+}
+
+// WithSettings returns s plus single keys. For example, adding the key "topic.orders:retention.ms" adds that config,
+// but not the rest of the topic. s must be limited, and must have no Keys. The result has no Unmoved.
+func (s Scope) WithSettings(keys []Key) Scope {
+	// If s already has all of "topic.orders", an entry in Keys would narrow that address down to one config.
+	atNewAddresses := lists.Filter(keys, func(k Key) bool { return !s.Has(k.Address) })
+	addresses := slices.Concat(s.Addresses, lists.Map(atNewAddresses, func(k Key) Address { return k.Address }))
+	wider := Only(addresses...)
+	wider.Keys = sortedUniqueKeys(atNewAddresses)
+	return wider
+}
+
+func sortedUniqueKeys(keys []Key) []Key {
+	return slices.Compact(slices.SortedFunc(slices.Values(keys), Key.Compare))
+}
+
+// Has reports whether an address is in the scope, as a whole or in part.
+func (s Scope) Has(a Address) bool {
+	_, found := slices.BinarySearch(s.Addresses, a)
+	return found || !s.Limited
+}
+
+// HasAll reports whether all keys at an address are in the scope.
+func (s Scope) HasAll(a Address) bool {
+	if s.ByKeys {
+		return false // Only the listed keys are in the scope.
+	}
+	return s.Has(a) && len(s.KeysOf(a)) == 0 // Any entry in Keys narrows its address down to the listed keys.
 }
 
 // HasKey reports whether a key is in the scope.
 func (s Scope) HasKey(key Key) bool {
 	_, found := slices.BinarySearchFunc(s.Keys, key, Key.Compare)
 	return found || s.HasAll(key.Address)
-}
-
-// HasAll reports whether all keys at an address are in the scope. It is false if Keys narrows the address down
-// to single values.
-func (s Scope) HasAll(a Address) bool { return !s.ByKeys && s.Has(a) && len(s.KeysOf(a)) == 0 }
-
-// WithSettings returns s plus single keys. For example, adding the key "topic.orders:retention.ms" adds that config,
-// but not the rest of the topic. s must be limited, and must have no Keys.
-func (s Scope) WithSettings(keys []Key) Scope {
-	// A key would narrow an address that the scope already has as a whole.
-	atNewAddresses := lists.Filter(keys, func(k Key) bool { return !s.Has(k.Address) })
-	wider := OnlyKeys(atNewAddresses, s.Addresses...)
-	wider.ByKeys = false // The addresses without keys stay in the scope as a whole.
-	return wider
 }
 
 // IsUnmoved reports whether the topic is listed in Unmoved.
@@ -85,7 +110,7 @@ func (s Scope) KeysOf(a Address) []Key {
 	return s.Keys[first:end]
 }
 
-// Covers reports whether a declaration in the scope asks for the edit e.
+// Covers reports whether a declaration in the scope asks for the edit e. Without ByKeys, it compares only addresses.
 func (s Scope) Covers(e *Edit) bool {
 	if !s.ByKeys {
 		return slices.ContainsFunc(e.Causes, s.Has)
@@ -93,28 +118,30 @@ func (s Scope) Covers(e *Edit) bool {
 	if s.HasKey(e.Key) {
 		return true
 	}
-	editsTopic, editsPlacement := e.Change != nil, e.Assignment != nil
-	if editsTopic && !editsPlacement {
+	// The edit's own key is not in the scope, but another key can ask for the edit.
+	isOfTopic, isOfReplicasOrLeader := e.Change != nil, e.Assignment != nil
+	if isOfTopic && !isOfReplicasOrLeader {
 		// Creating a topic asks for all of its settings.
 		return s.HasKey(Key{Address: e.Address, Field: FieldExists})
 	}
-	// Any other edit can follow from a key at one of its Causes. For example, a broker's drain asks for moves.
-	mayCauseMoves := func(k Key) bool { return k.Field != FieldConfig && k.Field != FieldACL && k.Field != FieldValue }
-	isCovered := func(cause Address) bool { return slices.ContainsFunc(s.KeysOf(cause), mayCauseMoves) }
-	return slices.ContainsFunc(e.Causes, isCovered)
+	// An edit names only the addresses that cause it, not their keys. So any key there counts, if it can be a cause.
+	for _, cause := range e.Causes {
+		if slices.ContainsFunc(s.KeysOf(cause), canCauseOtherEdits) {
+			return true
+		}
+	}
+	return false
 }
 
-// Only returns the scope of exactly these addresses. Without arguments, it returns a scope in which a plan
-// changes nothing.
-func Only(addresses ...Address) Scope {
-	sorted := slices.Sorted(slices.Values(addresses))
-	return Scope{Limited: true, Addresses: slices.Compact(sorted)}
-}
-
-// Has reports whether an address is in the scope.
-func (s Scope) Has(a Address) bool {
-	_, found := slices.BinarySearch(s.Addresses, a)
-	return found || !s.Limited
+// canCauseOtherEdits reports whether Covers lets a key account for edits of other keys. For example, a broker's drain
+// causes moves and a cordon, and an absent_principal block causes revocations.
+func canCauseOtherEdits(k Key) bool {
+	switch k.Field {
+	case FieldConfig, FieldACL, FieldValue:
+		return false // Such a key asks only for its own edit. A new retention.ms does not explain a move of its topic.
+	default:
+		return true
+	}
 }
 
 // Outside counts the problems that a plan leaves as they are, because they are outside of its
@@ -123,47 +150,4 @@ type Outside struct {
 	// Drifted counts the addresses that differ from their declarations.
 	Drifted int `json:"drifted"`
 	Errors  int `json:"errors"`
-}
-
-// Review lists what a pull request changes in the configuration, compared with its base commit.
-type Review struct {
-	Blocks []config.BlockChange `json:"blocks,omitempty"`
-	// Keys begins with the changes that revoke access or delete records.
-	Keys []KeyChange `json:"keys,omitempty"`
-}
-
-// KeyChange is a key whose declaration a pull request changes. Before and After are worded for
-// people. Each is "" if the key is not declared in that version.
-type KeyChange struct {
-	Key
-	Before string `json:"before,omitempty"`
-	After  string `json:"after,omitempty"`
-	// Loss names the records that the change deletes or allows to be deleted, such as "records older
-	// than 7 days".
-	Loss string `json:"loss,omitempty"`
-	// Conflict says how the cluster differs from what the base commit declares, if it does.
-	Conflict string `json:"conflict,omitempty"`
-	// Deny is true if the key is a DENY rule.
-	Deny bool `json:"deny,omitempty"`
-}
-
-// Revokes reports whether the change takes access away: by a removed grant, a new DENY rule, or an absent principal.
-func (k *KeyChange) Revokes() bool {
-	isDeclared := k.After != ""
-	isDenyRule := k.Field == FieldACL && k.Deny
-	switch {
-	case k.Field == FieldAbsent, isDenyRule:
-		return isDeclared
-	case k.Field == FieldACL:
-		return !isDeclared
-	}
-	return false
-}
-
-// ReviewedKeys returns the keys that a pull request changes, or nil for any other plan.
-func (p *Plan) ReviewedKeys() []KeyChange {
-	if p.Review == nil {
-		return nil
-	}
-	return p.Review.Keys
 }

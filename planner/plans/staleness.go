@@ -14,7 +14,8 @@ import (
 
 // Stale returns a sentence for each change in the cluster that makes a plan unsafe to apply.
 // Changes that the plan itself has made do not count, so an interrupted plan can be resumed. Stale
-// does not check whether brokers are alive, because the health gates of apply wait for that.
+// does not check whether brokers are alive, because the health gates of apply wait for that. Stale does not
+// check p.InFlight either. If an awaited reassignment was cancelled, the reassign step reports that.
 func Stale(p *Plan, live *state.Snapshot) []string {
 	s := &staleCheck{plan: p, live: live}
 	s.compare("the cluster", p.Cluster.ID, live.ClusterID)
@@ -42,40 +43,49 @@ func StaleValues(p *Plan, live *state.Snapshot) (found []string) {
 	return found
 }
 
-// HasStaleReplicas reports whether replica lists have changed so that the plan cannot finish. For example, the
-// plan waits for a running reassignment, and somebody cancels it. HasStaleReplicas needs only the cluster's metadata.
+// HasStaleReplicas reports whether partition counts or replica lists have changed so that the plan cannot finish.
+// Unlike Stale, it needs only the cluster's metadata.
 func HasStaleReplicas(p *Plan, live *state.Snapshot) bool {
+	if isAwaitedMoveLost(p, live) {
+		return true
+	}
+	s := &staleCheck{plan: p, live: live}
+	for i := range p.Changes {
+		if c := &p.Changes[i]; c.Action == Update && live.Topic(c.Topic) != nil {
+			s.checkPartitions(c.Topic, c, live.Topic(c.Topic)) // It adds to s.found.
+		}
+	}
+	return len(s.found) > 0
+}
+
+// isAwaitedMoveLost reports whether somebody has cancelled or redirected a reassignment that the plan waits for.
+func isAwaitedMoveLost(p *Plan, live *state.Snapshot) bool {
 	for _, m := range p.InFlight {
 		tp := state.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 		if now := live.Partition(tp); m.Wanted && now != nil && !state.SameSet(now.Target(), m.Target) {
 			return true
 		}
 	}
-	s := &staleCheck{plan: p, live: live}
-	for i := range p.Changes {
-		if c := &p.Changes[i]; c.Action == Update && live.Topic(c.Topic) != nil {
-			s.checkPartitions(c.Topic, c, live.Topic(c.Topic))
-		}
-	}
-	return len(s.found) > 0
+	return false
 }
 
 // staleCheck compares what a plan assumes with a cluster.
 type staleCheck struct {
-	plan  *Plan
-	live  *state.Snapshot
+	plan *Plan
+	live *state.Snapshot
+	// found has a sentence for each difference. The check methods add to it.
 	found []string
 }
 
-// compare records a difference if the planned and the live description of a subject differ.
-func (s *staleCheck) compare(subject, planned, live string) {
-	if planned != live {
-		s.report(subject, planned, live)
+// compare reports a subject if its description at the time of planning differs from its description now.
+func (s *staleCheck) compare(subject, was, now string) {
+	if was != now {
+		s.report(subject, was, now)
 	}
 }
 
-func (s *staleCheck) report(subject, planned, live string) {
-	s.found = append(s.found, fmt.Sprintf("%s: was %s when the plan was made, but is now %s", subject, planned, live))
+func (s *staleCheck) report(subject, was, now string) {
+	s.found = append(s.found, fmt.Sprintf("%s: was %s when the plan was made, but is now %s", subject, was, now))
 }
 
 // checkTopic checks the topic of one change. It also returns whether some replicas are not yet as planned.
@@ -110,7 +120,7 @@ func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) 
 		// The count is as planned.
 	case c.Action != Create && count == c.Partitions.Before: // A created topic gets all its partitions at once.
 		mustStillGrow = true
-	default:
+	default: // Somebody else has set the count. Before is 0 for a topic that the plan creates.
 		s.compare(subject, phrase.Count(c.Partitions.Before, "partition"), phrase.Count(count, "partition"))
 		return false
 	}
@@ -139,38 +149,51 @@ func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) 
 	return hasUnplaced
 }
 
-// checkConfigs checks that each override is either as before the change or as after it. It also
-// checks the overrides that the plan keeps, but not those that other tools manage.
+// checkConfigs checks the overrides of a topic that the plan creates or updates. That includes the overrides that
+// the plan keeps, but not those that other tools manage.
+//
+// Unreadable configs make the plan stale only if it updates a config of this topic. They are accepted for a topic that
+// the plan creates, so that an interrupted run can be resumed. Apply then waits until it can read them.
 func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
-	before, wasReadable := s.plan.Assumptions.Overrides[c.Topic]
+	_, wasReadable := s.plan.Assumptions.Overrides[c.Topic]
 	isReadable := t.Config != nil
 	canCompare := wasReadable && isReadable
 	if c.Action == Update && !canCompare {
-		// Unknown configs make the plan stale only if the plan changes a config of this topic.
 		if len(c.Config) > 0 {
 			s.report(subject, "readable configs", "unreadable ones")
 		}
 		return
 	}
 	for _, name := range s.comparedConfigs(c, t) {
-		key, now := ConfigKey(c.Topic, name), Override(t, name)
-		old := SetOrAbsent(ValueIn(before, name))
-		planned := old
-		if change := c.Changed(name); change != nil {
-			planned = SetOrAbsent(change.Step().After)
-		}
-		switch {
-		case key.Same(now, planned):
-			continue
-		case c.Action == Create && isReadable: // Somebody else has created the topic, with other configs.
-			words := key.ShowApart(now, planned) // Rounding must not make the two values look equal.
-			nowWords := words[0]
-			s.report(subject+", "+name, "no topic", "a topic where it is "+nowWords)
-		case !key.Same(now, old):
-			words := key.ShowApart(old, now)
-			oldWords, nowWords := words[0], words[1]
-			s.report(subject+", "+name, oldWords, nowWords)
-		}
+		s.checkConfig(subject+", "+name, c, t, name)
+	}
+}
+
+// checkConfig checks that one override is either as before the change or as after it. If the plan changes
+// retention.ms from 1000 to 2000, both values pass, and 3000 is stale.
+func (s *staleCheck) checkConfig(subject string, c *Change, t *state.Topic, name string) {
+	key, now := ConfigKey(c.Topic, name), Override(t, name)
+	before := SetOrAbsent(ValueIn(s.plan.Assumptions.Overrides[c.Topic], name))
+	after := before
+	if change := c.Changed(name); change != nil {
+		after = SetOrAbsent(change.Step().After)
+	}
+	isReadable := t.Config != nil
+	switch {
+	case key.Same(now, after):
+		// The override is as the plan wants it.
+	case c.Action == Create && isReadable:
+		// The plan creates a topic together with its configs. So somebody else has created or changed this topic.
+		words := key.ShowApart(now, after) // Rounding must not make the two values look equal.
+		nowWords := words[0]
+		s.report(subject, "no topic", "a topic where it is "+nowWords)
+	case key.Same(now, before):
+		// The change is still to be made. A created topic with unreadable configs also ends up here, because both
+		// now and before are then Absent.
+	default:
+		words := key.ShowApart(before, now)
+		beforeWords, nowWords := words[0], words[1]
+		s.report(subject, beforeWords, nowWords)
 	}
 }
 
@@ -188,8 +211,8 @@ func (s *staleCheck) comparedConfigs(c *Change, t *state.Topic) []string {
 	return lists.SortedUnique(names)
 }
 
-// checkLogDirs checks that each replica that moves between log dirs is in its source or its
-// target. It skips a replica whose log dir the broker does not report, since apply checks that
+// checkLogDirs checks that each replica that moves between log dirs is in the old log dir or in the
+// new one. It skips a replica whose log dir the broker does not report, since apply checks that
 // before it starts the move.
 func (s *staleCheck) checkLogDirs() {
 	for _, m := range s.plan.LogDirMoves {
@@ -203,9 +226,11 @@ func (s *staleCheck) checkLogDirs() {
 	}
 }
 
-// checkBrokers compares the registered brokers and their racks with those of the plan. Some clusters do not
-// list a broker that is down, or list it without its rack. So two kinds of brokers count as unchanged: a missing one
-// that still has replicas, and one that is down and shows no rack.
+// checkBrokers compares the registered brokers and their racks with those of the plan.
+//
+// A broker that is merely down must not make the plan stale. But some clusters do not list such a broker, or list it
+// without its rack. So a missing broker counts as removed only if it has no replicas. And the rack of a broker that
+// is down is compared only if both the plan and the cluster show one.
 func (s *staleCheck) checkBrokers() {
 	const unregistered = "not registered"
 	registeredIn := func(rack string) string { return fmt.Sprintf("registered in rack %q", rack) }

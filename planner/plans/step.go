@@ -57,8 +57,9 @@ type Step struct {
 	//   - In an elect_leaders step, their preferred leader is elected.
 	//   - In a reassign step, they move. If Before equals After, the step only waits for a running reassignment.
 	//   - In a demote step, their replicas are only reordered, so that the new leader is first. See Assignment.Interim.
-	Moves    []Move `json:"moves,omitempty"`
-	Throttle int64  `json:"throttle_bytes_per_second,omitempty"`
+	Moves []Move `json:"moves,omitempty"`
+	// Throttle is the rate that a step that copies data is planned with, in bytes per second.
+	Throttle int64 `json:"throttle_bytes_per_second,omitempty"`
 	// Bytes is how much the step copies, without partitions of unknown size.
 	Bytes int64 `json:"bytes,omitempty"`
 	// Seconds is how long the step's copies take if nothing else is copied at the same time.
@@ -76,7 +77,8 @@ func (s *Step) Changed(key string) *StepConfig {
 	return nil
 }
 
-// Growth returns how many partitions the topic has before and after a step that adds some.
+// Growth returns how many partitions the topic has before and after a step that adds some. It relies on Moves
+// being sorted by partition.
 func (s *Step) Growth() BeforeAfter {
 	if s.Partitions != nil {
 		return *s.Partitions

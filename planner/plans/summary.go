@@ -119,7 +119,7 @@ func (s *Summary) count(e *Edit) {
 	case FieldValue:
 		s.ValuesChanged++
 	case FieldDrain, FieldDead, FieldBalance, FieldThrottle, FieldConsent, FieldAbsent:
-		// No edit has one of these fields.
+		// These fields name declarations, and appear in no edit. For example, a drain results in edits of FieldReplicas.
 	}
 }
 
@@ -142,7 +142,7 @@ type Work struct {
 
 // Work groups the plan's work by the address that causes it. If a topic moves only because of a drain or the
 // balance, the work belongs to the broker or to BalanceAddress, and the topic has no entry. An address also gets
-// an entry if the plan waits for a running reassignment that the address has caused.
+// an entry, which can be empty, if the plan waits for a running reassignment that the address asks for.
 func (p *Plan) Work() map[Address]*Work {
 	all := map[Address]*Work{}
 	ensureEntry := func(a Address) *Work {
@@ -158,7 +158,7 @@ func (p *Plan) Work() map[Address]*Work {
 			if isTopicsOwnBlock {
 				work.Change = e.Change
 			}
-			// Causes[i] is the cause of copy i. An edit can have more causes than copies, and the rest add no bytes.
+			// Causes starts with one entry for each copy. Any later entries cause no copy, such as the cause of a config edit.
 			if causesCopy := i < e.Copies; causesCopy {
 				work.Copies++
 				work.Bytes += e.CopySize.Bytes
@@ -166,7 +166,7 @@ func (p *Plan) Work() map[Address]*Work {
 		}
 	}
 	for _, move := range p.InFlight {
-		if move.Wanted {
+		if move.Wanted { // The reassignment ends with the planned replicas, so apply waits for it.
 			ensureEntry(move.Cause)
 		}
 	}

@@ -8,10 +8,10 @@ import (
 	"ballast/state"
 )
 
-// This file describes the requested changes that a plan does not make. A plan's request is its targets, the changes
-// of a merge, or the whole configuration.
+// This file describes the requested changes that a plan does not make. The request is what the user asked ballast to
+// plan: the addresses in -target, the changes that a git merge makes to the files, or else the whole configuration.
 //
-// Apply, merges and drift count a request as met if both of these hold:
+// A request is met if both of these hold:
 //   - The cluster shows every change that the plan makes.
 //   - Unmet.Fails is false for every requested change that the plan does not make.
 
@@ -22,7 +22,8 @@ type Unmet struct {
 	State UnmetState `json:"state"`
 	// Reason is a sentence without a full stop.
 	Reason string `json:"reason"`
-	// Causes is set if the entry is about an edit. It has the addresses that asked for the edit.
+	// Causes has the addresses of the declarations that ask for the change, such as a drained broker for a move.
+	// It is set if the entry stands for an [Edit], which is one change that a plan lists. See Edit.Causes.
 	Causes []Address `json:"causes,omitempty"`
 }
 
@@ -50,9 +51,10 @@ func (u Unmet) Fails() bool { return u.State != Temporary && u.State != Exempt }
 
 // String returns a sentence without a full stop, such as `broker 4: it still has replicas of "orders"`.
 func (u Unmet) String() string {
-	// Name the config or the partition count as well: `topic "orders": retention.ms`, `topic "orders": partitions`.
-	namesWhatDiffers := Fields[u.Field].isNamedByItem || u.Field == FieldPartitions
-	if namesWhatDiffers {
+	// Most entries begin with the address alone. An entry about a named setting or about the partition count also
+	// names that value, as in `topic "orders": retention.ms` or `topic "orders": partitions`.
+	isNamedSetting := Fields[u.Field].isNamedByItem
+	if isNamedSetting || u.Field == FieldPartitions {
 		return u.Key.Words() + ": " + u.Reason
 	}
 	return u.Address.Words() + ": " + u.Reason

@@ -9,8 +9,8 @@ import (
 // A diagnostic with one of these codes means that something could not be read for the plan. Commands look for
 // them so that they do not report "no changes" about what they have not seen.
 const (
-	// Unread means that a part of the cluster could not be read, whether or not a declaration depends
-	// on it.
+	// Unread means that a part of the cluster could not be read. That alone hides no difference, because it is
+	// possible that no declaration depends on the part.
 	Unread = "unread"
 	// JournalUnreadable means that the journal could not be read.
 	JournalUnreadable = "journal_unreadable"

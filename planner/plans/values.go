@@ -91,18 +91,24 @@ func ValueWords(e state.Entity, name string, value *string) string {
 	if value == nil {
 		return unset
 	}
-	n, err := strconv.ParseInt(*value, 10, 64)
-	switch key := e.Kind().Key(name); {
-	case key == nil:
+	definition := e.Kind().Key(name)
+	if definition == nil {
 		return *value
-	case key.Unit == state.BytesPerSecond && err == nil:
-		return phrase.Bytes(n) + "/s"
-	case key.Unit == state.PerSecond:
+	}
+	switch definition.Unit {
+	case state.BytesPerSecond:
+		if n, err := strconv.ParseInt(*value, 10, 64); err == nil {
+			return phrase.Bytes(n) + "/s"
+		}
+	case state.PerSecond:
 		return *value + " per second"
-	case key.Unit == state.Percent:
+	case state.Percent:
 		return *value + " %"
-	case key.Topic != "": // The value is the default of the topic config with this name.
-		return ConfigWords(key.Topic, *value)
+	default: // ConfigWords handles the other units.
+	}
+	// A default is shown like the topic config that inherits it, such as log.retention.ms like retention.ms.
+	if topicConfig := definition.Topic; topicConfig != "" {
+		return ConfigWords(topicConfig, *value)
 	}
 	return ConfigWords(name, *value)
 }
@@ -156,9 +162,10 @@ func (c *ValueChange) Conflict(live map[string]string) string {
 // them, Before is replaced with the live value.
 func (c *ValueChange) Pending(live map[string]string) (pending []ValueEdit) {
 	for _, v := range c.Values {
-		v.Before = ValueIn(live, v.Name)
-		now, planned := SetOrAbsent(v.Before), SetOrAbsent(v.After)
-		if !ValueKey(c.Entity, v.Name).Same(now, planned) {
+		liveValue := ValueIn(live, v.Name)
+		isApplied := ValueKey(c.Entity, v.Name).Same(SetOrAbsent(liveValue), SetOrAbsent(v.After))
+		if !isApplied {
+			v.Before = liveValue
 			pending = append(pending, v)
 		}
 	}
@@ -230,17 +237,10 @@ func (c *ValueChange) canBeDeclared() bool {
 	return true
 }
 
-// addValues adds one step per entity. If the entity has defaults that topics inherit, its step
-// depends on the steps of topics:
-//
-//   - It needs the success of each step that changes a topic's override of one of these defaults.
-//     If that step failed, the topic could inherit the new default instead of getting its own value.
-//   - It waits for all other config changes and for deletions. The plan assumed that these are done
-//     when it computed which records the new defaults delete.
-//   - If it changes the default min.insync.replicas, it waits for all steps of topics, since
-//     the moves were planned for the old value.
+// addValues adds one step per entity. If the entity has defaults that topics inherit, its step depends on the steps of
+// topics; see stepsBefore.
 func (o *stepBuilder) addValues(changes []ValueChange) {
-	earlierSteps := o.steps
+	earlierSteps := o.steps // The steps that this loop adds do not depend on each other.
 	for i := range changes {
 		c := &changes[i]
 		s := Step{Kind: SetValues, Address: EntityAddress(c.Entity)}
@@ -253,18 +253,26 @@ func (o *stepBuilder) addValues(changes []ValueChange) {
 	}
 }
 
-// stepsBefore returns the ids of the steps that come before the change of the defaults. A needed step must succeed.
-// An awaited step must end, but can fail. See addValues.
+// stepsBefore returns the ids of the steps that come before a change of defaults. A needed step must succeed. An
+// awaited step must end, but can fail.
+//
+//   - A step that changes a topic's override of one of these defaults is needed. If that step failed, the topic could
+//     inherit the new default instead of getting its own value.
+//   - All other config changes and all deletions are awaited. The plan assumed that these are done when it computed
+//     which records the new defaults delete.
+//   - If the default min.insync.replicas changes, all other steps of topics are awaited too, since the moves were
+//     planned for the old value.
 func (c *ValueChange) stepsBefore(steps []Step) (needed, awaited []int) {
 	overridesChangedDefault := func(topicConfig StepConfig) bool { return c.InheritedAs(topicConfig.Name) != nil }
 	for i := range steps {
 		s := &steps[i]
+		isStepOfTopic := s.Topic != ""
 		switch {
 		case s.Kind == SetConfig && slices.ContainsFunc(s.Config, overridesChangedDefault):
 			needed = append(needed, s.ID)
 		case s.Kind == SetConfig, s.Kind == DeleteTopic:
 			awaited = append(awaited, s.ID)
-		case s.Topic != "" && c.InheritedAs(state.MinISRConfig) != nil:
+		case isStepOfTopic && c.InheritedAs(state.MinISRConfig) != nil:
 			awaited = append(awaited, s.ID)
 		}
 	}

@@ -14,12 +14,12 @@ type Flow struct {
 type link struct {
 	// unused is the bytes per second that no flow uses yet.
 	unused float64
-	// flows counts the flows that could use more in the current pass.
+	// flows counts the flows that could use more in the current pass. It is 0 between passes.
 	flows float64
 }
 
 // ShareBandwidth sets the rate of each flow. in and out have the bytes per second that each broker can
-// receive and send. Flow.To is an index into in, and Flow.From is an index into out.
+// receive and send. Both have one entry per broker. Flow.To is an index into in, and Flow.From is an index into out.
 //
 // A broker's rate is divided equally among its flows. A flow cannot use its whole part if its other
 // end is slower. The next pass divides what is left among the other flows. A few passes come close
@@ -47,6 +47,7 @@ func (n *network) share(flows []*Flow, in, out []float64) {
 		n.receivers = append(n.receivers, link{unused: in[b]})
 		n.senders = append(n.senders, link{unused: out[b]})
 	}
+	// The claims point into n.receivers and n.senders, so these two slices must not grow from here on.
 	unlimitedSender := &link{unused: math.Inf(1)} // It stands in if a partition has no leader.
 	for _, f := range flows {
 		f.Rate = 0

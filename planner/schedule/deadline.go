@@ -16,14 +16,15 @@ func (w *Window) endsInTime(m *Move) bool {
 // EndsWithin reports whether the brokers of a move can finish the move and their copies in flight within the given
 // time. An emergency only has to finish itself, while it shares the rate with the copies in flight.
 func (w *Window) EndsWithin(m *Move, seconds float64) bool {
-	isLate := func(t *transfers, copies int, rate float64) bool {
+	isLate := func(t *transfers, newCopies int, rate float64) bool {
 		others := t.bytes
 		if m.Urgency().IsEmergency() {
 			// All copies get the same rate. So until this copy ends, each other copy transfers at most m.size() bytes.
-			copiedMeanwhile := int64(len(t.peers)) * m.size()
+			copiesInFlight := int64(len(t.peers))
+			copiedMeanwhile := copiesInFlight * m.size()
 			others = min(others, copiedMeanwhile)
 		}
-		own := int64(copies) * m.size()
+		own := int64(newCopies) * m.size()
 		return float64(others+own)/rate > seconds
 	}
 	if m.Source != None && isLate(&w.out[m.Source], len(m.To), w.expectedRate(w.SendRates, m.Source)) {
@@ -37,13 +38,16 @@ func (w *Window) EndsWithin(m *Move, seconds float64) bool {
 // through in bursts, and a run starts slowly.
 const MeasuredAfter = 30 * time.Second
 
-// UncertainBytes is a sort key for waiting moves. A copy is uncertain if its receiver's rate is not measured yet, and a
-// slow link would make the copy miss the deadline. Repairs and emergencies are never uncertain.
+// UncertainBytes is a sort key for waiting moves. A copy is uncertain if all of these are true:
+//   - The move is neither a repair nor an emergency.
+//   - The rate of the move's first receiver is not measured yet.
+//   - A slow link would make the copy miss the deadline.
+//   - The copy takes longer than MeasuredAfter. A shorter copy is expected to end before it gives a measured rate.
 //
 // The key is the size of an uncertain copy, and 0 for any other move. So uncertain copies start last, the smallest
 // first. If the links turn out to be slow, little is then still running at the deadline.
 func (w *Window) UncertainBytes(m *Move) int64 {
-	// The links may be this many times slower than the throttle.
+	// A slow link is assumed to be this many times slower than w.rate.
 	const slowdown = 10
 	hasDeadline := w.SecondsLeft > 0
 	if !hasDeadline || len(m.To) == 0 {

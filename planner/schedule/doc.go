@@ -5,7 +5,7 @@
 //	urgency.go    what comes first; read it first
 //	schedule.go   the limits that moves must fit
 //	deadline.go   whether a move ends before the deadline
-//	handover.go   which leaders move before their partition is copied
+//	handover.go   which partitions get another leader before they are copied
 //	bandwidth.go  how copies share the rates of their brokers
 //	rates.go      how fast Kafka copies under a throttle
 //	simulate.go   a whole run in simulated time (also simulate_waiting.go)

@@ -42,7 +42,7 @@ func lowerThrottle(a, b int64) int64 {
 	return max(a, b)
 }
 
-// deliveredRate returns the bytes per second that Kafka copies under a throttle. 0 means no throttle.
+// deliveredRate returns the bytes per second that Kafka copies under a throttle. A throttle of 0 means none.
 func deliveredRate(throttle int64) float64 {
 	if throttle <= 0 {
 		return Unthrottled
@@ -51,9 +51,10 @@ func deliveredRate(throttle int64) float64 {
 }
 
 // catchUpRate returns the bytes per second by which a copy gains on its leader while producers
-// write at writeRate. Apply raises a throttle by the producers' rate, so producers slow down only
-// unthrottled copies. The result is at least a tenth of the given rate, so that a copy that may never
-// catch up still gets a finite estimate.
+// write at writeRate.
+//   - A throttled copy keeps the given rate, because `ballast apply` raises the throttle by writeRate. This is an
+//     approximation: Kafka delivers only most of that raise. See NeededThrottle.
+//   - An unthrottled copy loses writeRate. It keeps at least a tenth of the given rate, so that the estimate is finite.
 func catchUpRate(rate float64, writeRate int64, throttled bool) float64 {
 	if throttled {
 		return rate
@@ -67,7 +68,7 @@ func CopySeconds(bytes, throttle, writeRate int64) float64 {
 	return float64(bytes) / catchUpRate(deliveredRate(throttle), writeRate, throttle > 0)
 }
 
-// NeededThrottle returns the lowest throttle under which a copy is sure to catch up with producers
+// NeededThrottle returns a throttle under which a copy is sure to catch up with producers
 // that write at writeRate. Both are in bytes per second. Apply raises the throttle by writeRate,
 // but Kafka delivers only throttleEfficiency of that sum. So a copy just keeps up if
 //

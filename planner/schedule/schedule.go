@@ -54,7 +54,7 @@ func (m *Move) isEmergencyAbove(u Urgency) bool { return m.Urgency().IsEmergency
 type Limits struct {
 	// PerBroker is how many large copies one broker can receive, and how many it can send.
 	PerBroker int
-	// Partitions is how many moves can be in flight in the whole cluster.
+	// Partitions is how many moves can be in flight in the whole cluster. Only an emergency can exceed this limit.
 	Partitions int
 	// Bytes is the total size of the copies that one broker can receive at a time, and of those that
 	// it can send. A copy that exceeds this limit by itself starts once the broker has no other large
@@ -80,10 +80,11 @@ type Window struct {
 	SecondsLeft float64
 	// PollSeconds is the length of a round: the time until moves are chosen again.
 	PollSeconds float64
-	// Rates has the bytes per second at which each broker copies now. If it is nil, all copy at Rate.
+	// Rates has the bytes per second at which each broker copies now. If it is nil, all copy at Limits.Rate. It is
+	// ignored if there is no throttle.
 	Rates []int64
-	// SingleCopyRates is above 0 for each broker that is limited to one large copy at a time. The value is the
-	// broker's bytes per second. It tells when the running copy will end within one round, so that the next can start.
+	// SingleCopyRates has the bytes per second of each broker that apply has slowed down to protect its producers.
+	// Such a broker gets one large copy at a time (see waitsForSingleCopy). The other brokers have 0. It can be nil.
 	SingleCopyRates []int64
 	// ReceiveRates and SendRates have the bytes per second that each broker was measured to reach, or 0 if
 	// that is unknown. They decide whether a copy ends before the deadline. Both can be nil.
@@ -135,10 +136,6 @@ func (t *transfers) add(peer int32, m *Move, isSmall bool) {
 
 func (t *transfers) reserveFor(m *Move) { t.reservedFor = max(t.reservedFor, m.Urgency()) }
 
-// isExtraSlotFree reports whether the emergency m can have the broker's extra slot. Each emergency in flight reserves
-// its brokers. So the slot is free if the broker is reserved only for moves that are less urgent than m.
-func (t *transfers) isExtraSlotFree(m *Move) bool { return t.reservedFor < m.Urgency() }
-
 func (t *transfers) clear() {
 	// Skipping the brokers with nothing to forget saves time in a simulation.
 	if len(t.peers) > 0 || t.reservedFor != Routine {
@@ -147,12 +144,17 @@ func (t *transfers) clear() {
 }
 
 // shareWith returns the bytes per second that each copy would get if the move were added. Kafka divides a
-// broker's throttle equally among copies, regardless of how much is written to each partition. A copy
-// whose producers write more than its share never catches up.
+// broker's throttle equally among copies, regardless of how much is written to each partition.
 func (t *transfers) shareWith(m *Move, rate float64) float64 {
 	throttle := rate + float64(t.writeRate+m.WriteRate) // Apply raises the throttle by the producers' rate.
 	copies := len(t.peers) + 1
 	return throttle / float64(copies)
+}
+
+// starvesAnyCopy reports whether adding the move would starve a copy, either a running one or the new one. A copy
+// starves if its producers write at least its share, since it then never catches up.
+func (t *transfers) starvesAnyCopy(m *Move, rate float64) bool {
+	return t.shareWith(m, rate) <= float64(max(t.maxWriteRate, m.WriteRate))
 }
 
 // NewWindow returns a window for a number of brokers, with nothing in flight.
@@ -233,46 +235,69 @@ func (w *Window) reserveBrokers(moves []*Move, started []int) {
 
 // startGroup is Start for a group of moves of the same urgency.
 //
-// It first serves the brokers that receive nothing. A broker then gets only as many large copies
-// as keep it busy. More copies would only share the same rate, and would occupy senders that other
-// brokers are waiting for.
+// The first pass gives a large copy to the brokers that receive nothing. The second pass gives a broker only as many
+// further large copies as keep it busy. More copies would only share the same rate, and would occupy senders that
+// other brokers are waiting for. Small moves and moves without copies can start in either pass.
 func (w *Window) startGroup(waiting []*Move) (chosen []int) {
 	candidates := w.withFreeSlots(waiting)
-	isEmergency := waiting[0].Urgency().IsEmergency()
-	usage := usageCache{window: w, isKnownBusy: make([]bool, len(w.in))}
-	hasStarted := make([]bool, len(candidates))
-	// runPass starts the candidates that can start. needsWork says which receivers should get another large copy.
-	runPass := func(needsWork func(b int32) bool) {
-		for c, index := range candidates {
-			if w.isFull() && !isEmergency {
-				return
-			}
-			m := waiting[index]
-			if hasStarted[c] || !w.wantsToStart(m, needsWork) || !w.fits(m) {
-				continue
-			}
+	usage := &usageCache{window: w, isKnownBusy: make([]bool, len(w.in))}
+	startedFirst, left := w.startPass(waiting, candidates, w.isIdle, usage)
+	startedSecond, _ := w.startPass(waiting, left, usage.isUnderused, usage)
+	return append(startedFirst, startedSecond...)
+}
+
+// startPass starts each candidate that is wanted and fits. needsWork says which receivers should get another large
+// copy. The candidates and both results are indexes into waiting. The result left has the candidates that another pass
+// could still start, and reuses the memory of candidates.
+func (w *Window) startPass(
+	waiting []*Move, candidates []int, needsWork func(b int32) bool, usage *usageCache,
+) (started, left []int) {
+	left = candidates[:0]
+	for _, i := range candidates {
+		m := waiting[i]
+		if w.isFull() && !m.Urgency().IsEmergency() {
+			return started, nil // All candidates have the same urgency, so no other can start either.
+		}
+		if w.wantsToStart(m, needsWork) && w.fits(m) {
 			w.Add(m)
-			hasStarted[c] = true
-			chosen = append(chosen, index)
 			usage.forgetReceiversOf(m.Source)
+			started = append(started, i)
+		} else {
+			left = append(left, i)
 		}
 	}
-	runPass(w.isIdle)
-	runPass(usage.isUnderused)
-	return chosen
+	return started, left
 }
 
 // isFull reports whether the cluster has as many moves in flight as Limits.Partitions allows.
 func (w *Window) isFull() bool { return w.movesInFlight >= w.Limits.Partitions }
 
 // wantsToStart reports whether a move should start now, provided that it fits. A large copy is useful only if one of
-// its receivers needs work. An emergency that gets the extra slot needs neither that nor room in the window.
+// its receivers needs work.
+//
+// An emergency must not wait for hours behind less urgent copies. So it is wanted even if its receivers are busy or
+// the window is full, provided that it is the most urgent move on its receivers.
 func (w *Window) wantsToStart(m *Move, needsWork func(b int32) bool) bool {
 	isUseful := len(m.To) == 0 || slices.ContainsFunc(m.To, needsWork) || w.isSmall(m)
 	if isUseful && !w.isFull() {
 		return true
 	}
-	return m.Urgency().IsEmergency() && w.getsExtraSlot(m)
+	return m.Urgency().IsEmergency() && w.isMostUrgentOnReceivers(m)
+}
+
+// isMostUrgentOnReceivers reports whether a move has receivers, and is more urgent than every move that has reserved
+// one of them.
+//
+// This test keeps emergencies from piling up, because an emergency reserves its brokers when it starts. For example,
+// broker 1 is busy with a Routine copy. The first DiskFills move to broker 1 passes the test, and the second does not.
+// A RefusesWrites move still passes, since it is more urgent than DiskFills.
+func (w *Window) isMostUrgentOnReceivers(m *Move) bool {
+	for _, b := range m.To {
+		if w.in[b].reservedFor >= m.Urgency() {
+			return false
+		}
+	}
+	return len(m.To) > 0
 }
 
 // usageCache remembers which brokers are busy, because Window.isUnderused is slow.
@@ -310,7 +335,8 @@ func (w *Window) withFreeSlots(waiting []*Move) []int {
 	return w.candidates
 }
 
-// mayBeSmall is a quick test that rules out most large moves. isSmall is the exact test. The move must have a receiver.
+// mayBeSmall is a quick test that rules out most large moves: a move is large if even its first receiver alone cannot
+// copy it in one round. isSmall decides about the moves that pass. The move must have a receiver.
 func (w *Window) mayBeSmall(m *Move) bool { return m.Bytes <= w.bytesPerRound(m.To[0]) }
 
 // hasFreeSlots reports whether PerBroker allows another large copy on the sender and on all receivers of a move.
@@ -341,14 +367,6 @@ func (w *Window) roundSeconds() float64 {
 }
 
 func (w *Window) bytesPerRound(b int32) int64 { return int64(w.rate(b) * w.roundSeconds()) }
-
-// getsExtraSlot reports whether an emergency can take the extra slot of all its receivers. Each broker has one
-// such slot beyond its limits, so that an emergency need not wait for hours behind a less urgent copy.
-// fitsBrokerLimits has the matching exception from the limits of a broker.
-func (w *Window) getsExtraSlot(m *Move) bool {
-	isFree := func(b int32) bool { return w.in[b].isExtraSlotFree(m) }
-	return len(m.To) > 0 && lists.All(m.To, isFree)
-}
 
 // fits reports whether the limits of leader changes, brokers and time allow a move now.
 func (w *Window) fits(m *Move) bool {
@@ -381,58 +399,64 @@ func (w *Window) isSmall(m *Move) bool {
 	return m.Source == None || w.out[m.Source].smallBytes+sent <= w.bytesPerRound(m.Source)
 }
 
-// fitsBrokerLimits reports whether the sender and all receivers can take a large move.
+// fitsBrokerLimits reports whether the sender and all receivers can take a large move. Each receiver gets one more
+// copy. The sender gets one more copy for each receiver.
 func (w *Window) fitsBrokerLimits(m *Move) bool {
-	canTake := func(b int32, t *transfers, copies int) bool {
-		if m.Urgency() < t.reservedFor {
-			return false
-		}
-		if t.largeCopies == 0 {
-			// The limits do not apply to a broker's first large copy. Otherwise a move that exceeds a
-			// limit by itself would never start.
-			return true
-		}
-		share := t.shareWith(m, w.rate(b))
-		if m.isEmergencyAbove(t.urgency) {
-			// The emergency can exceed the limits, and can starve the less urgent copies. It only has to catch up
-			// with its own producers.
-			return share > float64(m.WriteRate)
-		}
-		starvesCopy := share <= float64(max(t.maxWriteRate, m.WriteRate))
-		if w.waitsForSingleCopy(b, t) || starvesCopy {
-			return false
-		}
-		addedBytes := int64(copies) * m.size()
-		return t.largeCopies+copies <= w.Limits.PerBroker && t.bytes+addedBytes <= w.Limits.Bytes
-	}
 	for _, b := range m.To {
-		if !canTake(b, &w.in[b], 1) {
+		if !w.canTakeLarge(m, b, &w.in[b], 1) {
 			return false
 		}
 	}
-	return m.Source == None || canTake(m.Source, &w.out[m.Source], len(m.To))
+	return m.Source == None || w.canTakeLarge(m, m.Source, &w.out[m.Source], len(m.To))
 }
 
-// waitsForSingleCopy reports whether SingleCopyRates keeps a broker from starting another large copy.
+// canTakeLarge reports whether broker b can take the new copies of a large move. t has the broker's copies in flight
+// in the same direction.
+func (w *Window) canTakeLarge(m *Move, b int32, t *transfers, newCopies int) bool {
+	switch {
+	case m.Urgency() < t.reservedFor:
+		// The broker is kept free for a more urgent move.
+		return false
+	case t.largeCopies == 0:
+		// The limits do not apply to a broker's first large copy. Otherwise a move that exceeds a
+		// limit by itself would never start.
+		return true
+	case m.isEmergencyAbove(t.urgency):
+		// An emergency does not wait for less urgent copies. It ignores the limits, and can starve those copies.
+		// It only has to copy faster than its own producers write.
+		return t.shareWith(m, w.rate(b)) > float64(m.WriteRate)
+	case w.waitsForSingleCopy(b, t), t.starvesAnyCopy(m, w.rate(b)):
+		return false
+	}
+	addedBytes := int64(newCopies) * m.size()
+	return t.largeCopies+newCopies <= w.Limits.PerBroker && t.bytes+addedBytes <= w.Limits.Bytes
+}
+
+// waitsForSingleCopy reports whether a slowed broker must first finish its copies in flight. A second large copy would
+// not make such a broker faster. The wait ends when at most one round of work is left, so that the broker is not idle
+// between two copies. For example, at 2 MB/s and with rounds of 1 s, the next copy can start when 2 MB are left.
 func (w *Window) waitsForSingleCopy(b int32, t *transfers) bool {
 	if w.SingleCopyRates == nil || w.SingleCopyRates[b] == 0 {
 		return false
 	}
-	return float64(t.bytes) > float64(w.SingleCopyRates[b])*w.roundSeconds()
+	oneRoundOfWork := float64(w.SingleCopyRates[b]) * w.roundSeconds()
+	return float64(t.bytes) > oneRoundOfWork
 }
 
-// isIdle reports whether a broker receives nothing.
+// isIdle reports whether a broker has no bytes left to receive. A copy of unknown size counts as 0 bytes.
 func (w *Window) isIdle(b int32) bool { return w.in[b].bytes == 0 }
-
-// backlogSeconds is the least work, in seconds, that a broker should have in flight. The broker is
-// then still busy when the next round chooses more copies.
-const backlogSeconds = 3
 
 // isUnderused reports whether a broker receives less than it could, or will soon run out of copies.
 func (w *Window) isUnderused(b int32) bool {
-	rate := w.rate(b)
-	backlog := int64(max(backlogSeconds, 2*w.PollSeconds) * rate)
-	return w.isIdle(b) || w.in[b].bytes < backlog || w.offeredRate(b) < rate
+	return w.isIdle(b) || w.in[b].bytes < w.leastQueuedBytes(b) || w.offeredRate(b) < w.rate(b)
+}
+
+// leastQueuedBytes returns how many bytes a broker should have left to receive, so that it is still busy when the next
+// round chooses more copies. One round of work would just suffice. The two constants add a rough safety margin.
+func (w *Window) leastQueuedBytes(b int32) int64 {
+	const leastSeconds, leastRounds = 3, 2
+	seconds := max(leastSeconds, leastRounds*w.PollSeconds)
+	return int64(seconds * w.rate(b))
 }
 
 // offeredRate returns the bytes per second that broker b gets from its senders, assuming that each

@@ -35,47 +35,62 @@ type Simulation struct {
 
 // Simulate runs the moves in simulated time. [Window.Start] starts them, and they copy at the
 // throttle's rate. Pass them in the order of [Compare].
+//
+// If some moves can never start, the result covers only the others. A move that never starts has an Ended of 0.
 func Simulate(moves []*Move, l Limits, brokers []Broker) Simulation {
 	s := newSimulator(moves, l, brokers)
 	if len(moves) > maxExactMoves {
 		s.waiting.limitLookahead()
-		s.slack = min(max(minSlack, slackPerMove*float64(len(moves))), maxSlack)
+		s.slack = slackFor(len(moves))
 	}
 	return s.run()
 }
 
+// run simulates rounds until all moves have ended, or until none of the remaining moves can start.
 func (s *simulator) run() Simulation {
 	s.waiting.findFirstCandidates()
 	for unstarted := len(s.moves); unstarted > 0 || len(s.active) > 0; {
+		s.renewLeaderInterval()
 		started := s.startMoves()
 		unstarted -= started
-		allHaveEnded := len(s.active) == 0 // A move that copies nothing ends as soon as it starts.
-		if started > 0 && (s.waiting.mayHaveMoreThatFit || allHaveEnded) {
-			continue // Try to start more moves before any time passes.
+		if started > 0 && s.mayStartMoreAtOnce() {
+			continue
 		}
 		switch {
 		case len(s.active) > 0:
 			s.advance()
-		case s.leaderChanges > 0: // The limit on leader changes may hold moves back, so wait for the next interval.
+		case s.leaderChangesUsed > 0:
+			// Nothing is in flight, but the limit on leader changes may hold moves back. The next interval renews that limit.
 			s.Seconds = s.intervalEnd
 		default:
-			return s.Simulation // The limits allow no move at all.
+			return s.Simulation // Nothing is in flight and no move fits, so waiting would change nothing.
 		}
 	}
 	return s.Simulation
+}
+
+// mayStartMoreAtOnce reports whether more moves may fit before any time passes. Call it after moves have started.
+// More moves may fit in two cases:
+//   - The Window sees only some of the waiting moves, the candidates. New candidates have replaced the started ones.
+//   - The started moves had nothing to copy, so they have already ended, and nothing is in flight.
+func (s *simulator) mayStartMoreAtOnce() bool {
+	return s.waiting.mayHaveMoreThatFit || len(s.active) == 0
 }
 
 // maxExactMoves is the most moves that are simulated exactly, which takes quadratic time. Larger plans take two
 // shortcuts: simulator.slack and waitingMoves.lookahead.
 const maxExactMoves = 2000
 
-// simulator.slack is 6 % up to 20,000 moves, and rises to 15 % at 50,000. The rise adds about 2 % to the estimate,
-// and halves the time to compute it.
-const (
-	minSlack     = 0.06
-	maxSlack     = 0.15
-	slackPerMove = 3e-6
-)
+// slackFor returns the slack for a plan with many moves. The slack is how late a copy may end, as a fraction of its
+// duration. With a slack of 0.06, a copy of 100 seconds ends after 100 to 106 seconds. All copies that end in those
+// 6 seconds then need only one round.
+//
+// The slack is 6 % up to 20,000 moves, and rises to 15 % at 50,000. That rise trades precision for speed: it adds about
+// 2 % to the estimated duration, and halves the time to compute it.
+func slackFor(moves int) float64 {
+	const minSlack, maxSlack, slackPerMove = 0.06, 0.15, 3e-6
+	return min(max(minSlack, slackPerMove*float64(moves)), maxSlack)
+}
 
 // simulator is the state of a running simulation.
 type simulator struct {
@@ -89,24 +104,23 @@ type simulator struct {
 	// flows and network are the working memory of shareBandwidth.
 	flows   []*Flow
 	network network
-	// slack saves rounds, by letting copies that end at nearly the same time end in one round. With a slack of 0.06,
-	// a copy that takes 100 seconds can end after up to 106 seconds, but never early.
+	// slack is how late a copy may end (see slackFor). It is 0 in an exact simulation.
 	slack float64
 
-	// The following lists have one entry per broker.
-	// These are the bytes per second that the broker can receive and send.
+	// in and out are the bytes per second that each broker can receive and send.
 	in, out []float64
-	// addedBytes and addedReplicas are how much more the broker holds than at the start.
+	// addedBytes and addedReplicas are how much more each broker holds than at the start.
 	addedBytes    []int64
 	addedReplicas []int
 
-	// leaderChanges counts the leader changes in the current interval of Limits.Every seconds. That
+	// leaderChangesUsed counts the leader changes in the current interval of Limits.Every seconds. That
 	// interval ends at the time intervalEnd.
-	leaderChanges int
-	intervalEnd   float64
+	leaderChangesUsed int
+	intervalEnd       float64
 }
 
-// activeMove is a move in flight. Its To has only the brokers whose copy has not ended.
+// activeMove is a move in flight. Its To has only the brokers whose copy has not ended. Its Arrived is not updated, so
+// the Window does not see the progress of a copy until the copy ends.
 type activeMove struct {
 	Move
 	// index is the position of the move in simulator.moves.
@@ -162,26 +176,29 @@ func (s *simulator) startMoves() int {
 	return len(started)
 }
 
-// refreshWindow counts the moves in flight, and the leader changes of the present interval.
+// renewLeaderInterval begins a new interval for leader changes, if the current one has ended.
+func (s *simulator) renewLeaderInterval() {
+	if s.Seconds >= s.intervalEnd {
+		s.leaderChangesUsed = 0
+		s.intervalEnd = s.Seconds + s.window.Every
+	}
+}
+
+// refreshWindow tells the Window which moves are in flight, and how many leader changes are left in this interval.
 func (s *simulator) refreshWindow() {
 	w := s.window
 	w.reset()
 	for _, m := range s.active {
 		w.Add(&m.Move)
 	}
-	if s.Seconds >= s.intervalEnd {
-		s.leaderChanges = 0
-		s.intervalEnd = s.Seconds + w.Every
-	}
-	changesLeft := w.Leaders - s.leaderChanges
-	w.LeaderChanges = changesLeft
+	w.LeaderChanges = w.Leaders - s.leaderChangesUsed
 }
 
 // start puts a move in flight. The move ends at once if it has nothing to copy.
 func (s *simulator) start(index int) {
 	m := s.moves[index]
 	if m.NewLeader {
-		s.leaderChanges++
+		s.leaderChangesUsed++
 	}
 	active := &activeMove{Move: *m, index: index}
 	active.To = slices.Clone(m.To)
@@ -196,7 +213,7 @@ func (s *simulator) start(index int) {
 			writeRate: m.WriteRate,
 		})
 	}
-	if ended := s.copyFor(active, 0); !ended {
+	if ended := s.endCompleteCopies(active); !ended {
 		s.active = append(s.active, active)
 	}
 }
@@ -232,11 +249,12 @@ func (s *simulator) advance() {
 	const millisecond = 0.001
 	s.shareBandwidth()
 	step := math.Inf(1)
-	leaderChangesAreUsedUp := s.leaderChanges > 0 && s.leaderChanges >= s.window.Leaders
+	leaderChangesAreUsedUp := s.leaderChangesUsed > 0 && s.leaderChangesUsed >= s.window.Leaders
 	if leaderChangesAreUsedUp {
 		step = s.intervalEnd - s.Seconds
 	}
 	for _, m := range s.active {
+		// The step lasts until the first copy would have copied its slack, too. Other copies can end in that extra time.
 		slackBytes := s.slack * float64(m.size())
 		for _, c := range m.copies {
 			step = min(step, (c.remaining+slackBytes)/c.Rate)
@@ -246,20 +264,27 @@ func (s *simulator) advance() {
 	s.Seconds += step
 	stillActive := s.active[:0]
 	for _, m := range s.active {
-		if ended := s.copyFor(m, step); !ended {
+		m.copyFor(step)
+		if ended := s.endCompleteCopies(m); !ended {
 			stillActive = append(stillActive, m)
 		}
 	}
 	s.active = stillActive
 }
 
-// copyFor advances the copies of a move by the given number of seconds, and removes those that end. It
-// reports whether the move has ended.
-func (s *simulator) copyFor(m *activeMove, seconds float64) (ended bool) {
-	for i := len(m.copies) - 1; i >= 0; i-- {
+// copyFor advances the copies of a move by the given number of seconds.
+func (m *activeMove) copyFor(seconds float64) {
+	for i := range m.copies {
 		c := &m.copies[i]
 		c.remaining -= c.Rate * seconds
-		if c.remaining > 0 {
+	}
+}
+
+// endCompleteCopies removes the copies of a move that have no bytes left. If no copy remains, it ends the move, and
+// returns true.
+func (s *simulator) endCompleteCopies(m *activeMove) (ended bool) {
+	for i := len(m.copies) - 1; i >= 0; i-- {
+		if m.copies[i].remaining > 0 {
 			continue
 		}
 		m.To = slices.Delete(m.To, i, i+1)

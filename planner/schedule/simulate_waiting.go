@@ -12,8 +12,9 @@ import (
 // is too slow for a large plan, so only some moves are offered: the candidates.
 //
 // Each move waits in the queue of its first receiver. A queue has two ends. The front has the next moves. The back has
-// the smallest moves, which can start out of turn. A move becomes a candidate once it is at either end and has disk
-// space. When candidates start, moves from the middle of the queue take their place.
+// the last moves. Those are usually the smallest, because Compare puts large routine moves first, and a small move can
+// start out of turn. A move becomes a candidate once it is at either end and has disk space. When candidates start,
+// moves from the middle of the queue take their place.
 
 const (
 	// In a large plan, the fronts of all queues share candidatesPerRound, but each front has at least minLookahead moves.
@@ -38,7 +39,8 @@ type waitingMoves struct {
 	// moves has all moves of the plan, in the order of Compare. stages has the stage of each.
 	moves  []*Move
 	stages []stage
-	disks  *logdirs.Ledger
+	// disks grants the disk space. It identifies a move by the same index.
+	disks *logdirs.Ledger
 
 	// queues has one queue per broker, and a last queue for the moves without a receiver.
 	queues [][]int
@@ -48,7 +50,9 @@ type waitingMoves struct {
 	// candidates is in the order of Compare. candidates[n] is moves[candidateIndexes[n]].
 	candidates       []*Move
 	candidateIndexes []int
-	// mayHaveMoreThatFit is set if a whole end of a queue has just started, and the queue had more moves in its middle.
+	// mayHaveMoreThatFit tells the simulator to offer the candidates again before any time passes. It is set if a whole
+	// end of a queue has just started, and the queue had more moves in its middle. For example, a broker has 20 moves,
+	// and the 5 at the front all start. The Window has not seen the sixth move yet, and might start that one too.
 	mayHaveMoreThatFit bool
 }
 
@@ -99,7 +103,7 @@ func compactCopies(moves []*Move, queues [][]int) []*Move {
 	copies := make([]*Move, len(moves))
 	for _, queue := range queues {
 		compact := make([]Move, len(queue))
-		receivers := make([]int32, 0, 2*len(queue))
+		receivers := make([]int32, 0, 2*len(queue)) // Two receivers per move is only a rough guess.
 		for at, i := range queue {
 			compact[at] = *moves[i]
 			first := len(receivers)
@@ -111,7 +115,7 @@ func compactCopies(moves []*Move, queues [][]int) []*Move {
 	return copies
 }
 
-// limitLookahead shortens the front of the queues, for a large plan.
+// limitLookahead shortens the front of the queues, for a large plan. Call it before findFirstCandidates.
 func (w *waitingMoves) limitLookahead() {
 	used := lists.Filter(w.queues, func(queue []int) bool { return len(queue) > 0 })
 	w.lookahead = max(minLookahead, candidatesPerRound/len(used))
@@ -138,13 +142,22 @@ func (w *waitingMoves) considerEnds(queue []int) {
 			if w.stages[i] != inMiddle {
 				continue // The move was considered before.
 			}
-			if w.disks.HasSpace(i) || w.moves[i].diskTurn() == noWait {
-				w.addCandidate(i)
-			} else {
+			if w.mustWaitForSpace(i) {
 				w.stages[i] = lacksSpace
+			} else {
+				w.addCandidate(i)
 			}
 		}
 	}
+}
+
+// mustWaitForSpace reports whether the lack of disk space keeps move i from starting. The ledger alone cannot tell,
+// because it also queues the moves off a filling disk, which never wait in a simulation.
+func (w *waitingMoves) mustWaitForSpace(i int) bool {
+	if w.disks.HasSpace(i) {
+		return false
+	}
+	return w.moves[i].diskTurn() != noWait
 }
 
 // noteSpaceFor makes a move a candidate, if it was waiting only for disk space.
@@ -177,20 +190,26 @@ func (w *waitingMoves) takeCandidates(positions []int) (started []int) {
 	for _, i := range w.candidateIndexes {
 		w.candidates = append(w.candidates, w.moves[i])
 	}
-	w.mayHaveMoreThatFit = false
+	w.mayHaveMoreThatFit = false // advanceQueueOf decides this anew for the moves that have just started.
 	return started
 }
 
 // advanceQueueOf removes all started moves from the queue of move i, and considers the moves that take their place.
-// It leaves the middle of the queue where it is in memory, since the middle can be long.
+// If several moves of one queue have started, the first call removes them all, and the other calls change nothing.
 func (w *waitingMoves) advanceQueueOf(i int) {
 	queue := w.queueOf(w.moves[i])
 	front, back := w.ends(*queue)
 	middleLength := len(*queue) - len(front) - len(back)
+
+	// Only moves at the ends can have started. The middle can be long, so it stays where it is in memory. In this
+	// example, b and y have started:
+	//
+	//	                        front   middle   back
+	//	at first                a b c   m n o    y z
+	//	after DeleteFunc        a c _   m n o    z _
+	//	after reslice and copy    a c   m n o    z
 	keptFront := slices.DeleteFunc(front, w.hasStarted)
 	keptBack := slices.DeleteFunc(back, w.hasStarted)
-
-	// keptBack already follows the middle. Copy keptFront to just before the middle.
 	newStart := len(front) - len(keptFront)
 	newEnd := len(front) + middleLength + len(keptBack)
 	*queue = (*queue)[newStart:newEnd]

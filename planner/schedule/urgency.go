@@ -12,7 +12,7 @@ import "cmp"
 //  6. The rest of drains, rules and balance follows.
 //
 // Item 1 copies no data. It is a step of its own (plans.Demote), whose leader changes come before those of any move.
-// Items 2 to 6 are the values of Urgency.
+// Items 2 to 6 are the values of Urgency, from RefusesWrites down to Routine.
 
 // Urgency says how soon a move is needed. A higher value starts earlier.
 type Urgency int8
@@ -56,9 +56,10 @@ func (n *Need) Urgency() Urgency {
 	return Routine
 }
 
-// IsEmergency reports whether a move must not wait behind a less urgent copy, which can take hours. Each
-// broker has one extra slot for such a move. While that move runs, large copies of lower urgency cannot start on
-// the broker.
+// IsEmergency reports whether u is DiskFills or RefusesWrites. Such a move must not wait for a less urgent copy to end,
+// because that can take hours. So [Window] treats the move specially:
+//   - The move can start while less urgent copies run, even if that exceeds the [Limits].
+//   - While the move runs, no less urgent large copy starts on its brokers. [Limits] says which copies are large.
 func (u Urgency) IsEmergency() bool { return u >= DiskFills }
 
 // Compare sorts moves in the order in which they start.

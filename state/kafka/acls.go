@@ -33,6 +33,7 @@ func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 	acls, err := describeACLs(ctx, c.readFromAny())
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled) || errors.Is(err, kerr.UnsupportedVersion):
+		// The cluster has no authorizer, or does not offer the request DescribeAcls. Either way, it has no ACLs to manage.
 		s.Access = &state.Access{Authorizer: false}
 	case err != nil:
 		unread := state.NewUnread(state.PartACLs, "", err)
@@ -41,7 +42,7 @@ func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 	default:
 		s.Access = &state.Access{Authorizer: true, Reader: c.Principals(ctx), ACLs: acls}
 		// A plan can warn before it adds the first ACL on a group. For that, it must know which groups exist.
-		groups, unread, _ := c.ListGroups(ctx)
+		groups, unread, _ := c.ListGroups(ctx) // The error can only be ctx.Err(), which is returned below.
 		s.AddUnread(unread...)
 		for _, g := range groups {
 			s.Access.Groups = append(s.Access.Groups, g.Name)
@@ -64,11 +65,11 @@ func describeACLs(ctx context.Context, from requester) ([]state.ACL, error) {
 		return acls, err
 	}
 	named, err := describeACLsOf(ctx, from, new(namedUsers))
-	// If the cluster refuses the second request, the ACLs keep their numbers.
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return nil, err
 	}
-	return withNames(acls, named), nil
+	// A cluster that does not offer names can refuse the second request. named is then empty, and the numbers stay.
+	return withNames(acls, asPlainUsers(named)), nil
 }
 
 // namedUsers is a principal filter that makes some hosted clusters return names such as
@@ -80,39 +81,51 @@ var numberedUser = regexp.MustCompile(`^User:[0-9]+$`)
 
 func isNumbered(acl state.ACL) bool { return numberedUser.MatchString(acl.Principal) }
 
-// withNames replaces numbered principals with their names. acls is the sorted list of all ACLs, and named is the answer
-// to the filter namedUsers.
+// asPlainUsers converts the answer to the filter namedUsers to ordinary principals: "UserV2:sa-x1" becomes
+// "User:sa-x1". The result is sorted.
+func asPlainUsers(answer []state.ACL) []state.ACL {
+	var plain []state.ACL
+	for _, acl := range answer {
+		acl.Principal = strings.Replace(acl.Principal, "UserV2:", "User:", 1)
+		// On Apache Kafka, "UserV2:*" is an ordinary principal. Its ACLs must not turn into ACLs for "User:*", all users.
+		if acl.Principal != state.AnyUser {
+			plain = append(plain, acl)
+		}
+	}
+	return state.SortedACLs(plain)
+}
+
+// withNames replaces numbered principals with their names. acls has all ACLs, and named is the result of asPlainUsers.
+// Both lists are sorted.
 //
 // The lists do not say which number belongs to which name. So withNames counts the principals of each rule. A rule is
 // an ACL without its principal, such as "allow Read on topic orders". If a rule has two numbers in acls and two new
 // names in named, the names replace the numbers. If it has only one new name, the name is added and both numbers stay.
 func withNames(acls, named []state.ACL) []state.ACL {
-	rule := func(acl state.ACL) state.ACL {
-		acl.Principal = ""
-		return acl
-	}
-	for i := range named {
-		named[i].Principal = strings.Replace(named[i].Principal, "UserV2:", "User:", 1)
-	}
-	// On Apache Kafka, "UserV2:*" is an ordinary principal. Its ACLs must not turn into ACLs for "User:*", all users.
-	named = slices.DeleteFunc(state.SortedACLs(named), func(acl state.ACL) bool { return acl.Principal == state.AnyUser })
-
-	// An ACL that is in both lists needs no replacement.
+	// Count only where the lists differ. An ACL that both lists show stays as it is, even with a number.
 	newNames := state.ACLsWithout(named, acls)
 	numbered := lists.Filter(state.ACLsWithout(acls, named), isNumbered)
 
-	countByRule := func(list []state.ACL) map[state.ACL]int {
-		counts := map[state.ACL]int{}
-		for _, acl := range list {
-			counts[rule(acl)]++
-		}
-		return counts
-	}
 	nameCount, numberCount := countByRule(newNames), countByRule(numbered)
-	hasNameForEachNumber := func(acl state.ACL) bool { return nameCount[rule(acl)] >= numberCount[rule(acl)] }
+	hasNameForEachNumber := func(acl state.ACL) bool { return nameCount[ruleOf(acl)] >= numberCount[ruleOf(acl)] }
 	replaced := lists.Filter(numbered, hasNameForEachNumber)
 	kept := state.ACLsWithout(acls, replaced)
 	return state.SortedACLs(kept, newNames)
+}
+
+// ruleOf returns the ACL without its principal.
+func ruleOf(acl state.ACL) state.ACL {
+	acl.Principal = ""
+	return acl
+}
+
+// countByRule returns the number of ACLs for each result of ruleOf.
+func countByRule(acls []state.ACL) map[state.ACL]int {
+	counts := map[state.ACL]int{}
+	for _, acl := range acls {
+		counts[ruleOf(acl)]++
+	}
+	return counts
 }
 
 // describeACLsOf reads the ACLs of one principal, or all ACLs if principal is nil.
@@ -208,6 +221,7 @@ func sendDeleteACLs(ctx context.Context, to requester, acls []state.ACL) (map[st
 		return nil, err
 	}
 	errs := map[state.ACL]error{}
+	// The results are in the order of the request.
 	for i := range min(len(acls), len(resp.Results)) {
 		result := &resp.Results[i]
 		err := kafkaError(result.ErrorCode, result.ErrorMessage)
@@ -263,7 +277,7 @@ func (c *Client) Principals(ctx context.Context) []string {
 		names = []string{connection.TokenSubject(token)}
 	case s != nil && s.Mechanism == connection.GSSAPI:
 		// The default of sasl.kerberos.principal.to.local.rules shortens NAME/HOST@REALM to NAME.
-		full := s.Kerberos.Principal
+		full := s.Kerberos.Principal // It always ends in @REALM.
 		short := full[:strings.IndexAny(full, "/@")]
 		names = []string{short, full}
 	case s != nil:
@@ -290,7 +304,9 @@ func subjectNames(c *x509.Certificate) []string {
 	if c == nil {
 		return nil
 	}
-	var subject pkix.RDNSequence // Parsing it as a pkix.Name would reorder its parts.
+	// The broker keeps the certificate's order of the subject's parts, such as CN and OU. c.Subject.String() would put
+	// the parts in a fixed order, and could give another principal. So parse the raw subject.
+	var subject pkix.RDNSequence
 	_, _ = asn1.Unmarshal(c.RawSubject, &subject)
 	return []string{subject.String(), c.Subject.CommonName}
 }

@@ -55,6 +55,7 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 		return &AddressError{Failures: misrouted}
 	}
 	if s.NoBrokerAnswers() {
+		// Every live broker has failed, so failures has no zero value.
 		return &AddressError{Failures: failures, Snapshot: s}
 	}
 	return nil
@@ -62,9 +63,12 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 
 // checkIdentity returns an error if another broker answers at the address of b.
 //
-// Before Kafka 4.4, only DescribeConfigs reveals which broker answers: a broker refuses to describe any broker but
-// itself. So if b's address has refused to describe b, checkIdentity asks it to describe the other brokers. If it
-// describes broker 2, the address leads to broker 2. This needs the DescribeConfigs permission on the cluster.
+// Before Kafka 4.4, only DescribeConfigs reveals which broker answers: a broker rejects a request to describe any
+// broker but itself. So if the snapshot has the configs of b, the address is right. Otherwise, either of these shows
+// that the address is wrong:
+//   - The address has rejected the request for b, but describes another broker. If it describes broker 2, it leads to
+//     broker 2. This test needs the DescribeConfigs permission on the cluster.
+//   - Another broker advertises the same address.
 func (c *Client) checkIdentity(ctx context.Context, s *state.Snapshot, live []state.Broker, b *state.Broker) error {
 	unread, isUnread := s.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
 	if !isUnread {

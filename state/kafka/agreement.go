@@ -80,7 +80,7 @@ func (c *Client) topicsFromTwo(
 		snapshot *state.Snapshot
 		err      error
 	}
-	unasked := c.brokers.rankedAlive()
+	unasked := c.brokers.rankedAlive() // Brokers that answer come first, in random order.
 	answers := make(chan answer, len(unasked))
 	pending := 0
 	askNext := func() {
@@ -98,7 +98,8 @@ func (c *Client) topicsFromTwo(
 	askNext()
 	askNext()
 	began := time.Now()
-	var tooSlow <-chan time.Time // It starts to tick with the first successful answer.
+	// tooSlow is nil until the first successful answer. It then ticks each time that the second answer is overdue.
+	var tooSlow <-chan time.Time
 	for pending > 0 {
 		select {
 		case a := <-answers:
@@ -112,13 +113,14 @@ func (c *Client) topicsFromTwo(
 			case first == nil:
 				first = a.snapshot
 				from = a.id
+				// A large cluster makes every broker slow, so allow twice the time of this answer as a rough margin.
 				tooSlow = time.Tick(max(slowBrokerTimeout, 2*time.Since(began)))
 			default:
 				return first, from, a.snapshot, nil
 			}
 		case <-tooSlow:
-			// The second answer is late. Ask one more broker, unless two requests are already open.
-			if pending > 1 || len(unasked) == 0 {
+			hasAskedSubstitute := pending > 1 // Both the slow broker and its substitute have yet to answer.
+			if hasAskedSubstitute || len(unasked) == 0 {
 				return first, from, nil, nil // Do without a second answer.
 			}
 			askNext()
@@ -139,16 +141,16 @@ func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, 
 		unasked <- brokers[i]
 	}
 	close(unasked)
-	ctx, cancel := context.WithTimeout(ctx, 3*c.opts.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, 3*c.opts.Timeout) // This rough limit leaves time to try a few brokers.
 	defer cancel()
 	answers := make([]*state.Snapshot, min(2, len(brokers)))
 	// Each goroutine takes brokers from the shared channel until one answers, so no broker is asked twice.
 	inParallel(len(answers), func(i int) {
 		timeout := slowBrokerTimeout
 		for id := range unasked {
-			ctx, cancel := context.WithTimeout(ctx, timeout)
-			answers[i], _ = c.topicsFrom(ctx, id, topics)
-			cancel()
+			requestCtx, cancelRequest := context.WithTimeout(ctx, timeout)
+			answers[i], _ = c.topicsFrom(requestCtx, id, topics)
+			cancelRequest()
 			if answers[i] != nil {
 				return
 			}
@@ -162,8 +164,8 @@ func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, 
 }
 
 // AwaitAgreement waits until all brokers that answer show the same partitions and configs of the
-// named topics, for ten seconds at most. Brokers learn of a change one after another. With
-// ZooKeeper, that can take seconds.
+// named topics. Brokers learn of a change one after another. With ZooKeeper, that can take seconds.
+// After agreementTimeout, it gives up without an error.
 func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
 	if len(topics) == 0 {
 		return

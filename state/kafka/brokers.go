@@ -21,7 +21,7 @@ import (
 type directory struct {
 	dialer    *connection.Dialer
 	clusterID string
-	// bootstrap is the bootstrap address that answered first.
+	// bootstrap connects to the bootstrap address that answered first. It is separate from the brokers in byID.
 	bootstrap *connection.Broker
 
 	mu sync.Mutex
@@ -42,25 +42,35 @@ func (d *directory) update(m *kmsg.MetadataResponse) {
 	}
 	var live []*connection.Broker
 	for _, listed := range m.Brokers {
-		id := state.BrokerID(listed.NodeID)
-		b := d.byID[id]
-		hasNewAddress := b != nil && b.Address != addressOf(listed)
-		isBack := b != nil && !slices.Contains(d.live, b)
-		// If b still remembers a failure from the broker's downtime, new requests through b would fail at once.
-		hasOldFailure := isBack && b.Health() == connection.Failing
-		if hasNewAddress || hasOldFailure {
-			b.Close()
-			b = nil
-		}
+		b := d.byID[state.BrokerID(listed.NodeID)]
 		if b == nil {
-			b = d.dialer.NewBroker(id, addressOf(listed), d.clusterID)
-			b.Probe()
-			d.byID[id] = b
+			b = d.connect(listed)
+		} else if b.Address != addressOf(listed) || d.hasFailureFromDowntime(b) {
+			b.Close()
+			b = d.connect(listed)
 		}
 		live = append(live, b)
 	}
 	slices.SortFunc(live, func(a, b *connection.Broker) int { return cmp.Compare(a.ID, b.ID) })
 	d.live = live
+}
+
+// connect creates the connection.Broker of a listed broker, stores it in byID, and starts to connect in the background.
+// d.mu must be locked.
+func (d *directory) connect(listed kmsg.MetadataResponseBroker) *connection.Broker {
+	id := state.BrokerID(listed.NodeID)
+	b := d.dialer.NewBroker(id, addressOf(listed), d.clusterID)
+	b.Probe()
+	d.byID[id] = b
+	return b
+}
+
+// hasFailureFromDowntime reports whether a broker was missing from the previous metadata, and b still remembers a
+// failure. The broker is back now, but new requests through b would fail at once. d.mu must be locked, and d.live must
+// still be the previous list.
+func (d *directory) hasFailureFromDowntime(b *connection.Broker) bool {
+	wasDown := !slices.Contains(d.live, b)
+	return wasDown && b.Health() == connection.Failing
 }
 
 func addressOf(b kmsg.MetadataResponseBroker) string {
@@ -107,20 +117,27 @@ func (d *directory) rankedAlive() []*connection.Broker {
 	return slices.DeleteFunc(d.ranked(), func(b *connection.Broker) bool { return b == d.bootstrap })
 }
 
-// checkOutage probes all brokers in the background if several hang, so that their timeouts run in parallel.
-// A broker counts as hanging only while a connection to it is being opened. So if the slow broker hangs, checkOutage
-// first probes one other broker, and counts the hanging brokers a second later.
+// sampleProbeWait is how long checkOutage gives a healthy broker to answer a probe. It is a rough choice.
+const sampleProbeWait = time.Second
+
+// checkOutage finds out whether a late answer from the broker slow is part of a wider outage.
+//
+// If slow hangs, other brokers may hang too. But a broker that nobody contacts shows no sign of that. So checkOutage
+// probes one other broker as a sample. If the sample does not answer either, two brokers hang, and probeIfSeveralHang
+// probes all the rest.
 func (d *directory) checkOutage(slow *connection.Broker) {
 	if !slow.Hangs() {
 		return
 	}
 	isOtherAndAnswers := func(b *connection.Broker) bool { return b != slow && b.Health() == connection.Answering }
-	if other := d.find(isOtherAndAnswers); other != nil {
-		other.Probe()
+	if sample := d.find(isOtherAndAnswers); sample != nil {
+		sample.Probe()
 	}
-	time.AfterFunc(time.Second, d.probeIfSeveralHang)
+	time.AfterFunc(sampleProbeWait, d.probeIfSeveralHang)
 }
 
+// probeIfSeveralHang probes all brokers in the background if at least two hang. Their timeouts then run in parallel,
+// instead of one after another as later requests reach each broker.
 func (d *directory) probeIfSeveralHang() {
 	if len(lists.Filter(d.alive(), (*connection.Broker).Hangs)) < 2 {
 		return

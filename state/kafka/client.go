@@ -56,7 +56,7 @@ type Client struct {
 
 	// controllerLimit is how long to wait for a controller, in nanoseconds. LimitWaitForController sets it.
 	controllerLimit atomic.Int64
-	// controllerMissedAt is when a read has last found no controller, in Unix nanoseconds.
+	// controllerMissedAt is when a read last found no controller, in Unix nanoseconds.
 	controllerMissedAt atomic.Int64
 	// zooKeeperProbe lets all calls of checkZooKeeper share one request.
 	zooKeeperProbe singleflight.Group
@@ -115,7 +115,7 @@ func findCluster(
 		err      error
 	}
 	candidates := make([]*connection.Broker, len(o.Bootstrap))
-	answers := make(chan answer, len(candidates))
+	answers := make(chan answer, len(candidates)) // The buffer lets the slower goroutines end after the return.
 	for i, address := range o.Bootstrap {
 		candidates[i] = dialer.NewBroker(state.Bootstrap, address, "")
 		defer func() { // When findCluster returns, close all candidates but the one that it returns.
@@ -160,7 +160,8 @@ func identifyCluster(ctx context.Context, b *connection.Broker, o Options) (*kms
 	switch {
 	case errors.Is(err, kerr.UnsupportedVersion): // Every broker supports Metadata, but controllers do not.
 		return nil, errors.New("this is the port of a KRaft controller; use a broker's")
-	case errors.Is(err, connection.ErrClosed) && noAnswer.Sent && o.SASL == nil:
+	case isNoAnswer && noAnswer.Sent && errors.Is(err, connection.ErrClosed) && o.SASL == nil:
+		// A SASL listener answers ApiVersions for any client, but closes the connection if Metadata comes before a login.
 		return nil, fmt.Errorf("%w: this listener probably needs SASL, so add a sasl block", connection.ErrClosed)
 	case isNoAnswer:
 		return nil, noAnswer.Err
@@ -187,6 +188,7 @@ func (c *Client) dialResponsive(timeout time.Duration) connection.DialFunc {
 	return func(ctx context.Context, _, address string) (net.Conn, error) {
 		b := c.brokers.find(func(b *connection.Broker) bool { return b.Address == address })
 		if b == nil {
+			// No known broker has this address, so use a temporary one. Close leaves the connection from Dial open.
 			b = c.brokers.dialer.NewBroker(state.Bootstrap, address, "")
 			defer b.Close()
 		}

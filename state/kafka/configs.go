@@ -13,15 +13,16 @@ import (
 	"ballast/state"
 )
 
-// configBatchSize is how many resources one DescribeConfigs request asks for. A topic has about 40
-// keys, and on a slow machine Kafka took 4 s for 200 topics.
+// configBatchSize is how many resources one DescribeConfigs request asks for. The limit keeps each request short, since
+// Kafka describes about 40 keys for each topic. The number is only a rough choice.
 const configBatchSize = 250
 
 // Configs reads the effective configs of each resource: the named keys, or all keys if keys is nil.
 // It leaves out the configs that Kafka marks as sensitive.
 //
-// values and errs have one item per resource. requestErr is set if a whole request has failed. The exception is a
-// request for one broker's own configs: its failure appears only in errs.
+// values and errs have one item per resource. If a whole request fails, each of its resources gets that error in errs.
+// requestErr is also set, but only if any broker could have answered the request. So a single broker that is down
+// causes an error only for its own configs.
 func (c *Client) Configs(
 	ctx context.Context, resources []state.ConfigResource, keys []string,
 ) (values []map[string]state.ConfigValue, errs []error, requestErr error) {
@@ -64,9 +65,8 @@ func configBatches(resources []state.ConfigResource) [][]int {
 	return slices.AppendSeq(batches, slices.Chunk(forAnyBroker, configBatchSize))
 }
 
-// ConfigsFrom reads the named configs of resources as one broker shows them. Callers use it to
-// check that a change has reached that broker, which took up to 245 ms on Kafka 4.3. If a request
-// fails or takes over five seconds, all remaining resources get its error.
+// ConfigsFrom reads the named configs of resources as one broker shows them. Callers use it to check that a change has
+// reached that broker. If a request fails or exceeds slowBrokerTimeout, all remaining resources get its error.
 func (c *Client) ConfigsFrom(
 	ctx context.Context, id state.BrokerID, resources []state.ConfigResource, keys []string,
 ) (values []map[string]state.ConfigValue, errs []error) {
@@ -218,7 +218,9 @@ func checkConfigChanges(alter state.AlterConfigs) error {
 	return nil
 }
 
-// weighConfigChanges returns the weight for a batchWriter: 1 per change, and more for a long value.
+// weighConfigChanges returns how much of a request's maxWeight the changes use up. Each change weighs 1, because it
+// becomes one metadata record. A long value weighs more, so that the values in a request add up to about 500 kB at
+// most (maxWeight times bytesPerWeight).
 func weighConfigChanges(alter state.AlterConfigs) int {
 	const bytesPerWeight = 100
 	weight := 0

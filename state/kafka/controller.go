@@ -24,11 +24,13 @@ import (
 // LimitWaitForController sets how long reads wait for the controller before they fail with state.ErrNoController.
 // Within that time they try again, so that a restart or a failover is no error.
 //
-// With the default limit of 0, reads have their usual timeout. Only readFromController's brief retries remain.
+// The default limit of 0 turns this waiting off. A read then has its usual timeout, and follows a change of the
+// controller for a few seconds at most.
 func (c *Client) LimitWaitForController(limit time.Duration) { c.controllerLimit.Store(int64(limit)) }
 
-// CheckController returns state.ErrNoController if the cluster has no working controller. It tests that by listing
-// the moves in flight. It returns nil if it cannot find out, as on a cluster that denies or lacks that request.
+// CheckController returns state.ErrNoController if the cluster has no working controller. First it asks the controller
+// for the moves in flight. A controller that has lost ZooKeeper still answers that request, so CheckController also
+// tests ZooKeeper. A test that the cluster denies or does not offer counts as passed.
 func (c *Client) CheckController(ctx context.Context) error {
 	if _, err := c.movesIfOffered(ctx); errors.Is(err, state.ErrNoController) {
 		return err
@@ -72,17 +74,24 @@ func (e deadControllerError) Unwrap() []error { return []error{e.error, kerr.Not
 // failoverErrors are the errors that brokers return while the controller is down or has just moved.
 var failoverErrors = []error{kerr.NotController, kerr.RequestTimedOut}
 
-// awaitController runs a read that needs the controller. During a failover, it tries again every second until the
-// limit from LimitWaitForController is reached. With a limit of 0, it runs the read once.
+// awaitController runs a read that needs the controller. If the read ends with one of the failoverErrors,
+// awaitController returns state.ErrNoController. If LimitWaitForController has set a limit, awaitController first waits
+// for a new controller: see retryDuringFailover.
 func (c *Client) awaitController(ctx context.Context, read func(context.Context) error) error {
-	limit := time.Duration(c.controllerLimit.Load())
-	if limit == 0 {
-		err := read(ctx)
-		if isAny(err, failoverErrors) {
-			return noController(err)
-		}
-		return err
+	if limit := time.Duration(c.controllerLimit.Load()); limit != 0 {
+		return retryDuringFailover(ctx, limit, read)
 	}
+	err := read(ctx)
+	if isAny(err, failoverErrors) {
+		return noController(err)
+	}
+	return err
+}
+
+// retryDuringFailover repeats a read every second while it fails with one of the failoverErrors. It returns
+// state.ErrNoController if the read still fails that way at the limit, or if the read times out. Otherwise it returns
+// the result of the last attempt.
+func retryDuringFailover(ctx context.Context, limit time.Duration, read func(context.Context) error) error {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var previousErr error
@@ -91,15 +100,22 @@ func (c *Client) awaitController(ctx context.Context, read func(context.Context)
 		previousErr = err
 		err = read(limited)
 	}
-	lacksController := isAny(err, failoverErrors) || state.CauseOf(err) == state.CauseTimeout
-	callerGaveUp := ctx.Err() != nil
-	if lacksController && !callerGaveUp {
-		if previousErr != nil { // The last error may be only a timeout. The previous error can name a dead controller.
-			return noController(previousErr)
-		}
-		return noController(err)
+	if !showsNoController(err) {
+		return err
 	}
-	return err
+	if ctx.Err() != nil { // The caller has cut the wait short, so the failure proves nothing.
+		return err
+	}
+	// The limit may have interrupted the last attempt, whose error is then only a timeout. So the message comes from
+	// the attempt before it, if there was one.
+	return noController(cmp.Or(previousErr, err))
+}
+
+// showsNoController reports whether the last error of a limited wait means that the cluster has no controller. A
+// timeout counts: with a limit of 10 seconds, a read times out long before a KRaft broker answers REQUEST_TIMED_OUT.
+// state.ErrNoController counts too, since its cause is state.CauseTimeout.
+func showsNoController(err error) bool {
+	return isAny(err, failoverErrors) || state.CauseOf(err) == state.CauseTimeout
 }
 
 // noController returns state.ErrNoController for a failed read. It adds the address of a controller that cannot be
@@ -140,8 +156,8 @@ func (c *Client) usesZooKeeper() bool { return c.supports(kmsg.LeaderAndISR.Int1
 // checkZooKeeper returns state.ErrNoController if the cluster runs with ZooKeeper, and ZooKeeper does not answer the
 // controller. Otherwise it returns nil. It needs the DescribeConfigs permission on one of the first few topics.
 //
-// Each request that waits for ZooKeeper blocks one of the broker's few I/O threads, even after the client has given up.
-// So only one probe runs at a time. The probe outlives the call that starts it, and later calls wait for its result.
+// The test is a probe: a request for topic configs, which the controller must read from ZooKeeper. While ZooKeeper is
+// down, the probe does not fail, but hangs. So the sign of an outage is that the probe does not end in time.
 func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error {
 	const probedTopics = 5
 	if !c.usesZooKeeper() || len(topics) == 0 {
@@ -150,41 +166,48 @@ func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error
 	resources := lists.Map(topics[:min(len(topics), probedTopics)], func(t state.Topic) state.ConfigResource {
 		return state.ConfigResource{Type: state.TopicResource, Name: t.Name}
 	})
-	probe := func() (any, error) { return nil, c.probeZooKeeper(context.WithoutCancel(ctx), resources) }
-	return c.awaitControllerOrFailFast(ctx, func(ctx context.Context) error {
-		return c.awaitProbe(ctx, probe)
-	})
+	return c.awaitControllerOrFailFast(ctx, func(ctx context.Context) error { return c.awaitProbe(ctx, resources) })
 }
 
-// awaitProbe starts a probe of ZooKeeper, unless one is running, and waits for the result. It returns
-// state.ErrNoController if the result does not come in time.
-func (c *Client) awaitProbe(ctx context.Context, probe func() (any, error)) error {
+// awaitProbe waits for the result of a probe of ZooKeeper. It returns state.ErrNoController if probeWaitLimit passes
+// or ctx ends first.
+//
+// A hanging probe blocks one of the broker's few I/O threads, even after the client has given up. So awaitProbe starts
+// a probe only if none is running. The probe outlives this call, so that later calls can wait for the same probe.
+func (c *Client) awaitProbe(ctx context.Context, topics []state.ConfigResource) error {
 	const sharedKey = "" // Calls with the same key share one running probe.
-	limit := time.Duration(c.controllerLimit.Load())
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(limit, c.readTimeout()))
+	probe := func() (any, error) { return nil, c.probeZooKeeper(context.WithoutCancel(ctx), topics) }
+	waiting, cancel := context.WithTimeout(ctx, c.probeWaitLimit())
 	defer cancel()
 	select {
 	case result := <-c.zooKeeperProbe.DoChan(sharedKey, probe):
 		return result.Err
-	case <-ctx.Done():
+	case <-waiting.Done():
 		return state.ErrNoController
 	}
 }
 
-// probeZooKeeper makes the controller read topic configs from ZooKeeper, and waits for its answer. It returns a
-// deadControllerError if the controller stops answering altogether, as it does once all of its threads wait for
-// ZooKeeper. Other failures say nothing about ZooKeeper, and give nil.
+// probeWaitLimit returns how long a probe can hang before ZooKeeper counts as down. That is the limit from
+// LimitWaitForController. Without that limit the wait must still end, so the usual timeout of a read applies.
+func (c *Client) probeWaitLimit() time.Duration {
+	return cmp.Or(time.Duration(c.controllerLimit.Load()), c.readTimeout())
+}
+
+// probeZooKeeper makes the controller read topic configs from ZooKeeper, and blocks until the controller answers. It
+// returns a deadControllerError if the controller stops answering altogether, as it does once all of its threads wait
+// for ZooKeeper. Other failures say nothing about ZooKeeper, and give nil.
 func (c *Client) probeZooKeeper(ctx context.Context, topics []state.ConfigResource) error {
+	// Once a probe has timed out, the next one can start and block another thread. So this timeout is very long.
 	const probeTimeout = 30 * time.Minute
 	_, controllerID, err := c.liveBrokers(ctx)
 	controller := c.brokers.withID(controllerID)
 	if err != nil || controller == nil {
 		return nil
 	}
-	from := func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	fromController := func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		return controller.Read(ctx, req, probeTimeout)
 	}
-	_, err = describeConfigs(ctx, from, topics, []string{state.MinISRConfig})
+	_, err = describeConfigs(ctx, fromController, topics, []string{state.MinISRConfig})
 	if state.CauseOf(err).IsConnectionFailure() {
 		return deadControllerError{err}
 	}

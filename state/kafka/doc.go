@@ -12,10 +12,11 @@
 //
 // Reads are retried. A write is retried only if it is known to have changed nothing.
 //
-// Methods that return ([]error, error) have one error per item, in the order of the items.
-// Kafka's errors are of type *state.Error, and match those of package kerr with errors.Is. The
-// last result is set if a whole request failed. After an *UncertainError, the caller must read
-// the cluster to see what happened.
+// Methods that return ([]error, error) have one error per item in the first result, in the order of the
+// items. The second result is set if a whole request failed.
+//
+// Kafka's errors are of type *state.Error, and match those of package kerr with errors.Is. An
+// *UncertainError means that a write got no answer. The caller must then read the cluster to see what happened.
 //
 // Read client.go first, then read.go and write.go (how requests are sent), and snapshot.go
 // (what is read). The journal begins in log.go.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/segmentio/kafka-go"
+	kafkago "github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
@@ -44,11 +44,11 @@ func kafkaError(code int16, message *string) error {
 // fromKafkaGo converts an error code of kafka-go to a *state.Error. Other errors stay as they
 // are.
 func fromKafkaGo(err error) error {
-	var code kafka.Error
+	var code kafkago.Error
 	if !errors.As(err, &code) {
 		return err
 	}
-	// If err reads "TEXT OF THE CODE: MESSAGE", keep only the message.
+	// The text of err can start with kafka-go's description of the code. Keep only the message that follows.
 	message := strings.TrimPrefix(err.Error(), code.Error())
 	message = strings.TrimPrefix(message, ": ")
 	return kafkaError(int16(code), &message)

@@ -16,14 +16,16 @@ import (
 // AddMembers sets Topic.Members for all topics of a snapshot. Unlike committed offsets, the members reveal consumers
 // that never commit. AddMembers misses a classic group that is rebalancing, because such a group shows no topics.
 //
-// If some groups cannot be described, the first of them is added to Unread.
+// AddMembers reads nothing if s.Unread already lists the groups of any broker, or the offsets of any group. If some
+// groups cannot be described, the first of them is added to s.Unread.
+//
 // AddMembers returns an error only if ctx has ended.
 func (c *Client) AddMembers(ctx context.Context, s *state.Snapshot) error {
 	if s.IsUnread(state.PartGroups, state.PartGroupOffsets) {
 		// Reading the members could cost another timeout, and the snapshot already says that its consumers are unknown.
 		return ctx.Err()
 	}
-	listed, unread, _ := c.ListGroups(ctx)
+	listed, unread, _ := c.ListGroups(ctx) // The error is ctx.Err(), which is returned below.
 	s.AddUnread(unread...)
 	active := lists.Filter(listed, func(g state.GroupListing) bool {
 		readsTopics := g.ProtocolType == state.ConsumerProtocol || g.Type == state.ShareGroup || g.Type == state.StreamsGroup
@@ -35,7 +37,7 @@ func (c *Client) AddMembers(ctx context.Context, s *state.Snapshot) error {
 	rest := lists.Filter(active, func(g state.GroupListing) bool { return !described[g.Name] })
 	if len(rest) > 0 {
 		more, errs, _ := c.DescribeGroups(ctx, rest)
-		groups = append(groups, more...)
+		groups = append(groups, more...) // A group that could not be read has no members here.
 		isFailure := func(err error) bool { return err != nil && !errors.Is(err, kerr.GroupIDNotFound) }
 		if i := slices.IndexFunc(errs, isFailure); i >= 0 {
 			s.AddUnread(state.NewUnread(state.PartGroupMembers, rest[i].Name, errs[i]))
@@ -66,7 +68,10 @@ func membersByTopic(groups []state.Group) map[string]map[string]int {
 }
 
 // describeInBatches reads classic and consumer groups with few requests per coordinator. It leaves out groups of
-// other types, and those with any error.
+// other types, and those with any error. It does not retry a failed batch, because AddMembers reads each missing group
+// again.
+//
+// The groups must come from ListGroups, which also records their coordinators. groupBatches relies on that record.
 func (c *Client) describeInBatches(ctx context.Context, listed []state.GroupListing) (groups []state.Group) {
 	var mu sync.Mutex
 	for _, ofType := range lists.GroupBy(listed, func(g state.GroupListing) state.GroupType { return g.Type }) {
@@ -74,7 +79,6 @@ func (c *Client) describeInBatches(ctx context.Context, listed []state.GroupList
 		inParallel(len(batches), func(i int) {
 			names := batches[i]
 			// All groups of a batch have the same coordinator, so any of their names leads to it.
-			// Errors are ignored, because AddMembers reads each missing group again.
 			_ = c.readFromCoordinator(ctx, names[0], func(from requester) error {
 				described := describeBatch(ctx, from, ofType[0].Type, names)
 				mu.Lock()
@@ -104,7 +108,7 @@ func describeBatch(
 				groups = append(groups, consumerGroup(&resp.Groups[i]))
 			}
 		}
-	default:
+	default: // These are classic groups. Older brokers report no type for them.
 		resp, err := (&kmsg.DescribeGroupsRequest{Groups: names}).RequestWith(ctx, from)
 		if err != nil {
 			return nil

@@ -70,7 +70,9 @@ const (
 	groupsPerRequest = 200
 )
 
-// groupBatches splits listed groups into requests. The groups of a request have the same coordinator.
+// groupBatches splits groups into requests, so that the groups of a request have the same coordinator. The groups must
+// come from ListGroups, which records their coordinators in c.coordinators. Groups without a record are batched
+// together.
 func (c *Client) groupBatches(groups []string) (batches [][]string) {
 	if c.versions[kmsg.OffsetFetch.Int16()].MaxVersion < batchedOffsetFetch {
 		return slices.Collect(slices.Chunk(groups, 1))
@@ -190,6 +192,7 @@ func isOffsetUnreadable(code int16) bool {
 
 // shareGroupOffsets reads the first offset that a share group has not acknowledged in each partition (KIP-932). A
 // partition that the group has never read has no entry. The second result names all of the group's topics.
+// If out.err is set, both results can be incomplete.
 func (c *Client) shareGroupOffsets(ctx context.Context, group string) (out groupOffsets, topics []string) {
 	req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
 	out.err = c.readFromCoordinator(ctx, group, func(from requester) error {

@@ -17,6 +17,8 @@ import (
 // ListGroups lists the groups of all brokers, sorted by name. Without Describe on the cluster,
 // Kafka lists only the groups that the client can describe. The second result lists the brokers
 // whose groups could not be read. ListGroups returns an error only if ctx has ended.
+//
+// ListGroups also records the coordinator of each group in c.coordinators, so later reads need not ask for it.
 func (c *Client) ListGroups(ctx context.Context) ([]state.GroupListing, []state.Unread, error) {
 	live, _, err := c.liveBrokers(ctx)
 	if err != nil {
@@ -44,7 +46,8 @@ func (c *Client) ListGroups(ctx context.Context) ([]state.GroupListing, []state.
 	return list, unread, ctx.Err()
 }
 
-// groupsOf lists the groups that one broker coordinates.
+// groupsOf lists the groups that one broker coordinates, and records the broker as their coordinator in
+// c.coordinators. If the broker's answer has both groups and an error code, groupsOf returns both.
 func (c *Client) groupsOf(ctx context.Context, id state.BrokerID) (list []state.GroupListing, _ error) {
 	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.readFrom(id))
 	if err != nil {
@@ -62,10 +65,12 @@ func (c *Client) groupsOf(ctx context.Context, id state.BrokerID) (list []state.
 	return list, kafkaError(resp.ErrorCode, nil)
 }
 
-// DescribeGroups reads groups and their members from their coordinators. Each listing needs only a
-// name, except that share and streams groups also need their type. The second result has an entry for each
-// group: nil, or an error such as kerr.GroupIDNotFound or kerr.GroupAuthorizationFailed. The last result is
-// set only if ctx has ended.
+// DescribeGroups reads groups and their members from their coordinators. Each listing needs only a name, except that
+// share and streams groups also need their type.
+//
+// For list[i], it returns the group and its error at index i of the first two results. The error is nil, or one such
+// as kerr.GroupIDNotFound or kerr.GroupAuthorizationFailed. A group with an error contains only its listing. The last
+// result is set only if ctx has ended.
 func (c *Client) DescribeGroups(ctx context.Context, list []state.GroupListing) ([]state.Group, []error, error) {
 	mayExist := c.mayHaveGroups(ctx)
 	out := make([]state.Group, len(list))
@@ -87,33 +92,49 @@ func (c *Client) DescribeGroups(ctx context.Context, list []state.GroupListing) 
 	return out, errs, ctx.Err()
 }
 
-// describeGroup reads a group from its coordinator. If the group's type is unknown, it tries the
-// request for classic groups first, and then the one for consumer groups (KIP-848).
+// describeGroup reads a group from its coordinator, with the request that fits the group's type.
 func (c *Client) describeGroup(ctx context.Context, from requester, listing state.GroupListing) (state.Group, error) {
+	if listing.Type == "" {
+		return c.describeUntypedGroup(ctx, from, listing.Name)
+	}
 	switch listing.Type {
+	case state.ClassicGroup:
+		return describeClassicGroup(ctx, from, listing.Name)
 	case state.ConsumerGroup:
 		return describeConsumerGroup(ctx, from, listing.Name)
 	case state.ShareGroup:
 		return describeShareGroup(ctx, from, listing)
 	case state.StreamsGroup:
 		return describeStreamsGroup(ctx, from, listing)
-	case state.ClassicGroup:
-		// A classic group is read after this switch, like a group of unknown type.
+	default: // ballast does not know this type.
+		return describeClassicGroup(ctx, from, listing.Name)
 	}
-	group, err := readClassicGroup(ctx, from, listing.Name)
-	if err == nil {
-		return classicGroup(group), nil
+}
+
+// describeUntypedGroup reads a group whose listing has no type. The request for classic groups does not find a consumer
+// group (KIP-848). So if the group is not found, the request for consumer groups is tried next.
+func (c *Client) describeUntypedGroup(ctx context.Context, from requester, name string) (state.Group, error) {
+	classic, classicErr := describeClassicGroup(ctx, from, name)
+	mayBeConsumerGroup := errors.Is(classicErr, kerr.GroupIDNotFound) && c.supports(kmsg.ConsumerGroupDescribe.Int16())
+	if !mayBeConsumerGroup {
+		return classic, classicErr
 	}
-	mayBeConsumerGroup := listing.Type == "" && errors.Is(err, kerr.GroupIDNotFound)
-	if mayBeConsumerGroup && c.supports(kmsg.ConsumerGroupDescribe.Int16()) {
-		// Brokers that have KIP-848 turned off refuse this second request. So any refusal is ignored,
-		// and the caller gets the more useful "group not found" from the first request.
-		consumer, consumerErr := describeConsumerGroup(ctx, from, listing.Name)
-		if consumerErr == nil || isUnanswered(consumerErr) {
-			return consumer, consumerErr
-		}
+	consumer, consumerErr := describeConsumerGroup(ctx, from, name)
+	isRefused := consumerErr != nil && !isUnanswered(consumerErr)
+	if isRefused {
+		// Brokers that have KIP-848 turned off refuse the second request. The first request's "group not found" is
+		// more useful to the caller than that refusal.
+		return state.Group{}, classicErr
 	}
-	return state.Group{}, err
+	return consumer, consumerErr
+}
+
+func describeClassicGroup(ctx context.Context, from requester, name string) (state.Group, error) {
+	answer, err := readClassicGroup(ctx, from, name)
+	if err != nil {
+		return state.Group{}, err
+	}
+	return classicGroup(answer), nil
 }
 
 var errGroupNotMentioned = errors.New("the coordinator's answer does not mention this group")
@@ -216,15 +237,22 @@ func describeStreamsGroup(ctx context.Context, from requester, listing state.Gro
 // not ask for a coordinator. That request would create the topic __consumer_offsets, and a read
 // must not change the cluster.
 func (c *Client) mayHaveGroups(ctx context.Context) bool {
+	// Kafka creates __consumer_offsets for the first group. But the metadata comes from one broker, which can be behind.
+	// So all brokers must confirm that they have no group.
+	neverHadGroups := c.lacksOffsetsTopic(ctx) && c.listsNoGroups(ctx)
+	return !neverHadGroups
+}
+
+// lacksOffsetsTopic reports whether a broker answers that the topic __consumer_offsets does not exist.
+func (c *Client) lacksOffsetsTopic(ctx context.Context) bool {
 	m, err := c.metadata(ctx, anyBroker, []string{"__consumer_offsets"})
-	topicIsMissing := err == nil && len(m.Topics) == 1 && m.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code
-	if !topicIsMissing {
-		return true
-	}
-	// The metadata shows no such topic. Confirm that with the list of groups, which needs no coordinator.
+	return err == nil && len(m.Topics) == 1 && m.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code
+}
+
+// listsNoGroups reports whether all live brokers answer with an empty list of groups. It asks for no coordinator.
+func (c *Client) listsNoGroups(ctx context.Context) bool {
 	list, unread, err := c.ListGroups(ctx)
-	isListIncomplete := err != nil || len(unread) > 0
-	return isListIncomplete || len(list) > 0
+	return err == nil && len(unread) == 0 && len(list) == 0
 }
 
 // noSuchGroup returns the error for a group that does not exist.

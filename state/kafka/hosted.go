@@ -9,7 +9,8 @@ import (
 )
 
 // This file finds out which features of Kafka a hosted cluster does not offer. It does so by asking
-// the cluster, and has no rules for particular vendors.
+// the cluster, and has no rules for particular vendors. It also fills the gaps that such a cluster leaves in a
+// snapshot.
 
 // missingRequests returns the names of the optional requests that the brokers do not know.
 func (c *Client) missingRequests() (names []string) {
@@ -66,7 +67,8 @@ func addPlaceholderReplicas(s *state.Snapshot) {
 
 // inferMoves finds moves in flight on clusters that do not list them. Some of these clusters show
 // only the target of a move as the replicas. For example, replicas [1 2 4] with the ISR [1 2 3] mean
-// that a move is adding broker 4 and removing broker 3.
+// that a move is adding broker 4 and removing broker 3. During such a move, an old replica that is out of sync looks
+// like a new one, so it also counts as being added.
 func inferMoves(s *state.Snapshot) {
 	for _, p := range s.Partitions {
 		serving := p.ISR
@@ -82,9 +84,10 @@ func inferMoves(s *state.Snapshot) {
 }
 
 // ReassignmentDenial finds out whether the cluster denies reassignments regardless of the client's
-// rights. At most one result is set:
-//   - denial is the cluster's refusal, if the cluster does deny them.
-//   - err says why the check itself has failed.
+// rights. There are three outcomes:
+//   - denial is set: the cluster does deny them, and denial is its refusal.
+//   - err is set: the check itself has failed.
+//   - Both are nil: the cluster accepts reassignments, or the client may really lack the right.
 //
 // Kafka cannot validate a reassignment without starting it, so ReassignmentDenial
 // sends an empty request, which changes nothing.
@@ -102,23 +105,32 @@ func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	if !lacksRight(failure) {
 		return failure, nil // The denial has nothing to do with rights.
 	}
-	// The cluster says that a right is missing. Find out whether that is true.
-	allowed, err := c.clusterOperations(ctx)
-	if err != nil && !state.CauseOf(err).IsDenial() {
+	// The cluster claims that a right is missing. Apache Kafka needs only Alter on the cluster. If the client has that
+	// right, the cluster denies reassignments regardless of rights.
+	hasAlter, err := c.isKnownToHaveClusterAlter(ctx)
+	if err != nil {
 		return nil, err
 	}
-	knowsRights := allowed != nil // The cluster can refuse or omit the list of rights.
-	if knowsRights && allowed.has(state.OpAlter) {
-		// Apache Kafka needs only this right. The client has it, so this cluster denies reassignments regardless.
+	if hasAlter {
 		return failure, nil
 	}
 	return nil, nil // The right may really be missing.
 }
 
+// isKnownToHaveClusterAlter reports whether the cluster lists Alter among the client's rights on the cluster. If the
+// cluster refuses or omits that list, the result is false, without an error.
+func (c *Client) isKnownToHaveClusterAlter(ctx context.Context) (bool, error) {
+	allowed, err := c.clusterOperations(ctx)
+	if err != nil && !state.CauseOf(err).IsDenial() {
+		return false, err
+	}
+	return allowed != nil && allowed.has(state.OpAlter), nil
+}
+
 // AddFixedOverrides finds the overrides that a hosted cluster sets on every topic and does not let
 // anybody remove. It stores them in s.NotOffered.ConfigResets, and reports whether there are any.
-// For each override that all topics have, it asks the brokers to validate the removal. That needs
-// AlterConfigs on a topic.
+// For each override that all topics have, it asks the brokers to validate the removal from the first topic. Without
+// AlterConfigs on that topic, it finds nothing.
 func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool {
 	topics := slices.DeleteFunc(slices.Clone(s.Topics), func(t state.Topic) bool { return t.Internal || t.Config == nil })
 	if len(topics) == 0 {
@@ -127,13 +139,7 @@ func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool 
 	var fixed []string
 	for key := range topics[0].Overrides() {
 		overridesKey := func(t state.Topic) bool { return t.Config[key].Source == state.SourceTopic }
-		if !lists.All(topics, overridesKey) {
-			continue
-		}
-		// Apache Kafka also refuses to remove some retention configs, because the result would
-		// conflict with other configs. So a refusal proves nothing for these keys.
-		_, isApacheConfig := state.TopicConfigNamed(key)
-		if isApacheConfig && state.IsRetentionKey(key) {
+		if !lists.All(topics, overridesKey) || apacheKafkaMayRefuseRemoval(key) {
 			continue
 		}
 		resource := state.ConfigResource{Type: state.TopicResource, Name: topics[0].Name}
@@ -151,4 +157,14 @@ func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool 
 	slices.Sort(fixed)
 	s.NotOffered.ConfigResets = fixed
 	return len(fixed) > 0
+}
+
+// apacheKafkaMayRefuseRemoval reports whether even Apache Kafka can refuse to remove an override, so that a refusal
+// does not prove the override fixed. That is so for Kafka's own retention configs, which depend on each other. For
+// example, removing retention.ms can make the retention shorter than local.retention.ms.
+//
+// IsRetentionKey also matches the configs of vendors, such as retention.local.target.ms. For those, a refusal counts.
+func apacheKafkaMayRefuseRemoval(key string) bool {
+	_, isApacheConfig := state.TopicConfigNamed(key)
+	return isApacheConfig && state.IsRetentionKey(key)
 }

@@ -50,14 +50,17 @@ type Log struct {
 
 	// lock is nil while this Log does not hold the lock.
 	lock *groupLock
-	// queued is the group member that waits for the lock on behalf of Preempt, or nil.
+	// queued is the group member that waits for the lock on behalf of Preempt, or nil. At most one of
+	// lock and queued is set.
 	queued *groupLock
 	// memberID is the id that this Log had in the group when the lock was last confirmed.
 	memberID string
-	// generation is the group's generation when Held last confirmed the lock. startEpoch numbers epochs with it.
+	// generation is the group's generation when Held last confirmed the lock. Kafka raises it with each rebalance, so
+	// a later holder has a higher one. startEpoch adds it to the highest epoch number in the topic, to get the number of
+	// a new epoch. It is at least 1 after Held, because adding 0 would give no higher number.
 	generation int64
-	// expectedEpoch is the highest epoch number that this Log expects in the topic. Lock sets it to the highest number
-	// found there, and startEpoch raises it. A higher number in the topic means that another holder has written.
+	// expectedEpoch reveals other holders: if the topic has a higher epoch number, another holder has written. Lock sets
+	// it to the highest number in the topic. startEpoch raises it to the number of each epoch that this Log starts.
 	expectedEpoch int64
 
 	// epoch is the last epoch that this Log has started.
@@ -149,8 +152,8 @@ func (l *Log) Name() string { return fmt.Sprintf("the topic %q", l.opts.Topic) }
 // Topic returns the name of the topic.
 func (l *Log) Topic() string { return l.opts.Topic }
 
-// Session returns how long a dead holder keeps the lock.
-func (l *Log) Session() time.Duration { return l.opts.Session }
+// LockExpiry returns how long a dead holder keeps the lock.
+func (l *Log) LockExpiry() time.Duration { return l.opts.Session }
 
 // Lock creates the topic if it is missing, and takes the lock without waiting. If another run holds
 // the lock, the error is a *LogHeldError. The argument holder describes this run to other runs.
@@ -175,21 +178,20 @@ func (l *Log) lockWith(ctx context.Context, c claim) error {
 	return nil
 }
 
-// prepareLockAcrossFailover repeats prepareLock while a failover may be the reason why it fails. The returned error
-// is about the topic. An error from reading the holder is in holderReading.err.
+// prepareLockAcrossFailover calls prepareLock, which prepares the topic and reads who holds the lock. If either part
+// fails, and a failover may be the reason, it tries again. It returns the results of the last call: the error is about
+// the topic, and holderReading.err is about the holder. The two stay apart because takeLock can go on after some errors
+// about the holder.
 func (l *Log) prepareLockAcrossFailover(ctx context.Context, c claim) (holderReading, error) {
-	holder, topicErr := l.prepareLock(ctx)
+	seen, topicErr := l.prepareLock(ctx)
 	began := time.Now()
-	for {
-		failure := cmp.Or(topicErr, holder.err)
-		if !l.shouldAwaitFailover(c, failure, time.Since(began)) {
-			return holder, topicErr
-		}
+	for l.shouldAwaitFailover(c, cmp.Or(topicErr, seen.err), time.Since(began)) {
 		if interrupted := sleep(ctx, time.Second) != nil; interrupted {
-			return holder, topicErr
+			break
 		}
-		holder, topicErr = l.prepareLock(ctx)
+		seen, topicErr = l.prepareLock(ctx)
 	}
+	return seen, topicErr
 }
 
 // shouldAwaitFailover reports whether to try for the lock again, because the topic's leader or the group's coordinator
@@ -203,7 +205,8 @@ func (l *Log) shouldAwaitFailover(c claim, err error, waited time.Duration) bool
 }
 
 // Held asks the group's coordinator whether this Log still holds the lock, and returns an error if
-// it does not.
+// it does not. It also updates l.generation. If this Log has become a new member of the group since the last call,
+// Held checks the topic as well; see resumeAsNewMember.
 func (l *Log) Held(ctx context.Context) error {
 	if l.lock == nil {
 		return fmt.Errorf("the lock of topic %q is not held", l.opts.Topic)
@@ -216,23 +219,27 @@ func (l *Log) Held(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// A new epoch's number is the highest number so far plus l.generation, so l.generation must be at least 1.
 	l.generation = int64(max(generation.ID, 1))
-	if generation.MemberID == l.memberID {
-		return nil
+	if generation.MemberID != l.memberID {
+		return l.resumeAsNewMember(ctx, generation.MemberID)
 	}
-	// After an outage, kafka-go joins the group as a new member. Another run may have taken and released the lock in
-	// between. Only the topic's messages reveal that.
+	return nil
+}
+
+// resumeAsNewMember returns an error unless this Log can go on writing under a new member id. After an outage, kafka-go
+// joins the group as a new member and gets the lock again. But another run may have taken the lock, written and
+// released the lock in between. The group does not show that, so resumeAsNewMember looks for that run's messages.
+func (l *Log) resumeAsNewMember(ctx context.Context, memberID string) error {
 	if err := l.catchUp(ctx); err != nil {
-		return err
+		return err // l.memberID keeps the old id, so the next call of Held repeats this check.
 	}
-	if l.contents.highestEpoch > l.expectedEpoch {
-		l.lock.markLost(errUsedByAnother) // knownLoss returns this error below.
-	}
-	l.memberID = generation.MemberID
+	l.memberID = memberID
 	// Another run's message can still be in transit, even if the topic shows none. That message's epoch would win
 	// over l.epoch, so the next record needs a new, higher epoch.
 	l.epochIsOpen = false
+	if anotherRunHasWritten := l.contents.highestEpoch > l.expectedEpoch; anotherRunHasWritten {
+		l.lock.markLost(errUsedByAnother)
+	}
 	return l.lock.knownLoss()
 }
 

@@ -15,6 +15,9 @@ import (
 // epochID identifies an epoch: a series of records that one holder of the lock has written without
 // interruption. The epoch with the highest number wins. The random nonce keeps the message keys of
 // two epochs apart, even if their numbers are equal.
+//
+// A new epoch's number is the highest number in the topic plus the generation of the consumer group that serves as the
+// lock (see startEpoch). So numbers start at 1.
 type epochID struct {
 	number int64
 	nonce  string
@@ -53,6 +56,9 @@ func (id messageID) key() string {
 }
 
 // parseKey is the inverse of messageID.key. It returns false for a key that ballast did not write.
+//
+// Sscan needs spaces between the fields, and also accepts text such as "+1" or further fields. So a key counts only if
+// formatting the id gives the same key again.
 func parseKey(key string) (id messageID, ok bool) {
 	fields := strings.ReplaceAll(key, "/", " ")
 	_, err := fmt.Sscan(fields, &id.epoch.number, &id.epoch.nonce, &id.seq, &id.index, &id.count)
@@ -119,43 +125,58 @@ func (c *logContents) isFenced(own epochID) bool {
 	return false
 }
 
-// latest returns the last valid record of the highest epoch. It also returns the text of each record in that record's
-// chain, starting with the checkpoint. The text of a record is the values of its messages, joined.
+// latest returns the valid record that supersedes all others, or the zero recordID if no record is valid. It also
+// returns the text of each record in that record's chain, starting with the checkpoint.
 func (c *logContents) latest() (last recordID, texts [][]byte) {
 	valid := c.validRecords()
 	firstOffset := c.firstOffsets()
-	supersedes := func(a, b recordID) bool {
-		switch {
-		case a.epoch == b.epoch:
-			return a.seq > b.seq
-		case a.epoch.number == b.epoch.number:
-			// This happens only if Kafka has lost the group and its generation. The epoch that wrote first wins.
-			return firstOffset[a.epoch] <= firstOffset[b.epoch]
-		}
-		return a.epoch.number > b.epoch.number
-	}
 	for id := range valid {
-		if supersedes(id, last) {
+		if id.supersedes(last, firstOffset) { // Epoch numbers start at 1, so every record supersedes the zero recordID.
 			last = id
 		}
 	}
-	for id := last; id.seq > 0; id = valid[id].previous {
+	return last, chainTexts(valid, last)
+}
+
+// supersedes reports whether readers prefer this record to another one. Within an epoch, the later record wins.
+// Otherwise the epoch with the higher number wins. firstOffset has the offset of each epoch's oldest message.
+//
+// Two epochs can have the same number only if Kafka has lost the lock's consumer group, whose generations then start
+// again. For example, two holders both see epoch 10 in generation 1, and both start epoch 11. The epoch that wrote
+// first then wins.
+func (id recordID) supersedes(other recordID, firstOffset map[epochID]int64) bool {
+	switch {
+	case id.epoch == other.epoch:
+		return id.seq > other.seq
+	case id.epoch.number == other.epoch.number:
+		return firstOffset[id.epoch] <= firstOffset[other.epoch]
+	}
+	return id.epoch.number > other.epoch.number
+}
+
+// chainTexts returns the text of each record from the checkpoint up to last. The text of a record is the values of its
+// messages, joined.
+func chainTexts(valid map[recordID]validRecord, last recordID) (texts [][]byte) {
+	// Each step goes back by one seq, and the checkpoint has seq 1.
+	for id := last; id.seq >= 1; id = valid[id].previous {
 		texts = append(texts, slices.Concat(valid[id].pieces...))
 	}
 	slices.Reverse(texts)
-	return last, texts
+	return texts
 }
 
 // validRecord is a record that has all its messages, as have all earlier records of its chain.
 type validRecord struct {
-	pieces   [][]byte
+	// pieces has the values of the record's messages.
+	pieces [][]byte
+	// previous is the record that this one follows. For a checkpoint, it has seq 0, and no such record exists.
 	previous recordID
 }
 
 // validRecords returns the valid records by id.
 func (c *logContents) validRecords() map[recordID]validRecord {
 	valid := map[recordID]validRecord{}
-	// In this order, each record comes after the one that it follows.
+	// The seq of a chain keeps counting across epochs. So in this order, each record comes after the one that it follows.
 	bySequence := func(a, b messageID) int { return cmp.Compare(a.seq, b.seq) }
 	for _, id := range slices.SortedFunc(maps.Keys(c.messages), bySequence) {
 		if id.index != 0 {

@@ -17,35 +17,52 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// fetch returns the messages of the journal's topic from an offset on. It retries while a failover may still give the
-// topic a leader that answers, for up to twice the client's timeout.
-//
-// Pass kafka.LastOffset to learn only the topic's bounds. The response then has:
-//   - only HighWatermark, if l.contents already reaches the end of the topic
-//   - HighWatermark and LogStartOffset otherwise
+// The journal's topic has one partition. So the requests in this file leave the partition's id at 0.
+
+// fetch returns the messages of the journal's topic from an offset on.
 func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, error) {
+	return l.retryAtLeader(ctx, func(leader state.BrokerID) (*kafka.FetchResponse, error) {
+		return l.fetchFrom(ctx, leader, offset)
+	})
+}
+
+// fetchBounds returns where the journal's topic begins (LogStartOffset) and ends (HighWatermark). If l.contents
+// already reaches the end of the topic, the beginning is not needed, and LogStartOffset stays 0.
+func (l *Log) fetchBounds(ctx context.Context) (*kafka.FetchResponse, error) {
+	return l.retryAtLeader(ctx, func(leader state.BrokerID) (*kafka.FetchResponse, error) {
+		return l.fetchBoundsFrom(ctx, leader)
+	})
+}
+
+// retryAtLeader calls attempt with the leader of the journal's topic. After a failure, it looks the leader up again
+// and retries, because a failover may have given the topic a new leader. It retries for up to twice the client's
+// timeout.
+func (l *Log) retryAtLeader(
+	ctx context.Context, attempt func(leader state.BrokerID) (*kafka.FetchResponse, error),
+) (*kafka.FetchResponse, error) {
 	for began := time.Now(); ; {
 		leader, err := l.leader(ctx)
 		var resp *kafka.FetchResponse
 		if err == nil {
-			resp, err = l.fetchFrom(ctx, leader, offset)
+			resp, err = attempt(leader)
 		}
 		if err == nil {
 			return resp, nil
 		}
 		l.knownLeader = nil
 		refusal, hasErrorCode := errors.AsType[*state.Error](err)
-		isFinalRefusal := hasErrorCode && !kerr.IsRetriable(kerr.ErrorForCode(refusal.Code))
+		hasNonRetriableCode := hasErrorCode && !kerr.IsRetriable(kerr.ErrorForCode(refusal.Code))
 		isOverdue := time.Since(began) >= 2*l.client.opts.Timeout
 		holdsLock := l.lock != nil
 		switch {
 		case lacksRight(err):
 			return nil, l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
-		case isFinalRefusal || errors.Is(err, connection.ErrClientClosed):
+		case hasNonRetriableCode || errors.Is(err, connection.ErrClientClosed):
 			return nil, fmt.Errorf("reading the journal's topic %q: %w", l.opts.Topic, err)
 		case isOverdue:
 			return nil, l.unavailable(err)
-		case !holdsLock && l.isPermanent(err): // A holder keeps trying, since giving up would fail its run.
+		case !holdsLock && l.isPermanent(err):
+			// A run that holds the journal's lock keeps trying instead, because giving up would fail the run.
 			return nil, l.unavailable(err)
 		}
 		if sleep(ctx, 100*time.Millisecond) != nil {
@@ -54,18 +71,23 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 	}
 }
 
-// isPermanent reports whether an error will persist even if the caller waits for a failover.
-// For example, Kafka never replaces a leader that a firewall hides only from this machine.
+// isPermanent reports whether an error is likely to outlast a wait for a failover. Kafka replaces a broker only if
+// the broker has died. So a missing answer is worth the wait only if the broker looks as if it has just died.
 func (l *Log) isPermanent(err error) bool {
 	noAnswer, ok := errors.AsType[*state.NoAnswerError](err)
 	if !ok {
-		return errors.Is(err, state.ErrClosedOnRequest)
+		return errors.Is(err, state.ErrClosedOnRequest) // A proxy or a hosted cluster refuses this kind of request.
 	}
 	b := l.client.brokers.withID(noAnswer.Broker)
-	// A broker that has just begun to fail may have died. By default, Kafka replaces a dead leader within nine
-	// seconds, which is less than SilenceTimeout.
-	mayFailOver := b != nil && b.Health() == connection.Failing && b.FailingFor() < connection.SilenceTimeout
-	return !mayFailOver
+	if b == nil {
+		return true // The client does not know this broker, and so cannot tell that it has just died.
+	}
+	if b.Health() != connection.Failing {
+		return true // The last attempt to connect did not fail, so nothing suggests that the broker has died.
+	}
+	// By default, Kafka replaces a dead broker after 9 s (broker.session.timeout.ms), and SilenceTimeout is 10 s.
+	// A broker that fails for longer is probably alive, and hidden only from this machine, as by a firewall.
+	return b.FailingFor() >= connection.SilenceTimeout
 }
 
 // leader returns the leader of the topic. The result is cached until a fetch fails.
@@ -89,22 +111,25 @@ func (l *Log) leader(ctx context.Context) (state.BrokerID, error) {
 	}
 }
 
+// fetchBoundsFrom is one attempt of fetchBounds.
+func (l *Log) fetchBoundsFrom(ctx context.Context, leader state.BrokerID) (*kafka.FetchResponse, error) {
+	tp := state.TopicPartition{Topic: l.opts.Topic}
+	query := []state.OffsetQuery{{TopicPartition: tp, Leader: leader}}
+	ends, err := l.client.listOffsets(ctx, query, consumerReplica, latestOffset)
+	if err != nil {
+		return nil, err
+	}
+	end := ends[tp]
+	hasReadBefore := l.contents.end > 0
+	if hasReadBefore && l.contents.end == end {
+		return &kafka.FetchResponse{HighWatermark: end}, nil
+	}
+	// The answer to any Fetch has both bounds. Fetching at the end avoids transferring old messages.
+	return l.fetchFrom(ctx, leader, end)
+}
+
 // fetchFrom is one attempt of fetch.
 func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64) (*kafka.FetchResponse, error) {
-	if offset == kafka.LastOffset {
-		tp := state.TopicPartition{Topic: l.opts.Topic}
-		query := []state.OffsetQuery{{TopicPartition: tp, Leader: leader}}
-		ends, err := l.client.listOffsets(ctx, query, consumerReplica, latestOffset)
-		if err != nil {
-			return nil, err
-		}
-		offset = ends[tp]
-		hasReadAll := offset > 0 && offset == l.contents.end
-		if hasReadAll {
-			// The request below would only add LogStartOffset, which is not needed without new messages.
-			return &kafka.FetchResponse{HighWatermark: offset}, nil
-		}
-	}
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.FetchOffset, partition.PartitionMaxBytes = offset, maxBatchBytes
 	req := kmsg.NewPtrFetchRequest()
@@ -119,7 +144,7 @@ func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64
 	}
 	// Kafka sends an empty answer while the client exceeds a quota.
 	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
-		_ = sleep(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond) // The caller checks ctx.
+		_ = sleep(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond) // retryAtLeader notices if ctx ends.
 		return nil, errors.New("the answer to Fetch is empty")
 	}
 	p := &resp.Topics[0].Partitions[0]

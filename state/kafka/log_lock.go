@@ -32,13 +32,14 @@ type groupLock struct {
 	mu sync.Mutex
 	// generation is the generation of the group in which this member has the partition, or nil.
 	generation *kafka.Generation
-	// lost is the reason why the lock was lost, or nil.
+	// lost is the reason why this member must give up the lock, or nil. It is final. It is also set for a member that
+	// never had the lock, if that member does not preempt and the group assigns the partition to another member.
 	lost error
 	// waitsForHolder is true while this member has asked the holder to stop and waits for it to leave.
 	waitsForHolder bool
 	// assignments counts the generations in which this member has had the partition.
 	assignments int
-	// changed is closed and replaced whenever one of the fields above changes.
+	// changed is closed and replaced whenever generation, lost, waitsForHolder or assignments changes.
 	changed chan struct{}
 	// joinRefusal is the error with which Kafka refused the latest attempt to join the group, or nil.
 	joinRefusal error
@@ -49,7 +50,8 @@ type groupLock struct {
 // claim is the user data that each member sends when it joins the group. It says whether the member
 // holds the lock, and describes the member's run.
 type claim struct {
-	Holds  bool   `json:"holds"`
+	Holds bool `json:"holds"`
+	// Holder describes the member's run, even if the member does not hold the lock.
 	Holder []byte `json:"holder"`
 	// Preempts asks the member that holds the lock to stop.
 	Preempts bool `json:"preempts,omitempty"`
@@ -129,13 +131,16 @@ func (l *Log) prepareLock(ctx context.Context) (holderReading, error) {
 	return seen, reads.Wait()
 }
 
-// takeLock joins the group, and returns the lock and its member id. It returns a *LogHeldError if
-// another member has the partition. If a holder was seen:
+// takeLock joins the group, and returns the lock and its member id. It returns a *LogHeldError if another member has
+// the partition. The argument seen says whether the lock had a holder just before. If it had:
 //   - An ordinary member does not join, because the rebalance would disturb the holder.
 //   - A member that preempts joins, and stays in the group despite the error. l.queued keeps it for the next call.
+//
+// That next call only checks whether the queued member has got the partition. It ignores c and seen, because the
+// member keeps the claim with which it has joined.
 func (l *Log) takeLock(ctx context.Context, c claim, seen holderReading) (*groupLock, string, error) {
 	if lock := l.queued; lock != nil { // An earlier call has already joined the group.
-		l.queued = nil
+		l.queued = nil // awaitAssignment queues the member again if it must still wait.
 		return l.awaitAssignment(ctx, lock)
 	}
 	// errHolderUnknown is no reason to stop, because joining the group shows whether there is a holder.
@@ -160,6 +165,9 @@ func (l *Log) takeLock(ctx context.Context, c claim, seen holderReading) (*group
 
 // connectProducer lets kafka-go connect to the topic's leader in the background, until stop is called. Connecting takes
 // seven round trips, which would otherwise delay the first write. If connecting fails, the first write connects again.
+//
+// kafka-go connects only when it has a request to send. So connectProducer asks the leader for an offset, and ignores
+// the answer. It does nothing while the topic has no known leader.
 func (l *Log) connectProducer(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var connecting sync.WaitGroup
@@ -175,6 +183,7 @@ func (l *Log) connectProducer(ctx context.Context) (stop func()) {
 
 // joinLockGroup starts to join the group, and returns at once.
 func (l *Log) joinLockGroup(c claim) (lock *groupLock, err error) {
+	// The divisors are rough choices. With the default session of 15 seconds, they give 3 seconds and half a second.
 	heartbeat := l.opts.Session / 5
 	if c.Preempts {
 		// A waiting member learns only at its next heartbeat that the holder has left, so it sends them more often.
@@ -207,44 +216,53 @@ func (l *Log) joinLockGroup(c claim) (lock *groupLock, err error) {
 }
 
 // awaitAssignment waits until the group has assigned the partition. It returns the same results as takeLock.
+// If the member does not get the partition, it leaves the group, unless it preempts and waits for the holder.
 func (l *Log) awaitAssignment(ctx context.Context, lock *groupLock) (*groupLock, string, error) {
+	// A rebalance can wait a whole session for a member that has died, in addition to the time of the requests.
 	ctx, cancel := context.WithTimeout(ctx, l.client.opts.Timeout+l.opts.Session)
 	defer cancel()
 	generation, err := lock.confirm(ctx)
 	if err == nil {
 		return lock, generation.MemberID, nil
 	}
-	if errors.Is(err, errHeldByAnother) {
-		// A member that preempts has not lost the lock. It waits in the group until the holder leaves.
-		if isStillWaiting := lock.knownLoss() == nil; isStillWaiting {
-			l.queued = lock
-		} else {
-			lock.release()
-		}
-		who, _, _ := l.Holder(ctx)
-		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
+	// The member's session can have expired since confirm returned. Such a member must not stay queued.
+	if errors.Is(err, errWaitsForHolder) && lock.knownLoss() == nil {
+		l.queued = lock
+		return nil, "", l.heldError(ctx)
 	}
 	lock.release()
-	if errors.Is(err, kerr.GroupAuthorizationFailed) {
+	switch {
+	case errors.Is(err, errHeldByAnother), errors.Is(err, errWaitsForHolder):
+		return nil, "", l.heldError(ctx)
+	case errors.Is(err, kerr.GroupAuthorizationFailed):
 		return nil, "", l.missingRight(ctx, state.Right{Operation: state.OpRead, Group: l.opts.Topic})
-	}
-	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return nil, "", l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
-	}
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return nil, "", l.unavailable(err)
 	}
 	return nil, "", fmt.Errorf("taking the lock of topic %q: %w", l.opts.Topic, err)
 }
 
-// These errors say why a lock is not held.
+// heldError returns a *LogHeldError. The error names the holder if the group's coordinator can name it now.
+func (l *Log) heldError(ctx context.Context) error {
+	who, _, _ := l.Holder(ctx)
+	return &LogHeldError{Topic: l.opts.Topic, Holder: who}
+}
+
+// These errors are values of groupLock.lost, so they are final.
 var (
 	errHeldByAnother = errors.New("another run has it")
 	errUsedByAnother = errors.New("another run has written to the journal since")
 	errExpired       = errors.New("its session has expired")
 )
 
-// watchGenerations records the result of each rebalance until the lock is released.
+// errWaitsForHolder says that a member that preempts has not got the lock yet. It can still get the lock later.
+var errWaitsForHolder = errors.New("another run has it")
+
+// watchGenerations records the result of each rebalance until the lock is released. The result is either a new
+// generation or an error. After RebalanceInProgress, kafka-go joins again as the same member. After any other error,
+// it leaves the group and joins as a new member.
 func (g *groupLock) watchGenerations() {
 	defer close(g.done)
 	for {
@@ -260,8 +278,8 @@ func (g *groupLock) watchGenerations() {
 		case lacksRight(err):
 			g.markLost(err)
 		case errors.Is(err, kerr.RebalanceInProgress):
-			continue // The member stays in the group, and keeps its claim.
-		case err != nil: // kafka-go has left the group, and will join it again.
+			continue // Keep g.generation, so that a holder still claims the lock when it joins again.
+		case err != nil: // The new member must not claim the lock, but can get it again if it is free.
 			g.setGeneration(nil)
 		case len(gen.Assignments[g.topic]) == 0:
 			g.noteUnassigned()
@@ -281,6 +299,8 @@ func (g *groupLock) noteJoinResult(err error) {
 	}
 }
 
+// setGeneration records that this member has the partition in a generation. With nil, it records that the member has
+// no assignment. In both cases, the member does not wait for a holder.
 func (g *groupLock) setGeneration(gen *kafka.Generation) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -297,7 +317,8 @@ func (g *groupLock) noteUnassigned() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.generation = nil
-	// A member that preempts waits for its first assignment. For any other member, the lock is lost.
+	// Only a member that preempts and has never had the lock keeps waiting. An ordinary member gives up at once.
+	// A former holder gives up too, because another run now has the lock and can write to the journal.
 	g.waitsForHolder = g.preempts && g.assignments == 0
 	if !g.waitsForHolder {
 		g.lost = cmp.Or(g.lost, errHeldByAnother)
@@ -332,7 +353,11 @@ func (g *groupLock) markLost(why error) {
 
 // confirm checks that this member holds the lock, and returns the group's generation. It does so by
 // committing an offset, which the coordinator accepts only from members of the current generation.
-// During a rebalance it waits.
+// During a rebalance it waits. It fails in four cases:
+//   - The lock is lost. The error is that of knownLoss.
+//   - This member preempts, and another member still has the lock. The error is errWaitsForHolder.
+//   - Kafka refuses the commit for lack of a right.
+//   - ctx ends. The error includes the last failure to join or to commit.
 func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 	lastErr := errors.New("no answer from the group's coordinator")
 	for {
@@ -346,7 +371,7 @@ func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 			return nil, err
 		}
 		if waitsForHolder {
-			return nil, errHeldByAnother
+			return nil, errWaitsForHolder
 		}
 		if joinRefusal != nil {
 			lastErr = fmt.Errorf("joining its group failed: %w", joinRefusal)
@@ -369,7 +394,7 @@ func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 		case <-ctx.Done():
 			return nil, fmt.Errorf("cannot find out who has the lock of topic %q: %w", g.topic, lastErr)
 		case <-changed:
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(100 * time.Millisecond): // Retry a failed commit, even if no rebalance follows.
 		}
 	}
 }

@@ -16,13 +16,15 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// This file reads and writes the Kafka messages of the journal's topic. One record of the journal
-// consists of one or more messages; see log_records.go. A holder is a run that has the journal's lock.
-// The comment on Log explains epochs.
+// This file reads and writes the Kafka messages of the journal's topic. Here, a message is what Kafka's libraries call
+// a record. A record is an entry of the journal, and consists of one or more messages; see log_records.go.
+// A holder is a run that has the journal's lock. The comment on Log explains epochs.
 
-// These limits are in bytes. By default, brokers accept batches of up to 1 MB.
+// These sizes are in bytes.
 const (
+	// maxBatchBytes is the first value of Log.batchBytes. It is about half of what brokers accept by default.
 	maxBatchBytes = 512 << 10
+	// minBatchBytes is the size at which Log.retry stops halving Log.batchBytes.
 	minBatchBytes = 1 << 10
 	// messageOverhead is the approximate size of a message's key and headers.
 	messageOverhead = 128
@@ -39,8 +41,8 @@ type message struct {
 	// start is the offset from which a reader finds every message that is still needed. This field
 	// and the next are stored as headers.
 	start int64
-	// follows is the epoch of the previous record. If both records are in the same epoch, follows is
-	// the zero value.
+	// follows links two epochs. If the message's record is the first of an epoch and continues an earlier epoch's
+	// records, follows is that earlier epoch. Otherwise it is the zero value.
 	follows epochID
 }
 
@@ -53,17 +55,20 @@ const (
 // catchUp reads the new messages of the topic into l.contents. The first call begins at the offset
 // in the last message's start header. It returns an error if the topic belongs to another program.
 func (l *Log) catchUp(ctx context.Context) error {
-	// If the topic has no new messages, fetch leaves bounds.LogStartOffset at 0.
-	bounds, err := l.fetch(ctx, kafka.LastOffset)
+	bounds, err := l.fetchBounds(ctx)
 	if err != nil {
 		return err
 	}
-	if l.contents.end < bounds.LogStartOffset || l.contents.end > bounds.HighWatermark {
-		l.contents = logContents{} // The topic was truncated, or created again.
+	// Forget what was read, if the offset at which reading would continue is no longer in the topic.
+	wasTruncated := l.contents.end < bounds.LogStartOffset
+	wasCreatedAgain := l.contents.end > bounds.HighWatermark
+	if wasTruncated || wasCreatedAgain {
+		l.contents = logContents{}
 	}
 	from := l.contents.end
-	if isFirstRead := from == 0; isFirstRead {
-		if from, err = l.findStart(ctx, max(bounds.LogStartOffset, 0), bounds.HighWatermark); err != nil {
+	if hasReadNothing := from == 0; hasReadNothing {
+		first := max(bounds.LogStartOffset, 0) // LogStartOffset is -1 if the broker's answer lacks it.
+		if from, err = l.findStart(ctx, first, bounds.HighWatermark); err != nil {
 			return err
 		}
 	}
@@ -71,6 +76,12 @@ func (l *Log) catchUp(ctx context.Context) error {
 		l.contents.end = from
 		return nil
 	}
+	return l.readIntoContents(ctx, from)
+}
+
+// readIntoContents adds the messages from an offset on to l.contents. If the topic belongs to another program, it
+// empties l.contents and returns an error.
+func (l *Log) readIntoContents(ctx context.Context, from int64) error {
 	// A few foreign messages must not make a journal unusable. But another program's topic can be
 	// huge, so the read gives up if its first messages are all foreign.
 	const maxForeignMessages = 100
@@ -85,13 +96,18 @@ func (l *Log) catchUp(ctx context.Context) error {
 		l.contents = logContents{}
 		return cmp.Or(err, l.notAJournal("it has the records of another program"))
 	}
+	if err != nil {
+		return err // l.contents keeps the messages that were added, so the next call continues after them.
+	}
 	l.contents.end = max(l.contents.end, end)
-	return err
+	return nil
 }
 
-// findStart returns the offset at which to start reading: the one in the last message's start header, or
-// else the first offset of the topic. The last message can be a late one from an earlier holder. Its
-// header then has a lower offset than necessary, which does no harm.
+// findStart returns the offset at which a new reader starts. That is the offset in the start header of the topic's
+// last message, or first if that message has no usable header. first and end are the bounds of the topic.
+//
+// The last message can come from an earlier holder, which was paused and wrote after losing the lock. Its header
+// then has a lower offset than necessary, so the reader only reads more.
 func (l *Log) findStart(ctx context.Context, first, end int64) (int64, error) {
 	start := first
 	if first == end {
@@ -102,14 +118,14 @@ func (l *Log) findStart(ctx context.Context, first, end int64) (int64, error) {
 		if _, ours := parseKey(m.key); ours && m.start <= m.offset {
 			start = max(first, m.start)
 		}
-		return false
+		return false // One message is enough.
 	})
 	return start, err
 }
 
 // read calls visit for each message from an offset on, until visit returns false or the topic ends.
-// It returns the offset of the next message. Each fetch has a time limit, but the read as a whole
-// has none, so a slow read that makes progress continues.
+// It returns the offset of the next message, or 0 with an error. Each fetch has a time limit, but the read as a
+// whole has none, so a slow read that makes progress continues.
 func (l *Log) read(ctx context.Context, from int64, visit func(message) bool) (int64, error) {
 	for {
 		resp, err := l.fetch(ctx, from)
@@ -151,6 +167,7 @@ func visitMessages(
 	return next, stopped, nil
 }
 
+// messageOf converts what kafka-go has read to a message.
 func messageOf(r *kafka.Record) (m message, err error) {
 	key, err := kafka.ReadAll(r.Key)
 	if err == nil && r.Value != nil {
@@ -235,67 +252,74 @@ func (l *Log) batchLength(messages []message) int {
 	return len(messages)
 }
 
-// writeBatch appends messages in one request. If it gets no answer, it reads the topic to see
-// whether the messages have arrived before it sends them again.
+// errWriteNotShown says that the leader has confirmed a write, but reading the topic does not return the messages.
+// Its text follows the name of the topic; see Log.unavailable.
+var errWriteNotShown = errors.New("it does not show a write that Kafka has accepted")
+
+// writeBatch appends messages in one request, and adds them to l.contents. It repeats the request until the topic
+// has the messages, Kafka refuses them for good, a later holder has written, or the write timeout ends.
 func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 	ctx, cancel := context.WithTimeout(ctx, l.client.writeTimeout())
 	defer cancel()
 	for attempt := 1; ; attempt++ {
-		limited, cancel := l.attemptContext(ctx, attempt)
-		r, err := l.topicClient.Produce(limited, &kafka.ProduceRequest{
-			Topic:        l.opts.Topic,
-			RequiredAcks: kafka.RequireAll,
-			Records:      kafka.NewRecordReader(lists.Map(messages, message.record)...),
-		})
-		cancel()
-		if err == nil {
-			err = r.Error
-		}
-		// If the batch directly follows the known messages, nobody else has written in between.
-		// l.contents can then be updated without reading the topic.
-		if err == nil && r.BaseOffset == l.contents.end {
+		firstOffset, produceErr := l.produce(ctx, attempt, messages)
+		switch {
+		case produceErr == nil && firstOffset == l.contents.end:
+			// The batch directly follows the known messages, so the topic has nothing else to read.
 			for _, m := range messages {
 				m.offset = l.contents.end
 				l.contents.add(m) // This advances l.contents.end.
 			}
 			return nil
-		}
-		if lacksRight(fromKafkaGo(err)) {
+		case lacksRight(fromKafkaGo(produceErr)):
 			return l.missingRight(ctx, state.Right{Operation: state.OpWrite, Topic: l.opts.Topic})
+		case produceErr != nil && !isRetriable(produceErr):
+			return fmt.Errorf("writing to the journal's topic %q: %w", l.opts.Topic, fromKafkaGo(produceErr))
 		}
-		if err != nil && !isRetriable(err) {
-			return fmt.Errorf("writing to the journal's topic %q: %w", l.opts.Topic, fromKafkaGo(err))
+		// Two cases are left, and both need a look at the topic:
+		//   - The request has failed, for example by a timeout. The messages may have arrived nevertheless.
+		//   - The request has succeeded at an unexpected offset. Another holder may have written in between.
+		if err := l.readAndCheckFence(ctx); err != nil {
+			return err
 		}
-		// The write has either failed for now, or succeeded at an unexpected offset. The topic shows what has arrived.
-		arrived, readErr := l.haveArrived(ctx, messages)
-		if readErr != nil {
-			return readErr
-		}
-		if arrived {
+		if lists.All(messages, l.contents.hasApplied) {
 			return nil
 		}
-		if err == nil {
-			err = errors.New("it does not show a write that Kafka has accepted")
-		}
-		if sleep(ctx, 100*time.Millisecond) != nil {
-			return l.unavailable(connection.ExplainFailure(ctx, err))
+		if sleep(ctx, 100*time.Millisecond) != nil { // The write timeout has ended, or ctx was cancelled.
+			return l.unavailable(connection.ExplainFailure(ctx, cmp.Or(produceErr, errWriteNotShown)))
 		}
 	}
 }
 
-// haveArrived reads the topic to its end, and reports whether all of the given messages have arrived.
-// It returns an error if a later holder has written. Late messages from earlier holders do not matter.
-func (l *Log) haveArrived(ctx context.Context, messages []message) (bool, error) {
+// produce sends messages in one Produce request, and returns the offset that the first of them got. attempt counts
+// from 1, and decides the timeout.
+func (l *Log) produce(ctx context.Context, attempt int, messages []message) (firstOffset int64, err error) {
+	ctx, cancel := l.attemptContext(ctx, attempt)
+	defer cancel()
+	resp, err := l.topicClient.Produce(ctx, &kafka.ProduceRequest{
+		Topic:        l.opts.Topic,
+		RequiredAcks: kafka.RequireAll,
+		Records:      kafka.NewRecordReader(lists.Map(messages, message.record)...),
+	})
+	if err != nil {
+		return 0, err
+	}
+	return resp.BaseOffset, resp.Error
+}
+
+// readAndCheckFence adds the topic's new messages to l.contents. It returns an error if a later holder has written,
+// because this Log must then stop writing. Late messages from earlier holders do not matter.
+func (l *Log) readAndCheckFence(ctx context.Context) error {
 	end, err := l.read(ctx, l.contents.end, func(m message) bool {
 		l.contents.add(m)
 		return true
 	})
 	if err != nil {
-		return false, err
+		return err
 	}
 	l.contents.end = end
-	if laterHolderHasWritten := l.contents.isFenced(l.epoch); laterHolderHasWritten {
-		return false, fmt.Errorf("another run has written to the journal's topic %q", l.opts.Topic)
+	if l.contents.isFenced(l.epoch) {
+		return fmt.Errorf("another run has written to the journal's topic %q", l.opts.Topic)
 	}
-	return lists.All(messages, l.contents.hasApplied), nil
+	return nil
 }

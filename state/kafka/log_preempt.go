@@ -20,8 +20,8 @@ func (l *Log) Preempt(ctx context.Context, holder []byte) error {
 // rebalance. That is enough, because a preempting command joins the group, and so causes a rebalance.
 func (l *Log) OnPreempt(ctx context.Context, stop func(preemptor []byte)) {
 	go func(lock *groupLock) {
-		// Each rebalance assigns the lock to its holder again. Skip the first assignment, which gave this run the lock.
-		// No preemptor was in the group then, or the preemptor would have got the lock.
+		// Each rebalance assigns the lock to its holder again, and lock.assignments counts these assignments. The first
+		// one gave this run the lock, and needs no check: AssignGroups gives a free lock to a preemptor if there is one.
 		checkedAssignments := 1
 		for {
 			assignments, ok := lock.awaitNextAssignment(ctx, checkedAssignments)
@@ -60,6 +60,8 @@ func (g *groupLock) awaitNextAssignment(ctx context.Context, seen int) (int, boo
 
 // findPreemptor returns the description of a member that asks the holder to stop. It retries a failed
 // read until ctx ends.
+//
+// It finds nobody during a rebalance, because Kafka then shows no claims. OnPreempt looks again after that rebalance.
 func (l *Log) findPreemptor(ctx context.Context) (preemptor []byte, found bool) {
 	group, err := l.readLockGroup(ctx)
 	for err != nil {
@@ -69,6 +71,7 @@ func (l *Log) findPreemptor(ctx context.Context) (preemptor []byte, found bool) 
 		group, err = l.readLockGroup(ctx)
 	}
 	for _, m := range group.Members {
+		// A member that has got the lock through Preempt still has Preempts in its claim, but no longer waits.
 		if c, holdsLock := claimOf(m); c.Preempts && !holdsLock {
 			return c.Holder, true
 		}

@@ -50,56 +50,73 @@ func (l *Log) Append(ctx context.Context, record []byte) error {
 	return l.writeRecord(ctx, l.last, record)
 }
 
-// Checkpoint atomically replaces all records with the given record. It fails if the lock is lost, or if the write is
-// not acknowledged.
+// Checkpoint atomically replaces all records with the given record. It fails if the lock is lost, or if a write is
+// not acknowledged. After an error, the records may or may not have been replaced.
 func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
-	// A checkpoint is record 1 of its epoch, so it needs a new epoch.
+	// A checkpoint starts a new chain of records, and a chain can start only at the beginning of an epoch.
 	l.epochIsOpen = false
 	if err := l.writeRecord(ctx, recordID{}, record); err != nil {
 		return err
 	}
-	messagesBeforeDeletion := len(l.contents.messages) // This is about the number of tombstones.
-	// writeRecord confirmed the lock after the checkpoint had arrived. Every later holder therefore
-	// builds on the checkpoint, and the tombstones do no harm, however late they arrive.
-	if err := l.retry(func() error { return l.write(ctx, l.tombstones()) }); err != nil {
+	// Count now, because the deletion removes the messages from l.contents. The count is a little too high: the
+	// checkpoint's own messages get no tombstones.
+	aboutTombstones := len(l.contents.messages)
+	if err := l.deleteOlderMessages(ctx); err != nil {
 		return err
 	}
-	l.start = l.contents.oldestOffset()
-	if isWorthRewriting(record, messagesBeforeDeletion) {
-		// Write the checkpoint again, so that readers can skip the tombstones. This recurses only once, because
-		// the journal now has only the few messages of one checkpoint.
+	if isWorthRewriting(record, aboutTombstones) {
+		// This recurses only once. The second call deletes only the first copy of the checkpoint, and those few
+		// tombstones cost less than a third copy.
 		return l.Checkpoint(ctx, record)
 	}
 	return nil
 }
 
+// deleteOlderMessages deletes all messages but those of the checkpoint that writeRecord has just written.
+//
+// writeRecord confirmed the lock after the checkpoint had arrived. Every later holder therefore builds on the
+// checkpoint, and the tombstones do no harm, however late they arrive.
+func (l *Log) deleteOlderMessages(ctx context.Context) error {
+	if err := l.retry(func() error { return l.write(ctx, l.tombstones()) }); err != nil {
+		return err
+	}
+	l.start = l.contents.oldestOffset() // From now on, new messages tell readers to start at the checkpoint.
+	return nil
+}
+
 // isWorthRewriting reports whether to write a checkpoint a second time, after its tombstones. Readers start at the
 // checkpoint, so they must fetch all tombstones that follow it. A second copy lets readers skip the tombstones, but
-// costs a request and the checkpoint's bytes. For example, a checkpoint of 128 KB is written again if more than about
-// 2,000 tombstones follow it.
+// costs a request and the checkpoint's bytes.
+//
+// Both costs are roughly converted to a number of tombstones. For example, a checkpoint of 128 KB costs 1,000 for the
+// request and about 1,000 for its bytes. So it is written again if more than about 2,000 tombstones follow it.
 func isWorthRewriting(checkpoint []byte, tombstones int) bool {
-	// Both costs are counted in tombstones.
+	const requestCost = maxItems           // One request carries at most this many tombstones. See batchLength.
 	const tombstoneBytes = messageOverhead // A tombstone has only a key and headers.
-	const requestCost = maxItems
 	copyCost := len(checkpoint) / tombstoneBytes
 	return tombstones > requestCost+copyCost
 }
 
-// tombstones returns a tombstone for every message that is not part of the record l.last.
+// tombstones returns a tombstone for every message that is not part of the checkpoint. The checkpoint must be the
+// record that was written last.
 //
-// Each message names the offset at which readers can start. The final tombstone names the offset of l.last, and the
-// others keep the old offset. So if the write stops halfway, the next holder still finds the messages left to delete.
+// A new reader starts at the offset that the topic's newest message names (see findStart). Only the final tombstone
+// names the checkpoint's offset. For example, the old messages start at offset 10, and the checkpoint is at offset 50:
+//   - If all tombstones arrive, the newest message names 50. Readers skip the old messages.
+//   - If the write stops halfway, the newest message still names 10. The next holder then reads the old messages
+//     that are left, and can delete them.
 func (l *Log) tombstones() (list []message) {
-	lastRecordOffset := l.contents.end
+	checkpoint := l.last
+	checkpointOffset := l.contents.end
 	for id, m := range l.contents.messages {
-		if id.recordID == l.last {
-			lastRecordOffset = min(lastRecordOffset, m.offset)
+		if id.recordID == checkpoint {
+			checkpointOffset = min(checkpointOffset, m.offset)
 		} else {
 			list = append(list, message{key: m.key, start: l.start})
 		}
 	}
 	if len(list) > 0 {
-		list[len(list)-1].start = lastRecordOffset
+		list[len(list)-1].start = checkpointOffset
 	}
 	return list
 }
@@ -114,31 +131,34 @@ var errRejoined = errors.New("the lock was taken again")
 func (l *Log) writeRecord(ctx context.Context, previous recordID, record []byte) error {
 	defer waits.Begin(ctx, "Kafka to write the journal to "+l.Name())()
 	l.last = recordID{} // The last record is unknown until the write succeeds.
-	return l.retry(func() error {
-		if !l.epochIsOpen {
-			if err := l.startEpoch(ctx, previous); err != nil {
-				return err
-			}
-		}
-		id := recordID{epoch: l.epoch, seq: previous.seq + 1}
-		if err := l.write(ctx, l.split(id, previous.epoch, record)); err != nil {
+	return l.retry(func() error { return l.attemptRecord(ctx, previous, record) })
+}
+
+// attemptRecord makes one attempt of writeRecord. l.write closes the epoch in two cases: if the write fails, and if
+// this Log had to rejoin the group to confirm the lock. The next attempt then starts a higher epoch, so readers ignore
+// the messages that this attempt has left in the topic.
+func (l *Log) attemptRecord(ctx context.Context, previous recordID, record []byte) error {
+	if !l.epochIsOpen {
+		if err := l.startEpoch(ctx, previous); err != nil {
 			return err
 		}
-		// l.write confirms the lock, and closes the epoch if it has to rejoin the lock's group.
-		hasRejoined := !l.epochIsOpen
-		if hasRejoined {
-			return errRejoined
-		}
-		l.last = id
-		return nil
-	})
+	}
+	id := recordID{epoch: l.epoch, seq: previous.seq + 1}
+	if err := l.write(ctx, l.split(id, previous.epoch, record)); err != nil {
+		return err
+	}
+	if !l.epochIsOpen { // The write has succeeded, so rejoining has closed the epoch.
+		return errRejoined
+	}
+	l.last = id
+	return nil
 }
 
 // retry repeats a write if it needs a higher epoch or smaller messages. Hosted clusters do not
 // always show max.message.bytes, so retry finds the limit by halving the size after each refusal.
-func (l *Log) retry(write func() error) error {
+func (l *Log) retry(attempt func() error) error {
 	for {
-		err := write()
+		err := attempt()
 		tooLarge := errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 		switch {
 		case tooLarge && l.batchBytes <= minBatchBytes:
@@ -168,7 +188,9 @@ func (l *Log) startEpoch(ctx context.Context, previous recordID) error {
 	if err := l.Held(ctx); err != nil {
 		return err
 	}
-	if previousIsGone := previous.epoch.number > l.contents.highestEpoch; previousIsGone {
+	// A topic that has the previous record also has that record's epoch. If all its epochs are lower, the topic was
+	// truncated or created again. A checkpoint always passes this check, because its previous epoch is 0.
+	if previous.epoch.number > l.contents.highestEpoch {
 		return fmt.Errorf("the journal's topic %q has lost its records", l.opts.Topic)
 	}
 	l.epoch = epochID{number: l.contents.highestEpoch + l.generation, nonce: rand.Text()}
@@ -178,15 +200,15 @@ func (l *Log) startEpoch(ctx context.Context, previous recordID) error {
 	return nil
 }
 
-// split cuts a record into messages that each fit into a request. The argument follows is the epoch
-// of the previous record.
-func (l *Log) split(id recordID, follows epochID, record []byte) []message {
+// split cuts a record into messages that each fit into a request.
+func (l *Log) split(id recordID, previousEpoch epochID, record []byte) []message {
 	pieces := slices.Collect(slices.Chunk(record, l.batchBytes))
 	if len(pieces) == 0 {
 		pieces = [][]byte{{}} // An empty record needs a message, too. A nil value would be a tombstone.
 	}
-	if follows == id.epoch {
-		follows = epochID{} // Messages name the previous epoch only if it differs from their own.
+	var follows epochID // Messages name the previous record's epoch only if it differs from their own.
+	if previousEpoch != id.epoch {
+		follows = previousEpoch
 	}
 	var out []message
 	for i, piece := range pieces {

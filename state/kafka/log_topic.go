@@ -20,15 +20,15 @@ import (
 
 // This file creates the journal's topic, and checks that an existing topic can hold a journal.
 
-// logReplicas is the replication factor of a new log, if there are enough brokers.
+// logReplicas is the usual replication factor of a new log. See wantedReplicaCount.
 const logReplicas = 3
 
 // logMinISR is the min.insync.replicas of a new log, if it has more replicas than that.
 const logMinISR = 2
 
-// PlaceTopic configures how Lock creates the topic if it is missing. The topic gets no replicas on
-// the given brokers, unless no others are alive. The function siteOf returns the site of a rack, or
-// "". If the argument hosted is true, the cluster chooses the brokers itself.
+// PlaceTopic configures how Lock creates the topic if it is missing. Lock asks for no replicas on the given brokers,
+// unless no others are alive. The function siteOf returns the site of a rack, or "". The cluster chooses the brokers
+// itself if the argument hosted is true, or if it refuses Lock's choice.
 func (l *Log) PlaceTopic(avoid []state.BrokerID, siteOf func(rack string) string, hosted bool) {
 	l.avoid = avoid
 	l.siteOf = siteOf
@@ -60,8 +60,10 @@ func (l *Log) prepareTopic(ctx context.Context) error {
 
 // useExistingTopic reads a topic that this run has not created, and checks that it can hold a journal.
 func (l *Log) useExistingTopic(ctx context.Context, s *state.Snapshot, t *state.Topic) error {
-	var configCheck errgroup.Group // It runs while the topic is read.
-	if len(t.Partitions) == 1 {    // Otherwise readTopic fails.
+	// The configs are checked while the topic is read, to save time. checkConfigs needs the topic's single partition.
+	// With any other number of partitions, readTopic returns the error.
+	var configCheck errgroup.Group
+	if len(t.Partitions) == 1 {
 		configCheck.Go(func() error { return l.checkConfigs(ctx, s, *t) })
 	}
 	readErr := l.readTopic(ctx, t)
@@ -91,10 +93,14 @@ func (c *Client) WhyNoGroups(ctx context.Context) string {
 	if err != nil {
 		return ""
 	}
-	topicMayExist := len(s.Topics)+len(s.Unread) > 0
+	if topicMayExist := len(s.Topics)+len(s.Unread) > 0; topicMayExist {
+		return "" // The factor matters only when Kafka creates the topic.
+	}
 	const kafkaDefaultFactor = 3
-	hasFewBrokers := len(s.Brokers) > 0 && len(s.Brokers) < kafkaDefaultFactor
-	if topicMayExist || !hasFewBrokers {
+	if len(s.Brokers) >= kafkaDefaultFactor {
+		return "" // These brokers are enough for the default. The config is not read, so a higher factor goes unnoticed.
+	}
+	if len(s.Brokers) == 0 {
 		return ""
 	}
 	id := s.Brokers[0].ID
@@ -117,29 +123,20 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) (replic
 		candidates = alive
 	}
 	inSite, inRack := map[string]int{}, map[string]int{} // These count the chosen replicas by site and by rack.
-	siteOf := func(b state.Broker) string {
-		if l.siteOf == nil {
-			return ""
-		}
-		return l.siteOf(b.Rack)
-	}
-	wanted := logReplicas
-	if sites := len(lists.GroupBy(candidates, siteOf)); sites == 2 && !l.hosted {
-		// If each site has enough brokers for logMinISR replicas, the topic stays writable when one site fails.
-		wanted = sites * logMinISR
-	}
+	wanted := l.wantedReplicaCount(candidates)
 	// The next replica goes to the site with the fewest replicas so far, and then to the rack with the fewest.
 	byReplicasNearby := func(a, b state.Broker) int {
-		bySite := cmp.Compare(inSite[siteOf(a)], inSite[siteOf(b)])
+		bySite := cmp.Compare(inSite[l.siteOfBroker(a)], inSite[l.siteOfBroker(b)])
 		byRack := cmp.Compare(inRack[a.Rack], inRack[b.Rack])
 		return cmp.Or(bySite, byRack)
 	}
 	for len(replicas) < wanted && len(candidates) > 0 {
 		b := slices.MinFunc(candidates, byReplicasNearby)
 		candidates = slices.DeleteFunc(candidates, func(other state.Broker) bool { return other.ID == b.ID })
-		// The topic needs at least one replica, so b can be skipped only if another broker is chosen or left to try.
+		// The topic needs at least one replica. So if all other brokers were skipped, the last one is taken unchecked.
 		canSkip := len(replicas) > 0 || len(candidates) > 0
 		if canSkip {
+			// This one request shows both whether the broker answers, and whether it takes new replicas.
 			dirs, err := l.client.logDirsOf(ctx, b.ID)
 			if state.CauseOf(err).IsConnectionFailure() {
 				unreachable = append(unreachable, b.ID)
@@ -149,11 +146,31 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) (replic
 				continue
 			}
 		}
-		inSite[siteOf(b)]++
+		inSite[l.siteOfBroker(b)]++
 		inRack[b.Rack]++
 		replicas = append(replicas, b.ID)
 	}
 	return replicas, unreachable
+}
+
+// wantedReplicaCount returns how many replicas a new topic gets, if there are enough candidates.
+//
+// Two sites are a special case. Three replicas would be split into 2 and 1, and the failure of the larger site would
+// leave fewer than logMinISR. With 2 replicas in each site, the topic stays writable when either site fails.
+func (l *Log) wantedReplicaCount(candidates []state.Broker) int {
+	sites := len(lists.GroupBy(candidates, l.siteOfBroker))
+	if sites == 2 && !l.hosted {
+		return sites * logMinISR
+	}
+	return logReplicas
+}
+
+// siteOfBroker returns the site of a broker, or "".
+func (l *Log) siteOfBroker(b state.Broker) string {
+	if l.siteOf == nil {
+		return ""
+	}
+	return l.siteOf(b.Rack)
 }
 
 // checkNoBrokerIsMissing returns an error if a broker is unreachable or down, unless it is in l.avoid. Call it before
@@ -182,6 +199,13 @@ func (l *Log) checkNoBrokerIsMissing(ctx context.Context, unreachable []state.Br
 
 // newTopics returns the requests that can create the topic, the best first. The later ones ask for
 // less, because a hosted cluster may refuse a choice of brokers, a min ISR or a replication factor.
+//
+// For the replicas [1 2 3], the requests are the following. With l.hosted, 1 and 3 are left out.
+//  1. brokers [1 2 3] and min ISR 2
+//  2. any 3 brokers and min ISR 2
+//  3. brokers [1 2 3] and the cluster's default min ISR
+//  4. any 3 brokers and the cluster's default min ISR
+//  5. the cluster's defaults for both the replication factor and the min ISR
 func (l *Log) newTopics(replicas []state.BrokerID) (choices []state.NewTopic) {
 	plain := map[string]string{state.CleanupPolicy: "compact"}
 	minISR := 1
@@ -200,6 +224,8 @@ func (l *Log) newTopics(replicas []state.BrokerID) (choices []state.NewTopic) {
 	return append(choices, state.NewTopic{Name: l.opts.Topic, Partitions: 1, Config: plain})
 }
 
+// createTopic sends the requests of newTopics until the cluster stops refusing their content. It then waits until the
+// brokers show the topic.
 func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err error) {
 	for _, topic := range l.newTopics(replicas) {
 		if err = l.client.createWithinQuota(ctx, topic); !isRefusal(err) {
@@ -284,7 +310,8 @@ func (c *Client) brokersWithout(ctx context.Context, topic string) []state.Broke
 	return behind
 }
 
-// checkConfigs returns an error unless the topic keeps its records and accepts new ones.
+// checkConfigs returns an error unless the topic keeps its records and accepts new ones. The topic must have exactly
+// one partition.
 func (l *Log) checkConfigs(ctx context.Context, s *state.Snapshot, t state.Topic) error {
 	resource := state.ConfigResource{Type: state.TopicResource, Name: t.Name}
 	keys := []string{state.CleanupPolicy, state.MinISRConfig}

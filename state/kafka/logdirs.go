@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// LogDirs reads the log dirs and replica sizes of brokers, with an error per broker. It needs
-// Describe on the cluster. The third result is ctx.Err().
+// LogDirs reads the log dirs and replica sizes of brokers. It needs Describe on the cluster. The first two results
+// have one entry for each of the given brokers, in the same order. The third result is ctx.Err().
 func (c *Client) LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state.BrokerLogDirs, []error, error) {
 	out := make([]state.BrokerLogDirs, len(brokers))
 	errs := make([]error, len(brokers))
@@ -23,8 +23,8 @@ func (c *Client) LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state
 }
 
 // ReplicaSizes reads the log dirs of each broker in the given map, with the sizes of only the
-// partitions that are listed for it. A broker that does not answer within Options.Timeout is
-// missing from the result.
+// partitions that are listed for it. An empty list asks for all partitions. A broker that fails, or does not
+// answer within Options.Timeout, is missing from the result.
 func (c *Client) ReplicaSizes(
 	ctx context.Context,
 	partitions map[state.BrokerID][]state.TopicPartition,
@@ -45,13 +45,17 @@ func (c *Client) ReplicaSizes(
 }
 
 // logDirsOf asks one broker about the given partitions, or about all if none are given.
+//
+// Some clusters do not offer DescribeLogDirs. The error is then UnsupportedVersion if the broker is reachable, and
+// the error of a Metadata request if it is not. So a snapshot can ignore UnsupportedVersion, and still notices a
+// broker that does not answer.
 func (c *Client) logDirsOf(
 	ctx context.Context, id state.BrokerID, only ...state.TopicPartition,
 ) (out state.BrokerLogDirs, err error) {
 	out.Broker = id
 	if !c.Supports(state.DescribeLogDirsAPI) {
-		// The request below will fail with UnsupportedVersion without reaching the broker. Callers conclude from that
-		// error that the broker is running. So first check that the broker answers.
+		// The client refuses an unsupported request without contacting the broker. Only this Metadata request
+		// shows whether the broker is reachable.
 		noTopics := []string{} // nil would ask for all topics.
 		if _, err := c.metadata(ctx, id, noTopics); err != nil {
 			return out, err
@@ -128,6 +132,7 @@ func (c *Client) AlterLogDirs(ctx context.Context, alters []state.AlterLogDir) (
 		key:  func(a state.AlterLogDir) state.TopicPartition { return a.TopicPartition },
 		send: sendLogDirs,
 	}
+	// The second result is the error of a request to the controller. There is none, as each item names its broker.
 	errs, _ := writer.writeByBroker(ctx, c, alters, func(a state.AlterLogDir) state.BrokerID { return a.Broker })
 	return errs, ctx.Err()
 }

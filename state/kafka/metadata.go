@@ -43,7 +43,8 @@ func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) 
 				known[t.Name] = t.Partitions
 			}
 		}
-		// rereadEnded and addMoves modify the partitions of moving topics in place, so those must not be shared.
+		// rereadEnded and addMoves modify the partitions of these moving topics in place, so those must not be shared.
+		// If a move starts during the read, addMoves copies the partitions of its topic before it modifies them.
 		for _, move := range moves {
 			delete(known, move.Topic)
 		}
@@ -72,22 +73,26 @@ func (c *Client) poll(ctx context.Context, read topicReader) (*state.Snapshot, e
 // in flight just before the call.
 type topicReader func(context.Context, []state.OngoingReassignment) (*state.Snapshot, error)
 
-// withMoves calls read, and adds the moves in flight and the brokers that are down to the resulting snapshot. If the
-// topics contradict the moves, it reads again, for up to about three seconds. It still returns a snapshot if the moves
-// or the brokers that are down cannot be read. Those errors are in the snapshot's Unread, and also in partErrs.
+// endedUpdater updates the partitions of a snapshot whose moves ended while the topics were being read.
+type endedUpdater func(ctx context.Context, s *state.Snapshot, ended []state.OngoingReassignment)
+
+// withMoves calls read, and adds the moves in flight and the brokers that are down to the resulting snapshot.
 //
-// If updateEnded is not nil, withMoves calls it to update the partitions whose moves ended during the read. That can
-// save another call of read.
+// Topics and moves come from separate requests, so they can contradict each other. withMoves then reads again, for up
+// to about three seconds. After that, it returns the last snapshot even if the contradiction remains.
+// updateEnded can resolve a contradiction without another call of read. It can be nil.
+//
+// withMoves still returns a snapshot if the moves or the brokers that are down cannot be read. Those errors are in the
+// snapshot's Unread. partErrs has them too, with a nil for each of the two parts that was read.
 func (c *Client) withMoves(
-	ctx context.Context,
-	read topicReader,
-	updateEnded func(context.Context, *state.Snapshot, []state.OngoingReassignment),
+	ctx context.Context, read topicReader, updateEnded endedUpdater,
 ) (_ *state.Snapshot, partErrs []error, _ error) {
-	// Topics and moves come from separate requests. Listing the moves before and after the topics shows which moves
-	// have ended in between. movesErr is always the result of the latest listing.
+	const maxAttempts = 7
+	backoff := 50 * time.Millisecond // It doubles each time, so the six waits add up to 3.15 s.
+	// The moves are listed once before the first attempt, and again after each read. A move that is only in the first
+	// list has ended in between. Each listing overwrites movesErr, so only the last error is reported.
 	before, movesErr := c.movesIfOffered(ctx)
-	const firstBackoff, lastBackoff = 50 * time.Millisecond, 1600 * time.Millisecond // The waits add up to 3.15 s.
-	for backoff := firstBackoff; ; backoff *= 2 {
+	for attempt := 1; ; attempt++ {
 		taken := time.Now().UTC().Truncate(time.Second) // The read takes time, so more precision would mean nothing.
 		s, err := read(ctx, before)
 		if err != nil {
@@ -99,7 +104,7 @@ func (c *Client) withMoves(
 		if movesErr != nil {
 			s.Unread = append(s.Unread, state.NewUnread(state.PartReassignments, "", movesErr))
 		}
-		if s.MovesUnknown() { // The listing has failed, or the cluster does not offer it.
+		if s.MovesUnknown() { // The listing has just failed, or the cluster does not offer it.
 			inferMoves(s)
 		}
 		// If listing the moves has failed, after can be empty, and every move would seem to have ended.
@@ -108,8 +113,7 @@ func (c *Client) withMoves(
 			updateEnded(ctx, s, ended)
 		}
 		consistent := addMoves(s, before, after)
-		lastAttempt := backoff > lastBackoff
-		if consistent || lastAttempt {
+		if consistent || attempt == maxAttempts {
 			deadErr := c.addDeadBrokers(ctx, s)
 			if deadErr != nil {
 				s.Unread = append(s.Unread, state.NewUnread(state.PartFencedBrokers, "", deadErr))
@@ -120,11 +124,13 @@ func (c *Client) withMoves(
 		if err := sleep(ctx, backoff); err != nil {
 			return nil, nil, err
 		}
+		backoff *= 2
 	}
 }
 
 // listMovesAgain lists the moves in flight, and checks that the controller works. previousErr is the error of the
-// previous listing. If that was a timeout, listMovesAgain returns it and sends no request.
+// previous listing. If that was a timeout, listMovesAgain returns it and sends no request. So after one timeout, all
+// remaining attempts of withMoves go without a listing.
 func (c *Client) listMovesAgain(
 	ctx context.Context, topics []state.Topic, previousErr error,
 ) ([]state.OngoingReassignment, error) {
@@ -142,6 +148,8 @@ func (c *Client) listMovesAgain(
 // rereadEnded reads only the topics of the given moves again, and updates the partitions that have reached their
 // targets. In a large run, some move ends during almost every read of all topics, so repeating that read would
 // double the load on the cluster. After an error, the snapshot stays as it is.
+//
+// The snapshot must have the partition of each given move.
 func (c *Client) rereadEnded(ctx context.Context, s *state.Snapshot, ended []state.OngoingReassignment) {
 	topics := lists.SortedUnique(lists.Map(ended, func(m state.OngoingReassignment) string { return m.Topic }))
 	newer, err := c.topicsFrom(ctx, anyBroker, topics)
@@ -151,9 +159,13 @@ func (c *Client) rereadEnded(ctx context.Context, s *state.Snapshot, ended []sta
 	for _, m := range ended {
 		p := newer.Partition(m.TopicPartition)
 		target := state.Without(m.Replicas, m.Removing)
-		if p.IsOn(target) && !s.Topic(m.Topic).HasDifferentID(newer.Topic(m.Topic)) {
-			*s.Partition(m.TopicPartition) = *p
+		if !p.IsOn(target) {
+			continue // The partition is gone (p is nil), or the broker does not show it on its target.
 		}
+		if s.Topic(m.Topic).HasDifferentID(newer.Topic(m.Topic)) {
+			continue // The topic was deleted and created again.
+		}
+		*s.Partition(m.TopicPartition) = *p
 	}
 }
 
@@ -252,6 +264,8 @@ func (c *Client) liveBrokers(ctx context.Context) (live []state.BrokerID, contro
 
 // addTopic adds one topic of a metadata answer to a snapshot. It leaves out a topic that does not
 // exist. A topic that the client has no right to describe is listed as unread.
+//
+// known has the partitions of an earlier snapshot, by topic. If they are unchanged, both snapshots share them.
 func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic, known map[string][]state.Partition) (err error) {
 	name := orEmpty(t.Topic)
 	switch t.ErrorCode {
@@ -348,6 +362,7 @@ func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 		add(state.Broker{ID: state.BrokerID(b.NodeID), Rack: orEmpty(b.Rack), Host: b.Host, Port: int(b.Port)})
 	}
 	// If the answer includes fenced brokers, a broker that appears only in replica lists is not registered at all.
+	// That depends on the protocol version of the answer. The version is 0 if there is no answer.
 	const firstVersionWithFenced = 2
 	listsFenced := registered.Version >= firstVersionWithFenced
 	for _, p := range s.Partitions {

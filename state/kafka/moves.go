@@ -61,35 +61,42 @@ func (c *Client) movesIfOffered(ctx context.Context) ([]state.OngoingReassignmen
 	return c.Reassignments(ctx)
 }
 
-// addMoves adds the moves in flight to a snapshot. The controller listed its moves twice:
-// before and after the snapshot's metadata was read. The controller is ahead of
-// the brokers, so its replica lists replace those of the metadata. addMoves reports whether the
-// metadata was consistent with the two lists.
+// addMoves adds the moves in flight to a snapshot. The arguments before and after are the moves that the controller
+// listed before and after the snapshot's metadata was read.
+//
+// The metadata comes from a broker, which can be behind the controller. addMoves returns false if it finds a sign of
+// that, so that the caller can read the metadata again. There are two such signs:
+//   - A partition's leader or a member of its ISR is not one of its replicas.
+//   - A move has ended, but its partition still shows the old replicas.
 func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) (consistent bool) {
-	copyMovesToPartitions(s, before, after)
-	consistent = true
-	// With ZooKeeper, brokers can briefly show an ISR with brokers that are not replicas. Partitions that s shares
-	// with the previous snapshot were already corrected there, so this loop does not change them.
-	for _, p := range s.Partitions {
-		if hadNonReplicas := dropNonReplicas(p); hadNonReplicas {
-			consistent = false
-		}
+	unsharePartitions(s, before, after)
+	copyMovesToPartitions(s, after)
+	if hadNonReplicas := dropAllNonReplicas(s); hadNonReplicas {
+		return false
 	}
-	return consistent && len(endedButStillShown(s, before, after)) == 0
+	return len(endedButStillShown(s, before, after)) == 0
 }
 
-// copyMovesToPartitions copies the replica lists of the moves in after to the snapshot's partitions.
+// unsharePartitions makes it safe to modify the partitions of the topics that have a move in after.
 //
-// RefreshMetadata lets s share a topic's partitions with the previous snapshot, unless the topic has a move in
-// before. Partitions that may be shared are cloned first, so that the previous snapshot does not change.
-func copyMovesToPartitions(s *state.Snapshot, before, after []state.OngoingReassignment) {
+// To save memory, RefreshMetadata lets s share the partitions of unchanged topics with the previous snapshot. Modifying
+// a shared partition would change that snapshot too. So unsharePartitions gives s its own copy.
+func unsharePartitions(s *state.Snapshot, before, after []state.OngoingReassignment) {
+	// RefreshMetadata never shares the topics that were already moving before the read. They need no copy.
 	movingBefore := lists.Map(before, func(m state.OngoingReassignment) string { return m.Topic })
-	ownsPartitions := lists.Set(movingBefore)
+	hasOwnCopy := lists.Set(movingBefore)
 	for _, m := range after {
-		if t := s.Topic(m.Topic); t != nil && !ownsPartitions[m.Topic] {
+		if t := s.Topic(m.Topic); t != nil && !hasOwnCopy[m.Topic] {
 			t.Partitions = slices.Clone(t.Partitions)
-			ownsPartitions[m.Topic] = true
+			hasOwnCopy[m.Topic] = true
 		}
+	}
+}
+
+// copyMovesToPartitions replaces the replica lists of the moving partitions with the controller's lists, which are
+// newer than the metadata.
+func copyMovesToPartitions(s *state.Snapshot, moves []state.OngoingReassignment) {
+	for _, m := range moves {
 		p := s.Partition(m.TopicPartition)
 		if p == nil {
 			continue
@@ -109,9 +116,24 @@ func endedButStillShown(s *state.Snapshot, before, after []state.OngoingReassign
 	return lists.Filter(before, func(m state.OngoingReassignment) bool {
 		hasEnded := !isStillMoving[m.TopicPartition]
 		p := s.Partition(m.TopicPartition)
+		// m.Replicas has both the old and the new replicas. If the move removes none, that is also the correct final list.
 		showsOldAndNew := p != nil && len(m.Removing) > 0 && slices.Equal(p.Replicas, m.Replicas)
 		return hasEnded && showsOldAndNew
 	})
+}
+
+// dropAllNonReplicas calls dropNonReplicas for every partition, and reports whether any has changed. It is needed with
+// ZooKeeper, where the metadata can briefly show, for example, the replicas [1 3] with the ISR [1 2 3].
+//
+// It never modifies a partition that s shares with the previous snapshot. Such a partition has been through this
+// function before, so it has nothing left to drop.
+func dropAllNonReplicas(s *state.Snapshot) (changed bool) {
+	for _, p := range s.Partitions {
+		if dropNonReplicas(p) {
+			changed = true
+		}
+	}
+	return changed
 }
 
 // dropNonReplicas removes the brokers that are not replicas from a partition's ISR, and clears its
@@ -129,8 +151,8 @@ func dropNonReplicas(p *state.Partition) (changed bool) {
 	return changed
 }
 
-// Reassign submits reassignments (KIP-455), and cancels those with nil Replicas. It returns one error per item, and a
-// separate error if the whole request has failed.
+// Reassign submits reassignments to the controller (KIP-455), and cancels those with nil Replicas. It returns one error
+// per item, and a separate error if a whole request has failed.
 func (c *Client) Reassign(ctx context.Context, moves []state.Reassignment) ([]error, error) {
 	writer := batchWriter[state.Reassignment, state.TopicPartition]{
 		name: state.AlterReassignmentsAPI.Name,
@@ -169,11 +191,11 @@ func (c *Client) sendReassignments(
 	return errs, nil
 }
 
-// ElectPreferred elects the preferred leaders (KIP-460). It never asks for an unclean
+// ElectPreferred asks the controller to elect the preferred leaders (KIP-460). It never asks for an unclean
 // election. It succeeds for a partition whose preferred replica already leads.
 //
 // It returns one error per partition, such as kerr.PreferredLeaderNotAvailable if the preferred
-// replica is down or out of sync. The last result is set if a whole request has failed.
+// replica is down or out of sync. It returns a separate error if a whole request has failed.
 func (c *Client) ElectPreferred(ctx context.Context, partitions []state.TopicPartition) ([]error, error) {
 	writer := batchWriter[state.TopicPartition, state.TopicPartition]{
 		name: state.ElectLeadersAPI.Name,

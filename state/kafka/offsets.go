@@ -23,17 +23,27 @@ const (
 	earliestOffset = -2
 	// newestRecord is the record with the highest timestamp (KIP-734).
 	newestRecord = -3
-	// lastUploadedOffset is the last offset in tiered storage (KIP-1005).
-	lastUploadedOffset = -5
 	// earliestLocalOffset is the first offset on the leader's disk (KIP-405).
 	earliestLocalOffset = -4
+	// lastUploadedOffset is the last offset in tiered storage (KIP-1005).
+	lastUploadedOffset = -5
 	// pendingUploadOffset is the first offset that is not yet in tiered storage (KIP-1023).
 	pendingUploadOffset = -6
 )
 
-// PartitionOffsets reads the earliest and latest offsets of partitions, with two requests per leader.
-// For queries with SkipsTiered, a third request can read Offsets.CopyFrom. A partition whose offsets
-// cannot be read is missing from the result. PartitionOffsets returns an error only if ctx has ended.
+// ListOffsets takes these special replica ids. With consumerReplica, the latest offset is the high
+// watermark. With debugReplica, it is the end of the leader's log.
+const (
+	consumerReplica = -1
+	debugReplica    = -2
+)
+
+// PartitionOffsets reads the earliest and latest offsets of partitions, with two requests per leader. For a query with
+// Tiered, the earliest offset is the first one on the leader's disk. For queries with SkipsTiered, a third request can
+// read Offsets.CopyFrom.
+//
+// A partition whose offsets cannot be read is missing from the result. PartitionOffsets returns an error only if ctx
+// has ended.
 func (c *Client) PartitionOffsets(
 	ctx context.Context, queries []state.OffsetQuery,
 ) (map[state.TopicPartition]state.Offsets, error) {
@@ -49,35 +59,50 @@ func (c *Client) partitionOffsets(
 	offsets := make(map[state.TopicPartition]state.Offsets, len(queries))
 	var mu sync.Mutex
 	errs := askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
-		earliest, err := c.listOffsets(ctx, ofLeader, consumerReplica, earliestOffset)
+		firstOnDisk, err := c.firstOffsetsOnDisk(ctx, ofLeader)
 		var latest map[state.TopicPartition]int64
 		if err == nil {
 			latest, err = c.listOffsets(ctx, ofLeader, consumerReplica, latestOffset)
 		}
-		copyFrom := c.copyStartOffsets(ctx, ofLeader, earliest)
+		copyFrom := c.copyStartOffsets(ctx, ofLeader, firstOnDisk)
 		mu.Lock()
 		defer mu.Unlock()
-		for tp, first := range earliest {
+		for tp, first := range firstOnDisk {
 			if last, ok := latest[tp]; ok && first <= last {
 				offsets[tp] = state.Offsets{Earliest: first, Latest: last, CopyFrom: copyFrom[tp]}
 			}
 		}
-		answered := min(len(earliest), len(latest)) // A partition needs both offsets.
+		answered := min(len(firstOnDisk), len(latest)) // At most this many partitions have both offsets.
 		return missingOffsets(err, answered, len(ofLeader))
 	})
 	return offsets, errs
 }
 
+// firstOffsetsOnDisk returns the first offset on one leader's disk for each partition. A tiered log can have older
+// records in remote storage, so it needs another timestamp than other logs. The error is as for listOffsets.
+func (c *Client) firstOffsetsOnDisk(
+	ctx context.Context, ofLeader []state.OffsetQuery,
+) (map[state.TopicPartition]int64, error) {
+	answers, err := c.requestOffsets(ctx, ofLeader, consumerReplica, func(q state.OffsetQuery) int64 {
+		if q.Tiered {
+			return earliestLocalOffset
+		}
+		return earliestOffset
+	})
+	return foundOffsets(ofLeader[0].Leader, answers, err)
+}
+
 // copyStartOffsets returns the offset at which a new replica would start to copy each partition from one leader.
-// firstOnDisk has the first offset on that leader's disk for each tiered partition.
+// The argument firstOnDisk is the result of firstOffsetsOnDisk.
 //
-// The result has only the partitions whose new replicas would leave out the records in tiered storage. All other
-// partitions count as copied in full. So does every partition if the request fails.
+// The result has only the partitions whose new replicas skip the records in tiered storage. It is empty if the request
+// fails. A partition without an entry gets an Offsets.CopyFrom of 0, and so counts as copied in full.
 func (c *Client) copyStartOffsets(
 	ctx context.Context, ofLeader []state.OffsetQuery, firstOnDisk map[state.TopicPartition]int64,
 ) map[state.TopicPartition]int64 {
 	skipping := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
-		// A new replica first fetches offset 0. If the leader's disk still has offset 0, the replica copies everything.
+		// A new replica first fetches offset 0. It skips ahead only if the leader answers that this offset is no
+		// longer on its disk. Otherwise the replica copies everything.
 		return q.Tiered && q.SkipsTiered && firstOnDisk[q.TopicPartition] > 0
 	})
 	offsets, _ := c.listOffsets(ctx, skipping, consumerReplica, pendingUploadOffset)
@@ -103,7 +128,8 @@ func askLeaders(queries []state.OffsetQuery, ask func([]state.OffsetQuery) error
 	return errs
 }
 
-// missingOffsets returns why a leader has answered for fewer partitions than it was asked for, or nil.
+// missingOffsets returns nil if a leader has answered for all partitions that it was asked for. Otherwise it returns
+// err, which is the error of the request. If err is nil, it returns an error that counts the missing partitions.
 func missingOffsets(err error, answered, asked int) error {
 	if answered >= asked {
 		return nil
@@ -121,6 +147,8 @@ func addUnreadOffsets(s *state.Snapshot, errs map[state.BrokerID]error) {
 // FirstRecords looks up the first record at or after each query's Since, with one request per
 // leader. A query with Newest asks for the newest record instead. Leaders that do not answer for
 // all of their partitions are listed in the snapshot's Unread.
+//
+// A partition without such a record gets a zero FirstRecord. A partition without an answer gets no entry.
 func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []state.OffsetQuery) state.FirstRecords {
 	found := make(state.FirstRecords, len(queries))
 	var mu sync.Mutex
@@ -131,26 +159,39 @@ func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []
 			}
 			return q.Since.UnixMilli()
 		})
+		records := firstRecordsIn(answers)
 		mu.Lock()
 		defer mu.Unlock()
-		for tp, a := range answers {
-			switch {
-			case a.Offset < 0: // The partition has no such record.
-				found[tp] = state.FirstRecord{}
-			case a.Timestamp > 0:
-				found[tp] = state.FirstRecord{Offset: a.Offset, At: time.UnixMilli(a.Timestamp)}
-			default: // Some clusters that are not Apache Kafka return no timestamp. That counts as no answer.
-				delete(answers, tp)
-			}
-		}
-		// Not every cluster can look up the newest record. That is not an error: it only makes the partition's measured
-		// traffic approximate.
-		answeredOrOptional := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
-			return answers[q.TopicPartition] != nil || q.Newest
-		})
-		return missingOffsets(err, len(answeredOrOptional), len(ofLeader))
+		maps.Copy(found, records)
+		return missingOffsets(err, len(ofLeader)-countFailedLookups(ofLeader, records), len(ofLeader))
 	}))
 	return found
+}
+
+// firstRecordsIn converts the answers to a lookup by time. It leaves out an answer that has an offset but no timestamp,
+// which some clusters other than Apache Kafka return.
+func firstRecordsIn(answers offsetAnswers) state.FirstRecords {
+	records := make(state.FirstRecords, len(answers))
+	for tp, a := range answers {
+		switch {
+		case a.Offset < 0: // The partition has no such record.
+			records[tp] = state.FirstRecord{}
+		case a.Timestamp > 0:
+			records[tp] = state.FirstRecord{Offset: a.Offset, At: time.UnixMilli(a.Timestamp)}
+		}
+	}
+	return records
+}
+
+// countFailedLookups counts the queries that have no entry in records. It ignores queries with Newest, because not
+// every cluster can look up the newest record. Without that record, the partition's measured traffic is approximate.
+func countFailedLookups(queries []state.OffsetQuery, records state.FirstRecords) (failed int) {
+	for _, q := range queries {
+		if _, isAnswered := records[q.TopicPartition]; !isAnswered && !q.Newest {
+			failed++
+		}
+	}
+	return failed
 }
 
 // ReadLogs reads the latest offsets and the sizes of the given partitions from their leaders.
@@ -187,14 +228,7 @@ func (c *Client) ReadLogs(
 	return logs
 }
 
-// ListOffsets takes these special replica ids. With consumerReplica, the latest offset is the high
-// watermark. With debugReplica, it is the end of the leader's log.
-const (
-	consumerReplica = -1
-	debugReplica    = -2
-)
-
-// LogEnds reads the end of each partition's log from their leader, including records that followers
+// LogEnds reads the end of each partition's log from one leader, including records that followers
 // have not fetched yet. It needs Describe on the topics. Partitions that the leader does not report
 // are missing from the result. If it reports none, LogEnds returns an error.
 func (c *Client) LogEnds(
@@ -220,19 +254,20 @@ func queriesOf(leader state.BrokerID, partitions []state.TopicPartition) (querie
 
 // listOffsets returns the offsets that one leader reports for a special timestamp. It returns an
 // error only if the leader reports none. All queries must have the same leader, and be sorted by
-// topic. For a tiered query, it asks for earliestLocalOffset instead of earliestOffset.
+// topic.
 func (c *Client) listOffsets(
 	ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp int64,
 ) (map[state.TopicPartition]int64, error) {
 	if len(queries) == 0 {
 		return map[state.TopicPartition]int64{}, nil
 	}
-	answers, err := c.requestOffsets(ctx, queries, replica, func(q state.OffsetQuery) int64 {
-		if q.Tiered && timestamp == earliestOffset {
-			return earliestLocalOffset
-		}
-		return timestamp
-	})
+	answers, err := c.requestOffsets(ctx, queries, replica, func(state.OffsetQuery) int64 { return timestamp })
+	return foundOffsets(queries[0].Leader, answers, err)
+}
+
+// foundOffsets returns the offsets in a result of requestOffsets. If there is at least one offset, it drops err, so
+// that one failed partition does not fail the others. Without any offset, it always returns an error.
+func foundOffsets(leader state.BrokerID, answers offsetAnswers, err error) (map[state.TopicPartition]int64, error) {
 	offsets := make(map[state.TopicPartition]int64, len(answers))
 	for tp, a := range answers {
 		if a.Offset >= 0 {
@@ -240,7 +275,7 @@ func (c *Client) listOffsets(
 		}
 	}
 	if len(offsets) == 0 {
-		return nil, cmp.Or(err, fmt.Errorf("broker %d returned no offsets", queries[0].Leader))
+		return nil, cmp.Or(err, fmt.Errorf("broker %d returned no offsets", leader))
 	}
 	return offsets, nil
 }
@@ -249,7 +284,8 @@ func (c *Client) listOffsets(
 type offsetAnswers map[state.TopicPartition]*kmsg.ListOffsetsResponseTopicPartition
 
 // requestOffsets sends one ListOffsets request. It returns the answers for the partitions that
-// succeeded, together with the error of the first partition that failed.
+// succeeded, together with the error of the first partition that failed. There must be at least one query. All queries
+// must have the same leader, and be sorted by topic.
 func (c *Client) requestOffsets(
 	ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp func(state.OffsetQuery) int64,
 ) (offsetAnswers, error) {
@@ -281,8 +317,8 @@ func (c *Client) requestOffsets(
 	return answers, err
 }
 
-// addSkipped sets Partition.Skipped: the bytes of each tiered partition that a new replica does not copy. It also keeps
-// these partitions' offsets, which placement needs for state.Topic.RegrownSizes.
+// addSkipped sets Partition.Skipped: the bytes of each tiered partition that a new replica does not copy. It also sets
+// Partition.Offsets of these partitions, which placement needs for state.Topic.RegrownSizes.
 func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) {
 	if !s.SkipsTiered() {
 		return
@@ -309,7 +345,9 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 	committed, unread := c.committedOffsets(ctx, s)
 	s.AddUnread(unread...)
 	if len(unread) > 0 {
-		return ctx.Err() // Some groups are unknown, so Committed stays nil.
+		// A group that could not be read may consume any partition. So Committed stays nil everywhere, which means
+		// unknown. That is not an error: ctx.Err() is nil unless ctx has ended.
+		return ctx.Err()
 	}
 	noGroups := map[string]int64{} // A nil map would mean that the groups are unknown.
 	for tp, p := range s.Partitions {
@@ -353,33 +391,40 @@ func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
 	queries := lists.Filter(s.OffsetQueries(), func(q state.OffsetQuery) bool {
 		return q.Tiered && s.Partition(q.TopicPartition).Offsets != nil
 	})
-	addUnreadOffsets(s, askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
-		// This bypasses listOffsets, which would ask for the first local offset instead of the start of the whole log.
-		request := func(timestamp int64) (offsetAnswers, error) {
-			return c.requestOffsets(ctx, ofLeader, consumerReplica, func(state.OffsetQuery) int64 { return timestamp })
-		}
-		starts, err := request(earliestOffset)
-		var uploads offsetAnswers
-		if err == nil {
-			uploads, _ = request(lastUploadedOffset)
-		}
-		for _, q := range ofLeader {
-			positions := s.Partition(q.TopicPartition).Offsets
-			if a := starts[q.TopicPartition]; a != nil && a.Offset >= 0 {
-				// Start must not exceed Earliest, but retention may have deleted records since Earliest was read.
-				positions.Start = new(min(a.Offset, positions.Earliest))
-			}
-			// Before Kafka 3.9, a broker can mistake lastUploadedOffset for a lookup by time. Such an answer has a
-			// timestamp, and is ignored.
-			if a := uploads[q.TopicPartition]; a != nil && a.Timestamp < 0 {
-				positions.Uploaded = new(a.Offset + 1) // If nothing is uploaded yet, a.Offset is -1, and Uploaded is 0.
-			}
-		}
-		return missingOffsets(err, len(starts), len(ofLeader))
-	}))
+	errs := askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
+		return c.addRemoteOffsetsOfLeader(ctx, s, ofLeader)
+	})
+	addUnreadOffsets(s, errs)
 }
 
-// updateSizes reads the sizes of the partitions again, from the leaders that reported them before.
+// addRemoteOffsetsOfLeader is addRemoteOffsets for the partitions of one leader. It writes only to these partitions, so
+// the calls for several leaders need no lock. It returns an error if the leader does not answer for every start.
+func (c *Client) addRemoteOffsetsOfLeader(ctx context.Context, s *state.Snapshot, ofLeader []state.OffsetQuery) error {
+	logStart := func(state.OffsetQuery) int64 { return earliestOffset }
+	lastUpload := func(state.OffsetQuery) int64 { return lastUploadedOffset }
+	starts, err := c.requestOffsets(ctx, ofLeader, consumerReplica, logStart)
+	var uploads offsetAnswers
+	if err == nil {
+		uploads, _ = c.requestOffsets(ctx, ofLeader, consumerReplica, lastUpload)
+	}
+	for _, q := range ofLeader {
+		positions := s.Partition(q.TopicPartition).Offsets
+		if a := starts[q.TopicPartition]; a != nil && a.Offset >= 0 {
+			// Start is where the whole log begins, and Earliest is where its local part begins. So Start must not
+			// exceed Earliest. The answer can, if retention has deleted records since Earliest was read.
+			positions.Start = new(min(a.Offset, positions.Earliest))
+		}
+		// Before Kafka 3.9, a broker can mistake lastUploadedOffset for a lookup by time. Such an answer has a
+		// timestamp, and is ignored.
+		if a := uploads[q.TopicPartition]; a != nil && a.Timestamp < 0 {
+			positions.Uploaded = new(a.Offset + 1) // If nothing is uploaded yet, a.Offset is -1, and Uploaded is 0.
+		}
+	}
+	return missingOffsets(err, len(starts), len(ofLeader))
+}
+
+// updateSizes reads the sizes of the partitions again, from the leaders that reported them before. Each partition's
+// size is written only by the goroutine of its leader, so no lock is needed.
 func (c *Client) updateSizes(ctx context.Context, s *state.Snapshot) {
 	byLeader := map[state.BrokerID][]state.TopicPartition{}
 	for _, q := range s.OffsetQueries() {

@@ -294,7 +294,7 @@ func TestAControllerThatCannotBeReachedIsNamed(t *testing.T) {
 		c := dial(t, n.options)
 		snap, err := c.Snapshot(t.Context())
 		must(t, err)
-		if moves, _ := snap.FindUnread(state.PartReassignments, ""); !strings.Contains(moves.Reason, n.address(3)) || snap.DeniesMoves() {
+		if moves, _ := snap.FindUnread(state.PartReassignments, ""); !strings.Contains(moves.Reason, n.address(3)) || snap.RefusesToListMoves() {
 			t.Errorf("unread: %+v", snap.Unread)
 		}
 		_, err = c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})

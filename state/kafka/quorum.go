@@ -29,7 +29,7 @@ func (c *Client) readVoters(ctx context.Context) ([]state.Voter, error) {
 	}
 	t := kmsg.NewDescribeQuorumRequestTopic()
 	t.Topic = "__cluster_metadata"
-	t.Partitions = append(t.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
+	t.Partitions = append(t.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition()) // This is partition 0.
 	req.Topics = append(req.Topics, t)
 	r, err := req.RequestWith(ctx, c.readFromAny())
 	if err == nil {
@@ -50,6 +50,7 @@ func (c *Client) readVoters(ctx context.Context) ([]state.Voter, error) {
 
 // AddVoters sets s.Voters, or records in s.Unread why they could not be read.
 func (c *Client) AddVoters(ctx context.Context, s *state.Snapshot) {
+	// With ZooKeeper there is no quorum to read, so a missing controller hides no voters.
 	isKRaftControllerSilent := s.LacksController() && !c.usesZooKeeper()
 	if isKRaftControllerSilent { // It has just failed to answer, so do not wait for it again.
 		s.AddUnread(state.NewUnread(state.PartQuorum, "", state.ErrNoController))
@@ -67,14 +68,15 @@ const maxVoterLag = 2 * time.Second
 
 func votersOf(log *kmsg.DescribeQuorumResponseTopicPartition) (voters []state.Voter) {
 	// The quorum's leader is always caught up, so the latest timestamp is the current time on its
-	// clock.
+	// clock. Kafka before 3.3 sends no timestamps (KIP-836). They are then all -1, and now stays 0.
 	var now int64
 	for _, v := range log.CurrentVoters {
 		now = max(now, v.LastCaughtUpTimestamp)
 	}
+	hasTimestamps := now != 0
 	for _, v := range log.CurrentVoters {
 		caughtUp := now-v.LastCaughtUpTimestamp <= maxVoterLag.Milliseconds()
-		if now == 0 { // Kafka before 3.3 has no timestamps (KIP-836).
+		if !hasTimestamps {
 			caughtUp = v.LogEndOffset >= log.HighWatermark
 		}
 		voters = append(voters, state.Voter{ID: state.BrokerID(v.ReplicaID), CaughtUp: caughtUp})

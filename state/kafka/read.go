@@ -16,8 +16,8 @@ import (
 )
 
 // This file chooses the broker for each read. Every read goes through readFrom, readFromAny,
-// readFromController (in controller.go) or readFromCoordinator. Their errors are either refusals or
-// of type *state.NoAnswerError.
+// readFromController (in controller.go) or readFromCoordinator. If a broker gives no answer, their error
+// is a *state.NoAnswerError.
 
 // requester sends a request. It decides which broker gets it, and whether to retry.
 type requester func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
@@ -48,7 +48,8 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 			return nil, notAlive(id)
 		}
 		resp, err := c.read(ctx, b, req)
-		// c.brokers may have closed and replaced b meanwhile, for example because its address has changed. Read again.
+		// If the broker gets a new address during the read, for example, c.brokers closes b and replaces it. Read again
+		// from the replacement. Each further repetition takes another such change in the metadata.
 		if errors.Is(err, connection.ErrClientClosed) && c.brokers.withID(id) != b {
 			return c.readFrom(id)(ctx, req)
 		}
@@ -63,20 +64,28 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 	}
 }
 
-// read sends a request to a broker. If the answer is late, it checks whether more brokers are affected.
+// read sends a request to a broker, and waits up to readTimeout for the answer.
+//
+// A late answer can be the first sign that several brokers hang. So after hedgeAfter, read starts checkOutage in the
+// background. Later reads then need not find the hanging brokers one timeout after another.
 func (c *Client) read(ctx context.Context, b *connection.Broker, req kmsg.Request) (kmsg.Response, error) {
 	lateTimer := time.AfterFunc(hedgeAfter, func() { c.brokers.checkOutage(b) })
 	defer lateTimer.Stop()
 	return b.Read(ctx, req, c.readTimeout())
 }
 
-// hedgeAfter is how long readFromAny waits for the first broker before it also asks a second one.
-// The wait before each further broker is four times as long as the one before.
+// hedgeAfter is the time after which an answer counts as late. readFromAny then also asks a second broker. Its wait
+// before each further broker is four times as long as the one before.
 const hedgeAfter = 3 * time.Second
 
-// readFromAny returns a requester for reads that any broker can serve. It asks the next broker if
-// one fails or is slow, and takes the first answer. It returns a refusal only if a second broker
-// also refuses, or if no other broker answers.
+// readFromAny returns a requester for reads that any broker can serve. It asks one broker after another, and takes the
+// first answer. The outcome of each request decides how it goes on:
+//   - The answer is late: it also asks the next broker, and keeps waiting for both.
+//   - The broker denies the request (see state.Cause.IsDenial): it asks the next broker. A second denial is final.
+//   - The request times out: it gives up on all brokers, because the caller has already waited as long as a read can.
+//   - The request fails in another way, as when the broker is unreachable: it asks the next broker.
+//
+// If no broker answers, a denial takes priority over the other errors.
 func (c *Client) readFromAny() requester {
 	type result struct {
 		resp kmsg.Response
@@ -84,9 +93,12 @@ func (c *Client) readFromAny() requester {
 	}
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		var reading sync.WaitGroup
-		defer reading.Wait() // The caller can change req once this function has returned.
 		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
+		defer func() {
+			// Stop the reads that still run, and wait for their end. They use req, which the caller can change next.
+			cancel()
+			reading.Wait()
+		}()
 		unasked := c.brokers.ranked()
 		results := make(chan result, len(unasked))
 		pending := 0
@@ -102,7 +114,7 @@ func (c *Client) readFromAny() requester {
 			}
 		}
 		askNext()
-		var refusal, noAnswer error
+		var firstDenial, firstFailure error
 		wait := hedgeAfter
 		slow := time.After(wait)
 		for pending > 0 {
@@ -116,20 +128,19 @@ func (c *Client) readFromAny() requester {
 				switch cause := state.CauseOf(r.err); {
 				case r.err == nil:
 					return r.resp, nil
-				case cause.IsDenial() && refusal != nil: // This is the second refusal.
+				case cause.IsDenial() && firstDenial != nil:
 					return r.resp, r.err
 				case cause.IsDenial():
-					refusal = r.err
+					firstDenial = r.err
 				case cause == state.CauseTimeout:
-					// A read has waited for all of readTimeout, and no other broker has answered meanwhile. Give up.
-					return nil, cmp.Or(refusal, r.err)
+					return nil, cmp.Or(firstDenial, r.err)
 				default:
-					noAnswer = cmp.Or(noAnswer, r.err)
+					firstFailure = cmp.Or(firstFailure, r.err)
 				}
 				askNext()
 			}
 		}
-		return nil, cmp.Or(refusal, noAnswer)
+		return nil, cmp.Or(firstDenial, firstFailure)
 	}
 }
 
@@ -143,20 +154,20 @@ var coordinatorChanges = []error{
 
 // readFromCoordinator runs a read that only the coordinator of a group can serve.
 func (c *Client) readFromCoordinator(ctx context.Context, group string, read func(requester) error) error {
-	return retryOn(ctx, coordinatorChanges, func(isRetry bool) error {
+	return retryOn(ctx, coordinatorChanges, func(bool) error {
 		id, err := c.findCoordinator(ctx, group)
 		if err == nil {
 			err = read(c.readFrom(id))
 		}
 		if err != nil {
-			c.coordinators.Delete(group)
+			c.coordinators.Delete(group) // The coordinator may have moved, so the next try must ask the cluster.
 		}
 		return err
 	})
 }
 
-// findCoordinator returns a group's coordinator. That is the broker that last listed the group, if
-// there is one. Otherwise findCoordinator asks the cluster.
+// findCoordinator returns a group's coordinator. If ListGroups has recorded the coordinator in c.coordinators, that
+// saves a request. Otherwise findCoordinator asks the cluster.
 func (c *Client) findCoordinator(ctx context.Context, group string) (state.BrokerID, error) {
 	if id, listed := c.coordinators.Load(group); listed {
 		return id.(state.BrokerID), nil
@@ -179,8 +190,8 @@ func (c *Client) findCoordinator(ctx context.Context, group string) (state.Broke
 // cluster meanwhile, and has its own retries.
 const resendTimeout = 5 * time.Second
 
-// retryOn repeats the function send while it fails with one of the temporary errors, for
-// resendTimeout at most.
+// retryOn repeats the function send while it fails with one of the temporary errors. The first retry has no pause. A
+// try that ends after resendTimeout is the last one.
 func retryOn(ctx context.Context, temporary []error, send func(isRetry bool) error) error {
 	began := time.Now()
 	var pause time.Duration

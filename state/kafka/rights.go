@@ -21,30 +21,26 @@ func (c *Client) Supports(api state.API) bool { return c.supports(api.Key) }
 // MissingRights returns those of the needed rights that the client does not have. If the cluster
 // does not say whether the client has a right, the right is assumed to be granted. A wrong
 // assumption shows later, when the request that needs the right fails.
+//
+// It can check rights on topics, and rights on the cluster other than Create. It cannot check rights on groups.
 func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]state.Right, error) {
+	// If the cluster denies this request, onCluster is nil, which means unknown.
 	onCluster, err := c.clusterOperations(ctx)
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return nil, err
 	}
 	existing, toCreate := topicsToCheck(needed, onCluster)
-	allowed, err := c.topicOperations(ctx, lists.SortedUnique(existing))
+	onTopics, err := c.topicOperations(ctx, lists.SortedUnique(existing))
 	if err != nil {
 		return nil, err
 	}
-	allowed[""] = onCluster // allowed is indexed by Right.Topic, which is "" for a right on the cluster.
 	mayNotCreate, err := c.deniedCreations(ctx, lists.SortedUnique(toCreate))
 	if err != nil {
 		return nil, err
 	}
-	isDenied := func(r state.Right) bool {
-		if r.Operation == state.OpCreate {
-			return mayNotCreate[r.Topic]
-		}
-		reported := allowed[r.Topic]
-		return reported != nil && !reported.has(r.Operation)
-	}
+	rights := knownRights{onCluster: onCluster, onTopics: onTopics, mayNotCreate: mayNotCreate}
 	var missing []state.Right
-	for _, denied := range lists.Filter(needed, isDenied) {
+	for _, denied := range lists.Filter(needed, rights.denies) {
 		if r := rightToReport(denied, onCluster); !slices.Contains(missing, r) {
 			missing = append(missing, r)
 		}
@@ -52,21 +48,44 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	return missing, nil
 }
 
+// knownRights is what the cluster has said about the client's rights.
+type knownRights struct {
+	// onCluster has the allowed operations on the cluster. It is nil if they are unknown.
+	onCluster *operationSet
+	// onTopics has the allowed operations on each existing topic. An entry is nil or absent if they are unknown.
+	onTopics map[string]*operationSet
+	// mayNotCreate is true for the topics that the client lacks the right to create.
+	mayNotCreate map[string]bool
+}
+
+// denies reports whether the client is known to lack a right.
+func (k knownRights) denies(r state.Right) bool {
+	switch {
+	case r.Operation == state.OpCreate:
+		return k.mayNotCreate[r.Topic]
+	case r.Topic == "":
+		return k.onCluster != nil && !k.onCluster.has(r.Operation)
+	}
+	onTopic := k.onTopics[r.Topic]
+	return onTopic != nil && !onTopic.has(r.Operation)
+}
+
 // rightToReport returns the right that the user must grant. That is usually the denied right itself.
 //
-// The exception is a client without Describe on the cluster. Kafka 4.4 tells such a client that no operation on the
-// cluster is allowed, even if it has AlterConfigs, for example. Only Describe is then known to be missing.
+// Kafka 4.4 tells a client without Describe on the cluster that no operation on the cluster is allowed. That answer
+// can be false: the client may have AlterConfigs, for example. So rightToReport reports Describe instead, which is
+// certainly missing.
 func rightToReport(denied state.Right, onCluster *operationSet) state.Right {
-	if denied.Operation == state.OpAlter {
-		// Alter is really missing in either case: it implies Describe, so a client without Describe cannot have it.
-		return denied
-	}
 	isClusterRight := denied.Topic == ""
 	noOperationAllowed := onCluster != nil && *onCluster == 0
-	if isClusterRight && noOperationAllowed {
-		return state.Right{Operation: state.OpDescribe}
+	if !isClusterRight || !noOperationAllowed {
+		return denied
 	}
-	return denied
+	if denied.Operation == state.OpAlter {
+		// A client with Alter automatically has Describe. This client lacks Describe, so it certainly lacks Alter too.
+		return denied
+	}
+	return state.Right{Operation: state.OpDescribe}
 }
 
 // topicsToCheck returns the topics on which rights are needed: the existing ones, and those to be created. The latter
@@ -95,6 +114,7 @@ func (c *Client) deniedCreations(ctx context.Context, names []string) (map[strin
 	trial := lists.Map(names, func(name string) state.NewTopic {
 		return state.NewTopic{Name: name, Partitions: invalidCount}
 	})
+	// errs has an entry for each topic, even if the whole request fails. The entries then repeat err.
 	errs, err := c.createTopics(ctx, trial, validateOnly)
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return nil, err
@@ -159,13 +179,15 @@ func (c *Client) topicOperations(ctx context.Context, names []string) (map[strin
 	return operations, nil
 }
 
-// hiddenTopics returns Unread entries for the topics that the client has no right to describe, and
-// for the brokers that hold their replicas. Metadata leaves such topics out, but log dirs show
-// them. The argument onDisk has the topics that appear only in log dirs, each with its brokers.
-func (c *Client) hiddenTopics(
+// findHiddenTopics returns Unread entries for the topics that the client has no right to describe, and for the brokers
+// that hold their replicas. Metadata leaves such topics out, but log dirs show them.
+//
+// The argument onDisk lists, by topic, the brokers whose log dirs have a partition that the snapshot lacks.
+func (c *Client) findHiddenTopics(
 	ctx context.Context, s *state.Snapshot, onDisk map[string][]state.BrokerID,
 ) []state.Unread {
 	names := slices.Sorted(maps.Keys(onDisk))
+	// A topic that is in the snapshot is not hidden, even if the snapshot lacks one of its partitions.
 	names = slices.DeleteFunc(names, func(name string) bool { return s.Topic(name) != nil })
 	if len(names) == 0 {
 		return nil
@@ -213,6 +235,7 @@ func (c *Client) unreadTopicList(ctx context.Context) []state.Unread {
 	return []state.Unread{state.NewUnread(state.PartTopicList, "", err)}
 }
 
+// hiddenTopic returns the Unread entry for a topic that the client has no right to describe.
 func hiddenTopic(name string) state.Unread {
 	return state.NewUnread(state.PartTopic, name, kafkaError(kerr.TopicAuthorizationFailed.Code, nil))
 }
@@ -234,7 +257,8 @@ func (c *Client) CheckTopics(ctx context.Context, s *state.Snapshot, names []str
 	if err != nil {
 		return err
 	}
+	// named.Unread has a hiddenTopic entry for each topic that the brokers have refused to describe.
 	s.Unread = append(s.Unread, named.Unread...)
-	_, err = normalized(s)
+	_, err = normalized(s) // This sorts s.Unread again.
 	return err
 }

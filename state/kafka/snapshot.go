@@ -38,8 +38,9 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	addLogDirs := func(ctx context.Context, s *state.Snapshot) []state.Unread {
 		return c.addLogDirs(ctx, s, isPartial)
 	}
-	// The readers run in parallel. Each fills in different fields, and returns what it could not
-	// read.
+	// The readers run in parallel, without a lock, and return what they could not read. They share the same brokers,
+	// topics and partitions, but each reader writes different fields of them. So a reader must never copy a whole
+	// Broker, Topic or Partition, as a range over values does. That would read fields that another reader is writing.
 	readers := []func(context.Context, *state.Snapshot) []state.Unread{
 		c.addTopicConfigs, c.addBrokerConfigs, addLogDirs, c.addELR,
 	}
@@ -48,7 +49,7 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	// addSkipped finds the bytes in tiered storage that a new replica does not copy. It runs after the readers,
 	// because it needs their configs and sizes.
 	c.addSkipped(ctx, s)
-	// Only a cancellation is an error. After a timeout, the parts that are missing are listed in Unread.
+	// A cancelled ctx fails the snapshot. A timeout does not, and Unread then lists the parts that are missing.
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, ctx.Err()
 	}
@@ -92,7 +93,7 @@ func (c *Client) addTopicConfigs(ctx context.Context, s *state.Snapshot) []state
 		resources[i] = state.ConfigResource{Type: state.TopicResource, Name: s.Topics[i].Name}
 	}
 	if c.usesZooKeeper() && s.LacksController() {
-		// The requests could hang, and block threads of the brokers: see checkZooKeeper.
+		// The requests could hang, and block threads of the brokers: see awaitProbe.
 		return unreadable(state.PartTopicConfig, resources, slices.Repeat([]error{state.ErrNoController}, len(resources)))
 	}
 	values, errs, _ := c.Configs(ctx, resources, nil)
@@ -108,21 +109,25 @@ func (c *Client) addTopicConfigs(ctx context.Context, s *state.Snapshot) []state
 var brokerConfigs = append(state.RetentionDefaults(),
 	state.MinISRConfig, state.LeaderRate, state.FollowerRate, state.LogDirRate, state.CordonConfig, state.SkipTieredConfig)
 
-// addBrokerConfigs reads the brokerConfigs of all brokers. It also keeps the other keys of
-// state.BrokerDefaults that are set on a broker itself, since these hide the cluster-wide default.
+// addBrokerConfigs reads the configs of all brokers. It asks for the keys in brokerConfigs, and for the keys that a
+// broker_defaults block can declare. keepsBrokerConfig says which of the answers go into the snapshot.
 func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []state.Unread {
 	resources := brokerResources(s.Brokers)
-	defaultKeys := lists.Map(state.BrokerDefaults.Keys, func(k state.ValueKey) string { return k.Name })
-	keys := lists.SortedUnique(append(defaultKeys, brokerConfigs...))
+	declarableKeys := lists.Map(state.BrokerDefaults.Keys, func(k state.ValueKey) string { return k.Name })
+	keys := lists.SortedUnique(append(declarableKeys, brokerConfigs...))
 	values, errs, _ := c.Configs(ctx, resources, keys)
 	for i := range s.Brokers {
-		maps.DeleteFunc(values[i], func(key string, v state.ConfigValue) bool {
-			isSetOnBroker := v.Source == state.SourceBroker
-			return !isSetOnBroker && !slices.Contains(brokerConfigs, key)
-		})
+		maps.DeleteFunc(values[i], func(key string, v state.ConfigValue) bool { return !keepsBrokerConfig(key, v) })
 		s.Brokers[i].Config = values[i]
 	}
 	return unreadable(state.PartBrokerConfig, resources, errs)
+}
+
+// keepsBrokerConfig reports whether a snapshot keeps a config that a broker has shown. It always keeps the keys in
+// brokerConfigs. It keeps another key only if the value is set on the broker itself, because such a value hides the
+// cluster-wide default that a broker_defaults block declares.
+func keepsBrokerConfig(key string, v state.ConfigValue) bool {
+	return v.Source == state.SourceBroker || slices.Contains(brokerConfigs, key)
 }
 
 func brokerResources(brokers []state.Broker) []state.ConfigResource {
@@ -134,31 +139,59 @@ func brokerResources(brokers []state.Broker) []state.ConfigResource {
 	return out
 }
 
-// addLogDirs reads the brokers' log dirs, and reports topics that the client has no right to describe. The size of a
-// partition is that of its leader's replica.
+// addLogDirs adds the brokers' log dirs and the sizes of partitions to the snapshot. Besides failed reads, it reports
+// hidden topics, which the client has no right to describe. Metadata leaves such topics out, but log dirs show them.
 //
-// If isPartial is set, it asks only about the snapshot's partitions. If the snapshot has none, it asks about all.
+// If isPartial is set, the snapshot has only some of the cluster's topics, and brokers are asked only about those.
 func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bool) []state.Unread {
 	var only []state.TopicPartition
 	if isPartial {
 		only = partitionsOf(s)
 	}
-	answers := make([]state.BrokerLogDirs, len(s.Brokers))
-	errs := make([]error, len(s.Brokers))
+	answers, errs := c.readLogDirs(ctx, s, only)
+	onlyOnDisk := addReplicaSizes(s, answers)
+	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
+
+	// An answer shows hidden topics only if the broker was asked about all partitions. An empty list asks about all, even
+	// if it comes from a partial snapshot without topics.
+	askedAboutAll := len(only) == 0
+	anyAnswered := slices.ContainsFunc(answers, func(a state.BrokerLogDirs) bool { return a.Dirs != nil })
+	if anyAnswered && askedAboutAll {
+		return append(unread, c.findHiddenTopics(ctx, s, onlyOnDisk)...)
+	}
+	// Without such an answer, test whether the client has the right to describe every topic.
+	return append(unread, c.unreadTopicList(ctx)...)
+}
+
+// readLogDirs asks every broker about the given partitions, or about all if the list is empty. It sets the LogDirs and
+// Cordoned of each broker. The answers and errors are in the order of s.Brokers.
+func (c *Client) readLogDirs(
+	ctx context.Context, s *state.Snapshot, only []state.TopicPartition,
+) (answers []state.BrokerLogDirs, errs []error) {
+	answers = make([]state.BrokerLogDirs, len(s.Brokers))
+	errs = make([]error, len(s.Brokers))
 	inParallel(len(s.Brokers), func(i int) {
 		b := &s.Brokers[i]
 		dirs, err := c.logDirsOf(ctx, b.ID, only...)
 		b.LogDirs = dirs.Dirs
 		b.Cordoned = state.AllCordoned(dirs.Dirs)
 		answers[i] = dirs
-		isNotOffered := errors.Is(err, kerr.UnsupportedVersion) && s.Lacks(state.DescribeLogDirsAPI)
-		if !isNotOffered {
+		// If the cluster does not offer the request, UnsupportedVersion is the expected answer and not a failed read. Any
+		// other error still counts, because it can show that the broker does not answer.
+		isExpected := errors.Is(err, kerr.UnsupportedVersion) && s.Lacks(state.DescribeLogDirsAPI)
+		if !isExpected {
 			errs[i] = err
 		}
 	})
-	// onlyOnDisk lists, by topic, the brokers that store a partition which the snapshot lacks. Such a topic may be
-	// hidden, which means that the client has no right to describe it.
-	onlyOnDisk := map[string][]state.BrokerID{}
+	return answers, errs
+}
+
+// addReplicaSizes adds the answers of readLogDirs to the snapshot's partitions, and marks the topics that have data in
+// a remote log dir. The size of a partition is that of its leader's replica.
+//
+// The result lists, by topic, the brokers that store a partition which the snapshot lacks. Such a topic may be hidden.
+func addReplicaSizes(s *state.Snapshot, answers []state.BrokerLogDirs) (onlyOnDisk map[string][]state.BrokerID) {
+	onlyOnDisk = map[string][]state.BrokerID{}
 	for i := range s.Brokers {
 		id := s.Brokers[i].ID
 		for _, name := range answers[i].Remote {
@@ -174,15 +207,7 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bo
 			}
 		}
 	}
-	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
-	// Complete answers about log dirs show which topics are hidden.
-	anyAnswered := slices.ContainsFunc(answers, func(a state.BrokerLogDirs) bool { return a.Dirs != nil })
-	askedAboutAll := len(only) == 0 // For logDirsOf, an empty list means all partitions.
-	if anyAnswered && askedAboutAll {
-		return append(unread, c.hiddenTopics(ctx, s, onlyOnDisk)...)
-	}
-	// Without such answers, test whether the client has the right to describe every topic.
-	return append(unread, c.unreadTopicList(ctx)...)
+	return onlyOnDisk
 }
 
 func partitionsOf(s *state.Snapshot) (list []state.TopicPartition) {
@@ -210,7 +235,7 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) []state.Unread {
 		}
 	}
 	var unread []state.Unread
-	// Brokers that lack this request have no eligible leader replicas.
+	// Each round reads one page of partitions. Brokers that lack this request have no eligible leader replicas.
 	for len(req.Topics) > 0 && c.supports(req.Key()) {
 		r, err := req.RequestWith(ctx, c.readFromAny())
 		if err != nil {

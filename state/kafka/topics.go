@@ -15,9 +15,11 @@ import (
 	"ballast/state"
 )
 
-// CreateTopics creates topics. Brokers show them a moment later. A topic that exceeds the quota for
-// new partitions gets kerr.ThrottlingQuotaExceeded (KIP-599). Topics that Client.Refusals has merely
-// validated count against that quota, too.
+// CreateTopics creates topics, which brokers show a moment later. It returns one error per item, and a separate error
+// if the whole request has failed.
+//
+// A topic that exceeds the quota for new partitions gets kerr.ThrottlingQuotaExceeded (KIP-599). Topics that
+// Client.Refusals has merely validated count against that quota, too.
 func (c *Client) CreateTopics(ctx context.Context, topics []state.NewTopic) ([]error, error) {
 	return c.createTopics(ctx, topics, execute)
 }
@@ -83,18 +85,23 @@ func (c *Client) sendCreateTopics(
 		errs[t.Topic] = kafkaError(t.ErrorCode, t.ErrorMessage)
 		factors[t.Topic] = t.ReplicationFactor
 	}
+	if mode != validateOnly {
+		return errs, nil // The accepted topics exist now, whatever their replication factor is.
+	}
 	for _, t := range topics {
-		if mode == validateOnly && errs[t.Name] == nil {
-			if err := checkFactor(t, factors[t.Name]); err != nil {
-				errs[t.Name] = err
-			}
+		if errs[t.Name] != nil {
+			continue
+		}
+		if err := checkFactor(t, factors[t.Name]); err != nil {
+			errs[t.Name] = err
 		}
 	}
 	return errs, nil
 }
 
-// checkFactor returns an error if the cluster would give a new topic a replication factor other
-// than the requested one. The argument reported is the factor in the broker's answer.
+// checkFactor returns an error if the cluster would give a new topic a replication factor other than the requested
+// one. A hosted cluster can accept a request for 2 replicas without an error, and create 3. Only the factor in the
+// broker's answer, which is the argument reported, reveals that.
 func checkFactor(t state.NewTopic, reported int16) error {
 	wanted := t.ReplicationFactor
 	if len(t.Assignments) > 0 {
@@ -112,12 +119,14 @@ func checkFactor(t state.NewTopic, reported int16) error {
 func encodeNewTopic(t state.NewTopic) kmsg.CreateTopicsRequestTopic {
 	out := kmsg.NewCreateTopicsRequestTopic()
 	out.Topic = t.Name
-	// With -1, Kafka takes both numbers from the assignments, or else from the brokers' defaults.
-	out.NumPartitions = -1
-	out.ReplicationFactor = -1
-	if len(t.Assignments) == 0 {
-		out.NumPartitions = cmp.Or(t.Partitions, -1)
-		out.ReplicationFactor = cmp.Or(t.ReplicationFactor, -1)
+	const unset = -1
+	if len(t.Assignments) > 0 {
+		// Kafka takes both numbers from the assignments, and refuses a request that also sets them.
+		out.NumPartitions, out.ReplicationFactor = unset, unset
+	} else {
+		// A 0 in t asks for the brokers' default, which Kafka uses for a number that is unset.
+		out.NumPartitions = cmp.Or(t.Partitions, unset)
+		out.ReplicationFactor = cmp.Or(t.ReplicationFactor, unset)
 	}
 	for n, replicas := range t.Assignments {
 		out.ReplicaAssignment = append(out.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{
@@ -139,16 +148,24 @@ func (c *Client) AddPartitions(ctx context.Context, adds []state.NewPartitions) 
 
 func (c *Client) addPartitions(ctx context.Context, adds []state.NewPartitions, mode requestMode) ([]error, error) {
 	writer := batchWriter[state.NewPartitions, string]{
-		name: "CreatePartitions",
-		mode: mode,
-		key:  func(add state.NewPartitions) string { return add.Topic },
-		// The weight is the number of new partitions. Without assignments, the topic's new total is an upper bound.
-		weight: func(add state.NewPartitions) int { return cmp.Or(len(add.Assignments), int(add.Count)) },
+		name:   "CreatePartitions",
+		mode:   mode,
+		key:    func(add state.NewPartitions) string { return add.Topic },
+		weight: addedPartitionsWeight,
 		send: func(ctx context.Context, to requester, batch []state.NewPartitions) (map[string]error, error) {
 			return c.sendCreatePartitions(ctx, to, batch, mode)
 		},
 	}
 	return writer.write(ctx, c, anyBroker, adds)
+}
+
+// addedPartitionsWeight returns how much of a batch an item takes up: 1 for each new partition. Without assignments,
+// the item does not say how many partitions are new. The topic's total afterwards then serves as an upper bound.
+func addedPartitionsWeight(add state.NewPartitions) int {
+	if len(add.Assignments) == 0 {
+		return int(add.Count)
+	}
+	return len(add.Assignments)
 }
 
 func (c *Client) sendCreatePartitions(

@@ -30,14 +30,16 @@ type Trial struct {
 // cluster's policy, and for each new topic that the controller already has.
 //
 // A topic that is missing from the result is not proven valid, because validation needs the same
-// rights as the change itself. noAnswer is set if a request got no answer within the
-// client's timeout.
+// rights as the change itself. noAnswer is set if a request got no answer in time. All
+// requests together must end within Options.Timeout.
 func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string]error, noAnswer error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	refusals = map[string]error{}
 	noteOutcome := func(topic string, err error) {
-		if isRefusal(err) || errors.Is(err, kerr.TopicAlreadyExists) {
+		// A plan can create a topic that exists, if the brokers are behind or ballast has no right to describe it.
+		topicExists := errors.Is(err, kerr.TopicAlreadyExists)
+		if isRefusal(err) || topicExists {
 			refusals[topic] = err
 		}
 		if isUnanswered(err) && noAnswer == nil {

@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// entityValues maps the name of an entity, such as a user, to its settings by key. This file calls such
-// settings plain values. They are the quotas and the cluster-wide defaults of brokers.
+// entityValues maps the name of an entity, such as a user, to its settings by key. Such settings are
+// called plain values. They are the quotas and the cluster-wide defaults of brokers.
 type entityValues = map[string]map[string]string
 
 // valueRequests has the functions that read and write each kind of plain value; see
@@ -28,10 +28,11 @@ var valueRequests = map[*state.ValueKind]struct {
 	state.Quotas:         {describeQuotas, sendQuotas},
 }
 
-// AddValues reads the plain values of the given kinds into a snapshot. If a read fails, the kind's
-// state.ValueSet says why. The failure is also listed in Unread, unless the cluster denied or
-// rejected the read. Such a refusal matters only to a configuration that declares these values.
-// AddValues returns an error only if ctx has ended.
+// AddValues reads the plain values of the given kinds into a snapshot. If a read fails, the kind's state.ValueSet says
+// why. AddValues returns an error only if ctx has ended.
+//
+// A cluster may not offer a kind, or the client may lack the right to read it. That matters only to a configuration
+// that declares such values, so these two failures are not added to the snapshot's Unread list. All others are.
 func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*state.ValueKind) error {
 	s.Values = map[string]*state.ValueSet{}
 	for _, kind := range kinds {
@@ -47,9 +48,9 @@ func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*stat
 			continue
 		}
 		switch unread := state.NewUnread(kind.Part(), "", err); unread.Cause {
-		case state.CauseRejected:
+		case state.CauseRejected: // The cluster does not accept this kind of request.
 			set.Unreadable, set.NotOffered = unread.Reason, true
-		case state.CauseUnauthorized:
+		case state.CauseUnauthorized: // The client lacks a right.
 			set.Unreadable, set.Denied = unread.Reason, true
 		default:
 			set.Unreadable = unread.Reason
@@ -79,13 +80,15 @@ func (c *Client) ValuesFrom(
 }
 
 // AlterValues sets and deletes plain values. It changes no other keys of their entities. It returns one error per item,
-// even if a whole request has failed. The second return value is always nil.
+// even if a whole request has failed. The second result is always nil. The interface session.Cluster requires it.
 func (c *Client) AlterValues(ctx context.Context, alters []state.AlterValues) ([]error, error) {
 	return c.alterValues(ctx, alters, execute), nil
 }
 
-// ValueRefusals lets Kafka validate changes without making them, and returns its refusals. noAnswer is set if
-// a validation got no answer.
+// ValueRefusals lets Kafka validate changes without making them. It returns Kafka's error for each change that is
+// invalid or against the cluster's policy. noAnswer is set if a validation got no answer.
+//
+// All other errors, such as a missing right, are dropped. So a change without a refusal is not proven valid.
 func (c *Client) ValueRefusals(
 	ctx context.Context, alters []state.AlterValues,
 ) (refusals map[state.Entity]error, noAnswer error) {
@@ -113,20 +116,28 @@ func (c *Client) alterValues(ctx context.Context, alters []state.AlterValues, mo
 	}
 	for _, indexesOfKind := range lists.GroupBy(indexes, func(i int) string { return alters[i].Block }) {
 		kind := alters[indexesOfKind[0]].Kind()
-		w := batchWriter[state.AlterValues, string]{
-			name:   "the change of " + kind.Noun,
-			mode:   mode,
-			key:    func(a state.AlterValues) string { return a.Name },
-			weight: func(a state.AlterValues) int { return len(a.Changes) },
-			send: func(ctx context.Context, to requester, batch []state.AlterValues) (map[string]error, error) {
-				return valueRequests[kind].write(ctx, to, batch, mode)
-			},
-		}
-		results, _ := w.write(ctx, c, anyBroker, pick(alters, indexesOfKind))
-		for n, i := range indexesOfKind {
-			errs[i] = results[n]
+		errsOfKind := c.alterKind(ctx, kind, pick(alters, indexesOfKind), mode)
+		for indexInKind, indexInAll := range indexesOfKind {
+			errs[indexInAll] = errsOfKind[indexInKind]
 		}
 	}
+	return errs
+}
+
+// alterKind sends changes that are all of the given kind. It returns one error per change.
+func (c *Client) alterKind(
+	ctx context.Context, kind *state.ValueKind, alters []state.AlterValues, mode requestMode,
+) []error {
+	w := batchWriter[state.AlterValues, string]{
+		name:   "the change of " + kind.Noun,
+		mode:   mode,
+		key:    func(a state.AlterValues) string { return a.Name },
+		weight: func(a state.AlterValues) int { return len(a.Changes) },
+		send: func(ctx context.Context, to requester, batch []state.AlterValues) (map[string]error, error) {
+			return valueRequests[kind].write(ctx, to, batch, mode)
+		},
+	}
+	errs, _ := w.write(ctx, c, anyBroker, alters) // If a whole request fails, errs repeats its error for each item.
 	return errs
 }
 
@@ -153,13 +164,15 @@ func describeDefaults(ctx context.Context, from requester) (entityValues, error)
 func sendDefaults(
 	ctx context.Context, to requester, alters []state.AlterValues, mode requestMode,
 ) (map[string]error, error) {
-	// The defaults are a single entity, so a request has only one item.
+	// alters has exactly one item: the defaults are a single entity, and batchWriter never sends an entity twice.
 	alter := state.AlterConfigs{Resource: clusterDefaults, Changes: alters[0].Changes}
 	results, err := sendConfigs(ctx, to, []state.AlterConfigs{alter}, mode)
+	if err != nil {
+		return nil, err
+	}
 	result, found := results[clusterDefaults]
 	if !found {
-		// Either the request failed, or the answer omits the defaults. batchWriter.write reports both cases.
-		return nil, err
+		return nil, nil // batchWriter.resultOf turns the missing result into an error.
 	}
 	return map[string]error{defaultsEntity: result}, nil
 }

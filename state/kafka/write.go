@@ -33,13 +33,12 @@ func (c *Client) brokerTimeoutMillis() int32 {
 	return int32((c.writeTimeout() - 5*time.Second) / time.Millisecond)
 }
 
-// write sends one request to a broker, or to the controller if broker is anyBroker. It retries after
-// NotController, because such a request has changed nothing. If the request may have arrived but gets no response, the
-// error is an *UncertainError.
+// write sends one request to a broker. With anyBroker, the request is for the controller; see controllerTargets.
+// write retries for a short time after NotController, because such a request has changed nothing. If the request may
+// have arrived but gets no response, the error is an *UncertainError.
 func (c *Client) write(ctx context.Context, broker state.BrokerID, send func(requester) error) error {
-	return retryOn(ctx, []error{kerr.NotController}, func(isRetry bool) error {
-		controllerOnly := isRetry // A broker has answered NotController instead of forwarding the write.
-		targets, err := c.writeTargets(ctx, broker, controllerOnly)
+	return retryOn(ctx, []error{kerr.NotController}, func(afterNotController bool) error {
+		targets, err := c.writeTargets(ctx, broker, afterNotController)
 		if err != nil {
 			return err
 		}
@@ -47,33 +46,39 @@ func (c *Client) write(ctx context.Context, broker state.BrokerID, send func(req
 	})
 }
 
-// writeTargets returns the brokers that can get a write, the best first. It reads fresh metadata,
-// which also checks the cluster id before each write.
-//
-// With KRaft, the metadata names a random broker as the controller, and every broker forwards
-// writes. So a write for the controller can go to any other broker, too. With ZooKeeper, other
-// brokers answer NotController. The retry then sets controllerOnly.
+// writeTargets returns the brokers that can get a write, the best first. It begins by reading fresh metadata, which
+// updates c.brokers and checks the cluster id before each write.
 func (c *Client) writeTargets(
-	ctx context.Context, broker state.BrokerID, controllerOnly bool,
+	ctx context.Context, broker state.BrokerID, afterNotController bool,
 ) ([]*connection.Broker, error) {
-	_, controller, err := c.liveBrokers(ctx)
+	_, controllerID, err := c.liveBrokers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	id := broker
 	if broker == anyBroker {
-		id = controller
+		return c.controllerTargets(controllerID, afterNotController)
 	}
+	if b := c.brokers.withID(broker); b != nil {
+		return []*connection.Broker{b}, nil
+	}
+	return nil, notAlive(broker)
+}
+
+// controllerTargets returns the brokers that can get a write for the controller: first the broker that the metadata
+// names as the controller, and then the other live brokers.
+//
+// With KRaft, the other brokers are just as good, because every broker forwards writes to the real controller.
+// With ZooKeeper, they answer NotController. After such an answer they are left out, provided the controller is alive.
+func (c *Client) controllerTargets(id state.BrokerID, afterNotController bool) ([]*connection.Broker, error) {
 	var targets []*connection.Broker
-	if b := c.brokers.withID(id); b != nil {
-		targets = append(targets, b)
+	if controller := c.brokers.withID(id); controller != nil {
+		targets = append(targets, controller)
+		if afterNotController {
+			return targets, nil
+		}
 	}
-	// Even with controllerOnly, try the other brokers if the controller is not alive.
-	canTryOthers := !controllerOnly || len(targets) == 0
-	if broker == anyBroker && canTryOthers {
-		others := lists.Filter(c.brokers.rankedAlive(), func(b *connection.Broker) bool { return b.ID != id })
-		targets = append(targets, others...)
-	}
+	others := lists.Filter(c.brokers.rankedAlive(), func(b *connection.Broker) bool { return b.ID != id })
+	targets = append(targets, others...)
 	if len(targets) == 0 {
 		return nil, notAlive(id)
 	}
@@ -90,27 +95,35 @@ func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 		var firstErr error
 		for _, b := range targets {
 			resp, err := b.Write(ctx, req, c.writeTimeout())
-			isKafkaError := errors.As(err, new(*state.Error)) // The write was refused, so its outcome is known.
-			if err == nil || isKafkaError {
+			switch {
+			case err == nil || isRefusedWrite(err):
 				return resp, err
-			}
-			noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
-			isKnownUnsent := isNoAnswer && !noAnswer.Sent
-			if !isKnownUnsent {
+			case isKnownUnsent(err):
+				firstErr = cmp.Or(firstErr, err) // Nothing has changed, so it is safe to try the next broker.
+			default:
 				return nil, &UncertainError{Request: name, Err: err}
 			}
-			firstErr = cmp.Or(firstErr, err)
 		}
 		return nil, fmt.Errorf("%s was not sent: %w", name, firstErr)
 	}
+}
+
+// isRefusedWrite reports whether a write has failed with an error of Kafka's, so that its outcome is known.
+func isRefusedWrite(err error) bool { return errors.As(err, new(*state.Error)) }
+
+// isKnownUnsent reports whether a write has failed before the request was sent.
+func isKnownUnsent(err error) bool {
+	noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
+	return isNoAnswer && !noAnswer.Sent
 }
 
 // These constants limit the size of one request. Kafka's controller writes at most 10,000 metadata
 // records for a request, and applies only the first part of a longer one.
 const (
 	maxItems = 1000
-	// maxWeight limits the total weight of the items. An item weighs 1 for each partition, 1 for each config,
-	// and 1 for every 100 bytes of config values.
+	// maxWeight limits the total weight of the items. An item's weight is a rough estimate of its metadata records, such
+	// as 1 for each partition and each config. The limit is half of Kafka's, which leaves a margin. Long config values
+	// add weight too, which limits the bytes in a request; see weighConfigChanges.
 	maxWeight = 5000
 )
 
@@ -138,26 +151,30 @@ func (w batchWriter[Item, Key]) write(
 	ctx context.Context, c *Client, broker state.BrokerID, items []Item,
 ) ([]error, error) {
 	errs := w.checkAll(items)
-	var failure error
-	for _, batch := range w.batches(items, errs) {
-		var results map[Key]error
-		if failure == nil {
-			results, failure = w.writeBatch(ctx, c, broker, pick(items, batch))
+	batches := w.batches(items, errs) // The items that have failed the check keep their errors, and are not sent.
+	for n, batch := range batches {
+		results, err := w.writeBatch(ctx, c, broker, pick(items, batch))
+		if err != nil {
+			remaining := slices.Concat(batches[n:]...)
+			for _, i := range remaining {
+				errs[i] = err
+			}
+			return errs, err
 		}
 		for _, i := range batch {
-			if failure != nil {
-				errs[i] = failure
-				continue
-			}
-			key := w.key(items[i])
-			result, found := results[key]
-			if !found {
-				result = fmt.Errorf("the answer to %s does not mention %v: it may have been carried out", w.name, key)
-			}
-			errs[i] = result
+			errs[i] = w.resultOf(items[i], results)
 		}
 	}
-	return errs, failure
+	return errs, nil
+}
+
+// resultOf returns an item's entry in the results of its request. A missing entry is an error.
+func (w batchWriter[Item, Key]) resultOf(item Item, results map[Key]error) error {
+	key := w.key(item)
+	if result, found := results[key]; found {
+		return result
+	}
+	return fmt.Errorf("the answer to %s does not mention %v: it may have been carried out", w.name, key)
 }
 
 // writeByBroker is like write, for items that go to different brokers. If the request to a
@@ -180,13 +197,14 @@ func (w batchWriter[Item, Key]) writeByBroker(
 			errs[i] = itemErrs[k]
 		}
 		if broker == anyBroker {
-			controllerErr = err
+			controllerErr = err // Only one of the parallel calls gets here, so no lock is needed.
 		}
 	})
 	return errs, controllerErr
 }
 
 // writeBatch sends one batch, which can take several attempts. It returns the results of the last attempt.
+// A batch that only validates goes to the controller, whatever broker is given.
 func (w batchWriter[Item, Key]) writeBatch(
 	ctx context.Context, c *Client, broker state.BrokerID, batch []Item,
 ) (map[Key]error, error) {

@@ -41,7 +41,7 @@ func wireACL(acl state.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
 		Principal: acl.Principal, Host: acl.Host, ResourceName: acl.Name,
 		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, PermissionType: kmsg.ACLPermissionTypeAllow,
 	}
-	// A name that cannot be parsed gives UNKNOWN.
+	// A kind or an operation that kmsg does not know becomes UNKNOWN.
 	w.ResourceType, _ = kmsg.ParseACLResourceType(string(acl.Kind))
 	w.Operation, _ = kmsg.ParseACLOperation(string(acl.Operation))
 	if acl.Prefixed {
@@ -55,26 +55,43 @@ func wireACL(acl state.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
 
 // matchesACL reports whether a filter matches an ACL, as Kafka's class AclBindingFilter does.
 func matchesACL(f *kmsg.DeleteACLsRequestFilter, acl state.ACL) bool {
-	accepts := func(filter *string, value string) bool { return filter == nil || *filter == value }
-	if !accepts(f.Principal, acl.Principal) || !accepts(f.Host, acl.Host) {
-		return false
-	}
 	w := wireACL(acl)
-	var nameMatches bool
-	switch f.ResourcePatternType {
-	case kmsg.ACLResourcePatternTypeAny, w.ResourcePatternType:
-		nameMatches = accepts(f.ResourceName, acl.Name)
-	case kmsg.ACLResourcePatternTypeMatch:
-		// MATCH also finds the prefixes and wildcards that cover the name.
-		nameMatches = f.ResourceName == nil || *f.ResourceName == acl.Name ||
-			acl.Covers(state.Resource{Kind: acl.Kind, Name: *f.ResourceName})
-	default:
-		return false
-	}
-	return nameMatches &&
+	return matchesOptional(f.Principal, acl.Principal) && matchesOptional(f.Host, acl.Host) && matchesPattern(f, acl) &&
 		(f.ResourceType == kmsg.ACLResourceTypeAny || f.ResourceType == w.ResourceType) &&
 		(f.Operation == kmsg.ACLOperationAny || f.Operation == w.Operation) &&
 		(f.PermissionType == kmsg.ACLPermissionTypeAny || f.PermissionType == w.PermissionType)
+}
+
+// matchesOptional reports whether a value matches a field of a filter. A nil field matches every value.
+func matchesOptional(field *string, value string) bool { return field == nil || *field == value }
+
+// matchesPattern compares only the resource name and the pattern type of a filter with those of an ACL.
+func matchesPattern(f *kmsg.DeleteACLsRequestFilter, acl state.ACL) bool {
+	nameMatches := matchesOptional(f.ResourceName, acl.Name)
+	switch f.ResourcePatternType {
+	case kmsg.ACLResourcePatternTypeAny:
+		return nameMatches
+	case kmsg.ACLResourcePatternTypeLiteral:
+		return nameMatches && !acl.Prefixed
+	case kmsg.ACLResourcePatternTypePrefixed:
+		return nameMatches && acl.Prefixed
+	case kmsg.ACLResourcePatternTypeMatch:
+		if nameMatches {
+			return true
+		}
+		// MATCH also finds the ACLs that cover the name. For "orders.eu", it finds the prefix "orders" and the wildcard.
+		// Covers needs a kind. Use the ACL's own, because matchesACL compares the kinds.
+		return acl.Covers(state.Resource{Kind: acl.Kind, Name: *f.ResourceName})
+	default:
+		return false
+	}
+}
+
+// asksForAccountNames reports whether a request has the special filter UserV2:*, which exists only with the behavior
+// NumberPrincipals. That behavior normally shows the service account User:sa-1 as User:NUMBER. The special filter
+// matches all principals, and shows that account as UserV2:sa-1.
+func (c *cluster) asksForAccountNames(req *kmsg.DescribeACLsRequest) bool {
+	return c.behaves(NumberPrincipals) && req.Principal != nil && *req.Principal == "UserV2:*"
 }
 
 func describeACLs(c *call, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACLsResponse) {
@@ -87,22 +104,19 @@ func describeACLs(c *call, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACL
 		ResourceType: req.ResourceType, ResourceName: req.ResourceName, ResourcePatternType: req.ResourcePatternType,
 		Principal: req.Principal, Host: req.Host, Operation: req.Operation, PermissionType: req.PermissionType,
 	}
-	// With the behavior NumberPrincipals, a service account such as User:sa-1 is shown as User:NUMBER.
-	// The special filter UserV2:* matches all principals, and shows their names.
-	byName := c.behaves(NumberPrincipals) && req.Principal != nil && *req.Principal == "UserV2:*"
-	if byName {
-		filter.Principal = nil
+	wantsAccountNames := c.asksForAccountNames(req)
+	if wantsAccountNames {
+		filter.Principal = nil // This matches all principals.
 	}
 	for _, acl := range c.asShown().acls { // A broker that lags shows older ACLs.
 		if !matchesACL(filter, acl) {
 			continue
 		}
 		w := wireACL(acl)
-		w.Principal = c.shownPrincipal(acl.Principal, byName)
 		resp.Resources = append(resp.Resources, kmsg.DescribeACLsResponseResource{
 			ResourceType: w.ResourceType, ResourceName: w.ResourceName, ResourcePatternType: w.ResourcePatternType,
 			ACLs: []kmsg.DescribeACLsResponseResourceACL{{
-				Principal:      w.Principal,
+				Principal:      c.shownPrincipal(acl.Principal, wantsAccountNames),
 				Host:           w.Host,
 				Operation:      w.Operation,
 				PermissionType: w.PermissionType,
@@ -128,17 +142,25 @@ func ACLOf(w kmsg.CreateACLsRequestCreation) state.ACL {
 	}
 }
 
+// creationError returns why an item of a CreateAcls request is refused, or nil.
+func (c *cluster) creationError(w kmsg.CreateACLsRequestCreation) error {
+	if err := c.aclError(); err != nil {
+		return err
+	}
+	// An ACL cannot have the values UNKNOWN, ANY or MATCH. They come first in their enums, so <= finds them.
+	hasInvalidEnum := w.ResourceType <= kmsg.ACLResourceTypeAny || w.Operation <= kmsg.ACLOperationAny ||
+		w.PermissionType <= kmsg.ACLPermissionTypeAny || w.ResourcePatternType <= kmsg.ACLResourcePatternTypeMatch
+	if hasInvalidEnum || w.ResourceName == "" || !strings.Contains(w.Principal, ":") {
+		return refuse(kerr.InvalidRequest, "Invalid ACL")
+	}
+	return nil
+}
+
+// createACLs adds the valid ACLs of a request. resp already has a result for each ACL; see fillACLResults.
 func createACLs(c *call, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
 	c.saveCatalog()
 	for i, w := range req.Creations {
-		// An ACL cannot have the values UNKNOWN, ANY or MATCH. They come first in their enums, so <= finds them.
-		hasInvalidEnum := w.ResourceType <= kmsg.ACLResourceTypeAny || w.Operation <= kmsg.ACLOperationAny ||
-			w.PermissionType <= kmsg.ACLPermissionTypeAny || w.ResourcePatternType <= kmsg.ACLResourcePatternTypeMatch
-		err := c.aclError()
-		malformed := hasInvalidEnum || w.ResourceName == "" || !strings.Contains(w.Principal, ":")
-		if err == nil && malformed {
-			err = refuse(kerr.InvalidRequest, "Invalid ACL")
-		}
+		err := c.creationError(w)
 		if err == nil {
 			c.acls = append(c.acls, ACLOf(w))
 		}
@@ -147,6 +169,7 @@ func createACLs(c *call, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsRespo
 	c.acls = state.SortedACLs(c.acls)
 }
 
+// deleteACLs removes the ACLs that match a filter. resp already has a result for each filter; see fillACLResults.
 func deleteACLs(c *call, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsResponse) {
 	c.saveCatalog()
 	for i := range req.Filters {
@@ -168,7 +191,7 @@ func deleteACLs(c *call, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsRespo
 }
 
 // fillACLResults fills the response to CreateAcls or DeleteAcls with one result per item, each with the
-// given error code. It does nothing for other requests.
+// given error code. It does nothing for other requests. answerTo calls it before the request's handler runs.
 func fillACLResults(req kmsg.Request, resp kmsg.Response, code int16) {
 	switch req := req.(type) {
 	case *kmsg.CreateACLsRequest:

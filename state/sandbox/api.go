@@ -43,9 +43,9 @@ func adapt[Request kmsg.Request, Response kmsg.Response](
 // apiOf has every request that the sandbox answers, by API key.
 var apiOf = map[int16]*api{}
 
-// The versions are those of Apache Kafka 4.3.0, as far as kmsg supports them. The requests for
-// records and groups stop at the last version that identifies topics by name and has one group per
-// request.
+// init fills apiOf. The versions are those of Apache Kafka 4.3.0, as far as kmsg supports them. Some requests for
+// records and groups stop at an older version. For example, Produce and Fetch stop at 12, because later versions
+// identify topics by id instead of by name.
 func init() {
 	for _, a := range append([]api{
 		{key: kmsg.Produce, min: 3, max: 12, handle: adapt(produce), writes: true},

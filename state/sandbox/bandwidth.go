@@ -16,7 +16,7 @@ import (
 // the sending and the receiving broker, and to each replication throttle that lists the replica. If
 // no throttle applies, it is subject to the Options.CopyRate of both brokers instead.
 type limit struct {
-	// The field left is the bytes per second that are not yet given to any copy.
+	// left is how many bytes per second are not yet given to any copy. It is +Inf for a throttle that is not set.
 	left float64
 	// waitingCopies is the number of copies under this limit that have no rate yet.
 	waitingCopies int
@@ -35,9 +35,9 @@ func (c *cluster) allocateBandwidth() {
 	}
 	c.ratesStale = false
 	c.resetLimits()
-	c.lagging = slices.DeleteFunc(c.lagging, func(f *follower) bool { return f.removed })
+	c.outOfSync = slices.DeleteFunc(c.outOfSync, func(f *follower) bool { return f.removed })
 	var waiting []*follower
-	for _, f := range c.lagging {
+	for _, f := range c.outOfSync {
 		// f.rate is the replica's net growth: what it copies, minus what retention deletes (the turnover).
 		// Start with the deletions. grantBandwidth adds what the replica copies.
 		f.rate = -f.p.turnover
@@ -49,21 +49,29 @@ func (c *cluster) allocateBandwidth() {
 			waiting = append(waiting, f)
 		}
 	}
-	// Each round finds the tightest limits, and fixes the rates of the copies under them. A grant of the smallest share
-	// never lowers the share of the other copies, so no further limit becomes a bottleneck during a round.
 	for len(waiting) > 0 {
-		rate := smallestShare(waiting)
-		isBottleneck := func(l *limit) bool { return l.share() <= rate*(1+1e-9) } // The margin allows for rounding.
-		var stillWaiting []*follower
-		for _, f := range waiting {
-			if !slices.ContainsFunc(f.limits, isBottleneck) {
-				stillWaiting = append(stillWaiting, f)
-				continue
-			}
-			c.grantBandwidth(f, rate)
-		}
-		waiting = stillWaiting
+		waiting = c.grantTightest(waiting)
 	}
+}
+
+// grantTightest finds the limits with the smallest share, and grants that share to each copy under them. It returns the
+// other copies.
+//
+// Each grant changes some limits, but not which of them are the tightest, so the order of the copies does not matter.
+// For example, take a grant of 10 MB/s:
+//   - A limit with 30 MB/s for three copies then has 20 MB/s for two. Its share stays at 10 MB/s, the smallest.
+//   - A limit with 90 MB/s for three copies then has 80 MB/s for two. Its share only grows, from 30 to 40 MB/s.
+func (c *cluster) grantTightest(waiting []*follower) (stillWaiting []*follower) {
+	share := smallestShare(waiting)
+	isTightest := func(l *limit) bool { return l.share() <= share*(1+1e-9) } // The margin allows for rounding.
+	for _, f := range waiting {
+		if slices.ContainsFunc(f.limits, isTightest) {
+			c.grantBandwidth(f, share)
+		} else {
+			stillWaiting = append(stillWaiting, f)
+		}
+	}
+	return stillWaiting
 }
 
 // smallestShare returns the share of the tightest limit that applies to any of the copies.
@@ -78,24 +86,23 @@ func smallestShare(copies []*follower) float64 {
 }
 
 // grantBandwidth gives a copy its bytes per second, and takes them from each of its limits.
-func (c *cluster) grantBandwidth(f *follower, rate float64) {
+func (c *cluster) grantBandwidth(f *follower, bandwidth float64) {
 	from, to := c.byID[f.p.leader], c.byID[f.broker]
-	f.rate += rate
+	f.rate += bandwidth // f.rate already accounts for what retention deletes, so the sum is the net growth.
 	// The copy counts as traffic on the links of both brokers.
-	from.sending.copies += rate
-	to.receiving.copies += rate
+	from.sending.copies += bandwidth
+	to.receiving.copies += bandwidth
 	for _, l := range f.limits {
-		l.left = max(0, l.left-rate)
+		l.left = max(0, l.left-bandwidth)
 		l.waitingCopies--
 	}
 	to.dir(f.p).inflow += max(0, f.rate) // The disk fills only by the replica's net growth.
 }
 
-// resetLimits resets all limits before they are divided. From each throttle it subtracts the
-// traffic of the in-sync followers that the throttle lists. Kafka counts their bytes against the
-// throttle, although it never slows them down.
+// resetLimits undoes all grants. Afterwards, each limit has the whole bandwidth that is available for copies, and no
+// waiting copies. The inflow of each log dir has only the moves between log dirs (see shareDirRate).
 func (c *cluster) resetLimits() {
-	c.resetLinks()
+	c.resetLinks() // This call also zeroes the throttles, so it must come first.
 	for _, b := range c.brokers {
 		b.sending.throttle.left = c.throttleRate(b, state.LeaderRate)
 		b.receiving.throttle.left = c.throttleRate(b, state.FollowerRate)
@@ -104,6 +111,12 @@ func (c *cluster) resetLimits() {
 		}
 		c.shareDirRate(b)
 	}
+	c.deductInSyncTraffic()
+}
+
+// deductInSyncTraffic subtracts from each throttle the traffic of the in-sync followers that the throttle lists. Kafka
+// counts their bytes against the throttle, although it never slows them down.
+func (c *cluster) deductInSyncTraffic() {
 	for p := range c.withProducers() {
 		if p.topic.leaderThrottled.empty() && p.topic.followerThrottled.empty() {
 			continue

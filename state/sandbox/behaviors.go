@@ -24,7 +24,8 @@ const (
 	IgnoreAssignments Behavior = "ignore-assignments"
 	// RefuseFactor refuses any replication factor but FixedFactor.
 	RefuseFactor Behavior = "refuse-factor"
-	// ReplaceFactor accepts any replication factor, but uses FixedFactor.
+	// ReplaceFactor accepts any replication factor, but uses FixedFactor. It ignores a manual assignment with another
+	// factor.
 	ReplaceFactor Behavior = "replace-factor"
 	// LackReassignments does not support the requests for reassignments and elections.
 	LackReassignments Behavior = "lack-reassignments"
@@ -95,28 +96,36 @@ var errNoAssignments = refuse(kerr.InvalidRequest, "Manual partition assignment 
 // applyBehaviors applies the behaviors to the request for a new topic. It returns the request that the
 // cluster carries out instead, or the cluster's refusal.
 func (c *cluster) applyBehaviors(t kmsg.CreateTopicsRequestTopic) (kmsg.CreateTopicsRequestTopic, error) {
-	unassigned := t // the same topic, with the choice of brokers left to the cluster
-	if len(t.ReplicaAssignment) > 0 {
-		unassigned.NumPartitions = int32(len(t.ReplicaAssignment))
-		unassigned.ReplicationFactor = int16(len(t.ReplicaAssignment[0].Replicas))
-		unassigned.ReplicaAssignment = nil
-	}
-	asksForDefault := unassigned.ReplicationFactor == -1
-	asksForOtherFactor := !asksForDefault && unassigned.ReplicationFactor != FixedFactor
-	hasFixedFactor := c.behaves(RefuseFactor) || c.behaves(ReplaceFactor)
-	getsFixedFactor := (asksForDefault && hasFixedFactor) || (asksForOtherFactor && c.behaves(ReplaceFactor))
-	switch {
-	case len(t.ReplicaAssignment) > 0 && c.behaves(RefuseAssignments):
+	if len(t.ReplicaAssignment) > 0 && c.behaves(RefuseAssignments) {
 		return t, errNoAssignments
-	case asksForOtherFactor && c.behaves(RefuseFactor):
+	}
+	unassigned := leaveBrokersToCluster(t)
+	const defaultFactor = -1 // With this factor, a request asks for the cluster's default.
+	factor := unassigned.ReplicationFactor
+	if c.behaves(RefuseFactor) && factor != FixedFactor && factor != defaultFactor {
 		return t, refuse(kerr.PolicyViolation, "Topic replication factor must be %d", FixedFactor)
-	case getsFixedFactor:
+	}
+	// The cluster has not refused the request. So if it allows only FixedFactor, the topic gets that factor.
+	allowsOnlyFixedFactor := c.behaves(RefuseFactor) || c.behaves(ReplaceFactor)
+	if allowsOnlyFixedFactor && factor != FixedFactor {
 		unassigned.ReplicationFactor = FixedFactor
 		return unassigned, nil
-	case c.behaves(IgnoreAssignments):
+	}
+	if c.behaves(IgnoreAssignments) {
 		return unassigned, nil
 	}
 	return t, nil
+}
+
+// leaveBrokersToCluster returns a request for the same topic without a manual assignment. For example, the assignment
+// [1 2], [2 3], [3 1] becomes three partitions with the replication factor 2.
+func leaveBrokersToCluster(t kmsg.CreateTopicsRequestTopic) kmsg.CreateTopicsRequestTopic {
+	if len(t.ReplicaAssignment) > 0 {
+		t.NumPartitions = int32(len(t.ReplicaAssignment))
+		t.ReplicationFactor = int16(len(t.ReplicaAssignment[0].Replicas))
+		t.ReplicaAssignment = nil
+	}
+	return t
 }
 
 // lacksConfig reports whether the cluster never shows a topic config.
@@ -149,17 +158,20 @@ func (c *cluster) refusesConfig(key string, value *string) bool {
 	return isFixed || (setsMinISR && c.behaves(RefuseMinISR))
 }
 
-// listedReplicas returns the replicas of a partition as the cluster lists them in its responses.
-func (c *cluster) listedReplicas(p *partition, replicas []int32) []int32 {
-	// A broker that lags has an older list of replicas. p.removing applies only to the current list.
-	if c.behaves(ListTargets) && len(p.removing) > 0 && slices.Equal(replicas, p.replicas) {
-		return without(replicas, p.removing)
+// listedReplicas returns the replicas of a partition as a response lists them. With ListTargets, the response leaves
+// out the replicas that a move removes.
+//
+// known is the replica list that the answering broker knows. If that broker lags, the list is older than p.replicas.
+// An older list stays as it is, because p.removing describes only the current list.
+func (c *cluster) listedReplicas(p *partition, known []int32) []int32 {
+	if c.behaves(ListTargets) && len(p.removing) > 0 && slices.Equal(known, p.replicas) {
+		return without(known, p.removing)
 	}
-	return replicas
+	return known
 }
 
-// hideReplicas applies ListTargets and HideReplicas to a partition's metadata.
-func (c *cluster) hideReplicas(p *partition, m *kmsg.MetadataResponseTopicPartition) {
+// applyListingBehaviors applies ListTargets and HideReplicas to a partition's metadata.
+func (c *cluster) applyListingBehaviors(p *partition, m *kmsg.MetadataResponseTopicPartition) {
 	m.Replicas = c.listedReplicas(p, m.Replicas)
 	if c.behaves(HideReplicas) {
 		m.Replicas, m.ISR, m.OfflineReplicas = nil, nil, nil
@@ -183,11 +195,12 @@ func remoteLogDir(local []kmsg.DescribeLogDirsResponseDir) kmsg.DescribeLogDirsR
 	return remote
 }
 
-// shownPrincipal returns a principal as DescribeAcls shows it. byName means that the request asks for names
-// instead of numbers: see NumberPrincipals.
-func (c *cluster) shownPrincipal(principal string, byName bool) string {
+// shownPrincipal returns a principal as DescribeAcls shows it. NumberPrincipals shows the service account User:sa-1 as
+// User:NUMBER. wantsAccountNames means that the request avoids these numbers with the filter UserV2:*. The account is
+// then shown as UserV2:sa-1.
+func (c *cluster) shownPrincipal(principal string, wantsAccountNames bool) string {
 	switch {
-	case byName:
+	case wantsAccountNames:
 		return strings.Replace(principal, "User:", "UserV2:", 1)
 	case c.behaves(NumberPrincipals) && strings.HasPrefix(principal, "User:sa-"):
 		return fmt.Sprint("User:", crc32.ChecksumIEEE([]byte(principal)))

@@ -106,6 +106,8 @@ func (c *Manual) Sleep(ctx context.Context, d time.Duration) error {
 
 // Virtual is a clock whose Sleep advances the clock instead of waiting. If apply and a sandbox
 // share one, hours pass at once, and every run gives the same result.
+//
+// Only one goroutine should sleep on it. If two goroutines each sleep for a minute, the clock advances by two minutes.
 type Virtual struct{ Manual }
 
 // NewVirtual returns a virtual clock that shows the given time.

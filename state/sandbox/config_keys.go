@@ -17,10 +17,9 @@ import (
 // brokerConfig describes a config that brokers have and topics do not inherit.
 type brokerConfig struct {
 	kind state.ConfigType
-	// value is the default.
-	value string
-	// unset means that the config has no default.
-	unset bool
+	// defaultValue applies if the config is set nowhere. It has no meaning if noDefault is true.
+	defaultValue string
+	noDefault    bool
 	// readOnly means that the config cannot be changed while the broker runs.
 	readOnly bool
 	// perBroker means that the config can be changed for one broker, but not as the cluster's
@@ -33,26 +32,26 @@ var (
 	topicConfigs = map[string]*state.TopicConfig{}
 	// inheritedBy maps a broker config to the topic config that inherits it, such as log.retention.ms to retention.ms.
 	inheritedBy = map[string]*state.TopicConfig{}
-	// brokerConfigs has the broker configs that no topic config inherits, by name.
+	// brokerConfigs has, by name, the broker configs that the sandbox has rules for and no topic config inherits.
 	brokerConfigs = map[string]brokerConfig{
-		state.LeaderRate:          {kind: state.TypeLong, unset: true},
-		state.FollowerRate:        {kind: state.TypeLong, unset: true},
-		state.LogDirRate:          {kind: state.TypeLong, unset: true},
+		state.LeaderRate:          {kind: state.TypeLong, noDefault: true},
+		state.FollowerRate:        {kind: state.TypeLong, noDefault: true},
+		state.LogDirRate:          {kind: state.TypeLong, noDefault: true},
 		state.CordonConfig:        {kind: state.TypeList, perBroker: true},
-		"broker.rack":             {kind: state.TypeString, unset: true, readOnly: true},
-		"node.id":                 {kind: state.TypeInt, unset: true, readOnly: true},
-		"log.dirs":                {kind: state.TypeList, unset: true, readOnly: true},
-		"listeners":               {kind: state.TypeList, unset: true, perBroker: true},
-		"log.retention.hours":     {kind: state.TypeInt, value: "168", readOnly: true},
-		state.TieredStorageConfig: {kind: state.TypeBoolean, unset: true, readOnly: true},
-		state.SkipTieredConfig:    {kind: state.TypeBoolean, unset: true},
-		"num.partitions":          {kind: state.TypeInt, value: "1", readOnly: true},
-		"log.cleaner.threads":     {kind: state.TypeInt, value: "1"},
+		"broker.rack":             {kind: state.TypeString, noDefault: true, readOnly: true},
+		"node.id":                 {kind: state.TypeInt, noDefault: true, readOnly: true},
+		"log.dirs":                {kind: state.TypeList, noDefault: true, readOnly: true},
+		"listeners":               {kind: state.TypeList, noDefault: true, perBroker: true},
+		"log.retention.hours":     {kind: state.TypeInt, defaultValue: "168", readOnly: true},
+		state.TieredStorageConfig: {kind: state.TypeBoolean, noDefault: true, readOnly: true},
+		state.SkipTieredConfig:    {kind: state.TypeBoolean, noDefault: true},
+		"num.partitions":          {kind: state.TypeInt, defaultValue: "1", readOnly: true},
+		"log.cleaner.threads":     {kind: state.TypeInt, defaultValue: "1"},
 	}
 )
 
-// showsNoDefault lists the broker configs for which Kafka shows no default. Their default comes from
-// another config. For example, that of log.retention.ms comes from log.retention.hours.
+// showsNoDefault lists the keys of inheritedBy for which a broker shows no default. Kafka takes their default
+// from another config. For example, that of log.retention.ms comes from log.retention.hours.
 var showsNoDefault = []string{"log.flush.interval.ms", "log.retention.ms", "log.roll.jitter.ms", "log.roll.ms"}
 
 func init() {
@@ -65,7 +64,8 @@ func init() {
 	}
 }
 
-// typeOf returns the type of a broker config, or "" if the sandbox does not know it.
+// typeOf returns the type of a broker config, or "" if the sandbox does not know it. The sandbox knows the
+// configs that a broker_defaults block can declare, which include all of inheritedBy. It also knows brokerConfigs.
 func typeOf(name string) state.ConfigType {
 	if k := state.BrokerDefaults.Key(name); k != nil {
 		return k.Type
@@ -93,10 +93,16 @@ func valueProblem(k *state.TopicConfig, value string) string {
 	if valid.Words != nil && slices.ContainsFunc(words, isUnknownWord) {
 		return "String must be one of: " + strings.Join(valid.Words, ", ")
 	}
-	hasRange := valid.Min != valid.Max
-	isExemptFromRange := value == valid.Also
-	if !hasRange || isExemptFromRange {
-		return ""
+	return rangeProblem(valid, value)
+}
+
+// rangeProblem returns Kafka's words for a number that is out of bounds, or "". The value must have passed typeProblem.
+func rangeProblem(valid state.ValidValues, value string) string {
+	if valid.Min == valid.Max {
+		return "" // A config without bounds has 0 for both.
+	}
+	if value == valid.Also {
+		return "" // One number outside of the bounds can be valid, such as -1 for compression.gzip.level.
 	}
 	n, _ := strconv.ParseFloat(strings.TrimSpace(value), 64)
 	switch {
@@ -145,7 +151,7 @@ func splitList(value string) []string {
 // deletes the override.
 func (c *cluster) checkTopicConfig(key string, value *string) error {
 	k := topicConfigs[key]
-	_, isOnlyInSnapshot := c.otherKeys[key]
+	_, isOnlyInSnapshot := c.otherKeys[key] // The snapshot can have keys that are missing from topicConfigs.
 	switch {
 	case c.refusesConfig(key, value):
 		return refuse(kerr.PolicyViolation, "Config %s cannot be changed in this cluster.", key)
@@ -163,7 +169,7 @@ func (c *cluster) checkTopicConfig(key string, value *string) error {
 }
 
 // checkBrokerConfig returns Kafka's error for a change of a dynamic config of one broker or of all
-// brokers, or nil. Like Kafka, it accepts keys that it does not know.
+// brokers, or nil. A nil value deletes the config. Like Kafka, the check accepts keys that it does not know.
 func checkBrokerConfig(key string, value *string, forAllBrokers bool) error {
 	k := brokerConfigs[key]
 	switch {
@@ -192,10 +198,15 @@ func brokerValueProblem(key, value string) string {
 		return problem
 	}
 	isNegative := strings.HasPrefix(strings.TrimSpace(value), "-")
-	if brokerConfigs[key].kind == state.TypeLong && isNegative {
+	if isThrottleRate(key) && isNegative {
 		return "Value must be at least 0"
 	}
 	return ""
+}
+
+// isThrottleRate reports whether a broker config limits the bytes per second with which replicas are copied.
+func isThrottleRate(key string) bool {
+	return key == state.LeaderRate || key == state.FollowerRate || key == state.LogDirRate
 }
 
 // setting is a value at one of the places where a config can be set.
@@ -220,12 +231,22 @@ func (c *cluster) brokerSettings(b *broker, key string) (out []setting) {
 		add(b.static, kmsg.ConfigSourceStaticBrokerConfig)
 	}
 	add(c.static, kmsg.ConfigSourceStaticBrokerConfig)
-	if k := inheritedBy[key]; k != nil && !slices.Contains(showsNoDefault, key) {
-		out = append(out, setting{name: key, value: k.Default, source: kmsg.ConfigSourceDefaultConfig})
-	} else if k, ok := brokerConfigs[key]; ok && !k.unset {
-		out = append(out, setting{name: key, value: k.value, source: kmsg.ConfigSourceDefaultConfig})
+	if value, exists := shownDefault(key); exists {
+		out = append(out, setting{name: key, value: value, source: kmsg.ConfigSourceDefaultConfig})
 	}
 	return out
+}
+
+// shownDefault returns the default that a broker shows for one of its configs, if it shows one.
+func shownDefault(key string) (value string, exists bool) {
+	if slices.Contains(showsNoDefault, key) {
+		return "", false
+	}
+	if topicConfig := inheritedBy[key]; topicConfig != nil {
+		return topicConfig.Default, true
+	}
+	described, isKnown := brokerConfigs[key]
+	return described.defaultValue, isKnown && !described.noDefault
 }
 
 // topicSettings returns the values of a topic's config at each place where it is set, as broker b
@@ -240,11 +261,13 @@ func (c *cluster) topicSettings(t *topic, key string, b *broker) (out []setting)
 	return out
 }
 
-// topicValue returns a topic config's effective value and its source.
+// topicValue returns a topic config's effective value and its source. The key must be in topicConfigs. If b is nil,
+// the values of single brokers are ignored.
 func (c *cluster) topicValue(t *topic, key string, b *broker) (string, kmsg.ConfigSource) {
 	if set := c.topicSettings(t, key, b); len(set) > 0 {
 		return set[0].value, set[0].source
 	}
+	// The config is set nowhere, and it inherits from no broker config that shows a default.
 	return topicConfigs[key].Default, kmsg.ConfigSourceDefaultConfig
 }
 

@@ -28,21 +28,28 @@ func describeConfigs(c *call, req *kmsg.DescribeConfigsRequest, resp *kmsg.Descr
 		out := &resp.Resources[i]
 		entries, err := shown.configsOf(r.ResourceType, r.ResourceName, r.ConfigNames)
 		out.ErrorCode, out.ErrorMessage = encodeError(err)
-		for _, e := range c.visible(r, entries) {
-			if r.ConfigNames == nil || slices.Contains(r.ConfigNames, e.Name) {
-				if !req.IncludeSynonyms {
-					e.ConfigSynonyms = nil
-				}
-				out.Configs = append(out.Configs, e)
+		// Apart from lag, a test can delay the change of a single config with Sandbox.HideConfig.
+		entries = c.readWithHiddenConfigs(r, entries)
+		for _, e := range entries {
+			if !isRequested(r.ConfigNames, e.Name) {
+				continue
 			}
+			if !req.IncludeSynonyms {
+				e.ConfigSynonyms = nil
+			}
+			out.Configs = append(out.Configs, e)
 		}
 	}
 }
 
+// isRequested reports whether a request for the given keys includes a key. Nil keys request all configs.
+func isRequested(keys []string, key string) bool { return keys == nil || slices.Contains(keys, key) }
+
 // configsOf returns the configs of a resource, as the broker that received the request shows them.
-// If keys is nil, it returns all configs. Otherwise keys only saves work: the caller must still filter the result.
-func (c *call) configsOf(kind kmsg.ConfigResourceType, name string, keys []string) ([]configEntry, error) {
-	switch kind {
+// If keys is nil, it returns all configs. Otherwise it can return more than the given keys, so the caller must filter
+// the result. For example, the defaults for all brokers are always returned in full.
+func (c *call) configsOf(resourceType kmsg.ConfigResourceType, name string, keys []string) ([]configEntry, error) {
+	switch resourceType {
 	case kmsg.ConfigResourceTypeTopic:
 		if problem := nameProblem(name); problem != "" {
 			return nil, refuse(kerr.InvalidTopicException, "Topic name is invalid: %s", problem)
@@ -64,13 +71,13 @@ func (c *call) configsOf(kind kmsg.ConfigResourceType, name string, keys []strin
 		}
 		return c.brokerEntries(keys), nil
 	case kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig:
-		return nil, nil
+		return nil, nil // The sandbox stores no configs for these types.
 	}
-	return nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %d", kind)
+	return nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %d", resourceType)
 }
 
 // checkOwnID returns an error if a resource's name is not the id of the broker that received the request. The error's
-// format takes the broker's id and the name.
+// format takes the broker's id and the name. It is an argument because the text differs between describe and alter.
 func (c *call) checkOwnID(name, format string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
@@ -86,8 +93,7 @@ func (c *call) topicEntries(t *topic, keys []string) []configEntry {
 	out := make([]configEntry, 0, cmp.Or(len(keys), len(state.TopicConfigs)))
 	for i := range state.TopicConfigs {
 		k := &state.TopicConfigs[i]
-		isAsked := keys == nil || slices.Contains(keys, k.Name)
-		if !isAsked || c.lacksConfig(k.Name) {
+		if !isRequested(keys, k.Name) || c.lacksConfig(k.Name) {
 			continue
 		}
 		e := entry(k.Name, k.Type, c.topicSettings(t, k.Name, c.broker))
@@ -108,18 +114,26 @@ func (c *call) topicEntries(t *topic, keys []string) []configEntry {
 // lists keys that it does not know, but hides their values.
 func (c *call) brokerEntries(keys []string) (out []configEntry) {
 	if keys == nil {
-		keys = slices.Collect(maps.Keys(inheritedBy))
-		keys = slices.AppendSeq(keys, maps.Keys(brokerConfigs))
-		for _, values := range []map[string]string{c.broker.dynamic, c.defaults, c.broker.static, c.cluster.static} {
-			keys = slices.AppendSeq(keys, maps.Keys(values))
-		}
+		keys = c.allBrokerKeys()
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(keys))) {
-		if set := c.brokerSettings(c.broker, name); len(set) > 0 {
-			out = append(out, brokerEntry(name, set))
+		if settings := c.brokerSettings(c.broker, name); len(settings) > 0 {
+			out = append(out, brokerEntry(name, settings))
 		}
 	}
 	return out
+}
+
+// allBrokerKeys returns the name of each config that the receiving broker can have. A name can appear more than once.
+func (c *call) allBrokerKeys() []string {
+	// The sandbox knows the broker configs that topics inherit, such as log.retention.ms, and those in brokerConfigs.
+	keys := slices.Collect(maps.Keys(inheritedBy))
+	keys = slices.AppendSeq(keys, maps.Keys(brokerConfigs))
+	// Any other config exists only if it is set somewhere.
+	for _, values := range []map[string]string{c.broker.dynamic, c.defaults, c.broker.static, c.cluster.static} {
+		keys = slices.AppendSeq(keys, maps.Keys(values))
+	}
+	return keys
 }
 
 // defaultEntries returns the cluster-wide dynamic defaults.
@@ -131,9 +145,9 @@ func (c *call) defaultEntries() (out []configEntry) {
 	return out
 }
 
-func brokerEntry(name string, set []setting) configEntry {
+func brokerEntry(name string, settings []setting) configEntry {
 	kind := typeOf(name)
-	e := entry(name, kind, set)
+	e := entry(name, kind, settings)
 	isUnknown := kind == ""
 	e.ReadOnly = isUnknown || brokerConfigs[name].readOnly
 	if isUnknown {
@@ -144,23 +158,23 @@ func brokerEntry(name string, set []setting) configEntry {
 	return e
 }
 
-// entry describes a config for a response. The argument set has the config's value at each place
+// entry describes a config for a response. The list settings has the config's value at each place
 // where it is set, the effective one first.
-func entry(name string, kind state.ConfigType, set []setting) configEntry {
+func entry(name string, kind state.ConfigType, settings []setting) configEntry {
 	e := kmsg.NewDescribeConfigsResponseResourceConfig()
 	e.Name = name
 	e.Source = kmsg.ConfigSourceDefaultConfig
 	e.ConfigType, _ = kmsg.ParseConfigType(string(kind))
-	for _, s := range set {
+	for _, s := range settings {
 		e.ConfigSynonyms = append(e.ConfigSynonyms, kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{
 			Name:   s.name,
 			Value:  &s.value,
 			Source: s.source,
 		})
 	}
-	if len(set) > 0 {
-		e.Value = &set[0].value
-		e.Source = set[0].source
+	if len(settings) > 0 {
+		e.Value = &settings[0].value
+		e.Source = settings[0].source
 	}
 	e.IsDefault = e.Source == kmsg.ConfigSourceDefaultConfig
 	return e
@@ -173,97 +187,109 @@ func alterConfigs(c *call, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.
 	}
 }
 
-// alter applies the changes to one resource. It applies all of them or none.
+// configTarget is the resource whose configs a request changes: a topic, one broker, or the defaults for all brokers.
+type configTarget struct {
+	// topic is nil unless the resource is a topic.
+	topic *topic
+	// isBrokerDefaults is true if the resource is the defaults for all brokers.
+	isBrokerDefaults bool
+	// overrides has the configs that are set on the resource itself. It is the cluster's own map, so a write to it
+	// changes the cluster.
+	overrides map[string]string
+}
+
+// targetOf returns the resource that a request names, or the error with which Kafka refuses that resource.
+func (c *call) targetOf(r *kmsg.IncrementalAlterConfigsRequestResource) (configTarget, error) {
+	switch {
+	case r.ResourceType == kmsg.ConfigResourceTypeTopic:
+		t := c.topics[r.ResourceName]
+		if t == nil {
+			return configTarget{}, refuse(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", r.ResourceName)
+		}
+		return configTarget{topic: t, overrides: t.overrides}, nil
+	case r.ResourceType != kmsg.ConfigResourceTypeBroker:
+		return configTarget{}, refuse(kerr.InvalidRequest, "Unsupported resource type: %d", r.ResourceType)
+	case r.ResourceName == "":
+		return configTarget{isBrokerDefaults: true, overrides: c.defaults}, c.valuesError(state.BrokerDefaults)
+	}
+	err := c.checkOwnID(r.ResourceName, "Unexpected broker id, expected %d, but received %s")
+	return configTarget{overrides: c.broker.dynamic}, err
+}
+
+// alter applies the changes to one resource. It checks all changes first, so that it applies all of them or none.
 func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnly bool) error {
 	if err := checkDuplicatesAndNulls(r); err != nil {
 		return err
 	}
-	t, overrides, err := c.overridesOf(r)
+	target, err := c.targetOf(r)
 	if err != nil {
 		return err
 	}
-	next := map[string]*string{} // A nil value deletes the override.
+	changed := map[string]*string{} // It has the new value of each changed config. A nil value deletes the override.
 	for _, change := range r.Configs {
-		value, err := c.checkedValue(r, t, change, overrides[change.Name])
+		value, err := c.checkedValue(target, change)
 		if err != nil {
 			return err
 		}
 		if c.drops(change.Name) {
 			// Simulate a cluster that reports success, but does not store the config.
 			if !validateOnly {
-				c.lastFault = c.now
+				c.lastFault = c.now // For View.LastFault, the dropped write counts as a fault.
 			}
 			continue
 		}
-		next[change.Name] = value
+		changed[change.Name] = value
 	}
-	if t != nil {
-		if err := c.checkCombination(t, next); err != nil {
+	if target.topic != nil {
+		if err := c.checkCombination(target.topic, changed); err != nil {
 			return err
 		}
 	}
 	if validateOnly {
 		return nil
 	}
+
 	c.saveCatalog() // Brokers that lag keep showing the state before this change.
-	for name, value := range next {
-		c.saveOldConfig(r.ResourceType, r.ResourceName, name)
+	for name, value := range changed {
+		c.saveOldConfig(r.ResourceType, r.ResourceName, name) // Sandbox.HideConfig can keep showing the old value.
 		if value == nil {
-			delete(overrides, name)
+			delete(target.overrides, name)
 		} else {
-			overrides[name] = *value
+			target.overrides[name] = *value
 		}
 	}
-	if t != nil {
-		t.configsChanged(next)
+	if target.topic != nil {
+		target.topic.configsChanged(changed)
 	}
-	c.ratesStale = true
+	c.ratesStale = true // A throttle may have changed, so the rates of the copies must be computed again.
 	return nil
 }
 
-// checkedValue returns the value of a config after a change, or nil if it is deleted. t is nil
-// if the resource is not a topic. The argument override is the value now set on the resource, or "".
-func (c *call) checkedValue(
-	r *kmsg.IncrementalAlterConfigsRequestResource, t *topic, change configChange, override string,
-) (*string, error) {
-	// APPEND and SUBTRACT need the config's type, and a list to start from. A broker config starts from its override.
-	// A topic config starts from its effective value, even if that is inherited.
-	var kind state.ConfigType
-	var base string
-	isKnownTopicConfig := t != nil && topicConfigs[change.Name] != nil
-	if isKnownTopicConfig {
-		kind = topicConfigs[change.Name].Type
-		base, _ = c.topicValue(t, change.Name, nil)
-	} else {
-		kind, base = typeOf(change.Name), override
-	}
+// checkedValue returns the value of a config after a change, or nil if the change deletes the config. The error says
+// why Kafka refuses the change.
+func (c *call) checkedValue(target configTarget, change configChange) (*string, error) {
+	kind, base := c.typeAndBase(target, change.Name)
 	value, err := altered(change, base, kind)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case t != nil:
+	}
+	if target.topic != nil {
 		return value, c.checkTopicConfig(change.Name, value)
 	}
-	forAllBrokers := r.ResourceName == ""
-	return value, checkBrokerConfig(change.Name, value, forAllBrokers)
+	return value, checkBrokerConfig(change.Name, value, target.isBrokerDefaults)
 }
 
-// overridesOf returns the configs that are set on a resource itself. If the resource is a topic, it
-// also returns the topic.
-func (c *call) overridesOf(r *kmsg.IncrementalAlterConfigsRequestResource) (*topic, map[string]string, error) {
-	switch {
-	case r.ResourceType == kmsg.ConfigResourceTypeTopic:
-		t := c.topics[r.ResourceName]
-		if t == nil {
-			return nil, nil, refuse(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", r.ResourceName)
-		}
-		return t, t.overrides, nil
-	case r.ResourceType != kmsg.ConfigResourceTypeBroker:
-		return nil, nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %d", r.ResourceType)
-	case r.ResourceName == "": // the defaults for all brokers
-		return nil, c.defaults, c.valuesError(state.BrokerDefaults)
+// typeAndBase returns what APPEND and SUBTRACT need to know about a config: its type, and the value to start from.
+// The type is "" if the sandbox does not know the config.
+func (c *call) typeAndBase(target configTarget, key string) (kind state.ConfigType, base string) {
+	if target.topic != nil && topicConfigs[key] != nil {
+		// A topic config starts from its effective value, even if the topic inherits that value. For example, appending
+		// "compact" to an inherited cleanup.policy of "delete" gives "delete,compact".
+		effective, _ := c.topicValue(target.topic, key, nil) // With nil, the values of single brokers are ignored.
+		return topicConfigs[key].Type, effective
 	}
-	return nil, c.broker.dynamic, c.checkOwnID(r.ResourceName, "Unexpected broker id, expected %d, but received %s")
+	// A broker config starts from its override, or from "". An unknown key of a topic is treated like a broker config.
+	return typeOf(key), target.overrides[key]
 }
 
 // configsChanged applies the side effects of new configs.

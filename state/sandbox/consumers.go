@@ -17,7 +17,9 @@ import (
 
 // simulatedGroup is the part of a group's state that comes from the snapshot.
 type simulatedGroup struct {
-	// lags has the group's constant lag, in records, for each partition that it is reading.
+	// lags has the group's constant lag, in records, for each partition that it is reading. catchUp moves the offsets of
+	// these partitions along with the producers. The group's other offsets stand still. When a real client commits an
+	// offset, the partition's entry is deleted, so that catchUp does not overwrite the commit.
 	lags map[state.TopicPartition]int64
 	// subscriptions has the topics of each member.
 	subscriptions [][]string
@@ -95,7 +97,7 @@ func (g *simulatedGroup) subscribe(topic string, members int) {
 	}
 }
 
-// catchUp commits the offsets that a simulated group has reached by now.
+// catchUp moves the offset of each partition in g.lags to the current high watermark, minus the group's lag.
 func (c *cluster) catchUp(g *group) {
 	for tp, lag := range g.lags {
 		if p := c.partition(tp.Topic, tp.Partition); p != nil {
@@ -132,7 +134,6 @@ func (g *group) listing() kmsg.ListGroupsResponseGroup {
 
 // describeSimulatedMembers adds the members from the snapshot to the description of a classic group.
 func (g *group) describeSimulatedMembers(out *kmsg.DescribeGroupsResponseGroup) {
-	out.State, out.ProtocolType, out.Protocol = groupStable, state.ConsumerProtocol, "range"
 	for i, topics := range g.subscriptions {
 		subscription := kmsg.ConsumerMemberMetadata{Topics: topics}
 		out.Members = append(out.Members, kmsg.DescribeGroupsResponseGroupMember{
@@ -172,14 +173,15 @@ func describeShareGroups(c *call, req *kmsg.ShareGroupDescribeRequest, resp *kms
 }
 
 // describeShareGroupOffsets returns all offsets of each group, even if the request names some topics.
-// resp already has the groups and topics of the request (see mirror).
+// resp arrives prefilled with the groups and topics of the request (see mirror).
 func describeShareGroupOffsets(
 	c *call, _ *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse,
 ) {
 	for i := range resp.Groups {
 		out := &resp.Groups[i]
 		g, code := c.shareGroup(out.GroupID)
-		out.Topics, out.ErrorCode = nil, code
+		out.ErrorCode = code
+		out.Topics = nil // Drop the requested topics. The loop below adds all topics of the group.
 		if code != 0 {
 			continue
 		}

@@ -13,6 +13,13 @@ import (
 
 // This file lets tests act on a running sandbox: stop and start brokers, add data and traffic, and
 // make changes as another tool would.
+//
+// A broker has two states that change separately. It is running while its process exists. It is fenced while the
+// controller counts it as down.
+//
+//	KillBroker     ends the process now, and the broker is fenced when its session expires (fenceAt)
+//	StopBroker     fences the broker and ends the process, both now
+//	RestartBroker  starts the process now, and the broker is unfenced a moment later (joinAt)
 
 // KillBroker kills a broker's process, like SIGKILL. Its connections are cut at once, but the
 // cluster lists it as alive until its session expires. It fails if the broker is unknown or not running.
@@ -29,8 +36,8 @@ func (s *Sandbox) KillBroker(id state.BrokerID) error {
 // not running.
 func (s *Sandbox) StopBroker(id state.BrokerID) error { return s.endProcess(id, (*cluster).fence) }
 
-// endProcess ends a broker's process. notifyController either fences the broker at once, or schedules that for later.
-func (s *Sandbox) endProcess(id state.BrokerID, notifyController func(*cluster, *broker)) error {
+// endProcess ends a broker's process. The function fenceNowOrLater fences the broker, or sets its fenceAt.
+func (s *Sandbox) endProcess(id state.BrokerID, fenceNowOrLater func(*cluster, *broker)) error {
 	c, unlock := s.lock()
 	defer unlock()
 	b := c.byID[int32(id)]
@@ -38,7 +45,7 @@ func (s *Sandbox) endProcess(id state.BrokerID, notifyController func(*cluster, 
 		return fmt.Errorf("broker %d is not running", id)
 	}
 	c.reportDisturbance(Disturbance{Liveness: true})
-	notifyController(c, b)
+	fenceNowOrLater(c, b)
 	b.running = false
 	b.changedAt = c.now
 	b.joinAt = noEvent // If the broker has just restarted, this cancels its pending unfencing.
@@ -80,7 +87,8 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 }
 
 // Fill adds bytes to a partition and its in-sync replicas. Consumers cannot read
-// them, but each 1,000 bytes count as one offset. It fails if the partition does not exist.
+// the bytes, but the end offset advances by one for each record that they would make up. A record has 1,000 bytes,
+// unless the snapshot implies another size. Fill fails if the partition does not exist.
 func (s *Sandbox) Fill(topic string, partition int32, bytes int64) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -94,11 +102,13 @@ func (s *Sandbox) Fill(topic string, partition int32, bytes int64) error {
 	return nil
 }
 
-// Traffic sets the rate at which producers make a partition grow. 0 stops the growth. Traffic fails if the
-// partition does not exist.
+// Traffic sets a partition's growth, in bytes per second. 0 stops the growth. Traffic fails if the partition does not
+// exist.
 //
-// The partition's turnover stays the same. That is the write rate from the snapshot: producers add these bytes, and
-// retention deletes as many. ScaleTraffic changes both growth and turnover.
+// Producers write to a partition at the sum of two rates:
+//   - Growth makes the partition larger.
+//   - Turnover leaves the size as it is, because retention deletes as much as producers add. It comes from the write
+//     rate in the snapshot, and Traffic does not change it.
 func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -107,9 +117,7 @@ func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 		return fmt.Errorf("no partition %s-%d", topic, id)
 	}
 	c.growing = slices.DeleteFunc(c.growing, func(x *partition) bool { return x == p })
-	p.applyTurnover(c.now) // The offsets must be up to date before the rate changes.
-	p.growth = float64(bytesPerSecond)
-	p.startSpan(c.now)
+	p.setRates(c.now, float64(bytesPerSecond), p.turnover)
 	if bytesPerSecond > 0 {
 		c.growing = append(c.growing, p)
 	}
@@ -117,17 +125,22 @@ func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 	return nil
 }
 
-// ScaleTraffic multiplies the rates of all producers and consumers by a factor above 0.
+// ScaleTraffic multiplies the growth and the turnover of each partition that has a leader by a factor above 0.
+// The consumers' rates change by the same factor.
 func (s *Sandbox) ScaleTraffic(factor float64) {
 	c, unlock := s.lock()
 	defer unlock()
 	for p := range c.withProducers() {
-		p.applyTurnover(c.now)
-		p.growth *= factor
-		p.turnover *= factor
-		p.startSpan(c.now)
+		p.setRates(c.now, p.growth*factor, p.turnover*factor)
 	}
 	c.ratesStale = true
+}
+
+// setRates changes a partition's growth and turnover from now on. The records up to now keep the old rates.
+func (p *partition) setRates(now time.Time, growth, turnover float64) {
+	p.applyTurnover(now) // This advances the offsets up to now, so it needs the old turnover.
+	p.growth, p.turnover = growth, turnover
+	p.startSpan(now) // A span is a period with one write rate. The records' timestamps are computed from it.
 }
 
 // The functions below change the cluster as another tool would. They ignore faults, and do not
@@ -144,7 +157,7 @@ func (s *Sandbox) ForeignReassignment(topic string, partition int32, replicas ..
 	}
 	c.reportDisturbance(Disturbance{Topic: topic})
 	if len(replicas) == 0 {
-		return c.reassign(p, nil)
+		return c.reassign(p, nil) // Only nil cancels. An empty list would be an invalid assignment.
 	}
 	return c.reassign(p, state.Int32s(replicas))
 }

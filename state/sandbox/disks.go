@@ -15,6 +15,10 @@ import (
 
 // logDir is a broker's log directory. As in Kafka, nothing checks its free space: a write that
 // does not fit takes it offline, with all its replicas.
+//
+// The volume can hold other data, which the sandbox does not simulate. So the free space is not total minus used.
+// It starts at initialFree, and shrinks as used grows. For example, if initialFree is 100 GB and used has grown from
+// an initialUsed of 40 GB to 70 GB, then 70 GB are free.
 type logDir struct {
 	broker *broker
 	path   string
@@ -45,7 +49,8 @@ type deletedFiles struct {
 	bytes int64
 }
 
-// keepUntil counts the bytes of a deleted replica as used until the given time.
+// keepUntil makes the bytes of a deleted replica count as used until the given time. Call it together with dropLog:
+// dropLog subtracts the bytes at once, so keepUntil adds them back. Later, reclaim frees them.
 func (d *logDir) keepUntil(until time.Time, bytes int64) {
 	d.used += float64(bytes)
 	d.deleted = append(d.deleted, deletedFiles{until: until, bytes: bytes})
@@ -134,17 +139,20 @@ func (c *cluster) createLogs(p *partition, brokers []int32) {
 	}
 }
 
+// add lists a replica of p in the directory. The caller adds the replica's bytes to d.used.
 func (d *logDir) add(p *partition) {
 	at, _ := slices.BinarySearchFunc(d.replicas, p, (*partition).compare)
 	d.replicas = slices.Insert(d.replicas, at, p)
 	p.dirs = append(p.dirs, d)
 }
 
+// useDisk adds bytes to the log directory that holds a broker's replica of p. A negative number frees space.
 func (c *cluster) useDisk(p *partition, id int32, bytes float64) {
 	c.byID[id].dir(p).used += bytes
 }
 
-// dropLog deletes a broker's replica of a partition from its disk, with any future replica.
+// dropLog deletes a broker's replica of a partition from its disk, with any future replica. Call it before
+// removing the replica's follower from p. Otherwise a partial copy would free the size of the whole partition.
 func (c *cluster) dropLog(p *partition, id int32) {
 	b := c.byID[id]
 	c.dropFuture(b.future(p))
@@ -156,8 +164,8 @@ func (c *cluster) dropLog(p *partition, id int32) {
 	c.ratesStale = true
 }
 
-// failDir takes a log directory offline. The broker keeps running, even if it has no other log
-// directory.
+// failDir takes a log directory offline. Unlike a real broker, the simulated one keeps running even if it has no
+// other log directory.
 func (c *cluster) failDir(d *logDir) {
 	b := d.broker
 	d.offline = true
@@ -232,19 +240,32 @@ func (c *cluster) shareDirRate(b *broker) {
 // that has caught up replaces the original replica.
 func (c *cluster) copyFutures(b *broker, seconds float64) {
 	for _, f := range slices.Clone(b.futures) {
+		// If retention has made the original smaller than the copy, got is negative and the copy shrinks too.
 		got := min(f.rate*seconds, f.missing())
 		f.bytes += got
 		f.to.used += got
-		isCopying := f.rate > 0 // A stopped copy does not finish, even if the replica is empty.
-		hasCaughtUp := isCopying && f.missing() < 1
-		if hasCaughtUp && !f.to.overflows() {
-			// dropLog frees the bytes of both the original and the future replica.
-			// The next two lines put the replica, with its bytes, into its new log directory.
-			c.dropLog(f.p, b.id)
-			f.to.add(f.p)
-			f.to.used += float64(f.p.bytesAt(b.id))
+		if f.canReplaceOriginal() {
+			c.promoteFuture(f)
 		}
 	}
+}
+
+// canReplaceOriginal reports whether the move to the other log directory can finish now.
+func (f *future) canReplaceOriginal() bool {
+	isCopying := f.rate > 0        // A stopped copy does not finish, even if the replica is empty.
+	hasCaughtUp := f.missing() < 1 // Less than one byte is a rounding error.
+	fits := !f.to.overflows()      // Otherwise runDueEvents fails the directory, which drops the copy.
+	return isCopying && hasCaughtUp && fits
+}
+
+// promoteFuture replaces the original replica with the future replica f.
+func (c *cluster) promoteFuture(f *future) {
+	id := f.to.broker.id
+	// dropLog frees the bytes of both the original and the future replica.
+	// The next two lines put the replica, with its bytes, into its new log directory.
+	c.dropLog(f.p, id)
+	f.to.add(f.p)
+	f.to.used += float64(f.p.bytesAt(id))
 }
 
 // SetDisk is like SetLogDir, for a broker's first log directory. It fails if the broker or the log directory

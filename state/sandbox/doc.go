@@ -3,13 +3,13 @@
 // clients and Kafka's tools can connect.
 //
 // It stores little data but behaves like Apache Kafka 4.4: moves take time and obey throttles,
-// full links delay writes, replicas fall out of sync and catch up, brokers die, disks fill and fail,
-// and requests are refused with Kafka's codes and texts.
+// writes slow down when a broker's network link is busy, replicas fall out of sync and catch up,
+// brokers die, disks fill and fail, and requests are refused with Kafka's codes and texts.
 //
 // It stores ACLs and client quotas, but does not enforce them. It has no transactions. The suite in
 // state/clustertest compares it with real Kafka.
 //
-// Nothing runs in the background. Each request first advances the cluster to the present time
+// No simulation runs in the background. Each request first advances the cluster to the present time
 // of its Clock, so tests can control time. Only the timeouts of consumer groups follow the wall clock.
 //
 // Read sandbox.go first, then model.go (the state), progress.go (how time passes), bandwidth.go

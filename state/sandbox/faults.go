@@ -15,7 +15,8 @@ import (
 const AnyKey int16 = -1
 
 // Fault makes requests fail. Its first four fields select the requests, and the others say what
-// happens to them. Several faults can affect the same request.
+// happens to them. Several faults can affect the same request. Their delays then add up, and the
+// longest Throttle applies. For Code and Rewrite, the fault that was injected last wins.
 type Fault struct {
 	// Key is the API key of the affected requests, or AnyKey.
 	Key int16
@@ -76,7 +77,8 @@ func (s *Sandbox) DropConnections(id state.BrokerID) {
 	}
 }
 
-// matchFaults logs a request, and returns the combined effect of all faults that match it.
+// matchFaults logs a request, and finds the faults that match it. It starts their outages at once. It returns their
+// other effects as one Fault, for the caller to carry out.
 func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
 	c, unlock := s.lock()
 	defer unlock()
@@ -89,22 +91,34 @@ func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
 		if !f.permanent {
 			c.lastFault = c.now
 		}
-		for _, b := range c.brokers {
-			if f.Outage != NoOutage && f.selectsBroker(state.BrokerID(b.id)) {
-				c.Network.Fail(b.address(), f.Outage)
-			}
+		if f.Outage != NoOutage {
+			c.startOutage(f)
 		}
-		effect.Delay += f.Delay
-		effect.Code = cmp.Or(f.Code, effect.Code)
-		// A broker cuts the connection if it gets a request that it does not support.
-		effect.NoRequest = effect.NoRequest || f.NoRequest || f.Unknown
-		effect.NoAnswer = effect.NoAnswer || f.NoAnswer
-		if f.Rewrite != nil {
-			effect.Rewrite = f.Rewrite
-		}
-		effect.Throttle = max(effect.Throttle, f.Throttle)
+		effect.addEffect(f)
 	}
 	return effect
+}
+
+// startOutage applies a fault's Outage to all brokers that the fault selects.
+func (c *cluster) startOutage(f *Fault) {
+	for _, b := range c.brokers {
+		if f.selectsBroker(state.BrokerID(b.id)) {
+			c.Network.Fail(b.address(), f.Outage)
+		}
+	}
+}
+
+// addEffect merges the effects of a later fault into f.
+func (f *Fault) addEffect(later *Fault) {
+	f.Delay += later.Delay
+	f.Code = cmp.Or(later.Code, f.Code)
+	// A broker cuts the connection if it gets a request that it does not support.
+	f.NoRequest = f.NoRequest || later.NoRequest || later.Unknown
+	f.NoAnswer = f.NoAnswer || later.NoAnswer
+	if later.Rewrite != nil {
+		f.Rewrite = later.Rewrite
+	}
+	f.Throttle = max(f.Throttle, later.Throttle)
 }
 
 func (f *Fault) matches(broker state.BrokerID, r received) bool {
@@ -120,7 +134,8 @@ func (f *Fault) selectsBroker(id state.BrokerID) bool {
 	return f.Brokers == nil || slices.Contains(f.Brokers, id)
 }
 
-// isUnsupported reports whether a fault makes the brokers act as if they did not support a request.
+// isUnsupported reports whether a fault removes an API key from the answers to ApiVersions. Only the fields Key and
+// Unknown count, so all brokers give the same answer. s.mu must be locked.
 func (s *Sandbox) isUnsupported(key int16) bool {
 	return slices.ContainsFunc(s.faults, func(f *Fault) bool { return f.Key == key && f.Unknown })
 }
@@ -183,9 +198,9 @@ func (c *call) saveOldConfig(kind kmsg.ConfigResourceType, name, key string) {
 	}
 }
 
-// visible returns a resource's configs as clients see them. A config that HideConfig still hides has its old value.
-// Each call counts as one read of that old value, and as a fault for View.LastFault.
-func (c *call) visible(r *kmsg.DescribeConfigsRequestResource, entries []configEntry) []configEntry {
+// readWithHiddenConfigs returns a resource's configs as clients see them. A config that HideConfig still hides has its
+// old value. Each call counts as one read of that old value, and as a fault for View.LastFault.
+func (c *call) readWithHiddenConfigs(r *kmsg.DescribeConfigsRequestResource, entries []configEntry) []configEntry {
 	for k, h := range c.sandbox.hidden {
 		sameResource := k.kind == r.ResourceType && k.name == r.ResourceName
 		requested := r.ConfigNames == nil || slices.Contains(r.ConfigNames, k.key)

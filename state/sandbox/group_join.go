@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/internal/lists"
 )
 
 // This file answers the requests with which members join, stay in and leave a classic consumer
@@ -32,6 +34,9 @@ func (c *call) await(ready func() bool) bool {
 }
 
 // awaitGroup is await for a member's request. The member's session does not expire during the wait.
+//
+// No timer runs for a group, so awaitGroup calls g.advance before each check. That call removes members that have timed
+// out, and starts the next generation once all members have joined.
 func (c *call) awaitGroup(g *group, m *member, ready func() bool) bool {
 	m.waiting++
 	ok := c.await(func() bool {
@@ -61,18 +66,10 @@ func joinGroup(c *call, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse
 	if code != 0 {
 		return
 	}
-	// As in Kafka, a join rebalances a stable group only if the member is the leader, is new, or has changed protocols.
-	isNew := m.protocols == nil
-	needsRebalance := g.state != groupStable || m.id == g.leader || isNew || !m.hasProtocols(req.Protocols)
-	if needsRebalance {
-		m.protocols = req.Protocols
-		if isOnlyMember := len(g.active()) == 1; isOnlyMember {
-			g.protocolType = req.ProtocolType
-		}
-		g.startRebalance()
-		m.joined = true
-		generation := g.generation
-		rebalancedOrLeft := func() bool { return g.generation > generation || g.hasLeft(m) }
+	if g.needsRebalanceFor(m, req) {
+		generationBefore := g.generation
+		g.joinRebalance(m, req)
+		rebalancedOrLeft := func() bool { return g.generation > generationBefore || g.hasLeft(m) }
 		if !c.awaitGroup(g, m, rebalancedOrLeft) {
 			return // The sandbox is closed.
 		}
@@ -97,23 +94,50 @@ func joinGroup(c *call, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse
 	}
 }
 
-// hasProtocols reports whether the member's protocols equal the given ones, including their metadata.
-func (m *member) hasProtocols(protocols []kmsg.JoinGroupRequestProtocol) bool {
+// needsRebalanceFor reports whether a member's JoinGroup request must go through a rebalance. As in Kafka, a join
+// rebalances a stable group only if the member is the leader, is new, or has changed its protocols.
+func (g *group) needsRebalanceFor(m *member, req *kmsg.JoinGroupRequest) bool {
+	isNew := m.protocols == nil // A member gets its protocols in its first joinRebalance.
+	return g.state != groupStable || m.id == g.leader || isNew || !m.hasSameProtocols(req.Protocols)
+}
+
+// joinRebalance lets an active member join the running rebalance, or starts a rebalance if none is running.
+func (g *group) joinRebalance(m *member, req *kmsg.JoinGroupRequest) {
+	m.protocols = req.Protocols
+	if isOnlyMember := len(g.active()) == 1; isOnlyMember {
+		g.protocolType = req.ProtocolType
+	}
+	g.startRebalance()
+	m.joined = true // This comes last, because the start of a rebalance clears the field for all members.
+}
+
+// hasSameProtocols reports whether the member's protocols equal the given ones, including their metadata.
+func (m *member) hasSameProtocols(protocols []kmsg.JoinGroupRequestProtocol) bool {
 	return slices.EqualFunc(m.protocols, protocols, func(a, b kmsg.JoinGroupRequestProtocol) bool {
 		return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
 	})
 }
 
-// findOrAddMember returns the member that sent a JoinGroup request, or adds a new one if the request
-// has no member id. It also returns Kafka's error code. With MEMBER_ID_REQUIRED, it still returns
-// the new member, because the response must carry the new id.
+// acceptsProtocols reports whether the sender of a JoinGroup request can work with the group's other members. It needs
+// their protocol type, such as "consumer", and one protocol that all of them support, such as "range". Without other
+// members, the request only has to name a type and a protocol.
+func (g *group) acceptsProtocols(req *kmsg.JoinGroupRequest) bool {
+	if req.ProtocolType == "" || len(req.Protocols) == 0 {
+		return false
+	}
+	others := lists.Filter(g.active(), func(m *member) bool { return m.id != req.MemberID })
+	if len(others) == 0 {
+		return true
+	}
+	isShared := func(p kmsg.JoinGroupRequestProtocol) bool { return allSupport(others, p.Name) }
+	return g.protocolType == req.ProtocolType && slices.ContainsFunc(req.Protocols, isShared)
+}
+
+// findOrAddMember admits the sender of a JoinGroup request to the group, or returns Kafka's error code. It finds the
+// member by the id in the request, or adds a new member if the request has no id. With MEMBER_ID_REQUIRED, it also
+// returns the new member, because the response must carry the new id.
 func (c *call) findOrAddMember(g *group, req *kmsg.JoinGroupRequest) (*member, int16) {
-	others := slices.DeleteFunc(g.active(), func(m *member) bool { return m.id == req.MemberID })
-	sharesProtocol := slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool {
-		return allSupport(others, p.Name)
-	})
-	typeDiffers := len(others) > 0 && g.protocolType != req.ProtocolType
-	if !sharesProtocol || req.ProtocolType == "" || typeDiffers {
+	if !g.acceptsProtocols(req) {
 		return nil, kerr.InconsistentGroupProtocol.Code
 	}
 	if req.MemberID != "" {
@@ -121,12 +145,12 @@ func (c *call) findOrAddMember(g *group, req *kmsg.JoinGroupRequest) (*member, i
 		if m == nil {
 			return nil, kerr.UnknownMemberID.Code
 		}
-		m.pending = false
+		m.pending = false // The member has now joined with its id.
 		return m, 0
 	}
 	// A static member replaces the previous member with its instance id.
 	if req.InstanceID != nil {
-		g.leave(func(m *member) bool { return m.instance != nil && *m.instance == *req.InstanceID })
+		g.removeMembers(func(m *member) bool { return m.instance != nil && *m.instance == *req.InstanceID })
 	}
 	m := &member{
 		id:               g.newID(c.client),
@@ -162,7 +186,8 @@ func syncGroup(c *call, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse
 		}
 		g.state = groupStable
 	}
-	// The other members wait here until the leader has sent the assignments.
+	// The other members wait here until the leader has sent the assignments. The leader has just done so, and does not
+	// wait. If the sandbox closes during the wait, the group is still not stable, which gives REBALANCE_IN_PROGRESS.
 	c.awaitGroup(g, m, func() bool {
 		awaitsAssignments := g.state == groupCompleting && g.generation == req.Generation
 		return !awaitsAssignments || g.hasLeft(m)
@@ -181,8 +206,8 @@ func syncGroup(c *call, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse
 
 // currentMember returns a member of the current generation and renews its session, or returns an error code.
 // While the group prepares a rebalance, it returns both the member and REBALANCE_IN_PROGRESS.
-func (c *call) currentMember(name, id string, generation int32) (*group, *member, int16) {
-	g, code := c.coordinatedGroup(name)
+func (c *call) currentMember(groupName, id string, generation int32) (*group, *member, int16) {
+	g, code := c.coordinatedGroup(groupName)
 	if code != 0 {
 		return nil, nil, code
 	}
@@ -204,13 +229,14 @@ func heartbeat(c *call, req *kmsg.HeartbeatRequest, resp *kmsg.HeartbeatResponse
 	_, _, resp.ErrorCode = c.currentMember(req.Group, req.MemberID, req.Generation)
 }
 
+// leaveGroup answers LeaveGroup up to version 2, in which a request names a single member.
 func leaveGroup(c *call, req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) {
 	g, code := c.coordinatedGroup(req.Group)
 	resp.ErrorCode = code
 	if code != 0 {
 		return
 	}
-	wasMember := g.leave(func(m *member) bool { return m.id == req.MemberID })
+	wasMember := g.removeMembers(func(m *member) bool { return m.id == req.MemberID })
 	if !wasMember {
 		resp.ErrorCode = kerr.UnknownMemberID.Code
 	}

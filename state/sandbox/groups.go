@@ -78,8 +78,10 @@ func (c *cluster) coordinator(name string) *broker {
 	return live[int(h.Sum32()%uint32(len(live)))]
 }
 
-// coordinatedGroup returns a group that this broker coordinates, or an error code. For an
-// unknown name, it returns a group in the state Dead, and does not store it.
+// coordinatedGroup brings a group that this broker coordinates up to date, and returns it. If the broker cannot serve
+// the group, it returns an error code instead. The update can remove members and end a rebalance (see advance).
+//
+// The state Dead means that a group does not exist. For an unknown name, the result is a Dead group that is not stored.
 func (c *call) coordinatedGroup(name string) (*group, int16) {
 	switch {
 	case name == "":
@@ -125,23 +127,33 @@ func (g *group) newID(client string) string {
 	return fmt.Sprintf("%s-%x", client, h.Sum(nil))
 }
 
-// advance removes members whose session has expired, or that have missed a rebalance. Once all
-// remaining members have joined the rebalance, it starts the next generation.
+// advance applies what has happened to a group by now. No timer runs for a group, so requests call advance instead.
 func (g *group) advance(now time.Time) {
+	g.removeTimedOutMembers(now) // This can start a rebalance, or make the group Empty.
+	if g.state == groupPreparing && g.allHaveJoined() {
+		g.startNextGeneration(now)
+	}
+}
+
+// removeTimedOutMembers removes the members whose session has expired, or that have not joined a rebalance by its
+// deadline.
+func (g *group) removeTimedOutMembers(now time.Time) {
 	isPastDeadline := g.state == groupPreparing && now.After(g.rebalanceDeadline)
-	g.leave(func(m *member) bool {
+	g.removeMembers(func(m *member) bool {
 		sessionExpired := m.waiting == 0 && now.Sub(m.lastSeen) > m.sessionTimeout
 		missedRebalance := isPastDeadline && !m.joined && !m.pending
 		return sessionExpired || missedRebalance
 	})
-	if g.state != groupPreparing {
-		return
-	}
+}
+
+// allHaveJoined reports whether every active member has joined the current rebalance.
+func (g *group) allHaveJoined() bool {
+	return lists.All(g.active(), func(m *member) bool { return m.joined })
+}
+
+// startNextGeneration ends the joining phase of a rebalance. The group then waits for its leader's assignment.
+func (g *group) startNextGeneration(now time.Time) {
 	active := g.active() // There is at least one, because a group becomes Empty when its last active member leaves.
-	allHaveJoined := lists.All(active, func(m *member) bool { return m.joined })
-	if !allHaveJoined {
-		return
-	}
 	g.generation++
 	g.state = groupCompleting
 	g.protocol = selectProtocol(active)
@@ -153,9 +165,9 @@ func (g *group) advance(now time.Time) {
 	}
 }
 
-// leave removes the members for which mustLeave returns true, and starts a rebalance for
-// the others. It reports whether it removed any.
-func (g *group) leave(mustLeave func(*member) bool) bool {
+// removeMembers removes the members for which mustLeave returns true, and reports whether there were any. It starts a
+// rebalance for the others. If a rebalance is already running, those that have joined it need not join again.
+func (g *group) removeMembers(mustLeave func(*member) bool) bool {
 	leaving := lists.Filter(g.members, mustLeave)
 	g.members = slices.DeleteFunc(g.members, func(m *member) bool { return slices.Contains(leaving, m) })
 	// A pending member has no assignment, so its leaving needs no rebalance.
@@ -170,8 +182,8 @@ func (g *group) active() []*member {
 	return slices.DeleteFunc(slices.Clone(g.members), func(m *member) bool { return m.pending })
 }
 
-// startRebalance starts a rebalance, unless one is running. If the group has no members, it marks
-// the group as empty instead.
+// startRebalance starts a rebalance, unless one is running. If the group has no active members, it marks
+// the group as Empty instead.
 func (g *group) startRebalance() {
 	if len(g.active()) == 0 {
 		g.state = groupEmpty
@@ -215,7 +227,11 @@ func selectProtocol(all []*member) string {
 }
 
 func allSupport(members []*member, protocol string) bool {
-	return lists.All(members, func(m *member) bool { return m.metadata(protocol) != nil })
+	return lists.All(members, func(m *member) bool { return m.supports(protocol) })
+}
+
+func (m *member) supports(protocol string) bool {
+	return slices.ContainsFunc(m.protocols, func(p kmsg.JoinGroupRequestProtocol) bool { return p.Name == protocol })
 }
 
 // metadata returns a member's metadata for a protocol, or nil if the member does not support the protocol.
@@ -228,6 +244,7 @@ func (m *member) metadata(protocol string) []byte {
 	return nil
 }
 
+// describeGroups answers DescribeGroups. The response already has an entry with the name of each requested group.
 func describeGroups(c *call, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
 	for i := range resp.Groups {
 		out := &resp.Groups[i]
@@ -246,6 +263,8 @@ func describeGroups(c *call, req *kmsg.DescribeGroupsRequest, resp *kmsg.Describ
 			out.Protocol = g.protocol
 		}
 		if g.showsSimulatedMembers() {
+			// g.state knows only of real members, so it is Empty. Clients must see a group that is consuming.
+			out.State, out.ProtocolType, out.Protocol = groupStable, state.ConsumerProtocol, "range"
 			g.describeSimulatedMembers(out)
 		}
 		for _, m := range g.active() {
@@ -273,9 +292,10 @@ func listGroups(c *call, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsRespo
 		return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(f, value) })
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.sandbox.groups)) {
-		g := c.sandbox.groups[name].listing()
-		if c.coordinator(name) == c.broker && wanted(req.StatesFilter, g.GroupState) && wanted(req.TypesFilter, g.GroupType) {
-			resp.Groups = append(resp.Groups, g)
+		listed := c.sandbox.groups[name].listing()
+		passesFilters := wanted(req.StatesFilter, listed.GroupState) && wanted(req.TypesFilter, listed.GroupType)
+		if c.coordinator(name) == c.broker && passesFilters {
+			resp.Groups = append(resp.Groups, listed)
 		}
 	}
 }

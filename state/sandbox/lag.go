@@ -34,7 +34,9 @@ func (c *cluster) longestLag() (longest time.Duration) {
 	return longest
 }
 
-// history has the earlier states of a partition or of the catalog, oldest first.
+// history has the earlier states of a partition or of the catalog, oldest first. Each state has the time at which it
+// ended. For example, the leader changes from 1 to 2 at 10:00, and to 3 at 10:05. The history is then leader 1 until
+// 10:00 and leader 2 until 10:05. The state at 10:03 is the first one that was replaced after 10:03.
 type history[T any] []pastState[T]
 
 type pastState[T any] struct {
@@ -42,7 +44,8 @@ type pastState[T any] struct {
 	replacedAt time.Time
 }
 
-// save keeps the present state for the brokers that are behind. Call it before a change.
+// save keeps the present state for the brokers that are behind, and drops the states that no broker shows any more.
+// Call it before a change.
 func (h *history[T]) save(c *cluster, present func() T) {
 	if c.longestLag() == 0 {
 		return
@@ -75,7 +78,8 @@ func (p *partition) metadata() partitionMetadata {
 	return partitionMetadata{leader: p.leader, epoch: p.epoch, replicas: p.replicas, isr: p.isr, elr: p.elr}
 }
 
-// saveMetadata must be called before a partition's metadata changes.
+// saveMetadata must be called before a partition's metadata changes. The saved state shares the lists replicas, isr
+// and elr with the partition. So a change must replace those lists, and never modify them in place.
 func (c *cluster) saveMetadata(p *partition) { p.past.save(c, p.metadata) }
 
 // laggingMetadata returns a partition as a broker with the given delay shows it.

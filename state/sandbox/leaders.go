@@ -13,26 +13,31 @@ import (
 // This file does what Kafka's controller does for partitions: it keeps the ISR and the eligible
 // leader replicas, fences brokers, and elects leaders.
 
-// updateFollowers makes p.followers match the replicas that are out of sync. Each new follower
-// starts with the given number of bytes.
-func (c *cluster) updateFollowers(p *partition, bytes float64) {
+// updateFollowers gives p one follower for each replica outside the ISR, and no others. In the sandbox, a replica in
+// the ISR is not called a follower. Existing followers keep their progress. New followers start with startBytes.
+func (c *cluster) updateFollowers(p *partition, startBytes float64) {
+	c.dropObsoleteFollowers(p)
+	for _, id := range without(p.replicas, p.isr) {
+		if p.follower(id) != nil {
+			continue
+		}
+		f := &follower{p: p, broker: id, bytes: startBytes, startAt: c.now.Add(c.CopyDelay), visibleAt: c.now.Add(logDelay)}
+		p.followers = append(p.followers, f)
+		c.outOfSync = append(c.outOfSync, f)
+		c.ratesStale = true
+	}
+}
+
+// dropObsoleteFollowers removes the followers that have joined the ISR or are no longer replicas of p.
+func (c *cluster) dropObsoleteFollowers(p *partition) {
 	var kept []*follower
 	for _, f := range p.followers {
 		if slices.Contains(p.replicas, f.broker) && !slices.Contains(p.isr, f.broker) {
 			kept = append(kept, f)
 		} else {
-			f.removed = true
+			f.removed = true // allocateBandwidth later deletes f from c.outOfSync.
 			c.ratesStale = true
 		}
-	}
-	for _, id := range p.replicas {
-		if slices.Contains(p.isr, id) || slices.ContainsFunc(kept, func(f *follower) bool { return f.broker == id }) {
-			continue
-		}
-		f := &follower{p: p, broker: id, bytes: bytes, startAt: c.now.Add(c.CopyDelay), visibleAt: c.now.Add(logDelay)}
-		kept = append(kept, f)
-		c.lagging = append(c.lagging, f)
-		c.ratesStale = true
 	}
 	p.followers = kept
 }
@@ -43,9 +48,7 @@ func (c *cluster) joinISR(f *follower) {
 	p := f.p
 	c.saveMetadata(p)
 	if !c.canCopy(f) {
-		f.caughtUp = false
-		f.bytes = float64(p.size) // The follower keeps the bytes that it has copied so far.
-		c.ratesStale = true
+		c.fallBehindAgain(f)
 		return
 	}
 	p.isr = with(p.isr, f.broker)
@@ -54,10 +57,19 @@ func (c *cluster) joinISR(f *follower) {
 	c.completeMove(p)
 }
 
+// fallBehindAgain ends the caught-up state of a follower. While a follower is caught up, it counts as having the whole
+// partition, and f.bytes is not updated. The partition may have grown meanwhile, so f.bytes is brought up to date here.
+func (c *cluster) fallBehindAgain(f *follower) {
+	f.caughtUp = false
+	f.bytes = float64(f.p.size)
+	c.ratesStale = true
+}
+
 // trimELR removes the members of the ISR from the eligible leader replicas (ELR). Once the ISR has reached
-// the min ISR, it empties the ELR (KIP-966).
+// the min ISR, it empties the ELR (KIP-966). For the ELR, the min ISR is always capped at the number of replicas. So a
+// partition whose replicas are all in sync has no ELR, even with 2 replicas and a min ISR of 3.
 func (c *cluster) trimELR(p *partition) {
-	cappedMinISR := min(c.minISR(p.topic), len(p.replicas)) // Unlike effectiveMinISR, this is capped on every cluster.
+	cappedMinISR := min(c.minISR(p.topic), len(p.replicas))
 	if len(p.isr) >= cappedMinISR {
 		p.elr = nil
 	} else {
@@ -102,8 +114,8 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 }
 
 // ensureLeader elects a leader unless the current one is still valid. It takes the first replica
-// that is alive and in sync, or else an eligible leader replica. Without either, the partition has
-// no leader.
+// that is alive and in sync. If the ISR is empty, it takes the first eligible leader replica that is alive.
+// Without either, the partition has no leader.
 func (c *cluster) ensureLeader(p *partition) {
 	if p.leader >= 0 && slices.Contains(p.isr, p.leader) && c.usable(p, p.leader) {
 		return
@@ -132,15 +144,7 @@ func (c *cluster) ensureLeader(p *partition) {
 func (c *cluster) electOutsideISR(p *partition, id int32) {
 	c.saveMetadata(p)
 	size := p.bytesAt(id)
-	for _, other := range p.replicas {
-		if f := p.follower(other); f != nil {
-			onDiskBefore := float64(p.bytesAt(other))
-			onDiskAfter := float64(min(int64(f.bytes), size)) // The follower keeps at most the new leader's log.
-			c.useDisk(p, other, onDiskAfter-onDiskBefore)
-			f.bytes = onDiskAfter
-			f.caughtUp = false
-		}
-	}
+	c.truncateFollowers(p, size)
 	if size < p.size {
 		c.storedBytes -= p.log.truncate(size, p.size)
 	}
@@ -148,6 +152,23 @@ func (c *cluster) electOutsideISR(p *partition, id int32) {
 	p.isr = []int32{id}
 	c.trimELR(p)
 	c.updateFollowers(p, float64(size))
+}
+
+// truncateFollowers cuts each replica outside the ISR down to at most size bytes, and updates the use of its disk.
+// Afterwards no follower counts as caught up. Call it before p.size changes, because bytesAt takes p.size as the old
+// size of a caught-up follower.
+func (c *cluster) truncateFollowers(p *partition, size int64) {
+	for _, id := range p.replicas {
+		f := p.follower(id)
+		if f == nil {
+			continue
+		}
+		before := float64(p.bytesAt(id))
+		after := float64(min(int64(f.bytes), size))
+		c.useDisk(p, id, after-before)
+		f.bytes = after
+		f.caughtUp = false
+	}
 }
 
 func (c *cluster) setLeader(p *partition, id int32) {
@@ -224,23 +245,21 @@ const (
 	uncleanElection   = 1
 )
 
+func isElectionType(kind int8) bool { return kind == preferredElection || kind == uncleanElection }
+
+// electLeaders answers an ElectLeaders request. resp arrives with one item for each partition that the request names,
+// and electLeaders fills in each item's error. A request whose Topics is nil means all partitions.
 func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
 	isForAllTopics := req.Topics == nil
 	if isForAllTopics {
-		for _, name := range c.names {
-			t := kmsg.ElectLeadersRequestTopic{Topic: name}
-			for _, p := range c.topics[name].partitions {
-				t.Partitions = append(t.Partitions, p.id)
-			}
-			req.Topics = append(req.Topics, t)
-		}
-		// resp arrives with one item for each partition of the request. The request has grown, so build resp again.
+		// The request names no partitions, so resp has no items yet. Name them all, and build resp again.
+		req.Topics = c.allTopicsToElect()
 		const noError = 0
 		rebuilt := answerTo(req, noError).(*kmsg.ElectLeadersResponse)
 		*resp = *rebuilt
 	}
-	if req.ElectionType != preferredElection && req.ElectionType != uncleanElection {
-		resp.ErrorCode = kerr.InvalidRequest.Code
+	if !isElectionType(req.ElectionType) {
+		resp.ErrorCode = kerr.InvalidRequest.Code // Below, elect gives each partition this error, too.
 	}
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
@@ -248,28 +267,48 @@ func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeader
 			p := &t.Partitions[j]
 			p.ErrorCode, p.ErrorMessage = encodeError(c.elect(t.Topic, p.Partition, req.ElectionType))
 		}
-		if isForAllTopics { // The answer for all topics omits the partitions that needed no election.
-			t.Partitions = slices.DeleteFunc(t.Partitions, func(p kmsg.ElectLeadersResponseTopicPartition) bool {
-				return p.ErrorCode == kerr.ElectionNotNeeded.Code
-			})
-		}
 	}
 	if isForAllTopics {
-		isEmpty := func(t kmsg.ElectLeadersResponseTopic) bool { return len(t.Partitions) == 0 }
-		resp.Topics = slices.DeleteFunc(resp.Topics, isEmpty)
+		omitUnneededElections(resp)
 	}
 }
 
-func (c *cluster) elect(name string, id int32, kind int8) error {
-	if kind != preferredElection && kind != uncleanElection {
+// allTopicsToElect returns the items of an ElectLeaders request that names every partition.
+func (c *cluster) allTopicsToElect() (topics []kmsg.ElectLeadersRequestTopic) {
+	for _, name := range c.names {
+		t := kmsg.ElectLeadersRequestTopic{Topic: name}
+		for _, p := range c.topics[name].partitions {
+			t.Partitions = append(t.Partitions, p.id)
+		}
+		topics = append(topics, t)
+	}
+	return topics
+}
+
+// omitUnneededElections removes the partitions that needed no election, and then the topics without partitions.
+func omitUnneededElections(resp *kmsg.ElectLeadersResponse) {
+	isUnneeded := func(p kmsg.ElectLeadersResponseTopicPartition) bool {
+		return p.ErrorCode == kerr.ElectionNotNeeded.Code
+	}
+	for i := range resp.Topics {
+		t := &resp.Topics[i]
+		t.Partitions = slices.DeleteFunc(t.Partitions, isUnneeded)
+	}
+	isEmpty := func(t kmsg.ElectLeadersResponseTopic) bool { return len(t.Partitions) == 0 }
+	resp.Topics = slices.DeleteFunc(resp.Topics, isEmpty)
+}
+
+// elect holds an election of the given type for one partition of the named topic.
+func (c *cluster) elect(name string, partitionID int32, kind int8) error {
+	if !isElectionType(kind) {
 		return refuse(kerr.InvalidRequest, "Unknown election type %d", kind)
 	}
 	if c.topics[name] == nil {
 		return refuse(kerr.UnknownTopicOrPartition, "No such topic as %s", name)
 	}
-	p := c.partition(name, id)
+	p := c.partition(name, partitionID)
 	if p == nil {
-		return refuse(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", name, id)
+		return refuse(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", name, partitionID)
 	}
 	if kind == uncleanElection {
 		return c.electUnclean(p)

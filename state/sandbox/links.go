@@ -8,9 +8,9 @@ import (
 	"ballast/state"
 )
 
-// This file simulates the brokers' network links. Clients, in-sync replicas and copies share a
-// broker's link. Clients always get their full rates, but the fuller a link is, the longer their
-// writes take.
+// This file simulates the brokers' network links. Copies share a broker's link with clients. Here, clients are
+// producers, consumers and in-sync followers. Clients always get their full rates, but the fuller a link is, the longer
+// their writes take.
 
 // tenGigabits is the speed of a common link, in bytes per second.
 const tenGigabits = 1_250_000_000
@@ -42,20 +42,21 @@ type direction struct {
 	throttle limit
 }
 
-// resetLinks computes the client traffic of every broker, and the bandwidth that is left for
-// copies.
+// resetLinks computes the client traffic of every broker, and the bandwidth that is left for copies. It zeroes the
+// other fields of each direction. Afterwards, resetLimits sets the throttles, and grantBandwidth adds the copies.
 func (c *cluster) resetLinks() {
 	for _, b := range c.brokers {
 		b.sending = direction{}
 		b.receiving = direction{}
 	}
 	for p := range c.withProducers() {
-		for _, d := range p.dirs {
-			b := d.broker
+		for _, replicaDir := range p.dirs {
+			b := replicaDir.broker
 			if slices.Contains(p.isr, b.id) {
 				b.receiving.clients += p.writeRate()
 			}
 			if b.id == p.leader {
+				// The leader sends each written byte once to each in-sync follower, and p.readers times to consumers.
 				followers := float64(len(p.isr) - 1)
 				b.sending.clients += p.writeRate() * (followers + p.readers)
 			}
@@ -70,9 +71,13 @@ func (c *cluster) resetLinks() {
 	}
 }
 
-// linkDelay returns how long a write takes over the broker's link. Until the link is full, the
-// delay grows like the wait in an M/M/1 queue. From then on it grows linearly: a load of 1.5 adds
-// 1.5 times fullDelay. The fuller of the two directions decides, because a fetch needs both.
+// linkDelay returns how long a write takes over the broker's link. The load is the traffic divided by the link's
+// speed. The fuller of the two directions decides, because a fetch needs both.
+//
+// The result is idleDelay plus a wait in the link's queue:
+//   - Below a load of about 0.99, the wait grows as in an M/M/1 queue. It is 15 ms at 0.5, and 135 ms at 0.9.
+//   - From there on, it grows linearly. It is 2 s at 1, and 3 s at 1.5.
+//   - It never exceeds maxReplicaLag, the time after which Kafka takes a slow follower out of the ISR.
 func (b *broker) linkDelay() time.Duration {
 	load := max(b.sending.clients+b.sending.copies, b.receiving.clients+b.receiving.copies) / b.link
 	// The cap on the load keeps linearWait at or below maxReplicaLag.
@@ -92,7 +97,7 @@ func (b *broker) linkDelay() time.Duration {
 func (s *Sandbox) WideLink(copyRate int64) int64 {
 	c, unlock := s.lock()
 	defer unlock()
-	c.allocateBandwidth()
+	c.allocateBandwidth() // This brings the client traffic of the brokers up to date.
 	busiest := 0.0
 	for _, b := range c.brokers {
 		busiest = max(busiest, b.sending.clients, b.receiving.clients)
@@ -105,7 +110,7 @@ func (s *Sandbox) WideLink(copyRate int64) int64 {
 	return multiple * tenGigabits
 }
 
-// SetLink sets the speed of the brokers' links, which must be above 0. Without ids, it sets the links of all brokers.
+// SetLink sets the link speed of the given brokers, or of all brokers if there are no ids. The speed must be above 0.
 func (s *Sandbox) SetLink(bytesPerSecond int64, ids ...state.BrokerID) {
 	c, unlock := s.lock()
 	defer unlock()

@@ -52,6 +52,8 @@ func load(o Options) (*cluster, error) {
 		return nil, fmt.Errorf("sandbox: no broker of the snapshot is alive")
 	}
 	c.acls = state.SortedACLs(s.ACLs())
+	// loadBroker and loadInherited derive cluster-wide defaults. loadValues must run after them, because it replaces
+	// derived defaults with those that the snapshot lists itself.
 	c.loadInherited(s)
 	c.loadValues(s)
 	c.loadOtherKeys(s)
@@ -118,7 +120,11 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 	return nil
 }
 
+// unknownDiskSize is the total or free size of a log directory for which the snapshot has no number.
+const unknownDiskSize = -1
+
 // loadDirs gives a broker its log directories from the snapshot. If there are none, it adds one of unknown size.
+// It also lists the cordoned directories in the broker's config, unless the snapshot has that config.
 func (b *broker) loadDirs(from *state.Broker) {
 	b.chosenDirs = map[state.TopicPartition]*logDir{}
 	var cordoned []string
@@ -126,8 +132,8 @@ func (b *broker) loadDirs(from *state.Broker) {
 		b.dirs = append(b.dirs, &logDir{
 			broker:      b,
 			path:        d.Path,
-			total:       sizeOr(d.Total, -1),
-			initialFree: sizeOr(d.Usable, -1),
+			total:       sizeOr(d.Total, unknownDiskSize),
+			initialFree: sizeOr(d.Usable, unknownDiskSize),
 			offline:     d.Offline,
 		})
 		if d.Cordoned {
@@ -135,7 +141,8 @@ func (b *broker) loadDirs(from *state.Broker) {
 		}
 	}
 	if len(b.dirs) == 0 {
-		b.dirs = []*logDir{{broker: b, path: fmt.Sprintf("/var/lib/kafka/broker-%d", b.id), total: -1, initialFree: -1}}
+		path := fmt.Sprintf("/var/lib/kafka/broker-%d", b.id)
+		b.dirs = []*logDir{{broker: b, path: path, total: unknownDiskSize, initialFree: unknownDiskSize}}
 	}
 	if len(cordoned) > 0 && from.Config[state.CordonConfig].Value == "" {
 		b.dynamic[state.CordonConfig] = strings.Join(cordoned, ",")
@@ -153,35 +160,49 @@ func sizeOr(s state.Size, unknown int64) int64 {
 // snapshot shows no min.insync.replicas, it sets a cluster-wide default of 1, as a new cluster of
 // Kafka 4.3 has.
 func (c *cluster) loadInherited(s *state.Snapshot) {
+	// Inherited also looks at the brokers. So it can find a static min ISR even if every topic overrides that config.
 	minISR, isInheritedMinISRKnown := state.NewInheritance(s).Inherited(state.MinISRConfig)
 	if minISR.Source == state.SourceStatic {
 		c.static[state.MinISRConfig] = minISR.Value
 	}
-	aTopicShowsMinISR := false
 	for i := range s.Topics {
 		for key, v := range s.Topics[i].Config {
-			k := topicConfigs[key]
-			if k == nil || k.Broker == "" {
-				continue
-			}
-			if key == state.MinISRConfig {
-				aTopicShowsMinISR = true
-			}
-			// Another release of Kafka can have another default, which the sandbox shows as a static config.
-			hasOtherDefault := v.Source == state.SourceDefault && v.Value != k.Default
-			switch {
-			case v.Source == state.SourceCluster || v.Source == state.SourceBroker:
-				c.defaults[k.Broker] = v.Value
-			case v.Source == state.SourceStatic || hasOtherDefault:
-				c.static[k.Broker] = v.Value
-			}
+			c.loadBrokerDefault(key, v)
 		}
 	}
 	_, hasClusterDefault := c.defaults[state.MinISRConfig]
-	snapshotShowsMinISR := hasClusterDefault || isInheritedMinISRKnown || aTopicShowsMinISR
+	snapshotShowsMinISR := hasClusterDefault || isInheritedMinISRKnown || anyTopicShows(s, state.MinISRConfig)
 	if !snapshotShowsMinISR {
 		c.defaults[state.MinISRConfig] = "1"
 	}
+}
+
+// loadBrokerDefault takes one config of a topic. If the topic inherits the value, it sets the matching broker config
+// for all brokers. For example, an inherited retention.ms becomes log.retention.ms. If topics inherit different values
+// for the same broker config, the last call wins.
+func (c *cluster) loadBrokerDefault(key string, v state.ConfigValue) {
+	k := topicConfigs[key]
+	if k == nil || k.Broker == "" {
+		return
+	}
+	// Another release of Kafka can have another default, which the sandbox shows as a static config.
+	hasOtherDefault := v.Source == state.SourceDefault && v.Value != k.Default
+	switch {
+	case v.Source == state.SourceCluster || v.Source == state.SourceBroker:
+		c.defaults[k.Broker] = v.Value
+	case v.Source == state.SourceStatic || hasOtherDefault:
+		c.static[k.Broker] = v.Value
+	}
+}
+
+// anyTopicShows reports whether a topic of the snapshot has a value for a config, inherited or not.
+func anyTopicShows(s *state.Snapshot, key string) bool {
+	for i := range s.Topics {
+		if _, isShown := s.Topics[i].Config[key]; isShown {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *cluster) loadTopic(from *state.Topic) error {
@@ -216,22 +237,23 @@ func (c *cluster) loadTopic(from *state.Topic) error {
 	return nil
 }
 
+// loadPartition appends a partition to topic t, with its offsets, logs, traffic and followers.
 func (c *cluster) loadPartition(t *topic, fromTopic *state.Topic, from *state.Partition) error {
 	if int(from.ID) != len(t.partitions) {
 		return fmt.Errorf("sandbox: partitions of topic %q are not 0, 1, 2, …: found %d in place of %d",
 			t.name, from.ID, len(t.partitions))
 	}
 	p := &partition{
-		topic:    t,
-		id:       from.ID,
-		replicas: state.Int32s(from.Replicas),
-		isr:      state.Int32s(from.ISR),
-		elr:      state.Int32s(from.ELR),
-		leader:   int32(from.Leader),
-		adding:   state.Int32s(from.Adding),
-		removing: state.Int32s(from.Removing),
-		size:     sizeOr(from.Size, 0),
-		skipped:  from.Skipped,
+		topic:     t,
+		id:        from.ID,
+		replicas:  state.Int32s(from.Replicas),
+		isr:       state.Int32s(from.ISR),
+		elr:       state.Int32s(from.ELR),
+		leader:    int32(from.Leader),
+		adding:    state.Int32s(from.Adding),
+		removing:  state.Int32s(from.Removing),
+		size:      sizeOr(from.Size, 0),
+		skippable: from.Skipped,
 	}
 	hasDuplicates := len(lists.Set(p.replicas)) < len(p.replicas)
 	if len(p.replicas) == 0 || hasDuplicates {
@@ -240,11 +262,13 @@ func (c *cluster) loadPartition(t *topic, fromTopic *state.Topic, from *state.Pa
 	p.isr = intersect(p.isr, p.replicas)
 	p.elr = intersect(p.elr, p.replicas)
 	t.partitions = append(t.partitions, p)
-	p.loadOffsets(from, fromTopic)
+	p.loadLogStart(from, fromTopic)
+	p.loadLogEnd(from)
 	for _, id := range from.Replicas {
 		c.loadLog(p, from, id)
 	}
 	if from.WriteRate.BytesPerSecond > 0 {
+		// The partition keeps a steady size: retention deletes as much as producers write.
 		p.startTurnover(from, c.now)
 		c.steady = append(c.steady, p)
 	}
@@ -252,45 +276,54 @@ func (c *cluster) loadPartition(t *topic, fromTopic *state.Topic, from *state.Pa
 		c.moved = append(c.moved, p)
 	}
 	c.loadFollowers(p, from.Copied)
+	// Now do what Kafka's controller would do next: replace a leader that cannot lead, and end a reassignment whose
+	// replicas are already in sync.
 	c.ensureLeader(p)
 	c.completeMove(p)
 	p.epoch = 0 // Every partition starts at leader epoch 0, even if loading has changed its leader or replicas.
 	return nil
 }
 
-// loadOffsets gives a partition the offsets that it has in the snapshot. It generates offsets if the snapshot has none,
-// or too few records for the size. For example, 3 records cannot hold 1 GB, as Kafka usually limits each to 1 MiB.
-func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
-	const maxRecordSize = 1 << 20
-	l := &p.log
-	if o := from.Offsets; o != nil {
-		l.start = o.Earliest
-		// o.Earliest is the first offset on disk. Readable records before it are only in tiered storage.
-		firstReadable := fromTopic.StartOf(from)
-		l.remote = o.Earliest - firstReadable
-		records := o.Latest - o.Earliest
-		hasEnoughRecords := records > p.size/maxRecordSize
-		if hasEnoughRecords {
-			l.end = o.Latest
-			l.recordSize = p.size / records
-			return
-		}
-	} else if p.skipped > 0 {
+// loadLogStart sets a partition's first offset on disk, and the number of earlier records that are in tiered storage.
+func (p *partition) loadLogStart(from *state.Partition, fromTopic *state.Topic) {
+	switch {
+	case from.Offsets != nil:
+		firstOnDisk, firstReadable := from.Offsets.Earliest, fromTopic.StartOf(from)
+		p.log.start = firstOnDisk
+		p.log.remote = firstOnDisk - firstReadable
+	case p.skippable > 0:
 		// The snapshot has no offsets, but says that a new replica skips bytes that are in tiered storage.
 		// Kafka skips them only if the log on the leader's disk starts after offset 0. Any later start will do.
-		l.start = 1
-	}
-	l.end = l.start
-	if p.size > 0 {
-		l.fill(p.size)
+		p.log.start = 1
 	}
 }
 
-// loadFollowers creates the followers of a partition, and removes offline replicas from its ISR. Each follower starts
-// with the bytes that the snapshot shows as copied. If the snapshot shows nothing, a replica that is being added starts
-// empty, and any other has all bytes.
+// loadLogEnd sets a partition's end offset, once its start is set. It generates an end offset if the snapshot has none,
+// or too few records for the size. For example, 3 records cannot hold 1 GB, as Kafka usually limits each to 1 MiB.
+func (p *partition) loadLogEnd(from *state.Partition) {
+	const maxRecordSize = 1 << 20
+	if from.Offsets != nil {
+		records := from.Offsets.Latest - from.Offsets.Earliest
+		minRecords := p.size/maxRecordSize + 1
+		if records >= minRecords {
+			p.log.end = from.Offsets.Latest
+			p.log.recordSize = p.size / records
+			return
+		}
+	}
+	p.log.end = p.log.start
+	if p.size > 0 {
+		p.log.fill(p.size) // This advances the end offset.
+	}
+}
+
+// loadFollowers creates the followers of a partition, and removes offline replicas from its ISR. In the sandbox, only
+// a replica that is out of sync is a follower.
+//
+// Each follower starts with the bytes that the snapshot shows as copied. If the snapshot shows nothing, a replica that
+// is being added starts empty, and any other has all bytes.
 func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
-	c.updateFollowers(p, float64(p.size))
+	c.updateFollowers(p, float64(p.size)) // This creates each follower with all bytes.
 	for _, f := range p.followers {
 		// The follower existed before the snapshot, so it appears and copies without the usual delays.
 		f.visibleAt = time.Time{}
@@ -302,7 +335,7 @@ func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 		}
 	}
 	p.skipTiered()
-	for _, id := range p.isr {
+	for _, id := range p.isr { // leaveISR gives p a new list, so it does not disturb this loop.
 		if !c.usable(p, id) {
 			c.leaveISR(p, id)
 		}

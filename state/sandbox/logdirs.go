@@ -77,6 +77,9 @@ func (d *logDir) replicasAndFutures() []*partition {
 
 // describeReplica returns the replica or future replica of a partition in a log directory. The
 // second result is false if the directory has neither, or does not show it yet.
+//
+// Only a future replica has an OffsetLag. A replica that copies from its leader reports 0, as in every measurement on
+// real Kafka.
 func (c *call) describeReplica(p *partition, d *logDir) (out kmsg.DescribeLogDirsResponseDirTopicPartition, here bool) {
 	out.Partition = p.id
 	if future := d.broker.future(p); future != nil && future.to == d {
@@ -88,13 +91,16 @@ func (c *call) describeReplica(p *partition, d *logDir) (out kmsg.DescribeLogDir
 	if !slices.Contains(p.dirs, d) {
 		return out, false
 	}
-	out.Size = max(0, p.bytesAt(d.broker.id)-d.skippedBytes(p))
-	// OffsetLag stays 0 even while the replica copies from its leader, as in every measurement on real Kafka.
-	f := p.follower(d.broker.id)
-	if f != nil && !f.caughtUp {
+	// A replica that has skipped records is smaller than the others, by missingBytes.
+	out.Size = max(0, p.bytesAt(d.broker.id)-d.missingBytes(p))
+	outOfSync := p.follower(d.broker.id)
+	if outOfSync == nil {
+		return out, true // The replica is in the ISR.
+	}
+	if !outOfSync.caughtUp {
 		out.Size -= out.Size % c.SizeStep // Round down, because in Kafka a throttled copy grows in bursts.
 	}
-	isTooNew := f != nil && c.now.Before(f.visibleAt)
+	isTooNew := c.now.Before(outOfSync.visibleAt) // A new replica appears only after a delay.
 	return out, !isTooNew
 }
 
@@ -103,8 +109,8 @@ func alterLogDirs(c *call, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.Alte
 }
 
 // answerLogDirs fills the response to AlterReplicaLogDirs with the error code that codeFor
-// returns for each item. The request groups the items by log directory, and the response
-// by topic.
+// returns for each item. It replaces any items that the response already has. The response has no log directories,
+// so a topic appears in it once for each directory of the request that names the topic.
 func answerLogDirs(
 	req *kmsg.AlterReplicaLogDirsRequest,
 	resp *kmsg.AlterReplicaLogDirsResponse,
@@ -150,12 +156,13 @@ func (c *call) alterLogDir(tp state.TopicPartition, path string) int16 {
 	case b.dir(p).offline:
 		return kerr.KafkaStorageError.Code
 	}
-	f := b.future(p)
-	if f != nil && f.to == to {
+	moving := b.future(p) // It is nil unless the replica is moving between directories.
+	if moving != nil && moving.to == to {
 		return 0 // The replica is already moving there.
 	}
-	// Any other move of the replica is cancelled. A new one starts unless the request names the present directory.
-	c.dropFuture(f)
+	// A move to another directory is cancelled, if there is one.
+	c.dropFuture(moving)
+	// A request for the replica's present directory only cancels. Any other request starts a new move.
 	if b.dir(p) != to {
 		b.futures = append(b.futures, &future{p: p, to: to})
 		c.ratesStale = true

@@ -10,25 +10,24 @@ import (
 	"ballast/state"
 )
 
-// This file answers the requests that describe the cluster's brokers, partitions and quorum.
+// This file answers the requests that describe the cluster's brokers, partitions and quorum. It also answers two
+// requests that only Kafka's own tools send.
+//
+// A broker can show old information in two ways:
+//   - A broker that lags shows the state of a moment ago; see lag.go. The method asShown gives the topics of that
+//     moment, but with the present state of their partitions. laggingMetadata then gives the earlier leader, replicas
+//     and ISR of each partition.
+//   - A broker that is cut off repeats one frozen answer to Metadata requests; see Sandbox.CutOff.
 
-// metadata answers a Metadata request. A broker that is cut off gives its outdated answer; see
-// Sandbox.CutOff.
+// metadata answers a Metadata request.
 func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	// A null list asks for all topics. Version 0 has no null, and uses the empty list instead.
 	all := req.Topics == nil || (req.Version == 0 && len(req.Topics) == 0)
-	if old := c.broker.outdated; old != nil {
-		old.answerTo(all, resp)
-		c.lastFault = c.now
-		if hasLimit := old.left > 0; hasLimit {
-			old.left--
-			if old.left == 0 {
-				c.broker.outdated = nil // The broker reconnects after its last outdated answer.
-			}
-		}
+	if isCutOff := c.broker.outdated != nil; isCutOff {
+		c.giveOutdatedAnswer(all, resp)
 		return
 	}
-	c = c.asShown() // A broker that lags shows the topics of an earlier time.
+	c = c.asShown()
 	resp.ClusterID = &c.id
 	resp.ControllerID = c.controller
 	for _, b := range c.live() {
@@ -66,6 +65,20 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	}
 }
 
+// giveOutdatedAnswer fills the response of a broker that is cut off. The broker reconnects after its last such answer.
+func (c *call) giveOutdatedAnswer(allTopics bool, resp *kmsg.MetadataResponse) {
+	old := c.broker.outdated
+	old.answerTo(allTopics, resp)
+	c.lastFault = c.now // For View.LastFault, an outdated answer counts as a fault.
+	if hasLimit := old.left > 0; hasLimit {
+		old.left--
+		if old.left == 0 {
+			c.broker.outdated = nil
+		}
+	}
+}
+
+// showTopic fills a topic's item of a Metadata response.
 func (c *call) showTopic(t *topic, out *kmsg.MetadataResponseTopic) {
 	out.Default()
 	out.ErrorCode = 0
@@ -82,15 +95,15 @@ func (c *call) showTopic(t *topic, out *kmsg.MetadataResponseTopic) {
 		m.Replicas = shown.replicas
 		m.ISR = shown.isr
 		m.OfflineReplicas = c.offline(p, shown.replicas)
-		c.hideReplicas(p, m)
+		c.applyListingBehaviors(p, m)
 		if shown.leader < 0 {
 			m.ErrorCode = kerr.LeaderNotAvailable.Code
 		}
 	}
 }
 
-// offline returns the replicas whose broker is fenced or whose log directory has failed. A replica in the ISR never
-// counts as offline.
+// offline returns those of the given replicas that are out of the ISR, and whose broker is fenced or whose log
+// directory has failed. It always judges by the present state, even if the list of replicas is an earlier one.
 func (c *cluster) offline(p *partition, replicas []int32) []int32 {
 	var out []int32
 	for _, id := range replicas {
@@ -135,59 +148,80 @@ func describeCluster(c *call, req *kmsg.DescribeClusterRequest, resp *kmsg.Descr
 	}
 }
 
-// pageLimit is how many partitions one answer holds at most, Kafka's
-// max.request.partition.size.limit.
+// pageLimit is the largest number of partitions in one answer. Kafka calls it max.request.partition.size.limit.
 const pageLimit = 2000
 
+// describeTopicPartitions answers with one page of partitions, in the order of topic names and partition ids. If more
+// partitions remain, NextCursor names the first of them. The client sends that cursor to get the next page.
 func describeTopicPartitions(
 	c *call, req *kmsg.DescribeTopicPartitionsRequest, resp *kmsg.DescribeTopicPartitionsResponse,
 ) {
 	c = c.asShown()
 	resp.Topics = nil
-	names := slices.Clone(c.names)
-	if len(req.Topics) > 0 {
-		names = nil
-		for _, t := range req.Topics {
-			names = append(names, t.Topic)
-		}
-		slices.Sort(names)
-	}
-	left := pageLimit
-	if n := int(req.ResponsePartitionLimit); n > 0 {
-		left = min(left, n)
-	}
-	for _, name := range slices.Compact(names) {
-		from := 0
-		if req.Cursor != nil && name < req.Cursor.Topic {
-			continue
-		}
-		if req.Cursor != nil && name == req.Cursor.Topic {
-			from = max(0, int(req.Cursor.Partition))
-		}
+	room := pageSize(req) // This many more partitions fit on the page.
+	for _, name := range c.remainingTopics(req) {
 		out := kmsg.NewDescribeTopicPartitionsResponseTopic()
 		out.Topic = &name
-		out.ErrorCode = kerr.UnknownTopicOrPartition.Code
-		if t := c.topics[name]; t != nil {
-			out.ErrorCode = 0
-			out.TopicID = t.id
-			out.IsInternal = t.internal
-			for _, p := range t.partitions[min(from, len(t.partitions)):] {
-				if left == 0 {
-					resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name, Partition: p.id}
-					break
-				}
-				left--
-				out.Partitions = append(out.Partitions, c.describePartition(p))
-			}
+		t := c.topics[name]
+		if t == nil {
+			out.ErrorCode = kerr.UnknownTopicOrPartition.Code
+			resp.Topics = append(resp.Topics, out)
+			continue
 		}
-		if isPageFull := resp.NextCursor != nil; isPageFull {
-			if len(out.Partitions) > 0 { // Otherwise the topic starts on the next page.
+		remaining := remainingPartitions(t, req.Cursor)
+		fitting := min(room, len(remaining))
+		onThisPage, onLaterPages := remaining[:fitting], remaining[fitting:]
+		room -= fitting
+
+		out.TopicID = t.id
+		out.IsInternal = t.internal
+		for _, p := range onThisPage {
+			out.Partitions = append(out.Partitions, c.describePartition(p))
+		}
+		if len(onLaterPages) > 0 {
+			if len(onThisPage) > 0 { // Otherwise the topic starts on the next page.
 				resp.Topics = append(resp.Topics, out)
 			}
+			resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name, Partition: onLaterPages[0].id}
 			return
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
+}
+
+// pageSize returns how many partitions the answer to a request can hold.
+func pageSize(req *kmsg.DescribeTopicPartitionsRequest) int {
+	if req.ResponsePartitionLimit > 0 {
+		return min(pageLimit, int(req.ResponsePartitionLimit))
+	}
+	return pageLimit
+}
+
+// remainingTopics returns the sorted names of the requested topics, without those that earlier pages have covered.
+// A request without topics asks for all of them.
+func (c *cluster) remainingTopics(req *kmsg.DescribeTopicPartitionsRequest) []string {
+	var names []string
+	for _, t := range req.Topics {
+		names = append(names, t.Topic)
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	if len(names) == 0 {
+		names = c.names
+	}
+	if req.Cursor == nil {
+		return names
+	}
+	return lists.Filter(names, func(name string) bool { return name >= req.Cursor.Topic })
+}
+
+// remainingPartitions returns the partitions of a topic, without those that earlier pages have covered.
+func remainingPartitions(t *topic, cursor *kmsg.DescribeTopicPartitionsRequestCursor) []*partition {
+	if cursor == nil || cursor.Topic != t.name {
+		return t.partitions
+	}
+	first := max(0, int(cursor.Partition))
+	return t.partitions[min(first, len(t.partitions)):]
 }
 
 func (c *call) describePartition(p *partition) kmsg.DescribeTopicPartitionsResponseTopicPartition {
@@ -212,26 +246,11 @@ func (c *call) describePartition(p *partition) kmsg.DescribeTopicPartitionsRespo
 const separateController = 1000
 
 // describeQuorum returns the voters of the metadata quorum: those of the snapshot, or one
-// separate controller. A dedicated controller that lags in the snapshot never catches up.
+// separate controller. The other live brokers are the observers.
 func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQuorumResponse) {
 	voters := lists.Map(c.Snapshot.Voters, func(v state.Voter) int32 { return int32(v.ID) })
 	if len(voters) == 0 {
 		voters = []int32{separateController}
-	}
-	replicaState := func(id int32) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
-		const never = -1
-		node := state.BrokerID(id)
-		isDedicatedController := c.Snapshot.Broker(node) == nil
-		lagsInSnapshot := slices.Contains(c.Snapshot.Voters, state.Voter{ID: node, CaughtUp: false})
-		caughtUpAt := c.now.UnixMilli()
-		if isDedicatedController && lagsInSnapshot {
-			caughtUpAt = never
-		}
-		return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
-			ReplicaID:             id,
-			LastFetchTimestamp:    caughtUpAt,
-			LastCaughtUpTimestamp: caughtUpAt,
-		}
 	}
 	for i := range resp.Topics {
 		for j := range resp.Topics[i].Partitions {
@@ -243,15 +262,37 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 			item.LeaderID = voters[0]
 			item.LeaderEpoch = 1
 			for _, id := range voters {
-				item.CurrentVoters = append(item.CurrentVoters, replicaState(id))
+				item.CurrentVoters = append(item.CurrentVoters, c.quorumMember(id))
 			}
 			for _, b := range c.live() {
 				if !slices.Contains(voters, b.id) {
-					item.Observers = append(item.Observers, replicaState(b.id))
+					item.Observers = append(item.Observers, c.quorumMember(b.id))
 				}
 			}
 		}
 	}
+}
+
+// quorumMember describes a voter or an observer of the metadata quorum.
+func (c *cluster) quorumMember(id int32) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
+	const never = -1
+	caughtUpAt := c.now.UnixMilli()
+	if c.neverCatchesUp(state.BrokerID(id)) {
+		caughtUpAt = never
+	}
+	return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
+		ReplicaID:             id,
+		LastFetchTimestamp:    caughtUpAt,
+		LastCaughtUpTimestamp: caughtUpAt,
+	}
+}
+
+// neverCatchesUp reports whether a node is a dedicated controller that lags in the snapshot. The sandbox runs only
+// brokers, so the state of such a controller never changes. A broker is always shown as caught up, even while it is
+// down.
+func (c *cluster) neverCatchesUp(node state.BrokerID) bool {
+	isDedicatedController := c.Snapshot.Broker(node) == nil
+	return isDedicatedController && slices.Contains(c.Snapshot.Voters, state.Voter{ID: node, CaughtUp: false})
 }
 
 // ballast does not send the requests below, but Kafka's own tools do.

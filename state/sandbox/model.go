@@ -68,7 +68,11 @@ type broker struct {
 
 func (b *broker) address() string { return net.JoinHostPort(b.host, itoa(b.port)) }
 
-// topic is a topic with its overrides.
+// isUnregistered reports whether the broker is unknown to the controller. That is the case if the initial snapshot
+// has the broker as unregistered, and the broker is fenced now.
+func (b *broker) isUnregistered() bool { return b.unregistered && b.fenced }
+
+// topic holds the partitions and the configs of a topic.
 type topic struct {
 	name       string
 	id         [16]byte
@@ -91,18 +95,19 @@ type partition struct {
 	elr      []int32 // These are the eligible leader replicas (KIP-966).
 	adding   []int32
 	removing []int32
-	leader   int32
-	epoch    int32
+	leader   int32 // It is -1 if the partition has no leader.
+	epoch    int32 // This is the leader epoch.
 	// dirs has the log dirs of the replicas, in any order.
 	dirs []*logDir
 	// followers has the replicas that are out of sync, including those on brokers that are down.
 	followers []*follower
-	stalled   bool
-	log       log
+	// stalled means that all copying of the partition is stopped; see Sandbox.StallMove.
+	stalled bool
+	log     log
 	// size is the bytes of an in-sync replica.
 	size int64
-	// skipped is the part of the partition's size that a new replica does not copy; see tiered.go.
-	skipped int64
+	// skippable is the part of the partition's size that a new replica does not copy; see tiered.go.
+	skippable int64
 	// growth is the bytes per second by which producers make the partition grow; see
 	// Sandbox.Traffic.
 	growth float64
@@ -113,23 +118,23 @@ type partition struct {
 	turnover float64
 	// turnedAt is the time up to which the log's offsets include the turnover.
 	turnedAt time.Time
-	// readers is how many times consumers read each new byte.
+	// readers is the consumers' read rate divided by the write rate. It is 2 if two groups read every record.
 	readers float64
 	// committed is the high watermark at the time when it was last computed.
 	committed int64
 	// pending has the writes that are not committed yet, oldest first.
-	pending []write
+	pending []pendingWrite
 	// The field past has the earlier states that the metadata still shows; see Options.MetadataLag.
 	past history[partitionMetadata]
 }
 
-// follower is a replica that is out of sync, and copies from its leader whenever it can. Replicas
-// in the ISR are not represented by this type.
+// follower is a replica that is out of sync, and copies from its leader whenever it can. The word is narrower than in
+// Kafka: the sandbox has no follower value for a replica in the ISR.
 type follower struct {
 	p      *partition
 	broker int32
-	// The field bytes is the replica's progress: the bytes that it has copied or skipped. It is not
-	// updated once caughtUp is set.
+	// The field bytes is how much of the partition's size the replica has. Copying and skipping raise it, and
+	// retention lowers it. It is not updated once caughtUp is set.
 	bytes float64
 	// skipped is how many of those bytes the replica did not copy, because they are in tiered
 	// storage. They are not on its disk.
@@ -137,8 +142,9 @@ type follower struct {
 	// caughtUp means that the replica has all bytes, and joins the ISR at joinAt.
 	caughtUp bool
 	joinAt   time.Time
-	// rate is the bytes per second by which the replica grows. allocateBandwidth sets it. It is
-	// negative if the partition's turnover is faster than the copy.
+	// rate is the change of the field bytes per second: what the replica copies, minus what retention deletes from it
+	// (partition.turnover). A replica that copies 1 MB/s while retention deletes 3 MB/s shrinks, at a rate of -2 MB/s.
+	// allocateBandwidth sets the rate.
 	rate float64
 	// limits has the bandwidths that the copy shares with other copies.
 	limits []*limit
@@ -218,13 +224,14 @@ type cluster struct {
 	names []string
 	// defaults has the cluster-wide dynamic broker configs (DYNAMIC_DEFAULT_BROKER_CONFIG).
 	defaults map[string]string
-	// values has the plain values, such as quotas. The entry for the broker defaults is the same
-	// map as the field defaults.
+	// values has the key-value settings of each entity, such as the quotas of a user; see values.go. The cluster-wide
+	// broker configs are one such entity. Their entry and the field defaults are one and the same map, so a change to
+	// either shows in both.
 	values map[state.Entity]map[string]string
 	// static has the static configs that all brokers share (STATIC_BROKER_CONFIG).
 	static map[string]string
-	// lagging has the out-of-sync replicas of all partitions. Removed ones stay until allocateBandwidth runs.
-	lagging []*follower
+	// outOfSync has the followers of all partitions. Those marked as removed stay until allocateBandwidth runs.
+	outOfSync []*follower
 	// moved has the partitions with a move in flight, and some whose move has ended; see
 	// movesInFlight.
 	moved []*partition
@@ -233,7 +240,7 @@ type cluster struct {
 	growing []*partition
 	steady  []*partition
 	now     time.Time
-	// The field past has the earlier catalogs that brokers still show; see lag.go.
+	// The field past has the earlier topics, configs and ACLs that brokers with a lag still show; see lag.go.
 	past history[catalog]
 	// lastFault is when a fault last changed an answer.
 	lastFault time.Time
@@ -252,18 +259,21 @@ type cluster struct {
 	quotaSpentUntil time.Time
 }
 
-// alive reports whether the controller counts a broker as up. Its process may already have stopped; see running.
+// alive reports whether the controller counts a broker as up, that is, whether the broker is not fenced. A broker
+// that was killed stays alive until its session expires.
 func (c *cluster) alive(id int32) bool {
 	b := c.byID[id]
 	return b != nil && !b.fenced
 }
 
+// running reports whether a broker's process runs. A broker that was just killed is alive, but not running. A broker
+// that was just restarted is running, but may not be alive yet.
 func (c *cluster) running(id int32) bool {
 	b := c.byID[id]
 	return b != nil && b.running
 }
 
-// live returns the brokers that are not fenced. A broker that was just killed is still among them.
+// live returns the brokers that are alive.
 func (c *cluster) live() []*broker {
 	return slices.DeleteFunc(slices.Clone(c.brokers), func(b *broker) bool { return b.fenced })
 }
@@ -289,9 +299,7 @@ func (c *cluster) removeTopic(t *topic) {
 			c.storedBytes -= int64(len(b.data))
 		}
 		for _, id := range p.replicas {
-			// Kafka deletes the files after a delay, so they still use disk space until then.
-			c.byID[id].dir(p).keepUntil(c.now.Add(deleteDelay), p.bytesAt(id))
-			c.dropLog(p, id)
+			c.dropLogOfDeletedTopic(p, id)
 		}
 		for _, f := range p.followers {
 			f.removed = true
@@ -303,6 +311,16 @@ func (c *cluster) removeTopic(t *topic) {
 	delete(c.topicIDs, t.id)
 	c.names = slices.DeleteFunc(c.names, func(name string) bool { return name == t.name })
 	c.ratesStale = true
+}
+
+// dropLogOfDeletedTopic removes a replica from a broker now, but frees its disk space only after deleteDelay. Kafka
+// deletes the files with such a delay.
+func (c *cluster) dropLogOfDeletedTopic(p *partition, id int32) {
+	dir := c.byID[id].dir(p)
+	// keepUntil adds the replica's bytes to the used space for a while, and dropLog subtracts them for good. So the used
+	// space stays the same until the delay has passed.
+	dir.keepUntil(c.now.Add(deleteDelay), p.bytesAt(id))
+	c.dropLog(p, id)
 }
 
 func (c *cluster) partition(name string, id int32) *partition {
@@ -327,7 +345,8 @@ func (c *cluster) addPartition(t *topic, replicas []int32) *partition {
 		p.leader = p.isr[0]
 	}
 	t.partitions = append(t.partitions, p)
-	c.updateFollowers(p, 0)
+	const startBytes = 0 // The partition is empty.
+	c.updateFollowers(p, startBytes)
 	return p
 }
 
@@ -340,7 +359,3 @@ func (c *cluster) grow(p *partition, bytes int64) {
 	}
 	p.size += bytes
 }
-
-// isUnregistered reports whether the broker is unknown to the controller. That is the case if the initial snapshot
-// has the broker as unregistered, and the broker is fenced now.
-func (b *broker) isUnregistered() bool { return b.unregistered && b.fenced }

@@ -95,12 +95,14 @@ func (c *brokerConn) Write(p []byte) (int, error) {
 		return c.Conn.Write(p)
 	case Dropped:
 		return len(p), nil
-	default:
+	default: // Refused or NoDNS
 		return 0, syscall.ECONNRESET
 	}
 }
 
-// listen opens a broker's port in memory. A nil Network stands for the real network, and opens a TCP port.
+// listen opens a broker's port. If n is nil, the sandbox uses the real network, and listen opens a TCP port at the
+// broker's address. Otherwise the port is in memory, and its number is 9092 plus the broker's id, whatever b.port is.
+// In both cases, the listener's Addr has the port that was opened.
 func (n *Network) listen(b *broker) (net.Listener, error) {
 	if n == nil {
 		return net.Listen("tcp", b.address())

@@ -11,7 +11,7 @@ import (
 )
 
 // Observer sees every change of the cluster. Its methods run while the cluster is locked,
-// so they can use the View but not the Sandbox.
+// so they can use the View but not the Sandbox. Write and Tick must not return nil.
 type Observer interface {
 	// Write is called before the cluster handles a client's request for a change, and the
 	// function that it returns is called afterwards.
@@ -19,12 +19,13 @@ type Observer interface {
 	// Tick is called before the cluster advances from one event to the next, and the function that
 	// it returns is called afterwards.
 	Tick(v View) (after func())
-	// Disturb is called if a test or a Behavior changes the cluster directly.
+	// Disturb is called if a test or a Behavior changes the cluster directly. The call comes before the change, so the
+	// cluster may still refuse the change. Only for a change of a log dir does the call come afterwards.
 	Disturb(v View, d Disturbance)
 }
 
-// Disturbance is a change of the cluster that no client asked for. A test or a Behavior has made it
-// directly.
+// Disturbance is a change of the cluster that no client asked for. A test or a Behavior has made it directly, to
+// simulate a fault or another tool.
 type Disturbance struct {
 	// Topic is the topic that another tool changed.
 	Topic string
@@ -60,7 +61,7 @@ func (v View) Topic(name string) *state.Topic {
 	return new(v.cluster.topicState(&readable))
 }
 
-// Broker returns a registered broker. It has log dirs only while it serves clients.
+// Broker returns a broker, which must exist. The result has log dirs only while the broker serves clients.
 func (v View) Broker(id state.BrokerID) state.Broker {
 	return v.cluster.brokerState(v.cluster.byID[int32(id)])
 }
@@ -94,23 +95,26 @@ func (v View) Value(address, key string) string {
 // HasACL reports whether the cluster has an ACL.
 func (v View) HasACL(acl state.ACL) bool { return slices.Contains(v.cluster.acls, acl) }
 
-// Replication is what a partition's leader knows about its replicas.
+// Replication is the state of a partition's replicas.
 type Replication struct {
 	Leader state.BrokerID
 	// Replicas includes the replicas that a move is adding.
 	Replicas int
-	InSync   int
-	// Shown is the size of the ISR according to the broker that is furthest behind; see Options.MetadataLag.
-	Shown int
+	// InSync is the true size of the ISR.
+	InSync int
+	// ShownInSync is the size of the ISR in the metadata of the broker that is furthest behind. See Options.MetadataLag.
+	ShownInSync int
 	// Required is how many replicas must be in sync for a write with acks=all.
 	Required int
+	// InFlight means that the partition is being reassigned.
 	InFlight bool
 	// Bytes is the size of the leader's log.
 	Bytes int64
 	// Copying has the bytes copied so far by each added replica that is not in sync yet. Bytes that the replica
 	// skipped because they are in tiered storage count as copied.
 	Copying map[state.BrokerID]int64
-	// Futures has the bytes of each copy to another log dir of the same broker.
+	// Futures has the bytes copied so far by each broker that is moving its replica to another of its log dirs. Kafka
+	// calls such a copy a future replica.
 	Futures map[state.BrokerID]int64
 }
 
@@ -121,15 +125,15 @@ func (v View) Replication(tp state.TopicPartition) (Replication, bool) {
 		return Replication{}, false
 	}
 	r := Replication{
-		Leader:   state.BrokerID(p.leader),
-		Replicas: len(p.replicas),
-		InSync:   len(p.isr),
-		Shown:    len(v.cluster.laggingMetadata(p, v.cluster.longestLag()).isr),
-		Required: v.cluster.effectiveMinISR(p),
-		InFlight: p.inFlight(),
-		Bytes:    p.size,
-		Copying:  map[state.BrokerID]int64{},
-		Futures:  map[state.BrokerID]int64{},
+		Leader:      state.BrokerID(p.leader),
+		Replicas:    len(p.replicas),
+		InSync:      len(p.isr),
+		ShownInSync: len(v.cluster.laggingMetadata(p, v.cluster.longestLag()).isr),
+		Required:    v.cluster.effectiveMinISR(p),
+		InFlight:    p.inFlight(),
+		Bytes:       p.size,
+		Copying:     map[state.BrokerID]int64{},
+		Futures:     map[state.BrokerID]int64{},
 	}
 	for _, id := range without(p.adding, p.isr) {
 		r.Copying[state.BrokerID(id)] = p.bytesAt(id)
@@ -162,23 +166,29 @@ type Follower struct {
 // Followers returns all replicas that are out of sync.
 func (v View) Followers() []Follower {
 	c := v.cluster
-	c.allocateBandwidth()
+	c.allocateBandwidth() // The cluster updates c.outOfSync and each follower's limits lazily. This call updates both.
 	var out []Follower
-	for _, f := range c.lagging {
-		x := Follower{
-			TopicPartition: state.TopicPartition{Topic: f.p.topic.name, Partition: f.p.id},
-			Broker:         state.BrokerID(f.broker),
-			Leader:         state.BrokerID(f.p.leader),
-			InFlight:       f.p.inFlight(),
-			Fetches:        c.canCopy(f),
-		}
-		if x.Fetches {
-			leaderThrottle := &c.byID[f.p.leader].sending.throttle
-			followerThrottle := &c.byID[f.broker].receiving.throttle
-			x.LeaderThrottled = slices.Contains(f.limits, leaderThrottle)
-			x.FollowerThrottled = slices.Contains(f.limits, followerThrottle)
-		}
-		out = append(out, x)
+	for _, f := range c.outOfSync {
+		out = append(out, c.describeFollower(f))
+	}
+	return out
+}
+
+// describeFollower converts the cluster's record of a replica that is out of sync.
+func (c *cluster) describeFollower(f *follower) Follower {
+	out := Follower{
+		TopicPartition: state.TopicPartition{Topic: f.p.topic.name, Partition: f.p.id},
+		Broker:         state.BrokerID(f.broker),
+		Leader:         state.BrokerID(f.p.leader),
+		InFlight:       f.p.inFlight(),
+		Fetches:        c.canCopy(f),
+	}
+	if out.Fetches {
+		// f.limits points to each bandwidth limit that applies to the copy. A broker's throttle is one such limit.
+		leaderThrottle := &c.byID[f.p.leader].sending.throttle
+		followerThrottle := &c.byID[f.broker].receiving.throttle
+		out.LeaderThrottled = slices.Contains(f.limits, leaderThrottle)
+		out.FollowerThrottled = slices.Contains(f.limits, followerThrottle)
 	}
 	return out
 }
@@ -202,7 +212,7 @@ func (v View) Hindered() bool {
 
 // LinkDelay returns how long a write takes over the fullest link.
 func (v View) LinkDelay() (worst time.Duration) {
-	v.cluster.allocateBandwidth()
+	v.cluster.allocateBandwidth() // The cluster updates the load of its links lazily. This call updates it.
 	for _, b := range v.cluster.brokers {
 		worst = max(worst, b.linkDelay())
 	}

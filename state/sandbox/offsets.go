@@ -71,12 +71,14 @@ func (c *call) groupForCommit(req *kmsg.OffsetCommitRequest) (*group, int16) {
 	if claimsMembership {
 		g, m, code := c.currentMember(req.Group, req.MemberID, req.Generation)
 		switch {
-		case m == nil:
+		case m == nil: // The request names no member of the current generation, or this broker cannot serve the group.
 			return g, code
 		case g.state == groupCompleting:
 			return g, kerr.RebalanceInProgress.Code
 		}
-		return g, 0 // A valid member can commit even while the group prepares a rebalance.
+		// While the group prepares a rebalance, code is REBALANCE_IN_PROGRESS. A commit succeeds all the same, so that
+		// a member can save its offsets before it gives up its partitions.
+		return g, 0
 	}
 	g, code := c.ensureGroup(req.Group)
 	if code == 0 && g.state != groupEmpty {
@@ -91,20 +93,27 @@ func fetchOffsets(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchR
 		resp.Topics, resp.ErrorCode = c.offsetsOfGroup(req.Group, req.Topics)
 	}
 	for i, group := range req.Groups { // Before version 8, this list is empty.
-		var asked []kmsg.OffsetFetchRequestTopic
-		for _, t := range group.Topics {
-			asked = append(asked, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
-		}
-		topics, code := c.offsetsOfGroup(group.Group, asked)
-		resp.Groups[i] = kmsg.OffsetFetchResponseGroup{Group: group.Group, ErrorCode: code}
-		for _, t := range topics {
-			topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
-			for _, p := range t.Partitions {
-				topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
-			}
-			resp.Groups[i].Topics = append(resp.Groups[i].Topics, topic)
-		}
+		resp.Groups[i] = c.fetchOffsetsOfGroup(group)
 	}
+}
+
+// fetchOffsetsOfGroup answers for one group of a request in version 8. kmsg has separate types for that version, so
+// this function converts the topics to the older types that offsetsOfGroup uses, and converts the result back.
+func (c *call) fetchOffsetsOfGroup(req kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+	var asked []kmsg.OffsetFetchRequestTopic
+	for _, t := range req.Topics {
+		asked = append(asked, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
+	}
+	topics, code := c.offsetsOfGroup(req.Group, asked)
+	resp := kmsg.OffsetFetchResponseGroup{Group: req.Group, ErrorCode: code}
+	for _, t := range topics {
+		topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
+		}
+		resp.Topics = append(resp.Topics, topic)
+	}
+	return resp
 }
 
 // offsetsOfGroup returns a group's offsets in the given topics, or all of its offsets if asked is nil.

@@ -61,7 +61,7 @@ func (s *Sandbox) UntilNextEvent() time.Duration {
 func (c *cluster) nextEvent(to time.Time) time.Time {
 	next := to
 	consider := func(t time.Time) {
-		if t.After(c.now) && t.Before(next) {
+		if t.After(c.now) && t.Before(next) { // This ignores noEvent, which is the zero time.
 			next = t
 		}
 	}
@@ -77,26 +77,37 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 				consider(c.after(bytesToOverflow / d.inflow))
 			}
 		}
-		for _, f := range b.futures { // A future replica is a copy to another log dir of the same broker.
-			if catchUpRate := f.rate - f.p.growth; catchUpRate > 0 {
-				consider(c.after(f.missing() / catchUpRate))
+		for _, future := range b.futures { // A future replica is a copy to another log dir of the same broker.
+			if catchUpRate := future.rate - future.p.growth; catchUpRate > 0 {
+				consider(c.after(future.missing() / catchUpRate))
 			}
 		}
 	}
-	for _, f := range c.lagging {
+	for _, f := range c.outOfSync {
 		if f.removed {
 			continue
 		}
 		consider(f.startAt)
 		if f.caughtUp {
 			consider(f.joinAt)
-		} else if catchUpRate := f.rate - f.p.growth; f.rate > 0 && catchUpRate > 0 {
-			exactLeaderSize := float64(f.p.size) + f.p.partialByte
-			missing := exactLeaderSize - f.bytes
-			consider(c.after(missing / catchUpRate))
+		} else {
+			consider(c.catchUpTime(f))
 		}
 	}
 	return next
+}
+
+// catchUpTime returns when a follower will have all bytes of its leader, or noEvent if it never will at the current
+// rates. For example, a follower needs 20 seconds if it lacks 60 MB, gains 5 MB/s, and the partition grows by 2 MB/s.
+func (c *cluster) catchUpTime(f *follower) time.Time {
+	catchUpRate := f.rate - f.p.growth
+	if f.rate <= 0 || catchUpRate <= 0 {
+		return noEvent
+	}
+	// The leader's partial byte can become a whole byte in the meantime, so the follower must make up for it too.
+	exactLeaderSize := float64(f.p.size) + f.p.partialByte
+	missing := exactLeaderSize - f.bytes
+	return c.after(missing / catchUpRate)
 }
 
 // after returns the time that is the given number of seconds from now, but no sooner than
@@ -124,32 +135,39 @@ func (c *cluster) copyFor(d time.Duration) {
 			c.grow(p, whole)
 		}
 	}
-	for _, f := range c.lagging {
-		if f.removed || f.caughtUp {
-			continue
-		}
-		onDisk := f.bytes - f.skipped // The skipped bytes are in tiered storage.
-		missing := float64(f.p.size) - f.bytes
-		copied := min(f.rate*seconds, missing)
-		// The rate is negative if retention deletes faster than the replica copies. The replica cannot lose more
-		// than it has on disk.
-		copied = max(-onDisk, copied)
-		isStuck := copied == 0 && missing > 0
-		if isStuck {
-			continue
-		}
-		f.bytes += copied
-		c.useDisk(f.p, f.broker, copied)
-		isComplete := f.bytes >= float64(f.p.size)-0.5 // Half a byte allows for rounding.
-		if isComplete && c.canCopy(f) {
-			c.reserveSkipped(f)
-			f.caughtUp = true
-			f.joinAt = c.now.Add(d + joinDelay) // The clock has not advanced by d yet.
-			c.ratesStale = true
+	for _, f := range c.outOfSync {
+		if !f.removed && !f.caughtUp {
+			c.copyToFollower(f, d)
 		}
 	}
 	for _, b := range c.brokers {
 		c.copyFutures(b, seconds)
+	}
+}
+
+// copyToFollower lets a follower copy for the duration d, which begins at c.now. If the follower then has all bytes of
+// its leader, copyToFollower sets the time at which it joins the ISR.
+func (c *cluster) copyToFollower(f *follower, d time.Duration) {
+	// The gain is negative if retention deletes faster than the follower copies. The follower cannot gain more than
+	// it lacks, or lose more than it has on its disk.
+	missing := float64(f.p.size) - f.bytes
+	onDisk := f.bytes - f.skipped // f.bytes also counts the bytes that the follower left in tiered storage.
+	gain := max(-onDisk, min(f.rate*d.Seconds(), missing))
+
+	// A follower that lacks bytes cannot catch up without a gain. But a follower that lacks nothing needs no gain:
+	// the new replica of an empty partition must go on, so that it joins the ISR.
+	if missing > 0 && gain == 0 {
+		return
+	}
+	f.bytes += gain
+	c.useDisk(f.p, f.broker, gain)
+
+	isComplete := f.bytes >= float64(f.p.size)-0.5 // Half a byte allows for rounding.
+	if isComplete && c.canCopy(f) {
+		c.reserveSkipped(f)
+		f.caughtUp = true
+		f.joinAt = c.now.Add(d + joinDelay)
+		c.ratesStale = true
 	}
 }
 
@@ -169,9 +187,9 @@ func (c *cluster) runDueEvents() {
 			}
 		}
 	}
-	for i := 0; i < len(c.lagging); i++ { // joinISR can append to c.lagging.
-		f := c.lagging[i]
-		if !f.removed && f.caughtUp && !f.joinAt.After(c.now) {
+	for i := 0; i < len(c.outOfSync); i++ { // joinISR can append to c.outOfSync.
+		f := c.outOfSync[i]
+		if !f.removed && f.caughtUp && c.isDue(f.joinAt) {
 			c.joinISR(f)
 		}
 		if c.isDue(f.startAt) {

@@ -15,11 +15,30 @@ import (
 // maxEntries is how many partitions one request can change.
 const maxEntries = 10_000
 
-// alterReassignments checks every entry against the state before the request, as the
-// controller does. Of several valid entries for one partition, the last wins.
+// alterReassignments starts and cancels reassignments. As the controller does, it checks every entry against the state
+// before the request, and only then changes the partitions.
 func alterReassignments(
 	c *call, req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.AlterPartitionAssignmentsResponse,
 ) {
+	targets := c.checkEntries(req, resp)
+	// The moves start in the order of the request, not that of the map, so that tests are repeatable.
+	for _, t := range req.Topics {
+		for _, entry := range t.Partitions {
+			p := c.partition(t.Topic, entry.Partition)
+			if target, isAccepted := targets[p]; isAccepted {
+				delete(targets, p)        // A partition with several entries is reassigned only once.
+				_ = c.reassign(p, target) // checkEntries has accepted the target.
+			}
+		}
+	}
+}
+
+// checkEntries writes the result of each entry of a request into resp. It returns the new replica list of each
+// partition that has a valid entry. A nil list cancels the partition's move. Of several valid entries for one
+// partition, the last wins.
+func (c *call) checkEntries(
+	req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.AlterPartitionAssignmentsResponse,
+) map[*partition][]int32 {
 	targets := map[*partition][]int32{}
 	entryNumber := 0
 	for i, t := range req.Topics {
@@ -33,17 +52,7 @@ func alterReassignments(
 			item.ErrorCode, item.ErrorMessage = encodeError(err)
 		}
 	}
-	// The moves start in the order of the request, not that of the map, so that tests are
-	// repeatable.
-	for _, t := range req.Topics {
-		for _, entry := range t.Partitions {
-			p := c.partition(t.Topic, entry.Partition)
-			if target, ok := targets[p]; ok {
-				delete(targets, p)        // A partition with several entries is reassigned only once.
-				_ = c.reassign(p, target) // checkReassignment has accepted it.
-			}
-		}
-	}
+	return targets
 }
 
 // checkReassignment returns the partition that an entry of a request names, or the reason why the
@@ -70,7 +79,7 @@ func (c *call) checkReassignment(
 func listReassignments(
 	c *call, req *kmsg.ListPartitionReassignmentsRequest, resp *kmsg.ListPartitionReassignmentsResponse,
 ) {
-	resp.Topics = nil
+	resp.Topics = nil // answerTo has added every requested topic, but only those with a move are listed.
 	for _, p := range c.movesInFlight() {
 		namesPartition := func(t kmsg.ListPartitionReassignmentsRequestTopic) bool {
 			return t.Topic == p.topic.name && slices.Contains(t.Partitions, p.id)
@@ -104,9 +113,9 @@ func (c *cluster) movesInFlight() []*partition {
 // reassign starts a reassignment, or cancels one if target is nil
 // (ReplicationControlManager.changePartitionReassignment).
 //
-// As in Kafka, a second reassignment of a moving partition replaces p.adding only if it adds replicas,
-// and p.removing only if it removes some. So it can end with replicas that it did not ask for. For
-// example, while [1 2] -> [1 3] is in flight, a reassignment to [1 2 3] still removes broker 2.
+// As in Kafka, a second reassignment of a moving partition can end with other replicas than it asked for. It keeps the
+// old p.adding if it adds no replica, and the old p.removing if it removes none. For example, during [1 2] -> [1 3],
+// p.removing is [2]. A reassignment to [1 2 3] removes nothing, so p.removing stays, and the move ends with [1 3].
 func (c *cluster) reassign(p *partition, target []int32) error {
 	if target == nil {
 		replicas, isr, err := c.reverted(p)
@@ -138,25 +147,28 @@ func (c *cluster) reassign(p *partition, target []int32) error {
 	return nil
 }
 
-// completeMove ends a reassignment once its added replicas are in sync. The other target
-// replicas must be in sync, too, if the replication factor shrinks or Kafka is older than 4.3.
-// Kafka ignores min.insync.replicas here.
+// completeMove ends a reassignment if the replicas that it waits for are in sync, and at least one replica stays in the
+// ISR. Kafka ignores min.insync.replicas here.
 func (c *cluster) completeMove(p *partition) {
 	if !p.inFlight() {
 		return
 	}
 	target := without(p.replicas, p.removing)
 	isr := without(p.isr, p.removing)
-	mustBeInSync := p.adding
+	if len(isr) > 0 && containsAll(isr, c.replicasToAwait(p, target)) {
+		c.setAssignment(p, target, isr)
+	}
+}
+
+// replicasToAwait returns the replicas that must be in sync before a partition's move to target can end. Usually these
+// are the added replicas. If the replication factor shrinks, or Kafka is older than 4.3, they are the whole target.
+func (c *cluster) replicasToAwait(p *partition, target []int32) []int32 {
+	// During a move, p.replicas has both the old and the added replicas, such as [1 3 2] for [1 2] -> [1 3].
 	factorBefore := len(p.replicas) - len(p.adding)
-	shrinks := len(target) < factorBefore
-	if c.Before43 || shrinks {
-		mustBeInSync = target
+	if c.Before43 || len(target) < factorBefore {
+		return target
 	}
-	if len(isr) == 0 || !containsAll(isr, mustBeInSync) {
-		return
-	}
-	c.setAssignment(p, target, isr)
+	return p.adding
 }
 
 // setAssignment sets a partition's replicas and ISR, and ends any move in flight.
@@ -220,8 +232,8 @@ func (c *cluster) checkTarget(list []int32, rf int) error {
 	return nil
 }
 
-// checkAssignment checks that a list has exactly rf brokers, which are distinct and registered. It
-// follows Kafka's validateManualPartitionAssignment.
+// checkAssignment checks that the brokers of a list are distinct and registered. Unless rf is anyRF, the list must have
+// rf brokers. It follows Kafka's validateManualPartitionAssignment.
 func (c *cluster) checkAssignment(list []int32, rf int) error {
 	if len(list) == 0 {
 		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")

@@ -42,7 +42,7 @@ func produce(c *call, req *kmsg.ProduceRequest, resp *kmsg.ProduceResponse) {
 			item.LogAppendTime = -1
 			part, code := c.leaderPartition(t.Topic, p.Partition)
 			if code == 0 {
-				item.BaseOffset, code = c.append(part, p.Records, req.Acks)
+				item.BaseOffset, code = c.appendBatch(part, p.Records, req.Acks)
 				item.LogStartOffset = part.log.firstReadable()
 			}
 			item.ErrorCode = code
@@ -63,8 +63,9 @@ func (c *call) leaderPartition(topic string, id int32) (*partition, int16) {
 	return p, 0
 }
 
-// append adds a batch to the log. It returns the batch's first offset and an error code.
-func (c *call) append(p *partition, records []byte, acks int16) (int64, int16) {
+// appendBatch adds a batch to the log. It returns the batch's first offset and an error code. It writes that offset and
+// the leader epoch into records, and the log can keep the slice.
+func (c *call) appendBatch(p *partition, records []byte, acks int16) (int64, int16) {
 	if len(records) < batchHeader || records[atMagic] != 2 {
 		return -1, kerr.InvalidRecord.Code
 	}
@@ -115,6 +116,8 @@ func initProducer(c *call, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProdu
 
 // fetch answers as soon as there are enough bytes, there is an error, or the request's wait is
 // over. It keeps no fetch sessions, so every request must name all of its partitions.
+//
+// Because fetch can wait, it is called without the sandbox's lock, and takes the lock itself. See api.waits.
 func fetch(c *call, req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
 	deadline := time.Now().Add(time.Duration(req.MaxWaitMillis) * time.Millisecond)
 	c.sandbox.mu.Lock()
@@ -163,9 +166,15 @@ func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 	return answerAtOnce || size >= int(req.MinBytes)
 }
 
-// latestOffset is the timestamp with which ListOffsets asks for the end of a log.
-const latestOffset = -1
+// With these special timestamps, ListOffsets asks for a place in the log instead of a time. tiered.go has three more.
+const (
+	latestOffset       = -1 // The end of the log.
+	earliestOffset     = -2 // The first record that a consumer can fetch.
+	maxTimestampOffset = -3 // The record with the highest timestamp.
+)
 
+// listOffsets finds an offset for each timestamp. A request for latestOffset also changes the partition: it commits the
+// writes that have waited long enough, and can add a simulated write. See write_delay.go.
 func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) {
 	for i, t := range req.Topics {
 		for j, p := range t.Partitions {
@@ -220,39 +229,49 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 	if offset < 0 || offset > l.end {
 		return -1, kerr.OffsetOutOfRange.Code
 	}
-	// The local log begins at l.start, and the tiered records lie before it. Keep only those from offset on.
+	// The l.remote records before l.start are only in tiered storage. For example, with start 100 and remote 40, the
+	// log begins at offset 60. Deleting before offset 90 leaves 10 of these records.
 	maxRemoteLeft := max(0, l.start-offset)
 	l.remote = min(l.remote, maxRemoteLeft)
 	if offset > l.start {
-		recordsLeft, allRecords := float64(l.end-offset), float64(l.end-l.start)
-		bytesLeft := int64(float64(p.size) * recordsLeft / allRecords)
-		c.trimLaggingFollowers(p, bytesLeft)
-		c.grow(p, bytesLeft-p.size) // The negative growth shrinks the replicas that are in sync.
-		at := l.batchIndex(offset)
-		for _, b := range l.batches[:at] {
-			c.storedBytes -= int64(len(b.data))
-		}
-		l.start = offset
-		l.batches = l.batches[at:]
-		c.ratesStale = true
+		c.deleteLocalBefore(p, offset)
 	}
 	return l.firstReadable(), 0
 }
 
-// trimLaggingFollowers limits the size of each follower to maxBytes, unless the follower has caught up.
+// deleteLocalBefore deletes the records from p.log.start up to an offset from the disks. It assumes that all records
+// have the same size, so deleting half of the records halves the partition's size.
+func (c *cluster) deleteLocalBefore(p *partition, offset int64) {
+	l := &p.log
+	recordsLeft, allRecords := float64(l.end-offset), float64(l.end-l.start)
+	bytesLeft := int64(float64(p.size) * recordsLeft / allRecords)
+	c.trimLaggingFollowers(p, bytesLeft)
+	c.grow(p, bytesLeft-p.size) // The negative growth shrinks all other replicas.
+	at := l.batchIndex(offset)
+	for _, b := range l.batches[:at] {
+		c.storedBytes -= int64(len(b.data))
+	}
+	l.start = offset
+	l.batches = l.batches[at:]
+	c.ratesStale = true
+}
+
+// trimLaggingFollowers updates the followers that are still copying a partition, when the partition shrinks to newSize.
+// No follower can have more bytes than that.
 //
-// It also forgets which of the follower's bytes are only in tiered storage. All bytes that the follower keeps then
-// count as being on its disk, so its disk use can rise.
-func (c *cluster) trimLaggingFollowers(p *partition, maxBytes int64) {
+// A follower's progress, f.bytes, includes the f.skipped bytes that it has left in tiered storage (see tiered.go).
+// The sandbox does not work out how many of the skipped bytes were deleted. As a simplification, it counts all of the
+// remaining progress as being on the disk. For example, a follower has copied 10 MB and skipped 60 MB, and the
+// partition shrinks to 50 MB. The follower then uses 50 MB of its disk.
+func (c *cluster) trimLaggingFollowers(p *partition, newSize int64) {
 	for _, f := range p.followers {
 		if f.caughtUp {
 			continue
 		}
-		kept := min(f.bytes, float64(maxBytes))
-		c.useDisk(p, f.broker, kept-f.bytes)
+		kept := min(f.bytes, float64(newSize))
+		c.useDisk(p, f.broker, kept-f.bytes) // Free the deleted bytes.
 		f.bytes = kept
-		// Count the skipped bytes as local from now on.
-		c.useDisk(p, f.broker, f.skipped)
+		c.useDisk(p, f.broker, f.skipped) // Count the skipped bytes as being on the disk.
 		f.skipped = 0
 	}
 }
@@ -338,13 +357,12 @@ func (l *log) findDuplicate(records []byte) (int64, bool) {
 }
 
 // offsetAt returns the offset and time of the first record at or after a timestamp in milliseconds,
-// or -1 if there is none. It also knows Kafka's special timestamps for both ends of the log.
+// or -1 if there is none. It also accepts earliestOffset and maxTimestampOffset.
 func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
-	const earliest, newest = -2, -3
 	switch timestamp {
-	case earliest:
+	case earliestOffset:
 		return l.firstReadable(), -1
-	case newest:
+	case maxTimestampOffset:
 		return l.newestRecord(now)
 	}
 	// Both a simulated record and a stored record can match. The lower offset wins.
@@ -373,28 +391,35 @@ func (l *log) newestRecord(now time.Time) (offset, recordTime int64) {
 		at, _ := l.offsetAt(int64(timestamp), now)
 		return at < 0
 	}
+	// Record timestamps are on the wall clock, whereas now is on the cluster's clock. So the search ends a day after
+	// the wall clock's present. The day is only a generous margin.
 	tomorrow := int(time.Now().Add(state.Day).UnixMilli())
 	firstAfterAll := sort.Search(tomorrow, isAfterAll)
 	highest := firstAfterAll - 1
 	return l.end - 1, int64(max(1, highest))
 }
 
-// offsetAt is like log.offsetAt for one batch, and ignores the records before the offset start. It does not
-// decode the records, and assumes that their times are evenly spread between the batch's first and
-// highest timestamp.
-func (b batch) offsetAt(timestamp, start int64) (offset, recordTime int64) {
-	firstTime := int64(binary.BigEndian.Uint64(b.data[atFirstTime:]))
-	maxTime := int64(binary.BigEndian.Uint64(b.data[atMaxTime:]))
-	gaps := float64(max(1, b.last-b.first))
-	timeOf := func(offset int64) int64 {
-		laterRecords := float64(b.last - offset)
-		return maxTime - int64(float64(maxTime-firstTime)*laterRecords/gaps)
+// offsetAt is like log.offsetAt for one batch. It ignores the records before logStart, which are deleted.
+func (b batch) offsetAt(timestamp, logStart int64) (offset, recordTime int64) {
+	first := max(logStart, b.first)
+	if first > b.last {
+		return -1, -1
 	}
-	start = max(start, b.first)
-	isLateEnough := func(i int) bool { return timeOf(start+int64(i)) >= timestamp }
-	offset = start + int64(sort.Search(int(b.last-start+1), isLateEnough))
+	isLateEnough := func(i int) bool { return b.timeOf(first+int64(i)) >= timestamp }
+	offset = first + int64(sort.Search(int(b.last-first+1), isLateEnough))
 	if offset > b.last {
 		return -1, -1
 	}
-	return offset, timeOf(offset)
+	return offset, b.timeOf(offset)
+}
+
+// timeOf estimates the timestamp of a record in the batch, without decoding the records. It assumes that their times
+// are evenly spread between the batch's first and highest timestamp. For example, three records between the times 100
+// and 200 get 100, 150 and 200. The last record always gets the highest timestamp, even if it is the only record.
+func (b batch) timeOf(offset int64) int64 {
+	firstTime := int64(binary.BigEndian.Uint64(b.data[atFirstTime:]))
+	maxTime := int64(binary.BigEndian.Uint64(b.data[atMaxTime:]))
+	stepsToLast := float64(b.last - offset)
+	allSteps := float64(max(1, b.last-b.first))
+	return maxTime - int64(float64(maxTime-firstTime)*stepsToLast/allSteps)
 }

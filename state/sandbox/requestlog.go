@@ -41,7 +41,7 @@ func (s *Sandbox) logRequest(c *cluster, broker int32, r received) {
 		for _, p := range c.movesInFlight() {
 			entry.InFlight = append(entry.InFlight, p.topic.name)
 		}
-		entry.InFlight = slices.Compact(entry.InFlight)
+		entry.InFlight = slices.Compact(entry.InFlight) // movesInFlight is sorted, so equal names are adjacent.
 	}
 	if len(s.requests) == 2*maxLogged {
 		s.requests = slices.Clone(s.requests[maxLogged:])
@@ -65,7 +65,7 @@ func IsWrite(request kmsg.Request) bool {
 }
 
 // Requests returns the requests received so far, oldest first. If API keys are given, it returns
-// only the requests with those keys.
+// only the requests with those keys. After very many requests, the oldest are missing: see maxLogged.
 func (s *Sandbox) Requests(keys ...int16) []Request {
 	return s.logged(func(r Request) bool { return len(keys) == 0 || slices.Contains(keys, r.Key) })
 }

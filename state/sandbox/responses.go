@@ -20,7 +20,8 @@ func refuse(kind *kerr.Error, format string, args ...any) error {
 	return &state.Error{Code: kind.Code, Name: kind.Message, Message: fmt.Sprintf(format, args...)}
 }
 
-// encodeError returns the error code and message for a response. A nil error has the code 0.
+// encodeError returns the error code and message for a response. The code is 0, which means success, unless
+// err is a *state.Error such as refuse returns.
 func encodeError(err error) (code int16, message *string) {
 	var e *state.Error
 	if !errors.As(err, &e) {
@@ -37,7 +38,7 @@ func encodeError(err error) (code int16, message *string) {
 func answerTo(r kmsg.Request, code int16) kmsg.Response {
 	resp := r.ResponseKind()
 	mirror(reflect.ValueOf(r).Elem(), reflect.ValueOf(resp).Elem(), code)
-	// In the following requests, mirror cannot match the items of the response to those of the request.
+	// mirror cannot match the items of CreateACLs, DeleteACLs and AlterReplicaLogDirs to those of their responses.
 	fillACLResults(r, resp, code)
 	if req, ok := r.(*kmsg.AlterReplicaLogDirsRequest); ok {
 		answerLogDirs(req, resp.(*kmsg.AlterReplicaLogDirsResponse), func(state.TopicPartition, string) int16 { return code })
@@ -48,9 +49,12 @@ func answerTo(r kmsg.Request, code int16) kmsg.Response {
 // requestFieldFor maps fields of responses to the differently named request fields that fill them.
 var requestFieldFor = map[string]string{"Topics": "TopicNames", "Coordinators": "CoordinatorKeys", "Groups": "GroupIDs"}
 
-// mirror fills a response struct from its request struct. It copies the fields with the same name
-// and type, gives each slice of structs one element per element in the request, and sets every
-// ErrorCode to the given code.
+// mirror fills a response struct from its request struct, and sets every ErrorCode to the given code. mirroredFields
+// says which request field fills which response field. Their types decide how:
+//
+//   - A value is copied to a field of the same type. A field that is a pointer to that type gets the value's address.
+//   - A slice of structs in the response gets one element for each element in the request.
+//   - With any other pair of types, the response field keeps its default.
 func mirror(req, resp reflect.Value, code int16) {
 	if d, ok := resp.Addr().Interface().(interface{ Default() }); ok {
 		d.Default()
@@ -91,13 +95,15 @@ type mirroredField struct {
 	isErrorCode bool
 }
 
-// mirroredFieldsOf caches the result of mirroredFields for each pair of a request type and a response type.
+// mirroredFieldsCache has the result of mirroredFields for each pair of a request type and a response type.
 // Finding a field by its name is slow.
-var mirroredFieldsOf sync.Map
+var mirroredFieldsCache sync.Map
 
+// mirroredFields pairs each field of a response with the request field of the same name, and with the one that
+// requestFieldFor names. A response field can thus appear twice. Each ErrorCode gets an entry without a request field.
 func mirroredFields(req, resp reflect.Type) []mirroredField {
 	pair := [2]reflect.Type{req, resp}
-	if known, ok := mirroredFieldsOf.Load(pair); ok {
+	if known, ok := mirroredFieldsCache.Load(pair); ok {
 		return known.([]mirroredField)
 	}
 	var fields []mirroredField
@@ -119,7 +125,7 @@ func mirroredFields(req, resp reflect.Type) []mirroredField {
 			}
 		}
 	}
-	mirroredFieldsOf.Store(pair, fields)
+	mirroredFieldsCache.Store(pair, fields)
 	return fields
 }
 
@@ -127,12 +133,17 @@ func isStructs(v reflect.Value) bool {
 	return v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct
 }
 
-// mirrorItem fills a response item for a request item that is only a partition number or a name.
+// itemKeyFields are the fields in which a response item says what it is about. For example, OffsetFetch uses Partition,
+// DescribeGroups uses Group, FindCoordinator uses Key, and DeleteTopics uses Topic.
+var itemKeyFields = []string{"Partition", "Group", "Key", "Topic"}
+
+// mirrorItem fills a response item for a request item that is only a partition number or a name. That number or name
+// goes into each of the item's itemKeyFields that has a fitting type.
 func mirrorItem(from, to reflect.Value, code int16) {
 	if d, ok := to.Addr().Interface().(interface{ Default() }); ok {
 		d.Default()
 	}
-	for _, name := range []string{"Partition", "Group", "Key", "Topic"} {
+	for _, name := range itemKeyFields {
 		switch f := to.FieldByName(name); {
 		case !f.IsValid(): // The item has no such field.
 		case f.Type() == from.Type():

@@ -24,7 +24,7 @@ type Options struct {
 	Snapshot *state.Snapshot
 
 	// Listen is the HOST:PORT of the first broker. The others use the next ports. Port 0
-	// chooses free ones. The default is 127.0.0.1:0.
+	// chooses free ones. The default is 127.0.0.1:0. With a Network, each broker's port is 9092 plus its id.
 	Listen string
 	// Network connects clients and brokers in memory. If it is nil, brokers listen on TCP.
 	Network *Network
@@ -34,15 +34,15 @@ type Options struct {
 	Speed float64
 	// Clock is NewScaled(Speed) by default.
 	Clock Clock
-	// Observer is optional.
+	// Observer is told of every change of the cluster. It is optional.
 	Observer Observer
 
-	// Link is the bytes per second that a broker can send, and receive, for clients and copies
-	// together. The default is at least 10 Gbit/s, and far above the traffic of clients. See WideLink.
+	// Link is the speed of each broker's network link, in bytes per second in each direction. Clients and copies
+	// share the link. The default is at least 10 Gbit/s, and far above the traffic of clients; see setDefaultLink.
 	Link int64
 
-	// CopyRate is the bytes per second that a broker sends, and receives, for copies that no
-	// throttle limits. The default is Link if that is set, and otherwise DefaultCopyRate.
+	// CopyRate limits the copies that have no throttle, in bytes per second for each broker and direction.
+	// The default is Link if the caller has set Link, and otherwise DefaultCopyRate.
 	CopyRate int64
 
 	// SessionTimeout is how long the controller takes to notice a killed broker. The default is Kafka's, 9 s.
@@ -128,8 +128,7 @@ func Start(o Options) (*Sandbox, error) {
 	}
 	s.disableRequests()
 	if o.Link == 0 {
-		const copyRate = 0 // The default link is sized only for the traffic of clients.
-		s.SetLink(s.WideLink(copyRate))
+		s.setDefaultLink()
 	}
 	s.loadGroups()
 	s.ctx, s.stop = context.WithCancel(context.Background())
@@ -138,6 +137,13 @@ func Start(o Options) (*Sandbox, error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// setDefaultLink gives all brokers a link that their clients are far from filling. The speed depends on the clients'
+// traffic, so the cluster must be loaded first.
+func (s *Sandbox) setDefaultLink() {
+	const extraRoomForCopies = 0
+	s.SetLink(s.WideLink(extraRoomForCopies))
 }
 
 // listen opens the ports of all brokers. If a broker is down, listen records its port number for RestartBroker, and
@@ -150,16 +156,14 @@ func (s *Sandbox) listen(first string) error {
 	}
 	for i, b := range s.cluster.brokers {
 		b.host = cmp.Or(host, "127.0.0.1")
-		b.port = int32(firstPort)
+		port := int32(firstPort)
 		if firstPort > 0 {
-			b.port += int32(i)
+			port += int32(i)
 		}
-		l, err := s.cluster.Network.listen(b)
+		l, err := s.openPort(b, port)
 		if err != nil {
 			return fmt.Errorf("sandbox: broker %d: %w", b.id, err)
 		}
-		b.port = int32(l.Addr().(*net.TCPAddr).Port) // This replaces port 0 with the port that was chosen.
-		b.static["listeners"] = "PLAINTEXT://" + b.address()
 		systemChosePort := firstPort == 0
 		usesTCP := s.cluster.Network == nil
 		if systemChosePort && usesTCP {
@@ -174,9 +178,24 @@ func (s *Sandbox) listen(first string) error {
 	return nil
 }
 
+// openPort opens a broker's port, and records the address that the broker has got. That address has a different port
+// than the wanted one if wanted is 0, or if a Network assigns the ports.
+func (s *Sandbox) openPort(b *broker, wanted int32) (net.Listener, error) {
+	b.port = wanted
+	l, err := s.cluster.Network.listen(b) // If Network is nil, this opens b's address with TCP.
+	if err != nil {
+		return nil, err
+	}
+	b.port = int32(l.Addr().(*net.TCPAddr).Port)
+	b.static["listeners"] = "PLAINTEXT://" + b.address()
+	return l, nil
+}
+
 // reservePort keeps a listener's port reserved, so that a stopped broker can restart on it. It connects to the port,
 // because the operating system does not hand out a port that has an open connection.
 // It returns both ends of the connection, or fewer after an error.
+//
+// Call it before Sandbox.serve, which would otherwise accept that connection first.
 func reservePort(l net.Listener) []net.Conn {
 	client, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
@@ -222,6 +241,8 @@ func (s *Sandbox) Close() error {
 func (s *Sandbox) lock() (*cluster, func()) {
 	s.mu.Lock()
 	now := s.clock.Now()
+	// Behaviors such as MoveReplicas act at fixed times. runAutomation advances the cluster to each such time that has
+	// passed, and acts there. Only then can the cluster advance the rest of the way.
 	s.cluster.runAutomation(now)
 	s.cluster.advance(now)
 	return s.cluster, s.mu.Unlock

@@ -17,29 +17,36 @@ import (
 // maxRequest is the longest request that is read, Kafka's socket.request.max.bytes.
 const maxRequest = 100 << 20
 
-// serve accepts connections to a broker until its port or the sandbox is closed.
+// serve starts to serve a broker's port in the background, and returns at once. It changes b, so the caller must hold
+// s.mu unless the sandbox is still starting.
 func (s *Sandbox) serve(b *broker, l net.Listener) {
 	b.listener = l
 	b.connected, b.disconnect = context.WithCancel(s.ctx)
 	context.AfterFunc(s.ctx, func() { l.Close() })
-	s.serving.Go(func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			// Cutting the broker's connections cancels this context and replaces it, so read it for each connection.
-			s.mu.Lock()
-			connected := b.connected
-			s.mu.Unlock()
-			s.serving.Go(func() {
-				defer conn.Close()
-				stopWatching := context.AfterFunc(connected, func() { conn.Close() })
-				defer stopWatching()
-				s.serveConnection(b.id, conn)
-			})
+	s.serving.Go(func() { s.acceptConnections(b, l) })
+}
+
+// acceptConnections serves each new connection to a broker in its own goroutine, until l is closed.
+func (s *Sandbox) acceptConnections(b *broker, l net.Listener) {
+	for {
+		conn, err := l.Accept()
+		if err != nil {
+			return
 		}
-	})
+		// Cutting the broker's connections cancels b.connected and replaces it, so read it again for each connection.
+		s.mu.Lock()
+		untilCut := b.connected
+		s.mu.Unlock()
+		s.serving.Go(func() { s.serveUntilCut(untilCut, b.id, conn) })
+	}
+}
+
+// serveUntilCut serves a connection, and then closes it. If ctx ends first, it closes the connection at once.
+func (s *Sandbox) serveUntilCut(ctx context.Context, broker int32, conn net.Conn) {
+	defer conn.Close()
+	stopWatching := context.AfterFunc(ctx, func() { conn.Close() })
+	defer stopWatching()
+	s.serveConnection(broker, conn)
 }
 
 // serveConnection answers the requests of one connection one after another, as Kafka does. It stops
@@ -125,7 +132,10 @@ func frame(correlation int32, resp kmsg.Response) []byte {
 }
 
 // answer handles one request, and returns the bytes to send back. If keepOpen is false, the caller must close the
-// connection without sending them.
+// connection without sending them. The answer is empty if the client expects none.
+//
+// A fault can cut the connection at two points. NoRequest cuts it before the request is carried out. NoAnswer cuts it
+// afterwards, so that the client cannot know whether the request has had an effect.
 func (s *Sandbox) answer(broker int32, host string, raw []byte) (answer []byte, keepOpen bool) {
 	r, err := parse(raw)
 	if err != nil {
@@ -145,7 +155,8 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) (answer []byte, 
 	if fault.NoRequest {
 		return nil, false
 	}
-	// If the fault has an error code, every item of the response gets that code, and the handler does not run.
+	// The response starts with one item for each item of the request. If the fault has an error code, every item gets
+	// that code. Otherwise the handler fills in the items.
 	resp := answerTo(r.request, fault.Code)
 	if fault.Code == 0 {
 		c := &call{cluster: s.cluster, sandbox: s, broker: s.cluster.byID[broker], client: r.client, host: host}
@@ -165,6 +176,8 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) (answer []byte, 
 	return answer, !fault.NoAnswer
 }
 
+// handle carries out a request, and fills in resp. It calls the observer before and after a write. Both calls happen
+// while the cluster is locked, because the APIs that wait are not writes.
 func (s *Sandbox) handle(c *call, req kmsg.Request, resp kmsg.Response) {
 	a := apiOf[req.Key()]
 	if !a.waits { // A handler that can block takes the lock itself.

@@ -49,11 +49,12 @@ var sourceName = map[kmsg.ConfigSource]state.ConfigSource{
 func (s *Sandbox) Snapshot() *state.Snapshot {
 	c, unlock := s.lock()
 	defer unlock()
+	initial := c.Options.Snapshot // The sandbox was started from this snapshot.
 	out := &state.Snapshot{
 		ClusterID:    c.id,
 		Access:       c.accessState(),
 		TakenAt:      c.now.UTC(),
-		MinISRCapped: new(c.Options.Snapshot.CapsMinISR()),
+		MinISRCapped: new(initial.CapsMinISR()),
 	}
 	out.Values = c.valuesState()
 	for _, b := range c.brokers {
@@ -73,7 +74,7 @@ func (c *cluster) brokerState(b *broker) state.Broker {
 	}
 	for _, d := range b.dirs {
 		dir := state.LogDir{Path: d.path, Offline: d.offline, Cordoned: d.cordoned()}
-		if d.total >= 0 && !d.offline {
+		if known := d.total >= 0; known && !d.offline {
 			dir.Total = state.KnownSize(d.total)
 		}
 		if free, known := d.free(); known && !d.offline {
@@ -107,7 +108,7 @@ func (c *cluster) topicState(t *topic) state.Topic {
 		}
 		if p.leader >= 0 {
 			v.Size = state.KnownSize(p.size)
-			v.Skipped = p.skipped
+			v.Skipped = p.skippable // These bytes are in tiered storage, so a new replica does not copy them.
 		}
 		c.addReplicaStates(p, &v)
 		out.Partitions = append(out.Partitions, v)

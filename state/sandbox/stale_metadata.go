@@ -16,12 +16,12 @@ type outdatedMetadata struct {
 	// The field answer is the frozen response, with all topics.
 	answer kmsg.MetadataResponse
 	// The field left is how many more times the broker gives this answer. If it is not positive,
-	// there is no limit.
+	// there is no limit. giveOutdatedAnswer counts it down.
 	left int
 }
 
-// answerTo fills a response from the frozen metadata. If all is false, it returns only the requested topics, which
-// resp already lists.
+// answerTo replaces resp with the frozen metadata. On entry, resp has the version of the request, and an item with the
+// name or id of each requested topic. The answer keeps that version. Unless all is true, it has only those topics.
 func (old *outdatedMetadata) answerTo(all bool, resp *kmsg.MetadataResponse) {
 	answer := old.answer
 	answer.Version = resp.Version

@@ -10,40 +10,50 @@ import (
 
 // This file simulates tiered storage. The sandbox uploads nothing, but keeps the remote offsets of its snapshot.
 //
-// A new replica can skip the oldest bytes of a partition, because they are already in tiered storage. The snapshot
-// gives their number in state.Partition.Skipped. As in Kafka, the replica reports a smaller size at first. The sizes
-// become equal once retention has deleted the skipped records from the other replicas.
+// A new replica can skip the oldest bytes of a partition, because they are already in tiered storage. For example, a
+// partition has 100 GB, and partition.skippable is 60 GB:
 //
-// The sandbox reserves the full size on the disk as soon as the replica catches up. Sandbox.Snapshot and the disk
-// overflow check count the reserved bytes, so a test notices a disk that would fill later.
+//  1. When the move starts, skipTiered counts 60 GB as copied, and notes them in follower.skipped.
+//  2. The replica copies the other 40 GB. As in Kafka, it then reports a size of 40 GB.
+//  3. The replica grows to 100 GB as producers write, because retention at first deletes only records that it has
+//     skipped. logDir.missingBytes is the part of the 60 GB by which it still has to grow.
+//
+// A test must notice a disk that would fill in step 3. So reserveSkipped counts the 60 GB as used at the end of step 2.
+// Sandbox.Snapshot and the disk overflow check see those reserved bytes, but DescribeLogDirs does not show them.
 
-// localStartOffset is the timestamp with which ListOffsets asks for the first offset on the leader's disk.
-const localStartOffset = -4
+// ListOffsets accepts these values in place of a timestamp.
+const (
+	// localStartOffset asks for the first offset on the leader's disk.
+	localStartOffset = -4
+	// lastUploadedOffset asks for the last offset in tiered storage.
+	lastUploadedOffset = -5
+	// pendingUploadOffset asks for the first offset that is not in tiered storage (KIP-1023).
+	pendingUploadOffset = -6
+)
 
-// pendingUploadOffset is the timestamp with which ListOffsets asks for the first offset that is
-// not in tiered storage (KIP-1023).
-const pendingUploadOffset = -6
-
-// firstUntiered returns the offset at which a new replica starts, or -1 if it skips nothing.
+// firstUntiered returns the first offset after the skippable bytes, which is where a new replica starts. It returns -1
+// if there is nothing to skip.
 func (p *partition) firstUntiered() int64 {
-	if p.skipped == 0 || p.size == 0 {
+	if p.skippable == 0 || p.size == 0 {
 		return -1
 	}
-	skippedFraction := min(1, float64(p.skipped)/float64(p.size))
+	skippedFraction := min(1, float64(p.skippable)/float64(p.size))
 	return p.log.start + int64(skippedFraction*float64(p.log.end-p.log.start))
 }
 
-// skipTiered counts the skipped bytes as already copied, for each replica that a move adds.
+// skipTiered counts the skippable bytes as already copied, for each replica that a move adds.
 func (p *partition) skipTiered() {
 	for _, f := range p.followers {
-		if f.skipped == 0 && !f.caughtUp && slices.Contains(p.adding, f.broker) {
-			f.skipped = min(float64(p.skipped), float64(p.size)-f.bytes)
+		hasSkipped := f.skipped != 0 // A replica that an earlier move has added must not skip twice.
+		if !hasSkipped && !f.caughtUp && slices.Contains(p.adding, f.broker) {
+			f.skipped = min(float64(p.skippable), float64(p.size)-f.bytes)
 			f.bytes += f.skipped
 		}
 	}
 }
 
-// reserveSkipped adds a caught-up replica's skipped bytes to its disk's usage, and records the replica's first offset.
+// reserveSkipped counts the skipped bytes of a replica that has caught up as used on its disk. It resets f.skipped.
+// From then on, logDir.startsAt records what the replica has skipped, in the form of the replica's first offset.
 func (c *cluster) reserveSkipped(f *follower) {
 	if f.skipped == 0 {
 		return
@@ -58,8 +68,9 @@ func (c *cluster) reserveSkipped(f *follower) {
 	f.skipped = 0
 }
 
-// skippedBytes returns the bytes that a replica has skipped, and that the other replicas still have.
-func (d *logDir) skippedBytes(p *partition) int64 {
+// missingBytes returns by how much the dir's replica of p is smaller than a full replica. These are the bytes that the
+// replica has skipped, and that retention has not yet deleted from the other replicas.
+func (d *logDir) missingBytes(p *partition) int64 {
 	replicaStart := min(d.startsAt[p], p.log.end) // It is 0 for a replica that has skipped nothing.
 	skippedRecords := replicaStart - p.log.start
 	if skippedRecords <= 0 {
@@ -68,21 +79,18 @@ func (d *logDir) skippedBytes(p *partition) int64 {
 	return int64(float64(p.size) * float64(skippedRecords) / float64(p.log.end-p.log.start))
 }
 
-// reportedFree returns the free bytes that DescribeLogDirs shows, or -1 if they are unknown. Skipped bytes
+// reportedFree returns the free bytes that DescribeLogDirs shows, or -1 if they are unknown. Missing bytes
 // count as free here, because they are only reserved and were never written.
 func (d *logDir) reportedFree(now time.Time) int64 {
 	free, known := d.free()
 	for p := range d.startsAt {
-		p.applyTurnover(now) // skippedBytes needs the current offsets.
+		p.applyTurnover(now) // missingBytes needs the current offsets.
 		if known {
-			free += d.skippedBytes(p)
+			free += d.missingBytes(p)
 		}
 	}
 	return free
 }
-
-// lastUploadedOffset is the timestamp with which ListOffsets asks for the last offset in tiered storage.
-const lastUploadedOffset = -5
 
 func (t *topic) isTiered() bool { return strings.EqualFold(t.overrides[state.RemoteStorage], "true") }
 
@@ -98,14 +106,18 @@ func (p *partition) lastUploaded() int64 {
 	return p.log.end - 1
 }
 
-// waitsForLocalRecord reports whether a new replica cannot start, because it skips tiered records and the leader has no
-// local records. Kafka 4.4 behaves like this.
-func (c *cluster) waitsForLocalRecord(f *follower) bool {
-	p := f.p
+// hasOnlyRemoteRecords reports whether the partition has records in tiered storage, but none on the leader's disk.
+func (p *partition) hasOnlyRemoteRecords() bool {
 	hasProducers := p.turnover > 0
 	hasLocalRecords := p.size > 0 || hasProducers
-	hasOnlyRemoteRecords := !hasLocalRecords && p.log.start != 0 && p.topic.isTiered()
-	if !hasOnlyRemoteRecords || !slices.Contains(p.adding, f.broker) {
+	wasWritten := p.log.start != 0 // An empty log that was never written starts at 0.
+	return !hasLocalRecords && wasWritten && p.topic.isTiered()
+}
+
+// waitsForLocalRecord reports whether a new replica cannot start, because it skips tiered records and the leader has no
+// local records. Kafka 4.4 behaves like this. See state.Topic.CannotStartCopy.
+func (c *cluster) waitsForLocalRecord(f *follower) bool {
+	if !f.p.hasOnlyRemoteRecords() || !slices.Contains(f.p.adding, f.broker) {
 		return false
 	}
 	settings := c.brokerSettings(c.byID[f.broker], state.SkipTieredConfig)

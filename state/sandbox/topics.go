@@ -21,11 +21,14 @@ import (
 // notSpecified is the protocol's value for a number of partitions or a replication factor that is left out.
 const notSpecified = -1
 
+// createTopics creates each topic that passes its checks. Like every handler, it gets a response that answerTo has
+// filled from the request: resp.Topics[i] belongs to req.Topics[i].
 func createTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) {
 	partitionsInRequest := 0
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		out := &resp.Topics[i]
+		// answerTo has filled these fields from the request. A refused topic must not report them.
 		out.NumPartitions = notSpecified
 		out.ReplicationFactor = notSpecified
 		out.Configs = nil
@@ -51,10 +54,11 @@ func (c *cluster) spendQuota(partitions int) error {
 		return nil
 	}
 	if c.quotaSpentUntil.After(c.now) {
-		c.lastFault = c.now
+		c.lastFault = c.now // For View.LastFault, a refusal by the quota counts as a fault.
 		return refuse(kerr.ThrottlingQuotaExceeded, "The throttling quota has been exceeded.")
 	}
-	const maxSavedQuota = 11 * time.Second
+	// A quotaSpentUntil in the past is saved quota: if it is 3 s ago, a cost of 3 s does not overdraw the quota.
+	const maxSavedQuota = 11 * time.Second // By default, Kafka measures the rate over 11 windows of one second.
 	if earliest := c.now.Add(-maxSavedQuota); c.quotaSpentUntil.Before(earliest) {
 		c.quotaSpentUntil = earliest
 	}
@@ -64,7 +68,8 @@ func (c *cluster) spendQuota(partitions int) error {
 }
 
 // assignNewTopic checks a new topic, and returns the replicas of its partitions. It does not create the topic.
-// It adds the number of partitions to *partitionsInRequest, because Kafka limits that total.
+// It adds the number of partitions to *partitionsInRequest, because Kafka limits that total. The partitions stay
+// in the total even if a later check refuses the topic.
 func (c *call) assignNewTopic(t *kmsg.CreateTopicsRequestTopic, partitionsInRequest *int) ([][]int32, error) {
 	if problem := nameProblem(t.Topic); problem != "" {
 		return nil, refuse(kerr.InvalidTopicException, "Topic name is invalid: %s", problem)
@@ -85,11 +90,11 @@ func (c *call) assignNewTopic(t *kmsg.CreateTopicsRequestTopic, partitionsInRequ
 			return nil, err
 		}
 	}
-	if err := c.checkCombination(&topic{}, overrides); err != nil {
+	withoutOverrides := &topic{}
+	if err := c.checkCombination(withoutOverrides, overrides); err != nil {
 		return nil, err
 	}
-	// A request has a number of partitions, or an assignment, or neither. The default is one partition.
-	*partitionsInRequest += max(int(t.NumPartitions), len(t.ReplicaAssignment), 1)
+	*partitionsInRequest += requestedPartitions(t)
 	if *partitionsInRequest > maxEntries {
 		return nil, refuse(kerr.PolicyViolation, "Excessively large number of partitions per request.")
 	}
@@ -98,13 +103,19 @@ func (c *call) assignNewTopic(t *kmsg.CreateTopicsRequestTopic, partitionsInRequ
 	case err != nil:
 		return nil, err
 	case len(effective.ReplicaAssignment) > 0:
-		return c.manualTopic(&effective)
+		return c.manualReplicas(&effective)
 	}
-	return c.autoTopic(&effective)
+	return c.autoReplicas(&effective)
 }
 
-// autoTopic chooses the replicas of a new topic whose request has no assignment.
-func (c *call) autoTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
+// requestedPartitions returns how many partitions the request for a new topic asks for. A valid request has either a
+// number of partitions, or an assignment with an entry for each partition. With neither, it gets one partition.
+func requestedPartitions(t *kmsg.CreateTopicsRequestTopic) int {
+	return max(int(t.NumPartitions), len(t.ReplicaAssignment), 1)
+}
+
+// autoReplicas chooses the replicas of a new topic whose request has no assignment.
+func (c *call) autoReplicas(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
 	n := int(t.NumPartitions)
 	rf := int(t.ReplicationFactor)
 	switch {
@@ -116,11 +127,12 @@ func (c *call) autoTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
 	if rf == notSpecified {
 		rf = 1
 	}
-	return c.autoAssign(&topic{}, n, rf)
+	withoutPartitions := &topic{}
+	return c.autoAssign(withoutPartitions, n, rf)
 }
 
-// manualTopic checks the assignment in the request for a new topic, and returns it in the order of the partitions.
-func (c *call) manualTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
+// manualReplicas checks the assignment in the request for a new topic, and returns it in the order of the partitions.
+func (c *call) manualReplicas(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
 	if t.ReplicationFactor != notSpecified {
 		return nil, refuse(kerr.InvalidRequest,
 			"A manual partition assignment was specified, but replication factor was not set to -1.")
@@ -153,7 +165,7 @@ func (c *call) manualTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) 
 	return out, nil
 }
 
-// checkNewPartition checks the replicas of a new partition: one of them must be alive.
+// checkNewPartition checks the replicas of a new partition. They must pass checkTarget, and one of them must be alive.
 func (c *cluster) checkNewPartition(id int32, list []int32, rf int) error {
 	if err := c.checkTarget(list, rf); err != nil {
 		return err
@@ -166,23 +178,19 @@ func (c *cluster) checkNewPartition(id int32, list []int32, rf int) error {
 	return nil
 }
 
-// create creates a topic that has passed its checks, and describes it in out. With validateOnly, it describes a
-// temporary topic that the cluster does not keep.
+// create creates a topic that has passed its checks, and fills in out, the topic's entry in the response.
+// With validateOnly, it only fills in out.
 func (c *call) create(
 	t *kmsg.CreateTopicsRequestTopic, assignments [][]int32, validateOnly bool, out *kmsg.CreateTopicsResponseTopic,
 ) {
-	made := &topic{overrides: map[string]string{}}
-	if !validateOnly {
+	var made *topic
+	if validateOnly {
+		// The response lists the configs that the topic would have. They come from a topic that is not in the cluster.
+		made = &topic{overrides: map[string]string{}}
+		c.setInitialOverrides(made, t.Configs)
+	} else {
 		made = c.addTopic(t.Topic)
-	}
-	for _, config := range t.Configs {
-		if !c.drops(config.Name) {
-			made.overrides[config.Name] = *config.Value
-		}
-	}
-	c.addFixedOverride(made)
-	made.readThrottles()
-	if !validateOnly {
+		c.setInitialOverrides(made, t.Configs)
 		for _, list := range assignments {
 			c.addPartition(made, list)
 		}
@@ -197,6 +205,17 @@ func (c *call) create(
 			Source: int8(e.Source),
 		})
 	}
+}
+
+// setInitialOverrides gives a new topic the requested configs. Options.Behaviors can drop some of them, or add one.
+func (c *cluster) setInitialOverrides(t *topic, requested []kmsg.CreateTopicsRequestTopicConfig) {
+	for _, config := range requested {
+		if !c.drops(config.Name) {
+			t.overrides[config.Name] = *config.Value
+		}
+	}
+	c.addFixedOverride(t)
+	t.readThrottles()
 }
 
 func createPartitions(c *call, req *kmsg.CreatePartitionsRequest, resp *kmsg.CreatePartitionsResponse) {
@@ -303,36 +322,44 @@ func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 		return nil, refuse(kerr.InvalidReplicationFactor,
 			"Unable to replicate the partition %d time(s): All brokers are currently fenced.", rf)
 	}
-	// Order the brokers so that racks alternate: the first broker of each rack, then the second of each, and so on.
-	seenInRack := map[string]int{}
-	indexInRack := map[*broker]int{}
-	for _, b := range c.brokers {
-		indexInRack[b] = seenInRack[b.rack]
-		seenInRack[b.rack]++
-	}
-	order := slices.Clone(live)
-	slices.SortStableFunc(order, func(a, b *broker) int {
-		return cmp.Or(indexInRack[a]-indexInRack[b], strings.Compare(a.rack, b.rack))
-	})
-	for _, b := range c.brokers {
-		if b.fenced { // Fenced brokers are used only if there are too few live ones.
-			order = append(order, b)
-		}
-	}
+	order := c.assignmentOrder()
 	assignments := make([][]int32, count)
 	for i := range assignments {
 		partitionID := len(t.partitions) + i
 		for replica := range rf {
 			var at int
 			if rf <= len(live) {
-				at = (partitionID + replica) % len(live)
+				at = (partitionID + replica) % len(live) // Rotate through the live brokers, which come first in order.
 			} else {
-				at = replica // Every partition gets all live brokers, and then the same fenced ones.
+				at = replica // Too few brokers are live. Every partition gets them all, and then the same fenced ones.
 			}
 			assignments[i] = append(assignments[i], order[at].id)
 		}
 	}
 	return assignments, nil
+}
+
+// assignmentOrder returns the live brokers in an order that alternates between racks, followed by the fenced brokers.
+//
+// The first broker of each rack comes first, then the second of each rack, and so on. With brokers 1 and 2 in rack a,
+// and 3 and 4 in rack b, the order is 1, 3, 2, 4. If broker 3 is fenced, the others keep their order: 1, 2, 4, 3.
+func (c *cluster) assignmentOrder() []*broker {
+	seenInRack := map[string]int{}
+	indexInRack := map[*broker]int{}
+	for _, b := range c.brokers {
+		indexInRack[b] = seenInRack[b.rack]
+		seenInRack[b.rack]++
+	}
+	order := c.live()
+	slices.SortStableFunc(order, func(a, b *broker) int {
+		return cmp.Or(indexInRack[a]-indexInRack[b], strings.Compare(a.rack, b.rack))
+	})
+	for _, b := range c.brokers {
+		if b.fenced {
+			order = append(order, b)
+		}
+	}
+	return order
 }
 
 var legalName = regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)

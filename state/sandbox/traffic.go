@@ -10,12 +10,14 @@ import (
 
 // This file simulates turnover: producers write to a partition as fast as retention deletes from it.
 // The partition's offsets advance and copies must fetch the new records, but its size stays the same.
-// A partition gets turnover from its write rate in the snapshot.
+// A partition gets turnover from its write rate in the snapshot. Sandbox.Traffic can add growth, which is a second
+// rate of writes that does make the partition larger.
 
 // writeRate returns the bytes per second of the partition's producers.
 func (p *partition) writeRate() float64 { return p.growth + p.turnover }
 
-// withProducers yields each partition that has simulated producers and a leader.
+// withProducers yields each partition that has simulated producers and a leader, once. c.steady lists the partitions
+// with turnover, and c.growing lists those with growth. A partition with both rates is in both lists.
 func (c *cluster) withProducers() iter.Seq[*partition] {
 	return func(yield func(*partition) bool) {
 		for _, p := range c.steady {
@@ -74,11 +76,11 @@ func (p *partition) startSpan(now time.Time) {
 }
 
 // startTurnover gives a partition the rates that it has in the snapshot. Its existing records get
-// timestamps as if they had all been written at its write rate.
-func (p *partition) startTurnover(from *state.Partition, now time.Time) {
+// timestamps as if they had all been written at its write rate. That write rate must be above 0.
+func (p *partition) startTurnover(inSnapshot *state.Partition, now time.Time) {
 	const maxAge = 100 * 365 * state.Day
-	p.turnover = float64(from.WriteRate.BytesPerSecond)
-	p.readers = float64(from.ReadRate.BytesPerSecond) / p.turnover
+	p.turnover = float64(inSnapshot.WriteRate.BytesPerSecond)
+	p.readers = float64(inSnapshot.ReadRate.BytesPerSecond) / p.turnover
 	p.turnedAt = now
 	recordSize := float64(p.log.bytesPerRecord())
 	// At a very low rate, the age could overflow a time.Duration. So records older than maxAge get no timestamp.
@@ -96,25 +98,36 @@ func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
 	wallClock := time.Now().Round(0) // Round(0) drops the monotonic reading.
 	clusterAhead := now.Sub(wallClock)
-	since := time.UnixMilli(timestamp).Add(clusterAhead) // This is the timestamp on the cluster's clock.
+	wanted := time.UnixMilli(timestamp).Add(clusterAhead) // This is the timestamp on the cluster's clock.
 	for _, s := range l.spans {
 		if s.to.IsZero() { // The span is still open, so it reaches up to the present.
 			s.end, s.to = l.end, now
 		}
-		isEmpty := s.end <= s.first || !s.to.After(s.from)
-		if isEmpty || s.to.Before(since) {
-			continue
-		}
-		nanosPerRecord := float64(s.to.Sub(s.from)) / float64(s.end-s.first)
-		elapsed := max(0, since.Sub(s.from))
-		olderRecords := int64(math.Ceil(float64(elapsed) / nanosPerRecord))
-		offset = max(l.start, s.first+olderRecords)
-		if offset < min(s.end, l.end) {
-			intoSpan := time.Duration(float64(offset-s.first) * nanosPerRecord)
-			onClusterClock := s.from.Add(intoSpan)
-			onWallClock := onClusterClock.Add(-clusterAhead)
+		if offset, written, found := l.firstRecordSince(wanted, s); found {
+			onWallClock := written.Add(-clusterAhead)
 			return offset, onWallClock.UnixMilli()
 		}
 	}
 	return -1, -1
+}
+
+// firstRecordSince returns the first record of a span that was written at or after the wanted time, and that the log
+// still has. The span's upper bounds must be set. All times are on the cluster's clock.
+//
+// The records of a span are evenly spaced in time. If the offsets [100, 110) cover 10 seconds, and the wanted time is
+// 2.5 seconds into the span, then 3 records are older. The result is offset 103, written 3 seconds into the span.
+func (l *log) firstRecordSince(wanted time.Time, s span) (offset int64, written time.Time, found bool) {
+	isEmpty := s.end <= s.first || !s.to.After(s.from)
+	if isEmpty || s.to.Before(wanted) {
+		return 0, time.Time{}, false
+	}
+	nanosPerRecord := float64(s.to.Sub(s.from)) / float64(s.end-s.first)
+	elapsed := max(0, wanted.Sub(s.from))
+	olderRecords := int64(math.Ceil(float64(elapsed) / nanosPerRecord))
+	offset = max(l.start, s.first+olderRecords) // The records below l.start have been deleted.
+	if offset >= min(s.end, l.end) {
+		return 0, time.Time{}, false
+	}
+	intoSpan := time.Duration(float64(offset-s.first) * nanosPerRecord)
+	return offset, s.from.Add(intoSpan), true
 }

@@ -48,13 +48,15 @@ func ValueWrites(request kmsg.Request) (writes []state.AlterValues) {
 	return writes
 }
 
-// loadValues copies the plain values of a snapshot into the cluster.
+// loadValues copies the plain values of a snapshot into the cluster. c.defaults must already have the broker defaults
+// that were derived from the configs of brokers and topics.
 func (c *cluster) loadValues(s *state.Snapshot) {
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
-	if _, known := s.ValuesOf(defaults); known {
-		// Remove the defaults that were derived from brokers and topics. The loop below adds the snapshot's own defaults.
-		isKnownKey := func(key, _ string) bool { return state.BrokerDefaults.Key(key) != nil }
-		maps.DeleteFunc(c.defaults, isKnownKey)
+	if _, listsDefaults := s.ValuesOf(defaults); listsDefaults {
+		// For the keys that ballast manages, the snapshot's list is complete, and replaces the derived values. The loop
+		// below adds that list. Other keys keep their derived values.
+		isManaged := func(key, _ string) bool { return state.BrokerDefaults.Key(key) != nil }
+		maps.DeleteFunc(c.defaults, isManaged)
 	}
 	// The entry for the defaults shares its map with c.defaults, so setValue changes both.
 	c.values = map[state.Entity]map[string]string{defaults: c.defaults}
@@ -80,7 +82,7 @@ func (c *cluster) setValue(e state.Entity, key string, value *string) {
 	}
 }
 
-// valuesState returns the plain values as a snapshot has them.
+// valuesState returns the plain values as a snapshot has them: by kind, and only with the keys that ballast manages.
 func (c *cluster) valuesState() map[string]*state.ValueSet {
 	sets := map[string]*state.ValueSet{}
 	for _, kind := range state.ValueKinds {
@@ -90,11 +92,14 @@ func (c *cluster) valuesState() map[string]*state.ValueSet {
 		}
 	}
 	for e, values := range c.values {
-		values = maps.Clone(values)
-		isUnknownKey := func(key, _ string) bool { return e.Kind().Key(key) == nil }
-		maps.DeleteFunc(values, isUnknownKey)
-		if set := sets[e.Block]; set.IsKnown() && len(values) > 0 {
-			set.Entities[e.Name] = values
+		set := sets[e.Block]
+		if !set.IsKnown() {
+			continue // The set is shared with the initial snapshot, and must not change.
+		}
+		managed := maps.Clone(values)
+		maps.DeleteFunc(managed, func(key, _ string) bool { return e.Kind().Key(key) == nil })
+		if len(managed) > 0 {
+			set.Entities[e.Name] = managed
 		}
 	}
 	return sets
@@ -174,6 +179,15 @@ func alterQuotas(c *call, req *kmsg.AlterClientQuotasRequest, resp *kmsg.AlterCl
 	}
 }
 
+// quotaFitsEntity reports whether an entity can have a quota. The connection rate is the only quota of an IP address.
+// Users and client ids can have all other quotas.
+func quotaFitsEntity(key string, isAddress bool) bool {
+	if isAddress {
+		return key == state.ConnectionRate
+	}
+	return key != state.ConnectionRate
+}
+
 // checkQuota returns the error for an invalid change of quotas, as Kafka's class
 // ClientQuotaControlManager does.
 func checkQuota(w state.AlterValues) error {
@@ -184,10 +198,7 @@ func checkQuota(w state.AlterValues) error {
 	}
 	for _, change := range w.Changes {
 		key := state.Quotas.Key(change.Name)
-		// The connection rate is the only quota of an IP address, and only IP addresses have it.
-		isConnectionRate := key != nil && key.Name == state.ConnectionRate
-		fitsEntity := (isAddress && isConnectionRate) || (!isAddress && !isConnectionRate)
-		if key == nil || !fitsEntity {
+		if key == nil || !quotaFitsEntity(key.Name, isAddress) {
 			return refuse(kerr.InvalidRequest, "Invalid configuration key %s", change.Name)
 		}
 		if change.Value == nil {

@@ -9,8 +9,12 @@ import (
 	"ballast/state"
 )
 
-// This file simulates how long writes with acks=all wait. A client measures that delay as the time
-// that the high watermark takes to reach an earlier log end.
+// This file simulates how long writes with acks=all wait. A client measures that delay in two steps. It reads the log
+// end, such as offset 100. Then it reads the high watermark until that has reached 100 too.
+//
+// The sandbox simulates producers by their rates, so their records have no exact times. To make the measurement exact,
+// each read of the log end appends one record whose time is known: a pendingWrite. The high watermark passes that
+// record only after the write delay.
 
 // maxReplicaLag is Kafka's default replica.lag.time.max.ms.
 const maxReplicaLag = 30 * time.Second
@@ -19,18 +23,19 @@ const maxReplicaLag = 30 * time.Second
 // high watermark.
 const debuggingReplica = -2
 
-// write is a record that a client has seen at the log end, and that is not committed yet.
-type write struct {
+// pendingWrite is a record that a read of the log end has appended, and that is not committed yet.
+type pendingWrite struct {
 	// end is the offset after the record.
 	end int64
-	at  time.Time
+	// at is when the record was appended.
+	at time.Time
 }
 
 // writeDelay returns how long the oldest write with acks=all to a partition has been waiting. That
 // is the delay of the slowest link among its in-sync replicas, plus the longest time for which a
 // follower has held up writes.
 func (c *cluster) writeDelay(p *partition) time.Duration {
-	c.allocateBandwidth()
+	c.allocateBandwidth() // This brings the rates of the copies up to date.
 	var worstLink, worstFollower time.Duration
 	for _, id := range p.isr {
 		b := c.byID[id]
@@ -42,7 +47,8 @@ func (c *cluster) writeDelay(p *partition) time.Duration {
 	}
 	for _, f := range p.followers {
 		if c.waitsFor(f) {
-			returnedAt := c.byID[f.broker].changedAt // This broker is up, so changedAt is when it was unfenced.
+			// Writes wait only for a follower whose broker is up, so changedAt is when the broker was unfenced.
+			returnedAt := c.byID[f.broker].changedAt
 			worstFollower = max(worstFollower, c.now.Sub(returnedAt))
 		}
 	}
@@ -58,39 +64,51 @@ func (c *cluster) waitsFor(f *follower) bool {
 
 // advanceHighWatermark commits the writes that have waited long enough, and drops them from p.pending. It returns
 // the high watermark: the offset up to which all replicas in sync have a partition's records.
-//
-// That offset trails the log end by what the simulated producers write during the write delay.
-// As in Kafka, a leader that waits for no follower commits at once, however full its link is.
 func (c *cluster) advanceHighWatermark(p *partition) int64 {
-	p.applyTurnover(c.now)
-	var delay time.Duration
-	isLeaderAlone := len(p.isr) < 2 && !slices.ContainsFunc(p.followers, c.waitsFor)
-	if p.writeRate() > 0 && !isLeaderAlone {
-		delay = c.writeDelay(p)
-	}
+	p.applyTurnover(c.now) // This brings the log's start and end up to date.
+	delay := c.delayOfProducers(p)
+
+	// Start with an estimate. At 100 records per second and a delay of 2 s, the last 200 records still wait.
 	waitingRecords := int64(p.writeRate() * delay.Seconds() / float64(p.log.bytesPerRecord()))
 	committed := p.log.end - waitingRecords
-	// That is only an estimate. The pending writes have exact times: each is committed once it is as old as the delay.
+
+	// The pending writes have exact times, so they correct the estimate. Those as old as the delay are committed.
 	for len(p.pending) > 0 && c.now.Sub(p.pending[0].at) >= delay {
 		committed = max(committed, p.pending[0].end)
 		p.pending = p.pending[1:]
 	}
+	// The younger ones still wait, so the high watermark stops before the first of them.
 	if len(p.pending) > 0 {
-		firstUncommitted := p.pending[0].end - 1 // This is the offset of the oldest record that still waits.
+		firstUncommitted := p.pending[0].end - 1
 		committed = min(committed, firstUncommitted)
 	}
-	committed = max(committed, p.committed) // A longer delay does not take back what was committed.
-	p.committed = min(max(committed, p.log.start), p.log.end)
+
+	// The high watermark never moves back, even if the delay grows. It also stays within the log.
+	p.committed = min(max(committed, p.committed, p.log.start), p.log.end)
 	return p.committed
 }
 
-// advanceLogEnd lets a partition's producers write one more record, and returns the offset after the last record.
-// The extra record lets a client measure the whole write delay even if the producers are slow.
+// delayOfProducers returns how long the writes of a partition's producers wait, or 0 if it has no producers. As in
+// Kafka, a leader that waits for no follower commits at once, however full its link is.
+func (c *cluster) delayOfProducers(p *partition) time.Duration {
+	hasProducers := p.writeRate() > 0
+	isLeaderAlone := len(p.isr) < 2 && !slices.ContainsFunc(p.followers, c.waitsFor)
+	if !hasProducers || isLeaderAlone {
+		return 0
+	}
+	return c.writeDelay(p)
+}
+
+// advanceLogEnd answers a client's request for the log end. If the partition has producers, it first appends a
+// pendingWrite.
+//
+// Without that record, slow producers would hide the delay. If their last write was 10 s ago and the delay is 2 s, the
+// high watermark is already at the log end, and the client would measure no delay.
 func (c *cluster) advanceLogEnd(p *partition) int64 {
 	c.advanceHighWatermark(p)
 	if p.writeRate() > 0 {
 		p.log.end++
-		p.pending = append(p.pending, write{end: p.log.end, at: c.now})
+		p.pending = append(p.pending, pendingWrite{end: p.log.end, at: c.now})
 	}
 	return p.log.end
 }

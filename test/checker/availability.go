@@ -50,7 +50,7 @@ func checkWrite(name string, before, after topicState, mayLackTemporaryMinISR bo
 		tp := state.TopicPartition{Topic: name, Partition: int32(id)}
 		was := before.partitions[id]
 		now := after.partitions[id]
-		faultIsHidden := was.Shown > was.InSync // A replica has failed, but no broker's metadata shows that yet.
+		faultIsHidden := was.ShownInSync > was.InSync // A replica has failed, but no broker's metadata shows that yet.
 		if acceptsWrites(was) && !acceptsWrites(now) && !faultIsHidden {
 			return refusesWrites(tp, now)
 		}

@@ -25,7 +25,7 @@ func (r *Run) checkTakeover(v sandbox.View, w write) error {
 		return nil
 	}
 	p := r.checker.movingPartition(v, w)
-	if now, _ := v.Replication(w.TopicPartition); p == nil || now.Shown < now.InSync {
+	if now, _ := v.Replication(w.TopicPartition); p == nil || now.ShownInSync < now.InSync {
 		return nil
 	}
 	for _, a := range r.plan.change(w.Topic).Assignments {

@@ -69,8 +69,10 @@ func Open(file, what, create string) (*os.File, error) {
 }
 
 // HCLFiles returns the paths of the *.hcl files in a directory and in its subfolders, except hidden ones. For a
-// file it returns the file itself. A *.hcl link in the directory itself is an error if it leads out of the
-// directory. Links in subfolders are left out.
+// file it returns the file itself.
+//
+// Symbolic links in subfolders are left out (see hclfile.ListSubfolders). A *.hcl link in the directory itself is
+// included, but is an error if it leads out of the directory (see hclfile.CheckFile).
 func HCLFiles(target string) ([]string, error) {
 	info, err := os.Stat(target)
 	if errors.Is(err, os.ErrNotExist) {
@@ -94,13 +96,15 @@ func HCLFiles(target string) ([]string, error) {
 	if len(names) == 0 {
 		return nil, diag.Fail("No *.hcl files in "+strconv.Quote(target), "To create a configuration, run `ballast init`.")
 	}
-	for i, name := range names {
-		names[i] = filepath.Join(dir, name)
+	var paths []string
+	for _, name := range names {
+		path := filepath.Join(dir, name)
 		if err := hclfile.CheckFile(hclfile.Disk(dir), name); err != nil {
-			return nil, diag.Fail("Cannot read "+strconv.Quote(names[i]), "%v.", err)
+			return nil, diag.Fail("Cannot read "+strconv.Quote(path), "%v.", err)
 		}
+		paths = append(paths, path)
 	}
-	return names, nil
+	return paths, nil
 }
 
 // HasConfiguration reports whether a directory has configuration files. It is also true if dir is a file. The

@@ -19,7 +19,7 @@ import (
 )
 
 // Output is a kind of document that a command can write to a file, such as the plan of `plan -out FILE`. It never
-// overwrites a file of another kind, and replaces files only as a whole.
+// overwrites a file that has other content, and replaces files only as a whole.
 type Output struct {
 	// flag is the flag that names the file, such as "-out".
 	flag string
@@ -67,38 +67,65 @@ func (o Output) Check(file string) error {
 	if file == "" || file == StandardOutput {
 		return nil
 	}
-	name := o.flag + " " + strconv.Quote(file)
-	ext := strings.ToLower(filepath.Ext(file))
+	if err := o.checkName(file); err != nil {
+		return err
+	}
 	info, err := os.Stat(file)
-	exists := err == nil
-	switch {
-	case file == "-":
-		return diag.Fail(o.flag+" needs a file name", "Use a file name, or %s for standard output.", StandardOutput)
-	case ext == ".hcl" || ext == ".hclvars":
-		return diag.Fail(name+" would overwrite configuration",
-			"Nothing was written. The name of %s must not end in %s.", o.kind, ext)
-	case exists && info.IsDir():
-		return diag.Fail(name+" is a directory",
+	if err != nil {
+		return o.checkCanCreate(file) // Usually, the file does not exist yet.
+	}
+	if info.IsDir() {
+		return diag.Fail(o.flagWith(file)+" is a directory",
 			"Nothing was written. Use a file name: %s %s", o.flag, filepath.Join(file, "FILE"))
-	case exists && !info.Mode().IsRegular(): // A device or a pipe has no content to protect.
-		return nil
-	case exists && info.Size() > 0:
-		isSameKind, err := o.matchesFile(file)
-		if err != nil {
-			return o.cannotWrite(file, err)
-		}
-		if !isSameKind {
-			return diag.Fail(name+" already exists and is not "+o.kind,
-				"The file was not changed. Use another name, or remove the file first.")
+	}
+	if !info.Mode().IsRegular() {
+		return nil // A device or a pipe has no content to protect, and Write needs no temporary file for it.
+	}
+	if info.Size() > 0 { // An empty file has no content to protect.
+		if err := o.checkSameKind(file); err != nil {
+			return err
 		}
 	}
-	// Write needs a temporary file in the same directory, so test that one can be created.
+	return o.checkCanCreate(file)
+}
+
+// checkName refuses the name "-" and the names of configuration files.
+func (o Output) checkName(file string) error {
+	if file == "-" {
+		return diag.Fail(o.flag+" needs a file name", "Use a file name, or %s for standard output.", StandardOutput)
+	}
+	if ext := strings.ToLower(filepath.Ext(file)); ext == ".hcl" || ext == ".hclvars" {
+		return diag.Fail(o.flagWith(file)+" would overwrite configuration",
+			"Nothing was written. The name of %s must not end in %s.", o.kind, ext)
+	}
+	return nil
+}
+
+// checkSameKind returns an error unless an existing file has a document of this kind.
+func (o Output) checkSameKind(file string) error {
+	isSameKind, err := o.matchesFile(file)
+	if err != nil {
+		return o.cannotWrite(file, err)
+	}
+	if !isSameKind {
+		return diag.Fail(o.flagWith(file)+" already exists and is not "+o.kind,
+			"The file was not changed. Use another name, or remove the file first.")
+	}
+	return nil
+}
+
+// checkCanCreate tests that a file can be created in the directory of file. Write needs that even for an existing
+// file, because it writes a temporary file and renames it.
+func (o Output) checkCanCreate(file string) error {
 	f, err := os.CreateTemp(filepath.Dir(file), ".ballast-")
 	if err != nil {
 		return o.cannotWrite(file, err)
 	}
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
+
+// flagWith returns the flag and its value for a message, such as `-out "plan.json"`.
+func (o Output) flagWith(file string) string { return o.flag + " " + strconv.Quote(file) }
 
 // matchesFile reports whether a file has a document of this kind. It fails if the file cannot be opened.
 func (o Output) matchesFile(file string) (bool, error) {
@@ -128,16 +155,19 @@ func (o Output) Write(stdout io.Writer, file string, encode func(io.Writer) erro
 	return nil
 }
 
+// cannotWrite turns an error of the file system into a message for the user.
 func (o Output) cannotWrite(file string, err error) error {
+	// The file itself need not exist, so ErrNotExist means that its directory is missing.
 	if errors.Is(err, fs.ErrNotExist) {
 		dir := filepath.Dir(file)
 		return diag.Fail("The "+o.flag+" directory "+strconv.Quote(dir)+" does not exist",
 			"Nothing was written. Create it with: mkdir -p %s", phrase.ShellWord(dir))
 	}
+	// Leave out the path in the error. It can be that of a temporary file, which the user never named.
 	if cause, ok := errors.AsType[*os.PathError](err); ok {
 		err = cause.Err
 	}
-	return diag.Fail("Cannot write "+o.flag+" "+strconv.Quote(file), "%v.", err)
+	return diag.Fail("Cannot write "+o.flagWith(file), "%v.", err)
 }
 
 // replaceFile writes a regular file, or the one that a link points to. The old
@@ -172,8 +202,8 @@ func Rewrite(file string, text []byte) error {
 	return nil
 }
 
-// Create creates a file and its directory. It never changes an existing file. It fails if the file exists, or
-// cannot be written.
+// Create creates the configuration file of `ballast init`, and its directory. It never changes an existing file. It
+// fails if the file exists, or cannot be written.
 func Create(file string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return diag.Fail("Cannot write the configuration", "%v", err)
@@ -193,9 +223,9 @@ func Create(file string, text []byte) error {
 	return nil
 }
 
-// UnusedName returns a name for a new file within a directory. That is the given name, unless such
-// a file already exists. In that case, "imported-N-" is put before its base name. Names are
-// relative to dir, with slashes.
+// UnusedName returns a name for a file that `ballast import` adds to dir. That is the given name, unless such a file
+// already exists. Then a number is added: "shop/topics.hcl" becomes "shop/imported-1-topics.hcl", or the first free
+// name with a higher number. Names are relative to dir, and have slashes on every operating system.
 func UnusedName(dir, name string) string {
 	unused := name
 	for n := 1; ; n++ {

@@ -31,7 +31,8 @@ func (im *importer) addBlocks() {
 	im.change(nil, slices.Concat(added, im.principalBlocks(), im.valueBlocks()))
 }
 
-// ownBlock returns a block that exists only in the imported cluster.
+// ownBlock returns a block that applies only to the imported cluster. If the configuration has other clusters, the
+// block gets the attribute "clusters" for that purpose.
 func (im *importer) ownBlock(file, kind, label string, comments []string, fill func(*hclwrite.Body)) newBlock {
 	return makeBlock(file, kind, label, comments, func(body *hclwrite.Body) {
 		if im.hasOtherClusters() {
@@ -54,6 +55,7 @@ func (im *importer) sharedFile() string {
 func (im *importer) topicBlocks() (added []newBlock) {
 	d := im.desired()
 	topics, skipped := im.undeclaredTopics()
+	// Only a topic that was skipped because an application manages it has a Glob.
 	ofApplications := lists.Filter(skipped, func(s Skipped) bool { return s.Glob != "" })
 	expected := lists.SortedUnique(lists.Map(ofApplications, func(s Skipped) string { return s.Glob }))
 	hasUnmanagedBlock := d.Unmanaged.Source.File != ""
@@ -75,25 +77,15 @@ func (im *importer) topicBlocks() (added []newBlock) {
 	return added
 }
 
-// warnOfLateTeams warns if a team was declared after its topics were imported. The blocks of these topics are
-// then in the top folder, while the team's folder is empty. The warning says how to start again.
+// warnOfLateTeams warns of teams that were declared only after their topics were imported. For example, a first import
+// writes the topic shop.orders to topics.hcl. Somebody then declares the team "shop" as the topic's owner. A second
+// import does not move the block into the team's folder, so the warning says how to get it there.
 func (im *importer) warnOfLateTeams() {
 	d := im.desired()
 	lateTeams, filesToEdit := map[string]bool{}, map[string]bool{}
 	for _, t := range d.Topics {
 		team := d.TeamOf(t.Name)
-		isInNewFile := im.created[t.Source.File]
-		if team == "" || isInNewFile {
-			continue
-		}
-		isInTeamFolder := func(file string) bool { return strings.HasPrefix(file, folderOf(team)) }
-		if isInTeamFolder(t.Source.File) {
-			continue
-		}
-		teamHadFilesBeforeImport := slices.ContainsFunc(d.Files, func(file string) bool {
-			return isInTeamFolder(file) && !im.created[file]
-		})
-		if !teamHadFilesBeforeImport {
+		if team != "" && im.isLateTeam(team, t.Source.File, d.Files) {
 			lateTeams[team] = true
 			filesToEdit[t.Source.File] = true
 		}
@@ -118,6 +110,22 @@ func (im *importer) warnOfLateTeams() {
 			"delete the topic and principal blocks in %s, and %s.", fileNames, again))
 }
 
+// isLateTeam reports whether a team appears to be newer than the block of one of its topics, which is in topicFile.
+// That is so if, before this import, the block was outside the team's folder and that folder had no files.
+func (im *importer) isLateTeam(team, topicFile string, allFiles []string) bool {
+	folder := folderOf(team)
+	if im.created[topicFile] || strings.HasPrefix(topicFile, folder) {
+		return false
+	}
+	for _, file := range allFiles {
+		existedBeforeImport := !im.created[file]
+		if existedBeforeImport && strings.HasPrefix(file, folder) {
+			return false
+		}
+	}
+	return true
+}
+
 // undeclaredTopics returns the topics to import, sorted by name, and the topics that it skips. It recognizes
 // an application's topics only by name, because ACLs do not show who creates a topic. A topic is imported
 // anyway if Options.Internal is set, or if Options.Topics has its exact name.
@@ -131,7 +139,7 @@ func (im *importer) undeclaredTopics() (topics []*importedTopic, skipped []Skipp
 			continue
 		}
 		manager := usage.ManagerByName(t.Name)
-		if t.Name == config.DefaultJournalTopic {
+		if t.Name == config.DefaultJournalTopic { // Ballast manages its journal topic like any other application.
 			manager = findings.Manager{Name: "ballast", Glob: t.Name}
 		}
 		importsAnyway := o.Internal || slices.Contains(o.Topics, t.Name)

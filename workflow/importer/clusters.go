@@ -17,13 +17,13 @@ import (
 // is added to each block that fits it, and removed from each block that does not. A removal can leave a
 // topic or another resource of the cluster undeclared. addBlocks then writes a separate block for that resource.
 
-// declaration is one thing that a block declares, together with whether the imported cluster has it. A block
-// with for_each has several.
+// declaration is what a block declares, together with whether the imported cluster has it. A block with for_each has
+// one declaration for each of its elements.
 type declaration struct {
 	// at is the line of the block.
 	at diag.Source
-	// keys identify what is declared, such as "topic orders". Different kinds of blocks never have the same
-	// key.
+	// keys identify what is declared, such as "topic orders". A principal block can have several keys, because its keys
+	// are ACLs. Different kinds of blocks never have the same key.
 	keys []string
 	fit  fit
 }
@@ -45,41 +45,52 @@ func (im *importer) declarations(d *config.Desired) []declaration {
 	return slices.Concat(im.topicDeclarations(d), im.principalDeclarations(d), im.valueDeclarations(d))
 }
 
-// addCluster adds a cluster block. Existing blocks that act on brokers or delete something could harm the new
-// cluster. They get a clusters attribute that limits them to the clusters they were written for.
+// addCluster adds the block of a new cluster. The first cluster also gets a journal block, unless the files have one or
+// the journal is local. For a later cluster, the existing blocks that could harm it are limited to the other clusters.
 func (im *importer) addCluster(c config.Cluster) {
-	existing := im.loaded.Clusters
+	oldClusters := im.loaded.Clusters
 	added := []newBlock{clusterBlock(c, im.snapshot)}
-	isFirstCluster := len(existing) == 0
-	isSecondCluster := len(existing) == 1
-	// The new cluster has no block yet, so evaluate the files for an existing cluster, or for none.
-	if isFirstCluster {
+	// im.desired and im.blocks read im.loaded, which must be evaluated for a cluster that the files have. The new cluster
+	// has no block yet. So evaluate the files for an old cluster, or for none.
+	if len(oldClusters) == 0 {
 		im.loaded = im.load("", allowContradictions)
 		hasJournalBlock := im.desired().Journal.Source.File != ""
 		if !hasJournalBlock && !im.options.LocalJournal {
 			added = append(added, journalBlock())
 		}
 	} else {
-		im.loaded = im.load(existing[0], allowContradictions)
+		im.loaded = im.load(oldClusters[0], allowContradictions)
 	}
 	if im.loaded.Desired == nil {
 		return // The files have errors, which Import reports.
 	}
 	edited := map[*block]string{}
 	for _, b := range im.blocks() {
-		// Some types of blocks require the clusters attribute as soon as there are two clusters.
-		nowNeedsClusters := schema.NeedsClusters(b.Type) && isSecondCluster
-		// A balance block never requires the attribute, but it would move the replicas of the new cluster.
-		couldHarm := nowNeedsClusters || b.Type == "balance"
-		isForAllClusters := b.Body.Attributes["clusters"] == nil
-		if !isFirstCluster && couldHarm && isForAllClusters {
-			edited[b] = im.editedText(b, []edit{{path: "clusters", value: stringList(existing)}})
+		if couldHarmNewCluster(b, oldClusters) {
+			edited[b] = im.editedText(b, []edit{{path: "clusters", value: stringList(oldClusters)}})
 		}
 		if b.Type == "cluster" {
 			added[0].after = b // The new cluster block follows the last existing one.
 		}
 	}
 	im.change(edited, added)
+}
+
+// couldHarmNewCluster reports whether a block that was written for the old clusters must be kept away from a new one.
+// For example, an absent_principal block of prod must not delete that principal's ACLs in dev.
+func couldHarmNewCluster(b *block, oldClusters []string) bool {
+	if len(oldClusters) == 0 {
+		return false // The new cluster is the first, so all blocks are meant for it.
+	}
+	if b.Body.Attributes["clusters"] != nil {
+		return false // The block already says which clusters it is for.
+	}
+	if b.Type == "balance" {
+		return true // It would move the replicas of the new cluster.
+	}
+	// Blocks that act on brokers or delete something require the attribute as soon as there are two clusters. So in a
+	// valid configuration, they lack it only while there is one.
+	return schema.NeedsClusters(b.Type) && len(oldClusters) == 1
 }
 
 // addClusterID adds a missing cluster_id to an existing cluster block. With several clusters, apply needs the id.
@@ -93,17 +104,12 @@ func (im *importer) addClusterID() {
 }
 
 // shareBlocksOf adds the imported cluster to blocks of the other clusters. It chooses the blocks that fit the
-// cluster, and that declare something that is not yet declared for it.
+// cluster, and that declare something that is not yet declared for it. If dev and prod each have a fitting block for
+// the topic "orders", only the first of these blocks is chosen.
+//
+// A block with for_each is never chosen. The cluster would get all of its elements, and not only those that fit.
 func (im *importer) shareBlocksOf(others []*config.Desired) {
-	isDeclared := map[string]bool{}
-	for _, own := range im.declarations(im.desired()) {
-		if own.fit == doesNotFit {
-			continue
-		}
-		for _, key := range own.keys {
-			isDeclared[key] = true
-		}
-	}
+	isDeclared := im.declaredKeys()
 	edits := map[*block][]edit{}
 	for _, other := range others {
 		for _, theirs := range im.declarations(other) {
@@ -125,27 +131,46 @@ func (im *importer) shareBlocksOf(others []*config.Desired) {
 	im.edit(edits)
 }
 
-// excludeBlocks removes the imported cluster from the shared blocks that do not fit it. If it is
-// unknown whether a block fits, the cluster is removed only if this import adds the cluster.
+// declaredKeys returns the keys of what is already declared for the imported cluster. It leaves out the declarations
+// that are known not to fit, so that a fitting block of another cluster can take their place.
+func (im *importer) declaredKeys() map[string]bool {
+	isDeclared := map[string]bool{}
+	for _, own := range im.declarations(im.desired()) {
+		if own.fit == doesNotFit {
+			continue
+		}
+		for _, key := range own.keys {
+			isDeclared[key] = true
+		}
+	}
+	return isDeclared
+}
+
+// excludeBlocks removes the imported cluster from the blocks that do not fit it. This changes only blocks that other
+// clusters share, because exclusionEdits never removes the last cluster of a block.
 func (im *importer) excludeBlocks() {
 	edits := map[*block][]edit{}
-	blockOf := func(d declaration) diag.Source { return d.at }
-	for _, instances := range lists.GroupBy(im.declarations(im.desired()), blockOf) {
-		has := func(f fit) bool {
-			return slices.ContainsFunc(instances, func(d declaration) bool { return d.fit == f })
-		}
-		var excludesCluster bool
-		if has(unknownFit) { // One unknown instance makes the fit of the whole block unknown.
-			excludesCluster = im.isAddingCluster()
-		} else {
-			excludesCluster = has(doesNotFit)
-		}
-		b := im.blockAt(instances[0].at)
-		if excludesCluster {
+	lineOfBlock := func(d declaration) diag.Source { return d.at }
+	for _, ofOneBlock := range lists.GroupBy(im.declarations(im.desired()), lineOfBlock) {
+		b := im.blockAt(ofOneBlock[0].at)
+		if im.mustExclude(ofOneBlock) {
 			edits[b] = im.exclusionEdits(b)
 		}
 	}
 	im.edit(edits)
+}
+
+// mustExclude reports whether the imported cluster must be removed from the block with the given declarations.
+//
+// A removal affects all declarations of the block. So if the fit of even one is unknown, the cluster keeps what it had
+// before the import. An existing cluster stays in the block. A new cluster is removed, because the block was written
+// for the other clusters.
+func (im *importer) mustExclude(ofOneBlock []declaration) bool {
+	allFits := lists.Map(ofOneBlock, func(d declaration) fit { return d.fit })
+	if slices.Contains(allFits, unknownFit) {
+		return im.isAddingCluster()
+	}
+	return slices.Contains(allFits, doesNotFit)
 }
 
 // exclusionEdits returns the edit that removes the imported cluster from a block. A block that is for this cluster

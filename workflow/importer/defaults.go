@@ -19,15 +19,24 @@ import (
 
 // This file writes the usual (most common) values of each cluster into the defaults block, so that topic
 // blocks state only their exceptions.
-
-const minISRPath = "config." + state.MinISRConfig
-
-// usualPaths are the values that can become defaults. Other configs cannot: a retention that every future
-// topic inherits could delete records that nobody meant to lose.
-var usualPaths = []string{"partitions", "replication_factor", minISRPath}
+//
+// A path names an attribute, such as "partitions" or "replicas.racks". "The defaults" are the unnamed defaults block.
+// The topics vote on the value of each default. The value null means that there is no default.
 
 const (
+	factorPath = "replication_factor"
+	minISRPath = "config." + state.MinISRConfig
+)
+
+// addablePaths are the attributes that an import can add to the defaults. Any other default is changed only if the
+// user has already declared it. For example, an import never adds a retention: every future topic would inherit it,
+// and could lose records that nobody meant to delete.
+var addablePaths = []string{"partitions", factorPath, minISRPath}
+
+// These thresholds are rough choices.
+const (
 	// minPlurality is how many topics must share the most common value to make it the default without a majority.
+	// Only addablePaths can be decided without a majority.
 	minPlurality = 5
 	// minForPartitions is how many topics must agree to add a default for partitions. Two topics can agree by chance.
 	minForPartitions = 3
@@ -35,7 +44,7 @@ const (
 
 // tally counts the topics' votes for the value of one default.
 type tally struct {
-	// current is the value of the default, or null.
+	// current is the vote that leaves the default as it is. See voteToKeep.
 	current cty.Value
 	// votes has a value for each topic. A topic that needs no edit votes for the current value.
 	votes []cty.Value
@@ -63,7 +72,7 @@ func (t tally) usual(path string) (value cty.Value, isDecided bool) {
 		minVotes = minForPartitions
 	}
 	hasMajority := count > len(t.votes)/2
-	hasPlurality := slices.Contains(usualPaths, path) && count >= minPlurality
+	hasPlurality := slices.Contains(addablePaths, path) && count >= minPlurality
 	if count >= minVotes && (hasMajority || hasPlurality) {
 		return value, true
 	}
@@ -72,7 +81,7 @@ func (t tally) usual(path string) (value cty.Value, isDecided bool) {
 
 // isValuePath reports whether a path names the partitions, the replication factor or a config.
 func isValuePath(path string) bool {
-	return slices.Contains(usualPaths, path) || strings.HasPrefix(path, "config.")
+	return slices.Contains(addablePaths, path) || strings.HasPrefix(path, "config.")
 }
 
 // declaredValue returns the partitions, the replication factor or a config, as an import would write it.
@@ -82,7 +91,7 @@ func declaredValue(t *config.Topic, path string) cty.Value {
 	switch {
 	case path == "partitions":
 		return number(t.Partitions)
-	case path == "replication_factor":
+	case path == factorPath:
 		return number(t.ReplicationFactor)
 	case t.Config[key] == "":
 		return null
@@ -91,8 +100,10 @@ func declaredValue(t *config.Topic, path string) cty.Value {
 	}
 }
 
-// voteToKeep returns the vote that leaves a default as it is. For a value path, that is the declared value.
-// Other defaults, such as "replicas.racks", get a placeholder. usualValues drops it, so it never reaches a file.
+// voteToKeep returns the vote that leaves a default as it is. For "partitions", that is the declared value, such as 6.
+//
+// declaredValue cannot read other defaults, such as "replicas.racks". Their vote only has to differ from the value of
+// any edit, so the text of the path stands for "keep". If that vote wins, the default is not written.
 func voteToKeep(defaults *config.Topic, path string) cty.Value {
 	if isValuePath(path) {
 		return declaredValue(defaults, path)
@@ -100,38 +111,50 @@ func voteToKeep(defaults *config.Topic, path string) cty.Value {
 	return cty.StringVal(path)
 }
 
-// tallyOf collects the votes on one value of the unnamed defaults block. The keys of edits are topic names.
+// inheritsDefault reports whether a topic takes an attribute from the defaults. That includes an attribute that is
+// set nowhere, since the topic would inherit a new default.
+func inheritsDefault(d *config.Desired, topic *config.Topic, path string) bool {
+	// Lines has the file and line that set each attribute. For an inherited attribute, that is the line of the default.
+	return topic.Lines[path] == d.Defaults.Lines[path]
+}
+
+// couldInheritDefault reports whether a topic would take an attribute from the defaults if its own block were empty.
+// That is false if a named defaults block sets the attribute for the topic.
+func couldInheritDefault(d *config.Desired, name, path string) bool {
+	topicWithEmptyBlock, _ := d.DefaultsOf(name)
+	return inheritsDefault(d, &topicWithEmptyBlock, path)
+}
+
+// voteOfDeclared returns the vote of a declared topic that needs the given edits. The topic votes for the value of its
+// edit of path. Without such an edit, the topic votes to keep the default.
+func voteOfDeclared(edits []edit, path string, keep cty.Value) cty.Value {
+	for _, e := range edits {
+		if e.path == path {
+			return e.value
+		}
+	}
+	return keep
+}
+
+// tallyOf collects the votes on one default. edits has the edits that each declared topic needs, by topic name.
+// added has the topics that the import adds.
 //
-// A declared topic votes for the value of its edit, or for the current default if it needs no edit. An added topic
-// votes for its live value.
+// The declared topics that inherit the default always vote. On addablePaths, all topics that could inherit it vote.
 func (im *importer) tallyOf(path string, edits map[string][]edit, added []*importedTopic) tally {
 	d := im.desired()
 	t := tally{current: voteToKeep(&d.Defaults, path)}
-	// An inherited value keeps the source line of its default. If neither is set, both lines are zero.
-	inheritsDefault := func(topic *config.Topic) bool { return topic.Lines[path] == d.Defaults.Lines[path] }
-	// couldInherit is false if a named defaults block sets the value for the topic.
-	couldInherit := func(topic string) bool {
-		defaults, _ := d.DefaultsOf(topic)
-		return inheritsDefault(&defaults)
-	}
-	// On a usual path, all topics that could inherit the default vote. On other paths, only those that do inherit it.
-	isUsualPath := slices.Contains(usualPaths, path)
-	voteOf := func(topic string) cty.Value {
-		for _, e := range edits[topic] {
-			if e.path == path {
-				return e.value
-			}
-		}
-		return t.current
-	}
+	isAddable := slices.Contains(addablePaths, path)
 	for _, topic := range d.Topics {
-		if inheritsDefault(&topic) || (isUsualPath && couldInherit(topic.Name)) {
-			t.votes = append(t.votes, voteOf(topic.Name))
+		if inheritsDefault(d, &topic, path) || (isAddable && couldInheritDefault(d, topic.Name, path)) {
+			t.votes = append(t.votes, voteOfDeclared(edits[topic.Name], path, t.current))
 		}
 	}
-	for _, topic := range added {
+	if !isAddable {
+		return t
+	}
+	for _, topic := range added { // An added topic votes for its live value.
 		isIgnoredMinISR := path == minISRPath && wildcard.MatchAny(topic.ignored, state.MinISRConfig)
-		if isUsualPath && couldInherit(topic.name) && !isIgnoredMinISR {
+		if couldInheritDefault(d, topic.name, path) && !isIgnoredMinISR {
 			live := config.Topic{Partitions: topic.partitions, ReplicationFactor: topic.replicationFactor, Config: topic.config}
 			t.votes = append(t.votes, declaredValue(&live, path))
 		}
@@ -139,34 +162,43 @@ func (im *importer) tallyOf(path string, edits map[string][]edit, added []*impor
 	return t
 }
 
-// usualValues returns the defaults that should change for the imported cluster, by path. The argument has the
-// edits that each declared topic would otherwise need.
-//
-// Each step can overrule the steps before it:
-//  1. The topics vote on each value.
-//  2. If a replication factor is needed and the vote has decided none, the starter factor is used.
-//  3. correctReplication makes the replication factor and the min ISR suit the cluster.
-func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
-	d := im.desired()
+// defaultsToChange returns the defaults that should change for the imported cluster, by path. A null value removes
+// the default. edits is as for tallyOf.
+func (im *importer) defaultsToChange(edits map[string][]edit) map[string]cty.Value {
+	changes := map[string]cty.Value{}
+	for path, value := range im.chooseDefaults(edits) {
+		if !value.RawEquals(voteToKeep(&im.desired().Defaults, path)) {
+			changes[path] = value
+		}
+	}
+	return changes
+}
+
+// chooseDefaults returns a value for every declared or addable default, by path. edits is as for tallyOf.
+// The topics vote first. The later steps can overrule the vote on the replication factor and on the min ISR.
+func (im *importer) chooseDefaults(edits map[string][]edit) map[string]cty.Value {
 	added, _ := im.undeclaredTopics()
 	values, isDecided := map[string]cty.Value{}, map[string]bool{}
-	paths := slices.AppendSeq(slices.Clone(usualPaths), maps.Keys(d.Defaults.Lines))
+	paths := slices.AppendSeq(slices.Clone(addablePaths), maps.Keys(im.desired().Defaults.Lines))
 	for _, path := range lists.SortedUnique(paths) {
 		values[path], isDecided[path] = im.tallyOf(path, edits, added).usual(path)
 	}
-
-	// A cluster that is added later should not simply inherit a default replication factor of 1.
-	inheritsFactorOne := im.isAddingCluster() && d.Defaults.ReplicationFactor == 1
-	// New topics need a replication factor, even if the cluster has too few topics for a vote.
-	needsFactor := !hasDefaultsBlock(d) || inheritsFactorOne
-	if needsFactor && !isDecided["replication_factor"] {
+	if !isDecided[factorPath] && im.needsNewFactor() {
 		im.setStarterReplication(values, added)
 	}
-	im.correctReplication(values, edits, added)
-
-	isUnchanged := func(path string, v cty.Value) bool { return v.RawEquals(voteToKeep(&d.Defaults, path)) }
-	maps.DeleteFunc(values, isUnchanged)
+	im.capFactor(values, edits, added)
+	im.correctRedundancy(values, added)
 	return values
+}
+
+// needsNewFactor reports whether the import must choose a default replication factor, even if the vote decides none.
+func (im *importer) needsNewFactor() bool {
+	d := im.desired()
+	if !hasDefaultsBlock(d) {
+		return true // Future topics need a replication factor.
+	}
+	// If prod is added to the configuration of a dev cluster with one broker, prod must not simply inherit the factor 1.
+	return im.isAddingCluster() && d.Defaults.ReplicationFactor == 1
 }
 
 // hasDefaultsBlock reports whether a configuration has an unnamed defaults block.
@@ -177,44 +209,62 @@ func hasDefaultsBlock(d *config.Desired) bool { return d.Defaults.Source.File !=
 func (im *importer) setStarterReplication(values map[string]cty.Value, added []*importedTopic) {
 	d := im.desired()
 	factor, minISR := config.StarterReplication(d.Cluster, len(im.snapshot.Brokers))
-	values["replication_factor"] = number(factor)
+	values[factorPath] = number(factor)
 	hasNoTopics := len(added)+len(d.Topics) == 0
 	if minISR > 0 && hasNoTopics {
 		values[minISRPath] = number(minISR)
 	}
 }
 
-// correctReplication changes the replication factor and the min ISR in values so that they suit the cluster and
-// each other. The arguments edits and added are as for tallyOf.
-func (im *importer) correctReplication(values map[string]cty.Value, edits map[string][]edit, added []*importedTopic) {
+// isDeclaredFactorTooHigh reports whether the declared defaults ask for more replicas than the cluster has brokers.
+func (im *importer) isDeclaredFactorTooHigh() bool {
 	d, brokers := im.desired(), len(im.snapshot.Brokers)
+	knowsBrokers := brokers > 0 && !d.Cluster.Hosted // Some hosted services list one broker in place of many.
+	return knowsBrokers && d.Defaults.ReplicationFactor > brokers
+}
 
-	// A topic cannot have more replicas than the cluster has brokers.
-	knowsBrokers := brokers > 0 && !d.Cluster.Hosted
-	isDeclaredFactorTooHigh := knowsBrokers && d.Defaults.ReplicationFactor > brokers
-	isStillTooHighAfterVote := isDeclaredFactorTooHigh && intOf(values["replication_factor"]) > brokers
-	if isStillTooHighAfterVote {
-		mostCommon, _ := im.tallyOf("replication_factor", edits, added).mostCommon()
-		values["replication_factor"] = number(min(brokers, intOf(mostCommon)))
+// capFactor lowers the replication factor in values if the declared factor is too high, and the vote has not corrected
+// that. It takes the most common factor, even if only one topic has it. edits and added are as for tallyOf.
+func (im *importer) capFactor(values map[string]cty.Value, edits map[string][]edit, added []*importedTopic) {
+	brokers := len(im.snapshot.Brokers)
+	if im.isDeclaredFactorTooHigh() && intOf(values[factorPath]) > brokers {
+		mostCommon, _ := im.tallyOf(factorPath, edits, added).mostCommon()
+		values[factorPath] = number(min(brokers, intOf(mostCommon)))
 	}
-	factor := intOf(values["replication_factor"])
+}
+
+// correctRedundancy makes the replication factor and the min ISR in values suit each other.
+func (im *importer) correctRedundancy(values map[string]cty.Value, added []*importedTopic) {
+	factor := intOf(values[factorPath])
 	if factor <= 0 {
 		return // There is no default replication factor to compare the min ISR with.
 	}
-
-	areFirstDefaults := !hasDefaultsBlock(d) || im.isAddingCluster() // No defaults were chosen for this cluster yet.
-
-	// A min ISR above the replication factor can never be met. Drop it if this import chooses the factor.
-	isMinISRTooHigh := intOf(values[minISRPath]) > factor
-	if isMinISRTooHigh && (areFirstDefaults || isDeclaredFactorTooHigh) {
+	// A min ISR above the replication factor can never be met.
+	if intOf(values[minISRPath]) > factor && im.mayDropMinISR() {
 		values[minISRPath] = null
 	}
-
 	// A cluster's first defaults should allow writes while one broker is down. A factor of 2 with a min ISR of 2
 	// does not, so look for a better pair among the topics.
-	if areFirstDefaults && !im.survivesBrokerStop(values) {
-		maps.Copy(values, im.usualRedundancy(added))
+	if im.choosesFirstDefaults() && !im.survivesBrokerStop(values) {
+		if better := im.usualRedundancy(added); better != nil {
+			maps.Copy(values, better)
+		}
 	}
+}
+
+// choosesFirstDefaults reports whether nobody has chosen defaults for the imported cluster yet.
+func (im *importer) choosesFirstDefaults() bool {
+	return !hasDefaultsBlock(im.desired()) || im.isAddingCluster()
+}
+
+// mayDropMinISR reports whether the import may remove a default min ISR that is above the new replication factor.
+// For example, the defaults have the factor 3 and the min ISR 2, and the topics vote for the factor 1:
+//   - If the defaults were chosen for another cluster, the min ISR is dropped.
+//   - If the cluster has only one broker, the factor 3 cannot stay, so the min ISR is dropped too.
+//   - Otherwise, the defaults were chosen for this cluster and still fit it, so the min ISR stays. editIfValid then
+//     refuses the new factor, and the topics get that factor in their own blocks.
+func (im *importer) mayDropMinISR() bool {
+	return im.choosesFirstDefaults() || im.isDeclaredFactorTooHigh()
 }
 
 // intOf returns a value as a whole number, or 0 if it is null or anything else.
@@ -222,9 +272,10 @@ func intOf(v cty.Value) int { return topicconfig.IntValue(hclfile.ValueText(v)) 
 
 // survivesBrokerStop reports whether a topic with the given values accepts writes while one broker is down.
 func (im *importer) survivesBrokerStop(values map[string]cty.Value) bool {
-	factor := intOf(values["replication_factor"])
+	factor := intOf(values[factorPath])
 	minISR := hclfile.ValueText(values[minISRPath])
 	if values[minISRPath].IsNull() {
+		// Assumed returns "" for a topic whose Config is nil, so an unset min ISR counts as 1.
 		minISR = state.NewInheritance(im.snapshot).Assumed(&state.Topic{}, state.MinISRConfig)
 	}
 	return factor > max(1, topicconfig.IntValue(minISR))
@@ -241,19 +292,19 @@ func (im *importer) usualRedundancy(added []*importedTopic) (usual map[string]ct
 	pairOf := func(t *state.Topic) string {
 		return fmt.Sprint(t.UsualFactor(), " ", t.Overrides()[state.MinISRConfig])
 	}
-	var surviving, most int
+	var surviving, topicsWithUsual int
 	for _, same := range lists.GroupBy(topics, pairOf) {
 		live := &config.Topic{Config: same[0].Overrides()}
 		values := map[string]cty.Value{
-			"replication_factor": number(same[0].UsualFactor()),
-			minISRPath:           declaredValue(live, minISRPath),
+			factorPath: number(same[0].UsualFactor()),
+			minISRPath: declaredValue(live, minISRPath),
 		}
 		if !im.survivesBrokerStop(values) {
 			continue
 		}
 		surviving += len(same)
-		if len(same) > most {
-			usual, most = values, len(same)
+		if len(same) > topicsWithUsual {
+			usual, topicsWithUsual = values, len(same)
 		}
 	}
 	if failing := len(topics) - surviving; failing > surviving {
@@ -263,11 +314,11 @@ func (im *importer) usualRedundancy(added []*importedTopic) (usual map[string]ct
 }
 
 // addDefaults adds a defaults block with the usual values, unless that could change a topic of any cluster.
-func (im *importer) addDefaults(others []*config.Desired) (added bool) {
+func (im *importer) addDefaults(others []*config.Desired) (hasAdded bool) {
 	if im.team != nil || slices.ContainsFunc(append(others, im.desired()), hasTopicsOrDefaults) {
 		return false
 	}
-	values := im.usualValues(nil)
+	values := im.defaultsToChange(nil)
 	topics, _ := im.undeclaredTopics()
 	coversWholeNamedCluster := im.options.Topics == nil && im.desired().Cluster.Name != ""
 	// Without topics, only the import of a whole cluster writes defaults, as a start for that empty cluster.
@@ -292,36 +343,59 @@ func hasTopicsOrDefaults(d *config.Desired) bool {
 }
 
 // editDefaults overrides the unnamed defaults block with the usual values of this cluster. A cluster with
-// fewer brokers then needs one line for its replication factor, instead of one per topic.
-func (im *importer) editDefaults(byTopic map[string][]edit) {
+// fewer brokers then needs one line for its replication factor, instead of one per topic. editDefaults reports
+// whether it has changed the block.
+func (im *importer) editDefaults(byTopic map[string][]edit) (hasChanged bool) {
+	if !im.mayEditDefaults() {
+		return false
+	}
 	d := im.desired()
-	// An update leaves the defaults alone. So does an import of only some topics, unless it adds the cluster.
-	selectsSome := im.options.Topics != nil || im.team != nil
-	isPartial := im.options.Update || (selectsSome && !im.isAddingCluster())
-	if !hasDefaultsBlock(d) || !im.hasOtherClusters() || isPartial {
-		return
-	}
 	b := im.blockAt(d.Defaults.Source)
-	// Turn off the placement rules of the defaults, but only if the block has an error in this cluster. For instance,
-	// a rule that names another cluster's site is an error even if no topic inherits it.
-	var edits []edit
-	turnOffRules := placementEdits(&d.Defaults, config.SpreadDefault, replicasDiffer)
-	if len(turnOffRules) > 0 && im.hasGeneralErrorIn(b) {
-		edits = turnOffRules
-	}
-	values := im.usualValues(byTopic)
+	edits := im.turnOffInvalidDefaultRules(b)
+	values := im.defaultsToChange(byTopic)
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		edits = append(edits, edit{subject: "the defaults", path: path, value: values[path], at: d.Defaults.At(path)})
 	}
-	if len(edits) > 0 {
-		im.editIfValid(map[*block][]edit{b: im.forCluster(b, edits)})
+	if len(edits) == 0 {
+		return false
 	}
+	loadedBefore := im.loaded
+	im.editIfValid(map[*block][]edit{b: im.forCluster(b, edits)})
+	return im.loaded != loadedBefore // Only an edit that changes the text reloads the configuration.
 }
 
-// changedDefaults returns a line for each usual value that differs. The user must see these lines, because
+// mayEditDefaults reports whether this import may change existing defaults for the imported cluster.
+func (im *importer) mayEditDefaults() bool {
+	if !hasDefaultsBlock(im.desired()) || im.options.Update {
+		return false
+	}
+	if !im.hasOtherClusters() {
+		return false // The defaults were chosen for this very cluster.
+	}
+	if im.isAddingCluster() {
+		return true // The defaults were chosen for other clusters.
+	}
+	// A few selected topics must not decide the defaults of the whole cluster.
+	selectsAllTopics := im.options.Topics == nil && im.team == nil
+	return selectsAllTopics
+}
+
+// turnOffInvalidDefaultRules returns the edits that turn off the placement rules of the defaults, whose block is b.
+// It returns edits only if the block itself has an error in the imported cluster. For example, a rule that names
+// another cluster's site is an error even if no topic inherits the rule.
+func (im *importer) turnOffInvalidDefaultRules(b *block) []edit {
+	// With replicasDiffer, placementEdits turns off the rules for both leaders and replicas.
+	edits := placementEdits(&im.desired().Defaults, config.SpreadDefault, replicasDiffer)
+	if len(edits) > 0 && im.hasGeneralErrorIn(b) {
+		return edits
+	}
+	return nil
+}
+
+// changedDefaults returns a line for each of addablePaths that differs. The user must see these lines, because
 // old topics can outvote a replication factor or a min ISR that was chosen for new topics.
 func changedDefaults(before, after *config.Topic) (lines []string) {
-	for _, path := range usualPaths {
+	for _, path := range addablePaths {
 		if value := declaredValue(after, path); !value.RawEquals(declaredValue(before, path)) {
 			lines = append(lines, attributeOf(path)+" = "+hclfile.ValueText(value))
 		}

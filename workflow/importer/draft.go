@@ -26,7 +26,7 @@ type draft struct {
 
 	// loaded is the draft as evaluated for the imported cluster, with IgnoreContradictions.
 	loaded *config.Loaded
-	// parsed caches the results of blocksIn until the next change.
+	// parsed has the results of blocksIn, by file. Until the next change, each block therefore has one *block.
 	parsed map[string][]*block
 	// created has the names of the new files.
 	created map[string]bool
@@ -35,7 +35,8 @@ type draft struct {
 	warnings diag.Set
 }
 
-// block is a top-level block of a draft. It is valid until the draft changes.
+// block is a top-level block of a draft. It is valid until the draft changes. Blocks are identified by their pointers,
+// both in comparisons and as map keys.
 type block struct {
 	*hclsyntax.Block
 	// text is the block's source, including a comment that follows its closing brace.
@@ -135,16 +136,17 @@ func (d *draft) blocksIn(file string) []*block {
 	if blocks, isParsed := d.parsed[file]; isParsed {
 		return blocks
 	}
-	d.parsed[file] = nil
+	var blocks []*block
 	src := d.loaded.Text(file)
 	if body := hclfile.Parse(file, src).Body; body != nil {
 		for _, syntax := range body.Blocks {
 			end := syntax.Range().End.Byte
 			end += len(trailingComment.Find(src[end:]))
-			d.parsed[file] = append(d.parsed[file], &block{Block: syntax, text: string(src[syntax.Range().Start.Byte:end])})
+			blocks = append(blocks, &block{Block: syntax, text: string(src[syntax.Range().Start.Byte:end])})
 		}
 	}
-	return d.parsed[file]
+	d.parsed[file] = blocks
+	return blocks
 }
 
 // trailingComment matches the comments at the start of a text: any number of /* */, and then one with # or //.
@@ -180,22 +182,29 @@ func (d *draft) edit(edits map[*block][]edit) {
 	d.change(edited, nil)
 }
 
-// editIfValid tries edits on a copy of the draft, and applies them only if the copy then has no
-// error that stops all plans. See diag.IsGeneralError.
+// editIfValid applies edits only if the draft then has no general error, which is an error without an address.
+// Otherwise it leaves the draft unchanged, and adds no warning. See diag.IsGeneralError.
 func (d *draft) editIfValid(edits map[*block][]edit) {
-	// The trial gets its own copy of each field that edit changes in place. It can share parsed, which is only a
-	// cache, and created, because edit creates no files.
-	trial := *d
-	trial.inputs.Edited = maps.Clone(d.inputs.Edited)
-	trial.changed = map[string]map[string]bool{}
-	trial.warnings = diag.Set{}
+	trial := d.copyForEdits()
 	trial.edit(edits)
 	if !slices.ContainsFunc(trial.load(d.inputs.Cluster, reportContradictions).Diagnostics, diag.IsGeneralError) {
 		d.edit(edits)
 	}
 }
 
-// hasGeneralErrorIn reports whether a block has an error that is not about one topic.
+// copyForEdits returns a copy of the draft on which the method edit can be called without changing the original.
+//
+// The copy must share the map parsed with the original. Edits are keyed by the original's *block pointers. If the copy
+// parsed the files again, its blocks would have other pointers, and it would apply none of the edits.
+func (d *draft) copyForEdits() *draft {
+	trial := *d // This shares the map created too, which is safe because edits create no files.
+	trial.inputs.Edited = maps.Clone(d.inputs.Edited)
+	trial.changed = map[string]map[string]bool{}
+	trial.warnings = diag.Set{}
+	return &trial
+}
+
+// hasGeneralErrorIn reports whether a block has a general error. See diag.IsGeneralError.
 func (d *draft) hasGeneralErrorIn(b *block) bool {
 	loaded := d.load(d.inputs.Cluster, reportContradictions)
 	return slices.ContainsFunc(loaded.Diagnostics, func(found diag.Diagnostic) bool {
@@ -206,7 +215,8 @@ func (d *draft) hasGeneralErrorIn(b *block) bool {
 // emptyBody matches a block with only white space between its braces.
 var emptyBody = regexp.MustCompile(`^([^{]*)\{\s+\}`)
 
-// editedText returns the text of a block after the edits that are possible.
+// editedText returns the text of a block after the edits that are possible, and adds a warning for each other edit.
+// If the edits leave the block's body empty, the body becomes {}.
 func (d *draft) editedText(b *block, edits []edit) string {
 	text := b.text
 	for _, e := range edits {
@@ -215,15 +225,7 @@ func (d *draft) editedText(b *block, edits []edit) string {
 			text = edited
 			continue
 		}
-		at := e.at
-		// The obstacle is the attribute that prevents the edit. The warning points at that attribute, unless the edit
-		// already names a line of the block's body.
-		isHeaderLine := at == b.source()
-		isBodyLine := d.blockAt(at) == b && !isHeaderLine
-		if a := b.Body.Attributes[obstacle.Name]; a != nil && !isBodyLine {
-			at = diag.Source{File: b.file(), Line: a.SrcRange.Start.Line}
-		}
-		d.warn(at, "Cannot update "+strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
+		d.warn(d.warningSource(b, e, obstacle), "Cannot update "+strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
 			e.describeValue()+" ballast does not change expressions, or blocks with for_each. Edit it by hand.")
 	}
 	if text != b.text {
@@ -232,48 +234,90 @@ func (d *draft) editedText(b *block, edits []edit) string {
 	return text
 }
 
+// warningSource returns the line for the warning that an edit of b is not possible. The obstacle is the attribute that
+// prevents the edit, such as for_each.
+func (d *draft) warningSource(b *block, e edit, obstacle *hclsyntax.Attribute) diag.Source {
+	if isInBody := d.blockAt(e.at) == b && e.at != b.source(); isInBody {
+		return e.at // The block itself declares the current value in this line, so the user must edit this line.
+	}
+	// The obstacle was parsed from the block's text alone, so its range is not a position in the file. Take the
+	// position from the same attribute in b.
+	if inFile := b.Body.Attributes[obstacle.Name]; inFile != nil {
+		return diag.Source{File: b.file(), Line: inFile.SrcRange.Start.Line}
+	}
+	return e.at
+}
+
 // change replaces the texts of the edited blocks, adds new blocks, and evaluates the draft again.
-//
-// A new block goes to the first of these places that applies:
-//  1. After the block newBlock.after.
-//  2. With several clusters: after the last block with the same type and label in its folder.
-//  3. With several clusters: at the end of its file, if that file exists.
-//  4. Into a new file.
 func (d *draft) change(edited map[*block]string, added []newBlock) {
 	if len(edited)+len(added) == 0 {
 		return
 	}
-	replacements := map[*block]string{}
-	for b, text := range edited {
-		replacements[b] = text
+	for b := range edited {
 		d.noteChange(b.Type, b.label())
 	}
-	siblings := d.lastBlocksByHeader()
-	appended := map[string][]string{} // The keys are file names.
 	for _, n := range added {
 		d.noteChange(n.kind, n.label)
-		sibling := siblings[folderAndHeader{folder: path.Dir(n.file), kind: n.kind, label: n.label}]
-		if preceding := cmp.Or(n.after, sibling); preceding != nil {
-			textSoFar := cmp.Or(replacements[preceding], preceding.text)
-			replacements[preceding] = textSoFar + "\n\n" + n.text
-		} else {
-			appended[n.file] = append(appended[n.file], n.text)
-		}
+	}
+	afterBlock, atEndOfFile := d.placeBlocks(added)
+
+	// To insert new blocks after a block, replace that block with its own text followed by theirs.
+	replacements := map[*block]string{}
+	maps.Copy(replacements, edited)
+	for b, newTexts := range afterBlock {
+		replacements[b] = cmp.Or(edited[b], b.text) + "\n\n" + strings.Join(newTexts, "\n\n")
 	}
 	texts := d.replaced(replacements)
-	for file, blocks := range appended {
-		extendsExistingFile := d.hasOtherClusters() && d.loaded.Text(file) != nil
-		if !extendsExistingFile {
-			file = files.UnusedName(d.dir, file)
-			d.created[file] = true
-		}
-		before := cmp.Or(texts[file], string(d.loaded.Text(file)))
-		texts[file] = strings.TrimRight(before, "\r\n") + "\n\n" + strings.Join(blocks, "\n\n")
+
+	for wantedFile, newTexts := range atEndOfFile {
+		file := d.claimFile(wantedFile)
+		textSoFar := cmp.Or(texts[file], string(d.loaded.Text(file))) // It is "" if the draft lacks the file.
+		texts[file] = strings.TrimRight(textSoFar, "\r\n") + "\n\n" + strings.Join(newTexts, "\n\n")
 	}
 	for file, text := range texts {
+		// The text of a new file begins with the "\n\n" from above, so trim it.
 		d.inputs.Edited[file] = []byte(strings.TrimLeft(text, "\r\n"))
 	}
 	d.reload()
+}
+
+// placeBlocks decides where new blocks go, and returns their texts by place. A new block goes to the first of these
+// places that applies:
+//  1. After the block newBlock.after.
+//  2. With several clusters: after the last block with the same type and label in its folder. For example, the
+//     topic "orders" of dev then follows the topic "orders" of prod.
+//  3. At the end of the file newBlock.file, or of the file that claimFile chooses instead.
+func (d *draft) placeBlocks(added []newBlock) (afterBlock map[*block][]string, atEndOfFile map[string][]string) {
+	var namesakes map[folderAndHeader]*block
+	if d.hasOtherClusters() {
+		namesakes = d.lastBlocksByHeader()
+	}
+	afterBlock, atEndOfFile = map[*block][]string{}, map[string][]string{}
+	for _, n := range added {
+		namesake := namesakes[folderAndHeader{folder: path.Dir(n.file), kind: n.kind, label: n.label}]
+		if preceding := cmp.Or(n.after, namesake); preceding != nil {
+			afterBlock[preceding] = append(afterBlock[preceding], n.text)
+		} else {
+			atEndOfFile[n.file] = append(atEndOfFile[n.file], n.text)
+		}
+	}
+	return afterBlock, atEndOfFile
+}
+
+// claimFile returns the file that gets the new blocks for a wanted file. If the import creates that file, claimFile
+// adds it to d.created.
+//
+// With several clusters, the import edits the user's files anyway, so it also appends to them. With one cluster, new
+// blocks go only into new files. If topics.hcl is on the disk, they then go into imported-1-topics.hcl.
+func (d *draft) claimFile(wanted string) string {
+	if d.hasOtherClusters() && d.loaded.Text(wanted) != nil {
+		return wanted
+	}
+	// UnusedName looks only at the disk, and the draft is only in memory. So a later change of the draft gets the same
+	// name again, and appends to the same new file.
+	file := files.UnusedName(d.dir, wanted)
+	d.created[file] = true
+	return file
 }
 
 // format formats the files that changed. Formatting takes longer than loading, so it is done only once, at the
@@ -289,13 +333,11 @@ func (d *draft) format() {
 
 type folderAndHeader struct{ folder, kind, label string }
 
-// lastBlocksByHeader returns the last block for each folder, kind and label. With one cluster it returns none.
+// lastBlocksByHeader returns the last block for each folder, kind and label.
 func (d *draft) lastBlocksByHeader() map[folderAndHeader]*block {
 	last := map[folderAndHeader]*block{}
-	if d.hasOtherClusters() {
-		for _, b := range d.blocks() {
-			last[folderAndHeader{folder: path.Dir(b.file()), kind: b.Type, label: b.label()}] = b
-		}
+	for _, b := range d.blocks() {
+		last[folderAndHeader{folder: path.Dir(b.file()), kind: b.Type, label: b.label()}] = b
 	}
 	return last
 }

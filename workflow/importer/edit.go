@@ -17,7 +17,8 @@ import (
 )
 
 // This file edits the source text of one block. It works on byte offsets instead of using hclwrite, which can
-// only replace an object as a whole and would lose the comments in it.
+// only replace an object as a whole and would lose the comments in it. The edited text is not indented or aligned.
+// The draft formats each file that it changes.
 
 // edit gives an attribute or a config of a block another value.
 type edit struct {
@@ -28,13 +29,16 @@ type edit struct {
 	onCluster string
 	// path names the attribute, like a key of config.Topic.Lines. It can also be addedRules or replacedRules.
 	path string
-	// value is the new value. Null removes an existing attribute, unless the field inherited is true. If the attribute
-	// is missing, null is written like any other value: NAME = null.
+	// value is the new value. What a null does depends on the block:
+	//   - If the block lacks the attribute, NAME = null is added.
+	//   - If the block has the attribute and inherited is true, the attribute becomes NAME = null.
+	//   - If the block has the attribute and inherited is false, the attribute is removed.
 	value cty.Value
 	// rules has the ACLs to write. It is used instead of the field value for the paths addedRules
 	// and replacedRules.
 	rules []state.ACL
-	// inherited means that a default may apply to the attribute. Only an explicit NAME = null turns that default off.
+	// inherited is true if a default may apply to the attribute. Removing the attribute would then bring the default
+	// into effect, whereas NAME = null turns the default off. An edit of an "on" block ignores this field.
 	inherited bool
 	// at is where the current value is declared.
 	at diag.Source
@@ -44,7 +48,7 @@ type edit struct {
 	keepsMinISRInMap bool
 }
 
-// equal reports whether two edits have the same path and value. It does not compare the field rules.
+// equal reports whether two edits have the same path and value. It compares no other fields.
 func (e edit) equal(other edit) bool { return e.path == other.path && e.value.RawEquals(other.value) }
 
 // describeValue returns a sentence for a warning that says what the edit would have written.
@@ -93,45 +97,66 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 	return e.setAttribute(text, block, e.path)
 }
 
-// setConfig carries out the edit of a config for applyTo. The min ISR of a topic goes into the attribute
-// min_insync_replicas, unless the map of configs already has it.
+// setConfig carries out the edit of a config for applyTo. Most configs are entries of the map config = { ... }.
 func (e edit) setConfig(
 	text string, block *hclsyntax.Block, key string,
 ) (edited string, obstacle *hclsyntax.Attribute) {
-	attributes := block.Body.Attributes
-	isMinISR := key == state.MinISRConfig && !e.keepsMinISRInMap
-	configs := attributes["config"]
-	entry := hclfile.ValueText(cty.StringVal(key)) + " = " + hclfile.ValueText(e.value)
-	switch {
-	case isMinISR && (configs == nil || attributes["min_insync_replicas"] != nil):
+	if e.usesMinISRAttribute(block, key) {
 		return e.setAttribute(text, block, "min_insync_replicas")
-	case configs == nil:
-		return insertAttribute(text, block, "config = { "+entry+" }"), nil
 	}
-	object, isObject := configs.Expr.(*hclsyntax.ObjectConsExpr)
-	if !isObject {
+	newEntry := hclfile.ValueText(cty.StringVal(key)) + " = " + hclfile.ValueText(e.value)
+	configs := block.Body.Attributes["config"]
+	if configs == nil {
+		return insertAttribute(text, block, "config = { "+newEntry+" }"), nil
+	}
+	entry, isSearchable := findEntry(configs.Expr, key)
+	if !isSearchable {
 		return "", configs
 	}
-	for _, item := range object.Items {
+	object := configs.Expr.(*hclsyntax.ObjectConsExpr) // Only an object is searchable.
+	switch {
+	case entry == nil:
+		return insert(text, object.Range(), newEntry), nil
+	case !isLiteral(entry.ValueExpr):
+		return "", configs
+	case e.removes() && len(object.Items) == 1: // The map would be empty, so remove the whole attribute.
+		return remove(text, configs.NameRange, object.Range()), nil
+	}
+	return e.replace(text, entry.KeyExpr.Range(), entry.ValueExpr)
+}
+
+// usesMinISRAttribute reports whether a config is written as the attribute min_insync_replicas. That is the usual place
+// for the min ISR of a topic. But if the block lacks the attribute, and its map of configs may have the min ISR, the
+// edit goes to the map.
+func (e edit) usesMinISRAttribute(block *hclsyntax.Block, key string) bool {
+	if key != state.MinISRConfig || e.keepsMinISRInMap {
+		return false
+	}
+	configs := block.Body.Attributes["config"]
+	if configs == nil || block.Body.Attributes["min_insync_replicas"] != nil {
+		return true
+	}
+	entry, isSearchable := findEntry(configs.Expr, key)
+	return isSearchable && entry == nil
+}
+
+// findEntry returns the entry of a map with the given key, or nil. isSearchable is false if an expression may hide the
+// key: either the whole map is computed, as in config = local.x, or the search meets a computed key.
+func findEntry(configs hclsyntax.Expression, key string) (entry *hclsyntax.ObjectConsItem, isSearchable bool) {
+	object, isObject := configs.(*hclsyntax.ObjectConsExpr)
+	if !isObject {
+		return nil, false
+	}
+	for i, item := range object.Items {
 		name, diags := item.KeyExpr.Value(nil)
-		isKey := name.RawEquals(cty.StringVal(key))
-		switch {
-		case diags.HasErrors(): // A computed key could be the one to edit.
-			return "", configs
-		case !isKey:
-			continue
-		case !isLiteral(item.ValueExpr):
-			return "", configs
-		case e.removes() && len(object.Items) == 1:
-			return remove(text, configs.NameRange, object.Range()), nil
-		default:
-			return e.replace(text, item.KeyExpr.Range(), item.ValueExpr)
+		if diags.HasErrors() {
+			return nil, false
+		}
+		if name.RawEquals(cty.StringVal(key)) {
+			return &object.Items[i], true
 		}
 	}
-	if isMinISR { // The map does not have the key.
-		return e.setAttribute(text, block, "min_insync_replicas")
-	}
-	return insert(text, object.Range(), entry), nil
+	return nil, true
 }
 
 // isPossibleIn reports whether nothing in the text of a block prevents the edit.
@@ -140,38 +165,56 @@ func (e edit) isPossibleIn(text string) bool {
 	return obstacle == nil
 }
 
-// applyToOverride carries out an edit of an "on" block for applyTo. An override is an assignment in that block, as in
-// on "prod" { partitions = 12 }.
-//   - If an override exists, and the outer block already has the new value, the override is removed.
-//   - If an override exists, and the new value is null, the override is removed too.
-//   - Otherwise, the new value is written as the override, even if it is null.
+// applyToOverride carries out an edit of an "on" block for applyTo. An override is an assignment in such a block.
+// The examples edit the cluster prod in a topic whose outer block has partitions = 6:
 //
-// After a removal, the cluster can inherit a wrong value. The import repeats its edits, so the next round writes null.
+//	override before   new value   override after
+//	none              12          on "prod" { partitions = 12 }
+//	partitions = 9    12          on "prod" { partitions = 12 }
+//	partitions = 9    6           none, because the outer block already says 6
+//	partitions = 9    null        none
+//	none              null        on "prod" { partitions = null }
+//
+// The last two rows mean that turning a value off can take two rounds of the import. The first round removes the
+// override. If the cluster then inherits a value, the second round finds that difference and writes the null.
 func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
-	cluster := e.onCluster
-	e.onCluster = ""    // The calls below must edit the block that they get, not an "on" block inside it.
-	e.inherited = false // A null must remove the override.
-	if e.isAlreadyIn(text) {
-		if withoutOverride, ok := e.removeOverride(text, block, cluster); ok {
+	if e.outerBlockHasValue(text) {
+		if withoutOverride, wasRemoved := e.removeOverride(text, block); wasRemoved {
 			return withoutOverride, nil
 		}
 	}
-	return e.applyWithin(text, block, "on", cluster)
+	return e.plainEdit(e.value).applyWithin(text, block, "on", e.onCluster)
 }
 
-// isAlreadyIn reports whether the text of a block already has the edit's value.
-func (e edit) isAlreadyIn(text string) bool {
-	edited, obstacle := e.applyTo(text)
+// plainEdit returns an edit of the same attribute to the given value. That edit changes the very block that it is
+// applied to, and not an "on" block inside it. With a null, it always removes an existing attribute.
+func (e edit) plainEdit(value cty.Value) edit {
+	e.value = value
+	e.onCluster = ""
+	e.inherited = false
+	return e
+}
+
+// outerBlockHasValue reports whether a block has the edit's value outside of its "on" blocks. That is so if writing
+// the value there would change nothing.
+func (e edit) outerBlockHasValue(text string) bool {
+	edited, obstacle := e.plainEdit(e.value).applyTo(text)
 	return obstacle == nil && edited == text
 }
 
-// removeOverride removes the edit's attribute from the "on" block of a cluster. ok is false if that block does not
-// have the attribute, or if an obstacle prevents the removal.
-func (e edit) removeOverride(text string, block *hclsyntax.Block, cluster string) (edited string, ok bool) {
-	e.value = null
-	edited, obstacle := e.applyWithin(text, block, "on", cluster)
-	// A null removes an existing attribute, which shortens the text. Otherwise, it adds NAME = null.
-	return edited, obstacle == nil && len(edited) < len(text)
+// removeOverride removes the edit's attribute from the "on" block of e.onCluster. It fails if that block lacks the
+// attribute, or if an obstacle prevents the removal.
+func (e edit) removeOverride(text string, block *hclsyntax.Block) (edited string, wasRemoved bool) {
+	edited, obstacle := e.plainEdit(null).applyWithin(text, block, "on", e.onCluster)
+	if obstacle != nil {
+		return "", false
+	}
+	// An edit to null has two possible results. If the override existed, it is gone, and the text is shorter.
+	// If there was no override, the edit has added NAME = null, and that result is of no use here.
+	if len(edited) >= len(text) {
+		return "", false
+	}
+	return edited, true
 }
 
 // applyWithin applies the edit to an inner block, such as replicas. It adds that block if it is missing, and
@@ -181,23 +224,7 @@ func (e edit) applyWithin(
 ) (edited string, obstacle *hclsyntax.Attribute) {
 	existing := innerBlock(outer, kind, labels...)
 	if existing == nil {
-		header := kind
-		for _, label := range labels {
-			header += " " + hclfile.ValueText(cty.StringVal(label))
-		}
-		added, _ := e.applyTo(header + " {}") // Nothing in an empty block can prevent an edit.
-		// Write a new block with one attribute on one line, as in on "prod" { partitions = 12 }.
-		lines := strings.Split(added, "\n")
-		hasOneLineInBraces := len(lines) == 3 // The other two lines are the header and the closing brace.
-		if hasOneLineInBraces && len(parseBlock(added).Body.Blocks) == 0 {
-			added = strings.Join(lines, " ")
-		}
-		siblings := outer.Body.Blocks
-		followsSameKind := len(siblings) > 0 && siblings[len(siblings)-1].Type == kind
-		if len(outer.Body.Attributes) > 0 && !followsSameKind {
-			added = "\n" + added
-		}
-		return insert(text, bracesOf(outer), added), nil
+		return addInnerBlock(text, outer, kind, e.newBlockText(kind, labels)), nil
 	}
 	start, end := existing.Range().Start.Byte, existing.Range().End.Byte
 	edited, obstacle = e.applyTo(text[start:end])
@@ -209,6 +236,35 @@ func (e edit) applyWithin(
 		return strings.TrimRight(text[:start], " \t\r\n") + text[end:], nil
 	}
 	return text[:start] + edited + text[end:], nil
+}
+
+// newBlockText returns the text of a new block that has only the edit's value. A block with one attribute takes one
+// line, as in on "prod" { partitions = 12 }.
+func (e edit) newBlockText(kind string, labels []string) string {
+	header := kind
+	for _, label := range labels {
+		header += " " + hclfile.ValueText(cty.StringVal(label))
+	}
+	text, _ := e.applyTo(header + " {}") // Nothing in an empty block can prevent an edit.
+	lines := strings.Split(text, "\n")
+	hasOneLineInBraces := len(lines) == 3 // The other two lines are the header and the closing brace.
+
+	// HCL does not allow an inner block in a block on one line.
+	if hasOneLineInBraces && len(parseBlock(text).Body.Blocks) == 0 {
+		return strings.Join(lines, " ")
+	}
+	return text
+}
+
+// addInnerBlock adds the text of a block of the given kind at the end of outer. If outer has attributes, a blank line
+// comes first. Blocks of the same kind follow each other without a blank line.
+func addInnerBlock(text string, outer *hclsyntax.Block, kind, innerText string) string {
+	siblings := outer.Body.Blocks
+	followsSameKind := len(siblings) > 0 && siblings[len(siblings)-1].Type == kind
+	if len(outer.Body.Attributes) > 0 && !followsSameKind {
+		return insert(text, bracesOf(outer), "\n"+innerText)
+	}
+	return insert(text, bracesOf(outer), innerText)
 }
 
 // emptyBlock matches a block that has no content, or only config = {}.
@@ -301,14 +357,9 @@ func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) st
 	// Element i, with the comma and the comments after it, is text[starts[i]:starts[i+1]].
 	starts := lists.Map(list.Exprs, func(e hclsyntax.Expression) int { return e.Range().Start.Byte })
 	starts = append(starts, closingBracket)
-	endsLine := func(s string) bool { return strings.HasSuffix(strings.TrimRight(s, " \t"), "\n") }
 	isMultiline := endsLine(text[:closingBracket])
-	commaIfNeeded := func(following []cty.Value) string {
-		if len(following) > 0 || isMultiline {
-			return ","
-		}
-		return ""
-	}
+	// unwritten has the wanted elements that are not in the new list yet. Each of them is written later, either in its
+	// old place or at the end. So an element is the last one of the new list if it leaves unwritten empty.
 	unwritten := slices.Clone(wanted)
 	edited := text[list.SrcRange.Start.Byte:starts[0]]
 	for i, element := range list.Exprs {
@@ -318,7 +369,7 @@ func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) st
 		value, _ := element.Value(nil) // It is a literal.
 		if at := slices.IndexFunc(unwritten, value.RawEquals); at >= 0 {
 			unwritten = slices.Delete(unwritten, at, at+1)
-			edited += elementText + beforeComma + commaIfNeeded(unwritten) + afterComma
+			edited += elementText + beforeComma + commaAfter(len(unwritten) == 0, isMultiline) + afterComma
 			continue
 		}
 		// The element is removed, and the comments around it stay.
@@ -329,13 +380,24 @@ func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) st
 		edited += rest
 	}
 	for i, value := range unwritten {
-		edited += hclfile.ValueText(value) + commaIfNeeded(unwritten[i+1:])
+		edited += hclfile.ValueText(value) + commaAfter(i == len(unwritten)-1, isMultiline)
 		if isMultiline {
 			edited += "\n"
 		}
 	}
 	return edited + "]"
 }
+
+// commaAfter returns the comma after an element of a list. The last element gets one only in a list of several lines.
+func commaAfter(isLast, isMultiline bool) string {
+	if isLast && !isMultiline {
+		return ""
+	}
+	return ","
+}
+
+// endsLine reports whether a text ends with a line break, apart from any indentation after it.
+func endsLine(text string) bool { return strings.HasSuffix(strings.TrimRight(text, " \t"), "\n") }
 
 // cutComma splits the text after an element of a list at its comma. Without a comma, the second result has
 // the whole text.
@@ -361,6 +423,7 @@ func remove(text string, first, last hcl.Range) string {
 	}
 	before := strings.TrimRight(text[:start], " \t") + commentsIn(text[start:end])
 	after := strings.TrimLeft(text[end:], " \t\r")
+	// If comments stay, before ends with the space that commentsIn adds. The line then stays too.
 	if strings.HasSuffix(before, "\n") { // Leave no empty line.
 		after = strings.TrimPrefix(after, "\n")
 	}
@@ -393,7 +456,7 @@ func insertAttribute(text string, block *hclsyntax.Block, line string) string {
 func insertFirst(text string, block *hclsyntax.Block, line string) string {
 	head, content, tail := splitAtBraces(text, bracesOf(block))
 	if len(block.Body.Attributes) == 0 && len(block.Body.Blocks) > 0 {
-		line += "\n"
+		line += "\n" // A blank line separates the new attribute from the inner blocks.
 	}
 	return head + "\n" + line + content + "\n" + tail
 }

@@ -20,7 +20,8 @@ import (
 
 // This file writes new blocks and values as HCL.
 
-// singleConfig matches a map of configs with one entry, which fits on one line.
+// singleConfig matches a map of configs with exactly one entry, and captures that entry. A longer map cannot match,
+// because "." does not match a line break. The text is not formatted yet, so all spaces are optional.
 var singleConfig = regexp.MustCompile(`config *= *\{\n *(.*)\n *\}`)
 
 // makeBlock returns a block with comments above it. The label is "" for a kind that has none.
@@ -36,10 +37,15 @@ func makeBlock(file, kind, label string, comments []string, fill func(*hclwrite.
 		text.WriteString("# " + comment + "\n")
 	}
 	source := bytes.TrimSpace(syntax.BuildTokens(nil).Bytes())
-	source = singleConfig.ReplaceAll(source, []byte("config = { $1 }"))
-	source = bytes.Replace(source, []byte("{\n}"), []byte("{}"), 1) // An empty block fits on one line, too.
-	text.Write(source)
+	text.Write(joinShortBlocks(source))
 	return newBlock{file: file, kind: kind, label: label, text: text.String()}
+}
+
+// joinShortBlocks removes line breaks that hclwrite adds, but that a person would not write. It puts a map with a
+// single config on one line, and writes the first empty block as {}.
+func joinShortBlocks(source []byte) []byte {
+	source = singleConfig.ReplaceAll(source, []byte("config = { $1 }"))
+	return bytes.Replace(source, []byte("{\n}"), []byte("{}"), 1)
 }
 
 // bootstrapAddresses adds addresses of live brokers to the given ones until there are three, so that ballast
@@ -126,7 +132,8 @@ func literalOfType(t state.ConfigType, value string) cty.Value {
 	case t == state.TypeDouble:
 		f, err := strconv.ParseFloat(value, 64)
 		isFinite := err == nil && !math.IsNaN(f) && !math.IsInf(f, 0)
-		if isFinite && strconv.FormatFloat(f, 'f', -1, 64) == value {
+		keepsItsText := strconv.FormatFloat(f, 'f', -1, 64) == value // This holds for "0.5", but not for "0.50".
+		if isFinite && keepsItsText {
 			return cty.MustParseNumberVal(value)
 		}
 	}

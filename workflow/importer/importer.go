@@ -32,7 +32,8 @@ type Options struct {
 	Team string
 	// Internal also imports the topics that Kafka and applications manage.
 	Internal bool
-	// Update writes live values into existing blocks, instead of adding blocks.
+	// Update writes live values into existing blocks, instead of adding blocks. With several clusters, an import
+	// does both; see Import.
 	Update bool
 	// NewCluster is a cluster block to add. It is nil if the configuration already has the block, or needs none.
 	// Import fills its bootstrap list up to three addresses with those of live brokers.
@@ -74,7 +75,7 @@ type Result struct {
 // Skipped is a topic that an import leaves undeclared.
 type Skipped struct {
 	Topic string
-	// Reason says why the topic is skipped. It is the end of a phrase such as "3 topics, internal to Kafka".
+	// Reason says why the topic is skipped, such as "internal to Kafka". It is shown after a count of topics.
 	Reason string
 	// Glob is the glob to add to unmanaged.expected for the topic. It is "" if the topic is internal to Kafka, or is
 	// already expected.
@@ -101,12 +102,14 @@ const maxRounds = 30
 // the existing blocks can describe another cluster, so Import always adds and edits. It never changes what
 // the files declare for the other clusters.
 //
-// Import returns an error for invalid options, such as an unknown team. Errors of the configuration are in the result.
+// Import returns an error for invalid options, such as an unknown team, and if its edits would change another cluster.
+// Errors of the configuration are in the result.
 func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Result, error) {
 	im := &importer{draft: newDraft(dir, inputs), snapshot: s, options: o}
 	if o.NewCluster != nil {
 		im.addCluster(*o.NewCluster)
 	}
+	// others is what the files declare for the other clusters. At the end, im.result checks that this has not changed.
 	others, otherWithErrors := im.otherClusters()
 	if diag.HasErrors(im.loaded.Diagnostics) || otherWithErrors != nil {
 		return errorResult(im.loaded, otherWithErrors), nil
@@ -125,10 +128,13 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 		_, im.skipped = im.undeclaredTopics()
 		hasNewDefaults := im.addDefaults(others)
 		if hasNewDefaults {
-			others, _ = im.otherClusters() // The new defaults block is part of their declarations too.
+			// The new block applies to the other clusters too, and im.result must not count that as a change. The block is
+			// harmless, because addDefaults adds it only if no cluster declares topics yet.
+			others, _ = im.otherClusters()
 		}
 		im.shareBlocksOf(others)
 	}
+	// This comes after addDefaults, so that Result.ChangedDefaults does not list the values of a new defaults block.
 	im.defaultsBefore = im.desired().Defaults
 	im.runRounds(maxRounds, others)
 	im.format()
@@ -145,7 +151,7 @@ type importer struct {
 
 	// managedBefore has the grantees whose ACLs were managed by principal blocks before the import.
 	managedBefore map[config.Grantee]bool
-	// declaredBefore has the entities that had a block of plain values before the import.
+	// declaredBefore has the entities that had a block of key-value settings, such as a quota, before the import.
 	declaredBefore map[state.Entity]bool
 	// defaultsBefore has the defaults of the imported cluster before any edit of their block.
 	defaultsBefore config.Topic
@@ -172,20 +178,7 @@ func (im *importer) runRounds(limit int, others []*config.Desired) {
 // only if those before it have nothing left to do. It reports whether another round is needed. Warnings are
 // collected anew in each round, so the final ones have the line numbers of the final texts.
 func (im *importer) runSteps(others []*config.Desired) (needsAnotherRound bool) {
-	var steps []func()
-	switch {
-	case im.hasOtherClusters():
-		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks}
-		if !im.options.Update {
-			// The shared blocks were written for other clusters, so this cluster may not follow their rules.
-			steps = append(steps, im.turnOffPlacement, im.turnOffPolicies, func() { im.shortenOverrides(others) })
-		}
-	case im.options.Update:
-		steps = []func(){im.updateTopics, im.updatePrincipals, im.updateValues}
-	default:
-		steps = []func(){im.addBlocks}
-	}
-	steps = append(steps, func() { im.removeNeedlessNulls(others) })
+	steps := im.stepsOfRound(others)
 	im.warnings = diag.Set{}
 	before := im.loaded
 	for _, step := range steps {
@@ -199,6 +192,25 @@ func (im *importer) runSteps(others []*config.Desired) (needsAnotherRound bool) 
 	return false
 }
 
+// stepsOfRound returns the steps that this kind of import needs, in the order in which to try them.
+func (im *importer) stepsOfRound(others []*config.Desired) (steps []func()) {
+	switch {
+	case im.hasOtherClusters():
+		// First take the cluster out of the shared blocks that do not fit it. Then edit its remaining blocks, and add
+		// blocks for what is still undeclared.
+		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks}
+		if !im.options.Update {
+			// The shared blocks were written for other clusters, so this cluster may not follow their rules.
+			steps = append(steps, im.turnOffPlacement, im.turnOffPolicies, func() { im.shortenOverrides(others) })
+		}
+	case im.options.Update:
+		steps = []func(){im.updateTopics, im.updatePrincipals, im.updateValues}
+	default:
+		steps = []func(){im.addBlocks}
+	}
+	return append(steps, func() { im.removeNeedlessNulls(others) })
+}
+
 // isAddingCluster reports whether the existing blocks were all written for other clusters.
 func (im *importer) isAddingCluster() bool {
 	return im.options.NewCluster != nil && im.hasOtherClusters()
@@ -210,17 +222,16 @@ func (im *importer) selects(topic string) bool {
 	return ofTeam && (im.options.Topics == nil || wildcard.MatchAny(im.options.Topics, topic))
 }
 
-// result checks the edited configuration for all of its clusters, and returns the outcome. The
-// argument is what the files declared for the other clusters before the import. It is an error if
-// that has changed.
-func (im *importer) result(before []*config.Desired) (Result, error) {
+// result checks the edited configuration for all of its clusters, and returns the outcome. othersBefore is what the
+// files declared for the other clusters before the edits. It is an error if that has changed.
+func (im *importer) result(othersBefore []*config.Desired) (Result, error) {
 	loaded := im.load(im.inputs.Cluster, reportContradictions)
-	others, otherWithErrors := im.otherClusters()
+	othersAfter, otherWithErrors := im.otherClusters()
 	if diag.HasErrors(loaded.Diagnostics) || otherWithErrors != nil {
 		return errorResult(loaded, otherWithErrors), nil
 	}
-	for i, after := range others {
-		if after.Digest != before[i].Digest {
+	for i, after := range othersAfter {
+		if after.Digest != othersBefore[i].Digest {
 			return Result{}, diag.Fail("The import would change another cluster",
 				"Cluster %q would get other declarations, so no file was changed. Select fewer topics with -topic, "+
 					"or edit the files by hand.", after.Cluster.Name)

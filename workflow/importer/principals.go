@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,7 +16,14 @@ import (
 	"ballast/state"
 )
 
-// This file imports ACLs as principal blocks.
+// This file imports ACLs as principal blocks. A grantee is one principal on the resources of one team. A grantee is
+// managed if a block for the imported cluster covers it. Three functions import the live ACLs that no block declares:
+//   - addUnmanagedACLs puts the ACLs of an unmanaged grantee into a new block.
+//   - updatePrincipals writes the ACLs of a managed grantee into an existing block that no other cluster shares.
+//   - addSurplusACLs puts the ACLs of a managed grantee into a new block if all existing blocks are shared.
+//
+// With several clusters, an import runs all three. With one cluster, it either adds blocks or, with Options.Update,
+// edits blocks (see runSteps). So a one-cluster import without Update imports no ACLs of a managed grantee.
 
 // selectsAccess reports whether the options ask for the ACLs on a team's resources. The team ""
 // stands for the resources that no team owns. With Options.Topics, no ACLs are imported, because a
@@ -29,12 +37,11 @@ func hasACLs(s *state.Snapshot) bool {
 	return s.Access != nil && s.Access.Unreadable == "" && s.Access.Authorizer
 }
 
-// checkACLs returns the result of hasACLs, and adds a warning if the ACLs could not be read.
-func (im *importer) checkACLs() bool {
+// warnIfACLsAreUnreadable adds a warning if the ACLs could not be read.
+func (im *importer) warnIfACLsAreUnreadable() {
 	if access := im.snapshot.Access; access != nil && access.Unreadable != "" {
 		im.warn(diag.Source{}, "The ACLs could not be read, and are left out", access.Unreadable)
 	}
-	return hasACLs(im.snapshot)
 }
 
 // managedGrantees returns the grantees whose ACLs the configuration manages.
@@ -42,64 +49,105 @@ func managedGrantees(d *config.Desired, s *state.Snapshot) map[config.Grantee]bo
 	return lists.Set(lists.Map(d.Access(s.ACLs()), func(a *config.Access) config.Grantee { return a.Grantee }))
 }
 
-// principalDeclarations compares the principal blocks with the imported cluster. The blocks of a principal add
-// up, so a block fits if the cluster has all of its ACLs. The cluster can have more.
+// principalDeclarations compares the principal blocks with the imported cluster.
+//
+// The keys of a declaration are the live ACLs that the block grants. shareBlocksOf uses them to see whether another
+// cluster's block would add anything. An implied ACL adds nothing, so it is no key. For example, if Read and Describe
+// on a topic are both live, a block that grants only Describe has no keys.
 func (im *importer) principalDeclarations(d *config.Desired) (all []declaration) {
-	s := im.snapshot
-	isLive := lists.Set(s.ACLs())
-	isLiveAndNotImplied := lists.Set(withoutRedundant(s.ACLs()))
-	hasNoAuthorizer := s.Access != nil && s.Access.Unreadable == "" && !s.Access.Authorizer
-	for _, p := range d.Principals {
-		found := declaration{at: p.Source}
-		// A block is worth sharing if it has a new key. An implied ACL grants nothing new, so it gets no key.
-		for _, acl := range lists.Filter(p.ACLs, func(acl state.ACL) bool { return isLiveAndNotImplied[acl] }) {
-			found.keys = append(found.keys, fmt.Sprintf("acl %#v", acl))
+	isLive := lists.Set(im.snapshot.ACLs())
+	isKey := lists.Set(withoutRedundant(im.snapshot.ACLs()))
+	for i := range d.Principals {
+		p := &d.Principals[i]
+		var keys []string
+		for _, acl := range p.ACLs {
+			if isKey[acl] {
+				keys = append(keys, fmt.Sprintf("acl %#v", acl))
+			}
 		}
-		switch {
-		case !im.selectsAccess(p.Folder):
-			found.fit = unknownFit
-		case hasACLs(s) && lists.All(p.ACLs, func(acl state.ACL) bool { return isLive[acl] }):
-			found.fit = fits
-		case hasACLs(s): // The cluster lacks some of the block's ACLs.
-			found.fit = doesNotFit
-		case hasNoAuthorizer && im.options.Update:
-			found.fit = unknownFit
-		case hasNoAuthorizer: // Without an authorizer, the cluster cannot store ACLs.
-			found.fit = doesNotFit
-		}
-		all = append(all, found)
+		all = append(all, declaration{at: p.Source, keys: keys, fit: im.principalFit(p, isLive)})
 	}
 	return all
 }
 
-// withoutRedundant returns the ACLs that no other ACL of the list implies.
+// principalFit returns whether a principal block fits the imported cluster. It fits if all of its ACLs are live.
+// The cluster can have more ACLs, because the blocks of a principal add up.
+func (im *importer) principalFit(p *config.Principal, isLive map[state.ACL]bool) fit {
+	access := im.snapshot.Access
+	switch {
+	case !im.selectsAccess(p.Folder):
+		return unknownFit
+	case access == nil || access.Unreadable != "":
+		return unknownFit
+	case !access.Authorizer && im.options.Update:
+		return unknownFit // An update copies live ACLs, and there are none to copy. So it leaves the block alone.
+	case !access.Authorizer:
+		return doesNotFit // The cluster cannot store ACLs.
+	case lists.All(p.ACLs, func(acl state.ACL) bool { return isLive[acl] }):
+		return fits
+	}
+	return doesNotFit
+}
+
+// withoutRedundant returns the ACLs that no other ACL of the list implies. For example, it keeps Read on a topic, and
+// drops Describe on the same topic. No ACL implies itself, so the list can be compared with itself.
 func withoutRedundant(acls []state.ACL) []state.ACL { return config.WithoutImplied(acls, acls) }
 
-// principalBlocks returns new blocks for the live ACLs that no block manages yet, and for the ACLs that addSurplusACLs
-// finds. It warns of the ACLs that it does not import.
+// principalBlockKey identifies a new principal block.
+type principalBlockKey struct {
+	principal string
+	// team is the team whose folder gets the block, or "" for the top folder.
+	team string
+}
+
+func (k principalBlockKey) compare(other principalBlockKey) int {
+	return cmp.Or(cmp.Compare(k.principal, other.principal), cmp.Compare(k.team, other.team))
+}
+
+// blockKeyOf returns the key of the new block for an unmanaged grantee. The block goes into the folder of the
+// grantee's team. But a team cannot declare a wildcard principal such as "User:*", so that goes into the top folder.
+func blockKeyOf(grantee config.Grantee) principalBlockKey {
+	if strings.HasSuffix(grantee.Principal, ":*") {
+		return principalBlockKey{principal: grantee.Principal}
+	}
+	return principalBlockKey{principal: grantee.Principal, team: grantee.Team}
+}
+
+// principalBlocks returns the principal blocks that the import adds.
 func (im *importer) principalBlocks() (added []newBlock) {
-	if !im.checkACLs() {
+	im.warnIfACLsAreUnreadable()
+	if !hasACLs(im.snapshot) {
 		return nil
 	}
+	blocks := map[principalBlockKey][]state.ACL{}
+	inexpressible, ofBallast := im.addUnmanagedACLs(blocks)
+	im.addSurplusACLs(blocks)
+	for _, key := range slices.SortedFunc(maps.Keys(blocks), principalBlockKey.compare) {
+		write := func(body *hclwrite.Body) { writeACLs(body, withoutRedundant(blocks[key])) }
+		added = append(added, im.ownBlock(folderOf(key.team)+"principals.hcl", "principal", key.principal, nil, write))
+	}
+	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
+	im.warnNotImported(ofBallast, "that ballast itself may need")
+	return added
+}
+
+// addUnmanagedACLs adds the live ACLs of unmanaged grantees to the map of new blocks. It leaves out two kinds of ACLs,
+// and returns them as lines for a warning: those that no block can express, and those of ballast's own principals.
+func (im *importer) addUnmanagedACLs(blocks map[principalBlockKey][]state.ACL) (inexpressible, ofBallast []string) {
 	d, s := im.desired(), im.snapshot
-	managed := managedGrantees(d, s)
+	managedNow := managedGrantees(d, s)
 	ballastPrincipals := s.Access.OwnPrincipals()
-	// blocks has the ACLs of each new block. The key has its principal, and the team whose folder gets the block.
-	blocks := map[config.Grantee][]state.ACL{}
-	var inexpressible, ofBallast []string
 	for _, acl := range s.ACLs() {
 		grantee := d.GranteeOf(acl)
 		blockKey := blockKeyOf(grantee)
-		// An update imports only the ACLs of grantees that a block managed before.
-		isNewInUpdate := im.options.Update && !im.managedBefore[grantee]
-		if !im.selectsAccess(blockKey.Team) || isNewInUpdate {
+		if !im.selectsAccess(blockKey.team) || !im.mayAddBlockFor(grantee) {
 			continue
 		}
 		line := fmt.Sprintf("%s: %s", acl.Principal, acl)
 		switch {
 		case !config.CanDeclare(acl):
 			inexpressible = append(inexpressible, line)
-		case managed[grantee]: // updatePrincipals or addSurplusACLs handles this ACL.
+		case managedNow[grantee]:
 			continue
 		case slices.Contains(ballastPrincipals, acl.Principal):
 			ofBallast = append(ofBallast, line)
@@ -107,31 +155,26 @@ func (im *importer) principalBlocks() (added []newBlock) {
 			blocks[blockKey] = append(blocks[blockKey], acl)
 		}
 	}
-	im.addSurplusACLs(blocks)
-	for _, key := range slices.SortedFunc(maps.Keys(blocks), config.Grantee.Compare) {
-		write := func(body *hclwrite.Body) { writeACLs(body, withoutRedundant(blocks[key])) }
-		added = append(added, im.ownBlock(folderOf(key.Team)+"principals.hcl", "principal", key.Principal, nil, write))
-	}
-	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
-	im.warnNotImported(ofBallast, "that ballast itself may need")
-	return added
+	return inexpressible, ofBallast
 }
 
-// blockKeyOf returns the principal and the team of the block that can declare a grantee's ACLs. A team cannot
-// declare a wildcard principal, so such a block belongs to no team.
-func blockKeyOf(grantee config.Grantee) config.Grantee {
-	if strings.HasSuffix(grantee.Principal, ":*") {
-		grantee.Team = ""
+// mayAddBlockFor reports whether the import may add a block for a grantee. An update must not start to manage more
+// grantees, so it may only replace a block that the imported cluster has lost during the import.
+//
+// For example, dev and prod share the only block of User:app, and dev lacks one of its ACLs. In an update of dev,
+// excludeBlocks restricts that block to prod. User:app is then unmanaged in dev, and needs a new block there.
+func (im *importer) mayAddBlockFor(grantee config.Grantee) bool {
+	if im.options.Update {
+		return im.managedBefore[grantee]
 	}
-	return grantee
+	return true
 }
 
-// addSurplusACLs adds ACLs of managed principals to the map of new blocks. A surplus ACL is live but not declared, so a
-// plan would revoke it. Usually updatePrincipals writes it into an existing block. If all blocks of the principal are
-// shared, that would grant the ACL in other clusters too, so it needs a new block.
-func (im *importer) addSurplusACLs(blocks map[config.Grantee][]state.ACL) {
+// addSurplusACLs adds surplus ACLs to the map of new blocks. A surplus ACL is a live ACL of a managed grantee that no
+// block declares, so a plan would revoke it. It needs a new block if all blocks of the principal are shared, because
+// an edit of a shared block would grant the ACL in other clusters too.
+func (im *importer) addSurplusACLs(blocks map[principalBlockKey][]state.ACL) {
 	for _, a := range im.desired().Access(im.snapshot.ACLs()) {
-		blockKey := config.Grantee{Principal: a.Principal, Team: a.Block.Folder}
 		surplus := a.Surplus()
 		if len(surplus) == 0 {
 			continue
@@ -139,7 +182,11 @@ func (im *importer) addSurplusACLs(blocks map[config.Grantee][]state.ACL) {
 		if a.IsAbsent {
 			im.warn(a.Block.Source, "Not imported: the ACLs of absent principal "+phrase.Quote(a.Principal),
 				"To import them, remove its block.")
-		} else if im.selectsAccess(a.Team) && im.unsharedBlockOf(a) == nil {
+			continue
+		}
+		if im.selectsAccess(a.Team) && im.unsharedBlockOf(a) == nil {
+			// The new block goes next to the shared one. That can be in the top folder, even for a team's resources.
+			blockKey := principalBlockKey{principal: a.Principal, team: a.Block.Folder}
 			blocks[blockKey] = state.SortedACLs(append(blocks[blockKey], surplus...))
 		}
 	}
@@ -191,32 +238,45 @@ func namesIn(activity config.Activity, acls []state.ACL) []string {
 // updatePrincipals edits the principal blocks that no other cluster shares, so that they grant the live ACLs.
 func (im *importer) updatePrincipals() {
 	d := im.desired()
-	if len(d.Principals) == 0 || !im.checkACLs() {
+	if len(d.Principals) == 0 {
 		return
 	}
-	// Missing ACLs are declared, but not live. Surplus ACLs are live, but not declared.
-	var missing []state.ACL
-	surplus := map[*config.Principal][]state.ACL{}
-	for _, a := range d.Access(im.snapshot.ACLs()) {
-		if im.selectsAccess(a.Team) && !a.IsAbsent {
-			missing = append(missing, a.Missing()...)
-			if added := aclsToDeclare(*a); len(added) > 0 {
-				// If all blocks of the principal are shared, principalBlocks adds a new block instead.
-				if p := im.unsharedBlockOf(a); p != nil {
-					surplus[p] = append(surplus[p], added...)
-				}
-			}
-		}
+	im.warnIfACLsAreUnreadable()
+	if !hasACLs(im.snapshot) {
+		return
 	}
-	missing = state.SortedACLs(missing)
+	missing, gained := im.aclDifferences(d)
 	edits := map[*block][]edit{}
 	for i := range d.Principals {
 		p := &d.Principals[i]
 		if b := im.blockAt(p.Source); !im.isShared(b) && d.AbsentPrincipal(p.Name) == nil {
-			edits[b] = append(edits[b], editsOf(p, missing, surplus[p])...)
+			edits[b] = append(edits[b], principalEdits(p, missing, gained[p])...)
 		}
 	}
 	im.edit(edits)
+}
+
+// aclDifferences returns what the principal blocks must lose and gain to grant the live ACLs:
+//   - missing has the ACLs that are declared but not live, sorted. Every block that declares such an ACL must lose it.
+//     One list serves all blocks, because each ACL names its principal.
+//   - gained has the ACLs to add, by block. It is enough for one block of the principal to gain an ACL.
+func (im *importer) aclDifferences(d *config.Desired) (missing []state.ACL, gained map[*config.Principal][]state.ACL) {
+	gained = map[*config.Principal][]state.ACL{}
+	for _, a := range d.Access(im.snapshot.ACLs()) {
+		if !im.selectsAccess(a.Team) || a.IsAbsent {
+			continue
+		}
+		missing = append(missing, a.Missing()...)
+		acls := aclsToDeclare(*a)
+		if len(acls) == 0 {
+			continue
+		}
+		// If all blocks of the principal are shared, addSurplusACLs puts the ACLs into a new block instead.
+		if p := im.unsharedBlockOf(a); p != nil {
+			gained[p] = append(gained[p], acls...)
+		}
+	}
+	return state.SortedACLs(missing), gained
 }
 
 // aclsToDeclare returns the live ACLs that the blocks must gain once they have lost their missing ACLs. For example,
@@ -228,21 +288,21 @@ func aclsToDeclare(a config.Access) []state.ACL {
 	return config.WithoutImplied(updated.Surplus(), a.Live)
 }
 
-// editsOf returns the edits that take the missing ACLs out of a block, and put the added ones into
-// it.
-func editsOf(p *config.Principal, missing, added []state.ACL) (edits []edit) {
+// principalEdits returns the edits that take the missing ACLs out of a block, and put the gained ACLs into it.
+// The list missing must be sorted.
+func principalEdits(p *config.Principal, missing, gained []state.ACL) (edits []edit) {
 	subject := fmt.Sprintf("principal %q", p.Name)
 	// p.ACLs begins with the ACLs from attributes such as "writes". The rest come from rules: allow and deny blocks.
 	firstInRules := len(p.ACLs) - p.RuleACLCount
 	inAttributes, inRules := p.ACLs[:firstInRules], p.ACLs[firstInRules:]
-	wanted := append(state.ACLsWithout(inAttributes, missing), added...)
+	wanted := append(state.ACLsWithout(inAttributes, missing), gained...)
 	for _, activity := range config.Activities {
 		if names := namesIn(activity, wanted); !slices.Equal(names, namesIn(activity, inAttributes)) {
 			edits = append(edits, edit{subject: subject, path: activity.Attribute, value: stringList(names), at: p.Source})
 		}
 	}
 	kept := state.ACLsWithout(inRules, missing)
-	newRules := aclsNeedingRules(added)
+	newRules := aclsNeedingRules(gained)
 	if len(kept) < len(inRules) {
 		edits = append(edits, edit{subject: subject, path: replacedRules, rules: append(kept, newRules...), at: p.Source})
 	} else if len(newRules) > 0 {

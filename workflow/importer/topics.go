@@ -27,13 +27,15 @@ type importedTopic struct {
 	partitions int
 	// replicationFactor is 0 if the partitions have different numbers of replicas, or if it is unknown.
 	replicationFactor int
-	// config has the overrides that can be declared, including min.insync.replicas.
-	config map[string]string
-	// overrides has all overrides, including those that cannot be declared.
+	// overrides has all configs that are set on the topic itself. The next two fields divide them, but omit those
+	// that plans leave alone anyway, such as a vendor's configs.
 	overrides map[string]string
-	spread    config.RackSpread
-	// ignored has the config keys that cannot be declared. It is ["*"] if the configs could not be read.
+	// config has the overrides that the block declares, including min.insync.replicas.
+	config map[string]string
+	// ignored has the keys for the block's ignore_config. Their overrides are invalid in a block, but a plan would reset
+	// them if the block just left them out. It is ["*"] if the configs could not be read.
 	ignored []string
+	spread  config.RackSpread
 	// notes become comments above the block.
 	notes []string
 }
@@ -51,92 +53,81 @@ func (im *importer) topicDescriber() func(*state.Topic) *importedTopic {
 	return func(live *state.Topic) *importedTopic {
 		t := &importedTopic{name: live.Name, partitions: len(live.Partitions), config: map[string]string{}}
 		t.overrides = live.Overrides()
-		removable := maps.Clone(t.overrides) // Both maps are nil if the configs could not be read.
-		for _, key := range s.NotOffered.ConfigResets {
-			delete(removable, key) // The cluster sets this override itself, and never removes it.
-		}
+		removable := removableOverrides(live, s)
 		if cluster.Hosted {
 			t.replicationFactor = s.HostedFactor(live)
 			highestMinISR := cmp.Or(t.replicationFactor, math.MaxInt) // An unknown factor sets no limit.
 			t.readConfig(removable, highestMinISR)
 		} else {
-			fewestReplicas := t.readReplicas(live, racks)
+			fewestReplicas := t.readFactor(live)
+			t.readSpread(live, racks)
 			t.readConfig(removable, fewestReplicas)
 		}
 		return t
 	}
 }
 
-// topicDeclarations compares the topic and absent_topic blocks with the imported cluster. With Options.Update,
-// a topic that the cluster lacks stays declared, because it can be waiting for an apply.
-func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
-	s := im.snapshot
-	for _, t := range d.Topics {
-		found := declaration{at: t.Source, keys: []string{"topic " + t.Name}}
-		_, isUnread := s.FindUnread(state.PartTopic, t.Name)
-		mayExistUnseen := isUnread || s.IsUnread(state.PartTopicList)
-		switch {
-		case !im.selects(t.Name):
-			found.fit = unknownFit
-		case s.Topic(t.Name) != nil:
-			found.fit = fits
-		case im.options.Update, mayExistUnseen:
-			found.fit = unknownFit
-		default:
-			found.fit = doesNotFit
-		}
-		all = append(all, found)
+// removableOverrides returns a topic's overrides, without those that a hosted cluster sets itself and never removes.
+// No plan resets these, so a block need not mention them. The result is nil if the configs could not be read.
+func removableOverrides(live *state.Topic, s *state.Snapshot) map[string]string {
+	overrides := live.Overrides()
+	for _, key := range s.NotOffered.ConfigResets {
+		delete(overrides, key)
 	}
-	for _, t := range d.Absent {
-		all = append(all, declaration{at: t.Source, keys: []string{"topic " + t.Name}, fit: unknownFit})
-	}
-	return all
+	return overrides
 }
 
-// readReplicas sets the replication factor and the rack spread from the live partitions. It returns the lowest
-// number of replicas that any partition has.
-func (t *importedTopic) readReplicas(live *state.Topic, racks racks) int {
+// readFactor sets the replication factor from the live partitions. It returns the lowest number of replicas that any
+// partition has.
+func (t *importedTopic) readFactor(live *state.Topic) int {
 	most := live.ReplicationFactor()
 	fewest := most
 	for i := range live.Partitions {
 		fewest = min(fewest, len(live.Partitions[i].Target()))
 	}
-	t.replicationFactor = most
-	if fewest != most {
+	if fewest == most {
+		t.replicationFactor = most
+	} else {
 		t.note("Its partitions have %d to %d replicas. Set replication_factor to change that.", fewest, most)
-		t.replicationFactor = 0
-	}
-	if len(racks.live) == 0 {
-		return fewest
-	}
-	uneven := racks.uneven(live)
-	switch {
-	case racks.hasBrokerWithoutRack:
-		t.spread = config.SpreadKeep
-	case len(uneven) > 0:
-		t.spread = config.SpreadKeep
-		over := "racks"
-		if len(racks.sites) > 0 {
-			over = "sites and their racks"
-		}
-		t.note("These partitions are not even over the %s: %s. Remove rack_spread to move them.",
-			over, phrase.List("%d", uneven))
 	}
 	return fewest
 }
 
-// readConfig puts the overrides that can be declared into t.config, and the invalid ones into t.ignored. A min ISR
-// above highestMinISR is invalid. The argument overrides is nil if the configs could not be read.
-func (t *importedTopic) readConfig(overrides map[string]string, highestMinISR int) {
-	if overrides == nil {
+// readSpread sets rack_spread = "keep" if a plan could not leave the topic as it is without that attribute. By default,
+// a plan spreads the replicas evenly over the racks.
+func (t *importedTopic) readSpread(live *state.Topic, racks racks) {
+	if len(racks.live) == 0 {
+		return // Without racks, the default moves nothing.
+	}
+	if racks.hasBrokerWithoutRack {
+		t.spread = config.SpreadKeep // The default is an error if only some brokers have a rack.
+		return
+	}
+	uneven := racks.uneven(live)
+	if len(uneven) == 0 {
+		return
+	}
+	t.spread = config.SpreadKeep
+	over := "racks"
+	if len(racks.sites) > 0 {
+		over = "sites and their racks"
+	}
+	t.note("These partitions are not even over the %s: %s. Remove rack_spread to move them.",
+		over, phrase.List("%d", uneven))
+}
+
+// readConfig divides the result of removableOverrides between t.config and t.ignored. A min ISR above highestMinISR is
+// invalid in a block, so it goes into t.ignored.
+func (t *importedTopic) readConfig(removable map[string]string, highestMinISR int) {
+	if removable == nil {
 		t.ignored = []string{"*"}
 		t.note("Its configs could not be read.")
 	}
-	for _, key := range slices.Sorted(maps.Keys(overrides)) {
+	for _, key := range slices.Sorted(maps.Keys(removable)) {
 		if topicconfig.IsForeignKey(key, nil) {
 			continue // Plans leave such a key alone anyway.
 		}
-		switch value := overrides[key]; {
+		switch value := removable[key]; {
 		case !topicconfig.IsClean(key, value):
 			t.note("ballast does not manage %s: Kafka %s does not have it, or not with this value.",
 				key, topicconfig.KafkaVersion)
@@ -149,6 +140,36 @@ func (t *importedTopic) readConfig(overrides map[string]string, highestMinISR in
 			t.config[key] = value
 		}
 	}
+}
+
+// topicDeclarations returns a declaration for each topic and absent_topic block. An absent_topic block is not compared
+// with the cluster. Its fit is unknown, so that import never extends a deletion to another cluster.
+func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
+	for _, t := range d.Topics {
+		all = append(all, declaration{at: t.Source, keys: []string{"topic " + t.Name}, fit: im.topicFit(t.Name)})
+	}
+	for _, t := range d.Absent {
+		all = append(all, declaration{at: t.Source, keys: []string{"topic " + t.Name}, fit: unknownFit})
+	}
+	return all
+}
+
+// topicFit says whether the imported cluster has a declared topic. For unknownFit, a cluster keeps the block if it had
+// the block before the import, and does not get it otherwise.
+func (im *importer) topicFit(name string) fit {
+	s := im.snapshot
+	_, isUnread := s.FindUnread(state.PartTopic, name)
+	switch {
+	case !im.selects(name):
+		return unknownFit
+	case s.Topic(name) != nil:
+		return fits
+	case im.options.Update:
+		return unknownFit // The missing topic can be waiting for an apply.
+	case isUnread || s.IsUnread(state.PartTopicList):
+		return unknownFit // The topic may exist, although the snapshot lacks it.
+	}
+	return doesNotFit
 }
 
 // racks describes the racks of a cluster.
@@ -190,50 +211,75 @@ func (r racks) uneven(t *state.Topic) []int32 {
 	return out
 }
 
+// null is the HCL value with which a block undoes a default.
 var null = cty.NullVal(cty.DynamicPseudoType)
 
 // attributes returns what the topic's block must state so that the topic stays as it is, given the defaults of
-// a configuration. The keys are paths as in config.Topic.Lines.
+// a configuration. The keys are paths as in config.Topic.Lines. The topic inherits the default of each path that is
+// left out.
+//
+// For example, the defaults have partitions = 6, replication_factor = 3 and a retention.ms. The live topic has 6
+// partitions, 2 replicas and no overrides. The result has replication_factor = 2 and config.retention.ms = null.
 func (t *importedTopic) attributes(d *config.Desired) map[string]cty.Value {
-	// The ambiguous paths are those on which defaults blocks disagree. The topic's block must state them.
+	// The ambiguous paths are those on which defaults blocks disagree. The topic cannot inherit them.
 	defaults, ambiguous := d.DefaultsOf(t.name)
+	live := t.liveAttributes(&defaults)
 	values := map[string]cty.Value{}
-	// First set each path that has a default to null, which keeps the topic from inheriting the default.
+	for path, attribute := range live {
+		canInherit := attribute.equalsDefault && !slices.Contains(ambiguous, path)
+		if !canInherit {
+			values[path] = attribute.value
+		}
+	}
 	pathsWithDefault := slices.Concat(ambiguous, slices.Collect(maps.Keys(defaults.Lines)))
 	for _, path := range pathsWithDefault {
-		key, isConfig := strings.CutPrefix(path, "config.")
-		isIgnored := isConfig && wildcard.MatchAny(t.ignored, key)
-		if !isIgnored {
+		if _, hasLiveValue := live[path]; !hasLiveValue && t.mustUndoDefault(path) {
 			values[path] = null
 		}
 	}
-	// Then state the live values. If a live value equals its default, leave the path out, so that the topic inherits it.
-	setUnlessDefault := func(path string, value cty.Value, isDefault bool) {
-		if isDefault && !slices.Contains(ambiguous, path) {
-			delete(values, path)
-		} else {
-			values[path] = value
-		}
-	}
-	setUnlessDefault("partitions", number(t.partitions), t.partitions == defaults.Partitions)
-	setUnlessDefault("replication_factor", number(t.replicationFactor), t.replicationFactor == defaults.ReplicationFactor)
-	// The cluster does not show whether a topic is keyed, and the attribute moves no data. So the block inherits
-	// whatever the defaults say. Only if they disagree does it state keyed = true.
 	if slices.Contains(ambiguous, "keyed") {
 		values["keyed"] = cty.True // This is the cautious choice: the records may have keys.
-	} else {
-		delete(values, "keyed")
-	}
-	for key, value := range t.config {
-		setUnlessDefault("config."+key, configLiteral(key, value), value == defaults.Config[key])
-	}
-	if len(t.ignored) > 0 {
-		values["ignore_config"] = stringList(t.ignored)
-	}
-	if t.spread != config.SpreadDefault {
-		setUnlessDefault("replicas.rack_spread", cty.StringVal(string(t.spread)), t.spread == defaults.Replicas.RackSpread)
 	}
 	return values
+}
+
+// topicAttribute is a value that describes a live topic, such as its number of partitions.
+type topicAttribute struct {
+	value cty.Value
+	// equalsDefault is true if the defaults are known to give the topic the same value.
+	equalsDefault bool
+}
+
+// liveAttributes returns the attributes that describe the topic, by path.
+func (t *importedTopic) liveAttributes(defaults *config.Topic) map[string]topicAttribute {
+	live := map[string]topicAttribute{
+		"partitions": {number(t.partitions), t.partitions == defaults.Partitions},
+		// Without a common factor, the value is null, and each partition keeps its number of replicas.
+		"replication_factor": {number(t.replicationFactor), t.replicationFactor == defaults.ReplicationFactor},
+	}
+	for key, value := range t.config {
+		live["config."+key] = topicAttribute{configLiteral(key, value), value == defaults.Config[key]}
+	}
+	if len(t.ignored) > 0 {
+		live["ignore_config"] = topicAttribute{value: stringList(t.ignored)}
+	}
+	if t.spread != config.SpreadDefault {
+		spread := cty.StringVal(string(t.spread))
+		live["replicas.rack_spread"] = topicAttribute{spread, t.spread == defaults.Replicas.RackSpread}
+	}
+	return live
+}
+
+// mustUndoDefault reports whether the block needs a null for a path that has a default, but no live value. Usually it
+// does, because inheriting the default could change the topic.
+func (t *importedTopic) mustUndoDefault(path string) bool {
+	if path == "keyed" {
+		return false // The cluster does not show whether a topic is keyed, and the attribute moves no data.
+	}
+	if key, isConfig := strings.CutPrefix(path, "config."); isConfig && wildcard.MatchAny(t.ignored, key) {
+		return false // A topic does not inherit the configs that match its ignore_config.
+	}
+	return true
 }
 
 // number returns n as an HCL value, or null if n is 0.

@@ -32,7 +32,7 @@ func (im *importer) turnOffPlacement() {
 	var blocksForUndeclared []*block
 	for _, name := range slices.Sorted(maps.Keys(conflicts)) {
 		if im.snapshot.Topic(name) == nil {
-			continue
+			continue // The topic is declared, but does not exist in this cluster.
 		}
 		switch want := d.Topic(name); {
 		case want != nil && im.selects(name):
@@ -48,7 +48,7 @@ func (im *importer) turnOffPlacement() {
 		}
 	}
 	if len(blocksForUndeclared) > 0 {
-		// The declared topics wait until no such block is left. After each edit, runRounds calls this step again.
+		// An edit ends this round of the import. The declared topics get their turn in a round that finds no such block.
 		im.spareUndeclaredTopics(blocksForUndeclared)
 		return
 	}
@@ -60,21 +60,20 @@ func (im *importer) turnOffPlacement() {
 
 // turnOffTopicRules makes each topic's edits in the block that declares it, and notes the topics that lose a rule.
 func (im *importer) turnOffTopicRules(topics []*config.Topic, editsOf func(*config.Topic) []edit) {
-	// All topics of a block with for_each must get the same edits. So byBlock has one edit per block and path.
+	// A block with for_each declares several topics, so their edits are merged. byBlock has each block's edits by path.
 	byBlock := map[diag.Source]map[string]edit{}
 	var losingRules []*config.Topic
 	for _, t := range topics {
 		if byBlock[t.Source] == nil {
 			byBlock[t.Source] = map[string]edit{}
 		}
-		for _, e := range editsOf(t) {
-			if removesRule := e.value.IsNull(); removesRule {
-				losingRules = append(losingRules, t)
-			}
-			// Topics of one block can need different edits of a path. The first edit that sets a value then wins.
-			if earlier, exists := byBlock[t.Source][e.path]; !exists || earlier.value.IsNull() {
-				byBlock[t.Source][e.path] = e
-			}
+		edits := editsOf(t)
+		for _, e := range edits {
+			mergeEdit(byBlock[t.Source], e)
+		}
+		removesRule := func(e edit) bool { return e.value.IsNull() }
+		if slices.ContainsFunc(edits, removesRule) {
+			losingRules = append(losingRules, t)
 		}
 	}
 	editsOfItsBlock := func(t *config.Topic) []edit {
@@ -83,6 +82,17 @@ func (im *importer) turnOffTopicRules(topics []*config.Topic, editsOf func(*conf
 	}
 	im.editTopics(editsOfItsBlock)
 	im.noteLostRules(losingRules)
+}
+
+// mergeEdit adds one topic's edit to the edits of the topic's block. A block can have only one edit per path.
+//
+// The topics of a block can disagree only about rack_spread. A topic that is even over the racks asks for null, and an
+// uneven topic asks for "keep". "keep" wins, because it leaves both topics in place. Null would move the uneven one.
+func mergeEdit(byPath map[string]edit, e edit) {
+	if earlier, exists := byPath[e.path]; exists && !earlier.value.IsNull() {
+		return
+	}
+	byPath[e.path] = e
 }
 
 // noteLostRules adds to im.withoutRules the topics whose rules an edit has changed. The argument has topics as
@@ -117,16 +127,16 @@ func (im *importer) placementConflicts() map[string]conflict {
 		return nil
 	}
 	rulesOnly := *loaded.Desired
-	rulesOnly.Balance = nil
+	rulesOnly.Balance = nil // The balance block can also move topics that follow their rules.
 	p := planner.Make(&rulesOnly, im.snapshot, planner.Options{OnlyEdits: true, ConfigDiagnostics: loaded.Diagnostics})
 	conflicts := map[string]conflict{}
 	for e := range p.Edits() {
 		if e.Assignment != nil && slices.Contains(e.Causes, plans.TopicAddress(e.Topic())) {
-			ofEdit := leadersDiffer
+			ofPartition := leadersDiffer
 			if e.Copies > 0 {
-				ofEdit = replicasDiffer
+				ofPartition = replicasDiffer
 			}
-			conflicts[e.Topic()] = max(conflicts[e.Topic()], ofEdit)
+			conflicts[e.Topic()] = max(conflicts[e.Topic()], ofPartition)
 		}
 	}
 	for _, d := range p.Diagnostics {
@@ -137,53 +147,64 @@ func (im *importer) placementConflicts() map[string]conflict {
 	return conflicts
 }
 
-// placementEdits returns the edits that turn off enough of a topic's rules for it to stay where it
-// is. The argument spread is the rack_spread that describes the live topic.
-func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (edits []edit) {
-	add := func(path string, value cty.Value) {
-		subject := fmt.Sprintf("topic %q", want.Name)
-		edits = append(edits, edit{subject: subject, path: path, value: value, inherited: true, at: want.At(path)})
+// rackSpreadPath is the path of the only placement rule that is not always turned off with null.
+const rackSpreadPath = "replicas.rack_spread"
+
+// placementEdits returns the edits that turn off enough of a topic's rules for it to stay where it is. The argument
+// liveSpread is the rack_spread that describes the live topic.
+//
+// If only the leaders differ, turning off the rules for leaders is enough. But if the topic has no such rules, then a
+// rule for replicas, such as a pin, has chosen the leaders. The rules for replicas are then turned off.
+func placementEdits(want *config.Topic, liveSpread config.RackSpread, c conflict) []edit {
+	leaderEdits := nullEditsOf(want, "leaders.")
+	if c == leadersDiffer && len(leaderEdits) > 0 {
+		return leaderEdits
 	}
-	const spreadPath = "replicas.rack_spread"
-	declaredPaths := slices.Sorted(maps.Keys(want.Lines))
-	for _, path := range declaredPaths {
-		if strings.HasPrefix(path, "leaders.") {
-			add(path, null)
-		}
-	}
-	hasLeaderRules := len(edits) > 0
-	if c == leadersDiffer && hasLeaderRules {
-		return edits // No replica would move, so the rules for replicas can stay on.
-	}
-	for _, path := range declaredPaths {
-		if strings.HasPrefix(path, "replicas.") && path != spreadPath {
-			add(path, null)
-		}
-	}
-	declared := want.Replicas.RackSpread
-	movesNoReplica := declared == config.SpreadKeep || declared == config.SpreadNone
-	if declared == spread || movesNoReplica {
+	edits := append(leaderEdits, nullEditsOf(want, "replicas.")...)
+	if !mayMoveForSpread(want.Replicas.RackSpread, liveSpread) {
 		return edits
 	}
-	if spread == config.SpreadDefault {
-		add(spreadPath, null)
-	} else {
-		add(spreadPath, cty.StringVal(string(spread)))
+	if liveSpread == config.SpreadDefault {
+		return append(edits, editOfRule(want, rackSpreadPath, null))
+	}
+	return append(edits, editOfRule(want, rackSpreadPath, cty.StringVal(string(liveSpread))))
+}
+
+// nullEditsOf returns the edits that set a topic's rules to null, for the paths with a prefix. It leaves out
+// rack_spread, because null would select the default spread, which can move replicas too.
+func nullEditsOf(want *config.Topic, prefix string) (edits []edit) {
+	for _, path := range slices.Sorted(maps.Keys(want.Lines)) {
+		if strings.HasPrefix(path, prefix) && path != rackSpreadPath {
+			edits = append(edits, editOfRule(want, path, null))
+		}
 	}
 	return edits
+}
+
+// editOfRule returns the edit that gives one of a topic's rules a value. The topic may inherit that rule.
+func editOfRule(want *config.Topic, path string, value cty.Value) edit {
+	subject := fmt.Sprintf("topic %q", want.Name)
+	return edit{subject: subject, path: path, value: value, inherited: true, at: want.At(path)}
+}
+
+// mayMoveForSpread reports whether the declared rack_spread may move replicas of a topic that has the live spread.
+func mayMoveForSpread(declared, live config.RackSpread) bool {
+	if declared == config.SpreadKeep || declared == config.SpreadNone {
+		return false // These values never move a replica because of its rack.
+	}
+	return declared != live
 }
 
 // spareUndeclaredTopics keeps the given defaults and unmanaged blocks from changing the undeclared
 // topics of the imported cluster. It removes the cluster from each block. The cluster gets its own
 // copy of the block, without the attribute that makes it apply to undeclared topics.
+//
+// If an edit is impossible, editedText returns the block's text unchanged. Such a block is skipped.
 func (im *importer) spareUndeclaredTopics(blocks []*block) {
 	edited := map[*block]string{}
 	var copies []newBlock
 	for _, b := range blocks {
-		attribute := "undeclared"
-		if b.Type == "unmanaged" {
-			attribute = "replicas"
-		}
+		attribute := attributeForUndeclared(b)
 		removal := edit{subject: b.header(), path: attribute, value: null, at: b.source()}
 		textWithoutAttribute := im.editedText(b, []edit{removal})
 		if textWithoutAttribute == b.text {
@@ -202,6 +223,15 @@ func (im *importer) spareUndeclaredTopics(blocks []*block) {
 	im.change(edited, copies)
 }
 
+// attributeForUndeclared returns the attribute with which a block applies rules to undeclared topics. That is
+// "replicas" in the unmanaged block, and "undeclared" in a defaults block.
+func attributeForUndeclared(b *block) string {
+	if b.Type == "unmanaged" {
+		return "replicas"
+	}
+	return "undeclared"
+}
+
 // turnOffPolicies removes a cluster that is being added from the policies that it fails. A cluster that was
 // already declared keeps its policies.
 func (im *importer) turnOffPolicies() {
@@ -211,13 +241,13 @@ func (im *importer) turnOffPolicies() {
 	edits := map[*block][]edit{}
 	for _, d := range planner.Make(im.desired(), im.snapshot, planner.Options{}).Diagnostics {
 		b := im.blockAt(diag.Source{File: d.File, Line: d.Line})
-		if _, seen := edits[b]; seen || b == nil || b.Type != "policy" {
+		if b == nil || b.Type != "policy" {
 			continue
 		}
-		// An existing topic that fails a policy causes only a warning. But a policy with severity "error" would refuse
-		// a new topic with the same settings, so its warnings count, too.
-		isEnforced := d.Code == "policy" && im.desired().Policy(b.label()).Severity == diag.SeverityError
-		if d.Severity != diag.SeverityError && !isEnforced {
+		if _, isHandled := edits[b]; isHandled {
+			continue // A policy has a diagnostic for each failure, but needs only one edit and one notice.
+		}
+		if !im.causesRefusals(b, d) {
 			continue
 		}
 		edits[b] = im.exclusionEdits(b)
@@ -228,6 +258,15 @@ func (im *importer) turnOffPolicies() {
 		}
 	}
 	im.edit(edits)
+}
+
+// causesRefusals reports whether a diagnostic shows that a policy refuses plans for this cluster, now or later.
+//
+// An existing topic that fails a policy causes only a warning. But a policy with severity "error" would refuse a new
+// topic with the same settings, so the warnings of such a policy count, too.
+func (im *importer) causesRefusals(policy *block, d diag.Diagnostic) bool {
+	failsEnforcedPolicy := d.Code == "policy" && im.desired().Policy(policy.label()).Severity == diag.SeverityError
+	return d.Severity == diag.SeverityError || failsEnforcedPolicy
 }
 
 // notice reports an edit that a person must not overlook.

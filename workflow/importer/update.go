@@ -17,7 +17,8 @@ import (
 )
 
 // This file edits existing topic blocks so that they have the live partitions, replication factors and
-// configs.
+// configs. It serves two kinds of import: one with Options.Update, and any import into a configuration that has
+// several clusters.
 
 // updateTopics edits the topic blocks whose values differ from the cluster. It replaces only literal values,
 // and warns of expressions.
@@ -40,10 +41,7 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 	for i := range d.Topics {
 		byTopic[d.Topics[i].Name] = editsOf(&d.Topics[i])
 	}
-	// Any edit reloads the configuration, and so replaces im.loaded.
-	loadedBefore := im.loaded
-	im.editDefaults(byTopic)
-	if hasEditedDefaults := im.loaded != loadedBefore; hasEditedDefaults {
+	if hasEdited := im.editDefaults(byTopic); hasEdited {
 		return
 	}
 	edits := map[*block][]edit{}
@@ -57,11 +55,12 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 		switch {
 		case allNeedSameEdits:
 			edits[b] = im.forCluster(b, first)
-		case im.isShared(b) && allSelected && !im.options.Update: // An update only changes values.
+		case im.isShared(b) && allSelected && !im.options.Update: // Options.Update only changes values.
 			// Leave the block to the other clusters. The next round gives each topic of this cluster its own block.
 			edits[b] = im.exclusionEdits(b)
 		default:
-			// The topics share a for_each block but need different values. im.edit turns these edits into warnings.
+			// The topics share a for_each block but need different values, so no edit can fit all of them. The edits
+			// are passed on only for their warnings: im.edit refuses each one, and tells the user to make it by hand.
 			for _, t := range topics {
 				edits[b] = append(edits[b], byTopic[t.Name]...)
 			}
@@ -92,7 +91,8 @@ func (im *importer) forCluster(b *block, edits []edit) []edit {
 		users := lists.Filter(clusters, func(name string) bool { return overrides[name][path] == nil })
 		return outerValues[path] != nil && slices.Equal(users, []string{own})
 	}
-	// Two attributes of the cluster's "on" block can hide the effect of an edit in the outer block.
+	// Two attributes of the cluster's "on" block can hide a config of the outer block. A computed config map may
+	// override it, and ignore_config discards it if a pattern matches. With either one, all edits go into the "on" block.
 	hasComputedConfig := overrides[own]["config"] != nil // config = local.x; a literal map has paths "config.KEY".
 	hasIgnoreConfig := overrides[own]["ignore_config"] != nil
 	canEditOuterBlock := !hasComputedConfig && !hasIgnoreConfig
@@ -108,7 +108,10 @@ func (im *importer) forCluster(b *block, edits []edit) []edit {
 }
 
 // topicEdits returns the edits that give a declared topic its live values. If a live value cannot be declared,
-// an import with Options.Update only warns. Any other import stops managing that value.
+// an import with Options.Update only warns. Any other import sets the replication factor to null, or adds the
+// config to ignore_config.
+//
+// An edit to null means that the topic must have no such value. See edit.value for how that is written.
 func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 	var edits []edit
 	d := im.desired()
@@ -157,13 +160,13 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 			}
 		case !isDeclared && wildcard.MatchAny(want.IgnoreConfig, key):
 			continue // The block leaves this config alone.
-		case !isSet:
+		case !isSet: // Only the block has this config.
 			add("config."+key, null)
 		case !isDeclared || !topicconfig.SameValue(key, declared, value):
 			add("config."+key, configLiteral(key, value))
 		}
 	}
-	stillManaged := lists.Filter(undeclarable, func(glob string) bool { return managesConfig(want, glob) })
+	stillManaged := lists.Filter(undeclarable, func(keyOrStar string) bool { return managesConfig(want, keyOrStar) })
 	if len(stillManaged) == 0 {
 		return edits
 	}
@@ -177,13 +180,17 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 	return edits
 }
 
-// managesConfig reports whether a plan can change a config of a topic. The glob is a key, or "*" for any key.
-func managesConfig(t *config.Topic, glob string) bool {
-	for key := range t.Config {
-		if wildcard.Match(glob, key) {
+// managesConfig reports whether a plan can change a config of a topic. A plan sets each config that the topic declares,
+// and resets each other config unless ignore_config matches it.
+//
+// keyOrStar is an entry of importedTopic.ignored: one key such as "retention.ms", or "*" for all keys. For "*", the
+// result says whether a plan can change any config at all.
+func managesConfig(t *config.Topic, keyOrStar string) bool {
+	for declared := range t.Config {
+		if wildcard.Match(keyOrStar, declared) {
 			return true
 		}
 	}
-	// The glob is matched as plain text here. So "*" counts as ignored only if ignore_config has a pattern like "*".
-	return !wildcard.MatchAny(t.IgnoreConfig, glob)
+	// Here "*" is treated like the name of a key. So ignore_config = ["*"] covers it, but ["retention.*"] does not.
+	return !wildcard.MatchAny(t.IgnoreConfig, keyOrStar)
 }

@@ -48,6 +48,7 @@ func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
 	live, _ := im.snapshot.ValuesOf(b.Entity)
 	for _, key := range im.differingKeys(b) {
 		value := plans.ValueIn(live, key.Name)
+		// If the cluster has no value for the key, the edit keeps its null, which unsets the key in the block.
 		e := edit{subject: b.Words(), path: key.Name, value: null, at: b.At(key.Name), keepsMinISRInMap: true}
 		if b.Kind().InConfig {
 			e.path = "config." + key.Name
@@ -65,30 +66,33 @@ func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
 	return edits
 }
 
-// valueDeclarations compares the blocks of plain values with the imported cluster.
+// valueDeclarations returns one declaration for each block of plain values.
 func (im *importer) valueDeclarations(d *config.Desired) (all []declaration) {
 	for i := range d.Values {
 		b := &d.Values[i]
-		found := declaration{at: b.Source, keys: []string{b.Address()}}
-		set := im.snapshot.Values[b.Block]
-		isNotOffered := set != nil && set.NotOffered
-		switch {
-		case !im.selectsValues():
-			found.fit = unknownFit
-		case set.IsKnown() && len(im.differingKeys(b)) == 0:
-			found.fit = fits
-		case set.IsKnown():
-			found.fit = doesNotFit
-		case isNotOffered && im.options.Update: // An update copies live values, and there are none to copy.
-			found.fit = unknownFit
-		case isNotOffered: // The cluster cannot have the block's values.
-			found.fit = doesNotFit
-		default:
-			found.fit = unknownFit
-		}
-		all = append(all, found)
+		all = append(all, declaration{at: b.Source, keys: []string{b.Address()}, fit: im.valueFit(b)})
 	}
 	return all
+}
+
+// valueFit says whether the imported cluster has exactly the values that a block declares.
+func (im *importer) valueFit(b *config.ValueBlock) fit {
+	set := im.snapshot.Values[b.Block]
+	switch {
+	case !im.selectsValues():
+		return unknownFit
+	case set == nil:
+		return unknownFit // The values were not read.
+	case set.NotOffered && im.options.Update:
+		return unknownFit // An update copies live values, and there are none to copy. So it leaves the block alone.
+	case set.NotOffered:
+		return doesNotFit // The cluster cannot store such values.
+	case set.Unreadable != "":
+		return unknownFit
+	case len(im.differingKeys(b)) > 0:
+		return doesNotFit
+	}
+	return fits
 }
 
 // updateValues writes the live values into the blocks that no other cluster shares.
@@ -105,39 +109,18 @@ func (im *importer) updateValues() {
 	im.edit(edits)
 }
 
-// valueBlocks returns new blocks for the live entities that have none.
-//
-// A kind with a single entity, such as broker_defaults, gets a block even if it has no values, so that drift
-// watches it. Hosted clusters are the exception, because the service owns their brokers.
-//
-// With Options.Update, an entity gets a block only if it had one before the import. Such an entity has lost its
-// block because the block was shared with other clusters, and no longer fits this one.
+// valueBlocks returns new blocks for the live entities that need one. It warns of what it cannot import.
 func (im *importer) valueBlocks() (added []newBlock) {
 	if !im.selectsValues() {
 		return nil
 	}
-	d, s := im.desired(), im.snapshot
 	for _, kind := range state.ValueKinds {
-		set, entities := s.Values[kind.Block], s.Entities(kind)
-		hasReadFailed := set != nil && set.Unreadable != "" && !set.NotOffered
-		if hasReadFailed && !d.Cluster.Hosted {
-			im.warn(diag.Source{}, "The "+kind.Noun+" could not be read, and are left out", set.Unreadable)
-		}
-		if kind.IsSingle && set.IsKnown() {
-			single := state.Entity{Block: kind.Block}
-			if d.Cluster.Hosted && !im.declaredBefore[single] {
+		im.warnOfUnreadableValues(kind)
+		for _, e := range im.importableEntities(kind) {
+			if !im.needsValueBlock(e) {
 				continue
 			}
-			entities = []state.Entity{single}
-		}
-		for _, e := range entities {
-			hasBlock := d.ValueBlock(e) != nil
-			isOfAbsentPrincipal := d.AbsentPrincipal(e.Principal()) != nil
-			isNewInUpdate := im.options.Update && !im.declaredBefore[e] // An update adopts no further entities.
-			if hasBlock || isOfAbsentPrincipal || isNewInUpdate {
-				continue
-			}
-			live, _ := s.ValuesOf(e)
+			live, _ := im.snapshot.ValuesOf(e)
 			isInvalid := func(key string) bool { return !config.CanDeclareValue(e, key, live[key]) }
 			if slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid) {
 				im.warn(diag.Source{}, "Not imported: "+e.Words(), "No block can have its name or its values.")
@@ -150,6 +133,54 @@ func (im *importer) valueBlocks() (added []newBlock) {
 		}
 	}
 	return added
+}
+
+// warnOfUnreadableValues warns if the cluster supports a kind of values, but reading them has failed. A hosted cluster
+// gets no warning, because its service may deny such reads on purpose.
+func (im *importer) warnOfUnreadableValues(kind *state.ValueKind) {
+	set := im.snapshot.Values[kind.Block]
+	hasReadFailed := set != nil && set.Unreadable != "" && !set.NotOffered
+	if hasReadFailed && !im.desired().Cluster.Hosted {
+		im.warn(diag.Source{}, "The "+kind.Noun+" could not be read, and are left out", set.Unreadable)
+	}
+}
+
+// importableEntities returns the entities of a kind that can get a block. For most kinds, these are the entities that
+// have live values, such as the users with a quota.
+//
+// The kind broker_defaults has a single entity. That entity can get a block even without values, so that drift reports
+// a value that somebody sets later.
+func (im *importer) importableEntities(kind *state.ValueKind) []state.Entity {
+	if !im.snapshot.Values[kind.Block].IsKnown() {
+		return nil
+	}
+	if !kind.IsSingle {
+		return im.snapshot.Entities(kind)
+	}
+	single := state.Entity{Block: kind.Block}
+	// The brokers of a hosted cluster belong to the service. Manage their defaults only if the files already did.
+	if im.desired().Cluster.Hosted && !im.declaredBefore[single] {
+		return nil
+	}
+	return []state.Entity{single}
+}
+
+// needsValueBlock reports whether the import must write a block for a live entity.
+func (im *importer) needsValueBlock(e state.Entity) bool {
+	d := im.desired()
+	if d.ValueBlock(e) != nil {
+		return false // The entity already has a block.
+	}
+	if d.AbsentPrincipal(e.Principal()) != nil {
+		return false // The files say that the entity's principal must not exist.
+	}
+	if im.options.Update {
+		// An update adopts no new entities. It only replaces a block that this import has taken away from the cluster.
+		// For example, dev and prod share a quota block, but the live quota of dev differs. excludeBlocks has then
+		// limited the block to prod, so dev needs a block of its own.
+		return im.declaredBefore[e]
+	}
+	return true
 }
 
 // writeValues writes the attributes of a block of plain values.
@@ -181,12 +212,13 @@ func writeValues(body *hclwrite.Body, e state.Entity, values map[string]string) 
 // valueLiteral returns a plain value as a person would write it. See configLiteral.
 func valueLiteral(key *state.ValueKey, value string) cty.Value {
 	n, err := strconv.ParseInt(value, 10, 64)
-	isPositiveAndBelowMax := err == nil && n > 0 && n < math.MaxInt64
+	// A rate of MaxInt64 means that there is no limit. Such a rate stays a plain number, as does a rate of 0 or less.
+	isRealRate := err == nil && n > 0 && n < math.MaxInt64
 	switch {
 	case key.Topic != "": // Topic names the topic config that inherits this value.
 		return configLiteral(key.Topic, value)
-	case key.Unit == state.BytesPerSecond && isPositiveAndBelowMax:
-		const neverOmitUnit = math.MaxInt64
+	case key.Unit == state.BytesPerSecond && isRealRate:
+		const neverOmitUnit = math.MaxInt64 // FormatBytes omits the unit "B" only from this size on.
 		return cty.StringVal(units.FormatBytes(n, neverOmitUnit) + "/s")
 	case key.Unit == state.Milliseconds:
 		return configLiteral(state.RetentionMs, value) // Any topic config with this unit would do.

@@ -24,7 +24,8 @@ type Planner func(d *config.Desired, scope plans.Scope) *plans.Plan
 
 // unit is a group of changes that are applied together or not at all.
 type unit struct {
-	// address is the address under which a plan reports errors about the unit.
+	// address is the address under which a plan reports errors about the unit. It is the address of the unit's keys,
+	// except for ACLs. The key of an ACL names only the principal, but its errors also name the team.
 	address plans.Address
 	// team is the team that owns the address, or "".
 	team    string
@@ -36,8 +37,9 @@ type unit struct {
 }
 
 // unitsOf groups the changes that are ready to be written into units. All keys of a new topic are one unit.
-// The ACLs that one merge has changed at one address are one unit too. The same goes for retention configs,
-// and for plain values such as quotas. Any other change is a unit of its own.
+// The ACLs that one merge has changed for one principal on one team's resources are one unit too. So are the
+// retention configs, or the plain values such as quotas, that one merge has changed at one address. Any other change
+// is a unit of its own.
 //
 // Units with new changes come first. Otherwise old changes that keep failing could use up maxPlans, or a
 // policy's limit on the size of a plan, and so block the new ones.
@@ -72,9 +74,11 @@ type unitID struct {
 	key plans.Key
 	// since is the commit that declared the old value. It separates the changes of different merges.
 	since string
-	team  string
+	// team is set only for ACLs. It separates the ACLs that one principal has on the resources of different teams.
+	team string
 }
 
+// unitID identifies the unit of a change. unitsOf has the rules.
 func (c *change) unitID(head *declarations, live *state.Snapshot) unitID {
 	wholeField := plans.Key{Address: c.Address, Field: c.Field}
 	isRetention := c.Field == plans.FieldConfig && state.IsRetentionKey(c.Item)
@@ -117,7 +121,7 @@ func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 	}
 }
 
-// changesFactorOfSomePartitions reports whether c changes the replication factor of only a part of its topic.
+// changesFactorOfSomePartitions reports whether c changes the replication factor of only some partitions.
 // It skips the partitions in c.Closed, which are done, are pinned, or conflict.
 func (c *change) changesFactorOfSomePartitions() bool {
 	return len(c.Closed) > 0 && len(c.partitions) > 0
@@ -144,22 +148,31 @@ func desiredFor(changes []*change, head *config.Desired) *config.Desired {
 		hasMaxCopy := d.Balance != nil && d.Balance.MaxCopy != nil
 		if c.Key == plans.BalanceKey && hasMaxCopy {
 			balance := *d.Balance
-			bytesLeft := max(0, *balance.MaxCopy-c.Copied)
+			bytesLeft := max(0, *balance.MaxCopy-c.CopiedBytes)
 			balance.MaxCopy = &bytesLeft
 			d.Balance = &balance
 		}
 		if c.stopsDrain() || c.endsDemotion() {
-			// Plan a removed drain = true as drain = false, which is Undrain.
-			// Plan a removed leaders = false as leaders = true, which is Leads.
-			id, _ := c.Address.Broker()
-			block := d.DeclaredBroker(id)
-			returnsToService := c.stopsDrain() && !block.Dead
-			block.Undrain = block.Undrain || returnsToService
-			block.Leads = block.Leads || c.endsDemotion()
-			d.Brokers = withBroker(d.Brokers, block)
+			d.Brokers = withBroker(d.Brokers, c.blockWithExplicitDefault(&d))
 		}
 	}
 	return &d
+}
+
+// blockWithExplicitDefault returns the block of the broker whose drain or demotion c ends. A missing attribute asks
+// the planner for nothing. So the removed attribute is planned as if its default value were written out:
+//   - Removing `drain = true` acts as `drain = false` (Undrain), which removes the broker's cordon.
+//   - Removing `leaders = false` acts as `leaders = true` (Leads), which gives the broker its share of leaders back.
+func (c *change) blockWithExplicitDefault(d *config.Desired) config.Broker {
+	id, _ := c.Address.Broker()
+	block := d.DeclaredBroker(id)
+	if c.stopsDrain() && !block.Dead { // A dead broker does not return to service.
+		block.Undrain = true
+	}
+	if c.endsDemotion() {
+		block.Leads = true
+	}
+	return block
 }
 
 // withBroker returns a sorted copy of the broker blocks, in which block replaces the one with the same id.
@@ -170,12 +183,15 @@ func withBroker(blocks []config.Broker, block config.Broker) []config.Broker {
 	return blocks
 }
 
-// maxPlans limits the search for the changes that cause an error. It is the number of failed plans per
-// team, so that one team's errors cannot use up the tries of another. Changes without a team share one
-// limit.
+// maxPlans limits the search for the changes that cause an error. It is the number of failed plans that can count
+// against one team (see countFailure). Each team has its own count, so that one team's errors cannot use up the tries
+// of another. Changes without a team share one count.
 const maxPlans = 16
 
 // admission is the state of the search. It adds units to a plan as long as the plan has no errors.
+//
+// The search is recursive: admit tries a group of units, and if that fails, split passes parts of the group back to
+// admit. The search ends because each part is smaller than its group. Every try includes the units admitted so far.
 type admission struct {
 	makePlan Planner
 	desired  *config.Desired
@@ -183,8 +199,11 @@ type admission struct {
 
 	plan     *plans.Plan // plan applies the units that are admitted so far.
 	admitted []*unit
-	refused  []*unit        // refused has every unit that was ever refused, even if a second try has admitted it.
-	failures map[string]int // failures counts the failed plans per team.
+	// refused lists the units in the order in which they were refused. A unit stays in the list if a second try
+	// admits it, so only unit.reason says whether a unit is still refused.
+	refused []*unit
+	// failures has the number of failed plans that count against each team.
+	failures map[string]int
 	// kafkaRefusals has the reasons that Kafka has given for refusing a change, in any of the plans so far.
 	kafkaRefusals []string
 }
@@ -202,30 +221,44 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 	}
 	a.failures = map[string]int{}
 	a.split(units, errs)
-	// Units of one address can depend on each other. For example, a higher min ISR is refused until the plan has the
-	// higher replication factor. So a refused unit gets a second try if its address has an admitted unit.
+	a.retryRefused()
+	for _, u := range units {
+		if u.reason != "" {
+			a.leavePending(u)
+		}
+	}
+	return a.plan
+}
+
+// retryRefused gives a refused unit a second try if its address has an admitted unit. Units of one address can depend
+// on each other. For example, a higher min ISR is refused until the plan has the higher replication factor.
+func (a *admission) retryRefused() {
 	hasAdmittedUnit := map[plans.Address]bool{}
 	for _, u := range a.admitted {
 		hasAdmittedUnit[u.address] = true
 	}
 	deservesRetry := func(u *unit) bool { return hasAdmittedUnit[u.address] && a.hasTriesLeft(u) }
 	a.admit(lists.Filter(a.refused, deservesRetry))
-	isStillRefused := func(u *unit) bool { return u.reason != "" }
-	for _, u := range lists.Filter(a.refused, isStillRefused) {
-		for _, c := range u.changes {
-			c.wait(u.reason)
-			c.Refused = slices.Contains(a.kafkaRefusals, u.reason)
-		}
+}
+
+// leavePending marks the changes of a refused unit as waiting, and records whether the refusal came from Kafka.
+func (a *admission) leavePending(u *unit) {
+	// The texts can be compared, because reasonOf formats both a unit's error and Kafka's refusals.
+	isRefusedByKafka := slices.Contains(a.kafkaRefusals, u.reason)
+	for _, c := range u.changes {
+		c.wait(u.reason)
+		c.Refused = isRefusedByKafka
 	}
-	return a.plan
 }
 
 // admit adds as many candidates to the plan as it can. It tries all of them together first, and splits
 // them if that fails.
 func (a *admission) admit(candidates []*unit) {
-	outOfTries := lists.Filter(candidates, func(u *unit) bool { return !a.hasTriesLeft(u) })
-	const wholePlan plans.Address = ""
-	a.refuse(outOfTries, map[plans.Address]string{wholePlan: "too many other changes have errors"})
+	for _, u := range candidates {
+		if !a.hasTriesLeft(u) {
+			a.refuse(u, "too many other changes have errors")
+		}
+	}
 	candidates = lists.Filter(candidates, a.hasTriesLeft)
 	if len(candidates) == 0 {
 		return
@@ -249,8 +282,10 @@ func (a *admission) admitTogether(candidates []*unit) (errs map[plans.Address]st
 	return nil, false
 }
 
-// admitByTeam admits the candidates of the teams that cause no error. It splits the candidates of each team
-// that does. It is for an error that names no candidate.
+// admitByTeam handles candidates of several teams, whose joint plan has an error that names no candidate.
+//
+// TeamsAtFault calls admitTeams for smaller and smaller groups of teams. Each call that succeeds admits the candidates
+// of its group at once. So the loop gets only the teams whose candidates cannot be added, and splits those candidates.
 func (a *admission) admitByTeam(candidates []*unit) {
 	candidatesOf := func(teams ...string) []*unit {
 		return lists.Filter(candidates, func(u *unit) bool { return slices.Contains(teams, u.team) })
@@ -272,19 +307,14 @@ func (a *admission) hasTriesLeft(u *unit) bool { return a.failures[u.team] < max
 func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
 	unaffected, firstSuspects, otherSuspects := divideByErrors(candidates, errs)
 	teams := teamsOf(candidates)
-	// Blame the teams whose addresses have errors. If there is only one team, blame it for any error.
-	teamsToBlame := teamsOf(firstSuspects)
-	if len(teams) == 1 {
-		teamsToBlame = teams
-	}
-	for _, team := range teamsToBlame {
-		a.failures[team]++
-	}
+	a.countFailure(teams, teamsOf(firstSuspects))
 	eachHasOwnError := len(firstSuspects) == len(candidates)
 	namesNoCandidate := len(firstSuspects) == 0 // An example is the error of a policy about the whole plan.
 	switch {
 	case len(candidates) == 1, eachHasOwnError:
-		a.refuse(candidates, errs)
+		for _, u := range candidates {
+			a.refuse(u, errorFor(u, errs))
+		}
 	case namesNoCandidate && len(teams) > 1:
 		a.admitByTeam(candidates)
 	case namesNoCandidate:
@@ -295,6 +325,21 @@ func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
 		a.admit(unaffected)
 		a.admit(firstSuspects)
 		a.admit(otherSuspects)
+	}
+}
+
+// countFailure counts a failed plan against the teams that are known to be at fault. teamsTried are the teams of the
+// candidates, and teamsWithErrors are those with an error at a candidate's address.
+//
+// If several teams were tried and no error names a candidate, the failure counts against no team. admitByTeam must
+// first find the team at fault.
+func (a *admission) countFailure(teamsTried, teamsWithErrors []string) {
+	if len(teamsTried) == 1 {
+		a.failures[teamsTried[0]]++ // A single team is at fault for any error.
+		return
+	}
+	for _, team := range teamsWithErrors {
+		a.failures[team]++
 	}
 }
 
@@ -327,16 +372,18 @@ func teamsOf(units []*unit) (teams []string) {
 	return teams
 }
 
-// refuse leaves units out of the plan. The reason for each is the error at its address or, if there is
-// none, another error of the plan.
-func (a *admission) refuse(units []*unit, errs map[plans.Address]string) {
+// refuse leaves a unit out of the plan.
+func (a *admission) refuse(u *unit, reason string) {
+	u.reason = reason
+	a.refused = append(a.refused, u)
+}
+
+// errorFor returns the error at a unit's address or, if there is none, another error of the plan. errs must not be
+// empty.
+func errorFor(u *unit, errs map[plans.Address]string) string {
 	// The lowest address makes the choice repeatable. It also prefers an error of the whole plan, whose address is "".
 	firstAddress := slices.Min(slices.Collect(maps.Keys(errs)))
-	other := errs[firstAddress]
-	for _, u := range units {
-		u.reason = cmp.Or(errs[u.address], other)
-	}
-	a.refused = append(a.refused, units...)
+	return cmp.Or(errs[u.address], errs[firstAddress])
 }
 
 // tryPlan plans the given units, and returns the plan with its errors. It adds Kafka's refusals to a.kafkaRefusals.

@@ -134,7 +134,7 @@ func TestADrainThatReachesMoreTopicsIsNotStopped(t *testing.T) {
 
 func TestOnlyAPlanSeesTheBytesThatAreLeft(t *testing.T) {
 	head := load(t, `balance { max_copy = 100 }`)
-	changes := []*change{{OpenChange: journal.OpenChange{Key: plans.BalanceKey, Copied: 30}}, {OpenChange: journal.OpenChange{Key: segmentKey, Copied: 5}}}
+	changes := []*change{{OpenChange: journal.OpenChange{Key: plans.BalanceKey, CopiedBytes: 30}}, {OpenChange: journal.OpenChange{Key: segmentKey, CopiedBytes: 5}}}
 	expectEqual(t, "left", *desiredFor(changes, head).Balance.MaxCopy, 70)
 	expectEqual(t, "declared", *head.Balance.MaxCopy, 100)
 	for _, unlimited := range []*config.Desired{{}, {Balance: &config.ClusterBalance{}}} {

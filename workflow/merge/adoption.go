@@ -11,41 +11,66 @@ import (
 )
 
 // A new topic or quota block adopts the object that the cluster already has under that name. The pull request's plan
-// may have shown "create", so nobody has agreed to change that object. The merge therefore makes only harmless changes
-// to it. losses.go refuses changes that delete records.
+// may have shown "create", so nobody has agreed to change that object. The merge therefore refuses to:
+//   - overwrite a quota or a config override that the old configuration did not declare;
+//   - change the number of partitions;
+//   - reduce the number of replicas of a partition;
+//   - lower the min ISR.
+//
+// Changes that delete records are refused too, but in losses.go.
 
 // refuseHarmfulAdoptions marks the changes of new blocks as conflicts if they could harm clients or undo a manual fix.
 func refuseHarmfulAdoptions(changes []*change, head *declarations, live *state.Snapshot) {
-	// A topic block counts as new until a job has sent the request to create the topic, even if later merges edit it.
+	awaitsCreation := topicsAwaitingCreation(changes)
+	for _, c := range changes {
+		writesDeclaredValue := c.verdict == writes && c.target.isDeclared()
+		if !writesDeclaredValue {
+			continue
+		}
+		if c.oldVersion == nil {
+			continue // withholdIfOldValueUnknown has already kept such a change from overwriting anything.
+		}
+		if c.startsManagingValue() {
+			if now := c.Read(live).Value; now != plans.Absent {
+				c.refuseAdoption("it is already set to " + c.showLive(now))
+			}
+			continue
+		}
+		name := topicOf(c.Key)
+		t, block := live.Topic(name), head.Topic(name)
+		isNewBlock := c.oldVersion.Desired.Topic(name) == nil || awaitsCreation[c.Address]
+		if t != nil && block != nil && isNewBlock {
+			if harmed := c.describeHarmedSetting(t, block); harmed != "" {
+				c.refuseAdoption("the topic already exists, and " + harmed)
+			}
+		}
+	}
+}
+
+// topicsAwaitingCreation returns true for each topic whose creation is an open change without a sent request.
+// The block of such a topic still counts as new. For example, one merge adds the block, but its job stops before it
+// creates the topic. Somebody creates the topic by hand, and a second merge edits the block. That edit adopts the
+// topic, although the block is older than the second merge.
+func topicsAwaitingCreation(changes []*change) map[plans.Address]bool {
 	awaitsCreation := map[plans.Address]bool{}
 	for _, c := range changes {
 		if c.Field == plans.FieldExists {
 			awaitsCreation[c.Address] = len(c.Sent) == 0
 		}
 	}
-	for _, c := range changes {
-		writesDeclaredValue := c.verdict == writes && c.target.isDeclared()
-		isOldDeclarationKnown := c.oldVersion != nil
-		if !writesDeclaredValue || !isOldDeclarationKnown {
-			continue
-		}
-		name := topicOf(c.Key)
-		t, block := live.Topic(name), head.Topic(name)
-		// A plain value is a setting such as a quota. IsSingle excludes the broker defaults and the like: they always
-		// exist, so a new block for them is not an adoption.
-		isNewPlainValue := isKnownValue(c.Key) && !c.before.isDeclared() && !entityOf(c.Key).Kind().IsSingle
-		isNewTopicBlock := c.oldVersion.Desired.Topic(name) == nil || awaitsCreation[c.Address]
-		switch {
-		case isNewPlainValue:
-			if now := c.Read(live).Value; now != plans.Absent {
-				c.refuseAdoption("it is already set to " + c.showLive(now))
-			}
-		case t != nil && block != nil && isNewTopicBlock:
-			if found := c.harmedSetting(t, block); found != "" {
-				c.refuseAdoption("the topic already exists, and " + found)
-			}
-		}
+	return awaitsCreation
+}
+
+// startsManagingValue reports whether the change is for a value of a named entity, and the old configuration did not
+// declare that value. An example is the first produce quota of User:app, whether its block is new or not.
+func (c *change) startsManagingValue() bool {
+	if !isKnownValue(c.Key) {
+		return false // The key belongs to something else, such as a topic or an ACL.
 	}
+	if entityOf(c.Key).Kind().IsSingle {
+		return false // The broker defaults, for example, exist in every cluster. Their block never means "create".
+	}
+	return !c.before.isDeclared()
 }
 
 func (c *change) refuseAdoption(conflict string) {
@@ -53,11 +78,12 @@ func (c *change) refuseAdoption(conflict string) {
 	c.refuse(conflict)
 }
 
-// harmedSetting describes the live setting that a new topic block must not change. It returns "" for a harmless change.
-func (c *change) harmedSetting(t *state.Topic, block *config.Topic) string {
+// describeHarmedSetting returns the end of the sentence "the topic already exists, and …", which names the live
+// setting that the change would harm. It returns "" for a harmless change. The change must have the verdict writes.
+func (c *change) describeHarmedSetting(t *state.Topic, block *config.Topic) string {
 	isConfig := c.Field == plans.FieldConfig
 	switch {
-	case c.Field == plans.FieldPartitions:
+	case c.Field == plans.FieldPartitions: // The verdict writes implies that the declared number differs.
 		return "has " + phrase.Count(len(t.Partitions), "partition")
 	case c.Field == plans.FieldReplicationFactor, c.Field == plans.FieldReplicas:
 		return describeFactors(t, c.shrinkingPartitions(t, block)) // This is "" if no partition shrinks.
@@ -65,7 +91,8 @@ func (c *change) harmedSetting(t *state.Topic, block *config.Topic) string {
 		// The change would replace an override that the old configuration did not declare.
 		return "the config is " + c.showLive(plans.Override(t, c.Item))
 	case isConfig && c.Item == state.MinISRConfig:
-		declared, _ := strconv.Atoi(block.Config[c.Item]) // This is 0 if the block declares that there is no override.
+		// If the block asks for the inherited min ISR, it has no number. declared is then 0, which counts as lower.
+		declared, _ := strconv.Atoi(block.Config[c.Item])
 		if minISR, isKnown := t.MinISR(); isKnown && declared < minISR {
 			return fmt.Sprint("its min ISR is ", minISR)
 		}

@@ -17,7 +17,8 @@ import (
 // Open is an open change as `ballast drift` reports it.
 type Open struct {
 	journal.OpenChange
-	// IsBlocked is false if the change only waits for a job, a copy, a restart or the end of a pause.
+	// IsBlocked is true if a person must act, for example to resolve a conflict. It is false if the change only needs
+	// time: for the next job to run, a copy to finish, a broker to restart, or a pause to end.
 	IsBlocked bool
 	// Target is the -target that applies a held change (see held.go) by hand, or "".
 	Target string
@@ -43,6 +44,8 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 		healthy := recovered(m.Live, &head.Desired)
 		return planChanges(waiting, base, head, healthy, plannerFor(healthy, options))
 	})
+	// collectChanges has cleared what the last job noted about each pending change, such as Reason and Refused. The
+	// cursor still has those notes.
 	recorded := map[plans.Key]journal.OpenChange{}
 	for _, k := range m.Cursor.Open {
 		recorded[k.Key] = k
@@ -53,6 +56,7 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 			continue
 		}
 		var isBlocked bool
+		// Decide why the change is open. A change that waits or is held already has its Reason.
 		switch {
 		case c.conflict != "":
 			c.holdConflict()
@@ -64,15 +68,21 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 			last := recorded[c.Key]
 			c.Reason = cmp.Or(planned.unfinished[c.Key], reasonToWaitForJob(last))
 			isBlocked = planned.blocked[c.Key] || last.Refused
-		default: // The change waits or is held.
+		default: // The change waits or is held. It needs a person, unless it only waits for brokers to recover.
 			isBlocked = !awaitsBrokers[c.Key]
 		}
-		note := c.note(c.Cause, c.Reason, m.Live)
-		shown := Open{OpenChange: c.OpenChange, IsBlocked: isBlocked, Target: note.Target}
-		shown.Reason = note.Reason // Show the same wording as the notes of a job.
-		open = append(open, shown)
+		open = append(open, c.asOpen(isBlocked, m.Live))
 	}
 	return open, nil
+}
+
+// asOpen returns the change as `ballast drift` reports it. The reason and the target are those that a job would show
+// in its note about the change.
+func (c *change) asOpen(isBlocked bool, live *state.Snapshot) Open {
+	note := c.note(c.Cause, c.Reason, live)
+	shown := Open{OpenChange: c.OpenChange, IsBlocked: isBlocked, Target: note.Target}
+	shown.Reason = note.Reason
+	return shown
 }
 
 // plannerFor returns a Planner that plans against the given cluster.
@@ -86,14 +96,18 @@ func plannerFor(live *state.Snapshot, options planner.Options) Planner {
 
 // reasonToWaitForJob says why a change that could be written now is still open, given the journal's record of it.
 func reasonToWaitForJob(last journal.OpenChange) string {
-	isUnseenByJobs := last.Since == "" // Every record that a job has written has a commit in Since.
-	// If the last job planned the whole change, last.Reason says why that job did not finish it.
-	wasFullyPlanned := last.Started && !last.Partial
-	if isUnseenByJobs || last.Refused || wasFullyPlanned {
-		return last.Reason
+	if last.Since == "" {
+		return last.Reason // Jobs always set Since, so this record is incomplete. Show its reason as it is.
 	}
+	if last.Refused || wasFullyPlanned(last) {
+		return last.Reason // The last job has tried the change, and has recorded why it did not finish.
+	}
+	// The recorded reason is outdated: it says why the change had to wait, but now the change can be written.
 	return "the next job applies it"
 }
+
+// wasFullyPlanned reports whether the last job's plan includes the whole change.
+func wasFullyPlanned(k journal.OpenChange) bool { return k.Started && !k.Partial }
 
 // needOnlyBrokers returns the keys of the waiting changes that could be written if all brokers were back. The
 // function plan must judge changes against such a cluster. Judging overwrites verdicts, so plan gets clones.
@@ -108,7 +122,7 @@ func needOnlyBrokers(changes []*change, plan func([]*change) *plans.Plan) map[pl
 }
 
 // recovered returns the cluster as it will be once its restarting brokers are back and in sync, and its moves
-// have ended.
+// have ended. A broker that is unregistered, or declared dead, stays down.
 func recovered(live *state.Snapshot, d *config.Desired) *state.Snapshot {
 	s := *live
 	s.Brokers = lists.Map(s.Brokers, func(b state.Broker) state.Broker {
@@ -133,13 +147,15 @@ func recovered(live *state.Snapshot, d *config.Desired) *state.Snapshot {
 }
 
 // AsRecorded returns the open changes as the last job has left them. It is for callers that cannot read git.
+//
+// Without git, the changes cannot be judged again. So each change counts as blocked, unless the last job has planned
+// all of it and Kafka has not refused it.
 func AsRecorded(c journal.Cursor, live *state.Snapshot) []Open {
 	shown := lists.Filter(c.Open, func(k journal.OpenChange) bool {
 		isPartOfCreation := k.IsPending() && isSettingOfMissingTopic(k.Key, live)
 		return !isPartOfCreation
 	})
 	return lists.Map(shown, func(k journal.OpenChange) Open {
-		wasFullyPlanned := k.Started && !k.Partial
-		return Open{OpenChange: k, IsBlocked: !wasFullyPlanned || k.Refused}
+		return Open{OpenChange: k, IsBlocked: !wasFullyPlanned(k) || k.Refused}
 	})
 }

@@ -34,9 +34,11 @@ type change struct {
 	// conflict says how the cluster differs from what the change expects. It is empty if there is no
 	// conflict.
 	conflict string
-	// isUnexpectedLoss is true if the conflict comes from refuseUnexpectedLosses.
+	// isUnexpectedLoss is true if the change conflicts because it would delete records, and `plan -base` could not
+	// show that loss. See refuseUnexpectedLosses.
 	isUnexpectedLoss bool
-	// isHarmfulAdoption is true if the conflict comes from refuseHarmfulAdoptions.
+	// isHarmfulAdoption is true if the change conflicts because a new block would harm a topic or a quota that
+	// already exists. See refuseHarmfulAdoptions.
 	isHarmfulAdoption bool
 	// isReportedOnce is true if the journal does not keep the change, because it might stay open forever.
 	isReportedOnce bool
@@ -54,9 +56,9 @@ type change struct {
 // OpenChange.Since and the head. The keys of the other open changes are returned as unconfirmed.
 func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unconfirmed []plans.Key, err error) {
 	if m.IsIdle {
-		// No change is new or pending, so all open changes are held. Treat each one as a conflict, which stays open
-		// and is not written.
-		asHeld := func(k journal.OpenChange) *change { return &change{OpenChange: k, verdict: conflicts} }
+		// No change is new or pending, so all open changes are held. An idle run only lists them, so they get no
+		// declared values.
+		asHeld := func(k journal.OpenChange) *change { return &change{OpenChange: k, verdict: staysHeld} }
 		return lists.Map(m.Cursor.Open, asHeld), nil, nil
 	}
 	all := map[plans.Key]*change{}
@@ -114,10 +116,10 @@ func (m *Merge) declarationsBefore(group []journal.OpenChange) (*declarations, e
 }
 
 // newChange returns a change with its old value and its target. It also sets Since to the commit that
-// declares the old value.
+// declares the old value. If that declaration has errors in every version, Since is the latest of the old versions.
 func newChange(open journal.OpenChange, old, head *declarations) *change {
 	c := &change{OpenChange: open, before: old.value(open.Key), target: head.value(open.Key)}
-	c.oldVersion = old.source(open.Key, c.target)
+	c.oldVersion = old.source(open.Key, c.target) // For a new ACL, only the target names the principal's block.
 	if v := cmp.Or(c.oldVersion, old.versions.latest()); v != nil {
 		c.Since, c.SinceDir, c.SinceTree = v.Commit, v.Dir, v.Tree
 	}
@@ -152,28 +154,45 @@ func HasChanges(base Versions, head *Version, live *state.Snapshot) bool {
 	return len(diff(before, after, live)) > 0
 }
 
-// continueFrom merges an earlier pending change of the same key into c. The earlier change was not
-// applied, so c takes over the values that it expected.
+// continueFrom makes the new change c the successor of an earlier change of the same key, which is still pending.
+// c keeps the time at which the earlier change was opened, but none of its requests.
 func (c *change) continueFrom(earlier journal.OpenChange) {
 	c.Opened = earlier.Opened
-	// A key also counts as changed if only its context or its sites differ (see valuesDiffer). For example, a broker
-	// keeps drain = true, but the drain can now move other undeclared topics. The earlier copies then belong to c.
-	keepsValue := c.before.own == c.target.own
-	c.Copying = earlier.Copying && keepsValue
-	if hasDonePartitions := len(earlier.Closed) > 0; hasDonePartitions {
-		// A change of the replication factor is partly done. If that was 2 -> 3, and c is 3 -> 4, c expects 2 or 3.
-		c.Expected = slices.Concat(earlier.Expected, c.Expected)
-	} else {
-		c.Expected = earlier.Expected
+	c.Copying = c.inheritsCopying(earlier)
+	c.Expected = c.expectedAfter(earlier)
+}
+
+// inheritsCopying reports whether the replicas that are being copied for the earlier change also serve c. If somebody
+// then cancels these copies, c is held, so that the next job does not start them again.
+//
+// The copies serve c if c declares the same value as before. For example, a broker keeps drain = true, and a commit
+// only lets drains move more of the undeclared topics. That is a new change of the drain's key (see valuesDiffer), but
+// the running copies still empty the broker. They would not serve a change to drain = false.
+func (c *change) inheritsCopying(earlier journal.OpenChange) bool {
+	return earlier.Copying && c.before.own == c.target.own
+}
+
+// expectedAfter returns the live values that c can overwrite if it follows an earlier pending change.
+//
+// Usually these are the values that the earlier change expected. If A -> B is pending and c is B -> C, the cluster
+// should still have A. But a change of the replication factor is applied partition by partition. If 2 -> 3 is partly
+// applied and c is 3 -> 4, each partition can have 2 or 3 replicas.
+func (c *change) expectedAfter(earlier journal.OpenChange) []plans.OwnValue {
+	mayBePartlyApplied := len(earlier.Closed) > 0 // Closed has the partitions that the earlier change no longer writes.
+	if mayBePartlyApplied {
+		return slices.Concat(earlier.Expected, c.Expected)
 	}
+	return earlier.Expected
 }
 
 // withoutPlanState returns a pending change without the fields that refer to the last run's plan.
 func withoutPlanState(k journal.OpenChange) journal.OpenChange {
 	k.Reason = ""
 	k.Started, k.Partial, k.Refused = false, false, false
-	k.Awaits, k.Copies = nil, nil
-	k.Copied = max(0, k.Copied) // A forged negative value must not let balancing copy more than max_copy.
+	k.Awaits, k.UnsentCopies = nil, nil
+	// CopiedBytes stays, because it is subtracted from the balance block's max_copy. A negative value from a forged
+	// journal would raise that limit.
+	k.CopiedBytes = max(0, k.CopiedBytes)
 	return k
 }
 

@@ -104,7 +104,7 @@ func TestAKeyOfAnEarlierRunForgetsThatRunsPlan(t *testing.T) {
 	const drain = `broker "1" { drain = true }`
 	key := journal.OpenChange{Key: plans.BrokerKey(1, plans.FieldDrain, ""), Since: drain, SinceDir: "."}
 	earlier := key
-	earlier.Reason, earlier.Started, earlier.Partial, earlier.Awaits, earlier.Copies = "old", true, true, []journal.Request{{}}, []journal.Copy{{}}
+	earlier.Reason, earlier.Started, earlier.Partial, earlier.Awaits, earlier.UnsentCopies = "old", true, true, []journal.Request{{}}, []journal.Copy{{}}
 	expectEqual(t, "carried over", withoutPlanState(earlier), key)
 
 	d := decide(t, "", "", cluster(""), plannerRefusing("", "drain"), earlier)

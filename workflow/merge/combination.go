@@ -13,13 +13,15 @@ import (
 // combination is one configuration that is assembled from Versions. Each team, topic and principal comes
 // from the latest version that can read it.
 type combination struct {
-	// Desired marks a part as Broken if no version can read it. Desired.Broken also lists each topic whose block is
-	// new and has errors.
+	// Desired starts as a shallow copy of the latest version, so its slices must be replaced and never edited in place.
+	// A team or a principal block is Broken if no version can read it. For topics, see addBrokenTopics.
 	config.Desired
 
 	versions Versions
-	// used maps each earlier version to the teams that it fills in for.
-	used map[*Version][]string
+	// fallbacks has the earlier versions that the combination depends on. The cursor keeps their commits, so that the
+	// next job can assemble the same configuration. Each value names the teams whose folders that job must read from
+	// the commit. The list can be empty.
+	fallbacks map[*Version][]string
 }
 
 // combine returns what the versions declare together.
@@ -27,92 +29,127 @@ func (vs Versions) combine() *combination {
 	if len(vs) == 0 {
 		return &combination{Desired: *config.Empty().Desired}
 	}
-	c := &combination{Desired: *vs[0].Desired, versions: vs, used: map[*Version][]string{}}
-	if !vs[0].isComplete() {
-		c.resolveBrokenTeams()
-		c.addTopics()
-		c.addPrincipals()
+	c := &combination{Desired: *vs.latest().Desired, versions: vs, fallbacks: map[*Version][]string{}}
+	if vs.latest().isComplete() {
+		return c
 	}
+	c.resolveBrokenTeams()
+	c.addTopics()
+	c.addBrokenTopics()
+	c.addPrincipals()
 	return c
 }
 
-// use records that v fills in for a team's folder. It does nothing if v is the latest version.
-func (c *combination) use(v *Version, team string) {
-	if v != c.versions.latest() && !slices.Contains(c.used[v], team) {
-		c.used[v] = append(c.used[v], team)
+// keepVersion adds v to c.fallbacks. The latest version is never added, because the cursor always has its commit.
+func (c *combination) keepVersion(v *Version) {
+	if _, isKept := c.fallbacks[v]; !isKept && v != c.versions.latest() {
+		c.fallbacks[v] = nil
 	}
 }
 
-// keep makes fallbackCommits list v, without adding a team to v's entry. fallbackCommits never lists topFolder
-// as a team.
-func (c *combination) keep(v *Version) { c.use(v, topFolder) }
+// keepFolder is like keepVersion, but also records that a team's folder must be read from v. The top folder is not
+// recorded, because it is read from every commit.
+func (c *combination) keepFolder(v *Version, team string) {
+	if v == c.versions.latest() {
+		return
+	}
+	c.keepVersion(v)
+	if team != topFolder && !slices.Contains(c.fallbacks[v], team) {
+		c.fallbacks[v] = append(c.fallbacks[v], team)
+	}
+}
 
-// resolveBrokenTeams looks through the earlier versions for each team with errors, latest first:
-//   - Each related team without errors is used, because it may declare some of the broken team's topics.
-//   - The first version that can read the team ends the search, and the team no longer counts as Broken.
+// keepFolderOfTopic calls keepFolder for the team that owns a topic in v.
+func (c *combination) keepFolderOfTopic(v *Version, name string) {
+	if v != c.versions.latest() { // This saves looking up the team of most topics.
+		c.keepFolder(v, v.Desired.TeamOf(name))
+	}
+}
+
+// resolveBrokenTeams clears the Broken mark of each team that an earlier version can read. It copies no declarations:
+// addTopics and addPrincipals do that.
 func (c *combination) resolveBrokenTeams() {
 	c.Teams = slices.Clone(c.Teams)
 	for i := range c.Teams {
-		team := &c.Teams[i]
-		if !team.Broken {
-			continue
-		}
-		for _, v := range c.versions[1:] {
-			for _, earlier := range v.Desired.Teams {
-				if !earlier.Broken && isRelated(&earlier, team) {
-					c.use(v, earlier.Name)
-				}
-			}
-			if v.canReadTeam(team) {
-				team.Broken = false
-				c.keep(v) // Even without a related team, v is needed: it shows that the team did not exist yet.
-				break
-			}
+		if c.Teams[i].Broken {
+			c.resolveBrokenTeam(&c.Teams[i])
 		}
 	}
 }
 
-// addTopics takes each topic from the latest version that can read it.
+// resolveBrokenTeam searches the earlier versions, latest first, until one can read the team.
+func (c *combination) resolveBrokenTeam(team *config.Team) {
+	for _, v := range c.versions[1:] {
+		c.keepRelatedFolders(v, team)
+		if v.canReadTeam(team) {
+			team.Broken = false
+			c.keepVersion(v) // Even without a related folder, v is needed: it shows that the team did not exist yet.
+			return
+		}
+	}
+}
+
+// keepRelatedFolders keeps each readable folder of v that may declare topics of a broken team. For example, if the
+// broken team "payments" was called "billing" in v, then its topics are declared in v's folder of "billing".
+func (c *combination) keepRelatedFolders(v *Version, broken *config.Team) {
+	for _, earlier := range v.Desired.Teams {
+		if !earlier.Broken && isRelated(&earlier, broken) {
+			c.keepFolder(v, earlier.Name)
+		}
+	}
+}
+
+// addTopics takes each topic block and each absent_topic block from the latest version that can read the topic.
 func (c *combination) addTopics() {
-	c.Topics, c.Absent, c.Broken = nil, nil, nil
+	c.Topics, c.Absent = nil, nil
 	for _, v := range c.versions {
 		for _, t := range v.Desired.Topics {
 			if c.versions.ofTopic(t.Name) == v {
 				c.Topics = append(c.Topics, t)
-				c.useForTopic(v, t.Name)
+				c.keepFolderOfTopic(v, t.Name)
 			}
 		}
 		for _, t := range v.Desired.Absent {
 			if c.versions.ofTopic(t.Name) == v {
 				c.Absent = append(c.Absent, t)
-				c.useForTopic(v, t.Name)
-			}
-		}
-		for _, name := range v.Desired.Broken {
-			if source := c.versions.ofTopic(name); source == nil {
-				c.Broken = append(c.Broken, name)
-			} else {
-				c.useForTopic(source, name)
+				c.keepFolderOfTopic(v, t.Name)
 			}
 		}
 	}
 	slices.SortFunc(c.Topics, func(a, b config.Topic) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(c.Absent, func(a, b config.AbsentTopic) int { return cmp.Compare(a.Name, b.Name) })
-	// A new block with errors has no earlier declaration. It stays Broken, so that the rules for
-	// undeclared topics are not applied to its topic.
-	newlyBroken := lists.Filter(c.versions[0].Desired.Broken, func(name string) bool { return !c.Declares(name) })
-	c.Broken = lists.SortedUnique(append(c.Broken, newlyBroken...))
 }
 
-// useForTopic records that v fills in for the team that owns a topic in v.
-func (c *combination) useForTopic(v *Version, name string) {
-	if v != c.versions.latest() { // This saves looking up the team of most topics.
-		c.use(v, v.Desired.TeamOf(name))
+// addBrokenTopics sets c.Broken to the topics with errors for which addTopics has found no valid block. Plans leave
+// those topics alone. There are two kinds:
+//   - An unknown topic cannot be read in any version.
+//   - A new topic has errors in the latest version, and an earlier version shows that it was not declared before.
+//     Without an entry in c.Broken, the rules for undeclared topics would apply to it.
+func (c *combination) addBrokenTopics() {
+	c.Broken = nil
+	for _, v := range c.versions {
+		for _, name := range v.Desired.Broken {
+			source := c.versions.ofTopic(name)
+			if isUnknown := source == nil; isUnknown {
+				c.Broken = append(c.Broken, name)
+				continue
+			}
+			// addTopics keeps the source only if the source declares the topic. A source without a block for the topic is
+			// needed too. Otherwise the next job would take a new topic for an unknown one.
+			c.keepFolderOfTopic(source, name)
+		}
 	}
+	c.Broken = lists.SortedUnique(append(c.Broken, c.newTopicsWithErrors()...))
 }
 
-// addPrincipals takes each ACL from the latest version that can read it. For an absent principal, it keeps
-// only the DENY rules.
+// newTopicsWithErrors returns the topics that have errors in the latest version, and that are not yet in c.Topics,
+// c.Absent or c.Broken. c.Topics must already be sorted.
+func (c *combination) newTopicsWithErrors() []string {
+	withErrors := c.versions.latest().Desired.Broken
+	return lists.Filter(withErrors, func(name string) bool { return !c.Declares(name) })
+}
+
+// addPrincipals takes each ACL from the latest version that can read it.
 func (c *combination) addPrincipals() {
 	c.Principals = nil
 	for _, v := range c.versions {
@@ -124,33 +161,47 @@ func (c *combination) addPrincipals() {
 
 // addPrincipal adds one principal block of v, with only the ACLs that are taken from v.
 func (c *combination) addPrincipal(v *Version, p config.Principal) {
-	block := blockOf(p)
-	isAbsent := c.AbsentPrincipal(p.Name) != nil
-	p.ACLs = lists.Filter(p.ACLs, func(acl state.ACL) bool {
-		isRevoked := isAbsent && !acl.Deny
-		return c.versions.ofGrant(acl, block) == v && !isRevoked
-	})
+	p.ACLs = c.aclsTakenFrom(v, p)
 	switch {
-	case p.Broken: // Use a version that can read the block. If there is none, the block stays Broken.
-		if readable := c.versions.ofBlock(block); readable != nil {
-			c.use(readable, block.Team)
-		} else {
-			c.Principals = append(c.Principals, p)
-		}
-	case len(p.ACLs) > 0: // Some ACLs are taken from v.
-		c.use(v, block.Team)
+	case p.Broken:
+		c.resolveBrokenBlock(p)
+	case len(p.ACLs) > 0:
+		c.keepFolder(v, p.Folder)
 		c.Principals = append(c.Principals, p)
 	case v == c.versions.latest(): // A block without ACLs is needed only from the latest version.
 		c.Principals = append(c.Principals, p)
 	}
 }
 
-// fallbackCommits returns the earlier versions that are still in use, for journal.Cursor.Behind.
+// aclsTakenFrom returns the ACLs of v's block p for which v is the latest version that can read them.
+//
+// An absent_principal block in the latest version revokes all ALLOW rules of its principal. They are left out, so that
+// an earlier version does not grant them again.
+func (c *combination) aclsTakenFrom(v *Version, p config.Principal) []state.ACL {
+	block := blockOf(p)
+	isAbsent := c.AbsentPrincipal(p.Name) != nil
+	return lists.Filter(p.ACLs, func(acl state.ACL) bool {
+		isRevoked := isAbsent && !acl.Deny
+		return c.versions.ofGrant(acl, block) == v && !isRevoked
+	})
+}
+
+// resolveBrokenBlock keeps the latest version that can read a principal block with errors. addPrincipals adds the ACLs
+// when it visits that version. If no version can read the block, the block is added as Broken.
+func (c *combination) resolveBrokenBlock(p config.Principal) {
+	source := c.versions.ofBlock(blockOf(p))
+	if source == nil {
+		c.Principals = append(c.Principals, p)
+		return
+	}
+	c.keepFolder(source, p.Folder)
+}
+
+// fallbackCommits returns c.fallbacks in the form of journal.Cursor.Behind, latest first.
 func (c *combination) fallbackCommits() (commits []state.AppliedCommit) {
 	for _, v := range c.versions {
-		if teams, isUsed := c.used[v]; isUsed {
-			teams = lists.Filter(lists.SortedUnique(teams), func(name string) bool { return name != topFolder })
-			commits = append(commits, state.AppliedCommit{Commit: v.Commit, Dir: v.Dir, Teams: teams})
+		if teams, isKept := c.fallbacks[v]; isKept {
+			commits = append(commits, state.AppliedCommit{Commit: v.Commit, Dir: v.Dir, Teams: lists.SortedUnique(teams)})
 		}
 	}
 	return commits
@@ -165,8 +216,7 @@ func (c *combination) unknownIn(head *Version) (addresses []plans.Address) {
 		}
 	}
 	for _, name := range c.Broken {
-		// A topic whose new block has errors is still known, if an earlier version shows that it was not declared.
-		isUnknown := c.versions.ofTopic(name) == nil
+		isUnknown := c.versions.ofTopic(name) == nil // c.Broken also has new topics. See addBrokenTopics.
 		if isUnknown && head.canReadTopic(name) {
 			addresses = append(addresses, plans.TopicAddress(name))
 		}

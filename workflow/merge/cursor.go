@@ -30,7 +30,7 @@ func (m *Merge) nextCursor(head *declarations) journal.Cursor {
 	c.Behind = head.fallbackCommits()
 	c.Stale = false
 	c.Trees = map[string]string{m.Head.Commit: m.Head.Tree}
-	for v := range head.used {
+	for v := range head.fallbacks {
 		c.Trees[v.Commit] = v.Tree
 	}
 	return c
@@ -58,9 +58,10 @@ func Done(c journal.Cursor) journal.Cursor {
 	return after
 }
 
-// Reopen takes the result of Done, and reopens the changes that failed the final check. The argument planned has the
-// open changes from before the run, and remainder has the edits that failed the check.
-//   - A change that somebody has reverted becomes a conflict, so no job repeats it.
+// Reopen takes the result of Done, and reopens the changes that failed the run's final check. The argument planned has
+// the open changes from before the run, and remainder has what the check found missing in the cluster.
+//   - A change that somebody has reverted becomes a conflict, so no job repeats it. The repair of a dead broker or
+//     disk stays pending instead.
 //   - A change that could not be verified stays pending. The next job compares it with the cluster again.
 //   - A change that still has work left stays pending too.
 func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Unmet) journal.Cursor {
@@ -68,14 +69,12 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 	unverified := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Unverified })
 	waiting := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Waiting })
 	for _, open := range planned {
-		if !open.Started || open.Key == plans.BalanceKey {
+		if !needsFinalCheck(open) {
 			continue
 		}
-		canComeFromChange := func(u plans.Unmet) bool { return canCauseEdit(open.Key, u) }
-		hasSameKey := func(u plans.Unmet) bool { return u.Key == open.Key }
-		whyReverted, isReverted := firstReason(reverted, canComeFromChange)
-		whyUnverified, isUnverified := firstReason(unverified, canComeFromChange)
-		whyWaiting, isWaiting := firstReason(waiting, hasSameKey)
+		whyReverted, isReverted := whyEditIsUnmet(open.Key, reverted)
+		whyUnverified, isUnverified := whyEditIsUnmet(open.Key, unverified)
+		whyWaiting, isWaiting := whyKeyWaits(open.Key, waiting)
 		switch {
 		case isReverted && open.Field == plans.FieldDead:
 			// Nobody wants a replica on a dead broker or disk. So this is no conflict, and the next job moves it again.
@@ -97,15 +96,35 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 	return c
 }
 
-// firstReason returns the reason of the first unmet edit that matches, and reports whether there is such an edit.
-func firstReason(unmet []plans.Unmet, matches func(plans.Unmet) bool) (reason string, found bool) {
-	if i := slices.IndexFunc(unmet, matches); i >= 0 {
-		return unmet[i].Reason, true
+// needsFinalCheck reports whether the final check can reopen a change. The check says nothing about a change that the
+// plan left out. A change of the balance asks for no particular replica list, so a missing move does not reopen it.
+func needsFinalCheck(open journal.OpenChange) bool {
+	return open.Started && open.Key != plans.BalanceKey
+}
+
+// whyEditIsUnmet returns the reason of the first of the edits that the change of a key can have caused.
+func whyEditIsUnmet(key plans.Key, edits []plans.Unmet) (reason string, found bool) {
+	for _, edit := range edits {
+		if canCauseEdit(key, edit) {
+			return edit.Reason, true
+		}
 	}
 	return "", false
 }
 
-// canCauseEdit reports whether the change of a key can have caused the unmet edit u.
+// whyKeyWaits returns the reason of the first waiting entry for a key. A waiting entry is about a requested change,
+// such as a drain, and not about an edit of the plan. So it has the same key as that change.
+func whyKeyWaits(key plans.Key, waiting []plans.Unmet) (reason string, found bool) {
+	for _, entry := range waiting {
+		if entry.Key == key {
+			return entry.Reason, true
+		}
+	}
+	return "", false
+}
+
+// canCauseEdit reports whether the change of a key can have caused the unmet edit u. An edit lists its causes
+// only by address, such as broker.1, and several keys share an address. So the kind of key must fit the edit too.
 func canCauseEdit(key plans.Key, u plans.Unmet) bool {
 	if key == u.Key {
 		return true
@@ -121,86 +140,116 @@ func canCauseEdit(key plans.Key, u plans.Unmet) bool {
 	return key.CanMove() && isPlacementEdit
 }
 
-// leftPending returns the record of a change that stays pending, with the given reason. Its plan and all of
-// its copies must have ended.
+// leftPending returns the record of a change that stays pending, with the given reason. It clears Copying, so the
+// change's plan must have finished or have been cancelled.
 func leftPending(open journal.OpenChange, reason string) journal.OpenChange {
 	open = withoutPlanState(open)
 	open.Reason, open.Copying = reason, false
 	return open
 }
 
-// Stopped returns the cursor to save after its run has ended early. The plan's unfinished changes get the
-// given reason. They still refer to the plan, so that -resume can complete them. The argument failed has the
-// parts that the run gave up on.
+// Stopped returns the cursor to save after its run has ended early. The changes that the plan was meant to finish get
+// the given reason. A Partial change keeps its reason, which says why the plan could not finish it anyway. All changes
+// still refer to the plan, so that -resume can continue. The argument failed has the tasks that the run gave up on.
 func Stopped(c journal.Cursor, reason string, failed ...apply.Left) journal.Cursor {
 	c.Open = slices.Clone(c.Open)
 	for i := range c.Open {
 		if open := &c.Open[i]; open.Started && !open.Partial {
 			open.Reason = reason
-			open.Refused = slices.ContainsFunc(failed, func(part apply.Left) bool { return canCausePart(*open, part) })
+			_, open.Refused = firstTaskOf(*open, failed)
 		}
 	}
 	return c
 }
 
-// Postponed returns the cursor to save after a run that has applied its plan except for the given parts, which
-// gates have postponed. A job reports a postponed change by failing. isReported is true if each change that is
-// postponed now has already made an earlier job fail.
-func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isReported bool) {
+// Postponed returns the cursor to save after a run that has applied its plan except for the given tasks. A gate, such
+// as a health check, has held those tasks back.
+//
+// A postponed change must fail one job, so that somebody notices, but not every job after that. The cursor therefore
+// marks each postponed change with PostponementReported. allReportedBefore is true if there are postponed changes, and
+// all of them had that mark already. The postponement then does not fail this job.
+func Postponed(c journal.Cursor, tasks []apply.Left) (after journal.Cursor, allReportedBefore bool) {
 	var postponed, others []journal.OpenChange
-	reportedEarlier := 0
+	hasNewPostponement := false
 	for _, open := range c.Open {
-		i := slices.IndexFunc(parts, func(part apply.Left) bool { return canCausePart(open, part) })
-		hasPostponedPart, hasUnfinishedRequests := i >= 0, len(open.Awaits) > 0
-		mustWait := open.Started && (hasPostponedPart || hasUnfinishedRequests)
-		if !mustWait {
+		reason, isPostponed := postponementReason(open, tasks)
+		if !isPostponed {
 			others = append(others, open)
 			continue
 		}
-		if open.Postponed {
-			reportedEarlier++
+		if !open.PostponementReported {
+			hasNewPostponement = true
 		}
-		open.Postponed = true
-		open.Reason = "its run has postponed it"
-		if hasPostponedPart {
-			open.Reason += ", because " + parts[i].Why
-		}
+		open.Reason, open.PostponementReported = reason, true
 		postponed = append(postponed, open)
 	}
-	isReported = len(postponed) > 0 && reportedEarlier == len(postponed)
 	after = c // The cursor keeps its plan, which `apply -resume` can still finish.
 	// The run has applied all that it planned for the other changes, so Done decides which of them stay open.
 	othersStillOpen := Done(journal.Cursor{Open: others}).Open
 	after.Open = slices.Concat(postponed, othersStillOpen)
-	return after, isReported
+	return after, len(postponed) > 0 && !hasNewPostponement
 }
 
-// canCausePart reports whether a change can have caused a part of a plan. The change of a broker or of the balance
-// can cause any part that is about partitions or log dirs.
-func canCausePart(open journal.OpenChange, part apply.Left) bool {
-	isMove := len(part.Partitions) > 0 || part.Address.IsBroker()
+// postponementReason reports whether a run has postponed a change of its plan, and why. A change is postponed if it
+// can have caused one of the postponed tasks, or if some of its requests have not succeeded yet.
+func postponementReason(open journal.OpenChange, tasks []apply.Left) (reason string, isPostponed bool) {
+	if !open.Started {
+		return "", false
+	}
+	if task, found := firstTaskOf(open, tasks); found {
+		return "its run has postponed it, because " + task.Why, true
+	}
+	if len(open.Awaits) > 0 {
+		return "its run has postponed it", true
+	}
+	return "", false
+}
+
+// firstTaskOf returns the first of the tasks that a change can have caused.
+//
+// Unlike an edit, a task does not list its causes. So a task is matched by its address. In addition, a change such
+// as a drain or the balance can move the replicas of any topic, so it matches every task about partitions or brokers.
+func firstTaskOf(open journal.OpenChange, tasks []apply.Left) (first apply.Left, found bool) {
 	isTopicChange := topicOf(open.Key) != ""
 	canCauseAnyMove := open.CanMove() && !isTopicChange
-	return open.Address == part.Address || (isMove && canCauseAnyMove)
+	for _, task := range tasks {
+		isMove := len(task.Partitions) > 0 || task.Address.IsBroker()
+		if open.Address == task.Address || (isMove && canCauseAnyMove) {
+			return task, true
+		}
+	}
+	return apply.Left{}, false
 }
 
-// Cancelled returns the cursor to save after `ballast cancel`, and the keys of the changes that it has cancelled.
-// A change that was copying replicas is held: it stays open, but no job restarts it. There are two exceptions:
-//   - A change of the balance is closed. The load is never exactly even, so it would stay open forever.
-//   - The repair of a dead broker or disk is not cancelled. It stays pending, since its replicas are still lost.
+// Cancelled returns the cursor to save after `ballast cancel`, and the keys of the changes that no job restarts.
+// Those changes are held, except that a change of the balance is closed. The plan's other changes stay pending.
 func Cancelled(c journal.Cursor) (after journal.Cursor, cancelled []plans.Key) {
 	after = withoutOpen(c)
 	for _, open := range c.Open {
-		if open.Copying && open.Field != plans.FieldDead {
+		switch {
+		case isStoppedForGood(open):
 			cancelled = append(cancelled, open.Key)
 			open = hold(open, journal.CauseCancelled, "somebody has cancelled its copies")
-		} else if open.Started || open.Copying {
+		case open.Started || open.Copying:
 			open = leftPending(open, cmp.Or(open.Reason, "its run was cancelled"))
 		}
-		isHeldBalance := open.Key == plans.BalanceKey && !open.IsPending()
-		if !isHeldBalance {
-			after.Open = append(after.Open, open)
+		if isHeldBalance(open) {
+			continue // Leaving the change out closes it.
 		}
+		after.Open = append(after.Open, open)
 	}
 	return after, cancelled
+}
+
+// isStoppedForGood reports whether `ballast cancel` keeps later jobs from restarting a change. That applies to a change
+// that was copying replicas, because the next job would otherwise undo the cancel. The exception is the repair of a
+// dead broker or disk. Its replicas are still lost, so the next job restarts any of its copies that were cancelled.
+func isStoppedForGood(open journal.OpenChange) bool {
+	return open.Copying && open.Field != plans.FieldDead
+}
+
+// isHeldBalance reports whether a change of the balance is held. A held change stays open until the cluster agrees
+// with git. The load is never exactly even, so such a change would stay open forever.
+func isHeldBalance(open journal.OpenChange) bool {
+	return open.Key == plans.BalanceKey && !open.IsPending()
 }

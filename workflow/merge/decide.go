@@ -52,7 +52,9 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	if err != nil {
 		return nil, err
 	}
-	pending, held := splitPending(changes) // Held changes, such as conflicts, are rechecked but never written.
+	// Both lists point to the same values as changes, and the calls below set the verdicts in place. Held changes,
+	// such as conflicts, are rechecked but never written.
+	pending, held := splitPending(changes)
 	p := planChanges(pending, base, head, m.Live, makePlan)
 	if p.Errored {
 		return &Decision{Plan: p}, nil
@@ -64,7 +66,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 			continue
 		}
 		c.start(w, head)
-		d.Cursor.Plan = p.Digest
+		d.Cursor.Plan = p.Digest // The cursor names this plan only if the plan writes a change.
 		if c.Key == plans.ThrottleKey {
 			d.Throttle = &head.Apply.BytesPerSecond
 		}
@@ -87,6 +89,8 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 // planChanges sets the verdict of each change, and returns the plan for those that can be written. The plan
 // has only those errors that cannot be traced to one change.
 func planChanges(changes []*change, base, head *declarations, live *state.Snapshot, makePlan Planner) *plans.Plan {
+	// The function judge gives each change its first verdict. The calls after it override some of these verdicts,
+	// to keep changes from being written.
 	judge(changes, head, live)
 	withholdIfOldValueUnknown(changes, live)
 	refuseUnexpectedLosses(changes, base, head, live)
@@ -94,13 +98,16 @@ func planChanges(changes []*change, base, head *declarations, live *state.Snapsh
 	deferUnreadable(changes, head)
 	deferUnreadableLosses(changes, head.versions.latest(), live)
 	deferACLs(changes)
+
+	// admitAll leaves out the changes that give the plan errors, and makes them wait. If such a change is a grant, a
+	// revocation in the plan may have to wait for it, and the plan must be made again without that revocation.
+	// The loop ends, because it repeats only if more changes wait than before.
 	for {
 		a := &admission{makePlan: makePlan, desired: desiredFor(changes, &head.Desired), live: live}
 		p := a.admitAll(unitsOf(changes, head, live))
 		if p.Errored {
 			return p
 		}
-		// If the plan leaves out the change of an ACL, other changes may have to wait for it. Then plan again.
 		hasDeferred := deferACLs(changes)
 		if !hasDeferred {
 			return p
@@ -108,8 +115,11 @@ func planChanges(changes []*change, base, head *declarations, live *state.Snapsh
 	}
 }
 
-// declarations returns the two sides of the diff. The head's side is built from the head followed by the base.
-// If a part of the head has errors, declare takes that part from the base, so the part shows no difference.
+// declarations returns the two sides of the diff.
+//
+// The function declare takes a list of versions, latest first, and reads each part from the first version in which
+// that part has no errors. The base therefore serves as the head's fallback. For example, if the head breaks the
+// folder of a team, both sides have the base's topics for that team, and the diff shows no change of these topics.
 func (m *Merge) declarations() (base, head *declarations) {
 	headFirst := slices.Concat(Versions{m.Head}, m.Base)
 	headFirst = slices.Compact(headFirst) // The head is in the list twice if it is also the last applied commit.
@@ -122,19 +132,31 @@ func (d *Decision) add(c *change, live *state.Snapshot) {
 	switch c.verdict {
 	case done:
 		return
-	case conflicts:
-		c.holdConflict()
-		d.Notes = append(d.Notes, c.note(c.Cause, c.Reason, live))
+	case conflicts: // This is also the verdict staysHeld.
+		c.holdConflict() // A change that was pending until this run becomes held.
+		d.noteHeld(c, live)
 	case waits, writes:
-		if c.conflict != "" { // Only some partitions conflict.
-			d.Notes = append(d.Notes, c.note(journal.CauseConflict, c.conflict, live))
-		}
-		if c.Reason != "" {
-			d.Notes.addOnce(c.note(journal.CausePending, c.Reason, live))
-		}
+		d.notePending(c, live)
 	}
 	if !c.isReportedOnce {
 		d.Cursor.Open = append(d.Cursor.Open, c.OpenChange)
+	}
+}
+
+// noteHeld adds the note about a held change. The change's Cause says whether it conflicts, was cancelled or was
+// skipped, and its Reason gives the details.
+func (d *Decision) noteHeld(c *change, live *state.Snapshot) {
+	d.Notes = append(d.Notes, c.note(c.Cause, c.Reason, live))
+}
+
+// notePending adds the notes about a pending change. A change that the plan applies in full gets no note.
+func (d *Decision) notePending(c *change, live *state.Snapshot) {
+	// A change of the replication factor can conflict in partition 0, and still be pending for partition 1.
+	if somePartitionsConflict := c.conflict != ""; somePartitionsConflict {
+		d.Notes = append(d.Notes, c.note(journal.CauseConflict, c.conflict, live))
+	}
+	if somethingWaits := c.Reason != ""; somethingWaits {
+		d.Notes.addOnce(c.note(journal.CausePending, c.Reason, live))
 	}
 }
 
@@ -159,8 +181,8 @@ func isOfMissingTopic(key plans.Key, live *state.Snapshot) bool {
 }
 
 // Balances reports whether a run from base to head may rebalance the cluster. Only such a run needs to
-// measure traffic.
+// measure traffic. If base is empty, the old balance block is unknown, so the result is true.
 func Balances(base Versions, head *Version, recorded []journal.OpenChange) bool {
-	isPending := slices.ContainsFunc(recorded, func(k journal.OpenChange) bool { return k.Key == plans.BalanceKey })
-	return isPending || len(base) == 0 || differs(plans.BalanceKey, declare(base[:1]), declare(Versions{head}))
+	isOpen := slices.ContainsFunc(recorded, func(k journal.OpenChange) bool { return k.Key == plans.BalanceKey })
+	return isOpen || len(base) == 0 || differs(plans.BalanceKey, declare(base[:1]), declare(Versions{head}))
 }

@@ -277,7 +277,7 @@ func TestEarlierRunsUseUpTheBytesOfABalance(t *testing.T) {
 		decide(t, head, head, cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
 			left = *d.Balance.MaxCopy
 			return acceptAll(d, scope)
-		}, journal.OpenChange{Key: plans.BalanceKey, Copied: copied})
+		}, journal.OpenChange{Key: plans.BalanceKey, CopiedBytes: copied})
 		if left != want {
 			t.Errorf("after %d bytes, %d are left, want %d", copied, left, want)
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 
@@ -19,8 +18,9 @@ import (
 
 // value is what a configuration declares for a key. The zero value means that the key is not declared.
 type value struct {
-	// own is the value in the form that plans.Key.Read returns. It is plans.Absent for a config that must not be
-	// set. For a rule, it is the rule as JSON.
+	// own is the declared value itself, in the form that plans.Key.Read returns. For a rule, it is the rule as JSON.
+	// plans.Absent declares that a topic must not exist, or that a setting must be removed. In contrast, "" declares
+	// nothing.
 	own plans.OwnValue
 	// context describes other declarations that affect what the value does. If they change, the key counts
 	// as changed.
@@ -71,17 +71,22 @@ func declare(versions Versions) *declarations {
 // source returns the version that a key's declaration is taken from, or nil if that part has errors in every
 // version.
 //
-// other is the key's value in the configuration that d is compared with. It is needed for an ACL that d does not
-// declare, to find the ACL's principal block.
+// other is the key's value in the configuration that d is compared with. It matters only for an ACL that d does not
+// declare. Only other then tells which principal block must be free of errors to prove that the ACL is gone.
 func (d *declarations) source(key plans.Key, other value) *Version {
+	if topic := topicOf(key); topic != "" {
+		return d.versions.ofTopic(topic)
+	}
+	if d.isACLOfAbsentPrincipal(key) {
+		// The absent_principal block decides, and always comes from the latest version. So errors in the principal's
+		// other blocks do not delay the revocation.
+		return d.versions.latest()
+	}
 	v, isDeclared := d.values[key]
 	if !isDeclared {
 		v = other
 	}
-	switch {
-	case topicOf(key) != "":
-		return d.versions.ofTopic(topicOf(key))
-	case v.acl != nil && !d.isACLOfAbsentPrincipal(key):
+	if v.acl != nil {
 		return d.versions.ofGrant(*v.acl, v.block)
 	}
 	return d.versions.latest()
@@ -91,6 +96,9 @@ func (d *declarations) source(key plans.Key, other value) *Version {
 const allowDataLoss = "allow_data_loss"
 
 // consentKey returns the key of allow_data_loss in the block at an address.
+//
+// Attributes that give consent have keys, although they have no value in the cluster. A pending change can be waiting
+// for such an attribute, so `plan -base` must show when the attribute changes.
 func consentKey(address plans.Address) plans.Key {
 	return plans.Key{Address: address, Field: plans.FieldConsent, Item: allowDataLoss}
 }
@@ -110,56 +118,80 @@ func (d *declarations) consentAt(address plans.Address) config.Consent {
 	return config.Consent{}
 }
 
-// topicValues returns the keys and values of a topic. For a topic without a block, they come from the rules
-// for undeclared topics. It returns nil if the topic has errors in every version.
-//
-// Attributes that give consent, such as allow_data_loss, also have keys, although they have no value in the
-// cluster. A pending change can be waiting for such an attribute, so a review must show when the attribute
-// changes.
+// topicValues returns the keys and values of a topic. It returns nil if the topic has errors in every version.
 func (d *declarations) topicValues(name string) values {
-	all := values{}
-	setIf := func(isDeclared bool, field plans.Field, item string, text plans.OwnValue) {
-		if isDeclared {
-			all[plans.TopicKey(name, field, item)] = value{own: text}
-		}
-	}
 	source := d.versions.ofTopic(name)
 	if source == nil {
 		return nil
 	}
-	t := d.Topic(name)
-	i, isAbsent := slices.BinarySearchFunc(d.Absent, name, func(a config.AbsentTopic, name string) int {
+	all := values{}
+	if d.Topic(name) != nil {
+		all[plans.TopicKey(name, plans.FieldExists, "")] = value{own: plans.Present}
+	}
+	if absent := d.absentBlock(name); absent != nil {
+		all.addAbsentTopic(absent)
+	}
+	if settings := d.settingsOf(name, source.Desired); settings != nil {
+		all.addTopicSettings(name, settings, source.Desired)
+	}
+	return all
+}
+
+// absentBlock returns the absent_topic block of a topic, or nil. It relies on d.Absent being sorted by name.
+func (d *declarations) absentBlock(name string) *config.AbsentTopic {
+	i, found := slices.BinarySearchFunc(d.Absent, name, func(a config.AbsentTopic, name string) int {
 		return cmp.Compare(a.Name, name)
 	})
-	setIf(t != nil, plans.FieldExists, "", plans.Present)
-	setIf(isAbsent, plans.FieldExists, "", plans.Absent)
-	if isAbsent {
-		a := &d.Absent[i]
-		setIf(a.MaxBytes > 0, plans.FieldConsent, "max_bytes", plans.Number(a.MaxBytes))
-		setIf(a.AllowRemote, plans.FieldConsent, "allow_remote", on)
-		setIf(a.AllowUnknownSize, plans.FieldConsent, "allow_unknown_size", on)
+	if !found {
+		return nil
 	}
-	// The journal's topic needs its own test, because Declares counts it as declared even without a block.
-	isJournal := name == source.Desired.Journal.Topic
-	followsUndeclaredRules := isJournal || !source.Desired.Declares(name)
-	if followsUndeclaredRules {
-		t, _ = source.Desired.UndeclaredRules(name) // The plan reports the errors of these rules.
+	return &d.Absent[i]
+}
+
+// settingsOf returns the settings that apply to a topic, or nil if there are none. They come from the topic's block.
+// For a topic without a block, they come from the rules for undeclared topics in from, which is the latest
+// configuration that can read the topic.
+func (d *declarations) settingsOf(name string, from *config.Desired) *config.Topic {
+	// Declares is true for the journal's topic, although that topic cannot have a block.
+	hasBlock := from.Declares(name) && name != from.Journal.Topic
+	if hasBlock {
+		return d.Topic(name) // This is nil for an absent_topic block.
 	}
-	if t == nil {
-		return all
+	rules, _ := from.UndeclaredRules(name) // The plan reports the errors of these rules.
+	return rules
+}
+
+// addAbsentTopic adds the keys of an absent_topic block.
+func (all values) addAbsentTopic(a *config.AbsentTopic) {
+	all[plans.TopicKey(a.Name, plans.FieldExists, "")] = value{own: plans.Absent}
+	if a.MaxBytes > 0 {
+		all[plans.TopicKey(a.Name, plans.FieldConsent, "max_bytes")] = value{own: plans.Number(a.MaxBytes)}
 	}
+	if a.AllowRemote {
+		all[plans.TopicKey(a.Name, plans.FieldConsent, "allow_remote")] = value{own: on}
+	}
+	if a.AllowUnknownSize {
+		all[plans.TopicKey(a.Name, plans.FieldConsent, "allow_unknown_size")] = value{own: on}
+	}
+}
+
+// addTopicSettings adds the keys of a topic's settings t. The argument from is the configuration that t comes from.
+func (all values) addTopicSettings(name string, t *config.Topic, from *config.Desired) {
 	if t.AllowDataLoss.IsGiven() {
 		all[consentKey(plans.TopicAddress(name))] = consentValue(t.AllowDataLoss)
 	}
-	setIf(t.Partitions > 0, plans.FieldPartitions, "", plans.Number(t.Partitions))
-	setIf(t.ReplicationFactor > 0, plans.FieldReplicationFactor, "", plans.Number(t.ReplicationFactor))
+	if t.Partitions > 0 {
+		all[plans.TopicKey(name, plans.FieldPartitions, "")] = value{own: plans.Number(t.Partitions)}
+	}
+	if t.ReplicationFactor > 0 {
+		all[plans.TopicKey(name, plans.FieldReplicationFactor, "")] = value{own: plans.Number(t.ReplicationFactor)}
+	}
 	for item, text := range t.Config {
 		all[plans.ConfigKey(name, item)] = value{own: plans.SetTo(text)}
 	}
-	ofReplicas, ofLeaders := placementOf(t, source.Desired)
+	ofReplicas, ofLeaders := placementOf(t, from)
 	all[plans.TopicKey(name, plans.FieldReplicas, "")] = ofReplicas
 	all[plans.TopicKey(name, plans.FieldLeaders, "")] = ofLeaders
-	return all
 }
 
 // placementOf returns the values of a topic's rules for replicas and for leaders. The argument from is the
@@ -258,11 +290,14 @@ func asJSON(rule any) plans.OwnValue {
 	return plans.OwnValue(text)
 }
 
-// value returns what is declared for a key. Leaving a setting out of a block can declare that the setting must be
-// removed. The result is then plans.Absent.
+// value returns what is declared for a key. There are three kinds of result:
+//   - The value that the configuration sets.
+//   - plans.Absent, if a block leaves out a setting that ballast then removes from the cluster. Examples are a rate in
+//     a quota block and a config in a topic block. Neither d.values nor topicValues has an entry for such a key.
+//   - The zero value, if the configuration says nothing about the key.
 func (d *declarations) value(key plans.Key) value {
 	if !d.values[key].isDeclared() && d.removesIfUnset(key) {
-		return value{own: plans.Absent} // For example, a quota block leaves out one of its rates.
+		return value{own: plans.Absent}
 	}
 	if topic := topicOf(key); topic != "" {
 		return d.valueInTopic(topic, key)
@@ -306,26 +341,33 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 		names = append(names, lists.Map(d.Topics, func(t config.Topic) string { return t.Name })...)
 		names = append(names, lists.Map(d.Absent, func(t config.AbsentTopic) string { return t.Name })...)
 	}
-	changed := map[plans.Key]bool{}
-	compare := func(before, after values) {
-		for _, side := range []values{before, after} {
-			for key := range side {
-				if !valuesDiffer(key, before[key], after[key]) {
-					continue // This shortcut saves the slower call of differs for most keys.
-				}
-				if differs(key, base, head) && !isKeptDenyRule(key, base, head) {
-					changed[key] = true
-				}
+	changed := changedKeys(base.values, head.values, base, head)
+	for _, name := range lists.SortedUnique(names) {
+		if !hasSameBlock(name, base, head) {
+			changed = append(changed, changedKeys(base.topicValues(name), head.topicValues(name), base, head)...)
+		}
+	}
+	slices.SortFunc(changed, plans.Key.Compare)
+	return slices.Compact(changed)
+}
+
+// changedKeys returns the keys in before and after that count as changes. before has values of base, and after has the
+// corresponding values of head. The result is unsorted, and can list a key twice.
+func changedKeys(before, after values, base, head *declarations) (changed []plans.Key) {
+	for _, side := range []values{before, after} {
+		for key := range side {
+			// Most keys have equal entries in both maps, which is cheap to test.
+			if !valuesDiffer(key, before[key], after[key]) {
+				continue
+			}
+			// The maps lack the settings that a block leaves out. differs has the last word, because it counts such
+			// a setting as plans.Absent.
+			if differs(key, base, head) && !isKeptDenyRule(key, base, head) {
+				changed = append(changed, key)
 			}
 		}
 	}
-	compare(base.values, head.values)
-	for _, name := range lists.SortedUnique(names) {
-		if !hasSameBlock(name, base, head) {
-			compare(base.topicValues(name), head.topicValues(name))
-		}
-	}
-	return slices.SortedFunc(maps.Keys(changed), plans.Key.Compare)
+	return changed
 }
 
 // hasSameBlock reports whether a topic has identical blocks, classes and sites in two configurations. That is

@@ -2,11 +2,15 @@
 // pull request. Both cover only the difference between two commits, the base and the head. Everything
 // else keeps its live value, so a merge does not undo a fix that somebody has made by hand.
 //
+// For example, a merge lowers retention.ms from 7 days to 3. If the cluster has 7 days, ballast writes the new value.
+// If it has 3 days, nothing is left to do. If it has 5 days, somebody has set that by hand, and ballast keeps it.
+//
 // The package uses these terms:
 //   - A job is one run of `apply -changed`.
 //   - A key names one declared value, such as the retention.ms of a topic.
-//   - A change is a key whose value differs between the base and the head.
+//   - A change gives one key the value that it has in the head, if the base has another value.
 //   - A change is open until the cluster agrees with git, or until a later change of its key replaces it.
+//   - A conflict is a change whose key has an unexpected value in the cluster, such as the 5 days above.
 //   - A pending change is an open change that each job tries again.
 //   - A held change is an open change that no job writes, such as a conflict.
 //   - The cursor is the journal's record of the last applied commit and of the open changes.
@@ -19,8 +23,8 @@
 //	declarations.go  turns a configuration into keys and values, and compares two of them
 //	changes.go       collects the new and the open changes, and the old values that each one can overwrite
 //	judge.go         decides whether a change is done, conflicts, waits or is written
-//	values.go        does the same for quotas and broker defaults
-//	losses.go        keeps a merge from deleting records if `plan -base` could not show that loss
+//	values.go        makes those decisions for quotas and broker defaults
+//	losses.go        keeps a merge from deleting a topic's records unless `plan -base` could show that loss
 //	adoption.go      keeps a new block from harming a topic or a quota that already exists
 //	waiting.go       makes changes wait for other changes, or for errors to be corrected
 //	admit.go         finds the changes that together give a plan without errors
@@ -35,6 +39,7 @@
 //
 // review.go uses the same parts for a pull request. review_snapshot.go first brings an older snapshot up to the
 // base. review_losses.go and review_pending.go find the records that the pull request can delete.
+// review_consent.go checks the consent for those losses.
 // review_policies.go finds the policy failures that the pull request adds.
 //
 // teams_at_fault.go finds the teams that cause an error of the whole plan, such as a full disk.

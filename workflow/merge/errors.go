@@ -36,25 +36,23 @@ func SharedErrors(l *config.Loaded) []diag.Diagnostic {
 
 // ownErrors returns the head's isolated errors (see IsIsolated) that are blamed on the commits since the base.
 //
-// An error is old if its address or its team already had an error in the base. If the whole base is unusable, the
-// errors of all teams are old. An error that is not old is always blamed on the commits.
-//
-// An old error is blamed on them only if they change the team's folder. The error hides what that change would do.
+// An error is old if the base had an error at the same address, or may have hidden this one. Any other error is new.
+// A new error is always blamed on the commits. An old error is blamed on them only if they change the folder of the
+// team that owns the error's address, because the error hides what that change would do.
 func ownErrors(base, head *Version) []diag.Diagnostic {
-	hadErrors := map[string]bool{}
-	for _, d := range lists.Filter(base.Diagnostics, IsIsolated) {
-		hadErrors[d.Address] = true
-	}
+	hadError := lists.Set(lists.Map(lists.Filter(base.Diagnostics, IsIsolated), addressOf))
 	isBaseUnusable := len(SharedErrors(base.Loaded)) > 0
 	return lists.Filter(head.Diagnostics, func(d diag.Diagnostic) bool {
 		if !IsIsolated(d) {
 			return false
 		}
-		team := addressOf(d).Team(head.Desired)
-		teamWasBroken := hadErrors[string(plans.TeamAddress(team))] || (isBaseUnusable && team != "")
-		isOld := hadErrors[d.Address] || teamWasBroken
-		hasFolderChanged := base.folders[team] != head.folders[team]
-		return !isOld || hasFolderChanged
+		address := addressOf(d)
+		team := address.Team(head.Desired) // It is "" if no team owns the address.
+		// If the team as a whole or the whole base was broken, that may have hidden this error. So it counts as old.
+		mayHaveBeenHidden := hadError[plans.TeamAddress(team)] || (isBaseUnusable && team != "")
+		isNew := !hadError[address] && !mayHaveBeenHidden
+		hasFolderChanged := base.folders[team] != head.folders[team] // Without a team, both values are "".
+		return isNew || hasFolderChanged
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // An open change that is not pending is held: it conflicts, was cancelled or was skipped. No job writes it.
-// This file closes a held change once the cluster agrees with git.
+// This file marks a conflicting change as held, and closes a held change once the cluster agrees with git.
 
 // hold returns the record of a change that no job tries again. The record has no expected values, so the
 // change cannot overwrite anything.
@@ -27,7 +27,7 @@ func (c *change) holdConflict() {
 		return
 	}
 	c.OpenChange = hold(c.OpenChange, journal.CauseConflict, c.conflict)
-	// Most conflicts stay open in the journal until somebody resolves them. These are only reported, and then dropped:
+	// A conflict usually stays in the journal until somebody resolves it. In two cases it is reported once and dropped:
 	//   - The old declaration has errors in every version, so git cannot show that the key has changed at all.
 	//   - The value's block was removed, as with a quota. The live value stays, and ballast no longer manages it.
 	c.isReportedOnce = c.oldVersion == nil || c.isRemovedWithBlock()
@@ -39,10 +39,11 @@ func splitPending(changes []*change) (pending, held []*change) {
 }
 
 // staysHeld is the verdict of a held change that remains open, whether it conflicts, was cancelled or was skipped.
+// It equals the verdict conflicts, because a run does the same in both cases: it reports the change and writes nothing.
 const staysHeld = conflicts
 
-// recheck sets the verdict of each held change to done or staysHeld. A change stays held if its declaration
-// or its live value cannot be read. The pending changes must already have their verdicts.
+// recheck sets the verdict of each held change to done or staysHeld. The pending changes must already have their
+// verdicts.
 //
 // A job with nothing to apply skips the recheck. Its notes may thus still list a conflict that was resolved by hand.
 func (m *Merge) recheck(held, pending []*change, head *declarations) {
@@ -50,40 +51,56 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 		return
 	}
 	covered := coveredKeys(pending)
-	var rules []*change
+	var rules []*change // These are the changes of drains and placement rules.
 	for _, c := range held {
+		if hasBrokenDeclaration := head.source(c.Key, c.before) == nil; hasBrokenDeclaration {
+			c.verdict = staysHeld
+			continue
+		}
+		if c.Field == plans.FieldAbsent {
+			m.recheckAbsentPrincipal(c, head, covered)
+			continue
+		}
 		rejudged := *c // judge modifies the change, so it gets a copy.
 		rejudged.judge(head, m.Live)
 		switch {
-		case head.source(c.Key, c.before) == nil: // Its declaration cannot be read.
-			c.verdict = staysHeld
-		case c.Field == plans.FieldAbsent: // This is an absent_principal block.
-			if keepsAccess(c.Key, head, covered, m.Live) {
-				c.verdict = staysHeld
-			} else {
-				c.verdict = done
-			}
-		case rejudged.verdict == done:
+		case rejudged.verdict == done, c.isObsolete(head):
 			c.verdict = done
-		case c.isRemovedWithBlock(): // The block is gone, and no job retries the removal. The live value stays.
-			c.verdict = done
-		case c.revokes() && head.isACLOfAbsentPrincipal(c.Key):
-			c.verdict = done // The change of the absent_principal block takes over: it covers all of the principal's ACLs.
-		case !c.CanConflict(): // The key has no live value to compare with.
-			c.verdict = staysHeld // recheckRules can still close the change.
-			rules = append(rules, c)
-		default:
+		case c.CanConflict(): // The live value still differs, or cannot be read.
 			c.verdict = staysHeld
 			if c.Cause == journal.CauseConflict {
 				c.Reason = cmp.Or(rejudged.conflict, c.Reason) // The note should show the current live value.
 			}
+		default: // The key has no live value to compare with.
+			c.verdict = staysHeld // recheckRules can still close the change.
+			rules = append(rules, c)
 		}
 	}
 	m.recheckRules(rules, head)
 }
 
+// recheckAbsentPrincipal is recheck for an absent_principal block. The change stays held while the principal keeps
+// access that this run neither removes nor reports. judge cannot decide that, because it does not look at what access
+// is left.
+func (m *Merge) recheckAbsentPrincipal(c *change, head *declarations, covered map[plans.Key]bool) {
+	if keepsAccess(c.Key, head, covered, m.Live) {
+		c.verdict = staysHeld
+	} else {
+		c.verdict = done
+	}
+}
+
+// isObsolete reports whether a held change can be closed whatever its live value is. There are two such changes:
+//   - The removal of a value whose whole block is gone, such as a quota. Ballast no longer manages that value.
+//   - The revocation of an ACL whose principal is now declared absent. The absent_principal block has its own change,
+//     which stands for all of the principal's ACLs.
+func (c *change) isObsolete(head *declarations) bool {
+	return c.isRemovedWithBlock() || (c.revokes() && head.isACLOfAbsentPrincipal(c.Key))
+}
+
 // recheckRules is recheck for drains and placement rules. They have no single live value, so only a plan shows
-// whether the cluster follows them.
+// whether the cluster follows them. A plan traces an edit only to a block, so the edit keeps all rules of that
+// block held.
 func (m *Merge) recheckRules(rules []*change, head *declarations) {
 	if len(rules) == 0 {
 		return
@@ -102,7 +119,8 @@ func (m *Merge) recheckRules(rules []*change, head *declarations) {
 	}
 }
 
-// coveredKeys marks the keys that a run takes care of. The run applies or reports each change that is not done yet.
+// coveredKeys marks the keys that this run writes or reports, so that they need no second report. The key of a done
+// change is not covered: the run says nothing about that key, even if an undeclared value stays in the cluster.
 func coveredKeys(changes []*change) map[plans.Key]bool {
 	covered := map[plans.Key]bool{}
 	for _, c := range changes {

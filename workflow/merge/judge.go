@@ -33,7 +33,8 @@ const (
 func (c *change) isDue() bool { return c.verdict == waits || c.verdict == writes }
 
 // judge sets the verdict of each change. It judges the existence of topics first, because a topic that is
-// created gets all of its declared values without further checks.
+// created gets all of its declared values without further checks. It also updates the fields Expected and Closed,
+// which the journal keeps for the next run.
 func judge(changes []*change, head *declarations, live *state.Snapshot) {
 	created := map[plans.Address]bool{}
 	for _, c := range changes {
@@ -49,6 +50,7 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 		hasValueToWrite := c.target.isDeclared() && c.Field != plans.FieldConsent
 		if created[c.Address] && hasValueToWrite {
 			c.verdict = writes
+			// If this run fails and somebody creates the topic by hand, the next run must not overwrite their value.
 			c.expectIfNew(plans.Absent)
 		} else {
 			c.judge(head, live)
@@ -66,7 +68,7 @@ func (c *change) judge(head *declarations, live *state.Snapshot) {
 		c.judgeValue(live)
 	case c.Field == plans.FieldAbsent:
 		c.judgeAbsentPrincipal(live)
-	case c.stopsDrain(), c.endsDemotion():
+	case c.stopsDrain(), c.endsDemotion(): // These removals act as drain = false and leaders = true.
 		c.verdict = writes
 	case !c.target.isDeclared(): // Any other value that is no longer declared stays as it is in the cluster.
 		c.verdict = done
@@ -94,7 +96,8 @@ func (c *change) endsDemotion() bool {
 func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 	name := topicOf(c.Key)
 	t, now := live.Topic(name), c.Read(live)
-	// A config has a single live value, if its topic exists. A replication factor or a placement rule has none.
+	// The topic's existence has a single live value. So do its partition count and each config, if the topic exists.
+	// A replication factor has one value per partition, and a placement rule has none.
 	hasSingleLiveValue := now.Value != ""
 	// Only a value that the cluster stores can conflict. The cluster does not store placement rules, for example.
 	setsStoredValue := c.CanConflict() && c.target.own != plans.Absent
@@ -142,24 +145,24 @@ func (c *change) compare(live, target plans.OwnValue) {
 	case !c.expects(live):
 		words := c.ShowApart(append([]plans.OwnValue{live}, c.Expected...)...)
 		found, expected := words[0], words[1:]
-		c.refuseUnexpected("it is "+found, expected)
+		c.refuse(unexpectedConflict("it is "+found, expected))
 	case len(c.expiredRequests) > 0: // An earlier run has sent the target, too long ago to send it again.
-		c.markPossiblyReverted("it is " + c.showLive(live))
+		c.refuse(possiblyRevertedConflict("it is " + c.showLive(live)))
 	default:
 		c.verdict = writes
 	}
 }
 
-// refuseUnexpected makes a change conflict because the cluster has none of the expected values. The argument live
-// describes the value in the cluster.
-func (c *change) refuseUnexpected(live string, expected []string) {
-	c.refuse(fmt.Sprintf("%s, not %s as expected", live, strings.Join(expected, " or ")))
+// unexpectedConflict returns the message for a cluster that has none of the expected values. The argument found
+// describes the value in the cluster, such as "it is 3".
+func unexpectedConflict(found string, expected []string) string {
+	return fmt.Sprintf("%s, not %s as expected", found, strings.Join(expected, " or "))
 }
 
-// markPossiblyReverted makes a change conflict because the cluster has the old value, although an earlier run
-// has sent the new one. See repeatWithin. The argument live describes the value in the cluster.
-func (c *change) markPossiblyReverted(live string) {
-	c.refuse(live + ", although a run that ended early has sent the new value. That value never arrived, or was reverted")
+// possiblyRevertedConflict returns the message for a cluster that has the old value, although an earlier run has
+// sent the new one. See repeatWithin. The argument found describes the value in the cluster.
+func possiblyRevertedConflict(found string) string {
+	return found + ", although a run that ended early has sent the new value. That value never arrived, or was reverted"
 }
 
 // expectIfNew makes a change expect the current live values, if it expects no value yet. That is the
@@ -170,62 +173,96 @@ func (c *change) expectIfNew(live ...plans.OwnValue) {
 	}
 }
 
-// judgeFactor judges a change of the replication factor for each partition separately. Partitions that are
-// done or that conflict go into c.Closed, and the others into c.partitions. The argument block is the topic's
-// declaration, or nil if it has none.
+// partitionVerdict is what a change of the replication factor does with one partition. The examples are for a change
+// from 2 to 3 replicas. The last three verdicts are conflicts.
+type partitionVerdict int
+
+const (
+	partitionDue              partitionVerdict = iota + 1 // It has 2 replicas, or is still moving to 3.
+	partitionDone                                         // It has 3 replicas, or is pinned.
+	partitionDiffers                                      // It does not have 3 replicas, and no run may write it.
+	partitionUnexpected                                   // It has neither 2 nor 3 replicas.
+	partitionPossiblyReverted                             // It has 2 replicas, although a run has sent its move.
+)
+
+// judgeFactor judges a change of the replication factor for each partition separately. The partitions that are due
+// go into c.partitions. All others go into c.Closed, and no later run writes them for this change.
+// If no partition is due or conflicts, c keeps the verdict done. The argument block is the topic's declaration, or nil.
 func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 	var factors []plans.OwnValue
 	for i := range t.Partitions {
 		factors = append(factors, factorOf(&t.Partitions[i]))
 	}
 	c.expectIfNew(factors...)
+
 	closedEarlier := slices.Sorted(slices.Values(c.Closed))
-	var differing, unexpected, possiblyReverted []int32 // These are the ids of the partitions that conflict, by cause.
 	c.Closed = nil
-	for i, factor := range factors {
+	idsByVerdict := map[partitionVerdict][]int32{}
+	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		_, wasClosed := slices.BinarySearch(closedEarlier, p.ID)
-		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil
-		hasTargetFactor := factor == c.target.own
-		isOpen := false
-		switch {
-		case isPinned: // A pin decides the number of replicas by itself.
-			isOpen = false
-		case hasTargetFactor: // An open partition stays open until its move ends. A closed partition stays closed.
-			isOpen = p.InFlight() && !wasClosed
-		case wasClosed, !c.IsPending(): // No run writes a closed partition, or a held change.
-			differing = append(differing, p.ID)
-		case !c.expects(factor):
-			unexpected = append(unexpected, p.ID)
-		case c.hasExpired(journal.MoveRequest(plans.Reassign, t.Name, p.ID)):
-			possiblyReverted = append(possiblyReverted, p.ID)
-		default:
-			isOpen = true
-		}
-		if isOpen {
+		v := c.judgePartition(t, p, block, wasClosed)
+		idsByVerdict[v] = append(idsByVerdict[v], p.ID)
+		if v == partitionDue {
 			c.partitions = append(c.partitions, p.ID)
 		} else {
 			c.Closed = append(c.Closed, p.ID)
 		}
 	}
-	// A change has only one message for its conflict, so each message below replaces the previous one.
-	if len(differing) > 0 {
-		c.refuse(describeFactors(t, differing) + ", declared " + c.Show(c.target.own))
-	}
-	if len(possiblyReverted) > 0 {
-		c.markPossiblyReverted(describeFactors(t, possiblyReverted))
-	}
-	if len(unexpected) > 0 {
-		previous := c.conflict
-		c.refuseUnexpected(describeFactors(t, unexpected), c.ShowApart(c.Expected...))
-		if len(possiblyReverted) > 0 { // These partitions have an expected factor, so they keep their own message.
-			c.conflict += ". Also, " + previous
-		}
+
+	if conflict := c.factorConflict(t, idsByVerdict); conflict != "" {
+		c.refuse(conflict)
 	}
 	if len(c.partitions) > 0 {
-		// The open partitions are written even if others conflict. c.conflict stays set for those others.
+		// The due partitions are written even if others conflict. c.conflict stays set for those others.
 		c.verdict = writes
 	}
+}
+
+// judgePartition returns the verdict of one partition for a change of the replication factor. wasClosed says whether
+// an earlier run has put the partition into c.Closed.
+func (c *change) judgePartition(
+	t *state.Topic, p *state.Partition, block *config.Topic, wasClosed bool,
+) partitionVerdict {
+	if isPinned := block != nil && block.Replicas.Pin[p.ID] != nil; isPinned {
+		return partitionDone // A pin decides the number of replicas by itself.
+	}
+	factorAfterMove := factorOf(p) // If the partition is not moving, this is its current factor.
+	if factorAfterMove == c.target.own {
+		if p.InFlight() && !wasClosed {
+			return partitionDue // The move can still be cancelled, so the partition is not done yet.
+		}
+		return partitionDone
+	}
+	switch {
+	case wasClosed, !c.IsPending(): // No run writes a closed partition, or a held change.
+		return partitionDiffers
+	case !c.expects(factorAfterMove):
+		return partitionUnexpected
+	case c.hasExpired(journal.MoveRequest(plans.Reassign, t.Name, p.ID)):
+		return partitionPossiblyReverted
+	default:
+		return partitionDue
+	}
+}
+
+// factorConflict returns the message about the partitions that conflict, or "" if there are none. It names the
+// partitions with the verdict partitionDiffers only if there is no other conflict.
+func (c *change) factorConflict(t *state.Topic, idsByVerdict map[partitionVerdict][]int32) string {
+	var messages []string
+	if ids := idsByVerdict[partitionUnexpected]; len(ids) > 0 {
+		messages = append(messages, unexpectedConflict(describeFactors(t, ids), c.ShowApart(c.Expected...)))
+	}
+	if ids := idsByVerdict[partitionPossiblyReverted]; len(ids) > 0 {
+		messages = append(messages, possiblyRevertedConflict(describeFactors(t, ids)))
+	}
+	if len(messages) > 0 {
+		return strings.Join(messages, ". Also, ")
+	}
+	if ids := idsByVerdict[partitionDiffers]; len(ids) > 0 {
+		return describeFactors(t, ids) + ", declared " + c.Show(c.target.own)
+	}
+	return ""
 }
 
 // hasExpired reports whether an earlier run has sent a request too long ago to send it again.
@@ -258,11 +295,8 @@ func (c *change) judgeACL(head *declarations, live *state.Snapshot) {
 
 // judgeRevocation judges the change of an ACL that is no longer declared. now is plans.Present or plans.Absent.
 func (c *change) judgeRevocation(now plans.OwnValue, head *declarations, live *state.Snapshot) {
-	isAlreadyRevoked := now == plans.Absent && c.expects(plans.Present)
-	isPartlyRevoked := isAlreadyRevoked && len(c.implied(live.Access)) > 0
 	switch {
-	case isPartlyRevoked:
-		// The ACL is gone, but an ACL that it implies is left. For example, Read is revoked, and Describe is not.
+	case now == plans.Absent && c.hasLeftImpliedACLs(live.Access):
 		c.verdict = writes
 	case head.implies(c.acl()): // Another declared ACL gives the same right, so this one can stay.
 		c.verdict = done
@@ -270,6 +304,16 @@ func (c *change) judgeRevocation(now plans.OwnValue, head *declarations, live *s
 	default:
 		c.compare(now, plans.Absent)
 	}
+}
+
+// hasLeftImpliedACLs reports whether an ACL that is already gone from the cluster has left ACLs that it implied.
+// For example, Read is revoked, but Describe is still there. The revocation then goes into the plan, which removes
+// Describe unless the configuration still declares or implies it.
+func (c *change) hasLeftImpliedACLs(access *state.Access) bool {
+	// If Read was removed from git while its grant was still pending, the change expects Read to be absent. Describe
+	// is then no leftover of Read.
+	wasGranted := c.expects(plans.Present)
+	return wasGranted && len(c.implied(access)) > 0
 }
 
 // implied returns the live ACLs that the change's ACL implies. A revocation removes them too, unless the

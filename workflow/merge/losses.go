@@ -9,11 +9,11 @@ import (
 	"ballast/state"
 )
 
-// This file keeps a merge from deleting records that its review could not show. A review sees only git and an
-// older snapshot. So consent, such as allow_data_loss, is not enough to delete records. The live value must also
-// be the value that git declared before the change, and the topic must have no errors in the head.
+// This file keeps a merge from deleting more records than `plan -base` has shown for the pull request. That command
+// sees only git and an older snapshot, so the loss that it shows is right only if the cluster is as git describes it.
+// Otherwise the change is not written, even if allow_data_loss consents to it.
 //
-// A limit is a setting that can delete records, such as retention.ms.
+// A limit is a setting that can delete records, such as retention.ms. It is a topic config or a broker default.
 
 // setsLimit reports whether the change sets a topic config or a broker default that can delete records.
 func (c *change) setsLimit() bool {
@@ -24,13 +24,17 @@ func (c *change) setsLimit() bool {
 	return c.Field == plans.FieldConfig && plans.CanDeleteRecords(c.Item)
 }
 
+// isBrokerDefault reports whether a limit is a broker default, and not a topic config. Call it only if setsLimit is
+// true, because quotas have the same Field as broker defaults.
+func isBrokerDefault(limit *change) bool { return limit.Field == plans.FieldValue }
+
 // wouldDeleteRecords reports whether writing only this change to the live cluster would delete records. It reports
 // false if the live value was not read.
 func (c *change) wouldDeleteRecords(live *state.Snapshot) bool {
 	if !c.setsLimit() {
 		return false
 	}
-	if isBrokerDefault := c.Field == plans.FieldValue; isBrokerDefault {
+	if isBrokerDefault(c) {
 		_, isRead := live.ValuesOf(entityOf(c.Key))
 		return isRead && len(inheritedEdits([]*change{c}, live)[0].Losses) > 0
 	}
@@ -42,57 +46,92 @@ func (c *change) wouldDeleteRecords(live *state.Snapshot) bool {
 	return transition.Loss(c.Item).String() != ""
 }
 
-// writtenLimits returns the changes that are about to be written and for which setsLimit is true, grouped by address.
+// writtenLimits returns the changes of limits that are about to be written. Each group has the limits of one topic, or
+// those of the broker defaults.
 func writtenLimits(changes []*change) [][]*change {
 	written := lists.Filter(changes, func(c *change) bool { return c.verdict == writes && c.setsLimit() })
 	return lists.GroupBy(written, func(c *change) plans.Address { return c.Address })
 }
 
 // refuseUnexpectedLosses marks a change as a conflict if it would delete records, and the cluster is not as git
-// describes it. For a topic config, there are three cases:
-//   - Git declares the topic or the config for the first time, but the topic already exists.
-//   - The topic inherits the old or the new value, and the cluster's default differs from the declared default.
-//   - The change removes the topic's override, and somebody has set the cluster's default by hand.
+// describes it.
+//
+// The function judge has already refused each change whose live value is not an expected one. That leaves two gaps.
+// An expected value does not always come from git, and a topic's loss can also depend on the cluster's default.
 func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *state.Snapshot) {
-	changesExistence := map[plans.Address]bool{}
+	check := &lossCheck{
+		base:               base,
+		head:               head,
+		live:               live,
+		inheritance:        state.NewInheritance(live),
+		hasExistenceChange: map[plans.Address]bool{},
+	}
 	for _, c := range changes {
 		if c.Field == plans.FieldExists {
-			changesExistence[c.Address] = true
+			check.hasExistenceChange[c.Address] = true
 		}
 	}
-	inheritance := state.NewInheritance(live)
 	for _, limits := range writtenLimits(changes) {
-		if areBrokerDefaults := limits[0].Field == plans.FieldValue; areBrokerDefaults {
+		if isBrokerDefault(limits[0]) {
 			refuseUnexpectedDefaults(limits, live)
-			continue
-		}
-		t := live.Topic(topicOf(limits[0].Key))
-		if t == nil { // The topic does not exist yet, so it has no records.
-			continue
-		}
-		transition := plans.NewConfigTransition(t, lists.Map(limits, (*change).configChange), inheritance)
-		for _, c := range limits {
-			loss := transition.Loss(c.Item).String()
-			override := plans.Override(t, c.Item)
-			if loss == "" {
-				continue
-			}
-			isReset := c.target.own == plans.Absent
-			dependsOnDefault := override == plans.Absent || isReset // The topic inherits either the old or the new value.
-			isFirstDeclaration := !c.before.isDeclared()
-			// Example: merge 1 adds a topic with a retention of 7 days, and stays pending. Merge 2 sets 1 day. If the live
-			// topic does not have 7 days, it differs from what merge 1 would have created.
-			differsFromPendingTopic := changesExistence[c.Address] && !c.Same(override, c.before.own)
-			switch {
-			case isFirstDeclaration, differsFromPendingTopic:
-				c.refuseLoss("the topic already exists, and the config is "+c.showLive(override), loss)
-			case dependsOnDefault && hasDefaultDrifted(c.Item, base, head, live):
-				c.refuseLoss("its default is not as broker_defaults declares", loss)
-			case isReset && isDefaultSetByHand(c.Item, head, inheritance):
-				c.refuseLoss("the cluster has a default that broker_defaults does not declare", loss)
-			}
+		} else {
+			check.refuseTopicLimits(limits)
 		}
 	}
+}
+
+// lossCheck has what refuseUnexpectedLosses needs to check the limits of topics.
+type lossCheck struct {
+	base, head  *declarations
+	live        *state.Snapshot
+	inheritance *state.Inheritance
+	// hasExistenceChange has the topics with an open change of plans.FieldExists, such as a pending creation.
+	hasExistenceChange map[plans.Address]bool
+}
+
+// refuseTopicLimits is refuseUnexpectedLosses for the limits of one topic.
+func (k *lossCheck) refuseTopicLimits(limits []*change) {
+	t := k.live.Topic(topicOf(limits[0].Key))
+	if t == nil { // The topic does not exist yet, so it has no records.
+		return
+	}
+	transition := plans.NewConfigTransition(t, lists.Map(limits, (*change).configChange), k.inheritance)
+	for _, c := range limits {
+		loss := transition.Loss(c.Item).String()
+		if loss == "" {
+			continue
+		}
+		liveOverride := plans.Override(t, c.Item) // This is plans.Absent if the topic inherits the value.
+		switch {
+		case c.isFirstDeclaration(), k.differsFromPendingTopic(c, liveOverride):
+			c.refuseLoss("the topic already exists, and the config is "+c.showLive(liveOverride), loss)
+		case c.dependsOnDefault(liveOverride) && k.hasDefaultDrifted(c.Item):
+			c.refuseLoss("its default is not as broker_defaults declares", loss)
+		case c.removesOverride() && k.isDefaultSetByHand(c.Item):
+			c.refuseLoss("the cluster has a default that broker_defaults does not declare", loss)
+		}
+	}
+}
+
+// isFirstDeclaration reports whether git has said nothing about the key before, as for the configs of a new topic
+// block. The function judge then accepts any live value, because there is no old value to compare it with.
+func (c *change) isFirstDeclaration() bool { return !c.before.isDeclared() }
+
+// differsFromPendingTopic reports whether the topic's creation was still open, and the live topic lacks the old value
+// that git declares for the config. Git's old value was then never written, so it says nothing about the records.
+//
+// For example, merge 1 adds a topic with a retention of 7 days, and stays pending. Somebody creates the topic by hand,
+// and it inherits 30 days. Merge 2 lowers the 7 days to 1 day, but would delete the records of 29 days.
+func (k *lossCheck) differsFromPendingTopic(c *change, liveOverride plans.OwnValue) bool {
+	return k.hasExistenceChange[c.Address] && !c.Same(liveOverride, c.before.own)
+}
+
+// removesOverride reports whether the change of a topic's config makes the topic inherit the cluster's default.
+func (c *change) removesOverride() bool { return c.target.own == plans.Absent }
+
+// dependsOnDefault reports whether the topic inherits the config before or after the change.
+func (c *change) dependsOnDefault(liveOverride plans.OwnValue) bool {
+	return liveOverride == plans.Absent || c.removesOverride()
 }
 
 // refuseUnexpectedDefaults is refuseUnexpectedLosses for the changes of the broker defaults. It refuses a change
@@ -100,7 +139,7 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 func refuseUnexpectedDefaults(limits []*change, live *state.Snapshot) {
 	for i, edit := range inheritedEdits(limits, live) {
 		c := limits[i]
-		overwritesUndeclared := edit.Before != nil && !c.before.isDeclared()
+		overwritesUndeclared := edit.Before != nil && c.isFirstDeclaration()
 		if overwritesUndeclared && len(edit.Losses) > 0 {
 			c.refuseLoss("it is "+c.showLive(plans.SetTo(*edit.Before))+", which no commit declares", edit.LossWords())
 		}
@@ -115,13 +154,16 @@ func (c *change) refuseLoss(found, loss string) {
 
 // hasDefaultDrifted reports whether the base declares the default of a topic config, and the cluster's default
 // matches neither the base nor the head.
-func hasDefaultDrifted(name string, base, head *declarations, live *state.Snapshot) bool {
+//
+// For example, git declares a default retention of 7 days, and somebody has raised it to 30 days. A new override of
+// 2 days seems to delete the records of 5 days, but would delete those of 28 days.
+func (k *lossCheck) hasDefaultDrifted(name string) bool {
 	key := defaultKey(name)
-	now := key.Read(live)
-	if now.IsUnknown() || !base.value(key).isDeclared() {
+	now := key.Read(k.live)
+	if now.IsUnknown() || !k.base.value(key).isDeclared() {
 		return false
 	}
-	return !key.Same(now.Value, base.value(key).own) && !key.Same(now.Value, head.value(key).own)
+	return !key.Same(now.Value, k.base.value(key).own) && !key.Same(now.Value, k.head.value(key).own)
 }
 
 // defaultKey returns the key of the broker default that a topic config inherits.
@@ -130,13 +172,14 @@ func defaultKey(name string) plans.Key {
 	return plans.ValueKey(state.Entity{Block: state.BrokerDefaults.Block}, info.Broker)
 }
 
-// isDefaultSetByHand reports whether somebody has set the cluster's default of a topic config by hand. That
-// default may have changed since the review, so a reset could delete more records than the review showed.
-func isDefaultSetByHand(name string, head *declarations, inheritance *state.Inheritance) bool {
-	inherited, _ := inheritance.Inherited(name)
+// isDefaultSetByHand reports whether the cluster has a dynamic default for a topic config that the head does not
+// declare. Such a default can change after `plan -base` has run. For example, the pull request shows that a topic
+// will inherit 7 days, and somebody sets the default to 1 hour before the merge.
+func (k *lossCheck) isDefaultSetByHand(name string) bool {
+	inherited, _ := k.inheritance.Inherited(name)
 	// On a hosted cluster, the service sets the defaults.
-	isSetByOperator := inherited.Source == state.SourceCluster && !head.Cluster.Hosted
-	return isSetByOperator && !head.value(defaultKey(name)).isDeclared()
+	isSetByOperator := inherited.Source == state.SourceCluster && !k.head.Cluster.Hosted
+	return isSetByOperator && !k.head.value(defaultKey(name)).isDeclared()
 }
 
 // inheritorHasErrors is the Reason of the changes that deferUnreadableLosses makes wait.
@@ -150,8 +193,7 @@ func deferUnreadableLosses(changes []*change, head *Version, live *state.Snapsho
 	}
 	mustWait := func(edit plans.ValueEdit) bool { return slices.ContainsFunc(edit.Losses, isUnreadable) }
 	for _, limits := range writtenLimits(changes) {
-		areBrokerDefaults := limits[0].Field == plans.FieldValue
-		if !areBrokerDefaults || !slices.ContainsFunc(inheritedEdits(limits, live), mustWait) {
+		if !isBrokerDefault(limits[0]) || !slices.ContainsFunc(inheritedEdits(limits, live), mustWait) {
 			continue
 		}
 		for _, c := range limits { // All of them wait, because the effect of one limit can depend on another.
@@ -168,7 +210,10 @@ func (c *change) configChange() plans.ConfigChange {
 	return plans.ConfigChange{Name: c.Item, AfterSource: state.SourceDefault}
 }
 
-// inheritedEdits returns an edit for each change of one block of defaults, with the records that live topics lose.
+// inheritedEdits finds the records that live topics lose if the given changes of broker defaults are written together.
+// It returns one edit for each change, in the same order. There must be at least one change.
+//
+// Each topic counts with its live overrides, even if the same merge changes them.
 func inheritedEdits(changes []*change, live *state.Snapshot) []plans.ValueEdit {
 	all := plans.ValueChange{Entity: entityOf(changes[0].Key)}
 	values, _ := live.ValuesOf(all.Entity)

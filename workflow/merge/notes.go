@@ -2,7 +2,6 @@ package merge
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"ballast/apply/journal"
@@ -22,8 +21,8 @@ type Note struct {
 	Label Label
 	// Reason is a sentence without a full stop.
 	Reason string
-	// Own is true if the change is new in this run, or if this run's plan includes it. Only such notes
-	// make the run fail.
+	// Own is true if this run is responsible for the note: the change or the error is new in this run, or this
+	// run's plan includes the change. Only such notes make the run fail.
 	Own bool
 	// Opened is when the change was opened. It is zero if the journal does not keep the note.
 	Opened time.Time
@@ -54,27 +53,34 @@ func (n Note) String() string {
 	return fmt.Sprintf("%s: %s: %s.", n.Label, n.Words(), phrase.JoinLines(n.Reason))
 }
 
-// note returns the note about a change.
+// note returns the note about a change that is not applied. The cause says whether the change is pending or held.
 func (c *change) note(cause journal.Cause, reason string, live *state.Snapshot) Note {
-	n := Note{Key: c.Key, Label: labels[cause], Reason: reason, Own: c.isFromThisRun}
+	n := Note{Label: labels[cause], Reason: reason}
 	if !c.isReportedOnce {
 		n.Opened = c.Opened
 	}
 	if cause == journal.CausePending {
+		// All pending changes of a missing topic get the same key, so that addOnce can merge their notes.
 		n.Key = shownKey(c.Key, live)
-		isInThisPlan := c.Started
-		n.Own = n.Own || isInThisPlan
+		n.Own = c.isFromThisRun || c.Started // Started means that the plan includes the change.
 		return n
 	}
-	// The change is held, so no job retries it.
-	canApplyByHand := c.target.isDeclared() && !c.removesPartitions(live)
-	if canApplyByHand {
-		n.Target = shownKey(c.Key, live).Target()
+	// The change is held, so no job retries it. The note tells the user how to apply it by hand.
+	n.Key = c.Key
+	n.Own = c.isFromThisRun
+	if c.canApplyByHand(live) {
+		n.Target = shownKey(c.Key, live).Target() // For a missing topic, this selects the whole topic.
 		if c.wouldDeleteRecords(live) {
 			n.Reason += ". Overwriting it deletes records, which needs allow_data_loss in its block"
 		}
 	}
 	return n
+}
+
+// canApplyByHand reports whether `apply -target` can write the change. The head must declare a value for the key, and
+// that value must not ask Kafka to remove partitions.
+func (c *change) canApplyByHand(live *state.Snapshot) bool {
+	return c.target.isDeclared() && !c.removesPartitions(live)
 }
 
 // removesPartitions reports whether the change declares fewer partitions than its topic has. Kafka cannot remove any.
@@ -84,7 +90,8 @@ func (c *change) removesPartitions(live *state.Snapshot) bool {
 	return c.Field == plans.FieldPartitions && t != nil && declared < len(t.Partitions)
 }
 
-// addOnce adds a note, unless the last one has the same key and label.
+// addOnce adds a note, unless the last one has the same key and label. In that case the last note keeps its reason,
+// and counts as Own if either note does. Changes are sorted by key, so the notes of one topic follow each other.
 func (n *Notes) addOnce(note Note) {
 	if notes := *n; len(notes) > 0 {
 		last := &notes[len(notes)-1]
@@ -131,45 +138,75 @@ func droppedNotes(keys []plans.Key) Notes {
 	})
 }
 
-// AddDrift adds notes about the differences that this run leaves alone. p is the plan of this run, and drift is a plan
-// for the whole configuration. Unless showsAll is true, AddDrift notes only the undeclared ACLs of the principals in
-// the scope of p.
-func (n *Notes) AddDrift(p, drift *plans.Plan, showsAll bool) {
-	lastLabel := map[plans.Key]Label{}
+// AddDrift adds notes about drift: the differences between git and the cluster that this run leaves alone. runPlan is
+// the plan of this run. fullPlan is a plan for the whole configuration, so it has every difference.
+//
+// Unless showsAll is true, AddDrift notes only the undeclared ACLs of the principals in the scope of runPlan.
+func (n *Notes) AddDrift(runPlan, fullPlan *plans.Plan, showsAll bool) {
+	isNoted := map[plans.Key]bool{} // A key that has a note about its state in the cluster needs no second one.
 	for _, note := range *n {
-		lastLabel[note.Key] = note.Label
+		isNoted[note.Key] = note.Label != Dropped // A Dropped note is only about the journal.
 	}
-	for e := range drift.Edits() {
-		live, declared := e.Own()
-		note := Note{Key: e.Key, Label: Drift, Reason: e.DescribeDifference(live, declared)}
-		isUndeclaredACL := e.ACL != nil && e.After == plans.Absent
-		isPartOfCreation := e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists
-		isWanted := showsAll || (isUndeclaredACL && p.Scope.Has(e.Address))
-		isPartOfThisRun := p.Scope.Covers(&e)
-		if isPartOfThisRun || !isWanted {
+	for e := range fullPlan.Edits() {
+		if runPlan.Scope.Covers(&e) {
+			continue // This run is responsible for the edit, so the edit is not drift.
+		}
+		if isSettingOfNewTopic(&e) {
+			continue // A missing topic gets one note, instead of one for each of its settings.
+		}
+		isWanted := showsAll || (revokesUndeclaredACL(&e) && runPlan.Scope.Has(e.Address))
+		if !isWanted {
 			continue
 		}
-		switch {
-		case isUndeclaredACL:
-			note.Reason = "no merge has declared it, so only a plain apply revokes it"
-		case isPartOfCreation:
-			continue // A missing topic gets one note, instead of one for each of its settings.
-		case e.Assignment != nil || e.LogDirMove != nil:
-			note.Item = "" // The partitions of a topic then share one note.
-			note.Reason = "some are not placed as declared"
-		}
-		// Skip a key that already has a note. A Dropped note does not count, because it says nothing about the cluster.
-		if label, hasNote := lastLabel[note.Key]; !hasNote || label == Dropped {
-			lastLabel[note.Key] = Drift
+		if note := noteOfDriftEdit(&e); !isNoted[note.Key] {
+			isNoted[note.Key] = true
 			*n = append(*n, note)
 		}
 	}
-	// Some drift shows up as an error instead of an edit, such as more partitions than are declared.
-	for _, d := range drift.Diagnostics {
-		key := plans.Key{Address: plans.Address(d.Address)}
-		explainsError := func(note Note) bool { return note.Address == key.Address && note.Label != Drift }
-		if showsAll && IsIsolated(d) && !slices.ContainsFunc(*n, explainsError) {
-			*n = append(*n, Note{Key: key, Label: Drift, Reason: d.Summary})
+	if showsAll {
+		n.addDriftErrors(fullPlan)
+	}
+}
+
+// isSettingOfNewTopic reports whether an edit sets a value, such as retention.ms, of a topic that the plan creates.
+func isSettingOfNewTopic(e *plans.Edit) bool {
+	return e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists
+}
+
+// revokesUndeclaredACL reports whether an edit removes an ACL that the cluster has, but git does not declare.
+func revokesUndeclaredACL(e *plans.Edit) bool { return e.ACL != nil && e.After == plans.Absent }
+
+// noteOfDriftEdit returns a Drift note about the difference that an edit would correct.
+func noteOfDriftEdit(e *plans.Edit) Note {
+	switch {
+	case revokesUndeclaredACL(e):
+		return Note{Key: e.Key, Label: Drift, Reason: "no merge has declared it, so only a plain apply revokes it"}
+	case e.Assignment != nil || e.LogDirMove != nil:
+		// The key leaves out Item, so all misplaced partitions at one address share a note. The note reads:
+		// Drift: topic "a": replicas: some are not placed as declared.
+		key := plans.Key{Address: e.Address, Field: e.Field}
+		return Note{Key: key, Label: Drift, Reason: "some are not placed as declared"}
+	default:
+		live, declared := e.Own()
+		return Note{Key: e.Key, Label: Drift, Reason: e.DescribeDifference(live, declared)}
+	}
+}
+
+// addDriftErrors adds notes about the drift that shows up in fullPlan as an error instead of an edit. For example, no
+// edit can correct a topic that has more partitions than git declares.
+//
+// An error can already have a note, such as an Unreadable note, or a Pending note about the change that causes it.
+// An error names only an address and no key, so any note at that address counts, except a Drift note.
+func (n *Notes) addDriftErrors(fullPlan *plans.Plan) {
+	isReported := map[plans.Address]bool{}
+	for _, note := range *n {
+		if note.Label != Drift {
+			isReported[note.Address] = true
+		}
+	}
+	for _, d := range lists.Filter(fullPlan.Diagnostics, IsIsolated) {
+		if address := addressOf(d); !isReported[address] {
+			*n = append(*n, Note{Key: plans.Key{Address: address}, Label: Drift, Reason: d.Summary})
 		}
 	}
 }
@@ -185,7 +222,11 @@ func (n Notes) With(label Label) Notes {
 // Unmet returns the list that replaces p.Unmet in a run after a merge, so that earlier merges do not fail the run.
 // The list has:
 //   - the Exempt entries of p.Unmet, unchanged;
-//   - a Waiting or Blocked entry for each note whose field Own is true.
+//   - an entry for each note whose field Own is true.
+//
+// The entry of a note is Waiting only if the note is Pending, and p.Unmet lists its key without calling it Blocked.
+// Then the planner expects a later run to succeed, for example once a broker is back. All other entries are Blocked,
+// which means that a person must act.
 func (n Notes) Unmet(p *plans.Plan) []plans.Unmet {
 	unmet := lists.Filter(p.Unmet, func(u plans.Unmet) bool { return u.State == plans.Exempt })
 	isBlocked := workOf(p).blocked

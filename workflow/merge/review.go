@@ -19,7 +19,7 @@ type PullRequest struct {
 	// Head is the last commit of the pull request. It must have no SharedErrors.
 	Head *Version
 	// Target is the commit that the pull request is merged into. It can have errors. It is empty if that
-	// commit does not have the configuration.
+	// commit does not have the configuration. It is unrelated to change.target, which is a value in Head.
 	Target *Version
 	// Base is what Head is compared with, as ReadBase returns it. It begins with Target, unless Target is
 	// unusable.
@@ -34,6 +34,19 @@ type PullRequest struct {
 	unplanned map[plans.Address]bool
 }
 
+// reviewer completes the plan of a pull request. It adds the changed keys, losses and warnings that follow
+// from comparing the head with the base instead of with the snapshot.
+type reviewer struct {
+	base, head  *declarations
+	live        *state.Snapshot
+	inheritance *state.Inheritance
+	plan        *plans.Plan
+	// applied is PullRequest.appliedDeclarations. Few reviews need it, so it is evaluated on demand.
+	applied func() *declarations
+	// losses lists, per address, the Key.Item of each change that deletes records. listKeys fills it.
+	losses map[plans.Address][]string
+}
+
 // Review returns the plan that merging the pull request would apply, if the cluster is still as in the
 // snapshot. The snapshot can be older than the base. So the plan's field Review lists every changed key, even
 // one for which the plan has no step. For the same reason, a conflict is only a prediction.
@@ -46,11 +59,13 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 
 	r.setVerdicts(pr, changes)
 	r.buildPlan(pr, changes, makePlan)
-	// A broker default must wait if it deletes records of a topic whose declaration has errors. The plan is already
-	// made, so it still shows such a default. warnOfChanges then warns that the default waits.
+	// The merge will not write a broker default that deletes records of a topic whose declaration has errors. This
+	// call marks such a default as waiting, and warnOfChanges later warns of it. The call does not change r.plan, so
+	// the review shows both the default's effect and the warning.
 	deferUnreadableLosses(changes, pr.Head, live)
 
-	// These changes of earlier merges delete records, and wait for an error that this pull request corrects.
+	// An error can block a change of an earlier merge, such as the deletion of a topic. If this pull request corrects
+	// the error, then merging it deletes those records. So the review lists these earlier changes too.
 	released := r.releasedLosses(pr, changes, makePlan)
 	r.listKeys(slices.Concat(changes, released))
 	r.addWarningsAndErrors(pr, changes, makePlan)
@@ -64,7 +79,10 @@ func (r *reviewer) setVerdicts(pr *PullRequest, changes []*change) {
 	refuseUnexpectedLosses(changes, r.base, r.head, r.live)
 	refuseHarmfulAdoptions(changes, r.head, r.live)
 	for _, c := range changes {
-		r.planAnyway(c)
+		if r.isPlannedAnyway(c) {
+			c.verdict = writes // c.conflict stays set, so that the review still predicts the conflict.
+			c.Closed = nil     // A change of the replication factor then skips none of the topic's partitions.
+		}
 		if pr.Live == nil { // Without a snapshot, no conflict can be predicted.
 			c.conflict = ""
 		}
@@ -115,51 +133,35 @@ func (pr *PullRequest) appliedDeclarations() *declarations {
 	return declare(applied)
 }
 
-// reviewer completes the plan of a pull request. It adds the changed keys, losses and warnings that follow
-// from comparing the head with the base instead of with the snapshot.
-type reviewer struct {
-	base, head  *declarations
-	live        *state.Snapshot
-	inheritance *state.Inheritance
-	plan        *plans.Plan
-	// applied is PullRequest.appliedDeclarations. Few reviews need it, so it is evaluated on demand.
-	applied func() *declarations
-	// losses lists, per address, the Key.Item of each change that deletes records. listKeys fills it.
-	losses map[plans.Address][]string
-}
-
-// planAnyway puts a change into the review's plan even if it conflicts or waits according to the snapshot.
-// The cluster may have the expected value at the time of the merge, so whoever reviews the pull request must
-// see the cost and the errors.
-//
-// Two kinds of changes always stay out of the plan:
-//   - A harmful adoption. See adoption.go.
-//   - A conflicting config that can delete records. No merge overwrites the unexpected value, so planning from it
-//     would show a loss that cannot happen. lossOf uses the value in the base instead.
-//
-// Of the other changes, these go into the plan:
-//   - A conflict about a plain value, or about a setting of a topic that the snapshot has.
-//   - A change that waits, unless it revokes an ACL.
-func (r *reviewer) planAnyway(c *change) {
+// isPlannedAnyway reports whether a change goes into the review's plan although, according to the snapshot, it
+// conflicts or waits. The cluster may be ready for the change at the time of the merge. So whoever reads the review
+// must see the change's cost and errors. If the result is false, the change keeps its verdict.
+func (r *reviewer) isPlannedAnyway(c *change) bool {
 	hasConflict := c.conflict != ""
-	conflictCanDeleteRecords := hasConflict && c.setsLimit()
-	if c.isHarmfulAdoption || conflictCanDeleteRecords {
-		return
+	switch {
+	case c.isHarmfulAdoption: // See adoption.go.
+		return false
+	case hasConflict && c.setsLimit():
+		// Suppose that the pull request lowers a retention from 7 days to 3, but the snapshot has 30 days. A plan would
+		// show the loss from 30 days to 3. That loss cannot happen, because a merge refuses to overwrite the 30 days.
+		// lossOf shows the loss from 7 days to 3 instead.
+		return false
+	case hasConflict && c.Field == plans.FieldValue: // The key is a quota, for example, or a broker default.
+		return true
+	case hasConflict && r.isOfLiveTopic(c) && c.Field != plans.FieldExists: // The key is a setting of the topic.
+		return true
 	}
-	isPlainValue := c.Field == plans.FieldValue // A quota is an example.
-	isSettingOfLiveTopic := r.isOfLiveTopic(c) && c.Field != plans.FieldExists
-	plansDespiteConflict := hasConflict && (isPlainValue || isSettingOfLiveTopic)
-	plansDespiteWaiting := c.verdict == waits && !c.revokes()
-	if plansDespiteConflict || plansDespiteWaiting {
-		c.verdict = writes
-		c.Closed = nil // For a replication factor, judgeFactor has closed the partitions that conflict. Open them again.
-	}
+	return c.verdict == waits && !c.revokes()
 }
 
-// listKeys fills Review.Keys with the changes that a reviewer should see, the most dangerous first.
+// listKeys fills Review.Keys with the changes that the review shows, the most dangerous first. Each key is one line of
+// the review.
 //
-// It also fills r.losses. The line for a block's allow_data_loss depends on the losses recorded so far. So the block's
-// configs must come before its allow_data_loss in changes, as they do in the result of newChanges.
+// listKeys also records each loss in r.losses, so that no loss is shown twice. Suppose that a pull request lowers a
+// topic's retention.ms and adds allow_data_loss. The line for retention.ms shows the loss. lossOf and isConsentListed
+// then find retention.ms in r.losses, and do not repeat its loss for allow_data_loss.
+//
+// So a topic's configs must come before its consent in changes. newChanges sorts them that way.
 func (r *reviewer) listKeys(changes []*change) {
 	addsOrRemovesBlock := map[plans.Address]bool{}
 	for _, c := range changes {
@@ -173,11 +175,11 @@ func (r *reviewer) listKeys(changes []*change) {
 		k := plans.KeyChange{Key: c.Key, Loss: r.lossOf(c), Conflict: c.conflict}
 		k.Before, k.After = c.declaredWords()
 		k.Deny = c.Field == plans.FieldACL && c.acl().Deny
-		loses := k.Loss != ""
-		if r.isListed(c, addsOrRemovesBlock[c.Address], loses) {
+		hasLoss := k.Loss != ""
+		if r.isListed(c, addsOrRemovesBlock[c.Address], hasLoss) {
 			keys = append(keys, k)
 		}
-		if loses {
+		if hasLoss {
 			r.losses[c.Address] = append(r.losses[c.Address], c.Item)
 		}
 	}
@@ -186,11 +188,11 @@ func (r *reviewer) listKeys(changes []*change) {
 }
 
 // isListed reports whether a change needs its own line in the review. addsOrRemovesBlock is true if the pull request
-// adds or removes the whole block of the change's topic. The argument loses is true if the change deletes records.
-func (r *reviewer) isListed(c *change, addsOrRemovesBlock, loses bool) bool {
+// adds or removes the whole block of the change's topic. hasLoss is true if lossOf finds a loss for the change.
+func (r *reviewer) isListed(c *change, addsOrRemovesBlock, hasLoss bool) bool {
 	switch {
 	case c.Field == plans.FieldConsent:
-		return r.isConsentListed(c, addsOrRemovesBlock, loses)
+		return r.isConsentListed(c, addsOrRemovesBlock, hasLoss)
 	case c.isUnexpectedLoss, c.isHarmfulAdoption:
 		return true
 	case c.revokes() && r.head.implies(c.acl()):
@@ -200,25 +202,40 @@ func (r *reviewer) isListed(c *change, addsOrRemovesBlock, loses bool) bool {
 	case r.followsUnmanagedBlock(c):
 		return false
 	case addsOrRemovesBlock && c.Field != plans.FieldExists:
-		// The block's line stands for its settings, except for those that change a topic which already exists.
-		const noPlacementRules = "{}" // This is the JSON of placement rules that the block does not set.
-		return c.verdict == writes && r.isOfLiveTopic(c) && c.target.own != noPlacementRules
+		// The line that adds or removes the block stands for the block's settings.
+		return r.changesLiveTopic(c)
 	}
 	return true
 }
 
-// isConsentListed is isListed for an attribute that gives consent, such as allow_data_loss. Consent deletes nothing by
-// itself. The argument allowsPendingLoss is true if it lets a pending change of an earlier merge delete records.
-func (r *reviewer) isConsentListed(c *change, addsOrRemovesBlock, allowsPendingLoss bool) bool {
+// changesLiveTopic reports whether the review's plan writes a setting of a new or removed block to a topic that already
+// exists. For example, a new block for the live topic "orders" declares another retention.ms. The line that adds the
+// block would not show that change.
+func (r *reviewer) changesLiveTopic(c *change) bool {
+	// The declared value of placement rules is JSON. A block that sets no rules still has such a value, but there is
+	// nothing to show for it.
+	hasEmptyRules := c.target.own == "{}"
+	return c.verdict == writes && r.isOfLiveTopic(c) && !hasEmptyRules
+}
+
+// isConsentListed is isListed for an attribute that gives consent: allow_data_loss, or an attribute such as max_bytes
+// in an absent_topic block.
+//
+// A consent has a loss if it lets another change delete records. For example, an earlier merge has lowered
+// retention.ms without consent, so that change is still pending. A pull request that only adds allow_data_loss now
+// deletes the records. See lossByNewConsent.
+func (r *reviewer) isConsentListed(c *change, addsOrRemovesBlock, hasLoss bool) bool {
 	switch {
-	case allowsPendingLoss && c.Item == allowDataLoss:
-		return true // The pending change has no line, so this line must show the loss.
-	case allowsPendingLoss && c.oldVersion == nil:
-		return true // The block's old declaration is unknown, so the block itself may have no line.
+	case hasLoss && c.Item == allowDataLoss:
+		return true // The pending change is not part of this pull request, so only this line can show the loss.
+	case hasLoss && c.oldVersion == nil:
+		// The consent is in an absent_topic block, and the topic's old declaration has errors. isListed may then leave
+		// out the line for the deletion, so this line must show the loss.
+		return true
 	case addsOrRemovesBlock:
-		return false // The block's line stands for the consent.
+		return false // The line that adds or removes the block stands for the consent.
 	case c.Item == allowDataLoss && len(r.losses[c.Address]) > 0:
-		return false // The consent is for a config that the pull request changes. That config has a line.
+		return false // An earlier line, for a config of the same block, already shows the loss.
 	}
 	return true
 }
@@ -311,28 +328,35 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 	const withSnapshot = "The snapshot names no applied commit that ballast can use instead, " +
 		"so this review compares with the snapshot. " +
 		"Removals are not shown: the merge can also revoke ACLs and reset configs."
-	var commits []string // The review compares with these commits in place of the target.
-	for _, c := range changes {
-		if c.oldVersion != nil && c.oldVersion != pr.Target {
-			commits = append(commits, c.oldVersion.Commit)
-		}
-	}
-	unknown := r.base.unknownIn(pr.Head)
-	isTargetReplaced := len(pr.Base) > 0 && pr.Base.latest() != pr.Target // The whole target commit is unusable.
-	if isTargetReplaced && len(unknown) == 0 {
-		commits = append(commits, pr.Base.latest().Commit)
-	}
+	unknown := r.base.unknownIn(pr.Head) // No version of the base can read these addresses.
 	switch {
 	case len(pr.Base) == 0:
 		r.warn("", "base_unreadable", "This configuration cannot be read in the base commit", withSnapshot)
 	case len(unknown) > 0:
 		r.warn("", "base_unreadable", "In the base branch, ballast cannot read "+phrase.List("%s", unknown), withSnapshot)
 	}
-	if len(commits) > 0 {
+	if commits := pr.replacementCommits(changes, unknown); len(commits) > 0 {
 		r.warn("", "base_replaced", "This review also shows earlier merges that are not applied yet",
 			"Parts of the base branch have errors. For those parts, the review compares with the last applied commit: "+
 				phrase.List("%.12s", lists.SortedUnique(commits))+".")
 	}
+}
+
+// replacementCommits returns the applied commits that the review compares with in place of pr.Target. A commit can
+// repeat. The argument unknown has the addresses that no version of the base can read.
+func (pr *PullRequest) replacementCommits(changes []*change, unknown []plans.Address) (commits []string) {
+	for _, c := range changes {
+		if c.oldVersion != nil && c.oldVersion != pr.Target {
+			commits = append(commits, c.oldVersion.Commit)
+		}
+	}
+	// If all of pr.Target is unusable, the review must say so even if no change has named a commit above. With unknown
+	// addresses, warnOfBase already warns that the base branch is unreadable.
+	isTargetReplaced := len(pr.Base) > 0 && pr.Base.latest() != pr.Target
+	if isTargetReplaced && len(unknown) == 0 {
+		commits = append(commits, pr.Base.latest().Commit)
+	}
+	return commits
 }
 
 // checkNextJob reports edits that would stop all later jobs: a missing cluster_id, or a change to another journal.

@@ -2,13 +2,11 @@ package merge
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"ballast/config"
-	"ballast/config/diag"
 	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/planner/findings"
@@ -16,9 +14,12 @@ import (
 	"ballast/state"
 )
 
-// This file finds the records that merging a pull request can delete, and checks the consent for them. The
-// cluster can change between the snapshot and the merge. So if a block gives consent, the review shows every
-// loss that the merge could then cause. losses.go prevents all other losses.
+// This file finds the records that merging a pull request can delete. review_consent.go checks the consent for them.
+//
+// A review sees the cluster only in a snapshot, and the cluster can change before the merge. Without consent, that
+// is harmless, because the merge refuses to delete records. With consent, the merge can delete records that the
+// snapshot does not predict. So if a block gives consent, the review also shows the losses that are only possible.
+// losses.go makes the merge refuse the losses that no review can show.
 
 // allRecords is the loss of a topic that is deleted.
 const allRecords = "all of its records"
@@ -28,14 +29,10 @@ func (r *reviewer) lossOf(c *change) string {
 	if c.isUnexpectedLoss { // The merge will refuse the change.
 		return ""
 	}
-	// Suppose that somebody has lowered retention.ms by hand, and the change declares that value. The change deletes
-	// nothing, so it needs no consent. With consent, the merge would also lower a retention.ms that is raised again
-	// after the snapshot. So the loss is shown only with consent.
-	hasConsent := r.isAllowed(c)
-	if !hasConsent && r.declaresFixByHand(c) {
+	if r.declaresFixWithoutConsent(c) {
 		return ""
 	}
-	_, isInValueBlock := c.Address.Entity() // The key is a value or the consent of a block such as broker_defaults.
+	_, isInValueBlock := c.Address.Entity() // Value blocks are those of broker defaults and of quotas.
 	switch {
 	case isInValueBlock:
 		return r.inheritedLoss(c)
@@ -49,8 +46,42 @@ func (r *reviewer) lossOf(c *change) string {
 	return ""
 }
 
+// declaresFixWithoutConsent reports whether a change only declares a value that somebody has set by hand, and has no
+// consent. Such a change cannot delete records.
+//
+// For example, the base declares a retention of 7 days, somebody has set 1 day by hand, and the head declares 1 day.
+//   - If the topic still has 1 day at the merge, the merge writes nothing.
+//   - If somebody has restored the 7 days by then, writing 1 day deletes records. Without consent, the merge refuses
+//     that. With consent it writes 1 day, so the review must show the loss from 7 days to 1 day.
+func (r *reviewer) declaresFixWithoutConsent(c *change) bool {
+	return !r.isAllowed(c) && r.declaresFixByHand(c)
+}
+
+// declaresFixByHand reports whether a change sets a limit, such as retention.ms, to a value that somebody has already
+// set by hand.
+func (r *reviewer) declaresFixByHand(c *change) bool {
+	matchesSnapshot := c.verdict == done
+	if !c.setsLimit() || !matchesSnapshot {
+		return false
+	}
+	if c.Field == plans.FieldConfig && !r.isOfLiveTopic(c) {
+		return false // The snapshot lacks the topic, so it cannot show a fix.
+	}
+	// The snapshot can also match because it is outdated. Suppose that it shows 1 day, and a later merge has raised
+	// the retention to 7 days. A change back to 1 day then matches the snapshot, but deletes records.
+	return r.isAppliedInSnapshot(c.Key)
+}
+
+// isAppliedInSnapshot reports whether the base's value of a key had been applied when the snapshot was taken. It
+// reports false if that is unknown.
+func (r *reviewer) isAppliedInSnapshot(key plans.Key) bool {
+	applied := r.applied()
+	return applied != nil && !differs(key, applied, r.base)
+}
+
 // mayHaveRecords reports whether the topic that a change deletes can have records at the merge. That is so if:
-//   - its absent_topic block gives consent, such as max_bytes. Somebody can still create the topic before the merge.
+//   - its absent_topic block gives consent, such as max_bytes. If somebody creates and fills the topic before
+//     the merge, that consent lets the merge delete the records.
 //   - the base declares the topic.
 //   - the snapshot has the topic.
 func (r *reviewer) mayHaveRecords(c *change) bool {
@@ -72,8 +103,8 @@ func (d *declarations) givesConsent(topic string) bool {
 func (r *reviewer) configLoss(c *change) string {
 	name := topicOf(c.Key)
 	if planned := r.plan.ChangeOf(name); planned != nil {
-		if k := planned.Changed(c.Item); k != nil && k.LosesData() {
-			return k.DataLoss
+		if configChange := planned.Changed(c.Item); configChange != nil && configChange.LosesData() {
+			return configChange.DataLoss
 		}
 	}
 	before, after := r.base.Topic(name), r.head.Topic(name)
@@ -96,16 +127,12 @@ func (r *reviewer) configLoss(c *change) string {
 //
 // A review cannot tell a pending change from one that was applied and then undone by hand. So it can warn needlessly.
 func (r *reviewer) lossByNewConsent(c *change) string {
-	lowersMaxBytes := c.Item == "max_bytes" && c.target.own.Int() < c.before.own.Int()
-	if !c.target.isDeclared() || lowersMaxBytes {
+	if c.reducesConsent() {
 		return ""
 	}
 	name := topicOf(c.Key)
 	live, block := r.live.Topic(name), r.head.Topic(name)
-	isDeclaredAbsent := block == nil
-	isMissingInBase := r.base.Topic(name) == nil
-	mayBeHiddenByErrors := c.oldVersion == nil // A block with errors is missing in the base, too.
-	isNewBlock := isMissingInBase && !mayBeHiddenByErrors
+	isDeclaredAbsent := block == nil // The head gives consent without a topic block, so it has an absent_topic block.
 	switch {
 	case isDeclaredAbsent && live != nil && live.Size().Known:
 		return allRecords + " (" + findings.SizeWords(live) + ")"
@@ -113,68 +140,115 @@ func (r *reviewer) lossByNewConsent(c *change) string {
 		return allRecords
 	case live == nil: // There are no records yet.
 		return ""
-	case isNewBlock: // No earlier merge can have left a change pending.
+	case r.addsTopicBlock(c): // No earlier merge can have left a change pending.
 		return ""
 	}
 	return r.pendingConfigLosses(live, block)
 }
 
+// reducesConsent reports whether a change removes an attribute that gives consent, or lowers max_bytes.
+func (c *change) reducesConsent() bool {
+	if !c.target.isDeclared() {
+		return true
+	}
+	// Int returns 0 for a max_bytes that is not declared. So adding max_bytes counts as raising it.
+	return c.Item == "max_bytes" && c.target.own.Int() < c.before.own.Int()
+}
+
+// addsTopicBlock reports whether the topic of a change is known to have no block in the base. If the topic's old
+// declaration has errors, r.base leaves it out, so there may be a block although r.base has none.
+func (r *reviewer) addsTopicBlock(c *change) bool {
+	isOldDeclarationReadable := c.oldVersion != nil
+	return isOldDeclarationReadable && r.base.Topic(topicOf(c.Key)) == nil
+}
+
 // pendingConfigLosses describes the records that a live topic loses once it has the configs of its block. It counts
-// only the configs that the block's consent allows, and that the review does not list already.
+// only the configs that the block's consent allows.
+//
+// It leaves out a config that the pull request itself changes with a loss, because that change has its own line in
+// the review. Those configs are in r.losses: listKeys records a block's configs before it gets to the block's consent.
 func (r *reviewer) pendingConfigLosses(live *state.Topic, block *config.Topic) string {
 	overrides := live.Overrides()
-	transition := r.transition(&config.Topic{Name: live.Name, Config: overrides}, block)
+	liveAsBlock := &config.Topic{Name: live.Name, Config: overrides}
+	transition := r.transition(liveAsBlock, block)
 	names := slices.Collect(maps.Keys(overrides))
 	names = slices.AppendSeq(names, maps.Keys(block.Config))
 	var losses []string
 	for _, name := range lists.SortedUnique(names) {
 		isAllowed := block.AllowDataLoss.Allows(name, plans.ValueIn(block.Config, name))
-		isListed := slices.Contains(r.losses[plans.TopicAddress(live.Name)], name)
-		if loss := transition.Loss(name); len(loss) > 0 && isAllowed && !isListed {
+		hasOwnLine := slices.Contains(r.losses[plans.TopicAddress(live.Name)], name)
+		if loss := transition.Loss(name); len(loss) > 0 && isAllowed && !hasOwnLine {
 			losses = append(losses, loss.String())
 		}
 	}
 	return strings.Join(losses, ", and ")
 }
 
-// transition returns how a topic's configs change from its old declaration to its new one. Inherited values
-// and partitions come from the snapshot.
+// transition returns how a topic's configs change if it is as one block declares, and then gets another block.
 func (r *reviewer) transition(before, after *config.Topic) plans.ConfigTransition {
-	// t is the topic as the old declaration leaves it. Of the live overrides, it keeps those that ballast does not manage.
-	t := &state.Topic{Name: before.Name, Config: map[string]state.ConfigValue{}}
-	if live := r.live.Topic(before.Name); live != nil {
+	return plans.NewConfigTransition(r.topicAsDeclared(before), r.changesBetween(before, after), r.inheritance)
+}
+
+// topicAsDeclared returns a topic as it is once its block has been applied. The snapshot supplies what the block does
+// not decide: the partitions, the inherited configs, and the overrides that other tools own.
+func (r *reviewer) topicAsDeclared(block *config.Topic) *state.Topic {
+	t := &state.Topic{Name: block.Name, Config: map[string]state.ConfigValue{}}
+	if live := r.live.Topic(block.Name); live != nil {
 		t.Partitions = live.Partitions
 		for name, v := range live.Config {
-			if v.Source != state.SourceTopic || topicconfig.IsForeignKey(name, before.IgnoreConfig) {
+			isInherited := v.Source != state.SourceTopic
+			if isInherited || topicconfig.IsForeignKey(name, block.IgnoreConfig) {
 				t.Config[name] = v
 			}
 		}
 	}
-	var changes []plans.ConfigChange
-	for name, text := range before.Config {
+	for name, text := range block.Config {
 		t.Config[name] = state.ConfigValue{Value: text, Source: state.SourceTopic}
+	}
+	return t
+}
+
+// changesBetween returns the config changes that take a topic from one block to another.
+func (r *reviewer) changesBetween(before, after *config.Topic) []plans.ConfigChange {
+	var changes []plans.ConfigChange
+	for name := range before.Config {
 		_, isStillDeclared := after.Config[name]
 		if !isStillDeclared && !topicconfig.IsForeignKey(name, after.IgnoreConfig) {
-			changes = append(changes, r.reset(name))
+			changes = append(changes, r.changeToDefault(name))
 		}
 	}
 	for name, text := range after.Config {
-		changes = append(changes, plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic})
+		changes = append(changes, changeToValue(name, text))
 	}
-	return plans.NewConfigTransition(t, changes, r.inheritance)
+	return changes
 }
 
-// reset returns the change that removes a topic's own value of a config. If the base declares a broker
-// default for it, the topic gets that value, even if the snapshot is older and shows a different default.
-func (r *reviewer) reset(name string) plans.ConfigChange {
-	key, _ := topicconfig.KnownKey(name)
-	if defaults := r.base.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block}); defaults != nil {
-		if text, isDeclared := defaults.Values[key.Broker]; isDeclared {
-			// With SourceDefault, NewConfigTransition would use the snapshot's default. SourceTopic makes it use text.
-			return plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic}
-		}
+// changeToDefault returns a change that gives a config the value that a topic inherits once its override is removed.
+//
+// If the base declares a broker default, that default is the value. The snapshot's default may be outdated: it can
+// show a retention of 7 days, although a later merge has lowered the default to 1 day.
+func (r *reviewer) changeToDefault(name string) plans.ConfigChange {
+	if text, isDeclared := r.defaultInBase(name); isDeclared {
+		return changeToValue(name, text)
 	}
-	return plans.ConfigChange{Name: name, AfterSource: state.SourceDefault}
+	return plans.ConfigChange{Name: name, AfterSource: state.SourceDefault} // The value is the snapshot's default.
+}
+
+// changeToValue returns a change that gives a topic's config a value.
+func changeToValue(name, text string) plans.ConfigChange {
+	return plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic}
+}
+
+// defaultInBase returns the broker default that the base declares for a topic config. For retention.ms, that is
+// the value of log.retention.ms.
+func (r *reviewer) defaultInBase(name string) (text string, isDeclared bool) {
+	defaults := r.base.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block})
+	if defaults == nil {
+		return "", false
+	}
+	key, _ := topicconfig.KnownKey(name)
+	text, isDeclared = defaults.Values[key.Broker]
+	return text, isDeclared
 }
 
 // inheritedLoss is lossOf for a block of defaults that topics inherit, such as broker_defaults.
@@ -193,10 +267,11 @@ func (r *reviewer) inheritedLoss(c *change) string {
 // editedDefaultLoss describes the records that topics lose because c changes a default. It assumes that the block's
 // other edits are applied too.
 func (r *reviewer) editedDefaultLoss(c *change) string {
-	const withPending = false
-	written := r.writtenDefaults(entityOf(c.Key), withPending)
-	r.fillInLosses(&written, r.head.consentAt(c.Address))
-	for _, v := range written.Values {
+	entity := entityOf(c.Key)
+	edited := lists.Filter(r.defaultsToWrite(entity), func(v plans.ValueEdit) bool {
+		return r.editsDefault(plans.ValueKey(entity, v.Name))
+	})
+	for _, v := range r.withLosses(entity, edited, r.head.consentAt(c.Address)) {
 		if v.Name == c.Item && len(v.Losses) > 0 {
 			return v.LossWords()
 		}
@@ -207,12 +282,9 @@ func (r *reviewer) editedDefaultLoss(c *change) string {
 // pendingDefaultLosses describes the records that topics lose because c gives consent. An earlier merge may have left
 // a default pending until this consent is given.
 func (r *reviewer) pendingDefaultLosses(c *change, consent config.Consent) string {
-	const withPending = true
 	entity := entityOf(c.Key)
-	written := r.writtenDefaults(entity, withPending)
-	r.fillInLosses(&written, consent)
 	var losses []string
-	for _, v := range written.Values {
+	for _, v := range r.withLosses(entity, r.defaultsToWrite(entity), consent) {
 		isFromEarlierMerge := !r.editsDefault(plans.ValueKey(entity, v.Name))
 		if len(v.Losses) > 0 && isFromEarlierMerge && consent.Allows(v.Name, v.After) {
 			losses = append(losses, v.LossWords())
@@ -221,44 +293,59 @@ func (r *reviewer) pendingDefaultLosses(c *change, consent config.Consent) strin
 	return strings.Join(losses, ", and ")
 }
 
-// fillInLosses sets the losses of each written default, for the topics of the snapshot. If a default deletes no
-// records of those topics, it can still delete some of a topic that is created before the merge. Such later topics
-// count only if the consent allows that default.
-func (r *reviewer) fillInLosses(written *plans.ValueChange, consent config.Consent) {
-	later := plans.ValueChange{Entity: written.Entity, Values: slices.Clone(written.Values)}
-	later.FindInheritingTopics(r.withLaterTopics(), r.plan.Changes)
-	written.FindInheritingTopics(r.live, r.plan.Changes)
-	for i, v := range written.Values {
+// withLosses returns the edits of a block's defaults, each with the records that it deletes.
+//
+// Normally, those are records of the snapshot's topics. But an edit that deletes none of them can still delete records
+// of a topic that is created between the snapshot and the merge. The merge would do that only with consent. So if the
+// consent allows such an edit, the result has its loss for those later topics.
+func (r *reviewer) withLosses(entity state.Entity, edits []plans.ValueEdit, consent config.Consent) []plans.ValueEdit {
+	inSnapshot := r.withLossesIn(r.live, entity, edits)
+	includingLaterTopics := r.withLossesIn(r.withLaterTopics(), entity, edits)
+	var result []plans.ValueEdit
+	for i, v := range inSnapshot {
 		if len(v.Losses) == 0 && consent.Allows(v.Name, v.After) {
-			written.Values[i] = later.Values[i]
+			result = append(result, includingLaterTopics[i])
+		} else {
+			result = append(result, v)
 		}
 	}
+	return result
 }
 
-// writtenDefaults returns the defaults that the merge writes. Those are the ones that the pull request edits. If
-// withPending is true, they also include the ones that the cluster does not have yet.
-//
-// The old value of an edited default is the one in the base, because the merge expects to find it in the cluster.
-// If the base sets none, the old value is the one in the snapshot.
-func (r *reviewer) writtenDefaults(entity state.Entity, withPending bool) plans.ValueChange {
-	written := plans.ValueChange{Entity: entity}
-	live, _ := r.live.ValuesOf(entity)
+// withLossesIn returns a copy of the edits, each with the records that it deletes from the topics of s.
+func (r *reviewer) withLossesIn(s *state.Snapshot, entity state.Entity, edits []plans.ValueEdit) []plans.ValueEdit {
+	all := plans.ValueChange{Entity: entity, Values: slices.Clone(edits)}
+	all.FindInheritingTopics(s, r.plan.Changes)
+	return all.Values
+}
+
+// defaultsToWrite returns an edit for each default that the head declares, and that the cluster is not expected to
+// have at the merge. The pull request may edit such a default, or an earlier merge may have left it pending.
+func (r *reviewer) defaultsToWrite(entity state.Entity) []plans.ValueEdit {
+	var edits []plans.ValueEdit
 	for _, info := range entity.Kind().Keys {
 		key := plans.ValueKey(entity, info.Name)
-		target, isEdited := r.head.value(key), r.editsDefault(key)
-		isWritten := target.isDeclared() && (isEdited || withPending)
-		if !isWritten {
+		target := r.head.value(key)
+		if !target.isDeclared() {
 			continue
 		}
-		edit := plans.StepConfig{Name: info.Name, Before: plans.ValueIn(live, info.Name), After: target.own.Text()}
-		if inBase := r.base.value(key).own.Text(); isEdited && inBase != nil {
-			edit.Before = inBase
-		}
+		edit := plans.StepConfig{Name: info.Name, Before: r.expectedDefault(entity, info.Name), After: target.own.Text()}
 		if before, after := edit.Own(); !key.Same(before, after) {
-			written.Values = append(written.Values, plans.ValueEdit{StepConfig: edit})
+			edits = append(edits, plans.ValueEdit{StepConfig: edit})
 		}
 	}
-	return written
+	return edits
+}
+
+// expectedDefault returns the value that a default is expected to have just before the merge, or nil if it is not set.
+// If the pull request edits a value of the base, the merge expects to find that value. Otherwise the snapshot decides.
+func (r *reviewer) expectedDefault(entity state.Entity, name string) *string {
+	key := plans.ValueKey(entity, name)
+	if inBase := r.base.value(key).own.Text(); inBase != nil && r.editsDefault(key) {
+		return inBase
+	}
+	live, _ := r.live.ValuesOf(entity)
+	return plans.ValueIn(live, name)
 }
 
 // editsDefault reports whether the pull request sets, changes or removes a default.
@@ -278,141 +365,4 @@ func (r *reviewer) withLaterTopics() *state.Snapshot {
 // isAllowed reports whether the head lets the change of a config or a default delete records.
 func (r *reviewer) isAllowed(c *change) bool {
 	return r.head.consentAt(c.Address).Allows(c.Item, c.target.own.Text())
-}
-
-// declaresFixByHand reports whether a change only declares a value that somebody has already set by hand.
-//
-// That is certain only if the base's value was applied before the snapshot was taken. Suppose that the snapshot shows a
-// retention of 1 day, and a later merge has raised it to 7 days. A change back to 1 day matches the snapshot, but
-// deletes records.
-func (r *reviewer) declaresFixByHand(c *change) bool {
-	matchesSnapshot := c.verdict == done
-	if !c.setsLimit() || !matchesSnapshot {
-		return false
-	}
-	if c.Field == plans.FieldConfig && !r.isOfLiveTopic(c) {
-		return false
-	}
-	applied := r.applied()
-	wasBaseValueApplied := applied != nil && !differs(c.Key, applied, r.base)
-	return wasBaseValueApplied
-}
-
-// checkConsent adds an error to the plan for each config or default that deletes records without consent. It
-// warns if the base already had the line that gives the consent.
-func (r *reviewer) checkConsent() {
-	losing := lists.Filter(r.plan.Review.Keys, func(k plans.KeyChange) bool {
-		return k.Loss != "" && (k.Field == plans.FieldConfig || k.Field == plans.FieldValue)
-	})
-	lineInBase, lineInHead := r.base.consentTexts(), r.head.consentTexts()
-	for _, keys := range lists.GroupBy(losing, func(k plans.KeyChange) plans.Address { return k.Address }) {
-		needed := config.Consent{Values: map[string]*string{}}
-		for _, k := range keys {
-			needed.Values[k.Item] = r.head.value(k.Key).own.Text()
-		}
-		address := keys[0].Address
-		given := r.head.consentAt(address)
-		for _, k := range keys {
-			if !given.Allows(k.Item, needed.Values[k.Item]) {
-				r.reportMissingConsent(k, needed)
-			}
-		}
-		if !given.Covers(needed) {
-			continue
-		}
-		bothAllowAnyLoss := given.Any && r.base.consentAt(address).Any
-		// Compare the texts, not the values: a line with a variable can allow a new value without being edited.
-		if bothAllowAnyLoss || lineInBase(address) == lineInHead(address) {
-			r.warnOfReusedConsent(address, needed)
-		}
-	}
-}
-
-// warnOfReusedConsent warns that a block deletes records with a consent that the base already had.
-func (r *reviewer) warnOfReusedConsent(address plans.Address, needed config.Consent) {
-	r.report(consentKey(address), diag.Diagnostic{
-		Severity: diag.SeverityWarning,
-		Code:     "consent_reused",
-		Summary:  "An older allow_data_loss lets " + address.Words() + " delete records",
-		Detail:   "This pull request does not add that line.",
-		Remedies: []diag.Remedy{{Purpose: "To agree to only this change", In: "its block", Declare: needed.Line()}},
-	})
-}
-
-// checkUnexpectedLosses adds an error for each change that would unexpectedly delete records, and has no consent.
-// The merge refuses such a change as a conflict, so adding consent alone would not help.
-func (r *reviewer) checkUnexpectedLosses(changes []*change) {
-	const advice = "Declare the live value first. Then change it, with allow_data_loss."
-	for _, c := range changes {
-		if c.isUnexpectedLoss && !r.isAllowed(c) {
-			r.report(c.Key, diag.Diagnostic{
-				Severity: diag.SeverityError,
-				Code:     "data_loss",
-				Summary:  "The merge would not change " + c.Words(),
-				Detail:   "In the snapshot, " + c.conflict + ". " + advice,
-			})
-		}
-	}
-}
-
-// reportMissingConsent adds the error for a key that deletes records. The argument needed is the consent for all such
-// keys of its block.
-func (r *reviewer) reportMissingConsent(k plans.KeyChange, needed config.Consent) {
-	summary := fmt.Sprintf("%s would delete %s", k.Item, k.Loss)
-	if name := topicOf(k.Key); name != "" {
-		summary = fmt.Sprintf("Topic %q would lose %s", name, k.Loss)
-	}
-	r.report(k.Key, diag.Diagnostic{
-		Severity: diag.SeverityError,
-		Code:     "data_loss",
-		Summary:  summary,
-		Detail:   "The merge would not change " + k.Item + ".",
-		Remedies: []diag.Remedy{{Purpose: "If you agree to the loss", In: "its block", Declare: needed.Line()}},
-	})
-}
-
-// report adds a diagnostic at the line that declares a key.
-func (r *reviewer) report(key plans.Key, d diag.Diagnostic) {
-	at := r.head.lineOf(key)
-	d.Address, d.Topic = string(key.Address), topicOf(key)
-	d.File, d.Line = at.File, at.Line
-	r.plan.Diagnostics = append(r.plan.Diagnostics, d)
-}
-
-// lineOf returns where a config, a plain value or consent is declared.
-func (d *declarations) lineOf(key plans.Key) diag.Source {
-	t, b := d.Topic(topicOf(key)), d.ValueBlock(entityOf(key))
-	switch {
-	case t != nil && key.Field == plans.FieldConfig:
-		return t.At("config." + key.Item)
-	case t != nil:
-		return t.At(key.Item)
-	case b != nil:
-		return b.At(key.Item)
-	}
-	return diag.Source{}
-}
-
-// consentTexts returns a function that gives the source text of a block's allow_data_loss, or "".
-func (d *declarations) consentTexts() func(plans.Address) string {
-	type file struct{ commit, name string }
-	textsByLine := map[file]map[int]string{} // Each file is parsed once.
-	return func(address plans.Address) string {
-		key := consentKey(address)
-		var version *Version
-		if topic := topicOf(key); topic != "" {
-			version = d.versions.ofTopic(topic)
-		} else {
-			version = d.versions.latest()
-		}
-		if version == nil {
-			return ""
-		}
-		at := d.lineOf(key)
-		f := file{commit: version.Commit, name: at.File}
-		if textsByLine[f] == nil {
-			textsByLine[f] = version.ConsentTexts(at.File)
-		}
-		return textsByLine[f][at.Line]
-	}
 }

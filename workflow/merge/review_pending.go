@@ -17,37 +17,66 @@ import (
 //  1. An earlier merge lowers retention.ms, with consent.
 //  2. An error, such as a failed policy or a broken folder, keeps that change pending.
 //  3. The pull request corrects the error, so its merge applies the change. The pull request "releases" the loss.
+//
+// A loss is "outstanding" between steps 1 and 3: git declares it, but the snapshot does not show it yet. This file
+// represents each loss as a change, because the review lists changes. It also warns of the clients that such a loss
+// affects.
 
-// releasedLosses returns the losses that the pull request can release. It takes the result of outstandingLosses, and
-// keeps each loss for which the pull request corrects a broken declaration or removes an obstacle.
+// releasedLosses returns the outstanding losses that the pull request can release, by removing an obstacle or by
+// repairing a topic's declaration. The argument changes has the pull request's own changes.
 func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan Planner) []*change {
-	isShown := map[plans.Address]bool{} // The review already lists the losses of a changed consent.
-	for _, c := range changes {
-		if c.Field == plans.FieldConsent && r.lossOf(c) != "" {
-			isShown[c.Address] = true
-		}
-	}
-	outstanding := slices.DeleteFunc(r.outstandingLosses(pr), func(c *change) bool { return isShown[c.Address] })
-	hasEarlierVersion := len(pr.Base) > 0
-	if len(outstanding) == 0 || !hasEarlierVersion {
+	outstanding := r.unlistedLosses(pr, changes)
+	if len(outstanding) == 0 {
 		return nil
+	}
+	if len(pr.Base) == 0 {
+		return nil // There is no readable version to compare the head with. warnOfBase warns of that.
 	}
 	scope := plans.Only(lists.Map(outstanding, func(c *change) plans.Address { return c.Address })...)
 	removedObstacles := r.removedObstacles(makePlan, scope)
-	// These topics have errors in the commit that the pull request is merged into, and none in the head.
-	newlyReadable := lists.Filter(r.live.Topics, func(t state.Topic) bool {
+	repairedTopics := r.repairedTopics(pr)
+
+	var released []*change
+	for _, loss := range outstanding {
+		if loss.isBlockedByAny(removedObstacles) || loss.canAffectAny(repairedTopics) {
+			released = append(released, loss)
+		}
+	}
+	return released
+}
+
+// unlistedLosses returns the outstanding losses that the review does not list yet. If the pull request gives new
+// consent at an address, the line for that consent already shows the losses there.
+func (r *reviewer) unlistedLosses(pr *PullRequest, changes []*change) []*change {
+	isListed := map[plans.Address]bool{}
+	for _, c := range changes {
+		if c.Field == plans.FieldConsent && r.lossOf(c) != "" {
+			isListed[c.Address] = true
+		}
+	}
+	return slices.DeleteFunc(r.outstandingLosses(pr), func(c *change) bool { return isListed[c.Address] })
+}
+
+// repairedTopics returns the live topics whose declarations have errors before the pull request, and none after it.
+// It asks pr.Target instead of r.base, because r.base replaces a broken declaration by an older version.
+func (r *reviewer) repairedTopics(pr *PullRequest) []state.Topic {
+	return lists.Filter(r.live.Topics, func(t state.Topic) bool {
 		return !pr.Target.canReadTopic(t.Name) && pr.Head.canReadTopic(t.Name)
 	})
-	return lists.Filter(outstanding, func(c *change) bool {
-		name := topicOf(c.Key)
-		// An outstanding loss belongs to a topic or to the broker defaults, which any topic can inherit.
-		isOfBrokerDefaults := name == ""
-		isAffected := func(t state.Topic) bool { return isOfBrokerDefaults || name == t.Name }
-		blocksChange := func(o obstacle) bool { return o.address == "" || o.address == c.Address } // "" is the whole plan.
-		repairsDeclaration := slices.ContainsFunc(newlyReadable, isAffected)
-		removesObstacle := slices.ContainsFunc(removedObstacles, blocksChange)
-		return repairsDeclaration || removesObstacle
-	})
+}
+
+// canAffectAny reports whether an outstanding loss can delete records of one of the topics.
+func (c *change) canAffectAny(topics []state.Topic) bool {
+	name := topicOf(c.Key)
+	if name == "" { // The loss belongs to the broker defaults, which any topic can inherit.
+		return len(topics) > 0
+	}
+	return slices.ContainsFunc(topics, func(t state.Topic) bool { return t.Name == name })
+}
+
+// isBlockedByAny reports whether one of the obstacles concerns the change's address, or the whole plan.
+func (c *change) isBlockedByAny(obstacles []obstacle) bool {
+	return slices.ContainsFunc(obstacles, func(o obstacle) bool { return o.address == c.Address || o.address == "" })
 }
 
 // removedObstacles returns the obstacles in a scope that the base has, and the head does not.
@@ -66,7 +95,7 @@ type obstacle struct {
 	why     string
 }
 
-// obstacles returns what keeps the declarations in a scope from being applied, in any order.
+// obstacles returns what keeps the declarations in a scope from being applied. The result is unsorted.
 func (d *declarations) obstacles(makePlan Planner, scope plans.Scope) (found []obstacle) {
 	p := makePlan(&d.Desired, scope)
 	addMissingConsent := func(address plans.Address, needed config.Consent) {
@@ -96,8 +125,6 @@ func (d *declarations) obstacles(makePlan Planner, scope plans.Scope) (found []o
 //   - the consent of the broker defaults
 //   - the consent of each topic that has one
 //   - the existence of each live topic that is declared absent
-//
-// Each loss has the form of a change to the key's value in the head, so that the review can list it like the others.
 func (r *reviewer) outstandingLosses(pr *PullRequest) (outstanding []*change) {
 	keys := []plans.Key{consentKey(plans.Address(state.BrokerDefaults.Block))}
 	for i := range r.head.Topics {
@@ -111,7 +138,7 @@ func (r *reviewer) outstandingLosses(pr *PullRequest) (outstanding []*change) {
 		}
 	}
 	for _, key := range keys {
-		c := &change{OpenChange: journal.OpenChange{Key: key}, target: r.head.value(key), oldVersion: pr.Target}
+		c := r.asIfNew(pr, key)
 		isFromEarlierMerge := !differs(key, r.base, r.head)
 		if isFromEarlierMerge && r.lossOf(c) != "" {
 			outstanding = append(outstanding, c)
@@ -120,11 +147,25 @@ func (r *reviewer) outstandingLosses(pr *PullRequest) (outstanding []*change) {
 	return outstanding
 }
 
-// warnOfClients warns of the clients that a pending change affects by deleting records.
+// asIfNew returns the change that the pull request would have if it were the first to declare a key.
 //
-// The review's plan covers only the pull request's own changes, so it lacks these warnings. For each topic with a
-// listed loss, warnOfClients takes the keys that can delete records and are outside of that plan's scope. It makes a
-// second plan for those keys, and copies that plan's warnings about clients.
+// lossOf describes only changes, and the key of an outstanding loss does not change. For example, the base and the
+// head both give "orders" allow_data_loss. If that consent counts as new, lossOf compares the topic's block with the
+// snapshot, and finds a lower retention.ms that is still to be applied.
+func (r *reviewer) asIfNew(pr *PullRequest, key plans.Key) *change {
+	return &change{
+		OpenChange: journal.OpenChange{Key: key},
+		before:     value{}, // The key counts as undeclared before.
+		target:     r.head.value(key),
+		oldVersion: pr.Target, // A nil version would mean that the old declaration has errors.
+	}
+}
+
+// warnOfClients warns of the clients that a pending change affects by deleting records. Call listKeys first.
+//
+// For example, a pull request only adds allow_data_loss, which lets an earlier merge's retention.ms take effect. The
+// review's plan does not change retention.ms, so it has no warning about that topic's clients. warnOfClients makes a
+// second plan for such keys, and copies that plan's warnings about clients.
 func (r *reviewer) warnOfClients(makePlan Planner) {
 	var keys []plans.Key
 	var addresses []plans.Address
@@ -136,6 +177,7 @@ func (r *reviewer) warnOfClients(makePlan Planner) {
 		if k.Field == plans.FieldConfig {
 			continue // The pull request itself changes this config, so the review's plan covers the loss.
 		}
+		// The loss is listed for a consent or for the topic's deletion. The review's plan can lack the keys that cause it.
 		outsideScope := slices.DeleteFunc(r.keysThatDelete(topic), r.plan.Scope.HasKey)
 		keys = append(keys, outsideScope...)
 		addresses = append(addresses, k.Address)
@@ -150,12 +192,12 @@ func (r *reviewer) warnOfClients(makePlan Planner) {
 	}
 }
 
-// keysThatDelete returns the keys whose change can delete records of a live topic: its limits if the head has a topic
-// block for it, and otherwise its existence.
+// keysThatDelete returns the keys whose change can delete records of a live topic. If the head has a topic block for
+// it, those are configs such as retention.ms. Otherwise the only such key is the topic's existence.
 func (r *reviewer) keysThatDelete(topic *state.Topic) []plans.Key {
 	if r.head.Topic(topic.Name) == nil {
 		return []plans.Key{plans.TopicKey(topic.Name, plans.FieldExists, "")}
 	}
-	limits := lists.Filter(slices.Sorted(maps.Keys(topic.Config)), plans.CanDeleteRecords)
-	return lists.Map(limits, func(limit string) plans.Key { return plans.ConfigKey(topic.Name, limit) })
+	names := lists.Filter(slices.Sorted(maps.Keys(topic.Config)), plans.CanDeleteRecords)
+	return lists.Map(names, func(name string) plans.Key { return plans.ConfigKey(topic.Name, name) })
 }

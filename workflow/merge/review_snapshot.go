@@ -14,8 +14,9 @@ import (
 // snapshot usually lacks a few merges. A review that ignored them would miss losses and predict false
 // conflicts. The last applied commit must be an ancestor of the base, and makePlan must plan from Live.
 //
-// CatchUp applies only changes of topics, configs, plain values and ACLs. It skips drains and balancing,
-// which can take days. It also skips changes that conflict, or that a job would leave pending.
+// CatchUp applies only changes of values that the cluster stores, such as configs, quotas and ACLs. It skips drains and
+// balancing, which can take days. It also skips changes that conflict, or that a job would leave pending.
+// If the plan for the merges has errors, CatchUp returns pr.Live.
 func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 	applied := pr.appliedDeclarations()
 	if applied == nil || len(pr.Base) == 0 {
@@ -24,6 +25,7 @@ func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 	base := declare(pr.Base)
 	changes := lists.Filter((&Merge{Live: pr.Live}).newChanges(applied, base), func(c *change) bool {
 		hasLiveValue := c.CanConflict() // Only a value in the cluster can conflict. Drains and balancing have none.
+		// An absent_principal block has no live value itself, but it deletes ACLs and quotas.
 		isAbsentPrincipal := c.Field == plans.FieldAbsent
 		return hasLiveValue || isAbsentPrincipal
 	})
@@ -40,7 +42,7 @@ func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 // ReviewAfterJob is like Review, for the snapshot that CatchUp has returned. The earlier merges can reach the
 // cluster in two ways:
 //   - Separately: a job applies them before the pull request. planSeparately must plan from caughtUp.
-//   - Together: one job applies them and the pull request. planTogether must plan from Live.
+//   - Together: one job applies them and the pull request. planTogether must plan from pr.Live.
 //
 // The result is the review of the case "separately". An error that occurs only in that case becomes a warning.
 // For example, an earlier merge raises the partitions from 6 to 12, and the pull request goes back to 6. That fails
@@ -60,7 +62,8 @@ func (pr *PullRequest) ReviewAfterJob(caughtUp *state.Snapshot, planSeparately, 
 	// because a plan that has only warnings can be saved and applied.
 	separately.unplanned = lists.Set(lists.Map(uncertain, addressOf))
 	p = separately.Review(planSeparately)
-	// Review reports missing consent even for unplanned blocks. Drop those errors: the loop below adds the warnings.
+	// Review reports a loss of records without allow_data_loss even for an unplanned block. Drop those errors, because
+	// the loop below adds them as warnings.
 	p.Diagnostics = slices.DeleteFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
 		return diag.IsError(d) && d.Code == "data_loss" && separately.unplanned[addressOf(d)]
 	})
@@ -74,13 +77,15 @@ func (pr *PullRequest) ReviewAfterJob(caughtUp *state.Snapshot, planSeparately, 
 	return p
 }
 
-// uncertainErrors returns the errors that ReviewAfterJob turns into warnings. p is its review of the case
+// uncertainErrors returns the errors that ReviewAfterJob turns into warnings. p is the review of the case
 // "separately". All errors of a block are certain, and stay errors, if one of these is true:
 //   - The block also has an error in the case "together".
-//   - The block deletes records with a value other than the last applied one. Missing consent must then stay an error.
+//   - The pull request deletes records by changing a key of the block, and does not just restore the key's last
+//     applied value. This rule holds even if the case "together" has no error.
 //
-// A return to the last applied value deletes nothing in the case "together". An example is a retention that goes
-// from 1 day to 7 days and back to 1 day.
+// For example, the last applied retention is 1 day, and an earlier merge raises it to 7 days. A pull request that
+// goes back to 1 day deletes nothing in the case "together", so its error is uncertain. A pull request that sets
+// 3 days keeps its error.
 func (pr *PullRequest) uncertainErrors(p *plans.Plan, planTogether Planner) []diag.Diagnostic {
 	applied := pr.appliedDeclarations()
 	if applied == nil {

@@ -56,6 +56,7 @@ func ReadSkipped(
 	if len(commits) == 0 {
 		return Skipped{}, nil
 	}
+	// Every commit counts as unread until the loop has read it.
 	s := Skipped{steps: map[plans.Key][]step{}, last: declare(base), unread: len(commits)}
 	if len(commits) > maxSkipped {
 		commits = commits[len(commits)-maxSkipped:] // Keep the newest.
@@ -77,14 +78,11 @@ func ReadSkipped(
 	return s, nil
 }
 
-// advanceTo adds the steps of the next commit. It keeps only those earlier versions that are still needed.
+// advanceTo adds the steps from s.last to v, which is the next commit, and moves s.last on to v.
 func (s *Skipped) advanceTo(v *Version) {
-	needed := lists.Filter(s.last.versions, func(old *Version) bool {
-		suppliesDeclarations := s.last.used[old] != nil
-		return old == s.last.versions.latest() || suppliesDeclarations
-	})
-	next := declare(slices.Concat(Versions{v}, needed))
-	for _, key := range diff(s.last, next, &state.Snapshot{}) {
+	next := declare(slices.Concat(Versions{v}, s.versionsToKeep()))
+	noLiveTopics := &state.Snapshot{} // So a topic gets steps only if one of the two commits has a block for it.
+	for _, key := range diff(s.last, next, noLiveTopics) {
 		c := newChange(journal.OpenChange{Key: key}, s.last, next)
 		st := step{before: c.before, after: c.target, commit: v.Commit, record: c.OpenChange}
 		s.steps[key] = append(s.steps[key], st)
@@ -92,44 +90,56 @@ func (s *Skipped) advanceTo(v *Version) {
 	s.last = next
 }
 
+// versionsToKeep returns the versions that can fill in for blocks with errors in the next commit. These are the latest
+// version of s.last, and the older versions that already fill in for that one.
+func (s *Skipped) versionsToKeep() Versions {
+	return lists.Filter(s.last.versions, func(v *Version) bool {
+		_, fillsIn := s.last.fallbacks[v]
+		return v == s.last.versions.latest() || fillsIn
+	})
+}
+
 // HasChanges reports whether commits were skipped, and one of them or the head changes a key. That key must then be
 // compared with the cluster.
 func (s *Skipped) HasChanges() bool { return len(s.steps) > 0 }
 
-// changes returns a held change for each key whose steps have not taken effect. It skips the keys that the
-// run's other changes already apply or report.
+// changes returns a held change for each key whose steps have not taken effect. The argument others has the run's
+// ordinary changes. A key that one of them applies or reports is "covered", and needs no second report.
 func (s *Skipped) changes(others []*change, head *declarations, live *state.Snapshot, now time.Time) []*change {
-	var skipped []*change
+	var held []*change
 	covered := coveredKeys(others)
 	for _, key := range slices.SortedFunc(maps.Keys(s.steps), plans.Key.Compare) {
 		if covered[key] || s.awaitsRepair(key, head) || isSettingOfMissingTopic(key, live) {
 			continue
 		}
-		undoNote := s.missedUndo(key, head, live)
-		note := cmp.Or(undoNote, s.withdrawn(key, covered, live))
-		if note.Reason == "" {
-			continue
+		last := s.lastStep(key)
+		last.record.Opened = now.UTC()
+		isAbsentPrincipal := key.Field == plans.FieldAbsent
+		if note, found := s.missedUndo(key, head, live); found {
+			wasAllowACL := last.before.acl != nil && !last.before.acl.Deny
+			held = append(held, skippedChange(last.record, note, wasAllowACL || isAbsentPrincipal))
+		} else if note, found := s.withdrawn(key, covered, live); found {
+			held = append(held, skippedChange(last.record, note, isAbsentPrincipal))
 		}
-		st := s.lastStep(key)
-		st.record.Opened = now.UTC()
-		wasAllowACL := st.before.acl != nil && !st.before.acl.Deny
-		isUndoMissed := undoNote.Reason != ""
-		removesGrant := wasAllowACL && isUndoMissed
-		skipped = append(skipped, skippedChange(st.record, note, removesGrant))
 	}
-	return skipped
+	return held
 }
 
-// isHiddenByErrors reports whether errors in the head hide a skipped commit's change of a key. For example, a skipped
-// commit raises retention.ms, and the next commit breaks the topic's block. s.last then has the raised value. But
-// head has the old value, because a job replaces a broken block only by its version from an applied commit.
+// isHiddenByErrors reports whether errors in the head hide a skipped commit's change of a key.
+//
+// s.last and head both describe the head commit, but they replace a block with errors differently. s.last can take the
+// block from a skipped commit, and head only from an applied commit. For example, a skipped commit raises retention.ms
+// from 1000 to 2000, and the head breaks the topic's block. s.last then has 2000, and head has 1000.
 func (s *Skipped) isHiddenByErrors(key plans.Key, head *declarations) bool {
 	return differs(key, s.last, head)
 }
 
 // awaitsRepair reports whether errors in the head hide the only step of a key. That step needs no note, because a
-// later job applies it once the errors are corrected. A key with several steps can need a note, because that job
-// applies only the last value.
+// later job applies it once the errors are corrected.
+//
+// With several steps, that job applies only the last one, so an earlier step can still need a note. For example, one
+// skipped commit declares an undeclared topic absent, the next gives the topic a block, and the head breaks that block.
+// No job will ever delete the topic.
 func (s *Skipped) awaitsRepair(key plans.Key, head *declarations) bool {
 	return s.isHiddenByErrors(key, head) && len(s.steps[key]) == 1
 }
@@ -141,12 +151,13 @@ func (s *Skipped) lastStep(key plans.Key) step {
 }
 
 // skippedChange returns a change that is reported with a note, and never written. If note.Own is set, the change
-// makes the job fail. The journal keeps it only if it removes an ALLOW rule (removesGrant) or a whole principal.
-func skippedChange(k journal.OpenChange, note Note, removesGrant bool) *change {
-	isAbsentPrincipal := k.Field == plans.FieldAbsent
-	removesAccess := removesGrant || isAbsentPrincipal
+// makes the job fail.
+//
+// removesAccess says that the change removes an ALLOW rule or a whole principal. Only such a change stays open in the
+// journal. Any other change is reported once.
+func skippedChange(open journal.OpenChange, note Note, removesAccess bool) *change {
 	return &change{
-		OpenChange:     hold(k, journal.CauseSkipped, note.Reason),
+		OpenChange:     hold(open, journal.CauseSkipped, note.Reason),
 		verdict:        conflicts,
 		isFromThisRun:  note.Own,
 		isReportedOnce: !removesAccess,
@@ -163,77 +174,100 @@ func (s *Skipped) unreadNotes() Notes {
 }
 
 // missedUndo returns a note if the key's last step undoes a skipped commit, but the cluster still has that
-// commit's value. Either somebody has applied the skipped commit, or it declared what the cluster already
-// had. In all other cases, missedUndo returns the zero Note.
+// commit's value. For example, the base has retention.ms = 1000, a skipped commit sets 2000, the head goes back to
+// 1000, and the cluster has 2000. Either somebody has applied the skipped commit, or that commit declared what the
+// cluster already had.
 //
-// The run's other changes must not cover the key. Otherwise an ordinary removal would count as an undo.
-func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snapshot) Note {
+// Call missedUndo only for a key that is not covered. For such a key, either the cluster already agrees with the head,
+// or the base and the head declare the same. So if the last step still has something to write, that step leads back to
+// the base's value, and is an undo.
+func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snapshot) (Note, bool) {
 	if s.isHiddenByErrors(key, head) {
-		return Note{}
+		return Note{}, false
 	}
-	undo := s.lastStep(key)
-	c := undo.judged(key, s.last, live)
-	if !c.isDue() || head.isCoveredByAbsentPrincipal(key) {
-		return Note{}
+	last := s.lastStep(key)
+	undo := last.judged(key, s.last, live)
+	if !undo.isDue() || head.isCoveredByAbsentPrincipal(key) {
+		return Note{}, false
 	}
-	liveValues := c.Expected // See judged.
-	// If no step starts from a live value, the difference is ordinary drift, and gets no note.
-	startsFromLiveValue := func(st step) bool {
-		hasOldValue := st.before.isDeclared() || key.Field == plans.FieldACL // An undeclared ACL counts as absent.
-		oldValue := cmp.Or(st.before.own, plans.Absent)
-		isOldValue := func(v plans.OwnValue) bool { return key.Same(v, oldValue) }
-		return hasOldValue && slices.ContainsFunc(liveValues, isOldValue)
-	}
-	isRemoval := c.revokes() || c.isRemovedWithBlock() || (c.stopsDrain() && isCordoned(key, live))
 	var format string
 	switch {
-	case isRemoval:
+	case undo.removesFromCluster(live):
 		format = "commit %.12s removes it, but it stays, because no applied commit declares it. " +
 			"Declare it again, and remove it after that job has run"
-	case head.value(key).isDeclared() && slices.ContainsFunc(s.steps[key], startsFromLiveValue):
+	case head.value(key).isDeclared() && s.hadLiveValue(key, live):
 		format = "commit %.12s changes it back, but the cluster has the value from before. That is drift now"
-	default:
-		return Note{}
+	default: // No step explains the live value, so the difference is ordinary drift.
+		return Note{}, false
 	}
-	return Note{Key: key, Own: true, Reason: fmt.Sprintf(format, undo.commit)}
+	return Note{Key: key, Own: true, Reason: fmt.Sprintf(format, last.commit)}, true
+}
+
+// removesFromCluster reports whether a change that is due takes away an ACL, a value of a removed quota block, or the
+// cordon that a drain has put on a broker.
+func (c *change) removesFromCluster(live *state.Snapshot) bool {
+	return c.revokes() || c.isRemovedWithBlock() || (c.stopsDrain() && isCordoned(c.Key, live))
+}
+
+// hadLiveValue reports whether a commit before the head declared a value that the cluster now has for a key.
+// A commit that does not declare an ACL counts as declaring that ACL absent.
+func (s *Skipped) hadLiveValue(key plans.Key, live *state.Snapshot) bool {
+	liveValues := s.lastStep(key).liveValues(key, s.last, live)
+	for _, st := range s.steps[key] {
+		if !st.before.isDeclared() && key.Field != plans.FieldACL {
+			continue
+		}
+		oldValue := cmp.Or(st.before.own, plans.Absent)
+		if slices.ContainsFunc(liveValues, func(v plans.OwnValue) bool { return key.Same(v, oldValue) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // mergeAgain is the advice for a declaration that was removed before it took effect.
 const mergeAgain = "If it is still needed, merge it again"
 
 // withdrawn returns a note if a step was never applied, and its declaration was removed. An example is an
-// absent_principal block that was cleaned up too early. Otherwise it returns the zero Note.
-func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *state.Snapshot) Note {
+// absent_principal block that was cleaned up too early.
+func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *state.Snapshot) (Note, bool) {
 	st, found := s.lastWithdrawnStep(key)
 	if !found || !st.isOutstanding(key, s.last, covered, live) {
-		return Note{}
+		return Note{}, false
 	}
 	isAbsentPrincipal := key.Field == plans.FieldAbsent
-	isRemoval := st.isDeletion(key) || isAbsentPrincipal
+	declaresAbsent := st.isDeletion(key) || isAbsentPrincipal
 	action := "changes it"
-	if isRemoval {
+	if declaresAbsent {
 		action = "declares it absent"
 	}
 	reason := fmt.Sprintf("commit %.12s %s, and was undone before a job applied it", st.commit, action)
 	// Only a missed removal fails the job, and only if the head does not declare the key again.
-	failsJob := isRemoval && !s.last.value(key).isDeclared()
-	return Note{Key: key, Own: failsJob, Reason: reason + ". " + mergeAgain}
+	failsJob := declaresAbsent && !s.last.value(key).isDeclared()
+	return Note{Key: key, Own: failsJob, Reason: reason + ". " + mergeAgain}, true
 }
 
-// lastWithdrawnStep returns the latest step of a key whose declaration a later step has removed, or whose deletion a
-// later step has undone.
+// lastWithdrawnStep returns the latest step of a key that is withdrawn.
 func (s *Skipped) lastWithdrawnStep(key plans.Key) (step, bool) {
-	lastValue := s.last.value(key)
+	final := s.last.value(key)
 	for _, st := range slices.Backward(s.steps[key]) {
-		if !st.after.isDeclared() {
-			continue
-		}
-		isDeletionUndone := st.isDeletion(key) && lastValue.own != plans.Absent
-		if !lastValue.isDeclared() || isDeletionUndone {
+		if st.isWithdrawn(key, final) {
 			return st, true
 		}
 	}
 	return step{}, false
+}
+
+// isWithdrawn reports whether later commits have taken back what the step declares. The argument final is the key's
+// value after all steps. A step is not withdrawn if its value was merely replaced, such as 6 partitions by 12.
+func (st step) isWithdrawn(key plans.Key, final value) bool {
+	switch {
+	case !st.after.isDeclared():
+		return false // The step declares nothing that could be taken back.
+	case st.isDeletion(key):
+		return final.own != plans.Absent // The absent_topic block was removed, or replaced by a topic block.
+	}
+	return !final.isDeclared()
 }
 
 // isDeletion reports whether the step declares that the topic of a key must not exist.
@@ -241,12 +275,18 @@ func (st step) isDeletion(key plans.Key) bool {
 	return key.Field == plans.FieldExists && st.after.own == plans.Absent
 }
 
-// judged returns the step as a change with a verdict. The change starts without Expected values, so judge fills
-// Expected with the live values that it compares.
+// judged returns the step as a change with a verdict, as if a job were to apply this step alone.
 func (st step) judged(key plans.Key, declared *declarations, live *state.Snapshot) *change {
 	c := &change{OpenChange: journal.OpenChange{Key: key}, before: st.before, target: st.after}
 	c.judge(declared, live)
 	return c
+}
+
+// liveValues returns the values in the cluster that applying the step would overwrite. Most keys have one. A
+// replication factor has several if the partitions differ, and a placement rule has none.
+func (st step) liveValues(key plans.Key, declared *declarations, live *state.Snapshot) []plans.OwnValue {
+	// Expected lists the values that a change may overwrite. It starts empty here, so judge sets it to the live values.
+	return st.judged(key, declared, live).Expected
 }
 
 // isOutstanding reports whether applying the step would still change the cluster after this run. The argument
@@ -254,32 +294,31 @@ func (st step) judged(key plans.Key, declared *declarations, live *state.Snapsho
 func (st step) isOutstanding(
 	key plans.Key, declared *declarations, covered map[plans.Key]bool, live *state.Snapshot,
 ) bool {
-	id, isBroker := key.Address.Broker()
-	switch {
-	case key.Field == plans.FieldAbsent:
+	if key.Field == plans.FieldAbsent {
 		return keepsAccess(key, declared, covered, live)
-	case isBroker:
-		isOnBroker := func(t state.Topic) bool { return t.HasReplicasOn(id) }
-		turnsFlagOn := st.after.own == on // An example is drain = true.
-		return turnsFlagOn && slices.ContainsFunc(live.Topics, isOnBroker)
+	}
+	if id, isBroker := key.Address.Broker(); isBroker {
+		return st.isBrokerFlagOutstanding(id, live)
 	}
 	hasLiveValue := key.CanConflict()
 	return hasLiveValue && st.judged(key, declared, live).isDue()
 }
 
+// isBrokerFlagOutstanding is isOutstanding for the flags drain, dead and leaders. The cluster does not store these
+// flags, so the result is an estimate: a flag that is set to true is outstanding while the broker has replicas. That
+// fits drain and dead, which empty the broker. The flag leaders, and the flags of a log dir, get the same test.
+func (st step) isBrokerFlagOutstanding(id state.BrokerID, live *state.Snapshot) bool {
+	isOnBroker := func(t state.Topic) bool { return t.HasReplicasOn(id) }
+	return st.after.own == on && slices.ContainsFunc(live.Topics, isOnBroker)
+}
+
 // keepsAccess reports whether the principal of a key can have ALLOW rules or quotas that are not
 // declared, and that this run neither changes nor reports. If they cannot be read, it assumes that there are some.
 func keepsAccess(key plans.Key, declared *declarations, covered map[plans.Key]bool, live *state.Snapshot) bool {
-	g, _ := key.Address.Grantee()
-	if live.Access == nil || live.Access.Unreadable != "" {
+	if live.Access == nil || live.Access.Unreadable != "" || mayHideQuotas(live, declared.Cluster.Hosted) {
 		return true
 	}
-	if quotas := live.Values[state.Quotas.Block]; quotas != nil && quotas.Unreadable != "" {
-		isWithheldByService := quotas.Denied && declared.Cluster.Hosted
-		if !quotas.NotOffered && !isWithheldByService {
-			return true
-		}
-	}
+	g, _ := key.Address.Grantee()
 	for _, e := range live.Entities(state.Quotas) {
 		if e.Principal() != g.Principal || declared.ValueBlock(e) != nil {
 			continue
@@ -297,33 +336,54 @@ func keepsAccess(key plans.Key, declared *declarations, covered map[plans.Key]bo
 	})
 }
 
+// mayHideQuotas reports whether the cluster can have quotas that could not be read.
+func mayHideQuotas(live *state.Snapshot, isHosted bool) bool {
+	quotas := live.Values[state.Quotas.Block]
+	switch {
+	case quotas == nil || quotas.Unreadable == "":
+		return false // No read has failed.
+	case quotas.NotOffered:
+		return false // The cluster does not support quotas.
+	case quotas.Denied && isHosted:
+		return false // A hosted cluster that denies access to quotas counts as not supporting them.
+	}
+	return true
+}
+
 // isCordoned reports whether the broker of a key takes no new replicas.
 func isCordoned(key plans.Key, live *state.Snapshot) bool {
 	id, _ := key.Address.Broker()
 	return live.Broker(id) != nil && state.AllCordoned(live.Broker(id).LogDirs)
 }
 
-// abandoned returns a held change for each pending removal whose absent_topic or absent_principal block was
-// deleted. The job for that removal may have been killed before it reported anything.
-func (m *Merge) abandoned(changes []*change, head *declarations) (skipped []*change) {
-	wasPending := map[plans.Key]bool{}
-	for _, k := range lists.Filter(m.Cursor.Open, journal.OpenChange.IsPending) {
-		wasPending[k.Key] = true
+// abandoned returns a held change for each removal that an earlier job left pending, and whose absent_topic or
+// absent_principal block has since been deleted. That job may have been killed before it reported anything.
+//
+// The argument pending has the pending changes of this run, both the new ones and those from the cursor.
+func (m *Merge) abandoned(pending []*change, head *declarations) (held []*change) {
+	leftByEarlierJob := map[plans.Key]bool{}
+	for _, open := range lists.Filter(m.Cursor.Open, journal.OpenChange.IsPending) {
+		leftByEarlierJob[open.Key] = true
 	}
-	for _, c := range changes {
-		wasAbsentPrincipal := c.Field == plans.FieldAbsent
-		wasAbsentTopic := c.Field == plans.FieldExists && c.before.own == plans.Absent
-		isAbandoned := (wasAbsentPrincipal || wasAbsentTopic) && wasPending[c.Key] && !c.target.isDeclared()
-		if !isAbandoned {
-			continue
-		}
-		absentValue := c.before // This is what the deleted block declared.
-		pendingRemoval := step{after: absentValue}
-		if pendingRemoval.isOutstanding(c.Key, head, nil, m.Live) {
+	for _, c := range pending {
+		if leftByEarlierJob[c.Key] && !c.target.isDeclared() && m.isRemovalOutstanding(c, head) {
 			note := Note{Reason: "its removal was still pending, and is no longer declared. " + mergeAgain}
-			const removesGrant = false // The key is that of a whole topic or principal, not of an ACL.
-			skipped = append(skipped, skippedChange(c.OpenChange, note, removesGrant))
+			removesAccess := c.Field == plans.FieldAbsent
+			held = append(held, skippedChange(c.OpenChange, note, removesAccess))
 		}
 	}
-	return skipped
+	return held
+}
+
+// isRemovalOutstanding reports whether a change's key was declared by an absent_principal or absent_topic block, and
+// the cluster may still have what that block was to remove.
+func (m *Merge) isRemovalOutstanding(c *change, head *declarations) bool {
+	switch {
+	case c.Field == plans.FieldAbsent:
+		return keepsAccess(c.Key, head, nil, m.Live)
+	case c.Field == plans.FieldExists && c.before.own == plans.Absent:
+		deleteTopic := step{after: value{own: plans.Absent}}
+		return deleteTopic.isOutstanding(c.Key, head, nil, m.Live)
+	}
+	return false
 }

@@ -5,11 +5,15 @@ import (
 	"slices"
 )
 
-// TeamsAtFault finds the teams that cause an error which names no address, such as a full disk or a policy about the
-// whole plan. Call it after the joint plan of all teams has failed. It yields each team at fault with its errors.
+// TeamsAtFault finds the teams that cause an error which does not say whose change is wrong, such as a full disk.
+// Call it after the joint plan of all teams has failed. It yields each team at fault with its errors.
 //
 // The function try plans the changes of some teams, and reports whether that has failed. The search halves each group
-// that fails, so it needs few plans even for many teams. If a group fails but neither half does, no team is at fault.
+// that fails, so it needs few plans even for many teams. If a group fails but neither half does, the search yields no
+// team of that group.
+//
+// The order of the calls is fixed, so try can have side effects. For example, b is at fault among [a b c d]. The
+// search tries [a b], [a] and [b], and yields b. It tries [c d] only after the caller's loop has handled b.
 func TeamsAtFault[E any](teams []string, try func(teams []string) (errs E, failed bool)) iter.Seq2[string, E] {
 	return func(yield func(string, E) bool) {
 		groups := halves(teams)
@@ -21,6 +25,7 @@ func TeamsAtFault[E any](teams []string, try func(teams []string) (errs E, faile
 				continue
 			}
 			if len(group) > 1 {
+				// The halves go to the front, so that this group is finished before the next group is tried.
 				groups = append(halves(group), groups...)
 				continue
 			}

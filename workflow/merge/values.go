@@ -10,11 +10,11 @@ import (
 	"ballast/state"
 )
 
-// This file has the merge rules for plain values, such as quotas and broker defaults, and for absent
-// principals. Their blocks always come from the head commit, because an invalid one stops the whole merge.
-// Only a topic that has errors is taken from an earlier commit (see versions.go).
+// This file has the merge rules for absent principals and for plain values. A plain value is a setting that is only a
+// name with a value, such as a quota or a broker default. It belongs to an entity, as a quota belongs to a user.
 
-// addValues adds the keys of plain values and absent principals.
+// addValues adds the keys that the blocks of plain values declare, including their allow_data_loss, and a key for each
+// absent principal.
 func (d *declarations) addValues() {
 	for _, b := range d.Values {
 		for name, text := range b.Values {
@@ -29,7 +29,8 @@ func (d *declarations) addValues() {
 	}
 }
 
-// entityOf returns the entity, such as a user with quotas, that the key of a plain value belongs to.
+// entityOf returns the entity, such as a user with quotas, that the key of a plain value belongs to. The result
+// is meaningless for other keys.
 func entityOf(key plans.Key) state.Entity {
 	e, _ := key.Address.Entity()
 	return e
@@ -44,27 +45,52 @@ func (d *declarations) removesIfUnset(key plans.Key) bool {
 	return isKnownValue(key) && d.ValueBlock(entityOf(key)) != nil && entityOf(key).Kind().Removes(key.Item)
 }
 
-// isRemovedWithBlock reports whether the change removes a plain value because its whole block was removed.
-// That is how a quota is removed. In contrast, removing the broker_defaults block leaves its values in the cluster.
+// isRemovedWithBlock reports whether the change removes a plain value from the cluster because its whole block was
+// removed. That is how a quota is removed.
 func (c *change) isRemovedWithBlock() bool {
-	return isKnownValue(c.Key) && !c.target.isDeclared() && !entityOf(c.Key).Kind().IsSingle
+	if !isKnownValue(c.Key) {
+		return false
+	}
+	if entityOf(c.Key).Kind().IsSingle {
+		return false // Removing a block such as broker_defaults leaves its values in the cluster.
+	}
+	// A quota block declares every rate: a rate that it leaves out is declared as plans.Absent (see declarations.value).
+	// So a rate is undeclared only if the block is gone.
+	return !c.target.isDeclared()
 }
 
+// keepsLiveValue reports whether the change only stops managing a plain value, which stays in the cluster as it is.
+// An example is the removal of the broker_defaults block.
+func (c *change) keepsLiveValue() bool {
+	return !c.target.isDeclared() && !c.isRemovedWithBlock()
+}
+
+// adviceForRemovedBlock is appended to the conflict of a value whose block was removed.
+//
+// For example, a merge removes a quota block with a rate of 1 MB/s, but somebody has set 3 MB/s by hand. The merge
+// leaves that rate in the cluster. The usual way to resolve a conflict is `apply -target`, but that command needs a
+// block. Applying an empty quota block removes the rate.
+const adviceForRemovedBlock = ". It stays, and is no longer managed. " +
+	"To overwrite it, first declare its block again, empty"
+
+// judgeValue sets the verdict of a change that sets or removes a plain value.
 func (c *change) judgeValue(live *state.Snapshot) {
-	now, target := c.Read(live), cmp.Or(c.target.own, plans.Absent)
-	switch {
-	case !c.target.isDeclared() && !c.isRemovedWithBlock(): // The value is no longer declared, and stays as it is.
+	if c.keepsLiveValue() {
 		c.verdict = done
-	case now.NotOffered && target == plans.Absent: // A cluster without such values has none to remove.
-		c.verdict = done
-	case now.IsUnknown():
-		c.wait(now.WhyUnknown)
-	default:
-		c.compare(now.Value, target)
+		return
 	}
-	// `apply -target` cannot overwrite a value that has no block, so tell the user how else to resolve the conflict.
+	target := cmp.Or(c.target.own, plans.Absent) // The value of a removed block must become absent.
+	inCluster := c.Read(live)
+	switch {
+	case inCluster.NotOffered && target == plans.Absent: // A cluster without such values has none to remove.
+		c.verdict = done
+	case inCluster.IsUnknown():
+		c.wait(inCluster.WhyUnknown)
+	default:
+		c.compare(inCluster.Value, target)
+	}
 	if c.conflict != "" && c.isRemovedWithBlock() {
-		c.conflict += ". It stays, and is no longer managed. To overwrite it, first declare its block again, empty"
+		c.conflict += adviceForRemovedBlock
 	}
 }
 
@@ -83,7 +109,7 @@ func (c *change) judgeAbsentPrincipal(live *state.Snapshot) {
 
 // isACLOfAbsentPrincipal reports whether a key is an ACL of a principal that is declared absent.
 func (d *declarations) isACLOfAbsentPrincipal(key plans.Key) bool {
-	g, _ := key.Address.Grantee()
+	g, _ := key.Address.Grantee() // The key of an ACL always has a grantee.
 	return key.Field == plans.FieldACL && d.AbsentPrincipal(g.Principal) != nil
 }
 

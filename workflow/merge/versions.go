@@ -17,6 +17,9 @@ import (
 //
 // The journal's cursor lists those earlier commits. No other commit is used, because it could be a draft
 // that nobody has reviewed. A version "can read" a part if that part has no errors in it.
+//
+// An earlier commit is often evaluated only for some teams. Package config marks the other teams as Broken, just like
+// teams with errors. So a version cannot read the teams that were skipped either.
 
 // ErrUnusableCommit is the error for a commit that is not an ancestor of the head, or whose configuration
 // cannot be found or read.
@@ -35,12 +38,12 @@ type Version struct {
 	*config.Loaded
 	Commit string
 	Dir    string // Dir is the configuration's path in the repository.
-	Tree   string // Tree is git's tree id of that directory.
+	Tree   string // Tree is git's tree id of that directory. The caller of NewVersion sets it.
 
 	// folders has git's tree id of each team's folder, which changes whenever a file in it does.
 	folders map[string]string
-	// brokenTeams is a configuration that has only the teams with errors. It is used to look up whether a
-	// broken team owns a topic.
+	// brokenTeams has only its field Teams set, to the teams that are Broken. It is a config.Desired so that the
+	// lookups of that type, such as GranteeOf, search only the broken teams.
 	brokenTeams  config.Desired
 	brokenTopics map[string]bool
 	// brokenBlocks has the principal blocks with errors, identified by principal and folder.
@@ -84,7 +87,9 @@ func blockOf(p config.Principal) config.Grantee {
 	return config.Grantee{Principal: p.Name, Team: p.Folder}
 }
 
-// IsEmpty reports whether the commit does not have the configuration at all. v.Desired must not be nil.
+// IsEmpty reports whether the commit declares nothing for the head's cluster. Either the directory has no
+// configuration, or the configuration is only for other clusters. In the second case, v.Clusters has their labels.
+// v.Desired must not be nil.
 func (v *Version) IsEmpty() bool { return len(v.Desired.Files) == 0 }
 
 // isComplete reports whether the version can read all of its teams, topics and principals.
@@ -108,27 +113,34 @@ func (v *Version) canReadBlock(block config.Grantee) bool {
 }
 
 // canReadGrant reports whether v shows for certain that an ACL is declared, or that it is not. The argument block is
-// the principal block that declares the ACL in another version. v must be able to read that block.
+// the principal block that declares the ACL in some version, which need not be v.
 //
 // An ACL can move between teams. For example, team a declared an ACL on the topic "orders", and in v team b owns that
-// topic. Team b may now declare the ACL, so v must be able to read the principal's block in b's folder too.
+// topic. Team b may now declare the ACL. So the result is true only if v can read the blocks of both teams.
 func (v *Version) canReadGrant(acl state.ACL, block config.Grantee) bool {
 	if !v.canReadBlock(block) {
 		return false
 	}
 	if block.Team == topFolder {
-		return true
+		return true // A block in the top folder manages the ACLs on all resources, whichever team owns them.
 	}
-	if len(v.brokenBlocks) == 0 {
-		// No single block has errors. So the owner's block is readable unless the owner's whole folder is broken.
-		return !v.brokenTeamOwns(acl)
-	}
-	ownersBlock := v.Desired.GranteeOf(acl)
-	return v.canReadBlock(ownersBlock)
+	return v.canReadOwnersBlock(acl)
 }
 
-// brokenTeamOwns reports whether an ACL belongs to a team with errors.
+// canReadOwnersBlock reports whether v can read the block of an ACL's principal in the folder of the ACL's owner.
+// The owner is the team that owns the ACL's resource in v.
+func (v *Version) canReadOwnersBlock(acl state.ACL) bool {
+	if len(v.brokenBlocks) > 0 {
+		ownersBlock := v.Desired.GranteeOf(acl) // This searches all teams.
+		return v.canReadBlock(ownersBlock)
+	}
+	// No single block has errors, so only a broken team can hide the block. It is enough to search the broken teams.
+	return !v.brokenTeamOwns(acl)
+}
+
+// brokenTeamOwns reports whether an ACL belongs to a broken team.
 func (v *Version) brokenTeamOwns(acl state.ACL) bool {
+	// GranteeOf falls back to the top folder if none of the searched teams owns the ACL.
 	return v.brokenTeams.GranteeOf(acl).Team != topFolder
 }
 
@@ -174,8 +186,7 @@ type Versions []*Version
 // ReadBase returns the base of a diff. The result starts with newest. If newest has parts with errors, ReadBase
 // appends the usable commits of lastApplied. lastApplied[0] is the last applied commit, and the others are older.
 //
-// newest is nil if its commit is unusable. The last applied commit then takes its place. If that
-// commit is unusable too, the result is empty.
+// If newest is nil, the last applied commit takes its place. If that commit is unusable, the result is empty.
 func ReadBase(newest *Version, lastApplied []state.AppliedCommit, read Reader) (base Versions, err error) {
 	if newest == nil && len(lastApplied) > 0 {
 		if newest, err = read.usable(lastApplied[0].Commit, lastApplied[0].Dir, config.Part{}); err != nil {
@@ -194,6 +205,7 @@ func ReadBase(newest *Version, lastApplied []state.AppliedCommit, read Reader) (
 			continue
 		}
 		// The last applied commit can fill in for any team, but an older commit only for the teams that it lists.
+		// The teams that are skipped count as broken in v, so nothing is taken from their folders.
 		var only config.Part
 		if i == 0 {
 			only.Team = newest.needsTeam
@@ -240,16 +252,17 @@ func (vs Versions) latest() *Version {
 	return vs[0]
 }
 
-// ofTopic returns the latest version that can read a topic, or nil. ofBlock and ofGrant do the same for a principal
-// block and for an ACL.
+// ofTopic returns the latest version that can read a topic, or nil.
 func (vs Versions) ofTopic(name string) *Version {
 	return vs.find(func(v *Version) bool { return v.canReadTopic(name) })
 }
 
+// ofBlock returns the latest version that can read a principal block, or nil.
 func (vs Versions) ofBlock(block config.Grantee) *Version {
 	return vs.find(func(v *Version) bool { return v.canReadBlock(block) })
 }
 
+// ofGrant returns the latest version that can read an ACL, or nil. See canReadGrant.
 func (vs Versions) ofGrant(acl state.ACL, block config.Grantee) *Version {
 	return vs.find(func(v *Version) bool { return v.canReadGrant(acl, block) })
 }

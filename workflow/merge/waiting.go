@@ -31,7 +31,8 @@ const hasErrors = "its declaration, or the folder of its team, has errors"
 
 // dependsOnUnreadable reports whether a change must wait until the errors in a declaration are corrected.
 func (c *change) dependsOnUnreadable(head *declarations) bool {
-	// source is the newest version in which the declaration has no errors.
+	// source is the newest version in which the declaration has no errors. If the head no longer declares an ACL,
+	// the old value c.before tells which block to check.
 	source := head.source(c.Key, c.before)
 	switch {
 	case source == nil:
@@ -55,23 +56,27 @@ func (c *change) dependsOnBrokenACLBlock(head *declarations) bool {
 	}
 	// Two blocks can declare the ACL: one in the folder of the team that owns the resource, and one in the top folder.
 	teamBlock := head.GranteeOf(c.acl())
-	topBlock := config.Grantee{Principal: teamBlock.Principal}
-	lacksValidVersion := head.versions.ofBlock(teamBlock) == nil || head.versions.ofBlock(topBlock) == nil
-	if lacksValidVersion {
+	topBlock := config.Grantee{Principal: teamBlock.Principal, Team: topFolder}
+	if head.versions.ofBlock(teamBlock) == nil || head.versions.ofBlock(topBlock) == nil {
+		return true // One of the blocks has errors in every version, so nothing shows what that block declares.
+	}
+	return c.revokes() && c.mayHaveMovedIntoBrokenBlock(head.versions.latest(), teamBlock, topBlock)
+}
+
+// mayHaveMovedIntoBrokenBlock reports whether an ACL that looks revoked may still be declared, in a block that has
+// errors in the latest version. For example, a merge moves a grant from the top folder to the folder of a team, and
+// makes a typo there. No valid block declares the grant now, but revoking it would lock out a client by mistake.
+func (c *change) mayHaveMovedIntoBrokenBlock(latest *Version, teamBlock, topBlock config.Grantee) bool {
+	if !latest.canReadBlock(topBlock) {
 		return true
 	}
-	if !c.revokes() {
+	if latest.canReadBlock(teamBlock) {
 		return false
 	}
-	// An ACL only seems to be revoked if its declaration has moved into a block with errors.
-	latest := head.versions.latest()
-	mayBeInTopBlock := !latest.canReadBlock(topBlock)
-	if mayBeInTopBlock {
-		return true
-	}
-	// The ACL can have moved into the team's block only if the team's files have changed and name the principal.
-	hasFolderChanged := c.oldVersion == nil || c.oldVersion.folders[teamBlock.Team] != latest.folders[teamBlock.Team]
-	return !latest.canReadBlock(teamBlock) && hasFolderChanged && latest.mentions(teamBlock)
+	// Any error in a team's folder can make the team's block unreadable. An unrelated error must not delay a
+	// revocation. So look for signs of a move: the team's files have changed, and they name the principal.
+	mayHaveChanged := c.oldVersion == nil || c.oldVersion.folders[teamBlock.Team] != latest.folders[teamBlock.Team]
+	return mayHaveChanged && latest.mentions(teamBlock)
 }
 
 // mentions reports whether the name of g's principal appears anywhere in the files of g's team. It
@@ -114,19 +119,25 @@ func deferACLs(changes []*change) (deferred bool) {
 		if c.Field != plans.FieldACL || !canBeDeferred {
 			continue
 		}
-		first := slices.IndexFunc(waiting, func(other *change) bool {
-			isOfSameMerge := other.Since == c.Since
-			if c.isFromThisRun && !isOfSameMerge {
-				return false // Otherwise somebody could block future changes by leaving one change pending.
-			}
-			return c.aclChange().Needs(other.aclChange())
-		})
-		if first >= 0 {
-			c.wait("it waits for " + waiting[first].Words())
+		if i := slices.IndexFunc(waiting, c.mustWaitFor); i >= 0 {
+			c.wait("it waits for " + waiting[i].Words())
 			deferred = true
 		}
 	}
 	return deferred
+}
+
+// mustWaitFor reports whether c must wait for other. Both are changes of ACLs, and other is waiting itself.
+//
+// A new change waits only for changes of its own merge, even if it needs an older one. Otherwise somebody could merge
+// a grant that stays pending, and so block later revocations of the ACLs that overlap with that grant. A change that
+// is left over from an earlier run waits for every change that it needs.
+func (c *change) mustWaitFor(other *change) bool {
+	isOfSameMerge := other.Since == c.Since // Since is the commit that declared the old value.
+	if c.isFromThisRun && !isOfSameMerge {
+		return false
+	}
+	return c.aclChange().Needs(other.aclChange())
 }
 
 func (c *change) aclChange() plans.ACLChange {

@@ -11,8 +11,8 @@ import (
 // work is an index of a plan: for each key, it has the Kafka requests that change the key. With that, the journal can
 // mark a pending change as done as soon as its last write has succeeded.
 type work struct {
-	// requests has the requests that must succeed for each key. The keys of brokers have none. Their changes
-	// are done when the whole plan is.
+	// requests has the requests that must succeed for each key. The keys of broker blocks and of the balance block
+	// have none. Their changes are done when the whole plan is.
 	requests map[plans.Key][]journal.Request
 	// factorAfter has the number of replicas with which each move ends.
 	factorAfter map[journal.Request]int
@@ -38,13 +38,7 @@ func workOf(p *plans.Plan) *work {
 		blocked:     map[plans.Key]bool{},
 	}
 	for _, u := range p.Unmet {
-		if u.State != plans.Exempt {
-			if w.unfinished[u.Key] != "" {
-				w.unfinished[u.Key] += "; "
-			}
-			w.unfinished[u.Key] += u.Reason
-			w.blocked[u.Key] = w.blocked[u.Key] || u.State == plans.Blocked
-		}
+		w.addUnmet(u)
 	}
 	for i := range p.Steps {
 		w.addStep(&p.Steps[i])
@@ -60,6 +54,21 @@ func workOf(p *plans.Plan) *work {
 	return w
 }
 
+// addUnmet records that the plan leaves a key unfinished, so that the key's change stays pending. It skips an Exempt
+// entry, because no later run would make that change either. It keeps a Temporary entry: that is no drift, but a later
+// run still has work to do, for example once a broker is back.
+func (w *work) addUnmet(u plans.Unmet) {
+	if u.State == plans.Exempt {
+		return
+	}
+	if w.unfinished[u.Key] != "" {
+		w.unfinished[u.Key] += "; "
+	}
+	w.unfinished[u.Key] += u.Reason
+	w.blocked[u.Key] = w.blocked[u.Key] || u.State == plans.Blocked
+}
+
+// addStep lists the requests of a step under each key that they can change.
 func (w *work) addStep(s *plans.Step) {
 	add := func(field plans.Field, item string, request journal.Request) {
 		key := plans.TopicKey(s.Topic, field, item)
@@ -78,7 +87,7 @@ func (w *work) addStep(s *plans.Step) {
 		for _, acl := range s.ACLs {
 			w.requests[plans.ACLKey(acl)] = []journal.Request{journal.StepRequest(s)}
 		}
-		w.addAbsent(s.ACLs[0].Principal, s)
+		w.addAbsent(s.ACLs[0].Principal, s) // All ACLs of a step have the same principal.
 	case plans.SetValues:
 		e, _ := s.Address.Entity()
 		for _, k := range s.Config {
@@ -86,6 +95,8 @@ func (w *work) addStep(s *plans.Step) {
 		}
 		w.addAbsent(e.Principal(), s)
 	case plans.Reassign, plans.ElectLeaders:
+		// A change of a topic's rules for replicas or for leaders awaits all moves and elections of the topic, whatever
+		// has caused them. A change of the replication factor awaits only the moves, since an election adds no replica.
 		for _, m := range s.Moves {
 			request := journal.MoveRequest(s.Kind, m.Topic, m.Partition)
 			add(plans.FieldReplicas, "", request)
@@ -127,23 +138,28 @@ func (w *work) addBalance(e *plans.Edit) {
 	w.balance = append(w.balance, journal.Copy{Request: request, Bytes: bytes})
 }
 
-// start records in the change that a plan is about to apply it. It also adds the new value to those that the
-// change expects in the cluster, because a run can be killed after the write and before recording it.
+// start records in the change that a plan is about to apply it. journal.OpenChange documents the fields that it sets.
 func (c *change) start(w *work, head *declarations) {
 	c.Reason = w.unfinished[c.Key] // This is "" if the plan applies all of the change.
 	willFinish := c.Reason == ""
 	c.Awaits = w.requestsFor(c)
-	// The keys of brokers and of the balance have no requests, so only their edits show that the plan works on them.
-	isTopicKey := topicOf(c.Key) != ""
-	hasWorkInPlan := len(c.Awaits) > 0 || (!isTopicKey && w.causesEdits[c.Address])
 	// A change that needs no work also counts as started, because Done closes only started changes.
-	c.Started = willFinish || hasWorkInPlan
-	// A change of the replication factor can write some partitions while others conflict. It then stays open.
-	c.Partial = !willFinish || c.conflict != ""
+	c.Started = willFinish || w.hasWorkFor(c)
+	// A change that conflicts as a whole is never started. But a change of the replication factor can conflict in
+	// partition 0, and still be written to partition 1. It must then stay open for partition 0.
+	somePartitionsConflict := c.conflict != ""
+	c.Partial = !willFinish || somePartitionsConflict
+	// Copying stays set if an earlier run has set it, because the copies of that run can still be in progress.
 	c.Copying = c.Copying || (w.copying[c.Address] && c.canCopy(head))
 	if c.Key == plans.BalanceKey {
-		c.Copies = w.balance
+		c.UnsentCopies = w.balance
 	}
+	c.expectTarget()
+}
+
+// expectTarget adds the new value to those that the change expects in the cluster, because a run can be killed
+// after the write and before recording it.
+func (c *change) expectTarget() {
 	target := c.target.own
 	if !c.target.isDeclared() {
 		target = plans.Absent
@@ -153,20 +169,41 @@ func (c *change) start(w *work, head *declarations) {
 	}
 }
 
-// requestsFor returns the requests of the plan that apply a change.
+// hasWorkFor reports whether the plan applies at least a part of a change.
+func (w *work) hasWorkFor(c *change) bool {
+	if len(w.requestsFor(c)) > 0 {
+		return true
+	}
+	if topicOf(c.Key) != "" {
+		// The requests show all work on a topic's key. The topic's address would mislead: the plan can edit the
+		// topic's segment.ms, and do nothing about its replication factor.
+		return false
+	}
+	// A drain or a rebalance has no requests under its key. The only sign of its work is an edit that has the
+	// block's address, such as broker.1, as a cause.
+	return w.causesEdits[c.Address]
+}
+
+// requestsFor returns the requests of the plan that apply a change, or nil if there are none.
 func (w *work) requestsFor(c *change) []journal.Request {
 	requests := w.requests[c.Key]
 	if c.Field == plans.FieldReplicationFactor && w.unfinished[c.Key] != "" {
-		// A partition whose replication factor must wait can still move for another reason. That move must
-		// not count as completing the change.
-		reachesTarget := func(r journal.Request) bool { return plans.Number(w.factorAfter[r]) == c.target.own }
-		requests = lists.Filter(requests, reachesTarget)
+		requests = w.movesEndingWith(c.target.own, requests)
 	}
-	if requests == nil {
-		// A new topic gets all of its values from the request that creates it. An existing topic has no such request.
-		return w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
+	if len(requests) > 0 {
+		return requests
 	}
-	return requests
+	// If the plan creates or deletes the change's topic, that one request applies all keys of the topic.
+	creationOrDeletion := w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
+	return creationOrDeletion
+}
+
+// movesEndingWith returns the moves after which their partition has the given replication factor. Only those moves
+// apply a change of the factor. For example, a change from 2 to 3 replicas must wait for partition 0, while a drain
+// moves that partition from brokers 1,2 to 2,4. If the change awaited that move, the journal would then record
+// partition 0 as done, although it still has 2 replicas.
+func (w *work) movesEndingWith(factor plans.OwnValue, moves []journal.Request) []journal.Request {
+	return lists.Filter(moves, func(move journal.Request) bool { return plans.Number(w.factorAfter[move]) == factor })
 }
 
 // canCopy reports whether a change of this kind can be the cause of copies. Rules for leaders cause copies

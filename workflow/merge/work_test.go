@@ -76,11 +76,11 @@ func TestTheBalanceCountsOnlyItsOwnCopies(t *testing.T) {
 		}}},
 		LogDirMoves: []plans.LogDirMove{{Broker: 1, Bytes: new(int64(7)), Cause: balance}},
 	}
-	expectEqual(t, "the balance", started(plans.BalanceKey, p).Copies, []journal.Copy{
+	expectEqual(t, "the balance", started(plans.BalanceKey, p).UnsentCopies, []journal.Copy{
 		{Request: journal.MoveRequest(plans.Reassign, "a", 1), Bytes: 20},
 		{Request: journal.Request{Op: journal.Op(plans.MoveLogDir), Item: journal.LogDirItem(&p.LogDirMoves[0])}, Bytes: 7},
 	})
-	expectEqual(t, "another key", started(factorKey, p).Copies, nil)
+	expectEqual(t, "another key", started(factorKey, p).UnsentCopies, nil)
 }
 
 func TestARevocationAlsoExpectsItsACLToBeGone(t *testing.T) {

@@ -1,8 +1,9 @@
-// Package delay measures the write delay of brokers: the time until a partition's high watermark
-// reaches its log end. That is what a producer with acks=all waits for. It only lists offsets, so
-// it reads and writes no records, and needs only Describe on the topics.
+// Package delay measures the write delay of brokers: about how long a producer with acks=all waits.
 //
-//	monitor.go  the delay of each broker over time, and its limit; read it first
+// A measurement notes a partition's log end offset, and then times how long the high watermark takes to
+// reach that offset. It reads and writes no records, so it needs only the ACL Describe on the topics.
+//
+//	monitor.go  the delay of each broker over time, and how far it may rise; read it first
 //	probe.go    one measurement of some partitions
 //	sample.go   which partitions are measured, and which broker causes a delay
 //

@@ -26,6 +26,8 @@ func (r Reading) Ratio() float64 {
 	return float64(r.Delay-r.Before) / float64(r.Limit-r.Before)
 }
 
+func (r Reading) exceedsLimit() bool { return r.Ratio() > 1 }
+
 // NearLimit is the [Reading.Ratio] above which producers are probably queueing. It is below 1 because the measured
 // delay can stop rising before it reaches the limit, while the queue inside the producers still grows.
 const NearLimit = 0.7
@@ -43,7 +45,7 @@ type Monitor struct {
 	baseline           map[state.BrokerID]time.Duration
 	medianBaseline     time.Duration                    // used for brokers without their own
 	shortestRoundTrips map[state.BrokerID]time.Duration // by leader
-	last               map[state.BrokerID]Reading
+	last               map[state.BrokerID]Reading       // the last result of Measure
 }
 
 const (
@@ -51,7 +53,7 @@ const (
 	idleProbeEvery = 5 * time.Second
 	baselineProbes = 7
 	idleProbes     = 3 // the baseline ends early if this many probes see no write
-	// confirmFor is how long a delay above its limit must stay high before it counts. Throttled copies run
+	// confirmFor is how long Measure keeps probing a delay that has just exceeded its limit. Throttled copies run
 	// in bursts of half a second, and a JVM pauses, so one probe says little.
 	confirmFor = 1200 * time.Millisecond
 )
@@ -74,26 +76,12 @@ func NewMonitor(cluster Cluster, clock Clock, realTime bool, allowed time.Durati
 	}
 }
 
-// MeasureBaseline measures the delay of brokers before their copies, which takes up to two
-// seconds. It returns an error if no probe succeeds.
-func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID) (err error) {
-	delays := map[state.BrokerID][]time.Duration{}
-	for i := 1; ; i++ {
-		var readings map[state.BrokerID]Reading
-		readings, err = m.probe(ctx, cluster, brokers)
-		for id, r := range readings {
-			delays[id] = append(delays[id], r.Delay)
-		}
-		isDone := i == baselineProbes || (i == idleProbes && !m.SeesProducers())
-		if isDone || errors.Is(err, ErrNoFollowers) {
-			break
-		}
-		if m.clock.Sleep(ctx, probeEvery) != nil {
-			break
-		}
-	}
+// MeasureBaseline measures the delay of brokers before their copies, which usually takes less than two seconds.
+// One successful probe is enough for a baseline. If there is none, MeasureBaseline returns the last probe's error.
+func (m *Monitor) MeasureBaseline(ctx context.Context, snapshot *state.Snapshot, brokers []state.BrokerID) error {
+	delays, lastErr := m.probeForBaseline(ctx, snapshot, brokers)
 	if len(delays) == 0 {
-		return err
+		return lastErr
 	}
 	m.baseline = map[state.BrokerID]time.Duration{}
 	for id, list := range delays {
@@ -104,11 +92,35 @@ func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, 
 	return nil
 }
 
+// probeForBaseline makes up to baselineProbes probes. It returns all delays that they have measured for each broker,
+// and the error of the last probe.
+func (m *Monitor) probeForBaseline(
+	ctx context.Context, snapshot *state.Snapshot, brokers []state.BrokerID,
+) (map[state.BrokerID][]time.Duration, error) {
+	delays := map[state.BrokerID][]time.Duration{}
+	for probes := 1; ; probes++ {
+		readings, err := m.probe(ctx, snapshot, brokers)
+		for id, r := range readings {
+			delays[id] = append(delays[id], r.Delay)
+		}
+		isIdle := probes == idleProbes && !m.SeesProducers()
+		if probes == baselineProbes || isIdle || errors.Is(err, ErrNoFollowers) {
+			return delays, err
+		}
+		if isInterrupted := m.clock.Sleep(ctx, probeEvery) != nil; isInterrupted {
+			return delays, err
+		}
+	}
+}
+
 // median returns the middle value of a sorted list. If there are two, it returns the lower one.
 func median(sorted []time.Duration) time.Duration { return sorted[(len(sorted)-1)/2] }
 
-// meanWithoutHighest returns the mean of a sorted list without its highest delay, which can come from a pause of the
-// broker. If producers write rarely, most probes measure 0. The median of the probes would then be 0 too.
+// meanWithoutHighest returns the usual delay of one broker, given its sorted delays. It leaves out the highest delay,
+// which can come from a pause of the broker.
+//
+// It takes the mean because a probe measures 0 if no write is under way. For example, rare writes can give the delays
+// 0, 0, 0, 0, 30, 30 and 900 ms. The result is then 10 ms, whereas a median would be 0.
 func meanWithoutHighest(sorted []time.Duration) time.Duration {
 	if len(sorted) > 1 {
 		sorted = sorted[:len(sorted)-1]
@@ -132,31 +144,49 @@ func (m *Monitor) Due() bool {
 	return since >= idleProbeEvery || (since >= probeEvery && m.SeesProducers())
 }
 
-// Measure returns a reading for each of the brokers that has a partition to measure. The call takes
-// as long as the longest delay, or more than a second if a delay has just exceeded its limit. It returns an
-// error if no leader reports its offsets.
+// Measure returns a reading for each of the brokers that has a partition to measure. If no broker has one, it returns
+// no readings and no error. It returns an error if no leader reports its offsets.
 //
-// A delay above its limit only counts if all probes during confirmFor stay above [NearLimit]. A delay that
-// is gone by the next probe was a pause of a broker or a short burst, and not a queue.
+// The call takes as long as the longest delay, or more than a second if a delay has just exceeded its limit.
 func (m *Monitor) Measure(
-	ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID,
+	ctx context.Context, snapshot *state.Snapshot, brokers []state.BrokerID,
 ) (map[state.BrokerID]Reading, error) {
-	began := m.clock.Now()
-	readings, err := m.probe(ctx, cluster, brokers)
-	const atLimit = 1 // the Ratio of a delay that equals its limit
-	hasJustExceededLimit := func(id state.BrokerID) bool {
-		return readings[id].Ratio() > atLimit && m.last[id].Ratio() <= atLimit
+	confirmUntil := m.clock.Now().Add(confirmFor)
+	readings, err := m.probe(ctx, snapshot, brokers)
+	if err == nil {
+		err = m.confirmHighDelays(ctx, snapshot, brokers, readings, confirmUntil)
 	}
-	// Such a delay could be a short burst, so keep probing. Only the brokers whose delay stays high are checked again.
-	unconfirmed := lists.Filter(brokers, hasJustExceededLimit)
-	for len(unconfirmed) > 0 && err == nil && m.clock.Now().Sub(began) < confirmFor {
-		var again map[state.BrokerID]Reading
-		again, err = m.probe(ctx, cluster, brokers)
+	if err != nil && !errors.Is(err, ErrNoFollowers) {
+		return nil, err
+	}
+	m.last = readings
+	return readings, nil
+}
+
+// confirmHighDelays keeps a pause of a broker or a short burst from being taken for a queue. If a delay in readings has
+// just exceeded its limit, confirmHighDelays probes again until the given time, and updates that reading in place.
+//
+// The reading stays above the limit unless a probe finds the delay at or below [NearLimit]. For example, with the
+// baseline 0 and the limit 100 ms, the delays 150, 80, 80 give a reading of 150 ms, but 150, 80, 20 give 20 ms.
+func (m *Monitor) confirmHighDelays(
+	ctx context.Context, snapshot *state.Snapshot, brokers []state.BrokerID,
+	readings map[state.BrokerID]Reading, until time.Time,
+) error {
+	// If m.last lacks a broker, the zero Reading takes its place, and that is not above its limit.
+	unconfirmed := lists.Filter(brokers, func(id state.BrokerID) bool {
+		return readings[id].exceedsLimit() && !m.last[id].exceedsLimit()
+	})
+	// The loop needs no pause, because each probe lasts as long as the high delay that it measures.
+	for len(unconfirmed) > 0 && m.clock.Now().Before(until) {
+		again, err := m.probe(ctx, snapshot, brokers)
+		if err != nil {
+			return err
+		}
 		var stillHigh []state.BrokerID
 		for _, id := range unconfirmed {
 			switch r, measured := again[id]; {
-			case !measured: // The earlier reading stays.
-			case r.Ratio() > atLimit:
+			case !measured: // Nothing shows that the delay is gone, so the high reading is final.
+			case r.exceedsLimit():
 				readings[id] = r
 				stillHigh = append(stillHigh, id)
 			case r.Ratio() > NearLimit: // Producers are probably still queueing, so the earlier, higher reading stays.
@@ -167,11 +197,7 @@ func (m *Monitor) Measure(
 		}
 		unconfirmed = stillHigh
 	}
-	if err != nil && !errors.Is(err, ErrNoFollowers) {
-		return nil, err
-	}
-	m.last = readings
-	return readings, nil
+	return nil
 }
 
 // before returns the delay of a broker before the copies.
@@ -184,10 +210,10 @@ func (m *Monitor) before(id state.BrokerID) time.Duration {
 
 // probe returns one reading for each of the brokers that has a partition to measure.
 func (m *Monitor) probe(
-	ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID,
+	ctx context.Context, snapshot *state.Snapshot, brokers []state.BrokerID,
 ) (map[state.BrokerID]Reading, error) {
 	m.probedAt = m.clock.Now()
-	partitions := m.sampler.choose(m.probedAt, cluster, brokers)
+	partitions := m.sampler.choose(m.probedAt, snapshot, brokers)
 	if len(partitions) == 0 {
 		return nil, ErrNoFollowers
 	}
@@ -195,12 +221,8 @@ func (m *Monitor) probe(
 	for tp, p := range partitions {
 		byLeader[p.Leader] = append(byLeader[p.Leader], tp)
 	}
-	// Stop waiting once a delay is far above all limits, because its exact value no longer matters.
-	longest := time.Second
-	for _, id := range brokers {
-		longest = max(longest, 4*(m.before(id)+m.allowed))
-	}
-	measured, err := probe{cluster: m.cluster, clock: m.clock, realTime: m.realTime, longest: longest}.run(ctx, byLeader)
+	next := probe{cluster: m.cluster, clock: m.clock, realTime: m.realTime, longest: m.probeTimeout(brokers)}
+	measured, err := next.run(ctx, byLeader)
 	if err != nil {
 		return nil, err
 	}
@@ -216,6 +238,17 @@ func (m *Monitor) probe(
 		}
 	}
 	return readings, nil
+}
+
+// probeTimeout returns how long a probe waits for a high watermark: four times the highest limit of the brokers, but
+// at least a second. The exact value of a longer delay does not matter. Both numbers are rough choices.
+func (m *Monitor) probeTimeout(brokers []state.BrokerID) time.Duration {
+	timeout := time.Second
+	for _, id := range brokers {
+		limit := m.before(id) + m.allowed
+		timeout = max(timeout, 4*limit)
+	}
+	return timeout
 }
 
 // addLateAnswers counts a leader's slow answer as a delay, because its producers get slow answers too. If a leader

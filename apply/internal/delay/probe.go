@@ -47,7 +47,7 @@ type leaderProbe struct {
 	ends       map[state.TopicPartition]int64 // the log end of each partition that the leader has reported
 	waiting    map[state.TopicPartition]int64 // the log ends that the high watermark has not reached
 	delays     map[state.TopicPartition]time.Duration
-	err        error
+	err        error // the error of the latest request
 }
 
 // measurement is the result of a probe. Partitions that could not be read are missing.
@@ -60,7 +60,8 @@ type measurement struct {
 // shortestPoll is the first pause between two readings of a high watermark.
 const shortestPoll = 10 * time.Millisecond
 
-// run measures partitions, by leader. It returns an error if it could measure none.
+// run measures the given partitions, which are grouped by their leader. It returns a leader's error only if it could
+// measure no partition at all.
 func (p probe) run(ctx context.Context, partitions map[state.BrokerID][]state.TopicPartition) (measurement, error) {
 	var all []*leaderProbe
 	for _, id := range slices.Sorted(maps.Keys(partitions)) {
@@ -116,6 +117,8 @@ func (p probe) follow(ctx context.Context, leaders ...*leaderProbe) {
 func (p probe) askAll(
 	ctx context.Context, leaders []*leaderProbe, ask func(context.Context, *leaderProbe),
 ) []*leaderProbe {
+	// The timeout ends a request that hangs. It must exceed p.longest, so that such a request counts as the longest
+	// delay and not as a quick failure. The factor 2 is a rough choice.
 	limited, cancel := context.WithTimeout(ctx, 2*p.longest)
 	defer cancel()
 	inParallel(leaders, func(l *leaderProbe) { ask(limited, l) })
@@ -138,9 +141,9 @@ func (p probe) takeFirstReading(ctx context.Context, l *leaderProbe) {
 	l.roundTrip = l.endsReadAt.Sub(sentAt)
 	if l.err == nil {
 		l.waiting = maps.Clone(l.ends)
-		// A partition that has caught up at the first reading gets the delay 0, however long the request takes.
-		// Otherwise an idle partition would show a delay, and a delay counts as proof of writes.
-		p.compare(ctx, l, 0)
+		// A partition that has already caught up gets the delay 0, and not the duration of the request. The reason is
+		// that sampler.note takes any delay above 0 as a sign of writes, so an idle partition must show none.
+		p.recordDelays(ctx, l, 0)
 		return
 	}
 	// A quick failure says nothing about the delay. But a leader that hangs does not answer its producers either.
@@ -152,12 +155,15 @@ func (p probe) takeFirstReading(ctx context.Context, l *leaderProbe) {
 }
 
 func (p probe) readWatermarks(ctx context.Context, l *leaderProbe) {
-	p.compare(ctx, l, p.clock.Now().Sub(l.endsReadAt))
+	p.recordDelays(ctx, l, p.clock.Now().Sub(l.endsReadAt))
 }
 
-// compare reads a leader's high watermarks, and removes from l.waiting the partitions that need no further reading.
-// If a high watermark has reached the noted log end, the argument waited becomes that partition's delay.
-func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration) {
+// recordDelays reads a leader's high watermarks once. The argument waited is how long the partitions have waited
+// before this request. A partition leaves l.waiting in the first of these cases that applies:
+//   - Its high watermark has reached the noted log end. Its delay is waited, but at most p.longest.
+//   - The time p.longest has passed when the request ends, even without an answer. Its delay is p.longest.
+//   - The leader does not report it. Its delay stays unknown.
+func (p probe) recordDelays(ctx context.Context, l *leaderProbe, waited time.Duration) {
 	var marks map[state.TopicPartition]int64
 	marks, l.err = p.cluster.HighWatermarks(ctx, l.leader, slices.Collect(maps.Keys(l.waiting)))
 	timeIsUp := p.clock.Now().Sub(l.endsReadAt) >= p.longest
@@ -171,7 +177,7 @@ func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration
 			l.delays[tp] = p.longest
 			delete(l.waiting, tp)
 		case !reported:
-			delete(l.waiting, tp) // Its delay stays unknown.
+			delete(l.waiting, tp)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func TestAnEmptyPartitionWithoutAWatermarkIsNotMeasured(t *testing.T) {
 		waiting:    map[state.TopicPartition]int64{orders(0): 0},
 		delays:     map[state.TopicPartition]time.Duration{},
 	}
-	if (probe{failingCluster{fakeCluster: f, marks: errDenied}, f, false, time.Second}).compare(t.Context(), l, 0); len(l.delays) > 0 {
+	if (probe{failingCluster{fakeCluster: f, marks: errDenied}, f, false, time.Second}).recordDelays(t.Context(), l, 0); len(l.delays) > 0 {
 		t.Errorf("got %+v, want none", l.delays)
 	}
 }

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// sampleSize is how many partitions with known producers are measured per broker. A rotating sample of
-	// the same size is measured too, to find more partitions with producers.
+	// sampleSize is the most partitions with known producers that are measured per broker. A rotating sample with
+	// the same limit is measured too, to find more partitions with producers.
 	sampleSize = 24
 	// turnEvery is how long the rotating sample stays the same. That must be long enough for two probes, because
 	// the sampler finds writes by comparing a partition's log ends.
@@ -38,7 +38,7 @@ func (s *sampler) choose(
 	}
 	chosen := map[state.TopicPartition]*state.Partition{}
 	for _, c := range s.candidatesOf(now, cluster, brokers) {
-		busy := spread(c.busy, 0)
+		busy := spread(c.busy, 0) // The turn is fixed, so this sample does not rotate.
 		rotating := spread(c.all, s.turn)
 		for _, at := range slices.Concat(busy, rotating) {
 			t := &cluster.Topics[at.topic]
@@ -67,7 +67,7 @@ func (s *sampler) candidatesOf(
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			at := position{topic: int32(i), partition: int32(j)}
-			if !showsDelay(p) {
+			if !isMeasurable(p) {
 				continue
 			}
 			written, wasWritten := s.written[state.TopicPartition{Topic: t.Name, Partition: p.ID}]
@@ -88,15 +88,17 @@ func (c *candidates) add(at position, isBusy bool) {
 	}
 }
 
-// showsDelay reports whether a partition has followers, and an ISR of its full size. A smaller ISR may be below the
-// min ISR. The high watermark can then stand still (KIP-966), which would look like a delay.
-func showsDelay(p *state.Partition) bool {
+// isMeasurable reports whether the write delay of a partition can be measured. That needs a leader, a follower in sync,
+// and an ISR at least as large as the list of old replicas. A smaller ISR may be below the min ISR. The high watermark
+// can then stand still (KIP-966), which would look like a delay.
+func isMeasurable(p *state.Partition) bool {
 	oldReplicas := len(p.Replicas) - len(p.Adding) // The replicas that a move adds need not be in sync.
 	return p.Leader != state.NoLeader && len(p.ISR) > 1 && len(p.ISR) >= oldReplicas
 }
 
-// spread returns at most sampleSize partitions, evenly spaced over a list. If the list is longer than that, the
-// next turn selects different ones.
+// spread returns at most sampleSize elements, evenly spaced over a list. The argument turn shifts the first element, so
+// that successive turns cover the whole list. For example, of 60 elements, turn 0 takes those at 0, 3, 6 and so on, and
+// turn 1 takes those at 1, 4, 7 and so on. Turn 3 is like turn 0 again.
 func spread[T any](list []T, turn int) (out []T) {
 	stride := max(1, (len(list)+sampleSize-1)/sampleSize) // The division rounds up.
 	for i := turn % stride; i < len(list); i += stride {
@@ -105,7 +107,7 @@ func spread[T any](list []T, turn int) (out []T) {
 	return out
 }
 
-// note finds the partitions that were written to since their last reading.
+// note finds the partitions that were written to since they were last measured.
 func (s *sampler) note(now time.Time, m measurement) {
 	for tp, end := range m.ends {
 		before, known := s.ends[tp]
@@ -128,10 +130,9 @@ func (s *sampler) note(now time.Time, m measurement) {
 // too few writes, so four fifths of the excess carry over to the next probe.
 type attribution map[state.BrokerID]time.Duration
 
-// addProbe updates the excess from one probe, and returns the longest delay among the partitions of each broker.
-//
-// A partition's delay counts in full only for the brokers that cause it. A broker is a cause if its excess is more
-// than 3/4 of the highest excess in the ISR. For the other brokers, the delay is capped at harmless.
+// addProbe updates the excess from one probe, and returns the delay of each broker. That is the longest delay among the
+// broker's partitions, after attribution: a partition's delay counts in full only for the brokers that cause it. For
+// the other brokers in its ISR, the delay is capped at harmless.
 func (excess attribution) addProbe(
 	delays map[state.TopicPartition]time.Duration,
 	partitions map[state.TopicPartition]*state.Partition,
@@ -150,7 +151,7 @@ func (excess attribution) addProbe(
 		isr := partitions[tp].ISR
 		highestExcess := slices.Max(lists.Map(isr, func(id state.BrokerID) time.Duration { return excess[id] }))
 		for _, id := range isr {
-			if isCause := 4*excess[id] > 3*highestExcess; isCause {
+			if causesDelay(excess[id], highestExcess) {
 				longest[id] = max(longest[id], delay)
 			} else {
 				longest[id] = max(longest[id], min(delay, harmless))
@@ -159,3 +160,12 @@ func (excess attribution) addProbe(
 	}
 	return longest
 }
+
+// causesDelay reports whether a broker counts as a cause of a partition's delay, given the broker's excess and the
+// highest excess in the partition's ISR. It must have more than 3/4 of the highest; the exact share is a rough choice.
+//
+// For example, broker 1 is slow, and partitions on [1 2] and [1 3] each exceed the harmless delay by 50 ms. Broker 1
+// then has an excess of 100 ms. Brokers 2 and 3 have 50 ms each, so only broker 1 is a cause.
+//
+// If the highest excess is 0, no broker is a cause. The partition's delay is then harmless, so capping changes nothing.
+func causesDelay(excess, highestExcess time.Duration) bool { return 4*excess > 3*highestExcess }

@@ -20,8 +20,8 @@ func TestOnlyAPartitionWithAllOfItsFollowersShowsADelay(t *testing.T) {
 		"no follower":  {state.Partition{Replicas: allBrokers[:1], ISR: allBrokers[:1]}, false},
 		"no leader":    {state.Partition{Replicas: allBrokers[:2], ISR: allBrokers[:2], Leader: state.NoLeader}, false},
 	} {
-		if showsDelay(&c.Partition) != c.want {
-			t.Errorf("got %+v, want showsDelay(&Partition) = %v", name, c.want)
+		if isMeasurable(&c.Partition) != c.want {
+			t.Errorf("got %+v, want isMeasurable(&Partition) = %v", name, c.want)
 		}
 	}
 }

@@ -31,8 +31,9 @@ type keptSpace struct {
 	emergencies int64 // the part of those bytes that is for copies with IsEmergency
 }
 
-// These turns come after those of all planned copies: first the moves between log dirs, and last a copy that tries
-// another log dir because its planned one is too full.
+// These two turns come after those of all planned copies. A move between log dirs has logDirMoveTurn, so a planned copy
+// can take the space that is kept for such a move. A copy that tries another log dir than the planned one has
+// unplannedTurn, so it must leave all kept space alone.
 const (
 	logDirMoveTurn = math.MaxInt - 1
 	unplannedTurn  = math.MaxInt
@@ -89,27 +90,31 @@ func (d *Disks) plannedDir(r Replica) *LogDir {
 // Choose returns the log dir for a new copy, and whether the copy can start there now. It prefers the planned log dir.
 // If that is too full, it takes another with space that no waiting copy needs. It returns nil if no log dir accepts
 // replicas.
-func (d *Disks) Choose(c Copy) (dir *LogDir, hasSpace bool) {
+func (d *Disks) Choose(c Copy) (dir *LogDir, canStart bool) {
 	open := lists.Filter(d.Dirs[c.Broker], (*LogDir).Open)
 	if len(open) == 0 {
 		return nil, false
 	}
-	dir = d.plannedDir(c.Replica)
-	switch {
-	case !d.CanChoose(c.Broker):
-		// Kafka may pick any log dir, so the copy must fit into the one with the least space.
-		dir = slices.MinFunc(open, d.compareUnclaimed)
-	case dir == nil || !dir.Open():
-		// The plan has no usable log dir for the copy. It takes the one with the most space, and keeps its turn there.
-		dir = slices.MaxFunc(open, d.compareUnclaimed)
-	case !d.hasSpace(dir, c, c.Turn):
-		// In another log dir than planned, the copy comes last: it must not take the space of the copies planned there.
-		spare := lists.Filter(open, func(other *LogDir) bool { return d.hasSpace(other, c, unplannedTurn) })
-		if len(spare) > 0 {
-			return slices.MaxFunc(spare, d.compareUnclaimed), true
-		}
+	planned := d.plannedDir(c.Replica)
+	if !d.CanChoose(c.Broker) {
+		// The broker has one log dir, or Kafka picks any of them. The copy must fit into the one with the least space.
+		fullest := slices.MinFunc(open, d.compareUnclaimed)
+		return fullest, d.hasSpace(fullest, c, c.Turn)
 	}
-	return dir, d.hasSpace(dir, c, c.Turn)
+	if planned == nil || !planned.Open() {
+		// The plan has no usable log dir for the copy. It takes the one with the most space, and keeps its turn there.
+		emptiest := slices.MaxFunc(open, d.compareUnclaimed)
+		return emptiest, d.hasSpace(emptiest, c, c.Turn)
+	}
+	if d.hasSpace(planned, c, c.Turn) {
+		return planned, true
+	}
+	// In another log dir than planned, the copy comes last: it must not take the space of the copies planned there.
+	spare := lists.Filter(open, func(other *LogDir) bool { return d.hasSpace(other, c, unplannedTurn) })
+	if len(spare) == 0 {
+		return planned, false
+	}
+	return slices.MaxFunc(spare, d.compareUnclaimed), true
 }
 
 // hasSpace reports whether a copy fits into a log dir, and leaves space for the waiting copies of earlier turns.

@@ -28,6 +28,7 @@ type Disks struct {
 	session *session.Session
 	job     *step.Job
 
+	// Dirs has every log dir that each broker has reported during the run.
 	Dirs map[state.BrokerID][]*LogDir
 	// Logs has the log dir and the size of each replica, as its broker last reported them.
 	Logs map[Replica]ReplicaLog
@@ -37,9 +38,18 @@ type Disks struct {
 	WriteRates map[state.TopicPartition]int64
 	// kept has the space that each log dir keeps for waiting copies, sorted by Copy.Turn.
 	kept map[*LogDir][]keptSpace
-	// failures counts how often in a row each broker has refused ballast's choice of a log dir.
-	failures map[state.BrokerID]int
+	// refusals counts how often in a row each broker has refused ballast's choice of a log dir.
+	refusals map[state.BrokerID]int
 }
+
+// Replica identifies the replica of a partition on one broker.
+type Replica struct {
+	state.TopicPartition
+	Broker state.BrokerID
+}
+
+// ReplicaOf returns the replica of a partition on a broker.
+func ReplicaOf(tp state.TopicPartition, id state.BrokerID) Replica { return Replica{tp, id} }
 
 // LogDir is a log dir as it was last read.
 type LogDir struct {
@@ -85,7 +95,7 @@ func New(s *session.Session, job *step.Job) *Disks {
 		Logs:       map[Replica]ReplicaLog{},
 		Claims:     map[Replica]*Claim{},
 		WriteRates: map[state.TopicPartition]int64{},
-		failures:   map[state.BrokerID]int{},
+		refusals:   map[state.BrokerID]int{},
 	}
 	for _, b := range s.View.Brokers {
 		d.Store(nil, state.BrokerLogDirs{Broker: b.ID, Dirs: b.LogDirs})
@@ -112,8 +122,19 @@ func (d *Disks) Dir(id state.BrokerID, path string) *LogDir {
 }
 
 // Store updates a broker's log dirs, replicas and claims from its answer. The argument asked lists the
-// partitions in the request. If the answer lacks one of them, the broker does not have that replica.
+// partitions in the request, and is nil if the answer only has log dirs.
 func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) {
+	d.storeDirs(answer)
+	d.storeReplicas(asked, answer)
+	for _, tp := range asked {
+		if c := d.Claims[Replica{tp, answer.Broker}]; c != nil {
+			d.Claim(c.Replica, c.Dir, c.Size) // Claiming again updates Left from the new reading.
+		}
+	}
+}
+
+// storeDirs updates a broker's log dirs. A log dir that the broker no longer lists counts as offline.
+func (d *Disks) storeDirs(answer state.BrokerLogDirs) {
 	id := answer.Broker
 	for _, dir := range d.Dirs[id] {
 		dir.Offline = true // The next loop resets this for each log dir that the broker still lists.
@@ -126,6 +147,13 @@ func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) 
 		}
 		dir.LogDir = shown
 	}
+}
+
+// storeReplicas replaces the entries of d.Logs for the partitions in a request. If the answer lacks one of these
+// partitions, the broker does not have that replica. A replica that is moving between log dirs is in the answer twice:
+// once with its current log dir, and once with its future one.
+func (d *Disks) storeReplicas(asked []state.TopicPartition, answer state.BrokerLogDirs) {
+	id := answer.Broker
 	for _, tp := range asked {
 		delete(d.Logs, Replica{tp, id})
 	}
@@ -141,19 +169,18 @@ func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) 
 		}
 		d.Logs[key] = log
 	}
-	for _, tp := range asked {
-		if c := d.Claims[Replica{tp, id}]; c != nil {
-			d.Claim(c.Replica, c.Dir, c.Size) // Claiming again updates Left from the new reading.
-		}
-	}
 }
 
 // Read asks each broker in the map for its log dirs and the sizes of the listed partitions, and stores the
-// answers. It first extends the map's lists with the partitions that each broker is still copying or
-// catching up on. A broker that does not answer is missing from the result.
+// answers. A broker that does not answer is missing from the result.
+//
+// An answer has the broker's new free space. The bytes that its replicas still need must be from the same moment, or
+// the bytes that have arrived meanwhile would count twice. So Read first extends the map's lists:
+//   - Every list gets the partitions whose replica on that broker is out of sync.
+//   - Every list that is not nil gets the partitions with a claim on that broker.
 func (d *Disks) Read(ask map[state.BrokerID][]state.TopicPartition) map[state.BrokerID]state.BrokerLogDirs {
 	for r := range d.Claims {
-		if isAsked := ask[r.Broker] != nil; isAsked {
+		if ask[r.Broker] != nil {
 			ask[r.Broker] = append(ask[r.Broker], r.TopicPartition)
 		}
 	}
@@ -200,8 +227,8 @@ func (d *Disks) Release(r Replica) {
 	}
 }
 
-// Complete ends the claim of a copy that has finished. It subtracts the bytes that have arrived since the
-// last reading from the log dir's free space.
+// Complete ends the claim of a copy that has finished. The bytes that were left at the last reading have now arrived,
+// but the log dir's free space is still from that reading. So Complete subtracts these bytes from the free space.
 func (d *Disks) Complete(r Replica) {
 	if c := d.Claims[r]; c != nil {
 		c.Dir.Usable.Bytes = max(0, c.Dir.Usable.Bytes-c.Left)
@@ -226,17 +253,29 @@ func (d *Disks) Filling(after time.Duration) (dirs []*LogDir) {
 	return dirs
 }
 
-// minFreeBytes returns how much free space a copy in progress needs to continue. That is what it has left
-// to copy, plus a reserve so that it does not end on a full disk. The reserve is half of the copy's
-// headroom, but at most 1 % of the disk.
+// withHeadroom returns the free space that a copy of the given bytes needs to start. With disk_headroom = 1.2, a copy
+// of 100 GB needs 120 GB.
+func (d *Disks) withHeadroom(bytes int64) int64 {
+	return state.DiskNeeded(bytes, d.job.Limits.DiskHeadroom)
+}
+
+// minFreeBytes returns the free space that a copy in progress needs to continue. That is what it has left to copy,
+// plus a reserve so that it does not end on a full disk.
+//
+// The reserve is smaller than the headroom that the copy needed to start. Otherwise a copy that has only just fitted
+// would be unsafe as soon as producers write to the disk. For example, a copy of 100 GB to a disk of 2 TB starts with
+// 120 GB free, and can then continue with 110 GB. The exact fractions are rough choices.
 func (d *Disks) minFreeBytes(c *Claim) int64 {
-	headroom := d.withHeadroom(c.Size) - c.Size
-	reserve := min(headroom/2, c.Dir.Total.Bytes/100)
+	headroomBytes := d.withHeadroom(c.Size) - c.Size
+	reserve := min(headroomBytes/2, c.Dir.Total.Bytes/100)
 	return c.Left + reserve
 }
 
-func (d *Disks) withHeadroom(bytes int64) int64 {
-	return state.DiskNeeded(bytes, d.job.Limits.DiskHeadroom)
+// heldBytes returns the free space that a copy in progress keeps from new copies. That is what it has left to copy,
+// with headroom. This amount falls to 0 near the end of the copy, so minFreeBytes is the lower limit. Otherwise a new
+// copy could take the space that this one needs to continue.
+func (d *Disks) heldBytes(c *Claim) int64 {
+	return max(d.withHeadroom(c.Left), d.minFreeBytes(c))
 }
 
 // Unclaimed returns the free bytes of a log dir that neither copies in progress nor out-of-sync replicas
@@ -244,10 +283,7 @@ func (d *Disks) withHeadroom(bytes int64) int64 {
 func (d *Disks) Unclaimed(dir *LogDir) int64 {
 	free := dir.Usable.Bytes - dir.refill
 	for _, c := range dir.Claims {
-		// A copy holds its remaining bytes plus headroom. Near the end of the copy, that amount falls to 0. But the
-		// copy needs minFreeBytes to continue, so it always holds at least that much.
-		held := max(d.withHeadroom(c.Left), d.minFreeBytes(c))
-		free -= held
+		free -= d.heldBytes(c)
 	}
 	return free
 }
@@ -297,48 +333,63 @@ func (dir *LogDir) String() string {
 	return fmt.Sprintf("log dir %q of broker %d", dir.Path, dir.Broker)
 }
 
-// Open reports whether the log dir can get new replicas.
+// Open reports whether the log dir can get new replicas: Kafka accepts them there, and ballast has not closed it.
 func (dir *LogDir) Open() bool { return dir.AcceptsReplicas() && !dir.Closed }
 
-// maxFailures is how often a broker can refuse the choice of a log dir before ballast
+// maxRefusals is how often in a row a broker can refuse the choice of a log dir before ballast
 // leaves that choice to Kafka.
-const maxFailures = 3
+const maxRefusals = 3
 
 // CanChoose reports whether ballast chooses the log dirs of a broker's new replicas.
 func (d *Disks) CanChoose(id state.BrokerID) bool {
-	return len(d.Dirs[id]) > 1 && d.failures[id] < maxFailures && d.session.Cluster.Supports(state.AlterLogDirsAPI)
+	return len(d.Dirs[id]) > 1 && d.refusals[id] < maxRefusals && d.session.Cluster.Supports(state.AlterLogDirsAPI)
 }
 
 // AssignLogDirs sends the chosen log dirs of replicas to their brokers. It returns the partitions for
 // which a broker has refused the choice. The error is set only if the run must stop writing.
+//
+// A refusal also affects later choices. If the log dir is at fault, AssignLogDirs closes it. Any other refusal counts
+// against the broker, until CanChoose is false.
 func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
 	errs, err := AlterLogDirs(d.session, journal.OpChooseLogDir, choices)
-	failed := map[state.TopicPartition]bool{}
-	counted := map[state.BrokerID]bool{} // Several refusals of a broker in this call count as one failure.
+	refused := map[state.TopicPartition]bool{}
+	isCounted := map[state.BrokerID]bool{} // Several refusals of a broker in this call count as one.
 	for i, answer := range errs {
 		id := choices[i].Broker
-		// Kafka answers with an error if the replica does not exist yet, but remembers the choice.
-		isRemembered := errors.Is(answer, kerr.ReplicaNotAvailable) || errors.Is(answer, kerr.UnknownTopicOrPartition)
-		if answer == nil || isRemembered {
-			d.failures[id] = 0
+		if isChoiceTaken(answer) {
+			d.refusals[id] = 0
 			continue
 		}
-		failed[choices[i].TopicPartition] = true
-		isFailedOrCordoned := errors.Is(answer, kerr.KafkaStorageError) || errors.Is(answer, kerr.InvalidReplicaAssignment)
-		if isFailedOrCordoned {
+		refused[choices[i].TopicPartition] = true
+		switch {
+		case isDirUnusable(answer):
 			d.Dir(id, choices[i].Path).Closed = true
-			continue
-		}
-		if !counted[id] {
-			counted[id] = true
-			d.failures[id]++
-			if !d.CanChoose(id) {
-				d.session.Warn("Broker %d does not let ballast choose log dirs: %v. "+
-					"A copy to this broker now starts only if every log dir has space for it", id, answer)
-			}
+		case !isCounted[id]:
+			isCounted[id] = true
+			d.countRefusal(id, answer)
 		}
 	}
-	return failed, err
+	return refused, err
+}
+
+// isChoiceTaken reports whether a broker's answer means that it will use the chosen log dir. If the replica does not
+// exist yet, the broker answers with an error, but remembers the choice.
+func isChoiceTaken(answer error) bool {
+	return answer == nil || errors.Is(answer, kerr.ReplicaNotAvailable) || errors.Is(answer, kerr.UnknownTopicOrPartition)
+}
+
+// isDirUnusable reports whether a broker's answer means that the chosen log dir is offline or cordoned.
+func isDirUnusable(answer error) bool {
+	return errors.Is(answer, kerr.KafkaStorageError) || errors.Is(answer, kerr.InvalidReplicaAssignment)
+}
+
+// countRefusal counts a refusal against a broker. It warns if ballast now leaves the choice of log dirs to Kafka.
+func (d *Disks) countRefusal(id state.BrokerID, answer error) {
+	d.refusals[id]++
+	if !d.CanChoose(id) {
+		d.session.Warn("Broker %d does not let ballast choose log dirs: %v. "+
+			"A copy to this broker now starts only if every log dir has space for it", id, answer)
+	}
 }
 
 // AssignNewPartitions sends the planned log dirs for the partitions that the given tasks create. If a
@@ -355,9 +406,11 @@ func (d *Disks) AssignNewPartitions(tasks []*step.Task) error {
 }
 
 // chooseForNewPartition returns a request for each replica with a planned log dir, if its broker lets ballast choose.
+// The request names another log dir if the planned one is not open or has no space.
 func (d *Disks) chooseForNewPartition(tp state.TopicPartition) (choices []state.AlterLogDir) {
 	for _, planned := range d.job.Assignment(tp).LogDirs {
-		dir, _ := d.Choose(Copy{Replica: ReplicaOf(tp, planned.Broker)})
+		emptyReplica := Copy{Replica: ReplicaOf(tp, planned.Broker)}
+		dir, _ := d.Choose(emptyReplica) // An empty replica does not wait for space.
 		if dir != nil && d.CanChoose(dir.Broker) {
 			choices = append(choices, dir.Request(tp))
 		}
@@ -380,12 +433,3 @@ func AlterLogDirs(s *session.Session, op journal.Op, alters []state.AlterLogDir)
 		return s.Cluster.AlterLogDirs(ctx, alters)
 	})
 }
-
-// Replica identifies the replica of a partition on one broker.
-type Replica struct {
-	state.TopicPartition
-	Broker state.BrokerID
-}
-
-// ReplicaOf returns the replica of a partition on a broker.
-func ReplicaOf(tp state.TopicPartition, id state.BrokerID) Replica { return Replica{tp, id} }

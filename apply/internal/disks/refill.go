@@ -15,7 +15,7 @@ func (d *Disks) lagging() map[state.BrokerID][]state.TopicPartition {
 	lagging := map[state.BrokerID][]state.TopicPartition{}
 	for tp, p := range d.session.View.Partitions {
 		if len(p.ISR) == len(p.Replicas) {
-			continue
+			continue // All replicas are in sync.
 		}
 		for _, id := range p.OutOfSync() {
 			if d.session.View.Broker(id).ReplicaState(p) == state.Lagging {
@@ -28,17 +28,17 @@ func (d *Disks) lagging() map[state.BrokerID][]state.TopicPartition {
 
 // countRefill computes LogDir.refill for each log dir of a broker: the bytes that its lagging replicas
 // must still fetch. A replica that the broker has not created yet counts for the log dir with the most
-// unclaimed space.
+// unclaimed space. Each refill lowers that space, so several such replicas spread over the log dirs.
 func (d *Disks) countRefill(id state.BrokerID, lagging []state.TopicPartition) {
 	for _, dir := range d.Dirs[id] {
 		dir.refill = 0
 	}
-	open := lists.Filter(d.Dirs[id], (*LogDir).Open)
+	openDirs := lists.Filter(d.Dirs[id], (*LogDir).Open)
 	for _, tp := range lagging {
-		log := d.Logs[Replica{tp, id}]
+		log := d.Logs[Replica{tp, id}] // A replica that the broker has not created yet has no log dir and 0 bytes.
 		dir := log.Dir
-		if dir == nil && len(open) > 0 { // The broker has not created the replica yet.
-			dir = slices.MaxFunc(open, d.compareUnclaimed)
+		if dir == nil && len(openDirs) > 0 {
+			dir = slices.MaxFunc(openDirs, d.compareUnclaimed)
 		}
 		if p := d.job.Initial.Partition(tp); p != nil && dir != nil {
 			dir.refill += max(0, p.Size.Bytes-log.Bytes)

@@ -14,13 +14,17 @@ import (
 // This file has the health gates for moves and for new partitions. The Gate methods in package kinds call
 // them. A gate that is open returns nil. A gate that is closed returns a Blocker, which says why the task must
 // wait and what an operator can do.
+//
+// LastingIf marks a blocker for which waiting will not help, so that the run postpones the task at once. The gates
+// assume this of a failed log dir, and of an outage that began before the plan's first write (WasOffline, WasDead).
 
 // MoveGate returns what the move of a partition must wait for, or nil. Every move needs a leader to copy
 // from, live target brokers, and no other tool's move of the same partition.
 //
 // A move that raises the number of live replicas is a repair, and needs nothing else. The same holds for a move that
 // only reorders followers. Other moves also wait until the replicas that they keep are in sync, and until the cluster
-// is healthy.
+// is healthy. If they copy data, they also wait while their leader or a new broker is busy with a replica that is
+// catching up.
 func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	tp := m.Key()
 	p := h.View.Partition(tp)
@@ -39,12 +43,8 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	if !h.NeedsSync(m) {
 		return nil
 	}
-	// The replicas that stay must be in sync. Otherwise the move hangs before Kafka 4.3, and from 4.3 on
-	// it can end with fewer live replicas than it began with.
-	kept := state.Without(m.After, added)
-	if behind := state.Without(kept, p.ISR); len(behind) > 0 {
-		return event.PartitionBlocker(plans.GateInSync, tp, behind[0], event.CheckReplica,
-			"its replica on broker %d is out of sync", behind[0]).LastingIf(h.IsLost(p, behind[0]))
+	if blocker := h.keptReplicasGate(tp, p, state.Without(m.After, added)); blocker != nil {
+		return blocker
 	}
 	if h.Unhealthy != nil {
 		return h.Unhealthy
@@ -58,6 +58,18 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 		}
 	}
 	return nil
+}
+
+// keptReplicasGate closes if a replica that a move keeps is out of sync. For example, [1 2 3] -> [1 2 4] waits while
+// broker 2 is out of sync. Kafka versions before 4.3 would not end the move until broker 2 is back in sync. Later
+// versions can end such a move anyway, and can leave the partition with fewer live replicas than before.
+func (h *Health) keptReplicasGate(tp state.TopicPartition, p *state.Partition, kept []state.BrokerID) *event.Blocker {
+	behind := state.Without(kept, p.ISR)
+	if len(behind) == 0 {
+		return nil
+	}
+	return event.PartitionBlocker(plans.GateInSync, tp, behind[0], event.CheckReplica,
+		"its replica on broker %d is out of sync", behind[0]).LastingIf(h.IsLost(p, behind[0]))
 }
 
 // NeedsSync reports whether a move must wait until the replicas that it keeps are in sync.
@@ -79,7 +91,7 @@ func (h *Health) targetsGate(brokers []state.BrokerID) *event.Blocker {
 	return nil
 }
 
-// NewPartitionsGate waits until every broker of the new partitions is up.
+// NewPartitionsGate closes if a broker that should hold one of the new partitions is down.
 func (h *Health) NewPartitionsGate(partitions []plans.Move) *event.Blocker {
 	return h.targetsGate(slices.Concat(step.ReplicaLists(partitions)...))
 }
@@ -87,7 +99,8 @@ func (h *Health) NewPartitionsGate(partitions []plans.Move) *event.Blocker {
 // CancelOwnMoves is the remedy for a task that waits for a move of ballast.
 var CancelOwnMoves = diag.Remedy{Purpose: "Wait, or cancel ballast's moves", Command: phrase.CancelCommand}
 
-// RunningMove returns the blocker of a task that waits until the move of its partition has ended.
+// RunningMove returns the blocker of a task that waits until the move of its partition has ended. It reads the
+// session's view, like the gates in package kinds that call it. h.View is the same view after each call of Update.
 func (h *Health) RunningMove(tp state.TopicPartition) *event.Blocker {
 	p := h.session.View.Partition(tp)
 	if h.session.View.Ending[tp] { // The move has ended, but the metadata does not show that yet.

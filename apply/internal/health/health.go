@@ -37,7 +37,8 @@ type Health struct {
 	WasOffline  map[state.TopicPartition]bool
 	WasUnderMin map[state.TopicPartition]bool
 
-	// initialPartitions has each topic's number of partitions at the start of this run.
+	// initialPartitions has each topic's number of partitions at the start of this run. If the run resumes a plan,
+	// that is later than the plan's first write.
 	initialPartitions map[string]int
 
 	// cameUp has the partitions that were created during the run, and that have been healthy in some view.
@@ -47,16 +48,17 @@ type Health struct {
 	UnderReplicated int
 	// behindSince is when each partition was first seen with a replica that is catching up.
 	behindSince map[state.TopicPartition]time.Time
-	// Unhealthy is set while partitions have newly lost their leader or fallen below their min ISR.
+	// Unhealthy is set while partitions have newly lost their leader or fallen below their min ISR. It stays set
+	// for gate_settle after that. The blocker's field Until has the end of that time.
 	Unhealthy *event.Blocker
 	// CatchingUp has a blocker for each broker that sends or receives data for a replica that is catching
-	// up.
+	// up. Each blocker also stays for gate_settle after that.
 	CatchingUp map[state.BrokerID]*event.Blocker
 }
 
-// New returns the Health for a job. The argument before lists the problems that existed before the plan's
+// New returns the Health for a job. The baseline lists the problems that existed before the plan's
 // first write.
-func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
+func New(s *session.Session, job *step.Job, baseline journal.Baseline) *Health {
 	v := job.Initial
 	inherited, _ := state.NewInheritance(v.Snapshot).Inherited(state.MinISRConfig)
 	h := &Health{
@@ -65,9 +67,9 @@ func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 		limits:            job.Limits,
 		MinISR:            v.MinISRs(),
 		defaultMinISR:     topicconfig.IntValue(inherited.Value),
-		WasDead:           lists.Set(before.Dead),
-		WasOffline:        lists.Set(before.Offline),
-		WasUnderMin:       lists.Set(before.UnderMinISR),
+		WasDead:           lists.Set(baseline.Dead),
+		WasOffline:        lists.Set(baseline.Offline),
+		WasUnderMin:       lists.Set(baseline.UnderMinISR),
 		initialPartitions: map[string]int{},
 		cameUp:            map[state.TopicPartition]bool{},
 		behindSince:       map[state.TopicPartition]time.Time{},
@@ -82,7 +84,7 @@ func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 
 // NoteCreated adds the min ISR of the topic that a step has created, so that the gates watch it like any other.
 func (h *Health) NoteCreated(s *plans.Step) {
-	if _, wasRead := h.MinISR[s.Topic]; wasRead {
+	if _, isKnown := h.MinISR[s.Topic]; isKnown {
 		return // The topic existed before this run.
 	}
 	if declared := s.Changed(state.MinISRConfig); declared != nil && declared.After != nil {

@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// This file has the gates for changes of min.insync.replicas. They apply when a step changes the value,
-// when ballast lowers it temporarily for a copy, and when ballast restores it afterwards.
+// This file has the gates for changes of min.insync.replicas. They apply when a step changes the value, and at the
+// start and the end of a hold. A hold lowers the value temporarily, to keep a partition writable during its copy.
 
 const minISRChangeGate = "min_isr_change"
 
@@ -38,7 +38,7 @@ func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 // inherits the new value. Topics with an override are checked too, because the change also clears their
 // eligible leader replicas.
 //
-// Only the configs come from wholeCluster, which can be several rounds old. The ISRs come from this round's view.
+// The topics' configs come from wholeCluster, which can be several rounds old. The ISRs come from this round's view.
 func (h *Health) DefaultMinISRGate(newDefault int) *event.Blocker {
 	whole := h.wholeCluster()
 	isClusterUnreadable := len(whole.Brokers) == 0
@@ -46,9 +46,7 @@ func (h *Health) DefaultMinISRGate(newDefault int) *event.Blocker {
 		return event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.",
 			"the topics that inherit it cannot be read")
 	}
-	// Either read can lack a topic that was just created. So a topic that was just deleted closes the gate too, until
-	// wholeCluster reads the cluster again.
-	for _, topic := range lists.SortedUnique(slices.Concat(whole.TopicNames(), h.session.View.TopicNames())) {
+	for _, topic := range topicsOfEither(whole, h.session.View) {
 		before, after := minISRsWithDefault(whole.Topic(topic), newDefault)
 		if closed := h.MinISRGate(topic, before, after); closed != nil {
 			return closed
@@ -57,16 +55,26 @@ func (h *Health) DefaultMinISRGate(newDefault int) *event.Blocker {
 	return nil
 }
 
+// topicsOfEither returns the sorted names of the topics that are in at least one of two views. Either view can lack a
+// topic that was just created, and DefaultMinISRGate must not skip such a topic.
+//
+// The result can also have a topic that was just deleted, and is still in the cached view of wholeCluster. MinISRGate
+// cannot find that topic, and so stays closed until wholeCluster reads the cluster again.
+func topicsOfEither(a, b *session.View) []string {
+	return lists.SortedUnique(slices.Concat(a.TopicNames(), b.TopicNames()))
+}
+
 // minISRsWithDefault returns a topic's min ISR before and after the cluster's default changes. If the topic is nil or
 // its min ISR is unknown, it assumes the worst case: the topic accepts writes now, and will inherit the new default.
 func minISRsWithDefault(t *state.Topic, newDefault int) (before, after int) {
+	const lowestMinISR = 1 // With this value, every partition that has a leader accepts writes.
 	if t == nil {
-		return 1, newDefault
+		return lowestMinISR, newDefault
 	}
 	before, known := t.MinISR()
 	switch {
 	case !known:
-		return 1, newDefault
+		return lowestMinISR, newDefault
 	case t.Config[state.MinISRConfig].Source == state.SourceTopic:
 		return before, before // The topic's override stays in effect.
 	}
@@ -86,14 +94,19 @@ func (h *Health) partitionsGate(t *state.Topic, before, after int) *event.Blocke
 		}
 		wouldStopWrites := h.session.View.Writable(p, before) && !h.session.View.Writable(p, after)
 		if wouldStopWrites {
-			behind := state.Without(p.Replicas, p.ISR)
-			areAllLost := len(behind) > 0 && lists.All(behind, func(id state.BrokerID) bool { return h.IsLost(p, id) })
 			return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Wait for its replicas, or start their brokers.",
 				"it has %s in sync, fewer than the new min.insync.replicas = %d", phrase.Count(len(p.ISR), "replica"), after).
-				LastingIf(areAllLost)
+				LastingIf(h.lacksOnlyLostReplicas(p))
 		}
 	}
 	return nil
+}
+
+// lacksOnlyLostReplicas reports whether a partition has replicas outside of its ISR, and all of them are lost. Waiting
+// then cannot make the ISR larger. A replica that a move is adding counts too, because it can still join the ISR.
+func (h *Health) lacksOnlyLostReplicas(p *state.Partition) bool {
+	outsideISR := state.Without(p.Replicas, p.ISR)
+	return len(outsideISR) > 0 && lists.All(outsideISR, func(id state.BrokerID) bool { return h.IsLost(p, id) })
 }
 
 // MinISRUnknown returns the blocker for a topic whose min ISR cannot be read.
@@ -110,12 +123,12 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 	if closed := h.MinISRGate(topic, before, held); closed != nil {
 		return closed
 	}
-	t := h.session.View.Topic(topic)
+	t := h.session.View.Topic(topic) // MinISRGate has checked that the topic exists.
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		behind := p.OutOfSync()
 		if len(behind) == 0 {
-			continue
+			continue // At most the new replicas of a move are missing. A hold is meant to allow writes in that state.
 		}
 		if !h.session.View.Writable(p, before) && h.session.View.Writable(p, held) {
 			tp := state.TopicPartition{Topic: topic, Partition: p.ID}
@@ -127,10 +140,11 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 }
 
 // wholeCluster returns a complete snapshot, with configs and eligible leader replicas. The snapshot is
-// empty if the cluster cannot be read. Reading it is slow, so it is reused for several rounds.
+// empty if the cluster cannot be read. Reading is slow, so the result is reused for several rounds, even
+// after a failed read.
 func (h *Health) wholeCluster() *session.View {
 	const reuseRounds = 8
-	age := h.session.View.At.Sub(h.fullView.At)
+	age := h.session.View.At.Sub(h.fullView.At) // Before the first read, At is the zero time, so the age is huge.
 	maxAge := max(session.MetadataGracePeriod, h.session.Poll.Rounds(reuseRounds))
 	if age > maxAge {
 		snap, err := h.session.Cluster.Snapshot(h.session.ReadCtx)

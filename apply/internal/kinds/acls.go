@@ -25,7 +25,8 @@ type ChangeACLs struct {
 	job     *step.Job
 
 	revokes bool
-	shown   []brokerACLs // It has each live broker's answer in this round.
+	// shown has each live broker's latest answer. Read fills it for Check, in each round in which a task needs it.
+	shown []brokerACLs
 }
 
 var _ step.Conditional = (*ChangeACLs)(nil)
@@ -71,15 +72,17 @@ func (*ChangeACLs) Rights(*plans.Step) []state.Right {
 // Precondition refuses the plan if the cluster's ACLs cannot be managed, for example without an
 // authorizer. It also refuses a plan that would lock the brokers or ballast itself out.
 func (k *ChangeACLs) Precondition() (err error) {
-	live := *k.job.Initial.Snapshot
-	if live.Access, err = k.session.Cluster.Access(k.session.ReadCtx); err != nil {
+	live := *k.job.Initial.Snapshot // Use a copy, so that the fresh ACLs do not change the job's snapshot.
+	live.Access, err = k.session.Cluster.Access(k.session.ReadCtx)
+	if err != nil {
 		return cmp.Or(k.session.StopReason(), err)
 	}
 	if code, summary, advice := plans.WhyACLsCannotChange(live.Access); code != "" {
 		return &session.Refusal{Code: code, Summary: summary, Next: advice}
 	}
-	// Lockouts is stricter with changes from a team's files. Only the planner knows which changes those are, so here
-	// none counts as a team's.
+	// The planner has already checked an extra rule: a team's files must not take any right from ballast. Apply
+	// cannot repeat that check, because it does not know which changes come from a team. So it treats no change as
+	// a team's, and checks only the rules that hold for everybody.
 	neverByTeam := func(config.Grantee) bool { return false }
 	for _, d := range plans.Lockouts(k.job.Plan, &live, neverByTeam) {
 		if d.Severity == diag.SeverityError {

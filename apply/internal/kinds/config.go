@@ -95,15 +95,16 @@ func showOverride(key plans.Key, own, planned *string) string {
 
 // configsUnknown returns the observation for a task whose config no broker shows, or on which brokers disagree.
 func configsUnknown(t *step.Task, shown session.Reading) step.Observation {
-	isConfirmed := t.Reply == step.Confirmed || t.Reply == step.CarriedOut
-	isAccepted := t.Status == step.Submitted && isConfirmed
+	// It does not matter whether this task's request or an earlier one has made the change.
+	kafkaHasChange := t.Reply == step.CarriedOut || t.Reply == step.Confirmed
 	someBrokerAnswered := len(shown.Brokers) > 0
-	if isAccepted && someBrokerAnswered {
+	if t.Status == step.Submitted && kafkaHasChange && someBrokerAnswered {
 		return step.Late // Kafka has accepted the change, but it may not have reached every broker yet.
 	}
 	return step.Unreadable("the brokers do not show the same configs of topic %q", t.Topic)
 }
 
+// describeChange returns a phrase such as `retention.ms = "1000"` or `the removal of retention.ms`.
 func describeChange(c plans.StepConfig) string {
 	if c.After == nil {
 		return "the removal of " + c.Name
@@ -111,19 +112,24 @@ func describeChange(c plans.StepConfig) string {
 	return fmt.Sprintf("%s = %q", c.Name, *c.After)
 }
 
-// adviceIfIgnored ends a message about a config change without effect. Some hosted clusters silently ignore a change.
-// For example, the result follows "The brokers may be behind, " and starts with "or the cluster ignores it".
-func adviceIfIgnored(c plans.StepConfig) string {
-	if c.After == nil {
-		return "or the cluster enforces it. If the cluster does, add it to ignore_config"
+// explainMissingChange returns two sentences for the user, about a config change that Kafka has accepted but does not
+// show. They name two possible causes, and give advice for the second one.
+//
+// The caller supplies the first cause, such as "The brokers may be behind". The second cause is the cluster itself,
+// because some hosted clusters silently ignore a new value, or keep an override that was removed.
+func explainMissingChange(c plans.StepConfig, firstCause string) string {
+	if isRemoval := c.After == nil; isRemoval {
+		return firstCause + ", or the cluster enforces it. If the cluster does, add it to ignore_config"
 	}
-	return "or the cluster ignores it. If the cluster does, remove it from the declaration"
+	return firstCause + ", or the cluster ignores it. If the cluster does, remove it from the declaration"
 }
 
-// wasRead reports whether this round has read the configs of a task.
-func (k *SetConfig) wasRead(t *step.Task) bool {
+// wasSkipped reports whether this round's Read has left out a task, because the task was still blocked. Check and Gate
+// cannot judge such a task, so Admit keeps it from starting in this round.
+func (k *SetConfig) wasSkipped(t *step.Task) bool {
+	// Read asks for all configs of a task or for none. k.shown has an entry even if no broker has answered.
 	_, asked := k.shown[temporary.TopicKey(t.Topic, t.Step.Config[0].Name)]
-	return asked
+	return !asked
 }
 
 // hasOverride reports whether a topic's override of a config is the given value. nil stands for no override.
@@ -144,7 +150,7 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 	if k.session.View.Topic(t.Topic) == nil {
 		return step.TopicMissing
 	}
-	if !k.wasRead(t) {
+	if k.wasSkipped(t) {
 		return step.NotStarted
 	}
 	result := step.Completed
@@ -156,9 +162,9 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 			return configsUnknown(t, shown)
 		case has(c.After):
 			continue // This config is as planned.
-		case has(c.Before) && t.Reply == step.CarriedOut:
-			result = step.LateOr("%s is still %s. The brokers may be behind, %s",
-				c.Name, state.QuoteValue(shown.Own), adviceIfIgnored(c))
+		case has(c.Before) && t.Reply == step.CarriedOut: // Kafka has accepted this task's own request.
+			result = step.LateOr("%s is still %s. %s",
+				c.Name, state.QuoteValue(shown.Own), explainMissingChange(c, "The brokers may be behind"))
 		case has(c.Before):
 			result = step.NotStarted
 		default:
@@ -172,8 +178,11 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 // Gate blocks a change of min.insync.replicas that would stop producers. Other configs have no gate.
 func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 	change := t.Step.Changed(state.MinISRConfig)
-	if change == nil || !k.wasRead(t) {
+	if change == nil {
 		return nil
+	}
+	if k.wasSkipped(t) {
+		return nil // The task still does not start, because Admit holds it back.
 	}
 	before := k.shown[temporary.MinISRKey(t.Topic)].Number()
 	after := k.minISRAfter(t.Topic, change)
@@ -187,28 +196,27 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 	return k.health.MinISRGate(t.Topic, before, after)
 }
 
-// minISRAfter returns the min.insync.replicas that a topic will have after a change, or 0 if that is
-// unknown. If the change removes the override, that is the inherited value.
-func (k *SetConfig) minISRAfter(topic string, override *plans.StepConfig) int {
-	if override.After != nil {
-		return topicconfig.IntValue(*override.After)
+// minISRAfter returns the min.insync.replicas that a topic will have after a change, or 0 if that is unknown.
+func (k *SetConfig) minISRAfter(topic string, change *plans.StepConfig) int {
+	if change.After != nil {
+		return topicconfig.IntValue(*change.After)
 	}
+	// The change removes the override, so the topic will inherit the default of the brokers.
 	inherited := k.health.InheritedMinISR(topic)
-	// A plans.StepConfig has only overrides. A plans.ConfigChange has effective values, which can be inherited.
-	effective := k.job.Changes[topic].Changed(override.Name)
-	inheritedInPlan := effective.After
+	// The step was made from this entry of the plan. The entry's After is the default that the planner expected.
+	expected := k.job.Changes[topic].Changed(change.Name).After
 	isInheritedUnknown := inherited == 0
-	if isInheritedUnknown && inheritedInPlan != nil {
-		// Without the right to read broker configs, use the value that the planner has inferred from other
+	if isInheritedUnknown && expected != nil {
+		// The planner can know the default even without the right to read broker configs, by inferring it from other
 		// topics.
-		return topicconfig.IntValue(*inheritedInPlan)
+		return topicconfig.IntValue(*expected)
 	}
 	return inherited
 }
 
-// Admit holds back tasks whose configs this round has not read. Such a task was still blocked when Read ran.
+// Admit holds back the tasks that Read has skipped, because Check and Gate have not seen their configs.
 func (k *SetConfig) Admit(ready []*step.Task) ([]*step.Task, error) {
-	return lists.Filter(ready, k.wasRead), nil
+	return lists.Filter(ready, func(t *step.Task) bool { return !k.wasSkipped(t) }), nil
 }
 
 func (k *SetConfig) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
@@ -237,15 +245,26 @@ func (k *SetConfig) Temporary(wanted temporary.Wanted) {
 func (k *SetConfig) Ended(tasks []*step.Task) error {
 	var replaced []temporary.Key
 	for _, t := range tasks {
-		key := temporary.MinISRKey(t.Topic)
-		change := t.Step.Changed(key.Name)
-		if t.Status != step.Succeeded || change == nil {
-			continue
-		}
-		if sameOverride(plans.ConfigKey(t.Topic, key.Name), k.shown[key].Own, change.After) {
+		if k.hasPutMinISRInEffect(t) {
+			key := temporary.MinISRKey(t.Topic)
 			k.health.MinISR[t.Topic] = k.shown[key].Number()
 			replaced = append(replaced, key)
 		}
 	}
 	return k.settings.Forget(replaced)
+}
+
+// hasPutMinISRInEffect reports whether a task that changes the min ISR has succeeded, and the latest Read shows the
+// planned override.
+//
+// Success alone does not prove that. Suppose that the task wants 3, and the topic already had 3 when ballast lowered
+// it temporarily to 2. Check then counts the task as completed (see hasOverride), but the brokers still have 2. So the
+// journal must remember to restore the 3.
+func (k *SetConfig) hasPutMinISRInEffect(t *step.Task) bool {
+	key := temporary.MinISRKey(t.Topic)
+	change := t.Step.Changed(key.Name)
+	if t.Status != step.Succeeded || change == nil {
+		return false
+	}
+	return sameOverride(plans.ConfigKey(t.Topic, key.Name), k.shown[key].Own, change.After)
 }

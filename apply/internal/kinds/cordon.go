@@ -17,6 +17,7 @@ import (
 
 // Cordon is the kind of step that cordons or uncordons a broker, with the config cordoned.log.dirs
 // (KIP-1066). Kafka places no new replicas on a cordoned broker, so a drain cordons it first.
+// A task cordons its broker if Step.Cordon is true, and uncordons it otherwise.
 type Cordon struct {
 	step.Basic
 	session *session.Session
@@ -50,9 +51,9 @@ func cordonKey(t *step.Task) temporary.Key {
 	return temporary.BrokerKey(*t.Step.Broker, state.CordonConfig)
 }
 
-// uncordoned returns the log dirs of a task's broker that are not cordoned by the given value of
+// dirsLeftOpen returns the log dirs of a task's broker that are not cordoned by the given value of
 // cordoned.log.dirs.
-func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
+func (k *Cordon) dirsLeftOpen(t *step.Task, value string) (paths []string) {
 	if value == allLogDirs {
 		return nil
 	}
@@ -65,7 +66,8 @@ func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
 	return paths
 }
 
-// value returns the value that cordoned.log.dirs should have after a task, or nil to delete the config.
+// target returns the value that cordoned.log.dirs should have after a task, or nil to delete the config.
+// The second result is false if an uncordon cannot tell which list to restore.
 //
 // Usually a cordon sets "*", and an uncordon deletes the config. But somebody else may have cordoned
 // single log dirs, such as "/a". In that case:
@@ -73,20 +75,22 @@ func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
 //   - A cordon appends the other log dirs, which gives "/a,/b".
 //   - An uncordon restores "/a" from the journal.
 //
-// The second result is false if an uncordon cannot tell which list to restore.
-func (k *Cordon) value(t *step.Task) (value *string, known bool) {
-	own := k.shown[cordonKey(t)].Own
-	hasList := k.hasList(t)
-	switch {
-	case *t.Step.Cordon && hasList:
-		extended := append([]string{*own}, k.uncordoned(t, *own)...)
-		return new(strings.Join(extended, ",")), true
-	case *t.Step.Cordon:
-		return new(allLogDirs), true
-	case hasList:
-		return k.listBeforeDrain(t, *own)
+// The target is computed from the broker's current value, and Check computes it again after the write. So the write
+// must not change the target: a cordon leaves "/a,/b" as it is, and an uncordon leaves "/a" as it is.
+func (k *Cordon) target(t *step.Task) (value *string, known bool) {
+	isCordon := *t.Step.Cordon
+	if !k.hasList(t) {
+		if isCordon {
+			return new(allLogDirs), true
+		}
+		return nil, true
 	}
-	return nil, true
+	current := *k.shown[cordonKey(t)].Own
+	if isCordon {
+		extended := append([]string{current}, k.dirsLeftOpen(t, current)...)
+		return new(strings.Join(extended, ",")), true
+	}
+	return k.listBeforeDrain(t, current)
 }
 
 // hasList reports whether a task's broker has an override of cordoned.log.dirs that lists single log dirs.
@@ -101,16 +105,21 @@ func namesPaths(value *string) bool {
 	return value != nil && *value != "" && *value != allLogDirs
 }
 
-// listBeforeDrain returns the log dirs that were cordoned before a drain extended the list. If the current list has
-// all log dirs and the journal does not say which ones the drain has added, it returns the current list and false.
+// listBeforeDrain returns the list of cordoned log dirs that an uncordon restores. For a broker with the log dirs
+// /a and /b, there are three cases:
+//
+//	current  journal  result
+//	"/a,/b"  "/a"     "/a", because a drain has appended the rest
+//	"/a"     any      "/a", because a drain lists all log dirs, so there is nothing to undo
+//	"/a,/b"  nothing  "/a,/b" and false, because it is unknown which log dirs a drain has added
 func (k *Cordon) listBeforeDrain(t *step.Task, current string) (list *string, known bool) {
-	// If the journal has no list for the broker, recorded is "", and wasExtended is false.
+	// If the journal has no list, recorded is "". The prefix is then ",", and no list of paths begins with a comma.
 	recorded := k.session.Recorded.Cordons[*t.Step.Broker]
-	if wasExtended := strings.HasPrefix(current, recorded+","); wasExtended { // "/a" has become "/a,/b".
+	if wasExtended := strings.HasPrefix(current, recorded+","); wasExtended {
 		return &recorded, true
 	}
-	if len(k.uncordoned(t, current)) > 0 {
-		return &current, true // A drain lists all log dirs, so this shorter list is somebody else's.
+	if hasOpenDir := len(k.dirsLeftOpen(t, current)) > 0; hasOpenDir {
+		return &current, true
 	}
 	return &current, false
 }
@@ -135,46 +144,63 @@ func (k *Cordon) Read(tasks []*step.Task) (err error) {
 	return err
 }
 
-// Check compares the broker's config with the result of k.value. If the broker never shows an accepted cordon, the
-// task still completes with a warning, because a drain works without its cordon.
+// Check compares the broker's cordoned.log.dirs with the task's target.
 func (k *Cordon) Check(t *step.Task) step.Observation {
 	shown := k.shown[cordonKey(t)]
-	wanted, isWantedKnown := k.value(t)
-	areDirsUnknown := len(k.disks.Dirs[*t.Step.Broker]) == 0
-	isAsPlanned := state.SameOverride(shown.Own, wanted)
-	isAcceptedCordon := *t.Step.Cordon && t.Reply != step.Unconfirmed
-	isOverdue := !t.MismatchSince.IsZero() && k.session.View.At.Sub(t.MismatchSince) >= state.LagTimeout
-	switch {
-	case !shown.Known:
+	if !shown.Known {
 		return step.Unreadable("%s cannot be read", cordonKey(t))
-	case namesPaths(shown.Own) && areDirsUnknown:
+	}
+	areDirsUnknown := len(k.disks.Dirs[*t.Step.Broker]) == 0
+	if namesPaths(shown.Own) && areDirsUnknown {
 		return step.Conflict("%s is %q, and ballast cannot keep that list without knowing the broker's log dirs. "+
 			"Apply again when the broker reports them", state.CordonConfig, *shown.Own)
-	case !isWantedKnown:
+	}
+	target, isTargetKnown := k.target(t)
+	if !isTargetKnown {
 		return step.Conflict("%s is %q, and the journal does not say which of these a drain has added. "+
 			"Remove those with kafka-configs", state.CordonConfig, *shown.Own)
-	case !isAsPlanned && isAcceptedCordon && isOverdue:
-		k.session.Warn("Broker %d does not show its cordon. Some operators remove cordons, such as Strimzi's. "+
-			"The drain does not need it, but new topics can get replicas there. Plan again before you stop the broker",
-			*t.Step.Broker)
-		return step.Completed
-	case !isAsPlanned: // The broker that has answered does not show the new value yet.
-		return step.Observation{Stage: step.StageNotStarted, Answers: &step.Answers{Behind: shown.Brokers}}
-	case k.inheritsFullCordon(t, shown): // The override is gone as planned, but the broker is still cordoned.
+	}
+	if !state.SameOverride(shown.Own, target) {
+		return k.observeMismatch(t, shown)
+	}
+	if k.inheritsFullCordon(t, shown) { // The override is gone as planned, but the broker is still cordoned.
 		return step.Conflict("its server.properties has %s. Remove it there", state.CordonConfig)
 	}
 	return step.Completed
 }
 
+// observeMismatch returns the observation for a task whose broker does not show the target. Either the write is
+// still to be made, or Kafka has accepted the write and it is not visible.
+func (k *Cordon) observeMismatch(t *step.Task, shown session.Reading) step.Observation {
+	if k.isCordonOverdue(t) { // A drain works without its cordon, so the task completes instead of failing.
+		k.session.Warn("Broker %d does not show its cordon. Some operators remove cordons, such as Strimzi's. "+
+			"The drain does not need it, but new topics can get replicas there. Plan again before you stop the broker",
+			*t.Step.Broker)
+		return step.Completed
+	}
+	// The stage is the same before and after the write. The loop of package apply uses Behind only after Kafka has
+	// accepted the write. It then waits for these brokers, which returned the old value to Read, to catch up.
+	return step.Observation{Stage: step.StageNotStarted, Answers: &step.Answers{Behind: shown.Brokers}}
+}
+
+// isCordonOverdue reports whether Kafka has accepted a task's cordon, but the broker has not shown it for
+// state.LagTimeout. The loop of package apply sets t.MismatchSince when it first misses the effect of a request.
+func (k *Cordon) isCordonOverdue(t *step.Task) bool {
+	isCordon := *t.Step.Cordon
+	isAccepted := t.Reply == step.Confirmed || t.Reply == step.CarriedOut
+	isOverdue := !t.MismatchSince.IsZero() && k.session.View.At.Sub(t.MismatchSince) >= state.LagTimeout
+	return isCordon && isAccepted && isOverdue
+}
+
 // inheritsFullCordon reports whether all log dirs of a task's broker are cordoned, although the broker has no
 // override of cordoned.log.dirs.
 func (k *Cordon) inheritsFullCordon(t *step.Task, shown session.Reading) bool {
-	return shown.Own == nil && shown.Effective.Value != "" && len(k.uncordoned(t, shown.Effective.Value)) == 0
+	return shown.Own == nil && shown.Effective.Value != "" && len(k.dirsLeftOpen(t, shown.Effective.Value)) == 0
 }
 
 func (k *Cordon) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
 	return k.session.Cluster.AlterConfigs(ctx, lists.Map(tasks, func(t *step.Task) state.AlterConfigs {
-		value, _ := k.value(t)
+		value, _ := k.target(t) // Check reports an unknown target as a conflict.
 		change := state.ConfigChange{Name: state.CordonConfig, Value: value}
 		return state.AlterConfigs{Resource: cordonKey(t).Resource(), Changes: []state.ConfigChange{change}}
 	}))

@@ -27,9 +27,10 @@ type cordonLifter struct {
 	session *session.Session
 	// declared lists the brokers that the files keep cordoned. See plans.Broker.KeepsCordon.
 	declared []state.BrokerID
-	// liftable lists the declared brokers whose cordon the plan allows to be lifted. See plans.Broker.LiftsCordon.
+	// liftable lists the declared brokers whose cordon this run may lift. See canLiftInThisRun.
 	liftable []state.BrokerID
-	// liftedAt is when this run lifted each cordon.
+	// liftedAt is when Kafka accepted this run's write that lifted each cordon. The journal's list, Recorded.Lifted,
+	// can be longer: it also has the cordons of earlier runs, and those for which that write has failed.
 	liftedAt map[state.BrokerID]time.Time
 	// retryAt is when to write to each broker again after a write has failed.
 	retryAt map[state.BrokerID]time.Time
@@ -38,7 +39,7 @@ type cordonLifter struct {
 }
 
 // heartbeat is the default of broker.heartbeat.interval.ms. The controller learns of a changed cordon from
-// the broker's next heartbeat.
+// the broker's next heartbeat. The same duration serves as the pause after a failed write.
 const heartbeat = 2 * time.Second
 
 func newCordonLifter(s *session.Session, p *plans.Plan) *cordonLifter {
@@ -49,17 +50,30 @@ func newCordonLifter(s *session.Session, p *plans.Plan) *cordonLifter {
 		}
 		live := s.View.Broker(b.ID)
 		isCordoned := live != nil && live.Cordoned
-		planChangesCordon := b.Cordons != nil
-		cordonComesLater := planChangesCordon && !isCordoned // The plan sets it, so there is nothing to lift yet.
-		if b.KeepsCordon && b.LiftsCordon && !cordonComesLater {
+		if canLiftInThisRun(b, isCordoned) {
 			c.liftable = append(c.liftable, b.ID)
 		}
 	}
 	return c
 }
 
-// lift lifts the cordons of the given brokers if the plan allows it. mustWait is true until the controller has had time
-// to see the change. If a cordon stays in place, Kafka refuses the demotion, and the task reports that error.
+// canLiftInThisRun reports whether the run may lift a broker's cordon. isCordoned says whether the broker is cordoned
+// at the start of the run.
+func canLiftInThisRun(b plans.Broker, isCordoned bool) bool {
+	if !b.KeepsCordon || !b.LiftsCordon {
+		return false
+	}
+	// KeepsCordon means that the broker drains, so the plan can set its cordon, but cannot remove it.
+	if planSetsCordon := b.Cordons != nil; planSetsCordon {
+		// A plan sets the cordon after its demotions. So they meet a cordon only if it is already in place, for example
+		// because an earlier run of the plan has set it.
+		return isCordoned
+	}
+	return true
+}
+
+// lift lifts the cordon of each liftable broker that is marked in needed. mustWait is true until the controller has had
+// time to see the change. If a cordon stays in place, Kafka refuses the demotion, and the task reports that error.
 func (c *cordonLifter) lift(needed map[state.BrokerID]bool) (mustWait bool, err error) {
 	for _, id := range c.liftable {
 		if needed[id] && c.liftedAt[id].IsZero() && c.canWrite(id) {
@@ -74,6 +88,7 @@ func (c *cordonLifter) lift(needed map[state.BrokerID]bool) (mustWait bool, err 
 	return mustWait, nil
 }
 
+// liftOne records the cordon of a broker in the journal, and then lifts it.
 func (c *cordonLifter) liftOne(id state.BrokerID) error {
 	key := temporary.BrokerKey(id, state.CordonConfig)
 	shown, err := c.session.ReadConfigs([]temporary.Key{key}, nil)
@@ -84,24 +99,34 @@ func (c *cordonLifter) liftOne(id state.BrokerID) error {
 	if cordonedDirs == nil {
 		return nil // The broker shows no cordon of its own, or did not answer.
 	}
+	// If an earlier attempt has recorded the cordon, keep that value. The broker may now show only what that attempt
+	// has left cordoned.
 	if _, isRecorded := c.session.Recorded.Lifted[id]; !isRecorded {
 		if err := c.record(func(lifted map[state.BrokerID]string) { lifted[id] = *cordonedDirs }); err != nil {
 			return err
 		}
 	}
-	// Lift only what the drain has added. If the drain has extended the list "/b" to "/b,/a", then "/b" stays
-	// cordoned. If the drain has extended no list, stillCordoned stays nil, which deletes the config.
-	beforeDrain, duringDrain := c.session.Recorded.Cordons[id], c.session.Recorded.Lifted[id]
-	var stillCordoned *string
-	if drainExtendedList := strings.HasPrefix(duringDrain, beforeDrain+","); drainExtendedList {
-		stillCordoned = &beforeDrain
-	}
-	accepted, err := c.write(id, stillCordoned)
+	accepted, err := c.write(id, c.cordonWhileLifted(id))
 	if accepted {
 		c.liftedAt[id] = c.session.Clock.Now()
 		c.report(event.CordonLifted, id, "Lifted the cordon of broker %d while leaders move")
 	}
 	return err
+}
+
+// cordonWhileLifted returns the value that cordoned.log.dirs has while the drain's cordon is lifted, or nil to delete
+// the config. The cordon must already be recorded as lifted.
+//
+// Log dirs that somebody else has cordoned stay cordoned. For example, an operator has cordoned "/b", and the drain has
+// extended that list to "/b,/a". The result is then "/b".
+func (c *cordonLifter) cordonWhileLifted(id state.BrokerID) *string {
+	beforeDrain := c.session.Recorded.Cordons[id] // This is "/b" in the example, and "" if no drain has extended a list.
+	toRestore := c.session.Recorded.Lifted[id]    // This is "/b,/a" in the example.
+	// If beforeDrain is "", this test is false, because no list starts with a comma.
+	if drainExtendedList := strings.HasPrefix(toRestore, beforeDrain+","); drainExtendedList {
+		return &beforeDrain
+	}
+	return nil
 }
 
 // restore restores the lifted cordons of live brokers, except the given ones. It forgets a cordon whose drain
@@ -162,8 +187,10 @@ func (c *cordonLifter) record(change func(lifted map[state.BrokerID]string)) err
 	return c.session.Record(journal.Record{Kind: journal.KindLifted, Lifted: lifted})
 }
 
-// write sets cordoned.log.dirs of a broker, or deletes it if the value is nil. An error means that the run
-// must stop.
+// write sets cordoned.log.dirs of a broker, or deletes it if the value is nil. There are three outcomes:
+//   - Kafka accepts the write.
+//   - The write fails, and can be tried again. err is nil, c.failure has the reason, and c.retryAt delays the next try.
+//   - The run must stop, and err says why.
 func (c *cordonLifter) write(id state.BrokerID, value *string) (accepted bool, err error) {
 	alter := state.AlterConfigs{
 		Resource: temporary.BrokerKey(id, state.CordonConfig).Resource(),
@@ -178,8 +205,9 @@ func (c *cordonLifter) write(id state.BrokerID, value *string) (accepted bool, e
 	if errs[0] != nil {
 		c.failure = errs[0]
 		c.retryAt[id] = c.session.Clock.Now().Add(heartbeat)
+		return false, nil
 	}
-	return errs[0] == nil, nil
+	return true, nil
 }
 
 // report emits an event about a broker. The format has one %d, for the broker's id.

@@ -58,18 +58,19 @@ func (k *CreateTopic) Read(tasks []*step.Task) (err error) {
 
 // Check compares an existing topic with the step, including its configs. A client may have created the
 // topic first, with other settings.
+//
+// A difference is Altered if the cluster has accepted this task's request, but may have done something else. Any other
+// difference is a Conflict, which means that somebody else has created or changed the topic.
 func (k *CreateTopic) Check(t *step.Task) step.Observation {
 	topic := k.session.View.Topic(t.Topic)
 	if topic == nil {
 		return step.NotStarted
 	}
-	why, remedy := differsFrom(k.session.View, topic, t.Step)
-	isCreatedByTask := t.Reply == step.CarriedOut
-	mayBeOverridden := remedy != nil // differsFrom gives a remedy only if the cluster may have overridden the request.
-	if why != "" && isCreatedByTask && mayBeOverridden {
-		return step.Altered("the cluster has created it, but %s", why).With(remedy)
-	}
-	if why != "" {
+	isCreatedByTask := t.Reply == step.CarriedOut // Kafka has accepted this very request.
+	if why, remedy := differsFrom(k.session.View, topic, t.Step); why != "" {
+		if isClustersOwnChoice(t, remedy) {
+			return step.Altered("the cluster has created it, but %s", why).With(remedy)
+		}
 		return step.Conflict("it already exists, but %s", why)
 	}
 	for _, c := range t.Step.Config {
@@ -82,9 +83,10 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 		case sameOverride(key, shown.Own, c.After):
 			continue // This config is as planned.
 		case isCreatedByTask:
-			orClusterIgnoresIt := adviceIfIgnored(c)
-			return step.Altered("the cluster accepted %s, but it is %s. Either somebody has changed it, %s",
-				describeChange(c), state.QuoteValue(shown.Own), orClusterIgnoresIt)
+			// The explanation goes on with a second cause: "..., or the cluster ignores it."
+			explanation := explainMissingChange(c, "Either somebody has changed it")
+			return step.Altered("the cluster accepted %s, but it is %s. %s",
+				describeChange(c), state.QuoteValue(shown.Own), explanation)
 		default:
 			return step.Conflict("it already exists, but %s is %s", c.Name, showOverride(key, shown.Own, c.After))
 		}
@@ -106,7 +108,7 @@ func (k *CreateTopic) Gate(t *step.Task) *event.Blocker {
 	return k.health.NewPartitionsGate(t.Step.Moves)
 }
 
-// Admit starts the next batch, and chooses the log dirs of its replicas.
+// Admit picks the next batch of tasks to start, and chooses the log dirs of its replicas.
 //
 // The journal may still have a min ISR to restore for a deleted topic with the same name. Admit makes the journal
 // forget it, because restoring it would overwrite the min ISR of the new topic.
@@ -133,22 +135,26 @@ func (k *CreateTopic) Request(ctx context.Context, tasks []*step.Task) ([]error,
 	}))
 }
 
-// differsFrom compares a live topic with a step that creates it or adds partitions to it. The first result
-// describes a difference, and is empty if there is none. The second has advice if the cluster itself may
-// have caused the difference, as a hosted cluster does when it overrides the request.
+// differsFrom compares a live topic with a step that creates it or adds partitions to it. why describes the first
+// difference, and is empty if there is none.
+//
+// A hosted cluster can override the requested replication factor or brokers. For these two differences, remedy tells
+// the user how to accept the cluster's choice. Otherwise remedy is nil.
 func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why string, remedy *diag.Remedy) {
 	planned := s.Growth().After
 	isMalformed := len(s.Moves) > planned // A valid step has at most one replica list for each partition.
 	if len(t.Partitions) != planned || isMalformed {
 		return fmt.Sprintf("it has %s, not %d", phrase.Count(len(t.Partitions), "partition"), planned), nil
 	}
-	factor := v.HostedFactor(t)
+	factor := v.HostedFactor(t) // This is the lowest replica count of the partitions, or 0 if it is unknown.
 	areFactorsKnown := factor > 0 && s.ReplicationFactor > 0
 	if areFactorsKnown && factor != s.ReplicationFactor {
 		return fmt.Sprintf("it has %s, not %d", phrase.Count(factor, "replica"), s.ReplicationFactor),
 			&diag.Remedy{Purpose: "To accept that", In: "its block", Declare: fmt.Sprint("replication_factor = ", factor)}
 	}
-	placed := t.Partitions[planned-len(s.Moves):] // The step's replica lists are for the topic's last partitions.
+	// s.Moves has the replica lists of the new partitions, which are the topic's last ones. If a topic grows from 4 to
+	// 6 partitions, s.Moves[0] is for partition 4. s.Moves is empty if the cluster places the replicas itself.
+	placed := t.Partitions[planned-len(s.Moves):]
 	for i, p := range placed {
 		if !slices.Equal(p.Target(), s.Moves[i].After) {
 			return fmt.Sprintf("partition %d is on %v, not on %v", p.ID, p.Target(), s.Moves[i].After), &plans.HostedAdvice

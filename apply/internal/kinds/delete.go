@@ -58,10 +58,12 @@ func (k *DeleteTopic) Request(ctx context.Context, tasks []*step.Task) ([]error,
 
 func (*DeleteTopic) Destroys(*plans.Step) bool { return true }
 
-// Unconsented returns why the plan's consent does not cover deleting the live topic, or "" if it does.
+// Unconsented returns why the plan's consent does not cover deleting the live topic, or "" if it does. It can
+// read the topic's offsets from the cluster.
 func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 	if k.job.Plan.Hosted() {
-		// Hosted clusters often let nobody read their log dirs. Treat that like a cluster without DescribeLogDirs.
+		// Hosted clusters often deny everybody the request DescribeLogDirs, which gives the sizes of topics. After this
+		// call, such a cluster counts as one that offers no sizes, instead of one whose sizes could not be read.
 		live = live.Hosted()
 	}
 	if why := k.whyNotDeletable(s, live); why != "" {
@@ -70,9 +72,9 @@ func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 	return ""
 }
 
-// whyNotDeletable returns the reason why a topic must not be deleted, or "" if it can be. A topic with
-// tiered storage needs explicit consent, because its remote records are in no log dir and cannot be
-// measured. If the topic must be empty, whyNotDeletable reads its offsets from the cluster.
+// whyNotDeletable returns the reason why a topic must not be deleted, or "" if it can be. The size is checked last,
+// so consent to an unknown size skips no other check. A topic with tiered storage needs its own consent, because its
+// remote records are in no log dir and cannot be measured.
 func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) string {
 	change := k.job.Changes[s.Topic]
 	offersNoSizes := live.Lacks(state.DescribeLogDirsAPI)
@@ -90,23 +92,32 @@ func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) strin
 		return "it uses tiered storage, whose size is unknown. A new plan says how to delete it anyway"
 	case offersNoSizes && change != nil && change.AllowUnknownSize:
 		return "" // The plan has consent to delete it unmeasured.
+	}
+	return k.whyTooLarge(t, *s.MaxBytes, offersNoSizes)
+}
+
+// whyTooLarge returns "" if a topic is known to hold at most maxBytes. Otherwise it returns the reason to keep the
+// topic. If the cluster offers no sizes, only an empty topic is known to be small enough.
+func (k *DeleteTopic) whyTooLarge(t *state.Topic, maxBytes int64, offersNoSizes bool) string {
+	switch {
 	case t.FirstLeaderless() >= 0:
 		return fmt.Sprintf("partition %d has no leader, so its size is unknown", t.FirstLeaderless())
 	case offersNoSizes:
 		return k.whyNotEmpty(t, "the cluster offers no sizes")
 	case !t.Size().Known:
 		return "its size cannot be read"
-	case t.Size().Bytes > *s.MaxBytes:
+	case t.Size().Bytes > maxBytes:
 		return fmt.Sprintf("it holds %s bytes, more than max_bytes = %s",
-			humanize.Comma(t.Size().Bytes), humanize.Comma(*s.MaxBytes))
-	case *s.MaxBytes == 0:
+			humanize.Comma(t.Size().Bytes), humanize.Comma(maxBytes))
+	case maxBytes == 0:
+		// The size is 0, but records can have arrived since it was read. The offsets are more current.
 		return k.whyNotEmpty(t, "max_bytes is 0")
 	}
 	return ""
 }
 
 // whyNotEmpty returns "" if the offsets of all partitions show that a topic has no records. Otherwise it
-// returns the reason to keep the topic. Offsets are more current than the sizes of log dirs.
+// returns the reason to keep the topic. It reads the offsets from the cluster.
 // whyMustBeEmpty is a text for the message, such as "max_bytes is 0".
 func (k *DeleteTopic) whyNotEmpty(t *state.Topic, whyMustBeEmpty string) string {
 	var offsets map[int32]state.Offsets

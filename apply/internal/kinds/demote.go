@@ -17,13 +17,16 @@ import (
 )
 
 // Demote is the kind of step that takes leaders off a broker without waiting for any copy. It has one task
-// per partition. A task submits the partition's replicas in another order, and elects the first of them.
-//
-// That also works during one of ballast's own moves, which keeps the bytes that it has copied. The set of
+// per partition. A task submits the partition's replicas in another order, and elects the first of them. The set of
 // replicas never changes, and the new leader is in sync. So a demotion starts even on an unhealthy cluster.
 //
-// A task's Move is only the reorder, such as [1 2 3] -> [2 3 1]. The partition's Assignment is its whole change in the
-// plan, such as [1 2 3] -> [2 3 4]. Another step moves the replicas afterwards.
+// This file tells three changes of a partition apart. They happen in this order:
+//   - An earlier move, such as [1 2 5] -> [1 2 3], may still be running when the plan begins. If ballast has started
+//     that move, the reorder works during it, and the bytes that it has copied are kept.
+//   - The reorder, such as [1 2 3] -> [2 3 1], is what the task submits. It is stored in Task.Move.
+//   - The plan's reassignment, such as [2 3 1] -> [2 3 4], is a later step. Not every partition has one.
+//
+// The partition's plans.Assignment spans the last two changes: Before is [1 2 3], and After is [2 3 4].
 type Demote struct {
 	step.Basic
 	session       *session.Session
@@ -59,13 +62,15 @@ func (k *Demote) Tasks(steps []*plans.Step) []*step.Task {
 }
 
 func (k *Demote) Rights(s *plans.Step) []state.Right {
-	if mayLiftCordon := slices.ContainsFunc(k.cordons.liftable, s.Reorders); mayLiftCordon {
+	mayLiftCordon := slices.ContainsFunc(k.cordons.liftable, s.Reorders)
+	if mayLiftCordon { // A cordon is a broker config.
 		return []state.Right{{Operation: state.OpAlter}, {Operation: state.OpAlterConfigs}}
 	}
 	return []state.Right{{Operation: state.OpAlter}}
 }
 
-// Check completes a task once its partition has a new leader, even if the planned move has already begun or ended.
+// Check completes a task once the old replica order is gone, and the right broker leads. The right leader alone is not
+// enough: if broker 2 already leads [1 2 3], the next preferred election would return the partition to broker 1.
 func (k *Demote) Check(t *step.Task) step.Observation {
 	p := k.session.View.Partition(t.Partition())
 	switch {
@@ -75,32 +80,47 @@ func (k *Demote) Check(t *step.Task) step.Observation {
 		return step.Unreadable("the moves in progress cannot be read")
 	}
 	a := k.job.Assignment(t.Partition())
-	changesBrokers := !state.SameSet(a.Before, a.After)
-	hasMoveEnded := p.IsOn(a.After)
-	isMoveRunning := changesBrokers && p.IsMovingTo(a.After) // A plan that only reorders starts no copy.
-	// For [1 2 3] -> [2 3 4], the reordered list [2 3 1] is a stopover: apply itself submits it on the way.
-	followsPlan := hasMoveEnded || isMoveRunning || a.IsStopover(p.Target())
-	hasPlannedLeader := p.Leader == t.Move.After[0]
-	hasLeaderChanged := p.Leader != a.LeaderBefore && p.Leader != state.NoLeader
-	if followsPlan && (hasPlannedLeader || hasLeaderChanged) {
+	if showsReorderOrLater(p, a) && hasNewLeader(p, a, t.Move.After[0]) {
 		return step.Completed
 	}
 	return step.NotStarted
 }
 
+// showsReorderOrLater reports whether a partition's replica list shows the reorder, or another list that the plan
+// leads to. For [1 2 3] -> [2 3 4], that is the reordered list [2 3 1], a running move to [2 3 4], or [2 3 4] itself.
+func showsReorderOrLater(p *state.Partition, a *plans.Assignment) bool {
+	if a.IsStopover(p.Target()) || p.IsOn(a.After) {
+		return true
+	}
+	if state.SameSet(a.Before, a.After) {
+		// The plan starts no copy for this partition. So a running move to a.After is an earlier move, which proves
+		// nothing about the reorder.
+		return false
+	}
+	return p.IsMovingTo(a.After)
+}
+
+// hasNewLeader reports whether the broker that the task elects leads a partition, or whether any other broker has taken
+// over since the plan was made. For example, the task elects broker 2 of [2 3 1], but the partition has since been
+// reassigned to [4 3 2], and broker 4 leads it.
+func hasNewLeader(p *state.Partition, a *plans.Assignment, toElect state.BrokerID) bool {
+	if p.Leader == toElect {
+		return true
+	}
+	return p.Leader != state.NoLeader && p.Leader != a.LeaderBefore
+}
+
 // Gate opens if the request changes only the order of the replicas, and the new leader is in sync.
 //
-// Otherwise the run postpones the task at once (see event.Blocker.Lasting). Waiting would delay the partition's move,
-// which comes after the demotion and can be an urgent repair.
+// Otherwise the blocker is marked as lasting, so the run postpones the task at once. Waiting would delay the plan's
+// reassignment, which comes after the demotion and can be an urgent repair.
 func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	tp, leader := t.Partition(), t.Move.After[0]
-	p := k.session.View.Partition(tp)
-	// A reorder would replace the partition's move. Ask the journal, since the metadata may not show that move yet.
-	_, wasMoveSent := k.session.Recorded.Outcomes[journal.MoveRequest(plans.Reassign, tp.Topic, tp.Partition)]
+	p := k.session.View.Partition(tp) // Check has found the partition.
 	switch {
 	case p.InFlight() && !k.session.OwnsMove(tp):
 		return k.health.RunningMove(tp).LastingIf(true)
-	case wasMoveSent, !state.SameSet(p.Target(), t.Move.After):
+	case k.hasSentReassignment(tp), !state.SameSet(p.Target(), t.Move.After):
 		return event.PartitionBlocker("replicas_changed", tp, event.NoBroker, "Plan again.",
 			"its replicas have changed").LastingIf(true)
 	case !slices.Contains(p.ISR, leader) || !k.session.View.Alive[leader]:
@@ -112,26 +132,41 @@ func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	return nil
 }
 
-// isHandover reports whether a task changes the leader only to shorten the run. See plans.Assignment.Handover.
+// hasSentReassignment reports whether the plan's reassignment of a partition has been sent to Kafka. That can happen
+// before the reorder if the run has postponed the task. It is then too late to reorder: submitting [2 3 1] would undo
+// the reassignment to [2 3 4].
+//
+// The answer comes from the journal, because the metadata may not show the reassignment yet. An earlier move does not
+// count, since Outcomes has only the requests of the current plan.
+func (k *Demote) hasSentReassignment(tp state.TopicPartition) bool {
+	_, wasSent := k.session.Recorded.Outcomes[journal.MoveRequest(plans.Reassign, tp.Topic, tp.Partition)]
+	return wasSent
+}
+
+// isHandover reports whether a task changes the leader only to shorten the run. New replicas copy from the leader, so
+// a leader on a less busy broker speeds them up. All other tasks are urgent demotions.
 func (k *Demote) isHandover(t *step.Task) bool { return k.job.Assignment(t.Partition()).Handover }
 
 // IsUrgent implements step.Urgent. A demotion must not wait for a broker whose metadata is behind, because that is
 // often the very broker to demote.
 func (k *Demote) IsUrgent(t *step.Task) bool { return !k.isHandover(t) }
 
-// handoverGate waits for a healthy cluster, since a handover is not urgent.
+// handoverGate returns the blocker of a handover, or nil. A handover is not urgent, so it waits for a healthy cluster.
 //
-// Once the run has postponed a handover, the partition's move and the cordon go ahead without it. It is then too late
-// to reorder, so the gate stays closed. Check completes the task when the move has changed the leader.
+// Once the run has postponed a handover, the plan's reassignment and the cordon go ahead without it. It is then too
+// late to reorder, even if the cluster recovers. Check completes the task when the reassignment has changed the leader.
 func (k *Demote) handoverGate(t *step.Task) *event.Blocker {
-	if len(t.PostponedBy) > 0 {
-		return t.Blocker // Keep the blocker that the task already has.
+	wasEverPostponed := len(t.PostponedBy) > 0
+	if wasEverPostponed {
+		return t.Blocker // Returning the blocker of the previous round keeps the gate closed.
 	}
-	return k.health.Unhealthy
+	return k.health.Unhealthy // This is nil while the cluster is healthy.
 }
 
-// Admit restores the cordons that no longer block any task, and lifts the cordons that block ready tasks. It starts as
-// many tasks as the limit on leader changes allows.
+// Admit starts as many tasks as the limit on leader changes allows.
+//
+// Kafka refuses a replica list that names a cordoned broker. So Admit first restores the cordons that no longer block
+// any task, and lifts those that block ready tasks. No task starts until the controller has had time to see a lift.
 func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	keepLifted := k.brokersToSubmit(lists.Filter(k.tasks, (*step.Task).Active))
 	if err := k.cordons.restore(keepLifted); err != nil {
@@ -140,16 +175,20 @@ func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	if mustWait, err := k.cordons.lift(k.brokersToSubmit(ready)); mustWait || err != nil {
 		return nil, err
 	}
-	handovers := lists.Filter(ready, k.isHandover)
-	demotions := lists.Filter(ready, func(t *step.Task) bool { return !k.isHandover(t) })
 	var admitted []*step.Task
-	for _, t := range slices.Concat(demotions, handovers) {
+	for _, t := range k.urgentFirst(ready) {
 		isAlreadyCounted := t.Retries > 0 // The first attempt has counted against the limit.
 		if isAlreadyCounted || k.leaderChanges.TryElection(t.Partition(), k.session.View.At) {
 			admitted = append(admitted, t)
 		}
 	}
 	return admitted, nil
+}
+
+// urgentFirst returns the tasks with the urgent demotions before the handovers, so that handovers get only what is
+// left of the limit on leader changes.
+func (k *Demote) urgentFirst(tasks []*step.Task) []*step.Task {
+	return slices.Concat(lists.Filter(tasks, k.IsUrgent), lists.Filter(tasks, k.isHandover))
 }
 
 // needsReorder reports whether an election alone would not complete a task.
@@ -169,7 +208,7 @@ func (k *Demote) brokersToSubmit(tasks []*step.Task) map[state.BrokerID]bool {
 	return brokers
 }
 
-// Annotate adds the new replica order of ballast's running moves to the journal record.
+// Annotate adds a task's reorder to the journal record if the reorder changes an earlier move of ballast's.
 func (k *Demote) Annotate(w *journal.Write, tasks []*step.Task) {
 	for _, t := range tasks {
 		if k.session.OwnsMove(t.Partition()) {

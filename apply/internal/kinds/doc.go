@@ -1,4 +1,5 @@
-// Package kinds implements the kinds of step that copy no data, one per file. Read partitions.go first, as
-// an example. Package step defines and documents their interface, and package moves has the kinds that
-// copy data.
+// Package kinds carries out the steps of a plan that copy no data, such as creating a topic or electing a leader.
+// Package moves has the steps that copy data.
+//
+// Each kind of step implements the interface step.Kind. Read partitions.go first, as an example.
 package kinds

@@ -17,7 +17,9 @@ import (
 
 // ElectLeaders is the kind of step that makes the preferred leader of a partition its leader. It has one
 // task per partition, and never causes an unclean election.
-// If a leader restarts after its election, the run does not elect it again. Use `ballast elect` for that.
+//
+// A completed task stays completed. So if a broker restarts later in the run and loses its leaderships, the user must
+// run `ballast elect`.
 type ElectLeaders struct {
 	step.Basic
 	session       *session.Session
@@ -68,7 +70,8 @@ func (k *ElectLeaders) Check(t *step.Task) step.Observation {
 func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 	p := k.session.View.Partition(t.Partition())
 	preferred := t.Move.After[0]
-	if !p.IsOn(t.Move.After) { // A move must first bring the planned replicas.
+	// IsOn is false while the partition moves. Check reports a conflict if it has come to rest on other replicas.
+	if !p.IsOn(t.Move.After) {
 		return k.health.RunningMove(t.Partition())
 	}
 	if !slices.Contains(p.ISR, preferred) || !k.session.View.Alive[preferred] {

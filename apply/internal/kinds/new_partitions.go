@@ -36,27 +36,34 @@ func (k *newPartitions) Receivers(t *step.Task) []state.BrokerID {
 	return slices.Concat(step.ReplicaLists(t.Step.Moves)...)
 }
 
+// IsShown reports whether a broker's metadata has all partitions that the task creates.
 func (*newPartitions) IsShown(t *step.Task, topic *state.Topic) bool {
 	return len(topic.Partitions) >= t.Step.Growth().After
 }
 
-// nextBatch returns as many of the ready tasks, in order, as fit into maxUnseenPartitions. A task that exceeds the
-// limit by itself starts alone.
+// nextBatch returns as many of the ready tasks, in order, as fit into maxUnseenPartitions.
 func (k *newPartitions) nextBatch(ready []*step.Task) []*step.Task {
 	added := func(t *step.Task) int { return t.Step.Growth().After - t.Step.Growth().Before }
 	unseen := 0
 	for _, t := range k.tasks {
-		isAwaited := t.Status == step.Submitted && t.Active()
-		onlyLacksLeaders := t.Seen == step.StageInProgress // The brokers already show the new partitions.
-		if isAwaited && !onlyLacksLeaders {
+		if hasUnseenPartitions(t) {
 			unseen += added(t)
 		}
 	}
 	for i, t := range ready {
-		if unseen > 0 && unseen+added(t) > maxUnseenPartitions {
+		// A task that would run alone may exceed the limit. Otherwise a very large topic could never be created.
+		hasOtherTasks := unseen > 0
+		if hasOtherTasks && unseen+added(t) > maxUnseenPartitions {
 			return ready[:i]
 		}
 		unseen += added(t)
 	}
 	return ready
+}
+
+// hasUnseenPartitions reports whether a task has sent its request, and still waits for the brokers to show the new
+// partitions. A task in StageInProgress is past that point: its partitions are shown, and only lack a leader (see
+// awaitLeaders).
+func hasUnseenPartitions(t *step.Task) bool {
+	return t.Status == step.Submitted && t.Active() && t.Seen != step.StageInProgress
 }

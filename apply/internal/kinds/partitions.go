@@ -10,6 +10,7 @@ import (
 	"ballast/apply/internal/health"
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -51,28 +52,51 @@ func (k *AddPartitions) Check(t *step.Task) step.Observation {
 		return step.NotStarted
 	}
 	why, remedy := differsFrom(k.session.View, topic, t.Step)
-	mayBeOverridden := remedy != nil // differsFrom gives a remedy only if the cluster may have overridden the request.
-	isCausedByCluster := t.Reply == step.CarriedOut && mayBeOverridden
-	if why != "" && isCausedByCluster {
+	if why == "" {
+		return awaitLeaders(topic, t.Step)
+	}
+	if isClustersOwnChoice(t, remedy) {
 		return step.Altered("the cluster has added them, but %s", why).With(remedy)
 	}
-	if why != "" {
-		return step.Conflict("%s. Somebody else has changed it", why)
-	}
-	return awaitLeaders(topic, t.Step)
+	return step.Conflict("%s. Somebody else has changed it", why)
 }
 
-// Gate waits until no partition of the topic is moving, and the brokers of the new partitions are up.
-// Kafka requires new partitions to have as many replicas as partition 0, and during a move it counts both
-// the old and the new replicas.
+// isClustersOwnChoice reports whether the cluster, and not another client, has made a topic differ from a task's step.
+// For example, the task asks for a partition on [1 2 3], and a hosted cluster accepts that but puts it on [4 5 6].
+// The argument howToAccept is the remedy that differsFrom has returned for the difference.
+func isClustersOwnChoice(t *step.Task, howToAccept *diag.Remedy) bool {
+	if t.Reply != step.CarriedOut {
+		return false // Another client's request may have created the partitions.
+	}
+	// A cluster can choose only the brokers and the replication factor. Only those two differences have a remedy.
+	return howToAccept != nil
+}
+
+// Gate waits until Kafka can accept the planned replica lists of the new partitions, which are in Step.Moves.
+// Kafka requires each list to be as long as that of partition 0. During a move, it counts both the old and the new
+// replicas. So Gate waits for three things:
+//  1. No partition of the topic is moving.
+//  2. Partition 0 has as many replicas as the new partitions get.
+//  3. The brokers of the new partitions are up.
 //
-// Step.Moves has the replica lists of the new partitions. It is empty if the cluster places replicas itself.
-// Such a cluster can move replicas at any time, so the step then has no gate.
+// Step.Moves is empty if the cluster places replicas itself. Such a cluster can move replicas at any time, so the step
+// then has no gate.
 func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 	if len(t.Step.Moves) == 0 {
 		return nil
 	}
 	topic := k.session.View.Topic(t.Topic)
+	if blocker := k.topicMoveBlocker(t, topic); blocker != nil {
+		return blocker
+	}
+	if blocker := k.replicaCountBlocker(t, topic); blocker != nil {
+		return blocker
+	}
+	return k.health.NewPartitionsGate(t.Step.Moves)
+}
+
+// topicMoveBlocker returns a blocker for the first partition of the topic that is moving, or nil if none is.
+func (k *AddPartitions) topicMoveBlocker(t *step.Task, topic *state.Topic) *event.Blocker {
 	for i := range topic.Partitions {
 		p := &topic.Partitions[i]
 		if !p.InFlight() {
@@ -81,28 +105,37 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 		tp := state.TopicPartition{Topic: t.Topic, Partition: p.ID}
 		_, isOurs := k.session.Recorded.Moves[tp]
 		hasJustEnded := k.session.View.Ending[tp] // The move is over, but the metadata still shows it.
-		if !isOurs || hasJustEnded {
-			return k.health.RunningMove(tp)
+		canOfferCancel := isOurs && !hasJustEnded
+		if canOfferCancel {
+			return event.PartitionBlocker("topic_still", tp, event.NoBroker, "",
+				"it is moving to %v, and new partitions have to wait for that", p.Target()).
+				With(health.CancelOwnMoves).UntilMoved()
 		}
-		// ballast's own move is still running, so the blocker can offer to cancel it.
-		return event.PartitionBlocker("topic_still", tp, event.NoBroker, "",
-			"it is moving to %v, and new partitions have to wait for that", p.Target()).With(health.CancelOwnMoves).UntilMoved()
+		return k.health.RunningMove(tp)
 	}
-	factor := len(topic.Partitions[0].Replicas)
-	if planned := len(t.Step.Moves[0].After); factor != planned {
-		first := state.TopicPartition{Topic: t.Topic, Partition: 0}
-		// Partition 0 may have been moved already, and the brokers may not show that yet. So the difference counts
-		// as lasting only after state.LagTimeout.
-		isLasting := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= state.LagTimeout
-		return event.PartitionBlocker("topic_still", first, event.NoBroker, "Check why it was not moved.",
-			"it has %s, and Kafka gives new partitions the same number, not %d",
-			phrase.Count(factor, "replica"), planned).
-			LastingIf(isLasting)
-	}
-	return k.health.NewPartitionsGate(t.Step.Moves)
+	return nil
 }
 
-// Admit chooses the log dirs of the new replicas, and starts the next batch.
+// replicaCountBlocker returns a blocker if partition 0 has another number of replicas than the new partitions get.
+//
+// For example, a plan raises the replication factor from 2 to 3, and also adds partitions. An earlier step must then
+// have moved partition 0 to 3 replicas. If the brokers still show 2, either they lag, or that move has not happened.
+func (k *AddPartitions) replicaCountBlocker(t *step.Task, topic *state.Topic) *event.Blocker {
+	shown := len(topic.Partitions[0].Replicas)
+	planned := len(t.Step.Moves[0].After)
+	if shown == planned {
+		return nil
+	}
+	// Lag stops being an explanation once the task has waited for state.LagTimeout. t.Blocker and t.BlockedSince
+	// describe that wait as of the previous round.
+	isLasting := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= state.LagTimeout
+	first := state.TopicPartition{Topic: t.Topic, Partition: 0}
+	return event.PartitionBlocker("topic_still", first, event.NoBroker, "Check why it was not moved.",
+		"it has %s, and Kafka gives new partitions the same number, not %d", phrase.Count(shown, "replica"), planned).
+		LastingIf(isLasting)
+}
+
+// Admit returns the next batch of tasks to start, and chooses the log dirs of their new replicas.
 func (k *AddPartitions) Admit(ready []*step.Task) ([]*step.Task, error) {
 	ready = k.nextBatch(ready)
 	return ready, k.disks.AssignNewPartitions(ready)

@@ -27,8 +27,8 @@ type SetValues struct {
 	job     *step.Job
 	health  *health.Health
 
-	// shown has, for each kind of values, the answers that brokers gave in this round.
-	shown map[*state.ValueKind][]brokerValues
+	// answers has, for each kind of values, the answers that brokers gave in this round.
+	answers map[*state.ValueKind][]brokerValues
 }
 
 var (
@@ -66,12 +66,14 @@ func (k *SetValues) Rights(s *plans.Step) []state.Right {
 	return []state.Right{kind.ToRead, kind.ToWrite}
 }
 
-// withValues returns a copy of a snapshot with the live values of the kinds that the plan changes.
+// withValues returns a copy of a snapshot whose Values are read from the cluster now. Those Values have only the kinds
+// that the plan changes, such as quotas. If the cluster denies the read, or lacks the API for a kind, there is no
+// error. So the caller must also check ValueSet.IsKnown.
 func (k *SetValues) withValues(s *state.Snapshot) (*state.Snapshot, error) {
 	kinds := lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool {
 		return slices.ContainsFunc(k.job.Plan.Values, func(c plans.ValueChange) bool { return c.Kind() == kind })
 	})
-	live := *s
+	live := *s                             // AddValues replaces live.Values, so s keeps its own map.
 	live.Unread = slices.Clip(live.Unread) // An append must not write into the array of s.
 	read := func(ctx context.Context) error {
 		if err := k.session.Cluster.AddValues(ctx, &live, kinds); err != nil {
@@ -103,12 +105,7 @@ func (k *SetValues) Precondition() error {
 			unknown = append(unknown, c.Kind().Noun+": "+cmp.Or(set.Unreadable, "the cluster does not offer them"))
 			continue
 		}
-		// Look only for losses that apply.CheckPlan misses. CheckPlan refuses a plan that itself shows a loss without
-		// consent, and gives better advice.
-		isRefusedByCheckPlan := !c.AllowDataLoss && c.LosesData()
-		if !isRefusedByCheckPlan {
-			losses = append(losses, c.UnconsentedLosses(live, k.job.Plan.Changes)...)
-		}
+		losses = append(losses, k.unplannedLosses(c, live)...)
 	}
 	return cmp.Or(
 		session.RefuseIfAny(slices.Compact(unknown), "unsupported",
@@ -116,6 +113,20 @@ func (k *SetValues) Precondition() error {
 		session.RefuseIfStale(plans.StaleValues(k.job.Plan, live)),
 		session.RefuseIfLosses(losses),
 	)
+}
+
+// unplannedLosses returns a sentence for each loss of records that a change would now cause without consent, although
+// the plan looks safe. For example, the plan lowers log.retention.ms with consent for the topic "orders". Since then,
+// somebody has created the topic "payments", which inherits that default too.
+func (k *SetValues) unplannedLosses(c *plans.ValueChange, live *state.Snapshot) []string {
+	if c.LosesData() && !c.AllowDataLoss {
+		// The plan itself shows a loss without consent, so it never runs: apply.CheckPlan refuses it, and says which
+		// consent to declare. A second refusal from here would be less helpful.
+		return nil
+	}
+	// The plan changes topics before it changes defaults. Those changes can decide which topics inherit a default.
+	earlierTopicChanges := k.job.Plan.Changes
+	return c.UnconsentedLosses(live, earlierTopicChanges)
 }
 
 func (k *SetValues) Destroys(s *plans.Step) bool {
@@ -126,16 +137,16 @@ func (k *SetValues) Destroys(s *plans.Step) bool {
 	})
 }
 
-// Unconsented checks whether a new default would delete records in the topics that inherit it. It takes
-// the topics as they are now, because their own steps have already run. Topics that this plan has created
-// do not count.
+// Unconsented checks whether a new default would delete records in the topics that inherit it. It runs right before
+// the step's request.
 func (k *SetValues) Unconsented(s *plans.Step, snapshot *state.Snapshot) string {
 	c := k.change(s)
 	live, err := k.withValues(snapshot)
 	if err != nil || !live.Values[c.Block].IsKnown() {
 		return "its values cannot be read"
 	}
-	// Passing the plan's creations makes UnconsentedLosses skip the new topics.
+	// The steps for topics have run by now, so the snapshot already shows their results. But it does not show which
+	// topics this plan has created. UnconsentedLosses needs that list, because a new topic needs no consent.
 	created := lists.Filter(k.job.Plan.Changes, func(topic plans.Change) bool { return topic.Action == plans.Create })
 	if losses := c.UnconsentedLosses(live, created); len(losses) > 0 {
 		return strings.Join(losses, "; ") + ", which the plan does not show"
@@ -144,11 +155,11 @@ func (k *SetValues) Unconsented(s *plans.Step, snapshot *state.Snapshot) string 
 }
 
 func (k *SetValues) Read(tasks []*step.Task) error {
-	k.shown = map[*state.ValueKind][]brokerValues{}
+	k.answers = map[*state.ValueKind][]brokerValues{}
 	for _, t := range tasks {
 		kind := k.change(t.Step).Kind()
-		if _, wasRead := k.shown[kind]; !wasRead && !t.Blocked() {
-			k.shown[kind] = k.readFromAll(kind)
+		if _, wasRead := k.answers[kind]; !wasRead && !t.Blocked() {
+			k.answers[kind] = k.readFromAll(kind)
 		}
 	}
 	return k.session.StopReason()
@@ -168,17 +179,18 @@ func (k *SetValues) readFromAll(kind *state.ValueKind) []brokerValues {
 			return err
 		})
 	}
-	_ = readers.Wait() // Brokers that have failed are filtered out by their nil entities.
+	// The error can be ignored: ValuesFrom returns a nil map exactly if it fails, so the filter drops those brokers.
+	_ = readers.Wait()
 	return lists.Filter(answers, func(b brokerValues) bool { return b.entities != nil })
 }
 
-// Check completes a task once all answering brokers show it.
+// Check completes a task once all answering brokers show the task's new values.
 func (k *SetValues) Check(t *step.Task) step.Observation {
 	if t.Blocked() {
 		return step.NotStarted // Read does not ask the brokers for a blocked task.
 	}
 	c := k.change(t.Step)
-	answers := k.shown[c.Kind()]
+	answers := k.answers[c.Kind()]
 	if len(answers) == 0 {
 		return step.Unreadable("no broker returns its %s", c.Kind().Noun)
 	}

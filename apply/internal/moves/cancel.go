@@ -20,11 +20,18 @@ import (
 	"ballast/state"
 )
 
-// cancelPoll is the time between two checks of a cancel.
-const cancelPoll = 200 * time.Millisecond
+const (
+	// CancelTimeout is how long to wait for a cancel to become visible.
+	CancelTimeout = state.LagTimeout
+	// cancelPoll is the time between two checks of a cancel.
+	cancelPoll = 200 * time.Millisecond
+	// resendCancelEvery is how often a cancel or a reorder is repeated while it still seems necessary. The value is a
+	// rough choice.
+	resendCancelEvery = session.MetadataGracePeriod / 2
+)
 
 // Cancel cancels moves between brokers (KIP-455), and waits until the cluster shows that. A move that ends
-// before its cancel arrives is returned neither as cancelled nor as refused.
+// before its cancel arrives is in neither result. With an error, the results have the moves that were decided so far.
 //
 // Kafka's cancel restores the set of replicas but not their order, so Cancel restores the order with a
 // second request. Kafka 4.4 refuses that request if a replica is on a cordoned broker. Such a partition
@@ -34,7 +41,7 @@ func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, ref
 		session:      s,
 		pending:      moves,
 		sentAt:       map[cancelRequest]time.Time{},
-		showsBy:      map[state.TopicPartition]time.Time{},
+		visibleBy:    map[state.TopicPartition]time.Time{},
 		needsReorder: map[state.TopicPartition]bool{},
 	}
 	if err := c.runRounds(); err != nil || len(c.cancelled) == 0 {
@@ -52,6 +59,23 @@ func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, ref
 	return c.cancelled, c.refused, err
 }
 
+// cancelStage says how far the cancellation of a move has come.
+type cancelStage int
+
+const (
+	// In these two stages, a request is necessary.
+	sendCancel  cancelStage = iota // The move is still in progress.
+	sendReorder                    // The old brokers are back, but in another order than before the move.
+
+	// In this stage, only time helps.
+	waitForEnd // The move is over, but the metadata does not show the outcome yet.
+
+	// These stages are outcomes.
+	undone        // The replicas are as before the move.
+	tooLate       // The move finished before the cancel, or its topic was deleted.
+	wouldLoseData // A cancel would leave the partition without a live replica.
+)
+
 // cancellation is the state of one call of Cancel.
 type cancellation struct {
 	session *session.Session
@@ -64,11 +88,11 @@ type cancellation struct {
 
 	// sentAt is when each request was last sent.
 	sentAt map[cancelRequest]time.Time
-	// showsBy has a deadline for each partition. If Kafka has carried out the last request, the metadata
-	// must show it by then.
-	showsBy map[state.TopicPartition]time.Time
-	// needsReorder marks the partitions whose cancel is known to have changed the replica order. The metadata cannot
-	// be trusted for this, because a broker that has not even learned of the move still shows the old order.
+	// visibleBy has an entry for each partition with a request that Kafka has carried out, or may have. The entry is
+	// the time by which the metadata should show the last such request.
+	visibleBy map[state.TopicPartition]time.Time
+	// needsReorder marks the partitions for which Kafka has accepted a cancel that changes the replica order. The
+	// mark stays until Kafka accepts the reorder.
 	needsReorder map[state.TopicPartition]bool
 }
 
@@ -99,7 +123,7 @@ func (c *cancellation) runRounds() error {
 		if len(c.pending) == 0 {
 			break
 		}
-		if hasSentRequest := len(c.showsBy) > 0; hasSentRequest {
+		if awaitsMetadata := len(c.visibleBy) > 0; awaitsMetadata {
 			lag.Report(c.session, "the cancel of "+phrase.List("%s", lists.Map(c.pending, plans.Move.Key)))
 		}
 		if err := c.session.Sleep(cancelPoll); err != nil {
@@ -109,7 +133,8 @@ func (c *cancellation) runRounds() error {
 	return nil
 }
 
-// update compares the pending moves with the cluster, and returns those whose request is due.
+// update removes the moves that have reached an outcome from c.pending. It returns the moves whose request is due,
+// and notes these requests as sent.
 func (c *cancellation) update() map[cancelStage][]plans.Move {
 	now := c.session.View.At
 	due := map[cancelStage][]plans.Move{}
@@ -122,12 +147,7 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 			why := fmt.Sprintf("its old brokers %v are all down, so it would lose its leader", m.Before)
 			c.refused = append(c.refused, refusedCancel(m, why+". Start one of them, or let the move finish"))
 		case tooLate:
-			// The move leaves the pending list, and counts neither as cancelled nor as refused. But stale metadata of a
-			// cancelled move can look as if the move had finished. So the move stays while a cancel may still show.
-			exists := c.session.View.Partition(m.Key()) != nil
-			deadline, wasSent := c.showsBy[m.Key()]
-			cancelMayStillShow := exists && wasSent && now.Before(deadline)
-			if cancelMayStillShow {
+			if c.requestMayStillShow(m) {
 				pending = append(pending, m)
 			}
 		case waitForEnd:
@@ -135,8 +155,7 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 		case sendCancel, sendReorder:
 			pending = append(pending, m)
 			request := cancelRequest{stage: stage, partition: m.Key()}
-			const resendEvery = session.MetadataGracePeriod / 2
-			if now.Sub(c.sentAt[request]) >= resendEvery {
+			if lastSent, wasSent := c.sentAt[request]; !wasSent || now.Sub(lastSent) >= resendCancelEvery {
 				c.sentAt[request] = now
 				due[stage] = append(due[stage], m)
 			}
@@ -146,24 +165,48 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 	return due
 }
 
-// correctedStage returns how far the cancellation of a move has come. It corrects stageInView in two cases in which
-// the metadata can be stale.
+// requestMayStillShow reports whether a request for a move is so recent that the metadata may not show it yet. Until
+// then, a move that looks finished may in fact be cancelled. For example, after a cancel of [1 2] -> [1 2 3], a broker
+// that is behind still shows [1 2 3]. The finished move would have the same replicas.
+func (c *cancellation) requestMayStillShow(m plans.Move) bool {
+	if c.session.View.Partition(m.Key()) == nil {
+		return false // The topic was deleted.
+	}
+	deadline, hasDeadline := c.visibleBy[m.Key()]
+	return hasDeadline && c.session.View.At.Before(deadline)
+}
+
+// correctedStage returns how far the cancellation of a move has come. The view can come from a broker that is behind,
+// so correctedStage checks the result of stageInView against ballast's own requests.
 func (c *cancellation) correctedStage(m plans.Move) cancelStage {
 	shown := stageInView(c.session.View, m)
-	looksOver := shown == undone || c.session.View.Ending[m.Key()]
 	switch {
-	case looksOver && c.needsReorder[m.Key()]:
-		// Kafka has accepted a cancel that changes the order. So the reorder is due, whatever order the view shows.
+	case c.viewHidesReorder(m, shown):
 		return sendReorder
-	case shown == sendReorder && c.session.MayUndoMove(m.Key(), m.Before):
-		// The view shows the old replicas, but the move may have finished. A reorder would then copy the data back.
+	case shown == sendReorder && c.reorderMayCopy(m):
 		return waitForEnd
 	}
 	return shown
 }
 
-// send sends one request that cancels moves or restores their replica order, depending on stage. A move
-// whose request Kafka refuses is no longer pending.
+// viewHidesReorder reports whether a reorder is known to be necessary, although the view does not show the wrong order.
+// For example, Kafka has accepted the cancel of [1 2 3] -> [3 2 4], so the replicas are now [3 2 1]. A broker that is
+// behind shows one of two older lists:
+//   - [1 2 3], if the broker has not even learned of the move. The move then looks undone.
+//   - [3 2 4 1], if the broker has not learned of the cancel. The view then marks the move as Ending.
+func (c *cancellation) viewHidesReorder(m plans.Move, shown cancelStage) bool {
+	return c.needsReorder[m.Key()] && (shown == undone || c.session.View.Ending[m.Key()])
+}
+
+// reorderMayCopy reports whether a request for the old order could start a new move, because the view may be older
+// than m. For example, ballast has reordered [2 1] to [1 2], and then the move [1 2] -> [1 3] has finished. A broker
+// that has missed both changes shows [2 1], which looks like a cancelled move in the wrong order. But a request for
+// [1 2] would copy the data back to broker 2.
+func (c *cancellation) reorderMayCopy(m plans.Move) bool {
+	return c.session.MayUndoMove(m.Key(), m.Before)
+}
+
+// send sends one request that cancels moves or restores their replica order, depending on stage.
 func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 	if len(moves) == 0 {
 		return nil
@@ -185,25 +228,34 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 		return err
 	}
 	for i, m := range moves {
-		answer := errs[i]
-		switch {
-		case session.OutcomeOf(answer) != session.Rejected: // Kafka has carried out the request, or may have.
-			c.showsBy[m.Key()] = c.session.Clock.Now().Add(settings.ResendAfter(answer))
-			if answer == nil {
-				c.noteAccepted(stage, m)
-			}
-		case errors.Is(answer, kerr.NoReassignmentInProgress), errors.Is(answer, kerr.UnknownTopicOrPartition):
-			// The move is over. The next round shows how it ended.
-		case stage == sendReorder && state.IsCordonRefusal(answer):
-			c.cancelled = append(c.cancelled, m)
-			c.reorderRefused = append(c.reorderRefused, m.Key())
-			c.removeFromPending(m)
-		default:
-			c.refused = append(c.refused, refusedCancel(m, answer.Error()))
-			c.removeFromPending(m)
+		if session.OutcomeOf(errs[i]) == session.Rejected {
+			c.noteRejected(stage, m, errs[i])
+			continue
+		}
+		// Kafka has carried out the request, or may have. The request gets as long to show as a config write does.
+		timeToShow := settings.ResendAfter(errs[i])
+		c.visibleBy[m.Key()] = c.session.Clock.Now().Add(timeToShow)
+		if errs[i] == nil {
+			c.noteAccepted(stage, m)
 		}
 	}
 	return nil
+}
+
+// noteRejected handles the error with which Kafka has rejected a request for a move.
+func (c *cancellation) noteRejected(stage cancelStage, m plans.Move, answer error) {
+	switch {
+	case errors.Is(answer, kerr.NoReassignmentInProgress), errors.Is(answer, kerr.UnknownTopicOrPartition):
+		// The move is over. It stays pending until the view shows how it ended.
+	case stage == sendReorder && state.IsCordonRefusal(answer):
+		// The cancel itself has worked. Only the order stays wrong.
+		c.cancelled = append(c.cancelled, m)
+		c.reorderRefused = append(c.reorderRefused, m.Key())
+		c.removeFromPending(m)
+	default:
+		c.refused = append(c.refused, refusedCancel(m, answer.Error()))
+		c.removeFromPending(m)
+	}
 }
 
 // noteAccepted updates needsReorder after Kafka has accepted a request for a move.
@@ -230,18 +282,6 @@ func refusedCancel(m plans.Move, why string) step.Left {
 	return step.Left{Topic: m.Topic, Partitions: []int32{m.Partition}, Why: why}
 }
 
-// cancelStage says how far the cancellation of a move has come.
-type cancelStage int
-
-const (
-	sendCancel    cancelStage = iota // The move is still in progress.
-	sendReorder                      // The move was cancelled, but its replicas are in another order than before.
-	waitForEnd                       // The move is over, but the metadata does not show the outcome yet.
-	undone                           // The replicas are as before the move.
-	tooLate                          // The move finished before the cancel, or its topic was deleted.
-	wouldLoseData                    // A cancel would leave the partition without a live replica.
-)
-
 // stageInView returns how far the cancellation of a move has come in a view. It never returns
 // sendReorder while the move is in progress, because submitting the old list would then start a second
 // move.
@@ -266,9 +306,6 @@ func stageInView(v *session.View, m plans.Move) cancelStage {
 	return waitForEnd
 }
 
-// CancelTimeout is how long to wait for a cancel to become visible.
-const CancelTimeout = state.LagTimeout
-
 // ObserveMoves refreshes the session's view, and retries until the view has the moves in progress. If
 // ballast lacks the right to list them and the journal has no moves, a view without the list is good
 // enough.
@@ -280,7 +317,7 @@ func ObserveMoves(s *session.Session) error {
 		if !s.View.MovesUnknown {
 			return nil
 		}
-		canDoWithout := len(s.Recorded.Moves) == 0 && s.View.DeniesMoves()
+		canDoWithout := len(s.Recorded.Moves) == 0 && s.View.RefusesToListMoves()
 		if canDoWithout {
 			return nil
 		}

@@ -20,26 +20,26 @@ import (
 //
 // SafeToCancel also refuses a move that has taken over new replicas from an earlier move. Kafka's cancel would keep
 // those replicas, and so raise the replication factor. See plans.RunningMove.Inherited for an example.
+//
+// A move counts as safe if its cancel would leave no replica in sync at all. That case is left to Cancel and to Kafka,
+// which refuse with a more exact reason.
 func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, refused []step.Left, err error) {
 	if len(moves) == 0 {
 		return nil, nil, nil
 	}
-	topics := lists.Map(moves, func(m plans.Move) string { return m.Topic })
-	topics = lists.SortedUnique(topics)
-	shown, err := s.ReadConfigs(lists.Map(topics, temporary.MinISRKey), nil)
+	topics := lists.SortedUnique(lists.Map(moves, func(m plans.Move) string { return m.Topic }))
+	minISRs, err := readMinISRs(s, topics)
 	if err != nil {
 		return nil, nil, err
 	}
-	// Any one answer can have a stale ISR, so a cancel must be safe according to all answers.
-	// If too few brokers answer, the view decides alone, because a cancel must stay possible while brokers are down.
-	answers := append(s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), topics), s.View.Snapshot)
+	answers := metadataAnswers(s, topics)
 	for _, m := range moves {
 		if s.View.Inherited[m.Key()] != nil {
 			const why = "its move was given a new target, so Kafka's cancel would leave too many replicas. Let it finish"
 			refused = append(refused, refusedCancel(m, why))
 			continue
 		}
-		minISR := shown[temporary.MinISRKey(m.Topic)].Number()
+		minISR := minISRs[m.Topic]
 		stopsWrites := func(answer *state.Snapshot) bool {
 			return cancelStopsWrites(s.View, m, answer.Partition(m.Key()), minISR)
 		}
@@ -57,20 +57,44 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 	return safe, refused, nil
 }
 
-// SpareRepairs picks out the moves that a cancel should spare: the running repairs of partitions that refuse writes.
-// It returns all remaining moves as others. An error means that the command must stop.
+// readMinISRs returns the min ISR of each topic, or 0 if it is unknown. An error means that the command must stop.
+func readMinISRs(s *session.Session, topics []string) (map[string]int, error) {
+	readings, err := s.ReadConfigs(lists.Map(topics, temporary.MinISRKey), nil)
+	if err != nil {
+		return nil, err
+	}
+	minISRs := map[string]int{}
+	for _, topic := range topics {
+		minISRs[topic] = readings[temporary.MinISRKey(topic)].Number()
+	}
+	return minISRs, nil
+}
+
+// metadataAnswers asks two brokers for the metadata of the topics. It returns their answers, followed by the metadata
+// that the session's view already has. Any one of these can show a stale ISR, so a cancel must be safe in all of them.
+//
+// If too few brokers answer, MetadataFromTwo returns nil, and the result is only the view's metadata. That is no
+// error, because a cancel must stay possible while brokers are down.
+func metadataAnswers(s *session.Session, topics []string) []*state.Snapshot {
+	fresh := s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), topics)
+	return append(fresh, s.View.Snapshot)
+}
+
+// SpareRepairs splits moves into repairs, which a cancel should spare, and all others. A repair is a running move that
+// gives more online replicas to a partition that refuses writes. Each move's partition must be in the session's view.
+// An error means that the command must stop.
 func SpareRepairs(
 	s *session.Session, moves []plans.Move,
 ) (others []plans.Move, repairs []state.TopicPartition, err error) {
 	topics := lists.SortedUnique(lists.Map(moves, func(m plans.Move) string { return m.Topic }))
-	shown, err := s.ReadConfigs(lists.Map(topics, temporary.MinISRKey), nil)
+	minISRs, err := readMinISRs(s, topics)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, m := range moves {
 		p := s.View.Partition(m.Key())
 		// A cancel cannot be undone. So if the min ISR is unknown, assume that writes need all replicas.
-		minISR := cmp.Or(shown[temporary.MinISRKey(m.Topic)].Number(), len(m.Before))
+		minISR := cmp.Or(minISRs[m.Topic], len(m.Before))
 		if p.InFlight() && plans.RestoresWrites(s.View.Snapshot, p, m.After, minISR) {
 			repairs = append(repairs, m.Key())
 		} else {
@@ -81,22 +105,23 @@ func SpareRepairs(
 }
 
 // cancelStopsWrites reports whether a partition accepts writes with acks=all only because of the replicas
-// that its move adds. If minISR is 0, it is unknown, and the worst case is assumed.
+// that its move adds. A minISR of 0 means unknown.
 //
-// It returns false if a cancel would leave no replica in sync. The function Cancel, or Kafka itself, refuses such a
-// cancel with a more exact reason.
+// For example, take the move [1 2] -> [1 2 3 4] with a min ISR of 2 and the ISR [1 3]. A cancel drops broker 3 from the
+// ISR, and broker 1 alone is too few.
 func cancelStopsWrites(v *session.View, m plans.Move, p *state.Partition, minISR int) bool {
 	if p == nil {
 		return false
 	}
 	after := afterCancel(m, p)
-	switch {
-	case len(after.ISR) == len(p.ISR):
-		return false
-	case len(after.ISR) == 0:
-		return false
-	case minISR == 0: // In the worst case, writes need all replicas.
-		return len(after.ISR) < len(after.Replicas)
+	if len(after.ISR) == len(p.ISR) {
+		return false // No new replica is in sync yet, so writes cannot depend on one.
+	}
+	if len(after.ISR) == 0 {
+		return false // This cancel is harmful too, but Cancel or Kafka refuses it with a more exact reason.
+	}
+	if minISR == 0 {
+		return len(after.ISR) < len(after.Replicas) // Assume the worst case, in which writes need all replicas.
 	}
 	return v.Writable(p, minISR) && !v.Writable(after, minISR)
 }

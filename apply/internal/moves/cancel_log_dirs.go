@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -26,7 +27,7 @@ func LogDirMovesToCancel(s *session.Session, all bool) ([]plans.LogDirMove, erro
 	if !all {
 		return moves, nil
 	}
-	snap, err := s.SnapshotOf(nil)
+	snap, err := s.SnapshotOf(nil) // This reads the whole cluster, and waits for no particular topic.
 	if err != nil {
 		return nil, err
 	}
@@ -41,60 +42,110 @@ func LogDirMovesToCancel(s *session.Session, all bool) ([]plans.LogDirMove, erro
 func CancelLogDirMoves(
 	s *session.Session, moves []plans.LogDirMove,
 ) (cancelled []plans.LogDirMove, refused []step.Left, err error) {
-	// over has the moves that have ended, but not because of this cancel.
-	var over []plans.LogDirMove
-	sent := map[state.AlterLogDir]bool{}      // the moves whose cancel was sent
-	lastErrs := map[state.AlterLogDir]error{} // the result of each move's latest cancel
-	began := s.Clock.Now()
-	for len(moves) > 0 {
-		answers := s.Cluster.ReplicaSizes(s.ReadCtx, partitionsByBroker(moves))
-		overdue := s.Clock.Now().Sub(began) > session.MetadataGracePeriod
-		var unanswered, moving []plans.LogDirMove
-		var requests []state.AlterLogDir // requests[i] cancels moving[i].
-		for _, m := range moves {
-			answer, answered := answers[m.Broker]
-			currentDir, futureDir := answer.Find(m.TopicPartition)
-			wasSent, lastErr := sent[m.Request()], lastErrs[m.Request()]
-			// If the move finishes right before the cancel arrives, the cancel starts a move back to the
-			// old log dir. That move has to be cancelled too.
-			isMoving := futureDir == m.To || (wasSent && futureDir == m.From)
-			hasStopped := answered && !isMoving
-			hasArrived := currentDir == m.To
-			mustGiveUp := overdue || !s.View.Alive[m.Broker] || session.OutcomeOf(lastErr) == session.Rejected
-			switch {
-			case hasStopped && wasSent && !hasArrived:
-				cancelled = append(cancelled, m)
-			case hasStopped:
-				over = append(over, m)
-			case mustGiveUp:
-				refused = append(refused, refusedDirCancel(m, lastErr))
-			case answered:
-				moving = append(moving, m)
-				cancel := state.AlterLogDir{TopicPartition: m.TopicPartition, Broker: m.Broker, Path: currentDir}
-				requests = append(requests, cancel)
-			default:
-				unanswered = append(unanswered, m)
-			}
-		}
-		requestErrs, err := disks.AlterLogDirs(s, journal.OpCancelLogDir, requests)
-		for i, requestErr := range requestErrs {
-			sent[moving[i].Request()] = true
-			lastErrs[moving[i].Request()] = requestErr
-		}
-		moves = append(unanswered, moving...)
-		if err == nil && len(moves) > 0 {
-			err = s.Sleep(cancelPoll)
-		}
-		if err != nil {
-			return cancelled, refused, err
+	c := dirCanceller{session: s, began: s.Clock.Now()}
+	for _, m := range moves {
+		c.open = append(c.open, &dirCancel{move: m})
+	}
+	for len(c.open) > 0 {
+		if err := c.round(); err != nil {
+			return c.cancelled, c.refused, err
 		}
 	}
-	if partitions := PartitionsOfDirMoves(cancelled); len(partitions) > 0 {
+	if partitions := PartitionsOfDirMoves(c.cancelled); len(partitions) > 0 {
 		message := fmt.Sprintf("Cancelled %s between log dirs: %s",
 			phrase.Count(len(partitions), "move"), phrase.List("%s", partitions))
 		s.Emit(event.Event{Kind: event.Canceled, Partitions: partitions, Message: message})
 	}
-	return cancelled, refused, recordLogDirMoves(s, journal.KindLost, slices.Concat(cancelled, over))
+	// This record tells the journal that the moves no longer run. A refused move may still run, so it is left out.
+	return c.cancelled, c.refused, recordLogDirMoves(s, journal.KindLost, slices.Concat(c.cancelled, c.over))
+}
+
+// dirCanceller is the state of one call of CancelLogDirMoves. Each move begins in open, and ends in one of the
+// other three lists.
+type dirCanceller struct {
+	session *session.Session
+	began   time.Time
+	open    []*dirCancel
+
+	cancelled []plans.LogDirMove
+	// over has the moves that have ended, but not because of a cancel.
+	over []plans.LogDirMove
+	// refused has the moves whose cancel the broker has rejected, or has not confirmed.
+	refused []step.Left
+}
+
+// dirCancel is the attempt to cancel one move between log dirs.
+type dirCancel struct {
+	move plans.LogDirMove
+	// wasSent means that a cancel was sent at least once. lastErr is the result of the latest one.
+	wasSent bool
+	lastErr error
+}
+
+// round asks the brokers where the replicas of the open moves are, and sends a cancel for each move that still runs.
+// If any move stays open, round then sleeps, so that the brokers have time to act.
+func (c *dirCanceller) round() error {
+	s := c.session
+	openMoves := lists.Map(c.open, func(d *dirCancel) plans.LogDirMove { return d.move })
+	answers := s.Cluster.ReplicaSizes(s.ReadCtx, partitionsByBroker(openMoves))
+	overdue := s.Clock.Now().Sub(c.began) > session.MetadataGracePeriod
+
+	var unanswered, running []*dirCancel
+	var requests []state.AlterLogDir // requests[i] cancels running[i].
+	for _, d := range c.open {
+		m := d.move
+		answer, answered := answers[m.Broker]
+		currentDir, futureDir := answer.Find(m.TopicPartition) // Both are "" without an answer.
+		switch {
+		case answered && !d.stillCopies(futureDir):
+			c.noteStopped(d, currentDir)
+		case overdue || c.isHopeless(d):
+			c.refused = append(c.refused, refusedDirCancel(m, d.lastErr))
+		case answered:
+			running = append(running, d)
+			requests = append(requests, state.AlterLogDir{TopicPartition: m.TopicPartition, Broker: m.Broker, Path: currentDir})
+		default:
+			unanswered = append(unanswered, d)
+		}
+	}
+
+	requestErrs, err := disks.AlterLogDirs(s, journal.OpCancelLogDir, requests)
+	if err != nil {
+		return err
+	}
+	for i, requestErr := range requestErrs {
+		running[i].wasSent, running[i].lastErr = true, requestErr
+	}
+	c.open = append(unanswered, running...)
+	if len(c.open) == 0 {
+		return nil
+	}
+	return s.Sleep(cancelPoll)
+}
+
+// stillCopies reports whether there is a copy to cancel. futureDir is the log dir into which the broker is copying
+// the replica, or "".
+//
+// A cancel can itself start a copy. Take a move from /a to /b, whose cancel asks for /a. If the move finishes just
+// before the cancel arrives, the broker starts to copy back to /a. The next cancel stops that copy by asking for /b.
+func (d *dirCancel) stillCopies(futureDir string) bool {
+	copiesBack := d.wasSent && futureDir == d.move.From
+	return futureDir == d.move.To || copiesBack
+}
+
+// noteStopped records the result of a move that no longer copies. currentDir is where its replica is now. If the
+// replica has reached the target, the move has finished, even if a cancel was sent.
+func (c *dirCanceller) noteStopped(d *dirCancel, currentDir string) {
+	if d.wasSent && currentDir != d.move.To {
+		c.cancelled = append(c.cancelled, d.move)
+	} else {
+		c.over = append(c.over, d.move)
+	}
+}
+
+// isHopeless reports whether another cancel cannot help, because the broker is down or has rejected the last one.
+func (c *dirCanceller) isHopeless(d *dirCancel) bool {
+	return !c.session.View.Alive[d.move.Broker] || session.OutcomeOf(d.lastErr) == session.Rejected
 }
 
 // PartitionsOfDirMoves returns the partitions of the given moves between log dirs.

@@ -49,13 +49,13 @@ func (k *Reassign) cancelUnableToFinish() (bool, error) {
 	for _, m := range lists.Filter(k.queue.front, func(m *move) bool { return startedByBallast(k.session, m.Task) }) {
 		failedDir := k.space.failedTarget(m)
 		switch {
-		case m.hasCopyThatStays():
-			continue // The takeover decides whether to cancel this move.
-		case failedDir != nil && !k.intoFailedDir[m]:
-			k.intoFailedDir[m] = true
+		case m.isLeftToTakeover():
+			continue
+		case failedDir != nil && !k.handledFailedDir[m]:
+			k.handledFailedDir[m] = true
 			reasons[m] = fmt.Sprintf("%s has failed", failedDir)
 			k.session.Warn("The %s cannot finish: %s", m.Task, reasons[m])
-		case m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate:
+		case k.shouldCancelStalled(m):
 			reasons[m] = m.Blocker.Why
 		default:
 			continue
@@ -75,6 +75,20 @@ func (k *Reassign) cancelUnableToFinish() (bool, error) {
 	return len(candidates) > 0, k.cancel(candidates, reasons)
 }
 
+// shouldCancelStalled reports whether a move has stalled, and on_failed_gate asks for a cancel. If the cancel is
+// refused, the run keeps trying only until it postpones the move, which means that it stops waiting for the move.
+func (k *Reassign) shouldCancelStalled(m *move) bool {
+	return m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate
+}
+
+// isLeftToTakeover reports whether a cancel of m would throw away a copy that this run's plan still wants.
+//
+// For example, an earlier run has started m as [1 2 3] -> [1 4 5], and the log dir on broker 5 has failed. This run
+// plans [1 4 6], so the copy on broker 4 is still useful. The planned move then decides how m ends. See takeover.go.
+func (m *move) isLeftToTakeover() bool {
+	return m.later != nil && state.Overlap(m.receivers, m.later.Move.After)
+}
+
 // cancel cancels moves that ballast has started, and fails their tasks with the given reasons.
 func (k *Reassign) cancel(moves []*move, reasons map[*move]string) error {
 	cancelled, refused, err := Cancel(k.session, lists.Map(moves, k.toCancel))
@@ -88,8 +102,12 @@ func (k *Reassign) cancel(moves []*move, reasons map[*move]string) error {
 	return err
 }
 
-// toCancel returns the journal's record of a running move, for Cancel. Its Before has the replicas that a cancel
-// leaves. After a retarget, these include the new replicas that the move has inherited.
+// toCancel returns the journal's record of a running move, for Cancel. The result's Before has the replicas that the
+// partition will have after the cancel.
+//
+// These are usually the replicas that the move has started from. But a move that has replaced another one can inherit
+// a copy. If [1 2 3] -> [1 4 5] was redirected to [1 4 6], Kafka no longer lists broker 4 as being added, so a cancel
+// keeps that replica. The view does list inherited replicas in Adding.
 func (k *Reassign) toCancel(m *move) plans.Move {
 	recorded := k.session.RecordedMove(m.Partition())
 	if inherited := k.session.View.Inherited[m.Partition()]; inherited != nil {

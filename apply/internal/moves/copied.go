@@ -9,55 +9,84 @@ import (
 	"ballast/state"
 )
 
-// This file sums the copied bytes by broker, for the throttles.
+// This file counts the bytes that each broker has sent and received for the copies of this run. The throttles
+// compare these totals over time to learn how fast each broker copies.
 
-// copied brings m.received and m.sent up to the last reading, and returns them by throttle. Received bytes are under
-// the key of the follower throttle, and sent bytes under that of the leader throttle. If the receiver of a copy has not
-// answered, both the receiver and the partition's leader get unknownBytes.
-func (m *meter) copied() map[temporary.Key]int64 {
-	var unknown []state.BrokerID
-	for _, mv := range m.queue.front {
+// updateTotals adds the progress that the latest reading has found to m.received and m.sent.
+func (m *meter) updateTotals() {
+	for _, mv := range m.queue.front { // A move that has started is in the front, also after it has finished.
 		if mv.Status == step.Pending || mv.isFullyCounted {
 			continue
 		}
 		m.countNewBytes(mv)
-		for _, id := range mv.receivers {
-			if mv.Status == step.Submitted && m.isUnresponsive(id) {
-				unknown = state.Union(unknown, id, m.session.View.Leader(mv.Partition()))
-			}
+		if mv.Finished() {
+			mv.isFullyCounted = true
+			mv.counted, mv.onDisk = nil, nil
 		}
 	}
-	bytes := map[temporary.Key]int64{}
+}
+
+// countNewBytes adds the growth of a move's copies since the last call to m.received and m.sent. If a copy had 30 MB
+// and now has 50 MB, both its receiver and the partition's leader get 20 MB more.
+//
+// The totals never fall. If a copy shrinks, for example through retention, its growth is counted from the smaller size.
+// Growth that is found while the partition has no known leader is added to neither total, not even later.
+func (m *meter) countNewBytes(mv *move) {
+	if mv.counted == nil {
+		mv.counted = map[state.BrokerID]int64{}
+	}
+	leaderIndex := mv.remaining.Source
+	for _, receiver := range mv.receivers {
+		size := mv.copiedTo(receiver)
+		growth := size - mv.counted[receiver]
+		mv.counted[receiver] = size
+		if growth > 0 && leaderIndex != schedule.None {
+			leader := m.brokers[leaderIndex]
+			m.received[receiver] += growth
+			m.sent[leader] += growth
+		}
+	}
+}
+
+// copiedTo returns the size in bytes of the move's copy on a receiver.
+func (m *move) copiedTo(receiver state.BrokerID) int64 {
+	lastReadSize := m.onDisk[receiver]
+	if m.Status != step.Succeeded {
+		return lastReadSize
+	}
+	// The copy is complete, but the last reading may have seen only a part of it.
+	fullSize := m.remaining.Bytes // Bytes is the size of a whole copy, however much of it has arrived.
+	return max(lastReadSize, fullSize)
+}
+
+// totalsByThrottle returns two totals for each broker. The key of its follower throttle has the bytes received, and
+// the key of its leader throttle has the bytes sent. Both are unknownBytes for the brokersWithUnknownTotals.
+func (m *meter) totalsByThrottle() map[temporary.Key]int64 {
+	unknown := m.brokersWithUnknownTotals()
+	totals := map[temporary.Key]int64{}
 	for _, id := range m.brokers {
 		received, sent := m.received[id], m.sent[id]
 		if slices.Contains(unknown, id) {
 			received, sent = unknownBytes, unknownBytes
 		}
-		bytes[temporary.BrokerKey(id, state.FollowerRate)] = received
-		bytes[temporary.BrokerKey(id, state.LeaderRate)] = sent
+		totals[temporary.BrokerKey(id, state.FollowerRate)] = received
+		totals[temporary.BrokerKey(id, state.LeaderRate)] = sent
 	}
-	return bytes
+	return totals
 }
 
-// countNewBytes adds to m.received and m.sent what a move has copied since the last call.
-func (m *meter) countNewBytes(mv *move) {
-	if mv.counted == nil {
-		mv.counted = map[state.BrokerID]int64{}
-	}
-	for _, id := range mv.receivers {
-		bytes := mv.onDisk[id]
-		if mv.Status == step.Succeeded {
-			bytes = max(bytes, mv.remaining.Bytes) // The copy may have finished after the last reading.
+// brokersWithUnknownTotals returns the receiver and the leader of each running copy whose receiver does not answer.
+// Only the receiver reports the size of a copy, so the leader's total lacks the same bytes as the receiver's.
+func (m *meter) brokersWithUnknownTotals() (unknown []state.BrokerID) {
+	for _, mv := range m.queue.front {
+		if mv.Status != step.Submitted || mv.isFullyCounted {
+			continue
 		}
-		if added := bytes - mv.counted[id]; added > 0 && mv.remaining.Source != schedule.None {
-			m.received[id] += added
-			sender := m.brokers[mv.remaining.Source] // Source is an index, not a broker id.
-			m.sent[sender] += added
+		for _, receiver := range mv.receivers {
+			if m.isUnresponsive(receiver) {
+				unknown = state.Union(unknown, receiver, m.session.View.Leader(mv.Partition()))
+			}
 		}
-		mv.counted[id] = bytes
 	}
-	if mv.Finished() {
-		mv.isFullyCounted = true
-		mv.counted, mv.onDisk = nil, nil
-	}
+	return unknown
 }

@@ -22,7 +22,7 @@ func TestPendingMovesAreMeasuredInTurns(t *testing.T) {
 	Expect(t, "partitions that the receiver is asked about", len(k.meter.receiverQueries()[3]), 1)
 	measured := map[*move]bool{}
 	for range 3 {
-		due := k.meter.pendingToMeasure()
+		due := k.meter.chooseForLeaders(nil)
 		Expect(t, "moves in a reading", len(due), 2*pendingPerReading)
 		maps.Copy(measured, lists.Set(due))
 	}
@@ -34,7 +34,7 @@ func TestAMoveDoesNotStartWithAnOldSize(t *testing.T) {
 	k.meter.leadersAsked = k.session.Clock.Now()
 	k.meter.unresponsive[1] = k.meter.leadersAsked.Add(time.Hour)
 	fresh, stale := k.queue.front[0], k.queue.front[1]
-	fresh.hasFreshSize = true
+	fresh.wasSizeRequested = true
 	k.meter.measureBeforeStart([]*move{fresh, stale})
 	Expect(t, "the size that was just read", fresh.remaining.Bytes, 1e6)
 	Expect(t, "the size that its leader does not confirm", stale.remaining.Bytes, -1)

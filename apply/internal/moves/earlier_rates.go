@@ -16,23 +16,34 @@ import (
 // speed. However, Kafka has one rate per broker. So while this run's own copies use a broker, the watched copies on
 // that broker share this run's rate.
 
-// keepsRate reports whether a move keeps the throttle that an earlier run gave it, instead of following this run's.
-func (t *throttles) keepsRate(m *move) bool {
-	if isInPlan := m.Step != nil; isInPlan {
-		return false
+// keepsEarlierRate reports whether a move keeps the rate that an earlier run gave it. If not, the move follows this
+// run's throttle.
+func (t *throttles) keepsEarlierRate(m *move) bool {
+	if m.Step != nil {
+		return false // The move is part of this run's plan.
 	}
-	// A run without a throttle leaves the earlier rate in place. There are two exceptions: -throttle has turned
-	// the throttle off, or the earlier rate is that of a pause.
-	hasNoThrottleSetting := t.rates == nil && !t.job.ThrottleGiven
-	if hasNoThrottleSetting && !t.wasSlowed(m) {
+	if t.hasNoThrottleSetting() && !t.wasSlowed(m) {
+		// This run has no rate to give to the move. But if a pause has slowed the move, the present rate is only meant
+		// for the pause, and is no reason to keep the move slow.
 		return true
 	}
-	if later := m.later; later != nil { // This run's plan moves the same partition again.
-		// m follows this run's throttle, unless the later move is about to cancel m.
-		isAboutToBeCancelled := later.takeover == plans.CancelFirst && later.Active() && later.Blocker == nil
-		return isAboutToBeCancelled
+	if m.later != nil {
+		// This run's plan moves the same partition again, so the speed of m matters to this run, even with -target.
+		// The speed no longer matters once the copies of m are about to be discarded.
+		return m.isAboutToBeCancelled()
 	}
 	return m.Unrelated // A move outside -target is left alone.
+}
+
+// hasNoThrottleSetting reports whether neither the plan nor the -throttle flag asks for a speed. A -throttle flag that
+// turns the throttle off does ask for a speed: the full one.
+func (t *throttles) hasNoThrottleSetting() bool { return t.rates == nil && !t.job.ThrottleGiven }
+
+// isAboutToBeCancelled reports whether the planned move m.later will cancel m as soon as it gets its turn. m.later must
+// not be nil. While the planned move is blocked, or if the run no longer waits for it, m keeps copying.
+func (m *move) isAboutToBeCancelled() bool {
+	planned := m.later
+	return planned.takeover == plans.CancelFirst && planned.Active() && planned.Blocker == nil
 }
 
 // earlierRates returns the throttles that earlier runs have left on brokers, in bytes per second.
@@ -57,9 +68,12 @@ func earlierRates(s *session.Session, job *step.Job) map[temporary.Key]int64 {
 
 // initialOverride returns the rate that was set on a broker itself when the command started. A default does not count.
 func initialOverride(job *step.Job, key temporary.Key) (rate int64, known bool) {
-	id, _ := key.Broker()
 	rate, known = initialRate(job, key)
-	return rate, known && key.OwnValue(job.Initial.Broker(id).Config) != nil
+	if !known {
+		return rate, false
+	}
+	id, _ := key.Broker()
+	return rate, key.OwnValue(job.Initial.Broker(id).Config) != nil
 }
 
 // wasThrottled reports whether an earlier run has put a move into the list of throttled followers, even if somebody has
@@ -77,20 +91,21 @@ func (t *throttles) wasThrottled(m *move) bool {
 	return slices.Contains(entries, "*") || slices.ContainsFunc(m.receivers, isListed)
 }
 
-// rateUse says which copies use a broker's rate.
+// rateUse says which copies use a broker's rate. If both fields are set, the rate is shared.
 type rateUse struct {
-	kept bool // A copy that should keep the rate of an earlier run uses it.
-	own  bool // A copy that follows this run's throttle uses it.
+	byEarlierRun bool // A copy that should keep the rate of an earlier run uses it.
+	byThisRun    bool // A copy that follows this run's throttle uses it. So this run has a throttle.
 }
 
 type rateUses map[temporary.Key]rateUse
 
-func (u rateUses) add(key temporary.Key, keepsRate bool) {
+// add notes that a copy uses a rate.
+func (u rateUses) add(key temporary.Key, keepsEarlierRate bool) {
 	use := u[key]
-	if keepsRate {
-		use.kept = true
+	if keepsEarlierRate {
+		use.byEarlierRun = true
 	} else {
-		use.own = true
+		use.byThisRun = true
 	}
 	u[key] = use
 }
@@ -107,39 +122,47 @@ func (t *throttles) earlierRate(key temporary.Key) (rate int64, known bool) {
 	return initialOverride(t.job, key)
 }
 
-// keepEarlierRates puts the rates of earlier runs back into wanted, for the copies that should keep their speed.
-// It leaves a rate as wanted while this run's own copies use that rate too.
+// keepEarlierRates corrects the rates in the map wanted, so that the copies of earlier runs keep their speed. The
+// caller has already filled the map with this run's rates.
+//
+// For example, an earlier run has left 10 MB/s on broker 2, and this run's rate is 50 MB/s. Broker 2 then gets:
+//   - 50 MB/s while copies of both runs use the broker;
+//   - 10 MB/s while only the earlier run's copies use the broker;
+//   - 10 MB/s, the lower rate, if this run stops while copies of both runs use the broker.
 func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
 	for key, use := range uses {
-		if !use.kept {
+		if !use.byEarlierRun {
 			continue
 		}
 		earlier, known := t.earlierRate(key)
 		if !known {
 			continue
 		}
-		if use.own {
-			t.rememberCut(key)
-		}
-		switch {
-		case !use.own: // Only the copies of earlier runs use the rate.
-			wanted[key] = t.wantAtMostCut(key, earlier)
-		case !t.session.Stopping: // The copies of both runs share this run's rate.
-		case isLeftByPause(t.session, t.job, key): // The earlier rate is that of a pause, so this run's rate stays.
-		default: // The run is stopping, and nobody will adjust the shared rate any more. So leave the lower one.
-			own := int64(topicconfig.IntValue(wanted[key].Value))
-			wanted[key] = t.wantAtMostCut(key, min(earlier, own))
+		if use.byThisRun {
+			t.shareRate(wanted, key, earlier)
+		} else {
+			wanted[key] = t.wantCappedRate(key, earlier)
 		}
 	}
 }
 
-// rememberCut notes a rate if this run has cut it because of a high write delay. The cut then still limits
-// the rate after this run's own copies have ended.
-func (t *throttles) rememberCut(key temporary.Key) { t.afterCut[key] = t.rates.AfterCut(key) }
+// shareRate handles a rate that copies of both runs use. This run's rate applies until the run stops.
+func (t *throttles) shareRate(wanted temporary.Wanted, key temporary.Key, earlier int64) {
+	t.afterCut[key] = t.rates.AfterCut(key) // wantCappedRate still needs this after this run's copies have ended.
+	if !t.session.Stopping {
+		return
+	}
+	if isLeftByPause(t.session, t.job, key) {
+		return // The earlier rate was only meant for a pause, so it must not come back.
+	}
+	// The copies go on after the run has stopped, and nobody adjusts their rate then. So leave the lower rate.
+	thisRunsRate := int64(topicconfig.IntValue(wanted[key].Value))
+	wanted[key] = t.wantCappedRate(key, min(earlier, thisRunsRate))
+}
 
-// wantAtMostCut asks for a rate, but for no more than rememberCut has noted. For example, after a cut to 10 MB/s,
-// an earlier rate of 50 MB/s comes back as only 10 MB/s.
-func (t *throttles) wantAtMostCut(key temporary.Key, rate int64) temporary.Want {
+// wantCappedRate returns the request for a rate, without undoing a cut. A cut is when this run lowers a rate because of
+// a high write delay. For example, after a cut to 10 MB/s, an earlier rate of 50 MB/s comes back as only 10 MB/s.
+func (t *throttles) wantCappedRate(key temporary.Key, rate int64) temporary.Want {
 	if limit := t.afterCut[key]; limit > 0 {
 		rate = min(rate, limit)
 	}

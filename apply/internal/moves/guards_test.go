@@ -53,7 +53,7 @@ func TestACopyNeedsALogDirWithRoom(t *testing.T) {
 		f := NewFixture(t, "1,2")
 		k, m := planMove(f, "1,2", "1,3")
 		f.Disks.Dirs[3][0].LogDir = c.dir
-		_, _, blocker := k.space.targets(m)
+		_, _, blocker := k.space.chooseLogDirs(m)
 		Expect(t, name, GateOf(blocker), c.want)
 	}
 }
@@ -118,7 +118,7 @@ func TestAHoldLastsWhileAMoveNeedsIt(t *testing.T) {
 		m.Postponed = c.postponed
 		f.Stopping = c.stopping
 		wanted := temporary.Wanted{}
-		k.writes.temporary(wanted, k.queue)
+		k.writes.addWanted(wanted, k.queue)
 		_, held := wanted[OrdersMinISR]
 		Expect(t, name, held, c.want)
 	}

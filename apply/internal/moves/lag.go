@@ -33,13 +33,15 @@ func (k *Reassign) IsShown(t *step.Task, topic *state.Topic) bool {
 		// already begins with the target.
 		return slices.Equal(replicas, target)
 	}
+	// The old list lacks the receivers. So a list that begins with the target's brokers, in any order, is a new one.
 	return len(replicas) >= len(target) && state.SameSet(replicas[:len(target)], target)
 }
 
-// IsUrgent implements step.Urgent, for the repair of a partition that refuses writes.
+// IsUrgent implements step.Urgent. A move is urgent if it repairs a partition that refuses writes.
 func (k *Reassign) IsUrgent(t *step.Task) bool { return restoresWrites(k.session, k.job, *t.Move) }
 
-// warnOfUnconfirmed warns of the repairs that start before the brokers show their throttle.
+// warnOfUnconfirmed warns of the moves that start before the brokers show their throttle. Such a move is always a
+// repair, because throttles.inPlace lets only urgent moves start that early.
 func (t *throttles) warnOfUnconfirmed(starting []*move) {
 	early := lists.Filter(starting, func(m *move) bool { return !t.isConfirmed(m) })
 	if len(early) > 0 {

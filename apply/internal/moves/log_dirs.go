@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"ballast/apply/event"
@@ -16,7 +15,6 @@ import (
 	"ballast/apply/internal/step"
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
-	"ballast/apply/throttle"
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -29,6 +27,8 @@ import (
 // metadata does not show such a move. Only DescribeLogDirs does, as a future replica in the target log
 // dir. In an entry of disks.Logs, Dir is the replica's current log dir. Future is the log dir that
 // receives the copy, or nil if no move is running.
+//
+// log_dir_rates.go chooses the throttles of these moves.
 type MoveLogDir struct {
 	step.Basic
 	session  *session.Session
@@ -64,7 +64,8 @@ type dirMove struct {
 	size int64
 	// arrived is how many bytes are in the target log dir.
 	arrived int64
-	// windowStart is the size of the original replica at the start of the current trafficWindow.
+	// windowStart is the size of the original replica at the start of the current trafficWindow. It is zero until
+	// a reading shows the copy.
 	windowStart sample
 	// writeRate is how many bytes per second producers write to the replica. Retention stops during the
 	// move, so the growth of the replica shows this rate.
@@ -78,17 +79,19 @@ type dirMove struct {
 // dirBroker is the state of all log dir moves on one broker. They share one throttle, so one move can
 // stand still while another advances.
 type dirBroker struct {
-	// answered is true if the broker answered the last read of the log dirs.
+	// answered is true if the last read of the log dirs has data from the broker. It is false if the broker gave no
+	// answer, and also if it was not asked (see partitionsToRead).
 	answered bool
 	// askAgain is the earliest time to ask the broker again after it gave no answer.
 	askAgain time.Time
 	// advanced is when one of the moves last started or got closer to its end.
 	advanced time.Time
-	// stalled is set if a move in progress has stalled. It blocks the broker's pending moves.
-	stalled *event.Blocker
-	// needsThrottle is true once a move has started or is about to start.
+	// blocker is set while a running move has stalled, or Kafka refuses to cancel it. No further move starts on the
+	// broker then. In each round that reads the log dirs, Read clears blocker, Check sets it, and Gate returns it.
+	blocker *event.Blocker
+	// needsThrottle is set when Admit first chooses a move on the broker, and stays set. See announceMove.
 	needsThrottle bool
-	// rate is the throttle that the last round has asked for.
+	// rate is the throttle that the last round has asked for, in bytes per second.
 	rate string
 	// copied is how many bytes the moves have copied in this run.
 	copied int64
@@ -161,24 +164,18 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 	k.measured = now
 	for _, b := range k.brokers {
 		b.answered = false
-		b.stalled = nil
+		b.blocker = nil
 	}
-	ask := map[state.BrokerID][]state.TopicPartition{}
-	for _, t := range tasks {
-		id := t.DirMove.Broker
-		canAsk := k.session.View.Alive[id] && !now.Before(k.brokers[id].askAgain)
-		awaitsOtherTask := t.Blocked()
-		if canAsk && !awaitsOtherTask {
-			ask[id] = append(ask[id], t.Partition())
-		}
-	}
+	ask := k.partitionsToRead(tasks, now)
 	answers := k.disks.Read(ask)
 	took := k.session.Clock.Now().Sub(now)
 	for id := range ask {
 		b := k.brokers[id]
 		_, b.answered = answers[id]
 		if !b.answered {
-			b.askAgain = now.Add(2 * took) // A broker that hangs must not slow down every round.
+			// A broker that hangs must not slow down every round. For example, if this read began at 0 s and gave up
+			// at 10 s, the rounds until 20 s run without asking the broker.
+			b.askAgain = now.Add(2 * took)
 		}
 	}
 	for _, t := range tasks {
@@ -188,6 +185,21 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 	}
 	k.noteCopied()
 	return k.session.StopReason()
+}
+
+// partitionsToRead returns the partitions of the tasks by broker. It leaves out the tasks that wait for another task,
+// the brokers that are down, and the brokers that have recently given no answer.
+func (k *MoveLogDir) partitionsToRead(tasks []*step.Task, now time.Time) map[state.BrokerID][]state.TopicPartition {
+	ask := map[state.BrokerID][]state.TopicPartition{}
+	for _, t := range tasks {
+		id := t.DirMove.Broker
+		canAsk := k.session.View.Alive[id] && !now.Before(k.brokers[id].askAgain)
+		awaitsOtherTask := t.Blocked()
+		if canAsk && !awaitsOtherTask {
+			ask[id] = append(ask[id], t.Partition())
+		}
+	}
+	return ask
 }
 
 // noteCopied passes the bytes that each broker has copied so far to the throttle's rate control.
@@ -222,26 +234,33 @@ func (k *MoveLogDir) measure(m *dirMove) {
 	if log.Future == nil {
 		return
 	}
-	isFirstReading := m.windowStart.at.IsZero()
+	left := m.size - log.FutureBytes
+	if isFirstReading := m.windowStart.at.IsZero(); isFirstReading {
+		k.noteAdvance(m, left)
+		m.windowStart = sample{k.measured, m.size}
+		return
+	}
 	// The replica grows while it is copied. So the move advances only if less is left to copy than ever before.
-	if left := m.size - log.FutureBytes; left < m.leastLeft || isFirstReading {
-		m.leastLeft = left
-		k.brokers[m.replica.Broker].advanced = k.measured
+	if left < m.leastLeft {
+		k.noteAdvance(m, left)
 	}
 	if passed := k.measured.Sub(m.windowStart.at); passed >= trafficWindow {
-		if !isFirstReading {
-			m.writeRate = max(0, m.size-m.windowStart.bytes) / int64(passed/time.Second)
-		}
+		m.writeRate = max(0, m.size-m.windowStart.bytes) / int64(passed/time.Second)
 		m.windowStart = sample{k.measured, m.size}
 	}
 }
 
+// noteAdvance records that a move has only the given bytes left to copy. That restarts its broker's stall timeout.
+func (k *MoveLogDir) noteAdvance(m *dirMove, left int64) {
+	m.leastLeft = left
+	k.brokers[m.replica.Broker].advanced = k.measured
+}
+
+// Check reports how far a move is. It first handles the cases in which the broker's log dirs are irrelevant or unknown.
 func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	m := k.byTask[t]
 	id := m.replica.Broker
 	p := k.session.View.Partition(t.Partition())
-	log := k.disks.Logs[m.replica]
-	to := k.disks.Dir(id, t.DirMove.To)
 	isOfEarlierRun := t.Step == nil
 	switch {
 	case p == nil:
@@ -255,21 +274,37 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 		return step.InProgress(down.LastingIf(k.health.WasDead[id]))
 	case !k.brokers[id].answered:
 		return step.Unreadable("broker %d does not report its log dirs", id)
-	case to == nil || to.Offline:
-		return step.Conflict("log dir %q has failed or was removed", t.DirMove.To)
-	case log.Future == to:
+	}
+	return k.checkLogDirs(m)
+}
+
+// checkLogDirs is the part of Check that uses the broker's log dirs. If the move is running and has a blocker,
+// checkLogDirs also sets dirBroker.blocker.
+func (k *MoveLogDir) checkLogDirs(m *dirMove) step.Observation {
+	b := k.brokers[m.replica.Broker]
+	to := k.disks.Dir(m.replica.Broker, m.DirMove.To)
+	if to == nil || to.Offline {
+		return step.Conflict("log dir %q has failed or was removed", m.DirMove.To)
+	}
+	// Package disks has one *LogDir for each log dir, so the pointers can be compared.
+	log := k.disks.Logs[m.replica]
+	if log.Future == to {
 		blocker := cmp.Or(m.cancelRefused, k.stall(m))
-		k.brokers[id].stalled = cmp.Or(k.brokers[id].stalled, blocker)
+		b.blocker = cmp.Or(b.blocker, blocker)
 		return step.InProgress(blocker)
-	case log.Future != nil:
+	}
+	if log.Future != nil {
 		return step.Conflict("%s is moving it to %q", k.session.OtherStarter(), log.Future.Path)
+	}
+	// No copy is running, so only the replica's current log dir matters.
+	switch {
 	case log.Dir == to:
 		return step.Completed
 	case log.Dir == nil:
 		return step.Conflict("no working log dir has it")
-	case log.Dir.Path != t.DirMove.From:
-		return step.Conflict("it is now in %q, but the plan moves it from %q", log.Dir.Path, t.DirMove.From)
-	case t.DirMove.InFlight: // The move was running when the plan was made, but the replica has stayed where it was.
+	case log.Dir.Path != m.DirMove.From:
+		return step.Conflict("it is now in %q, but the plan moves it from %q", log.Dir.Path, m.DirMove.From)
+	case m.DirMove.InFlight: // The move was running when the plan was made, but the replica has stayed where it was.
 		return step.Conflict("%s", k.Info().WhyReverted)
 	}
 	return step.NotStarted
@@ -278,7 +313,8 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 // stall returns a blocker if no move on the broker of m has advanced for stall_timeout, and otherwise nil.
 func (k *MoveLogDir) stall(m *dirMove) *event.Blocker {
 	idle := k.measured.Sub(k.brokers[m.replica.Broker].advanced)
-	minTimeout := k.session.Poll.Rounds(4) // Progress shows only once per round, and a large cluster has long rounds.
+	// Progress shows only once per round, and a large cluster has long rounds. So wait for at least a few rounds.
+	minTimeout := k.session.Poll.Rounds(4)
 	// A copy can fall behind its producers until their write rate is measured and added to the throttle.
 	// The two extra traffic windows leave time for that.
 	timeout := max(k.job.Limits.StallTimeout.Duration(), minTimeout) + 2*trafficWindow
@@ -294,8 +330,8 @@ func (k *MoveLogDir) startedByUs(m *dirMove) bool {
 	return k.session.Recorded.HasLogDirMove(m.DirMove.Request())
 }
 
-// isOwnInFlight reports whether ballast has started a move, and the move has not ended.
-func (k *MoveLogDir) isOwnInFlight(m *dirMove) bool {
+// isOursInFlight reports whether this run or an earlier one has started a move, and the move has not ended.
+func (k *MoveLogDir) isOursInFlight(m *dirMove) bool {
 	return m.Status == step.Submitted && k.startedByUs(m)
 }
 
@@ -331,7 +367,7 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 		return k.disks.NoSpace(to, t.Partition(), m.size)
 	}
 	return cmp.Or(
-		k.brokers[id].stalled,
+		k.brokers[id].blocker,
 		k.health.Unhealthy,
 		k.health.CatchingUp[id],
 		k.settings.Gate(settings.ThrottleGate, temporary.LogDirRateKey(id), id),
@@ -359,6 +395,7 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		id := m.replica.Broker
 		to := k.disks.Dir(id, t.DirMove.To)
 		k.markIfTooLong(m, queued[id])
+		endsTooLate := t.Turn == step.TooLong
 		if lacksSpace[to] {
 			continue
 		}
@@ -368,11 +405,10 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		}
 		isBatchFull := len(inFlight)+len(start) >= k.job.Limits.MaxBatchPartitions
 		isBrokerBusy := queued[id] >= fullQueue
-		if t.Turn == step.TooLong || isBatchFull || isBrokerBusy {
+		if endsTooLate || isBatchFull || isBrokerBusy {
 			continue
 		}
-		k.stopInheritingRates()
-		k.brokers[id].needsThrottle = true
+		k.announceMove(id)
 		if k.awaitsThrottle(id) {
 			continue
 		}
@@ -383,24 +419,13 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 	return start, nil
 }
 
-// markIfTooLong notes whether a move would end after -max-duration, if it first has to queue for the given time.
+// markIfTooLong gives a move the turn TooLong if it would end after -max-duration, and otherwise takes that turn away.
+// The argument queued is how long the move must first wait for the other moves of its broker.
 func (k *MoveLogDir) markIfTooLong(m *dirMove, queued time.Duration) {
 	hasDeadline := k.session.TimeLeft() > 0
 	endsIn := queued + k.timeToCopy(m)
 	m.SetTurnIf(hasDeadline && endsIn > k.session.TimeLeft(), step.TooLong)
 	m.NeverFits = m.Turn == step.TooLong && k.timeToCopy(m) > k.session.MaxDuration
-}
-
-// stopInheritingRates stops the throttles of earlier runs from capping this run's rates, on all brokers.
-func (k *MoveLogDir) stopInheritingRates() {
-	if rates := k.rates(); rates != nil {
-		rates.StopInheriting()
-	}
-}
-
-// awaitsThrottle reports whether the run has a throttle that a broker has not confirmed yet.
-func (k *MoveLogDir) awaitsThrottle(id state.BrokerID) bool {
-	return k.limit() > 0 && !k.settings.InPlace(temporary.LogDirRateKey(id), k.brokers[id].rate, id)
 }
 
 // timeToCopy estimates how long the rest of a move takes at the full throttle.
@@ -429,18 +454,30 @@ func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 	if why := k.disks.WhyUnsafe(log.Future); why != "" {
 		return why
 	}
-	// The source log dir grows while retention is stopped. After a cancel, retention can take five minutes
-	// to run again (log.retention.check.interval.ms), so look twice that far ahead.
+	if why := k.whySourceFills(m); why != "" {
+		return why
+	}
+	if blocker := k.stall(m); blocker != nil && k.job.Limits.OnFailedGate == config.CancelOnFailedGate {
+		return blocker.Why
+	}
+	return ""
+}
+
+// whySourceFills returns a reason if a running move is about to fill its source log dir, and otherwise "". Retention
+// stops during the move, so the replica grows at its write rate until the move ends.
+//
+// Only the growth of the next ten minutes counts. The check repeats in every round, so it only has to leave enough time
+// for a cancel to help. After a cancel, retention can take five minutes to run again
+// (log.retention.check.interval.ms). Ten minutes is twice that.
+func (k *MoveLogDir) whySourceFills(m *dirMove) string {
 	const horizonSeconds = 2 * 5 * 60
+	log := k.disks.Logs[m.replica]
 	bytesPerSecond := cmp.Or(k.rateOf(m.replica.Broker), schedule.Unthrottled)
 	secondsLeft := (m.size - log.FutureBytes) / bytesPerSecond
 	growth := m.writeRate * min(secondsLeft, horizonSeconds)
 	if log.Dir.Usable.Known && growth > log.Dir.Usable.Bytes {
 		return fmt.Sprintf("%s has only %s free, and would grow by %s while the move stops retention",
 			log.Dir, phrase.Bytes(log.Dir.Usable.Bytes), phrase.Bytes(growth))
-	}
-	if blocker := k.stall(m); blocker != nil && k.job.Limits.OnFailedGate == config.CancelOnFailedGate {
-		return blocker.Why
 	}
 	return ""
 }
@@ -449,7 +486,7 @@ func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 // move is throttled to almost nothing, and the run stops waiting for it.
 func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 	for _, m := range k.moves {
-		canCancel := k.isOwnInFlight(m) && m.cancelRefused == nil && k.brokers[m.replica.Broker].answered
+		canCancel := k.isOursInFlight(m) && m.cancelRefused == nil && k.brokers[m.replica.Broker].answered
 		if !canCancel {
 			continue
 		}
@@ -474,124 +511,4 @@ func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 		}
 	}
 	return tried, nil
-}
-
-// throttles returns the throttles that both kinds of move share.
-func (k *MoveLogDir) throttles() *throttles { return k.reassign.throttles }
-
-// rates returns the part that chooses each broker's rate, or nil if the run has no throttle.
-func (k *MoveLogDir) rates() *throttle.Rates { return k.throttles().rates }
-
-// limit returns the throttle in bytes per second, or 0 if there is none.
-func (k *MoveLogDir) limit() int64 { return k.throttles().ceiling() }
-
-// rateOf returns the bytes per second at which a broker is currently allowed to copy, or 0 if there is no
-// throttle.
-func (k *MoveLogDir) rateOf(id state.BrokerID) int64 {
-	if k.limit() == 0 {
-		return 0
-	}
-	return k.rates().Of(id)
-}
-
-// Temporary asks for a throttle on each broker that moves replicas, or is about to. A later step
-// overrides an earlier one:
-//
-//  1. A pause slows the running moves. Without a pause or a throttle, they can keep an earlier run's rate.
-//  2. If the run has a throttle, wantRates chooses the rates.
-//  3. A move that Kafka has refused to cancel gets the lowest rate.
-func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
-	hasThrottle := k.limit() > 0
-	for _, m := range lists.Filter(k.moves, k.isOwnInFlight) {
-		key := temporary.LogDirRateKey(m.replica.Broker)
-		switch {
-		case k.session.Pause != nil:
-			k.throttles().slower.lower(wanted, key)
-		case !hasThrottle && k.keepsEarlierThrottle(m):
-			wanted.Keep(key)
-		}
-	}
-	if hasThrottle {
-		k.wantRates(wanted)
-	}
-	for _, m := range k.moves {
-		if m.cancelRefused != nil && m.Status == step.Submitted {
-			// The lowest possible rate almost pauses the move.
-			wanted[temporary.LogDirRateKey(m.replica.Broker)] = temporary.Want{Value: "1"}
-		}
-	}
-}
-
-// keepsEarlierThrottle reports whether a run without a throttle leaves a move's earlier throttle in place.
-func (k *MoveLogDir) keepsEarlierThrottle(m *dirMove) bool {
-	switch {
-	case m.Unrelated: // The move is outside -target.
-		return true
-	case k.job.ThrottleGiven: // The user has turned the throttle off with -throttle.
-		return false
-	case isLeftByPause(k.session, k.job, temporary.LogDirRateKey(m.replica.Broker)):
-		return false
-	}
-	return true
-}
-
-// wantRates asks for the rates of a run that has a throttle. The rate at which producers write to the moving replicas
-// is added to the throttle, because the copy must keep up with it.
-//
-// The rate of a move that an earlier run has started depends on -target:
-//
-//   - Inside -target, the move gets this run's rate. The earlier rate can cap it at first (see Rates.Inherit).
-//   - Outside -target, the move keeps its rate, unless other moves need the same throttle (see keepEarlierRates).
-func (k *MoveLogDir) wantRates(wanted temporary.Wanted) {
-	writeRates := map[state.BrokerID]int64{}
-	hasMoveToStart := map[state.BrokerID]bool{}
-	for _, m := range lists.Filter(k.moves, k.needsRateNow) {
-		id := m.replica.Broker
-		writeRates[id] += m.writeRate
-		if m.Status == step.Pending {
-			hasMoveToStart[id] = true
-		}
-	}
-	uses := k.rateUses()
-	for key, bytesPerSecond := range k.rates().LogDirThrottles(k.session.View.At, writeRates) {
-		id, _ := key.Broker()
-		b := k.brokers[id]
-		newRate := strconv.FormatInt(bytesPerSecond, 10)
-		// A rate that changed in every round would never be confirmed, and the next move would never start.
-		// So the rate changes only if no move waits for its confirmation, or if the change is a cut.
-		awaitsConfirmation := hasMoveToStart[id] && k.throttles().isRateUnconfirmed(key, b.rate, id)
-		if !awaitsConfirmation || isCut(b.rate, newRate) {
-			b.rate = newRate
-		}
-		wanted[key] = temporary.Want{Value: b.rate, Steered: k.throttles().isSteered(b.rate)}
-	}
-	k.throttles().keepEarlierRates(wanted, uses)
-}
-
-// willStart reports whether a move is pending, and is expected to start in this run.
-func (k *MoveLogDir) willStart(m *dirMove) bool {
-	return m.Status == step.Pending && m.WillRun(k.session.Stopping)
-}
-
-// needsRateNow reports whether a move is about to start, or is running outside a pause.
-func (k *MoveLogDir) needsRateNow(m *dirMove) bool {
-	isAboutToStart := k.willStart(m) && k.brokers[m.replica.Broker].needsThrottle
-	runsUnpaused := k.isOwnInFlight(m) && k.session.Pause == nil
-	return isAboutToStart || runsUnpaused
-}
-
-// rateUses returns, for each broker's throttle, whether its moves need this run's rate, an earlier rate, or both.
-func (k *MoveLogDir) rateUses() rateUses {
-	uses := rateUses{}
-	for _, m := range k.moves {
-		key := temporary.LogDirRateKey(m.replica.Broker)
-		if k.willStart(m) {
-			uses.addOwn(key) // A pending move counts too. Otherwise it would queue behind moves at the earlier rate.
-		}
-		if k.needsRateNow(m) {
-			keepsEarlierRate := m.Unrelated // The move is outside -target.
-			uses.add(key, keepsEarlierRate)
-		}
-	}
-	return uses
 }

@@ -16,6 +16,9 @@ import (
 // meter measures the moves between brokers: how large their partitions are, and how far their copies have
 // come. It reads both from the sizes in the log dirs. The offset lag that brokers report is of no use,
 // because it is 0 throughout a copy.
+//
+// A reading is one set of requests for the log dirs. Every reading asks the receivers how far their copies have come.
+// A leader reading also asks the leaders for the sizes of the partitions.
 type meter struct {
 	session *session.Session
 	job     *step.Job
@@ -28,13 +31,14 @@ type meter struct {
 
 	// sizes has the size in bytes of each partition on its leader.
 	sizes map[state.TopicPartition]int64
-	// unresponsive has the brokers that gave no answer, with the time at which to ask them again.
+	// unresponsive has the brokers whose last request got no answer, with the time at which to ask them again. A broker
+	// stays in the map after that time, until it answers.
 	unresponsive map[state.BrokerID]time.Time
-	// measured is when the receiving brokers were last asked.
+	// measured is when the latest reading began. The extra requests of measureBeforeStart do not count as a reading.
 	measured time.Time
-	// leadersAsked is when the leaders were last asked.
+	// leadersAsked is when the latest leader reading began.
 	leadersAsked time.Time
-	// sampleStart is the index among the pending moves at which the last rotating sample began. See pendingToMeasure.
+	// sampleStart is the index among the pending moves at which the rotating sample begins. See advanceSample.
 	sampleStart int
 
 	// received and sent count the bytes of this run's copies per broker.
@@ -52,13 +56,13 @@ type copyProgress struct {
 	remaining schedule.Move
 	// copies counts all copies, also those that are in sync.
 	copies int
-	// hasFreshSize means that the partition's size was included the last time that measure asked the leaders, or that
-	// measureBeforeStart has asked for it since.
-	hasFreshSize bool
+	// wasSizeRequested means that the partition's size was requested in the latest leader reading, or after it. The
+	// leader need not have answered. If the field is false, measureBeforeStart requests the size before the move starts.
+	wasSizeRequested bool
 	// outline is the partition's outline at the time when remaining was computed.
 	outline outline
 	// arrived is the number of bytes that all copies have received together. A copy that is in sync counts as
-	// its full size plus one byte.
+	// its full size plus joinCredit.
 	arrived int64
 	// onDisk has the size in bytes of the copy on each receiver.
 	onDisk map[state.BrokerID]int64
@@ -76,14 +80,20 @@ type copyProgress struct {
 	// copyFrom is the offset at which the copies start. See state.Offsets.CopyFrom. It no longer changes
 	// once the move has started.
 	copyFrom int64
-	// untiered is the size of the leader's log from copyFrom on, which is all that a copy must receive. It is known
-	// only if the copies skip earlier records, which are in tiered storage.
+	// untiered is the size of the leader's log from copyFrom on, which is all that a copy must receive. It is set only
+	// if the copies skip earlier records, which are in tiered storage. Otherwise, a copy must receive the whole log.
 	untiered state.Size
 
 	backlogWatch
 	writeMeter
 }
 
+// joinCredit makes it count as progress when a copy joins the ISR. A copy can have all of its bytes some time before it
+// joins. Without this extra byte, joining would not shrink the move's backlog, which noteBacklog watches to find moves
+// that fall behind their producers.
+const joinCredit = 1
+
+// sample is a number of bytes at a point in time.
 type sample struct {
 	at    time.Time
 	bytes int64
@@ -103,13 +113,14 @@ func (c *copyProgress) copySize(ofLeader int64) int64 {
 	}
 	bytes := c.untiered.Bytes
 	// A copy that an earlier run has started can begin at an earlier offset, and be larger.
-	for _, arrived := range c.onDisk {
-		bytes = max(bytes, arrived)
+	for _, ofReceiver := range c.onDisk {
+		bytes = max(bytes, ofReceiver)
 	}
 	return min(bytes, ofLeader)
 }
 
-// arrivedPerCopy returns the mean size of the copies that are not in sync yet.
+// arrivedPerCopy returns the mean size of the copies that are not in sync yet. The result can be a few bytes too high,
+// because it includes the joinCredit of the other copies.
 func (c *copyProgress) arrivedPerCopy() int64 {
 	unfinished := len(c.remaining.To)
 	bytesOfFinished := int64(c.copies-unfinished) * c.bytesPerCopy()
@@ -171,42 +182,53 @@ func (m *meter) indices(brokers []state.BrokerID) (out []int32) {
 	return out
 }
 
-// measure reads the log dirs if a reading is due, and reports whether it did. With everySecond, a reading
-// is due every second on a small cluster.
-//
-// The receivers report how far the copies have come, and the leaders report the sizes of the partitions. Those sizes
-// change slowly, so on a large cluster only some readings ask the leaders.
+// measure takes a reading if it is time for one, and reports whether it did. With everySecond, a small cluster gets a
+// reading every second.
 func (m *meter) measure(everySecond bool) bool {
 	now := m.session.Clock.Now()
-	minInterval := time.Second
-	if !everySecond {
-		// The time between two readings grows with the age of the run, up to sizesEvery.
-		grown := min(m.session.Elapsed()/5, sizesEvery)
-		minInterval = max(minInterval, grown)
-	}
+	minInterval := m.minReadingInterval(everySecond)
 	if now.Sub(m.measured) < m.session.Poll.CopiesEvery(minInterval) {
 		return false
 	}
 	m.measured = now
-	withLeaders := now.Sub(m.leadersAsked) >= max(minInterval, m.session.Poll.Rounds(8))
-	due := lists.Filter(m.queue.front, func(mv *move) bool { return mv.Status == step.Submitted && len(mv.receivers) > 0 })
+	isLeaderReading := m.isLeaderReadingDue(now, minInterval)
+	moves := lists.Filter(m.queue.front, func(mv *move) bool {
+		return mv.Status == step.Submitted && len(mv.receivers) > 0
+	})
 	ask := m.receiverQueries()
-	if withLeaders {
-		due = append(due, m.pendingToMeasure()...)
-		m.addLeaderQueries(ask, due)
+	if isLeaderReading {
+		moves = m.chooseForLeaders(moves)
+		m.addLeaderQueries(ask, moves)
 	}
 	if hasAsked := m.readLogDirs(ask); !hasAsked {
 		return false
 	}
-	if withLeaders {
+	if isLeaderReading {
 		m.leadersAsked = now
-		m.measureTraffic(due, now)
+		m.measureTraffic(moves, now)
 	}
-	m.updateMoves(due)
+	m.updateMoves(moves)
 	if m.session.MaxDuration > 0 {
 		m.speeds.add(now, m.backlogs())
 	}
 	return true
+}
+
+// minReadingInterval returns the shortest time between two readings. Without everySecond, that time grows with the age
+// of the run: it is 1s for the first 5s, and reaches sizesEvery after 15s.
+func (m *meter) minReadingInterval(everySecond bool) time.Duration {
+	if everySecond {
+		return time.Second
+	}
+	fifthOfRun := m.session.Elapsed() / 5
+	return max(time.Second, min(fifthOfRun, sizesEvery))
+}
+
+// isLeaderReadingDue reports whether a reading should also ask the leaders. The sizes of partitions change slowly, so
+// the leaders are asked at most every few rounds. On a large cluster, where rounds are long, most readings skip them.
+func (m *meter) isLeaderReadingDue(now time.Time, minInterval time.Duration) bool {
+	const roundsBetween = 8
+	return now.Sub(m.leadersAsked) >= max(minInterval, m.session.Poll.Rounds(roundsBetween))
 }
 
 // sizeQueries has the partitions to ask each broker about.
@@ -226,64 +248,80 @@ func (m *meter) receiverQueries() sizeQueries {
 	return ask
 }
 
+// addLeaderQueries adds the partition of each move to the queries for its leader.
 func (m *meter) addLeaderQueries(ask sizeQueries, moves []*move) {
 	for _, mv := range moves {
 		leader := m.session.View.Leader(mv.Partition())
 		ask[leader] = append(ask[leader], mv.Partition())
-		mv.hasFreshSize = true
 	}
 }
 
-// pendingPerReading is how many of the next pending moves each reading measures. It is also the size of the rotating
-// sample of the other pending moves.
+// chooseForLeaders begins a leader reading, and returns the moves that it covers: the given submitted moves, and some
+// of the pending ones. It advances the rotating sample, and updates wasSizeRequested.
+func (m *meter) chooseForLeaders(submitted []*move) []*move {
+	pending := m.queue.where(func(mv *move) bool { return mv.Status == step.Pending && len(mv.receivers) > 0 })
+	m.advanceSample(len(pending))
+	chosen := slices.Concat(submitted, m.pendingToMeasure(pending))
+	for _, mv := range pending {
+		mv.wasSizeRequested = false
+	}
+	for _, mv := range chosen {
+		mv.wasSizeRequested = true
+	}
+	return chosen
+}
+
+// pendingPerReading is how many of the next pending moves each leader reading measures. It is also the size of the
+// rotating sample of the other pending moves.
 const pendingPerReading = 300
 
-// pendingToMeasure returns the pending moves whose sizes to read from the leaders: the next to start, all of unknown
-// size, and a rotating sample of the rest. So a reading costs about the same for a plan of any size.
-// It also clears hasFreshSize of all pending moves that copy data.
-func (m *meter) pendingToMeasure() (due []*move) {
-	pending := m.queue.where(func(mv *move) bool { return mv.Status == step.Pending && len(mv.receivers) > 0 })
-	m.sampleStart += pendingPerReading // Each call samples the next group of moves.
-	if m.sampleStart >= len(pending) {
-		m.sampleStart = pendingPerReading // Start over, right after the moves that every reading includes.
+// advanceSample moves the rotating sample to the next group of pending moves. The sample leaves out the first group,
+// which every leader reading measures anyway. With 1000 pending moves, it starts at 300, 600, 900, and again at 300.
+func (m *meter) advanceSample(pendingCount int) {
+	m.sampleStart += pendingPerReading
+	if m.sampleStart >= pendingCount {
+		m.sampleStart = pendingPerReading
 	}
+}
+
+// pendingToMeasure returns the pending moves whose sizes to read from the leaders: the next to start, the rotating
+// sample, and all of unknown size. So the requests stay small even for a huge plan. pending is in the queue's order.
+func (m *meter) pendingToMeasure(pending []*move) (chosen []*move) {
 	for i, mv := range pending {
-		mv.hasFreshSize = false
 		startsSoon := i < pendingPerReading
 		isInSample := i >= m.sampleStart && i < m.sampleStart+pendingPerReading
 		lacksSize := mv.remaining.Bytes < 0
 		if startsSoon || isInSample || lacksSize {
-			due = append(due, mv)
+			chosen = append(chosen, mv)
 		}
 	}
-	return due
+	return chosen
 }
 
-// measureBeforeStart measures the given moves if the last reading has left them out. A move must not claim disk space
-// based on a size that is hours old. If a leader does not answer, the partition's size becomes unknown.
+// measureBeforeStart measures the given moves if the latest leader reading has left them out. A move must not claim
+// disk space based on a size that is hours old. So the old size is dropped first, and the size stays unknown if the
+// leader does not answer.
 func (m *meter) measureBeforeStart(moves []*move) {
-	stale := lists.Filter(moves, func(mv *move) bool { return !mv.hasFreshSize && len(mv.receivers) > 0 })
-	isBeforeFirstReading := m.leadersAsked.IsZero()
-	if len(stale) == 0 || isBeforeFirstReading {
+	leftOut := lists.Filter(moves, func(mv *move) bool { return !mv.wasSizeRequested && len(mv.receivers) > 0 })
+	isBeforeFirstReading := m.leadersAsked.IsZero() // The sizes are then still those that newMeter took from the view.
+	if len(leftOut) == 0 || isBeforeFirstReading {
 		return
 	}
-	for _, mv := range stale {
+	for _, mv := range leftOut {
 		delete(m.sizes, mv.Partition())
+		mv.wasSizeRequested = true
 	}
 	ask := sizeQueries{}
-	m.addLeaderQueries(ask, stale)
+	m.addLeaderQueries(ask, leftOut)
 	m.readLogDirs(ask)
-	m.measureTraffic(stale, m.session.Clock.Now())
-	m.updateMoves(stale)
+	m.measureTraffic(leftOut, m.session.Clock.Now())
+	m.updateMoves(leftOut)
 }
 
-// readLogDirs sends the queries, except to brokers that are down or unresponsive. It reports whether it sent any.
+// readLogDirs sends the queries to the brokers that can be asked, and stores the sizes that leaders report. It reports
+// whether it sent any query. The waits of unresponsive brokers are set and tested with the time of the latest reading.
 func (m *meter) readLogDirs(ask sizeQueries) bool {
-	maps.DeleteFunc(ask, func(id state.BrokerID, _ []state.TopicPartition) bool {
-		askAgainAt := m.unresponsive[id]
-		isStillSkipped := m.measured.Before(askAgainAt) // m.measured is the start of the latest call of measure that was due.
-		return !m.session.View.Alive[id] || isStillSkipped
-	})
+	maps.DeleteFunc(ask, func(id state.BrokerID, _ []state.TopicPartition) bool { return !m.isAskable(id, m.measured) })
 	if len(ask) == 0 {
 		return false
 	}
@@ -304,6 +342,13 @@ func (m *meter) readLogDirs(ask sizeQueries) bool {
 	return true
 }
 
+// isAskable reports whether a broker may get a request at the given time. The broker must be alive. If it is
+// unresponsive, its wait must be over.
+func (m *meter) isAskable(id state.BrokerID, at time.Time) bool {
+	askAgainAt := m.unresponsive[id] // It is zero for a broker that answers.
+	return m.session.View.Alive[id] && !at.Before(askAgainAt)
+}
+
 // isUnresponsive reports whether the last request for a broker's log dirs has failed.
 func (m *meter) isUnresponsive(id state.BrokerID) bool { return !m.unresponsive[id].IsZero() }
 
@@ -313,9 +358,8 @@ func (m *meter) isUnresponsive(id state.BrokerID) bool { return !m.unresponsive[
 func (m *meter) measureTraffic(moves []*move, now time.Time) {
 	due := lists.Filter(moves, func(mv *move) bool {
 		leader := m.session.View.Leader(mv.Partition())
-		canAsk := m.session.View.Alive[leader] && !now.Before(m.unresponsive[leader])
 		isCopying := mv.Status == step.Submitted
-		return canAsk && mv.isDue(now, isCopying)
+		return m.isAskable(leader, now) && mv.isDue(now, isCopying)
 	})
 	if len(due) == 0 {
 		return
@@ -340,22 +384,25 @@ func (m *meter) measureTraffic(moves []*move, now time.Time) {
 			continue
 		}
 		log := state.LogReading{At: now, Offsets: o, Size: state.KnownSize(size)}
-		mv.updateUntiered(log) // This must come first, because addReading changes wasCopying.
+		mv.updateUntiered(log)
 		isCopying := mv.Status == step.Submitted
 		mv.addReading(log, isCopying)
 		m.disks.WriteRates[mv.Partition()] = mv.writeRate
 	}
 }
 
-// updateUntiered updates copyFrom and untiered from a new reading of the leader's log.
+// updateUntiered updates copyFrom and untiered from the leader's latest offsets. Call it before addReading, while
+// writeMeter.wasCopying still says whether the copy was running when the previous offsets were read.
 func (c *copyProgress) updateUntiered(log state.LogReading) {
-	wasAlreadyCopying := c.wasCopying // A running copy keeps the offset at which it started.
-	if !wasAlreadyCopying {
+	if !c.wasCopying { // A copy that was already running keeps the offset at which it started.
 		c.copyFrom = log.Offsets.CopyFrom
 	}
-	skipsRecords := c.copyFrom > log.Offsets.Earliest
-	skippedBytes := log.BytesBefore(c.copyFrom)
-	c.untiered = state.Size{Bytes: log.Size.Bytes - skippedBytes, Known: skipsRecords}
+	copiesWholeLog := c.copyFrom <= log.Offsets.Earliest
+	if copiesWholeLog {
+		c.untiered = state.Size{}
+		return
+	}
+	c.untiered = state.KnownSize(log.Size.Bytes - log.BytesBefore(c.copyFrom))
 }
 
 // updateMoves recomputes what the given moves have to copy, and sorts the queue again.
@@ -458,8 +505,7 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 		mv.onDisk[id] = copied
 		if inSync {
 			mv.joined = state.Union(mv.joined, id)
-			// With the extra byte, the backlog in noteBacklog shrinks when a copy that has all bytes joins the ISR.
-			mv.arrived += mv.bytesPerCopy() + 1
+			mv.arrived += mv.bytesPerCopy() + joinCredit
 		} else {
 			mv.arrived += copied
 		}
@@ -473,7 +519,9 @@ func (c *copyProgress) hasAdvanced(id state.BrokerID, copied int64, inSync bool,
 	if !slices.Contains(c.joined, id) {
 		return hasGrown || inSync
 	}
-	// A copy that has finished keeps growing with every new record, and stale metadata can show it as out
-	// of sync. Its growth counts as progress only if it has really fallen behind again.
-	return hasGrown && !inSync && copied < previousSize
+	// The copy has been in sync before. It keeps growing with every new record, which must not hide that another copy
+	// of the move stands still. So its growth counts only if it has fallen behind again. The ISR alone does not prove
+	// that, because the metadata can be stale. The copy must also be smaller than the partition was a reading ago.
+	isStillCatchingUp := !inSync && copied < previousSize // This is false if previousSize is unknownBytes.
+	return hasGrown && isStillCatchingUp
 }

@@ -20,20 +20,27 @@ func (m *move) isReplacedOrUnrelated() bool {
 
 // findOutage returns the partitions that refuse writes with acks=all, and that accept them after their moves.
 func (k *Reassign) findOutage() (partitions []state.TopicPartition) {
-	view := k.session.View
 	for m := range k.queue.all() {
-		if m.isReplacedOrUnrelated() || !restoresWrites(k.session, k.job, *m.Move) {
-			continue
-		}
-		// The move adds online replicas, but the partition may still have fewer than its min ISR.
-		online := view.Online(view.Partition(m.Partition()), m.Move.After)
-		expectedAfterMove := &state.Partition{Replicas: m.Move.After, ISR: online}
-		if view.Writable(expectedAfterMove, minISRDuringMoves(k.job, m.Topic)) {
+		if !m.isReplacedOrUnrelated() && k.endsOutage(m) {
 			partitions = append(partitions, m.Partition())
 		}
 	}
 	slices.SortFunc(partitions, state.TopicPartition.Compare)
 	return partitions
+}
+
+// endsOutage reports whether the partition of m refuses writes now, and will accept them once m has finished.
+//
+// More online replicas are not always enough. With a min ISR of 3, a move that raises their number from 1 to 2 passes
+// restoresWrites, but the partition still refuses writes.
+func (k *Reassign) endsOutage(m *move) bool {
+	if !restoresWrites(k.session, k.job, *m.Move) {
+		return false
+	}
+	view := k.session.View
+	onlineAfterMove := view.Online(view.Partition(m.Partition()), m.Move.After)
+	required := view.RequiredISR(&state.Partition{Replicas: m.Move.After}, minISRDuringMoves(k.job, m.Topic))
+	return len(onlineAfterMove) >= required
 }
 
 // reportEndOfOutage emits one event as soon as all partitions in k.outage accept writes.
@@ -67,6 +74,8 @@ func (k *Reassign) acceptsWrites(tp state.TopicPartition, minISR int) bool {
 }
 
 // allAcceptWrites reports whether every partition of the cluster is known to accept writes with acks=all.
+// It judges by each topic's regular min ISR, even while ballast has lowered that value temporarily. A topic whose min
+// ISR is unknown is missing from k.health.MinISR, and so gets the value 0.
 func (k *Reassign) allAcceptWrites() bool {
 	for tp := range k.session.View.Partitions {
 		if !k.acceptsWrites(tp, k.health.MinISR[tp.Topic]) {
@@ -87,6 +96,7 @@ func (k *Reassign) copiesLeft() (copies int) {
 		if m.whole != nil { // m.Move is only the first of two stages.
 			planned = m.whole
 		}
+		// A move that replaces an earlier move starts from m.sources, and not from planned.Before. See takeover.go.
 		added := state.Without(planned.After, m.sources)
 		copies += state.CountWithout(added, p.ISR)
 	}

@@ -37,7 +37,8 @@ type pacer struct {
 	writeDelay *throttle.Report
 	// latestDelay is the last measured write delay of the slowest broker in seconds, or nil if it is unknown.
 	latestDelay *float64
-	// measuredAt is when the last measurement succeeded, or was skipped because nothing was copying.
+	// measuredAt is when the last measurement succeeded, or was skipped because nothing was copying. So the
+	// time since then is a time of copying that no measurement has covered yet.
 	measuredAt time.Time
 	// warnedOfFailures is true if the run has warned that the measurements are failing.
 	warnedOfFailures bool
@@ -70,6 +71,7 @@ func (p *pacer) measure() {
 	if p.monitor == nil {
 		return
 	}
+	// The monitor has its own schedule. Poll.Interval slows that schedule down in a cluster with many partitions.
 	if p.monitor.Due() && p.session.Clock.Now().Sub(p.measuredAt) >= p.session.Poll.Interval {
 		p.steer(rates)
 	}
@@ -77,9 +79,10 @@ func (p *pacer) measure() {
 
 // measureBaseline measures the write delay of the brokers that will copy for this run's plan. If it succeeds, it sets
 // p.monitor. The moves of earlier runs are not in the plan, so a run that only watches them gets no baseline.
+// A run tries this only once, even if it finds nothing to measure.
 func (p *pacer) measureBaseline(rates *throttle.Rates) {
 	willCopy := func(t *step.Task) bool {
-		// During a pause, only repairs copy.
+		// During a pause, a move copies only if it makes a partition accept writes again.
 		canCopy := p.session.Pause == nil || (t.Move != nil && restoresWrites(p.session, p.job, *t.Move))
 		isInPlan := t.Step != nil
 		return isInPlan && !t.Finished() && canCopy
@@ -116,8 +119,9 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 // steer measures the write delay of the brokers that copy, and lets rates adapt to it.
 func (p *pacer) steer(rates *throttle.Rates) {
 	usesRates := func(m *move) bool {
+		// Kafka throttles only the moves that are in their topic's throttled replica lists.
 		isThrottled := p.throttles.listed[m] != nil
-		return isThrottled && !p.throttles.keepsRate(m) // A move can keep the rate that an earlier run gave it.
+		return isThrottled && !p.throttles.keepsEarlierRate(m)
 	}
 	isRunning := func(m *dirMove) bool { return m.Status == step.Submitted }
 	copying := p.brokersOf(lists.Filter(p.queue.front, usesRates), lists.Filter(p.dirMoves, isRunning))
@@ -168,8 +172,8 @@ func (p *pacer) warnOfLowestRate(rates *throttle.Rates, now time.Time) {
 	p.atLowest = brokers
 }
 
-// addToReport adds readings to the write delay in the run's result. The argument lasted is the time since the
-// previous readings. Readings without any producers are left out.
+// addToReport sets latestDelay, and adds readings to the write delay in the run's result. The argument lasted is the
+// time since the previous readings. Readings without any producers are left out, and make latestDelay unknown.
 func (p *pacer) addToReport(readings map[state.BrokerID]delay.Reading, lasted time.Duration) {
 	p.latestDelay = nil
 	if len(readings) == 0 || !p.monitor.SeesProducers() {
@@ -202,17 +206,7 @@ func (p *pacer) brokersOf(moves []*move, dirMoves []*dirMove) (brokers []state.B
 // pace returns what currently limits the speed of the run. The caller fills in the field Rate.
 func (p *pacer) pace() throttle.Pace {
 	pace := throttle.Pace{WriteDelay: p.latestDelay, AtLowestRate: p.atLowest}
-	var firstBlocker *event.Blocker
-	anyReady := false
 	for _, m := range p.queue.front {
-		if m.Status == step.Pending {
-			firstBlocker = cmp.Or(firstBlocker, m.Blocker)
-			awaitsGate := m.Blocker != nil
-			awaitsOtherTask := m.Blocked()
-			if !awaitsGate && !awaitsOtherTask {
-				anyReady = true
-			}
-		}
 		if m.Status == step.Submitted && m.fallsBehind() {
 			pace.Behind = append(pace.Behind, m.Partition())
 		}
@@ -223,12 +217,31 @@ func (p *pacer) pace() throttle.Pace {
 	if p.throttles.rates != nil {
 		pace.LimitedBy, pace.Slowed = p.throttles.rates.Limit(p.session.Clock.Now())
 	}
-	waitsAtGate := firstBlocker != nil && !anyReady
-	if waitsAtGate && pace.LimitedBy != throttle.ByProducers {
+	// A pace names only one limit. Slowed producers come first, then a closed gate, and then the other limits of the
+	// rates. So a gate is named even while earlier moves are still copying.
+	if blocker := p.blockerOfPendingMoves(); blocker != nil && pace.LimitedBy != throttle.ByProducers {
 		pace.LimitedBy = throttle.ByGate
-		pace.Gate = firstBlocker.Gate
+		pace.Gate = blocker.Gate
 	}
 	return pace
+}
+
+// blockerOfPendingMoves returns the blocker of the first pending move that waits at a gate. It returns nil if there is
+// no such move, or if another pending move is ready to start.
+func (p *pacer) blockerOfPendingMoves() *event.Blocker {
+	var first *event.Blocker
+	for _, m := range p.queue.front {
+		if m.Status != step.Pending {
+			continue
+		}
+		awaitsGate := m.Blocker != nil
+		awaitsOtherTask := m.Blocked()
+		if !awaitsGate && !awaitsOtherTask {
+			return nil
+		}
+		first = cmp.Or(first, m.Blocker)
+	}
+	return first
 }
 
 // neededBrokers returns the brokers that the copies in progress need in order to continue, sorted.

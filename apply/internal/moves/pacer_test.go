@@ -67,7 +67,7 @@ func newPacerFixture(t *testing.T) *pacerFixture {
 func (f *pacerFixture) start() {
 	f.pacer.measure()
 	submit(f.Fixture, f.move)
-	f.kind.throttles.choose()
+	f.kind.throttles.recompute()
 }
 
 func (f *pacerFixture) measureAfter(d time.Duration) {
@@ -254,7 +254,7 @@ func TestARunWarnsOnceOfABrokerThatStaysAtTheLowestRate(t *testing.T) {
 		Expect(t, "in the pace", fmt.Sprint(f.pacer.pace().AtLowestRate), "[1]")
 	}
 	f.move.Status = step.Succeeded
-	f.kind.throttles.choose()
+	f.kind.throttles.recompute()
 	f.measureAfter(time.Minute)
 	Expect(t, "after the copy", len(f.pacer.pace().AtLowestRate), 0)
 }
@@ -292,7 +292,7 @@ func TestACutStartsFromTheSpeedOfACopyIfItsReceiverReportsIt(t *testing.T) {
 			k, m := planMove(f, "1,2", "1,3")
 			submit(f, m)
 			f.SetPartitions(movingTo3)
-			k.throttles.choose()
+			k.throttles.recompute()
 			for second := range int64(15) {
 				if second == 10 {
 					f.Stub.Silent = ParseBrokers(silent)
@@ -333,15 +333,15 @@ func TestASharedBrokerKeepsARateThatTheGateHasLowered(t *testing.T) {
 		f.LeftBehind(receiverRate, "900000000")
 		k, m := planMove(f, "1,2", "1,3")
 		submit(f, m)
-		k.throttles.choose()
+		k.throttles.recompute()
 		want := int64(900_000_000)
 		if isCut {
 			want = cutFor(f, k.throttles.rates, 3)
 		}
 		wanted := temporary.Wanted{}
 		for _, isUsed := range []bool{true, false} {
-			k.throttles.choose()
-			k.throttles.keepEarlierRates(wanted, rateUses{receiverRate: {kept: true, own: isUsed}})
+			k.throttles.recompute()
+			k.throttles.keepEarlierRates(wanted, rateUses{receiverRate: {byEarlierRun: true, byThisRun: isUsed}})
 		}
 		Expect(t, fmt.Sprint("the rate, with a cut: ", isCut), wanted[receiverRate].Value, fmt.Sprint(want))
 	}

@@ -18,6 +18,7 @@ import (
 //
 // A pause does not stop a copy that is already running. It slows that copy with a throttle (see slowForPause).
 
+// pauseBlocker returns the blocker of a task that waits for the end of the pause.
 func pauseBlocker(s *session.Session) *event.Blocker {
 	return event.ClusterBlocker(event.PauseGate, event.NoBroker, "", "copies and balancing are %s", s.Pause).
 		With(diag.Remedy{Purpose: "To end the pause", Command: phrase.UnpauseCommand}).LastingIf(true)
@@ -46,7 +47,8 @@ func GateWithPause(
 	return blocker
 }
 
-// SlowedByPause returns a blocker for a task in progress that the pause slows, and otherwise nil.
+// SlowedByPause returns a blocker for a task in progress that the pause slows, and otherwise nil. A pause slows every
+// copy between log dirs. It slows a copy between brokers unless that copy restores writes.
 func SlowedByPause(s *session.Session, job *step.Job, t *step.Task) *event.Blocker {
 	_, isCopier := t.Kind.(step.Copier)
 	if s.Pause == nil || !isCopier {
@@ -58,25 +60,40 @@ func SlowedByPause(s *session.Session, job *step.Job, t *step.Task) *event.Block
 	return nil
 }
 
-// isHeldBack reports whether a pending task must not start during a pause.
+// isHeldBack reports whether a pending task must not start during a pause. If the task has a Move, the view must
+// show its partition. That is the case once the task's precondition is met.
 func isHeldBack(s *session.Session, job *step.Job, t *step.Task) bool {
 	if t.Move == nil {
 		copiesBetweenLogDirs := t.DirMove != nil
 		return copiesBetweenLogDirs
 	}
-	if t.Step.Kind == plans.Demote && job.Assignment(t.Partition()).Handover {
-		return true // This demotion only chooses the sender of a copy, and the copy is held back.
+	if preparesCopy(job, t) {
+		return true // The copy itself is held back, so the preparation can wait too.
 	}
-	p := s.View.Partition(t.Partition())
-	present := p.Replicas
-	cancelsEarlierMove := t.Step.Kind == plans.Reassign && job.Assignment(t.Partition()).Origin != nil
-	if cancelsEarlierMove {
-		present = state.Without(p.Replicas, p.Adding) // The cancel drops the replicas that are being added.
-	}
-	if copiesData := state.CountWithout(t.Move.After, present) > 0; copiesData {
+	if copiesBetweenBrokers(s, job, t) {
 		return !restoresWrites(s, job, *t.Move)
 	}
+	// The task needs no copy. For example, it reorders replicas or elects a leader.
 	return balancesLeader(job, t.Partition())
+}
+
+// preparesCopy reports whether a task changes a partition's leader only to speed up a later copy. New replicas fetch
+// from the leader, so a plan can first move the leadership away from a broker that is a bottleneck.
+func preparesCopy(job *step.Job, t *step.Task) bool {
+	return t.Step.Kind == plans.Demote && job.Assignment(t.Partition()).Handover
+}
+
+// copiesBetweenBrokers reports whether a task's Move puts a replica on a broker that has none when the move starts.
+func copiesBetweenBrokers(s *session.Session, job *step.Job, t *step.Task) bool {
+	p := s.View.Partition(t.Partition())
+	replicasAtStart := p.Replicas
+	// A Reassign task whose assignment has an Origin first cancels the partition's running move.
+	cancelsEarlierMove := t.Step.Kind == plans.Reassign && job.Assignment(t.Partition()).Origin != nil
+	if cancelsEarlierMove {
+		replicasAtStart = state.Without(p.Replicas, p.Adding) // The cancel drops the replicas that are being added.
+	}
+	newReplicas := state.CountWithout(t.Move.After, replicasAtStart)
+	return newReplicas > 0
 }
 
 // restoresWrites reports whether a move repairs a partition that refuses writes. It uses the min ISR that is in effect
@@ -93,7 +110,8 @@ func minISRDuringMoves(job *step.Job, name string) int {
 		return 0
 	}
 	minISR, _ := topic.MinISR()
-	inEffectAtStart := cmp.Or(topic.TemporaryMinISR, minISR) // An earlier run may have left it lowered.
+	inEffectAtStart := cmp.Or(topic.TemporaryMinISR, minISR) // An earlier run may have left the min ISR lowered.
+	// If the plan lowers the min ISR, it does so before the moves. The method accepts nil, for a topic without a change.
 	return job.Changes[name].MinISRDuringMoves(inEffectAtStart)
 }
 
@@ -107,15 +125,23 @@ func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
 		return true // Giving leaders back to a broker is balancing.
 	}
 	keepsBrokers := a.After != nil && state.SameSet(a.Before, a.After)
-	isCausedByBrokerBlock := slices.ContainsFunc(a.Causes, plans.Address.IsBroker) // A demotion is an example.
-	if !keepsBrokers || isCausedByBrokerBlock {
+	if !keepsBrokers {
 		return false
 	}
-	isCausedByBalanceBlock := slices.Contains(a.Causes, plans.BalanceAddress)
-	// A reorder with no such cause is balancing too, unless a merged commit or pinned replicas ask for it.
-	appliesOnlyMergedChanges := job.Plan.Scope.ByKeys
-	isAskedFor := appliesOnlyMergedChanges || slices.Contains(a.Reasons, plans.ReasonPin)
-	return isCausedByBalanceBlock || !isAskedFor
+	if slices.ContainsFunc(a.Causes, plans.Address.IsBroker) {
+		return false // A broker block asks for the change, for example with leaders = false.
+	}
+	if slices.Contains(a.Causes, plans.BalanceAddress) {
+		return true
+	}
+	// Neither a broker block nor the balance block causes the change. It counts as balancing, with two exceptions.
+	if slices.Contains(a.Reasons, plans.ReasonPin) {
+		return false // The topic's block pins the replicas in this order.
+	}
+	if job.Plan.Scope.ByKeys {
+		return false // The plan has only what the user has just edited in the files, as with -changed.
+	}
+	return true
 }
 
 // pauseSlows reports whether ballast is copying a partition, and the pause applies to that copy.

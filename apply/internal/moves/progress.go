@@ -35,39 +35,35 @@ type progressReporter struct {
 
 	countedAt    time.Time // This is when report last counted the moves.
 	reportedDone int       // This is the number of finished moves in the last event.
-	rate         float64   // This is the last event's bytes per second, or 0 while nothing moves.
-	samples      []sample  // These are the copied bytes over the last rateWindow.
-	// adopted has the moves that were running at the first report, until their bytes are measured. Bytes that were
-	// copied before this run must not count toward its rate.
-	adopted []*move
-	// lastSampleIncomplete is true if the last sample lacks the bytes of an adopted move.
+	// rate is the last event's bytes per second, or 0 while nothing moves. The journal records it with the pace.
+	rate float64
+	// samples has the copied bytes over the last rateWindow. The rate is the growth from the first sample to the last.
+	samples []sample
+	// unmeasured has the moves that were already running at the first count, and whose copied bytes are still unknown.
+	unmeasured []*move
+	// lastSampleIncomplete is true if the last sample was taken while there were unmeasured moves.
 	lastSampleIncomplete bool
 	// interruptedAt is the last time at which a copy needed a broker that was down or did not answer. A rate that
-	// includes that time says nothing about the time left.
+	// includes that time says nothing about the time left. Reassign.reportProgress sets this field.
 	interruptedAt time.Time
 }
 
 // report emits a progress event, at most once per second and only while moves run or finish. The event embeds
-// pace. The caller need not set pace.Rate, because report computes the rate.
+// pace. The caller leaves pace.Rate at 0, because report computes the rate.
 func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	now := s.View.At
 	if pr.queue.len()+len(pr.dirMoves) == 0 || now.Sub(pr.countedAt) < time.Second {
 		return
 	}
-	p := event.Progress{Pace: pace}
-	for m := range pr.queue.all() {
-		if !m.IsAbandoned() {
-			addProgress(&p, m.Status, m.total(), m.arrived)
-			m.addOtherStage(&p)
-		}
+	if isFirstCount := pr.countedAt.IsZero(); isFirstCount {
+		pr.unmeasured = slices.Clone(pr.queue.front) // All running moves are in the front.
 	}
-	for _, m := range pr.dirMoves {
-		addProgress(&p, m.Status, m.size, m.arrived)
-	}
-	pr.updateAdopted()
+	pr.unmeasured = slices.DeleteFunc(pr.unmeasured, isMeasuredOrIdle)
 	pr.countedAt = now
-	pr.rate = 0
+
+	p := pr.count(pace)
 	if p.InFlight == 0 && p.MovesDone == pr.reportedDone {
+		pr.rate = 0
 		return // No move is running, and none has finished since the last event.
 	}
 	pr.reportedDone = p.MovesDone
@@ -84,26 +80,36 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	s.Emit(event.Event{Kind: event.Progressed, Progress: &p, Message: pr.describe(&p)})
 }
 
-// updateAdopted fills pr.adopted before the first report, and keeps only the running moves that are not measured yet.
-func (pr *progressReporter) updateAdopted() {
-	if isFirstReport := pr.countedAt.IsZero(); isFirstReport {
-		pr.adopted = slices.Clone(pr.queue.front)
+// isMeasuredOrIdle reports whether the copied bytes of a move have been read from the brokers, or the move is not
+// running.
+func isMeasuredOrIdle(m *move) bool { return m.onDisk != nil || m.Status != step.Submitted }
+
+// count returns a Progress with the given pace, and with the totals of all moves and their bytes.
+func (pr *progressReporter) count(pace throttle.Pace) event.Progress {
+	p := event.Progress{Pace: pace}
+	for m := range pr.queue.all() {
+		if !m.IsAbandoned() {
+			addProgress(&p, m.Status, m.total(), m.arrived)
+			m.addOtherStage(&p) // If the move runs in two stages, m.total() covers only the present stage.
+		}
 	}
-	pr.adopted = slices.DeleteFunc(pr.adopted, func(m *move) bool {
-		isMeasured := m.onDisk != nil
-		return m.Status != step.Submitted || isMeasured
-	})
+	for _, m := range pr.dirMoves {
+		addProgress(&p, m.Status, m.size, m.arrived)
+	}
+	return p
 }
 
 // addSample adds a sample of the copied bytes, and drops the samples that are not needed to span rateWindow.
+//
+// An incomplete sample must not be the start of a rate. For example, an earlier run has copied 50 GB of a move. The
+// move counts as 0 bytes until it is measured, and the jump from 0 to 50 GB would look like a huge rate. So each
+// incomplete sample is dropped when the next sample arrives, and the rate starts at the first complete sample.
 func (pr *progressReporter) addSample(latest sample) {
 	if pr.lastSampleIncomplete {
-		// Start over. An adopted move counts as 0 bytes until it is measured. If an earlier run has copied 50 GB,
-		// the jump from 0 to 50 GB would look like a huge rate.
 		pr.samples = nil
 	}
 	pr.samples = append(pr.samples, latest)
-	pr.lastSampleIncomplete = len(pr.adopted) > 0
+	pr.lastSampleIncomplete = len(pr.unmeasured) > 0
 	// Drop samples[0] as long as the rest, from samples[1] to latest, still spans rateWindow.
 	for len(pr.samples) > 2 && latest.at.Sub(pr.samples[1].at) >= rateWindow {
 		pr.samples = pr.samples[1:]
@@ -119,7 +125,7 @@ func (pr *progressReporter) describe(p *event.Progress) string {
 	hasRate := p.Bytes > 0 && len(pr.samples) > 1 // A rate needs two samples.
 	switch {
 	case hasRate:
-		message += ", " + p.Pace.String()
+		message += ", " + p.Pace.String() // This text includes p.Waiting().
 	case len(p.Down) > 0:
 		message += ", " + p.Waiting()
 	}

@@ -10,14 +10,17 @@ import (
 	"ballast/state"
 )
 
-// queue holds the moves of a run in the order in which they should start. Other types read the queue's
-// fields, but change them only through the queue's methods.
+// queue holds the moves of a run. Other types read the queue's fields, but change them only through its methods.
 //
-// Most rounds look only at the front, so that their cost does not depend on the size of the plan.
+// Apply's loop works in rounds. Most rounds look only at the front of the queue, so that their cost does not depend on
+// the size of the plan.
 type queue struct {
+	// front has the moves that every round looks at, in the order in which they should start.
 	front []*move
 	// back has the moves that setAside has taken out of the front. They have not started, and have no blocker.
-	back     []*move
+	back []*move
+	// isInBack is back as a set. A move's Turn cannot serve for that: it starts as FarBack, but the loop can overwrite
+	// it while the move is in the back.
 	isInBack map[*move]bool
 }
 
@@ -57,12 +60,13 @@ func (q *queue) sort() {
 
 // setAside puts moves into the back if they are unlikely to start soon.
 //
-//   - candidates has the moves that the window could choose from, in the order in which they should start.
-//   - chosen has the moves that the window has chosen to start. They always stay in the front.
+//   - candidates has the moves that the scheduler could choose from, in the order in which they should start.
+//   - chosen has the moves that the scheduler has chosen to start. They always stay in the front.
 func (q *queue) setAside(candidates, chosen []*move) {
+	// The numbers are rough choices.
 	const (
 		keptFirst       = 3000 // This many of the first candidates stay in the front.
-		keptLast        = 1000 // So do the last ones. They are the smallest, and can start out of order.
+		keptLast        = 1000 // So do the last ones. Routine moves end with the smallest, which can start out of order.
 		keptPerReceiver = 20   // Each receiving broker keeps its first moves, so that it does not stay idle.
 	)
 	isChosen := lists.Set(chosen)

@@ -42,12 +42,13 @@ type Reassign struct {
 	byTask map[*step.Task]*move
 	// adopted lists the tasks whose moves were found already in progress, until Ended has reported them.
 	adopted []*step.Task
-	// intoFailedDir marks the moves that are known to copy into a failed log dir. For that failure, each gets only
-	// one warning and one try to cancel it.
-	intoFailedDir map[*move]bool
+	// handledFailedDir marks the moves whose failed target log dir the run has already reacted to. Each such move gets
+	// only one warning and one try to cancel it.
+	handledFailedDir map[*move]bool
 	// outage has the result of findOutage, until the run has reported that these partitions accept writes.
 	outage []state.TopicPartition
-	stuck  blockedRepairs
+	// stuck has the repairs that wait for another tool's move that cannot end. See stuck.go.
+	stuck blockedRepairs
 
 	meter     *meter
 	window    *window
@@ -130,23 +131,38 @@ func (k *Reassign) Rights(s *plans.Step) []state.Right {
 // creates the parts of Reassign, because they need the moves.
 func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	tasks := step.PartitionTasks(steps)
+	k.queue, k.byTask, k.handledFailedDir = newQueue(), map[*step.Task]*move{}, map[*move]bool{}
 	planned := map[state.TopicPartition]*move{}
-	k.queue, k.byTask, k.intoFailedDir = newQueue(), map[*step.Task]*move{}, map[*move]bool{}
 	for _, t := range tasks {
-		endedAsPlanned := k.session.Recorded.Ended[t.Partition()]
-		if endedAsPlanned && k.session.View.Partition(t.Partition()).IsOn(t.Move.After) {
-			t.SetStatus(step.Succeeded)
-		}
-		stages := k.beginFirstStage(t) // This can replace t.Move, so it must come before addMove.
-		m := k.addMove(t)
-		m.stages = stages
+		m := k.addPlannedMove(t)
 		planned[t.Partition()] = m
 	}
+	tasks = append(tasks, k.addEarlierMoves(planned)...)
+	k.createParts()
+	k.outage = k.findOutage()
+	return tasks
+}
+
+// addPlannedMove adds the move for a task of the plan. If an earlier run has completed that move, the task succeeds.
+func (k *Reassign) addPlannedMove(t *step.Task) *move {
+	endedAsPlanned := k.session.Recorded.Ended[t.Partition()]
+	if endedAsPlanned && k.session.View.Partition(t.Partition()).IsOn(t.Move.After) {
+		t.SetStatus(step.Succeeded)
+	}
+	initialStages := k.beginFirstStage(t) // This can replace t.Move, so it must come before addMove.
+	m := k.addMove(t)
+	m.stages = initialStages
+	return m
+}
+
+// addEarlierMoves adds the journal's unfinished moves that are not among the planned moves. It returns a task for each
+// of them. Such a task only watches its move, and sends no request.
+func (k *Reassign) addEarlierMoves(planned map[state.TopicPartition]*move) (tasks []*step.Task) {
 	for _, entry := range k.session.Recorded.SortedMoves() {
-		// If a retarget got no answer, the journal has two possible targets. RecordedMove picks one by the live partition.
+		// If a retarget got no answer, the entry has two possible targets. RecordedMove picks one by the live partition.
 		recorded := k.session.RecordedMove(entry.Key())
-		later := planned[recorded.Key()]
-		if later != nil && isSameMove(later.Move, &recorded) {
+		plannedMove := planned[recorded.Key()]
+		if plannedMove != nil && isSameMove(plannedMove.Move, &recorded) {
 			continue // The planned task already stands for this move.
 		}
 		t := &step.Task{
@@ -158,12 +174,10 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 		}
 		tasks = append(tasks, t)
 		earlier := k.addMove(t)
-		if later != nil {
-			earlier.later, later.earlier = later, earlier
+		if plannedMove != nil {
+			earlier.later, plannedMove.earlier = plannedMove, earlier
 		}
 	}
-	k.createParts()
-	k.outage = k.findOutage()
 	return tasks
 }
 
@@ -206,13 +220,17 @@ func (k *Reassign) addMove(t *step.Task) *move {
 	return m
 }
 
-// isRunning reports whether the cluster is carrying out the move of a task. For ballast's own moves it ignores the
-// replica order, which a demotion may have changed.
+// isRunning reports whether the cluster is carrying out the move of a task. p can be nil.
 func (k *Reassign) isRunning(t *step.Task, p *state.Partition) bool {
-	if k.session.OwnsMove(t.Partition()) {
-		return startedByBallast(k.session, t) && state.SameSet(p.Target(), t.Move.After)
+	isMovingForBallast := k.session.OwnsMove(t.Partition())
+	if !isMovingForBallast {
+		return p.IsMovingTo(t.Move.After) // Another tool's move counts only if it has exactly the task's target.
 	}
-	return p.IsMovingTo(t.Move.After)
+	// A demotion can reorder the replicas during ballast's move, so compare the targets without their order.
+	hasSameBrokers := state.SameSet(p.Target(), t.Move.After)
+	// The brokers alone do not identify the task. While [1 2 3] -> [1 2 4] runs, a task for [1 2 4] -> [4 2 1] has the
+	// same brokers, but has not started. So the journal must also have the move of this very task.
+	return hasSameBrokers && startedByBallast(k.session, t)
 }
 
 // hasArrived reports whether a partition is on the replicas of a task. If the task only waits for one of ballast's
@@ -236,7 +254,8 @@ func (k *Reassign) Read([]*step.Task) error {
 	needsFrequentReadings := rates != nil && rates.HoldsBackCopies() // The write delay is limiting a rate.
 	hasMeasured := k.meter.measure(needsFrequentReadings)
 	if hasMeasured && rates != nil {
-		rates.NoteCopied(k.meter.measured, k.meter.copied())
+		k.meter.updateTotals()
+		rates.NoteCopied(k.meter.measured, k.meter.totalsByThrottle())
 	}
 	k.pacer.measure()
 	if err := k.session.StopReason(); err != nil {
@@ -249,7 +268,8 @@ func (k *Reassign) Read([]*step.Task) error {
 func (k *Reassign) Check(t *step.Task) step.Observation {
 	m := k.byTask[t]
 	if k.queue.isInBack[m] {
-		// Most rounds skip the moves that queue.setAside has set aside. This round checks m, so it checks them all.
+		// The loop checks a move in the back of the queue only in a round that checks all tasks. In such a round, all
+		// moves return to the front.
 		k.queue.bringToFront()
 	}
 	p := k.session.View.Partition(t.Partition())
@@ -280,20 +300,22 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 	return k.checkNotUnderway(m, p)
 }
 
-// checkNotUnderway is the part of Check for a move that is neither running nor complete. It decides whether the move
-// can still start, or conflicts with a change that somebody else has made.
+// checkNotUnderway is the part of Check for a move that is neither running nor complete. It returns a conflict if
+// somebody else has changed the partition, and otherwise step.NotStarted.
+//
+// NotStarted only means that the cluster does not show the move. The loop can then start a pending task. For a
+// submitted task, the loop first waits for brokers that are behind. If the move does not appear, the loop repeats an
+// unanswered request, and fails a task whose request Kafka has accepted.
 func (k *Reassign) checkNotUnderway(m *move, p *state.Partition) step.Observation {
 	t := m.Task
 	switch {
 	case p.InFlight() && t.Status == step.Submitted && !k.isEarlierRunning(m):
 		return step.Conflict("%s is moving it to %v", k.session.OtherStarter(), p.Target())
-	case p.InFlight(), p.IsOn(t.Move.Before), k.isAtStartOrInterim(t, p):
-		// Either another move is in progress, and Gate deals with it. Or the partition is on replicas that this
-		// move can start from.
-		k.followEarlier(m, p)
+	case p.InFlight(), k.canStartFrom(t, p):
+		k.followEarlier(m, p) // If another move is in flight, Gate decides whether m must wait for it.
 		return step.NotStarted
 	case t.Status == step.Submitted:
-		// The replicas are unexpected. That is no conflict yet, since a broker that is behind can show any old replicas.
+		// Unexpected replicas do not prove a conflict here, because a broker that is behind can show any older replicas.
 		return step.NotStarted
 	case onlyWaitsForMove(t):
 		return step.Conflict("its move to %v was in progress when the plan was made, and was cancelled since", t.Move.After)
@@ -302,9 +324,13 @@ func (k *Reassign) checkNotUnderway(m *move, p *state.Partition) step.Observatio
 		p.Replicas, t.Move.Before, t.Move.After)
 }
 
-// isAtStartOrInterim reports whether a partition has the replicas that the plan started from, or the interim replicas
-// after a planned demotion or takeover.
-func (k *Reassign) isAtStartOrInterim(t *step.Task, p *state.Partition) bool {
+// canStartFrom reports whether a partition has replicas from which the move of a task can start. Besides the move's
+// Before, these are the plan's Before, and the lists that apply itself causes on the way. For example, a demotion can
+// leave [2 3 1] before the planned move [1 2 3] -> [2 3 4] starts.
+func (k *Reassign) canStartFrom(t *step.Task, p *state.Partition) bool {
+	if p.IsOn(t.Move.Before) {
+		return true
+	}
 	a := k.job.Assignment(t.Partition())
 	isInPlan := t.Step != nil
 	return isInPlan && (slices.Equal(p.Replicas, a.Before) || a.IsStopover(p.Replicas))
@@ -314,17 +340,17 @@ func (k *Reassign) isAtStartOrInterim(t *step.Task, p *state.Partition) bool {
 // also refreshes the disk claims and reports the progress of both kinds of move.
 func (k *Reassign) Ended(tasks []*step.Task) error {
 	k.reportAdopted()
-	arrived, lost := k.splitByOutcome(tasks)
+	asPlanned, others := k.splitByOutcome(tasks)
 	k.reportEndOfOutage()
 	k.space.refresh()
 	k.meter.warnOfBacklogs()
 	if err := k.reportProgress(); err != nil {
 		return err
 	}
-	if err := k.session.RecordMoves(journal.KindEnded, arrived); err != nil {
+	if err := k.session.RecordMoves(journal.KindEnded, asPlanned); err != nil {
 		return err
 	}
-	return k.session.RecordLost(lost)
+	return k.session.RecordLost(others)
 }
 
 // reportAdopted emits one event for the planned moves that Check has found already in progress.
@@ -340,23 +366,25 @@ func (k *Reassign) reportAdopted() {
 	}
 }
 
-// splitByOutcome returns the journal's moves for the tasks that have ended. arrived has the moves that have completed a
-// task of this plan. lost has all others. "Lost" is the journal's word for them, and does not imply a failure: it
-// includes the successful moves of earlier plans.
-func (k *Reassign) splitByOutcome(ended []*step.Task) (arrived, lost []plans.Move) {
+// splitByOutcome returns the journal's moves that are over, now that the given tasks have ended. asPlanned has the
+// moves that have completed a task of this plan. others has the failed moves, and the moves of earlier plans.
+func (k *Reassign) splitByOutcome(ended []*step.Task) (asPlanned, others []plans.Move) {
 	for _, t := range ended {
-		hasOwnRecord := startedByBallast(k.session, t) && !k.otherMoveHasRecord(k.byTask[t])
-		if !hasOwnRecord {
-			continue
+		if !startedByBallast(k.session, t) {
+			continue // The journal has no record of this task's move.
 		}
+		if k.otherMoveNeedsRecord(k.byTask[t]) {
+			continue // The journal has one record per partition, and the partition's other move still needs it.
+		}
+		recorded := k.session.Recorded.Moves[t.Partition()]
 		isInPlan := t.Step != nil
 		if t.Status == step.Succeeded && isInPlan {
-			arrived = append(arrived, k.session.Recorded.Moves[t.Partition()])
+			asPlanned = append(asPlanned, recorded)
 		} else {
-			lost = append(lost, k.session.Recorded.Moves[t.Partition()])
+			others = append(others, recorded)
 		}
 	}
-	return arrived, lost
+	return asPlanned, others
 }
 
 // reportProgress emits a progress event and writes the pace to the journal, each only if it is due.
@@ -373,7 +401,9 @@ func (k *Reassign) reportProgress() error {
 }
 
 // Gate returns the blocker of the first gate that is closed for a move, or nil. It also sets the move's Turn.
-// A move without a blocker can start only if its Turn is step.Next.
+//
+// A move can be held back in two ways. A blocker reports a problem, and the run postpones the move if the problem lasts
+// for gate_timeout. A Turn other than step.Next means that the move waits in line, which has no timeout.
 func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 	m := k.byTask[t]
 	m.Turn = step.Next
@@ -383,29 +413,31 @@ func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 		// blocked, m is blocked for the same reason.
 		return m.earlier.Blocker
 	}
-	if blocker := cmp.Or(k.stuckMoveGate(m), k.health.MoveGate(k.submitted(m))); blocker != nil {
+	if blocker := cmp.Or(k.stuckMoveGate(m), k.health.MoveGate(k.actualMove(m))); blocker != nil {
 		return blocker
 	}
-	// All four gates run, even if one of them is closed.
-	return cmp.Or(k.replacementGate(m), k.writes.gate(m), k.throttles.gate(m), k.spaceGate(m))
-}
+	blocker := cmp.Or(k.replacementGate(m), k.writes.gate(m), k.throttles.gate(m))
 
-// spaceGate closes if a broker lacks the space for a move, and no move in progress can change that.
-//
-// Any move that does not fit gets the Turn step.AwaitsSpace. So Admit holds it back even while the gate is open, and
-// gate_timeout does not start. spaceGate also takes the disk turn away from a postponed move that lacks space.
-func (k *Reassign) spaceGate(m *move) *event.Blocker {
-	_, fits, blocker := k.space.targets(m) // If the space is only kept for other copies, there is no blocker.
+	_, fits, shortage := k.space.chooseLogDirs(m)
 	m.SetTurnIf(!fits, step.AwaitsSpace)
-	if blocker != nil && m.Postponed {
+	if shortage != nil && m.Postponed {
 		// The run no longer waits for this move, so stop keeping space for it. Otherwise, later copies would wait
 		// for the move again after each batch.
 		m.diskTurn = 0
 	}
-	if k.mayGetSpaceIndirectly(m) || blocker == nil || k.window.willChangeSpace(blocker.Broker) {
+	return cmp.Or(blocker, k.spaceGate(m, shortage))
+}
+
+// spaceGate decides whether a shortage of disk space is a problem, or only a reason to wait in line. It returns the
+// shortage if no move in progress can end it. shortage is nil if m fits, or if the space is only kept for other copies.
+func (k *Reassign) spaceGate(m *move, shortage *event.Blocker) *event.Blocker {
+	if k.mayGetSpaceIndirectly(m) || shortage == nil {
 		return nil
 	}
-	return blocker
+	if k.window.willChangeSpace(shortage.Broker) {
+		return nil // m may fit once the moves on that broker have ended.
+	}
+	return shortage
 }
 
 // mayGetSpaceIndirectly reports whether m has a disk turn while moves are advancing on any broker. Those moves can
@@ -413,13 +445,15 @@ func (k *Reassign) spaceGate(m *move) *event.Blocker {
 //  1. A running move to broker 2 ends.
 //  2. That lets a queued move from broker 1 to broker 2 start.
 //  3. That move frees the space that m needs on broker 1.
+//
+// A move without a disk turn has no place in such a chain. That includes a postponed move whose turn Gate has removed.
 func (k *Reassign) mayGetSpaceIndirectly(m *move) bool {
 	return m.diskTurn > 0 && k.window.willChangeAnySpace()
 }
 
 // Admit returns the moves that fit into the limits on concurrent moves, and whose temporary settings are
 // in place. For the other moves that fit, it requests the settings, so that they can start in a later
-// round.
+// round. If Admit returns an error, the loop starts none of the returned moves.
 func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	k.meter.followMetadata()
 	k.throttles.followSignal()
@@ -442,14 +476,14 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 		// All chosen moves start in the next round, after the gates have seen the result of the cancel.
 		return nil, k.cancelEarlier(replacing)
 	}
-	chosen, err = k.space.reserve(chosen)
+	chosen, reserveErr := k.space.reserve(chosen)
 	k.throttles.warnOfUnconfirmed(chosen)
 	for _, m := range chosen {
 		if m.remaining.NewLeader {
-			k.leaderChanges.Count(m.Partition())
+			k.leaderChanges.CountMove(m.Partition())
 		}
 	}
-	return lists.Map(chosen, func(m *move) *step.Task { return m.Task }), err
+	return lists.Map(chosen, func(m *move) *step.Task { return m.Task }), reserveErr
 }
 
 // candidatesInOrder returns the moves of the ready tasks that wait for nothing else, the most urgent first. Moves that
@@ -477,14 +511,15 @@ func mostUrgentFirst(a, b *move) int {
 	return cmp.Compare(b.remaining.Urgency(), a.remaining.Urgency())
 }
 
-// submitted returns a move as the journal records it on submission. Its Before has the replicas that the move really
-// starts from, so that a cancel can restore them. They differ from the plan's after a demotion or a takeover.
-func (k *Reassign) submitted(m *move) plans.Move {
+// actualMove returns the planned move, with the replicas that it really starts from as its Before. The journal records
+// this move, so that a cancel can restore those replicas. They differ from the plan's after a demotion or a takeover.
+func (k *Reassign) actualMove(m *move) plans.Move {
 	out := *m.Move
 	out.Before = m.sources
+	// m.sources does not follow a change of the order, such as the demotion [1 2 3] -> [2 3 1].
 	p := k.session.View.Partition(m.Partition())
-	orderAfterDemotion := k.job.Assignment(m.Partition()).Interim
-	if p.IsOn(orderAfterDemotion) {
+	orderAfterDemotion := k.job.Assignment(m.Partition()).Interim // It is nil if the plan has no demotion.
+	if isDemoted := p.IsOn(orderAfterDemotion); isDemoted {
 		out.Before = p.Replicas
 	}
 	return out
@@ -493,7 +528,7 @@ func (k *Reassign) submitted(m *move) plans.Move {
 func (k *Reassign) Annotate(w *journal.Write, tasks []*step.Task) {
 	for _, t := range tasks {
 		m := k.byTask[t]
-		w.Moves = append(w.Moves, k.submitted(m))
+		w.Moves = append(w.Moves, k.actualMove(m))
 		if m.takeover == plans.Retarget {
 			w.Retargets = append(w.Retargets, k.retargetOf(m))
 		}
@@ -510,7 +545,7 @@ func (k *Reassign) Request(ctx context.Context, tasks []*step.Task) ([]error, er
 
 func (k *Reassign) Temporary(wanted temporary.Wanted) {
 	k.throttles.request(wanted)
-	k.writes.temporary(wanted, k.queue)
+	k.writes.addWanted(wanted, k.queue)
 }
 
 // startedByBallast reports whether the journal has the move of a task. If a retarget got no answer, the record stands

@@ -91,7 +91,7 @@ func TestTwoMovesDoNotGetTheSameSpace(t *testing.T) {
 	tasks[0].Status = step.Submitted
 	f.Advance(0)
 	f.Must(k.Ended(nil))
-	_, _, blocker := k.space.targets(k.queue.front[1])
+	_, _, blocker := k.space.chooseLogDirs(k.queue.front[1])
 	Expect(t, "room during the first copy", GateOf(blocker), "disk")
 	Expect(t, "gate during the first copy", GateOf(k.Gate(tasks[1])), "open")
 	f.SetPartitions("1,3", "1,2")

@@ -16,8 +16,18 @@ import (
 	"ballast/state"
 )
 
-// This file slows the copies in progress during a pause. A throttle cannot stop a copy safely, because a low leader
-// rate also keeps restarted followers out of the ISR. So a pause throttles only the new replicas, as followers.
+// This file slows the copies in progress during a pause. The command pause calls Slow once. A run during a pause
+// calls slowForPause in every round. In this file, a repair is a move for a partition that refuses writes. A pause
+// does not apply to repairs.
+//
+// A pause throttles only the receiving side of a copy. For the move [1 2 3] -> [1 2 4] of partition 0, it puts "0:4"
+// into the topic's list of throttled followers, and lowers the follower rate of broker 4. A low rate on the leader
+// would also apply to broker 2 after a restart, and would keep broker 2 out of the ISR.
+//
+// The functions collect their requests in a map called wanted, in which a setting has one of three states:
+//   - A setting that is absent is restored to its original value.
+//   - A setting with an empty value is kept as it is. A later request can still give it a value.
+//   - A setting with a value is written.
 
 // slowedRate is the throttle during a pause, in bytes per second per broker. A lower one gains nothing,
 // because Kafka lets one fetch pass in each quota window.
@@ -38,7 +48,7 @@ type Slowdown struct {
 
 // Slow slows ballast's copies for the session's pause, and waits until the brokers show that. It also
 // removes the throttles of moves that have ended. The session's view must be that of job.Initial.
-func Slow(s *session.Session, job *step.Job, temp *settings.Settings) (Slowdown, error) {
+func Slow(s *session.Session, job *step.Job, tempSettings *settings.Settings) (Slowdown, error) {
 	if s.View.MovesUnknown && len(s.Recorded.Moves) > 0 {
 		return Slowdown{}, errors.New("the controller does not list the moves in progress")
 	}
@@ -50,8 +60,8 @@ func Slow(s *session.Session, job *step.Job, temp *settings.Settings) (Slowdown,
 			wanted.Keep(key)
 		}
 	}
-	slower := &slower{session: s, job: job, settings: temp}
-	slowdown := slower.slowCopies(wanted, nil)
+	pause := &pauseThrottles{session: s, job: job, settings: tempSettings}
+	slowdown := pause.slowCopies(wanted, nil)
 	for tp, p := range s.View.Partitions {
 		if p.InFlight() && !s.Recorded.OwnsMove(tp, p.Target()) {
 			slowdown.Others = append(slowdown.Others, tp)
@@ -59,20 +69,20 @@ func Slow(s *session.Session, job *step.Job, temp *settings.Settings) (Slowdown,
 	}
 	for _, m := range plans.LogDirMovesInFlight(s.View.Snapshot) {
 		if s.Recorded.HasLogDirMove(m.Request()) {
-			slower.lower(wanted, temporary.LogDirRateKey(m.Broker))
+			pause.requestSlowRate(wanted, temporary.LogDirRateKey(m.Broker))
 			slowdown.Slowed = append(slowdown.Slowed, m.TopicPartition)
 		} else {
 			slowdown.Others = append(slowdown.Others, m.TopicPartition)
 		}
 	}
-	if err := temp.Establish(wanted); err != nil {
+	if err := tempSettings.Establish(wanted); err != nil {
 		return Slowdown{}, err
 	}
-	return slowdown, temp.ReleaseAll(wanted)
+	return slowdown, tempSettings.ReleaseAll(wanted)
 }
 
-// slower computes the throttles of a pause.
-type slower struct {
+// pauseThrottles computes the throttles of a pause.
+type pauseThrottles struct {
 	session  *session.Session
 	job      *step.Job
 	settings *settings.Settings
@@ -80,47 +90,59 @@ type slower struct {
 	foreign map[state.BrokerID]bool
 }
 
-// slowCopies adds the throttles of ballast's copies between brokers to wanted. It skips the partitions in
-// alreadyWanted. A copy that cannot be slowed keeps the throttles that it had at the start of the command.
-func (w *slower) slowCopies(wanted temporary.Wanted, alreadyWanted map[state.TopicPartition]bool) (result Slowdown) {
-	// First sort out the repairs. Their receivers decide which of the other copies can be slowed.
+// slowCopies adds the throttles of ballast's copies between brokers to wanted. A copy that cannot be slowed keeps the
+// throttles that it had at the start of the command.
+//
+// throttledRepairs has the repairs whose throttles the caller has already put into wanted. slowCopies ignores these
+// repairs. Their rates stay in effect, because requestSlowRate never replaces a rate in wanted. The result describes
+// all copies correctly only if throttledRepairs is empty.
+func (pt *pauseThrottles) slowCopies(
+	wanted temporary.Wanted, throttledRepairs map[state.TopicPartition]bool,
+) (result Slowdown) {
+	// Find the repairs first, because their receivers decide which of the other copies can be slowed.
 	var candidates []state.TopicPartition
 	var repairReceivers []state.BrokerID
-	for _, m := range w.session.Recorded.SortedMoves() {
+	for _, m := range pt.session.Recorded.SortedMoves() {
 		tp := m.Key()
-		if alreadyWanted[tp] {
+		if throttledRepairs[tp] {
 			continue
 		}
 		switch {
-		case mayStillStart(w.session.View.Partition(tp), m):
-			w.keep(wanted, tp)
-		case len(ownReceivers(w.session, tp)) == 0:
-			continue // It has nothing left to copy.
-		case pauseSlows(w.session, w.job, tp):
+		case mayStillStart(pt.session.View.Partition(tp), m):
+			pt.keepThrottles(wanted, tp)
+		case len(ownReceivers(pt.session, tp)) == 0:
+			continue // The move has nothing left to copy.
+		case pauseSlows(pt.session, pt.job, tp):
 			candidates = append(candidates, tp)
-		default: // The copy is a repair, which a pause does not slow.
-			w.keep(wanted, tp)
-			repairReceivers = state.Union(repairReceivers, ownReceivers(w.session, tp)...)
+		default: // The move is a repair.
+			pt.keepThrottles(wanted, tp)
+			repairReceivers = state.Union(repairReceivers, ownReceivers(pt.session, tp)...)
 			result.Repairs = append(result.Repairs, tp)
 		}
 	}
-	mustKeepRate := func(id state.BrokerID) bool {
-		return slices.Contains(repairReceivers, id) || w.foreignFollowers()[id]
-	}
 	for _, tp := range candidates {
-		receivers := ownReceivers(w.session, tp)
-		if slices.ContainsFunc(receivers, mustKeepRate) {
-			w.keep(wanted, tp)
+		receivers := ownReceivers(pt.session, tp)
+		if pt.wouldSlowOthers(receivers, repairReceivers) {
+			pt.keepThrottles(wanted, tp)
 			result.Shared = append(result.Shared, tp)
 			continue
 		}
 		for _, id := range receivers {
 			addEntry(wanted, state.FollowerList, tp, id)
-			w.lower(wanted, temporary.BrokerKey(id, state.FollowerRate))
+			pt.requestSlowRate(wanted, temporary.BrokerKey(id, state.FollowerRate))
 		}
 		result.Slowed = append(result.Slowed, tp)
 	}
 	return result
+}
+
+// wouldSlowOthers reports whether slowedRate on a copy's receivers would also slow a repair, or a replica that somebody
+// else has throttled. A broker has only one follower rate. So if broker 4 receives both the copy and a repair, the
+// pause cannot slow one without the other.
+func (pt *pauseThrottles) wouldSlowOthers(receivers, repairReceivers []state.BrokerID) bool {
+	return slices.ContainsFunc(receivers, func(id state.BrokerID) bool {
+		return slices.Contains(repairReceivers, id) || pt.foreignFollowers()[id]
+	})
 }
 
 // mayStillStart reports whether a move of the journal is neither in progress nor done. Its request may not have
@@ -129,14 +151,14 @@ func mayStillStart(p *state.Partition, m plans.Move) bool {
 	return p == nil || (!p.InFlight() && !state.SameSet(p.Replicas, m.After))
 }
 
-// lower asks for slowedRate on a broker, unless wanted already has a rate there, such as that of a repair. If the
-// broker had an even lower rate at the start of the command, it asks for that one.
-func (w *slower) lower(wanted temporary.Wanted, key temporary.Key) {
+// requestSlowRate asks for slowedRate on a broker, unless wanted already has a rate there, such as that of a repair.
+// If the broker had an even lower rate at the start of the command, it asks for that one.
+func (pt *pauseThrottles) requestSlowRate(wanted temporary.Wanted, key temporary.Key) {
 	if hasWantedRate := wanted[key].Value != ""; hasWantedRate {
 		return
 	}
 	rate := int64(slowedRate)
-	if inEffect, known := initialRate(w.job, key); known {
+	if inEffect, known := initialRate(pt.job, key); known {
 		rate = min(rate, inEffect)
 	}
 	wanted[key] = temporary.Want{Value: strconv.FormatInt(rate, 10)}
@@ -160,55 +182,69 @@ func isLeftByPause(s *session.Session, job *step.Job, key temporary.Key) bool {
 	return s.Recorded.WasPaused() && rate == slowedRate
 }
 
-// keep asks for the throttles that ballast had set for a partition at the start of the command.
-func (w *slower) keep(wanted temporary.Wanted, tp state.TopicPartition) {
-	m := w.session.Recorded.Moves[tp]
+// keepThrottles asks for the throttles that ballast had set for a partition's move at the start of the command.
+func (pt *pauseThrottles) keepThrottles(wanted temporary.Wanted, tp state.TopicPartition) {
+	m := pt.session.Recorded.Moves[tp]
+	// If the move has replaced a running move, the new replicas of that earlier move can have throttles too.
+	earlierReceivers := pt.session.Recorded.Retargets[tp].Copies
 	replicas := state.Union(slices.Clone(m.Before), m.After...)
-	replicas = state.Union(replicas, w.session.Recorded.Retargets[tp].Copies...)
+	replicas = state.Union(replicas, earlierReceivers...)
 	wanted.Keep(ThrottleKeys(tp.Topic, replicas)...)
-	// All partitions of a topic share its two lists of throttled replicas. Slowing another partition rewrites a list
-	// with only the entries in wanted. So copy this partition's entries, such as "0:4", into wanted.
-	topic := w.job.Initial.Topic(tp.Topic)
-	for _, list := range []string{state.FollowerList, state.LeaderList} {
-		if topic == nil || w.session.Recorded.Setting(temporary.TopicKey(tp.Topic, list)) == nil {
-			continue
-		}
-		entries := listEntries(topic.Config[list].Value)
-		for _, id := range replicas {
-			if slices.Contains(entries, listEntry(tp.Partition, id)) {
-				addEntry(wanted, list, tp, id)
-			}
+	pt.keepListEntries(wanted, state.FollowerList, tp, replicas)
+	pt.keepListEntries(wanted, state.LeaderList, tp, replicas)
+}
+
+// keepListEntries asks for the entries that a partition's replicas had in a list of throttled replicas at the start of
+// the command.
+//
+// Wanted.Keep is not enough for a list, because all partitions of a topic share the list. Say that the list is
+// "0:4,1:5", and the pause slows only partition 1. The list then gets the value "1:5", and the copy of partition 0
+// would run without a throttle. keepListEntries therefore adds "0:4" to that value.
+func (pt *pauseThrottles) keepListEntries(
+	wanted temporary.Wanted, list string, tp state.TopicPartition, replicas []state.BrokerID,
+) {
+	topic := pt.job.Initial.Topic(tp.Topic)
+	if topic == nil {
+		return
+	}
+	if pt.session.Recorded.Setting(temporary.TopicKey(tp.Topic, list)) == nil {
+		return // ballast has not written the list, so none of the entries are ballast's.
+	}
+	entries := listEntries(topic.Config[list].Value)
+	for _, id := range replicas {
+		if slices.Contains(entries, listEntry(tp.Partition, id)) {
+			addEntry(wanted, list, tp, id)
 		}
 	}
 }
 
 // foreignFollowers returns the brokers with a replica that somebody else has listed as a throttled follower.
 // A broker has one rate for all lists, so slowedRate would keep such a replica from catching up.
-func (w *slower) foreignFollowers() map[state.BrokerID]bool {
-	if w.foreign != nil {
-		return w.foreign
+func (pt *pauseThrottles) foreignFollowers() map[state.BrokerID]bool {
+	if pt.foreign != nil {
+		return pt.foreign
 	}
-	w.foreign = map[state.BrokerID]bool{}
-	for _, t := range w.job.Initial.Topics {
+	pt.foreign = map[state.BrokerID]bool{}
+	for _, t := range pt.job.Initial.Topics {
 		key := temporary.TopicKey(t.Name, state.FollowerList)
 		liveList := key.OwnValue(t.Config)
-		listWithoutBallast := w.settings.Prior(key, liveList)
+		listWithoutBallast := pt.settings.Prior(key, liveList)
 		if listWithoutBallast == nil {
 			continue
 		}
 		isListed := lists.Set(listEntries(*listWithoutBallast))
 		for _, p := range t.Partitions {
 			for _, id := range p.Replicas {
-				if w.foreign[id] {
-					continue
+				if pt.foreign[id] {
+					continue // This saves formatting an entry for a broker that is already in the result.
 				}
 				if isListed["*"] || isListed[listEntry(p.ID, id)] {
-					w.foreign[id] = true
+					pt.foreign[id] = true
 				}
 			}
 		}
 	}
-	return w.foreign
+	return pt.foreign
 }
 
 // addEntry adds a replica to the wanted value of one of its topic's lists of throttled replicas.
@@ -227,21 +263,31 @@ func listEntry(partition int32, id state.BrokerID) string { return fmt.Sprintf("
 
 func listEntries(list string) []string { return lists.Map(strings.Split(list, ","), strings.TrimSpace) }
 
-// slowForPause adds the throttles of a pause to those that the run needs for its repairs.
+// slowForPause adds the throttles of a pause to wanted. During a pause, the run computes its normal throttles only for
+// repairs. So t.listed has only repairs, and the caller has already put their throttles into wanted.
 func (t *throttles) slowForPause(wanted temporary.Wanted) {
 	if t.session.View.MovesUnknown {
+		// The run cannot tell which copies are in progress. So it leaves every setting of the journal as it is, even
+		// if wanted already has a value for that setting.
 		for key := range t.session.Recorded.Settings {
-			wanted[key] = temporary.Want{} // An empty Want keeps the setting as it is, until the moves are known.
+			wanted[key] = temporary.Want{}
 		}
 		return
 	}
-	alreadyWanted := map[state.TopicPartition]bool{}
+	throttledRepairs := map[state.TopicPartition]bool{}
 	for m := range t.listed {
-		alreadyWanted[m.Partition()] = true
+		throttledRepairs[m.Partition()] = true
 	}
-	t.slower.slowCopies(wanted, alreadyWanted)
-	// slowCopies may have added entries to the throttled replica lists of a repair. The repair waits until the
-	// brokers show exactly the values in t.asked, so t.asked needs these entries too.
+	t.pause.slowCopies(wanted, throttledRepairs)
+	t.awaitWantedValues(wanted)
+}
+
+// awaitWantedValues sets each list and rate in t.asked to its value in wanted, which is what the run will write.
+//
+// A repair starts only when the brokers show exactly the values in t.asked. Say that a repair has asked for the list
+// "0:4", and slowCopies has added "1:5" for another partition of the topic. The brokers will show "0:4,1:5", so the
+// repair would wait in vain for "0:4".
+func (t *throttles) awaitWantedValues(wanted temporary.Wanted) {
 	for key := range t.asked {
 		t.asked[key] = wanted[key].Value
 	}

@@ -33,8 +33,10 @@ type spaceGuard struct {
 	// chosen has the log dir that each copy should go to.
 	chosen map[disks.Replica]*disks.LogDir
 	// inFlight maps each copy in progress to its move. The move is nil if the run has no task for it.
+	// refresh creates the map, so refresh must run before reserve.
 	inFlight map[disks.Replica]*move
-	// checked is the time of the last reading that guardDisks has seen.
+	// checked is the time of the last reading that guardDisks has seen. In a reading, the meter asks the brokers for
+	// the sizes and the free space in their log dirs.
 	checked time.Time
 	// warned marks the log dirs that the run has warned of, because of a copy that it cannot cancel.
 	warned map[*disks.LogDir]bool
@@ -55,12 +57,14 @@ func newSpaceGuard(s *session.Session, job *step.Job, h *health.Health, d *disks
 // refresh claims the space of all copies in flight, including those of other tools. It also keeps space for the
 // copies that wait for their turn.
 func (g *spaceGuard) refresh() {
-	// End all claims of the last round. Complete also charges the rest of a finished copy to its log dir.
+	// End all claims of the last round.
 	for r := range g.inFlight {
 		if g.inSync(r) {
+			// The last reading lacks the final bytes of this copy. Complete subtracts them from the free space.
 			g.disks.Complete(r)
+		} else {
+			g.disks.Release(r)
 		}
-		g.disks.Release(r)
 	}
 	g.inFlight = g.findCopiesInFlight()
 	for r := range g.inFlight {
@@ -133,37 +137,40 @@ func (g *spaceGuard) sizeOf(tp state.TopicPartition) int64 {
 	return size
 }
 
-// targets chooses a log dir for each new receiver of a move, and reports whether the move fits now.
-//   - If the move needs no check of disk space, it fits and has no targets.
-//   - If a receiver lacks the space, or ballast cannot tell, the move does not fit. The blocker says why.
-//   - If the space is kept for other waiting copies, the move does not fit, but has no blocker.
-func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, blocker *event.Blocker) {
+// chooseLogDirs chooses a log dir for each new receiver of a move, and reports whether the move can have the space now.
+// There are four outcomes:
+//   - All log dirs have the space: the move can start.
+//   - The move needs no check of disk space: it can start, and dirs is empty.
+//   - A receiver lacks the space, or ballast cannot tell: the move cannot start, and the blocker says why.
+//   - The space is there, but is kept for other waiting copies: the move cannot start, and has no blocker.
+func (g *spaceGuard) chooseLogDirs(m *move) (dirs []*disks.LogDir, canStart bool, blocker *event.Blocker) {
 	if g.plannedUnchecked(m) {
 		return nil, true, nil // Kafka chooses the log dirs.
 	}
-	fits = true
+	canStart = true
 	size, isSizeKnown := g.meter.sizes[m.Partition()]
 	for _, id := range m.newReceivers() {
-		dir, fitsInTurn := g.disks.Choose(g.copyOf(m, id))
-		switch {
-		case len(g.disks.Dirs[id]) == 0, g.meter.isUnresponsive(id):
+		if len(g.disks.Dirs[id]) == 0 || g.meter.isUnresponsive(id) {
 			return nil, false, event.ClusterBlocker("unknown", id, "Check that it answers.",
 				"broker %d does not report its free space", id)
-		case !isSizeKnown:
+		}
+		if !isSizeKnown {
 			leader := g.session.View.Leader(m.Partition())
 			return nil, false, event.PartitionBlocker("unknown", m.Partition(), leader, "Check that it answers.",
 				"its leader does not report its size")
-		case dir == nil:
+		}
+		dir, fitsBesideWaitingCopies := g.disks.Choose(g.copyOf(m, id))
+		if dir == nil {
 			return nil, false, event.ClusterBlocker(plans.GateDiskSpace, id, "Repair it, or plan again.",
 				"all log dirs of broker %d are offline, cordoned or draining", id)
-		case !g.disks.Fits(dir, size):
-			return nil, false, g.disks.NoSpace(dir, m.Partition(), size)
-		default:
-			targets = append(targets, dir)
-			fits = fits && fitsInTurn
 		}
+		if !g.disks.Fits(dir, size) { // The copy would not fit even if no other copy were waiting.
+			return nil, false, g.disks.NoSpace(dir, m.Partition(), size)
+		}
+		dirs = append(dirs, dir)
+		canStart = canStart && fitsBesideWaitingCopies
 	}
-	return targets, fits, nil
+	return dirs, canStart, nil
 }
 
 // plannedUnchecked reports whether a move can start without a check of disk space. It can if no broker
@@ -188,12 +195,12 @@ func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 	var fitting []*move
 	var choices []state.AlterLogDir
 	for _, m := range moves {
-		targets, fits, _ := g.targets(m)
-		if !fits {
+		dirs, canStart, _ := g.chooseLogDirs(m)
+		if !canStart {
 			continue // An earlier move in this list has taken the space.
 		}
 		fitting = append(fitting, m)
-		for _, dir := range targets {
+		for _, dir := range dirs {
 			r := disks.ReplicaOf(m.Partition(), dir.Broker)
 			g.chosen[r] = dir
 			g.inFlight[r] = m
@@ -224,26 +231,49 @@ func (g *spaceGuard) guardDisks(rate int64) (map[*move]string, error) {
 	if err := g.redirect(ours); err != nil {
 		return nil, err
 	}
+	reasons := g.releaseUnsafeMoves(ours, rate)
+	g.warnOfOtherTools(copies, rate)
+	return reasons, nil
+}
+
+// releaseUnsafeMoves releases the claims of moves until the remaining copies fit. It goes through the copies in the
+// given order, and returns the released moves, each with the reason.
+//
+// Each release can save the copies that follow. For example, if two copies go to a log dir that has space for only one,
+// the second copy is safe once the first is released.
+func (g *spaceGuard) releaseUnsafeMoves(copies []disks.Replica, rate int64) map[*move]string {
 	reasons := map[*move]string{}
-	for _, r := range ours {
+	for _, r := range copies {
+		claim := g.disks.Claims[r]
+		if claim == nil {
+			continue // The move is already released, because of another of its copies.
+		}
+		if claim.Dir.Offline {
+			continue // A log dir that has already failed cannot be saved. cancelUnableToFinish handles its copies.
+		}
 		why := g.whyCopyUnsafe(r, rate)
-		// A log dir that has already failed cannot be saved. cancelUnableToFinish handles its copies.
-		if why == "" || g.disks.Claims[r].Dir.Offline {
+		if why == "" {
 			continue
 		}
-		// If a move replaces a running move, it inherits the copies in progress. A cancel does not stop them.
-		if slices.Contains(g.session.View.Inherited[r.TopicPartition], r.Broker) {
+		if g.isInherited(r) {
 			g.warnOfInherited(r, why)
 			continue
 		}
 		m := g.inFlight[r]
 		reasons[m] = why
 		for _, id := range m.receivers {
-			g.disks.Release(disks.ReplicaOf(r.TopicPartition, id)) // With this space released, the remaining copies may fit.
+			g.disks.Release(disks.ReplicaOf(r.TopicPartition, id))
 		}
 	}
-	g.warnOfOtherTools(copies, rate)
-	return reasons, nil
+	return reasons
+}
+
+// isInherited reports whether a copy began before its move was retargeted. A cancel does not stop such a copy.
+//
+// For example, [1 2 3] -> [1 2 4] is retargeted to [1 4 5] while broker 4 still copies. Kafka then counts broker 4 as
+// an old replica. So a cancel drops only the copy on broker 5.
+func (g *spaceGuard) isInherited(r disks.Replica) bool {
+	return slices.Contains(g.session.View.Inherited[r.TopicPartition], r.Broker)
 }
 
 // warnOfOtherTools warns once per log dir if one of the copies is unsafe, and its move is not in the journal.
@@ -279,8 +309,11 @@ func (g *spaceGuard) failedTarget(m *move) *disks.LogDir {
 	return nil
 }
 
-// cancelOrder returns the run's copies in progress, in the order in which to cancel them if space runs
-// out. Copies with the most bytes left come first. Copies that producers depend on come last.
+// cancelOrder returns the copies in progress that have both a task and a claim. A task does not prove that ballast has
+// started the move: another tool may have started a move that is also in the plan.
+//
+// The copies are in the order in which to cancel them if space runs out. Copies with the most bytes left come first.
+// Copies that producers depend on come last.
 func (g *spaceGuard) cancelOrder() []disks.Replica {
 	copies := lists.Filter(slices.Collect(maps.Keys(g.inFlight)), func(r disks.Replica) bool {
 		return g.inFlight[r] != nil && g.disks.Claims[r] != nil
@@ -316,20 +349,25 @@ func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
 	if c == nil {
 		return ""
 	}
-	// A redirected copy has its claim in the right log dir, but keeps growing in the wrong one until the broker has
-	// moved it. The wrong log dir must have space for the growth during the next two readings.
-	const secondsOfTwoReadings = int64(2 * sizesEvery / time.Second)
-	bytesPerSecond := rate
-	if rate == 0 {
-		bytesPerSecond = schedule.Unthrottled // Assume the usual speed of a broker.
-	}
-	growth := min(c.Left, bytesPerSecond*secondsOfTwoReadings)
+	// redirect moves a copy's claim to the chosen log dir at once. But the copy keeps growing in the wrong log dir until
+	// the broker has moved it. So the wrong log dir needs some space, too.
 	actual := g.disks.Logs[r].Dir
 	isInWrongDir := actual != nil && actual != c.Dir
-	if isInWrongDir && actual.Usable.Known && actual.Usable.Bytes < growth {
+	if isInWrongDir && actual.Usable.Known && actual.Usable.Bytes < min(c.Left, bytesInTwoReadings(rate)) {
 		return fmt.Sprintf("Kafka has put it into %s, which has only %s free", actual, phrase.Bytes(actual.Usable.Bytes))
 	}
 	return g.disks.WhyUnsafe(c.Dir)
+}
+
+// bytesInTwoReadings estimates how much a copy grows during the next two readings of the log dirs. guardDisks cannot
+// act again before the next reading, and the second reading is a margin. rate is in bytes per second, or 0 without a
+// throttle.
+func bytesInTwoReadings(rate int64) int64 {
+	const seconds = int64(2 * sizesEvery / time.Second)
+	if rate == 0 {
+		return schedule.Unthrottled * seconds // Assume the usual speed of a broker.
+	}
+	return rate * seconds
 }
 
 // redirect moves each copy that is in the wrong log dir to the chosen one. A copy can end up in the

@@ -6,7 +6,6 @@ import (
 
 	"ballast/apply/internal/disks"
 	"ballast/apply/internal/step"
-	"ballast/internal/lists"
 	"ballast/planner/schedule"
 )
 
@@ -35,15 +34,15 @@ type runningCopy struct {
 // backlogs returns the copies that are under way in the newest reading.
 func (m *meter) backlogs() map[disks.Replica]runningCopy {
 	copies := map[disks.Replica]runningCopy{}
-	for _, mv := range m.queue.front {
+	for _, mv := range m.queue.front { // The front includes all moves that have started.
 		if mv.Status != step.Submitted || mv.stalled() || mv.remaining.Source == schedule.None {
 			continue
 		}
 		for _, to := range mv.remaining.To {
 			id := m.brokers[to]
 			backlog := mv.remaining.Bytes - mv.onDisk[id]
-			hasAnswered := m.session.View.Alive[id] && !m.isUnresponsive(id)
-			if backlog > 0 && hasAnswered {
+			isAliveAndAnswers := m.session.View.Alive[id] && !m.isUnresponsive(id)
+			if backlog > 0 && isAliveAndAnswers {
 				copies[disks.ReplicaOf(mv.Partition(), id)] = runningCopy{from: mv.remaining.Source, to: to, backlog: backlog}
 			}
 		}
@@ -56,64 +55,89 @@ func (m *meter) backlogs() map[disks.Replica]runningCopy {
 func (s *speeds) add(now time.Time, copies map[disks.Replica]runningCopy) {
 	if isFirstReading := s.last == nil; isFirstReading {
 		s.receiving, s.sending = speedByBroker{}, speedByBroker{}
+		s.last, s.at = copies, now
+		return
 	}
-	received, sent := map[int32]int64{}, map[int32]int64{}
+	shrunkByReceiver, shrunkBySender := map[int32]int64{}, map[int32]int64{}
 	for replica, c := range copies {
 		if before, wasRunning := s.last[replica]; wasRunning {
-			received[c.to] += before.backlog - c.backlog
-			sent[c.from] += before.backlog - c.backlog
+			shrunk := before.backlog - c.backlog
+			shrunkByReceiver[c.to] += shrunk
+			shrunkBySender[c.from] += shrunk
 		}
 	}
-	s.receiving.add(received, now.Sub(s.at))
-	s.sending.add(sent, now.Sub(s.at))
+	took := now.Sub(s.at)
+	s.receiving.add(shrunkByReceiver, took)
+	s.sending.add(shrunkBySender, took)
 	s.last, s.at = copies, now
 }
 
-// speedByBroker has the recent work of each broker in one direction.
-type speedByBroker map[int32]work
+// speedByBroker has the recent progress of each broker, either as a receiver or as a sender.
+type speedByBroker map[int32]backlogChange
 
-type work struct {
-	bytes int64
-	took  time.Duration
+// backlogChange says how much the backlog of a broker's copies has shrunk, and how long that took.
+type backlogChange struct {
+	// shrunk is the bytes that were copied, minus the bytes by which the partitions have grown meanwhile. It is negative
+	// if producers write faster than the broker copies.
+	shrunk int64
+	took   time.Duration
 }
 
-func (s speedByBroker) add(copied map[int32]int64, took time.Duration) {
-	for b, bytes := range copied {
-		sum := s[b]
-		if sum.took > speedMemory {
-			sum = work{bytes: sum.bytes / 2, took: sum.took / 2} // This keeps the rate, but halves the weight of the past.
+// isLongEnough reports whether the broker has copied for long enough to judge its speed.
+func (c backlogChange) isLongEnough() bool { return c.took >= schedule.MeasuredAfter }
+
+// measuredRate returns the bytes per second by which the backlog has shrunk. It returns 0 if it is too early to tell,
+// or if the backlog has not shrunk.
+func (c backlogChange) measuredRate() int64 {
+	if !c.isLongEnough() || c.shrunk <= 0 {
+		return 0
+	}
+	return int64(float64(c.shrunk) / c.took.Seconds())
+}
+
+// add records the bytes by which the backlog of each broker has shrunk between two readings.
+func (s speedByBroker) add(shrunkByBroker map[int32]int64, took time.Duration) {
+	for b, shrunk := range shrunkByBroker {
+		past := s[b]
+		if past.took > speedMemory {
+			// This keeps the rate, but halves the weight of the past.
+			past = backlogChange{shrunk: past.shrunk / 2, took: past.took / 2}
 		}
-		s[b] = work{bytes: sum.bytes + bytes, took: sum.took + took}
+		s[b] = backlogChange{shrunk: past.shrunk + shrunk, took: past.took + took}
 	}
 }
 
-// rates returns the bytes per second of each broker. A broker has a measured rate if it has copied for at least
-// schedule.MeasuredAfter, and its backlog has shrunk. The other brokers get an estimate:
-//   - A broker that has not copied for that long gets the fastest measured rate.
-//   - A broker whose backlog has not shrunk gets the slowest measured rate.
+// rates returns the bytes per second to expect of each broker. If no broker has a measured rate, the result is nil or
+// all 0. Package schedule takes both to mean "unknown", and then expects the full rate of the throttle.
 //
-// If no broker has a measured rate, the result is nil or all 0. Both mean that the rates are unknown.
+// Otherwise, a broker without a measured rate borrows the rate of another broker:
+//   - A broker that has copied only briefly, or not at all, gets the fastest rate. Nothing shows yet that it is slow.
+//   - A broker whose backlog has not shrunk gets the slowest rate. That is too optimistic, but a rate of 0 would mean
+//     "unknown", and the broker would look as fast as the throttle.
 func (s speedByBroker) rates(brokers int) []int64 {
 	if len(s) == 0 {
 		return nil
 	}
-	rates := make([]int64, brokers)
-	for b, sum := range s {
-		if sum.took >= schedule.MeasuredAfter && sum.bytes > 0 {
-			rates[b] = int64(float64(sum.bytes) / sum.took.Seconds())
+	var measured []int64
+	for _, change := range s {
+		if rate := change.measuredRate(); rate > 0 {
+			measured = append(measured, rate)
 		}
 	}
-	measured := lists.Filter(rates, func(rate int64) bool { return rate > 0 })
+	rates := make([]int64, brokers)
 	if len(measured) == 0 {
 		return rates
 	}
 	slowest, fastest := slices.Min(measured), slices.Max(measured)
 	for b := range rates {
+		change := s[int32(b)] // It is zero for a broker that has not copied yet.
 		switch {
-		case s[int32(b)].took < schedule.MeasuredAfter:
-			rates[b] = fastest
-		case rates[b] == 0:
+		case change.measuredRate() > 0:
+			rates[b] = change.measuredRate()
+		case change.isLongEnough(): // The broker has had enough time, but its backlog has not shrunk.
 			rates[b] = slowest
+		default:
+			rates[b] = fastest
 		}
 	}
 	return rates

@@ -16,14 +16,14 @@ import (
 // For example, a partition on [1 2 3] has a min ISR of 2, and brokers 2 and 3 are lost. The plan moves it to [1 4 5].
 // One new replica is enough to restore writes, so the first stage moves it only to [1 4 3].
 //
-// One task runs both stages, and its Move is always the present stage. The journal has no record of the stage, because
-// the cluster shows it.
+// One task runs both stages, and its Move is always the present stage. The journal records each stage as an ordinary
+// move. A later run tells the stages apart by their replicas: see startsWithFirstStage.
 //
 // The first stage is over once its copies are in sync. Before Kafka 4.3, the reassignment does not end then, but waits
 // for the lost replica on broker 3. The second stage replaces that reassignment, as described in takeover.go.
 
-// errFirstStageRefused means that Kafka has refused the replica list of a first stage. A plan cannot always know that a
-// dead broker is unregistered or cordoned.
+// errFirstStageRefused means that Kafka has refused the replica list of a first stage. That list keeps a dead broker,
+// such as broker 3 above. Kafka refuses it if the broker is unregistered or cordoned, which a plan cannot always know.
 var errFirstStageRefused = errors.New("its first stage was refused, so all its copies start at once")
 
 // stages is the state of a move that is planned in two stages. It is zero for any other move.
@@ -36,25 +36,34 @@ type stages struct {
 	isRefused bool
 }
 
-// beginFirstStage gives a task the move of its first stage. It does nothing if the plan has none, or if an earlier run
-// has already submitted the planned replicas.
+// beginFirstStage gives a task the move of its first stage. It does nothing if the plan has no first stage, or if the
+// time for that stage has passed.
 func (k *Reassign) beginFirstStage(t *step.Task) stages {
-	first := k.job.Assignment(t.Partition()).FirstStage
-	p := k.session.View.Partition(t.Partition())
-	if first == nil || p == nil {
-		return stages{}
-	}
 	whole := t.Move
-	isBeforeSecondStage := state.SameSet(p.Target(), whole.Before) || state.SameSet(p.Target(), first)
-	if !isBeforeSecondStage {
-		return stages{}
-	}
-	journalHasPlannedReplicas := state.SameSet(k.session.RecordedMove(t.Partition()).After, whole.After)
-	if journalHasPlannedReplicas {
+	first := k.job.Assignment(t.Partition()).FirstStage
+	if first == nil || !k.startsWithFirstStage(t, first) {
 		return stages{}
 	}
 	t.Move = &plans.Move{Topic: whole.Topic, Partition: whole.Partition, Before: whole.Before, After: first}
 	return stages{whole: whole, plannedCopies: state.CountWithout(whole.After, whole.Before)}
+}
+
+// startsWithFirstStage reports whether this run must start or continue the first stage of a task. The task must still
+// have its planned move. The argument first has the replicas of the first stage.
+func (k *Reassign) startsWithFirstStage(t *step.Task, first []state.BrokerID) bool {
+	p := k.session.View.Partition(t.Partition())
+	if p == nil {
+		return false
+	}
+	// In the example, the partition must be on [1 2 3] or [1 4 3], or on its way there. Any other target means that the
+	// second stage has begun, or that somebody else has moved the partition.
+	isBeforeSecondStage := state.SameSet(p.Target(), t.Move.Before) || state.SameSet(p.Target(), first)
+	if !isBeforeSecondStage {
+		return false
+	}
+	// An earlier run may have submitted [1 4 5] although the view does not show it, as with a broker that is behind.
+	hasSubmittedSecondStage := state.SameSet(k.session.RecordedMove(t.Partition()).After, t.Move.After)
+	return !hasSubmittedSecondStage
 }
 
 // followStage ends the first stage of a move once it has done its work. It skips a first stage that Kafka has refused,
@@ -70,10 +79,7 @@ func (k *Reassign) followStage(m *move, p *state.Partition) {
 	addedAreInSync := state.CountWithout(added, p.ISR) == 0
 	hasDoneItsWork := hasEnded || (isRunning && addedAreInSync)
 	if hasDoneItsWork {
-		// From now on, the first stage is treated like the move of an earlier run. That lets the second stage
-		// replace its reassignment, which may still be running.
-		m.earlier = m.cloneAsSubmitted(first)
-		k.continueFrom(first.After, m, p)
+		k.beginSecondStage(m, p)
 		return
 	}
 	if hasStarted := isRunning || m.Status != step.Pending; hasStarted {
@@ -84,12 +90,17 @@ func (k *Reassign) followStage(m *move, p *state.Partition) {
 	}
 }
 
-// cloneAsSubmitted returns a shallow copy of m with a task of its own, which shows the given stage as submitted.
-// Later changes to the task of m do not affect the copy.
-func (m *move) cloneAsSubmitted(stage plans.Move) *move {
-	clone := *m
-	clone.Task = &step.Task{Topic: m.Topic, Move: &stage, Status: step.Submitted}
-	return &clone
+// beginSecondStage turns a first stage that has done its work into the pending second stage.
+//
+// The reassignment of the first stage may still be running, and the second stage must then replace it. takeover.go
+// already replaces the running move of an earlier run, which it finds in m.earlier. So m.earlier gets a copy of the
+// first stage. The copy is not in the queue, and the loop does not know its task, so it needs no link back to m.
+func (k *Reassign) beginSecondStage(m *move, p *state.Partition) {
+	first := *m.Move
+	earlier := *m
+	earlier.Task = &step.Task{Topic: m.Topic, Move: &first, Status: step.Submitted} // m goes on using its own task.
+	m.earlier = &earlier
+	k.continueFrom(first.After, m, p)
 }
 
 // continueFrom turns a first stage into a pending move from the given replicas to the planned ones.
@@ -99,7 +110,8 @@ func (k *Reassign) continueFrom(replicas []state.BrokerID, m *move, p *state.Par
 	m.Move, m.whole = &rest, nil
 	m.sources, m.receivers = rest.Before, state.Without(rest.After, rest.Before)
 	m.SetStatus(step.Pending)
-	m.Reply, m.Retries = step.Unconfirmed, 0
+	m.Reply = step.Unconfirmed
+	m.Retries = 0
 	// The progress starts again from zero, except for these fields.
 	m.copyProgress = copyProgress{
 		counted: m.counted, // These bytes must not be counted twice.
@@ -110,11 +122,11 @@ func (k *Reassign) continueFrom(replicas []state.BrokerID, m *move, p *state.Par
 	}
 	k.meter.updateCopies(m, p)
 	delete(k.throttles.listed, m) // The throttle that is in place does not cover the new receivers.
-	delete(k.intoFailedDir, m)    // A failed log dir of a new receiver gets its own warning and cancel.
+	delete(k.handledFailedDir, m) // A failed log dir of a new receiver gets its own warning and cancel.
 }
 
-// noteRefusedStages finds the first stages whose replica list Kafka has refused. It wraps their errors in
-// errFirstStageRefused, so that the loop retries their tasks. The list errs has one entry per task.
+// noteRefusedStages finds the first stages whose replica list Kafka has refused. The list errs has one entry per
+// task. The entries of refused stages are wrapped in errFirstStageRefused, in place, so that the loop retries them.
 func (k *Reassign) noteRefusedStages(tasks []*step.Task, errs []error) {
 	for i, err := range errs {
 		if m := k.byTask[tasks[i]]; m.whole != nil && errors.Is(err, kerr.InvalidReplicaAssignment) {
@@ -124,16 +136,18 @@ func (k *Reassign) noteRefusedStages(tasks []*step.Task, errs []error) {
 	}
 }
 
-// addOtherStage adds the bytes of the past or coming stage to a report, so that it covers the whole move.
-func (m *move) addOtherStage(p *event.Progress) {
+// addOtherStage completes a report that has only the present stage of m, so that the report covers the whole move.
+// During the first stage, it adds the copies of the second as still to do. During the second stage, it adds the copies
+// of the first as done.
+func (m *move) addOtherStage(report *event.Progress) {
 	if m.plannedCopies == 0 { // The move has no stages, or copies nothing.
 		return
 	}
-	// m.copies counts only the present stage.
+	// m.copies counts only the present stage. If the first stage was skipped, that is all copies, and nothing is added.
 	otherCopies := max(m.plannedCopies-m.copies, 0)
 	bytes := m.bytesPerCopy() * int64(otherCopies)
-	p.Bytes += bytes
+	report.Bytes += bytes
 	if isFirstStageOver := m.whole == nil; isFirstStageOver {
-		p.BytesDone += bytes
+		report.BytesDone += bytes
 	}
 }

@@ -1,7 +1,6 @@
 package moves
 
 import (
-	"fmt"
 	"time"
 
 	"ballast/apply/event"
@@ -21,6 +20,18 @@ const (
 	// backlogWindow is the period within which a move's backlog must shrink. Otherwise the move counts as
 	// falling behind.
 	backlogWindow = 40 * time.Second
+	// minCatchUpTimeout is the least time that a move gets to catch up with its producers, however short stall_timeout
+	// is. The value is a rough choice.
+	minCatchUpTimeout = 2 * time.Minute
+)
+
+// A round is one pass of the run's polling loop. Rounds take longer on a large cluster, where a fixed period could end
+// before the run has measured a move again. So each period also has a minimum in rounds. The values are rough choices.
+const (
+	// minStallRounds is the minimum for stall_timeout.
+	minStallRounds = 4
+	// minBacklogRounds is the minimum for backlogWindow.
+	minBacklogRounds = 16
 )
 
 // backlogWatch follows whether the bytes that a move has left to copy are shrinking.
@@ -35,70 +46,94 @@ type backlogWatch struct {
 	warned bool
 }
 
+// stallGate is the value of Blocker.Gate for a move that has stalled.
 const stallGate = "stall"
 
 // stalled reports whether a move in flight makes no progress.
 func (m *move) stalled() bool { return m.Blocker != nil && m.Blocker.Gate == stallGate }
 
 // checkStall samples the backlog of a move in progress, and returns a blocker if the move has stalled. The run does
-// not wait for such a move. A move has stalled in two cases:
-//   - It has not advanced for stall_timeout.
-//   - It has been falling behind its producers for at least twice as long.
+// not wait for such a move. A move has stalled if it stands still, or if it never catches up with its producers.
 func (m *meter) checkStall(mv *move, p *state.Partition) *event.Blocker {
 	now := m.session.View.At
-	// Rounds take longer on a large cluster, so the timeout and the backlog window each span at least a few rounds.
-	timeout := max(m.job.Limits.StallTimeout.Duration(), m.session.Poll.Rounds(4))
 	if mv.advanced.IsZero() {
 		mv.advanced = now.Add(slowStart) // The move is new, so its timeout begins only after slowStart.
 	}
-	mv.noteBacklog(now, max(backlogWindow, m.session.Poll.Rounds(16)))
-	standsStill := now.Sub(mv.advanced) >= timeout
-	catchUpTimeout := 2 * max(timeout, 4*trafficWindow)
-	neverCatchesUp := mv.fallsBehind() && now.Sub(mv.behindSince) >= catchUpTimeout
-	hasStalled := standsStill || neverCatchesUp
-	isCheckOff := m.job.Limits.StallTimeout == 0
-	if isCheckOff || !hasStalled {
+	// warnOfBacklogs needs these samples even if the stall check is turned off.
+	mv.noteBacklog(now, max(backlogWindow, m.session.Poll.Rounds(minBacklogRounds)))
+	if m.job.Limits.StallTimeout == 0 {
+		return nil // The stall check is turned off.
+	}
+	if !m.standsStill(mv) && !m.neverCatchesUp(mv) {
 		return nil
 	}
-	return m.explainStall(mv, p, standsStill).LastingIf(true)
+	blocker := m.explainStall(mv, p)
+	blocker.Lasting = true // Waiting will not help.
+	return blocker
 }
 
-// explainStall returns a blocker with the most likely cause of a stall. If standsStill is false, the move advances,
-// but no faster than its producers write.
-func (m *meter) explainStall(mv *move, p *state.Partition, standsStill bool) *event.Blocker {
+// stallTimeout returns the setting stall_timeout, or the length of minStallRounds if that is longer.
+func (m *meter) stallTimeout() time.Duration {
+	return max(m.job.Limits.StallTimeout.Duration(), m.session.Poll.Rounds(minStallRounds))
+}
+
+// standsStill reports whether a move has not advanced at all for the stall timeout.
+func (m *meter) standsStill(mv *move) bool {
+	return m.session.View.At.Sub(mv.advanced) >= m.stallTimeout()
+}
+
+// neverCatchesUp reports whether a move has been falling behind its producers for too long. For example, its copy
+// receives 10 MB/s while producers write 12 MB/s. Such a move keeps advancing, so standsStill does not detect it.
+//
+// The move gets twice the stall timeout to catch up: 30 minutes if stall_timeout is 15m.
+func (m *meter) neverCatchesUp(mv *move) bool {
+	timeout := max(2*m.stallTimeout(), minCatchUpTimeout)
+	return mv.fallsBehind() && m.session.View.At.Sub(mv.behindSince) >= timeout
+}
+
+// explainStall returns a blocker with the most likely cause of a stall.
+func (m *meter) explainStall(mv *move, p *state.Partition) *event.Blocker {
+	tp := mv.Partition()
+	// If a move in flight gets a new target, a broker that only the old target adds is in both Adding and Removing.
+	// The move does not wait for that broker.
+	added := state.Without(p.Adding, p.Removing)
+	if down := state.Without(added, m.session.View.Live(added)); len(down) > 0 {
+		return event.ClusterBlocker(stallGate, down[0], "Start it.",
+			"broker %d is down, but should get replicas", down[0]).With(plans.ReplaceBroker(down[0]))
+	}
+	if p.Leader == state.NoLeader {
+		return event.PartitionBlocker(stallGate, tp, event.NoBroker, "Start a broker that has its data.",
+			"it has no leader to copy from")
+	}
+	if silent := lists.Filter(added, m.isUnresponsive); len(silent) > 0 {
+		return event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
+			"broker %d does not report the progress of its copies", silent[0])
+	}
+	for _, id := range added {
+		if m.waitsForLocalRecord(tp, id) {
+			return event.PartitionBlocker(stallGate, tp, id, state.StartCopyAdvice(id),
+				"all of its records are in tiered storage, and broker %d waits for a local one", id)
+		}
+	}
 	const advice = "Check the logs of its brokers. " +
 		"If producers write more than the brokers can copy, move it at a quieter time."
-	blocker := event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, advice,
-		"its copy does not catch up with the leader")
-	added := state.Without(p.Adding, p.Removing)
-	silent := lists.Filter(added, m.isUnresponsive)
-	cannotStart := lists.Filter(added, func(id state.BrokerID) bool {
-		initial := m.job.Initial.Partition(mv.Partition())
-		hasLocalRecords := m.sizes[mv.Partition()] != 0
-		if initial == nil || hasLocalRecords {
-			return false
-		}
-		return m.job.Initial.Topic(mv.Topic).CannotStartCopy(initial, m.job.Initial.Broker(id))
-	})
-	down := state.Without(added, m.session.View.Live(added))
-	switch {
-	case len(down) > 0:
-		blocker = event.ClusterBlocker(stallGate, down[0], "Start it.",
-			"broker %d is down, but should get replicas", down[0]).With(plans.ReplaceBroker(down[0]))
-	case p.Leader == state.NoLeader:
-		blocker = event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, "Start a broker that has its data.",
-			"it has no leader to copy from")
-	case len(silent) > 0:
-		blocker = event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
-			"broker %d does not report the progress of its copies", silent[0])
-	case len(cannotStart) > 0:
-		id := cannotStart[0]
-		blocker = event.PartitionBlocker(stallGate, mv.Partition(), id, state.StartCopyAdvice(id),
-			"all of its records are in tiered storage, and broker %d waits for a local one", id)
-	case standsStill:
-		blocker.Why = fmt.Sprintf("its copy has made no progress for %s", phrase.Round(m.session.View.At.Sub(mv.advanced)))
+	if m.standsStill(mv) {
+		return event.PartitionBlocker(stallGate, tp, event.NoBroker, advice,
+			"its copy has made no progress for %s", phrase.Round(m.session.View.At.Sub(mv.advanced)))
 	}
-	return blocker
+	return event.PartitionBlocker(stallGate, tp, event.NoBroker, advice, "its copy does not catch up with the leader")
+}
+
+// waitsForLocalRecord reports whether a broker cannot start to copy a partition, because all records of the partition
+// are in tiered storage. The answer comes from the run's initial snapshot, unless the leader has reported a local log
+// that is not empty. In that case the partition has a local record, and the copy can start.
+func (m *meter) waitsForLocalRecord(tp state.TopicPartition, id state.BrokerID) bool {
+	if m.sizes[tp] != 0 {
+		return false
+	}
+	initial := m.job.Initial
+	p := initial.Partition(tp)
+	return p != nil && initial.Topic(tp.Topic).CannotStartCopy(p, initial.Broker(id))
 }
 
 // noteBacklog samples the bytes that are left to copy, at the given interval, and updates behindSince.

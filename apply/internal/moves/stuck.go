@@ -15,13 +15,14 @@ import (
 // journal, and that cannot end because its target has a lost replica.
 //
 // For example, broker 3 is lost, and another tool has started [1 2 3] -> [1 4 3]. Broker 4 is already in sync. But
-// before 4.3, Kafka ends a reassignment only when the whole target is in sync, so it waits for broker 3. The planned
-// repair to [1 4 5] would end that wait. However, ballast replaces only reassignments that are in its journal. So it
-// gives the user a command that submits the repair.
+// Kafka versions before 4.3 end a reassignment only when the whole target is in sync, so the move waits for broker 3.
+// The planned repair to [1 4 5] would end that wait. However, ballast replaces only reassignments that are in its
+// journal. So it gives the user a command that submits the repair.
 
 // blockedRepairs has the planned repairs that cannot start, because their partition has a stuck move.
 type blockedRepairs struct {
-	// view is the view for which the other fields were computed.
+	// view is the view for which the other fields were computed. Each read of the cluster makes a new View, so
+	// another pointer means that the fields are out of date.
 	view    *session.View
 	blocked map[*move]bool
 	blocker *event.Blocker
@@ -39,13 +40,14 @@ func (k *Reassign) stuckMoveGate(m *move) *event.Blocker {
 	return k.stuck.blocker
 }
 
+// findBlockedRepairs looks only at the front of the queue, since the moves in the back have no blocker.
 func (k *Reassign) findBlockedRepairs() blockedRepairs {
-	stuck := blockedRepairs{view: k.session.View, blocked: map[*move]bool{}}
+	found := blockedRepairs{view: k.session.View, blocked: map[*move]bool{}}
 	var repairs []plans.Move
 	var partitions []state.TopicPartition
 	for _, m := range k.queue.front {
 		if m.Status == step.Pending && k.awaitsStuckMove(m) {
-			stuck.blocked[m] = true
+			found.blocked[m] = true
 			repairs = append(repairs, *m.Move)
 			partitions = append(partitions, m.Partition())
 		}
@@ -55,26 +57,33 @@ func (k *Reassign) findBlockedRepairs() blockedRepairs {
 		const advice = "A cancel would drop replicas that are in sync."
 		blocker := event.ClusterBlocker("foreign_move", event.NoBroker, advice, why, phrase.List("%s", partitions))
 		blocker.Lasting = true
-		stuck.blocker = blocker.With(plans.ReplaceForeignMoves(repairs))
+		found.blocker = blocker.With(plans.ReplaceForeignMoves(repairs))
 	}
-	return stuck
+	return found
 }
 
-// awaitsStuckMove reports whether the partition of m has a stuck move, and submitting m would end it.
-func (k *Reassign) awaitsStuckMove(m *move) bool {
-	p := k.session.View.Partition(m.Partition())
+// awaitsStuckMove reports whether the partition of a planned repair has a stuck move that the repair would end.
+// The comments follow the example above: [1 2 3] -> [1 4 3] is running, and the repair goes to [1 4 5].
+func (k *Reassign) awaitsStuckMove(repair *move) bool {
+	tp := repair.Partition()
+	p := k.session.View.Partition(tp)
 	if p == nil || len(p.Adding) == 0 {
 		return false
 	}
-	if k.session.View.Ending[m.Partition()] || k.session.OwnsMove(m.Partition()) {
+	hasJustEnded := k.session.View.Ending[tp] // The metadata still shows the move.
+	if hasJustEnded || k.session.OwnsMove(tp) {
 		return false
 	}
+	// The running move counts as stuck only once it has nothing left to copy: broker 4 is in sync.
+	if isStillCopying := state.CountWithout(p.Adding, p.ISR) > 0; isStillCopying {
+		return false
+	}
+	// The repair must drop a lost replica that the running move waits for: broker 3.
 	isLost := func(id state.BrokerID) bool { return k.health.IsLost(p, id) }
-	hasAllCopies := state.CountWithout(p.Adding, p.ISR) == 0
-	// The repair must drop a lost replica that the stuck move waits for.
-	droppedByRepair := state.Without(p.Target(), m.Move.After)
+	droppedByRepair := state.Without(p.Target(), repair.Move.After)
 	dropsLostReplica := slices.ContainsFunc(droppedByRepair, isLost)
-	// It must also add a replica, or it cannot replace a running move. See plans.RunningMove.ReplacementBy.
-	addsReplica := state.CountWithout(m.Move.After, p.Replicas) > 0
-	return hasAllCopies && dropsLostReplica && addsReplica
+	// The repair must also add a replica: broker 5. Otherwise Kafka cannot replace the running move correctly.
+	// See plans.RunningMove.ReplacementBy.
+	addsReplica := state.CountWithout(repair.Move.After, p.Replicas) > 0
+	return dropsLostReplica && addsReplica
 }

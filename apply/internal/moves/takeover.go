@@ -16,7 +16,8 @@ import (
 )
 
 // This file handles a partition with two moves, each of which has a task. The earlier move was started by an earlier
-// run, and is still running. The planned move comes from this run's plan.
+// run, and is still running. The planned move comes from this run's plan. A move that another tool has started is
+// never an earlier move.
 //
 // For example, the earlier move is [1 2 3] -> [1 2 4]. Its origin is [1 2 3], and its target is [1 2 4]. The plan
 // expects that move to finish, so the planned move's Before is [1 2 4]. The planned move's takeover is one of these:
@@ -54,17 +55,23 @@ func isSameMove(planned, recorded *plans.Move) bool {
 // followEarlier updates the takeover, the sources and the receivers of the planned move m, which is still pending.
 func (k *Reassign) followEarlier(m *move, p *state.Partition) {
 	m.takeover = k.chooseTakeover(m, p)
-	var sources []state.BrokerID
-	if waitsForRunningMove := p.InFlight() && !m.replacesEarlier(); waitsForRunningMove {
-		expectedTarget := m.Move.Before // The plan expects the running move to end on these brokers.
-		sources = expectedTarget
-	} else {
-		sources = k.originOf(m.Partition())
+	sources := k.expectedSources(m, p)
+	if state.SameSet(sources, m.sources) {
+		// Keep the order of m.sources. After a cancel, only m.sources still has the original order. See cancelEarlier.
+		return
 	}
-	if !state.SameSet(sources, m.sources) { // Ignore the order, to keep the one that cancelEarlier has saved.
-		m.sources, m.receivers = sources, state.Without(m.Move.After, sources)
-		k.meter.updateCopies(m, p)
+	m.sources, m.receivers = sources, state.Without(m.Move.After, sources)
+	k.meter.updateCopies(m, p)
+}
+
+// expectedSources returns the brokers that the planned move m will start from. m.takeover must be up to date.
+func (k *Reassign) expectedSources(m *move, p *state.Partition) []state.BrokerID {
+	// The move in flight can be the earlier move, or the move of another tool.
+	waitsForMoveInFlight := p.InFlight() && !m.replacesEarlier()
+	if waitsForMoveInFlight {
+		return m.Move.Before // The plan expects the move in flight to end on these brokers.
 	}
+	return k.originOf(m.Partition())
 }
 
 // chooseTakeover returns how the planned move m can take over now. It chooses a cancel only if the plan shows one.
@@ -73,9 +80,12 @@ func (k *Reassign) chooseTakeover(m *move, p *state.Partition) plans.Replacement
 		return noTakeover
 	}
 	tp := m.Partition()
-	planExpectsTarget := state.SameSet(p.Target(), m.Move.Before)
-	hasJustEnded := k.session.View.Ending[tp] // The metadata does not show the result yet.
-	if hasJustEnded || !planExpectsTarget {
+	if k.session.View.Ending[tp] {
+		return plans.FinishFirst // The earlier move has just ended, and the metadata does not show the result yet.
+	}
+	if !state.SameSet(p.Target(), m.Move.Before) {
+		// The plan does not expect the target of the earlier move, so leave that move alone. Once it has ended, Check
+		// decides whether m can start from the result, or has a conflict.
 		return plans.FinishFirst
 	}
 	online := k.session.View.Online(p, p.Replicas)
@@ -95,6 +105,7 @@ func (k *Reassign) chooseTakeover(m *move, p *state.Partition) plans.Replacement
 	return plans.FinishFirst
 }
 
+// isEarlierRunning reports whether the planned move m has an earlier move that the cluster is still carrying out.
 func (k *Reassign) isEarlierRunning(m *move) bool {
 	if m.earlier == nil || !k.session.OwnsMove(m.Partition()) {
 		return false
@@ -129,20 +140,21 @@ func (k *Reassign) retargetOf(m *move) journal.Retarget {
 	return journal.Retarget{TopicPartition: m.Partition(), Copies: p.Adding, Earlier: p.Target()}
 }
 
-// otherMoveHasRecord reports whether the partition's other move needs the journal's record, now that the task of m has
-// ended. The journal has only one record per partition. m can be the earlier move or the planned move.
-func (k *Reassign) otherMoveHasRecord(m *move) bool {
-	if isEarlierMove := m.later != nil; isEarlierMove {
-		return k.hasTakenOverRecord(m.later)
+// otherMoveNeedsRecord reports whether the journal's record of a partition must stay open, although the task of one of
+// its two moves has ended. The journal has only one record per partition, which the two moves share.
+func (k *Reassign) otherMoveNeedsRecord(ended *move) bool {
+	if planned := ended.later; planned != nil {
+		return k.plannedMoveNeedsRecord(planned) // The task of the earlier move has ended.
 	}
-	return k.isEarlierRunning(m) // A planned move can fail before it starts, and leave the earlier move running.
+	// The task of the planned move has ended. If it has failed before it started, the earlier move can still be running.
+	return k.isEarlierRunning(ended)
 }
 
-// hasTakenOverRecord reports whether ballast has submitted a planned move. From then on, the journal's record
-// describes that move.
-func (k *Reassign) hasTakenOverRecord(planned *move) bool {
+// plannedMoveNeedsRecord reports whether the journal's record now describes a planned move that is running or has
+// succeeded. A pending move has no record yet, and a failed move needs none.
+func (k *Reassign) plannedMoveNeedsRecord(planned *move) bool {
 	if planned.Status == step.Succeeded {
-		// A task also succeeds if somebody else has done its work.
+		// A task also succeeds if somebody else has done its work. The record then does not describe the planned move.
 		return startedByBallast(k.session, planned.Task)
 	}
 	return planned.Status == step.Submitted
@@ -157,8 +169,7 @@ func (k *Reassign) replacementGate(m *move) *event.Blocker {
 	if m.takeover != plans.CancelFirst {
 		return nil
 	}
-	onlyNewAreInSync := state.CountWithout(p.ISR, p.Adding) == 0
-	if onlyNewAreInSync || k.space.producersNeed(m.earlier) {
+	if k.cancelOfEarlierStopsWrites(m, p) {
 		const advice = "Start its brokers, or lower its min.insync.replicas."
 		return event.PartitionBlocker(takeoverGate, m.Partition(), event.NoBroker, advice,
 			"its move to %v cannot be cancelled, because producers need a new replica", p.Target())
@@ -167,6 +178,15 @@ func (k *Reassign) replacementGate(m *move) *event.Blocker {
 		return m.cancelRefused
 	}
 	return nil
+}
+
+// cancelOfEarlierStopsWrites reports whether producers depend on a replica that a cancel of m's earlier move would
+// drop. For example, a cancel of [1 2 3] -> [1 2 4] drops the replica on broker 4. That stops writes in two cases:
+//   - The ISR is [4], so no replica in sync would remain.
+//   - The ISR is [1 4] and the min ISR is 2, so too few replicas in sync would remain.
+func (k *Reassign) cancelOfEarlierStopsWrites(m *move, p *state.Partition) bool {
+	leavesNoneInSync := state.CountWithout(p.ISR, p.Adding) == 0
+	return leavesNoneInSync || k.space.producersNeed(m.earlier)
 }
 
 // cannotReplace returns a blocker that leaves the choice to the user.
@@ -193,22 +213,14 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 	var toCancel []plans.Move
 	for _, m := range moves {
 		byPartition[m.Partition()] = m
-		// Set Before to the replicas in the order in which Kafka leaves them. With any other order, Cancel would send a
-		// second request to restore it. That is not needed here, since the planned move sets its own order next.
-		p := k.session.View.Partition(m.Partition())
-		toCancel = append(toCancel, plans.Move{
-			Topic:     m.Topic,
-			Partition: p.ID,
-			Before:    state.Without(p.Replicas, p.Adding),
-			After:     p.Target(),
-		})
+		toCancel = append(toCancel, k.earlierMoveToCancel(m))
 	}
 	safe, unsafe, err := SafeToCancel(k.session, toCancel)
 	if err != nil {
 		return err
 	}
-	// Cancel removes the journal's record, which has the original order of the replicas. Save that order as the
-	// sources of the planned move, so that undoing the planned move can still restore it.
+	// Cancel removes the journal's record, which has the original order of the replicas. That order is needed again if
+	// the planned move is cancelled in turn. So save the order in the sources of the planned move.
 	for _, tp := range lists.Map(safe, plans.Move.Key) {
 		byPartition[tp].sources = k.originOf(tp)
 	}
@@ -225,6 +237,21 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 		byPartition[tp].cancelRefused = blocker.LastingIf(true)
 	}
 	return err
+}
+
+// earlierMoveToCancel describes the earlier move of m for Cancel, in such a way that the cancel takes one request.
+//
+// Kafka's cancel only drops the new replicas. During [1 2 3] -> [3 2 4], the replicas are [3 2 4 1], and a cancel
+// leaves [3 2 1]. If Before were [1 2 3], Cancel would send a second request to restore that order. The request would
+// be wasted, because m sets its own order next. So Before is [3 2 1].
+func (k *Reassign) earlierMoveToCancel(m *move) plans.Move {
+	p := k.session.View.Partition(m.Partition())
+	return plans.Move{
+		Topic:     m.Topic,
+		Partition: p.ID,
+		Before:    state.Without(p.Replicas, p.Adding),
+		After:     p.Target(),
+	}
 }
 
 // originOf returns a partition's replicas without those that a running move adds. During a move, they are in the
@@ -249,18 +276,14 @@ func (m *move) newReceivers() []state.BrokerID {
 	return m.receivers
 }
 
-// hasCopyThatStays reports whether m is a move of an earlier run, and the plan keeps one of its new replicas.
-func (m *move) hasCopyThatStays() bool {
-	return m.later != nil && state.Overlap(m.receivers, m.later.Move.After)
-}
-
-// isExemptFromLimits reports whether m is an earlier move that the limits on concurrent moves do not count.
-// Such a move must not block the planned move that replaces it. Nor must a slow move outside -target hold up the run.
+// isExemptFromLimits reports whether m is a move of an earlier run that the limits on concurrent moves do not count.
 func (m *move) isExemptFromLimits() bool {
-	later := m.later
-	if later == nil {
-		return m.Unrelated // The move is outside -target.
+	planned := m.later
+	if planned == nil {
+		return m.Unrelated // A slow move outside -target must not hold up the run.
 	}
-	isAboutToStart := later.Status == step.Pending && !later.Blocked() && !later.Postponed
-	return isAboutToStart && later.replacesEarlier()
+	// With a limit of one move, m would hold the only slot, and the planned move could never start to replace m.
+	// But while the planned move waits for something else, m keeps copying, and counts like any other move.
+	isReadyToStart := planned.Status == step.Pending && !planned.Blocked() && !planned.Postponed
+	return isReadyToStart && planned.replacesEarlier()
 }

@@ -32,8 +32,8 @@ type throttles struct {
 	session     *session.Session
 	job         *step.Job
 	settings    *settings.Settings
-	rateFactors <-chan float64
-	slower      *slower
+	rateFactors <-chan float64 // See followSignal.
+	pause       *pauseThrottles
 
 	queue *queue
 	rates *throttle.Rates // It is nil if the run has no throttle.
@@ -42,15 +42,17 @@ type throttles struct {
 	earlier map[temporary.Key]int64
 	// unthrottled marks the moves that earlier runs have left without a throttle.
 	unthrottled map[*move]bool
-	// afterCut has the rates that this run has lowered because of the write delay, in bytes per second.
-	// keepEarlierRates fills it, and does not raise a rate above its entry. An entry of 0 sets no limit.
+	// afterCut has the rates that this run has cut because of a high write delay, in bytes per second. When
+	// keepEarlierRates puts an earlier run's rate back, it does not go above this one. An entry of 0 sets no limit.
 	afterCut map[temporary.Key]int64
 
 	// next has the moves that start as soon as their throttle is confirmed.
 	next map[*move]bool
 	// listed has the moves that the last round has put into the throttled replica lists.
 	listed map[*move]*throttle.Copy
-	// asked has the values that the last round has requested.
+	// asked has the lists and rates that the last round has computed for the listed moves. A pending move waits until
+	// the brokers show these values. The earlier rates that keepEarlierRates requests instead are not in asked,
+	// except during a pause (see awaitWantedValues).
 	asked map[temporary.Key]string
 }
 
@@ -60,7 +62,7 @@ func newThrottles(
 	s *session.Session, job *step.Job, temp *settings.Settings, factors <-chan float64, q *queue,
 ) *throttles {
 	t := &throttles{session: s, job: job, settings: temp, rateFactors: factors, queue: q}
-	t.slower = &slower{session: s, job: job, settings: temp}
+	t.pause = &pauseThrottles{session: s, job: job, settings: temp}
 	t.earlier = earlierRates(s, job)
 	t.afterCut = map[temporary.Key]int64{}
 	t.unthrottled = lists.Set(q.where(func(m *move) bool {
@@ -121,29 +123,33 @@ func (t *throttles) applies(m *move) bool {
 	return t.isRunningOrUpcoming(m, p)
 }
 
-// hasRateLimit reports whether the run that decides the speed of a move has a throttle for that move.
+// hasRateLimit reports whether a move should copy at a limited rate. Most moves follow this run's throttle. But a move
+// that an earlier run has started can keep its speed. If it started without a throttle, it then stays without one.
 func (t *throttles) hasRateLimit(m *move) bool {
-	if t.keepsRate(m) { // An earlier run decides.
-		return !t.unthrottled[m]
+	if t.keepsEarlierRate(m) {
+		startedWithoutThrottle := t.unthrottled[m]
+		return !startedWithoutThrottle
 	}
-	return t.rates != nil
+	runHasThrottle := t.rates != nil
+	return runHasThrottle
 }
 
-// isRunningOrUpcoming reports whether m is a move of ballast that may be running, or that can still start. It is
-// false for a move that another tool has started. p is the partition of m.
+// isRunningOrUpcoming reports whether m may be running for ballast, or can still start in this run. A move that is
+// running counts only if it is in the journal, because ballast leaves the moves of other tools alone. p is the
+// partition of m.
 func (t *throttles) isRunningOrUpcoming(m *move, p *state.Partition) bool {
-	isOurs := startedByBallast(t.session, m.Task)
+	isInJournal := startedByBallast(t.session, m.Task)
 	switch {
-	case t.session.View.MovesUnknown && isOurs:
+	case t.session.View.MovesUnknown && isInJournal:
 		return true // The reassignments could not be read, so the move may still be running.
 	case p.IsMovingTo(m.Move.After): // Kafka shows the move as running.
-		return isOurs
-	case m.Status == step.Pending:
+		return isInJournal
+	case m.Status == step.Pending: // A move that has yet to start need not be in the journal.
 		// While m waits for another move of p, a throttle for m would slow down the other move.
 		awaitsOtherMove := p.InFlight() && !m.replacesEarlier()
 		return !t.session.Stopping && !awaitsOtherMove
 	default: // Kafka does not show the move. It may have ended, or it may have been submitted just now.
-		return m.inFlight(t.session.View) && isOurs
+		return m.inFlight(t.session.View) && isInJournal
 	}
 }
 
@@ -151,21 +157,21 @@ func (t *throttles) isRunningOrUpcoming(m *move, p *state.Partition) bool {
 // are in sync.
 func (t *throttles) copyOf(m *move) *throttle.Copy {
 	p := t.session.View.Partition(m.Partition())
-	receivers := t.remainingReceivers(m, p)
-	if len(receivers) == 0 {
+	stillCopying := t.remainingReceivers(m, p)
+	if len(stillCopying) == 0 {
 		return nil
 	}
-	liveOthers := t.session.View.Live(state.Without(p.Replicas, receivers))
+	liveOthers := t.session.View.Live(state.Without(p.Replicas, stillCopying))
 	laggingOldReplicas := state.Without(t.session.View.CatchingUp(p), m.receivers)
 	c := &throttle.Copy{
 		TopicPartition: m.Partition(),
 		Leader:         p.Leader,
 		Sources:        m.sources,
-		Receivers:      receivers,
+		Receivers:      stillCopying,
 		Followers:      max(len(liveOthers)-1, 0), // One of them is the leader.
 		WriteRate:      m.writeRate,
 		Pending:        m.Status == step.Pending,
-		Lagging:        len(laggingOldReplicas) > 0,
+		OldReplicaLags: len(laggingOldReplicas) > 0,
 	}
 	if c.Leader != state.NoLeader {
 		c.Sources = state.Union(slices.Clone(m.sources), c.Leader)
@@ -191,17 +197,16 @@ func (t *throttles) remainingReceivers(m *move, p *state.Partition) []state.Brok
 	return state.Without(receivers, p.ISR)
 }
 
-// prepare makes the chosen moves the next ones to get a throttle. A move that is already in t.next stays there
-// while it waits for brokers. The first chosen move ends the use of rates that were inherited from earlier runs.
+// prepare makes the chosen moves the next ones to get a throttle. The first chosen move ends the use of rates that
+// were inherited from earlier runs.
+//
+// During the usual short wait for its throttle, a move has no blocker, so the window can choose it again in each round.
+// After a longer wait, the move has a blocker, and the window no longer chooses it. prepare keeps such a move in
+// t.next, because the run would otherwise remove the very throttle that the move waits for.
 func (t *throttles) prepare(chosen []*move) {
 	next := lists.Set(chosen)
 	for m := range t.next {
-		if m.Blocker == nil {
-			continue
-		}
-		isAtThrottleGate := m.Blocker.Gate == settings.ThrottleGate
-		brokersAreBehind := m.Blocker.IsLag()
-		if isAtThrottleGate || brokersAreBehind {
+		if waitsForBrokers(m) {
 			next[m] = true
 		}
 	}
@@ -209,6 +214,15 @@ func (t *throttles) prepare(chosen []*move) {
 	if len(chosen) > 0 && t.rates != nil {
 		t.rates.StopInheriting()
 	}
+}
+
+// waitsForBrokers reports whether a move is blocked because brokers do not show its throttle, or because they are
+// behind.
+func waitsForBrokers(m *move) bool {
+	if m.Blocker == nil {
+		return false
+	}
+	return m.Blocker.Gate == settings.ThrottleGate || m.Blocker.IsLag()
 }
 
 // listCapacity returns how many bytes of a throttled replica list ballast can use. The entries of other
@@ -235,7 +249,7 @@ func (t *throttles) settingsOf(m *move) iter.Seq2[temporary.Key, []state.BrokerI
 				return
 			}
 			for _, id := range s.Brokers {
-				if !yield(temporary.BrokerKey(id, s.Rate), []state.BrokerID{id}) {
+				if !yield(temporary.BrokerKey(id, s.RateConfig), []state.BrokerID{id}) {
 					return
 				}
 			}
@@ -294,15 +308,18 @@ func (t *throttles) gate(m *move) *event.Blocker {
 // request adds to wanted the throttles of the copies in progress, and of those that start next. A broker keeps
 // its rate until its last copy has ended.
 func (t *throttles) request(wanted temporary.Wanted) {
-	values := t.choose()
-	t.repeatAwaitedRates(values) // t.asked still has the values of the last round.
+	// Decide the values of this round.
+	values := t.recompute()
+	t.repeatAwaitedRates(values) // This reads the last round's values from t.asked.
+	t.asked = values
 
+	// Request them.
 	t.requestConfirmations(wanted)
 	t.keepWhileInUse(wanted)
 	t.requestValues(wanted, values)
-	t.keepEarlierRates(wanted, t.usesOfRates())
-	t.asked = values
 
+	// The exceptions come last, because they change entries of wanted.
+	t.keepEarlierRates(wanted, t.usesOfRates())
 	if t.session.Pause != nil {
 		t.slowForPause(wanted)
 	}
@@ -338,14 +355,17 @@ func (t *throttles) usesOfRates() rateUses {
 	for _, m := range t.queue.front {
 		for key := range t.settingsOf(m) {
 			if _, isRate := key.Broker(); isRate {
-				uses.add(key, t.keepsRate(m))
+				uses.add(key, t.keepsEarlierRate(m))
 			}
 		}
 	}
 	return uses
 }
 
-// keepWhileInUse prevents the restoring of throttles that a move needs now, or will need when it starts.
+// keepWhileInUse keeps throttles that are in use from being restored, even if this round has no value for them.
+//
+// A broker keeps its rates while any move with a throttle involves it. That includes moves that are still pending, and
+// moves whose copies are already in sync. Those moves copy nothing now, so their topics' lists can be restored.
 func (t *throttles) keepWhileInUse(wanted temporary.Wanted) {
 	var brokers []state.BrokerID
 	for _, m := range t.queue.front {
@@ -369,8 +389,9 @@ func (t *throttles) isCopyingUnlisted(m *move) bool {
 	return m.Status != step.Pending && t.listed[m] == nil && t.copyOf(m) != nil
 }
 
-// repeatAwaitedRates gives brokers time to confirm the rates that pending moves wait for. In values, it replaces each
-// of these rates with the last round's rate, unless the new rate is a cut (see isCut).
+// repeatAwaitedRates avoids changing a rate that a pending move waits for. A move starts only after the brokers
+// have confirmed its rates, and a rate that changed in every round would never be confirmed. So in values, each such
+// rate is replaced with the last round's rate. Only a sharp drop gets through.
 func (t *throttles) repeatAwaitedRates(values map[temporary.Key]string) {
 	for _, m := range t.queue.front {
 		if m.Status != step.Pending {
@@ -381,15 +402,15 @@ func (t *throttles) repeatAwaitedRates(values map[temporary.Key]string) {
 				continue
 			}
 			lastRate, newRate := t.asked[key], values[key]
-			if t.needsSteadyRate(m, key, brokers) && !isCut(lastRate, newRate) {
+			if t.waitsForRate(m, key, brokers) && !isSharpDrop(lastRate, newRate) {
 				values[key] = lastRate
 			}
 		}
 	}
 }
 
-// needsSteadyRate reports whether a pending move can start only if a rate keeps its last requested value.
-func (t *throttles) needsSteadyRate(m *move, key temporary.Key, brokers []state.BrokerID) bool {
+// waitsForRate reports whether a pending move is still waiting for the rate that the last round has requested.
+func (t *throttles) waitsForRate(m *move, key temporary.Key, brokers []state.BrokerID) bool {
 	if t.isRateUnconfirmed(key, t.asked[key], brokers...) {
 		return true
 	}
@@ -399,16 +420,14 @@ func (t *throttles) needsSteadyRate(m *move, key temporary.Key, brokers []state.
 	return brokersAreBehind && t.asked[key] != ""
 }
 
-// isRateUnconfirmed reports whether a rate was requested, but the brokers have not confirmed it yet. Callers
-// keep such a rate unchanged while a move waits for it. A rate that changed in every round would never be
-// confirmed.
+// isRateUnconfirmed reports whether a rate was requested, but the brokers have not confirmed it yet.
 func (t *throttles) isRateUnconfirmed(key temporary.Key, asked string, brokers ...state.BrokerID) bool {
 	return asked != "" && !t.settings.InPlace(key, asked, brokers...)
 }
 
-// isCut reports whether a rate is at least a tenth lower than the previous one. Producers need such a cut at once, even
-// if a move then has to wait for its confirmation.
-func isCut(previous, next string) bool {
+// isSharpDrop reports whether a rate is at least a tenth lower than the previous one. Producers need such a drop at
+// once, even if a move then has to wait for its confirmation.
+func isSharpDrop(previous, next string) bool {
 	if next == "" {
 		return false
 	}
@@ -416,16 +435,15 @@ func isCut(previous, next string) bool {
 	return topicconfig.IntValue(next) <= nineTenths
 }
 
-// isSteered reports whether a rate differs from the configured throttle.
+// isSteered reports whether a rate differs from the ceiling. See temporary.Want.Steered.
 func (t *throttles) isSteered(rate string) bool { return rate != strconv.FormatInt(t.ceiling(), 10) }
 
-// choose computes the throttled replica lists and the rates for this round, and returns their values. It
-// lists as many copies as fit into the lists, starting with those in progress, and notes them in t.listed.
-func (t *throttles) choose() map[temporary.Key]string {
+// recompute replaces t.listed, and returns the values of the throttled replica lists and of the rates for this round.
+// It lists as many copies as fit into the lists, starting with those in progress.
+func (t *throttles) recompute() map[temporary.Key]string {
 	t.listed = map[*move]*throttle.Copy{}
-	hasStarted := func(m *move) bool { return m.Status != step.Pending || startedByBallast(t.session, m.Task) }
-	started := lists.Filter(t.queue.front, hasStarted)
-	next := lists.Filter(t.queue.front, func(m *move) bool { return t.next[m] && !hasStarted(m) })
+	started := lists.Filter(t.queue.front, t.isAlreadyStarted)
+	next := lists.Filter(t.queue.front, func(m *move) bool { return t.next[m] && !t.isAlreadyStarted(m) })
 	var copies []*throttle.Copy
 	moveOf := map[*throttle.Copy]*move{}
 	for _, m := range lists.Filter(slices.Concat(started, next), t.applies) {
@@ -445,6 +463,12 @@ func (t *throttles) choose() map[temporary.Key]string {
 		values[key] = strconv.FormatInt(rate, 10)
 	}
 	return values
+}
+
+// isAlreadyStarted reports whether this run or an earlier one has started a move. The status alone does not show that.
+// In a resumed run, a move from the journal is still pending until the loop checks its task.
+func (t *throttles) isAlreadyStarted(m *move) bool {
+	return m.Status != step.Pending || startedByBallast(t.session, m.Task)
 }
 
 // ThrottleKeys returns all throttles that a copy between the given brokers can depend on.

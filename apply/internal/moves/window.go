@@ -23,23 +23,27 @@ type window struct {
 	meter *meter
 	rates *throttle.Rates // It is nil if the run has no throttle.
 
-	// The method refresh computes the remaining fields once per round. refreshedFor is the view that it last
-	// used.
+	// The method refresh computes the remaining fields once per round. Each round has a new view, so refreshedFor
+	// tells for which round they were computed.
 	refreshedFor *session.View
-	schedule     *schedule.Window
-	// changing marks the brokers, by index, whose free space the moves in progress will change.
-	changing map[int32]bool
+	// schedule has the moves that count toward the limits, and those that choose has returned in this round. So a
+	// second call of choose cannot give away the same places again.
+	schedule *schedule.Window
+	// busyBrokers has the index of each broker that gains or loses a replica through a move that counts toward the
+	// limits. Unlike schedule, it does not change during a round.
+	busyBrokers map[int32]bool
 }
 
-// refresh builds the schedule from the moves in progress, unless it has done so for the current view.
+// refresh builds the schedule from the moves in progress, unless it has done so in this round.
 func (w *window) refresh() {
 	if w.refreshedFor == w.session.View {
 		return
 	}
 	w.refreshedFor = w.session.View
-	w.changing = map[int32]bool{}
+	w.busyBrokers = map[int32]bool{}
 	w.schedule = schedule.NewWindow(plans.LimitsOf(w.job.Limits), len(w.meter.brokers))
 	w.schedule.PollSeconds = w.session.Poll.Interval.Seconds()
+	// These two rates are measured. The three below come from the throttle.
 	w.schedule.ReceiveRates = w.meter.speeds.receiving.rates(len(w.meter.brokers))
 	w.schedule.SendRates = w.meter.speeds.sending.rates(len(w.meter.brokers))
 	if w.rates != nil {
@@ -55,69 +59,92 @@ func (w *window) refresh() {
 		inFlight.Arrived = m.arrivedPerCopy()
 		w.schedule.Add(&inFlight)
 		for _, b := range slices.Concat(inFlight.To, inFlight.From) {
-			w.changing[b] = true
+			w.busyBrokers[b] = true
 		}
 	}
 }
 
 // countsTowardLimits reports whether a move takes up one of the places for concurrent moves.
 func (w *window) countsTowardLimits(m *move) bool {
-	// A move of an earlier run does not count if it is being replaced, or is outside -target. See isExemptFromLimits.
 	if !m.inFlight(w.session.View) || m.isExemptFromLimits() {
 		return false
 	}
-	barelyCopies := m.stalled() || pauseSlows(w.session, w.job, m.Partition())
-	// An urgent move repairs a partition that refuses writes. If such a move only waits for brokers with stale
-	// metadata, it must not hold up the next move.
-	awaitsStaleBrokers := m.Late
-	isLateRepair := awaitsStaleBrokers && m.IsUrgent()
-	return !barelyCopies && !isLateRepair
+	return !w.barelyCopies(m) && !m.isRepairAwaitingMetadata()
 }
 
-// willChangeSpace reports whether moves in progress will change the free space of a broker.
+// barelyCopies reports whether a move has stalled, or is slowed by a pause. Such a move may not end for a long time.
+// If it kept its place, then with a limit of one move, no other move could start.
+func (w *window) barelyCopies(m *move) bool {
+	return m.stalled() || pauseSlows(w.session, w.job, m.Partition())
+}
+
+// isRepairAwaitingMetadata reports whether m repairs a partition that refuses writes, and only waits for brokers whose
+// metadata is behind. That wait must not hold up the next move, which may be a repair too.
+func (m *move) isRepairAwaitingMetadata() bool { return m.Late && m.IsUrgent() }
+
+// willChangeSpace reports whether a move that counts toward the limits will change the free space of a broker.
 func (w *window) willChangeSpace(id state.BrokerID) bool {
 	w.refresh()
 	i, known := w.meter.indexOf[id]
-	return known && w.changing[i]
+	return known && w.busyBrokers[i]
 }
 
-// willChangeAnySpace reports whether moves in progress will change the free space of any broker.
+// willChangeAnySpace is like willChangeSpace, for any broker.
 func (w *window) willChangeAnySpace() bool {
 	w.refresh()
-	return len(w.changing) > 0
+	return len(w.busyBrokers) > 0
 }
 
-// choose returns the candidates that start now. If -max-duration leaves time for none, it marks them as step.TooLong,
-// and releases the disk space that is kept for them. It also updates NeverFits of each candidate.
+// choose returns the candidates that start now. The candidates must be sorted, the most urgent first. It also records
+// in each candidate whether the run has no time left for it (see noteTimeLeft).
 func (w *window) choose(candidates []*move) []*move {
 	if len(candidates) == 0 {
 		return nil
 	}
 	w.refresh()
-	s := w.schedule
-	s.LeaderChanges = w.leaderChanges.Left(w.session.View.At)
-	s.SecondsLeft = w.session.TimeLeft().Seconds()
-	hasDeadline := w.session.MaxDuration != 0
-	if hasDeadline {
-		// Among equally urgent moves, those that may miss the deadline come last.
-		candidates = slices.SortedStableFunc(slices.Values(candidates), func(a, b *move) int {
-			return cmp.Or(mostUrgentFirst(a, b), cmp.Compare(s.UncertainBytes(&a.remaining), s.UncertainBytes(&b.remaining)))
-		})
+	w.schedule.LeaderChanges = w.leaderChanges.Left(w.session.View.At)
+	w.schedule.SecondsLeft = w.session.TimeLeft().Seconds()
+	if w.hasDeadline() {
+		candidates = w.sortedForDeadline(candidates)
 	}
-	chosenIndexes := s.Start(lists.Map(candidates, func(m *move) *schedule.Move { return &m.remaining }))
+	chosenIndexes := w.schedule.Start(lists.Map(candidates, func(m *move) *schedule.Move { return &m.remaining }))
 
-	// If no move is running and leaders can still change, then only -max-duration can be the reason why no
-	// candidate was chosen.
-	noMoveIsRunning := len(w.changing) == 0 // Each move that counts toward the limits marks its brokers.
-	nothingInTheWay := noMoveIsRunning && s.LeaderChanges > 0
-	outOfTime := hasDeadline && len(chosenIndexes) == 0 && nothingInTheWay
+	outOfTime := len(chosenIndexes) == 0 && w.deadlineIsOnlyObstacle()
 	for _, m := range candidates {
-		m.SetTurnIf(outOfTime, step.TooLong)
-		m.NeverFits = outOfTime && !s.EndsWithin(&m.remaining, w.session.MaxDuration.Seconds())
-		if outOfTime {
-			m.diskTurn = 0 // The move does not start, so stop keeping disk space for it.
-		}
+		w.noteTimeLeft(m, outOfTime)
 	}
-	slices.Sort(chosenIndexes)
+	slices.Sort(chosenIndexes) // Start can choose in another order than that of the candidates.
 	return lists.Map(chosenIndexes, func(i int) *move { return candidates[i] })
+}
+
+// hasDeadline reports whether the run has a -max-duration.
+func (w *window) hasDeadline() bool { return w.session.MaxDuration != 0 }
+
+// sortedForDeadline returns the candidates with the most urgent first. Among equally urgent moves, those that may miss
+// the deadline come last. w.schedule.SecondsLeft must already be set.
+func (w *window) sortedForDeadline(candidates []*move) []*move {
+	s := w.schedule
+	return slices.SortedStableFunc(slices.Values(candidates), func(a, b *move) int {
+		return cmp.Or(mostUrgentFirst(a, b), cmp.Compare(s.UncertainBytes(&a.remaining), s.UncertainBytes(&b.remaining)))
+	})
+}
+
+// deadlineIsOnlyObstacle reports whether -max-duration is the only thing that can keep a move from starting now.
+//
+// The schedule does not say why it holds a move back. There are two other reasons: running moves take up the places,
+// or no more leaders can change in this interval. Both pass with time, so the move could still start later in the run.
+func (w *window) deadlineIsOnlyObstacle() bool {
+	allBrokersAreIdle := len(w.busyBrokers) == 0
+	leadersCanChange := w.schedule.LeaderChanges > 0
+	return w.hasDeadline() && allBrokersAreIdle && leadersCanChange
+}
+
+// noteTimeLeft records in a waiting move whether -max-duration keeps it from starting. If so, it also records whether
+// a new run with the same -max-duration would be too short as well.
+func (w *window) noteTimeLeft(m *move, outOfTime bool) {
+	m.SetTurnIf(outOfTime, step.TooLong)
+	m.NeverFits = outOfTime && !w.schedule.EndsWithin(&m.remaining, w.session.MaxDuration.Seconds())
+	if outOfTime {
+		m.diskTurn = 0 // The move does not start, so stop keeping disk space for it.
+	}
 }

@@ -22,6 +22,10 @@ import (
 // See plans.TemporaryMinISR.
 //
 // Right before a move starts, the guard also asks the leader for the min ISR that it really uses.
+//
+// In each round, gate holds back the moves that cannot start safely. Of the moves that are chosen to start, prepare
+// notes the holds, and confirm returns those whose hold is already in place. addWanted then requests the holds. So a
+// move that needs a new hold starts in a later round.
 type writeGuard struct {
 	session  *session.Session
 	job      *step.Job
@@ -50,16 +54,19 @@ func (g *writeGuard) needsMinISRHold(m *move) bool {
 		return false
 	}
 	usualMinISR := hold.Before
-	if g.stopsWrites(m, usualMinISR) {
-		return true
-	}
-	if !raisesEffectiveMinISR(m, usualMinISR) {
-		return false
-	}
-	// The move raises the effective min ISR without stopping writes, so the partition already refuses writes. With a
-	// hold, writes resume as soon as the old replicas are back. But a blocked hold must not delay this repair.
-	isHoldPossible := g.holdGate(m) == nil
-	return isHoldPossible
+	return g.stopsWrites(m, usualMinISR) || g.holdShortensOutage(m, usualMinISR)
+}
+
+// holdShortensOutage reports whether a hold lets writes resume sooner on a partition that refuses them now. It is meant
+// for moves for which stopsWrites is false.
+//
+// For example, the min ISR is 3, a partition is on [1 2], and broker 2 is down. Writes need two replicas in sync, so
+// they would resume when broker 2 is back. During a move to [1 2 3] they need three, so they would also have to wait
+// for the copy to broker 3. A hold of 2 avoids that wait.
+//
+// The result is false while the hold is blocked. The move has no writes to stop, so it then starts without the hold.
+func (g *writeGuard) holdShortensOutage(m *move, minISR int) bool {
+	return raisesEffectiveMinISR(m, minISR) && g.holdGate(m) == nil
 }
 
 // raisesEffectiveMinISR reports whether writes need more replicas in sync as soon as a move starts. For example, with a
@@ -74,7 +81,7 @@ func (g *writeGuard) holdGate(m *move) *event.Blocker {
 }
 
 // stopsWrites reports whether a partition that accepts writes with acks=all would refuse
-// them during its move, or after it.
+// them during its move, or after it. It is false for a partition that already refuses such writes.
 func (g *writeGuard) stopsWrites(m *move, minISR int) bool {
 	p := g.session.View.Partition(m.Partition())
 	if p == nil || !g.session.View.Writable(p, minISR) {
@@ -95,7 +102,7 @@ func (g *writeGuard) gate(m *move) *event.Blocker {
 	return cmp.Or(g.holdGate(m), g.unsafe[m])
 }
 
-// prepare marks the holds that the chosen moves need. [writeGuard.temporary] then requests them.
+// prepare marks the holds that the chosen moves need. [writeGuard.addWanted] then requests them.
 func (g *writeGuard) prepare(moves []*move) {
 	for _, m := range lists.Filter(moves, g.needsMinISRHold) {
 		g.holding[m.Topic] = true
@@ -122,6 +129,9 @@ func (g *writeGuard) refresh() error {
 }
 
 // askLeaders reads the min ISR from the leader of each move's partition, and updates g.unsafe.
+//
+// The answers for one topic are combined into one reading. If its leaders disagree, the min ISR is unknown, and all of
+// the given moves of that topic are unsafe. An error means that the run must stop; g.unsafe is updated even then.
 func (g *writeGuard) askLeaders(moves []*move) error {
 	leaders := map[temporary.Key][]state.BrokerID{}
 	for _, m := range moves {
@@ -152,9 +162,11 @@ func (g *writeGuard) heldValue(topic string) string {
 	return strconv.Itoa(g.job.MinISRHolds[topic].Value)
 }
 
-// temporary requests a topic's hold while a move that needs it has not started yet. While a move of the
-// topic is in progress, it keeps any existing hold, including one from an earlier run.
-func (g *writeGuard) temporary(wanted temporary.Wanted, q *queue) {
+// addWanted adds the holds that are needed in this round to wanted. The run restores the usual min ISR of every topic
+// that wanted lacks. A topic is added in two cases:
+//   - One of its moves is in flight. Any existing hold then stays, including one from an earlier run.
+//   - Its hold was begun by prepare or by an earlier run, and a move that needs the hold could start soon.
+func (g *writeGuard) addWanted(wanted temporary.Wanted, q *queue) {
 	moves := q.all()
 	if len(g.job.MinISRHolds) == 0 {
 		// The plan has no holds, so only the moves in flight matter. These are all in the short front part of the queue.
@@ -179,8 +191,10 @@ func (g *writeGuard) couldStartSoon(m *move) bool {
 		return false
 	}
 	if m.Postponed {
-		// A hold helps only if the write guard is what blocks the move.
-		return g.gate(m) != nil
+		// A postponed move still starts if its gate opens. If the write guard blocks the move, the hold can open that
+		// gate. If only another gate blocks it, the hold would keep the min ISR low for a move that may never start.
+		isBlockedByWriteGuard := g.gate(m) != nil
+		return isBlockedByWriteGuard
 	}
 	return true
 }

@@ -9,19 +9,12 @@ import (
 // for rehearsals and tests.
 type Clock interface {
 	Now() time.Time
-	// Sleep waits for d, or until ctx is done and then returns its error.
+	// Sleep waits for d. If ctx ends first, Sleep returns the context's error.
 	Sleep(ctx context.Context, d time.Duration) error
 }
 
 // WallClock is the Clock that uses real time.
 type WallClock struct{}
-
-// IsRealTime reports whether the session uses the wall clock. A simulated clock advances only in Sleep, so
-// requests take no time on it.
-func (s *Session) IsRealTime() bool {
-	_, isWallClock := s.Clock.(WallClock)
-	return isWallClock
-}
 
 // Now is time.Now.
 func (WallClock) Now() time.Time { return time.Now() }
@@ -36,4 +29,11 @@ func (WallClock) Sleep(ctx context.Context, d time.Duration) error {
 	case <-t.C:
 		return nil
 	}
+}
+
+// IsRealTime reports whether the session's clock is a WallClock. Any other clock counts as simulated. Ask before
+// you use a timer of package time, which knows nothing of simulated time.
+func (s *Session) IsRealTime() bool {
+	_, isWallClock := s.Clock.(WallClock)
+	return isWallClock
 }

@@ -11,10 +11,10 @@ import (
 // implements it. Every answer is fresh, and never comes from a client's cache.
 //
 // A result of type []error has one error per item of the request, in the same order. That error is nil on
-// success, or a *state.Error with Kafka's answer. If a single error follows the list, it is set only if the request
-// as a whole has failed. A write that got no answer may still have been carried out.
+// success, or a *state.Error with Kafka's answer. In a method that returns ([]error, error), the last error is set
+// only if the request as a whole has failed. A write that got no answer may still have been carried out.
 type Cluster interface {
-	delay.Cluster
+	delay.Cluster // These methods read log ends and high watermarks, to measure how long writes take.
 
 	// Snapshot reads the whole cluster.
 	Snapshot(ctx context.Context) (*state.Snapshot, error)
@@ -22,13 +22,15 @@ type Cluster interface {
 	// no configs and no sizes. If topics is nil, it reads all topics. Topics that do not exist are left
 	// out.
 	Metadata(ctx context.Context, topics []string) (*state.Snapshot, error)
-	// RefreshMetadata is like Metadata for all topics. The result can share partitions with previous, which is the
-	// result of the last call, or nil.
+	// RefreshMetadata is like Metadata for all topics. previous is the result of the last call, or nil. The two
+	// snapshots can share the memory of their partitions, so copy the partitions before you modify them.
 	RefreshMetadata(ctx context.Context, previous *state.Snapshot) (*state.Snapshot, error)
-	// MetadataFromTwo reads the named topics from two of the given brokers, without the moves in progress.
-	// It returns one snapshot per broker, or none if too few brokers answer.
+	// MetadataFromTwo reads the named topics, without the moves in progress. One broker's metadata can be stale, so
+	// the method asks two of the given brokers, and returns both snapshots. If only one broker is given, it returns
+	// one snapshot. It returns nil if too few brokers answer.
 	MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, topics []string) []*state.Snapshot
-	// ConfigsFrom reads the named configs of resources as one broker shows them.
+	// ConfigsFrom reads the named configs of resources as one broker shows them. If a request fails as a whole, each
+	// resource that is still unread gets the error of that request.
 	ConfigsFrom(
 		ctx context.Context, broker state.BrokerID, resources []state.ConfigResource, keys []string,
 	) ([]map[string]state.ConfigValue, []error)

@@ -13,7 +13,10 @@ const maxCrossCheckTopics = 500
 
 // ConfirmedByOthers double-checks the session's view right before a write. It asks two brokers about the
 // items' topics, and returns the items for which neither contradicts the view's ISRs. The caller leaves
-// the other items for a later round. An item whose topic is not in the view always passes.
+// the other items for a later round. In a cluster with one live broker, that broker alone confirms.
+//
+// An item always passes if the view lacks its topic, because there are no ISRs to confirm. Examples are the creation of
+// a topic, and a throttle, for which topicOf returns "".
 //
 // Gates decide on the view, which is a single broker's answer from the start of the round. That broker may
 // have lost contact with the controller, or the ISRs may have changed during a slow request.
@@ -56,24 +59,27 @@ func confirmedTopics(s *Session, topics []string) map[string]bool {
 	return confirmed
 }
 
-// contradictsISRs reports whether a broker's answer about a topic contradicts the view. To agree with the view,
-// each partition in the answer must have all replicas in sync, or the same ISR as in the view.
-//
-// An ISR that has only grown is not enough. For example, a task raises the min ISR of the replicas [1 2 3] from 2 to 3:
-//   - The view shows the ISR [1]. Writes seem to fail already, so a gate may let the task pass.
-//   - The answer shows the ISR [1 2]. Writes do work, and the task would stop them.
-//
-// A different topic id or number of partitions is also a contradiction, because the gates have not checked
-// partitions that the view lacks.
+// contradictsISRs reports whether a broker's answer about a topic contradicts the view. A different topic id or number
+// of partitions is also a contradiction, because the gates have not checked partitions that the view lacks.
 func contradictsISRs(viewed, answer *state.Topic) bool {
 	if answer == nil || viewed.HasDifferentID(answer) || len(answer.Partitions) != len(viewed.Partitions) {
 		return true
 	}
 	for i := range viewed.Partitions {
-		p := &answer.Partitions[i]
-		if len(p.OutOfSync()) > 0 && !state.SameSet(p.ISR, viewed.Partitions[i].ISR) {
+		if !confirmsISR(&viewed.Partitions[i], &answer.Partitions[i]) {
 			return true
 		}
 	}
 	return false
+}
+
+// confirmsISR reports whether a gate's decision about a partition still holds after a broker's answer. It holds if the
+// answer shows all replicas in sync, or the same ISR as the view.
+//
+// Any other ISR needs a new decision, even a larger one. For example, a task raises the min ISR of the replicas [1 2 3]
+// from 2 to 3. The view shows the ISR [1]. Writes seem to fail already, so a gate may let the task pass.
+//   - If the answer shows the ISR [1 2], writes do work, and the task would stop them.
+//   - If the answer shows the ISR [1 2 3], writes work both before and after the task.
+func confirmsISR(viewed, answer *state.Partition) bool {
+	return len(answer.OutOfSync()) == 0 || state.SameSet(answer.ISR, viewed.ISR)
 }

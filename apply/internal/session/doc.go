@@ -2,6 +2,6 @@
 // journal's lock and keeps the latest view of the cluster. It records each write in the journal before
 // sending it, and records the answer afterwards. It knows nothing about steps.
 //
-// Read session.go first. read.go has the reads, view.go their result, and cross_check.go the last check
-// before a write.
+// Read session.go first. read.go has the reads, and view.go their result. A view is one broker's answer, and can be
+// stale. So right before a write, cross_check.go asks two brokers to confirm the view's ISRs.
 package session

@@ -11,9 +11,10 @@ import (
 //
 // If you change a field, also update the comment of the alias apply.Env, which lists the fields for go doc.
 type Env struct {
+	// Cluster is required.
 	Cluster Cluster
-	// Journal does not have to be locked yet. A command that writes takes the lock, and leaves it to the
-	// caller to release it.
+	// Journal is required, but does not have to be locked yet. A command that writes takes the lock, and still
+	// holds the lock when it returns. The caller releases the lock with Journal.Close.
 	Journal *journal.Journal
 	// Clock defaults to WallClock.
 	Clock Clock

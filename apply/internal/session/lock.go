@@ -49,8 +49,8 @@ func (s *Session) Preempt() error {
 // PreemptedBy returns the command that has asked this one to stop, or nil.
 func (s *Session) PreemptedBy() *journal.Holder { return s.preemptedBy.Load() }
 
-// lockAndRead calls waitForLock, and then reads the journal. The argument warning is a format string for the
-// journal's name and the lock's holder.
+// lockAndRead calls waitForLock with its arguments, and then reads the journal. If only the reading fails, the lock
+// stays held.
 func (s *Session) lockAndRead(take func(context.Context, journal.Holder) error, warning string) (err error) {
 	if err := s.waitForLock(take, warning); err != nil {
 		return err
@@ -62,8 +62,11 @@ func (s *Session) lockAndRead(take func(context.Context, journal.Holder) error, 
 	return nil
 }
 
-// waitForLock calls take until it succeeds or LockTimeout has passed. It warns once about each holder that it waits
-// for. The argument warning is a format string with two verbs: the journal's name, and then the holder.
+// waitForLock calls take until it has the lock. It gives up at the first signal, which ends s.ReadCtx, or when
+// LockTimeout has passed. That timeout counts from s.Began, not from this call.
+//
+// It warns once about each holder that it waits for. The argument warning is a format string with two verbs: the
+// journal's name, and then the holder.
 func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, warning string) error {
 	endWait := waits.Begin(s.Ctx, "the lock of "+s.Journal.Name())
 	defer endWait()

@@ -7,27 +7,31 @@ import (
 	"ballast/planner/plans"
 )
 
-// Poller decides how long the loop waits between two rounds. Every round reads the metadata
-// of the whole cluster, so that gates never decide on old data. Rounds on a large cluster are
-// therefore further apart.
+// Poller decides how long the loop waits between two rounds. Every round reads the metadata of the whole cluster, so
+// that gates never decide on old data. Three rules set the wait, and the longest result wins:
+//   - Back-off: the wait grows while the run has no activity. Activity means that a task starts, ends or is
+//     postponed, or that a setting is written.
+//   - Budget: on average, there is at most one round per Interval. This limits the load on a large cluster.
+//   - Jump: a rehearsal sleeps toward the next event of the simulated cluster, such as the end of a copy. This long
+//     wait is called a jump. It skips rounds in which nothing would happen.
 type Poller struct {
-	// Interval is the minimum average time between two rounds. It grows with the number of partitions.
+	// Interval is the budget's time per round. NewPoller sets it in proportion to the number of partitions.
 	Interval time.Duration
-	// Cost is how long the last read of the metadata took.
+	// Cost is how long the last read of the metadata took. The loop sets it in each round.
 	Cost time.Duration
-	// budgetUsedUntil is the time up to which past rounds have used the budget of one round per Interval.
+	// budgetUsedUntil is the earliest time at which the budget allows the next round. See chargeRound.
 	budgetUsedUntil time.Time
 
-	// The remaining fields are set only in a rehearsal, which skips rounds to run quickly.
+	// The remaining fields are set only in a rehearsal.
 
-	// foresee returns the time until the simulated cluster changes next. See apply.Options.Foresee.
+	// foresee returns the time until the simulated cluster's next event, or 0. See apply.Options.Foresee.
 	foresee func() time.Duration
-	// firstJump limits a jump right after a change. Later, a jump can be as long as the time since that change.
-	firstJump time.Duration
-	// longestJump is short enough for a stalled copy to be noticed in time.
+	// jumpAfterActivity is how long a jump can be right after activity. See jump.
+	jumpAfterActivity time.Duration
+	// longestJump limits every jump, so that the rehearsal notices a stalled copy in time.
 	longestJump time.Duration
-	// addedRound is true if the last call of Hurry has asked for an early round, to confirm settings just written.
-	addedRound bool
+	// askedForReadBack is the result of wantsReadBack in the latest call of Hurry.
+	askedForReadBack bool
 }
 
 const (
@@ -38,13 +42,16 @@ const (
 	// partitionsPerSecond limits the metadata that a run reads to about 1 MB per second.
 	partitionsPerSecond = 25_000
 	// burstRounds is how many rounds can follow each other without waiting for Interval. It keeps a small
-	// change quick on a large cluster.
+	// plan quick on a large cluster.
 	burstRounds = 6
 	// partitionsPerRehearsal limits the total number of partitions that all rounds of a rehearsal read.
 	partitionsPerRehearsal = 2_000_000
-	// jumpsPerRehearsal is the number of jumps into which the plan's estimated duration is divided. Each
-	// jump is then too short to change the result of the rehearsal.
+	// jumpsPerRehearsal sets jumpAfterActivity: the plan's estimated duration, divided by this number. A jump of
+	// that length is too short to matter for the total duration.
 	jumpsPerRehearsal = 500
+	// jumpsPerStallTimeout sets longestJump: the stall timeout, divided by this number. It is a rough choice that
+	// lets a rehearsal look at a copy several times before the copy counts as stalled.
+	jumpsPerStallTimeout = 4
 )
 
 // NewPoller returns the poller for a plan, on a cluster of the view's size. The function foresee is nil
@@ -56,8 +63,8 @@ func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
 	}
 	poll := &Poller{Interval: time.Duration(partitions) * time.Second / partitionsPerSecond, foresee: foresee}
 	if foresee != nil {
-		poll.firstJump = config.Seconds(p.Estimate.Seconds).Duration() / jumpsPerRehearsal
-		poll.longestJump = p.Apply.StallTimeout.Duration() / 4
+		poll.jumpAfterActivity = config.Seconds(p.Estimate.Seconds).Duration() / jumpsPerRehearsal
+		poll.longestJump = p.Apply.StallTimeout.Duration() / jumpsPerStallTimeout
 		// Space the rounds so that together they read at most partitionsPerRehearsal partitions. For example, if one
 		// round reads 1 % of that limit, then it must cover 1 % of the estimated duration.
 		sharePerRound := float64(partitions) / partitionsPerRehearsal
@@ -69,70 +76,121 @@ func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
 
 func (p *Poller) isRehearsal() bool { return p.foresee != nil }
 
-// Next returns how long to wait before the next round. The argument changed is when something last
-// happened in the run. The longer ago that is, the longer the wait. Each call counts as one round.
-func (p *Poller) Next(now, changed time.Time) time.Duration {
-	quiet := now.Sub(changed)
-	// The wait has an upper limit. The limit is higher if reads are slow, or if a rehearsal is idle.
-	forSlowReads := 5 * p.Cost
-	forIdleRehearsal := min(quiet/50, p.longestJump)
-	longest := max(LongestWait, forSlowReads, forIdleRehearsal)
-	wait := min(ShortestWait+quiet/2, longest)
+// Next returns how long to wait before the next round. Call it once per round, because it charges the budget.
+func (p *Poller) Next(now, lastActivity time.Time) time.Duration {
+	quiet := now.Sub(lastActivity)
+	p.chargeRound(now)
+	untilBudgetAllows := p.budgetUsedUntil.Sub(now)
+	wait := max(p.backOff(quiet), untilBudgetAllows)
+	// A rehearsal does not jump after a round with activity. The run may have more to do at once, and foresee knows
+	// only the events of the cluster.
 	if p.isRehearsal() && quiet > 0 {
-		wait = max(wait, p.jump(quiet))
+		return max(wait, p.jump(quiet))
 	}
-
-	// Each round moves budgetUsedUntil forward by one Interval, and the next round waits for that time. In a quiet
-	// period, budgetUsedUntil falls behind now by at most burstRounds intervals, which allows a burst of rounds.
-	oldestSaved := now.Add(-burstRounds * p.Interval)
-	p.budgetUsedUntil = Latest(p.budgetUsedUntil, oldestSaved).Add(p.Interval)
-	return max(wait, p.budgetUsedUntil.Sub(now))
+	return wait
 }
 
-// jump returns how far a rehearsal can skip ahead toward the next change in the cluster, or 0 if it foresees none. The
-// argument quiet is the time since the last change.
+// backOff returns a wait that grows with quiet, the time since the last activity. A quick write is then noticed soon,
+// and a long copy causes few reads. Adding half of quiet makes each wait 1.5 times the previous one: 50 ms, 75 ms,
+// 112 ms, and so on up to backOffLimit.
+func (p *Poller) backOff(quiet time.Duration) time.Duration {
+	return min(ShortestWait+quiet/2, p.backOffLimit(quiet))
+}
+
+// backOffLimit returns the wait at which the back-off stops growing. That is LongestWait, except in the two cases
+// below. Both factors are rough choices.
+func (p *Poller) backOffLimit(quiet time.Duration) time.Duration {
+	// Slow reads must not keep the cluster busy all the time. If a read takes 2 s, the wait can grow to 10 s.
+	const waitPerReadTime = 5
+	limit := max(LongestWait, waitPerReadTime*p.Cost)
+	if !p.isRehearsal() {
+		return limit
+	}
+	// A rehearsal that foresees no event cannot jump, but must still get through hours in few rounds. After 50 quiet
+	// minutes, it can wait 1 minute. So it notices the end of a quiet period about 2 % late at most.
+	const quietTimePerWait = 50
+	return max(limit, min(quiet/quietTimePerWait, p.longestJump))
+}
+
+// chargeRound counts one round against the budget, by moving budgetUsedUntil forward by one Interval.
+//
+// If rounds are more than one Interval apart, budgetUsedUntil falls behind now. That unused time pays for later
+// rounds, but for at most burstRounds of them. For example, take an Interval of 4 s and a long time without rounds.
+// The budget then allows 6 rounds at once, and after those one round every 4 s.
+func (p *Poller) chargeRound(now time.Time) {
+	furthestBehind := now.Add(-burstRounds * p.Interval)
+	p.budgetUsedUntil = Latest(p.budgetUsedUntil, furthestBehind).Add(p.Interval)
+}
+
+// jump returns how far a rehearsal can skip toward the cluster's next event, or 0 if it foresees none.
+//
+// A jump is no longer than quiet, the time since the last activity, except that jumpAfterActivity is always allowed.
+// With a jumpAfterActivity of 10 s, the jumps toward a distant event are about 10 s, 10 s, 20 s, 40 s, and so on up to
+// longestJump.
 func (p *Poller) jump(quiet time.Duration) time.Duration {
-	untilChange := p.foresee()
-	if untilChange <= 0 {
+	untilEvent := p.foresee()
+	if untilEvent <= 0 {
 		return 0
 	}
-	// A real run notices a change half a wait late on average, so the rehearsal adds the same delay.
-	untilNoticed := untilChange + LongestWait/2
-	allowed := max(p.firstJump, quiet)
+	// A real run notices an event half a wait late on average, so the rehearsal adds the same delay.
+	untilNoticed := untilEvent + LongestWait/2
+	allowed := max(p.jumpAfterActivity, quiet)
 	return min(untilNoticed, allowed, p.longestJump)
 }
 
-// Hurry shortens a wait from Next in a rehearsal, whose rounds can be minutes apart. As in a real run, moves must start
-// right after their throttles are written, and leaders must change as soon as the limit allows. The argument
-// untilElections is the time until leaders can change again, or 0 if they can change now.
+// Hurry takes the wait that Next has just returned, and shortens it in a rehearsal. A rehearsal's rounds can be minutes
+// apart, which would delay two things that a real run does promptly:
+//   - A move starts only after a later round has read its throttles back. So if this round wrote settings, the next
+//     round can come after LongestWait. See wantsReadBack.
+//   - Leaders can change again after untilElections, so the next round comes by then. The value 0 means that leaders
+//     can change now, which needs no early round.
+//
+// If both cases apply, the first one decides.
 func (p *Poller) Hurry(wait time.Duration, wroteSettings bool, untilElections time.Duration) time.Duration {
 	if !p.isRehearsal() {
 		return wait
 	}
-	earliest := wait
-	if untilElections != 0 {
-		earliest = untilElections
+	p.askedForReadBack = p.wantsReadBack(wroteSettings)
+	switch {
+	case p.askedForReadBack:
+		return p.shorten(wait, LongestWait)
+	case untilElections != 0:
+		return p.shorten(wait, untilElections)
 	}
-	// Add an early round to confirm the settings that this round has written. An added round never adds another one.
-	hasLongRounds := p.Interval > 2*LongestWait
-	addsRound := wroteSettings && hasLongRounds && !p.addedRound
-	p.addedRound = addsRound
-	if addsRound {
-		earliest = LongestWait
+	return wait
+}
+
+// wantsReadBack reports whether a rehearsal should add an early round to read back the settings of the current round.
+func (p *Poller) wantsReadBack(wroteSettings bool) bool {
+	if !wroteSettings {
+		return false
 	}
-	if earliest >= wait {
+	// The current round is itself such an early round. If each could add another, a run that keeps writing settings
+	// would escape the budget.
+	if p.askedForReadBack {
+		return false
+	}
+	// The early round comes after LongestWait. That gains little unless regular rounds are clearly further apart.
+	// The factor is a rough choice.
+	return p.Interval > 2*LongestWait
+}
+
+// shorten returns the shorter of wait and limit. If it cuts the wait, the next round is an extra one, so shorten takes
+// back the Interval that Next has charged to the budget.
+func (p *Poller) shorten(wait, limit time.Duration) time.Duration {
+	if wait <= limit {
 		return wait
 	}
-	p.budgetUsedUntil = p.budgetUsedUntil.Add(-p.Interval) // The early round does not count against the budget.
-	return earliest
+	p.budgetUsedUntil = p.budgetUsedUntil.Add(-p.Interval)
+	return limit
 }
 
 // Rounds returns how long n rounds take at least. That grows with the size of the cluster, so callers use it as the
 // lower bound of a period or a timeout.
 func (p *Poller) Rounds(n int) time.Duration { return time.Duration(n) * p.Interval }
 
-// CopiesEvery returns how long to wait between two measurements of the copies' progress. The argument is the minimum.
-// A real run measures at most in every second round.
+// CopiesEvery returns how long to wait between two measurements of the copies' progress. The result is never
+// below least. A real run measures at most in every second round.
 func (p *Poller) CopiesEvery(least time.Duration) time.Duration {
 	if p.isRehearsal() {
 		// A rehearsal's rounds can be minutes apart. With an old measurement, a broker that has nearly finished would

@@ -47,9 +47,11 @@ func (s *Session) Observe(timeout time.Duration) error {
 }
 
 // SetView replaces s.View with the view of a snapshot that was just read.
+//
+// The view corrects the list of replicas that a move is adding. Suppose that the move [1 2] -> [1 3] gets the new
+// target [3 4]. Kafka then lists only broker 4 as being added, although broker 3 is still copying. The journal
+// (s.Recorded) remembers broker 3, so the view lists both brokers.
 func (s *Session) SetView(snap *state.Snapshot) {
-	// A move with a new target takes over the copies of the earlier move, but Kafka no longer lists them as being
-	// added. The journal still knows them.
 	inherited := s.Recorded.InheritedCopies(snap)
 	s.View = NewView(plans.WithCopies(snap, inherited), s.Clock.Now())
 	s.View.Inherited = inherited
@@ -75,24 +77,29 @@ func (s *Session) confirmDeletions(previous *View) error {
 	return err
 }
 
-// MeasureTimeout is how long apply tries to read the size of a topic.
+// MeasureTimeout is how long apply tries to read a topic with its configs and its size.
 const MeasureTimeout = 20 * time.Second
 
-// SnapshotOf reads the whole cluster. It retries for up to MeasureTimeout until the snapshot has the
-// configs and sizes of the named topics. After that, it returns the last snapshot even if they are
-// missing. It fails if the last read fails, because an older snapshot could allow the deletion of newer records.
+// SnapshotOf reads the whole cluster. It retries for up to MeasureTimeout until the snapshot has the configs and
+// sizes of the named topics. If some are still missing then, it returns the incomplete snapshot without an error.
+//
+// If the last attempt gets no snapshot, SnapshotOf fails instead of returning the snapshot of an earlier attempt.
+// Before apply deletes records, it checks their size in this snapshot, and an earlier size would miss new records.
+// SnapshotOf also returns an error if the run must stop.
 func (s *Session) SnapshotOf(topics []string) (*state.Snapshot, error) {
-	var last *state.Snapshot
-	err := s.RetryRead("the cluster", MeasureTimeout, func(ctx context.Context) (err error) {
-		if last, err = s.Cluster.Snapshot(ctx); err != nil {
+	var snap *state.Snapshot // Every attempt overwrites snap, with nil if the read fails.
+	retryErr := s.RetryRead("the cluster", MeasureTimeout, func(ctx context.Context) (err error) {
+		if snap, err = s.Cluster.Snapshot(ctx); err != nil {
 			return err
 		}
-		return checkTopicsAreComplete(last, topics)
+		return checkTopicsAreComplete(snap, topics)
 	})
-	if lastReadFailed := last == nil; lastReadFailed {
-		return nil, err
+	if snap == nil {
+		return nil, retryErr
 	}
-	return last, s.StopReason() // An incomplete topic is a reason to retry, but not to fail.
+	// With a snapshot, retryErr can mean only that a topic is incomplete or that the run must stop.
+	// An incomplete topic is not a failure, so only the stop is reported.
+	return snap, s.StopReason()
 }
 
 // checkTopicsAreComplete returns an error if a snapshot lacks one of the topics, its configs or its size.
@@ -110,8 +117,13 @@ func checkTopicsAreComplete(snap *state.Snapshot, topics []string) error {
 	return nil
 }
 
-// Reading is the value of one config, combined from the answers of several brokers. It is Known if at
-// least one broker has answered, and all answers agree on the resource's own value.
+// Reading is the value of one config, combined from the answers of several brokers. It has three states:
+//   - Unanswered: Brokers is empty, and Known is false.
+//   - Agreed: Known is true. All answers agree on whether the resource exists, and on the value that is set on it.
+//   - Disputed: Brokers is not empty, but Known is false, because two answers differ.
+//
+// A disputed reading has no value, because ballast cannot tell which broker is right. For example, a restarted
+// broker of Kafka 4.4 can report the value of a deleted topic that had the same name.
 type Reading struct {
 	temporary.Observed
 	Brokers []state.BrokerID // These brokers have answered.
@@ -124,27 +136,38 @@ func (r Reading) IsDisputed() bool { return !r.Known && len(r.Brokers) > 0 }
 func (r Reading) Number() int { return topicconfig.IntValue(r.Effective.Value) }
 
 // add returns the reading with one more broker's answer. A failed read leaves it unchanged.
-//
-// If brokers disagree about the topic's own value, the reading is unknown, and moves that depend on it wait. On
-// Kafka 4.4, a restarted broker can report the value of a deleted topic that had the same name.
 func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]state.ConfigValue, err error) Reading {
 	deleted := errors.Is(err, kerr.UnknownTopicOrPartition)
 	if err != nil && !deleted {
 		return r
 	}
 	seen := temporary.Observed{Known: true, Deleted: deleted, Own: key.OwnValue(configs), Effective: configs[key.Name]}
-	agrees := r.Deleted == deleted && state.SameOverride(r.Own, seen.Own)
 	switch {
 	case len(r.Brokers) == 0: // This is the first answer.
 		r.Observed = seen
-	case r.IsDisputed() || !agrees: // Once two answers differ, the value stays unknown.
+	case r.Known && r.agreesWith(seen):
+		r.Effective = higherValue(r.Effective, seen.Effective)
+	default: // The reading is disputed, and no later answer changes that.
 		r.Observed = temporary.Observed{Known: false}
-	case topicconfig.IntValue(seen.Effective.Value) > r.Number():
-		// Brokers can have different defaults. For the min ISR, the highest one is the safe choice.
-		r.Effective = seen.Effective
 	}
 	r.Brokers = append(r.Brokers, from)
 	return r
+}
+
+// agreesWith reports whether an answer matches the reading in whether the resource exists, and in the value that is
+// set on the resource itself. Inherited values can differ, because brokers can have different defaults.
+func (r Reading) agreesWith(answer temporary.Observed) bool {
+	return r.Deleted == answer.Deleted && state.SameOverride(r.Own, answer.Own)
+}
+
+// higherValue chooses between the values that two brokers show for a config. The choice matters for the min ISR: if
+// one broker's default is 1 and another's is 2, it is safe to assume 2. A value that is not a whole number counts
+// as 0. In a tie, the first value wins.
+func higherValue(first, second state.ConfigValue) state.ConfigValue {
+	if topicconfig.IntValue(second.Value) > topicconfig.IntValue(first.Value) {
+		return second
+	}
+	return first
 }
 
 // ReadConfigs reads configs without retrying, and returns a Reading for every key. A broker's config is
@@ -165,6 +188,7 @@ func (s *Session) ReadConfigs(
 	readers.SetLimit(ParallelReads)
 	for id, brokerKeys := range s.keysByBroker(keys, ask) {
 		readers.Go(func() error {
+			// The keys are sorted by resource, so Compact removes all duplicates.
 			resources := slices.Compact(lists.Map(brokerKeys, temporary.Key.Resource))
 			names := lists.SortedUnique(lists.Map(brokerKeys, func(k temporary.Key) string { return k.Name }))
 			configs, errs := s.Cluster.ConfigsFrom(s.ReadCtx, id, resources, names)
@@ -181,7 +205,7 @@ func (s *Session) ReadConfigs(
 			return nil
 		})
 	}
-	s.brokerChoiceSeed++ // The next read can then ask other brokers.
+	s.brokerChoiceSeed++ // This makes SomeBrokers choose again, so the next read can ask other brokers.
 	return readings, cmp.Or(readers.Wait(), s.StopReason())
 }
 
@@ -212,8 +236,11 @@ const (
 	brokersPerRead = 2
 )
 
-// SomeBrokers returns up to two live brokers, chosen again after each call of ReadConfigs. So a single
-// broker that lags can neither mislead a run nor block it for long.
+// SomeBrokers returns up to two live brokers to read from.
+//
+// The choice is a shuffle with the seed s.brokerChoiceSeed. So repeated calls return the same brokers, until the live
+// brokers change or ReadConfigs changes the seed. ReadConfigs does that after each read, so that a single broker that
+// lags can neither mislead a run nor block it for long.
 func (s *Session) SomeBrokers() []state.BrokerID {
 	live := s.View.LiveBrokers()
 	random := rand.New(rand.NewPCG(s.brokerChoiceSeed, 0))
@@ -224,14 +251,14 @@ func (s *Session) SomeBrokers() []state.BrokerID {
 // RepeatEvery is the time between two messages about the same problem.
 const RepeatEvery = 30 * time.Second
 
-// RetryRead calls the function ask until it succeeds or the timeout has passed. It gives up at once if
+// RetryRead calls the function read until it succeeds or the timeout has passed. It gives up at once if
 // Kafka answers with a permanent error. The first argument names the data for messages, such as "the
 // cluster's metadata".
-func (s *Session) RetryRead(what string, timeout time.Duration, ask func(ctx context.Context) error) error {
+func (s *Session) RetryRead(what string, timeout time.Duration, read func(ctx context.Context) error) error {
 	began := s.Clock.Now()
 	var reported time.Time
 	for wait := 100 * time.Millisecond; ; wait = min(wait*2, 5*time.Second) {
-		err := ask(s.ReadCtx)
+		err := read(s.ReadCtx)
 		if err == nil {
 			return nil
 		}
@@ -239,6 +266,7 @@ func (s *Session) RetryRead(what string, timeout time.Duration, ask func(ctx con
 			return stop
 		}
 		now := s.Clock.Now()
+		// UnknownServerError does not say what went wrong, so another attempt may succeed.
 		permanent := OutcomeOf(err) == Rejected && !errors.Is(err, kerr.UnknownServerError)
 		if permanent || now.Sub(began) >= timeout {
 			return fmt.Errorf("cannot read %s: %w", what, err)

@@ -23,7 +23,8 @@ import (
 // journal go through it.
 //
 // A command stops in two stages. After the first signal, it starts nothing new, but a write in progress
-// gets writeGrace to finish. The second signal stops it at once.
+// gets writeGrace to finish. The second signal stops it at once. Two other events act like the first signal:
+// another command asks this one to stop, or -max-duration is over.
 type Session struct {
 	Env
 	// Recorded is the journal's state. It is empty before Lock, and always up to date afterwards.
@@ -54,12 +55,16 @@ type Session struct {
 	// Stopping is true once the run is ending, and starts no more tasks.
 	Stopping bool
 
-	// AllowCleanUp replaces ReadCtx and writeCtx after the first signal.
-	Ctx       context.Context // It ends with the second signal.
-	ReadCtx   context.Context // It ends with the first signal.
-	writeCtx  context.Context // It ends writeGrace after ReadCtx.
-	interrupt func()          // It ends ReadCtx.
-	End       func()          // It releases the contexts.
+	// Ctx ends with the second signal.
+	Ctx context.Context
+	// ReadCtx is for reads. It ends with the first signal.
+	ReadCtx context.Context
+	// writeCtx is for writes. It ends writeGrace after the first signal.
+	writeCtx context.Context
+	// interrupt gives the first signal. Further calls do nothing.
+	interrupt func()
+	// End releases the contexts. Call it when the command is over.
+	End func()
 }
 
 // writeGrace is how long a write can continue after the first signal.
@@ -134,6 +139,7 @@ func (s *Session) StopReason() error {
 		return nil
 	}
 	if by := s.PreemptedBy(); by != nil {
+		// The message leaves out the process id, the start time and the URL.
 		who := journal.Holder{Command: by.Command, User: by.User, Host: by.Host}
 		return fmt.Errorf("%w: %s has asked this run to stop", errInterrupted, who)
 	}
@@ -161,10 +167,11 @@ func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 	return work()
 }
 
-// AllowCleanUp lets an interrupted session read and write for another writeGrace, so that it can restore
-// its temporary settings. Call the returned function afterwards.
-// It replaces ReadCtx and writeCtx, so StopReason does not report the interruption during that time.
-// A request that is still unanswered at the end can reach Kafka after the process has exited.
+// AllowCleanUp lets an interrupted session read and write for another writeGrace, so that it can restore its
+// temporary settings. It does nothing before the first signal.
+//
+// It replaces ReadCtx and writeCtx with a new context, so StopReason does not report the interruption meanwhile.
+// Call done after the cleanup. That ends the new context, and the session counts as interrupted again.
 func (s *Session) AllowCleanUp() (done func()) {
 	if s.ReadCtx.Err() == nil {
 		return func() {}
@@ -212,10 +219,10 @@ func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {
 	return s.Record(journal.Record{Kind: kind, Moves: moves})
 }
 
-// RecordLost records moves as lost. A lost move is over, but has completed no task of the plan.
+// RecordLost records moves that are over, but have completed no task of the plan. The journal calls such moves lost.
 //
-// The partition of a lost move can still have reached the move's target. Such moves get a separate record with
-// Arrived set, so that the journal knows where their replicas are.
+// That says nothing about where the replicas are: the partition may or may not be on the move's target. The moves that
+// have reached their targets get a separate record with Arrived set, so that the journal can tell the two cases apart.
 func (s *Session) RecordLost(moves []plans.Move) error {
 	hasArrived := func(m plans.Move) bool {
 		p := s.View.Partition(m.Key())
@@ -251,12 +258,22 @@ func (s *Session) append(r journal.Record) error {
 	return s.Journal.Append(context.WithoutCancel(s.Ctx), r)
 }
 
-// Write sends a write with n items to the cluster, by calling the function send. Before the call, it
-// checks the lock and records w in the journal. Afterwards, it records the answer.
+// SendFunc sends the items of a write to the cluster, in one request or in several.
 //
-// The first result has one error per item, which OutcomeOf classifies. The second result is set if the run
-// must stop writing, because it lost the journal or was interrupted.
-func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
+// itemErrs has one entry per item, which is nil if Kafka has accepted the item. requestErr is set if a request has
+// failed as a whole. In that case, the function can do either of two things:
+//   - It returns no itemErrs. Then requestErr holds for all items.
+//   - It puts requestErr into the entry of each item that the failure affects. For example, Kafka accepts a request
+//     with items 0 and 1, and refuses a second request with item 2. Then itemErrs is [nil nil requestErr].
+type SendFunc = func(ctx context.Context) (itemErrs []error, requestErr error)
+
+// Write sends a write with n items to the cluster, by calling send. Before the call, it checks the lock and records w
+// in the journal. Afterwards, it records the answer. The function send must not write to the journal itself.
+//
+// itemErrs has one entry per item, which OutcomeOf classifies. A request that has failed shows up only there.
+// stopErr is set if the run must stop writing: the lock is lost, the journal has failed, or the second signal has
+// cut off the request. With a stopErr, itemErrs can be nil.
+func (s *Session) Write(w journal.Write, n int, send SendFunc) (itemErrs []error, stopErr error) {
 	if err := s.checkLock(); err != nil {
 		return nil, err
 	}
@@ -275,7 +292,7 @@ func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) (
 
 // WriteUnrecorded is like Write, but adds no records to the journal. Use it only if earlier records
 // are enough for a later run to undo the write.
-func (s *Session) WriteUnrecorded(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
+func (s *Session) WriteUnrecorded(n int, send SendFunc) (itemErrs []error, stopErr error) {
 	if err := s.checkLock(); err != nil {
 		return nil, err
 	}
@@ -293,25 +310,33 @@ func (s *Session) checkLock() error {
 	return nil
 }
 
-// sendItems calls send, and returns one error for each of the n items of the write.
-func (s *Session) sendItems(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
+// sendItems calls send. Its results are those of Write.
+func (s *Session) sendItems(n int, send SendFunc) (itemErrs []error, stopErr error) {
 	s.Wrote = true
-	errs, requestErr := send(s.writeCtx)
+	itemErrs, requestErr := send(s.writeCtx)
 	if requestErr == nil {
-		return errs, nil
+		return itemErrs, nil
 	}
 	if gotSecondSignal := s.Ctx.Err() != nil; gotSecondSignal {
 		return nil, errInterrupted // The next run finds out whether the write was carried out.
 	}
-	// A write can consist of several requests. If Kafka has refused one of them, the others may have succeeded.
-	// The errors of the items then tell which items were refused.
-	wasRefused := OutcomeOf(requestErr) != Unanswered
-	hasItemErrors := len(errs) == n && errors.Join(errs...) != nil
-	if wasRefused && hasItemErrors {
-		return errs, nil
+	return errorsOfItems(n, itemErrs, requestErr), nil
+}
+
+// errorsOfItems returns one error for each of the n items of a write in which a request has failed as a whole.
+// itemErrs and requestErr are the results of the SendFunc.
+func errorsOfItems(n int, itemErrs []error, requestErr error) []error {
+	allFailed := slices.Repeat([]error{requestErr}, n)
+	if OutcomeOf(requestErr) == Unanswered {
+		// Every item counts as unanswered. That is never wrong, because it leaves open whether the item was carried out.
+		return allFailed
 	}
-	// The request got no answer, or the items have no errors of their own. Each item gets the request's error.
-	return slices.Repeat([]error{requestErr}, n), nil
+	// Kafka has refused the request. Other requests of the same write may have succeeded.
+	namesAffectedItems := len(itemErrs) == n && errors.Join(itemErrs...) != nil
+	if namesAffectedItems {
+		return itemErrs
+	}
+	return allFailed
 }
 
 // answerTo returns the journal's form of the errors of a write.
@@ -346,7 +371,7 @@ var transientErrors = []error{
 	kerr.BrokerNotAvailable, kerr.NetworkException, kerr.CoordinatorLoadInProgress,
 }
 
-// OutcomeOf classifies the error of one item of a write.
+// OutcomeOf classifies the error of one item of a write, or of a whole request.
 func OutcomeOf(err error) Outcome {
 	var answer *state.Error
 	switch {

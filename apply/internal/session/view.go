@@ -10,6 +10,9 @@ import (
 
 // View is the cluster as one round of a run has read it. Usually it has only metadata, and no configs or
 // sizes.
+//
+// The Snapshot is not exactly what Kafka has returned. The session corrects it in three cases, which the fields
+// Unconfirmed, Inherited and Ending describe.
 type View struct {
 	*state.Snapshot
 	// At is when the view was read.
@@ -20,12 +23,15 @@ type View struct {
 	// Unconfirmed marks the topics that are missing from the metadata, but whose deletion no broker has
 	// confirmed. The view shows them as they were last seen.
 	Unconfirmed map[string]bool
-	// Inherited has the replicas that an earlier move began to add, and that the current move still needs. Kafka no
-	// longer lists these replicas as being added, but the view does. So they keep their throttle and disk space, and
-	// gates do not count them as out of sync. See plans.RunningMove.Inherited.
+	// Inherited has the copies that a move took over when it got a new target. For example, the move [1 2] -> [1 3]
+	// gets the target [3 4]. Kafka then lists only broker 4 as being added, although broker 3 is still copying.
+	// The view puts broker 3 back into Partition.Adding. So that copy keeps its throttle and its disk space, and
+	// gates do not count it as out of sync.
 	Inherited map[state.TopicPartition][]state.BrokerID
-	// Ending marks the partitions whose moves have ended, although the metadata does not show that yet. The view
-	// shows these moves as in progress. Whether they have finished or were cancelled is unknown.
+	// Ending marks the partitions whose move is over, but whose new replica list is not known yet. The controller
+	// no longer lists the move, while a broker that is behind still returns the replicas from during the move.
+	// Those replicas do not tell whether the move succeeded or was cancelled. Until the metadata catches up, the
+	// view shows the move as in progress, so that its copies do not look like ordinary replicas that are out of sync.
 	Ending map[state.TopicPartition]bool
 
 	// BrokerConfigs caches the broker configs that were read in this round.

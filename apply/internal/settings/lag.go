@@ -9,38 +9,57 @@ import (
 	"ballast/state"
 )
 
-// A broker that is behind shows ballast's writes of a setting late, one after the other. This file keeps such answers
-// from being mistaken for a lost write, or for somebody else's change.
+// Kafka accepts a write at once, but a busy broker shows the write only later. Until then, the broker answers with an
+// older value. This file keeps such an answer from being mistaken for a lost write, or for somebody else's change.
+//
+// It speaks of three values of a setting:
+//   - The wanted value (v.Value) is what tasks need now.
+//   - The accepted value (v.accepted) is the last wanted value that Kafka has accepted.
+//   - The prior value (record.Prior) is from before ballast's writes. A restore writes the prior value again.
+//
+// If a broker does not show the accepted value, the time since Kafka accepted the value says what that means:
+//
+//	time                      meaning                               functions that return true
+//	up to session.LateAfter   The delay is normal.                  isWithinLongestLag
+//	up to the longest lag     The broker is behind.                 isWithinLongestLag and isInLagWindow
+//	after that                Lag no longer explains the delay.     neither
 
-// Three values of a setting appear here. The wanted value (v.Value) is what tasks need now. The latest value (v.latest)
-// is the last wanted value that Kafka has accepted. The prior value (record.Prior) is from before ballast's writes.
+// isWithinLongestLag reports whether Kafka has accepted v so recently that a broker may not show it yet.
+func (s *Settings) isWithinLongestLag(v *wantedValue) bool {
+	// A large cluster is polled less often, so allow for several readings. Eight rounds is a rough choice.
+	longestLag := max(state.LagTimeout, s.session.Poll.Rounds(8))
+	return s.session.Clock.Now().Sub(v.acceptedAt) < longestLag
+}
 
-// IsOnlyLate reports whether Kafka has accepted the wanted value, and the given brokers are only late to show it.
-// An urgent move need not wait for such a throttle. With KRaft, a broker applies the metadata log in order, so it has
-// the throttle before it learns of the move.
+// isInLagWindow reports whether the normal delay of v is over, and the longest lag is not.
+func (s *Settings) isInLagWindow(v *wantedValue) bool {
+	// View.At is when the run last observed the cluster. The normal delay must have been over by then.
+	isPastNormalDelay := s.session.View.At.Sub(v.acceptedAt) >= session.LateAfter
+	return isPastNormalDelay && s.isWithinLongestLag(v)
+}
+
+// IsOnlyLate reports whether an urgent move can start although the given brokers have not confirmed its throttle.
+// That is so if Kafka has accepted the throttle, and the brokers are only behind. During the normal delay the result
+// is false, because the confirmation is about to come.
+//
+// With KRaft, starting early is safe: a broker applies the metadata log in order, so it has the throttle before it
+// learns of the move. IsOnlyLate does not check whether the cluster uses KRaft.
 func (s *Settings) IsOnlyLate(key temporary.Key, value string, brokers ...state.BrokerID) bool {
 	v := s.inUse[key]
-	isLatestWrite := v != nil && v.Value == value && v.latest == value
-	if !isLatestWrite || v.blocker != nil || v.lost {
+	isWantedAndAccepted := v != nil && v.Value == value && v.accepted == value
+	if !isWantedAndAccepted {
 		return false
+	}
+	if v.blocker != nil || v.lost {
+		return false // Lag is not the only problem: the value cannot be written, or somebody has changed it.
 	}
 	return s.isInLagWindow(v) && v.hasAnswersFrom(s.session.View.Live(brokers))
 }
 
-// isInLagWindow reports whether brokers that do not show the latest value count as behind. That depends on how long
-// ago Kafka accepted the value:
-//
-//   - Before session.LateAfter, the delay is normal.
-//   - From then on, the brokers count as behind. This is the lag window.
-//   - The window ends when lag can no longer explain the delay. See isLatestRecent.
-func (s *Settings) isInLagWindow(v *wantedValue) bool {
-	isPastNormalDelay := s.session.View.At.Sub(v.latestAt) >= session.LateAfter
-	return isPastNormalDelay && s.isLatestRecent(v)
-}
-
-// mayBeBehind reports whether lag can explain why the given brokers have not confirmed a value.
-func (s *Settings) mayBeBehind(v *wantedValue, unconfirmed []state.BrokerID) bool {
-	return v.hasAnswersFrom(unconfirmed) && s.isLatestRecent(v)
+// canLagExplain reports whether lag can explain why the given brokers have not confirmed v. That includes the normal
+// delay. Lag does not explain a broker that gives no answer at all.
+func (s *Settings) canLagExplain(v *wantedValue, unconfirmed []state.BrokerID) bool {
+	return v.hasAnswersFrom(unconfirmed) && s.isWithinLongestLag(v)
 }
 
 // hasAnswersFrom reports whether all given brokers have answered in the last reading.
@@ -48,14 +67,7 @@ func (v *wantedValue) hasAnswersFrom(brokers []state.BrokerID) bool {
 	return state.CountWithout(brokers, v.reading.Brokers) == 0
 }
 
-// isLatestRecent reports whether Kafka has accepted the latest value so recently that brokers which are behind may
-// not show it yet.
-func (s *Settings) isLatestRecent(v *wantedValue) bool {
-	longestLag := max(state.LagTimeout, s.session.Poll.Rounds(8)) // Large clusters are polled less often.
-	return s.session.Clock.Now().Sub(v.latestAt) < longestLag
-}
-
-// lagBlocker returns the blocker for a value that is late.
+// lagBlocker returns the blocker for a value that brokers are late to show.
 func lagBlocker(key temporary.Key, v *wantedValue, unconfirmed []state.BrokerID) *event.Blocker {
 	if v.reading.IsDisputed() {
 		return event.MetadataBlocker(nil, key.String()) // It is not known which brokers are behind, so name none.
@@ -63,35 +75,43 @@ func lagBlocker(key temporary.Key, v *wantedValue, unconfirmed []state.BrokerID)
 	return event.MetadataBlocker(unconfirmed, key.String())
 }
 
-// noteLatest notes that Kafka has accepted the wanted value. A repeated write does not restart the wait for it.
-func (s *Settings) noteLatest(key temporary.Key, v *wantedValue) {
-	if v.latest != v.Value {
-		v.latest = v.Value
-		v.latestAt = s.Written
-		s.unshown[key] = s.Written
+// noteAcceptedValue notes that Kafka has accepted the wanted value at the given time. If the same value is written
+// again, the time of the first write stays.
+func (s *Settings) noteAcceptedValue(key temporary.Key, v *wantedValue, at time.Time) {
+	if v.accepted != v.Value {
+		v.accepted = v.Value
+		v.acceptedAt = at
+		s.unshown[key] = at
 	}
 }
 
-// resendUnlessRemoved handles brokers that show the prior value, although ballast's value was already confirmed.
-// If they may only be behind, it marks the value as unconfirmed, so that it is written again without a warning.
-// If somebody has certainly removed the value, it does nothing: temporary.Set treats that as somebody else's change.
-func (s *Settings) resendUnlessRemoved(v *wantedValue, record *temporary.Setting) {
+// resendIfPriorMayBeStale prevents a false warning that somebody has removed ballast's value.
+//
+// Once a value is confirmed, temporary.Set takes a reading of the prior value for somebody else's change. But the
+// reading can come from brokers that are behind. In that case, this function takes the confirmation back, so that
+// temporary.Set simply writes the value again.
+func (s *Settings) resendIfPriorMayBeStale(v *wantedValue, record *temporary.Setting) {
 	showsPrior := record != nil && v.reading.Known && state.SameOverride(v.reading.Own, record.Prior)
 	if !v.attempt.Confirmed || !showsPrior {
 		return
 	}
-	now := s.session.Clock.Now()
-	// A broker never goes back to older metadata. So if a broker has shown ballast's value and now shows the prior value,
-	// then ballast's value was removed.
-	hadShownValue := state.Overlap(v.reading.Brokers, v.everShownBy)
-	// The removal can be ballast's own. Say ballast sets a throttle, restores the prior value, and sets the throttle
-	// again. A broker that is behind shows all three writes in turn, and may only have reached the second.
-	mayShowOwnRestore := now.Before(v.restoreShowsBy)
-	isCertainlyRemoved := hadShownValue && !mayShowOwnRestore
-	if !isCertainlyRemoved {
+	if now := s.session.Clock.Now(); v.mayPriorBeStale(now) {
 		v.attempt.Confirmed = false
 		v.resendAt = now
 	}
+}
+
+// mayPriorBeStale reports whether lag can explain why the brokers of the last reading show the prior value.
+func (v *wantedValue) mayPriorBeStale(now time.Time) bool {
+	// Say ballast sets a throttle, restores the prior value, and sets the throttle again. A broker that is behind shows
+	// all three writes in turn, and may only have reached the restore.
+	if now.Before(v.restoreShowsBy) {
+		return true
+	}
+	// Say brokers 1 and 2 have confirmed a topic's throttle. If the next move asks brokers 3 and 4, those may just be
+	// behind. But a broker never goes back to older metadata. So if broker 1 shows the prior value, that is a removal.
+	anyHadShownValue := state.Overlap(v.reading.Brokers, v.everShownBy)
+	return !anyHadShownValue
 }
 
 // decide returns what temporary.Set says to do, given the last reading of a value. Usually nothing is written while
@@ -100,8 +120,10 @@ func (s *Settings) decide(
 	key temporary.Key, v *wantedValue, record *temporary.Setting,
 ) (temporary.Action, temporary.Setting) {
 	if v.reading.IsDisputed() && s.replacesLateThrottle(v, record) {
-		assumed := temporary.Observed{Known: true, Own: record.Latest()} // All brokers will show this once they catch up.
-		if action, next := temporary.Set(key, record, v.Value, assumed, v.attempt); action == temporary.Write {
+		// Assume that all brokers have caught up, and show the text that ballast has written last. That assumption can
+		// justify a write. It must not confirm a value, so any other action needs the real reading.
+		caughtUp := temporary.Observed{Known: true, Own: record.Latest()}
+		if action, next := temporary.Set(key, record, v.Value, caughtUp, v.attempt); action == temporary.Write {
 			return action, next
 		}
 	}
@@ -115,9 +137,11 @@ func (s *Settings) replacesLateThrottle(v *wantedValue, record *temporary.Settin
 		return false
 	}
 	isStillSet := !record.Restored && !v.lost
-	isNewValue := v.Value != v.latest
+	isNewValue := v.Value != v.accepted
 	return isStillSet && isNewValue && s.isInLagWindow(v)
 }
+
+// The rest of this file is about restores. Their limit is state.LagTimeout, whatever the size of the cluster.
 
 // forgottenRecord is the record of a setting that this run has restored, and has removed from the journal.
 type forgottenRecord struct {
@@ -128,6 +152,9 @@ type forgottenRecord struct {
 // recordFor returns the record that explains the value that brokers show, or nil. Usually that is the journal's record.
 // But a broker that is behind can still show a value that ballast has just restored, so recordFor also looks in
 // s.forgotten. Otherwise that stale value would count as in place, or be saved as the value to restore.
+//
+// A record lists only ballast's last few values. If this run has written the shown value earlier than those, WithShown
+// adds that value to the returned record.
 func (s *Settings) recordFor(key temporary.Key, shown *string) *temporary.Setting {
 	if record := s.recordOf(key); record != nil {
 		return s.ours.WithShown(record, shown)
@@ -153,26 +180,32 @@ func (s *Settings) noteShown(record temporary.Setting, seen session.Reading) {
 	}
 }
 
-// awaitsOwnValue reports whether the release of a setting must wait, because brokers have not shown ballast's value
-// yet.
-func (s *Settings) awaitsOwnValue(record temporary.Setting) bool {
+// mustWaitUntilShown reports whether a setting that is no longer needed must wait for brokers to show ballast's value.
+//
+// Say a short copy ends before the brokers have shown its throttle. They show the prior value, both before the throttle
+// reaches them and after the restore does. So the prior value does not prove that the restore has taken effect. The
+// doubt ends once brokers show the throttle. noteShown then removes the setting from s.unshown.
+func (s *Settings) mustWaitUntilShown(record temporary.Setting) bool {
 	acceptedAt, isUnshown := s.unshown[record.Key]
 	if !isUnshown {
 		return false
 	}
 	waited := s.session.Clock.Now().Sub(acceptedAt)
-	if !record.Restored {
-		// Delay the restore briefly. Brokers usually show ballast's value in this time, which ends the wait for good.
-		return waited < session.LateAfter
+	if record.Restored {
+		// Ballast's value can still appear on a broker that is behind. Keep the record for as long as that is possible,
+		// so that a later run recognizes the value as ballast's.
+		return waited < state.LagTimeout
 	}
-	// Kafka has accepted the restore, but ballast's value can still appear on a broker that is behind. Keep the record,
-	// so that a later run recognizes the value as ballast's.
-	return waited < state.LagTimeout
+	// Hold the restore back for the normal delay. Brokers usually show ballast's value in this time, and the record
+	// then need not be kept for state.LagTimeout.
+	return waited < session.LateAfter
 }
 
 // isRestoreLate reports whether Kafka has accepted the restore of a setting, and lag can explain why brokers
 // do not show it.
 func (s *Settings) isRestoreLate(key temporary.Key, seen session.Reading) bool {
+	// If Kafka has accepted no restore, restoredAt is the zero time. That is too long ago, so the result is false.
+	restoredAt := s.restoredAt[key]
 	hasAnswers := len(seen.Brokers) > 0
-	return hasAnswers && s.session.Clock.Now().Sub(s.restoredAt[key]) < state.LagTimeout
+	return hasAnswers && s.session.Clock.Now().Sub(restoredAt) < state.LagTimeout
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"ballast/apply/event"
 	"ballast/apply/internal/session"
@@ -29,8 +30,8 @@ func KeysOf(records []temporary.Setting) []temporary.Key {
 
 func isThrottle(record temporary.Setting) bool { return !record.IsMinISR() }
 
-// topicOfMinISR returns the topic of a min ISR setting, and "" for a throttle. It tells
-// session.ConfirmedByOthers which topic's ISRs to check. A throttle needs no such check.
+// topicOfMinISR tells session.ConfirmedByOthers which topic's ISRs to check before a setting is written. A throttle
+// needs no such check, so its result is "". No topic has that name, and a setting without a topic always passes.
 func topicOfMinISR(record temporary.Setting) string {
 	if record.IsMinISR() {
 		return record.Of
@@ -38,7 +39,7 @@ func topicOfMinISR(record temporary.Setting) string {
 	return ""
 }
 
-// unwanted returns the journal's settings that the run no longer needs.
+// unwanted returns the journal's settings that the run no longer needs. It returns none if s.KeepAll is set.
 func (s *Settings) unwanted(wanted temporary.Wanted) []temporary.Setting {
 	return lists.Filter(s.session.Recorded.SortedSettings(), func(record temporary.Setting) bool {
 		_, isWanted := wanted[record.Key]
@@ -89,35 +90,36 @@ func (s *Settings) Remaining() (throttles []event.ThrottleChange, holds []HeldMi
 	return changesOf(lists.Filter(records, isThrottle), temporary.Setting.Latest), holds
 }
 
-// ReleaseAll restores all settings except the wanted ones, and waits until the brokers show that. A
-// setting that is not restored within restoreTimeout stays in the journal. That is not an error. If brokers are
-// only behind, ReleaseAll waits for up to state.LagTimeout instead.
+// ReleaseAll restores all settings except the wanted ones, and waits until the brokers show that.
+//
+// It gives up after restoreTimeout, but not while a restore is late. A restore is late if Kafka has accepted it less
+// than state.LagTimeout ago, and brokers answer but do not show it yet. Giving up is not an error. The settings that
+// are left stay in the journal for a later run.
 func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 	began := s.session.Clock.Now()
 	var lag session.LagReporter
 	for wait := session.ShortestWait; ; wait = min(2*wait, session.LongestWait) {
 		s.reportSkippedBrokers(wanted)
-		if err := s.release(s.Unused(wanted)); err != nil {
+		lateRestores, err := s.release(s.Unused(wanted))
+		if err != nil {
 			return err
 		}
-		s.markReturnedBrokers() // This can change which brokers count as down.
+		// Unused leaves out the throttles of brokers that the view shows as down. Do not take the work for done if such a
+		// broker has returned in the meantime.
+		s.markReturnedBrokers()
 		s.reportSkippedBrokers(wanted)
-		switch {
-		case len(s.Unused(wanted)) == 0:
+		if len(s.Unused(wanted)) == 0 {
 			return nil
-		case len(s.lateRestores) > 0: // Brokers are only behind, so restoreTimeout does not apply.
-			lag.Report(s.session, "the restore of "+phrase.Fold(s.lateRestores, 1, temporary.Key.String))
-		case s.session.Clock.Now().Sub(began) >= restoreTimeout:
+		}
+		if len(lateRestores) > 0 {
+			lag.Report(s.session, "the restore of "+phrase.Fold(lateRestores, 1, temporary.Key.String))
+		} else if s.session.Clock.Now().Sub(began) >= restoreTimeout {
 			return nil
 		}
 		if err := s.session.Sleep(wait); err != nil {
 			return err
 		}
-		// Refresh the view if the wait gets long, or if a broker was down. A broker may have died or returned, or a
-		// replica that blocks the restore of a min ISR may have caught up.
-		isLongWait := wait == session.LongestWait
-		hasSkippedDownBroker := len(s.skipped) > 0
-		if isLongWait || hasSkippedDownBroker {
+		if s.needsFreshView(wait) {
 			if err := s.session.Observe(restoreTimeout); err != nil {
 				return err
 			}
@@ -125,8 +127,20 @@ func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 	}
 }
 
-// markReturnedBrokers marks throttled brokers that have returned as alive in the view, so that their throttles get
-// removed. The view can miss a return if it comes from a broker that has lost contact with the controller.
+// needsFreshView reports whether ReleaseAll must observe the cluster again after the given wait.
+//
+// Usually it does so only once the waits have become long. By then a broker may have died, or a replica that blocks the
+// restore of a min ISR may have caught up. But if this run has ever skipped a broker that was down, ReleaseAll observes
+// the cluster after every wait. The throttle of that broker is removed once a new view shows the broker as alive.
+func (s *Settings) needsFreshView(wait time.Duration) bool {
+	hasSkippedBroker := len(s.skipped) > 0
+	return wait == session.LongestWait || hasSkippedBroker
+}
+
+// markReturnedBrokers corrects the view if it shows a throttled broker as down although the broker has returned. The
+// view can be old, or can come from a broker that has lost contact with the controller. The correction lasts only until
+// the next Observe replaces the view.
+//
 // A broker has returned if fresh metadata shows it as alive, and it also answers a request itself.
 func (s *Settings) markReturnedBrokers() {
 	down := map[state.BrokerID]temporary.Key{} // For each broker, this has one throttle to ask the broker about.
@@ -138,7 +152,7 @@ func (s *Settings) markReturnedBrokers() {
 	if len(down) == 0 {
 		return
 	}
-	noTopics := []string{}
+	noTopics := []string{} // nil would ask for all topics.
 	answers := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), noTopics)
 	for id, key := range down {
 		showsAlive := func(answer *state.Snapshot) bool { return answer.Broker(id) != nil && answer.Broker(id).Alive }
@@ -154,33 +168,39 @@ func (s *Settings) markReturnedBrokers() {
 // release does the next step of restoring the given settings. It reads their current values, and writes
 // the earlier value where ballast's is still set. It drops the records of settings that are restored, or
 // that somebody else has changed.
-func (s *Settings) release(records []temporary.Setting) error {
+//
+// It returns the late restores: those that Kafka has recently accepted, and that brokers do not show yet.
+func (s *Settings) release(records []temporary.Setting) (lateRestores []temporary.Key, err error) {
 	shown, err := s.session.ReadConfigs(KeysOf(records), nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var toRestore, restored []temporary.Setting
 	var finished []temporary.Key
-	s.lateRestores = nil
 	for _, record := range records {
 		seen := shown[record.Key]
-		isOfDeletedTopic := record.IsOfDeletedTopic(s.topicOf(record.Key))
-		if isOfDeletedTopic {
+		var action temporary.Action
+		isTopicReplaced := record.IsOfDeletedTopic(s.topicOf(record.Key))
+		if isTopicReplaced {
 			// The record's topic was deleted, and a new topic has its name. The new topic must not get the old topic's
-			// prior value. Without a prior value, the restore only removes ballast's value.
+			// prior value. Without a prior value, a restore only removes ballast's value.
 			record.Prior = nil
+			action = s.actionForDeletedTopic(record, seen)
+		} else {
+			s.noteShown(record, seen)
+			action = s.decideRelease(record, seen)
 		}
-		action := s.releaseAction(record, seen)
 		isUnfinished := action == temporary.Restore || action == temporary.Wait
 		if isUnfinished && s.isRestoreLate(record.Key, seen) {
-			s.lateRestores = append(s.lateRestores, record.Key)
+			lateRestores = append(lateRestores, record.Key)
 		}
 		switch action {
 		case temporary.Restore:
 			toRestore = append(toRestore, record)
 		case temporary.Forget:
 			finished = append(finished, record.Key)
-			if !seen.Deleted && !isOfDeletedTopic {
+			isGoneWithTopic := seen.Deleted || isTopicReplaced // Such a setting does not count as restored.
+			if !isGoneWithTopic {
 				restored = append(restored, record)
 				s.forgotten[record.Key] = forgottenRecord{Setting: record, at: s.session.Clock.Now()}
 			}
@@ -188,14 +208,14 @@ func (s *Settings) release(records []temporary.Setting) error {
 			finished = append(finished, record.Key)
 			s.reportKept(record, seen)
 		case temporary.Wait, temporary.InPlace, temporary.Write, temporary.PutBack, temporary.Correct:
-			// Wait leaves the setting for the next call. The other actions never come from releaseAction.
+			// Wait leaves the setting for the next call. The other actions occur only while a value is being set.
 		}
 	}
 	s.ReportRestored(restored)
 	if err := s.Forget(finished); err != nil {
-		return err
+		return nil, err
 	}
-	return s.writePriorValues(toRestore)
+	return lateRestores, s.writePriorValues(toRestore)
 }
 
 // writePriorValues sends the restores of the given settings, and notes when to send them again.
@@ -223,38 +243,45 @@ func (s *Settings) reportKept(record temporary.Setting, seen session.Reading) {
 	})
 }
 
-// releaseAction decides what to do with a setting that is no longer needed. It follows temporary.Release,
-// but delays a restore while the gate for the min ISR is closed, or while an earlier restore can still
-// take effect.
-func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading) temporary.Action {
-	if record.IsOfDeletedTopic(s.topicOf(record.Key)) {
-		return s.actionForDeletedTopic(record, seen)
-	}
-	s.noteShown(record, seen)
-	if s.awaitsOwnValue(record) {
+// decideRelease decides what to do with a setting that is no longer needed. It returns what temporary.Release says,
+// except that it returns Wait in three cases:
+//   - Kafka has just accepted ballast's value, and brokers have not shown that value yet.
+//   - The setting is a min ISR, and health.MinISRGate blocks its restore.
+//   - The restore was sent recently, and can still take effect.
+//
+// It stores the gate's answer in s.blockers, so that Remaining can say why a min ISR is still lowered.
+func (s *Settings) decideRelease(record temporary.Setting, seen session.Reading) temporary.Action {
+	if s.mustWaitUntilShown(record) {
 		return temporary.Wait
 	}
-	// If the topic had no min ISR of its own, the restore makes it inherit one again. The checks below need that
-	// inherited value. If the cluster does not show it now, use what the topic inherited before this run.
-	inherited := 0
-	if record.IsMinISR() && record.Prior == nil {
-		inherited = cmp.Or(s.health.InheritedMinISR(record.Of), s.inherited[record.Of])
-	}
+	inherited := s.inheritedAfterRestore(record)
 	// A lagging broker can show a value of this run that the record no longer lists. That value is still ballast's.
 	completeRecord := s.ours.WithShown(&record, seen.Own)
-	action := temporary.Release(*completeRecord, seen.Observed, inherited)
-	if action != temporary.Restore {
+	if action := temporary.Release(*completeRecord, seen.Observed, inherited); action != temporary.Restore {
 		return action
 	}
 	if record.IsMinISR() {
-		s.blockers[record.Key] = s.health.MinISRGate(record.Of, seen.Number(), record.PriorMinISR(inherited))
+		blocker := s.health.MinISRGate(record.Of, seen.Number(), record.PriorMinISR(inherited))
+		s.blockers[record.Key] = blocker
+		if blocker != nil {
+			return temporary.Wait
+		}
 	}
-	isGateClosed := s.blockers[record.Key] != nil
-	resendAt := s.resendRestoreAt[record.Key]
-	if isGateClosed || s.session.Clock.Now().Before(resendAt) {
+	if s.session.Clock.Now().Before(s.resendRestoreAt[record.Key]) {
 		return temporary.Wait
 	}
-	return action
+	return temporary.Restore
+}
+
+// inheritedAfterRestore returns the min ISR that a topic will inherit from its brokers once the restore has removed
+// ballast's value. It returns 0 if that is unknown. It also returns 0 if there is no min ISR to inherit, because the
+// setting is a throttle, or because the restore writes a prior value.
+func (s *Settings) inheritedAfterRestore(record temporary.Setting) int {
+	if !record.IsMinISR() || record.Prior != nil {
+		return 0
+	}
+	// InheritedMinISR returns 0 if a broker does not answer. Then use what the topic inherited before this run lowered it.
+	return cmp.Or(s.health.InheritedMinISR(record.Of), s.inherited[record.Of])
 }
 
 // Forget removes settings from the journal without restoring them. It ignores keys that the journal does
@@ -290,7 +317,8 @@ func (s *Settings) ReportRestored(records []temporary.Setting) {
 // HeldMinISR is a topic whose min.insync.replicas is still lowered at the end of a run.
 type HeldMinISR struct {
 	Topic string `json:"topic"`
-	// Why names the blocker that prevents the restore. It is empty if a copy still needs the lower value.
+	// Why names the blocker that has last prevented the restore. It is empty if there was none, for example because a
+	// copy still needs the lower value.
 	Why string `json:"why,omitempty"`
 	// Undo is the command that restores the value by hand.
 	Undo string `json:"undo"`

@@ -2,7 +2,6 @@ package settings
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -45,8 +44,6 @@ type Settings struct {
 	// forgotten has the records that this run has removed from the journal after their restore. They identify
 	// ballast's old values on brokers that are behind. See recordFor.
 	forgotten map[temporary.Key]forgottenRecord
-	// lateRestores lists the restores that Kafka has accepted, but brokers are late to show. Each release refills it.
-	lateRestores []temporary.Key
 	// blockers has the closed gates that prevent the restore of a min ISR.
 	blockers map[temporary.Key]*event.Blocker
 	// inherited has the min ISR that each topic inherited before this run lowered it.
@@ -81,39 +78,56 @@ type Settings struct {
 type wantedValue struct {
 	temporary.Want
 	attempt temporary.Attempt
+
+	// These fields say which brokers show the value.
+
 	// shownBy lists the brokers that have confirmed the value. It is emptied whenever they must confirm it again.
 	shownBy []state.BrokerID
 	// everShownBy lists the brokers that have ever confirmed this value, or an earlier wanted value.
 	everShownBy []state.BrokerID
 	// reading is what brokers have answered last.
 	reading session.Reading
-	// latest is the last wanted value that Kafka has accepted, and latestAt is when Kafka first accepted it.
-	latest   string
-	latestAt time.Time
+	// since is when the value was first wanted, or was last known to be in place.
+	since time.Time
+
+	// These fields help to recognize brokers that are behind. See lag.go.
+
+	// accepted is the last wanted value that Kafka has accepted, and acceptedAt is when Kafka first accepted it.
+	// Writes of a lost value do not count.
+	accepted   string
+	acceptedAt time.Time
 	// restoreShowsBy matters if ballast restores a setting, and soon sets it again. Until this time, a broker that
 	// is behind can still show the restored value.
 	restoreShowsBy time.Time
-	// since is when the value was first wanted, or was last known to be in place.
-	since time.Time
+
+	// These fields track the writes of the value.
+
 	// resendAt is when to write the value again if it is still not visible. It is zero before the first
 	// write.
 	resendAt time.Time
 	// absence measures how long the config stays unset after Kafka has accepted the value.
 	absence absenceTimer
-
 	// announce is true if the value was written, and no event has reported that yet.
 	announce bool
-	// blocker says why the value cannot be written now.
-	blocker *event.Blocker
+
+	// These fields track changes by others.
+
 	// lost is true if somebody has changed or removed the value, and it is not back in place yet.
 	lost bool
 	// warned is true once the run has warned of such a change.
 	warned bool
+
+	// These fields say what prevents a write.
+
+	// blocker says why the value cannot be written now.
+	blocker *event.Blocker
 	// givenUp is true if the run has given up on the value. Only a min ISR is given up.
 	givenUp bool
 	// refusedUntil is when to try again after Kafka has refused a throttle.
 	refusedUntil time.Time
 }
+
+func (v *wantedValue) wasNeverWritten() bool { return v.resendAt.IsZero() }
 
 // absenceTimer detects a cluster that accepts a value, but drops it. The timer starts when Kafka accepts a write,
 // and stops when brokers show any value for the config.
@@ -130,8 +144,10 @@ func (t *absenceTimer) isRunning() bool { return !t.startedAt.IsZero() }
 
 func (t *absenceTimer) stop() { t.startedAt = time.Time{} }
 
-// noteAccepted notes that Kafka has accepted a write. The first write starts the timer, and the second restarts it.
-// Later writes change nothing, or the timer would never expire.
+// noteAccepted notes that Kafka has accepted a write.
+//   - The first write starts the timer.
+//   - The second write restarts the timer, because another tool may have removed the first value.
+//   - Later writes change nothing, or the timer would never expire.
 func (t *absenceTimer) noteAccepted(now time.Time) {
 	switch {
 	case !t.isRunning():
@@ -158,9 +174,9 @@ const (
 	resendLostAfter = time.Second
 	// refusedFor is how long a throttle that Kafka has refused is not written again.
 	refusedFor = 5 * time.Minute
-	// restoreTimeout is how long the end of a run waits for its restores, unless brokers are only behind.
+	// restoreTimeout is how long the end of a run waits for its restores. Metadata lag extends the wait.
 	restoreTimeout = 30 * time.Second
-	// establishTimeout is how long Establish waits for its values, unless brokers are only behind.
+	// establishTimeout is how long Establish waits for its values. Metadata lag extends the wait.
 	establishTimeout = 30 * time.Second
 )
 
@@ -218,12 +234,13 @@ func (s *Settings) Gate(gateName string, key temporary.Key, brokers ...state.Bro
 	}
 	unconfirmed := state.Without(s.session.View.Live(brokers), v.shownBy)
 	waited := s.session.View.At.Sub(v.since)
+	// Rounds are long on a large cluster. Allow at least two: one to write the value, and one to read it back.
 	reportLagAfter := max(session.LateAfter, s.session.Poll.Rounds(2))
 	usualWait := max(session.MetadataGracePeriod, s.session.Poll.Rounds(2))
 	switch {
 	case len(unconfirmed) == 0:
 		return nil
-	case s.mayBeBehind(v, unconfirmed) && waited > reportLagAfter:
+	case s.canLagExplain(v, unconfirmed) && waited > reportLagAfter:
 		return lagBlocker(key, v, unconfirmed)
 	case waited <= usualWait:
 		return nil
@@ -284,7 +301,8 @@ func (s *Settings) Reconcile(wanted temporary.Wanted) error {
 	}
 	s.releasedAt = now
 	s.reportSkippedBrokers(wanted)
-	return s.release(s.Unused(wanted))
+	_, err = s.release(s.Unused(wanted))
+	return err
 }
 
 // PrepareToStop keeps running copies throttled after the run has ended. It writes the
@@ -328,9 +346,9 @@ func (s *Settings) Establish(wanted temporary.Wanted) error {
 			return nil
 		}
 		late := lists.Filter(missing, func(key temporary.Key) bool {
-			return s.mayBeBehind(s.inUse[key], s.session.View.Live(s.inUse[key].Brokers))
+			return s.canLagExplain(s.inUse[key], s.session.View.Live(s.inUse[key].Brokers))
 		})
-		// Late values suspend the timeout. The loop still ends, because mayBeBehind turns false as a write gets older.
+		// Late values suspend the timeout. The loop still ends, because canLagExplain turns false as a write gets older.
 		if len(late) > 0 {
 			lag.Report(s.session, phrase.Fold(late, 1, temporary.Key.String))
 		} else if s.session.Clock.Now().Sub(began) >= establishTimeout {
@@ -363,6 +381,7 @@ func (s *Settings) track(wanted temporary.Wanted) {
 			v = &wantedValue{}
 			s.inUse[key] = v
 		}
+		// v.Value and v.Brokers still come from the previous Want. w replaces it below.
 		isNew := v.Value == ""
 		wasInPlace := !isNew && s.InPlace(key, v.Value, v.Brokers...)
 		if isNew || wasInPlace {
@@ -446,11 +465,7 @@ func (s *Settings) compare(scope readScope) ([]decision, error) {
 		v := s.inUse[key]
 		v.noteReading(shown[key], s.session.Clock.Now())
 		record := s.recordFor(key, shown[key].Own)
-		if record != nil && record.Restored {
-			v.restoreShowsBy = s.session.Clock.Now().Add(state.LagTimeout)
-		}
-		s.resendUnlessRemoved(v, record)
-		v.attempt.InTransit = s.session.Clock.Now().Before(v.resendAt)
+		s.updateAttempt(v, record)
 		action, next := s.decide(key, v, record)
 		switch action {
 		case temporary.Wait:
@@ -473,6 +488,19 @@ func (s *Settings) compare(scope readScope) ([]decision, error) {
 	}
 	s.reportThrottles(confirmed)
 	return decisions, nil
+}
+
+// updateAttempt brings v.attempt up to date after a reading, so that decide can use it. Each step needs the result of
+// the step before.
+func (s *Settings) updateAttempt(v *wantedValue, record *temporary.Setting) {
+	// If ballast has restored the setting, a broker that is behind can still show that restore later.
+	if record != nil && record.Restored {
+		v.restoreShowsBy = s.session.Clock.Now().Add(state.LagTimeout)
+	}
+	// If lag explains why brokers show the prior value, this moves v.resendAt to now.
+	s.resendIfPriorMayBeStale(v, record)
+	// A write counts as in transit until it is due to be sent again.
+	v.attempt.InTransit = s.session.Clock.Now().Before(v.resendAt)
 }
 
 // noteReading stores what brokers have just answered.
@@ -520,10 +548,10 @@ func (s *Settings) set(decisions []decision) error {
 		}
 		values = append(values, d.next)
 	}
-	// A min ISR is lowered only if two brokers confirm the ISRs that its gate has seen.
+	// A min ISR is lowered only if two brokers agree with the ISRs that its gate has seen.
 	// Throttles skip this check, because topicOfMinISR returns no topic for them.
 	values = session.ConfirmedByOthers(s.session, values, topicOfMinISR)
-	// The values that the journal already covers are written separately, because that write can skip the journal.
+	// A batch skips the journal only if the journal already covers all of its values. So write two batches.
 	var covered, uncovered []temporary.Setting
 	for _, value := range values {
 		if s.needsRecord(value) {
@@ -539,8 +567,7 @@ func (s *Settings) set(decisions []decision) error {
 }
 
 // write writes the latest value of each record, and notes when to send it again. If Kafka rejects a
-// topic's value, only the moves that need it are blocked. write returns an error if Kafka rejects a broker's
-// rate, or a throttle that running copies have lost.
+// value, blockMovesThatNeed either blocks the moves that need the value, or returns an error.
 func (s *Settings) write(values []temporary.Setting) error {
 	errs, err := s.Alter(journal.OpSet, values, temporary.Setting.Latest)
 	if err != nil {
@@ -567,18 +594,19 @@ func (s *Settings) noteWritten(value temporary.Setting, answer error) {
 	s.Written = s.session.Clock.Now()
 	if v.lost {
 		// Copies are running without this throttle. Retry soon, because it can be removed again before it
-		// becomes visible.
+		// becomes visible. This write changes neither v.accepted nor v.absence.
 		v.resendAt = s.Written.Add(resendLostAfter)
 		return
 	}
 	wait := ResendAfter(answer)
 	if answer == nil {
-		startsTimer := !v.absence.isRunning()
-		if startsTimer && !value.IsMinISR() {
-			// Another tool may remove the throttle before brokers show it. Write it again before it counts as dropped.
+		startsAbsenceTimer := !v.absence.isRunning()
+		if startsAbsenceTimer && !value.IsMinISR() {
+			// A throttle counts as dropped if brokers lack it for dropPatience. But another tool may have removed it
+			// just once. So send the second write early, halfway through that time.
 			wait = s.dropPatience() / 2
 		}
-		s.noteLatest(value.Key, v)
+		s.noteAcceptedValue(value.Key, v, s.Written)
 		v.absence.noteAccepted(s.Written)
 	}
 	v.resendAt = s.Written.Add(wait)
@@ -588,19 +616,21 @@ func (s *Settings) noteWritten(value temporary.Setting, answer error) {
 // a broker's rate, or if copies could run unthrottled.
 func (s *Settings) blockMovesThatNeed(value temporary.Setting, rejection error) error {
 	v := s.inUse[value.Key]
-	var canBlockMoves bool
+	var isBlockingEnough bool
 	switch {
 	case v.lost: // Running copies have lost their throttle, and blocking new moves does not slow them down.
-		canBlockMoves = false
+		isBlockingEnough = false
 	case v.Awaited: // A move waits for this throttle, and has not started to copy.
-		canBlockMoves = true
+		isBlockingEnough = true
 	case v.attempt.Confirmed: // An earlier value of the throttle is still in place.
-		canBlockMoves = true
+		isBlockingEnough = true
+	default: // No move waits for the throttle, and none of its values is in place. Copies may be running without it.
+		isBlockingEnough = false
 	}
 	switch {
 	case value.IsMinISR():
 		v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, rejection)
-	case value.Type == state.TopicResource && canBlockMoves:
+	case value.Type == state.TopicResource && isBlockingEnough:
 		v.refusedUntil = s.Written.Add(refusedFor)
 		v.blocker = event.ClusterBlocker(ThrottleGate, event.NoBroker, "Fix the cause of that error, and apply again.",
 			"Kafka refuses the throttle of topic %q, and no copy starts without its throttle: %v",
@@ -642,7 +672,7 @@ func (s *Settings) prepareToLowerMinISR(d decision) bool {
 	if d.shown.Own == nil {
 		s.inherited[d.key.Of] = d.shown.Number()
 	}
-	if isFirstWrite := v.resendAt.IsZero(); isFirstWrite {
+	if v.wasNeverWritten() {
 		s.session.Emit(event.Event{
 			Kind:    event.MinISRHeld,
 			Address: plans.TopicAddress(d.key.Of),
@@ -661,85 +691,4 @@ func (v *wantedValue) giveUp(why string, args ...any) {
 	v.givenUp = true
 	const advice = "Check the topic's min.insync.replicas, and plan again."
 	v.blocker = event.ClusterBlocker("min_isr_hold", event.NoBroker, advice, why, args...).LastingIf(true)
-}
-
-// Alter writes one value for each record, and returns one error per record. The last argument is a
-// function that picks the value from a record, such as PriorValue. The records must be sorted by key.
-// Every write of a temporary setting goes through Alter, which refuses configs that cannot be temporary.
-func (s *Settings) Alter(
-	op journal.Op, records []temporary.Setting, value func(temporary.Setting) *string,
-) ([]error, error) {
-	if len(records) == 0 {
-		return nil, nil
-	}
-	// The records of one resource share an item of the request. For each record, alterOf has the index of that item.
-	var alters []state.AlterConfigs
-	alterOf := make([]int, len(records))
-	for i, record := range records {
-		if err := record.Validate(); err != nil {
-			return nil, fmt.Errorf("cannot change %s: %w", record.Key, err)
-		}
-		if i == 0 || records[i-1].Resource() != record.Resource() {
-			alters = append(alters, state.AlterConfigs{Resource: record.Resource()})
-		}
-		alterOf[i] = len(alters) - 1
-		alter := &alters[alterOf[i]]
-		alter.Changes = append(alter.Changes, state.ConfigChange{Name: record.Name, Value: value(record)})
-	}
-	send := func(ctx context.Context) ([]error, error) {
-		errs, err := s.session.Cluster.AlterConfigs(ctx, alters)
-		if len(errs) != len(alters) {
-			return nil, err
-		}
-		return lists.Map(alterOf, func(i int) error { return errs[i] }), err
-	}
-	if op == journal.OpSet && !slices.ContainsFunc(records, s.needsRecord) {
-		// The journal already has enough to restore these settings. So the new values are noted only in memory.
-		for _, record := range records {
-			s.session.Recorded.Settings[record.Key] = record
-		}
-		return s.session.WriteUnrecorded(len(records), send)
-	}
-	return s.session.Write(journal.Write{Op: op, Settings: records}, len(records), send)
-}
-
-// needsRecord reports whether a setting must be recorded in the journal before its latest value is
-// written. A rate that the run keeps adjusting usually needs a record only for its first value.
-func (s *Settings) needsRecord(next temporary.Setting) bool {
-	recorded := s.session.Recorded.Setting(next.Key)
-	return recorded == nil || !recorded.Covers(next)
-}
-
-// reportThrottles emits an event for throttles that brokers have just confirmed. Its message gives the
-// highest rate that is wanted on any broker.
-func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
-	if len(confirmed) == 0 {
-		return
-	}
-	var highest int64
-	for key, v := range s.inUse {
-		if key.Type == state.BrokerResource {
-			highest = max(highest, int64(topicconfig.IntValue(v.Value)))
-		}
-	}
-	// Brokers confirm their throttles in different rounds, so the message names only this round's brokers.
-	names := map[state.ResourceType][]string{}
-	for _, resource := range slices.Compact(lists.Map(confirmed, temporary.Setting.Resource)) {
-		names[resource.Type] = append(names[resource.Type], resource.Name)
-	}
-	where := "for " + phrase.List("%s", names[state.TopicResource])
-	if brokers := names[state.BrokerResource]; len(brokers) > 0 {
-		where = "on " + phrase.Brokers(brokers)
-	}
-	s.session.Emit(event.Event{
-		Kind:      event.ThrottleSet,
-		Throttles: changesOf(confirmed, temporary.Setting.Latest),
-		Message:   fmt.Sprintf("Throttle set to %s/s per broker, %s", phrase.Bytes(highest), where),
-	})
-}
-
-func changesOf(records []temporary.Setting, after func(temporary.Setting) *string) []event.ThrottleChange {
-	return lists.Map(records, func(r temporary.Setting) event.ThrottleChange {
-		return event.ThrottleChange{Resource: r.Resource(), Name: r.Name, Before: r.Prior, After: after(r)}
-	})
 }

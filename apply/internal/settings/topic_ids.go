@@ -39,50 +39,63 @@ func (s *Settings) recordOf(key temporary.Key) *temporary.Setting {
 // withoutRecreated returns the decisions, except those for topics that turn out to be deleted and created again.
 //
 // The view can be too old to show the id of the new topic. The new topic lacks ballast's values, so it looks as if
-// somebody had changed a setting. For each topic that looks like this, two brokers are asked for the id. The topic's
-// decisions are dropped if either broker shows a different id. They are kept if too few brokers answer.
+// somebody had changed a setting. Ballast must not react by writing to the new topic. So two brokers are asked for
+// the id of each topic that looks changed. The topic's decisions are dropped if either broker shows a different id.
+// They are kept if too few brokers answer.
 func (s *Settings) withoutRecreated(decisions []decision) []decision {
-	changedByOthers := lists.Filter(decisions, func(d decision) bool {
-		isLiveTopic := s.topicOf(d.key) != nil
-		return d.isChangedByOthers() && isLiveTopic
-	})
-	if len(changedByOthers) == 0 {
+	suspects := s.topicsChangedByOthers(decisions)
+	if len(suspects) == 0 {
 		return decisions
 	}
-	topics := lists.SortedUnique(lists.Map(changedByOthers, func(d decision) string { return d.key.Of }))
-	answers := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), topics)
+	answers := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), suspects)
 	return lists.Filter(decisions, func(d decision) bool {
 		viewed := s.topicOf(d.key)
-		if viewed == nil {
-			return true
-		}
-		showsOtherID := func(answer *state.Snapshot) bool {
-			t := answer.Topic(viewed.Name)
-			return t != nil && t.HasDifferentID(viewed)
-		}
-		return !slices.ContainsFunc(answers, showsOtherID)
+		return viewed == nil || !showsOtherTopicID(answers, viewed)
 	})
 }
 
-// actionForDeletedTopic decides what to do with the record of a topic that was deleted and created again:
-//   - Wait, if the live value is unknown or the view may be stale.
-//   - Forget the record, if it is for min ISR or the live value is not ballast's. The new topic stays untouched.
-//   - Otherwise the new topic has a throttled replica list that was meant for the old topic. Restore the setting, but
-//     not before resendRestoreAt.
+// topicsChangedByOthers returns the live topics in which somebody else seems to have changed a setting.
+func (s *Settings) topicsChangedByOthers(decisions []decision) []string {
+	var topics []string
+	for _, d := range decisions {
+		if d.isChangedByOthers() && s.topicOf(d.key) != nil {
+			topics = append(topics, d.key.Of)
+		}
+	}
+	return lists.SortedUnique(topics)
+}
+
+// showsOtherTopicID reports whether an answer has a topic with the name of the viewed topic, but with another id. It
+// returns false for a topic that the brokers were not asked about.
+func showsOtherTopicID(answers []*state.Snapshot, viewed *state.Topic) bool {
+	return slices.ContainsFunc(answers, func(answer *state.Snapshot) bool {
+		t := answer.Topic(viewed.Name)
+		return t != nil && t.HasDifferentID(viewed)
+	})
+}
+
+// actionForDeletedTopic decides what to do with the record of a topic that was deleted and created again. The argument
+// seen is the config of the new topic. That config stays untouched, unless it is a throttled replica list that
+// ballast meant for the old topic.
 func (s *Settings) actionForDeletedTopic(record temporary.Setting, seen session.Reading) temporary.Action {
+	// A stale view can show an outdated topic id. The record may then belong to the live topic after all.
 	viewMayBeStale := !s.brokersConfirmView(record.Of)
 	switch {
 	case !seen.Known, viewMayBeStale:
 		return temporary.Wait
-	case record.IsMinISR(), !record.IsOurs(seen.Own):
+	case record.IsMinISR():
+		// Even the number that ballast wrote proves nothing, because the new topic can have been created with it.
 		return temporary.Forget
+	case !record.IsOurs(seen.Own):
+		return temporary.Forget // The new topic does not have a list that ballast wrote.
 	case s.session.Clock.Now().Before(s.resendRestoreAt[record.Key]):
-		return temporary.Wait
+		return temporary.Wait // A restore was sent recently.
 	}
-	return temporary.Restore
+	return temporary.Restore // This replaces ballast's list with record.Prior.
 }
 
-// brokersConfirmView asks two brokers about a topic, and reports whether they agree with the view's ISRs.
+// brokersConfirmView asks two brokers about a topic, and reports whether they confirm the view of it. That includes
+// the topic's id, as well as its ISRs.
 func (s *Settings) brokersConfirmView(topic string) bool {
 	confirmed := session.ConfirmedByOthers(s.session, []string{topic}, func(name string) string { return name })
 	return len(confirmed) > 0

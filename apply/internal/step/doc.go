@@ -1,5 +1,11 @@
-// Package step defines the interface between the loop of package apply and the kinds of step. A Kind
-// splits its steps into Tasks, and compares each task with the cluster, which gives an Observation. The
-// Job has the plan and its limits. Packages kinds and moves implement the kinds. Read kind.go first.
-// states.go has the states of a task.
+// Package step defines the interface between the loop of package apply and the code that carries out a plan's steps.
+//
+//   - A [Kind] carries out one kind of step, such as the creation of a topic. The implementations are in package kinds
+//     and in package moves.
+//   - A [Task] is a part of a step that succeeds or fails on its own. Moves and elections have one task per partition.
+//     Any other step is a single task.
+//   - An [Observation] says how far a task is. The task's Kind finds that out by looking at the cluster.
+//   - The [Job] has the plan and its limits.
+//
+// Read kind.go first. states.go has the states of a task.
 package step

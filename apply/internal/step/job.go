@@ -18,11 +18,11 @@ type Job struct {
 	ThrottleGiven bool
 	// Changes has the plan's changes by topic name.
 	Changes map[string]*plans.Change
-	// MinISRHolds has the topics whose min ISR must be lowered during their copies. It is computed from
-	// the live cluster instead of taken from the plan.
+	// MinISRHolds has the holds that the run needs, by topic name. A hold lowers a topic's min ISR temporarily, during
+	// its copies. The holds are computed from the live cluster instead of taken from the plan.
 	MinISRHolds map[string]*plans.TemporaryMinISR
-	// Initial is the whole cluster before the first write, with configs and sizes. A min ISR that an
-	// earlier run has lowered appears with its original value.
+	// Initial is the whole cluster before the first write, with configs and sizes. If an earlier run has left
+	// a hold in place, the topic appears with its original min ISR.
 	Initial *session.View
 }
 
@@ -52,7 +52,7 @@ func NewJob(s *session.Session, plan *plans.Plan, throttle *int64) *Job {
 	return j
 }
 
-// Assignment returns the plan's assignment of a partition. It is empty if the plan has none.
+// Assignment returns the plan's assignment of a partition. If the plan has none, the result is empty, but not nil.
 func (j *Job) Assignment(tp state.TopicPartition) *plans.Assignment {
 	if c := j.Changes[tp.Topic]; c != nil {
 		if a := c.Assignment(tp.Partition); a != nil {
@@ -72,7 +72,7 @@ func (j *Job) StepsOf(kind plans.Kind) (steps []*plans.Step) {
 	return steps
 }
 
-// Recreated is the result of comparing a task with the cluster, if its topic was deleted and created again.
+// Recreated is the conflict of an unfinished task whose topic was deleted and created again.
 var Recreated = Conflict("it was deleted and created again")
 
 // IsRecreated reports whether a topic was deleted and created again under the same name. It compares the

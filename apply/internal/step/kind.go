@@ -14,12 +14,12 @@ import (
 )
 
 // Kind is one kind of step, such as the creation of a topic. The loop and the preflight use steps only
-// through this interface and its extensions below. docs/architecture.md says
-// how to add a kind.
+// through this interface and its extensions, which are below and in lag.go.
+// docs/architecture.md says how to add a kind.
 //
 // In each round, the loop calls Read, Check, Ended, Gate, Admit, Request and Temporary, in this order.
 type Kind interface {
-	// Info returns the names and the error codes of the kind.
+	// Info returns the constants of the kind, such as its words for messages.
 	Info() Info
 	// Tasks splits the plan's steps of this kind into parts that succeed or fail alone.
 	Tasks(steps []*plans.Step) []*Task
@@ -30,8 +30,14 @@ type Kind interface {
 	Read(unfinished []*Task) error
 	// Check reports how far a task is, by comparing the cluster with the state before and after the task.
 	//
-	// Stale metadata can look like an undone write. To let the loop tell them apart, fill in Observation.Answers or
-	// implement Placer. A kind with Info.BypassesMetadata needs neither.
+	// If the cluster lacks a write that Kafka has accepted, either a broker is behind, or somebody has undone the
+	// write. The loop counts the write as undone once the same broker has first shown it and then lacks it. So the
+	// loop needs the answers of single brokers. A kind can supply them in two ways:
+	//   - Check asks the brokers itself, and returns their answers in Observation.Answers. ACLs are checked this way.
+	//   - The kind implements Placer, if its write puts replicas on brokers. The loop then asks the brokers.
+	//
+	// Without such answers, a task whose write stays missing times out, and fails as "not verified".
+	// A kind with Info.BypassesMetadata needs no answers, because lag never hides the writes of such a kind.
 	Check(t *Task) Observation
 	// Ended is called with the tasks that have succeeded or failed since its last call.
 	Ended(tasks []*Task) error
@@ -40,11 +46,15 @@ type Kind interface {
 	// Admit chooses which of the ready tasks start in this round, for example to keep to a limit. A task is ready
 	// if Gate has returned nil for it.
 	Admit(ready []*Task) ([]*Task, error)
-	// Request sends one request for the tasks, and returns an error for each of them. The second result is
-	// an error of the request as a whole.
-	Request(ctx context.Context, tasks []*Task) ([]error, error)
-	// Temporary adds to its argument the temporary settings that the tasks need now. The loop restores
-	// every setting that no kind adds.
+	// Request sends one request for the tasks. taskErrs[i] is nil if Kafka has accepted tasks[i]. requestErr is set if
+	// the request has failed as a whole, and taskErrs can then be nil. session.SendFunc has the details.
+	Request(ctx context.Context, tasks []*Task) (taskErrs []error, requestErr error)
+	// Temporary adds to wanted the temporary settings, such as throttles, that the kind needs now. The kind must
+	// remember its tasks from the earlier calls. At the end of the round, the loop writes the wanted settings, and
+	// restores every setting that no kind has added.
+	//
+	// So a task that needs a setting first cannot start at once. For example, Admit holds a move back in one round,
+	// Temporary adds the move's throttle, and Admit starts the move in a later round.
 	Temporary(wanted temporary.Wanted)
 }
 
@@ -70,8 +80,9 @@ type Destroyer interface {
 // ClusterWide is a kind whose steps have no topic, but can affect all topics.
 type ClusterWide interface {
 	Kind
-	// DependsOnAllISRs reports whether the gate of a step checks the ISRs of all topics. If so, the loop has two
-	// brokers confirm them right before the request.
+	// DependsOnAllISRs reports whether the gate of a step checks the ISRs of all topics, as it does for a change of the
+	// default min.insync.replicas. A gate sees the ISRs of only one broker's metadata, which can be stale. So right
+	// before the request, the loop asks two brokers for all ISRs. If either contradicts that metadata, the step waits.
 	DependsOnAllISRs(s *plans.Step) bool
 }
 
@@ -86,9 +97,15 @@ type Copier interface {
 
 // Annotator is a kind whose requests change what the journal knows about copies.
 type Annotator interface {
-	// Annotate adds details to the journal's record of a request, so that cancel and later runs
+	// Annotate adds details to the journal's record of a request, so that `ballast cancel` and later runs
 	// can find the copies.
 	Annotate(w *journal.Write, tasks []*Task)
+}
+
+// Batcher is a kind whose requests are announced to the user as numbered batches: "Batch 3: gates passed, ...".
+type Batcher interface {
+	// DescribeBatch returns the size and the passed gates of a batch that was just submitted. The caller sets Number.
+	DescribeBatch(tasks []*Task) event.Batch
 }
 
 // Cleaner is a kind that has something to undo at the end of a run, however the run ends.
@@ -108,22 +125,27 @@ func Admit(kind Kind, ready []*Task) ([]*Task, error) {
 	return kind.Admit(ready)
 }
 
-// Send sends one request for tasks of a kind, records it in the journal, and marks the tasks as submitted.
-// It returns one error per task, and a separate error if the run must stop writing. See session.Session.Write.
-func Send(s *session.Session, kind Kind, tasks []*Task) ([]error, error) {
+// Send sends one request for tasks of a kind, and records it in the journal.
+//
+// taskErrs[i] is nil if Kafka has accepted tasks[i]. If the request has failed as a whole, each affected task has that
+// error. Send marks all tasks as submitted, even those with an error. The caller decides which to retry or to fail.
+//
+// stopErr is set if the run must stop writing, for example because its lock is lost. Send then marks no task.
+func Send(s *session.Session, kind Kind, tasks []*Task) (taskErrs []error, stopErr error) {
 	w := journal.Write{Op: journal.Op(kind.Info().Kind), Items: lists.Map(tasks, (*Task).Item)}
 	if annotator, ok := kind.(Annotator); ok {
 		annotator.Annotate(&w, tasks)
 	}
-	errs, err := s.Write(w, len(tasks), func(ctx context.Context) ([]error, error) { return kind.Request(ctx, tasks) })
-	if err != nil {
-		return nil, err
+	request := func(ctx context.Context) ([]error, error) { return kind.Request(ctx, tasks) }
+	taskErrs, stopErr = s.Write(w, len(tasks), request)
+	if stopErr != nil {
+		return nil, stopErr
 	}
 	for _, t := range tasks {
 		t.Ours = true
 		t.SetStatus(Submitted)
 	}
-	return errs, nil
+	return taskErrs, nil
 }
 
 // Info has the constants of a kind of step.
@@ -144,8 +166,8 @@ type Info struct {
 	// cancelled its move".
 	WhyReverted string
 
-	// AlreadyErr is the error with which Kafka answers if the request was carried out before, for example
-	// by an earlier try whose answer was lost.
+	// AlreadyErr is the error with which Kafka says that there is nothing left to do, such as TOPIC_ALREADY_EXISTS.
+	// The cause can be an earlier try whose answer was lost, or somebody else's request.
 	AlreadyErr error
 	// RetryErr is an error after which this kind's request can succeed later, in addition to the errors
 	// that are retried for all kinds.
@@ -155,17 +177,18 @@ type Info struct {
 	// result at once, even if its metadata is behind.
 	BypassesMetadata bool
 
-	// FailsAlone is true if the failure of a task does not fail the other tasks with the same address.
+	// FailsAlone is true if the failure of a task leaves other tasks alone. By default, the pending tasks with the same
+	// Task.Address fail too. For example, if the move of orders-0 fails, the move of orders-1 does not start.
 	FailsAlone bool
 }
 
-// ReplyOf classifies Kafka's answer to a request of this kind.
-func (i Info) ReplyOf(answer error) Reply {
+// ReplyOf says what Kafka's error for one task proves about the effect of the task's request.
+func (i Info) ReplyOf(taskErr error) Reply {
 	switch {
-	case answer == nil:
-		return CarriedOut
-	case i.AlreadyErr != nil && errors.Is(answer, i.AlreadyErr):
-		return Confirmed
+	case taskErr == nil:
+		return CarriedOut // Kafka has accepted this very request.
+	case i.AlreadyErr != nil && errors.Is(taskErr, i.AlreadyErr):
+		return Confirmed // The work is done, but somebody else's request may have done it.
 	}
 	return Unconfirmed
 }
@@ -196,10 +219,4 @@ func PartitionTasks(steps []*plans.Step) []*Task {
 		}
 	}
 	return tasks
-}
-
-// Batcher is a Kind whose requests are reported as batches.
-type Batcher interface {
-	// DescribeBatch returns the size and the passed gates of a batch that was just submitted. The caller sets Number.
-	DescribeBatch(tasks []*Task) event.Batch
 }

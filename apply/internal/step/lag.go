@@ -24,7 +24,9 @@ func (a *Answers) Add(id state.BrokerID, isShown bool) {
 // Observation sums up the answers, of which there must be at least one:
 //   - If all answers show the write, the task is completed.
 //   - If some answers show the write and the task is submitted, the task is late.
-//   - Otherwise the stage is StageNotStarted, even for a submitted task.
+//   - Otherwise the stage is StageNotStarted, even for a submitted task. If no broker shows the write, the answers do
+//     not prove that it was carried out. The loop then waits if Kafka has accepted the request, and retries if the
+//     request got no answer.
 func (a *Answers) Observation(t *Task) Observation {
 	switch {
 	case len(a.Behind) == 0:
@@ -35,7 +37,8 @@ func (a *Answers) Observation(t *Task) Observation {
 	return Observation{Stage: StageNotStarted, Answers: a}
 }
 
-// Late is the observation for a submitted task whose write the brokers do not show yet.
+// Late is the observation for a task whose write was carried out, but is not shown by the brokers yet. It has no
+// answers of single brokers.
 var Late = Observation{Stage: StageLate}
 
 // LateOr is like Late, but also names a second possible reason why the write is missing, besides lag. The user sees
@@ -44,17 +47,17 @@ func LateOr(why string, args ...any) Observation {
 	return Observation{Stage: StageLate, Why: fmt.Sprintf(why, args...)}
 }
 
-// Placer is a Kind whose requests put new replicas on brokers. New replicas keep a broker busy, so the loop starts no
-// such task on a broker that is behind.
+// Placer is an optional interface for a Kind whose requests put new replicas on brokers. New replicas keep a broker
+// busy, so the loop starts no such task on a broker that is behind.
 type Placer interface {
 	// Receivers returns the brokers that get a replica.
 	Receivers(t *Task) []state.BrokerID
 	// IsShown reports whether a broker has learned of a task's request. The argument topic comes from the metadata of
-	// that broker alone. Metadata does not say which moves are in progress, so topic lists none.
+	// that broker alone. Metadata does not report moves, so Adding and Removing are empty in all partitions.
 	IsShown(t *Task, topic *state.Topic) bool
 }
 
-// Urgent is a Kind with tasks that must not wait for brokers that are behind.
+// Urgent is an optional interface for a Kind with tasks that must not wait for brokers that are behind.
 type Urgent interface {
 	IsUrgent(t *Task) bool
 }

@@ -19,15 +19,27 @@ type Left struct {
 
 // Left describes the task as a part of the plan that was not carried out, with the reason if there is one.
 func (t *Task) Left() Left {
-	l := Left{Step: t.Step.ID, Kind: t.Step.Kind, Address: t.Address, Topic: t.Topic, Why: t.Failure, Remedies: t.Remedies}
+	l := Left{
+		Step:     t.Step.ID,
+		Kind:     t.Step.Kind,
+		Address:  t.Address,
+		Topic:    t.Topic,
+		Why:      t.whyLeft(),
+		Remedies: t.Remedies,
+	}
 	if t.hasPartition() {
 		l.Partitions = []int32{t.Partition().Partition}
 	}
+	return l
+}
+
+// whyLeft says why the task was not carried out. It returns "" if the task has recorded no reason.
+func (t *Task) whyLeft() string {
 	switch {
 	case t.UnmetNeed != nil:
-		l.Why = "it needs the " + t.UnmetNeed.String()
+		return "it needs the " + t.UnmetNeed.String() // For example, "it needs the move of orders-0".
 	case t.Postponed:
-		l.Why = t.Blocker.Why
+		return t.Blocker.Why // A postponed task keeps the Blocker that it has waited for.
 	}
-	return l
+	return t.Failure
 }

@@ -10,8 +10,8 @@ import (
 // Observation is the result of comparing a task with the cluster. The zero value has StageUnknown.
 type Observation struct {
 	Stage Stage
-	// Why explains StageUnknown, StageAltered and StageConflict to the user. In StageLate, the task waits for the
-	// brokers to show its write. Why is then printed only if that wait fails.
+	// Why is the explanation for the user in StageUnknown, StageAltered and StageConflict. In StageLate, the user sees
+	// the explanation only if the task gives up waiting for the brokers to show its write.
 	Why string
 	// Remedy is shown after Why. It can be nil.
 	Remedy *diag.Remedy

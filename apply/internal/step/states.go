@@ -25,7 +25,8 @@ var transitions = map[Status][]Status{
 // Waiting for its turn does not count towards gate_timeout.
 type Turn int8
 
-// The turns of a pending task. The loop sets AwaitsTask, and the task's kind sets the other waits.
+// The turns of a pending task. Package apply sets AwaitsTask from the plan's order. The last four apply only to tasks
+// that move replicas, and package moves sets them.
 const (
 	Next        Turn = iota // It starts as soon as its gates and the limits allow.
 	AwaitsTask              // The plan puts another task first.
@@ -39,6 +40,9 @@ const (
 type Reply int8
 
 // The replies to a request. Each one is stronger evidence than the previous one that the request has taken effect.
+//
+// For example, a task asks Kafka to create a topic. A timeout leaves the task Unconfirmed. The error "topic already
+// exists" makes it Confirmed: the topic is there, but another client may have created it. Success makes it CarriedOut.
 const (
 	Unconfirmed Reply = iota // No request was sent, or it was refused, or it got no answer.
 	Confirmed                // Kafka is doing the work or has done it, but another request may be the cause.

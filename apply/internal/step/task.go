@@ -45,13 +45,18 @@ type Task struct {
 	Seen Stage
 	// MismatchSince is when the cluster began to show something unexpected. See NoteMismatch.
 	MismatchSince time.Time
-	// Late is true while the task waits for brokers that are behind.
+	// Late is true while the task waits for brokers that do not show the effect of its request yet.
 	Late bool
 	// Retries counts the requests that had no effect. FirstTry is when the first of them failed, and
 	// NextTry is the earliest time for the next request.
 	Retries  int
 	FirstTry time.Time
 	NextTry  time.Time
+
+	// The remaining fields are about two separate reasons to wait:
+	//   - It is not the task's turn, for example because the plan puts another task first. See Turn.
+	//   - A gate is closed for the task, for example because a replica is out of sync. See Blocker. If the gate stays
+	//     closed for gate_timeout, or is not expected to open, the run postpones the task.
 
 	// Turn says what a pending task waits for, apart from its gates. The value Next means that there is no such wait.
 	Turn Turn
@@ -62,15 +67,18 @@ type Task struct {
 	// Blocker is set while a gate is closed for the task. BlockedSince is when the wait began.
 	Blocker      *event.Blocker
 	BlockedSince time.Time
-	// PostponedBy lists the keys of all blockers that have ever postponed the task.
+	// PostponedBy has the Blocker.Key of each blocker that has ever postponed the task.
 	PostponedBy []string
 	// Postponed is true if the run no longer waits for the gate. The task still starts if the gate opens
 	// before the run ends.
 	Postponed bool
 }
 
-// SetStatus changes the task's status, and ends its waits. Only the turn AwaitsTask stays, because the loop manages
-// that turn. SetStatus does nothing if the table of transitions does not allow the change.
+// SetStatus changes the task's status, and ends the waits that belong to the old status. It does nothing if the task
+// already has that status, or has finished.
+//
+// The turn AwaitsTask stays. It depends on the state of other tasks, and the loop ends it when it updates the
+// dependencies.
 func (t *Task) SetStatus(to Status) {
 	if !slices.Contains(transitions[t.Status], to) {
 		return
@@ -120,34 +128,50 @@ func (t *Task) IsAbandoned() bool {
 	return isFromEarlierRun && t.Finished() && t.Status != Succeeded
 }
 
-// Active reports whether the run still waits for the task.
+// Active reports whether the task keeps the run from ending.
 func (t *Task) Active() bool {
 	if t.Finished() || t.Postponed || t.UnmetNeed != nil {
 		return false
 	}
 	if t.Unrelated {
-		// The run waits for a move outside of -target only while a mismatch suggests that the move is over. Once that
-		// is certain, the run can restore the move's throttles.
-		seemsOver := !t.MismatchSince.IsZero()
-		return seemsOver
+		return t.awaitsProofOfEnd()
 	}
 	return true
 }
 
-// WillRun reports whether the task is in progress, or is expected to start in this run.
+// awaitsProofOfEnd reports whether an Unrelated move seems to have ended, but the run is not yet sure of that.
+//
+// A run does not wait for such a move to copy its data. But suppose that somebody cancels the move. The run then notes
+// a mismatch, which could also come from one stale answer. The run stays until the mismatch is confirmed or gone,
+// because it can restore the move's throttles only once the move has certainly ended.
+func (t *Task) awaitsProofOfEnd() bool { return !t.MismatchSince.IsZero() }
+
+// WillRun reports whether the task is in progress, or is expected to start in this run. If the run is stopping, no task
+// is expected to start. Neither is a Postponed task, although its gate could still open in time.
 func (t *Task) WillRun(stopping bool) bool { return t.Status == Submitted || (t.Active() && !stopping) }
 
-// WaitFor sets the blocker that the task waits for. A nil blocker ends the wait.
+// WaitFor sets the blocker that the task waits for. A nil blocker ends the wait, and the task is no longer Postponed.
 func (t *Task) WaitFor(blocker *event.Blocker, now time.Time) {
-	switch {
-	case blocker == nil:
+	if blocker == nil {
+		t.Blocker = nil
 		t.Postponed = false
-	case t.Blocker == nil:
-		t.BlockedSince = now
-	case t.Blocker.IsLag() && !blocker.IsLag(): // A wait for lagging brokers does not use up gate_timeout.
+		return
+	}
+	if t.startsNewWait(blocker) {
 		t.BlockedSince = now
 	}
 	t.Blocker = blocker
+}
+
+// startsNewWait reports whether the time toward gate_timeout starts from zero if the task gets the next blocker.
+//
+// If one blocker follows another, the time normally keeps running, so gate_timeout limits the whole wait. The exception
+// is a wait for lagging brokers. That wait has its own timeout, and must not use up the time of the gate that follows.
+func (t *Task) startsNewWait(next *event.Blocker) bool {
+	if t.Blocker == nil {
+		return true
+	}
+	return t.Blocker.IsLag() && !next.IsLag()
 }
 
 // NoteMismatch notes that the cluster shows something unexpected for the task. It reports whether the
@@ -185,7 +209,7 @@ func (t *Task) Item() journal.Item {
 	return journal.Item{Address: t.Address, Step: t.Step.ID}
 }
 
-// Name returns what the task is about, for lists: "orders-0", "orders" or "broker 4".
+// Name returns what the task is about, for lists: "orders-0", "orders-0 on broker 4", "orders" or "broker 4".
 func (t *Task) Name() string {
 	if t.DirMove != nil {
 		return fmt.Sprintf("%s on broker %d", t.Partition(), t.DirMove.Broker)

@@ -18,10 +18,13 @@ type Classic struct {
 	// Partitions is how many partitions to place.
 	Partitions int
 	RF         int
-	// Start is the index, in the list of brokers, of the leader of partition 0.
+	// Start is the index of the leader of partition 0 in the list of brokers. That list is Brokers, or with racks the
+	// result of alternateRacks.
 	Start int
 	// Shift is how many brokers of the list are skipped between a partition's leader and its second replica.
-	// It grows by one after each pass over the brokers. With racks, Kafka multiplies it by the number of racks.
+	// It grows by one at each placed partition that starts another pass over the brokers: with 3 brokers, at
+	// partitions 3, 6 and so on. The partitions below First do not count. With racks, Kafka multiplies the shift by
+	// the number of racks. If the racks are of equal size, each step of the shift then skips one broker of each rack.
 	Shift int
 	// First is the id of the first partition to place, which is the number of partitions that
 	// already exist.
@@ -108,7 +111,7 @@ func alternateRacks(brokers []state.Broker) []state.Broker {
 }
 
 // follower returns the index of a partition's i-th follower among n brokers. It never returns the index of the leader.
-// With 4 brokers, leader 0 and shift 1, the followers are 2, 3 and 1.
+// With 4 brokers, leader 0 and shift 1, the followers for i = 0, 1 and 2 are 2, 3 and 1. n must be at least 2.
 func follower(leader, shift, i, n int) int {
 	distance := 1 + (shift+i)%(n-1) // from 1 to n-1
 	return (leader + distance) % n
@@ -125,6 +128,8 @@ func placeInTurn(brokers []state.Broker, leader, shift, rf int) []state.BrokerID
 
 // placeAcrossRacks places a partition on brokers with racks. It skips racks that already have a replica of the
 // partition, until all racks have one.
+//
+// The loop ends because follower cycles through all brokers except the leader, and rf is at most the number of brokers.
 func placeAcrossRacks(brokers []state.Broker, racks, leader, shift, rf int) []state.BrokerID {
 	list := []state.BrokerID{brokers[leader].ID}
 	used := map[string]bool{brokers[leader].Rack: true}

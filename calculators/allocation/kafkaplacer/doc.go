@@ -3,6 +3,7 @@
 // their result with the placement of package placement.
 //
 // classic.go has the allocator of ZooKeeper clusters, striped.go the one of KRaft
-// clusters, and java.go the parts of Java's library that decide their results.
+// clusters. The results of the latter depend on Java's random numbers and on the
+// order of a Java HashMap, so java.go reproduces both.
 // testdata holds what Kafka's own classes returned.
 package kafkaplacer

@@ -33,7 +33,7 @@ func (r *javaRandom) intN(n int) int {
 	bound := int32(n)
 	bits := r.next31()
 	if isPowerOfTwo := bound&(bound-1) == 0; isPowerOfTwo {
-		return int(int64(bound) * int64(bits) >> 31)
+		return int((int64(bound) * int64(bits)) >> 31) // Java takes the highest bits: for n = 8, the highest three.
 	}
 	// All results must be equally likely. The 31-bit numbers form blocks of n: for n = 10, these are 0-9, 10-19,
 	// and so on. The last block is incomplete and would favor the low results, so Java draws again if bits is in it.
@@ -61,11 +61,14 @@ func javaHash(s string) uint32 {
 	for _, unit := range utf16.Encode([]rune(s)) {
 		h = 31*h + uint32(unit)
 	}
-	return h ^ h>>16
+	return h ^ (h >> 16)
 }
 
 // hashMapOrder returns the racks in the iteration order of a java.util.HashMap. It assumes that the keys are the
 // racks' names, and that they were added in the given order.
+//
+// A HashMap iterates bucket by bucket, and a bucket with few keys keeps them in the order in which they were put. So
+// a stable sort by bucket gives the same order.
 func hashMapOrder(racks []*rack) []*rack {
 	const initialCapacity, loadFactor = 16, 0.75 // These are the defaults of HashMap.
 	buckets := uint32(initialCapacity)

@@ -46,17 +46,18 @@ func (s Striped) Place() ([][]state.BrokerID, error) {
 	return lists, nil
 }
 
-// placer takes replicas from the racks in turn.
+// placer takes replicas from the racks in turn. It must draw random numbers in exactly the same order as Kafka does, or
+// the same seed would give another placement.
 type placer struct {
 	random javaRandom
 	// hashed has the racks in the order in which they draw random numbers, which is that of a Java HashMap.
 	hashed []*rack
-	// inTurn has the racks in the order in which they get replicas.
+	// inTurn has the racks in the order in which they get replicas. It starts sorted by name, and is shuffled later.
 	inTurn []*rack
 	// liveCount is the number of live brokers.
 	liveCount int
-	// placed is the number of partitions placed since the last shuffle. The rings use it to tell partitions apart.
-	placed int
+	// epoch is the number of partitions placed since the last shuffle. The rings use it to notice a new partition.
+	epoch int
 	// first is the index in inTurn of the rack that the next partition starts with.
 	first int
 }
@@ -97,12 +98,13 @@ func (p *placer) findOrAddRack(name string) *rack {
 	return p.inTurn[i]
 }
 
-// place returns the next partition's list.
+// place returns the next partition's replica list. Its loops end only if there is a live broker, and at least rf
+// brokers in all. Place checks both.
 func (p *placer) place(rf int) []state.BrokerID {
 	// Kafka shuffles after as many partitions as there are live brokers, so that the pattern does not repeat.
-	if p.placed == p.liveCount && p.liveCount > 1 {
+	if p.epoch == p.liveCount && p.liveCount > 1 {
 		p.shuffle()
-		p.placed = 0
+		p.epoch = 0
 	}
 	if p.first == len(p.inTurn) {
 		p.first = 0
@@ -116,11 +118,11 @@ func (p *placer) place(rf int) []state.BrokerID {
 			hasSkipped = true
 			continue
 		}
-		if id, ok := p.inTurn[at].next(p.placed); ok {
+		if id, ok := p.inTurn[at].next(p.epoch); ok {
 			list = append(list, id)
 		}
 	}
-	p.placed++
+	p.epoch++
 	p.first++
 	return list
 }
@@ -128,7 +130,7 @@ func (p *placer) place(rf int) []state.BrokerID {
 // nextLeader returns the next live broker, and the index of its rack in inTurn.
 func (p *placer) nextLeader() (state.BrokerID, int) {
 	for at := p.first; ; at = (at + 1) % len(p.inTurn) {
-		if id, ok := p.inTurn[at].alive.next(p.placed); ok {
+		if id, ok := p.inTurn[at].alive.next(p.epoch); ok {
 			return id, at
 		}
 	}
@@ -142,24 +144,28 @@ func (p *placer) shuffle() {
 	}
 }
 
-// next returns the rack's next broker for a partition, with fenced brokers last. It returns false
-// if the partition already has all of the rack's brokers.
-func (r *rack) next(partition int) (id state.BrokerID, ok bool) {
-	if id, ok := r.alive.next(partition); ok {
+// next returns the rack's next broker in an epoch, with fenced brokers last. It returns false if the rack has already
+// returned all of its brokers in that epoch.
+func (r *rack) next(epoch int) (id state.BrokerID, ok bool) {
+	if id, ok := r.alive.next(epoch); ok {
 		return id, true
 	}
-	return r.fenced.next(partition)
+	return r.fenced.next(epoch)
 }
 
-// ring is a circular list of brokers. It returns each broker at most once per partition, and starts one
-// position further for each new partition.
+// ring is a circular list of brokers. It returns each broker at most once per epoch (see placer.epoch), so that a
+// partition gets no broker twice. When it is asked in another epoch than before, it starts one position further. For
+// example, the ring [1 2 3] returns 1, 2, 3 in one epoch, and 2, 3, 1 in the next.
+//
+// Epochs restart at 0 after a shuffle, so a ring can see the same epoch for two partitions in a row. It then continues
+// where it has stopped. Kafka does the same.
 type ring struct {
 	ids []state.BrokerID
-	// partition is the argument of the last call to next. A different number means that a new partition begins.
-	partition int
-	// taken counts the brokers that this partition has already taken.
+	// epoch is the argument of the last call to next.
+	epoch int
+	// taken counts the brokers that next has returned in this epoch.
 	taken int
-	// offset is the index in ids of the first broker for this partition.
+	// offset is the index in ids of the first broker of this epoch.
 	offset int
 }
 
@@ -171,13 +177,13 @@ func (c *ring) start(r *javaRandom) {
 	}
 }
 
-// next returns the next broker for a partition. It returns false if the partition has taken all brokers of the ring.
-func (c *ring) next(partition int) (id state.BrokerID, ok bool) {
+// next returns the next broker in an epoch. It returns false if all brokers of the ring are taken in that epoch.
+func (c *ring) next(epoch int) (id state.BrokerID, ok bool) {
 	if len(c.ids) == 0 {
 		return 0, false
 	}
-	if c.partition != partition {
-		c.partition = partition
+	if c.epoch != epoch {
+		c.epoch = epoch
 		c.taken = 0
 		c.offset = (c.offset + 1) % len(c.ids)
 	}

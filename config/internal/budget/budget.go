@@ -63,8 +63,8 @@ type Budget struct {
 	Left int
 	// Slack is how much a single value can exceed maxValueCost.
 	Slack int
-	// Err says why evaluation must stop. It is never cleared, so that HCL's try() and can() cannot
-	// hide it.
+	// Err says why evaluation must stop. It stays set for the life of this budget, so that HCL's try() and can()
+	// cannot hide it.
 	Err error
 	// Reported means that a diagnostic already reports Err.
 	Reported bool
@@ -79,8 +79,9 @@ func (b *Budget) Spend(cost int) error {
 	return b.Err
 }
 
-// SetAside replaces the budget by a fresh one, and returns a function that restores the original. If the fresh
-// budget ran out and that was not reported, the original inherits the error.
+// SetAside is for work that must not use up the budget of the rest of the configuration, such as evaluating a password
+// whose length differs between CI jobs. It replaces the budget by a fresh one of size Total, and returns a function
+// that restores the original. If the fresh budget ran out and that was not reported, the original inherits the error.
 func (b *Budget) SetAside() (restore func()) {
 	outer := *b
 	*b = Budget{Left: Total}
@@ -102,15 +103,16 @@ func (b *Budget) SpendOn(v cty.Value) error {
 	return b.Spend(size.cost + size.conversion)
 }
 
-// Evaluate returns the value of an expression, or an unknown one if the budget is used up.
+// Evaluate returns the value of an expression. If the budget is used up, it returns an unknown value and no
+// diagnostics. So the caller must check b.Err afterwards, and report that error.
 func (b *Budget) Evaluate(e hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	if b.Spend(ExpressionCost) != nil {
 		return cty.DynamicVal, nil
 	}
 	v, diags := e.Value(ctx)
-	_, isReference := e.(*hclsyntax.ScopeTraversalExpr) // An example is local.x.
-	mayBeNewText := !isReference
-	if mayBeNewText && b.Err == nil {
+	// A reference such as local.x only passes on a value that exists already. It makes no new text to check.
+	_, isReference := e.(*hclsyntax.ScopeTraversalExpr)
+	if !isReference && b.Err == nil {
 		// A short string such as "1e999999" can cost much work later, if hcl converts it to a number.
 		b.Err = CheckText(TextOf(v))
 	}

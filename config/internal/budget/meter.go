@@ -6,8 +6,10 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// meteredExpr wraps an expression, and charges each evaluation of it to a budget. It embeds ParenthesesExpr,
-// so that the hcl library treats it as an expression in parentheses.
+// meteredExpr wraps an expression, and charges each evaluation of it to a budget.
+//
+// A node of hcl's syntax tree needs an unexported method, which leads a walk to the node's children. meteredExpr gets
+// that method by embedding ParenthesesExpr, whose only child is the wrapped expression.
 type meteredExpr struct {
 	*hclsyntax.ParenthesesExpr
 	budget *Budget
@@ -31,11 +33,12 @@ func (e meteredExpr) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 // UnwrapExpression lets hcl read the expression as a type, as in list(string).
 func (e meteredExpr) UnwrapExpression() hcl.Expression { return e.Expression }
 
-// Meter makes every expression in a syntax tree charge its operands to the budget. The hcl library
+// Meter makes the expressions in a syntax tree charge their operands to the budget. The hcl library
 // has no hook for that, so Meter changes the syntax tree and wraps each operand in a meteredExpr.
 // It also raises the budget in proportion to the length of the source.
 func (b *Budget) Meter(root hclsyntax.Node) {
 	b.Left += sourceAllowance * LengthOf(root)
+	// VisitAll visits a node before its children. So it goes on through the new wrappers to the operands inside them.
 	_ = hclsyntax.VisitAll(root, func(node hclsyntax.Node) hcl.Diagnostics {
 		_, isConditional := node.(*hclsyntax.ConditionalExpr)
 		for _, operand := range operands(node) {
@@ -51,8 +54,16 @@ func (b *Budget) Meter(root hclsyntax.Node) {
 // LengthOf returns the length of a node's source text, in bytes.
 func LengthOf(node hclsyntax.Node) int { return node.Range().End.Byte - node.Range().Start.Byte }
 
-// operands returns pointers to the operands of a node that Meter must wrap. For local.sizes[key], it returns only key:
-// picking one element is cheap, however large local.sizes is.
+// operands returns pointers to the operands of a node that Meter must wrap. Each evaluation of a wrapped operand costs
+// ExpressionCost and the size of its value.
+//
+// Some children of a node have no charge of their own, although the operands nested inside them are still wrapped:
+//
+//   - A reference from which one element is picked, such as local.sizes in local.sizes[key]. Picking is cheap, however
+//     large local.sizes is.
+//   - The values of an object, and the part after a splat's [*]. They end up in the node's result, and count wherever
+//     that result is charged.
+//   - The condition of a conditional, and the operand of ! or of a minus sign. Each is a single bool or number.
 func operands(node hclsyntax.Node) []*hclsyntax.Expression {
 	switch e := node.(type) {
 	case *hclsyntax.ForExpr:

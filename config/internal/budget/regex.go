@@ -48,8 +48,8 @@ var (
 	nonASCIIRange = regexp.MustCompile(`-(\\x\{|[^\x00-\x7f])`)
 )
 
-// SpendOnRegex charges the cost of a call to the budget. To estimate it, SpendOnRegex itself parses the
-// pattern and searches the text. Both can be expensive too, so it charges for each in advance.
+// SpendOnRegex charges the cost of a call to the budget. It charges for parsing the pattern before it parses the
+// pattern itself, because parsing alone can be expensive. It then charges for compiling and for searching.
 func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 	pattern, text := TextOf(args[call.pattern]), TextOf(args[call.text])
 	if err := b.Spend(parsingCost(pattern)); err != nil {
@@ -70,20 +70,33 @@ func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 	if !call.findsAll {
 		return nil
 	}
-	// In the worst case, the search for each match reads the whole text. That search runs twice: below, to count the
-	// matches, and again in the HCL function.
-	perMatch := 2*searchCost + ExpressionCost*(1+groups)
-	if hasReplacement := len(args) > 2; hasReplacement {
-		replacement := TextOf(args[2])
-		expandedBytes := strings.Count(replacement, "$") * len(text) // Each reference to a group can repeat the whole text.
-		perMatch += (len(replacement) + expandedBytes) / BytesPerUnit
+	return b.spendOnMatches(pattern, text, matchCost(args, text, searchCost, groups))
+}
+
+// matchCost returns the cost of each match, for a function that finds all matches. searchCost is the cost of searching
+// the whole text once, and groups is the number of capturing groups in the pattern.
+func matchCost(args []cty.Value, text string, searchCost, groups int) int {
+	// In the worst case, the search for one match reads the whole text. That search runs twice: in spendOnMatches, and
+	// again in the HCL function. The match and each of its groups also cost as much as one expression.
+	cost := 2*searchCost + ExpressionCost*(1+groups)
+	const replacementIndex = 2 // Only regexreplace has this argument.
+	if len(args) <= replacementIndex {
+		return cost
 	}
+	replacement := TextOf(args[replacementIndex])
+	expandedBytes := strings.Count(replacement, "$") * len(text) // Each reference to a group can repeat the whole text.
+	return cost + (len(replacement)+expandedBytes)/BytesPerUnit
+}
+
+// spendOnMatches counts the matches of a pattern in a text, and charges perMatch for each. Counting can be expensive,
+// so it stops at the first match that the budget cannot pay for.
+func (b *Budget) spendOnMatches(pattern, text string, perMatch int) error {
 	compiled, err := regexp.Compile(pattern)
 	if err != nil {
 		return nil // The function itself reports an invalid pattern.
 	}
 	affordable := b.Left / perMatch
-	matches := compiled.FindAllStringIndex(text, affordable+1) // One match too many is enough to exceed the budget.
+	matches := compiled.FindAllStringIndex(text, affordable+1)
 	return b.Spend(perMatch * len(matches))
 }
 
@@ -104,10 +117,7 @@ func programSize(re *syntax.Regexp) int {
 		size = len(re.Rune)
 	}
 	if re.Op == syntax.OpCharClass {
-		// A large class counts as several instructions. That covers the worst case: if the pattern begins with ^,
-		// Go copies the class's ranges for each repetition.
-		const runesPerInstruction = 16
-		size += len(re.Rune) / runesPerInstruction
+		size += extraSizeOfClass(re)
 	}
 	for _, sub := range re.Sub {
 		size += programSize(sub)
@@ -116,4 +126,15 @@ func programSize(re *syntax.Regexp) int {
 		size *= max(1, re.Min, re.Max)
 	}
 	return size
+}
+
+// extraSizeOfClass returns how many instructions to add for a character class with many ranges, such as \pL.
+//
+// A class compiles to one instruction, but compiling it can take much more work than that. If a pattern begins with ^,
+// Go tries to build a faster "one-pass" program, in which each instruction has its own copy of the ranges. For
+// ^\pL{500}$, Go copies hundreds of ranges 500 times.
+func extraSizeOfClass(class *syntax.Regexp) int {
+	const rangesPerInstruction = 8 // This is a rough weight.
+	ranges := len(class.Rune) / 2  // Rune has the first and the last character of each range.
+	return ranges / rangesPerInstruction
 }

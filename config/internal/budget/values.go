@@ -12,14 +12,14 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// valueSize adds up the cost of a value.
+// valueSize adds up what a value costs. Budget.SpendOn charges the sum of cost and conversion.
 type valueSize struct {
 	// slack raises the limit for this value to maxValueCost+slack.
 	slack int
 	// cost is the size of the value, which maxValueCost limits.
 	cost int
-	// conversion is the extra work that cty can have with the value. For instance, it sorts a set to read it,
-	// and compares all pairs of a tuple's elements to make a list.
+	// conversion estimates the extra work of converting or comparing the value. For instance, cty sorts a set to
+	// read it. This work does not count towards maxValueCost.
 	conversion int
 }
 
@@ -37,25 +37,14 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 	case v.IsNull() || !v.IsKnown():
 		return nil
 	case v.Type() == cty.Number:
-		s.conversion += numberCost
-		n := v.AsBigFloat()
-		binaryExponent := n.MantExp(nil)
-		exceeds64Bits := binaryExponent > 64
-		if !n.IsInt() || exceeds64Bits {
-			// cty compares such numbers digit by digit. The further the exponent is from 0, the more digits there are.
-			absoluteExponent := max(binaryExponent, -binaryExponent)
-			s.conversion += fractionCost + 2*absoluteExponent
-		}
+		s.conversion += numberWork(v)
 		return checkMagnitude(v)
 	case !v.CanIterateElements():
 		return nil
 	case v.Type().IsSetType():
 		s.conversion += v.LengthInt() * SetElementCost
 	case v.Type().IsTupleType():
-		// To make a list of a tuple, cty compares all pairs of elements. Not every tuple becomes a list, so
-		// only a small part of that work is charged here.
-		const comparisonsPerUnit = 400
-		s.conversion += v.LengthInt() * v.LengthInt() / comparisonsPerUnit
+		s.conversion += tupleWork(v.LengthInt())
 	}
 	for it := v.ElementIterator(); it.Next(); {
 		key, element := it.Element()
@@ -67,12 +56,35 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 	return nil
 }
 
-// CostOf returns the size of a value in units. The value must have passed the limits, as every argument of a
-// function has. Counting stops at maxValueCost, so a value that needed Budget.Slack counts as about that much.
-// Only plan.edits gets slack, and its size does not depend on the policy that reads it.
+// numberWork estimates the work of comparing a number with another one.
+func numberWork(number cty.Value) int {
+	n := number.AsBigFloat()
+	binaryExponent := n.MantExp(nil)
+	if n.IsInt() && binaryExponent <= 64 {
+		return numberCost
+	}
+	// Fractions and huge numbers are compared digit by digit. The further the exponent is from 0, the more digits
+	// there are: both 1e300 and 1e-300 have about 300.
+	const unitsPerBit = 2 // This is a rough weight.
+	bits := max(binaryExponent, -binaryExponent)
+	return numberCost + fractionCost + unitsPerBit*bits
+}
+
+// tupleWork is the charge for the chance that a tuple is converted to a list, for which cty compares all pairs of
+// elements. Not every tuple is converted, so the rate is low: a tuple of 1,000 elements costs 2,500 units.
+func tupleWork(elements int) int {
+	const pairsPerUnit = 400
+	return elements * elements / pairsPerUnit
+}
+
+// CostOf returns the size of a value in units. Callers use it to estimate the cost of a function call from the
+// arguments, which Budget.SpendOn has already accepted.
+//
+// Counting stops just above maxValueCost. So the result is too low for a larger value, which SpendOn accepts only
+// while Budget.Slack is set.
 func CostOf(v cty.Value) int {
 	var size valueSize
-	_ = size.add(v, 0)
+	_ = size.add(v, 0) // After an error, size.cost has the count so far.
 	return size.cost
 }
 
@@ -86,16 +98,19 @@ func checkMagnitude(number cty.Value) error {
 	return nil
 }
 
-// UnificationCost estimates the work of finding one type for all elements of a tuple. It is 0 if they already
-// have the same type, and for any other value.
+// UnificationCost estimates the work of finding one type for all elements of a tuple. It is charged in addition to
+// tupleWork, where cty is likely to do that work: for instance in tolist(). It is 0 if the elements already have the
+// same type, and for a value that is not a tuple.
+//
+// cty tries one element's type after another, and tests whether all elements can be converted to that type. As a
+// rough estimate, there is one such try for each change of type between neighbouring elements.
 func UnificationCost(v cty.Value) int {
 	var types []cty.Type
 	if t := v.Type(); t.IsTupleType() {
 		types = t.TupleElementTypes()
 	}
 	const comparisonsPerUnit = 4
-	// The estimate is one comparison per element for each change of type. For example, the types string, string,
-	// number, string form three runs, so the type changes twice.
+	// For example, the types string, string, number, string form three runs, so the type changes twice.
 	runsOfOneType := len(slices.CompactFunc(slices.Clone(types), cty.Type.Equals))
 	typeChanges := max(0, runsOfOneType-1)
 	return len(types) * typeChanges / comparisonsPerUnit
@@ -119,7 +134,8 @@ func CheckText(s string) error {
 	const maxLength = MaxDigits + 10 // The margin allows for a sign, a point and an exponent.
 	exponentDigits := cmp.Or(m[2], "0")
 	exponent, err := strconv.Atoi(exponentDigits)
-	if err != nil || exponent > MaxDigits || len(s) > maxLength {
+	overflowsInt := err != nil
+	if overflowsInt || exponent > MaxDigits || len(s) > maxLength {
 		return errors.New(`the text reads as a huge number, like "1e999"; if it is an ID or a hash, add a prefix`)
 	}
 	return nil

@@ -24,6 +24,9 @@ const (
 	// probeAfter is how long a request waits before a new connection checks whether its broker
 	// is slow or silent.
 	probeAfter = 2 * time.Second
+	// silenceCheckInterval is how often a waiting request checks whether to probe or to give up. Any small
+	// fraction of probeAfter would do.
+	silenceCheckInterval = probeAfter / 4
 
 	// maxRequestTries is how many times a request is tried if its connection keeps breaking. The first
 	// connection can be stale, and the second can break by chance.
@@ -98,7 +101,7 @@ func (d *Dialer) NewBroker(id state.BrokerID, address, clusterID string) *Broker
 	return b
 }
 
-// Close closes all connections. Requests in progress end with ErrClientClosed.
+// Close closes all connections, except those that Dial has returned. Requests in progress end with ErrClientClosed.
 func (b *Broker) Close() {
 	b.stop()
 	b.closeIdle()
@@ -115,9 +118,11 @@ func (b *Broker) Versions() Versions {
 // if no byte of the answer arrives within the timeout, or earlier if the broker turns out to be
 // silent.
 //
-// The error is a refusal (a *state.Error or state.ErrClosedOnRequest), a *state.NoAnswerError,
-// ErrClientClosed, or the error of a cancelled ctx. The caller checks the error codes in the
-// answer.
+// Some proxies and hosted clusters refuse a kind of request by closing the connection, instead of returning an
+// error code. If a broker keeps doing that but answers other requests, Read returns state.ErrClosedOnRequest.
+//
+// The other errors are a *state.Error, a *state.NoAnswerError, ErrClientClosed, and the error of a cancelled ctx.
+// The caller checks the error codes in the answer.
 func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	defer waits.Begin(ctx, b.describeWait(req))()
 	for try := 1; ; try++ {
@@ -131,23 +136,21 @@ func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Durati
 			b.setRefuses(req, false)
 			return resp, nil
 		}
-		wasClosed := errors.Is(err, ErrClosed)
-		wasCutOff := errors.Is(err, errCutOff) // The answer had begun, so this is not a refusal.
-		if connectionBroke := wasClosed || wasCutOff; !connectionBroke {
+		closedBeforeAnswer := errors.Is(err, ErrClosed) // Only this can be a refusal.
+		closedDuringAnswer := errors.Is(err, errCutOff)
+		connectionBroke := closedBeforeAnswer || closedDuringAnswer
+		switch {
+		case !connectionBroke:
+			return nil, err
+		case closedBeforeAnswer && b.hasRefused(req): // An earlier Read has confirmed the refusal.
+			return nil, state.ErrClosedOnRequest
+		case try < maxRequestTries:
+			b.closeIdle() // Try again on a new connection. After a restart of the broker, the idle ones are broken, too.
+		case closedBeforeAnswer && canConfirmRefusal(req):
+			return nil, b.confirmRefusal(ctx, req, timeout)
+		default:
 			return nil, err
 		}
-		if wasClosed && b.hasRefused(req) { // An earlier Read has confirmed the refusal.
-			return nil, state.ErrClosedOnRequest
-		}
-		if try < maxRequestTries {
-			b.closeIdle() // If the broker has restarted, the idle connections are broken, too.
-			continue
-		}
-		// Metadata is excluded because confirmRefusal itself reads Metadata, and would recurse forever.
-		if wasClosed && req.Key() != kmsg.Metadata.Int16() {
-			return nil, b.confirmRefusal(ctx, req, timeout)
-		}
-		return nil, err
 	}
 }
 
@@ -163,7 +166,8 @@ func (b *Broker) describeWait(req kmsg.Request) string {
 	return who + " to answer " + kmsg.NameForKey(req.Key())
 }
 
-// needsController reports whether a broker cannot answer a request without the controller.
+// needsController reports whether a broker cannot answer a request without the controller. Package kmsg marks
+// most such requests as AdminRequest. A broker forwards the other four to the controller.
 func needsController(req kmsg.Request) bool {
 	switch req.(type) {
 	case kmsg.AdminRequest, *kmsg.IncrementalAlterConfigsRequest, *kmsg.AlterClientQuotasRequest,
@@ -172,6 +176,9 @@ func needsController(req kmsg.Request) bool {
 	}
 	return false
 }
+
+// canConfirmRefusal is false for Metadata. confirmRefusal itself reads Metadata, so it would recurse forever.
+func canConfirmRefusal(req kmsg.Request) bool { return req.Key() != kmsg.Metadata.Int16() }
 
 // confirmRefusal decides whether a broker that keeps closing the connection refuses one request or
 // is failing. It returns state.ErrClosedOnRequest if the broker answers a Metadata request.
@@ -198,12 +205,23 @@ func (b *Broker) setRefuses(req kmsg.Request, refuses bool) {
 	b.refuses[req.Key()] = refuses
 }
 
-// Write sends a request at most once. It first checks the connection with an ApiVersions request,
-// so that a stale connection does not leave the write's outcome unknown. After sending, it waits
-// for the whole timeout, since a broker that hangs can still carry out the write. The errors are
-// those of Read. NoAnswerError.Sent says whether the request may have arrived.
+// Write sends a request at most once. After sending, it waits for the whole timeout, since a broker that hangs can
+// still carry out the write. The errors are those of Read. NoAnswerError.Sent says whether the request may have
+// arrived.
 func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	defer waits.Begin(ctx, b.describeWait(req))()
+	c, err := b.acquireChecked(ctx, timeout)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := b.exchange(ctx, c, req, timeout)
+	b.release(c, resp, err)
+	return resp, err
+}
+
+// acquireChecked returns a connection that has just answered an ApiVersions request. Without this check, a write
+// could fail on a stale connection, and its outcome would be unknown. The caller must release the connection.
+func (b *Broker) acquireChecked(ctx context.Context, timeout time.Duration) (*conn, error) {
 	for try := 1; ; try++ {
 		c, err := b.acquire(ctx)
 		if err != nil {
@@ -211,24 +229,30 @@ func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Durat
 		}
 		resp, err := b.exchangeUnlessSilent(ctx, c, versionsRequest(), timeout)
 		if err == nil {
-			resp, err = b.exchange(ctx, c, req, timeout)
-			b.release(c, resp, err)
-			return resp, err
+			return c, nil
 		}
 		b.release(c, resp, err)
-		if noAnswer, ok := errors.AsType[*state.NoAnswerError](err); ok {
-			// Only the ApiVersions check was sent, not the write. So rebuild the error with Sent false.
-			err = b.noAnswer(noAnswer.Cause, noAnswer.Err)
-		}
 		if !errors.Is(err, ErrClosed) || try == maxRequestTries {
-			return nil, err
+			return nil, b.asUnsent(err)
 		}
 		b.closeIdle()
 	}
 }
 
+// asUnsent turns the error of the ApiVersions check into an error of the write. The check was sent, but the write
+// was not. So a NoAnswerError is replaced by one whose Sent is false.
+func (b *Broker) asUnsent(err error) error {
+	if ofCheck, ok := errors.AsType[*state.NoAnswerError](err); ok {
+		return b.noAnswer(ofCheck.Cause, ofCheck.Err)
+	}
+	return err
+}
+
 // exchange sends a request on a connection, and reads the answer. It gives up if no byte arrives
 // within the timeout.
+//
+// If ctx ends first, exchange closes the connection and returns an error. It does so even if the answer arrives at
+// the same moment, because release would put the closed connection back into the pool after a success.
 func (b *Broker) exchange(
 	ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration,
 ) (kmsg.Response, error) {
@@ -243,12 +267,11 @@ func (b *Broker) exchange(
 	time.Sleep(time.Until(c.usableAt)) // A quota can mute the connection, for maxMute at most.
 	c.socket.timeout = timeout
 	resp, err := c.roundTrip(req)
-	closedByCtx := !stopWatchingCtx()
-	if !closedByCtx && err == nil {
+	closedByCtx := !stopWatchingCtx() // Stopping fails if c.close has already been started.
+	if err == nil && !closedByCtx {
 		return resp, nil
 	}
-	cause, why := explainExchange(ctx, err, timeout)
-	noAnswer := b.noAnswer(cause, why)
+	noAnswer := b.noAnswer(explainExchange(ctx, err, timeout)) // If ctx has ended, err is ignored and can be nil.
 	noAnswer.Sent = true
 	return nil, b.unlessStopped(ctx, noAnswer)
 }
@@ -259,19 +282,23 @@ func (b *Broker) exchangeUnlessSilent(
 ) (kmsg.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	sent := time.Now()
-	go func() {
-		for sleep(ctx, probeAfter/4) {
-			if err := b.probeIfQuiet(c, sent); err != nil {
-				cancel(err)
-			}
-		}
-	}()
+	go b.cancelIfSilent(ctx, cancel, c, time.Now())
 	return b.exchange(ctx, c, req, timeout)
+}
+
+// cancelIfSilent watches a request that waits for its answer on c, until ctx ends. If the broker turns out to be
+// silent, it cancels ctx with the broker's *state.NoAnswerError as the cause. unlessStopped then returns that error.
+func (b *Broker) cancelIfSilent(ctx context.Context, cancel context.CancelCauseFunc, c *conn, sent time.Time) {
+	for sleep(ctx, silenceCheckInterval) {
+		if err := b.probeIfQuiet(c, sent); err != nil {
+			cancel(err)
+		}
+	}
 }
 
 // Dial opens a connection for kafka-go. It fails if the broker does not return its versions within
 // the timeout: a broker that hangs still accepts connections, and kafka-go would keep choosing it.
+// The connection is not part of the pool, so the caller must close it.
 func (b *Broker) Dial(ctx context.Context, timeout time.Duration) (net.Conn, error) {
 	if err := b.silence(); err != nil {
 		return nil, err
@@ -292,17 +319,18 @@ func (b *Broker) noAnswer(cause state.Cause, why error) *state.NoAnswerError {
 	return &state.NoAnswerError{Broker: b.ID, Address: b.Address, Cause: cause, Err: why}
 }
 
-// unlessStopped returns err, unless ballast itself has stopped the request. It then returns the reason: Close was
-// called, the broker turned out to be silent, or ctx was cancelled. An expired deadline of ctx is not such a reason.
+// unlessStopped returns the error to report for a failed request. If ballast itself has stopped the request, err is
+// only a consequence, so the result is the reason for stopping. Otherwise the result is err. An expired deadline
+// of ctx does not count as stopping, because it means that the broker has not answered in time.
 func (b *Broker) unlessStopped(ctx context.Context, err error) error {
-	cause := context.Cause(ctx)
-	_, isSilent := errors.AsType[*state.NoAnswerError](cause) // exchangeUnlessSilent cancels ctx with such a cause.
-	switch {
-	case b.lifetime.Err() != nil:
+	if b.lifetime.Err() != nil {
 		return ErrClientClosed
-	case isSilent:
+	}
+	cause := context.Cause(ctx)
+	if _, isSilent := errors.AsType[*state.NoAnswerError](cause); isSilent { // cancelIfSilent has cancelled ctx.
 		return cause
-	case errors.Is(ctx.Err(), context.Canceled):
+	}
+	if errors.Is(ctx.Err(), context.Canceled) { // The caller has cancelled ctx.
 		return ctx.Err()
 	}
 	return err

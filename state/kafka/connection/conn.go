@@ -55,8 +55,8 @@ type conn struct {
 	versions Versions
 	// correlation is the correlation id of the last request.
 	correlation int32
-	// usableAt is the earliest time for the next request. That is when the connection became free. After a quota
-	// violation, it is when the broker's throttle time ends (KIP-219).
+	// usableAt is the earliest time for the next request. It is the end of the last request, plus the throttle time
+	// that the broker imposes after a quota violation (KIP-219). The pool also counts the idle time from usableAt on.
 	usableAt time.Time
 }
 

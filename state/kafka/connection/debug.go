@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// loggedConn writes the name and duration of each request to the debug log. It finds the requests in the
-// bytes that pass through it, so it also logs those that kafka-go sends, such as the SASL exchange.
-// It looks only at the headers: the content can hold secrets.
+// loggedConn writes the name and duration of each request to the debug log. Requests come from two senders: ballast's
+// own code, and the library kafka-go, which does the SASL exchange for example. To see both, loggedConn finds the
+// requests in the bytes that pass through it. It looks only at the headers: the content can hold secrets.
 type loggedConn struct {
 	net.Conn
 	address string
@@ -91,8 +91,10 @@ func (s *frameScanner) scan(piece []byte, complete func(frameHeader)) {
 	for len(piece) > 0 {
 		var taken int64
 		if s.seen < headerSize {
+			// Collect the header. The bytes seen so far are all in it, so s.seen is also the next index to fill.
 			taken = int64(copy(s.header[s.seen:], piece))
 		} else {
+			// Skip the content, up to the end of the frame or of the piece.
 			taken = min(int64(len(piece)), s.header.frameSize()-s.seen)
 		}
 		piece = piece[taken:]

@@ -23,7 +23,8 @@ const ClientID = state.ClientID
 
 // Dialer says how to open connections to brokers.
 type Dialer struct {
-	// Timeout applies to connecting, to the TLS handshake and to SASL. It is usually SilenceTimeout.
+	// Timeout limits connecting, and each read and write of the TLS handshake and of SASL. It is usually
+	// SilenceTimeout.
 	Timeout time.Duration
 	// TLS is nil for no encryption. If it has no ServerName, the host of the address is used.
 	TLS *tls.Config
@@ -41,20 +42,11 @@ func (d *Dialer) Check() error {
 
 // open opens a connection, with TLS and SASL if they are configured, and reads the broker's API
 // versions. Every connection is opened here. The error is a *state.NoAnswerError.
+//
+// Dialer.Timeout applies until SASL has ended. After that, versionsTimeout limits each read and write. It stays the
+// timeout of the returned connection's socket until the caller sets another.
 func (b *Broker) open(ctx context.Context, versionsTimeout time.Duration) (*conn, error) {
-	req := versionsRequest()
-	if known := b.Versions(); known != nil {
-		req.Version = min(req.Version, known[req.Key()].MaxVersion)
-	}
-	// Send the cluster id and the broker id that we expect, to detect an address that leads elsewhere. Since
-	// Kafka 4.4, a broker refuses a connection that names another cluster or broker (KIP-1242).
-	if b.clusterID != "" {
-		req.ClusterID, req.NodeID = &b.clusterID, int32(b.ID)
-	} else {
-		// Without the ids, a newer version of ApiVersions gains nothing, and costs a round trip on older brokers.
-		const versionWithoutIDs = 3
-		req.Version = min(req.Version, versionWithoutIDs)
-	}
+	req := b.firstVersionsRequest()
 	c, err := b.openWith(ctx, req, versionsTimeout)
 	// Some hosted services close the connection if the version of ApiVersions is too new for them.
 	if errors.Is(err, ErrClosed) {
@@ -62,6 +54,25 @@ func (b *Broker) open(ctx context.Context, versionsTimeout time.Duration) (*conn
 		return b.openWith(ctx, req, versionsTimeout)
 	}
 	return c, err
+}
+
+// firstVersionsRequest returns the ApiVersions request with which open starts. If the request's own version is too
+// new for the broker, readVersions has to ask again. So the version is lowered where that can save the round trip.
+func (b *Broker) firstVersionsRequest() *kmsg.ApiVersionsRequest {
+	req := versionsRequest()
+	if known := b.Versions(); known != nil { // An earlier connection has learned what the broker accepts.
+		req.Version = min(req.Version, known[req.Key()].MaxVersion)
+	}
+	if b.clusterID == "" {
+		// ballast needs a version above 3 only to send the ids below, and the cluster id is unknown.
+		const versionWithoutIDs = 3
+		req.Version = min(req.Version, versionWithoutIDs)
+		return req
+	}
+	// Send the cluster id and the broker id that we expect, to detect an address that leads elsewhere. Since
+	// Kafka 4.4, a broker refuses a connection that names another cluster or broker (KIP-1242).
+	req.ClusterID, req.NodeID = &b.clusterID, int32(b.ID)
+	return req
 }
 
 // openWith makes one attempt to open a connection. It asks for the API versions with req.
@@ -75,6 +86,7 @@ func (b *Broker) openWith(
 		return nil, b.noAnswer(b.dialer.explainConnect(err))
 	}
 	c := &conn{socket: &socket{Conn: tcp, timeout: b.dialer.Timeout}}
+	// Reads and writes on a socket ignore ctx. If ctx ends, closing the socket interrupts them.
 	stopWatching := context.AfterFunc(ctx, c.close)
 	defer stopWatching()
 	defer func() {
@@ -109,21 +121,21 @@ func (d *Dialer) connect(ctx context.Context, address string) (net.Conn, error) 
 }
 
 // encrypt starts TLS on a connection, if d.TLS is set.
-func (d *Dialer) encrypt(socket net.Conn, address string) (net.Conn, error) {
+func (d *Dialer) encrypt(plain net.Conn, address string) (net.Conn, error) {
 	if d.TLS == nil {
-		return socket, nil
+		return plain, nil
 	}
 	config := d.TLS.Clone()
 	if config.ServerName == "" {
 		config.ServerName, _, _ = net.SplitHostPort(address)
 	}
-	conn := tls.Client(socket, config)
-	return conn, conn.Handshake()
+	encrypted := tls.Client(plain, config)
+	return encrypted, encrypted.Handshake()
 }
 
 // authenticate runs the SASL exchange on an open connection. kafka-go offers that exchange only as
 // a part of dialing, so authenticate gives it a dialer that returns the open connection.
-func (d *Dialer) authenticate(ctx context.Context, conn net.Conn, address string) error {
+func (d *Dialer) authenticate(ctx context.Context, stream net.Conn, address string) error {
 	mechanism, err := d.SASL.mechanism()
 	if err != nil || mechanism == nil {
 		return err
@@ -131,7 +143,7 @@ func (d *Dialer) authenticate(ctx context.Context, conn net.Conn, address string
 	dialer := kafka.Dialer{
 		ClientID:      ClientID,
 		SASLMechanism: mechanism,
-		DialFunc:      func(context.Context, string, string) (net.Conn, error) { return conn, nil },
+		DialFunc:      func(context.Context, string, string) (net.Conn, error) { return stream, nil },
 	}
 	_, err = dialer.DialContext(ctx, "tcp", address)
 	return err

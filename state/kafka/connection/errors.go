@@ -17,9 +17,13 @@ import (
 	"ballast/state"
 )
 
-// This file turns network errors into messages that say what to change. Each explain function
-// covers one step of a connection, and returns a state.Cause and an error for the user. In these errors,
-// "it" is the broker.
+// This file turns network errors into messages that say what to change. In these messages, "it" is the broker.
+//
+// A connection has these steps, each with its own function: explainConnect, explainTLS, explainSASL,
+// explainFirstExchange, and explainExchange for all later requests. Each returns a state.Cause and an error for the
+// user. Two causes are easy to confuse:
+//   - CauseSilent blames the broker: it accepts connections, and then hangs or closes them.
+//   - CauseTimeout blames only one request. The broker may still answer others.
 
 // DeniedError says that a broker refuses the client's credentials or its SASL mechanism.
 type DeniedError struct{ why string }
@@ -77,44 +81,56 @@ func (d *Dialer) explainTLS(ctx context.Context, err error) (state.Cause, error)
 
 // explainSASL returns why authentication failed, and what to do.
 func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error) {
-	authFailed := errors.Is(err, kafka.SASLAuthenticationFailed)
 	// kafka-go returns io.ErrNoProgress if an answer has the wrong correlation id.
 	gotNoValidAnswer := errors.Is(err, io.EOF) || errors.Is(err, io.ErrNoProgress)
 	hasKafkaCode := errors.As(err, new(kafka.Error))
 	var denied *DeniedError
 	var loginFailed *loginError
-	s := d.SASL
 	switch {
 	case errors.As(err, &denied):
-		err = denied
+		return state.CauseHandshake, denied
 	case errors.As(err, &loginFailed): // Getting a token or a ticket failed, which is not the broker's fault.
-		err = loginFailed
+		return state.CauseHandshake, loginFailed
 	case d.TLS == nil && gotNoValidAnswer:
-		err = errors.New("this listener probably needs TLS: add a tls block")
-	case !hasKafkaCode:
-		return d.explainFirstExchange(ctx, err, d.Timeout)
-
-	// In the remaining cases, the broker has answered with an error code.
-	case errors.Is(err, kafka.IllegalSASLState):
-		err = errors.New("this listener does not use SASL: remove the sasl block, or use the port with SASL")
-	case authFailed && s.Mechanism == OAuthBearer:
-		err = &DeniedError{"it refuses our token (SASL OAUTHBEARER)"}
-	case authFailed && s.Mechanism == AWSMSKIAM:
-		err = &DeniedError{"it refuses the IAM signature for region " + s.Region +
-			" (does the policy allow kafka-cluster:Connect?)"}
-	case authFailed && s.Mechanism == GSSAPI:
-		err = &DeniedError{fmt.Sprintf("it refuses the Kerberos ticket of %q: "+
-			"check the service name, and the broker's log", s.Kerberos.Principal)}
-	case authFailed:
-		err = &DeniedError{fmt.Sprintf("authentication failed: it refuses user %q with this password (SASL %s)",
-			s.Username, s.Mechanism)}
-	case errors.Is(err, kafka.UnsupportedSASLMechanism):
-		err = &DeniedError{fmt.Sprintf("this listener does not offer SASL %s", s.Mechanism)}
+		return state.CauseHandshake, errors.New("this listener probably needs TLS: add a tls block")
+	case hasKafkaCode:
+		return state.CauseHandshake, d.SASL.describeErrorCode(err)
 	}
-	return state.CauseHandshake, err
+	return d.explainFirstExchange(ctx, err, d.Timeout)
 }
 
-// explainFirstExchange returns why the first exchange on a new connection failed.
+// describeErrorCode turns the error code with which a broker has ended the SASL exchange into an error for the user.
+// It returns err itself for a code that it has no advice for.
+func (s *SASL) describeErrorCode(err error) error {
+	switch {
+	case errors.Is(err, kafka.IllegalSASLState): // A listener without SASL answers a SASL request with this code.
+		return errors.New("this listener does not use SASL: remove the sasl block, or use the port with SASL")
+	case errors.Is(err, kafka.SASLAuthenticationFailed):
+		return s.credentialsRefused()
+	case errors.Is(err, kafka.UnsupportedSASLMechanism):
+		return &DeniedError{fmt.Sprintf("this listener does not offer SASL %s", s.Mechanism)}
+	}
+	return err
+}
+
+// credentialsRefused returns the error for a broker that refuses the credentials in s.
+func (s *SASL) credentialsRefused() error {
+	switch s.Mechanism {
+	case OAuthBearer:
+		return &DeniedError{"it refuses our token (SASL OAUTHBEARER)"}
+	case AWSMSKIAM:
+		return &DeniedError{"it refuses the IAM signature for region " + s.Region +
+			" (does the policy allow kafka-cluster:Connect?)"}
+	case GSSAPI:
+		return &DeniedError{fmt.Sprintf("it refuses the Kerberos ticket of %q: "+
+			"check the service name, and the broker's log", s.Kerberos.Principal)}
+	}
+	return &DeniedError{fmt.Sprintf("authentication failed: it refuses user %q with this password (SASL %s)",
+		s.Username, s.Mechanism)}
+}
+
+// explainFirstExchange returns why the first exchange on a new connection failed. explainTLS and explainSASL also use
+// it, for failures that are not specific to their step, such as a timeout.
 func (d *Dialer) explainFirstExchange(ctx context.Context, err error, timeout time.Duration) (state.Cause, error) {
 	op, isOp := errors.AsType[*net.OpError](err)
 	isTLSAlert := isOp && op.Op == "remote error" // This is how crypto/tls marks an alert from the peer.
@@ -127,6 +143,7 @@ func (d *Dialer) explainFirstExchange(ctx context.Context, err error, timeout ti
 		// With TLS 1.3, a client learns only after the handshake that the broker needs a client certificate.
 		return state.CauseHandshake, errNoCertificate
 	case errors.Is(err, kerr.RebootstrapRequired):
+		// The first request names the cluster and the broker that we expect. Any other broker sends this code (KIP-1242).
 		return state.CauseMisrouted, errors.New("this address leads to another broker")
 	case isClosed(err):
 		return state.CauseSilent, ErrClosed

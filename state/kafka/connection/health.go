@@ -3,6 +3,11 @@ package connection
 import "time"
 
 // This file opens a Broker's connections in the background, and tracks whether the broker answers.
+//
+// A broker that has sent nothing for probeAfter is quiet. A new connection, called a probe, then finds out why:
+//   - While the probe waits for an answer, the broker hangs.
+//   - If the probe succeeds, the broker is only slow.
+//   - If the probe fails after a long wait, and no other answer has arrived, the broker is silent. See [Broker].
 
 // Health says how the last contact with a broker went. Smaller values are better.
 type Health int
@@ -43,6 +48,7 @@ func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
 	if b.silent && quiet >= b.dialer.Timeout {
 		return b.failure
 	}
+	// A broker is also quiet if nobody has asked it anything. So this request must have waited for probeAfter too.
 	if quiet >= probeAfter && time.Since(sent) >= probeAfter {
 		b.startConnecting()
 	}
@@ -89,7 +95,7 @@ func (b *Broker) startConnecting() {
 	}()
 }
 
-// connect makes one attempt to open a connection, and reports whether the broker is silent.
+// connect makes one attempt to open a connection, records the result, and reports whether the broker is silent.
 func (b *Broker) connect() (silent bool) {
 	began := time.Now()
 	c, err := b.open(b.lifetime, b.dialer.Timeout)
@@ -97,18 +103,23 @@ func (b *Broker) connect() (silent bool) {
 	defer b.mu.Unlock()
 	defer b.notify()
 	b.attempts++
-	if b.failure == nil {
+	if b.failure == nil { // If this attempt has failed, it is the first of a series.
 		b.failingSince = began
 	}
 	b.failure = err
+	// A quick failure, such as a refused connection, is no silence. An attempt that has used up Dialer.Timeout always
+	// counts as long, even if that timeout is shorter than probeAfter.
 	tookLong := time.Since(began) >= min(probeAfter, b.dialer.Timeout)
 	answeredMeanwhile := b.lastAnswerAt.After(began)
 	b.silent = err != nil && tookLong && !answeredMeanwhile
 	if !b.silent {
-		b.connectLoopRuns = false // The loop in startConnecting ends after this attempt.
+		// The loop in startConnecting ends after this attempt. Clear its flag before b.mu is unlocked, so that whoever
+		// sees this result can start the next attempt.
+		b.connectLoopRuns = false
 	}
 	if err == nil {
-		b.keep(c, 0)
+		b.markAnswered(c, 0)
+		b.keepOrClose(c, 0)
 	}
 	return b.silent
 }

@@ -32,11 +32,14 @@ type Kerberos struct {
 	// working, so the files can be replaced during a run.
 	NewClient func() (*client.Client, error)
 
-	// mu also serializes the use of the client, which is not safe for concurrent use.
-	mu       sync.Mutex
-	client   *client.Client
+	// mu guards the fields below. It is also held while client is used, which is not safe for concurrent use.
+	mu sync.Mutex
+	// client holds the tickets. It is nil until a login has succeeded.
+	client *client.Client
+	// loginErr is the error of the last login, or nil.
 	loginErr error
-	retryAt  time.Time
+	// retryAt is when the next login is allowed, if the last one has failed.
+	retryAt time.Time
 }
 
 // Name is Kafka's name of the mechanism.
@@ -45,45 +48,59 @@ func (*Kerberos) Name() string { return GSSAPI }
 // Start gets a ticket for the broker, and returns the message that presents it. It fails if the KDC refuses
 // the login, or does not answer.
 func (k *Kerberos) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
+	type result struct {
+		session *kerberosSession
+		err     error
+	}
 	// gokrb5 takes no context, and waits up to 10 seconds for each KDC. The goroutine lets Start return sooner.
-	session := &kerberosSession{}
-	done := make(chan error, 1)
-	go func() { done <- k.start(ctx, session) }()
+	done := make(chan result, 1)
+	go func() {
+		session, err := k.beginSession(ctx)
+		done <- result{session, err}
+	}()
+	const credential = "a Kerberos ticket"
 	select {
 	case <-ctx.Done():
-		return nil, nil, &loginError{"a Kerberos ticket", errors.New("the KDC did not answer in time")}
-	case err := <-done:
-		if denied, ok := errors.AsType[*DeniedError](err); ok {
+		return nil, nil, &loginError{credential: credential, cause: errors.New("the KDC did not answer in time")}
+	case r := <-done:
+		if denied, ok := errors.AsType[*DeniedError](r.err); ok {
 			return nil, nil, denied
 		}
-		if err != nil {
-			return nil, nil, &loginError{"a Kerberos ticket", err}
+		if r.err != nil {
+			return nil, nil, &loginError{credential: credential, cause: r.err}
 		}
-		return session, session.firstMessage, nil
+		return r.session, r.session.firstMessage, nil
 	}
 }
 
-// start begins a session with the current client's tickets. If that fails, it logs in again.
-func (k *Kerberos) start(ctx context.Context, s *kerberosSession) error {
+// beginSession returns a session that has a ticket for the broker. It logs in first if there is no client yet, or
+// if the current client gets no ticket.
+func (k *Kerberos) beginSession(ctx context.Context) (*kerberosSession, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if err := ctx.Err(); err != nil {
-		return err
+		return nil, err
 	}
 	if k.client != nil {
-		if err := k.requestTicket(ctx, s); err == nil {
-			return nil
+		// An error is not reported yet. A new login reads the keytab or the ticket cache again, which may cure it.
+		if session, err := k.requestTicket(ctx); err == nil {
+			return session, nil
 		}
 	}
-	mayLogIn := k.loginErr == nil || time.Now().After(k.retryAt)
-	if mayLogIn {
+	if err := k.logInUnlessJustFailed(); err != nil {
+		return nil, err
+	}
+	return k.requestTicket(ctx)
+}
+
+// logInUnlessJustFailed calls logIn. For loginRetryDelay after a failed login, it returns the error of that login
+// instead, without asking the KDC. k.mu must be locked.
+func (k *Kerberos) logInUnlessJustFailed() error {
+	if k.loginErr == nil || time.Now().After(k.retryAt) {
 		k.loginErr = k.logIn()
 		k.retryAt = time.Now().Add(loginRetryDelay)
 	}
-	if k.loginErr != nil {
-		return k.loginErr
-	}
-	return k.requestTicket(ctx, s)
+	return k.loginErr
 }
 
 // logIn replaces the client with a new one that has a ticket-granting ticket.
@@ -104,16 +121,18 @@ func (k *Kerberos) logIn() (err error) {
 	return nil
 }
 
-func (k *Kerberos) requestTicket(ctx context.Context, s *kerberosSession) (err error) {
+// requestTicket gets a ticket with the current client, and returns a session that presents the ticket. kafka-go
+// passes the broker's address in ctx. k.mu must be locked.
+func (k *Kerberos) requestTicket(ctx context.Context) (_ *kerberosSession, err error) {
 	defer recoverFromLibrary(&err)
 	broker := sasl.MetadataFromContext(ctx)
 	host := strings.ToLower(strings.TrimSuffix(broker.Host, "."))
 	mechanism := kerberos.Auth{Client: k.client, Service: k.Service}.AsMechanism()
-	s.exchange, s.firstMessage, err = mechanism.Authenticate(ctx, net.JoinHostPort(host, strconv.Itoa(broker.Port)))
+	exchange, firstMessage, err := mechanism.Authenticate(ctx, net.JoinHostPort(host, strconv.Itoa(broker.Port)))
 	if err != nil {
-		return k.explain(err, k.Service+"/"+host)
+		return nil, k.explain(err, k.Service+"/"+host)
 	}
-	return nil
+	return &kerberosSession{exchange: exchange, firstMessage: firstMessage}, nil
 }
 
 // recoverFromLibrary turns a panic into an error. gokrb5 does not check the lengths of keys and
@@ -129,6 +148,9 @@ var kerberosErrorName = regexp.MustCompile(`\b(KDC|KRB|KRB_AP)_ERR_[A-Z_]+`)
 
 // explain returns why the KDC gave no ticket for a service, and what to do. gokrb5 reports causes
 // only as text. That text is not passed on, because it can quote keys.
+//
+// The result is a *DeniedError if the client's own principal or key is wrong. Callers use that type to tell refused
+// credentials from a cluster that cannot be reached.
 func (k *Kerberos) explain(err error, service string) error {
 	text := err.Error()
 	isWrongKey := strings.Contains(text, "Decrypting_Error") || strings.Contains(text, "key not found in keytab")
@@ -166,6 +188,7 @@ func (s *kerberosSession) Next(_ context.Context, challenge []byte) (done bool, 
 	}
 	s.isDone, answer, err = s.exchange.Challenge(challenge)
 	if err != nil {
+		// The error is shown after the broker's address, so "its" means the broker's.
 		return false, nil, errors.New("its Kerberos answer cannot be verified: " +
 			"check that the broker's principal has an AES key")
 	}

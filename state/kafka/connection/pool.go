@@ -15,23 +15,18 @@ import (
 
 // acquire returns an idle connection. If there is none, it waits until one is opened or released.
 // The caller must release the connection.
+//
+// An attempt to connect that failed before the call does not make acquire fail, because the broker may be back.
+// So acquire starts a new attempt. Only a broker that is marked as silent gets no such chance.
 func (b *Broker) acquire(ctx context.Context) (*conn, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	attemptsBefore := b.attempts
 	for {
 		b.closeExpired()
-		failedMeanwhile := b.failure != nil && b.attempts > attemptsBefore
-		hasNoConnection := b.busy+len(b.idle) == 0
-		isUnreachable := b.silent || (failedMeanwhile && hasNoConnection)
-		if isUnreachable {
-			return nil, b.unlessStopped(ctx, b.failure)
-		}
-		if hasEnded := ctx.Err() != nil || b.lifetime.Err() != nil; hasEnded {
-			if b.failure != nil { // The last failure says more than a timeout.
-				return nil, b.unlessStopped(ctx, b.failure)
-			}
-			return nil, b.unlessStopped(ctx, b.noAnswer(state.CauseTimeout, errNoAnswerInTime))
+		failedDuringCall := b.failure != nil && b.attempts > attemptsBefore
+		if err := b.reasonToGiveUp(ctx, failedDuringCall); err != nil {
+			return nil, b.unlessStopped(ctx, err)
 		}
 		if len(b.idle) > 0 {
 			last := len(b.idle) - 1
@@ -41,11 +36,29 @@ func (b *Broker) acquire(ctx context.Context) (*conn, error) {
 			return c, nil
 		}
 		// After a failed attempt, wait for a busy connection instead of trying again.
-		if !failedMeanwhile && b.busy < maxConnections {
+		if !failedDuringCall && b.busy < maxConnections {
 			b.startConnecting()
 		}
 		b.waitForChange(ctx)
 	}
+}
+
+// reasonToGiveUp returns the error with which acquire must fail, or nil if acquire can go on. failedDuringCall says
+// whether an attempt to connect has failed since acquire was called. b.mu must be locked.
+func (b *Broker) reasonToGiveUp(ctx context.Context, failedDuringCall bool) error {
+	hasNoConnection := b.busy+len(b.idle) == 0
+	waitHasEnded := ctx.Err() != nil || b.lifetime.Err() != nil
+	switch {
+	case b.silent: // A silent broker always has a failure.
+		return b.failure
+	case failedDuringCall && hasNoConnection: // No connection can be opened, and none will be released.
+		return b.failure
+	case waitHasEnded && b.failure != nil: // The last failure says more than a timeout.
+		return b.failure
+	case waitHasEnded:
+		return b.noAnswer(state.CauseTimeout, errNoAnswerInTime)
+	}
+	return nil
 }
 
 // waitForChange waits until notify is called, ctx ends or the Broker is closed. b.mu must be locked, and is
@@ -61,7 +74,8 @@ func (b *Broker) waitForChange(ctx context.Context) {
 	}
 }
 
-// closeExpired closes the connections that have been idle for longer than maxIdleTime. b.mu must be locked.
+// closeExpired closes the connections that have been idle for longer than maxIdleTime. A connection counts as idle
+// from its usableAt on. b.idle has the oldest first. b.mu must be locked.
 func (b *Broker) closeExpired() {
 	for len(b.idle) > 0 && time.Since(b.idle[0].usableAt) > maxIdleTime {
 		b.idle[0].close()
@@ -77,7 +91,9 @@ func (b *Broker) release(c *conn, resp kmsg.Response, err error) {
 	b.busy--
 	switch {
 	case err == nil:
-		b.keep(c, muteOf(resp))
+		mute := muteOf(resp)
+		b.markAnswered(c, mute)
+		b.keepOrClose(c, mute)
 	case errors.Is(err, kerr.UnsupportedVersion): // Nothing was sent, so the connection is still usable.
 		b.idle = append(b.idle, c)
 	default:
@@ -95,26 +111,34 @@ func muteOf(resp kmsg.Response) time.Duration {
 	return 0
 }
 
-// keep records that the broker has answered on a connection, and keeps the connection for later
-// requests. It closes a connection that is muted for longer than maxMute, so that unrelated
-// requests need not wait. That does not evade the quota, which Kafka also enforces with refusals
-// and empty answers. b.mu must be locked.
-func (b *Broker) keep(c *conn, mute time.Duration) {
-	b.versions, b.lastAnswerAt = c.versions, time.Now()
+// markAnswered records that the broker has answered on c, which ends any failure or silence. mute is the result
+// of muteOf for that answer. b.mu must be locked.
+func (b *Broker) markAnswered(c *conn, mute time.Duration) {
+	b.versions = c.versions
+	b.lastAnswerAt = time.Now()
 	b.failure, b.silent = nil, false
 	if mute > 0 {
 		b.mutedAt = time.Now()
 	}
+}
+
+// keepOrClose adds a working connection to b.idle, or closes it if the pool has no use for it. c must not be
+// counted in b.idle or b.busy. b.mu must be locked.
+//
+// acquire also hands out muted connections, and exchange then sleeps until c.usableAt. So a connection that is
+// muted for longer than maxMute is closed, or it would hold up an unrelated request.
+func (b *Broker) keepOrClose(c *conn, mute time.Duration) {
 	isPoolFull := len(b.idle)+b.busy >= maxConnections
 	isClientClosed := b.lifetime.Err() != nil
 	if mute > maxMute || isPoolFull || isClientClosed {
 		c.close()
 		return
 	}
-	c.usableAt = time.Now().Add(mute) // A muted connection becomes free only when its mute ends.
+	c.usableAt = time.Now().Add(mute)
 	b.idle = append(b.idle, c)
 }
 
+// closeIdle closes all idle connections. It locks b.mu itself.
 func (b *Broker) closeIdle() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -19,8 +19,10 @@ type DialFunc = func(ctx context.Context, network, address string) (net.Conn, er
 var direct = &net.Dialer{KeepAlive: 30 * time.Second}
 
 // ProxyFromEnvironment returns a function that connects through the SOCKS5 proxy in
-// ALL_PROXY, except to the hosts in NO_PROXY. The proxy resolves the names. It returns nil
-// if there is no proxy, or only an HTTP proxy. It fails if ALL_PROXY is invalid.
+// ALL_PROXY, except to the hosts in NO_PROXY. The proxy resolves the names. It fails if ALL_PROXY is invalid.
+//
+// A nil function means that connections are direct. That is the result if ALL_PROXY is not set, if it names an HTTP
+// proxy, or if NO_PROXY is "*". ballast cannot connect to brokers through an HTTP proxy.
 func ProxyFromEnvironment() (DialFunc, error) {
 	address := cmp.Or(os.Getenv("ALL_PROXY"), os.Getenv("all_proxy"))
 	exceptions := cmp.Or(os.Getenv("NO_PROXY"), os.Getenv("no_proxy"))

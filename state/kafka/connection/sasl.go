@@ -72,20 +72,30 @@ func (s *SASL) mechanism() (sasl.Mechanism, error) {
 	if s == nil {
 		return nil, nil
 	}
-	switch {
-	case s.Mechanism == AWSMSKIAM && s.Region == "":
-		return nil, errors.New("SASL AWS_MSK_IAM needs a region")
-	case s.Mechanism == AWSMSKIAM:
+	switch s.Mechanism {
+	case AWSMSKIAM:
+		if s.Region == "" {
+			return nil, errors.New("SASL AWS_MSK_IAM needs a region")
+		}
 		return bearer{token: mskToken(s.Region, s.AWS)}, nil
-	case s.Mechanism == OAuthBearer && s.Token == nil:
-		return nil, errors.New("SASL OAUTHBEARER needs a token")
-	case s.Mechanism == OAuthBearer:
+	case OAuthBearer:
+		if s.Token == nil {
+			return nil, errors.New("SASL OAUTHBEARER needs a token")
+		}
 		return bearer{token: s.Token, extensions: s.Extensions}, nil
-	case s.Mechanism == GSSAPI && s.Kerberos == nil:
-		return nil, errors.New("SASL GSSAPI needs a keytab or a ticket cache")
-	case s.Mechanism == GSSAPI:
+	case GSSAPI:
+		if s.Kerberos == nil {
+			return nil, errors.New("SASL GSSAPI needs a keytab or a ticket cache")
+		}
 		return s.Kerberos, nil
-	case s.Username == "": // PLAIN and SCRAM need a username.
+	default:
+		return s.passwordMechanism()
+	}
+}
+
+// passwordMechanism returns a mechanism that logs in with a username and a password: PLAIN or SCRAM.
+func (s *SASL) passwordMechanism() (sasl.Mechanism, error) {
+	if s.Username == "" {
 		return nil, fmt.Errorf("SASL %s needs a username", s.Mechanism)
 	}
 	switch s.Mechanism {
@@ -119,7 +129,7 @@ type bearer struct {
 // Name is Kafka's name of the mechanism.
 func (bearer) Name() string { return OAuthBearer }
 
-// Start sends the token.
+// Start gets a token, and returns the client's first message, which carries the token.
 func (b bearer) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, SilenceTimeout)
 	defer cancel()
@@ -137,8 +147,8 @@ func (b bearer) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
 	return bearerSession{token}, []byte(message), nil
 }
 
-// loginError says that getting a token or a ticket failed. It keeps that failure from being blamed
-// on the broker.
+// loginError says that getting a token or a ticket failed. explainSASL shows such an error as it is. Without this
+// type, an EOF from the token's issuer would be explained as if the broker had closed the connection.
 type loginError struct {
 	credential string
 	cause      error
@@ -146,16 +156,18 @@ type loginError struct {
 
 func (e *loginError) Error() string { return "getting " + e.credential + ": " + e.cause.Error() }
 
+// bearerSession is an OAUTHBEARER exchange in which the token has been sent.
 type bearerSession struct{ token string }
 
-// Next reads the broker's answer, which is empty if it accepts the token.
+// Next reads the broker's answer, which is empty if the broker accepts the token. Any other answer is a refusal.
 func (s bearerSession) Next(_ context.Context, challenge []byte) (done bool, response []byte, err error) {
 	if len(challenge) == 0 {
 		return true, nil, nil
 	}
-	expiry := time.Unix(int64(claimsOf(s.token).Expires), 0)
-	hasExpiry := expiry.Unix() > 0
-	if hasExpiry && expiry.Before(time.Now()) {
+	// If the token has expired, say so, because that tells the user what to do.
+	expirySeconds := int64(claimsOf(s.token).Expires)
+	hasExpiry := expirySeconds > 0
+	if expiry := time.Unix(expirySeconds, 0); hasExpiry && expiry.Before(time.Now()) {
 		return false, nil, &DeniedError{"our token expired at " + expiry.UTC().Format(time.RFC3339) + ": get a new one"}
 	}
 	return false, nil, &DeniedError{fmt.Sprintf("the broker refuses the token: %s", challenge)}

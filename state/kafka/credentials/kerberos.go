@@ -85,6 +85,7 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	// At most one principal in the keytab matches, so only its keys remain. If none matches, no keys remain.
 	k.keepNewestKeys(keys)
 	var keyTypes []int32
 	for _, entry := range keys.Entries {
@@ -146,7 +147,9 @@ func (k Kerberos) keepNewestKeys(keys *keytab.Keytab) {
 // decodes reports whether a parser of gokrb5 accepts a file. These parsers can panic, and their
 // errors can quote secret keys. So decodes drops both the panic and the error.
 func decodes(unmarshal func([]byte) error, content []byte) (ok bool) {
-	defer func() { _ = recover() }()
+	defer func() { _ = recover() }() // After a panic, ok is still false.
+	// In a truncated file, a parser can slice past the end. Clip removes the spare capacity, so that the parser then
+	// panics instead of reading bytes that are not part of the file.
 	return unmarshal(slices.Clip(content)) == nil
 }
 
@@ -175,7 +178,7 @@ func (p *settings) kerberos(login *settings) (*connection.SASL, error) {
 		Cache:     Input{Setting: jaasConfig + " option ticketCache", File: login.values["ticketCache"]},
 	}
 	cacheIsFile := !nonFileCache.MatchString(k.Cache.File)
-	if cacheIsFile {
+	if cacheIsFile { // The prefix "FILE:" is optional, and is not part of the path.
 		k.Cache.File = p.path(strings.TrimPrefix(k.Cache.File, "FILE:"))
 	}
 	if login.isTrue("useKeyTab") {

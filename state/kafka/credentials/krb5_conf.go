@@ -47,28 +47,33 @@ type krb5Conf struct {
 	defaults map[string]string
 }
 
-// readKrb5Conf reads the files in KRB5_CONFIG, or else /etc/krb5.conf. If KRB5_CONFIG is unset and that file is
-// missing, the KDC is looked up in DNS.
-func readKrb5Conf() (*krb5Conf, error) {
-	c := &krb5Conf{Config: config.New(), defaults: map[string]string{}}
-	paths := filepath.SplitList(os.Getenv("KRB5_CONFIG"))
+// krb5Paths returns the files to read: those in KRB5_CONFIG, or else /etc/krb5.conf. Like kinit, it skips missing
+// files. But if KRB5_CONFIG names only missing files, it returns them all, so that reading the first one fails.
+func krb5Paths() []string {
 	exists := func(path string) bool {
 		_, err := os.Stat(path)
 		return err == nil
 	}
-	switch {
-	case len(paths) == 0:
-		paths = lists.Filter([]string{"/etc/krb5.conf"}, exists)
-	case slices.ContainsFunc(paths, exists):
-		paths = lists.Filter(paths, exists) // Like kinit, skip the missing files.
-	default: // No file of KRB5_CONFIG exists. c.read reports the first one.
+	named := filepath.SplitList(os.Getenv("KRB5_CONFIG"))
+	if len(named) == 0 {
+		return lists.Filter([]string{"/etc/krb5.conf"}, exists)
 	}
-	for _, path := range paths {
+	if !slices.ContainsFunc(named, exists) {
+		return named
+	}
+	return lists.Filter(named, exists)
+}
+
+// readKrb5Conf reads the files of krb5Paths. If there are none, the KDC is looked up in DNS.
+func readKrb5Conf() (*krb5Conf, error) {
+	c := &krb5Conf{Config: config.New(), defaults: map[string]string{}}
+	for _, path := range krb5Paths() {
 		if err := c.read(path, 0); err != nil {
 			return nil, err
 		}
 	}
 	c.LibDefaults.DefaultTGSEnctypeIDs = aesKeyTypes
+	// The lookup in DNS is on unless a file turns it off.
 	c.LibDefaults.DNSLookupKDC = !falseValue.MatchString(c.defaults["dns_lookup_kdc"])
 	if limit, err := strconv.Atoi(c.defaults["udp_preference_limit"]); err == nil {
 		c.LibDefaults.UDPPreferenceLimit = limit
@@ -76,7 +81,11 @@ func readKrb5Conf() (*krb5Conf, error) {
 	return c, nil
 }
 
-// read adds the settings of one file. depth is the number of includes that led to it.
+// read adds the settings of one file. depth is the number of includes that led to it. An included file does not
+// inherit the section of the include line.
+//
+// A subsection begins with "NAME = {", and its brace can also stand alone on the next line. So read begins a subsection
+// at every "NAME =" without a value, and skips a line that has only the brace.
 func (c *krb5Conf) read(path string, depth int) error {
 	setting := "The Kerberos configuration " + strconv.Quote(path)
 	if depth > maxIncludeDepth {
@@ -95,7 +104,7 @@ func (c *krb5Conf) read(path string, depth int) error {
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
 		include := includeLine.FindStringSubmatch(line)
 		switch {
-		case line == "" || line == "{": // A brace on its own line belongs to the "NAME =" before it.
+		case line == "" || line == "{": // There is nothing to record.
 		case include != nil:
 			directive, target := include[1], include[2]
 			if err := c.include(directive, target, depth+1); err != nil {
@@ -108,7 +117,7 @@ func (c *krb5Conf) read(path string, depth int) error {
 			scope = scope[:len(scope)-1]
 		case !isAssignment:
 			return invalid(setting, "is invalid in line %d. Write [SECTION], or NAME = VALUE below one", i+1)
-		case value == "{" || value == "": // A subsection begins. If value is "", its brace is on the next line.
+		case value == "{" || value == "": // A subsection begins.
 			scope = append(scope, name)
 		default:
 			c.set(scope, name, strings.Trim(value, `"*`)) // Drop quotes, and the * that marks a value as final.
@@ -151,6 +160,7 @@ func (c *krb5Conf) set(scope []string, name, value string) {
 	}
 }
 
+// addKDC adds the address of a KDC to a realm. An address without a port gets the default port of Kerberos.
 func (c *krb5Conf) addKDC(realm, address string) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		const defaultPort = "88"

@@ -79,24 +79,27 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 		urlEncode:        p.isTrue(oauthURLEncode),
 		assertionIsGrant: strings.EqualFold(p.values[oauthRetriever], jwtBearerRetriever),
 	}
-	file := p.values[oauthAssertion]
-	switch {
-	case file != "":
+	if file := p.values[oauthAssertion]; file != "" {
 		c.assertion = TokenFile(oauthAssertion, p.path(file))
-	case c.assertionIsGrant:
+		return c.asTokenSource(login)
+	}
+	// Without an assertion, the client can only send a secret.
+	if c.assertionIsGrant {
 		return nil, invalid(oauthAssertion, "is not set, but JwtBearerJwtRetriever needs it. "+
 			"Name a file with a signed assertion")
-	case c.config.ClientID == "" || c.config.ClientSecret == "":
+	}
+	if c.config.ClientID == "" || c.config.ClientSecret == "" {
 		return nil, invalid(jaasConfig, `needs clientId="…" and clientSecret="…" for OAUTHBEARER`)
 	}
-	return c.withTransport(login)
+	return c.asTokenSource(login)
 }
 
 func isHTTP(u *url.URL) bool { return u.Scheme == "https" || u.Scheme == "http" }
 
-// withTransport sets up the proxy and TLS for the token endpoint, and returns the client as a
+// asTokenSource sets up the proxies and TLS for the token endpoint, and returns the client as a
 // TokenSource. It takes the ssl.* options from the given login options.
-func (c *oauthClient) withTransport(login *settings) (_ TokenSource, err error) {
+func (c *oauthClient) asTokenSource(login *settings) (_ TokenSource, err error) {
+	// Proxy handles an HTTP proxy, such as HTTPS_PROXY. DialContext handles a SOCKS5 proxy in ALL_PROXY.
 	c.transport.Proxy = http.ProxyFromEnvironment
 	if c.transport.DialContext, err = connection.ProxyFromEnvironment(); err != nil {
 		return nil, err
@@ -107,16 +110,18 @@ func (c *oauthClient) withTransport(login *settings) (_ TokenSource, err error) 
 	return c.token, nil
 }
 
-// oauthClient gets tokens with a secret or an assertion, and reuses a token until it expires.
+// oauthClient gets tokens from a token endpoint, and reuses a token until it expires. It asks in one of three ways:
+//   - If assertion is nil, it sends the client id and the secret in the Authorization header.
+//   - If assertionIsGrant is true, it trades the assertion for a token (RFC 7523, section 2.1).
+//   - Otherwise, it sends the assertion instead of the secret, to prove who the client is (section 2.2).
 type oauthClient struct {
 	// setting is the name of the setting that has the endpoint's URL. Errors use it.
-	setting   string
-	config    clientcredentials.Config
+	setting string
+	config  clientcredentials.Config
+	// urlEncode says whether the client id and the secret are URL-encoded in the Authorization header.
 	urlEncode bool
 	// assertion returns a signed JSON Web Token that replaces the secret. It can be nil.
-	assertion TokenSource
-	// assertionIsGrant means that the client trades the assertion for a token (RFC 7523, section 2.1). If it is
-	// false, the assertion only proves who the client is (section 2.2).
+	assertion        TokenSource
 	assertionIsGrant bool
 	transport        http.Transport
 	last             atomic.Pointer[oauth2.Token]
@@ -128,7 +133,7 @@ func (c *oauthClient) token(ctx context.Context) (string, error) {
 		return last.AccessToken, nil
 	}
 	client := &http.Client{
-		Transport: c, // c.RoundTrip sends the client id and secret as Kafka's Java client does.
+		Transport: c.roundTripper(),
 		// Redirects are not followed, because the secret must go only to the configured URL.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
@@ -156,7 +161,7 @@ func (c *oauthClient) request(ctx context.Context) (clientcredentials.Config, er
 		return clientcredentials.Config{}, err
 	}
 	params := url.Values{}
-	maps.Copy(params, request.EndpointParams)
+	maps.Copy(params, request.EndpointParams) // Strimzi's options can set an audience here.
 	if c.assertionIsGrant {
 		params.Set("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer")
 		params.Set("assertion", assertion)
@@ -170,19 +175,30 @@ func (c *oauthClient) request(ctx context.Context) (clientcredentials.Config, er
 	return request, nil
 }
 
-// RoundTrip sends the client id and secret as Kafka's Java client does. The oauth2 library always
-// URL-encodes them, but Kafka does so only if sasl.oauthbearer.header.urlencode is true.
-func (c *oauthClient) RoundTrip(r *http.Request) (*http.Response, error) {
+// roundTripper returns a transport that sends the client id and the secret as Kafka's Java client does. The oauth2
+// library always URL-encodes them, but Kafka does so only if sasl.oauthbearer.header.urlencode is true.
+func (c *oauthClient) roundTripper() http.RoundTripper {
 	usesSecret := c.assertion == nil
 	if usesSecret && !c.urlEncode {
-		r = r.Clone(r.Context())
-		r.SetBasicAuth(c.config.ClientID, c.config.ClientSecret)
+		return rawBasicAuth{id: c.config.ClientID, secret: c.config.ClientSecret, next: &c.transport}
 	}
-	return c.transport.RoundTrip(r)
+	return &c.transport
 }
 
-// whyNoToken explains why a request for a token failed. It quotes neither the URL nor the answer,
-// because both can contain secrets.
+// rawBasicAuth replaces the Authorization header of each request with one whose id and secret are not URL-encoded.
+type rawBasicAuth struct {
+	id, secret string
+	next       http.RoundTripper
+}
+
+func (a rawBasicAuth) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.SetBasicAuth(a.id, a.secret)
+	return a.next.RoundTrip(r)
+}
+
+// whyNoToken explains why a request for a token failed, in words that follow the name of the endpoint's setting.
+// It quotes neither the URL nor the answer, because both can contain secrets.
 func whyNoToken(err error) string {
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		return fmt.Sprintf("answers with HTTP status %d. Check the URL, the credentials and the scope",

@@ -28,17 +28,21 @@ var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END
 var errOldEncryption = errors.New("has a key with an encryption that ballast cannot read. " +
 	"Convert it: openssl pkcs8 -topk8 -v2 aes256")
 
+// decodePEM collects the certificates and private keys of a PEM text. A key is only decrypted and parsed when the
+// caller loads it from the store.
 func decodePEM(content []byte) (store, error) {
 	var s store
 	for _, block := range pemBlock.FindAllStringSubmatch(string(content), -1) {
 		kind := block[1]
 		body := strings.Join(strings.Fields(block[2]), "")
-		der, err := base64.StdEncoding.DecodeString(body)
-		switch {
-		case strings.Contains(body, "DEK-Info"): // This header marks OpenSSL's old encryption.
+		if strings.Contains(body, "DEK-Info") { // This header marks OpenSSL's old encryption, and is not base64.
 			return s, errOldEncryption
-		case err != nil:
+		}
+		der, err := base64.StdEncoding.DecodeString(body)
+		if err != nil {
 			return s, errDamaged
+		}
+		switch {
 		case kind == "CERTIFICATE":
 			s.addCertificate(der)
 		case kind == "ENCRYPTED PRIVATE KEY":
@@ -87,6 +91,8 @@ func decryptKey(der []byte, password Password) (crypto.PrivateKey, error) {
 
 // decryptTripleDES decrypts a private key as in RFC 7292, appendix C. The available libraries
 // implement this only for whole PKCS12 stores.
+//
+// It panics if damaged data is not a multiple of the cipher's block size. Input.wrapError turns that into errDamaged.
 func decryptTripleDES(data, parameters []byte, password string) (crypto.PrivateKey, error) {
 	const (
 		forKey  = 1
@@ -129,18 +135,22 @@ func (d derivation) derive(password string, purpose byte, size int) []byte {
 			sum = sha1.Sum(sum[:])
 		}
 		derived = append(derived, sum[:]...)
-		// Change input for the next round. Each 64-byte block is a big-endian number. Add 1 to it, and add the
-		// 20-byte hash in sum, repeated to fill 64 bytes.
+		// Change input in place, so that the next round yields other bytes.
 		for block := range slices.Chunk(input, sha1.BlockSize) {
-			carry := 1
-			for i := len(block) - 1; i >= 0; i-- {
-				carry += int(block[i]) + int(sum[i%len(sum)])
-				block[i] = byte(carry)
-				carry >>= 8
-			}
+			addPlusOne(block, fillBlocks(sum[:]))
 		}
 	}
 	return derived[:size]
+}
+
+// addPlusOne sets a to a + b + 1, and drops any overflow. Both are big-endian numbers of the same length.
+func addPlusOne(a, b []byte) {
+	carry := 1
+	for i := len(a) - 1; i >= 0; i-- {
+		carry += int(a[i]) + int(b[i])
+		a[i] = byte(carry)
+		carry >>= 8
+	}
 }
 
 // fillBlocks repeats bytes up to the next multiple of SHA-1's block size.

@@ -30,6 +30,7 @@ func ReadProperties(setting, path string) (kafka.Options, error) {
 	}
 	p := &settings{values: values, dir: filepath.Dir(path), isExpanded: map[string]bool{}}
 	// The protocol and the mechanism decide which other properties are ignored, so expand them first.
+	// The second call names them again, but no property is expanded twice.
 	if err := p.expandUnlessIgnored("security.protocol", "sasl.mechanism"); err != nil {
 		return kafka.Options{}, err
 	}
@@ -63,8 +64,11 @@ func parseProperties(setting, path string, encoding properties.Encoding) (map[st
 	loader := properties.Loader{Encoding: encoding, DisableExpansion: true}
 	const byteOrderMark = "\ufeff"
 	content = bytes.TrimPrefix(content, []byte(byteOrderMark))
+	// A backslash at the end of a line continues the value on the next line. The library gets two cases wrong: it
+	// ends the value if the line break is \r\n, and it fails if the backslash is the last byte of the file.
 	content = bytes.ReplaceAll(content, []byte("\r\n"), []byte("\n"))
-	parsed, err := loader.LoadBytes(append(content, '\n'))
+	content = append(content, '\n')
+	parsed, err := loader.LoadBytes(content)
 	isBinary := bytes.Contains(content, []byte{0})
 	if err != nil || isBinary {
 		return nil, invalid(setting, `is not a valid properties file. Write lines as NAME=VALUE, and a backslash as \\`)
@@ -81,7 +85,8 @@ type settings struct {
 	values map[string]string
 	// dir is the directory of the properties file.
 	dir string
-	// isExpanded has the properties whose values come from a config provider. Errors do not show them.
+	// isExpanded has the properties in which references such as ${env:NAME} have been replaced. Such a property is
+	// not expanded again. Its value can be a secret, so errors do not show the value.
 	isExpanded map[string]bool
 }
 
@@ -118,7 +123,7 @@ func (p *settings) mechanism() string {
 }
 
 // supportedTLS lists the TLS properties that ballast supports. Each maps to its supported values,
-// whose case does not matter, or to nil if any value is supported.
+// whose case does not matter, or to nil if any value is supported. An empty value is always accepted.
 var supportedTLS = map[string][]string{
 	"ssl.truststore.location":               nil,
 	"ssl.truststore.password":               nil,

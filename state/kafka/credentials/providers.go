@@ -20,14 +20,19 @@ const (
 	directoryProvider = "org.apache.kafka.common.config.provider.DirectoryConfigProvider"
 )
 
-// reference matches ${PROVIDER:KEY} and ${PROVIDER:PATH:KEY}.
-var reference = regexp.MustCompile(`\$\{([\w.-]+):(?:([^}]*):)?([^}:]*)\}`)
+// reference matches ${PROVIDER:KEY} and ${PROVIDER:PATH:KEY}. Its three groups are the provider, the path and the key.
+// The key begins after the last colon. So ${file:C:/secrets:password} has the path "C:/secrets".
+var reference = regexp.MustCompile(`\$\{` +
+	`([\w.-]+):` + // PROVIDER
+	`(?:([^}]*):)?` + // PATH, which is optional
+	`([^}:]*)` + // KEY
+	`\}`)
 
 // builtInProviders are the providers that work without config.providers.
 var builtInProviders = map[string]string{"env": envProvider, "file": fileProvider}
 
 // expand replaces the references in a property. A second call for the same property does nothing.
-// A reference to an unknown provider stays as it is, since it can be part of a password.
+// If several references cannot be resolved, it returns the error of the first one.
 func (p *settings) expand(name string) (failure error) {
 	if p.isExpanded[name] || !reference.MatchString(p.values[name]) {
 		return nil
@@ -36,8 +41,8 @@ func (p *settings) expand(name string) (failure error) {
 	resolve := func(text string) string {
 		parts := reference.FindStringSubmatch(text)
 		provider, file, key := parts[1], parts[2], parts[3]
-		if builtInProviders[provider] == "" && !slices.Contains(p.list("config.providers"), provider) {
-			return text
+		if !p.isProvider(provider) {
+			return text // It only looks like a reference, and can be part of a password.
 		}
 		value, err := p.lookUp(name, provider, p.path(file), key)
 		failure = cmp.Or(failure, err)
@@ -48,7 +53,13 @@ func (p *settings) expand(name string) (failure error) {
 	return failure
 }
 
-// lookUp returns the value of one reference in a property.
+// isProvider reports whether a name is that of a built-in provider, or is listed in config.providers.
+func (p *settings) isProvider(name string) bool {
+	return builtInProviders[name] != "" || slices.Contains(p.list("config.providers"), name)
+}
+
+// lookUp returns the value of one reference in a property. The provider's class decides where the value comes from.
+// config.providers.NAME.class can name any Java class, and lookUp fails for a class that ballast does not imitate.
 func (p *settings) lookUp(property, provider, path, key string) (string, error) {
 	fileDescription := "The file that " + property + " refers to"
 	switch cmp.Or(p.values["config.providers."+provider+".class"], builtInProviders[provider]) {

@@ -75,16 +75,29 @@ func awsIdentity(login *settings) (connection.AWSIdentity, error) {
 	return id, nil
 }
 
+// effectiveMechanism returns the mechanism with which ballast logs in. That is the mechanism of the file, with one
+// exception: a file can combine OAUTHBEARER with Amazon's login handler. That handler logs in with an IAM identity,
+// so ballast treats the file like one with AWS_MSK_IAM.
+func (p *settings) effectiveMechanism() string {
+	if p.mechanism() == connection.OAuthBearer && p.values[loginHandler] == mskOAuthHandler {
+		return connection.AWSMSKIAM
+	}
+	return p.mechanism()
+}
+
+// lacksMechanism reports whether the file seems to have forgotten sasl.mechanism. Kafka's default is Kerberos, so the
+// property can be left out only if sasl.jaas.config has the login module for Kerberos.
+func (p *settings) lacksMechanism() bool {
+	return p.values["sasl.mechanism"] == "" && !strings.Contains(p.values[jaasConfig], "Krb5LoginModule")
+}
+
+// sasl returns the mechanism and the credentials that the properties file describes.
 func (p *settings) sasl() (*connection.SASL, error) {
-	s := &connection.SASL{Mechanism: p.mechanism()}
-	if p.values["sasl.mechanism"] == "" && !strings.Contains(p.values[jaasConfig], "Krb5LoginModule") {
+	if p.lacksMechanism() {
 		return nil, invalid("sasl.mechanism", "is not set, which means Kerberos, but %s has no Krb5LoginModule. "+
 			"Set both", jaasConfig)
 	}
-	if s.Mechanism == connection.OAuthBearer && p.values[loginHandler] == mskOAuthHandler {
-		// Amazon's handler logs in with an IAM identity, which MSK also accepts through its own mechanism.
-		s.Mechanism = connection.AWSMSKIAM
-	}
+	s := &connection.SASL{Mechanism: p.effectiveMechanism()}
 	login, err := p.loginOptions(s.Mechanism)
 	if err != nil {
 		return nil, err
@@ -138,7 +151,9 @@ var (
 	knownModule = regexp.MustCompile(`\.(Plain|Scram|OAuthBearer|Krb5|IAM)LoginModule$`)
 )
 
-// loginOptions returns the options in sasl.jaas.config.
+// loginOptions returns the options of the login module in sasl.jaas.config, such as username and password. The
+// receiver has the properties of the file, and the result has only those options. It returns an error if ballast does
+// not support the module, or does not support one of the options with the given mechanism.
 func (p *settings) loginOptions(mechanism string) (*settings, error) {
 	match := jaasModule.FindStringSubmatch(p.values[jaasConfig])
 	if match == nil {
@@ -150,6 +165,7 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 			"Use Kafka's own module for %s", module, mechanism)
 	}
 	login := &settings{values: map[string]string{}, dir: p.dir}
+	// A repeated group captures only its last match, so jaasModule cannot return the options one by one.
 	for _, option := range jaasOption.FindAllStringSubmatch(options, -1) {
 		name, value := option[1], option[2]
 		login.values[name] = unquote(value)
@@ -191,6 +207,7 @@ var controlEscapes = map[string]string{
 }
 
 // unquote returns the value of an option as Java's StreamTokenizer does, but does not decode octal escapes.
+// The value must be a VALUE that jaasOption has matched, so it is never empty.
 func unquote(value string) string {
 	if value[0] != '"' && value[0] != '\'' {
 		return value

@@ -13,6 +13,11 @@ import (
 )
 
 // This file reads the certificates and private keys of an Input, in whichever format it has.
+//
+// The decoders return errors without a subject, such as "is damaged". Input.wrapError adds the name of the setting.
+//
+// Two passwords can be involved. Input.Password opens a whole PKCS12 or JKS store. The key password decrypts a single
+// private key, and is needed only when that key is loaded.
 
 // store holds the certificates and private keys that were decoded from an Input.
 type store struct {
@@ -20,8 +25,8 @@ type store struct {
 	keys         []keyLoader
 }
 
-// keyLoader returns a private key, given its password if it has one.
-type keyLoader func(Password) (crypto.PrivateKey, error)
+// keyLoader returns a private key. It ignores keyPassword if the key is not encrypted.
+type keyLoader func(keyPassword Password) (crypto.PrivateKey, error)
 
 var errDamaged = errors.New("is damaged, or in a format that ballast cannot read. " +
 	"Use PEM, PKCS12 or JKS, with an RSA, EC or Ed25519 key")
@@ -44,14 +49,20 @@ const (
 )
 
 // open reads the input's file or text, and decodes it.
-func (in Input) open() (s store, err error) {
-	content := []byte(in.Text)
-	if in.File != "" {
-		if content, err = readFile(in.Setting, in.File); err != nil {
-			return s, err
-		}
+func (in Input) open() (store, error) {
+	if in.File == "" {
+		return in.decode([]byte(in.Text))
 	}
-	defer in.wrapError(&err) // Only the errors below lack the name of the setting.
+	content, err := readFile(in.Setting, in.File)
+	if err != nil {
+		return store{}, err
+	}
+	return in.decode(content)
+}
+
+// decode detects the format of the input's content, and decodes it.
+func (in Input) decode(content []byte) (s store, err error) {
+	defer in.wrapError(&err)
 	switch {
 	case bytes.HasPrefix(content, []byte(jksMagic)):
 		return decodeJKS(content, in.Password)
@@ -83,14 +94,19 @@ func (in Input) certificates() ([]*x509.Certificate, error) {
 }
 
 // keys returns at least one private key, or an error.
-func (in Input) keys(password Password) (keys []crypto.PrivateKey, err error) {
+func (in Input) keys(keyPassword Password) ([]crypto.PrivateKey, error) {
 	s, err := in.open()
 	if err != nil {
 		return nil, err
 	}
-	defer in.wrapError(&err) // Only the errors below lack the name of the setting.
+	return in.loadKeys(s, keyPassword)
+}
+
+// loadKeys returns the private keys of the input's store. It fails if the store has none.
+func (in Input) loadKeys(s store, keyPassword Password) (keys []crypto.PrivateKey, err error) {
+	defer in.wrapError(&err)
 	for _, load := range s.keys {
-		key, err := load(password)
+		key, err := load(keyPassword)
 		if err != nil {
 			return nil, err
 		}
@@ -102,25 +118,28 @@ func (in Input) keys(password Password) (keys []crypto.PrivateKey, err error) {
 	return keys, nil
 }
 
-func decodePKCS12(content []byte, password Password) (store, error) {
-	if trusted, err := pkcs12.DecodeTrustStore(content, password.Text); err == nil {
+// decodePKCS12 decodes a trust store, which has only certificates, or else a key store with one key and its chain.
+func decodePKCS12(content []byte, storePassword Password) (store, error) {
+	if trusted, err := pkcs12.DecodeTrustStore(content, storePassword.Text); err == nil {
 		return store{certificates: trusted}, nil
 	}
-	key, leaf, others, err := pkcs12.DecodeChain(content, password.Text)
+	key, leaf, others, err := pkcs12.DecodeChain(content, storePassword.Text)
 	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
-		return store{}, password.decryptionError()
+		return store{}, storePassword.decryptionError()
 	}
 	if err != nil {
 		return store{}, errors.New("is not a PKCS12 store that ballast can read. " +
 			"It must be undamaged, and have at most one key, with the store's password")
 	}
+	// DecodeChain has already decrypted the key with the store's password, so the loader needs no key password.
 	load := func(Password) (crypto.PrivateKey, error) { return key, nil }
 	return store{certificates: append([]*x509.Certificate{leaf}, others...), keys: []keyLoader{load}}, nil
 }
 
-func decodeJKS(content []byte, password Password) (store, error) {
+// decodeJKS decodes a JKS store. Its keys stay encrypted until their loaders are called.
+func decodeJKS(content []byte, storePassword Password) (store, error) {
 	jks := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases())
-	if err := loadJKS(jks, content, password); err != nil {
+	if err := loadJKS(jks, content, storePassword); err != nil {
 		return store{}, err
 	}
 	var s store
@@ -133,7 +152,7 @@ func decodeJKS(content []byte, password Password) (store, error) {
 			encoded = append(encoded, chain...)
 			s.keys = append(s.keys, func(keyPassword Password) (crypto.PrivateKey, error) {
 				// A key without a password of its own uses the store's password.
-				entry, err := jks.GetPrivateKeyEntry(alias, []byte(cmp.Or(keyPassword.Text, password.Text)))
+				entry, err := jks.GetPrivateKeyEntry(alias, []byte(cmp.Or(keyPassword.Text, storePassword.Text)))
 				if err != nil {
 					return nil, keyPassword.decryptionError()
 				}

@@ -45,7 +45,10 @@ func supportedStrimzi() map[string][]string {
 }
 
 // strimziTokenSource returns the TokenSource that the options of Strimzi's handler describe. It
-// reads a token file, returns a fixed token, or gets tokens with client credentials.
+// reads a token file, returns a fixed token, or gets tokens with client credentials. If several of these
+// are configured, the first one counts.
+//
+// The argument login has only the options inside sasl.jaas.config, with their full names such as "oauth.client.id".
 func strimziTokenSource(login *settings) (TokenSource, error) {
 	// Without the prefix, TLS options have their usual names: oauth.ssl.truststore.type becomes ssl.truststore.type.
 	unprefixed := &settings{values: map[string]string{}, dir: login.dir}
@@ -77,5 +80,5 @@ func strimziTokenSource(login *settings) (TokenSource, error) {
 	if audience := unprefixed.values["audience"]; audience != "" {
 		c.config.EndpointParams = url.Values{"audience": {audience}}
 	}
-	return c.withTransport(unprefixed)
+	return c.asTokenSource(unprefixed)
 }

@@ -19,7 +19,8 @@ import (
 // nonFileCache matches the names of ticket caches that are not one file.
 var nonFileCache = regexp.MustCompile(`^(KCM|KEYRING|DIR|API|MEMORY|MSLSA):`)
 
-// readCache returns the content of the ticket cache, and the name that errors use for it.
+// readCache returns the content of the ticket cache, and the name that errors use for it. If the user has named no
+// cache file, readCache looks where kinit stores its tickets by default.
 func (k Kerberos) readCache(conf *krb5Conf) (content []byte, setting string, err error) {
 	setting, location := k.Cache.Setting, k.Cache.File
 	if location == "" {
@@ -35,6 +36,7 @@ func (k Kerberos) readCache(conf *krb5Conf) (content []byte, setting string, err
 		return nil, setting, invalid(setting, "has the type %s, but ballast reads only files. %s", cacheType, advice)
 	}
 	path := strings.TrimPrefix(location, "FILE:")
+	// A missing default cache gets the advice to run kinit. If the user has named the cache, readFile reports the error.
 	if _, err := os.Stat(path); os.IsNotExist(err) && !k.Cache.isSet() {
 		return nil, setting, invalid(setting, "does not exist. %s", advice)
 	}
@@ -42,6 +44,7 @@ func (k Kerberos) readCache(conf *krb5Conf) (content []byte, setting string, err
 	return content, setting, err
 }
 
+// clientFromCache returns a client that logs in with the ticket-granting ticket from the cache.
 func (k Kerberos) clientFromCache(conf *krb5Conf) (*client.Client, error) {
 	content, setting, err := k.readCache(conf)
 	if err != nil {
@@ -110,9 +113,10 @@ type cacheReader struct{ cryptobyte.String }
 // skipCredential skips one entry of the cache, part by part.
 func (r *cacheReader) skipCredential(keyTypeBytes int) bool {
 	const timesAndFlagsBytes = 4*4 + 1 + 4 // four timestamps, is_skey and the ticket flags
-	hasClient := r.skipPrincipal()
-	hasServer := r.skipPrincipal()
-	return hasClient && hasServer &&
+	if !r.skipPrincipal() {                // the client
+		return false
+	}
+	return r.skipPrincipal() && // the server
 		r.Skip(keyTypeBytes) && r.skipData() && // the session key
 		r.Skip(timesAndFlagsBytes) &&
 		r.skipList() && // addresses

@@ -56,6 +56,7 @@ type TLS struct {
 	Key Input
 	// Certificate has the client's certificate. If it is not set, Key must contain the certificate.
 	Certificate Input
+	// KeyPassword decrypts the private key itself. Key.Password opens the store that holds the key.
 	KeyPassword Password
 	// ServerName is the name that the brokers' certificates must have. If it is "", each must have
 	// the host of the broker's address.
@@ -164,7 +165,7 @@ const maxFileBytes = 16 << 20
 // readFile reads the file that a setting names. Its errors do not quote the path, because a user
 // may have put the secret itself into the setting by mistake.
 func readFile(setting, path string) ([]byte, error) {
-	content, err := readAtMost(path, maxFileBytes+1)
+	content, err := readAtMost(path, maxFileBytes+1) // The extra byte shows whether the file exceeds the limit.
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		return nil, invalid(setting, "cannot be read: %v. Check the path", pathErr.Err)
 	}

@@ -27,7 +27,7 @@ type Checkout struct {
 	Dir string
 	// Head is the commit that was checked out when Open was called.
 	Head string
-	// Cache has the folders of teams that were evaluated for some commit.
+	// Cache keeps the evaluated folders of teams, so that another commit with the same files can reuse them.
 	Cache config.Cache
 
 	root  string
@@ -38,7 +38,10 @@ type Checkout struct {
 var ErrNoRepository = errors.New("not in a git repository")
 
 // Open finds the repository that contains a directory. If the caller reads files from the checkout, it
-// must call Close afterwards. If git fails, Open returns the error with a checkout of which only Dir is known.
+// must call Close afterwards.
+//
+// Outside of a repository, Open returns nil and ErrNoRepository. If git fails, Open returns both the error and a
+// checkout, whose Dir is valid and whose Head is "".
 func Open(ctx context.Context, dir string) (*Checkout, error) {
 	root, below := findRoot(dir)
 	if root == "" {
@@ -95,7 +98,8 @@ func (c *Checkout) run(ctx context.Context, args ...string) ([]byte, error) {
 	return c.runWith(ctx, nil, args...)
 }
 
-// runWith is like run, with the given standard input.
+// runWith is like run, with the given standard input. If git fails, the output is nil, and the error includes what git
+// has written to stderr.
 func (c *Checkout) runWith(ctx context.Context, stdin io.Reader, args ...string) ([]byte, error) {
 	cmd := c.command(ctx, args...)
 	var stderr bytes.Buffer
@@ -131,6 +135,9 @@ func (c *Checkout) entries(ctx context.Context, args ...string) ([]string, error
 func (c *Checkout) Uncommitted(ctx context.Context) (changed []string, err error) {
 	entries, err := c.entries(ctx,
 		"status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignored", "--", c.Dir)
+	if err != nil {
+		return nil, err
+	}
 	const untracked, ignored = "??", "!!"
 	for _, entry := range entries { // Each entry has a code of two characters, a space and a path.
 		code, name := entry[:2], entry[3:]
@@ -140,11 +147,11 @@ func (c *Checkout) Uncommitted(ctx context.Context) (changed []string, err error
 			changed = append(changed, name)
 		}
 	}
-	return changed, err
+	return changed, nil
 }
 
-// isHidden reports whether a part of a path begins with a single dot. A name such as "..data" is not hidden, because
-// Kubernetes mounts files through it.
+// isHidden reports whether a part of a path begins with a single dot, as in ".cache/a.hcl". A configuration cannot read
+// such a file. It can read "..data/a.hcl" with file(), because Kubernetes mounts files under names such as "..data".
 func isHidden(name string) bool {
 	return slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool {
 		return strings.HasPrefix(part, ".") && !strings.HasPrefix(part, "..")
@@ -154,8 +161,11 @@ func isHidden(name string) bool {
 // Resolve returns the commit that a name such as HEAD~1 stands for.
 func (c *Checkout) Resolve(ctx context.Context, name string) (string, error) {
 	commit, err := c.text(ctx, "rev-parse", "--verify", "--quiet", "--end-of-options", name+"^{commit}")
-	if !meansNo(err) {
-		return commit, err
+	if err == nil {
+		return commit, nil
+	}
+	if hasGitFailed := !meansNo(err); hasGitFailed {
+		return "", err
 	}
 	if err := c.requireWholeHistory(ctx, name); err != nil {
 		return "", err
@@ -171,8 +181,11 @@ func (c *Checkout) CommonAncestor(ctx context.Context, commit string) (string, e
 		return "", merge.Unusable("%q is not a commit", commit)
 	}
 	ancestor, err := c.text(ctx, "merge-base", commit, c.Head)
-	if !c.mergeBaseSaysNo(ctx, err, commit) {
-		return ancestor, err
+	if err == nil {
+		return ancestor, nil
+	}
+	if hasGitFailed := !c.mergeBaseSaysNo(ctx, err, commit); hasGitFailed {
+		return "", err
 	}
 	if err := c.requireWholeHistory(ctx, commit); err != nil {
 		return "", err
@@ -202,16 +215,18 @@ func (c *Checkout) CommitsByTree(ctx context.Context, newest string) (map[string
 		return nil, err
 	}
 	commits := strings.Fields(out)
+	// The name COMMIT:./DIR stands for the directory's tree in that commit. Without "./", git would not find the Dir ".".
 	var names strings.Builder
 	for _, commit := range commits {
 		fmt.Fprintf(&names, "%s:./%s\n", commit, c.Dir)
 	}
-	// git answers each name with one line: either the tree's id, or a note that the directory is missing.
+	// git answers each name with one line, in the same order. The line has the tree's id, or says that it is missing.
 	answers, err := c.runWith(ctx, strings.NewReader(names.String()), "cat-file", "--batch-check=%(objectname)")
+	lines := strings.Split(string(answers), "\n")
 	byTree := map[string]string{}
-	for i, id := range strings.Split(string(answers), "\n") {
-		isTreeID := i < len(commits) && objectID.MatchString(id)
-		if isTreeID && byTree[id] == "" { // The newest commit comes first.
+	for i := range min(len(commits), len(lines)) {
+		id := lines[i]
+		if objectID.MatchString(id) && byTree[id] == "" { // The newest commit comes first.
 			byTree[id] = commits[i]
 		}
 	}
@@ -241,21 +256,37 @@ func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...str
 	if err != nil {
 		return nil, err
 	}
-	// Each pair is a commit and its parent. diff-tree prints the commit if the two differ in the directories.
-	args := append([]string{"diff-tree", "--stdin", "-r", "--no-patch", "--ignore-submodules=none", "--"}, dirs...)
-	changing, err := c.runWith(ctx, strings.NewReader(pairs), args...)
-	for _, commit := range slices.Backward(strings.Fields(string(changing))) {
+	changing, err := c.changingCommits(ctx, pairs, dirs)
+	if err != nil {
+		return nil, err
+	}
+	for _, commit := range slices.Backward(changing) {
 		merged = append(merged, Merged{Commit: commit, At: times[commit]})
 	}
-	return merged, err
+	return merged, nil
 }
 
-// branchSince returns one line for each commit of the head's branch after an ancestor, the newest first. A line
-// has the commit and its parent on the branch. The map has the committers' times.
-func (c *Checkout) branchSince(ctx context.Context, ancestor string) (string, map[string]time.Time, error) {
+// commitPair is a commit of the head's branch, and its parent on that branch.
+type commitPair struct{ commit, parent string }
+
+// changingCommits returns the commits that differ from their parents in one of the directories, in the given order.
+func (c *Checkout) changingCommits(ctx context.Context, pairs []commitPair, dirs []string) ([]string, error) {
+	// diff-tree reads lines of the form "COMMIT PARENT". With --no-patch, it prints only the ids of commits that differ.
+	var input strings.Builder
+	for _, pair := range pairs {
+		fmt.Fprintln(&input, pair.commit, pair.parent)
+	}
+	args := append([]string{"diff-tree", "--stdin", "-r", "--no-patch", "--ignore-submodules=none", "--"}, dirs...)
+	out, err := c.runWith(ctx, strings.NewReader(input.String()), args...)
+	return strings.Fields(string(out)), err
+}
+
+// branchSince returns the commits of the head's branch after an ancestor, the newest first. The map has the committer's
+// time of each commit.
+func (c *Checkout) branchSince(ctx context.Context, ancestor string) ([]commitPair, map[string]time.Time, error) {
 	out, err := c.text(ctx, "rev-list", "--ancestry-path", "--timestamp", "--parents", ancestor+".."+c.Head)
 	if err != nil {
-		return "", nil, err
+		return nil, nil, err
 	}
 	times := map[string]time.Time{}
 	parents := map[string][]string{}
@@ -271,16 +302,17 @@ func (c *Checkout) branchSince(ctx context.Context, ancestor string) (string, ma
 		_, isListed := parents[commit]
 		return isListed || commit == ancestor
 	}
-	var pairs strings.Builder
+	var pairs []commitPair
 	for commit := c.Head; commit != ancestor; {
 		i := slices.IndexFunc(parents[commit], containsAncestor)
-		if i < 0 {
-			return "", nil, tooShallow(ancestor)
+		if i < 0 { // git has listed no path to the ancestor. That is not expected once CheckAncestor has succeeded.
+			return nil, nil, tooShallow(ancestor)
 		}
-		fmt.Fprintln(&pairs, commit, parents[commit][i])
-		commit = parents[commit][i]
+		parent := parents[commit][i]
+		pairs = append(pairs, commitPair{commit: commit, parent: parent})
+		commit = parent
 	}
-	return pairs.String(), times, nil
+	return pairs, times, nil
 }
 
 // objectID matches the full id of a commit or a tree, as SHA-1 or SHA-256.
@@ -346,24 +378,29 @@ func (c *Checkout) Precedes(ctx context.Context, older, newer string) (bool, err
 // isAncestor reports whether the fetched history shows that a commit is an ancestor of another.
 func (c *Checkout) isAncestor(ctx context.Context, older, newer string) (bool, error) {
 	_, err := c.run(ctx, "merge-base", "--is-ancestor", older, newer)
-	if c.mergeBaseSaysNo(ctx, err, older, newer) {
+	switch {
+	case err == nil:
+		return true, nil
+	case c.mergeBaseSaysNo(ctx, err, older, newer):
 		return false, nil
+	default:
+		return false, err
 	}
-	return err == nil, err
 }
 
-// mergeBaseSaysNo reports whether an error of git merge-base is the answer "no" about the given commits.
-// A missing commit also counts as "no". The exit code of merge-base does not reveal that case, so each commit is
-// looked up separately.
+// mergeBaseSaysNo reports whether an error of git merge-base is the answer "no", and not a failure of git.
+//
+// A commit that the repository lacks is no ancestor in the fetched history, so the answer is also "no". But merge-base
+// then exits as it does for any failure. To tell the two cases apart, this function looks up each of the commits.
 func (c *Checkout) mergeBaseSaysNo(ctx context.Context, mergeBaseErr error, commits ...string) bool {
-	if mergeBaseErr == nil {
-		return false
+	if meansNo(mergeBaseErr) {
+		return true
 	}
 	isMissing := func(commit string) bool {
 		_, err := c.run(ctx, "rev-parse", "--verify", "--quiet", commit+"^{commit}")
 		return meansNo(err)
 	}
-	return meansNo(mergeBaseErr) || slices.ContainsFunc(commits, isMissing)
+	return slices.ContainsFunc(commits, isMissing)
 }
 
 // meansNo reports whether git has answered "no". The exit code is 1 for "no", and 128 for most failures.
@@ -372,7 +409,8 @@ func meansNo(err error) bool {
 	if !ok || exit.ExitCode() != 1 {
 		return false
 	}
-	// git can also exit with 1 if it meets a commit that the repository has lost. It does not translate this message.
+	// git can also exit with 1 if it meets a commit that the repository has lost. Only its message on stderr shows that,
+	// and runWith has put that message into err. The message is in English in every locale.
 	isDamaged := strings.Contains(err.Error(), "Could not read")
 	return !isDamaged
 }

@@ -14,11 +14,17 @@ import (
 	"ballast/workflow/merge"
 )
 
-// History evaluates the configuration of one cluster at the commits of a checkout.
+// History evaluates the configuration of one cluster at the commits of a checkout. "The head's block" is that
+// cluster's block in the head commit, and "the head's directory" is h.Dir.
+//
+// An earlier commit can have the block under another label, or in another directory. EarlierLabel decides whether a
+// given directory had the block, and Find searches for that directory.
 type History struct {
 	*Checkout
-	Latest *merge.Version // Latest is the configuration at the head.
+	// Latest is the configuration at the head. To look at earlier commits, Latest.Desired must not be nil.
+	Latest *merge.Version
 
+	// topics speeds up repeated calls of Read.
 	topics hclfile.TopicIndex
 }
 
@@ -34,7 +40,9 @@ func (c *Checkout) ReadHead(ctx context.Context, onDisk string, o config.Options
 		return nil, fmt.Errorf("commit %.12s has no configuration in %q\n"+
 			"Commit its *.hcl files, or give the command another DIR", c.Head, c.Dir)
 	}
-	o.Commit, o.Cache, o.FolderIDs = files, &c.Cache, files.teamFolders()
+	o.Commit = files
+	o.Cache = &c.Cache
+	o.FolderIDs = files.teamFolders()
 	return &History{Checkout: c, Latest: files.version(c.Head, c.Dir, config.Load(onDisk, o))}, c.Err()
 }
 
@@ -71,13 +79,20 @@ func (h *History) Read(ctx context.Context, commit, dir string, only config.Part
 	if files.isEmpty() {
 		return merge.NewVersion(commit, dir, config.Empty(), nil), nil
 	}
-	o := config.Options{EarlierThan: h.Latest.Desired, Commit: files, Offline: true, Only: only, TopicIndex: &h.topics}
-	o.Cache, o.FolderIDs = &h.Cache, files.teamFolders()
+	o := config.Options{
+		LaterVersion: h.Latest.Desired,
+		Commit:       files,
+		Offline:      true,
+		Only:         only,
+		TopicIndex:   &h.topics,
+		Cache:        &h.Cache,
+		FolderIDs:    files.teamFolders(),
+	}
 	return files.version(commit, dir, config.Load(dir, o)), h.Err()
 }
 
-// HasMoved reports whether another directory declared the head's cluster in a commit, and no longer declares
-// it in the head.
+// HasMoved reports whether the head's block has moved from dir to the head's directory since a commit.
+// labelInOtherDir has the rules.
 func (h *History) HasMoved(ctx context.Context, commit, dir string) (bool, error) {
 	_, found, err := h.EarlierLabel(ctx, commit, dir)
 	return found && dir != h.Dir, err
@@ -86,7 +101,7 @@ func (h *History) HasMoved(ctx context.Context, commit, dir string) (bool, error
 // EarlierLabel looks for the head's cluster block in a directory of an earlier commit, and returns the label that the
 // block had there. For example, it returns "prod" if cluster "prod" has since been renamed to "prod-eu".
 //
-// The label is meaningful only if found is true. h.Latest.Desired must not be nil.
+// If found is false, the label is "". But a block that was found can have the label "" too.
 func (h *History) EarlierLabel(ctx context.Context, commit, dir string) (label string, found bool, err error) {
 	if dir == h.Dir {
 		return h.labelInHeadDir(ctx, commit)
@@ -94,19 +109,21 @@ func (h *History) EarlierLabel(ctx context.Context, commit, dir string) (label s
 	return h.labelInOtherDir(ctx, commit, dir)
 }
 
-// labelInHeadDir is EarlierLabel for the head's own directory.
+// labelInHeadDir is EarlierLabel for the head's own directory. There, Identities.Match alone decides.
 func (h *History) labelInHeadDir(ctx context.Context, commit string) (label string, found bool, err error) {
 	earlierBlocks, err := h.clusters(ctx, commit, h.Dir)
 	if err != nil {
 		return "", false, err
 	}
-	head := h.Latest.Desired
-	block, found := head.Identities.Match(head.Identity(), earlierBlocks)
+	desired := h.Latest.Desired
+	block, found := desired.Identities.Match(desired.Identity(), earlierBlocks)
 	return block.Label, found, nil
 }
 
-// labelInOtherDir is EarlierLabel for any other directory. It finds a block only if the block has moved from dir to
-// the head's directory. Such a block is gone from dir, and has kept its label or its id.
+// labelInOtherDir is EarlierLabel for any other directory. It finds a block only if all of these hold:
+//   - The block is gone from dir in the head commit.
+//   - Identities.Match pairs the block with the head's block.
+//   - countsAsMoved accepts that pair.
 func (h *History) labelInOtherDir(ctx context.Context, commit, dir string) (label string, found bool, err error) {
 	_, wasInHeadDir, err := h.labelInHeadDir(ctx, commit)
 	if err != nil {
@@ -116,19 +133,35 @@ func (h *History) labelInOtherDir(ctx context.Context, commit, dir string) (labe
 	if err != nil {
 		return "", false, err
 	}
-	own := h.Latest.Desired.Identity()
-	block, isMatch := h.Latest.Desired.Identities.Match(own, removed)
-	switch {
-	case !isMatch:
-		return "", false, nil
-	case block.Label == own.Label:
-		return block.Label, true, nil
-	case wasInHeadDir:
-		// Both directories managed the cluster, under different labels. The block in dir was deleted, not moved.
-		return block.Label, false, nil
+	headBlock := h.Latest.Desired.Identity()
+	removedBlock, isMatch := h.Latest.Desired.Identities.Match(headBlock, removed)
+	if isMatch && countsAsMoved(removedBlock, headBlock, wasInHeadDir) {
+		return removedBlock.Label, true, nil
 	}
-	keepsID := own.ID != "" && block.ID == own.ID
-	return block.Label, keepsID, nil
+	return "", false, nil
+}
+
+// countsAsMoved reports whether a block that was removed from another directory has become the head's block.
+// Identities.Match must have paired the two blocks. That is not enough, because Match also pairs blocks that have
+// nothing in common, if each is the only one in its list.
+//
+// wasInHeadDir is true if the head's directory already declared the cluster while the removed block still existed.
+//
+// For example, let the head's block be cluster "prod" with the cluster_id "1":
+//
+//	removed block   wasInHeadDir   result
+//	"prod"          either         true: it has kept its label
+//	"old", id "1"   true           false: it was a second block for the cluster, and was deleted
+//	"old", id "1"   false          true: it was moved and renamed
+//	"old", no id    either         false: nothing shows that it is the same cluster
+func countsAsMoved(removedBlock, headBlock config.Identity, wasInHeadDir bool) bool {
+	if removedBlock.Label == headBlock.Label { // This includes two blocks that both have no label.
+		return true
+	}
+	if wasInHeadDir {
+		return false
+	}
+	return headBlock.ID != "" && removedBlock.ID == headBlock.ID
 }
 
 // removedClusters returns the cluster blocks that a directory has in a commit, but not in the head.
@@ -143,16 +176,22 @@ func (h *History) removedClusters(ctx context.Context, commit, dir string) (conf
 	}
 	var removed config.Identities
 	for _, block := range before {
-		_, remainsByID := after.WithID(block.ID)
-		remainsByLabel := slices.ContainsFunc(after, func(later config.Identity) bool {
-			return later.Label == block.Label && later.CouldBe(block)
-		})
-		if remainsByID || remainsByLabel {
-			continue
+		if !stillDeclares(after, block) {
+			removed = append(removed, block)
 		}
-		removed = append(removed, block)
 	}
 	return removed, nil
+}
+
+// stillDeclares reports whether one of a directory's later blocks has the id or the label of an earlier block. The
+// label does not count if the ids differ: "prod" with the id "2" is another cluster than "prod" with the id "1".
+func stillDeclares(laterBlocks config.Identities, earlier config.Identity) bool {
+	if _, found := laterBlocks.WithID(earlier.ID); found {
+		return true
+	}
+	return slices.ContainsFunc(laterBlocks, func(later config.Identity) bool {
+		return later.Label == earlier.Label && later.CouldBe(earlier)
+	})
 }
 
 // clusters returns the cluster blocks in a directory of a commit. For a directory without a configuration,
@@ -175,10 +214,11 @@ func (h *History) clusters(ctx context.Context, commit, dir string) (config.Iden
 // The first of these that applies is the result:
 //  1. lastApplied, if the cluster block has moved from there.
 //  2. The head's directory, if the configuration was already there.
-//  3. The only other directory from which the cluster block has moved.
+//  3. The other directory from which the cluster block has moved. See onlyEarlierDir.
 //  4. The head's directory, if the configuration is new.
 //
-// If the earlier directory is unclear, the error wraps merge.ErrUnusableCommit.
+// The error wraps merge.ErrUnusableCommit if step 3 finds directories but cannot choose one. It also does so if
+// step 4 finds no files in the commit, although lastApplied shows that the configuration is not new.
 func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir string, err error) {
 	if err := h.CheckAncestor(ctx, commit); err != nil {
 		return "", err
@@ -205,22 +245,32 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 	if err != nil {
 		return "", err
 	}
-	// Without a label, even a single match is unclear: it can be the unlabeled block of an unrelated directory.
-	hasLabel := h.Latest.Desired.Cluster.Name != ""
-	switch {
-	case len(matching) == 1 && hasLabel:
-		return matching[0], nil
-	case len(matching)+len(possible) > 0:
-		return "", merge.Unusable("it is unknown which cluster block of commit %.12s has become this one. "+
-			"It can be one in %q", commit, slices.Concat(matching, possible)[0])
-	case lastApplied != "" && files.isEmpty(): // It has been applied before, so the configuration is not new.
+	if len(matching) > 0 || len(possible) > 0 {
+		return h.onlyEarlierDir(commit, matching, possible)
+	}
+	wasAppliedBefore := lastApplied != ""
+	if wasAppliedBefore && files.isEmpty() {
 		return "", merge.Unusable("commit %.12s has no configuration in %q", commit, h.Dir)
 	}
 	return h.Dir, nil
 }
 
+// onlyEarlierDir chooses from the results of earlierDirs, which must not both be empty. It returns an error unless
+// exactly one directory matches, and the head's block has a label.
+//
+// Any two blocks without a label have the same label, "". So if the head's block has no label, the matching
+// directory can be an unrelated configuration that somebody has deleted.
+func (h *History) onlyEarlierDir(commit string, matching, possible []string) (string, error) {
+	headBlockHasLabel := h.Latest.Desired.Identity().Label != ""
+	if len(matching) == 1 && headBlockHasLabel {
+		return matching[0], nil
+	}
+	return "", merge.Unusable("it is unknown which cluster block of commit %.12s has become this one. "+
+		"It can be one in %q", commit, slices.Concat(matching, possible)[0])
+}
+
 // earlierDirs returns the other directories that have lost a cluster block since a commit. A directory is
-//   - matching if the lost block is the head's block
+//   - matching if the lost block is the head's block, according to HasMoved
 //   - possible if the lost block could be the head's under another label. Only a cluster_id would prove that.
 func (h *History) earlierDirs(ctx context.Context, commit string) (matching, possible []string, err error) {
 	candidates, err := h.otherChangedDirs(ctx, commit)
@@ -260,6 +310,8 @@ func (h *History) otherChangedDirs(ctx context.Context, commit string) ([]string
 	}
 	changed = lists.Filter(changed, func(name string) bool { return path.Ext(name) == ".hcl" })
 	changedDirs := lists.SortedUnique(lists.Map(changed, path.Dir))
+	// Any changed directory can be the top folder of a configuration. If both "old" and "old/teams/a" have changed,
+	// the second is a team's folder in the first, and not a configuration of its own.
 	topFolders := append([]string{h.Dir}, changedDirs...)
 	return lists.Filter(changedDirs, func(dir string) bool { return dir != h.Dir && !isInTeamsOf(topFolders, dir) }), nil
 }

@@ -6,6 +6,6 @@
 // submodules.go finds the team folders that are submodules. In an error of this package, the first line
 // says what is wrong, and further lines say what to do.
 //
-// Some functions answer a yes-or-no question about commits. If git fails, or if a shallow checkout lacks the
-// commits, the answer is unknown. Such a function then returns an error, and does not answer "no".
+// Some functions, such as Checkout.Contains, answer a yes-or-no question about commits. If git fails, or if a shallow
+// checkout lacks the commits, the answer is unknown. Such a function then returns an error, and does not answer "no".
 package git

@@ -43,8 +43,10 @@ type object struct {
 	id string
 }
 
-// tree lists a directory of a commit recursively. dir is its path in the repository.
+// tree lists a directory of a commit recursively. dir is its path in the repository, such as "kafka/prod", or "."
+// for the root.
 func (c *Checkout) tree(ctx context.Context, commit, dir string) (*tree, error) {
+	// The options mean: recurse, list folders too, print sizes, and do not quote names.
 	lines, err := c.entries(ctx, "ls-tree", "-r", "-t", "-l", "-z", commit, "--", dir)
 	if err != nil {
 		return nil, err
@@ -60,20 +62,17 @@ func (c *Checkout) tree(ctx context.Context, commit, dir string) (*tree, error) 
 		t.objects["."] = object{Entry: hclfile.Entry{Type: fs.ModeDir}, id: id}
 	}
 	for _, line := range lines {
-		about, name, _ := strings.Cut(line, "\t")
-		fields := strings.Fields(about) // The fields are mode, type, id and size.
-		mode, id, size := fields[0], fields[2], fields[3]
-		o := object{Entry: hclfile.Entry{Name: path.Base(name), Type: entryTypes[mode]}, id: id}
-		// Folders and missing objects have no size. A missing object causes an error when it is read.
-		o.Size, _ = strconv.ParseInt(size, 10, 64)
-		// ls-tree prints paths from the repository's root, and also lists the folders above dir. Those are skipped.
+		pathInRepo, o := parseTreeLine(line)
+		pathInDir, isBelowDir := strings.CutPrefix(pathInRepo, dir+"/")
 		switch {
-		case name == dir:
+		case pathInRepo == dir:
 			t.objects["."] = o
-		case isRoot || strings.HasPrefix(name, dir+"/"):
-			within := strings.TrimPrefix(name, dir+"/")
-			t.objects[within] = o
-			t.folders[path.Dir(within)] = append(t.folders[path.Dir(within)], o.Entry)
+		case isRoot:
+			t.add(pathInRepo, o)
+		case isBelowDir:
+			t.add(pathInDir, o)
+		default:
+			// ls-tree also lists the folders above dir, such as "kafka" for "kafka/prod". They are skipped.
 		}
 	}
 	// Sort by name, because git sorts folders as if their names ended in a slash.
@@ -83,7 +82,25 @@ func (c *Checkout) tree(ctx context.Context, commit, dir string) (*tree, error) 
 	return t, nil
 }
 
-// List implements hclfile.Dir.
+// parseTreeLine parses a line of `git ls-tree -l`, which has the form "MODE TYPE ID SIZE\tPATH".
+func parseTreeLine(line string) (pathInRepo string, o object) {
+	about, pathInRepo, _ := strings.Cut(line, "\t")
+	fields := strings.Fields(about)
+	mode, id, size := fields[0], fields[2], fields[3]
+	o = object{Entry: hclfile.Entry{Name: path.Base(pathInRepo), Type: entryTypes[mode]}, id: id}
+	// Folders and missing objects have no size. A missing object causes an error when it is read.
+	o.Size, _ = strconv.ParseInt(size, 10, 64)
+	return pathInRepo, o
+}
+
+// add records an object under its path in the directory, and as an entry of its folder.
+func (t *tree) add(pathInDir string, o object) {
+	t.objects[pathInDir] = o
+	folder := path.Dir(pathInDir)
+	t.folders[folder] = append(t.folders[folder], o.Entry)
+}
+
+// List implements hclfile.Dir. A folder that the commit lacks counts as empty.
 func (t *tree) List(folder string) ([]hclfile.Entry, error) {
 	if o, exists := t.objects[folder]; exists && o.Type != fs.ModeDir {
 		return nil, errors.New("the directory is a file, a link or a submodule in that commit")
@@ -136,9 +153,11 @@ type blobReader struct {
 	input  io.Writer
 	output *bufio.Reader
 	stop   func() // stop ends the process. It is nil while none is running.
-	err    error  // err is the first error. All later reads return it too.
+	err    error  // err is the first error. All later reads return it too, and so does Checkout.Err.
 }
 
+// read returns the content of a file, given git's id of it. The first call starts the process. The process ends
+// with the ctx of that call, and the ctx of later calls is not used.
 func (b *blobReader) read(ctx context.Context, c *Checkout, id string) (content []byte, err error) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
@@ -171,7 +190,7 @@ func (b *blobReader) start(ctx context.Context, c *Checkout) error {
 	return nil
 }
 
-// request reads one object from the process. Git answers with "ID TYPE SIZE\nCONTENT\n".
+// request reads one file from the process. Git answers with "ID blob SIZE\nCONTENT\n".
 func (b *blobReader) request(id string) ([]byte, error) {
 	if _, err := fmt.Fprintln(b.input, id); err != nil {
 		return nil, err
@@ -180,6 +199,7 @@ func (b *blobReader) request(id string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Any other header, such as "ID missing", lacks the prefix, so Atoi fails on it.
 	size, err := strconv.Atoi(strings.TrimSpace(strings.TrimPrefix(header, id+" blob ")))
 	if err != nil {
 		return nil, fmt.Errorf("git answered %q", strings.TrimSpace(header))

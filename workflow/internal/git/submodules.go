@@ -11,9 +11,11 @@ import (
 	"ballast/config/hclfile"
 )
 
-// Submodules returns the team folders in a directory that are git submodules, for config.Options. A
-// submodule that is not initialized looks like an empty folder, as if its team had declared nothing. So if
-// git cannot read the repository, Submodules returns all empty folders to be safe.
+// Submodules returns the team folders in a directory that are git submodules, such as "teams/payments/". The list is
+// for config.Options.Submodules, which treats the declarations of these teams as unknown. Without the list, a submodule
+// that is not initialized would look like an empty folder, as if its team had declared nothing.
+//
+// If git cannot read the repository, any empty folder could be such a submodule. Submodules then returns them all.
 func Submodules(ctx context.Context, dir string) []string {
 	root, dirFromRoot := findRoot(dir)
 	if root == "" { // The directory is not in a git repository.
@@ -39,6 +41,7 @@ func Submodules(ctx context.Context, dir string) []string {
 	return folders
 }
 
+// emptyFolders returns the empty folders at or below top. Each path ends in a slash.
 func emptyFolders(files fs.FS, top string) (folders []string) {
 	// Errors are ignored here, because package config reports them when it reads the same folders.
 	_ = fs.WalkDir(files, top, func(name string, _ fs.DirEntry, _ error) error {

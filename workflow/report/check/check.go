@@ -55,6 +55,7 @@ func Make(seen Observation, o Options) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Stopping a site means stopping its racks. From here on, o.WithoutRacks includes those racks.
 	o.WithoutRacks = slices.Concat(o.WithoutRacks, ofSites)
 	knowsAllNodes := !seen.Snapshot.IsUnread(state.PartQuorum, state.PartFencedBrokers)
 	stopping, err := all.nodesToStop(o, seen.Snapshot.Voters, knowsAllNodes)
@@ -62,27 +63,28 @@ func Make(seen Observation, o Options) (*Report, error) {
 		return nil, err
 	}
 	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept, hosted: d.Cluster.Hosted}
-	partitionReasons, partitionWarnings := c.partitionFindings()
+	reasons, warnings := c.judge(d, o, unread)
+	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
+	r.Without = state.NotNil(stopping) // newReport lists only o.WithoutBrokers. This adds the brokers of the racks.
+	r.Warnings = state.NotNil(warnings)
+	r.Removable = r.OK && !c.lacksVoters() && c.stopsOnlyUnusedNodes()
+	r.Unread = unread
+	r.Leaders = state.NotNil(c.leaderChanges())
+	c.addTraffic(r)
+	r.Findings = generalDiagnostics(d, seen.Snapshot)
+	return r, nil
+}
+
+// judge applies all rules of the check. Reasons fail the check, and warnings do not. Both lists are in the order of
+// the report.
+func (c checker) judge(d *config.Desired, o Options, unread []state.Unread) (reasons, warnings []Finding) {
 	controllerReasons, otherUnread := missingController(unread)
 	unreadReasons, unreadWarnings := c.unreadFindings(otherUnread)
-	quorumReasons, quorumWarnings := c.quorumFindings()
 	deadReasons, deadWarnings := c.deadBrokerFindings()
-	reasons := slices.Concat(
-		controllerReasons,
-		c.missingBrokers(),
-		deadReasons,
-		quorumReasons,
-		unreadReasons,
-		partitionReasons,
-	)
-	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
-		// No stop can be judged without the replicas, so this reason replaces all others.
-		const summary = "The cluster does not list its replicas, so the effect of a stop is unknown"
-		reasons = []Finding{{Code: NotOffered, Summary: summary}}
-	}
-	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
-	r.Without = state.NotNil(stopping)
-	r.Warnings = state.NotNil(slices.Concat(
+	quorumReasons, quorumWarnings := c.quorumFindings()
+	partitionReasons, partitionWarnings := c.partitionFindings()
+
+	warnings = slices.Concat(
 		c.unfinishedDrains(d),
 		c.emptyBrokers(d),
 		deadWarnings,
@@ -91,19 +93,27 @@ func Make(seen Observation, o Options) (*Report, error) {
 		unreadWarnings,
 		c.notOffered(),
 		c.uncheckedControllers(o),
-	))
-	r.Removable = r.OK && !c.lacksVoters() && c.stopsOnlyUnusedNodes()
-	r.Unread = unread
-	r.Leaders = state.NotNil(c.leaderChanges())
-	c.addTraffic(r)
-	r.Findings = otherFindings(d, seen.Snapshot)
-	return r, nil
+	)
+	if c.Snapshot.NotOffered.Replicas && len(c.stopping) > 0 {
+		// No stop can be judged without the replicas, so this is the only reason.
+		const summary = "The cluster does not list its replicas, so the effect of a stop is unknown"
+		return []Finding{{Code: NotOffered, Summary: summary}}, warnings
+	}
+	reasons = slices.Concat(
+		controllerReasons,
+		c.missingBrokers(),
+		deadReasons,
+		quorumReasons,
+		unreadReasons,
+		partitionReasons,
+	)
+	return reasons, warnings
 }
 
-// otherFindings returns the cluster's findings as warnings, except those about brokers that are down and about the
-// health of partitions. The check judges these two itself and more strictly, since it also knows which brokers do
-// not answer.
-func otherFindings(d *config.Desired, s *state.Snapshot) (warnings []diag.Diagnostic) {
+// generalDiagnostics returns the problems that package findings sees in the cluster, as warnings for Report.Findings.
+// It leaves out brokers that are down and the health of partitions. The check judges these two itself and more
+// strictly, since it also knows which brokers do not answer.
+func generalDiagnostics(d *config.Desired, s *state.Snapshot) (warnings []diag.Diagnostic) {
 	for _, f := range findings.Diagnose(d, s) {
 		isAboutPartitionHealth := f.Kind() == diag.Outage || f.Kind() == diag.Degraded
 		if f.Code != findings.BrokerDown && !isAboutPartitionHealth {
@@ -150,30 +160,41 @@ func (c checker) stops(id state.BrokerID) bool { return slices.Contains(c.stoppi
 // brokers maps the id of each broker to what is known about it. An id that is missing counts as down.
 type brokers map[state.BrokerID]broker
 
+// broker is what the check knows about one broker. A broker is in one of four states:
+//   - Running: alive is true, and noAnswer is nil.
+//   - Silent: Kafka lists the broker as alive, but it does not answer. alive is true, and noAnswer is set.
+//   - Down: Kafka does not list the broker as alive. alive is false.
+//   - Lost: the broker would be silent or down, and the configuration declares it dead. isLost is true, and alive
+//     is false.
 type broker struct {
-	rack  string
-	alive bool
-	// isLost is set if the broker is declared dead and does not answer.
+	rack   string
+	alive  bool
 	isLost bool
-	// noAnswer says why a broker that is listed as alive did not answer. It is nil if the broker answered.
+	// noAnswer is the read that the broker did not answer, or nil.
 	noAnswer *state.Unread
 }
 
-// newBrokers combines what a snapshot and a configuration say about the brokers.
+// unansweredRead returns the read of a broker's log dirs if the broker did not answer it. Otherwise it returns nil.
 //
-// Kafka lists a broker that was killed as alive and in sync until its session expires. Only the broker itself
-// reports its log dirs, so any reply to that request, even a refusal, proves that the broker runs.
+// Kafka lists a broker that was killed as alive and in sync until its session expires, so the metadata does not prove
+// that a broker runs. Only the broker itself reports its log dirs, so any reply to that request does, even a refusal.
+func unansweredRead(s *state.Snapshot, id state.BrokerID) *state.Unread {
+	u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(id)))
+	if !isUnread {
+		return nil
+	}
+	isCauseUnknown := u.Cause == "" // A snapshot file can omit the cause. Then nothing proves that the broker replied.
+	if u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || isCauseUnknown {
+		return &u
+	}
+	return nil
+}
+
+// newBrokers combines what a snapshot and a configuration say about the brokers.
 func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 	all := brokers{}
 	for _, b := range s.Brokers {
-		entry := broker{rack: b.Rack, alive: b.Alive}
-		if u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(b.ID))); isUnread {
-			isCauseUnknown := u.Cause == "" // Then nothing proves that the broker has replied.
-			if u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || isCauseUnknown {
-				entry.noAnswer = &u
-			}
-		}
-		all[b.ID] = entry
+		all[b.ID] = broker{rack: b.Rack, alive: b.Alive, noAnswer: unansweredRead(s, b.ID)}
 	}
 	for _, block := range declared {
 		b, known := all[block.ID]
@@ -317,8 +338,8 @@ func (c checker) deadBrokerFindings() (reasons, warnings []Finding) {
 	var dead []state.BrokerID
 	var partitions []state.TopicPartition
 	for tp, p := range c.Snapshot.Partitions {
-		expected := state.Without(p.Replicas, p.Adding)
-		lost := lists.Filter(expected, func(id state.BrokerID) bool { return c.brokers[id].isLost })
+		replicasBeforeMove := state.Without(p.Replicas, p.Adding)
+		lost := lists.Filter(replicasBeforeMove, func(id state.BrokerID) bool { return c.brokers[id].isLost })
 		// A partition without a leader cannot be rebuilt. It fails the check because it is offline.
 		if len(lost) > 0 && p.Leader != state.NoLeader {
 			dead = state.Union(dead, lost...)
@@ -343,17 +364,17 @@ func (c checker) deadBrokerFindings() (reasons, warnings []Finding) {
 	return []Finding{f}, nil
 }
 
-// quorumFindings judges the KRaft quorum. If nothing stops, any voter that is down or lags fails the check. If nodes
-// stop, such a voter is only a warning, and the check fails only if the quorum would lose its majority.
+// quorumFindings judges the KRaft quorum. A quorum without a majority always fails the check.
 func (c checker) quorumFindings() (reasons, warnings []Finding) {
-	lost := c.lostQuorum()
-	if len(c.stopping) > 0 {
-		return lost, c.missingVoters()
+	noMajority := c.lostQuorum()
+	switch {
+	case len(c.stopping) > 0: // A stop needs only a majority, so a voter that is down or lags is a warning.
+		return noMajority, c.missingVoters()
+	case len(noMajority) > 0: // This finding already names the voters that are down or lag.
+		return noMajority, nil
+	default: // Nothing stops. The cluster is healthy only if no voter is down or lags.
+		return c.missingVoters(), nil
 	}
-	if len(lost) > 0 {
-		return lost, nil
-	}
-	return c.missingVoters(), nil
 }
 
 // lostQuorum returns a finding if the KRaft voters that keep working are not a majority (KIP-595). Without a majority,
@@ -394,8 +415,8 @@ func (c checker) missingVoters() []Finding {
 func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Finding) {
 	var neededParts, otherParts []state.Unread
 	for _, u := range unread {
-		if c.isCoveredElsewhere(u) {
-			continue
+		if c.isOfSilentBrokerThatStays(u) {
+			continue // The cause is the broker, which is judged as a whole. Its parts need no findings of their own.
 		}
 		if c.needs(u) {
 			neededParts = append(neededParts, u)
@@ -411,29 +432,28 @@ func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Find
 	return describe(neededParts), describe(otherParts)
 }
 
-// isCoveredElsewhere reports whether an unread part belongs to a broker that does not answer and is not about to stop.
-// Such a part needs no finding of its own, because missingBrokers already judges that broker. missingBrokers skips the
-// brokers that are about to stop, so checker.needs decides about their parts.
-func (c checker) isCoveredElsewhere(u state.Unread) bool {
+// isOfSilentBrokerThatStays reports whether an unread part belongs to a broker that does not answer and is not about
+// to stop. For example, broker 3 does not answer, so its configs and log dirs are unread. missingBrokers then reports
+// "Broker 3 does not answer". If broker 3 is declared dead, deadBrokerFindings reports its replicas instead.
+func (c checker) isOfSilentBrokerThatStays(u state.Unread) bool {
 	if u.What == state.PartMetadata {
-		return false // The whole verdict rests on the metadata.
+		// This part names a broker, but it means that two brokers disagree. That puts the whole verdict in doubt.
+		return false
 	}
 	id, ofBroker := u.Broker()
-	isSilent := ofBroker && c.brokers[id].noAnswer != nil
-	return isSilent && !c.stops(id)
+	return ofBroker && c.brokers[id].noAnswer != nil && !c.stops(id)
 }
 
 // needs reports whether an unread part can hide a reason to fail the check. A new kind of part counts as needed
 // until it is listed here.
 func (c checker) needs(u state.Unread) bool {
-	if u.What.ValueKind() != nil { // These are plain values, such as quotas.
-		return false
+	if isQuotaOrOtherPlainValue := u.What.ValueKind() != nil; isQuotaOrOtherPlainValue {
+		return false // No reason to fail the check depends on such a value.
 	}
 	switch u.What {
-	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartValidation:
-		return false
-	case state.PartGroups, state.PartGroupOffsets, state.PartGroupMembers, state.PartOffsets:
-		return false
+	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartValidation,
+		state.PartGroups, state.PartGroupOffsets, state.PartGroupMembers, state.PartOffsets:
+		return false // The verdict rests on brokers, voters, ISRs and each topic's min ISR, and not on these parts.
 	case state.PartTopicConfig:
 		return false // checker.outage already fails the check for each partition whose min ISR is unknown.
 	case state.PartLogDirs:
@@ -460,9 +480,11 @@ func (c checker) notOffered() []Finding {
 	skipIf(s.Lacks(state.ListReassignmentsAPI), "moves in progress")
 	skipIf(s.Lacks(state.DescribeLogDirsAPI), "disks")
 	skipIf(s.LacksConfig(state.MinISRConfig), state.MinISRConfig)
+	lacksOtherFeatures := len(skipped) > 0
+
 	// A cluster without DescribeQuorum normally uses ZooKeeper, and has no quorum to check. But a cluster that is
-	// hosted, or that lacks one of the features above, may have a quorum and hide it.
-	mayHideQuorum := c.hosted || len(skipped) > 0
+	// hosted, or that also lacks other features, may have a quorum and hide it.
+	mayHideQuorum := c.hosted || lacksOtherFeatures
 	skipIf(s.Lacks(state.DescribeQuorumAPI) && mayHideQuorum, "the KRaft quorum")
 	if len(skipped) == 0 {
 		return nil

@@ -10,7 +10,7 @@ import (
 )
 
 // This file checks whether each partition serves clients, now and after the chosen brokers have stopped. It
-// also predicts the new leaders.
+// also predicts the leaders and the traffic after the stop.
 
 // partitionWords describe the findings about partitions, in the order of a report.
 var partitionWords = []struct {
@@ -61,30 +61,19 @@ var partitionWords = []struct {
 	},
 }
 
-// partitionFindings checks all partitions, and returns one finding for each code. Findings about the topics
-// in Options.Accept are returned separately, and do not fail the check.
+// partitionFindings checks all partitions, and returns one finding for each code that occurs. The first result has
+// the reasons why the check fails. The second has the finding with the code Accepted, which does not fail the check.
 func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	byCode := map[Code][]state.TopicPartition{}
 	for i := range c.Snapshot.Topics {
 		t := &c.Snapshot.Topics[i]
-		// Some clusters do not list their moves. There, a replica that a move is adding looks like a replica that lags.
-		// So a partition with as many in-sync replicas as the topic's replication factor does not count as lagging.
-		factor, comparesWithFactor := 0, false
-		if c.Snapshot.Lacks(state.ListReassignmentsAPI) {
-			factor = c.Snapshot.HostedFactor(t)
-			comparesWithFactor = factor > 0 // The factor is 0 if it is unknown.
-		}
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			name := state.TopicPartition{Topic: t.Name, Partition: p.ID}
 			if code := c.outage(t, p); code != "" {
-				byCode[code] = append(byCode[code], name)
-			}
-			isFullyReplicated := comparesWithFactor && len(c.inSync(p)) >= factor
-			if !isFullyReplicated && c.lags(p) {
-				byCode[Lagging] = append(byCode[Lagging], name)
+				byCode[code] = append(byCode[code], state.TopicPartition{Topic: t.Name, Partition: p.ID})
 			}
 		}
+		byCode[Lagging] = append(byCode[Lagging], c.laggingPartitions(t)...)
 	}
 	for _, words := range partitionWords {
 		list := byCode[words.code]
@@ -106,18 +95,21 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 // partition keeps working.
 func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 	minISR, isMinISRKnown := t.MinISR()
+	// An unknown min ISR counts as 1, the lowest possible value. An outage that is found with 1 is certain.
 	needed := c.Snapshot.RequiredISR(p, max(1, minISR))
 	inSync := c.inSync(p)
 	inSyncAfter := state.Without(inSync, c.stopping)
 	replicasAfter := state.Without(p.Replicas, c.stopping)
 
-	// Options.Accept covers only a partition that has too few replicas after the stop. All of those replicas must be
-	// in sync first.
+	// A partition cannot survive the stop if too few replicas remain although all of them are in sync. Waiting does not
+	// help then, so this is the only outage that Options.Accept covers. For example, a partition on [1 2] with min ISR 2
+	// cannot survive the stop of broker 1. While broker 2 lags, the partition fails the check even with Options.Accept.
 	allRemainingAreInSync := len(inSyncAfter) == len(replicasAfter)
 	cannotSurvive := len(replicasAfter) < needed && allRemainingAreInSync
 	isAccepted := wildcard.MatchAny(c.accept, t.Name)
 	clusterOffersMinISR := !c.Snapshot.LacksConfig(state.MinISRConfig)
 	// Several cases can hold at once. An accepted outage comes first, then outages now, then those after the stop.
+	// Unknown comes last, because a certain outage says more than an unknown min ISR.
 	switch {
 	case cannotSurvive && isAccepted:
 		return Accepted
@@ -147,6 +139,34 @@ func (c checker) inSync(p *state.Partition) (list []state.BrokerID) {
 		}
 	}
 	return list
+}
+
+// laggingPartitions returns the partitions of a topic whose replicas must still catch up.
+func (c checker) laggingPartitions(t *state.Topic) (list []state.TopicPartition) {
+	factor, hasFactor := c.factorIfMovesUnlisted(t)
+	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		if isFullyReplicated := hasFactor && len(c.inSync(p)) >= factor; isFullyReplicated {
+			continue
+		}
+		if c.lags(p) {
+			list = append(list, state.TopicPartition{Topic: t.Name, Partition: p.ID})
+		}
+	}
+	return list
+}
+
+// factorIfMovesUnlisted returns the topic's replication factor, if the cluster does not list its moves. In such a
+// cluster, a replica that a move is adding looks like a replica that lags. With a factor of 3, a partition with four
+// replicas of which three are in sync therefore does not count as lagging.
+//
+// It returns false if the cluster lists its moves, or if the factor is unknown.
+func (c checker) factorIfMovesUnlisted(t *state.Topic) (int, bool) {
+	if !c.Snapshot.Lacks(state.ListReassignmentsAPI) {
+		return 0, false
+	}
+	factor := c.Snapshot.HostedFactor(t)
+	return factor, factor > 0
 }
 
 // lags reports whether a partition has a replica that is out of sync on a live broker. As in Kafka's metric
@@ -179,16 +199,16 @@ func (c checker) leaderChanges() (changes []LeaderChange) {
 }
 
 // addTraffic adds to the report how many bytes per second the brokers would send after the stop, if the traffic is
-// known.
+// known. The caller must have filled r.Leaders.
 func (c checker) addTraffic(r *Report) {
 	after := c.Snapshot.NetworkOutWithout(c.stopping)
 	if len(c.stopping) == 0 || after == nil {
 		return
 	}
-	before := c.Snapshot.NetworkOutWithout(nil)
+	before := c.Snapshot.NetworkOutWithout(nil) // With no broker left out, this is the present traffic.
 	for i := range r.Leaders {
-		b := &r.Leaders[i]
-		b.OutBefore, b.OutAfter = new(before[b.Broker]), new(after[b.Broker])
+		change := &r.Leaders[i]
+		change.OutBefore, change.OutAfter = new(before[change.Broker]), new(after[change.Broker])
 	}
 	for _, b := range c.Snapshot.Brokers {
 		rate, survives := after[b.ID]

@@ -38,8 +38,8 @@ type Report struct {
 	Reasons []Finding `json:"reasons"`
 	// Warnings do not fail the check.
 	Warnings []Finding `json:"warnings"`
-	// Findings are the other problems of the cluster. They come from package findings, and are unrelated to this
-	// package's type Finding. They do not fail the check.
+	// Findings are the general problems that package findings sees in the cluster. They do not fail the check.
+	// The check's own results, of type Finding, are in Reasons and Warnings.
 	Findings []diag.Diagnostic `json:"findings,omitempty"`
 	// Leaders are the brokers that would lead more partitions.
 	Leaders []LeaderChange `json:"leaders"`
@@ -74,9 +74,6 @@ const (
 	NoController       Code = findings.NoController
 	QuorumLost         Code = "quorum_lost"
 	VoterDown          Code = findings.VoterDown
-	NotRebuilt         Code = findings.BrokerNotRebuilt // For a stop, this is only a warning.
-	Unknown            Code = "unknown"
-	NotOffered         Code = "not_offered" // The cluster never reports some data, which the check may need.
 	Offline            Code = "offline"
 	UnderMinISR        Code = "under_min_isr"
 	WouldBeOffline     Code = "would_be_offline"
@@ -85,6 +82,14 @@ const (
 	CannotSurvive      Code = "cannot_survive"   // The stop causes an outage even if all replicas are in sync.
 	TooFewReplicas     Code = "too_few_replicas" // A partition has fewer replicas than its min ISR (Kafka < 3.7 only).
 	Accepted           Code = "accepted"         // A partition cannot survive the stop, but Options.Accept has its topic.
+
+	// NotRebuilt means that a broker is declared dead, and its replicas are not rebuilt elsewhere yet. This is only
+	// a warning if the check asks about stopping nodes.
+	NotRebuilt Code = findings.BrokerNotRebuilt
+	// Unknown means that this check lacks some data, for example because a read has failed.
+	Unknown Code = "unknown"
+	// NotOffered means that the cluster never reports some data, so a later check would lack that data too.
+	NotOffered Code = "not_offered"
 )
 
 // LeaderChange is how many partitions a broker leads before and after others stop.

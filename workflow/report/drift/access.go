@@ -11,16 +11,22 @@ import (
 	"ballast/state"
 )
 
-// This file has the differences in ACLs, and the principals that the configuration does not declare.
+// This file reports on ACLs. It groups them by config.Grantee: one principal on the resources of one team.
+//
+// A grantee is managed if apply keeps its ACLs as declared. A principal block in the top folder manages the principal
+// on all resources. A principal block in a team's folder manages the principal only on that team's resources.
+// The differences of managed grantees come from the plan. AddUndeclaredAccess reports on the unmanaged grantees.
 
 // These are the kinds of differences in ACLs. Both count as drift.
 const (
 	// ACLMissing means that a declared ACL does not exist.
 	ACLMissing Kind = "acl_missing"
-	// ACLSurplus means that a declared principal has an ACL that no block declares.
+	// ACLSurplus means that a declared principal has an ACL that no block declares. Apply revokes the ACL only if
+	// its grantee is managed.
 	ACLSurplus Kind = "acl_surplus"
 )
 
+// aclDifference returns the drift item for an ACL that the plan creates or revokes.
 func aclDifference(e *plans.Edit) Item {
 	item := Item{Kind: ACLMissing, Principal: e.Access.Principal, Team: e.Access.Team, acl: *e.ACL}
 	item.Detail = e.Item + " is declared, but the cluster does not have this ACL"
@@ -33,9 +39,9 @@ func aclDifference(e *plans.Edit) Item {
 	return item
 }
 
-// UndeclaredPrincipal is a principal with ACLs that no block manages. A block may still declare other ACLs of the
-// same principal. The unmanaged ACLs are not drift, since apply would not remove them.
-type UndeclaredPrincipal struct {
+// UnmanagedGrantee has the ACLs of a grantee that no block manages. Apply leaves these ACLs alone.
+type UnmanagedGrantee struct {
+	// Grantee has the principal, and the team that owns the resources. Its Team is "" if no single team owns them.
 	config.Grantee
 	ACLs []state.ACL `json:"acls"`
 	// Vital is true if the brokers, ballast or a declared application may depend on the principal. Such a principal
@@ -43,96 +49,48 @@ type UndeclaredPrincipal struct {
 	Vital bool `json:"-"`
 }
 
-// AddUndeclaredAccess adds the ACLs that no block manages, as far as the targets select them. Call it before
-// AddOpenChanges, which drops the principals that an open change covers.
+// AddUndeclaredAccess adds the ACLs of unmanaged grantees, as far as the targets select them. Call it before
+// AddOpenChanges, which drops the grantees that an open change covers.
 //
-// Most such ACLs are only listed in Principals. They are drift if they give a declared principal access to another
-// team's resources. For example, team shop declares User:shop, and somebody lets that user read a topic of team pay.
-// That ACL is drift of team pay. No plan revokes it, because shop's folder must not affect pay's resources.
+// Most of these ACLs are only listed in r.Principals, and are not drift. The exception is a cross-team ACL, which
+// gives one team's principal access to another team's resources. For example, team shop declares User:shop, and
+// somebody lets that user read a topic of team pay. That ACL is drift of team pay. No plan revokes the ACL, because
+// shop's folder must not affect pay's resources.
 func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targets []string) {
-	teamsOf := map[string][]string{} // For each principal, the teams that declare it. "" is the top folder.
-	for _, p := range d.Principals {
-		teamsOf[p.Name] = append(teamsOf[p.Name], p.Folder)
-	}
 	isTargeted := matcherOf(d, targets)
-	r.Principals = undeclaredPrincipals(d, s.Access)
-	for i := range r.Principals {
-		p := &r.Principals[i]
-		if declaredIn, isDeclared := teamsOf[p.Principal]; isDeclared {
-			p.Vital = true
-			r.moveCrossTeamGrants(d, p, declaredIn, isTargeted)
+	declaredIn := foldersOfPrincipals(d)
+	r.Principals = unmanagedGrantees(d, s.Access, declaredIn)
+	for i, g := range r.Principals {
+		var listedOnly []state.ACL
+		for _, acl := range g.ACLs {
+			if exposed := teamsExposedBy(d, acl, declaredIn[g.Principal]); len(exposed) > 0 {
+				r.addCrossTeamDrift(d, acl, exposed, isTargeted)
+			} else {
+				listedOnly = append(listedOnly, acl)
+			}
 		}
+		r.Principals[i].ACLs = listedOnly
 	}
-	r.Principals = slices.DeleteFunc(r.Principals, func(p UndeclaredPrincipal) bool {
-		return len(p.ACLs) == 0 || !isTargeted(plans.AccessAddress(p.Grantee))
+	r.Principals = slices.DeleteFunc(r.Principals, func(g UnmanagedGrantee) bool {
+		return len(g.ACLs) == 0 || !isTargeted(plans.AccessAddress(g.Grantee))
 	})
 	r.Drifted = r.hasDrift()
 }
 
-// moveCrossTeamGrants removes from p.ACLs each ACL that gives access to a team's resources. If the targets select
-// that team, it adds the ACL to r.Durable as drift. The argument declaredIn lists the teams that declare p.
-func (r *Report) moveCrossTeamGrants(
-	d *config.Desired, p *UndeclaredPrincipal, declaredIn []string, isTargeted func(plans.Address) bool,
-) {
-	isTargetedTeam := func(team string) bool {
-		return isTargeted(plans.AccessAddress(config.Grantee{Principal: p.Principal, Team: team}))
+// foldersOfPrincipals maps each declared principal to the folders that have a block for the principal. A folder is
+// the name of a team, or "" for the top folder.
+func foldersOfPrincipals(d *config.Desired) map[string][]string {
+	folders := map[string][]string{}
+	for _, p := range d.Principals {
+		folders[p.Name] = append(folders[p.Name], p.Folder)
 	}
-	var remaining []state.ACL
-	for _, acl := range p.ACLs {
-		teams := teamsExposedBy(d, acl, p.Team, declaredIn)
-		if len(teams) == 0 {
-			remaining = append(remaining, acl)
-			continue
-		}
-		// An ACL that exposes several teams is reported once, as drift of the first targeted team.
-		if at := slices.IndexFunc(teams, isTargetedTeam); at >= 0 {
-			r.Durable = append(r.Durable, crossTeamGrant(acl, teams[at], p.Team))
-		}
-	}
-	p.ACLs = remaining
+	return folders
 }
 
-// teamsExposedBy returns the teams whose resources an undeclared ACL gives access to.
-//
-// If one team owns all resources of the ACL, owner names that team, and it is the only result. That team does not
-// manage the ACL, or the ACL would not be undeclared.
-//
-// Otherwise owner is "", and the ACL's pattern is compared with each team's topic globs. These globs also cover the
-// team's groups and transactional ids. The teams in declaredIn are skipped, because the principal is their own.
-// For example, if team shop declares User:shop, an ACL on "*" exposes team pay, but not shop.
-func teamsExposedBy(d *config.Desired, acl state.ACL, owner string, declaredIn []string) (teams []string) {
-	if owner != "" {
-		return []string{owner}
-	}
-	if acl.Deny || !config.TeamsCanOwn(acl.Kind) {
-		return nil
-	}
-	for _, t := range d.Teams {
-		overlaps := slices.ContainsFunc(t.Topics, func(glob string) bool { return wildcard.Overlap(glob, acl.Glob()) })
-		if overlaps && !slices.Contains(declaredIn, t.Name) {
-			teams = append(teams, t.Name)
-		}
-	}
-	return teams
-}
-
-// crossTeamGrant returns the drift item for an undeclared ACL that gives access to a team's resources. The
-// argument owner is the team that owns all resources of the ACL. If it is "", only the top folder can declare the ACL.
-func crossTeamGrant(acl state.ACL, team, owner string) Item {
-	folder := "the top folder"
-	if owner != "" {
-		folder = (&config.Team{Name: owner}).Folder()
-	}
-	detail := fmt.Sprintf("%s is allowed, but not declared; "+
-		"apply leaves it, so declare it in %s, or revoke it with kafka-acls", acl, folder)
-	return Item{Kind: ACLSurplus, Principal: acl.Principal, Team: team, Detail: detail, acl: acl}
-}
-
-// undeclaredPrincipals returns the ACLs that no block manages, in one sorted entry per principal and owning team.
-// A principal that one team declares can thus have an entry for its ACLs on another team's resources.
-// It leaves out ballast's own principal, and teams with errors. It returns nil if the ACLs are unknown.
-// A managed grantee has no entry, even for an ACL that no block can express. See config.CanDeclare.
-func undeclaredPrincipals(d *config.Desired, live *state.Access) []UndeclaredPrincipal {
+// unmanagedGrantees returns the unmanaged grantees that have ACLs in the cluster, sorted. It leaves out ballast's own
+// principal, and the grantees of teams with errors. The result is nil only if the ACLs are unknown.
+// The argument declaredIn is the result of foldersOfPrincipals.
+func unmanagedGrantees(d *config.Desired, live *state.Access, declaredIn map[string][]string) []UnmanagedGrantee {
 	if live == nil || live.Unreadable != "" {
 		return nil
 	}
@@ -150,9 +108,63 @@ func undeclaredPrincipals(d *config.Desired, live *state.Access) []UndeclaredPri
 		acls[g] = append(acls[g], acl)
 	}
 	vital := append(live.VitalPrincipals(), state.AnyUser)
-	list := []UndeclaredPrincipal{}
+	list := []UnmanagedGrantee{}
 	for _, g := range slices.SortedFunc(maps.Keys(acls), config.Grantee.Compare) {
-		list = append(list, UndeclaredPrincipal{Grantee: g, ACLs: acls[g], Vital: slices.Contains(vital, g.Principal)})
+		isDeclared := len(declaredIn[g.Principal]) > 0
+		isVital := isDeclared || slices.Contains(vital, g.Principal)
+		list = append(list, UnmanagedGrantee{Grantee: g, ACLs: acls[g], Vital: isVital})
 	}
 	return list
+}
+
+// teamsExposedBy returns the other teams whose resources a team's principal can reach through an ACL. The ACL must
+// belong to an unmanaged grantee. The argument homeTeams lists the teams that declare the ACL's principal.
+//
+// For example, team shop declares User:shop. An ACL of that user on a topic of team pay exposes pay. An ACL on the
+// topic "*" exposes every team with topics, except shop.
+func teamsExposedBy(d *config.Desired, acl state.ACL, homeTeams []string) (teams []string) {
+	if len(homeTeams) == 0 {
+		return nil // The principal belongs to no team.
+	}
+	if acl.Deny || !config.TeamsCanOwn(acl.Kind) {
+		return nil
+	}
+	if owner := d.GranteeOf(acl).Team; owner != "" {
+		return []string{owner} // The owner is another team, because a home team would manage this grantee.
+	}
+	// No single team owns all that the ACL covers. A team's topic globs also name its groups and transactional ids.
+	overlapsACL := func(glob string) bool { return wildcard.Overlap(glob, acl.Glob()) }
+	for _, t := range d.Teams {
+		if slices.ContainsFunc(t.Topics, overlapsACL) && !slices.Contains(homeTeams, t.Name) {
+			teams = append(teams, t.Name)
+		}
+	}
+	return teams
+}
+
+// addCrossTeamDrift reports a cross-team ACL once, as drift of the first exposed team that the targets select.
+// If the targets select none of the exposed teams, the ACL is not reported at all.
+func (r *Report) addCrossTeamDrift(
+	d *config.Desired, acl state.ACL, exposed []string, isTargeted func(plans.Address) bool,
+) {
+	first := slices.IndexFunc(exposed, func(team string) bool {
+		return isTargeted(plans.AccessAddress(config.Grantee{Principal: acl.Principal, Team: team}))
+	})
+	if first < 0 {
+		return
+	}
+	detail := fmt.Sprintf("%s is allowed, but not declared; "+
+		"apply leaves it, so declare it in %s, or revoke it with kafka-acls", acl, folderToDeclare(d, acl))
+	item := Item{Kind: ACLSurplus, Principal: acl.Principal, Team: exposed[first], Detail: detail, acl: acl}
+	r.Durable = append(r.Durable, item)
+}
+
+// folderToDeclare names the folder in which a user should declare an ACL. A team can declare an ACL only if the team
+// owns every resource that the ACL covers.
+func folderToDeclare(d *config.Desired, acl state.ACL) string {
+	owner := config.Team{Name: d.GranteeOf(acl).Team}
+	if owner.Name == "" {
+		return "the top folder"
+	}
+	return owner.Folder()
 }

@@ -18,7 +18,7 @@ func TestAnACLExposesATeamOnlyIfTeamsCanOwnItsKindOfResource(t *testing.T) {
 		state.OnUser:            false,
 	} {
 		acl := state.ACL{Principal: "User:shop", Resource: state.Resource{Kind: kind, Name: state.Wildcard}}
-		teams := teamsExposedBy(d, acl, "", []string{"shop"})
+		teams := teamsExposedBy(d, acl, []string{"shop"})
 		if isExposed := len(teams) > 0; isExposed != want {
 			t.Errorf("an ACL on every %s exposes the teams %q, want team pay among them: %t", kind, teams, want)
 		}

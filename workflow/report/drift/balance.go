@@ -23,13 +23,14 @@ func imbalance(p *plans.Plan) []Item {
 	if work == nil {
 		return nil
 	}
-	action := "copy " + phrase.Bytes(work.Bytes)
-	copiesNothing := work.Copies == 0 && work.Bytes == 0
-	if copiesNothing {
-		action = "reorder followers"
-		if slices.ContainsFunc(p.Changes, movesLeadersForBalance) {
-			action = "move leaders"
-		}
+	var action string
+	switch {
+	case work.Copies != 0 || work.Bytes != 0:
+		action = "copy " + phrase.Bytes(work.Bytes)
+	case slices.ContainsFunc(p.Changes, movesLeadersForBalance):
+		action = "move leaders" // For example, [1 2 3] becomes [2 1 3].
+	default:
+		action = "reorder followers" // For example, [1 2 3] becomes [1 3 2].
 	}
 	item := Item{Kind: Unbalanced, Detail: "the load is uneven; balancing would " + action}
 	// The imbalance may arise only from the plan's other changes, such as the deletion of a topic. The balance command
@@ -47,6 +48,7 @@ func shiftsLoadForOtherReason(c plans.Change) bool {
 	})
 }
 
+// movesLeadersForBalance reports whether a change gives a partition another leader only to even out the load.
 func movesLeadersForBalance(c plans.Change) bool {
 	return slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool {
 		return a.LeaderBefore != a.LeaderAfter && servesOnlyBalance(c.Topic, &a)

@@ -17,6 +17,9 @@ import (
 //   - A hosted cluster has given a topic another replication factor.
 //   - A topic is declared absent, and could have too much data to be deleted.
 //
+// The report still shows all three. The function unplannable adds the first two, and the plan has the third as a
+// deletion.
+//
 // Comparable returns d itself if no topic is affected.
 func Comparable(d *config.Desired, s *state.Snapshot) *config.Desired {
 	const notDeclared = 0
@@ -72,15 +75,16 @@ func unplannable(d *config.Desired, s *state.Snapshot, scope plans.Scope) (items
 		t := &d.Topics[i]
 		inScope := func(field plans.Field) bool { return scope.HasKey(plans.TopicKey(t.Name, field, "")) }
 		if hasOtherHostedFactor(d, t, s) && inScope(plans.FieldReplicationFactor) {
-			live := s.HostedFactor(s.Topic(t.Name))
+			factor := s.HostedFactor(s.Topic(t.Name))
 			detail := fmt.Sprintf("replication factor %d, declared %d; the cluster places replicas, so declare %d",
-				live, t.ReplicationFactor, live)
+				factor, t.ReplicationFactor, factor)
 			items = append(items, Item{Kind: ReplicationFactor, Topic: t.Name, Detail: detail})
 		}
 		if hasExtraPartitions(t, s) && inScope(plans.FieldPartitions) {
-			live := len(s.Topic(t.Name).Partitions)
-			detail := fmt.Sprintf("%d partitions, declared %d; Kafka cannot remove any, so declare %d", live, t.Partitions, live)
-			items = append(items, Item{Kind: Partitions, Topic: t.Name, Count: live - t.Partitions, Detail: detail})
+			count := len(s.Topic(t.Name).Partitions)
+			detail := fmt.Sprintf("%d partitions, declared %d; Kafka cannot remove any, so declare %d",
+				count, t.Partitions, count)
+			items = append(items, Item{Kind: Partitions, Topic: t.Name, Count: count - t.Partitions, Detail: detail})
 		}
 	}
 	return items

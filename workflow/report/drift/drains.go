@@ -22,7 +22,8 @@ func servesOnlyBrokers(topic string, a *plans.Assignment) bool {
 }
 
 // onlyReordersFollowers reports whether an assignment keeps the brokers and the leader, as in [1 2 3] to [1 3 2].
-// Such an assignment can be left over if a broker was demoted while the partition was moving.
+// Such an assignment can be left over if a broker was demoted while the partition was moving. If a broker has
+// only such work left, its item is temporary and does not count as drift.
 func onlyReordersFollowers(a *plans.Assignment) bool {
 	return state.SameSet(a.Before, a.After) && a.Before[0] == a.After[0] && a.LeaderBefore == a.LeaderAfter
 }
@@ -87,7 +88,9 @@ func toFinish(command phrase.Command) []diag.Remedy {
 	return []diag.Remedy{{Purpose: "To finish", Command: command}}
 }
 
-// SuggestRepairs adds all dead brokers with an unfinished drain to the command that is suggested for each drain.
+// SuggestRepairs makes the suggested command of every drain include all repairs. A repair is the unfinished drain of
+// a broker that is declared dead. For example, if brokers 4 and 5 are dead and broker 6 drains, the commands for 4 and
+// 5 both cover brokers 4 and 5. The command for 6 covers all three.
 //
 // One command for all dead brokers can move the most urgent partitions first. The command for a live broker must
 // include the dead brokers too, because a move that keeps a replica on a dead broker would have to wait.
@@ -110,6 +113,8 @@ func (r *Report) SuggestRepairs(d *config.Desired) {
 
 // SuggestResume changes the suggested command to `ballast apply -resume` for the drains that an interrupted
 // apply has left unfinished. The argument is the plan of that apply.
+//
+// A repair keeps its own command. Call SuggestRepairs first, because it marks the repairs with Remedy.Repairs.
 func (r *Report) SuggestResume(stopped *plans.Plan) {
 	for i, item := range r.Durable {
 		isRepair := slices.ContainsFunc(item.Remedies, func(remedy diag.Remedy) bool { return remedy.Repairs })

@@ -5,50 +5,90 @@ import (
 	"maps"
 	"slices"
 
-	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 )
 
 // This file turns the edits of a plan into differences. A change that the plan would make usually means that
-// the cluster has drifted.
+// the cluster has drifted. Nearly all of these differences are lasting ones, which Report.Durable lists.
 
 // differencesOf returns the differences that a plan would remove. It lists moves for a drain once per broker.
 // It skips moves that even out the load and moves between log dirs, because the functions imbalance and
 // addLogDirs report those.
 func differencesOf(p *plans.Plan) []Item {
 	items := unfinishedDrains(p)
-	aclsUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.ACLsUnknown })
-	valuesUnknown := map[string]bool{} // The keys are types of blocks, such as "quota".
-	for _, d := range p.Diagnostics {
-		if entity, isEntity := plans.Address(d.Address).Entity(); isEntity && d.Code == plans.ValuesUnknown {
-			valuesUnknown[entity.Block] = true
-		}
+	for i := range p.Changes {
+		items = append(items, topicDifferences(&p.Changes[i], p.Brokers)...)
 	}
-	// The edits of one topic are consecutive, and share one Change. Other edits have a nil Change. The loop collects
-	// the moves of a topic, and reports them together once it is past that topic.
-	var moves topicMoves
+	unknown := unknownValuesOf(p)
 	for e := range p.Edits() {
-		if isPastCurrentTopic := e.Change != moves.change; isPastCurrentTopic {
-			items = append(items, moves.differences()...)
-			moves = topicMoves{change: e.Change, brokers: p.Brokers}
-		}
-		// A missing topic counts as one difference, without its settings.
-		isSettingOfMissingTopic := e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists
-		isLiveValueUnknown := (e.Field == plans.FieldACL && aclsUnknown) ||
-			(e.Field == plans.FieldValue && valuesUnknown[e.Values.Block]) ||
-			(e.Field == plans.FieldCordon && isCordonUnknown(p, e.Address))
-		if isSettingOfMissingTopic || isLiveValueUnknown {
+		isAboutTopic := e.Change != nil // The loop above has covered these edits.
+		if isAboutTopic || unknown.includes(&e) {
 			continue
 		}
-		if e.Field == plans.FieldReplicas {
+		items = append(items, differenceOfEdit(&e)...)
+	}
+	return items
+}
+
+// topicDifferences returns the differences that the change of one topic removes. The topic's misplaced partitions
+// count as one difference together, and so do its misordered partitions.
+func topicDifferences(change *plans.Change, brokers []plans.Broker) (items []Item) {
+	moves := topicMoves{change: change, brokers: brokers}
+	for e := range change.Edits() {
+		switch {
+		case change.Action == plans.Create && e.Field != plans.FieldExists:
+			// A missing topic counts as one difference, without its settings.
+		case e.Field == plans.FieldReplicas:
 			moves.add(e.Assignment)
-		} else {
-			items = append(items, differenceOf(&e)...)
+		default:
+			items = append(items, differenceOfEdit(&e)...)
 		}
 	}
 	return append(items, moves.differences()...)
+}
+
+// unknownValues says which live values the planner could not read. A plan can still have edits for such values. For
+// example, it grants every declared ACL if the snapshot lacks the ACLs. Those edits are no proof of drift.
+type unknownValues struct {
+	acls bool
+	// blockTypes has the types of blocks, such as "quota", whose live values are unknown.
+	blockTypes map[string]bool
+	// cordons has the brokers for which it is unknown whether they are cordoned.
+	cordons map[plans.Address]bool
+}
+
+func unknownValuesOf(p *plans.Plan) unknownValues {
+	unknown := unknownValues{blockTypes: map[string]bool{}, cordons: map[plans.Address]bool{}}
+	for _, d := range p.Diagnostics {
+		address := plans.Address(d.Address)
+		switch d.Code {
+		case plans.ACLsUnknown:
+			unknown.acls = true
+		case plans.CordonUnknown:
+			unknown.cordons[address] = true
+		case plans.ValuesUnknown:
+			if entity, isEntity := address.Entity(); isEntity {
+				unknown.blockTypes[entity.Block] = true
+			}
+		}
+	}
+	return unknown
+}
+
+// includes reports whether the live value that an edit replaces is unknown.
+func (u unknownValues) includes(e *plans.Edit) bool {
+	switch e.Field {
+	case plans.FieldACL:
+		return u.acls
+	case plans.FieldValue:
+		return u.blockTypes[e.Values.Block]
+	case plans.FieldCordon:
+		return u.cordons[e.Address]
+	default:
+		return false
+	}
 }
 
 // withUnmet returns items plus the differences that a plan cannot remove. It skips temporary differences and
@@ -58,37 +98,42 @@ func withUnmet(items []Item, unmet []plans.Unmet) []Item {
 		if u.State == plans.Temporary || u.Key == plans.BalanceKey {
 			continue
 		}
-		item := Item{Kind: Placement, Detail: u.Reason, unmet: u.State, causes: []plans.Address{u.Address}}
-		if id, isBroker := u.Address.Broker(); isBroker {
-			item.Kind = Drain
-			item.Broker = &id
-			item.Name = u.Item
-			item.Detail = u.String()
-		} else {
-			item.Topic, _ = u.Address.Topic()
-		}
-		if u.Field == plans.FieldReplicationFactor {
-			item.Kind = ReplicationFactor
-		}
-		items = append(items, item)
+		items = append(items, differenceOfUnmet(u))
 	}
 	return items
 }
 
-func isCordonUnknown(p *plans.Plan, broker plans.Address) bool {
-	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
-		return d.Code == plans.CordonUnknown && d.Address == string(broker)
-	})
+// differenceOfUnmet returns the difference for a change that the plan cannot make.
+func differenceOfUnmet(u plans.Unmet) Item {
+	item := Item{unmet: u.State, causes: []plans.Address{u.Address}}
+	id, isBroker := u.Address.Broker()
+	switch {
+	case u.Field == plans.FieldReplicationFactor:
+		item.Kind = ReplicationFactor
+	case isBroker:
+		item.Kind = Drain
+	default:
+		item.Kind = Placement
+	}
+	if isBroker {
+		item.Broker = &id
+		item.Name = u.Item
+		item.Detail = u.String() // This is u.Reason with the broker in front, as in "broker 4: ...".
+	} else {
+		item.Topic, _ = u.Address.Topic()
+		item.Detail = u.Reason
+	}
+	return item
 }
 
-// differenceOf returns the difference that an edit removes, or none if it is reported elsewhere.
-func differenceOf(e *plans.Edit) []Item {
+// differenceOfEdit returns the difference that an edit removes, or none if it is reported elsewhere.
+func differenceOfEdit(e *plans.Edit) []Item {
 	item := Item{Topic: e.Topic()}
 	switch {
-	case e.Field == plans.FieldExists && e.After == plans.Present:
+	case e.Field == plans.FieldExists && e.After == plans.Present: // The plan creates the topic.
 		item.Kind, item.Detail = Missing, "the topic does not exist"
 		item.Count = e.Change.Partitions.After
-	case e.Field == plans.FieldExists:
+	case e.Field == plans.FieldExists: // The plan deletes the topic.
 		item.Kind, item.Detail = Present, "the topic exists"
 	case e.Field == plans.FieldPartitions:
 		item.Kind, item.Detail = Partitions, fmt.Sprintf("%s partitions, declared %s", e.Before, e.After)
@@ -142,8 +187,10 @@ type topicMoves struct {
 // add collects an assignment, unless it is reported as another kind of difference.
 func (m *topicMoves) add(a *plans.Assignment) {
 	isNewPartition := len(a.Before) == 0
-	changesFactor := len(a.Before) != len(a.After) && m.change.ReplicationFactor != nil
-	if isNewPartition || changesFactor {
+	// m.change.ReplicationFactor is nil if most partitions already have the declared factor. A single partition with
+	// too few or too many replicas is then collected as misplaced.
+	followsNewFactor := len(a.Before) != len(a.After) && m.change.ReplicationFactor != nil
+	if isNewPartition || followsNewFactor {
 		return // The topic has an item of the kind Partitions or ReplicationFactor.
 	}
 	if servesOnlyBalance(m.change.Topic, a) || servesOnlyBrokers(m.change.Topic, a) {
@@ -197,6 +244,8 @@ func (m *topicMoves) describe(a *plans.Assignment) string {
 	case has(plans.ReasonRack) && replicasInRack > 1:
 		return fmt.Sprintf("has %d replicas in rack %q (%v)", replicasInRack, rack, a.Before)
 	case has(plans.ReasonBalance):
+		// add has skipped the moves that only the balance block asks for. The planner also gives this reason to a
+		// move that evens out the replicas of a single topic.
 		return fmt.Sprintf("is on %v, so the topic is not spread evenly", a.Before)
 	case onlyReorders, movesOnlyForLeader:
 		return fmt.Sprintf("is on %v, which breaks its leaders rules", a.Before)
@@ -205,7 +254,10 @@ func (m *topicMoves) describe(a *plans.Assignment) string {
 }
 
 // fullestDomain returns the rack or site with the most replicas before an assignment, and the number of those
-// replicas. It considers only racks or sites that lose a replica. If there are none, it returns "" and 0.
+// replicas. Among equals, it returns the first by name.
+//
+// It considers only racks or sites that lose a replica, because the assignment does not relieve the others. If none
+// loses a replica, it returns "" and 0.
 func (m *topicMoves) fullestDomain(a *plans.Assignment, domainOf func(plans.Broker) string) (name string, most int) {
 	before, after := map[string]int{}, map[string]int{}
 	for _, b := range m.brokers {

@@ -27,8 +27,8 @@ var healthKinds = []struct {
 	{kind: InFlight, text: "being reassigned"},
 }
 
-// addFindings adds the brokers that are down, and the unhealthy or moving partitions, as temporary differences.
-// Other findings within scope become warnings.
+// addFindings adds the brokers that are down, and the unhealthy or moving partitions, to r.Transient. Other findings
+// become warnings. The scope limits only the warnings.
 func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope plans.Scope) {
 	for _, b := range s.Brokers {
 		if !b.Alive {
@@ -36,35 +36,51 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 			r.Transient = append(r.Transient, Item{Kind: DeadBroker, Broker: &b.ID, Detail: detail})
 		}
 	}
-	var moving []state.TopicPartition
+	r.Transient = append(r.Transient, partitionHealthItems(found, s)...)
+
+	r.isStanding = map[string]bool{}
+	for _, f := range found {
+		if !isCoveredByItems(&f) && f.Concerns(scope.Has) {
+			warning := f.Warning()
+			r.Warnings = append(r.Warnings, warning)
+			r.isStanding[warning.Key()] = f.IsStanding()
+		}
+	}
+}
+
+// partitionHealthItems returns an item for each topic and each of the healthKinds that the topic has. The items are
+// sorted by topic, and within a topic they are in the order of healthKinds.
+func partitionHealthItems(found []findings.Finding, s *state.Snapshot) (items []Item) {
+	for _, h := range healthKinds {
+		var affected []state.TopicPartition // Both sources list the partitions topic by topic.
+		if h.kind == InFlight {
+			affected = reassignedPartitions(s)
+		} else {
+			affected = findings.PartitionsOf(found, h.code)
+		}
+		items = append(items, itemsByTopic(s, h.kind, h.text, affected)...)
+	}
+	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Compare(a.Topic, b.Topic) })
+	return items
+}
+
+// reassignedPartitions returns the partitions that are being reassigned now.
+func reassignedPartitions(s *state.Snapshot) (moving []state.TopicPartition) {
 	for tp, p := range s.Partitions {
 		if p.InFlight() {
 			moving = append(moving, tp)
 		}
 	}
-	var items []Item
-	for _, h := range healthKinds {
-		var list []state.TopicPartition
-		if h.kind == InFlight {
-			list = moving
-		} else {
-			list = findings.PartitionsOf(found, h.code)
-		}
-		items = append(items, itemsByTopic(s, h.kind, h.text, list)...)
-	}
-	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Compare(a.Topic, b.Topic) })
-	r.Transient = append(r.Transient, items...)
+	return moving
+}
 
-	r.isStanding = map[string]bool{}
-	for _, f := range found {
-		isPartitionHealth := f.Kind() == diag.Outage || f.Kind() == diag.Degraded
-		// Unhealthy partitions and down brokers became items above. addLogDirs adds the items for failed log dirs.
-		isReportedAsItem := isPartitionHealth || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
-		if !isReportedAsItem && f.Concerns(scope.Has) {
-			r.Warnings = append(r.Warnings, f.Warning())
-			r.isStanding[f.Warning().Key()] = f.IsStanding()
-		}
-	}
+// isCoveredByItems reports whether the report's items already show what a finding is about, so that the finding needs
+// no warning. addFindings adds the items for brokers and partitions, and addLogDirs adds those for log dirs.
+//
+// The findings at_min_isr and broker_lags have no items of their own. Their partitions appear as under-replicated.
+func isCoveredByItems(f *findings.Finding) bool {
+	isPartitionHealth := f.Kind() == diag.Outage || f.Kind() == diag.Degraded
+	return isPartitionHealth || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
 }
 
 // SplitWarnings divides the Warnings into those that need attention now, and the long-term risks that every
@@ -99,7 +115,7 @@ func itemsByTopic(s *state.Snapshot, kind Kind, text string, list []state.TopicP
 }
 
 // Summarize shortens a list of temporary differences. If more than limit topics have the same kind of difference, one
-// item replaces all items of that kind.
+// item at the end of the list replaces all items of that kind.
 func Summarize(items []Item, limit int) []Item {
 	items = slices.Clone(items)
 	for _, h := range healthKinds {

@@ -30,14 +30,15 @@ func leftovers(s *state.Snapshot, d *config.Desired) []Item {
 }
 
 // leftoverCordons returns the brokers and log dirs that are cordoned although their blocks do not declare a
-// drain.
+// drain. None of these items counts as harmful.
 func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 	for _, b := range s.Brokers {
 		declared := d.DeclaredBroker(b.ID)
 		if declared.Drain || declared.Undrain {
 			continue // The plan compares the cordon of such a broker.
 		}
-		// If the broker's block declares log dirs, those can explain the cordon. Each log dir is then checked below.
+		// b.Cordoned means that all log dirs of the broker are cordoned. If the files have log_dir blocks, some of
+		// these cordons can be intended. The loop below then reports only the other log dirs.
 		if b.Cordoned && len(declared.LogDirs) == 0 {
 			detail := fmt.Sprintf("broker %d is cordoned, but your files do not drain it", b.ID)
 			remedies := []diag.Remedy{findings.Uncordon(b.ID)}
@@ -45,8 +46,8 @@ func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 			continue
 		}
 		for _, dir := range b.LogDirs {
-			block := declared.LogDirs.At(dir.Path)
-			if dir.Cordoned && !block.Empties() {
+			isIntended := declared.LogDirs.At(dir.Path).Empties() // This is false for a log dir without a block.
+			if dir.Cordoned && !isIntended {
 				detail := fmt.Sprintf("log dir %q of broker %d is cordoned; kafka-configs can remove it from cordoned.log.dirs",
 					dir.Path, b.ID)
 				items = append(items, Item{Kind: Cordon, Broker: &b.ID, Name: dir.Path, Detail: detail})
@@ -68,7 +69,7 @@ func mayBeMoving(s *state.Snapshot) bool {
 
 // leftoverThrottles returns the throttles of single brokers and topics. It returns none while replicas may be
 // moving, or while a throttled broker fetches its data again (a refill).
-//   - A broker's rate is harmless. A rate alone does not slow replication.
+//   - A broker's rate is harmless. It slows only the replicas that a topic lists as throttled.
 //   - A topic's list of throttled replicas is harmful, because it slows the recovery of those replicas. The list "*"
 //     is an exception, since it is set on purpose.
 func leftoverThrottles(s *state.Snapshot) (items []Item) {
@@ -96,19 +97,20 @@ func leftoverThrottles(s *state.Snapshot) (items []Item) {
 func lowMinISRs(s *state.Snapshot, d *config.Desired) (items []Item) {
 	topics, inherited := temporary.LowMinISRs(s)
 	for _, t := range topics {
-		if !d.Mentions(t.Name) {
-			own, _ := t.MinISR()
-			detail := fmt.Sprintf("%s is %d, below the inherited %d", state.MinISRConfig, own, inherited)
-			// Kafka or an application owns a topic that is expected to be undeclared. That owner may want a low value.
-			hasOtherOwner := d.Expects(t)
-			items = append(items, Item{
-				Kind:    LowMinISR,
-				Topic:   t.Name,
-				Name:    state.MinISRConfig,
-				Detail:  detail,
-				harmful: !hasOtherOwner,
-			})
+		if d.Mentions(t.Name) {
+			continue // The topic has a block, or may have one in a team's folder that cannot be read.
 		}
+		own, _ := t.MinISR()
+		detail := fmt.Sprintf("%s is %d, below the inherited %d", state.MinISRConfig, own, inherited)
+		// Kafka's own topics and those in unmanaged.expected have another owner, who may want a low value.
+		hasOtherOwner := d.Expects(t)
+		items = append(items, Item{
+			Kind:    LowMinISR,
+			Topic:   t.Name,
+			Name:    state.MinISRConfig,
+			Detail:  detail,
+			harmful: !hasOtherOwner,
+		})
 	}
 	return items
 }

@@ -19,7 +19,8 @@ const (
 	LogDirMove Kind = "log_dir"
 )
 
-// addLogDirs adds the failed log dirs, and the plan's moves between log dirs. It also fills r.withLogDirs.
+// addLogDirs adds the failed log dirs, and the plan's moves between log dirs. It also lists the brokers that get
+// metrics per log dir, in r.withLogDirs.
 func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired) {
 	offlineReplicas := map[state.BrokerID]int{}
 	for _, partition := range s.Partitions {
@@ -46,10 +47,9 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 			detail := fmt.Sprintf("log dir %q of broker %d has failed, and the broker has %s",
 				dir.Path, b.ID, phrase.Count(offlineReplicas[b.ID], "offline replica"))
 			item := Item{Kind: FailedLogDir, Broker: &b.ID, Name: dir.Path, Detail: detail}
-			isDeclaredEmpty := d.DeclaredBroker(b.ID).LogDirs.At(dir.Path).Empties()
-			isRebuilt := offlineReplicas[b.ID] == 0
-			if isDeclaredEmpty && isRebuilt {
-				r.Transient = append(r.Transient, item)
+			declared := d.DeclaredBroker(b.ID).LogDirs.At(dir.Path)
+			if hasRecovered(declared, offlineReplicas[b.ID]) {
+				r.Transient = append(r.Transient, item) // The report lists the log dir, but not as drift.
 			} else {
 				r.Durable = append(r.Durable, item)
 			}
@@ -59,4 +59,11 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 			r.Durable = append(r.Durable, Item{Kind: LogDirMove, Broker: &b.ID, Count: n, Detail: detail})
 		}
 	}
+}
+
+// hasRecovered reports whether the cluster has recovered from the failure of a log dir: its block declares it drained
+// or dead, and its replicas are rebuilt. Kafka reports an offline replica with its broker, but without its log dir.
+// So the replicas count as rebuilt only once the whole broker has no offline replica.
+func hasRecovered(declared config.LogDir, offlineReplicasOfBroker int) bool {
+	return declared.Empties() && offlineReplicasOfBroker == 0
 }

@@ -23,14 +23,14 @@ import (
 const lastSuccess = "ballast_last_success_timestamp_seconds"
 
 // WriteMetrics writes the report in Prometheus' text format, for the node exporter. The argument succeededAt is
-// the time of the last complete report, or the zero time. Unknown values have no sample. It fails if a label
-// is invalid, or if w fails.
+// the time of the last complete report, or the zero time. Unknown values have no sample.
 func (r *Report) WriteMetrics(w io.Writer, succeededAt time.Time) error {
 	m := metrics{registry: prometheus.NewRegistry(), cluster: sanitizeLabel(cmp.Or(r.Cluster.Name, r.Cluster.ID))}
 	if !succeededAt.IsZero() {
 		m.gauge(lastSuccess, "Unix time of the last complete report.", float64(succeededAt.Unix()))
 	}
 	m.addDrift(r)
+	m.addDifferences(r)
 	m.addUnread(r.Unread)
 	m.addPending(r)
 	m.addHealth(r)
@@ -68,6 +68,19 @@ func (m metrics) gauge(name, help string, value float64) {
 	m.vector(name, help).WithLabelValues().Set(value)
 }
 
+// gaugeIfKnown adds a gauge whose value 0 means that all is well. The argument mayMissProblems says that errors or
+// unread parts of the cluster can hide problems. A 0 then proves nothing, so it gets no sample. A higher value does.
+func (m metrics) gaugeIfKnown(name, help string, value float64, mayMissProblems bool) {
+	if value == 0 && mayMissProblems {
+		return
+	}
+	m.gauge(name, help, value)
+}
+
+// differencesIn returns how many differences an item stands for. An item about partitions stands for one per
+// partition. Any other item, such as a config, has a Count of 0 and stands for one difference.
+func differencesIn(item Item) float64 { return float64(max(1, item.Count)) }
+
 func oneIf(condition bool) float64 {
 	if condition {
 		return 1
@@ -91,27 +104,32 @@ func (m metrics) addDrift(r *Report) {
 		broken.WithLabelValues(team).Set(1)
 	}
 	m.gauge("ballast_topics_unmanaged", "Topics that are not declared.", float64(r.Unmanaged))
+	undeclared := m.vector("ballast_topics_undeclared", "Topics that are neither declared nor expected, by team.", "team")
+	for _, t := range r.Undeclared {
+		undeclared.WithLabelValues(t.Team).Inc()
+	}
+}
 
+// addDifferences counts the lasting differences, and the blocked changes of principals.
+//
+// A blocked change of a principal may show no difference. For example, a commit deletes the block of "User:app", and
+// the removal of its ACLs is blocked. The ACLs are still live, but a principal without a block is not compared with the
+// cluster. So each blocked change of a principal counts as "blocked_access", whether or not r.Durable has it too.
+func (m metrics) addDifferences(r *Report) {
 	changes := m.vector("ballast_drift_changes", "Differences from the configuration by topic and kind.",
 		"team", "topic", "kind")
 	acls := m.vector("ballast_drift_acls", "ACLs that differ from the configuration, by principal and kind.",
 		"team", "principal", "kind")
 	for _, item := range r.Durable {
-		changes.WithLabelValues(item.Team, sanitizeLabel(item.Topic), string(item.Kind)).Add(float64(max(1, item.Count)))
+		changes.WithLabelValues(item.Team, sanitizeLabel(item.Topic), string(item.Kind)).Add(differencesIn(item))
 		if item.Principal != "" {
 			acls.WithLabelValues(item.Team, sanitizeLabel(item.Principal), string(item.Kind)).Inc()
 		}
 	}
-	// r.Durable can miss a blocked change of access, such as one that removes a principal from the files.
-	// So all blocked changes of access are counted under a kind of their own.
 	for _, c := range r.Blocked {
 		if c.Address.Block() == "principal" {
 			changes.WithLabelValues("", "", "blocked_access").Inc()
 		}
-	}
-	undeclared := m.vector("ballast_topics_undeclared", "Topics that are neither declared nor expected, by team.", "team")
-	for _, t := range r.Undeclared {
-		undeclared.WithLabelValues(t.Team).Inc()
 	}
 }
 
@@ -127,33 +145,31 @@ func (m metrics) addUnread(list []state.Unread) {
 	}
 }
 
-// gaugeIfKnown adds a gauge for a number of problems. If the number is 0 but the cluster was read incompletely, it
-// adds no sample, because the true number is unknown.
-func (m metrics) gaugeIfKnown(name, help string, value float64, isIncomplete bool) {
-	if value > 0 || !isIncomplete {
-		m.gauge(name, help, value)
-	}
-}
-
 func (m metrics) addPending(r *Report) {
+	retried := retriedChanges(r)
 	var oldest int64
-	// A blocked change needs a person. But if its Cause is "pending", jobs still retry it, so it counts here too.
-	isRetried := func(c OpenChange) bool { return c.Cause == causePending }
-	pending := slices.Concat(r.Pending, lists.Filter(r.Blocked, isRetried))
-	for _, change := range pending {
+	for _, change := range retried {
 		oldest = max(oldest, change.AgeSeconds)
 	}
-	isIncomplete := r.isUnread(state.PartJournal)
+	mayMissChanges := r.isUnread(state.PartJournal)
 	m.gaugeIfKnown("ballast_pending_keys", "Merged changes that jobs still try to apply.",
-		float64(len(pending)), isIncomplete)
+		float64(len(retried)), mayMissChanges)
 	m.gaugeIfKnown("ballast_pending_oldest_seconds", "Age of the oldest of them, or 0.",
-		float64(oldest), isIncomplete)
+		float64(oldest), mayMissChanges)
+}
+
+// retriedChanges returns the merged changes that jobs still try to apply. These are all of r.Pending, and some of
+// r.Blocked. A blocked change cannot succeed until a person acts, but its Cause decides whether jobs keep trying.
+// For example, jobs retry a change that the cluster has refused, but not one that somebody has cancelled.
+func retriedChanges(r *Report) []OpenChange {
+	isRetried := func(c OpenChange) bool { return c.Cause == causePending }
+	return slices.Concat(r.Pending, lists.Filter(r.Blocked, isRetried))
 }
 
 func (m metrics) addHealth(r *Report) {
 	count := map[Kind]float64{}
 	for _, item := range r.Transient {
-		count[item.Kind] += float64(max(1, item.Count))
+		count[item.Kind] += differencesIn(item)
 	}
 	m.gaugeIfKnown("ballast_partitions_offline", "Partitions without a leader.",
 		count[Offline], r.isUnread(state.PartTopic))

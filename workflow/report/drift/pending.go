@@ -16,6 +16,9 @@ import (
 type OpenChange struct {
 	plans.Key
 	// Cause is "pending", "conflict", "cancelled" or "skipped". Jobs try only a pending change again.
+	//
+	// Cause does not decide whether the change is in Report.Pending or in Report.Blocked. A change is blocked if a person
+	// must act. For example, a change that Kafka has refused is blocked, even if its Cause is "pending".
 	Cause string `json:"cause"`
 	// Opened is when the change was opened, in RFC 3339 format.
 	Opened     string `json:"opened_at"`
@@ -43,7 +46,7 @@ func (r *Report) AddOpenChanges(open []merge.Open, now time.Time) {
 		}
 	}
 	r.dropExplainedErrors(isOpen)
-	r.dropFixedDifferences(pendingOf(open))
+	r.dropPendingDifferences(pendingOf(open))
 	r.dropCoveredPrincipals(isOpen)
 	r.Drifted = r.hasDrift()
 }
@@ -61,8 +64,10 @@ func describeOpen(change merge.Open, now time.Time) OpenChange {
 	}
 }
 
-// dropExplainedErrors drops the errors of the topics whose creation or deletion is open. Such an error only explains
-// why the change is open, and hides no other difference.
+// dropExplainedErrors drops the errors of the topics whose creation or deletion is open.
+//
+// A report lists errors because an error can keep a difference from being found. But if a whole topic is missing or
+// surplus, that is its only difference, and the open change already reports it.
 func (r *Report) dropExplainedErrors(isOpen map[plans.Key]bool) {
 	r.Diagnostics = slices.DeleteFunc(r.Diagnostics, func(d diag.Diagnostic) bool {
 		return isOpen[plans.TopicKey(d.Topic, plans.FieldExists, "")]
@@ -70,8 +75,9 @@ func (r *Report) dropExplainedErrors(isOpen map[plans.Key]bool) {
 	r.Errored = len(r.Diagnostics) > 0
 }
 
-func (r *Report) dropFixedDifferences(pending pendingChanges) {
-	durable := []Item{}
+// dropPendingDifferences drops the lasting differences that the pending changes will fix.
+func (r *Report) dropPendingDifferences(pending pendingChanges) {
+	durable := []Item{} // The JSON must have [] and not null.
 	for _, item := range r.Durable {
 		if !pending.willFix(&item) {
 			durable = append(durable, item)
@@ -80,10 +86,10 @@ func (r *Report) dropFixedDifferences(pending pendingChanges) {
 	r.Durable = durable
 }
 
-// dropCoveredPrincipals drops the undeclared principals that have an open change for each of their ACLs.
+// dropCoveredPrincipals drops the unmanaged grantees that have an open change for each of their ACLs.
 func (r *Report) dropCoveredPrincipals(isOpen map[plans.Key]bool) {
 	hasOpenChange := func(acl state.ACL) bool { return isOpen[plans.ACLKey(acl)] }
-	r.Principals = slices.DeleteFunc(r.Principals, func(p UndeclaredPrincipal) bool {
+	r.Principals = slices.DeleteFunc(r.Principals, func(p UnmanagedGrantee) bool {
 		return lists.All(p.ACLs, hasOpenChange)
 	})
 }
@@ -124,16 +130,17 @@ func (p pendingChanges) willFix(item *Item) bool {
 		return p.has[plans.ACLKey(item.acl)] || p.has[plans.AbsentKey(item.Principal)]
 	case Value:
 		ownKey := plans.Key{Address: item.Address, Field: plans.FieldValue, Item: item.Name}
-		// A pending absent_principal block also removes the principal's values, such as its quotas.
-		hasPendingRemoval := func(cause plans.Address) bool {
-			return p.has[plans.Key{Address: cause, Field: plans.FieldAbsent}]
+		// item.causes has the blocks that ask for the change. If one is a pending absent_principal block, it also
+		// removes the principal's values, such as its quotas.
+		hasPendingRemoval := func(block plans.Address) bool {
+			return p.has[plans.Key{Address: block, Field: plans.FieldAbsent}]
 		}
 		return p.has[ownKey] || slices.ContainsFunc(item.causes, hasPendingRemoval)
 	case Cordon, Drain, LogDirMove:
 		return p.movesFor[plans.BrokerAddress(*item.Broker)]
 	case Placement, Order:
 		// Each block that asks for the moves must have a pending change. Balance needs none, because it is never drift.
-		isCovered := func(cause plans.Address) bool { return p.movesFor[cause] || cause == plans.BalanceAddress }
+		isCovered := func(block plans.Address) bool { return p.movesFor[block] || block == plans.BalanceAddress }
 		return len(item.causes) > 0 && lists.All(item.causes, isCovered)
 	case Throttle, LowMinISR, FailedLogDir:
 		return false // No merge removes these kinds.

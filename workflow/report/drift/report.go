@@ -17,6 +17,9 @@ const (
 )
 
 // Report is the result of `ballast drift`. docs/schemas/drift.schema.json describes its JSON form.
+//
+// Make fills in what the plan and the snapshot show. The caller then completes the report: it sets Pause and
+// FinishApply, and calls methods such as AddUndeclaredAccess, AddOpenChanges and AddOwners.
 type Report struct {
 	Format  string        `json:"format"`
 	Version int           `json:"version"`
@@ -43,8 +46,8 @@ type Report struct {
 	Unmanaged int `json:"topics_unmanaged"`
 	// Undeclared lists the undeclared topics, except those that need no declaration. See UndeclaredTopic.
 	Undeclared []UndeclaredTopic `json:"undeclared,omitempty"`
-	// Principals lists the undeclared principals. It is nil if the ACLs are unknown.
-	Principals []UndeclaredPrincipal `json:"undeclared_principals,omitzero"`
+	// Principals lists the ACLs that no block manages, by principal and team. It is nil if the ACLs are unknown.
+	Principals []UnmanagedGrantee `json:"undeclared_principals,omitzero"`
 	// Pause is the pause that is in effect, or nil.
 	Pause *journal.Pause `json:"pause,omitempty"`
 	// Pending has the merged changes that a later job will apply. Blocked has those that a person must resolve.
@@ -77,7 +80,7 @@ type Item struct {
 	Topic     string `json:"topic,omitempty"`
 	Team      string `json:"team,omitempty"`
 	Principal string `json:"principal,omitempty"`
-	// Address is set for a plain value, such as a quota.
+	// Address is set for a plain value, which is a key-value setting such as a quota.
 	Address plans.Address `json:"address,omitempty"`
 	// Name is the name of the config or plain value, or the path of the log dir.
 	Name string `json:"name,omitempty"`
@@ -106,7 +109,7 @@ type Item struct {
 // Kind is the kind of a difference.
 type Kind string
 
-// These are the kinds of lasting differences.
+// These are the kinds of lasting differences, which Report.Durable lists.
 const (
 	// Missing means that a declared topic does not exist.
 	Missing Kind = "missing"
@@ -124,14 +127,14 @@ const (
 	// Order means that the replicas are on the right brokers, but in the wrong order. The preferred leader
 	// can therefore be wrong.
 	Order Kind = "order"
-	// Cordon means that a broker's cordon is not as declared. There are three cases:
-	//   - lasting: the broker is cordoned although its block has drain = false;
-	//   - temporary: a cordon is missing;
-	//   - leftover: a cordon is not declared.
+	// Cordon means that a broker's cordon is not as declared. The broker's block decides which list gets the item:
+	//   - Durable, if the broker is cordoned although its block has drain = false;
+	//   - Transient, if the broker is not cordoned although its block has drain = true;
+	//   - Leftovers, if the broker or a log dir is cordoned, and the files do not ask for that.
 	Cordon Kind = "cordon"
 )
 
-// These are the kinds of temporary differences.
+// These are the kinds of temporary differences, which Report.Transient lists.
 const (
 	// DeadBroker means that a broker is down, whether or not it is declared dead.
 	DeadBroker Kind = "dead_broker"
@@ -201,24 +204,20 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 	return r
 }
 
-// onlyRefusesChange reports whether a diagnostic only forbids a change. The report can still show the difference.
-func onlyRefusesChange(d diag.Diagnostic) bool {
-	if planContinues := d.LeftOut != ""; planContinues {
-		return true
-	}
-	switch d.Code {
-	case plans.ValueRefused, plans.ValueUnsafe, plans.ClusterLockout:
-		return true
-	case "policy":
-		// A policy about the whole plan can refuse all changes of a team. That counts as an error of the team.
-		return plans.Address(d.Address).Block() != "team"
-	}
-	return false
-}
+// These are codes of a plan's diagnostics.
+const (
+	// codePolicy means that the condition of a policy is false.
+	codePolicy = "policy"
+	// codeConsentUnused means that a block has allow_data_loss = true, although the plan does not need it.
+	codeConsentUnused = "consent_unused"
+)
 
-// addDiagnostics adds the errors of a plan, and its warnings about a needless allow_data_loss. Severities can change,
-// because a report applies nothing. An error that only refuses a change becomes a warning. A warning that hides
-// differences becomes an error.
+// addDiagnostics sorts the diagnostics of a plan into the report's errors and warnings. A report applies nothing, so a
+// diagnostic can get another severity than it has in the plan:
+//   - An objection to a change is a warning, even if it stops the plan.
+//   - A diagnostic that hides differences is an error, even if the plan only warns of it.
+//
+// Other errors stay errors. Of the other warnings, the report keeps only those with codeConsentUnused.
 func (r *Report) addDiagnostics(p *plans.Plan) {
 	for _, d := range p.Diagnostics {
 		switch {
@@ -229,17 +228,42 @@ func (r *Report) addDiagnostics(p *plans.Plan) {
 			d.Severity = diag.SeverityError
 			r.Diagnostics = append(r.Diagnostics, d)
 			r.Errored = true
-		case d.Code == "consent_unused":
+		case d.Code == codeConsentUnused:
 			r.Warnings = append(r.Warnings, d)
 		}
 	}
 }
 
+// onlyRefusesChange reports whether a diagnostic is merely an objection to a change, such as a policy that forbids a
+// topic's new retention. The report can still show the difference, so it needs no error.
+func onlyRefusesChange(d diag.Diagnostic) bool {
+	if d.LeftOut != "" {
+		return true // The plan leaves out the part that has the error, and goes ahead with the rest.
+	}
+	if isViolationOfTeam(d) {
+		return false
+	}
+	switch d.Code {
+	case plans.ValueRefused, plans.ValueUnsafe, plans.ClusterLockout, codePolicy:
+		return true
+	}
+	return false
+}
+
+// isViolationOfTeam reports whether a diagnostic is a policy violation that is blamed on a team. Such a violation holds
+// up all changes of that team. It stays an error in the report, so that AddOwners lists the team in BrokenTeams.
+//
+// For example, a policy limits how many topics one plan may create, and the changes of team shop alone exceed that
+// limit. Package workflow then gives the violation the address "team.shop".
+func isViolationOfTeam(d diag.Diagnostic) bool {
+	return d.Code == codePolicy && plans.Address(d.Address).Block() == "team"
+}
+
 func brokerLoads(s *state.Snapshot, d *config.Desired) []Broker {
 	all := s.Loads()
-	layout := s // The report is about the replicas where they are now, not where a plan would put them.
-	network := s.NetworkUsage(layout)
-	disks := state.NewDiskForecast(s, layout, d.DiskOf)
+	currentLayout := s // The report is about the replicas where they are now, not where a plan would put them.
+	network := s.NetworkUsage(currentLayout)
+	disks := state.NewDiskForecast(s, currentLayout, d.DiskOf)
 	brokers := []Broker{}
 	for _, b := range s.Brokers {
 		load := all[b.ID]

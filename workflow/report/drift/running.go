@@ -8,7 +8,8 @@ import (
 )
 
 // MarkInProgress keeps a running apply from raising a drift alert. It finds the differences that the apply is working
-// on, and moves them from r.Durable to r.Transient. The argument is the plan of that apply.
+// on, and moves them from r.Durable to r.Transient. It also removes all throttles from r.Leftovers. The argument is
+// the plan of that apply.
 func (r *Report) MarkInProgress(running *plans.Plan) {
 	planned := map[string]bool{} // The keys come from changeKey.
 	work := differencesOf(running)
@@ -26,8 +27,8 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 	durable := []Item{}
 	for _, item := range r.Durable {
 		needsPerson := item.unmet == plans.Blocked // Somebody must change the files or the cluster first.
-		isBeingRemoved := planned[item.changeKey()] && !needsPerson
-		if !isBeingRemoved {
+		isBeingFixed := planned[item.changeKey()] && !needsPerson
+		if !isBeingFixed {
 			durable = append(durable, item)
 			continue
 		}
@@ -42,8 +43,12 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 	r.Drifted = r.hasDrift()
 }
 
-// changeKey identifies the change that would remove a difference, so that the items of two plans can be matched. For
-// moves, it uses only the topic or the broker, because the plans can choose different brokers for a replica.
+// changeKey identifies the change that would remove a difference, so that the items of two plans can be matched.
+//
+// The two plans can choose different brokers for a replica. So a difference that needs moves is identified only by its
+// topic, or by the broker that the moves concern. Order and Placement of a topic count as the same difference.
+//
+// Any other difference matches only if both plans give it the same Detail, such as "3 partitions, declared 6".
 func (item Item) changeKey() string {
 	if item.Kind == Placement || item.Kind == Order {
 		return fmt.Sprint(Placement, " ", item.Topic)

@@ -26,17 +26,30 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 			}
 		}
 	}
+	r.addBrokenTeams(d, targets)
+	r.addUndeclaredTopics(d, s, targets)
+}
+
+// addBrokenTeams lists the teams that have errors, and decides whether the errors fail the report.
+//
+// A report on the whole cluster tolerates errors that belong to teams, because it is still useful to the other
+// teams. A report with targets tolerates no error.
+func (r *Report) addBrokenTeams(d *config.Desired, targets []string) {
 	everyErrorHasTeam := true
 	for _, failure := range r.Diagnostics {
-		if team := plans.Address(failure.Address).Team(d); team != "" {
+		address := plans.Address(failure.Address)
+		if team := address.Team(d); team != "" {
 			r.BrokenTeams = append(r.BrokenTeams, team)
 		} else {
 			everyErrorHasTeam = false
 		}
 	}
-	// One team's error does not fail the report for the other teams. With targets, every error fails the report.
 	r.toleratesErrors = everyErrorHasTeam && len(targets) == 0
 	r.BrokenTeams = lists.SortedUnique(r.BrokenTeams)
+}
+
+// addUndeclaredTopics lists the topics that should have a block but have none, as far as the targets select them.
+func (r *Report) addUndeclaredTopics(d *config.Desired, s *state.Snapshot, targets []string) {
 	isTargeted := matcherOf(d, targets)
 	usage := findings.NewUsage(d, s)
 	for i := range s.Topics {

@@ -32,7 +32,8 @@ func (r *Report) addUnread(s *state.Snapshot) {
 
 // addDeniedValues adds an Unread entry for each declared kind of plain value, such as quotas, that the
 // cluster refused to return. The snapshot has no such entries, because it does not know which kinds are
-// declared. No errors are added, because the plan already has them.
+// declared. No errors are added, because the plan already has them. Call it after addUnread, which
+// overwrites r.Unread.
 func (r *Report) addDeniedValues(d *config.Desired, s *state.Snapshot) {
 	for _, b := range d.Values {
 		set := s.Values[b.Block]
@@ -58,7 +59,8 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 		return true
 	case state.PartTopic, state.PartTopicConfig:
 		// Denied access to a topic does not count, because it is common to have rights only on the declared topics.
-		mayBeDenial := u.Cause.IsDenial() || u.Cause == "" // An empty cause is unknown.
+		// An entry without a cause does not say that a read has failed, and is treated like a denial.
+		mayBeDenial := u.Cause.IsDenial() || u.Cause == ""
 		return !mayBeDenial
 	case state.PartReassignments:
 		// A throttled topic counts as drift only if nothing moves. So unread moves matter only if a topic is throttled.
@@ -66,21 +68,27 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 			return t.Config[state.LeaderList].Value != "" || t.Config[state.FollowerList].Value != ""
 		})
 	case state.PartLogDirs:
-		// A failed log dir counts as drift. Offline replicas on a live broker are a sign of a failed log dir.
-		// UnexpectedUnread has already left out the brokers that are down.
+		// A failed log dir counts as drift, and takes its replicas offline. So unread log dirs matter only if their
+		// broker has offline replicas. The broker itself is up, because UnexpectedUnread leaves out the others.
 		id, _ := u.Broker()
-		for _, p := range s.Partitions {
-			if slices.Contains(p.Offline, id) {
-				return true
-			}
-		}
-		return false
+		return hasOfflineReplicaOn(s, id)
 	default:
 		return false
 	}
 }
 
-// MayHideTransient reports whether an unread part can hide a temporary difference, a leftover or a pending change.
+// hasOfflineReplicaOn reports whether any replica on a broker is offline.
+func hasOfflineReplicaOn(s *state.Snapshot, id state.BrokerID) bool {
+	for _, p := range s.Partitions {
+		if slices.Contains(p.Offline, id) {
+			return true
+		}
+	}
+	return false
+}
+
+// MayHideTransient reports whether an unread part can make r.Transient, r.Leftovers or r.Pending incomplete. For
+// example, unread broker configs can hide a leftover throttle, and an unread journal can hide a pending change.
 func (r *Report) MayHideTransient() bool {
 	return r.isUnread(state.PartTopic, state.PartTopicConfig, state.PartBrokerConfig, state.PartLogDirs,
 		state.PartReassignments, state.PartFencedBrokers, state.PartJournal)

@@ -53,7 +53,8 @@ func (rep *Report) addUsage(snap *state.Snapshot, d *config.Desired) {
 func (rep *Report) addSites(snap *state.Snapshot, d *config.Desired) {
 	for i := range rep.Brokers {
 		b := &rep.Brokers[i]
-		b.Site = d.Sites.Of(cmp.Or(b.Rack, d.DeclaredBroker(b.ID).Rack))
+		rack := cmp.Or(b.Rack, d.DeclaredBroker(b.ID).Rack) // The cluster may not show the rack of a broker that is down.
+		b.Site = d.Sites.Of(rack)
 	}
 	rep.SiteLosses = findings.SiteFailures(d, snap)
 }

@@ -27,8 +27,8 @@ type LogDirMove struct {
 	To     string         `json:"to"`
 	// Bytes is how much is copied so far.
 	Bytes int64 `json:"bytes"`
-	// Of is the size of the leader's replica, or nil if unknown.
-	Of *int64 `json:"leader_bytes,omitempty"`
+	// LeaderBytes is the size of the leader's replica, or nil if unknown.
+	LeaderBytes *int64 `json:"leader_bytes,omitempty"`
 	// Ours is true if the journal shows that ballast started the move.
 	Ours bool `json:"ours"`
 }
@@ -37,7 +37,7 @@ type LogDirMove struct {
 func (rep *Report) addLogDirs(snap *state.Snapshot, recorded *journal.State) {
 	replicas := map[state.ReplicaDir]int{}
 	for _, p := range snap.Partitions {
-		for _, dir := range p.LogDirs {
+		for _, dir := range p.LogDirs { // p.LogDirs covers only the brokers with several log dirs.
 			replicas[dir]++
 		}
 	}
@@ -62,7 +62,7 @@ func (rep *Report) addLogDirs(snap *state.Snapshot, recorded *journal.State) {
 			From:           m.From,
 			To:             m.To,
 			Bytes:          p.Future[m.Broker].Bytes,
-			Of:             knownBytes(p.Size),
+			LeaderBytes:    knownBytes(p.Size),
 			Ours:           recorded.HasLogDirMove(m.Request()),
 		})
 	}
@@ -81,6 +81,7 @@ func (p *Progress) addLogDirMove(m plans.LogDirMove, live *state.Partition) {
 		p.MovesDone++
 		p.BytesDone += planned
 	} else {
+		// Kafka calls the copy in the new log dir a future replica. Before the move starts, there is none, which adds 0.
 		p.BytesDone += min(live.Future[m.Broker].Bytes, planned)
 	}
 }

@@ -21,15 +21,16 @@ type Progress struct {
 	BytesDone int64 `json:"bytes_done"`
 	// Rate is the bytes per second since the previous report, or nil if unknown.
 	Rate *float64 `json:"bytes_per_second,omitempty"`
-	// Left is the number of seconds that remain at that rate. It is never less than the time that any single
-	// copy needs. It is nil if Rate is nil, or if the apply waits for a broker that is down.
+	// Left is the number of seconds that remain at that rate. It is never less than the time that ballast's
+	// slowest copy needs. It is nil if Rate is nil, or if the apply waits for a broker that is down.
 	Left *float64 `json:"left_seconds,omitempty"`
 
 	// Pace is the throttle's state as the apply last recorded it. It is nil unless the apply is running.
 	Pace *throttle.Pace `json:"pace,omitempty"`
 }
 
-// addProgress adds the progress of an unfinished apply. The previous report can be nil.
+// addProgress adds the progress of an unfinished apply. The previous report can be nil. Call addRates first,
+// because Progress.Left depends on the time that each copy still needs.
 func (rep *Report) addProgress(snap *state.Snapshot, recorded *journal.State, previous *Report) {
 	if !rep.Unfinished {
 		return
@@ -76,7 +77,9 @@ func (p *Progress) addMove(a plans.Assignment, topic *state.Topic) {
 		return
 	}
 	live := &topic.Partitions[a.Partition]
-	hasStarted := slices.Equal(live.Target(), a.After) // This stays true after the move has finished.
+	// Target is the list that a running move leads to, or else the current list. So it equals a.After both during the
+	// planned move and after it.
+	hasStarted := slices.Equal(live.Target(), a.After)
 	if !hasStarted {
 		return
 	}

@@ -172,13 +172,15 @@ type Broker struct {
 type Cluster interface {
 	// Snapshot reads the whole cluster.
 	Snapshot(ctx context.Context) (*state.Snapshot, error)
-	// LogDirs reads replica sizes and disks of the named brokers, with one error per broker.
+	// LogDirs reads replica sizes and disks of the named brokers, with one error per broker at the same index.
+	// The last result is an error of the whole call.
 	LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state.BrokerLogDirs, []error, error)
 }
 
 // Source is what a report is read from.
 type Source struct {
 	Cluster Cluster
+	// Journal must not be nil.
 	Journal *journal.Journal
 	// Config can be nil.
 	Config *config.Desired
@@ -208,7 +210,7 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 	snap = d.Cluster.EffectiveSnapshot(snap)
 	rep := newReport(snap, from.Now())
 	recorded := rep.readJournal(ctx, from.Journal, began)
-	if rep.Holder == nil {
+	if rep.Holder == nil { // An apply that holds the lock is still running, and needs no command to continue.
 		rep.Next = recorded.NextCommand(snap)
 	}
 	stored, err := rep.readSizes(ctx, from.Cluster, snap)
@@ -221,14 +223,16 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 	return rep, nil
 }
 
-// OfSnapshot returns the report for a snapshot file. A snapshot has no journal, and does not show the speed of
-// copies.
+// OfSnapshot returns the report for a snapshot file. Such a file has no journal, and does not show the speed of
+// copies. The argument d must not be nil.
 func OfSnapshot(snap *state.Snapshot, d *config.Desired) *Report {
 	snap = d.Cluster.EffectiveSnapshot(snap)
 	rep := newReport(snap, snap.TakenAt)
 	rep.describe(snap, d, journal.Empty(), savedSizes(snap))
-	if len(rep.Moves)+len(rep.LogDirMoves)+len(rep.Throttles) > 0 {
-		// Only the journal shows whose moves and throttles these are. This text follows "Cannot read the journal".
+	// The journal shows who has started a move or set a throttle. Without any of these, no warning is needed.
+	hasMovesOrThrottles := len(rep.Moves)+len(rep.LogDirMoves)+len(rep.Throttles) > 0
+	if hasMovesOrThrottles {
+		// The text output prints this sentence under the warning "Cannot read the journal".
 		rep.JournalError = "A snapshot does not have it."
 	}
 	return rep
@@ -251,34 +255,43 @@ func newReport(snap *state.Snapshot, at time.Time) *Report {
 	return rep
 }
 
-// describe fills in the parts of the report that need only one reading of the cluster.
+// describe fills in the moves, findings, throttles and brokers. For a live cluster, call readJournal first, because the
+// findings depend on rep.KnowsOwnMoves.
 func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *journal.State, stored sizes) {
 	rep.ClusterName = cmp.Or(d.Cluster.Name, snap.ClusterName)
 	rep.addMoves(snap, recorded, stored.replicas)
 	causes, others := findings.Triage(d, snap)
 	if rep.KnowsOwnMoves { // Without the configured journal, ballast's own moves would look foreign.
-		foreign := lists.Filter(rep.Moves, func(m Move) bool { return !m.Ours })
-		partitions := lists.Map(foreign, func(m Move) state.TopicPartition { return m.TopicPartition })
-		causes = append(findings.StuckMoves(d, snap, partitions), causes...)
+		causes = append(findings.StuckMoves(d, snap, foreignPartitions(rep.Moves)), causes...)
 	}
 	rep.addFindings(causes, others)
 	rep.Throttles = temporary.ListThrottles(snap, recorded.Settings)
-	rep.addBrokers(snap, stored.brokers)
 	rep.HeldMinISR = topicsWithLoweredMinISR(recorded)
+
+	// addBrokers creates the entries of rep.Brokers, and the three calls after it complete them.
+	rep.addBrokers(snap, stored.brokers)
 	rep.addLogDirs(snap, recorded)
 	rep.addUsage(snap, d)
 	rep.addSites(snap, d)
 }
 
-// readJournal adds the state of the last apply to the report, and returns the journal's contents.
+// foreignPartitions returns the partitions of the moves that ballast has not started.
+func foreignPartitions(moves []Move) []state.TopicPartition {
+	foreign := lists.Filter(moves, func(m Move) bool { return !m.Ours })
+	return lists.Map(foreign, func(m Move) state.TopicPartition { return m.TopicPartition })
+}
+
+// readJournal adds the state of the last apply to the report, and returns the journal's contents. If the journal cannot
+// be read, it sets rep.JournalError and returns empty contents.
 //
-// The argument began is when the snapshot was started. A move that has finished since then can still be in the
-// snapshot, so the returned contents still list that move.
+// The argument began is when the reading of the cluster began. The journal is read later, so a running apply can finish
+// a move in between. The snapshot still shows that move. The returned contents therefore include the moves that have
+// finished since began, or they would look like the moves of another tool.
 func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began time.Time) *journal.State {
 	rep.Journal = j.Name()
 	recorded, err := j.ReadAsOf(ctx, began)
 	if err != nil {
-		rep.JournalError = err.Error()
+		rep.JournalError = err.Error() // recorded is empty but not nil, so the code below can use it.
 	}
 	rep.KnowsOwnMoves = err == nil && j.KnowsOwnMoves
 	rep.Unfinished = recorded.Unfinished()
@@ -315,6 +328,9 @@ func (rep *Report) readSizes(ctx context.Context, c Cluster, snap *state.Snapsho
 	s := sizes{replicas: map[replica]int64{}, brokers: map[state.BrokerID]int64{}}
 	hasAnswered := func(id state.BrokerID) bool { return snap.Broker(id).LogDirs != nil }
 	dirs, errs, err := c.LogDirs(ctx, lists.Filter(snap.LiveBrokers(), hasAnswered))
+	if err != nil {
+		return s, err
+	}
 	for i, d := range dirs {
 		if errs[i] != nil {
 			rep.addUnread(state.PartLogDirs, fmt.Sprint(d.Broker), errs[i])
@@ -328,7 +344,7 @@ func (rep *Report) readSizes(ctx context.Context, c Cluster, snap *state.Snapsho
 			}
 		}
 	}
-	return s, err
+	return s, nil
 }
 
 // savedSizes returns the sizes that a snapshot file has. The sizes of brokers are estimates. The sizes of replicas
@@ -379,7 +395,7 @@ func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, bytes
 		m.Ours = recorded.OwnsMove(tp, m.Target)
 		for _, b := range p.Adding {
 			c := Copy{Broker: b, Alive: slices.Contains(alive, b), InSync: slices.Contains(p.ISR, b)}
-			copied, isKnown := bytesOf[replica{tp, b}]
+			copied, isKnown := bytesOf[replica{tp, b}] // If the size is unknown, totalToCopy gets 0 copied bytes.
 			if isKnown {
 				c.Bytes = &copied
 			}
@@ -442,7 +458,7 @@ func (rep *Report) addRates(previous *Report) {
 func (rep *Report) addBrokers(snap *state.Snapshot, bytesOf map[state.BrokerID]int64) {
 	loads := snap.Loads()
 	for _, b := range snap.Brokers {
-		s := Broker{
+		entry := Broker{
 			ID:       b.ID,
 			Rack:     b.Rack,
 			Alive:    b.Alive,
@@ -452,9 +468,9 @@ func (rep *Report) addBrokers(snap *state.Snapshot, bytesOf map[state.BrokerID]i
 			LogDirs:  []LogDir{},
 		}
 		if n, ok := bytesOf[b.ID]; ok {
-			s.Bytes = &n
+			entry.Bytes = &n
 		}
-		rep.Brokers = append(rep.Brokers, s)
+		rep.Brokers = append(rep.Brokers, entry)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -22,7 +21,7 @@ type Report struct {
 	Tool      string    `json:"tool"`
 	ClusterID string    `json:"cluster_id"`
 	TakenAt   time.Time `json:"taken_at"`
-	// TrafficSeconds is the length of the period over which traffic was measured.
+	// TrafficSeconds is the requested period of the rates. The rates of a Topic can cover a shorter period.
 	TrafficSeconds int64 `json:"traffic_seconds,omitempty"`
 	// Topics is sorted by size, the largest first.
 	Topics []Topic `json:"topics"`
@@ -36,7 +35,7 @@ type Report struct {
 // Load is the size and the traffic of one or more topics. Unknown figures are nil.
 type Load struct {
 	Partitions int `json:"partitions"`
-	// Bytes counts each partition once, and StoredBytes counts all replicas.
+	// Bytes counts each partition once. StoredBytes counts each replica, except those that a move is removing.
 	Bytes       *int64 `json:"bytes,omitempty"`
 	StoredBytes *int64 `json:"stored_bytes,omitempty"`
 	Writes      *int64 `json:"write_bytes_per_second,omitempty"`
@@ -112,28 +111,26 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 	}
 	usage := findings.NewUsage(d, s)
 	for i := range s.Topics {
-		if !o.selects(d, &s.Topics[i]) {
+		t := &s.Topics[i]
+		if !o.selects(d, t) {
 			continue
 		}
-		t := describe(d, &s.Topics[i], permissions)
-		t.ManagedBy = usage.ManagerOf(t.Name).Name
+		row := describe(d, t, permissions)
+		row.ManagedBy = usage.ManagerOf(t.Name).Name
 		isAskedForByName := slices.Equal(o.Globs, []string{t.Name})
 		if isAskedForByName && !o.ByTeam {
-			t.Details = detailsOf(d, &s.Topics[i])
+			row.Details = detailsOf(d, t)
 		}
-		isUsed := isPositive(t.Writes) || isPositive(t.Reads) || len(s.Topics[i].Members) > 0
-		coversWholePeriod := t.TrafficSeconds >= r.TrafficSeconds
-		isFullyMeasured := t.Writes != nil && t.Reads != nil && coversWholePeriod
-		if o.Idle && isUsed {
-			continue
-		}
-		if o.Idle && !isFullyMeasured {
+		switch {
+		case o.Idle && showsUse(row, t): // The topic is not idle, so it is left out.
+		case o.Idle && !hasCompleteRates(row, r.TrafficSeconds):
 			r.Unmeasured++
-			continue
+		default:
+			r.Topics = append(r.Topics, row)
 		}
-		r.Topics = append(r.Topics, t)
 	}
-	if o.Idle && r.Unmeasured > 0 && !hasRates(s) {
+	// Missing traffic is an error only if some topic could be idle. A topic with subscribers never is.
+	if r.Unmeasured > 0 && !hasRates(s) {
 		return nil, errors.New("the traffic is unknown, so ballast cannot find idle topics\nMeasure it with -traffic day")
 	}
 	slices.SortStableFunc(r.Topics, func(a, b Topic) int { return largestFirst(a.Load, b.Load) })
@@ -141,6 +138,17 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 		r.Teams = byTeam(r.Topics)
 	}
 	return r, nil
+}
+
+// showsUse reports whether a topic is known to be written or read, or has a consumer that subscribes to it.
+func showsUse(row Topic, t *state.Topic) bool {
+	return isPositive(row.Writes) || isPositive(row.Reads) || len(t.Members) > 0
+}
+
+// hasCompleteRates reports whether a topic's rates are known for the whole requested period. Only then do rates of 0
+// prove that the topic is idle. For example, one quiet hour says nothing about the rest of a day.
+func hasCompleteRates(row Topic, requestedSeconds int64) bool {
+	return row.Writes != nil && row.Reads != nil && row.TrafficSeconds >= requestedSeconds
 }
 
 func (o Options) check(d *config.Desired, s *state.Snapshot) error {
@@ -158,7 +166,8 @@ func (o Options) check(d *config.Desired, s *state.Snapshot) error {
 	return nil
 }
 
-// Needs reports whether Make needs a topic in its snapshot. It looks only at the topic's name and replicas.
+// Needs reports whether the snapshot for Make must include a topic. Callers use it to avoid reading the other topics.
+// It looks only at the topic's name and replicas, so it works before the rest of the topic is read.
 // MirrorMaker's own topics are always needed, since they show which topics it manages.
 func (o Options) Needs(d *config.Desired, t *state.Topic) bool {
 	return o.selects(d, t) || specialtopics.MirrorAlias(t.Name) != ""
@@ -185,10 +194,8 @@ func describe(d *config.Desired, t *state.Topic, permissions *state.Authorizer) 
 	users := findings.UsersOf(t)
 	size := t.Size()
 	var stored int64
-	shortestPeriod := time.Duration(math.MaxInt64)
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		shortestPeriod = min(shortestPeriod, p.TrafficPeriod)
 		stored += p.Size.Bytes * int64(len(p.Target()))
 	}
 	row := Topic{
@@ -209,14 +216,26 @@ func describe(d *config.Desired, t *state.Topic, permissions *state.Authorizer) 
 		remote := t.RemoteSize()
 		row.Tiered, row.RemoteBytes = true, ifKnown(remote.Bytes, remote.Known)
 	}
-	if users.Writes.Known && len(t.Partitions) > 0 {
-		row.TrafficSeconds = int64(shortestPeriod.Seconds())
+	if users.Writes.Known {
+		row.TrafficSeconds = int64(shortestPeriodOf(t).Seconds())
 	}
 	if permissions != nil {
 		row.Writers = permissions.On(state.Resource{Kind: state.OnTopic, Name: t.Name}).Principals(state.OpWrite)
 		row.Readers = permissions.On(state.Resource{Kind: state.OnTopic, Name: t.Name}).Principals(state.OpRead)
 	}
 	return row
+}
+
+// shortestPeriodOf returns the shortest period that the rates of any partition cover, or 0 if there are no partitions.
+func shortestPeriodOf(t *state.Topic) time.Duration {
+	if len(t.Partitions) == 0 {
+		return 0
+	}
+	shortest := t.Partitions[0].TrafficPeriod
+	for i := range t.Partitions {
+		shortest = min(shortest, t.Partitions[i].TrafficPeriod)
+	}
+	return shortest
 }
 
 func ifKnown(n int64, known bool) *int64 {

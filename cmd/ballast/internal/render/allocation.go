@@ -45,6 +45,7 @@ func allocationTitle(d *allocation.Document) string {
 // allocatorName returns the heading of Kafka's column, which names the allocator and its inputs.
 func allocatorName(d *allocation.Document) string {
 	// Kafka's striped allocator takes a random seed. The other allocator takes a start index and a shift.
+	// So the document has either Seed, or both Start and Shift.
 	if d.Seed != nil {
 		return fmt.Sprintf("Kafka %s, seed %d", d.Allocator, *d.Seed)
 	}
@@ -100,56 +101,64 @@ func stateWord(b allocation.Broker) string {
 	return "alive"
 }
 
-// figureFacts returns the figures that rate a placement, always in the same order. Counts of problems, such
-// as replicas on dead brokers, have an empty text if they are 0.
-func figureFacts(f *allocation.Figures) []layout.Fact {
-	ifAny := func(n int) string {
-		if n == 0 {
-			return ""
-		}
-		return strconv.Itoa(n)
-	}
-	uneven := ""
-	if f.UnevenRacks != nil {
-		uneven = strconv.Itoa(*f.UnevenRacks)
-	}
-	return []layout.Fact{
-		{Label: "replicas of the topic per broker", Text: rangeWords(&f.Replicas)},
-		{Label: "leaders of the topic per broker", Text: rangeWords(&f.Leaders)},
-		{Label: "largest excess over an even share", Text: fmt.Sprintf("%.1f", f.AboveShare)},
-		{Label: "brokers without a replica", Text: strconv.Itoa(f.Unused)},
-		{Label: "partitions spread unevenly over racks", Text: uneven},
-		{Label: "replicas on dead brokers", Text: ifAny(f.Dead)},
-		{Label: "replicas on draining brokers", Text: ifAny(f.Draining)},
-		{Label: "replicas outside the topic's rules", Text: ifAny(f.Outside)},
-		{Label: "replicas of all topics per broker", Text: rangeWords(f.AllReplicas)},
-		{Label: "leaders of all topics per broker", Text: rangeWords(f.AllLeaders)},
-	}
+// figureRow is a row of the table that compares the two placements.
+type figureRow struct {
+	label string
+	// text returns the row's figure for one placement, or "" if there is nothing to report.
+	text func(f *allocation.Figures) string
 }
 
-// writeFigures compares the figures of both placements in a table. A row such as "replicas on dead brokers" is left out
-// if it is empty for both. Below the table, it sums up Kafka's random placements, if there are any.
+// figureRows are the figures that rate a placement, in the order of the table.
+var figureRows = []figureRow{
+	{"replicas of the topic per broker", func(f *allocation.Figures) string { return rangeWords(&f.Replicas) }},
+	{"leaders of the topic per broker", func(f *allocation.Figures) string { return rangeWords(&f.Leaders) }},
+	{"largest excess over an even share", func(f *allocation.Figures) string { return fmt.Sprintf("%.1f", f.AboveShare) }},
+	{"brokers without a replica", func(f *allocation.Figures) string { return strconv.Itoa(f.Unused) }},
+	{"partitions spread unevenly over racks", unevenRacksText},
+	{"replicas on dead brokers", func(f *allocation.Figures) string { return problemCountText(f.Dead) }},
+	{"replicas on draining brokers", func(f *allocation.Figures) string { return problemCountText(f.Draining) }},
+	{"replicas outside the topic's rules", func(f *allocation.Figures) string { return problemCountText(f.Outside) }},
+	{"replicas of all topics per broker", func(f *allocation.Figures) string { return rangeWords(f.AllReplicas) }},
+	{"leaders of all topics per broker", func(f *allocation.Figures) string { return rangeWords(f.AllLeaders) }},
+}
+
+func unevenRacksText(f *allocation.Figures) string {
+	if f.UnevenRacks == nil {
+		return ""
+	}
+	return strconv.Itoa(*f.UnevenRacks)
+}
+
+// problemCountText returns a number of problems as text, or "" if there are none.
+func problemCountText(n int) string {
+	if n == 0 {
+		return ""
+	}
+	return strconv.Itoa(n)
+}
+
+// hasText reports whether a placement has something to report in this row.
+func (r figureRow) hasText(f *allocation.Figures) bool { return f != nil && r.text(f) != "" }
+
+// cell returns what the table shows for a placement. f is nil if the allocator could not place the topic.
+func (r figureRow) cell(f *allocation.Figures) string {
+	if f == nil {
+		return "-"
+	}
+	return cmp.Or(r.text(f), "0")
+}
+
+// writeFigures compares the figures of both placements in a table. It leaves out a row such as "replicas on dead
+// brokers" if neither placement has anything to report there. Below the table, it sums up Kafka's random placements,
+// if there are any.
 func writeFigures(t *layout.Writer, d *allocation.Document) {
 	if d.Kafka == nil && d.Ballast == nil {
 		return
 	}
 	rows := layout.NewTable(layout.Left("across eligible brokers"), layout.Right("Kafka"), layout.Right("ballast"))
-	none := &allocation.Figures{} // This supplies the row labels for an allocator that could not place the topic.
-	kafkaFacts := figureFacts(cmp.Or(d.Kafka, none))
-	ballastFacts := figureFacts(cmp.Or(d.Ballast, none))
-	cell := func(f *allocation.Figures, text string) string {
-		if f == nil { // This allocator could not place the topic.
-			return "-"
-		}
-		if text == "" { // The row is shown because the other column has a value.
-			return "0"
-		}
-		return text
-	}
-	for i := range kafkaFacts {
-		kafkaText, ballastText := kafkaFacts[i].Text, ballastFacts[i].Text
-		if kafkaText != "" || ballastText != "" {
-			rows.Add(kafkaFacts[i].Label, cell(d.Kafka, kafkaText), cell(d.Ballast, ballastText))
+	for _, row := range figureRows {
+		if row.hasText(d.Kafka) || row.hasText(d.Ballast) {
+			rows.Add(row.label, row.cell(d.Kafka), row.cell(d.Ballast))
 		}
 	}
 	t.Table("  ", rows)

@@ -32,7 +32,8 @@ func concernsBrokers(p *plans.Plan) bool {
 }
 
 // writeBrokers writes the table of the brokers that a plan changes. If there are too many, it shows those that
-// change most, and adds a line with the highest usage of any broker.
+// change most, and adds a line with the highest usage of any broker. It writes nothing if the plan moves nothing.
+// Without -full, it also writes nothing unless concernsBrokers is true.
 func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	affected := slices.DeleteFunc(slices.Clone(p.Brokers), isUnaffected)
 	if !p.MovesReplicasOrLeaders() || len(affected) == 0 {
@@ -67,18 +68,21 @@ func relativeChange(b plans.Broker) float64 {
 		fractionChanged(float64(b.Before.Leaders), float64(b.After.Leaders))
 }
 
-// writeFoldedBrokers writes that n brokers are left out. The last argument describes them, such as "with
-// smaller changes".
-func writeFoldedBrokers(t *layout.Writer, n int, which string) {
+// writeFoldedBrokers writes that n brokers are left out. The description is a phrase such as
+// "with smaller changes".
+func writeFoldedBrokers(t *layout.Writer, n int, description string) {
 	if n > 0 {
-		t.Line("  … %s %s; use -full to see all", more(n, "broker"), which)
+		t.Line("  … %s %s; use -full to see all", more(n, "broker"), description)
 	}
 }
 
+// isUnaffected reports whether a plan leaves a broker as it is, both during the run and afterwards.
 func isUnaffected(b plans.Broker) bool {
-	before := loadOf(b.Before)
-	sameLoad := before == loadOf(b.After) && before == loadOf(b.Peak)
-	return sameLoad && reflect.DeepEqual(b.Before.Usage, b.After.Usage) && b.BytesIn+b.BytesOut == 0
+	held := loadOf(b.Before) // loadOf has only the bytes, replicas and leaders.
+	holdsTheSame := held == loadOf(b.Peak) && held == loadOf(b.After)
+	hasSameUsage := reflect.DeepEqual(b.Before.Usage, b.After.Usage) // A Usage has pointers, so == would not do.
+	copiesNothing := b.BytesIn+b.BytesOut == 0
+	return holdsTheSame && hasSameUsage && copiesNothing
 }
 
 // highest returns the n items with the highest weights. They keep the order that they have in the list.
@@ -171,6 +175,11 @@ func (m measure) change(b plans.Broker) string {
 	return arrow(m.text(b.Before.Usage), m.text(b.After.Usage))
 }
 
+// compare orders two usages by this measure. Unknown values come first.
+func (m measure) compare(a, b state.Usage) int {
+	return cmp.Compare(valueOr(m.value(a), -1), valueOr(m.value(b), -1))
+}
+
 // estimateMark precedes a figure that is an estimate.
 const estimateMark = "~"
 
@@ -182,11 +191,6 @@ func approximately(isEstimate bool) string {
 	return ""
 }
 
-// compare orders two usages by this measure. Unknown values come first.
-func (m measure) compare(a, b state.Usage) int {
-	return cmp.Compare(valueOr(m.value(a), -1), valueOr(m.value(b), -1))
-}
-
 func valueOr[T any](v *T, otherwise T) T {
 	if v == nil {
 		return otherwise
@@ -194,8 +198,18 @@ func valueOr[T any](v *T, otherwise T) T {
 	return *v
 }
 
-// brokerTable returns the table of a plan's brokers. It leaves out the columns that would be empty for all
-// brokers. A narrow terminal also hides Optional columns: Optional(6) first, and Optional(1) last.
+// These are the ranks of the optional columns of brokerTable. A narrow terminal hides the highest rank first. The order
+// is a rough judgement of what a reader misses least.
+const (
+	rankLocationAndTraffic = iota + 1
+	rankData
+	rankReceives
+	rankPeakData
+	rankPeakReplicas
+	rankSends
+)
+
+// brokerTable returns the table of a plan's brokers. It leaves out the columns that would be empty for all brokers.
 func brokerTable(list []plans.Broker) (t layout.Table) {
 	type row = plans.Broker
 	anyRow := func(has func(row) bool) bool { return slices.ContainsFunc(list, has) }
@@ -203,27 +217,27 @@ func brokerTable(list []plans.Broker) (t layout.Table) {
 
 	add(layout.Right("broker"), func(b row) any { return int32(b.ID) })
 	if anyRow(func(b row) bool { return b.Site != "" }) {
-		add(layout.Left("site").Optional(1), func(b row) any { return quoteIfNeeded(b.Site) })
+		add(layout.Left("site").Optional(rankLocationAndTraffic), func(b row) any { return quoteIfNeeded(b.Site) })
 	}
-	add(layout.Left("rack").Optional(1), func(b row) any { return quoteIfNeeded(b.Rack) })
+	add(layout.Left("rack").Optional(rankLocationAndTraffic), func(b row) any { return quoteIfNeeded(b.Rack) })
 	add(layout.Left("replicas"), func(b row) any { return arrowInt(b.Before.Replicas, b.After.Replicas) })
 	if anyRow(func(b row) bool { return b.Peak.Replicas > max(b.Before.Replicas, b.After.Replicas) }) {
-		add(layout.Right("peak").Optional(5), func(b row) any { return b.Peak.Replicas })
+		add(layout.Right("peak").Optional(rankPeakReplicas), func(b row) any { return b.Peak.Replicas })
 	}
 	add(layout.Left("leaders"), func(b row) any { return arrowInt(b.Before.Leaders, b.After.Leaders) })
 	if anyRow(func(b row) bool { return b.Before.Bytes+b.After.Bytes > 0 }) {
-		add(layout.Left("data").Optional(2), func(b row) any {
+		add(layout.Left("data").Optional(rankData), func(b row) any {
 			return arrow(phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes))
 		})
 	}
 	if anyRow(func(b row) bool { return b.Peak.Bytes > max(b.Before.Bytes, b.After.Bytes) }) {
-		add(layout.Right("peak").Optional(4), func(b row) any { return phrase.Bytes(b.Peak.Bytes) })
+		add(layout.Right("peak").Optional(rankPeakData), func(b row) any { return phrase.Bytes(b.Peak.Bytes) })
 	}
 	for _, m := range measures {
 		if anyRow(func(b row) bool { return m.value(b.Before.Usage) != nil }) {
 			column := layout.Left(m.head)
 			if m.isTraffic {
-				column = column.Optional(1)
+				column = column.Optional(rankLocationAndTraffic)
 			}
 			add(column, func(b row) any { return m.change(b) })
 		}
@@ -245,31 +259,17 @@ func transferColumns(list []plans.Broker) (receives, sends layout.Column) {
 		out = max(out, list[i].BytesOut)
 	}
 	if out > in {
-		return layout.Right("receives").Optional(3), layout.Right("sends")
+		return layout.Right("receives").Optional(rankReceives), layout.Right("sends")
 	}
-	return layout.Right("receives"), layout.Right("sends").Optional(6)
+	return layout.Right("receives"), layout.Right("sends").Optional(rankSends)
 }
 
 // writeStatusBrokers writes the brokers of a live cluster. If there are many, it writes those that
 // are down or far from the average, such as a full, a new or a draining one.
 func writeStatusBrokers(t *layout.Writer, all []status.Broker) {
-	var average [4]float64 // the average of each of the loadFigures
-	for _, b := range all {
-		for i, v := range loadFigures(b) {
-			average[i] += v / float64(len(all))
-		}
-	}
-	largestDeviation := func(b status.Broker) (deviation float64) {
-		if !b.Alive {
-			return math.Inf(1)
-		}
-		for i, v := range loadFigures(b) {
-			relativeDistance := math.Abs(v-average[i]) / max(1, average[i])
-			deviation = max(deviation, relativeDistance)
-		}
-		return deviation
-	}
-	shown := highest(all, t.ShownCount(len(all), layout.FoldBrokers), largestDeviation)
+	average := averageFigures(all)
+	deviation := func(b status.Broker) float64 { return largestDeviation(b, average) }
+	shown := highest(all, t.ShownCount(len(all), layout.FoldBrokers), deviation)
 	t.Table("  ", statusBrokerTable(shown))
 	writeFoldedBrokers(t, len(all)-len(shown), "closer to the average")
 	if lists.All(all, func(b status.Broker) bool { return b.NetworkIn == nil }) {
@@ -277,6 +277,42 @@ func writeStatusBrokers(t *layout.Writer, all []status.Broker) {
 	}
 	writeUsageNote(t, statusUsages(all))
 	t.Blank()
+}
+
+// statusFigures has the figures by which brokers are compared: bytes, disk use, traffic in and traffic out.
+type statusFigures [4]float64
+
+// statusFiguresOf returns the figures of a broker. Unknown figures count as 0.
+func statusFiguresOf(b status.Broker) statusFigures {
+	return statusFigures{
+		float64(valueOr(b.Bytes, 0)),
+		valueOr(b.DiskPercent, 0),
+		float64(valueOr(b.NetworkIn, 0)),
+		float64(valueOr(b.NetworkOut, 0)),
+	}
+}
+
+// averageFigures returns the average of each figure over all brokers.
+func averageFigures(all []status.Broker) (average statusFigures) {
+	for _, b := range all {
+		for i, v := range statusFiguresOf(b) {
+			average[i] += v / float64(len(all))
+		}
+	}
+	return average
+}
+
+// largestDeviation returns how far a broker's most unusual figure is from the average, as a fraction of that average.
+// For example, a disk use of 75 % deviates by 0.5 from an average of 50 %. A broker that is down deviates most.
+func largestDeviation(b status.Broker, average statusFigures) (largest float64) {
+	if !b.Alive {
+		return math.Inf(1)
+	}
+	for i, v := range statusFiguresOf(b) {
+		deviation := math.Abs(v-average[i]) / max(1, average[i]) // The 1 avoids a division by 0.
+		largest = max(largest, deviation)
+	}
+	return largest
 }
 
 func statusUsages(list []status.Broker) []state.Usage {
@@ -300,12 +336,13 @@ func usageNote(usages []state.Usage) string {
 	if firstWithTraffic < 0 {
 		return ""
 	}
-	showsEstimate := func(u state.Usage) bool {
-		return slices.ContainsFunc(measures, func(m measure) bool {
-			return strings.HasPrefix(m.text(u), estimateMark)
-		})
-	}
-	return trafficNote(usages[firstWithTraffic].Seconds, slices.ContainsFunc(usages, showsEstimate))
+	return trafficNote(usages[firstWithTraffic].Seconds, slices.ContainsFunc(usages, showsEstimateMark))
+}
+
+// showsEstimateMark reports whether any figure of a usage is written with estimateMark. Checking u.Approximate is not
+// enough, because a tiny rate is written as "<0.1", without the mark.
+func showsEstimateMark(u state.Usage) bool {
+	return slices.ContainsFunc(measures, func(m measure) bool { return strings.HasPrefix(m.text(u), estimateMark) })
 }
 
 // trafficNote returns a sentence that says which period the traffic rates cover, or "" if that is unknown.
@@ -318,17 +355,6 @@ func trafficNote(seconds int64, hasApproximate bool) string {
 		note += " Rates with ~ are estimates."
 	}
 	return note
-}
-
-// loadFigures returns the figures that decide how far a broker is from the average. Unknown figures count as
-// 0.
-func loadFigures(b status.Broker) [4]float64 {
-	return [4]float64{
-		float64(valueOr(b.Bytes, 0)),
-		valueOr(b.DiskPercent, 0),
-		float64(valueOr(b.NetworkIn, 0)),
-		float64(valueOr(b.NetworkOut, 0)),
-	}
 }
 
 // statusBrokerTable returns the table of a live cluster's brokers.

@@ -15,7 +15,7 @@ import (
 // leaders, and the verdict.
 func Check(w io.Writer, r *check.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		writeBriefNotices(t, r.Findings)
+		writeBriefNotices(t, r.Findings) // These are other problems of the cluster, which do not affect the verdict.
 		for _, f := range r.Reasons {
 			writeFinding(t, layout.Red, "", f)
 		}
@@ -28,7 +28,7 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 			t.Blank()
 		}
 		problems := phrase.Count(len(r.Reasons), "problem")
-		asksAboutRestart := len(r.Without) > 0
+		asksAboutRestart := len(r.Without) > 0 // Without lists the nodes that would stop.
 		switch {
 		case r.Removable:
 			t.Paragraph(layout.Green, "Safe to restart or remove "+phrase.Brokers(r.Without)+".")
@@ -71,7 +71,8 @@ func writeLeaderChanges(t *layout.Writer, changes []check.LeaderChange) {
 	layout.AddColumn(&rows, shown, layout.Right("broker"), func(b row) any { return int32(b.Broker) })
 	layout.AddColumn(&rows, shown, layout.Left("rack"), func(b row) any { return quoteIfNeeded(b.Rack) })
 	layout.AddColumn(&rows, shown, layout.Left("leaders"), func(b row) any { return arrowInt(b.Before, b.After) })
-	// OutBefore and OutAfter are set either in all rows or in none.
+	// The column "sends" needs a broker with notable traffic. If one row has rates, then all rows have both OutBefore
+	// and OutAfter, so these pointers are not nil.
 	if slices.ContainsFunc(sorted, func(b row) bool { return valueOr(b.OutAfter, 0) >= idleTraffic }) {
 		layout.AddColumn(&rows, shown,
 			layout.Left("sends"), func(b row) any { return arrow(perSecond(*b.OutBefore), perSecond(*b.OutAfter)) })

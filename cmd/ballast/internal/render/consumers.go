@@ -19,9 +19,8 @@ import (
 	"ballast/state"
 )
 
+// Without -full, these constants limit the members that are shown per group, and the ranges of partitions per member.
 const (
-	// Without -full, these constants limit the members that are shown per group, and the ranges of partitions
-	// per member.
 	foldMembers = 24
 	foldRanges  = 4
 )
@@ -57,14 +56,16 @@ func ConsumersMarkdown(w io.Writer, d *consumers.Document) error {
 	return err
 }
 
-// writeWhyNoGroups explains an empty list of groups.
+// hasPlan reports whether the document is about a plan. d.Plan is the digest of that plan.
+func hasPlan(d *consumers.Document) bool { return d.Plan != "" }
+
+// writeWhyNoGroups explains an empty list of groups. It writes nothing for a plan that changes no partition count,
+// because the line from writePlanEffect is explanation enough.
 func writeWhyNoGroups(t *layout.Writer, d *consumers.Document) {
 	switch {
-	case d.Plan == "":
+	case !hasPlan(d):
 		t.Line("No consumer groups found that ballast has permission to see.")
-	case len(d.Topics) == 0:
-		// writePlanEffect has already said that the plan adds or deletes no partitions.
-	default:
+	case len(d.Topics) > 0:
 		t.Line("The plan affects none of the consumer groups that ballast has permission to see.")
 	}
 }
@@ -72,7 +73,7 @@ func writeWhyNoGroups(t *layout.Writer, d *consumers.Document) {
 // writePlanEffect writes the topics whose number of partitions the plan changes, or says that there is no plan.
 func writePlanEffect(t *layout.Writer, d *consumers.Document) {
 	switch {
-	case d.Plan == "":
+	case !hasPlan(d):
 		t.Line("There is no plan, so this report predicts the next rebalance for the topics as they are now.")
 	case len(d.Topics) == 0 && len(d.Groups) == 0:
 		t.Line("The plan adds or deletes no partitions. To see a group anyway: -group NAME")
@@ -112,18 +113,7 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 		t.Wrapped("  ", "Cannot read this group: "+g.Error+".")
 		return
 	}
-	isShareOrStreams := g.Type == state.ShareGroup || g.Type == state.StreamsGroup
-	switch {
-	case len(g.Forecasts) > 0:
-		for i := range g.Forecasts {
-			writeForecast(t, g, &g.Forecasts[i])
-		}
-	case g.Now != nil:
-		writePresentMembers(t, g)
-		t.Line("  Now: %s.", spreadWords(*g.Now))
-	case isShareOrStreams && len(g.Members) > 0:
-		writePresentMembers(t, g)
-	}
+	writeWhoReadsWhat(t, g)
 	if len(g.Unassigned) > 0 {
 		t.Wrapped("  ", "Not read by any member: "+partitionRanges(t, g.Unassigned)+".")
 	}
@@ -138,9 +128,31 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 	}
 }
 
-// writeForecast writes the predicted result of a group's next rebalance with one assignor.
+// writeWhoReadsWhat writes which member of a group reads which partitions, as far as that is known.
+func writeWhoReadsWhat(t *layout.Writer, g *consumers.Group) {
+	isShareOrStreams := g.Type == state.ShareGroup || g.Type == state.StreamsGroup
+	switch {
+	case len(g.Forecasts) > 0:
+		// Each forecast shows the present assignment too.
+		for i := range g.Forecasts {
+			writeForecast(t, g, &g.Forecasts[i])
+		}
+	case g.Now != nil:
+		// The present assignment is known, but no assignor could be predicted.
+		writePresentMembers(t, g)
+		t.Line("  Now: %s.", spreadWords(*g.Now))
+	case isShareOrStreams && len(g.Members) > 0:
+		// Kafka reports what these members read, but ballast computes neither g.Now nor forecasts for such a group.
+		writePresentMembers(t, g)
+	default:
+		// There is no assignment to show, for example because the group is empty or is rebalancing. g.Notes says why.
+	}
+}
+
+// writeForecast writes the predicted result of a group's next rebalance with one assignor. It relies on g.Now, which
+// every group with a forecast has.
 func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) {
-	if isAssignorInUse := f.Own; !isAssignorInUse {
+	if !f.Own { // The group uses another assignor now.
 		t.Line("  With assignor %s:", quoteIfNeeded(string(f.Assignor)))
 	}
 	writeForecastMembers(t, g, f.Members)
@@ -159,7 +171,7 @@ func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) 
 	switch {
 	case len(f.Moved)+len(f.Added)+len(f.Gone) == 0:
 		t.Line("  No member is affected.")
-	case f.Assignor == "cooperative-sticky": // This assignor rebalances incrementally (KIP-429).
+	case f.Assignor == consumers.CooperativeSticky: // This assignor rebalances incrementally (KIP-429).
 		t.Line("  The rebalance pauses only the partitions that move (%s).", phrase.Count(f.Rebalances, "rebalance"))
 	default:
 		t.Line("  All members pause during the rebalance, because this assignor is eager.")
@@ -224,7 +236,8 @@ func memberNames(g *consumers.Group, full bool) map[string]string {
 // uuidEnd matches the part of a trailing UUID that follows its first 8 hex digits.
 var uuidEnd = regexp.MustCompile(`(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-// partitionRanges describes a sorted list of partitions compactly, such as "orders 0-2,5; audit 1".
+// partitionRanges describes a sorted list of partitions compactly, such as "orders 0-2,5; audit 1". An empty list
+// gives "-". Unless t.Full is set, the text ends with "…" after foldRanges ranges.
 func partitionRanges(t *layout.Writer, list []state.TopicPartition) string {
 	isNext := func(a, b state.TopicPartition) bool { return b.Topic == a.Topic && b.Partition == a.Partition+1 }
 	var parts []string // Each part starts with its separator, such as "orders 0-2", ",5" and "; audit 1".

@@ -16,7 +16,7 @@ func UnifiedDiff(w io.Writer, name, before, after string, o layout.Options) erro
 			colour := layout.Plain
 			switch {
 			case strings.HasPrefix(line, "diff "):
-				continue
+				continue // The library begins with the line "diff NAME NAME", which diff -u does not print.
 			case strings.HasPrefix(line, "--- "), strings.HasPrefix(line, "+++ "):
 				colour = layout.Bold
 			case line[0] == '@':

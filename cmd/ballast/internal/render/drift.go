@@ -25,9 +25,7 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		for _, n := range r.UnreadWarnings {
 			writeNotice(t, n)
 		}
-		// If many topics have the same temporary difference, Summarize merges them into one item.
-		maxTopicsPerKind := t.ShownCount(len(r.Transient), layout.FoldItems)
-		transient := drift.Summarize(r.Transient, maxTopicsPerKind)
+		transient := summarizeTransient(t, r.Transient)
 		outages := lists.Filter(transient, drift.Item.IsOutage)
 		otherTransient := lists.Filter(transient, func(i drift.Item) bool { return !i.IsOutage() })
 		writeDifferences(t, "Outages (for their causes, run "+t.Mention(phrase.StatusCommand)+")", outages, layout.Red)
@@ -40,14 +38,20 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		writeDifferences(t, "Temporary differences", otherTransient, layout.Dim)
 		writeDifferences(t, "Left unchanged", r.Exempt, layout.Dim)
 		writeUndeclared(t, r.Undeclared)
-		// The principals to keep get one section, and the others get another.
-		shouldBeKept := func(p drift.UndeclaredPrincipal) bool { return p.Vital }
-		for _, group := range lists.GroupBy(r.Principals, shouldBeKept) {
-			writeUndeclaredPrincipals(t, group)
-		}
+		writePrincipalSections(t, r.Principals)
 		writeRecurringWarnings(t, recurring)
 		t.Paragraph(layout.Bold, driftSummary(r))
 	})
+}
+
+// summarizeTransient merges the temporary differences of one kind into a single item, if many topics have that kind.
+// For example, one broker that is down can leave hundreds of topics under-replicated.
+func summarizeTransient(t *layout.Writer, items []drift.Item) []drift.Item {
+	fitsWhole := t.ShownCount(len(items), layout.FoldItems) == len(items) // This is always true with -full.
+	if fitsWhole {
+		return items
+	}
+	return drift.Summarize(items, layout.FoldItems)
 }
 
 // writeRecurringWarnings writes the number of warnings that recur in every run. With -full, it lists them.
@@ -130,9 +134,18 @@ func writeUndeclared(t *layout.Writer, topics []drift.UndeclaredTopic) {
 	t.Blank()
 }
 
-// writeUndeclaredPrincipals writes the principals whose ACLs no block manages. Those with the widest access
-// come first. The list must not be empty, and the field Vital must be the same in all entries.
-func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipal) {
+// writePrincipalSections writes the principals whose ACLs no block manages, in up to two sections. One has the vital
+// principals, whose ACLs should be kept, and one has the others. The section of list[0] comes first.
+func writePrincipalSections(t *layout.Writer, list []drift.UnmanagedGrantee) {
+	isVital := func(p drift.UnmanagedGrantee) bool { return p.Vital }
+	for _, section := range lists.GroupBy(list, isVital) {
+		writeUndeclaredPrincipals(t, section)
+	}
+}
+
+// writeUndeclaredPrincipals writes one section for writePrincipalSections. The principals with the widest access come
+// first. The list must not be empty. All entries must have at least one ACL, and the same value of Vital.
+func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UnmanagedGrantee) {
 	if list[0].Vital {
 		t.Line("Undeclared ACLs that you should keep, because brokers, ballast or applications may depend on them:")
 	} else {
@@ -143,7 +156,7 @@ func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipa
 	for i := range list {
 		list[i].ACLs = slices.SortedStableFunc(slices.Values(list[i].ACLs), widestFirst)
 	}
-	slices.SortStableFunc(list, func(a, b drift.UndeclaredPrincipal) int { return widestFirst(a.ACLs[0], b.ACLs[0]) })
+	slices.SortStableFunc(list, func(a, b drift.UnmanagedGrantee) int { return widestFirst(a.ACLs[0], b.ACLs[0]) })
 	n := t.ShownCount(len(list), layout.FoldTopics)
 	for _, p := range list[:n] {
 		acls := phrase.Fold(p.ACLs, t.ShownCount(len(p.ACLs), layout.FoldSimilar), state.ACL.String)
@@ -201,19 +214,24 @@ func writeOpenChanges(t *layout.Writer, title string, open []drift.OpenChange) {
 	t.Folded("  ", len(open)-n, "change")
 }
 
-// driftSummary returns the last line of a drift report.
-func driftSummary(r *drift.Report) string {
-	line := "No drift"
+// driftVerdict returns the first words of the summary. If no drift was found, the words say how certain that is.
+func driftVerdict(r *drift.Report) string {
 	switch {
 	case r.Drifted:
-		line = "Drift: " + phrase.Count(len(r.Durable), "difference")
-	case r.Failed(): // An error affects the whole report.
-		line = "Drift is unknown"
-	case r.Errored: // The errors are only in the files of some teams. The rest was compared.
-		line = "No drift found"
+		return "Drift: " + phrase.Count(len(r.Durable), "difference")
+	case r.Failed(): // There are errors, and they affect the whole report.
+		return "Drift is unknown"
+	case r.Errored: // There are errors, but only in the files of some teams. The rest was compared.
+		return "No drift found"
 	case len(r.Unread) > 0:
-		line = "No drift in the parts that could be read"
+		return "No drift in the parts that could be read"
 	}
+	return "No drift"
+}
+
+// driftSummary returns the last line of a drift report.
+func driftSummary(r *drift.Report) string {
+	line := driftVerdict(r)
 	if n := len(r.Blocked); n > 0 {
 		line += ", " + phrase.Count(n, "blocked change")
 	}
@@ -233,7 +251,7 @@ func driftSummary(r *drift.Report) string {
 	if n := len(r.Undeclared); n > 0 {
 		line += " " + english.Plural(n, "topic is", "topics are") + " not declared."
 	}
-	byName := lists.GroupBy(r.Principals, func(p drift.UndeclaredPrincipal) string { return p.Principal })
+	byName := lists.GroupBy(r.Principals, func(p drift.UnmanagedGrantee) string { return p.Principal })
 	if n := len(byName); n > 0 {
 		line += " " + english.Plural(n, "principal has", "principals have") + " undeclared ACLs."
 	}

@@ -33,11 +33,11 @@ func TestDriftSaysWhatDiffersAndWhatIsUnknown(t *testing.T) {
 
 func TestDriftHasASectionOnlyForWhatItFound(t *testing.T) {
 	pending := drift.OpenChange{Key: plans.TopicKey("a", plans.FieldExists, "")}
-	principal := drift.UndeclaredPrincipal{Grantee: config.Grantee{Principal: "User:old"}, ACLs: []state.ACL{{Operation: state.OpRead}}}
+	principal := drift.UnmanagedGrantee{Grantee: config.Grantee{Principal: "User:old"}, ACLs: []state.ACL{{Operation: state.OpRead}}}
 	for want, r := range map[string]drift.Report{
 		"Temporary differences: broker 2 is down":       {Transient: []drift.Item{{Kind: drift.DeadBroker, Detail: "broker 2 is down"}}},
 		"not drained To finish: ballast apply -resume":  {Durable: []drift.Item{{Detail: "not drained", Remedies: []diag.Remedy{{Purpose: "To finish", Command: phrase.ResumeCommand}}}}},
-		`absent_principal block): principal "User:old"`: {Principals: []drift.UndeclaredPrincipal{principal}},
+		`absent_principal block): principal "User:old"`: {Principals: []drift.UnmanagedGrantee{principal}},
 		"Merged, but pending: topic":                    {Pending: []drift.OpenChange{pending}},
 		"2 more changes":                                {Pending: slices.Repeat([]drift.OpenChange{pending}, layout.FoldTopics+2)},
 		"pending for 5m":                                {Pending: []drift.OpenChange{{Key: pending.Key, Cause: "pending", AgeSeconds: 300}}},

@@ -12,7 +12,8 @@ import (
 // It divides the lines into three lists:
 //   - electable: the preferred leader can be elected now.
 //   - blocked: the preferred leader is down or out of sync.
-//   - kept: the present leader stays, because the preferred one is demoted by leaders = false.
+//   - kept: the preferred leader should not lead, because it is in the list demoted. That list has the brokers whose
+//     broker block says `leaders = false`.
 func Elections(
 	snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID,
 ) (electable, blocked, kept []string) {

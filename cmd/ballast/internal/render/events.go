@@ -34,9 +34,10 @@ type Events struct {
 	mu  sync.Mutex
 	w   io.Writer
 	bar *progressbar.ProgressBar
-	// lastProgress is the time of the last progress event that was written, by the run's clock.
+	// lastProgress is the time of the last progress event that was written, by the run's clock. It is zero if the next
+	// progress event is due at once: at the start, and after admit has accepted an event of another kind.
 	lastProgress time.Time
-	// lastProgressWritten is the same moment by the wall clock. The two differ in a rehearsal.
+	// lastProgressWritten is when progress was last written, by the wall clock. The clocks differ in a rehearsal.
 	lastProgressWritten time.Time
 	// lastBlockers is the text that last explained why the run waits. It is kept so that it is not repeated.
 	lastBlockers string
@@ -63,20 +64,24 @@ func (v *Events) Event(e event.Event) {
 		v.moveBar(e)
 		return
 	}
-	if !v.claimLine(e) {
+	if !v.admit(e) {
 		return
 	}
 	if !isProgress {
-		// After any other line, the next progress event is written at once.
-		v.lastProgress = time.Time{}
+		v.lastProgress = time.Time{} // This makes the next progress event due at once.
 	}
 	if v.JSON {
 		e.At = e.At.UTC()
 		v.encode(e)
 		return
 	}
+	v.writeText(e)
+}
+
+// writeText writes an event to a text log. It skips the events that the result of the run repeats.
+func (v *Events) writeText(e event.Event) {
 	message := e.Message
-	blockers := ""
+	details := ""
 	switch e.Kind {
 	case event.Done, event.Stopped, event.Drained, event.ThrottleRestored:
 		// The result of the run, which is printed afterwards, has the same information.
@@ -86,17 +91,23 @@ func (v *Events) Event(e event.Event) {
 	case event.Warning:
 		message = "Warning: " + message
 	case event.GateWaiting:
-		message, blockers = v.describeGates(e)
+		message, details = v.describeGates(e)
 	default:
 	}
-	v.line(e.At, importantKinds[e.Kind], message)
-	fmt.Fprint(v.w, blockers)
+	colour := importantKinds[e.Kind] // All other kinds get layout.Plain.
+	v.line(e.At, colour, message)
+	fmt.Fprint(v.w, details)
 	_ = layout.Write(v.w, v.Options, func(t *layout.Writer) { t.Remedies(detailIndent, e.Remedies...) })
 }
 
-// claimLine counts an event against the limits on lines for progress, throttles and routine events. It returns true if
-// the event gets a line. It writes a notice when the routine events first exceed their limit.
-func (v *Events) claimLine(e event.Event) bool {
+// admit reports whether an event passes the four filters that keep the log short:
+//   - Progress passes only when it is due.
+//   - With -quiet, only importantKinds pass.
+//   - Changes of throttles are limited by admitThrottle.
+//   - Routine events are limited by admitRoutine, which writes a notice when they first exceed their limit.
+//
+// The filters remember the events that they have seen, so call admit only once per event.
+func (v *Events) admit(e event.Event) bool {
 	if e.Kind == event.Progressed {
 		if !v.isProgressDue(e) {
 			return false
@@ -175,7 +186,8 @@ const (
 	longWait    event.Kind = "waiting"
 )
 
-// importantKinds are the kinds of events that get a line even with -quiet. Each has the colour of its line.
+// importantKinds are the kinds of events that -quiet does not hide. Each has the colour of its line in a text log.
+// Done, Stopped and Drained are listed for the JSON log; writeText skips them.
 var importantKinds = map[event.Kind]layout.Style{
 	event.Failed:         layout.Red,
 	event.Stopped:        layout.Red,
@@ -197,54 +209,58 @@ func isImportantEvent(e event.Event) bool {
 	return isImportant
 }
 
-// describeGates returns the line that says that the run is waiting, and a text with the reasons. That text is "" if
-// the reasons are the same as last time.
-func (v *Events) describeGates(e event.Event) (message, blockers string) {
+// describeGates returns the line that says that the run is waiting, and the reasons as details to write below it. It
+// remembers the reasons, and returns "" as details if they are the same as last time.
+func (v *Events) describeGates(e event.Event) (message, details string) {
 	var b strings.Builder
 	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeBlockers(t, detailIndent, e.Blockers) })
-	message = "Waiting"
-	blockers = b.String()
-	if blockers == v.lastBlockers {
-		message = "Still waiting"
-		blockers = ""
-	} else {
-		v.lastBlockers = blockers
+	message = "Still waiting"
+	if reasons := b.String(); reasons != v.lastBlockers {
+		v.lastBlockers = reasons
+		message, details = "Waiting", reasons
 	}
 	gates := lists.SortedUnique(lists.Map(e.Blockers, func(b event.Blocker) string { return b.Gate }))
 	if len(gates) > 0 {
 		message += " at " + phrase.NounAndList("gate", "%s", gates)
 	}
 	waited, timeout := formatSeconds(int64(e.Waited)), formatSeconds(int64(e.Timeout))
-	return fmt.Sprintf("%s: %s of at most %s", message, waited, timeout), blockers
+	return fmt.Sprintf("%s: %s of at most %s", message, waited, timeout), details
 }
 
-// writeBlockers writes each reason to wait once, with the partitions that it affects and the advice for it.
+// writeBlockers writes each reason to wait once, with the partitions that it affects. If successive reasons have the
+// same advice, the advice is written only below the last of them.
 func writeBlockers(t *layout.Writer, indent string, list []event.Blocker) {
+	type reason struct{ why, advice string }
 	advice := func(b event.Blocker) string { return diag.Text(b.Do, b.Remedies) }
-	reasons := lists.GroupBy(list, func(b event.Blocker) [2]string { return [2]string{b.Why, advice(b)} })
-	n := t.ShownCount(len(reasons), layout.FoldItems)
-	for i, blockers := range reasons[:n] {
-		var names []string
-		for _, b := range blockers {
-			if b.Topic != "" {
-				names = append(names, partitionName(b.Topic, b.Partition))
-			}
-		}
-		line := blockers[0].Why
-		if len(names) > 0 {
-			line = t.List(names) + ": " + line
-		}
-		t.Wrapped(indent, line)
-		nextHasSameAdvice := i+1 < n && advice(reasons[i+1][0]) == advice(blockers[0])
+	groups := lists.GroupBy(list, func(b event.Blocker) reason { return reason{why: b.Why, advice: advice(b)} })
+	shown := groups[:t.ShownCount(len(groups), layout.FoldItems)]
+	for i, group := range shown {
+		t.Wrapped(indent, blockersLine(t, group))
+		first := group[0] // All blockers of a group have the same advice.
+		nextHasSameAdvice := i+1 < len(shown) && advice(shown[i+1][0]) == advice(first)
 		if nextHasSameAdvice {
-			continue // The advice is written once, below the last reason that shares it.
+			continue
 		}
-		if do := blockers[0].Do; do != "" {
-			t.Line("%s  %s", indent, do)
+		if first.Do != "" {
+			t.Line("%s  %s", indent, first.Do)
 		}
-		t.Remedies(indent+"  ", blockers[0].Remedies...)
+		t.Remedies(indent+"  ", first.Remedies...)
 	}
-	t.Folded(indent, len(reasons)-n, "reason")
+	t.Folded(indent, len(groups)-len(shown), "reason")
+}
+
+// blockersLine returns the reason that a group of blockers shares, after the partitions that they name, if any.
+func blockersLine(t *layout.Writer, group []event.Blocker) string {
+	var names []string
+	for _, b := range group {
+		if b.Topic != "" {
+			names = append(names, partitionName(b.Topic, b.Partition))
+		}
+	}
+	if len(names) == 0 {
+		return group[0].Why
+	}
+	return t.List(names) + ": " + group[0].Why
 }
 
 func (v *Events) encode(document any) {
@@ -358,6 +374,8 @@ func (v *Events) moveBar(e event.Event) {
 	if total <= 0 {
 		return
 	}
+	// The text matters more than the bar, so the bar gets only the columns beyond roomForText, which is a rough choice.
+	// On a terminal of up to 130 columns, the bar has its narrowest width.
 	const roomForText = 120
 	barWidth := clampBarWidth(v.LineWidth() - roomForText)
 	if v.bar == nil || v.bar.GetMax64() != total {

@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
@@ -18,32 +19,19 @@ import (
 // idleTraffic is the rate, in bytes per second, below which the traffic of a broker matters to no decision.
 const idleTraffic = 100_000
 
-// failoverWords says how a plan changes the load of the busiest broker after a failure. It returns "" if the
-// load hardly changes, or if the cluster is idle. If the traffic is unknown, it counts leaders instead.
+// failoverWords says how much the busiest broker would send during a failure, before and after a plan. It returns ""
+// if the plan makes no noticeable difference. If the traffic is unknown, it counts leaders instead.
 func failoverWords(impact *plans.FailoverImpact) string {
-	before, after := impact.TrafficBefore, impact.TrafficAfter
-	if before == nil || after == nil {
+	if impact.TrafficBefore == nil || impact.TrafficAfter == nil {
 		return failoverLeaderWords(impact.MostLeadersBefore, impact.MostLeadersAfter)
 	}
-	var cases []string
-	isNoticeable := false
-	addCase := func(failure string, peakBefore, peakAfter *state.Peak) {
-		from, to := perSecond(peakBefore.NetworkOut), perSecond(peakAfter.NetworkOut)
-		cases = append(cases, arrow(from, to)+" if "+failure)
-		isIdle := max(peakBefore.NetworkOut, peakAfter.NetworkOut) < idleTraffic
-		if from != to && !isIdle {
-			isNoticeable = true
-		}
-	}
-	addCase("a broker fails", before.Broker, after.Broker)
-	if before.Rack != nil && after.Rack != nil {
-		addCase("a rack fails", before.Rack, after.Rack)
-	}
-	if before.Site != nil && after.Site != nil {
-		addCase("a site fails", before.Site, after.Site)
-	}
-	if !isNoticeable {
+	changes := peakChanges(impact.TrafficBefore, impact.TrafficAfter)
+	if !slices.ContainsFunc(changes, peakChange.isNoticeable) {
 		return ""
+	}
+	var cases []string
+	for _, c := range changes {
+		cases = append(cases, arrow(perSecond(c.withoutPlan), perSecond(c.withPlan))+" if "+c.failure)
 	}
 	if last := len(cases) - 1; last > 0 {
 		cases[last] = "and " + cases[last]
@@ -51,16 +39,43 @@ func failoverWords(impact *plans.FailoverImpact) string {
 	return "Outgoing traffic of the busiest broker, before and after: " + strings.Join(cases, ", ")
 }
 
+// peakChange has the bytes per second that the busiest broker would send during one kind of failure.
+type peakChange struct {
+	failure               string // For example, "a rack fails".
+	withoutPlan, withPlan int64
+}
+
+// peakChanges returns a peakChange for each kind of failure that both forecasts have.
+func peakChanges(withoutPlan, withPlan *state.Failover) []peakChange {
+	changes := []peakChange{{"a broker fails", withoutPlan.Broker.NetworkOut, withPlan.Broker.NetworkOut}}
+	if withoutPlan.Rack != nil && withPlan.Rack != nil {
+		changes = append(changes, peakChange{"a rack fails", withoutPlan.Rack.NetworkOut, withPlan.Rack.NetworkOut})
+	}
+	if withoutPlan.Site != nil && withPlan.Site != nil {
+		changes = append(changes, peakChange{"a site fails", withoutPlan.Site.NetworkOut, withPlan.Site.NetworkOut})
+	}
+	return changes
+}
+
+// isNoticeable reports whether a change is worth showing. It is not if the broker is idle, or if both rates are
+// rounded to the same text, as in "50 MB/s -> 50 MB/s".
+func (c peakChange) isNoticeable() bool {
+	if max(c.withoutPlan, c.withPlan) < idleTraffic {
+		return false
+	}
+	return perSecond(c.withoutPlan) != perSecond(c.withPlan)
+}
+
 // failoverLeaderWords says how many partitions the busiest broker would lead after a failure, without and with a plan.
 // It returns "" if the number hardly changes.
-func failoverLeaderWords(before, after int) string {
+func failoverLeaderWords(withoutPlan, withPlan int) string {
 	const negligibleShare = 0.05
-	change := math.Abs(float64(after - before))
-	if change <= negligibleShare*float64(before) {
+	change := math.Abs(float64(withPlan - withoutPlan))
+	if change <= negligibleShare*float64(withoutPlan) {
 		return ""
 	}
 	return fmt.Sprintf("After the worst broker failure, the busiest broker would lead %s (%d without this plan)",
-		phrase.Count(after, "partition"), before)
+		phrase.Count(withPlan, "partition"), withoutPlan)
 }
 
 // failoverTable returns a table with the worst failure of a broker, a rack and a site. It returns no table if

@@ -15,6 +15,9 @@ import (
 )
 
 // This file builds the tables of log dirs that plans and status reports show for brokers with several of them.
+//
+// layout.Writer.Tables cuts a long table after layout.FoldBrokers rows. So the functions here sort a long table, to put
+// the log dirs that matter most into the rows that are shown.
 
 func logDirMoveColumns(extra ...layout.Column) []layout.Column {
 	return append([]layout.Column{layout.Right("broker"), layout.Left("partition"), layout.Left("log dir")}, extra...)
@@ -51,8 +54,8 @@ func planLogDirs(p *plans.Plan) []layout.TitledTable {
 	)
 }
 
-// brokersWithChangedLogDirs returns the brokers whose log dirs a plan fills or empties. If their table is too long to
-// be shown whole, the brokers that change most come first.
+// brokersWithChangedLogDirs returns the brokers whose log dirs a plan fills or empties. If they have more than
+// layout.FoldBrokers log dirs in total, the brokers that change most come first.
 func brokersWithChangedLogDirs(p *plans.Plan) []plans.Broker {
 	changedBytes := func(b plans.Broker) (bytes int64) {
 		for _, d := range b.LogDirs {
@@ -142,7 +145,7 @@ func logDirsOfMultiDirBrokers(r *status.Report) (dirs []brokerDir) {
 func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 	moves := layout.Table{Columns: logDirMoveColumns(layout.Left("copied"), layout.Left("started by").Optional(1))}
 	for _, m := range r.LogDirMoves {
-		progress := phrase.Bytes(m.Bytes) + " of " + sizeWords(m.Of)
+		progress := phrase.Bytes(m.Bytes) + " of " + sizeWords(m.LeaderBytes)
 		name := partitionName(m.Topic, m.Partition)
 		moves.Add(int32(m.Broker), name, arrow(m.From, m.To), progress, initiator(m.Ours, r.KnowsOwnMoves))
 	}
@@ -156,7 +159,7 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 	dirs := layout.NewTable(layout.Right("broker"), layout.Left("log dir"), layout.Right("replicas").Optional(1),
 		layout.Right("free"), layout.Right("disk"), layout.Left("state"))
 	for _, d := range list {
-		isContentUnknown := d.Replicas == nil
+		isContentUnknown := d.Replicas == nil // The report counts replicas only for log dirs that are online.
 		if isContentUnknown {
 			dirs.Add(int32(d.broker), d.Path, "", "", "", d.state())
 		} else {

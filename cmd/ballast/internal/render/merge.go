@@ -14,10 +14,10 @@ import (
 )
 
 // This file shows the settings that a pull request or its merge changes. A key (plans.Key) identifies one such
-// setting, such as the retention.ms of a topic.
+// setting, such as the retention.ms of a topic. A plans.KeyChange is a key with its old and its new value.
 
 // MergeNotes writes a line for each change that `apply -changed` does not apply, such as a conflict. It writes:
-//  1. all notes about this merge
+//  1. all notes that are not in the second list, such as those about this merge
 //  2. the changes that earlier merges left open (merged, but not yet applied), the newest first
 //
 // The second list is shortened, so that one team cannot flood the CI logs of all others.
@@ -26,8 +26,8 @@ func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 		earlier := lists.Filter(notes, isOfEarlierMerge)
 		slices.SortStableFunc(earlier, func(a, b merge.Note) int { return b.Opened.Compare(a.Opened) })
 		shown := t.ShownCount(len(earlier), layout.FoldTopics)
-		ofThisMerge := slices.DeleteFunc(slices.Clone(notes), isOfEarlierMerge)
-		for _, note := range slices.Concat(ofThisMerge, earlier[:shown]) {
+		others := slices.DeleteFunc(slices.Clone(notes), isOfEarlierMerge)
+		for _, note := range slices.Concat(others, earlier[:shown]) {
 			t.Line("%s", phrase.OneLine(note.String()))
 		}
 		t.Folded("", len(earlier)-shown, "open change")
@@ -40,10 +40,12 @@ func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 	})
 }
 
-// isOfEarlierMerge reports whether a note is about an open change that is neither new nor in this run's plan.
+// isOfEarlierMerge reports whether a note is about a change that an earlier merge left open, and that this run is not
+// responsible for. An example is another team's change that has been in conflict since last week.
 func isOfEarlierMerge(n merge.Note) bool {
 	isOpenChange := !n.Opened.IsZero()
-	return isOpenChange && !n.Own
+	isOfThisRun := n.Own // The change is new in this run, or this run's plan includes it.
+	return isOpenChange && !isOfThisRun
 }
 
 // CancelledChanges writes the merged changes that `ballast cancel` has stopped.
@@ -66,7 +68,8 @@ type changeLine struct {
 	text string
 	// keys are the changes that the line stands for.
 	keys []plans.KeyChange
-	// isCut is true if the text was shortened, or if characters in it were escaped.
+	// isCut is true if the text was shortened, or if characters in it were escaped. The Markdown comment
+	// then does not count an ACL in this line as shown.
 	isCut bool
 }
 
@@ -119,71 +122,107 @@ func topicOfKey(k plans.KeyChange) string {
 	return name
 }
 
-// groupAlike returns a group of keys for each line. Keys share a line if at least minShared topics have the same
-// low-risk change (see isLowRisk), as after an edit of a defaults block.
+// groupAlike returns a group of changes for each line. Most groups have one change. But an edit of a defaults block
+// can change the retention.ms of 200 topics in the same way, and these changes then form one group.
 func groupAlike(o layout.Options, keys []plans.KeyChange) [][]plans.KeyChange {
-	const minShared = 6
-	// generalized drops the topic from a change that can share a line. Such changes of two topics then compare equal.
-	generalized := func(k plans.KeyChange) plans.KeyChange {
-		_, isTopic := k.Address.Topic()
-		isTopicSetting := isTopic && k.Field != plans.FieldExists
-		if isTopicSetting && isLowRisk(&k) && !o.Full {
-			k.Address = ""
-		}
-		return k
-	}
-	count := map[plans.KeyChange]int{}
+	const minTopics = 6 // Fewer topics with the same change get a line each.
+	topicCount := map[plans.KeyChange]int{}
 	for _, k := range keys {
-		count[generalized(k)]++
+		if canShareLine(o, &k) {
+			topicCount[withoutTopic(k)]++
+		}
 	}
 	return lists.GroupBy(keys, func(k plans.KeyChange) plans.KeyChange {
-		if count[generalized(k)] >= minShared {
-			return generalized(k)
+		if canShareLine(o, &k) && topicCount[withoutTopic(k)] >= minTopics {
+			return withoutTopic(k)
 		}
 		return k
 	})
 }
 
+// canShareLine reports whether a change can share its line with the same change of other topics. Only a low-risk
+// change of a topic's setting can. With -full, each change has its own line.
+func canShareLine(o layout.Options, k *plans.KeyChange) bool {
+	_, isTopic := k.Address.Topic()
+	isTopicSetting := isTopic && k.Field != plans.FieldExists
+	return isTopicSetting && isLowRisk(k) && !o.Full
+}
+
+// withoutTopic returns a change without the name of its topic, so that the same change of two topics compares equal.
+func withoutTopic(k plans.KeyChange) plans.KeyChange {
+	k.Address = ""
+	return k
+}
+
+// keyLine words one change. The first byte of the result is always a sign: "+", "-" or "~".
 func keyLine(k *plans.KeyChange) string {
 	switch {
-	case k.Field == plans.FieldAbsent && k.Revokes():
-		return "- " + k.Words() + " is declared absent: it loses all ALLOW rules and quotas, but keeps its password"
 	case k.Field == plans.FieldAbsent:
-		return "~ " + k.Words() + " is no longer declared absent"
-	case k.Deny && k.Revokes(): // The sign shows the effect on access, so a new DENY rule gets "-".
-		return "- " + k.Words() + " is added"
-	case k.Deny:
-		return "+ " + k.Words() + " is removed, which widens access"
-	case k.Revokes():
-		return "- " + k.Words() + " is revoked"
-	case k.Field == plans.FieldACL:
-		return "+ " + k.Words() + " is granted"
+		return absentPrincipalLine(k)
+	case k.Field == plans.FieldACL, k.Deny:
+		return aclLine(k)
 	case k.Field == plans.FieldExists && k.After == plans.Present:
 		return "+ " + k.Words() + " is declared"
 	case k.Field == plans.FieldExists && k.After == plans.Absent:
 		return "- " + k.Words() + " is declared absent"
-	case k.After == "":
+	default:
+		return settingLine(k)
+	}
+}
+
+// absentPrincipalLine words the addition or the removal of an absent_principal block.
+func absentPrincipalLine(k *plans.KeyChange) string {
+	if k.Revokes() {
+		return "- " + k.Words() + " is declared absent: it loses all ALLOW rules and quotas, but keeps its password"
+	}
+	return "~ " + k.Words() + " is no longer declared absent"
+}
+
+// aclLine words the addition or the removal of an ACL. The sign shows the effect on access, so a new DENY rule gets
+// "-", and a removed DENY rule gets "+".
+func aclLine(k *plans.KeyChange) string {
+	if k.Deny {
+		if k.Revokes() {
+			return "- " + k.Words() + " is added"
+		}
+		return "+ " + k.Words() + " is removed, which widens access"
+	}
+	if k.Revokes() {
+		return "- " + k.Words() + " is revoked"
+	}
+	return "+ " + k.Words() + " is granted"
+}
+
+// settingLine words a change from the value k.Before to the value k.After. A value is "" if it is not declared.
+func settingLine(k *plans.KeyChange) string {
+	if k.After == "" {
 		return "~ " + k.Words() + " is no longer declared"
-	case len(changedRules(k)) > 0:
-		return "~ " + k.Address.Words() + ": " + strings.Join(changedRules(k), ", ")
-	case k.Before == "":
+	}
+	if rules := changedRules(k); len(rules) > 0 {
+		return "~ " + k.Address.Words() + ": " + strings.Join(rules, ", ")
+	}
+	if k.Before == "" {
 		return fmt.Sprintf("+ %s = %s", k.Words(), k.After)
-	case k.Before == k.After:
+	}
+	if k.Before == k.After { // For example, the balance block is unedited, but a broker has a new weight.
 		return "~ " + k.Words() + " runs again, because blocks that it depends on change"
 	}
 	return fmt.Sprintf("~ %s: %s -> %s", k.Words(), k.Before, k.After)
 }
 
-// shownKeys returns the settings that a pull request changes. It leaves out edits of the throttle and of the balance
-// block, because the diff of changed blocks already shows them.
+// shownKeys returns the changes for the list of the settings that a pull request changes.
 func shownKeys(p *plans.Plan) []plans.KeyChange {
-	return slices.DeleteFunc(slices.Clone(p.ReviewedKeys()), func(k plans.KeyChange) bool {
-		if k.Key == plans.BalanceKey {
-			isEdited := k.Before != k.After // An unedited balance block is a key if the balance runs again.
-			return isEdited
-		}
-		return k.Key == plans.ThrottleKey
-	})
+	return slices.DeleteFunc(slices.Clone(p.ReviewedKeys()), isLeftToBlockDiff)
+}
+
+// isLeftToBlockDiff reports whether a change is an edit of the throttle or of the balance block. The list of settings
+// omits these edits, because the diff of changed blocks already shows them.
+//
+// The balance can also change without an edit of its block. For example, a new weight of a broker makes the balance
+// run again. Before and After are then equal. The diff does not show that effect, so the list must show it.
+func isLeftToBlockDiff(k plans.KeyChange) bool {
+	isEditOfBalance := k.Key == plans.BalanceKey && k.Before != k.After
+	return isEditOfBalance || k.Key == plans.ThrottleKey
 }
 
 // markStyles has the style of a line of changes by its first character.
@@ -195,6 +234,7 @@ var markStyles = map[byte]layout.Style{
 	' ': layout.Dim,
 }
 
+// writeReviewedKeys writes the settings that a pull request changes, for the terminal.
 func writeReviewedKeys(t *layout.Writer, p *plans.Plan) {
 	keys := shownKeys(p)
 	if len(keys) == 0 {

@@ -12,8 +12,8 @@ import (
 	"ballast/planner/plans"
 )
 
-// This file orders, merges and writes notices. A notice is an error, a warning, or the announcement that a
-// change deletes data.
+// This file orders, merges and writes notices. A notice is a diagnostic as the user sees it: an error, a warning,
+// or the announcement that a change deletes data or affects clients.
 
 // allNotices returns the diagnostics of a plan, the most severe first.
 func allNotices(p *plans.Plan) []diag.Diagnostic {
@@ -31,7 +31,7 @@ func noticesByTopic(p *plans.Plan) map[string][]diag.Diagnostic {
 	return byTopic
 }
 
-// notices is like allNotices, but merges the notices that differ only in their topic.
+// notices is like allNotices, but merges similar notices about different topics. See diag.Group.
 func notices(p *plans.Plan) []diag.Diagnostic { return MergeSimilar(allNotices(p)) }
 
 // labelRank orders notices by their label, which is one of noticeLabels. Lower ranks come first.
@@ -65,19 +65,27 @@ func severityClass(d diag.Diagnostic) string {
 	return "warning"
 }
 
-// noticeLabels are the labels with which a notice can begin, the most severe first.
-var noticeLabels = []string{"Error", "Deletes data", "Affects clients", "Warning"}
+// These are the labels with which a notice can begin.
+const (
+	errorNoticeLabel   = "Error"
+	lossNoticeLabel    = "Deletes data"
+	clientsNoticeLabel = "Affects clients"
+	warningNoticeLabel = "Warning"
+)
+
+// noticeLabels lists all labels, the most severe first.
+var noticeLabels = []string{errorNoticeLabel, lossNoticeLabel, clientsNoticeLabel, warningNoticeLabel}
 
 func noticeLabel(d diag.Diagnostic) string {
 	switch {
 	case d.Severity == diag.SeverityError:
-		return "Error"
+		return errorNoticeLabel
 	case d.Kind() == diag.Loss:
-		return "Deletes data"
+		return lossNoticeLabel
 	case d.Kind() == diag.Clients:
-		return "Affects clients"
+		return clientsNoticeLabel
 	}
-	return "Warning"
+	return warningNoticeLabel
 }
 
 // MergeSimilar returns one diagnostic for each group of similar ones. Its detail names the other topics.
@@ -91,20 +99,22 @@ func MergeSimilar(all []diag.Diagnostic) []diag.Diagnostic {
 
 // othersSentence names the other topics of a group, and says what is true for them. It is "" if there are none.
 func othersSentence(g diag.Similar) string {
-	count, names := more(len(g.Others), "topic"), otherTopicNames(g.Diagnostic, g.Others)
-	switch {
-	case len(g.Others) == 0:
+	if len(g.Others) == 0 {
 		return ""
-	case g.Plural == "": // The other topics have the same text, apart from their names.
-		return "The same applies to " + count + ": " + names
 	}
-	return count + " " + g.Plural + ": " + names // such as "2 more topics will span fewer racks: a, b"
+	moreTopics := more(len(g.Others), "topic") // such as "2 more topics"
+	names := otherTopicNames(g.Diagnostic, g.Others)
+	// A group has a verb phrase only if its texts differ in more than the topic's name.
+	if verbPhrase := g.Plural; verbPhrase != "" {
+		return moreTopics + " " + verbPhrase + ": " + names // such as "2 more topics will span fewer racks: a, b"
+	}
+	return "The same applies to " + moreTopics + ": " + names
 }
 
 // otherTopicNames lists the other topics of a merged notice. It shortens a long list, unless the topics lose
 // data.
 func otherTopicNames(d diag.Diagnostic, topics []string) string {
-	losesData := severityClass(d) == "loss"
+	losesData := noticeLabel(d) == lossNoticeLabel
 	return layout.Options{Full: losesData}.List(collapseSequences(topics))
 }
 

@@ -85,7 +85,8 @@ type pageData struct {
 
 	// wordsIndex maps a description to its index in Words.
 	wordsIndex map[string]int
-	brokers    map[state.BrokerID]*pageBroker
+	// brokers points to the entries of Brokers, so a change through this map shows in the JSON.
+	brokers map[state.BrokerID]*pageBroker
 	// flowIndex finds an entry of Flows. A key is a flow with only From, To and Copy set.
 	flowIndex map[flow]*flow
 }
@@ -122,7 +123,7 @@ func (d *pageData) intern(words string) int {
 // figures is an amount of load: bytes, replicas and leaders.
 type figures [3]int64
 
-// These are the indexes in figures. They must match the order of the measures in page.js.
+// These are the indexes in figures. page.js expects this order.
 const (
 	bytesAt = iota
 	replicasAt
@@ -151,11 +152,13 @@ type reading struct {
 	Text  string   `json:"text"`
 }
 
-func usageOf(states ...state.Usage) map[string][]reading {
+// usageOf returns the value of pageBroker.Usage, given a broker's usage before and after the plan.
+func usageOf(before, after state.Usage) map[string][]reading {
 	usage := map[string][]reading{}
 	for _, m := range measures {
-		for _, u := range states {
-			usage[m.head] = append(usage[m.head], reading{Value: m.value(u), Text: m.text(u)})
+		usage[m.head] = []reading{
+			{Value: m.value(before), Text: m.text(before)},
+			{Value: m.value(after), Text: m.text(after)},
 		}
 	}
 	return usage
@@ -208,7 +211,7 @@ func (d *pageData) addAssignment(a plans.Assignment) {
 	}
 	leader := a.LeaderBefore
 	if leader == state.NoLeader {
-		leader = a.Before[0]
+		leader = a.Before[0] // A flow needs a broker to start from, so use the preferred leader.
 	}
 	added := state.Without(a.After, a.Before)
 	removed := state.Without(a.Before, a.After)
@@ -245,22 +248,25 @@ func (d *pageData) addNewPartition(replicas []state.BrokerID) {
 	}
 }
 
-// replacements maps each added replica to the removed one that it replaces. It pairs brokers of the same rack
-// first, and then those of the same site. Otherwise the picture would show needless moves between racks or
-// sites.
+// replacements pairs added replicas with the removed ones that they replace. The result maps the added broker to the
+// removed one. If more replicas are added than removed, some added brokers have no entry.
+//
+// It pairs brokers of the same rack first, then those of the same site, and then any. Otherwise the picture would show
+// needless moves between racks or sites. For example, if brokers 1 and 4 share a rack, then [1 2] -> [3 4] pairs
+// 4 with 1, and 3 with 2.
 func (d *pageData) replacements(added, removed []state.BrokerID) map[state.BrokerID]state.BrokerID {
-	rack := func(id state.BrokerID) string { return valueOr(d.brokers[id], pageBroker{}).Rack }
-	site := func(id state.BrokerID) string { return valueOr(d.brokers[id], pageBroker{}).Site }
-	anywhere := func(state.BrokerID) string { return "" }
+	broker := func(id state.BrokerID) pageBroker { return valueOr(d.brokers[id], pageBroker{}) }
+	sameRack := func(a, b state.BrokerID) bool { return broker(a).Rack == broker(b).Rack }
+	sameSite := func(a, b state.BrokerID) bool { return broker(a).Site == broker(b).Site }
+	anyTwo := func(_, _ state.BrokerID) bool { return true }
 	pairs := map[state.BrokerID]state.BrokerID{}
 	unpaired := slices.Clone(removed)
-	for _, place := range []func(state.BrokerID) string{rack, site, anywhere} {
+	for _, canPair := range []func(a, b state.BrokerID) bool{sameRack, sameSite, anyTwo} {
 		for _, to := range added {
 			if _, paired := pairs[to]; paired {
 				continue
 			}
-			inSamePlace := func(from state.BrokerID) bool { return place(from) == place(to) }
-			if i := slices.IndexFunc(unpaired, inSamePlace); i >= 0 {
+			if i := slices.IndexFunc(unpaired, func(from state.BrokerID) bool { return canPair(from, to) }); i >= 0 {
 				pairs[to] = unpaired[i]
 				unpaired = slices.Delete(unpaired, i, i+1)
 			}
@@ -270,6 +276,7 @@ func (d *pageData) replacements(added, removed []state.BrokerID) map[state.Broke
 }
 
 // addFlow adds load to a flow, which it creates if necessary. The key has only From, To and Copy set.
+// If the page does not show one of the two brokers, the flow cannot be drawn, and addFlow does nothing.
 func (d *pageData) addFlow(key flow, load figures) {
 	if d.brokers[key.From] == nil || d.brokers[key.To] == nil {
 		return

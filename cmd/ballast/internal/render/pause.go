@@ -25,6 +25,7 @@ func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout
 			}
 		}
 		writeMoves("slowed, but not stopped", r.Slowed)
+		// A repair is a move of a partition that refuses producers' writes until the copy is done.
 		writeMoves("not slowed, because writes fail until the copy ends", r.Repairs)
 		writeMoves("not slowed, because a repair or another replica uses the same throttle", r.Shared)
 		writeMoves("not in the journal, and left alone", r.Others)
@@ -34,6 +35,7 @@ func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout
 		if hasFailed {
 			t.Command("To try again", phrase.PauseCommand)
 		}
+		// Repairs alone are no reason to suggest a cancel, because producers are waiting for those copies.
 		if hasFailed || len(r.Slowed)+len(r.Shared) > 0 {
 			t.Command("To cancel the moves", phrase.CancelCommand)
 		}

@@ -57,20 +57,29 @@ func sizeSuffix(bytes int64) string {
 	return " (" + phrase.Bytes(bytes) + ")"
 }
 
-// largestTopicCount is how many of the topics that copy most are shown on their own, instead of in a group.
+// largestTopicCount is how many of the topics that copy data are shown on their own, instead of in a group.
 const largestTopicCount = 5
 
 // groupChanges groups similar changes, but gives each of the first few topics that copy data a group of its own.
-// The list must come from sortedChanges, which puts large copies before small ones.
-func groupChanges(sorted []plans.Change) [][]plans.Change {
-	shownAlone := 0 // GroupBy asks for the key of each change once, in order.
-	return lists.GroupBy(sorted, func(c plans.Change) string {
+// The list must come from sortedChanges, so that these topics are the most important ones.
+func groupChanges(sorted []plans.Change) (groups [][]plans.Change) {
+	shownAlone := 0
+	groupIndex := map[string]int{} // This maps a similarityKey to its place in groups.
+	for _, c := range sorted {
 		if shownAlone < largestTopicCount && copiedBytes(c.Assignments) > 0 {
 			shownAlone++
-			return strconv.Itoa(shownAlone) // No other change gets this key, so the group has only this topic.
+			groups = append(groups, []plans.Change{c})
+			continue
 		}
-		return similarityKey(c)
-	})
+		key := similarityKey(c)
+		if i, exists := groupIndex[key]; exists {
+			groups[i] = append(groups[i], c)
+		} else {
+			groupIndex[key] = len(groups)
+			groups = append(groups, []plans.Change{c})
+		}
+	}
+	return groups
 }
 
 // withoutReorderings removes the partitions whose only change is the order of their followers. A line below
@@ -138,8 +147,10 @@ var actionStyles = map[plans.Action]struct {
 	plans.Delete: {sign: "-", colour: layout.Red, verb: "will be deleted"},
 }
 
-// similarityKey returns the same text for changes that can be shown as one, such as topics that get the same
-// configs.
+// similarityKey returns the same text for changes that can be shown as one. Such changes have the same action and the
+// same changed settings, and do the same kind of work:
+//   - Either they all copy replicas. A copy counts even if its size is 0 or unknown.
+//   - Or none of them copies, and they agree in whether they remove replicas and in whether they move leaders.
 func similarityKey(c plans.Change) string {
 	if slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool { return a.Copies() > 0 }) {
 		return fmt.Sprint(c.Action, valueWords(c), "copies")
@@ -184,6 +195,7 @@ func moreTopics(changes []plans.Change) string {
 
 // changeWords describes a change, or several similar ones, in one line without the names of the topics.
 func changeWords(alike ...plans.Change) string {
+	// n gets the counts to print. workWords skips a count of 0.
 	var n plans.Summary
 	for i := range alike {
 		n.Add(alike[i].Edits())
@@ -192,12 +204,12 @@ func changeWords(alike ...plans.Change) string {
 		// Copies usually replace replicas, so the removals are not counted separately.
 		n.ReplicasRemoved = 0
 	}
-	// valueWords already describes the partitions and configs. A count of 0 makes workWords skip them.
+	// valueWords already describes the partitions and configs.
 	n.PartitionsAdded = 0
 	n.ConfigsChanged = 0
-	moves := workWords(n, sizeSuffix(n.BytesToCopy))
-	words := strings.Join(append(valueWords(alike[0]), moves...), ", ")
-	if len(alike) > 1 && len(moves) > 0 {
+	work := workWords(n, sizeSuffix(n.BytesToCopy))
+	words := strings.Join(append(valueWords(alike[0]), work...), ", ")
+	if len(alike) > 1 && len(work) > 0 {
 		words += " in total"
 	}
 	if len(alike) == 1 && alike[0].InEffect != "" {

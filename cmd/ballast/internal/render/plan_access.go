@@ -10,8 +10,11 @@ import (
 	"ballast/state"
 )
 
-// This file shows the changes of ACLs in all formats. Revocations come before all other changes, because they
-// stop running applications.
+// This file shows the changes of ACLs in all formats. Changes that reduce access come before all other changes, because
+// they stop running applications.
+//
+// A plan's revocations are the ACLs that it deletes, and its grants are those that it creates. For a DENY rule, the
+// effect is the opposite of the name: revoking the rule widens access, and granting it reduces access.
 
 // accessList has the ACL changes of one principal that all have the same effect, such as a loss of access.
 type accessList struct {
@@ -24,8 +27,7 @@ type accessList struct {
 	acls  []state.ACL
 }
 
-// accessLists splits the ACL changes of a plan into those that reduce access and those that widen it. Adding a
-// DENY rule reduces access, and removing a DENY rule widens it.
+// accessLists splits the ACL changes of a plan into those that reduce access and those that widen it.
 func accessLists(p *plans.Plan) (reducing, widening []accessList) {
 	for _, c := range p.Access {
 		add := func(to *[]accessList, verb string, acls []state.ACL) {
@@ -53,12 +55,13 @@ func accessWork(p *plans.Plan) []string {
 		CountIfAny("grants %s", len(granted), "ACL"), CountIfAny("removes %s", len(removedDenials), "DENY rule"))
 }
 
-func revokesAccess(p *plans.Plan) bool {
+// reducesAccess reports whether a plan deletes an ALLOW rule or creates a DENY rule.
+func reducesAccess(p *plans.Plan) bool {
 	reducing, _ := accessLists(p)
 	return len(reducing) > 0
 }
 
-func writeRevocations(t *layout.Writer, p *plans.Plan) {
+func writeReducedAccess(t *layout.Writer, p *plans.Plan) {
 	if reducing, _ := accessLists(p); len(reducing) > 0 {
 		t.Line("%s", t.Paint(layout.BoldRed, "This plan revokes access:"))
 		t.Blank()
@@ -66,8 +69,9 @@ func writeRevocations(t *layout.Writer, p *plans.Plan) {
 	}
 }
 
-// withoutListed keeps a pull request comment from repeating the ACLs that are listed under "This merge changes".
-// It keeps an accessList that has an unlisted ACL. It also keeps DENY rules, to spell out their effect on access.
+// withoutListed drops each accessList that would only repeat what a pull request comment lists under "This merge
+// changes". An accessList stays whole if any of its ACLs is not listed there. An accessList of DENY rules always stays,
+// to spell out their effect on access.
 func withoutListed(all []accessList, listed map[plans.Key]bool) []accessList {
 	needsLine := func(acl state.ACL) bool { return acl.Deny || !listed[plans.ACLKey(acl)] }
 	return lists.Filter(all, func(list accessList) bool { return slices.ContainsFunc(list.acls, needsLine) })

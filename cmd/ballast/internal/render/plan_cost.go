@@ -37,8 +37,8 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 	if p.Optimality.ReplicaCopies.Planned > 0 {
 		add("Copies", copiesWords(p)+crossRackWords(p.Estimate))
 	}
-	if m := p.Optimality.LeaderMoves; m.Planned > 0 {
-		add("Leaders", english.Plural(m.Planned, "leader moves", "leaders move")+lowerBoundWords(m)+handoverWords(p))
+	if p.Optimality.LeaderMoves.Planned > 0 {
+		add("Leaders", leaderMovesWords(p))
 	}
 	if words := gainWords(p); words != "" {
 		add("Brokers", words)
@@ -60,6 +60,7 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 		add("Gates", gateWords(gates, p.Apply))
 	}
 	estimate := p.Estimate
+	// Unlike the replica counts above, the estimate includes the moves between the log dirs of a broker.
 	mayCopyData := estimate.Bytes > 0 || estimate.UnknownSizes > 0
 	isLong := estimate.Seconds >= longPlanSeconds
 	if mayCopyData || isLong {
@@ -104,12 +105,27 @@ func gateWords(gates []string, a config.Apply) string {
 	return strings.Join(lists.Map(gates, func(g string) string { return words[g] }), ", ")
 }
 
-// handoverWords returns a suffix for the count of leader moves. It says how many of them are handovers, or is "".
+// leaderMovesWords says how many leaders move, and how many of these moves are handovers. An example is "5 leaders
+// move, the fewest possible. 2 leave before their copies, so that more brokers send; 1 of them moves again afterwards".
+func leaderMovesWords(p *plans.Plan) string {
+	moves := p.Optimality.LeaderMoves
+	words := english.Plural(moves.Planned, "leader moves", "leaders move") + lowerBoundWords(moves)
+	handovers, leadersMovedTwice := countHandovers(p)
+	if handovers > 0 {
+		words += ". " + english.Plural(handovers, "leaves before its copy", "leave before their copies") +
+			", so that more brokers send"
+	}
+	if leadersMovedTwice > 0 {
+		words += "; " + english.Plural(leadersMovedTwice, "of them moves", "of them move") + " again afterwards"
+	}
+	return words
+}
+
+// countHandovers counts the handovers of a plan, and those among them whose leader changes again after the copy.
 //
 // A new replica copies its data from the leader. If the leader's broker has too much to send, another replica
 // becomes the leader before the copy starts. That change of leader is a handover.
-func handoverWords(p *plans.Plan) string {
-	var handovers, leadersMovedTwice int
+func countHandovers(p *plans.Plan) (handovers, leadersMovedTwice int) {
 	for _, c := range p.Changes {
 		for i := range c.Assignments {
 			a := &c.Assignments[i]
@@ -122,15 +138,7 @@ func handoverWords(p *plans.Plan) string {
 			}
 		}
 	}
-	if handovers == 0 {
-		return ""
-	}
-	leave := english.Plural(handovers, "leaves before its copy", "leave before their copies")
-	words := ". " + leave + ", so that more brokers send"
-	if leadersMovedTwice > 0 {
-		words += "; " + english.Plural(leadersMovedTwice, "of them moves", "of them move") + " again afterwards"
-	}
-	return words
+	return handovers, leadersMovedTwice
 }
 
 // lowerBoundWords returns a suffix that compares a planned number with the proven minimum, or "" if no minimum
@@ -147,6 +155,7 @@ func lowerBoundWords(a plans.BoundedCount) string {
 
 // withoutRepeatedMoves leaves out the moves and elections whose work an earlier demotion has done, so that the work is
 // counted once. For example, after a demotion from [1 2 3] to [2 3 1], a move to [2 3 1] has nothing left to do.
+// The same holds for an election, since an elect_leaders step also lists its partitions in Moves.
 // A step that loses all of its moves is left out, too.
 func withoutRepeatedMoves(steps []plans.Step) (out []plans.Step) {
 	orderAfterDemotion := map[state.TopicPartition][]state.BrokerID{}
@@ -158,7 +167,9 @@ func withoutRepeatedMoves(steps []plans.Step) (out []plans.Step) {
 				orderAfterDemotion[m.Key()] = m.After
 			}
 			out = append(out, s)
-		case len(orderAfterDemotion) == 0, len(s.Moves) == 0: // The step cannot repeat anything.
+		case len(s.Moves) == 0: // The step does other work, such as setting configs.
+			out = append(out, s)
+		case len(orderAfterDemotion) == 0: // No demotion comes before the step.
 			out = append(out, s)
 		default:
 			s.Moves = lists.Filter(s.Moves, func(m plans.Move) bool { return !isRepeated(m) })
@@ -194,15 +205,21 @@ func takeoverWords(p *plans.Plan) string {
 			phrase.Count(len(replaced), "move"), phrase.List("%s", replaced))
 		sentences = append(sentences, sentence)
 	}
+	return strings.Join(append(sentences, cordonLiftSentences(p)...), ". ")
+}
+
+// cordonLiftSentences has a sentence for each broker whose cordon apply removes for a while. A demotion submits a
+// reordered replica list, and Kafka refuses a list that names a cordoned broker. A broker whose cordon the plan itself
+// sets or removes gets no sentence.
+func cordonLiftSentences(p *plans.Plan) (sentences []string) {
 	for _, b := range p.Brokers {
-		// Mention the lift only for a cordon that the broker already has and keeps.
 		planChangesCordon := b.Cordons != nil
 		if b.LiftsCordon && !planChangesCordon {
 			sentence := fmt.Sprintf("Apply lifts the cordon of broker %d while leaders move, and then restores it", b.ID)
 			sentences = append(sentences, sentence)
 		}
 	}
-	return strings.Join(sentences, ". ")
+	return sentences
 }
 
 // stepsWords counts what the steps do, in the order in which they begin.
@@ -213,7 +230,7 @@ func stepsWords(steps []plans.Step) string {
 	}
 	var parts []string
 	for _, alike := range lists.GroupBy(steps, kindAndNoun) {
-		verb := stepVerbs[alike[0].Kind]
+		verb := stepVerb(alike[0].Kind)
 		if alike[0].Kind == plans.Reassign && !slices.ContainsFunc(alike, startsMove) {
 			verb = "finish moving"
 		}
@@ -233,13 +250,13 @@ func countSubjects(alike []plans.Step) string {
 	}
 	kind := alike[0].Kind
 	noun, _ := subjectOf(alike[0])
-	hasNoLabel := names[""] // subjectOf returns the name "" for a block without a label.
+	isUnnamed := names[""]
 	switch {
 	case kind == plans.Reassign, kind == plans.ElectLeaders, kind == plans.Demote:
 		return phrase.Count(moves, "partition")
 	case kind == plans.MoveLogDir:
 		return phrase.Count(moves, "replica")
-	case kind == plans.SetValues && hasNoLabel: // A block without a label exists only once, so it needs no count.
+	case kind == plans.SetValues && isUnnamed: // A subject such as broker_defaults exists once, so it needs no count.
 		return noun
 	}
 	return phrase.Count(len(names), noun)
@@ -251,7 +268,8 @@ func startsMove(s plans.Step) bool {
 	return slices.ContainsFunc(s.Moves, func(m plans.Move) bool { return !slices.Equal(m.Before, m.After) })
 }
 
-// subjectOf returns what a step changes, such as "broker" and "4". The name is "" for a block without a label.
+// subjectOf returns what a step changes. For the address "broker.4", the noun is "broker" and the name is "4". For an
+// address without a dot, such as "broker_defaults", the name is "".
 func subjectOf(s plans.Step) (noun, name string) {
 	if g, ok := s.Address.Grantee(); ok {
 		return "principal", g.Principal
@@ -261,7 +279,7 @@ func subjectOf(s plans.Step) (noun, name string) {
 	return noun, name
 }
 
-// copySizeWords describes how much data a plan copies, as far as the sizes are known.
+// copySizeWords describes how much data a plan copies between brokers, as far as the sizes are known.
 func copySizeWords(p *plans.Plan) string {
 	switch {
 	case p.Estimate.UnknownSizes > 0 && p.Summary.BytesToCopy == 0:
@@ -326,7 +344,8 @@ func limitWords(limit plans.Limit, a config.Apply) string {
 	case plans.LimitBatchBytes:
 		what = "moves of " + phrase.Bytes(a.MaxBatchBytes) + " at a time per broker"
 	}
-	return fmt.Sprintf("%s. To finish sooner, raise %s in the apply block", what, phrase.Safe(string(limit)))
+	setting := string(limit) // These limits are named after their settings, such as "max_batch_bytes".
+	return fmt.Sprintf("%s. To finish sooner, raise %s in the apply block", what, phrase.Safe(setting))
 }
 
 // crossRackWords returns a suffix with the bytes that cross racks. Cloud providers bill this traffic per gigabyte.

@@ -52,6 +52,7 @@ func gainWords(p *plans.Plan) string {
 	if most.weight == 0 {
 		return ""
 	}
+	// Compare the words and not the weights, because brokers whose figures round to the same text look equal to the user.
 	equal := lists.Filter(gains, func(g gain) bool { return g.words == most.words })
 	who := phrase.Brokers(lists.Map(equal, func(g gain) int32 { return g.broker }))
 	return fmt.Sprintf("%s %s most: %s", who, english.PluralWord(len(equal), "gets", "get"), most.words)
@@ -71,6 +72,7 @@ func gainsOf(brokers []plans.Broker) []gain {
 		if data.weight(b) > 0 || diskWeight(b) > 0 {
 			parts = NonEmpty(dataChange(b), diskChange(b))
 		}
+		// Only one direction of traffic is shown. If both are notable, that is the outgoing one, whichever weighs more.
 		if out.weight(b) > 0 {
 			parts = append(parts, trafficOut.change(b)+" MB/s out")
 		} else if in.weight(b) > 0 {
@@ -96,7 +98,7 @@ type quantity struct {
 	of func(plans.Load) int64
 	// minRise is the smallest absolute rise that can be notable, such as 4 leaders.
 	minRise float64
-	// mean is the amount per broker before the plan.
+	// mean is the amount per broker before the plan. An unknown amount counts as 0.
 	mean float64
 }
 
@@ -110,20 +112,28 @@ func newQuantity(brokers []plans.Broker, minRise float64, of func(plans.Load) in
 	return q
 }
 
+// risesNotably reports whether a broker's amount is known, and rises both by minRise and by notableShare.
+func (q quantity) risesNotably(b plans.Broker) bool {
+	before, after := float64(q.of(b.Before)), float64(q.of(b.After))
+	if before <= unknownAmount || after <= unknownAmount {
+		return false
+	}
+	rise := after - before
+	return rise >= q.minRise && rise >= notableShare*before
+}
+
 // weight scores how much a broker gains, or returns 0 if the rise is not notable. Each 25 % (notableShare) of growth
 // counts as 1. For example, a broker of average size that grows from 100 to 150 GB has the weight 2.
+//
+// The growth of a small broker is measured against the mean. Otherwise an empty broker would grow by a huge share, and
+// outweigh a disk that fills up. With a mean of 100 GB, a rise from 0 to 10 GB has the weight 0.4.
 func (q quantity) weight(b plans.Broker) float64 {
-	before, after := float64(q.of(b.Before)), float64(q.of(b.After))
-	rise := after - before
-	isUnknown := before <= unknownAmount || after <= unknownAmount
-	isNotable := rise >= q.minRise && rise >= notableShare*before
-	if isUnknown || !isNotable {
+	if !q.risesNotably(b) {
 		return 0
 	}
-	// A broker that had little is measured against the mean instead. Otherwise an empty broker would rise by a huge
-	// share, and outweigh a disk that fills up.
-	base := max(before, q.mean, q.minRise)
-	return rise / (notableShare * base)
+	before, after := float64(q.of(b.Before)), float64(q.of(b.After))
+	base := max(before, q.mean, q.minRise) // minRise keeps the base above 0 if all brokers were empty.
+	return (after - before) / (notableShare * base)
 }
 
 // diskWeight scores the rise of a broker's disk use, or returns 0 if the rise is unknown or not notable. Each 5

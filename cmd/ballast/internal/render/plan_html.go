@@ -23,13 +23,7 @@ func HTML(w io.Writer, p *plans.Plan) error {
 		Notices: notices(p),
 		Access:  accessTable(p),
 	}
-	if len(v.Notices) > 0 {
-		v.Tone = severityClass(v.Notices[0])
-	}
-	losesAccessOrData := revokesAccess(p) || valuesLoseData(p)
-	if losesAccessOrData && !p.Errored {
-		v.Tone = "loss"
-	}
+	v.Tone = verdictTone(p, v.Notices)
 	v.Tables = slices.Concat(keyTable(p), valueTable(p), planLogDirs(p), planSiteTable(p))
 	if p.MovesReplicasOrLeaders() {
 		v.Brokers = brokerTable(p.Brokers)
@@ -38,7 +32,20 @@ func HTML(w io.Writer, p *plans.Plan) error {
 	return v.write(w, planData(p))
 }
 
-// planData returns the data for the picture on a plan's page.
+// verdictTone returns the CSS class that colours the verdict of a plan, or "" for none. The plan's notices must be
+// sorted with the most severe first. A loss of access or data decides the colour, unless the plan has failed.
+func verdictTone(p *plans.Plan, sortedNotices []diag.Diagnostic) string {
+	losesAccessOrData := reducesAccess(p) || valuesLoseData(p)
+	switch {
+	case losesAccessOrData && !p.Errored:
+		return "loss"
+	case len(sortedNotices) > 0:
+		return severityClass(sortedNotices[0])
+	}
+	return ""
+}
+
+// planData returns the brokers, topics and partitions that a plan's page shows.
 func planData(p *plans.Plan) *pageData {
 	list := make([]pageBroker, len(p.Brokers))
 	for i, b := range p.Brokers {
@@ -68,7 +75,7 @@ func planData(p *plans.Plan) *pageData {
 		if c.Action != plans.Delete {
 			for _, a := range c.Assignments {
 				d.addAssignment(a)
-				wordsIndex := d.intern(assignmentWords(c, a))
+				wordsIndex := d.intern(assignmentWords(c, a)) // Many partitions share a description in d.Words.
 				partition := pagePartition{id: a.Partition, before: a.Before, after: a.After, words: wordsIndex}
 				t.Partitions = append(t.Partitions, partition)
 			}

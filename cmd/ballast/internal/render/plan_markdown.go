@@ -17,21 +17,21 @@ import (
 	"ballast/planner/plans"
 )
 
-// A pull request comment has an overview, followed by collapsed details. These limits keep the overview
-// short.
+// A pull request comment has a head, which is always visible, followed by collapsed details. These limits keep the
+// head short.
 const (
-	// markdownNotices is how many notices the overview shows.
+	// markdownNotices is the maximum number of errors and warnings in the head.
 	markdownNotices = 12
-	// markdownGroups is how many entries the overview shows in each list of topics, ACLs or values.
+	// markdownGroups is the maximum number of entries in each of the head's lists of topics, ACLs or values.
 	markdownGroups = 12
 	// maxMessageLength is counted in characters.
 	maxMessageLength = 400
 
 	// markdownDiffBytes limits the diff of changed blocks.
 	markdownDiffBytes = 20_000
-	// markdownHeadBytes limits the overview. Once it is this long, no more rows are added.
+	// markdownHeadBytes limits the head. Once the comment is this long, its lists get no more entries.
 	markdownHeadBytes = 25_000
-	// markdownNoticeBytes is extra space for warnings, so that the overview's rows cannot crowd them out.
+	// markdownNoticeBytes is extra space for errors and warnings, so that the lists cannot crowd them out.
 	markdownNoticeBytes = 15_000
 )
 
@@ -48,7 +48,9 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(planTitle(p)))
 	b.reviewedBlocks(p)
 
-	// List the settings that the pull request changes. The sections below add only what this list does not cover.
+	// A plan from `plan -base` has a Review, which lists the keys that the pull request changes. A key is one declared
+	// value, such as a topic's retention.ms. The sections after that list add only what it does not cover. For any
+	// other plan, the list is empty, so those sections show everything.
 	listed := b.writeReviewedKeys(p)
 	revocations, grants := accessLists(p)
 	revocations = withoutListed(revocations, listed.revocations)
@@ -57,7 +59,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	b.access("Grants to", grants)
 	if !keysExplainPlan(p) {
 		b.values(p)
-		b.overview(p)
+		b.changeTable(p)
 	}
 	if words := gainWords(p); words != "" {
 		// The words contain no untrusted names, so only "~" needs escaping. It marks an estimate, but Markdown strikes
@@ -65,7 +67,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		b.line("**Brokers:** %s\n", layout.Raw(strings.ReplaceAll(words, "~", `\~`)))
 	}
 	b.notices(diag.Group(allNotices(p)))
-	// For a pull request, the list of changed settings already counts the replica copies and other work on topics.
+	// The summary counts the replica copies and other work only if there is no list of keys that already counts them.
 	summaryCountsWork := p.Review == nil
 	b.line("%s.\n", truncateMessage(summary(p, summaryCountsWork)))
 	if words := outsideWords(p, layout.Options{}); words != "" {
@@ -118,7 +120,7 @@ func originLine(p *plans.Plan) string {
 // markdown builds the text of a pull request comment.
 type markdown struct {
 	strings.Builder
-	// hasOmittedNotices is true if the overview had no room for some warnings. The details must show them then.
+	// hasOmittedNotices is true if the head had no room for some notices. Even an empty plan then gets details.
 	hasOmittedNotices bool
 }
 
@@ -136,6 +138,7 @@ func (b *markdown) reviewedBlocks(p *plans.Plan) {
 	}
 }
 
+// notices writes the errors and warnings that fit into the head, and counts the rest.
 func (b *markdown) notices(list []diag.Similar) {
 	for i, d := range list {
 		if i == markdownNotices || b.Len() > markdownHeadBytes+markdownNoticeBytes {
@@ -158,8 +161,8 @@ func (b *markdown) notices(list []diag.Similar) {
 	}
 }
 
-// overview writes a table with a row for each group of similar changes.
-func (b *markdown) overview(p *plans.Plan) {
+// changeTable writes a table with a row for each group of similar changes to topics.
+func (b *markdown) changeTable(p *plans.Plan) {
 	groups := groupChanges(sortedChanges(withoutReorderings(p.Changes)))
 	if len(groups) == 0 {
 		return
@@ -183,6 +186,7 @@ func (b *markdown) overview(p *plans.Plan) {
 	b.line("")
 }
 
+// truncateMessage is truncateTo with the usual limit. It is also used for names and ids, which can have any length.
 func truncateMessage(message string) string { return truncateTo(maxMessageLength, message) }
 
 // truncateTo cuts a message to a length, and removes its final period. The length counts characters, not columns,

@@ -19,7 +19,8 @@ import (
 // This file has the parts of a plan that a pull request needs: its title, and the diff of blocks that change
 // how ballast works.
 
-// changedBlocks returns the blocks that a pull request changes, such as cluster and policy.
+// changedBlocks returns the changes that a pull request makes to the blocks that control how ballast works, such as
+// cluster and policy.
 func changedBlocks(p *plans.Plan) []config.BlockChange {
 	if p.Review == nil {
 		return nil
@@ -101,8 +102,29 @@ func writeReview(t *layout.Writer, p *plans.Plan) {
 	writeReviewedKeys(t, p)
 }
 
-// planTitle sums up the causes of a plan and their cost, such as "drain broker 12, 1.5 TB, about 3h35m".
+// planTitle sums up a plan. It names the risks first, then the causes, and then the cost, as in "fills a disk, drain
+// broker 12, 1.5 TB, about 3h35m". Only if the plan has none of these does the title count the keys that a pull
+// request edits.
 func planTitle(p *plans.Plan) string {
+	parts := riskWords(p)
+	if blocks := changedBlocks(p); len(blocks) > 0 {
+		parts = append(parts, blockWords(blocks))
+	}
+	parts = append(parts, causeWords(p)...)
+	if p.Estimate.Bytes > 0 {
+		parts = append(parts, phrase.Bytes(p.Estimate.Bytes), "about "+formatSeconds(p.Estimate.Seconds))
+	}
+	if len(parts) > 0 {
+		return strings.Join(parts, ", ")
+	}
+	if keys := p.ReviewedKeys(); len(keys) > 0 {
+		return keyWords(keys)
+	}
+	return "no changes"
+}
+
+// riskWords returns the errors, dangers and warnings that a title must name, such as "deletes data".
+func riskWords(p *plans.Plan) []string {
 	var parts []string
 	keys := p.ReviewedKeys()
 	if p.Errored {
@@ -113,7 +135,7 @@ func planTitle(p *plans.Plan) string {
 	if planDeletesData || mergeDeletesData {
 		parts = append(parts, "deletes data")
 	}
-	if revokesAccess(p) || slices.ContainsFunc(keys, func(k plans.KeyChange) bool { return k.Revokes() }) {
+	if reducesAccess(p) || slices.ContainsFunc(keys, func(k plans.KeyChange) bool { return k.Revokes() }) {
 		parts = append(parts, "revokes access")
 	}
 	if conflicts := lists.Filter(keys, func(k plans.KeyChange) bool { return k.Conflict != "" }); len(conflicts) > 0 {
@@ -126,35 +148,24 @@ func planTitle(p *plans.Plan) string {
 	if p.LeavesLostReplicas() {
 		parts = append(parts, "leaves replicas unrepaired")
 	}
-	parts = append(parts, reviewWarningWords(p)...)
-	if blocks := changedBlocks(p); len(blocks) > 0 {
-		parts = append(parts, blockWords(blocks))
-	}
-	parts = append(parts, causeWords(p)...)
-	if p.Estimate.Bytes > 0 {
-		parts = append(parts, phrase.Bytes(p.Estimate.Bytes), "about "+formatSeconds(p.Estimate.Seconds))
-	}
-	if len(parts) > 0 {
-		return strings.Join(parts, ", ")
-	}
-	if len(keys) > 0 {
-		return keyWords(keys)
-	}
-	return "no changes"
+	return append(parts, reviewWarningWords(p)...)
 }
 
 // keyWords counts what a pull request edits, such as "declare 3 topics, change 1 setting".
 func keyWords(keys []plans.KeyChange) string {
 	var declared, absent, removed, settings int
 	for _, k := range keys {
-		switch {
-		case k.Field != plans.FieldExists:
+		if k.Field != plans.FieldExists {
 			settings++
-		case k.After == plans.Present:
+			continue
+		}
+		// The key says whether a topic exists. For such a key, After is the declared value without any rewording.
+		switch k.After {
+		case plans.Present: // The new files have a topic block.
 			declared++
-		case k.After == plans.Absent:
+		case plans.Absent: // The new files have an absent_topic block.
 			absent++
-		default:
+		default: // The new files have neither block.
 			removed++
 		}
 	}
@@ -185,33 +196,32 @@ func reviewWarningWords(p *plans.Plan) (words []string) {
 // causeWords describes the declarations that cause a plan's changes, such as "drain broker 4" and "create 3
 // topics".
 func causeWords(p *plans.Plan) []string {
-	topicVerbs := map[plans.Action]string{plans.Create: "create", plans.Update: "change", plans.Delete: "delete"}
 	work := p.Work()
 	drains := p.Drains()
 	var ungrouped []string // These describe blocks that exist only once, so there is nothing to count.
 	var causes []cause
 	for _, address := range slices.Sorted(maps.Keys(work)) {
-		noun, name, _ := strings.Cut(string(address), ".") // For example, "broker.4" gives "broker" and "4".
+		blockType, label, _ := strings.Cut(string(address), ".") // For example, "broker.4" gives "broker" and "4".
 		grantee, isAccess := address.Grantee()
-		topicChange := work[address].Change
+		topicChange := work[address].Change // It is set only if the address is a topic that causes its own change.
 		switch {
 		case address == plans.BalanceAddress:
 			ungrouped = append(ungrouped, "balance the cluster")
-		case name == "": // This is a block without a label, such as broker_defaults.
-			ungrouped = append(ungrouped, "change "+noun)
+		case label == "": // An example is broker_defaults.
+			ungrouped = append(ungrouped, "change "+blockType)
 		case topicChange != nil:
-			causes = append(causes, cause{verb: topicVerbs[topicChange.Action], noun: noun, name: name})
+			causes = append(causes, cause{verb: verbOfTopicAction[topicChange.Action], noun: blockType, name: label})
 		case isDead(p, address):
-			causes = append(causes, cause{verb: "replace", noun: "dead broker", name: name})
+			causes = append(causes, cause{verb: "replace", noun: "dead broker", name: label})
 		case slices.Contains(drains, address):
-			causes = append(causes, cause{verb: "drain", noun: noun, name: name})
+			causes = append(causes, cause{verb: "drain", noun: blockType, name: label})
 		case isAccess:
 			c := cause{verb: "change the access of", noun: "principal", name: grantee.Principal}
 			if !slices.Contains(causes, c) { // Several addresses can have the same principal, which counts once.
 				causes = append(causes, c)
 			}
 		default:
-			causes = append(causes, cause{verb: "change", noun: noun, name: name})
+			causes = append(causes, cause{verb: "change", noun: blockType, name: label})
 		}
 	}
 	for _, d := range p.Diagnostics {
@@ -225,23 +235,34 @@ func causeWords(p *plans.Plan) []string {
 // cause is a declaration that causes changes, in words such as "drain", "broker" and "4".
 type cause struct{ verb, noun, name string }
 
-// groupCauses describes the causes with the same verb and noun together. changedTopics is the number of topics that
-// the whole plan changes.
-func groupCauses(causes []cause, changedTopics int) (groups []string) {
+// verbOfTopicAction has the verb with which a title describes each action on a topic.
+var verbOfTopicAction = map[plans.Action]string{plans.Create: "create", plans.Update: "change", plans.Delete: "delete"}
+
+// groupCauses describes the causes with the same verb and noun together. topicsInSummary is the number of changed
+// topics that the plan's summary shows.
+func groupCauses(causes []cause, topicsInSummary int) (groups []string) {
 	for _, alike := range lists.GroupBy(causes, func(c cause) string { return c.verb + c.noun }) {
 		first := alike[0]
-		changesTopics := first.verb == "change" && first.noun == "topic"
-		objects := phrase.Count(len(alike), first.noun)
-		if len(alike) == 1 {
+		var objects string
+		switch {
+		case len(alike) == 1:
 			objects = first.noun + " " + shorten(first.name, 40)
-		} else if changesTopics && len(alike) < changedTopics {
-			// Leave out the count. If 2 topics are edited and a drain moves 5 others, the plan's summary counts 7
-			// changed topics. "change 2 topics" would seem to contradict the summary.
+		case countContradictsSummary(alike, topicsInSummary):
 			objects = "topics such as " + shorten(first.name, 40)
+		default:
+			objects = phrase.Count(len(alike), first.noun)
 		}
 		groups = append(groups, first.verb+" "+objects)
 	}
 	return groups
+}
+
+// countContradictsSummary reports whether counting a group of causes would give fewer changed topics than the plan's
+// summary shows. For example, 2 topic blocks are edited, and a drain moves 5 other topics. The summary then shows 7
+// changed topics, so the title must not say "change 2 topics".
+func countContradictsSummary(alike []cause, topicsInSummary int) bool {
+	changesTopics := alike[0].verb == verbOfTopicAction[plans.Update] && alike[0].noun == "topic"
+	return changesTopics && len(alike) < topicsInSummary
 }
 
 // isDead reports whether an address is that of a dead broker whose replicas the plan rebuilds.

@@ -36,7 +36,8 @@ const includingWork = true
 func summary(p *plans.Plan, withWork bool) string {
 	comparesOnlyAPart := p.Scope.Limited || p.Review != nil
 	noClusterWasRead := p.Cluster.TakenAt == ""
-	editedKeys := shownKeys(p) // These are the settings that a pull request changes in the files.
+	// These are the settings that a pull request changes. keyWords turns them into a phrase like "declare 3 topics".
+	editedKeys := shownKeys(p)
 	mergeDeletesData := slices.ContainsFunc(p.ReviewedKeys(), func(k plans.KeyChange) bool { return k.Loss != "" })
 	var line string
 	// All cases after the first explain a plan that changes nothing in the cluster, the most important reason first.
@@ -56,7 +57,7 @@ func summary(p *plans.Plan, withWork bool) string {
 			"The new files " + keyWords(editedKeys) + "."
 	case len(changedBlocks(p)) > 0:
 		line = "Plan: " + blockWords(changedBlocks(p)) + ". The cluster does not change."
-	case len(p.Steps) > 0 && len(p.InFlight) > 0:
+	case len(p.Steps) > 0 && len(p.InFlight) > 0: // A plan without changes can have steps that only wait.
 		line = "No changes beyond the moves in progress. Apply waits for them."
 	case p.IsIncomplete():
 		line = "No changes are possible now."
@@ -99,6 +100,8 @@ func refusalSuffix(p *plans.Plan) string {
 // Changes sums up a plan: how many topics it creates, changes and deletes, and what else it does.
 func Changes(p *plans.Plan) string { return totals(p, includingWork) }
 
+// totals counts the topics that a plan creates, changes and deletes. A second sentence lists what else the plan does.
+// For withWork, see summary.
 func totals(p *plans.Plan, withWork bool) string {
 	s := p.Summary
 	line := fmt.Sprintf("%s to create, %s to change, %s to delete.",
@@ -109,28 +112,42 @@ func totals(p *plans.Plan, withWork bool) string {
 		does = append(does, NonEmpty(CountIfAny("reorders the followers of %s", reorderings(p), "partition"))...)
 	}
 	does = append(does, logDirWork(p)...)
+	does = append(does, cordonPhrases(p)...)
+	does = append(does, accessWork(p)...)
+	does = append(does, valueChangePhrases(p)...)
+	if len(does) > 0 {
+		line += " It " + english.WordSeries(does, "and") + "."
+	}
+	return line
+}
+
+// cordonPhrases returns a phrase for each cordon that a plan sets or removes.
+func cordonPhrases(p *plans.Plan) (phrases []string) {
 	for _, b := range p.Brokers {
 		if b.Cordons == nil {
 			continue // The plan neither sets nor removes a cordon.
 		}
 		if *b.Cordons {
-			does = append(does, fmt.Sprintf("cordons broker %d", b.ID))
+			phrases = append(phrases, fmt.Sprintf("cordons broker %d", b.ID))
 		} else {
-			does = append(does, fmt.Sprintf("removes the cordon from broker %d", b.ID))
+			phrases = append(phrases, fmt.Sprintf("removes the cordon from broker %d", b.ID))
 		}
 	}
-	does = append(does, accessWork(p)...)
-	for _, ofKind := range lists.GroupBy(p.Values, func(c plans.ValueChange) string { return c.Block }) {
-		if kind := ofKind[0].Kind(); kind.IsSingle {
-			does = append(does, "changes the "+kind.Noun)
+	return phrases
+}
+
+// valueChangePhrases returns a phrase for each kind of value that a plan changes. If a kind can have many blocks, the
+// phrase counts them: "changes 2 quotas". A kind with a single block, such as the broker defaults, is only named.
+func valueChangePhrases(p *plans.Plan) (phrases []string) {
+	groups := lists.GroupBy(p.Values, func(c plans.ValueChange) string { return c.Block })
+	for _, changes := range groups {
+		if kind := changes[0].Kind(); kind.IsSingle {
+			phrases = append(phrases, "changes the "+kind.Noun)
 		} else {
-			does = append(does, "changes "+phrase.Count(len(ofKind), kind.Block))
+			phrases = append(phrases, "changes "+phrase.Count(len(changes), kind.Block))
 		}
 	}
-	if len(does) > 0 {
-		line += " It " + english.WordSeries(does, "and") + "."
-	}
-	return line
+	return phrases
 }
 
 // countTopicsLosingData counts the topics that lose records, by their own change or by that of a broker default.

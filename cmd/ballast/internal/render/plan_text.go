@@ -37,25 +37,14 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			t.Line("Plan for cluster %s as of %s", clusterWords(p.Cluster), timestamp(p.Cluster.TakenAt))
 			t.Blank()
 		}
-		writeRevocations(t, p)
-		if len(destructive) > 0 || valuesLoseData(p) {
-			t.Line("%s", t.Paint(layout.BoldRed, "This plan deletes data:"))
-			t.Blank()
-		}
-		byTopic := noticesByTopic(p)
-		for _, c := range destructive {
-			const showsTotal = false
-			writeChange(t, c, lists.Filter(byTopic[c.Topic], describesDeletedRecords), showsTotal)
-		}
-		writeValues(t, p, destructiveValues)
+		writeReducedAccess(t, p)
+		writeDataLosses(t, p, destructive)
 		if !o.Quiet {
 			writeAccess(t, grants, t.Paint(layout.Green, "+"))
 			writeValues(t, p, harmlessValues)
 			writeChanges(t, harmless)
-			listIsShortened := len(changes) > 0 && !o.Full
-			if n := onlyReorderedTopics(p); n > 0 && listIsShortened {
-				t.Line("  … %s with only a new order of followers", more(n, "topic"))
-				t.Blank()
+			if listsTopics := len(changes) > 0; listsTopics && !o.Full {
+				writeReorderedTopicCount(t, p)
 			}
 			writeInFlight(t, p.InFlight)
 			writeBrokers(t, p)
@@ -66,16 +55,48 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			t.Verbatim("%s", words)
 		}
 		writePlanNotices(t, p)
-		style := layout.Bold
-		if p.Errored {
-			style = layout.Red
-		}
-		withWork := o.Quiet || o.Full // Quiet output has not shown the cost above, and full output leaves nothing out.
-		t.Line("%s", t.Paint(style, summary(p, withWork)))
+		writeSummaryLine(t, p)
 	})
 }
 
-// describesDeletedRecords reports whether a notice says which records the change of a topic deletes.
+// writeDataLosses writes the changes of topics and values that delete data. Each change of a topic is followed by the
+// notices that say which records it deletes.
+func writeDataLosses(t *layout.Writer, p *plans.Plan, destructive []plans.Change) {
+	if len(destructive) > 0 || valuesLoseData(p) {
+		t.Line("%s", t.Paint(layout.BoldRed, "This plan deletes data:"))
+		t.Blank()
+	}
+	byTopic := noticesByTopic(p)
+	for _, c := range destructive {
+		losses := lists.Filter(byTopic[c.Topic], describesDeletedRecords)
+		writeChange(t, c, changeExtras{losses: losses})
+	}
+	writeValues(t, p, destructiveValues)
+}
+
+// writeReorderedTopicCount ends a list of topics with the number of topics that withoutReorderings has left out. The
+// line says "… 3 more topics", so it makes sense only below such a list. costFacts reports the reorderings in any case.
+func writeReorderedTopicCount(t *layout.Writer, p *plans.Plan) {
+	if n := onlyReorderedTopics(p); n > 0 {
+		t.Line("  … %s with only a new order of followers", more(n, "topic"))
+		t.Blank()
+	}
+}
+
+// writeSummaryLine writes the last line of a plan.
+func writeSummaryLine(t *layout.Writer, p *plans.Plan) {
+	style := layout.Bold
+	if p.Errored {
+		style = layout.Red
+	}
+	// The line can also count the work on topics, such as copies. Normal output has shown that work above, and does not
+	// repeat it. Quiet output has not shown it, and full output leaves nothing out.
+	withWork := t.Quiet || t.Full
+	t.Line("%s", t.Paint(style, summary(p, withWork)))
+}
+
+// describesDeletedRecords reports whether a notice says which records the change of a topic deletes. The
+// planner makes such a notice only for a change for which deletesData is true, so writeDataLosses shows all of them.
 func describesDeletedRecords(d diag.Diagnostic) bool {
 	return severityClass(d) == "loss" && d.Effect != ""
 }
@@ -97,29 +118,37 @@ func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 // writeChanges writes changes in detail up to a limit, and the rest as one entry for each group of similar
 // changes. New topics are shown in detail only with -full, because they put nothing at risk.
 //
-// The list must be in the order of sortedChanges. A large plan shows an update in detail in two cases:
-//   - The update is one of the first of its kind, and the limit on all shown topics is not reached.
-//   - The update is one of those that copy most.
+// A small plan shows every update in detail. A large plan shows only the largest copies, and some examples from each
+// group of similar changes. The list must be in the order of sortedChanges.
 func writeChanges(t *layout.Writer, list []plans.Change) {
-	var rest []plans.Change
-	seenOfKind := map[string]int{} // This counts the changes so far by their similarityKey.
-	shown := 0
 	isLargePlan := len(list) > layout.FoldTopics
+	var rest []plans.Change
+	seenInGroup := map[string]int{}
+	shown := 0
 	for _, c := range list {
-		kind := similarityKey(c)
-		seenOfKind[kind]++
-		isExample := seenOfKind[kind] <= layout.FoldSimilar && shown < layout.FoldTopics
-		// The largest copies come first in the list.
-		copiesMost := shown < largestTopicCount && copiedBytes(c.Assignments) > 0
-		deservesDetail := !isLargePlan || isExample || copiesMost
+		group := similarityKey(c)
+		seenInGroup[group]++
+		deservesDetail := !isLargePlan || isExample(seenInGroup[group], shown) || isAmongLargestCopies(c, shown)
 		if t.Full || (c.Action == plans.Update && deservesDetail) {
 			shown++
-			writeChange(t, c, nil, isLargePlan)
+			writeChange(t, c, changeExtras{showsTotal: isLargePlan})
 		} else {
 			rest = append(rest, c)
 		}
 	}
 	writeChangeGroups(t, rest)
+}
+
+// isExample reports whether a change is shown as an example of its group. If 100 topics get the same retention, the
+// first few are examples. placeInGroup starts at 1, and shown counts the changes that are already shown in detail.
+func isExample(placeInGroup, shown int) bool {
+	return placeInGroup <= layout.FoldSimilar && shown < layout.FoldTopics
+}
+
+// isAmongLargestCopies reports whether a change is one of those that copy most. shown counts the changes that are
+// already shown in detail. sortedChanges puts the largest copies first, so they are also the first to be shown.
+func isAmongLargestCopies(c plans.Change, shown int) bool {
+	return shown < largestTopicCount && copiedBytes(c.Assignments) > 0
 }
 
 // writeChangeGroups writes one entry for each group of similar changes, up to a limit.
@@ -157,11 +186,18 @@ func writeHeading(t *layout.Writer, alike ...plans.Change) {
 	t.Line("  %s %s %s%s", t.Paint(s.colour, s.sign), t.Paint(layout.Bold, topics), s.verb, t.Paint(layout.Dim, place))
 }
 
-// writeChange writes the change of one topic in detail. With showsTotal, which is for a large plan, it adds the
-// total size of the topic's copies.
-func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, showsTotal bool) {
+// changeExtras is what writeChange shows in addition to the change itself.
+type changeExtras struct {
+	// losses are the notices that say which records the change deletes.
+	losses []diag.Diagnostic
+	// showsTotal adds the total size of the topic's copies. It is for a large plan.
+	showsTotal bool
+}
+
+// writeChange writes the change of one topic in detail.
+func writeChange(t *layout.Writer, c plans.Change, extras changeExtras) {
 	writeHeading(t, c)
-	for _, d := range losses {
+	for _, d := range extras.losses {
 		t.Painted(layout.BoldRed, "      ", "      ", strings.TrimSpace(d.Effect+". This cannot be undone. "+d.Detail))
 		t.Remedies("      ", d.Remedies...)
 	}
@@ -181,7 +217,7 @@ func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, sho
 	}
 	bytes := copiedBytes(c.Assignments)
 	changesSeveralPartitions := len(c.Assignments) > 1
-	if showsTotal && changesSeveralPartitions && bytes > 0 {
+	if extras.showsTotal && changesSeveralPartitions && bytes > 0 {
 		t.Line("      copies %s in total", phrase.Bytes(bytes))
 	}
 	writeAssignments(t, c)

@@ -12,6 +12,8 @@ import (
 
 // This file shows the changes of plain values in all formats. A plain value is a setting that is only a key
 // with a value, such as a quota or a broker default.
+//
+// A plan has one ValueChange for each block that changes. That change has one ValueEdit for each key that changes.
 
 // valuesLoseData reports whether the plan deletes records by changing a broker default.
 func valuesLoseData(p *plans.Plan) bool {
@@ -58,7 +60,7 @@ func writeValues(t *layout.Writer, p *plans.Plan, destructive bool) {
 			t.Paint(layout.Dim, sourceSuffix(c.Source.File, c.Source.Line)))
 		for j := range c.Values {
 			v := &c.Values[j]
-			t.Line("      %s: %s", v.Name, valueEditWords(c, v))
+			t.Line(valueIndent+"%s: %s", v.Name, valueEditWords(c, v))
 			if v.InEffect != "" {
 				t.Wrapped(effectIndent, inEffectWords(v.InEffect))
 			}
@@ -81,12 +83,13 @@ func writeValues(t *layout.Writer, p *plans.Plan, destructive bool) {
 	}
 }
 
-// values writes the changed values of the first few blocks. The details at the end of the pull request comment
-// show more blocks.
+// values lists the changes of the first few blocks in the head of the pull request comment, with one line for each key.
+// Further blocks are only counted here. The details section at the end of the comment shows more of them.
 func (b *markdown) values(p *plans.Plan) {
 	for i := range p.Values {
 		c := &p.Values[i]
-		if i == markdownGroups || b.Len() > markdownHeadBytes {
+		hasEnoughBlocks := i == markdownGroups
+		if hasEnoughBlocks || b.Len() > markdownHeadBytes {
 			b.line("- **%s** in the details", more(len(p.Values)-i, "block"))
 			break
 		}
@@ -109,11 +112,11 @@ func valueTable(p *plans.Plan) []layout.TitledTable {
 	}
 	rows := layout.NewTable(layout.Left("block"), layout.Left("key"), layout.Left("change"), layout.Left("effect"))
 	for e := range p.Edits() {
-		change := e.Values
-		if change == nil {
+		blockChange, keyEdit := e.Values, e.Value
+		if blockChange == nil {
 			continue // The edit is not about a plain value.
 		}
-		rows.Add(change.Entity.Words(), e.Item, valueEditWords(change, e.Value), valueEffectWords(e.Value))
+		rows.Add(blockChange.Entity.Words(), e.Item, valueEditWords(blockChange, keyEdit), valueEffectWords(keyEdit))
 	}
 	return []layout.TitledTable{{Title: "Values", Table: rows}}
 }

@@ -24,7 +24,9 @@ func Reference(w io.Writer, title, markdown string, o layout.Options) error {
 		t.Paragraph(layout.Bold, title)
 		t.Blank()
 		var inExample bool
-		var header []string // This has the column names of the current table. It is nil outside of a table.
+		// header has the column names of the current table. It is nil until the first row of a table supplies them.
+		// An empty line ends the table.
+		var header []string
 		for line := range strings.SplitSeq(markdown, "\n") {
 			switch {
 			case strings.HasPrefix(line, "```"):
@@ -49,7 +51,8 @@ func Reference(w io.Writer, title, markdown string, o layout.Options) error {
 }
 
 // writeReferenceRow writes the first cell of a row as a term, and the last one as its definition. The cells between
-// them follow the term in parentheses, such as "(default: 3)".
+// them follow the term in parentheses, such as "(default: 3)" or "(required)". Cells that have no column in the header
+// are left out.
 func writeReferenceRow(t *layout.Writer, header, cells []string) {
 	last := min(len(header), len(cells)) - 1
 	term := cells[0]

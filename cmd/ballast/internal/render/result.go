@@ -27,27 +27,13 @@ import (
 // that continue, and the commands to run next.
 func Result(w io.Writer, r apply.Result, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		workSummary := countWords(r.Counts)
-		foundChangesInPlace := r.Already != plans.Summary{}
-		// Some runs change nothing themselves, and only wait for the moves that an earlier run has started.
-		onlyAwaitedMoves := r.Moves.Done > 0 && len(r.Applied) == 0 && !foundChangesInPlace
-		isIncomplete := r.Exit != apply.ExitDone // The cluster still lacks some of the requested changes.
-		hasStepsLeft := !r.Finished
 		switch {
-		case isIncomplete && hasStepsLeft:
-			writeStopped(t, r)
-		case isIncomplete && workSummary != "":
-			t.Paragraph(layout.Yellow, "Incomplete after "+runTime(r)+": "+workSummary+".")
-		case isIncomplete:
-			t.Paragraph(layout.Yellow, "Incomplete: this run can change nothing more.")
-		case workSummary != "":
-			t.Paragraph(layout.Green, "Done in "+runTime(r)+": "+workSummary+".")
-		case onlyAwaitedMoves:
-			t.Paragraph(layout.Green, "Done in "+runTime(r)+": "+phrase.Count(r.Moves.Done, "earlier move")+" finished.")
-		case len(r.Applied) > 0:
-			t.Paragraph(layout.Green, "Done.")
+		case r.Exit == apply.ExitDone:
+			t.Paragraph(layout.Green, doneHeadline(r))
+		case r.Finished: // All steps were carried out, but the cluster still lacks some of the requested changes.
+			t.Paragraph(layout.Yellow, incompleteHeadline(r))
 		default:
-			t.Paragraph(layout.Green, "Nothing to do.")
+			writeStopped(t, r)
 		}
 		writeBatches(t, r)
 		if r.WriteDelay != nil && r.Finished {
@@ -65,6 +51,35 @@ func Result(w io.Writer, r apply.Result, o layout.Options) error {
 	})
 }
 
+// doneHeadline returns the first line for a run that has left the cluster as requested.
+func doneHeadline(r apply.Result) string {
+	work := countWords(r.Counts)
+	switch {
+	case work != "":
+		return "Done in " + runTime(r) + ": " + work + "."
+	case onlyAwaitedMoves(r):
+		return "Done in " + runTime(r) + ": " + phrase.Count(r.Moves.Done, "earlier move") + " finished."
+	case len(r.Applied) > 0: // The run has carried out steps, but none of them adds to the counts of countWords.
+		return "Done."
+	}
+	return "Nothing to do."
+}
+
+// onlyAwaitedMoves reports whether a run has changed nothing itself, and has only waited for the moves of an earlier
+// run. Moves.Done alone does not prove that: it also counts a planned move whose replicas were already in place. Such
+// a move shows in r.Already.
+func onlyAwaitedMoves(r apply.Result) bool {
+	return r.Moves.Done > 0 && len(r.Applied) == 0 && r.Already == (plans.Summary{})
+}
+
+// incompleteHeadline returns the first line for a run that has no steps left, although requested changes are missing.
+func incompleteHeadline(r apply.Result) string {
+	if work := countWords(r.Counts); work != "" {
+		return "Incomplete after " + runTime(r) + ": " + work + "."
+	}
+	return "Incomplete: this run can change nothing more."
+}
+
 // writeBatches writes which gates the batches of a finished run have passed, and at which gates the run waited.
 func writeBatches(t *layout.Writer, r apply.Result) {
 	if !r.Finished {
@@ -79,7 +94,7 @@ func writeBatches(t *layout.Writer, r apply.Result) {
 	}
 }
 
-// writeVerdict writes what a finished run has verified, and what remains.
+// writeVerdict writes what a finished run has verified, and what remains. A finished run always has its r.Plan.
 func writeVerdict(t *layout.Writer, r apply.Result) {
 	if words := verifiedWords(r.Verified); words != "" {
 		t.Wrapped("Verified: ", words)
@@ -91,6 +106,7 @@ func writeVerdict(t *layout.Writer, r apply.Result) {
 	if r.Exit == apply.ExitDone {
 		return
 	}
+	// `apply -changed` applies only what a merge has changed in git, so it limits its plan to those keys.
 	appliesGitMerge := r.Plan.Scope.ByKeys
 	if appliesGitMerge {
 		return // MergeNotes reports the changes that stay open.
@@ -190,6 +206,8 @@ func countWords(s plans.Summary) string {
 	), ", ")
 }
 
+// writeStopped writes the result of a run that has steps left: why it stopped, what is done, what continues on the
+// cluster, what is left, and the commands to run next.
 func writeStopped(t *layout.Writer, r apply.Result) {
 	writeReason(t, r.Reason)
 	if done := countWords(r.Counts); done != "" {
@@ -201,18 +219,46 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 	if r.WriteDelay != nil {
 		t.Wrapped("  ", r.WriteDelay.String())
 	}
-	blockedSeconds := 0.0
-	shownReasons := map[string]bool{} // The blockers show these reasons, so the lists below do not repeat them.
-	for _, b := range r.Blockers {
-		blockedSeconds = max(blockedSeconds, b.Seconds)
-		shownReasons[b.Why] = true
+	writeBlockedBy(t, r)
+	writeContinuingMoves(t, r)
+	if n := len(r.Throttles); n > 0 {
+		t.Line("  %s until the run is resumed or cancelled.",
+			english.Plural(n, "throttle config stays", "throttle configs stay"))
 	}
-	if blockedSeconds >= 1 {
-		t.Line("  Blocked for %s by:", formatSeconds(int64(blockedSeconds)))
+	writeHeldMinISR(t, r.HeldMinISR)
+	writeNotStarted(t, r.Left)
+	shownReasons := blockerReasons(r)
+	writeNotDone(t, "Postponed", r.Deferred, shownReasons)
+	writeNotDone(t, "Failed", r.Failed, shownReasons)
+	writeRemainder(t, "  ", r)
+	writeNextCommands(t, r)
+}
+
+// writeBlockedBy writes what a run was still waiting for when it stopped. The heading has the longest of those waits.
+func writeBlockedBy(t *layout.Writer, r apply.Result) {
+	longestSeconds := 0.0
+	for _, b := range r.Blockers {
+		longestSeconds = max(longestSeconds, b.Seconds)
+	}
+	if longestSeconds >= 1 {
+		t.Line("  Blocked for %s by:", formatSeconds(int64(longestSeconds)))
 	} else if len(r.Blockers) > 0 {
 		t.Line("  Blocked by:")
 	}
 	writeBlockers(t, "    ", r.Blockers)
+}
+
+// blockerReasons returns the set of the reasons that writeBlockedBy lists.
+func blockerReasons(r apply.Result) map[string]bool {
+	reasons := map[string]bool{}
+	for _, b := range r.Blockers {
+		reasons[b.Why] = true
+	}
+	return reasons
+}
+
+// writeContinuingMoves writes the moves that Kafka continues after the run, between brokers and between log dirs.
+func writeContinuingMoves(t *layout.Writer, r apply.Result) {
 	if n := t.ShownCount(len(r.InFlight), layout.FoldItems); n > 0 {
 		t.Line("  Moves that continue:")
 		for _, m := range r.InFlight[:n] {
@@ -224,16 +270,6 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 		moves := phrase.Fold(r.LogDirMoves, t.ShownCount(len(r.LogDirMoves), layout.FoldSimilar), LogDirMoveWords)
 		t.Wrapped("  ", "Moves between log dirs that continue: "+moves)
 	}
-	if n := len(r.Throttles); n > 0 {
-		t.Line("  %s until the run is resumed or cancelled.",
-			english.Plural(n, "throttle config stays", "throttle configs stay"))
-	}
-	writeHeldMinISR(t, r.HeldMinISR)
-	writeNotStarted(t, r.Left)
-	writeNotDone(t, "Postponed", r.Deferred, shownReasons)
-	writeNotDone(t, "Failed", r.Failed, shownReasons)
-	writeRemainder(t, "  ", r)
-	writeNextCommands(t, r)
 }
 
 // writeNextCommands writes the commands to run after a run has stopped.
@@ -281,14 +317,19 @@ func writeHeldMinISR(t *layout.Writer, holds []apply.HeldMinISR) {
 	t.Folded("  ", len(holds)-n, "topic")
 }
 
-// writeNotStarted writes the parts of a plan that the run did not reach. Nothing is wrong with them, so if
-// there are more than a few, it writes only their number.
+// writeNotStarted writes the parts of a plan that the run did not reach. Nothing is wrong with them, so it lists them
+// only if they are few, or if the user has asked for the full output. Otherwise it writes only their numbers.
 func writeNotStarted(t *layout.Writer, items []apply.Left) {
-	showsAll := t.ShownCount(len(items), layout.FoldSimilar) == len(items)
-	if showsAll {
-		writeNotDone(t, "Not started", items, nil)
+	wouldFold := t.ShownCount(len(items), layout.FoldSimilar) < len(items)
+	if wouldFold {
+		t.Wrapped("  ", "Not started: "+countsByKind(items)+".")
 		return
 	}
+	writeNotDone(t, "Not started", items, nil)
+}
+
+// countsByKind counts the work in the items, as in "12 moves, 1 grant". An item counts once for each of its partitions.
+func countsByKind(items []apply.Left) string {
 	var counts []string
 	for _, ofKind := range lists.GroupBy(items, func(item apply.Left) plans.Kind { return item.Kind }) {
 		n := 0
@@ -297,7 +338,7 @@ func writeNotStarted(t *layout.Writer, items []apply.Left) {
 		}
 		counts = append(counts, phrase.Count(n, cmp.Or(taskNouns[ofKind[0].Kind], "change")))
 	}
-	t.Wrapped("  ", "Not started: "+strings.Join(counts, ", ")+".")
+	return strings.Join(counts, ", ")
 }
 
 // taskNouns has the noun for one unit of work of each kind of step.
@@ -410,27 +451,33 @@ func writeReason(t *layout.Writer, reason string) {
 	}
 }
 
-// Report writes how a run of apply ended as Markdown, for a comment or the summary of a CI job. The plan can be nil.
-// The argument failed is the error of a run that was refused wholly or in part, or nil. The notes are empty unless the
-// run applies a merge.
+// Report writes how a run of apply ended as Markdown, for a comment or the summary of a CI job.
+//   - p is nil if apply failed before it had a plan.
+//   - notes lists what a merge does not apply. It is empty for other runs.
+//   - failed says why the run was refused, or which merged changes conflict or must wait. It can be nil.
 func Report(w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, failed error, o layout.Options) error {
-	title := "Applied"
-	// A run can complete its plan although some requested changes were refused.
-	isPartlyRefused := r.Exit == apply.ExitDone && failed != nil
-	switch {
-	case r.Exit == apply.ExitStopped && !r.Finished:
-		title = "Stopped part way"
-	case r.Exit == apply.ExitStopped, isPartlyRefused:
-		title = "Applied in part"
-	case failed != nil:
-		title = "Refused: nothing was applied"
-	case p != nil && p.Empty():
-		title = "Nothing to apply" // The CI jobs look for a title that begins like this.
-	}
+	title := reportTitle(p, r, failed)
 	if n := len(lists.Filter(notes, isOfEarlierMerge)); n > 0 && failed == nil {
 		title += "; " + english.Plural(n, "merged change is", "merged changes are") + " still open"
 	}
 	return writeReport(w, title, p, r, notes, failed, o)
+}
+
+// reportTitle says in a few words how much of the request a run has applied. Its arguments are those of Report.
+func reportTitle(p *plans.Plan, r apply.Result, failed error) string {
+	switch {
+	case r.Exit == apply.ExitStopped && !r.Finished: // Steps of the plan are left.
+		return "Stopped part way"
+	case r.Exit == apply.ExitStopped: // No step is left, but the cluster still lacks requested changes.
+		return "Applied in part"
+	case r.Exit == apply.ExitDone && failed != nil: // The plan is done, but some merged changes were kept out of it.
+		return "Applied in part"
+	case failed != nil: // The only exit status left is ExitRefused.
+		return "Refused: nothing was applied"
+	case p != nil && p.Empty():
+		return "Nothing to apply" // The CI jobs look for a title that begins like this.
+	}
+	return "Applied"
 }
 
 // InterruptedMergeReport is like Report, for a run of `apply -changed` that a signal has stopped. In CI, this
@@ -462,7 +509,8 @@ func writeReport(
 			return err
 		}
 	}
-	// A note about one of this run's own changes fails the run, so the text of failed already has that note.
+	// A note with Own set is about a change that this run was to apply. The text above already reports such a change,
+	// either in the error or in the result. So only the notes about other changes follow.
 	others := lists.Filter(notes, func(n merge.Note) bool { return !n.Own })
 	result.WriteString("\n")
 	if err := MergeNotes(&result, others, layout.Options{Width: 120, CompleteRemedy: o.CompleteRemedy}); err != nil {

@@ -1,10 +1,6 @@
 package render
 
 import (
-	"cmp"
-	"encoding/json"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -14,13 +10,34 @@ import (
 	"ballast/planner/plans"
 )
 
-// This file writes the list of changes in a pull request comment. Each change appears with the names that the HCL files
-// use, and with its cost.
+// This file writes the list of changes in a pull request comment, below "This merge changes". Each change appears with
+// the names that the HCL files use, and with its cost. The file uses these terms:
+//   - A block is a block of the HCL files, such as that of the topic "orders". A plans.Address identifies it.
+//   - A key is one value that a block declares, such as the topic's retention.ms. The pull request changes keys.
+//   - An edit is one value that the plan changes in the cluster. Its causes are the blocks that ask for it.
 
-// listedACLs has the keys of the ACLs that the list shows in full.
+// changeListBytes limits the list of changes. It is a rough choice, well below markdownHeadBytes.
+const changeListBytes = markdownDiffBytes / 2
+
+// listedACLs has the keys of the ACLs that the list shows in full. The later sections of the comment can omit these
+// ACLs. An ACL whose line was cut is not among them, so that the comment still shows it somewhere.
 type listedACLs struct{ grants, revocations map[plans.Key]bool }
 
-// writeReviewedKeys writes the settings that a pull request changes, and returns the ACLs among them.
+// add notes the ACLs among the given changes.
+func (l listedACLs) add(keys []plans.KeyChange) {
+	for _, k := range keys {
+		if k.Field != plans.FieldACL {
+			continue
+		}
+		if k.Revokes() {
+			l.revocations[k.Key] = true
+		} else {
+			l.grants[k.Key] = true
+		}
+	}
+}
+
+// writeReviewedKeys writes the list of changes, and returns the ACLs that the list shows in full.
 func (b *markdown) writeReviewedKeys(p *plans.Plan) listedACLs {
 	listed := listedACLs{grants: map[plans.Key]bool{}, revocations: map[plans.Key]bool{}}
 	lines := withCosts(keyLines(layout.Options{}, shownKeys(p)), p)
@@ -28,66 +45,54 @@ func (b *markdown) writeReviewedKeys(p *plans.Plan) listedACLs {
 		return listed
 	}
 	texts := lists.Map(lines, func(line changeLine) string { return line.text })
-	block, isComplete := layout.FencedLines("diff", texts, markdownDiffBytes/2, toSeeWholePlan)
+	fenced, isIntactInFence := layout.FencedLines("diff", texts, changeListBytes, toSeeWholePlan)
 	b.line("**This merge changes:**\n")
-	b.WriteString(block + "\n")
+	b.WriteString(fenced + "\n")
 
 	for i, line := range lines {
-		isShownInFull := isComplete[i] && !line.isCut
-		for _, k := range line.keys {
-			if k.Field == plans.FieldACL && isShownInFull {
-				if k.Revokes() {
-					listed.revocations[k.Key] = true
-				} else {
-					listed.grants[k.Key] = true
-				}
-			}
+		// A line can lose text in two ways: keyLines shortens a long line, and FencedLines drops the end of a long list.
+		if !line.isCut && isIntactInFence[i] {
+			listed.add(line.keys)
 		}
 	}
 	return listed
 }
 
-// keysExplainPlan reports whether the list of changes has an entry for each block that causes work. It ignores
-// principals, because withoutListed checks their ACLs one by one.
+// keysExplainPlan reports whether each block that causes work has a key in the list of changes. If so, the comment
+// needs no further lists of the topics and values that the plan changes. The blocks of principals do not count here,
+// because withoutListed checks their ACLs one by one.
 func keysExplainPlan(p *plans.Plan) bool {
-	listed := lists.Set(lists.Map(shownKeys(p), func(k plans.KeyChange) plans.Address { return k.Address }))
-	for address := range p.Work() {
-		if _, isPrincipal := address.Grantee(); !isPrincipal && !listed[address] {
+	hasKey := lists.Set(lists.Map(shownKeys(p), func(k plans.KeyChange) plans.Address { return k.Address }))
+	for block := range p.Work() {
+		if _, isPrincipal := block.Grantee(); !isPrincipal && !hasKey[block] {
 			return false
 		}
 	}
 	return true
 }
 
-// withCosts adds the cost of each block below the last line about that block.
+// withCosts adds the cost of each block below the last line about that block. For example, if two lines are about the
+// topic "orders", a line such as "copies 12 replicas, moves 4 leaders" follows the second one.
 func withCosts(lines []changeLine, p *plans.Plan) (out []changeLine) {
-	work := p.Work()
-	editsByCause := map[plans.Address][]plans.Edit{}
-	for e := range p.Edits() {
-		cause := e.Causes[0] // An edit with several causes is counted only once.
-		editsByCause[cause] = append(editsByCause[cause], e)
-	}
-	lastLine := map[plans.Address]int{} // This has the index of the last line about each block.
+	costs := costsByBlock(p)
+	lastLineOf := map[plans.Address]int{}
 	for i, line := range lines {
 		for _, k := range line.keys {
-			lastLine[k.Address] = i
+			lastLineOf[k.Address] = i
 		}
 	}
 	for i, line := range lines {
-		var cost plans.Work
-		var caused []plans.Edit
+		// A line has several keys only if several topics share it. The cost below such a line is their sum.
+		var cost blockCost
 		for _, k := range line.keys {
-			isLastLineOfBlock := lastLine[k.Address] == i
-			if w := work[k.Address]; w != nil && isLastLineOfBlock {
-				cost.Copies += w.Copies
-				cost.Bytes += w.Bytes
-				caused = append(caused, editsByCause[k.Address]...)
+			if lastLineOf[k.Address] == i {
+				cost.add(costs[k.Address])
 			}
 		}
-		words := costWords(cost, caused)
+		words := costWords(cost)
 		// Details such as the settings of a new topic would be ambiguous below a line that several topics share.
 		if isAboutOneBlock := len(line.keys) == 1; isAboutOneBlock {
-			words = append(words, effectWords(caused)...)
+			words = append(words, effectWords(cost.edits)...)
 		}
 		out = append(out, line)
 		if len(words) > 0 {
@@ -97,16 +102,48 @@ func withCosts(lines []changeLine, p *plans.Plan) (out []changeLine) {
 	return out
 }
 
-// costWords describes copies, removals, leader moves and new partitions. It takes the copies from the argument cost,
-// and counts the other work in the edits.
-func costWords(cost plans.Work, edits []plans.Edit) []string {
+// blockCost is the part of a plan that is charged to a block.
+//
+// One edit can have several causes. For example, a move has one copy for the drain of a broker, and one for the balance
+// block. Each copy is then charged to its own cause. The rest of the edit, such as the replicas that it removes, is
+// charged only to the first cause, so that nothing is counted twice.
+type blockCost struct {
+	// copies counts the replicas that are copied because of the block, and bytes is their size.
+	copies int
+	bytes  int64
+	// edits are the edits whose first cause is the block. They can include copies that are charged to other blocks.
+	edits []plans.Edit
+}
+
+func (c *blockCost) add(other blockCost) {
+	c.copies += other.copies
+	c.bytes += other.bytes
+	c.edits = append(c.edits, other.edits...)
+}
+
+// costsByBlock returns the cost of each block that causes work.
+func costsByBlock(p *plans.Plan) map[plans.Address]blockCost {
+	editsByFirstCause := map[plans.Address][]plans.Edit{}
+	for e := range p.Edits() {
+		first := e.Causes[0]
+		editsByFirstCause[first] = append(editsByFirstCause[first], e)
+	}
+	costs := map[plans.Address]blockCost{}
+	for block, work := range p.Work() {
+		costs[block] = blockCost{copies: work.Copies, bytes: work.Bytes, edits: editsByFirstCause[block]}
+	}
+	return costs
+}
+
+// costWords describes the copies, removals, leader moves and new partitions of a cost.
+func costWords(cost blockCost) []string {
 	var counts plans.Summary
-	counts.Add(slices.Values(edits))
-	if cost.Copies > 0 {
+	counts.Add(slices.Values(cost.edits))
+	if cost.copies > 0 {
 		counts.ReplicasRemoved = 0 // A copy usually replaces a replica, so the removals would count the same moves again.
 	}
 	return NonEmpty(
-		CountIfAny("copies %s"+sizeSuffix(cost.Bytes), cost.Copies, "replica"),
+		CountIfAny("copies %s"+sizeSuffix(cost.bytes), cost.copies, "replica"),
 		CountIfAny("removes %s", counts.ReplicasRemoved, "replica"),
 		CountIfAny("moves %s", counts.LeadersMoved, "leader"),
 		CountIfAny("adds %s (cannot be undone)", counts.PartitionsAdded, "partition"),
@@ -116,6 +153,7 @@ func costWords(cost plans.Work, edits []plans.Edit) []string {
 // effectWords says what the edits of one block do beyond its changed lines, such as the settings of a new topic.
 func effectWords(edits []plans.Edit) (words []string) {
 	for _, e := range edits {
+		// If a changed broker default deletes records, keyLines reports that in the line of the key itself.
 		isLosslessValueEdit := e.Value != nil && len(e.Value.Losses) == 0
 		switch {
 		case isLosslessValueEdit:
@@ -127,61 +165,4 @@ func effectWords(edits []plans.Edit) (words []string) {
 		}
 	}
 	return slices.Compact(NonEmpty(words...))
-}
-
-// changedRules describes each changed attribute of a replicas or leaders block, such as
-// `leaders.racks: unset -> ["r1"]`. It returns nothing for other keys.
-func changedRules(k *plans.KeyChange) (words []string) {
-	if k.Field != plans.FieldReplicas && k.Field != plans.FieldLeaders {
-		return nil
-	}
-	before, after := ruleAttributes(k.Before), ruleAttributes(k.After)
-	allAttributes := maps.Clone(before)
-	maps.Copy(allAttributes, after)
-	for _, name := range slices.Sorted(maps.Keys(allAttributes)) {
-		if before[name] != after[name] {
-			from, to := cmp.Or(before[name], "unset"), cmp.Or(after[name], "unset")
-			words = append(words, fmt.Sprintf("%s.%s: %s -> %s", k.Field, name, from, to))
-		}
-	}
-	return words
-}
-
-// ruleAttributes returns the attributes of a replicas or leaders block, with their values as HCL. The argument is the
-// Before or After of a KeyChange, which has the block as a JSON object. If the block names a broker class, a second
-// object follows: `{BLOCK} with {CLASS}`. The attributes of the class get the prefix "class.".
-func ruleAttributes(rules string) map[string]string {
-	attributes := map[string]string{}
-	afterBlock := decodeAttributes(attributes, "", rules)
-	decodeAttributes(attributes, "class.", strings.TrimPrefix(afterBlock, " with "))
-	return attributes
-}
-
-// decodeAttributes decodes the JSON object at the start of a text, and adds its fields to attributes with a prefix.
-// It returns the text after the object, or "" if there is no valid object.
-func decodeAttributes(attributes map[string]string, prefix, text string) (rest string) {
-	var object map[string]any
-	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.UseNumber()
-	if err := decoder.Decode(&object); err != nil {
-		return ""
-	}
-	for name, value := range object {
-		attributes[prefix+name] = asHCL(value)
-	}
-	return text[decoder.InputOffset():]
-}
-
-// asHCL writes a decoded JSON value on one line.
-func asHCL(value any) string {
-	switch v := value.(type) {
-	case string:
-		return fmt.Sprintf("%q", v)
-	case []any:
-		return "[" + strings.Join(lists.Map(v, asHCL), ", ") + "]"
-	case map[string]any:
-		pair := func(key string) string { return quoteIfNeeded(key) + " = " + asHCL(v[key]) }
-		return "{ " + strings.Join(lists.Map(slices.Sorted(maps.Keys(v)), pair), ", ") + " }"
-	}
-	return fmt.Sprint(value)
 }

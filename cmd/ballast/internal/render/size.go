@@ -59,7 +59,7 @@ func writeSizeNotes(t *layout.Writer, r *sizing.Report) {
 	hasConsumers := slices.ContainsFunc(r.Needs, func(n sizing.Need) bool { return n.Code == "consumers" })
 	if hasConsumers {
 		t.Wrapped("- ", fmt.Sprintf("A consumer group needs at least %s to keep up. At most %s can read at the same time.",
-			phrase.Count(r.Consumers, "member"), humanize.Comma(int64(r.Partitions))))
+			phrase.Count(r.ConsumersNeeded, "member"), humanize.Comma(int64(r.Partitions))))
 	}
 }
 
@@ -70,7 +70,8 @@ func inRacks(n int) string {
 	return " in " + phrase.Count(n, "rack")
 }
 
-// needWords describes each need, by its code. A %s stands for the rate of the need.
+// needWords describes each need, by its code. Only producers and consumers have a Rate, so only their texts have
+// a %s for it.
 var needWords = map[string]string{
 	"producers": "producers, at %s/s per partition",
 	"consumers": "consumers, at %s/s per partition",
@@ -181,8 +182,8 @@ func inUnit(n int64, unit sizing.Unit) string {
 	}
 }
 
-// worstOn names the broker that is nearest to its limit. It prefers the measure with one failed broker (c.Dead) to
-// the measure with all brokers alive (c.Alive).
+// worstOn names the broker that is nearest to its limit. A check has a measure with all brokers alive (c.Alive), and
+// can have one with a failed broker (c.Dead). worstOn prefers c.Dead, because a failure adds load to the other brokers.
 func worstOn(c sizing.Check) string {
 	switch {
 	case c.Dead != nil && c.Dead.Broker != nil && c.Dead.Failed != nil:
@@ -213,5 +214,6 @@ func exceededMeasure(c sizing.Check) (m *sizing.Measure, when string) {
 	if c.Alive != nil && c.Alive.Value > c.Alive.Limit {
 		return c.Alive, ""
 	}
+	// The check is broken, so its other measure must exceed the limit. Package sizing sets Failed in every c.Dead.
 	return c.Dead, fmt.Sprintf(" if broker %d fails", *c.Dead.Failed)
 }

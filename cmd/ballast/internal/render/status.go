@@ -64,6 +64,12 @@ func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast b
 }
 
 // writeCauses writes a headline with the cluster's name and the worst cause of its problems. The other causes follow.
+//
+// A report has three kinds of findings, and each finding is written once:
+//   - A cause, such as a broker that is down, is written here.
+//   - A symptom, such as the number of offline partitions, is summed up here if there is a cause and -full is not set.
+//     Otherwise it is left to findingNotices.
+//   - Any other finding is left to findingNotices.
 func writeCauses(t *layout.Writer, d *status.Report) {
 	name := "Cluster " + quoteIfNeeded(cmp.Or(d.ClusterName, d.ClusterID))
 	causes := d.Findings[:d.Causes] // The findings begin with the root causes, and d.Causes counts them.
@@ -110,7 +116,8 @@ func writeProgress(t *layout.Writer, d *status.Report) {
 
 // statusNotices returns the errors and warnings of a status report, except its causes.
 func statusNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
-	// writeCauses reports a missing controller, so only the other failed reads get a notice here.
+	// Some reads fail because no controller answers. d.Findings already has that as a cause, so only the other failed
+	// reads get a notice here.
 	_, otherUnread := findings.MissingController(d.UnexpectedUnread())
 	return slices.Concat(
 		findingNotices(d, o),
@@ -173,7 +180,10 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 	warn := func(summary string, detail ...string) {
 		out = append(out, newNotice(diag.SeverityWarning, summary, detail...))
 	}
-	// Status tries to read the lock only for an unfinished apply, so a failed read implies that there is one.
+	// A running apply holds the journal's lock, and status reads the lock only if an apply is unfinished. Then:
+	//   - If the lock cannot be read, the apply may be running.
+	//   - If nobody holds the lock, the apply has stopped.
+	//   - If somebody holds the lock, the apply is running. That needs no warning, and applyWords reports it.
 	mayBeRunning := d.IsUnread(state.PartLock)
 	seemsStopped := d.Unfinished && d.Holder == nil
 	if mayBeRunning {
@@ -256,8 +266,8 @@ func statusFacts(d *status.Report) []layout.Fact {
 			alive++
 		}
 	}
-	// count formats a number. It says "unknown" or "at least" if one of the given parts of the cluster could
-	// not be read.
+	// count formats a number of things that were found in the given parts of the cluster. If one of the parts could
+	// not be read, the true number can be higher. Then 2 becomes "at least 2", and 0 becomes "unknown".
 	count := func(n int, noun string, sources ...state.Part) string {
 		switch {
 		case !d.IsUnread(sources...):

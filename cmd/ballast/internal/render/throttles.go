@@ -22,50 +22,60 @@ func writeThrottles(t *layout.Writer, r *status.Report) {
 	t.Line("Throttles:")
 	rows := throttleTable(t.Options, r)
 	t.Table("  ", rows)
-	if !t.Full && len(rows.Rows) < len(r.Throttles) {
+	someShareARow := len(rows.Rows) < len(r.Throttles) // A shared row may only count its brokers, topics or values.
+	if !t.Full && someShareARow {
 		t.Line("  %s", t.Paint(layout.Dim, "use -full to see all"))
 	}
 	t.Blank()
 }
 
-// throttleTable returns a table with a row for each distinct value of each throttle config. A config with many
-// values, such as the replica lists of a drain, gets a single row.
+// throttleTable returns a table in which throttles share a row if they have the same config name, initiator and value.
+// If a config has many values, such as the replica lists of a drain, it gets only one row per initiator.
 func throttleTable(o layout.Options, r *status.Report) layout.Table {
 	out := layout.NewTable(layout.Left("throttle"), layout.Left("value"), layout.Left("set by"), layout.Left("on"))
-	addRow := func(value string, same []temporary.Throttle) {
-		setBy := initiator(same[0].Ours, r.KnowsOwnMoves)
-		out.Add(quoteIfNeeded(same[0].Name), value, setBy, throttledResources(o, same))
-	}
 	nameAndInitiator := func(t temporary.Throttle) string { return t.Name + initiator(t.Ours, r.KnowsOwnMoves) }
-	for _, ofConfig := range lists.GroupBy(r.Throttles, nameAndInitiator) {
-		byValue := lists.GroupBy(ofConfig, func(t temporary.Throttle) string { return t.Value })
-		rowsAllowed := o.ShownCount(len(byValue), layout.FoldSimilar)
-		if len(byValue) > rowsAllowed {
-			addRow(valueRange(ofConfig), ofConfig)
+	for _, group := range lists.GroupBy(r.Throttles, nameAndInitiator) {
+		name := quoteIfNeeded(group[0].Name)
+		setBy := initiator(group[0].Ours, r.KnowsOwnMoves)
+		byValue := lists.GroupBy(group, func(t temporary.Throttle) string { return t.Value })
+		if hasManyValues(o, len(byValue)) {
+			out.Add(name, valueRange(group), setBy, throttledResources(o, group))
 			continue
 		}
-		for _, same := range byValue {
-			value := ThrottleValue(same[0].Name, same[0].Value)
-			entries := strings.Count(same[0].Value, ":") // A list of replicas has entries of the form PARTITION:BROKER.
-			if entries > 2 && !o.Full {
-				value = phrase.Count(entries, "replica")
-			}
-			addRow(value, same)
+		for _, sameValue := range byValue {
+			out.Add(name, shortThrottleValue(o, sameValue[0]), setBy, throttledResources(o, sameValue))
 		}
 	}
 	return out
 }
 
+// hasManyValues reports whether a config has too many distinct values to give each a row. The limit is the same as
+// for similar changes in a plan: 4 values get their own rows, and 5 do not. With -full, there is no limit.
+func hasManyValues(o layout.Options, values int) bool {
+	return values > o.ShownCount(values, layout.FoldSimilar)
+}
+
+// shortThrottleValue is like ThrottleValue, but without -full it only counts a long list, as in "12 replicas".
+func shortThrottleValue(o layout.Options, t temporary.Throttle) string {
+	const maxListed = 2
+	replicas := strings.Count(t.Value, ":") // A list of replicas has entries of the form PARTITION:BROKER.
+	if replicas > maxListed && !o.Full {
+		return phrase.Count(replicas, "replica")
+	}
+	return ThrottleValue(t.Name, t.Value)
+}
+
 // throttledResources names the brokers or topics that have a throttle, or counts them.
-func throttledResources(o layout.Options, same []temporary.Throttle) string {
+func throttledResources(o layout.Options, throttles []temporary.Throttle) string {
 	const maxNamed = 2
 	switch {
-	case o.Full || len(same) <= maxNamed:
-		return phrase.Fold(same, len(same), func(t temporary.Throttle) string { return Resource(t.Resource) })
-	case same[0].Resource.Type == state.TopicResource:
-		return phrase.Count(len(same), "topic")
+	case o.Full || len(throttles) <= maxNamed:
+		names := lists.Map(throttles, func(t temporary.Throttle) string { return Resource(t.Resource) })
+		return strings.Join(names, ", ")
+	case throttles[0].Resource.Type == state.TopicResource:
+		return phrase.Count(len(throttles), "topic")
 	}
-	return phrase.Count(len(same), "broker")
+	return phrase.Count(len(throttles), "broker")
 }
 
 // valueRange sums up the values of one throttle config as a range of rates, or as "various" if they are not

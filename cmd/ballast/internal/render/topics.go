@@ -19,30 +19,15 @@ import (
 // Topics writes the result of `ballast topics`: the topics of a cluster, or their totals by team.
 func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		rows, notes := topicTable(o, r.Topics)
-		if r.Teams != nil {
-			rows, notes = teamTable(r.Teams), nil
-		}
+		rows, tableNotes := topicsOrTeamsTable(o, r)
 		if len(r.Topics) > 0 {
-			// A pipe gets all columns. Set Full on a copy of the writer, so that only this table is affected.
-			isPipe := t.Width <= 0
-			tableWriter := *t
-			tableWriter.Full = t.Full || isPipe
-			tableWriter.Table("", rows)
-			t.Blank()
+			writeTopicsTable(t, rows)
 		}
 		if len(r.Topics) == 1 && r.Topics[0].Details != nil {
 			writeTopicDetails(t, r.Topics[0].Details)
 		}
 		sum := topics.Sum(r.Topics)
-		isTrafficKnown := slices.ContainsFunc(r.Topics, func(topic topics.Topic) bool { return topic.Writes != nil })
-		if isTrafficKnown {
-			notes = append(notes, NonEmpty(trafficNote(r.TrafficSeconds, sum.Approximate))...)
-		} else if len(r.Topics) > 0 {
-			notes = append(notes, "Traffic is unknown.")
-		}
-		leftOut := CountIfAny("Left out: %s whose traffic is not known for the whole period.", r.Unmeasured, "topic")
-		for _, note := range append(notes, NonEmpty(leftOut)...) {
+		for _, note := range slices.Concat(tableNotes, topicTrafficNotes(r, sum.Approximate)) {
 			t.Wrapped("", note)
 		}
 		line := phrase.Count(len(r.Topics), "topic") + ", " + phrase.Count(sum.Partitions, "partition")
@@ -51,6 +36,36 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 		}
 		t.Paragraph(layout.Bold, line+".")
 	})
+}
+
+// topicsOrTeamsTable returns the main table of a report, and the notes that belong below it.
+func topicsOrTeamsTable(o layout.Options, r *topics.Report) (rows layout.Table, notes []string) {
+	if r.Teams != nil {
+		return teamTable(r.Teams), nil
+	}
+	return topicTable(o, r.Topics)
+}
+
+// writeTopicsTable writes the main table of a report. A pipe gets all columns.
+func writeTopicsTable(t *layout.Writer, rows layout.Table) {
+	isPipe := t.Width <= 0 // Only a terminal has a width.
+	tableWriter := *t      // Full is set on a copy, so that only this table is affected.
+	tableWriter.Full = t.Full || isPipe
+	tableWriter.Table("", rows)
+	t.Blank()
+}
+
+// topicTrafficNotes returns the notes that say how well the traffic of a report's topics is known.
+func topicTrafficNotes(r *topics.Report, isApproximate bool) []string {
+	var measured string
+	isTrafficKnown := slices.ContainsFunc(r.Topics, func(topic topics.Topic) bool { return topic.Writes != nil })
+	if isTrafficKnown {
+		measured = trafficNote(r.TrafficSeconds, isApproximate)
+	} else if len(r.Topics) > 0 {
+		measured = "Traffic is unknown."
+	}
+	leftOut := CountIfAny("Left out: %s whose traffic is not known for the whole period.", r.Unmeasured, "topic")
+	return NonEmpty(measured, leftOut)
 }
 
 // writeTopicDetails writes the partitions and configs of one topic, and where it is declared.
@@ -73,7 +88,7 @@ func writeTopicDetails(t *layout.Writer, d *topics.Details) {
 
 	configs := layout.NewTable(layout.Left("config"), layout.Left("value"))
 	for _, name := range slices.Sorted(maps.Keys(d.Config)) {
-		isBasic := name == state.MinISRConfig || name == "retention.ms" || name == "cleanup.policy"
+		isBasic := name == state.MinISRConfig || name == state.RetentionMs || name == state.CleanupPolicy
 		v := d.Config[name]
 		isOverridden := v.Source != state.SourceDefault
 		if isOverridden || isBasic || t.Full {
@@ -137,6 +152,7 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 
 // principalsCell lists the principals of one topic. It leaves out the common ones, which are named below the table.
 func principalsCell(o layout.Options, principals, common []string) string {
+	// Clone and DeleteFunc keep a nil list nil, and an empty list empty. cellOf needs that difference.
 	others := slices.DeleteFunc(slices.Clone(principals), func(p string) bool { return slices.Contains(common, p) })
 	if len(others) == 0 && len(common) > 0 {
 		return "see below"

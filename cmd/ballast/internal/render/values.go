@@ -20,18 +20,25 @@ const longValue = 60
 // values are long and they differ, it returns their diff.
 func configWords(k plans.ConfigChange) string {
 	after := valueWithSource(k.Name, k.After, k.AfterSource)
-	if k.Pins && k.Before != nil { // The value stays the same, but the topic no longer inherits it.
-		after += " (now set on the topic)"
-	}
-	isLong := func(value *string) bool { return value != nil && len(*value) > longValue }
-	onlySourceChanges := k.Pins || state.SameOverride(k.Before, k.After)
-	switch {
-	case k.Before == nil && k.BeforeSource == "":
+	// If there is a source but no value, the old value exists. It is shown below as "unknown".
+	if hasOldValue := k.Before != nil || k.BeforeSource != ""; !hasOldValue {
 		return after
-	case isLong(k.Before) && isLong(k.After) && !onlySourceChanges:
+	}
+	if showsAsDiff(k) {
 		return inlineDiff(*k.Before, *k.After)
 	}
-	return valueWithSource(k.Name, k.Before, k.BeforeSource) + " -> " + after
+	words := valueWithSource(k.Name, k.Before, k.BeforeSource) + " -> " + after
+	if k.Pins && k.Before != nil { // Both sides show the same value, so say what changes.
+		return words + " (now set on the topic)"
+	}
+	return words
+}
+
+// showsAsDiff reports whether the old and the new value are both known and long, and differ from each other.
+func showsAsDiff(k plans.ConfigChange) bool {
+	isLong := func(value *string) bool { return value != nil && len(*value) > longValue }
+	keepsValue := k.Pins || state.SameOverride(k.Before, k.After) // Only the source changes, which a diff would hide.
+	return isLong(k.Before) && isLong(k.After) && !keepsValue
 }
 
 // valueWithSource formats a value with readable units and its source, such as "604800000 (7 days, default)".
@@ -52,8 +59,9 @@ func valueWithSource(name string, v *string, source state.ConfigSource) string {
 	return configValue(v) + " (" + strings.Join(notes, ", ") + ")"
 }
 
+// configValue formats a value, and cuts off a very long one. A nil value is unknown.
 func configValue(v *string) string {
-	const maxWidth = 3 * longValue
+	const maxWidth = 3 * longValue // This is a rough limit, in terminal columns.
 	switch {
 	case v == nil:
 		return "unknown"

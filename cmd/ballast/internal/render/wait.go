@@ -11,11 +11,13 @@ import (
 	"ballast/apply"
 )
 
-// Wait waits for a length of time and shows why, with a progress bar on a terminal and otherwise in one line.
-// It writes nothing to a JSON log. It returns the error of ctx if ctx ends first.
-func Wait(ctx context.Context, w io.Writer, what string, length time.Duration, o EventOptions) error {
+// Wait waits for a length of time, and shows the activity that needs the time, such as "Measuring traffic". It returns
+// the error of ctx if ctx ends first.
+//
+// With o.Bar, it draws a progress bar. Otherwise it writes one line, unless o.JSON or o.Quiet is set.
+func Wait(ctx context.Context, w io.Writer, activity string, length time.Duration, o EventOptions) error {
 	const frame = 200 * time.Millisecond
-	text := fmt.Sprintf("%s for %s", what, formatSeconds(int64(length.Seconds())))
+	text := fmt.Sprintf("%s for %s", activity, formatSeconds(int64(length.Seconds())))
 	if !o.Bar {
 		if !o.JSON && !o.Quiet {
 			fmt.Fprintln(w, text+".")

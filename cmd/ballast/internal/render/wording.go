@@ -18,7 +18,8 @@ import (
 // perSecond returns a rate, such as "50 MB/s".
 func perSecond(bytes int64) string { return phrase.Bytes(bytes) + "/s" }
 
-// formatSeconds returns a duration in its two largest units, such as "5h20m".
+// formatSeconds returns a duration in its two largest units, such as "5h20m". Days are used from 48 hours on, as in
+// "2d3h". Shorter durations start from the text of time.Duration, such as "5h20m0s".
 func formatSeconds(n int64) string {
 	d := time.Duration(n) * time.Second
 	words := d.String()
@@ -32,7 +33,8 @@ func formatSeconds(n int64) string {
 	return withoutZeros.Replace(words)
 }
 
-// withoutZeros removes the smaller units of a duration if they are 0.
+// withoutZeros removes the smaller units of a duration if they are 0. Each pattern begins with the letter of the
+// larger unit, so that it cannot match the 0 of a number such as "10s".
 var withoutZeros = strings.NewReplacer(
 	"d0h", "d", // "3d0h" becomes "3d".
 	"h0m0s", "h", // "5h0m0s" becomes "5h".
@@ -165,7 +167,10 @@ func moveChange(adding, removing []state.BrokerID) string {
 	return cmp.Or(strings.Join(parts, ", "), "reorders its replicas")
 }
 
-// initiator names who started a move or set a throttle. For knowsOwnMoves, see journal.Journal.KnowsOwnMoves.
+// initiator names who started a move or set a throttle. The argument ours means that the journal records it.
+//
+// The argument knowsOwnMoves means that the journal is complete, so anything else is the work of another tool. It is
+// false if a local file stands in for the journal's topic, as during an outage.
 func initiator(ours, knowsOwnMoves bool) string {
 	switch {
 	case ours:
@@ -176,7 +181,8 @@ func initiator(ours, knowsOwnMoves bool) string {
 	return "unknown"
 }
 
-// StartedBy returns words such as "started by ballast", for a line about a move.
+// StartedBy returns words such as "started by ballast", for a line about a move. Its arguments are those of
+// initiator.
 func StartedBy(ours, knowsOwnMoves bool) string {
 	if !ours && !knowsOwnMoves {
 		return "not in this journal"

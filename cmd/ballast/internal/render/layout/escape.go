@@ -18,7 +18,8 @@ import (
 // Raw is text that must not be escaped again, such as the result of Paint or Code.
 type Raw string
 
-// FormatEscaped formats a line and escapes every value that is not Raw.
+// FormatEscaped formats a line and escapes its arguments. Arguments of the types Raw, int, int32, int64 and float64 are
+// used as they are. Any other argument becomes an escaped string, so its verb must suit a string, as %s does.
 func FormatEscaped(escape func(string) string, format string, args []any) string {
 	safe := make([]any, len(args))
 	for i, arg := range args {
@@ -34,10 +35,12 @@ func FormatEscaped(escape func(string) string, format string, args []any) string
 	return fmt.Sprintf(format, safe...)
 }
 
-// EscapeMarkdown escapes text so that Markdown shows it literally on one line. The text cannot produce markup,
-// HTML, mentions, issue references or links.
+// EscapeMarkdown escapes text so that Markdown shows it literally on one line. It writes most ASCII punctuation as HTML
+// entities, such as &#42; for *. That keeps the text from producing inline markup, HTML or links.
 func EscapeMarkdown(text string) string {
 	text = phrase.OneLine(strings.ReplaceAll(text, "\n", " "))
+	// GitHub turns www.example.com into a link, so the dots of such a text are escaped too. URLs and e-mail addresses
+	// need no such check, because : and @ are always escaped.
 	couldBecomeLink := strings.Contains(strings.ToLower(text), "www.")
 	var b strings.Builder
 	for _, r := range text {
@@ -68,7 +71,7 @@ func Visible(w io.Writer) io.Writer { return &visible{w: w} }
 
 type visible struct {
 	w io.Writer
-	// rest has the first bytes of a UTF-8 character that the last chunk has cut off.
+	// rest has the first bytes of a UTF-8 character that was split at the end of the previous chunk.
 	rest []byte
 	// buffer is reused for each chunk.
 	buffer []byte
@@ -116,6 +119,7 @@ func (v *visible) writeChunk(p []byte) error {
 		if isHarmless {
 			out = append(out, text[:n]...)
 		} else {
+			// JSON allows only four digits after \u. So a character above U+FFFF is written as two UTF-16 units.
 			for _, unit := range utf16.Encode([]rune{r}) {
 				out = fmt.Appendf(out, `\u%04x`, unit)
 			}
@@ -136,7 +140,7 @@ var manyBackticks = regexp.MustCompile("`{20,}")
 
 // Fenced returns text as a Markdown code block, cut to about maxBytes. The fence is longer than any run of
 // backticks in the text, so the text cannot end the block. If the text is cut, the block ends with the sentence
-// toSeeAll, which says where to find the rest.
+// toSeeAll, which says where to find the rest. Fenced does not escape control characters.
 func Fenced(language, text string, maxBytes int, toSeeAll string) string {
 	block, _ := fenced(language, text, maxBytes, toSeeAll)
 	return block
@@ -145,9 +149,9 @@ func Fenced(language, text string, maxBytes int, toSeeAll string) string {
 // FencedLines is like Fenced, for lines without line feeds. It also reports for each line whether the block
 // has it in full.
 func FencedLines(language string, lines []string, maxBytes int, toSeeAll string) (block string, isComplete []bool) {
-	block, kept := fenced(language, strings.Join(lines, "\n"), maxBytes, toSeeAll)
+	block, keptLines := fenced(language, strings.Join(lines, "\n"), maxBytes, toSeeAll)
 	for i, line := range lines {
-		isKept := i < kept
+		isKept := i < keptLines
 		// A kept line is still incomplete if fenced has shortened its backticks.
 		isComplete = append(isComplete, isKept && !manyBackticks.MatchString(line))
 	}
@@ -155,7 +159,7 @@ func FencedLines(language string, lines []string, maxBytes int, toSeeAll string)
 }
 
 // fenced returns the code block, and how many lines of the text are in it.
-func fenced(language, text string, maxBytes int, toSeeAll string) (block string, kept int) {
+func fenced(language, text string, maxBytes int, toSeeAll string) (block string, keptLines int) {
 	// Very long runs of backticks are shortened, or the fences alone could exceed maxBytes.
 	text = manyBackticks.ReplaceAllString(text, "``…")
 	fence := "```"
@@ -164,11 +168,19 @@ func fenced(language, text string, maxBytes int, toSeeAll string) (block string,
 	}
 	text = strings.TrimRight(text, "\n") + "\n"
 	cutNotice := ""
-	if available := maxBytes - 2*len(fence); len(text) > available {
+	available := maxBytes - 2*len(fence) // One fence opens the block, and one closes it.
+	if len(text) > available {
 		cutNotice = "… cut for length. " + toSeeAll + "\n"
-		fitting := text[:max(0, available-len(cutNotice))]
-		endOfWholeLines := strings.LastIndexByte(fitting, '\n') + 1
-		text = fitting[:endOfWholeLines]
+		text = wholeLinesWithin(text, available-len(cutNotice))
 	}
-	return fence + language + "\n" + text + cutNotice + fence + "\n", strings.Count(text, "\n")
+	keptLines = strings.Count(text, "\n") // Every line of text ends with a line feed, even after a cut.
+	return fence + language + "\n" + text + cutNotice + fence + "\n", keptLines
+}
+
+// wholeLinesWithin returns as many lines from the start of text as fit into maxBytes, with their line feeds. The text
+// must be longer than maxBytes.
+func wholeLinesWithin(text string, maxBytes int) string {
+	fitting := text[:max(0, maxBytes)]
+	endOfLastLine := strings.LastIndexByte(fitting, '\n') + 1
+	return fitting[:endOfLastLine]
 }

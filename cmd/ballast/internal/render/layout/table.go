@@ -29,7 +29,7 @@ func Left(head string) Column { return Column{Head: head, Left: true} }
 func Right(head string) Column { return Column{Head: head} }
 
 // Optional returns a column that is hidden if the table is too wide. Columns with higher ranks are hidden
-// first.
+// first. The rank must be at least 1.
 func (c Column) Optional(rank int) Column {
 	c.dropRank = rank
 	return c
@@ -81,71 +81,85 @@ func (t *Writer) Table(indent string, table Table) {
 		maxWidth = math.MaxInt
 	}
 	shown, hidden := fitColumns(table.Columns, widths, maxWidth)
-	line := func(row []string) string {
-		var b strings.Builder
-		for position, i := range shown {
-			if position > 0 {
-				b.WriteString("  ")
-			}
-			padding := strings.Repeat(" ", widths[i]-Width(row[i]))
-			if table.Columns[i].Left {
-				b.WriteString(row[i] + padding)
-			} else {
-				b.WriteString(padding + row[i])
-			}
-		}
-		return strings.TrimRight(b.String(), " ")
-	}
 	if hasHeads := strings.Join(heads, "") != ""; hasHeads {
-		t.Line("%s%s", indent, t.Paint(Bold, line(heads)))
+		t.Line("%s%s", indent, t.Paint(Bold, alignCells(heads, table.Columns, widths, shown)))
 	}
 	for _, row := range cells {
 		lastColumn := shown[len(shown)-1]
-		t.row(indent+line(row), row[lastColumn])
+		t.writeRow(indent+alignCells(row, table.Columns, widths, shown), row[lastColumn])
 	}
 	if len(hidden) > 0 {
+		// Columns can share a head, such as "peak" for both replicas and bytes. Compact avoids "peak, peak".
 		names := strings.Join(slices.Compact(hidden), ", ")
 		t.Line("%s%s", indent, t.Paint(Dim, "hidden columns: "+names+"; use -full to see all"))
 	}
 }
 
-// row writes a line of a table. On a terminal that is too narrow, its last cell wraps within its column.
-func (t *Writer) row(line, lastCell string) {
-	const minRoomToWrap = 20
-	beforeLastCell := strings.TrimSuffix(line, lastCell)
-	roomForLastCell := t.LineWidth() - Width(beforeLastCell)
+// columnGap separates two columns.
+const columnGap = "  "
+
+// alignCells pads the cells of a row to the widths of their columns, and joins them into a line. The argument shown
+// has the indexes of the columns to include.
+func alignCells(row []string, columns []Column, widths, shown []int) string {
+	var padded []string
+	for _, i := range shown {
+		padding := strings.Repeat(" ", widths[i]-Width(row[i]))
+		if columns[i].Left {
+			padded = append(padded, row[i]+padding)
+		} else {
+			padded = append(padded, padding+row[i])
+		}
+	}
+	return strings.TrimRight(strings.Join(padded, columnGap), " ")
+}
+
+// writeRow writes an aligned line of a table. The line ends with lastCell. On a terminal that is too narrow, the last
+// cell wraps within its column, so that the other columns stay aligned.
+func (t *Writer) writeRow(line, lastCell string) {
 	isPipe := t.Width <= 0
-	fits := isPipe || Width(line) <= t.LineWidth()
-	if fits || roomForLastCell < minRoomToWrap {
+	if isPipe || Width(line) <= t.LineWidth() {
 		t.Line("%s", Raw(line))
 		return
 	}
-	cellStyle := Style(ansiSequence.FindString(lastCell)) // The first colour in the cell, or Plain.
-	indent := strings.Repeat(" ", Width(beforeLastCell))
-	t.Painted(cellStyle, Raw(beforeLastCell), indent, Uncoloured(lastCell))
+	const minRoomToWrap = 20
+	otherCells := strings.TrimSuffix(line, lastCell)
+	roomForLastCell := t.LineWidth() - Width(otherCells)
+	if roomForLastCell < minRoomToWrap {
+		t.Line("%s", Raw(line)) // This gives up the alignment: Line wraps the whole row like a sentence.
+		return
+	}
+	// Painted takes plain text, and colours each wrapped line. So the cell's first colour is used for the whole cell.
+	colour := Style(ansiSequence.FindString(lastCell))
+	indent := strings.Repeat(" ", Width(otherCells))
+	t.Painted(colour, Raw(otherCells), indent, Uncoloured(lastCell))
 }
 
-// fitColumns returns the indexes of the columns that fit into a width, and the heads of the others.
+// fitColumns hides optional columns until the table fits into maxWidth, or until no optional column is left. It returns
+// the indexes of the shown columns, and the heads of the hidden ones.
 func fitColumns(columns []Column, widths []int, maxWidth int) (shown []int, hidden []string) {
-	const gap = 2
-	total := -gap // The last column has no gap after it.
-	for i := range columns {
-		shown = append(shown, i)
-		total += widths[i] + gap
+	total := -len(columnGap) // The last column has no gap after it.
+	var optional []int
+	for i, c := range columns {
+		total += widths[i] + len(columnGap)
+		if c.dropRank > 0 {
+			optional = append(optional, i)
+		}
 	}
-	byDropRank := func(a, b int) int { return cmp.Compare(columns[a].dropRank, columns[b].dropRank) }
-	for total > maxWidth {
-		toHide := slices.MaxFunc(shown, byDropRank)
-		isOptional := columns[toHide].dropRank != 0
-		if !isOptional {
+	// Among columns of equal rank, the leftmost is hidden first.
+	slices.SortStableFunc(optional, func(a, b int) int { return cmp.Compare(columns[b].dropRank, columns[a].dropRank) })
+	isHidden := make([]bool, len(columns))
+	for _, i := range optional {
+		if total <= maxWidth {
 			break
 		}
-		shown = slices.DeleteFunc(shown, func(i int) bool { return i == toHide })
-		total -= widths[toHide] + gap
+		isHidden[i] = true
+		total -= widths[i] + len(columnGap)
 	}
 	for i, c := range columns {
-		if !slices.Contains(shown, i) {
+		if isHidden[i] {
 			hidden = append(hidden, c.Head)
+		} else {
+			shown = append(shown, i)
 		}
 	}
 	return shown, hidden

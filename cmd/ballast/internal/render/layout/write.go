@@ -17,14 +17,16 @@ const DefaultWidth = 100
 
 // These limits say how many items of a long list are shown, unless Options.Full is set. Leaving out the other
 // items is called folding.
+//
+// The first three limits work together in a plan. Suppose that a plan changes the retention of 100 topics in the same
+// way. That is more than FoldTopics, so only FoldSimilar of these topics are shown in detail. One summary stands for
+// the other 97. The plan shows at most FoldKinds such summaries, one for each kind of change.
 const (
-	// FoldTopics limits the topics that are shown in detail.
+	// FoldTopics limits the topics, or other main entries of a report, that are shown in detail.
 	FoldTopics = 25
-	// FoldSimilar limits how many topics with the same change are shown in detail, if a plan changes more
-	// than FoldTopics topics.
+	// FoldSimilar limits the examples that are shown of a group of similar items.
 	FoldSimilar = 3
-	// FoldKinds limits the groups of similar changes. These groups sum up the topics that are not shown in
-	// detail.
+	// FoldKinds limits the kinds of change that get a summary.
 	FoldKinds = 50
 	// FoldNames limits the names in a sentence or a table cell.
 	FoldNames = 10
@@ -63,8 +65,11 @@ func (o Options) Complete(r diag.Remedy) diag.Remedy {
 	return o.CompleteRemedy(r)
 }
 
-// Mention returns a command in backticks, for use in a sentence. Complete adds the flags and the directory of this run.
-// Use Mention only for read-only commands, such as `ballast status`.
+// Mention returns a command in backticks, for use in a sentence. The result includes the flags and the directory of
+// this run.
+//
+// Use Mention only for read-only commands, such as `ballast status`. Advise any other command through a diag.Remedy,
+// because the tests check that following a remedy solves the problem.
 func (o Options) Mention(command phrase.Command) string {
 	return "`" + o.Complete(diag.Remedy{Command: command}).Command.String() + "`"
 }
@@ -111,8 +116,7 @@ type Writer struct {
 	writtenRepairs []string
 }
 
-// Write passes a Writer for w to the given function. Then it flushes the Writer, and returns the first write
-// error.
+// Write calls draw with a Writer for w. Then it flushes the Writer, and returns the first write error.
 func Write(w io.Writer, o Options, draw func(*Writer)) error {
 	t := &Writer{Options: o, w: bufio.NewWriterSize(w, 1<<16)}
 	draw(t)
@@ -168,8 +172,8 @@ func (t *Writer) Command(purpose string, command phrase.Command) {
 	t.Remedies(indent, diag.Remedy{Purpose: words, Command: command})
 }
 
-// Wrapped writes a message after a prefix such as an indent or a bullet. It wraps the message, and aligns the
-// further lines with the message's first word.
+// Wrapped writes a message after a mark, such as an indent or a bullet. It wraps the message, even in a pipe, and
+// aligns the further lines with the message's first word.
 func (t *Writer) Wrapped(mark, message string) {
 	indent := strings.Repeat(" ", runewidth.StringWidth(mark))
 	t.Painted(Plain, Raw(phrase.OneLine(mark)), indent, message)
@@ -178,14 +182,16 @@ func (t *Writer) Wrapped(mark, message string) {
 // Paragraph writes a wrapped message in a colour.
 func (t *Writer) Paragraph(s Style, message string) { t.Painted(s, "", "", message) }
 
-// Painted writes a wrapped message in a colour. The first line begins with firstPrefix, and all further lines
-// with nextPrefix.
-func (t *Writer) Painted(s Style, firstPrefix Raw, nextPrefix, message string) {
-	prefixWidth := max(Width(string(firstPrefix)), len(nextPrefix))
+// Painted writes a message in a colour, and wraps it even in a pipe. The first line begins with firstPrefix, and all
+// further lines with indent. The indent must consist of spaces, because it is not escaped.
+func (t *Writer) Painted(s Style, firstPrefix Raw, indent, message string) {
+	prefixWidth := max(Width(string(firstPrefix)), len(indent))
+	// Wrap needs escaped text. Paint escapes each line again, which changes nothing.
+	lines := phrase.Wrap(phrase.Safe(message), t.LineWidth()-prefixWidth)
 	prefix := firstPrefix
-	for _, line := range phrase.Wrap(phrase.Safe(message), t.LineWidth()-prefixWidth) {
+	for _, line := range lines {
 		t.Verbatim("%s%s", prefix, t.Paint(s, line))
-		prefix = Raw(nextPrefix)
+		prefix = Raw(indent)
 	}
 }
 

@@ -928,7 +928,7 @@ func TestTheSameReadingsGiveTheSameRates(t *testing.T) {
 		l := newLink(100 * mb)
 		l.run(1)
 		for _, b := range l.brokers {
-			b.rampUntil = time.Time{} // At rest, a broker's step depends on the best throughput of all brokers.
+			b.rampUntil = time.Time{} // At rest, a broker's step depends on the peak throughput of any broker.
 		}
 		l.run(300)
 		return [2]float64{l.brokers[1].rate, l.brokers[2].rate}

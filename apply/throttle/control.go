@@ -12,25 +12,20 @@ import (
 
 // broker is the state of one broker's rate control. Rates are bytes per second.
 //
-// A broker is either on a ramp or at rest. It is on a ramp at the start of a run, in slow start and after
-// a pause. Its rate then changes every second. At rest, its rate changes at most every 20 seconds, apart
-// from cuts.
-//
-// The ceiling is the highest rate that the run allows. The limit is the highest write delay that it allows. A cut
-// lowers the rate sharply when the delay exceeds the limit. In slow start, the rate grows in large steps, as in TCP.
-//
-// Slow start ends at the threshold. If a high delay lowers the rate, cut and adjust usually move the threshold to
-// about the new rate. Once the congestion is over, resumeSlowStartIfRecovered raises the threshold again.
+// The ceiling is the highest rate that the run allows. The limit is the highest write delay that the run allows. A cut
+// lowers the rate sharply when the delay exceeds the limit. phase.go defines the ramp, rest, slow start and the pause.
 type broker struct {
 	rate      float64 // how fast it can copy its backlog; +Inf if only the ceiling limits it
 	threshold float64 // the rate at which slow start ends
-	highest   float64 // its highest throughput while its delay was within the limit
+	ownPeak   float64 // its highest throughput while its delay was within the limit
 	isRising  bool    // the last adjustment has raised the rate noticeably
 
-	delayRatio float64 // the moving average of [delay.Reading.Ratio]
-	deviation  float64 // the moving average of a reading's distance from delayRatio
-	isHigh     bool    // the last reading was above the limit
-	paused     bool
+	// pressure is the write delay that steers the rate, from 0 to 1. It is a moving average of the readings. Each
+	// reading counts as its [delay.Reading.Ratio] times the broker's sensitivity, but as at most 1.
+	pressure  float64
+	deviation float64 // the moving average of a reading's distance from pressure
+	isHigh    bool    // the last reading was above the limit
+	paused    bool
 
 	share        float64 // how much of its rate it can use, given the rates of the brokers it copies with
 	isBottleneck bool    // its share was about its whole rate when shares were last computed
@@ -64,19 +59,19 @@ const (
 	cooldown     = 2 * time.Minute  // after a cut, the steps at rest grow back to their full size in this time
 )
 
-// Steer aims at these values of [delay.Reading.Ratio], which is 1 if the delay is at its limit. They are below 1,
-// since the slowest writes wait many times as long as the measured delay.
+// Steer aims at these values of a broker's pressure. They are below 1, since the slowest writes wait many times as long
+// as the measured delay.
 const (
-	rampTarget  = 0.5             // on a ramp, a rate grows until the delay reaches this
-	easingDelay = delay.NearLimit // above this, a rate falls
-	spikeMargin = 2.5             // at rest, a rate stops growing this many mean deviations below easingDelay
+	rampTarget     = 0.5             // on a ramp, a rate grows until the pressure reaches this
+	easingPressure = delay.NearLimit // above this, a rate falls
 )
 
-// One adjustment changes a rate by at most these fractions.
+// These fractions set the size of a full step of one adjustment.
 const (
-	slowStartStep = 0.6
-	rampStep      = 0.1
-	restStep      = 0.25
+	slowStartStep = 0.6  // up in slow start, as a fraction of the rate
+	climbStep     = 0.1  // up in a climb, as a fraction of the rate
+	restStep      = 0.25 // up at rest, as a fraction of a mean of two rates (see nextHigherRateAtRest)
+	easingStep    = 0.25 // down above easingPressure, as a fraction of the rate in use
 )
 
 // A cut multiplies a rate by one of these factors.
@@ -88,7 +83,7 @@ const (
 // StartSlowly makes all brokers start at a low rate, which [Rates.Steer] then raises. Without
 // it they start at the ceiling.
 func (r *Rates) StartSlowly() {
-	r.isSlowStart = true
+	r.startsSlowly = true
 	r.usual = firstRate
 	r.inherited = nil // an earlier run's throttles may be low because of a past delay, so they must not cap the rates
 	clear(r.brokers)
@@ -98,12 +93,12 @@ func (r *Rates) StartSlowly() {
 // Steer adapts the rate of each broker that copies to its write delay. A broker without a reading counts
 // as having no delay.
 //
-// The order of the phases matters:
+// The order of the calls matters:
 //  1. extendRamp judges by the previous reading, which addReading replaces.
 //  2. endPauseIfDrained and changeRate judge by the new reading. The pause ends first, since a paused rate only falls.
 //  3. The note methods record the outcome, so they need the new rate.
 func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) {
-	// The brokers share r.highest, so their order affects the rates.
+	// The brokers share r.clusterPeak, so their order affects the rates.
 	for _, id := range slices.Sorted(maps.Keys(r.brokers)) {
 		b := r.brokers[id]
 		wasHigh, rateBefore := b.isHigh, b.rate
@@ -118,27 +113,10 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 
 		r.noteLowest(now, b)
 		b.noteWorst(readings[id], rateBefore)
-		r.noteHighest(id)
+		r.notePeaks(id)
 	}
-	if r.isSlowStart {
+	if r.startsSlowly {
 		r.updateUsual(now)
-	}
-}
-
-// extendRamp keeps a broker on a ramp while its rate keeps changing: it falls in a pause, or it is still climbing.
-func (b *broker) extendRamp(now time.Time) {
-	// The ramp may have expired in a long gap between two readings. Such a gap must not end a climb.
-	previousReadingAt := b.measuredAt
-	wasClimbing := b.isRamping(previousReadingAt) && b.isRising
-	if b.paused || wasClimbing {
-		b.ramp(now)
-	}
-}
-
-// endPauseIfDrained ends a pause once the delay is within the limit and the producers' queues have drained.
-func (b *broker) endPauseIfDrained(now time.Time) {
-	if !b.isHigh && !b.hasQueuedWrites(now) {
-		b.paused = false
 	}
 }
 
@@ -165,15 +143,6 @@ func (b *broker) usableRate() float64 {
 	return b.share
 }
 
-func (b *broker) isRamping(now time.Time) bool { return now.Before(b.rampUntil) }
-
-// ramp lets the broker's throttles change every second, until Kafka's quota window reflects the new rate.
-func (b *broker) ramp(now time.Time) {
-	if until := now.Add(quotaWindow + rampInterval); until.After(b.rampUntil) {
-		b.rampUntil = until
-	}
-}
-
 // interval returns the time between two adjustments, and between two throttle updates that are not urgent.
 func (b *broker) interval(now time.Time) time.Duration {
 	if b.isRamping(now) {
@@ -187,24 +156,24 @@ func (b *broker) addReading(now time.Time, ratio float64) {
 	intervalsPassed := now.Sub(b.measuredAt).Seconds() / b.interval(now).Seconds()
 	weight := 1 - math.Exp(-intervalsPassed) // the older the averages are, the more the new reading counts
 	reading := min(ratio*b.sensitivity(now), 1)
-	distance := math.Abs(reading - b.delayRatio)
+	distance := math.Abs(reading - b.pressure)
 	b.deviation += weight * (distance - b.deviation)
-	b.delayRatio += weight * (reading - b.delayRatio)
+	b.pressure += weight * (reading - b.pressure)
 	b.isHigh = ratio > 1
 	b.measuredAt = now
 }
 
-// sensitivity returns the factor, from 1 to 2, by which addReading inflates a measured delay. An inflated delay reaches
-// its target sooner, so a factor of 2 halves the target.
+// sensitivity returns the factor, from 1 to 2, by which addReading multiplies a delay ratio. With a factor of 2, a
+// ratio of 0.25 counts as 0.5, so the rate stops growing at half of the usual ratio.
 //
-// The factor is above 1 for a while after a cut, if the broker's rate is far below its highest throughput. The broker
+// The factor is above 1 for a while after a cut, if the broker's rate is far below its peak throughput. The broker
 // once copied that fast within the limit, and now cannot, so clients must have taken the spare bandwidth of its links.
 // With so little to spare, their queued writes only drain if the delay stays well below the usual target.
 func (b *broker) sensitivity(now time.Time) float64 {
 	if now.Sub(b.cutAt) >= relapseTime {
 		return 1
 	}
-	rateAfterOneCut := cutFactor * b.highest // a single cut is normal, so only a lower rate counts as slow
+	rateAfterOneCut := cutFactor * b.ownPeak // a single cut is normal, so only a lower rate counts as slow
 	timesSlower := rateAfterOneCut / b.rate
 	return min(max(timesSlower, 1), 2)
 }
@@ -212,11 +181,11 @@ func (b *broker) sensitivity(now time.Time) float64 {
 // hasQueuedWrites reports whether the writes that queued up before a recent cut are still waiting. One low
 // reading does not show that they are gone, so this uses the moving average.
 func (b *broker) hasQueuedWrites(now time.Time) bool {
-	return b.delayRatio > easingDelay && now.Sub(b.cutAt) < relapseTime
+	return b.pressure > easingPressure && now.Sub(b.cutAt) < relapseTime
 }
 
 // isCalm reports whether the delay is nearer to the baseline than to the target of a ramp.
-func (b *broker) isCalm() bool { return b.delayRatio < rampTarget/2 }
+func (b *broker) isCalm() bool { return b.pressure < rampTarget/2 }
 
 // cut lowers the rate of a broker whose delay is above its limit, and may pause its copies.
 // The argument wasHigh is true if the previous reading was above the limit, too.
@@ -229,13 +198,7 @@ func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 		b.threshold = b.rate
 	}
 
-	// A single cut at rest needs no pause: Kafka stops the copies by itself until their average is below the new
-	// throttle.
-	isRelapse := now.Sub(b.cutAt) < relapseTime
-	b.paused = isRelapse || b.isRamping(now)
-	if b.paused {
-		b.ramp(now)
-	}
+	b.pauseIfCutIsNotEnough(now)
 	b.cutAt = now
 	b.adjustedAt = now
 	b.isRising = false
@@ -243,8 +206,9 @@ func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 
 // cutAgain makes a deep cut, for a broker whose last cut is still within Kafka's quota window.
 //
-// If the delay fell after the last cut and rose again, the threshold falls to where a normal cut would put it. If the
-// delay stayed high, the copies may not be the cause, so the threshold stays.
+// There are two cases:
+//   - The delay fell and rose again. The threshold becomes cutFactor times the rate before this cut.
+//   - The delay stayed high. The copies may not be the cause, so the threshold does not change.
 func (r *Rates) cutAgain(b *broker, stayedHigh bool) {
 	if !stayedHigh {
 		b.threshold = max(cutFactor*r.rateOf(b), r.floor())
@@ -266,11 +230,11 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 	switch {
 	case b.paused: // the longer a pause lasts, the lower the rate at which the copies continue
 		r.lower(b, b.rate, math.Sqrt(deepCutFactor)) // two adjustments make one deep cut
-	case b.delayRatio > easingDelay:
-		// The step grows from nothing at easingDelay to restStep at the limit.
-		step := restStep * (b.delayRatio - easingDelay) / (1 - easingDelay)
+	case b.pressure > easingPressure:
+		// The step grows from nothing at easingPressure to easingStep at a pressure of 1.
+		step := easingStep * (b.pressure - easingPressure) / (1 - easingPressure)
 		r.lower(b, r.achieved(now, id), 1-step)
-		if !b.isRamping(now) { // on a ramp, delayRatio covers only a second, too little to set the threshold by
+		if b.isAtRest(now) { // on a ramp, pressure covers only a second, too little to set the threshold by
 			b.threshold = b.rate
 		}
 	case isRateInUse && b.rate < float64(r.ceiling):
@@ -291,57 +255,45 @@ func (r *Rates) raise(now time.Time, id state.BrokerID) {
 	b.rate = max(b.rate, next)
 }
 
-// resumeSlowStartIfRecovered returns a slow broker to slow start once its congestion is over.
-func (r *Rates) resumeSlowStartIfRecovered(now time.Time, b *broker) {
-	congestedRate := b.threshold / cutFactor // about the rate before the cut that set the threshold
-	isCongestionOver := b.isCalm() && b.rate > congestedRate
-	const farBelowFraction = 2.0 / 3 // of the highest throughput of any broker
-	isFarBelowBest := b.rate < farBelowFraction*r.highest
-	if isCongestionOver && isFarBelowBest {
-		// A broker is in slow start while it is on a ramp and its rate is below the threshold.
-		b.threshold = cutFactor * r.highest
-		b.ramp(now)
-	}
-}
-
 // safeRate returns the highest rate to which a broker may rise. A rate far above its throughput would be untested.
 //
 // The lower the delay, the further the rate may exceed the throughput. Twice the load is assumed to cause four times
 // the delay. So at a quarter of the target delay, the rate may be twice the throughput.
 func (r *Rates) safeRate(now time.Time, id state.BrokerID) float64 {
 	const maxFactor = 8
-	roomForDelay := rampTarget / r.brokers[id].delayRatio // +Inf if there is no delay
+	roomForDelay := rampTarget / r.brokers[id].pressure // +Inf if there is no delay
 	return r.achieved(now, id) * min(math.Sqrt(roomForDelay), maxFactor)
 }
 
 // nextHigherRate returns a broker's rate after one step up. The step shrinks to 0 as the delay nears its target.
 func (r *Rates) nextHigherRate(now time.Time, b *broker) float64 {
-	if !b.isRamping(now) {
+	if b.isAtRest(now) {
 		return r.nextHigherRateAtRest(now, b)
 	}
-	headroom := max(1-b.delayRatio/rampTarget, 0)
+	headroom := max(1-b.pressure/rampTarget, 0)
 	switch {
-	case b.rate < b.threshold: // slow start
+	case b.inSlowStart(now):
 		return min(b.rate*(1+slowStartStep*headroom*headroom), b.threshold)
-	case now.Sub(r.began) < startPeriod:
-		return b.rate * (1 + rampStep*headroom)
+	case r.isClimbing(now, b):
+		return b.rate * (1 + climbStep*headroom)
 	}
-	return b.rate // the rate stops rising, so Steer stops extending the ramp
+	return b.rate // the broker is settling
 }
 
 // nextHigherRateAtRest is nextHigherRate for a broker that is not on a ramp.
 //
 // Brokers with the same producers compete for the allowed delay. If all rates grew by the same percentage, the fast
 // brokers would use up that delay, and a slow broker would stay slow. So the step is a fraction of the geometric mean
-// of the broker's rate and the best throughput of any broker. If those are 4 MB/s and 100 MB/s, the mean is 20 MB/s,
+// of the broker's rate and the peak throughput of any broker. If those are 4 MB/s and 100 MB/s, the mean is 20 MB/s,
 // and a full step is 5 MB/s instead of 1 MB/s.
 func (r *Rates) nextHigherRateAtRest(now time.Time, b *broker) float64 {
-	fastest := max(b.rate, r.highest)
-	geometricMean := math.Sqrt(b.rate * fastest)
+	peak := max(b.rate, r.clusterPeak)
+	geometricMean := math.Sqrt(b.rate * peak)
 	fullStep := restStep * geometricMean
 	// The more the delay varies, the smaller the step, because the next spike would lower the rate again.
-	spike := b.delayRatio + spikeMargin*b.deviation
-	headroom := max(1-spike/easingDelay, 0)
+	const deviationsPerSpike = 2.5 // a spike is assumed to exceed the pressure by this many mean deviations
+	spike := b.pressure + deviationsPerSpike*b.deviation
+	headroom := max(1-spike/easingPressure, 0)
 	cooledDown := min(now.Sub(b.cutAt).Seconds()/cooldown.Seconds(), 1) // from 0 at a cut to 1
 	return b.rate + fullStep*headroom*cooledDown
 }
@@ -356,15 +308,15 @@ func (r *Rates) noteLowest(now time.Time, b *broker) {
 	}
 }
 
-// noteHighest tracks the highest throughput that has kept the delay within the limit, of a broker and of all brokers.
-func (r *Rates) noteHighest(id state.BrokerID) {
+// notePeaks updates the broker's ownPeak and r.clusterPeak, unless the broker's delay is above the limit.
+func (r *Rates) notePeaks(id state.BrokerID) {
 	b := r.brokers[id]
 	if b.isHigh {
 		return
 	}
 	throughput, _ := r.throughput(id, quotaWindow)
-	b.highest = max(b.highest, min(throughput, r.rateOf(b)))
-	r.highest = max(r.highest, b.highest)
+	b.ownPeak = max(b.ownPeak, min(throughput, r.rateOf(b)))
+	r.clusterPeak = max(r.clusterPeak, b.ownPeak)
 }
 
 // noteWorst updates b.worst, which explains why a broker is slow. The latest reading cannot explain that, because slow

@@ -1,0 +1,46 @@
+package plans
+
+import "ballast/config"
+
+// Review lists what a pull request changes in the configuration, compared with its base commit.
+type Review struct {
+	Blocks []config.BlockChange `json:"blocks,omitempty"`
+	// Keys begins with the changes that revoke access or delete records.
+	Keys []KeyChange `json:"keys,omitempty"`
+}
+
+// KeyChange is a key whose declaration a pull request changes. Before and After are worded for
+// people. Each is "" if the key is not declared in that version.
+type KeyChange struct {
+	Key
+	Before string `json:"before,omitempty"`
+	After  string `json:"after,omitempty"`
+	// Loss names the records that the change deletes or allows to be deleted, such as "records older
+	// than 7 days".
+	Loss string `json:"loss,omitempty"`
+	// Conflict says how the cluster differs from what the base commit declares, if it does.
+	Conflict string `json:"conflict,omitempty"`
+	// Deny is true if the key is a DENY rule.
+	Deny bool `json:"deny,omitempty"`
+}
+
+// Revokes reports whether the change takes access away: by a removed grant, a new DENY rule, or an absent principal.
+func (k *KeyChange) Revokes() bool {
+	isDeclared := k.After != ""
+	isDenyRule := k.Field == FieldACL && k.Deny
+	switch {
+	case k.Field == FieldAbsent, isDenyRule:
+		return isDeclared
+	case k.Field == FieldACL:
+		return !isDeclared
+	}
+	return false
+}
+
+// ReviewedKeys returns the keys that a pull request changes, or nil for any other plan.
+func (p *Plan) ReviewedKeys() []KeyChange {
+	if p.Review == nil {
+		return nil
+	}
+	return p.Review.Keys
+}

@@ -1,0 +1,153 @@
+package merge
+
+import (
+	"fmt"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+)
+
+// This file checks that a pull request gives consent for the losses that review_losses.go has found.
+
+// checkConsent adds an error to the plan for each config or default that deletes records without consent. If a
+// block has all the consent that it needs, but the pull request has not written that consent, it adds a warning.
+func (r *reviewer) checkConsent() {
+	losing := lists.Filter(r.plan.Review.Keys, func(k plans.KeyChange) bool {
+		return k.Loss != "" && (k.Field == plans.FieldConfig || k.Field == plans.FieldValue)
+	})
+	base, head := newConsentSources(r.base), newConsentSources(r.head)
+	for _, keys := range lists.GroupBy(losing, func(k plans.KeyChange) plans.Address { return k.Address }) {
+		address := keys[0].Address
+		needed, given := r.neededConsent(keys), r.head.consentAt(address)
+		for _, k := range keys {
+			if !given.Allows(k.Item, needed.Values[k.Item]) {
+				r.reportMissingConsent(k, needed)
+			}
+		}
+		if given.Covers(needed) && reusesConsent(address, base, head) {
+			r.warnOfReusedConsent(address, needed)
+		}
+	}
+}
+
+// neededConsent returns the consent that allows exactly the head's values of some keys of one block.
+func (r *reviewer) neededConsent(keys []plans.KeyChange) config.Consent {
+	needed := config.Consent{Values: map[string]*string{}}
+	for _, k := range keys {
+		needed.Values[k.Item] = r.head.value(k.Key).own.Text()
+	}
+	return needed
+}
+
+// reusesConsent reports whether a block's allow_data_loss is left over from the base. The pull request can then delete
+// records although its diff shows no new consent.
+func reusesConsent(address plans.Address, base, head *consentSources) bool {
+	if base.declared.consentAt(address).Any && head.declared.consentAt(address).Any {
+		return true // Both allow every loss, so even a rewritten attribute allows nothing new.
+	}
+	// Compare the texts, not the values. For example, allow_data_loss = { "retention.ms" = local.keep } allows a new
+	// value whenever local.keep changes, although nobody has edited the consent.
+	return base.textAt(address) == head.textAt(address)
+}
+
+// warnOfReusedConsent warns that a block deletes records with a consent that the base already had.
+func (r *reviewer) warnOfReusedConsent(address plans.Address, needed config.Consent) {
+	r.report(consentKey(address), diag.Diagnostic{
+		Severity: diag.SeverityWarning,
+		Code:     "consent_reused",
+		Summary:  "An older allow_data_loss lets " + address.Words() + " delete records",
+		Detail:   "This pull request does not add that line.",
+		Remedies: []diag.Remedy{{Purpose: "To agree to only this change", In: "its block", Declare: needed.Line()}},
+	})
+}
+
+// checkUnexpectedLosses adds an error for each change that would unexpectedly delete records, and has no consent.
+// The merge refuses such a change as a conflict even with consent. So this error, unlike that of
+// reportMissingConsent, does not advise adding consent alone. With consent, the review shows only the conflict.
+func (r *reviewer) checkUnexpectedLosses(changes []*change) {
+	const advice = "Declare the live value first. Then change it, with allow_data_loss."
+	for _, c := range changes {
+		if c.isUnexpectedLoss && !r.isAllowed(c) {
+			r.report(c.Key, diag.Diagnostic{
+				Severity: diag.SeverityError,
+				Code:     "data_loss",
+				Summary:  "The merge would not change " + c.Words(),
+				Detail:   "In the snapshot, " + c.conflict + ". " + advice,
+			})
+		}
+	}
+}
+
+// reportMissingConsent adds the error for a key that deletes records. The argument needed is the consent for all such
+// keys of its block.
+func (r *reviewer) reportMissingConsent(k plans.KeyChange, needed config.Consent) {
+	summary := fmt.Sprintf("%s would delete %s", k.Item, k.Loss)
+	if name := topicOf(k.Key); name != "" {
+		summary = fmt.Sprintf("Topic %q would lose %s", name, k.Loss)
+	}
+	r.report(k.Key, diag.Diagnostic{
+		Severity: diag.SeverityError,
+		Code:     "data_loss",
+		Summary:  summary,
+		Detail:   "The merge would not change " + k.Item + ".",
+		Remedies: []diag.Remedy{{Purpose: "If you agree to the loss", In: "its block", Declare: needed.Line()}},
+	})
+}
+
+// report adds a diagnostic at the line that declares a key.
+func (r *reviewer) report(key plans.Key, d diag.Diagnostic) {
+	at := r.head.lineOf(key)
+	d.Address, d.Topic = string(key.Address), topicOf(key)
+	d.File, d.Line = at.File, at.Line
+	r.plan.Diagnostics = append(r.plan.Diagnostics, d)
+}
+
+// lineOf returns where a config, a plain value or consent is declared.
+func (d *declarations) lineOf(key plans.Key) diag.Source {
+	t, b := d.Topic(topicOf(key)), d.ValueBlock(entityOf(key))
+	switch {
+	case t != nil && key.Field == plans.FieldConfig:
+		return t.At("config." + key.Item)
+	case t != nil:
+		return t.At(key.Item)
+	case b != nil:
+		return b.At(key.Item)
+	}
+	return diag.Source{}
+}
+
+// consentSources looks up the source text of the allow_data_loss attributes in the base or in the head.
+type consentSources struct {
+	declared *declarations
+	// textsByLine has the attributes of each file that has been parsed, so that no file is parsed twice.
+	textsByLine map[consentFile]map[int]string
+}
+
+// consentFile is a file as one commit has it.
+type consentFile struct{ commit, name string }
+
+func newConsentSources(d *declarations) *consentSources {
+	return &consentSources{declared: d, textsByLine: map[consentFile]map[int]string{}}
+}
+
+// textAt returns the source text of a block's allow_data_loss, or "".
+func (s *consentSources) textAt(address plans.Address) string {
+	key := consentKey(address)
+	var version *Version
+	if topic := topicOf(key); topic != "" {
+		version = s.declared.versions.ofTopic(topic)
+	} else {
+		version = s.declared.versions.latest()
+	}
+	if version == nil {
+		return ""
+	}
+	at := s.declared.lineOf(key)
+	file := consentFile{commit: version.Commit, name: at.File}
+	if s.textsByLine[file] == nil {
+		s.textsByLine[file] = version.ConsentTexts(at.File)
+	}
+	return s.textsByLine[file][at.Line]
+}
