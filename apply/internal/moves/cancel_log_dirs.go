@@ -42,9 +42,9 @@ func LogDirMovesToCancel(s *session.Session, all bool) ([]plans.LogDirMove, erro
 func CancelLogDirMoves(
 	s *session.Session, moves []plans.LogDirMove,
 ) (cancelled []plans.LogDirMove, refused []step.Left, err error) {
-	c := dirCanceller{session: s, began: s.Clock.Now()}
+	c := dirCanceller{session: s}
 	for _, m := range moves {
-		c.open = append(c.open, &dirCancel{move: m})
+		c.open = append(c.open, &dirCancel{move: m, waitingSince: s.Clock.Now()})
 	}
 	for len(c.open) > 0 {
 		if err := c.round(); err != nil {
@@ -64,7 +64,6 @@ func CancelLogDirMoves(
 // other three lists.
 type dirCanceller struct {
 	session *session.Session
-	began   time.Time
 	open    []*dirCancel
 
 	cancelled []plans.LogDirMove
@@ -80,6 +79,8 @@ type dirCancel struct {
 	// wasSent means that a cancel was sent at least once. lastErr is the result of the latest one.
 	wasSent bool
 	lastErr error
+	// waitingSince is when the first cancel was sent. Until then, it is when the attempt began.
+	waitingSince time.Time
 }
 
 // round asks the brokers where the replicas of the open moves are, and sends a cancel for each move that still runs.
@@ -88,7 +89,6 @@ func (c *dirCanceller) round() error {
 	s := c.session
 	openMoves := lists.Map(c.open, func(d *dirCancel) plans.LogDirMove { return d.move })
 	answers := s.Cluster.ReplicaSizes(s.ReadCtx, partitionsByBroker(openMoves))
-	overdue := s.Clock.Now().Sub(c.began) > session.MetadataGracePeriod
 
 	var unanswered, running []*dirCancel
 	var requests []state.AlterLogDir // requests[i] cancels running[i].
@@ -96,6 +96,9 @@ func (c *dirCanceller) round() error {
 		m := d.move
 		answer, answered := answers[m.Broker]
 		currentDir, futureDir := answer.Find(m.TopicPartition) // Both are "" without an answer.
+		// One hanging broker delays all answers. That must not keep the other brokers from getting their cancels.
+		needsFirstCancel := answered && !d.wasSent
+		overdue := !needsFirstCancel && s.Clock.Now().Sub(d.waitingSince) > session.MetadataGracePeriod
 		switch {
 		case answered && !d.stillCopies(futureDir):
 			c.noteStopped(d, currentDir)
@@ -114,7 +117,11 @@ func (c *dirCanceller) round() error {
 		return err
 	}
 	for i, requestErr := range requestErrs {
-		running[i].wasSent, running[i].lastErr = true, requestErr
+		d := running[i]
+		if !d.wasSent {
+			d.waitingSince = s.Clock.Now()
+		}
+		d.wasSent, d.lastErr = true, requestErr
 	}
 	c.open = append(unanswered, running...)
 	if len(c.open) == 0 {

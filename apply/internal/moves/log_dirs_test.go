@@ -1,6 +1,7 @@
 package moves
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -235,6 +236,40 @@ func TestALogDirMoveIntoAFullDiskIsCancelled(t *testing.T) {
 			ExpectText(t, "warning", f.Said(event.Warning), "Cancelling")
 		}
 	}
+}
+
+// hangingCluster lets a request for log dirs time out if it includes a silent broker.
+type hangingCluster struct{ *StubCluster }
+
+func (c hangingCluster) ReplicaSizes(
+	ctx context.Context, ask map[state.BrokerID][]state.TopicPartition,
+) map[state.BrokerID]state.BrokerLogDirs {
+	answers := c.StubCluster.ReplicaSizes(ctx, ask)
+	if len(answers) < len(ask) {
+		c.Time = c.Time.Add(3 * session.MetadataGracePeriod)
+	}
+	return answers
+}
+
+func TestAHangingBrokerDoesNotPreventTheCancelsOfOtherBrokers(t *testing.T) {
+	f := newDirFixture(t)
+	f.start()
+	f.Session.Cluster = hangingCluster{f.Stub}
+	f.Stub.Silent = []state.BrokerID{2}
+	healthy, hanging := dirMoveOf(0), dirMoveOf(1)
+	hanging.Broker = 2
+	cancels := 0
+	f.Stub.Effect = func() { // The healthy broker needs two rounds to stop its copy.
+		cancels++
+		if cancels == 2 {
+			f.Stub.Logs = f.Stub.Logs[:1]
+		}
+	}
+	cancelled, refused, err := CancelLogDirMoves(f.Session, []plans.LogDirMove{healthy, hanging})
+	f.Must(err)
+	Expect(t, "cancelled moves", len(cancelled), 1)
+	Expect(t, "refused cancels", len(refused), 1)
+	ExpectText(t, "reason", refused[0].Why, "broker 2 does not confirm")
 }
 
 func TestWhichBrokersAreAskedForTheirLogDirs(t *testing.T) {
