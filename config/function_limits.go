@@ -107,15 +107,19 @@ func formatCost(args []cty.Value) int {
 }
 
 // formatListCost is the cost of a call of formatlist(), which calls format() once per row. Row i consists of element i
-// of each list. Each row is charged as if it had the largest element of every list.
+// of each list. Each row is charged as if it had the largest element of every list. Any other argument, even a map, is
+// repeated in full in every row.
 func formatListCost(args []cty.Value) int {
-	layout, lists := args[0], args[1:]
-	largestCall := []cty.Value{layout}
-	for _, list := range lists {
-		largestCall = append(largestCall, largestElement(list))
+	largestCall := []cty.Value{args[0]}
+	maxRows := 1
+	for _, arg := range args[1:] {
+		if t := arg.Type(); t.IsListType() || t.IsSetType() || t.IsTupleType() {
+			largestCall = append(largestCall, largestElement(arg))
+			maxRows = max(maxRows, countElements(arg))
+		} else {
+			largestCall = append(largestCall, arg)
+		}
 	}
-	// There are as many rows as one list has elements. The sum over all lists is a simple upper bound.
-	maxRows := countElements(lists...)
 	return maxRows * formatCost(largestCall)
 }
 

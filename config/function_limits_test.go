@@ -23,6 +23,21 @@ func TestThePaddingOfEachRowIsChargedBeforeTheCall(t *testing.T) {
 	}
 }
 
+func TestFormatListIsChargedForAWholeMapInEveryRow(t *testing.T) {
+	const entries, rows, valueBytes = 200, 200, 100
+	values := map[string]cty.Value{}
+	for i := range entries {
+		values[strconv.Itoa(i)] = cty.StringVal(strings.Repeat("x", valueBytes))
+	}
+	column := cty.ListVal(slices.Repeat([]cty.Value{cty.StringVal("1")}, rows))
+	for name, arg := range map[string]cty.Value{"a map": cty.MapVal(values), "an object": cty.ObjectVal(values)} {
+		charged := functionCosts["formatlist"]([]cty.Value{cty.StringVal("%v%s"), arg, column}) * budget.BytesPerUnit
+		if built := rows * entries * valueBytes; charged < built {
+			t.Errorf("formatlist with %s builds %d bytes, but pays for only %d", name, built, charged)
+		}
+	}
+}
+
 func TestToMapIsChargedForComparingItsElements(t *testing.T) {
 	attributes := map[string]cty.Value{}
 	for i := range 1000 {
