@@ -275,8 +275,8 @@ func (im *importer) survivesBrokerStop(values map[string]cty.Value) bool {
 	factor := intOf(values[factorPath])
 	minISR := hclfile.ValueText(values[minISRPath])
 	if values[minISRPath].IsNull() {
-		// Assumed returns "" for a topic whose Config is nil, so an unset min ISR counts as 1.
-		minISR = state.NewInheritance(im.snapshot).Assumed(&state.Topic{}, state.MinISRConfig)
+		withoutOverrides := &state.Topic{Config: map[string]state.ConfigValue{}}
+		minISR = state.NewInheritance(im.snapshot).Assumed(withoutOverrides, state.MinISRConfig)
 	}
 	return factor > max(1, topicconfig.IntValue(minISR))
 }

@@ -92,3 +92,17 @@ func TestDefaultsSurviveTheStopOfABrokerUnlessMostTopicsDoNot(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultsSurviveTheStopOfABrokerWithAnInheritedMinISR(t *testing.T) {
+	s := cluster()
+	for i, factor := range []int{2, 2, 2, 2, 2, 4, 4, 4, 5, 5, 5, 4} {
+		topic := liveTopic(fmt.Sprintf("t%02d", i), nil, []state.BrokerID{1, 3, 5, 2, 4}[:factor])
+		topic.Config[state.MinISRConfig] = state.ConfigValue{Value: "2", Source: state.SourceDefault}
+		s.Topics = append(s.Topics, topic)
+	}
+	dir := directory{t: t, path: t.TempDir()}
+	dir.importAs("prod", s, Options{})
+	if got := dir.checkPlanIsEmpty("prod", s).Defaults.ReplicationFactor; got != 4 {
+		t.Errorf("the default replication factor is %d, want 4, the most common one above the min ISR of 2", got)
+	}
+}
