@@ -110,6 +110,9 @@ func (pt *pauseThrottles) slowCopies(
 		switch {
 		case mayStillStart(pt.session.View.Partition(tp), m):
 			pt.keepThrottles(wanted, tp)
+			if restoresWrites(pt.session, pt.job, m) {
+				repairReceivers = state.Union(repairReceivers, state.Without(m.After, m.Before)...)
+			}
 		case len(ownReceivers(pt.session, tp)) == 0:
 			continue // The move has nothing left to copy.
 		case pauseSlows(pt.session, pt.job, tp):

@@ -10,6 +10,7 @@ import (
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/internal/settings"
 	"ballast/apply/internal/step"
+	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/planner/plans"
@@ -337,4 +338,19 @@ func TestACopyIsPendingUntilItsMoveStarts(t *testing.T) {
 	Expect(t, "before", k.throttles.copyOf(m).Pending, true)
 	submit(f, m)
 	Expect(t, "afterwards", k.throttles.copyOf(m).Pending, false)
+}
+
+func TestAPauseDoesNotSlowTheReceiverOfARepairThatIsAboutToStart(t *testing.T) {
+	for second, wantSlowed := range map[string]int{"1,2": 1, "1,2 isr=1 offline=2": 0} {
+		f := NewFixture(t, movingTo3, second)
+		f.Session.Pause = &journal.Pause{}
+		running := StepTo("1,2", "1,3").Moves[0]
+		aboutToStart := running
+		aboutToStart.Partition = 1
+		f.Recorded.Moves[running.Key()] = running
+		f.Recorded.Moves[aboutToStart.Key()] = aboutToStart
+		pause := &pauseThrottles{session: f.Session, job: f.Job, settings: f.Settings}
+		slowdown := pause.slowCopies(temporary.Wanted{}, nil)
+		Expect(t, "slowed copies beside "+second, len(slowdown.Slowed), wantSlowed)
+	}
 }
