@@ -91,12 +91,16 @@ func confirmElections(
 		printNotice(c, "%s", phrase.Lines(lines, 20))
 	}
 	nothingToDo := len(electable) == 0 && len(blocked) == 0
+	checked := "partition"
+	if len(c.StringSlice("topic")) > 0 {
+		checked = "partition of the matching topics"
+	}
 	switch {
 	case nothingToDo && len(prefersDemoted) > 0:
-		_, err := fmt.Fprintln(c.App.Writer, "Every other partition is led by its preferred leader.")
+		_, err := fmt.Fprintf(c.App.Writer, "Every other %s is led by its preferred leader.\n", checked)
 		return 0, err
 	case nothingToDo:
-		_, err := fmt.Fprintln(c.App.Writer, "Every partition is led by its preferred leader.")
+		_, err := fmt.Fprintf(c.App.Writer, "Every %s is led by its preferred leader.\n", checked)
 		return 0, err
 	case len(electable) == 0:
 		return 0, diag.WithRemedies(fail("No preferred leader can be elected now",
