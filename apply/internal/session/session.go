@@ -368,7 +368,7 @@ const (
 // transientErrors are the errors of Kafka that usually go away if the request is repeated.
 var transientErrors = []error{
 	kerr.NotController, kerr.ThrottlingQuotaExceeded, kerr.LeaderNotAvailable, kerr.NotLeaderForPartition,
-	kerr.BrokerNotAvailable, kerr.NetworkException, kerr.CoordinatorLoadInProgress,
+	kerr.BrokerNotAvailable, kerr.CoordinatorLoadInProgress,
 }
 
 // OutcomeOf classifies the error of one item of a write, or of a whole request.
@@ -377,7 +377,7 @@ func OutcomeOf(err error) Outcome {
 	switch {
 	case err == nil:
 		return Accepted
-	case !errors.As(err, &answer) || answer.Is(kerr.RequestTimedOut):
+	case !errors.As(err, &answer) || answer.Is(kerr.RequestTimedOut) || answer.Is(kerr.NetworkException):
 		return Unanswered
 	case slices.ContainsFunc(transientErrors, answer.Is):
 		return Retriable
