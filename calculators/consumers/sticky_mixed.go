@@ -2,6 +2,7 @@ package consumers
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 )
 
@@ -74,14 +75,19 @@ func (s *mixedAssignor) leastLoaded(p int) int {
 
 // evenOut looks for listed partitions whose owner has at least two partitions more than the least loaded subscriber.
 // For each of them, that subscriber gets one partition, which partitionToMove chooses. evenOut repeats this until no
-// partition moves.
+// partition moves, or until the owners repeat. They repeat in the rare case that partitionToMove passes a partition
+// back and forth between two members.
 func (s *mixedAssignor) evenOut(list []int) {
-	for again := true; again; {
-		again = false
+	seen := map[string]bool{}
+	for {
+		owners := fmt.Sprint(s.owners)
+		if seen[owners] {
+			return
+		}
+		seen[owners] = true
 		for _, p := range list {
 			if to := s.leastLoaded(p); s.count[s.owners[p]]-s.count[to] >= 2 {
 				s.move(s.partitionToMove(p, to), to)
-				again = true
 			}
 		}
 	}
