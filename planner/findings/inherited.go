@@ -32,6 +32,7 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 	if defaults == nil {
 		return nil
 	}
+	newDefaults := state.NewInheritance(c.snapshot)
 	for i := range c.live.Topics {
 		before := &c.live.Topics[i]
 		after := c.snapshot.Topic(before.Name)
@@ -39,7 +40,7 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 		if change == nil || after == nil {
 			continue
 		}
-		configs := transitionBetween(before, after, c.inheritance)
+		configs := transitionBetween(before, after, c.inheritance, newDefaults)
 		fillOldValues(change, configs.Before)
 		t := topicChange{Change: change, cluster: c, before: before, after: after, configs: configs}
 		applicable := inheritedRules
@@ -63,10 +64,10 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 // the topic after. NewConfigTransition cannot do that alone: it derives the new configs from changes of the topic's
 // overrides, and a new default changes no override.
 //
-// Both sides are looked up with liveDefaults, which has the brokers' defaults before the plan.
-func transitionBetween(before, after *state.Topic, liveDefaults *state.Inheritance) plans.ConfigTransition {
-	transition := plans.NewConfigTransition(before, nil, liveDefaults)
-	transition.After = func(key string) (string, bool) { return liveDefaults.Effective(after.Config, key) }
+// Each side needs its own defaults, because an inherited value counts as unknown if the brokers show another one.
+func transitionBetween(before, after *state.Topic, oldDefaults, newDefaults *state.Inheritance) plans.ConfigTransition {
+	transition := plans.NewConfigTransition(before, nil, oldDefaults)
+	transition.After = func(key string) (string, bool) { return newDefaults.Effective(after.Config, key) }
 	return transition
 }
 

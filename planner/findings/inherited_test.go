@@ -25,12 +25,16 @@ func TestANewDefaultIsJudgedForEachTopicThatInheritsIt(t *testing.T) {
 		"compaction":                      {"cleanup.policy", "delete", "compact", state.SourceCluster, false, "keyless_records_refused", `Topic "a" becomes compacted`},
 	} {
 		t.Run(name, func(t *testing.T) {
+			info, _ := state.TopicConfigNamed(test.key)
 			with := func(value string) *state.Snapshot {
 				a := topicWithDefaults("")
 				a.Internal, a.Config[test.key] = test.internal, state.ConfigValue{Value: value, Source: test.source}
-				return cluster(a)
+				s := cluster(a)
+				for i := range s.Brokers {
+					s.Brokers[i].Config = map[string]state.ConfigValue{info.Broker: {Value: value, Source: state.SourceCluster}}
+				}
+				return s
 			}
-			info, _ := state.TopicConfigNamed(test.key)
 			edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: info.Broker, Before: &test.before, After: &test.after}}
 			p := &plans.Plan{Values: []plans.ValueChange{{Entity: brokerDefaults, Source: line(4), Values: []plans.ValueEdit{edit}}}}
 			p.Values[0].FindInheritingTopics(with(test.before), nil)
