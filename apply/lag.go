@@ -21,8 +21,11 @@ import (
 // If the view lacks a write that Kafka has accepted, either the broker is behind, or somebody has undone the write.
 // This file tells the two cases apart, for every kind of step, by asking single brokers.
 //
-// A write counts as undone only if the same broker first shows it, and later does not. Any other missing write is late,
-// and its task waits at the gate "metadata". After state.LagTimeout without progress, the task fails as "not verified".
+// A write counts as undone only if the same broker first shows it, and later does not. If any other write is missing
+// from the view for session.LateAfter, its task is late, and waits at the gate "metadata". After state.LagTimeout
+// without progress, a late task fails as "not verified".
+//
+// A task is delayed if it is late, or if the view has its write but some broker stays behind. See isDelayed.
 
 // lagWatch keeps track of which brokers show the writes of unfinished tasks. In each round, the loop calls:
 //  1. watch, while it checks the tasks
@@ -31,8 +34,9 @@ import (
 //  4. askBrokers, before it sleeps
 type lagWatch struct {
 	session *session.Session
-	// isThrottled is true if the run throttles its copies. A copy then starts only after its receivers show the
-	// throttle, which proves that they are not behind.
+	// isThrottled is true if the run throttles its copies. A copy then normally starts only after its receivers show
+	// the throttle. With KRaft, configs and moves reach a broker through the same metadata log. So a receiver that has
+	// shown the throttle is taken to keep up with that log, and need not be asked about the move.
 	isThrottled bool
 	watched     map[*step.Task]*sightings
 	// lastCatchUp is when a broker last showed a write that was late. The loop also sets it when a late task completes.
@@ -153,10 +157,10 @@ func waitsBecauseOfLag(t *step.Task) bool {
 		return true
 	}
 	if t.Blocker == nil {
-		return false // The task advances in spite of the lag.
+		return false // The task is in progress and nothing holds it up, so there is no wait to explain.
 	}
-	// A copy looks stalled while its receiver is behind, but the lag is the real cause. A pause is different: it slows
-	// the copy with or without lag.
+	// The lag replaces any other blocker as the likely cause. For example, a copy looks stalled while its receiver is
+	// behind. The only exception is a pause, which slows the copy with or without lag.
 	return t.Blocker.Gate != event.PauseGate
 }
 
@@ -207,12 +211,10 @@ func (w *lagWatch) askBrokers() {
 	if len(w.watched) == 0 {
 		return
 	}
-	some := w.session.SomeBrokers()
-	witnessCandidate := some[:min(len(some), 1)] // One broker, if there is any.
 	brokersByTask := map[*step.Task][]state.BrokerID{}
 	topicsByBroker := map[state.BrokerID][]string{}
 	for t := range w.watched {
-		brokersByTask[t] = w.brokersToAsk(t, witnessCandidate)
+		brokersByTask[t] = w.brokersToAsk(t)
 		for _, id := range brokersByTask[t] {
 			topicsByBroker[id] = append(topicsByBroker[id], t.Topic)
 		}
@@ -249,9 +251,8 @@ func (w *lagWatch) answersOf(
 	return &answers
 }
 
-// brokersToAsk returns the brokers whose metadata can tell more about a task. witnessCandidate is as for
-// brokersToAskAboutCopy.
-func (w *lagWatch) brokersToAsk(t *step.Task, witnessCandidate []state.BrokerID) []state.BrokerID {
+// brokersToAsk returns the brokers whose metadata can tell more about a task.
+func (w *lagWatch) brokersToAsk(t *step.Task) []state.BrokerID {
 	if t.Topic == "" || isOfEarlierRun(t) {
 		return nil
 	}
@@ -263,7 +264,7 @@ func (w *lagWatch) brokersToAsk(t *step.Task, witnessCandidate []state.BrokerID)
 	}
 	_, isCopier := t.Kind.(step.Copier)
 	if isPlacer && isCopier && len(kind.Receivers(t)) > 0 {
-		return w.brokersToAskAboutCopy(t, kind.Receivers(t), witnessCandidate)
+		return w.brokersToAskAboutCopy(t, kind.Receivers(t))
 	}
 	return nil
 }
@@ -272,8 +273,7 @@ func (w *lagWatch) brokersToAsk(t *step.Task, witnessCandidate []state.BrokerID)
 //
 // Such a task needs a witness, which is a live broker that has shown the write. If the view later loses the write, the
 // task becomes late, and all brokers are asked. A witness that then lacks the write proves that the write was undone.
-// witnessCandidate has at most one broker, which is asked only while the task has no witness.
-func (w *lagWatch) brokersToAskAboutCopy(t *step.Task, receivers, witnessCandidate []state.BrokerID) []state.BrokerID {
+func (w *lagWatch) brokersToAskAboutCopy(t *step.Task, receivers []state.BrokerID) []state.BrokerID {
 	v, sighted := w.session.View, w.watched[t]
 	if w.isOverdue(sighted.since) {
 		return nil // The run no longer waits for brokers to show this task.
@@ -284,12 +284,15 @@ func (w *lagWatch) brokersToAskAboutCopy(t *step.Task, receivers, witnessCandida
 	}
 	// The copy goes as planned. Check that its receivers know of it, and that it has a witness.
 	var brokers []state.BrokerID
-	if !w.isThrottled { // With a throttle, the receivers have already proved that they are not behind.
+	if !w.isThrottled { // With a throttle, the receivers are taken to keep up; see isThrottled.
 		brokers = v.Live(state.Without(receivers, sighted.shownBy))
 	}
 	hasWitness := len(v.Live(sighted.shownBy)) > 0
-	if !hasWitness {
-		brokers = state.Union(brokers, witnessCandidate...)
+	if hasWitness {
+		return brokers
+	}
+	if candidates := w.session.SomeBrokers(); len(candidates) > 0 {
+		return state.Union(brokers, candidates[0]) // One witness is enough.
 	}
 	return brokers
 }

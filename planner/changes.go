@@ -151,9 +151,10 @@ func newAssignment(
 		demotesDuringMove := p.InFlight() && a.Interim != nil
 		return a, demotesDuringMove || needsElection(c.topology, t, p)
 	}
-	// A cancel can seem to need copies. If the move [1 2] -> [1 3] is cancelled, Before is [1 3] and After is [1 2].
-	// Broker 2 looks like a new replica, but it still has its data. The code below would take it for a real copy.
-	if onlySeemsToCopy := a.OnlyCancels() && a.Copies() > 0; onlySeemsToCopy {
+	// If the move [1 2] -> [1 3] is cancelled, Before is [1 3] and After is [1 2]. Broker 2 looks like a new replica,
+	// but it still has its data. The code below would count its bytes, and reasonsFor would infer a reason for a copy
+	// that never happens. A cancel that only drops a broker, as from [1 2 3] to [1 2], causes neither mistake.
+	if cancelBringsBrokerBack := a.OnlyCancels() && a.Copies() > 0; cancelBringsBrokerBack {
 		a.Bytes = new(int64(0))
 		return a, true
 	}

@@ -313,8 +313,9 @@ func (c *Change) AwaitsMoves(settings config.Apply) bool {
 func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) int {
 	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond}
 	s.Moves = make([]Move, 0, len(c.Assignments))
-	// The step lists the running moves that it only waits for, and the moves that it submits. No partition is in both
-	// groups: if the step only waits for a partition, the partition's list does not change any further.
+	// The step lists the running moves that it only waits for, and the moves that it submits. If onlyWaitsFor is true,
+	// the running move already ends on After. reassignmentOf starts from that same list, so the second loop skips the
+	// partition as unchanged, and no partition is listed twice.
 	for _, running := range moving {
 		if a := c.Assignment(running.Partition); onlyWaitsFor(running, a) {
 			s.Moves = append(s.Moves, unchangedMove(c.Topic, running.Partition, targetAfterDemotion(running, a)))
@@ -380,14 +381,14 @@ func reassignmentOf(topic string, a *Assignment, moving []*InFlight) Move {
 	return m
 }
 
-// startsFromInterim reports whether the reassign step names Interim, and not Before, as the start of a move.
+// startsFromInterim reports whether Move.Before in the reassign step must be a.Interim, the list after a demotion.
+// That is so in two cases:
+//   - The partition is already moving. a.Before is then the target of the running move, such as [1 2 4]. The demotion
+//     changes that target to a.Interim, such as [2 1 4], so the running move ends on a.Interim.
+//   - The plan undoes the demotion, as in [1 2 3] -> [2 1 3] -> [1 2 3]. addReassign would drop a move from a.Before
+//     as unchanged, and the partition would stay on a.Interim.
 //
-// A demoted partition has three lists in turn, such as Before [1 2 3], Interim [2 3 1] and After [2 3 4]. The step
-// normally names Before, like the assignment. Apply starts the move from either list, since the demotion may have
-// been postponed. The step names Interim in two cases:
-//   - The partition is already moving. The demotion then makes Interim the target of the running move.
-//   - After equals Before, as in [1 2 3] -> [2 1 3] -> [1 2 3]. addReassign would drop a move from Before as
-//     unchanged, and the partition would stay on Interim.
+// In any other case, Move.Before stays a.Before. Apply then accepts either list, since a demotion can be postponed.
 func startsFromInterim(a *Assignment, moving []*InFlight) bool {
 	if a.Interim == nil {
 		return false

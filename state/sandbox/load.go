@@ -87,7 +87,7 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 		dynamic: map[string]string{},
 		static:  map[string]string{},
 	}
-	b.unregistered = from.Unregistered
+	b.wasUnregistered = from.Unregistered
 	if b.id < 0 || c.byID[b.id] != nil {
 		return fmt.Errorf("sandbox: broker id %d is negative or listed twice", b.id)
 	}

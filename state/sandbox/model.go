@@ -29,9 +29,8 @@ type broker struct {
 	port    int32
 	running bool
 	fenced  bool
-	// unregistered means that the initial snapshot has the broker as unregistered; see
-	// isUnregistered.
-	unregistered bool
+	// wasUnregistered means that the controller did not know the broker in the initial snapshot. It never changes.
+	wasUnregistered bool
 	// fenceAt is when the session of a killed broker expires.
 	fenceAt time.Time
 	// joinAt is when a restarted broker is unfenced.
@@ -68,9 +67,9 @@ type broker struct {
 
 func (b *broker) address() string { return net.JoinHostPort(b.host, itoa(b.port)) }
 
-// isUnregistered reports whether the broker is unknown to the controller. That is the case if the initial snapshot
-// has the broker as unregistered, and the broker is fenced now.
-func (b *broker) isUnregistered() bool { return b.unregistered && b.fenced }
+// isUnregistered reports whether the broker is unknown to the controller now. A broker registers by starting, which
+// ends with its unfencing. The sandbox does not remember that, so the broker is unregistered again if it is fenced.
+func (b *broker) isUnregistered() bool { return b.wasUnregistered && b.fenced }
 
 // topic holds the partitions and the configs of a topic.
 type topic struct {

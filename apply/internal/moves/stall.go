@@ -38,7 +38,7 @@ const (
 type backlogWatch struct {
 	// backlog is the number of bytes left to copy, sampled once per backlogWindow.
 	backlog sample
-	// behindSince is when the backlog stopped shrinking. It is zero while the backlog shrinks.
+	// behindSince is when the move began to fall behind. It is zero before that, and after the move has recovered.
 	behindSince time.Time
 	// backlogToBeat is the backlog at behindSince. The move counts as falling behind until its backlog is smaller.
 	backlogToBeat int64
@@ -125,12 +125,13 @@ func (m *meter) explainStall(mv *move, p *state.Partition) *event.Blocker {
 }
 
 // waitsForLocalRecord reports whether a broker cannot start to copy a partition, because all records of the partition
-// are in tiered storage. The answer comes from the run's initial snapshot, unless the leader has reported a local log
-// that is not empty. In that case the partition has a local record, and the copy can start.
+// are in tiered storage.
 func (m *meter) waitsForLocalRecord(tp state.TopicPartition, id state.BrokerID) bool {
-	if m.sizes[tp] != 0 {
+	leaderHasLocalRecord := m.sizes[tp] != 0 // A size that is unknown also reads as 0.
+	if leaderHasLocalRecord {
 		return false
 	}
+	// The leader's local log is empty, or its size is unknown. The run's initial snapshot decides.
 	initial := m.job.Initial
 	p := initial.Partition(tp)
 	return p != nil && initial.Topic(tp.Topic).CannotStartCopy(p, initial.Broker(id))
@@ -160,7 +161,7 @@ func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
 	c.backlog = sample{now, backlog}
 }
 
-// fallsBehind reports whether the copies of a move are not getting closer to their leader.
+// fallsBehind reports whether a move's backlog has stopped shrinking, and has not dropped below backlogToBeat since.
 func (c *copyProgress) fallsBehind() bool { return !c.behindSince.IsZero() }
 
 // warnOfBacklogs warns of the moves that fall behind their producers, once per move.

@@ -23,9 +23,11 @@ import (
 //
 // Right before a move starts, the guard also asks the leader for the min ISR that it really uses.
 //
-// In each round, gate holds back the moves that cannot start safely. Of the moves that are chosen to start, prepare
-// notes the holds, and confirm returns those whose hold is already in place. addWanted then requests the holds. So a
-// move that needs a new hold starts in a later round.
+// Each round calls these methods:
+//  1. [writeGuard.gate] blocks the moves that cannot start safely.
+//  2. [writeGuard.prepare] notes which holds the moves that are chosen to start need.
+//  3. [writeGuard.confirm] returns the chosen moves that can start now. A needed hold must already be in place.
+//  4. [writeGuard.addWanted] requests the holds. So a move that needs a new hold starts in a later round.
 type writeGuard struct {
 	session  *session.Session
 	job      *step.Job
@@ -88,9 +90,10 @@ func (g *writeGuard) stopsWrites(m *move, minISR int) bool {
 		return false
 	}
 	removed := state.Without(p.Replicas, m.Move.After)
-	during := &state.Partition{Replicas: slices.Concat(m.sources, m.receivers), ISR: p.ISR}
+	// Writable requires some leader, but not a particular one. So both imagined partitions keep the present leader.
+	during := &state.Partition{Leader: p.Leader, Replicas: slices.Concat(m.sources, m.receivers), ISR: p.ISR}
 	isrAfter := state.Union(state.Without(p.ISR, removed), m.receivers...)
-	after := &state.Partition{Replicas: m.Move.After, ISR: isrAfter}
+	after := &state.Partition{Leader: p.Leader, Replicas: m.Move.After, ISR: isrAfter}
 	return !g.session.View.Writable(during, minISR) || !g.session.View.Writable(after, minISR)
 }
 
@@ -130,8 +133,9 @@ func (g *writeGuard) refresh() error {
 
 // askLeaders reads the min ISR from the leader of each move's partition, and updates g.unsafe.
 //
-// The answers for one topic are combined into one reading. If its leaders disagree, the min ISR is unknown, and all of
-// the given moves of that topic are unsafe. An error means that the run must stop; g.unsafe is updated even then.
+// The answers for one topic are combined into one reading. If the leaders disagree on whether the topic exists, or on
+// the value set on the topic itself, all given moves of that topic are unsafe. If only the brokers' defaults differ,
+// the highest default counts. An error means that the run must stop; g.unsafe is updated even then.
 func (g *writeGuard) askLeaders(moves []*move) error {
 	leaders := map[temporary.Key][]state.BrokerID{}
 	for _, m := range moves {
@@ -165,7 +169,7 @@ func (g *writeGuard) heldValue(topic string) string {
 // addWanted adds the holds that are needed in this round to wanted. The run restores the usual min ISR of every topic
 // that wanted lacks. A topic is added in two cases:
 //   - One of its moves is in flight. Any existing hold then stays, including one from an earlier run.
-//   - Its hold was begun by prepare or by an earlier run, and a move that needs the hold could start soon.
+//   - Its hold was begun by prepare or by an earlier run, and a pending move needs the hold; see justifiesHold.
 func (g *writeGuard) addWanted(wanted temporary.Wanted, q *queue) {
 	moves := q.all()
 	if len(g.job.MinISRHolds) == 0 {
@@ -179,14 +183,15 @@ func (g *writeGuard) addWanted(wanted temporary.Wanted, q *queue) {
 			continue
 		}
 		hasHoldBegun := g.holding[m.Topic] || g.session.Recorded.Setting(key) != nil
-		if hasHoldBegun && g.couldStartSoon(m) && g.needsMinISRHold(m) {
+		if hasHoldBegun && g.justifiesHold(m) && g.needsMinISRHold(m) {
 			wanted[key] = temporary.Want{Value: g.heldValue(m.Topic), Brokers: state.Union(wanted[key].Brokers, m.sources...)}
 		}
 	}
 }
 
-// couldStartSoon reports whether a move is pending, and is expected to start once the write guard allows it.
-func (g *writeGuard) couldStartSoon(m *move) bool {
+// justifiesHold reports whether a move that has not started is a reason to keep its topic's min ISR low. That is so
+// if the move is expected to start, or if the hold may be what the move waits for.
+func (g *writeGuard) justifiesHold(m *move) bool {
 	if m.Status != step.Pending || m.Blocked() || g.session.Stopping {
 		return false
 	}

@@ -32,7 +32,7 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 		}
 		changes = sortedChanges(changes)
 		destructive := lists.Filter(changes, deletesData)
-		harmless := lists.Filter(changes, func(c plans.Change) bool { return !deletesData(c) })
+		nonDestructive := lists.Filter(changes, func(c plans.Change) bool { return !deletesData(c) })
 		if !o.Quiet && !p.Empty() {
 			t.Line("Plan for cluster %s as of %s", clusterWords(p.Cluster), timestamp(p.Cluster.TakenAt))
 			t.Blank()
@@ -41,8 +41,8 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 		writeDataLosses(t, p, destructive)
 		if !o.Quiet {
 			writeAccess(t, grants, t.Paint(layout.Green, "+"))
-			writeValues(t, p, harmlessValues)
-			writeChanges(t, harmless)
+			writeValues(t, p, nonDestructiveValues)
+			writeChanges(t, nonDestructive)
 			if listsTopics := len(changes) > 0; listsTopics && !o.Full {
 				writeReorderedTopicCount(t, p)
 			}
@@ -128,7 +128,9 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 	for _, c := range list {
 		group := similarityKey(c)
 		seenInGroup[group]++
-		deservesDetail := !isLargePlan || isExample(seenInGroup[group], shown) || isAmongLargestCopies(c, shown)
+		// The list begins with the changes that copy data, largest first. So the first few shown are the largest.
+		isAmongLargestCopies := shown < largestTopicCount && copiedBytes(c.Assignments) > 0
+		deservesDetail := !isLargePlan || isExample(seenInGroup[group], shown) || isAmongLargestCopies
 		if t.Full || (c.Action == plans.Update && deservesDetail) {
 			shown++
 			writeChange(t, c, changeExtras{showsTotal: isLargePlan})
@@ -143,12 +145,6 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 // first few are examples. placeInGroup starts at 1, and shown counts the changes that are already shown in detail.
 func isExample(placeInGroup, shown int) bool {
 	return placeInGroup <= layout.FoldSimilar && shown < layout.FoldTopics
-}
-
-// isAmongLargestCopies reports whether a change is one of those that copy most. shown counts the changes that are
-// already shown in detail. sortedChanges puts the largest copies first, so they are also the first to be shown.
-func isAmongLargestCopies(c plans.Change, shown int) bool {
-	return shown < largestTopicCount && copiedBytes(c.Assignments) > 0
 }
 
 // writeChangeGroups writes one entry for each group of similar changes, up to a limit.

@@ -44,8 +44,8 @@ func inEffectWords(limits string) string { return "in effect: " + limits }
 
 // These constants choose which changes writeValues writes.
 const (
-	destructiveValues = true
-	harmlessValues    = false
+	destructiveValues    = true
+	nonDestructiveValues = false
 )
 
 // writeValues writes either the changes of values that delete records, or the other ones.
