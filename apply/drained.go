@@ -62,7 +62,6 @@ func reportDrained(s *session.Session, plan *plans.Plan, live *state.Snapshot) (
 // drainedBroker says what ballast has found on a broker after moving all its replicas away.
 type drainedBroker struct {
 	outcome drainOutcome
-	// message explains the outcome to the user.
 	message string
 }
 

@@ -23,7 +23,7 @@ import (
 //
 // A write counts as undone only if the same broker first shows it, and later does not. If any other write is missing
 // from the view for session.LateAfter, its task is late, and waits at the gate "metadata". After state.LagTimeout
-// without progress, a late task fails as "not verified".
+// without progress, a late task fails as "not verified". See countsAsReverted for two exceptions to the first rule.
 //
 // A task is delayed if it is late, or if the view has its write but some broker stays behind. See isDelayed.
 

@@ -25,8 +25,7 @@ func startSession(ctx context.Context, e Env) (*session.Session, error) {
 // errNoPlan is the error of a command that needs Options.Plan and has none.
 var errNoPlan = errors.New("apply.Options.Plan is nil: set it to a plan")
 
-// firstReadTimeout is how long lockAndObserve retries a failed read of the metadata. The value is a rough choice: it
-// is the time that ballast also gives busy brokers to show a write.
+// firstReadTimeout is how long lockAndObserve retries a failed read of the metadata.
 const firstReadTimeout = state.LagTimeout
 
 // lockAndObserve takes the journal's lock and reads the cluster's metadata.

@@ -10,8 +10,8 @@ import (
 	"ballast/apply/internal/step"
 )
 
-// parts holds the objects that are shared during one run. It is only used to construct the run's loop and each
-// step.Kind.
+// parts holds the objects that the loop and each step.Kind share during one run. Commands without a loop, such as
+// pause and cancel, use some of them too.
 type parts struct {
 	session       *session.Session
 	job           *step.Job

@@ -206,7 +206,6 @@ func shownTimeout(blockers []event.Blocker, gateTimeout config.Seconds, waited f
 	return float64(gateTimeout)
 }
 
-// noteClosedGates updates w.firstSeenClosed. It adds the gates that have closed, and drops those that have opened.
 func (w *waitReporter) noteClosedGates(now time.Time, blockers []event.Blocker) {
 	closedNow := map[string]time.Time{}
 	for _, b := range blockers {

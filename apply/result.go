@@ -191,7 +191,7 @@ func (res *Result) endPlan(l *loop, o Options) error {
 	// Only copies are throttled. A plan without copies must not report that it has removed its throttles.
 	hasCopied := res.Counts.ReplicasAdded+res.Counts.LogDirMoves > 0
 	res.Verified.ThrottlesRemoved = hasCopied && len(l.session.Recorded.Settings) == 0
-	// A run with nothing to do records no plan (see recordStart). The journal then has no plan, or one that has ended.
+	// A run with nothing to do records no plan (see recordStart). So the journal may have no plan left to end.
 	if l.session.Recorded.Begin == nil || l.session.Recorded.Complete() {
 		return nil
 	}

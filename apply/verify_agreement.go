@@ -65,7 +65,6 @@ func questionsAbout(plan *plans.Plan, missing []plans.Unmet) brokerQuestions {
 	return ask
 }
 
-// disagreeOnTopics compares the partitions and replicas of the topics in question.
 func disagreeOnTopics(s *session.Session, ask brokerQuestions) bool {
 	if ask.allTopics {
 		return disagreeOnReplicas(s, nil)

@@ -42,7 +42,7 @@ func (l *loader) chooseCluster() bool {
 		return false // This is no error: an old commit can be from before the cluster was declared.
 	}
 	if wanted == "" && len(blocks) == 0 {
-		return true // There is no cluster to choose.
+		return true
 	}
 	l.cluster = l.selectClusterBlock(blocks, wanted)
 	if l.cluster == nil {

@@ -22,7 +22,7 @@
 //
 // A configuration can come from a stranger's pull request, so it is not trusted:
 //
-//   - Package hclfile reads no files outside the configuration's directory.
+//   - Package hclfile keeps the configuration from reading files outside its directory.
 //   - secrets.go hides passwords from expressions.
 //   - internal/budget limits the time and memory that expressions can use.
 //

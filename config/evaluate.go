@@ -273,7 +273,6 @@ func (l *loader) readCredentialFile(path string) (cty.Value, error) {
 	return fileValue(src)
 }
 
-// fileValue returns the content of a file as a string, unless budget.CheckText rejects the content.
 func fileValue(src []byte) (cty.Value, error) {
 	if err := budget.CheckText(string(src)); err != nil {
 		return cty.NilVal, err

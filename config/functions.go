@@ -99,8 +99,7 @@ func pureFunctions(b *budget.Budget) map[string]function.Function {
 		"sum":            sum,
 	}
 	maps.Copy(out, standardFunctions)
-	// The budget is charged before the checks of standardFunctions run. It is charged each time that withCheck runs
-	// the check, which can be more than once per call.
+	// The budget is charged before the checks of standardFunctions run.
 	for name, cost := range functionCosts {
 		out[name] = withCheck(out[name], func(args []cty.Value) error { return b.Spend(cost(args)) })
 	}
@@ -183,8 +182,9 @@ var sum = function.New(&function.Spec{
 // withCheck returns a function that calls check on its arguments before any code of f runs.
 //
 // cty calls a function in two steps: Type finds the type of the result, and Impl computes the result. The check is in
-// Type, because that step can already be expensive. For example, jsondecode parses its text to find the type. cty can
-// call Type more than once per call, so the check can also run more than once.
+// Type, because that step can already be expensive. For example, jsondecode parses its text to find the type.
+//
+// Type runs twice per call if the result is wrapped in another withCheck. The inner check then also runs twice.
 func withCheck(f function.Function, check func([]cty.Value) error) function.Function {
 	return function.New(&function.Spec{
 		Params:   f.Params(),

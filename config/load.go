@@ -70,7 +70,7 @@ type Options struct {
 	// result only shows what the files state, and must not be used to make a plan.
 	IgnoreContradictions bool
 
-	// skipsIDs leaves each cluster_id unevaluated. statedID sets it when it calls Load, to prevent endless recursion.
+	// skipsIDs leaves each Identity.ID empty. loadID sets it when it calls Load, to prevent endless recursion.
 	skipsIDs bool
 }
 

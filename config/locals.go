@@ -61,7 +61,7 @@ func (l *loader) readLocals() {
 // of locals whose evaluation led here. At most one cycle is reported per local, because a few
 // locals can form very many cycles.
 func (l *loader) evaluateLocal(current *local, path []string) {
-	isOverBudget := l.budget.Err != nil // The budget limits the work of evaluating a folder.
+	isOverBudget := l.budget.Err != nil
 	if current.started || isOverBudget {
 		return
 	}
@@ -94,7 +94,6 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 	}
 	ctx := l.ctx.NewChild()
 	ctx.Variables = map[string]cty.Value{"local": l.withoutHidden("local", needs)}
-	// A local with an error has an unknown value. Allow such values, so that using that local is not a second error.
 	if v, ok := l.evaluate(current.attr.Expr, scope{ctx: ctx, allowsUnknown: true}); ok {
 		current.value = v
 	}

@@ -27,7 +27,7 @@ type PolicyEdits struct {
 
 // editAllowance is added to a policy's budget for each edit, so that a policy can loop over the edits of a large plan.
 // The budget limits the work of evaluating HCL, and one unit is about the work for one element of a list (see package
-// budget). The number is a rough choice.
+// budget).
 const editAllowance = 1_000
 
 var editType = cty.Object(map[string]cty.Type{
@@ -44,7 +44,6 @@ func (e *PolicyEdits) addTo(variables map[string]cty.Value) (allowance int) {
 	return e.list.LengthInt() * editAllowance
 }
 
-// buildList converts all edits to a cty list.
 func (e *PolicyEdits) buildList() cty.Value {
 	var elements []cty.Value
 	for edit := range e.All {

@@ -261,7 +261,7 @@ func hintForUnknownName(name, path string) string {
 	case path == "cluster" && schema.HasName("cluster.sasl", name):
 		return fmt.Sprintf("Move it into a sasl block: sasl { %s = … }", name)
 	case strings.HasPrefix(path, "cluster."):
-		return "" // The message of hcl already suggests the right name, such as "username" for "user".
+		return "" // The general hints would mislead here. The one for "user" says that ballast does not manage users.
 	}
 	if hint := habits.Hint(habits.Name, name); hint != "" {
 		return hint

@@ -95,8 +95,8 @@ func (l *loader) credentialEnvNames() map[string]bool {
 	for name, v := range l.variables {
 		isCredential[variablePrefix+name] = v.sensitive
 	}
-	// The environment can hold the credentials of the other clusters too. Their blocks are never evaluated, so search
-	// the syntax of all cluster blocks for calls of env.
+	// The environment can hold the credentials of the other clusters too. This loader does not evaluate their blocks,
+	// so search the syntax of all cluster blocks for calls of env.
 	for _, e := range l.credentialExpressions() {
 		for _, call := range callsOf(e, "env") {
 			if len(call.Args) > 0 {

@@ -53,7 +53,7 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 // come from a git commit, as they do when a merge is applied. Then it is a copy of d in which no broker drains.
 //
 // For example, a merged commit drains broker 3, and a topic is pinned to broker 3. An error from checkPins would make
-// the apply fail, but the apply must only leave that topic in place. The planner still checks the topics that change.
+// that topic Broken. Instead, the planner finds the conflict, and can leave the topic in place while the others move.
 func (l *loader) desiredForTopicChecks(d *Desired) *Desired {
 	if l.options.Commit == nil {
 		return d

@@ -246,7 +246,7 @@ func comparisonCost(t *Topic) int {
 	keyBytes := bytesOf(slices.Collect(maps.Keys(t.Config))) + inheritedBytes
 	keyWork := keyBytes * bytesOf(t.IgnoreConfig)
 
-	// Each rack or site in leaders, and each rack in replicas.per_rack, is compared with replicas.racks.
+	// Each rack in leaders.racks and in replicas.per_rack is compared with replicas.racks. Sites are charged like racks.
 	rackBytes := bytesOf(t.Leaders.Racks, t.Leaders.Sites, slices.Collect(maps.Keys(t.Replicas.PerRack)))
 	allowedRackBytes := bytesOf(t.Replicas.Racks) + inheritedBytes
 	rackWork := rackBytes * allowedRackBytes

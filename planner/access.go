@@ -79,7 +79,7 @@ func checkLockouts(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagn
 // has the grantee of each principal block.
 func teamMayCauseChange(g config.Grantee, hasBlock map[config.Grantee]bool) bool {
 	if g.Team == "" {
-		return false // The ACLs belong to no team.
+		return false
 	}
 	if hasBlock[g] {
 		return true // The team's own block manages the ACLs.

@@ -133,7 +133,7 @@ func unmeasuredPartitions(s *state.Snapshot, m placement.Measure) (unmeasured []
 }
 
 // summarizeBalance returns what the plan does for the balance block. Without such a block, the argument result is nil,
-// and so is the summary. Pass the topics in the order in which package placement got them.
+// and so is the summary.
 func summarizeBalance(c *clusterModel, topics []*topicModel, result *placement.BalanceReport) *plans.Balance {
 	if result == nil {
 		return nil

@@ -26,7 +26,7 @@ func (b *brokerModel) uncordon() {
 // present value of cordoned.log.dirs:
 //   - "*", or the path of the broker's only log dir: no single log dir was cordoned before.
 //   - "/a,/b,/c": the drain has appended to an existing list, so "/a" was cordoned before. "/b" may have been too, but
-//     the result is false for it. The planner can therefore count on a log dir that stays cordoned.
+//     the result is false for it. So the planner may treat "/b" as open, although it stays cordoned.
 func surelyPredatesDrain(path, cordonedPaths string) bool {
 	return strings.HasPrefix(cordonedPaths, path+",")
 }

@@ -23,8 +23,8 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 		return nil
 	}
 	if space.capacity > 0 {
-		// So far, free can rest on the broker's report. That report shows more space than the partition sizes leave if,
-		// for example, the broker's replicas are smaller than those sizes. Placement gets the more cautious figure.
+		// The broker can report more free space than the partition sizes leave, for example if its replicas are smaller
+		// than those sizes. Placement gets the lower figure.
 		free = min(free, space.capacity-use.total)
 	}
 	disk := &placement.Disk{Capacity: space.capacity, Free: free, Released: use.leaving}

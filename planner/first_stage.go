@@ -88,7 +88,7 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 }
 
 // firstStageCanHang reports whether a first stage might neither end nor give way to the second stage, which removes the
-// replicas in removedLater. The answer is the same for all versions of Kafka.
+// replicas in removedLater. It does not check which version of Kafka the cluster runs.
 //
 // Before Kafka 4.3, a move does not end while its list has an offline replica. Apply then replaces the running first
 // stage with the second stage. That works only if the second stage removes a replica: see

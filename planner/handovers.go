@@ -12,7 +12,7 @@ import (
 
 // This file plans handovers. New replicas fetch from the leader, so a draining broker that leads many partitions limits
 // the speed of their copies. A handover lets another replica lead during the copy. For the move [1 2 3] -> [2 3 4],
-// apply first submits [2 3 1] and elects broker 2. Broker 4 then fetches from broker 2.
+// apply first submits [2 1 3] and elects broker 2. Broker 4 then fetches from broker 2.
 
 // planHandovers moves leaderships to other replicas before the copies start, if that shortens the run. It sets Interim
 // and Handover of the assignments. The final replicas and leaders stay as planned.

@@ -159,7 +159,7 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 		i = indexOfFallbackLeader(topo, p, list)
 	}
 	if i < 0 {
-		return list // No replica qualifies.
+		return list
 	}
 	if i == 0 {
 		return list // The list is right already. For example, it is [1 2 3], but the demoted broker 2 leads now.

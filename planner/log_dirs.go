@@ -13,14 +13,14 @@ import (
 )
 
 // This file counts what each log dir holds, and lets package logdirs choose the log dir of each replica. That is the
-// last stage of placement. Only findOverflow runs before placement.
+// last stage of placement. findOverflow and placementBrokers also use the layouts, before placement.
 
 // layout is what the log dirs of one broker hold. If a broker reports no log dirs, Dirs has a single log dir whose
 // path is "", which stands for the broker's whole disk.
 type layout struct {
 	logdirs.Broker
 	owner *brokerModel
-	// use has the sizes of the broker's replicas, summed over all log dirs.
+	// use has the sizes of the broker's replicas, summed over the log dirs that accept replicas.
 	use diskUse
 	// choosesDirs is set if the broker runs, and has several log dirs or a draining one. Otherwise no replica can
 	// change its log dir, so Broker.Replicas lists only the new replicas. If choosesDirs is set, the broker has

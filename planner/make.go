@@ -172,7 +172,7 @@ func planTopics(
 // its edits.
 func planSettings(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics) {
 	p.TemporaryMinISRs = temporaryMinISRs(c, topics)
-	p.Brokers = brokerChanges(c.topology) // These are only the cordons. planRun replaces them with the full table.
+	p.Brokers = brokerChanges(c.topology)
 	planValues(c.declared, c.snapshot, p, o, r)
 	checkOffered(c, p, r)
 	checkLockouts(c.declared, c.snapshot, p, r)

@@ -102,8 +102,8 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 		case hasErrorInPlan(c, t):
 			remaining.WithErrors = append(remaining.WithErrors, t.name)
 		case t.isExemptFromDrains():
-			// An exempt topic has no block that this plan follows. It needs a block to leave a broker with drain = true, but
-			// not to leave a dead broker. So only a declared drain is reported as held up by an undeclared topic.
+			// An undeclared topic is exempt from drain = true, but it must still leave a dead broker. So only a declared
+			// drain is reported as held up by an undeclared topic.
 			if isDeclaredDrain {
 				remaining.HasUndeclared = true
 			}
@@ -162,7 +162,7 @@ func stuckPartitions(
 		collect(findings.PinOutOfScope, func(t *topicModel, i int) bool { return isStuckForPinOutOfScope(t, i, b) })
 	}
 	isBeingEmptied := b.drains || b.noNewReplicas
-	if b.Cordoned && !isBeingEmptied { // This lists all that the broker holds now, whether or not the plan changes it.
+	if b.Cordoned && !isBeingEmptied { // This also lists partitions that the plan has no reason to change.
 		collect(findings.Cordoned, func(t *topicModel, i int) bool { return t.planned() && startsOnBroker(t, i, b) })
 	}
 	return stuck
@@ -179,7 +179,7 @@ func endsOnBroker(t *topicModel, partition int, b *brokerModel) bool {
 }
 
 // isStuckForPinOutOfScope reports whether a replica should leave a broker, but a pin outside of the scope keeps it
-// there. For example, broker 3 drains, a partition is pinned to [1 2 3], and -target leaves out the partition's topic.
+// there. For example, a merge drains broker 3, but a partition is still pinned to [1 2 3].
 //
 // A replica should leave if its broker drains, or if a log_dir block evicts it from the broker.
 func isStuckForPinOutOfScope(t *topicModel, partition int, b *brokerModel) bool {

@@ -155,7 +155,6 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	return in
 }
 
-// setRackRuleAndBalance sets in.rules.RackSpread and in.balance.
 func (in *topicInput) setRackRuleAndBalance(balance *placement.Balance) {
 	spread, brokersWithoutRack := rackRule(in.cluster, in.want)
 	if len(brokersWithoutRack) > 0 {

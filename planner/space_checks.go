@@ -164,7 +164,6 @@ func (d *diskPlan) layoutOfBroker(b *logdirs.Broker) *layout {
 	return d.layouts[slices.IndexFunc(d.layouts, func(l *layout) bool { return &l.Broker == b })]
 }
 
-// describeLargestCopy names the copy that takes the most space on a full disk, so that the user knows what to change.
 func describeLargestCopy(partition state.TopicPartition, bytes int64) string {
 	return fmt.Sprintf("The largest copy is %s (%s).", partition, phrase.Bytes(bytes))
 }

@@ -24,8 +24,9 @@ type topicModel struct {
 	want *config.Topic
 	// absent is nil unless the topic has an absent_topic block.
 	absent *config.AbsentTopic
-	// isJournal is set for the topic that holds ballast's journal. The plan treats it as an undeclared topic, with two
-	// exceptions: it always leaves draining brokers, and the balance block neither counts it nor moves it.
+	// isJournal is set for the topic that holds ballast's journal. The plan mostly treats it as an undeclared topic.
+	// But it always leaves draining brokers, the balance block never moves it, and placement counts it as load only if
+	// it moves (see joinsPlacement).
 	isJournal bool
 	// outOfScope is set if the topic's declaration is outside of the scope. The role then says whether the topic can
 	// still move for another reason, such as a drain. See excludeFromScope.

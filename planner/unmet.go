@@ -327,7 +327,7 @@ func judgeRunningMove(c *clusterModel, t *topicModel, p *state.Partition) hindra
 	case t.planned():
 		return hindrance{} // The move serves the drain, so apply waits for it, whoever started it. See causeInFlight.
 	case c.ownsMove(t, p):
-		return hindrance{} // ballast has started the move itself.
+		return hindrance{}
 	case c.knowsOwnMoves:
 		return hindrance{plans.Waiting, "another tool still moves them"}
 	}
@@ -404,7 +404,8 @@ func unmetOfLogDir(
 	hasFailed := b.LogDir(dir.Path) != nil && b.LogDir(dir.Path).Offline
 	const problem = "a log dir that should be empty still has replicas of %s"
 	return unmetPartitions(key, problem, topics, func(t *topicModel, p *state.Partition) hindrance {
-		// If Kafka does not say which log dir held an offline replica, the replica counts as in every failed log dir.
+		// Kafka may not say which log dir held an offline replica. If that replica must be rebuilt, it counts for every
+		// failed log dir.
 		isInDir := b.LogDirOf(p) == dir.Path || (hasFailed && b.replacesFailed(p))
 		switch {
 		case !isInDir, changesLogDir[p], !staysOnBroker(t, p, b.ID):

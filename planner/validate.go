@@ -312,8 +312,8 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 		return // No factor is declared, and the topic has no replicas to count.
 	}
 	minISR := c.configs.declaredMinISR(t)
-	// Some hosted clusters show each partition's leader as its only replica. Without a declared factor, rf is then 1,
-	// however many replicas the topic really has. So rf must not be compared with minISR.
+	// Some hosted clusters list no replicas, so the snapshot gives each partition one placeholder. Without a declared
+	// factor, rf is then 1, however many replicas the topic really has. So rf must not be compared with minISR.
 	isFactorHidden := c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0
 	if isFactorHidden {
 		if inheritsHigherMinISR(c, t, minISR) {
@@ -489,8 +489,7 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 //   - 0, the default, means that the topic must have no records, not even in tiered storage.
 //   - Any higher value limits only the data on the brokers. So max_bytes = 1 allows any amount of remote data.
 //
-// The check uses r.fail, because t.reject would drop the deletion from the plan. The warnings about the topic's users
-// would then be missing, too.
+// The plan keeps the deletion, so that it can still name the topic's users.
 func checkRemoteRecords(topics []*topicModel, r *diagnostics) {
 	for _, t := range topics {
 		mustBeEmpty := t.isDeleted() && t.live != nil && t.absent.MaxBytes == 0

@@ -211,7 +211,6 @@ func checkOverridesAppliedFirst(d *config.Desired, c *plans.ValueChange, b *conf
 
 // journalLimits has the lowest values of topic configs with which the journal's topic accepts records. The journal
 // splits a record into pieces of at least 1 KiB, and stamps them with the clock of the machine that runs ballast.
-// The limits are rough choices: 4 KiB leaves ample room for one piece, and 10 seconds allow for clocks that differ.
 var journalLimits = map[string]int64{
 	"max.message.bytes":               4096,
 	"segment.bytes":                   4096,

@@ -320,7 +320,8 @@ func (d *Disk) Lacking() int64 {
 // FullIn returns the time until growth fills the disk, to the second. It returns false if that does not happen
 // within ForecastPeriod, or if the Disk is nil. Partitions without a rate are not expected to grow.
 //
-// If Planned already exceeds the capacity, the result is 0 and true for a disk that grows, and false for any other.
+// If Planned already exceeds the capacity and no replica shrinks, the result is 0 and true for a disk that grows,
+// and false for any other.
 func (d *Disk) FullIn() (time.Duration, bool) {
 	if d == nil || d.Lacking() == 0 {
 		return 0, false

@@ -109,7 +109,6 @@ type networkSums map[BrokerID]*networkSum
 
 type networkSum struct{ in, out rateSum }
 
-// isDown reports whether a broker is missing from the live brokers.
 func (sums networkSums) isDown(id BrokerID) bool { return sums[id] == nil }
 
 // add adds the traffic of one partition, with the rates of the measured partition and the brokers of the placed one.

@@ -16,7 +16,7 @@ func (s *Snapshot) IsVoter(id BrokerID) bool {
 
 // MissingVoters returns the voters that are down or lag, sorted by id.
 //
-// Unregistering a broker does not remove it from the quorum. Such a broker is never Alive, so it is in the result.
+// Unregistering a broker does not remove it from the quorum. So the result can include an unregistered broker.
 func (s *Snapshot) MissingVoters() (missing []BrokerID) {
 	for _, v := range s.Voters {
 		b := s.Broker(v.ID) // It is nil for a node that is only a controller.

@@ -22,8 +22,7 @@ func (l Limit) BytesAt(rate float64) float64 {
 	return min(rate*finiteSeconds, l.Bytes)
 }
 
-// IsReachedBy reports whether a log is at or near the size limit. A log that is almost full counts, too. The
-// threshold of 90% is a rough choice.
+// IsReachedBy reports whether a log is at or near the size limit. The threshold of 90% is a rough choice.
 func (l Limit) IsReachedBy(size Size) bool { return float64(size.Bytes) >= 0.9*l.Bytes }
 
 // Retention is how much of each partition a topic keeps.

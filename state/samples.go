@@ -17,7 +17,8 @@ func (s sample) isTaken() bool { return s.last.At.After(s.first.At) && s.records
 func (s sample) records() int64 { return s.last.Latest - s.first.Latest }
 
 // logGrowth is the sum of what the logs of one topic gained between consecutive readings. It leaves
-// out a pair of readings in two cases:
+// out a pair of readings in three cases:
+//   - One of the two sizes is unknown.
 //   - The log was truncated: its latest offset fell.
 //   - The log shrank: its size in bytes fell, because compaction or retention removed old records.
 type logGrowth struct {

@@ -114,8 +114,8 @@ type AppliedCommit struct {
 	Commit string `json:"commit"`
 	// Dir is the path of the configuration in its repository.
 	Dir string `json:"directory"`
-	// Teams is set only for the older commits in Snapshot.LastApplied. It names the teams whose folders are still in
-	// effect as this commit has them. To load such a commit, ballast reads these folders and the files directly in Dir.
+	// Teams is set only for the older commits in Snapshot.LastApplied. It names the teams whose folders ballast must
+	// still read from this commit. The files directly in Dir are read from every commit.
 	Teams []string `json:"teams,omitempty"`
 }
 

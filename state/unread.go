@@ -186,7 +186,6 @@ type partInfo struct {
 	needs Right
 }
 
-// parts describes each Part constant.
 var parts = map[Part]partInfo{
 	PartTopic:         {"the partitions", "topic", Right{Operation: OpDescribe, Topic: Wildcard}},
 	PartTopicList:     {"the list of all topics", "", Right{Operation: OpDescribe, Topic: Wildcard}},

@@ -30,7 +30,7 @@ type Cluster struct {
 // reached. The caller must close the result.
 func Open(ctx context.Context, o Options, kinds ...string) (*Cluster, error) {
 	ws := newWorkspace(o)
-	ws.needOnly(kinds...) // The cluster and journal blocks are always loaded.
+	ws.needOnly(kinds...)
 	traffic, err := ws.trafficMeter(measureByDefault)
 	if err != nil {
 		return nil, err

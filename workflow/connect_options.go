@@ -28,8 +28,8 @@ type ConnectFlags struct {
 	// Embedded is true if the cluster is a sandbox that runs in this process.
 	Embedded bool
 	// Writes is true if the command can change the cluster or its journal. Such a command needs a cluster_id if
-	// there are several cluster blocks. The function Apply sets this field. A caller of Open must set it before
-	// writing.
+	// there are several cluster blocks. The function Apply sets this field. A caller that will write must set it
+	// before calling Open.
 	Writes bool
 
 	// Dial replaces the network and the proxy in tests. Otherwise it is nil.

@@ -10,8 +10,8 @@ import (
 	"ballast/workflow/files"
 )
 
-// Consumers reads the groups that match the globs, or all groups if there are no globs. The result also has the cluster
-// as it is now, and as it would be after a plan. planForConsumers says where that plan comes from.
+// Consumers reads consumer groups. Reading.ReadGroups says which groups the result keeps. The result also has the
+// cluster as it is now, and as it would be after a plan. planForConsumers says where that plan comes from.
 //
 // isComplete is false if the plan has errors, or if one of the globs is the exact name of an unreadable group.
 // Consumers needs a live cluster. It fails if the plan or the cluster cannot be read.

@@ -69,7 +69,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	} else if !o.Update {
 		o.ClusterID = snap.ClusterID // The importer adds it to the existing cluster block, if that has no id.
 	}
-	clusterBlock := cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster) // The new block, or else the existing one.
+	clusterBlock := cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster)
 	if err := ws.checkUnreadForImport(ctx, clusterBlock.EffectiveSnapshot(snap)); err != nil {
 		return nil, err
 	}
@@ -393,7 +393,7 @@ func preventsImport(u state.Unread) bool {
 		return false // A second try would be denied, too. The import goes on with a warning.
 	}
 	if u.Cause == "" {
-		return false // An old snapshot file records no causes, so this may be a denial.
+		return false // A snapshot file can omit the cause, so this may be a denial.
 	}
 	return slices.Contains(importedParts, u.What) || u.What.ValueKind() != nil
 }

@@ -56,7 +56,6 @@ func (ws *workspace) needOnly(kinds ...string) {
 	ws.Options.Config.Blocks = append([]string{"cluster", "journal"}, kinds...)
 }
 
-// needOnlyClusterAndJournal limits loading to the cluster and journal blocks.
 func (ws *workspace) needOnlyClusterAndJournal() { ws.needOnly() }
 
 // needsAllBlocks is true unless the command has called needOnly.

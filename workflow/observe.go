@@ -38,7 +38,7 @@ type observation struct {
 
 // extraReads says how a command's needs differ from what observe reads of a live cluster by default.
 type extraReads struct {
-	// acls and values are read even if the configuration has no blocks for them. An example of a kind of value is quotas.
+	// acls and values, such as quotas, are read even if the configuration has no blocks for them.
 	acls   bool
 	values []*state.ValueKind
 	// hidesFindings means that the command does not show the findings of its plans, and needs no facts for them.

@@ -94,7 +94,6 @@ func refusalAdvice(refusal error, change *plans.Change, onlyAssignmentRefused bo
 		return invisibleTopicAdvice, nil
 	}
 	if onlyAssignmentRefused {
-		// The brokers accept the change if ballast does not choose where its replicas go.
 		return "They accept it without a choice of brokers.", []diag.Remedy{plans.HostedAdvice}
 	}
 	return "Correct the topic's block so that Kafka accepts it.", keepOverrideRemedies(change)

@@ -232,8 +232,8 @@ func (ws *workspace) checkHasCommit(ctx context.Context, applied string) (isShal
 	return isShallow, problem
 }
 
-// behindWarning returns the warning that a checkout may lack the last applied commit. The argument problem is either a
-// merge.ErrUnusableCommit, which means that the commit is missing, or a failure of git.
+// behindWarning returns the warning that a checkout may lack the last applied commit. The argument problem wraps
+// merge.ErrUnusableCommit if the commit is certainly missing. Otherwise git has failed, or the clone is too shallow.
 func behindWarning(applied string, problem error, isShallow bool) diag.Diagnostic {
 	const code = "checkout_behind"
 	const risk = "The plan can undo merged changes, such as a revocation."

@@ -254,7 +254,6 @@ func changeBetween(before, after Cursor) *cursorChange {
 	return change
 }
 
-// equalExceptOpen reports whether two cursors are equal in all fields but Open.
 func equalExceptOpen(a, b Cursor) bool {
 	a.Open, b.Open = nil, nil
 	return reflect.DeepEqual(a, b)
@@ -282,8 +281,8 @@ func (s *State) addCursors(r Record) {
 
 // openAfter updates the open changes with the requests in a record, and returns the changes that are still open.
 //
-// A change is dropped as soon as its last request has succeeded, without a cursor record. So even if a run is killed
-// right afterwards, the next run does not apply the change again.
+// Unless it is Partial, a change is dropped as soon as its last request has succeeded, without a cursor record. So even
+// if a run is killed right afterwards, the next run does not apply the change again.
 func (s *State) openAfter(r Record, changes []OpenChange) []OpenChange {
 	sent, over, succeeded := s.requestsIn(r)
 	if len(sent)+len(over) == 0 {
@@ -354,7 +353,7 @@ func (k *OpenChange) countCopies(sent map[Request]bool) {
 // from 1 to 2, and is killed. The next run finds 1. The request may have failed, or somebody may have set the value
 // back. So that run repeats the request only if it is recent, and otherwise reports a conflict.
 //
-// In this example, 1 is the value in k.Expected. A change without expected values gets no entries in k.Sent, because
+// In this example, k.Expected has both 1 and 2. A change without expected values gets no entries in k.Sent, because
 // the next run has no old value to recognize.
 func (k *OpenChange) noteSent(sent, over map[Request]bool, at time.Time) {
 	k.Sent = slices.DeleteFunc(slices.Clone(k.Sent), func(s Sent) bool {

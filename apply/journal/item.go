@@ -70,7 +70,6 @@ type storedItem struct {
 	Replica string `json:"partition,omitempty"`
 }
 
-// stored returns the stored form of an item.
 func (i Item) stored() storedItem {
 	// An item uses only one of the three fields, and the other two are 0. So cmp.Or returns the value of the field in
 	// use, even for partition 0 or broker 0.

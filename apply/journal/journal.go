@@ -390,7 +390,6 @@ func (j *Journal) checkpoint(ctx context.Context) error {
 	return j.replaceRecords(ctx, text)
 }
 
-// replaceRecords replaces all records with the text of a checkpoint.
 func (j *Journal) replaceRecords(ctx context.Context, text []byte) error {
 	j.nextCheckpointBytes = worthwhileLogBytes(text)
 	if err := j.log.Checkpoint(ctx, text); err != nil {

@@ -54,16 +54,15 @@ func (j *Journal) capRestoredMinISRs(ctx context.Context, settings map[temporary
 // limitedToInherited limits the restore of a topic that must inherit its min ISR. For example, s.Prior is 3 and the
 // topic inherits 2. The restore then removes the override instead of setting 3.
 //
-// If the inherited value is unknown, s.Prior stays without a limit. A restore to an unknown value could have to wait
-// for brokers that are down. One protection remains: Health.MinISRGate delays any restore that would stop writes which
-// the topic accepts now.
+// If the inherited value is unknown, s.Prior stays. Removing the override instead could make the restore wait for
+// brokers that are down. Health.MinISRGate still delays a restore that would stop writes which the topic accepts now.
 func (j *Journal) limitedToInherited(ctx context.Context, s temporary.Setting) temporary.Setting {
 	if s.Prior == nil {
 		return s
 	}
 	inherited, known := j.inheritedMinISR(ctx)
 	if known && number(*s.Prior) > number(inherited.Value) {
-		s.Prior, s.Inherited = nil, &inherited // The restore now removes the override.
+		s.Prior, s.Inherited = nil, &inherited
 	}
 	return s
 }

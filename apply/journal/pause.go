@@ -7,7 +7,8 @@ import (
 	"ballast/internal/phrase"
 )
 
-// Pause is the record of `ballast pause`. While a pause is in effect, runs start no copies and do not balance the load.
+// Pause is the record of `ballast pause`. While a pause is in effect, runs do not balance the load. They start a copy
+// only if it repairs a partition that refuses writes.
 //
 // `ballast unpause` ends a pause by recording the zero Pause, which has expired on every clock. If it recorded the
 // present time as Until, a machine whose clock is behind would stay paused.

@@ -43,8 +43,7 @@ func (s *State) addPlacements(r Record) {
 	maps.DeleteFunc(s.Placements, func(_ state.TopicPartition, p Placement) bool { return !p.IsRecent(r.At) })
 }
 
-// showsMovesOnTarget reports whether the record says that the partitions in r.Moves have reached their targets. A
-// record of KindEnded always says so. A record of KindLost says so only if Arrived is set.
+// showsMovesOnTarget reports whether the record says that the partitions in r.Moves have reached their targets.
 func (r Record) showsMovesOnTarget() bool { return r.Kind == KindEnded || r.Arrived }
 
 // placeRequested sets the placements for a reassignment that is about to be sent. Kafka can still refuse a move, so

@@ -28,7 +28,7 @@ func hashedValue(key Key, value string) writtenValue {
 	return writtenValue{key, hash.Sum64()}
 }
 
-// Add remembers the last value in record.Ours. That list must have at least one value.
+// Add remembers the last value in record.Ours, unless it ends in the suffix. That list must not be empty.
 func (h *History) Add(record Setting) {
 	if h.written == nil {
 		h.written = map[writtenValue]bool{}
@@ -39,8 +39,8 @@ func (h *History) Add(record Setting) {
 }
 
 // WithShown returns a record that recognizes the value that a lagging broker shows, if this run has written that value.
-// For example, the run has written A, B and C, record.Ours lists only B and C, and a broker still shows A. WithShown
-// then returns a copy of the record with A, B and C, so that the caller does not take A for somebody else's change.
+// For example, the run has written A to E, record.Ours lists only B to E, and a broker still shows A. WithShown
+// then returns a copy of the record with A to E, so that the caller does not take A for somebody else's change.
 //
 // If there is nothing to add, WithShown returns the record itself. Both arguments can be nil.
 func (h *History) WithShown(record *Setting, shown *string) *Setting {

@@ -308,7 +308,6 @@ func (r *Rates) noteLowest(now time.Time, b *broker) {
 	}
 }
 
-// notePeaks updates the broker's ownPeak and r.clusterPeak, unless the broker's delay is above the limit.
 func (r *Rates) notePeaks(id state.BrokerID) {
 	b := r.brokers[id]
 	if b.isHigh {

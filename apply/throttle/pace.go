@@ -148,7 +148,7 @@ func (b *broker) yieldsToProducers(now time.Time) bool {
 // copiesAtCeiling reports whether a broker's rate is the ceiling, and its measured throughput comes close to that rate.
 // For example, with a ceiling of 100 MB/s, a broker that copies only 20 MB/s is limited by something else.
 func (r *Rates) copiesAtCeiling(id state.BrokerID) bool {
-	// Kafka can deliver as little as 0.75 of a throttle. This fraction leaves a small margin below that.
+	// Kafka delivers about 0.75 of a throttle. This fraction leaves a small margin below that.
 	const minFractionOfCeiling = 0.7
 	throughput, _ := r.throughput(id, quotaWindow) // It is 0 until there are enough measurements.
 	return r.Of(id) == r.ceiling && throughput >= minFractionOfCeiling*float64(r.ceiling)

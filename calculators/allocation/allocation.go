@@ -108,7 +108,8 @@ func Make(r Request) *Document {
 	return d
 }
 
-// topicToPlace returns a declaration of the topic that asks for nothing but its new partitions.
+// topicToPlace returns a declaration of the topic without the configs that t declares. It keeps the placement rules,
+// which can move existing partitions too.
 func topicToPlace(t config.Topic, existing replicas) config.Topic {
 	if existing == nil { // The topic is new.
 		t.Config = map[string]string{state.MinISRConfig: "1"} // Any valid min ISR gives the same placement.

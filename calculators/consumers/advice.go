@@ -19,7 +19,6 @@ func advice(g *state.Group, own Assignor, spread Spread) []string {
 	subscribesDifferently := func(m state.GroupMember) bool { return !slices.Equal(subscription(&m), firstMemberTopics) }
 	isUneven := spread.Most-spread.Least > 1
 	readsSeveralTopics := len(firstMemberTopics) > 1
-	// A group gets at most one of these three pieces of advice: the first that applies.
 	switch {
 	case slices.ContainsFunc(g.Members, subscribesDifferently):
 		out = append(out, "Members subscribe to different topics. "+

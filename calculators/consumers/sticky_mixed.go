@@ -74,9 +74,9 @@ func (s *mixedAssignor) leastLoaded(p int) int {
 }
 
 // evenOut looks for listed partitions whose owner has at least two partitions more than the least loaded subscriber.
-// For each of them, that subscriber gets one partition, which partitionToMove chooses. evenOut repeats this until no
-// partition moves, or until the owners repeat. They repeat in the rare case that partitionToMove passes a partition
-// back and forth between two members.
+// For each of them, that subscriber gets one partition, which partitionToMove chooses. evenOut repeats this until a
+// pass ends with an assignment that it has seen before. Usually, that means that no partition has moved. In rare cases,
+// partitionToMove passes a partition back and forth between two members.
 func (s *mixedAssignor) evenOut(list []int) {
 	seen := map[string]bool{}
 	for {

@@ -94,7 +94,7 @@ func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, 
 	for i, replicas := range cluster.fill(brokers, totalReplicas, partitions) {
 		shareByWeight := func(total int64) int64 { return ceilDiv(total*weight(brokers[i]), totalWeight) }
 		// Say a broker's weight entitles it to 4.2 replicas. fill can return 4, but a real placement can give it 5, so
-		// count 5. If fill returns 3 or fewer, the cause is a domain's bound and not rounding, so keep that number.
+		// count 5. If fill returns 3 or fewer, for example because of a domain's bound, keep that number.
 		// With equal weights, fill already rounds up.
 		roundedUp := min(partitions, shareByWeight(totalReplicas))
 		wasRoundedDown := weightsDiffer && roundedUp == replicas+1

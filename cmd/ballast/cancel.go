@@ -115,7 +115,7 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 // confirmWithoutMoves handles the case that no move is in progress. Another run may still start moves before this
 // command gets the lock, and apply.Cancel would cancel those. So it asks for confirmation in two cases:
 //   - A run may hold the lock now.
-//   - The user has passed -lock-timeout. Another run can take the lock during that wait.
+//   - The user has passed -lock-timeout.
 func confirmWithoutMoves(c *cli.Context, mayBeLocked bool) error {
 	hasLockTimeout := c.Duration("lock-timeout") > 0
 	if !mayBeLocked && !hasLockTimeout {

@@ -46,8 +46,7 @@ func runOn[T any](
 //     nothing new. This function only tells the user about that signal.
 //   - On the second signal, this function cancels the separate context that do receives.
 //
-// do may return context.Canceled only if it has written nothing. After its first write, an interrupted run must
-// return a result instead.
+// If do returns context.Canceled, the error tells the user that nothing was applied.
 func runInterruptibly[T any](
 	c *cli.Context, events *render.Events, do func(ctx context.Context) (T, error),
 ) (result T, err error) {

@@ -79,7 +79,6 @@ func buildSetting(recorded []debug.BuildSetting, key string) (value string) {
 	return value
 }
 
-// boolOrNil parses a text such as "true" or "false". It returns nil if the text is empty or is not a boolean.
 func boolOrNil(text string) *bool {
 	value, err := strconv.ParseBool(text)
 	if err != nil {

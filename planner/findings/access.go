@@ -164,7 +164,6 @@ func overlapsHost(rule state.ACL, host string) bool {
 	return host == state.Wildcard || rule.Matches(withHost(rule, host).Attempt())
 }
 
-// withHost returns a copy of a rule with another host.
 func withHost(rule state.ACL, host string) state.ACL {
 	rule.Host = host
 	return rule

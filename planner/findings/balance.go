@@ -18,7 +18,7 @@ import (
 type Balance struct {
 	// UnknownCapacity are the brokers whose disk capacity is unknown, while that of other brokers is known.
 	UnknownCapacity []state.BrokerID
-	// Unmeasured has at most one entry for disk. It has two for network if only the incoming traffic is balanced.
+	// Unmeasured has at most one entry for disk. It can have two for network if only the incoming traffic is balanced.
 	Unmeasured []UnmeasuredLoad
 	// Down and Refilling are the brokers that pause the balance, because they are down or fetch their
 	// replicas again.

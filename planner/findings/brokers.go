@@ -210,7 +210,6 @@ func lostPartitions(c *cluster) (found []Finding) {
 	return found
 }
 
-// lostPartitionsFinding returns one finding for the given lost partitions.
 func lostPartitionsFinding(c *cluster, lost []state.TopicPartition, advice string) Finding {
 	const effect = "No live broker has an in-sync replica, so the data stays unavailable unless a dead broker comes back."
 	return Finding{

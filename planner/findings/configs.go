@@ -102,8 +102,7 @@ func (c *cluster) failsConfigCondition(t *state.Topic, condition configCondition
 	if value, known := c.inheritance.Effective(t.Config, condition.dependsOn); known {
 		return !condition.holds(value)
 	}
-	// remote.storage.enable has no broker default, so it is unknown only if the cluster does not report it. Such a
-	// cluster has no tiered storage.
+	// remote.storage.enable has no broker default, so a topic that does not show it has no tiered storage.
 	return condition.dependsOn == state.RemoteStorage
 }
 

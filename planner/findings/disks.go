@@ -43,7 +43,6 @@ func fillingDisks(c *cluster) []Finding {
 	f := describeFilling(c, first, left)
 	bytes := wholeBytes(lacking)
 	f.Summary = fillingSummary(first, left, brokerCount, phrase.Bytes(bytes))
-	// Compare uses the figure to decide whether a plan makes the problem worse.
 	f.figure = figure{value: bytes, words: phrase.Bytes(bytes), zeroWords: "nothing", timeLeft: left}
 	for _, d := range filling {
 		if d.UsedAt(FullSoon) >= d.Capacity {

@@ -107,8 +107,8 @@ type Finding struct {
 	edit string
 	// addition has the sentences of the line that this finding adds, if another finding is shown in full.
 	addition []string
-	// newlyAffected are the topics that a failure would harm with the plan, but not without it. If there is only one,
-	// the finding shares the warning about that topic's replication factor and min ISR.
+	// newlyAffected are the topics with partitions that a failure would harm with the plan, but not without it. If
+	// there is only one, the finding shares the warning about that topic's replication factor and min ISR.
 	newlyAffected []string
 }
 

@@ -89,7 +89,6 @@ func (n *Needs) addForDiskForecast(s *state.Snapshot, changes []*plans.Change) {
 		return
 	}
 	if slices.ContainsFunc(growing, hasCopies) {
-		// A plan that copies partitions has every topic measured.
 		n.ofAll |= diag.Needs("disk_will_fill", "copy_too_slow")
 		return
 	}

@@ -29,7 +29,7 @@ const minJournalRate = 10_000
 func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 	for _, change := range p.Values {
 		for _, v := range change.Values {
-			needed := minOwnLimits[v.Name] // This is 0 for other limits, so they cause no warning.
+			needed := minOwnLimits[v.Name] // This is 0 for other limits, and 0 causes no warning.
 			if c.config.Journal.Backend == config.KafkaJournal && isByteRate(v) {
 				needed = minJournalRate
 			}

@@ -62,7 +62,7 @@ func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) 
 }
 
 // couldFillDuringPause reports whether a disk is nearly full at the start or at the end of a pause. The start counts
-// too, because the forecast for the end can be lower: it assumes that moves away from the disk have freed their space.
+// too, because the forecast for the end can be lower. It assumes that a move to another log dir has freed its space.
 func couldFillDuringPause(disk *state.Disk, length time.Duration) bool {
 	atStart, atEnd := disk.Used, disk.UsedAt(length)
 	return *disk.Percent(max(atStart, atEnd)) >= unguardedPercent // Percent never returns nil.

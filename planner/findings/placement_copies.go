@@ -177,7 +177,6 @@ func tightDisks(p *placedPlan) (tight []tightDisk) {
 	return tight
 }
 
-// isFreeUnknown reports whether the broker's free space is unknown.
 func (b *PlacedBroker) isFreeUnknown() bool { return b.Free < 0 }
 
 // disksFilledBy returns the tight disks to which any of the changes copies.

@@ -101,7 +101,7 @@ func (c *cluster) racksToCountIn(b *state.Broker, allRacks []string) []string {
 	if b.Alive {
 		return nil // A running broker reports its rack, so this broker has none.
 	}
-	return allRacks // Kafka does not report the rack of a broker that is down, so the broker could be in any rack.
+	return allRacks // The broker is down and its rack is unknown, so it could be in any rack.
 }
 
 // countPerRack counts the given brokers in each rack. Brokers without a known rack are counted under "".

@@ -13,7 +13,7 @@ import (
 
 // This file advises a lower min ISR if that lets partitions accept writes again without waiting for a copy.
 
-// slowRepairSeconds is how long a plan's copies must take to restore writes for the plan to give the advice.
+// A plan gives the advice if its copies take at least slowRepairSeconds to restore writes.
 const slowRepairSeconds = 60
 
 // slowRepair advises a lower min ISR if the plan's copies take long to restore writes.

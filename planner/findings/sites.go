@@ -56,7 +56,7 @@ func (c *cluster) mustBeInSite(b *state.Broker) bool {
 		return true
 	}
 	if c.rack(b) == "" {
-		// Kafka does not show the rack of a broker that is down, and no rack is declared. The broker may be in a site.
+		// The broker is down, and its rack is neither reported nor declared. It may be in a site.
 		return false
 	}
 	return slices.ContainsFunc(c.snapshot.Topics, func(t state.Topic) bool { return t.HasReplicasOn(b.ID) })

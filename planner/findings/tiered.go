@@ -64,7 +64,7 @@ func copiesWithoutLocalRecord(t *topicChange) {
 // conflictingConfigs names the topics with configs that Kafka refuses in combination. Such a topic can exist because
 // Kafka does not check a new default against the topics that inherit it. For example, a tiered topic sets
 // local.retention.ms to 3 days, and the default of its retention.ms drops to 1 day. Kafka accepts that default, but
-// then refuses all changes of the topic's configs.
+// then refuses every change of the topic's configs that leaves the conflict in place.
 //
 // The findings blame a default without checking. If a topic's own block causes the conflict, the planner has already
 // refused that block.

@@ -13,7 +13,7 @@ import (
 )
 
 // unevenLoad returns one finding if leaders or disks are far from even. It returns none while a broker is down,
-// because the balance block then does nothing. It also returns none for a hosted cluster, or if the warning is off.
+// because balancing is then paused. It also returns none for a hosted cluster, or if the warning is off.
 func unevenLoad(c *cluster) []Finding {
 	const code = "load_uneven"
 	brokers := lists.Filter(c.snapshot.Brokers, func(b state.Broker) bool {
@@ -62,7 +62,7 @@ func unevenLeaders(c *cluster, brokers []state.Broker) []string {
 
 // isFarAboveShare reports whether a broker is the preferred leader of far more partitions than its share. The gap must
 // be large both as a factor and as a count: 3 leaders instead of 2 are not worth a warning, and neither are 1010
-// instead of 1000. Both thresholds are rough choices.
+// instead of 1000.
 func isFarAboveShare(leaders, share float64) bool {
 	const minFactor, minExtraLeaders = 1.5, 10
 	return leaders >= minFactor*share && leaders >= share+minExtraLeaders

@@ -44,7 +44,7 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 	return append(found, unreadParts(others)...)
 }
 
-// isNeededByPlan reports whether a plan misses an unread part. needs has the facts that the plan depends on.
+// isNeededByPlan reports whether an unread part matters to a plan. needs has the facts that the plan depends on.
 func isNeededByPlan(u state.Unread, d *config.Desired, p *plans.Plan, needs diag.Facts) bool {
 	needsAny := func(facts diag.Facts) bool { return needs&facts != 0 }
 	switch u.What {

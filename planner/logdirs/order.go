@@ -170,9 +170,9 @@ func packTightly(waiting map[*Broker][]*Move) func(*Replica) *Dir {
 	return func(r *Replica) *Dir { return cmp.Or(packed[r], r.To) }
 }
 
-// freeForPacking returns the space that all copies from other brokers can share in a log dir. FreeForCopies has
-// subtracted two kinds of planned arrivals, and neither takes any of that space:
-//   - The copies from other brokers are the ones that are being packed, so they have no log dir yet.
+// freeForPacking returns the space that all copies from other brokers can share in a log dir. It adds back the
+// two kinds of planned arrivals that FreeForCopies has subtracted:
+//   - The copies from other brokers are being packed, so their planned log dirs do not count.
 //   - The moves from other log dirs run after those copies. DropMovesWithoutSpace drops them if they no longer fit.
 func (d *Dir) freeForPacking() int64 { return d.FreeForCopies() + d.received }
 

@@ -198,8 +198,8 @@ func (b *balancer) minBandWidth(broker int16, m Measure, ofTolerance float64) fl
 	isNarrow := ofTolerance <= narrowWidths[m]
 	if b.triggered[m] && isNarrow {
 		// A negligible difference is too small to start a search. But this measure has started one anyway, so the first
-		// attempt also corrects small differences. The divisor is a rough choice. In the example, the minimum falls to
-		// 1 GB, so the tolerance decides, and the band extends by 0.7 * 2 = 1.4 GB.
+		// attempt also corrects small differences. In the example, the minimum falls to 1 GB, so the tolerance decides,
+		// and the band extends by 0.7 * 2 = 1.4 GB.
 		return negligible / 10
 	}
 	return negligible * ofTolerance

@@ -121,7 +121,7 @@ func (b *balancer) setFractions(m Measure) {
 // capHeavyPartitions sets loadCap, which is the most load that the search counts for one partition. It also computes
 // the load of each constraint with that cap.
 //
-// If one partition by itself exceeds the largest share of any broker, no placement can bring its broker within the
+// If one partition by itself exceeds the highest band of any broker, no placement can bring its broker within the
 // band. So the search counts such a partition as if it almost filled the band. The partition then gets a broker of its
 // own, and the other brokers share the remaining load.
 //

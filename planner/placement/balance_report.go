@@ -181,7 +181,7 @@ func (b *balancer) whyShareIsOutOfReach(m Measure) Obstacle {
 
 // blameMargin keeps the report from blaming a cause that has only a slight effect. A cause is blamed only if it
 // forces a load away from its share by more than this fraction of the tolerance. With a share of 100 GB and a tolerance
-// of 10 %, that is 3 GB. The threshold is rough. It decides only which obstacle is reported.
+// of 10 %, that is 3 GB. The threshold decides only which obstacle is reported.
 const blameMargin = reachMargin
 
 // hasTooMuchImmovableLoad reports whether, on some broker, the partitions that balancing cannot move exceed the

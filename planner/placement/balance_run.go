@@ -348,8 +348,7 @@ func (b *balancer) justifiesCopies(start checkpoint, m Measure) bool {
 	return b.largestApproach(start, m) >= needed
 }
 
-// removesMuchExcess reports whether at least a third of a measure's excess is gone since a checkpoint. The third is a
-// rough choice.
+// removesMuchExcess reports whether at least a third of a measure's excess is gone since a checkpoint.
 func (b *balancer) removesMuchExcess(start checkpoint, m Measure) bool {
 	removed := b.excessRemoved(start, m)
 	return removed > 0 && removed >= start.excess[m]/3

@@ -219,8 +219,8 @@ func (f *stepFinder) considerCopies(from int16, copyDelta float64) {
 		if !keepsRackRules {
 			continue
 		}
-		// considerTargets may try only a few brokers of a list. A call of their own ensures that underloaded brokers,
-		// which are the most promising, are among the tried ones.
+		// considerTargets may try only a few brokers of a list. Underloaded brokers are the most promising targets, so
+		// they get a call of their own.
 		f.considerTargets(from, f.underloaded[group.rack], copyDelta)
 		if triesAllBrokers {
 			f.considerTargets(from, group.brokers, copyDelta)
@@ -506,7 +506,6 @@ func (b *balancer) replicaShare(it *item, counts *topicCounts, broker int16) flo
 //
 // If disks have unequal sizes and NetworkIn is balanced, brokers with small disks must take the topics with much
 // traffic and little data. The factor then grows with the ratio of the disk sizes, up to twice the usual factor.
-// Both 1.5 and 2 are rough choices.
 func (b *balancer) concentrationLimit() float64 {
 	const usual = 1.5
 	var diskPerWeight []float64

@@ -330,9 +330,9 @@ func (b *balancer) redirectSuccessor(it *item, forecast *failoverPartition, load
 		s := stepTo(to)
 		return b.staysInBands(s) && b.keepsReplicasSpread(s) && b.isAllowed(s)
 	}
-	best := loads.redirect(forecast, candidates, fixedReorderCost, canMoveTo) // This updates forecast and loads.
+	best := loads.redirect(forecast, candidates, fixedReorderCost, canMoveTo)
 	if best != none {
-		b.takeStep(stepTo(best)) // This updates the placement.
+		b.takeStep(stepTo(best))
 	}
 }
 

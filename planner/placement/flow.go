@@ -87,7 +87,6 @@ func (f *flow) pathCost(b int16) *cost { return &f.labels[b].cost }
 
 // shortensPath reports whether an arc gives its target a cheaper path than the target has so far.
 func (f *flow) shortensPath(from, to int16, arcCost *cost) bool {
-	// pathCost(from) + arcCost < pathCost(to)
 	return f.labels[from].cost.plusLess(arcCost, &f.labels[to].cost)
 }
 

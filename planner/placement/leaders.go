@@ -267,9 +267,9 @@ func (l *leaderChooser) spread(t *topic, open []*partition) {
 	l.flow.optimize(l)
 }
 
-// leastBusyReplica returns the best candidate of an open partition on which another leader costs least. Every open
-// partition has a candidate. The cost in flow.nextUnit compares the topic's own leaders first, and then the leaders of
-// all topics; see marginalCost.
+// leastBusyReplica chooses among an open partition's candidates with the best rank. It returns the broker on which one
+// more leader costs least. Every open partition has a candidate. The cost in flow.nextUnit compares the topic's own
+// leaders first, and then the leaders of all topics; see marginalCost.
 func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 	p := l.open[unit]
 	best := int16(none)

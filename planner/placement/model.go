@@ -113,10 +113,11 @@ type partition struct {
 	rebalanced bool
 	// balancedFor is the kind of load, such as DiskUse, that this change has improved most.
 	balancedFor Measure
-	// relievesDisk means that relieveDisks has moved a replica off a disk that is about to fill. The second stage then
-	// leaves the partition alone, so that it does not undo that move.
+	// relievesDisk means that relieveDisks has moved a replica off a disk. The first pass of the balance then leaves
+	// the partition alone, so that it does not undo that move.
 	relievesDisk bool
-	// promotes means that the replica list changes only to move a Promoted broker forward.
+	// promotes means that a Promoted broker has moved forward in a list that the pass had not changed so far. The list
+	// can still have other changes; see changesOnlyForPromotion.
 	promotes bool
 }
 

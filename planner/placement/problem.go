@@ -114,8 +114,8 @@ type Topic struct {
 	// Eligible lists the brokers that can get new replicas of the topic, in ascending order.
 	Eligible []int16
 	// Unusable lists the brokers that the rules allow, but that are not in Eligible, for example because they are
-	// cordoned or draining. A broker that Restarts is in at most one of the two lists. The weights of unusable brokers
-	// still count toward the total, so that their absence does not change the shares of other brokers.
+	// cordoned or draining. Their weights still count toward the total, so that their absence does not change the
+	// shares of other brokers.
 	Unusable   []int16
 	RackSpread RackSpread
 	// PerRack has the number of replicas in each rack, for SpreadPerRack.
@@ -169,8 +169,8 @@ type Partition struct {
 	Movable bool
 	// Reorderable means that a Promoted broker can move forward in the list.
 	Reorderable bool
-	// HasStandIn means that the preferred leader is dead or demoted. The caller has put another replica in its place
-	// for the time being, and Solve makes the final choice of the leader.
+	// HasStandIn means that the preferred leader must be replaced, for example because it is demoted. Another replica
+	// stands in for it, as Leader or as the first of Replicas. Solve makes the final choice of the leader.
 	HasStandIn bool
 	// Urgent means that the partition cannot wait for a broker that Restarts. For this partition, such a
 	// broker is not eligible.

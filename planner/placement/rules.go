@@ -154,7 +154,7 @@ func (t *Topic) Bounds(d *Domains, rf int16, brokersIn []int16) []Bound {
 
 // boundsOf returns the bounds of a partition, and how many brokers it can use in each domain.
 //
-// The broker of a lost replica that needs a replacement counts for the bounds, although the partition cannot use it.
+// An eligible broker whose lost replica must be replaced counts for the bounds, although the partition cannot use it.
 // Otherwise the loss could weaken the spread. For example, [1 2 3] is spread evenly over three racks, and broker 3 is
 // alone in its rack. If the replica on broker 3 is lost, the bounds still ask for one replica in each rack. Bounds
 // that were computed without broker 3 would allow two replicas in one rack.
@@ -313,9 +313,9 @@ func (m *model) infeasibleBounds(t *topic, rf int, bounds []Bound, brokersIn []i
 		}
 	}
 	switch {
-	case racksNeed > rf: // The minimums of the racks ask for more replicas than the partition has.
+	case racksNeed > rf:
 		return &Infeasible{Rule: t.spreadRule(), Need: racksNeed, Have: rf, Domain: none}
-	case racksCanHold < rf: // The partition has more replicas than the racks can hold.
+	case racksCanHold < rf:
 		return &Infeasible{Rule: t.spreadRule(), Need: rf, Have: racksCanHold, Domain: none}
 	case sitesCanHold < rf:
 		return &Infeasible{Rule: RuleSites, Need: rf, Have: sitesCanHold, Domain: none}

@@ -61,8 +61,8 @@ func (d *disk) chargeLogDirs(p *Partition, b int16, bytes int64) {
 	}
 }
 
-// freeAfterCopies returns the free space once all moves have ended. The plan deletes topics only after the copies, so
-// a copy cannot use the space of those topics.
+// freeAfterCopies returns the free space once all moves have ended. It leaves out Disk.Deleted, which becomes free too
+// late for any copy.
 func (d *disk) freeAfterCopies() int64 { return d.freeAtEnd - d.Deleted }
 
 // fits reports whether a further copy fits on the disk, even if it starts after all other copies.

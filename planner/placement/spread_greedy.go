@@ -97,7 +97,7 @@ func (s *spreader) bestMoveTo(g int, sources []int16) groupMove {
 		if c.slot == none {
 			continue
 		}
-		if best == nil || best.gain.less(&c.gain) { // c gains more.
+		if best == nil || best.gain.less(&c.gain) {
 			best = c
 		}
 	}

@@ -155,9 +155,9 @@ type Assignment struct {
 	// that one no longer has enough space.
 	LogDirs state.ReplicaDirs `json:"log_dirs,omitempty"`
 	Reasons []Reason          `json:"reasons"`
-	// Causes says which declarations are responsible for the copies. Each entry is a broker block or the balance
-	// block, and accounts for one copy, so an address can repeat. The topic's own block is responsible for all copies
-	// without an entry. An assignment that copies nothing counts as one copy here.
+	// Causes says which declarations are responsible for the copies. An entry is usually a broker block or the
+	// balance block. It accounts for one copy, so an address can repeat. The topic's own block is responsible for all
+	// copies without an entry. An assignment that copies nothing counts as one copy here.
 	//
 	// For example, [1 2] -> [2 3 4] has two copies. One replaces the draining broker 1, and the other raises the
 	// topic's replication factor. Causes is ["broker.1"]. ChargedTo returns both broker 1 and the topic.
@@ -182,7 +182,7 @@ type Assignment struct {
 	// is the time in seconds that this disk had left when the plan was made.
 	DiskFullIn int64 `json:"disk_full_in_seconds,omitempty"`
 	// DiskTurn is the move's position in the order in which moves get disk space. The whole plan has one such order,
-	// counted from 1. It has only the moves that take or free space on a broker that cannot start all of its copies at
+	// counted from 1. It has only the moves that copy data to a broker that cannot start all of its copies at
 	// once. A move can start before its turn, but must leave the space that waiting moves with lower turns need.
 	DiskTurn int `json:"disk_turn,omitempty"`
 }

@@ -112,7 +112,7 @@ func (t ConfigTransition) lostToLowerLimit(key, policy string) RecordLoss {
 	oldValue, _ := t.Before(key)
 	oldLimit := ParseLimit(oldValue) // An unknown old value is "", and so counts as no limit.
 	if newValue, known := t.After(key); known && ParseLimit(newValue) >= oldLimit {
-		return nil // The limit stays or rises.
+		return nil
 	}
 	return t.beyondLimit(key, oldLimit)
 }

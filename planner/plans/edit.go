@@ -83,7 +83,7 @@ func (k Key) Compare(other Key) int {
 // Edit is one value that a plan changes.
 type Edit struct {
 	Key
-	// Before and After are the values that apply, as policies see them. For example, if a topic loses its override of
+	// Before and After are the values in effect, as policies see them. For example, if a topic loses its override of
 	// retention.ms, After is the default that the topic then inherits. To compare an edit with a cluster, use
 	// [Edit.Own], which returns Absent instead of that default.
 	Before, After string
@@ -233,7 +233,6 @@ func (e Edit) withConfig(change *ConfigChange) Edit {
 	return e.with(FieldConfig, change.Name, valueOrUnknown(change.Before), valueOrUnknown(change.After))
 }
 
-// valueOrUnknown returns the value, or Unknown for nil.
 func valueOrUnknown(value *string) string {
 	if value == nil {
 		return Unknown
@@ -288,7 +287,6 @@ func (a *Assignment) hasLeaderEdit() bool {
 	return a.LeaderBefore != a.After[0]
 }
 
-// leaderText returns the id of a leader, or Absent for state.NoLeader.
 func leaderText(id state.BrokerID) string {
 	if id == state.NoLeader {
 		return Absent

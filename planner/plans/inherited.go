@@ -146,9 +146,8 @@ type topicWithDefaults struct {
 	own *Change
 	// afterOwnChange returns the topic's effective configs with own applied, and with the defaults in the snapshot.
 	afterOwnChange state.ConfigLookup
-	// defaults is the change of the broker defaults.
-	defaults    *ValueChange
-	inheritance *state.Inheritance
+	defaults       *ValueChange
+	inheritance    *state.Inheritance
 }
 
 // inheritedEdit returns the edit of the default that the topic inherits as the config key. It returns nil if that

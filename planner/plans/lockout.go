@@ -32,8 +32,8 @@ const ClusterLockout = "cluster_lockout"
 //
 // The loss of ClusterAction is an error, unless the change has AllowClusterLockout. It is also an error if ballast
 // loses a right that it needs to plan, to use its journal, or to apply and undo this plan. The loss of any other right
-// of ballast is a warning, unless isByTeam reports that a team's files cause it. A DENY for everybody on a host that
-// ballast does not seem to use is always only a warning.
+// of ballast is a warning, unless isByTeam reports that a team's files cause it. If ballast loses a right to a DENY
+// for everybody on a host that ballast does not seem to use, that loss is only a warning, even if the right is needed.
 func Lockouts(p *Plan, live *state.Snapshot, isByTeam func(config.Grantee) bool) (found []diag.Diagnostic) {
 	t := NewAccessTransition(p, live)
 	all := slices.Concat(t.ballastLockouts(isByTeam), t.brokerLockouts(), t.firstClusterACLLockouts())
@@ -236,7 +236,6 @@ func (t *AccessTransition) lostByLikelySuperUser(principal string, resources []s
 // counts, because an ACL for a principal suggests that the principal is no super user.
 func (l lostRight) isCausedByOwnACL() bool { return l.cause.Principal == l.Principal }
 
-// lostOnResources returns which of the usedOperations a principal loses on the given resources.
 func (t *AccessTransition) lostOnResources(
 	principal string, resources []state.Resource, isOpen bool,
 ) (lost []lostRight) {
@@ -246,7 +245,6 @@ func (t *AccessTransition) lostOnResources(
 	return lost
 }
 
-// lostOnJournal returns which of the journalRights a principal loses.
 func (t *AccessTransition) lostOnJournal(principal string, isOpen bool) (lost []lostRight) {
 	for _, right := range journalRights(t.plan.Journal) {
 		lost = append(lost, t.lostRights(principal, right.resource, isOpen, right.operation)...)
@@ -254,7 +252,6 @@ func (t *AccessTransition) lostOnJournal(principal string, isOpen bool) (lost []
 	return lost
 }
 
-// resourceRight is the right to one operation on one resource.
 type resourceRight struct {
 	resource  state.Resource
 	operation state.Operation

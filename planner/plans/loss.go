@@ -26,8 +26,8 @@ type LostRecords struct {
 
 	// Partitions lists the offline partitions. It is set only for LossByElection.
 	Partitions []int32 `json:"partitions,omitempty"`
-	// EvenLatest is true if the topic's cleanup policy was "compact" without "delete". That policy kept the latest
-	// record of each key forever, and can now lose that record too.
+	// EvenLatest is true if the cleanup policy may gain "delete". With "compact" alone, the topic kept the latest
+	// record of each key forever. It can now lose that record too.
 	EvenLatest bool `json:"even_latest,omitempty"`
 }
 

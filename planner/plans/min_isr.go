@@ -89,8 +89,8 @@ func (c *Change) MinISRDuringMoves(liveMinISR int) int {
 }
 
 // RestoresWrites reports whether a move to the given replicas gives more online replicas to a partition that refuses
-// writes with acks=all. Such a move starts first, and neither a pause nor a cancel stops it. The result is false if
-// minISR is 0, which means unknown.
+// writes with acks=all. Such a move starts first. A pause does not stop it, and a cancel stops it only with -all.
+// The result is false if minISR is 0, which means unknown.
 func RestoresWrites(s *state.Snapshot, p *state.Partition, after []state.BrokerID, minISR int) bool {
 	online := func(replicas []state.BrokerID) int {
 		return len(lists.Filter(replicas, func(id state.BrokerID) bool { return s.Broker(id).ReplicaState(p).Online() }))

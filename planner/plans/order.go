@@ -180,7 +180,6 @@ func (o *stepBuilder) addCordonsAndDemotions(brokers []Broker, demotionSteps []S
 	}
 }
 
-// addDemotions adds the demote steps. Each of them waits for all steps that remove a cordon.
 func (o *stepBuilder) addDemotions(steps []Step) {
 	uncordonIDs := slices.Collect(maps.Values(o.uncordons))
 	for _, s := range steps {

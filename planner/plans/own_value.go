@@ -14,8 +14,6 @@ import (
 
 // This file is the one place that reads the value of a key from a cluster, compares two values, and words them.
 // Runs, merges, drift reports and the check for stale plans all use it, so they cannot disagree.
-//
-// A config is a setting of a topic. A plain value is a setting of an entity, such as a quota or a broker default.
 
 // OwnValue is the value that is set directly on a topic or another object, and not inherited. For example, if a topic
 // has no override of retention.ms, its own value is Absent, although a default is in effect. Values in effect have the
@@ -199,7 +197,6 @@ func (k Key) Show(v OwnValue) string {
 	}
 }
 
-// showSetting is Show for a config or a plain value.
 func (k Key) showSetting(v OwnValue) string {
 	text := v.Text()
 	if text == nil {

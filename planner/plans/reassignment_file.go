@@ -39,7 +39,7 @@ func ReassignmentOf(p *Plan) ReassignmentFile {
 	d := ReassignmentFile{Version: 1, Partitions: []ReassignedPartition{}}
 	for _, c := range p.Changes {
 		for _, a := range c.Assignments {
-			topicStays := c.Action == Update // The plan neither creates nor deletes the topic.
+			topicStays := c.Action == Update
 			partitionExists := len(a.Before) > 0
 			if topicStays && partitionExists && !slices.Equal(a.Before, a.After) {
 				moved := ReassignedPartition{Topic: c.Topic, Partition: a.Partition, Replicas: a.After, LogDirs: logDirsOf(a)}

@@ -89,8 +89,8 @@ func (m RunningMove) canRetarget(newList []state.BrokerID) bool {
 
 // canFinish reports whether the running move can be expected to end, so that it is safe to wait for it.
 //
-// An offline replica in the move's target can make the move hang. A repair is still expected to end, because its copies
-// go to online brokers and are under way. If the move hangs after those copies, it no longer counts as a repair.
+// An offline replica in the move's target can make the move hang. It is still safe to wait for a repair, because its
+// copies go to online brokers. If the move hangs after those copies, it no longer counts as a repair.
 func (m RunningMove) canFinish(newList []state.BrokerID) bool {
 	return m.allOnline(m.Target()) || m.isRepairing(newList)
 }

@@ -83,7 +83,7 @@ func (s Scope) Has(a Address) bool {
 // HasAll reports whether all keys at an address are in the scope.
 func (s Scope) HasAll(a Address) bool {
 	if s.ByKeys {
-		return false // Only the listed keys are in the scope.
+		return false
 	}
 	return s.Has(a) && len(s.KeysOf(a)) == 0 // Any entry in Keys narrows its address down to the listed keys.
 }

@@ -52,7 +52,7 @@ func HasStaleReplicas(p *Plan, live *state.Snapshot) bool {
 	s := &staleCheck{plan: p, live: live}
 	for i := range p.Changes {
 		if c := &p.Changes[i]; c.Action == Update && live.Topic(c.Topic) != nil {
-			s.checkPartitions(c.Topic, c, live.Topic(c.Topic)) // It adds to s.found.
+			s.checkPartitions(c.Topic, c, live.Topic(c.Topic))
 		}
 	}
 	return len(s.found) > 0

@@ -30,7 +30,7 @@ type Unmet struct {
 // UnmetState says why a part of a request is not met.
 type UnmetState string
 
-// These are the states. Only Plan.Remainder returns Conflict and Unverified.
+// These are the states. Conflict and Unverified come from the check after a run, and are never in Plan.Unmet.
 const (
 	// Blocked means that somebody must change the files or the cluster.
 	Blocked UnmetState = "blocked"

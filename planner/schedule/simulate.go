@@ -254,7 +254,7 @@ func (s *simulator) advance() {
 		step = s.intervalEnd - s.Seconds
 	}
 	for _, m := range s.active {
-		// The step lasts until the first copy would have copied its slack, too. Other copies can end in that extra time.
+		// The slack lets the step run past the end of a copy, so that other copies can end in the same step.
 		slackBytes := s.slack * float64(m.size())
 		for _, c := range m.copies {
 			step = min(step, (c.remaining+slackBytes)/c.Rate)

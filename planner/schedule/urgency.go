@@ -59,7 +59,8 @@ func (n *Need) Urgency() Urgency {
 // IsEmergency reports whether u is DiskFills or RefusesWrites. Such a move must not wait for a less urgent copy to end,
 // because that can take hours. So [Window] treats the move specially:
 //   - The move can start while less urgent copies run, even if that exceeds the [Limits].
-//   - While the move runs, no less urgent large copy starts on its brokers. [Limits] says which copies are large.
+//   - While the move runs, no less urgent large copy starts from its sender or to its receivers. [Limits] says which
+//     copies are large.
 func (u Urgency) IsEmergency() bool { return u >= DiskFills }
 
 // Compare sorts moves in the order in which they start.

@@ -113,13 +113,11 @@ func withNames(acls, named []state.ACL) []state.ACL {
 	return state.SortedACLs(kept, newNames)
 }
 
-// ruleOf returns the ACL without its principal.
 func ruleOf(acl state.ACL) state.ACL {
 	acl.Principal = ""
 	return acl
 }
 
-// countByRule returns the number of ACLs for each result of ruleOf.
 func countByRule(acls []state.ACL) map[state.ACL]int {
 	counts := map[state.ACL]int{}
 	for _, acl := range acls {

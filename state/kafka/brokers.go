@@ -120,9 +120,9 @@ func (d *directory) rankedAlive() []*connection.Broker {
 // sampleProbeWait is how long checkOutage gives a healthy broker to answer a probe. It is a rough choice.
 const sampleProbeWait = time.Second
 
-// checkOutage finds out whether a late answer from the broker slow is part of a wider outage.
+// checkOutage finds out whether a slow broker is part of a wider outage.
 //
-// If slow hangs, other brokers may hang too. But a broker that nobody contacts shows no sign of that. So checkOutage
+// If that broker hangs, others may hang too. But a broker that nobody contacts shows no sign of that. So checkOutage
 // probes one other broker as a sample. If the sample does not answer either, two brokers hang, and probeIfSeveralHang
 // probes all the rest.
 func (d *directory) checkOutage(slow *connection.Broker) {

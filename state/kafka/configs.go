@@ -21,7 +21,7 @@ const configBatchSize = 250
 // It leaves out the configs that Kafka marks as sensitive.
 //
 // values and errs have one item per resource. If a whole request fails, each of its resources gets that error in errs.
-// requestErr is also set, but only if any broker could have answered the request. So a single broker that is down
+// requestErr is also set, unless the request was for one broker's own configs. So a single broker that is down
 // causes an error only for its own configs.
 func (c *Client) Configs(
 	ctx context.Context, resources []state.ConfigResource, keys []string,
@@ -65,8 +65,8 @@ func configBatches(resources []state.ConfigResource) [][]int {
 	return slices.AppendSeq(batches, slices.Chunk(forAnyBroker, configBatchSize))
 }
 
-// ConfigsFrom reads the named configs of resources as one broker shows them. Callers use it to check that a change has
-// reached that broker. If a request fails or exceeds slowBrokerTimeout, all remaining resources get its error.
+// ConfigsFrom reads the named configs of resources as one broker shows them. If a request fails or exceeds
+// slowBrokerTimeout, all remaining resources get its error.
 func (c *Client) ConfigsFrom(
 	ctx context.Context, id state.BrokerID, resources []state.ConfigResource, keys []string,
 ) (values []map[string]state.ConfigValue, errs []error) {

@@ -112,7 +112,7 @@ func retryDuringFailover(ctx context.Context, limit time.Duration, read func(con
 }
 
 // showsNoController reports whether the last error of a limited wait means that the cluster has no controller. A
-// timeout counts: with a limit of 10 seconds, a read times out long before a KRaft broker answers REQUEST_TIMED_OUT.
+// timeout counts: with a limit of 25 seconds, a read times out long before a KRaft broker answers REQUEST_TIMED_OUT.
 // state.ErrNoController counts too, since its cause is state.CauseTimeout.
 func showsNoController(err error) bool {
 	return isAny(err, failoverErrors) || state.CauseOf(err) == state.CauseTimeout
@@ -154,7 +154,8 @@ func (c *Client) awaitControllerOrFailFast(ctx context.Context, read func(contex
 func (c *Client) usesZooKeeper() bool { return c.supports(kmsg.LeaderAndISR.Int16()) }
 
 // checkZooKeeper returns state.ErrNoController if the cluster runs with ZooKeeper, and ZooKeeper does not answer the
-// controller. Otherwise it returns nil. It needs the DescribeConfigs permission on one of the first few topics.
+// controller. It can also return the error of ctx. It needs the DescribeConfigs permission on one of the first few
+// topics.
 //
 // The test is a probe: a request for topic configs, which the controller must read from ZooKeeper. While ZooKeeper is
 // down, the probe does not fail, but hangs. So the sign of an outage is that the probe does not end in time.

@@ -13,7 +13,8 @@
 // Reads are retried. A write is retried only if it is known to have changed nothing.
 //
 // Methods that return ([]error, error) have one error per item in the first result, in the order of the
-// items. The second result is set if a whole request failed.
+// items. The second result is set if a whole request to the controller failed. If a request to a
+// particular broker fails, only its items get the error.
 //
 // Kafka's errors are of type *state.Error, and match those of package kerr with errors.Is. An
 // *UncertainError means that a write got no answer. The caller must then read the cluster to see what happened.

@@ -80,7 +80,7 @@ func (l *Log) isPermanent(err error) bool {
 	}
 	b := l.client.brokers.withID(noAnswer.Broker)
 	if b == nil {
-		return true // The client does not know this broker, and so cannot tell that it has just died.
+		return true // This is the bootstrap address, or a broker that the cluster no longer lists as alive.
 	}
 	if b.Health() != connection.Failing {
 		return true // The last attempt to connect did not fail, so nothing suggests that the broker has died.

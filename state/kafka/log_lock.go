@@ -183,7 +183,7 @@ func (l *Log) connectProducer(ctx context.Context) (stop func()) {
 
 // joinLockGroup starts to join the group, and returns at once.
 func (l *Log) joinLockGroup(c claim) (lock *groupLock, err error) {
-	// The divisors are rough choices. With the default session of 15 seconds, they give 3 seconds and half a second.
+	// With the default session of 15 seconds, the two divisors give 3 seconds and half a second.
 	heartbeat := l.opts.Session / 5
 	if c.Preempts {
 		// A waiting member learns only at its next heartbeat that the holder has left, so it sends them more often.

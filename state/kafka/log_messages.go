@@ -167,7 +167,6 @@ func visitMessages(
 	return next, stopped, nil
 }
 
-// messageOf converts what kafka-go has read to a message.
 func messageOf(r *kafka.Record) (m message, err error) {
 	key, err := kafka.ReadAll(r.Key)
 	if err == nil && r.Value != nil {

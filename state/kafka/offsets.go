@@ -346,7 +346,7 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 	s.AddUnread(unread...)
 	if len(unread) > 0 {
 		// A group that could not be read may consume any partition. So Committed stays nil everywhere, which means
-		// unknown. That is not an error: ctx.Err() is nil unless ctx has ended.
+		// unknown. That is not an error.
 		return ctx.Err()
 	}
 	noGroups := map[string]int64{} // A nil map would mean that the groups are unknown.

@@ -15,8 +15,8 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// This file chooses the broker for each read. Every read goes through readFrom, readFromAny,
-// readFromController (in controller.go) or readFromCoordinator. If a broker gives no answer, their error
+// This file chooses the broker for each read. Most reads go through readFrom, readFromAny,
+// readFromController (in controller.go) or readFromCoordinator. If a live broker gives no answer, their error
 // is a *state.NoAnswerError.
 
 // requester sends a request. It decides which broker gets it, and whether to retry.
@@ -48,8 +48,8 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 			return nil, notAlive(id)
 		}
 		resp, err := c.read(ctx, b, req)
-		// If the broker gets a new address during the read, for example, c.brokers closes b and replaces it. Read again
-		// from the replacement. Each further repetition takes another such change in the metadata.
+		// c.brokers can close and replace b during the read, for example because the broker has a new address. Read
+		// again from the replacement. This recurses only once for each such change.
 		if errors.Is(err, connection.ErrClientClosed) && c.brokers.withID(id) != b {
 			return c.readFrom(id)(ctx, req)
 		}

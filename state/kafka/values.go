@@ -50,7 +50,7 @@ func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*stat
 		switch unread := state.NewUnread(kind.Part(), "", err); unread.Cause {
 		case state.CauseRejected: // The cluster does not accept this kind of request.
 			set.Unreadable, set.NotOffered = unread.Reason, true
-		case state.CauseUnauthorized: // The client lacks a right.
+		case state.CauseUnauthorized:
 			set.Unreadable, set.Denied = unread.Reason, true
 		default:
 			set.Unreadable = unread.Reason

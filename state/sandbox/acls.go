@@ -106,7 +106,7 @@ func describeACLs(c *call, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACL
 	}
 	wantsAccountNames := c.asksForAccountNames(req)
 	if wantsAccountNames {
-		filter.Principal = nil // This matches all principals.
+		filter.Principal = nil
 	}
 	for _, acl := range c.asShown().acls { // A broker that lags shows older ACLs.
 		if !matchesACL(filter, acl) {

@@ -181,7 +181,7 @@ func describeShareGroupOffsets(
 		out := &resp.Groups[i]
 		g, code := c.shareGroup(out.GroupID)
 		out.ErrorCode = code
-		out.Topics = nil // Drop the requested topics. The loop below adds all topics of the group.
+		out.Topics = nil
 		if code != 0 {
 			continue
 		}

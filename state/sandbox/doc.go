@@ -10,7 +10,7 @@
 // state/clustertest compares it with real Kafka.
 //
 // No simulation runs in the background. Each request first advances the cluster to the present time
-// of its Clock, so tests can control time. Only the timeouts of consumer groups follow the wall clock.
+// of its Clock, so tests can control time. The timeouts of consumer groups and fetches follow the wall clock.
 //
 // Read sandbox.go first, then model.go (the state), progress.go (how time passes), bandwidth.go
 // (how fast replicas copy) and links.go (how copies delay writes). api.go lists the requests with

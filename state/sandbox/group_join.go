@@ -145,7 +145,7 @@ func (c *call) findOrAddMember(g *group, req *kmsg.JoinGroupRequest) (*member, i
 		if m == nil {
 			return nil, kerr.UnknownMemberID.Code
 		}
-		m.pending = false // The member has now joined with its id.
+		m.pending = false
 		return m, 0
 	}
 	// A static member replaces the previous member with its instance id.

@@ -19,7 +19,6 @@ import (
 //     and ISR of each partition.
 //   - A broker that is cut off repeats one frozen answer to Metadata requests; see Sandbox.CutOff.
 
-// metadata answers a Metadata request.
 func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	// A null list asks for all topics. Version 0 has no null, and uses the empty list instead.
 	all := req.Topics == nil || (req.Version == 0 && len(req.Topics) == 0)

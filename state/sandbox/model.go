@@ -71,7 +71,6 @@ func (b *broker) address() string { return net.JoinHostPort(b.host, itoa(b.port)
 // ends with its unfencing. The sandbox does not remember that, so the broker is unregistered again if it is fenced.
 func (b *broker) isUnregistered() bool { return b.wasUnregistered && b.fenced }
 
-// topic holds the partitions and the configs of a topic.
 type topic struct {
 	name       string
 	id         [16]byte
@@ -151,7 +150,7 @@ type follower struct {
 	startAt time.Time
 	// visibleAt is when DescribeLogDirs first shows the replica.
 	visibleAt time.Time
-	// leftISRAt is when the replica left the ISR. It is zero if the replica was never in sync.
+	// leftISRAt is when the replica left the ISR. It is zero if the replica was never in sync in the sandbox.
 	leftISRAt time.Time
 	// removed means that the replica has joined the ISR or was deleted.
 	removed bool
@@ -344,7 +343,7 @@ func (c *cluster) addPartition(t *topic, replicas []int32) *partition {
 		p.leader = p.isr[0]
 	}
 	t.partitions = append(t.partitions, p)
-	const startBytes = 0 // The partition is empty.
+	const startBytes = 0
 	c.updateFollowers(p, startBytes)
 	return p
 }

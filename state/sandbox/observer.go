@@ -19,8 +19,9 @@ type Observer interface {
 	// Tick is called before the cluster advances from one event to the next, and the function that
 	// it returns is called afterwards.
 	Tick(v View) (after func())
-	// Disturb is called if a test or a Behavior changes the cluster directly. The call comes before the change, so the
-	// cluster may still refuse the change. Only for a change of a log dir does the call come afterwards.
+	// Disturb is called if a test or a Behavior makes a change that a Disturbance can describe. Others, such as Traffic
+	// and StallMove, are not reported. The call comes before the change, so the cluster may still refuse the change.
+	// Only for a change of a log dir does the call come afterwards.
 	Disturb(v View, d Disturbance)
 }
 

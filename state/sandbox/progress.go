@@ -187,7 +187,7 @@ func (c *cluster) runDueEvents() {
 			}
 		}
 	}
-	for i := 0; i < len(c.outOfSync); i++ { // joinISR can append to c.outOfSync.
+	for i := 0; i < len(c.outOfSync); i++ {
 		f := c.outOfSync[i]
 		if !f.removed && f.caughtUp && c.isDue(f.joinAt) {
 			c.joinISR(f)

@@ -67,7 +67,8 @@ type Options struct {
 	// sync, including those that the move does not add.
 	Before43 bool
 
-	// Behaviors make the cluster differ from Apache Kafka. The cluster also lacks what Snapshot.NotOffered lists.
+	// Behaviors make the cluster differ from Apache Kafka. The cluster also lacks the requests and configs that
+	// Snapshot.NotOffered lists.
 	Behaviors []Behavior
 
 	// Stalled lists partitions that start as if StallMove had been called. A replica that is out of sync in

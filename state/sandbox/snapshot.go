@@ -49,7 +49,7 @@ var sourceName = map[kmsg.ConfigSource]state.ConfigSource{
 func (s *Sandbox) Snapshot() *state.Snapshot {
 	c, unlock := s.lock()
 	defer unlock()
-	initial := c.Options.Snapshot // The sandbox was started from this snapshot.
+	initial := c.Options.Snapshot
 	out := &state.Snapshot{
 		ClusterID:    c.id,
 		Access:       c.accessState(),

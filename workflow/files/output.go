@@ -202,8 +202,7 @@ func Rewrite(file string, text []byte) error {
 	return nil
 }
 
-// Create creates the configuration file of `ballast init`, and its directory. It never changes an existing file. It
-// fails if the file exists, or cannot be written.
+// Create creates a configuration file and its directory. It fails if the file exists, or cannot be written.
 func Create(file string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return diag.Fail("Cannot write the configuration", "%v", err)

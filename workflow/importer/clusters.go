@@ -23,7 +23,7 @@ type declaration struct {
 	// at is the line of the block.
 	at diag.Source
 	// keys identify what is declared, such as "topic orders". A principal block can have several keys, because its keys
-	// are ACLs. Different kinds of blocks never have the same key.
+	// are ACLs.
 	keys []string
 	fit  fit
 }

@@ -23,7 +23,7 @@ import (
 //   - addSurplusACLs puts the ACLs of a managed grantee into a new block if all existing blocks are shared.
 //
 // With several clusters, an import runs all three. With one cluster, it either adds blocks or, with Options.Update,
-// edits blocks (see runSteps). So a one-cluster import without Update imports no ACLs of a managed grantee.
+// edits blocks (see stepsOfRound). So a one-cluster import without Update imports no ACLs of a managed grantee.
 
 // selectsAccess reports whether the options ask for the ACLs on a team's resources. The team ""
 // stands for the resources that no team owns. With Options.Topics, no ACLs are imported, because a

@@ -169,7 +169,7 @@ func (im *importer) importableEntities(kind *state.ValueKind) []state.Entity {
 func (im *importer) needsValueBlock(e state.Entity) bool {
 	d := im.desired()
 	if d.ValueBlock(e) != nil {
-		return false // The entity already has a block.
+		return false
 	}
 	if d.AbsentPrincipal(e.Principal()) != nil {
 		return false // The files say that the entity's principal must not exist.

@@ -25,7 +25,7 @@ type Planner func(d *config.Desired, scope plans.Scope) *plans.Plan
 // unit is a group of changes that are applied together or not at all.
 type unit struct {
 	// address is the address under which a plan reports errors about the unit. It is the address of the unit's keys,
-	// except for ACLs. The key of an ACL names only the principal, but its errors also name the team.
+	// except for ACLs. The address in an ACL's key has no team, but the address of its errors can have one.
 	address plans.Address
 	// team is the team that owns the address, or "".
 	team    string

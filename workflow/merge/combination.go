@@ -59,7 +59,6 @@ func (c *combination) keepFolder(v *Version, team string) {
 	}
 }
 
-// keepFolderOfTopic calls keepFolder for the team that owns a topic in v.
 func (c *combination) keepFolderOfTopic(v *Version, name string) {
 	if v != c.versions.latest() { // This saves looking up the team of most topics.
 		c.keepFolder(v, v.Desired.TeamOf(name))

@@ -161,7 +161,6 @@ func (d *declarations) settingsOf(name string, from *config.Desired) *config.Top
 	return rules
 }
 
-// addAbsentTopic adds the keys of an absent_topic block.
 func (all values) addAbsentTopic(a *config.AbsentTopic) {
 	all[plans.TopicKey(a.Name, plans.FieldExists, "")] = value{own: plans.Absent}
 	if a.MaxBytes > 0 {
@@ -305,8 +304,7 @@ func (d *declarations) value(key plans.Key) value {
 	return d.values[key]
 }
 
-// valueInTopic returns what is declared for a key of a topic. If the topic's block leaves out a config that ballast
-// manages, the result is plans.Absent.
+// valueInTopic returns what is declared for a key of a topic.
 func (d *declarations) valueInTopic(topic string, key plans.Key) value {
 	if v, isDeclared := d.topicValues(topic)[key]; isDeclared {
 		return v

@@ -59,8 +59,8 @@ func ownErrors(base, head *Version) []diag.Diagnostic {
 // newWarnings returns the head's warnings that are outside of the plan's scope. It leaves out those that the base
 // has too, and those in shown, which the plan already reports.
 //
-// For example, a new block has no effect. It changes no setting, so it is outside of the scope. Its author must
-// still see the warning.
+// For example, a block that has no effect changes no setting, so it is outside of the scope. Its author must
+// still see the warning about it.
 func newWarnings(base, head *Version, scope plans.Scope, shown []diag.Diagnostic) []diag.Diagnostic {
 	identify := func(d diag.Diagnostic) [3]string { return [3]string{d.Address, d.File, d.Summary} }
 	isKnown := lists.Set(lists.Map(slices.Concat(base.Diagnostics, shown), identify))

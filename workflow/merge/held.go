@@ -45,7 +45,7 @@ const staysHeld = conflicts
 // recheck sets the verdict of each held change to done or staysHeld. The pending changes must already have their
 // verdicts.
 //
-// A job with nothing to apply skips the recheck. Its notes may thus still list a conflict that was resolved by hand.
+// An idle job skips the recheck. Its notes may thus still list a conflict that was resolved by hand.
 func (m *Merge) recheck(held, pending []*change, head *declarations) {
 	if m.IsIdle {
 		return

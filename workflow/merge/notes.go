@@ -139,7 +139,7 @@ func droppedNotes(keys []plans.Key) Notes {
 }
 
 // AddDrift adds notes about drift: the differences between git and the cluster that this run leaves alone. runPlan is
-// the plan of this run. fullPlan is a plan for the whole configuration, so it has every difference.
+// the plan of this run. fullPlan is a plan for the whole configuration.
 //
 // Unless showsAll is true, AddDrift notes only the undeclared ACLs of the principals in the scope of runPlan.
 func (n *Notes) AddDrift(runPlan, fullPlan *plans.Plan, showsAll bool) {

@@ -218,8 +218,8 @@ func (r *reviewer) changesLiveTopic(c *change) bool {
 	return c.verdict == writes && r.isOfLiveTopic(c) && !hasEmptyRules
 }
 
-// isConsentListed is isListed for an attribute that gives consent: allow_data_loss, or an attribute such as max_bytes
-// in an absent_topic block.
+// isConsentListed is isListed for an attribute that gives consent, such as allow_data_loss, or max_bytes in an
+// absent_topic block.
 //
 // A consent has a loss if it lets another change delete records. For example, an earlier merge has lowered
 // retention.ms without consent, so that change is still pending. A pull request that only adds allow_data_loss now
@@ -328,7 +328,7 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 	const withSnapshot = "The snapshot names no applied commit that ballast can use instead, " +
 		"so this review compares with the snapshot. " +
 		"Removals are not shown: the merge can also revoke ACLs and reset configs."
-	unknown := r.base.unknownIn(pr.Head) // No version of the base can read these addresses.
+	unknown := r.base.unknownIn(pr.Head)
 	switch {
 	case len(pr.Base) == 0:
 		r.warn("", "base_unreadable", "This configuration cannot be read in the base commit", withSnapshot)

@@ -156,7 +156,7 @@ func (c *change) reducesConsent() bool {
 }
 
 // addsTopicBlock reports whether the topic of a change is known to have no block in the base. If the topic's old
-// declaration has errors, r.base leaves it out, so there may be a block although r.base has none.
+// declaration has errors in every version, r.base leaves it out, so there may be a block although r.base has none.
 func (r *reviewer) addsTopicBlock(c *change) bool {
 	isOldDeclarationReadable := c.oldVersion != nil
 	return isOldDeclarationReadable && r.base.Topic(topicOf(c.Key)) == nil
@@ -234,7 +234,6 @@ func (r *reviewer) changeToDefault(name string) plans.ConfigChange {
 	return plans.ConfigChange{Name: name, AfterSource: state.SourceDefault} // The value is the snapshot's default.
 }
 
-// changeToValue returns a change that gives a topic's config a value.
 func changeToValue(name, text string) plans.ConfigChange {
 	return plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic}
 }

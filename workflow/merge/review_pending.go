@@ -155,7 +155,7 @@ func (r *reviewer) outstandingLosses(pr *PullRequest) (outstanding []*change) {
 func (r *reviewer) asIfNew(pr *PullRequest, key plans.Key) *change {
 	return &change{
 		OpenChange: journal.OpenChange{Key: key},
-		before:     value{}, // The key counts as undeclared before.
+		before:     value{},
 		target:     r.head.value(key),
 		oldVersion: pr.Target, // A nil version would mean that the old declaration has errors.
 	}

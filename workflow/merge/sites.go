@@ -13,8 +13,9 @@ import (
 // This file handles pull requests that change site blocks. There are two kinds of change:
 //
 //   - Regrouping racks, such as moving rack e2 from site east to site west. The placement rules of topics then mean
-//     something else, so the merge applies those rules again. That can copy replicas.
-//   - Adding a rack or a site. The merge moves no replicas. The reason is that brokers can join the new rack between
+//     something else, so the merge applies those rules again. That can copy replicas. Adding the first site blocks, or
+//     removing the last, also counts as regrouping.
+//   - Adding a rack or another site. The merge moves no replicas, because brokers can join the new rack between
 //     the review and the merge. Copies to those brokers would then run although no review has shown them.
 
 // followsSites reports whether regrouping racks can move a topic's replicas. That is so if the topic's rules spread

@@ -178,9 +178,8 @@ func (s *Skipped) unreadNotes() Notes {
 // 1000, and the cluster has 2000. Either somebody has applied the skipped commit, or that commit declared what the
 // cluster already had.
 //
-// Call missedUndo only for a key that is not covered. For such a key, either the cluster already agrees with the head,
-// or the base and the head declare the same. So if the last step still has something to write, that step leads back to
-// the base's value, and is an undo.
+// Call missedUndo only for a key that is not covered. The run has nothing to write for such a key. So if the last step
+// alone would still write something, that step undoes an earlier one.
 func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snapshot) (Note, bool) {
 	if s.isHiddenByErrors(key, head) {
 		return Note{}, false

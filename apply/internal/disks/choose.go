@@ -33,7 +33,7 @@ type keptSpace struct {
 
 // These two turns come after those of all planned copies. A move between log dirs has logDirMoveTurn, so a planned copy
 // can take the space that is kept for such a move. A copy that tries another log dir than the planned one has
-// unplannedTurn, so it must leave all kept space alone.
+// unplannedTurn, so it comes after all waiting copies, and after these moves.
 const (
 	logDirMoveTurn = math.MaxInt - 1
 	unplannedTurn  = math.MaxInt

@@ -15,7 +15,7 @@ func (d *Disks) lagging() map[state.BrokerID][]state.TopicPartition {
 	lagging := map[state.BrokerID][]state.TopicPartition{}
 	for tp, p := range d.session.View.Partitions {
 		if len(p.ISR) == len(p.Replicas) {
-			continue // All replicas are in sync.
+			continue
 		}
 		for _, id := range p.OutOfSync() {
 			if d.session.View.Broker(id).ReplicaState(p) == state.Lagging {

@@ -11,7 +11,7 @@ import (
 	"ballast/state"
 )
 
-// This file has the health gates for moves and for new partitions. The Gate methods in package kinds call
+// This file has the health gates for moves and for new partitions. The Gate methods in packages moves and kinds call
 // them. A gate that is open returns nil. A gate that is closed returns a Blocker, which says why the task must
 // wait and what an operator can do.
 //
@@ -99,8 +99,7 @@ func (h *Health) NewPartitionsGate(partitions []plans.Move) *event.Blocker {
 // CancelOwnMoves is the remedy for a task that waits for a move of ballast.
 var CancelOwnMoves = diag.Remedy{Purpose: "Wait, or cancel ballast's moves", Command: phrase.CancelCommand}
 
-// RunningMove returns the blocker of a task that waits until the move of its partition has ended. It reads the
-// session's view, like the gates in package kinds that call it. h.View is the same view after each call of Update.
+// RunningMove returns the blocker of a task that waits until the move of its partition has ended.
 func (h *Health) RunningMove(tp state.TopicPartition) *event.Blocker {
 	p := h.session.View.Partition(tp)
 	if h.session.View.Ending[tp] { // The move has ended, but the metadata does not show that yet.

@@ -66,7 +66,7 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 	if topic == nil {
 		return step.NotStarted
 	}
-	isCreatedByTask := t.Reply == step.CarriedOut // Kafka has accepted this very request.
+	isCreatedByTask := t.Reply == step.CarriedOut
 	if why, remedy := differsFrom(k.session.View, topic, t.Step); why != "" {
 		if isClustersOwnChoice(t, remedy) {
 			return step.Altered("the cluster has created it, but %s", why).With(remedy)

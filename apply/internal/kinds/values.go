@@ -145,8 +145,9 @@ func (k *SetValues) Unconsented(s *plans.Step, snapshot *state.Snapshot) string 
 	if err != nil || !live.Values[c.Block].IsKnown() {
 		return "its values cannot be read"
 	}
-	// The steps for topics have run by now, so the snapshot already shows their results. But it does not show which
-	// topics this plan has created. UnconsentedLosses needs that list, because a new topic needs no consent.
+	// This step has waited for the config changes and deletions of topics, so the snapshot shows their results. But it
+	// does not show which topics this plan has created. UnconsentedLosses needs that list, because a new topic needs no
+	// consent.
 	created := lists.Filter(k.job.Plan.Changes, func(topic plans.Change) bool { return topic.Action == plans.Create })
 	if losses := c.UnconsentedLosses(live, created); len(losses) > 0 {
 		return strings.Join(losses, "; ") + ", which the plan does not show"

@@ -25,8 +25,7 @@ const (
 	CancelTimeout = state.LagTimeout
 	// cancelPoll is the time between two checks of a cancel.
 	cancelPoll = 200 * time.Millisecond
-	// resendCancelEvery is how often a cancel or a reorder is repeated while it still seems necessary. The value is a
-	// rough choice.
+	// resendCancelEvery is how often a cancel or a reorder is repeated while it still seems necessary.
 	resendCancelEvery = session.MetadataGracePeriod / 2
 )
 

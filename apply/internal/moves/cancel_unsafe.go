@@ -75,8 +75,8 @@ func (k *Reassign) cancelUnableToFinish() (bool, error) {
 	return len(candidates) > 0, k.cancel(candidates, reasons)
 }
 
-// shouldCancelStalled reports whether a move has stalled, and on_failed_gate asks for a cancel. If the cancel is
-// refused, the run keeps trying only until it postpones the move, which means that it stops waiting for the move.
+// shouldCancelStalled reports whether a move has stalled, and on_failed_gate asks for a cancel. The run postpones a
+// stalled move at the end of the same round, so a refused cancel is not repeated.
 func (k *Reassign) shouldCancelStalled(m *move) bool {
 	return m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate
 }

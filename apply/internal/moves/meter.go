@@ -248,7 +248,6 @@ func (m *meter) receiverQueries() sizeQueries {
 	return ask
 }
 
-// addLeaderQueries adds the partition of each move to the queries for its leader.
 func (m *meter) addLeaderQueries(ask sizeQueries, moves []*move) {
 	for _, mv := range moves {
 		leader := m.session.View.Leader(mv.Partition())
@@ -319,7 +318,7 @@ func (m *meter) measureBeforeStart(moves []*move) {
 }
 
 // readLogDirs sends the queries to the brokers that can be asked, and stores the sizes that leaders report. It reports
-// whether it sent any query. The waits of unresponsive brokers are set and tested with the time of the latest reading.
+// whether it sent any query. It times the wait of an unresponsive broker with m.measured, and not with the clock.
 func (m *meter) readLogDirs(ask sizeQueries) bool {
 	maps.DeleteFunc(ask, func(id state.BrokerID, _ []state.TopicPartition) bool { return !m.isAskable(id, m.measured) })
 	if len(ask) == 0 {

@@ -84,7 +84,6 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 // running.
 func isMeasuredOrIdle(m *move) bool { return m.onDisk != nil || m.Status != step.Submitted }
 
-// count returns a Progress with the given pace, and with the totals of all moves and their bytes.
 func (pr *progressReporter) count(pace throttle.Pace) event.Progress {
 	p := event.Progress{Pace: pace}
 	for m := range pr.queue.all() {

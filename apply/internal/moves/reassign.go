@@ -251,7 +251,7 @@ func onlyWaitsForMove(t *step.Task) bool { return slices.Equal(t.Move.Before, t.
 // Read measures the copies and the write delay, and rechecks the moves that the write guard has blocked.
 func (k *Reassign) Read([]*step.Task) error {
 	rates := k.throttles.rates
-	needsFrequentReadings := rates != nil && rates.HoldsBackCopies() // The write delay is limiting a rate.
+	needsFrequentReadings := rates != nil && rates.HoldsBackCopies() // The slow start or the write delay limits a rate.
 	hasMeasured := k.meter.measure(needsFrequentReadings)
 	if hasMeasured && rates != nil {
 		k.meter.updateTotals()
@@ -445,8 +445,6 @@ func (k *Reassign) spaceGate(m *move, shortage *event.Blocker) *event.Blocker {
 //  1. A running move to broker 2 ends.
 //  2. That lets a queued move from broker 1 to broker 2 start.
 //  3. That move frees the space that m needs on broker 1.
-//
-// A move without a disk turn has no place in such a chain. That includes a postponed move whose turn Gate has removed.
 func (k *Reassign) mayGetSpaceIndirectly(m *move) bool {
 	return m.diskTurn > 0 && k.window.willChangeAnySpace()
 }

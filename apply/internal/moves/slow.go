@@ -287,7 +287,7 @@ func (t *throttles) slowForPause(wanted temporary.Wanted) {
 
 // awaitWantedValues sets each list and rate in t.asked to its value in wanted, which is what the run will write.
 //
-// A repair starts only when the brokers show exactly the values in t.asked. Say that a repair has asked for the list
+// Before it starts, a repair waits for exactly the values in t.asked. Say that a repair has asked for the list
 // "0:4", and slowCopies has added "1:5" for another partition of the topic. The brokers will show "0:4,1:5", so the
 // repair would wait in vain for "0:4".
 func (t *throttles) awaitWantedValues(wanted temporary.Wanted) {

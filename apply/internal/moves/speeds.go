@@ -108,7 +108,7 @@ func (s speedByBroker) add(shrunkByBroker map[int32]int64, took time.Duration) {
 }
 
 // rates returns the bytes per second to expect of each broker. If no broker has a measured rate, the result is nil or
-// all 0. Package schedule takes both to mean "unknown", and then expects the full rate of the throttle.
+// all 0. Package schedule takes both to mean "unknown", and then goes by the throttle alone.
 //
 // Otherwise, a broker without a measured rate borrows the rate of another broker:
 //   - A broker that has copied only briefly, or not at all, gets the fastest rate. Nothing shows yet that it is slow.

@@ -72,7 +72,6 @@ func (m *meter) checkStall(mv *move, p *state.Partition) *event.Blocker {
 	return blocker
 }
 
-// stallTimeout returns the setting stall_timeout, or the length of minStallRounds if that is longer.
 func (m *meter) stallTimeout() time.Duration {
 	return max(m.job.Limits.StallTimeout.Duration(), m.session.Poll.Rounds(minStallRounds))
 }

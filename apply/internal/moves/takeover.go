@@ -52,7 +52,7 @@ func isSameMove(planned, recorded *plans.Move) bool {
 	return state.SameSet(planned.After, recorded.After)
 }
 
-// followEarlier updates the takeover, the sources and the receivers of the planned move m, which is still pending.
+// followEarlier updates the takeover, the sources and the receivers of a planned move that is not running.
 func (k *Reassign) followEarlier(m *move, p *state.Partition) {
 	m.takeover = k.chooseTakeover(m, p)
 	sources := k.expectedSources(m, p)

@@ -189,8 +189,8 @@ func (t *throttles) remainingReceivers(m *move, p *state.Partition) []state.Brok
 	if m.Status == step.Submitted {
 		isOurReassignment := t.session.OwnsMove(m.Partition()) || m.takeover == plans.Retarget
 		if isOurReassignment {
-			// Kafka can have more receivers than m. After a retarget from [1 2 4] to [1 2 5], broker 4 is still in
-			// p.Adding, and keeps copying until the move ends.
+			// Kafka can have more receivers than m. After [1 2 3] -> [1 4 5] is retargeted to [1 4 6], broker 5 is still
+			// in p.Adding, and keeps copying until the move ends.
 			receivers = state.Union(slices.Clone(receivers), p.Adding...)
 		}
 	}
@@ -466,7 +466,7 @@ func (t *throttles) recompute() map[temporary.Key]string {
 }
 
 // isAlreadyStarted reports whether this run or an earlier one has started a move. The status alone does not show that.
-// In a resumed run, a move from the journal is still pending until the loop checks its task.
+// In a resumed run, a planned move that is in the journal is still pending until the loop checks its task.
 func (t *throttles) isAlreadyStarted(m *move) bool {
 	return m.Status != step.Pending || startedByBallast(t.session, m.Task)
 }

@@ -11,8 +11,9 @@ import (
 // implements it. Every answer is fresh, and never comes from a client's cache.
 //
 // A result of type []error has one error per item of the request, in the same order. That error is nil on
-// success, or a *state.Error with Kafka's answer. In a method that returns ([]error, error), the last error is set
-// only if the request as a whole has failed. A write that got no answer may still have been carried out.
+// success. Otherwise it is a *state.Error with Kafka's answer, or the error of a request that has failed.
+// In a method that returns ([]error, error), the last error is set only if a request has failed as a whole.
+// A write that got no answer may still have been carried out.
 type Cluster interface {
 	delay.Cluster // These methods read log ends and high watermarks, to measure how long writes take.
 

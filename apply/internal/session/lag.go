@@ -12,7 +12,7 @@ import (
 )
 
 // The controller accepts a write at once, but each broker shows it in its own time. A broker that is late is
-// called behind. This file has the common code for waiting for such brokers. No wait exceeds state.LagTimeout.
+// called behind. This file has the common code for waiting for such brokers. The usual limit is state.LagTimeout.
 
 const (
 	// LateAfter is how long brokers can take to show a write before they count as behind.
@@ -149,7 +149,7 @@ func (s *Session) markEndingMoves(previous *View) {
 	for tp, m := range s.recentMoves {
 		p := v.Partition(tp)
 		if p == nil || p.InFlight() {
-			continue // The partition is gone, or the view already shows a move.
+			continue
 		}
 		if !m.looksRunningIn(p) {
 			continue // Keep the move noted, because the next view can come from a broker that is behind.

@@ -116,7 +116,7 @@ func (p *Poller) backOffLimit(quiet time.Duration) time.Duration {
 //
 // If rounds are more than one Interval apart, budgetUsedUntil falls behind now. That unused time pays for later
 // rounds, but for at most burstRounds of them. For example, take an Interval of 4 s and a long time without rounds.
-// The budget then allows 6 rounds at once, and after those one round every 4 s.
+// After the next round, the budget allows 6 more at once, and then one round every 4 s.
 func (p *Poller) chargeRound(now time.Time) {
 	furthestBehind := now.Add(-burstRounds * p.Interval)
 	p.budgetUsedUntil = Latest(p.budgetUsedUntil, furthestBehind).Add(p.Interval)
@@ -190,7 +190,7 @@ func (p *Poller) shorten(wait, limit time.Duration) time.Duration {
 func (p *Poller) Rounds(n int) time.Duration { return time.Duration(n) * p.Interval }
 
 // CopiesEvery returns how long to wait between two measurements of the copies' progress. The result is never
-// below least. A real run measures at most in every second round.
+// below least. In a real run, it is also at least twice Interval.
 func (p *Poller) CopiesEvery(least time.Duration) time.Duration {
 	if p.isRehearsal() {
 		// A rehearsal's rounds can be minutes apart. With an old measurement, a broker that has nearly finished would

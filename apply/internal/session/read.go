@@ -48,9 +48,7 @@ func (s *Session) Observe(timeout time.Duration) error {
 
 // SetView replaces s.View with the view of a snapshot that was just read.
 //
-// The view corrects the list of replicas that a move is adding. Suppose that the move [1 2] -> [1 3] gets the new
-// target [3 4]. Kafka then lists only broker 4 as being added, although broker 3 is still copying. The journal
-// (s.Recorded) remembers broker 3, so the view lists both brokers.
+// It uses the journal (s.Recorded) to correct the list of replicas that a move is adding. See View.Inherited.
 func (s *Session) SetView(snap *state.Snapshot) {
 	inherited := s.Recorded.InheritedCopies(snap)
 	s.View = NewView(plans.WithCopies(snap, inherited), s.Clock.Now())

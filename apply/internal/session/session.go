@@ -139,7 +139,6 @@ func (s *Session) StopReason() error {
 		return nil
 	}
 	if by := s.PreemptedBy(); by != nil {
-		// The message leaves out the process id, the start time and the URL.
 		who := journal.Holder{Command: by.Command, User: by.User, Host: by.Host}
 		return fmt.Errorf("%w: %s has asked this run to stop", errInterrupted, who)
 	}

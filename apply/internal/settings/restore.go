@@ -317,8 +317,8 @@ func (s *Settings) ReportRestored(records []temporary.Setting) {
 // HeldMinISR is a topic whose min.insync.replicas is still lowered at the end of a run.
 type HeldMinISR struct {
 	Topic string `json:"topic"`
-	// Why names the blocker that has last prevented the restore. It is empty if there was none, for example because a
-	// copy still needs the lower value.
+	// Why names the blocker that prevented the last attempt to restore. It is empty if there was none, for example
+	// because a copy still needs the lower value.
 	Why string `json:"why,omitempty"`
 	// Undo is the command that restores the value by hand.
 	Undo string `json:"undo"`

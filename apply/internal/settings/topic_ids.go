@@ -91,7 +91,7 @@ func (s *Settings) actionForDeletedTopic(record temporary.Setting, seen session.
 	case s.session.Clock.Now().Before(s.resendRestoreAt[record.Key]):
 		return temporary.Wait // A restore was sent recently.
 	}
-	return temporary.Restore // This replaces ballast's list with record.Prior.
+	return temporary.Restore // This only removes ballast's list, because the caller has cleared record.Prior.
 }
 
 // brokersConfirmView asks two brokers about a topic, and reports whether they confirm the view of it. That includes

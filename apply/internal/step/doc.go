@@ -2,8 +2,8 @@
 //
 //   - A [Kind] carries out one kind of step, such as the creation of a topic. The implementations are in package kinds
 //     and in package moves.
-//   - A [Task] is a part of a step that succeeds or fails on its own. Moves and elections have one task per partition.
-//     Any other step is a single task.
+//   - A [Task] is a part of a step that succeeds or fails on its own. Reassignments, elections and demotions have
+//     one task per partition, and moves between log dirs one per replica. Any other step is a single task.
 //   - An [Observation] says how far a task is. The task's Kind finds that out by looking at the cluster.
 //   - The [Job] has the plan and its limits.
 //

@@ -157,8 +157,8 @@ func (r *rack) next(epoch int) (id state.BrokerID, ok bool) {
 // partition gets no broker twice. When it is asked in another epoch than before, it starts one position further. For
 // example, the ring [1 2 3] returns 1, 2, 3 in one epoch, and 2, 3, 1 in the next.
 //
-// Epochs restart at 0 after a shuffle, so a ring can see the same epoch for two partitions in a row. It then continues
-// where it has stopped. Kafka does the same.
+// Epochs restart at 0 after a shuffle, so a ring that is rarely asked can get its last epoch again for a new partition.
+// It then continues where it has stopped. Kafka does the same.
 type ring struct {
 	ids []state.BrokerID
 	// epoch is the argument of the last call to next.

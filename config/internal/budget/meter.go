@@ -75,7 +75,6 @@ func operands(node hclsyntax.Node) []*hclsyntax.Expression {
 	case *hclsyntax.ConditionalExpr:
 		return []*hclsyntax.Expression{&e.TrueResult, &e.FalseResult}
 	case *hclsyntax.ObjectConsKeyExpr:
-		// The key in {a = 1} is parsed as a reference. It must stay unwrapped, so that hcl reads it as a name.
 		return unlessReference(&e.Wrapped)
 	case *hclsyntax.IndexExpr:
 		return append(unlessReference(&e.Collection), &e.Key)

@@ -32,7 +32,7 @@ type Kerberos struct {
 	// working, so the files can be replaced during a run.
 	NewClient func() (*client.Client, error)
 
-	// mu guards the fields below. It is also held while client is used, which is not safe for concurrent use.
+	// mu guards the fields below. It is also held while client is used.
 	mu sync.Mutex
 	// client holds the tickets. It is nil until a login has succeeded.
 	client *client.Client

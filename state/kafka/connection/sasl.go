@@ -164,7 +164,6 @@ func (s bearerSession) Next(_ context.Context, challenge []byte) (done bool, res
 	if len(challenge) == 0 {
 		return true, nil, nil
 	}
-	// If the token has expired, say so, because that tells the user what to do.
 	expirySeconds := int64(claimsOf(s.token).Expires)
 	hasExpiry := expirySeconds > 0
 	if expiry := time.Unix(expirySeconds, 0); hasExpiry && expiry.Before(time.Now()) {

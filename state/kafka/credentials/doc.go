@@ -6,6 +6,6 @@
 // prepares a Kerberos login. providers.go replaces references such as ${env:NAME}. The other
 // files each read one format: pem.go, krb5_conf.go, ticket_cache.go and strimzi.go.
 //
-// Errors name the setting, but never quote a path, a secret or the content of a file. A parser's
-// error could quote such content, so the errors of this package do not repeat it.
+// Errors name the setting, but never quote a secret. They quote no path either, except those of the
+// Kerberos configuration. A parser's error could quote a secret, so this package does not pass it on.
 package credentials

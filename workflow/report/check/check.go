@@ -177,7 +177,8 @@ type broker struct {
 // unansweredRead returns the read of a broker's log dirs if the broker did not answer it. Otherwise it returns nil.
 //
 // Kafka lists a broker that was killed as alive and in sync until its session expires, so the metadata does not prove
-// that a broker runs. Only the broker itself reports its log dirs, so any reply to that request does, even a refusal.
+// that a broker runs. Only the broker itself reports its log dirs. So any reply about them, even a refusal, proves
+// that the broker runs.
 func unansweredRead(s *state.Snapshot, id state.BrokerID) *state.Unread {
 	u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(id)))
 	if !isUnread {

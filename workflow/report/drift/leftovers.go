@@ -69,7 +69,8 @@ func mayBeMoving(s *state.Snapshot) bool {
 
 // leftoverThrottles returns the throttles of single brokers and topics. It returns none while replicas may be
 // moving, or while a throttled broker fetches its data again (a refill).
-//   - A broker's rate is harmless. It slows only the replicas that a topic lists as throttled.
+//   - A broker's rate is harmless. It slows only the replicas that a topic lists as throttled, or moves between
+//     log dirs.
 //   - A topic's list of throttled replicas is harmful, because it slows the recovery of those replicas. The list "*"
 //     is an exception, since it is set on purpose.
 func leftoverThrottles(s *state.Snapshot) (items []Item) {

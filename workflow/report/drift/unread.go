@@ -59,7 +59,7 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 		return true
 	case state.PartTopic, state.PartTopicConfig:
 		// Denied access to a topic does not count, because it is common to have rights only on the declared topics.
-		// An entry without a cause does not say that a read has failed, and is treated like a denial.
+		// An entry without a cause is treated like a denial.
 		mayBeDenial := u.Cause.IsDenial() || u.Cause == ""
 		return !mayBeDenial
 	case state.PartReassignments:
@@ -77,7 +77,6 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 	}
 }
 
-// hasOfflineReplicaOn reports whether any replica on a broker is offline.
 func hasOfflineReplicaOn(s *state.Snapshot, id state.BrokerID) bool {
 	for _, p := range s.Partitions {
 		if slices.Contains(p.Offline, id) {

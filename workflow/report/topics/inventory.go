@@ -245,7 +245,6 @@ func ifKnown(n int64, known bool) *int64 {
 	return &n
 }
 
-// isPositive reports whether a figure is known and above 0.
 func isPositive(n *int64) bool { return n != nil && *n > 0 }
 
 // orMinusOne returns the figure that n points to, or -1 if it is unknown. An unknown figure is thus the smallest.

@@ -198,8 +198,7 @@ func valueOr[T any](v *T, otherwise T) T {
 	return *v
 }
 
-// These are the ranks of the optional columns of brokerTable. A narrow terminal hides the highest rank first. The order
-// is a rough judgement of what a reader misses least.
+// These are the ranks of the optional columns of brokerTable. A narrow terminal hides the highest rank first.
 const (
 	rankLocationAndTraffic = iota + 1
 	rankData
@@ -209,7 +208,7 @@ const (
 	rankSends
 )
 
-// brokerTable returns the table of a plan's brokers. It leaves out the columns that would be empty for all brokers.
+// brokerTable returns the table of a plan's brokers. Most columns appear only if a broker has something to show there.
 func brokerTable(list []plans.Broker) (t layout.Table) {
 	type row = plans.Broker
 	anyRow := func(has func(row) bool) bool { return slices.ContainsFunc(list, has) }
@@ -292,7 +291,6 @@ func statusFiguresOf(b status.Broker) statusFigures {
 	}
 }
 
-// averageFigures returns the average of each figure over all brokers.
 func averageFigures(all []status.Broker) (average statusFigures) {
 	for _, b := range all {
 		for i, v := range statusFiguresOf(b) {

@@ -78,7 +78,7 @@ func (v *Events) Event(e event.Event) {
 	v.writeText(e)
 }
 
-// writeText writes an event to a text log. It skips the events that the result of the run repeats.
+// writeText writes an event to a text log.
 func (v *Events) writeText(e event.Event) {
 	message := e.Message
 	details := ""
@@ -374,7 +374,7 @@ func (v *Events) moveBar(e event.Event) {
 	if total <= 0 {
 		return
 	}
-	// The text matters more than the bar, so the bar gets only the columns beyond roomForText, which is a rough choice.
+	// The text matters more than the bar, so the bar gets only the columns beyond roomForText.
 	// On a terminal of up to 130 columns, the bar has its narrowest width.
 	const roomForText = 120
 	barWidth := clampBarWidth(v.LineWidth() - roomForText)

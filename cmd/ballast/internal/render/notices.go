@@ -47,7 +47,7 @@ func rankWithinLabel(d diag.Diagnostic) int {
 	switch {
 	case d.Code == plans.RepairIncomplete:
 		return incompleteRepair
-	case d.Effect != "": // Only a notice that describes the change of a topic has an Effect.
+	case d.Effect != "":
 		return describesChange
 	}
 	return other

@@ -75,7 +75,7 @@ func planData(p *plans.Plan) *pageData {
 		if c.Action != plans.Delete {
 			for _, a := range c.Assignments {
 				d.addAssignment(a)
-				wordsIndex := d.intern(assignmentWords(c, a)) // Many partitions share a description in d.Words.
+				wordsIndex := d.intern(assignmentWords(c, a))
 				partition := pagePartition{id: a.Partition, before: a.Before, after: a.After, words: wordsIndex}
 				t.Partitions = append(t.Partitions, partition)
 			}

@@ -36,7 +36,7 @@ const includingWork = true
 func summary(p *plans.Plan, withWork bool) string {
 	comparesOnlyAPart := p.Scope.Limited || p.Review != nil
 	noClusterWasRead := p.Cluster.TakenAt == ""
-	// These are the settings that a pull request changes. keyWords turns them into a phrase like "declare 3 topics".
+	// These are the settings that a pull request changes.
 	editedKeys := shownKeys(p)
 	mergeDeletesData := slices.ContainsFunc(p.ReviewedKeys(), func(k plans.KeyChange) bool { return k.Loss != "" })
 	var line string

@@ -16,7 +16,7 @@ import (
 //   - A key is one value that a block declares, such as the topic's retention.ms. The pull request changes keys.
 //   - An edit is one value that the plan changes in the cluster. Its causes are the blocks that ask for it.
 
-// changeListBytes limits the list of changes. It is a rough choice, well below markdownHeadBytes.
+// changeListBytes limits the list of changes. It is well below markdownHeadBytes.
 const changeListBytes = markdownDiffBytes / 2
 
 // listedACLs has the keys of the ACLs that the list shows in full. The later sections of the comment can omit these
@@ -50,7 +50,7 @@ func (b *markdown) writeReviewedKeys(p *plans.Plan) listedACLs {
 	b.WriteString(fenced + "\n")
 
 	for i, line := range lines {
-		// A line can lose text in two ways: keyLines shortens a long line, and FencedLines drops the end of a long list.
+		// keyLines shortens a long line. FencedLines drops the end of a long list, and shortens long runs of backticks.
 		if !line.isCut && isIntactInFence[i] {
 			listed.add(line.keys)
 		}

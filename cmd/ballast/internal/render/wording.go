@@ -19,7 +19,7 @@ import (
 func perSecond(bytes int64) string { return phrase.Bytes(bytes) + "/s" }
 
 // formatSeconds returns a duration in its two largest units, such as "5h20m". Days are used from 48 hours on, as in
-// "2d3h". Shorter durations start from the text of time.Duration, such as "5h20m0s".
+// "2d3h".
 func formatSeconds(n int64) string {
 	d := time.Duration(n) * time.Second
 	words := d.String()
@@ -170,7 +170,7 @@ func moveChange(adding, removing []state.BrokerID) string {
 // initiator names who started a move or set a throttle. The argument ours means that the journal records it.
 //
 // The argument knowsOwnMoves means that the journal is complete, so anything else is the work of another tool. It is
-// false if a local file stands in for the journal's topic, as during an outage.
+// false if the journal cannot be read, or if a local file stands in for the journal's topic, as during an outage.
 func initiator(ours, knowsOwnMoves bool) string {
 	switch {
 	case ours:

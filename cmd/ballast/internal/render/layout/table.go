@@ -95,7 +95,6 @@ func (t *Writer) Table(indent string, table Table) {
 	}
 }
 
-// columnGap separates two columns.
 const columnGap = "  "
 
 // alignCells pads the cells of a row to the widths of their columns, and joins them into a line. The argument shown
