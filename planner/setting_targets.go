@@ -77,7 +77,7 @@ func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) 
 		return plans.TopicKey(t.name, plans.FieldReplicationFactor, "").Target()
 	}
 	// For example, the block lowers the factor from 4 to 2 and the min ISR from 3 to 1. Only the factor is targeted.
-	// If declaredMinISR <= factor, it differs from minISR. So the min ISR is not targeted.
+	// If the declared min ISR fits the factor, targeting it as well solves the problem.
 	declaredMinISR, err := strconv.Atoi(block.Config[state.MinISRConfig])
 	if err == nil && declaredMinISR <= factor {
 		return plans.TopicKey(t.name, plans.FieldConfig, state.MinISRConfig).Target()

@@ -87,9 +87,9 @@ func keepInterimLeaders(c *clusterModel, t *topicModel) {
 	}
 }
 
-// mayRequirePlannedLeaders reports whether the configuration may ask for the very leaders that placement has chosen
-// for a topic. Another leader is then no substitute. There are three such cases:
-//   - The plan applies the topic's own rules for replicas or leaders.
+// mayRequirePlannedLeaders reports whether a declaration might have decided a topic's planned leaders. If so, the plan
+// must keep those leaders. There are three such cases:
+//   - The topic's own block can start moves, because the plan applies its rules for replicas or leaders.
 //   - The balance block is in the scope.
 //   - The topic's leaders block has required = true.
 func mayRequirePlannedLeaders(c *clusterModel, t *topicModel) bool {
@@ -237,9 +237,8 @@ func markOwnCordons(c *clusterModel, plan *plans.Plan) {
 	}
 }
 
-// mayBeCordonedDuringRun reports whether a demotion can find a draining broker cordoned. Either the broker is cordoned
-// already, or this plan cordons it. A plan cordons a broker after the demotions, but apply can postpone a demotion and
-// set the cordon first. The run that resumes the plan then finds the cordon in place.
+// mayBeCordonedDuringRun reports whether a draining broker can be cordoned when its demotion starts. Either the broker
+// is cordoned already, or this plan cordons it. The plan's cordon counts, because a postponed demotion runs after it.
 func mayBeCordonedDuringRun(b *brokerModel, row *plans.Broker) bool {
 	planSetsCordon := row.Cordons != nil // With drain = true, the only possible change is a new cordon.
 	return b.Cordoned || planSetsCordon

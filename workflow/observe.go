@@ -146,9 +146,9 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if err := ws.addNeededParts(ctx, snap, extra); err != nil {
 		return ReadError(ctx, err)
 	}
-	// A running apply can have finished a move that snap still shows. As of began, the journal still has that move.
-	// After an error, recorded is empty, but not nil.
-	recorded, journalErr := ws.Journal.ReadAsOf(ctx, began)
+	// Read the journal as it was when the snapshot began. A running apply may since have finished a move that the
+	// snapshot still shows. The latest journal lacks that move, so the move would seem to be another tool's.
+	recorded, journalErr := ws.Journal.ReadAsOf(ctx, began) // After an error, recorded is empty, but not nil.
 	if ctx.Err() != nil {
 		return diag.Interrupted()
 	}

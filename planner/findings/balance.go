@@ -18,7 +18,8 @@ import (
 type Balance struct {
 	// UnknownCapacity are the brokers whose disk capacity is unknown, while that of other brokers is known.
 	UnknownCapacity []state.BrokerID
-	// Unmeasured has at most one entry for disk. It can have two for network if only the incoming traffic is balanced.
+	// Unmeasured lists the partitions whose load is unknown, by measure. Incoming and outgoing traffic share one entry,
+	// unless the plan can balance only one of them.
 	Unmeasured []UnmeasuredLoad
 	// Down and Refilling are the brokers that pause the balance, because they are down or fetch their
 	// replicas again.

@@ -165,13 +165,9 @@ func (m *model) sortBySuccessorRank(p *partition, list []int16) {
 	})
 }
 
-// fixedReorderCost keeps the search from changing many lists for tiny improvements. A list gets new successors only if
-// that lowers the penalty by more than 2.5 times the load of an average partition.
-//
-// As a rough guide, an average partition gets a new successor if that broker has 2 % less load than the old one. A
-// broker's penalty is its relative load to the power of 12 (see failoverLoads.penalty). Near a relative load of 1, the
-// slope of that penalty is 12, and at 0.98 it is about 9.6. So moving a load between two such brokers lowers the
-// penalty by about 2.4 times that load.
+// fixedReorderCost keeps the search from changing many lists for tiny improvements. With this value, an average
+// partition gets a new successor only if that broker has about 2 % less load than the old successor.
+// failoverLoads.costAsPenalty converts the value into the penalty for one change.
 const fixedReorderCost = 2.5
 
 // reorder changes the order of followers even in lists that could stay as they are, if that lowers

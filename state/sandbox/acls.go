@@ -87,9 +87,9 @@ func matchesPattern(f *kmsg.DeleteACLsRequestFilter, acl state.ACL) bool {
 	}
 }
 
-// asksForAccountNames reports whether a request has the special filter UserV2:*, which exists only with the behavior
-// NumberPrincipals. That behavior normally shows the service account User:sa-1 as User:NUMBER. The special filter
-// matches all principals, and shows that account as UserV2:sa-1.
+// asksForAccountNames imitates a hosted service that shows service accounts by number (see NumberPrincipals). On such a
+// service, the filter UserV2:* matches all principals, and shows the accounts by name. The method reports whether a
+// request has that filter.
 func (c *cluster) asksForAccountNames(req *kmsg.DescribeACLsRequest) bool {
 	return c.behaves(NumberPrincipals) && req.Principal != nil && *req.Principal == "UserV2:*"
 }

@@ -31,12 +31,11 @@ type keptSpace struct {
 	emergencies int64 // the part of those bytes that is for copies with IsEmergency
 }
 
-// These two turns come after those of all planned copies. A move between log dirs has logDirMoveTurn, so a planned copy
-// can take the space that is kept for such a move. A copy that tries another log dir than the planned one has
-// unplannedTurn, so it comes after all waiting copies, and after these moves.
 const (
+	// logDirMoveTurn is the turn of a move between log dirs. Such a move gets space after all planned copies.
 	logDirMoveTurn = math.MaxInt - 1
-	unplannedTurn  = math.MaxInt
+	// unplannedTurn is the turn of a copy that tries another log dir than the planned one. It gets space last.
+	unplannedTurn = math.MaxInt
 )
 
 // KeepSpaceFor keeps space in the planned log dirs of waiting copies. It replaces the earlier list, and sorts

@@ -48,9 +48,8 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(planTitle(p)))
 	b.reviewedBlocks(p)
 
-	// A plan from `plan -base` has a Review, which lists the keys that the pull request changes. A key is one declared
-	// value, such as a topic's retention.ms. The sections after that list add only what it does not cover. For any
-	// other plan, the list is empty, so those sections show everything.
+	// For `plan -base`, writeReviewedKeys lists the declared values that the pull request changes. It returns the ACLs
+	// that it has listed, so that they are not shown twice. For any other plan, it writes nothing.
 	listed := b.writeReviewedKeys(p)
 	revocations, grants := accessLists(p)
 	revocations = withoutListed(revocations, listed.revocations)
