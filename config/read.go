@@ -34,7 +34,7 @@ type block struct {
 	// lines records the place of each attribute that was read and is not null. It is also how isSet knows what is set.
 	//
 	// A block shares this map with its inner blocks, and prefix keeps their keys apart. But two inner blocks of the
-	// same type have the same prefix. To tell their attributes apart, give each a map of its own; see useOwnLines.
+	// same type have the same prefix. To distinguish their attributes, give each a separate map; see useOwnLines.
 	lines map[string]diag.Source
 	// failed is true after an error. A block shares it with its inner blocks.
 	failed *bool

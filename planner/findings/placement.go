@@ -127,7 +127,7 @@ type PlacedLogDirs struct {
 
 // PlacedTopic lists the partitions of a topic that still break its rules after the plan.
 //
-// The "leader place" of a topic is where its leaders block wants the leaders: on certain brokers, racks or sites. A
+// The "leader place" of a topic consists of the brokers, racks or sites that its leaders block names. A
 // partition can have its leader there only if it has a replica there.
 type PlacedTopic struct {
 	Name string

@@ -102,7 +102,7 @@ func asPlainUsers(answer []state.ACL) []state.ACL {
 // an ACL without its principal, such as "allow Read on topic orders". If a rule has two numbers in acls and two new
 // names in named, the names replace the numbers. If it has only one new name, the name is added and both numbers stay.
 func withNames(acls, named []state.ACL) []state.ACL {
-	// Count only where the lists differ. An ACL that both lists show stays as it is, even with a number.
+	// Count only the differences between the lists. An ACL that both lists show is kept, even with a number.
 	newNames := state.ACLsWithout(named, acls)
 	numbered := lists.Filter(state.ACLsWithout(acls, named), isNumbered)
 

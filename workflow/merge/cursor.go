@@ -77,7 +77,7 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 		whyWaiting, isWaiting := whyKeyWaits(open.Key, waiting)
 		switch {
 		case isReverted && open.Field == plans.FieldDead:
-			// Nobody wants a replica on a dead broker or disk. So this is no conflict, and the next job moves it again.
+			// A replica on a dead broker or disk is never intended. So this is not a conflict: the next job moves it again.
 			open = leftPending(open, whyReverted)
 		case isReverted:
 			open = hold(open, journal.CauseConflict, whyReverted)

@@ -270,7 +270,7 @@ func listEntries(list string) []string { return lists.Map(strings.Split(list, ",
 // repairs. So t.listed has only repairs, and the caller has already put their throttles into wanted.
 func (t *throttles) slowForPause(wanted temporary.Wanted) {
 	if t.session.View.MovesUnknown {
-		// The run cannot tell which copies are in progress. So it leaves every setting of the journal as it is, even
+		// The run does not know which copies are in progress. So it leaves every setting of the journal unchanged, even
 		// if wanted already has a value for that setting.
 		for key := range t.session.Recorded.Settings {
 			wanted[key] = temporary.Want{}
