@@ -145,17 +145,23 @@ func (m *model) successorRank(p *partition, b int16) int32 {
 	// A leader rank is an int16, so lagging and offline replicas rank worse than every healthy one.
 	const lagging, offline = 1 << 16, 1 << 17
 	rank := int32(m.leaderRank(p.topic, b))
-	leadsNow, preferredLeader := b == p.Leader, p.leader
 	switch {
 	case !m.Brokers[b].Alive || has(p.Offline, b):
 		return offline
 	case has(p.OutOfISR, b):
 		return lagging + rank
-	case leadsNow && !m.Brokers[preferredLeader].Alive:
+	case m.hasTakenOver(p, b):
 		return 0
 	default:
 		return 1 + rank // Rank 0 is reserved for the case above.
 	}
+}
+
+// hasTakenOver reports whether broker b leads a partition because the preferred leader is down.
+func (m *model) hasTakenOver(p *partition, b int16) bool {
+	liveLeader := p.Leader
+	preferredLeader := p.leader
+	return b == liveLeader && !m.Brokers[preferredLeader].Alive
 }
 
 // sortBySuccessorRank sorts the followers of a list by successorRank.

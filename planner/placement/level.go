@@ -56,6 +56,9 @@ func (m *model) levelReplicas() {
 		move: func(c openChoice, to int16) { m.assign(c.partition, slices.Index(c.brokers, *c.broker), to) },
 	})
 	l.level(choices)
+	if l.evenOutDrops(choices) {
+		l.level(choices) // evenOutDrops ignores bytes and traffic.
+	}
 	l.spareFullerDisks(choices)
 }
 

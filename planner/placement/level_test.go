@@ -138,6 +138,94 @@ func TestALowerReplicationFactorDropsALaggingReplicaOrElseThatOnTheFullerBroker(
 	}
 }
 
+// Each broker can keep 8 replicas, in whatever order the partitions come. From 9, 8 and 7, that can take two
+// exchanges in a row: broker 2 follows broker 0 only in partitions that keep broker 0 as their leader.
+func TestALowerReplicationFactorEndsEvenIfOneBrokerLeadsNothing(t *testing.T) {
+	for seed := range int32(100) {
+		p := newTopicsProblem(3, 3, 1, 0)
+		for _, n := range permutation(12, seed) {
+			leader := int16(n % 2)
+			replicas := []int16{leader, 1 - leader, 2}
+			p.Topics[0].Partitions = append(p.Topics[0].Partitions, Partition{RF: 2, Replicas: replicas, Leader: leader})
+		}
+		solution := Solve(p)
+		if got := replicasOnEach(3, solution.Topics[0].Replicas); !slices.Equal(got, []int{8, 8, 8}) {
+			t.Fatalf("seed %d: the brokers keep %v replicas, want 8 each", seed, got)
+		}
+		if solution.Copies > 0 || solution.LeaderMoves > 0 {
+			t.Fatalf("seed %d: %d copies and %d leader moves, want none", seed, solution.Copies, solution.LeaderMoves)
+		}
+	}
+}
+
+// The factor falls from 3 to 2. A partition keeps its leader, so it has two choices, and all can be tried.
+func TestNoOtherChoiceOfDroppedReplicasIsMoreEven(t *testing.T) {
+	const brokers, partitions = 6, 10
+	skew := func(lists [][]int16) (sum int) {
+		for _, n := range replicasOnEach(brokers, lists) {
+			sum += n * n
+		}
+		return sum
+	}
+	for seed := range int32(200) {
+		p := newTopicsProblem(brokers, 0, 1, 0)
+		topic := &p.Topics[0]
+		for i := range int32(partitions) {
+			order := permutation(brokers, seed*partitions+i)
+			replicas := []int16{int16(order[0]), int16(order[1]), int16(order[2])}
+			topic.Partitions = append(topic.Partitions,
+				Partition{RF: 2, Replicas: replicas, Leader: replicas[0], Size: int64(order[3]) * 1e9})
+		}
+		got := Solve(p).Topics[0].Replicas
+		for choices := range 1 << partitions {
+			var other [][]int16
+			for i, part := range topic.Partitions {
+				keptFollower := 1 + choices>>i&1
+				other = append(other, []int16{part.Leader, part.Replicas[keptFollower]})
+			}
+			if skew(other) < skew(got) {
+				t.Fatalf("seed %d: it ends on %v, but %v is more even", seed, got, other)
+			}
+		}
+	}
+}
+
+// The factor falls from 5 to 3, in three racks. Two exchanges in one partition must not empty a rack together.
+func TestDroppingSeveralReplicasKeepsAllRacks(t *testing.T) {
+	const brokers, racks, partitions = 6, 3, 9
+	for seed := range int32(200) {
+		p := newTopicsProblem(brokers, racks, 1, 0)
+		for i := range int32(partitions) {
+			var replicas []int16
+			for _, b := range permutation(brokers, seed*partitions+i)[:5] {
+				replicas = append(replicas, int16(b))
+			}
+			p.Topics[0].Partitions = append(p.Topics[0].Partitions, Partition{RF: 3, Replicas: replicas, Leader: replicas[0]})
+		}
+		solution := Solve(p)
+		for _, list := range solution.Topics[0].Replicas {
+			used := map[int16]bool{}
+			for _, b := range list {
+				used[b%racks] = true
+			}
+			if len(used) != racks {
+				t.Fatalf("seed %d: a partition ends on %v, want one replica in each rack", seed, list)
+			}
+		}
+		if solution.Copies > 0 {
+			t.Fatalf("seed %d: %d copies, want none", seed, solution.Copies)
+		}
+	}
+}
+
+func replicasOnEach(brokers int, lists [][]int16) []int {
+	counts := make([]int, brokers)
+	for _, b := range slices.Concat(lists...) {
+		counts[b]++
+	}
+	return counts
+}
+
 // The brokers hold very different bytes, which idle topics cannot even out.
 func TestManyNewTopicsKeepTheNumbersOfReplicasEven(t *testing.T) {
 	p := newTopicsProblem(10, 0, 300, 1)

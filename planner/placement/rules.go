@@ -89,6 +89,24 @@ func (m *model) fitsInRack(p *partition, inRack []int16, rack int16) bool {
 	return m.domains.fitsOneMore(p.bounds, len(p.brokers), inRack, rack)
 }
 
+// meetsRules reports whether a partition's brokers are distinct, within its bounds, and include a suitable leader.
+// inDomain is a buffer with one entry for each domain.
+func (m *model) meetsRules(p *partition, inDomain []int16) bool {
+	for i, b := range p.brokers {
+		if has(p.brokers[:i], b) {
+			return false
+		}
+	}
+	m.countByDomain(p, inDomain)
+	for domain, bound := range p.bounds {
+		if !bound.Allows(inDomain[domain]) {
+			return false
+		}
+	}
+	keepsSuitableLeader := p.bestRankOfAll() <= p.neededRank // A lower rank is better.
+	return keepsSuitableLeader
+}
+
 // countByDomain fills the given list with the number of a partition's replicas in each domain.
 func (m *model) countByDomain(p *partition, counts []int16) {
 	clear(counts)

@@ -262,20 +262,7 @@ func (s *spreader) move(slot int32, to int16) {
 
 // isLegal reports whether the partition of a slot still meets its placement rules.
 func (s *spreader) isLegal(slot int32) bool {
-	p := s.partitionAt(slot)
-	for i, b := range p.brokers {
-		if has(p.brokers[:i], b) {
-			return false
-		}
-	}
-	s.countByDomain(p, s.inDomain)
-	for domain, bound := range p.bounds {
-		if !bound.Allows(s.inDomain[domain]) {
-			return false
-		}
-	}
-	keepsSuitableLeader := p.bestRankOfAll() <= p.neededRank // A lower rank is better.
-	return keepsSuitableLeader
+	return s.meetsRules(s.partitionAt(slot), s.inDomain)
 }
 
 // relaxArcs offers each broker the cheapest replica that it can take, as an arc of the flow. Most
