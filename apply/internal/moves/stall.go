@@ -147,11 +147,11 @@ func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
 	}
 	previous := c.backlog
 	backlog := c.total() - c.arrived
-	isFirstSample := previous.at.IsZero()
+	lacksBaseline := previous.bytes <= 0 // This is the first sample, or the size was unknown, or nothing was left.
 	hasRecovered := c.fallsBehind() && backlog < c.backlogToBeat
 	stopsShrinking := !c.fallsBehind() && backlog >= previous.bytes
 	switch {
-	case isFirstSample, backlog <= 0, hasRecovered:
+	case lacksBaseline, backlog <= 0, hasRecovered:
 		c.behindSince = time.Time{}
 	case stopsShrinking:
 		c.behindSince = previous.at

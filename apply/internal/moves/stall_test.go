@@ -1,0 +1,68 @@
+package moves
+
+import (
+	"testing"
+	"time"
+
+	. "ballast/apply/internal/fixture"
+)
+
+// minutesUntilStall copies a partition for two hours, with a stall_timeout of 15m. It returns the minute in which the
+// move stalls, or 0. backlogAt returns the bytes left to copy in a minute, or unknownBytes.
+func minutesUntilStall(t *testing.T, backlogAt func(minute int64) int64) int64 {
+	f := NewFixture(t, movingTo3)
+	k, m := planMove(f, "1,2", "1,3")
+	for minute := range int64(120) {
+		m.advanced = f.View.At
+		m.copies, m.arrived = 1, minute*1000
+		m.remaining.Bytes = unknownBytes
+		if backlog := backlogAt(minute); backlog != unknownBytes {
+			m.remaining.Bytes = m.arrived + backlog
+		}
+		if k.meter.checkStall(m, f.View.Partition(Orders0)) != nil {
+			return minute
+		}
+		f.Advance(time.Minute)
+	}
+	return 0
+}
+
+func TestASizeThatWasUnknownDoesNotMakeACopyFallBehind(t *testing.T) {
+	f := NewFixture(t, movingTo3)
+	k, m := planMove(f, "1,2", "1,3")
+	m.copies = 1
+	for _, size := range []int64{unknownBytes, 5000, 5000} {
+		m.remaining.Bytes = size
+		m.arrived += 100
+		k.meter.checkStall(m, f.View.Partition(Orders0))
+		Expect(t, "the copy falls behind", m.fallsBehind(), false)
+		f.Advance(time.Minute)
+	}
+}
+
+func TestACopyStallsOnlyIfItsBacklogDoesNotShrink(t *testing.T) {
+	// afterFirst returns a backlog that has one value in minute 0, and follows a function from then on.
+	afterFirst := func(first int64, later func(int64) int64) func(int64) int64 {
+		return func(minute int64) int64 {
+			if minute == 0 {
+				return first
+			}
+			return later(minute)
+		}
+	}
+	shrinks := func(minute int64) int64 { return 5000 - 10*minute }
+	hourlyBursts := func(minute int64) int64 { return shrinks(minute) + 1200*(minute/60) }
+	for name, c := range map[string]struct {
+		backlogAt func(minute int64) int64
+		stallsAt  int64
+	}{
+		"shrinks":                       {shrinks, 0},
+		"shrinks after an unknown size": {afterFirst(unknownBytes, shrinks), 0},
+		"grows in hourly bursts":        {hourlyBursts, 89},
+		"stays":                         {func(int64) int64 { return 50 }, 30},
+		"grows":                         {func(minute int64) int64 { return 50 + minute }, 30},
+		"grows with dips":               {func(minute int64) int64 { return 50 + 10*minute + 25*(minute%2) }, 30},
+	} {
+		Expect(t, "the minute of the stall if the backlog "+name, minutesUntilStall(t, c.backlogAt), c.stallsAt)
+	}
+}
