@@ -139,6 +139,45 @@ func TestAPauseAllowsOnlyTheRepairOfRefusedWrites(t *testing.T) {
 	l.expectThrottles(slowedOrders)
 }
 
+func TestASecondPauseNamesARepairThatIsStillSlowed(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, withOverride(liveTopic("orders", 1000*mb, list(1, 3)), state.MinISRConfig, "2"))
+	d := desiredState(100*mb, withMinISR(pinnedTopic("orders", list(1, 5)), "2"))
+	l.once(copying, l.askToStop)
+	l.expectStopped(l.plan(d))
+	l.pause()
+	l.KillBroker(3)
+	l.passTime(time.Minute)
+
+	res := l.pause()
+	l.expectThrottles(slowedOrders)
+	if got := fmt.Sprint(res.Slowed, res.Repairs); got != "[orders-0] [orders-0]" {
+		t.Errorf("slowed copies and repairs = %s, want orders-0 in both", got)
+	}
+	l.expectMessage("Writes to orders-0 fail")
+
+	if res := l.expectDone(nil); res.Elapsed > 60 {
+		t.Errorf("10 s of copying took %.0f s, want at most 60\n%s", res.Elapsed, l.eventLog())
+	}
+}
+
+func TestASecondPauseListsACopyBesideASlowedRepairAsSlowed(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, withOverride(liveTopic("orders", 300*mb, list(1, 3), list(1, 2)), state.MinISRConfig, "2"))
+	d := desiredState(100*mb, withMinISR(pinnedTopic("orders", list(1, 5), list(1, 5)), "2"))
+	d.Apply.MaxBatchPartitions, d.Apply.MaxBatchBytes = 10, 1000*mb
+	l.once(copying, l.askToStop)
+	l.expectStopped(l.plan(d))
+	l.pause()
+	l.KillBroker(3)
+	l.passTime(time.Minute)
+
+	res := l.pause()
+	if got := fmt.Sprint(res.Slowed, res.Shared); got != "[orders-0 orders-1] []" {
+		t.Errorf("slowed copies, and those that keep a shared rate = %s, want both slowed", got)
+	}
+}
+
 func TestAPauseKeepsARateThatOthersDependOn(t *testing.T) {
 	t.Parallel()
 	l, _ := newStoppedLab(t, withOverride(liveTopic("logs", mb, list(2, 5)), state.FollowerList, "*"))

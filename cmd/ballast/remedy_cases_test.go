@@ -332,6 +332,13 @@ var remedyCases = []remedyCase{
 	{purpose: "To end the pause", command: applyAll, hcl: movesOrders, setup: steps(running(exitDone, "pause"))},
 	{purpose: "To end the pause", command: "status", setup: steps(running(exitDone, "pause"))},
 	{purpose: "To end the pause", command: "pause", verify: "status"},
+	{
+		purpose: "To repair at the normal rate", command: "pause", onlyCalm: "a broker is already down",
+		hcl: inOrders("min_insync_replicas = 3"),
+		setup: steps(settingOnTopic("orders", state.MinISRConfig, "3"),
+			stoppedApply, running(exitDone, "pause"), stopping(3), passing(time.Minute)),
+		byHand: steps(unstalling),
+	},
 	{purpose: "To cancel the moves", command: "pause", verify: nothingMoves, setup: steps(stoppedApply)},
 	{
 		purpose: "To try again", command: "pause",

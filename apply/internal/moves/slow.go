@@ -11,7 +11,9 @@ import (
 	"ballast/apply/internal/settings"
 	"ballast/apply/internal/step"
 	"ballast/apply/temporary"
+	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -37,7 +39,8 @@ const slowedRate = 100_000
 type Slowdown struct {
 	// Slowed has ballast's moves that run at the lowest rate, also those between log dirs.
 	Slowed []state.TopicPartition `json:"slowed,omitempty"`
-	// Repairs lists the moves that keep their rate, because their partitions refuse writes.
+	// Repairs lists the moves that keep their rate, because their partitions refuse writes. If an earlier pause has
+	// slowed such a move, it is also in Slowed.
 	Repairs []state.TopicPartition `json:"repairs,omitempty"`
 	// Shared lists the moves that keep their rate, because a receiver also copies a repair, or has a throttled replica
 	// that is not in the journal. Kafka has one rate per broker, so that repair or replica would be slowed too.
@@ -62,6 +65,7 @@ func Slow(s *session.Session, job *step.Job, tempSettings *settings.Settings) (S
 	}
 	pause := &pauseThrottles{session: s, job: job, settings: tempSettings}
 	slowdown := pause.slowCopies(wanted, nil)
+	pause.addAlreadySlowed(&slowdown)
 	for tp, p := range s.View.Partitions {
 		if p.InFlight() && !s.Recorded.OwnsMove(tp, p.Target()) {
 			slowdown.Others = append(slowdown.Others, tp)
@@ -137,6 +141,41 @@ func (pt *pauseThrottles) slowCopies(
 		result.Slowed = append(result.Slowed, tp)
 	}
 	return result
+}
+
+// addAlreadySlowed lists a copy as slowed if the rate that it keeps is that of an earlier pause.
+func (pt *pauseThrottles) addAlreadySlowed(slowdown *Slowdown) {
+	slowedRepairs := lists.Filter(slowdown.Repairs, pt.isAlreadySlowed)
+	slowedShared := lists.Filter(slowdown.Shared, pt.isAlreadySlowed)
+	slowdown.Slowed = slices.Concat(slowdown.Slowed, slowedRepairs, slowedShared)
+	slowdown.Shared = slices.DeleteFunc(slowdown.Shared, pt.isAlreadySlowed)
+	if len(slowedRepairs) > 0 {
+		pt.warnOfSlowedRepairs(slowedRepairs)
+	}
+}
+
+// warnOfSlowedRepairs warns of the copies that an earlier pause has slowed, and that have become repairs since. Only a
+// run can speed them up. The command pause has no throttle to give to a repair, and does not watch the write delay.
+func (pt *pauseThrottles) warnOfSlowedRepairs(slowed []state.TopicPartition) {
+	var remedies []diag.Remedy
+	if next := pt.session.Recorded.NextCommand(pt.session.View.Snapshot); next != nil {
+		remedies = append(remedies, diag.Remedy{Purpose: "To repair at the normal rate", Command: next})
+	}
+	pt.session.Advise(fmt.Sprintf("Writes to %s fail, and an earlier pause slows the repair until the next apply",
+		phrase.List("%s", slowed)), remedies...)
+}
+
+// isAlreadySlowed reports whether a partition's copy had the throttle of a pause at the start of the command.
+func (pt *pauseThrottles) isAlreadySlowed(tp state.TopicPartition) bool {
+	topic := pt.job.Initial.Topic(tp.Topic)
+	if topic == nil {
+		return false
+	}
+	entries := listEntries(topic.Config[state.FollowerList].Value)
+	return slices.ContainsFunc(ownReceivers(pt.session, tp), func(id state.BrokerID) bool {
+		isListed := slices.Contains(entries, listEntry(tp.Partition, id))
+		return isListed && isLeftByPause(pt.session, pt.job, temporary.BrokerKey(id, state.FollowerRate))
+	})
 }
 
 // wouldSlowOthers reports whether slowedRate on a copy's receivers would also slow a repair, or a replica that somebody

@@ -7,6 +7,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -26,7 +27,7 @@ func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout
 		}
 		writeMoves("slowed, but not stopped", r.Slowed)
 		// A repair is a move of a partition that refuses producers' writes until the copy is done.
-		writeMoves("not slowed, because writes fail until the copy ends", r.Repairs)
+		writeMoves("not slowed, because writes fail until the copy ends", movesWithout(r.Repairs, r.Slowed))
 		writeMoves("not slowed, because a repair or another replica uses the same throttle", r.Shared)
 		writeMoves("not in the journal, and left alone", r.Others)
 		writeReason(t, r.Reason)
@@ -36,11 +37,18 @@ func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout
 			t.Command("To try again", phrase.PauseCommand)
 		}
 		// Repairs alone are no reason to suggest a cancel, because producers are waiting for those copies.
-		if hasFailed || len(r.Slowed)+len(r.Shared) > 0 {
+		slowedOthers := movesWithout(r.Slowed, r.Repairs)
+		if hasFailed || len(slowedOthers)+len(r.Shared) > 0 {
 			t.Command("To cancel the moves", phrase.CancelCommand)
 		}
 		t.Command("To end the pause", phrase.UnpauseCommand)
 	})
+}
+
+// movesWithout returns the moves that are not excluded.
+func movesWithout(moves, excluded []state.TopicPartition) []state.TopicPartition {
+	isExcluded := lists.Set(excluded)
+	return lists.Filter(moves, func(tp state.TopicPartition) bool { return !isExcluded[tp] })
 }
 
 // UnpauseResult writes which pause has ended, and how to continue.
