@@ -34,15 +34,17 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 		if err != nil || other == nil { // If only one broker answers, there is nothing to compare.
 			return s, err
 		}
-		place := firstDifference(s, other, moves)
+		place := firstDifference(s, other, moves, sameReplicasAndLeader)
 		if place == "" {
 			return s, nil
 		}
 		// If leaders change all the time, no two answers are ever equal. A stale broker usually
 		// differs in the same place each time, so accept the answer once the brokers have differed
-		// in three different places. This can miss a stale broker while other partitions keep changing.
+		// in three different places. That can miss a stale leader, but all else must be equal.
 		placesThatDiffered[place] = true
-		if len(placesThatDiffered) >= 3 {
+		if beyondLeaders := firstDifference(s, other, moves, sameReplicas); beyondLeaders != "" {
+			place = beyondLeaders
+		} else if len(placesThatDiffered) >= 3 {
 			return s, nil
 		}
 		if took := time.Since(began); took > agreementTimeout {
@@ -202,7 +204,9 @@ func (c *Client) partitionsAgree(ctx context.Context, topics []string) bool {
 		return false
 	}
 	shown = slices.DeleteFunc(shown, func(s *state.Snapshot) bool { return s == nil })
-	return lists.All(shown, func(s *state.Snapshot) bool { return firstDifference(shown[0], s, nil) == "" })
+	return lists.All(shown, func(s *state.Snapshot) bool {
+		return firstDifference(shown[0], s, nil, sameReplicasAndLeader) == ""
+	})
 }
 
 // overridesAgree reports whether all brokers that answer show the same config overrides for the
@@ -229,10 +233,19 @@ func sameOverrides(a, b configResult) bool {
 	return maps.Equal(first.Overrides(), second.Overrides())
 }
 
-// firstDifference names the first place where two answers differ in brokers, topics, replicas or
-// leaders, or returns "". It skips moving partitions, because their replicas are taken from the
+// partitionComparer reports whether two answers about a partition count as equal.
+type partitionComparer func(a, b *state.Partition) bool
+
+func sameReplicas(a, b *state.Partition) bool { return slices.Equal(a.Replicas, b.Replicas) }
+
+func sameReplicasAndLeader(a, b *state.Partition) bool {
+	return sameReplicas(a, b) && a.Leader == b.Leader
+}
+
+// firstDifference names the first place where two answers differ in brokers, topics or partitions,
+// or returns "". It skips moving partitions, because their replicas are taken from the
 // controller's list of moves anyway.
-func firstDifference(a, b *state.Snapshot, moves []state.OngoingReassignment) string {
+func firstDifference(a, b *state.Snapshot, moves []state.OngoingReassignment, same partitionComparer) string {
 	sameBroker := func(x, y state.Broker) bool { return x.ID == y.ID && x.Rack == y.Rack }
 	if !slices.EqualFunc(a.Brokers, b.Brokers, sameBroker) {
 		return "the live brokers"
@@ -243,7 +256,7 @@ func firstDifference(a, b *state.Snapshot, moves []state.OngoingReassignment) st
 	}
 	common := min(len(a.Topics), len(b.Topics))
 	for i := range common {
-		if place := topicDifference(&a.Topics[i], &b.Topics[i], moving); place != "" {
+		if place := topicDifference(&a.Topics[i], &b.Topics[i], moving, same); place != "" {
 			return place
 		}
 	}
@@ -254,7 +267,7 @@ func firstDifference(a, b *state.Snapshot, moves []state.OngoingReassignment) st
 	return ""
 }
 
-func topicDifference(a, b *state.Topic, moving map[state.TopicPartition]bool) string {
+func topicDifference(a, b *state.Topic, moving map[state.TopicPartition]bool, same partitionComparer) string {
 	if a.Name != b.Name || a.ID != b.ID || len(a.Partitions) != len(b.Partitions) {
 		// Topics are compared in sorted order. So if the names differ, one broker lacks the topic with the smaller name.
 		return fmt.Sprintf("topic %q", min(a.Name, b.Name))
@@ -262,8 +275,7 @@ func topicDifference(a, b *state.Topic, moving map[state.TopicPartition]bool) st
 	for i := range a.Partitions {
 		p := &a.Partitions[i]
 		other := &b.Partitions[i]
-		same := p.Leader == other.Leader && slices.Equal(p.Replicas, other.Replicas)
-		if !same && !moving[state.TopicPartition{Topic: a.Name, Partition: p.ID}] {
+		if !same(p, other) && !moving[state.TopicPartition{Topic: a.Name, Partition: p.ID}] {
 			return fmt.Sprintf("topic %q, partition %d", a.Name, i)
 		}
 	}

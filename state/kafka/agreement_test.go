@@ -1,6 +1,7 @@
 package kafka_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -167,5 +168,57 @@ func TestASlowAnswerIsKeptIfTheSecondOpinionTimesOut(t *testing.T) {
 		s.InjectFault(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{2}, Delay: time.Hour})
 		_, err := dial(t, options).Snapshot(t.Context())
 		must(t, err)
+	})
+}
+
+// churnLeaders makes two brokers always differ in a leader of the first topic, each time in another partition.
+func churnLeaders() sandbox.Fault {
+	answers := 0
+	f := rewrite(func(r *kmsg.MetadataResponse) {
+		answers++
+		r.Topics = slices.Clone(r.Topics)
+		partitions := slices.Clone(r.Topics[0].Partitions)
+		p := &partitions[answers%len(partitions)]
+		p.Leader = p.Replicas[1]
+		r.Topics[0].Partitions = partitions
+	})
+	f.Only = asksForAllTopics
+	return f
+}
+
+func TestLeaderChurnDoesNotHideAStaleBroker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := sandbox.Empty(6, 3)
+		topics([]string{"a"}, 50)(cluster)
+		s, options := startInMemory(t, cluster)
+		must(t, s.DelayMetadata(2, time.Hour))
+		c := dial(t, options)
+		_, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("later")})
+		must(t, err)
+		s.InjectFault(churnLeaders())
+		// The client chooses brokers at random, so one read would not be enough.
+		for range 100 {
+			snap, err := c.Snapshot(t.Context())
+			must(t, err)
+			if snap.Topic("later") == nil && len(snap.Unread) == 0 {
+				t.Fatal("the snapshot is stale, and does not say so")
+			}
+		}
+	})
+}
+
+func TestLeaderChurnAloneDoesNotHoldUpASnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := sandbox.Empty(6, 3)
+		topics([]string{"a"}, 50)(cluster)
+		s, options := startInMemory(t, cluster)
+		c := dial(t, options)
+		s.InjectFault(churnLeaders())
+		began := time.Now()
+		snap, err := c.Snapshot(t.Context())
+		must(t, err)
+		if took := time.Since(began); took > time.Second || len(snap.Unread) > 0 {
+			t.Errorf("took %s and left %v unread, want a whole snapshot within a second", took, snap.Unread)
+		}
 	})
 }
