@@ -60,8 +60,8 @@ type sightings struct {
 	behind []state.BrokerID
 	// behindAsOf is when behind was last replaced.
 	behindAsOf time.Time
-	// isDisputed means that the brokers' last answers about the task's topic differed from each other.
-	isDisputed bool
+	// dissenters lists the brokers that contradict the view, if the brokers disagree about the task's topic.
+	dissenters []state.BrokerID
 }
 
 func newLagWatch(s *session.Session, job *step.Job) *lagWatch {
@@ -221,15 +221,29 @@ func (w *lagWatch) askBrokers() {
 	}
 	metadata := w.readUnlessSilent(topicsByBroker)
 	for t, brokers := range brokersByTask {
-		answering := lists.Filter(brokers, func(id state.BrokerID) bool { return metadata[id] != nil })
-		w.watched[t].isDisputed = slices.ContainsFunc(answering, func(id state.BrokerID) bool {
-			return !showSame(t, metadata[id], metadata[answering[0]])
-		})
+		w.watched[t].dissenters = w.dissentersOf(t, brokers, metadata)
 		// Only a Placer can find its write in the metadata. Other kinds can pass their answers to watch, from Kind.Check.
 		if kind, isPlacer := t.Kind.(step.Placer); isPlacer && t.Status == step.Submitted {
 			w.note(t, w.answersOf(t, kind, brokers, metadata))
 		}
 	}
+}
+
+// dissentersOf returns the asked brokers that contradict both the view and another broker about a task. metadata has
+// an entry for each broker that has answered. An asked dissenter stays one while it gives no answer.
+func (w *lagWatch) dissentersOf(
+	t *step.Task, asked []state.BrokerID, metadata map[state.BrokerID]*state.Snapshot,
+) []state.BrokerID {
+	answering := lists.Filter(asked, func(id state.BrokerID) bool { return metadata[id] != nil })
+	answersDiffer := slices.ContainsFunc(answering, func(id state.BrokerID) bool {
+		return !showSame(t, metadata[id], metadata[answering[0]])
+	})
+	return lists.Filter(asked, func(id state.BrokerID) bool {
+		if metadata[id] == nil {
+			return slices.Contains(w.watched[t].dissenters, id)
+		}
+		return answersDiffer && !showSame(t, metadata[id], w.session.View.Snapshot)
+	})
 }
 
 // answersOf returns which of the asked brokers show the write of a task. metadata has an entry for each broker that

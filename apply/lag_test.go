@@ -376,3 +376,78 @@ func TestAMoveThatNeverReachedKafkaHoldsADemotionOnlyForSeconds(t *testing.T) {
 		}
 	})
 }
+
+// withDispute runs a test with a plan that moves first-0, and second-0 a minute later. Five seconds into the run, the
+// view and all brokers but broker 4 begin to show other replicas of second-0. endDispute ends that.
+func withDispute(t *testing.T, test func(l *lab, p *plans.Plan, endDispute func())) {
+	topics := []state.Topic{liveTopic("first", 10*mb, list(1)), liveTopic("second", 10*mb, list(2))}
+	withLag(t, 0, topics, func(l *lab) {
+		d := desiredState(0, pinnedTopic("first", list(5)), pinnedTopic("second", list(6)))
+		d.Apply.Elections = config.Elections{Count: 1, Every: 60}
+		ofView := sandbox.Fault{Key: kmsg.Metadata.Int16(), Rewrite: showSecondOnTwoBrokers}
+		ofView.Only = func(r kmsg.Request) bool { return !asksAboutSecond(r) }
+		ofBrokers := sandbox.Fault{Key: kmsg.Metadata.Int16(), Rewrite: showSecondOnTwoBrokers}
+		ofBrokers.Only = asksAboutSecond
+		ofBrokers.Brokers = list(1, 2, 3, 5, 6)
+		var correctView, correctBrokers func()
+		l.after(5*time.Second, func() {
+			correctView = l.InjectFault(ofView)
+			correctBrokers = l.InjectFault(ofBrokers)
+		})
+		test(l, l.plan(d), func() {
+			correctView()
+			correctBrokers()
+		})
+	})
+}
+
+func showSecondOnTwoBrokers(r kmsg.Response) {
+	answer := r.(*kmsg.MetadataResponse)
+	answer.Topics = slices.Clone(answer.Topics)
+	for i, topic := range answer.Topics {
+		if *topic.Topic == "second" {
+			answer.Topics[i].Partitions = slices.Clone(topic.Partitions)
+			answer.Topics[i].Partitions[0].Replicas = []int32{2, 3}
+		}
+	}
+}
+
+func asksAboutSecond(r kmsg.Request) bool {
+	topics := r.(*kmsg.MetadataRequest).Topics
+	return len(topics) == 1 && *topics[0].Topic == "second"
+}
+
+// hangAboutSecond makes a broker leave all questions about the topic "second" unanswered.
+func (l *lab) hangAboutSecond(id state.BrokerID) {
+	l.InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), Only: asksAboutSecond, Brokers: list(id), Delay: time.Hour})
+}
+
+func TestADisputeGoesOnWhileTheDissenterIsSilent(t *testing.T) {
+	withDispute(t, func(l *lab, p *plans.Plan, endDispute func()) {
+		l.after(25*time.Second, func() { l.hangAboutSecond(4) })
+		l.after(longLag, endDispute)
+		l.expectDone(p)
+		l.expectMessage(`the same state of topic "second"`)
+	})
+}
+
+func TestASilentDissenterHoldsATaskOnlyForAWhile(t *testing.T) {
+	withDispute(t, func(l *lab, p *plans.Plan, _ func()) {
+		l.after(25*time.Second, func() { l.hangAboutSecond(4) })
+		if res := l.expectStopped(p); res.Elapsed < 120 || res.Elapsed > 150 {
+			l.Errorf("took %.0f s, want about two minutes\n%s", res.Elapsed, l.eventLog())
+		}
+		l.expectMessage("its replicas are now [2 3]")
+	})
+}
+
+func TestADisputeEndsOnceTheDissenterIsDownThoughAnotherBrokerHangs(t *testing.T) {
+	withDispute(t, func(l *lab, p *plans.Plan, _ func()) {
+		l.after(20*time.Second, func() { l.hangAboutSecond(3) })
+		l.after(30*time.Second, func() { l.must(l.StopBroker(4)) })
+		if res := l.expectStopped(p); res.Elapsed < 30 || res.Elapsed > 60 {
+			l.Errorf("took %.0f s, want an end soon after broker 4 stops\n%s", res.Elapsed, l.eventLog())
+		}
+		l.expectMessage("its replicas are now [2 3]")
+	})
+}

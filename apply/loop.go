@@ -328,7 +328,8 @@ func (l *loop) awaitAgreement(t *step.Task, seen step.Observation) {
 	if !isPastGracePeriod {
 		return
 	}
-	if sighted.isDisputed && !l.lag.isOverdue(t.MismatchSince) {
+	isDisputed := len(sighted.dissenters) > 0
+	if isDisputed && !l.lag.isOverdue(t.MismatchSince) {
 		t.WaitFor(event.MetadataBlocker(nil, fmt.Sprintf("the same state of topic %q", t.Topic)), l.session.View.At)
 		return
 	}
