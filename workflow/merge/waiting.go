@@ -2,6 +2,7 @@ package merge
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -74,19 +75,46 @@ func (c *change) mayHaveMovedIntoBrokenBlock(latest *Version, teamBlock, topBloc
 		return false
 	}
 	// Any error in a team's folder can make the team's block unreadable. An unrelated error must not delay a
-	// revocation. So look for signs of a move: the team's files have changed, and they name the principal.
+	// revocation. So look for signs of a move: the team's files have changed, and they may name the principal.
 	mayHaveChanged := c.oldVersion == nil || c.oldVersion.folders[teamBlock.Team] != latest.folders[teamBlock.Team]
-	return mayHaveChanged && latest.mentions(teamBlock)
+	return mayHaveChanged && latest.mayName(teamBlock)
 }
 
-// mentions reports whether the name of g's principal appears anywhere in the files of g's team. It
-// searches the text, because the files cannot be evaluated. So it misses a computed name. Waiting for
-// every name that could be computed would let a team's unrelated error delay a revocation.
-func (v *Version) mentions(g config.Grantee) bool {
+// mayName reports whether the files of g's team may name g's principal: they contain the name anywhere, or they
+// compute the name of some principal. It searches the text, because the files cannot be evaluated.
+//
+// Counting computed names gives a team no new way to delay a revocation. The name in a comment has the same effect.
+func (v *Version) mayName(g config.Grantee) bool {
 	folder := (&config.Team{Name: g.Team}).Folder()
 	return slices.ContainsFunc(v.Desired.Files, func(name string) bool {
-		return strings.HasPrefix(name, folder) && bytes.Contains(v.Text(name), []byte(g.Principal))
+		if !strings.HasPrefix(name, folder) {
+			return false
+		}
+		text := v.Text(name)
+		return bytes.Contains(text, []byte(g.Principal)) || computesPrincipalName(text)
 	})
+}
+
+var (
+	// blockHeader matches the first line of a block that can have the attribute name, and captures the block's type.
+	blockHeader = regexp.MustCompile(`^\s*(principal|topic|absent_topic)\s+["\w]`)
+	// computedName matches name = local.app and name = "User:${each.key}", but not name = "User:app".
+	computedName = regexp.MustCompile(`\bname\s*=\s*([^"\s]|"[^"]*[$%]\{)`)
+)
+
+// computesPrincipalName reports whether a file seems to have a principal block whose name is an expression. The file
+// can have syntax errors.
+func computesPrincipalName(text []byte) bool {
+	isInPrincipal := false
+	for line := range bytes.Lines(text) {
+		if header := blockHeader.FindSubmatch(line); header != nil {
+			isInPrincipal = string(header[1]) == "principal"
+		}
+		if isInPrincipal && computedName.Match(line) {
+			return true
+		}
+	}
+	return false
 }
 
 // withholdIfOldValueUnknown keeps a change from being written if its old declaration has errors in every version.

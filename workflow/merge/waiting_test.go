@@ -74,6 +74,37 @@ func TestNoValueIsWrittenFromAnEarlierCommit(t *testing.T) {
 	}
 }
 
+func TestAGrantStaysIfABrokenFolderMayComputeItsPrincipal(t *testing.T) {
+	const (
+		folder  = "---\n" // begins the folder of team t
+		typo    = "{"
+		reads   = `principal "User:app" { reads = ["t1"] }` + "\n"
+		topics  = "topic \"each\" {\n for_each = [\"t2\"]\n name = each.key\n}\n"
+		forEach = "for_each = [\"app\"]\n name = \"User:${each.key}\""
+		local   = `locals { app = format("User:%s", "app") }` + "\n"
+	)
+	block := func(naming string) string { return "principal \"p\" {\n " + naming + "\n reads = [\"t1\"]\n}\n" }
+	wrongBlock := strings.Replace(block(forEach), `["t1"]`, "1", 1)
+	for name, test := range map[string]struct {
+		commits          []string
+		written, waiting string
+	}{
+		"it moves into a for_each": {[]string{reads + folder, folder + block(forEach) + typo}, "", "app Read t1"},
+		"its name is a local":      {[]string{reads + folder, local + folder + block("name = local.app") + typo}, "", "app Read t1"},
+		"only its block is wrong":  {[]string{reads + folder, folder + wrongBlock}, "", "app Read t1"},
+		"the fix lacks the grant":  {[]string{reads + folder, folder + block(forEach) + typo, folder}, "app Read t1", ""},
+
+		"only topics are computed": {[]string{reads + folder, folder + topics + block("") + topics + typo}, "app Read t1", ""},
+		"the name is another":      {[]string{reads + folder, folder + block(`name = "User:other"`) + typo}, "app Read t1", ""},
+		"the folder is unchanged":  {[]string{reads + folder, reads + folder + wrongBlock + typo, folder + wrongBlock + typo}, "app Read t1", ""},
+		"the topic is not its own": {[]string{strings.Replace(reads, "t1", "a", 1) + folder, folder + block(forEach) + typo}, "app Read a", ""},
+	} {
+		written, waiting := decideOver(t, acceptAll, test.commits...)
+		expectEqual(t, name+": written", written, test.written)
+		expectEqual(t, name+": waiting", waiting, test.waiting)
+	}
+}
+
 // refusingUser returns a planner that refuses all changes of a user's ACLs.
 func refusingUser(user string) Planner {
 	return func(_ *config.Desired, scope plans.Scope) *plans.Plan {
