@@ -301,11 +301,16 @@ func (ws *workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 		return nil, ReadError(ctx, err)
 	}
 	ws.Client.AddFixedOverrides(ctx, snap)
-	if isNew {
-		// A new cluster has no journal yet.
+	switch {
+	case !isNew:
+		err = ws.openJournal(ctx, nil)
+	case snap.Topic(config.DefaultJournalTopic) != nil:
+		// These files have no journal for the cluster yet, but another checkout can be applying a plan to it.
+		err = ws.openDefaultJournal(ctx)
+	default:
 		return snap, nil
 	}
-	if err := ws.openJournal(ctx, nil); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	recorded, err := ws.Journal.ReadAsOf(ctx, began) // With an error, recorded is empty, but not nil.

@@ -76,6 +76,17 @@ func (ws *workspace) openTopicJournal(ctx context.Context, p *plans.Plan) error 
 	return nil
 }
 
+// openDefaultJournal opens the journal in the default topic, to read what other configurations have recorded. Its
+// errors have no advice, because this configuration does not use that journal.
+func (ws *workspace) openDefaultJournal(ctx context.Context) error {
+	log, err := ws.Client.OpenLog(ctx, kafka.LogOptions{Topic: config.DefaultJournalTopic})
+	if err != nil {
+		return err
+	}
+	ws.setJournal(log)
+	return nil
+}
+
 func (ws *workspace) openLocalJournal(dir string) error {
 	// Taking the lock would create a missing directory, and hide a typo in its name.
 	if _, err := os.Stat(dir); err != nil {
