@@ -32,6 +32,7 @@ func TestWhenADiskIsFull(t *testing.T) {
 	const never, capped = -1, "retention.bytes 10 segment.bytes 500"
 	hasDeleted := func(p *Partition) { p.Offsets.Earliest = 5 }
 	current := func(rate int64) func(*Partition) { return func(p *Partition) { p.CurrentWriteRate = KnownRate(rate) } }
+	idleUntilNow := func(p *Partition) { p.WriteRate, p.CurrentWriteRate = KnownRate(0), KnownRate(40) }
 	arrives := func(p *Partition) {
 		p.Replicas, p.ISR, p.Adding, p.Copied = []BrokerID{2, 1}, []BrokerID{2}, []BrokerID{1}, map[BrokerID]int64{1: 30}
 	}
@@ -51,6 +52,7 @@ func TestWhenADiskIsFull(t *testing.T) {
 		"a copy still lacks 70 bytes":    {[]Topic{writtenTopic("a", "", arrives)}, 530},
 		"a surge":                        {[]Topic{writtenTopic("a", "", current(40))}, 15},
 		"a surge within the limit":       {[]Topic{writtenTopic("a", capped, current(40))}, never},
+		"first segments surge together":  {[]Topic{writtenTopic("a", capped, idleUntilNow), writtenTopic("b", capped, idleUntilNow)}, 8},
 		"a surge into a large segment":   {[]Topic{writtenTopic("a", "retention.bytes 10", current(40))}, 15},
 		"a busy hour is not a surge":     {[]Topic{writtenTopic("a", "", current(2))}, 600},
 		"a quiet second is not a relief": {[]Topic{writtenTopic("a", "", current(0))}, 600},
@@ -59,6 +61,41 @@ func TestWhenADiskIsFull(t *testing.T) {
 		got, fills := NewDiskForecast(s, s, nil).Broker(1).FullIn()
 		if fills != (test.seconds != never) || (fills && got != time.Duration(test.seconds)*time.Second) {
 			t.Errorf("%s: FullIn() = %s, %t; want %d seconds", name, got, fills, test.seconds)
+		}
+	}
+}
+
+func TestASurgeNeverMakesADiskLookEmptier(t *testing.T) {
+	for name, test := range map[string]struct {
+		was, now      string
+		earliest      int64
+		period        time.Duration
+		rate, current int64
+	}{
+		"a first segment": {
+			was: "retention.bytes 10 segment.bytes 500", now: "retention.bytes 10 segment.bytes 500",
+			period: Day, rate: 1, current: 40,
+		},
+		"larger segments": {
+			was: "retention.bytes 100 segment.bytes 10", now: "retention.bytes 100 segment.bytes 500",
+			earliest: 5, period: Day, rate: 1, current: 40,
+		},
+		"a current rate below a brief one": {
+			was: "retention.ms 100000 segment.bytes 50", now: "retention.ms 100000 segment.bytes 50",
+			period: time.Minute, rate: 5, current: 1,
+		},
+	} {
+		usedInAYear := func(current Rate) int64 {
+			measure := func(p *Partition) {
+				p.Offsets.Earliest, p.TrafficPeriod = test.earliest, test.period
+				p.WriteRate, p.CurrentWriteRate = KnownRate(test.rate), current
+			}
+			live := withFree600(writtenTopic("a", test.was, measure), writtenTopic("b", test.was, measure))
+			planned := withFree600(writtenTopic("a", test.now, measure), writtenTopic("b", test.now, measure))
+			return NewDiskForecast(live, planned, nil).Broker(1).UsedAt(ForecastPeriod)
+		}
+		if with, without := usedInAYear(KnownRate(test.current)), usedInAYear(unmeasured); with < without {
+			t.Errorf("%s: the disk needs %d bytes with the current rate, but %d without it", name, with, without)
 		}
 	}
 }

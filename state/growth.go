@@ -111,11 +111,11 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 			}
 		case followsRetention:
 			partitions[i] = growthOf(&live.Partitions[i], old, next)
-			partitions[i].addSurge(&live.Partitions[i], next)
+			partitions[i].addSurge(&live.Partitions[i], old, next)
 		case live.Partitions[i].hasMeanRate():
 			// A compacted or purged log has no trend, because ordinary writes need not enlarge it. Only a surge counts, and
 			// it takes a mean rate to tell a surge from ordinary writes.
-			partitions[i].addSurge(&live.Partitions[i], next)
+			partitions[i].addSurge(&live.Partitions[i], old, next)
 		}
 	}
 	return partitions, isChanged
@@ -165,7 +165,7 @@ func growthOf(p *Partition, old, next Retention) growth {
 	// The trend is flat or down. But a low rate can come from a quiet hour, so the trend alone frees no space. The log is
 	// expected to shrink only as far as both the trend and the retention say.
 	size := float64(p.Size.Bytes)
-	changeByRetention := sizeKept(size, old, next) - size
+	changeByRetention := sizeKept(p, old, next) - size
 	return shrinkage(max(g.trend.bytes, changeByRetention)) // Neither is positive, so max is the smaller loss.
 }
 
@@ -178,19 +178,32 @@ func shrinkage(change float64) growth {
 // allows at that rate.
 func steadyGrowth(p *Partition, old, next Retention) growth {
 	size, rate := float64(p.Size.Bytes), float64(p.WriteRate.BytesPerSecond)
+	return growth{trend: ramp{bytes: next.peakAt(rate) - size, rate: rate}, isCyclic: isCyclicAt(rate, p, old, next)}
+}
+
+// isCyclicAt reports whether a log grows only in cycles at a write rate. See growth.isCyclic.
+func isCyclicAt(rate float64, p *Partition, old, next Retention) bool {
+	size := float64(p.Size.Bytes)
 	isFirstSegment := p.Offsets != nil && p.Offsets.Earliest == 0 && size < next.Segment.Bytes
 	segmentsGrow := next.Segment.BytesAt(rate) > old.Segment.BytesAt(rate)
 	isNearLimit := size >= nearLimit*next.Local.BytesAt(rate)
 	// Even near the limit, the growth is lasting while the log fills its first segment, or if segments get larger.
-	isCyclic := isNearLimit && !isFirstSegment && !segmentsGrow
-	return growth{trend: ramp{bytes: next.peakAt(rate) - size, rate: rate}, isCyclic: isCyclic}
+	return isNearLimit && !isFirstSegment && !segmentsGrow
 }
 
 // sizeKept estimates how many of a log's bytes remain once the next retention replaces the old one. It assumes that
-// the log holds the writes of the whole old retention time, so half the time keeps half the bytes. The estimate is too
-// low for a log that holds a shorter time of writes, such as a log at its size limit.
-func sizeKept(size float64, old, next Retention) float64 {
+// the log holds the writes of the whole old retention time, so half the time keeps half the bytes.
+//
+// A log at its size limit, or one that has never lost a record, may hold a much shorter time of writes. A lower time
+// limit then counts only if the log has a mean rate, against which growthOf checks the estimate.
+func sizeKept(p *Partition, old, next Retention) float64 {
+	size := float64(p.Size.Bytes)
 	kept := min(size, next.peak())
+	hasAllRecords := p.Offsets != nil && p.Offsets.Earliest == 0
+	mayHoldLessTime := hasAllRecords || old.Local.IsReachedBy(p.Size)
+	if mayHoldLessTime && !p.hasMeanRate() {
+		return kept
+	}
 	hadTimeLimit := !math.IsInf(old.Local.Seconds, 1)
 	if hadTimeLimit && next.Local.Seconds < old.Local.Seconds {
 		kept = min(kept, size*next.Local.Seconds/old.Local.Seconds)
@@ -214,11 +227,11 @@ func guessedGrowth(p *Partition, old, next Retention) growth {
 		return growth{trend: ramp{bytes: min(bytes, room), rate: rate}, basis: UnsteadyRates}
 	}
 	hadTimeLimit := old.Local.Seconds > 0 && !math.IsInf(old.Local.Seconds, 1)
-	if !hadTimeLimit {
-		return shrinkage(min(0, room)) // The log shrinks to the next peak, or stays as it is.
+	if !hadTimeLimit || next.Local.Seconds < old.Local.Seconds {
+		return shrinkage(sizeKept(p, old, next) - size)
 	}
 	// Assume that the log holds the writes of the old retention time. For example, 7 GB under a limit of 7 days
-	// imply 1 GB per day. A limit of 10 days then adds 3 GB, and a limit of 5 days removes 2 GB.
+	// imply 1 GB per day. A limit of 10 days then adds 3 GB.
 	impliedRate := size / old.Local.Seconds
 	change := min(bytesOfAddedTime(impliedRate, old, next), room)
 	if change <= 0 {
@@ -255,15 +268,17 @@ func bytesOfAddedTime(rate float64, old, next Retention) float64 {
 //
 // Otherwise it sets g.surge, and also replaces g.isCyclic, which applies to both the trend and the surge. A time limit
 // allows a larger log at a higher rate, so a log that was near its limit may no longer be.
-func (g *growth) addSurge(p *Partition, r Retention) {
+// A lasting trend stays lasting.
+func (g *growth) addSurge(p *Partition, old, next Retention) {
 	if !p.Size.Known || p.writesAtOrdinaryRate() {
 		return
 	}
 	size, rate := float64(p.Size.Bytes), float64(p.CurrentWriteRate.BytesPerSecond)
 	// A rate that was not measured is 0. The peak at that rate is 0 too, which leaves no room.
-	if room := r.peakAt(rate) - size; room > 0 {
+	if room := next.peakAt(rate) - size; room > 0 {
 		g.surge = ramp{bytes: min(room, rate*surgePeriod.Seconds()), rate: rate}
-		g.isCyclic = size >= nearLimit*r.Local.BytesAt(rate)
+		hasLastingTrend := g.trend.bytes > 0 && !g.isCyclic
+		g.isCyclic = !hasLastingTrend && isCyclicAt(rate, p, old, next)
 	}
 }
 

@@ -58,6 +58,29 @@ func TestTheGrowthOfAPartitionOf900Bytes(t *testing.T) {
 	}
 }
 
+func TestHalfTheAgeFreesNothingIfTheLogMayHoldLessTime(t *testing.T) {
+	for name, test := range map[string]struct {
+		rate      Rate
+		period    time.Duration
+		sizeLimit float64
+		earliest  int64
+		want      float64
+	}{
+		"at its time limit":                   {unmeasured, 0, 5000, 5, -450},
+		"at its size limit":                   {unmeasured, 0, 900, 5, 0},
+		"at its size limit, in a quiet spell": {KnownRate(1), time.Minute, 900, 5, 0},
+		"at its size limit, with a mean rate": {KnownRate(12), Day, 900, 5, -300},
+		"with all its records":                {unmeasured, 0, 5000, 0, 0},
+	} {
+		p := &Partition{Size: KnownSize(900), WriteRate: test.rate, TrafficPeriod: test.period}
+		p.Offsets = &Positions{Offsets: Offsets{Earliest: test.earliest, Latest: 9}}
+		got := growthOf(p, keeping(100, test.sizeLimit), keeping(50, test.sizeLimit))
+		if got.trend.bytes != test.want {
+			t.Errorf("%s: the size changes by %g bytes, want %g", name, got.trend.bytes, test.want)
+		}
+	}
+}
+
 func TestABurstCountsOnlyIfItImpliesMoreThanTheLogHolds(t *testing.T) {
 	fromSize := growth{trend: ramp{bytes: 900, rate: 9}, basis: SizesOnly}
 	for rate, want := range map[int64]growth{1: fromSize, 9: fromSize, 10: {trend: ramp{bytes: 1000, rate: 10}, basis: UnsteadyRates}} {
