@@ -67,7 +67,8 @@ func Make(seen Observation, o Options) (*Report, error) {
 	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
 	r.Without = state.NotNil(stopping) // newReport lists only o.WithoutBrokers. This adds the brokers of the racks.
 	r.Warnings = state.NotNil(warnings)
-	r.Removable = r.OK && !c.lacksVoters() && c.stopsOnlyUnusedNodes()
+	knowsVoters := !c.lacksVoters() && !c.mayHideQuorum()
+	r.Removable = r.OK && knowsVoters && c.stopsOnlyUnusedNodes()
 	r.Unread = unread
 	r.Leaders = state.NotNil(c.leaderChanges())
 	c.addTraffic(r)
@@ -468,10 +469,9 @@ func (c checker) needs(u state.Unread) bool {
 	}
 }
 
-// notOffered returns one warning that lists what was not checked because the cluster does not offer it.
-func (c checker) notOffered() []Finding {
+// featuresNotOffered names what the check needs and the cluster does not offer, apart from the KRaft quorum.
+func (c checker) featuresNotOffered() (skipped []string) {
 	s := c.Snapshot
-	var skipped []string
 	skipIf := func(lacks bool, what string) {
 		if lacks {
 			skipped = append(skipped, what)
@@ -481,12 +481,24 @@ func (c checker) notOffered() []Finding {
 	skipIf(s.Lacks(state.ListReassignmentsAPI), "moves in progress")
 	skipIf(s.Lacks(state.DescribeLogDirsAPI), "disks")
 	skipIf(s.LacksConfig(state.MinISRConfig), state.MinISRConfig)
-	lacksOtherFeatures := len(skipped) > 0
+	return skipped
+}
 
-	// A cluster without DescribeQuorum normally uses ZooKeeper, and has no quorum to check. But a cluster that is
-	// hosted, or that also lacks other features, may have a quorum and hide it.
-	mayHideQuorum := c.hosted || lacksOtherFeatures
-	skipIf(s.Lacks(state.DescribeQuorumAPI) && mayHideQuorum, "the KRaft quorum")
+// mayHideQuorum reports whether the cluster may have KRaft voters that it does not show.
+//
+// A cluster without DescribeQuorum normally uses ZooKeeper, and has no quorum to check. But a cluster that is
+// hosted, or that also lacks other features, may have a quorum and hide it.
+func (c checker) mayHideQuorum() bool {
+	lacksOtherFeatures := len(c.featuresNotOffered()) > 0
+	return c.Snapshot.Lacks(state.DescribeQuorumAPI) && (c.hosted || lacksOtherFeatures)
+}
+
+// notOffered returns one warning that lists what was not checked because the cluster does not offer it.
+func (c checker) notOffered() []Finding {
+	skipped := c.featuresNotOffered()
+	if c.mayHideQuorum() {
+		skipped = append(skipped, "the KRaft quorum")
+	}
 	if len(skipped) == 0 {
 		return nil
 	}

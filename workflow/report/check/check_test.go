@@ -289,3 +289,27 @@ func TestANodeIsRemovableOnlyIfTheSnapshotHasTheVoters(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeIsNotRemovableIfTheClusterMayHideItsQuorum(t *testing.T) {
+	lacks := func(api state.API) edit { return func(s *scenario) { s.Snapshot.MarkNotOffered(api) } }
+	noQuorum := lacks(state.DescribeQuorumAPI)
+	for name, test := range map[string]struct {
+		edits     []edit
+		removable bool
+	}{
+		"hosted, and refuses the request": {[]edit{hosted, votersFail(state.ErrClosedOnRequest)}, false},
+		"hosted, and lacks the request":   {[]edit{hosted, noQuorum}, false},
+		"lacks other requests, too":       {[]edit{noQuorum, lacks(state.DescribeLogDirsAPI)}, false},
+		"hosted, and shows its voters":    {[]edit{hosted, voters(true, 7, 8, 9)}, true},
+		"uses ZooKeeper":                  {[]edit{noQuorum}, true},
+	} {
+		s := newScenario()
+		stop(4)(s)
+		for _, change := range test.edits {
+			change(s)
+		}
+		if r, err := check.Make(s.Observation, s.Options); err != nil || !r.OK || r.Removable != test.removable {
+			t.Errorf("%s: got %+v, %v; want ok, and removable: %t", name, r, err, test.removable)
+		}
+	}
+}
