@@ -89,10 +89,18 @@ func writeMetrics(c *cli.Context, r *drift.Report, printed bool) error {
 	file := c.String("metrics")
 	lastSuccess := time.Now()
 	succeeded := printed && !r.Failed()
-	if !succeeded && file != "" {
-		// If the file does not exist, there has been no success yet.
-		metrics, _ := os.ReadFile(file)
-		lastSuccess = drift.LastSuccess(metrics)
+	if !succeeded {
+		lastSuccess = lastSuccessIn(file)
 	}
 	return files.Metrics.Write(c.App.Writer, file, func(w io.Writer) error { return r.WriteMetrics(w, lastSuccess) })
+}
+
+// lastSuccessIn returns the time of the last success in a metrics file, or the zero time if there is none.
+func lastSuccessIn(file string) time.Time {
+	info, err := os.Stat(file)
+	if err != nil || !info.Mode().IsRegular() {
+		return time.Time{} // A pipe or a terminal has no earlier metrics, and reading it would block.
+	}
+	metrics, _ := os.ReadFile(file) // An unreadable file shows no success.
+	return drift.LastSuccess(metrics)
 }
