@@ -20,8 +20,9 @@ func withAllWarnings(d *config.Desired) *config.Desired {
 	return d
 }
 
-// A plan shows a finding that the cluster already has in only two cases: something is broken, or
-// the plan changes the finding's figure.
+// A plan shows a finding that the cluster already has in only three cases: something is broken,
+// the plan changes the finding's figure, or the plan copies data to a disk that is about to fill.
+// TestAPlanNamesADiskThatGetsCopiesAndFillsWithinAnHour checks how soon that disk must fill.
 func TestAPlanRepeatsNoUnchangedFinding(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -38,6 +39,9 @@ func TestAPlanRepeatsNoUnchangedFinding(t *testing.T) {
 			if f.Kind() == diag.Broken || f.Kind() == diag.Ineffective {
 				continue
 			}
+			if f.Code == "disk_will_fill" && copiesToAKnownDisk(p, state.NewDiskForecast(s, s, d.DiskOf)) {
+				continue
+			}
 			for _, shown := range p.Diagnostics {
 				repeats := strings.HasPrefix(shown.Summary+" (", f.Summary+" (") // the old figure follows in brackets
 				if shown.Code == f.Code && shown.Severity == diag.SeverityWarning && (repeats || len(p.Steps) == 0) {
@@ -52,6 +56,19 @@ func TestAPlanRepeatsNoUnchangedFinding(t *testing.T) {
 			}
 		}
 	})
+}
+
+// copiesToAKnownDisk reports whether a plan copies a replica, even an empty one, to a broker that has a forecast.
+func copiesToAKnownDisk(p *plans.Plan, disks *state.DiskForecast) bool {
+	hasForecast := func(id state.BrokerID) bool { return disks.Broker(id) != nil }
+	for _, c := range p.Changes {
+		for _, a := range c.Assignments {
+			if a.Bytes != nil && slices.ContainsFunc(state.Without(a.After, a.Before), hasForecast) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(p.LogDirMoves, func(m plans.LogDirMove) bool { return hasForecast(m.Broker) })
 }
 
 func TestANewNameCannotCollideWithALiveOne(t *testing.T) {
