@@ -99,6 +99,25 @@ func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 	}
 }
 
+func TestACommentCountsOmittedErrorsAsErrors(t *testing.T) {
+	for want, given := range map[string]struct{ errors, warnings int }{
+		"**2 more errors in the details**":                    {markdownNotices + 2, 0},
+		"**1 more error and 3 more warnings in the details**": {markdownNotices + 1, 3},
+		"**1 more warning in the details**":                   {markdownNotices, 1},
+	} {
+		p := planAddingPartitions(1)
+		p.Diagnostics = nil
+		for i := range given.errors + given.warnings {
+			d := diag.Diagnostic{Severity: diag.SeverityWarning, Code: fmt.Sprint("code-", i), Summary: fmt.Sprint(i)}
+			if i < given.errors {
+				d.Severity = diag.SeverityError
+			}
+			p.Diagnostics = append(p.Diagnostics, d)
+		}
+		inOrder(t, comment(t, p), want, "<details>")
+	}
+}
+
 func TestOnlyOneLineOfACommentDependsOnTheTime(t *testing.T) {
 	taken := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	var first string

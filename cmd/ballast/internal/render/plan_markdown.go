@@ -141,7 +141,7 @@ func (b *markdown) reviewedBlocks(p *plans.Plan) {
 func (b *markdown) notices(list []diag.Similar) {
 	for i, d := range list {
 		if i == markdownNotices || b.Len() > markdownHeadBytes+markdownNoticeBytes {
-			b.line("- **%s**", more(len(list)-i, "warning")+" in the details")
+			b.line("- **%s in the details**", moreNotices(list[i:]))
 			b.hasOmittedNotices = true
 			break
 		}
@@ -158,6 +158,14 @@ func (b *markdown) notices(list []diag.Similar) {
 	if len(list) > 0 {
 		b.line("")
 	}
+}
+
+// moreNotices counts the notices that the head has no room for: "2 more errors and 1 more warning".
+func moreNotices(omitted []diag.Similar) string {
+	errors := len(lists.Filter(omitted, func(d diag.Similar) bool { return d.Severity == diag.SeverityError }))
+	warnings := len(omitted) - errors
+	counts := NonEmpty(CountIfAny("%s", errors, "more error"), CountIfAny("%s", warnings, "more warning"))
+	return strings.Join(counts, " and ")
 }
 
 // changeTable writes a table with a row for each group of similar changes to topics.
