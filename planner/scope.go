@@ -168,7 +168,7 @@ func warnPartial(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagno
 	}
 	isUndrained := func(b *brokerModel) bool { return staysUndrained(b, topics) }
 	if undrained := c.brokersWhere(isUndrained); len(undrained) > 0 {
-		detail += fmt.Sprintf("\nThis plan does not drain broker %s.", phrase.List("%d", c.ids(undrained)))
+		detail += fmt.Sprintf("\nThis plan does not drain %s.", phrase.Brokers(c.ids(undrained)))
 	}
 	if len(c.config.Policies) > 0 {
 		detail += "\nYour policy blocks are checked only against this part of the plan."

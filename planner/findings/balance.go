@@ -5,6 +5,8 @@ import (
 	"math"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
@@ -70,7 +72,7 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 	}
 	if ids := b.UnknownCapacity; len(ids) > 0 {
 		example := fmt.Sprintf(`broker "%d" { disk = "4TB" }`, ids[0])
-		add("balance_unknown", "The disk capacity is unknown for broker "+phrase.List("%d", ids),
+		add("balance_unknown", "The disk capacity is unknown for "+phrase.Brokers(ids),
 			"This plan does not balance the disk load. Declare the capacity, for instance: "+example)
 	}
 	for _, load := range b.Unmeasured {
@@ -78,13 +80,15 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 		add("balance_unknown", summary, detail)
 	}
 	if len(b.Down) > 0 {
-		add("balance_paused", fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", b.Down)),
-			"Until the broker is back, ballast only moves data off disks that are nearly full.",
+		isDown := english.PluralWord(len(b.Down), "is down", "are down")
+		isBack := english.PluralWord(len(b.Down), "the broker is back", "the brokers are back")
+		add("balance_paused", fmt.Sprintf("Balance is paused while %s %s", phrase.Brokers(b.Down), isDown),
+			fmt.Sprintf("Until %s, ballast only moves data off disks that are nearly full.", isBack),
 			plans.ReplaceBroker(b.Down[0]))
 	} else if len(b.Refilling) > 0 {
-		summary := fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", b.Refilling))
-		add("balance_paused", summary,
-			"It continues when the broker has fetched its replicas. To wait for that, run `ballast check -wait 1h`.")
+		refills := english.PluralWord(len(b.Refilling), "refills its disks", "refill their disks")
+		add("balance_paused", fmt.Sprintf("Balance is paused while %s %s", phrase.Brokers(b.Refilling), refills),
+			"It continues when the refill is complete. To wait for that, run `ballast check -wait 1h`.")
 	}
 	// Imbalances that get the same summary and advice share one finding. They also have the same obstacle.
 	wordsFor := func(m Imbalance) obstacleWords { return b.describeObstacle(block, m) }

@@ -172,7 +172,7 @@ func unevenLogDirs(p *placedPlan) []Finding {
 	if len(uneven) == 0 {
 		return nil
 	}
-	f := aboutPlan("balance_out_of_reach", "Log dirs stay uneven on broker "+phrase.List("%d", uneven),
+	f := aboutPlan("balance_out_of_reach", "Log dirs stay uneven on "+phrase.Brokers(uneven),
 		"No other move helps within max_copy. "+
 			"Large partitions, undeclared topics and data that is not Kafka's can also prevent it.")
 	f.Source = p.config.Balance.Source
@@ -262,8 +262,8 @@ func smallDomains(p *placedPlan) (found []Finding) {
 		}
 		if ratio, ok := p.requiredLoadRatio(d); ok && ratio > maxRatio {
 			alreadyNamed = append(alreadyNamed, growing...)
-			summary := fmt.Sprintf("Broker %s will hold %.1f times as many replicas as a broker in other %ss",
-				phrase.List("%d", growing), ratio, d.Kind)
+			summary := fmt.Sprintf("%s will hold %.1f times as many replicas as a broker in other %ss",
+				phrase.Capitalize(phrase.Brokers(growing)), ratio, d.Kind)
 			detail := fmt.Sprintf("Rack-aware placement requires %s in %s %q, which has few brokers (brokers in %s). "+
 				"Add brokers to the %s first, or set replicas.racks so that topics avoid it.",
 				phrase.Count(d.RequiredReplicas, "replica"), d.Kind, d.Name, p.BrokersByRack, d.Kind)

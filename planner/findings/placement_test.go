@@ -12,6 +12,22 @@ import (
 	"ballast/state"
 )
 
+func TestBalanceNamesSeveralBrokersInThePlural(t *testing.T) {
+	one, two := []state.BrokerID{1}, []state.BrokerID{1, 2}
+	for want, balance := range map[string]*findings.Balance{
+		"Balance is paused while broker 1 is down":                {Down: one},
+		"Balance is paused while brokers 1, 2 are down":           {Down: two},
+		"Balance is paused while broker 1 refills its disks":      {Refilling: one},
+		"Balance is paused while brokers 1, 2 refill their disks": {Refilling: two},
+		"The disk capacity is unknown for brokers 1, 2":           {UnknownCapacity: two},
+	} {
+		found := findings.DiagnoseBalance(&config.ClusterBalance{}, balance)
+		if len(found) != 1 || found[0].Summary != want {
+			t.Errorf("got %+v, want one finding with the summary %q", found, want)
+		}
+	}
+}
+
 func TestMeasuresWithTheSameObstacleShareAFinding(t *testing.T) {
 	block := &config.ClusterBalance{MaxCopy: new(int64(1_000_000_000)), Source: line(7)}
 	found := findings.DiagnoseBalance(block, &findings.Balance{
