@@ -2,6 +2,7 @@ package credentials
 
 import (
 	"bytes"
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -249,6 +250,28 @@ func TestTokensComeFromClientCredentials(t *testing.T) {
 	}
 	if _, err := login("hunter").Token(t.Context()); err == nil || !strings.Contains(err.Error(), "401") || strings.Contains(err.Error(), "hunter") {
 		t.Errorf("got %v, want an error, %q in the error and no %q in the error", err, "401", "hunter")
+	}
+}
+
+func TestARelativeTokenURLIsFoundNextToTheProperties(t *testing.T) {
+	s := newStores(t)
+	s.put("token", "from-file")
+	for _, url := range []string{"file:token", "file:" + filepath.ToSlash(filepath.Join(s.dir, "token"))} {
+		login := must(s.read(oauthEndpoint+"="+url, oauth+";")).SASL
+		if token, err := login.Token(t.Context()); token != "from-file" {
+			t.Errorf("%s: got %q, %v, want the token from the file", url, token, err)
+		}
+	}
+}
+
+func TestATokenRequestThatTimesOutSaysSo(t *testing.T) {
+	s := newStores(t)
+	login := must(s.read(oauthEndpoint+"=http://127.0.0.1:1/hunter", oauth+`clientId="me" clientSecret="hunter";`)).SASL
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	_, err := login.Token(expired)
+	if err == nil || !strings.Contains(err.Error(), "did not answer in time") || strings.Contains(err.Error(), "hunter") {
+		t.Errorf("got %v, want an error that names the timeout, and shows neither the URL nor the secret", err)
 	}
 }
 

@@ -62,7 +62,7 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 	endpoint, err := url.Parse(p.values[oauthEndpoint])
 	if err == nil && endpoint.Scheme == "file" {
 		// A relative URL such as "file:token" has its path in Opaque.
-		return TokenFile(oauthEndpoint, cmp.Or(endpoint.Path, endpoint.Opaque)), nil
+		return TokenFile(oauthEndpoint, p.path(cmp.Or(endpoint.Path, endpoint.Opaque))), nil
 	}
 	if err != nil || !isHTTP(endpoint) {
 		return nil, invalid(oauthEndpoint, "must be an https, http or file URL for OAUTHBEARER")
@@ -210,6 +210,9 @@ func whyNoToken(err error) string {
 	}
 	if unreachable, ok := errors.AsType[*net.OpError](err); ok {
 		return fmt.Sprintf("cannot be reached: %v", unreachable)
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "did not answer in time. Check that the endpoint is running, and that this machine can reach it"
 	}
 	return "did not return a token. Check the URL"
 }
