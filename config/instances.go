@@ -11,6 +11,7 @@ import (
 	"ballast/config/diag"
 	"ballast/config/internal/budget"
 	"ballast/internal/phrase"
+	"ballast/state"
 )
 
 // This file evaluates the attributes "name" and "for_each". Every block that names something in
@@ -31,6 +32,8 @@ type instance struct {
 	syntax *hcl.Block
 	// ctx includes each.key and each.value if the block has for_each.
 	ctx *hcl.EvalContext
+	// eachKey is each.key. It is set only if the block has a valid for_each.
+	eachKey cty.Value
 }
 
 // instances returns what the blocks of a kind declare in the chosen cluster: one instance for each
@@ -80,7 +83,9 @@ func (l *loader) expandForEach(syntax *hcl.Block, forEach *hclsyntax.Attribute) 
 		if clustersVaryByElement && !l.existsInCluster(syntax, ctx) {
 			continue
 		}
-		all = append(all, l.instanceOf(syntax, ctx))
+		in := l.instanceOf(syntax, ctx)
+		in.eachKey = each.key
+		all = append(all, in)
 	}
 	return all
 }
@@ -113,10 +118,15 @@ func (l *loader) openInstance(in instance) *block {
 // duplicateAdvice returns the detail of the error for an instance that has the same name as an
 // earlier one.
 func (in instance) duplicateAdvice(first instance) string {
-	if first.syntax == in.syntax {
-		return "for_each declares it for several elements. Use each.key in its name."
+	switch {
+	case first.syntax != in.syntax:
+		return fmt.Sprintf("It is already declared at %s. Remove one of the two declarations.", place(first.syntax.DefRange))
+	case first.eachKey.RawEquals(in.eachKey):
+		return "The list in for_each has the same element more than once. Remove the repeated element."
+	case in.syntax.Type == state.Quotas.Block: // A quota is identified by the clients that it selects.
+		return "for_each selects the same clients for several elements. Use each.key in principal, client_id or ip."
 	}
-	return fmt.Sprintf("It is already declared at %s. Remove one of the two declarations.", place(first.syntax.DefRange))
+	return "for_each declares it for several elements. Use each.key in its name."
 }
 
 // forEachElement is each.key and each.value of one instance.
