@@ -17,7 +17,7 @@ func consumersCommand() *cli.Command {
 		UsageText: "ballast consumers [flags] [DIR|PLAN_FILE]",
 		Description: "Predicts the next rebalance of each consumer group that the plan affects. It shows each member's\n" +
 			"partitions, which partitions move, and which members are idle. With a PLAN_FILE, the prediction\n" +
-			"starts from the cluster as it is now.\n\n" +
+			"starts from the cluster's current state.\n\n" +
 			"The prediction follows the assignors of Kafka's Java client. Other clients can differ. For a group\n" +
 			"that uses the new consumer protocol (KIP-848), you must choose an assignor with -assignor.\n\n" +
 			"Examples:\n" +

@@ -37,8 +37,8 @@ func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 				words := plans.ValueWords(change.Entity, v.Name, lowered.value)
 				found = append(found, c.aboutValue("limits_ballast", change.Entity, v.Name,
 					fmt.Sprintf("%s = %s also limits ballast", v.Name, words),
-					"Its requests can then time out, also those that would undo this change. Use a higher value"+
-						sentenceIf(change.Kind() == state.Quotas, ", or give ballast a higher quota of its own")+"."))
+					"Its requests can then time out, including those that would undo this change. Use a higher value"+
+						sentenceIf(change.Kind() == state.Quotas, ", or give ballast a separate, higher quota")+"."))
 			}
 		}
 	}

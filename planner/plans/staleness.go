@@ -186,7 +186,8 @@ func (s *staleCheck) checkConfig(subject string, c *Change, t *state.Topic, name
 		// The plan creates a topic together with its configs. So somebody else has created or changed this topic.
 		words := key.ShowApart(now, after) // Rounding must not make the two values look equal.
 		nowWords := words[0]
-		s.report(subject, "no topic", "a topic where it is "+nowWords)
+		s.found = append(s.found,
+			fmt.Sprintf("%s: the topic did not exist when the plan was made, and this config is now %s", subject, nowWords))
 	case key.Same(now, before):
 		// The change is still to be made. A created topic with unreadable configs also ends up here, because both
 		// now and before are then Absent.

@@ -31,7 +31,7 @@ func TestWhichBrokersMakeAPlanStale(t *testing.T) {
 func TestWhichOverridesMakeAPlanStale(t *testing.T) {
 	for live, want := range map[string]struct{ update, creation string }{
 		"segment.ms=9 retention.ms=2":            {"", ""},
-		"segment.ms=9":                           {"", "retention.ms"},
+		"segment.ms=9":                           {"", "retention.ms: the topic did not exist when the plan was made"},
 		"segment.ms=9 retention.ms=3":            {"retention.ms", "retention.ms"},
 		"retention.ms=2":                         {"segment.ms", ""},
 		"segment.ms=9 retention.ms=2 flush.ms=1": {"flush.ms", ""},

@@ -74,7 +74,7 @@ func writeWhyNoGroups(t *layout.Writer, d *consumers.Document) {
 func writePlanEffect(t *layout.Writer, d *consumers.Document) {
 	switch {
 	case !hasPlan(d):
-		t.Line("There is no plan, so this report predicts the next rebalance for the topics as they are now.")
+		t.Line("There is no plan, so this report predicts the next rebalance for the current topics.")
 	case len(d.Topics) == 0 && len(d.Groups) == 0:
 		t.Line("The plan adds or deletes no partitions. To see a group anyway: -group NAME")
 	case len(d.Topics) == 0:
