@@ -3,6 +3,7 @@ package kafka_test
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -173,12 +174,11 @@ func TestASlowAnswerIsKeptIfTheSecondOpinionTimesOut(t *testing.T) {
 
 // churnLeaders makes two brokers always differ in a leader of the first topic, each time in another partition.
 func churnLeaders() sandbox.Fault {
-	answers := 0
+	var answers atomic.Int64
 	f := rewrite(func(r *kmsg.MetadataResponse) {
-		answers++
 		r.Topics = slices.Clone(r.Topics)
 		partitions := slices.Clone(r.Topics[0].Partitions)
-		p := &partitions[answers%len(partitions)]
+		p := &partitions[int(answers.Add(1))%len(partitions)]
 		p.Leader = p.Replicas[1]
 		r.Topics[0].Partitions = partitions
 	})
