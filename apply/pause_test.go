@@ -139,15 +139,20 @@ func TestAPauseAllowsOnlyTheRepairOfRefusedWrites(t *testing.T) {
 	l.expectThrottles(slowedOrders)
 }
 
+// pauseThenLoseBroker stops a run while it copies, and slows its copies with a pause. Then a broker dies.
+func (l *lab) pauseThenLoseBroker(d *config.Desired, id state.BrokerID) {
+	l.once(copying, l.askToStop)
+	l.expectStopped(l.plan(d))
+	l.pause()
+	l.KillBroker(id)
+	l.passTime(time.Minute)
+}
+
 func TestASecondPauseNamesARepairThatIsStillSlowed(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, withOverride(liveTopic("orders", 1000*mb, list(1, 3)), state.MinISRConfig, "2"))
 	d := desiredState(100*mb, withMinISR(pinnedTopic("orders", list(1, 5)), "2"))
-	l.once(copying, l.askToStop)
-	l.expectStopped(l.plan(d))
-	l.pause()
-	l.KillBroker(3)
-	l.passTime(time.Minute)
+	l.pauseThenLoseBroker(d, 3)
 
 	res := l.pause()
 	l.expectThrottles(slowedOrders)
@@ -166,11 +171,7 @@ func TestASecondPauseListsACopyBesideASlowedRepairAsSlowed(t *testing.T) {
 	l := newLab(t, withOverride(liveTopic("orders", 300*mb, list(1, 3), list(1, 2)), state.MinISRConfig, "2"))
 	d := desiredState(100*mb, withMinISR(pinnedTopic("orders", list(1, 5), list(1, 5)), "2"))
 	d.Apply.MaxBatchPartitions, d.Apply.MaxBatchBytes = 10, 1000*mb
-	l.once(copying, l.askToStop)
-	l.expectStopped(l.plan(d))
-	l.pause()
-	l.KillBroker(3)
-	l.passTime(time.Minute)
+	l.pauseThenLoseBroker(d, 3)
 
 	res := l.pause()
 	if got := fmt.Sprint(res.Slowed, res.Shared); got != "[orders-0 orders-1] []" {

@@ -13,27 +13,37 @@ import (
 	"ballast/test/wait"
 )
 
-func TestImportDoesNotDeclareAHeldMinISR(t *testing.T) {
-	t.Parallel()
+// startSlowCopy starts a cluster whose topic "orders" has one replica, and a min ISR of 2 from the given source. It
+// applies the declarations in the background until the test ends, and returns their directory once a copy runs.
+func startSlowCopy(t *testing.T, minISRSource state.ConfigSource, declared string) (box *sandbox.Sandbox, dir string) {
+	t.Helper()
 	snap := sandbox.Empty(3, 0)
 	only := []state.BrokerID{1}
 	snap.Topics = []state.Topic{{
 		Name:       "orders",
 		Partitions: []state.Partition{{Replicas: only, ISR: only, Leader: 1, Size: state.KnownSize(10e9)}},
-		Config:     map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceCluster}},
+		Config:     map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: minISRSource}},
 	}}
-	box := startChecked(t, sandbox.Options{Snapshot: snap})
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(`topic "orders" { replication_factor = 3 }`), 0o644); err != nil {
+	box = startChecked(t, sandbox.Options{Snapshot: snap})
+	dir = t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(declared), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	running := exec.Command(os.Args[0], "apply", "-auto-approve", "-throttle", "1MB/s", "-bootstrap", box.Bootstrap()[0], dir)
 	if err := running.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer running.Wait()
-	defer running.Process.Kill()
+	t.Cleanup(func() {
+		running.Process.Kill()
+		running.Wait()
+	})
 	wait.Until(t, "the copy starts", func() bool { return box.Snapshot().Topic("orders").Partitions[0].InFlight() })
+	return box, dir
+}
+
+func TestImportDoesNotDeclareAHeldMinISR(t *testing.T) {
+	t.Parallel()
+	box, dir := startSlowCopy(t, state.SourceCluster, `topic "orders" { replication_factor = 3 }`)
 	held, _ := box.Snapshot().Topic("orders").MinISR()
 	if _, _, out := ballast("import", "-update", "-bootstrap", box.Bootstrap()[0], dir); held != 1 || !strings.Contains(out, "Updated 0 topics") {
 		t.Errorf("with min ISR at %d, import says %q; want it held at 1, and no topic updated", held, out)
@@ -42,31 +52,12 @@ func TestImportDoesNotDeclareAHeldMinISR(t *testing.T) {
 
 func TestAFirstImportDoesNotDeclareAMinISRThatAnotherCheckoutHolds(t *testing.T) {
 	t.Parallel()
-	snap := sandbox.Empty(3, 0)
-	only := []state.BrokerID{1}
-	snap.Topics = []state.Topic{{
-		Name:       "orders",
-		Partitions: []state.Partition{{Replicas: only, ISR: only, Leader: 1, Size: state.KnownSize(10e9)}},
-		Config:     map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceTopic}},
-	}}
-	box := startChecked(t, sandbox.Options{Snapshot: snap})
-	const declared = `
+	box, _ := startSlowCopy(t, state.SourceTopic, `
 journal { backend = "kafka" }
 topic "orders" {
   replication_factor  = 3
   min_insync_replicas = 2
-}`
-	other := t.TempDir()
-	if err := os.WriteFile(filepath.Join(other, "main.hcl"), []byte(declared), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	running := exec.Command(os.Args[0], "apply", "-auto-approve", "-throttle", "1MB/s", "-bootstrap", box.Bootstrap()[0], other)
-	if err := running.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer running.Wait()
-	defer running.Process.Kill()
-	wait.Until(t, "the copy starts", func() bool { return box.Snapshot().Topic("orders").Partitions[0].InFlight() })
+}`)
 
 	dir := t.TempDir()
 	_, _, out := ballast("import", "-bootstrap", box.Bootstrap()[0], dir)

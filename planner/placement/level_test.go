@@ -149,7 +149,7 @@ func TestALowerReplicationFactorEndsEvenIfOneBrokerLeadsNothing(t *testing.T) {
 			p.Topics[0].Partitions = append(p.Topics[0].Partitions, Partition{RF: 2, Replicas: replicas, Leader: leader})
 		}
 		solution := Solve(p)
-		if got := replicasOnEach(3, solution.Topics[0].Replicas); !slices.Equal(got, []int{8, 8, 8}) {
+		if got := replicasOn(3, solution.Topics[0]); !slices.Equal(got, []int{8, 8, 8}) {
 			t.Fatalf("seed %d: the brokers keep %v replicas, want 8 each", seed, got)
 		}
 		if solution.Copies > 0 || solution.LeaderMoves > 0 {
@@ -162,7 +162,7 @@ func TestALowerReplicationFactorEndsEvenIfOneBrokerLeadsNothing(t *testing.T) {
 func TestNoOtherChoiceOfDroppedReplicasIsMoreEven(t *testing.T) {
 	const brokers, partitions = 6, 10
 	skew := func(lists [][]int16) (sum int) {
-		for _, n := range replicasOnEach(brokers, lists) {
+		for _, n := range replicasOn(brokers, TopicSolution{Replicas: lists}) {
 			sum += n * n
 		}
 		return sum
@@ -216,14 +216,6 @@ func TestDroppingSeveralReplicasKeepsAllRacks(t *testing.T) {
 			t.Fatalf("seed %d: %d copies, want none", seed, solution.Copies)
 		}
 	}
-}
-
-func replicasOnEach(brokers int, lists [][]int16) []int {
-	counts := make([]int, brokers)
-	for _, b := range slices.Concat(lists...) {
-		counts[b]++
-	}
-	return counts
 }
 
 // The brokers hold very different bytes, which idle topics cannot even out.

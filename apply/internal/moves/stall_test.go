@@ -40,24 +40,21 @@ func TestASizeThatWasUnknownDoesNotMakeACopyFallBehind(t *testing.T) {
 	}
 }
 
-func TestACopyStallsOnlyIfItsBacklogDoesNotShrink(t *testing.T) {
-	// afterFirst returns a backlog that has one value in minute 0, and follows a function from then on.
-	afterFirst := func(first int64, later func(int64) int64) func(int64) int64 {
-		return func(minute int64) int64 {
-			if minute == 0 {
-				return first
-			}
-			return later(minute)
-		}
-	}
+func TestACopyStallsIfItStaysBehindItsProducers(t *testing.T) {
 	shrinks := func(minute int64) int64 { return 5000 - 10*minute }
+	unknownAtFirst := func(minute int64) int64 {
+		if minute == 0 {
+			return unknownBytes
+		}
+		return shrinks(minute)
+	}
 	hourlyBursts := func(minute int64) int64 { return shrinks(minute) + 1200*(minute/60) }
 	for name, c := range map[string]struct {
 		backlogAt func(minute int64) int64
 		stallsAt  int64
 	}{
 		"shrinks":                       {shrinks, 0},
-		"shrinks after an unknown size": {afterFirst(unknownBytes, shrinks), 0},
+		"shrinks after an unknown size": {unknownAtFirst, 0},
 		"grows in hourly bursts":        {hourlyBursts, 89},
 		"stays":                         {func(int64) int64 { return 50 }, 30},
 		"grows":                         {func(minute int64) int64 { return 50 + minute }, 30},
