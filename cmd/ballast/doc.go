@@ -1,6 +1,0 @@
-// Command ballast plans and applies changes to Kafka topics, ACLs and brokers.
-//
-// Most commands are in a file with the same name, such as plan.go. A command reads flags, makes one call and shows
-// the result. options.go turns flags into the options of package workflow, which does the work. internal/render
-// has the views. Read main.go first.
-package main
