@@ -40,6 +40,27 @@ func loopOf(f *Fixture, steps ...plans.Step) *loop {
 	return newLoop(partsOf(f), newKinds(partsOf(f), nil), f.Recorded.Outcomes)
 }
 
+func TestWhenTwoBrokersAgreeOnATask(t *testing.T) {
+	showing := func(partitions ...string) *state.Snapshot { return NewFixture(t, partitions...).Stub.Live }
+	recreated := showing("1,2")
+	recreated.Topics[0].ID = "second"
+	task := &step.Task{Topic: "orders", Move: &plans.Move{Topic: "orders"}}
+	for name, c := range map[string]struct {
+		a, b *state.Snapshot
+		want bool
+	}{
+		"only the ISR differs":  {showing("1,2"), showing("1,2 isr=1"), true},
+		"both lack the topic":   {&state.Snapshot{}, &state.Snapshot{}, true},
+		"one lacks the topic":   {showing("1,2"), &state.Snapshot{}, false},
+		"one lacks a partition": {showing("1,2"), showing("1,2", "1,2"), false},
+		"other replicas":        {showing("1,2"), showing("1,3"), false},
+		"another topic id":      {showing("1,2"), recreated, false},
+	} {
+		Expect(t, name, showSame(task, c.a, c.b), c.want)
+		Expect(t, name+", in reverse", showSame(task, c.b, c.a), c.want)
+	}
+}
+
 func TestWhatAnAnswerMeansForATaskAndForAResume(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer         error

@@ -97,6 +97,31 @@ func TestLockouts(t *testing.T) {
 	}
 }
 
+func TestAPlanKeepsTheRightToConfigureBrokersIfItNeedsIt(t *testing.T) {
+	copies := []Assignment{{Before: []state.BrokerID{1}, After: []state.BrokerID{2}}}
+	for name, c := range map[string]struct {
+		plan    Plan
+		refused bool
+	}{
+		"only access":             {Plan{}, false},
+		"a throttled copy":        {Plan{Changes: []Change{{Topic: "orders", Action: Update, Assignments: copies}}}, true},
+		"a move between log dirs": {Plan{LogDirMoves: make([]LogDirMove, 1)}, true},
+		"a plain value":           {Plan{Values: make([]ValueChange, 1)}, true},
+	} {
+		const right = "me AlterConfigs cluster kafka-cluster"
+		acls := parseACLs("me Alter cluster kafka-cluster, me DescribeConfigs cluster kafka-cluster, me All topic *," + right)
+		live := &state.Snapshot{
+			Topics: []state.Topic{{Name: "orders"}},
+			Access: &state.Access{Authorizer: true, Reader: []string{"User:me"}, ACLs: acls},
+		}
+		c.plan.Access = []AccessChange{{Grantee: config.Grantee{Principal: "User:me"}, Revocations: parseACLs(right)}}
+		found := Lockouts(&c.plan, live, func(config.Grantee) bool { return false })
+		if diag.HasErrors(found) != c.refused {
+			t.Errorf("%s: got %v, want refused = %v", name, lists.Map(found, diag.Diagnostic.Message), c.refused)
+		}
+	}
+}
+
 func TestNoStepLeavesWiderAccessThanBeforeOrAfter(t *testing.T) {
 	change := AccessChange{
 		Grantee:     config.Grantee{Principal: "User:app"},

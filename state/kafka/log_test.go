@@ -94,7 +94,7 @@ func TestALogNeedsATopicThatKeepsItsRecords(t *testing.T) {
 }
 
 func TestATopicThatABrokerShowsLateMustKeepItsRecordsToo(t *testing.T) {
-	for policy, isUsable := range map[string]bool{"delete": false, "compact": true} {
+	for policy, isUsable := range map[string]bool{"delete": false, "compact,delete": false, "compact": true} {
 		cluster := sandbox.Empty(3, 3)
 		topics([]string{"journal"}, 1)(cluster)
 		cluster.Topic("journal").Config = map[string]state.ConfigValue{
@@ -106,8 +106,8 @@ func TestATopicThatABrokerShowsLateMustKeepItsRecordsToo(t *testing.T) {
 			err := l.Lock(t.Context(), nil)
 			if isUsable {
 				must(t, err)
-			} else if err == nil || !strings.Contains(err.Error(), "cleanup.policy=delete") {
-				t.Errorf("got %v, want an error about cleanup.policy=delete", err)
+			} else if err == nil || !strings.Contains(err.Error(), "cleanup.policy="+policy) {
+				t.Errorf("got %v, want an error about cleanup.policy=%s", err, policy)
 			}
 		})
 	}

@@ -87,6 +87,27 @@ func TestWhichMovesGetAThrottle(t *testing.T) {
 	}
 }
 
+func TestAnEarlierCopyWasThrottledIfTheTopicOrTheJournalListsIt(t *testing.T) {
+	for _, c := range []struct {
+		live, recorded string
+		want           bool
+	}{
+		{live: "0:3", want: true},
+		{live: "*", want: true},
+		{recorded: "0:3", want: true},
+		{live: "0:2,1:3", recorded: "0:4"},
+		{},
+	} {
+		f := NewFixture(t, "1,2")
+		k, m := planMove(f, "1,2", "1,3")
+		if c.recorded != "" {
+			f.LeftBehind(followerList, c.recorded)
+		}
+		f.Show(followerList, c.live)
+		Expect(t, fmt.Sprintf("%+v", c), k.throttles.wasThrottled(m), c.want)
+	}
+}
+
 func TestAMoveWithoutACopyNeedsNoThrottle(t *testing.T) {
 	f := NewFixture(t, "1,2", "1,2")
 	k := planMoves(f, "2,1", "1,3")

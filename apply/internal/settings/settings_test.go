@@ -79,6 +79,37 @@ func TestARefusedThrottleEndsTheRun(t *testing.T) {
 	Expect(t, "it fails", err != nil, true)
 }
 
+func TestARefusedListEndsTheRunIfCopiesCanRunWithoutIt(t *testing.T) {
+	key := temporary.TopicKey("orders", state.LeaderList)
+	for name, c := range map[string]struct{ awaited, wasInPlace, removed, ends bool }{
+		"its move waits for it":         {awaited: true},
+		"its move is running":           {ends: true},
+		"an earlier list is in place":   {wasInPlace: true},
+		"somebody has removed the list": {awaited: true, wasInPlace: true, removed: true, ends: true},
+	} {
+		f := NewFixture(t, "1,2")
+		want := temporary.Want{Value: "0:1", Brokers: ParseBrokers("1,2"), Awaited: c.awaited}
+		if c.wasInPlace {
+			f.Must(f.Settings.Reconcile(temporary.Wanted{key: want}))
+			f.Show(key, want.Value)
+			f.Must(f.Settings.Confirm())
+		}
+		if c.removed {
+			delete(f.Orders.Config, key.Name)
+		} else {
+			want.Value = "0:1,0:2"
+		}
+		f.Stub.Answer = KafkaError(kerr.PolicyViolation)
+		var err error
+		for round := 0; round < 3 && err == nil; round++ {
+			f.Advance(time.Minute)
+			f.Must(f.Settings.Confirm())
+			err = f.Settings.Reconcile(temporary.Wanted{key: want})
+		}
+		Expect(t, name, err != nil, c.ends)
+	}
+}
+
 func TestAHoldIsRestoredOnlyIfItIsSafe(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*Fixture)
