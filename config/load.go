@@ -338,7 +338,7 @@ func (l *loader) addFile(f *hclfile.File) {
 	}
 	content, diags := body.Content(schema.TopLevel)
 	for _, d := range diag.FromHCL(diags, "invalid_block") {
-		l.add(l.withHint(d, ""))
+		l.add(l.withHint(d, "", nil))
 	}
 	for _, b := range content.Blocks {
 		l.blocks[b.Type] = append(l.blocks[b.Type], b)

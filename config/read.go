@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -215,7 +216,7 @@ func (b *block) checkNames() {
 	_, diags := b.body.Content(schema.ByPath[b.path])
 	for _, d := range diag.FromHCL(diags, "invalid_block") {
 		*b.failed = true
-		b.loader.add(b.loader.withHint(d, b.path).About(b.topic))
+		b.loader.add(b.loader.withHint(d, b.path, b.body.Attributes).About(b.topic))
 	}
 }
 
@@ -225,17 +226,33 @@ func place(at hcl.Range) string { return sourceOf(at).Place() }
 func sourceOf(at hcl.Range) diag.Source { return diag.Source{File: at.Filename, Line: at.Start.Line} }
 
 // withHint replaces hcl's message about an unknown attribute or block, if there is a better hint.
-// The argument path is the path of the surrounding block, or "" at the top of a file.
-func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
+// The path and the attributes are those of the surrounding block. At the top of a file, both are empty.
+func (l *loader) withHint(d diag.Diagnostic, path string, attributes hclsyntax.Attributes) diag.Diagnostic {
 	if d.Code != "unknown_attribute" && d.Code != "unknown_block" {
 		return d
 	}
 	name := l.text(d.At)
-	if hint := hintForUnknownName(name, path); hint != "" {
-		d.Detail = hint
+	hint := hintForUnknownName(name, path)
+	if hint == "" {
+		return d
 	}
+	if a := attributes[name]; a != nil {
+		switch value := l.text(a.Expr.Range()); {
+		case shortNumber.MatchString(value):
+			hint = strings.Replace(hint, habits.Number, value, 1)
+		case shortText.MatchString(value):
+			hint = strings.Replace(hint, habits.Text, value, 1)
+		}
+	}
+	d.Detail = hint
 	return d
 }
+
+// A hint repeats only these kinds of values. Any other expression could be long, or could pose as part of the hint.
+var (
+	shortNumber = regexp.MustCompile(`^[0-9]{1,9}$`)
+	shortText   = regexp.MustCompile(`^"[\w.-]{1,40}"$`)
+)
 
 // hintForUnknownName returns advice about a name that the block at path cannot have, or "". The first hint that applies
 // wins, so the hints for particular blocks come before the general ones.
@@ -265,6 +282,17 @@ func hintForUnknownName(name, path string) string {
 	}
 	if hint := habits.Hint(habits.Name, name); hint != "" {
 		return hint
+	}
+	var places []string
+	for _, inner := range []string{"replicas", "leaders"} {
+		for _, attribute := range []string{name, name + "s"} {
+			if schema.HasName(path+"."+inner, attribute) {
+				places = append(places, fmt.Sprintf("%s { %s = … }", inner, attribute))
+			}
+		}
+	}
+	if len(places) > 0 {
+		return "Move it into a block: " + strings.Join(places, " or ") + ". See `ballast help topic`."
 	}
 	return hintForConfigKey(name, path)
 }

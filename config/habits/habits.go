@@ -23,8 +23,16 @@ const (
 	Command
 )
 
+// These placeholders stand for the value that the user gave to an attribute.
+const (
+	Number = "NUMBER"
+	Text   = `"…"`
+)
+
 // habits has what users of Terraform, topicctl and Kafka's own tools write, and what ballast has in
 // its place. A pattern matches the whole word. The first match wins.
+//
+// A hint for a Name invents no value, since people paste advice. It has the placeholder Number or Text instead.
 var habits = []struct {
 	kind    Kind
 	pattern string
@@ -34,15 +42,26 @@ var habits = []struct {
 		`Declare a topic as: topic "NAME" { … }. To generate blocks for existing topics, run ` + "`ballast import`."},
 	{Name, `provider|terraform|bootstrap_servers`,
 		`Declare the connection as: cluster "NAME" { bootstrap = ["HOST:PORT"] }`},
-	{Name, `count`, `To declare several topics in one block, set for_each = range(3) and name = "NAME-${each.key}"`},
+	{Name, `count`, `To declare several topics in one block, set for_each = range(NUMBER) and name = "NAME-${each.key}"`},
 	{Name, `replicas|replication|rf|replicationFactor`,
-		`Set the number of replicas with replication_factor = 3. A replicas { … } block controls where they are placed.`},
-	{Name, `num_partitions|partitions?_count`, `Set the number of partitions with partitions = 6.`},
-	{Name, `min_isr`, `Write min_insync_replicas = 2.`},
-	{Name, `retention|configs?|settings`, `Kafka's topic configs go into a map: config = { "retention.ms" = "7d" }`},
+		`Set the number of replicas with replication_factor = NUMBER. ` +
+			`A replicas { … } block controls where they are placed.`},
+	{Name, `num_partitions|partitions?_count`, `Set the number of partitions with partitions = NUMBER.`},
+	{Name, `min_?(isr|ISR)`, `Write min_insync_replicas = NUMBER.`},
+	{Name, `retention`, `Kafka's topic configs go into a map: config = { "retention.ms" = "…" }`},
+	{Name, `configs?|settings`, `Kafka's topic configs go into a map: config = { "KEY" = … }`},
+	{Name, `(preferred_)?leaders?_(rack|zone|az)s?`, `Choose the racks of a topic's leaders with: leaders { racks = ["…"] }`},
+	{Name, `preferred_leaders?|leader_(brokers?|sites?|preference)|leadership`,
+		"A topic's leaders { … } block chooses its leaders. See `ballast help topic`."},
+	{Name, `(replica_)?(placement|assignments?)|replica_(rack|broker)s?|rack_aware(ness)?|zones?`,
+		"A topic's replicas { … } block places its replicas, and its leaders { … } block chooses its leaders. " +
+			"See `ballast help topic`."},
 	{Name, `policies`,
 		`Write one block per rule: policy "NAME" { … }. To turn off a warning, use ignore_warning "CODE" {}.`},
-	{Name, `lifecycle|prevent_destroy`, `Remove it. ballast deletes a topic only if an absent_topic block names it.`},
+	{Name, `lifecycle|ignore_changes`,
+		`To leave a config to another tool, write ignore_config = ["KEY"] in place of ignore_changes. ` +
+			`You do not need prevent_destroy: ballast deletes a topic only if an absent_topic block names it.`},
+	{Name, `prevent_destroy`, `Remove it. ballast deletes a topic only if an absent_topic block names it.`},
 	{Name, `users?|kafka_user\w*|passwords?|scram\w*|credentials?`,
 		`ballast does not manage users and passwords, because Kafka cannot return them. Create them with kafka-configs. ` +
 			`To grant access, declare: principal "User:NAME" { … }`},
