@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
+	"go.yaml.in/yaml/v3"
 
 	"ballast/config/internal/budget"
 )
@@ -46,14 +47,11 @@ var functionCosts = map[string]func(args []cty.Value) int{
 		digits := args[0]
 		return budget.CostOf(digits) * budget.CostOf(digits) // Parsing a big number takes quadratic time.
 	},
-	"tolist": conversionCost,
-	"tomap":  conversionCost,
-	"toset":  conversionCost,
-	"csvdecode": func(args []cty.Value) int {
-		// Each byte can be a comma, which adds a field. Building a field is charged like evaluating an expression.
-		maxFields := len(budget.TextOf(args[0]))
-		return budget.ExpressionCost * maxFields
-	},
+	"tolist":          conversionCost,
+	"tomap":           conversionCost,
+	"toset":           conversionCost,
+	"csvdecode":       decodingCost,
+	"yamldecode":      decodingCost,
 	"trim":            trimCost,
 	"setunion":        setCost,
 	"setintersection": setCost,
@@ -68,6 +66,12 @@ var functionCosts = map[string]func(args []cty.Value) int{
 		}
 		return rows * rowCost
 	},
+}
+
+// decodingCost is the cost of decoding a text. Each byte can be a comma, which adds a field. Building a field is
+// charged like evaluating an expression.
+func decodingCost(args []cty.Value) int {
+	return budget.ExpressionCost * len(budget.TextOf(args[0]))
 }
 
 // trimCost is the cost of a call of trim(), which can compare each character of the text with each character of the
@@ -230,6 +234,37 @@ func checkJSON(args []cty.Value) error {
 			return fmt.Errorf("the JSON is nested more than %d levels deep", budget.MaxValueDepth)
 		}
 	}
+}
+
+// checkYAML rejects YAML that is invalid, is nested too deeply, or has a huge number. It also rejects aliases and
+// merge keys, with which a short text can describe any amount of work. go-cty-yaml has no limits and does not export
+// its parser, so another library reads the text first.
+func checkYAML(args []cty.Value) error {
+	var document yaml.Node
+	if err := yaml.Unmarshal([]byte(budget.TextOf(args[0])), &document); err != nil {
+		return err
+	}
+	return checkYAMLNodes(document.Content, 0)
+}
+
+func checkYAMLNodes(nodes []*yaml.Node, depth int) error {
+	for _, node := range nodes {
+		if depth > budget.MaxValueDepth {
+			return fmt.Errorf("the YAML is nested more than %d levels deep", budget.MaxValueDepth)
+		}
+		if node.Kind == yaml.AliasNode || node.Tag == "!!merge" || node.Value == "<<" {
+			return fmt.Errorf("line %d: YAML aliases and merge keys are not supported. "+
+				"Repeat the value, or combine values with merge()", node.Line)
+		}
+		// YAML allows underscores between the digits of a number.
+		if err := budget.CheckText(strings.ReplaceAll(node.Value, "_", "")); err != nil {
+			return fmt.Errorf("line %d: %w", node.Line, err)
+		}
+		if err := checkYAMLNodes(node.Content, depth+1); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkProduct rejects a call of setproduct() with more than maxCombinations combinations.

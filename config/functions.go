@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/ext/tryfunc"
+	ctyyaml "github.com/zclconf/go-cty-yaml"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
@@ -82,6 +83,7 @@ var standardFunctions = map[string]function.Function{
 	"jsondecode": withCheck(stdlib.JSONDecodeFunc, checkJSON),
 	"tonumber":   withCheck(stdlib.MakeToFunc(cty.Number), checkNumberText),
 	"setproduct": withCheck(stdlib.SetProductFunc, checkProduct),
+	"yamldecode": withCheckOnce(ctyyaml.YAMLDecodeFunc, checkYAML),
 }
 
 // checkNumberText keeps tonumber from converting a text such as "1e999999" to a huge number.
@@ -93,6 +95,8 @@ func checkNumberText(args []cty.Value) error {
 // charged to the given budget.
 func pureFunctions(b *budget.Budget) map[string]function.Function {
 	out := map[string]function.Function{
+		"alltrue":        quantifier(false),
+		"anytrue":        quantifier(true),
 		"partitions_for": partitionsFor,
 		"startswith":     stringPredicate(strings.HasPrefix),
 		"endswith":       stringPredicate(strings.HasSuffix),
@@ -116,6 +120,26 @@ func stringPredicate(test func(s, part string) bool) function.Function {
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
 			text, part := args[0].AsString(), args[1].AsString()
 			return cty.BoolVal(test(text, part)), nil
+		},
+	})
+}
+
+// quantifier returns the function alltrue or anytrue. One element that equals decisive makes that the result, even
+// if other elements are unknown. A null counts as false, as in Terraform.
+func quantifier(decisive bool) function.Function {
+	return function.New(&function.Spec{
+		Params: []function.Parameter{{Name: "list", Type: cty.List(cty.Bool)}},
+		Type:   function.StaticReturnType(cty.Bool),
+		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+			result := cty.BoolVal(!decisive)
+			for _, element := range args[0].AsValueSlice() {
+				if !element.IsKnown() {
+					result = cty.UnknownVal(cty.Bool)
+				} else if element.RawEquals(cty.True) == decisive {
+					return cty.BoolVal(decisive), nil
+				}
+			}
+			return result, nil
 		},
 	})
 }

@@ -31,22 +31,45 @@ func TestExpressions(t *testing.T) {
 		`trimspace(file("seven.txt"))`:        7,
 		`startswith("orders", "ord") ? 1 : 2`: 1,
 		`endswith("orders", "ord") ? 1 : 2`:   2,
-		`partitions_for("100MB/s", "10MB/s", "20MB/s")`: 10,
-		`partitions_for("101MB/s", "10MB/s", "20MB/s")`: 11,
-		`partitions_for("100MB/s", "50MB/s", "7MB/s")`:  15,
-		`partitions_for(100, 10, 20)`:                   10,
-		`partitions_for(1, 10, 20)`:                     1,
-		`try({ a = 1 }.b, 5)`:                           5,
-		`can(regex("^a", "abc")) ? 3 : 4`:               3,
-		`merge({ a = 1 }, { a = 2 }).a`:                 2,
-		`[for x in range(10) : x if x > 6][0]`:          7,
-		`jsondecode("{\"n\": 8}").n`:                    8,
-		`floor(7 / 2)`:                                  3,
-		`tonumber(format("%d", 6))`:                     6,
-		`length(toset(["a", "a", "b"]))`:                2,
+		`partitions_for("100MB/s", "10MB/s", "20MB/s")`:     10,
+		`partitions_for("101MB/s", "10MB/s", "20MB/s")`:     11,
+		`partitions_for("100MB/s", "50MB/s", "7MB/s")`:      15,
+		`partitions_for(100, 10, 20)`:                       10,
+		`partitions_for(1, 10, 20)`:                         1,
+		`try({ a = 1 }.b, 5)`:                               5,
+		`can(regex("^a", "abc")) ? 3 : 4`:                   3,
+		`merge({ a = 1 }, { a = 2 }).a`:                     2,
+		`[for x in range(10) : x if x > 6][0]`:              7,
+		`jsondecode("{\"n\": 8}").n`:                        8,
+		`yamldecode("- name: a\n  size: 8")[0].size`:        8,
+		`alltrue([]) && alltrue([true, "true"]) ? 1 : 2`:    1,
+		`alltrue([true, false]) || alltrue([null]) ? 1 : 2`: 2,
+		`anytrue([null, false, true]) ? 1 : 2`:              1,
+		`anytrue([]) || anytrue([false, null]) ? 1 : 2`:     2,
+		`floor(7 / 2)`:                   3,
+		`tonumber(format("%d", 6))`:      6,
+		`length(toset(["a", "a", "b"]))`: 2,
 	} {
 		if got := partitions(t, expression); got != want {
 			t.Errorf("%s is %d, not %d", expression, got, want)
+		}
+	}
+}
+
+func TestYAMLCannotAskForUnlimitedWork(t *testing.T) {
+	for text, want := range map[string]string{
+		`a: &a [1]\nb: [*a, *a]`:    "line 2: YAML aliases",
+		`'<<': {a: 1}`:              "merge keys",
+		`!!merge x: {a: 1}`:         "merge keys",
+		`!!float 1e9_999_999: a`:    "huge number",
+		`a: [`:                      "line 1",
+		strings.Repeat("- ", 200):   "nested more than",
+		strings.Repeat("[", 20_000): "depth",
+		`${replace(format("%999s", ""), " ", format("%999s%99s", "", ""))}`: "too many or too large",
+	} {
+		l := load(t, `topic "a" { name = yamldecode("`+text+`") }`)
+		if len(l.Diagnostics) != 1 || !strings.Contains(l.Diagnostics[0].Detail, want) {
+			t.Errorf("%.40s gives %.500s, want one error with %q", text, printed(t, l), want)
 		}
 	}
 }
