@@ -44,6 +44,16 @@ locals {
 	}
 }
 
+// A reference is not checked, so format("%d", local.x[1]) would never end.
+func TestAHugeNumberCannotHideInACollection(t *testing.T) {
+	for _, expression := range []string{`split(",", "a,1e99999999")`, `{ a = "1e${99999999}" }`, `jsondecode("{\"1e99999999\": 1}")`} {
+		l := load(t, "locals { x = "+expression+" }\ntopic \"a\" { keyed = local.x != null }")
+		if len(l.Diagnostics) != 1 || !strings.Contains(l.Diagnostics[0].Detail, "huge number") {
+			t.Errorf("%s gives %q, want an error about a huge number", expression, codesAt(l))
+		}
+	}
+}
+
 func TestThousandsOfGeneratedTopicsFitTheBudget(t *testing.T) {
 	l := load(t, `
 locals {

@@ -94,11 +94,12 @@ func (b *Budget) SetAside() (restore func()) {
 }
 
 // SpendOn takes the cost of a value from the budget.
-func (b *Budget) SpendOn(v cty.Value) error {
+func (b *Budget) SpendOn(v cty.Value) error { return b.spendOn(v, valueSize{slack: b.Slack}) }
+
+func (b *Budget) spendOn(v cty.Value, size valueSize) error {
 	if b.Err != nil {
 		return b.Err
 	}
-	size := valueSize{slack: b.Slack}
 	b.Err = size.add(v, 0)
 	return b.Spend(size.cost + size.conversion)
 }
@@ -112,11 +113,8 @@ func (b *Budget) Evaluate(e hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Val
 	v, diags := e.Value(ctx)
 	// A reference such as local.x only passes on a value that exists already. It makes no new text to check.
 	_, isReference := e.(*hclsyntax.ScopeTraversalExpr)
-	if !isReference && b.Err == nil {
-		// A short string such as "1e999999" can cost much work later, if hcl converts it to a number.
-		b.Err = CheckText(TextOf(v))
-	}
-	if b.Spend(len(diags)*DiagnosticCost) != nil || b.SpendOn(v) != nil {
+	size := valueSize{slack: b.Slack, checksTexts: !isReference}
+	if b.Spend(len(diags)*DiagnosticCost) != nil || b.spendOn(v, size) != nil {
 		return cty.DynamicVal, nil
 	}
 	return v, diags

@@ -16,6 +16,9 @@ import (
 type valueSize struct {
 	// slack raises the limit for this value to maxValueCost+slack.
 	slack int
+	// checksTexts applies CheckText to each string and key. A short string such as "1e999999" can cost much work later,
+	// if hcl converts it to a number.
+	checksTexts bool
 	// cost is the size of the value, which maxValueCost limits.
 	cost int
 	// conversion estimates the extra work of converting or comparing the value. For instance, cty sorts a set to
@@ -39,6 +42,8 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 	case v.Type() == cty.Number:
 		s.conversion += numberWork(v)
 		return checkMagnitude(v)
+	case v.Type() == cty.String && s.checksTexts:
+		return CheckText(v.AsString())
 	case !v.CanIterateElements():
 		return nil
 	case v.Type().IsSetType():
@@ -49,6 +54,11 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 	for it := v.ElementIterator(); it.Next(); {
 		key, element := it.Element()
 		s.cost += len(TextOf(key)) / BytesPerUnit
+		if s.checksTexts {
+			if err := CheckText(TextOf(key)); err != nil {
+				return err
+			}
+		}
 		if err := s.add(element, depth+1); err != nil {
 			return err
 		}
