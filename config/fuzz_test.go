@@ -65,7 +65,7 @@ func FuzzLoad(f *testing.F) {
 			return
 		}
 		for _, p := range l.Desired.Policies {
-			p.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "a"}})
+			p.Evaluate(PolicyBudgets{}, PolicyInput{Topic: PolicyTopic{Name: "a"}})
 		}
 		for _, topic := range l.Desired.Topics {
 			if CheckTopicName(topic.Name) != nil || topic.Partitions < 0 {

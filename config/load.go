@@ -211,8 +211,8 @@ type loader struct {
 	// skippedVariables are declared, but not evaluated, because the blocks of Options.Blocks do not use them. They are
 	// remembered so that a value for one of them is not an error, and so that CanShowVariable knows them.
 	skippedVariables map[string]*variable
-	// policyBudgets maps a team's name to the budget that is left for evaluating policies on its topics.
-	policyBudgets map[string]budget.Budget
+	// policyPasses maps a team's name to the work that is left for policies on its topics, in all passes together.
+	policyPasses map[string]*budget.Budget
 	// budget limits the work of evaluating this folder.
 	budget *budget.Budget
 	// inputHash is a hash of the files that the top folder has read. See noteInput.
@@ -226,7 +226,7 @@ func newLoader(dir string, o Options) *loader {
 	l := &loader{dir: dir, options: o, files: map[string]*hclfile.File{}, skippedVariables: map[string]*variable{}}
 	l.source = cmp.Or[hclfile.Dir](o.Commit, hclfile.Disk(dir))
 	l.inputHash = sha256.New()
-	l.policyBudgets = map[string]budget.Budget{}
+	l.policyPasses = map[string]*budget.Budget{}
 	l.blocks = map[string][]*hcl.Block{}
 	l.locals = map[string]*local{}
 	l.budget = &budget.Budget{Left: budget.Total}

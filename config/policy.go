@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,8 +34,12 @@ type Policy struct {
 	usesEdits bool
 	// reads lists the parts of the variables topic, change and plan that the condition reads.
 	reads    []policyRead
-	evaluate func(PolicyInput) []diag.Diagnostic
+	evaluate func(PolicyBudgets, PolicyInput) []diag.Diagnostic
 }
+
+// PolicyBudgets maps a team's name to the work that is left for evaluating policies on its topics. Each pass over the
+// topics starts with an empty map, so that a policy that holds in one plan also holds if a command plans again.
+type PolicyBudgets map[string]budget.Budget
 
 // Policy returns the policy with the given name, or nil.
 func (d *Desired) Policy(name string) *Policy {
@@ -52,7 +57,9 @@ func (p *Policy) Applies(topic string) bool { return wildcard.MatchAny(p.Topics,
 //
 // Calls must not be concurrent, even for different policies of a configuration. Each call spends from a shared
 // [budget.Budget], which limits the work of evaluating expressions.
-func (p *Policy) Evaluate(in PolicyInput) []diag.Diagnostic { return p.evaluate(in) }
+func (p *Policy) Evaluate(budgets PolicyBudgets, in PolicyInput) []diag.Diagnostic {
+	return p.evaluate(budgets, in)
+}
 
 // readPolicies reads the policy blocks.
 func (l *loader) readPolicies() []Policy {
@@ -79,7 +86,11 @@ func (l *loader) readPolicies() []Policy {
 		p.OfPlan = !usesVariable(condition, "topic", "change") && !usesVariable(message, "topic", "change")
 		p.usesEdits = usesEdits(condition) || usesEdits(message)
 		p.reads = l.readsOf(condition)
-		p.evaluate = func(in PolicyInput) []diag.Diagnostic { return l.evaluatePolicy(p, condition, message, in) }
+		p.evaluate = func(budgets PolicyBudgets, in PolicyInput) []diag.Diagnostic {
+			restoreBudget := l.usePolicyBudget(budgets, p, in.Topic.Team)
+			defer restoreBudget()
+			return l.evaluatePolicy(p, condition, message, in)
+		}
 		out = append(out, p)
 	}
 	slices.SortFunc(out, func(a, b Policy) int { return strings.Compare(a.Name, b.Name) })
@@ -110,8 +121,6 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	}
 	ctx := l.ctx.NewChild()
 	ctx.Variables = in.variables()
-	restoreBudget := l.usePolicyBudget(p, in.Topic.Team)
-	defer restoreBudget()
 	if p.usesEdits && in.Plan.Edits != nil {
 		l.provideEdits(in.Plan.Edits, ctx)
 	}
@@ -146,18 +155,27 @@ func (l *loader) provideEdits(edits *PolicyEdits, ctx *hcl.EvalContext) {
 // A policy about the whole plan gets budget.Total each time. All other policies share one budget per team, which starts
 // at budget.Total. So one team's topics cannot make policies fail for other teams. In both cases, each evaluation adds
 // budget.PolicyAllowance.
-func (l *loader) usePolicyBudget(p Policy, team string) (restore func()) {
+//
+// A team's errors can make a job plan dozens of times, while all other teams wait. So a team gets no new budget once it
+// has exhausted one, or once all passes together have spent budget.OfPolicyPasses. The top folder has no such limit.
+func (l *loader) usePolicyBudget(budgets PolicyBudgets, p Policy, team string) (restore func()) {
 	original := *l.budget
-	available, teamHasBudget := l.policyBudgets[team]
+	available, teamHasBudget := budgets[team]
 	if p.OfPlan || !teamHasBudget {
 		available = budget.Budget{Left: budget.Total}
 	}
+	allPasses := &budget.Budget{Left: budget.OfPolicyPasses}
+	if team != "" && !p.OfPlan {
+		allPasses = cmp.Or(l.policyPasses[team], allPasses)
+		l.policyPasses[team] = allPasses
+	}
 	// Err is copied, so an exhausted budget stays exhausted. Reported is not copied, so each later evaluation reports
 	// that error again. Otherwise, a policy that cannot be evaluated would return no diagnostic, and so would pass.
-	*l.budget = budget.Budget{Left: available.Left + budget.PolicyAllowance, Err: available.Err}
+	*l.budget = budget.Budget{Left: available.Left + budget.PolicyAllowance, Err: cmp.Or(available.Err, allPasses.Err)}
 	return func() {
 		if !p.OfPlan {
-			l.policyBudgets[team] = *l.budget
+			budgets[team] = *l.budget
+			allPasses.Err = cmp.Or(l.budget.Err, allPasses.Spend(available.Left-l.budget.Left))
 		}
 		*l.budget = original
 	}

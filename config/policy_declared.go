@@ -19,6 +19,7 @@ import (
 // CheckDeclared returns the failures of policies that follow from the files alone.
 func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
 	unknown := unknownPolicyValues()
+	budgets := PolicyBudgets{}
 	for i := range d.Policies {
 		p := &d.Policies[i]
 		if p.OfPlan {
@@ -36,7 +37,7 @@ func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
 				"change": unknown["change"],
 				"plan":   unknown["plan"],
 			}
-			failures = append(failures, p.certainFailures(in)...)
+			failures = append(failures, p.certainFailures(budgets, in)...)
 		}
 	}
 	return failures
@@ -47,8 +48,8 @@ func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
 //
 // Evaluate returns a violation if the condition is false, and an evaluation error if an expression fails. A condition
 // whose result is unknown is not a violation.
-func (p *Policy) certainFailures(in PolicyInput) []diag.Diagnostic {
-	failures := p.Evaluate(in)
+func (p *Policy) certainFailures(budgets PolicyBudgets, in PolicyInput) []diag.Diagnostic {
+	failures := p.Evaluate(budgets, in)
 	isViolation := func(d diag.Diagnostic) bool { return d.Code == "policy" }
 	if slices.ContainsFunc(failures, isViolation) {
 		// The condition was evaluated, so any evaluation error is from error_message. Drop such errors, because the

@@ -1,10 +1,12 @@
 package config
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"ballast/config/diag"
+	"ballast/config/internal/budget"
 )
 
 const policies = `variable "least" { default = 3 }
@@ -33,7 +35,7 @@ func policyMessages(d *Desired, in PolicyInput) string {
 		if !p.Applies(in.Topic.Name) {
 			continue
 		}
-		for _, f := range p.Evaluate(in) {
+		for _, f := range p.Evaluate(PolicyBudgets{}, in) {
 			out = append(out, string(f.Severity)+" "+f.Topic+" "+f.Summary+": "+f.Detail)
 		}
 	}
@@ -137,7 +139,7 @@ locals { unknown = contains([1], null) }
 			}
 		}
 		policy := loadWith("policy \"p\" {\n condition = VALUE\n error_message = \"no\"\n}").Desired.Policies[0]
-		if !diag.HasErrors(policy.Evaluate(PolicyInput{})) {
+		if !diag.HasErrors(policy.Evaluate(PolicyBudgets{}, PolicyInput{})) {
 			t.Errorf("the condition %s passes", value)
 		}
 	}
@@ -168,5 +170,27 @@ func TestWhichValuesAConditionReads(t *testing.T) {
 		if got := p.ReadsTheSame(before, after); got != want {
 			t.Errorf("%s: ReadsTheSame = %t, want %t", condition, got, want)
 		}
+	}
+}
+
+func TestEachPassHasItsOwnBudgetButATeamCannotSpendManyOfThem(t *testing.T) {
+	l := newLoader("", Options{})
+	passesUntilFailure := func(team string, cost int) int {
+		const enough = 50
+		for pass := range enough {
+			restore := l.usePolicyBudget(PolicyBudgets{}, Policy{}, team)
+			err := l.budget.Spend(cost)
+			if restore(); err != nil {
+				return pass
+			}
+		}
+		return enough
+	}
+	got := []int{
+		passesUntilFailure("", budget.Total), passesUntilFailure("costly", budget.Total),
+		passesUntilFailure("hostile", 2*budget.Total), passesUntilFailure("hostile", 1), passesUntilFailure("other", 1),
+	}
+	if want := []int{50, 9, 0, 0, 50}; !slices.Equal(got, want) {
+		t.Errorf("got %v passes, want %v", got, want)
 	}
 }

@@ -211,7 +211,7 @@ func outputWith(t *testing.T, password string, files ...string) (output string, 
 	l := Load(dir, Options{Env: func(name string) (string, bool) { return password, name != "BALLAST_VAR_stage" }})
 	l.Desired.Cluster = Cluster{}
 	for _, p := range l.Desired.Policies {
-		l.Diagnostics = append(l.Diagnostics, p.Evaluate(PolicyInput{})...)
+		l.Diagnostics = append(l.Diagnostics, p.Evaluate(PolicyBudgets{}, PolicyInput{})...)
 	}
 	document, err := json.Marshal(l.Desired)
 	if err != nil {

@@ -118,8 +118,9 @@ policy "p" {
 			printed(t, l), "topic_name_collision teams/b/x.hcl:1")
 	}
 	policy := l.Desired.Policies[0]
-	costly := policy.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "x_1", Team: "a", Config: map[string]string{"v": strings.Repeat("a", 1e6)}}})
-	if other := policy.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "x.1", Team: "b"}}); !diag.HasErrors(costly) || other != nil {
+	budgets := PolicyBudgets{}
+	costly := policy.Evaluate(budgets, PolicyInput{Topic: PolicyTopic{Name: "x_1", Team: "a", Config: map[string]string{"v": strings.Repeat("a", 1e6)}}})
+	if other := policy.Evaluate(budgets, PolicyInput{Topic: PolicyTopic{Name: "x.1", Team: "b"}}); !diag.HasErrors(costly) || other != nil {
 		t.Errorf("%v, then %v", costly, other)
 	}
 }

@@ -84,7 +84,7 @@ func FailuresAsDeclared(d *config.Desired, s *state.Snapshot, checks []PolicyChe
 			continue
 		}
 		if policy := d.Policy(check.Policy); policy != nil && policy.Applies(t.name) {
-			failures[check] = policy.Evaluate(unchangedInput(c, t))
+			failures[check] = policy.Evaluate(c.policyBudgets, unchangedInput(c, t))
 		}
 	}
 	return failures

@@ -313,7 +313,7 @@ func TestAPolicyCanReadMoreEditsThanADeclaredValueCanHave(t *testing.T) {
 		}
 	}
 	in := config.PolicyInput{Plan: config.PolicyPlan{Edits: &config.PolicyEdits{All: edits}}}
-	if diags := loadHCL(t, noAnonymous).Policies[0].Evaluate(in); len(diags) > 0 {
+	if diags := loadHCL(t, noAnonymous).Policies[0].Evaluate(config.PolicyBudgets{}, in); len(diags) > 0 {
 		t.Errorf("got %+v, want none", diags)
 	}
 }

@@ -66,7 +66,7 @@ func evaluatePolicies(
 	totals.Risks = state.NotNil(allRisks)
 	for i := range c.config.Policies {
 		if policy := &c.config.Policies[i]; policy.OfPlan && appliesToPlan(policy, topics, p) {
-			out = append(out, policy.Evaluate(config.PolicyInput{Plan: totals})...)
+			out = append(out, policy.Evaluate(c.policyBudgets, config.PolicyInput{Plan: totals})...)
 		}
 	}
 	for _, t := range topics {
@@ -161,7 +161,7 @@ func policyEdits(p *plans.Plan) *config.PolicyEdits {
 func evaluateForTopic(
 	c *clusterModel, t *topicModel, policy *config.Policy, input config.PolicyInput, scope plans.Scope,
 ) []diag.Diagnostic {
-	failures := policy.Evaluate(input)
+	failures := policy.Evaluate(c.policyBudgets, input)
 	if len(failures) == 0 {
 		return nil
 	}
@@ -170,7 +170,7 @@ func evaluateForTopic(
 		return failures // A new topic has no old violations.
 	}
 	withoutPlan := unchangedInput(c, t)
-	if len(policy.Evaluate(withoutPlan)) == 0 {
+	if len(policy.Evaluate(c.policyBudgets, withoutPlan)) == 0 {
 		return failures // The plan causes the failure.
 	}
 

@@ -16,6 +16,8 @@ const (
 	// OfTeam is the budget of one team's folder. It is smaller, because every other team waits while the
 	// folder is evaluated.
 	OfTeam = 3_000_000
+	// OfPolicyPasses limits the policies on one team's topics, over all the plans that a command makes.
+	OfPolicyPasses = 8 * Total
 	// numberCost is added for each number, which takes more work than other elements.
 	numberCost = 2
 	// fractionCost is added for each fraction or huge number, because cty compares such numbers digit by
