@@ -27,6 +27,8 @@ type value struct {
 	context string
 	// sites has the site blocks that a placement rule depends on. See regroupsRacks.
 	sites config.Sites
+	// brokers has the broker blocks that the balance depends on. See changesShares.
+	brokers []config.Broker
 	// acl is set only for the key of an ACL.
 	acl *state.ACL
 	// block is the principal and the team of the block that declares acl.
@@ -61,7 +63,9 @@ func declare(versions Versions) *declarations {
 			}
 		}
 	}
-	d.addBalance()
+	if d.Balance != nil {
+		d.values[plans.BalanceKey] = value{own: asJSON(d.Balance), context: d.movableTopics(), brokers: d.Brokers}
+	}
 	d.addLockoutConsent()
 	d.addValues()
 	d.values[plans.ThrottleKey] = value{own: asJSON(d.Apply.Throttle)}
@@ -261,17 +265,20 @@ func (d *declarations) addLockoutConsent() {
 	}
 }
 
-// addBalance adds the key of the balance block. Its context has the attributes that decide each broker's
-// share, so that changing them rebalances the cluster too.
-func (d *declarations) addBalance() {
-	if d.Balance == nil {
-		return
-	}
-	context := d.movableTopics()
-	for _, b := range d.Brokers {
-		context += fmt.Sprint(";", b.ID, max(1, b.Weight), b.Disk, b.NoLeaders)
-	}
-	d.values[plans.BalanceKey] = value{own: asJSON(d.Balance), context: context}
+// changesShares reports whether an edit of the broker blocks asks for balancing. It does if it changes a weight or a
+// disk size, or if it ends a demotion. A broker that drains or is dead has no share, so its block can be edited or
+// removed freely.
+func changesShares(before, after []config.Broker) bool {
+	base, head := config.Desired{Brokers: before}, config.Desired{Brokers: after}
+	return slices.ContainsFunc(slices.Concat(before, after), func(b config.Broker) bool {
+		old, now := base.DeclaredBroker(b.ID), head.DeclaredBroker(b.ID)
+		hasBlock := slices.ContainsFunc(after, func(other config.Broker) bool { return other.ID == b.ID })
+		isRetired := (old.Drain || old.Dead) && !hasBlock
+		if now.Drain || now.Dead || isRetired {
+			return false
+		}
+		return old.Weight != now.Weight || old.Disk != now.Disk || (old.NoLeaders && !now.NoLeaders)
+	})
 }
 
 // movableTopics describes which undeclared topics a drain or the balance block can move. The result goes into
@@ -328,7 +335,8 @@ func differs(key plans.Key, a, b *declarations) bool {
 func valuesDiffer(key plans.Key, before, after value) bool {
 	return !key.Same(before.own, after.own) ||
 		before.context != after.context ||
-		regroupsRacks(before.sites, after.sites)
+		regroupsRacks(before.sites, after.sites) ||
+		changesShares(before.brokers, after.brokers)
 }
 
 // diff returns the sorted keys whose values differ between two configurations. It also compares the live
