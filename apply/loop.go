@@ -202,10 +202,30 @@ func (l *loop) finish() error {
 		if err := q.kind.Ended(ended); err != nil {
 			return err
 		}
+		if err := l.recordVerified(ended); err != nil {
+			return err
+		}
 	}
 	l.lag.update(l.tasks)
 	l.dependencies.update()
 	return nil
+}
+
+// recordVerified closes the merged changes whose writes the brokers have shown.
+func (l *loop) recordVerified(ended []*step.Task) error {
+	var shown []journal.Request
+	for _, t := range ended {
+		if t.Status == step.Succeeded && !isOfEarlierRun(t) {
+			shown = append(shown, journal.Request{Op: journal.Op(t.Kind.Info().Kind), Item: t.Item()})
+		}
+	}
+	if len(shown) > 0 {
+		shown = l.session.Recorded.Unverified(shown)
+	}
+	if len(shown) == 0 {
+		return nil
+	}
+	return l.session.Record(journal.Record{Kind: journal.KindEnded, Verified: shown})
 }
 
 // isSweepDue reports whether this round is a sweep, which checks all tasks. In a large plan, most rounds check only the

@@ -13,6 +13,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
+	"ballast/internal/waits"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -176,8 +177,51 @@ func (m *mergeRun) lockAndObserve(
 		extra.acls = true
 		extra.values = state.ValueKinds
 	}
-	seen, err = observe(ctx, m.ws, options, extra)
+	seen, err = m.observeAfterLateWrites(ctx, base, options, extra)
 	return base, seen, err
+}
+
+// observeAfterLateWrites reads the cluster until it shows what the previous job has written. See merge.Merge.LateWrite.
+func (m *mergeRun) observeAfterLateWrites(
+	ctx context.Context, base merge.Versions, options planner.Options, extra extraReads,
+) (observation, error) {
+	var waiting context.Context
+	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 4*time.Second) {
+		seen, err := observe(ctx, m.ws, options, extra)
+		if err != nil {
+			return seen, err
+		}
+		run := merge.Merge{Head: m.history.Latest, Base: base, Cursor: m.cursor, Live: seen.snapshot, Now: time.Now()}
+		key, isLate := run.LateWrite(m.ws.Journal.LastRead())
+		if !isLate {
+			return seen, nil
+		}
+		if waiting == nil {
+			var stop func()
+			waiting, stop = untilPreempted(ctx, m.ws.Journal)
+			defer stop()
+			defer waits.Begin(ctx, "the brokers to show the last job's change of "+phrase.OneLine(key.Words()))()
+		}
+		select {
+		case <-time.After(pause):
+		case <-waiting.Done():
+			if ctx.Err() != nil {
+				return seen, diag.Interrupted()
+			}
+			return seen, context.Cause(waiting)
+		}
+	}
+}
+
+// untilPreempted returns a context that also ends if pause or cancel asks for the lock. Its cause is then the error for
+// a job that has applied nothing.
+func untilPreempted(ctx context.Context, j *journal.Journal) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	j.OnPreempt(ctx, func(by journal.Holder) {
+		cancel(diag.Fail("This job has given its lock to "+phrase.Safe(by.String()),
+			"Nothing was applied. The next job applies the merged changes."))
+	})
+	return ctx, func() { cancel(nil) }
 }
 
 // metadataIfIdle returns the cluster's metadata if no declaration has changed, and earlier runs have left

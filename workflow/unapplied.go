@@ -46,12 +46,8 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 		}
 		return h.Read(ctx, commit, dir, only)
 	}
-	reading, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	j.OnPreempt(reading, func(by journal.Holder) {
-		stop(diag.Fail("This job has given its lock to "+phrase.Safe(by.String()),
-			"Nothing was applied. The next job applies the merged changes."))
-	})
+	reading, stop := untilPreempted(ctx, j)
+	defer stop()
 	// The caller has already evaluated the base and the head, so the cache has counted that work.
 	limit := limitForSkipped(h.Cache.Work())
 	canContinue := func() bool { return reading.Err() == nil && h.Cache.Work() < limit }

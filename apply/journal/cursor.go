@@ -79,8 +79,8 @@ const (
 	CauseSkipped Cause = "skipped"
 )
 
-// OpenChange is a change that was merged, and that the cluster does not have yet. It does not store the new
-// value, which always comes from git.
+// OpenChange is a change that was merged, and that the cluster does not have yet. The value to write always
+// comes from git.
 type OpenChange struct {
 	plans.Key
 	Cause Cause `json:"cause,omitempty"`
@@ -116,8 +116,11 @@ type OpenChange struct {
 	// Refused is true if Kafka refused the change in the last job. It is stored for commands without write
 	// access, which cannot ask Kafka themselves.
 	Refused bool `json:"refused,omitempty"`
-	// Sent lists the requests for the change whose outcome no run has seen.
+	// Sent lists the requests for the change whose effect no run has seen.
 	Sent []Sent `json:"sent,omitempty"`
+	// Value is the value that the change's requests send. It only tells the next job what to wait for. It is empty if
+	// the cluster stores no value for the key. An accepted request of such a change needs no verification.
+	Value plans.OwnValue `json:"value,omitempty"`
 
 	// The next four fields refer to the plan that Cursor.Plan names.
 
@@ -139,11 +142,12 @@ type OpenChange struct {
 // IsPending reports whether the next job tries the change again.
 func (k OpenChange) IsPending() bool { return k.Cause == CausePending }
 
-// Sent is a request whose outcome is unknown: it got no answer, or it started a move that has not ended.
-// At is when it was sent.
+// Sent is a request whose effect no run has seen: it got no answer, the brokers have not shown it yet, or it started a
+// move that has not ended. At is when it was sent.
 type Sent struct {
 	Request
-	At time.Time
+	At      time.Time
+	Outcome Outcome
 }
 
 // Copy is a request that copies a replica, with the size of that copy.
@@ -284,61 +288,91 @@ func (s *State) addCursors(r Record) {
 // Unless it is Partial, a change is dropped as soon as its last request has succeeded, without a cursor record. So even
 // if a run is killed right afterwards, the next run does not apply the change again.
 func (s *State) openAfter(r Record, changes []OpenChange) []OpenChange {
-	sent, over, succeeded := s.requestsIn(r)
-	if len(sent)+len(over) == 0 {
+	news := s.requestsIn(r)
+	if len(news) == 0 {
 		return changes
 	}
 	stillOpen := make([]OpenChange, 0, len(changes))
 	for _, open := range changes {
-		open.countCopies(sent)
-		open.noteSent(sent, over, r.At)
-		if isDone := open.advance(succeeded); !isDone {
+		open.countCopies(news)
+		open.noteSent(news, r.At)
+		if isDone := open.advance(news); !isDone {
 			stillOpen = append(stillOpen, open)
 		}
 	}
 	return stillOpen
 }
 
-// requestsIn returns what a record says about requests:
-//   - sent has the requests that are about to be sent.
-//   - over has the requests whose outcome is now known. A request without an answer is not over, and an accepted
-//     move is over only when it has ended.
-//   - succeeded says for each request in over whether it has succeeded.
-func (s *State) requestsIn(r Record) (sent, over, succeeded map[Request]bool) {
-	sent, over, succeeded = map[Request]bool{}, map[Request]bool{}, map[Request]bool{}
+// requestStage is how far a request has come, according to one record.
+type requestStage int
+
+const (
+	requestSent     requestStage = iota + 1 // It is about to be sent.
+	requestAccepted                         // The brokers may not show it yet, and a move has only started.
+	requestVerified                         // The brokers show it, or its move has ended as planned.
+	requestFailed                           // It was refused, or its move was lost.
+)
+
+// requestsIn returns what a record says about requests. A request that has got no answer has no entry.
+func (s *State) requestsIn(r Record) map[Request]requestStage {
+	news := map[Request]requestStage{}
 	w := s.Last.Write // s.Last is the record before r. If r is an answer, it belongs to this write.
 	switch {
 	case r.Write != nil:
 		for _, item := range r.Write.Items {
-			sent[Request{r.Write.Op, item}] = true
+			news[Request{r.Write.Op, item}] = requestSent
 		}
 	case r.Answer != nil && w != nil:
 		for i, item := range w.Items {
-			outcome := r.Answer.outcomeOf(i)
-			hasSucceeded := outcome == Accepted && w.Op != opReassign // An accepted move has only started.
-			isOver := hasSucceeded || outcome == Refused
-			if isOver {
-				request := Request{w.Op, item}
-				over[request] = true
-				succeeded[request] = hasSucceeded
+			switch r.Answer.outcomeOf(i) {
+			case Accepted:
+				news[Request{w.Op, item}] = requestAccepted
+			case Refused:
+				news[Request{w.Op, item}] = requestFailed
+			case Unanswered:
 			}
 		}
-	case r.Kind == KindEnded, r.Kind == KindLost:
+	case r.Kind == KindEnded:
+		for _, request := range r.Verified {
+			news[request] = requestVerified
+		}
 		for _, move := range r.Moves {
-			request := MoveRequest(plans.Reassign, move.Topic, move.Partition)
-			over[request] = true
-			succeeded[request] = r.Kind == KindEnded
+			news[MoveRequest(plans.Reassign, move.Topic, move.Partition)] = requestVerified
+		}
+	case r.Kind == KindLost:
+		for _, move := range r.Moves {
+			news[MoveRequest(plans.Reassign, move.Topic, move.Partition)] = requestFailed
 		}
 	}
-	return sent, over, succeeded
+	return news
+}
+
+// Unverified returns those of the requests that keep a merged change open until Record.Verified lists them. It leaves
+// out moves, whose end has its own record.
+func (s *State) Unverified(requests []Request) []Request {
+	isSent := map[Request]bool{}
+	for _, c := range s.cursors {
+		for _, open := range c.Open {
+			for _, sent := range open.Sent {
+				isSent[sent.Request] = true
+			}
+		}
+	}
+	return lists.Filter(requests, func(r Request) bool { return isSent[r] && r.Op != opReassign })
+}
+
+// hasSucceeded reports whether a request at the given stage has done its part for the change.
+func (k *OpenChange) hasSucceeded(r Request, stage requestStage) bool {
+	needsVerification := k.Value != "" || r.Op == opReassign
+	return stage == requestVerified || (stage == requestAccepted && !needsVerification)
 }
 
 // countCopies removes each copy whose request is being sent from k.UnsentCopies, and adds its size to
 // k.CopiedBytes.
-func (k *OpenChange) countCopies(sent map[Request]bool) {
+func (k *OpenChange) countCopies(news map[Request]requestStage) {
 	var left []Copy
 	for _, c := range k.UnsentCopies {
-		if sent[c.Request] {
+		if news[c.Request] == requestSent {
 			k.CopiedBytes += c.Bytes
 		} else {
 			left = append(left, c)
@@ -355,12 +389,18 @@ func (k *OpenChange) countCopies(sent map[Request]bool) {
 //
 // In this example, k.Expected has both 1 and 2. A change without expected values gets no entries in k.Sent, because
 // the next run has no old value to recognize.
-func (k *OpenChange) noteSent(sent, over map[Request]bool, at time.Time) {
+func (k *OpenChange) noteSent(news map[Request]requestStage, at time.Time) {
 	k.Sent = slices.DeleteFunc(slices.Clone(k.Sent), func(s Sent) bool {
-		return over[s.Request] || sent[s.Request] // A request that is sent again is added below, with the new time.
+		stage := news[s.Request] // A request that is sent again is added below, with the new time.
+		return stage == requestSent || stage == requestFailed || k.hasSucceeded(s.Request, stage)
 	})
+	for i, s := range k.Sent {
+		if news[s.Request] == requestAccepted {
+			k.Sent[i].Outcome = Accepted
+		}
+	}
 	for _, request := range k.Awaits {
-		if sent[request] && len(k.Expected) > 0 {
+		if news[request] == requestSent && len(k.Expected) > 0 {
 			k.Sent = append(k.Sent, Sent{Request: request, At: at})
 		}
 	}
@@ -368,13 +408,14 @@ func (k *OpenChange) noteSent(sent, over map[Request]bool, at time.Time) {
 
 // advance removes the requests that have succeeded from Awaits. For a change of the replication factor, it adds
 // the partitions of finished moves to Closed. It reports whether the whole change is now done.
-func (k *OpenChange) advance(succeeded map[Request]bool) (isDone bool) {
-	if !slices.ContainsFunc(k.Awaits, func(r Request) bool { return succeeded[r] }) {
+func (k *OpenChange) advance(news map[Request]requestStage) (isDone bool) {
+	hasSucceeded := func(r Request) bool { return k.hasSucceeded(r, news[r]) }
+	if !slices.ContainsFunc(k.Awaits, hasSucceeded) {
 		return false
 	}
 	var left []Request
 	for _, request := range k.Awaits {
-		if !succeeded[request] {
+		if !hasSucceeded(request) {
 			left = append(left, request)
 		} else if k.Field == plans.FieldReplicationFactor && request.Op == opReassign {
 			k.Closed = append(slices.Clip(k.Closed), request.Partition)

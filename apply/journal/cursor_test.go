@@ -64,3 +64,21 @@ func TestTheRecordOfACursorHasItsTime(t *testing.T) {
 		t.Errorf("got %+v, want Equal(noon) = true", got)
 	}
 }
+
+func TestAnAcceptedValueStaysPendingUntilItIsVerified(t *testing.T) {
+	request := Request{Op(plans.SetConfig), Item{Address: plans.TopicAddress("a"), Step: 1}}
+	open := OpenChange{Key: plans.ConfigKey("a", "segment.ms"), Expected: []plans.OwnValue{"1"}, Value: "2", Awaits: []Request{request}}
+	s := stateAfter(
+		planOf(1),
+		Record{Kind: KindCursor, Cursor: &cursorChange{Name: "prod", To: Cursor{Plan: "d", Open: []OpenChange{open}}}},
+		Record{Kind: KindWrite, Write: &Write{Op: request.Op, Items: []Item{request.Item}}},
+		Record{Kind: KindAnswer, Answer: &Answer{}},
+	)
+	if got := s.Cursors()["prod"].Open; len(got) != 1 || len(got[0].Sent) != 1 || got[0].Sent[0].Outcome != Accepted {
+		t.Fatalf("got %+v, want one change with an accepted request", got)
+	}
+	s.add(Record{Kind: KindEnded, Verified: s.Unverified([]Request{request})})
+	if got := s.Cursors()["prod"].Open; len(got) != 0 {
+		t.Errorf("got %+v, want no open change", got)
+	}
+}

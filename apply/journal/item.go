@@ -90,14 +90,14 @@ func (s storedItem) item(op Op) Item {
 	}
 }
 
-// storedRequest is the stored form of Request, and of the three types that add one field to it: Sent, Copy and
+// storedRequest is the stored form of Request, and of the three types that add fields to it: Sent, Copy and
 // requestOutcome.
 type storedRequest struct {
 	Op Op `json:"op"`
 	storedItem
 
-	// At most one of these pointers is set before encode or decode is called. It points at the added field of the value
-	// that is encoded or decoded, as in storedRequest{At: &sent.At}.
+	// These pointers are set before encode or decode is called. They point at the added fields of the value
+	// that is encoded or decoded, as in storedRequest{Bytes: &c.Bytes}.
 	At      *time.Time `json:"at,omitempty"`
 	Bytes   *int64     `json:"bytes,omitempty"`
 	Outcome *Outcome   `json:"outcome,omitempty"`
@@ -110,7 +110,7 @@ func (s storedRequest) encode(r Request) ([]byte, error) {
 }
 
 // decode reads JSON into r, and into the added field that s points at. For example,
-// storedRequest{At: &sent.At}.decode(text, &sent.Request) fills all of sent.
+// storedRequest{Bytes: &c.Bytes}.decode(text, &c.Request) fills all of the Copy c.
 func (s storedRequest) decode(text []byte, r *Request) error {
 	err := unmarshal(text, &s) // s is a copy, but its pointer still leads to the caller's field.
 	*r = Request{s.Op, s.item(s.Op)}
@@ -124,11 +124,17 @@ func (r Request) MarshalJSON() ([]byte, error) { return storedRequest{}.encode(r
 func (r *Request) UnmarshalJSON(text []byte) error { return storedRequest{}.decode(text, r) }
 
 // MarshalJSON encodes the stored form.
-func (s Sent) MarshalJSON() ([]byte, error) { return storedRequest{At: &s.At}.encode(s.Request) }
+func (s Sent) MarshalJSON() ([]byte, error) {
+	stored := storedRequest{At: &s.At}
+	if s.Outcome != Unanswered {
+		stored.Outcome = &s.Outcome
+	}
+	return stored.encode(s.Request)
+}
 
 // UnmarshalJSON decodes the stored form. It fails on invalid JSON, or on a malformed field.
 func (s *Sent) UnmarshalJSON(text []byte) error {
-	return storedRequest{At: &s.At}.decode(text, &s.Request)
+	return storedRequest{At: &s.At, Outcome: &s.Outcome}.decode(text, &s.Request)
 }
 
 // MarshalJSON encodes the stored form.

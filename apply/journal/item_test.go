@@ -19,7 +19,7 @@ func TestItemsAreStoredWithOneNumber(t *testing.T) {
 	for want, value := range map[string]any{
 		`{"op":"elect_leaders","address":"topic.a","n":2}`:                            &election,
 		`{"op":"new_kind","address":"topic.a","n":5,"partition":"a-1"}`:               &newer,
-		`{"op":"set_config","address":"topic.a","n":3,"at":"1970-01-01T00:00:00Z"}`:   &Sent{step, time.Unix(0, 0).UTC()},
+		`{"op":"set_config","address":"topic.a","n":3,"at":"1970-01-01T00:00:00Z"}`:   &Sent{step, time.Unix(0, 0).UTC(), Unanswered},
 		`{"op":"move_log_dir","address":"topic.a","n":4,"partition":"a-1","bytes":7}`: &Copy{dirMove, 7},
 		`{"op":"set_config","address":"topic.a","n":3,"outcome":2}`:                   &requestOutcome{step, Refused},
 		`{"op":"reassign","items":[{"address":"topic.a","n":2}]}`:                     &Write{Op: opReassign, Items: []Item{election.Item}},

@@ -21,7 +21,7 @@ const (
 	KindResume     Kind = "resume"     // Another run continues the plan.
 	KindWrite      Kind = "write"      // A write is about to be sent to the cluster.
 	KindAnswer     Kind = "answer"     // The cluster has answered the write in the record before.
-	KindEnded      Kind = "ended"      // Moves of ballast are over, and have completed tasks of the plan.
+	KindEnded      Kind = "ended"      // Moves or other requests are over, and have completed tasks of the plan.
 	KindLost       Kind = "lost"       // Moves of ballast are over, but have completed no task of the plan.
 	KindReleased   Kind = "released"   // Temporary settings were restored, or somebody else has changed them.
 	KindCordons    Kind = "cordons"    // A drain is about to add log dirs to an existing cordoned.log.dirs.
@@ -63,6 +63,8 @@ type Record struct {
 	// Moves and LogDirMoves are set in records of KindEnded and KindLost.
 	Moves       []plans.Move       `json:"moves,omitempty"`
 	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
+	// Verified is set in a record of KindEnded. It lists requests of open changes that the brokers have shown.
+	Verified []Request `json:"verified,omitempty"`
 	// Arrived is set in a record of KindLost if the partitions are on the targets of the moves. KindLost alone says
 	// nothing about where the replicas are: a move can reach its target without completing a task of the plan.
 	Arrived bool `json:"arrived,omitempty"`

@@ -199,7 +199,9 @@ func withoutPlanState(k journal.OpenChange) journal.OpenChange {
 // repeatWithin is how long a request with an unknown outcome can be sent again, if the cluster still has the
 // old value. After that time, it is also possible that the request succeeded and somebody reverted it by
 // hand. The change then counts as a conflict, so that it does not undo that person's work.
-const repeatWithin = 2 * time.Minute
+//
+// A request that Kafka has accepted is never sent again, because a job waits this long for it. See LateWrite.
+const repeatWithin = state.LagTimeout
 
 // expiredRequestsOf returns the requests of a change that are older than repeatWithin.
 func expiredRequestsOf(k journal.OpenChange, now time.Time) []journal.Sent {

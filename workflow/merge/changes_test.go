@@ -85,6 +85,7 @@ func TestAKeyIsAsOldAsItsFirstMerge(t *testing.T) {
 		m.Now = now
 		d := mustDecide(t, m, func(*config.Desired, plans.Scope) *plans.Plan { return &plans.Plan{Digest: "plan"} })
 		test.want.Key, test.want.Since, test.want.SinceDir, test.want.Started = segmentKey, withSegment(1), ".", true
+		test.want.Value = `"2"`
 		expectEqual(t, "the cursor", d.Cursor,
 			journal.Cursor{Commit: withSegment(2), Dir: ".", Earlier: []string{withSegment(1)},
 				Trees: map[string]string{withSegment(2): ""}, Open: []journal.OpenChange{test.want}, Plan: "plan"})

@@ -35,6 +35,8 @@
 //	notes.go         reports what is not applied
 //	cursor.go        records the result of the run
 //
+// Before that, late.go makes a job wait for the writes of the job that it has interrupted.
+//
 // assess.go judges the open changes for `ballast drift` with the same parts.
 //
 // review.go uses the same parts for a pull request. review_snapshot.go first brings an older snapshot up to the

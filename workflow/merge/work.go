@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"slices"
 
 	"ballast/apply/journal"
@@ -160,12 +161,12 @@ func (c *change) start(w *work, head *declarations) {
 // expectTarget adds the new value to those that the change expects in the cluster, because a run can be killed
 // after the write and before recording it.
 func (c *change) expectTarget() {
-	target := c.target.own
-	if !c.target.isDeclared() {
-		target = plans.Absent
+	if !c.CanConflict() {
+		return
 	}
-	if c.CanConflict() && !c.expects(target) {
-		c.Expected = append(slices.Clip(c.Expected), target)
+	c.Value = cmp.Or(c.target.own, plans.Absent)
+	if !c.expects(c.Value) {
+		c.Expected = append(slices.Clip(c.Expected), c.Value)
 	}
 }
 
