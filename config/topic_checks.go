@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -47,6 +48,16 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 		check(c)
 	}
 	return c.found
+}
+
+// Accepts reports whether a topic block with these settings would load without errors.
+func (d *Desired) Accepts(t *Topic) bool {
+	for key, value := range t.Config {
+		if diag.IsError(topicconfig.Check(key, value, t.Source.Range())) {
+			return false
+		}
+	}
+	return len(checkTopic(t, d)) == 0
 }
 
 // desiredForTopicChecks returns the configuration against which a topic block is checked. That is d, unless the files

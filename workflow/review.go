@@ -6,8 +6,10 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -34,15 +36,19 @@ func Review(ctx context.Context, o Options, baseRevision string) (result Planned
 		return failedPlan(ctx, ws, err)
 	}
 	defer h.Close()
-	r := &review{ws: ws, history: h, options: options, request: merge.PullRequest{Head: h.Latest}}
-	planned, err := r.plan(ctx, baseRevision)
-	if err == nil {
-		err = r.readErr
+	// A review takes no lock. The write of a job that has started meanwhile can look like a change by hand.
+	const maxTries = 3
+	isConflict := func(d diag.Diagnostic) bool { return d.Code == merge.CodeConflict }
+	for try := 1; ; try++ {
+		r := &review{ws: ws, history: h, options: options, request: merge.PullRequest{Head: h.Latest}}
+		planned, err := r.plan(ctx, baseRevision)
+		if err = errors.Join(cmp.Or(err, r.readErr), h.Err()); err != nil {
+			return failedPlan(ctx, ws, err)
+		}
+		if try == maxTries || !r.hasJobAdvanced || !slices.ContainsFunc(planned.Plan.Diagnostics, isConflict) {
+			return planned
+		}
 	}
-	if err = errors.Join(err, h.Err()); err != nil {
-		return failedPlan(ctx, ws, err)
-	}
-	return planned
 }
 
 // review is one run of `plan -base`.
@@ -59,6 +65,8 @@ type review struct {
 	// readErr is the first failure of request.Read. Package merge reads the last applied commits on demand, and
 	// continues without them after a failure. The review is then invalid.
 	readErr error
+	// hasJobAdvanced is true if a job has changed the cursor while the review read the cluster.
+	hasJobAdvanced bool
 }
 
 // reader is like readerOf, but also keeps the first failure in r.readErr.
@@ -120,13 +128,15 @@ func (r *review) plan(ctx context.Context, baseRevision string) (Planned, error)
 	if err != nil {
 		return r.planAfterFailedRead(ctx, err)
 	}
-	isBehind := false // True if the base branch has merges that are not applied to the cluster yet.
 	if len(lastApplied) > 0 {
-		if isBehind, err = r.history.Precedes(ctx, lastApplied[0].Commit, commit); err != nil {
+		if r.request.IsBehind, err = r.history.Precedes(ctx, lastApplied[0].Commit, commit); err != nil {
 			return Planned{}, err
 		}
 	}
-	p := r.planWith(ctx, &seen, isBehind)
+	if c := r.request.Cursor; c != nil {
+		r.hasJobAdvanced = !reflect.DeepEqual(*c, r.ws.cursorIn(ctx, r.ws.Journal.LastRead()))
+	}
+	p := r.planWith(ctx, &seen)
 	// The base configuration can be large, so its memory is released before driftPlan runs.
 	r.request = merge.PullRequest{}
 	p.Outside = merge.Outside(p, driftPlan(r.ws.Loaded, seen.snapshot))
@@ -135,12 +145,12 @@ func (r *review) plan(ctx context.Context, baseRevision string) (Planned, error)
 
 // planWith reviews the pull request against an observed cluster. If the cluster is behind the base, planWith
 // first simulates the missing merges, and replaces seen.snapshot with the result.
-func (r *review) planWith(ctx context.Context, seen *observation, isBehind bool) *plans.Plan {
+func (r *review) planWith(ctx context.Context, seen *observation) *plans.Plan {
 	observed := seen.snapshot
-	r.request.Live = observed
+	r.request.Live, r.request.Now = observed, time.Now()
 	// planForUser makes the plan that is shown. It starts from whatever seen.snapshot is at the time of the call.
 	planForUser := func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope).Plan }
-	if !isBehind {
+	if !r.request.IsBehind {
 		return r.request.Review(planForUser)
 	}
 
@@ -363,6 +373,7 @@ func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error)
 	}
 	// The error is ignored, because observe warns of an unreadable journal.
 	c, _ := r.ws.readCursor(ctx)
+	r.request.Cursor = &c
 	return c.Applied(), nil
 }
 

@@ -197,6 +197,7 @@ var codes = []Code{
 	{Name: "base_replaced", Kind: MergeCaveat},
 	{Name: "base_unreadable", Kind: MergeCaveat},
 	{Name: "branch_behind", Kind: MergeCaveat},
+	{Name: "conflict", Kind: MergeCaveat},
 	{Name: "consent_reused", Kind: MergeCaveat},
 	{Name: "may_stay_pending", Kind: MergeCaveat},
 	{Name: "no_longer_declared", Kind: MergeCaveat},

@@ -37,6 +37,10 @@ type change struct {
 	// isUnexpectedLoss is true if the change conflicts because it would delete records, and `plan -base` could not
 	// show that loss. See refuseUnexpectedLosses.
 	isUnexpectedLoss bool
+	// isCausedByDefault is true if that loss is unexpected because of the broker default that the config inherits.
+	isCausedByDefault bool
+	// needsEarlierJob is true in a review if the change conflicts only until a job has seen the earlier merges.
+	needsEarlierJob bool
 	// isHarmfulAdoption is true if the change conflicts because a new block would harm a topic or a quota that
 	// already exists. See refuseHarmfulAdoptions.
 	isHarmfulAdoption bool

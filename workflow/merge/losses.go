@@ -106,8 +106,10 @@ func (k *lossCheck) refuseTopicLimits(limits []*change) {
 		case c.isFirstDeclaration(), k.differsFromPendingTopic(c, liveOverride):
 			c.refuseLoss("the topic already exists, and the config is "+c.showLive(liveOverride), loss)
 		case c.dependsOnDefault(liveOverride) && k.hasDefaultDrifted(c.Item):
+			c.isCausedByDefault = true
 			c.refuseLoss("its default is not as broker_defaults declares", loss)
 		case c.removesOverride() && k.isDefaultSetByHand(c.Item):
+			c.isCausedByDefault = true
 			c.refuseLoss("the cluster has a default that broker_defaults does not declare", loss)
 		}
 	}

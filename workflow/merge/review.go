@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
+	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
@@ -29,7 +31,15 @@ type PullRequest struct {
 	// LastApplied has the commits that were applied when Live was taken, and Read reads them.
 	LastApplied []state.AppliedCommit
 	Read        Reader
+	// Cursor is set only for a live review, which has just read Live from the cluster. Such a review fails on a
+	// conflict. The cursor is empty if no job has run, or if the journal cannot be read.
+	Cursor *journal.Cursor
+	// IsBehind is true if the last applied commit is an ancestor of Target.
+	IsBehind bool
+	Now      time.Time
 
+	// observed is the cluster as it was read, if Live is the result of CatchUp.
+	observed *state.Snapshot
 	// unplanned has the addresses whose changes the review lists, but does not plan. See ReviewAfterJob.
 	unplanned map[plans.Address]bool
 }
@@ -43,19 +53,21 @@ type reviewer struct {
 	plan        *plans.Plan
 	// applied is PullRequest.appliedDeclarations. Few reviews need it, so it is evaluated on demand.
 	applied func() *declarations
+	// awaitsCreation has the edited topics that an earlier merge has yet to create. judgedChanges fills it.
+	awaitsCreation map[plans.Address]bool
 	// losses lists, per address, the Key.Item of each change that deletes records. listKeys fills it.
 	losses map[plans.Address][]string
 }
 
 // Review returns the plan that merging the pull request would apply, if the cluster is still as in the
 // snapshot. The snapshot can be older than the base. So the plan's field Review lists every changed key, even
-// one for which the plan has no step. For the same reason, a conflict is only a prediction.
+// one for which the plan has no step. For the same reason, a conflict fails only a live review.
 func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	live := cmp.Or(pr.Live, &state.Snapshot{})
 	m := &Merge{Head: pr.Head, Base: pr.Base, Live: live}
 	r := &reviewer{live: live, inheritance: state.NewInheritance(live), applied: sync.OnceValue(pr.appliedDeclarations)}
 	r.base, r.head = m.declarations()
-	changes := m.newChanges(r.base, r.head)
+	changes := r.judgedChanges(pr)
 
 	r.setVerdicts(pr, changes)
 	r.buildPlan(pr, changes, makePlan)
@@ -75,9 +87,6 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 
 // setVerdicts decides which changes go into the review's plan.
 func (r *reviewer) setVerdicts(pr *PullRequest, changes []*change) {
-	judge(changes, r.head, r.live)
-	refuseUnexpectedLosses(changes, r.base, r.head, r.live)
-	refuseHarmfulAdoptions(changes, r.head, r.live)
 	for _, c := range changes {
 		if r.isPlannedAnyway(c) {
 			c.verdict = writes // c.conflict stays set, so that the review still predicts the conflict.
@@ -92,8 +101,14 @@ func (r *reviewer) setVerdicts(pr *PullRequest, changes []*change) {
 
 // buildPlan sets r.plan to the plan for the changes, with the changed blocks and the diagnostics of the files.
 func (r *reviewer) buildPlan(pr *PullRequest, changes []*change, makePlan Planner) {
-	units := slices.DeleteFunc(unitsOf(changes, r.head, r.live), func(u *unit) bool { return pr.unplanned[u.address] })
-	r.plan = makePlan(desiredFor(changes, &r.head.Desired), scopeOf(units))
+	units := slices.DeleteFunc(unitsOf(changes, r.head, r.live), func(u *unit) bool {
+		return pr.unplanned[u.address] || r.awaitsCreation[u.address]
+	})
+	desired := desiredFor(changes, &r.head.Desired)
+	r.plan = makePlan(desired, scopeOf(units))
+	if pr.Cursor != nil && r.plan.Errored {
+		r.leaveOutWaiting(units, desired, makePlan)
+	}
 	comparedWith := cmp.Or(pr.Base.latest(), pr.Target)
 	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(comparedWith.Loaded, pr.Head.Loaded)}
 	r.plan.Diagnostics = pr.withDiagnosticsOfFiles(r.plan)
@@ -105,7 +120,13 @@ func (r *reviewer) addWarningsAndErrors(pr *PullRequest, changes []*change, make
 	r.warnOfChanges(changes)
 	r.warnOfBase(pr, changes)
 	r.checkConsent()
-	r.checkUnexpectedLosses(changes)
+	if pr.Cursor != nil {
+		r.checkConflicts(pr, changes)
+		r.warnOfPending()
+	} else {
+		r.checkUnexpectedLosses(changes)
+	}
+	r.checkLeaderRacks(changes)
 	r.checkSites()
 	r.checkNextJob(pr)
 	if pr.Live != nil && len(pr.Base) > 0 && len(r.head.Policies) > 0 {
@@ -193,7 +214,7 @@ func (r *reviewer) isListed(c *change, addsOrRemovesBlock, hasLoss bool) bool {
 	switch {
 	case c.Field == plans.FieldConsent:
 		return r.isConsentListed(c, addsOrRemovesBlock, hasLoss)
-	case c.isUnexpectedLoss, c.isHarmfulAdoption:
+	case c.isUnexpectedLoss, c.isHarmfulAdoption, c.needsEarlierJob:
 		return true
 	case c.revokes() && r.head.implies(c.acl()):
 		return false // Another ACL gives the same right, so the merge revokes nothing.

@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"fmt"
 
 	"ballast/config"
@@ -104,14 +105,14 @@ func (r *reviewer) report(key plans.Key, d diag.Diagnostic) {
 	r.plan.Diagnostics = append(r.plan.Diagnostics, d)
 }
 
-// lineOf returns where a config, a plain value or consent is declared.
+// lineOf returns where a topic's setting, a plain value or consent is declared.
 func (d *declarations) lineOf(key plans.Key) diag.Source {
 	t, b := d.Topic(topicOf(key)), d.ValueBlock(entityOf(key))
 	switch {
 	case t != nil && key.Field == plans.FieldConfig:
 		return t.At("config." + key.Item)
 	case t != nil:
-		return t.At(key.Item)
+		return t.At(cmp.Or(key.Item, string(key.Field)))
 	case b != nil:
 		return b.At(key.Item)
 	}

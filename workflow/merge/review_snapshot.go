@@ -49,7 +49,7 @@ func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 // separately, but works together.
 func (pr *PullRequest) ReviewAfterJob(caughtUp *state.Snapshot, planSeparately, planTogether Planner) *plans.Plan {
 	separately := *pr
-	separately.Live = caughtUp
+	separately.Live, separately.observed = caughtUp, pr.Live
 	p := separately.Review(planSeparately)
 	if !p.Errored {
 		return p
@@ -93,6 +93,7 @@ func (pr *PullRequest) uncertainErrors(p *plans.Plan, planTogether Planner) []di
 	}
 	together := *pr
 	together.Base = applied.versions // The changes since the last applied commit include the earlier merges.
+	together.IsBehind = false
 	isCertain := addressesWithErrors(together.Review(planTogether))
 	head := declare(Versions{pr.Head})
 	for _, k := range p.Review.Keys {
@@ -102,6 +103,6 @@ func (pr *PullRequest) uncertainErrors(p *plans.Plan, planTogether Planner) []di
 		}
 	}
 	return lists.Filter(p.Diagnostics, func(d diag.Diagnostic) bool {
-		return diag.IsError(d) && d.Address != "" && !isCertain[addressOf(d)]
+		return diag.IsError(d) && d.Address != "" && d.Code != CodeConflict && !isCertain[addressOf(d)]
 	})
 }

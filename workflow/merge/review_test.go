@@ -426,3 +426,24 @@ func TestAReviewThatReleasesADeletionNamesRemoteDataAndClients(t *testing.T) {
 	expectEqual(t, "loss", p.Review.Keys[0].Loss, "all of its records (0 B on the brokers, and an unknown amount in tiered storage)")
 	expectEqual(t, "warnings", p.Diagnostics, []diag.Diagnostic{inUse})
 }
+
+func TestOnlyThePullRequestThatAddsAnUnknownLeaderRackFails(t *testing.T) {
+	const plain, rule = "topic \"a\" {}\n", "defaults {\n leaders { racks = [\"eats\"] }\n}\n"
+	for name, test := range map[string]struct {
+		base, head string
+		second     state.Broker
+		fails      bool
+	}{
+		"a typo":                  {plain, plain + rule, state.Broker{ID: 2, Rack: "north"}, true},
+		"an old typo":             {plain + rule, plain + rule + `topic "b" {}`, state.Broker{ID: 2, Rack: "north"}, false},
+		"a rack that is down":     {plain, plain + rule, state.Broker{ID: 2, Rack: "eats"}, false},
+		"one that could be down":  {plain, plain + rule, state.Broker{ID: 2}, false},
+		"that of a future broker": {plain, plain + rule + `broker "3" { rack = "eats" }`, state.Broker{ID: 2, Rack: "north"}, false},
+	} {
+		live := cluster("")
+		live.Brokers = []state.Broker{{ID: 1, Rack: "east", Alive: true}, test.second}
+		p := review(t, test.base, test.head, live)
+		expectEqual(t, name, p.Errored, test.fails)
+		expectEqual(t, name+": the nearest name", strings.Contains(fmt.Sprint(p.Diagnostics), `Did you mean "east"? If`), test.fails)
+	}
+}

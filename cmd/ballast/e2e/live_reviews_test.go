@@ -1,0 +1,169 @@
+package e2e
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"ballast/apply/journal"
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+const retentionIsLimited = `policy "limited" {
+  condition     = lookup(topic.config, "retention.ms", "") != "-1"
+  error_message = "Limit the retention."
+}
+`
+
+// reviewLive is like reviewOf, but ignores how the output is wrapped. A text that begins with "!" must not appear.
+func (b *branch) reviewLive(code int, hcl string, texts ...string) {
+	b.Helper()
+	out := b.reviewOf(code, "", hcl)
+	for _, text := range texts {
+		text, isUnwanted := strings.CutPrefix(text, "!")
+		if strings.Contains(strings.Join(strings.Fields(out), " "), text) == isUnwanted {
+			b.Fatalf("want %q in the review to be %t:\n%s", text, !isUnwanted, out)
+		}
+	}
+}
+
+func TestTheAdviceForAConflictWorks(t *testing.T) {
+	t.Parallel()
+	const noKeep, noUndo = "!First merge", "!To undo"
+	a := func(lines ...string) string { return topicWith("a", lines...) }
+	setting := func(name, value string) func(*branch) { return func(b *branch) { b.setByHand("a", name, value) } }
+	for name, c := range map[string]struct {
+		base, head string
+		byHand     func(*branch)
+		says       []string
+		// The test follows one way: it merges kept, applies the target undo on the base, or applies overwrite on the head.
+		kept, undo, overwrite string
+	}{
+		"both ways": {
+			base: a(segmentOf("1d")), head: a(segmentOf("2d")), byHand: setting(segment, anHour),
+			says: []string{"is 1 hour on the cluster, but 1 day in your files", "would not set 2 days", `"segment.ms" = "1h"`},
+			undo: "topic.a:segment.ms",
+		},
+		"an undo would spend an old consent": {
+			base: a(retentionOf("10d"), withConsent), head: a(retentionOf("60d"), withConsent),
+			byHand: setting(state.RetentionMs, thirtyDays),
+			says:   []string{`"retention.ms" = "30d"`, noUndo}, kept: a(retentionOf("30d"), withConsent),
+		},
+		"the live value would not load": {
+			base: a("replication_factor = 2"), head: a("replication_factor = 2", "min_insync_replicas = 2"),
+			byHand: setting(state.MinISRConfig, "3"), says: []string{noKeep}, undo: "topic.a:min.insync.replicas",
+		},
+		"neither way": {
+			base: retentionIsLimited + a(retentionOf("10d")), head: retentionIsLimited + a(retentionOf("60d"), consentTo("60d")),
+			byHand: setting(state.RetentionMs, "-1"),
+			says:   []string{noKeep, noUndo, "deletes records older than 60 days"}, overwrite: "topic.a:retention.ms",
+		},
+		"partitions": {
+			base: a("partitions = 1"), head: a("partitions = 3"), byHand: func(b *branch) { b.must(b.box.ForeignPartitions("a", 2)) },
+			says: []string{"`partitions = 2`", noUndo}, kept: a("partitions = 2"),
+		},
+		"a replication factor": {
+			base: a("replication_factor = 2"), head: a("replication_factor = 4"), byHand: func(b *branch) { b.moveByHand("a", 0, 1, 2, 3) },
+			says: []string{"`replication_factor = 3`"}, undo: "topic.a:replication_factor",
+		},
+		"a deleted topic": {
+			base: topicC, head: strings.Replace(topicC, "1", "2", 1), byHand: func(b *branch) { b.must(b.box.ForeignDelete("c")) },
+			says: []string{"but not on the cluster", "removes the topic's block"}, undo: "topic.c",
+		},
+		"an adoption": {
+			head: a(segmentOf("2d")), byHand: setting(segment, anHour),
+			says: []string{`"segment.ms" = "1h"`, noUndo}, kept: a(segmentOf("1h")),
+		},
+		"a removed quota": {
+			base: quotaOf("5MB/s"), byHand: func(b *branch) { b.setValueByHand(quotaKey, "9000000") },
+			says: []string{"`producer_byte_rate = 9000000`"}, undo: "quota.User:app",
+		},
+		"an inherited default": {
+			base: a() + defaultsWith(`"log.retention.ms" = "10d"`), head: a(retentionOf("2d"), withConsent) + defaultsWith(`"log.retention.ms" = "10d"`),
+			byHand: func(b *branch) { b.setValueByHand(defaultKey, thirtyDays) },
+			says:   []string{"`\"log.retention.ms\" = \"30d\"` in broker_defaults", noUndo}, kept: a() + defaultsWith(`"log.retention.ms" = "30d"`),
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, "")
+			b.merge(exitDone, "", c.base)
+			c.byHand(b)
+			if target := c.undo + c.overwrite; target != "" {
+				c.says = append(c.says, "ballast apply -target "+target+" ")
+			}
+			b.reviewLive(exitError, c.head, c.says...)
+			if c.overwrite != "" {
+				b.ballast(exitDone, "", "apply", "-auto-approve", "-target", c.overwrite)
+			}
+			b.git("reset", "--quiet", "--hard", "HEAD~1")
+			if c.undo != "" {
+				b.ballast(exitDone, "", "apply", "-auto-approve", "-target", c.undo)
+			} else if c.kept != "" {
+				b.reviewLive(exitDone, c.kept)
+				b.job(exitDone, "")
+				c.head = strings.Replace(c.head, `"log.retention.ms" = "10d"`, `"log.retention.ms" = "30d"`, 1)
+			}
+			b.reviewLive(exitDone, c.head)
+			b.job(exitDone, "")
+		})
+	}
+}
+
+func TestEarlierMergesAndOtherDriftFailNoLiveReview(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.setByHand("a", "flush.ms", anHour)
+	b.commit(topicWith("a", segmentOf("1h")))
+	b.reviewLive(exitDone, topicWith("a", segmentOf("2h")), "!conflict")
+	b.job(exitDone, "")
+
+	b.merge(exitPartWay, "Pending", topicWith("a", retentionOf("1d")))
+	b.reviewLive(exitDone, topicWith("a", retentionOf("30d")), "!conflict")
+	b.job(exitDone, "")
+
+	b.must(b.box.StopBroker(5))
+	b.reviewLive(exitError, newTopic("c", 6))
+	b.commit("")
+	b.reviewLive(exitDone, newTopic("c", 5), "stays pending")
+	b.job(exitPartWay, "Pending")
+	b.reviewLive(exitDone, strings.Replace(newTopic("c", 5), "2", "3", 1), "has not created", "!conflict")
+}
+
+func TestALiveValueThatIsMergedNeedsItsJobBeforeTheNextEdit(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.setByHand("a", segment, anHour)
+	b.commit(topicWith("a", segmentOf("1h")))
+	b.reviewLive(exitError, topicWith("a", segmentOf("2h")), "Let the job of the base branch finish")
+	b.git("reset", "--quiet", "--hard", "HEAD~1")
+	b.job(exitDone, "")
+	b.reviewLive(exitDone, topicWith("a", segmentOf("2h")))
+	b.job(exitDone, "")
+}
+
+func TestARevertWinsOverAWriteThatTheBrokersDoNotShowYet(t *testing.T) {
+	t.Parallel()
+	b := newRepository(t)
+	snap := sandbox.Empty(1, 1)
+	snap.Access = &state.Access{Authorizer: true}
+	b.box = startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1, MetadataLag: 2 * time.Second})
+	b.write("cluster.hcl", `cluster "lab" { bootstrap = ["`+b.box.Bootstrap()[0]+"\"] }\njournal { backend = \"local\" }\n")
+	b.write(".gitignore", journal.LocalDir)
+	b.commit("")
+	b.job(exitDone, "", "-since", "HEAD")
+	b.commit(appReadsA)
+	b.stopJobAt(1, os.Interrupt, false)
+	b.merge(exitDone, "", "")
+	b.checkText(b.box.Snapshot().ACLs(), "[]")
+}
+
+func TestAVerifiedChangeIsClosedAlthoughItsJobIsKilled(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.commit(topicA + appReadsA)
+	b.job(exitDone, "")
+	b.commit(topicA + strings.Replace(appReadsA, `"a"`, `"a*"`, 1))
+	b.stopJobAt(2, os.Kill, true) // The revocation follows once the brokers show the grant.
+	if pending := b.pendingInJournal(); len(pending) != 1 || !pending[aclKey("a")] {
+		t.Errorf("got %v as pending, want only the revocation", pending)
+	}
+}

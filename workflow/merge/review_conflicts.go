@@ -1,0 +1,287 @@
+package merge
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file words the conflicts of a live review. There are three ways to end one, and each is planned before it is
+// offered:
+//   - Keep: an earlier pull request declares the live value. That pull request must pass its own review.
+//   - Undo: `apply -target` on the base branch restores the old value. That must delete no records.
+//   - Overwrite: `apply -target` on the pull request's branch writes the new value. That is the last resort.
+
+// CodeConflict is the code of the error that a live review has for each conflict.
+const CodeConflict = "conflict"
+
+// checkConflicts adds an error for each change that the merge's job would refuse as a conflict.
+func (r *reviewer) checkConflicts(pr *PullRequest, changes []*change) {
+	conflicting := lists.Filter(changes, func(c *change) bool { return c.conflict != "" })
+	if len(conflicting) == 0 {
+		return
+	}
+	// Both keep and undo start from the base branch, so its declaration must have no errors.
+	drifts := lists.Filter(conflicting, func(c *change) bool { return !c.needsEarlierJob && c.oldVersion == pr.Target })
+	drifted := lists.Map(drifts, r.driftedKey)
+	canKeep := r.tryKeeping(pr, drifted)
+	undos := r.tryApplying(r.base, drifted)
+	edited := lists.Map(conflicting, func(c *change) plans.Key { return shownKey(c.Key, r.live) })
+	overwrites := r.tryApplying(r.head, edited)
+
+	for _, c := range conflicting {
+		key := r.driftedKey(c)
+		d := diag.Diagnostic{Severity: diag.SeverityError, Code: CodeConflict}
+		d.Summary, d.Detail = r.describeConflict(c, key)
+		undo, overwrite := undos[key], overwrites[shownKey(c.Key, r.live)]
+		canUndo := undo != nil && len(undo.losses)+len(undo.alsoChanges) == 0
+		switch {
+		case c.needsEarlierJob:
+			d.Summary = "No job has applied an earlier merge of " + c.Words()
+			d.Detail = "A job that covers both merges would take the live value for a change by hand. " +
+				"Let the job of the base branch finish, or start it again. Then repeat this review."
+		case canKeep[key] || canUndo:
+			if canKeep[key] {
+				d.Detail += "\n" + r.adviceToKeep(key)
+			}
+			if canUndo {
+				d.Remedies = []diag.Remedy{{
+					Purpose: "To undo the drift first, run this on the base branch",
+					Command: undo.command,
+				}}
+			}
+		case overwrite != nil:
+			d.Detail += overwrite.sideEffects()
+			remedy := diag.Remedy{Purpose: "To overwrite the live value from this branch", Command: overwrite.command}
+			if !r.head.consentAt(c.Address).Covers(overwrite.consent) {
+				remedy.In, remedy.Declare = "its block", overwrite.consent.Line()
+			}
+			d.Remedies = []diag.Remedy{remedy}
+		default:
+			d.Detail += "\nballast cannot apply that value to this cluster. Remove the change from this pull request."
+		}
+		r.report(c.Key, d)
+	}
+}
+
+// driftedKey returns the key whose live value causes a conflict. That can also be the existence of the change's topic,
+// or the default that the topic inherits.
+func (r *reviewer) driftedKey(c *change) plans.Key {
+	if c.isCausedByDefault {
+		return defaultKey(c.Item)
+	}
+	return shownKey(c.Key, r.live)
+}
+
+// liveValue is like Key.Read, but also has a replication factor if all partitions share it. It returns "" if the
+// cluster shows no single value.
+func liveValue(key plans.Key, live *state.Snapshot) plans.OwnValue {
+	t := live.Topic(topicOf(key))
+	if key.Field != plans.FieldReplicationFactor || t == nil {
+		return key.Read(live).Value
+	}
+	factors := slices.Compact(lists.Map(t.Partitions, func(p state.Partition) plans.OwnValue { return factorOf(&p) }))
+	if len(factors) != 1 {
+		return ""
+	}
+	return factors[0]
+}
+
+// describeConflict says how the drifted key differs from the base, and what the merge would therefore not do.
+func (r *reviewer) describeConflict(c *change, drifted plans.Key) (summary, detail string) {
+	live, inBase := liveValue(drifted, r.live), r.base.value(drifted)
+	target := cmp.Or(c.target.own, plans.Absent)
+	words := drifted.ShowApart(live, inBase.own, target)
+	subject := fmt.Sprintf("The %s of %s", cmp.Or(drifted.Item, string(drifted.Field)), drifted.Address.Words())
+	if drifted.Field == plans.FieldPartitions {
+		subject = "The partition count of " + drifted.Address.Words()
+	}
+	switch {
+	case isOfMissingTopic(drifted, r.live):
+		summary = fmt.Sprintf("Topic %q is in your files, but not on the cluster", topicOf(drifted))
+	case live == "" || drifted.Field == plans.FieldExists:
+		summary = "In " + c.Address.Words() + ", " + strings.TrimPrefix(c.conflict, "the topic already exists, and ")
+	case inBase.isDeclared():
+		summary = fmt.Sprintf("%s is %s on the cluster, but %s in your files", subject, words[0], words[1])
+	default:
+		summary = fmt.Sprintf("%s is %s on the cluster, and not yet in your files", subject, words[0])
+	}
+	switch {
+	case drifted != c.Key || live == "":
+		detail = "The merge would not change " + c.Words()
+	case target == plans.Absent:
+		detail = "The merge would not remove it"
+	default:
+		detail = "The merge would not set " + words[2]
+	}
+	if c.isUnexpectedLoss {
+		detail += ", because that deletes records"
+	}
+	return summary, detail + "."
+}
+
+// adviceToKeep says how to declare the live value of a key.
+func (r *reviewer) adviceToKeep(key plans.Key) string {
+	live := liveValue(key, r.live)
+	var edit string
+	switch text := live.Text(); {
+	case key.Field == plans.FieldExists:
+		edit = "removes the topic's block"
+	case live == plans.Absent:
+		edit = "leaves out " + key.Item
+	case text == nil:
+		edit = fmt.Sprintf("declares `%s = %s`", key.Field, live)
+	case key.Field == plans.FieldConfig && key.Item == state.MinISRConfig:
+		edit = fmt.Sprintf("declares `min_insync_replicas = %s`", *text)
+	case key.Field == plans.FieldConfig:
+		edit = fmt.Sprintf("declares `%q = %q`", key.Item, topicconfig.WithUnit(key.Item, *text))
+	case entityOf(key).Kind().InConfig:
+		withUnit := topicconfig.WithUnit(entityOf(key).Kind().Key(key.Item).Topic, *text)
+		edit = fmt.Sprintf("declares `%q = %q` in %s", key.Item, withUnit, key.Address)
+	default:
+		edit = fmt.Sprintf("declares `%s = %s`", key.Item, *text)
+	}
+	return "First merge a pull request that " + edit + ". Then update this one."
+}
+
+// tryKeeping reviews a pull request that declares the live values of some keys. It returns the keys for which that
+// review passes.
+func (r *reviewer) tryKeeping(pr *PullRequest, keys []plans.Key) map[plans.Key]bool {
+	if len(keys) == 0 {
+		return nil
+	}
+	desired := *pr.Target.Desired
+	desired.Topics, desired.Values = slices.Clone(desired.Topics), slices.Clone(desired.Values)
+	keys = lists.Filter(keys, func(key plans.Key) bool { return r.declareLiveValue(&desired, key) })
+	loaded, version := *pr.Target.Loaded, *pr.Target
+	loaded.Desired, version.Loaded = &desired, &loaded
+
+	// That pull request follows the job of the base branch. Without a cursor, its review looks for no advice itself.
+	keeping := PullRequest{
+		Head: &version, Target: pr.Target, Base: pr.Base, Live: r.live, LastApplied: pr.LastApplied, Read: pr.Read,
+	}
+	p := keeping.Review(plannerFor(r.live, planner.Options{}))
+	fails := addressesWithErrors(p)
+	for _, k := range p.Review.Keys {
+		fails[k.Address] = fails[k.Address] || k.Conflict != ""
+	}
+	return lists.Set(lists.Filter(keys, func(key plans.Key) bool {
+		t := desired.Topic(topicOf(key))
+		return !fails[key.Address] && !fails[""] && (t == nil || desired.Accepts(t))
+	}))
+}
+
+// declareLiveValue gives a key its live value in d, and reports whether a block can declare that value. If the pull
+// request adds the key's block, d gets that block too. d must not share its lists of topics and values.
+func (r *reviewer) declareLiveValue(d *config.Desired, key plans.Key) bool {
+	live, name := liveValue(key, r.live), topicOf(key)
+	withLiveValue := func(declared map[string]string) map[string]string {
+		edited := map[string]string{}
+		maps.Copy(edited, declared)
+		delete(edited, key.Item)
+		if text := live.Text(); text != nil {
+			edited[key.Item] = *text
+		}
+		return edited
+	}
+	if live == "" {
+		return false
+	}
+	if key.Field == plans.FieldValue {
+		e := entityOf(key)
+		if d.ValueBlock(e) == nil {
+			d.Values = append(d.Values, *cmp.Or(r.head.ValueBlock(e), &config.ValueBlock{Entity: e}))
+			slices.SortFunc(d.Values, func(a, b config.ValueBlock) int { return a.Compare(b.Entity) })
+		}
+		d.ValueBlock(e).Values = withLiveValue(d.ValueBlock(e).Values)
+		return true
+	}
+	if r.head.Topic(name) == nil {
+		return false // The value comes from a rule for many undeclared topics.
+	}
+	if d.Topic(name) == nil {
+		d.Topics = append(d.Topics, *r.head.Topic(name))
+		slices.SortFunc(d.Topics, func(a, b config.Topic) int { return cmp.Compare(a.Name, b.Name) })
+	}
+	switch t := d.Topic(name); key.Field {
+	case plans.FieldExists:
+		d.Topics = slices.DeleteFunc(d.Topics, func(t config.Topic) bool { return t.Name == name })
+	case plans.FieldPartitions:
+		t.Partitions = int(live.Int())
+	case plans.FieldReplicationFactor:
+		t.ReplicationFactor = int(live.Int())
+	default:
+		t.Config = withLiveValue(t.Config)
+	}
+	return true
+}
+
+// targetedApply is a run of `apply -target` for the conflicts of one block. They share a command, because one setting
+// can depend on another.
+type targetedApply struct {
+	command phrase.Command
+	// losses names the records that the run deletes, and consent allows that.
+	losses  []string
+	consent config.Consent
+	// alsoChanges has the other values that the run writes. A target cannot select one rate of a quota.
+	alsoChanges []string
+}
+
+// sideEffects returns the sentences that a person must read before the run, each on a new line.
+func (a *targetedApply) sideEffects() (text string) {
+	if len(a.losses) > 0 {
+		text += "\nOverwriting the live value deletes " + strings.Join(a.losses, ", and ") + "."
+	}
+	if len(a.alsoChanges) > 0 {
+		text += "\nThe command also writes " + phrase.List("%s", a.alsoChanges) + "."
+	}
+	return text
+}
+
+// tryApplying plans `apply -target` for some keys. The result lacks each key that is not declared, or whose block's
+// plan has errors.
+func (r *reviewer) tryApplying(declared *declarations, keys []plans.Key) map[plans.Key]*targetedApply {
+	keys = lists.Filter(keys, func(key plans.Key) bool { return declared.value(key).isDeclared() })
+	if len(keys) == 0 {
+		return nil
+	}
+	targetsOf := func(keys []plans.Key) []string { return lists.SortedUnique(lists.Map(keys, plans.Key.Target)) }
+	p := planner.Make(&declared.Desired, r.live, planner.Options{Targets: targetsOf(keys)})
+	fails := addressesWithErrors(p)
+	byKey, byAddress := map[plans.Key]*targetedApply{}, map[plans.Address]*targetedApply{}
+	for _, ofBlock := range lists.GroupBy(keys, func(key plans.Key) plans.Address { return key.Address }) {
+		if fails[ofBlock[0].Address] || fails[""] {
+			continue
+		}
+		run := &targetedApply{command: phrase.ApplyCommand.With(phrase.TargetFlags(targetsOf(ofBlock))...)}
+		run.consent.Values = map[string]*string{}
+		for _, key := range ofBlock {
+			byKey[key], byAddress[key.Address] = run, run
+		}
+	}
+	for e := range p.Edits() {
+		switch run := byAddress[e.Address]; {
+		case run == nil:
+		case e.Change != nil && e.Change.Action == plans.Delete:
+			run.losses = append(run.losses, allRecords)
+		case e.LosesData() && e.Config != nil:
+			run.losses, run.consent.Values[e.Item] = append(run.losses, e.Config.DataLoss), e.Config.Step().After
+		case e.LosesData():
+			run.losses, run.consent.Values[e.Item] = append(run.losses, e.Value.LossWords()), e.Value.After
+		case e.Value != nil && byKey[e.Key] == nil:
+			run.alsoChanges = append(run.alsoChanges, e.Item)
+		}
+	}
+	return byKey
+}
