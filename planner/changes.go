@@ -2,6 +2,7 @@ package planner
 
 import (
 	"encoding/json"
+	"runtime"
 	"slices"
 
 	"ballast/config"
@@ -16,7 +17,7 @@ import (
 // also sets topicModel.change, and rejects the topics that fail checkMinISRWithBrokersDown.
 func planChanges(c *clusterModel, topics []*topicModel) []plans.Change {
 	found := make([]*plans.Change, len(topics))
-	lists.InParallel(len(topics), func(i int) {
+	lists.InParallel(len(topics), runtime.GOMAXPROCS(0), func(i int) {
 		t := topics[i]
 		checkMinISRWithBrokersDown(c, t)
 		switch {

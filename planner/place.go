@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"runtime"
 	"slices"
 
 	"ballast/internal/lists"
@@ -86,7 +87,7 @@ func solve(
 			t.awaitsRestart = nil
 		}
 		problem.Topics = make([]placement.Topic, len(placing))
-		lists.InParallel(len(placing), func(i int) {
+		lists.InParallel(len(placing), runtime.GOMAXPROCS(0), func(i int) {
 			problem.Topics[i] = placementTopic(c, placing[i], problem.Balance)
 		})
 		for i, t := range placing {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -172,7 +173,9 @@ func unmarshal(text []byte, options jsonv2.Options) (*Snapshot, error) {
 		s.Topics = make([]Topic, len(doc.Topics))
 	}
 	errs := make([]error, len(doc.Topics))
-	lists.InParallel(len(doc.Topics), func(i int) { s.Topics[i], errs[i] = unmarshalTopic(text, doc.Topics[i], options) })
+	lists.InParallel(len(doc.Topics), runtime.GOMAXPROCS(0), func(i int) {
+		s.Topics[i], errs[i] = unmarshalTopic(text, doc.Topics[i], options)
+	})
 	if err := cmp.Or(errs...); err != nil {
 		return nil, err
 	}

@@ -59,3 +59,13 @@ func (t *Tracker) Oldest() (Wait, bool) {
 	}
 	return *t.waits[0], true
 }
+
+// Sleep waits for d. It returns the error of ctx if that ends first. The tracker does not list such a pause.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}

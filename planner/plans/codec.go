@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -181,7 +182,9 @@ func Digest(p *Plan) string {
 	const batchSize = 64
 	var texts [batchSize]bytes.Buffer
 	for batch := range slices.Chunk(p.Changes, batchSize) {
-		lists.InParallel(len(batch), func(i int) { _ = json.NewEncoder(&texts[i]).Encode(partInDigest(batch[i])) })
+		lists.InParallel(len(batch), runtime.GOMAXPROCS(0), func(i int) {
+			_ = json.NewEncoder(&texts[i]).Encode(partInDigest(batch[i]))
+		})
 		for i := range batch {
 			_, _ = texts[i].WriteTo(h) // This also empties the buffer for the next batch.
 		}

@@ -42,7 +42,7 @@ func (e *AddressError) Error() string {
 func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 	live := lists.Filter(s.Brokers, func(b state.Broker) bool { return b.Alive })
 	failures := make([]state.Unread, len(live)) // A broker without a failure keeps the zero value.
-	inParallel(len(live), func(i int) {
+	lists.InParallel(len(live), maxParallel, func(i int) {
 		name := fmt.Sprint(live[i].ID)
 		// Only the broker itself can report its log dirs. So the snapshot's read of them has tested the address.
 		failures[i], _ = s.FindUnread(state.PartLogDirs, name)

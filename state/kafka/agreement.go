@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ballast/internal/lists"
+	"ballast/internal/waits"
 	"ballast/state"
 )
 
@@ -59,7 +60,7 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 			})
 			return s, nil
 		}
-		if err := sleep(ctx, backoff); err != nil {
+		if err := waits.Sleep(ctx, backoff); err != nil {
 			return nil, err
 		}
 	}
@@ -147,7 +148,7 @@ func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, 
 	defer cancel()
 	answers := make([]*state.Snapshot, min(2, len(brokers)))
 	// Each goroutine takes brokers from the shared channel until one answers, so no broker is asked twice.
-	inParallel(len(answers), func(i int) {
+	lists.InParallel(len(answers), maxParallel, func(i int) {
 		timeout := slowBrokerTimeout
 		for id := range unasked {
 			requestCtx, cancelRequest := context.WithTimeout(ctx, timeout)
@@ -175,14 +176,14 @@ func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
 	ctx, cancel := context.WithTimeout(ctx, agreementTimeout)
 	defer cancel()
 	for !c.partitionsAgree(ctx, topics) {
-		if sleep(ctx, 100*time.Millisecond) != nil {
+		if waits.Sleep(ctx, 100*time.Millisecond) != nil {
 			return
 		}
 	}
 	for batch := range slices.Chunk(topics, configBatchSize) {
 		live, _, _ := c.liveBrokers(ctx) // After an error, there is no broker to wait for.
 		for !c.overridesAgree(ctx, live, batch) {
-			if sleep(ctx, 50*time.Millisecond) != nil {
+			if waits.Sleep(ctx, 50*time.Millisecond) != nil {
 				return
 			}
 		}
@@ -198,7 +199,7 @@ func (c *Client) partitionsAgree(ctx context.Context, topics []string) bool {
 	}
 	shown := make([]*state.Snapshot, len(live))
 	errs := make([]error, len(live))
-	inParallel(len(live), func(i int) { shown[i], errs[i] = c.topicsFrom(ctx, live[i], topics) })
+	lists.InParallel(len(live), maxParallel, func(i int) { shown[i], errs[i] = c.topicsFrom(ctx, live[i], topics) })
 	failedThoughReachable := func(err error) bool { return err != nil && !state.CauseOf(err).IsConnectionFailure() }
 	if slices.ContainsFunc(errs, failedThoughReachable) {
 		return false
@@ -217,7 +218,9 @@ func (c *Client) overridesAgree(ctx context.Context, brokers []state.BrokerID, t
 		resources[i] = state.ConfigResource{Type: state.TopicResource, Name: name}
 	}
 	shown := make([][]configResult, len(brokers))
-	inParallel(len(brokers), func(i int) { shown[i], _ = describeConfigs(ctx, c.readFrom(brokers[i]), resources, nil) })
+	lists.InParallel(len(brokers), maxParallel, func(i int) {
+		shown[i], _ = describeConfigs(ctx, c.readFrom(brokers[i]), resources, nil)
+	})
 	shown = slices.DeleteFunc(shown, func(results []configResult) bool { return results == nil })
 	for _, results := range shown {
 		if !slices.EqualFunc(results, shown[0], sameOverrides) {

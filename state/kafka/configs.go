@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -30,7 +31,7 @@ func (c *Client) Configs(
 	values = make([]map[string]state.ConfigValue, len(resources))
 	errs = make([]error, len(resources))
 	requestErrs := make([]error, len(batches))
-	inParallel(len(batches), func(batch int) {
+	lists.InParallel(len(batches), maxParallel, func(batch int) {
 		indexes := batches[batch]
 		broker := brokerOf(resources[indexes[0]])
 		results, err := describeConfigs(ctx, c.readFrom(broker), pick(resources, indexes), keys)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/internal/lists"
+	"ballast/internal/waits"
 	"ballast/state"
 )
 
@@ -96,7 +97,7 @@ func retryDuringFailover(ctx context.Context, limit time.Duration, read func(con
 	defer cancel()
 	var previousErr error
 	err := read(limited)
-	for isAny(err, failoverErrors) && sleep(limited, time.Second) == nil {
+	for isAny(err, failoverErrors) && waits.Sleep(limited, time.Second) == nil {
 		previousErr = err
 		err = read(limited)
 	}

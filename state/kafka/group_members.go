@@ -76,7 +76,7 @@ func (c *Client) describeInBatches(ctx context.Context, listed []state.GroupList
 	var mu sync.Mutex
 	for _, ofType := range lists.GroupBy(listed, func(g state.GroupListing) state.GroupType { return g.Type }) {
 		batches := c.groupBatches(lists.Map(ofType, func(g state.GroupListing) string { return g.Name }))
-		inParallel(len(batches), func(i int) {
+		lists.InParallel(len(batches), maxParallel, func(i int) {
 			names := batches[i]
 			// All groups of a batch have the same coordinator, so any of their names leads to it.
 			_ = c.readFromCoordinator(ctx, names[0], func(from requester) error {

@@ -55,7 +55,7 @@ func (c *Client) committedOffsets(
 		}
 	}
 	batches := c.groupBatches(lists.Map(groups, func(g state.GroupListing) string { return g.Name }))
-	inParallel(len(batches), func(i int) { c.readGroupBatch(ctx, batches[i], add) })
+	lists.InParallel(len(batches), maxParallel, func(i int) { c.readGroupBatch(ctx, batches[i], add) })
 	c.readShareGroups(ctx, s, shareGroups, add)
 	if firstFailure != nil {
 		return nil, firstFailure
@@ -226,7 +226,7 @@ func (c *Client) readShareGroups(
 	ctx context.Context, s *state.Snapshot, listed []state.GroupListing, add func(string, groupOffsets),
 ) {
 	topics := make([][]string, len(listed))
-	inParallel(len(listed), func(i int) {
+	lists.InParallel(len(listed), maxParallel, func(i int) {
 		var offsets groupOffsets
 		offsets, topics[i] = c.shareGroupOffsets(ctx, listed[i].Name)
 		add(listed[i].Name, offsets)

@@ -27,7 +27,7 @@ func (c *Client) ListGroups(ctx context.Context) ([]state.GroupListing, []state.
 	listed := make([][]state.GroupListing, len(live))
 	errs := make([]error, len(live))
 	temporary := []error{kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable}
-	inParallel(len(live), func(i int) {
+	lists.InParallel(len(live), maxParallel, func(i int) {
 		errs[i] = retryOn(ctx, temporary, func(bool) (err error) {
 			listed[i], err = c.groupsOf(ctx, live[i])
 			return err
@@ -75,7 +75,7 @@ func (c *Client) DescribeGroups(ctx context.Context, list []state.GroupListing) 
 	mayExist := c.mayHaveGroups(ctx)
 	out := make([]state.Group, len(list))
 	errs := make([]error, len(list))
-	inParallel(len(list), func(i int) {
+	lists.InParallel(len(list), maxParallel, func(i int) {
 		listing := list[i]
 		if !mayExist {
 			errs[i] = noSuchGroup(listing.Name)

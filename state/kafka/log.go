@@ -186,7 +186,7 @@ func (l *Log) prepareLockAcrossFailover(ctx context.Context, c claim) (holderRea
 	seen, topicErr := l.prepareLock(ctx)
 	began := time.Now()
 	for l.shouldAwaitFailover(c, cmp.Or(topicErr, seen.err), time.Since(began)) {
-		if interrupted := sleep(ctx, time.Second) != nil; interrupted {
+		if interrupted := waits.Sleep(ctx, time.Second) != nil; interrupted {
 			break
 		}
 		seen, topicErr = l.prepareLock(ctx)

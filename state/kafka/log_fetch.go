@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/waits"
 	"ballast/state"
 	"ballast/state/kafka/connection"
 )
@@ -65,7 +66,7 @@ func (l *Log) retryAtLeader(
 			// A run that holds the journal's lock keeps trying instead, because giving up would fail the run.
 			return nil, l.unavailable(err)
 		}
-		if sleep(ctx, 100*time.Millisecond) != nil {
+		if waits.Sleep(ctx, 100*time.Millisecond) != nil {
 			return nil, l.unavailable(err)
 		}
 	}
@@ -144,7 +145,7 @@ func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64
 	}
 	// Kafka sends an empty answer while the client exceeds a quota.
 	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
-		_ = sleep(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond) // retryAtLeader notices if ctx ends.
+		_ = waits.Sleep(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond) // retryAtLeader notices if ctx ends.
 		return nil, errors.New("the answer to Fetch is empty")
 	}
 	p := &resp.Topics[0].Partitions[0]

@@ -12,6 +12,7 @@ import (
 	"github.com/segmentio/kafka-go"
 
 	"ballast/internal/lists"
+	"ballast/internal/waits"
 	"ballast/state"
 	"ballast/state/kafka/connection"
 )
@@ -284,7 +285,7 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 		if lists.All(messages, l.contents.hasApplied) {
 			return nil
 		}
-		if sleep(ctx, 100*time.Millisecond) != nil { // The write timeout has ended, or ctx was cancelled.
+		if waits.Sleep(ctx, 100*time.Millisecond) != nil { // The write timeout has ended, or ctx was cancelled.
 			return l.unavailable(connection.ExplainFailure(ctx, cmp.Or(produceErr, errWriteNotShown)))
 		}
 	}

@@ -3,6 +3,8 @@ package kafka
 import (
 	"context"
 	"time"
+
+	"ballast/internal/waits"
 )
 
 // To ask the lock's holder to stop, a command joins the lock's group with claim.Preempts set. This needs no more rights
@@ -65,7 +67,7 @@ func (g *groupLock) awaitNextAssignment(ctx context.Context, seen int) (int, boo
 func (l *Log) findPreemptor(ctx context.Context) (preemptor []byte, found bool) {
 	group, err := l.readLockGroup(ctx)
 	for err != nil {
-		if sleep(ctx, time.Second) != nil {
+		if waits.Sleep(ctx, time.Second) != nil {
 			return nil, false
 		}
 		group, err = l.readLockGroup(ctx)

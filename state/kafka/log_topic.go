@@ -15,6 +15,7 @@ import (
 
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/internal/waits"
 	"ballast/state"
 )
 
@@ -283,7 +284,7 @@ func (l *Log) awaitTopic(ctx context.Context) error {
 			nextReport += reportEvery
 			l.opts.Late(behind)
 		}
-		if err := sleep(ctx, pause); err != nil {
+		if err := waits.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
@@ -296,7 +297,7 @@ func (c *Client) brokersWithout(ctx context.Context, topic string) []state.Broke
 	defer cancel()
 	live := c.brokers.alive()
 	lacks := make([]bool, len(live))
-	inParallel(len(live), func(i int) {
+	lists.InParallel(len(live), maxParallel, func(i int) {
 		s, err := c.topicsFrom(ctx, live[i].ID, []string{topic})
 		lacks[i] = err == nil && len(s.Topics)+len(s.Unread) == 0 // An unread topic may exist.
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -18,7 +19,7 @@ import (
 func (c *Client) LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state.BrokerLogDirs, []error, error) {
 	out := make([]state.BrokerLogDirs, len(brokers))
 	errs := make([]error, len(brokers))
-	inParallel(len(brokers), func(i int) { out[i], errs[i] = c.logDirsOf(ctx, brokers[i]) })
+	lists.InParallel(len(brokers), maxParallel, func(i int) { out[i], errs[i] = c.logDirsOf(ctx, brokers[i]) })
 	return out, errs, ctx.Err()
 }
 
@@ -34,7 +35,7 @@ func (c *Client) ReplicaSizes(
 	brokers := slices.Collect(maps.Keys(partitions))
 	out := map[state.BrokerID]state.BrokerLogDirs{}
 	var mu sync.Mutex
-	inParallel(len(brokers), func(i int) {
+	lists.InParallel(len(brokers), maxParallel, func(i int) {
 		if dirs, err := c.logDirsOf(ctx, brokers[i], partitions[brokers[i]]...); err == nil {
 			mu.Lock()
 			defer mu.Unlock()

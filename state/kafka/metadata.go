@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/internal/lists"
+	"ballast/internal/waits"
 	"ballast/state"
 )
 
@@ -121,7 +122,7 @@ func (c *Client) withMoves(
 			s, err = normalized(s)
 			return s, []error{movesErr, deadErr}, err
 		}
-		if err := sleep(ctx, backoff); err != nil {
+		if err := waits.Sleep(ctx, backoff); err != nil {
 			return nil, nil, err
 		}
 		backoff *= 2

@@ -116,7 +116,7 @@ func askLeaders(queries []state.OffsetQuery, ask func([]state.OffsetQuery) error
 	byLeader := lists.GroupBy(withLeader, func(q state.OffsetQuery) state.BrokerID { return q.Leader })
 	errs := map[state.BrokerID]error{}
 	var mu sync.Mutex
-	inParallel(len(byLeader), func(i int) {
+	lists.InParallel(len(byLeader), maxParallel, func(i int) {
 		ofLeader := byLeader[i]
 		slices.SortFunc(ofLeader, func(a, b state.OffsetQuery) int { return a.Compare(b.TopicPartition) })
 		if err := ask(slices.Compact(ofLeader)); err != nil {
@@ -430,7 +430,7 @@ func (c *Client) updateSizes(ctx context.Context, s *state.Snapshot) {
 	for _, q := range s.OffsetQueries() {
 		byLeader[q.Leader] = append(byLeader[q.Leader], q.TopicPartition)
 	}
-	inParallel(len(s.Brokers), func(i int) {
+	lists.InParallel(len(s.Brokers), maxParallel, func(i int) {
 		id := s.Brokers[i].ID
 		if s.Brokers[i].LogDirs == nil || len(byLeader[id]) == 0 {
 			return

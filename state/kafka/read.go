@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
+	"ballast/internal/waits"
 	"ballast/state"
 	"ballast/state/kafka/connection"
 )
@@ -199,7 +199,7 @@ func retryOn(ctx context.Context, temporary []error, send func(isRetry bool) err
 		isRetry := try > 1
 		err := send(isRetry)
 		canRetry := isAny(err, temporary) && time.Since(began) < resendTimeout
-		if !canRetry || sleep(ctx, pause) != nil {
+		if !canRetry || waits.Sleep(ctx, pause) != nil {
 			return err
 		}
 		pause = min(2*pause+50*time.Millisecond, time.Second)
@@ -211,26 +211,3 @@ func isUnanswered(err error) bool { return errors.As(err, new(*state.NoAnswerErr
 
 // maxParallel is how many requests are sent at the same time.
 const maxParallel = 32
-
-// inParallel calls f for each i from 0 to n-1, with up to maxParallel calls at the same time.
-func inParallel(n int, f func(i int)) {
-	var g errgroup.Group
-	g.SetLimit(maxParallel)
-	for i := range n {
-		g.Go(func() error {
-			f(i)
-			return nil
-		})
-	}
-	_ = g.Wait()
-}
-
-// sleep waits for d or for ctx to end.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
-}

@@ -45,7 +45,7 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 		c.addTopicConfigs, c.addBrokerConfigs, addLogDirs, c.addELR,
 	}
 	unread := make([][]state.Unread, len(readers))
-	inParallel(len(readers), func(i int) { unread[i] = readers[i](ctx, s) })
+	lists.InParallel(len(readers), maxParallel, func(i int) { unread[i] = readers[i](ctx, s) })
 	// addSkipped finds the bytes in tiered storage that a new replica does not copy. It runs after the readers,
 	// because it needs their configs and sizes.
 	c.addSkipped(ctx, s)
@@ -170,7 +170,7 @@ func (c *Client) readLogDirs(
 ) (answers []state.BrokerLogDirs, errs []error) {
 	answers = make([]state.BrokerLogDirs, len(s.Brokers))
 	errs = make([]error, len(s.Brokers))
-	inParallel(len(s.Brokers), func(i int) {
+	lists.InParallel(len(s.Brokers), maxParallel, func(i int) {
 		b := &s.Brokers[i]
 		dirs, err := c.logDirsOf(ctx, b.ID, only...)
 		b.LogDirs = dirs.Dirs

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/waits"
 	"ballast/state"
 )
 
@@ -31,7 +32,7 @@ func (c *Client) createWithinQuota(ctx context.Context, topic state.NewTopic) er
 	for {
 		errs, _ := c.CreateTopics(ctx, []state.NewTopic{topic}) // errs[0] also has the error of the whole request.
 		canRetry := errors.Is(errs[0], kerr.ThrottlingQuotaExceeded) && time.Since(began) < c.writeTimeout()
-		if !canRetry || sleep(ctx, time.Second) != nil {
+		if !canRetry || waits.Sleep(ctx, time.Second) != nil {
 			return errs[0]
 		}
 	}

@@ -190,7 +190,7 @@ func (w batchWriter[Item, Key]) writeByBroker(
 	}
 	brokers := slices.Sorted(maps.Keys(indexes))
 	errs = make([]error, len(items))
-	inParallel(len(brokers), func(n int) {
+	lists.InParallel(len(brokers), maxParallel, func(n int) {
 		broker := brokers[n]
 		itemErrs, err := w.write(ctx, c, broker, pick(items, indexes[broker]))
 		for k, i := range indexes[broker] {

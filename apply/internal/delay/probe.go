@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"ballast/internal/lists"
@@ -68,7 +67,7 @@ func (p probe) run(ctx context.Context, partitions map[state.BrokerID][]state.To
 		all = append(all, &leaderProbe{leader: id, asked: partitions[id], delays: map[state.TopicPartition]time.Duration{}})
 	}
 	if p.realTime {
-		inParallel(all, func(l *leaderProbe) { p.follow(ctx, l) })
+		lists.InParallel(len(all), len(all), func(i int) { p.follow(ctx, all[i]) })
 	} else {
 		// Sleeping advances a simulated clock, so one goroutine polls all leaders. The delays are still
 		// exact, because requests take no simulated time.
@@ -121,16 +120,8 @@ func (p probe) askAll(
 	// delay and not as a quick failure. The factor 2 is a rough choice.
 	limited, cancel := context.WithTimeout(ctx, 2*p.longest)
 	defer cancel()
-	inParallel(leaders, func(l *leaderProbe) { ask(limited, l) })
+	lists.InParallel(len(leaders), len(leaders), func(i int) { ask(limited, leaders[i]) })
 	return lists.Filter(leaders, func(l *leaderProbe) bool { return len(l.waiting) > 0 })
-}
-
-func inParallel(leaders []*leaderProbe, do func(*leaderProbe)) {
-	var group sync.WaitGroup
-	for _, l := range leaders {
-		group.Go(func() { do(l) })
-	}
-	group.Wait()
 }
 
 // takeFirstReading notes the log ends of a leader, and then reads its high watermarks for the first time.

@@ -3,6 +3,8 @@ package session
 import (
 	"context"
 	"time"
+
+	"ballast/internal/waits"
 )
 
 // Clock is the source of time for a run: real time for a real cluster, and simulated time
@@ -20,16 +22,7 @@ type WallClock struct{}
 func (WallClock) Now() time.Time { return time.Now() }
 
 // Sleep waits for d of real time.
-func (WallClock) Sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
-}
+func (WallClock) Sleep(ctx context.Context, d time.Duration) error { return waits.Sleep(ctx, d) }
 
 // IsRealTime reports whether the session's clock is a WallClock. Any other clock counts as simulated. Ask before
 // you use a timer of package time, which knows nothing of simulated time.

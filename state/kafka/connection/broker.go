@@ -289,7 +289,7 @@ func (b *Broker) exchangeUnlessSilent(
 // cancelIfSilent watches a request that waits for its answer on c, until ctx ends. If the broker turns out to be
 // silent, it cancels ctx with the broker's *state.NoAnswerError as the cause. unlessStopped then returns that error.
 func (b *Broker) cancelIfSilent(ctx context.Context, cancel context.CancelCauseFunc, c *conn, sent time.Time) {
-	for sleep(ctx, silenceCheckInterval) {
+	for waits.Sleep(ctx, silenceCheckInterval) == nil {
 		if err := b.probeIfQuiet(c, sent); err != nil {
 			cancel(err)
 		}
@@ -334,14 +334,4 @@ func (b *Broker) unlessStopped(ctx context.Context, err error) error {
 		return ctx.Err()
 	}
 	return err
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/waits"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -105,7 +106,7 @@ func (l *lab) fillPool() {
 // failNewConnections makes each further attempt to connect fail after a delay.
 func (l *lab) failNewConnections(after time.Duration) {
 	l.dialer.Proxy = func(ctx context.Context, _, _ string) (net.Conn, error) {
-		sleep(ctx, after)
+		_ = waits.Sleep(ctx, after)
 		return nil, errors.New("too many connections")
 	}
 }

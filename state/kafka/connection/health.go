@@ -1,6 +1,10 @@
 package connection
 
-import "time"
+import (
+	"time"
+
+	"ballast/internal/waits"
+)
 
 // This file opens a Broker's connections in the background, and tracks whether the broker answers.
 //
@@ -87,7 +91,7 @@ func (b *Broker) startConnecting() {
 			if silent := b.connect(); !silent {
 				return
 			}
-			if !sleep(b.lifetime, time.Second) {
+			if waits.Sleep(b.lifetime, time.Second) != nil {
 				return
 			}
 			b.closeIdle()
