@@ -2,6 +2,7 @@ package apply
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -166,7 +167,7 @@ func (res *Result) concludeUnfinished(s *session.Session, stop error, wasWritabl
 	stillWritable := wasWritable && !s.JournalLost // The journal can get lost during the cleanup.
 	if stillWritable && s.Recorded.Begin != nil {
 		record := journal.Record{Kind: journal.KindStop, Holder: &s.Holder, Note: res.Reason}
-		if err := s.Record(record); err != nil {
+		if err := s.Record(record); err != nil && !errors.Is(err, stop) {
 			res.Reason += "; " + err.Error()
 		}
 	}

@@ -200,6 +200,10 @@ func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error
 	out, err := convert(v)
 	if err != nil {
 		*b.failed = true
+		if variable := b.emptyEnvironmentVariable(a.Expr); variable != "" {
+			err = fmt.Errorf("the environment variable %s is empty. Set it. In CI, check that the job can read that secret",
+				variable)
+		}
 		invalid := diag.ErrorAt("invalid_value", "Invalid value for "+name, phrase.Sentence(err), a.Expr.Range())
 		if b.secrets == noSecrets { // Otherwise the values in the expression could reveal a secret.
 			invalid = invalid.Evaluating(a.Expr, b.ctx)

@@ -141,6 +141,22 @@ func (l *loader) envFunction(check func(name string) error) function.Function {
 	})
 }
 
+// emptyEnvironmentVariable returns the name of an empty variable that an expression reads with env(), or "". It skips
+// a name that could reveal a secret.
+func (b *block) emptyEnvironmentVariable(e hclsyntax.Expression) string {
+	l := b.loader
+	for _, call := range callsOf(e, "env") {
+		if l.options.Offline || len(call.Args) == 0 || !l.isFreeOfSecrets(call.Args[0], b.ctx) {
+			continue
+		}
+		name, _ := l.plainText(call.Args[0])
+		if value, isSet := l.options.Env(name); isSet && value == "" {
+			return name
+		}
+	}
+	return ""
+}
+
 // checkSecretAccess reports whether an expression uses only the inputs that its scope allows, and adds an error for
 // each other input. It checks these rules:
 //   - Only the cluster block can call env().

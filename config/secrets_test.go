@@ -284,6 +284,19 @@ func TestAnErrorDoesNotQuoteTheEnvironment(t *testing.T) {
 	}
 }
 
+func TestAnEmptyEnvironmentVariableIsNamedUnlessItsNameIsSecret(t *testing.T) {
+	o := Options{Env: func(name string) (string, bool) { return map[string]string{"TOKEN": "hunter2"}[name], true }}
+	for password, want := range map[string]string{
+		`env("KAFKA_PASSWORD")`: "variable KAFKA_PASSWORD is empty",
+		`env(env("TOKEN"))`:     "It is empty",
+	} {
+		text := "cluster \"a\" {\n sasl {\n mechanism = \"PLAIN\"\n username = \"me\"\n password = " + password + "\n }\n}"
+		if out := printed(t, Load(write(t, "main.hcl", text), o)); !strings.Contains(out, want) || strings.Contains(out, "hunter2") {
+			t.Errorf("%s gives\n%s", password, out)
+		}
+	}
+}
+
 func TestAKeyInPlaceOfItsPathIsNotShown(t *testing.T) {
 	checkHidden(t, "cluster \"a\" {\n tls {\n cert_file = \"c.pem\"\n key_file = \"-----BEGIN PRIVATE KEY----- hunter2\"\n }\n}\n")
 }

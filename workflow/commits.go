@@ -1,10 +1,12 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 
 	"ballast/apply/journal"
@@ -28,6 +30,9 @@ import (
 // package merge handles those. If err is nil, the caller must close the History.
 func loadHead(ctx context.Context, ws *workspace) (h *git.History, options planner.Options, err error) {
 	ws.setLoaded(config.Empty())
+	if _, err := os.Stat(cmp.Or(ws.Options.Dir, ".")); errors.Is(err, os.ErrNotExist) {
+		return nil, options, diag.Fail("Cannot read the configuration", "%q does not exist.", ws.Options.Dir)
+	}
 	checkout, err := git.Open(ctx, ws.Options.Dir)
 	if err != nil {
 		return nil, options, err

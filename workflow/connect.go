@@ -11,6 +11,7 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 )
 
 // dial connects to the cluster that a configuration declares, or to the brokers given with -bootstrap. It
@@ -67,7 +68,6 @@ const codeUnreachable = "cluster_unreachable"
 func connectError(ctx context.Context, f ConnectFlags, d *config.Desired, bootstrap []string, err error) error {
 	other, isOtherCluster := errors.AsType[*kafka.OtherClusterError](err)
 	unreachable, isUnreachable := errors.AsType[*kafka.UnreachableError](err)
-	usesPropertiesFile := f.CommandConfig != "" || d.Cluster.PropertiesFile != ""
 	switch {
 	case ctx.Err() != nil:
 		return diag.Interrupted()
@@ -79,15 +79,30 @@ func connectError(ctx context.Context, f ConnectFlags, d *config.Desired, bootst
 			strconv.Quote(other.Want), phrase.Safe(strings.Join(bootstrap, ", ")), strconv.Quote(other.Found))
 	case isUnreachable && unreachable.Denied:
 		return diag.Fail("The cluster rejected the credentials", "%v", err)
-	case isUnreachable && usesPropertiesFile:
-		return diag.FailAt(diag.Source{}, codeUnreachable, "Cannot connect to the cluster",
-			"%v\nCheck the addresses and the properties file. "+
-				"There, security.protocol, ssl.* and sasl.* take the place of the tls and sasl blocks.", unreachable)
 	case isUnreachable:
 		return diag.FailAt(diag.Source{}, codeUnreachable, "Cannot connect to the cluster",
-			"%v\nCheck that the addresses are correct and that this machine can reach them.\n"+
-				"To plan without a cluster: ballast plan -snapshot FILE",
-			unreachable)
+			"%v\n%s", unreachable, connectAdvice(f, d.Cluster, err))
 	}
 	return diag.Fail("Cannot use the cluster", "%v", err)
+}
+
+// connectAdvice says what to do if no bootstrap address answers.
+func connectAdvice(f ConnectFlags, block config.Cluster, err error) string {
+	needsTLS, needsSASL := errors.Is(err, connection.ErrNeedsTLS), errors.Is(err, connection.ErrNeedsSASL)
+	hasBlock := block.Source.File != ""
+	switch {
+	case connection.IsLoginFailure(err):
+		return "Check the credentials, and renew them if they have expired."
+	case f.CommandConfig != "" || block.PropertiesFile != "":
+		return "Check the addresses and the properties file. " +
+			"There, security.protocol, ssl.* and sasl.* take the place of the tls and sasl blocks."
+	case (needsTLS || needsSASL) && !hasBlock:
+		return "Add -command-config FILE, with the client properties that Kafka's own tools use for this cluster."
+	case needsTLS:
+		return "In the cluster block, add a tls block."
+	case needsSASL:
+		return "In the cluster block, add a sasl block."
+	}
+	return "Check that the addresses are correct and that this machine can reach them.\n" +
+		"To plan without a cluster: ballast plan -snapshot FILE"
 }

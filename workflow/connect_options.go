@@ -169,6 +169,9 @@ func securityOfBlock(block config.Cluster) (o kafka.Options, at diag.Source, err
 		}
 		return o, at, err
 	}
+	if block.TLS != nil {
+		o.CertificateFile = block.TLS.CertFile
+	}
 	return o, at, nil
 }
 

@@ -3,6 +3,7 @@ package workflow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 )
 
 // This file opens the journal of a workspace, which is a local file or a topic in the cluster. It also gives
@@ -207,8 +209,12 @@ func (ws *workspace) adviseOnJournal(ctx context.Context, err error) error {
 			"Raise request_percentage and the byte rates for its principal or its client id, with kafka-configs", err)
 	}
 	if len(down) == 0 {
-		return fmt.Errorf("%w. Check its brokers, and those of __consumer_offsets.\n"+
-			"An urgent apply can use -local-journal DIR, with a -target. %s", err, localJournalCaution)
+		advice := "Check its brokers, and those of __consumer_offsets."
+		if errors.Is(err, connection.ErrClosedAtOnce) {
+			advice = "Check that broker's log, and allow this machine at least 12 connections per broker."
+		}
+		return fmt.Errorf("%w. %s\nAn urgent apply can use -local-journal DIR, with a -target. %s",
+			err, advice, localJournalCaution)
 	}
 	return ws.adviseOnDownBrokers(err, down, isLost)
 }

@@ -32,6 +32,8 @@ type Options struct {
 	Timeout time.Duration
 	// TLS is nil for no encryption. If it has no ServerName, the host of each address is used.
 	TLS *tls.Config
+	// CertificateFile is the path of the client certificate, for messages. It can be "".
+	CertificateFile string
 	// SASL is nil for no authentication.
 	SASL *connection.SASL
 	// Proxy is nil for direct connections.
@@ -77,6 +79,9 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 		TLS:     o.TLS,
 		SASL:    o.SASL,
 		Proxy:   o.Proxy,
+
+		CertificateFile: o.CertificateFile,
+		LoginFailures:   make(chan error, 1),
 	}
 	if err := dialer.Check(); err != nil {
 		return nil, err
@@ -143,6 +148,7 @@ func findCluster(
 		if _, isDenied := errors.AsType[*connection.DeniedError](a.err); !isDenied {
 			failed.Denied = false
 		}
+		failed.causes = append(failed.causes, a.err)
 		failed.Reasons[a.index] = fmt.Sprintf("%s: %v", o.Bootstrap[a.index], a.err)
 	}
 	if other != nil {
@@ -162,7 +168,7 @@ func identifyCluster(ctx context.Context, b *connection.Broker, o Options) (*kms
 		return nil, errors.New("this is the port of a KRaft controller; use a broker's")
 	case isNoAnswer && noAnswer.Sent && errors.Is(err, connection.ErrClosed) && o.SASL == nil:
 		// A SASL listener answers ApiVersions for any client, but closes the connection if Metadata comes before a login.
-		return nil, fmt.Errorf("%w: this listener probably needs SASL, so add a sasl block", connection.ErrClosed)
+		return nil, fmt.Errorf("%w: %w", connection.ErrClosed, connection.ErrNeedsSASL)
 	case isNoAnswer:
 		return nil, noAnswer.Err
 	case err != nil:
@@ -229,6 +235,11 @@ type UnreachableError struct {
 	Reasons []string
 	// Denied means that every address answered, and refused the credentials.
 	Denied bool
+
+	causes []error
 }
 
 func (e *UnreachableError) Error() string { return strings.Join(e.Reasons, "\n") }
+
+// Unwrap returns the error of each address.
+func (e *UnreachableError) Unwrap() []error { return e.causes }

@@ -16,6 +16,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 	"ballast/state/sandbox"
 )
 
@@ -107,10 +108,10 @@ func TestTheJournalWorksWithoutTheBootstrapBroker(t *testing.T) {
 
 func TestAListenerThatGivesNoMetadataIsExplained(t *testing.T) {
 	for want, fault := range map[string]sandbox.Fault{
-		"this is the port of a KRaft controller; use a broker's":                           lack(kmsg.Metadata),
-		"it closes the connection: this listener probably needs SASL, so add a sasl block": closeAt(kmsg.Metadata),
-		"it closes the connection": closeAt(kmsg.ApiVersions),
-		"no answer in time":        {Key: metadataKey, Delay: time.Hour},
+		"this is the port of a KRaft controller; use a broker's":      lack(kmsg.Metadata),
+		"it closes the connection: this listener probably needs SASL": closeAt(kmsg.Metadata),
+		connection.ErrClosedAtOnce.Error():                            closeAt(kmsg.ApiVersions),
+		"no answer in time":                                           {Key: metadataKey, Delay: time.Hour},
 	} {
 		onNetwork(t, func(t *testing.T, n networked) {
 			n.InjectFault(fault)

@@ -216,6 +216,9 @@ func (l *Log) Held(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, failoverSessions*l.opts.Session)
 	defer cancel()
 	generation, err := l.lock.confirm(ctx)
+	if connection.IsLoginFailure(err) {
+		return withLoginAdvice(err)
+	}
 	if err != nil {
 		return err
 	}

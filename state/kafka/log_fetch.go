@@ -41,6 +41,7 @@ func (l *Log) fetchBounds(ctx context.Context) (*kafka.FetchResponse, error) {
 func (l *Log) retryAtLeader(
 	ctx context.Context, attempt func(leader state.BrokerID) (*kafka.FetchResponse, error),
 ) (*kafka.FetchResponse, error) {
+	var backoff connection.Backoff
 	for began := time.Now(); ; {
 		leader, err := l.leader(ctx)
 		var resp *kafka.FetchResponse
@@ -66,7 +67,7 @@ func (l *Log) retryAtLeader(
 			// A run that holds the journal's lock keeps trying instead, because giving up would fail the run.
 			return nil, l.unavailable(err)
 		}
-		if waits.Sleep(ctx, 100*time.Millisecond) != nil {
+		if waits.Sleep(ctx, max(100*time.Millisecond, backoff.After(err))) != nil {
 			return nil, l.unavailable(err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"ballast/internal/waits"
 	"ballast/state"
 	"ballast/state/kafka/connection"
 )
@@ -41,8 +42,10 @@ type groupLock struct {
 	assignments int
 	// changed is closed and replaced whenever generation, lost, waitsForHolder or assignments changes.
 	changed chan struct{}
-	// joinRefusal is the error with which Kafka refused the latest attempt to join the group, or nil.
-	joinRefusal error
+	// joinFailure is the error of the latest attempt to join the group, or nil.
+	joinFailure error
+	// stopWatching ends watchGenerations.
+	stopWatching func()
 	// done is closed once this member has left the group.
 	done chan struct{}
 }
@@ -211,7 +214,9 @@ func (l *Log) joinLockGroup(c claim) (lock *groupLock, err error) {
 	if err != nil {
 		return nil, err
 	}
-	go lock.watchGenerations()
+	ctx, cancel := context.WithCancel(context.Background())
+	lock.stopWatching = cancel
+	go lock.watchGenerations(ctx)
 	return lock, nil
 }
 
@@ -263,15 +268,18 @@ var errWaitsForHolder = errors.New("another run has it")
 // watchGenerations records the result of each rebalance until the lock is released. The result is either a new
 // generation or an error. After RebalanceInProgress, kafka-go joins again as the same member. After any other error,
 // it leaves the group and joins as a new member.
-func (g *groupLock) watchGenerations() {
+func (g *groupLock) watchGenerations(ctx context.Context) {
 	defer close(g.done)
+	var backoff connection.Backoff
 	for {
-		gen, err := g.group.Next(context.Background())
-		if errors.Is(err, kafka.ErrGroupClosed) {
+		gen, err := g.group.Next(ctx)
+		if errors.Is(err, kafka.ErrGroupClosed) || ctx.Err() != nil {
 			return
 		}
 		err = fromKafkaGo(err)
-		g.noteJoinResult(err)
+		g.mu.Lock()
+		g.joinFailure = connection.ExplainFailure(ctx, err)
+		g.mu.Unlock()
 		switch {
 		case errors.Is(err, kerr.UnknownMemberID):
 			g.markLost(errExpired)
@@ -286,16 +294,8 @@ func (g *groupLock) watchGenerations() {
 		default:
 			g.setGeneration(gen)
 		}
-	}
-}
-
-// noteJoinResult records whether Kafka has refused the latest attempt to join the group.
-func (g *groupLock) noteJoinResult(err error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.joinRefusal = nil
-	if errors.As(err, new(*state.Error)) {
-		g.joinRefusal = err
+		// kafka-go repeats a failed attempt only after Next has taken its error, so this pause spaces the attempts.
+		_ = waits.Sleep(ctx, backoff.After(err))
 	}
 }
 
@@ -363,7 +363,7 @@ func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 	for {
 		g.mu.Lock()
 		gen := g.generation
-		joinRefusal := g.joinRefusal
+		joinFailure := g.joinFailure
 		waitsForHolder := g.waitsForHolder
 		changed := g.changed
 		g.mu.Unlock()
@@ -373,8 +373,8 @@ func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 		if waitsForHolder {
 			return nil, errWaitsForHolder
 		}
-		if joinRefusal != nil {
-			lastErr = fmt.Errorf("joining its group failed: %w", joinRefusal)
+		if joinFailure != nil {
+			lastErr = fmt.Errorf("joining its group failed: %w", joinFailure)
 		}
 		if gen != nil {
 			const partition, anyOffset = 0, 0
@@ -402,6 +402,7 @@ func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 // release leaves the group.
 func (g *groupLock) release() {
 	g.group.Close()
+	g.stopWatching()
 	<-g.done
 }
 

@@ -17,6 +17,7 @@ import (
 	"ballast/internal/phrase"
 	"ballast/internal/waits"
 	"ballast/state"
+	"ballast/state/kafka/connection"
 )
 
 // This file creates the journal's topic, and checks that an existing topic can hold a journal.
@@ -405,6 +406,9 @@ func (l *Log) notAJournal(why string) error {
 
 // unavailable returns the error for a journal whose brokers cannot serve it at the moment.
 func (l *Log) unavailable(why error) error {
+	if connection.IsLoginFailure(why) {
+		return withLoginAdvice(why)
+	}
 	err := fmt.Errorf("the journal's topic %q is unavailable: %w", l.opts.Topic, why)
 	if l.opts.Advise == nil {
 		return err

@@ -17,6 +17,10 @@ import (
 type Cluster interface {
 	delay.Cluster // These methods read log ends and high watermarks, to measure how long writes take.
 
+	// WatchLogin calls warn if a login fails. It returns an error once the credentials no longer work, or nil if ctx
+	// ends.
+	WatchLogin(ctx context.Context, warn func(error)) error
+
 	// Snapshot reads the whole cluster.
 	Snapshot(ctx context.Context) (*state.Snapshot, error)
 	// Metadata reads the brokers, the partitions of the named topics and the moves in progress. It reads

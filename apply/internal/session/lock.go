@@ -55,6 +55,7 @@ func (s *Session) lockAndRead(take func(context.Context, journal.Holder) error, 
 	if err := s.waitForLock(take, warning); err != nil {
 		return err
 	}
+	s.watchLogin()
 	if s.Recorded, err = s.Journal.Latest(s.ReadCtx); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/internal/waits"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -23,8 +25,8 @@ import (
 // journal go through it.
 //
 // A command stops in two stages. After the first signal, it starts nothing new, but a write in progress
-// gets writeGrace to finish. The second signal stops it at once. Two other events act like the first signal:
-// another command asks this one to stop, or -max-duration is over.
+// gets writeGrace to finish. The second signal stops it at once. Three other events act like the first signal:
+// another command asks this one to stop, -max-duration is over, or the login no longer works.
 type Session struct {
 	Env
 	// Recorded is the journal's state. It is empty before Lock, and always up to date afterwards.
@@ -49,6 +51,11 @@ type Session struct {
 	Pause *journal.Pause
 	// preemptedBy is the command that has asked this one to stop, or nil.
 	preemptedBy atomic.Pointer[journal.Holder]
+	// lostLogin is set once the credentials no longer work.
+	lostLogin atomic.Pointer[error]
+	// loginWatch has the goroutine of watchLogin. It emits events too, so emitting guards Env.Events.
+	loginWatch sync.WaitGroup
+	emitting   sync.Mutex
 
 	// Poll decides how often to read the cluster. It is nil until a run begins.
 	Poll *Poller
@@ -61,6 +68,8 @@ type Session struct {
 	ReadCtx context.Context
 	// writeCtx is for writes. It ends writeGrace after the first signal.
 	writeCtx context.Context
+	// untilSignal ends with the first signal. Unlike ReadCtx, AllowCleanUp does not replace it.
+	untilSignal context.Context
 	// interrupt gives the first signal. Further calls do nothing.
 	interrupt func()
 	// End releases the contexts. Call it when the command is over.
@@ -92,20 +101,55 @@ func New(ctx context.Context, e Env) *Session {
 		case <-reads.Done():
 		}
 	}()
-	return &Session{
-		Env:       e,
-		Recorded:  journal.Empty(),
-		Began:     e.Clock.Now(),
-		Ctx:       ctx,
-		ReadCtx:   reads,
-		writeCtx:  writes,
-		interrupt: interrupt,
-		End:       endWrites,
+	s := &Session{
+		Env:         e,
+		Recorded:    journal.Empty(),
+		Began:       e.Clock.Now(),
+		Ctx:         ctx,
+		ReadCtx:     reads,
+		writeCtx:    writes,
+		interrupt:   interrupt,
+		untilSignal: reads,
 	}
+	s.End = func() {
+		endWrites()
+		s.loginWatch.Wait()
+	}
+	return s
+}
+
+// watchLogin reports failed logins in the background, because the command can be stuck in a request that retries. It
+// stops the command once the credentials no longer work.
+func (s *Session) watchLogin() {
+	cluster := s.Cluster
+	s.loginWatch.Go(func() {
+		var warned time.Time
+		err := cluster.WatchLogin(s.untilSignal, func(failure error) {
+			if time.Since(warned) >= RepeatEvery {
+				warned = time.Now()
+				s.Warn("A login failed, trying again: %v", failure)
+			}
+		})
+		if err != nil {
+			s.lostLogin.Store(&err)
+			s.interrupt()
+		}
+	})
+}
+
+// loginError returns an error if the command was stopped because its credentials no longer work. Its other errors are
+// then only consequences.
+func (s *Session) loginError() error {
+	if err := s.lostLogin.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // Emit sends an event to Env.Events, with the current time.
 func (s *Session) Emit(e event.Event) {
+	s.emitting.Lock()
+	defer s.emitting.Unlock()
 	e.At = s.Clock.Now()
 	s.Events(e)
 }
@@ -123,9 +167,12 @@ func (s *Session) Advise(message string, remedies ...diag.Remedy) {
 // Elapsed returns the time since Began.
 func (s *Session) Elapsed() time.Duration { return s.Clock.Now().Sub(s.Began) }
 
-var errInterrupted = errors.New("interrupted")
+var (
+	errInterrupted   = errors.New("interrupted")
+	errJournalCutOff = errors.New("the journal did not answer before the run had to stop")
+)
 
-// StopReason returns an error once a signal, another command or -max-duration asks the run to stop.
+// StopReason returns an error once the run must stop. The comment on Session lists the reasons.
 func (s *Session) StopReason() error {
 	if s.MaxDuration > 0 && s.Elapsed() >= s.MaxDuration {
 		return fmt.Errorf("-max-duration %s is over", s.MaxDuration)
@@ -142,7 +189,7 @@ func (s *Session) StopReason() error {
 		who := journal.Holder{Command: by.Command, User: by.User, Host: by.Host}
 		return fmt.Errorf("%w: %s has asked this run to stop", errInterrupted, who)
 	}
-	return errInterrupted
+	return cmp.Or(s.loginError(), errInterrupted)
 }
 
 // TimeLeft returns how much of -max-duration is left, or 0 if there is no limit.
@@ -252,9 +299,22 @@ func (s *Session) Begin(b *journal.Begin) error {
 	return nil
 }
 
+// append writes a record. After the first signal, each record gets writeGrace, so that a journal that cannot be
+// reached does not hold up the stop. A record that is cut off is as harmless as one of a run that was killed.
 func (s *Session) append(r journal.Record) error {
 	r.At = s.Clock.Now().UTC()
-	return s.Journal.Append(context.WithoutCancel(s.Ctx), r)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(s.Ctx))
+	defer cancel()
+	stopWatching := context.AfterFunc(s.untilSignal, func() {
+		_ = waits.Sleep(ctx, writeGrace)
+		cancel()
+	})
+	defer stopWatching()
+	err := s.Journal.Append(ctx, r)
+	if err != nil && ctx.Err() != nil {
+		return cmp.Or(s.loginError(), errJournalCutOff)
+	}
+	return err
 }
 
 // SendFunc sends the items of a write to the cluster, in one request or in several.
@@ -303,6 +363,9 @@ func (s *Session) WriteUnrecorded(n int, send SendFunc) (itemErrs []error, stopE
 func (s *Session) checkLock() error {
 	if err := s.Journal.Held(s.writeCtx); err != nil {
 		s.JournalLost = true
+		if s.writeCtx.Err() != nil {
+			return cmp.Or(s.loginError(), errJournalCutOff)
+		}
 		return fmt.Errorf("the lock of %s was lost (%v). Another run may have started, so this one stopped writing",
 			s.Journal.Name(), err)
 	}

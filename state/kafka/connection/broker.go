@@ -80,6 +80,11 @@ type Broker struct {
 	// lastAnswerAt is when bytes of an answer last arrived.
 	lastAnswerAt time.Time
 
+	// turnedAway is the error with which the broker last turned Dial away. Dial repeats it until nextDial.
+	turnedAway  error
+	nextDial    time.Time
+	dialBackoff Backoff
+
 	// mutedAt is when the broker last muted a connection to enforce a quota.
 	mutedAt time.Time
 	// refuses has the API keys of the requests that the broker refuses by closing the connection.
@@ -299,8 +304,10 @@ func (b *Broker) cancelIfSilent(ctx context.Context, cancel context.CancelCauseF
 // Dial opens a connection for kafka-go. It fails if the broker does not return its versions within
 // the timeout: a broker that hangs still accepts connections, and kafka-go would keep choosing it.
 // The connection is not part of the pool, so the caller must close it.
+//
+// kafka-go retries several times per second. So if the broker has just turned a connection away, Dial fails at once.
 func (b *Broker) Dial(ctx context.Context, timeout time.Duration) (net.Conn, error) {
-	if err := b.silence(); err != nil {
+	if err := b.reasonNotToDial(); err != nil {
 		return nil, err
 	}
 	// If the broker is slow, a probe finds out whether it is silent. Later requests then fail at
@@ -308,6 +315,7 @@ func (b *Broker) Dial(ctx context.Context, timeout time.Duration) (net.Conn, err
 	probeTimer := time.AfterFunc(probeAfter, b.Probe)
 	defer probeTimer.Stop()
 	c, err := b.open(ctx, timeout)
+	b.noteDial(err)
 	if err != nil {
 		return nil, err
 	}

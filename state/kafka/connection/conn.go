@@ -184,7 +184,7 @@ func readFrame(r io.Reader) ([]byte, error) {
 	size := binary.BigEndian.Uint32(header[:])
 	switch {
 	case header[0] == tlsAlert && header[1] == tlsMajorVersion:
-		return nil, errors.New("this listener needs TLS: add a tls block")
+		return nil, ErrNeedsTLS
 	case string(header[:]) == "HTTP":
 		return nil, errors.New("it answers in HTTP: use the port of a Kafka listener")
 	case size > maxResponseBytes:

@@ -3,15 +3,16 @@ package connection
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"net"
 	"time"
 
-	"ballast/state"
-
 	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
 )
 
 // SilenceTimeout is how long a new connection waits for any response from its broker. Kafka's own clients use the same
@@ -28,10 +29,14 @@ type Dialer struct {
 	Timeout time.Duration
 	// TLS is nil for no encryption. If it has no ServerName, the host of the address is used.
 	TLS *tls.Config
+	// CertificateFile is the path of the client certificate, for messages. It can be "".
+	CertificateFile string
 	// SASL is nil for no authentication.
 	SASL *SASL
 	// Proxy is nil for direct connections.
 	Proxy DialFunc
+	// LoginFailures gets the error of each failed login (see IsLoginFailure), unless it is full or nil.
+	LoginFailures chan error
 }
 
 // Check returns an error if the SASL settings are invalid. It does not connect.
@@ -51,7 +56,13 @@ func (b *Broker) open(ctx context.Context, versionsTimeout time.Duration) (*conn
 	// Some hosted services close the connection if the version of ApiVersions is too new for them.
 	if errors.Is(err, ErrClosed) {
 		req.Version = 0
-		return b.openWith(ctx, req, versionsTimeout)
+		c, err = b.openWith(ctx, req, versionsTimeout)
+	}
+	if IsLoginFailure(err) && ctx.Err() == nil {
+		select {
+		case b.dialer.LoginFailures <- err:
+		default:
+		}
 	}
 	return c, err
 }
@@ -94,18 +105,30 @@ func (b *Broker) openWith(
 			c.close()
 		}
 	}()
-	if c.stream, err = b.dialer.encrypt(c.socket, b.Address); err != nil {
-		return nil, b.noAnswer(b.dialer.explainTLS(ctx, err))
+	var certificate *x509.Certificate
+	// failed returns the error for a step that has failed with err. The step's own explanation is the fallback.
+	failed := func(cause state.Cause, why error) error {
+		switch denied := b.dialer.explainCertificate(certificate, err); {
+		case ctx.Err() != nil: // ballast has closed the socket itself.
+		case denied != nil:
+			return b.noAnswer(state.CauseHandshake, denied)
+		case isClosed(err) && b.Versions() != nil: // The same TLS and SASL settings have worked before.
+			return b.noAnswer(state.CauseSilent, ErrClosedAtOnce)
+		}
+		return b.noAnswer(cause, why)
+	}
+	if c.stream, certificate, err = b.dialer.encrypt(c.socket, b.Address); err != nil {
+		return nil, failed(b.dialer.explainTLS(ctx, err))
 	}
 	if slog.Default().Enabled(ctx, slog.LevelDebug) {
 		c.stream = &loggedConn{Conn: c.stream, address: b.Address}
 	}
-	if err := b.dialer.authenticate(ctx, c.stream, b.Address); err != nil {
-		return nil, b.noAnswer(b.dialer.explainSASL(ctx, err))
+	if err = b.dialer.authenticate(ctx, c.stream, b.Address); err != nil {
+		return nil, failed(b.dialer.explainSASL(ctx, err))
 	}
 	c.socket.timeout = versionsTimeout
-	if err := c.readVersions(req); err != nil {
-		return nil, b.noAnswer(b.dialer.explainFirstExchange(ctx, err, versionsTimeout))
+	if err = c.readVersions(req); err != nil {
+		return nil, failed(b.dialer.explainFirstExchange(ctx, err, versionsTimeout))
 	}
 	return c, nil
 }
@@ -120,17 +143,28 @@ func (d *Dialer) connect(ctx context.Context, address string) (net.Conn, error) 
 	return direct.DialContext(ctx, "tcp", address)
 }
 
-// encrypt starts TLS on a connection, if d.TLS is set.
-func (d *Dialer) encrypt(plain net.Conn, address string) (net.Conn, error) {
+// encrypt starts TLS on a connection, if d.TLS is set. sent is the client certificate that
+// tls.Config.GetClientCertificate has chosen, or nil. It is also set if the handshake fails.
+func (d *Dialer) encrypt(plain net.Conn, address string) (_ net.Conn, sent *x509.Certificate, err error) {
 	if d.TLS == nil {
-		return plain, nil
+		return plain, nil, nil
 	}
 	config := d.TLS.Clone()
 	if config.ServerName == "" {
 		config.ServerName, _, _ = net.SplitHostPort(address)
 	}
+	if choose := config.GetClientCertificate; choose != nil {
+		config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			chosen, err := choose(request)
+			if err == nil {
+				sent = chosen.Leaf
+			}
+			return chosen, err
+		}
+	}
 	encrypted := tls.Client(plain, config)
-	return encrypted, encrypted.Handshake()
+	err = encrypted.Handshake()
+	return encrypted, sent, err
 }
 
 // authenticate runs the SASL exchange on an open connection. kafka-go offers that exchange only as

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -30,8 +31,26 @@ type DeniedError struct{ why string }
 
 func (e *DeniedError) Error() string { return e.why }
 
+// IsLoginFailure reports whether a broker has refused the credentials, or getting a token or a ticket has failed.
+func IsLoginFailure(err error) bool {
+	return errors.As(err, new(*DeniedError)) || errors.As(err, new(*loginError))
+}
+
+// IsTurnedAway reports whether a broker has accepted a new connection, but the login has failed, or the broker has
+// closed the connection at once. Each such attempt costs the broker work and lines in its log, so callers back off.
+func IsTurnedAway(err error) bool { return IsLoginFailure(err) || errors.Is(err, ErrClosedAtOnce) }
+
 // ErrClosed says that a connection ended before the answer began.
 var ErrClosed = errors.New("it closes the connection")
+
+// ErrClosedAtOnce is ErrClosed for a new connection. Kafka enforces its connection limits in this way.
+var ErrClosedAtOnce = fmt.Errorf("%w at once (has this machine reached max.connections.per.ip?)", ErrClosed)
+
+// These errors have no advice, because that depends on where the connection's settings come from.
+var (
+	ErrNeedsTLS  = errors.New("this listener probably needs TLS")
+	ErrNeedsSASL = errors.New("this listener probably needs SASL")
+)
 
 var (
 	errNoAnswerInTime = errors.New("no answer in time")
@@ -68,7 +87,7 @@ func (d *Dialer) explainTLS(ctx context.Context, err error) (state.Cause, error)
 	case isClosed(err):
 		// A listener without TLS does this, but so does a load balancer whose brokers are down.
 		err = errors.New("it closes the connection during the TLS handshake: " +
-			"check that the broker is up and below its connection limit, " +
+			"check that the broker is up and that max.connections.per.ip is not reached, " +
 			"or remove the tls block if this listener does not use TLS")
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		err = errors.New("its certificate is from an unknown authority: " +
@@ -77,6 +96,28 @@ func (d *Dialer) explainTLS(ctx context.Context, err error) (state.Cause, error)
 		err = fmt.Errorf("the TLS handshake failed: %w", socketError(err))
 	}
 	return state.CauseHandshake, err
+}
+
+// explainCertificate returns a *DeniedError if the client certificate is why a new connection has failed with err, and
+// otherwise nil. sent is nil if the broker got no certificate. With TLS 1.3, a refusal arrives only after the
+// handshake, and a reset of the connection can overtake it.
+func (d *Dialer) explainCertificate(sent *x509.Certificate, err error) error {
+	if sent == nil || (!isTLSAlert(err) && !isClosed(err)) {
+		return nil
+	}
+	ours := "our client certificate"
+	if d.CertificateFile != "" {
+		ours += fmt.Sprintf(" in %q", filepath.Clean(d.CertificateFile))
+	}
+	switch now := time.Now(); {
+	case now.After(sent.NotAfter):
+		return &DeniedError{ours + " expired at " + sent.NotAfter.UTC().Format(time.RFC3339) + ": get a new one"}
+	case now.Before(sent.NotBefore):
+		return &DeniedError{ours + " is not valid before " + sent.NotBefore.UTC().Format(time.RFC3339)}
+	case isTLSAlert(err) && strings.Contains(err.Error(), "certificate"): // crypto/tls does not export the alert's type.
+		return &DeniedError{fmt.Sprintf("it refuses %s (%v): check that it trusts the issuer", ours, socketError(err))}
+	}
+	return nil
 }
 
 // explainSASL returns why authentication failed, and what to do.
@@ -92,7 +133,7 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 	case errors.As(err, &loginFailed): // Getting a token or a ticket failed, which is not the broker's fault.
 		return state.CauseHandshake, loginFailed
 	case d.TLS == nil && gotNoValidAnswer:
-		return state.CauseHandshake, errors.New("this listener probably needs TLS: add a tls block")
+		return state.CauseHandshake, ErrNeedsTLS
 	case hasKafkaCode:
 		return state.CauseHandshake, d.SASL.describeErrorCode(err)
 	}
@@ -132,21 +173,19 @@ func (s *SASL) credentialsRefused() error {
 // explainFirstExchange returns why the first exchange on a new connection failed. explainTLS and explainSASL also use
 // it, for failures that are not specific to their step, such as a timeout.
 func (d *Dialer) explainFirstExchange(ctx context.Context, err error, timeout time.Duration) (state.Cause, error) {
-	op, isOp := errors.AsType[*net.OpError](err)
-	isTLSAlert := isOp && op.Op == "remote error" // This is how crypto/tls marks an alert from the peer.
 	switch {
 	case ctx.Err() != nil:
 		return state.CauseTimeout, errNoAnswerInTime
 	case isTimeout(err):
 		return state.CauseSilent, fmt.Errorf("it accepts the connection, but does not answer within %s", timeout)
-	case isTLSAlert && d.TLS != nil && len(d.TLS.Certificates) == 0:
+	case isTLSAlert(err) && d.TLS != nil && len(d.TLS.Certificates) == 0:
 		// With TLS 1.3, a client learns only after the handshake that the broker needs a client certificate.
 		return state.CauseHandshake, errNoCertificate
 	case errors.Is(err, kerr.RebootstrapRequired):
 		// The first request names the cluster and the broker that we expect. Any other broker sends this code (KIP-1242).
 		return state.CauseMisrouted, errors.New("this address leads to another broker")
 	case isClosed(err):
-		return state.CauseSilent, ErrClosed
+		return state.CauseSilent, ErrClosedAtOnce
 	}
 	return state.CauseHandshake, socketError(err)
 }
@@ -180,6 +219,12 @@ func ExplainFailure(ctx context.Context, err error) error {
 		return errors.New("the broker closed the connection")
 	}
 	return socketError(err)
+}
+
+// isTLSAlert reports whether the peer has ended the connection with a TLS alert.
+func isTLSAlert(err error) bool {
+	op, isOp := errors.AsType[*net.OpError](err)
+	return isOp && op.Op == "remote error"
 }
 
 func isTimeout(err error) bool {

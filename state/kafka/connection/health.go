@@ -138,12 +138,37 @@ func (b *Broker) FailingFor() time.Duration {
 	return time.Since(b.failingSince)
 }
 
-// silence returns the error of a broker that is known to be silent, or nil.
-func (b *Broker) silence() error {
+// reasonNotToDial returns the error of a broker that is known to be silent or has just turned Dial away, or nil.
+func (b *Broker) reasonNotToDial() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.silent {
+	switch {
+	case b.silent:
 		return b.failure
+	case time.Now().Before(b.nextDial):
+		return b.turnedAway
 	}
 	return nil
+}
+
+func (b *Broker) noteDial(err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if pause := b.dialBackoff.After(err); pause > 0 {
+		b.turnedAway, b.nextDial = err, time.Now().Add(pause)
+	}
+}
+
+// Backoff spaces the attempts that a broker turns away. Its zero value is ready to use.
+type Backoff struct{ pause time.Duration }
+
+// After returns the pause after an attempt that has ended with err. While IsTurnedAway holds, the pause doubles from
+// 100 ms to 3 s. Otherwise it is 0, so that a failover is noticed promptly.
+func (b *Backoff) After(err error) time.Duration {
+	if IsTurnedAway(err) {
+		b.pause = min(max(2*b.pause, 100*time.Millisecond), 3*time.Second)
+	} else {
+		b.pause = 0
+	}
+	return b.pause
 }

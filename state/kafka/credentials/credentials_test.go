@@ -353,3 +353,23 @@ func TestAnAssertionIsReadForEachToken(t *testing.T) {
 		}
 	}
 }
+
+func TestARenewedCertificateIsUsedOnceItsKeyIsThereToo(t *testing.T) {
+	s, renewed := newStores(t), newStores(t)
+	c := must(TLS{
+		Certificate: Input{File: filepath.Join(s.dir, "cert.pem")},
+		Key:         Input{File: filepath.Join(s.dir, "key.pem")},
+	}.Config())
+	request := &tls.CertificateRequestInfo{
+		Version: tls.VersionTLS13, SignatureSchemes: []tls.SignatureScheme{tls.ECDSAWithP256AndSHA256},
+	}
+	for _, step := range []struct {
+		file string
+		want *stores
+	}{{"cert.pem", s}, {"key.pem", renewed}} {
+		s.put(step.file, renewed.files[step.file])
+		if !must(c.GetClientCertificate(request)).Leaf.Equal(step.want.pair.Leaf) {
+			t.Errorf("after a new %s, the wrong certificate is sent", step.file)
+		}
+	}
+}

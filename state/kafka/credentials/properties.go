@@ -164,6 +164,7 @@ func (p *settings) options() (o kafka.Options, err error) {
 		o.Bootstrap = append(o.Bootstrap, address)
 	}
 	if p.usesTLS() {
+		o.CertificateFile = p.path(p.values["ssl.keystore.location"])
 		if o.TLS, err = p.tls(); err != nil {
 			return o, err
 		}

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"sync"
 )
 
 // SettingError says what is wrong with a property, or with an attribute of a block.
@@ -67,7 +68,7 @@ type TLS struct {
 }
 
 // Config reads the inputs, and returns the configuration for crypto/tls. Its errors are of type
-// *SettingError.
+// *SettingError. If the files of the client certificate change later, new connections use their new content.
 func (t TLS) Config() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName}
 	if t.Authorities.isSet() {
@@ -89,9 +90,55 @@ func (t TLS) Config() (*tls.Config, error) {
 	if !t.Key.isSet() {
 		return c, nil
 	}
+	renewing := &renewingIdentities{inputs: t, files: t.identityFiles()}
 	var err error
-	c.Certificates, err = t.identities()
+	renewing.current, err = t.identities()
+	c.Certificates, c.GetClientCertificate = renewing.current, renewing.choose
 	return c, err
+}
+
+// renewingIdentities follows the files of a client certificate, which can be renewed during a long run.
+type renewingIdentities struct {
+	inputs TLS
+
+	mu sync.Mutex
+	// files is the content that current was decoded from. Decoding is slow, so it is repeated only after a change.
+	files   []byte
+	current []tls.Certificate
+}
+
+// choose returns the first identity that the broker supports, or an empty one, as crypto/tls does by default.
+func (r *renewingIdentities) choose(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if files := r.inputs.identityFiles(); files != nil && !bytes.Equal(files, r.files) {
+		// In the middle of a renewal, the key and the certificate do not match. The previous pair then stays in use.
+		if renewed, err := r.inputs.identities(); err == nil {
+			r.files, r.current = files, renewed
+		}
+	}
+	for _, identity := range r.current {
+		if request.SupportsCertificate(&identity) == nil {
+			return &identity, nil
+		}
+	}
+	return &tls.Certificate{}, nil
+}
+
+// identityFiles returns the joined content of the key's and the certificate's files. It returns nil if one of them is
+// missing or is not a regular file: a pipe can be read only once.
+func (t TLS) identityFiles() (joined []byte) {
+	for _, path := range []string{t.Key.File, t.Certificate.File} {
+		if path == "" {
+			continue
+		}
+		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+			return nil
+		}
+		content, _ := readAtMost(path, maxFileBytes) // Decoding the file fails in the same way.
+		joined = append(joined, content...)
+	}
+	return joined
 }
 
 // verifyChain checks that a server's certificates, the leaf first, lead to an authority.
@@ -105,8 +152,7 @@ func verifyChain(chain []*x509.Certificate, authorities *x509.CertPool) error {
 	return err
 }
 
-// identities returns each private key with its certificate chain. During the handshake, crypto/tls
-// picks one that is signed by an authority that the broker accepts.
+// identities returns each private key with its certificate chain.
 func (t TLS) identities() ([]tls.Certificate, error) {
 	source := t.Certificate
 	if !source.isSet() {
