@@ -179,6 +179,17 @@ func (r *Rates) AtLowestRate(now time.Time, atLeast time.Duration) (ids []state.
 	return ids
 }
 
+// AllAtLowestRate reports whether no broker copies much faster than the lowest rate. A paused broker has the lowest
+// throttles, whatever its rate is.
+func (r *Rates) AllAtLowestRate() bool {
+	for _, b := range r.brokers {
+		if !b.paused && b.usableRate() > recoveredRate {
+			return false
+		}
+	}
+	return true
+}
+
 // WorstReading returns the highest write delay of a broker since its rate has last recovered. It is the zero Reading
 // for a broker that has not copied.
 func (r *Rates) WorstReading(id state.BrokerID) delay.Reading {

@@ -1,6 +1,12 @@
 package throttle
 
-import "time"
+import (
+	"math"
+	"time"
+
+	"ballast/apply/internal/delay"
+	"ballast/state"
+)
 
 // This file defines the phases of a broker, and the transitions between them.
 //
@@ -24,6 +30,7 @@ import "time"
 //	rest        pause              the rate is cut twice within relapseTime     pauseIfCutIsNotEnough
 //	pause       next that matches  the producers' queues have drained           endPauseIfDrained
 //	not paused  slow start         a slow broker's congestion is over           resumeSlowStartIfRecovered
+//	any         slow start         the delay came from ballast's own link       StartAgain
 //
 // The threshold is +Inf at first. If a high delay lowers the rate, cut and adjust usually move the threshold to about
 // the new rate. A pause lowers the rate further, so slow start usually follows a pause.
@@ -46,6 +53,20 @@ func (r *Rates) isClimbing(now time.Time, b *broker) bool {
 func (r *Rates) joinFirstRamp(now time.Time, b *broker) {
 	b.rampUntil = r.began.Add(startPeriod)
 	b.isRising = b.isRamping(now)
+}
+
+// StartAgain repeats the slow start, after a delay has turned out not to be the producers'. The readings are without
+// that delay. A broker whose reading is still high keeps its low rate.
+func (r *Rates) StartAgain(now time.Time, readings map[state.BrokerID]delay.Reading) {
+	r.began = now
+	for id, b := range r.brokers {
+		if ratio := readings[id].Ratio(); ratio <= easingPressure && !b.copyingSince.IsZero() {
+			b.rate, b.threshold = max(b.rate, firstRate), math.Inf(1)
+			b.pressure, b.deviation, b.paused = ratio, 0, false
+			b.copyingSince, b.adjustedAt = now, now
+			r.joinFirstRamp(now, b)
+		}
+	}
 }
 
 // ramp lets the broker's throttles change every second, until Kafka's quota window reflects the new rate.

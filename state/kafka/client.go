@@ -210,7 +210,37 @@ func (c *Client) Bootstrap() []string { return c.opts.Bootstrap }
 
 // IsOverQuota reports whether a broker has delayed a request of the last minute because of a quota (KIP-219).
 func (c *Client) IsOverQuota() bool {
-	return c.brokers.find(func(b *connection.Broker) bool { return time.Since(b.MutedAt()) < time.Minute }) != nil
+	return c.brokers.find((*connection.Broker).IsOverQuota) != nil
+}
+
+// AwaitQuota reports whether a broker has enforced a quota in the last minute. If so, it first waits until four
+// requests can be sent to that broker without delay, which takes about a second.
+func (c *Client) AwaitQuota(ctx context.Context, id state.BrokerID) bool {
+	b := c.brokers.withID(id)
+	if b == nil || !b.IsOverQuota() {
+		return false
+	}
+	b.AwaitUnmuted(ctx)
+	return true
+}
+
+// SharedLateness asks all live brokers, and returns how much later than at its quickest the least late one answers. It
+// returns 0 unless at least two brokers answer before ctx ends.
+func (c *Client) SharedLateness(ctx context.Context) time.Duration {
+	live := c.brokers.alive()
+	var mu sync.Mutex
+	var answers []time.Duration
+	lists.InParallel(len(live), len(live), func(i int) {
+		if lateness, err := live[i].Lateness(ctx); err == nil {
+			mu.Lock()
+			defer mu.Unlock()
+			answers = append(answers, lateness)
+		}
+	})
+	if len(answers) < 2 {
+		return 0
+	}
+	return slices.Min(answers)
 }
 
 // Close closes every connection. Requests in progress end with an error.

@@ -459,3 +459,16 @@ func TestARefusalIsReportedIfNoOtherBrokerAnswers(t *testing.T) {
 		})
 	}
 }
+
+func TestLatenessIsSharedOnlyIfEveryBrokerIsLate(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		c := dial(t, n.options)
+		synctest.Wait()
+		for i, want := range []time.Duration{0, 0, 0, 0, 0, time.Second} {
+			failRequests(sandbox.Fault{Delay: time.Second})(n, state.BrokerID(i+1))
+			if got := c.SharedLateness(t.Context()); got != want {
+				t.Errorf("with %d late brokers: got %s, want %s", i+1, got, want)
+			}
+		}
+	})
+}

@@ -40,7 +40,10 @@ type Monitor struct {
 	allowed  time.Duration // max_write_delay: how far a delay can rise above its baseline
 	sampler  sampler
 	causes   attribution
+	link     link
 	probedAt time.Time
+	// isOverQuota is true if a quota has limited the last probe.
+	isOverQuota bool
 
 	baseline           map[state.BrokerID]time.Duration
 	medianBaseline     time.Duration                    // used for brokers without their own
@@ -72,6 +75,7 @@ func NewMonitor(cluster Cluster, clock Clock, realTime bool, allowed time.Durati
 		allowed:            allowed,
 		sampler:            sampler{ends: map[state.TopicPartition]int64{}, written: map[state.TopicPartition]time.Time{}},
 		causes:             attribution{},
+		link:               link{discounts: map[state.BrokerID]time.Duration{}},
 		shortestRoundTrips: map[state.BrokerID]time.Duration{},
 	}
 }
@@ -89,6 +93,9 @@ func (m *Monitor) MeasureBaseline(ctx context.Context, snapshot *state.Snapshot,
 		m.baseline[id] = meanWithoutHighest(list)
 	}
 	m.medianBaseline = median(slices.Sorted(maps.Values(m.baseline)))
+	if m.realTime && m.SeesProducers() {
+		m.link.before = m.sharedLateness(ctx)
+	}
 	return nil
 }
 
@@ -137,6 +144,9 @@ func (m *Monitor) Baseline() time.Duration { return m.medianBaseline }
 
 // SeesProducers reports whether a measured partition was written to in the last minute.
 func (m *Monitor) SeesProducers() bool { return m.clock.Now().Sub(m.sampler.lastWrite) <= idleAfter }
+
+// IsOverQuota reports whether a quota on ballast's own requests has made the last measurement slow and coarse.
+func (m *Monitor) IsOverQuota() bool { return m.isOverQuota }
 
 // Due reports whether it is time for another measurement.
 func (m *Monitor) Due() bool {
@@ -221,11 +231,19 @@ func (m *Monitor) probe(
 	for tp, p := range partitions {
 		byLeader[p.Leader] = append(byLeader[p.Leader], tp)
 	}
-	next := probe{cluster: m.cluster, clock: m.clock, realTime: m.realTime, longest: m.probeTimeout(brokers)}
+	next := probe{
+		cluster:  m.cluster,
+		clock:    m.clock,
+		realTime: m.realTime,
+		longest:  m.probeTimeout(brokers),
+		before:   m.before,
+		allowed:  m.allowed,
+	}
 	measured, err := next.run(ctx, byLeader)
 	if err != nil {
 		return nil, err
 	}
+	m.isOverQuota = measured.isOverQuota
 	m.sampler.note(m.probedAt, measured)
 	// A delay counts as harmless if it uses at most a quarter of max_write_delay. See attribution.
 	harmless := m.medianBaseline + m.allowed/4
@@ -253,13 +271,18 @@ func (m *Monitor) probeTimeout(brokers []state.BrokerID) time.Duration {
 
 // addLateAnswers counts a leader's slow answer as a delay, because its producers get slow answers too. If a leader
 // has answered in 5 ms before and now takes 80 ms, its delay is at least 75 ms. Without producers, nothing is counted.
+// Neither is the part that CheckLink has put down to ballast's own link.
 func (m *Monitor) addLateAnswers(delays, roundTrips map[state.BrokerID]time.Duration) {
+	m.link.lateness = map[state.BrokerID]time.Duration{}
 	for id, roundTrip := range roundTrips {
 		if shortest, known := m.shortestRoundTrips[id]; !known || roundTrip < shortest {
 			m.shortestRoundTrips[id] = roundTrip
 		}
+		lateness := roundTrip - m.shortestRoundTrips[id]
+		m.link.discounts[id] = min(m.link.discounts[id], lateness) // A quicker answer shows that the link has recovered.
 		if m.SeesProducers() {
-			delays[id] = max(delays[id], roundTrip-m.shortestRoundTrips[id])
+			m.link.lateness[id] = lateness
+			delays[id] = max(delays[id], lateness-m.link.discounts[id])
 		}
 	}
 }

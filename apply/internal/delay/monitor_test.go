@@ -90,6 +90,9 @@ func (f *fakeCluster) HighWatermarks(_ context.Context, _ state.BrokerID, partit
 	return f.offsets(partitions, true)
 }
 
+func (*fakeCluster) AwaitQuota(context.Context, state.BrokerID) bool { return false }
+func (*fakeCluster) SharedLateness(context.Context) time.Duration    { return 0 }
+
 var allBrokers = []state.BrokerID{0, 1, 2, 3, 4, 5}
 
 // monitor returns a Monitor that tolerates 100 ms of extra delay and has measured its baseline.
@@ -524,5 +527,56 @@ func TestAHighDelayCountsIfItCannotBeMeasuredAgain(t *testing.T) {
 	m := NewMonitor(leavingCluster{f, f.now.Add(100 * ms)}, f, false, 100*ms)
 	if got := f.slowBrokers(t, m); got != "[3 4 5]" {
 		t.Errorf("got %+v, want %q", got, "[3 4 5]")
+	}
+}
+
+// mutingCluster is a cluster whose quota holds back each request for a second, except for the first few after
+// AwaitQuota. Only one of its brokers can be a leader.
+type mutingCluster struct {
+	latentCluster
+	connections, unmuted int
+	writeDelay           time.Duration
+}
+
+func (c *mutingCluster) AwaitQuota(context.Context, state.BrokerID) bool {
+	time.Sleep(time.Second)
+	c.unmuted = c.connections
+	return true
+}
+
+func (c *mutingCluster) HighWatermarks(_ context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+	if c.unmuted--; c.unmuted < 1 { // The log ends have used one connection.
+		time.Sleep(time.Second)
+	}
+	return c.answer(leader, partitions, c.writeDelay)
+}
+
+func TestAQuotaIsNoDelayAndHidesNone(t *testing.T) {
+	for name, c := range map[string]struct {
+		connections            int
+		writeDelay, late, want time.Duration
+	}{
+		"only the quota":        {4, 5 * ms, 0, 0},
+		"half of the limit":     {4, 45 * ms, 0, 50 * ms},
+		"near the limit":        {4, 80 * ms, 0, 85 * ms},
+		"less than the quota's": {4, 300 * ms, 0, 120 * ms},
+		"a stalled follower":    {4, time.Hour, 0, time.Second},
+		"an overloaded leader":  {4, 5 * ms, 200 * ms, 200 * ms},
+		"no second connection":  {1, 300 * ms, 0, time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var late time.Duration
+			w := &mutingCluster{connections: 4}
+			w.latentCluster = latentCluster{newFakeCluster(1), func(state.BrokerID) time.Duration { return ms + late }}
+			m := NewMonitor(w, w, true, 100*ms)
+			if err := m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers); err != nil {
+				t.Fatal(err)
+			}
+			w.connections, w.writeDelay, late = c.connections, c.writeDelay, c.late
+			readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers)
+			if err != nil || readings[0].Delay != c.want || !m.IsOverQuota() {
+				t.Errorf("%s: got %v, %v, want a delay of %s", name, readings[0], err, c.want)
+			}
+		})
 	}
 }

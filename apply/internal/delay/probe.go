@@ -20,6 +20,13 @@ type Cluster interface {
 	HighWatermarks(
 		ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition,
 	) (map[state.TopicPartition]int64, error)
+
+	// AwaitQuota reports whether a quota has lately delayed ballast's requests to a broker (KIP-219). If so, it first
+	// waits until four requests can be sent without delay.
+	AwaitQuota(ctx context.Context, broker state.BrokerID) bool
+	// SharedLateness returns how much later than at its quickest the least late of all live brokers answers. It
+	// returns 0 if that is unknown.
+	SharedLateness(ctx context.Context) time.Duration
 }
 
 // Clock is real or simulated time.
@@ -35,29 +42,38 @@ type probe struct {
 	clock    Clock
 	realTime bool          // false for a simulated clock, on which only one goroutine can sleep
 	longest  time.Duration // the probe gives up after this time, and reports it as the delay
+
+	// followSparingly times its requests by a leader's baseline, and by max_write_delay.
+	before  func(state.BrokerID) time.Duration
+	allowed time.Duration
 }
 
 // leaderProbe is the part of a probe that asks one leader.
 type leaderProbe struct {
-	leader     state.BrokerID
-	asked      []state.TopicPartition
-	roundTrip  time.Duration                  // how long the request for the log ends took
-	endsReadAt time.Time                      // when the log ends arrived
-	ends       map[state.TopicPartition]int64 // the log end of each partition that the leader has reported
-	waiting    map[state.TopicPartition]int64 // the log ends that the high watermark has not reached
-	delays     map[state.TopicPartition]time.Duration
-	err        error // the error of the latest request
+	leader      state.BrokerID
+	asked       []state.TopicPartition
+	roundTrip   time.Duration                  // how long the request for the log ends took
+	endsReadAt  time.Time                      // when the log ends arrived
+	ends        map[state.TopicPartition]int64 // the log end of each partition that the leader has reported
+	waiting     map[state.TopicPartition]int64 // the log ends that the high watermark has not reached
+	delays      map[state.TopicPartition]time.Duration
+	err         error // the error of the latest request
+	isOverQuota bool
 }
 
 // measurement is the result of a probe. Partitions that could not be read are missing.
 type measurement struct {
-	ends       map[state.TopicPartition]int64
-	delays     map[state.TopicPartition]time.Duration
-	roundTrips map[state.BrokerID]time.Duration // has only the leaders that have answered
+	ends        map[state.TopicPartition]int64
+	delays      map[state.TopicPartition]time.Duration
+	roundTrips  map[state.BrokerID]time.Duration // has only the leaders that have answered
+	isOverQuota bool                             // a quota has limited the requests to some leader
 }
 
 // shortestPoll is the first pause between two readings of a high watermark.
 const shortestPoll = 10 * time.Millisecond
+
+// quotaTimeout limits Cluster.AwaitQuota, which can have to open connections.
+const quotaTimeout = 5 * time.Second
 
 // run measures the given partitions, which are grouped by their leader. It returns a leader's error only if it could
 // measure no partition at all.
@@ -67,7 +83,16 @@ func (p probe) run(ctx context.Context, partitions map[state.BrokerID][]state.To
 		all = append(all, &leaderProbe{leader: id, asked: partitions[id], delays: map[state.TopicPartition]time.Duration{}})
 	}
 	if p.realTime {
-		lists.InParallel(len(all), len(all), func(i int) { p.follow(ctx, all[i]) })
+		lists.InParallel(len(all), len(all), func(i int) {
+			l := all[i]
+			limited, cancel := context.WithTimeout(ctx, quotaTimeout)
+			defer cancel()
+			if l.isOverQuota = p.cluster.AwaitQuota(limited, l.leader); l.isOverQuota {
+				p.followSparingly(ctx, l)
+			} else {
+				p.follow(ctx, l)
+			}
+		})
 	} else {
 		// Sleeping advances a simulated clock, so one goroutine polls all leaders. The delays are still
 		// exact, because requests take no simulated time.
@@ -88,6 +113,7 @@ func (p probe) run(ctx context.Context, partitions map[state.BrokerID][]state.To
 		if len(l.ends) > 0 {
 			m.roundTrips[l.leader] = l.roundTrip
 		}
+		m.isOverQuota = m.isOverQuota || l.isOverQuota
 		err = cmp.Or(err, l.err)
 	}
 	if len(m.delays) > 0 {
@@ -112,6 +138,29 @@ func (p probe) follow(ctx context.Context, leaders ...*leaderProbe) {
 	}
 }
 
+// followSparingly is follow for a leader whose quota lets only three readings of the high watermarks through in time.
+// A later one comes up to a second late, when even a harmful delay is over. So the readings are taken where they tell
+// the most: at 15, 50 and 85 % of the way from the baseline to the limit. A longer delay counts as above the limit.
+func (p probe) followSparingly(ctx context.Context, l *leaderProbe) {
+	limited, cancel := context.WithTimeout(ctx, quotaTimeout+2*p.longest)
+	defer cancel()
+	p.readLogEnds(limited, l)
+	first, step := p.before(l.leader)+p.allowed*15/100, p.allowed*35/100
+	for due := first; len(l.waiting) > 0; due += step {
+		if err := p.clock.Sleep(ctx, l.endsReadAt.Add(due).Sub(p.clock.Now())); err != nil {
+			return
+		}
+		if due > first {
+			p.readWatermarks(limited, l)
+			continue
+		}
+		sentAt := p.clock.Now()
+		p.recordDelays(limited, l, 0) // See takeFirstReading.
+		// If the quota has held back even this reading, it proves nothing. To be safe, it counts as a late answer.
+		l.roundTrip = max(l.roundTrip, p.clock.Now().Sub(sentAt))
+	}
+}
+
 // askAll asks leaders in parallel, and returns those with partitions that still wait.
 func (p probe) askAll(
 	ctx context.Context, leaders []*leaderProbe, ask func(context.Context, *leaderProbe),
@@ -126,19 +175,26 @@ func (p probe) askAll(
 
 // takeFirstReading notes the log ends of a leader, and then reads its high watermarks for the first time.
 func (p probe) takeFirstReading(ctx context.Context, l *leaderProbe) {
+	p.readLogEnds(ctx, l)
+	if l.err == nil {
+		// A partition that has already caught up gets the delay 0, and not the duration of the request. The reason is
+		// that sampler.note takes any delay above 0 as a sign of writes, so an idle partition must show none.
+		p.recordDelays(ctx, l, 0)
+	}
+}
+
+func (p probe) readLogEnds(ctx context.Context, l *leaderProbe) {
 	sentAt := p.clock.Now()
 	l.ends, l.err = p.cluster.LogEnds(ctx, l.leader, l.asked)
 	l.endsReadAt = p.clock.Now()
 	l.roundTrip = l.endsReadAt.Sub(sentAt)
 	if l.err == nil {
 		l.waiting = maps.Clone(l.ends)
-		// A partition that has already caught up gets the delay 0, and not the duration of the request. The reason is
-		// that sampler.note takes any delay above 0 as a sign of writes, so an idle partition must show none.
-		p.recordDelays(ctx, l, 0)
 		return
 	}
-	// A quick failure says nothing about the delay. But a leader that hangs does not answer its producers either.
-	if hangs := l.roundTrip >= p.longest; hangs {
+	// A quick failure says nothing about the delay, and neither does a refused login. But a leader that hangs does not
+	// answer its producers either.
+	if l.roundTrip >= p.longest && state.CauseOf(l.err) != state.CauseHandshake {
 		for _, tp := range l.asked {
 			l.delays[tp] = p.longest
 		}

@@ -62,7 +62,7 @@ func TestAProbeReportsADelayThatIsLittleTooHigh(t *testing.T) {
 	} {
 		f := newFakeCluster(6)
 		f.delays[0] = delay
-		m, err := probe{f, f, false, time.Second}.run(t.Context(), twoLeaders)
+		m, err := probe{cluster: f, clock: f, longest: time.Second}.run(t.Context(), twoLeaders)
 		if got := m.delays[orders(0)]; err != nil || got < want.least || got > want.most || m.delays[orders(3)] != 0 || len(m.ends) != 2 {
 			t.Errorf("at %s: got %v, %v; want a delay of %s to %s for orders-0, none for orders-3, and 2 log ends",
 				delay, m, err, want.least, want.most)
@@ -82,7 +82,7 @@ func TestALeaderThatHangsHasTheLongestDelay(t *testing.T) {
 		"the watermarks hang":       {failingCluster{marks: errDenied, hangs: time.Second}, time.Second, nil},
 	} {
 		c.cluster.fakeCluster = newFakeCluster(6)
-		m, err := probe{c.cluster, c.cluster, false, time.Second}.run(t.Context(), firstOnly)
+		m, err := probe{cluster: c.cluster, clock: c.cluster, longest: time.Second}.run(t.Context(), firstOnly)
 		if m.delays[orders(0)] != c.want || !errors.Is(err, c.err) {
 			t.Errorf("%s: got %v, %v, want m.delays[orders(0)] = %v and the error %v", name, m.delays, err, c.want, c.err)
 		}
@@ -91,7 +91,7 @@ func TestALeaderThatHangsHasTheLongestDelay(t *testing.T) {
 
 func TestAProbeLeavesOutALeaderThatRefuses(t *testing.T) {
 	f := newFakeCluster(6)
-	m, err := probe{failingCluster{fakeCluster: f, marks: errDenied}, f, false, time.Second}.run(t.Context(), twoLeaders)
+	m, err := probe{cluster: failingCluster{fakeCluster: f, marks: errDenied}, clock: f, longest: time.Second}.run(t.Context(), twoLeaders)
 	if _, measured := m.delays[orders(3)]; err != nil || !measured || len(m.delays) != 1 {
 		t.Errorf("got %v, %v, want no error, measured = true and len(m.delays) = 1", m.delays, err)
 	}
@@ -104,7 +104,7 @@ func TestAnEmptyPartitionWithoutAWatermarkIsNotMeasured(t *testing.T) {
 		waiting:    map[state.TopicPartition]int64{orders(0): 0},
 		delays:     map[state.TopicPartition]time.Duration{},
 	}
-	if (probe{failingCluster{fakeCluster: f, marks: errDenied}, f, false, time.Second}).recordDelays(t.Context(), l, 0); len(l.delays) > 0 {
+	if (probe{cluster: failingCluster{fakeCluster: f, marks: errDenied}, clock: f, longest: time.Second}).recordDelays(t.Context(), l, 0); len(l.delays) > 0 {
 		t.Errorf("got %+v, want none", l.delays)
 	}
 }
@@ -118,7 +118,7 @@ func TestAnInterruptedProbeFails(t *testing.T) {
 	f := newFakeCluster(6)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := (probe{f, f, false, time.Second}).run(ctx, firstOnly); !errors.Is(err, context.Canceled) {
+	if _, err := (probe{cluster: f, clock: f, longest: time.Second}).run(ctx, firstOnly); !errors.Is(err, context.Canceled) {
 		t.Errorf("during its requests: %v", err)
 	}
 }
@@ -126,8 +126,16 @@ func TestAnInterruptedProbeFails(t *testing.T) {
 func TestAProbeEndsAtOnceIfItsWaitIsInterrupted(t *testing.T) {
 	f := newFakeCluster(6)
 	f.delays[0] = time.Hour
-	m, err := probe{f, cancelledClock{f}, false, time.Millisecond}.run(t.Context(), twoLeaders)
+	m, err := probe{cluster: f, clock: cancelledClock{f}, longest: time.Millisecond}.run(t.Context(), twoLeaders)
 	if _, isMeasured := m.delays[orders(0)]; isMeasured || err != nil {
 		t.Errorf("got %v, %v, want isMeasured = false and no error", m, err)
+	}
+}
+
+func TestASlowRefusalOfTheLoginIsNoDelay(t *testing.T) {
+	refused := &state.NoAnswerError{Cause: state.CauseHandshake, Err: errDenied}
+	f := failingCluster{fakeCluster: newFakeCluster(12), ends: refused, hangs: time.Second}
+	if m, err := (probe{cluster: f, clock: f, longest: time.Second}).run(t.Context(), firstOnly); !errors.Is(err, errDenied) {
+		t.Errorf("got %v, %v, want the refusal", m.delays, err)
 	}
 }

@@ -42,6 +42,11 @@ type pacer struct {
 	measuredAt time.Time
 	// warnedOfFailures is true if the run has warned that the measurements are failing.
 	warnedOfFailures bool
+	warnedOfQuota    bool
+	// testsLink is true while the copies are slowed to find out why all brokers answer late. No such test begins before
+	// nextLinkTest. startsAgain is true from the moment that the link has proved slow, until the next measurement.
+	testsLink, startsAgain bool
+	nextLinkTest           time.Time
 	// atLowest lists the brokers that the run has warned of, because they stay at the lowest rate.
 	atLowest []state.BrokerID
 	// recordedAt is when the pace was last written to the journal.
@@ -53,6 +58,8 @@ const (
 	unmeasuredAfter = 30 * time.Second
 	// lowestRateFor is how long a broker can copy at the lowest rate before the run warns of it.
 	lowestRateFor = time.Minute
+	// linkTestEvery limits how often copies are slowed in vain, if they themselves make all brokers answer late.
+	linkTestEvery = 10 * time.Minute
 	// paceEvery is how often the pace is written to the journal, where `ballast status` reads it.
 	paceEvery = 15 * time.Second
 )
@@ -130,6 +137,7 @@ func (p *pacer) steer(rates *throttle.Rates) {
 		p.measuredAt = p.session.Clock.Now()
 		return
 	}
+	p.checkLink(rates)
 	readings, err := p.monitor.Measure(p.session.ReadCtx, p.session.View.Snapshot, copying)
 	now := p.session.Clock.Now()
 	if err != nil {
@@ -141,11 +149,53 @@ func (p *pacer) steer(rates *throttle.Rates) {
 		}
 		return
 	}
-	rates.Steer(now, readings)
+	if p.startsAgain {
+		p.startsAgain = false
+		rates.StartAgain(now, readings)
+	}
+	if p.testsLink {
+		rates.Steer(now, aboveLimit(readings, copying))
+	} else {
+		rates.Steer(now, readings)
+	}
+	if p.monitor.IsOverQuota() && p.monitor.SeesProducers() && !p.warnedOfQuota {
+		p.warnedOfQuota = true
+		p.session.Warn("A quota delays ballast's own requests, so it measures the write delay less often and less exactly. " +
+			"Raise request_percentage for its principal or its client id")
+	}
 	p.addToReport(readings, now.Sub(p.measuredAt))
 	p.warnOfLowestRate(rates, now)
 	p.measuredAt = now
 	p.warnedOfFailures = false
+}
+
+// checkLink keeps a slow link of ballast's own from holding back the copies. Only the lowest rate can prove such a
+// link, but moderate lateness merely keeps the rates from growing. So checkLink can begin a test, which lowers them.
+func (p *pacer) checkLink(rates *throttle.Rates) {
+	discounted, isSuspect := p.monitor.CheckLink(p.session.ReadCtx, rates.AllAtLowestRate())
+	now := p.session.Clock.Now()
+	switch limit, _ := rates.Limit(now); {
+	case discounted > 0:
+		p.testsLink, p.startsAgain, p.nextLinkTest = false, true, now
+		p.session.Warn("All brokers answer %d ms later than before, even at the lowest rate. "+
+			"That is probably this machine's link, so the copies speed up again. "+
+			"To notice write delays shorter than that, run ballast closer to the brokers", discounted.Milliseconds())
+	case !isSuspect:
+		p.testsLink = false
+	case limit == throttle.ByProducers && !now.Before(p.nextLinkTest):
+		p.testsLink, p.nextLinkTest = true, now.Add(linkTestEvery)
+	}
+}
+
+// aboveLimit returns readings that make the rates of all given brokers fall.
+func aboveLimit(readings map[state.BrokerID]delay.Reading, brokers []state.BrokerID) map[state.BrokerID]delay.Reading {
+	raised := map[state.BrokerID]delay.Reading{}
+	for _, id := range brokers {
+		r := readings[id]
+		r.Delay = max(r.Delay, r.Limit+1)
+		raised[id] = r
+	}
+	return raised
 }
 
 // warnOfLowestRate warns of the brokers that have been at the lowest rate for lowestRateFor. It warns of a

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,9 +26,16 @@ type producingCluster struct {
 	delay time.Duration
 	idle  bool
 	err   error
+	// Each answer takes shared, as at all brokers, plus overload.
+	shared, overload time.Duration
 }
 
+func (p *producingCluster) SharedLateness(context.Context) time.Duration { return p.shared }
+
 func (p *producingCluster) offsets(partitions []state.TopicPartition, behind time.Duration) (map[state.TopicPartition]int64, error) {
+	if late := p.shared + p.overload; late > 0 {
+		p.Time = p.Time.Add(late)
+	}
 	offsets := map[state.TopicPartition]int64{}
 	for _, tp := range partitions {
 		offsets[tp] = p.Time.Add(-behind).UnixMilli()
@@ -122,6 +132,71 @@ func TestAHighWriteDelaySlowsTheCopiesAndIsReported(t *testing.T) {
 
 	f.move.Status, f.move.Blocker = step.Pending, &event.Blocker{Gate: "disk"}
 	Expect(t, "producers come before a gate", f.pacer.pace().LimitedBy, throttle.ByProducers)
+}
+
+// copyFor runs rounds for some time, and returns the highest rate of the leader in the last half of it. Unless
+// eachRound is nil, it is told the leader's throttle before each round.
+func (f *pacerFixture) copyFor(d time.Duration, eachRound func(throttle int64)) (highest int64) {
+	rates := f.kind.throttles.rates
+	copies := []*throttle.Copy{{Leader: 1, Sources: ParseBrokers("1"), Receivers: ParseBrokers("3")}}
+	for end := f.Stub.Time.Add(d); f.Stub.Time.Before(end); {
+		throttles := rates.Throttles(f.Stub.Time, copies)
+		if eachRound != nil {
+			eachRound(slices.Min(slices.Collect(maps.Values(throttles))))
+		}
+		f.measureAfter(time.Second)
+		if end.Sub(f.Stub.Time) < d/2 {
+			highest = max(highest, rates.Of(1))
+		}
+	}
+	return highest
+}
+
+const lowestRate = 100_000
+
+func TestOnlyLatenessThatAllBrokersShareIsPutDownToTheLink(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		shared, overload, delay time.Duration
+		isFast                  bool
+	}{
+		"a slow link":                    {shared: 130 * ms, isFast: true},
+		"a link that only stops growth":  {shared: 60 * ms, isFast: true},
+		"an overloaded leader":           {overload: 130 * ms},
+		"that behind a slow link":        {shared: 130 * ms, overload: 130 * ms},
+		"slow writes behind a slow link": {shared: 130 * ms, delay: 200 * ms},
+	} {
+		f := newPacerFixture(t)
+		f.start()
+		f.producers.shared, f.producers.overload, f.producers.delay = c.shared, c.overload, c.delay
+		want := int64(lowestRate)
+		if c.isFast {
+			want = f.kind.throttles.rates.Ceiling()
+		}
+		Expect(t, name, f.copyFor(50*time.Second, nil), want)
+		Expect(t, name+", named", strings.Contains(f.Said(event.Warning), "this machine's link"), c.shared > 0)
+
+		f.producers.shared, f.producers.overload, f.producers.delay = 0, 0, 0
+		f.copyFor(time.Second, nil)
+		f.producers.overload = 130 * ms
+		Expect(t, name+", and then an overloaded leader", f.copyFor(2*time.Minute, nil), lowestRate)
+	}
+}
+
+func TestLatenessThatTheCopiesCauseKeepsCounting(t *testing.T) {
+	f := newPacerFixture(t)
+	f.start()
+	tests, wasTesting := 0, false
+	highest := f.copyFor(linkTestEvery, func(throttle int64) {
+		f.producers.shared = time.Duration(throttle/lowestRate) * time.Millisecond // 10 MB/s reach the limit.
+		if f.pacer.testsLink && !wasTesting {
+			tests++
+		}
+		wasTesting = f.pacer.testsLink
+	})
+	Expect(t, fmt.Sprint("a rate of ", highest), highest > 3e6 && highest < 10e6, true)
+	Expect(t, "tests of the link", tests, 1)
+	ExpectText(t, "warnings", f.Said(event.Warning), "")
 }
 
 func TestWhenTheWriteDelayIsMeasuredAgain(t *testing.T) {

@@ -79,6 +79,8 @@ type Broker struct {
 	silent bool
 	// lastAnswerAt is when bytes of an answer last arrived.
 	lastAnswerAt time.Time
+	// shortestRoundTrip is that of the quickest answer so far.
+	shortestRoundTrip time.Duration
 
 	// turnedAway is the error with which the broker last turned Dial away. Dial repeats it until nextDial.
 	turnedAway  error
@@ -299,6 +301,24 @@ func (b *Broker) cancelIfSilent(ctx context.Context, cancel context.CancelCauseF
 			cancel(err)
 		}
 	}
+}
+
+// Lateness sends a request that needs next to no work, and returns how much longer its answer takes than the broker's
+// quickest one so far. Connecting and waiting for a quota do not count. The errors are those of Read.
+func (b *Broker) Lateness(ctx context.Context) (time.Duration, error) {
+	c, err := b.acquire(ctx)
+	if err != nil {
+		return 0, err
+	}
+	resp, err := b.exchangeUnlessSilent(ctx, c, versionsRequest(), b.dialer.Timeout)
+	roundTrip := c.lastRoundTrip
+	b.release(c, resp, err)
+	if err != nil {
+		return 0, err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return roundTrip - b.shortestRoundTrip, nil
 }
 
 // Dial opens a connection for kafka-go. It fails if the broker does not return its versions within

@@ -241,6 +241,24 @@ func TestAConnectionIsReusedUnlessItIsOldOrMuted(t *testing.T) {
 	}
 }
 
+func TestAFewRequestsPassAQuotaWithoutDelayAfterAWait(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Throttle: maxMute})
+		l.mustRead()
+		l.AwaitUnmuted(l.Context())
+		began := time.Now()
+		for range maxConnections {
+			l.mustRead()
+		}
+		if time.Since(began) > 0 || !l.IsOverQuota() {
+			l.Errorf("they took %s", time.Since(began))
+		}
+		if lateness, err := l.Lateness(l.Context()); lateness != 0 || err != nil || time.Since(began) != maxMute {
+			l.Errorf("the next one took %s, and counts as %s late: %v", time.Since(began), lateness, err)
+		}
+	})
+}
+
 func TestManyRequestsShareAFewConnections(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: time.Second})

@@ -58,6 +58,8 @@ type conn struct {
 	// usableAt is the earliest time for the next request. It is the end of the last request, plus the throttle time
 	// that the broker imposes after a quota violation (KIP-219). The pool also counts the idle time from usableAt on.
 	usableAt time.Time
+	// lastRoundTrip is how long the last answered request took, without the wait for usableAt.
+	lastRoundTrip time.Duration
 }
 
 // Versions has the range of versions of each request that a broker supports, by API key.
@@ -128,6 +130,7 @@ func (c *conn) readVersions(req *kmsg.ApiVersionsRequest) error {
 		return c.readVersions(req)
 	}
 	c.versions = versions
+	c.usableAt = time.Now().Add(min(muteOf(resp), maxMute))
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
@@ -137,6 +140,7 @@ var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID(ClientID))
 // the connection cannot be used again.
 func (c *conn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
 	c.correlation++
+	sentAt := time.Now()
 	if _, err := c.stream.Write(formatter.AppendRequest(nil, req, c.correlation)); err != nil {
 		return nil, err
 	}
@@ -144,6 +148,7 @@ func (c *conn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.lastRoundTrip = time.Since(sentAt)
 	body := kbin.Reader{Src: frame}
 	if correlation := body.Int32(); correlation != c.correlation {
 		return nil, errNotKafka

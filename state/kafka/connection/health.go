@@ -122,8 +122,9 @@ func (b *Broker) connect() (silent bool) {
 		b.connectLoopRuns = false
 	}
 	if err == nil {
-		b.markAnswered(c, 0)
-		b.keepOrClose(c, 0)
+		mute := max(time.Until(c.usableAt), 0)
+		b.markAnswered(c, mute)
+		b.keepOrClose(c, mute)
 	}
 	return b.silent
 }

@@ -3,11 +3,13 @@ package connection
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/waits"
 	"ballast/state"
 )
 
@@ -29,9 +31,13 @@ func (b *Broker) acquire(ctx context.Context) (*conn, error) {
 			return nil, b.unlessStopped(ctx, err)
 		}
 		if len(b.idle) > 0 {
-			last := len(b.idle) - 1
-			c := b.idle[last]
-			b.idle = b.idle[:last]
+			// Take the most recently used connection that is not muted, or else the one that was muted first.
+			i := len(b.idle) - 1
+			for i > 0 && time.Now().Before(b.idle[i].usableAt) {
+				i--
+			}
+			c := b.idle[i]
+			b.idle = slices.Delete(b.idle, i, i+1)
 			b.busy++
 			return c, nil
 		}
@@ -114,6 +120,9 @@ func muteOf(resp kmsg.Response) time.Duration {
 // markAnswered records that the broker has answered on c, which ends any failure or silence. mute is the result
 // of muteOf for that answer. b.mu must be locked.
 func (b *Broker) markAnswered(c *conn, mute time.Duration) {
+	if b.versions == nil || c.lastRoundTrip < b.shortestRoundTrip {
+		b.shortestRoundTrip = c.lastRoundTrip
+	}
 	b.versions = c.versions
 	b.lastAnswerAt = time.Now()
 	b.failure, b.silent = nil, false
@@ -154,9 +163,26 @@ func (b *Broker) notify() {
 	b.changed = make(chan struct{})
 }
 
-// MutedAt returns when the broker last enforced a quota, or the zero time.
-func (b *Broker) MutedAt() time.Time {
+// IsOverQuota reports whether the broker has enforced a quota in the last minute.
+func (b *Broker) IsOverQuota() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.mutedAt
+	return time.Since(b.mutedAt) < time.Minute
+}
+
+// AwaitUnmuted fills the pool as far as the broker allows, and waits until none of its idle connections is muted, or
+// until ctx ends. A quota mutes single connections, so the next maxConnections requests are then sent without delay.
+func (b *Broker) AwaitUnmuted(ctx context.Context) {
+	b.mu.Lock()
+	b.closeExpired()
+	for len(b.idle)+b.busy < maxConnections && b.failure == nil && ctx.Err() == nil && b.lifetime.Err() == nil {
+		b.startConnecting()
+		b.waitForChange(ctx)
+	}
+	var mute time.Duration
+	for _, c := range b.idle {
+		mute = max(mute, time.Until(c.usableAt))
+	}
+	b.mu.Unlock()
+	_ = waits.Sleep(ctx, mute)
 }
