@@ -123,16 +123,16 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 	add(layout.Right("replicas").Optional(3), always, func(r row) any { return r.ReplicationFactor })
 	add(layout.Right("size"), always, func(r row) any { return sizeWords(r.Bytes) })
 	add(layout.Right("remote"), func(r row) bool { return r.Tiered }, remoteCell)
-	add(layout.Right("writes"),
+	add(layout.Right("writes").Optional(4),
 		func(r row) bool { return r.Writes != nil },
 		func(r row) any { return rateOrUnknown(r.Writes, r.Approximate) })
-	add(layout.Right("reads"),
+	add(layout.Right("reads").Optional(5),
 		func(r row) bool { return r.Reads != nil },
 		func(r row) any { return rateOrUnknown(r.Reads, r.Approximate) })
-	add(layout.Left("groups").Optional(4),
+	add(layout.Left("groups").Optional(6),
 		func(r row) bool { return r.Groups != nil },
 		func(r row) any { return cellOf(o, r.Groups, func(g findings.Group) string { return g.Name }) })
-	add(layout.Left("managed by").Optional(7),
+	add(layout.Left("managed by").Optional(9),
 		func(r row) bool { return r.ManagedBy != "" },
 		func(r row) any { return r.ManagedBy })
 	// addPrincipals adds the column of the writers or readers, and a note with those that all topics share.
@@ -145,8 +145,8 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 			func(r row) bool { return principalsOf(r) != nil },
 			func(r row) any { return principalsCell(o, principalsOf(r), common) })
 	}
-	addPrincipals(layout.Left("writers").Optional(5), "write", func(r row) []string { return r.Writers })
-	addPrincipals(layout.Left("readers").Optional(6), "read", func(r row) []string { return r.Readers })
+	addPrincipals(layout.Left("writers").Optional(7), "write", func(r row) []string { return r.Writers })
+	addPrincipals(layout.Left("readers").Optional(8), "read", func(r row) []string { return r.Readers })
 	return t, notes
 }
 

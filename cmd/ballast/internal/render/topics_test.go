@@ -32,3 +32,12 @@ func TestTopicsHaveAColumnForTheirManagerOnlyIfOneHasIt(t *testing.T) {
 		checkShown(t, b.String(), manager != "", "managed by", "Kafka Streams")
 	}
 }
+
+func TestANarrowTableOfTopicsDropsTheRatesFirst(t *testing.T) {
+	topic := topics.Topic{Name: strings.Repeat("x", 65), Load: topics.Load{Writes: new(int64(1e6)), Reads: new(int64(1e6))}}
+	var b strings.Builder
+	if err := Topics(&b, &topics.Report{Topics: []topics.Topic{topic}}, layout.Options{Width: 100}); err != nil {
+		t.Fatal(err)
+	}
+	checkShown(t, b.String(), true, "hidden columns: writes, reads;")
+}
