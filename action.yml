@@ -205,12 +205,12 @@ runs:
           GH_HOST=${GITHUB_SERVER_URL#*://} gh run download "$GITHUB_RUN_ID" --name "ballast-result-$NAME" --dir "$WORK" || true
         fi
         if [ ! -f "$result" ]; then
-          printf '\n### No result: the next job continues the work\n\nThis job failed or was interrupted before it left a result.\n' > "$result"
+          printf '\n### %s: the next job continues\n\nThis job failed or was interrupted before it left a result.\n' "${CLUSTER:-ballast}" > "$result"
         fi
-        awk 'NR == 2 && ENVIRON["CLUSTER"] { $1 = $1 " " ENVIRON["CLUSTER"] ":" } 1' "$result" > "$WORK/comment.md"
+        cp "$result" "$WORK/comment.md"
         printf '\n[The job](%s)\n' "$GITHUB_SERVER_URL/$GH_REPO/actions/runs/$GITHUB_RUN_ID" >> "$WORK/comment.md"
         unchanged=false
-        if grep -q '^### Nothing to apply' "$result"; then unchanged=true; fi
+        if grep -q '^### .*: nothing to apply' "$result"; then unchanged=true; fi
         for commit in $(jq --raw-output '.commits[].id' "$GITHUB_EVENT_PATH"); do # a merge queue pushes several at once
           "$GITHUB_ACTION_PATH/.github/api.sh" "commits/$commit/pulls" |
             jq --arg commit "$commit" '.[] | select(.merge_commit_sha == $commit) | .number'

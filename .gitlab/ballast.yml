@@ -176,10 +176,10 @@ report:
     - |
       if [ ! -f "$result" ]; then
         result=$work/result.md
-        printf '\n### No result: the next job continues the work\n\nThis job failed or was interrupted before it left a result.\n' > "$result"
+        printf '\n### %s: the next job continues\n\nThis job failed or was interrupted before it left a result.\n' "$CLUSTER" > "$result"
       fi
-      if grep -q '^### Nothing to apply' "$result"; then unchanged=true; fi
-      sed "2s/^###/### $CLUSTER:/" "$result" > "$work/comment.md"
+      if grep -q '^### .*: nothing to apply' "$result"; then unchanged=true; fi
+      cp "$result" "$work/comment.md"
       printf '\n[The job](%s)\n' "$CI_PIPELINE_URL" >> "$work/comment.md"
     - merged=$(gitlab "repository/commits/$CI_COMMIT_SHA/merge_requests" | jq '.[] | select(.state == "merged") | .iid')
     - for number in $merged; do comment "$number" apply "$unchanged"; done

@@ -147,6 +147,8 @@ type Result struct {
 	JournalLost bool `json:"-"`
 	// OnlyPostponed is true if the run has cleaned up, and only the parts in Deferred are left to do.
 	OnlyPostponed bool `json:"-"`
+	// Unfinished has the kinds of the steps that have not succeeded, by the topic or other address that they change.
+	Unfinished map[plans.Address][]plans.Kind `json:"-"`
 }
 
 // MoveCounts counts the moves of existing partitions. They include the moves that the run has taken over

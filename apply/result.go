@@ -378,6 +378,16 @@ func countMoves(tasks []*step.Task) (counts MoveCounts) {
 
 func (res *Result) countTask(t *step.Task) {
 	if t.Status != step.Succeeded {
+		address := t.Step.Address
+		if t.Topic != "" {
+			address = plans.TopicAddress(t.Topic)
+		}
+		if res.Unfinished == nil {
+			res.Unfinished = map[plans.Address][]plans.Kind{}
+		}
+		if kinds := res.Unfinished[address]; !slices.Contains(kinds, t.Step.Kind) {
+			res.Unfinished[address] = append(kinds, t.Step.Kind)
+		}
 		return
 	}
 	sum := &res.Already
@@ -392,6 +402,34 @@ func (res *Result) countTask(t *step.Task) {
 	if t.Ours && t.Step.Cordon != nil {
 		res.Cordoned = append(res.Cordoned, *t.Step.Broker)
 	}
+}
+
+// DoneEdits returns the edits of res.Plan whose steps have succeeded, unless the final check has found them undone.
+// The moves of a topic count only once all of them have ended.
+func (res *Result) DoneEdits() (done []plans.Edit) {
+	isUndone := map[plans.Key]bool{}
+	for _, u := range res.Remainder {
+		isUndone[u.Key] = isUndone[u.Key] || (u.Fails() && u.State != plans.Unverified)
+	}
+	for e := range res.Plan.Edits() {
+		unfinished := res.Unfinished[plans.TopicAddress(e.Topic())]
+		if e.Change == nil {
+			unfinished = slices.Concat(unfinished, res.Unfinished[e.Address], res.Unfinished[e.Causes[0]])
+		}
+		isDone := len(unfinished) == 0
+		switch {
+		case e.Config != nil && e.Change.Action == plans.Update:
+			isDone = !slices.Contains(unfinished, plans.SetConfig)
+		case e.ACL != nil && e.After == plans.Present:
+			isDone = !slices.Contains(unfinished, plans.Grant)
+		case e.ACL != nil:
+			isDone = !slices.Contains(unfinished, plans.Revoke)
+		}
+		if isDone && !isUndone[e.Key] {
+			done = append(done, e)
+		}
+	}
+	return done
 }
 
 // countOutsideTopics adds the step of a succeeded task to a summary, if the step is not part of a topic's change.

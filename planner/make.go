@@ -197,6 +197,7 @@ func planRun(
 
 	p.Summary = summarize(p, topics)
 	p.MovesUndeclared = drainedWithoutBlock(c, p)
+	p.UndeclaredLeftAlone = countLeftAlone(c, topics)
 	// So far, p.Brokers has only the brokers whose cordon changes. The full table has the same cordons, so the steps
 	// still follow from the plan.
 	p.Brokers = brokerTable(c.topology, c.snapshot, after)

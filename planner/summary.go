@@ -3,6 +3,8 @@ package planner
 import (
 	"slices"
 
+	"ballast/config"
+	"ballast/config/specialtopics"
 	"ballast/config/topicconfig"
 	"ballast/planner/placement"
 	"ballast/planner/plans"
@@ -38,6 +40,20 @@ func isKnownUnchanged(t *topicModel) bool {
 func isUnmanagedTopic(t *topicModel) bool {
 	hasBlock := t.role == roleDeclared || t.role == roleAbsent || t.role == roleBroken
 	return !hasBlock && !t.isJournal
+}
+
+// countLeftAlone returns Plan.UndeclaredLeftAlone.
+func countLeftAlone(c *clusterModel, topics []*topicModel) (n int) {
+	drains := slices.ContainsFunc(c.declared.Brokers, func(b config.Broker) bool {
+		return b.Drain || slices.ContainsFunc(b.LogDirs, func(d config.LogDir) bool { return d.Drain })
+	})
+	for _, t := range topics {
+		stays := t.change == nil && (t.role == roleUnmanaged || (t.role == roleLeavesDraining && !drains))
+		if stays && !t.outOfScope && !t.isJournal && !specialtopics.IsKafkasOwn(t.name) {
+			n++
+		}
+	}
+	return n
 }
 
 // drainedWithoutBlock returns the undeclared topics that the plan takes off a draining or dead broker.

@@ -34,6 +34,20 @@ func TestDeletionStopsAtItsGate(t *testing.T) {
 	}
 }
 
+func TestOnlyTopicsOfUsersThatNoBlockMovesCountAsLeftAlone(t *testing.T) {
+	d := desired(declaredTopic("alpha", 1, 1))
+	s := cluster(3, 0, topic("__consumer_offsets", on(2)), topic("alpha", on(1)), topic("theirs", on(1)))
+	check := func(want int) {
+		t.Helper()
+		if got := planner.Make(d, s, planner.Options{}).UndeclaredLeftAlone; got != want {
+			t.Errorf("%d topics are left alone, want %d", got, want)
+		}
+	}
+	check(1)
+	d.Unmanaged.Replicas, d.Brokers = config.UnmanagedDrain, []config.Broker{{ID: 3, Drain: true}}
+	check(0)
+}
+
 func TestATargetLeavesAllOthersAndTheirErrorsOut(t *testing.T) {
 	d := desired(declaredTopic("alpha", 1, 2), declaredTopic("beta", 1, 9))
 	s := cluster(3, 0, topic("alpha", on(1)), topic("beta", on(2)), topic("theirs", on(3)))

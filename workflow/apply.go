@@ -23,6 +23,8 @@ type Applied struct {
 	Exit apply.Exit
 	// Plan is nil if Apply failed before it had a plan.
 	Plan *plans.Plan
+	// Commit is the commit that the journal records for the run, or "".
+	Commit string
 	// Result describes the run of the plan. Its Exit is apply.ExitRefused if the run did not start.
 	Result apply.Result
 	// Unapplied names the merged changes that conflict or must wait. It is nil if there are none.
@@ -63,7 +65,7 @@ func Apply(ctx context.Context, o Options, request ApplyRequest) (Applied, error
 	defer r.close()
 	r.ws.repairFlags = request.repairFlags(o)
 	a, err := r.apply(ctx)
-	a.Plan = r.Plan
+	a.Plan, a.Commit = r.Plan, r.appliedCommit
 	if err != nil {
 		a.Exit, a.Result.Exit = apply.ExitRefused, apply.ExitRefused
 		return a, err
@@ -81,6 +83,8 @@ type applyRun struct {
 	request ApplyRequest
 	// rehearsal is nil if the run changes a live cluster.
 	rehearsal *rehearsal
+	// appliedCommit is Applied.Commit.
+	appliedCommit string
 	// checkedCommit keeps checkCheckout from checking the same commit twice. It is the commit of the latest check, or "".
 	checkedCommit string
 	// cursorsAtResume has the cursors from before the first write of a resumed run, by name. A cursor records the
@@ -257,6 +261,7 @@ func (r *applyRun) env(commit string) apply.Env {
 // run applies the plan. It completes o with the options that follow from the request and the configuration. An
 // error means that nothing was written.
 func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, error) {
+	r.appliedCommit = o.Holder.Commit
 	o.Plan = r.Plan
 	o.Approve = func(p *plans.Plan, live *state.Snapshot) error { return r.approve(ctx, p, live) }
 	o.AwaitAgreement = r.ws.Client.AwaitAgreement

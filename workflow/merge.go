@@ -432,7 +432,7 @@ func unappliedDetail(own merge.Notes, result apply.Result) []string {
 	}
 	// The printed result of a finished run already lists the changes, so the error does not repeat them.
 	if len(outlook) == 0 {
-		return []string{"The result names them, and says what to do."}
+		return []string{"The lines above say what to do."}
 	}
 	return outlook
 }

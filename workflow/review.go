@@ -28,6 +28,8 @@ func Review(ctx context.Context, o Options, baseRevision string) (result Planned
 	ws := newWorkspace(o)
 	defer ws.close()
 	defer ws.nameCluster(&result)
+	// A plan that has only errors is a review, too.
+	defer func() { result.Plan.Review = cmp.Or(result.Plan.Review, &plans.Review{}) }()
 	// Offline keeps the pull request's files from reading secrets. Without -snapshot, connectForReview still
 	// evaluates the cluster block with secrets. So an untrusted pull request needs -snapshot; see SECURITY.md.
 	ws.Options.Config.Offline = true
@@ -137,6 +139,7 @@ func (r *review) plan(ctx context.Context, baseRevision string) (Planned, error)
 		r.hasJobAdvanced = !reflect.DeepEqual(*c, r.ws.cursorIn(ctx, r.ws.Journal.LastRead()))
 	}
 	p := r.planWith(ctx, &seen)
+	p.Review.Live = r.ws.Options.Snapshot == ""
 	// The base configuration can be large, so its memory is released before driftPlan runs.
 	r.request = merge.PullRequest{}
 	p.Outside = merge.Outside(p, driftPlan(r.ws.Loaded, seen.snapshot))

@@ -24,7 +24,7 @@ const (
 // These patterns match the parts of a command.
 const (
 	// commandStart matches the first words of the commands that Wrap recognizes without backticks.
-	commandStart = `(ballast (apply|import|init|plan|show|snapshot|status)|kafka-\S+|git|mkdir)`
+	commandStart = `(ballast (apply|cancel|drift|elect|import|init|plan|show|snapshot|status)|kafka-\S+|git|mkdir)`
 	// arguments matches the rest of the line, unless the line ends in a full stop. The rest can be empty.
 	arguments = `(.*(` + notPeriod + `|` + pathPeriod + `))?`
 )
@@ -45,6 +45,18 @@ var unbreakable = []*regexp.Regexp{
 	regexp.MustCompile(`(?m)(` + leadIn + `|^ +)` + commandStart + `\b` + arguments + `$`),
 	// Text in backticks.
 	regexp.MustCompile("`[^`\n]*`"),
+}
+
+// codeAtEnd matches HCL or a command that is a whole line, or ends it after a colon.
+var codeAtEnd = regexp.MustCompile(
+	`(?:^ *|: )(` + hclName + ` (` + hclValue + `|` + hclBody + `)|` + commandStart + `\b` + arguments + `)$`)
+
+// CutCode splits a line before the command or the HCL at its end. The code is "" if there is none.
+func CutCode(line string) (sentence, code string) {
+	if match := codeAtEnd.FindStringSubmatch(line); match != nil {
+		code = match[1]
+	}
+	return strings.TrimSuffix(line, code), code
 }
 
 // Wrap breaks text at spaces into lines of at most width columns. It never breaks a word, a command, HCL or text in

@@ -4,6 +4,8 @@ import "ballast/config"
 
 // Review lists what a pull request changes in the configuration, compared with its base commit.
 type Review struct {
+	// Live is true if the review has read the cluster itself, and not a snapshot.
+	Live   bool                 `json:"live,omitempty"`
 	Blocks []config.BlockChange `json:"blocks,omitempty"`
 	// Keys begins with the changes that revoke access or delete records.
 	Keys []KeyChange `json:"keys,omitempty"`
@@ -20,6 +22,8 @@ type KeyChange struct {
 	Loss string `json:"loss,omitempty"`
 	// Conflict says how the cluster differs from what the base commit declares, if it does.
 	Conflict string `json:"conflict,omitempty"`
+	// Matches is true if the cluster was already as the change asks when it was read.
+	Matches bool `json:"matches,omitempty"`
 	// Deny is true if the key is a DENY rule.
 	Deny bool `json:"deny,omitempty"`
 }

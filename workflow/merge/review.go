@@ -82,6 +82,9 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	r.listKeys(slices.Concat(changes, released))
 	r.addWarningsAndErrors(pr, changes, makePlan)
 	r.plan.Errored = diag.HasErrors(r.plan.Diagnostics)
+	if pr.Live != nil {
+		r.markMatches(changes)
+	}
 	return r.plan
 }
 
@@ -206,6 +209,26 @@ func (r *reviewer) listKeys(changes []*change) {
 	}
 	slices.SortStableFunc(keys, func(a, b plans.KeyChange) int { return cmp.Compare(rank(&a), rank(&b)) })
 	r.plan.Review.Keys = keys
+}
+
+// markMatches sets the field Matches of the review's keys.
+func (r *reviewer) markMatches(changes []*change) {
+	work := r.plan.Work()
+	isUnmet := lists.Set(lists.Map(r.plan.Unmet, func(u plans.Unmet) plans.Address { return u.Address }))
+	matches := map[plans.Key]bool{}
+	for _, c := range changes {
+		switch {
+		case c.CanConflict():
+			asksForValue := c.target.isDeclared() || c.revokes() || c.isRemovedWithBlock()
+			matches[c.Key] = c.verdict == done && asksForValue
+		case c.CanMove() && r.isOfLiveTopic(c): // Only a plan shows whether placement rules are met.
+			isPlanned := r.plan.Scope.HasKey(c.Key) && !r.plan.Errored
+			matches[c.Key] = isPlanned && work[c.Address] == nil && !isUnmet[c.Address]
+		}
+	}
+	for i, k := range r.plan.Review.Keys {
+		r.plan.Review.Keys[i].Matches = matches[k.Key]
+	}
 }
 
 // isListed reports whether a change needs its own line in the review. addsOrRemovesBlock is true if the pull request

@@ -3,7 +3,8 @@
 //
 // To change what a plan shows, start in plan.go, plan_cost.go, plan_summary.go and notices.go, which
 // have the wording that all formats share. plan_text.go, plan_markdown.go and plan_html.go lay it out.
+// A review groups its changes by object: see plan_objects.go.
 //
-// events.go and result.go show a run of apply. The remaining commands have files that are named after what they
-// show, such as status.go and elections.go. Package layout escapes, wraps and aligns their text.
+// events.go, result.go and result_markdown.go show a run of apply. The other commands have files that are named after
+// what they show, such as status.go and elections.go. Package layout escapes, wraps and aligns their text.
 package render

@@ -36,7 +36,7 @@ func BenchmarkLargePlans(b *testing.B) {
 	for name, draw := range map[string]func() error{
 		"text":      func() error { return Text(io.Discard, p, layout.Options{}) },
 		"full text": func() error { return Text(io.Discard, p, layout.Options{Full: true, Color: true}) },
-		"markdown":  func() error { return Markdown(io.Discard, p, noon) },
+		"markdown":  func() error { return Markdown(io.Discard, p, noon, layout.Options{}) },
 		"html":      func() error { return HTML(io.Discard, p) },
 	} {
 		b.Run(name, func(b *testing.B) {

@@ -18,7 +18,7 @@ func TestACommentFitsWhateverAValueHolds(t *testing.T) {
 		p.Changes = []plans.Change{{Topic: "t", Action: plans.Update, Config: []plans.ConfigChange{{Name: "x", After: &value}}}}
 		p.Diagnostics = []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "Policy", Detail: value}}
 		var b strings.Builder
-		if err := Markdown(&b, p, time.Time{}); err != nil || b.Len() > layout.MarkdownLimit {
+		if err := Markdown(&b, p, time.Time{}, layout.Options{}); err != nil || b.Len() > layout.MarkdownLimit {
 			t.Errorf("%q: %d bytes, %v", piece, b.Len(), err)
 		}
 	}

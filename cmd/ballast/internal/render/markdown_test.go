@@ -20,7 +20,7 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 func comment(t *testing.T, p *plans.Plan) string {
 	t.Helper()
 	var b strings.Builder
-	if err := Markdown(&b, p, noon); err != nil {
+	if err := Markdown(&b, p, noon, layout.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
@@ -39,82 +39,154 @@ func inOrder(t *testing.T, got string, want ...string) {
 	}
 }
 
-func TestACommentShowsChangesThenDataLossThenWarnings(t *testing.T) {
-	inOrder(t, comment(t, sample()), "<!-- ballast-plan abc prod -->\n### ", ": deletes data, create topic audit, delete topic old, change 2 topics",
-		"| **delete** | <code>old</code>", "| change | <code>orders</code>", "| create | <code>audit</code>",
-		"**Deletes data:** Topic &#34;old&#34;", "**Deletes data:** Topic &#34;users&#34;", "**Warning:** Topic &#34;orders&#34;", "**Warning:** Broker 4 is dead",
+var folds = regexp.MustCompile(`(?ms)^<details>.*?^</details>$`)
+
+// unfolded returns what a comment shows without a click.
+func unfolded(comment string) string { return folds.ReplaceAllString(comment, "") }
+
+// splitAtFences returns the lines of a comment inside and outside of its code blocks.
+func splitAtFences(comment string) (code, prose []string) {
+	fence := ""
+	for line := range strings.SplitSeq(comment, "\n") {
+		switch {
+		case fence == "" && strings.HasPrefix(line, "```"):
+			fence = line[:strings.LastIndex(line, "`")+1]
+		case fence == "":
+			prose = append(prose, line)
+		case strings.HasPrefix(strings.TrimSpace(line), fence):
+			fence = ""
+		default:
+			code = append(code, line)
+		}
+	}
+	return code, prose
+}
+
+// checkNoMarkup fails the test if a hostile text has become markup, or if it begins a line with the word "forged".
+func checkNoMarkup(t *testing.T, comment string) {
+	t.Helper()
+	_, prose := splitAtFences(comment)
+	outside := strings.Join(prose, "\n")
+	for _, bad := range []string{"<img", "@octocat", "](", "www.c", "**e**", "\x1b", " #1 ", "\u202e"} {
+		if strings.Contains(outside, bad) {
+			t.Errorf("%q is in the comment:\n%s", bad, comment)
+		}
+	}
+	if strings.Count(outside, "-->") != 1 || regexp.MustCompile(`(?m)^[-+!# ]{0,6}forged`).MatchString(comment) {
+		t.Errorf("a text ends the marker, or has a line of its own:\n%s", comment)
+	}
+}
+
+const forgery = "x\n+ forged\r### forged\n```\n</details><img src=x> `a``**e**` @octocat [a](b) --> \x1b"
+
+func grantKey(principal, topic string) plans.KeyChange {
+	acl := state.ACL{Principal: principal, Resource: state.Resource{Kind: state.OnTopic, Name: topic}, Operation: state.OpRead, Host: "*"}
+	return plans.KeyChange{Key: plans.ACLKey(acl), After: plans.Present}
+}
+
+func reviewOf(isLive bool, keys ...plans.KeyChange) *plans.Plan {
+	return &plans.Plan{
+		Cluster: plans.Cluster{Name: "prod", TakenAt: "2026-01-01T00:00:00Z"},
+		Review:  &plans.Review{Live: isLive, Keys: keys},
+	}
+}
+
+func TestACommentShowsTheVerdictThenLossesThenChangesThenWarnings(t *testing.T) {
+	inOrder(t, comment(t, sample()), "<!-- ballast-plan abc prod -->\n### prod: deletes data; 1 to create, 2 to change, 1 to delete",
+		`- topic "old"`, "deletes all of its records", `! topic "orders"`, `+ topic "audit"`, `**Warning:** Topic "orders"`,
 		"<details>", "</details>", "<sub>Age of the cluster data in this plan: 12 hours</sub>\n")
 }
 
 func TestNothingInACommentIsMarkup(t *testing.T) {
-	got := comment(t, hostilePlan())
-	fence := regexp.MustCompile("(?m)^`{3,}")
-	marks := fence.FindAllString(got, -1)
-	if len(marks) != 2 || marks[0] != marks[1] || len(marks[0]) < 4 {
-		t.Fatalf("the fences are %q, want two equal ones of at least 4 backquotes", marks)
+	checkNoMarkup(t, comment(t, hostilePlan()))
+	for _, text := range []string{forgery, "x" + strings.Repeat(" forged", 40)} {
+		p := reviewOf(false, grantKey("User:"+text, text), plans.KeyChange{Key: plans.ConfigKey("a", text), Before: text, After: "1", Conflict: text, Loss: text})
+		remedy := diag.Remedy{Purpose: "To fix it", Declare: text}
+		p.Diagnostics = []diag.Diagnostic{{Severity: diag.SeverityError, Summary: text, Detail: text, File: text, Remedies: []diag.Remedy{remedy}}}
+		checkNoMarkup(t, comment(t, p))
 	}
-	parts := strings.Split(got, "\n"+marks[0])
-	outside := parts[0] + parts[2]
-	for _, bad := range []string{"<img", "@octocat", "](", "www.c", "**e**", "\x1b", " #1 ", "\u202e"} {
-		if strings.Contains(outside, bad) {
-			t.Errorf("%q is in the comment", bad)
-		}
-	}
-	if strings.Count(outside, "-->") != 1 {
-		t.Error("a name ends the marker")
-	}
-	for _, line := range strings.Split(outside, "\n") {
-		if n := strings.Count(line, "|"); strings.HasPrefix(line, "|") && n != 4 {
-			t.Errorf("a row of %d bars: %s", n, line)
+}
+
+func TestACommentDoesNotScrollSideways(t *testing.T) {
+	p := sample()
+	p.Review = &plans.Review{Blocks: []config.BlockChange{{Block: "policy", After: strings.Repeat("topic.partitions > 3 && ", 9)}}}
+	p.Review.Keys = []plans.KeyChange{grantKey("User:app", strings.Repeat("orders.", 9))}
+	code, _ := splitAtFences(comment(t, p))
+	for _, line := range code {
+		if layout.Width(line) > commentWidth {
+			t.Errorf("this line is too wide: %s", line)
 		}
 	}
 }
 
-// The part of a comment above its details fits on one screen, and has the most severe notices.
-func TestACommentStaysShortWhateverThePlan(t *testing.T) {
-	p := planAddingPartitions(3000)
-	for i := range 3000 {
-		p.Changes = append(p.Changes, plans.Change{Topic: fmt.Sprintf("%0249d", i), Action: plans.Delete})
-		p.Diagnostics = append(p.Diagnostics, effect(fmt.Sprintf("%0249d", i), "topic_deleted", "Deletes all records (0 B)", ""))
-		p.Config.Files = append(p.Config.Files, strings.Repeat("f", 249))
+func TestAFloodOfOneKindHidesNoRiskOfAnotherKind(t *testing.T) {
+	loss := func(topic string) plans.KeyChange {
+		return plans.KeyChange{Key: plans.ConfigKey(topic, "retention.ms"), Before: "2", After: "1", Loss: "records"}
 	}
-	for i := range 40 {
-		long := strings.Repeat("<\u202e|", maxMessageLength)
-		if i == 0 {
-			// This message alone exceeds the size limit of a comment.
-			long = strings.Repeat("<\u202e|", layout.MarkdownLimit/2)
-		}
-		p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityWarning, Code: fmt.Sprint("code-", i), Summary: fmt.Sprint(i, long), Detail: long})
-	}
-	p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityError, Code: "bad", Summary: "This is wrong"})
-	p.Changes = append(p.Changes, plans.Change{Topic: "zebra", Action: plans.Update})
-	p.Diagnostics = append(p.Diagnostics, effect("zebra", "unclean_leader_election", "Records can be lost", ""))
-	got := comment(t, p)
-	if len(got) > layout.MarkdownLimit {
-		t.Errorf("%d characters", len(got))
-	}
-	inOrder(t, got, "**Error:** This is wrong", "**Deletes data:**", "**Warning:** Topic &#34;zebra&#34;", "more warnings in the details", "<details>", "… cut for length. The whole plan: ballast show PLAN_FILE", "</details>")
-	if n := strings.Count(got[:strings.Index(got, "<details>")], "\n"); n > 35 {
-		t.Errorf("%d lines before the details, want at most 35", n)
-	}
-}
-
-func TestACommentCountsOmittedErrorsAsErrors(t *testing.T) {
-	for want, given := range map[string]struct{ errors, warnings int }{
-		"**2 more errors in the details**":                    {markdownNotices + 2, 0},
-		"**1 more error and 3 more warnings in the details**": {markdownNotices + 1, 3},
-		"**1 more warning in the details**":                   {markdownNotices, 1},
-	} {
-		p := planAddingPartitions(1)
-		p.Diagnostics = nil
-		for i := range given.errors + given.warnings {
-			d := diag.Diagnostic{Severity: diag.SeverityWarning, Code: fmt.Sprint("code-", i), Summary: fmt.Sprint(i)}
-			if i < given.errors {
-				d.Severity = diag.SeverityError
+	for _, kind := range []string{"change", "warning", "error", "loss", "grant", "block"} {
+		p := reviewOf(true)
+		risks := map[string]string{"loss": "z-lost", "grant": "z-granted", "block": "z-block"}
+		for i := range 1000 {
+			name := fmt.Sprintf("%0100d", i)
+			switch kind {
+			case "change":
+				p.Review.Keys = append(p.Review.Keys, plans.KeyChange{Key: plans.ConfigKey(name, "segment.ms"), After: name})
+			case "loss":
+				p.Review.Keys = append(p.Review.Keys, loss(name))
+			case "grant":
+				p.Review.Keys = append(p.Review.Keys, grantKey("User:a", name))
+			case "block":
+				p.Review.Blocks = append(p.Review.Blocks, config.BlockChange{Block: name, After: name})
+			default:
+				p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.Severity(kind), Code: name, Summary: name})
 			}
-			p.Diagnostics = append(p.Diagnostics, d)
 		}
-		inOrder(t, comment(t, p), want, "<details>")
+		p.Review.Keys = append(p.Review.Keys, loss(risks["loss"]), grantKey("User:z", risks["grant"]))
+		p.Review.Blocks = append(p.Review.Blocks, config.BlockChange{Block: "apply", After: risks["block"]})
+		got := comment(t, p)
+		if len(got) > layout.MarkdownLimit {
+			t.Errorf("%s: %d bytes", kind, len(got))
+		}
+		checkShown(t, unfolded(got), risks[kind] != "", "This comment is too long")
+		delete(risks, kind)
+		for _, risk := range risks {
+			checkShown(t, unfolded(got), true, risk)
+		}
+	}
+}
+
+func TestOnlyALiveReviewFoldsAGrantThatExists(t *testing.T) {
+	old := grantKey("User:old", "fares")
+	old.Matches = true
+	topic := plans.KeyChange{Key: plans.TopicKey("rides", plans.FieldExists, ""), After: plans.Present, Matches: true}
+	for _, isLive := range []bool{true, false} {
+		got := comment(t, reviewOf(isLive, old, topic, grantKey("User:new", "fares")))
+		checkShown(t, got, true, "User:old", "rides")
+		checkShown(t, unfolded(got), true, "User:new")
+		checkShown(t, unfolded(got), !isLive, "User:old")
+		checkShown(t, unfolded(got), false, "rides")
+	}
+}
+
+func TestAReviewClaimsNoMatchThatItHasNotSeen(t *testing.T) {
+	exists, retention := plans.TopicKey("a", plans.FieldExists, ""), plans.ConfigKey("a", "retention.ms")
+	conflict := plans.KeyChange{Key: retention, Before: "1", After: "2", Conflict: "it is 3"}
+	failed := reviewOf(true, conflict)
+	failed.Errored, failed.Diagnostics = true, []diag.Diagnostic{{Severity: diag.SeverityError, Code: "conflict"}}
+	waits := reviewOf(true, plans.KeyChange{Key: retention, Before: "1", After: "2"})
+	waits.Unmet = []plans.Unmet{{Key: retention, State: plans.Waiting}}
+	for want, p := range map[string]*plans.Plan{
+		"no changes":                               reviewOf(true),
+		"no changes to the cluster":                reviewOf(true, plans.KeyChange{Key: retention, Before: "1", After: "2", Matches: true}),
+		"adopts 1 topic, and changes none of them": reviewOf(true, plans.KeyChange{Key: exists, After: plans.Present, Matches: true}),
+		"declares 1 topic":                         reviewOf(true, plans.KeyChange{Key: exists, After: plans.Present}),
+		"stops managing 1 topic":                   reviewOf(true, plans.KeyChange{Key: exists, Before: plans.Present}),
+		"1 likely conflict":                        reviewOf(false, conflict),
+		"do not merge yet, 1 conflict":             failed,
+		"cannot make all changes now; 1 to change": waits,
+	} {
+		inOrder(t, comment(t, p), "### prod: "+want+"\n")
+		inOrder(t, draw(t, p, layout.Options{}), "Plan: "+want+".\n")
 	}
 }
 
@@ -123,7 +195,7 @@ func TestOnlyOneLineOfACommentDependsOnTheTime(t *testing.T) {
 	var first string
 	for after, want := range map[time.Duration]string{0: "less than a minute", time.Hour: "1 hour", 47 * time.Hour: "1 day", 72 * time.Hour: "3 days", -time.Hour: "1 hour ahead"} {
 		var b strings.Builder
-		if err := Markdown(&b, sample(), taken.Add(after)); err != nil {
+		if err := Markdown(&b, sample(), taken.Add(after), layout.Options{}); err != nil {
 			t.Fatal(err)
 		}
 		body, age, _ := strings.Cut(b.String(), agePrefix)
@@ -148,35 +220,7 @@ func TestACommentShowsANewACLOnce(t *testing.T) {
 		t.Errorf("got %+v, want strings.Count(got, fares) = 1", got)
 	}
 	p.Review.Keys = nil
-	inOrder(t, comment(t, p), "**Grants to**", "fares")
-}
-
-func TestACommentListsAGrantUnlessTheMergedChangesShowItInFull(t *testing.T) {
-	for name, c := range map[string]struct {
-		topic string
-		// earlier is the number of changes before the grant, and width is the length of their values.
-		earlier, width int
-		want           bool
-	}{
-		"last before the fold": {"fares", layout.FoldTopics - 1, 1, false},
-		"folded":               {"fares", layout.FoldTopics, 1, true},
-		"last before the cut":  {"fares", 9, 1000, false},
-		"cut for length":       {"fares", 10, 1000, true},
-		"shortened":            {strings.Repeat("x", 3*maxDiffLine), 0, 0, true},
-		"many backticks":       {strings.Repeat("`", 30), 0, 0, true},
-	} {
-		read := state.ACL{Principal: "User:app", Resource: state.Resource{Kind: state.OnTopic, Name: c.topic}, Operation: state.OpRead, Host: "*"}
-		var keys []plans.KeyChange
-		for i := range c.earlier {
-			keys = append(keys, plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, string(rune('a'+i))), After: strings.Repeat("1", c.width)})
-		}
-		keys = append(keys, plans.KeyChange{Key: plans.ACLKey(read), After: plans.Present})
-		grant := plans.AccessChange{Grantee: config.Grantee{Principal: read.Principal}, Grants: []state.ACL{read}}
-		p := &plans.Plan{Access: []plans.AccessChange{grant}, Review: &plans.Review{Keys: keys}}
-		if got := strings.Contains(comment(t, p), "**Grants to**"); got != c.want {
-			t.Errorf("%s: the grant is listed on its own: %t, want %t", name, got, c.want)
-		}
-	}
+	inOrder(t, comment(t, p), `+ principal "User:app"`, "fares")
 }
 
 func TestASmallChangeOfTheLoadAfterAFailureIsNotShown(t *testing.T) {
@@ -194,24 +238,13 @@ func TestACommentAlwaysShowsARemovedDenial(t *testing.T) {
 		Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: deny.Principal}, Revocations: []state.ACL{deny}}},
 		Review: &plans.Review{Keys: []plans.KeyChange{{Key: plans.ACLKey(deny), After: plans.Present}}},
 	}
-	checkShown(t, comment(t, p), true, "will get wider access")
+	checkShown(t, comment(t, p), true, "is removed, which widens access")
 }
 
 func TestACommentHasATimeOnlyIfTheClusterWasRead(t *testing.T) {
 	for _, takenAt := range []string{"", "2026-01-01T00:00:00Z"} {
 		p := &plans.Plan{Cluster: plans.Cluster{TakenAt: takenAt}}
 		checkShown(t, comment(t, p), takenAt != "", " as of ")
-		inOrder(t, comment(t, p), "\n\n"+summary(p, p.Review == nil))
-	}
-}
-
-func TestAMessageIsCutOnlyIfItIsTooLong(t *testing.T) {
-	longest := strings.Repeat("ä", maxMessageLength)
-	if got := truncateMessage(longest + "."); got != longest {
-		t.Errorf("a message that fits becomes %s", got)
-	}
-	if got := truncateMessage(longest + "ä"); !strings.HasSuffix(got, "ä …") || len([]rune(got)) != maxMessageLength {
-		t.Errorf("a longer message becomes %s", got)
 	}
 }
 

@@ -44,16 +44,16 @@ func TestAReviewSaysWhichSettingsDeleteDataOrRevokeAccess(t *testing.T) {
 		key         plans.KeyChange
 		title, line string
 	}{
-		{plans.KeyChange{Key: retention, Before: "1", After: "2"}, "change 1 setting", `~ topic "a": retention.ms: 1 -> 2`},
-		{plans.KeyChange{Key: retention, Before: "2", After: "1", Loss: "records"}, "deletes data", `- topic "a": retention.ms: 2 -> 1; deletes records`},
-		{plans.KeyChange{Key: consent, After: "true"}, "change 1 setting", `+ topic "a": allow_data_loss = true`},
-		{plans.KeyChange{Key: consent, After: "true", Loss: "records"}, "deletes data", `- topic "a": allow_data_loss = true; lets a pending change delete records`},
+		{plans.KeyChange{Key: retention, Before: "1", After: "2"}, "1 to change", "      retention.ms  1 -> 2"},
+		{plans.KeyChange{Key: retention, Before: "2", After: "1", Loss: "records"}, "deletes data; 1 to change", "-     deletes records (cannot be undone)"},
+		{plans.KeyChange{Key: consent, After: "true"}, "no changes to the cluster", `      allow_data_loss = true`},
+		{plans.KeyChange{Key: consent, After: "true", Loss: "records"}, "deletes data", `-     lets a pending change delete records`},
 		{
 			plans.KeyChange{Key: absent, After: plans.Present}, "revokes access",
-			`- principal "User:app" is declared absent: it loses all ALLOW rules and quotas, but keeps its password`,
+			`-     is declared absent: it loses all ALLOW rules and quotas, but keeps its password`,
 		},
-		{plans.KeyChange{Key: absent, Before: plans.Present}, "change 1 setting", `~ principal "User:app" is no longer declared absent`},
-		{plans.KeyChange{Key: acl, Before: plans.Present}, "revokes access", `- principal "User:app": Read is revoked`},
+		{plans.KeyChange{Key: absent, Before: plans.Present}, "no changes to the cluster", `      is no longer declared absent`},
+		{plans.KeyChange{Key: acl, Before: plans.Present}, "revokes access", `-     Read is revoked`},
 	} {
 		inOrder(t, comment(t, &plans.Plan{Review: &plans.Review{Keys: []plans.KeyChange{c.key}}}), ": "+c.title+"\n", "\n"+c.line+"\n")
 	}
@@ -62,9 +62,9 @@ func TestAReviewSaysWhichSettingsDeleteDataOrRevokeAccess(t *testing.T) {
 func TestAReviewFoldsManySettingsExceptOnAPage(t *testing.T) {
 	p := &plans.Plan{Review: &plans.Review{}}
 	for i := range layout.FoldTopics + 2 {
-		p.Review.Keys = append(p.Review.Keys, plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Before: "1", After: strconv.Itoa(i + 2)})
+		p.Review.Keys = append(p.Review.Keys, plans.KeyChange{Key: plans.ConfigKey(strconv.Itoa(i), "segment.ms"), Before: "1", After: strconv.Itoa(i + 2)})
 	}
-	checkShown(t, comment(t, p), true, "and 2 more changes")
+	checkShown(t, comment(t, p), true, "<summary>17 more changes")
 	if n := strings.Count(pageOf(t, p), "segment.ms: 1"); n != layout.FoldTopics+2 {
 		t.Errorf("the page shows %d settings", n)
 	}

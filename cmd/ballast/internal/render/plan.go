@@ -60,28 +60,6 @@ func sizeSuffix(bytes int64) string {
 // largestTopicCount is how many of the topics that copy data are shown on their own, instead of in a group.
 const largestTopicCount = 5
 
-// groupChanges groups similar changes, but gives each of the first few topics that copy data a group of its own.
-// The list must come from sortedChanges, so that these topics are the most important ones.
-func groupChanges(sorted []plans.Change) (groups [][]plans.Change) {
-	shownAlone := 0
-	groupIndex := map[string]int{} // This maps a similarityKey to its place in groups.
-	for _, c := range sorted {
-		if shownAlone < largestTopicCount && copiedBytes(c.Assignments) > 0 {
-			shownAlone++
-			groups = append(groups, []plans.Change{c})
-			continue
-		}
-		key := similarityKey(c)
-		if i, exists := groupIndex[key]; exists {
-			groups[i] = append(groups[i], c)
-		} else {
-			groupIndex[key] = len(groups)
-			groups = append(groups, []plans.Change{c})
-		}
-	}
-	return groups
-}
-
 // withoutReorderings removes the partitions whose only change is the order of their followers. A line below
 // the plan counts these partitions, and -full lists them.
 func withoutReorderings(changes []plans.Change) (out []plans.Change) {
@@ -162,24 +140,20 @@ func similarityKey(c plans.Change) string {
 	return fmt.Sprint(c.Action, valueWords(c), removesReplicas, movesLeaders)
 }
 
-// namesWithSizes returns the topic names of a group of similar changes, each formatted by mark.
+// namesWithSizes returns the topic names of a group of similar changes.
 // If the group has several topics that copy data, each name gets the size of its copies: "orders (1.5 TB)".
 // Otherwise there are no sizes, and sequences of numbered names are shortened.
-func namesWithSizes(alike []plans.Change, mark func(name string) string) []string {
+func namesWithSizes(alike []plans.Change) []string {
 	names := make([]string, len(alike))
 	for i, c := range alike {
 		names[i] = c.Topic
 	}
 	firstCopiesData := copiedBytes(alike[0].Assignments) > 0 // sortedChanges puts large copies first.
 	if len(alike) == 1 || !firstCopiesData {
-		names = collapseSequences(names)
-		for i := range names {
-			names[i] = mark(names[i])
-		}
-		return names
+		return collapseSequences(names)
 	}
 	for i, c := range alike {
-		names[i] = mark(quoteIfNeeded(c.Topic)) + sizeSuffix(copiedBytes(c.Assignments))
+		names[i] = quoteIfNeeded(c.Topic) + sizeSuffix(copiedBytes(c.Assignments))
 	}
 	return names
 }

@@ -1,11 +1,7 @@
 package render
 
 import (
-	"slices"
-
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/internal/lists"
-	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -69,14 +65,6 @@ func writeReducedAccess(t *layout.Writer, p *plans.Plan) {
 	}
 }
 
-// withoutListed drops each accessList that would only repeat what a pull request comment lists under "This merge
-// changes". An accessList stays whole if any of its ACLs is not listed there. An accessList of DENY rules always stays,
-// to spell out their effect on access.
-func withoutListed(all []accessList, listed map[plans.Key]bool) []accessList {
-	needsLine := func(acl state.ACL) bool { return acl.Deny || !listed[plans.ACLKey(acl)] }
-	return lists.Filter(all, func(list accessList) bool { return slices.ContainsFunc(list.acls, needsLine) })
-}
-
 // writeAccess writes lists of ACLs. It never shortens them, because one ACL can open or close the whole
 // cluster.
 func writeAccess(t *layout.Writer, all []accessList, sign layout.Raw) {
@@ -87,28 +75,6 @@ func writeAccess(t *layout.Writer, all []accessList, sign layout.Raw) {
 		}
 		t.Blank()
 	}
-}
-
-// access writes the first few lists of ACLs. The rest appear in the details at the end of the pull request
-// comment.
-func (b *markdown) access(label string, all []accessList) {
-	if len(all) == 0 {
-		return
-	}
-	for i, list := range all {
-		if i == markdownGroups || b.Len() > markdownHeadBytes {
-			b.line("- **%s** %s in the details", label, more(len(all)-i, "principal"))
-			break
-		}
-		acls := truncateMessage(phrase.List("%s", list.acls))
-		// A list has either only DENY rules or none. A label such as "Grants to" would mislead for DENY rules.
-		if list.acls[0].Deny {
-			b.line("- **%s** %s: %s", truncateMessage(list.who), list.verb, acls)
-		} else {
-			b.line("- **%s** %s: %s", label, truncateMessage(list.who), acls)
-		}
-	}
-	b.line("")
 }
 
 // accessTable returns a table for the HTML page, with one row for each changed ACL.

@@ -23,8 +23,11 @@ func HTML(w io.Writer, p *plans.Plan) error {
 		Notices: notices(p),
 		Access:  accessTable(p),
 	}
+	if p.Review != nil { // The summary of a review is its verdict.
+		v.Summary = "Plan: " + Changes(p) + sideEffects(p)
+	}
 	v.Tone = verdictTone(p, v.Notices)
-	v.Tables = slices.Concat(keyTable(p), valueTable(p), planLogDirs(p), planSiteTable(p))
+	v.Tables = slices.Concat(reviewTable(p), valueTable(p), planLogDirs(p), planSiteTable(p))
 	if p.MovesReplicasOrLeaders() {
 		v.Brokers = brokerTable(p.Brokers)
 		v.BrokersNote = usageNote(planUsages(p.Brokers))

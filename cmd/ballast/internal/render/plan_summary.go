@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"slices"
-	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
@@ -23,9 +21,7 @@ func clusterWords(c plans.Cluster) string { return quoteIfNeeded(cmp.Or(c.Name, 
 
 // heading returns the title of a plan with a capital first letter.
 func heading(p *plans.Plan) string {
-	words := phrase.OneLine(planTitle(p))
-	// A title always begins with an ASCII word, so its first byte is a whole letter.
-	return strings.ToUpper(words[:1]) + words[1:]
+	return phrase.Capitalize(phrase.OneLine(planTitle(p, objectsOf(p))))
 }
 
 // includingWork is a readable name for passing true as the argument withWork of summary and totals.
@@ -34,11 +30,9 @@ const includingWork = true
 // summary returns the last line of a plan: its changes, and how many errors it has. withWork adds the copies and
 // other work on topics, for a view that does not show them elsewhere.
 func summary(p *plans.Plan, withWork bool) string {
-	comparesOnlyAPart := p.Scope.Limited || p.Review != nil
-	noClusterWasRead := p.Cluster.TakenAt == ""
-	// These are the settings that a pull request changes.
-	editedKeys := shownKeys(p)
-	mergeDeletesData := slices.ContainsFunc(p.ReviewedKeys(), func(k plans.KeyChange) bool { return k.Loss != "" })
+	if p.Review != nil {
+		return "Plan: " + planTitle(p, objectsOf(p)) + "." + sideEffects(p)
+	}
 	var line string
 	// All cases after the first explain a plan that changes nothing in the cluster, the most important reason first.
 	switch {
@@ -48,15 +42,6 @@ func summary(p *plans.Plan, withWork bool) string {
 		line = "Plan: nothing could be planned."
 	case p.LeavesLostReplicas():
 		line = "Plan: no lost replica can be repaired now. Read the warning about disk space."
-	case mergeDeletesData:
-		line = "Plan: " + keyWords(editedKeys) + ". The merge can delete data."
-	case len(editedKeys) > 0 && noClusterWasRead:
-		line = "Plan: " + keyWords(editedKeys) + "."
-	case len(editedKeys) > 0:
-		line = "Plan: no changes to the cluster, which already matched when it was read. " +
-			"The new files " + keyWords(editedKeys) + "."
-	case len(changedBlocks(p)) > 0:
-		line = "Plan: " + blockWords(changedBlocks(p)) + ". The cluster does not change."
 	case len(p.Steps) > 0 && len(p.InFlight) > 0: // A plan without changes can have steps that only wait.
 		line = "No changes beyond the moves in progress. Apply waits for them."
 	case p.IsIncomplete():
@@ -65,19 +50,25 @@ func summary(p *plans.Plan, withWork bool) string {
 		line = "No changes, but clients are failing. Read the warnings."
 	case p.HasUnread():
 		line = "No changes in the parts that could be read."
-	case comparesOnlyAPart && p.Summary.TopicsUnchanged == 0:
+	case p.Scope.Limited && p.Summary.TopicsUnchanged == 0:
 		// unchangedWords would say "No topics are declared", but there can be declared topics outside of the scope.
 		line = "No changes."
 	default:
-		line = "No changes. " + unchangedWords(p.Summary)
+		line = "No changes. " + unchangedWords(p)
 	}
+	return line + sideEffects(p) + refusalSuffix(p)
+}
+
+// sideEffects returns sentences about the topics that a plan touches although no block names them. Each sentence begins
+// with a space.
+func sideEffects(p *plans.Plan) (line string) {
 	if names := p.MovesUndeclared; len(names) > 0 {
 		line += " It moves the " + phrase.NounAndList("undeclared topic", "%q", names) + "."
 	}
 	if p.CreatesJournal {
 		line += fmt.Sprintf(" The run will create topic %q for the journal.", p.Journal.Topic)
 	}
-	return line + refusalSuffix(p)
+	return line
 }
 
 // refusalSuffix says that apply would refuse the plan or leave out a part of it. Otherwise, it returns "".
@@ -179,13 +170,14 @@ func workWords(s plans.Summary, copySuffix string) []string {
 }
 
 // unchangedWords says how many topics a plan without changes has compared.
-func unchangedWords(s plans.Summary) string {
+func unchangedWords(p *plans.Plan) string {
+	s := p.Summary
 	if s.TopicsUnchanged == 0 {
 		return "No topics are declared."
 	}
 	line := english.Plural(s.TopicsUnchanged, "topic matches its declaration", "topics match their declarations") + "."
-	if s.TopicsUnmanaged > 0 {
-		line += " " + english.Plural(s.TopicsUnmanaged, "undeclared topic is", "undeclared topics are") + " left alone."
+	if p.UndeclaredLeftAlone > 0 {
+		line += " " + english.Plural(p.UndeclaredLeftAlone, "undeclared topic is", "undeclared topics are") + " left alone."
 	}
 	return line
 }

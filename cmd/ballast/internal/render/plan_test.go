@@ -376,35 +376,11 @@ func TestTheSummaryOfAnEmptyPlanSaysWhatWasCompared(t *testing.T) {
 		"No changes.":                                  {Scope: limited},
 		"No changes. 1 topic matches its declaration.": {Scope: limited, Summary: plans.Summary{TopicsUnchanged: 1}},
 		"No changes in the parts that could be read.":  {Scope: limited, Diagnostics: unread},
-		"Plan: change 1 setting.":                      {Review: review},
+		"Plan: 1 to change.":                           {Review: review},
 	} {
 		if got := summary(p, false); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-	}
-}
-
-func TestAReviewThatChangesOnlyTheFilesCountsTopicsAndSettingsApart(t *testing.T) {
-	exists := func(topic, after string) plans.KeyChange {
-		return plans.KeyChange{Key: plans.TopicKey(topic, plans.FieldExists, ""), After: after}
-	}
-	partitions := plans.KeyChange{Key: plans.TopicKey("c", plans.FieldPartitions, ""), After: "2"}
-	for words, keys := range map[string][]plans.KeyChange{
-		"declare 2 topics":                         {exists("a", plans.Present), exists("b", plans.Present)},
-		"declare 1 topic absent":                   {exists("a", plans.Absent)},
-		"stop declaring 1 topic, change 1 setting": {exists("a", ""), partitions},
-	} {
-		p := &plans.Plan{Review: &plans.Review{Keys: keys}, Cluster: plans.Cluster{TakenAt: "2026-01-01T00:00:00Z"}}
-		want := "Plan: no changes to the cluster, which already matched when it was read. The new files " + words + "."
-		if got := summary(p, false); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
-func TestAReviewWithoutItsClusterDoesNotClaimThatNoTopicsAreDeclared(t *testing.T) {
-	if got := summary(&plans.Plan{Review: &plans.Review{}}, false); got != "No changes." {
-		t.Errorf("got %q, want %q", got, "No changes.")
 	}
 }
 
@@ -477,9 +453,9 @@ func TestAReviewShowsRulesInTheWordsOfTheFiles(t *testing.T) {
 		{`{"pin":{"0":[1,2]},"racks":["a"]}`, `{"racks":["a"]}`, `replicas.pin: { 0 = [1, 2] } -> unset`},
 		{`{"class":"x"} with {"brokers":[1]}`, `{"class":"x"} with {"brokers":[2]}`, `replicas.class.brokers: [1] -> [2]`},
 	} {
-		got := keyLine(&plans.KeyChange{Key: plans.TopicKey("a", plans.FieldReplicas, ""), Before: c.before, After: c.after})
-		if want := `~ topic "a": ` + c.want; got != want {
-			t.Errorf("got %s, want %s", got, want)
+		got := changedRules(&plans.KeyChange{Key: plans.TopicKey("a", plans.FieldReplicas, ""), Before: c.before, After: c.after})
+		if len(got) != 1 || strings.Join(got[0][:], ": ") != c.want {
+			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
 }

@@ -18,34 +18,17 @@ import (
 // Text writes a plan for a terminal. Revocations and losses of data come first, then the other changes and their
 // cost. Warnings come last, beside the summary and the question that follows it.
 func Text(w io.Writer, p *plans.Plan, o layout.Options) error {
-	_, grants := accessLists(p)
-	return textWithGrants(w, p, grants, o)
-}
-
-// textWithGrants is like Text, but shows only the given grants.
-func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		writeReview(t, p)
-		changes := p.Changes
-		if !o.Full {
-			changes = withoutReorderings(changes)
-		}
-		changes = sortedChanges(changes)
-		destructive := lists.Filter(changes, deletesData)
-		nonDestructive := lists.Filter(changes, func(c plans.Change) bool { return !deletesData(c) })
 		if !o.Quiet && !p.Empty() {
 			t.Line("Plan for cluster %s as of %s", clusterWords(p.Cluster), timestamp(p.Cluster.TakenAt))
 			t.Blank()
 		}
-		writeReducedAccess(t, p)
-		writeDataLosses(t, p, destructive)
+		if p.Review != nil {
+			writeReview(t, p)
+		} else {
+			writeEdits(t, p)
+		}
 		if !o.Quiet {
-			writeAccess(t, grants, t.Paint(layout.Green, "+"))
-			writeValues(t, p, nonDestructiveValues)
-			writeChanges(t, nonDestructive)
-			if listsTopics := len(changes) > 0; listsTopics && !o.Full {
-				writeReorderedTopicCount(t, p)
-			}
 			writeInFlight(t, p.InFlight)
 			writeBrokers(t, p)
 			t.Tables(planLogDirs(p))
@@ -57,6 +40,49 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 		writePlanNotices(t, p)
 		writeSummaryLine(t, p)
 	})
+}
+
+// writeEdits writes what a plan changes. Quiet output has only the revocations and the losses of data.
+func writeEdits(t *layout.Writer, p *plans.Plan) {
+	changes := p.Changes
+	if !t.Full {
+		changes = withoutReorderings(changes)
+	}
+	changes = sortedChanges(changes)
+	writeReducedAccess(t, p)
+	writeDataLosses(t, p, lists.Filter(changes, deletesData))
+	if t.Quiet {
+		return
+	}
+	_, grants := accessLists(p)
+	writeAccess(t, grants, t.Paint(layout.Green, "+"))
+	writeValues(t, p, nonDestructiveValues)
+	writeChanges(t, lists.Filter(changes, func(c plans.Change) bool { return !deletesData(c) }))
+	if len(changes) > 0 && !t.Full {
+		writeReorderedTopicCount(t, p)
+	}
+}
+
+// writeMovedPartitions writes the partitions that move, for a view that shows the settings of their topics elsewhere.
+func writeMovedPartitions(t *layout.Writer, p *plans.Plan) {
+	isShown := func(a plans.Assignment) bool { return t.Full || len(a.Before) > 0 }
+	changes := p.Changes
+	if !t.Full {
+		changes = withoutReorderings(changes)
+	}
+	changes = lists.Filter(sortedChanges(changes), func(c plans.Change) bool {
+		return c.Action != plans.Delete && slices.ContainsFunc(c.Assignments, isShown)
+	})
+	n := t.ShownCount(len(changes), largestTopicCount)
+	for _, c := range changes[:n] {
+		t.Line("Partitions of topic %s:", strconv.Quote(c.Topic))
+		writeAssignments(t, "  ", c)
+		t.Blank()
+	}
+	if n < len(changes) {
+		t.Line("… %s; use -full to see all", moreTopics(changes[n:]))
+		t.Blank()
+	}
 }
 
 // writeDataLosses writes the changes of topics and values that delete data. Each change of a topic is followed by the
@@ -159,7 +185,7 @@ func writeChangeGroups(t *layout.Writer, list []plans.Change) {
 		writeHeading(t, g...)
 		t.Wrapped("      ", changeWords(g...))
 		if len(g) > 1 {
-			t.Wrapped("      ", t.List(namesWithSizes(g, func(name string) string { return name })))
+			t.Wrapped("      ", t.List(namesWithSizes(g)))
 		}
 		t.Blank()
 	}
@@ -216,13 +242,13 @@ func writeChange(t *layout.Writer, c plans.Change, extras changeExtras) {
 	if extras.showsTotal && changesSeveralPartitions && bytes > 0 {
 		t.Line("      copies %s in total", phrase.Bytes(bytes))
 	}
-	writeAssignments(t, c)
+	writeAssignments(t, "      ", c)
 	t.Blank()
 }
 
 // writeAssignments writes the old and new replicas of each partition. If there are too many, it shows those
 // that copy most.
-func writeAssignments(t *layout.Writer, c plans.Change) {
+func writeAssignments(t *layout.Writer, indent string, c plans.Change) {
 	partitionExists := func(a plans.Assignment) bool { return len(a.Before) > 0 }
 	if !t.Full {
 		// Only -full lists new partitions, because their placement puts nothing at risk.
@@ -246,10 +272,10 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 		}
 		rows.Add(fmt.Sprint("partition ", a.Partition), replicas, t.Paint(layout.Dim, assignmentWords(c, a)))
 	}
-	t.Table("      ", rows)
+	t.Table(indent, rows)
 	if rest := len(c.Assignments) - n; rest > 0 {
 		restBytes := copiedBytes(c.Assignments) - copiedBytes(shown)
-		t.Line("      … %s%s; use -full to see all", more(rest, "partition"), sizeSuffix(restBytes))
+		t.Line("%s… %s%s; use -full to see all", indent, more(rest, "partition"), sizeSuffix(restBytes))
 	}
 }
 

@@ -2,7 +2,6 @@ package render
 
 import (
 	"slices"
-	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
@@ -80,27 +79,6 @@ func writeValues(t *layout.Writer, p *plans.Plan, destructive bool) {
 	if n < len(list) {
 		t.Folded("  ", len(list)-n, "block")
 		t.Blank()
-	}
-}
-
-// values lists the changes of the first few blocks in the head of the pull request comment, with one line for each key.
-// Further blocks are only counted here. The details section at the end of the comment shows more of them.
-func (b *markdown) values(p *plans.Plan) {
-	for i := range p.Values {
-		c := &p.Values[i]
-		hasEnoughBlocks := i == markdownGroups
-		if hasEnoughBlocks || b.Len() > markdownHeadBytes {
-			b.line("- **%s** in the details", more(len(p.Values)-i, "block"))
-			break
-		}
-		for j := range c.Values {
-			v := &c.Values[j]
-			words := strings.Join(NonEmpty(v.Name+" "+valueEditWords(c, v), valueEffectWords(v)), "; ")
-			b.line("- **%s:** %s", truncateMessage(c.Entity.Words()), truncateMessage(words))
-		}
-	}
-	if len(p.Values) > 0 {
-		b.line("")
 	}
 }
 

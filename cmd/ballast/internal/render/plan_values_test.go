@@ -25,8 +25,8 @@ func TestEveryFormatWarnsOfADefaultThatDeletesRecords(t *testing.T) {
 		text, markdown, page := draw(t, p, layout.Options{}), comment(t, p), pageOf(t, p)
 		checkShown(t, text, losesData, "This plan deletes data:", "Deletes "+lost, "To allow this", "deletes data from 1 topic")
 		checkShown(t, text, true, "inherited by 1 topic: orders", "changes the broker defaults.")
-		checkShown(t, markdown, losesData, ": deletes data, change", "; deletes "+lost)
-		checkShown(t, markdown, !losesData, "; inherited by topic")
+		checkShown(t, markdown, losesData, ": deletes data; change", "To allow this", "deletes "+lost)
+		checkShown(t, markdown, !losesData, "inherited by topic")
 		checkShown(t, page, losesData, `<h1 class="loss">`, "deletes "+lost)
 	}
 }
@@ -44,7 +44,7 @@ func TestValuesAreShownBesideOtherChanges(t *testing.T) {
 	checkShown(t, pageOf(t, p), false, ">Values<")
 	p.Values = planChangingRetention(false).Values
 	checkShown(t, pageOf(t, p), true, ">Values<", "log.retention.ms")
-	inOrder(t, comment(t, p), "inherited by topic", "\n\n| | topics |")
+	inOrder(t, comment(t, p), "inherited by topic", `+ topic "audit"`)
 }
 
 func TestManyQuotasAreCountedAndFolded(t *testing.T) {
@@ -55,7 +55,6 @@ func TestManyQuotasAreCountedAndFolded(t *testing.T) {
 	p := &plans.Plan{Values: slices.Repeat([]plans.ValueChange{quota}, layout.FoldTopics+2)}
 	checkShown(t, draw(t, p, layout.Options{}), true, "2 more blocks", "quotas.")
 	checkShown(t, comment(t, p), false, "inherited by")
-	checkShown(t, comment(t, p), true, "**"+more(len(p.Values)-markdownGroups, "block")+"** in the details")
 }
 
 func TestStepsCountQuotasButNotTheBrokerDefaults(t *testing.T) {

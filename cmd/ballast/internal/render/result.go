@@ -1,7 +1,6 @@
 package render
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -18,7 +17,6 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
-	"ballast/workflow/merge"
 )
 
 // This file writes how a run of apply, cancel or elect has ended.
@@ -449,77 +447,6 @@ func writeReason(t *layout.Writer, reason string) {
 	if reason != "" {
 		t.Paragraph(layout.Red, "Stopped: "+reason)
 	}
-}
-
-// Report writes how a run of apply ended as Markdown, for a comment or the summary of a CI job.
-//   - p is nil if apply failed before it had a plan.
-//   - notes lists what a merge does not apply. It is empty for other runs.
-//   - failed says why the run was refused, or which merged changes conflict or must wait. It can be nil.
-func Report(w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, failed error, o layout.Options) error {
-	title := reportTitle(p, r, failed)
-	if n := len(lists.Filter(notes, isOfEarlierMerge)); n > 0 && failed == nil {
-		title += "; " + english.Plural(n, "merged change is", "merged changes are") + " still open"
-	}
-	return writeReport(w, title, p, r, notes, failed, o)
-}
-
-// reportTitle says in a few words how much of the request a run has applied. Its arguments are those of Report.
-func reportTitle(p *plans.Plan, r apply.Result, failed error) string {
-	switch {
-	case r.Exit == apply.ExitStopped && !r.Finished: // Steps of the plan are left.
-		return "Stopped part way"
-	case r.Exit == apply.ExitStopped: // No step is left, but the cluster still lacks requested changes.
-		return "Applied in part"
-	case r.Exit == apply.ExitDone && failed != nil: // The plan is done, but some merged changes were kept out of it.
-		return "Applied in part"
-	case failed != nil: // The only exit status left is ExitRefused.
-		return "Refused: nothing was applied"
-	case p != nil && p.Empty():
-		return "Nothing to apply" // The CI jobs look for a title that begins like this.
-	}
-	return "Applied"
-}
-
-// InterruptedMergeReport is like Report, for a run of `apply -changed` that a signal has stopped. In CI, this
-// happens when the job of a later merge takes over, so the reader has nothing to do.
-func InterruptedMergeReport(
-	w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, failed error, o layout.Options,
-) error {
-	r.CanCancel = false // The report stays on its pull request long after these moves have ended.
-	return writeReport(w, "Interrupted: the next job continues the work", p, r, notes, failed, o)
-}
-
-func writeReport(
-	w io.Writer, title string, p *plans.Plan, r apply.Result, notes merge.Notes, failed error, o layout.Options,
-) error {
-	var b, result bytes.Buffer
-	fmt.Fprintf(&b, "<!-- ballast-apply -->\n### %s\n\n", title)
-	if p != nil && p.Cluster.ID != "" {
-		name, id := layout.EscapeMarkdown(p.Cluster.Name), layout.EscapeMarkdown(p.Cluster.ID)
-		fmt.Fprintf(&b, "Plan %s of cluster %s (%s): %s\n\n",
-			layout.Code(p.Digest), name, id, layout.EscapeMarkdown(Changes(p)))
-	}
-	if failed != nil {
-		remedies := lists.Map(diag.RemediesOf(failed), o.Complete)
-		result.WriteString(phrase.Safe(diag.Text(failed.Error(), remedies)) + "\n\n")
-	}
-	isWhollyRefused := failed != nil && r.Exit == apply.ExitRefused
-	if !isWhollyRefused {
-		if err := Result(&result, r, layout.Options{Width: 120, CompleteRemedy: o.CompleteRemedy}); err != nil {
-			return err
-		}
-	}
-	// A note with Own set is about a change that this run was to apply. The text above already reports such a change,
-	// either in the error or in the result. So only the notes about other changes follow.
-	others := lists.Filter(notes, func(n merge.Note) bool { return !n.Own })
-	result.WriteString("\n")
-	if err := MergeNotes(&result, others, layout.Options{Width: 120, CompleteRemedy: o.CompleteRemedy}); err != nil {
-		return err
-	}
-	const toSeeAll = "The output of the run has the whole result."
-	b.WriteString(layout.Fenced("text", strings.TrimSpace(result.String()), layout.MarkdownLimit, toSeeAll))
-	_, err := b.WriteTo(w)
-	return err
 }
 
 // RehearsalSummary says what a rehearsal means for the real cluster.

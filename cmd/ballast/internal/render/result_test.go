@@ -11,16 +11,6 @@ import (
 	"ballast/planner/plans"
 )
 
-func TestReportsSayHowLongTheRunTook(t *testing.T) {
-	for exit, want := range map[apply.Exit]string{apply.ExitStopped: "Done so far, in 5m: 1 topic changed.", apply.ExitDone: "Done in 5m: 1 topic changed."} {
-		var b strings.Builder
-		r := apply.Result{Exit: exit, Reason: "interrupted", Elapsed: 300, Counts: plans.Summary{TopicsUpdate: 1}}
-		if err := Report(&b, &plans.Plan{}, r, nil, nil, layout.Options{}); err != nil || !strings.Contains(b.String(), want) {
-			t.Errorf("it does not say %q: %v\n%s", want, err, b.String())
-		}
-	}
-}
-
 func TestCommandsToCopyAreNotWrapped(t *testing.T) {
 	undo := "kafka-configs --alter --entity-type topics --entity-name orders --delete-config min.insync.replicas"
 	r := apply.Result{Exit: apply.ExitStopped, HeldMinISR: []apply.HeldMinISR{{Topic: "orders", Undo: undo}}}
@@ -85,15 +75,6 @@ func TestAStoppedRunSaysForHowLongItWasBlocked(t *testing.T) {
 		checkShown(t, b.String(), true, want)
 		checkShown(t, b.String(), blockers != nil, "Blocked")
 	}
-}
-
-func TestCommandsInAReportAreCompleted(t *testing.T) {
-	var b strings.Builder
-	r := apply.Result{Exit: apply.ExitStopped, CanCancel: true}
-	if err := Report(&b, &plans.Plan{}, r, nil, nil, layout.Options{CompleteRemedy: adding("prod")}); err != nil {
-		t.Fatal(err)
-	}
-	checkShown(t, b.String(), true, ": ballast cancel prod")
 }
 
 // adding returns a function that completes each remedy with the given arguments.

@@ -15,9 +15,9 @@ import (
 // This file words a pull request's change of a topic's replicas or leaders block, attribute by attribute. It parses
 // the text that placementOf in package merge writes for such a block.
 
-// changedRules describes each changed attribute of a replicas or leaders block, such as
-// `leaders.racks: unset -> ["r1"]`. It returns nothing for other keys.
-func changedRules(k *plans.KeyChange) (words []string) {
+// changedRules returns the name and the change of each changed attribute of a replicas or leaders block, such as
+// "leaders.racks" and `unset -> ["r1"]`. It returns nothing for other keys.
+func changedRules(k *plans.KeyChange) (words [][2]string) {
 	if k.Field != plans.FieldReplicas && k.Field != plans.FieldLeaders {
 		return nil
 	}
@@ -27,7 +27,7 @@ func changedRules(k *plans.KeyChange) (words []string) {
 	for _, name := range slices.Sorted(maps.Keys(allAttributes)) {
 		if before[name] != after[name] {
 			from, to := cmp.Or(before[name], "unset"), cmp.Or(after[name], "unset")
-			words = append(words, fmt.Sprintf("%s.%s: %s -> %s", k.Field, name, from, to))
+			words = append(words, [2]string{string(k.Field) + "." + name, from + " -> " + to})
 		}
 	}
 	return words

@@ -35,17 +35,21 @@ func FormatEscaped(escape func(string) string, format string, args []any) string
 	return fmt.Sprintf(format, safe...)
 }
 
-// EscapeMarkdown escapes text so that Markdown shows it literally on one line. It writes most ASCII punctuation as HTML
+// EscapeMarkdown escapes text so that Markdown shows it literally on one line. It writes risky punctuation as HTML
 // entities, such as &#42; for *. That keeps the text from producing inline markup, HTML or links.
 func EscapeMarkdown(text string) string {
 	text = phrase.OneLine(strings.ReplaceAll(text, "\n", " "))
 	// GitHub turns www.example.com into a link, so the dots of such a text are escaped too. URLs and e-mail addresses
-	// need no such check, because : and @ are always escaped.
+	// need no such check, because their : and @ are escaped.
 	couldBecomeLink := strings.Contains(strings.ToLower(text), "www.")
 	var b strings.Builder
-	for _, r := range text {
+	isWordAt := func(i int) bool { return i >= 0 && i < len(text) && isAlphanumeric(text[i]) }
+	for i, r := range text {
 		isText := unicode.IsLetter(r) || unicode.IsDigit(r) || r > unicode.MaxASCII
-		isHarmless := strings.ContainsRune(" -,()/%?;'+", r) || (r == '.' && !couldBecomeLink)
+		isHarmless := strings.ContainsRune(` -,()/%?;'+"=`, r) || (r == '.' && !couldBecomeLink) ||
+			(r == ':' && !strings.HasPrefix(text[i:], ":/")) ||
+			(r == '_' && isWordAt(i-1) && isWordAt(i+1)) ||
+			(r == '>' && strings.HasSuffix(text[:i], " -"))
 		if isText || isHarmless {
 			b.WriteRune(r)
 		} else {
@@ -55,11 +59,41 @@ func EscapeMarkdown(text string) string {
 	return b.String()
 }
 
-// Code formats a name as code in Markdown. It uses an HTML element, because a backtick cannot be escaped
-// within backticks.
+func isAlphanumeric(c byte) bool {
+	return c <= unicode.MaxASCII && (unicode.IsLetter(rune(c)) || unicode.IsDigit(rune(c)))
+}
+
+// codeInProse matches text in backticks, and the words that GitHub would turn into a mention or a link even if they
+// are escaped.
+var codeInProse = regexp.MustCompile("`[^`]{1,200}`|" + `[^\s"]*(@|#\d|://|(?i:www\.))[^\s"]*`)
+
+// Prose is like EscapeMarkdown, for a line of a message. It formats as code what the message has in backticks, and a
+// command or HCL at its end.
+func Prose(line string) string {
+	sentence, toCopy := phrase.CutCode(strings.ReplaceAll(line, "\n", " "))
+	var b strings.Builder
+	end := 0
+	for _, match := range codeInProse.FindAllStringIndex(sentence, -1) {
+		b.WriteString(EscapeMarkdown(sentence[end:match[0]]))
+		if end > 0 && match[0] == end {
+			b.WriteByte(' ') // The backticks of two spans must not touch.
+		}
+		end = match[1]
+		b.WriteString(string(Code(strings.Trim(sentence[match[0]:end], "`"))))
+	}
+	return b.String() + EscapeMarkdown(sentence[end:]) + string(Code(toCopy))
+}
+
+var plainCode = regexp.MustCompile(`^[\w .,:=/"'{}-]+$`)
+
+// Code formats a name as code in Markdown. For an unusual name it uses an HTML element, because nothing can be
+// escaped within backticks.
 func Code(name string) Raw {
 	if name == "" {
 		return ""
+	}
+	if plainCode.MatchString(name) && !codeInProse.MatchString(name) {
+		return Raw("`" + name + "`")
 	}
 	return Raw("<code>" + EscapeMarkdown(name) + "</code>")
 }
@@ -142,24 +176,6 @@ var manyBackticks = regexp.MustCompile("`{20,}")
 // backticks in the text, so the text cannot end the block. If the text is cut, the block ends with the sentence
 // toSeeAll, which says where to find the rest. Fenced does not escape control characters.
 func Fenced(language, text string, maxBytes int, toSeeAll string) string {
-	block, _ := fenced(language, text, maxBytes, toSeeAll)
-	return block
-}
-
-// FencedLines is like Fenced, for lines without line feeds. It also reports for each line whether the block
-// has it in full.
-func FencedLines(language string, lines []string, maxBytes int, toSeeAll string) (block string, isComplete []bool) {
-	block, keptLines := fenced(language, strings.Join(lines, "\n"), maxBytes, toSeeAll)
-	for i, line := range lines {
-		isKept := i < keptLines
-		// A kept line is still incomplete if fenced has shortened its backticks.
-		isComplete = append(isComplete, isKept && !manyBackticks.MatchString(line))
-	}
-	return block, isComplete
-}
-
-// fenced returns the code block, and how many lines of the text are in it.
-func fenced(language, text string, maxBytes int, toSeeAll string) (block string, keptLines int) {
 	// Very long runs of backticks are shortened, or the fences alone could exceed maxBytes.
 	text = manyBackticks.ReplaceAllString(text, "``…")
 	fence := "```"
@@ -173,8 +189,7 @@ func fenced(language, text string, maxBytes int, toSeeAll string) (block string,
 		cutNotice = "… cut for length. " + toSeeAll + "\n"
 		text = wholeLinesWithin(text, available-len(cutNotice))
 	}
-	keptLines = strings.Count(text, "\n") // Every line of text ends with a line feed, even after a cut.
-	return fence + language + "\n" + text + cutNotice + fence + "\n", keptLines
+	return fence + language + "\n" + text + cutNotice + fence + "\n"
 }
 
 // wholeLinesWithin returns as many lines from the start of text as fit into maxBytes, with their line feeds. The text

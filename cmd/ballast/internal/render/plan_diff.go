@@ -1,0 +1,252 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+)
+
+// This file lays out the objects of plan_objects.go as the lines of a diff, for comments and for the terminal. The
+// first character of a line is its sign, by which GitHub and GitLab colour it: "+", "-", "!" or a space.
+
+// diffEntry is one object, or several topics that get the same change.
+type diffEntry []*object
+
+// diffEntries joins the topics that get the same change, as by an edit of the defaults, if they are more than a few.
+func diffEntries(objects []*object, o layout.Options) (entries []diffEntry) {
+	likeness := func(x *object) string {
+		if x.topic() == "" || o.Full {
+			return string(x.address)
+		}
+		return fmt.Sprintf("%d %#v", x.verb, x.sharedRows())
+	}
+	for _, alike := range lists.GroupBy(objects, likeness) {
+		if len(alike) > layout.FoldSimilar {
+			entries = append(entries, alike)
+			continue
+		}
+		for _, x := range alike {
+			entries = append(entries, diffEntry{x})
+		}
+	}
+	return entries
+}
+
+func (o *object) sharedRows() []row {
+	return lists.Filter(o.rows, func(r row) bool { return !r.isFigure })
+}
+
+// diffLines returns the lines of entries, with an empty line between them. It wraps at o.Width, unless that is 0.
+func diffLines(entries []diffEntry, o layout.Options) (lines []string) {
+	const rowIndent = "     "
+	for i, entry := range entries {
+		rows := entry.rows()
+		if i > 0 {
+			lines = append(lines, "")
+		}
+		lines = append(lines, wrapDiffLine(entry.sign()+" ", entry.heading(), o.Width)...)
+		nameWidth := 0
+		for _, r := range rows {
+			nameWidth = max(nameWidth, min(layout.Width(r.name), 40))
+		}
+		for _, r := range rows {
+			text := r.text
+			if r.name != "" {
+				text = fmt.Sprintf("%-*s  %s", nameWidth, r.name, text)
+			}
+			lines = append(lines, wrapDiffLine(cmp.Or(rowSigns[r.section], " ")+rowIndent, text, o.Width)...)
+		}
+		for _, line := range phrase.Wrap(entry.names(o), o.LineWidth()-len(rowIndent)-1) {
+			if line != "" {
+				lines = append(lines, " "+rowIndent+line)
+			}
+		}
+	}
+	return lines
+}
+
+var rowSigns = map[section]string{losing: "-", revoking: "-", granting: "+", conflicting: "!"}
+
+// maxDiffLine limits the characters of a line in a diff, so that one long line cannot push the others out of a comment.
+const maxDiffLine = 1000
+
+// wrapDiffLine escapes a text, and wraps it after a prefix that begins with a sign. A width of 0 does not wrap.
+// Further lines repeat the sign, and are indented more than any row. So a text cannot imitate an object or a row.
+func wrapDiffLine(prefix, text string, width int) []string {
+	text = phrase.OneLine(text)
+	if runes := []rune(text); len(runes) > maxDiffLine {
+		text = string(runes[:maxDiffLine]) + " … (cut for length)"
+	}
+	if width <= 0 || len(prefix)+layout.Width(text) <= width {
+		return []string{prefix + text}
+	}
+	hanging := prefix[:1] + "         "
+	lines := phrase.Wrap(text, width-len(hanging))
+	for i := range lines {
+		lines[i] = prefix + lines[i]
+		prefix = hanging
+	}
+	return lines
+}
+
+func (e diffEntry) sign() string {
+	first := e[0]
+	only := func(s section) bool {
+		return len(first.rows) > 0 && lists.All(first.rows, func(r row) bool { return r.section == s })
+	}
+	switch {
+	case first.section() == existing:
+		return " "
+	case first.verb == creates, first.verb == declares, only(granting):
+		return "+"
+	case first.verb == deletes, only(revoking):
+		return "-"
+	}
+	return "!"
+}
+
+func (e diffEntry) heading() string {
+	if len(e) > 1 {
+		return phrase.Count(len(e), "topic")
+	}
+	return e[0].address.Words()
+}
+
+// rows returns the rows of the entry with its cost. A cost follows the setting that causes it, if that is clear.
+func (e diffEntry) rows() []row {
+	rows, total := slices.Clone(e[0].rows), e[0].cost
+	if len(e) > 1 {
+		rows, total = e[0].sharedRows(), cost{}
+		for _, o := range e {
+			total.copies += o.cost.copies
+			total.bytes += o.cost.bytes
+			total.edits = append(total.edits, o.cost.edits...)
+		}
+	}
+	var unplaced []string
+	place := func(words string, fields ...plans.Field) {
+		isCause := func(r row) bool { return slices.Contains(fields, r.key.Field) }
+		if words != "" && len(e) == 1 && len(lists.Filter(rows, isCause)) == 1 {
+			rows[slices.IndexFunc(rows, isCause)].text += ", " + words
+		} else if words != "" {
+			unplaced = append(unplaced, words)
+		}
+	}
+	replicas, leaders := total.words()
+	place(replicas, plans.FieldReplicationFactor, plans.FieldReplicas)
+	place(leaders, plans.FieldLeaders)
+	text := strings.Join(unplaced, ", ")
+	switch {
+	case text != "" && len(e) > 1:
+		text += " in total"
+	case text != "":
+	case len(rows) > 0 || e[0].verb != updates:
+		return rows
+	case slices.ContainsFunc(total.edits, func(edit plans.Edit) bool { return edit.Assignment != nil }):
+		text = "changes the order of replicas"
+	default:
+		text = "waits for moves in progress"
+	}
+	return append(rows, row{section: ordinary, text: text})
+}
+
+// names lists the topics that share the entry, or those that a broker or the balance copies most of. It can be "".
+func (e diffEntry) names(o layout.Options) string {
+	bytes := map[string]int64{}
+	for _, x := range e {
+		if len(e) > 1 {
+			bytes[x.topic()] = x.cost.bytes + valueOr(x.change, plans.Change{}).HeldBytes
+		} else if x.topic() == "" {
+			for i := range x.cost.edits {
+				if edit := &x.cost.edits[i]; edit.Copies > 0 {
+					own := lists.Filter(edit.Causes[:edit.Copies], func(a plans.Address) bool { return a == x.address })
+					bytes[edit.Topic()] += int64(len(own)) * edit.CopySize.Bytes
+				}
+			}
+		}
+	}
+	if len(bytes) == 0 {
+		return ""
+	}
+	names := slices.SortedFunc(maps.Keys(bytes), func(a, b string) int {
+		return cmp.Or(cmp.Compare(bytes[b], bytes[a]), cmp.Compare(a, b))
+	})
+	names = lists.Map(names, func(name string) string { return quoteIfNeeded(name) + sizeSuffix(bytes[name]) })
+	if len(e) == 1 {
+		return "in " + phrase.Fold(names, o.ShownCount(len(names), layout.FoldSimilar), func(s string) string { return s })
+	}
+	o.Full = o.Full || e[0].section() != ordinary
+	return o.List(names)
+}
+
+// writeDiff writes the lines of a diff for a terminal, below a title. It writes nothing if there are none.
+func writeDiff(t *layout.Writer, title string, lines []string) {
+	if len(lines) == 0 {
+		return
+	}
+	styles := map[byte]layout.Style{'+': layout.Green, '-': layout.Red, '!': layout.Yellow}
+	t.Line("%s", t.Paint(layout.Bold, title))
+	t.Blank()
+	for _, line := range lines {
+		if line == "" {
+			t.Blank()
+		} else {
+			t.Verbatim("  %s", t.Paint(styles[line[0]], line))
+		}
+	}
+	t.Blank()
+}
+
+// splitEntries returns the entries of each section. It moves the end of a long list of ordinary ones to folded.
+func splitEntries(objects []*object, o layout.Options) (sections [existing + 1][]diffEntry, folded []diffEntry) {
+	for _, entry := range diffEntries(objects, o) {
+		s := entry[0].section()
+		sections[s] = append(sections[s], entry)
+	}
+	n := o.ShownCount(len(sections[ordinary]), layout.FoldItems)
+	sections[ordinary], folded = sections[ordinary][:n], sections[ordinary][n:]
+	return sections, folded
+}
+
+// writeReview writes what a pull request changes, for the terminal.
+func writeReview(t *layout.Writer, p *plans.Plan) {
+	o := t.Options
+	if o.Width > 0 {
+		o.Width = o.LineWidth() - 2 // writeDiff indents the lines.
+	}
+	writeDiff(t, ownSettingsTitle, blockDiff(changedBlocks(p), o.Width))
+	sections, folded := splitEntries(objectsOf(p), o)
+	writeDiff(t, "This merge changes:", diffLines(slices.Concat(sections[:existing]...), o))
+	if len(folded) > 0 {
+		t.Folded("  ", len(slices.Concat(folded...)), "change")
+		t.Blank()
+	}
+	writeDiff(t, "This merge adopts, unchanged:", diffLines(sections[existing], o))
+	if !t.Quiet {
+		writeMovedPartitions(t, p)
+	}
+}
+
+// reviewTable returns what a pull request changes as a table for the HTML page, or no table for another plan.
+func reviewTable(p *plans.Plan) []layout.TitledTable {
+	if p.Review == nil {
+		return nil
+	}
+	table := layout.NewTable(layout.Left("object"), layout.Left("change"))
+	for _, entry := range diffEntries(objectsOf(p), layout.Options{Full: true}) {
+		if entry[0].verb == adopts {
+			table.Add(entry.heading(), "is adopted")
+		}
+		for _, r := range entry.rows() {
+			table.Add(entry.heading(), strings.Join(NonEmpty(r.name, r.text), ": "))
+		}
+	}
+	return layout.WithRows(layout.TitledTable{Title: "This merge changes", Table: table})
+}

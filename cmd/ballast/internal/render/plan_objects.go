@@ -1,0 +1,417 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file groups what a plan does by the object that asks for it, such as a topic, a principal or a broker. Titles
+// count these objects, and plan_diff.go lays them out. An object has two sources:
+//   - An edit is a value that the plan changes in the cluster.
+//   - A key is a value that a pull request changes in the files. A key can lack an edit, because it conflicts or must
+//     wait, or because a snapshot is out of date. The reviewer must still see it.
+
+// object is what a plan and its pull request do to one address.
+type object struct {
+	address plans.Address
+	keys    []plans.KeyChange
+	cost    cost
+	// change is set for a topic whose own block causes an edit.
+	change *plans.Change
+
+	verb verb
+	rows []row
+}
+
+// verb is what happens to an object.
+type verb int
+
+const (
+	keeps verb = iota // Only its declaration changes, or its changes conflict.
+	updates
+	creates
+	deletes
+	adopts   // The files begin to declare what the cluster has.
+	declares // The files begin to declare a topic that the plan neither creates nor adopts.
+	releases // The files stop declaring a topic.
+)
+
+// section orders rows and objects by their risk. An object is in the first section of any of its rows.
+type section int
+
+const (
+	losing section = iota
+	revoking
+	granting
+	conflicting
+	ordinary
+	existing // Only an object can be here: it is adopted as it is.
+)
+
+// row is a line below the name of an object.
+type row struct {
+	section section
+	// key is the value that the row is about, without its address. It is empty if the row explains the one above.
+	key plans.Key
+	// name is "" if the text is not aligned as the value of a setting.
+	name, text string
+	// isFigure is true for a measurement. It differs between topics that get the same change.
+	isFigure bool
+}
+
+// cost is the part of a plan that is charged to an object.
+//
+// One edit can have several causes. For example, a move has one copy for the drain of a broker, and one for the balance
+// block. Each copy is charged to its own cause. The rest of the edit is charged only to the first cause.
+type cost struct {
+	// copies counts the replicas that are copied, also between log dirs, and bytes is their known size.
+	copies int
+	bytes  int64
+	edits  []plans.Edit
+}
+
+// words describes the work on replicas and on leaders. Each text can be "".
+func (c cost) words() (replicas, leaders string) {
+	var counts plans.Summary
+	counts.Add(slices.Values(c.edits))
+	// A copy usually replaces a replica, so the removals would count the same moves again.
+	replicas = cmp.Or(CountIfAny("copies %s"+sizeSuffix(c.bytes), c.copies, "replica"),
+		CountIfAny("removes %s", counts.ReplicasRemoved, "replica"))
+	return replicas, CountIfAny("moves %s", counts.LeadersMoved, "leader")
+}
+
+// objectsOf returns the objects of a plan, with the riskiest and the costliest first.
+func objectsOf(p *plans.Plan) []*object {
+	byAddress := map[plans.Address]*object{}
+	at := func(address plans.Address) *object {
+		if g, isPrincipal := address.Grantee(); isPrincipal {
+			address = plans.AbsentKey(g.Principal).Address // Keys name a principal without its team.
+		}
+		if byAddress[address] == nil {
+			byAddress[address] = &object{address: address}
+		}
+		return byAddress[address]
+	}
+	for address, work := range p.Work() {
+		o := at(address)
+		o.verb, o.change, o.cost.copies, o.cost.bytes = updates, work.Change, work.Copies, work.Bytes
+	}
+	for e := range p.Edits() {
+		o := at(e.Causes[0])
+		o.cost.edits = append(o.cost.edits, e)
+	}
+	for _, k := range shownKeys(p) {
+		o := at(k.Address)
+		o.keys = append(o.keys, k)
+	}
+	byTopic := noticesByTopic(p)
+	objects := slices.Collect(maps.Values(byAddress))
+	for _, o := range objects {
+		o.chooseVerb()
+		o.describe(p, byTopic[o.topic()])
+	}
+	slices.SortFunc(objects, func(a, b *object) int {
+		return cmp.Or(cmp.Compare(a.section(), b.section()), cmp.Compare(b.cost.bytes, a.cost.bytes),
+			cmp.Compare(a.verb, b.verb), cmp.Compare(a.address, b.address))
+	})
+	return objects
+}
+
+// shownKeys returns the keys of a pull request, except for edits of the throttle and of the balance block, which the
+// diff of ballast's own settings shows. If only a broker's weight makes the balance run again, its key stays.
+func shownKeys(p *plans.Plan) []plans.KeyChange {
+	return lists.Filter(p.ReviewedKeys(), func(k plans.KeyChange) bool {
+		editsBalance := k.Key == plans.BalanceKey && k.Before != k.After
+		return !editsBalance && k.Key != plans.ThrottleKey
+	})
+}
+
+// isLiveReview reports whether a plan reviews a pull request against the cluster itself.
+func isLiveReview(p *plans.Plan) bool { return p.Review != nil && p.Review.Live }
+
+// topic returns the object's name if it is a topic, and "" otherwise.
+func (o *object) topic() string {
+	if name, isTopic := o.address.Topic(); isTopic {
+		return name
+	}
+	return ""
+}
+
+func (o *object) section() section {
+	first := ordinary
+	for _, r := range o.rows {
+		first = min(first, r.section)
+	}
+	if first == ordinary && o.verb == adopts {
+		return existing
+	}
+	return first
+}
+
+func (o *object) chooseVerb() {
+	declaresTopicAs := func(after string) bool {
+		return slices.ContainsFunc(o.keys, func(k plans.KeyChange) bool {
+			return k.Field == plans.FieldExists && k.After == after && k.Conflict == ""
+		})
+	}
+	isAdopted := func(k plans.KeyChange) bool {
+		return k.Matches && k.Before == "" && k.After != plans.Absent && k.Loss == ""
+	}
+	isDue := func(k plans.KeyChange) bool {
+		staysInCluster := k.After == "" && k.Field != plans.FieldACL
+		return !k.Matches && k.Conflict == "" && k.Field != plans.FieldConsent && !staysInCluster
+	}
+	switch {
+	case o.change != nil && o.change.Action == plans.Create:
+		o.verb = creates
+	case o.change != nil && o.change.Action == plans.Delete:
+		o.verb = deletes
+	case o.verb == updates: // The plan has work for it.
+	case lists.All(o.keys, isAdopted) && (o.topic() == "" || declaresTopicAs(plans.Present)):
+		o.verb = adopts
+	case declaresTopicAs(plans.Present):
+		o.verb = declares
+	case declaresTopicAs(""):
+		o.verb = releases
+	case !slices.ContainsFunc(o.keys, isDue):
+	case declaresTopicAs(plans.Absent):
+		o.verb = deletes
+	default:
+		o.verb = updates
+	}
+}
+
+func (o *object) add(s section, key plans.Key, name, text string) {
+	key.Address = ""
+	o.rows = append(o.rows, row{section: s, key: key, name: name, text: text})
+}
+
+// explain adds a row about the row above, unless the text is empty.
+func (o *object) explain(s section, text string) {
+	if text != "" {
+		o.rows = append(o.rows, row{section: s, text: text})
+	}
+}
+
+// describe sets the rows. The notices are those about the object's topic.
+func (o *object) describe(p *plans.Plan, notices []diag.Diagnostic) {
+	unshown := map[plans.Key]plans.KeyChange{}
+	for _, k := range o.keys {
+		unshown[k.Key] = k
+	}
+	for i := range o.cost.edits {
+		e := &o.cost.edits[i]
+		// The plan of a review can overwrite a conflicting value to show the cost. The merge will not, so the key is shown.
+		if k := unshown[e.Key]; k.Conflict == "" {
+			o.describeEdit(e, k.Loss)
+			delete(unshown, e.Key)
+		}
+	}
+	for _, k := range o.keys {
+		if _, isUnshown := unshown[k.Key]; isUnshown {
+			o.describeKey(&k, isLiveReview(p))
+		}
+	}
+	for i := range o.cost.edits { // A cordon follows the drain that causes it.
+		if b := o.cost.edits[i].Broker; b != nil && *b.Cordons {
+			o.explain(ordinary, "is cordoned, so that it gets no new replicas")
+		} else if b != nil {
+			o.explain(ordinary, "is no longer cordoned")
+		}
+	}
+	if o.change != nil && o.change.InEffect != "" {
+		o.rows = append(o.rows, row{section: ordinary, text: inEffectWords(o.change.InEffect), isFigure: true})
+	}
+	if p.Review == nil && len(o.cost.edits) > 0 { // A review has an error instead.
+		if c := o.cost.edits[0].Values; c != nil && c.LosesData() && !c.AllowDataLoss {
+			o.explain(ordinary, "To allow this, add this line to the block: "+c.NeededConsent().Line())
+		}
+	}
+	isRefused := slices.ContainsFunc(notices, func(d diag.Diagnostic) bool { return d.Code == "data_loss" })
+	for _, d := range lists.Filter(notices, describesDeletedRecords) {
+		if o.verb == deletes { // Only the notice has the size in tiered storage.
+			size := strings.Trim(strings.TrimPrefix(d.Effect, "Deletes all records"), " ()")
+			o.rows = append(o.rows, row{section: ordinary, name: "size", text: cmp.Or(size, "unknown"), isFigure: true})
+		}
+		if !isRefused { // That error has the same advice.
+			o.explain(ordinary, phrase.JoinLines(d.FullDetail()))
+		}
+	}
+}
+
+const irreversible = " (cannot be undone)"
+
+// describeEdit adds the rows of an edit. The argument loss has the records that the edit's key can delete, or is "".
+func (o *object) describeEdit(e *plans.Edit, loss string) {
+	switch {
+	case e.ACL != nil:
+		s, text := aclWords(e.Item, e.ACL.Deny, e.After == plans.Present)
+		o.add(s, e.Key, "", text)
+	case e.Value != nil:
+		o.add(ordinary, e.Key, e.Item, valueEditWords(e.Values, e.Value))
+		if len(e.Value.Losses) > 0 {
+			loss = cmp.Or(loss, e.Value.LossWords())
+		} else {
+			o.explain(ordinary, valueEffectWords(e.Value))
+		}
+	case o.verb == creates && e.Field == plans.FieldExists:
+		o.add(ordinary, e.Key, "", strings.Join(newTopicWords(e.Change), ", "))
+	case o.verb == creates:
+	case o.verb == deletes:
+		loss = "all of its records"
+	case e.Field == plans.FieldPartitions:
+		o.add(ordinary, e.Key, "partitions", arrow(e.Before, e.After)+irreversible)
+	case e.Field == plans.FieldReplicationFactor:
+		o.add(ordinary, e.Key, "replication factor", arrow(e.Before, e.After))
+	case e.Config != nil:
+		o.add(ordinary, e.Key, quoteIfNeeded(e.Item), briefConfigWords(e.Config))
+		loss = cmp.Or(loss, e.Config.DataLoss)
+	}
+	if loss != "" {
+		o.explain(losing, "deletes "+loss+irreversible)
+	}
+}
+
+// describeKey adds the rows of a key that no edit shows.
+func (o *object) describeKey(k *plans.KeyChange, isLive bool) {
+	name := strings.TrimPrefix(k.Words(), k.Address.Words()+": ")
+	if k.Field == plans.FieldReplicationFactor {
+		name = "replication factor"
+	}
+	first := len(o.rows)
+	switch rules := changedRules(k); {
+	case k.Field == plans.FieldACL && k.Matches && isLive && k.After != "":
+		o.add(ordinary, k.Key, "", k.Item)
+	case k.Field == plans.FieldACL:
+		s, text := aclWords(k.Item, k.Deny, k.After != "")
+		o.add(s, k.Key, "", text)
+	case k.Field == plans.FieldAbsent && k.Revokes():
+		o.add(revoking, k.Key, "", "is declared absent: it loses all ALLOW rules and quotas, but keeps its password")
+	case k.Field == plans.FieldAbsent:
+		o.add(ordinary, k.Key, "", "is no longer declared absent")
+	case k.Field == plans.FieldExists:
+		if words := o.existenceWords(k); words != "" {
+			o.add(ordinary, k.Key, "", words)
+		}
+	case k.After == "":
+		o.add(ordinary, k.Key, "", name+" is no longer declared")
+	case allowsLockout(*k): // Like a conflict, this is marked and never folded.
+		o.add(conflicting, k.Key, "", name+" = "+k.After)
+	case len(rules) > 0:
+		for _, rule := range rules {
+			o.add(ordinary, k.Key, rule[0], rule[1])
+		}
+	case k.Before == "":
+		o.add(ordinary, k.Key, "", name+" = "+k.After)
+	case k.Before == k.After:
+		o.add(ordinary, k.Key, "", name+" runs again, because blocks that it depends on change")
+	default:
+		o.add(ordinary, k.Key, name, k.Before+" -> "+k.After)
+	}
+	for i := range o.rows[first:] {
+		switch r := &o.rows[first+i]; {
+		case k.Conflict != "" && isLive: // An error explains it.
+			r.section, r.text = min(r.section, conflicting), r.text+" (conflict)"
+		case !k.Matches || k.Field == plans.FieldExists:
+		case !isLive:
+			r.text += " (as in the snapshot)"
+		case o.verb != adopts:
+			r.text += " (as on the cluster)"
+		}
+	}
+	if k.Conflict != "" && !isLive {
+		o.explain(conflicting, "likely conflict: in the snapshot, "+k.Conflict)
+	}
+	if k.Loss != "" && k.Field == plans.FieldConsent {
+		o.explain(losing, "lets a pending change delete "+k.Loss)
+	} else if k.Loss != "" {
+		o.explain(losing, "deletes "+k.Loss+irreversible)
+	}
+}
+
+// allowsLockout reports whether a change gives the consent that a pending revocation can be waiting for.
+func allowsLockout(k plans.KeyChange) bool {
+	return k.Field == plans.FieldConsent && k.Item == "allow_cluster_lockout" && k.After != ""
+}
+
+// existenceWords says that a topic's block is added or removed, or returns "" if that is evident.
+func (o *object) existenceWords(k *plans.KeyChange) string {
+	switch {
+	case o.verb == adopts:
+		return ""
+	case k.After == plans.Present && k.Matches:
+		return "exists already, and is now declared"
+	case k.After == plans.Present:
+		return "is declared"
+	case k.After == plans.Absent:
+		return "is declared absent"
+	}
+	return "is no longer declared"
+}
+
+// aclWords describes an ACL that is added or removed. Its section shows the effect on access, so that of a new DENY
+// rule is revoking.
+func aclWords(acl string, denies, isAdded bool) (section, string) {
+	switch {
+	case denies && isAdded:
+		return revoking, acl + " is added"
+	case denies:
+		return granting, acl + " is removed, which widens access"
+	case isAdded:
+		return granting, acl + " is granted"
+	}
+	return revoking, acl + " is revoked"
+}
+
+// newTopicWords describes each setting of a new topic, such as "partitions 6".
+func newTopicWords(c *plans.Change) []string {
+	withoutConfigs := *c
+	withoutConfigs.Config = nil
+	words := valueWords(withoutConfigs)
+	for _, k := range c.Config {
+		words = append(words, newConfigWords(&k))
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Rules)) {
+		words = append(words, name+" "+c.Rules[name])
+	}
+	return words
+}
+
+// newConfigWords returns a config with its new value, such as "retention.ms 14 days".
+func newConfigWords(k *plans.ConfigChange) string {
+	value := plans.ConfigKey("", k.Name).Show(plans.SetOrAbsent(k.After))
+	return quoteIfNeeded(k.Name) + " " + withSource(value, k.AfterSource)
+}
+
+// briefConfigWords is like configWords, but has only the readable units: "7 days (default) -> 14 days".
+func briefConfigWords(k *plans.ConfigChange) string {
+	if showsAsDiff(*k) {
+		return configWords(*k)
+	}
+	values := plans.ConfigKey("", k.Name).ShowApart(plans.SetOrAbsent(k.Before), plans.SetOrAbsent(k.After))
+	if k.Before == nil && k.BeforeSource == state.SourceTopic {
+		values[0] = plans.Unknown
+	}
+	words := withSource(values[0], k.BeforeSource) + " -> " + withSource(values[1], k.AfterSource)
+	if k.Pins {
+		words += " (now set on the topic)"
+	}
+	return words
+}
+
+// withSource adds the source of an inherited value.
+func withSource(value string, source state.ConfigSource) string {
+	if source == "" || source == state.SourceTopic {
+		return value
+	}
+	return fmt.Sprintf("%s (%s)", value, source)
+}

@@ -1,0 +1,181 @@
+package render
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/workflow/merge"
+)
+
+// planTitle returns the verdict on a plan with the given objects. It names what stops the plan, then the risks, the
+// changes and the cost, as in "fills a disk; drains broker 12; copies 1.5 TB in about 3h35m".
+func planTitle(p *plans.Plan, objects []*object) string {
+	errors, risks := errorWords(p), strings.Join(riskWords(p, objects), ", ")
+	switch {
+	case p.Errored && p.Review != nil:
+		return strings.Join(NonEmpty("do not merge yet, "+errors, risks), "; ")
+	case !p.CanApply():
+		return strings.Join(NonEmpty("cannot be applied, "+errors, risks), "; ")
+	}
+	var copies string
+	switch e := p.Estimate; {
+	case e.Bytes > 0 && e.UnknownSizes > 0:
+		copies = "copies at least " + phrase.Bytes(e.Bytes)
+	case e.Bytes > 0:
+		copies = "copies " + phrase.Bytes(e.Bytes) + " in about " + formatSeconds(e.Seconds)
+	case e.UnknownSizes > 0:
+		copies = "copies data of unknown size"
+	}
+	changed, adopted := objectWords(p, objects), adoptionWords(p, objects)
+	// The first pull request adds all of ballast's settings, which is no news.
+	blocks := changedBlocks(p)
+	isFirst := lists.All(blocks, func(b config.BlockChange) bool { return b.Before == "" }) &&
+		slices.ContainsFunc(blocks, func(b config.BlockChange) bool { return strings.HasPrefix(b.Block, "cluster ") })
+	if len(blocks) > 0 && (!isFirst || adopted == "") {
+		changed = append(changed, blockWords(blocks))
+	}
+	title := strings.Join(NonEmpty(errors, risks, strings.Join(changed, ", "), adopted, copies), "; ")
+	switch {
+	case title != "" && title == adopted && isLiveReview(p):
+		return title + ", and changes none of them"
+	case title != "":
+		return title
+	case p.HasUnread():
+		return "no changes in the parts that could be read"
+	case len(objects) > 0 && p.Cluster.TakenAt != "" && !isLiveReview(p):
+		return "no changes, if the cluster is still as in the snapshot"
+	case len(objects) > 0:
+		return "no changes to the cluster"
+	}
+	return "no changes"
+}
+
+// errorWords counts the errors of a plan, as in "1 conflict and 2 errors". It returns "" if there are none.
+func errorWords(p *plans.Plan) string {
+	if !p.Errored {
+		return ""
+	}
+	errors := lists.Filter(p.Diagnostics, diag.IsError)
+	conflicts := len(lists.Filter(errors, isConflict))
+	counts := NonEmpty(CountIfAny("%s", conflicts, "conflict"), CountIfAny("%s", len(errors)-conflicts, "error"))
+	return cmp.Or(strings.Join(counts, " and "), "it has errors")
+}
+
+// isConflict reports whether a diagnostic says that a pull request conflicts with a change by hand.
+func isConflict(d diag.Diagnostic) bool { return d.Code == merge.CodeConflict }
+
+// riskWords returns the dangers and warnings that a title must name, such as "deletes data".
+func riskWords(p *plans.Plan, objects []*object) (words []string) {
+	addIf := func(applies bool, text string) {
+		if applies {
+			words = append(words, text)
+		}
+	}
+	warns := func(code string) bool {
+		return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == code })
+	}
+	conflicts := len(lists.Filter(p.ReviewedKeys(), func(k plans.KeyChange) bool { return k.Conflict != "" }))
+	fillsDisk := func(b plans.Broker) bool { return b.BytesIn > 0 && valueOr(b.Peak.DiskPercent, 0) >= 100 }
+
+	addIf(countRows(objects, losing) > 0, "deletes data")
+	addIf(countRows(objects, revoking) > 0, "revokes access")
+	addIf(slices.ContainsFunc(p.ReviewedKeys(), allowsLockout), "allows a lockout")
+	addIf(conflicts > 0 && !slices.ContainsFunc(p.Diagnostics, isConflict), phrase.Count(conflicts, "likely conflict"))
+	addIf(slices.ContainsFunc(p.Brokers, fillsDisk), "fills a disk")
+	addIf(p.LeavesLostReplicas(), "leaves replicas unrepaired")
+	addIf(p.LeavesClientsFailing(), "leaves clients failing")
+	isIncomplete := p.IsIncomplete() || warns("awaits_repair")
+	addIf(isIncomplete && !p.Errored && !p.LeavesLostReplicas(), "cannot make all changes now")
+	// Without these, a pull request that changes nothing in the cluster would get the title "no changes".
+	addIf(warns("stops_merges"), "stops later merges")
+	addIf(warns("file_not_read"), "has a file that is not read")
+	addIf(warns("unused_edit"), "has an edit without effect")
+	return words
+}
+
+func countRows(objects []*object, s section) (n int) {
+	for _, o := range objects {
+		n += len(lists.Filter(o.rows, func(r row) bool { return r.section == s }))
+	}
+	return n
+}
+
+// objectWords counts what changes, as in "1 to create", "drains broker 4" and "grants access". A topic that only moves
+// for a drain or the balance is not counted.
+func objectWords(p *plans.Plan, objects []*object) (words []string) {
+	type action struct{ verb, noun, object string }
+	var actions []action
+	topics := map[verb]int{}
+	grants, drains := 0, p.Drains()
+	for _, o := range objects {
+		_, isPrincipal := o.address.Grantee()
+		id, isBroker := o.address.Broker()
+		switch {
+		case o.topic() != "":
+			topics[o.verb]++
+		case isPrincipal && o.verb != adopts:
+			grants += countRows([]*object{o}, granting)
+		case o.verb != updates:
+		case o.address == plans.BalanceAddress:
+			actions = append(actions, action{"balances", "", "the cluster"})
+		case isBroker && slices.ContainsFunc(p.Brokers, func(b plans.Broker) bool { return b.ID == id && b.Dead }):
+			actions = append(actions, action{"replaces", "dead broker", "dead " + o.address.Words()})
+		case slices.Contains(drains, o.address):
+			actions = append(actions, action{"drains", "broker", o.address.Words()})
+		case o.address.Block() == "quota": // A team chooses its name, which must not extend the verdict.
+			actions = append(actions, action{"changes", "quota", "1 quota"})
+		default:
+			actions = append(actions, action{"changes", o.address.Block(), shorten(o.address.Words(), 40)})
+		}
+	}
+	countTopics := func(v verb, text string) {
+		if topics[v] > 0 {
+			words = append(words, humanize.Comma(int64(topics[v]))+text)
+		}
+	}
+	countTopics(creates, " to create")
+	countTopics(updates, " to change")
+	countTopics(deletes, " to delete")
+	for _, alike := range lists.GroupBy(actions, func(a action) string { return a.verb + a.noun }) {
+		a := alike[0]
+		if len(alike) > 1 {
+			a.object = phrase.Count(len(alike), a.noun)
+		}
+		words = append(words, a.verb+" "+a.object)
+	}
+	if grants > 0 {
+		words = append(words, "grants access")
+	}
+	return append(words, NonEmpty(CountIfAny("declares %s", topics[declares], "topic"),
+		CountIfAny("stops managing %s", topics[releases], "topic"))...)
+}
+
+// adoptionWords returns words such as "adopts 6 topics and 8 ACLs", or "".
+func adoptionWords(p *plans.Plan, objects []*object) string {
+	fields := map[plans.Field]int{}
+	for _, o := range objects {
+		for _, k := range o.keys {
+			if o.verb == adopts {
+				fields[k.Field]++
+			}
+		}
+	}
+	counts := NonEmpty(CountIfAny("%s", fields[plans.FieldExists], "topic"),
+		CountIfAny("%s", fields[plans.FieldACL], "ACL"), CountIfAny("%s", fields[plans.FieldValue], "setting"))
+	switch {
+	case len(counts) == 0:
+		return ""
+	case isLiveReview(p):
+		return "adopts " + english.WordSeries(counts, "and")
+	}
+	return "adopts " + english.WordSeries(counts, "and") + " that the snapshot has"
+}

@@ -1,0 +1,327 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize/english"
+
+	"ballast/apply"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/workflow"
+	"ballast/workflow/merge"
+)
+
+// Outcome is how a command apply has ended. For any run that was refused, Unapplied has the reason.
+type Outcome struct {
+	workflow.Applied
+	// Cluster is the label of the cluster, or "" if it is unknown.
+	Cluster string
+	// IsHandedOver is true for a run of `apply -changed` that a signal has stopped. In CI, this happens when the job
+	// of a later merge takes over.
+	IsHandedOver bool
+	IsRehearsal  bool
+}
+
+// Report writes an outcome as Markdown, for a comment or the summary of a CI job: the verdict, what is left and what
+// to do about it, and then what was done.
+func Report(w io.Writer, a Outcome, o layout.Options) error {
+	o = forComment(o)
+	m := markdown{toSeeAll: "The log of the run has the rest."}
+	r, title := a.Result, reportTitle(a)
+	switch {
+	case r.Exit != apply.ExitRefused:
+		left := asProse(o, func(t *layout.Writer) { writeWhatIsLeft(t, a) })
+		if len(left) > 0 && left[0] == "Not applied:" && strings.HasPrefix(title, "not applied") {
+			left = left[1:]
+		}
+		m.paragraphs(vital, "\n", left...)
+	case a.IsHandedOver:
+		m.paragraphs(vital, "", "This job was interrupted before it applied anything.")
+	case a.Plan != nil && slices.ContainsFunc(a.Plan.Diagnostics, plans.StopsPlan):
+		m.notices(vital, "error", lists.Filter(a.Plan.Diagnostics, diag.IsError), o)
+	default:
+		m.notices(vital, "error", []diag.Diagnostic{diag.FromError(a.Unapplied, "")}, o)
+	}
+	if a.Unrecorded != nil {
+		m.notices(vital, "error", []diag.Diagnostic{diag.FromError(a.Unrecorded, "")}, o)
+	}
+
+	if r.Plan != nil && hasChanged(r) {
+		addDoneWork(&m, r, o)
+	}
+	var sentences []string
+	if already := countWords(r.Already); already != "" {
+		sentences = append(sentences, "Already as planned: "+already+".")
+	}
+	for _, message := range r.Drained {
+		sentences = append(sentences, "**"+layout.Prose(message)+".**")
+	}
+	for _, warning := range r.FullDisks {
+		sentences = append(sentences, "**Warning:** "+layout.Prose(warning))
+	}
+	m.paragraphs(vital, "\n\n", sentences...)
+	// The text above has the notes about this run's own changes, unless the run was refused.
+	others := lists.Filter(a.Notes, func(n merge.Note) bool { return !n.Own || r.Exit == apply.ExitRefused })
+	if len(others) > 0 {
+		m.paragraphs(normal, "\n", asProse(o, func(t *layout.Writer) {
+			t.Line("Apart from this run:")
+			writeMergeNotes(t, "- ", others)
+		})...)
+	}
+	foldRunDetails(&m, a, o)
+
+	if n := len(lists.Filter(a.Notes, isOfEarlierMerge)); n > 0 && a.Unapplied == nil {
+		title += "; " + english.Plural(n, "merged change is", "merged changes are") + " still open"
+	}
+	if a.IsRehearsal {
+		title = "rehearsal, " + title
+	}
+	return m.write(w, "ballast-apply", a.Cluster, title)
+}
+
+// reportTitle says how much of the request a run has applied.
+func reportTitle(a Outcome) string {
+	r := a.Result
+	missing := lists.Filter(r.Remainder, plans.Unmet.Fails)
+	isComplete := r.Exit == apply.ExitDone && a.Unapplied == nil
+	isUnverified := func(u plans.Unmet) bool { return u.State == plans.Unverified }
+	conflicts := CountIfAny(", %s", len(a.Notes.Own().With(merge.Conflict)), "conflict")
+	switch {
+	case a.IsHandedOver:
+		return "the next job continues" + conflicts
+	case isComplete && hasChanged(r):
+		return "applied and verified in " + elapsed(r.Elapsed)
+	case isComplete:
+		return "nothing to apply" // The CI jobs look for a title that begins like this.
+	case r.Finished && len(missing) > 0 && lists.All(missing, isUnverified):
+		return "applied, but not verified"
+	case hasChanged(r), r.Wrote && len(r.InFlight)+len(r.LogDirMoves)+len(r.HeldMinISR) > 0:
+		return "applied in part" + conflicts
+	case r.Wrote && !r.Finished && !r.OnlyPostponed && len(r.Failed) == 0: // Kafka may have carried out the request.
+		return "stopped before any change was confirmed" + conflicts
+	}
+	return "not applied" + conflicts
+}
+
+// hasChanged reports whether a run has completed any change, be it only a move that an earlier run has started.
+func hasChanged(r apply.Result) bool {
+	return len(r.Applied) > 0 || countWords(r.Counts) != "" || onlyAwaitedMoves(r)
+}
+
+// writeWhatIsLeft writes why a run has stopped, what it has left, and how to go on. It has the terminal's words.
+func writeWhatIsLeft(t *layout.Writer, a Outcome) {
+	r, own := a.Result, a.Notes.Own()
+	if a.IsHandedOver {
+		t.Line("This job was interrupted, for example by a later merge. You do not have to restart it.")
+		// The comment stays on its pull request long after these moves have ended.
+		r.Reason, r.CanCancel, r.InFlight, r.LogDirMoves, r.Throttles = "", false, nil, nil, nil
+	}
+	if r.Finished || r.Exit == apply.ExitDone {
+		writeRemainder(t, "", r)
+		if r.Exit != apply.ExitDone && a.Unapplied == nil {
+			t.Command("To see how to fix this", phrase.PlanCommand)
+		}
+	} else {
+		r.Reason = phrase.JoinLines(r.Reason)
+		r.Counts, r.WriteDelay = plans.Summary{}, nil // addDoneWork shows these.
+		writeStopped(t, r)
+	}
+	if a.Unapplied == nil || (a.IsHandedOver && len(own) == 0) {
+		return
+	}
+	failure := diag.FromError(a.Unapplied, "")
+	isInRemainder := lists.Set(own.Lines())
+	for line := range strings.SplitSeq(failure.Detail, "\n") {
+		if !isInRemainder[line] {
+			t.Line("%s", line)
+		}
+	}
+	for _, remedy := range failure.Remedies {
+		// The detail has just said that later jobs retry pending changes.
+		if len(own.With(merge.Pending)) == 0 || !slices.Equal(remedy.Command, phrase.ApplyChangedCommand) {
+			t.Remedies("", remedy)
+		}
+	}
+}
+
+// asProse returns the lines of Markdown for what draw writes for a terminal, so that the browser wraps them. A line
+// with a dash or a deep indent becomes an item of a list, and takes in the lines that are indented below it.
+func asProse(o layout.Options, draw func(*layout.Writer)) (lines []string) {
+	o.Width = math.MaxInt32
+	itemIndent := math.MaxInt
+	for line := range strings.SplitSeq(asText(o, draw), "\n") {
+		indent := len(line) - len(strings.TrimLeft(line, " "))
+		text, hasDash := strings.CutPrefix(line[indent:], "- ")
+		text = layout.Prose(truncateTo(2*maxMessageLength, text))
+		switch {
+		case text == "":
+		case indent > itemIndent:
+			lines[len(lines)-1] += "<br>" + text
+		case hasDash || indent > 2:
+			lines, itemIndent = append(lines, "- "+text), indent
+		case len(lines) == 0:
+			lines = append(lines, text)
+		default:
+			lines, itemIndent = append(lines, "\n"+text), math.MaxInt
+		}
+	}
+	return lines
+}
+
+// doneItem says what a run has done to one object, such as "Changed", "orders" and "12 partitions".
+type doneItem struct {
+	section section
+	verb    string
+	address plans.Address
+	words   string
+}
+
+// addDoneWork adds a list of what a run has changed, and what its copies have cost.
+func addDoneWork(m *markdown, r apply.Result, o layout.Options) {
+	var items []doneItem
+	for _, edits := range lists.GroupBy(r.DoneEdits(), func(e plans.Edit) plans.Address { return e.Causes[0] }) {
+		items = append(items, doneItemOf(edits))
+	}
+	if len(items) > 0 && r.Exit != apply.ExitDone {
+		m.paragraphs(vital, "", "Done:")
+	}
+	likeness := func(item doneItem) doneItem {
+		if _, isTopic := item.address.Topic(); isTopic {
+			item.address = ""
+		}
+		return item
+	}
+	var lines [ordinary + 1][]string
+	for _, alike := range lists.GroupBy(items, likeness) {
+		item := alike[0]
+		subject := layout.Prose(truncateTo(maxMessageLength, item.address.Words()))
+		if _, isTopic := item.address.Topic(); isTopic {
+			names := lists.Map(alike, func(item doneItem) string {
+				name, _ := item.address.Topic()
+				return string(layout.Code(name))
+			})
+			subject = o.List(names)
+			if item.section == losing {
+				rows := slices.Collect(slices.Chunk(names, layout.FoldNames))
+				subject = strings.Join(lists.Map(rows, o.List), ",\n  ")
+			}
+		}
+		line := "- " + item.verb + " " + strings.Join(NonEmpty(subject, item.words), ": ") + "."
+		// A comment is cut between lines, and a long list must not vanish as a whole.
+		lines[item.section] = append(lines[item.section], strings.Split(line, "\n")...)
+	}
+	if n := o.ShownCount(len(lines[ordinary]), layout.FoldTopics); n < len(lines[ordinary]) {
+		lines[ordinary] = append(lines[ordinary][:n], "- … and "+more(len(lines[ordinary])-n, "change")+".")
+	}
+	m.paragraphs(vital, "\n", lines[losing]...)
+	m.paragraphs(vital, "\n", lines[granting]...)
+	m.paragraphs(normal, "\n", lines[ordinary]...)
+
+	var copies []string
+	if bytes := r.Counts.BytesToCopy; bytes > 0 {
+		// The counts cover all runs of a plan, but the batches only this one.
+		batches := ""
+		if r.Batches.Count > 0 && r.Earlier == 0 && r.Finished {
+			batches = " in " + english.Plural(r.Batches.Count, "batch", "batches")
+		}
+		copies = append(copies, "Copied "+phrase.Bytes(bytes)+batches+".")
+	}
+	if onlyAwaitedMoves(r) && r.Finished {
+		copies = append(copies, phrase.Count(r.Moves.Done, "earlier move")+" finished.")
+	}
+	if d := r.WriteDelay; d != nil {
+		copies = append(copies,
+			fmt.Sprintf("The write delay was %.0f ms on average, and %.0f ms before.", 1000*d.Mean, 1000*d.Before))
+	}
+	m.paragraphs(normal, " ", copies...)
+}
+
+// doneItemOf describes edits that have the same first cause. Its words are Markdown.
+func doneItemOf(edits []plans.Edit) doneItem {
+	item := doneItem{section: ordinary, verb: "Changed", address: edits[0].Causes[0]}
+	var words, acls []string
+	add := func(text string) { words = append(words, layout.Prose(truncateTo(maxMessageLength, text))) }
+	addLoss := func(records string) {
+		item.section = losing
+		words = append(words, "which **deletes "+layout.Prose(truncateTo(maxMessageLength, records))+"**")
+	}
+	for i := range edits {
+		switch e := &edits[i]; {
+		case e.Change != nil && e.Change.Action == plans.Create:
+			item.verb = "Created"
+			return item
+		case e.Change != nil && e.Change.Action == plans.Delete:
+			item.section, item.verb = losing, "**Deleted**"
+			return item
+		case e.ACL != nil:
+			item.section, item.verb = granting, "Changed the access of"
+			_, text := aclWords(e.Item, e.ACL.Deny, e.After == plans.Present)
+			acls = append(acls, "\n  - "+layout.Prose(truncateTo(maxMessageLength, text)))
+		case e.Config != nil:
+			add(newConfigWords(e.Config))
+			if e.LosesData() {
+				addLoss(e.Config.DataLoss)
+			}
+		case e.Value != nil:
+			_, after := e.Values.Words(e.Value)
+			add(e.Item + " " + after)
+			if e.LosesData() {
+				addLoss(e.Value.LossWords())
+			}
+		case e.Field == plans.FieldPartitions:
+			add(e.After + " partitions")
+		case e.Field == plans.FieldReplicationFactor:
+			add("replication factor " + e.After)
+		case e.Field == plans.FieldCordon && e.After == plans.Present:
+			add("cordoned")
+		case e.Field == plans.FieldCordon:
+			add("no longer cordoned")
+		}
+	}
+	var counts plans.Summary
+	counts.Add(slices.Values(edits))
+	if !slices.ContainsFunc(edits, func(e plans.Edit) bool { return e.Field == plans.FieldReplicationFactor }) {
+		words = append(words, CountIfAny("%s moved", counts.ReplicasAdded+counts.LogDirMoves, "replica"))
+	}
+	words = append(words, CountIfAny("%s moved", counts.LeadersMoved, "leader"))
+	item.words = strings.Join(NonEmpty(words...), ", ") + strings.Join(acls, ".")
+	if item.address == plans.BalanceAddress {
+		item.verb = "Changed the"
+	}
+	return item
+}
+
+// foldRunDetails adds what a run has checked, and which plan it had.
+func foldRunDetails(m *markdown, a Outcome, o layout.Options) {
+	p := cmp.Or(a.Result.Plan, a.Plan)
+	if p == nil || p.Cluster.ID == "" {
+		return
+	}
+	checks := asText(o, func(t *layout.Writer) {
+		writeBatches(t, a.Result)
+		if words := verifiedWords(a.Result.Verified); words != "" {
+			t.Wrapped("Verified: ", words)
+		}
+	})
+	var contents []string
+	if checks != "" {
+		contents = append(contents, "checks")
+	}
+	facts := []layout.Fact{{Label: "Cluster", Text: quoteIfNeeded(p.Cluster.ID)}}
+	if a.Commit != "" {
+		contents = append(contents, "commit")
+		facts = append(facts, layout.Fact{Label: "Commit", Text: quoteIfNeeded(a.Commit)})
+	}
+	facts = append(facts, layout.Fact{Label: "Plan", Text: phrase.OneLine(p.Digest)})
+	text := strings.Join(NonEmpty(checks, asText(o, func(t *layout.Writer) { t.Facts(facts) })), "\n\n")
+	m.fold(phrase.Capitalize(english.WordSeries(append(contents, "digest"), "and")), "text", text)
+}

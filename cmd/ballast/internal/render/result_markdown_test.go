@@ -1,0 +1,67 @@
+package render
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"ballast/apply"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/planner/plans"
+	"ballast/state"
+	"ballast/workflow"
+	"ballast/workflow/merge"
+)
+
+func reportOf(t *testing.T, a workflow.Applied) string {
+	t.Helper()
+	var b strings.Builder
+	if err := Report(&b, Outcome{Applied: a, Cluster: "prod"}, layout.Options{CompleteRemedy: adding("kafka")}); err != nil {
+		t.Fatal(err)
+	}
+	return b.String()
+}
+
+func TestTheTitleOfAResultAgreesWithWhatHappened(t *testing.T) {
+	const stopped = apply.ExitStopped
+	one, failure := plans.Summary{TopicsUpdate: 1}, errors.New("no")
+	conflict := merge.Notes{{Label: merge.Conflict, Own: true}}
+	blocked, unverified := []plans.Unmet{{State: plans.Blocked}}, []plans.Unmet{{State: plans.Unverified}}
+	for _, c := range []struct {
+		want      string
+		result    apply.Result
+		notes     merge.Notes
+		unapplied error
+	}{
+		{"applied and verified in 5m", apply.Result{Finished: true, Counts: one, Elapsed: 300}, nil, nil},
+		{"nothing to apply", apply.Result{Finished: true}, nil, nil},
+		{"not applied", apply.Result{Exit: apply.ExitRefused}, nil, failure},
+		{"not applied", apply.Result{Exit: stopped, Wrote: true, Failed: []apply.Left{{}}}, nil, nil},
+		{"not applied, 1 conflict", apply.Result{Exit: stopped, Finished: true, Remainder: blocked}, conflict, failure},
+		{"applied in part, 1 conflict", apply.Result{Exit: stopped, Finished: true, Remainder: blocked, Counts: one}, conflict, failure},
+		{"applied in part", apply.Result{Exit: stopped, Wrote: true, InFlight: []state.OngoingReassignment{{}}}, nil, nil},
+		{"applied, but not verified", apply.Result{Exit: stopped, Finished: true, Remainder: unverified, Counts: one}, nil, nil},
+		{"stopped before any change was confirmed", apply.Result{Exit: stopped, Wrote: true}, nil, nil},
+	} {
+		inOrder(t, reportOf(t, workflow.Applied{Result: c.result, Notes: c.notes, Unapplied: c.unapplied}), "\n### prod: "+c.want+"\n")
+	}
+}
+
+func TestAResultBeginsWithWhatIsLeftAndClaimsOnlyWhatIsDone(t *testing.T) {
+	r := apply.Result{
+		Exit: apply.ExitStopped, Reason: "timeout", CanCancel: true, Plan: sample(), Counts: plans.Summary{TopicsCreate: 1},
+		Unfinished: map[plans.Address][]plans.Kind{"topic.old": {plans.DeleteTopic}, "topic.orders": {plans.Reassign}},
+	}
+	got := reportOf(t, workflow.Applied{Result: r})
+	inOrder(t, got, "Stopped: timeout", ": `ballast cancel kafka`", "Changed `users`", "**deletes ", "- Created `audit`.")
+	checkShown(t, got, false, "`old`", "replication factor")
+}
+
+func TestNothingInAResultIsMarkup(t *testing.T) {
+	r := apply.Result{
+		Exit: apply.ExitStopped, Reason: forgery, Plan: hostilePlan(), Counts: plans.Summary{TopicsCreate: 1},
+		Failed: []apply.Left{{Topic: forgery, Why: forgery}}, Remainder: []plans.Unmet{{State: plans.Blocked, Reason: forgery}},
+	}
+	checkNoMarkup(t, reportOf(t, workflow.Applied{Result: r, Notes: merge.Notes{{Reason: forgery}}}))
+	checkNoMarkup(t, reportOf(t, workflow.Applied{Result: apply.Result{Exit: apply.ExitRefused}, Unapplied: errors.New(forgery)}))
+}
