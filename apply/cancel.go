@@ -64,6 +64,9 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 			Next:    "ballast needs Describe on the cluster for that. Without -all, it cancels only its own moves.",
 		}
 	}
+	if err := s.RecordRedirects(s.Recorded.SortedMoves()); err != nil {
+		return CancelResult{}, err
+	}
 	toCancel, unordered, others := movesToCancel(s, all)
 	res := CancelResult{Others: others}
 	if !all {
@@ -276,6 +279,7 @@ func endCancel(s *session.Session, temp *settings.Settings, res *CancelResult) e
 	if err := s.RecordLost(noLongerRunning); err != nil {
 		return err
 	}
+	moves.KeepRedirected(s, wanted)
 	if err := temp.ReleaseAll(wanted); err != nil {
 		return err
 	}

@@ -219,7 +219,7 @@ func TestANewPlanReplacesOnlyTheMovesWhoseResultItDrops(t *testing.T) {
 			d := desiredState(mb, pinnedTopic("orders", c.after))
 			d.Topics[0].IgnoreConfig = []string{state.MinISRConfig}
 			snap := temporary.WithoutHolds(l.Snapshot(), l.recorded().SortedSettings())
-			l.expectDone(planner.Make(d, snap, planner.Options{Ours: l.recorded().OwnsMove}))
+			l.expectDone(planner.Make(d, snap, planner.Options{MoveOwner: l.recorded().MoveOwner}))
 			l.expectConverged(d, "")
 			if got := l.submitCounts()["orders-0 to []"]; got != c.cancels || strings.Contains(l.eventLog(), "another tool") {
 				t.Errorf("%d cancels, want %d, and no word of another tool\n%s", got, c.cancels, l.eventLog())

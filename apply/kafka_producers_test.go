@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -11,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/config"
 	"ballast/state"
 	"ballast/test/realkafka"
@@ -58,6 +61,42 @@ func producersKeepWriting(t *testing.T, topic string, d *config.Desired, kill bo
 	r.expectRecords(topic, acknowledged)
 	r.await("the hold to be gone", inherits)
 	r.expectConverged(d, "")
+}
+
+// Somebody first slows a copy down, and then puts back the min ISR that ballast has lowered for it.
+func TestKafkaSomebodyStepsIn(t *testing.T) {
+	r := newRealLab(t)
+	if r.cluster.Options.Version < "3.7" {
+		t.Skip("before Kafka 3.7, a copy needs no lower min ISR")
+	}
+	const topic = "stepped-in"
+	r.createTopic(topic, 40*mb, list(6))
+	r.setConfig(state.TopicResource, topic, state.MinISRConfig, "2")
+	hasMinISR := func(s *state.Snapshot) bool { return s.Topic(topic).Config[state.MinISRConfig].Value == "2" }
+	r.await("the min ISR", hasMinISR)
+	r.client.AwaitAgreement(r.Context(), []string{topic})
+	d := desiredState(mb, pinnedTopic(topic, list(6, 1)))
+	d.Topics[0].Config[state.MinISRConfig] = "2"
+	r.onEvent = func(e event.Event) {
+		if e.Kind == event.Submitted {
+			r.setConfig(state.BrokerResource, "1", followerRate, "100000")
+		} else if strings.HasPrefix(e.Message, "Somebody lowered") {
+			r.setConfig(state.TopicResource, topic, state.MinISRConfig, "2")
+		}
+	}
+	if res := r.apply(r.plan(d)); res.Exit != apply.ExitStopped || !res.GaveUpCopies {
+		t.Fatalf("got %+v, want the copy to be given up\n%s", res, r.eventLog())
+	}
+	t.Log(r.eventLog())
+	r.await("their values, and no move", func(s *state.Snapshot) bool {
+		isCancelled := len(s.Topic(topic).Partitions[0].Replicas) == 1
+		return isCancelled && hasMinISR(s) && s.Broker(1).Config[followerRate].Value == "100000"
+	})
+	r.client.AwaitAgreement(r.Context(), []string{topic})
+	producer, err := realkafka.NewProducer(r.cluster.Bootstrap())
+	r.must(err)
+	defer producer.Close()
+	r.must(producer.Write(r.Context(), state.TopicPartition{Topic: topic}, []byte("accepted again")))
 }
 
 // writeNumbers writes numbered records to the partitions in turn. The returned function stops it

@@ -230,7 +230,7 @@ func (l *lab) planOf(d *config.Desired, snap *state.Snapshot) *plans.Plan {
 	}
 	recorded := l.recorded()
 	return planner.Make(d, snap, planner.Options{Tool: "test", Targets: l.targets,
-		Ours: recorded.OwnsMove, KnowsOwnMoves: true, InheritedCopies: recorded.InheritedCopies(snap)})
+		MoveOwner: recorded.MoveOwner, InheritedCopies: recorded.InheritedCopies(snap)})
 }
 
 // recorded returns the state that the next run would read from the journal.

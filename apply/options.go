@@ -38,6 +38,9 @@ type Options struct {
 	// Throttle replaces the plan's throttle, unless it is nil. It is in bytes per second, and 0 turns the
 	// throttle off.
 	Throttle *int64
+	// KeepCeilings says that no person has chosen Throttle for this run. Otherwise, Throttle also replaces the rates
+	// that somebody has lowered by hand.
+	KeepCeilings bool
 	// MaxDuration is the time after which the run stops. The run starts no move that would take longer. 0
 	// means no limit.
 	MaxDuration time.Duration
@@ -143,6 +146,8 @@ type Result struct {
 
 	// Outdated is true if a part has failed because the cluster is no longer as the plan assumes.
 	Outdated bool `json:"-"`
+	// GaveUpCopies is true if the run has given up copies because they make writes fail. No job starts them again.
+	GaveUpCopies bool `json:"-"`
 	// JournalLost is true if the run lost its journal or its lock. Another run may be active.
 	JournalLost bool `json:"-"`
 	// OnlyPostponed is true if the run has cleaned up, and only the parts in Deferred are left to do.

@@ -12,6 +12,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
+	"ballast/state"
 )
 
 // This file implements the commands pause and unpause. In package moves, pause.go holds back tasks, and
@@ -20,9 +21,12 @@ import (
 // PauseResult describes what Pause did.
 type PauseResult struct {
 	// Exit is ExitStopped if the pause is recorded, but copies could not be slowed. Reason then says why.
+	// It is also ExitStopped if Canceled has an entry.
 	Exit   Exit           `json:"exit"`
 	Reason string         `json:"reason,omitempty"`
 	Pause  *journal.Pause `json:"pause"`
+	// Canceled lists the moves that were the only reason why writes failed. Slowing them would prolong that outage.
+	Canceled []state.TopicPartition `json:"canceled,omitempty"`
 	moves.Slowdown
 }
 
@@ -43,15 +47,14 @@ func Pause(ctx context.Context, e Env, length time.Duration, reason string) (Pau
 	if err := s.Record(journal.Record{Kind: journal.KindPause, Pause: s.Pause}); err != nil {
 		return PauseResult{}, err
 	}
-	slowdown, err := slowCopies(s)
-	if err != nil {
-		return PauseResult{
-			Exit:   ExitStopped,
-			Pause:  s.Pause,
-			Reason: fmt.Sprintf("copies in progress may not be slowed: %v", err),
-		}, nil
+	res := PauseResult{Pause: s.Pause}
+	if err := res.slowCopies(s); err != nil {
+		res.Reason = fmt.Sprintf("copies in progress may not be slowed: %v", err)
 	}
-	return PauseResult{Pause: s.Pause, Slowdown: slowdown}, nil
+	if res.Reason != "" || len(res.Canceled) > 0 {
+		res.Exit = ExitStopped
+	}
+	return res, nil
 }
 
 // choosePause returns the pause to record. If another pause is in effect, choosePause warns of it, and returns the
@@ -71,16 +74,28 @@ func choosePause(s *session.Session, length time.Duration, reason string) *journ
 	return wanted
 }
 
-// slowCopies reads the cluster, and lowers the throttles of ballast's copies in progress.
-func slowCopies(s *session.Session) (moves.Slowdown, error) {
+// slowCopies reads the cluster, and lowers the throttles of ballast's copies in progress. It cancels those that make
+// writes fail.
+func (res *PauseResult) slowCopies(s *session.Session) error {
 	snap, err := s.Cluster.Snapshot(s.ReadCtx)
 	if err != nil {
-		return moves.Slowdown{}, err
+		return err
 	}
 	s.SetView(snap)
+	before := s.View
+	if res.Canceled, err = moves.CancelUnwritable(s); err != nil {
+		return err
+	}
+	if s.View != before { // A cancel leaves a view without configs.
+		if snap, err = s.Cluster.Snapshot(s.ReadCtx); err != nil {
+			return err
+		}
+		s.SetView(snap)
+	}
 	// Throttles are written through the parts of a run. A pause has no steps to apply, so its plan is empty.
 	runParts := newParts(s, Options{Plan: &plans.Plan{}})
-	return moves.Slow(s, runParts.job, runParts.settings)
+	res.Slowdown, err = moves.Slow(s, runParts.job, runParts.settings)
+	return err
 }
 
 // UnpauseResult describes what Unpause did, and what waits for the next run.

@@ -299,7 +299,8 @@ func (p preflight) warnOfLeftovers() {
 	refillThrottles := temporary.RefillThrottles(live) // A refilling broker still needs these throttles.
 	throttles := lists.Filter(temporary.Throttles(live), func(key temporary.Key) bool {
 		_, isForRefill := refillThrottles[key]
-		isInJournal := p.session.Recorded.Setting(key) != nil
+		_, isCeiling := p.session.Recorded.Ceilings[key]
+		isInJournal := isCeiling || p.session.Recorded.Setting(key) != nil
 		return !isForRefill && !isInJournal
 	})
 	if len(throttles) == 0 || p.job.Plan.Hosted() { // A hosted cluster can set throttles for its own moves.

@@ -14,6 +14,7 @@ import (
 	"ballast/apply/internal/settings"
 	"ballast/apply/internal/step"
 	"ballast/apply/journal"
+	"ballast/apply/temporary"
 	"ballast/apply/throttle"
 	"ballast/config/diag"
 	"ballast/internal/lists"
@@ -45,6 +46,11 @@ func finishRun(l *loop, o Options, stop error) Result {
 
 	stoppedEarly := stop != nil
 	res := collectResult(l, stoppedEarly)
+	for _, q := range l.queues {
+		if guard, ok := q.kind.(step.Guard); ok && guard.Failure() != nil {
+			stop, res.Outdated, res.GaveUpCopies = cmp.Or(stop, guard.Failure()), true, true
+		}
+	}
 	allStepsDone := res.reason(stop) == ""
 	if allStepsDone {
 		stop = res.endPlan(l, o)
@@ -97,6 +103,7 @@ func collectResult(l *loop, stoppedEarly bool) Result {
 	res.listUnfinished(l, stoppedEarly)
 	res.notePause(l.session)
 	res.Throttles, res.HeldMinISR = l.settings.Remaining()
+	res.omitRedirected(l.session)
 	if !stoppedEarly && l.onlyUnrelatedRemain() {
 		unrelated := phrase.Count(len(lists.Filter(l.tasks, isUnfinished)), "move")
 		l.session.Advise(unrelated+" of an earlier run still in progress, with temporary settings",
@@ -104,6 +111,20 @@ func collectResult(l *loop, stoppedEarly bool) Result {
 		res.omitUnrelatedMoves()
 	}
 	return res
+}
+
+// omitRedirected reports the throttles that stay for moves that somebody has redirected. It leaves them out of the
+// result, because they are no unfinished work of the plan.
+func (res *Result) omitRedirected(s *session.Session) {
+	kept := temporary.Wanted{}
+	if copying := moves.KeepRedirected(s, kept); len(copying) > 0 {
+		s.Warn("Somebody has redirected %s. ballast's copies continue, and keep their throttle. "+
+			"The first apply after they end removes it", phrase.List("%s", copying))
+	}
+	res.Throttles = slices.DeleteFunc(res.Throttles, func(t event.ThrottleChange) bool {
+		_, isKept := kept[temporary.Key{Type: t.Resource.Type, Of: t.Resource.Name, Name: t.Name}]
+		return isKept
+	})
 }
 
 // omitUnrelatedMoves clears the fields about moves in progress. Call it if all such moves are outside of the run's

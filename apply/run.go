@@ -15,6 +15,7 @@ import (
 	"ballast/apply/internal/step"
 	"ballast/apply/journal"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -79,7 +80,11 @@ func prepare(s *session.Session, o Options) (*loop, error) {
 	if err := checks.check(); err != nil {
 		return nil, err
 	}
+	ceilings := runParts.settings.FindCeilings()
 	if err := recordStart(s, runParts.job, o); err != nil {
+		return nil, err
+	}
+	if err := runParts.settings.AdoptCeilings(ceilings, o.Throttle != nil && !o.KeepCeilings); err != nil {
 		return nil, err
 	}
 	return newLoop(runParts, kinds, s.Recorded.Outcomes), nil
@@ -152,7 +157,7 @@ func reuseSlowerThrottle(s *session.Session, o *Options, earlierFlag *int64) {
 	}
 	wasSlower := earlier > 0 && (configured == unlimited || earlier < configured)
 	if wasSlower {
-		o.Throttle = earlierFlag
+		o.Throttle, o.KeepCeilings = earlierFlag, true
 		return
 	}
 	s.Warn("This run uses the configured throttle, %s. "+
@@ -182,13 +187,19 @@ func recordStart(s *session.Session, job *step.Job, o Options) error {
 	if err != nil {
 		return err
 	}
-	return s.Begin(&journal.Begin{
+	err = s.Begin(&journal.Begin{
 		Plan:      plan,
 		Outline:   journal.OutlineOf(job.Plan),
 		Throttle:  o.Throttle,
 		Baseline:  health.Baseline(job.Initial),
 		Suspended: suspended,
 	})
+	// The new plan shows its holds, so somebody has asked for them again.
+	gaveUp := lists.Filter(s.Recorded.GaveUp, func(topic string) bool { return job.MinISRHolds[topic] == nil })
+	if err != nil || len(gaveUp) == len(s.Recorded.GaveUp) {
+		return err
+	}
+	return s.Record(journal.Record{Kind: journal.KindGaveUp, GaveUp: gaveUp})
 }
 
 func startMessage(plan *plans.Plan, h *health.Health) string {

@@ -148,7 +148,7 @@ func TestSomebodyChangesAThrottle(t *testing.T) {
 	p := l.plan(d)
 	l.onEvent = func(e event.Event) {
 		if copying(e) {
-			l.must(l.ForeignConfig(rate, followerRate, ptr("99999")))
+			l.must(l.ForeignConfig(rate, followerRate, ptr("9999999")))
 		}
 	}
 	res := l.expectStopped(p)
@@ -157,7 +157,7 @@ func TestSomebodyChangesAThrottle(t *testing.T) {
 			"somebody has changed "+followerRate+" of broker 5 twice", res, l.eventLog())
 	}
 	// The value belongs to the other tool, so it must stay.
-	if !strings.Contains(l.throttles(), "broker 5 "+followerRate+"=99999 (broker)") {
+	if !strings.Contains(l.throttles(), "broker 5 "+followerRate+"=9999999 (broker)") {
 		t.Errorf("left: %s", l.throttles())
 	}
 }

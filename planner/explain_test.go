@@ -31,8 +31,8 @@ func TestAnExplanationFollowsThePlanThatRevertsADrain(t *testing.T) {
 	moving.Adding, moving.Removing, moving.ISR = on(3), on(2), on(1, 2)
 	d := declareBroker(desired(declaredTopic("t", 1, 2)), config.Broker{ID: 2, Undrain: true})
 	o := planner.Options{
-		Scope: plans.OnlyKeys([]plans.Key{plans.BrokerKey(2, plans.FieldDrain, "")}),
-		Ours:  func(state.TopicPartition, []state.BrokerID) bool { return true },
+		Scope:     plans.OnlyKeys([]plans.Key{plans.BrokerKey(2, plans.FieldDrain, "")}),
+		MoveOwner: func(state.TopicPartition, []state.BrokerID) plans.Owner { return plans.Ballast },
 	}
 	want := change(t, planner.Make(d, s, o), "t").Assignments[0].After
 	e, err := planner.Explain(d, s, o, "t", 0)

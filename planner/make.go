@@ -94,8 +94,7 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 	requestedScope, unknownTargets := ScopeOf(d, s, o)
 	p.Scope = postponed.narrow(requestedScope, d, s) // The stages do not plan what is outside of this scope.
 	c, topics := newScopedModel(d, s, p.Scope)
-	c.ours, c.inheritedCopies = o.Ours, o.InheritedCopies
-	c.knowsOwnMoves = o.KnowsOwnMoves
+	c.moveOwner, c.inheritedCopies = o.MoveOwner, o.InheritedCopies
 	findOverflow(c, topics)
 	a := attempt{plan: p, cluster: c, topics: topics, postponed: postponed}
 	if !checkCluster(c, r) || !checkSites(c, topics, r) {
@@ -270,14 +269,12 @@ type Options struct {
 	// ConfigDiagnostics are the errors and warnings from loading the configuration and the snapshot. They come
 	// first in the plan's diagnostics.
 	ConfigDiagnostics []diag.Diagnostic
-	// Ours reports whether ballast started the move of a partition to these brokers. If it is nil, ballast started none.
-	Ours func(tp state.TopicPartition, target []state.BrokerID) bool
-	// KnowsOwnMoves is true if the configured journal was read. If not, Ours can be false for ballast's own moves, too.
-	KnowsOwnMoves bool
+	// MoveOwner returns who has started the move of a partition to these brokers. If it is nil, that is unknown.
+	MoveOwner func(tp state.TopicPartition, target []state.BrokerID) plans.Owner
 	// InheritedCopies has the new replicas that ballast's running moves got from earlier moves. A move without any has
 	// no entry. See plans.RunningMove.Inherited.
 	InheritedCopies map[state.TopicPartition][]state.BrokerID
-	// OursInLogDir is like Ours for a move between log dirs.
+	// OursInLogDir reports whether ballast has started a move between log dirs. It can be nil.
 	OursInLogDir func(state.AlterLogDir) bool
 	// Refused has an entry for each topic whose change the brokers refused in a validate-only request. The error gives
 	// their reason and what to do.

@@ -134,8 +134,8 @@ func TestPlansThatTakeOverMovesPassTheSafetyCheckAndCanBeSaved(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d, s := drawEverything(t)
 		p := planner.Make(d, s, planner.Options{
-			Ours:    func(state.TopicPartition, []state.BrokerID) bool { return true },
-			Targets: rapid.SampledFrom([][]string{nil, {"broker.*"}}).Draw(t, "targets"),
+			MoveOwner: func(state.TopicPartition, []state.BrokerID) plans.Owner { return plans.Ballast },
+			Targets:   rapid.SampledFrom([][]string{nil, {"broker.*"}}).Draw(t, "targets"),
 		})
 		expectVerified(t, p)
 		if _, err := plans.Decode(strings.NewReader(encoded(t, p)), "the plan"); err != nil {

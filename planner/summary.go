@@ -115,7 +115,7 @@ func movesInFlight(c *clusterModel, topics []*topicModel) []plans.InFlight {
 				Removing:  p.Removing,
 				Ours:      c.ownsMove(t, p),
 			}
-			move.StarterUnknown = !move.Ours && !c.knowsOwnMoves
+			move.StarterUnknown = c.ownerOf(t, p) == plans.UnknownOwner
 			move.Cause = causeInFlight(c, t, p, move.Ours)
 			move.Wanted = move.Cause != ""
 			out = append(out, move)

@@ -17,7 +17,15 @@ import (
 
 // ownsMove reports whether a partition has a running reassignment that ballast started.
 func (c *clusterModel) ownsMove(t *topicModel, p *state.Partition) bool {
-	return p.InFlight() && c.ours != nil && c.ours(state.TopicPartition{Topic: t.name, Partition: p.ID}, p.Target())
+	return p.InFlight() && c.ownerOf(t, p) == plans.Ballast
+}
+
+// ownerOf returns who has started the running move of a partition.
+func (c *clusterModel) ownerOf(t *topicModel, p *state.Partition) plans.Owner {
+	if c.moveOwner == nil {
+		return plans.UnknownOwner
+	}
+	return c.moveOwner(state.TopicPartition{Topic: t.name, Partition: p.ID}, p.Target())
 }
 
 // demotionList returns the replica list that a demotion submits for a partition (plans.Assignment.Interim).

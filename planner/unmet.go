@@ -328,7 +328,7 @@ func judgeRunningMove(c *clusterModel, t *topicModel, p *state.Partition) hindra
 		return hindrance{} // The move serves the drain, so apply waits for it, whoever started it. See causeInFlight.
 	case c.ownsMove(t, p):
 		return hindrance{}
-	case c.knowsOwnMoves:
+	case c.ownerOf(t, p) == plans.AnotherTool:
 		return hindrance{plans.Waiting, "another tool still moves them"}
 	}
 	// The journal was not read, so it is unknown who started the move.

@@ -279,6 +279,7 @@ func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, erro
 			o.Foresee = r.rehearsal.box.UntilNextEvent
 		}
 	}
+	o.KeepCeilings = r.ws.Options.Throttle == nil
 	if r.ws.Options.Throttle != nil {
 		o.Throttle = &r.ws.Options.Throttle.BytesPerSecond
 	}

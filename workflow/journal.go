@@ -38,7 +38,7 @@ func (ws *workspace) openJournal(ctx context.Context, p *plans.Plan) error {
 		}
 		// A local file that stands in for the journal's topic lacks the moves that earlier runs have recorded there.
 		standsInForTopic := declared.Backend == config.KafkaJournal
-		ws.Journal.KnowsOwnMoves = !standsInForTopic
+		ws.Journal.IsStandIn = standsInForTopic
 		return nil
 	case declared.Backend == config.KafkaJournal:
 		return ws.openTopicJournal(ctx, p)

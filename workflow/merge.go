@@ -455,7 +455,7 @@ func whatLaterJobsDo(own merge.Notes, result apply.Result) (lines []string) {
 	if len(own.With(merge.Pending)) > 0 {
 		lines = append(lines, "Each later job retries the pending changes.")
 	}
-	if result.StoppedBy == "cancel" {
+	if result.StoppedBy == "cancel" || result.GaveUpCopies {
 		lines = append(lines,
 			"No later job starts the cancelled copies again. `ballast drift` shows the command that restarts them.")
 	}
@@ -470,7 +470,7 @@ func unappliedRemedies(own merge.Notes, result apply.Result) (remedies []diag.Re
 			Command: phrase.ApplyCommand.With("-target", own[i].Target),
 		})
 	}
-	if len(own.With(merge.Pending)) > 0 || !result.Finished {
+	if len(own.With(merge.Pending)) > 0 || (!result.Finished && !result.GaveUpCopies) {
 		remedies = append(remedies, diag.Remedy{
 			Purpose: "The next run continues with the pending changes",
 			Command: phrase.ApplyChangedCommand,

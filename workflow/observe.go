@@ -163,7 +163,6 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 		}
 		seen.facts = ws.newFactReader(t, snap)
 	}
-	seen.options.KnowsOwnMoves = journalErr == nil && ws.Journal.KnowsOwnMoves
 	seen.noteOwnMoves(snap, recorded)
 	// A hold is a min ISR that an apply has temporarily lowered. Plan from the original value. Otherwise the plan would
 	// see the low value as drift, and raise it too early.
@@ -185,7 +184,7 @@ func (seen *observation) noteUnreadJournal(snap *state.Snapshot, err error) {
 
 // noteOwnMoves tells the planner which of the moves in snap ballast has started, according to the journal.
 func (seen *observation) noteOwnMoves(snap *state.Snapshot, recorded *journal.State) {
-	seen.options.Ours = recorded.OwnsMove
+	seen.options.MoveOwner = recorded.MoveOwner
 	seen.options.InheritedCopies = recorded.InheritedCopies(snap)
 	seen.options.OursInLogDir = recorded.HasLogDirMove
 }

@@ -178,8 +178,8 @@ func TestALocalJournalInPlaceOfTheTopicCannotTellWhoHasStartedAMove(t *testing.T
 		report, err := status.Read(t.Context(), cluster.PrepareStatusRead(), nil)
 		cluster.Close()
 		must(t, err)
-		if report.KnowsOwnMoves == isUnknown {
-			t.Errorf("with a %s journal, status has KnowsOwnMoves = %t", backend, report.KnowsOwnMoves)
+		if (report.OwnerOfOthers == plans.UnknownOwner) != isUnknown {
+			t.Errorf("with a %s journal, status has OwnerOfOthers = %s", backend, report.OwnerOfOthers)
 		}
 	}
 }

@@ -121,8 +121,7 @@ func (ws *workspace) assessOpenChanges(
 	}
 	// These options tell the planner which of the running moves are ballast's own.
 	open, err := m.Assess(planner.Options{
-		Ours:            seen.options.Ours,
-		KnowsOwnMoves:   seen.options.KnowsOwnMoves,
+		MoveOwner:       seen.options.MoveOwner,
 		OursInLogDir:    seen.options.OursInLogDir,
 		InheritedCopies: seen.options.InheritedCopies,
 	})

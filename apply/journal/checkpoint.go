@@ -24,6 +24,9 @@ type Checkpoint struct {
 	Placements  []Placement               `json:"placements,omitempty"`
 	LogDirMoves []plans.LogDirMove        `json:"log_dir_moves,omitempty"`
 	Settings    []temporary.Setting       `json:"settings,omitempty"`
+	Ceilings    []temporary.Setting       `json:"ceilings,omitempty"`
+	Redirects   []Redirect                `json:"redirects,omitempty"`
+	GaveUp      []string                  `json:"gave_up,omitempty"`
 	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`
 	Lifted      map[state.BrokerID]string `json:"lifted,omitempty"`
 	Cursors     map[string]Cursor         `json:"cursors,omitempty"`
@@ -73,6 +76,9 @@ func (s *State) checkpoint(cluster string) Record {
 		Placements:  s.sortedPlacements(),
 		LogDirMoves: s.SortedLogDirMoves(),
 		Settings:    s.SortedSettings(),
+		Ceilings:    sortedSettings(s.Ceilings),
+		Redirects:   s.SortedRedirects(),
+		GaveUp:      s.GaveUp,
 		Cordons:     s.Cordons,
 		Lifted:      s.Lifted,
 		Cursors:     s.cursors,
@@ -145,7 +151,12 @@ func (s *State) restore(c *Checkpoint) {
 	for _, setting := range c.Settings {
 		s.Settings[setting.Key] = setting
 	}
+	for _, setting := range c.Ceilings {
+		s.Ceilings[setting.Key] = setting
+	}
+	s.addRedirects(c.Redirects)
 	maps.Copy(s.Cordons, c.Cordons)
+	s.GaveUp = c.GaveUp
 	s.Lifted = c.Lifted
 	maps.Copy(s.cursors, c.Cursors)
 	s.history.runs = slices.Clone(c.History)

@@ -70,7 +70,7 @@ const (
 	CausePending Cause = ""
 	// CauseConflict means that the write would undo a change by hand, or do more than was reviewed.
 	CauseConflict Cause = "conflict"
-	// CauseCancelled means that `ballast cancel` has stopped the change's copies.
+	// CauseCancelled means that `ballast cancel` has stopped the change's copies, or a run because they made writes fail.
 	CauseCancelled Cause = "cancelled"
 	// CauseSkipped marks a removal of access that was missed because no job ran for some commits. For example, one
 	// commit declares an ACL that the cluster already has, and the next commit removes that ACL. A job that covers both
@@ -141,6 +141,15 @@ type OpenChange struct {
 
 // IsPending reports whether the next job tries the change again.
 func (k OpenChange) IsPending() bool { return k.Cause == CausePending }
+
+// Held returns the record of a change that no job tries again. The record has no expected values, so the
+// change cannot overwrite anything.
+func (k OpenChange) Held(cause Cause, reason string) OpenChange {
+	return OpenChange{
+		Key: k.Key, Cause: cause, Reason: reason,
+		Since: k.Since, SinceDir: k.SinceDir, SinceTree: k.SinceTree, Opened: k.Opened, TopicID: k.TopicID,
+	}
+}
 
 // Sent is a request whose effect no run has seen: it got no answer, the brokers have not shown it yet, or it started a
 // move that has not ended. At is when it was sent.

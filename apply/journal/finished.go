@@ -44,7 +44,9 @@ func (s *State) noteFinished(r Record) {
 		answered := s.Last.Write // s.Last is the record before r, and an answer directly follows its write.
 		f.Moves = s.movesRetargetedBy(answered)
 	case r.Kind == KindWrite && r.Write.Op == OpSet:
-		f.Settings = s.valuesDroppedBy(r.Write)
+		f.Settings = s.valuesDroppedBy(r.Write.Settings)
+	case r.Kind == KindObserved:
+		f.Settings = s.valuesDroppedBy(r.Observed)
 	case r.Kind == KindReleased:
 		for _, key := range r.Released {
 			if setting := s.Setting(key); setting != nil {
@@ -82,11 +84,11 @@ func (s *State) movesRetargetedBy(w *Write) (earlier []plans.Move) {
 	return earlier
 }
 
-// valuesDroppedBy returns the values that stop counting as ballast's because of a write. The field Ours of a setting
-// lists the values that count. For example, if the write changes Ours from [10 20] to [20 30], the result has the
+// valuesDroppedBy returns the values that stop counting as ballast's with newer records. The field Ours of a setting
+// lists the values that count. For example, if Ours changes from [10 20] to [20 30], the result has the
 // earlier setting with Ours reduced to [10].
-func (s *State) valuesDroppedBy(w *Write) (dropped []temporary.Setting) {
-	for _, next := range w.Settings {
+func (s *State) valuesDroppedBy(newer []temporary.Setting) (dropped []temporary.Setting) {
+	for _, next := range newer {
 		earlier := s.Settings[next.Key]
 		isDropped := func(value string) bool { return !next.IsOurs(&value) }
 		if droppedValues := lists.Filter(earlier.Ours, isDropped); len(droppedValues) > 0 {

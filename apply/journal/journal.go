@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"time"
 
 	"ballast/apply/temporary"
@@ -54,12 +55,9 @@ type Log interface {
 // Journal reads and writes the records of a Log, and maintains the State that they add up to. It is not
 // safe for concurrent use.
 type Journal struct {
-	// KnowsOwnMoves is true if this journal has all of ballast's moves and throttles. Messages can then say that
-	// another tool has started any other move. The field affects only messages.
-	//
-	// Open sets it to true. The caller must set it to false if a local file stands in for the configured journal topic,
-	// as during an outage.
-	KnowsOwnMoves bool
+	// IsStandIn says that a local file stands in for the configured journal topic, as during an outage. The journal can
+	// then lack some of ballast's moves and throttles. Set it before the first Read.
+	IsStandIn bool
 
 	log     Log
 	cluster string
@@ -99,7 +97,7 @@ func (f *fingerprint) add(text []byte) {
 
 // Open returns the journal of a cluster that is stored in log. It neither reads nor writes.
 func Open(log Log, clusterID string) *Journal {
-	return &Journal{KnowsOwnMoves: true, log: log, cluster: clusterID, state: Empty()}
+	return &Journal{log: log, cluster: clusterID, state: Empty()}
 }
 
 // Name returns the journal's path or topic, for messages.
@@ -191,6 +189,7 @@ func (j *Journal) Read(ctx context.Context) (*State, error) {
 		j.version = version
 		j.records = records
 	}
+	j.state.HasAllRuns = !j.IsStandIn
 	j.capRestoredMinISRs(ctx, j.state.Settings)
 	j.isUpToDate = true
 	return j.state, nil
@@ -282,9 +281,9 @@ func (j *Journal) checkPosition(r Record, seq int64) error {
 // checkSettings returns an error if a record has a temporary setting that ballast would never make.
 // Otherwise a forged journal could make a restore change any config.
 func checkSettings(r Record) error {
-	var settings []temporary.Setting
+	settings := slices.Clone(r.Observed)
 	if r.Checkpoint != nil {
-		settings = append(settings, r.Checkpoint.Settings...)
+		settings = slices.Concat(settings, r.Checkpoint.Settings, r.Checkpoint.Ceilings)
 		if p := r.Checkpoint.Progress; p != nil {
 			for _, f := range p.Finished {
 				settings = append(settings, f.Settings...)

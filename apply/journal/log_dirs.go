@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"ballast/planner/plans"
-	"ballast/state"
 )
 
 // addLogDirs updates s.LogDirMoves and s.Cordons with a record. A move between log dirs is added before its request is
@@ -36,13 +35,6 @@ func (s *State) forgetLogDirMoves(r Record) {
 			delete(s.Outcomes, Request{Op: Op(plans.MoveLogDir), Item: LogDirItem(&move)})
 		}
 	}
-}
-
-// HasLogDirMove reports whether ballast has sent a request to move a replica to another log
-// dir, and that move is not known to have ended.
-func (s *State) HasLogDirMove(request state.AlterLogDir) bool {
-	_, ok := s.LogDirMoves[request]
-	return ok
 }
 
 // SortedLogDirMoves returns LogDirMoves, sorted by broker and partition.

@@ -24,6 +24,9 @@ const (
 	KindEnded      Kind = "ended"      // Moves or other requests are over, and have completed tasks of the plan.
 	KindLost       Kind = "lost"       // Moves of ballast are over, but have completed no task of the plan.
 	KindReleased   Kind = "released"   // Temporary settings were restored, or somebody else has changed them.
+	KindObserved   Kind = "observed"   // Brokers have shown something that changes the records of temporary settings.
+	KindRedirected Kind = "redirected" // Somebody has given moves of ballast other targets, and their copies continue.
+	KindGaveUp     Kind = "gave_up"    // The record has a new list of the topics whose copies a run has given up.
 	KindCordons    Kind = "cordons"    // A drain is about to add log dirs to an existing cordoned.log.dirs.
 	KindLifted     Kind = "lifted"     // The record has a new list of the cordons that ballast must put back.
 	KindCursor     Kind = "cursor"     // A Cursor has changed, for example its last applied commit.
@@ -43,11 +46,14 @@ type Record struct {
 	Holder *Holder `json:"holder,omitempty"`
 
 	// Each field of this group is set in records of the kind with the same name.
-	Checkpoint *Checkpoint     `json:"checkpoint,omitempty"`
-	Begin      *Begin          `json:"begin,omitempty"`
-	Write      *Write          `json:"write,omitempty"`
-	Answer     *Answer         `json:"answer,omitempty"`
-	Released   []temporary.Key `json:"released,omitempty"`
+	Checkpoint *Checkpoint         `json:"checkpoint,omitempty"`
+	Begin      *Begin              `json:"begin,omitempty"`
+	Write      *Write              `json:"write,omitempty"`
+	Answer     *Answer             `json:"answer,omitempty"`
+	Released   []temporary.Key     `json:"released,omitempty"`
+	Observed   []temporary.Setting `json:"observed,omitempty"`
+	Redirected []Redirect          `json:"redirected,omitempty"`
+	GaveUp     []string            `json:"gave_up,omitempty"`
 	// Cordons has the value of each broker's cordoned.log.dirs before a drain adds log dirs to that config.
 	Cordons map[state.BrokerID]string `json:"cordons,omitempty"`
 	// Lifted has the value of cordoned.log.dirs to put back on each broker. A demotion lifts a cordon for a while,

@@ -27,22 +27,6 @@ type Retarget struct {
 	Earlier []state.BrokerID `json:"earlier,omitempty"`
 }
 
-// OwnsMove reports whether a partition's move to the given target is one that ballast has started. It is false if
-// another tool has since redirected the partition to other replicas. The order of the replicas does not matter, since
-// a demotion changes the order during the move.
-func (s *State) OwnsMove(tp state.TopicPartition, target []state.BrokerID) bool {
-	latest, isRecorded := s.Moves[tp]
-	if !isRecorded {
-		return false
-	}
-	hasTarget := func(m plans.Move) bool { return state.SameSet(m.After, target) }
-	if hasTarget(latest) || s.isTargetBeforeUnansweredRetarget(tp, target) {
-		return true
-	}
-	// The caller may have read the cluster while a move was running that has finished since. See Journal.ReadAsOf.
-	return slices.ContainsFunc(s.finishedMoves[tp], hasTarget)
-}
-
 // isTargetBeforeUnansweredRetarget reports whether ballast has asked Kafka to replace the given target, and has no
 // answer. The partition may then still be moving to that target.
 func (s *State) isTargetBeforeUnansweredRetarget(tp state.TopicPartition, target []state.BrokerID) bool {

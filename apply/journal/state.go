@@ -16,6 +16,9 @@ import (
 // State is what a journal's records add up to. A run updates its State with every record that it writes,
 // so it always knows exactly what the next run would read.
 type State struct {
+	// HasAllRuns is true if the configured journal was read. It is false if that has failed, or for Journal.IsStandIn.
+	HasAllRuns bool
+
 	// The first group of fields outlasts a plan.
 
 	// Moves and LogDirMoves hold the moves that ballast has started, and that may still be in progress.
@@ -23,10 +26,17 @@ type State struct {
 	LogDirMoves map[state.AlterLogDir]plans.LogDirMove
 	// Retargets has an entry for each of Moves that was submitted during an earlier move.
 	Retargets map[state.TopicPartition]Retarget
+	// Redirects holds the copies that ballast has started, and that continue in somebody else's move. An entry lasts
+	// until its topic's list of throttled followers is restored.
+	Redirects map[state.TopicPartition]Redirect
 	// Placements holds the replicas that ballast has recently given to partitions. An entry lasts for state.LagTimeout.
 	Placements map[state.TopicPartition]Placement
 	// Settings holds the temporary settings that ballast must restore.
 	Settings map[temporary.Key]temporary.Setting
+	// Ceilings holds the rates that have left Settings with a ceiling. It applies again to their broker's next copy.
+	Ceilings map[temporary.Key]temporary.Setting
+	// GaveUp lists the topics whose copies have made writes fail. Only a new plan can lower their min ISR again.
+	GaveUp []string
 	// Cordons holds each broker's cordoned.log.dirs as it was before a drain last added log dirs to that config.
 	Cordons map[state.BrokerID]string
 	// Lifted holds the cordoned.log.dirs to restore, for each broker whose cordon a demotion may have lifted.
@@ -111,6 +121,8 @@ func Empty() *State {
 		Retargets:   map[state.TopicPartition]Retarget{},
 		Placements:  map[state.TopicPartition]Placement{},
 		Settings:    map[temporary.Key]temporary.Setting{},
+		Redirects:   map[state.TopicPartition]Redirect{},
+		Ceilings:    map[temporary.Key]temporary.Setting{},
 		Cordons:     map[state.BrokerID]string{},
 		cursors:     map[string]Cursor{},
 
@@ -239,8 +251,17 @@ func (s *State) add(r Record) {
 		}
 	case KindReleased:
 		for _, key := range r.Released {
-			delete(s.Settings, key)
+			s.release(key)
 		}
+	case KindObserved:
+		for _, setting := range r.Observed {
+			s.Settings[setting.Key] = setting
+			delete(s.Ceilings, setting.Key)
+		}
+	case KindGaveUp:
+		s.GaveUp = r.GaveUp
+	case KindRedirected:
+		s.addRedirects(r.Redirected)
 	case KindLifted:
 		s.Lifted = r.Lifted
 	case KindPace:
@@ -262,6 +283,20 @@ func (s *State) add(r Record) {
 	s.Last = r // This comes last, because the steps above read the previous record.
 }
 
+// release forgets a temporary setting, but keeps its ceiling. If only the ceiling was left, it forgets that.
+func (s *State) release(key temporary.Key) {
+	setting := s.Settings[key]
+	delete(s.Settings, key)
+	delete(s.Ceilings, key)
+	if _, hasCeiling := setting.Ceiling(); hasCeiling {
+		setting.Ours, setting.Restored = []string{*setting.Prior}, false
+		s.Ceilings[key] = setting
+	}
+	if key.Name == state.FollowerList {
+		maps.DeleteFunc(s.Redirects, func(tp state.TopicPartition, _ Redirect) bool { return tp.Topic == key.Of })
+	}
+}
+
 func (s *State) addWrite(w *Write) {
 	for _, item := range w.Items {
 		s.Outcomes[Request{w.Op, item}] = Unanswered
@@ -271,6 +306,7 @@ func (s *State) addWrite(w *Write) {
 		case opReassign: // The new move replaces what is known about the partition's previous move.
 			s.Moves[move.Key()] = move
 			delete(s.Retargets, move.Key())
+			delete(s.Redirects, move.Key())
 			delete(s.Ended, move.Key())
 			delete(s.Cancels, move.Key())
 		case Op(plans.Demote):
@@ -286,6 +322,13 @@ func (s *State) addWrite(w *Write) {
 		for _, setting := range w.Settings {
 			s.isNewSetting[setting.Key] = s.Setting(setting.Key) == nil
 			s.Settings[setting.Key] = setting
+			delete(s.Ceilings, setting.Key)
+		}
+	}
+	for _, written := range w.Settings {
+		if setting, exists := s.Settings[written.Key]; exists && w.Op == OpRestore {
+			setting.ShownBy = nil // From now on, ballast itself can be the reason why brokers show the prior value.
+			s.Settings[written.Key] = setting
 		}
 	}
 }
@@ -326,7 +369,7 @@ func (s *State) addAnswer(w *Write, a *Answer) {
 		neverSet := w.Op == OpSet && a.outcomeOf(i) == Refused && s.isNewSetting[written.Key]
 		switch {
 		case neverSet:
-			delete(s.Settings, written.Key)
+			s.release(written.Key)
 		case w.Op == OpRestore && a.outcomeOf(i) == Accepted:
 			s.markRestored(written.Key)
 		}
@@ -356,6 +399,8 @@ func sortedMoves(moves map[state.TopicPartition]plans.Move) []plans.Move {
 }
 
 // SortedSettings returns Settings in a fixed order, with the settings of brokers before those of topics.
-func (s *State) SortedSettings() []temporary.Setting {
-	return slices.SortedFunc(maps.Values(s.Settings), func(a, b temporary.Setting) int { return a.Key.Compare(b.Key) })
+func (s *State) SortedSettings() []temporary.Setting { return sortedSettings(s.Settings) }
+
+func sortedSettings(settings map[temporary.Key]temporary.Setting) []temporary.Setting {
+	return slices.SortedFunc(maps.Values(settings), func(a, b temporary.Setting) int { return a.Key.Compare(b.Key) })
 }

@@ -14,29 +14,31 @@ import (
 //
 // The zero value is ready to use.
 type History struct {
-	written map[writtenValue]bool
+	// written has only a hash of each value, because a list can be 32 kB long.
+	written map[Key]map[uint64]bool
 }
 
-type writtenValue struct {
-	Key
-	hash uint64 // Only a hash is kept, because a list can be 32 kB long.
-}
-
-func hashedValue(key Key, value string) writtenValue {
+func hashOf(value string) uint64 {
 	hash := fnv.New64a()
 	hash.Write([]byte(value))
-	return writtenValue{key, hash.Sum64()}
+	return hash.Sum64()
 }
 
 // Add remembers the last value in record.Ours, unless it ends in the suffix. That list must not be empty.
 func (h *History) Add(record Setting) {
 	if h.written == nil {
-		h.written = map[writtenValue]bool{}
+		h.written = map[Key]map[uint64]bool{}
+	}
+	if h.written[record.Key] == nil {
+		h.written[record.Key] = map[uint64]bool{}
 	}
 	if value := *record.Latest(); !record.hasSuffix(value) {
-		h.written[hashedValue(record.Key, value)] = true
+		h.written[record.Key][hashOf(value)] = true
 	}
 }
+
+// Forget drops the values of a config. Call it once no broker can show them late.
+func (h *History) Forget(key Key) { delete(h.written, key) }
 
 // WithShown returns a record that recognizes the value that a lagging broker shows, if this run has written that value.
 // For example, the run has written A to E, record.Ours lists only B to E, and a broker still shows A. WithShown
@@ -47,7 +49,7 @@ func (h *History) WithShown(record *Setting, shown *string) *Setting {
 	if record == nil || shown == nil {
 		return record
 	}
-	isOnlyInHistory := !slices.Contains(record.Ours, *shown) && h.written[hashedValue(record.Key, *shown)]
+	isOnlyInHistory := !slices.Contains(record.Ours, *shown) && h.written[record.Key][hashOf(*shown)]
 	if !isOnlyInHistory {
 		return record
 	}

@@ -32,7 +32,7 @@ const (
 	InPlace               // Do nothing, because the config has the wanted value.
 	Write                 // Write the wanted value.
 	PutBack               // Write the wanted value again, because somebody has removed it or edited the list.
-	Correct               // Write the wanted value again, because somebody has set another rate.
+	Correct               // Write the wanted value again, because somebody has raised the rate.
 	Restore               // Write the earlier value.
 	Forget                // Drop the record, because ballast's value is gone.
 	Yield                 // Leave the config alone, because its value is not ballast's to change.
@@ -44,6 +44,10 @@ type Attempt struct {
 	Confirmed bool
 	// InTransit is true if the latest value was just written, and may not be visible yet.
 	InTransit bool
+	// Unshown is true if Kafka has accepted a value that brokers have not shown yet, however long ago.
+	Unshown bool
+	// Urgent is Want.Urgent.
+	Urgent bool
 	// Corrected is true if the run has already overwritten somebody else's change once.
 	Corrected bool
 	// Suffix is set if the wanted value is a rate that the run keeps adjusting. It has the last digits
@@ -60,7 +64,7 @@ const keptValues = 4
 // value to write.
 //
 // A throttled replica list keeps the entries that it had before. A min ISR is only ever lowered, and is
-// left alone once somebody else has changed it.
+// left alone once somebody else has changed it. A rate stays within the record's ceiling.
 func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) (Action, Setting) {
 	if !seen.Known || seen.Deleted {
 		return Wait, Setting{}
@@ -69,10 +73,18 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 		return setFirst(key, want, seen, attempt)
 	}
 	// Until brokers have confirmed ballast's value, the earlier value counts as lag and not as somebody's change.
-	isLagging := !attempt.Confirmed && state.SameOverride(seen.Own, record.Prior)
-	isExpected := record.hasWritten(seen.Own) || isLagging
+	showsPrior := state.SameOverride(seen.Own, record.Prior)
+	isLagging := showsPrior && !attempt.Confirmed
+	if isLagging && record.IsRaised(seen) {
+		return Wait, Setting{} // The hold was in effect. Writing it again could undo somebody's change.
+	}
+	ceiling, hasCeiling := record.Ceiling()
+	isExpected := record.hasWritten(seen.Own) || isLagging || (showsPrior && hasCeiling)
 	if !isExpected {
 		return setAfterChange(*record, want, seen, attempt)
+	}
+	if hasCeiling && !attempt.Urgent && parseRate(want) >= ceiling {
+		want, attempt.Suffix = *record.Prior, ""
 	}
 
 	next := record.afterWriting(want, attempt.Suffix)
@@ -87,6 +99,13 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 	}
 	keepShownValue(&next, *record, seen.Own)
 	return Write, next
+}
+
+// IsRaised reports whether a lowered min ISR was in effect, and brokers now show a higher value that is not ballast's.
+// That proves somebody's change only if one of these brokers is in ShownBy.
+func (s Setting) IsRaised(seen Observed) bool {
+	wasInEffect := s.IsMinISR() && len(s.ShownBy) > 0 && s.Latest() != nil
+	return wasInEffect && !s.hasWritten(seen.Own) && parseCount(seen.Effective.Value) > parseCount(*s.Latest())
 }
 
 // keepShownValue puts the value that brokers show back into next.Ours, if the previous record had it and next has
@@ -123,12 +142,17 @@ func setFirst(key Key, want string, seen Observed, attempt Attempt) (Action, Set
 // setAfterChange is Set for a config that somebody else has changed after ballast.
 //   - A min ISR is left alone.
 //   - A removed throttle and an edited list are always put back.
-//   - A changed rate is corrected only once, so that two tools do not overwrite each other forever.
+//   - A raised rate is corrected only once, so that two tools do not overwrite each other forever.
+//
+// The change ends any ceiling. For a rate that was lowered, see AfterLowering.
 func setAfterChange(record Setting, want string, seen Observed, attempt Attempt) (Action, Setting) {
 	var action Action
 	switch {
 	case record.IsMinISR():
 		return Yield, Setting{}
+	case record.isPutBack(seen.Own): // They have undone their change, so they leave no value to restore.
+		record.Prior, record.Lowered = nil, nil
+		return Write, record.afterWriting(*seen.Own, "").afterWriting(want, attempt.Suffix)
 	case seen.Own == nil, record.isList():
 		action = PutBack
 	case attempt.Corrected:
@@ -138,16 +162,17 @@ func setAfterChange(record Setting, want string, seen Observed, attempt Attempt)
 	}
 	// The other party's change is newer than Prior, so the restore must bring back that change instead. If the other
 	// party has removed the config, Prior becomes nil, and the restore removes the config too.
-	record.Prior = record.withoutOurs(seen.Own)
+	record.Prior = record.WithoutOurs(seen.Own)
+	record.ShownBy, record.Lowered = nil, nil
 	return action, record.afterWriting(want, attempt.Suffix)
 }
 
 func (k Key) isList() bool { return k.Name == state.LeaderList || k.Name == state.FollowerList }
 
-// withoutOurs returns a throttled replica list without the entries that ballast has added, or nil if no
+// WithoutOurs returns a throttled replica list without the entries that ballast has added, or nil if no
 // others remain. For example, ballast has extended "0:1" to "0:1,0:2", and somebody has added "5:3". The result is
-// "0:1,5:3". If the config is not a list, withoutOurs returns the value unchanged.
-func (s Setting) withoutOurs(value *string) *string {
+// "0:1,5:3". If the config is not a list, WithoutOurs returns the value unchanged.
+func (s Setting) WithoutOurs(value *string) *string {
 	if value == nil || !s.isList() {
 		return value
 	}
@@ -163,6 +188,28 @@ func (s Setting) withoutOurs(value *string) *string {
 		return nil
 	}
 	return new(strings.Join(theirs, ","))
+}
+
+// AfterEdit returns the record for the restore of a throttled replica list that somebody has edited, and that still has
+// entries of ballast. The restore then removes only these, except the entries that the function isNeeded accepts.
+// The second result is false if the shown value is not such a list.
+func (s Setting) AfterEdit(shown *string, isNeeded func(entry string) bool) (Setting, bool) {
+	if !s.isList() || shown == nil || s.hasWritten(shown) {
+		return s, false
+	}
+	theirs := entriesOf(*cmp.Or(s.WithoutOurs(shown), new("")))
+	kept := strings.Join(slices.DeleteFunc(strings.Split(*shown, ","), func(entry string) bool {
+		entry = strings.TrimSpace(entry)
+		return !theirs[entry] && !isNeeded(entry)
+	}), ",")
+	if kept == *shown {
+		return s, false
+	}
+	s.Ours, s.Prior, s.Restored = s.oursAfterWriting(*shown), nil, false
+	if kept != "" {
+		s.Prior = &kept
+	}
+	return s, true
 }
 
 // entriesOf returns the set of entries in the given throttled replica lists.
@@ -186,6 +233,9 @@ func (s Setting) afterWriting(want, suffix string) Setting {
 		want = withSuffix(want, s.Suffix)
 	}
 	s.Restored = false
+	if s.IsMinISR() {
+		s.ShownBy = nil // They have shown another value.
+	}
 	s.Ours = s.oursAfterWriting(want)
 	return s
 }
@@ -229,6 +279,9 @@ func Release(record Setting, seen Observed, inherited int) Action {
 		return Forget
 	case showsPrior && record.Restored:
 		return Forget // Kafka has accepted the restore, and brokers show it.
+	case showsPrior && record.IsRate() && record.Suffix == "" && seen.Own != nil &&
+		slices.Equal(record.Ours, []string{*seen.Own}):
+		return Yield // Ballast uses somebody else's rate, and none of its own can follow.
 	case showsPrior:
 		// Brokers may show Prior only because ballast's write has not reached them yet. Without a restore, that write
 		// could still take effect, and stay. Once Kafka accepts the restore, a later call takes the case above.

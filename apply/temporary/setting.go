@@ -4,7 +4,8 @@
 //
 // setting.go has the journal's record of such a setting, and the list of configs that can be temporary.
 // machine.go has the decisions, as functions of that record and of what the brokers show. suffix.go marks
-// rates that change often, so that one record covers all of their values.
+// rates that change often, so that one record covers all of their values. ceiling.go recognizes a rate that somebody
+// has lowered.
 package temporary
 
 import (
@@ -41,6 +42,9 @@ func LogDirRateKey(id state.BrokerID) Key { return BrokerKey(id, state.LogDirRat
 
 // IsMinISR reports whether the key is min.insync.replicas. All other keys are throttles.
 func (k Key) IsMinISR() bool { return k.Name == state.MinISRConfig }
+
+// IsRate reports whether the key is a throttle rate. All temporary configs of brokers are rates.
+func (k Key) IsRate() bool { return k.Type == state.BrokerResource }
 
 // Resource returns the broker or topic that has the config.
 func (k Key) Resource() state.ConfigResource { return state.ConfigResource{Type: k.Type, Name: k.Of} }
@@ -106,6 +110,11 @@ type Setting struct {
 	// Suffix is set for a rate that changes too often to list each value in Ours. Ballast makes such rates end
 	// in the same three digits, such as 1999137 for "137", and recognizes them by that. See suffix.go.
 	Suffix string `json:"suffix,omitempty"`
+	// ShownBy lists brokers that have shown ballast's value. A broker never goes back to older metadata, so if one of
+	// them shows Prior, somebody has put that value back. It is empty for a list, and once a restore was sent.
+	ShownBy []state.BrokerID `json:"shown_by,omitempty"`
+	// Lowered is set if Prior is a ceiling. See ceiling.go.
+	Lowered *Lowered `json:"lowered,omitempty"`
 	// Restored is true once Kafka has accepted the restore of Prior. Brokers may not show it yet.
 	// The journal does not store this field with the setting. It derives the field from its record of Kafka's answer.
 	Restored bool `json:"-"`
@@ -176,8 +185,7 @@ func (s Setting) Validate() error {
 	if !resourceName.MatchString(s.Of) {
 		return fmt.Errorf("it has a setting of %q, which is neither a topic nor a broker", s.Of)
 	}
-	isRate := s.Type == state.BrokerResource // All allowed configs of brokers are rates.
-	if s.Suffix != "" && (!isRate || !suffixForm.MatchString(s.Suffix)) {
+	if s.Suffix != "" && (!s.IsRate() || !suffixForm.MatchString(s.Suffix)) {
 		return fmt.Errorf("it has the suffix %q for %s", s.Suffix, s.Name)
 	}
 	if s.Prior == nil {

@@ -21,6 +21,8 @@ type Want struct {
 	// Awaited is true if a task waits for the brokers to confirm the value. The run reads such a value back in
 	// every round, so that the task starts only after a fresh confirmation.
 	Awaited bool
+	// Urgent is true for a rate that a copy needs in order to restore writes. No ceiling limits it. See ceiling.go.
+	Urgent bool
 }
 
 // Keep prevents settings from being restored, without asking for a value.

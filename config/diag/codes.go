@@ -64,6 +64,7 @@ var codes = []Code{
 	{Name: "broker_down", Kind: Broken},
 	{Name: "broker_not_rebuilt", Kind: Broken},
 	{Name: "broker_returned", Kind: Broken},
+	{Name: "move_stops_writes", Kind: Broken},
 	{Name: "move_stuck", Kind: Broken},
 	{Name: "no_controller", Kind: Broken},
 	{Name: "voter_down", Kind: Broken},

@@ -6,12 +6,14 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
-// This file advises a lower min ISR if that lets partitions accept writes again without waiting for a copy.
+// This file advises a lower min ISR, or a cancel, if that lets partitions accept writes without waiting for a copy.
 
 // A plan gives the advice if its copies take at least slowRepairSeconds to restore writes.
 const slowRepairSeconds = 60
@@ -93,4 +95,32 @@ func mayNeedEligibleLeaders(s *state.Snapshot, t *state.Topic) bool {
 	return slices.ContainsFunc(t.Partitions, func(p state.Partition) bool {
 		return p.Leader == state.NoLeader && (isUnknown || len(p.ELR) > 0)
 	})
+}
+
+// MovesThatStopWrites returns a finding if ballast's running moves are the only reason why partitions refuse writes.
+// The argument own lists the partitions that ballast is moving, and inherited has the copies that these moves have
+// taken over. See plans.RunningMove.Inherited.
+func MovesThatStopWrites(
+	s *state.Snapshot, own []state.TopicPartition, inherited map[state.TopicPartition][]state.BrokerID,
+) []Finding {
+	s = plans.WithCopies(s, inherited)
+	minISRs := s.MinISRs()
+	refusing := lists.Filter(own, func(tp state.TopicPartition) bool {
+		return plans.MoveStopsWrites(s, s.Partition(tp), minISRs[tp.Topic])
+	})
+	if len(refusing) == 0 {
+		return nil
+	}
+	inSync := slices.Min(lists.Map(refusing, func(tp state.TopicPartition) int { return len(s.Partition(tp).ISR) }))
+	f := Finding{
+		Code:    "move_stops_writes",
+		Summary: "ballast's copies make writes fail on " + phrase.List("%s", refusing),
+		Detail: fmt.Sprintf("Since the copies began, min.insync.replicas also requires the new replicas to be in sync. "+
+			"Producers with acks=all fail until the copies end, or you lower min.insync.replicas to %d.", inSync),
+		Partitions: refusing,
+	}
+	if slices.ContainsFunc(refusing, func(tp state.TopicPartition) bool { return inherited[tp] == nil }) {
+		f.Remedies = []diag.Remedy{{Purpose: "To bring writes back now", Command: phrase.CancelCommand}}
+	}
+	return []Finding{f}
 }

@@ -89,16 +89,30 @@ func (c *Change) MinISRDuringMoves(liveMinISR int) int {
 }
 
 // RestoresWrites reports whether a move to the given replicas gives more online replicas to a partition that refuses
-// writes with acks=all. Such a move starts first. A pause does not stop it, and a cancel stops it only with -all.
-// The result is false if minISR is 0, which means unknown.
+// writes with acks=all, and would refuse them without its running move too. Such a move starts first. A pause does not
+// stop it, and a cancel stops it only with -all. The result is false if minISR is 0, which means unknown.
 func RestoresWrites(s *state.Snapshot, p *state.Partition, after []state.BrokerID, minISR int) bool {
 	online := func(replicas []state.BrokerID) int {
 		return len(lists.Filter(replicas, func(id state.BrokerID) bool { return s.Broker(id).ReplicaState(p).Online() }))
 	}
 	refusesWrites := minISR > 0 && !s.Writable(p, minISR)
-	if !refusesWrites {
+	if !refusesWrites || MoveStopsWrites(s, p, minISR) {
 		return false
 	}
 	replicasBeforeMove := state.Without(p.Replicas, p.Adding)
 	return online(after) > online(replicasBeforeMove)
+}
+
+// MoveStopsWrites reports whether a partition refuses writes with acks=all only because of its running move. See
+// TemporaryMinISR for how that happens. The result is false if minISR is 0, which means unknown.
+func MoveStopsWrites(s *state.Snapshot, p *state.Partition, minISR int) bool {
+	if len(p.Adding) == 0 || s.Writable(p, minISR) {
+		return false
+	}
+	withoutMove := &state.Partition{
+		Leader:   p.Leader,
+		Replicas: state.Without(p.Replicas, p.Adding),
+		ISR:      state.Without(p.ISR, p.Adding),
+	}
+	return s.Writable(withoutMove, minISR)
 }

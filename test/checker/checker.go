@@ -54,6 +54,8 @@ type Checker struct {
 	moving map[state.TopicPartition]bool
 	// inherited has the unfinished copies of moves that got a new target. Kafka no longer lists them as being added.
 	inherited map[replica]bool
+	// redirected has the copies of runs that were unfinished when another client may have replaced their move.
+	redirected map[replica]bool
 	// unwritable marks the partitions that could not accept writes before their last move, even with all
 	// replicas in sync.
 	unwritable map[state.TopicPartition]bool
@@ -89,6 +91,7 @@ func Start(o sandbox.Options, report func(Violation)) (*Checker, error) {
 		reported:   map[Promise]bool{},
 		moving:     map[state.TopicPartition]bool{},
 		inherited:  map[replica]bool{},
+		redirected: map[replica]bool{},
 		unwritable: map[state.TopicPartition]bool{},
 		lifted:     map[state.BrokerID]string{},
 		temporary:  temporarySettings{},
@@ -238,6 +241,11 @@ func (c *Checker) Disturb(v sandbox.View, d sandbox.Disturbance) {
 	for tp := range c.moving {
 		if tp.Topic == d.Topic && d.Config == "" {
 			c.copies.overruled = true // Another tool may have replaced the move.
+			for _, f := range v.Followers() {
+				if f.TopicPartition == tp {
+					c.redirected[replica{tp, f.Broker}] = true
+				}
+			}
 		}
 	}
 	for _, r := range c.runs {

@@ -145,7 +145,8 @@ func (r *Run) End(exit int) {
 		if exit != 0 {
 			return
 		}
-		if err := cmp.Or(r.checkDone(v), c.temporary.checkRestored(v, len(r.plan.Targets) > 0, c.moving)); err != nil {
+		toRestore := c.temporary.withoutRedirected(v, c.redirected)
+		if err := cmp.Or(r.checkDone(v), toRestore.checkRestored(v, len(r.plan.Targets) > 0, c.moving)); err != nil {
 			c.verify(v, ExitCode, fmt.Errorf("exit 0, but %w", err))
 		}
 	})

@@ -51,7 +51,7 @@ func (c *Checker) checkBystanders(v sandbox.View, began time.Time, followers []s
 		byLeader := f.LeaderThrottled && c.temporary.hasAdded(state.LeaderList, replica{f.TopicPartition, f.Leader})
 		byFollower := f.FollowerThrottled && c.temporary.hasAdded(state.FollowerList, replica{f.TopicPartition, f.Broker})
 		key := replica{f.TopicPartition, f.Broker}
-		if f.InFlight || c.inherited[key] || !(byLeader || byFollower) {
+		if f.InFlight || c.inherited[key] || c.redirected[key] || !(byLeader || byFollower) {
 			continue
 		}
 		since, known := before[key]

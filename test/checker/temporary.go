@@ -2,6 +2,7 @@ package checker
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -80,6 +81,24 @@ func movesBetweenLogDirs(v sandbox.View, id state.BrokerID, moving map[state.Top
 		}
 	}
 	return false
+}
+
+// withoutRedirected returns the settings, except the throttles of copies that continue in another client's move. Such a
+// copy is a follower that a run has throttled, and that is out of sync. See Checker.redirected.
+func (t temporarySettings) withoutRedirected(v sandbox.View, redirected map[replica]bool) temporarySettings {
+	rest := maps.Clone(t)
+	for _, f := range v.Followers() {
+		if r := (replica{f.TopicPartition, f.Broker}); !redirected[r] || !t.hasAdded(state.FollowerList, r) {
+			continue
+		}
+		replicas := v.Topic(f.Topic).Partitions[f.Partition].Replicas
+		maps.DeleteFunc(rest, func(s setting, _ temporaryValue) bool {
+			id, _ := strconv.Atoi(s.resource.Name)
+			hasReplica := s.resource.Type == state.BrokerResource && slices.Contains(replicas, state.BrokerID(id))
+			return isThrottle(s.key) && (hasReplica || s.resource.Name == f.Topic)
+		})
+	}
+	return rest
 }
 
 // checkRestored returns an error if a temporary value is still set on a topic or a reachable

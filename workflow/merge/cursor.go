@@ -80,7 +80,7 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 			// A replica on a dead broker or disk is never intended. So this is not a conflict: the next job moves it again.
 			open = leftPending(open, whyReverted)
 		case isReverted:
-			open = hold(open, journal.CauseConflict, whyReverted)
+			open = open.Held(journal.CauseConflict, whyReverted)
 			c.Stale = true // The next job then checks the open changes, even if none is pending.
 		case isUnverified:
 			open = leftPending(open, whyUnverified)
@@ -229,7 +229,7 @@ func Cancelled(c journal.Cursor) (after journal.Cursor, cancelled []plans.Key) {
 		switch {
 		case isStoppedForGood(open):
 			cancelled = append(cancelled, open.Key)
-			open = hold(open, journal.CauseCancelled, "somebody has cancelled its copies")
+			open = open.Held(journal.CauseCancelled, "somebody has cancelled its copies")
 		case open.Started || open.Copying:
 			open = leftPending(open, cmp.Or(open.Reason, "its run was cancelled"))
 		}

@@ -12,21 +12,12 @@ import (
 // An open change that is not pending is held: it conflicts, was cancelled or was skipped. No job writes it.
 // This file marks a conflicting change as held, and closes a held change once the cluster agrees with git.
 
-// hold returns the record of a change that no job tries again. The record has no expected values, so the
-// change cannot overwrite anything.
-func hold(open journal.OpenChange, cause journal.Cause, reason string) journal.OpenChange {
-	return journal.OpenChange{
-		Key: open.Key, Cause: cause, Reason: reason,
-		Since: open.Since, SinceDir: open.SinceDir, SinceTree: open.SinceTree, Opened: open.Opened, TopicID: open.TopicID,
-	}
-}
-
 // holdConflict holds a pending change that this run has found to conflict. It leaves other changes as they are.
 func (c *change) holdConflict() {
 	if !c.IsPending() {
 		return
 	}
-	c.OpenChange = hold(c.OpenChange, journal.CauseConflict, c.conflict)
+	c.OpenChange = c.Held(journal.CauseConflict, c.conflict)
 	// A conflict usually stays in the journal until somebody resolves it. In two cases it is reported once and dropped:
 	//   - The old declaration has errors in every version, so git cannot show that the key has changed at all.
 	//   - The value's block was removed, as with a quota. The live value stays, and ballast no longer manages it.

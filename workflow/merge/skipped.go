@@ -157,7 +157,7 @@ func (s *Skipped) lastStep(key plans.Key) step {
 // journal. Any other change is reported once.
 func skippedChange(open journal.OpenChange, note Note, removesAccess bool) *change {
 	return &change{
-		OpenChange:     hold(open, journal.CauseSkipped, note.Reason),
+		OpenChange:     open.Held(journal.CauseSkipped, note.Reason),
 		verdict:        conflicts,
 		isFromThisRun:  note.Own,
 		isReportedOnce: !removesAccess,

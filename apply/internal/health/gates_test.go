@@ -68,6 +68,22 @@ func TestHealthIgnoresNewPartitionsAndStuckReplicas(t *testing.T) {
 	Expect(t, "after gate_timeout", GateOf(f.Health.CatchingUp[3]), "open")
 }
 
+func TestAPlanDoesNotProlongAnOutageWithAHigherMinISR(t *testing.T) {
+	for name, c := range map[string]struct {
+		live          string
+		before, after int
+		want          string
+	}{
+		"enough in sync":         {"1,2,3", 2, 3, "open"},
+		"refuses writes already": {"1,2,3 isr=1", 2, 3, "min_isr_change"},
+		"has no leader":          {"1,2,3 isr=", 1, 2, "min_isr_change"},
+		"the cap hides the rise": {"1,2 isr=1", 2, 3, "open"},
+		"falls, but not enough":  {"1,2,3 isr=1", 3, 2, "open"},
+	} {
+		Expect(t, name, GateOf(NewFixture(t, c.live).Health.PlannedMinISRGate("orders", c.before, c.after)), c.want)
+	}
+}
+
 func TestTheGatesOfAMinISR(t *testing.T) {
 	for name, c := range map[string]struct {
 		live          string

@@ -20,7 +20,23 @@ const minISRChangeGate = "min_isr_change"
 // unknownMinISR stands for a min ISR that cannot be read.
 const unknownMinISR = 0
 
-// MinISRGate returns what a change of a topic's min ISR must wait for, or nil. A 0 for the old or the new
+// PlannedMinISRGate is MinISRGate for a change that a plan asks for. Such a change must not require more in-sync
+// replicas than a partition has, even if the partition refuses writes already. That would prolong its outage.
+func (h *Health) PlannedMinISRGate(topic string, before, after int) *event.Blocker {
+	if closed := h.MinISRGate(topic, before, after); closed != nil {
+		return closed
+	}
+	v := h.session.View
+	t := v.Topic(topic) // MinISRGate has checked that the topic exists.
+	for i := range t.Partitions {
+		if p := &t.Partitions[i]; v.RequiredISR(p, after) > max(v.RequiredISR(p, before), len(p.ISR)) {
+			return h.tooFewInSync(state.TopicPartition{Topic: topic, Partition: p.ID}, p, after)
+		}
+	}
+	return nil
+}
+
+// MinISRGate returns what any change of a topic's min ISR must wait for, or nil. A 0 for the old or the new
 // value means that it is unknown, which closes the gate.
 //
 // The change must not make a partition refuse writes that it accepts now. Every change also clears the
@@ -34,7 +50,7 @@ func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 	return h.partitionsGate(t, before, after)
 }
 
-// DefaultMinISRGate is like MinISRGate, for the cluster's default. Every topic without an override
+// DefaultMinISRGate is like PlannedMinISRGate, for the cluster's default. Every topic without an override
 // inherits the new value. Topics with an override are checked too, because the change also clears their
 // eligible leader replicas.
 //
@@ -48,7 +64,7 @@ func (h *Health) DefaultMinISRGate(newDefault int) *event.Blocker {
 	}
 	for _, topic := range topicsOfEither(whole, h.session.View) {
 		before, after := minISRsWithDefault(whole.Topic(topic), newDefault)
-		if closed := h.MinISRGate(topic, before, after); closed != nil {
+		if closed := h.PlannedMinISRGate(topic, before, after); closed != nil {
 			return closed
 		}
 	}
@@ -94,12 +110,16 @@ func (h *Health) partitionsGate(t *state.Topic, before, after int) *event.Blocke
 		}
 		wouldStopWrites := h.session.View.Writable(p, before) && !h.session.View.Writable(p, after)
 		if wouldStopWrites {
-			return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Wait for its replicas, or start their brokers.",
-				"it has %s in sync, fewer than the new min.insync.replicas = %d", phrase.Count(len(p.ISR), "replica"), after).
-				LastingIf(h.lacksOnlyLostReplicas(p))
+			return h.tooFewInSync(tp, p, after)
 		}
 	}
 	return nil
+}
+
+func (h *Health) tooFewInSync(tp state.TopicPartition, p *state.Partition, minISR int) *event.Blocker {
+	return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Wait for its replicas, or start their brokers.",
+		"it has %s in sync, fewer than the new min.insync.replicas = %d", phrase.Count(len(p.ISR), "replica"), minISR).
+		LastingIf(h.lacksOnlyLostReplicas(p))
 }
 
 // lacksOnlyLostReplicas reports whether a partition has replicas outside of its ISR, and all of them are lost. Waiting

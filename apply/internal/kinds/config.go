@@ -193,7 +193,7 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 		blocker.Lasting = true // Waiting does not help: ballast lacks the right to read the inherited value.
 		return blocker
 	}
-	return k.health.MinISRGate(t.Topic, before, after)
+	return k.health.PlannedMinISRGate(t.Topic, before, after)
 }
 
 // minISRAfter returns the min.insync.replicas that a topic will have after a change, or 0 if that is unknown.

@@ -13,9 +13,12 @@ import (
 
 // This file cancels the moves that must not continue during a run.
 
-// CancelUnsafe cancels the moves that would fill a disk. If there are none, it cancels the moves that are
+// CancelUnsafe cancels the moves that stop writes, or else those that would fill a disk, or else those that are
 // unable to finish. It reports whether it has tried to cancel any.
 func (k *Reassign) CancelUnsafe() (bool, error) {
+	if gaveUp, err := k.giveUpUnwritable(); gaveUp || err != nil {
+		return gaveUp, err
+	}
 	reasons, err := k.space.guardDisks(k.throttles.ceiling())
 	if err != nil {
 		return false, err

@@ -11,12 +11,13 @@
 //	window.go     chooses which moves start now
 //	throttles.go  requests the rate limits that package throttle computes
 //	              (earlier_rates.go handles the rates of copies that an earlier run has started)
+//	ceilings.go   reports the rates that somebody has lowered; redirects.go throttles the moves that somebody redirects
 //	pacer.go      adapts the throttles to the write delay
 //	progress.go   reports the progress of both kinds of move
 //	takeover.go   replaces the moves of earlier runs; stuck.go finds other tools' moves that block a repair
 //	stages.go     splits the move of a partition that refuses writes, so that the urgent copies come first
 //	outage.go     reports when such partitions accept writes again
-//	writes.go     keeps the moving partitions writable
+//	writes.go     keeps the moving partitions writable; lost_hold.go gives up the moves for which that fails
 //	space.go      keeps the copies from filling a disk
 //	lag.go        tells whether a broker has learned of a move
 //	batch.go      describes a batch of moves, and the checks that it has passed

@@ -54,7 +54,7 @@ func earlierRates(s *session.Session, job *step.Job) map[temporary.Key]int64 {
 		if !isOfBroker {
 			continue
 		}
-		value := record.Latest()
+		value := record.Uncapped()
 		// A run does not record every adjustment of a rate. So prefer the broker's value, if ballast has written it.
 		if b := job.Initial.Broker(id); b != nil && record.IsOurs(key.OwnValue(b.Config)) {
 			value = key.OwnValue(b.Config)

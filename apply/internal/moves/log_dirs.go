@@ -321,9 +321,10 @@ func (k *MoveLogDir) stall(m *dirMove) *event.Blocker {
 	if k.job.Limits.StallTimeout == 0 || idle < timeout {
 		return nil
 	}
-	return event.PartitionBlocker(stallGate, m.Partition(), m.replica.Broker,
+	stall := event.PartitionBlocker(stallGate, m.Partition(), m.replica.Broker,
 		"Check the logs of the broker. Retention stops for the replica until the move ends or is cancelled.",
 		"its move to %q has made no progress for %s", m.DirMove.To, phrase.Round(idle)).LastingIf(true)
+	return withCeiling(k.session, stall, temporary.LogDirRateKey(m.replica.Broker))
 }
 
 func (k *MoveLogDir) startedByUs(m *dirMove) bool {

@@ -100,7 +100,14 @@ func copiesBetweenBrokers(s *session.Session, job *step.Job, t *step.Task) bool 
 // during the moves of the run.
 func restoresWrites(s *session.Session, job *step.Job, m plans.Move) bool {
 	p := s.View.Partition(m.Key())
-	return p != nil && plans.RestoresWrites(s.View.Snapshot, p, m.After, minISRDuringMoves(job, m.Topic))
+	if p == nil {
+		return false
+	}
+	minISR := minISRDuringMoves(job, m.Topic)
+	if s.View.Inherited[m.Key()] != nil && plans.MoveStopsWrites(s.View.Snapshot, p, minISR) {
+		return true // The move cannot be cancelled, so only its end brings writes back.
+	}
+	return plans.RestoresWrites(s.View.Snapshot, p, m.After, minISR)
 }
 
 // minISRDuringMoves returns the min ISR that a topic has during the moves of a run, or 0 if it is unknown.

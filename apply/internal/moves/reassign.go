@@ -49,6 +49,8 @@ type Reassign struct {
 	outage []state.TopicPartition
 	// stuck has the repairs that wait for another tool's move that cannot end. See stuck.go.
 	stuck blockedRepairs
+	// reportedCeilings has what the run has last said about each rate that somebody has lowered.
+	reportedCeilings map[temporary.Key]ceilingNews
 
 	meter     *meter
 	window    *window
@@ -75,6 +77,8 @@ func NewReassign(
 		settings:      temp,
 		leaderChanges: leaders,
 		rateFactors:   rateFactors,
+
+		reportedCeilings: map[temporary.Key]ceilingNews{},
 	}
 }
 
@@ -543,6 +547,7 @@ func (k *Reassign) Request(ctx context.Context, tasks []*step.Task) ([]error, er
 
 func (k *Reassign) Temporary(wanted temporary.Wanted) {
 	k.throttles.request(wanted)
+	k.reportCeilings()
 	k.writes.addWanted(wanted, k.queue)
 }
 

@@ -416,7 +416,7 @@ func TestAConflictBlamesAnotherToolOnlyIfTheJournalKnowsOwnMoves(t *testing.T) {
 	starters := map[bool]string{true: "another tool", false: "a run that is not in this journal"}
 	for knowsOwnMoves, starter := range starters {
 		f := NewFixture(t, "1,2")
-		f.Journal.KnowsOwnMoves = knowsOwnMoves
+		f.Recorded.HasAllRuns = knowsOwnMoves
 		k := planMoves(f, "1,3")
 		m := moveOf(k, 0)
 		m.Status = step.Submitted

@@ -55,6 +55,9 @@ func Slow(s *session.Session, job *step.Job, tempSettings *settings.Settings) (S
 	if s.View.MovesUnknown && len(s.Recorded.Moves) > 0 {
 		return Slowdown{}, errors.New("the controller does not list the moves in progress")
 	}
+	if err := s.RecordRedirects(s.Recorded.SortedMoves()); err != nil {
+		return Slowdown{}, err
+	}
 	// Keep the lowered min ISRs and the rates between log dirs, because moves that continue can still need them.
 	// ReleaseAll, below, restores every setting that is not in wanted.
 	wanted := temporary.Wanted{}
@@ -65,6 +68,7 @@ func Slow(s *session.Session, job *step.Job, tempSettings *settings.Settings) (S
 	}
 	pause := &pauseThrottles{session: s, job: job, settings: tempSettings}
 	slowdown := pause.slowCopies(wanted, nil)
+	KeepRedirected(s, wanted)
 	pause.addAlreadySlowed(&slowdown)
 	for tp, p := range s.View.Partitions {
 		if p.InFlight() && !s.Recorded.OwnsMove(tp, p.Target()) {
@@ -221,6 +225,9 @@ func initialRate(job *step.Job, key temporary.Key) (rate int64, known bool) {
 // mistake that throttle for a rate that an earlier run has chosen.
 func isLeftByPause(s *session.Session, job *step.Job, key temporary.Key) bool {
 	rate, _ := initialRate(job, key)
+	if record := s.Recorded.Settings[key]; record.Lowered != nil && record.Lowered.From == strconv.Itoa(slowedRate) {
+		rate = slowedRate // Somebody has lowered the rate even further.
+	}
 	return s.Recorded.WasPaused() && rate == slowedRate
 }
 

@@ -116,11 +116,14 @@ func (m *meter) explainStall(mv *move, p *state.Partition) *event.Blocker {
 	}
 	const advice = "Check the logs of its brokers. " +
 		"If producers write more than the brokers can copy, move it at a quieter time."
+	stall := event.PartitionBlocker(stallGate, tp, event.NoBroker, advice, "its copy does not catch up with the leader")
 	if m.standsStill(mv) {
-		return event.PartitionBlocker(stallGate, tp, event.NoBroker, advice,
-			"its copy has made no progress for %s", phrase.Round(m.session.View.At.Sub(mv.advanced)))
+		stall.Why = "its copy has made no progress for " + phrase.Round(m.session.View.At.Sub(mv.advanced)).String()
 	}
-	return event.PartitionBlocker(stallGate, tp, event.NoBroker, advice, "its copy does not catch up with the leader")
+	if restoresWrites(m.session, m.job, *mv.Move) {
+		return stall // No ceiling holds it back.
+	}
+	return withCeiling(m.session, stall, ratesOf(p)...)
 }
 
 // waitsForLocalRecord reports whether a broker cannot start to copy a partition, because all records of the partition
@@ -173,13 +176,16 @@ func (m *meter) warnOfBacklogs() {
 		return
 	}
 	var backlog, writeRate int64
+	advice := "Check the network and the disks of their brokers"
 	for _, mv := range behind {
+		if hasCeiling(m.session, mv) {
+			advice = "Somebody lowered their throttle"
+		}
 		mv.warned = true
 		backlog += mv.backlog.bytes
 		writeRate += mv.writeRate
 	}
 	partitions := lists.Map(behind, func(mv *move) state.TopicPartition { return mv.Partition() })
-	m.session.Warn("Copies are not catching up: %s (%s behind, while producers add %s/s). "+
-		"Check the network and the disks of their brokers",
-		phrase.List("%s", partitions), phrase.Bytes(backlog), phrase.Bytes(writeRate))
+	m.session.Warn("Copies are not catching up: %s (%s behind, while producers add %s/s). %s",
+		phrase.List("%s", partitions), phrase.Bytes(backlog), phrase.Bytes(writeRate), advice)
 }

@@ -323,6 +323,8 @@ func (t *throttles) request(wanted temporary.Wanted) {
 	if t.session.Pause != nil {
 		t.slowForPause(wanted)
 	}
+	t.keepRedirected(wanted)
+	t.exemptRepairs(wanted)
 }
 
 // requestConfirmations notes in wanted which brokers must confirm each setting of the listed moves. It leaves the

@@ -247,9 +247,9 @@ func TestAListIsAwaitedFromTheBrokersOfAllItsCopies(t *testing.T) {
 		Expect(t, "the list", fmt.Sprint(wanted[followerList]), want)
 	}
 	submit(f, moveOf(k, 1))
-	expect("{1:4 [4] false false}")
+	expect("{1:4 [4] false false false}")
 	k.throttles.prepare([]*move{moveOf(k, 0)})
-	expect("{0:3,1:4 [3 4] false true}")
+	expect("{0:3,1:4 [3 4] false true false}")
 }
 
 func TestAFullListHasTheCopiesInFlightFirst(t *testing.T) {

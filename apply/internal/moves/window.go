@@ -36,9 +36,12 @@ type window struct {
 
 // refresh builds the schedule from the moves in progress, unless it has done so in this round.
 func (w *window) refresh() {
-	if w.refreshedFor == w.session.View {
-		return
+	if w.refreshedFor != w.session.View {
+		w.rebuild(nil)
 	}
+}
+
+func (w *window) rebuild(ignored map[*move]bool) {
 	w.refreshedFor = w.session.View
 	w.busyBrokers = map[int32]bool{}
 	w.schedule = schedule.NewWindow(plans.LimitsOf(w.job.Limits), len(w.meter.brokers))
@@ -52,7 +55,7 @@ func (w *window) refresh() {
 		w.schedule.SingleCopyRates = lists.Map(w.meter.brokers, w.rates.SingleCopyRate)
 	}
 	for _, m := range w.meter.queue.front {
-		if !w.countsTowardLimits(m) {
+		if !w.countsTowardLimits(m) || ignored[m] {
 			continue
 		}
 		inFlight := m.remaining
@@ -101,6 +104,7 @@ func (w *window) choose(candidates []*move) []*move {
 	if len(candidates) == 0 {
 		return nil
 	}
+	candidates = w.makeWayForRepairs(candidates)
 	w.refresh()
 	w.schedule.LeaderChanges = w.leaderChanges.Left(w.session.View.At)
 	w.schedule.SecondsLeft = w.session.TimeLeft().Seconds()
@@ -115,6 +119,20 @@ func (w *window) choose(candidates []*move) []*move {
 	}
 	slices.Sort(chosenIndexes) // Start can choose in another order than that of the candidates.
 	return lists.Map(chosenIndexes, func(i int) *move { return candidates[i] })
+}
+
+// makeWayForRepairs keeps the copies that somebody has slowed from holding up those that restore writes. If there are
+// both, it frees the places of the slowed copies, and returns only the repairs. Otherwise it returns all candidates.
+func (w *window) makeWayForRepairs(candidates []*move) []*move {
+	isRepair := func(m *move) bool { return restoresWrites(w.session, w.job, *m.Move) }
+	slowed := lists.Filter(w.meter.queue.front, func(m *move) bool {
+		return m.Status == step.Submitted && hasCeiling(w.session, m) && !isRepair(m)
+	})
+	if len(slowed) == 0 || !slices.ContainsFunc(candidates, isRepair) {
+		return candidates
+	}
+	w.rebuild(lists.Set(slowed))
+	return lists.Filter(candidates, isRepair)
 }
 
 // hasDeadline reports whether the run has a -max-duration.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"ballast/apply/event"
 	"ballast/apply/internal/health"
@@ -37,6 +38,15 @@ type writeGuard struct {
 	holding map[string]bool
 	// unsafe has the moves whose leader has reported too high a min ISR, or has not answered.
 	unsafe map[*move]*event.Blocker
+
+	// The other fields belong to lost_hold.go.
+
+	// nextCheck is when to read the min ISRs of the moving topics again.
+	nextCheck time.Time
+	// gaveUp marks the topics in which this run has given up moves.
+	gaveUp map[string]bool
+	// cancelAgainAt is set for the moves that stop writes, and whose cancel was tried.
+	cancelAgainAt map[state.TopicPartition]time.Time
 }
 
 func newWriteGuard(s *session.Session, job *step.Job, temp *settings.Settings) *writeGuard {
@@ -46,13 +56,16 @@ func newWriteGuard(s *session.Session, job *step.Job, temp *settings.Settings) *
 		settings: temp,
 		holding:  map[string]bool{},
 		unsafe:   map[*move]*event.Blocker{},
+
+		gaveUp:        map[string]bool{},
+		cancelAgainAt: map[state.TopicPartition]time.Time{},
 	}
 }
 
 // needsMinISRHold reports whether a move must wait for its topic's hold before it starts.
 func (g *writeGuard) needsMinISRHold(m *move) bool {
 	hold := g.job.MinISRHolds[m.Topic]
-	if hold == nil {
+	if hold == nil || slices.Contains(g.session.Recorded.GaveUp, m.Topic) {
 		return false
 	}
 	usualMinISR := hold.Before

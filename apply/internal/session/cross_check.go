@@ -76,10 +76,10 @@ func contradictsISRs(viewed, answer *state.Topic) bool {
 // confirmsISR reports whether a gate's decision about a partition still holds after a broker's answer. It holds if the
 // answer shows all replicas in sync, or the same ISR as the view.
 //
-// Any other ISR needs a new decision, even a larger one. For example, a task raises the min ISR of the replicas [1 2 3]
-// from 2 to 3. The view shows the ISR [1]. Writes seem to fail already, so a gate may let the task pass.
-//   - If the answer shows the ISR [1 2], writes do work, and the task would stop them.
-//   - If the answer shows the ISR [1 2 3], writes work both before and after the task.
+// Any other ISR needs a new decision, even a larger one. For example, a run restores the min ISR of [1 2 3] from 2
+// to 3. The view shows the ISR [1]. Writes seem to fail already, so the gate lets the restore pass.
+//   - If the answer shows the ISR [1 2], writes do work, and the restore would stop them.
+//   - If the answer shows the ISR [1 2 3], writes work both before and after the restore.
 func confirmsISR(viewed, answer *state.Partition) bool {
 	return len(answer.OutOfSync()) == 0 || state.SameSet(answer.ISR, viewed.ISR)
 }

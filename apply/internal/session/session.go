@@ -250,7 +250,7 @@ func (s *Session) OwnsMove(tp state.TopicPartition) bool {
 
 // OtherStarter names, for messages, who has started a move that is not in the journal.
 func (s *Session) OtherStarter() string {
-	if s.Journal.KnowsOwnMoves {
+	if s.Recorded.Owner(false) == plans.AnotherTool {
 		return "another tool"
 	}
 	return "a run that is not in this journal"
@@ -265,11 +265,23 @@ func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {
 	return s.Record(journal.Record{Kind: kind, Moves: moves})
 }
 
+// RecordRedirects records which of the journal's given moves somebody has redirected. See journal.Redirect.
+func (s *Session) RecordRedirects(moves []plans.Move) error {
+	found := s.Recorded.NewRedirects(moves, s.View.Snapshot)
+	if len(found) == 0 {
+		return nil
+	}
+	return s.Record(journal.Record{Kind: journal.KindRedirected, Redirected: found})
+}
+
 // RecordLost records moves that are over, but have completed no task of the plan. The journal calls such moves lost.
 //
 // That says nothing about where the replicas are: the partition may or may not be on the move's target. The moves that
 // have reached their targets get a separate record with Arrived set, so that the journal can tell the two cases apart.
 func (s *Session) RecordLost(moves []plans.Move) error {
+	if err := s.RecordRedirects(moves); err != nil {
+		return err
+	}
 	hasArrived := func(m plans.Move) bool {
 		p := s.View.Partition(m.Key())
 		return p != nil && !p.InFlight() && state.SameSet(p.Replicas, m.After)

@@ -71,9 +71,14 @@ func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 	}
 	var highest int64
 	for key, v := range s.inUse {
-		if key.Type == state.BrokerResource {
-			highest = max(highest, int64(topicconfig.IntValue(v.Value)))
+		if !key.IsRate() {
+			continue
 		}
+		rate := int64(topicconfig.IntValue(v.Value))
+		if ceiling, exists := s.Ceiling(key); exists && !v.Urgent {
+			rate = min(rate, ceiling)
+		}
+		highest = max(highest, rate)
 	}
 	// Brokers confirm their throttles in different rounds, so the message names only this round's brokers.
 	names := map[state.ResourceType][]string{}

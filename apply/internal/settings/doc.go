@@ -8,5 +8,6 @@
 //	restore.go    restores the earlier values
 //	alter.go      sends the writes of both files to Kafka
 //	lag.go        handles brokers that show a write late
+//	others.go     handles the rates that somebody lowers, and the lists that somebody edits
 //	topic_ids.go  handles topics that are deleted and created again
 package settings

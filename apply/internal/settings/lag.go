@@ -85,6 +85,30 @@ func (s *Settings) noteAcceptedValue(key temporary.Key, v *wantedValue, at time.
 	}
 }
 
+// noteOverlap notes if a value is written before brokers have shown ballast's previous write. Say that ballast writes A,
+// B and A again. A broker that shows A may then still go on to B.
+func (s *Settings) noteOverlap(d decision) {
+	_, overlaps := s.unshown[d.key]
+	if record := s.recordOf(d.key); record != nil && !d.isChangedByOthers() {
+		previous := record.Latest()
+		isRepeated := state.SameOverride(previous, d.next.Latest())
+		showsOlder := !d.shown.Known || record.IsOurs(d.shown.Own) || state.SameOverride(d.shown.Own, record.Prior)
+		overlaps = record.Restored || (!isRepeated && showsOlder && !state.SameOverride(d.shown.Own, previous))
+	}
+	if old, wasRestored := s.forgotten[d.key]; wasRestored && s.recordOf(d.key) == nil {
+		overlaps = overlaps || old.IsOurs(d.shown.Own)
+	}
+	if overlaps {
+		s.overlapsUntil[d.key] = s.session.Clock.Now().Add(state.LagTimeout)
+	}
+}
+
+// MayShowOlderValue reports whether even a broker that has confirmed a setting can still show an earlier write of
+// this run.
+func (s *Settings) MayShowOlderValue(key temporary.Key) bool {
+	return s.session.Clock.Now().Before(s.overlapsUntil[key])
+}
+
 // resendIfPriorMayBeStale prevents a false warning that somebody has removed ballast's value.
 //
 // Once a value is confirmed, temporary.Set takes a reading of the prior value for somebody else's change. But the

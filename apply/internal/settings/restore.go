@@ -187,6 +187,9 @@ func (s *Settings) release(records []temporary.Setting) (lateRestores []temporar
 			record.Prior = nil
 			action = s.actionForDeletedTopic(record, seen)
 		} else {
+			if record, err = s.recordLastChange(record, seen.Own); err != nil {
+				return nil, err
+			}
 			s.noteShown(record, seen)
 			action = s.decideRelease(record, seen)
 		}
@@ -199,13 +202,17 @@ func (s *Settings) release(records []temporary.Setting) (lateRestores []temporar
 			toRestore = append(toRestore, record)
 		case temporary.Forget:
 			finished = append(finished, record.Key)
+			delete(s.forgotten, record.Key)
 			isGoneWithTopic := seen.Deleted || isTopicReplaced // Such a setting does not count as restored.
-			if !isGoneWithTopic {
+			if record.Lowered != nil {
+				s.reportKept(record, seen)
+			} else if !isGoneWithTopic {
 				restored = append(restored, record)
 				s.forgotten[record.Key] = forgottenRecord{Setting: record, at: s.session.Clock.Now()}
 			}
 		case temporary.Yield:
 			finished = append(finished, record.Key)
+			delete(s.forgotten, record.Key)
 			s.reportKept(record, seen)
 		case temporary.Wait, temporary.InPlace, temporary.Write, temporary.PutBack, temporary.Correct:
 			// Wait leaves the setting for the next call. The other actions occur only while a value is being set.
@@ -233,12 +240,12 @@ func (s *Settings) writePriorValues(records []temporary.Setting) error {
 	return err
 }
 
-// reportKept reports that a setting is not restored, because somebody else has changed it.
+// reportKept reports that a setting is not restored, because its value is somebody else's.
 func (s *Settings) reportKept(record temporary.Setting, seen session.Reading) {
 	change := event.ThrottleChange{Resource: record.Resource(), Name: record.Name, Before: record.Prior, After: seen.Own}
 	s.session.Emit(event.Event{
 		Kind:      event.ThrottleLeft,
-		Message:   fmt.Sprintf("Kept %s, because somebody has changed it", record.Key),
+		Message:   fmt.Sprintf("Kept %s, because ballast did not set its value", record.Key),
 		Throttles: []event.ThrottleChange{change},
 	})
 }

@@ -41,6 +41,8 @@ type Settings struct {
 	// unshown has the settings whose latest write Kafka has accepted, but brokers have not shown yet.
 	// Each time says when Kafka accepted the write.
 	unshown map[temporary.Key]time.Time
+	// overlapsUntil is when brokers must have shown all overlapping writes of each setting. See noteOverlap.
+	overlapsUntil map[temporary.Key]time.Time
 	// forgotten has the records that this run has removed from the journal after their restore. They identify
 	// ballast's old values on brokers that are behind. See recordFor.
 	forgotten map[temporary.Key]forgottenRecord
@@ -206,6 +208,7 @@ func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
 		resendRestoreAt: map[temporary.Key]time.Time{},
 		restoredAt:      map[temporary.Key]time.Time{},
 		unshown:         map[temporary.Key]time.Time{},
+		overlapsUntil:   map[temporary.Key]time.Time{},
 		forgotten:       map[temporary.Key]forgottenRecord{},
 		blockers:        map[temporary.Key]*event.Blocker{},
 		inherited:       map[string]int{},
@@ -261,14 +264,18 @@ func (s *Settings) dropPatience() time.Duration { return max(droppedAfter, s.ses
 // Prior returns the override that a config would have without ballast's temporary value. The argument own
 // is the override that the cluster shows, or nil.
 func (s *Settings) Prior(key temporary.Key, own *string) *string {
-	if record := s.recordOf(key); record != nil && record.IsOurs(own) {
+	record := s.recordOf(key)
+	switch {
+	case record == nil:
+		return own
+	case record.IsOurs(own):
 		return record.Prior
 	}
-	return own
+	return record.WithoutOurs(own)
 }
 
 // Confirm reads back the values that are not confirmed yet. A value that a task is about to start with
-// must be confirmed again in every round. Confirm writes nothing.
+// must be confirmed again in every round. Confirm writes nothing to the cluster.
 func (s *Settings) Confirm() error {
 	for _, v := range s.inUse {
 		if v.Awaited {
@@ -390,10 +397,14 @@ func (s *Settings) track(wanted temporary.Wanted) {
 		if v.Value != w.Value {
 			v.shownBy = nil
 		}
+		if _, hasCeiling := s.Ceiling(key); hasCeiling && v.Urgent != w.Urgent {
+			v.shownBy, v.accepted = nil, "" // The same wanted value now leads to another rate.
+		}
 		if id, ofBroker := key.Broker(); ofBroker {
 			w.Brokers = []state.BrokerID{id}
 		}
 		v.Want = w
+		v.attempt.Urgent = w.Urgent
 		v.attempt.Suffix = ""
 		if w.Steered {
 			v.attempt.Suffix = s.suffix
@@ -460,12 +471,18 @@ func (s *Settings) compare(scope readScope) ([]decision, error) {
 		return nil, err
 	}
 	var decisions []decision
-	var confirmed []temporary.Setting
+	var confirmed, observed []temporary.Setting
 	for _, key := range keys {
 		v := s.inUse[key]
 		v.noteReading(shown[key], s.session.Clock.Now())
 		record := s.recordFor(key, shown[key].Own)
 		s.updateAttempt(v, record)
+		if lowered := s.withCeiling(key, v, record); lowered != nil {
+			record = lowered
+			if err := s.observe(*lowered); err != nil {
+				return nil, err
+			}
+		}
 		action, next := s.decide(key, v, record)
 		switch action {
 		case temporary.Wait:
@@ -473,6 +490,9 @@ func (s *Settings) compare(scope readScope) ([]decision, error) {
 		case temporary.InPlace:
 			v.noteConfirmed(shown[key].Brokers)
 			delete(s.unshown, key)
+			if shown := s.afterShown(key, v); shown != nil {
+				observed = append(observed, *shown)
+			}
 			if v.announce {
 				v.announce = false
 				confirmed = append(confirmed, s.session.Recorded.Settings[key])
@@ -487,7 +507,7 @@ func (s *Settings) compare(scope readScope) ([]decision, error) {
 		}
 	}
 	s.reportThrottles(confirmed)
-	return decisions, nil
+	return decisions, s.observe(observed...)
 }
 
 // updateAttempt brings v.attempt up to date after a reading, so that decide can use it. Each step needs the result of
@@ -546,6 +566,7 @@ func (s *Settings) set(decisions []decision) error {
 		if t := s.topicOf(d.key); t != nil {
 			d.next.TopicID = t.ID
 		}
+		s.noteOverlap(d)
 		values = append(values, d.next)
 	}
 	// A min ISR is lowered only if two brokers agree with the ISRs that its gate has seen.

@@ -9,7 +9,7 @@ import (
 )
 
 // Job holds the plan that a run carries out, and the state of the cluster at its start. It does not change
-// during the run.
+// once the run has its tasks.
 type Job struct {
 	Plan *plans.Plan
 	// Limits are the plan's apply settings, with the throttle from -throttle if that flag is given.

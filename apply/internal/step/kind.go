@@ -114,6 +114,12 @@ type Cleaner interface {
 	CleanUp() error
 }
 
+// Guard is a kind that can give up work in order to protect clients, including the work of earlier runs.
+type Guard interface {
+	// Failure says what the kind has given up, or is nil. The run then fails, even if all steps of its plan are done.
+	Failure() error
+}
+
 // Admit returns the ready tasks of a kind that start now. If the kind has just cancelled a copy, no task
 // starts, because the gates must first see the result of the cancel.
 func Admit(kind Kind, ready []*Task) ([]*Task, error) {

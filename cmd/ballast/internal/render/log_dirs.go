@@ -147,7 +147,7 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 	for _, m := range r.LogDirMoves {
 		progress := phrase.Bytes(m.Bytes) + " of " + sizeWords(m.LeaderBytes)
 		name := partitionName(m.Topic, m.Partition)
-		moves.Add(int32(m.Broker), name, arrow(m.From, m.To), progress, initiator(m.Ours, r.KnowsOwnMoves))
+		moves.Add(int32(m.Broker), name, arrow(m.From, m.To), progress, initiator(m.Ours, r.OwnerOfOthers))
 	}
 	title := "Log dirs"
 	list := logDirsOfMultiDirBrokers(r)

@@ -25,6 +25,7 @@ func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout
 				t.Wrapped("  ", phrase.Count(len(moves), "move")+" "+what+": "+t.List(partitionNames(moves)))
 			}
 		}
+		writeMoves("cancelled, because the copy made writes fail", r.Canceled)
 		writeMoves("slowed, but not stopped", r.Slowed)
 		// A repair is a move of a partition that refuses producers' writes until the copy is done.
 		writeMoves("not slowed, because writes fail until the copy ends", movesWithout(r.Repairs, r.Slowed))
@@ -32,7 +33,7 @@ func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout
 		writeMoves("not in the journal, and left alone", r.Others)
 		writeReason(t, r.Reason)
 		t.Blank()
-		hasFailed := r.Exit != apply.ExitDone
+		hasFailed := r.Reason != ""
 		if hasFailed {
 			t.Command("To try again", phrase.PauseCommand)
 		}

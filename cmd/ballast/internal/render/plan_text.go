@@ -301,8 +301,7 @@ func writeInFlight(t *layout.Writer, moves []plans.InFlight) {
 	for _, m := range moves[:n] {
 		line := partitionName(m.Topic, m.Partition) + ": " + moveChange(m.Adding, m.Removing)
 		if !m.StarterUnknown {
-			const knowsOwnMoves = true
-			line += " (" + StartedBy(m.Ours, knowsOwnMoves) + ")"
+			line += " (started by " + initiator(m.Ours, plans.AnotherTool) + ")"
 		}
 		t.Line("  %s", line)
 	}

@@ -310,7 +310,7 @@ func writeMoves(t *layout.Writer, r *status.Report) {
 	for _, m := range moves[:n] {
 		name := partitionName(m.Topic, m.Partition)
 		change := moveChange(m.Adding, m.Removing)
-		startedBy := initiator(m.Ours, r.KnowsOwnMoves)
+		startedBy := initiator(m.Ours, r.OwnerOfOthers)
 		for _, c := range m.Copies {
 			rows.Add(name, change, int32(c.Broker), copiedWords(c), measuredRate(c.Rate), secondsLeft(c.Left), startedBy)
 			// Only a move's first row has its name and its change.

@@ -33,10 +33,10 @@ func writeThrottles(t *layout.Writer, r *status.Report) {
 // If a config has many values, such as the replica lists of a drain, it gets only one row per initiator.
 func throttleTable(o layout.Options, r *status.Report) layout.Table {
 	out := layout.NewTable(layout.Left("throttle"), layout.Left("value"), layout.Left("set by"), layout.Left("on"))
-	nameAndInitiator := func(t temporary.Throttle) string { return t.Name + initiator(t.Ours, r.KnowsOwnMoves) }
+	nameAndInitiator := func(t temporary.Throttle) string { return t.Name + initiator(t.Ours, r.OwnerOfOthers) }
 	for _, group := range lists.GroupBy(r.Throttles, nameAndInitiator) {
 		name := quoteIfNeeded(group[0].Name)
-		setBy := initiator(group[0].Ours, r.KnowsOwnMoves)
+		setBy := initiator(group[0].Ours, r.OwnerOfOthers)
 		byValue := lists.GroupBy(group, func(t temporary.Throttle) string { return t.Value })
 		if hasManyValues(o, len(byValue)) {
 			out.Add(name, valueRange(group), setBy, throttledResources(o, group))

@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"ballast/internal/phrase"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -167,29 +168,6 @@ func moveChange(adding, removing []state.BrokerID) string {
 	return cmp.Or(strings.Join(parts, ", "), "reorders its replicas")
 }
 
-// initiator names who started a move or set a throttle. The argument ours means that the journal records it.
-//
-// The argument knowsOwnMoves means that the journal is complete, so anything else is the work of another tool. It is
-// false if the journal cannot be read, or if a local file stands in for the journal's topic, as during an outage.
-func initiator(ours, knowsOwnMoves bool) string {
-	switch {
-	case ours:
-		return "ballast"
-	case knowsOwnMoves:
-		return "another tool"
-	}
-	return "unknown"
-}
-
-// StartedBy returns words such as "started by ballast", for a line about a move. Its arguments are those of
-// initiator.
-func StartedBy(ours, knowsOwnMoves bool) string {
-	if !ours && !knowsOwnMoves {
-		return "not in this journal"
-	}
-	return "started by " + initiator(ours, knowsOwnMoves)
-}
-
 // quoteIfNeeded quotes a name only if it could be misread without quotes. It returns "-" for an empty name.
 func quoteIfNeeded(name string) string {
 	needsQuotes := func(r rune) bool { return !strconv.IsPrint(r) || unicode.IsSpace(r) || r == '"' }
@@ -200,4 +178,20 @@ func quoteIfNeeded(name string) string {
 		return strconv.Quote(name)
 	}
 	return name
+}
+
+// initiator names who started a move or set a throttle, given a document's field Ours and the owner of all others.
+func initiator(ours bool, others plans.Owner) string {
+	if ours {
+		return plans.Ballast.String()
+	}
+	return others.String()
+}
+
+// StartedBy returns words such as "started by ballast", for a line about a move.
+func StartedBy(owner plans.Owner) string {
+	if owner == plans.UnknownOwner {
+		return "not in this journal"
+	}
+	return "started by " + owner.String()
 }

@@ -1,0 +1,213 @@
+package moves
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/journal"
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// If somebody puts back a min ISR that ballast has lowered, writes fail until the copies end. See writeGuard. Their
+// value stays. This file cancels the moves that are the only reason why writes fail, and keeps jobs from repeating them.
+
+// checkWritesEvery is how often a run reads the min ISRs of the topics that it copies.
+const checkWritesEvery = 5 * time.Second
+
+// CancelUnwritable cancels ballast's moves that are the only reason why writes fail, for a command without tasks. It
+// returns the partitions of the cancelled moves. It fails if the journal does, or if the cluster does not show a cancel.
+func CancelUnwritable(s *session.Session) ([]state.TopicPartition, error) {
+	minISRs := s.View.MinISRs()
+	mayStopWrites := func(m plans.Move) bool {
+		return s.OwnsMove(m.Key()) && plans.MoveStopsWrites(s.View.Snapshot, s.View.Partition(m.Key()), minISRs[m.Topic])
+	}
+	if !slices.ContainsFunc(s.Recorded.SortedMoves(), mayStopWrites) {
+		return nil, nil
+	}
+	minISRs, isHoldLost, err := readCopiedMinISRs(s)
+	if err != nil {
+		return nil, err
+	}
+	return cancelForWrites(s, movesThatStopWrites(s, minISRs), nil, minISRs, isHoldLost)
+}
+
+// readCopiedMinISRs returns the min ISR of each topic that ballast copies or holds, unless it is unknown. The second
+// result marks the topics whose hold somebody has undone. An error means that the command must stop.
+//
+// A late answer must not look like a change. So it asks the leaders, whose value decides about writes, and a broker
+// that has shown the hold. They must agree.
+func readCopiedMinISRs(s *session.Session) (minISRs map[string]int, isHoldLost map[string]bool, err error) {
+	ask := map[temporary.Key][]state.BrokerID{}
+	for key, record := range s.Recorded.Settings {
+		if live := s.View.Live(record.ShownBy); key.IsMinISR() && len(live) > 0 {
+			ask[key] = []state.BrokerID{live[0]}
+		}
+	}
+	for tp := range s.Recorded.Moves {
+		if key := temporary.MinISRKey(tp.Topic); len(ownReceivers(s, tp)) > 0 && s.View.Alive[s.View.Leader(tp)] {
+			ask[key] = state.Union(ask[key], s.View.Leader(tp))
+		}
+	}
+	readings, err := s.ReadConfigs(slices.Collect(maps.Keys(ask)), ask)
+	minISRs, isHoldLost = map[string]int{}, map[string]bool{}
+	for key, reading := range readings {
+		minISRs[key.Of] = reading.Number()
+		hold := s.Recorded.Settings[key]
+		isHoldLost[key.Of] = hold.IsRaised(reading.Observed) && state.Overlap(hold.ShownBy, reading.Brokers) &&
+			!hold.IsOfDeletedTopic(s.View.Topic(key.Of))
+	}
+	return minISRs, isHoldLost, err
+}
+
+// movesThatStopWrites returns ballast's moves for which plans.MoveStopsWrites holds. One answer can have a stale ISR, so
+// two more brokers must show the same.
+func movesThatStopWrites(s *session.Session, minISRs map[string]int) []plans.Move {
+	stopsWritesIn := func(answer *state.Snapshot, m plans.Move) bool {
+		shown := answer.Partition(m.Key())
+		if shown == nil {
+			return false
+		}
+		p := *s.View.Partition(m.Key()) // Only the view has the move.
+		p.ISR = shown.ISR
+		return plans.MoveStopsWrites(s.View.Snapshot, &p, minISRs[m.Topic])
+	}
+	var suspects []plans.Move
+	for _, m := range s.Recorded.SortedMoves() {
+		if s.OwnsMove(m.Key()) && !s.View.Ending[m.Key()] && stopsWritesIn(s.View.Snapshot, m) {
+			suspects = append(suspects, s.RecordedMove(m.Key()))
+		}
+	}
+	if len(suspects) == 0 {
+		return nil
+	}
+	answers := metadataAnswers(s, lists.SortedUnique(lists.Map(suspects, func(m plans.Move) string { return m.Topic })))
+	return lists.Filter(suspects, func(m plans.Move) bool {
+		return lists.All(answers, func(answer *state.Snapshot) bool { return stopsWritesIn(answer, m) })
+	})
+}
+
+// cancelForWrites cancels running moves that stop writes, and returns the partitions of those that it has cancelled.
+// First it records that these moves and the unstarted ones are given up, in case the command is killed.
+func cancelForWrites(
+	s *session.Session, running []plans.Move, unstarted []state.TopicPartition,
+	minISRs map[string]int, isHoldLost map[string]bool,
+) ([]state.TopicPartition, error) {
+	for _, ofTopic := range lists.GroupBy(running, func(m plans.Move) string { return m.Topic }) {
+		s.Warn("Writes to %s fail during the copies, because min.insync.replicas is now %d. ballast keeps that value",
+			phrase.List("%s", lists.Map(ofTopic, plans.Move.Key)), minISRs[ofTopic[0].Topic])
+	}
+	safe, unsafe, err := SafeToCancel(s, running)
+	if err != nil {
+		return nil, err
+	}
+	if err := recordGivingUp(s, append(lists.Map(safe, plans.Move.Key), unstarted...), isHoldLost); err != nil {
+		return nil, err
+	}
+	cancelled, refused, err := Cancel(s, safe)
+	for _, l := range slices.Concat(unsafe, refused) {
+		s.Warn("Cannot cancel the move of %s-%d: %s. To bring writes back now, lower min.insync.replicas",
+			l.Topic, l.Partitions[0], l.Why)
+	}
+	return lists.Map(cancelled, plans.Move.Key), err
+}
+
+// recordGivingUp keeps jobs and resumed runs from starting the moves of the given partitions again. It also forgets
+// their holds if somebody has replaced them, because nothing is left to restore.
+func recordGivingUp(s *session.Session, partitions []state.TopicPartition, isHoldLost map[string]bool) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	const reason = "its copies make writes fail, because somebody has raised min.insync.replicas"
+	topics := lists.SortedUnique(lists.Map(partitions, func(tp state.TopicPartition) string { return tp.Topic }))
+	records := append(s.Recorded.CancelChanges(partitions, reason),
+		journal.Record{Kind: journal.KindGaveUp, GaveUp: lists.SortedUnique(slices.Concat(s.Recorded.GaveUp, topics))})
+	if replaced := lists.Filter(topics, func(topic string) bool { return isHoldLost[topic] }); len(replaced) > 0 {
+		keys := lists.Map(replaced, temporary.MinISRKey)
+		records = append(records, journal.Record{Kind: journal.KindReleased, Released: keys})
+	}
+	for _, record := range records {
+		if err := s.Record(record); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// giveUpUnwritable cancels the running moves that stop writes, and fails the pending moves that would need the same
+// hold. It reports whether there were any.
+func (k *Reassign) giveUpUnwritable() (bool, error) {
+	s, g := k.session, k.writes
+	// Package settings can notice the change first. It then blocks the pending moves, and the run may end at once.
+	hasJustLostHold := func(m *move) bool {
+		return m.Blocker != nil && m.Blocker.Gate == "min_isr_hold" && m.Blocker.Lasting && !m.Postponed
+	}
+	if s.View.At.Before(g.nextCheck) && !slices.ContainsFunc(k.queue.front, hasJustLostHold) {
+		return false, nil
+	}
+	g.nextCheck = s.View.At.Add(max(checkWritesEvery, s.Poll.Rounds(2)))
+	minISRs, isHoldLost, err := readCopiedMinISRs(s)
+	if err != nil {
+		return false, err
+	}
+	for topic, live := range minISRs {
+		usual := k.health.MinISR[topic]
+		if planned := k.job.Changes[topic].MinISRDuringMoves(usual); planned < usual {
+			minISRs[topic], isHoldLost[topic] = min(live, planned), false // The plan is about to lower the value.
+		}
+		if k.settings.MayShowOlderValue(temporary.MinISRKey(topic)) {
+			minISRs[topic], isHoldLost[topic] = 0, false
+		}
+	}
+	running := lists.Filter(movesThatStopWrites(s, minISRs), func(m plans.Move) bool {
+		return !s.View.At.Before(g.cancelAgainAt[m.Key()])
+	})
+	mustNotLower := maps.Clone(isHoldLost)
+	for _, topic := range s.Recorded.GaveUp {
+		if hold := k.job.MinISRHolds[topic]; hold != nil {
+			mustNotLower[topic], minISRs[topic] = true, cmp.Or(minISRs[topic], hold.Before)
+		}
+	}
+	for _, m := range running {
+		g.cancelAgainAt[m.Key()] = s.View.At.Add(cancelAgainAfter)
+		mustNotLower[m.Topic] = true
+	}
+	unstarted := lists.Map(k.queue.where(func(m *move) bool {
+		return mustNotLower[m.Topic] && m.Status == step.Pending && g.stopsWrites(m, minISRs[m.Topic])
+	}), func(m *move) state.TopicPartition { return m.Partition() })
+	if len(running)+len(unstarted) == 0 {
+		return false, nil
+	}
+	cancelled, err := cancelForWrites(s, running, unstarted, minISRs, isHoldLost)
+	isCancelled, isUnstarted := lists.Set(cancelled), lists.Set(unstarted)
+	for m := range k.queue.all() {
+		switch {
+		case isCancelled[m.Partition()]:
+			m.FailAs(step.Outdated, "its copy made writes fail, so its move was cancelled")
+		case isUnstarted[m.Partition()] && m.Status == step.Pending:
+			m.FailAs(step.Outdated, "its copy would make writes fail")
+		default:
+			continue
+		}
+		g.gaveUp[m.Topic] = true
+	}
+	return true, err
+}
+
+// Failure implements step.Guard.
+func (k *Reassign) Failure() error {
+	topics := slices.Sorted(maps.Keys(k.writes.gaveUp))
+	if len(topics) == 0 {
+		return nil
+	}
+	return fmt.Errorf("ballast gave up its copies of %s, because they make writes fail unless min.insync.replicas "+
+		"stays lowered. Find out who raised that value before you apply the change again", phrase.List("%q", topics))
+}

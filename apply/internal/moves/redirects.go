@@ -1,0 +1,88 @@
+package moves
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"ballast/apply/internal/session"
+	"ballast/apply/temporary"
+	"ballast/config/topicconfig"
+	"ballast/state"
+)
+
+// This file keeps ballast's copies throttled after somebody has redirected their moves. See journal.Redirect.
+
+// KeepRedirected adds the throttles that ballast has set for such copies to wanted, and returns their partitions. Call
+// it last, because it extends the wanted lists.
+func KeepRedirected(s *session.Session, wanted temporary.Wanted) (copying []state.TopicPartition) {
+	for _, r := range s.Recorded.SortedRedirects() {
+		keep := func(list, rate string, brokers []state.BrokerID) (kept bool) {
+			key := temporary.TopicKey(r.Topic, list)
+			record := s.Recorded.Setting(key)
+			if record == nil || record.Latest() == nil || record.IsOfDeletedTopic(s.View.Topic(r.Topic)) {
+				return false
+			}
+			for _, id := range brokers {
+				entry := listEntry(r.Partition, id)
+				if !slices.Contains(listEntries(*record.Latest()), entry) {
+					continue
+				}
+				kept = true
+				wanted.Keep(temporary.BrokerKey(id, rate))
+				want, isWanted := wanted[key]
+				staysWhole := isWanted && want.Value == ""
+				if !staysWhole && !slices.Contains(listEntries(want.Value), entry) {
+					addEntry(wanted, list, r.TopicPartition, id)
+				}
+			}
+			return kept
+		}
+		receivers := r.StillCopying(s.View.Snapshot)
+		if !keep(state.FollowerList, state.FollowerRate, receivers) {
+			continue
+		}
+		copying = append(copying, r.TopicPartition)
+		// A throttle on the leader would also hold back an old replica that lags. See throttle.Copy.Sides.
+		if p := s.View.Partition(r.TopicPartition); state.CountWithout(s.View.CatchingUp(p), receivers) == 0 {
+			keep(state.LeaderList, state.LeaderRate, p.Replicas)
+		}
+	}
+	return copying
+}
+
+// keepRedirected is KeepRedirected for a run. Outside of a pause, it also asks for the receivers' rates, so that a
+// removed rate comes back, and the low rate of an earlier pause ends.
+func (t *throttles) keepRedirected(wanted temporary.Wanted) {
+	for _, tp := range KeepRedirected(t.session, wanted) {
+		for _, key := range ThrottleKeys(tp.Topic, nil) {
+			if t.asked[key] != "" {
+				t.asked[key] = wanted[key].Value // Pending moves must wait for the list that is really written.
+			}
+		}
+		if t.session.Pause != nil {
+			continue
+		}
+		for _, id := range t.session.Recorded.Redirects[tp].StillCopying(t.session.View.Snapshot) {
+			key := temporary.BrokerKey(id, state.FollowerRate)
+			if rate := t.redirectedRate(key); rate > 0 && wanted[key].Value == "" {
+				wanted[key] = temporary.Want{Value: strconv.FormatInt(rate, 10)}
+			}
+		}
+	}
+}
+
+// redirectedRate returns the bytes per second for a receiver that has only redirected copies, or 0 if that is unknown.
+func (t *throttles) redirectedRate(key temporary.Key) int64 {
+	rate := t.earlier[key]
+	if latest := t.session.Recorded.Settings[key].Uncapped(); rate == 0 && latest != nil {
+		rate = int64(topicconfig.IntValue(*latest))
+	}
+	if t.rates == nil {
+		return rate
+	}
+	if t.job.ThrottleGiven || isLeftByPause(t.session, t.job, key) {
+		rate = t.ceiling()
+	}
+	return min(rate, cmp.Or(t.rates.AfterCut(key), rate))
+}

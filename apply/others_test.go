@@ -1,0 +1,300 @@
+package apply_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ballast/apply"
+	"ballast/apply/journal"
+	"ballast/apply/temporary"
+	"ballast/config"
+	"ballast/planner/plans"
+	"ballast/state"
+	"ballast/test/checker/harness"
+)
+
+// In these tests, somebody uses Kafka's own tools on ballast's throttles, holds and moves.
+
+var rateOf5 = temporary.BrokerKey(5, followerRate)
+
+func (l *lab) setByHand(key temporary.Key, value string) {
+	l.Helper()
+	if value == "" {
+		l.must(l.ForeignConfig(key.Resource(), key.Name, nil))
+	} else {
+		l.must(l.ForeignConfig(key.Resource(), key.Name, &value))
+	}
+}
+
+func (l *lab) expectRateOf5(when, want string) {
+	l.Helper()
+	if got := l.Snapshot().Broker(5).Config[followerRate].Value; got != want {
+		l.Fatalf("%s, broker 5 has the rate %s, want %s\n%s", when, got, want, l.eventLog())
+	}
+}
+
+// planOtherTopic returns a plan with -target that only creates a topic.
+func (l *lab) planOtherTopic(name string) *plans.Plan {
+	l.targets = []string{"topic." + name}
+	defer func() { l.targets = nil }()
+	return l.plan(desiredState(5*mb, declaredTopic(name, 1, 2)))
+}
+
+// resumeWith resumes for a few seconds, with other options.
+func (l *lab) resumeWith(change func(*apply.Options)) {
+	l.Helper()
+	l.configureRun = change
+	l.after(5*time.Second, l.askToStop)
+	l.expectStopped(nil)
+	l.configureRun = nil
+}
+
+// newLongCopyLab returns a lab whose run has stopped while it copies to broker 5 at 5 MB/s.
+func newLongCopyLab(t *testing.T, others ...state.Topic) (*lab, *config.Desired) {
+	l := newLab(t, append(others, liveTopic("orders", 9000*mb, list(1, 3)))...)
+	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
+	d.Apply.MaxBatchPartitions = 1
+	l.applyInterrupted(l.plan(d))
+	return l, d
+}
+
+func TestALoweredRateIsACeiling(t *testing.T) {
+	t.Parallel()
+	l, d := newLongCopyLab(t)
+	l.after(2*time.Second, func() { l.setByHand(rateOf5, "2000000") })
+	l.applyFor(15*time.Second, nil)
+	l.expectRateOf5("in a run", "2000000")
+	l.setByHand(rateOf5, "1000000")
+	l.expectDone(l.planOtherTopic("other"))
+	l.expectRateOf5("after -target", "1000000")
+	l.expectMessage("Somebody lowered the throttle of broker 5 to 1.0 MB/s. ballast keeps that limit, so the copies need about 2 hours more")
+	l.pause()
+	l.expectRateOf5("in a pause", "100000")
+	l.unpause()
+	l.applyFor(5*time.Second, l.plan(d))
+	l.expectRateOf5("after the pause", "1000000")
+	for _, merged := range []int64{9 * mb, 0} {
+		l.resumeWith(func(o *apply.Options) { o.Throttle, o.KeepCeilings = &merged, true })
+		l.expectRateOf5("after a merge of the throttle", "1000000")
+		if !strings.Contains(l.throttles(), state.FollowerList+"=0:5") {
+			t.Errorf("the copy is not throttled:\n%s", l.throttles())
+		}
+	}
+	l.cancel(false)
+	l.expectThrottles("broker 5 " + followerRate + "=1000000 (broker)")
+	l.applyInterrupted(l.plan(d))
+	l.expectRateOf5("in other work", "5000000")
+	l.setByHand(rateOf5, "1000000")
+	l.resumeWith(nil)
+	l.expectRateOf5("after it was lowered to the leftover", "1000000")
+}
+
+func TestACeilingEndsAndCanBeSetAgain(t *testing.T) {
+	t.Parallel()
+	l, _ := newLongCopyLab(t)
+	for _, end := range []string{"", "5000000", "8000000", "-throttle", ""} {
+		l.setByHand(rateOf5, "1000000")
+		l.resumeWith(nil)
+		l.expectRateOf5("before "+end, "1000000")
+		if end == "-throttle" {
+			l.resumeWith(func(o *apply.Options) { o.Throttle = new(int64(5 * mb)) })
+		} else {
+			l.setByHand(rateOf5, end)
+			l.resumeWith(nil)
+		}
+		l.expectRateOf5("after "+end, "5000000")
+	}
+	l.resumeWith(func(o *apply.Options) { o.Throttle = new(int64(3 * mb)) })
+	l.setByHand(rateOf5, "1000000")
+	l.resumeWith(nil)
+	l.expectRateOf5("with the -throttle of the last run", "1000000")
+}
+
+func TestACeilingLastsBetweenTheCopiesOfItsWork(t *testing.T) {
+	t.Parallel()
+	l, d := newStoppedLab(t)
+	l.setByHand(rateOf5, "50000000")
+	l.passTime(time.Minute)
+	l.expectDone(l.planOtherTopic("other"))
+	l.expectThrottles("broker 5 " + followerRate + "=50000000 (broker)")
+	l.applyFor(5*time.Second, l.plan(d))
+	l.expectRateOf5("in the second copy", "50000000")
+}
+
+func TestACeilingEndsWithItsWorkEvenIfNoRunSeesThat(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, liveTopic("orders", 30*mb, list(1, 3)), liveTopic("logs", 100*mb, list(1, 3)))
+	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))))
+	l.setByHand(rateOf5, "1000000")
+	l.passTime(time.Minute)
+	l.applyFor(5*time.Second, l.plan(desiredState(5*mb, pinnedTopic("logs", list(1, 3, 5)))))
+	l.expectRateOf5("in other work", "5000000")
+}
+
+func TestASteeredRateKeepsToItsCeiling(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, liveTopic("orders", 9000*mb, list(1, 3)))
+	l.must(l.Traffic("orders", 0, mb))
+	l.applyFor(30*time.Second, l.plan(desiredState(50*mb, pinnedTopic("orders", list(1, 3, 5)))))
+	l.setByHand(rateOf5, "10000000")
+	l.applyFor(30*time.Second, nil)
+	l.expectRateOf5("in the next run", "10000000")
+}
+
+func TestALateRateIsNoCeiling(t *testing.T) {
+	t.Parallel()
+	l, d := newSlowCopyLab(t)
+	l.setByHand(rateOf5, "1000")
+	l.passTime(time.Minute)
+	l.DelayMetadata(5, 20*time.Second)
+	factors := make(chan float64, 1)
+	l.configureRun = func(o *apply.Options) { o.Rate = factors }
+	l.once(copying, func() {
+		factors <- 0.5
+		l.after(3*time.Second, func() { factors <- 2 })
+	})
+	l.must(l.Fill("orders", 0, 200*mb))
+	l.expectDone(l.plan(d))
+	if strings.Contains(l.eventLog(), "omebody") {
+		t.Errorf("the run blames somebody:\n%s", l.eventLog())
+	}
+	l.expectThrottles("broker 5 " + followerRate + "=1000 (broker)")
+}
+
+func TestACeilingDoesNotHoldBackARepair(t *testing.T) {
+	t.Parallel()
+	l, d := newLongCopyLab(t, withOverride(liveTopic("audit", 20*mb, list(2, 4)), state.MinISRConfig, "2"))
+	l.setByHand(rateOf5, "200000")
+	l.must(l.StopBroker(4))
+	audit := pinnedTopic("audit", list(2, 5))
+	audit.Config[state.MinISRConfig] = "2"
+	d.Topics = append([]config.Topic{audit}, d.Topics...)
+	d.Brokers = []config.Broker{{ID: 4, Dead: true}}
+	l.applyFor(40*time.Second, l.plan(d))
+	l.expectMessage("accept writes again")
+	l.expectRateOf5("after the repair", "200000")
+}
+
+func TestAStalledCopyNamesItsCeiling(t *testing.T) {
+	t.Parallel()
+	l, d := newLongCopyLab(t)
+	l.setByHand(temporary.BrokerKey(1, leaderRate), "0")
+	l.StallMove("orders", 0)
+	d.Apply.StallTimeout = 5
+	l.expectStopped(l.plan(d))
+	l.expectMessage("too low for the copies to finish")
+	l.expectMessage("and somebody lowered the throttle of broker 1 to 0 B/s")
+}
+
+func TestMovesThatStopWritesAreCancelled(t *testing.T) {
+	t.Parallel()
+	for name, react := range map[string]func(l *lab, d *config.Desired, putBack func()){
+		"a running apply": func(l *lab, _ *config.Desired, putBack func()) {
+			l.after(3*time.Second, putBack)
+			if res := l.expectStopped(nil); res.Elapsed > 30 || len(res.Failed) != 2 {
+				l.Errorf("got %+v, want both moves to fail within seconds", res)
+			}
+		},
+		"-resume":    func(l *lab, _ *config.Desired, putBack func()) { putBack(); l.expectStopped(nil) },
+		"a new plan": func(l *lab, d *config.Desired, putBack func()) { putBack(); l.expectStopped(l.plan(d)) },
+		"-target":    func(l *lab, _ *config.Desired, putBack func()) { putBack(); l.expectStopped(l.planOtherTopic("b")) },
+		"cancel":     func(l *lab, _ *config.Desired, putBack func()) { putBack(); l.cancel(false) },
+		"pause": func(l *lab, _ *config.Desired, putBack func()) {
+			putBack()
+			l.journal(func(j *journal.Journal) {
+				if res, err := harness.Pause(l.Context(), l.checker, l.env(j), time.Hour); res.Exit != apply.ExitStopped {
+					l.Errorf("got %+v, %v, want exit 3", res, err)
+				}
+			})
+		},
+		"after the first copy": func(l *lab, _ *config.Desired, putBack func()) {
+			putBack()
+			l.passTime(5 * time.Minute)
+			l.expectStopped(nil)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(t, withOverride(liveTopic("orders", 500*mb, list(1), list(1)), state.MinISRConfig, "2"))
+			d := desiredState(5*mb, pinnedTopic("orders", list(1, 5), list(1, 5)))
+			d.Topics[0].Config[state.MinISRConfig] = "2"
+			d.Apply.MaxBatchPartitions = 1
+			l.applyInterrupted(l.plan(d))
+			react(l, d, func() { l.setByHand(temporary.MinISRKey("orders"), "2") })
+			orders := l.Snapshot().Topic("orders")
+			minISR, _ := orders.MinISR()
+			if minISR != 2 || orders.Partitions[0].InFlight() || len(orders.Partitions[1].Replicas) > 1 {
+				t.Errorf("got min ISR %d and %+v, want 2 and no more moves\n%s", minISR, orders.Partitions, l.eventLog())
+			}
+			l.expectThrottles("")
+			l.unpause()
+			for range 2 { // The first can resume the plan of -target.
+				before := len(l.Writes())
+				if l.tryApply(nil); len(l.Writes()) > before {
+					t.Errorf("-resume has started again:\n%s", l.eventLog())
+				}
+			}
+			d.Apply.BytesPerSecond = 500 * mb
+			l.expectDone(l.plan(d)) // A person can apply the change again.
+		})
+	}
+}
+
+func TestAMoveContinuesIfWritesFailWithoutItToo(t *testing.T) {
+	t.Parallel()
+	l, d := newSlowCopyLab(t)
+	l.once(copying, func() {
+		l.must(l.StopBroker(3))
+		l.setByHand(temporary.MinISRKey("orders"), "2")
+	})
+	l.apply(l.plan(d))
+	if !slices.Contains(l.partition("orders", 0).ISR, 5) {
+		t.Errorf("the copy has not ended:\n%s", l.eventLog())
+	}
+}
+
+func TestARedirectedCopyKeepsItsThrottleUntilItEnds(t *testing.T) {
+	t.Parallel()
+	for _, target := range [][]state.BrokerID{list(1, 5), list(1, 5, 6)} {
+		t.Run(fmt.Sprint(target), func(t *testing.T) {
+			l := newLab(t, liveTopic("orders", 1000*mb, list(1, 3)))
+			l.once(copying, func() { l.must(l.ForeignReassignment("orders", 0, target...)) })
+			for i, command := range []func(){
+				func() { l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5))))) },
+				func() { l.pause(); l.unpause() },
+				func() { l.cancel(false) },
+				func() { l.setByHand(rateOf5, ""); l.expectDone(l.planOtherTopic("first")); l.passTime(time.Second) },
+				func() { l.expectDone(l.plan(desiredState(5*mb, declaredTopic("other", 1, 2)))) },
+			} {
+				command()
+				l.expectRateOf5(fmt.Sprint("after command ", i), "5000000")
+				if !strings.Contains(l.throttles(), state.FollowerList+"=0:5") {
+					t.Fatalf("after command %d, the throttles are:\n%s\n%s", i, l.throttles(), l.eventLog())
+				}
+			}
+			l.passTime(10 * time.Minute)
+			l.expectDone(l.plan(desiredState(5 * mb)))
+			l.expectThrottles("")
+		})
+	}
+}
+
+func TestOnlyTheEntriesOfOthersStayInAList(t *testing.T) {
+	t.Parallel()
+	for name, finish := range map[string]func(*lab){
+		"a run":          func(l *lab) { l.expectDone(nil) },
+		"after the copy": func(l *lab) { l.passTime(time.Minute); l.expectDone(nil) },
+		"cancel":         func(l *lab) { l.cancel(false) },
+		"pause":          func(l *lab) { l.pause(); l.expectRateOf5("in a pause", "100000"); l.cancel(false) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, d := newSlowCopyLab(t)
+			l.applyInterrupted(l.plan(d))
+			l.setByHand(temporary.TopicKey("orders", state.FollowerList), "0:5,7:9")
+			finish(l)
+			l.expectThrottles("topic orders " + state.FollowerList + "=7:9")
+		})
+	}
+}
