@@ -223,7 +223,7 @@ func (res *Result) endPlan(l *loop, o Options) error {
 // listUnfinished adds the moves in progress, the unfinished tasks and their blockers to the result.
 func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 	for _, m := range l.session.Recorded.SortedMoves() {
-		if l.session.OwnsMove(m.Key()) {
+		if l.session.OwnsMove(m.Key()) && !l.session.View.IsOpenRepair(m.Key()) {
 			p := l.session.View.Partition(m.Key())
 			res.InFlight = append(res.InFlight, state.OngoingReassignment{
 				TopicPartition: m.Key(),
@@ -479,7 +479,8 @@ func completedAssignments(v *session.View, c *plans.Change) (out []plans.Assignm
 		// A reorder, such as [1 2] -> [2 1], copies nothing. So the reorder is done even if the partition is still
 		// moving, as long as the target of that move is [2 1].
 		isReordered := state.SameSet(a.Before, a.After) && p.IsMovingTo(a.After)
-		if !p.IsOn(a.After) && !isReordered {
+		isRepairedInPart := p.IsMovingTo(a.After) && plans.IsOpenRepair(v.Snapshot, p)
+		if !p.IsOn(a.After) && !isReordered && !isRepairedInPart {
 			continue
 		}
 		if p.Leader != a.After[0] {

@@ -242,14 +242,12 @@ func TestADeadlineLeavesOutOnlyTheSecondStage(t *testing.T) {
 	})
 }
 
-func TestAFirstStageWithoutItsJournalGetsAdviceThatWorks(t *testing.T) {
+// The other tool's move takes a replica off broker 2, which works. So it is more than a repair.
+func TestAStuckMoveOfAnotherToolGetsAdviceThatWorks(t *testing.T) {
 	t.Parallel()
-	o := twoOfThreeDead
-	o.before43 = true
-	l, d := o.start(t)
-	l.applyInterrupted(l.plan(d))
+	l, d := outage{replicas: list(1, 2, 7), dead: list(7), minISR: "2", before43: true}.start(t)
+	l.must(l.ForeignReassignment("orders", 0, 1, 5, 7))
 	l.passTime(time.Minute)
-	l.log = &memoryLog{}
 	res := l.expectStopped(l.plan(d))
 	if len(res.Blockers) != 1 || len(res.Blockers[0].Remedies) != 1 {
 		t.Fatalf("blockers = %+v, want one with a remedy", res.Blockers)

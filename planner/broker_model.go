@@ -21,6 +21,8 @@ type brokerModel struct {
 	drains bool
 	// dead is set if the broker never comes back. Even the replicas of undeclared topics then leave it.
 	dead bool
+	// refused is set if the broker is in Options.RefusedBrokers.
+	refused bool
 	// demoted is set if the broker must hand over all its leaders, because of leaders = false.
 	demoted bool
 	// demotedOutsideScope is set if its leaders = false is outside of the scope. The broker then keeps its leaders,

@@ -128,6 +128,10 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 	if !t.planned() {
 		return ""
 	}
+	isGone := func(id state.BrokerID) bool { return c.declared.DeclaredBroker(id).Dead }
+	if plans.IsOpenRepair(c.snapshot, p) && (t.awaitsSpace[p.ID] || slices.ContainsFunc(p.Target(), isGone)) {
+		return "" // The move has made its copies, and does not end by itself.
+	}
 	after := t.after[p.ID]
 	onlyDemotes := state.SameSet(p.Target(), after) && demotionList(c, t, p, after) != nil
 	planAgreesWithMove := onlyDemotes || slices.Equal(p.Target(), after)

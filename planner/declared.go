@@ -284,7 +284,9 @@ func undeclaredBrokerUse(c *clusterModel, t *topicModel, a *plans.Assignment, ad
 		}
 	}
 	inRackBefore := c.countByDomain(c.indexes(a.Before))
-	inRackAfter := c.countByDomain(c.indexes(a.After))
+	// A repair in part keeps dead brokers as placeholders, which do not count.
+	staying := lists.Filter(a.After, func(id state.BrokerID) bool { return !c.broker(id).drains })
+	inRackAfter := c.countByDomain(c.indexes(staying))
 	bounds := declaredRackBounds(c, t.want)
 	for _, id := range added {
 		rack := c.broker(id).rackIndex

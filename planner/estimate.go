@@ -23,8 +23,14 @@ const unknownSize = -1
 // move is the reassignment of an existing partition, as package schedule sees it.
 type move struct {
 	schedule.Move
-	topic      *topicModel
-	assignment *plans.Assignment
+	topic *topicModel
+	stage
+}
+
+// stage identifies one of the moves of an assignment.
+type stage struct {
+	assignment   *plans.Assignment
+	isFirstStage bool
 }
 
 func (m *move) partition() state.TopicPartition {
@@ -50,7 +56,7 @@ func simulateMoves(c *clusterModel, topics []*topicModel, disks *diskPlan) *simu
 	sim := &simulation{moves: scheduledMoves(c, topics), brokers: make([]schedule.Broker, len(c.brokers))}
 	scheduled := make([]*schedule.Move, len(sim.moves))
 	for i, m := range sim.moves {
-		m.Disks = disks.moves[m.assignment]
+		m.Disks = disks.moves[m.stage]
 		scheduled[i] = &m.Move
 	}
 	addExistingThrottles(c, sim)
@@ -127,7 +133,7 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 	if topo.broker(leader).Alive {
 		m.Source = int32(topo.broker(leader).index)
 	}
-	return move{Move: m, topic: t, assignment: a}
+	return move{Move: m, topic: t, stage: stage{assignment: a}}
 }
 
 // leaderAtStart returns the broker that leads a partition when its move starts.

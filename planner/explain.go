@@ -205,6 +205,8 @@ func whyThere(c *clusterModel, t *topicModel, r *ExplainedReplica, partition int
 	switch {
 	case t.rules.Partitions[partition].Pin != nil:
 		return "it is pinned there"
+	case t.awaitsSpace[partition] && c.broker(r.Broker).drains:
+		return "no disk has enough space to replace it"
 	case r.Kept && !c.broker(r.Broker).Alive:
 		return "its broker is down and can come back"
 	case r.Kept:
@@ -228,6 +230,8 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 		return []string{"the topic is not declared, so its replicas do not move"}
 	case !t.planned():
 		return []string{"the topic's replicas do not move"}
+	case t.awaitsSpace[partition]:
+		return []string{"it gets only the copies that the disks have space for"}
 	case t.awaitsSync[partition] != nil:
 		return []string{"it does not move until it is in sync on " + phrase.Brokers(t.awaitsSync[partition])}
 	case p.Pin != nil:

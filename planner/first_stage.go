@@ -16,34 +16,40 @@ import (
 // which restores writes with one copy.
 
 // planFirstStages sets plans.Assignment.FirstStage for the moves that are worth splitting.
-func planFirstStages(c *clusterModel, topics []*topicModel, disks *diskPlan) {
+func planFirstStages(c *clusterModel, topics []*topicModel, layouts []*layout) {
 	received := bytesByBroker{}
+	isTight := lists.Map(layouts, (*layout).IsTight)
+	inReserve := receiversIn(overfilledDirs(layouts))
 	for _, t := range topics {
 		for i := range t.assignments() {
 			a := &t.change.Assignments[i]
-			if a.Copies() < 2 || disks.isOrderedForSpace(a) {
+			if a.Copies() < 2 {
 				continue
 			}
-			a.FirstStage = firstStageOf(c, t, a, received)
-			for _, id := range state.Without(a.FirstStage, a.Before) {
+			first := firstStageOf(c, t, a, received, inReserve[state.TopicPartition{Topic: t.name, Partition: a.Partition}])
+			// Other copies may wait for the space that a move frees, so such a move must not end later.
+			if first == nil || len(dirsFreedBy(new(newMove(c, t, a)), layouts, isTight)) > 0 {
+				continue
+			}
+			a.FirstStage = first
+			for _, id := range state.Without(first, a.Before) {
 				received[id] += max(a.CopySize().Bytes, 1) // Empty partitions must spread out, too.
 			}
 		}
 	}
 }
 
-// isOrderedForSpace reports whether a move takes or frees space on a broker that is short of disk space. The function
-// orderForSpace has already given such a move one turn for all of its copies, so the move must not be split.
-func (d *diskPlan) isOrderedForSpace(a *plans.Assignment) bool { return d.moves[a] != nil }
-
 type bytesByBroker map[state.BrokerID]int64
 
 // firstStageOf returns the replica list after the first stage, or nil if the partition moves in one stage. The map
 // received has the bytes that each broker gets in other first stages. The brokers with the fewest are preferred.
+// inReserve has the receivers that end below state.MinFree. They come first, since a second stage cannot use a reserve.
 //
 // Each copy of the first stage replaces a lost replica, which is an offline replica that the move removes. So the first
 // stage keeps the replication factor, and drops no replica that works.
-func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received bytesByBroker) []state.BrokerID {
+func firstStageOf(
+	c *clusterModel, t *topicModel, a *plans.Assignment, received bytesByBroker, inReserve []state.BrokerID,
+) []state.BrokerID {
 	p := &t.live.Partitions[a.Partition]
 	if p.Leader == state.NoLeader {
 		return nil // New replicas fetch from the leader, so no copy can restore writes.
@@ -62,7 +68,7 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 	lost := lists.Filter(removed, isOffline)
 	// Kafka refuses a list that names an unregistered or cordoned broker, so these replicas cannot stay.
 	mustReplaceNow := lists.Filter(lost, isRefused)
-	copyCount := max(neededForWrites, len(mustReplaceNow))
+	copyCount := max(neededForWrites, len(mustReplaceNow), len(inReserve))
 	if copyCount >= len(added) {
 		return nil // No copy would be left for a second stage.
 	}
@@ -72,7 +78,7 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 
 	// In [1 2 3] -> [1 4 3] -> [1 4 5], the second stage adds broker 5 and removes broker 3.
 	slices.SortStableFunc(added, func(x, y state.BrokerID) int { return cmp.Compare(received[x], received[y]) })
-	addedLater := added[copyCount:]
+	addedLater := slices.Concat(inReserve, state.Without(added, inReserve))[copyCount:]
 	lostByUrgency := slices.Concat(mustReplaceNow, state.Without(lost, mustReplaceNow))
 	removedButOnline := state.Without(removed, lost)
 	removedLater := slices.Concat(removedButOnline, lostByUrgency[copyCount:])
@@ -104,7 +110,7 @@ func firstStageCanHang(firstStage, removedLater []state.BrokerID, isOffline func
 // its cordons.
 func (b *brokerModel) isRefusedInLists() bool {
 	getsCordon := b.cordons != nil && *b.cordons
-	return b.Unregistered || b.Cordoned || getsCordon
+	return b.Unregistered || b.Cordoned || getsCordon || b.refused
 }
 
 // minISRDuringMoves returns the min ISR of an existing topic while its partitions move, or 0 if it is unknown.
@@ -123,6 +129,7 @@ func appendStages(moves []move, c *clusterModel, t *topicModel, a *plans.Assignm
 	first, second := newMove(c, t, &firstStage), newMove(c, t, &secondStage)
 	// Both moves must point to the plan's assignment, and not to the temporary ones above.
 	first.assignment, second.assignment = a, a
+	first.isFirstStage = true
 	second.Unwritable = false // The first stage has restored writes.
 	return append(moves, first, second)
 }

@@ -48,7 +48,7 @@ func checkNewPartitions(topo *topology, t *topicModel) bool {
 		}
 		fix := "Declare replication_factor and pins with that many replicas."
 		var remedies []diag.Remedy
-		if t.rules.Partitions[0].Frozen {
+		if t.rules.Partitions[0].Frozen || t.awaitsSpace[0] {
 			var reason string
 			reason, remedies = whyFrozen(topo, t, 0)
 			fix = "Partition 0 cannot move because " + reason

@@ -303,7 +303,7 @@ func (l *layout) move(tp state.TopicPartition, from, to *logdirs.Dir, size state
 }
 
 // placeInLogDirs chooses the log dirs of copies, empties draining log dirs, and evens out the others. It sets
-// p.LogDirMoves, and the LogDirs and DiskTurn of each assignment. The function ours, which can be nil, reports
+// p.LogDirMoves, and the log dirs, stages and turns of each assignment. The function ours, which can be nil, reports
 // whether ballast started a running move between log dirs. The result says how the copies get their disk space.
 func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours func(state.AlterLogDir) bool) *diskPlan {
 	layouts := newLayouts(c, topics, func(*brokerModel) bool { return true })
@@ -317,6 +317,7 @@ func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours f
 	if len(balanced) > 0 {
 		logdirs.Balance(balanced, c.config.Balance.Tolerance, copyBudgetLeft(c, p))
 	}
+	planFirstStages(c, topics, layouts)
 	// To make all copies fit, orderForSpace can send some to other log dirs. Apply runs the moves between log dirs
 	// after the copies. So DropMovesWithoutSpace must come after orderForSpace.
 	disks := orderForSpace(c, topics, layouts)

@@ -95,6 +95,9 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 	p.Scope = postponed.narrow(requestedScope, d, s) // The stages do not plan what is outside of this scope.
 	c, topics := newScopedModel(d, s, p.Scope)
 	c.moveOwner, c.inheritedCopies = o.MoveOwner, o.InheritedCopies
+	for i := range c.brokers {
+		c.brokers[i].refused = slices.Contains(o.RefusedBrokers, c.brokers[i].ID)
+	}
 	findOverflow(c, topics)
 	a := attempt{plan: p, cluster: c, topics: topics, postponed: postponed}
 	if !checkCluster(c, r) || !checkSites(c, topics, r) {
@@ -183,7 +186,6 @@ func planRun(
 	c *clusterModel, topics []*topicModel, p *plans.Plan, disks *diskPlan, r *diagnostics,
 ) (*state.Snapshot, *simulation) {
 	planHandovers(c, topics)
-	planFirstStages(c, topics, disks)
 
 	// For a large plan, the simulation takes as long as the verification and the findings, so it runs alongside
 	// them. It reads the assignments, so the rest of this function must not change them.
@@ -281,6 +283,8 @@ type Options struct {
 	Refused map[string]error
 	// RefusedValues is like Refused for the changes of quotas and broker defaults. It has the brokers' reason.
 	RefusedValues map[state.Entity]string
+	// RefusedBrokers has the brokers that are down, and that Kafka has refused in the list of a validate-only request.
+	RefusedBrokers []state.BrokerID
 }
 
 // narrowsToTargets reports whether the plan would cover the whole configuration, if it were not for the targets. That

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/logdirs"
@@ -14,7 +13,8 @@ import (
 )
 
 // A copy can fit, and still leave its log dir so full that producers fill it within minutes. This file refuses such
-// copies if they can wait. Placement and package logdirs have already tried to avoid them.
+// copies if they can wait, and leaves them out if they are repairs that writes do not need. Placement and package
+// logdirs have already tried to avoid them.
 
 // overfilledDir is a log dir that a plan takes below state.MinFree.
 type overfilledDir struct {
@@ -24,9 +24,9 @@ type overfilledDir struct {
 	copies []*logdirs.Replica
 }
 
-// overfilled returns the log dirs that the plan's copies take below state.MinFree. Urgent copies count too.
-func (d *diskPlan) overfilled() (dirs []overfilledDir) {
-	for _, l := range d.layouts {
+// overfilledDirs returns the log dirs that the plan's copies take below state.MinFree. Urgent copies count too.
+func overfilledDirs(layouts []*layout) (dirs []overfilledDir) {
+	for _, l := range layouts {
 		for _, dir := range lists.Filter(l.Dirs, l.Overfills) {
 			arrives := func(r *logdirs.Replica) bool { return r.To == dir && r.From != dir && r.Size > 0 }
 			dirs = append(dirs, overfilledDir{Dir: dir, layout: l, copies: lists.Filter(l.Replicas, arrives)})
@@ -35,18 +35,28 @@ func (d *diskPlan) overfilled() (dirs []overfilledDir) {
 	return dirs
 }
 
+// receiversIn returns, for each partition, the brokers that get a new replica in one of the log dirs.
+func receiversIn(dirs []overfilledDir) map[state.TopicPartition][]state.BrokerID {
+	receivers := map[state.TopicPartition][]state.BrokerID{}
+	for _, dir := range dirs {
+		for _, r := range dir.copies {
+			if !r.Moves() {
+				receivers[r.TopicPartition] = append(receivers[r.TopicPartition], dir.layout.owner.ID)
+			}
+		}
+	}
+	return receivers
+}
+
 // checkMinFree refuses the plan if an overfilled log dir gets more than a tiny amount of copies that can wait.
 func checkMinFree(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnostics) {
-	dirs := disks.overfilled()
+	dirs := overfilledDirs(disks.layouts)
 	if len(dirs) == 0 {
 		return
 	}
-	hasCopyThatCanWait := map[state.TopicPartition]bool{}
-	for _, m := range sim.moves {
-		hasCopyThatCanWait[m.partition()] = len(causesThatCanWait(c, m)) > 0
-	}
+	canWait := partitionsThatCanWait(c, sim.moves)
 	dirs = lists.Filter(dirs, func(dir overfilledDir) bool {
-		return dir.bytesThatCanWait(hasCopyThatCanWait) > state.TinyGrowth(dir.Total)
+		return dir.layout.BreaksReserve(dir.Dir, dir.bytesThatCanWait(canWait))
 	})
 	if len(dirs) == 0 {
 		return
@@ -59,11 +69,58 @@ func checkMinFree(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 		detail += fmt.Sprintf(" The plan would also leave too little on %s.", phrase.Brokers(others))
 	}
 	refusal := diskFullError(c, disks, sim, fullest.layout.owner, detail)
-	refusal.Remedies = append(refusal.Remedies, diag.Remedy{
-		Purpose: "To fill the disks anyway",
-		Declare: "apply { disk_headroom = 1 }", // With a headroom of 1, state.MinFree is 0.
-	})
+	refusal.Remedies = append(refusal.Remedies, plans.UseReserve)
 	r.list = append(r.list, refusal)
+}
+
+// reduceRepairsInReserve takes copies away from the repairs that break a reserve, and reports whether there are any.
+// Placement cannot prevent them all, because it follows pins, and does not choose the log dirs.
+func reduceRepairsInReserve(c *clusterModel, topics []*topicModel, layouts []*layout) (reduced bool) {
+	dirs := overfilledDirs(layouts)
+	if len(dirs) == 0 {
+		return false
+	}
+	canWait := partitionsThatCanWait(c, scheduledMoves(c, topics))
+	inReserve := receiversIn(dirs)
+	isForWrites := func(tp state.TopicPartition, to state.BrokerID) bool {
+		t := topicNamed(topics, tp.Topic)
+		if first := t.assignment(tp.Partition).FirstStage; first != nil && !slices.Contains(first, to) {
+			return false
+		}
+		if repair := t.rules.Partitions[tp.Partition].Repair; repair != nil {
+			return len(inReserve[tp]) <= repair.ForWrites
+		}
+		return copiesForWrites(c, t, &t.live.Partitions[tp.Partition]) > 0
+	}
+	for _, dir := range dirs {
+		ordinary := dir.bytesThatCanWait(canWait)
+		if dir.layout.BreaksReserve(dir.Dir, ordinary) {
+			continue // Those copies must give way first. See checkMinFree.
+		}
+		repairs := lists.Filter(dir.copies, func(r *logdirs.Replica) bool {
+			return !r.Moves() && !canWait[r.TopicPartition] && !isForWrites(r.TopicPartition, dir.layout.owner.ID)
+		})
+		for _, r := range repairs {
+			ordinary += r.Size
+		}
+		relieved := *dir.Dir        // This gets back the space of the copies that are taken away.
+		for _, r := range repairs { // The largest comes first.
+			if !dir.layout.BreaksReserve(&relieved, ordinary) {
+				break
+			}
+			reduceRepair(topicNamed(topics, r.Topic), assignmentOf(topics, r.TopicPartition))
+			relieved.Reserved -= r.Size
+			ordinary -= r.Size
+			reduced = true
+		}
+	}
+	return reduced
+}
+
+// partitionsThatCanWait returns the partitions that have a copy which can wait.
+func partitionsThatCanWait(c *clusterModel, moves []*move) map[state.TopicPartition]bool {
+	canWait := lists.Filter(moves, func(m *move) bool { return len(causesThatCanWait(c, m)) > 0 })
+	return lists.Set(lists.Map(canWait, (*move).partition))
 }
 
 // bytesThatCanWait returns the size of the copies to this log dir that can wait. A copy between two log dirs of one
@@ -107,7 +164,7 @@ func causesThatCanWait(c *clusterModel, m *move) []plans.Address {
 	removed := state.Without(a.StartsFrom(), a.After)
 	removedOnline := c.online(p, removed)
 	removedOffline := state.Without(removed, removedOnline)
-	copies := len(m.To) // m.To has only the brokers that get a new replica.
+	copies := state.CountWithout(a.After, a.StartsFrom()) // This covers both stages.
 	onlyRepairs := copies <= len(removedOffline)
 	isUrgentAsWhole := len(removedOffline) == 0 && m.Urgency().IsEmergency()
 	if m.Space() == 0 || onlyRepairs || isUrgentAsWhole {

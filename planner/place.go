@@ -85,6 +85,7 @@ func solve(
 			// Each round also places the partitions that wait for a restart, so that other partitions leave room
 			// for them. awaitRestarts postpones them again afterwards.
 			t.awaitsRestart = nil
+			t.awaitsSpace = nil
 		}
 		problem.Topics = make([]placement.Topic, len(placing))
 		lists.InParallel(len(placing), runtime.GOMAXPROCS(0), func(i int) {
@@ -148,7 +149,8 @@ func storeSolution(
 		return false
 	}
 	storeReplicaLists(c, t, s.Replicas)
-	if hasNewMarks := markPartitions(c, t, s.Unrepaired); hasNewMarks {
+	awaitSpace(c, t, s.Unrepaired)
+	if hasNewMarks := markPartitions(c, t); hasNewMarks {
 		return true // The next round replaces these lists, so they are not worth checking.
 	}
 	// A check that fails also adds its error to the topic.
@@ -176,21 +178,15 @@ func storeReplicaLists(c *clusterModel, t *topicModel, chosen [][]int16) {
 }
 
 // markPartitions marks the partitions that cannot get their lists in t.after, and reports whether any mark is new.
-// The argument unrepaired has the partitions whose repair fits on no disk.
 //
 // A mark is an entry in one of these fields of the topic. It tells the next round of solve what to do differently:
 //
-//	awaitsSpace    leave the partition as it is
-//	leavesCordons  move it off its cordoned brokers too
+//	leavesCordons  move the partition off its cordoned brokers too
 //	urgent         place it on live brokers, without waiting for a restarting broker
 //	awaitsSync     leave it as it is
 //
 // The function returns at the first kind of mark that is new, because the next round changes the lists.
-func markPartitions(c *clusterModel, t *topicModel, unrepaired []int32) (again bool) {
-	if len(unrepaired) > 0 {
-		markAwaitingSpace(t, unrepaired)
-		return true
-	}
+func markPartitions(c *clusterModel, t *topicModel) (again bool) {
 	if markLeavingCordons(c, t) || markUrgent(c, t) {
 		return true
 	}

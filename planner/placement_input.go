@@ -304,7 +304,8 @@ func (in *topicInput) isHeldBack(id int32) bool {
 		return true
 	}
 	wholeTopicStays := in.topic.unmoved || in.topic.awaitsRack
-	return wholeTopicStays || in.topic.waits(id)
+	maxCopies, isLimited := in.topic.maxCopies[id]
+	return wholeTopicStays || in.topic.waits(id) || (isLimited && maxCopies == 0)
 }
 
 // pinMustWait reports whether an existing partition cannot follow its pin yet. Either the pin needs a broker that is

@@ -47,8 +47,7 @@ func hasUrgentRepair(c *clusterModel, topics []*topicModel, sim *simulation) boo
 			continue // Only a repair that is known to need space is a reason to postpone other changes.
 		}
 		// There is one cause for each copy that can wait. The other copies are urgent.
-		copies, copiesThatCanWait := len(m.To), len(causesThatCanWait(c, m))
-		if copiesThatCanWait < copies {
+		if len(causesThatCanWait(c, m)) < state.CountWithout(m.assignment.After, m.assignment.StartsFrom()) {
 			return true
 		}
 	}

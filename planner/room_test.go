@@ -126,7 +126,8 @@ func TestACopyThatCanWaitLeavesFivePercentFree(t *testing.T) {
 		"no headroom": {megabytes: 10_000, freeGB: 110, edit: func(d *config.Desired, _ *state.Snapshot) {
 			d.Apply.DiskHeadroom = 1
 		}},
-		"a repair": {megabytes: 10_000, freeGB: 110, edit: func(d *config.Desired, s *state.Snapshot) {
+		"a repair that restores writes": {megabytes: 10_000, freeGB: 110, edit: func(d *config.Desired, s *state.Snapshot) {
+			s.Topics[0].Config[state.MinISRConfig] = state.ConfigValue{Value: "2", Source: state.SourceDefault}
 			takeDown(s, 1)
 			declareBroker(d, config.Broker{ID: 1, Dead: true})
 		}},

@@ -9,7 +9,6 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/logdirs"
-	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -20,7 +19,7 @@ type diskPlan struct {
 	// layouts is indexed like the brokers.
 	layouts []*layout
 	// moves has the moves that take or free space on a tight broker; see orderForSpace.
-	moves map[*plans.Assignment]*logdirs.Move
+	moves map[stage]*logdirs.Move
 	// blocked has the moves that never fit, the most urgent first.
 	blocked []*move
 }
@@ -28,7 +27,7 @@ type diskPlan struct {
 // orderForSpace decides in which order copies get space on the tight brokers, and records it in each assignment's
 // DiskTurn. A broker is tight if it lacks the space to start all of its copies at once.
 func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *diskPlan {
-	disks := &diskPlan{layouts: layouts, moves: map[*plans.Assignment]*logdirs.Move{}}
+	disks := &diskPlan{layouts: layouts, moves: map[stage]*logdirs.Move{}}
 	isTight := lists.Map(layouts, (*layout).IsTight)
 	copies := copiesToTightBrokers(layouts, isTight)
 	if len(copies) == 0 {
@@ -37,10 +36,14 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 	// Package logdirs has its own view of a move, m.Disks, which says where the move takes and frees space.
 	var moves []*move
 	for _, m := range scheduledMoves(c, topics) { // The most urgent move comes first.
+		isOfStage := func(arrival logdirs.Copy) bool {
+			first := m.assignment.FirstStage
+			return first == nil || slices.Contains(first, disks.layoutOfBroker(arrival.Broker).owner.ID) == m.isFirstStage
+		}
 		m.Disks = &logdirs.Move{
 			Size:    m.Space(),
 			Urgency: int(m.Urgency()),
-			Copies:  copies[m.partition()],
+			Copies:  lists.Filter(copies[m.partition()], isOfStage),
 			Frees:   dirsFreedBy(m, layouts, isTight),
 		}
 		if len(m.Disks.Copies)+len(m.Disks.Frees) > 0 {
@@ -50,8 +53,12 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 	// Order writes its result into each m.Disks: the Turn of a move that fits, or the broker that it is BlockedBy.
 	logdirs.Order(lists.Map(moves, func(m *move) *logdirs.Move { return m.Disks }))
 	for _, m := range moves {
-		disks.moves[m.assignment] = m.Disks
-		m.assignment.DiskTurn = m.Disks.Turn
+		disks.moves[m.stage] = m.Disks
+		if m.isFirstStage {
+			m.assignment.FirstStageDiskTurn = m.Disks.Turn
+		} else {
+			m.assignment.DiskTurn = m.Disks.Turn
+		}
 	}
 	disks.blocked = lists.Filter(moves, func(m *move) bool { return m.Disks.BlockedBy != nil })
 	return disks
@@ -88,14 +95,14 @@ func dirsFreedBy(m *move, layouts []*layout, isTight []bool) (freed []logdirs.Lo
 // leaveOutBlocked marks the moves to leave out of the plan, and reports whether it marked any. If so, planTopics places
 // the replicas again. Only two kinds of moves can be left out:
 //   - A move for the balance that never fits, or that overfills a log dir, goes into topicModel.skipsBalance.
-//   - A repair that never fits goes into topicModel.awaitsSpace, unless the partition is pinned.
+//   - A repair that never fits goes into topicModel.maxCopies, unless it is pinned. So does one that breaks a reserve.
 func (d *diskPlan) leaveOutBlocked(c *clusterModel, topics []*topicModel) (marked bool) {
 	copiesForBalance := func(t *topicModel, partition int32) bool { return t.balanced[partition].Copies > 0 }
 	needsRepair := func(t *topicModel, partition int32) bool {
 		return repairOf(c, t, &t.live.Partitions[partition]) != nil
 	}
 	isPinned := func(t *topicModel, partition int32) bool { return t.rules.Partitions[partition].Pin != nil }
-	for _, dir := range d.overfilled() {
+	for _, dir := range overfilledDirs(d.layouts) {
 		for _, r := range dir.copies {
 			isFromOtherBroker := r.From == nil
 			t := topicNamed(topics, r.Topic)
@@ -112,11 +119,11 @@ func (d *diskPlan) leaveOutBlocked(c *clusterModel, topics []*topicModel) (marke
 			t.skipsBalance = append(t.skipsBalance, id)
 			marked = true
 		case needsRepair(t, id) && !isPinned(t, id):
-			markAwaitingSpace(t, []int32{id})
+			reduceRepair(t, m.assignment)
 			marked = true
 		}
 	}
-	return marked
+	return marked || reduceRepairsInReserve(c, topics, d.layouts)
 }
 
 // diskFull is the code of the error about copies for which a broker has too little space.
@@ -206,7 +213,7 @@ func describeFree(space brokerSpace, use diskUse) string {
 func fitsWithoutRackRule(c *clusterModel, layouts []*layout, t *topicModel, partition int32, copies int) bool {
 	rules := &t.rules.Partitions[partition]
 	hasRackRule := boundsOf(c.topology, t, rules, int(rules.RF)) != nil
-	if !hasRackRule || rules.Pin != nil {
+	if !hasRackRule || t.isPinned(partition) {
 		return false // A pinned partition gets the brokers of its pin, with or without a rack rule.
 	}
 	brokersWithRoom := lists.Filter(c.eligible(t.want), func(brokerIndex int16) bool {

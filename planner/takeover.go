@@ -11,8 +11,8 @@ import (
 // This file plans the changes that take effect without waiting for a copy to end:
 //   - A broker with leaders = false hands over its leaders at once. For each partition, apply submits a reordered
 //     replica list and elects the first broker of that list. This is called a demotion.
-//   - Apply cancels or retargets ballast's own running moves. The moves of other tools are always left to finish.
-//     For example, drain = false cancels the unfinished moves of a drain.
+//   - Apply cancels or retargets ballast's own running moves. For example, drain = false cancels the unfinished moves
+//     of a drain. The moves of other tools are left to finish, unless plans.CompletesOpenRepair applies.
 //   - Apply lifts ballast's own cordons for a while, if they block a demotion.
 
 // ownsMove reports whether a partition has a running reassignment that ballast started.
@@ -123,7 +123,11 @@ func canKeepDemotionList(c *clusterModel, t *topicModel, p *state.Partition, pla
 // markReplacement says in an assignment whether apply cancels or retargets its own running move of the partition.
 // It sets a.Origin for a cancel, a.Retargets for a retarget, and neither in any other case.
 func markReplacement(c *clusterModel, t *topicModel, p *state.Partition, a *plans.Assignment) {
-	if !c.ownsMove(t, p) || state.SameSet(a.Before, a.After) {
+	if !p.InFlight() || state.SameSet(a.Before, a.After) {
+		return
+	}
+	if !c.ownsMove(t, p) {
+		a.Retargets = plans.CompletesOpenRepair(c.snapshot, p, a.After)
 		return
 	}
 	replacement := c.runningMove(t, p).ReplacementBy(a.After)

@@ -312,8 +312,10 @@ type topicPlacement struct {
 	leavesCordons map[int32]bool
 	// awaitsSync has the partitions that stay as they are until replicas catch up, each with those replicas.
 	awaitsSync map[int32][]state.BrokerID
-	// awaitsSpace has the partitions that stay as they are because no disk has the space for their repair.
+	// awaitsSpace has the partitions that get only a part of their repair, or none, for lack of disk space.
 	awaitsSpace map[int32]bool
+	// maxCopies limits the copies of the repairs that did not fit into their log dirs in an earlier try. It can be 0.
+	maxCopies map[int32]int
 	// skipsBalance has the partitions that the balance block must not move, because their copies did not fit.
 	skipsBalance []int32
 	// awaitsRestart has the partitions that stay as they are until brokers are back, each with those brokers.
@@ -336,7 +338,7 @@ type topicPlacement struct {
 	sparedDisks []placement.SparedDisk
 }
 
-// waits reports whether placement has found that a partition must stay as it is for now.
+// waits reports whether placement has found that a partition cannot follow its rules for now.
 func (t *topicPlacement) waits(partition int32) bool {
 	return t.awaitsSync[partition] != nil || t.awaitsSpace[partition] || t.awaitsRestart[partition] != nil
 }

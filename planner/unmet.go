@@ -86,7 +86,7 @@ func whyUnchanged(c *clusterModel, t *topicModel, p *state.Partition) hindrance 
 	case lacksSource(c.topology, p):
 		return hindrance{plans.Blocked, "there is no replica to copy from"}
 	case t.awaitsSpace[p.ID]:
-		return hindrance{plans.Blocked, "no disk has enough space"}
+		return hindrance{plans.Blocked, "no disk has enough space. Add brokers, or free some space"}
 	case t.awaitsSync[p.ID] != nil:
 		return outOfSync
 	case t.awaitsRestart[p.ID] != nil:
@@ -151,7 +151,7 @@ func judgeReplicas(c *clusterModel, t *topicModel, p *state.Partition) hindrance
 	isMerge := c.scope.ByKeys
 	// Placement applies the rules to every partition that is not frozen, and gives it the brokers of its pin, if any.
 	// So only a frozen partition can stay on the wrong brokers.
-	isFrozen := t.rules.Partitions[p.ID].Frozen
+	isFrozen := t.rules.Partitions[p.ID].Frozen || t.awaitsSpace[p.ID]
 	if isFrozen && !isReportedElsewhere(c, t, p) && isMisplaced(c, t, p) {
 		return whyUnchanged(c, t, p)
 	}

@@ -151,7 +151,7 @@ func brokenRequiredPlace(topo *topology, t *topicModel, end *state.Partition) st
 	if !t.planned() || !t.rules.LeaderRequired {
 		return ""
 	}
-	if p := &t.rules.Partitions[end.ID]; p.Frozen || p.Pin != nil {
+	if p := &t.rules.Partitions[end.ID]; p.Frozen || p.Pin != nil || t.awaitsSpace[end.ID] {
 		return "" // The topic's rules do not choose the list of this partition.
 	}
 	isInRequiredPlace := func(id state.BrokerID) bool { return hasPreferredPlace(topo, t.rules, []state.BrokerID{id}) }

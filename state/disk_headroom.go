@@ -2,8 +2,8 @@ package state
 
 // This file defines three separate margins of free disk space:
 //   - The headroom depends on the copy. With a headroom of 1.2, a copy of 100 GB needs 120 GB of free space.
-//   - The reserve is 10 % of the disk. A disk with less free space counts as nearly full.
-//   - The minimum is 5 % of the disk. Ordinary copies must leave that much free.
+//   - DiskReserve is 10 % of the disk. A disk with less free space counts as nearly full.
+//   - MinFree is 5 % of the disk. Ordinary copies must leave that much free. The documents call this the reserve.
 
 // DiskNeeded returns the free bytes that a disk must have before a replica of the given size is
 // copied to it. The headroom is the value of the attribute disk_headroom, a multiple of the
@@ -36,3 +36,20 @@ func MinFree(capacity int64, headroom float64) int64 {
 // TinyGrowth returns the bytes that a disk can receive in one plan without becoming noticeably fuller: 0.5 % of its
 // capacity.
 func TinyGrowth(capacity int64) int64 { return capacity / 200 }
+
+// Filling is what a plan does to a log dir, in bytes.
+type Filling struct {
+	// Capacity is 0 if it is unknown. Free is the space that is left in the end.
+	Capacity, Free int64
+	// Growth is the size of the replicas that arrive, minus that of the replicas that leave.
+	Growth int64
+	// Ordinary is the size of the arriving replicas that neither restore writes nor relieve a disk that is about to fill.
+	Ordinary int64
+}
+
+// BreaksReserve reports whether more than a tiny amount of ordinary copies makes the log dir noticeably fuller, and
+// leaves it less than MinFree. The planner and the gates of apply both follow this rule.
+func (f Filling) BreaksReserve(headroom float64) bool {
+	minFree := MinFree(f.Capacity, headroom)
+	return minFree > 0 && f.Free < minFree && min(f.Growth, f.Ordinary) > TinyGrowth(f.Capacity)
+}

@@ -122,8 +122,9 @@ func unreadablePlan(options planner.Options, err error) *plans.Plan {
 // plan calls the planner with the observed state, and lets the brokers validate the plan. A plan can reveal that the
 // planner lacked some input. That input is then added, and the plan is made again:
 //  1. The ACLs, rates or groups that the findings need are read into seen.snapshot.
-//  2. The topic configs that a hosted cluster lets nobody remove are marked in seen.snapshot.
-//  3. The changes that the brokers would refuse go into the planner's options. The final plan reports them as errors.
+//  2. The dead brokers that cannot stay in a replica list go into the planner's options.
+//  3. The topic configs that a hosted cluster lets nobody remove are marked in seen.snapshot.
+//  4. The changes that the brokers would refuse go into the planner's options. The final plan reports them as errors.
 //
 // The result has no Snapshot yet. The method result adds it.
 func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) Planned {
@@ -138,6 +139,9 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 			}
 			p = planner.Make(d, seen.snapshot, options)
 		}
+	}
+	if options.RefusedBrokers = seen.refusedPlaceholders(ctx, p); len(options.RefusedBrokers) > 0 {
+		p = planner.Make(d, seen.snapshot, options)
 	}
 	refused, validationErr := seen.refusalsOf(ctx, p)
 	// Some hosted clusters set topic configs themselves, and refuse to remove them. That may have caused the refusals.

@@ -67,6 +67,28 @@ func (seen observation) acceptedWithoutAssignments(
 	return accepted, nil
 }
 
+// refusedPlaceholders returns the dead brokers that Kafka would refuse in the replica list of a repair in part. Before
+// Kafka 4.0, no read shows that a broker is unregistered, and no version shows the cordon of a dead one. Kafka cannot
+// validate a reassignment, but checks the list of a new topic in the same way. That needs the right to create topics.
+func (seen observation) refusedPlaceholders(ctx context.Context, p *plans.Plan) []state.BrokerID {
+	if seen.client == nil || !p.LeavesLostReplicas() {
+		return nil
+	}
+	i := slices.IndexFunc(seen.snapshot.Brokers, func(b state.Broker) bool { return b.Alive && !b.Cordoned })
+	if i < 0 {
+		return nil
+	}
+	nameFor := func(id state.BrokerID) string { return fmt.Sprintf("ballast-validate-broker-%d", id) }
+	dead := state.Without(p.DrainedBrokers(), seen.snapshot.LiveBrokers())
+	refusals, _ := seen.client.Refusals(ctx, kafka.Trial{Topics: lists.Map(dead, func(id state.BrokerID) state.NewTopic {
+		list := []state.BrokerID{seen.snapshot.Brokers[i].ID, id} // Kafka refuses a list without a live broker.
+		return state.NewTopic{Name: nameFor(id), Assignments: [][]state.BrokerID{list}}
+	})}) // Without an answer, the run meets the refusal, and asks for a new plan.
+	return lists.Filter(dead, func(id state.BrokerID) bool {
+		return errors.Is(refusals[nameFor(id)], kerr.InvalidReplicaAssignment)
+	})
+}
+
 // invisibleTopicAdvice explains why a plan creates a topic that the controller already has.
 const invisibleTopicAdvice = "The controller has this topic, but the brokers do not show it. " +
 	"Either they are behind, or ballast may not describe the topic. " +

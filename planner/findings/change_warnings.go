@@ -53,12 +53,15 @@ type topicChange struct {
 	configs plans.ConfigTransition
 	// temporaryMinISR is nil unless apply lowers the topic's min.insync.replicas while it copies.
 	temporaryMinISR *plans.TemporaryMinISR
-	found           []Finding
+	// drained has the brokers that the plan should empty.
+	drained []state.BrokerID
+	found   []Finding
 }
 
 // diagnoseChanges returns the findings about a plan's changes of topics, broker defaults and ACLs. c is the
 // cluster after the plan.
 func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
+	drained := p.DrainedBrokers()
 	lowered := map[string]*plans.TemporaryMinISR{}
 	for i := range p.TemporaryMinISRs {
 		lowered[p.TemporaryMinISRs[i].Topic] = &p.TemporaryMinISRs[i]
@@ -71,6 +74,7 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 			before:          c.live.Topic(name),
 			after:           c.snapshot.Topic(name),
 			temporaryMinISR: lowered[name],
+			drained:         drained,
 		}
 		t.configs = plans.NewConfigTransition(t.before, t.Config, c.inheritance)
 		for _, rule := range changeRules {
@@ -452,7 +456,9 @@ func (t *topicChange) keptLaggingReplicas(a *plans.Assignment) (lagging []state.
 		// A replica that a move in flight is still adding is expected to lag, so it does not count.
 		isKept := slices.Contains(a.Before, id) && !slices.Contains(p.Adding, id)
 		inSync := t.cluster.alive.Get(id) && slices.Contains(p.ISR, id)
-		if isKept && !inSync {
+		// A dead broker stays only in a repair that lacks space, which has its own finding.
+		isPlaceholder := !t.cluster.alive.Get(id) && slices.Contains(t.drained, id)
+		if isKept && !inSync && !isPlaceholder {
 			lagging = append(lagging, id)
 		}
 	}

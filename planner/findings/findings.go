@@ -8,6 +8,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -208,6 +209,9 @@ func Compare(d *config.Desired, c Change) (shown []Finding) {
 	diagnosing.Wait()
 	for _, f := range after {
 		old := before[key{f.Code, f.subject}]
+		if c.onlyAddsRepaired(&f, old) {
+			continue
+		}
 		if isNewOrWorse := f.markIfWorse(old); isNewOrWorse {
 			shown = append(shown, f) // Its summary now has the size without the plan.
 		} else if c.hasFailingInScope(&f) || c.copiesTo(f.fullSoon) {
@@ -215,6 +219,29 @@ func Compare(d *config.Desired, c Change) (shown []Finding) {
 		}
 	}
 	return append(joinBrokersWithoutLeaders(shown), stillFailing(with, c)...)
+}
+
+// onlyAddsRepaired reports whether a risk to writes grows only by partitions that refuse writes without the plan, and
+// keep their min ISR and their replication factor. A repair in part leaves such partitions better off.
+func (c Change) onlyAddsRepaired(f, old *Finding) bool {
+	var added []state.TopicPartition
+	if f.Code == AtMinISR {
+		wasListed := lists.Set(cmp.Or(old, &Finding{}).Partitions)
+		added = lists.Filter(f.Partitions, func(tp state.TopicPartition) bool { return !wasListed[tp] })
+	} else if f.risk != nil && f.risk.effect == refusesWrites {
+		for _, e := range f.risk.newExposures(f.risk.riskBefore(old)) {
+			added = append(added, e.TopicPartition)
+		}
+	}
+	return len(added) > 0 && lists.All(added, func(tp state.TopicPartition) bool {
+		p := c.Without.Partition(tp)
+		minISR, _ := c.With.Topic(tp.Topic).MinISR()
+		if p == nil || len(p.Replicas) != len(c.With.Partition(tp).Replicas) {
+			return false
+		}
+		oldMinISR, _ := c.Without.Topic(tp.Topic).MinISR()
+		return minISR == oldMinISR && !c.Without.Writable(p, minISR)
+	})
 }
 
 // hasFailingInScope reports whether a finding is about something that does not work, and that the plan covers. An

@@ -149,11 +149,13 @@ func (b *Broker) aboveMinFree(d *Dir) int64 {
 }
 
 // Overfills reports whether the plan makes a log dir noticeably fuller, and leaves it less than state.MinFree.
-func (b *Broker) Overfills(d *Dir) bool {
-	minFree := state.MinFree(d.Total, b.Headroom)
-	endsBelowMinFree := minFree > 0 && d.FreeAfterPlan() < minFree
-	growth := d.FreeAtStart() - d.FreeAfterPlan()
-	return endsBelowMinFree && growth > state.TinyGrowth(d.Total)
+func (b *Broker) Overfills(d *Dir) bool { return b.BreaksReserve(d, d.received) }
+
+// BreaksReserve applies state.Filling.BreaksReserve to a log dir that gets the given bytes of ordinary copies.
+func (b *Broker) BreaksReserve(d *Dir, ordinary int64) bool {
+	free := d.FreeAfterPlan()
+	end := state.Filling{Capacity: d.Total, Free: free, Growth: d.FreeAtStart() - free, Ordinary: ordinary}
+	return end.BreaksReserve(b.Headroom)
 }
 
 // choose returns the best log dir for a copy, or nil if the copy fits into none. It prefers a log

@@ -42,6 +42,8 @@ type filler struct {
 	// byFreeSpace makes the filler choose brokers by their free space instead of their numbers of
 	// replicas.
 	byFreeSpace bool
+	// accepts limits the brokers that can get a replica, unless it is nil.
+	accepts func(broker int16) bool
 }
 
 // repack is the fallback if disk space ran out. It places the copies again, the largest first, each
@@ -92,8 +94,8 @@ func (p *partition) rankLimitOfNextReplica() int16 {
 }
 
 // bestBroker returns the broker for a partition's next replica, among those whose leader rank is
-// at most rankLimit. There always is such a broker, since newModel has checked that the rules can
-// be met.
+// at most rankLimit. newModel has checked that the rules can be met, so the result is none only if
+// f.accepts excludes all such brokers.
 func (f *filler) bestBroker(p *partition, rankLimit int16) int16 {
 	f.countByDomain(p, f.inDomain)
 	best := brokerChoice{broker: none}
@@ -129,7 +131,7 @@ func (f *filler) improveChoice(best *brokerChoice, p *partition, candidates []in
 		score := f.score(p, b)
 		comparison := slices.Compare(score[:], best.score[:])
 		isWorse := best.broker != none && comparison > 0
-		if isWorse || !p.canAdd(b) {
+		if isWorse || !p.canAdd(b) || (f.accepts != nil && !f.accepts(b)) {
 			continue
 		}
 		isBetter := best.broker == none || comparison < 0

@@ -2,8 +2,6 @@ package placement
 
 import (
 	"slices"
-
-	"ballast/planner/schedule"
 )
 
 // Problem is the input of [Solve]: the brokers of a cluster, and its topics with their rules. It
@@ -204,7 +202,7 @@ type Partition struct {
 	// WriteRate and ReadRate are the bytes per second that producers write and consumers read.
 	WriteRate, ReadRate int64
 	// Repair is set if the partition replaces a lost replica. If not all repairs fit, the most urgent get the space.
-	Repair *schedule.Need
+	Repair *Repair
 }
 
 // IsDropped reports whether a broker's replica is lost and needs no replacement (see Partition.Lost). The broker then
@@ -272,8 +270,8 @@ type TopicSolution struct {
 	// NoSpace lists the brokers that would get more replicas under EvenReplicas if they had the disk
 	// space.
 	NoSpace []int16
-	// Unrepaired lists the partitions whose repair does not fit on the disks. If any topic has some, the
-	// solution overfills disks. Freeze these partitions, and solve the problem again.
+	// Unrepaired lists the partitions whose Repair does not fit on the disks as a whole. Such a partition keeps its
+	// list, except that the copies which fit replace some of its lost replicas.
 	Unrepaired []int32
 	// Spared has an entry for each copy whose broker was chosen because its disk has more room.
 	Spared []SparedDisk

@@ -5,15 +5,13 @@ import "slices"
 // Solve places the replicas of a problem and chooses their preferred leaders. It does not
 // change the problem. A topic whose rules cannot be met gets an [Infeasible], and the others are
 // still placed.
-//
-// The caller must check TopicSolution.Unrepaired. If any topic has entries there, the solution overfills disks, and
-// must not be used. Freeze the listed partitions, and call Solve again.
 func Solve(in *Problem) *Solution {
 	m := newModel(in)
-	m.followRules()
-	// These two results describe what the rules need, so they are computed before balancing adds its own copies.
+	m.placeReplicas()
+	m, unrepaired := m.rationRepairs()
+	m.completeRules()
+	// The bound describes what the rules need, so it is computed before balancing adds its own copies.
 	out := &Solution{Topics: make([]TopicSolution, len(in.Topics)), CopiesBound: m.copiesBound()}
-	unrepaired := m.repairsWithoutSpace()
 	var finalLists []int16 // The replica lists of all partitions, one after the other.
 	if in.Balance != nil {
 		out.Balance, finalLists = m.balance() // Balancing also ends with orderFollowers.
@@ -40,8 +38,23 @@ func Solve(in *Problem) *Solution {
 }
 
 // followRules is the first stage: it meets the rules of each topic with the fewest copies. The
-// package comment explains its steps with an example.
+// package comment explains its steps with an example. Solve also rations the repairs between its two halves.
 func (m *model) followRules() {
+	m.placeReplicas()
+	m.completeRules()
+}
+
+// completeRules chooses the leaders, and notes how many copies the rules need.
+func (m *model) completeRules() {
+	m.chooseLeaders()
+	for i := range m.partitions {
+		p := &m.partitions[i]
+		p.ruleCopies = int16(p.copies())
+	}
+}
+
+// placeReplicas gives every replica a broker, even if its disk lacks the space.
+func (m *model) placeReplicas() {
 	m.keepReplicas()
 	m.fillMissingReplicas()
 	s := newSpreader(m)
@@ -50,11 +63,6 @@ func (m *model) followRules() {
 	}
 	m.levelReplicas()
 	s.useReleasedSpace() // Moves of later topics may have freed space that earlier topics lacked.
-	m.chooseLeaders()
-	for i := range m.partitions {
-		p := &m.partitions[i]
-		p.ruleCopies = int16(p.copies())
-	}
 }
 
 // appendOrdered appends the partition's new replica list to out, which must be empty. A pinned partition gets its Pin.

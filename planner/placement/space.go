@@ -192,7 +192,7 @@ const (
 const (
 	criticalPercent = 3
 	// peakReservePercent is kept free for producers during the run. freeAtPeak limits this reserve to half of the
-	// free space. leavesReserve, for repairs, asks for the whole reserve.
+	// free space.
 	peakReservePercent = 5
 )
 
@@ -271,13 +271,15 @@ const (
 	atPeak
 )
 
+// noHeadroom asks for no extra space, since a copy needs its size times the headroom.
+const noHeadroom = 1
+
 // pressureWith grades the disk of broker b as it would be with a copy of the partition on it.
 func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 	d := &m.disks[b]
 	if d.Disk == nil || p.bytes() == 0 {
 		return d.pressureAtEnd(0)
 	}
-	const noHeadroom = 1 // A copy needs its size times the headroom, so 1 asks for no extra space.
 	switch {
 	case !d.fits(p.bytes(), m.Headroom):
 		return full

@@ -185,6 +185,8 @@ type Assignment struct {
 	// counted from 1. It has only the moves that copy data to a broker that cannot start all of its copies at
 	// once. A move can start before its turn, but must leave the space that waiting moves with lower turns need.
 	DiskTurn int `json:"disk_turn,omitempty"`
+	// FirstStageDiskTurn is the turn of FirstStage. DiskTurn is then that of the remaining copies.
+	FirstStageDiskTurn int `json:"first_stage_disk_turn,omitempty"`
 }
 
 // Changed returns the change of a config key, or nil if the key does not change.

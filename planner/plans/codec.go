@@ -238,7 +238,7 @@ func partInDigest(c Change) Change {
 		// These fields say where and when the move gets its disk space. They depend on how full the disks are.
 		a.LogDirs = nil
 		a.DiskFullIn = 0
-		a.DiskTurn = 0
+		a.DiskTurn, a.FirstStageDiskTurn = 0, 0
 		// These fields say by which steps apply gets to After. They depend on the live partition and on the journal.
 		a.Interim, a.Handover = nil, false
 		a.Origin, a.Retargets = nil, false

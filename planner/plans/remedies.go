@@ -61,6 +61,9 @@ var HostedAdvice = diag.Remedy{
 	Declare: "place_replicas = false",
 }
 
+// UseReserve is the remedy for copies that fit only into the space that disks keep free.
+var UseReserve = diag.Remedy{Purpose: "To fill the disks anyway", Declare: "apply { disk_headroom = 1 }"}
+
 // CancelForeignMoves returns the remedy that cancels only the given moves of another tool, and keeps all throttles.
 // It leaves out a move whose old replicas are all out of sync, because its cancel could lose records. If that leaves
 // no move, the result is nil. The partitions of all moves must exist in s.

@@ -129,6 +129,30 @@ func (m RunningMove) allOnline(brokers []state.BrokerID) bool {
 	return lists.All(brokers, m.IsOnline)
 }
 
+// IsOpenRepair reports whether a partition's move has replaced offline replicas, and only waits for other offline
+// replicas that it keeps. Before Kafka 4.3, [1 2 3] -> [1 4 3] stays open like this while brokers 2 and 3 are dead. It
+// has nothing left to copy, and a cancel would drop broker 4. A Retarget that replaces broker 3 ends it.
+func IsOpenRepair(s *state.Snapshot, p *state.Partition) bool {
+	if p == nil || len(p.Adding) == 0 || len(p.Removing) == 0 {
+		return false
+	}
+	isOnline := func(id state.BrokerID) bool { return s.Broker(id).ReplicaState(p).Online() }
+	awaited := state.Without(p.Target(), p.ISR)
+	return len(awaited) > 0 && !state.Overlap(awaited, p.Adding) &&
+		!slices.ContainsFunc(awaited, isOnline) && !slices.ContainsFunc(p.Removing, isOnline)
+}
+
+// CompletesOpenRepair reports whether a move to newList replaces lost replicas that an open repair waits for, and keeps
+// its copies. Apply submits such a Retarget even if the open repair is not in its journal: an outage often takes the
+// journal down, and the new list undoes nothing of that move.
+func CompletesOpenRepair(s *state.Snapshot, p *state.Partition, newList []state.BrokerID) bool {
+	if !IsOpenRepair(s, p) || !(RunningMove{Partition: p}).canRetarget(newList) {
+		return false
+	}
+	dropped := state.Without(p.Target(), newList)
+	return state.CountWithout(dropped, p.ISR) > 0 && !state.Overlap(dropped, p.Adding)
+}
+
 // WithCopies returns a snapshot that also lists the given replicas as being added, without modifying s. Their
 // partitions must exist.
 func WithCopies(s *state.Snapshot, copies map[state.TopicPartition][]state.BrokerID) *state.Snapshot {

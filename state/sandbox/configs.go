@@ -117,6 +117,9 @@ func (c *call) brokerEntries(keys []string) (out []configEntry) {
 		keys = c.allBrokerKeys()
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(keys))) {
+		if name == state.CordonConfig && c.Before43 && c.broker.dynamic[name] == "" {
+			continue
+		}
 		if settings := c.brokerSettings(c.broker, name); len(settings) > 0 {
 			out = append(out, brokerEntry(name, settings))
 		}

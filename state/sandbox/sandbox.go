@@ -64,7 +64,7 @@ type Options struct {
 	MutationRate float64
 
 	// Before43 ends a move as Kafka 4.0 to 4.2 do: only once all replicas of the target are in
-	// sync, including those that the move does not add.
+	// sync, including those that the move does not add. The brokers then list cordoned.log.dirs only if it is set.
 	Before43 bool
 
 	// Behaviors make the cluster differ from Apache Kafka. The cluster also lacks the requests and configs that

@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -37,13 +38,13 @@ func (r *Run) checkTakeover(v sandbox.View, w write) error {
 	return nil
 }
 
-// isRetarget reports whether a write gives one of ballast's moves its planned target, in a way that Kafka carries
-// out correctly: the list both adds and drops a broker. It notes the copies that the new move inherits.
+// isRetarget reports whether a write gives one of ballast's moves, or an open repair, its planned target. Kafka carries
+// that out correctly if the list both adds and drops a broker. It notes the copies that the new move inherits.
 func (r *Run) isRetarget(v sandbox.View, w write) bool {
 	if w.kind != reassign {
 		return false
 	}
-	p := r.checker.movingPartition(v, w)
+	p := cmp.Or(r.checker.movingPartition(v, w), openRepair(v, w))
 	if p == nil || !r.plan.hasStep(w) {
 		return false
 	}
@@ -56,6 +57,21 @@ func (r *Run) isRetarget(v sandbox.View, w write) bool {
 		r.checker.inherited[replica{w.TopicPartition, id}] = true
 	}
 	return true
+}
+
+// openRepair returns the partition of a write if its move removes and awaits only offline replicas, and the write keeps
+// all copies of that move. Otherwise it returns nil.
+func openRepair(v sandbox.View, w write) *state.Partition {
+	if now, _ := v.Replication(w.TopicPartition); !now.InFlight {
+		return nil
+	}
+	p := &v.Topic(w.Topic).Partitions[w.Partition]
+	isOnline := func(id state.BrokerID) bool { return v.Broker(id).Alive && !slices.Contains(p.Offline, id) }
+	keepsCopies := state.CountWithout(p.Adding, p.ISR)+state.CountWithout(p.Adding, w.replicas) == 0
+	if !keepsCopies || slices.ContainsFunc(slices.Concat(p.Removing, state.Without(p.Replicas, p.ISR)), isOnline) {
+		return nil
+	}
+	return p
 }
 
 // stillInherited returns the inherited copies that are among the followers out of sync.

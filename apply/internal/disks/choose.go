@@ -19,7 +19,7 @@ type Copy struct {
 	Size int64
 	// Turn is the copy's position in the order in which copies get disk space. See plans.Assignment.DiskTurn.
 	Turn int
-	// IsEmergency lets the copy use the space kept for waiting copies, but not the space kept for other emergencies.
+	// IsEmergency lets the copy use the reserve and the space kept for waiting copies, except for other emergencies.
 	IsEmergency bool
 }
 
@@ -105,11 +105,13 @@ func (d *Disks) Choose(c Copy) (dir *LogDir, canStart bool) {
 		emptiest := slices.MaxFunc(open, d.compareUnclaimed)
 		return emptiest, d.hasSpace(emptiest, c, c.Turn)
 	}
-	if d.hasSpace(planned, c, c.Turn) {
+	if d.hasSpace(planned, c, c.Turn) && d.keepsReserve(planned, c) {
 		return planned, true
 	}
 	// In another log dir than planned, the copy comes last: it must not take the space of the copies planned there.
-	spare := lists.Filter(open, func(other *LogDir) bool { return d.hasSpace(other, c, unplannedTurn) })
+	spare := lists.Filter(open, func(other *LogDir) bool {
+		return d.hasSpace(other, c, unplannedTurn) && d.canSpare(other, c)
+	})
 	if len(spare) == 0 {
 		return planned, false
 	}

@@ -40,6 +40,11 @@ type Disks struct {
 	kept map[*LogDir][]keptSpace
 	// refusals counts how often in a row each broker has refused ballast's choice of a log dir.
 	refusals map[state.BrokerID]int
+
+	// transfers and emergenciesWait are the arguments of Expect. outlooks is nil until a round needs it.
+	transfers       func() []Transfer
+	emergenciesWait bool
+	outlooks        map[*LogDir]outlook
 }
 
 // Replica identifies the replica of a partition on one broker.
@@ -96,6 +101,7 @@ func New(s *session.Session, job *step.Job) *Disks {
 		Claims:     map[Replica]*Claim{},
 		WriteRates: map[state.TopicPartition]int64{},
 		refusals:   map[state.BrokerID]int{},
+		transfers:  func() []Transfer { return nil },
 	}
 	for _, b := range s.View.Brokers {
 		d.Store(nil, state.BrokerLogDirs{Broker: b.ID, Dirs: b.LogDirs})

@@ -28,7 +28,7 @@ import (
 func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	tp := m.Key()
 	p := h.View.Partition(tp)
-	if p.InFlight() && !h.session.OwnsMove(tp) {
+	if p.InFlight() && !h.session.OwnsMove(tp) && !plans.CompletesOpenRepair(h.View.Snapshot, p, m.After) {
 		return h.RunningMove(tp)
 	}
 	if p.Leader == state.NoLeader {
@@ -104,6 +104,13 @@ func (h *Health) RunningMove(tp state.TopicPartition) *event.Blocker {
 	p := h.session.View.Partition(tp)
 	if h.session.View.Ending[tp] { // The move has ended, but the metadata does not show that yet.
 		return event.MetadataBlocker(nil, "the end of the move of "+tp.String())
+	}
+	if h.session.View.IsOpenRepair(tp) {
+		lost := state.Without(p.Target(), p.ISR)[0]
+		const advice = "First bring that replica back, or rebuild it at the present replication factor. " +
+			"A cancel would drop replicas that are in sync."
+		return event.PartitionBlocker(plans.GateInSync, tp, lost, advice,
+			"its repair stays open for the replica on broker %d", lost).LastingIf(h.IsLost(p, lost))
 	}
 	if h.session.OwnsMove(tp) {
 		return event.PartitionBlocker("own_move", tp, event.NoBroker, "",

@@ -105,7 +105,7 @@ func (k *AddPartitions) topicMoveBlocker(t *step.Task, topic *state.Topic) *even
 		tp := state.TopicPartition{Topic: t.Topic, Partition: p.ID}
 		_, isOurs := k.session.Recorded.Moves[tp]
 		hasJustEnded := k.session.View.Ending[tp] // The move is over, but the metadata still shows it.
-		canOfferCancel := isOurs && !hasJustEnded
+		canOfferCancel := isOurs && !hasJustEnded && !k.session.View.IsOpenRepair(tp)
 		if canOfferCancel {
 			return event.PartitionBlocker("topic_still", tp, event.NoBroker, "",
 				"it is moving to %v, and new partitions have to wait for that", p.Target()).

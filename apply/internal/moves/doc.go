@@ -16,6 +16,7 @@
 //	progress.go   reports the progress of both kinds of move
 //	takeover.go   replaces the moves of earlier runs; stuck.go finds other tools' moves that block a repair
 //	stages.go     splits the move of a partition that refuses writes, so that the urgent copies come first
+//	partial.go    ends and completes the repairs that keep a dead broker, for lack of disk space
 //	outage.go     reports when such partitions accept writes again
 //	writes.go     keeps the moving partitions writable; lost_hold.go gives up the moves for which that fails
 //	space.go      keeps the copies from filling a disk

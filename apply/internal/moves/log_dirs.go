@@ -368,6 +368,7 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 		return k.disks.NoSpace(to, t.Partition(), m.size)
 	}
 	return cmp.Or(
+		k.disks.ReserveGate(to, disks.Copy{Replica: m.replica, Size: m.size}),
 		k.brokers[id].blocker,
 		k.health.Unhealthy,
 		k.health.CatchingUp[id],
@@ -400,7 +401,7 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		if lacksSpace[to] {
 			continue
 		}
-		if !k.disks.Fits(to, m.size) {
+		if !k.disks.Fits(to, m.size) || k.disks.ReserveGate(to, disks.Copy{Replica: m.replica, Size: m.size}) != nil {
 			lacksSpace[to] = true
 			continue
 		}

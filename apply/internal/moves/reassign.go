@@ -51,6 +51,8 @@ type Reassign struct {
 	stuck blockedRepairs
 	// reportedCeilings has what the run has last said about each rate that somebody has lowered.
 	reportedCeilings map[temporary.Key]ceilingNews
+	// refusedPlaceholder is set once Kafka has refused a repair in part that writes need. See partial.go.
+	refusedPlaceholder *event.Blocker
 
 	meter     *meter
 	window    *window
@@ -156,6 +158,9 @@ func (k *Reassign) addPlannedMove(t *step.Task) *move {
 	initialStages := k.beginFirstStage(t) // This can replace t.Move, so it must come before addMove.
 	m := k.addMove(t)
 	m.stages = initialStages
+	if m.whole != nil {
+		m.diskTurn, m.secondDiskTurn = k.job.Assignment(t.Partition()).FirstStageDiskTurn, m.diskTurn
+	}
 	return m
 }
 
@@ -168,6 +173,9 @@ func (k *Reassign) addEarlierMoves(planned map[state.TopicPartition]*move) (task
 		plannedMove := planned[recorded.Key()]
 		if plannedMove != nil && isSameMove(plannedMove.Move, &recorded) {
 			continue // The planned task already stands for this move.
+		}
+		if plannedMove == nil && k.session.OwnsMove(recorded.Key()) && k.session.View.IsOpenRepair(recorded.Key()) {
+			continue // It has nothing left to copy.
 		}
 		t := &step.Task{
 			Address: plans.TopicAddress(recorded.Topic),
@@ -290,6 +298,9 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 			k.adopted = append(k.adopted, t)
 		}
 		k.completeRetarget(m, p)
+		if k.isRepairedInPart(m, p) {
+			return step.Completed
+		}
 		return step.InProgress(k.meter.checkStall(m, p))
 	case k.hasArrived(t, p):
 		k.completeRetarget(m, p)
@@ -312,6 +323,7 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 // unanswered request, and fails a task whose request Kafka has accepted.
 func (k *Reassign) checkNotUnderway(m *move, p *state.Partition) step.Observation {
 	t := m.Task
+	k.adoptOpenRepair(m, p)
 	switch {
 	case p.InFlight() && t.Status == step.Submitted && !k.isEarlierRunning(m):
 		return step.Conflict("%s is moving it to %v", k.session.OtherStarter(), p.Target())
@@ -380,6 +392,9 @@ func (k *Reassign) splitByOutcome(ended []*step.Task) (asPlanned, others []plans
 		if k.otherMoveNeedsRecord(k.byTask[t]) {
 			continue // The journal has one record per partition, and the partition's other move still needs it.
 		}
+		if t.Status == step.Succeeded && k.session.View.IsOpenRepair(t.Partition()) {
+			continue // The move stays ballast's own until it ends.
+		}
 		recorded := k.session.Recorded.Moves[t.Partition()]
 		isInPlan := t.Step != nil
 		if t.Status == step.Succeeded && isInPlan {
@@ -417,7 +432,7 @@ func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 		// blocked, m is blocked for the same reason.
 		return m.earlier.Blocker
 	}
-	if blocker := cmp.Or(k.stuckMoveGate(m), k.health.MoveGate(k.actualMove(m))); blocker != nil {
+	if blocker := cmp.Or(k.placeholderGate(m), k.stuckMoveGate(m), k.health.MoveGate(k.actualMove(m))); blocker != nil {
 		return blocker
 	}
 	blocker := cmp.Or(k.replacementGate(m), k.writes.gate(m), k.throttles.gate(m))
@@ -427,7 +442,7 @@ func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 	if shortage != nil && m.Postponed {
 		// The run no longer waits for this move, so stop keeping space for it. Otherwise, later copies would wait
 		// for the move again after each batch.
-		m.diskTurn = 0
+		m.diskTurn, m.secondDiskTurn = 0, 0
 	}
 	return cmp.Or(blocker, k.spaceGate(m, shortage))
 }
@@ -542,6 +557,7 @@ func (k *Reassign) Request(ctx context.Context, tasks []*step.Task) ([]error, er
 		return state.Reassignment{TopicPartition: t.Partition(), Replicas: t.Move.After}
 	}))
 	k.noteRefusedStages(tasks, errs)
+	k.noteRefusedPlaceholders(tasks, errs)
 	return errs, err
 }
 

@@ -35,6 +35,8 @@ type spaceGuard struct {
 	// inFlight maps each copy in progress to its move. The move is nil if the run has no task for it.
 	// refresh creates the map, so refresh must run before reserve.
 	inFlight map[disks.Replica]*move
+	// ordinary marks the copies that this run has started without the right to use a reserve.
+	ordinary map[disks.Replica]bool
 	// checked is the time of the last reading that guardDisks has seen. In a reading, the meter asks the brokers for
 	// the sizes and the free space in their log dirs.
 	checked time.Time
@@ -44,13 +46,14 @@ type spaceGuard struct {
 
 func newSpaceGuard(s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, m *meter) *spaceGuard {
 	return &spaceGuard{
-		session: s,
-		job:     job,
-		health:  h,
-		disks:   d,
-		meter:   m,
-		chosen:  map[disks.Replica]*disks.LogDir{},
-		warned:  map[*disks.LogDir]bool{},
+		session:  s,
+		job:      job,
+		health:   h,
+		disks:    d,
+		meter:    m,
+		chosen:   map[disks.Replica]*disks.LogDir{},
+		ordinary: map[disks.Replica]bool{},
+		warned:   map[*disks.LogDir]bool{},
 	}
 }
 
@@ -71,6 +74,50 @@ func (g *spaceGuard) refresh() {
 		g.disks.Claim(r, g.destination(r), g.sizeOf(r.TopicPartition))
 	}
 	g.disks.KeepSpaceFor(g.waitingCopies())
+	g.disks.Expect(g.transfers, slices.ContainsFunc(g.meter.queue.front, func(m *move) bool {
+		return m.Status == step.Pending && m.remaining.Urgency().IsEmergency()
+	}))
+}
+
+// transfers returns the replicas that the plan's moves add and remove, and those that other moves in flight remove.
+func (g *spaceGuard) transfers() (all []disks.Transfer) {
+	leaves := func(tp state.TopicPartition, p *state.Partition, id state.BrokerID) {
+		if !slices.Contains(p.Offline, id) {
+			replica := disks.Copy{Replica: disks.ReplicaOf(tp, id), Size: g.sizeOf(tp)}
+			all = append(all, disks.Transfer{Copy: replica, Leaves: true, IsCounted: !slices.Contains(p.Replicas, id)})
+		}
+	}
+	isListed := map[state.TopicPartition]bool{}
+	for m := range g.meter.queue.all() {
+		tp := m.Partition()
+		a, p := g.job.Assignment(tp), g.session.View.Partition(tp)
+		if m.Step == nil || p == nil || a.After == nil {
+			continue
+		}
+		isListed[tp] = true
+		if m.Status == step.Succeeded || m.Active() { // A postponed move may never free its space.
+			for _, id := range state.Without(state.Union(slices.Clone(p.Replicas), a.Before...), a.After) {
+				leaves(tp, p, id)
+			}
+		}
+		for _, id := range state.Without(state.Without(a.After, a.Before), a.Origin) {
+			arrival := disks.Transfer{Copy: g.copyOf(m, id)}
+			if slices.Contains(p.Replicas, id) || g.disks.Claims[arrival.Replica] != nil {
+				arrival.IsCounted, arrival.IsEmergency = true, !g.ordinary[arrival.Replica]
+			} else if m.Finished() {
+				continue
+			}
+			all = append(all, arrival)
+		}
+	}
+	for tp, p := range g.session.View.Partitions {
+		for _, id := range p.Removing {
+			if !isListed[tp] {
+				leaves(tp, p, id)
+			}
+		}
+	}
+	return all
 }
 
 // findCopiesInFlight returns the new replicas that are not in sync yet. Each maps to its move, or to nil if the run has
@@ -101,17 +148,25 @@ func (g *spaceGuard) waitingCopies() (waiting []disks.Copy) {
 				waiting = append(waiting, g.copyOf(m, id))
 			}
 		}
+		if m.secondDiskTurn > 0 && m.Active() {
+			for _, id := range state.Without(m.whole.After, m.Move.After) {
+				waiting = append(waiting, g.copyOf(m, id))
+			}
+		}
 	}
 	return waiting
 }
 
+// copyOf describes a copy of the move's present stage, or of its second stage. The live ISR decides whether the present
+// stage restores writes.
 func (g *spaceGuard) copyOf(m *move, receiver state.BrokerID) disks.Copy {
-	return disks.Copy{
-		Replica:     disks.ReplicaOf(m.Partition(), receiver),
-		Size:        g.sizeOf(m.Partition()),
-		Turn:        m.diskTurn,
-		IsEmergency: m.remaining.Urgency().IsEmergency(),
+	c := disks.Copy{Replica: disks.ReplicaOf(m.Partition(), receiver), Size: g.sizeOf(m.Partition())}
+	if slices.Contains(m.Move.After, receiver) {
+		c.Turn, c.IsEmergency = m.diskTurn, m.remaining.Urgency().IsEmergency()
+	} else {
+		c.Turn = m.secondDiskTurn
 	}
+	return c
 }
 
 func (g *spaceGuard) inSync(r disks.Replica) bool {
@@ -167,6 +222,9 @@ func (g *spaceGuard) chooseLogDirs(m *move) (dirs []*disks.LogDir, canStart bool
 		if !g.disks.Fits(dir, size) { // The copy would not fit even if no other copy were waiting.
 			return nil, false, g.disks.NoSpace(dir, m.Partition(), size)
 		}
+		if blocker := g.disks.ReserveGate(dir, g.copyOf(m, id)); blocker != nil {
+			return nil, false, blocker
+		}
 		dirs = append(dirs, dir)
 		canStart = canStart && fitsBesideWaitingCopies
 	}
@@ -204,6 +262,7 @@ func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 			r := disks.ReplicaOf(m.Partition(), dir.Broker)
 			g.chosen[r] = dir
 			g.inFlight[r] = m
+			g.ordinary[r] = !m.remaining.Urgency().IsEmergency()
 			g.disks.Claim(r, dir, g.sizeOf(m.Partition()))
 			if g.disks.CanChoose(dir.Broker) {
 				choices = append(choices, dir.Request(m.Partition()))

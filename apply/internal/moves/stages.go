@@ -32,6 +32,8 @@ type stages struct {
 	whole *plans.Move
 	// plannedCopies counts the copies of both stages.
 	plannedCopies int
+	// secondDiskTurn is the move's diskTurn after the first stage.
+	secondDiskTurn int
 	// isRefused is true if Kafka has refused the first stage.
 	isRefused bool
 }
@@ -108,6 +110,7 @@ func (k *Reassign) continueFrom(replicas []state.BrokerID, m *move, p *state.Par
 	rest := *m.whole
 	rest.Before = replicas
 	m.Move, m.whole = &rest, nil
+	m.diskTurn, m.secondDiskTurn = m.secondDiskTurn, 0
 	m.sources, m.receivers = rest.Before, state.Without(rest.After, rest.Before)
 	m.SetStatus(step.Pending)
 	m.Reply = step.Unconfirmed

@@ -16,8 +16,8 @@ import (
 //
 // For example, broker 3 is lost, and another tool has started [1 2 3] -> [1 4 3]. Broker 4 is already in sync. But
 // Kafka versions before 4.3 end a reassignment only when the whole target is in sync, so the move waits for broker 3.
-// The planned repair to [1 4 5] would end that wait. However, ballast replaces only reassignments that are in its
-// journal. So it gives the user a command that submits the repair.
+// The planned repair to [1 4 5] would end that wait. However, the move is not in the journal, and it is more
+// than an open repair (see plans.IsOpenRepair), since broker 2 is alive. So the user gets a command for the repair.
 
 // blockedRepairs has the planned repairs that cannot start, because their partition has a stuck move.
 type blockedRepairs struct {
@@ -71,7 +71,7 @@ func (k *Reassign) awaitsStuckMove(repair *move) bool {
 		return false
 	}
 	hasJustEnded := k.session.View.Ending[tp] // The metadata still shows the move.
-	if hasJustEnded || k.session.OwnsMove(tp) {
+	if hasJustEnded || k.session.OwnsMove(tp) || repair.replacesEarlier() {
 		return false
 	}
 	// The running move counts as stuck only once it has nothing left to copy: broker 4 is in sync.

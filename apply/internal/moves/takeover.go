@@ -17,7 +17,7 @@ import (
 
 // This file handles a partition with two moves, each of which has a task. The earlier move was started by an earlier
 // run, and is still running. The planned move comes from this run's plan. A move that another tool has started is
-// never an earlier move.
+// never an earlier move, with the exception in plans.CompletesOpenRepair.
 //
 // For example, the earlier move is [1 2 3] -> [1 2 4]. Its origin is [1 2 3], and its target is [1 2 4]. The plan
 // expects that move to finish, so the planned move's Before is [1 2 4]. The planned move's takeover is one of these:
@@ -107,10 +107,12 @@ func (k *Reassign) chooseTakeover(m *move, p *state.Partition) plans.Replacement
 
 // isEarlierRunning reports whether the planned move m has an earlier move that the cluster is still carrying out.
 func (k *Reassign) isEarlierRunning(m *move) bool {
-	if m.earlier == nil || !k.session.OwnsMove(m.Partition()) {
+	if m.earlier == nil {
 		return false
 	}
-	return k.isRunning(m.earlier.Task, k.session.View.Partition(m.Partition()))
+	p := k.session.View.Partition(m.Partition())
+	canReplace := k.session.OwnsMove(m.Partition()) || plans.CompletesOpenRepair(k.session.View.Snapshot, p, m.Move.After)
+	return canReplace && k.isRunning(m.earlier.Task, p)
 }
 
 // replacesEarlier reports whether the move starts while the earlier one is still running.
@@ -191,6 +193,9 @@ func (k *Reassign) cancelOfEarlierStopsWrites(m *move, p *state.Partition) bool 
 
 // cannotReplace returns a blocker that leaves the choice to the user.
 func (k *Reassign) cannotReplace(tp state.TopicPartition, p *state.Partition) *event.Blocker {
+	if k.session.View.IsOpenRepair(tp) && state.CountWithout(p.ISR, p.Adding) < k.health.MinISR[tp.Topic] {
+		return k.health.RunningMove(tp).LastingIf(true) // Writes need the copies, so a cancel is no way on.
+	}
 	const repair = "Bring that replica back, or declare replicas that include a new broker."
 	online := k.session.View.Online(p, p.Target())
 	lost := state.Without(p.Target(), online)[0] // plans.CannotReplace implies a lost replica.

@@ -114,7 +114,7 @@ func (t *throttles) followSignal() {
 // applies reports whether a move needs a throttle, now or when it starts.
 func (t *throttles) applies(m *move) bool {
 	p := t.session.View.Partition(m.Partition())
-	if len(m.receivers) == 0 || p == nil || !t.hasRateLimit(m) {
+	if len(m.receivers) == 0 || p == nil || m.Status == step.Succeeded || !t.hasRateLimit(m) {
 		return false
 	}
 	if t.session.Pause != nil && !restoresWrites(t.session, t.job, *m.Move) {

@@ -163,6 +163,6 @@ func (w *window) noteTimeLeft(m *move, outOfTime bool) {
 	m.SetTurnIf(outOfTime, step.TooLong)
 	m.NeverFits = outOfTime && !w.schedule.EndsWithin(&m.remaining, w.session.MaxDuration.Seconds())
 	if outOfTime {
-		m.diskTurn = 0 // The move does not start, so stop keeping disk space for it.
+		m.diskTurn, m.secondDiskTurn = 0, 0 // The move does not start, so stop keeping disk space for it.
 	}
 }

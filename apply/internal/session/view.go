@@ -5,6 +5,7 @@ import (
 
 	"ballast/apply/temporary"
 	"ballast/internal/lists"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -82,6 +83,11 @@ func (v *View) Leaders(topic string) (leaders []state.BrokerID) {
 // Their brokers are alive, and their log dirs have not failed.
 func (v *View) CatchingUp(p *state.Partition) []state.BrokerID {
 	return v.Online(p, p.OutOfSync())
+}
+
+// IsOpenRepair reports whether plans.IsOpenRepair holds for a partition.
+func (v *View) IsOpenRepair(tp state.TopicPartition) bool {
+	return !v.Ending[tp] && plans.IsOpenRepair(v.Snapshot, v.Partition(tp))
 }
 
 // Live returns the brokers of a list that are alive.

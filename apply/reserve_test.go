@@ -1,0 +1,198 @@
+package apply_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/config"
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+// smallDisks gives each broker one log dir of 1 GB, so its reserve is 50 MB.
+func smallDisks(o *sandbox.Options) {
+	loads := o.Snapshot.Loads()
+	for i := range o.Snapshot.Brokers {
+		b := &o.Snapshot.Brokers[i]
+		b.LogDirs = []state.LogDir{{Path: "/a", Total: state.KnownSize(1000 * mb), Usable: state.KnownSize(1000*mb - loads[b.ID].Bytes)}}
+	}
+}
+
+func TestASavedPlanLeavesTheReserve(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		size, freeLater int64
+		headroom        float64
+		done            int
+	}{
+		"two of four fit":               {10 * mb, 75 * mb, 1.2, 2},
+		"tiny copies":                   {mb, 30 * mb, 1.2, 4},
+		"tiny copies that add up":       {2 * mb, 30 * mb, 1.2, 0},
+		"disk_headroom = 1 allows them": {10 * mb, 45 * mb, 1, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLabWith(t, smallDisks, liveTopic("orders", c.size, list(1), list(1), list(1), list(1)))
+			d := desiredState(20*mb, pinnedTopic("orders", list(2), list(2), list(2), list(2)))
+			d.Apply.DiskHeadroom, d.Apply.GateTimeout = c.headroom, 10
+			p := l.plan(d)
+			l.must(l.SetDisk(2, c.freeLater))
+			if res := l.apply(p); res.Moves.Done != c.done {
+				t.Fatalf("%d moves are done, want %d\n%s", res.Moves.Done, c.done, l.eventLog())
+			}
+			if c.done < 4 {
+				l.expectMessage("must keep 5 % free")
+				l.expectStopped(nil)
+				l.must(l.SetDisk(2, 100*mb))
+				l.expectDone(nil)
+			}
+		})
+	}
+}
+
+func TestACopyCanUseTheReserveUntilAnotherReplicaLeaves(t *testing.T) {
+	t.Parallel()
+	l := newLabWith(t, smallDisks, liveTopic("large", 40*mb, list(1)), liveTopic("small", 30*mb, list(2)))
+	l.must(l.SetDisk(1, 40*mb))
+	l.must(l.SetDisk(2, 65*mb))
+	l.mustApply(desiredState(20*mb, pinnedTopic("large", list(2)), pinnedTopic("small", list(1))))
+}
+
+func TestAMoveBetweenLogDirsLeavesTheReserve(t *testing.T) {
+	t.Parallel()
+	l := newLabWith(t, twoDisks, liveTopic("orders", 10*mb, list(2), list(2)))
+	d := desiredState(100 * mb)
+	d.Apply.GateTimeout = 10
+	d.Brokers = []config.Broker{{ID: 2, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}}
+	p := l.plan(d)
+	l.must(l.SetLogDir(2, "/b", 65*mb))
+	l.expectStopped(p)
+	l.expectLogDirs("orders", "/a /b")
+}
+
+// tightOutage returns a lab in which both partitions of "orders" have lost brokers 4 and 5, and refuse writes.
+func tightOutage(t *testing.T, before43 bool, others ...state.Topic) (*lab, *config.Desired) {
+	l := newLabWith(t, func(o *sandbox.Options) {
+		o.Snapshot, o.Before43 = sandbox.Empty(5, 1), before43
+		o.Snapshot.Topics = append(others, withOverride(liveTopic("orders", 20*mb, list(1, 4, 5), list(4, 5, 1)), state.MinISRConfig, "2"))
+		smallDisks(o)
+	})
+	d := desiredState(10 * mb)
+	d.Apply.GateTimeout, d.Apply.OnFailedGate = 10, config.CancelOnFailedGate
+	for _, id := range list(4, 5) {
+		l.must(l.StopBroker(id))
+		d.Brokers = append(d.Brokers, config.Broker{ID: id, Dead: true})
+	}
+	return l, d
+}
+
+func (l *lab) setDisks(usable int64, ids ...state.BrokerID) {
+	for _, id := range ids {
+		l.must(l.SetDisk(id, usable))
+	}
+}
+
+// expectInSync checks the number of replicas in sync of both partitions of tightOutage, and that nothing is throttled.
+func (l *lab) expectInSync(want int) {
+	l.Helper()
+	for id := range 2 {
+		if p := l.partition("orders", id); len(p.ISR) != want || len(p.Target()) != 3 || l.throttles() != "" {
+			l.Fatalf("got %+v and the throttles %q, want %d of 3 replicas in sync\n%s", p, l.throttles(), want, l.eventLog())
+		}
+	}
+}
+
+func TestARepairInPartRestoresWritesAndIsCompletedLater(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ before43, isInterrupted, losesJournal bool }{
+		"the move ends":          {},
+		"the move stays open":    {before43: true},
+		"the run is interrupted": {before43: true, isInterrupted: true},
+		"the journal is lost":    {before43: true, losesJournal: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, d := tightOutage(t, c.before43)
+			l.setDisks(60*mb, 2, 3)
+			if c.isInterrupted {
+				l.applyInterrupted(l.plan(d))
+			}
+			if res := l.expectStopped(l.plan(d)); !res.Finished || res.CanCancel {
+				t.Errorf("got %+v, want a run that has finished its steps\n%s", res, l.eventLog())
+			}
+			l.expectInSync(2)
+			if c.losesJournal {
+				l.log = &memoryLog{}
+			}
+			l.expectDone(l.plan(desiredState(mb, declaredTopic("unrelated", 1, 1))))
+			if again := l.plan(d); len(again.Steps) > 0 {
+				t.Errorf("the next plan has the steps %+v, want none", again.Steps)
+			}
+			d.Apply.DiskHeadroom = 1
+			l.expectDone(l.plan(d))
+			l.expectInSync(3)
+			l.expectCancels(0)
+		})
+	}
+}
+
+func TestTheLiveISRDecidesWhetherACopyCanUseTheReserve(t *testing.T) {
+	t.Parallel()
+	for _, writesWork := range []bool{false, true} {
+		l, d := tightOutage(t, !writesWork)
+		p := l.plan(d)
+		l.setDisks(60*mb, 2, 3)
+		if writesWork {
+			l.must(l.RestartBroker(4))
+			l.passTime(10 * time.Second)
+		}
+		l.expectStopped(p)
+		l.expectInSync(2)
+	}
+}
+
+func TestARefusedRepairInPartKeepsTheSpaceForTheNextPlan(t *testing.T) {
+	t.Parallel()
+	l, d := tightOutage(t, false, liveTopic("logs", 20*mb, list(1, 4)))
+	l.setDisks(10*mb, 3)
+	d.Apply.MaxBatchPartitions = 1
+	p := l.plan(d)
+	l.InjectFault(sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Code: kerr.InvalidReplicaAssignment.Code, Times: 1})
+	if res := l.expectStopped(p); res.Moves.Done > 0 || !res.Outdated {
+		t.Errorf("got %+v, want no copy, and the need for a new plan\n%s", res, l.eventLog())
+	}
+}
+
+func TestAnAcceptedRepairFinishesOnTightDisks(t *testing.T) {
+	t.Parallel()
+	seeds := 60
+	if testing.Short() {
+		seeds = 6
+	}
+	for seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(uint64(seed), 0))
+			var topics []state.Topic
+			for i := range 10 {
+				replicas := list(1, 2, 3, 4, 5)
+				r.Shuffle(5, func(a, b int) { replicas[a], replicas[b] = replicas[b], replicas[a] })
+				topic := liveTopic(fmt.Sprint("logs", i), (1+r.Int64N(60))*mb, slices.Clip(replicas[:3]))
+				topics = append(topics, withOverride(topic, state.MinISRConfig, fmt.Sprint(1+r.IntN(2))))
+			}
+			l, d := tightOutage(t, seed%2 == 0, topics...)
+			d.Apply.BytesPerSecond = 50 * mb
+			for _, id := range list(1, 2, 3) {
+				l.setDisks((30+r.Int64N(220))*mb, id)
+			}
+			if res := l.apply(l.plan(d)); !res.Finished || l.throttles() != "" {
+				t.Fatalf("got %+v, want all steps done\n%s", res, l.eventLog())
+			}
+			l.setDisks(700*mb, 1, 2, 3)
+			l.mustApply(d)
+		})
+	}
+}

@@ -1,0 +1,121 @@
+package e2e
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/state"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
+)
+
+// Six partitions of 10 MB lose two of their three replicas. Brokers 2 and 3 have space for three copies each, and for a
+// fourth in their reserve. Broker 4 is also unregistered, which Kafka 3.9 does not show.
+func TestATightRepairOnRealKafka(t *testing.T) {
+	realkafka.RequireAll(t)
+	const partitions, dead = 6, "broker \"4\" { dead = true }\nbroker \"5\" { dead = true }\n"
+	s := &diskStory{story: newStoryOn(t, realkafka.Options{Brokers: 5, Racks: 1, Disks: []int64{140 * megabyte}})}
+	s.createTopic(state.NewTopic{
+		Name:        "orders",
+		Assignments: slices.Repeat([][]state.BrokerID{{1, 4, 5}}, partitions),
+		Config:      map[string]string{state.MinISRConfig: "2"},
+	})
+	s.fill("orders", partitions, 10*megabyte)
+	for _, id := range []state.BrokerID{2, 3} {
+		if err := s.kafka.ResizeDisk(id, 0, 42*megabyte); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.kafka.Kill(id + 2); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.awaitReplicasInSync(partitions)
+	if !s.kafka.Options.ZooKeeper() {
+		if out, err := s.kafka.Tool("org.apache.kafka.tools.ClusterTool", "unregister", "--id", "4", "-b", s.kafka.Address(1)); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+	accepted, refused := s.writeInTurn("orders", partitions)
+	wait.Until(t, "writes are refused", func() bool { return refused.Load() >= partitions })
+
+	s.configure(dead)
+	out := s.ballast(exitPartWay, "apply", "-auto-approve")
+	s.Log(out)
+	s.awaitReplicasInSync(2 * partitions)
+	wait.Until(t, "all partitions accept writes", func() bool { return accepted.Load() >= partitions })
+	s.Logf("%d writes were refused, and the disks are at %.0f %%", refused.Swap(0), s.diskPercents())
+	s.Log(s.ballast(exitDone, "status"))
+
+	advice, _ := printedRemedy("To fill the disks anyway", outcome{out: out})
+	if !strings.Contains(advice, "disk_headroom = 1") || !strings.Contains(strings.Join(strings.Fields(out), " "), "free some space") {
+		t.Fatal("the advice is missing")
+	}
+	s.configureApply("disk_headroom = 1", dead)
+	s.Log(s.ballast(exitPartWay, "apply", "-auto-approve", "-local-journal", t.TempDir()))
+	s.awaitReplicasInSync(2*partitions + 2)
+
+	for _, id := range []state.BrokerID{2, 3} {
+		if err := s.kafka.ResizeDisk(id, 0, 140*megabyte); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.configure(dead)
+	s.show("apply", "-auto-approve")
+	s.awaitInSync()
+	s.checkNothingLeft()
+	if refused.Load() > 0 {
+		t.Errorf("%d writes were refused after the first run", refused.Load())
+	}
+	s.Logf("%d writes in a row were accepted", accepted.Load())
+}
+
+// awaitReplicasInSync waits until three brokers are alive, and "orders" has the given number of replicas in sync. It
+// must have kept its replication factor, and no throttle must be left.
+func (s *diskStory) awaitReplicasInSync(want int) {
+	s.Helper()
+	s.untilSnapshot("the replicas are in sync, without a throttle", func(now *state.Snapshot) bool {
+		orders, inSync := now.Topic("orders"), 0
+		for _, p := range orders.Partitions {
+			if len(p.Target()) == 3 {
+				inSync += len(p.ISR)
+			}
+		}
+		hasRate := func(b state.Broker) bool { return b.Config[state.FollowerRate].Source == state.SourceBroker }
+		isThrottled := orders.Config[state.FollowerList].Value != "" || slices.ContainsFunc(now.Brokers, hasRate)
+		return len(now.LiveBrokers()) == 3 && inSync == want && !isThrottled
+	})
+}
+
+// writeInTurn writes to each partition with acks=all, until the test ends. It counts the writes that have too few
+// replicas in sync, and the accepted writes since the last of those.
+func (s *diskStory) writeInTurn(topic string, partitions int32) (accepted, refused *atomic.Int64) {
+	producer, err := realkafka.NewProducer([]string{s.kafka.Address(1)})
+	if err != nil {
+		s.Fatal(err)
+	}
+	accepted, refused = &atomic.Int64{}, &atomic.Int64{}
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer producer.Close()
+		pace := time.Tick(50 * time.Millisecond)
+		for i := int32(0); s.Context().Err() == nil; i++ {
+			err := producer.Write(s.Context(), state.TopicPartition{Topic: topic, Partition: i % partitions}, []byte("order"))
+			if err == nil {
+				accepted.Add(1)
+			} else if errors.Is(err, kerr.NotEnoughReplicas) {
+				accepted.Store(0)
+				refused.Add(1)
+			}
+			<-pace
+		}
+	})
+	s.Cleanup(running.Wait)
+	return accepted, refused
+}
