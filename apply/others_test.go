@@ -164,6 +164,45 @@ func TestALateRateIsNoCeiling(t *testing.T) {
 	l.expectThrottles("broker 5 " + followerRate + "=1000 (broker)")
 }
 
+func TestACeilingSurvivesAWriteThatWasOnItsWay(t *testing.T) {
+	t.Parallel()
+	l, _ := newLongCopyLab(t)
+	l.passTime(10 * time.Second)
+	l.DelayMetadata(5, 8*time.Second)
+	factors := make(chan float64, 1)
+	l.configureRun = func(o *apply.Options) { o.Rate = factors }
+	l.after(2*time.Second, func() { l.setByHand(rateOf5, "1000000") })
+	l.after(7*time.Second, func() { factors <- 2 })
+	l.after(time.Minute, l.askToStop)
+	l.expectStopped(nil)
+	l.expectRateOf5("once the broker has caught up", "1000000")
+}
+
+func TestARemovedCeilingDoesNotThrottleARunWithoutAThrottle(t *testing.T) {
+	t.Parallel()
+	l, _ := newLongCopyLab(t)
+	l.setByHand(rateOf5, "1000000")
+	l.resumeWith(nil)
+	l.setByHand(rateOf5, "")
+	l.resumeWith(func(o *apply.Options) { o.Throttle, o.KeepCeilings = new(int64(0)), true })
+	l.expectThrottles("")
+}
+
+func TestALoweredRateBetweenLogDirsIsACeiling(t *testing.T) {
+	t.Parallel()
+	l := newLabWith(t, twoDisks, liveTopic("orders", 100*mb, list(2)))
+	d := desiredState(5*mb, declaredTopic("orders", 1, 1))
+	from := l.partition("orders", 0).LogDirs.On(2)
+	d.Brokers = []config.Broker{{ID: 2, LogDirs: []config.LogDir{{Path: from, Drain: true}}}}
+	l.applyInterrupted(l.plan(d))
+	l.setByHand(temporary.LogDirRateKey(2), "200000")
+	l.resumeWith(nil)
+	if got := l.Snapshot().Broker(2).Config[state.LogDirRate].Value; got != "200000" {
+		t.Errorf("the rate is %s, want 200000\n%s", got, l.eventLog())
+	}
+	l.expectMessage("ballast keeps that limit, so the copies need about")
+}
+
 func TestACeilingDoesNotHoldBackARepair(t *testing.T) {
 	t.Parallel()
 	l, d := newLongCopyLab(t, withOverride(liveTopic("audit", 20*mb, list(2, 4)), state.MinISRConfig, "2"))

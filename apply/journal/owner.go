@@ -9,7 +9,7 @@ import (
 )
 
 // This file decides whose move or setting something is. It is ballast's if the journal has it. If not, it is another
-// tool's, or its owner is unknown: see State.HasAllRuns. Ballast leaves both alone, so only messages tell them apart.
+// tool's, or its owner is unknown: see State.HasAllRuns. Ballast leaves both alone, so only the messages differ.
 
 // MoveOwner returns who has started a partition's move to the given target.
 func (s *State) MoveOwner(tp state.TopicPartition, target []state.BrokerID) plans.Owner {

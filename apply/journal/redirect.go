@@ -12,7 +12,7 @@ import (
 
 // Redirect records that somebody has given one of ballast's moves another target. The move is then theirs, but the
 // copies that ballast has started can continue, and must keep their throttle. For example, [1 2] -> [1 2 3] gets the
-// target [1 3], and broker 3 goes on copying.
+// target [1 3], and broker 3 keeps copying.
 type Redirect struct {
 	state.TopicPartition
 	// Receivers lists the brokers that ballast has added.

@@ -18,13 +18,13 @@ import (
 )
 
 // If somebody puts back a min ISR that ballast has lowered, writes fail until the copies end. See writeGuard. Their
-// value stays. This file cancels the moves that are the only reason why writes fail, and keeps jobs from repeating them.
+// value stays. This file cancels the moves that are the only reason why writes fail, and prevents their restart.
 
 // checkWritesEvery is how often a run reads the min ISRs of the topics that it copies.
 const checkWritesEvery = 5 * time.Second
 
 // CancelUnwritable cancels ballast's moves that are the only reason why writes fail, for a command without tasks. It
-// returns the partitions of the cancelled moves. It fails if the journal does, or if the cluster does not show a cancel.
+// returns the partitions of the cancelled moves. It fails as Cancel does.
 func CancelUnwritable(s *session.Session) ([]state.TopicPartition, error) {
 	minISRs := s.View.MinISRs()
 	mayStopWrites := func(m plans.Move) bool {
@@ -68,8 +68,8 @@ func readCopiedMinISRs(s *session.Session) (minISRs map[string]int, isHoldLost m
 	return minISRs, isHoldLost, err
 }
 
-// movesThatStopWrites returns ballast's moves for which plans.MoveStopsWrites holds. One answer can have a stale ISR, so
-// two more brokers must show the same.
+// movesThatStopWrites returns ballast's moves for which plans.MoveStopsWrites holds. One answer can have a stale ISR,
+// so two more brokers must show the same.
 func movesThatStopWrites(s *session.Session, minISRs map[string]int) []plans.Move {
 	stopsWritesIn := func(answer *state.Snapshot, m plans.Move) bool {
 		shown := answer.Partition(m.Key())

@@ -85,8 +85,8 @@ func (s *Settings) noteAcceptedValue(key temporary.Key, v *wantedValue, at time.
 	}
 }
 
-// noteOverlap notes if a value is written before brokers have shown ballast's previous write. Say that ballast writes A,
-// B and A again. A broker that shows A may then still go on to B.
+// noteOverlap notes if a value is written before brokers have shown ballast's previous write. Say that ballast writes
+// A, B and A again. A broker that shows A may then still show B afterwards.
 func (s *Settings) noteOverlap(d decision) {
 	_, overlaps := s.unshown[d.key]
 	if record := s.recordOf(d.key); record != nil && !d.isChangedByOthers() {

@@ -61,7 +61,7 @@ func (s *Settings) AdoptCeilings(found Ceilings, lift bool) error {
 		inUse := s.session.Recorded.Setting(record.Key)
 		if lift || found.areOver {
 			record.Lowered, record.ShownBy = nil, nil
-		} else {
+		} else if s.mayStillHaveCeiling(record) {
 			before = max(before, int64(topicconfig.IntValue(record.Lowered.From)))
 		}
 		if inUse == nil && record.Lowered == nil {
@@ -80,6 +80,17 @@ func (s *Settings) AdoptCeilings(found Ceilings, lift bool) error {
 	return s.session.Record(journal.Record{Kind: journal.KindReleased, Released: ended})
 }
 
+// mayStillHaveCeiling is false if the start of the run shows that somebody has raised or removed a lowered rate.
+func (s *Settings) mayStillHaveCeiling(record temporary.Setting) bool {
+	id, _ := record.Broker()
+	b := s.job.Initial.Broker(id)
+	if b == nil || b.Config == nil {
+		return true
+	}
+	shown := record.OwnValue(b.Config)
+	return record.IsOurs(shown) || state.SameOverride(shown, record.Prior)
+}
+
 // observe replaces the journal's records of settings, without a write to the cluster.
 func (s *Settings) observe(records ...temporary.Setting) error {
 	if len(records) == 0 {
@@ -96,8 +107,8 @@ func (s *Settings) afterLowering(
 	return s.ours.WithShown(&record, shown).AfterLowering(shown, attempt, s.job.Limits.BytesPerSecond, s.session.View.At)
 }
 
-// withCeiling returns the record of a wanted value with the ceiling that the last reading shows, or nil if that is no
-// news. The argument record is nil if the setting has none.
+// withCeiling returns the record of a wanted value with the ceiling that the last reading shows, or nil if the
+// record has it already, or needs none. The argument record is nil if the setting has none.
 func (s *Settings) withCeiling(key temporary.Key, v *wantedValue, record *temporary.Setting) *temporary.Setting {
 	if unused, exists := s.session.Recorded.Ceilings[key]; exists && record == nil {
 		record = &unused
@@ -143,7 +154,7 @@ func (s *Settings) recordLastChange(record temporary.Setting, shown *string) (te
 	if lowered, isLowered := s.afterLowering(record, shown, temporary.Attempt{}); isLowered {
 		return lowered, s.observe(lowered)
 	}
-	// Another tool can have listed the same replica for a move of its own.
+	// Another tool can have listed the same replica for its own move.
 	isInForeignMove := func(entry string) bool {
 		tp := state.TopicPartition{Topic: record.Of}
 		var id state.BrokerID
