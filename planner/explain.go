@@ -198,6 +198,14 @@ func sparedDisk(c *clusterModel, t *topicModel, partition int32, receiver state.
 	return nil
 }
 
+// onceGrown returns the end of a sentence about how full a disk will be, if the topic gets more partitions.
+func onceGrown(t *topicModel) string {
+	if len(t.after) > len(t.livePartitions()) {
+		return ", once the added partitions have their share of the data"
+	}
+	return ""
+}
+
 // whyThere says why a replica is on its broker.
 func whyThere(c *clusterModel, t *topicModel, r *ExplainedReplica, partition int32) string {
 	balanced, byBalance := t.balanced[partition]
@@ -212,8 +220,8 @@ func whyThere(c *clusterModel, t *topicModel, r *ExplainedReplica, partition int
 	case r.Kept:
 		return "it is already there, so nothing has to be copied"
 	case spared != nil:
-		return fmt.Sprintf("its disk has more room: it will be %.0f %% full, and that of broker %d would be %.0f %% full",
-			100*spared.ReceiverUsed, c.brokers[spared.Broker].ID, 100*spared.UsedWithCopy)
+		return fmt.Sprintf("its disk has more room: it will be %.0f %% full, and that of broker %d would be %.0f %% full%s",
+			100*spared.ReceiverUsed, c.brokers[spared.Broker].ID, 100*spared.UsedWithCopy, onceGrown(t))
 	case byBalance:
 		return "it brings the brokers closer to their share of " + shownMeasure(balanced.Serves).Words()
 	case slices.ContainsFunc(r.Others, Alternative.isContender):
@@ -373,7 +381,7 @@ func (s replicaSwap) extraCopies() int {
 func (s replicaSwap) drawback(loadIfMoved loadDescriber) string {
 	spared := sparedDisk(s.cluster, s.topic, s.partition, s.chosen)
 	if spared != nil && spared.Broker == s.other.index { // Package placement names brokers by index.
-		return fmt.Sprintf("its disk would be %.0f %% full", 100*spared.UsedWithCopy)
+		return fmt.Sprintf("its disk would be %.0f %% full%s", 100*spared.UsedWithCopy, onceGrown(s.topic))
 	}
 	return loadIfMoved(s.chosen, s.other.ID)
 }

@@ -195,6 +195,7 @@ func addStayingReplica(c *clusterModel, l *layout, t *topicModel, p *state.Parti
 	default:
 		movable := p.Size.Known && balanceCanMove(c.config, t)
 		replica := &logdirs.Replica{TopicPartition: tp, Size: p.Size.Bytes, From: dir, To: dir, Movable: movable}
+		replica.Growth = t.growthOf(p.ID)
 		l.Replicas = append(l.Replicas, replica)
 	}
 }
@@ -244,7 +245,8 @@ func (l *layout) gainsSpaceFrom(a *plans.Assignment) bool {
 }
 
 // addArrivals adds the new replicas of an assignment to the layouts. It skips those of a new partition, whose log
-// dirs Kafka can choose, unless the broker has a log dir that must be avoided.
+// dirs Kafka can choose, unless the broker has a log dir that must be avoided, or the topic's added partitions will be
+// large. Kafka ignores how full its log dirs are.
 func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Assignment) {
 	tp := state.TopicPartition{Topic: t.name, Partition: a.Partition}
 	for _, id := range state.Without(a.After, a.Before) {
@@ -253,7 +255,12 @@ func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Ass
 			continue
 		}
 		isNewPartition := len(a.Before) == 0
-		if isNewPartition && !slices.ContainsFunc(l.owner.LogDirs, mustBeAvoided) {
+		growth := t.growthOf(a.Partition)
+		allAdded := float64(growth) * float64(len(t.after)-len(t.livePartitions()))
+		isLarge := isNewPartition && l.choosesDirs && slices.ContainsFunc(l.owner.LogDirs, func(d state.LogDir) bool {
+			return d.Total.Known && allAdded > float64(state.TinyGrowth(d.Total.Bytes))
+		})
+		if isNewPartition && !isLarge && !slices.ContainsFunc(l.owner.LogDirs, mustBeAvoided) {
 			continue
 		}
 		if !l.hasOpenDir() {
@@ -261,7 +268,7 @@ func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Ass
 			// plan for lack of space.
 			continue
 		}
-		replica := &logdirs.Replica{TopicPartition: tp, Movable: true}
+		replica := &logdirs.Replica{TopicPartition: tp, Growth: growth, IsAdded: isLarge, Movable: !isLarge}
 		if !isNewPartition {
 			p := &t.live.Partitions[a.Partition]
 			if keepsPresentReplica(t, p, id) {
@@ -271,6 +278,14 @@ func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Ass
 		}
 		l.Replicas = append(l.Replicas, replica)
 	}
+}
+
+// growthOf returns the placement.Partition.Growth of a partition, or 0 before placement.
+func (t *topicModel) growthOf(partition int32) int64 {
+	if t.rules == nil || int(partition) >= len(t.rules.Partitions) {
+		return 0
+	}
+	return t.rules.Partitions[partition].Growth
 }
 
 // keepsPresentReplica reports whether a broker has a replica of a partition now, and keeps it.

@@ -5,7 +5,9 @@ import (
 
 	"ballast/config"
 	"ballast/planner/placement"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/state/forecast"
 )
 
 // This file translates brokers, topics and their rules for package placement. It also decides what placement can
@@ -84,6 +86,28 @@ func addStorage(c *clusterModel, t *topicModel, partitions []placement.Partition
 		partitions[id].Movable = false // The balance block tried to move this partition, but its copies did not fit.
 	}
 	useRegrownSizes(c, t, partitions)
+	for i, bytes := range sizeChanges(c, t, len(partitions)) {
+		partitions[i].Growth = bytes
+	}
+}
+
+// sizeChanges returns forecast.SizeChanges for an existing topic that grows to the given number of partitions, under
+// the retention that it has after the plan. For any other topic, it returns nil.
+func sizeChanges(c *clusterModel, t *topicModel, partitions int) []int64 {
+	if t.live == nil || partitions <= len(t.live.Partitions) {
+		return nil
+	}
+	planned := *t.live
+	planned.Partitions = make([]state.Partition, partitions)
+	planned.Config = c.configs.afterChanges(t, c.configs.changes(t))
+	if block := c.declared.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block}); block != nil {
+		defaults := &plans.Plan{Scope: c.scope} // The real plan gets its values only after placement.
+		addValueChange(defaults, c.snapshot, block, "")
+		for i := range defaults.Values {
+			planned = withDefaults(planned, &defaults.Values[i])
+		}
+	}
+	return forecast.SizeChanges(c.configs.inheritance, t.live, &planned, c.snapshot.TrafficPeriod)
 }
 
 // useRegrownSizes replaces the sizes of tiered partitions with the local sizes that they will grow back to. A move

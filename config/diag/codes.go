@@ -187,6 +187,7 @@ var codes = []Code{
 	{Name: "broker_cordoned", Kind: Limitation, Off: AsAWhole},
 	{Name: "broker_unregistered", Kind: Limitation, Off: AsAWhole},
 	{Name: "bytes_uneven", Kind: Limitation, Off: AsAWhole},
+	{Name: "copies_before_cut", Kind: Limitation, Off: AsAWhole},
 	{Name: "leaders_stay", Kind: Limitation, Off: AsAWhole},
 	{Name: "log_dirs_fixed", Kind: Limitation, Off: AsAWhole},
 	{Name: "log_dirs_may_share", Kind: Limitation, Off: AsAWhole},

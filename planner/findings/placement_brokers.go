@@ -189,10 +189,14 @@ func (p *placedPlan) brokersWhere(holds func(b *PlacedBroker, row *plans.Broker)
 	return ids
 }
 
-// unevenData returns at most one finding about unevenly spread data. It compares how full the disks are. If that gives
-// no finding, it compares how many bytes the brokers hold.
+// unevenData names the causes of unevenly spread data. Without a known cause, it compares how full the disks are. If
+// that gives no finding, it compares how many bytes the brokers hold.
 func unevenData(p *placedPlan) []Finding {
-	if found := disksFarApart(p); len(found) > 0 {
+	disks := p.plannedDisks()
+	if found := append(unevenByBalance(p, disks), filledByAdded(p, disks)...); len(found) > 0 {
+		return found
+	}
+	if found := disksFarApart(p, disks); len(found) > 0 {
 		return found
 	}
 	return unevenBytes(p)

@@ -73,6 +73,10 @@ type Dir struct {
 type Replica struct {
 	state.TopicPartition
 	Size int64
+	// Growth is by how many bytes the replica is expected to change, if its topic gets more partitions.
+	Growth int64
+	// IsAdded marks a replica of an added partition that is expected to grow.
+	IsAdded bool
 	// From is the replica's present log dir, or nil if it arrives from another broker.
 	From *Dir
 	// To is the replica's log dir after the plan. For an arriving replica, it is nil until Place
@@ -201,7 +205,7 @@ func (b *Broker) Place() (unplaced []*Replica) {
 	slices.SortStableFunc(b.Replicas, func(x, y *Replica) int { return cmp.Compare(y.Size, x.Size) })
 	for _, r := range b.Replicas {
 		needsDir := r.To == nil || r.To.Drains
-		if !needsDir {
+		if !needsDir || r.IsAdded {
 			continue
 		}
 		if cannotLeaveDir := b.Fixed && r.From != nil; cannotLeaveDir {
@@ -216,7 +220,28 @@ func (b *Broker) Place() (unplaced []*Replica) {
 		r.put(d)
 		d.expectedGrowth += max(0, d.leastExpectedSize()-r.Size)
 	}
+	b.placeAdded()
 	return unplaced
+}
+
+// placeAdded gives each added replica the log dir that is least full once all replicas have grown or shrunk. A broker
+// with such replicas must have an open log dir.
+func (b *Broker) placeAdded() {
+	growth := map[*Dir]float64{}
+	var added []*Replica
+	for _, r := range b.Replicas {
+		if r.IsAdded && r.To == nil {
+			added = append(added, r)
+		} else if r.Growth != 0 {
+			growth[r.To] += float64(r.Growth)
+		}
+	}
+	slices.SortStableFunc(added, func(x, y *Replica) int { return cmp.Compare(y.Growth, x.Growth) })
+	for _, r := range added {
+		used := func(d *Dir) float64 { return (float64(d.Used+r.Growth) + growth[d]) / float64(max(1, d.Total)) }
+		r.put(slices.MinFunc(b.OpenDirs(), func(x, y *Dir) int { return cmp.Compare(used(x), used(y)) }))
+		growth[r.To] += float64(r.Growth)
+	}
 }
 
 // leastExpectedSize returns the size to which a small replica in this log dir is expected to grow. If empty replicas

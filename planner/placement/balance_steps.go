@@ -3,6 +3,9 @@ package placement
 import (
 	"math"
 	"slices"
+
+	"ballast/internal/lists"
+	"ballast/state"
 )
 
 // This file finds the best step for one partition, checks whether the step is allowed, and carries
@@ -365,7 +368,7 @@ func (b *balancer) isAllowed(s step) bool {
 	if returnsToLaggingReplica || mustStay {
 		return false
 	}
-	if !b.canMove(s.partition, s.from, s.to) || !b.isAffordable(s) {
+	if !b.canMove(s.partition, s.from, s.to) || !b.isAffordable(s) || b.overfillsLater(s) {
 		return false
 	}
 	if !b.hasSpace(s.partition, s.from, s.to, atPeak) || b.copiesToFillingDisk(s) {
@@ -387,6 +390,18 @@ func (s step) isFree() bool {
 // copiesToFillingDisk reports whether a move needs a copy to a disk that is about to fill.
 func (b *balancer) copiesToFillingDisk(s step) bool {
 	return b.disks[s.to].fillsSoon() && !s.wasOn(s.to)
+}
+
+// overfillsLater reports whether a step takes an added partition to a disk that spareFullerDisks would avoid. Only the
+// first pass asks that. The later ones see an empty partition, as the user's next plan does.
+func (b *balancer) overfillsLater(s step) bool {
+	to := &b.disks[s.to]
+	if !s.isNew() || !to.hasCapacity() || to.added+float64(s.Growth) <= float64(state.TinyGrowth(to.Capacity)) {
+		return false
+	}
+	known := lists.Filter(s.topic.Eligible, func(broker int16) bool { return b.disks[broker].hasCapacity() })
+	isNearlyFull := to.usedWith(s.Growth+state.DiskReserve(to.Capacity)) > 1
+	return s.Growth > 0 && (isNearlyFull || to.usedWith(s.Growth) > b.meanUsed(known)+MaxAboveMean)
 }
 
 // isAffordable reports whether a move fits in the budget. A copy of unknown size fits only if

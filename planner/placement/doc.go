@@ -28,7 +28,7 @@
 //  4. level.go looks at the load, without adding a copy. If broker 5 leaves the topic as even as 4 does,
 //     but has fewer bytes and less traffic, the copy goes to 5 instead. In the same way, level.go chooses
 //     which replica is dropped if several could be. level_drops.go corrects these choices with a min-cost flow.
-//     level_disks.go then takes copies away from a disk that would end much fuller than the others.
+//     level_disks.go then takes copies and added partitions away from a disk that would end much fuller than others.
 //  5. leaders.go keeps the preferred leader if it can. Here it cannot, so another min-cost flow
 //     chooses among the three replicas, for an even number of leaders. level.go breaks ties by traffic.
 //  6. promotion.go gives leaders back to a broker that had to hand them over, and can now lead again.

@@ -262,12 +262,12 @@ func (m *model) assign(p *partition, i int, to int16) {
 	if from != none {
 		m.replicas[from]--
 		m.shared.addBothWays(from, p.brokers, -1)
-		m.chargeDisk(p, from, -p.bytes())
+		m.chargeDisk(p, from, -1)
 	}
 	if to != none {
 		m.replicas[to]++
 		m.shared.addBothWays(to, p.brokers, 1)
-		m.chargeDisk(p, to, p.bytes())
+		m.chargeDisk(p, to, 1)
 	}
 	p.brokers[i] = to
 }
@@ -383,6 +383,9 @@ func (p *Partition) wasOn(b int16) bool { return has(p.Replicas, b) }
 
 // bytes returns the size of one replica, or 0 if it is unknown.
 func (p *Partition) bytes() int64 { return max(0, p.Size) }
+
+// laterBytes returns the size of one replica with its Growth.
+func (p *Partition) laterBytes() int64 { return p.bytes() + p.Growth }
 
 // copies counts the replicas that the placement so far has to copy.
 func (p *partition) copies() int {

@@ -199,6 +199,10 @@ type Partition struct {
 	Bounds []Bound
 	// Size is the bytes of one replica, or -1 if it is unknown.
 	Size int64
+	// Growth is by how many bytes one replica is expected to change, if the topic gets more partitions. It is the later
+	// size of an added partition, and usually negative for the others. It decides which disk is the better one, but
+	// never whether a copy fits.
+	Growth int64
 	// WriteRate and ReadRate are the bytes per second that producers write and consumers read.
 	WriteRate, ReadRate int64
 	// Repair is set if the partition replaces a lost replica. If not all repairs fit, the most urgent get the space.
@@ -273,11 +277,12 @@ type TopicSolution struct {
 	// Unrepaired lists the partitions whose Repair does not fit on the disks as a whole. Such a partition keeps its
 	// list, except that the copies which fit replace some of its lost replicas.
 	Unrepaired []int32
-	// Spared has an entry for each copy whose broker was chosen because its disk has more room.
+	// Spared has an entry for each copy or added replica whose broker was chosen because its disk has more room.
 	Spared []SparedDisk
 }
 
 // SparedDisk says that a copy goes to Receiver instead of Broker, whose disk would become much fuller than others.
+// The copy can also be a replica of an added partition. The fractions include Partition.Growth.
 type SparedDisk struct {
 	Partition        int32
 	Broker, Receiver int16

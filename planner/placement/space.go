@@ -26,6 +26,8 @@ type disk struct {
 	freeAtEnd int64
 	// arriving is the total size of the copies to the broker.
 	arriving int64
+	// growth is the sum of Partition.Growth of the broker's replicas, and added is the part of new partitions.
+	growth, added float64
 	// minFree is the state.MinFree of the whole disk.
 	minFree int64
 	// dirs is nil unless the broker has several log dirs.
@@ -228,11 +230,16 @@ func newDisks(in *Problem) []disk {
 // usesDiskOf reports whether a replica on b is in a usable log directory.
 func (p *Partition) usesDiskOf(b int16) bool { return !has(p.Lost, b) && !has(p.Offline, b) }
 
-// chargeDisk takes the space for a replica of a partition from the disk of broker b. Negative bytes
-// give the space back.
-func (m *model) chargeDisk(p *partition, b int16, bytes int64) {
+// chargeDisk takes the space for a replica of a partition from the disk of broker b if sign is 1. If sign is -1, it
+// gives the space back.
+func (m *model) chargeDisk(p *partition, b int16, sign int64) {
+	bytes, growth := sign*p.bytes(), float64(sign*p.Growth)
 	if p.usesDiskOf(b) { // A replica in a failed log dir takes none of the usable space.
 		m.disks[b].freeAtEnd -= bytes
+		m.disks[b].growth += growth
+	}
+	if p.isNew() {
+		m.disks[b].added += growth
 	}
 	if isCopy := !p.wasOn(b); isCopy {
 		m.disks[b].arriving += bytes
