@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"ballast/config"
 	"ballast/internal/lists"
@@ -42,6 +43,7 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 	for _, a := range compared {
 		address, at := plans.AccessAddress(a.Grantee), a.Block.Source
 		change := plans.AccessChange{Grantee: a.Grantee, Source: at, Grants: a.Missing(), Revocations: a.Surplus()}
+		hasRange := func(acl state.ACL) bool { return strings.Contains(acl.Host, "/") }
 		isInTeamFolder := a.Block.Folder != ""
 		switch {
 		case isInTeamFolder && slices.Contains(possiblyOwn, a.Principal):
@@ -53,6 +55,10 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 			r.failAbout(address, "locks_out_ballast", at,
 				fmt.Sprintf("Principal %q is ballast's own", a.Principal),
 				"Give ballast other credentials first, or remove the absent_principal block.")
+		case s.MetadataVersion.IsBefore(state.VersionWithHostRanges) && slices.ContainsFunc(change.Grants, hasRange):
+			r.failAbout(address, "not_offered", at,
+				fmt.Sprintf("The cluster does not offer ranges of hosts, which principal %q declares", a.Principal),
+				"Its metadata.version is below 4.4. List single addresses, or finish the upgrade to Kafka 4.4 first.")
 		case len(change.Grants)+len(change.Revocations) > 0:
 			change.AllowClusterLockout = a.Team == "" && d.AllowsClusterLockout(a.Principal)
 			p.Access = append(p.Access, change)

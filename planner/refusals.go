@@ -103,17 +103,11 @@ func checkKafka4Minimum(c *clusterModel, t *topicModel, key string) {
 		return // checkConfigKeys handles the keys that Kafka 4 lacks, and a reset has no value to check.
 	}
 	isBelowMinimum := topicconfig.NeedsKafka3(key, value)
-	if isBelowMinimum && runsKafka4(c.snapshot) {
+	if isBelowMinimum && topicconfig.RunsKafka4(c.snapshot) {
 		t.reject("invalid_config_value", t.source("config."+key),
 			fmt.Sprintf("Invalid value for config %q of topic %q", key, t.name),
 			fmt.Sprintf("Since Kafka 4.0, it must be %.0f or more.", info.Valid.Min))
 	}
-}
-
-// runsKafka4 reports whether the cluster runs Kafka 4 or later. It does if it has none of the topic configs that
-// Kafka 4 removed. Without the complete list of keys, the release is unknown, and the result is false.
-func runsKafka4(s *state.Snapshot) bool {
-	return s.TopicConfigKeys != nil && !slices.ContainsFunc(s.TopicConfigKeys, topicconfig.IsRemovedKey)
 }
 
 // checkRefusal reports the reason for which the brokers have refused a topic's change, if any.

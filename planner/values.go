@@ -7,6 +7,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -20,7 +21,9 @@ import (
 // must be complete, because it decides which topics inherit a default.
 func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, r *diagnostics) {
 	for _, b := range plannableValueBlocks(d, s, p.Scope, r) {
-		addValueChange(p, s, b, "")
+		if checkDefaultsExist(s, b, p.Scope, r) {
+			addValueChange(p, s, b, "")
+		}
 	}
 	for _, absent := range d.AbsentPrincipals {
 		if p.Scope.HasKey(plans.AbsentKey(absent.Name)) {
@@ -96,6 +99,22 @@ func checkValuesPlannable(b *config.ValueBlock, set *state.ValueSet, r *diagnost
 	return true
 }
 
+// checkDefaultsExist reports whether the brokers have each topic config for which a block declares a default within
+// the scope. If not, it adds errors. Kafka stores a default that it does not know, but never shows its value.
+func checkDefaultsExist(s *state.Snapshot, b *config.ValueBlock, scope plans.Scope, r *diagnostics) bool {
+	countBefore := len(r.list)
+	for _, name := range slices.Sorted(maps.Keys(b.Values)) {
+		topicKey := topicconfig.InheritedAs(b.Kind().Key(name))
+		isUnknown := topicKey != "" && s.TopicConfigKeys != nil && !slices.Contains(s.TopicConfigKeys, topicKey)
+		if isUnknown && scope.HasKey(plans.ValueKey(b.Entity, name)) {
+			r.failAbout(plans.EntityAddress(b.Entity), "config_key_unsupported", b.At(name),
+				fmt.Sprintf("Unknown config %q in %s", name, b.Words()),
+				"The brokers of this cluster have no such config. Remove the line.")
+		}
+	}
+	return len(r.list) == countBefore
+}
+
 // addValueChange adds the differences between a block and the cluster to a plan. The argument cause is "" for a
 // declared block. Otherwise it is the address of the absent principal that causes the change, and all keys count as
 // in scope.
@@ -108,7 +127,9 @@ func addValueChange(p *plans.Plan, s *state.Snapshot, b *config.ValueBlock, caus
 		key := plans.ValueKey(b.Entity, name)
 		edit := plans.StepConfig{Name: name, Before: plans.ValueIn(live, name), After: plans.ValueIn(b.Values, name)}
 		isDeclared := edit.After != nil
-		isManaged := isDeclared || b.Kind().Removes(name)
+		// A lowered min ISR can be neither reset nor recommended. It gets the finding findings.MinISROverridden instead.
+		isLoweredMinISR := name == state.MinISRConfig && s.LoweredMinISR() != nil
+		isManaged := isDeclared || (b.Kind().Removes(name) && !isLoweredMinISR)
 		isInScope := cause != "" || p.Scope.HasKey(key)
 		before, after := plans.SetOrAbsent(edit.Before), plans.SetOrAbsent(edit.After)
 		if isManaged && isInScope && !key.Same(before, after) {

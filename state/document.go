@@ -24,6 +24,7 @@ type snapshotDocument[T topicDocument | span] struct {
 	TrafficSeconds  uint32               `json:"traffic_seconds,omitempty"`
 	Voters          []Voter              `json:"voters,omitempty"`
 	MinISRCapped    *bool                `json:"min_isr_capped,omitempty"`
+	MetadataVersion MetadataVersion      `json:"metadata_version,omitempty"`
 	TopicConfigKeys []string             `json:"topic_config_keys,omitempty"`
 	FixedLogDirs    bool                 `json:"fixed_log_dirs,omitempty"`
 	NotOffered      NotOffered           `json:"not_offered,omitzero"`
@@ -46,6 +47,7 @@ type brokerDocument struct {
 	Config   map[string]ConfigValue `json:"config,omitzero"`
 
 	Unregistered bool `json:"unregistered,omitempty"`
+	StaticMinISR int  `json:"static_min_isr,omitempty"`
 }
 
 type logDirDocument struct {
@@ -101,6 +103,7 @@ func newDocument(s *Snapshot) *snapshotDocument[topicDocument] {
 		TakenAt:         s.TakenAt.UTC(),
 		TrafficSeconds:  uint32(s.TrafficPeriod.Seconds()),
 		MinISRCapped:    s.MinISRCapped,
+		MetadataVersion: s.MetadataVersion,
 		Voters:          s.Voters,
 		TopicConfigKeys: s.TopicConfigKeys,
 		FixedLogDirs:    s.FixedLogDirs,
@@ -131,6 +134,7 @@ func (b *Broker) document() brokerDocument {
 		Port:         b.Port,
 		Alive:        &b.Alive,
 		Unregistered: b.Unregistered,
+		StaticMinISR: b.StaticMinISR,
 		Cordoned:     b.Cordoned,
 		Config:       b.Config,
 	}
@@ -217,6 +221,7 @@ func (doc *snapshotDocument[T]) withoutTopics() *Snapshot {
 		TopicConfigKeys: doc.TopicConfigKeys,
 		FixedLogDirs:    doc.FixedLogDirs,
 		MinISRCapped:    doc.MinISRCapped,
+		MetadataVersion: doc.MetadataVersion,
 		Voters:          doc.Voters,
 	}
 	for _, b := range doc.Brokers {
@@ -233,6 +238,7 @@ func (b *brokerDocument) broker() Broker {
 		Port:         b.Port,
 		Alive:        *b.Alive,
 		Unregistered: b.Unregistered && !*b.Alive, // A live broker is always registered.
+		StaticMinISR: b.StaticMinISR,
 		Cordoned:     b.Cordoned,
 		Config:       b.Config,
 	}

@@ -1,5 +1,7 @@
 package state
 
+import "strconv"
+
 // CapsMinISR reports whether the cluster caps min.insync.replicas at a partition's number of replicas.
 //
 // The cap makes some moves dangerous. For example, a partition has 1 replica, and min.insync.replicas is 2. With the
@@ -17,4 +19,29 @@ func (s *Snapshot) RequiredISR(p *Partition, minISR int) int {
 		return minISR
 	}
 	return min(minISR, len(p.Replicas))
+}
+
+// LoweredMinISR is a cluster-wide default of min.insync.replicas that overrides a higher value of the brokers.
+//
+// Kafka writes such a default when it enables eligible leader replicas (KIP-966), as an upgrade of metadata.version
+// does. It takes the controller's value, which is 1 if only the brokers' files have the setting. This was seen on
+// Kafka 4.3 and 4.4.
+type LoweredMinISR struct {
+	Default int
+	// Static is the lowest Broker.StaticMinISR above Default.
+	Static int
+}
+
+// LoweredMinISR returns nil unless the cluster's default is known to be below some broker's StaticMinISR.
+func (s *Snapshot) LoweredMinISR() (lowered *LoweredMinISR) {
+	for i := range s.Brokers {
+		b := &s.Brokers[i]
+		effective := b.Config[MinISRConfig]
+		value, err := strconv.Atoi(effective.Value)
+		isLowered := err == nil && effective.Source == SourceCluster && value < b.StaticMinISR
+		if isLowered && (lowered == nil || b.StaticMinISR < lowered.Static) {
+			lowered = &LoweredMinISR{Default: value, Static: b.StaticMinISR}
+		}
+	}
+	return lowered
 }

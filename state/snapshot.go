@@ -107,6 +107,8 @@ type Snapshot struct {
 	// replicas, including those that a move is adding. They do since Kafka 3.7
 	// (Partition.effectiveMinIsr in Kafka's source). It is nil if that is unknown.
 	MinISRCapped *bool
+	// MetadataVersion limits which features of its brokers the cluster can use.
+	MetadataVersion MetadataVersion
 }
 
 // AppliedCommit is a Git commit of the configuration that was merged, and that a CI job has then applied.
@@ -132,7 +134,11 @@ type Broker struct {
 	LogDirs []LogDir
 	// Config is nil if it could not be read. It has only the configs that ballast uses: throttles,
 	// cordons, min ISR, RetentionDefaults, and the broker's own values for keys of BrokerDefaults.
+	// It has CordonConfig only if the broker can be cordoned.
 	Config map[string]ConfigValue
+	// StaticMinISR is the min.insync.replicas in the broker's server.properties, even if a dynamic config overrides it.
+	// It is 0 if the file has none, or if that is unknown.
+	StaticMinISR int
 
 	// Cordoned means that all log dirs are cordoned (KIP-1066), so the broker must not get new
 	// replicas.

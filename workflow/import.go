@@ -102,10 +102,8 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 
 // warnOfFragileTopics warns of the topics in the written files that refuse writes if one broker is down.
 // r.Diagnostics already has some of these warnings, but misses the topics that inherit their min ISR from the brokers.
+// It also warns of a lowered default min ISR, which the import has left out.
 func (ws *workspace) warnOfFragileTopics(r importer.Result, snap *state.Snapshot) {
-	if len(r.Files) == 0 {
-		return
-	}
 	isWritten := lists.Set(lists.Map(r.Files, func(f importer.File) string { return filepath.ToSlash(f.Name) }))
 	type problem struct{ code, address string }
 	isReported := map[problem]bool{}
@@ -113,6 +111,9 @@ func (ws *workspace) warnOfFragileTopics(r importer.Result, snap *state.Snapshot
 		isReported[problem{d.Code, d.Address}] = true
 	}
 	found := lists.Filter(findings.Diagnose(r.Loaded.Desired, snap), func(f findings.Finding) bool {
+		if f.Code == findings.MinISROverridden {
+			return true
+		}
 		hasNoSpareReplica := f.Code == "min_isr_equals_rf" || f.Code == "rf_below_min_isr"
 		return hasNoSpareReplica && isWritten[f.Source.File] && !isReported[problem{f.Code, string(f.Address)}]
 	})

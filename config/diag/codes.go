@@ -115,6 +115,7 @@ var codes = []Code{
 	{Name: "password_stays", Kind: Ineffective, Off: AsAWhole, Needs: ACLs},
 	{Name: "quota_hidden", Kind: Ineffective, Off: AsAWhole},
 	{Name: "default_hidden", Kind: Ineffective, Off: AsAWhole},
+	{Name: "min_isr_overridden", Kind: Ineffective, Off: AsAWhole},
 	{Name: "broker_not_registered", Kind: Ineffective, Off: AsAWhole},
 	{Name: "rack_differs", Kind: Ineffective, Off: AsAWhole},
 	{Name: "rack_without_brokers", Kind: Ineffective, Off: ByTopic},

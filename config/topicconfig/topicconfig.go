@@ -207,6 +207,21 @@ var removedKeys = []string{
 // IsRemovedKey reports whether only releases before Kafka 4.0 have a topic config.
 func IsRemovedKey(key string) bool { return slices.Contains(removedKeys, key) }
 
+// RunsKafka4 reports whether the cluster runs Kafka 4 or later. It does if it has none of the topic configs that
+// Kafka 4 removed. Without the complete list of keys, the release is unknown, and the result is false.
+func RunsKafka4(s *state.Snapshot) bool {
+	return s.TopicConfigKeys != nil && !slices.ContainsFunc(s.TopicConfigKeys, IsRemovedKey)
+}
+
+// InheritedAs returns the topic config that inherits a broker default, or "". Unlike state.ValueKey.Topic, it also
+// knows the configs that Kafka 4 has removed.
+func InheritedAs(key *state.ValueKey) string {
+	if name := strings.TrimPrefix(key.Name, "log."); IsRemovedKey(name) {
+		return name
+	}
+	return key.Topic
+}
+
 // NeedsKafka3 reports whether Kafka 4.0 and later refuse a config that earlier releases accept, because of its
 // key or its value. It assumes that the value passes CheckValue, so it does not check the old minimum again.
 func NeedsKafka3(key, value string) bool {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -108,6 +110,67 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 			ids[0], key)
 		detail := fmt.Sprintf("Broker %d has its own value, %s. To remove it: %s", ids[0], ownValue, command)
 		found = append(found, c.aboutValue("default_hidden", b.Entity, key, summary, detail))
+	}
+	return found
+}
+
+// MinISROverridden is the code of the finding about a state.LoweredMinISR. The finding has a Source if the files have
+// a broker_defaults block, and a remedy unless that block declares a min ISR.
+const MinISROverridden = "min_isr_overridden"
+
+// overriddenMinISR warns if the cluster's default min ISR is below the brokers' own, unless the files ask for that.
+func overriddenMinISR(c *cluster) []Finding {
+	entity := state.Entity{Block: state.BrokerDefaults.Block}
+	block, declared := c.config.ValueBlock(entity), 0
+	if block != nil {
+		declared = topicconfig.IntValue(block.Values[state.MinISRConfig])
+	}
+	lowered := c.snapshot.LoweredMinISR()
+	if lowered == nil || declared == lowered.Default {
+		return nil
+	}
+	summary := fmt.Sprintf("The cluster's default min.insync.replicas is %d, but the brokers are configured with %d",
+		lowered.Default, lowered.Static)
+	f := c.aboutValue(MinISROverridden, entity, state.MinISRConfig, summary, joinSentences(
+		fmt.Sprintf("Topics that inherit it confirm writes with only %s in sync.", phrase.Count(lowered.Default, "replica")),
+		"Kafka can set such a default by itself, when it enables eligible leader replicas.",
+		sentenceIf(declared > 0, "Your files declare %d, so apply them.", declared)))
+	f.isImminent = true
+	if declared > 0 {
+		return []Finding{f}
+	}
+	remedy := diag.Remedy{Purpose: "To restore the brokers' value"}
+	entries := fmt.Sprintf("%q = %d", state.MinISRConfig, lowered.Static)
+	switch {
+	case block == nil: // A new block would reset the other defaults of topics, so it must list them.
+		live, _ := c.live.ValuesOf(entity)
+		for _, key := range slices.Sorted(maps.Keys(live)) {
+			if key != state.MinISRConfig && state.BrokerDefaults.Removes(key) {
+				entries += fmt.Sprintf(", %q = %q", key, live[key])
+			}
+		}
+		remedy.Declare = entity.Block + " { config = { " + entries + " } }"
+	case len(block.Values) == 0:
+		remedy.In, remedy.Declare = entity.Block, "config = { "+entries+" }"
+	default:
+		remedy.In, remedy.Declare = "the config of "+entity.Block, entries
+	}
+	return []Finding{f.with(remedy)}
+}
+
+// defaultsOfKafka3 is like configsOfKafka3, for the declared broker defaults. On Kafka 4, the planner refuses them.
+func defaultsOfKafka3(c *cluster) (found []Finding) {
+	b := c.config.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block})
+	if b == nil || topicconfig.RunsKafka4(c.live) {
+		return nil
+	}
+	for _, key := range slices.Sorted(maps.Keys(b.Values)) {
+		if topicKey := topicconfig.InheritedAs(b.Kind().Key(key)); topicconfig.NeedsKafka3(topicKey, b.Values[key]) {
+			summary := fmt.Sprintf("%s has %s = %s, which Kafka 4 does not accept", b.Words(), key, b.Values[key])
+			f := c.aboutValue("config_blocks_upgrade", b.Entity, key, summary, kafka4UpgradeAdvice(topicKey))
+			f.settings = []plans.Key{plans.ValueKey(b.Entity, key)}
+			found = append(found, f)
+		}
 	}
 	return found
 }

@@ -188,6 +188,15 @@ func (c *Client) supports(key int16) bool {
 // No request tells that. But the cap came with Kafka 3.7, and so did version 10 of Produce (KIP-951).
 func (c *Client) capsMinISR() bool { return c.versions[kmsg.Produce.Int16()].MaxVersion >= 10 }
 
+// metadataVersion returns the highest level that any broker has shown, since a broker can learn of an upgrade late.
+// It sends no request, so only a new connection reveals an upgrade.
+func (c *Client) metadataVersion() (level state.MetadataVersion) {
+	for _, b := range c.brokers.ranked() {
+		level = max(level, b.MetadataVersion())
+	}
+	return level
+}
+
 // dialResponsive returns a dial function for kafka-go. That function fails at once if the broker is
 // already known to be silent. Otherwise it fails if the broker does not answer within the timeout.
 func (c *Client) dialResponsive(timeout time.Duration) connection.DialFunc {

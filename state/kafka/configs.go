@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"unique"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -105,7 +106,9 @@ func brokerOf(resource state.ConfigResource) state.BrokerID {
 // configResult has the configs of one resource, or why they cannot be read.
 type configResult struct {
 	values map[string]state.ConfigValue
-	err    error
+	// staticMinISR is the state.Broker.StaticMinISR of a single broker, if the request names that config.
+	staticMinISR int
+	err          error
 }
 
 // describeConfigs sends one request, and returns a result for each resource.
@@ -119,6 +122,9 @@ func describeConfigs(
 		r.ResourceName = res.Name
 		r.ConfigNames = keys
 		req.Resources = append(req.Resources, r)
+		if brokerOf(res) != anyBroker && slices.Contains(keys, state.MinISRConfig) {
+			req.IncludeSynonyms = true
+		}
 	}
 	resp, err := req.RequestWith(ctx, from)
 	if err != nil {
@@ -129,7 +135,7 @@ func describeConfigs(
 		a := &resp.Resources[i]
 		found := configResult{err: kafkaError(a.ErrorCode, a.ErrorMessage)}
 		if found.err == nil {
-			found.values = valuesOf(a.Configs)
+			found.values, found.staticMinISR = valuesOf(a.Configs), staticMinISR(a.Configs)
 		}
 		byResource[state.ConfigResource{Type: state.ResourceType(a.ResourceType), Name: a.ResourceName}] = found
 	}
@@ -159,6 +165,20 @@ func valuesOf(list []kmsg.DescribeConfigsResponseResourceConfig) map[string]stat
 		}
 	}
 	return out
+}
+
+// staticMinISR returns the min.insync.replicas of a broker's server.properties, or 0. A config's synonyms are its
+// values at all places where it is set.
+func staticMinISR(list []kmsg.DescribeConfigsResponseResourceConfig) int {
+	for i := range list {
+		for _, synonym := range list[i].ConfigSynonyms {
+			if synonym.Name == state.MinISRConfig && synonym.Source == kmsg.ConfigSourceStaticBrokerConfig {
+				n, _ := strconv.Atoi(strings.TrimSpace(orEmpty(synonym.Value)))
+				return n
+			}
+		}
+	}
+	return 0
 }
 
 func sourceOf(config *kmsg.DescribeConfigsResponseResourceConfig) state.ConfigSource {

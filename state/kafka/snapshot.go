@@ -46,6 +46,12 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	}
 	unread := make([][]state.Unread, len(readers))
 	lists.InParallel(len(readers), maxParallel, func(i int) { unread[i] = readers[i](ctx, s) })
+	s.MetadataVersion = c.metadataVersion() // The readers have connected to every live broker.
+	if s.MetadataVersion.IsBefore(state.VersionWithCordons) {
+		for i := range s.Brokers {
+			delete(s.Brokers[i].Config, state.CordonConfig) // A newer broker lists the config, but Kafka refuses it.
+		}
+	}
 	// addSkipped finds the bytes in tiered storage that a new replica does not copy. It runs after the readers,
 	// because it needs their configs and sizes.
 	c.addSkipped(ctx, s)
@@ -115,11 +121,17 @@ func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []stat
 	resources := brokerResources(s.Brokers)
 	declarableKeys := lists.Map(state.BrokerDefaults.Keys, func(k state.ValueKey) string { return k.Name })
 	keys := lists.SortedUnique(append(declarableKeys, brokerConfigs...))
-	values, errs, _ := c.Configs(ctx, resources, keys)
-	for i := range s.Brokers {
-		maps.DeleteFunc(values[i], func(key string, v state.ConfigValue) bool { return !keepsBrokerConfig(key, v) })
-		s.Brokers[i].Config = values[i]
-	}
+	errs := make([]error, len(resources))
+	lists.InParallel(len(resources), maxParallel, func(i int) {
+		b := &s.Brokers[i]
+		results, err := describeConfigs(ctx, c.readFrom(b.ID), resources[i:i+1], keys)
+		if err != nil {
+			errs[i] = err
+			return
+		}
+		b.Config, b.StaticMinISR, errs[i] = results[0].values, results[0].staticMinISR, results[0].err
+		maps.DeleteFunc(b.Config, func(key string, v state.ConfigValue) bool { return !keepsBrokerConfig(key, v) })
+	})
 	return unreadable(state.PartBrokerConfig, resources, errs)
 }
 

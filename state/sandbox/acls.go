@@ -153,6 +153,9 @@ func (c *cluster) creationError(w kmsg.CreateACLsRequestCreation) error {
 	if hasInvalidEnum || w.ResourceName == "" || !strings.Contains(w.Principal, ":") {
 		return refuse(kerr.InvalidRequest, "Invalid ACL")
 	}
+	if strings.Contains(w.Host, "/") && c.metadataVersion.IsBefore(state.VersionWithHostRanges) {
+		return refuse(kerr.UnsupportedVersion, "A range of hosts requires metadata.version 4.4-IV1 or higher.")
+	}
 	return nil
 }
 

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
 )
 
 // call is the context of one request, which every handler receives. The cluster is already locked
@@ -101,6 +103,12 @@ func servedVersions() (list []kmsg.ApiVersionsResponseApiKey) {
 }
 
 func apiVersions(c *call, _ *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) {
+	if level := int16(c.metadataVersion); level > 0 {
+		resp.FinalizedFeaturesEpoch = int64(level)
+		resp.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{
+			{Name: state.MetadataVersionFeature, MinVersionLevel: level, MaxVersionLevel: level},
+		}
+	}
 	for _, versions := range servedVersions() {
 		if versions.ApiKey == kmsg.Produce.Int16() && !c.Snapshot.CapsMinISR() {
 			// Since 3.7, Kafka caps the min ISR at the number of replicas. ballast detects such a cluster by its support

@@ -279,6 +279,9 @@ func (c *call) checkedValue(target configTarget, change configChange) (*string, 
 	if target.topic != nil {
 		return value, c.checkTopicConfig(change.Name, value)
 	}
+	if change.Name == state.CordonConfig && value != nil && c.metadataVersion.IsBefore(state.VersionWithCordons) {
+		return nil, refuse(kerr.InvalidConfig, "%s requires metadata.version 4.3-IV0 or higher.", change.Name)
+	}
 	return value, checkBrokerConfig(change.Name, value, target.isBrokerDefaults)
 }
 

@@ -225,3 +225,16 @@ func (s *Sandbox) foreignCall(c *cluster) *call {
 	}
 	return &call{cluster: c, sandbox: s, broker: receiver}
 }
+
+// Upgrade raises the cluster's metadata.version, as `kafka-features upgrade` does for a release from 4.1 on. If the
+// cluster has no default min ISR, it gets that of a controller without the setting: 1. See state.LoweredMinISR.
+func (s *Sandbox) Upgrade(level state.MetadataVersion) {
+	c, unlock := s.lock()
+	defer unlock()
+	c.metadataVersion = level
+	if _, exists := c.defaults[state.MinISRConfig]; !exists {
+		c.reportDisturbance(Disturbance{Config: state.MinISRConfig})
+		c.saveCatalog()
+		c.defaults[state.MinISRConfig] = "1"
+	}
+}

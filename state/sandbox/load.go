@@ -30,6 +30,7 @@ func load(o Options) (*cluster, error) {
 		ratesStale:     true,
 		controller:     -1,
 	}
+	c.metadataVersion = s.MetadataVersion
 	for i := range s.Brokers {
 		if err := c.loadBroker(&s.Brokers[i]); err != nil {
 			return nil, err
@@ -103,6 +104,9 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 	}
 	if v, ok := from.Config[state.TieredStorageConfig]; ok {
 		b.static[state.TieredStorageConfig] = v.Value
+	}
+	if from.StaticMinISR > 0 {
+		b.static[state.MinISRConfig] = fmt.Sprint(from.StaticMinISR)
 	}
 	for key, v := range from.Config {
 		switch v.Source {

@@ -215,6 +215,8 @@ type cluster struct {
 	brokers []*broker
 	byID    map[int32]*broker
 	topics  map[string]*topic
+	// metadataVersion is 0 if the snapshot has none. The cluster then shows none, and has all features.
+	metadataVersion state.MetadataVersion
 	// otherKeys has the snapshot's topic configs that Kafka 4.4 does not have, with their defaults.
 	otherKeys map[string]string
 	topicIDs  map[[16]byte]*topic

@@ -173,7 +173,11 @@ func (c *Cluster) format(n *node) error {
 	if c.Options.ZooKeeper() {
 		return nil
 	}
-	out, err := RunTool(c.jars, "kafka.tools.StorageTool", "format", "-t", clusterID, "-c", n.propertiesFile)
+	args := []string{"format", "-t", clusterID, "-c", n.propertiesFile}
+	if c.Options.MetadataVersion != "" {
+		args = append(args, "--release-version", c.Options.MetadataVersion)
+	}
+	out, err := RunTool(c.jars, "kafka.tools.StorageTool", args...)
 	if err != nil {
 		return fmt.Errorf("formatting node %d: %w\n%s", n.id, err, out)
 	}

@@ -30,6 +30,10 @@ type Options struct {
 	Version string
 	// Config has more server properties for every node that runs Kafka.
 	Config map[string]string
+	// BrokerConfig is like Config, but the controller does not get it.
+	BrokerConfig map[string]string
+	// MetadataVersion is an older release, such as "3.9", at whose metadata.version a KRaft cluster starts.
+	MetadataVersion string
 	// KafkaDefaults keeps Kafka's own defaults, except for memory and threads. Without it, the cluster
 	// notices failures sooner, has smaller internal topics, and creates and elects nothing by itself.
 	KafkaDefaults bool

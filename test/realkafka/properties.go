@@ -50,6 +50,7 @@ func properties(n *node, o Options, controller string) map[string]string {
 	} else {
 		p["broker.rack"] = o.rack(n.id)
 		p["listeners"] = "PLAINTEXT://" + n.address()
+		maps.Copy(p, o.BrokerConfig)
 		maps.Copy(p, diskProperties(n, o))
 		if o.KDC != nil {
 			maps.Copy(p, o.KDC.properties(n))

@@ -18,6 +18,7 @@ const (
 	LogDirsCommand  = "org.apache.kafka.tools.LogDirsCommand"
 	ElectionCommand = "org.apache.kafka.tools.LeaderElectionCommand"
 	ConfigCommand   = "org.apache.kafka.tools.ConfigCommand"
+	FeatureCommand  = "org.apache.kafka.tools.FeatureCommand"
 )
 
 // oldTools has the class name that each tool had before a certain version of Kafka.

@@ -26,16 +26,28 @@ import (
 // selectsValues reports whether the options ask for plain values. They belong to no topic and no team.
 func (im *importer) selectsValues() bool { return im.options.Topics == nil && im.team == nil }
 
+// valuesToImport returns the live values of an entity, except for a state.LoweredMinISR. In the files, that value would
+// look intended, and no command would warn of it any more.
+func (im *importer) valuesToImport(e state.Entity) map[string]string {
+	live, _ := im.snapshot.ValuesOf(e)
+	if im.snapshot.LoweredMinISR() != nil {
+		live = maps.Clone(live)
+		delete(live, state.MinISRConfig)
+	}
+	return live
+}
+
 // differingKeys returns the keys whose live values would change if a block were applied.
 func (im *importer) differingKeys(b *config.ValueBlock) (keys []*state.ValueKey) {
-	live, _ := im.snapshot.ValuesOf(b.Entity)
+	live := im.valuesToImport(b.Entity)
 	kind := b.Kind()
 	for i := range kind.Keys {
 		key := &kind.Keys[i]
 		declared, value := plans.ValueIn(b.Values, key.Name), plans.ValueIn(live, key.Name)
 		// Apply leaves some keys alone unless the block declares them.
 		isUnmanaged := declared == nil && !kind.Removes(key.Name)
-		if config.SameValue(key, declared, value) || isUnmanaged {
+		keepsDeclaredMinISR := key.Name == state.MinISRConfig && im.snapshot.LoweredMinISR() != nil && !im.isAddingCluster()
+		if config.SameValue(key, declared, value) || isUnmanaged || keepsDeclaredMinISR {
 			continue
 		}
 		keys = append(keys, key)
@@ -45,7 +57,7 @@ func (im *importer) differingKeys(b *config.ValueBlock) (keys []*state.ValueKey)
 
 // valueEdits returns the edits after which a block has the live values of its entity.
 func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
-	live, _ := im.snapshot.ValuesOf(b.Entity)
+	live := im.valuesToImport(b.Entity)
 	for _, key := range im.differingKeys(b) {
 		value := plans.ValueIn(live, key.Name)
 		// If the cluster has no value for the key, the edit keeps its null, which unsets the key in the block.
@@ -120,7 +132,7 @@ func (im *importer) valueBlocks() (added []newBlock) {
 			if !im.needsValueBlock(e) {
 				continue
 			}
-			live, _ := im.snapshot.ValuesOf(e)
+			live := im.valuesToImport(e)
 			isInvalid := func(key string) bool { return !config.CanDeclareValue(e, key, live[key]) }
 			if slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid) {
 				im.warn(diag.Source{}, "Not imported: "+e.Words(), "No block can have its name or its values.")

@@ -3,6 +3,7 @@ package merge
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	"ballast/config"
 	"ballast/internal/lists"
@@ -81,12 +82,22 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	}
 	target := cmp.Or(c.target.own, plans.Absent) // The value of a removed block must become absent.
 	inCluster := c.Read(live)
+	lowered := live.LoweredMinISR()
+	isLoweredMinISR := c.Item == state.MinISRConfig && lowered != nil
 	switch {
 	case inCluster.NotOffered && target == plans.Absent: // A cluster without such values has none to remove.
 		c.verdict = done
 	case inCluster.IsUnknown():
 		c.wait(inCluster.WhyUnknown)
+	case isLoweredMinISR && target == plans.Absent: // The planner leaves such a default alone.
+		c.verdict = done
 	default:
+		if isLoweredMinISR && c.expects(plans.Absent) && c.Same(target, plans.SetTo(strconv.Itoa(lowered.Static))) {
+			// The change restores the value that the old files stood for, so it overwrites nobody's decision.
+			if lower := plans.SetTo(strconv.Itoa(lowered.Default)); !c.expects(lower) {
+				c.Expected = append(slices.Clip(c.Expected), lower)
+			}
+		}
 		c.compare(inCluster.Value, target)
 	}
 	if c.conflict != "" && c.isRemovedWithBlock() {

@@ -65,7 +65,8 @@ type Broker struct {
 	// busy counts the connections in use.
 	busy int
 	// versions is nil until the broker has answered.
-	versions Versions
+	versions        Versions
+	metadataVersion state.MetadataVersion
 
 	// connectLoopRuns is true while the goroutine of startConnecting runs. There is at most one.
 	connectLoopRuns bool
@@ -119,6 +120,13 @@ func (b *Broker) Versions() Versions {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.versions
+}
+
+// MetadataVersion returns the highest level that the broker has shown to a new connection, or 0.
+func (b *Broker) MetadataVersion() state.MetadataVersion {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.metadataVersion
 }
 
 // Read sends a request that changes nothing, and repeats it if the connection breaks. It gives up

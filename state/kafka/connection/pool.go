@@ -124,6 +124,7 @@ func (b *Broker) markAnswered(c *conn, mute time.Duration) {
 		b.shortestRoundTrip = c.lastRoundTrip
 	}
 	b.versions = c.versions
+	b.metadataVersion = max(b.metadataVersion, c.metadataVersion)
 	b.lastAnswerAt = time.Now()
 	b.failure, b.silent = nil, false
 	if mute > 0 {

@@ -40,7 +40,14 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 
 	r.isStanding = map[string]bool{}
 	for _, f := range found {
-		if !isCoveredByItems(&f) && f.Concerns(scope.Has) {
+		isOmittedFromBlock := f.Code == findings.MinISROverridden && f.Source != (diag.Source{}) && len(f.Remedies) > 0
+		switch {
+		case isCoveredByItems(&f) || !f.Concerns(scope.Has):
+		case isOmittedFromBlock: // The files manage the defaults, so this is drift. Neither apply nor import can end it.
+			r.Leftovers = append(r.Leftovers, Item{
+				Kind: Value, Address: f.Address, Name: state.MinISRConfig, Detail: f.Summary, Remedies: f.Remedies, harmful: true,
+			})
+		default:
 			warning := f.Warning()
 			r.Warnings = append(r.Warnings, warning)
 			r.isStanding[warning.Key()] = f.IsStanding()

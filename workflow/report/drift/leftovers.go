@@ -11,7 +11,7 @@ import (
 	"ballast/state"
 )
 
-// A leftover is a setting that maintenance has left behind. Its Kind is Cordon, or one of these.
+// A leftover is a setting that maintenance has left behind. Its Kind is Cordon, Value, or one of these.
 const (
 	// Throttle means that a throttle is set although nothing moves.
 	Throttle Kind = "throttle"

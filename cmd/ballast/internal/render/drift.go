@@ -116,6 +116,7 @@ func throttleRemedy(r *drift.Report) diag.Remedy {
 }
 
 var leftoverTitles = map[drift.Kind]string{
+	drift.Value:     "Lowered default, probably by an upgrade of Kafka",
 	drift.Cordon:    "Leftover cordons",
 	drift.Throttle:  "Leftover throttles",
 	drift.LowMinISR: "Undeclared topics with a low min ISR (declare them, or delete the config with kafka-configs)",

@@ -1,0 +1,74 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/state"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
+)
+
+// The brokers run the newest Kafka, but the cluster starts at the metadata.version of 3.9.
+func TestUpgradeOnRealKafka(t *testing.T) {
+	realkafka.RequireAll(t)
+	if os.Getenv("BALLAST_TEST_KAFKA") == "" {
+		t.Skip("make test-versions runs this test")
+	}
+	s := newStoryOn(t, realkafka.Options{
+		Version: realkafka.DefaultVersion, MetadataVersion: "3.9", Brokers: 3, Racks: 1, Authorizer: true,
+		BrokerConfig: map[string]string{state.MinISRConfig: "2"},
+	})
+	declare := func(more string) {
+		const format = "cluster \"real\" { bootstrap = [%q] }\napply { gate_settle = \"1s\" }\n%s%s\n"
+		s.put("main.hcl", fmt.Sprintf(format, s.kafka.Address(1), newTopic("orders", 2), more))
+	}
+	says := func(exit int, command, want string) {
+		t.Helper()
+		if out := s.ballast(exit, command); !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
+			t.Errorf("%s does not say %q:\n%s", command, want, out)
+		}
+	}
+	awaitDefault := func(value string) {
+		wait.Until(t, "all brokers have the default min ISR "+value, func() bool {
+			now, err := s.client.Snapshot(t.Context())
+			return err == nil && !slices.ContainsFunc(now.Brokers, func(b state.Broker) bool {
+				return b.Config[state.MinISRConfig] != state.ConfigValue{Value: value, Source: state.SourceCluster}
+			})
+		})
+	}
+	declare("")
+	s.ballast(exitDone, "apply", "-auto-approve")
+	errs, err := s.client.AlterConfigs(t.Context(), []state.AlterConfigs{{
+		Resource: state.ConfigResource{Type: state.BrokerResource, Name: "3"},
+		Changes:  []state.ConfigChange{{Name: state.CordonConfig, Value: new("*")}},
+	}})
+	if err != nil || !errors.Is(errs[0], kerr.InvalidConfig) {
+		t.Fatalf("a cordon gets %v and %v, want INVALID_CONFIG", errs, err)
+	}
+	declare(readerInRange)
+	says(exitError, "plan", "ranges of hosts")
+	declare(removedDefault)
+	says(exitError, "plan", "Unknown config")
+	declare(drainOf3 + "broker_defaults {}")
+	s.ballast(exitDone, "apply", "-auto-approve")
+	s.ballast(exitDone, "plan", "-detailed-exitcode")
+	s.ballast(exitDone, "drift")
+
+	s.tool(realkafka.FeatureCommand, "upgrade", "--release-version", "4.4")
+	awaitDefault("1")
+	says(exitDone, "plan", brokersHave2)
+	says(exitDone, "status", brokersHave2)
+	says(exitChanges, "drift", brokersHave2)
+	declare(drainOf3 + readerInRange + defaultOf2)
+	s.ballast(exitDone, "apply", "-auto-approve")
+	s.awaitCordon(3, true)
+	awaitDefault("2")
+	s.ballast(exitDone, "plan", "-detailed-exitcode")
+}

@@ -1,0 +1,22 @@
+package state
+
+// MetadataVersion is the level of a KRaft cluster's feature metadata.version (KIP-778). An operator raises it after
+// upgrading all brokers. Until then, the brokers can list a config that the cluster cannot use. The level is 0 if it
+// is unknown, as with ZooKeeper.
+type MetadataVersion int16
+
+// MetadataVersionFeature is the name under which ApiVersions shows the MetadataVersion.
+const MetadataVersionFeature = "metadata.version"
+
+// These are the first levels of the features that ballast plans with. They come from Kafka's class MetadataVersion.
+const (
+	// VersionWithTieredSkip (4.2-IV1) lets followers send the version of ListOffsets that SkipTieredConfig needs.
+	VersionWithTieredSkip MetadataVersion = 29
+	// VersionWithCordons (4.3-IV0) accepts CordonConfig.
+	VersionWithCordons MetadataVersion = 30
+	// VersionWithHostRanges (4.4-IV1) accepts a range of addresses as the host of an ACL.
+	VersionWithHostRanges MetadataVersion = 32
+)
+
+// IsBefore reports whether v is known to be below the given level.
+func (v MetadataVersion) IsBefore(level MetadataVersion) bool { return v > 0 && v < level }
