@@ -2,6 +2,7 @@ package merge
 
 import (
 	"slices"
+	"strings"
 	"sync"
 
 	"ballast/apply/journal"
@@ -43,7 +44,7 @@ func (m *Merge) LateWrite(recorded *journal.State) (key plans.Key, found bool) {
 }
 
 // mayHaveOldValue reports whether the cluster shows the value from before a change's write, or cannot be read. A third
-// value is no sign of lag: somebody else has set it.
+// value means that somebody else has written since.
 func (m *Merge) mayHaveOldValue(open journal.OpenChange, liveACLs map[plans.Key]bool) bool {
 	if open.Field == plans.FieldACL {
 		isUnknown := m.Live.Access == nil || m.Live.Access.Unreadable != ""
@@ -71,7 +72,7 @@ func (m *Merge) lacksPlacement(recorded *journal.State) bool {
 		s := &p.Steps[i]
 		if id, isBroker := s.Address.Broker(); isBroker && s.Kind == plans.Cordon && s.Cordon != nil {
 			b := m.Live.Broker(id)
-			isMissing := b != nil && b.Alive && len(b.LogDirs) > 0 && state.AllCordoned(b.LogDirs) != *s.Cordon
+			isMissing := b != nil && b.Alive && !showsCordon(b, *s.Cordon)
 			if isMissing && recorded.Outcomes[journal.StepRequest(s)] == journal.Accepted {
 				return true
 			}
@@ -89,4 +90,13 @@ func (m *Merge) lacksPlacement(recorded *journal.State) bool {
 		}
 	}
 	return false
+}
+
+// showsCordon reports whether a broker shows that its cordon is set, or removed. The planner reads that from the log
+// dirs, and apply reads it from the config, so both must show it.
+func showsCordon(b *state.Broker, isSet bool) bool {
+	paths := lists.Map(strings.Split(b.Config[state.CordonConfig].Value, ","), strings.TrimSpace)
+	isListed := func(d state.LogDir) bool { return d.Offline || slices.Contains(paths, d.Path) }
+	isInConfig := slices.Contains(paths, "*") || (len(b.LogDirs) > 0 && lists.All(b.LogDirs, isListed))
+	return b.Cordoned == isSet && isInConfig == isSet
 }

@@ -65,3 +65,11 @@ func TestARevertWaitsForTheMovesAndCordonsOfTheLastJob(t *testing.T) {
 		expectEqual(t, "another merge", waits(drain+"\n"), false)
 	}
 }
+
+func TestACordonMustShowInTheLogDirsAndInTheConfig(t *testing.T) {
+	for value, want := range map[string]bool{"": false, "/a": false, "/a, /b": true, "*": true} {
+		b := &state.Broker{Cordoned: true, LogDirs: []state.LogDir{{Path: "/a"}, {Path: "/b"}}}
+		b.Config = map[string]state.ConfigValue{state.CordonConfig: {Value: value}}
+		expectEqual(t, value, showsCordon(b, true), want)
+	}
+}
