@@ -267,10 +267,10 @@ func (m *mergeRun) lockCursor(ctx context.Context) error {
 	return err
 }
 
-// balanceScope returns a scope with only the balance block if this run may rebalance the cluster, and an
+// balanceScope returns a scope with only the balance block if this run may rebalance or drain, and an
 // empty scope otherwise. The function observe uses it to decide whether to measure traffic.
 func balanceScope(base merge.Versions, head *merge.Version, open []journal.OpenChange) plans.Scope {
-	if merge.Balances(base, head, open) {
+	if merge.SpreadsLoad(base, head, open) {
 		return plans.Only(plans.BalanceAddress)
 	}
 	return plans.Only()

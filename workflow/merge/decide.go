@@ -180,9 +180,22 @@ func isOfMissingTopic(key plans.Key, live *state.Snapshot) bool {
 	return topic != "" && live.Topic(topic) == nil
 }
 
-// Balances reports whether a run from base to head may rebalance the cluster. Only such a run needs to
-// measure traffic. If base is empty, the old balance block is unknown, so the result is true.
-func Balances(base Versions, head *Version, recorded []journal.OpenChange) bool {
-	isOpen := slices.ContainsFunc(recorded, func(k journal.OpenChange) bool { return k.Key == plans.BalanceKey })
-	return isOpen || len(base) == 0 || differs(plans.BalanceKey, declare(base[:1]), declare(Versions{head}))
+// SpreadsLoad reports whether a run from base to head may rebalance the cluster, or drain a broker of a cluster that
+// has a balance block. Only such a run needs the traffic of all topics to end even. If base is empty, the old blocks
+// are unknown, so the result is true.
+func SpreadsLoad(base Versions, head *Version, recorded []journal.OpenChange) bool {
+	if len(base) == 0 {
+		return true
+	}
+	keys := []plans.Key{plans.BalanceKey}
+	for _, b := range head.Desired.Brokers {
+		if b.Drain && head.Desired.Balance != nil {
+			keys = append(keys, plans.BrokerKey(b.ID, plans.FieldDrain, ""))
+		}
+	}
+	before, after := declare(base[:1]), declare(Versions{head})
+	return slices.ContainsFunc(keys, func(key plans.Key) bool {
+		isPending := func(k journal.OpenChange) bool { return k.Key == key && k.IsPending() }
+		return slices.ContainsFunc(recorded, isPending) || differs(key, before, after)
+	})
 }

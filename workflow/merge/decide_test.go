@@ -447,10 +447,14 @@ func TestCancelClosesOnlyTheKeysThatCopy(t *testing.T) {
 
 func TestARunBalancesOnlyIfThatKeyIsOpen(t *testing.T) {
 	balance := versionOf(t, "balance {}", config.Part{})
-	expectEqual(t, "new", Balances(Versions{versionOf(t, "", config.Part{})}, balance, nil), true)
-	expectEqual(t, "without a base", Balances(nil, versionOf(t, "", config.Part{}), nil), true)
-	expectEqual(t, "still open", Balances(Versions{balance}, balance, []journal.OpenChange{{Key: plans.BalanceKey}}), true)
-	expectEqual(t, "unchanged", Balances(Versions{balance}, balance, []journal.OpenChange{{Key: segmentKey}}), false)
+	expectEqual(t, "new", SpreadsLoad(Versions{versionOf(t, "", config.Part{})}, balance, nil), true)
+	expectEqual(t, "without a base", SpreadsLoad(nil, versionOf(t, "", config.Part{}), nil), true)
+	for attribute, want := range map[string]bool{"drain": true, "dead": false} {
+		head := versionOf(t, balance.Commit+"\nbroker \"1\" { "+attribute+" = true }", config.Part{})
+		expectEqual(t, attribute, SpreadsLoad(Versions{balance}, head, nil), want)
+	}
+	expectEqual(t, "still open", SpreadsLoad(Versions{balance}, balance, []journal.OpenChange{{Key: plans.BalanceKey}}), true)
+	expectEqual(t, "unchanged", SpreadsLoad(Versions{balance}, balance, []journal.OpenChange{{Key: segmentKey}}), false)
 }
 
 func TestTheCursorRemembersEachEarlierCommitOnce(t *testing.T) {
