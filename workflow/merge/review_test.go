@@ -78,7 +78,7 @@ func TestWhichKeysAReviewListsAndPlans(t *testing.T) {
 		planned    string
 	}{
 		"a config":                    {withSegment(1), withSegment(2), cluster("1"), segment, "topic.a config segment.ms"},
-		"one that is applied already": {withSegment(1), withSegment(2), cluster("2"), segment, ""},
+		"one that is applied already": {withSegment(1), withSegment(2), cluster("2"), []plans.KeyChange{{Key: segmentKey, Before: "1 ms", After: "2 ms", Matches: true}}, ""},
 		"one that cannot be read":     {withSegment(1), withSegment(2), noConfigs, segment, "topic.a config segment.ms"},
 		"one of a hidden topic":       {withSegment(1), withSegment(2), hidden, segment, "topic.a config segment.ms"},
 		"one without a snapshot":      {withSegment(1), withSegment(2), nil, segment, ""},
@@ -100,15 +100,15 @@ func TestWhichKeysAReviewListsAndPlans(t *testing.T) {
 			"", withSegment(2), &state.Snapshot{}, []plans.KeyChange{added}, "topic.a config segment.ms, topic.a exists, topic.a leaders, topic.a replicas",
 		},
 		"an adopted topic": {
-			"", withSegment(2), cluster(""), []plans.KeyChange{{Key: segmentKey, After: "2 ms"}, added},
+			"", withSegment(2), cluster(""), []plans.KeyChange{{Key: segmentKey, After: "2 ms"}, {Key: existsKey, After: plans.Present, Matches: true}},
 			"topic.a config segment.ms, topic.a leaders, topic.a replicas",
 		},
 		"a removed block": {withSegment(1), "", cluster("1"), []plans.KeyChange{{Key: existsKey, Before: plans.Present}}, ""},
 		"a deletion that only the base shows": {
-			plain, deleted, &state.Snapshot{}, []plans.KeyChange{{Key: existsKey, Before: plans.Present, After: plans.Absent, Loss: all}}, "",
+			plain, deleted, &state.Snapshot{}, []plans.KeyChange{{Key: existsKey, Before: plans.Present, After: plans.Absent, Loss: all, Matches: true}}, "",
 		},
 		"one that only the snapshot shows": {"", deleted, cluster(""), []plans.KeyChange{{Key: existsKey, After: plans.Absent, Loss: all}}, "topic.a exists"},
-		"one that neither shows":           {"", deleted, &state.Snapshot{}, []plans.KeyChange{{Key: existsKey, After: plans.Absent}}, ""},
+		"one that neither shows":           {"", deleted, &state.Snapshot{}, []plans.KeyChange{{Key: existsKey, After: plans.Absent, Matches: true}}, ""},
 		"a topic that breaks":              {withSegment(1), brokenTopic, cluster("1"), nil, ""},
 		"a topic that is mended": {
 			brokenTopic, withSegment(2), cluster("1"), []plans.KeyChange{{Key: segmentKey, After: "2 ms"}},
