@@ -18,6 +18,11 @@ type Access struct {
 	// Reader lists the principals that the credentials of the reading client usually map to. They
 	// are a guess, because Kafka has no request that reports a client's principal.
 	Reader []string `json:"reader,omitempty"`
+	// BrokersNeedACLs is true if allow.everyone.if.no.acl.found is known to be off on all live brokers, and
+	// ControllersNeedACLs if it is off on all KRaft controllers, too. False means unknown. They are read only while the
+	// cluster resource has no ACL.
+	BrokersNeedACLs     bool `json:"brokers_need_acls,omitempty"`
+	ControllersNeedACLs bool `json:"controllers_need_acls,omitempty"`
 	// Groups lists the consumer groups that are known to exist.
 	Groups []string `json:"groups,omitempty"`
 	// ACLs is sorted by ACL.Compare.

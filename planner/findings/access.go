@@ -14,7 +14,7 @@ import (
 // brokers and for ballast.
 //
 // A cluster is called open if its brokers have allow.everyone.if.no.acl.found=true. Everybody can then use a resource
-// that has no ACL. Brokers do not show this config, so ballast can only guess whether a cluster is open.
+// that has no ACL. Brokers hide the value of this config, so ballast must often guess whether a cluster is open.
 
 // diagnoseAccess compares who can do what before and after a plan. c.live is the cluster before the plan, and
 // c.snapshot is the cluster after it.
@@ -23,7 +23,10 @@ func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
 		return nil
 	}
 	t := plans.NewAccessTransition(p, c.live)
-	found := slices.Concat(firstACLs(c, t), lastACLs(c, t))
+	var found []Finding
+	if !c.live.Access.ControllersNeedACLs {
+		found = slices.Concat(firstACLs(c, t), lastACLs(c, t))
+	}
 	own := c.live.Access.OwnPrincipals()
 	for i := range p.Access {
 		found = append(found, remainingAccess(t, &p.Access[i])...)
@@ -54,7 +57,8 @@ func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 func closesToClients(c *cluster, t *plans.AccessTransition, r state.Resource) bool {
 	hadACL := len(t.Before.On(r)) > 0
 	existsAfterPlan := exists(c.snapshot, r)
-	if hadACL || !existsAfterPlan {
+	wasClosed := c.live.Access.BrokersNeedACLs && r != state.WholeCluster
+	if hadACL || wasClosed || !existsAfterPlan {
 		return false
 	}
 	if existsBeforePlan := exists(c.live, r); existsBeforePlan {
@@ -68,7 +72,7 @@ func closesToClients(c *cluster, t *plans.AccessTransition, r state.Resource) bo
 // lastACLs warns of the resources that lose their last ACL. On an open cluster, everybody can then use them.
 func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
 	opened := lists.Filter(t.Resources, func(r state.Resource) bool { return opensToEverybody(c, t, r) })
-	if len(opened) == 0 {
+	if len(opened) == 0 || c.live.Access.BrokersNeedACLs {
 		return nil
 	}
 	return aboutAccess("last_acl", t.Cause(opened[0]), "This plan removes the last ACL of "+resourceList(opened),

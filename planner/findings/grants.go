@@ -121,7 +121,8 @@ func readersWithoutGroup(c *cluster) (found []Finding) {
 		case acl.Kind == state.OnGroup && acl.Allows(state.OpRead, acl.Resource):
 			hasGroup[acl.Principal] = true
 		case acl.Kind == state.OnTopic && acl.Operation == state.OpRead && !acl.Deny:
-			if _, seen := reads[acl.Principal]; !seen {
+			isJournal := acl.Name == c.config.Journal.Topic && !acl.Prefixed // ballast reads it without a group.
+			if _, seen := reads[acl.Principal]; !seen && !isJournal {
 				reads[acl.Principal] = acl
 			}
 		}

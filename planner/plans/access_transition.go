@@ -29,7 +29,8 @@ type AccessTransition struct {
 	// Resources are the resources that a changed ACL applies to: the cluster, groups, and existing or new topics.
 	Resources []state.Resource
 	// SeemsOpen is true if clients use a resource that has no ACL. Either allow.everyone.if.no.acl.found is true,
-	// or these clients are in super.users. Brokers do not show these two configs.
+	// or these clients are in super.users. Brokers hide the values of these two configs, but see
+	// state.Access.BrokersNeedACLs.
 	SeemsOpen bool
 
 	plan *Plan

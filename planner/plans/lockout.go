@@ -27,6 +27,8 @@ const (
 // ClusterLockout is the code for a change that can take ClusterAction from the brokers.
 const ClusterLockout = "cluster_lockout"
 
+const lockoutConsent = "allow_cluster_lockout = true"
+
 // Lockouts returns a diagnostic for each change of a plan that takes a right from the brokers or from ballast.
 // live.Access must not be nil.
 //
@@ -64,7 +66,8 @@ func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 		if len(names) > 1 {
 			why += " The same goes for " + phrase.List("%q", names[1:]) + "."
 		}
-		found = append(found, clusterLockout(t.changeOf[lostToACL[0].cause], why))
+		found = append(found, clusterLockout(t.changeOf[lostToACL[0].cause], why, "Remove that change.",
+			diag.Remedy{Purpose: "If no broker needs this permission", Declare: lockoutConsent}))
 	}
 	return found
 }
@@ -72,8 +75,10 @@ func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 // firstClusterACLLockouts protects a cluster whose brokers seem to work without any ACL. Its first ACLs must give both
 // the brokers and ballast their rights at once. Apply creates DENY rules before ALLOW rules, and a DENY rule could
 // end the open access too early. So the plan must add no DENY rule.
+//
+// The controllers check the brokers' heartbeats, so it is not enough to know that the brokers themselves are not open.
 func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
-	if !t.mayRelyOnOpenAccess() {
+	if !t.mayRelyOnOpenAccess() || t.live.Access.ControllersNeedACLs {
 		return nil
 	}
 	// The cluster resource has no ACL before the plan, so the plan grants all of these.
@@ -88,28 +93,31 @@ func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
 	if servesBrokers && servesBallast && len(denials) == 0 {
 		return nil
 	}
-	const why = "It adds the cluster's first ACL, and allow.everyone.if.no.acl.found seems to be true. " +
-		"Unless they are super users, this plan must also grant ClusterAction to the brokers and Alter to ballast, " +
+	nodes := "brokers or controllers"
+	if t.live.Access.BrokersNeedACLs {
+		nodes = "controllers"
+	}
+	why := "It adds the cluster's first ACL, and ballast cannot see whether the " + nodes +
+		" have allow.everyone.if.no.acl.found=true. If so, brokers that are not super users lose ClusterAction."
+	const advice = "In that case, this plan must also grant ClusterAction to the brokers and Alter to ballast, " +
 		"and add no DENY."
 	for _, acl := range firstACLs {
-		found = append(found, clusterLockout(t.changeOf[acl], why))
+		found = append(found, clusterLockout(t.changeOf[acl], why, advice,
+			diag.Remedy{Purpose: "If no node's properties turn that setting on", Declare: lockoutConsent}))
 	}
 	return found
 }
 
 // clusterLockout returns the diagnostic for a change that can take the brokers' ClusterAction. The outage that its
-// text describes was seen on Kafka 4.4.
-func clusterLockout(c *AccessChange, why string) diag.Diagnostic {
+// text describes was seen on Kafka 4.4. Only an error has the advice and the remedy.
+func clusterLockout(c *AccessChange, why, advice string, consent diag.Remedy) diag.Diagnostic {
 	const code, summary = ClusterLockout, "This plan can lock the brokers out"
 	why += " Without ClusterAction, all partitions go offline, and you cannot restore the ACL through any broker."
 	if c.AllowClusterLockout {
 		return c.diagnostic(diag.SeverityWarning, code, summary, why+" allow_cluster_lockout permits this.")
 	}
-	return c.diagnostic(diag.SeverityError, code, summary, why+" Remove that change.", diag.Remedy{
-		Purpose: "If no broker needs this permission",
-		In:      fmt.Sprintf("principal %q (not in a team's folder)", c.Principal),
-		Declare: "allow_cluster_lockout = true",
-	})
+	consent.In = fmt.Sprintf("principal %q (not in a team's folder)", c.Principal)
+	return c.diagnostic(diag.SeverityError, code, summary, why+" "+advice, consent)
 }
 
 // ballastLockouts returns an error or a warning for each right that ballast loses.
@@ -122,6 +130,14 @@ func (t *AccessTransition) ballastLockouts(isByTeam func(config.Grantee) bool) (
 		switch {
 		case bansHost(lost.cause) && !t.seemsToRunOnHost(lost):
 			found = append(found, c.limitsBallast(why+"Check that ballast never runs on that host."))
+		case isNeeded && lost.isSideEffectOfFirstACL() && lost.resource.Name == t.plan.Journal.Topic:
+			d := c.locksOutBallast(why + "A super user would keep it, but Kafka does not show who is one.")
+			d.Remedies = []diag.Remedy{{
+				Purpose: "To keep its access to the journal",
+				Declare: fmt.Sprintf("principal %q {\n  reads  = [%[2]q]\n  writes = [%[2]q]\n  groups = [%[2]q]\n}",
+					lost.Principal, lost.resource.Name),
+			}}
+			found = append(found, d)
 		case isNeeded || isByTeam(c.Grantee):
 			const advice = "Remove that change, or first grant ballast this permission through another ACL."
 			found = append(found, c.locksOutBallast(why+advice))
@@ -171,7 +187,7 @@ func (t *AccessTransition) lostByBallast() (lost []lostRight) {
 		switch {
 		case t.isAdminByACL(principal):
 			lost = append(lost, t.lostByAdmin(principal, resources)...)
-		case t.mayRelyOnOpenAccess():
+		case t.mayRelyOnOpenAccess() && !t.live.Access.BrokersNeedACLs:
 			lost = append(lost, t.lostWithOpenAccess(principal, resources)...)
 		default:
 			lost = append(lost, t.lostByLikelySuperUser(principal, resources)...)

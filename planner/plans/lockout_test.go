@@ -122,6 +122,24 @@ func TestAPlanKeepsTheRightToConfigureBrokersIfItNeedsIt(t *testing.T) {
 	}
 }
 
+func TestTheFirstACLsAreRefusedOnlyInDoubt(t *testing.T) {
+	for want, access := range map[string]state.Access{
+		"locks_out_ballast cluster_lockout": {},
+		"cluster_lockout":                   {BrokersNeedACLs: true},
+		"":                                  {BrokersNeedACLs: true, ControllersNeedACLs: true},
+	} {
+		access.Reader, access.Groups = []string{"User:me"}, []string{"web"}
+		p := &Plan{
+			Access:  []AccessChange{{Grants: parseACLs("ci Alter cluster kafka-cluster, ci Describe topic *, ci Read topic journal")}},
+			Journal: config.Journal{Backend: config.KafkaJournal, Topic: "journal"},
+		}
+		found := Lockouts(p, &state.Snapshot{Access: &access}, func(config.Grantee) bool { return false })
+		if got := strings.Join(lists.Map(found, func(d diag.Diagnostic) string { return d.Code }), " "); got != want {
+			t.Errorf("with %+v: got %q, want %q", access, got, want)
+		}
+	}
+}
+
 func TestNoStepLeavesWiderAccessThanBeforeOrAfter(t *testing.T) {
 	change := AccessChange{
 		Grantee:     config.Grantee{Principal: "User:app"},

@@ -47,8 +47,46 @@ func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 		for _, g := range groups {
 			s.Access.Groups = append(s.Access.Groups, g.Name)
 		}
+		protectsCluster := slices.ContainsFunc(acls, func(acl state.ACL) bool { return acl.Kind == state.OnCluster })
+		if !protectsCluster && len(unread) == 0 { // Do not wait again for a broker that has just failed to answer.
+			s.Access.BrokersNeedACLs, s.Access.ControllersNeedACLs = c.needACLs(ctx)
+		}
 	}
 	return ctx.Err()
+}
+
+// kafkasAuthorizers are the authorizers for which allow.everyone.if.no.acl.found is known to be off by default.
+var kafkasAuthorizers = []string{
+	"org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+	"kafka.security.authorizer.AclAuthorizer",
+}
+
+// needACLs reports whether allow.everyone.if.no.acl.found is known to be off. A failed read gives false.
+//
+// A broker lists the authorizer's configs only if its file sets them, and hides their values. So only an absent config
+// is evidence, and only if the broker does list super.users: a hosted cluster can omit both. A separate controller has
+// its own file, which no broker shows. All of this was seen on Kafka 4.4.
+func (c *Client) needACLs(ctx context.Context) (brokers, controllers bool) {
+	const class, superUsers, allowEveryone = "authorizer.class.name", "super.users", "allow.everyone.if.no.acl.found"
+	ctx, cancel := context.WithTimeout(ctx, slowBrokerTimeout)
+	defer cancel()
+	live := lists.Map(c.brokers.alive(), func(b *connection.Broker) state.BrokerID { return b.ID })
+	isOff := make([]bool, len(live))
+	lists.InParallel(len(live), maxParallel, func(i int) {
+		resources := brokerResources([]state.Broker{{ID: live[i]}})
+		found, err := describeConfigs(ctx, c.readFrom(live[i]), resources, []string{class, superUsers, allowEveryone})
+		if err != nil {
+			return
+		}
+		_, hasValue := found[0].values[allowEveryone]
+		isUnset := !hasValue && slices.Equal(found[0].hidden, []string{superUsers})
+		isOff[i] = isUnset && slices.Contains(kafkasAuthorizers, found[0].values[class].Value)
+	})
+	if len(live) == 0 || slices.Contains(isOff, false) {
+		return false, false
+	}
+	voters, _ := c.readVoters(ctx)
+	return true, len(voters) > 0 && lists.All(voters, func(v state.Voter) bool { return slices.Contains(live, v.ID) })
 }
 
 // ACLsFrom reads the ACLs that one broker enforces, sorted. It fails if the request is refused or not

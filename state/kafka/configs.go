@@ -108,7 +108,9 @@ type configResult struct {
 	values map[string]state.ConfigValue
 	// staticMinISR is the state.Broker.StaticMinISR of a single broker, if the request names that config.
 	staticMinISR int
-	err          error
+	// hidden names the configs that are listed without a value, because Kafka treats them as secrets.
+	hidden []string
+	err    error
 }
 
 // describeConfigs sends one request, and returns a result for each resource.
@@ -136,6 +138,11 @@ func describeConfigs(
 		found := configResult{err: kafkaError(a.ErrorCode, a.ErrorMessage)}
 		if found.err == nil {
 			found.values, found.staticMinISR = valuesOf(a.Configs), staticMinISR(a.Configs)
+			for j := range a.Configs {
+				if a.Configs[j].IsSensitive {
+					found.hidden = append(found.hidden, a.Configs[j].Name)
+				}
+			}
 		}
 		byResource[state.ConfigResource{Type: state.ResourceType(a.ResourceType), Name: a.ResourceName}] = found
 	}
