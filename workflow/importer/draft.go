@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"path"
@@ -358,6 +359,9 @@ func (d *draft) replaced(replacements map[*block]string) map[string]string {
 				start := next.Range().Start.Byte
 				text.WriteString(string(src[copied:start]) + replacement)
 				copied = start + len(next.text)
+				if replacement == "" { // The empty lines after a removed block go with it.
+					copied = len(src) - len(bytes.TrimLeft(src[copied:], "\r\n"))
+				}
 			}
 		}
 		texts[file] = text.String() + string(src[copied:])

@@ -152,7 +152,23 @@ func TestWhichClustersShareABlock(t *testing.T) {
 			want: `main.hcl: locals { some = ["prod"] } topic "a" { clusters = local.some } ` + ownBlockA,
 		},
 		{name: "the cluster leaves the block of a topic that it lacks", clusters: devAndProd, main: `topic "a" {}`, want: "main.hcl: " + ofProd},
-		{name: "an update keeps a topic that waits for an apply", clusters: devAndProd, main: `topic "a" {}`, options: update},
+		{
+			name: "an update keeps a topic that waits for an apply", clusters: devAndProd, main: `topic "a" {}`, options: update,
+			warnings: []string{"with -topic a"},
+		},
+		{
+			name: "a deleted topic stays in the other clusters", clusters: devAndProd, main: `topic "a" {}`,
+			options: Options{Update: true, Topics: []string{"a"}}, want: `main.hcl: topic "a" { clusters = ["prod"] }`,
+		},
+		{
+			name: "an unread topic is not a deleted one", clusters: onlyDev, main: `topic "a" {}`, unread: []state.Unread{{What: state.PartTopicList}},
+			options: Options{Update: true, Topics: []string{"a"}}, warnings: []string{"cannot read all topics"},
+		},
+		{
+			name: "a deleted topic does not take its for_each block along", clusters: onlyDev, topics: smallTopics("b"),
+			main:    "topic \"t\" {\nfor_each = toset([\"a\", \"b\"])\nname = each.key\n}",
+			options: Options{Update: true, Topics: []string{"a"}}, warnings: []string{"Remove it by hand"},
+		},
 		{name: "a topic can exist if the list of topics is unknown", clusters: devAndProd, main: `topic "a" {}`, unread: []state.Unread{{What: state.PartTopicList}}},
 		{
 			name: "computed clusters are left to a person", clusters: devAndProd, main: computed,

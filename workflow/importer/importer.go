@@ -208,6 +208,9 @@ func (im *importer) stepsOfRound(others []*config.Desired) (steps []func()) {
 	default:
 		steps = []func(){im.addBlocks}
 	}
+	if im.options.Update {
+		steps = append(steps, im.removeDeletedTopics)
+	}
 	return append(steps, func() { im.removeNeedlessNulls(others) })
 }
 

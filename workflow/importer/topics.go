@@ -164,8 +164,8 @@ func (im *importer) topicFit(name string) fit {
 		return unknownFit
 	case s.Topic(name) != nil:
 		return fits
-	case im.options.Update:
-		return unknownFit // The missing topic can be waiting for an apply.
+	case im.options.Update && !slices.Contains(im.options.Topics, name):
+		return unknownFit // The missing topic can be waiting for an apply, so only its exact name selects it.
 	case isUnread || s.IsUnread(state.PartTopicList):
 		return unknownFit // The topic may exist, although the snapshot lacks it.
 	}

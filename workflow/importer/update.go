@@ -32,6 +32,30 @@ func (im *importer) updateTopics() {
 	})
 }
 
+// removeDeletedTopics removes the blocks of the topics that the cluster lacks, if Options.Topics has their exact names.
+// It warns of the other missing topics. excludeBlocks handles the blocks that other clusters share.
+func (im *importer) removeDeletedTopics() {
+	removed := map[*block]string{}
+	for _, t := range im.desired().Topics {
+		if im.snapshot.Topic(t.Name) != nil || !im.selects(t.Name) {
+			continue
+		}
+		b := im.blockAt(t.Source)
+		summary := fmt.Sprintf("Topic %q was not found, and stays declared", t.Name)
+		switch {
+		case !slices.Contains(im.options.Topics, t.Name):
+			im.warn(t.Source, summary, "If it was deleted on purpose, repeat this command with -topic "+t.Name+".")
+		case im.topicFit(t.Name) != doesNotFit:
+			im.warn(t.Source, summary, "ballast cannot read all topics. If it was deleted, remove its block by hand.")
+		case b.Body.Attributes["for_each"] != nil || im.isShared(b):
+			im.warn(t.Source, summary, "ballast does not change expressions, or blocks with for_each. Remove it by hand.")
+		default:
+			removed[b] = ""
+		}
+	}
+	im.change(removed, nil)
+}
+
 // editTopics applies the edits that editsOf returns for each declared topic. If some of them can go into the
 // defaults block instead, it edits only that block. The next round of the import finds the edits that are
 // left.
