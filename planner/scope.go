@@ -62,10 +62,11 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []di
 	r := &diagnostics{}
 	declared := declaredAddresses(d, s)
 	addresses := slices.Clone(o.Scope.Addresses)
+	topics := selectTopics(d, s)
 	var settings []plans.Key
 	for _, target := range o.Targets {
 		if address, setting, hasSetting := plans.SplitTarget(target); hasSetting {
-			matching := settingsMatching(d, s, address, setting)
+			matching := settingsMatching(d, topics, address, setting)
 			if len(matching) == 0 {
 				r.failUnknownTarget(target, "A setting is a config of broker_defaults, or of a declared topic that exists. "+
 					"A topic also has partitions, replication_factor, replicas and leaders. To create a topic, leave out the setting.")

@@ -20,7 +20,7 @@ import (
 // settingsMatching returns the keys that match the target ADDRESS:SETTING. Both parts are globs. ADDRESS can match:
 //   - The broker defaults, but only if ADDRESS names them without a glob.
 //   - The topics that exist and are declared. Such a target therefore neither creates nor deletes a topic.
-func settingsMatching(d *config.Desired, s *state.Snapshot, address, setting string) (keys []plans.Key) {
+func settingsMatching(d *config.Desired, topics []*topicModel, address, setting string) (keys []plans.Key) {
 	if setting == "min_insync_replicas" { // This attribute of a topic block sets the config min.insync.replicas.
 		setting = state.MinISRConfig
 	}
@@ -30,7 +30,7 @@ func settingsMatching(d *config.Desired, s *state.Snapshot, address, setting str
 			keys = append(keys, plans.ValueKey(defaults, k.Name))
 		}
 	}
-	for _, t := range selectTopics(d, s) {
+	for _, t := range topics {
 		isDeclared := t.followsDeclaration() || t.role == roleBroken
 		if isDeclared && t.live != nil && wildcard.Match(address, string(plans.TopicAddress(t.name))) {
 			keys = append(keys, settingsOf(t, setting)...)

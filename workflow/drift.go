@@ -7,6 +7,7 @@ import (
 
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow/merge"
@@ -52,6 +53,12 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 			r.FinishApply = recorded.NextCommand(seen.snapshot)
 		}
 	}
+	r.SuggestKeep(declared, seen.snapshot)
+	r.SuggestUndo(func(targets []string) *plans.Plan {
+		options := planned.options
+		options.Targets = targets
+		return planner.Make(declared, seen.snapshot, options)
+	})
 	return r, true
 }
 

@@ -64,7 +64,7 @@ func (c *ConfigChange) Words() string {
 }
 
 // DescribeDrift describes the difference that the change removes, such as "retention.ms is 1000 (1 second),
-// declared 2000 (2 seconds)". It gives the values in effect, exactly, so that they can be copied into a file.
+// but your files say 2000 (2 seconds)". It gives the values in effect, exactly, so that they can be copied into a file.
 func (c *ConfigChange) DescribeDrift() string {
 	words := func(value *string) string {
 		if value != nil && ConfigWords(c.Name, *value) != *value {
@@ -80,7 +80,7 @@ func (c *ConfigChange) DescribeDrift() string {
 	case removesOverride:
 		return fmt.Sprintf("%s is set to %s, but not declared", c.Name, live)
 	}
-	return fmt.Sprintf("%s is %s, declared %s", c.Name, live, words(c.After))
+	return fmt.Sprintf("%s is %s, but your files say %s", c.Name, live, words(c.After))
 }
 
 // Values returns the values before and after the change. In place of an unknown value it returns

@@ -54,7 +54,7 @@ var (
 		flag:   "-report",
 		kind:   "a report",
 		mode:   0o644,
-		prefix: regexp.MustCompile(`^<!-- ballast-apply -->`),
+		prefix: regexp.MustCompile(`^<!-- ballast-(apply|drift) -->`),
 	}
 )
 

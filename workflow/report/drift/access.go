@@ -29,6 +29,7 @@ const (
 // aclDifference returns the drift item for an ACL that the plan creates or revokes.
 func aclDifference(e *plans.Edit) Item {
 	item := Item{Kind: ACLMissing, Principal: e.Access.Principal, Team: e.Access.Team, acl: *e.ACL}
+	item.targets = []string{string(e.Causes[0])}
 	item.Detail = e.Item + " is declared, but the cluster does not have this ACL"
 	if e.After == plans.Absent { // The plan revokes the ACL.
 		item.Kind, item.Detail = ACLSurplus, e.Item+" is allowed, but not declared"
@@ -87,8 +88,8 @@ func foldersOfPrincipals(d *config.Desired) map[string][]string {
 	return folders
 }
 
-// unmanagedGrantees returns the unmanaged grantees that have ACLs in the cluster, sorted. It leaves out ballast's own
-// principal, and the grantees of teams with errors. The result is nil only if the ACLs are unknown.
+// unmanagedGrantees returns the unmanaged grantees that have ACLs in the cluster, sorted. It leaves out the
+// grantees of teams with errors. The result is nil only if the ACLs are unknown.
 // The argument declaredIn is the result of foldersOfPrincipals.
 func unmanagedGrantees(d *config.Desired, live *state.Access, declaredIn map[string][]string) []UnmanagedGrantee {
 	if live == nil || live.Unreadable != "" {
@@ -101,8 +102,7 @@ func unmanagedGrantees(d *config.Desired, live *state.Access, declaredIn map[str
 	acls := map[config.Grantee][]state.ACL{}
 	for _, acl := range live.ACLs {
 		g := d.GranteeOf(acl)
-		isOfBallast := slices.Contains(live.Reader, acl.Principal)
-		if managed[g] || d.IsBrokenTeam(g.Team) || isOfBallast {
+		if managed[g] || d.IsBrokenTeam(g.Team) {
 			continue
 		}
 		acls[g] = append(acls[g], acl)

@@ -76,13 +76,13 @@ func unplannable(d *config.Desired, s *state.Snapshot, scope plans.Scope) (items
 		inScope := func(field plans.Field) bool { return scope.HasKey(plans.TopicKey(t.Name, field, "")) }
 		if hasOtherHostedFactor(d, t, s) && inScope(plans.FieldReplicationFactor) {
 			factor := s.HostedFactor(s.Topic(t.Name))
-			detail := fmt.Sprintf("replication factor %d, declared %d; the cluster places replicas, so declare %d",
+			detail := fmt.Sprintf("replication factor %d, but your files say %d; the cluster places replicas, so declare %d",
 				factor, t.ReplicationFactor, factor)
 			items = append(items, Item{Kind: ReplicationFactor, Topic: t.Name, Detail: detail})
 		}
 		if hasExtraPartitions(t, s) && inScope(plans.FieldPartitions) {
 			count := len(s.Topic(t.Name).Partitions)
-			detail := fmt.Sprintf("%d partitions, declared %d; Kafka cannot remove any, so declare %d",
+			detail := fmt.Sprintf("%d partitions, but your files say %d; Kafka cannot remove any, so declare %d",
 				count, t.Partitions, count)
 			items = append(items, Item{Kind: Partitions, Topic: t.Name, Count: count - t.Partitions, Detail: detail})
 		}

@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -128,7 +129,7 @@ func differenceOfUnmet(u plans.Unmet) Item {
 
 // differenceOfEdit returns the difference that an edit removes, or none if it is reported elsewhere.
 func differenceOfEdit(e *plans.Edit) []Item {
-	item := Item{Topic: e.Topic()}
+	item := Item{Topic: e.Topic(), targets: []string{e.Target()}}
 	switch {
 	case e.Field == plans.FieldExists && e.After == plans.Present: // The plan creates the topic.
 		item.Kind, item.Detail = Missing, "the topic does not exist"
@@ -136,10 +137,11 @@ func differenceOfEdit(e *plans.Edit) []Item {
 	case e.Field == plans.FieldExists: // The plan deletes the topic.
 		item.Kind, item.Detail = Present, "the topic exists"
 	case e.Field == plans.FieldPartitions:
-		item.Kind, item.Detail = Partitions, fmt.Sprintf("%s partitions, declared %s", e.Before, e.After)
+		item.Kind, item.Detail = Partitions, fmt.Sprintf("%s partitions, but your files say %s", e.Before, e.After)
 		item.Count = e.Change.Partitions.After - e.Change.Partitions.Before
 	case e.Field == plans.FieldReplicationFactor:
-		item.Kind, item.Detail = ReplicationFactor, fmt.Sprintf("replication factor %s, declared %s", e.Before, e.After)
+		item.Kind = ReplicationFactor
+		item.Detail = fmt.Sprintf("replication factor %s, but your files say %s", e.Before, e.After)
 	case e.Field == plans.FieldConfig:
 		item.Kind, item.Detail = Config, e.Config.DescribeDrift()
 		item.Name = e.Item
@@ -160,13 +162,15 @@ func differenceOfEdit(e *plans.Edit) []Item {
 		// addFindings reports leaders as temporary differences, and addLogDirs reports moves between log dirs.
 		return nil
 	}
+	item.Loss = lossOf(e)
 	return []Item{item}
 }
 
 func valueDifference(e *plans.Edit) Item {
 	live, declared := e.Values.Words(e.Value)
 	item := Item{Kind: Value, Address: e.Address, Name: e.Item, causes: e.Causes}
-	item.Detail = fmt.Sprintf("%s is %s, declared %s", e.Item, live, declared)
+	item.targets = []string{cmp.Or(string(e.Values.Cause), e.Target())}
+	item.Detail = fmt.Sprintf("%s is %s, but your files say %s", e.Item, live, declared)
 	if e.Value.After == nil {
 		item.Detail = fmt.Sprintf("%s is set to %s, but not declared", e.Item, live)
 	}
@@ -220,8 +224,21 @@ func (m *topicMoves) partitionsItem(kind Kind, assignments []plans.Assignment) I
 	item.Detail = phrase.Fold(assignments, maxNamed, func(a plans.Assignment) string {
 		return fmt.Sprintf("partition %d %s", a.Partition, m.describe(&a))
 	})
+	fields := map[plans.Field]bool{}
 	for _, a := range assignments {
 		item.causes = append(item.causes, a.ChargedTo(topic)...)
+		if len(a.Before) != len(a.After) {
+			fields[plans.FieldReplicationFactor] = true
+		}
+		if slices.Contains(a.Reasons, plans.ReasonLeader) || kind == Order {
+			fields[plans.FieldLeaders] = true
+		}
+		if slices.Contains(a.Reasons, plans.ReasonPin) || kind == Placement {
+			fields[plans.FieldReplicas] = true
+		}
+	}
+	for _, field := range slices.Sorted(maps.Keys(fields)) {
+		item.targets = append(item.targets, plans.TopicKey(topic, field, "").Target())
 	}
 	return item
 }
@@ -236,9 +253,10 @@ func (m *topicMoves) describe(a *plans.Assignment) string {
 	movesOnlyForLeader := slices.Equal(a.Reasons, []plans.Reason{plans.ReasonLeader})
 	switch { // A partition can break several rules. Only the first match is named.
 	case has(plans.ReasonPin):
-		return fmt.Sprintf("is on %v, declared %v", a.Before, a.After)
+		return fmt.Sprintf("is on %v, but your files say %v", a.Before, a.After)
 	case len(a.Before) != len(a.After):
-		return fmt.Sprintf("has %s (%v), declared %d", phrase.Count(len(a.Before), "replica"), a.Before, len(a.After))
+		return fmt.Sprintf("has %s (%v), but your files say %d",
+			phrase.Count(len(a.Before), "replica"), a.Before, len(a.After))
 	case has(plans.ReasonSite) && replicasInSite > 1:
 		return fmt.Sprintf("has %d replicas in site %q (%v)", replicasInSite, site, a.Before)
 	case has(plans.ReasonRack) && replicasInRack > 1:

@@ -56,7 +56,8 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 		}
 		if n := moves[b.ID]; n > 0 {
 			detail := fmt.Sprintf("broker %d has %s to move between its log dirs", b.ID, phrase.Count(n, "replica"))
-			r.Durable = append(r.Durable, Item{Kind: LogDirMove, Broker: &b.ID, Count: n, Detail: detail})
+			targets := []string{string(plans.BrokerAddress(b.ID))}
+			r.Durable = append(r.Durable, Item{Kind: LogDirMove, Broker: &b.ID, Count: n, Detail: detail, targets: targets})
 		}
 	}
 }

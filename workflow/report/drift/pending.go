@@ -26,6 +26,8 @@ type OpenChange struct {
 	Reason     string `json:"reason"`
 	// Target is the -target for applying the change by hand if no job retries it. Otherwise it is "".
 	Target string `json:"target,omitempty"`
+	// Loss names the records that applying Target can delete, or is "".
+	Loss string `json:"-"`
 }
 
 const causePending = "pending"

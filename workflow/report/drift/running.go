@@ -33,7 +33,7 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 			continue
 		}
 		item.Kind = Applying
-		item.Remedies = nil
+		item.Remedies, item.Loss = nil, ""
 		item.Detail += "; apply is working on it"
 		r.Transient = append(r.Transient, item)
 	}
@@ -48,7 +48,7 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 // The two plans can choose different brokers for a replica. So a difference that needs moves is identified only by its
 // topic, or by the broker that the moves concern. Order and Placement of a topic count as the same difference.
 //
-// Any other difference matches only if both plans give it the same Detail, such as "3 partitions, declared 6".
+// Any other difference matches only if both plans give it the same Detail.
 func (item Item) changeKey() string {
 	if item.Kind == Placement || item.Kind == Order {
 		return fmt.Sprint(Placement, " ", item.Topic)

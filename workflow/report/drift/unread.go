@@ -97,3 +97,8 @@ func (r *Report) MayHideTransient() bool {
 func (r *Report) isUnread(parts ...state.Part) bool {
 	return slices.ContainsFunc(r.Unread, func(u state.Unread) bool { return slices.Contains(parts, u.What) })
 }
+
+// MayHideUndeclared reports whether r.Undeclared or r.Principals can be incomplete.
+func (r *Report) MayHideUndeclared() bool {
+	return r.Principals == nil || r.isUnread(state.PartTopic, state.PartTopicList)
+}

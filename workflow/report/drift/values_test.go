@@ -70,7 +70,7 @@ func TestAPendingChangeExcusesOnlyItsOwnDifferences(t *testing.T) {
 }
 
 func TestADefaultThatDiffersNamesTheTopicsThatInheritIt(t *testing.T) {
-	const differs = "log.retention.ms is unset, declared 1 day"
+	const differs = "log.retention.ms is unset, but your files say 1 day"
 	for want, topics := range map[string][]string{differs: nil, differs + `; inherited by topic "a"`: {"a"}} {
 		edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: "log.retention.ms", After: new("86400000")}, Topics: topics}
 		p := &plans.Plan{Values: []plans.ValueChange{{Entity: state.Entity{Block: "broker_defaults"}, Values: []plans.ValueEdit{edit}}}}

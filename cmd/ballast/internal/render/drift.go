@@ -1,9 +1,11 @@
 package render
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -21,27 +23,73 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), timestamp(r.Cluster.TakenAt))
 		t.Blank()
-		writePause(t, r.Pause)
-		for _, n := range r.UnreadWarnings {
-			writeNotice(t, n)
-		}
-		transient := summarizeTransient(t, r.Transient)
-		outages := lists.Filter(transient, drift.Item.IsOutage)
-		otherTransient := lists.Filter(transient, func(i drift.Item) bool { return !i.IsOutage() })
-		writeDifferences(t, "Outages (for their causes, run "+t.Mention(phrase.StatusCommand)+")", outages, layout.Red)
-		urgent, recurring := r.SplitWarnings()
-		writeBriefNotices(t, urgent)
-		writeDifferences(t, "Differences", r.Durable, layout.Yellow)
-		writeBlocked(t, r.Blocked)
-		writePending(t, r.Pending)
-		writeLeftovers(t, r)
-		writeDifferences(t, "Temporary differences", otherTransient, layout.Dim)
-		writeDifferences(t, "Left unchanged", r.Exempt, layout.Dim)
-		writeUndeclared(t, r.Undeclared)
-		writePrincipalSections(t, r.Principals)
-		writeRecurringWarnings(t, recurring)
+		writeDriftSections(t, r)
 		t.Paragraph(layout.Bold, driftSummary(r))
+		t.Remedies("", r.Remedies...)
 	})
+}
+
+// DriftMarkdown writes a drift report as the summary of a CI job: the verdict, what differs, and then the commands.
+func DriftMarkdown(w io.Writer, r *drift.Report, o layout.Options) error {
+	o = forComment(o)
+	m := &markdown{toSeeAll: "The job's log has the rest."}
+	verdict, rest, _ := strings.Cut(driftSummary(r), ".")
+	m.paragraphs(vital, "", layout.Prose(strings.TrimSpace(rest)))
+	m.notices(vital, "error", r.Diagnostics, o)
+	if sections := asText(o, func(t *layout.Writer) { writeDriftSections(t, r) }); sections != "" {
+		m.diff(vital, "", strings.Split(sections, "\n"))
+	}
+	for _, remedy := range r.Remedies {
+		addDriftRemedy(m, o.Complete(remedy))
+	}
+	return m.write(w, "ballast-drift", r.Cluster.Name, strings.ToLower(strings.Replace(verdict, ":", ",", 1)))
+}
+
+// addDriftRemedy adds one of drift.Report.Remedies. Commands are inline code, which wraps.
+func addDriftRemedy(m *markdown, r diag.Remedy) {
+	add := func(label, toCopy string) {
+		format := "<b>%s:</b> %s"
+		if len(toCopy) > maxMessageLength {
+			format = "<details><summary>%s</summary>\n\n%s\n\n</details>"
+		}
+		m.paragraphs(normal, "", fmt.Sprintf(format, label, layout.Code(toCopy)))
+	}
+	label := r.Purpose
+	for _, command := range []phrase.Command{r.First, r.Command} {
+		if len(command) > 0 {
+			add(label, command.String())
+			label = "Then run"
+		}
+	}
+	if targets := r.Command.Targets(); len(targets) > 0 {
+		add("Or start your workflow with these targets", strings.Join(targets, ", "))
+	}
+	m.paragraphs(normal, "", proseLines(r.Notes))
+}
+
+func writeDriftSections(t *layout.Writer, r *drift.Report) {
+	writePause(t, r.Pause)
+	for _, n := range r.UnreadWarnings {
+		writeNotice(t, n)
+	}
+	transient := summarizeTransient(t, r.Transient)
+	outages := lists.Filter(transient, drift.Item.IsOutage)
+	otherTransient := lists.Filter(transient, func(i drift.Item) bool { return !i.IsOutage() })
+	writeDifferences(t, "Outages (for their causes, run "+t.Mention(phrase.StatusCommand)+")", outages, layout.Red)
+	urgent, recurring := r.SplitWarnings()
+	writeBriefNotices(t, urgent)
+	losses := lists.Filter(r.Durable, func(i drift.Item) bool { return i.Loss != "" })
+	others := lists.Filter(r.Durable, func(i drift.Item) bool { return i.Loss == "" })
+	writeDifferences(t, "Differences that cannot be undone without deleting records", losses, layout.Red)
+	writeDifferences(t, "Differences", others, layout.Yellow)
+	writeBlocked(t, r.Blocked)
+	writePending(t, r.Pending)
+	writeLeftovers(t, r)
+	writeDifferences(t, "Temporary differences", otherTransient, layout.Dim)
+	writeDifferences(t, "Left unchanged", r.Exempt, layout.Dim)
+	writeUndeclared(t, r.Undeclared)
+	writePrincipalSections(t, r.Principals)
+	writeRecurringWarnings(t, recurring)
 }
 
 // summarizeTransient merges the temporary differences of one kind into a single item, if many topics have that kind.
@@ -71,6 +119,7 @@ func writeRecurringWarnings(t *layout.Writer, list []diag.Diagnostic) {
 }
 
 // writeDifferences writes a section of the report, unless it has no items. The remedies apply to all its items.
+// It never folds a loss of records or an undeclared ACL. In a pipe, each line names its subject, so that grep finds it.
 func writeDifferences(
 	t *layout.Writer, title string, items []drift.Item, colour layout.Style, remedies ...diag.Remedy,
 ) {
@@ -79,20 +128,32 @@ func writeDifferences(
 	}
 	t.Line("%s:", title)
 	n := t.ShownCount(len(items), layout.FoldTopics)
-	for _, item := range items[:n] {
-		name := layout.Raw("")
-		switch {
-		case item.Topic != "":
-			name = t.Paint(colour, "topic "+strconv.Quote(item.Topic)+teamWords(item.Team)+": ")
-		case item.Address != "":
-			name = t.Paint(colour, item.Address.Words()+": ")
-		case item.Principal != "":
-			name = t.Paint(colour, "principal "+strconv.Quote(item.Principal)+teamWords(item.Team)+": ")
+	neverFolds := func(i drift.Item) bool { return i.Loss != "" || i.Kind == drift.ACLSurplus }
+	shown := slices.Concat(items[:n], lists.Filter(items[n:], neverFolds))
+	subjectOf := func(i drift.Item) string {
+		if i.Broker != nil {
+			return "" // The detail names the broker.
 		}
-		t.Line("  %s%s", name, item.Detail)
-		t.Remedies("    ", item.Remedies...)
+		return i.Subject() + teamWords(i.Team)
 	}
-	t.Folded("  ", len(items)-n, "item")
+	for _, group := range lists.GroupBy(shown, subjectOf) {
+		indent, name := "  ", layout.Raw("")
+		switch subject := subjectOf(group[0]); {
+		case subject != "" && len(group) > 1 && t.Width > 0:
+			t.Line("  %s", t.Paint(colour, subject+":"))
+			indent = "    "
+		case subject != "":
+			name = t.Paint(colour, subject+": ")
+		}
+		for _, item := range group {
+			t.Line("%s%s%s", indent, name, item.Detail)
+			if item.Loss != "" {
+				t.Line("%s  Undoing it deletes %s.", indent, item.Loss)
+			}
+			t.Remedies(indent+"  ", item.Remedies...)
+		}
+	}
+	t.Folded("  ", len(items)-len(shown), "item")
 	t.Remedies("  ", remedies...)
 	t.Blank()
 }
@@ -211,6 +272,9 @@ func writeOpenChanges(t *layout.Writer, title string, open []drift.OpenChange) {
 		if c.Target != "" {
 			t.Command("    Change its declaration, or apply it", phrase.ApplyCommand.With("-target", c.Target))
 		}
+		if c.Loss != "" {
+			t.Line("    Applying it deletes %s.", c.Loss)
+		}
 	}
 	t.Folded("  ", len(open)-n, "change")
 }
@@ -221,6 +285,10 @@ func driftVerdict(r *drift.Report) string {
 	case r.Drifted:
 		return "Drift: " + phrase.Count(len(r.Durable), "difference")
 	case r.Failed(): // There are errors, and they affect the whole report.
+		return "Drift is unknown"
+	case r.HasIncluded():
+		return "Drift"
+	case r.CountsUndeclared && r.MayHideUndeclared():
 		return "Drift is unknown"
 	case r.Errored: // There are errors, but only in the files of some teams. The rest was compared.
 		return "No drift found"

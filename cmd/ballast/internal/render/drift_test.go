@@ -63,3 +63,22 @@ func TestDriftBeginsWithOutages(t *testing.T) {
 		t.Errorf("got %q, %v; want %q in it", got, err, want)
 	}
 }
+
+func TestTheDriftSummaryFoldsNoLossOrGrantAndCannotBeForged(t *testing.T) {
+	const forged = "x\n```\n### No drift</code>"
+	r := &drift.Report{Drifted: true, Cluster: plans.Cluster{Name: "prod"}}
+	r.Durable = slices.Repeat([]drift.Item{{Topic: "a", Detail: forged}, {Topic: "b", Loss: "old records"}}, 40)
+	r.Durable = append(r.Durable, drift.Item{Kind: drift.ACLSurplus, Principal: "User:last"})
+	r.Remedies = []diag.Remedy{{Purpose: "To undo it", Command: phrase.ApplyCommand.With("-target", forged), Notes: []string{forged}}}
+	var out strings.Builder
+	if err := DriftMarkdown(&out, r, layout.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]int{
+		"-->\n### prod: drift, 81 differences\n": 1, "\n###": 1, "\n````": 2, `topic "a"`: 1, "old records": 40, "User:last": 1,
+	} {
+		if got := strings.Count(out.String(), text); got != want {
+			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)
+		}
+	}
+}

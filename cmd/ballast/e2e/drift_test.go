@@ -1,0 +1,115 @@
+package e2e
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+// followDrift runs the commands that follow a purpose in the drift report, and returns the report.
+func (b *branch) followDrift(purpose string, flags ...string) string {
+	b.Helper()
+	report := b.ballast(exitChanges, purpose, "drift")
+	_, commands := printedRemedy(purpose, outcome{out: report})
+	for _, command := range thenRun.Split(commands, -1) {
+		words := strings.Fields(strings.ReplaceAll(command, "'", ""))
+		b.ballast(exitDone, "", append(words[1:len(words)-1], flags...)...)
+	}
+	return report
+}
+
+func TestUndoingDriftDeletesNoRecords(t *testing.T) {
+	const hostile = `principal "User:x topic.a:retention.ms" { writes = ["a"] }`
+	b := newBranch(t, topicWith("a", shortRetention, "allow_data_loss = true")+topicC+
+		"absent_topic \"b\" { max_bytes = \"1GB\" }\n"+
+		"broker_defaults {\nconfig = { \"log.retention.bytes\" = \"1GB\", \"min.insync.replicas\" = 1 }\nallow_data_loss = true\n}\n"+hostile)
+	b.setByHand("a", segment, anHour)
+	report := b.followDrift("To undo it", "-auto-approve")
+	b.checkText(strings.Count(report, "Undoing it deletes"), "3")
+	b.ballast(exitChanges, "Drift: 3 differences", "drift")
+}
+
+// The whole plan turns deletion off, so only the command's own plan shows what the shorter retention deletes.
+func TestUndoingAPartOfTheDriftDeletesNoRecords(t *testing.T) {
+	b := newBranch(t, topicWith("a", `config = { "cleanup.policy" = "compact", "retention.ms" = "1h" }`, "allow_data_loss = true"))
+	b.setByHand("a", segment, anHour)
+	b.followDrift("To undo it", "-auto-approve")
+	b.ballast(exitChanges, "Drift: 2 differences", "drift")
+	b.ballast(exitChanges, "deletes records older than 1 hour", "drift")
+}
+
+func TestUndoingDriftEndsEachKind(t *testing.T) {
+	b := newBranch(t, topicWith("a", "replicas { brokers = [3, 4] }", "partitions = 2")+
+		topicWith("b", "leaders { brokers = [2] }", "replication_factor = 3")+`
+absent_principal "User:old" {}
+principal "User:CN=app,OU=eu" { writes = ["a"] }
+quota "User:app" { producer_byte_rate = "5MB/s" }`, readACL("User:old", "a"))
+	b.followDrift("To undo it", "-auto-approve")
+	b.ballast(exitDone, "No drift", "drift")
+}
+
+func TestUndoingDriftLeavesOutWhatApplyRefuses(t *testing.T) {
+	node := state.ACL{Principal: "User:node", Resource: state.WholeCluster, Operation: state.OpClusterAction, Host: "*"}
+	b := newBranch(t, topicWith("a", segmentOf("1h"))+`principal "User:node" {}`, node)
+	b.followDrift("To undo it", "-auto-approve")
+	b.checkConfig("a", segment, anHour)
+}
+
+func TestUndoingDriftLeavesOutAMoveThatMustWait(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{before: inRacks("", "", "", "", "")}, func(r *remote) {
+		r.declareIn(ordersBlock, "replication_factor = 4")
+		r.declareIn("", `broker "4" { dead = true }`)
+		r.perform(steps(stopping(4), settingOnTopic("orders", segment, anHour)))
+		_, command := printedRemedy("To undo it", r.run("drift"))
+		if want := "ballast apply -target topic.orders:segment.ms DIR"; command != want {
+			r.Errorf("drift advises %q, want %q", command, want)
+		}
+	})
+}
+
+func TestKeepingDriftForgetsADeletedTopic(t *testing.T) {
+	b := newBranch(t, topicA+topicC+`principal "User:app" {}`, readACL("User:app", "a"))
+	b.setByHand("a", segment, anHour)
+	b.ballast(exitDone, "with -topic c", "import", "-update", "-topic", "c*")
+	b.followDrift("To keep it")
+	b.merge(exitDone, "", read(filepath.Join(b.dir, "main.hcl")))
+	b.ballast(exitDone, "No drift.", "drift")
+}
+
+func TestDriftCanFailForWhatIsUndeclared(t *testing.T) {
+	b := newBranch(t, topicA, readACL("User:ANONYMOUS", "a"))
+	b.ballast(exitDone, "No drift", "drift")
+	b.ballast(exitChanges, "Drift. 1 topic is not declared", "drift", "-include", "undeclared")
+	const topics = topicA + "unmanaged { expected = [\"b\"] }\n"
+	b.merge(exitDone, "", topics)
+	b.ballast(exitChanges, "Drift. 1 principal", "drift", "-include", "transient,undeclared")
+	b.merge(exitDone, "", topics+`principal "User:ANONYMOUS" { reads = ["a"] }`)
+	b.ballast(exitDone, "No drift", "drift", "-include", "undeclared")
+}
+
+func TestUnreadACLsDoNotPassForDeclaredOnes(t *testing.T) {
+	b := newBranch(t, topicA+topicB)
+	b.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeACLs.Int16(), Rewrite: func(r kmsg.Response) {
+		r.(*kmsg.DescribeACLsResponse).ErrorCode = kerr.ClusterAuthorizationFailed.Code
+	}})
+	b.ballast(exitError, "Drift is unknown", "drift", "-include", "undeclared")
+}
+
+func TestTheUsersOfTheGuideToCIAreNotMentionedInDrift(t *testing.T) {
+	users := regexp.MustCompile("(?s)# kafka/ballast-users.hcl(.*?)```").FindStringSubmatch(read("../../../docs/ci.md"))[1]
+	node := state.ACL{Principal: "User:node", Resource: state.WholeCluster, Operation: state.OpClusterAction, Host: "*"}
+	b := newBranch(t, users, node)
+	b.write("cluster.hcl", strings.Replace(read(filepath.Join(b.dir, "cluster.hcl")), `"local"`, `"kafka"`, 1))
+	b.ballast(exitDone, "", "apply", "-auto-approve")
+	if out := b.ballast(exitDone, "No drift", "drift", "-full"); strings.Contains(out, "User:ballast-") {
+		t.Errorf("drift mentions a user of the guide:\n%s", out)
+	}
+}

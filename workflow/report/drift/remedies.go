@@ -1,0 +1,202 @@
+package drift
+
+import (
+	"regexp"
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file finds the commands with which a report ends: one to keep the lasting differences, and one to undo them.
+
+// SuggestKeep adds the import that writes the lasting differences into the files. Call it once r.Durable is complete.
+func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
+	isImported := map[config.Grantee]bool{}
+	for _, a := range d.Access(s.ACLs()) {
+		isImported[a.Grantee] = !a.IsAbsent
+	}
+	var topics, byHand []string
+	var hasMissing, hasOthers bool
+	for _, item := range r.Durable {
+		isSetting := slices.Contains([]Kind{Missing, Config, Partitions, ReplicationFactor}, item.Kind)
+		switch {
+		case isSetting && d.Topic(item.Topic) != nil:
+			topics = append(topics, item.Topic)
+			hasMissing = hasMissing || item.Kind == Missing
+		case item.Kind == Value && slices.Contains(item.causes, item.Address),
+			item.Principal != "" && isImported[d.GranteeOf(item.acl)]:
+			hasOthers = true
+		case len(item.targets) > 0:
+			byHand = append(byHand, item.Subject())
+		}
+	}
+	if len(byHand) > 0 {
+		note := "Import cannot keep all differences of " + phrase.List("%s", lists.SortedUnique(byHand)) +
+			". To keep those, edit your files by hand."
+		r.Remedies = append(r.Remedies, diag.Remedy{Notes: []string{note}})
+	}
+	if len(topics) == 0 && !hasOthers {
+		return
+	}
+	keep := diag.Remedy{Purpose: "To keep it", Command: phrase.Ballast("import", "-update")}
+	// Import removes the block of a missing topic only if -topic names it. With -topic, it updates only topics.
+	if hasMissing {
+		if hasOthers {
+			keep.First = keep.Command
+		}
+		for _, topic := range lists.SortedUnique(topics) {
+			keep.Command = append(keep.Command, "-topic", topic)
+		}
+	}
+	if len(r.Pending) > 0 {
+		keep.Notes = []string{"Read the diff afterwards: the import can also revert the pending changes."}
+	}
+	r.Remedies = append(r.Remedies, keep)
+}
+
+const (
+	// maxUndone limits the differences of one command, so that a shell and the input of a CI job accept it.
+	maxUndone = 1000
+	// maxUndoPlans limits the time that SuggestUndo takes. It rarely needs more than two plans.
+	maxUndoPlans = 5
+)
+
+// SuggestUndo adds the apply that undoes the lasting differences without deleting records. Call it once r.Durable is
+// complete. planOf must return the plan that apply would make with the given targets.
+//
+// An exact target makes use of an old allow_data_loss, and a part of a plan can delete what the whole plan would not.
+// For example, a shorter retention is harmless only together with cleanup.policy=compact. So the command itself is
+// planned, and is suggested only once its plan has neither losses nor errors.
+func (r *Report) SuggestUndo(planOf func(targets []string) *plans.Plan) {
+	var undone []*Item
+	for i := range r.Durable {
+		if item := &r.Durable[i]; len(item.targets) > 0 && item.Loss == "" && len(undone) < maxUndone {
+			undone = append(undone, item)
+		}
+	}
+	for attempt := 0; attempt < maxUndoPlans && len(undone) > 0; attempt++ {
+		targets := targetsOf(undone)
+		var isSafe bool
+		if undone, isSafe = r.withoutObstacles(undone, planOf(targets)); !isSafe {
+			continue
+		}
+		undo := diag.Remedy{Purpose: "To undo it", Command: phrase.ApplyCommand.With(phrase.TargetFlags(targets)...)}
+		if left := len(r.Durable) - len(undone); left > 0 {
+			undo.Notes = []string{"That deletes no records, and leaves " + phrase.Count(left, "difference") + "."}
+		}
+		r.Remedies = append(r.Remedies, undo)
+		break
+	}
+	for i, change := range r.Blocked {
+		isLoss := func(item Item) bool { return item.Loss != "" && slices.Contains(item.targets, change.Target) }
+		if at := slices.IndexFunc(r.Durable, isLoss); at >= 0 {
+			r.Blocked[i].Loss = r.Durable[at].Loss
+		}
+	}
+}
+
+// unsafeInTarget matches the characters of a name that a suggested target replaces with the wildcard "?". Commas and
+// spaces separate targets, so a team could otherwise add one with principal "User:a topic.orders:retention.ms".
+var unsafeInTarget = regexp.MustCompile(`[^\w.:=@/-]`)
+
+func targetsOf(items []*Item) (targets []string) {
+	for _, item := range items {
+		for _, target := range item.targets {
+			targets = append(targets, unsafeInTarget.ReplaceAllString(target, "?"))
+		}
+	}
+	return lists.SortedUnique(targets)
+}
+
+// withoutObstacles returns the items that their plan p undoes without a loss or an error. isSafe is true if these are
+// all. It records each loss in its item, and each error as a warning. If no item is to blame for one, none is left.
+func (r *Report) withoutObstacles(items []*Item, p *plans.Plan) (left []*Item, isSafe bool) {
+	losses := map[string]string{}
+	for e := range p.Edits() {
+		if loss := lossOf(&e); loss != "" {
+			losses[e.Target()] = loss
+		}
+	}
+	refused := map[string]bool{}
+	if len(losses) == 0 { // A loss can be the cause of an error.
+		for _, d := range lists.Filter(p.Diagnostics, diag.IsError) {
+			refused[d.Address] = true
+			isSame := func(other diag.Diagnostic) bool { return other.Summary == d.Summary }
+			if !slices.ContainsFunc(r.Warnings, isSame) && !slices.ContainsFunc(r.Diagnostics, isSame) {
+				d.Severity, d.LeftOut = diag.SeverityWarning, ""
+				r.Warnings = append(r.Warnings, d)
+			}
+		}
+	}
+	waits := r.waitingTargets(p)
+	for _, item := range items {
+		item.Loss = losses[item.targets[0]] // Only moves have several targets, and they delete nothing.
+		address, _, _ := plans.SplitTarget(item.targets[0])
+		mustWait := slices.ContainsFunc(item.targets, func(target string) bool { return waits[target] })
+		if item.Loss == "" && !refused[address] && !mustWait {
+			left = append(left, item)
+		}
+	}
+	if len(left) == len(items) && len(losses)+len(refused) > 0 {
+		return nil, false
+	}
+	return left, len(left) == len(items)
+}
+
+// waitingTargets returns the targets that a plan cannot finish now. For example, a move waits while it keeps a replica
+// on a broker that is down.
+func (r *Report) waitingTargets(p *plans.Plan) map[string]bool {
+	waits := map[string]bool{}
+	for _, u := range p.Unmet {
+		if u.State != plans.Exempt {
+			waits[u.Target()] = true
+		}
+	}
+	for _, down := range lists.Filter(r.Brokers, func(b Broker) bool { return !b.Alive }) {
+		for e := range p.Edits() {
+			if e.Assignment != nil && e.Copies > 0 && slices.Contains(e.Assignment.After, down.ID) {
+				waits[e.Target()] = true
+				waits[plans.TopicKey(e.Topic(), plans.FieldReplicationFactor, "").Target()] = true
+			}
+		}
+	}
+	return waits
+}
+
+// lossOf names the records that an edit can delete, or returns "".
+func lossOf(e *plans.Edit) string {
+	switch {
+	case e.Change != nil && e.Change.Action == plans.Delete:
+		return "the topic and all its records"
+	case !e.LosesData():
+		return ""
+	case e.Config != nil:
+		return e.Config.DataLoss
+	}
+	return e.Value.LossWords()
+}
+
+// CountUndeclared makes undeclared topics and principals fail the report, and adds the import that declares them.
+func (r *Report) CountUndeclared() {
+	r.CountsUndeclared = true
+	var vital []string
+	for _, p := range r.Principals {
+		if p.Vital {
+			vital = append(vital, p.Principal)
+		}
+	}
+	var remedies []diag.Remedy
+	if len(vital) > 0 {
+		note := "Declare the ACLs of " + phrase.List("%q", lists.SortedUnique(vital)) + " in principal blocks."
+		remedies = append(remedies, diag.Remedy{Notes: []string{note}}) // Import skips those that ballast may need.
+	}
+	if len(r.Undeclared) > 0 || len(r.Principals) > len(vital) {
+		remedies = append(remedies, diag.Remedy{Purpose: "To add the missing blocks", Command: phrase.Ballast("import")})
+	}
+	r.Remedies = append(remedies, r.Remedies...)
+}
