@@ -18,6 +18,11 @@ inputs:
     description: >-
       With apply, the addresses to apply instead of the merged changes, such as "balance" or
       "topic.orders, team.payments". The same holds as for since.
+  include:
+    description: With drift, what else fails the job. It is undeclared, transient, or both with a comma.
+  installed:
+    description: If true, use the ballast on the runner's PATH. Nothing is then downloaded or built.
+    default: "false"
   duration:
     description: With pause, for how long.
     default: 4h
@@ -36,8 +41,8 @@ inputs:
     description: With review, the file of the workflow that runs drift.
     default: drift.yml
 
-# No input chooses the program: it is the release whose tag names this action. With a commit or a
-# branch instead, Go is set up to build that. No step that runs it has GitHub's token.
+# No input names the program: it is the runner's own, or else the release whose tag names this action.
+# With a commit or a branch instead, Go is set up to build that. No step that runs it has GitHub's token.
 # The files that it trusts are outside of the checkout, where a pull request cannot put them.
 runs:
   using: composite
@@ -50,6 +55,7 @@ runs:
         COMMAND: ${{ inputs.command }}
         DIR: ${{ inputs.dir }}
         BALLAST_CLUSTER: ${{ inputs.cluster }}
+        INSTALLED: ${{ inputs.installed }}
         REPOSITORY: ${{ github.action_repository }}
         REF: ${{ github.action_ref }}
       run: |
@@ -65,6 +71,16 @@ runs:
         mkdir -p "$journal" 2> /dev/null || true # Only a local journal needs it, and then ballast reports the error.
         if [ "$COMMAND" = report ]; then
           echo "A report does not need the program."
+        elif [ "$INSTALLED" = true ]; then
+          program=$(type -P ballast) || true
+          if [[ $program != /* || $program == "$PWD"/* ]]; then
+            echo "ballast is not installed on the runner's PATH, outside of the checkout. Run make install there." >&2
+            exit 1
+          fi
+          ln -s "$program" "$work/bin/ballast"
+        elif [ "${INSTALLED:-false}" != false ]; then
+          echo "Invalid input installed: use true or false." >&2
+          exit 1
         elif [[ $REF =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]]; then
           "$GITHUB_ACTION_PATH/.github/download.sh" "$GITHUB_SERVER_URL/$REPOSITORY" "$REF" "$work/bin"
         else
@@ -173,10 +189,10 @@ runs:
         NAME: ${{ steps.setup.outputs.name }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
       run: |
-        if [ -n "$TARGETS" ]; then set -- -auto-approve -target "$TARGETS"; else set -- -changed; fi
+        if [ -n "$TARGETS" ]; then set -- -auto-approve "-target=$TARGETS"; else set -- -changed; fi
         echo "$WORK" > "$RUNNER_TEMP/ballast-apply.$NAME" # A report in this job finds the result there.
         # With exec, ballast gets the signal if the job is cancelled.
-        exec "$WORK/bin/ballast" apply "$@" ${SINCE:+-since "$SINCE"} -lock-timeout 5m -report "$WORK/summary.md" "$DIR"
+        exec "$WORK/bin/ballast" apply "$@" ${SINCE:+"-since=$SINCE"} -lock-timeout 5m -report "$WORK/summary.md" "$DIR"
 
     - if: always() && inputs.command == 'apply' && inputs.targets == '' && github.event_name == 'push'
       continue-on-error: true # the job's color is that of the apply
@@ -278,8 +294,9 @@ runs:
         BALLAST_CLUSTER: ${{ inputs.cluster }}
         WORK: ${{ steps.setup.outputs.work }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
+        INCLUDE: ${{ inputs.include }}
       run: |
-        "$WORK/bin/ballast" drift -metrics "$WORK/metrics" "$DIR" | sed 's/^/    /' | tee "$WORK/summary.md"
+        "$WORK/bin/ballast" drift ${INCLUDE:+"-include=$INCLUDE"} -metrics "$WORK/metrics" -report "$WORK/summary.md" "$DIR"
 
     - name: Push the metrics
       if: ${{ !cancelled() && inputs.command == 'drift' && inputs.pushgateway != '' }}

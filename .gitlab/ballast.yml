@@ -23,6 +23,10 @@ spec:
       description: The period of the snapshot's traffic. It is day, a time such as 60s, or none.
       default: day
       regex: ^\w+$
+    include:
+      description: What else counts as drift. It is undeclared, transient, or both with a comma.
+      default: ""
+      regex: ^[a-z,]*$
     schedule:
       description: What a scheduled pipeline does before it looks for drift.
       default: nothing
@@ -34,7 +38,7 @@ spec:
     targets:
       description: For the manual job, the addresses to apply without a review.
       default: ""
-      regex: ^[\w.*:=@/, -]*$
+      regex: ^[\w.*?:=@/, -]*$
     duration:
       description: For the pause job, for how long.
       default: 4h
@@ -233,9 +237,9 @@ drift:
   allow_failure:
     exit_codes: [2]
   script:
-    - status=0
+    - status=0 include='$[[ inputs.include ]]'
     - ballast snapshot -traffic '$[[ inputs.traffic ]]' -out .ballast-out/snapshot.json || status=2
-    - ballast drift -metrics "$work/metrics" || status=2
+    - ballast drift ${include:+"-include=$include"} -metrics "$work/metrics" || status=2
     - |
       # PUT replaces all metrics of the cluster. An empty POST keeps them, and makes the cluster known to the alerts.
       if [ -f "$work/metrics" ]; then set -- --request PUT --data-binary "@$work/metrics"; else set -- --data ''; fi

@@ -1,17 +1,18 @@
 spec:
   inputs:
+    targets: { default: "", regex: '^[\w.*?:=@/, -]*$', description: "To undo drift: the targets from its report" }
     since: { default: "", regex: '^[\w~^]*$', description: "Only if a job asks for -since: the last applied commit" }
 ---
 workflow: { auto_cancel: { on_new_commit: interruptible } }
 variables: { GIT_DEPTH: "0", KAFKA_USER: ballast-reader, KAFKA_PASSWORD: $KAFKA_READER_PASSWORD }
 
 default:
-  image: { name: "REGISTRY/ballast:v0.1.0", entrypoint: [""] }
+  image: { name: "REGISTRY/ballast:v0.1.0", entrypoint: [""] } # A shell executor uses the installed ballast.
   tags: [kafka]
   interruptible: true # A merge interrupts the running apply, and takes over its work.
   after_script: # Comments on the merge request, also if the job has failed or was interrupted.
     - |
-      if [ "$CI_PIPELINE_SOURCE" = schedule ] || [ ! -s .comment.md ]; then exit 0; fi
+      if [[ $CI_PIPELINE_SOURCE =~ ^(schedule|web)$ ]] || [ ! -s .comment.md ]; then exit 0; fi
       project=$CI_API_V4_URL/projects/$CI_PROJECT_ID
       gitlab() { curl --fail --silent --show-error --header "PRIVATE-TOKEN: ${GITLAB_TOKEN:?is not set}" "$@"; }
       find_merged() { gitlab "$project/repository/commits/$CI_COMMIT_SHA/merge_requests" | jq '.[].iid'; }
@@ -26,8 +27,17 @@ review: # Plans what a merge request changes. Its Kafka user can only read.
     - base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
     - ballast plan -base "$base" -format markdown kafka > .comment.md
 
+undo: # Undoes drift. GitLab interrupts a job only for a new commit, so the shortest pause stops the running apply.
+  rules: [{ if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $TARGETS }]
+  stage: build # before apply, which continues the interrupted work
+  timeout: 3 days
+  variables: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: $KAFKA_WRITER_PASSWORD, TARGETS: "$[[ inputs.targets ]]" }
+  script:
+    - ballast pause -for 1ms -lock-timeout 5m kafka
+    - ballast apply -auto-approve "-target=$TARGETS" -lock-timeout 5m kafka
+
 apply: # Applies what was merged, and retries pending changes.
-  rules: [{ if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH }]
+  rules: [{ if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH, when: always }]
   resource_group: kafka
   timeout: 3 days # for a long drain
   variables: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: $KAFKA_WRITER_PASSWORD, SINCE: "$[[ inputs.since ]]" }
@@ -37,4 +47,4 @@ apply: # Applies what was merged, and retries pending changes.
 drift: # Fails if the cluster differs from its configuration.
   rules: [{ if: $CI_PIPELINE_SOURCE == "schedule" }]
   script:
-    - ballast drift kafka
+    - ballast drift kafka # With -include undeclared, it also fails for topics and principals that have no block.
