@@ -33,6 +33,7 @@ import (
 func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	began := time.Now()
 	planned, m := planMerge(ctx, r.ws, mergeOptions{Since: r.request.Since, Lock: r.lock})
+	r.ws.nameCluster(&planned)
 	var notes merge.Notes
 	if m != nil {
 		notes = m.Notes

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Makes the pictures in docs/images from real output. Needs Chromium.
+# Makes the pictures in docs/images from real output. Needs Chromium, git and cmark-gfm.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 browser=$(command -v chromium || command -v chromium-browser || command -v google-chrome)
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+trap 'kill $(jobs -p) 2> /dev/null || true; rm -rf "$work"' EXIT
 
 go build -o "$work/ballast" ./cmd/ballast
 mkdir -p docs/images
@@ -21,3 +21,31 @@ picture() {
 
 "$work/ballast" plan -snapshot examples/demo/cluster.json -format html examples/demo > "$work/plan.html" 2>/dev/null
 picture "$work/plan.html" plan 1000 950
+
+# The review of a pull request with the changes of the quickstart, against an embedded cluster.
+mkfifo "$work/address"
+"$work/ballast" sandbox -snapshot examples/quickstart/snapshot.json > "$work/address" 2> /dev/null &
+read -r bootstrap < "$work/address"
+git init --quiet "$work/kafka"
+commit() {
+  git -C "$work/kafka" add .
+  git -C "$work/kafka" -c user.name=ballast -c user.email=ballast@example.com commit --quiet --message "$1"
+}
+sed "s/localhost:9092/${bootstrap%%,*}/" examples/quickstart/cluster.hcl > "$work/kafka/cluster.hcl"
+cat > "$work/kafka/topics.hcl" << 'END'
+topic "orders" {
+  partitions          = 6
+  replication_factor  = 2
+  min_insync_replicas = 1
+}
+topic "payments" { partitions = 6 }
+END
+commit "Adopt the topics"
+"$work/ballast" apply -auto-approve "$work/kafka" > /dev/null 2>&1
+cp examples/quickstart/topics.hcl "$work/kafka"
+commit "Change the topics"
+{
+  cat docs/images/comment.html
+  "$work/ballast" plan -base HEAD~1 -format markdown "$work/kafka" 2> /dev/null | cmark-gfm --unsafe
+} > "$work/review.html"
+picture "$work/review.html" review 780 414

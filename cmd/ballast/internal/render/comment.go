@@ -23,14 +23,14 @@ const (
 	maxMessageLength = 600
 )
 
-// priority says which parts of a comment get space first. It does not affect their order.
+// priority says which parts of a comment get space first.
 type priority int
 
 const (
 	// vital is for errors, losses of data, changes of access and ballast's own settings.
 	vital priority = iota
 	normal
-	// optional is for what is folded.
+	// optional is for what is folded, and for a footnote. These parts come last. The others keep their order.
 	optional
 )
 
@@ -91,6 +91,9 @@ func (m *markdown) write(w io.Writer, marker, cluster, title string) error {
 	// Each part can show its beginning, and has a margin for its heading and for the notice that it was cut.
 	const minBytes, margin = 700, 250
 	left := layout.MarkdownLimit - len(head) - (len(m.parts)+1)*(minBytes+margin)
+	isOptional := func(p commentPart) bool { return p.priority == optional }
+	last := lists.Filter(m.parts, isOptional)
+	m.parts = append(slices.DeleteFunc(m.parts, isOptional), last...)
 	texts := lists.Map(m.parts, func(p commentPart) string { return p.within(math.MaxInt32) })
 	isVitalCut := false
 	for _, level := range []priority{vital, normal, optional} {
@@ -144,14 +147,13 @@ func noticeMarkdown(d diag.Diagnostic, o layout.Options) string {
 	if isConflict(d) { // Its detail has the first way on, and only quoted values.
 		label, beforeDetail = "Conflict", "\n\n"
 	}
-	text := "**" + label + ":** " + layout.Prose(truncateTo(maxMessageLength, d.Summary))
-	if place := strings.TrimSpace(sourceSuffix(shorten(d.File, 100), d.Line) + codeSuffix(d)); place != "" {
-		text += " <sub>" + layout.Prose(place) + "</sub>"
-	}
+	text := "**" + label + ":** " + layout.Prose(truncateTo(maxMessageLength, d.Summary)) +
+		layout.Prose(sourceSuffix(shorten(d.File, 100), d.Line))
 	if d.Detail != "" {
 		maxLength := 2 * maxMessageLength * len(d.Codes()) // A combined notice has one message per code.
 		text += beforeDetail + proseLines(strings.Split(truncateTo(maxLength, d.Detail), "\n"))
 	}
+	text += layout.Prose(codeSuffix(d))
 	for _, r := range d.Remedies {
 		text += beforeRemedy + proseLines(o.Complete(r).Lines(0))
 	}

@@ -39,10 +39,8 @@ func inOrder(t *testing.T, got string, want ...string) {
 	}
 }
 
-var folds = regexp.MustCompile(`(?ms)^<details>.*?^</details>$`)
-
-// unfolded returns what a comment shows without a click.
-func unfolded(comment string) string { return folds.ReplaceAllString(comment, "") }
+// unfolded returns what a comment shows above its first fold.
+func unfolded(comment string) string { return strings.Split(comment, "<details>")[0] }
 
 // splitAtFences returns the lines of a comment inside and outside of its code blocks.
 func splitAtFences(comment string) (code, prose []string) {

@@ -54,10 +54,10 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time, o layout.Options) error
 	isShown := func(d diag.Diagnostic) bool { return diag.IsError(d) || describesDeletedRecords(d) }
 	m.notices(normal, "warning", slices.DeleteFunc(all, isShown), o)
 
-	m.fold("What exists already", "diff", strings.Join(diffLines(sections[existing], o), "\n"))
+	m.fold("Adopted without a change", "diff", strings.Join(diffLines(sections[existing], o), "\n"))
 	foldPlanDetails(&m, p, o)
 	if !isLiveReview(p) {
-		m.paragraphs(vital, "", ageLine(p.Cluster.TakenAt, now))
+		m.paragraphs(optional, "", ageLine(p.Cluster.TakenAt, now))
 	}
 	// The marker includes the cluster's name, because two cluster blocks can have the same cluster id.
 	marker := "ballast-plan " + p.Cluster.ID + " " + p.Cluster.Name
@@ -79,7 +79,10 @@ func foldPlanDetails(m *markdown, p *plans.Plan, o layout.Options) {
 		writeBrokers(t, p)
 		t.Tables(planLogDirs(p))
 		t.Facts(slices.DeleteFunc(costFacts(p, o.Full), func(f layout.Fact) bool { return f.Label == "Brokers" }))
-		if words := outsideWords(p, layout.Options{}); words != "" {
+		if !isLiveReview(p) {
+			o.CompleteRemedy = nil // The reader does not have the job's snapshot file.
+		}
+		if words := outsideWords(p, o); words != "" {
 			t.Wrapped("", words)
 			t.Blank()
 		}

@@ -27,6 +27,9 @@ func changedBlocks(p *plans.Plan) []config.BlockChange {
 
 // blockWords describes changes of blocks, such as `changes the apply block, removes policy "naming"`.
 func blockWords(blocks []config.BlockChange) string {
+	if len(blocks) > 2 {
+		return "changes ballast's own settings"
+	}
 	var words []string
 	for _, b := range blocks {
 		verb := "changes "

@@ -36,7 +36,7 @@ func planTitle(p *plans.Plan, objects []*object) string {
 		copies = "copies data of unknown size"
 	}
 	changed, adopted := objectWords(p, objects), adoptionWords(p, objects)
-	// The first pull request adds all of ballast's settings, which is no news.
+	// The first pull request adds all of ballast's settings, so the title of an adoption leaves them out.
 	blocks := changedBlocks(p)
 	isFirst := lists.All(blocks, func(b config.BlockChange) bool { return b.Before == "" }) &&
 		slices.ContainsFunc(blocks, func(b config.BlockChange) bool { return strings.HasPrefix(b.Block, "cluster ") })
@@ -109,8 +109,7 @@ func countRows(objects []*object, s section) (n int) {
 	return n
 }
 
-// objectWords counts what changes, as in "1 to create", "drains broker 4" and "grants access". A topic that only moves
-// for a drain or the balance is not counted.
+// objectWords counts what changes, as in "1 to create", "drains broker 4" and "grants access".
 func objectWords(p *plans.Plan, objects []*object) (words []string) {
 	type action struct{ verb, noun, object string }
 	var actions []action
@@ -136,6 +135,9 @@ func objectWords(p *plans.Plan, objects []*object) (words []string) {
 		default:
 			actions = append(actions, action{"changes", o.address.Block(), shorten(o.address.Words(), 40)})
 		}
+	}
+	if topics[updates] > 0 { // The plan's summary also counts the topics that only move, and the two must agree.
+		topics[updates] = max(topics[updates], p.Summary.TopicsUpdate)
 	}
 	countTopics := func(v verb, text string) {
 		if topics[v] > 0 {

@@ -40,7 +40,7 @@ func Report(w io.Writer, a Outcome, o layout.Options) error {
 	switch {
 	case r.Exit != apply.ExitRefused:
 		left := asProse(o, func(t *layout.Writer) { writeWhatIsLeft(t, a) })
-		if len(left) > 0 && left[0] == "Not applied:" && strings.HasPrefix(title, "not applied") {
+		if len(left) > 0 && left[0] == "**Not applied:**" && strings.HasPrefix(title, "not applied") {
 			left = left[1:]
 		}
 		m.paragraphs(vital, "\n", left...)
@@ -139,12 +139,10 @@ func writeWhatIsLeft(t *layout.Writer, a Outcome) {
 		return
 	}
 	failure := diag.FromError(a.Unapplied, "")
-	isInRemainder := lists.Set(own.Lines())
-	for line := range strings.SplitSeq(failure.Detail, "\n") {
-		if !isInRemainder[line] {
-			t.Line("%s", line)
-		}
+	for _, line := range own.Lines() { // The remainder has listed these.
+		failure.Detail = strings.Replace(failure.Detail, line, "", 1)
 	}
+	t.Wrapped("", failure.Detail)
 	for _, remedy := range failure.Remedies {
 		// The detail has just said that later jobs retry pending changes.
 		if len(own.With(merge.Pending)) == 0 || !slices.Equal(remedy.Command, phrase.ApplyChangedCommand) {
@@ -162,6 +160,9 @@ func asProse(o layout.Options, draw func(*layout.Writer)) (lines []string) {
 		indent := len(line) - len(strings.TrimLeft(line, " "))
 		text, hasDash := strings.CutPrefix(line[indent:], "- ")
 		text = layout.Prose(truncateTo(2*maxMessageLength, text))
+		if isHeading := strings.HasSuffix(text, ":") && !hasDash && indent <= 2; isHeading {
+			text = "**" + text + "**"
+		}
 		switch {
 		case text == "":
 		case indent > itemIndent:
@@ -192,7 +193,7 @@ func addDoneWork(m *markdown, r apply.Result, o layout.Options) {
 		items = append(items, doneItemOf(edits))
 	}
 	if len(items) > 0 && r.Exit != apply.ExitDone {
-		m.paragraphs(vital, "", "Done:")
+		m.paragraphs(vital, "", "**Done:**")
 	}
 	likeness := func(item doneItem) doneItem {
 		if _, isTopic := item.address.Topic(); isTopic {

@@ -62,6 +62,7 @@ func TestNothingInAResultIsMarkup(t *testing.T) {
 		Exit: apply.ExitStopped, Reason: forgery, Plan: hostilePlan(), Counts: plans.Summary{TopicsCreate: 1},
 		Failed: []apply.Left{{Topic: forgery, Why: forgery}}, Remainder: []plans.Unmet{{State: plans.Blocked, Reason: forgery}},
 	}
-	checkNoMarkup(t, reportOf(t, workflow.Applied{Result: r, Notes: merge.Notes{{Reason: forgery}}}))
+	notes := merge.Notes{{Reason: forgery}, {Key: plans.ConfigKey("a", forgery), Own: true}}
+	checkNoMarkup(t, reportOf(t, workflow.Applied{Result: r, Notes: notes, Unapplied: errors.New("no\n" + notes[1].String())}))
 	checkNoMarkup(t, reportOf(t, workflow.Applied{Result: apply.Result{Exit: apply.ExitRefused}, Unapplied: errors.New(forgery)}))
 }
