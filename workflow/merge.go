@@ -432,9 +432,6 @@ func unappliedDetail(own merge.Notes, result apply.Result) []string {
 		return append(firstNoteLines(own), outlook...)
 	}
 	// The printed result of a finished run already lists the changes, so the error does not repeat them.
-	if len(outlook) == 0 {
-		return []string{"The lines above say what to do."}
-	}
 	return outlook
 }
 

@@ -55,6 +55,8 @@ type reviewer struct {
 	applied func() *declarations
 	// awaitsCreation has the edited topics that an earlier merge has yet to create. judgedChanges fills it.
 	awaitsCreation map[plans.Address]bool
+	// pending has the changes that earlier merges have left for the same job. judgedChanges fills it.
+	pending []*change
 	// losses lists, per address, the Key.Item of each change that deletes records. listKeys fills it.
 	losses map[plans.Address][]string
 }
@@ -125,7 +127,9 @@ func (r *reviewer) addWarningsAndErrors(pr *PullRequest, changes []*change, make
 	r.checkConsent()
 	if pr.Cursor != nil {
 		r.checkConflicts(pr, changes)
-		r.warnOfPending()
+		r.checkPendingCreations()
+		r.explainTooFewReplicas()
+		r.warnOfOtherDrift(changes)
 	} else {
 		r.checkUnexpectedLosses(changes)
 	}
@@ -369,15 +373,15 @@ func (r *reviewer) warnOfChanges(changes []*change) {
 // warnOfBase warns if some part of the head was not compared with the target commit, and says what it was
 // compared with instead.
 func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
-	const withSnapshot = "The snapshot names no applied commit that ballast can use instead, " +
-		"so this review compares with the snapshot. " +
+	const withCluster = "ballast knows no applied commit that it can use instead, " +
+		"so this review compares with the cluster's values. " +
 		"Removals are not shown: the merge can also revoke ACLs and reset configs."
 	unknown := r.base.unknownIn(pr.Head)
 	switch {
 	case len(pr.Base) == 0:
-		r.warn("", "base_unreadable", "This configuration cannot be read in the base commit", withSnapshot)
+		r.warn("", "base_unreadable", "This configuration cannot be read in the base commit", withCluster)
 	case len(unknown) > 0:
-		r.warn("", "base_unreadable", "In the base branch, ballast cannot read "+phrase.List("%s", unknown), withSnapshot)
+		r.warn("", "base_unreadable", "In the base branch, ballast cannot read "+phrase.List("%s", unknown), withCluster)
 	}
 	if commits := pr.replacementCommits(changes, unknown); len(commits) > 0 {
 		r.warn("", "base_replaced", "This review also shows earlier merges that are not applied yet",

@@ -39,12 +39,19 @@ func (r *reviewer) checkConflicts(pr *PullRequest, changes []*change) {
 	undos := r.tryApplying(r.base, drifted)
 	edited := lists.Map(conflicting, func(c *change) plans.Key { return shownKey(c.Key, r.live) })
 	overwrites := r.tryApplying(r.head, edited)
+	refused := lists.Filter(edited, func(key plans.Key) bool { return overwrites[key] == nil })
+	widerOverwrites := r.tryApplying(r.head, r.withRetention(refused))
 
-	for _, c := range conflicting {
+	isReported := map[plans.Key]bool{}
+	for i, c := range conflicting {
+		if isReported[edited[i]] { // All changes of a missing topic are one conflict.
+			continue
+		}
+		isReported[edited[i]] = true
 		key := r.driftedKey(c)
 		d := diag.Diagnostic{Severity: diag.SeverityError, Code: CodeConflict}
 		d.Summary, d.Detail = r.describeConflict(c, key)
-		undo, overwrite := undos[key], overwrites[shownKey(c.Key, r.live)]
+		undo, overwrite := undos[key], cmp.Or(overwrites[edited[i]], widerOverwrites[edited[i]])
 		canUndo := undo != nil && len(undo.losses)+len(undo.alsoChanges) == 0
 		switch {
 		case c.needsEarlierJob:
@@ -56,10 +63,7 @@ func (r *reviewer) checkConflicts(pr *PullRequest, changes []*change) {
 				d.Detail += "\n" + r.adviceToKeep(key)
 			}
 			if canUndo {
-				d.Remedies = []diag.Remedy{{
-					Purpose: "To undo the drift first, run this on the base branch",
-					Command: undo.command,
-				}}
+				d.Remedies = undo.asUndo()
 			}
 		case overwrite != nil:
 			d.Detail += overwrite.sideEffects()
@@ -72,6 +76,54 @@ func (r *reviewer) checkConflicts(pr *PullRequest, changes []*change) {
 			d.Detail += "\nballast cannot apply that value to this cluster. Remove the change from this pull request."
 		}
 		r.report(c.Key, d)
+	}
+}
+
+// withRetention adds the retention settings of the keys' blocks in which the head differs from the cluster. An apply
+// deletes records only if it targets all of those.
+func (r *reviewer) withRetention(keys []plans.Key) []plans.Key {
+	var others []plans.Key
+	for _, key := range keys {
+		if t, block := r.live.Topic(topicOf(key)), r.head.Topic(topicOf(key)); t != nil && block != nil {
+			names := slices.AppendSeq(slices.Collect(maps.Keys(t.Overrides())), maps.Keys(block.Config))
+			for _, name := range lists.Filter(names, state.IsRetentionKey) {
+				others = append(others, plans.ConfigKey(t.Name, name))
+			}
+		} else if isKnownValue(key) {
+			for _, k := range entityOf(key).Kind().Keys {
+				if state.IsRetentionKey(k.Topic) {
+					others = append(others, plans.ValueKey(entityOf(key), k.Name))
+				}
+			}
+		}
+	}
+	isDifferent := func(key plans.Key) bool { return !key.Same(liveValue(key, r.live), r.head.value(key).own) }
+	return slices.Concat(keys, lists.Filter(others, isDifferent))
+}
+
+// explainTooFewReplicas corrects the advice for a topic that would have fewer replicas than its min ISR, if the pull
+// request edits one of these numbers, and the other one has drifted. Editing that one, too, would be a conflict.
+func (r *reviewer) explainTooFewReplicas() {
+	var drifted []plans.Key
+	errorOf := map[plans.Address]*diag.Diagnostic{}
+	for i, d := range r.plan.Diagnostics {
+		if d.Code != "rf_below_min_isr" {
+			continue
+		}
+		errorOf[addressOf(d)] = &r.plan.Diagnostics[i]
+		factor := plans.TopicKey(d.Topic, plans.FieldReplicationFactor, "")
+		for _, key := range []plans.Key{factor, plans.ConfigKey(d.Topic, state.MinISRConfig)} {
+			if !differs(key, r.base, r.head) && !key.Same(liveValue(key, r.live), r.base.value(key).own) {
+				drifted = append(drifted, key)
+			}
+		}
+	}
+	undos := r.tryApplying(r.base, drifted)
+	for _, key := range drifted {
+		if d, undo := errorOf[key.Address], undos[key]; undo != nil {
+			d.Detail = "Producers with acks=all would fail, because its " + key.Setting() + " is not as your files say."
+			d.Remedies = undo.asUndo()
+		}
 	}
 }
 
@@ -98,18 +150,20 @@ func liveValue(key plans.Key, live *state.Snapshot) plans.OwnValue {
 	return factors[0]
 }
 
+const missingTopic = "Topic %q is in your files, but not on the cluster"
+
 // describeConflict says how the drifted key differs from the base, and what the merge would therefore not do.
 func (r *reviewer) describeConflict(c *change, drifted plans.Key) (summary, detail string) {
 	live, inBase := liveValue(drifted, r.live), r.base.value(drifted)
 	target := cmp.Or(c.target.own, plans.Absent)
-	words := drifted.ShowApart(live, inBase.own, target)
+	words := drifted.ShowApart(live, cmp.Or(inBase.own, live), target)
 	subject := fmt.Sprintf("The %s of %s", cmp.Or(drifted.Item, string(drifted.Field)), drifted.Address.Words())
 	if drifted.Field == plans.FieldPartitions {
 		subject = "The partition count of " + drifted.Address.Words()
 	}
 	switch {
 	case isOfMissingTopic(drifted, r.live):
-		summary = fmt.Sprintf("Topic %q is in your files, but not on the cluster", topicOf(drifted))
+		return fmt.Sprintf(missingTopic, topicOf(drifted)), "The merge would neither create nor change it."
 	case live == "" || drifted.Field == plans.FieldExists:
 		summary = "In " + c.Address.Words() + ", " + strings.TrimPrefix(c.conflict, "the topic already exists, and ")
 	case inBase.isDeclared():
@@ -236,6 +290,10 @@ type targetedApply struct {
 	consent config.Consent
 	// alsoChanges has the other values that the run writes. A target cannot select one rate of a quota.
 	alsoChanges []string
+}
+
+func (a *targetedApply) asUndo() []diag.Remedy {
+	return []diag.Remedy{{Purpose: "To undo the drift first, run this on the base branch", Command: a.command}}
 }
 
 // sideEffects returns the sentences that a person must read before the run, each on a new line.

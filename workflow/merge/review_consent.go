@@ -3,6 +3,7 @@ package merge
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -31,6 +32,11 @@ func (r *reviewer) checkConsent() {
 			r.warnOfReusedConsent(address, needed)
 		}
 	}
+	// The plan can lack a loss that the review demands consent for, as after drift in cleanup.policy.
+	needsConsent := lists.Set(lists.Map(losing, func(k plans.KeyChange) plans.Address { return k.Address }))
+	r.plan.Diagnostics = slices.DeleteFunc(r.plan.Diagnostics, func(d diag.Diagnostic) bool {
+		return d.Code == "consent_unused" && needsConsent[addressOf(d)]
+	})
 }
 
 // neededConsent returns the consent that allows exactly the head's values of some keys of one block.

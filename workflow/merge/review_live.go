@@ -2,6 +2,7 @@ package merge
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -26,15 +27,15 @@ func (r *reviewer) judgedChanges(pr *PullRequest) []*change {
 	if pr.Cursor != nil {
 		open = pr.Cursor.Open
 	}
-	together := map[plans.Key]string{}
+	var together map[plans.Key]string
 	if pr.Cursor != nil && pr.IsBehind && len(pr.Base) > 0 && r.applied() != nil {
-		for _, c := range pr.judgeJob(r.applied(), r.head, open, cmp.Or(pr.observed, r.live)) {
-			together[c.Key] = c.conflict
-		}
+		together = r.conflictsOfOneJob(pr)
 		leftPending := lists.Filter(pr.judgeJob(r.applied(), r.base, open, r.live), (*change).isDue)
 		open = lists.Map(leftPending, func(c *change) journal.OpenChange { return c.OpenChange })
 	}
-	changes := lists.Filter(pr.judgeJob(r.base, r.head, open, r.live), func(c *change) bool { return c.isFromThisRun })
+	all := pr.judgeJob(r.base, r.head, open, r.live)
+	changes := lists.Filter(all, func(c *change) bool { return c.isFromThisRun })
+	r.pending = lists.Filter(all, func(c *change) bool { return !c.isFromThisRun })
 
 	awaitsFirstJob := pr.Cursor != nil && pr.Cursor.Commit == "" && !r.live.IsUnread(state.PartJournal)
 	r.awaitsCreation = map[plans.Address]bool{}
@@ -42,7 +43,7 @@ func (r *reviewer) judgedChanges(pr *PullRequest) []*change {
 		name := topicOf(c.Key)
 		editsMissingTopic := !r.isOfLiveTopic(c) && r.base.Topic(name) != nil && r.head.Topic(name) != nil
 		switch {
-		case editsMissingTopic && (c.verdict == writes || (c.verdict == conflicts && awaitsFirstJob)):
+		case editsMissingTopic && (c.verdict == writes || (awaitsFirstJob && (c.verdict == conflicts || c.CanMove()))):
 			c.verdict, c.conflict = writes, ""
 			r.awaitsCreation[c.Address] = true
 		case c.conflict == "" && together[c.Key] != "":
@@ -56,6 +57,29 @@ func (r *reviewer) judgedChanges(pr *PullRequest) []*change {
 	return changes
 }
 
+// conflictsOfOneJob says for each key why a job that applies the earlier merges together with the pull request would
+// refuse it. That includes a revert of a value that the cluster already has, since such a job sees no difference.
+func (r *reviewer) conflictsOfOneJob(pr *PullRequest) map[plans.Key]string {
+	live, reasons := cmp.Or(pr.observed, r.live), map[plans.Key]string{}
+	changes := pr.judgeJob(r.applied(), r.head, pr.Cursor.Open, live)
+	for _, c := range changes {
+		reasons[c.Key] = c.conflict
+	}
+	skipped := Skipped{steps: map[plans.Key][]step{}, last: r.applied()}
+	skipped.advanceTo(pr.Base.latest())
+	skipped.advanceTo(pr.Head)
+	covered := coveredKeys(changes)
+	for key := range skipped.steps {
+		if covered[key] || isSettingOfMissingTopic(key, live) {
+			continue
+		}
+		if note, found := skipped.missedUndo(key, r.head, live); found {
+			reasons[key] = note.Reason
+		}
+	}
+	return reasons
+}
+
 // judgeJob returns the new and the pending changes of a job from base to head, and finds their conflicts.
 func (pr *PullRequest) judgeJob(base, head *declarations, open []journal.OpenChange, live *state.Snapshot) []*change {
 	m := &Merge{Read: pr.Read, Live: live, Now: pr.Now}
@@ -67,28 +91,37 @@ func (pr *PullRequest) judgeJob(base, head *declarations, open []journal.OpenCha
 	return changes
 }
 
-// leaveOutWaiting handles a plan that has errors only because brokers are down. The job leaves such changes pending
-// until the brokers are back. So the plan is made again without those changes, and their errors become warnings.
+// leaveOutWaiting handles a plan that has errors only because brokers are down, or because an earlier merge is still
+// pending. For example, a higher min ISR can need the replicas that are being copied. Such changes only wait. So the
+// plan is made again without them, and their errors become warnings.
 func (r *reviewer) leaveOutWaiting(units []*unit, desired *config.Desired, makePlan Planner) {
 	healthy := recovered(r.live, desired)
 	down := state.Without(healthy.LiveBrokers(), r.live.LiveBrokers())
 	errs := lists.Filter(r.plan.Diagnostics, diag.IsError)
 	isRefusal := func(d diag.Diagnostic) bool { return d.Code == plans.RefusedByKafka || d.Code == plans.ValueRefused }
-	if len(down) == 0 || slices.ContainsFunc(errs, isRefusal) {
-		return
-	}
-	later := planner.Make(desired, healthy, planner.Options{Scope: scopeOf(units)})
-	if later.Errored {
+	if slices.ContainsFunc(errs, isRefusal) {
 		return
 	}
 	mustWait := addressesWithErrors(r.plan)
+	earlier := lists.Filter(unitsOf(r.pending, r.head, r.live), func(u *unit) bool { return mustWait[u.address] })
+	later, outlook := r.plan, "The change stays pending until the brokers are back."
+	if len(down) > 0 {
+		later = planner.Make(desired, healthy, planner.Options{Scope: scopeOf(units)})
+	}
+	if later.Errored && len(earlier) > 0 {
+		later = planner.Make(desired, healthy, planner.Options{Scope: scopeOf(slices.Concat(units, earlier))})
+		outlook = "An earlier merge corrects that, but is still pending. This change waits for it."
+	}
+	if later.Errored {
+		return
+	}
 	rest := makePlan(desired, scopeOf(lists.Filter(units, func(u *unit) bool { return !mustWait[u.address] })))
 	if rest.Errored {
 		return
 	}
 	for _, d := range errs {
 		d.Severity, d.Code, d.LeftOut = diag.SeverityWarning, "may_stay_pending", ""
-		d.Detail = "The change stays pending until the brokers are back. " + d.Detail
+		d.Detail, d.Remedies = outlook, nil
 		rest.Diagnostics = append(rest.Diagnostics, d)
 	}
 	// The reviewer must still see what those changes do to clients and records.
@@ -100,17 +133,42 @@ func (r *reviewer) leaveOutWaiting(units []*unit, desired *config.Desired, makeP
 	r.plan = rest
 }
 
-// warnOfPending warns of the changes that wait for an earlier merge, or for drift in another setting to end.
-func (r *reviewer) warnOfPending() {
-	for _, address := range slices.Sorted(maps.Keys(r.awaitsCreation)) {
-		name, _ := address.Topic()
-		r.warn(name, "may_stay_pending", "An earlier merge has not created "+address.Words()+" yet",
-			"The job that creates the topic also applies this change.")
+// checkPendingCreations adds the errors that would keep a job from creating the topics in r.awaitsCreation, as the pull
+// request declares them. It does not ask Kafka, which may have accepted such a topic already.
+func (r *reviewer) checkPendingCreations() {
+	if len(r.awaitsCreation) == 0 {
+		return
+	}
+	addresses := slices.Sorted(maps.Keys(r.awaitsCreation))
+	healthy := recovered(r.live, &r.head.Desired)
+	p := planner.Make(&r.head.Desired, healthy, planner.Options{Scope: plans.Only(addresses...)})
+	isOwnError := func(d diag.Diagnostic) bool { return diag.IsError(d) && r.awaitsCreation[addressOf(d)] }
+	r.plan.Diagnostics = append(r.plan.Diagnostics, lists.Filter(p.Diagnostics, isOwnError)...)
+	fails := addressesWithErrors(p)
+	for _, address := range addresses {
+		if name, _ := address.Topic(); !fails[address] {
+			r.warn(name, "may_stay_pending", "An earlier merge has not created "+address.Words()+" yet",
+				"The job that creates the topic also applies this change.")
+		}
+	}
+}
+
+// warnOfOtherDrift warns of the changes that have no conflict, but that drift elsewhere in their topic holds back.
+func (r *reviewer) warnOfOtherDrift(changes []*change) {
+	isReported := addressesWithErrors(r.plan)
+	for _, c := range changes {
+		name := topicOf(c.Key)
+		if c.verdict == done && c.CanMove() && r.head.Topic(name) != nil && c.target.isDeclared() &&
+			!r.isOfLiveTopic(c) && !isReported[c.Address] {
+			isReported[c.Address] = true
+			r.warn(name, "unused_edit", fmt.Sprintf(missingTopic, name),
+				"The merge does not create it. `ballast drift` shows how to do that.")
+		}
 	}
 	job := admission{desired: &r.head.Desired, live: r.live}
 	for i := range r.plan.Changes {
 		c := &r.plan.Changes[i]
-		if why := job.whyLossIsRefused(c); why != "" && c.AllowDataLoss {
+		if why := job.whyLossIsRefused(c); why != "" && c.AllowDataLoss && !isReported[plans.TopicAddress(c.Topic)] {
 			r.warn(c.Topic, "may_stay_pending", "The merge cannot change "+plans.TopicAddress(c.Topic).Words()+" yet",
 				"The change stays pending, because "+why+". Declare that value, too.")
 		}

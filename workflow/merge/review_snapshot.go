@@ -69,7 +69,7 @@ func (pr *PullRequest) ReviewAfterJob(caughtUp *state.Snapshot, planSeparately, 
 	})
 	for _, d := range uncertain {
 		d.Severity, d.Code = diag.SeverityWarning, "may_stay_pending"
-		d.Detail = "That holds only if the job for an earlier merge has run since the snapshot. " +
+		d.Detail = "That holds only if the job for an earlier merge runs first. " +
 			"This change then stays pending. " + d.Detail
 		p.Diagnostics = append(p.Diagnostics, d)
 	}

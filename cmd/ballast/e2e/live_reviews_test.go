@@ -60,6 +60,17 @@ func TestTheAdviceForAConflictWorks(t *testing.T) {
 			byHand: setting(state.RetentionMs, "-1"),
 			says:   []string{noKeep, noUndo, "deletes records older than 60 days"}, overwrite: "topic.a:retention.ms",
 		},
+		"limits that depend on each other": {
+			head: a(`config = { "cleanup.policy" = "compact", "retention.ms" = "1d" }`, withConsent), byHand: func(*branch) {},
+			says: []string{"deletes all but the latest", "!Declare that value"}, overwrite: "topic.a:cleanup.policy,topic.a:retention.ms",
+		},
+		"an adoption that deletes records": {
+			head: a(retentionOf("1d"), withConsent), byHand: func(*branch) {}, says: []string{"would not set 1 day"}, kept: a(),
+		},
+		"too few replicas for the min ISR": {
+			base: a("replication_factor = 2"), head: a("replication_factor = 2", "min_insync_replicas = 2"),
+			byHand: func(b *branch) { b.moveByHand("a", 0, 1) }, undo: "topic.a:replication_factor",
+		},
 		"partitions": {
 			base: a("partitions = 1"), head: a("partitions = 3"), byHand: func(b *branch) { b.must(b.box.ForeignPartitions("a", 2)) },
 			says: []string{"`partitions = 2`", noUndo}, kept: a("partitions = 2"),
@@ -91,7 +102,7 @@ func TestTheAdviceForAConflictWorks(t *testing.T) {
 			b.merge(exitDone, "", c.base)
 			c.byHand(b)
 			if target := c.undo + c.overwrite; target != "" {
-				c.says = append(c.says, "ballast apply -target "+target+" ")
+				c.says = append(c.says, "ballast apply -target "+strings.ReplaceAll(target, ",", " -target ")+" ")
 			}
 			b.reviewLive(exitError, c.head, c.says...)
 			if c.overwrite != "" {
@@ -128,6 +139,49 @@ func TestEarlierMergesAndOtherDriftFailNoLiveReview(t *testing.T) {
 	b.reviewLive(exitDone, newTopic("c", 5), "stays pending")
 	b.job(exitPartWay, "Pending")
 	b.reviewLive(exitDone, strings.Replace(newTopic("c", 5), "2", "3", 1), "has not created", "!conflict")
+	b.ballast(exitDone, "### lab: may have to wait", "plan", "-base", "HEAD~1", "-format", "markdown")
+	b.reviewLive(exitError, newTopic("c", 9), "!has not created")
+}
+
+func TestAMinISRWaitsForTheReplicasOfAnEarlierMerge(t *testing.T) {
+	b := newBranch(t, topicWith("a", "replication_factor = 2"))
+	b.commit(topicWith("a", "replication_factor = 4"))
+	b.stopJobAt(1, os.Interrupt, false)
+	b.reviewLive(exitDone, topicWith("a", "replication_factor = 4", "min_insync_replicas = 3"), "waits for it")
+	b.job(exitDone, "")
+}
+
+func TestALiveReviewFailsIfOneJobWouldMissItsRevert(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.commit(topicWith("a", segmentOf("1h")) + appReadsA)
+	b.reviewLive(exitDone, topicA)
+	b.git("reset", "--quiet", "--hard", "HEAD~1")
+	b.ballast(exitDone, "", "apply", "-auto-approve")
+	b.reviewLive(exitError, topicA, "earlier merge of topic", "earlier merge of principal")
+	b.git("reset", "--quiet", "--hard", "HEAD~1")
+	b.job(exitDone, "")
+	b.reviewLive(exitDone, topicA)
+	b.job(exitDone, "")
+	b.checkText(b.box.Snapshot().ACLs(), "[]")
+}
+
+func TestALiveReviewNamesADeletedTopicOnce(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.must(b.box.ForeignDelete("a"))
+	const rule, missing = "replicas { brokers = [3, 4] }", "but not on the cluster"
+	b.reviewLive(exitDone, topicWith("a", rule), missing)
+	b.job(exitDone, "")
+	out := b.reviewOf(exitError, "", topicWith("a", "partitions = 2", segmentOf("1h")))
+	if strings.Count(out, missing) != 1 {
+		t.Errorf("want %q once:\n%s", missing, out)
+	}
+}
+
+func TestAReviewDoesNotAdviseRemovingTheConsentThatItDemands(t *testing.T) {
+	b := newBranch(t, "")
+	b.merge(exitDone, "", topicWith("a", retentionOf("30d")))
+	b.setByHand("a", state.CleanupPolicy, "compact")
+	b.reviewLive(exitDone, topicWith("a", retentionOf("10d"), withConsent), "!does not need it")
 }
 
 func TestALiveValueThatIsMergedNeedsItsJobBeforeTheNextEdit(t *testing.T) {

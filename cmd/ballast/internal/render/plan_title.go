@@ -95,6 +95,7 @@ func riskWords(p *plans.Plan, objects []*object) (words []string) {
 	addIf(p.LeavesClientsFailing(), "leaves clients failing")
 	isIncomplete := p.IsIncomplete() || warns("awaits_repair")
 	addIf(isIncomplete && !p.Errored && !p.LeavesLostReplicas(), "cannot make all changes now")
+	addIf(warns("may_stay_pending") && !isIncomplete && !p.Errored, "may have to wait")
 	// Without these, a pull request that changes nothing in the cluster would get the title "no changes".
 	addIf(warns("stops_merges"), "stops later merges")
 	addIf(warns("file_not_read"), "has a file that is not read")
