@@ -26,14 +26,20 @@ import (
 // CodeConflict is the code of the error that a live review has for each conflict.
 const CodeConflict = "conflict"
 
-// checkConflicts adds an error for each change that the merge's job would refuse as a conflict.
+// checkConflicts adds an error for each change that the merge's job would refuse as a conflict. That includes a
+// pending change for which the pull request gives the missing consent.
 func (r *reviewer) checkConflicts(pr *PullRequest, changes []*change) {
-	conflicting := lists.Filter(changes, func(c *change) bool { return c.conflict != "" })
+	released := lists.Filter(r.pending, func(c *change) bool {
+		return c.setsLimit() && r.isAllowed(c) && !r.base.consentAt(c.Address).Allows(c.Item, c.target.own.Text())
+	})
+	conflicting := lists.Filter(slices.Concat(changes, released), func(c *change) bool { return c.conflict != "" })
 	if len(conflicting) == 0 {
 		return
 	}
 	// Both keep and undo start from the base branch, so its declaration must have no errors.
-	drifts := lists.Filter(conflicting, func(c *change) bool { return !c.needsEarlierJob && c.oldVersion == pr.Target })
+	drifts := lists.Filter(conflicting, func(c *change) bool {
+		return !c.needsEarlierJob && r.base.source(c.Key, c.target) == pr.Target
+	})
 	drifted := lists.Map(drifts, r.driftedKey)
 	canKeep := r.tryKeeping(pr, drifted)
 	undos := r.tryApplying(r.base, drifted)
@@ -313,6 +319,12 @@ func (r *reviewer) tryApplying(declared *declarations, keys []plans.Key) map[pla
 	keys = lists.Filter(keys, func(key plans.Key) bool { return declared.value(key).isDeclared() })
 	if len(keys) == 0 {
 		return nil
+	}
+	// Each block has its own command, so a default must not count on an override that another command restores.
+	if parts := lists.GroupBy(keys, isKnownValue); len(parts) > 1 {
+		runs := r.tryApplying(declared, parts[0])
+		maps.Copy(runs, r.tryApplying(declared, parts[1]))
+		return runs
 	}
 	targetsOf := func(keys []plans.Key) []string { return lists.SortedUnique(lists.Map(keys, plans.Key.Target)) }
 	p := planner.Make(&declared.Desired, r.live, planner.Options{Targets: targetsOf(keys)})

@@ -165,6 +165,29 @@ func TestALiveReviewFailsIfOneJobWouldMissItsRevert(t *testing.T) {
 	b.checkText(b.box.Snapshot().ACLs(), "[]")
 }
 
+func TestConsentForAPendingChangeMeetsItsConflict(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.merge(exitPartWay, "Pending", topicWith("a", retentionOf("2d")))
+	b.setByHand("a", state.RetentionMs, thirtyDays)
+	b.reviewLive(exitError, topicWith("a", retentionOf("2d"), withConsent), `"retention.ms" = "30d"`, "!To undo")
+	b.git("reset", "--quiet", "--hard", "HEAD~1")
+	b.reviewLive(exitDone, topicWith("a", retentionOf("30d")))
+	b.job(exitDone, "")
+}
+
+func TestTheUndoOfADefaultDoesNotCountOnAnotherUndo(t *testing.T) {
+	files := func(ofTopic, ofCluster string) string {
+		return topicWith("a", retentionOf(ofTopic)) + topicWith("b", retentionOf("90d")) +
+			defaultsWith(`"log.retention.ms" = "`+ofCluster+`"`, withConsent)
+	}
+	b := newBranch(t, "")
+	b.merge(exitDone, "", files("60d", "10d"))
+	b.setValueByHand(defaultKey, thirtyDays)
+	b.write("main.hcl", topicWith("a", withConsent))
+	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", "topic.a:retention.ms")
+	b.reviewLive(exitError, files("70d", "40d"), "-target topic.a:retention.ms", "!-target broker_defaults")
+}
+
 func TestALiveReviewNamesADeletedTopicOnce(t *testing.T) {
 	b := newBranch(t, topicA)
 	b.must(b.box.ForeignDelete("a"))

@@ -93,6 +93,9 @@ func MergeSimilar(all []diag.Diagnostic) []diag.Diagnostic {
 	return lists.Map(diag.Group(all), func(g diag.Similar) diag.Diagnostic {
 		merged := g.Diagnostic
 		merged.Detail = strings.TrimSpace(g.Detail + "\n" + othersSentence(g))
+		if isConflict(merged) && g.Plural != "" {
+			merged.Detail += fmt.Sprintf("\nThis advice is only for %q. To see the rest, make this plan with -full.", g.Topic)
+		}
 		return merged
 	})
 }

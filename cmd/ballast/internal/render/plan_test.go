@@ -274,6 +274,14 @@ func TestTheSameDiagnosticOfManyTopicsIsShownOnce(t *testing.T) {
 	}
 }
 
+func TestMergedConflictsSayWhichTopicTheirAdviceIsFor(t *testing.T) {
+	var all []diag.Diagnostic
+	for i := range 14 {
+		all = append(all, diag.Diagnostic{Severity: diag.SeverityError, Code: "conflict", Topic: fmt.Sprint("t", i), Detail: fmt.Sprint(i)})
+	}
+	inOrder(t, MergeSimilar(all)[0].Detail, "13 more topics", `only for "t0"`)
+}
+
 func TestLongValuesShowWhatDiffers(t *testing.T) {
 	list := func(mid string) *string { return ptr(strings.Repeat("0:1,", 20) + mid + strings.Repeat("9:9,", 20)) }
 	p := sample()
