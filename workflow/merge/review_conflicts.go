@@ -191,9 +191,21 @@ func (r *reviewer) describeConflict(c *change, drifted plans.Key) (summary, deta
 	return summary, detail + "."
 }
 
+// valueToKeep returns the value that an earlier pull request can declare to end a conflict, or "". That is the live
+// value, but never a lowered min ISR. If the base declares none, the brokers' own value serves instead.
+func (r *reviewer) valueToKeep(key plans.Key) plans.OwnValue {
+	switch lowered := loweredMinISR(key, r.live); {
+	case lowered == nil:
+		return liveValue(key, r.live)
+	case r.base.value(key).own == plans.Absent:
+		return plans.SetTo(fmt.Sprint(lowered.Static))
+	}
+	return ""
+}
+
 // adviceToKeep says how to declare the live value of a key.
 func (r *reviewer) adviceToKeep(key plans.Key) string {
-	live := liveValue(key, r.live)
+	live := r.valueToKeep(key)
 	var edit string
 	switch text := live.Text(); {
 	case key.Field == plans.FieldExists:
@@ -245,7 +257,7 @@ func (r *reviewer) tryKeeping(pr *PullRequest, keys []plans.Key) map[plans.Key]b
 // declareLiveValue gives a key its live value in d, and reports whether a block can declare that value. If the pull
 // request adds the key's block, d gets that block too. d must not share its lists of topics and values.
 func (r *reviewer) declareLiveValue(d *config.Desired, key plans.Key) bool {
-	live, name := liveValue(key, r.live), topicOf(key)
+	live, name := r.valueToKeep(key), topicOf(key)
 	withLiveValue := func(declared map[string]string) map[string]string {
 		edited := map[string]string{}
 		maps.Copy(edited, declared)
@@ -316,7 +328,10 @@ func (a *targetedApply) sideEffects() (text string) {
 // tryApplying plans `apply -target` for some keys. The result lacks each key that is not declared, or whose block's
 // plan has errors.
 func (r *reviewer) tryApplying(declared *declarations, keys []plans.Key) map[plans.Key]*targetedApply {
-	keys = lists.Filter(keys, func(key plans.Key) bool { return declared.value(key).isDeclared() })
+	keys = lists.Filter(keys, func(key plans.Key) bool {
+		isLeftAlone := declared.value(key).own == plans.Absent && loweredMinISR(key, r.live) != nil
+		return declared.value(key).isDeclared() && !isLeftAlone
+	})
 	if len(keys) == 0 {
 		return nil
 	}

@@ -74,6 +74,14 @@ func (c *change) keepsLiveValue() bool {
 const adviceForRemovedBlock = ". It stays, and is no longer managed. " +
 	"To overwrite it, first declare its block again, empty"
 
+// loweredMinISR returns live.LoweredMinISR() for the key of the cluster's default min ISR, and nil for other keys.
+func loweredMinISR(key plans.Key, live *state.Snapshot) *state.LoweredMinISR {
+	if key != defaultKey(state.MinISRConfig) {
+		return nil
+	}
+	return live.LoweredMinISR()
+}
+
 // judgeValue sets the verdict of a change that sets or removes a plain value.
 func (c *change) judgeValue(live *state.Snapshot) {
 	if c.keepsLiveValue() {
@@ -82,17 +90,16 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	}
 	target := cmp.Or(c.target.own, plans.Absent) // The value of a removed block must become absent.
 	inCluster := c.Read(live)
-	lowered := live.LoweredMinISR()
-	isLoweredMinISR := c.Item == state.MinISRConfig && lowered != nil
+	lowered := loweredMinISR(c.Key, live)
 	switch {
 	case inCluster.NotOffered && target == plans.Absent: // A cluster without such values has none to remove.
 		c.verdict = done
 	case inCluster.IsUnknown():
 		c.wait(inCluster.WhyUnknown)
-	case isLoweredMinISR && target == plans.Absent: // The planner leaves such a default alone.
+	case lowered != nil && target == plans.Absent: // The planner leaves such a default alone.
 		c.verdict = done
 	default:
-		if isLoweredMinISR && c.expects(plans.Absent) && c.Same(target, plans.SetTo(strconv.Itoa(lowered.Static))) {
+		if lowered != nil && c.expects(plans.Absent) && c.Same(target, plans.SetTo(strconv.Itoa(lowered.Static))) {
 			// The change restores the value that the old files stood for, so it overwrites nobody's decision.
 			if lower := plans.SetTo(strconv.Itoa(lowered.Default)); !c.expects(lower) {
 				c.Expected = append(slices.Clip(c.Expected), lower)

@@ -110,6 +110,24 @@ func TestAMergeRestoresALoweredMinISR(t *testing.T) {
 	}
 }
 
+func TestNoAdviceKeepsALoweredMinISR(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{before: beforeUpgrade}, func(r *remote) {
+		r.declareIn("", "broker_defaults {}")
+		r.perform(steps(merging(strings.Replace(defaultOf2, "2", "3", 1)), upgrading))
+		review := r.exitsWith(exitError, "plan -base HEAD~").String()
+		if !strings.Contains(strings.Join(strings.Fields(review), " "), `= "2"`) || strings.Contains(review, "To undo") {
+			r.Errorf("want only the advice to declare 2:\n%s", review)
+		}
+		if o := r.exitsWith(exitChanges, "drift"); strings.Contains(o.String(), "import -update") {
+			r.Errorf("drift advises keeping the value:\n%s", o)
+		}
+		r.declareIn("", defaultOf2)
+		committing(r)
+		r.succeed("plan -base HEAD~2")
+	})
+}
+
 func TestADefaultThatKafka4HasRemoved(t *testing.T) {
 	t.Parallel()
 	onRemote(t, scene{before: withConfig("orders", "message.downconversion.enable", "true")}, func(r *remote) {

@@ -28,6 +28,7 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 		case isSetting && d.Topic(item.Topic) != nil:
 			topics = append(topics, item.Topic)
 			hasMissing = hasMissing || item.Kind == Missing
+		case item.Kind == Value && item.Name == state.MinISRConfig && s.LoweredMinISR() != nil: // Import leaves it out.
 		case item.Kind == Value && slices.Contains(item.causes, item.Address),
 			item.Principal != "" && isImported[d.GranteeOf(item.acl)]:
 			hasOthers = true
