@@ -803,3 +803,17 @@ func TestUnreadableConfigsWithoutAKnownReasonGetNone(t *testing.T) {
 		t.Errorf("got %q, want %q at the end of it", got, "could not be read")
 	}
 }
+
+func TestACopyCannotSkipTieredDataBeforeTheUpgradeIsFinished(t *testing.T) {
+	s := cluster(2, 0, withOverrides(withSize(topic("t", on(1)), 1), state.RemoteStorage, "true"))
+	for i := range s.Brokers {
+		s.Brokers[i].Config = map[string]state.ConfigValue{state.SkipTieredConfig: {Value: "true", Source: state.SourceStatic}}
+	}
+	for version, hangs := range map[state.MetadataVersion]bool{0: false, 28: true, 29: false} {
+		s.MetadataVersion = version
+		p := planOf(desired(declaredTopic("t", 1, 2, state.RemoteStorage, "true")), s)
+		if reports(p, "may_not_complete") != hangs || s.SkipsTiered() == hangs {
+			t.Errorf("at level %d, got %v and SkipsTiered() = %t", version, codes(p), s.SkipsTiered())
+		}
+	}
+}

@@ -27,6 +27,7 @@ var changeRules = []func(t *topicChange){
 	mayNotComplete,
 	copiesWithoutLeader,
 	copiesWithoutLocalRecord,
+	copiesBeforeUpgrade,
 	deletion,
 	minISRHeld,
 	deletedInUse,

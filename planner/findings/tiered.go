@@ -3,6 +3,7 @@ package findings
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -59,6 +60,24 @@ func copiesWithoutLocalRecord(t *topicChange) {
 	why := fmt.Sprintf("With %s, a new replica waits for a local record. That affects %s.",
 		state.SkipTieredConfig, phrase.Brokers(brokers))
 	t.warn("copy_needs_local_record", "", problem, why, state.StartCopyAdvice(brokers[0]))
+}
+
+// copiesBeforeUpgrade warns of copies to a broker that skips tiered data, if the metadata.version is too old for that.
+// Once a partition has records only in tiered storage, such a copy receives nothing until the version is raised.
+func copiesBeforeUpgrade(t *topicChange) {
+	live := t.cluster.live
+	if t.before == nil || !t.before.Tiered() || !live.MetadataVersion.IsBefore(state.VersionWithTieredSkip) {
+		return
+	}
+	copies := lists.Filter(t.Assignments, func(a plans.Assignment) bool { return a.Copies() > 0 })
+	stuck := lists.Filter(receivers(copies), func(id state.BrokerID) bool {
+		return live.Broker(id) != nil && strings.EqualFold(live.Broker(id).Config[state.SkipTieredConfig].Value, "true")
+	})
+	if len(stuck) > 0 {
+		t.describe("may_not_complete", "Its copies to "+phrase.Brokers(stuck)+" can hang until the upgrade is finished",
+			state.SkipTieredConfig+" needs a metadata.version of 4.2 or later.",
+			"Raise that version first, or turn off the config on the brokers.")
+	}
 }
 
 // conflictingConfigs names the topics with configs that Kafka refuses in combination. Such a topic can exist because
