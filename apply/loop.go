@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -521,6 +522,11 @@ func (l *loop) failUnconsented(tasks []*step.Task) ([]*step.Task, error) {
 	return lists.Filter(tasks, isUnfinished), nil
 }
 
+// FailedPolicyHint explains UNKNOWN_SERVER_ERROR as the answer to a new topic or to a change of configs. It has no
+// final full stop.
+const FailedPolicyHint = "A policy of the brokers has probably thrown an exception " +
+	"(create.topic.policy.class.name or alter.config.policy.class.name). Look for it in the controller's log"
+
 // refusesPlacement reports whether an error is one with which a hosted cluster refuses a list of replicas.
 func refusesPlacement(err error) bool {
 	return state.CauseOf(err).IsDenial() || errors.Is(err, kerr.InvalidReplicaAssignment)
@@ -563,6 +569,8 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 			down := l.downBrokers(t)[0]
 			why := fmt.Sprintf("%v. Broker %d is down, and may be unregistered", err, down)
 			l.failOutdated(t, why, plans.ReplaceBroker(down))
+		case errors.Is(err, kerr.UnknownServerError) && (info.Kind == plans.CreateTopic || len(t.Step.Config) > 0):
+			l.fail(t, fmt.Sprintf("%v. %s", strings.TrimSuffix(err.Error(), "."), FailedPolicyHint))
 		case len(t.Step.Moves) > 0 && refusesPlacement(err):
 			l.fail(t, err.Error(), plans.HostedAdvice)
 		default:

@@ -141,3 +141,11 @@ func TestCancelEndsARunInAClusterWithoutMoves(t *testing.T) {
 		}
 	})
 }
+
+// A plan from a snapshot has not been validated by the brokers.
+func TestARunNamesAPolicyThatThrows(t *testing.T) {
+	l := newLab(t)
+	l.InjectFault(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.UnknownServerError.Code})
+	l.expectStopped(l.plan(desiredState(0, declaredTopic("new", 1, 2))))
+	l.expectMessage("create.topic.policy.class.name")
+}

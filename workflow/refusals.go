@@ -94,6 +94,11 @@ const invisibleTopicAdvice = "The controller has this topic, but the brokers do 
 	"Either they are behind, or ballast may not describe the topic. " +
 	"Try again in a minute, or grant ballast Describe on it."
 
+// nullFactorAdvice explains why a CreateTopicPolicy throws an exception only if the request names brokers (KIP-108).
+const nullFactorAdvice = "The likely cause is the brokers' policy for new topics (create.topic.policy.class.name). " +
+	"When ballast chooses the brokers, the policy sees null as the replication factor and the partition count. " +
+	"Change the policy to read replicasAssignments() in that case."
+
 // valueRefusalsOf returns why the brokers would refuse the plan's changes of values such as quotas and broker
 // defaults. The error is set if a request got no answer.
 func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (map[state.Entity]string, error) {
@@ -114,6 +119,17 @@ func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (map
 func refusalAdvice(refusal error, change *plans.Change, onlyAssignmentRefused bool) (string, []diag.Remedy) {
 	if errors.Is(refusal, kerr.TopicAlreadyExists) {
 		return invisibleTopicAdvice, nil
+	}
+	hasPolicy := change.Action == plans.Create || len(change.Config) > 0 // Kafka has none for added partitions.
+	if errors.Is(refusal, kerr.UnknownServerError) && hasPolicy {
+		if change.Action == plans.Create && onlyAssignmentRefused {
+			return nullFactorAdvice, []diag.Remedy{{
+				Purpose: "To do without all placement and moves instead",
+				In:      plans.HostedAdvice.In,
+				Declare: plans.HostedAdvice.Declare,
+			}}
+		}
+		return apply.FailedPolicyHint + ".", nil
 	}
 	if onlyAssignmentRefused {
 		return "They accept it without a choice of brokers.", []diag.Remedy{plans.HostedAdvice}

@@ -117,6 +117,28 @@ func TestARefusalSaysWhetherOnlyTheChoiceOfBrokersIsRefused(t *testing.T) {
 	}
 }
 
+func TestAPolicyThatThrowsFailsThePlan(t *testing.T) {
+	const isNew = "topic \"b\" {\n partitions = 1\n replication_factor = 1\n}"
+	lacksFactor := func(r kmsg.Request) bool { return r.(*kmsg.CreateTopicsRequest).Topics[0].ReplicationFactor < 0 }
+	for name, test := range map[string]struct {
+		hcl    string
+		key    kmsg.Key
+		throws func(kmsg.Request) bool
+		want   string
+	}{
+		"without a factor": {isNew, kmsg.CreateTopics, lacksFactor, "the policy sees null"},
+		"for any topic":    {isNew, kmsg.CreateTopics, nil, "create.topic.policy"},
+		"for a config":     {`topic "a" { config = { "segment.ms" = 60000 } }`, kmsg.IncrementalAlterConfigs, nil, "alter.config.policy"},
+	} {
+		ws := workspaceOf(t, test.hcl)
+		fault := sandbox.Fault{Key: test.key.Int16(), Only: test.throws, Code: kerr.UnknownServerError.Code}
+		useCluster(t, ws, snapshotOf("a")).InjectFault(fault)
+		if errs := errorsOf(Plan(t.Context(), ws.Options).Plan); len(errs) != 1 || !strings.Contains(errs[0].Detail, test.want) {
+			t.Errorf("%s: got %+v, want one error with %q", name, errs, test.want)
+		}
+	}
+}
+
 func TestAPlanWarnsOfAValidationWithoutAnAnswer(t *testing.T) {
 	for key, want := range map[kmsg.Key]bool{kmsg.AlterClientQuotas: true, kmsg.CreatePartitions: true, kmsg.CreateTopics: false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -2,7 +2,10 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/internal/lists"
 	"ballast/state"
@@ -146,6 +149,9 @@ func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool 
 		removal := state.ConfigChange{Name: key} // A change without a value deletes the override.
 		reset := state.AlterConfigs{Resource: resource, Changes: []state.ConfigChange{removal}}
 		refusals, err := c.Refusals(ctx, Trial{Configs: []state.AlterConfigs{reset}})
+		if refusal := refusals[resource.Name]; errors.Is(refusal, kerr.UnknownServerError) {
+			err = refusal // It does not show that the override is fixed.
+		}
 		if err != nil {
 			s.AddUnread(state.NewUnread(state.PartValidation, "", err))
 			break

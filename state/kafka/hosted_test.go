@@ -136,6 +136,7 @@ func TestAnOverrideIsFixedIfItsRemovalIsRefusedUnlessKafkaMayRefuseItToo(t *test
 	}{
 		"accepted":  {nil, nil, false},
 		"no answer": {faults{hang(kmsg.IncrementalAlterConfigs)}, nil, true},
+		"exception": {faults{refuse(kmsg.IncrementalAlterConfigs, kerr.UnknownServerError)}, nil, true},
 		"refused":   {faults{refuse(kmsg.IncrementalAlterConfigs, kerr.PolicyViolation)}, []string{"segment.bytes", "vendor.retention.ms"}, false},
 	} {
 		withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {

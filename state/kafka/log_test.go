@@ -395,12 +395,12 @@ func TestTheJournalIsCreatedOnBrokersThatCanTakeIt(t *testing.T) {
 			cluster.Broker(id).LogDirs[0].Cordoned = true
 		}
 		withJournal(t, cluster, func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
-			for _, f := range append(c.faults, refuse(kmsg.CreateTopics, kerr.UnknownServerError)) {
+			for _, f := range append(c.faults, refuse(kmsg.CreateTopics, kerr.InvalidPartitions)) {
 				s.InjectFault(f)
 			}
 			err := l.Lock(t.Context(), nil)
 			sent := s.Requests(createTopicsKey)
-			if len(sent) != 1 || !errors.Is(err, kerr.UnknownServerError) {
+			if len(sent) != 1 || !errors.Is(err, kerr.InvalidPartitions) {
 				t.Fatalf("%s: got %v after %d requests, want the injected error after 1", name, err, len(sent))
 			}
 			if got := sent[0].Message.(*kmsg.CreateTopicsRequest).Topics[0].ReplicaAssignment[0].Replicas; !slices.Equal(state.BrokerIDs(got), c.want) {
@@ -408,6 +408,23 @@ func TestTheJournalIsCreatedOnBrokersThatCanTakeIt(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTheJournalUnderATopicPolicy(t *testing.T) {
+	withJournal(t, sandbox.Empty(3, 0), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+		allowName := s.InjectFault(refuse(kmsg.CreateTopics, kerr.PolicyViolation))
+		if err := l.Lock(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "journal { topic") {
+			t.Errorf("got %v, want the advice to choose another name", err)
+		}
+		allowName()
+
+		throws := refuse(kmsg.CreateTopics, kerr.UnknownServerError)
+		throws.Only = func(r kmsg.Request) bool { return r.(*kmsg.CreateTopicsRequest).Topics[0].ReplicationFactor < 0 }
+		s.InjectFault(throws)
+		if err := l.Lock(t.Context(), nil); err != nil {
+			t.Errorf("with a policy that needs a replication factor: %v", err)
+		}
+	})
 }
 
 func TestTheJournalGetsNoSingleReplicaBecauseOfAnOutage(t *testing.T) {

@@ -241,6 +241,11 @@ func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err e
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return l.useLateTopic(ctx)
 	}
+	if isRefusal(err) {
+		return fmt.Errorf("the brokers refuse to create the journal's topic %q: %w\n"+
+			"If their policy allows only certain names, add one to your existing block: journal { topic = \"NAME\" }. "+
+			"Otherwise, create the topic yourself, with one partition and cleanup.policy=compact", l.opts.Topic, err)
+	}
 	if err != nil {
 		return fmt.Errorf("creating the journal's topic %q: %w", l.opts.Topic, err)
 	}

@@ -63,10 +63,11 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string
 }
 
 // isRefusal reports whether the cluster refused an item because of its content, and not because of
-// a missing right or a temporary problem.
+// a missing right or a temporary problem. UNKNOWN_SERVER_ERROR counts, because that is Kafka's answer
+// if a policy throws anything but a PolicyViolationException.
 func isRefusal(err error) bool {
 	return isAny(err, []error{
 		kerr.InvalidConfig, kerr.PolicyViolation, kerr.InvalidTopicException, kerr.InvalidRequest,
-		kerr.InvalidReplicationFactor, kerr.InvalidReplicaAssignment, kerr.UnsupportedVersion,
+		kerr.InvalidReplicationFactor, kerr.InvalidReplicaAssignment, kerr.UnsupportedVersion, kerr.UnknownServerError,
 	})
 }
