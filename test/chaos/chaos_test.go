@@ -12,10 +12,11 @@ import (
 )
 
 var (
-	duration  = flag.Duration("chaos.time", 0, "start new rounds for this long")
-	firstSeed = flag.Uint64("chaos.seed", 1, "the first seed")
-	program   = flag.String("chaos.ballast", "", "the absolute path of the program to test")
-	outputDir = flag.String("chaos.output", os.TempDir(), "the directory in which failed seeds keep their files")
+	duration    = flag.Duration("chaos.time", 0, "start new rounds for this long")
+	firstSeed   = flag.Uint64("chaos.seed", 1, "the first seed")
+	firstFaults = flag.String("chaos.faults", "", "the kinds of fault to draw before all others, separated by commas")
+	program     = flag.String("chaos.ballast", "", "the absolute path of the program to test")
+	outputDir   = flag.String("chaos.output", os.TempDir(), "the directory in which failed seeds keep their files")
 )
 
 // Each part of a round draws from a stream of its own, so that the state of the cluster cannot shift the draws
@@ -32,6 +33,10 @@ func TestChaos(t *testing.T) {
 	if *duration == 0 {
 		t.Skip("make chaos runs this test")
 	}
+	faults, err := newDeck(*firstFaults)
+	if err != nil {
+		t.Fatal(err)
+	}
 	began := time.Now()
 	deadline := began.Add(*duration)
 	total := &tally{faults: map[faultKind]int{}}
@@ -41,7 +46,7 @@ func TestChaos(t *testing.T) {
 	for seed := *firstSeed; time.Now().Before(deadline); seed++ {
 		total.seeds++
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			tr := &trial{t: t, tally: total, stalls: stalls, faults: &faultClock{}}
+			tr := &trial{t: t, tally: total, stalls: stalls, deck: faults, outages: newOutages()}
 			tr.keepFilesOnFailure(seed)
 			tr.playSeed(seed, deadline)
 		})
@@ -62,11 +67,17 @@ func (tr *trial) playSeed(seed uint64, deadline time.Time) {
 	tr.setup = drawSetup(random(0, setupStream))
 	tr.startCluster()
 	tr.note("Kafka %s, %+v", tr.cluster.Options.Version, tr.setup)
+	if tr.cluster.Options.ZooKeeper() {
+		tr.deck.exclude(loseQuorum)
+	}
+	tr.copies = &copyWatch{observer: tr.observer, outages: tr.outages}
+	stopWatching := tr.watch()
+	defer stopWatching()
 	tr.createTopics()
 
 	tr.traffic = &traffic{
 		observer:     tr.observer,
-		faults:       tr.faults,
+		outages:      tr.outages,
 		hasTraffic:   hasTraffic,
 		acknowledged: map[uint64]position{},
 	}
@@ -80,18 +91,16 @@ func (tr *trial) playSeed(seed uint64, deadline time.Time) {
 			random:   random(i, editStream),
 			setup:    tr.setup,
 			previous: previous,
-			canLose:  tr.observe().canLose,
+			seen:     tr.observe(),
 		}
 		previous = tr.request
 		tr.note("round %d", i+1)
-		tr.play(drawRound(edits, random(i, roundStream), tr.request), random(i, victimStream))
+		tr.play(drawRound(edits, tr.deck, random(i, roundStream), tr.request), random(i, victimStream))
 	}
-	if !tr.isSettled {
-		tr.followAdvice(tr.run(tr.applyArguments()))
-	}
+	tr.settle()
 
 	stopTraffic()
-	tr.requireNoRefusals()
+	tr.requireNoHarm(time.Now())
 	if err := tr.traffic.readBack(tr.t.Context(), tr.cluster.Bootstrap()); err != nil {
 		tr.fail("%v", err)
 	}
@@ -111,13 +120,13 @@ func (tr *trial) keepFilesOnFailure(seed uint64) {
 	if err != nil {
 		tr.t.Fatal(err)
 	}
+	again := fmt.Sprintf("make chaos SEED=%d TIME=20m FAULTS=%s", seed, joinKinds(tr.deck.left))
 	tr.t.Cleanup(func() {
 		tr.transcript.Close()
 		if !tr.t.Failed() {
 			os.RemoveAll(tr.dir)
 			return
 		}
-		again := fmt.Sprintf("make chaos SEED=%d TIME=20m", seed)
 		if tr.cluster != nil {
 			again += " KAFKA=" + tr.cluster.Options.Version
 		}
@@ -134,6 +143,10 @@ type tally struct {
 	faultsOnCopies int
 	// records counts the acknowledged records that were read back.
 	records int
+	// excusedRefusals counts the refused writes that a fault explains.
+	excusedRefusals int
+	// throttleChecks counts how often a running copy was checked for its throttle.
+	throttleChecks int
 	// silencesInStalls counts the commands that were silent for too long only because the machine stalled.
 	silencesInStalls int
 	// brokenBrokers counts the restarts by restartBrokenBrokers.
@@ -160,6 +173,8 @@ func (t *tally) report(elapsed, stalled time.Duration) string {
 	fmt.Fprintf(&b, "Seeds:   %d, from %d\n", t.seeds, *firstSeed)
 	fmt.Fprintf(&b, "Runs:    %d\n", t.runs)
 	fmt.Fprintf(&b, "Records: %d acknowledged and read back\n", t.records)
+	fmt.Fprintf(&b, "Refused: %d writes that a fault explains\n", t.excusedRefusals)
+	fmt.Fprintf(&b, "Copies:  %d checks of a running copy's throttle\n", t.throttleChecks)
 	fmt.Fprintf(&b, "Stalls:  the machine stalled for %s, which explains %d long silences\n",
 		stalled.Round(time.Second), t.silencesInStalls)
 	fmt.Fprintf(&b, "Brokers: %d needed a restart after a freeze\n", t.brokenBrokers)

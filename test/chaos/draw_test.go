@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 )
 
@@ -24,7 +25,7 @@ type setup struct {
 	isLarge      bool
 	// minFactor is the lowest replication factor of a declared topic. With 3, any two brokers can fail.
 	minFactor int
-	// singleBroker starts with the only replica of the topic app-single.
+	// singleBroker starts with the only replica of the partition single.
 	singleBroker int32
 }
 
@@ -43,9 +44,10 @@ func drawSetup(random *rand.Rand) setup {
 func (s setup) firstRequest() request {
 	r := request{
 		topics: map[string]topicRequest{
-			"orders":   {partitions: 6, factor: 3, minISR: 2, racks: allRacks},
-			"payments": {partitions: 4, factor: 3, minISR: 2, racks: allRacks},
-			"logs":     {partitions: 6, factor: s.minFactor, minISR: 1, racks: allRacks},
+			"orders":     {partitions: 6, factor: 3, minISR: 2, racks: allRacks},
+			"payments":   {partitions: 4, factor: 3, minISR: 2, racks: allRacks},
+			"logs":       {partitions: 6, factor: s.minFactor, minISR: 1, racks: allRacks},
+			single.topic: {partitions: 1, factor: 1, minISR: 2, racks: allRacks},
 		},
 		brokers: map[int32]brokerRequest{},
 	}
@@ -64,8 +66,8 @@ type editor struct {
 	setup  setup
 	// previous is the request before the last round's edits.
 	previous request
-	// canLose reports whether each partition would keep an in-sync replica without these brokers.
-	canLose func(brokers []int32) bool
+	// seen is the cluster before this round.
+	seen *observation
 }
 
 // edit changes a request, and describes the change. The result can be impossible, or no change at all.
@@ -103,9 +105,11 @@ func (e *editor) draw(edits []edit, before request) (after request, description 
 	return after, e.addTopic(after)
 }
 
-// pickTopic returns a topic that has records.
+// pickTopic returns a topic that has records and several replicas.
 func (e *editor) pickTopic(r request) (string, topicRequest) {
-	names := slices.DeleteFunc(r.topicNames(), func(name string) bool { return strings.HasPrefix(name, bulkPrefix) })
+	names := slices.DeleteFunc(r.topicNames(), func(name string) bool {
+		return strings.HasPrefix(name, bulkPrefix) || name == single.topic
+	})
 	name := pick(e.random, names)
 	return name, r.topics[name]
 }
@@ -127,7 +131,16 @@ func (e *editor) changeRacks(r request) string {
 	return fmt.Sprintf("racks of %s to %v", name, topic.racks)
 }
 
-// drain prefers the broker of app-single, because a careless move of that topic refuses writes.
+// moveSingle asks for exactly one copy, which needs a lower min ISR.
+func (e *editor) moveSingle(r request) string {
+	topic := r.topics[single.topic]
+	current := rackOf(e.seen.partition(single).target()[0])
+	topic.racks = slices.DeleteFunc(slices.Clone(allRacks), func(rack string) bool { return rack == current })
+	r.topics[single.topic] = topic
+	return fmt.Sprintf("racks of %s to %v", single.topic, topic.racks)
+}
+
+// drain prefers the broker of single, because a careless move of that partition refuses writes.
 func (e *editor) drain(r request) string {
 	id := pick(e.random, allBrokers)
 	if chance(e.random, 0.5) {
@@ -143,7 +156,7 @@ func (e *editor) drain(r request) string {
 // declareDead loses one or two brokers for good. A cluster suffers that only once.
 func (e *editor) declareDead(r request) string {
 	count := 1 + e.random.IntN(2)
-	lost := chooseVictims(shuffled(e.random, allBrokers), count, e.canLose)
+	lost := chooseVictims(shuffled(e.random, allBrokers), count, e.seen.canLose)
 	if len(r.deadBrokers()) > 0 {
 		return ""
 	}
@@ -221,19 +234,29 @@ type round struct {
 	leavesWork bool
 }
 
-func drawRound(edits *editor, random *rand.Rand, before request) round {
+// has reports whether the round has one of these faults.
+func (r round) has(kinds ...faultKind) bool {
+	return slices.ContainsFunc(r.faults, func(kind faultKind) bool { return slices.Contains(kinds, kind) })
+}
+
+func drawRound(edits *editor, faults *deck, random *rand.Rand, before request) round {
 	r := round{
-		request:      before,
-		awaitsCopies: chance(random, 0.8),
-		delay:        between(random, 0, 3*time.Second),
-		duration:     between(random, 5*time.Second, 50*time.Second),
-		probe:        pick(random, []string{"status", "check", "drift", "plan"}),
-		leavesWork:   chance(random, 0.3),
+		request:    before,
+		faults:     faults.draw(random, pick(random, []int{0, 1, 1, 1, 2, 2, 2})),
+		delay:      between(random, 0, 3*time.Second),
+		duration:   between(random, 5*time.Second, 50*time.Second),
+		probe:      pick(random, []string{"status", "check", "drift", "plan"}),
+		leavesWork: chance(random, 0.3),
 	}
+	r.awaitsCopies = chance(random, 0.7) || len(r.faults) > 1 || r.has(faultsOfCopies...)
 	addEdit := func(choices []edit) {
 		var description string
 		r.request, description = edits.draw(choices, r.request)
 		r.edits = append(r.edits, description)
+	}
+	if r.has(loneFaults...) {
+		addEdit([]edit{(*editor).moveSingle})
+		return r
 	}
 	if r.awaitsCopies {
 		addEdit(copyingEdits)
@@ -241,12 +264,60 @@ func drawRound(edits *editor, random *rand.Rand, before request) round {
 	if chance(random, 0.5) || !r.awaitsCopies {
 		addEdit(otherEdits)
 	}
-	faults := pick(random, []int{0, 1, 1, 1, 2, 2})
-	if !r.awaitsCopies {
-		faults = min(faults, 1)
-	}
-	r.faults = shuffled(random, allFaults)[:faults]
 	return r
+}
+
+// deck deals every kind of fault once before it repeats one. A kind stays in the deck until it has really happened.
+type deck struct {
+	kinds []faultKind
+	left  []faultKind
+}
+
+// newDeck returns a deck that first deals the kinds in a list such as "pause,cancel", and then all kinds.
+func newDeck(first string) (*deck, error) {
+	d := &deck{kinds: allFaults}
+	for name := range strings.FieldsFuncSeq(first, func(r rune) bool { return r == ',' }) {
+		if !slices.Contains(allFaults, faultKind(name)) {
+			return nil, fmt.Errorf("unknown fault %q: use some of %s", name, joinKinds(allFaults))
+		}
+		d.left = append(without(d.left, []faultKind{faultKind(name)}), faultKind(name))
+	}
+	return d, nil
+}
+
+// draw returns up to count kinds that can happen together.
+func (d *deck) draw(random *rand.Rand, count int) []faultKind {
+	if len(d.left) == 0 {
+		d.left = d.kinds
+	}
+	hand := shuffled(random, d.left)
+	if slices.Contains(loneFaults, hand[0]) {
+		hand = hand[:1]
+	} else {
+		hand = without(hand, loneFaults)
+	}
+	hand = hand[:min(count, len(hand))]
+	if count > 0 && hand[0] == restartBroker {
+		slices.Reverse(hand) // A shutdown takes long, so a fault after it would act on an outdated observation.
+	}
+	return hand
+}
+
+// discard notes that a kind has happened.
+func (d *deck) discard(kind faultKind) { d.left = without(d.left, []faultKind{kind}) }
+
+// exclude removes a kind for good.
+func (d *deck) exclude(kind faultKind) {
+	d.kinds = without(d.kinds, []faultKind{kind})
+	d.discard(kind)
+}
+
+func joinKinds(kinds []faultKind) string {
+	var names []string
+	for _, kind := range kinds {
+		names = append(names, string(kind))
+	}
+	return strings.Join(names, ",")
 }
 
 // chooseVictims returns the first candidates that the cluster can lose together, at most count of them.
@@ -272,4 +343,61 @@ func shuffled[T any](random *rand.Rand, list []T) []T {
 
 func between(random *rand.Rand, shortest, longest time.Duration) time.Duration {
 	return (shortest + time.Duration(random.Int64N(int64(longest-shortest)))).Round(time.Millisecond)
+}
+
+func TestEveryKindOfFaultHappensBeforeOneIsRepeated(t *testing.T) {
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		faults, _ := newDeck("")
+		before := setup{minFactor: 2}.firstRequest()
+		seen := &observation{partitions: []partition{{partitionID: single, replicas: []int32{1}, isr: []int32{1}}}}
+		edits := &editor{random: random, setup: setup{minFactor: 2}, previous: before, seen: seen}
+		var happened []faultKind
+		for len(happened) < 3*len(allFaults) {
+			r := drawRound(edits, faults, random, before)
+			if r.has(loneFaults...) && len(r.faults) > 1 {
+				t.Fatalf("seed %d draws %v together", seed, r.faults)
+			}
+			if r.has(loneFaults...) && slices.Contains(r.request.topics[single.topic].racks, rackOf(1)) {
+				t.Fatalf("seed %d draws %v, but %q does not move %s", seed, r.faults, r.edits, single)
+			}
+			for _, kind := range r.faults {
+				if chance(random, 0.7) { // The cluster does not always allow a fault.
+					faults.discard(kind)
+					happened = append(happened, kind)
+				}
+			}
+		}
+		for pass := range slices.Chunk(happened, len(allFaults)) {
+			if missing := without(allFaults, pass); len(missing) > 0 {
+				t.Errorf("seed %d repeats a fault before %v", seed, missing)
+			}
+		}
+	}
+}
+
+func TestTheKindsThatAreLeftRepeatTheDraws(t *testing.T) {
+	deal := func(d *deck, seed uint64) (dealt []faultKind) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		for range roundsPerSeed {
+			for _, kind := range d.draw(random, 2) {
+				d.discard(kind)
+				dealt = append(dealt, kind)
+			}
+		}
+		return dealt
+	}
+	original, _ := newDeck("")
+	for seed := range uint64(10) {
+		again, err := newDeck(joinKinds(original.left))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := deal(again, seed), deal(original, seed); !slices.Equal(got, want) {
+			t.Errorf("seed %d draws %v when it is repeated, want %v", seed, got, want)
+		}
+	}
+	if _, err := newDeck("pause,typo"); err == nil {
+		t.Error("an unknown kind is accepted")
+	}
 }

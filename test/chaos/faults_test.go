@@ -11,28 +11,46 @@ import (
 	"syscall"
 
 	"ballast/state"
-	"ballast/test/realkafka"
 )
 
 type faultKind string
 
 const (
-	killBroker       faultKind = "kill a broker"
-	killTwoBrokers   faultKind = "kill two brokers"
-	freezeBroker     faultKind = "freeze a broker"
-	freezeTwoBrokers faultKind = "freeze two brokers"
-	killController   faultKind = "kill the controller"
-	killBallast      faultKind = "kill ballast"
-	interruptBallast faultKind = "interrupt ballast"
-	foreignMove      faultKind = "another tool moves a partition"
-	foreignCancel    faultKind = "another tool cancels a move"
-	busyProcessors   faultKind = "keep the processors busy"
+	killBroker       faultKind = "kill-broker"
+	killTwoBrokers   faultKind = "kill-two-brokers"
+	restartBroker    faultKind = "restart-broker"
+	freezeBroker     faultKind = "freeze-broker"
+	freezeTwoBrokers faultKind = "freeze-two-brokers"
+	failOver         faultKind = "controller-failover"
+	loseQuorum       faultKind = "lose-quorum"
+	busyProcessors   faultKind = "busy-processors"
+	killBallast      faultKind = "kill-ballast"
+	interruptBallast faultKind = "interrupt-ballast"
+	foreignMove      faultKind = "foreign-move"
+	foreignCancel    faultKind = "foreign-cancel"
+	lowerRate        faultKind = "lower-rate"
+	raiseRate        faultKind = "raise-rate"
+	removeThrottle   faultKind = "remove-throttle"
+	extendList       faultKind = "extend-list"
+	restoreMinISR    faultKind = "restore-min-isr"
+	pauseRun         faultKind = "pause"
+	cancelRun        faultKind = "cancel"
+	secondRun        faultKind = "second-run"
+	savedPlan        faultKind = "saved-plan"
 )
 
-var allFaults = []faultKind{
-	killBroker, killTwoBrokers, freezeBroker, freezeTwoBrokers, killController,
-	killBallast, interruptBallast, foreignMove, foreignCancel, busyProcessors,
-}
+var (
+	// loneFaults need a reaction of the run. They happen alone and on a settled cluster, because another fault would
+	// excuse a wrong reaction. Their rounds have one copy, which outlasts reactionTime.
+	loneFaults = []faultKind{lowerRate, raiseRate, removeThrottle, restoreMinISR}
+	// faultsOfCopies mean nothing without a running copy.
+	faultsOfCopies = slices.Concat(loneFaults, []faultKind{extendList, foreignCancel, pauseRun, cancelRun, secondRun})
+
+	allFaults = slices.Concat(faultsOfCopies, []faultKind{
+		savedPlan, foreignMove, killBallast, interruptBallast, busyProcessors,
+		killBroker, killTwoBrokers, restartBroker, freezeBroker, freezeTwoBrokers, failOver, loseQuorum,
+	})
+)
 
 // incident is the faults of one round.
 type incident struct {
@@ -41,12 +59,17 @@ type incident struct {
 	run    *command
 	// seen is the cluster just before the faults.
 	seen *observation
+	// isAlone is true if the round began on a settled cluster, and has no second fault.
+	isAlone bool
+	// beside has the commands that were started beside the run.
+	beside []*command
 
-	killed           []int32
-	frozen           []int32
-	controllerIsDown bool
-	busyLoops        []*exec.Cmd
-	signalledBallast bool
+	killed            []int32
+	frozen            []int32
+	killedControllers []int32
+	busyLoops         []*exec.Cmd
+	stoppedBallast    bool
+	paused            bool
 }
 
 // victims returns the brokers that are down because of the incident.
@@ -54,8 +77,10 @@ func (in *incident) victims() []int32 { return slices.Concat(in.killed, in.froze
 
 // isClusterHurt reports whether the incident has a fault that lasts until it is healed.
 func (in *incident) isClusterHurt() bool {
-	return len(in.victims()) > 0 || in.controllerIsDown || len(in.busyLoops) > 0
+	return len(in.victims()) > 0 || len(in.killedControllers) > 0 || len(in.busyLoops) > 0
 }
+
+func (in *incident) hasQuorum() bool { return len(in.killedControllers) < 2 }
 
 // inject starts a fault, and describes it. It returns "" if the state of the cluster does not allow the fault.
 func (in *incident) inject(kind faultKind) string {
@@ -68,8 +93,12 @@ func (in *incident) inject(kind faultKind) string {
 		return in.freeze(in.drawVictims(1))
 	case freezeTwoBrokers:
 		return in.freeze(in.drawVictims(2))
-	case killController:
-		return in.killController()
+	case restartBroker:
+		return in.shutDown(in.drawVictims(1))
+	case failOver:
+		return in.killControllers(1)
+	case loseQuorum:
+		return in.killControllers(2)
 	case killBallast:
 		return in.signalBallast(syscall.SIGKILL)
 	case interruptBallast:
@@ -80,6 +109,22 @@ func (in *incident) inject(kind faultKind) string {
 		return in.cancelAsAnotherTool()
 	case busyProcessors:
 		return in.occupyProcessors()
+	case lowerRate:
+		return in.lowerRate()
+	case raiseRate, removeThrottle:
+		return in.loosenThrottle(kind)
+	case extendList:
+		return in.extendList()
+	case restoreMinISR:
+		return in.restoreMinISR()
+	case pauseRun:
+		return in.pause()
+	case cancelRun:
+		return in.cancel()
+	case secondRun:
+		return in.runTwice()
+	case savedPlan:
+		return "" // See startRun.
 	}
 	panic("unknown fault: " + kind)
 }
@@ -99,39 +144,63 @@ func (in *incident) kill(brokers []int32) string {
 	if len(brokers) == 0 {
 		return ""
 	}
-	in.faults.begin()
+	in.outages.noteDown(brokers)
 	in.onBrokers(brokers, in.cluster.Kill)
 	in.killed = append(in.killed, brokers...)
 	return fmt.Sprintf("killed brokers %v", brokers)
+}
+
+// shutDown stops brokers gracefully, which needs a controller that answers.
+func (in *incident) shutDown(brokers []int32) string {
+	if len(brokers) == 0 || !in.hasQuorum() || len(in.frozen) > 0 {
+		return ""
+	}
+	in.outages.noteDown(brokers)
+	in.onBrokers(brokers, in.cluster.Stop)
+	in.killed = append(in.killed, brokers...)
+	return fmt.Sprintf("shut down brokers %v", brokers)
 }
 
 func (in *incident) freeze(brokers []int32) string {
 	if len(brokers) == 0 {
 		return ""
 	}
-	in.faults.begin()
+	in.outages.noteDown(brokers)
 	in.onBrokers(brokers, in.cluster.Pause)
 	in.frozen = append(in.frozen, brokers...)
 	return fmt.Sprintf("froze brokers %v", brokers)
 }
 
-// killController kills the only KRaft controller. With ZooKeeper, it kills the broker that is the controller.
-func (in *incident) killController() string {
+// killControllers kills count of the three KRaft controllers, including the active one. With ZooKeeper, it kills the
+// broker that is the controller.
+func (in *incident) killControllers(count int) string {
 	if in.cluster.Options.ZooKeeper() {
 		controller := without([]int32{in.seen.controller}, slices.Concat(in.victims(), in.request.deadBrokers()))
 		return in.kill(chooseVictims(controller, 1, in.canAlsoLose))
 	}
-	in.faults.begin()
-	in.must(in.cluster.Kill(realkafka.ControllerID))
-	in.controllerIsDown = true
-	return "killed the controller"
+	if len(in.killedControllers) > 0 {
+		return ""
+	}
+	active, err := in.observer.activeController(in.t.Context())
+	if err != nil {
+		return ""
+	}
+	in.killedControllers = []int32{active}
+	for _, id := range in.cluster.Controllers() {
+		if int32(id) != active && len(in.killedControllers) < count {
+			in.killedControllers = append(in.killedControllers, int32(id))
+		}
+	}
+	slices.Sort(in.killedControllers) // Restart needs the first controller.
+	in.onBrokers(in.killedControllers, in.cluster.Kill)
+	return fmt.Sprintf("killed controllers %v, of which %d was active", in.killedControllers, active)
 }
 
 func (in *incident) signalBallast(signal syscall.Signal) string {
 	if in.run.process.Signal(signal) != nil {
 		return ""
 	}
-	in.signalledBallast = true
+	in.stoppedBallast = true
 	return fmt.Sprintf("sent ballast the signal %q", signal)
 }
 
@@ -160,20 +229,23 @@ func (in *incident) cancelAsAnotherTool() string {
 	return ""
 }
 
+// declaredPartitions has single only while it moves, because a move by another tool would make it refuse writes.
 func (in *incident) declaredPartitions() []partition {
 	return slices.DeleteFunc(slices.Clone(in.seen.partitions), func(p partition) bool {
 		_, isDeclared := in.request.topics[p.topic]
-		return !isDeclared
+		return !isDeclared || (p.partitionID == single && !p.isMoving())
 	})
 }
 
 // reassign submits a move, or cancels one if replicas is nil.
 func (in *incident) reassign(p partition, replicas []int32) string {
-	if in.controllerIsDown {
+	if !in.hasQuorum() {
 		return ""
 	}
-	in.faults.begin()
-	in.playedAnotherTool = true // A request that times out can still take effect.
+	for _, id := range replicas { // Any of them can be new, if ballast has moved the partition just now.
+		in.copies.exempt(replica{p.partitionID, id})
+	}
+	in.steppedIn = true // A request that times out can still take effect.
 	if in.observer.reassign(in.t.Context(), p.partitionID, replicas) != nil {
 		return ""
 	}
@@ -185,7 +257,6 @@ func (in *incident) reassign(p partition, replicas []int32) string {
 
 func (in *incident) occupyProcessors() string {
 	const loopsPerProcessor = 3
-	in.faults.begin()
 	for range loopsPerProcessor * runtime.NumCPU() {
 		// The loop ends with its parent, even if that is killed.
 		loop := exec.CommandContext(in.t.Context(), "sh", "-c", "while kill -0 $PPID; do :; done")
@@ -195,17 +266,16 @@ func (in *incident) occupyProcessors() string {
 	return fmt.Sprintf("started %d busy loops", len(in.busyLoops))
 }
 
-// heal ends all faults, and waits until the brokers are alive.
+// heal ends all faults of the cluster, and waits until the brokers are alive.
 func (in *incident) heal() {
 	for _, loop := range in.busyLoops {
 		in.must(loop.Process.Kill())
 		_ = loop.Wait()
 	}
 	in.onBrokers(in.frozen, in.cluster.Resume)
-	if in.controllerIsDown {
-		in.must(in.cluster.Restart(realkafka.ControllerID))
-	}
+	in.onBrokers(in.killedControllers, in.cluster.Restart)
 	in.onBrokers(in.killed, in.cluster.Restart)
+	in.outages.noteUp(in.victims())
 	if in.cluster.Options.ZooKeeper() {
 		in.thawed = in.frozen
 	}
@@ -223,9 +293,10 @@ func (tr *trial) restartBrokenBrokers() {
 		lastStart := bytes.LastIndex(log, []byte("Kafka startTimeMs"))
 		if bytes.LastIndex(log, []byte(brokenBroker)) > lastStart {
 			tr.note("broker %d has not survived its freeze, so it is restarted", id)
-			tr.faults.begin()
+			tr.outages.noteDown([]int32{id})
 			tr.onBrokers([]int32{id}, tr.cluster.Kill)
 			tr.onBrokers([]int32{id}, tr.cluster.Restart)
+			tr.outages.noteUp([]int32{id})
 			tr.tally.brokenBrokers++
 		}
 	}

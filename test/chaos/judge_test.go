@@ -11,8 +11,6 @@ import (
 // undeclaredTopics are the topics that no block declares. They must keep their replication factor and min ISR.
 var undeclaredTopics = map[string]topicRequest{
 	"app-events": {partitions: 3, factor: 3, minISR: 2},
-	// A move of this partition refuses writes, unless ballast lowers the min ISR meanwhile.
-	"app-single": {partitions: 1, factor: 1, minISR: 2},
 }
 
 // internalFactor is the replication factor of the offsets topic and of ballast's journal.
@@ -42,11 +40,11 @@ func mismatches(seen *observation, want request, excused []int32) []string {
 	return found
 }
 
-// leftoverThrottles describes all throttles, except those of the excused brokers.
+// leftoverThrottles describes ballast's throttles, except those of the excused brokers.
 func leftoverThrottles(seen *observation, excused []int32) (found []string) {
 	for _, throttle := range seen.throttles {
-		if !slices.Contains(excused, throttle.broker) {
-			found = append(found, throttle.description)
+		if !slices.Contains(excused, throttle.broker) && !throttle.isByHand() {
+			found = append(found, fmt.Sprintf("%s is %q", throttle.setting, throttle.value))
 		}
 	}
 	return found
@@ -74,6 +72,23 @@ func partitionMismatch(p partition, want request, excused []int32) string {
 		return rackMismatch(p, topic, want, excused)
 	}
 	return ""
+}
+
+// leaderMismatches returns the partitions that the wrong broker leads. It skips those with a replica on a hurt broker,
+// because Kafka then chooses leaders by itself. If allElected is true, only the preferred leader is right.
+func leaderMismatches(seen *observation, want request, hurt []int32, allElected bool) (found []string) {
+	for _, p := range seen.partitions {
+		switch {
+		case len(among(p.replicas, hurt)) > 0:
+		case !slices.Contains(p.isr, p.leader):
+			found = append(found, fmt.Sprintf("%s on %v has no leader", p.partitionID, p.replicas))
+		case len(p.replicas) > 1 && want.brokers[p.leader].demoted:
+			found = append(found, fmt.Sprintf("%s on %v is led by the demoted broker %d", p.partitionID, p.replicas, p.leader))
+		case allElected && p.leader != p.replicas[0]:
+			found = append(found, fmt.Sprintf("%s on %v is led by broker %d", p.partitionID, p.replicas, p.leader))
+		}
+	}
+	return found
 }
 
 // rackMismatch says how a partition breaks its topic's rules for racks, or returns "".
@@ -141,6 +156,7 @@ func TestTheJudgeFindsEachMismatch(t *testing.T) {
 	want := request{
 		topics: map[string]topicRequest{
 			"orders": {partitions: 1, factor: 2, minISR: 2, racks: []string{"r1", "r2"}, leaderRack: "r2"},
+			"single": {partitions: 1, factor: 1, minISR: 2, racks: allRacks},
 		},
 		brokers: map[int32]brokerRequest{4: {drained: true}, 6: {demoted: true}},
 	}
@@ -148,12 +164,12 @@ func TestTheJudgeFindsEachMismatch(t *testing.T) {
 		return &observation{
 			partitions: []partition{
 				{partitionID: partitionID{"orders", 0}, replicas: []int32{3, 1}},
-				{partitionID: partitionID{"app-single", 0}, replicas: []int32{6}},
+				{partitionID: single, replicas: []int32{6}},
 				{partitionID: partitionID{"app-events", 0}, replicas: []int32{1, 3, 5}},
 				{partitionID: partitionID{"app-events", 1}, replicas: []int32{1, 2, 6}},
 				{partitionID: partitionID{"app-events", 2}, replicas: []int32{5, 3, 1}},
 			},
-			minISR: map[string]int{"orders": 2, "app-single": 2, "app-events": 2},
+			minISR: map[string]int{"orders": 2, "single": 2, "app-events": 2},
 		}
 	}
 	if found := mismatches(matching(), want, nil); len(found) > 0 {
@@ -168,13 +184,41 @@ func TestTheJudgeFindsEachMismatch(t *testing.T) {
 		"is in too few racks":      func(o *observation) { o.partitions[0].replicas = []int32{1, 2} },
 		"a leader in rack r2":      func(o *observation) { o.partitions[0].replicas = []int32{1, 3} },
 		"has 0 partitions":         func(o *observation) { o.partitions = o.partitions[1:] },
-		"has min ISR 1":            func(o *observation) { o.minISR["app-single"] = 1 },
-		"a rate":                   func(o *observation) { o.throttles = []throttle{{1, "a rate"}, {2, "excused"}} },
+		"has min ISR 1":            func(o *observation) { o.minISR["single"] = 1 },
+		`of broker 1 is "7"`: func(o *observation) {
+			o.throttles = []throttle{{setting{broker: 1}, "7"}, {setting{broker: 2}, "7"}, {setting{broker: 3}, raisedRate}}
+		},
+		"of orders is": func(o *observation) {
+			o.throttles = []throttle{{setting{topic: "orders"}, "0:1," + addedEntry}, {setting{topic: "single"}, addedEntry}}
+		},
 	} {
 		seen := matching()
 		spoil(seen)
 		if found := mismatches(seen, want, []int32{2}); len(found) != 1 || !strings.Contains(found[0], expected) {
 			t.Errorf("the judge should find only %q, but found %q", expected, found)
+		}
+	}
+}
+
+func TestTheJudgeChecksTheActualLeaders(t *testing.T) {
+	want := request{brokers: map[int32]brokerRequest{3: {demoted: true}}}
+	for name, c := range map[string]struct {
+		leader     int32
+		hurt       []int32
+		allElected bool
+		isWrong    bool
+	}{
+		"preferred":                {leader: 1, allElected: true},
+		"not elected":              {leader: 2, allElected: true, isWrong: true},
+		"no election was promised": {leader: 2},
+		"demoted":                  {leader: 3, isWrong: true},
+		"none":                     {leader: -1, isWrong: true},
+		"after a failover":         {leader: 3, hurt: []int32{1}, allElected: true},
+		"after a fault elsewhere":  {leader: 2, hurt: []int32{4}, allElected: true, isWrong: true},
+	} {
+		seen := &observation{partitions: []partition{{leader: c.leader, replicas: []int32{1, 2, 3}, isr: []int32{1, 2, 3}}}}
+		if found := leaderMismatches(seen, want, c.hurt, c.allElected); (len(found) > 0) != c.isWrong {
+			t.Errorf("%s: the judge found %q", name, found)
 		}
 	}
 }

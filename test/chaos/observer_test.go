@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,11 +10,18 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-const requestTimeout = 20 * time.Second
+const (
+	requestTimeout = 20 * time.Second
+
+	minISRConfig = "min.insync.replicas"
+	followerRate = "follower.replication.throttled.rate"
+	followerList = "follower.replication.throttled.replicas"
+)
 
 type partitionID struct {
 	topic     string
@@ -25,11 +33,12 @@ func (p partitionID) String() string { return fmt.Sprintf("%s-%d", p.topic, p.pa
 // partition is the state of a partition, as one broker and the controller show it.
 type partition struct {
 	partitionID
-	leader   int32
-	replicas []int32
-	isr      []int32
-	adding   []int32
-	removing []int32
+	leader      int32
+	leaderEpoch int32
+	replicas    []int32
+	isr         []int32
+	adding      []int32
+	removing    []int32
 }
 
 func (p partition) isMoving() bool { return len(p.adding)+len(p.removing) > 0 }
@@ -48,25 +57,53 @@ type observation struct {
 	throttles []throttle
 }
 
-// throttle is a replication throttle that is set on a broker or on a topic.
-type throttle struct {
-	// broker is 0 for a topic's list of throttled replicas.
-	broker      int32
-	description string
+// partition returns the zero value if the partition was not seen.
+func (o *observation) partition(id partitionID) partition {
+	for _, p := range o.partitions {
+		if p.partitionID == id {
+			return p
+		}
+	}
+	return partition{}
 }
 
-// observer reads the cluster with a client of its own.
+// setting names a config of either a broker or a topic.
+type setting struct {
+	broker int32
+	topic  string
+	key    string
+}
+
+func (s setting) String() string {
+	return s.key + " of " + cmp.Or(s.topic, fmt.Sprint("broker ", s.broker))
+}
+
+// throttle is a replication throttle that is set on a broker or on a topic.
+type throttle struct {
+	setting
+	value string
+}
+
+// observer reads the cluster with clients of its own.
 type observer struct {
 	client *kgo.Client
 	admin  *kadm.Client
+	// watcher sends only requests that a broker answers by itself, so none of them waits behind one for the controller.
+	watcher *kgo.Client
 }
 
+// newObserver needs the addresses of all brokers, in the order of their ids.
 func newObserver(bootstrap []string) (*observer, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.MetadataMinAge(100*time.Millisecond))
 	if err != nil {
 		return nil, err
 	}
-	return &observer{client: client, admin: kadm.NewClient(client)}, nil
+	watcher, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...))
+	if err != nil {
+		client.Close()
+		return nil, err
+	}
+	return &observer{client: client, admin: kadm.NewClient(client), watcher: watcher}, nil
 }
 
 // metadata returns the metadata of all topics. Unlike kadm, it never answers from a cache.
@@ -91,7 +128,7 @@ func (o *observer) moves(ctx context.Context) (map[partitionID]partition, error)
 	for _, topic := range response.Topics {
 		for _, p := range topic.Partitions {
 			id := partitionID{topic.Topic, p.Partition}
-			moves[id] = partition{partitionID: id, adding: p.AddingReplicas, removing: p.RemovingReplicas}
+			moves[id] = partition{partitionID: id, replicas: p.Replicas, adding: p.AddingReplicas, removing: p.RemovingReplicas}
 		}
 	}
 	return moves, nil
@@ -110,6 +147,57 @@ func (o *observer) reassign(ctx context.Context, id partitionID, replicas []int3
 	return response.Error()
 }
 
+// alter changes a config, as kafka-configs does.
+func (o *observer) alter(ctx context.Context, s setting, operation kadm.IncrementalOp, value string) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	changes := []kadm.AlterConfig{{Op: operation, Name: s.key, Value: &value}}
+	var responses kadm.AlterConfigsResponses
+	if s.topic != "" {
+		responses, err = o.admin.AlterTopicConfigs(ctx, changes, s.topic)
+	} else {
+		responses, err = o.admin.AlterBrokerConfigs(ctx, changes, s.broker)
+	}
+	for _, response := range responses {
+		err = cmp.Or(err, response.Err)
+	}
+	return err
+}
+
+// activeController returns the leader of the KRaft quorum.
+func (o *observer) activeController(ctx context.Context) (int32, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	request := kmsg.NewPtrDescribeQuorumRequest()
+	request.Topics = []kmsg.DescribeQuorumRequestTopic{
+		{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)},
+	}
+	response, err := request.RequestWith(ctx, o.client)
+	if err != nil {
+		return 0, err
+	}
+	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
+		return 0, err
+	}
+	quorum := response.Topics[0].Partitions[0]
+	return quorum.LeaderID, kerr.ErrorForCode(quorum.ErrorCode)
+}
+
+// askBroker returns one broker's view of some topics, or of all. It has no moves.
+func (o *observer) askBroker(ctx context.Context, broker int32, topics ...string) (*observation, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	request := kmsg.NewPtrMetadataRequest()
+	for _, name := range topics {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	metadata, err := request.RequestWith(ctx, o.watcher.SeedBrokers()[broker-1])
+	if err != nil {
+		return nil, err
+	}
+	return newObservation(metadata, nil), nil
+}
+
 // observe reads the brokers, the partitions and their moves.
 func (o *observer) observe(ctx context.Context) (*observation, error) {
 	moves, err := o.moves(ctx)
@@ -120,6 +208,12 @@ func (o *observer) observe(ctx context.Context) (*observation, error) {
 	if err != nil {
 		return nil, err
 	}
+	seen := newObservation(metadata, moves)
+	slices.SortFunc(seen.partitions, func(a, b partition) int { return strings.Compare(a.String(), b.String()) })
+	return seen, nil
+}
+
+func newObservation(metadata *kmsg.MetadataResponse, moves map[partitionID]partition) *observation {
 	seen := &observation{controller: metadata.ControllerID}
 	for _, broker := range metadata.Brokers {
 		seen.liveBrokers = append(seen.liveBrokers, broker.NodeID)
@@ -130,6 +224,7 @@ func (o *observer) observe(ctx context.Context) (*observation, error) {
 			seen.partitions = append(seen.partitions, partition{
 				partitionID: id,
 				leader:      p.Leader,
+				leaderEpoch: p.LeaderEpoch,
 				replicas:    p.Replicas,
 				isr:         p.ISR,
 				adding:      moves[id].adding,
@@ -137,8 +232,7 @@ func (o *observer) observe(ctx context.Context) (*observation, error) {
 			})
 		}
 	}
-	slices.SortFunc(seen.partitions, func(a, b partition) int { return strings.Compare(a.String(), b.String()) })
-	return seen, nil
+	return seen
 }
 
 // observeConfigs is like observe, but also reads each topic's min ISR, and all throttles.
@@ -177,13 +271,16 @@ func (o *observer) observeConfigs(ctx context.Context) (*observation, error) {
 func (o *observation) addConfigs(resource kadm.ResourceConfig) {
 	broker, _ := strconv.Atoi(resource.Name)
 	for _, config := range resource.Configs {
-		if config.Key == "min.insync.replicas" {
+		if config.Key == minISRConfig {
 			o.minISR[resource.Name], _ = strconv.Atoi(config.MaybeValue())
 		}
 		isSet := config.Source != kmsg.ConfigSourceDefaultConfig
 		if isSet && strings.Contains(config.Key, ".replication.throttled.") {
-			description := fmt.Sprintf("%s has %s=%s", resource.Name, config.Key, config.MaybeValue())
-			o.throttles = append(o.throttles, throttle{int32(broker), description})
+			s := setting{broker: int32(broker), key: config.Key}
+			if broker == 0 {
+				s.topic = resource.Name
+			}
+			o.throttles = append(o.throttles, throttle{s, config.MaybeValue()})
 		}
 	}
 }
@@ -210,6 +307,9 @@ func (o *observation) outOfSync(ignored []int32) error {
 	return nil
 }
 
-func without(brokers, excluded []int32) []int32 {
-	return slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { return slices.Contains(excluded, id) })
+func without[T comparable](list, excluded []T) []T {
+	return slices.DeleteFunc(slices.Clone(list), func(item T) bool { return slices.Contains(excluded, item) })
 }
+
+// among returns the brokers that are also in others.
+func among(brokers, others []int32) []int32 { return without(brokers, without(brokers, others)) }

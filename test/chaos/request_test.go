@@ -13,6 +13,10 @@ var (
 	allRacks   = []string{"r1", "r2", "r3"}
 )
 
+// single has one replica. The application that created its topic has set the min ISR to 2. So a move refuses
+// writes, unless ballast lowers the min ISR meanwhile.
+var single = partitionID{"single", 0}
+
 func rackOf(broker int32) string { return allRacks[(broker-1)/2] }
 
 // request is what the files ask for.
@@ -65,12 +69,12 @@ func (r request) isPossible() bool {
 	if len(usableByRack) < len(allRacks) {
 		return false
 	}
-	for _, topic := range r.topics {
+	for name, topic := range r.topics {
 		usable := 0
 		for _, rack := range topic.racks {
 			usable += usableByRack[rack]
 		}
-		if topic.factor > usable || topic.minISR > topic.factor {
+		if topic.factor > usable || (topic.minISR > topic.factor && name != single.topic) {
 			return false
 		}
 	}
@@ -85,7 +89,11 @@ func (r request) hcl() string {
 		fmt.Fprintf(&b, "topic %q {\n", name)
 		fmt.Fprintf(&b, "  partitions          = %d\n", topic.partitions)
 		fmt.Fprintf(&b, "  replication_factor  = %d\n", topic.factor)
-		fmt.Fprintf(&b, "  min_insync_replicas = %d\n", topic.minISR)
+		if name == single.topic {
+			fmt.Fprintf(&b, "  ignore_config       = [%q]\n", minISRConfig)
+		} else {
+			fmt.Fprintf(&b, "  min_insync_replicas = %d\n", topic.minISR)
+		}
 		if len(topic.racks) < len(allRacks) {
 			fmt.Fprintf(&b, "  replicas { racks = [\"%s\"] }\n", strings.Join(topic.racks, `", "`))
 		}

@@ -12,23 +12,34 @@ import (
 
 const (
 	// maxAdvice is how many advised commands can be needed until nothing is left to do.
-	maxAdvice = 5
+	maxAdvice = 6
 	// metadataLag is how long the judge waits for the brokers to show what the controller has done.
 	metadataLag = time.Minute
 	// recoveryTime is how long Kafka gets to bring replicas back in sync.
 	recoveryTime = 10 * time.Minute
+	// planFile is beside the repository.
+	planFile = "../saved.plan"
+
+	waitForLock = " -lock-timeout 2m"
 )
 
 // play edits the files, runs ballast under the round's faults, and judges the outcome.
 func (tr *trial) play(r round, random *rand.Rand) {
-	tr.note("edits: %s", strings.Join(r.edits, "; "))
-	stayedCalm := tr.faults.watch()
+	if r.has(loneFaults...) {
+		tr.settle()
+	}
+	tr.note("edits: %s; faults: %v", strings.Join(r.edits, "; "), r.faults)
 	wasSettled := tr.isSettled
+	since := time.Now()
+	if wasSettled {
+		since = tr.settledAt
+	}
 	tr.isSettled = false
 	tr.loseBrokers(without(r.request.deadBrokers(), tr.request.deadBrokers()))
 	tr.declare(r.request)
 
-	in := &incident{trial: tr, random: random, run: tr.start(tr.applyArguments())}
+	first := tr.startRun(r)
+	in := &incident{trial: tr, random: random, run: first, isAlone: wasSettled && len(r.faults) == 1}
 	injected := in.unfold(r)
 	run := in.run
 	for run.runsFor(5 * time.Second) {
@@ -38,15 +49,58 @@ func (tr *trial) play(r round, random *rand.Rand) {
 
 	// A merge's exit code covers only that merge, and not the work that an earlier job has left.
 	coversRequest := wasSettled || !tr.setup.byMerge
-	tr.judgeSuccess(run, coversRequest, in.victims())
-	if run.exitCode != 0 && wasSettled && injected == 0 && stayedCalm() {
+	tr.judgeSuccess(run, coversRequest, expectation{
+		since:      since,
+		victims:    in.victims(),
+		allElected: wasSettled && run == first && !tr.steppedIn,
+	})
+	if run.exitCode != 0 && wasSettled && injected == 0 && !tr.steppedIn && tr.stayedCalm() {
 		tr.fail("ballast exited with %d, although there was no fault", run.exitCode)
 	}
+	if in.paused {
+		tr.unpause()
+	}
 	tr.awaitRecovery()
+	if r.has(savedPlan) && tr.setup.byMerge {
+		run = tr.run(tr.applyArguments()) // The commit still gets its job.
+	}
 	if !r.leavesWork {
 		tr.followAdvice(run)
 	}
-	tr.requireNoRefusals()
+	if tr.isSettled && strings.HasSuffix(first.arguments, planFile) {
+		tr.run(first.arguments)
+		tr.requireMatch("the saved plan was applied again", expectation{since: tr.settledAt})
+		tr.followAdvice(nil)
+	}
+	tr.requireNoHarm(time.Now().Add(-observationLag))
+}
+
+// startRun starts the first apply of a round.
+func (tr *trial) startRun(r round) *command {
+	switch {
+	case r.has(loneFaults...):
+		return tr.start(tr.applyArguments() + " -throttle " + slowThrottle)
+	case r.has(savedPlan) && tr.run("plan -out "+planFile).exitCode == 0:
+		tr.noteFault(savedPlan, "saved the plan", false)
+		return tr.start(unattended("apply") + " " + planFile)
+	}
+	return tr.start(tr.applyArguments())
+}
+
+func (tr *trial) noteFault(kind faultKind, description string, hitsCopies bool) {
+	tr.note("fault: %s", description)
+	tr.tally.addFault(kind, hitsCopies)
+	tr.deck.discard(kind)
+}
+
+// stayedCalm reports whether no replica has fallen out of sync since the cluster was last settled.
+func (tr *trial) stayedCalm() bool { return len(tr.outages.hurtSince(tr.settledAt)) == 0 }
+
+// settle finishes the work that the last round has left.
+func (tr *trial) settle() {
+	if !tr.isSettled {
+		tr.followAdvice(tr.run(tr.applyArguments()))
+	}
 }
 
 func (tr *trial) applyArguments() string {
@@ -62,7 +116,7 @@ func unattended(arguments string) string {
 		arguments += " -auto-approve"
 	}
 	if !strings.HasPrefix(arguments, "throttle") {
-		arguments += " -lock-timeout 2m"
+		arguments += waitForLock
 	}
 	return arguments
 }
@@ -72,7 +126,7 @@ func (tr *trial) loseBrokers(brokers []int32) {
 	if len(brokers) == 0 {
 		return
 	}
-	tr.faults.begin()
+	tr.outages.noteDown(brokers)
 	tr.onBrokers(brokers, tr.cluster.Kill)
 	tr.note("killed brokers %v for good", brokers)
 	tr.must(tr.await(recoveryTime, func() error {
@@ -92,15 +146,17 @@ func (in *incident) unfold(r round) (injected int) {
 	hitsCopies := slices.ContainsFunc(in.seen.partitions, func(p partition) bool { return len(p.adding) > 0 })
 	for _, kind := range r.faults {
 		if description := in.inject(kind); description != "" {
-			in.note("fault: %s", description)
-			in.tally.addFault(kind, hitsCopies)
+			in.noteFault(kind, description, hitsCopies)
 			injected++
 		}
 	}
-	probe := in.start(r.probe)
+	in.beside = append(in.beside, in.start(r.probe))
+	if r.has(loneFaults...) {
+		in.hurry()
+	}
 	healsAt := time.Now().Add(r.duration)
 	hasEnded := !in.run.runsFor(r.duration)
-	if hasEnded && in.signalledBallast && in.isClusterHurt() {
+	if hasEnded && in.stoppedBallast && in.isClusterHurt() {
 		in.finish(in.run)
 		in.note("running ballast again while the other fault lasts")
 		in.run = in.start(in.applyArguments())
@@ -108,7 +164,9 @@ func (in *incident) unfold(r round) (injected int) {
 	}
 	in.heal()
 	in.note("healed")
-	in.finish(probe)
+	for _, c := range in.beside {
+		in.finish(c)
+	}
 	return injected
 }
 
@@ -126,46 +184,47 @@ func (in *incident) awaitMoment(r round) bool {
 	return !in.run.hasEnded()
 }
 
-// awaitRecovery waits until all replicas on live brokers are in sync. The faults are then over, unless a dead
-// broker still has replicas.
+// awaitRecovery waits until all replicas on live brokers are in sync.
 func (tr *trial) awaitRecovery() {
-	var seen *observation
-	tr.must(tr.await(recoveryTime, func() (err error) {
+	tr.must(tr.await(recoveryTime, func() error {
 		tr.restartBrokenBrokers()
-		if seen, err = tr.observer.observe(tr.t.Context()); err != nil {
+		seen, err := tr.observer.observe(tr.t.Context())
+		if err != nil {
 			return err
 		}
 		return seen.outOfSync(tr.request.deadBrokers())
 	}))
-	if seen.outOfSync(nil) == nil {
-		tr.faults.end()
-	}
 }
 
 // followAdvice runs the commands that ballast advises, until drift reports nothing. The cluster must then match
-// the request.
+// the request. The argument last is the command whose advice comes first, or nil.
 func (tr *trial) followAdvice(last *command) {
 	var followed []string
 	for len(followed) <= maxAdvice {
+		began := time.Now()
 		advice := ""
-		if last.exitCode != 0 {
+		if last != nil && last.exitCode != 0 {
 			advice = adviceIn(last.output.String())
 		}
 		if advice == "" {
+			tr.removeThrottlesByHand()
 			advice = tr.adviceOfDrift()
 		}
 		if advice == "" {
-			tr.requireMatch("drift reported nothing", nil)
+			tr.requireMatch("drift reported nothing", expectation{since: began, allElected: true})
 			tr.awaitRecovery()
 			tr.isSettled = true
-			tr.playedAnotherTool = false
+			tr.settledAt = began
+			tr.steppedIn = false
+			tr.outages.noteRequest(tr.request, true)
+			tr.copies.endExemptions()
 			return
 		}
 		followed = append(followed, advice)
 		last = tr.run(unattended(advice))
 		if strings.HasPrefix(advice, "apply") {
 			coversRequest := advice == "apply"
-			tr.judgeSuccess(last, coversRequest, nil)
+			tr.judgeSuccess(last, coversRequest, expectation{since: began})
 		}
 	}
 	tr.fail("the advice does not converge: %q", followed)
@@ -180,13 +239,12 @@ type driftReport struct {
 	Transient []struct{ Kind string }
 }
 
+func (r driftReport) has(kind string) bool {
+	return slices.Contains(r.Transient, struct{ Kind string }{kind})
+}
+
 func (r driftReport) leavesWork() bool {
-	for _, item := range r.Transient {
-		if item.Kind == "applying" || item.Kind == "in_flight" {
-			return true
-		}
-	}
-	return r.Drifted || r.Errored || len(r.Leftovers)+len(r.Pending) > 0
+	return r.Drifted || r.Errored || len(r.Leftovers)+len(r.Pending) > 0 || r.has("applying") || r.has("in_flight")
 }
 
 // adviceOfDrift returns the arguments of the command that drift calls for, or "" if no work is left.
@@ -197,6 +255,9 @@ func (tr *trial) adviceOfDrift() string {
 		tr.fail("drift -json printed no document: %v", err)
 	}
 	if !report.leavesWork() {
+		if report.has("leader") {
+			return "elect"
+		}
 		return ""
 	}
 	if advice := adviceIn(tr.run("drift").output.String()); advice != "" {
@@ -205,28 +266,44 @@ func (tr *trial) adviceOfDrift() string {
 	return "apply" // Drift names no command for ordinary differences.
 }
 
+// expectation says what the judge can ask of a cluster, given the faults that it has had.
+type expectation struct {
+	// since is the time from which a hurt broker is excused: see mismatches and leaderMismatches.
+	since time.Time
+	// victims are excused too, because a broker without replicas never counts as hurt.
+	victims []int32
+	// allElected is true if each partition must have its preferred leader.
+	allElected bool
+}
+
+func (tr *trial) excusedBrokers(e expectation) []int32 {
+	return slices.Concat(e.victims, tr.outages.hurtSince(e.since))
+}
+
 // judgeSuccess checks what exit code 0 of an apply promises. Even a run that covers only a part of the request must
 // leave no throttle, unless it says that moves continue.
-func (tr *trial) judgeSuccess(run *command, coversRequest bool, excused []int32) {
+func (tr *trial) judgeSuccess(run *command, coversRequest bool, e expectation) {
 	if run.exitCode != 0 {
 		return
 	}
 	claim := fmt.Sprintf("command %d exited with 0", run.number)
 	if coversRequest {
-		tr.requireMatch(claim, excused)
+		tr.requireMatch(claim, e)
 	} else if !movesContinue.MatchString(run.output.String()) {
-		tr.requireNone(claim, func(seen *observation) []string { return leftoverThrottles(seen, excused) })
+		tr.requireNone(claim, func(seen *observation) []string { return leftoverThrottles(seen, tr.excusedBrokers(e)) })
 	}
 }
 
 // requireMatch fails the test unless the cluster matches the request. The claim says what ballast has reported.
-// The excused brokers were down during the run: see mismatches.
-func (tr *trial) requireMatch(claim string, excused []int32) {
+func (tr *trial) requireMatch(claim string, e expectation) {
 	// The controller's list does not lag, so a move that ends a moment later must not pass.
-	if moves, _ := tr.observer.moves(tr.t.Context()); len(moves) > 0 && !tr.playedAnotherTool {
+	if moves, _ := tr.observer.moves(tr.t.Context()); len(moves) > 0 && !tr.steppedIn {
 		tr.fail("%s, but %d partitions are still moving", claim, len(moves))
 	}
-	tr.requireNone(claim, func(seen *observation) []string { return mismatches(seen, tr.request, excused) })
+	tr.requireNone(claim, func(seen *observation) []string {
+		excused := tr.excusedBrokers(e)
+		return append(mismatches(seen, tr.request, excused), leaderMismatches(seen, tr.request, excused, e.allElected)...)
+	})
 }
 
 // requireNone fails the test if the cluster still has problems after metadataLag.
@@ -246,9 +323,18 @@ func (tr *trial) requireNone(claim string, findProblems func(*observation) []str
 	}
 }
 
-func (tr *trial) requireNoRefusals() {
-	if refusals := tr.traffic.takeRefusals(); len(refusals) > 0 {
-		tr.fail("writes were refused while no fault was in effect:\n%s", firstLines(refusals))
+// requireNoHarm fails the test if a copy had no throttle, or if no fault explains a write that was refused before the
+// given time.
+func (tr *trial) requireNoHarm(until time.Time) {
+	unthrottled, checks := tr.copies.takeFindings()
+	tr.tally.throttleChecks += checks
+	if len(unthrottled) > 0 {
+		tr.report("copies ran without a throttle:\n%s", firstLines(unthrottled))
+	}
+	unexplained, excused := tr.outages.judgeRefusals(until)
+	tr.tally.excusedRefusals += excused
+	if len(unexplained) > 0 {
+		tr.report("no fault explains these refused writes:\n%s", firstLines(unexplained))
 	}
 }
 
@@ -263,7 +349,7 @@ func (tr *trial) finish(c *command) {
 	if line := lineWith(crash, output); line != "" {
 		tr.fail("`ballast %s` crashed: %s", c.arguments, line)
 	}
-	if line := lineWith(blame, output); line != "" && !tr.playedAnotherTool {
+	if line := lineWith(blame, output); line != "" && !tr.steppedIn {
 		tr.report("`ballast %s` blames somebody who did nothing: %s", c.arguments, line)
 	}
 	if c.longestOwnSilence > maxSilence {

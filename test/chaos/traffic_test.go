@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,43 +22,17 @@ const (
 	writeInterval = 250 * time.Millisecond
 	writeTimeout  = 10 * time.Second
 	recordBytes   = 100
-	// Each partition that has traffic starts with fillRecords records of fillRecordBytes bytes.
+	// Each partition that has traffic starts with fillRecords records of fillRecordBytes bytes. The
+	// records of single are four times as large, so that its copy can outlast reactionTime.
 	fillRecords     = 100
 	fillRecordBytes = 50_000
 )
-
-// faultClock tells whether a fault was in effect at any time during a write.
-type faultClock struct {
-	// changes counts the beginnings and ends of faults, so it is odd during one.
-	changes atomic.Int64
-}
-
-// begin and end must be called from one goroutine. Both can be repeated.
-func (c *faultClock) begin() {
-	if c.isCalm() {
-		c.changes.Add(1)
-	}
-}
-
-func (c *faultClock) end() {
-	if !c.isCalm() {
-		c.changes.Add(1)
-	}
-}
-
-func (c *faultClock) isCalm() bool { return c.changes.Load()%2 == 0 }
-
-// watch returns a function that reports whether no fault has been in effect since this call.
-func (c *faultClock) watch() (stayedCalm func() bool) {
-	before := c.changes.Load()
-	return func() bool { return before%2 == 0 && c.changes.Load() == before }
-}
 
 // traffic writes numbered records with acks=all. It sends its own requests and never retries, because a
 // producer's retries would hide refusals.
 type traffic struct {
 	observer *observer
-	faults   *faultClock
+	outages  *outages
 	// hasTraffic reports whether to write to a partition.
 	hasTraffic func(partitionID) bool
 
@@ -67,8 +42,6 @@ type traffic struct {
 	mutex sync.Mutex
 	// acknowledged has the position of each acknowledged record, by its number.
 	acknowledged map[uint64]position
-	// refusals describes the writes that were refused for too few replicas while no fault was in effect.
-	refusals []string
 }
 
 type position struct {
@@ -100,11 +73,15 @@ func (tr *traffic) fill(ctx context.Context) error {
 	if err := tr.refreshMetadata(ctx); err != nil {
 		return err
 	}
-	for range fillRecords {
-		for _, broker := range allBrokers {
-			tr.write(ctx, broker, fillRecordBytes)
-		}
+	var writers sync.WaitGroup
+	for _, broker := range allBrokers {
+		writers.Go(func() {
+			for range fillRecords {
+				tr.write(ctx, broker, fillRecordBytes)
+			}
+		})
 	}
+	writers.Wait()
 	return nil
 }
 
@@ -124,7 +101,7 @@ func (tr *traffic) write(ctx context.Context, broker int32, size int) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*writeTimeout)
 	defer cancel()
-	stayedCalm := tr.faults.watch()
+	sent := time.Now()
 	response, err := request.RequestWith(ctx, tr.observer.client.Broker(int(broker)))
 	if err != nil {
 		return
@@ -134,8 +111,8 @@ func (tr *traffic) write(ctx context.Context, broker int32, size int) {
 	for _, topic := range request.Topics {
 		namesByID[topic.TopicID] = topic.Topic
 	}
+	var refusing []string
 	tr.mutex.Lock()
-	defer tr.mutex.Unlock()
 	for _, topic := range response.Topics {
 		if topic.Topic == "" {
 			topic.Topic = namesByID[topic.TopicID]
@@ -145,10 +122,19 @@ func (tr *traffic) write(ctx context.Context, broker int32, size int) {
 			err := kerr.ErrorForCode(p.ErrorCode)
 			if err == nil {
 				tr.acknowledged[numbers[id]] = position{id, p.BaseOffset}
-			} else if hasTooFewReplicas(err) && stayedCalm() {
-				tr.refusals = append(tr.refusals, fmt.Sprintf("%s %s: %v", time.Now().Format(time.TimeOnly), id, err))
+			} else if hasTooFewReplicas(err) {
+				tr.outages.noteRefusal(id, span{sent, time.Now()})
+				refusing = append(refusing, id.topic)
 			}
 		}
+	}
+	tr.mutex.Unlock()
+	if len(refusing) == 0 {
+		return
+	}
+	// The broker that has refused can be behind the others, and a short outage can end before the next observation.
+	if seen, err := tr.observer.askBroker(ctx, broker, slices.Compact(refusing)...); err == nil {
+		tr.outages.observe(time.Now(), seen)
 	}
 }
 
@@ -172,6 +158,9 @@ func (tr *traffic) produceRequest(broker int32, size int) (*kmsg.ProduceRequest,
 			}
 			numbers[id] = tr.lastNumber.Add(1)
 			value := make([]byte, size)
+			if id == single {
+				value = make([]byte, 4*size)
+			}
 			binary.BigEndian.PutUint64(value, numbers[id])
 			batch := kmsg.ProduceRequestTopicPartition{Partition: p.Partition, Records: realkafka.BatchOf(value)}
 			records.Partitions = append(records.Partitions, batch)
@@ -181,15 +170,6 @@ func (tr *traffic) produceRequest(broker int32, size int) (*kmsg.ProduceRequest,
 		}
 	}
 	return request, numbers
-}
-
-// takeRefusals returns the refusals since the last call.
-func (tr *traffic) takeRefusals() []string {
-	tr.mutex.Lock()
-	defer tr.mutex.Unlock()
-	refusals := tr.refusals
-	tr.refusals = nil
-	return refusals
 }
 
 // readBack reads all partitions, and returns an error if an acknowledged record is not at its offset. The writing

@@ -1,14 +1,18 @@
 package chaos
 
 import (
+	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"ballast/state"
 	"ballast/test/realkafka"
@@ -36,11 +40,13 @@ type trial struct {
 	setup  setup
 	tally  *tally
 	stalls *stallMeter
+	deck   *deck
 
 	cluster  *realkafka.Cluster
 	observer *observer
 	traffic  *traffic
-	faults   *faultClock
+	outages  *outages
+	copies   *copyWatch
 
 	// dir has the repository and the transcript. It is kept if the seed fails.
 	dir        string
@@ -50,8 +56,10 @@ type trial struct {
 	request request
 	// isSettled is true if the cluster matches the request, and no work is left.
 	isSettled bool
-	// playedAnotherTool is true if the test has changed a move since the cluster was last settled.
-	playedAnotherTool bool
+	// settledAt is when the cluster was last found to be settled.
+	settledAt time.Time
+	// steppedIn is true if the test has changed a move or a config since then.
+	steppedIn bool
 	// thawed has the brokers that the last incident froze, if the cluster has ZooKeeper. See brokenBroker.
 	thawed []int32
 }
@@ -60,12 +68,12 @@ func (tr *trial) repository() string { return filepath.Join(tr.dir, "repository"
 
 // startCluster starts Kafka and the judge's client. If the seed fails, the logs of all nodes are kept.
 func (tr *trial) startCluster() {
-	tr.cluster = realkafka.Start(tr.t, realkafka.Options{KafkaDefaults: true, Heap: "768m"})
+	tr.cluster = realkafka.Start(tr.t, realkafka.Options{Controllers: 3, KafkaDefaults: true, Heap: "768m"})
 	tr.t.Cleanup(func() {
 		if !tr.t.Failed() {
 			return
 		}
-		for _, id := range append(tr.cluster.Brokers(), realkafka.ControllerID) {
+		for _, id := range append(tr.cluster.Brokers(), tr.cluster.Controllers()...) {
 			log, _ := os.ReadFile(tr.cluster.LogFile(id))
 			tr.must(os.WriteFile(filepath.Join(tr.dir, fmt.Sprintf("node-%d.log", id)), log, 0o644))
 		}
@@ -74,12 +82,42 @@ func (tr *trial) startCluster() {
 	tr.observer, err = newObserver(tr.cluster.Bootstrap())
 	tr.must(err)
 	tr.t.Cleanup(tr.observer.client.Close)
+	tr.t.Cleanup(tr.observer.watcher.Close)
 }
 
-// createTopics creates the undeclared topics as an application would, and lets ballast create the others.
+// watch shows the cluster to tr.outages and tr.copies, until the function that it returns is called.
+func (tr *trial) watch() (stop func()) {
+	const interval = 500 * time.Millisecond
+	ctx, cancel := context.WithCancel(tr.t.Context())
+	var watchers sync.WaitGroup
+	watchers.Go(func() {
+		stalled := tr.stalls.total()
+		every(ctx, interval, func() {
+			if total := tr.stalls.total(); total > stalled {
+				tr.outages.noteStall(span{time.Now().Add(stalled - total), time.Now()})
+				stalled = total
+			}
+			for _, id := range tr.outages.runningBrokers() {
+				if seen, err := tr.observer.askBroker(ctx, id); err == nil {
+					tr.outages.observe(time.Now(), seen)
+					return
+				}
+			}
+		})
+	})
+	watchers.Go(func() { every(ctx, interval, func() { tr.copies.check(ctx) }) })
+	return func() {
+		cancel()
+		watchers.Wait()
+	}
+}
+
+// createTopics creates some topics as an application would, and lets ballast create the others.
 func (tr *trial) createTopics() {
-	for name, topic := range undeclaredTopics {
-		configs := map[string]*string{"min.insync.replicas": new(strconv.Itoa(topic.minISR))}
+	topics := maps.Clone(undeclaredTopics)
+	topics[single.topic] = tr.setup.firstRequest().topics[single.topic]
+	for name, topic := range topics {
+		configs := map[string]*string{minISRConfig: new(strconv.Itoa(topic.minISR))}
 		_, err := tr.observer.admin.CreateTopic(tr.t.Context(), int32(topic.partitions), int16(topic.factor), configs, name)
 		tr.must(err)
 	}
@@ -103,20 +141,18 @@ func (tr *trial) createTopics() {
 			tr.fail("`ballast %s` exited with %d on a new cluster", arguments, run.exitCode)
 		}
 	}
-	tr.requireMatch("ballast exited with 0", nil)
-	tr.awaitRecovery()
-	tr.isSettled = true
+	tr.requireMatch("ballast exited with 0", expectation{})
+	tr.followAdvice(nil)
 }
 
-// placeSingleReplica moves the empty topic app-single to the broker that the seed has drawn.
+// placeSingleReplica moves the empty partition single to the broker that the seed has drawn.
 func (tr *trial) placeSingleReplica() {
-	id := partitionID{"app-single", 0}
+	tr.copies.exempt(replica{single, tr.setup.singleBroker})
 	replicas := []int32{tr.setup.singleBroker}
-	tr.must(tr.await(metadataLag, func() error { return tr.observer.reassign(tr.t.Context(), id, replicas) }))
-	isPlaced := func(p partition) bool { return p.partitionID == id && slices.Equal(p.replicas, replicas) }
+	tr.must(tr.await(metadataLag, func() error { return tr.observer.reassign(tr.t.Context(), single, replicas) }))
 	tr.must(tr.await(metadataLag, func() error {
-		if !slices.ContainsFunc(tr.observe().partitions, isPlaced) {
-			return fmt.Errorf("%s is not on broker %v", id, replicas)
+		if !slices.Equal(tr.observe().partition(single).replicas, replicas) {
+			return fmt.Errorf("%s is not on broker %v", single, replicas)
 		}
 		return nil
 	}))
@@ -134,6 +170,7 @@ func hasTraffic(p partitionID) bool {
 // declare writes a request into the files, and commits them.
 func (tr *trial) declare(r request) {
 	tr.request = r
+	tr.outages.noteRequest(r, false)
 	tr.writeFile("main.hcl", r.hcl())
 	tr.git("add", "--all")
 	tr.git("commit", "--quiet", "--allow-empty", "--message", "Edit")

@@ -20,7 +20,7 @@ import (
 func (c *Cluster) awaitAlive(ctx context.Context, ids ...state.BrokerID) error {
 	err := c.awaitMetadata(ctx, append(ids, ControllerID), nil, func(m *kmsg.MetadataResponse) error {
 		for _, id := range ids {
-			if id != ControllerID && !listsBroker(m, id) {
+			if id < ControllerID && !listsBroker(m, id) {
 				return fmt.Errorf("broker %d is not alive", id)
 			}
 		}

@@ -17,8 +17,8 @@ import (
 	"ballast/state"
 )
 
-// ControllerID is the node id of the only KRaft controller. In ZooKeeper mode it
-// stands for ZooKeeper itself.
+// ControllerID is the node id of the first KRaft controller. Further controllers have the next ids. In ZooKeeper
+// mode it stands for ZooKeeper itself.
 const ControllerID state.BrokerID = 1000
 
 // clusterID is the id of every KRaft cluster that is started here.
@@ -35,7 +35,7 @@ type Cluster struct {
 	lock    *flock.Flock
 	id      string
 	network network
-	// nodes has the brokers and the node with ControllerID.
+	// nodes has the brokers and the controllers.
 	nodes map[state.BrokerID]*node
 	// client has the brokers as its seeds, in the order of their ids.
 	client *kgo.Client
@@ -97,30 +97,26 @@ func start(ctx context.Context, dir string, o Options, network network) (*Cluste
 
 // prepare creates the nodes, with their ports, directories and properties files.
 func (c *Cluster) prepare() error {
-	brokers := c.Options.Brokers
-	ports, err := freePorts(2*brokers + 1)
+	ids := append(c.Controllers(), c.Brokers()...)
+	ports, err := freePorts(len(ids) + c.Options.Brokers)
 	if err != nil {
 		return err
 	}
-	for i, port := range ports[:brokers+1] {
-		id := state.BrokerID(i)
-		if i == 0 {
-			id = ControllerID
-		}
+	for i, id := range ids {
 		n := &node{
 			id:        id,
 			host:      c.network.host(id),
-			port:      port,
+			port:      ports[i],
 			namespace: c.network[id],
 			jars:      c.jars,
 			dir:       filepath.Join(c.dir, fmt.Sprintf("node-%d", id)),
 			class:     "kafka.Kafka",
 		}
-		if i == 0 && c.Options.ZooKeeper() {
+		if id == ControllerID && c.Options.ZooKeeper() {
 			n.class = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
 		}
-		if i > 0 {
-			n.securePort = ports[brokers+i]
+		if id < ControllerID {
+			n.securePort = ports[c.Options.Brokers+i]
 		}
 		if kdc := c.Options.KDC; kdc != nil {
 			n.flags = []string{"-Djava.security.krb5.conf=" + kdc.Path("krb5.conf")}
@@ -130,10 +126,12 @@ func (c *Cluster) prepare() error {
 		}
 		n.propertiesFile = filepath.Join(n.dir, "server.properties")
 		c.nodes[id] = n
+	}
+	for _, n := range c.nodes {
 		if err := os.MkdirAll(n.dir, 0o755); err != nil {
 			return err
 		}
-		if err := writeProperties(n.propertiesFile, properties(n, c.Options, c.ControllerAddress())); err != nil {
+		if err := writeProperties(n.propertiesFile, c.properties(n)); err != nil {
 			return err
 		}
 	}
@@ -207,6 +205,15 @@ func (c *Cluster) Brokers() []state.BrokerID {
 	return ids
 }
 
+// Controllers returns the controllers' ids, from ControllerID.
+func (c *Cluster) Controllers() []state.BrokerID {
+	var ids []state.BrokerID
+	for i := range c.Options.Controllers {
+		ids = append(ids, ControllerID+state.BrokerID(i))
+	}
+	return ids
+}
+
 // Rack returns a broker's rack.
 func (c *Cluster) Rack(id state.BrokerID) string { return c.Options.rack(id) }
 
@@ -222,7 +229,7 @@ func (c *Cluster) Bootstrap() []string {
 // Address returns the address of a broker's plain listener.
 func (c *Cluster) Address(id state.BrokerID) string { return c.nodes[id].address() }
 
-// ControllerAddress returns the address of the KRaft controller, or of ZooKeeper.
+// ControllerAddress returns the address of the first KRaft controller, or of ZooKeeper.
 func (c *Cluster) ControllerAddress() string { return c.Address(ControllerID) }
 
 // ID returns the cluster's id.
@@ -276,7 +283,7 @@ func (c *Cluster) LogFile(id state.BrokerID) string { return c.nodes[id].log() }
 // logs returns the ends of all nodes' logs.
 func (c *Cluster) logs() string {
 	var b strings.Builder
-	for _, id := range append(c.Brokers(), ControllerID) {
+	for _, id := range append(c.Brokers(), c.Controllers()...) {
 		if n := c.nodes[id]; n != nil {
 			fmt.Fprintf(&b, "--- node %d\n%s\n", id, n.tail(3000))
 		}

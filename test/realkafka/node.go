@@ -19,7 +19,7 @@ import (
 var jvmFlags = []string{"-Xmx220m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
 	"-Dorg.slf4j.simpleLogger.defaultLogLevel=info", "-Dorg.slf4j.simpleLogger.showDateTime=true"}
 
-// node is one JVM: a broker, the KRaft controller, or ZooKeeper.
+// node is one JVM: a broker, a KRaft controller, or ZooKeeper.
 type node struct {
 	id        state.BrokerID
 	class     string
@@ -123,7 +123,7 @@ func (n *node) end(sig syscall.Signal) error {
 	select {
 	case <-n.done:
 		return nil
-	case <-time.After(20 * time.Second):
+	case <-time.After(3 * time.Minute): // A controlled shutdown is slow on a busy machine.
 		return fmt.Errorf("node %d (process %d) does not end", n.id, n.cmd.Process.Pid)
 	}
 }

@@ -26,6 +26,9 @@ const withZooKeeper = "-zookeeper"
 type Options struct {
 	Brokers int
 	Racks   int
+	// Controllers is the number of KRaft controllers, by default 1. It has no effect with ZooKeeper. More than one
+	// cannot be combined with Links.
+	Controllers int
 	// Version is Kafka's version, such as "4.4.0" or "2.8.2-zookeeper".
 	Version string
 	// Config has more server properties for every node that runs Kafka.
@@ -62,6 +65,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Version == "" {
 		o.Version = cmp.Or(os.Getenv(versionVariable), DefaultVersion)
+	}
+	if o.Controllers == 0 || o.ZooKeeper() {
+		o.Controllers = 1
 	}
 	return o
 }

@@ -11,9 +11,9 @@ import (
 // sessionMillis is how long a dead broker counts as alive.
 const sessionMillis = 6000
 
-// properties returns the server properties of a node. The argument controller is the address of the
-// KRaft controller, or of ZooKeeper.
-func properties(n *node, o Options, controller string) map[string]string {
+// properties returns the server properties of a node.
+func (c *Cluster) properties(n *node) map[string]string {
+	o := c.Options
 	if o.ZooKeeper() && n.id == ControllerID {
 		return map[string]string{
 			"dataDir":            n.dir + "/data",
@@ -37,14 +37,18 @@ func properties(n *node, o Options, controller string) map[string]string {
 	}
 	if o.ZooKeeper() {
 		p["broker.id"] = fmt.Sprint(n.id)
-		p["zookeeper.connect"] = controller
+		p["zookeeper.connect"] = c.ControllerAddress()
 	} else {
 		p["node.id"] = fmt.Sprint(n.id)
 		p["process.roles"] = "broker"
-		p["controller.quorum.voters"] = fmt.Sprintf("%d@%s", ControllerID, controller)
+		var voters []string
+		for _, id := range c.Controllers() {
+			voters = append(voters, fmt.Sprintf("%d@%s", id, c.Address(id)))
+		}
+		p["controller.quorum.voters"] = strings.Join(voters, ",")
 		p["controller.listener.names"] = "CONTROLLER"
 	}
-	if n.id == ControllerID {
+	if n.id >= ControllerID {
 		p["process.roles"] = "controller"
 		p["listeners"] = "CONTROLLER://" + n.address()
 	} else {
