@@ -34,7 +34,7 @@ var (
 
 // TestSoak applies random plans under random faults, some of which last until the run has ended.
 // The checker must find no broken promise. Once all faults are healed, apply must reach the
-// declared state.
+// declared state. Each seed also plays a scenario in which a person steps in.
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	started := time.Now()
@@ -47,8 +47,11 @@ func TestSoak(t *testing.T) {
 	var runs uint64
 	for ; more(runs); runs++ {
 		seed := *soakSeed + runs
-		scenario := func(t *testing.T) { playSeed(t, seed) }
-		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { synctest.Test(t, scenario) }) {
+		passed := t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Run("faults", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playSeed(t, seed) }) })
+			t.Run("people", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playPeople(t, seed) }) })
+		})
+		if !passed {
 			t.Logf("To repeat it: make soak SEED=%d TIME=1ms", seed)
 		}
 	}

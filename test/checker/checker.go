@@ -60,7 +60,9 @@ type Checker struct {
 	// replicas in sync.
 	unwritable map[state.TopicPartition]bool
 	temporary  temporarySettings
-	copies     copyMeter
+	// overwritten has the last value of another client that a run has replaced during its work.
+	overwritten map[setting]string
+	copies      copyMeter
 	// lifted has the earlier value of each cordon that a run has lifted, until a run ends with exit code 0.
 	lifted map[state.BrokerID]string
 	// progress is the last time that a copy or a step made progress.
@@ -87,14 +89,15 @@ const inTransit = 2 * time.Second
 // caller must close the sandbox.
 func Start(o sandbox.Options, report func(Violation)) (*Checker, error) {
 	c := &Checker{
-		report:     report,
-		reported:   map[Promise]bool{},
-		moving:     map[state.TopicPartition]bool{},
-		inherited:  map[replica]bool{},
-		redirected: map[replica]bool{},
-		unwritable: map[state.TopicPartition]bool{},
-		lifted:     map[state.BrokerID]string{},
-		temporary:  temporarySettings{},
+		report:      report,
+		reported:    map[Promise]bool{},
+		moving:      map[state.TopicPartition]bool{},
+		inherited:   map[replica]bool{},
+		redirected:  map[replica]bool{},
+		unwritable:  map[state.TopicPartition]bool{},
+		lifted:      map[state.BrokerID]string{},
+		temporary:   temporarySettings{},
+		overwritten: map[setting]string{},
 	}
 	o.Observer = c
 	var err error
@@ -168,7 +171,7 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 				run.startedUnaware = run.startedUnaware || missedSpaceTaken
 			}
 			if w.kind == setConfig {
-				c.temporary.record(v, w, run.plan)
+				c.temporary.record(v, w, run.plan, c.overwritten)
 			}
 		}
 	}

@@ -30,17 +30,21 @@ func (t temporarySettings) isRestore(w write) bool {
 	return t[w.setting] == temporaryValue{prior: w.value, ours: w.previous}
 }
 
-// record notes the effect of a config write that the cluster has handled.
-func (t temporarySettings) record(v sandbox.View, w write, p *plan) {
+// record notes the effect of a config write that the cluster has handled. A run that sees late metadata can
+// replace the throttle of another client, and put it back later. See Checker.overwritten.
+func (t temporarySettings) record(v sandbox.View, w write, p *plan, overwritten map[setting]string) {
 	if refused := v.Override(w.setting.resource, w.setting.key) != w.value; refused {
 		return
 	}
 	prior := w.previous
 	if known, ok := t[w.setting]; ok && known.ours == w.previous {
 		prior = known.prior
+	} else if ok && isThrottle(w.setting.key) {
+		theirs := slices.DeleteFunc(strings.Split(w.previous, ","), func(e string) bool { return !addsTo(known.ours, e) })
+		overwritten[w.setting] = strings.Join(theirs, ",")
 	}
 	isTemporary := isThrottle(w.setting.key) || (p.hasTemporaryMinISR(w) && !p.hasStep(w))
-	if isTemporary && addsTo(prior, w.value) {
+	if isTemporary && addsTo(prior, w.value) && w.value != overwritten[w.setting] {
 		t[w.setting] = temporaryValue{prior, w.value}
 	} else {
 		delete(t, w.setting)
