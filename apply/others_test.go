@@ -320,6 +320,20 @@ func TestARedirectedCopyKeepsItsThrottleUntilItEnds(t *testing.T) {
 	}
 }
 
+func TestARedirectedCopyKeepsItsThrottleIfANewPlanMovesItsPartition(t *testing.T) {
+	t.Parallel()
+	for _, target := range [][]state.BrokerID{list(1, 5), list(1, 5, 6), list(1, 3, 5, 6)} {
+		t.Run(fmt.Sprint(target), func(t *testing.T) {
+			l := newLab(t, liveTopic("orders", 1000*mb, list(1, 3)))
+			d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
+			l.applyInterrupted(l.plan(d))
+			l.must(l.ForeignReassignment("orders", 0, target...))
+			l.applyFor(20*time.Second, l.plan(d))
+			l.expectRateOf5("after the new plan", "5000000")
+		})
+	}
+}
+
 func TestOnlyTheEntriesOfOthersStayInAList(t *testing.T) {
 	t.Parallel()
 	for name, finish := range map[string]func(*lab){

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -85,6 +86,15 @@ func prepare(s *session.Session, o Options) (*loop, error) {
 		return nil, err
 	}
 	if err := runParts.settings.AdoptCeilings(ceilings, o.Throttle != nil && !o.KeepCeilings); err != nil {
+		return nil, err
+	}
+	// If the plan has its own move for a partition, no task watches the earlier one, or notices its redirect. Only
+	// listed moves count here, because late metadata makes a move that has just ended look redirected.
+	listed := slices.DeleteFunc(s.Recorded.SortedMoves(), func(m plans.Move) bool {
+		p := s.View.Partition(m.Key())
+		return p == nil || !p.InFlight()
+	})
+	if err := s.RecordRedirects(listed); err != nil {
 		return nil, err
 	}
 	return newLoop(runParts, kinds, s.Recorded.Outcomes), nil
