@@ -327,6 +327,7 @@ func (s *State) addWrite(w *Write) {
 	}
 	for _, written := range w.Settings {
 		if setting, exists := s.Settings[written.Key]; exists && w.Op == OpRestore {
+			setting.UnshownSince = written.UnshownSince
 			setting.ShownBy = nil // From now on, ballast itself can be the reason why brokers show the prior value.
 			s.Settings[written.Key] = setting
 		}

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"ballast/state"
 )
@@ -115,6 +116,9 @@ type Setting struct {
 	ShownBy []state.BrokerID `json:"shown_by,omitempty"`
 	// Lowered is set if Prior is a ceiling. See ceiling.go.
 	Lowered *Lowered `json:"lowered,omitempty"`
+	// UnshownSince is set if the restore was sent before brokers had shown ballast's value. It is when Kafka accepted
+	// that value, which can still appear on a broker that is behind.
+	UnshownSince time.Time `json:"unshown_since,omitzero"`
 	// Restored is true once Kafka has accepted the restore of Prior. Brokers may not show it yet.
 	// The journal does not store this field with the setting. It derives the field from its record of Kafka's answer.
 	Restored bool `json:"-"`

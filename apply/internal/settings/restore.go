@@ -199,6 +199,7 @@ func (s *Settings) release(records []temporary.Setting) (lateRestores []temporar
 		}
 		switch action {
 		case temporary.Restore:
+			record.UnshownSince = s.unshown[record.Key]
 			toRestore = append(toRestore, record)
 		case temporary.Forget:
 			finished = append(finished, record.Key)

@@ -199,6 +199,13 @@ func ResendAfter(answer error) time.Duration {
 func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
 	// The seed comes from the session's clock, so that a run on a simulated clock is reproducible.
 	random := rand.New(rand.NewPCG(uint64(s.Began.UnixNano()), 0))
+	// If an earlier command has stopped while it waited for a late value and its restore, this one continues the wait.
+	unshown := map[temporary.Key]time.Time{}
+	for key, record := range s.Recorded.Settings {
+		if record.Restored && s.Clock.Now().Sub(record.UnshownSince).Abs() < state.LagTimeout {
+			unshown[key] = record.UnshownSince
+		}
+	}
 	return &Settings{
 		suffix:          temporary.NewSuffix(random.Uint64()),
 		session:         s,
@@ -206,8 +213,8 @@ func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
 		health:          h,
 		inUse:           map[temporary.Key]*wantedValue{},
 		resendRestoreAt: map[temporary.Key]time.Time{},
-		restoredAt:      map[temporary.Key]time.Time{},
-		unshown:         map[temporary.Key]time.Time{},
+		restoredAt:      maps.Clone(unshown),
+		unshown:         unshown,
 		overlapsUntil:   map[temporary.Key]time.Time{},
 		forgotten:       map[temporary.Key]forgottenRecord{},
 		blockers:        map[temporary.Key]*event.Blocker{},
