@@ -162,9 +162,32 @@ func (p preflight) notStale() error {
 			holdsToUndo = append(holdsToUndo, setting)
 		}
 	}
-	beforeHolds := temporary.WithoutHolds(p.session.View.Snapshot, holdsToUndo)
+	beforeHolds := temporary.WithoutHolds(p.beforeLostHolds(), holdsToUndo)
 	items := plans.Stale(p.job.Plan, beforeHolds)
 	return session.RefuseIfStale(append(items, p.unplannedHolds()...))
+}
+
+// beforeLostHolds returns the cluster that notStale compares. If somebody has replaced a hold, and ballast's move now
+// makes writes fail, a resumed run must start in order to cancel that move. So the result still shows that hold.
+func (p preflight) beforeLostHolds() *state.Snapshot {
+	live := p.session.View.Snapshot
+	if !p.options.Resume {
+		return live
+	}
+	out := *live
+	out.Topics = slices.Clone(live.Topics)
+	for tp := range p.session.Recorded.Moves {
+		held := p.session.Recorded.Settings[temporary.MinISRKey(tp.Topic)].Latest()
+		if held == nil || !p.session.OwnsMove(tp) {
+			continue
+		}
+		t := out.Topic(tp.Topic)
+		if minISR, isKnown := t.MinISR(); isKnown && plans.MoveStopsWrites(live, live.Partition(tp), minISR) {
+			t.Config = maps.Clone(t.Config)
+			t.Config[state.MinISRConfig] = state.ConfigValue{Value: *held, Source: state.SourceTopic}
+		}
+	}
+	return &out
 }
 
 // assumesTemporaryValue reports whether the plan expects a topic's config to have the value that ballast has set

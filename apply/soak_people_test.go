@@ -357,8 +357,16 @@ func (p *person) cancelsMoves() {
 	})
 }
 
-// A run stops before the brokers show its throttle. The next commands must still know that throttle as ballast's.
-func TestALateThrottleOfAStoppedRunIsNotLeftBehind(t *testing.T) {
+// Each of these seeds once found a bug.
+func TestSoakRegressionsWithPeople(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { playPeople(t, 289) })
+	for name, seed := range map[string]uint64{
+		"a run stops before the brokers show its throttle":     289,
+		"a run is resumed after a higher min ISR ended a hold": 552,
+		"an override replaces the hold of an inherited value":  636,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { playPeople(t, seed) })
+		})
+	}
 }
