@@ -265,7 +265,9 @@ func endCancel(s *session.Session, temp *settings.Settings, res *CancelResult) e
 	wanted := temporary.Wanted{}
 	for _, m := range s.Recorded.SortedMoves() {
 		if p := s.View.Partition(m.Key()); p != nil && p.InFlight() {
-			wanted.Keep(moves.ThrottleKeys(m.Topic, p.Replicas)...)
+			if !s.View.IsOpenRepair(m.Key()) {
+				wanted.Keep(moves.ThrottleKeys(m.Topic, p.Replicas)...)
+			}
 			wanted.Keep(temporary.MinISRKey(m.Topic))
 		} else {
 			noLongerRunning = append(noLongerRunning, m)
@@ -289,9 +291,15 @@ func endCancel(s *session.Session, temp *settings.Settings, res *CancelResult) e
 	return s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder, Cancelled: true})
 }
 
-// hasMovesBesidesRepairs reports whether a cancel was refused, or the journal has more moves than the repairs that
-// Cancel has spared. Call it after RecordLost, when s.Recorded.Moves has only the moves that still run. It assumes that
-// all spared repairs are among those moves.
+// hasMovesBesidesRepairs reports whether a refused cancel or the journal has a move that is neither a spared repair nor
+// an open one. Call it after RecordLost, when s.Recorded.Moves has only the moves that still run.
 func hasMovesBesidesRepairs(s *session.Session, res *CancelResult) bool {
-	return len(res.Refused) > 0 || len(s.Recorded.Moves) > len(res.Repairs)
+	running := lists.Map(s.Recorded.SortedMoves(), plans.Move.Key)
+	for _, left := range res.Refused {
+		for _, id := range left.Partitions {
+			running = append(running, state.TopicPartition{Topic: left.Topic, Partition: id})
+		}
+	}
+	isSpared := lists.Set(res.Repairs)
+	return !lists.All(running, func(tp state.TopicPartition) bool { return isSpared[tp] || s.View.IsOpenRepair(tp) })
 }

@@ -217,6 +217,22 @@ func TestACeilingDoesNotHoldBackARepair(t *testing.T) {
 	l.expectRateOf5("after the repair", "200000")
 }
 
+func TestTheLiveMinISRDecidesWhetherARepairExceedsACeiling(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, withOverride(liveTopic("orders", 9000*mb, list(1, 3)), state.MinISRConfig, "2"))
+	l.must(l.StopBroker(3))
+	d := desiredState(5*mb, pinnedTopic("orders", list(1, 5)))
+	d.Topics[0].Config[state.MinISRConfig] = "2"
+	l.applyInterrupted(l.plan(d))
+	l.setByHand(rateOf5, "1000000")
+	l.after(3*time.Second, func() { l.setByHand(temporary.MinISRKey("orders"), "1") })
+	l.after(20*time.Second, func() { l.setByHand(temporary.MinISRKey("orders"), "2") })
+	l.after(40*time.Second, l.askToStop)
+	l.expectStopped(nil)
+	l.expectMessage("Throttle set to 1.0 MB/s per broker, on broker 5")
+	l.expectRateOf5("once writes fail again", "5000000")
+}
+
 func TestAStalledCopyNamesItsCeiling(t *testing.T) {
 	t.Parallel()
 	l, d := newLongCopyLab(t)

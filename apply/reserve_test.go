@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -138,6 +140,67 @@ func TestARepairInPartRestoresWritesAndIsCompletedLater(t *testing.T) {
 			l.expectCancels(0)
 		})
 	}
+}
+
+func TestACancelEndsThePlanBesideAnOpenRepair(t *testing.T) {
+	t.Parallel()
+	l, d := tightOutage(t, true)
+	l.setDisks(60*mb, 2, 3)
+	l.applyInterrupted(l.plan(d))
+	l.passTime(time.Minute)
+	if res := l.cancel(false); len(res.Refused) == 0 || !strings.Contains(res.Refused[0].Why, "Leave it open") {
+		t.Errorf("got %+v, want the advice to leave the repair open", res)
+	}
+	l.expectThrottles("")
+	if _, err := l.tryApply(nil); err == nil {
+		t.Error("the cancelled plan was resumed")
+	}
+}
+
+func TestAnOpenRepairStaysIfTheReplacedBrokerReturns(t *testing.T) {
+	t.Parallel()
+	l, d := tightOutage(t, true)
+	l.setDisks(60*mb, 2, 3)
+	l.expectStopped(l.plan(d))
+	replaced := l.partition("orders", 0).Removing[0]
+	l.must(l.RestartBroker(replaced))
+	l.passTime(time.Minute)
+	l.setDisks(10*mb, replaced)
+	d.Brokers = slices.DeleteFunc(d.Brokers, func(b config.Broker) bool { return b.ID == replaced })
+	d.Apply.StallTimeout = 5
+	if res := l.expectStopped(l.plan(d)); !res.Finished {
+		t.Errorf("got %+v, want a run that has finished its steps\n%s", res, l.eventLog())
+	}
+	l.expectCancels(0)
+}
+
+func TestAPlanSaysThatAChangeWaitsForAnOpenRepair(t *testing.T) {
+	t.Parallel()
+	l, d := tightOutage(t, true)
+	l.setDisks(60*mb, 2, 3)
+	l.expectStopped(l.plan(d))
+	for _, orders := range []config.Topic{declaredTopic("orders", 3, 3), declaredTopic("orders", 2, 2)} {
+		d.Topics = []config.Topic{orders}
+		if got := fmt.Sprint(l.plan(d).Diagnostics); !strings.Contains(got, "must wait for the open repair") {
+			t.Errorf("got %s, want a warning", got)
+		}
+	}
+	d.Apply.StallTimeout = 5
+	l.expectStopped(l.plan(d))
+	l.expectMessage("its copies are in sync, but Kafka waits for the replica")
+	l.expectCancels(0)
+}
+
+func TestTheLiveMinISRDecidesWhetherACopyCanUseTheReserve(t *testing.T) {
+	t.Parallel()
+	l, d := tightOutage(t, false)
+	l.setByHand(temporary.MinISRKey("orders"), "1")
+	l.passTime(time.Minute)
+	d.Apply.GateTimeout = 60
+	p := l.plan(d)
+	l.setDisks(60*mb, 2, 3)
+	l.after(10*time.Second, func() { l.setByHand(temporary.MinISRKey("orders"), "2") })
+	l.expectDone(p)
 }
 
 func TestTheLiveISRDecidesWhetherACopyCanUseTheReserve(t *testing.T) {

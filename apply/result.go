@@ -223,7 +223,7 @@ func (res *Result) endPlan(l *loop, o Options) error {
 // listUnfinished adds the moves in progress, the unfinished tasks and their blockers to the result.
 func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 	for _, m := range l.session.Recorded.SortedMoves() {
-		if l.session.OwnsMove(m.Key()) && !l.session.View.IsOpenRepair(m.Key()) {
+		if l.session.OwnsMove(m.Key()) && !moves.StaysOpen(l.session.View, l.job, m.Key()) {
 			p := l.session.View.Partition(m.Key())
 			res.InFlight = append(res.InFlight, state.OngoingReassignment{
 				TopicPartition: m.Key(),

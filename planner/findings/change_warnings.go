@@ -25,6 +25,7 @@ var changeRules = []func(t *topicChange){
 	lowerRedundancy,
 	lowerRackDiversity,
 	mayNotComplete,
+	waitsForOpenRepair,
 	copiesWithoutLeader,
 	copiesWithoutLocalRecord,
 	copiesBeforeUpgrade,
@@ -443,6 +444,29 @@ func mayNotComplete(t *topicChange) {
 		which, broker := t.countWords(affected), t.keptLaggingReplicas(affected[0])[0]
 		effect := fmt.Sprintf("%s will keep a replica on broker %d that is dead or out of sync", which, broker)
 		t.describe("may_not_complete", effect, "The move may not finish until that replica is in sync.")
+	}
+}
+
+// waitsForOpenRepair warns of a move or of added partitions that apply cannot start. See plans.IsOpenRepair.
+func waitsForOpenRepair(t *topicChange) {
+	if t.Action != plans.Update {
+		return
+	}
+	for i := range t.before.Partitions {
+		p := &t.before.Partitions[i]
+		if !plans.IsOpenRepair(t.cluster.live, p) {
+			continue
+		}
+		waits := t.Partitions != nil
+		if a := t.Assignment(p.ID); a != nil && !state.SameSet(a.Before, a.After) {
+			waits = !a.Retargets && a.Origin == nil
+		}
+		if waits {
+			t.describe("may_not_complete", fmt.Sprintf("The change must wait for the open repair of partition %d", p.ID),
+				fmt.Sprintf("First bring back its replica on broker %d, or rebuild it at the present replication factor.",
+					state.Without(p.Target(), p.ISR)[0]))
+			return
+		}
 	}
 }
 

@@ -133,13 +133,18 @@ func (m RunningMove) allOnline(brokers []state.BrokerID) bool {
 // replicas that it keeps. Before Kafka 4.3, [1 2 3] -> [1 4 3] stays open like this while brokers 2 and 3 are dead. It
 // has nothing left to copy, and a cancel would drop broker 4. A Retarget that replaces broker 3 ends it.
 func IsOpenRepair(s *state.Snapshot, p *state.Partition) bool {
+	isOnline := func(id state.BrokerID) bool { return s.Broker(id).ReplicaState(p).Online() }
+	return AwaitsOnlyOffline(s, p) && !slices.ContainsFunc(p.Removing, isOnline)
+}
+
+// AwaitsOnlyOffline is like IsOpenRepair, but the replaced replicas can be online. p can be nil.
+func AwaitsOnlyOffline(s *state.Snapshot, p *state.Partition) bool {
 	if p == nil || len(p.Adding) == 0 || len(p.Removing) == 0 {
 		return false
 	}
 	isOnline := func(id state.BrokerID) bool { return s.Broker(id).ReplicaState(p).Online() }
 	awaited := state.Without(p.Target(), p.ISR)
-	return len(awaited) > 0 && !state.Overlap(awaited, p.Adding) &&
-		!slices.ContainsFunc(awaited, isOnline) && !slices.ContainsFunc(p.Removing, isOnline)
+	return len(awaited) > 0 && !state.Overlap(awaited, p.Adding) && !slices.ContainsFunc(awaited, isOnline)
 }
 
 // CompletesOpenRepair reports whether a move to newList replaces lost replicas that an open repair waits for, and keeps

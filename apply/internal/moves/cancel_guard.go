@@ -48,6 +48,11 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 			safe = append(safe, m)
 			continue
 		}
+		if s.View.IsOpenRepair(m.Key()) {
+			const why = "writes need its new replicas. Leave it open: it copies nothing, and a later apply completes the repair"
+			refused = append(refused, refusedCancel(m, why))
+			continue
+		}
 		stillInSync := len(afterCancel(m, answers[firstUnsafe].Partition(m.Key())).ISR)
 		refused = append(refused, refusedCancel(m, fmt.Sprintf(
 			"it would keep only %s in sync, and could refuse writes with acks=all. "+

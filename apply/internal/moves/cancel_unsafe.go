@@ -81,7 +81,8 @@ func (k *Reassign) cancelUnableToFinish() (bool, error) {
 // shouldCancelStalled reports whether a move has stalled, and on_failed_gate asks for a cancel. The run postpones a
 // stalled move at the end of the same round, so a refused cancel is not repeated.
 func (k *Reassign) shouldCancelStalled(m *move) bool {
-	return m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate
+	return m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate &&
+		!StaysOpen(k.session.View, k.job, m.Partition())
 }
 
 // isLeftToTakeover reports whether a cancel of m would throw away a copy that this run's plan still wants.

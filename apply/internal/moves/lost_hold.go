@@ -40,12 +40,15 @@ func CancelUnwritable(s *session.Session) ([]state.TopicPartition, error) {
 	return cancelForWrites(s, movesThatStopWrites(s, minISRs), nil, minISRs, isHoldLost)
 }
 
-// readCopiedMinISRs returns the min ISR of each topic that ballast copies or holds, unless it is unknown. The second
-// result marks the topics whose hold somebody has undone. An error means that the command must stop.
+// readCopiedMinISRs returns the min ISR of each topic that ballast copies or holds, or that has one of the waiting
+// moves, unless it is unknown. The second result marks the topics whose hold somebody has undone. An error means that
+// the command must stop.
 //
 // A late answer must not look like a change. So it asks the leaders, whose value decides about writes, and a broker
 // that has shown the hold. They must agree.
-func readCopiedMinISRs(s *session.Session) (minISRs map[string]int, isHoldLost map[string]bool, err error) {
+func readCopiedMinISRs(
+	s *session.Session, waiting ...*move,
+) (minISRs map[string]int, isHoldLost map[string]bool, err error) {
 	ask := map[temporary.Key][]state.BrokerID{}
 	for key, record := range s.Recorded.Settings {
 		if live := s.View.Live(record.ShownBy); key.IsMinISR() && len(live) > 0 {
@@ -55,6 +58,12 @@ func readCopiedMinISRs(s *session.Session) (minISRs map[string]int, isHoldLost m
 	for tp := range s.Recorded.Moves {
 		if key := temporary.MinISRKey(tp.Topic); len(ownReceivers(s, tp)) > 0 && s.View.Alive[s.View.Leader(tp)] {
 			ask[key] = state.Union(ask[key], s.View.Leader(tp))
+		}
+	}
+	for _, m := range waiting {
+		key, leader := temporary.MinISRKey(m.Topic), s.View.Leader(m.Partition())
+		if ask[key] == nil && s.View.Alive[leader] {
+			ask[key] = []state.BrokerID{leader}
 		}
 	}
 	readings, err := s.ReadConfigs(slices.Collect(maps.Keys(ask)), ask)
@@ -154,7 +163,10 @@ func (k *Reassign) giveUpUnwritable() (bool, error) {
 		return false, nil
 	}
 	g.nextCheck = s.View.At.Add(max(checkWritesEvery, s.Poll.Rounds(2)))
-	minISRs, isHoldLost, err := readCopiedMinISRs(s)
+	minISRs, isHoldLost, err := readCopiedMinISRs(s, lists.Filter(k.queue.front, func(m *move) bool {
+		p := s.View.Partition(m.Partition())
+		return m.Status == step.Pending && m.remaining.IsRepair() && p != nil && len(p.ISR) < len(p.Replicas)
+	})...)
 	if err != nil {
 		return false, err
 	}
@@ -167,6 +179,7 @@ func (k *Reassign) giveUpUnwritable() (bool, error) {
 			minISRs[topic], isHoldLost[topic] = 0, false
 		}
 	}
+	k.followMinISRs(minISRs, isHoldLost)
 	running := lists.Filter(movesThatStopWrites(s, minISRs), func(m plans.Move) bool {
 		return !s.View.At.Before(g.cancelAgainAt[m.Key()])
 	})
@@ -200,6 +213,25 @@ func (k *Reassign) giveUpUnwritable() (bool, error) {
 		g.gaveUp[m.Topic] = true
 	}
 	return true, err
+}
+
+// followMinISRs stores the min ISRs that the run has read. In an outage, people lower that value, and operators put it
+// back. It decides which copies restore writes, and thus which can exceed a ceiling or use a disk's reserve.
+func (k *Reassign) followMinISRs(minISRs map[string]int, isHoldLost map[string]bool) {
+	s, hasChanged := k.session, false
+	for topic, live := range minISRs {
+		isHeld := s.Recorded.Setting(temporary.MinISRKey(topic)) != nil && !isHoldLost[topic]
+		if live == 0 || isHeld || live == minISRDuringMoves(s, k.job, topic) {
+			continue
+		}
+		if s.LiveMinISRs == nil {
+			s.LiveMinISRs = map[string]int{}
+		}
+		s.LiveMinISRs[topic], hasChanged = live, true
+	}
+	if hasChanged {
+		k.meter.updateMoves(slices.Collect(k.queue.all()))
+	}
 }
 
 // Failure implements step.Guard.

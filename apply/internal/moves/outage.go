@@ -39,13 +39,15 @@ func (k *Reassign) endsOutage(m *move) bool {
 	}
 	view := k.session.View
 	onlineAfterMove := view.Online(view.Partition(m.Partition()), m.Move.After)
-	required := view.RequiredISR(&state.Partition{Replicas: m.Move.After}, minISRDuringMoves(k.job, m.Topic))
+	required := view.RequiredISR(&state.Partition{Replicas: m.Move.After}, minISRDuringMoves(k.session, k.job, m.Topic))
 	return len(onlineAfterMove) >= required
 }
 
 // reportEndOfOutage emits one event as soon as all partitions in k.outage accept writes.
 func (k *Reassign) reportEndOfOutage() {
-	refusesWrites := func(tp state.TopicPartition) bool { return !k.acceptsWrites(tp, minISRDuringMoves(k.job, tp.Topic)) }
+	refusesWrites := func(tp state.TopicPartition) bool {
+		return !k.acceptsWrites(tp, minISRDuringMoves(k.session, k.job, tp.Topic))
+	}
 	if len(k.outage) == 0 || slices.ContainsFunc(k.outage, refusesWrites) {
 		return
 	}

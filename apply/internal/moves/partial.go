@@ -8,6 +8,7 @@ import (
 
 	"ballast/apply/event"
 	"ballast/apply/internal/disks"
+	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -15,6 +16,16 @@ import (
 
 // If disk space is short, a plan can replace only some lost replicas of a partition, as in [1 2 3] -> [1 4 3]. The dead
 // broker 3 stays as a placeholder. Before Kafka 4.3, such a move stays open: see plans.IsOpenRepair.
+
+// StaysOpen reports whether a partition's move has made its copies, and a run should neither await nor cancel it. That
+// is an open repair, or any such move that waits for a dead broker, as after a replaced broker has come back.
+func StaysOpen(v *session.View, job *step.Job, tp state.TopicPartition) bool {
+	p := v.Partition(tp)
+	if v.Ending[tp] || !plans.AwaitsOnlyOffline(v.Snapshot, p) {
+		return false
+	}
+	return v.IsOpenRepair(tp) || state.Overlap(state.Without(p.Target(), p.ISR), job.Plan.DrainedBrokers())
+}
 
 // isRepairedInPart reports whether a running move has done all that the run expects of it. Its task then ends, and its
 // throttle is removed. A planned move that keeps a broker which can come back still waits for that broker.

@@ -103,7 +103,7 @@ func restoresWrites(s *session.Session, job *step.Job, m plans.Move) bool {
 	if p == nil {
 		return false
 	}
-	minISR := minISRDuringMoves(job, m.Topic)
+	minISR := minISRDuringMoves(s, job, m.Topic)
 	if s.View.Inherited[m.Key()] != nil && plans.MoveStopsWrites(s.View.Snapshot, p, minISR) {
 		return true // The move cannot be cancelled, so only its end brings writes back.
 	}
@@ -111,7 +111,10 @@ func restoresWrites(s *session.Session, job *step.Job, m plans.Move) bool {
 }
 
 // minISRDuringMoves returns the min ISR that a topic has during the moves of a run, or 0 if it is unknown.
-func minISRDuringMoves(job *step.Job, name string) int {
+func minISRDuringMoves(s *session.Session, job *step.Job, name string) int {
+	if live, isRead := s.LiveMinISRs[name]; isRead {
+		return live
+	}
 	topic := job.Initial.Topic(name)
 	if topic == nil {
 		return 0

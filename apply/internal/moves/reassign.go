@@ -174,7 +174,7 @@ func (k *Reassign) addEarlierMoves(planned map[state.TopicPartition]*move) (task
 		if plannedMove != nil && isSameMove(plannedMove.Move, &recorded) {
 			continue // The planned task already stands for this move.
 		}
-		if plannedMove == nil && k.session.OwnsMove(recorded.Key()) && k.session.View.IsOpenRepair(recorded.Key()) {
+		if plannedMove == nil && k.session.OwnsMove(recorded.Key()) && StaysOpen(k.session.View, k.job, recorded.Key()) {
 			continue // It has nothing left to copy.
 		}
 		t := &step.Task{

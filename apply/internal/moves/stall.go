@@ -104,6 +104,11 @@ func (m *meter) explainStall(mv *move, p *state.Partition) *event.Blocker {
 		return event.PartitionBlocker(stallGate, tp, event.NoBroker, "Start a broker that has its data.",
 			"it has no leader to copy from")
 	}
+	if plans.AwaitsOnlyOffline(m.session.View.Snapshot, p) {
+		lost := state.Without(p.Target(), p.ISR)[0]
+		return event.PartitionBlocker(stallGate, tp, lost, "Bring that replica back, or rebuild it on another broker.",
+			"its copies are in sync, but Kafka waits for the replica on broker %d", lost)
+	}
 	if silent := lists.Filter(added, m.isUnresponsive); len(silent) > 0 {
 		return event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
 			"broker %d does not report the progress of its copies", silent[0])

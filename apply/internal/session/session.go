@@ -49,6 +49,9 @@ type Session struct {
 
 	// Pause is the pause that this command obeys, or nil. The pause's expiry does not reset this field.
 	Pause *journal.Pause
+	// LiveMinISRs has the min ISRs that have changed while a run copies or repairs their topics. It can be nil.
+	// Ballast's own holds do not count as a change.
+	LiveMinISRs map[string]int
 	// preemptedBy is the command that has asked this one to stop, or nil.
 	preemptedBy atomic.Pointer[journal.Holder]
 	// lostLogin is set once the credentials no longer work.

@@ -64,14 +64,16 @@ func (s *Settings) needsRecord(next temporary.Setting) bool {
 }
 
 // reportThrottles emits an event for throttles that brokers have just confirmed. Its message gives the
-// highest rate that is wanted on any broker.
+// highest rate that is wanted on any broker. If all these throttles have ceilings, only their rates count.
 func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 	if len(confirmed) == 0 {
 		return
 	}
 	var highest int64
+	areLowered := lists.All(confirmed, func(r temporary.Setting) bool { return r.Lowered != nil })
+	isConfirmed := lists.Set(lists.Map(confirmed, func(r temporary.Setting) temporary.Key { return r.Key }))
 	for key, v := range s.inUse {
-		if !key.IsRate() {
+		if !key.IsRate() || (areLowered && !isConfirmed[key]) {
 			continue
 		}
 		rate := int64(topicconfig.IntValue(v.Value))
