@@ -233,6 +233,26 @@ func TestTheLiveMinISRDecidesWhetherARepairExceedsACeiling(t *testing.T) {
 	l.expectRateOf5("once writes fail again", "5000000")
 }
 
+func TestAScheduledBalanceDoesNotRestartCopiesThatMadeWritesFail(t *testing.T) {
+	t.Parallel()
+	l := newLabWith(t, smallDisks, withOverride(liveTopic("orders", 200*mb, list(1), list(1), list(1)), state.MinISRConfig, "2"))
+	d := desiredState(5 * mb)
+	d.Unmanaged.Replicas = config.UnmanagedPlace
+	d.Balance = &config.ClusterBalance{By: []config.Measure{config.ByDisk}, Tolerance: config.DefaultTolerance}
+	l.targets = []string{"balance"}
+	l.applyInterrupted(l.plan(d))
+	l.setByHand(temporary.MinISRKey("orders"), "2")
+	l.expectStopped(nil)
+	before := len(l.Writes())
+	if res := l.expectStopped(l.plan(d)); len(l.Writes()) > before || !strings.Contains(res.Reason, "-target topic.orders") {
+		t.Errorf("got %+v, want no write, and a way to try again\n%s", res, l.eventLog())
+	}
+	l.targets, d.Apply.BytesPerSecond = []string{"balance", "topic.orders"}, 500*mb
+	if res := l.expectDone(l.plan(d)); res.Moves.Done == 0 {
+		t.Errorf("got %+v, want moves", res)
+	}
+}
+
 func TestAStalledCopyNamesItsCeiling(t *testing.T) {
 	t.Parallel()
 	l, d := newLongCopyLab(t)

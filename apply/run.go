@@ -204,9 +204,9 @@ func recordStart(s *session.Session, job *step.Job, o Options) error {
 		Baseline:  health.Baseline(job.Initial),
 		Suspended: suspended,
 	})
-	// The new plan shows its holds, so somebody has asked for them again.
+	// The new plan shows its holds, so somebody has asked for them again. But nobody reads a scheduled balance.
 	gaveUp := lists.Filter(s.Recorded.GaveUp, func(topic string) bool { return job.MinISRHolds[topic] == nil })
-	if err != nil || len(gaveUp) == len(s.Recorded.GaveUp) {
+	if err != nil || job.OnlyBalances() || len(gaveUp) == len(s.Recorded.GaveUp) {
 		return err
 	}
 	return s.Record(journal.Record{Kind: journal.KindGaveUp, GaveUp: gaveUp})

@@ -240,6 +240,10 @@ func (k *Reassign) Failure() error {
 	if len(topics) == 0 {
 		return nil
 	}
+	again := "apply the change again"
+	if k.job.OnlyBalances() {
+		again = "balance again with a second target, such as -target " + string(plans.TopicAddress(topics[0]))
+	}
 	return fmt.Errorf("ballast gave up its copies of %s, because they make writes fail unless min.insync.replicas "+
-		"stays lowered. Find out who raised that value before you apply the change again", phrase.List("%q", topics))
+		"stays lowered. Find out who raised that value before you %s", phrase.List("%q", topics), again)
 }

@@ -62,6 +62,9 @@ func (j *Job) Assignment(tp state.TopicPartition) *plans.Assignment {
 	return &plans.Assignment{}
 }
 
+// OnlyBalances reports whether the balance block is the plan's only -target, as in a scheduled job.
+func (j *Job) OnlyBalances() bool { return len(j.Plan.Targets) == 1 && j.Plan.Targets[0] == "balance" }
+
 // StepsOf returns the plan's steps of a kind.
 func (j *Job) StepsOf(kind plans.Kind) (steps []*plans.Step) {
 	for i := range j.Plan.Steps {
