@@ -180,3 +180,11 @@ func TestOutagesGiveScarceSpaceToWritesFirst(t *testing.T) {
 		}
 	})
 }
+
+func TestGrowthWhosePartitionZeroWaitsForSpaceSaysSo(t *testing.T) {
+	d, s := twoDead(1)
+	s.Brokers = append(s.Brokers, cluster(6, 0).Brokers[5])
+	d.Topics = []config.Topic{declaredTopic("orders", 2, 4, state.MinISRConfig, "2")}
+	p := planOf(d, withFreeSpace(s, 0, 0, 500, 500, 10, 10))
+	mentions(t, diagnostic(t, p, "growth_factor"), "no disk has the space")
+}

@@ -584,3 +584,12 @@ func TestACheckpointIsWrittenOnlyIfItSavesEnough(t *testing.T) {
 		}
 	}
 }
+
+func TestTheThrottleOfAResumeAppliesToLaterRuns(t *testing.T) {
+	begin := planOf(1)
+	begin.Begin.Throttle = new(int64(50))
+	s := stateAfter(begin, Record{Kind: KindResume, Throttle: new(int64(5))}, Record{Kind: KindResume})
+	if got := *s.Begin.Throttle; got != 5 {
+		t.Errorf("the throttle is %d, want 5", got)
+	}
+}

@@ -82,3 +82,24 @@ func TestAnAcceptedValueStaysPendingUntilItIsVerified(t *testing.T) {
 		t.Errorf("got %+v, want no open change", got)
 	}
 }
+
+func TestAChangeStaysOpenIfItsPlanDoesOnlyAPart(t *testing.T) {
+	move := MoveRequest(plans.Reassign, "a", 0)
+	for _, isPartial := range []bool{false, true} {
+		open := OpenChange{Awaits: []Request{move}, Partial: isPartial}
+		if isDone := open.advance(map[Request]requestStage{move: requestVerified}); isDone == isPartial {
+			t.Errorf("Partial = %t: got done = %t after its last move", isPartial, isDone)
+		}
+	}
+}
+
+func TestOnlyItsEndVerifiesAMove(t *testing.T) {
+	move := MoveRequest(plans.Reassign, "a", 0)
+	open := OpenChange{Key: plans.TopicKey("a", plans.FieldReplicationFactor, ""), Awaits: []Request{move}}
+	open.Expected = []plans.OwnValue{"2"}
+	open.noteSent(map[Request]requestStage{move: requestSent}, noon)
+	s := &State{cursors: map[string]Cursor{"prod": {Open: []OpenChange{open}}}}
+	if got := s.Unverified([]Request{move}); len(open.Sent) != 1 || len(got) != 0 {
+		t.Errorf("%+v was sent, and %+v can be verified; want one request and none", open.Sent, got)
+	}
+}

@@ -55,3 +55,19 @@ func TestAReplicaOfUnknownSizeMayBeRefilling(t *testing.T) {
 		t.Error("broker 2 is out of sync by an unknown amount, but does not count as refilling")
 	}
 }
+
+func TestADefaultRateProtectsARefillOnlyIfTheBrokerInheritsIt(t *testing.T) {
+	for source, want := range map[state.ConfigSource]bool{state.SourceCluster: true, state.SourceBroker: false} {
+		rate := map[string]state.ConfigValue{state.FollowerRate: {Value: "5", Source: source}}
+		list := map[string]state.ConfigValue{state.FollowerList: {Value: "*", Source: state.SourceTopic}}
+		p := state.Partition{Replicas: []state.BrokerID{1, 2}, ISR: []state.BrokerID{1}, Leader: 1}
+		p.Size = state.KnownSize(100)
+		s := &state.Snapshot{
+			Brokers: []state.Broker{{ID: 1, Alive: true}, {ID: 2, Alive: true, Config: rate}},
+			Topics:  []state.Topic{{Name: "a", Config: list, Partitions: []state.Partition{p}}},
+		}
+		if _, got := RefillThrottles(s)[Key{Type: state.BrokerResource, Name: state.FollowerRate}]; got != want {
+			t.Errorf("a rate from %v: the default is needed: %t, want %t", source, got, want)
+		}
+	}
+}

@@ -96,3 +96,20 @@ func TestAnEvenTopicPassesReplicasOnIfTheDirectMoveLacksSpace(t *testing.T) {
 		t.Errorf("it ends on %v", listsOf(s))
 	}
 }
+
+// Broker 1 is dead. The copy fits on broker 2, but only in its reserve.
+func TestARepairLeavesAReserveThatItsWritesDoNotNeed(t *testing.T) {
+	for forWrites, want := range map[int]int16{0: 3, 1: 2} {
+		repair := &Repair{Live: 1, Replaced: []int16{1}, ForWrites: forWrites}
+		lost := Partition{RF: 2, Replicas: []int16{0, 1}, Size: 30, Repair: repair}
+		p := withFreeBytes([]int64{500, 0, 60, 500}, Topic{Eligible: []int16{0, 2, 3}, Partitions: []Partition{lost}})
+		p.Brokers[1].Alive, p.Brokers[1].Drains, p.Headroom = false, true, 1.2
+		m := newModel(p)
+		m.placeReplicas()
+		m.assignAll(&m.partitions[0], []int16{0, 2})
+		m, _ = m.rationRepairs()
+		if got := m.partitions[0].receivers(); !slices.Equal(got, []int16{want}) {
+			t.Errorf("writes need %d copies: the copy goes to %v, want %d", forWrites, got, want)
+		}
+	}
+}

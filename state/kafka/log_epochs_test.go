@@ -40,6 +40,7 @@ func TestRecordsAreThoseThatTheHighestRunFollows(t *testing.T) {
 		"two that take turns":                {"2/c/1/0/1=x 2/b/1/0/1=? 2/c/2/0/1=y 2/c/3/0/1=z 2/c/4/0/3=u 2/c/4/1/3=v 2/c/4/2/3=w", "[x y z uvw]"},
 		"twice the same":                     {"1/a/1/0/1=x 1/a/2/0/1=y 1/a/2/0/1=z", "[x y]"},
 		"an older epoch was deleted":         {"1/a/1/0/1=x 2/b/1/0/1=y 1/a/1/0/1", "[y]"},
+		"the only record was deleted":        {"1/a/1/0/1=x 1/a/1/0/1", "[]"},
 		"another's messages":                 {"=? 1/a/1=? 1/a/1/5/2=? 1/a/1/0/1=x -1/a/1/0/1=? 1/a/x/0/1=?", "[x]"},
 	} {
 		if got := latestOf(c.messages); got != c.want {

@@ -629,3 +629,20 @@ func TestALockIsRefusedAtOnceIfNoGroupCanExist(t *testing.T) {
 		}
 	})
 }
+
+func TestTheJournalIsUnwritableIfItsTopicOrItsLockIs(t *testing.T) {
+	for degraded, want := range map[string]bool{"__consumer_offsets": true, "journal": true, "orders": false} {
+		s := sandbox.Empty(3, 3)
+		for _, name := range []string{"__consumer_offsets", "journal", "orders"} {
+			p := state.Partition{Replicas: []state.BrokerID{1, 2, 3}, ISR: []state.BrokerID{1, 2}, Leader: 1}
+			if name == degraded {
+				p.ISR = p.ISR[:1]
+			}
+			config := map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceTopic}}
+			s.Topics = append(s.Topics, state.Topic{Name: name, Config: config, Partitions: []state.Partition{p}})
+		}
+		if got := kafka.IsLogUnwritable(s, "journal"); got != want {
+			t.Errorf("%s is below its min ISR: got %t, want %t", degraded, got, want)
+		}
+	}
+}

@@ -424,3 +424,24 @@ func TestAConflictBlamesAnotherToolOnlyIfTheJournalKnowsOwnMoves(t *testing.T) {
 		Expect(t, "the conflict", k.Check(m.Task).Why, starter+" is moving it to [1 2 4]")
 	}
 }
+
+func TestARefusedRepairInPartKeepsTheSpaceThatWritesNeed(t *testing.T) {
+	for answer, want := range map[*kerr.Error]string{
+		kerr.InvalidReplicaAssignment: plans.GateDiskSpace + ", lasting",
+		kerr.NotController:            "open",
+	} {
+		f := NewFixture(t, "1,2,3 isr=1", "1,4")
+		f.View.Broker(2).Alive, f.View.Broker(3).Alive = false, false
+		f.Advance(0)
+		f.Plan.Brokers = []plans.Broker{{ID: 2, Drains: true}, {ID: 3, Drains: true}}
+		k := newReassign(f)
+		ordinary := StepTo("1,4", "1,5")
+		ordinary.Moves[0].Partition = 1
+		tasks := TasksOf(k, StepTo("1,2,3", "1,4,3"), ordinary)
+		k.byTask[tasks[0]].remaining.Unwritable = true
+		f.Stub.Answer = KafkaError(answer)
+		_, err := k.Request(t.Context(), tasks[:1])
+		f.Must(err)
+		Expect(t, answer.Message, GateOf(k.placeholderGate(k.byTask[tasks[1]])), want)
+	}
+}

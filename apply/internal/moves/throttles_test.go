@@ -375,3 +375,16 @@ func TestAPauseDoesNotSlowTheReceiverOfARepairThatIsAboutToStart(t *testing.T) {
 		Expect(t, "slowed copies beside "+second, len(slowdown.Slowed), wantSlowed)
 	}
 }
+
+func TestARedirectedCopyKeepsOnlyTheThrottleThatItHad(t *testing.T) {
+	for listed, want := range map[string]string{"0:3,1:4": "0:3", "1:4": ""} {
+		f := NewFixture(t, movingTo3)
+		f.LeftBehind(followerList, listed)
+		f.Recorded.Redirects[Orders0] = journal.Redirect{TopicPartition: Orders0, Receivers: ParseBrokers("3")}
+		wanted := temporary.Wanted{}
+		KeepRedirected(f.Session, wanted)
+		Expect(t, listed, wanted[followerList].Value, want)
+		_, keepsRate := wanted[temporary.BrokerKey(3, state.FollowerRate)]
+		Expect(t, listed+", keeps the rate", keepsRate, want != "")
+	}
+}

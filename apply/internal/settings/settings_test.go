@@ -422,3 +422,51 @@ func TestARemovedListIsPutBackEvenIfOtherBrokersLackItsTopic(t *testing.T) {
 	f.Must(f.Settings.Reconcile(wanting(list, "0:1")))
 	Expect(t, "writes", f.Stub.Writes, 1)
 }
+
+func TestARestoreKeepsTheEntriesThatAnotherToolsMoveNeeds(t *testing.T) {
+	for name, want := range map[string]string{state.LeaderList: "0:1,0:3,2:1", state.FollowerList: "0:3,2:1"} {
+		f := NewFixture(t, "1,2,3 isr=1,2 adding=3", "1,2", "1,2")
+		list := temporary.TopicKey("orders", name)
+		f.LeftBehind(list, "0:1,0:3,1:1")
+		f.Show(list, "0:1,0:3,1:1,2:1")
+		f.Must(f.Settings.Reconcile(nil))
+		Expect(t, name, lastValue(f), want)
+	}
+}
+
+func TestARemovedThrottleIsWrittenEverySecondUntilItShows(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	f.LeftBehind(leaderRate, "5")
+	f.Must(f.Settings.Reconcile(wanting(leaderRate, "5")))
+	clear(f.View.Broker(1).Config)
+	f.Advance(settings.VerifyEvery)
+	for range 3 {
+		f.Must(f.Settings.Reconcile(wanting(leaderRate, "5")))
+		f.Advance(time.Second)
+	}
+	Expect(t, "writes", f.Stub.Writes, 3)
+}
+
+func TestAThrottleThatIsRemovedWhileItsBrokerIsSilentCountsAsLost(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	f.LeftBehind(leaderRate, "5")
+	f.Must(f.Settings.Reconcile(wanting(leaderRate, "5")))
+	clear(f.View.Broker(1).Config)
+	for _, silent := range []string{"1", ""} {
+		f.Stub.Silent = ParseBrokers(silent)
+		f.Advance(time.Minute)
+		f.Must(f.Settings.Reconcile(wanting(leaderRate, "5")))
+	}
+	Expect(t, "lost throttles", len(f.Settings.LostThrottles()), 1)
+}
+
+func TestACeilingStillAppliesWhenItsThrottleIsNeededAgain(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	f.Show(leaderRate, "2")
+	f.Recorded.Ceilings[leaderRate] = temporary.Setting{
+		Key: leaderRate, Prior: new("2"), Ours: []string{"2"}, Lowered: &temporary.Lowered{From: "5"},
+	}
+	f.Must(f.Settings.Reconcile(wanting(leaderRate, "5")))
+	Expect(t, "writes", f.Stub.Writes, 0)
+	Expect(t, "copies can start", f.Settings.InPlace(leaderRate, "5", 1), true)
+}
