@@ -62,12 +62,10 @@ func allowConfigChanges(earlier *plans.Plan, topics map[string]bool) {
 // replaces reports whether an earlier plan can be dropped when the new plan starts. In general, that requires the scope
 // of the new plan to cover all of the earlier plan's work.
 func replaces(plan, earlier *plans.Plan) bool {
-	// Scope.ByKeys marks the plan of a Git merge, which applies only the values that the merged commits changed.
-	isMerge, isEarlierMerge := plan.Scope.ByKeys, earlier.Scope.ByKeys
-	if isMerge {
+	if plan.Scope.IsMerge {
 		// A merge replaces the plan of an earlier merge, and no other plan. The earlier merge loses no work,
 		// because the journal lists the merged changes that are not applied yet separately from the plan.
-		return isEarlierMerge
+		return earlier.Scope.IsMerge
 	}
 	for address := range earlier.Work() {
 		if !plan.Scope.HasAll(address) {

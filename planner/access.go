@@ -127,7 +127,7 @@ func undeclaredAccess(d *config.Desired, changes []plans.AccessChange) string {
 // accessInScope returns the declared and the live ACLs that a plan with a scope compares, grouped by grantee.
 func accessInScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*config.Access {
 	valid := slices.DeleteFunc(d.Access(s.ACLs()), func(a *config.Access) bool { return a.Broken })
-	if scope.ByKeys {
+	if scope.IsMerge {
 		return accessInMerge(d, s, scope, valid)
 	}
 	return lists.Filter(valid, func(a *config.Access) bool { return scope.Has(plans.AccessAddress(a.Grantee)) })

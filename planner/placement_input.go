@@ -389,8 +389,7 @@ func (in *topicInput) onlyEvacuates(live *state.Partition, pin []state.BrokerID)
 	before := live.Target()
 	mustLeave := func(id state.BrokerID) bool { return in.mustLeave(live, id) }
 	canStay := func(id state.BrokerID) bool { return !mustLeave(id) }
-	isMerge := in.cluster.scope.ByKeys
-	if isMerge && slices.ContainsFunc(pin, mustLeave) {
+	if in.cluster.scope.IsMerge && slices.ContainsFunc(pin, mustLeave) {
 		// For example, broker 3 drains, but the pin is still [1 2 3]. Placement refuses such a pin, and its error keeps
 		// the whole topic from moving (see unmovable.go). Other plans report that error. A merge holds back only this
 		// partition, so that the topic's other partitions still leave broker 3.

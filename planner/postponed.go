@@ -102,7 +102,7 @@ func (w postponement) narrow(scope plans.Scope, d *config.Desired, s *state.Snap
 	return plans.Scope{
 		Limited:   true,
 		Addresses: slices.Compact(slices.Sorted(slices.Values(addresses))),
-		ByKeys:    scope.ByKeys,
+		IsMerge:   scope.IsMerge,
 		Keys:      keys,
 		Unmoved:   scope.Unmoved,
 	}

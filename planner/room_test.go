@@ -214,7 +214,7 @@ func TestARefusedDrainDoesNotStopARepair(t *testing.T) {
 				}
 				mentions(t, diagnostic(t, p, "awaits_space"), "broker 2 is left out", "too little disk space")
 				isPending := func(u plans.Unmet) bool { return u.Fails() && u.Address == drained.Address }
-				if !slices.ContainsFunc(p.Unmet, isPending) || (p.Scope.ByKeys && p.Unmet[0].Key != drained) {
+				if !slices.ContainsFunc(p.Unmet, isPending) || (p.Scope.IsMerge && p.Unmet[0].Key != drained) {
 					t.Errorf("the plan leaves %+v unmet, want the drain", p.Unmet)
 				}
 				if what := planner.Undeclared(d, p); what != "" || !p.Scope.HasKey(drained) {

@@ -41,7 +41,7 @@ func skipsDeclaration(scope plans.Scope, topic string) bool {
 	if !scope.Has(plans.TopicAddress(topic)) {
 		return true
 	}
-	if scope.ByKeys {
+	if scope.IsMerge {
 		// The plan is for a merged pull request, and covers only the settings that the pull request changed. Such a plan
 		// lists a topic as unmoved only if none of those settings moves replicas (see canPlanWithoutMoving). So a new
 		// retention.ms, for example, is applied even to an unmoved topic.

@@ -67,8 +67,7 @@ func settingsOf(t *topicModel, targetSetting string) (keys []plans.Key) {
 func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) string {
 	block := c.declared.Topic(t.name)
 	isWholeTopicInScope := t.keys == nil
-	isMerge := c.scope.ByKeys
-	if isWholeTopicInScope || isMerge || block == nil {
+	if isWholeTopicInScope || c.scope.IsMerge || block == nil {
 		return ""
 	}
 	// For example, the block raises the factor from 2 to 4 and the min ISR from 1 to 3. Only the min ISR is targeted.

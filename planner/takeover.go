@@ -210,9 +210,8 @@ func callsOffDrain(c *clusterModel, id state.BrokerID) bool {
 	if !c.config.DeclaredBroker(id).Undrain {
 		return false
 	}
-	isForPullRequest := c.scope.ByKeys
 	removesCordon := c.broker(id).cordons != nil // With drain = false, the only possible change is a removal.
-	return isForPullRequest || removesCordon
+	return c.scope.IsMerge || removesCordon
 }
 
 // withoutRevertedDrain returns the partition that placement starts from. That is p, unless revertsDrain is true.

@@ -148,7 +148,6 @@ func judgeFactor(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 // judgeReplicas says why a partition does not follow its pin, or its topic's other rules for replicas.
 func judgeReplicas(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	after, pin := t.after[p.ID], t.want.Replicas.Pin[p.ID]
-	isMerge := c.scope.ByKeys
 	// Placement applies the rules to every partition that is not frozen, and gives it the brokers of its pin, if any.
 	// So only a frozen partition can stay on the wrong brokers.
 	isFrozen := t.rules.Partitions[p.ID].Frozen || t.awaitsSpace[p.ID]
@@ -157,7 +156,7 @@ func judgeReplicas(c *clusterModel, t *topicModel, p *state.Partition) hindrance
 	}
 	// The replicas may still have to move, once the partition is no longer frozen and all its brokers run. That is not
 	// known yet, so it is no drift. But a merge must keep the change pending, or no later merge would make that move.
-	if isMerge && (isFrozen || hasStoppedBroker(c, after)) {
+	if c.scope.IsMerge && (isFrozen || hasStoppedBroker(c, after)) {
 		return hindrance{plans.Temporary, whyUnchanged(c, t, p).why}
 	}
 	// A pinned partition that gets here is on the brokers of its pin, so only the order can differ. For example, the
@@ -219,10 +218,9 @@ func breaksRackRule(c *clusterModel, t *topicModel, p *state.Partition) bool {
 // judgeLeader says why a partition's preferred leader, or the order of its followers, does not follow the topic's
 // leaders block yet.
 func judgeLeader(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
-	isMerge := c.scope.ByKeys
 	// A merge checks every partition, because a replica that cannot lead now may be the better leader later.
 	// Other runs check only partitions whose preferred leader differs from the declared one.
-	if isMerge || t.after[p.ID][0] != declaredLeader(c.topology, t, int(p.ID)) {
+	if c.scope.IsMerge || t.after[p.ID][0] != declaredLeader(c.topology, t, int(p.ID)) {
 		if h := whyLeaderWaits(c, t, p); h.exists() {
 			return h
 		}
@@ -255,8 +253,7 @@ func whyLeaderWaits(c *clusterModel, t *topicModel, p *state.Partition) hindranc
 // A cordoned, draining or unregistered broker in the list gets no entry here.
 func judgeSuccessors(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
-	isMerge := c.scope.ByKeys
-	if !isMerge || !t.changeable() {
+	if !c.scope.IsMerge || !t.changeable() {
 		return hindrance{}
 	}
 	isInOrder := slices.Equal(after, orderOfSuccessors(c.topology, t, p, after))
@@ -289,8 +286,7 @@ func unmetOfBroker(c *clusterModel, topics []*topicModel, plan *plans.Plan, bloc
 		add(plans.FieldLeaders, "it is still the preferred leader of %s", judgeDemotion)
 		add(plans.FieldLeaders, "it can still take over %s", judgeLastPlace)
 	}
-	isMerge := c.scope.ByKeys
-	if b.promoted && isMerge {
+	if b.promoted && c.scope.IsMerge {
 		add(plans.FieldLeaders, "it cannot get its share of %s", judgePromotion)
 	}
 	isDownButRegistered := !b.Alive && !b.Unregistered

@@ -45,7 +45,7 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 // with the topic's error. The plan drains, repairs or balances. If it only balances, drainsOrRepairs is false.
 func canPlanWithoutMoving(scope plans.Scope, topicError diag.Diagnostic, drainsOrRepairs bool) bool {
 	topic := plans.Address(topicError.Address)
-	if isMerge := scope.ByKeys; isMerge {
+	if scope.IsMerge {
 		// A merge applies only the changes of a pull request. If one of them moves the topic, it may have caused the
 		// error. Keep the error, so that the caller can plan again without that change.
 		hasOwnMoves := slices.ContainsFunc(scope.KeysOf(topic), plans.Key.CanMove)
@@ -97,7 +97,7 @@ func (u unmovableTopics) recordIn(p *plans.Plan) {
 	p.Scope.Unmoved = u.names()
 	for _, name := range p.Scope.Unmoved {
 		d := u[name]
-		if isMerge := p.Scope.ByKeys; !isMerge {
+		if !p.Scope.IsMerge {
 			p.LeaveOut(plans.TopicKey(name, plans.FieldReplicas, ""), d.Summary, d)
 			continue
 		}

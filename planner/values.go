@@ -53,14 +53,13 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 func plannableValueBlocks(
 	d *config.Desired, s *state.Snapshot, scope plans.Scope, r *diagnostics,
 ) (blocks []*config.ValueBlock) {
-	isMerge := scope.ByKeys
 	canPlanKind := map[string]bool{}
 	for i := range d.Values {
 		b := &d.Values[i]
 		if !scope.Has(plans.EntityAddress(b.Entity)) {
 			continue
 		}
-		if _, wasChecked := canPlanKind[b.Block]; !wasChecked || isMerge {
+		if _, wasChecked := canPlanKind[b.Block]; !wasChecked || scope.IsMerge {
 			canPlanKind[b.Block] = checkValuesPlannable(b, s.Values[b.Block], r)
 		}
 		if canPlanKind[b.Block] {

@@ -421,58 +421,38 @@ func (m *mergeRun) unappliedError(result apply.Result) error {
 	if len(own) == 0 && (result.Finished || m.isPostponementReported) {
 		return nil
 	}
-	err := diag.Fail("Some merged changes are not applied", "%s", strings.Join(unappliedDetail(own, result), "\n"))
-	return diag.WithRemedies(err, unappliedRemedies(own, result)...)
-}
-
-// unappliedDetail returns the lines below the summary of unappliedError.
-func unappliedDetail(own merge.Notes, result apply.Result) []string {
-	outlook := whatLaterJobsDo(own, result)
-	if !result.Finished {
-		return append(firstNoteLines(own), outlook...)
+	var lines []string
+	if !result.Finished { // The result of a finished run already lists the changes.
+		const maxLines = 20
+		if lines = own.Lines(); len(lines) > maxLines {
+			lines = append(lines[:maxLines], fmt.Sprintf("And %s.", phrase.Count(len(lines)-maxLines, "other")))
+		}
 	}
-	// The printed result of a finished run already lists the changes, so the error does not repeat them.
-	return outlook
-}
-
-// firstNoteLines returns a line for each of the first notes, and a line that counts the others.
-func firstNoteLines(notes merge.Notes) []string {
-	const maxLines = 20
-	lines := notes.Lines()
-	if len(lines) <= maxLines {
-		return lines
-	}
-	return append(lines[:maxLines], fmt.Sprintf("And %s.", phrase.Count(len(lines)-maxLines, "other")))
-}
-
-// whatLaterJobsDo returns a line for each kind of unapplied change. The line says whether later jobs retry that kind.
-func whatLaterJobsDo(own merge.Notes, result apply.Result) (lines []string) {
 	if len(own.With(merge.Conflict)) > 0 {
 		lines = append(lines, "Later jobs do not retry a conflict. The conflict ends once git and the cluster agree.")
 	}
-	if len(own.With(merge.Pending)) > 0 {
+	hasPending := len(own.With(merge.Pending)) > 0
+	if hasPending {
 		lines = append(lines, "Each later job retries the pending changes.")
 	}
 	if result.StoppedBy == "cancel" || result.GaveUpCopies {
 		lines = append(lines,
 			"No later job starts the cancelled copies again. `ballast drift` shows the command that restarts them.")
 	}
-	return lines
-}
 
-// unappliedRemedies returns the commands that unappliedError suggests.
-func unappliedRemedies(own merge.Notes, result apply.Result) (remedies []diag.Remedy) {
+	var remedies []diag.Remedy
 	if i := slices.IndexFunc(own, func(n merge.Note) bool { return n.Target != "" }); i >= 0 {
 		remedies = append(remedies, diag.Remedy{
 			Purpose: "Declare the live value, or overwrite it",
 			Command: phrase.ApplyCommand.With("-target", own[i].Target),
 		})
 	}
-	if len(own.With(merge.Pending)) > 0 || (!result.Finished && !result.GaveUpCopies) {
+	if hasPending || (!result.Finished && !result.GaveUpCopies) {
 		remedies = append(remedies, diag.Remedy{
 			Purpose: "The next run continues with the pending changes",
 			Command: phrase.ApplyChangedCommand,
 		})
 	}
-	return remedies
+	err := diag.Fail("Some merged changes are not applied", "%s", strings.Join(lines, "\n"))
+	return diag.WithRemedies(err, remedies...)
 }

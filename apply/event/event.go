@@ -43,8 +43,7 @@ const (
 )
 
 // Event is something that happens while a plan is carried out. It is plain data. Every event has At, Kind and Message.
-// The other fields are set only where they apply. For example, Submitted has Batch, Progressed has Progress, and
-// ThrottleSet has Throttles. GateWaiting has Blockers, the seconds that it has Waited, and the Timeout of the wait.
+// The other fields are set only if they apply.
 type Event struct {
 	At         time.Time              `json:"at"`
 	Kind       Kind                   `json:"event"`
@@ -56,9 +55,9 @@ type Event struct {
 	Topic      string                 `json:"topic,omitempty"`   // It is set if the event is about one topic.
 	Partitions []state.TopicPartition `json:"partitions,omitempty"`
 	Brokers    []state.BrokerID       `json:"brokers,omitempty"`
-	Blockers   []Blocker              `json:"holds,omitempty"`
-	Waited     float64                `json:"waited_seconds,omitempty"`
-	Timeout    float64                `json:"timeout_seconds,omitempty"`
+	Blockers   []Blocker              `json:"holds,omitempty"`           // They say why parts of the plan cannot go on.
+	Waited     float64                `json:"waited_seconds,omitempty"`  // This is how long the wait has lasted.
+	Timeout    float64                `json:"timeout_seconds,omitempty"` // This is how long the wait can last.
 	Batch      *Batch                 `json:"batch,omitempty"`
 	Progress   *Progress              `json:"progress,omitempty"`
 	Throttles  []ThrottleChange       `json:"throttles,omitempty"`

@@ -184,7 +184,7 @@ func (s *State) NextCommand(live *state.Snapshot) phrase.Command {
 	if err != nil {
 		return phrase.PlanCommand
 	}
-	if p.Scope.ByKeys {
+	if p.Scope.IsMerge {
 		return phrase.ApplyChangedCommand // The plan was made for -changed, and the same command continues its work.
 	}
 	if live != nil && plans.HasStaleReplicas(p, live) {

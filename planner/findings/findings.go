@@ -272,8 +272,7 @@ func (c Change) coversSettings(settings []plans.Key) bool {
 	if len(settings) == 0 {
 		return true // The finding is not about single settings, so its address alone decides.
 	}
-	isForMerge := c.Plan != nil && c.Plan.Scope.ByKeys
-	if isForMerge {
+	if c.Plan != nil && c.Plan.Scope.IsMerge {
 		return slices.ContainsFunc(settings, c.Plan.Scope.HasKey)
 	}
 	return true

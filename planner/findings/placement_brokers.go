@@ -44,7 +44,7 @@ func outOfScopeAdvice(scope plans.Scope, topics []string) string {
 	names := phrase.List("%q", topics)
 	// The plan for a merged pull request covers only the keys that its commits changed. There, "the change" is the
 	// drain that the pull request has declared.
-	if isMerge := scope.ByKeys; isMerge {
+	if scope.IsMerge {
 		return fmt.Sprintf("The change is pending until the rules of %s let them move.", names)
 	}
 	return fmt.Sprintf("A plan that also covers %s may move more: add -target %s.", names, plans.TopicAddress(topics[0]))

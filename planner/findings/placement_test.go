@@ -133,7 +133,7 @@ func TestTheAdviceForAnIncompleteDrain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newPlaced()
 			test.remaining.All = a
-			p.Brokers[1].Remaining, p.plan.Scope.ByKeys = test.remaining, test.byKeys
+			p.Brokers[1].Remaining, p.plan.Scope.IsMerge = test.remaining, test.byKeys
 			f := only(t, "drain_incomplete", p.diagnose())
 			expectLocation(t, f, diag.Limitation, "broker.2", line(2))
 			equal(t, strings.ReplaceAll(f.Warning().FullDetail(), "\n", " "), `These topics will still have replicas on the broker: "a". `+test.advice)

@@ -42,7 +42,7 @@ func CopiesBeforeCut(live, after *state.Snapshot, p *plans.Plan) *Finding {
 		return nil
 	}
 	verb := "apply"
-	if p.Scope.ByKeys {
+	if p.Scope.IsMerge {
 		verb = "merge"
 	}
 	f := aboutPlan("copies_before_cut",

@@ -12,19 +12,19 @@ import (
 //
 // There are four kinds of scope:
 //
-//	made by       Limited  ByKeys  includes
-//	Scope{}       false    false   everything
-//	Only          true     false   all keys at the Addresses, as for -target topic.orders
-//	WithSettings  true     false   the Keys, and all keys at those Addresses that have no entry in Keys
-//	OnlyKeys      true     true    only the Keys, as for -changed
+//	made by       Limited  IsMerge  includes
+//	Scope{}       false    false    everything
+//	Only          true     false    all keys at the Addresses, as for -target topic.orders
+//	WithSettings  true     false    the Keys, and all keys at those Addresses that have no entry in Keys
+//	OnlyKeys      true     true     only the Keys, as for -changed
 type Scope struct {
 	Limited bool `json:"limited"`
 	// Addresses is sorted, and has a meaning only if Limited is true.
 	Addresses []Address `json:"addresses,omitempty"`
 
-	// ByKeys means that a key is in the scope only if Keys lists it. A merge sets ByKeys, to apply only what its
-	// commits changed.
-	ByKeys bool `json:"by_keys,omitempty"`
+	// IsMerge marks the scope of a merge or of its review, which applies only what the commits changed. A key is then
+	// in the scope only if Keys lists it.
+	IsMerge bool `json:"by_keys,omitempty"`
 	// Keys narrows addresses down to single declared values, and is sorted. For example, with the key
 	// "topic.orders:retention.ms", the plan changes only that config of "orders".
 	//
@@ -54,7 +54,7 @@ func OnlyKeys(keys []Key, addresses ...Address) Scope {
 		addresses = append(addresses, key.Address)
 	}
 	scope := Only(addresses...)
-	scope.ByKeys = true
+	scope.IsMerge = true
 	scope.Keys = sortedUniqueKeys(keys)
 	return scope
 }
@@ -82,7 +82,7 @@ func (s Scope) Has(a Address) bool {
 
 // HasAll reports whether all keys at an address are in the scope.
 func (s Scope) HasAll(a Address) bool {
-	if s.ByKeys {
+	if s.IsMerge {
 		return false
 	}
 	return s.Has(a) && len(s.KeysOf(a)) == 0 // Any entry in Keys narrows its address down to the listed keys.
@@ -110,9 +110,9 @@ func (s Scope) KeysOf(a Address) []Key {
 	return s.Keys[first:end]
 }
 
-// Covers reports whether a declaration in the scope asks for the edit e. Without ByKeys, it compares only addresses.
+// Covers reports whether a declaration in the scope asks for the edit e. Without IsMerge, it compares only addresses.
 func (s Scope) Covers(e *Edit) bool {
-	if !s.ByKeys {
+	if !s.IsMerge {
 		return slices.ContainsFunc(e.Causes, s.Has)
 	}
 	if s.HasKey(e.Key) {

@@ -148,7 +148,7 @@ func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
 	if slices.Contains(a.Reasons, plans.ReasonPin) {
 		return false // The topic's block pins the replicas in this order.
 	}
-	if job.Plan.Scope.ByKeys {
+	if job.Plan.Scope.IsMerge {
 		return false // The plan has only what the user has just edited in the files, as with -changed.
 	}
 	return true

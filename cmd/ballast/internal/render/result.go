@@ -104,9 +104,7 @@ func writeVerdict(t *layout.Writer, r apply.Result) {
 	if r.Exit == apply.ExitDone {
 		return
 	}
-	// `apply -changed` applies only what a merge has changed in git, so it limits its plan to those keys.
-	appliesGitMerge := r.Plan.Scope.ByKeys
-	if appliesGitMerge {
+	if r.Plan.Scope.IsMerge {
 		return // MergeNotes reports the changes that stay open.
 	}
 	t.Command("To see how to fix this", phrase.PlanCommand)

@@ -3,12 +3,12 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -71,9 +71,9 @@ func CountIfAny(format string, n int, noun string) string {
 	return fmt.Sprintf(format, phrase.Count(n, noun))
 }
 
-// NonEmpty returns the texts that are not "". The call NonEmpty(list...) overwrites list.
+// NonEmpty returns the texts that are not "".
 func NonEmpty(texts ...string) []string {
-	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
+	return lists.Filter(texts, func(text string) bool { return text != "" })
 }
 
 // collapseSequences shortens each run of three or more consecutively numbered names, as in "topic-001 …
