@@ -209,6 +209,7 @@ var codes = []Code{
 	{Name: "racks_not_reviewed", Kind: MergeCaveat},
 	{Name: "stops_merges", Kind: MergeCaveat},
 	{Name: "topic_cannot_move", Kind: MergeCaveat},
+	{Name: "unused_edit", Kind: MergeCaveat},
 }
 
 var codesByName = func() map[string]Code {

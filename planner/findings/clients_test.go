@@ -555,7 +555,8 @@ func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 	for _, path := range slices.Concat(ofFindings, ofPlanner, ofMerges) {
 		for _, m := range raises.FindAllStringSubmatch(read(path), -1) {
 			isListed := diag.Lookup(m[1]).Kind != 0 && strings.Contains(manual, "`"+m[1]+"`")
-			if !strings.HasSuffix(path, "_test.go") && !isListed && m[1] != "data_loss" { // That one is an error.
+			isError := m[1] == "data_loss" || m[1] == "no_such_rack"
+			if !strings.HasSuffix(path, "_test.go") && !isListed && !isError {
 				t.Errorf("%s: config/diag/codes.go or docs/reference/warnings.md does not list %s", path, m[1])
 			}
 		}
