@@ -105,7 +105,8 @@ func checkDefaultsExist(s *state.Snapshot, b *config.ValueBlock, scope plans.Sco
 	for _, name := range slices.Sorted(maps.Keys(b.Values)) {
 		topicKey := topicconfig.InheritedAs(b.Kind().Key(name))
 		isUnknown := topicKey != "" && s.TopicConfigKeys != nil && !slices.Contains(s.TopicConfigKeys, topicKey)
-		if isUnknown && scope.HasKey(plans.ValueKey(b.Entity, name)) {
+		// A hosted cluster can have the default of a config that it does not offer for single topics.
+		if isUnknown && !s.LacksConfig(topicKey) && scope.HasKey(plans.ValueKey(b.Entity, name)) {
 			r.failAbout(plans.EntityAddress(b.Entity), "config_key_unsupported", b.At(name),
 				fmt.Sprintf("Unknown config %q in %s", name, b.Words()),
 				"The brokers of this cluster have no such config. Remove the line.")
