@@ -40,7 +40,7 @@ func (c *Client) WatchLogin(ctx context.Context, warn func(error)) error {
 			}
 		}
 		select {
-		case <-c.brokers.dialer.LoginFailures: // This failure is older than the last try.
+		case <-c.brokers.dialer.LoginFailures: //nolint:errcheck // This failure is older than the last try.
 		default:
 		}
 	}
