@@ -138,9 +138,9 @@ func (p probe) follow(ctx context.Context, leaders ...*leaderProbe) {
 	}
 }
 
-// followSparingly is follow for a leader whose quota lets only three readings of the high watermarks through in time.
-// A later one comes up to a second late, when even a harmful delay is over. So the readings are taken where they tell
-// the most: at 15, 50 and 85 % of the way from the baseline to the limit. A longer delay counts as above the limit.
+// followSparingly is like follow, for a leader that limits ballast with a quota. Only three readings of the high
+// watermarks get a prompt answer, so they are spread over the range that matters. With a baseline of 0 and a limit of
+// 100 ms, they are taken after 15, 50 and 85 ms. A partition that still waits then counts as above the limit.
 func (p probe) followSparingly(ctx context.Context, l *leaderProbe) {
 	limited, cancel := context.WithTimeout(ctx, quotaTimeout+2*p.longest)
 	defer cancel()
