@@ -125,8 +125,13 @@ func (r *review) plan(ctx context.Context, baseRevision string) (Planned, error)
 		return Planned{}, err
 	}
 	r.options.Scope = balanceScope(r.request.Base, r.request.Head, nil)
-	neededByBase := extraReads{acls: r.request.Base.HasPrincipals(), values: r.request.Base.ValueKinds()}
-	seen, err := observe(ctx, r.ws, r.options, neededByBase)
+	needed := extraReads{acls: r.request.Base.HasPrincipals(), values: r.request.Base.ValueKinds()}
+	if isLive := r.request.Cursor != nil; isLive {
+		if err := r.readDrafts(ctx, commit, &needed); err != nil {
+			return Planned{}, err
+		}
+	}
+	seen, err := observe(ctx, r.ws, r.options, needed)
 	if err != nil {
 		return r.planAfterFailedRead(ctx, err)
 	}
@@ -144,6 +149,31 @@ func (r *review) plan(ctx context.Context, baseRevision string) (Planned, error)
 	r.request = merge.PullRequest{}
 	p.Outside = merge.Outside(p, driftPlan(r.ws.Loaded, seen.snapshot))
 	return seen.result(Planned{Plan: p}), nil
+}
+
+// readDrafts evaluates the earlier commits of the pull request, as the job would after a rebase merge. It adds the
+// parts of the cluster that they declare to needed.
+func (r *review) readDrafts(ctx context.Context, baseCommit string, needed *extraReads) error {
+	h := r.history
+	own, err := h.OwnCommits(ctx, baseCommit)
+	if err != nil || len(own) <= 1 || len(r.request.Base) == 0 {
+		return err
+	}
+	drafts := lists.Map(own[:len(own)-1], func(commit string) state.AppliedCommit {
+		return state.AppliedCommit{Commit: commit, Dir: h.Dir}
+	})
+	read := func(commit, dir string, only config.Part) (*merge.Version, error) {
+		v, err := r.request.Read(commit, dir, only)
+		if err == nil && v.Desired != nil {
+			needed.acls = needed.acls || v.Desired.HasPrincipals()
+			needed.values = append(needed.values, v.Desired.ValueKinds()...)
+		}
+		return v, err
+	}
+	limit := limitForSkipped(h.Cache.Work())
+	canContinue := func() bool { return ctx.Err() == nil && h.Cache.Work() < limit }
+	r.request.Drafts, err = merge.ReadSkipped(r.request.Base, drafts, h.Latest, read, canContinue)
+	return cmp.Or(err, ctx.Err())
 }
 
 // planWith reviews the pull request against an observed cluster. If the cluster is behind the base, planWith

@@ -203,6 +203,7 @@ var codes = []Code{
 	{Name: "conflict", Kind: MergeCaveat},
 	{Name: "consent_reused", Kind: MergeCaveat},
 	{Name: "may_stay_pending", Kind: MergeCaveat},
+	{Name: "needs_squash", Kind: MergeCaveat},
 	{Name: "no_longer_declared", Kind: MergeCaveat},
 	{Name: "no_snapshot", Kind: MergeCaveat},
 	{Name: "racks_added", Kind: MergeCaveat},

@@ -67,10 +67,13 @@ func (c *ConfigChange) Words() string {
 // but your files say 2000 (2 seconds)". It gives the values in effect, exactly, so that they can be copied into a file.
 func (c *ConfigChange) DescribeDrift() string {
 	words := func(value *string) string {
-		if value != nil && ConfigWords(c.Name, *value) != *value {
+		switch {
+		case value == nil || needsQuotes(*value):
+			return state.QuoteValue(value)
+		case ConfigWords(c.Name, *value) != *value:
 			return *value + " (" + ConfigWords(c.Name, *value) + ")"
 		}
-		return state.QuoteValue(value)
+		return *value
 	}
 	live := words(c.Before)
 	removesOverride := c.AfterSource != state.SourceTopic

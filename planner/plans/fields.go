@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -159,6 +160,12 @@ func (k Key) Target() string {
 	}
 	return string(k.Address)
 }
+
+var unsafeInTarget = regexp.MustCompile(`[^\w.:=@/-]`)
+
+// SafeTarget returns a target for a suggested command, with the wildcard "?" in place of each unusual character. Commas
+// and spaces separate targets, so a team could otherwise add one with principal "User:a topic.orders:retention.ms".
+func SafeTarget(target string) string { return unsafeInTarget.ReplaceAllString(target, "?") }
 
 // IsKnown reports whether this version of ballast understands the key. A journal that a newer
 // version wrote can have keys that it does not understand.

@@ -151,11 +151,11 @@ func (m *Merge) newChanges(base, head *declarations) []*change {
 	})
 }
 
-// HasChanges reports whether the head declares anything differently than the base. It uses only the names of
-// the live topics, which rules for undeclared topics can match.
+// HasChanges reports whether the head declares anything differently than the base, or repairs a part that the base
+// cannot read. It uses only the names of the live topics, which rules for undeclared topics can match.
 func HasChanges(base Versions, head *Version, live *state.Snapshot) bool {
 	before, after := (&Merge{Base: base, Head: head}).declarations()
-	return len(diff(before, after, live)) > 0
+	return len(diff(before, after, live)) > 0 || len(before.unknownIn(head)) > 0
 }
 
 // continueFrom makes the new change c the successor of an earlier change of the same key, which is still pending.

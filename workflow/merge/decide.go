@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ballast/apply/journal"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -80,7 +81,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 		d.Notes,
 		m.Skipped.unreadNotes(),
 		errorNotes(m.Base[0], m.Head),
-		unknownNotes(base.unknownIn(m.Head)),
+		lists.Map(findRepairedParts(base, head, m.Live), repairedPart.note),
 		droppedNotes(unconfirmed),
 	)
 	return d, nil

@@ -27,6 +27,7 @@
 //	losses.go        keeps a merge from deleting a topic's records unless `plan -base` could show that loss
 //	adoption.go      keeps a new block from harming a topic or a quota that already exists
 //	waiting.go       makes changes wait for other changes, or for errors to be corrected
+//	repaired.go      reports the parts that have errors in every applied commit, and none in the head
 //	admit.go         finds the changes that together give a plan without errors
 //	sites.go         applies the placement rules again if a merge groups racks into other sites
 //	work.go          maps each change to the Kafka writes that must succeed before it is closed

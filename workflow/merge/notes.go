@@ -28,6 +28,8 @@ type Note struct {
 	Opened time.Time
 	// Target is the narrowest -target that writes a held change by hand, or "" if there is none.
 	Target string
+	// IsLiveValueUnsafe is true if no advice should keep the live value. See state.LoweredMinISR.
+	IsLiveValueUnsafe bool
 }
 
 // Label is the word that a note begins with.
@@ -38,6 +40,7 @@ const (
 	Pending    Label = "Pending"
 	Conflict   Label = "Conflict"
 	Unreadable Label = "Cannot be read" // A team, topic or principal has errors. The key has only an address.
+	Repaired   Label = "Repaired"       // Such a part is valid for the first time, and agrees with the cluster.
 	Dropped    Label = "Dropped"        // Git does not confirm a change that the journal has.
 	Drift      Label = "Drift"          // No merge has caused the difference.
 )
@@ -68,6 +71,10 @@ func (c *change) note(cause journal.Cause, reason string, live *state.Snapshot) 
 	// The change is held, so no job retries it. The note tells the user how to apply it by hand.
 	n.Key = c.Key
 	n.Own = c.isFromThisRun
+	if lowered := loweredMinISR(c.Key, live); lowered != nil {
+		n.Reason += fmt.Sprintf(". The brokers are configured with %d, so do not keep the lower value", lowered.Static)
+		n.IsLiveValueUnsafe = true
+	}
 	if c.canApplyByHand(live) {
 		n.Target = shownKey(c.Key, live).Target() // For a missing topic, this selects the whole topic.
 		if c.wouldDeleteRecords(live) {
@@ -120,15 +127,6 @@ func errorNotes(base, head *Version) (n Notes) {
 		}
 	}
 	return n
-}
-
-// unknownNotes returns a conflict for each team, topic or principal that is valid in the head, but has errors in
-// every applied commit. There is no old declaration to compare it with.
-func unknownNotes(addresses []plans.Address) Notes {
-	const reason = "it has errors in all applied commits, so this run only creates its missing topics"
-	return lists.Map(addresses, func(a plans.Address) Note {
-		return Note{Key: plans.Key{Address: a}, Label: Conflict, Reason: reason, Own: true}
-	})
 }
 
 // droppedNotes returns a note for each open change that git does not confirm.

@@ -34,6 +34,8 @@ type PullRequest struct {
 	// Cursor is set only for a live review, which has just read Live from the cluster. Such a review fails on a
 	// conflict. The cursor is empty if no job has run, or if the journal cannot be read.
 	Cursor *journal.Cursor
+	// Drafts has the earlier commits of the pull request, as ReadSkipped returns them. Only a live review uses it.
+	Drafts Skipped
 	// IsBehind is true if the last applied commit is an ancestor of Target.
 	IsBehind bool
 	Now      time.Time
@@ -127,6 +129,8 @@ func (r *reviewer) addWarningsAndErrors(pr *PullRequest, changes []*change, make
 	r.checkConsent()
 	if pr.Cursor != nil {
 		r.checkConflicts(pr, changes)
+		r.checkRepairedParts(pr, changes)
+		r.warnOfDrafts(pr, changes)
 		r.checkPendingCreations()
 		r.explainTooFewReplicas()
 		r.warnOfOtherDrift(changes)
@@ -151,6 +155,9 @@ func (pr *PullRequest) withDiagnosticsOfFiles(p *plans.Plan) []diag.Diagnostic {
 	)
 	return slices.DeleteFunc(all, func(d diag.Diagnostic) bool { return isOldUnreadFile(d, pr.Target, pr.Head) })
 }
+
+// knowsAppliedCommits reports whether a review has the same applied commits as its job will have.
+func (pr *PullRequest) knowsAppliedCommits() bool { return pr.Cursor != nil && len(pr.LastApplied) > 0 }
 
 // appliedDeclarations returns what the last applied commits declare, or nil if that is unknown.
 func (pr *PullRequest) appliedDeclarations() *declarations {
@@ -380,6 +387,9 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 	switch {
 	case len(pr.Base) == 0:
 		r.warn("", "base_unreadable", "This configuration cannot be read in the base commit", withCluster)
+	case len(unknown) > 0 && pr.knowsAppliedCommits():
+		r.warn("", "base_unreadable", "In all applied commits, ballast cannot read "+phrase.List("%s", unknown),
+			"There, the merge only creates missing topics. If you have removed a principal's block, its ACLs stay.")
 	case len(unknown) > 0:
 		r.warn("", "base_unreadable", "In the base branch, ballast cannot read "+phrase.List("%s", unknown), withCluster)
 	}

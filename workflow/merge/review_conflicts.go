@@ -26,6 +26,9 @@ import (
 // CodeConflict is the code of the error that a live review has for each conflict.
 const CodeConflict = "conflict"
 
+const awaitEarlierJob = "A job that covers both merges would take the live value for a change by hand. " +
+	"Let the job of the base branch finish, or start it again. Then repeat this review."
+
 // checkConflicts adds an error for each change that the merge's job would refuse as a conflict. That includes a
 // pending change for which the pull request gives the missing consent.
 func (r *reviewer) checkConflicts(pr *PullRequest, changes []*change) {
@@ -62,8 +65,7 @@ func (r *reviewer) checkConflicts(pr *PullRequest, changes []*change) {
 		switch {
 		case c.needsEarlierJob:
 			d.Summary = "No job has applied an earlier merge of " + c.Words()
-			d.Detail = "A job that covers both merges would take the live value for a change by hand. " +
-				"Let the job of the base branch finish, or start it again. Then repeat this review."
+			d.Detail = awaitEarlierJob
 		case canKeep[key] || canUndo:
 			if canKeep[key] {
 				d.Detail += "\n" + r.adviceToKeep(key)
@@ -341,7 +343,9 @@ func (r *reviewer) tryApplying(declared *declarations, keys []plans.Key) map[pla
 		maps.Copy(runs, r.tryApplying(declared, parts[1]))
 		return runs
 	}
-	targetsOf := func(keys []plans.Key) []string { return lists.SortedUnique(lists.Map(keys, plans.Key.Target)) }
+	targetsOf := func(keys []plans.Key) []string {
+		return lists.SortedUnique(lists.Map(keys, func(key plans.Key) string { return plans.SafeTarget(key.Target()) }))
+	}
 	p := planner.Make(&declared.Desired, r.live, planner.Options{Targets: targetsOf(keys)})
 	fails := addressesWithErrors(p)
 	byKey, byAddress := map[plans.Key]*targetedApply{}, map[plans.Address]*targetedApply{}

@@ -80,6 +80,24 @@ func (r *reviewer) conflictsOfOneJob(pr *PullRequest) map[plans.Key]string {
 	return reasons
 }
 
+// warnOfDrafts warns if the job would fail after a rebase merge, because it cannot tell the pull request's earlier
+// commits from merges that it has missed. See skipped.go. That is no error, since any other kind of merge works.
+func (r *reviewer) warnOfDrafts(pr *PullRequest, changes []*change) {
+	skipped := pr.Drafts.changes(slices.Concat(changes, r.pending), r.head, r.live, pr.Now)
+	missed := lists.Filter(skipped, func(c *change) bool { return c.isFromThisRun })
+	var cause string
+	switch {
+	case len(missed) > 0:
+		cause = "One commit changes " + missed[0].Words() + ", and a later one undoes that. " +
+			"After a rebase merge, the job would take that for a missed merge, and fail."
+	case pr.Drafts.unread > 0:
+		cause = "After a rebase merge, the job would fail, because these commits take too long to read."
+	default:
+		return
+	}
+	r.warn("", "needs_squash", "Squash the commits of this pull request", cause)
+}
+
 // judgeJob returns the new and the pending changes of a job from base to head, and finds their conflicts.
 func (pr *PullRequest) judgeJob(base, head *declarations, open []journal.OpenChange, live *state.Snapshot) []*change {
 	m := &Merge{Read: pr.Read, Live: live, Now: pr.Now}

@@ -225,7 +225,8 @@ func TestAHeadWithErrorsIsPlannedWithEachBlockOnce(t *testing.T) {
 
 func TestAPrincipalStaysUnknownIfItsFolderBreaksToo(t *testing.T) {
 	d := playRuns(t, []string{"t: +!", "t: !", "t: +t1"})
-	expectEqual(t, "reported", d.Notes.Addresses(), []plans.Address{"team.t.principal.User:app"})
+	reported := lists.Map(d.Notes.With(Repaired), func(n Note) plans.Address { return n.Address })
+	expectEqual(t, "reported", reported, []plans.Address{"team.t.principal.User:app"})
 }
 
 func TestACursorNamesTheDirectoryOfACommitThatFillsIn(t *testing.T) {

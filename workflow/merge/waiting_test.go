@@ -194,7 +194,7 @@ func TestAHiddenReplicationFactorIsNoConflict(t *testing.T) {
 }
 
 func TestWithoutAnOldValueOnlyWhatCanBeOverwrittenConflicts(t *testing.T) {
-	const unknown = `Conflict: topic "a": it has errors in all applied commits, so this run only creates its missing topics.`
+	const unknown = `Repaired: topic "a": it has errors in all applied commits, so this run only creates its missing topics, and revokes nothing.`
 	expectEqual(t, "it is as declared", outcome(decide(t, brokenTopic, withSegment(2), cluster("2"), acceptAll)), unknown)
 	expectEqual(t, "it differs", len(decide(t, brokenTopic, withSegment(2), cluster("1"), acceptAll).Notes.With(Conflict)), 2)
 }

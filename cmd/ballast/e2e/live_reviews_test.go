@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -136,7 +138,7 @@ func TestEarlierMergesAndOtherDriftFailNoLiveReview(t *testing.T) {
 	b.must(b.box.StopBroker(5))
 	b.reviewLive(exitError, newTopic("c", 6))
 	b.commit("")
-	b.reviewLive(exitDone, newTopic("c", 5), "stays pending")
+	b.reviewLive(exitDone, newTopic("c", 5), "stays pending", "cannot be created yet")
 	b.job(exitPartWay, "Pending")
 	b.reviewLive(exitDone, strings.Replace(newTopic("c", 5), "2", "3", 1), "has not created", "!conflict")
 	b.ballast(exitDone, "### lab: may have to wait", "plan", "-base", "HEAD~1", "-format", "markdown")
@@ -243,4 +245,72 @@ func TestAVerifiedChangeIsClosedAlthoughItsJobIsKilled(t *testing.T) {
 	if pending := b.pendingInJournal(); len(pending) != 1 || !pending[aclKey("a")] {
 		t.Errorf("got %v as pending, want only the revocation", pending)
 	}
+}
+
+func TestALiveReviewPredictsTheRepairOfAFolderThatWasNeverApplied(t *testing.T) {
+	t.Parallel()
+	const team = `team "t" { topics = ["a*"] }`
+	for name, c := range map[string]struct {
+		repaired string
+		// target is the block that differs from the cluster, or "".
+		target string
+	}{
+		"as on the cluster": {repaired: topicA + appReadsA},
+		"emptied":           {},
+		"a new topic":       {repaired: topicA + newTopic("a2", 2)},
+		"another config":    {repaired: topicWith("a", segmentOf("1h")), target: "topic.a"},
+		"other replicas":    {repaired: topicWith("a", "replicas { brokers = [4, 5] }"), target: "topic.a"},
+		"a revocation":      {repaired: `principal "User:app" {}`, target: "team.t.principal.User:app"},
+	} {
+		repair := func(t *testing.T) *branch {
+			b := newBranch(t, "", readACL("User:app", "a"))
+			b.must(os.RemoveAll(filepath.Join(b.dir, ".ballast"))) // The next journal knows no commit without the errors.
+			b.write("teams/t/main.hcl", "topic {")
+			b.commit(team)
+			b.job(exitDone, "", "-since", "HEAD")
+			b.write("teams/t/main.hcl", c.repaired)
+			return b
+		}
+		t.Run(name, func(t *testing.T) {
+			b := repair(t)
+			if c.target != "" {
+				b.reviewLive(exitError, team, "differs from the repaired files", "ballast apply -target "+c.target)
+				b.ballast(exitDone, "", "apply", "-auto-approve", "-target", c.target)
+			} else {
+				b.commit(team)
+			}
+			b.ballast(exitDone, "", "plan", "-base", "HEAD~1")
+			b.job(exitDone, "Repaired")
+		})
+		if c.target != "" {
+			t.Run(name+", merged anyway", func(t *testing.T) { repair(t).merge(exitPartWay, "Conflict", team) })
+		}
+	}
+}
+
+func TestARepairThatOnlyRevokesIsNotIdle(t *testing.T) {
+	b := newBranch(t, `principal "User:app" { reads = local.missing }`, readACL("User:app", "a"))
+	b.reviewLive(exitError, `principal "User:app" { reads = [] }`, "differs from the repaired files")
+	b.job(exitPartWay, "Conflict")
+}
+
+func TestAnEditWaitsForTheJobOfARepair(t *testing.T) {
+	b := newBranch(t, topicWith("a", "partitions = local.missing"))
+	b.commit(topicA)
+	edited := topicWith("a", "replicas { brokers = [4, 5] }")
+	b.reviewLive(exitError, edited, "No job has applied an earlier merge")
+	b.git("reset", "--quiet", "--hard", "HEAD~1")
+	b.job(exitDone, "Repaired")
+	b.reviewLive(exitDone, edited)
+	b.job(exitDone, "")
+}
+
+func TestAPrincipalsNameAddsNoTargetToTheAdvice(t *testing.T) {
+	const block = `principal "User:x,topic.b" { reads = %s }`
+	const advice = "principal.User:x?topic.b"
+	b := newBranch(t, fmt.Sprintf(block, "local.missing"))
+	b.reviewLive(exitError, fmt.Sprintf(block, `["a"]`), "-target '"+advice)
+	b.job(exitPartWay, "-target '"+advice)
+	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", advice)
+	b.checkText(len(b.box.Snapshot().ACLs()), "1")
 }

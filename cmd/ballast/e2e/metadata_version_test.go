@@ -128,6 +128,21 @@ func TestNoAdviceKeepsALoweredMinISR(t *testing.T) {
 	})
 }
 
+func TestAJobDoesNotAdviseKeepingALoweredMinISR(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{before: beforeUpgrade}, func(r *remote) {
+		r.declareIn("", "broker_defaults {}")
+		r.perform(steps(merging(strings.Replace(defaultOf2, "2", "3", 1)), upgrading))
+		const overwrite = "apply -target broker_defaults:min.insync.replicas"
+		out := strings.Join(strings.Fields(r.exitsWith(exitPartWay, "apply -changed").String()), " ")
+		if !strings.Contains(out, "configured with 2") || !strings.Contains(out, overwrite) || strings.Contains(out, "Declare the live") {
+			r.Errorf("want only the advice to overwrite the value:\n%s", out)
+		}
+		r.succeed(overwrite + " -auto-approve")
+		r.succeed(noChanges)
+	})
+}
+
 func TestADefaultThatKafka4HasRemoved(t *testing.T) {
 	t.Parallel()
 	onRemote(t, scene{before: withConfig("orders", "message.downconversion.enable", "true")}, func(r *remote) {

@@ -266,6 +266,15 @@ func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...str
 	return merged, nil
 }
 
+// OwnCommits returns the commits that a rebase of the head onto an ancestor would replay, the oldest first. It leaves
+// out those that do not change the configuration's directory. Unlike MergedSince, it follows all parents, because CI
+// checks a pull request out as a merge commit. It fails only if git does.
+func (c *Checkout) OwnCommits(ctx context.Context, ancestor string) ([]string, error) {
+	out, err := c.text(ctx, "rev-list", "--reverse", "--topo-order", "--no-merges", "--full-history",
+		ancestor+".."+c.Head, "--", c.Dir)
+	return strings.Fields(out), err
+}
+
 // commitPair is a commit of the head's branch, and its parent on that branch.
 type commitPair struct{ commit, parent string }
 

@@ -1,7 +1,6 @@
 package drift
 
 import (
-	"regexp"
 	"slices"
 
 	"ballast/config"
@@ -101,14 +100,10 @@ func (r *Report) SuggestUndo(planOf func(targets []string) *plans.Plan) {
 	}
 }
 
-// unsafeInTarget matches the characters of a name that a suggested target replaces with the wildcard "?". Commas and
-// spaces separate targets, so a team could otherwise add one with principal "User:a topic.orders:retention.ms".
-var unsafeInTarget = regexp.MustCompile(`[^\w.:=@/-]`)
-
 func targetsOf(items []*Item) (targets []string) {
 	for _, item := range items {
 		for _, target := range item.targets {
-			targets = append(targets, unsafeInTarget.ReplaceAllString(target, "?"))
+			targets = append(targets, plans.SafeTarget(target))
 		}
 	}
 	return lists.SortedUnique(targets)

@@ -13,6 +13,7 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow/report/drift"
 )
@@ -81,7 +82,7 @@ func writeDriftSections(t *layout.Writer, r *drift.Report) {
 	losses := lists.Filter(r.Durable, func(i drift.Item) bool { return i.Loss != "" })
 	others := lists.Filter(r.Durable, func(i drift.Item) bool { return i.Loss == "" })
 	writeDifferences(t, "Differences that cannot be undone without deleting records", losses, layout.Red)
-	writeDifferences(t, "Differences", others, layout.Yellow)
+	writeDifferences(t, "Differences", joinEqualDifferences(t, others), layout.Yellow)
 	writeBlocked(t, r.Blocked)
 	writePending(t, r.Pending)
 	writeLeftovers(t, r)
@@ -100,6 +101,25 @@ func summarizeTransient(t *layout.Writer, items []drift.Item) []drift.Item {
 		return items
 	}
 	return drift.Summarize(items, layout.FoldItems)
+}
+
+// joinEqualDifferences shortens a list that would be folded. If many topics differ in the same way, they get one item,
+// so that they do not hide the other differences.
+func joinEqualDifferences(t *layout.Writer, items []drift.Item) (joined []drift.Item) {
+	if t.ShownCount(len(items), layout.FoldTopics) == len(items) {
+		return items
+	}
+	isOfTopic := func(i drift.Item) bool { return i.Topic != "" && i.Principal == "" && len(i.Remedies) == 0 }
+	for _, equal := range lists.GroupBy(items, func(i drift.Item) string { return i.Detail }) {
+		topics := lists.SortedUnique(lists.Map(equal, func(i drift.Item) string { return i.Topic }))
+		if len(topics) <= layout.FoldSimilar || !lists.All(equal, isOfTopic) {
+			joined = append(joined, equal...)
+			continue
+		}
+		names := phrase.Fold(topics, layout.FoldSimilar, strconv.Quote)
+		joined = append(joined, drift.Item{Detail: "topics " + names + ": " + equal[0].Detail})
+	}
+	return joined
 }
 
 // writeRecurringWarnings writes the number of warnings that recur in every run. With -full, it lists them.
@@ -270,7 +290,8 @@ func writeOpenChanges(t *layout.Writer, title string, open []drift.OpenChange) {
 		age := formatSeconds(max(1, c.AgeSeconds))
 		t.Line("  %s, %s for %s: %s", t.Paint(layout.Yellow, c.Words()), c.Cause, age, phrase.JoinLines(c.Reason))
 		if c.Target != "" {
-			t.Command("    Change its declaration, or apply it", phrase.ApplyCommand.With("-target", c.Target))
+			overwrite := phrase.ApplyCommand.With("-target", plans.SafeTarget(c.Target))
+			t.Command("    Change its declaration, or apply it", overwrite)
 		}
 		if c.Loss != "" {
 			t.Line("    Applying it deletes %s.", c.Loss)

@@ -3,6 +3,7 @@ package render
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -80,5 +81,21 @@ func TestTheDriftSummaryFoldsNoLossOrGrantAndCannotBeForged(t *testing.T) {
 		if got := strings.Count(out.String(), text); got != want {
 			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)
 		}
+	}
+}
+
+func TestEqualDifferencesDoNotHideAnother(t *testing.T) {
+	r := &drift.Report{Drifted: true}
+	for i := range 300 {
+		r.Durable = append(r.Durable, drift.Item{Topic: "t" + strconv.Itoa(i), Detail: "common"})
+	}
+	r.Durable = append(r.Durable, drift.Item{Topic: "z", Detail: "rare"})
+	for full, want := range map[bool]int{false: 1, true: 300} {
+		var out strings.Builder
+		err := Drift(&out, r, layout.Options{Full: full})
+		if got := strings.Count(out.String(), "common"); err != nil || got != want {
+			t.Errorf("got the common difference %d times and %v, want it %d times", got, err, want)
+		}
+		checkShown(t, out.String(), true, `"t0"`, `topic "z": rare`, "301 differences")
 	}
 }

@@ -299,7 +299,7 @@ func (o *object) describeKey(k *plans.KeyChange, isLive bool) {
 	case k.Field == plans.FieldAbsent:
 		o.add(ordinary, k.Key, "", "is no longer declared absent")
 	case k.Field == plans.FieldExists:
-		if words := o.existenceWords(k); words != "" {
+		if words := o.existenceWords(k, isLive); words != "" {
 			o.add(ordinary, k.Key, "", words)
 		}
 	case k.After == "":
@@ -344,12 +344,14 @@ func allowsLockout(k plans.KeyChange) bool {
 }
 
 // existenceWords says that a topic's block is added or removed, or returns "" if that is evident.
-func (o *object) existenceWords(k *plans.KeyChange) string {
+func (o *object) existenceWords(k *plans.KeyChange, isLive bool) string {
 	switch {
 	case o.verb == adopts:
 		return ""
 	case k.After == plans.Present && k.Matches:
 		return "exists already, and is now declared"
+	case k.After == plans.Present && isLive && k.Conflict == "":
+		return "is new, but cannot be created yet"
 	case k.After == plans.Present:
 		return "is declared"
 	case k.After == plans.Absent:
