@@ -103,6 +103,12 @@ func spreadWithFewestMoves(topo *topology, p *placement.Partition, eligible []in
 	}
 	candidates := lists.Filter(eligible, func(at int16) bool { return !slices.Contains(p.Replicas, at) })
 	openRacks := lists.Map(candidates, rackOf) // A rack appears once for each of its candidates.
+	if len(topo.withoutRack(staying)) > 0 {
+		// A rack that looks empty can have the replica whose rack is unknown. That is less likely for the rack of a replica
+		// that leaves, so such a rack comes first, and wins a tie.
+		before := topo.countByDomain(p.Replicas)
+		slices.SortStableFunc(openRacks, func(a, b int16) int { return cmp.Compare(before[b], before[a]) })
+	}
 	for n := len(staying); n < int(p.RF) && len(openRacks) > 0; n++ {
 		rack := slices.MinFunc(openRacks, byFullness)
 		topo.domains.Add(held, rack, 1)

@@ -681,6 +681,23 @@ func TestKeptRacksSpreadARepairBesideAReplicaOfUnknownRack(t *testing.T) {
 	}
 }
 
+// Before Kafka 4, a broker that restarts has no rack. So its rack looks as empty as that of the dead broker.
+func TestARepairBesideAReplicaOfUnknownRackStaysInItsRack(t *testing.T) {
+	for _, c := range []struct{ dead, restarts, want state.BrokerID }{{5, 3, 6}, {5, 1, 6}, {1, 3, 2}, {3, 1, 4}} {
+		s := clusterInRacks("a a b b c c", topic("t", times(4, 1, 3, 5)...))
+		takeDown(s, c.dead)
+		takeDownAndHideRack(s, c.restarts)
+		for _, p := range s.Partitions {
+			p.Leader = p.ISR[0]
+		}
+		d := desired(declaredTopic("t", 4, 3))
+		setBlock(d, config.Broker{ID: c.dead, Dead: true})
+		if got := planOf(d, s).Brokers[c.want-1].After.Replicas; got != 4 {
+			t.Errorf("%+v: the other broker of the dead one's rack gets %d of 4 copies", c, got)
+		}
+	}
+}
+
 // Broker 9 is the only one in rack c, so an even load alone would leave that rack out of some partitions.
 func TestNewPartitionsUseEveryRack(t *testing.T) {
 	for _, spread := range []config.RackSpread{config.SpreadEven, config.SpreadKeep} {
