@@ -29,27 +29,46 @@ func findRepairedParts(base, head *declarations, live *state.Snapshot) []repaire
 	if len(repaired) == 0 {
 		return nil
 	}
-	options := planner.Options{Scope: plans.Only(repaired...)}
-	for _, team := range head.Teams {
-		if slices.Contains(repaired, plans.TeamAddress(team.Name)) {
-			options.Targets = append(options.Targets, team.Address())
-		}
-	}
-	scope, _ := planner.ScopeOf(&head.Desired, live, options) // An error only means that a folder is empty now.
+	declared, _ := planner.ScopeOf(&head.Desired, live, planner.Options{Targets: []string{"*"}}) // It can match nothing.
+	blocks := lists.Map(repaired, func(part plans.Address) []plans.Address {
+		return blocksOfPart(part, declared.Addresses, base, head)
+	})
+	scope := plans.Only(slices.Concat(blocks...)...)
 	p := planner.Make(&head.Desired, live, planner.Options{Scope: scope, OnlyEdits: true})
 	differs := addressesWithErrors(p)
 	for e := range p.Edits() {
 		maps.Copy(differs, lists.Set(e.Causes))
 	}
 	const wholePlan plans.Address = ""
-	byPart := map[plans.Address][]plans.Address{}
-	for _, block := range scope.Addresses {
-		if (differs[block] || differs[wholePlan]) && !isOfMissingTopic(plans.Key{Address: block}, live) {
-			team := plans.TeamAddress(block.Team(&head.Desired))
-			byPart[block], byPart[team] = append(byPart[block], block), append(byPart[team], block)
-		}
+	isDiffering := func(block plans.Address) bool {
+		return (differs[block] || differs[wholePlan]) && !isOfMissingTopic(plans.Key{Address: block}, live)
 	}
-	return lists.Map(repaired, func(a plans.Address) repairedPart { return repairedPart{a, byPart[a]} })
+	var parts []repairedPart
+	for i, address := range repaired {
+		parts = append(parts, repairedPart{address, lists.Filter(blocks[i], isDiffering)})
+	}
+	return parts
+}
+
+// blocksOfPart returns those of the head's declared addresses that belong to a repaired part of the base. The same
+// merge can rename the part's team, or give its topics to another owner.
+func blocksOfPart(part plans.Address, declared []plans.Address, base, head *declarations) []plans.Address {
+	team, err := base.Team(part.Team(&base.Desired))
+	if _, isTopic := part.Topic(); isTopic || err != nil {
+		return []plans.Address{part} // This address has no team's name in it.
+	}
+	isSuccessor := map[string]bool{}
+	for _, other := range head.Teams {
+		isSuccessor[other.Name] = isRelated(&other, team)
+	}
+	repaired, isOnePrincipal := part.Grantee()
+	return lists.Filter(declared, func(block plans.Address) bool {
+		if topic, isTopic := block.Topic(); isTopic {
+			return !isOnePrincipal && team.OwnsTopic(topic) && base.versions.ofTopic(topic) == nil
+		}
+		grantee, isGrantee := block.Grantee()
+		return isGrantee && isSuccessor[grantee.Team] && (!isOnePrincipal || grantee.Principal == repaired.Principal)
+	})
 }
 
 // note returns the job's note about the part. It fails the job only if the part differs from the cluster.

@@ -247,9 +247,20 @@ func TestAVerifiedChangeIsClosedAlthoughItsJobIsKilled(t *testing.T) {
 	}
 }
 
+const ownerOfA = `team "t" { topics = ["a*"] }`
+
+// newBranchWithBrokenTeam returns a branch whose only applied commit has the given file in the folder of ownerOfA.
+func newBranchWithBrokenTeam(t *testing.T, broken string) *branch {
+	b := newBranch(t, "", readACL("User:app", "a"))
+	b.must(os.RemoveAll(filepath.Join(b.dir, ".ballast")))
+	b.write("teams/t/main.hcl", broken)
+	b.commit(ownerOfA)
+	b.job(exitDone, "", "-since", "HEAD")
+	return b
+}
+
 func TestALiveReviewPredictsTheRepairOfAFolderThatWasNeverApplied(t *testing.T) {
 	t.Parallel()
-	const team = `team "t" { topics = ["a*"] }`
 	for name, c := range map[string]struct {
 		repaired string
 		// target is the block that differs from the cluster, or "".
@@ -263,28 +274,47 @@ func TestALiveReviewPredictsTheRepairOfAFolderThatWasNeverApplied(t *testing.T) 
 		"a revocation":      {repaired: `principal "User:app" {}`, target: "team.t.principal.User:app"},
 	} {
 		repair := func(t *testing.T) *branch {
-			b := newBranch(t, "", readACL("User:app", "a"))
-			b.must(os.RemoveAll(filepath.Join(b.dir, ".ballast"))) // The next journal knows no commit without the errors.
-			b.write("teams/t/main.hcl", "topic {")
-			b.commit(team)
-			b.job(exitDone, "", "-since", "HEAD")
+			b := newBranchWithBrokenTeam(t, "topic {")
 			b.write("teams/t/main.hcl", c.repaired)
 			return b
 		}
 		t.Run(name, func(t *testing.T) {
 			b := repair(t)
 			if c.target != "" {
-				b.reviewLive(exitError, team, "differs from the repaired files", "ballast apply -target "+c.target)
+				b.reviewLive(exitError, ownerOfA, "differs from the repaired files", "ballast apply -target "+c.target)
 				b.ballast(exitDone, "", "apply", "-auto-approve", "-target", c.target)
 			} else {
-				b.commit(team)
+				b.commit(ownerOfA)
 			}
 			b.ballast(exitDone, "", "plan", "-base", "HEAD~1")
 			b.job(exitDone, "Repaired")
 		})
 		if c.target != "" {
-			t.Run(name+", merged anyway", func(t *testing.T) { repair(t).merge(exitPartWay, "Conflict", team) })
+			t.Run(name+", merged anyway", func(t *testing.T) { repair(t).merge(exitPartWay, "Conflict", ownerOfA) })
 		}
+	}
+}
+
+func TestARepairIsComparedWithTheClusterUnderItsNewOwner(t *testing.T) {
+	t.Parallel()
+	const renamed, revoked = `team "u" { topics = ["a*"] }`, `principal "User:app" {}`
+	const brokenFolder, brokenBlock = "topic {", `principal "User:app" { reads = local.missing }`
+	moved := topicWith("a", "replicas { brokers = [4, 5] }")
+	for name, c := range map[string]struct{ broken, top, folder, target string }{
+		"a topic":             {brokenFolder, renamed, moved, "topic.a"},
+		"a principal":         {brokenFolder, renamed, revoked, "team.u.principal.User:app"},
+		"only that principal": {brokenBlock, renamed, revoked, "team.u.principal.User:app"},
+		"a dissolved team":    {brokenFolder, moved, "", "topic.a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranchWithBrokenTeam(t, c.broken)
+			b.must(os.RemoveAll(filepath.Join(b.dir, "teams")))
+			if c.folder != "" {
+				b.write("teams/u/main.hcl", c.folder)
+			}
+			b.reviewLive(exitError, c.top, "differs from the repaired files", "ballast apply -target "+c.target)
+			b.job(exitPartWay, "Conflict")
+		})
 	}
 }
 
@@ -311,6 +341,7 @@ func TestAPrincipalsNameAddsNoTargetToTheAdvice(t *testing.T) {
 	b := newBranch(t, fmt.Sprintf(block, "local.missing"))
 	b.reviewLive(exitError, fmt.Sprintf(block, `["a"]`), "-target '"+advice)
 	b.job(exitPartWay, "-target '"+advice)
+	b.ballast(exitChanges, "-target '"+advice, "drift")
 	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", advice)
 	b.checkText(len(b.box.Snapshot().ACLs()), "1")
 }
