@@ -101,6 +101,9 @@ func (res *Result) compare(s *session.Session, isRetry bool) *state.Snapshot {
 			State:  plans.Unverified,
 			Reason: "it cannot be read: " + err.Error(),
 		}
+		if stop := s.StopReason(); stop != nil {
+			unread.Reason = "the final check has stopped: " + stop.Error()
+		}
 		res.Remainder = append([]plans.Unmet{unread}, plan.Unmet...)
 		res.Verified = Verified{}
 		return live

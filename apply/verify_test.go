@@ -71,6 +71,21 @@ func TestARunEndsByVerifyingItsRequest(t *testing.T) {
 	}
 }
 
+func TestAnInterruptedFinalCheckDoesNotBlameTheCluster(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, liveTopic("orders", mb, list(1, 3)))
+	stop := make(chan struct{})
+	l.configureRun = func(o *apply.Options) {
+		o.Stop = stop
+		o.AwaitAgreement = func(ctx context.Context, _ []string) {
+			close(stop)
+			<-ctx.Done()
+		}
+	}
+	res := l.expectStopped(l.plan(desiredState(50*mb, pinnedTopic("orders", list(1, 5)))))
+	l.expectVerdict(res, plans.Unverified, "the final check has stopped: interrupted")
+}
+
 func TestADrainIsDoneIfAnUndeclaredTopicIsDeletedAfterItsMove(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, liveTopic("scratch", mb, list(1, 3)))
