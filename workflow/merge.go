@@ -442,7 +442,7 @@ func (m *mergeRun) unappliedError(result apply.Result) error {
 
 	var remedies []diag.Remedy
 	if i := slices.IndexFunc(own, func(n merge.Note) bool { return n.Target != "" }); i >= 0 {
-		overwrite := phrase.ApplyCommand.With("-target", plans.SafeTarget(own[i].Target))
+		overwrite := phrase.ApplyCommand.With("-target", own[i].Target)
 		remedy := diag.Remedy{Purpose: "Declare the live value, or overwrite it", Command: overwrite}
 		if own[i].IsLiveValueUnsafe {
 			remedy = diag.Remedy{Purpose: "To overwrite the lower value", Command: overwrite}

@@ -8,6 +8,7 @@ import (
 
 	"ballast/apply/temporary"
 	"ballast/apply/throttle"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -205,9 +206,9 @@ func commandForStalePlan(p *plans.Plan) phrase.Command {
 		return phrase.ApplyCommand.With(phrase.TargetFlags(p.Targets)...)
 	}
 	const maxTargets = 10
-	targets := slices.Sorted(maps.Keys(p.Work()))
-	if len(targets) > 0 && len(targets) <= maxTargets {
-		return phrase.ApplyCommand.With(phrase.TargetFlags(targets)...)
+	addresses := slices.Sorted(maps.Keys(p.Work()))
+	if len(addresses) > 0 && len(addresses) <= maxTargets {
+		return phrase.ApplyCommand.With(phrase.TargetFlags(lists.Map(addresses, plans.Address.Target))...)
 	}
 	return phrase.PlanCommand
 }

@@ -49,10 +49,10 @@ func ApplyBrokersCommand[ID ~int32](ids ...ID) Command {
 	return command
 }
 
-// TargetFlags returns a -target flag for each address.
-func TargetFlags[Address ~string](addresses []Address) (words []string) {
-	for _, address := range addresses {
-		words = append(words, "-target", string(address))
+// TargetFlags returns a -target flag for each target. To make a target from an address, use plans.Address.Target.
+func TargetFlags(targets []string) (words []string) {
+	for _, target := range targets {
+		words = append(words, "-target", target)
 	}
 	return words
 }

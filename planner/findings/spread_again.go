@@ -38,12 +38,13 @@ func adviseSpread(d *config.Desired, found []Finding) {
 		return
 	}
 	topics = lists.SortedUnique(topics)
+	targets := lists.Map(topics, func(topic string) string { return plans.TopicAddress(topic).Target() })
 	quoted := strings.Join(lists.Map(topics, strconv.Quote), ", ")
 	const block = "defaults %q {\n  topics     = [%s]\n  undeclared = true\n  replicas { rack_spread = \"even\" }\n}"
 	first.Remedies = append(first.Remedies, diag.Remedy{
 		Purpose: "To spread the undeclared topics",
 		Declare: fmt.Sprintf(block, unusedDefaultsName(d, "spread"), quoted),
-		Command: phrase.ApplyCommand.With(phrase.TargetFlags(lists.Map(topics, plans.TopicAddress))...),
+		Command: phrase.ApplyCommand.With(phrase.TargetFlags(targets)...),
 	})
 }
 

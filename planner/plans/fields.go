@@ -156,16 +156,20 @@ func (k Key) Setting() string {
 // A target that names a setting of a topic works only if the topic already exists.
 func (k Key) Target() string {
 	if setting := k.Setting(); setting != "" {
-		return string(k.Address) + ":" + setting
+		return safeTarget(string(k.Address) + ":" + setting)
 	}
-	return string(k.Address)
+	return k.Address.Target()
 }
+
+// Target returns the -target that covers the address. Like Key.Target, it has the wildcard "?" in place of each
+// unusual character, so it is safe in a suggested command.
+func (a Address) Target() string { return safeTarget(string(a)) }
 
 var unsafeInTarget = regexp.MustCompile(`[^\w.:=@/-]`)
 
-// SafeTarget returns a target for a suggested command, with the wildcard "?" in place of each unusual character. Commas
-// and spaces separate targets, so a team could otherwise add one with principal "User:a topic.orders:retention.ms".
-func SafeTarget(target string) string { return unsafeInTarget.ReplaceAllString(target, "?") }
+// safeTarget keeps a name from adding a target. Commas and spaces separate targets, so a team could otherwise add one
+// with principal "User:a topic.orders:retention.ms".
+func safeTarget(target string) string { return unsafeInTarget.ReplaceAllString(target, "?") }
 
 // IsKnown reports whether this version of ballast understands the key. A journal that a newer
 // version wrote can have keys that it does not understand.

@@ -107,7 +107,7 @@ func (r *reviewer) checkRepairedParts(pr *PullRequest, changes []*change) {
 		}
 		d := diag.Diagnostic{Severity: diag.SeverityError, Code: CodeConflict}
 		if isOwnRepair[part.address] {
-			targets := lists.Map(blocks, func(block plans.Address) string { return plans.SafeTarget(string(block)) })
+			targets := lists.Map(blocks, plans.Address.Target)
 			d.Summary = "The cluster differs from the repaired files of " + part.address.Words()
 			d.Detail = "First merge a repair that declares what the cluster has. After its job, update this pull request."
 			d.Remedies = []diag.Remedy{{

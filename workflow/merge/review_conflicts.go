@@ -343,9 +343,7 @@ func (r *reviewer) tryApplying(declared *declarations, keys []plans.Key) map[pla
 		maps.Copy(runs, r.tryApplying(declared, parts[1]))
 		return runs
 	}
-	targetsOf := func(keys []plans.Key) []string {
-		return lists.SortedUnique(lists.Map(keys, func(key plans.Key) string { return plans.SafeTarget(key.Target()) }))
-	}
+	targetsOf := func(keys []plans.Key) []string { return lists.SortedUnique(lists.Map(keys, plans.Key.Target)) }
 	p := planner.Make(&declared.Desired, r.live, planner.Options{Targets: targetsOf(keys)})
 	fails := addressesWithErrors(p)
 	byKey, byAddress := map[plans.Key]*targetedApply{}, map[plans.Address]*targetedApply{}

@@ -29,7 +29,7 @@ const (
 // aclDifference returns the drift item for an ACL that the plan creates or revokes.
 func aclDifference(e *plans.Edit) Item {
 	item := Item{Kind: ACLMissing, Principal: e.Access.Principal, Team: e.Access.Team, acl: *e.ACL}
-	item.targets = []string{string(e.Causes[0])}
+	item.targets = []string{e.Causes[0].Target()}
 	item.Detail = e.Item + " is declared, but the cluster does not have this ACL"
 	if e.After == plans.Absent { // The plan revokes the ACL.
 		item.Kind, item.Detail = ACLSurplus, e.Item+" is allowed, but not declared"

@@ -169,7 +169,7 @@ func differenceOfEdit(e *plans.Edit) []Item {
 func valueDifference(e *plans.Edit) Item {
 	live, declared := e.Values.Words(e.Value)
 	item := Item{Kind: Value, Address: e.Address, Name: e.Item, causes: e.Causes}
-	item.targets = []string{cmp.Or(string(e.Values.Cause), e.Target())}
+	item.targets = []string{cmp.Or(e.Values.Cause.Target(), e.Target())}
 	item.Detail = fmt.Sprintf("%s is %s, but your files say %s", e.Item, live, declared)
 	if e.Value.After == nil {
 		item.Detail = fmt.Sprintf("%s is set to %s, but not declared", e.Item, live)

@@ -56,7 +56,7 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 		}
 		if n := moves[b.ID]; n > 0 {
 			detail := fmt.Sprintf("broker %d has %s to move between its log dirs", b.ID, phrase.Count(n, "replica"))
-			targets := []string{string(plans.BrokerAddress(b.ID))}
+			targets := []string{plans.BrokerAddress(b.ID).Target()}
 			r.Durable = append(r.Durable, Item{Kind: LogDirMove, Broker: &b.ID, Count: n, Detail: detail, targets: targets})
 		}
 	}

@@ -102,9 +102,7 @@ func (r *Report) SuggestUndo(planOf func(targets []string) *plans.Plan) {
 
 func targetsOf(items []*Item) (targets []string) {
 	for _, item := range items {
-		for _, target := range item.targets {
-			targets = append(targets, plans.SafeTarget(target))
-		}
+		targets = append(targets, item.targets...)
 	}
 	return lists.SortedUnique(targets)
 }
@@ -121,7 +119,7 @@ func (r *Report) withoutObstacles(items []*Item, p *plans.Plan) (left []*Item, i
 	refused := map[string]bool{}
 	if len(losses) == 0 { // A loss can be the cause of an error.
 		for _, d := range lists.Filter(p.Diagnostics, diag.IsError) {
-			refused[d.Address] = true
+			refused[plans.Address(d.Address).Target()] = true
 			isSame := func(other diag.Diagnostic) bool { return other.Summary == d.Summary }
 			if !slices.ContainsFunc(r.Warnings, isSame) && !slices.ContainsFunc(r.Diagnostics, isSame) {
 				d.Severity, d.LeftOut = diag.SeverityWarning, ""

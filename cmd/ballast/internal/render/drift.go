@@ -13,7 +13,6 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow/report/drift"
 )
@@ -290,7 +289,7 @@ func writeOpenChanges(t *layout.Writer, title string, open []drift.OpenChange) {
 		age := formatSeconds(max(1, c.AgeSeconds))
 		t.Line("  %s, %s for %s: %s", t.Paint(layout.Yellow, c.Words()), c.Cause, age, phrase.JoinLines(c.Reason))
 		if c.Target != "" {
-			overwrite := phrase.ApplyCommand.With("-target", plans.SafeTarget(c.Target))
+			overwrite := phrase.ApplyCommand.With("-target", c.Target)
 			t.Command("    Change its declaration, or apply it", overwrite)
 		}
 		if c.Loss != "" {
