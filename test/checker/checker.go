@@ -63,6 +63,8 @@ type Checker struct {
 	// overwritten has the last value of another client that a run has replaced during its work.
 	overwritten map[setting]string
 	copies      copyMeter
+	// unordered has the partitions whose last reassignment was a cancel. A later run can still restore their order.
+	unordered map[state.TopicPartition]bool
 	// lifted has the earlier value of each cordon that a run has lifted, until a run ends with exit code 0.
 	lifted map[state.BrokerID]string
 	// progress is the last time that a copy or a step made progress.
@@ -95,6 +97,7 @@ func Start(o sandbox.Options, report func(Violation)) (*Checker, error) {
 		inherited:   map[replica]bool{},
 		redirected:  map[replica]bool{},
 		unwritable:  map[state.TopicPartition]bool{},
+		unordered:   map[state.TopicPartition]bool{},
 		lifted:      map[state.BrokerID]string{},
 		temporary:   temporarySettings{},
 		overwritten: map[setting]string{},

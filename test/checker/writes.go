@@ -21,6 +21,9 @@ func (r *Run) isJournalUpkeep(w write) bool {
 
 // checkShown returns an error unless the approved plan accounts for a write.
 func (r *Run) checkShown(v sandbox.View, w write) error {
+	if w.kind == cancelMove || w.kind == reassign {
+		defer func() { r.checker.unordered[w.TopicPartition] = w.kind == cancelMove }()
+	}
 	if r.approved.IsZero() {
 		return fmt.Errorf("%s came before the approval", w)
 	}
@@ -156,7 +159,7 @@ func (r *Run) isRollback(v sandbox.View, w write) bool {
 		return r.checker.moving[w.TopicPartition] || !now.InFlight || r.options.Recovery
 	}
 	mayReorder := r.canceled[w.TopicPartition] || r.options.Recovery
-	if w.kind == reassign && mayReorder && now.Replicas > 0 {
+	if w.kind == reassign && (mayReorder || r.checker.unordered[w.TopicPartition]) && now.Replicas > 0 {
 		return state.SameSet(w.replicas, v.Topic(w.Topic).Partitions[w.Partition].Replicas)
 	}
 	return w.kind == electLeaders && mayReorder
