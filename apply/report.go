@@ -190,7 +190,7 @@ func (w *waitReporter) report(s *session.Session, gateTimeout config.Seconds, ta
 			Blockers: blockers,
 			Waited:   waited,
 			Timeout:  shownTimeout(blockers, gateTimeout, waited),
-			Message:  "Waiting: " + phrase.List("%s", blockers),
+			Message:  "Waiting: " + phrase.List("%s", slices.Compact(lists.Map(blockers, event.Blocker.String))),
 		})
 	}
 	w.blockers = lists.Set(lists.Map(blockers, event.Blocker.Key))

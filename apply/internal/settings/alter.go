@@ -69,7 +69,7 @@ func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 	if len(confirmed) == 0 {
 		return
 	}
-	var highest int64
+	var rates []int64
 	areLowered := lists.All(confirmed, func(r temporary.Setting) bool { return r.Lowered != nil })
 	isConfirmed := lists.Set(lists.Map(confirmed, func(r temporary.Setting) temporary.Key { return r.Key }))
 	for key, v := range s.inUse {
@@ -80,7 +80,7 @@ func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 		if ceiling, exists := s.Ceiling(key); exists && !v.Urgent {
 			rate = min(rate, ceiling)
 		}
-		highest = max(highest, rate)
+		rates = append(rates, rate)
 	}
 	// Brokers confirm their throttles in different rounds, so the message names only this round's brokers.
 	names := map[state.ResourceType][]string{}
@@ -91,10 +91,14 @@ func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 	if brokers := names[state.BrokerResource]; len(brokers) > 0 {
 		where = "on " + phrase.Brokers(brokers)
 	}
+	message := "Throttle set " + where // Only a list has changed, and the rates stay as they are.
+	if len(rates) > 0 {
+		message = fmt.Sprintf("Throttle set to %s/s per broker, %s", phrase.Bytes(slices.Max(rates)), where)
+	}
 	s.session.Emit(event.Event{
 		Kind:      event.ThrottleSet,
 		Throttles: changesOf(confirmed, temporary.Setting.Latest),
-		Message:   fmt.Sprintf("Throttle set to %s/s per broker, %s", phrase.Bytes(highest), where),
+		Message:   message,
 	})
 }
 
