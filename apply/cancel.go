@@ -67,6 +67,7 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	if err := s.RecordRedirects(s.Recorded.SortedMoves()); err != nil {
 		return CancelResult{}, err
 	}
+	moves.WarnOfUnwritableRedirects(s)
 	toCancel, unordered, others := movesToCancel(s, all)
 	res := CancelResult{Others: others}
 	if !all {

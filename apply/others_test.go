@@ -113,6 +113,43 @@ func TestACeilingEndsAndCanBeSetAgain(t *testing.T) {
 	l.expectRateOf5("with the -throttle of the last run", "1000000")
 }
 
+func TestALiftedCeilingDoesNotStayAsBallastsRate(t *testing.T) {
+	t.Parallel()
+	for flag, want := range map[int64]string{3 * mb: "3000000", 9 * mb: "5000000"} {
+		l, _ := newLongCopyLab(t)
+		l.setByHand(rateOf5, "1000000")
+		l.configureRun = func(o *apply.Options) { o.Throttle = &flag }
+		l.expectDone(l.planOtherTopic("other"))
+		l.expectMessage("Somebody lowered the throttle of broker 5. Because of -throttle, that limit ends")
+		l.passTime(time.Second)
+		l.expectRateOf5("after -target with -throttle", want)
+		l.setByHand(rateOf5, "1000000")
+		l.resumeWith(nil)
+		l.expectRateOf5("after it was lowered again", "1000000")
+	}
+}
+
+func TestNoRunInheritsTheRateOfAPause(t *testing.T) {
+	t.Parallel()
+	for name, hideRate := range map[string]func(*lab){
+		"raised":  func(l *lab) { l.setByHand(rateOf5, "9000000") },
+		"removed": func(l *lab) { l.setByHand(rateOf5, "") },
+		"its broker is down": func(l *lab) {
+			l.must(l.StopBroker(5))
+			l.after(2*time.Second, func() { l.RestartBroker(5) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, _ := newLongCopyLab(t)
+			l.pause()
+			l.unpause()
+			hideRate(l)
+			l.applyFor(20*time.Second, nil)
+			l.expectRateOf5("after the pause", "5000000")
+		})
+	}
+}
+
 func TestACeilingLastsBetweenTheCopiesOfItsWork(t *testing.T) {
 	t.Parallel()
 	l, d := newStoppedLab(t)
@@ -366,6 +403,62 @@ func TestARedirectedCopyKeepsItsThrottleIfANewPlanMovesItsPartition(t *testing.T
 			l.must(l.ForeignReassignment("orders", 0, target...))
 			l.applyFor(20*time.Second, l.plan(d))
 			l.expectRateOf5("after the new plan", "5000000")
+		})
+	}
+}
+
+func TestARedirectedCopyKeepsItsThrottleWhileItsReceiverRestarts(t *testing.T) {
+	t.Parallel()
+	l, _ := newLongCopyLab(t)
+	l.must(l.ForeignReassignment("orders", 0, 1, 5, 6))
+	l.cancel(true)
+	l.must(l.StopBroker(5))
+	l.expectDone(l.planOtherTopic("other"))
+	l.RestartBroker(5)
+	l.passTime(time.Second)
+	l.expectRateOf5("after the restart", "5000000")
+	if !strings.Contains(l.throttles(), state.FollowerList+"=0:5") {
+		t.Errorf("the copy is not throttled:\n%s", l.throttles())
+	}
+}
+
+func TestARunWithoutAThrottleEndsThePauseOfARedirectedCopy(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, liveTopic("orders", 9000*mb, list(1, 3)))
+	l.applyInterrupted(l.plan(desiredState(0, pinnedTopic("orders", list(1, 3, 5)))))
+	l.pause()
+	l.must(l.ForeignReassignment("orders", 0, 1, 5, 6))
+	l.unpause()
+	l.apply(l.plan(desiredState(0)))
+	l.expectThrottles("")
+}
+
+func TestARedirectedCopyThatStopsWritesIsNamed(t *testing.T) {
+	t.Parallel()
+	for name, react := range map[string]func(l *lab, d *config.Desired, putBack func()){
+		"a run that waits for the move": func(l *lab, d *config.Desired, putBack func()) {
+			l.after(10*time.Second, putBack)
+			l.apply(l.plan(d))
+		},
+		"a run that stops": func(l *lab, d *config.Desired, putBack func()) {
+			putBack()
+			if res := l.applyFor(3*time.Second, l.plan(d)); len(res.HeldMinISR) > 0 {
+				l.Errorf("got %+v, want no lowered min ISR", res.HeldMinISR)
+			}
+		},
+		"-target": func(l *lab, _ *config.Desired, putBack func()) { putBack(); l.apply(l.planOtherTopic("b")) },
+		"pause":   func(l *lab, _ *config.Desired, putBack func()) { putBack(); l.pause() },
+		"cancel":  func(l *lab, _ *config.Desired, putBack func()) { putBack(); l.cancel(false) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(t, withOverride(liveTopic("orders", 200*mb, list(1)), state.MinISRConfig, "2"))
+			l.applyInterrupted(l.plan(desiredState(5*mb, withMinISR(pinnedTopic("orders", list(1, 3, 5)), "2"))))
+			l.StallMove("orders", 0)
+			l.after(30*time.Second, func() { l.ResumeMove("orders", 0) })
+			l.must(l.ForeignReassignment("orders", 0, 1, 4, 5))
+			redirected := desiredState(5*mb, withMinISR(pinnedTopic("orders", list(1, 4, 5)), "2"))
+			react(l, redirected, func() { l.setByHand(temporary.MinISRKey("orders"), "2") })
+			l.expectMessage("Writes to orders-0 fail until ballast's copies end")
 		})
 	}
 }

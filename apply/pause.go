@@ -82,6 +82,7 @@ func (res *PauseResult) slowCopies(s *session.Session) error {
 		return err
 	}
 	s.SetView(snap)
+	moves.WarnOfUnwritableRedirects(s)
 	before := s.View
 	if res.Canceled, err = moves.CancelUnwritable(s); err != nil {
 		return err

@@ -168,7 +168,8 @@ func (p preflight) notStale() error {
 }
 
 // beforeLostHolds returns the cluster that notStale compares. If somebody has replaced a hold, and ballast's move now
-// makes writes fail, a resumed run must start in order to cancel that move. So the result still shows that hold.
+// makes writes fail, a resumed run must start in order to cancel that move. So the result has the min ISR that
+// the plan assumes.
 func (p preflight) beforeLostHolds() *state.Snapshot {
 	live := p.session.View.Snapshot
 	if !p.options.Resume {
@@ -177,14 +178,16 @@ func (p preflight) beforeLostHolds() *state.Snapshot {
 	out := *live
 	out.Topics = slices.Clone(live.Topics)
 	for tp := range p.session.Recorded.Moves {
-		held := p.session.Recorded.Settings[temporary.MinISRKey(tp.Topic)].Latest()
-		if held == nil || !p.session.OwnsMove(tp) {
+		if p.session.Recorded.Setting(temporary.MinISRKey(tp.Topic)) == nil || !p.session.OwnsMove(tp) {
 			continue
 		}
 		t := out.Topic(tp.Topic)
 		if minISR, isKnown := t.MinISR(); isKnown && plans.MoveStopsWrites(live, live.Partition(tp), minISR) {
 			t.Config = maps.Clone(t.Config)
-			t.Config[state.MinISRConfig] = state.ConfigValue{Value: *held, Source: state.SourceTopic}
+			delete(t.Config, state.MinISRConfig)
+			if assumed, isSet := p.job.Plan.Assumptions.Overrides[tp.Topic][state.MinISRConfig]; isSet {
+				t.Config[state.MinISRConfig] = state.ConfigValue{Value: assumed, Source: state.SourceTopic}
+			}
 		}
 	}
 	return &out

@@ -120,6 +120,7 @@ func (res *Result) omitRedirected(s *session.Session) {
 	if copying := moves.KeepRedirected(s, kept); len(copying) > 0 {
 		s.Warn("Somebody has redirected %s. ballast's copies continue, and keep their throttle. "+
 			"The first apply after they end removes it", phrase.List("%s", copying))
+		moves.WarnOfUnwritableRedirects(s)
 	}
 	res.Throttles = slices.DeleteFunc(res.Throttles, func(t event.ThrottleChange) bool {
 		_, isKept := kept[temporary.Key{Type: t.Resource.Type, Of: t.Resource.Name, Name: t.Name}]

@@ -204,12 +204,21 @@ func recordStart(s *session.Session, job *step.Job, o Options) error {
 		Baseline:  health.Baseline(job.Initial),
 		Suspended: suspended,
 	})
-	// The new plan shows its holds, so somebody has asked for them again. But nobody reads a scheduled balance.
-	gaveUp := lists.Filter(s.Recorded.GaveUp, func(topic string) bool { return job.MinISRHolds[topic] == nil })
-	if err != nil || job.OnlyBalances() || len(gaveUp) == len(s.Recorded.GaveUp) {
+	gaveUp := lists.Filter(s.Recorded.GaveUp, func(topic string) bool { return !asksForHoldAgain(s, job, topic) })
+	if err != nil || len(gaveUp) == len(s.Recorded.GaveUp) {
 		return err
 	}
 	return s.Record(journal.Record{Kind: journal.KindGaveUp, GaveUp: gaveUp})
+}
+
+// asksForHoldAgain reports whether a new plan can lower the min ISR of a topic whose copies were given up. A plan shows
+// its holds, so somebody has usually asked for them. But nobody reads a scheduled balance. And if a person has applied
+// a merge before its job, that run had no open change to cancel when it gave up.
+func asksForHoldAgain(s *session.Session, job *step.Job, topic string) bool {
+	if job.MinISRHolds[topic] == nil || job.OnlyBalances() {
+		return false
+	}
+	return !job.Plan.Scope.IsMerge || !s.Recorded.HasUnfinishedMovesOutsideOfCI(job.Changes[topic])
 }
 
 func startMessage(plan *plans.Plan, h *health.Health) string {

@@ -445,6 +445,7 @@ func TestSoakRegressions(t *testing.T) {
 		"a lower min ISR restores writes during a pause":          2266,
 		"a run is killed before it sees that space was taken":     1157,
 		"a demoted broker follows in a list that was moving":      7102,
+		"a late broker shows a min ISR from before its hold":      900310,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })

@@ -293,6 +293,7 @@ func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, erro
 	// When ctx ends, it only asks the run to stop. The run must still be able to write its progress to the journal.
 	o.Stop = ctx.Done()
 	result, err := r.request.Execute(context.WithoutCancel(ctx), o)
+	r.ws.hasLeftCeiling = err == nil && o.Journal.LastRead().HasCeiling()
 	if r.rehearsal != nil {
 		result.CanResume, result.CanCancel = false, false
 	}

@@ -35,7 +35,8 @@ func (in Invocation) withFlags(bare phrase.Command) phrase.Command {
 		return bare // It runs another program, which does not know ballast's flags.
 	}
 	words := slices.Clone(bare)
-	if in.Options.ThrottleFlag != "" && in.Options.hasFlag(command, "throttle") {
+	wouldLiftCeiling := in.workspace != nil && in.workspace.hasLeftCeiling
+	if in.Options.ThrottleFlag != "" && in.Options.hasFlag(command, "throttle") && !wouldLiftCeiling {
 		words = append(words, "-throttle", in.Options.ThrottleFlag)
 	}
 	words = append(words, in.inheritedFlags(command)...)

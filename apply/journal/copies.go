@@ -57,6 +57,24 @@ func (s *State) HasCopiesLeft(live *state.Snapshot, openedBefore time.Time) bool
 		slices.ContainsFunc(s.SortedRedirects(), isStillCopying)
 }
 
+// HasUnfinishedMovesOutsideOfCI reports whether an unfinished apply without -changed moves the topic of a change, and
+// for one of the same causes.
+func (s *State) HasUnfinishedMovesOutsideOfCI(c *plans.Change) bool {
+	causes := map[plans.Address]bool{}
+	for _, p := range s.unfinishedPlans() {
+		i := slices.IndexFunc(p.Changes, func(earlier plans.Change) bool { return earlier.Topic == c.Topic })
+		if i < 0 || p.Scope.IsMerge {
+			continue
+		}
+		for _, a := range p.Changes[i].Assignments {
+			maps.Copy(causes, lists.Set(a.ChargedTo(c.Topic)))
+		}
+	}
+	return slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool {
+		return slices.ContainsFunc(a.ChargedTo(c.Topic), func(cause plans.Address) bool { return causes[cause] })
+	})
+}
+
 // CancelChanges returns the records that keep jobs from starting the moves of the given partitions again. These hold
 // the merged changes that cause the moves, with the given reason. As after `ballast cancel`, a change of the balance
 // is closed instead, and the repair of a dead broker or disk stays pending.

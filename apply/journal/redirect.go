@@ -20,14 +20,14 @@ type Redirect struct {
 }
 
 // StillCopying returns the receivers that are not in sync yet. Kafka no longer lists them as being added, and can
-// even end the move without them. After that, a receiver that is down no longer counts.
+// even end the move without them. A receiver that is down counts, because it continues its copy when it returns.
 func (r Redirect) StillCopying(live *state.Snapshot) []state.BrokerID {
 	p := live.Partition(r.TopicPartition)
 	if p == nil {
 		return nil
 	}
 	return lists.Filter(state.Without(r.Receivers, p.ISR), func(id state.BrokerID) bool {
-		return slices.Contains(p.Replicas, id) && (live.MovesUnknown() || isStillNewReplica(live, p, id))
+		return slices.Contains(p.Replicas, id)
 	})
 }
 
@@ -48,6 +48,18 @@ func (s *State) NewRedirects(moves []plans.Move, live *state.Snapshot) (found []
 		}
 	}
 	return found
+}
+
+// RedirectedCopies returns the receivers that still copy, for each move that somebody has redirected. It includes the
+// redirects that no run has recorded yet.
+func (s *State) RedirectedCopies(live *state.Snapshot) map[state.TopicPartition][]state.BrokerID {
+	copies := map[state.TopicPartition][]state.BrokerID{}
+	for _, r := range append(s.SortedRedirects(), s.NewRedirects(s.SortedMoves(), live)...) {
+		if receivers := r.StillCopying(live); len(receivers) > 0 {
+			copies[r.TopicPartition] = receivers
+		}
+	}
+	return copies
 }
 
 func (s *State) addRedirects(list []Redirect) {

@@ -188,6 +188,10 @@ func (s *State) NextCommand(live *state.Snapshot) phrase.Command {
 	if p.Scope.IsMerge {
 		return phrase.ApplyChangedCommand // The plan was made for -changed, and the same command continues its work.
 	}
+	isGivenUp := func(hold plans.TemporaryMinISR) bool { return slices.Contains(s.GaveUp, hold.Topic) }
+	if slices.ContainsFunc(p.TemporaryMinISRs, isGivenUp) {
+		return phrase.PlanCommand // -resume does not start these copies again.
+	}
 	if live != nil && plans.HasStaleReplicas(p, live) {
 		return commandForStalePlan(p)
 	}
@@ -211,6 +215,12 @@ func commandForStalePlan(p *plans.Plan) phrase.Command {
 		return phrase.ApplyCommand.With(phrase.TargetFlags(lists.Map(addresses, plans.Address.Target))...)
 	}
 	return phrase.PlanCommand
+}
+
+// HasCeiling reports whether the journal knows of a rate that somebody has lowered. See temporary.Setting.Ceiling.
+func (s *State) HasCeiling() bool {
+	isLowered := func(setting temporary.Setting) bool { return setting.Lowered != nil }
+	return len(s.Ceilings) > 0 || slices.ContainsFunc(s.SortedSettings(), isLowered)
 }
 
 // Complete reports whether the latest plan has ended, because it is done or was cancelled.

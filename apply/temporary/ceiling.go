@@ -70,6 +70,19 @@ func (s Setting) AfterLowering(shown *string, attempt Attempt, throttle int64, n
 	return s, true
 }
 
+// AfterLifting returns the record once its ceiling is lifted. The lowered rate becomes a leftover, and ballast's rate
+// is the one from before, but at most throttle. That is in bytes per second, and 0 sets no limit.
+func (s Setting) AfterLifting(throttle int64) Setting {
+	if rate := s.Uncapped(); !state.SameOverride(rate, s.Latest()) {
+		if throttle > 0 && parseRate(*rate) > throttle {
+			rate = new(strconv.FormatInt(throttle, 10))
+		}
+		s.Ours = s.oursAfterWriting(*rate)
+	}
+	s.Lowered, s.ShownBy = nil, nil
+	return s
+}
+
 // isPutBack reports whether a rate is the one that ballast had set before somebody lowered it.
 func (s Setting) isPutBack(shown *string) bool {
 	return s.Lowered != nil && state.SameOverride(shown, &s.Lowered.From)

@@ -98,8 +98,8 @@ func mayNeedEligibleLeaders(s *state.Snapshot, t *state.Topic) bool {
 }
 
 // MovesThatStopWrites returns a finding if ballast's running moves are the only reason why partitions refuse writes.
-// The argument own lists the partitions that ballast is moving, and inherited has the copies that these moves have
-// taken over. See plans.RunningMove.Inherited.
+// The argument own lists the partitions that ballast is copying, and inherited has the copies whose move has a new
+// target. See plans.RunningMove.Inherited.
 func MovesThatStopWrites(
 	s *state.Snapshot, own []state.TopicPartition, inherited map[state.TopicPartition][]state.BrokerID,
 ) []Finding {

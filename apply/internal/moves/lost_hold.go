@@ -40,6 +40,29 @@ func CancelUnwritable(s *session.Session) ([]state.TopicPartition, error) {
 	return cancelForWrites(s, movesThatStopWrites(s, minISRs), nil, minISRs, isHoldLost)
 }
 
+// WarnOfUnwritableRedirects warns if ballast's copies make writes fail in moves that somebody has redirected. No cancel
+// helps then, because Kafka counts those copies as old replicas. It repeats the warning at most once a minute.
+func WarnOfUnwritableRedirects(s *session.Session) {
+	copies := s.Recorded.RedirectedCopies(s.View.Snapshot)
+	if len(copies) == 0 || s.View.At.Sub(s.WarnedOfRedirectsAt) < time.Minute {
+		return
+	}
+	live := plans.WithCopies(s.View.Snapshot, copies)
+	partitions := slices.SortedFunc(maps.Keys(copies), state.TopicPartition.Compare)
+	// If the command must stop, the min ISRs stay unknown, and the caller learns of that with its next request.
+	minISRs, _ := readMinISRs(s, lists.Map(partitions, func(tp state.TopicPartition) string { return tp.Topic }))
+	refusing := lists.Filter(partitions, func(tp state.TopicPartition) bool {
+		return plans.MoveStopsWrites(live, live.Partition(tp), minISRs[tp.Topic])
+	})
+	if len(refusing) == 0 {
+		return
+	}
+	s.WarnedOfRedirectsAt = s.View.At
+	inSync := slices.Min(lists.Map(refusing, func(tp state.TopicPartition) int { return len(live.Partition(tp).ISR) }))
+	s.Warn("Writes to %s fail until ballast's copies end. Somebody has redirected their moves, so a cancel does not "+
+		"stop them. To bring writes back now, lower min.insync.replicas to %d", phrase.List("%s", refusing), inSync)
+}
+
 // readCopiedMinISRs returns the min ISR of each topic that ballast copies or holds, or that has one of the waiting
 // moves, unless it is unknown. The second result marks the topics whose hold somebody has undone. An error means that
 // the command must stop.
@@ -71,8 +94,7 @@ func readCopiedMinISRs(
 	for key, reading := range readings {
 		minISRs[key.Of] = reading.Number()
 		hold := s.Recorded.Settings[key]
-		isHoldLost[key.Of] = hold.IsRaised(reading.Observed) && state.Overlap(hold.ShownBy, reading.Brokers) &&
-			!hold.IsOfDeletedTopic(s.View.Topic(key.Of))
+		isHoldLost[key.Of] = reading.ProvesRaised(hold) && !hold.IsOfDeletedTopic(s.View.Topic(key.Of))
 	}
 	return minISRs, isHoldLost, err
 }
@@ -163,6 +185,7 @@ func (k *Reassign) giveUpUnwritable() (bool, error) {
 		return false, nil
 	}
 	g.nextCheck = s.View.At.Add(max(checkWritesEvery, s.Poll.Rounds(2)))
+	WarnOfUnwritableRedirects(s)
 	minISRs, isHoldLost, err := readCopiedMinISRs(s, lists.Filter(k.queue.front, func(m *move) bool {
 		p := s.View.Partition(m.Partition())
 		return m.Status == step.Pending && m.remaining.IsRepair() && p != nil && len(p.ISR) < len(p.Replicas)

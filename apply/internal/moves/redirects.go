@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"ballast/apply/internal/session"
+	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/config/topicconfig"
 	"ballast/state"
@@ -16,7 +17,13 @@ import (
 // KeepRedirected adds the throttles that ballast has set for such copies to wanted, and returns their partitions. Call
 // it last, because it extends the wanted lists.
 func KeepRedirected(s *session.Session, wanted temporary.Wanted) (copying []state.TopicPartition) {
-	for _, r := range s.Recorded.SortedRedirects() {
+	return keepThrottlesOf(s, s.Recorded.SortedRedirects(), wanted)
+}
+
+func keepThrottlesOf(
+	s *session.Session, redirects []journal.Redirect, wanted temporary.Wanted,
+) (copying []state.TopicPartition) {
+	for _, r := range redirects {
 		keep := func(list, rate string, brokers []state.BrokerID) (kept bool) {
 			key := temporary.TopicKey(r.Topic, list)
 			record := s.Recorded.Setting(key)
@@ -54,7 +61,11 @@ func KeepRedirected(s *session.Session, wanted temporary.Wanted) (copying []stat
 // keepRedirected is KeepRedirected for a run. Outside of a pause, it also asks for the receivers' rates, so that a
 // removed rate comes back, and the low rate of an earlier pause ends.
 func (t *throttles) keepRedirected(wanted temporary.Wanted) {
-	for _, tp := range KeepRedirected(t.session, wanted) {
+	redirects := t.session.Recorded.SortedRedirects()
+	if t.rates == nil && t.session.Pause == nil { // The run has no rate to put in the place of the pause's rate.
+		redirects = slices.DeleteFunc(redirects, func(r journal.Redirect) bool { return t.wasSlowed(r.Receivers) })
+	}
+	for _, tp := range keepThrottlesOf(t.session, redirects, wanted) {
 		for _, key := range ThrottleKeys(tp.Topic, nil) {
 			if t.asked[key] != "" {
 				t.asked[key] = wanted[key].Value // Pending moves must wait for the list that is really written.

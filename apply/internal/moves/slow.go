@@ -178,7 +178,7 @@ func (pt *pauseThrottles) isAlreadySlowed(tp state.TopicPartition) bool {
 	entries := listEntries(topic.Config[state.FollowerList].Value)
 	return slices.ContainsFunc(ownReceivers(pt.session, tp), func(id state.BrokerID) bool {
 		isListed := slices.Contains(entries, listEntry(tp.Partition, id))
-		return isListed && isLeftByPause(pt.session, pt.job, temporary.BrokerKey(id, state.FollowerRate))
+		return isListed && hadPausedRate(pt.session, pt.job, temporary.BrokerKey(id, state.FollowerRate))
 	})
 }
 
@@ -221,9 +221,15 @@ func initialRate(job *step.Job, key temporary.Key) (rate int64, known bool) {
 	return rate, err == nil
 }
 
-// isLeftByPause reports whether a broker still had the throttle of a pause when the run started. The run must not
-// mistake that throttle for a rate that an earlier run has chosen.
+// isLeftByPause reports whether the last rate that ballast has given a broker is that of a pause. The broker can be
+// down, or have somebody else's rate by now. The run must not mistake it for a rate that an earlier run has chosen.
 func isLeftByPause(s *session.Session, job *step.Job, key temporary.Key) bool {
+	rate, _ := lastOwnRate(job, s.Recorded.Settings[key])
+	return (s.Recorded.WasPaused() && rate == slowedRate) || hadPausedRate(s, job, key)
+}
+
+// hadPausedRate reports whether a broker still had the throttle of a pause when the command started.
+func hadPausedRate(s *session.Session, job *step.Job, key temporary.Key) bool {
 	rate, _ := initialRate(job, key)
 	if record := s.Recorded.Settings[key]; record.Lowered != nil && record.Lowered.From == strconv.Itoa(slowedRate) {
 		rate = slowedRate // Somebody has lowered the rate even further.
@@ -342,9 +348,9 @@ func (t *throttles) awaitWantedValues(wanted temporary.Wanted) {
 	}
 }
 
-// wasSlowed reports whether a pause had slowed a move before this run began.
-func (t *throttles) wasSlowed(m *move) bool {
-	return slices.ContainsFunc(m.receivers, func(id state.BrokerID) bool {
+// wasSlowed reports whether a pause had slowed the copies to the given brokers before this run began.
+func (t *throttles) wasSlowed(receivers []state.BrokerID) bool {
+	return slices.ContainsFunc(receivers, func(id state.BrokerID) bool {
 		return isLeftByPause(t.session, t.job, temporary.BrokerKey(id, state.FollowerRate))
 	})
 }

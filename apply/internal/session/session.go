@@ -52,6 +52,8 @@ type Session struct {
 	// LiveMinISRs has the min ISRs that have changed while a run copies or repairs their topics. It can be nil.
 	// Ballast's own holds do not count as a change.
 	LiveMinISRs map[string]int
+	// WarnedOfRedirectsAt is when the command last said that redirected copies make writes fail, or zero.
+	WarnedOfRedirectsAt time.Time
 	// preemptedBy is the command that has asked this one to stop, or nil.
 	preemptedBy atomic.Pointer[journal.Holder]
 	// lostLogin is set once the credentials no longer work.

@@ -11,6 +11,8 @@ import (
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -54,14 +56,20 @@ func (s *Settings) FindCeilings() (found Ceilings) {
 //
 // A ceiling limits only throttled copies. So a run without a throttle gets the rate from before the ceilings.
 func (s *Settings) AdoptCeilings(found Ceilings, lift bool) error {
+	if lift && !found.areOver {
+		s.reportLifted(found.records)
+	}
 	var changed []temporary.Setting
 	var ended []temporary.Key
 	var before int64
 	for _, record := range found.records {
 		inUse := s.session.Recorded.Setting(record.Key)
-		if lift || found.areOver {
+		switch {
+		case found.areOver:
 			record.Lowered, record.ShownBy = nil, nil
-		} else if s.mayStillHaveCeiling(record) {
+		case lift:
+			record = record.AfterLifting(s.job.Limits.BytesPerSecond)
+		case s.mayStillHaveCeiling(record):
 			before = max(before, int64(topicconfig.IntValue(record.Lowered.From)))
 		}
 		if inUse == nil && record.Lowered == nil {
@@ -78,6 +86,19 @@ func (s *Settings) AdoptCeilings(found Ceilings, lift bool) error {
 	}
 	slices.SortFunc(ended, temporary.Key.Compare)
 	return s.session.Record(journal.Record{Kind: journal.KindReleased, Released: ended})
+}
+
+// reportLifted warns that -throttle ends ceilings. The person who passes the flag may not know of them.
+func (s *Settings) reportLifted(records []temporary.Setting) {
+	var brokers []state.BrokerID
+	for _, record := range lists.Filter(records, s.mayStillHaveCeiling) {
+		id, _ := record.Broker()
+		brokers = state.Union(brokers, id)
+	}
+	if len(brokers) > 0 {
+		s.session.Warn("Somebody lowered the throttle of %s. Because of -throttle, that limit ends",
+			phrase.Brokers(slices.Sorted(slices.Values(brokers))))
+	}
 }
 
 // mayStillHaveCeiling is false if the start of the run shows that somebody has raised or removed a lowered rate.

@@ -3,6 +3,7 @@ package settings
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -80,7 +81,7 @@ func (s *Settings) reachable(record temporary.Setting) bool {
 // Remaining returns the temporary settings that are still set on topics and on live brokers.
 func (s *Settings) Remaining() (throttles []event.ThrottleChange, holds []HeldMinISR) {
 	records := lists.Filter(s.session.Recorded.SortedSettings(), s.reachable)
-	for _, record := range lists.Filter(records, temporary.Setting.IsMinISR) {
+	for _, record := range s.stillLowered(lists.Filter(records, temporary.Setting.IsMinISR)) {
 		held := HeldMinISR{Topic: record.Of, Undo: record.UndoCommand()}
 		if blocker := s.blockers[record.Key]; blocker != nil {
 			held.Why = blocker.String()
@@ -88,6 +89,14 @@ func (s *Settings) Remaining() (throttles []event.ThrottleChange, holds []HeldMi
 		holds = append(holds, held)
 	}
 	return changesOf(lists.Filter(records, isThrottle), temporary.Setting.Latest), holds
+}
+
+// stillLowered returns the holds, except those that somebody has provably undone.
+func (s *Settings) stillLowered(holds []temporary.Setting) []temporary.Setting {
+	shown, _ := s.readRecorded(holds) // The command is ending. An unknown value proves nothing.
+	return lists.Filter(holds, func(hold temporary.Setting) bool {
+		return !shown[hold.Key].ProvesRaised(hold) || s.MayShowOlderValue(hold.Key)
+	})
 }
 
 // ReleaseAll restores all settings except the wanted ones, and waits until the brokers show that.
@@ -171,7 +180,7 @@ func (s *Settings) markReturnedBrokers() {
 //
 // It returns the late restores: those that Kafka has recently accepted, and that brokers do not show yet.
 func (s *Settings) release(records []temporary.Setting) (lateRestores []temporary.Key, err error) {
-	shown, err := s.session.ReadConfigs(KeysOf(records), nil)
+	shown, err := s.readRecorded(records)
 	if err != nil {
 		return nil, err
 	}
@@ -224,6 +233,31 @@ func (s *Settings) release(records []temporary.Setting) (lateRestores []temporar
 		return nil, err
 	}
 	return lateRestores, s.writePriorValues(toRestore)
+}
+
+// readRecorded reads the present values of settings. It fails as Session.ReadConfigs does.
+//
+// A broker that is behind can show a min ISR from long before its hold, which looks like somebody's change. So if a
+// hold seems to be gone, the brokers that have shown it decide, provided that they answer.
+func (s *Settings) readRecorded(records []temporary.Setting) (map[temporary.Key]session.Reading, error) {
+	shown, err := s.session.ReadConfigs(KeysOf(records), nil)
+	if err != nil {
+		return shown, err
+	}
+	ask := map[temporary.Key][]state.BrokerID{}
+	for _, hold := range lists.Filter(records, temporary.Setting.IsMinISR) {
+		seen := shown[hold.Key]
+		if len(hold.ShownBy) > 0 && seen.Known && !hold.IsOurs(seen.Own) && !state.Overlap(hold.ShownBy, seen.Brokers) {
+			ask[hold.Key] = hold.ShownBy
+		}
+	}
+	again, err := s.session.ReadConfigs(slices.Collect(maps.Keys(ask)), ask)
+	for key, seen := range again {
+		if len(seen.Brokers) > 0 {
+			shown[key] = seen
+		}
+	}
+	return shown, err
 }
 
 // writePriorValues sends the restores of the given settings, and notes when to send them again.
