@@ -407,18 +407,40 @@ func TestARedirectedCopyKeepsItsThrottleIfANewPlanMovesItsPartition(t *testing.T
 	}
 }
 
-func TestARedirectedCopyKeepsItsThrottleWhileItsReceiverRestarts(t *testing.T) {
+func TestNothingHoldsBackARedirectedCopyThatRestoresWrites(t *testing.T) {
 	t.Parallel()
-	l, _ := newLongCopyLab(t)
-	l.must(l.ForeignReassignment("orders", 0, 1, 5, 6))
-	l.cancel(true)
-	l.must(l.StopBroker(5))
-	l.expectDone(l.planOtherTopic("other"))
-	l.RestartBroker(5)
-	l.passTime(time.Second)
-	l.expectRateOf5("after the restart", "5000000")
-	if !strings.Contains(l.throttles(), state.FollowerList+"=0:5") {
-		t.Errorf("the copy is not throttled:\n%s", l.throttles())
+	rateOfLeader := temporary.BrokerKey(1, leaderRate)
+	for name, c := range map[string]struct {
+		slow func(*lab)
+		rate string
+	}{
+		"a pause":   {func(l *lab) { l.pause() }, "100000"},
+		"a ceiling": {func(l *lab) { l.setByHand(rateOf5, "1000"); l.setByHand(rateOfLeader, "1000") }, "1000"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(t, withOverride(liveTopic("orders", 9000*mb, list(1, 3)), state.MinISRConfig, "2"))
+			l.applyInterrupted(l.plan(desiredState(5*mb, withMinISR(pinnedTopic("orders", list(1, 3, 5)), "2"))))
+			c.slow(l)
+			l.must(l.ForeignReassignment("orders", 0, 1, 5, 6))
+			l.apply(l.planOtherTopic("first"))
+			l.expectRateOf5("while writes work", c.rate)
+			l.must(l.StopBroker(3))
+			l.apply(l.planOtherTopic("second"))
+			l.passTime(time.Second)
+			l.expectRateOf5("while writes fail", "5000000")
+			if strings.Contains(l.throttles(), "=1000 ") {
+				t.Errorf("the leader is still slow:\n%s", l.throttles())
+			}
+			if name == "a ceiling" {
+				l.RestartBroker(3)
+				l.passTime(time.Minute)
+				l.apply(l.planOtherTopic("third"))
+				l.passTime(time.Second)
+				if strings.Count(l.throttles(), "=1000 ") != 2 {
+					t.Errorf("the ceilings are not back:\n%s", l.throttles())
+				}
+			}
+		})
 	}
 }
 

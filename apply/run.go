@@ -197,6 +197,7 @@ func recordStart(s *session.Session, job *step.Job, o Options) error {
 	if err != nil {
 		return err
 	}
+	gaveUp := lists.Filter(s.Recorded.GaveUp, func(topic string) bool { return !asksForHoldAgain(s, job, topic) })
 	err = s.Begin(&journal.Begin{
 		Plan:      plan,
 		Outline:   journal.OutlineOf(job.Plan),
@@ -204,7 +205,6 @@ func recordStart(s *session.Session, job *step.Job, o Options) error {
 		Baseline:  health.Baseline(job.Initial),
 		Suspended: suspended,
 	})
-	gaveUp := lists.Filter(s.Recorded.GaveUp, func(topic string) bool { return !asksForHoldAgain(s, job, topic) })
 	if err != nil || len(gaveUp) == len(s.Recorded.GaveUp) {
 		return err
 	}
@@ -218,7 +218,7 @@ func asksForHoldAgain(s *session.Session, job *step.Job, topic string) bool {
 	if job.MinISRHolds[topic] == nil || job.OnlyBalances() {
 		return false
 	}
-	return !job.Plan.Scope.IsMerge || !s.Recorded.HasUnfinishedMovesOutsideOfCI(job.Changes[topic])
+	return !job.Plan.Scope.IsMerge || !s.Recorded.WasPlannedOutsideOfCI(job.Changes[topic])
 }
 
 func startMessage(plan *plans.Plan, h *health.Health) string {

@@ -33,3 +33,19 @@ func TestACommandThatIsSuggestedForASnapshotHasNoConnection(t *testing.T) {
 		}
 	}
 }
+
+func TestAfterACeilingOnlyACautiousThrottleIsSuggested(t *testing.T) {
+	for _, c := range []struct {
+		flag       int64
+		mode, want string
+	}{
+		{80, "-changed", "ballast apply -changed"},
+		{0, "-changed", "ballast apply -changed"},
+		{5, "-changed", "ballast apply -changed -throttle RATE"},
+		{5, "-resume", "ballast apply -resume"},
+	} {
+		ws := newWorkspace(Options{Dir: ".", ThrottleFlag: "RATE", Throttle: &config.Throttle{BytesPerSecond: c.flag}})
+		ws.declaredThrottle, ws.hasLeftCeiling = &config.Throttle{BytesPerSecond: 50}, true
+		expectText(t, "the command", ws.Suggest("apply", c.mode), c.want)
+	}
+}

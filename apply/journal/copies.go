@@ -12,17 +12,25 @@ import (
 
 // This file relates copies to the work that they serve: the unfinished plans, and the merged changes that are pending.
 
-// unfinishedPlans returns the latest plan and the suspended ones, except those that have ended or cannot be decoded.
-func (s *State) unfinishedPlans() (unfinished []*plans.Plan) {
+// unfinishedPlans returns the result of latestPlans, unless these plans have ended.
+func (s *State) unfinishedPlans() []*plans.Plan {
 	if !s.Unfinished() {
+		return nil
+	}
+	return s.latestPlans()
+}
+
+// latestPlans returns the latest plan and the suspended ones, except those that cannot be decoded.
+func (s *State) latestPlans() (latest []*plans.Plan) {
+	if s.Begin == nil {
 		return nil
 	}
 	for _, begin := range append(lists.Map(s.Begin.Suspended, Suspended.Begin), s.Begin) {
 		if p, err := begin.DecodePlan(""); err == nil {
-			unfinished = append(unfinished, p)
+			latest = append(latest, p)
 		}
 	}
-	return unfinished
+	return latest
 }
 
 // HasCopiesLeft reports whether earlier runs may have left copies that are in progress, or have yet to start. A merged
@@ -57,11 +65,11 @@ func (s *State) HasCopiesLeft(live *state.Snapshot, openedBefore time.Time) bool
 		slices.ContainsFunc(s.SortedRedirects(), isStillCopying)
 }
 
-// HasUnfinishedMovesOutsideOfCI reports whether an unfinished apply without -changed moves the topic of a change, and
-// for one of the same causes.
-func (s *State) HasUnfinishedMovesOutsideOfCI(c *plans.Change) bool {
+// WasPlannedOutsideOfCI reports whether the latest plan, or a suspended one, is not that of a merge, and moves the
+// topic of a change for one of the same causes. A cancelled plan counts too.
+func (s *State) WasPlannedOutsideOfCI(c *plans.Change) bool {
 	causes := map[plans.Address]bool{}
-	for _, p := range s.unfinishedPlans() {
+	for _, p := range s.latestPlans() {
 		i := slices.IndexFunc(p.Changes, func(earlier plans.Change) bool { return earlier.Topic == c.Topic })
 		if i < 0 || p.Scope.IsMerge {
 			continue

@@ -20,14 +20,14 @@ type Redirect struct {
 }
 
 // StillCopying returns the receivers that are not in sync yet. Kafka no longer lists them as being added, and can
-// even end the move without them. A receiver that is down counts, because it continues its copy when it returns.
+// even end the move without them. After that, a receiver that is down no longer counts: its copy may have ended.
 func (r Redirect) StillCopying(live *state.Snapshot) []state.BrokerID {
 	p := live.Partition(r.TopicPartition)
 	if p == nil {
 		return nil
 	}
 	return lists.Filter(state.Without(r.Receivers, p.ISR), func(id state.BrokerID) bool {
-		return slices.Contains(p.Replicas, id)
+		return slices.Contains(p.Replicas, id) && (live.MovesUnknown() || isStillNewReplica(live, p, id))
 	})
 }
 

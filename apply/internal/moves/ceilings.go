@@ -38,7 +38,7 @@ type ceilingNews struct {
 }
 
 // reportCeilings warns of the ceilings that are new, or have changed. Brokers with the same news share a warning.
-func (k *Reassign) reportCeilings() {
+func (k *Reassign) reportCeilings(wanted temporary.Wanted) {
 	brokers := map[ceilingNews][]state.BrokerID{}
 	var all []ceilingNews
 	var limiting []temporary.Key
@@ -52,11 +52,9 @@ func (k *Reassign) reportCeilings() {
 		return
 	}
 	slices.SortFunc(limiting, temporary.Key.Compare)
-	ofRepairs := temporary.Wanted{}
-	k.throttles.exemptRepairs(ofRepairs)
 	for _, key := range limiting {
 		rate, _ := k.settings.Ceiling(key)
-		news := ceilingNews{rate: rate, isExceeded: ofRepairs[key].Urgent}
+		news := ceilingNews{rate: rate, isExceeded: wanted[key].Urgent}
 		if last, wasReported := k.reportedCeilings[key]; wasReported && last == news {
 			continue
 		}

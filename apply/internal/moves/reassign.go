@@ -563,7 +563,7 @@ func (k *Reassign) Request(ctx context.Context, tasks []*step.Task) ([]error, er
 
 func (k *Reassign) Temporary(wanted temporary.Wanted) {
 	k.throttles.request(wanted)
-	k.reportCeilings()
+	k.reportCeilings(wanted)
 	k.writes.addWanted(wanted, k.queue)
 }
 

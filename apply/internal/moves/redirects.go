@@ -9,6 +9,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/config/topicconfig"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -61,29 +62,62 @@ func keepThrottlesOf(
 // keepRedirected is KeepRedirected for a run. Outside of a pause, it also asks for the receivers' rates, so that a
 // removed rate comes back, and the low rate of an earlier pause ends.
 func (t *throttles) keepRedirected(wanted temporary.Wanted) {
-	redirects := t.session.Recorded.SortedRedirects()
-	if t.rates == nil && t.session.Pause == nil { // The run has no rate to put in the place of the pause's rate.
-		redirects = slices.DeleteFunc(redirects, func(r journal.Redirect) bool { return t.wasSlowed(r.Receivers) })
-	}
+	redirects := slices.DeleteFunc(t.session.Recorded.SortedRedirects(), func(r journal.Redirect) bool {
+		// A run without a throttle has no rate to put in the place of the pause's rate.
+		return t.rates == nil && t.wasSlowed(r.Receivers) && (t.session.Pause == nil || t.isRedirectedRepair(r))
+	})
 	for _, tp := range keepThrottlesOf(t.session, redirects, wanted) {
 		for _, key := range ThrottleKeys(tp.Topic, nil) {
 			if t.asked[key] != "" {
 				t.asked[key] = wanted[key].Value // Pending moves must wait for the list that is really written.
 			}
 		}
-		if t.session.Pause != nil {
+		r := t.session.Recorded.Redirects[tp]
+		isRepair := t.isRedirectedRepair(r)
+		if t.session.Pause != nil && !isRepair {
 			continue
 		}
-		for _, id := range t.session.Recorded.Redirects[tp].StillCopying(t.session.View.Snapshot) {
-			key := temporary.BrokerKey(id, state.FollowerRate)
-			if rate := t.redirectedRate(key); rate > 0 && wanted[key].Value == "" {
-				wanted[key] = temporary.Want{Value: strconv.FormatInt(rate, 10)}
-			}
+		for _, id := range r.StillCopying(t.session.View.Snapshot) {
+			t.wantRedirectedRate(wanted, temporary.BrokerKey(id, state.FollowerRate), isRepair)
+		}
+		ofLeader := temporary.BrokerKey(t.session.View.Leader(tp), state.LeaderRate)
+		_, hasCeiling := t.settings.Ceiling(ofLeader) // It must come back after a repair.
+		if _, isKept := wanted[ofLeader]; isKept && (isRepair || hasCeiling) {
+			t.wantRedirectedRate(wanted, ofLeader, isRepair)
 		}
 	}
 }
 
-// redirectedRate returns the bytes per second for a receiver that has only redirected copies, or 0 if that is unknown.
+// isRedirectedRepair reports whether redirected copies restore writes. Neither a pause nor a ceiling holds them back.
+func (t *throttles) isRedirectedRepair(r journal.Redirect) bool {
+	live := t.session.View.Snapshot
+	receivers := r.StillCopying(live)
+	if len(receivers) == 0 {
+		return false
+	}
+	p := *live.Partition(r.TopicPartition)
+	p.Adding = state.Union(receivers, p.Adding...)
+	minISR := minISRDuringMoves(t.session, t.job, r.Topic)
+	if plans.MoveStopsWrites(live, &p, minISR) { // No cancel stops these copies, so only their end brings writes back.
+		return t.job.MinISRHolds[r.Topic] == nil // minISR does not show a hold of this run.
+	}
+	return plans.RestoresWrites(live, &p, p.Target(), minISR)
+}
+
+// wantRedirectedRate asks for a rate that redirected copies use, unless the run's own copies have asked for it.
+func (t *throttles) wantRedirectedRate(wanted temporary.Wanted, key temporary.Key, isRepair bool) {
+	want := wanted[key]
+	isOfPause := t.session.Pause != nil && topicconfig.IntValue(want.Value) <= slowedRate
+	if rate := t.redirectedRate(key); rate > 0 && (want.Value == "" || isOfPause) {
+		want.Value = strconv.FormatInt(rate, 10)
+	}
+	if want.Value != "" {
+		want.Urgent = want.Urgent || isRepair
+		wanted[key] = want
+	}
+}
+
+// redirectedRate returns the bytes per second for a broker that has only redirected copies, or 0 if that is unknown.
 func (t *throttles) redirectedRate(key temporary.Key) int64 {
 	rate := t.earlier[key]
 	if latest := t.session.Recorded.Settings[key].Uncapped(); rate == 0 && latest != nil {
