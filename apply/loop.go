@@ -571,6 +571,9 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 			l.failOutdated(t, why, plans.ReplaceBroker(down))
 		case errors.Is(err, kerr.UnknownServerError) && (info.Kind == plans.CreateTopic || len(t.Step.Config) > 0):
 			l.fail(t, fmt.Sprintf("%v. %s", strings.TrimSuffix(err.Error(), "."), FailedPolicyHint))
+		case errors.Is(err, kerr.InvalidReplicaAssignment) && info.Kind == plans.AddPartitions &&
+			plans.HasMixedFactors(l.session.View.Topic(t.Topic)):
+			l.fail(t, fmt.Sprintf("%v. %s", strings.TrimSuffix(err.Error(), "."), plans.MixedFactorsAdvice))
 		case len(t.Step.Moves) > 0 && refusesPlacement(err):
 			l.fail(t, err.Error(), plans.HostedAdvice)
 		default:

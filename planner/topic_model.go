@@ -244,7 +244,7 @@ func (t *topicModel) factor() int {
 }
 
 // factorOfNewPartitions returns the replication factor of the partitions that the plan adds. Kafka demands that they
-// have as many replicas as partition 0, so the result is the factor that partition 0 has after the plan.
+// have as many replicas as an existing one. The result is the factor that partition 0 has after the plan.
 //
 // That can differ from t.factor(). For example, if no factor is declared and only partition 0 has 2 replicas instead
 // of 3, new partitions get 2.

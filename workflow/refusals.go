@@ -41,6 +41,9 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	reasons := map[string]error{}
 	for topic, refusal := range refusals {
 		advice, remedies := refusalAdvice(refusal, p.ChangeOf(topic), onlyAssignmentRefused[topic])
+		if errors.Is(refusal, kerr.InvalidReplicaAssignment) && plans.HasMixedFactors(seen.snapshot.Topic(topic)) {
+			advice, remedies = plans.MixedFactorsAdvice+".", nil
+		}
 		reasons[topic] = diag.WithRemedies(fmt.Errorf("%s\n%s", phrase.Safe(refusal.Error()), advice), remedies...)
 	}
 	return reasons, cmp.Or(firstTrialErr, secondTrialErr)
@@ -194,17 +197,15 @@ func newReplicaLists(change *plans.Change) (replicaLists [][]state.BrokerID) {
 }
 
 // isRefusalTemporary reports whether Kafka refuses the replica lists of new partitions only for the time being.
-// Kafka refuses a list while one of its brokers is down or cordoned. It also refuses a list that is longer or shorter
-// than that of partition 0, for example until a change of the replication factor is done.
+// Kafka refuses a list while one of its brokers is down or cordoned. It can also refuse a list until the
+// existing partitions have as many replicas.
 func isRefusalTemporary(snap *state.Snapshot, change *plans.Change) bool {
-	partitionZero := snap.Partition(state.TopicPartition{Topic: change.Topic, Partition: 0})
 	refusesReplicas := func(id state.BrokerID) bool {
 		b := snap.Broker(id)
 		return b == nil || !b.Alive || b.Cordoned
 	}
 	return slices.ContainsFunc(newReplicaLists(change), func(list []state.BrokerID) bool {
-		hasOtherFactor := partitionZero != nil && len(list) != len(partitionZero.Replicas)
-		return slices.ContainsFunc(list, refusesReplicas) || hasOtherFactor
+		return slices.ContainsFunc(list, refusesReplicas) || change.AwaitsFactor(snap.Topic(change.Topic), len(list)) != nil
 	})
 }
 

@@ -24,12 +24,11 @@ func TestWhenNewPartitionsOnlyHaveToWait(t *testing.T) {
 		replicas []state.BrokerID
 		want     bool
 	}{
-		"nothing is in the way":         {"a", []state.BrokerID{2}, false},
-		"a broker is down":              {"a", []state.BrokerID{3}, true},
-		"a broker is cordoned":          {"a", []state.BrokerID{4}, true},
-		"a broker is not listed":        {"a", []state.BrokerID{5}, true},
-		"partition 0 has fewer of them": {"a", []state.BrokerID{1, 2}, true},
-		"the topic is new":              {"b", []state.BrokerID{1, 2}, false},
+		"nothing is in the way":  {"a", []state.BrokerID{2}, false},
+		"a broker is down":       {"a", []state.BrokerID{3}, true},
+		"a broker is cordoned":   {"a", []state.BrokerID{4}, true},
+		"a broker is not listed": {"a", []state.BrokerID{5}, true},
+		"the topic is new":       {"b", []state.BrokerID{1, 2}, false},
 	} {
 		change := &plans.Change{Topic: test.topic, Assignments: []plans.Assignment{{Partition: 1, After: test.replicas}}}
 		if got := isRefusalTemporary(snap, change); got != test.want {
@@ -57,6 +56,35 @@ func TestWhichRefusalsOfNewPartitionsFailAPlan(t *testing.T) {
 		}}}
 		if got, err := (observation{snapshot: snap, client: ws.Client}).refusalsOf(t.Context(), p); err != nil || (got["a"] != nil) != test.want {
 			t.Errorf("%s: got %q, %v, want a refusal: %t", name, got, err, test.want)
+		}
+	}
+}
+
+func TestAnyPartitionCanBeTheModelForNewOnes(t *testing.T) {
+	for name, test := range map[string]struct {
+		other  int
+		factor string
+		want   string
+	}{
+		"partition 0 gets the factor": {0, "replication_factor = 2", ""},
+		"partition 2 gets the factor": {2, "replication_factor = 2", ""},
+		"partition 2 stays as it is":  {2, "", plans.MixedFactorsAdvice},
+	} {
+		snap, topic := sandbox.Empty(3, 1), snapshotOf("a").Topics[0]
+		topic.Partitions = nil
+		for id := range 4 {
+			list := []state.BrokerID{1, 2}
+			if id == test.other {
+				list = list[:1]
+			}
+			topic.Partitions = append(topic.Partitions, state.Partition{ID: int32(id), Replicas: list, ISR: list, Leader: 1})
+		}
+		snap.Topics = append(snap.Topics, topic)
+		ws := workspaceOf(t, "topic \"a\" {\n partitions = 5\n"+test.factor+"\n}")
+		useCluster(t, ws, snap).InjectFault(sandbox.Fault{Key: kmsg.CreatePartitions.Int16(), Code: kerr.InvalidReplicaAssignment.Code})
+		errs := errorsOf(Plan(t.Context(), ws.Options).Plan)
+		if (len(errs) == 0) != (test.want == "") || (len(errs) > 0 && !strings.Contains(errs[0].Detail, test.want)) {
+			t.Errorf("%s: got %+v, want %q", name, errs, test.want)
 		}
 	}
 }

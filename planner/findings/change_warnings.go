@@ -501,8 +501,7 @@ func copiesWithoutLeader(t *topicChange) {
 	}
 }
 
-// otherFactorOfNewPartitions warns if new partitions get a different replication factor than most existing ones. Trials
-// on Kafka 4.3 indicate that new partitions must have as many replicas as partition 0.
+// otherFactorOfNewPartitions warns if new partitions get a different replication factor than most existing ones.
 func otherFactorOfNewPartitions(t *topicChange) {
 	if !t.grows() {
 		return
@@ -521,7 +520,7 @@ func otherFactorOfNewPartitions(t *topicChange) {
 		Source:  t.cluster.source(t.Topic, "partitions"),
 		Summary: fmt.Sprintf("New partitions of topic %q get %s, but most have %d",
 			t.Topic, phrase.Count(newFactor, "replica"), usual),
-		Detail: "Kafka gives new partitions as many replicas as partition 0. " +
+		Detail: "They get as many replicas as partition 0, and Kafka can refuse that. " +
 			"To give all partitions the same number, declare replication_factor.",
 		subject: t.Topic,
 	})

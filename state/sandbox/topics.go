@@ -224,7 +224,7 @@ func createPartitions(c *call, req *kmsg.CreatePartitionsRequest, resp *kmsg.Cre
 	}
 }
 
-// addPartitions adds partitions to a topic. As in Kafka, their replication factor is the current
+// addPartitions adds partitions to a topic. As with ZooKeeper, their replication factor is the current
 // length of partition 0's replica list, including the replicas that a move in flight adds or
 // removes.
 func (c *call) addPartitions(r *kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {

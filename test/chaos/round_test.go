@@ -250,7 +250,7 @@ func (r driftReport) leavesWork() bool {
 // adviceOfDrift returns the arguments of the command that drift calls for, or "" if no work is left.
 func (tr *trial) adviceOfDrift() string {
 	var report driftReport
-	_, document, _ := strings.Cut(tr.run("drift -json").output.String(), "{")
+	_, document, _ := strings.Cut("\n"+tr.run("drift -json").output.String(), "\n{") // Errors can precede it.
 	if err := json.NewDecoder(strings.NewReader("{" + document)).Decode(&report); err != nil {
 		tr.fail("drift -json printed no document: %v", err)
 	}
