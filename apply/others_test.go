@@ -147,6 +147,21 @@ func TestNoRunInheritsTheRateOfAPause(t *testing.T) {
 			l.applyFor(20*time.Second, nil)
 			l.expectRateOf5("after the pause", "5000000")
 		})
+		t.Run(name+", and redirected", func(t *testing.T) {
+			l, _ := newLongCopyLab(t)
+			l.pause()
+			l.StallMove("orders", 0) // The checker would take the other tool's unthrottled copy to broker 6 for ballast's.
+			l.must(l.ForeignReassignment("orders", 0, 1, 5, 6))
+			l.apply(l.planOtherTopic("other"))
+			l.unpause()
+			hideRate(l)
+			l.events = nil
+			l.applyFor(20*time.Second, l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 5, 6)))))
+			l.expectRateOf5("after the pause", "5000000")
+			if strings.Contains(l.eventLog(), "set to 100 kB/s") {
+				t.Errorf("the rate of the pause has come back:\n%s", l.eventLog())
+			}
+		})
 	}
 }
 

@@ -50,26 +50,20 @@ func (m *move) isAboutToBeCancelled() bool {
 func earlierRates(s *session.Session, job *step.Job) map[temporary.Key]int64 {
 	rates := map[temporary.Key]int64{}
 	for key, record := range s.Recorded.Settings {
-		if rate, exists := lastOwnRate(job, record); exists {
-			rates[key] = rate
+		id, isOfBroker := key.Broker()
+		if !isOfBroker {
+			continue
+		}
+		value := record.Uncapped()
+		// A run does not record every adjustment of a rate. So prefer the broker's value, if ballast has written it.
+		if b := job.Initial.Broker(id); b != nil && record.IsOurs(key.OwnValue(b.Config)) {
+			value = key.OwnValue(b.Config)
+		}
+		if value != nil {
+			rates[key] = int64(topicconfig.IntValue(*value))
 		}
 	}
 	return rates
-}
-
-// lastOwnRate returns the bytes per second that ballast has last chosen for a setting, even if somebody has changed
-// the rate since. It returns false if the setting is no rate of a broker.
-func lastOwnRate(job *step.Job, record temporary.Setting) (rate int64, exists bool) {
-	id, isOfBroker := record.Broker()
-	value := record.Uncapped()
-	if !isOfBroker || value == nil {
-		return 0, false
-	}
-	// A run does not record every adjustment of a rate. So prefer the broker's value, if ballast has written it.
-	if b := job.Initial.Broker(id); b != nil && record.IsOurs(record.OwnValue(b.Config)) {
-		value = record.OwnValue(b.Config)
-	}
-	return int64(topicconfig.IntValue(*value)), true
 }
 
 // initialOverride returns the rate that was set on a broker itself when the command started. A default does not count.
@@ -158,7 +152,7 @@ func (t *throttles) shareRate(wanted temporary.Wanted, key temporary.Key, earlie
 	if !t.session.Stopping {
 		return
 	}
-	if isLeftByPause(t.session, t.job, key) {
+	if t.isLeftByPause(key) {
 		return // The earlier rate was only meant for a pause, so it must not come back.
 	}
 	// The copies go on after the run has stopped, and nobody adjusts their rate then. So leave the lower rate.

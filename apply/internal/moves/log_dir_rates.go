@@ -100,7 +100,7 @@ func (k *MoveLogDir) keepsEarlierThrottle(m *dirMove) bool {
 		return true
 	case k.job.ThrottleGiven: // The user has turned the throttle off with -throttle.
 		return false
-	case isLeftByPause(k.session, k.job, temporary.LogDirRateKey(m.replica.Broker)):
+	case k.throttles().isLeftByPause(temporary.LogDirRateKey(m.replica.Broker)):
 		return false
 	}
 	return true

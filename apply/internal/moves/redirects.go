@@ -126,7 +126,7 @@ func (t *throttles) redirectedRate(key temporary.Key) int64 {
 	if t.rates == nil {
 		return rate
 	}
-	if t.job.ThrottleGiven || isLeftByPause(t.session, t.job, key) {
+	if t.job.ThrottleGiven || t.isLeftByPause(key) {
 		rate = t.ceiling()
 	}
 	return min(rate, cmp.Or(t.rates.AfterCut(key), rate))

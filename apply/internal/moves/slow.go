@@ -221,11 +221,10 @@ func initialRate(job *step.Job, key temporary.Key) (rate int64, known bool) {
 	return rate, err == nil
 }
 
-// isLeftByPause reports whether the last rate that ballast has given a broker is that of a pause. The broker can be
+// isLeftByPause reports whether earlier commands have left the rate of a pause on a broker. The broker can be
 // down, or have somebody else's rate by now. The run must not mistake it for a rate that an earlier run has chosen.
-func isLeftByPause(s *session.Session, job *step.Job, key temporary.Key) bool {
-	rate, _ := lastOwnRate(job, s.Recorded.Settings[key])
-	return (s.Recorded.WasPaused() && rate == slowedRate) || hadPausedRate(s, job, key)
+func (t *throttles) isLeftByPause(key temporary.Key) bool {
+	return (t.session.Recorded.WasPaused() && t.earlier[key] == slowedRate) || hadPausedRate(t.session, t.job, key)
 }
 
 // hadPausedRate reports whether a broker still had the throttle of a pause when the command started.
@@ -351,6 +350,6 @@ func (t *throttles) awaitWantedValues(wanted temporary.Wanted) {
 // wasSlowed reports whether a pause had slowed the copies to the given brokers before this run began.
 func (t *throttles) wasSlowed(receivers []state.BrokerID) bool {
 	return slices.ContainsFunc(receivers, func(id state.BrokerID) bool {
-		return isLeftByPause(t.session, t.job, temporary.BrokerKey(id, state.FollowerRate))
+		return t.isLeftByPause(temporary.BrokerKey(id, state.FollowerRate))
 	})
 }

@@ -75,7 +75,7 @@ func newThrottles(
 	inherited := map[temporary.Key]int64{}
 	if !job.ThrottleGiven {
 		for key, rate := range t.earlier {
-			if !isLeftByPause(s, job, key) {
+			if !t.isLeftByPause(key) {
 				inherited[key] = rate
 			}
 		}
