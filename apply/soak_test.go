@@ -446,6 +446,7 @@ func TestSoakRegressions(t *testing.T) {
 		"a run is killed before it sees that space was taken":     1157,
 		"a demoted broker follows in a list that was moving":      7102,
 		"a late broker shows a min ISR from before its hold":      900310,
+		"a leader is late to show the min ISR before a hold":      902576,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })

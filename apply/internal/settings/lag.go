@@ -143,6 +143,9 @@ func (v *wantedValue) mayPriorBeStale(now time.Time) bool {
 func (s *Settings) decide(
 	key temporary.Key, v *wantedValue, record *temporary.Setting,
 ) (temporary.Action, temporary.Setting) {
+	if record == nil && s.lacksPlannedMinISR(key, v.reading) {
+		return temporary.Wait, temporary.Setting{}
+	}
 	if v.reading.IsDisputed() && s.replacesLateThrottle(v, record) {
 		// Assume that all brokers have caught up, and show the text that ballast has written last. That assumption can
 		// justify a write. It must not confirm a value, so any other action needs the real reading.
@@ -152,6 +155,12 @@ func (s *Settings) decide(
 		}
 	}
 	return temporary.Set(key, record, v.Value, v.reading.Observed, v.attempt)
+}
+
+// lacksPlannedMinISR reports whether brokers do not show yet that the plan has lowered a min ISR before its moves. A
+// hold must wait for that. Otherwise it would record the old value, and its restore would undo the plan's change.
+func (s *Settings) lacksPlannedMinISR(key temporary.Key, seen session.Reading) bool {
+	return key.IsMinISR() && s.job.Changes[key.Of].MinISRDuringMoves(seen.Number()) < seen.Number()
 }
 
 // replacesLateThrottle reports whether v is a new value for one of ballast's throttles, and brokers can be late to show
