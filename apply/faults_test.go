@@ -383,3 +383,11 @@ func TestARunEndsIfTheQuotaLetsNothingThrough(t *testing.T) {
 	l.expectStopped(p)
 	l.expectMessage("Raise that quota, or gate_timeout")
 }
+
+func TestRefusedPartitionsOfATopicWithMixedFactorsNameThatCause(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, liveTopic("orders", mb, list(1, 3), list(1, 3), list(1)))
+	l.InjectFault(sandbox.Fault{Key: kmsg.CreatePartitions.Int16(), Code: kerr.InvalidReplicaAssignment.Code})
+	l.expectStopped(l.plan(desiredState(mb, declaredTopic("orders", 4, 0))))
+	l.expectMessage("different numbers of replicas")
+}

@@ -58,7 +58,7 @@ func newKinds(r parts, rateFactors <-chan float64) []step.Kind {
 		kinds.NewElectLeaders(r.session, r.health, r.leaderChanges),
 		reassign,
 		moves.NewMoveLogDir(r.session, r.job, r.health, r.disks, r.settings, reassign),
-		kinds.NewAddPartitions(r.session, r.job, r.health, r.disks),
+		kinds.NewAddPartitions(r.session, r.health, r.disks),
 		kinds.NewDeleteTopic(r.session, r.job),
 		kinds.NewSetValues(r.session, r.job, r.health),
 		kinds.NewRevoke(r.session, r.job),

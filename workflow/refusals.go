@@ -205,7 +205,7 @@ func isRefusalTemporary(snap *state.Snapshot, change *plans.Change) bool {
 		return b == nil || !b.Alive || b.Cordoned
 	}
 	return slices.ContainsFunc(newReplicaLists(change), func(list []state.BrokerID) bool {
-		return slices.ContainsFunc(list, refusesReplicas) || change.AwaitsFactor(snap.Topic(change.Topic), len(list)) != nil
+		return slices.ContainsFunc(list, refusesReplicas) || change.AwaitsFactor(snap.Topic(change.Topic), len(list))
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 
 // MixedFactorsAdvice explains Kafka's refusal of new partitions if HasMixedFactors holds.
 const MixedFactorsAdvice = "The topic's partitions have different numbers of replicas, and Kafka chooses one of them " +
-	"as the model for new ones. Give all the same number with replication_factor"
+	"as the model for new ones. First give all of them the same replication_factor"
 
 // HasMixedFactors reports whether the replica lists of a topic differ in length. It is false for nil.
 func HasMixedFactors(t *state.Topic) bool {
@@ -21,21 +21,14 @@ func HasMixedFactors(t *state.Topic) bool {
 	})
 }
 
-// AwaitsFactor returns the first partition that has another number of replicas than factor, but gets that number from
-// its running move or from the change. It returns nil if there is none. Both the change and the topic can be nil.
-func (c *Change) AwaitsFactor(t *state.Topic, factor int) *state.Partition {
-	if c == nil || t == nil {
-		return nil
-	}
-	for i := range t.Partitions {
-		p := &t.Partitions[i]
+// AwaitsFactor reports whether a partition has another number of replicas than factor, but gets that number from its
+// running move or from the change. It is false if the topic is nil.
+func (c *Change) AwaitsFactor(t *state.Topic, factor int) bool {
+	return t != nil && slices.ContainsFunc(t.Partitions, func(p state.Partition) bool {
 		after := p.Target()
 		if a := c.Assignment(p.ID); a != nil {
 			after = a.After
 		}
-		if len(p.Replicas) != factor && len(after) == factor {
-			return p
-		}
-	}
-	return nil
+		return len(p.Replicas) != factor && len(after) == factor
+	})
 }

@@ -56,7 +56,7 @@ func TestTheStageAndGateOfNewPartitions(t *testing.T) {
 		"1,2; 3,4; 3,4": {step.StageConflict, "open"},
 	} {
 		f := NewFixture(t, strings.Split(live, ";")...)
-		k := NewAddPartitions(f.Session, f.Job, f.Health, f.Disks)
+		k := NewAddPartitions(f.Session, f.Health, f.Disks)
 		step := StepTo("", "3,4")
 		step.Moves[0].Partition = 1
 		Expect(t, live, k.Check(TaskOf(k, step)).Stage, want.stage)
@@ -194,7 +194,7 @@ func TestAllowRemoteCoversTieredStorage(t *testing.T) {
 
 func TestNewPartitionsWaitOnlyWhileThatCanHelp(t *testing.T) {
 	f := NewFixture(t, "1")
-	k := NewAddPartitions(f.Session, f.Job, f.Health, f.Disks)
+	k := NewAddPartitions(f.Session, f.Health, f.Disks)
 	growth := TaskOf(k, StepTo("", "3,4"))
 	growth.WaitFor(k.Gate(growth), f.View.At)
 	Expect(t, "metadata can lag", GateOf(k.Gate(growth)), "topic_still")
@@ -206,15 +206,6 @@ func TestNewPartitionsWaitOnlyWhileThatCanHelp(t *testing.T) {
 	Expect(t, "during a move of ours", GateOf(k.Gate(growth)), "topic_still")
 	f.SetPartitions()
 	Expect(t, "no partitions", k.Check(growth), step.TopicMissing)
-}
-
-func TestNewPartitionsWaitForEachPartitionThatGetsTheirFactor(t *testing.T) {
-	f := NewFixture(t, "1,2", "1")
-	k := NewAddPartitions(f.Session, f.Job, f.Health, f.Disks)
-	growth := TaskOf(k, StepTo("", "3,4"))
-	Expect(t, "it keeps its factor", GateOf(k.Gate(growth)), "open")
-	f.Job.Changes["orders"] = &plans.Change{Assignments: []plans.Assignment{{Partition: 1, After: ParseBrokers("1,2")}}}
-	ExpectText(t, "its move is planned", k.Gate(growth), "orders-1: it has 1 replica")
 }
 
 func TestElectionsWaitForTheirTurn(t *testing.T) {

@@ -1,7 +1,6 @@
 package kinds
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,14 +20,13 @@ import (
 // AddPartitions is the kind of step that adds partitions to an existing topic.
 type AddPartitions struct {
 	newPartitions
-	job    *step.Job
 	health *health.Health
 	disks  *disks.Disks
 }
 
 // NewAddPartitions returns the kind for one run.
-func NewAddPartitions(s *session.Session, job *step.Job, h *health.Health, d *disks.Disks) *AddPartitions {
-	return &AddPartitions{newPartitions: newPartitions{session: s}, job: job, health: h, disks: d}
+func NewAddPartitions(s *session.Session, h *health.Health, d *disks.Disks) *AddPartitions {
+	return &AddPartitions{newPartitions: newPartitions{session: s}, health: h, disks: d}
 }
 
 func (*AddPartitions) Info() step.Info {
@@ -78,7 +76,7 @@ func isClustersOwnChoice(t *step.Task, howToAccept *diag.Remedy) bool {
 // Kafka requires each list to be as long as that of an existing partition. During a move, it counts both the old and
 // the new replicas. So Gate waits for three things:
 //  1. No partition of the topic is moving.
-//  2. Partition 0 has as many replicas as the new partitions get, and no other partition is about to get as many.
+//  2. Partition 0 has as many replicas as the new partitions get. If another partition differs, Kafka can refuse.
 //  3. The brokers of the new partitions are up.
 //
 // Step.Moves is empty if the cluster places replicas itself. Such a cluster can move replicas at any time, so the step
@@ -118,23 +116,22 @@ func (k *AddPartitions) topicMoveBlocker(t *step.Task, topic *state.Topic) *even
 	return nil
 }
 
-// replicaCountBlocker returns a blocker if an existing partition must first get as many replicas as the new ones.
+// replicaCountBlocker returns a blocker if partition 0 has another number of replicas than the new partitions get.
 //
 // For example, a plan raises the replication factor from 2 to 3, and also adds partitions. An earlier step must then
-// have moved each partition to 3 replicas. If the brokers still show 2, either they lag, or that move has not happened.
+// have moved partition 0 to 3 replicas. If the brokers still show 2, either they lag, or that move has not happened.
 func (k *AddPartitions) replicaCountBlocker(t *step.Task, topic *state.Topic) *event.Blocker {
+	shown := len(topic.Partitions[0].Replicas)
 	planned := len(t.Step.Moves[0].After)
-	p := cmp.Or(k.job.Changes[t.Topic].AwaitsFactor(topic, planned), &topic.Partitions[0])
-	shown := len(p.Replicas)
 	if shown == planned {
 		return nil
 	}
 	// Lag stops being an explanation once the task has waited for state.LagTimeout. t.Blocker and t.BlockedSince
 	// describe that wait as of the previous round.
 	isLasting := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= state.LagTimeout
-	tp := state.TopicPartition{Topic: t.Topic, Partition: p.ID}
-	return event.PartitionBlocker("topic_still", tp, event.NoBroker, "Check why it was not moved.",
-		"it has %s, and Kafka can require as many for new partitions, not %d", phrase.Count(shown, "replica"), planned).
+	first := state.TopicPartition{Topic: t.Topic, Partition: 0}
+	return event.PartitionBlocker("topic_still", first, event.NoBroker, "Check why it was not moved.",
+		"it has %s, and Kafka gives new partitions the same number, not %d", phrase.Count(shown, "replica"), planned).
 		LastingIf(isLasting)
 }
 
