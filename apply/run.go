@@ -15,6 +15,7 @@ import (
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
 	"ballast/apply/journal"
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -160,12 +161,11 @@ func resume(s *session.Session, o *Options) (err error) {
 // For example, the configured throttle is 50 MB/s. After -throttle 10MB/s, the resumed run keeps 10 MB/s. After
 // -throttle 200MB/s or -throttle none, it returns to 50 MB/s.
 func reuseSlowerThrottle(s *session.Session, o *Options, earlierFlag *int64) {
-	const unlimited = 0
 	earlier, configured := *earlierFlag, o.Plan.Apply.BytesPerSecond
 	if earlier == configured {
 		return
 	}
-	wasSlower := earlier > 0 && (configured == unlimited || earlier < configured)
+	wasSlower := config.Throttle{BytesPerSecond: earlier}.IsSlowerThan(o.Plan.Apply.Throttle)
 	if wasSlower {
 		o.Throttle, o.KeepCeilings = earlierFlag, true
 		return

@@ -480,6 +480,11 @@ type Throttle struct {
 	BytesPerSecond int64 `json:"throttle_bytes_per_second"`
 }
 
+// IsSlowerThan reports whether t allows fewer bytes per second than other. Any limit is slower than no throttle.
+func (t Throttle) IsSlowerThan(other Throttle) bool {
+	return t.BytesPerSecond > 0 && (other.BytesPerSecond == 0 || t.BytesPerSecond < other.BytesPerSecond)
+}
+
 // ThrottleSide says whose traffic is throttled.
 type ThrottleSide string
 

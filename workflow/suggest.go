@@ -53,11 +53,8 @@ func (in Invocation) isSaferWithoutThrottle(bare phrase.Command) bool {
 	if ws == nil || !ws.hasLeftCeiling {
 		return false
 	}
-	const unlimited = 0
-	flag := in.Options.Throttle.BytesPerSecond
-	configured := cmp.Or(ws.declaredThrottle, &ws.Loaded.Desired.Apply.Throttle).BytesPerSecond
-	isSlower := flag != unlimited && (configured == unlimited || flag < configured)
-	return !isSlower || slices.Contains(bare, "-resume")
+	configured := cmp.Or(ws.declaredThrottle, &ws.Loaded.Desired.Apply.Throttle)
+	return !in.Options.Throttle.IsSlowerThan(*configured) || slices.Contains(bare, "-resume")
 }
 
 // SuggestApplyOf returns the command line that applies a saved plan with the same configuration.

@@ -70,11 +70,11 @@ func (s *State) HasCopiesLeft(live *state.Snapshot, openedBefore time.Time) bool
 func (s *State) WasPlannedOutsideOfCI(c *plans.Change) bool {
 	causes := map[plans.Address]bool{}
 	for _, p := range s.latestPlans() {
-		i := slices.IndexFunc(p.Changes, func(earlier plans.Change) bool { return earlier.Topic == c.Topic })
-		if i < 0 || p.Scope.IsMerge {
+		earlier := p.ChangeOf(c.Topic)
+		if earlier == nil || p.Scope.IsMerge {
 			continue
 		}
-		for _, a := range p.Changes[i].Assignments {
+		for _, a := range earlier.Assignments {
 			maps.Copy(causes, lists.Set(a.ChargedTo(c.Topic)))
 		}
 	}
