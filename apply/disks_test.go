@@ -75,7 +75,7 @@ func TestACopyIsCancelledBeforeItFillsADisk(t *testing.T) {
 	}
 	l.expectLogDirs("orders", " ")
 	l.must(l.SetDisk(2, 1000*mb))
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 }
 
 // Broker 3 has joined the ISR of "orders" and broker 2 has left it. Cancelling that move would
@@ -247,7 +247,7 @@ func TestMovesBetweenDisksSurviveAKillAtAnyRecord(t *testing.T) {
 		})
 		killed = p.dead
 		if killed && at%2 == 0 {
-			l.expectDone(nil)
+			l.expectDone(l.planAgain())
 		} else {
 			l.expectDone(l.plan(d))
 		}

@@ -100,8 +100,8 @@ func TestTheTargetDiesAndComesBack(t *testing.T) {
 	l.once(copying, func() { l.must(l.KillBroker(5)) })
 	res := l.expectStopped(p)
 	l.expectBlocker(res, "stall", "broker 5 is down, but should get replicas")
-	if len(res.Blockers) != 1 || len(res.InFlight) != 1 || len(res.Throttles) == 0 || !res.CanResume || !res.CanCancel || res.Moves.Done != 1 {
-		t.Errorf("want len(Blockers) = 1, len(InFlight) = 1, Throttles not empty, CanResume = true, CanCancel = true and Moves.Done = 1, got %+v\n%s",
+	if len(res.Blockers) != 1 || len(res.InFlight) != 1 || len(res.Throttles) == 0 || res.Next == nil || !res.CanCancel || res.Moves.Done != 1 {
+		t.Errorf("want len(Blockers) = 1, len(InFlight) = 1, Throttles not empty, a command in Next, CanCancel = true and Moves.Done = 1, got %+v\n%s",
 			res, l.eventLog())
 	}
 	l.must(l.RestartBroker(5))
@@ -231,7 +231,7 @@ func TestAMoveIsTakenBackBySomebodyElse(t *testing.T) {
 }
 
 // Apply cannot reach the receiving broker, but still notices the end of the copy. It reports the
-// throttle that it could not remove from that broker, and a resumed run removes it.
+// throttle that it could not remove from that broker, and the next run removes it.
 func TestTheNetworkToOneBrokerFails(t *testing.T) {
 	t.Parallel()
 	l, d := newSlowCopyLab(t)
@@ -239,13 +239,13 @@ func TestTheNetworkToOneBrokerFails(t *testing.T) {
 	heal := func() {}
 	l.once(copying, func() { heal = l.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: list(5), NoRequest: true}) })
 	res := l.expectStopped(p)
-	if len(res.InFlight) > 0 || len(res.Throttles) != 1 || res.Throttles[0].Resource.Name != "5" || !res.CanResume || len(l.partition("orders", 0).ISR) != 3 {
-		t.Errorf("want InFlight empty, len(Throttles) = 1, Throttles[0].Resource.Name = %q, CanResume = true and len(l.partition(orders, 0).ISR) = 3, got %+v\n%s",
+	if len(res.InFlight) > 0 || len(res.Throttles) != 1 || res.Throttles[0].Resource.Name != "5" || res.Next == nil || len(l.partition("orders", 0).ISR) != 3 {
+		t.Errorf("want InFlight empty, len(Throttles) = 1, Throttles[0].Resource.Name = %q, a command in Next and len(l.partition(orders, 0).ISR) = 3, got %+v\n%s",
 			"5", res, l.eventLog())
 	}
 	heal()
 	l.onEvent = nil
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 	l.expectConverged(d, "")
 }
 
@@ -341,7 +341,7 @@ func TestAJournalThatCannotBeWrittenEndsAllWriting(t *testing.T) {
 				res, err, apply.ExitStopped, "no space left on device. Nothing more was written")
 		}
 	})
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 	l.expectConverged(d, "broker 1 "+followerRate+"=7777777 (cluster)\n"+l.throttles()[strings.Index(l.throttles(), "\n")+1:])
 }
 

@@ -58,16 +58,15 @@ func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 					res, l.eventLog())
 			}
 			l.onEvent, l.events = nil, nil
-			if c.gate == "foreign_move" {
-				// The repair comes first here, because apply refuses a plan whose partition is
-				// moving elsewhere.
-				l.must(c.mend(l))
-			} else {
-				l.after(time.Minute, func() { l.must(c.mend(l)) })
+			if c.gate != "foreign_move" { // Apply refuses a saved plan whose partition is moving elsewhere.
+				l.expectBlocker(l.expectStopped(p), c.gate, c.why)
+				if len(l.submitCounts()) > 0 {
+					t.Errorf("the next run has started the move")
+				}
 			}
-			if res := l.expectDone(nil); res.Elapsed < 60 {
-				t.Errorf("want Elapsed at least 60, got %+v\n%s", res, l.eventLog())
-			}
+			l.must(c.mend(l))
+			l.passTime(time.Minute)
+			l.expectDone(l.planAgain())
 			l.expectConverged(d, "")
 		})
 	}
@@ -162,7 +161,7 @@ func TestMinISRIsNotRaisedAboveWhatIsInSync(t *testing.T) {
 	}
 	l.must(l.RestartBroker(2))
 	l.clock.Advance(time.Second)
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 	l.expectConverged(d, "")
 }
 

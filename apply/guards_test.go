@@ -92,7 +92,7 @@ func TestANewerThrottleOfAnotherToolIsNotRestored(t *testing.T) {
 	l.applyInterrupted(l.plan(d))
 	l.passTime(time.Minute) // the copy ends
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "5"}, state.FollowerRate, new("777")))
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 	if !strings.HasSuffix(l.throttles(), "=777 (broker)") || len(l.messages(event.ThrottleLeft)) != 1 {
 		t.Errorf("the throttles are %q, want the other tool's 777 to stay and to be reported once\n%s", l.throttles(), l.eventLog())
 	}

@@ -90,7 +90,7 @@ func TestADemotionDoesNotWaitForADrain(t *testing.T) {
 	if p := l.partition("orders", 0); p.Copied[2] == 0 {
 		t.Errorf("orders-0 = %+v, want its copy to continue", p)
 	}
-	l.expectMessage("To continue it: ballast apply -target broker.")
+	l.expectMessage("To continue it: ballast apply")
 	l.cancel(false)
 	l.expectDemoted(3)
 }
@@ -124,7 +124,7 @@ func TestAnInterimLeaderHandsOverToTheDeclaredOne(t *testing.T) {
 	d.Brokers = []config.Broker{{ID: 1, NoLeaders: true}}
 	l.applyInterrupted(l.plan(d))
 	l.after(5*time.Second, func() { l.expectDemoted(1) })
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 	if p := l.partition("orders", 0); !p.IsOn(list(2, 3, 5)) || p.Leader != 2 || strings.Contains(l.eventLog(), "Postponed") {
 		t.Errorf("orders-0 = %+v, want it on [2 3 5] and led by 2, without a postponement\n%s", p, l.eventLog())
 	}
@@ -258,7 +258,7 @@ func takeoverKilledAt(t *testing.T, k killPoint) (wasKilled bool) {
 	l.expectSoundMoves()
 	switch {
 	case k.at%3 == 0 && l.recorded().Unfinished():
-		l.expectDone(nil)
+		l.expectDone(l.planAgain())
 	case k.at%3 == 1: // Any run restores the cordon.
 		l.targets = []string{"broker.3"}
 		l.expectDone(l.plan(d))

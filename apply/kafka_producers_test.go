@@ -52,7 +52,7 @@ func producersKeepWriting(t *testing.T, topic string, d *config.Desired, kill bo
 	stop := r.writeNumbers(topic, 2)
 	if kill {
 		r.applyInKilledChild("after the reassign's answer", plan)
-		plan = nil // resumes
+		plan = r.plan(d)
 	}
 	r.expectDone(plan)
 	acknowledged := stop()

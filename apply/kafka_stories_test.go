@@ -140,7 +140,7 @@ func TestKafkaAStarComesBack(t *testing.T) {
 	r.expectConverged(d, before)
 }
 
-// An interrupted run is either resumed or cancelled.
+// An interrupted run is either continued or cancelled.
 func TestKafkaInterrupted(t *testing.T) {
 	for _, cancel := range []bool{false, true} {
 		t.Run(fmt.Sprintf("cancelled: %t", cancel), func(t *testing.T) {
@@ -150,13 +150,13 @@ func TestKafkaInterrupted(t *testing.T) {
 			d := desiredState(2*mb, pinnedTopic(name, list(1, 4)))
 			r.stop = make(chan struct{})
 			r.once(copying, func() { close(r.stop) })
-			if res := r.apply(r.plan(d)); res.Exit != apply.ExitStopped || len(res.InFlight) != 1 || len(res.Throttles) == 0 || !res.CanResume {
-				t.Fatalf("want Exit = %v, len(InFlight) = 1, Throttles not empty and CanResume = true, got %+v\n%s",
+			if res := r.apply(r.plan(d)); res.Exit != apply.ExitStopped || len(res.InFlight) != 1 || len(res.Throttles) == 0 || res.Next == nil {
+				t.Fatalf("want Exit = %v, len(InFlight) = 1, Throttles not empty and a command in Next, got %+v\n%s",
 					apply.ExitStopped, res, r.eventLog())
 			}
 			r.stop, r.onEvent = nil, nil
 			if !cancel {
-				r.expectDone(nil)
+				r.expectDone(r.plan(d))
 				r.expectConverged(d, "")
 				return
 			}

@@ -12,6 +12,7 @@ import (
 	"ballast/apply"
 	"ballast/apply/event"
 	"ballast/apply/journal"
+	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/planner"
 	"ballast/planner/plans"
@@ -163,7 +164,12 @@ func (r *realLab) plan(d *config.Desired) *plans.Plan {
 	r.Helper()
 	snap, err := r.client.Snapshot(r.Context())
 	r.must(err)
-	p := planner.Make(d, snap, planner.Options{Tool: "test"})
+	j := r.journal()
+	defer j.Close()
+	recorded, err := j.Read(r.Context())
+	r.must(err)
+	snap = temporary.WithoutHolds(snap, recorded.SortedSettings())
+	p := planner.Make(d, snap, planner.Options{Tool: "test", MoveOwner: recorded.MoveOwner, InheritedCopies: recorded.InheritedCopies(snap)})
 	if p.Errored {
 		r.Fatalf("got %+v, want no errors", p.Diagnostics)
 	}
@@ -177,12 +183,12 @@ func (r *realLab) journal() *journal.Journal {
 	return journal.Open(log, r.client.ClusterID())
 }
 
-// apply applies p, or resumes if p is nil. It accepts any exit code.
+// apply applies p. It accepts any exit code.
 func (r *realLab) apply(p *plans.Plan) apply.Result {
 	r.Helper()
 	j := r.journal()
 	defer j.Close()
-	res, err := apply.Run(r.Context(), apply.Options{Plan: p, Resume: p == nil, Env: apply.Env{Cluster: r.client, Journal: j, Stop: r.stop, Events: func(e event.Event) {
+	res, err := apply.Run(r.Context(), apply.Options{Plan: p, Env: apply.Env{Cluster: r.client, Journal: j, Stop: r.stop, Events: func(e event.Event) {
 		r.events = append(r.events, e)
 		if r.onEvent != nil {
 			r.onEvent(e)

@@ -179,12 +179,12 @@ func TestKilledAnywhereAndRunAgain(t *testing.T) {
 func killedAndRunAgain(t *testing.T, k killPoint) bool {
 	l, d := newAllStepsLab(t)
 	throttles := l.throttles()
-	if !l.applyKilled(l.plan(d), k) {
+	plan := l.plan(d)
+	if !l.applyKilled(plan, k) {
 		return false
 	}
-	plan := l.plan(d)
-	if k.at%2 == 0 && l.recorded().Unfinished() {
-		plan = nil // resumes
+	if isSaved := k.at%2 == 0; !isSaved {
+		plan = l.plan(d)
 	}
 	l.expectDone(plan)
 	l.expectConverged(d, throttles)

@@ -107,7 +107,7 @@ func TestACLsAreSentAndTheirErrorsReported(t *testing.T) {
 	for kind, want := range map[plans.Kind]string{plans.Grant: "[+User:a +User:b]", plans.Revoke: "[-User:a -User:b]"} {
 		f := NewFixture(t, "1")
 		l := loopOf(f, plans.Step{Kind: kind, ACLs: acls})
-		checks := preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f), nil)}
+		checks := preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}
 		ExpectText(t, "without an authorizer", checks.preconditions(), "no authorizer")
 		f.Stub.Authorization = state.Access{Authorizer: true, ACLs: acls[:1]}
 		f.Must(checks.preconditions())

@@ -30,14 +30,13 @@ func partsOf(f *Fixture) parts {
 	return parts{f.Session, f.Job, f.Health, f.Disks, f.Settings, f.LeaderChanges}
 }
 
-// loopOf gives the fixture's plan the steps, and returns a loop for it. The tasks start in the
-// state that the fixture's journal records, as in a resumed run.
+// loopOf gives the fixture's plan the steps, and returns a loop for it.
 func loopOf(f *Fixture, steps ...plans.Step) *loop {
 	for i := range steps {
 		steps[i].ID = i + 1
 	}
 	f.Plan.Steps = steps
-	return newLoop(partsOf(f), newKinds(partsOf(f), nil), f.Recorded.Outcomes)
+	return newLoop(partsOf(f), newKinds(partsOf(f)))
 }
 
 func TestWhenTwoBrokersAgreeOnATask(t *testing.T) {
@@ -61,20 +60,20 @@ func TestWhenTwoBrokersAgreeOnATask(t *testing.T) {
 	}
 }
 
-func TestWhatAnAnswerMeansForATaskAndForAResume(t *testing.T) {
+func TestWhatAnAnswerMeansForATask(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer         error
-		now, resumed   step.Status
+		now            step.Status
 		accepted       bool
 		failure, retry string
 	}{
-		"accepted":     {nil, step.Submitted, step.Submitted, true, "", ""},
-		"already done": {KafkaError(kerr.ElectionNotNeeded), step.Submitted, step.Pending, true, "", ""},
-		"no answer":    {errors.New("timeout"), step.Submitted, step.Submitted, false, "", "timeout"},
-		"transient":    {KafkaError(kerr.NotController), step.Pending, step.Pending, false, "", "NOT_CONTROLLER"},
-		"too early":    {KafkaError(kerr.PreferredLeaderNotAvailable), step.Pending, step.Pending, false, "", "PREFERRED"},
-		"deleted":      {KafkaError(kerr.UnknownTopicOrPartition), step.Outdated, step.Pending, false, "no longer exists", ""},
-		"refused":      {KafkaError(kerr.PolicyViolation), step.Failed, step.Pending, false, "POLICY", ""},
+		"accepted":     {nil, step.Submitted, true, "", ""},
+		"already done": {KafkaError(kerr.ElectionNotNeeded), step.Submitted, true, "", ""},
+		"no answer":    {errors.New("timeout"), step.Submitted, false, "", "timeout"},
+		"transient":    {KafkaError(kerr.NotController), step.Pending, false, "", "NOT_CONTROLLER"},
+		"too early":    {KafkaError(kerr.PreferredLeaderNotAvailable), step.Pending, false, "", "PREFERRED"},
+		"deleted":      {KafkaError(kerr.UnknownTopicOrPartition), step.Outdated, false, "no longer exists", ""},
+		"refused":      {KafkaError(kerr.PolicyViolation), step.Failed, false, "POLICY", ""},
 	} {
 		f := NewFixture(t, "1,2 isr=2,1")
 		f.Stub.Answer = c.answer
@@ -91,11 +90,6 @@ func TestWhatAnAnswerMeansForATaskAndForAResume(t *testing.T) {
 		ExpectText(t, name, sent.Failure, c.failure)
 		ExpectText(t, name, f.Said(event.Failed), c.failure)
 		ExpectText(t, name, f.Said(event.Retry), c.retry)
-
-		resumed := loopOf(f, StepOf(plans.ElectLeaders)).tasks[0]
-		Expect(t, name+", resumed", resumed.Status, c.resumed)
-		Expect(t, name+", resumed as ours", resumed.Ours, c.resumed == step.Submitted)
-		Expect(t, name+", resumed as accepted", resumed.Reply != step.Unconfirmed, c.answer == nil)
 	}
 }
 

@@ -6,11 +6,9 @@ import (
 
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
-	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/config/diag"
 	"ballast/internal/lists"
-	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -51,7 +49,7 @@ func TestPreflight(t *testing.T) {
 		f.Plan.Assumptions.Brokers = lists.Map(f.View.Brokers, func(b state.Broker) plans.AssumedBroker { return plans.AssumedBroker{ID: b.ID} })
 		c.change(f)
 		code := ""
-		if err := (preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f), nil)}).check(); err != nil {
+		if err := (preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}).check(); err != nil {
 			code = err.(*Refusal).Code
 		}
 		Expect(t, name, code, c.refusal)
@@ -63,9 +61,9 @@ func TestPreflightAsksOnlyForWhatIsStillNeeded(t *testing.T) {
 	f.Stub.Old = true
 	f.Stub.Missing = []state.Right{{Operation: state.OpAlter}}
 	f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Value: 2, Before: 3} // already in effect
-	p := preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f), nil)}
+	p := preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}
 	f.Must(p.check())
-	p.options.Approve = func(*plans.Plan, *state.Snapshot) error { return errors.New("a policy fails") }
+	p.options.Approve = func(*state.Snapshot) error { return errors.New("a policy fails") }
 	ExpectText(t, "the caller's check", p.check(), "a policy fails")
 }
 
@@ -90,28 +88,11 @@ func TestARefusalSaysWhatToChange(t *testing.T) {
 	ExpectText(t, "another cluster", preflight{session: f.Session, job: f.Job}.check().(*Refusal).Remedies[0].Purpose, "Check the bootstrap addresses")
 }
 
-func TestARefusedResumeSaysWhatToDoInstead(t *testing.T) {
-	for name, c := range map[string]struct {
-		begin      *journal.Begin
-		code, next string
-	}{
-		"no apply":           {nil, "nothing_to_resume", phrase.StatusCommand.String()},
-		"no unfinished plan": {&journal.Begin{}, "nothing_to_resume", phrase.PlanCommand.String()},
-		"an unreadable plan": {&journal.Begin{Plan: []byte("[]")}, "journal_plan", phrase.CancelCommand.String()},
-	} {
-		f := NewFixture(t, "1")
-		f.Recorded.Begin = c.begin
-		refusal := resume(f.Session, &Options{}).(*Refusal)
-		Expect(t, name, refusal.Code, c.code)
-		ExpectText(t, name, diag.Text(refusal.Next, refusal.Remedies), c.next)
-	}
-}
-
 func TestPreflightKnowsAStepThatSetsValues(t *testing.T) {
 	for kind, want := range map[plans.Kind]string{plans.SetValues: "", "newer": "cannot apply all steps"} {
 		f := NewFixture(t, "1")
 		f.Plan.Steps = []plans.Step{{Kind: kind}}
-		ExpectText(t, string(kind), preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f), nil)}.knownKinds(), want)
+		ExpectText(t, string(kind), preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}.knownKinds(), want)
 	}
 }
 

@@ -74,11 +74,11 @@ func TestASingleReplicaStaysWritableWhileItIsCopied(t *testing.T) {
 			l.inheritMinISR("2")
 			l.mustApply(d)
 		}, orders)
-		simulate(t, name+", resumed", func(l *lab) {
+		simulate(t, name+", continued", func(l *lab) {
 			l.inheritMinISR("2")
 			l.applyInterrupted(l.plan(d))
 			l.wantMinISR("orders", "1")
-			l.expectDone(nil)
+			l.expectDone(l.planAgain())
 			l.expectConverged(d, "")
 		}, orders)
 		simulate(t, name+", planned again", func(l *lab) {
@@ -109,7 +109,7 @@ func TestMinISRIsRaisedOnlyAfterTheMovesSucceed(t *testing.T) {
 			l.wantMinISR("orders", "")
 			fault.heal(l)
 			l.passTime(time.Second)
-			l.expectDone(nil)
+			l.expectDone(l.planAgain())
 			l.wantMinISR("orders", "2")
 		}, liveTopic("orders", 100*mb, list(1)))
 	}
@@ -152,7 +152,7 @@ func TestThrottlesAreRestoredWhileABrokerShowsOtherValues(t *testing.T) {
 			res := l.apply(l.plan(d))
 			heal()
 			if res.Exit != apply.ExitDone {
-				l.expectDone(nil)
+				l.expectDone(l.planAgain())
 			}
 			l.expectConverged(d, "")
 		}, liveTopic("orders", 50*mb, list(1)))
@@ -211,7 +211,7 @@ func TestARunEndsIfAWriteNeverSucceeds(t *testing.T) {
 				l.once(began, func() { heal = l.InjectFault(fault) })
 				l.expectStopped(l.plan(d))
 				heal()
-				l.expectDone(nil)
+				l.expectDone(l.planAgain())
 			}, liveTopic("old", 0, list(1)), liveTopic("orders", 20*mb, list(1)))
 		}
 	}
@@ -253,8 +253,8 @@ func TestACordonIsAStepLikeAnyOther(t *testing.T) {
 	})
 	l.expectStopped(l.plan(d))
 	heal()
-	// The journal has the cordon as an unfinished step, so the run can be resumed.
-	l.expectDone(nil)
+	// The journal has the cordon as an unfinished step, so the run can be continued.
+	l.expectDone(l.planAgain())
 	l.expectConverged(d, "")
 }
 

@@ -49,9 +49,9 @@ func TestASavedPlanLeavesTheReserve(t *testing.T) {
 			}
 			if c.done < 4 {
 				l.expectMessage("must keep 5 % free")
-				l.expectStopped(nil)
+				l.expectStopped(p)
 				l.must(l.SetDisk(2, 100*mb))
-				l.expectDone(nil)
+				l.expectDone(p)
 			}
 		})
 	}
@@ -152,9 +152,7 @@ func TestACancelEndsThePlanBesideAnOpenRepair(t *testing.T) {
 		t.Errorf("got %+v, want the advice to leave the repair open", res)
 	}
 	l.expectThrottles("")
-	if _, err := l.tryApply(nil); err == nil {
-		t.Error("the cancelled plan was resumed")
-	}
+	l.expectNoUnfinishedApply()
 }
 
 func TestAnOpenRepairStaysIfTheReplacedBrokerReturns(t *testing.T) {

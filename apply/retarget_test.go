@@ -111,7 +111,7 @@ func TestCancelLeavesARetargetedMoveAlone(t *testing.T) {
 		t.Errorf("result = %+v, want a refusal with its reason", res)
 	}
 	l.expectThrottledCopy(3, 4, 5)
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 	l.expectConverged(ordersOn(4, 5), "")
 }
 
@@ -129,7 +129,7 @@ func TestARetargetedMoveIsReplacedWithoutACancel(t *testing.T) {
 func TestARetargetedMoveIsCancelledBeforeItFillsADisk(t *testing.T) {
 	l := retargetedOrders(t)
 	l.after(time.Second, func() { l.must(l.SetDisk(5, 20*mb)) })
-	l.expectStopped(nil)
+	l.expectStopped(l.planAgain())
 	l.expectMessage("keeps its new replicas on brokers")
 	l.expectCancels(1)
 }
@@ -148,7 +148,7 @@ func TestAnInheritedCopyIsThrottledAfterKafkaHasEndedItsMove(t *testing.T) {
 		t.Fatalf("orders-0 = %+v, want no move, and broker 4 out of sync", p)
 	}
 	l.expectThrottledCopy(4)
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 }
 
 func TestARefusedRetargetKeepsTheEarlierMove(t *testing.T) {
@@ -166,7 +166,7 @@ func TestARetargetIsKilledAnywhereAndRunAgain(t *testing.T) {
 		t.Skip("a sweep of faults")
 	}
 	t.Parallel()
-	for _, next := range []string{"resume", "apply", "revert"} {
+	for _, next := range []string{"saved plan", "apply", "revert"} {
 		t.Run(next, func(t *testing.T) {
 			atEachKillPoint(t, func(t *testing.T, k killPoint) bool { return retargetKilledAt(t, k, next) })
 		})
@@ -178,14 +178,15 @@ func retargetKilledAt(t *testing.T, k killPoint, next string) bool {
 	l := movingOrders(t, list(1, 2), list(4, 3))
 	d := ordersOn(4, 5)
 	d.Apply.BytesPerSecond = 20 * mb
-	l.applyKilled(l.plan(d), k)
+	saved := l.plan(d)
+	l.applyKilled(saved, k)
 	p := l.partition("orders", 0)
 	l.expectThrottledCopy(state.Without(p.Replicas, p.ISR)...)
 	if next == "revert" {
 		d.Topics = ordersOn(4, 3).Topics
 	}
-	if next == "resume" {
-		l.expectDone(nil)
+	if next == "saved plan" {
+		l.expectDone(saved)
 	}
 	l.expectDone(l.plan(d))
 	l.expectConverged(d, "")

@@ -82,7 +82,7 @@ func TestCancelSparesTheRepairsThatAPauseSpares(t *testing.T) {
 		t.Errorf("cancel = %+v, and the pause has spared %v, want both to spare only audit-0", res, spared)
 	}
 	if l.recorded().Unfinished() || !strings.Contains(l.throttles(), "broker 4") {
-		t.Errorf("want a plan that cannot be resumed, and a throttled repair\n%s", l.throttles())
+		t.Errorf("want a plan that has ended, and a throttled repair\n%s", l.throttles())
 	}
 	if res := l.cancel(true); len(res.Canceled) != 1 || res.Exit != apply.ExitDone {
 		t.Errorf("cancel -all = %+v, want audit-0 cancelled", res)

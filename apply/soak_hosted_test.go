@@ -93,7 +93,7 @@ func TestDroppedConfigsAreReportedAsSuch(t *testing.T) {
 			topic.Config[state.MinISRConfig] = "2"
 			l.events = nil
 			if res := l.expectStopped(l.plan(desiredState(0, topic))); !res.Outdated {
-				l.Error("the advice is to resume, which fails again")
+				l.Error("the advice is to continue, which fails again")
 			}
 			l.expectMessage("the cluster ignores it")
 		}

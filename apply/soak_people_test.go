@@ -46,7 +46,7 @@ var (
 	}
 	// nextCommands follow the first run. Their number must have no divisor in common with that of the interventions.
 	nextCommands = []func(*person){
-		(*person).resumes, (*person).plansAgain, (*person).appliesTarget,
+		(*person).plansAgain, (*person).plansAgain, (*person).appliesTarget,
 		(*person).appliesSavedPlan, (*person).pausesCopies, (*person).cancelsMoves,
 	}
 )
@@ -314,11 +314,6 @@ func (p *person) savedPlan() *plans.Plan {
 	return plan
 }
 
-func (p *person) resumes() {
-	p.note("apply -resume")
-	p.attempt(nil)
-}
-
 func (p *person) plansAgain() {
 	p.note("apply")
 	p.asksAgain = true
@@ -361,9 +356,9 @@ func (p *person) cancelsMoves() {
 func TestSoakRegressionsWithPeople(t *testing.T) {
 	t.Parallel()
 	for name, seed := range map[string]uint64{
-		"a run stops before the brokers show its throttle":     289,
-		"a run is resumed after a higher min ISR ended a hold": 552,
-		"an override replaces the hold of an inherited value":  636,
+		"a run stops before the brokers show its throttle":       289,
+		"a run is continued after a higher min ISR ended a hold": 552,
+		"an override replaces the hold of an inherited value":    636,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playPeople(t, seed) })

@@ -154,7 +154,7 @@ func playSeed(t *testing.T, seed uint64) {
 	}
 }
 
-// play applies a plan under up to five of the given faults, and sometimes resumes or cancels it. It
+// play applies a plan under up to five of the given faults, and sometimes continues or cancels it. It
 // then heals all faults and checks that apply reaches the declared state.
 func (s *soak) play(faults []fault) {
 	s.letBrokersCatchUp()
@@ -171,7 +171,7 @@ func (s *soak) play(faults []fault) {
 	s.duringPause()
 	switch s.random.IntN(4) {
 	case 0:
-		s.attempt(nil)
+		s.attemptAgain()
 	case 1:
 		s.note("cancel")
 		s.journal(func(j *journal.Journal) { harness.Cancel(s.Context(), s.checker, s.env(j), false) })
@@ -245,11 +245,27 @@ func (s *soak) anyBroker() state.BrokerID { return state.BrokerID(1 + s.random.I
 
 func (s *soak) anyTopic() string { return pick(s.random, s.topics...).Name }
 
-// attempt applies a plan, or resumes if plan is nil. Any exit code is acceptable if the checker
+// attempt applies a plan. Any exit code is acceptable if the checker
 // finds that it matches the state of the cluster.
 func (s *soak) attempt(plan *plans.Plan) {
 	res, err := s.tryApply(plan)
 	s.note("exit %d, %v", res.Exit, err)
+}
+
+// attemptAgain plans and applies the configuration again, as the hourly job does. A fault can keep it from planning.
+func (s *soak) attemptAgain() {
+	s.note("the same command again")
+	snap, err := s.client.Snapshot(s.Context())
+	if err != nil {
+		s.note("no snapshot: %v", err)
+		return
+	}
+	if len(s.behaviors) > 0 {
+		s.client.AddFixedOverrides(s.Context(), snap)
+	}
+	if plan := s.planOf(s.desired, snap); !plan.Errored {
+		s.attempt(plan)
+	}
 }
 
 func (s *soak) attemptKilled(plan *plans.Plan) {
@@ -270,14 +286,14 @@ func (s *soak) attemptInterrupted(plan *plans.Plan) {
 }
 
 // attemptOvertaken simulates a run that hangs and loses its lock. A second runner takes the lock
-// and resumes. The first run then wakes up, and must not write to the cluster again.
+// and continues. The first run then wakes up, and must not write to the cluster again.
 func (s *soak) attemptOvertaken(plan *plans.Plan) {
 	first := &expiringLog{Log: s.log}
 	s.after(s.randomDelay(), func() {
 		if !first.expired {
 			first.expired = true
 			s.note("a second runner takes the lock")
-			s.attempt(nil)
+			s.attemptAgain()
 			first.writes = len(s.Writes())
 		}
 	})
@@ -436,7 +452,7 @@ func TestSoakRegressions(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"old metadata shows a repaired partition as unwritable":   62372,
 		"a broker returns while a drain is confirmed":             67007,
-		"no broker reports its log dirs to a resumed run":         82345,
+		"no broker reports its log dirs to the next run":          82345,
 		"a drained partition has never accepted writes":           110097,
 		"a partition is repaired although its hold is refused":    126176,
 		"a new plan waits for a move whose leader could go first": 78524,

@@ -167,7 +167,7 @@ func TestARepairThatIsKilledAnywhereKeepsTheReplicationFactor(t *testing.T) {
 				t.Errorf("orders-0 = %+v, want a target of %d replicas", p, len(o.replicas))
 			}
 			if k.at%2 == 0 && l.recorded().Unfinished() {
-				l.expectDone(nil)
+				l.expectDone(l.planAgain())
 			} else {
 				l.expectDone(l.plan(d))
 			}
@@ -208,7 +208,7 @@ func TestARepairIsNotDoneIfItsFirstReceiverDiesBetweenTheStages(t *testing.T) {
 	l.passTime(time.Minute)
 	a := p.Changes[0].Assignments[0]
 	l.must(l.StopBroker(state.Without(a.FirstStage, a.Before)[0]))
-	l.apply(nil)
+	l.apply(p)
 	if got := l.partition("orders", 0); !slices.Equal(got.Replicas, a.After) {
 		t.Errorf("orders-0 = %+v, want the replicas %v\n%s", got, a.After, l.eventLog())
 	}
@@ -237,7 +237,7 @@ func TestADeadlineLeavesOutOnlyTheSecondStage(t *testing.T) {
 			t.Errorf("orders-0 = %+v, want two replicas in sync and no copy in progress\n%s", p, l.eventLog())
 		}
 		l.configureRun = nil
-		l.expectDone(nil)
+		l.expectDone(l.planAgain())
 		l.expectRepaired(o, d)
 	})
 }

@@ -174,16 +174,16 @@ func TestAStepOfAnUnknownKindIsRefused(t *testing.T) {
 	l.expectRefused(p, "unknown_step")
 }
 
-func TestInterruptedAndResumed(t *testing.T) {
+func TestInterruptedAndContinued(t *testing.T) {
 	t.Parallel()
 	l, d := newSlowCopyLab(t)
 	res := l.applyInterrupted(l.plan(d))
-	if len(res.InFlight) != 1 || len(res.Throttles) == 0 || !res.CanResume || !res.CanCancel || res.Elapsed > 30 {
-		t.Errorf("got %+v, want len(InFlight) = 1, Throttles not empty, CanResume = true, CanCancel = true and Elapsed at most 30", res)
+	if len(res.InFlight) != 1 || len(res.Throttles) == 0 || res.Next == nil || !res.CanCancel || res.Elapsed > 30 {
+		t.Errorf("got %+v, want len(InFlight) = 1, Throttles not empty, a command in Next, CanCancel = true and Elapsed at most 30", res)
 	}
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 	l.expectConverged(d, "")
-	l.expectRefused(nil, "nothing_to_resume")
+	l.expectNoUnfinishedApply()
 }
 
 // newSlowCopyLab returns a lab and a configuration that copies orders-0 to broker 5. The copy takes
@@ -222,7 +222,7 @@ func TestInterruptedAndCancelled(t *testing.T) {
 			}
 		}
 	}
-	l.expectRefused(nil, "nothing_to_resume")
+	l.expectNoUnfinishedApply()
 	l.mustApply(d)
 }
 
@@ -239,7 +239,7 @@ func TestADrainIsCancelled(t *testing.T) {
 	if q := l.partition("orders", 0); fmt.Sprint(q.Replicas) != "[3 1]" || l.throttles() != "" {
 		t.Errorf("%+v, throttles %s", q, l.throttles())
 	}
-	l.expectRefused(nil, "nothing_to_resume")
+	l.expectNoUnfinishedApply()
 }
 
 // After cancelling another tool's move, ballast restores the replica order if the plan in the
@@ -296,7 +296,7 @@ func TestNoMoveBeginsThatCannotEndInTime(t *testing.T) {
 			"-max-duration", res, l.eventLog())
 	}
 	l.configureRun = nil
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 	l.expectConverged(d, "")
 }
 

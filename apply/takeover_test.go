@@ -48,7 +48,7 @@ func TestATargetIsDoneBesideAMoveBetweenDisks(t *testing.T) {
 		}
 	}
 	l.configureRun = nil
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 	l.expectLogDirs("orders", "/b")
 }
 

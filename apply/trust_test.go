@@ -2,7 +2,6 @@ package apply_test
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -18,31 +17,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// Write access to the journal is not enough to get a plan applied: a resumed plan needs approval
-// too.
-func TestAResumedPlanIsApprovedFirst(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, liveTopic("orders", 100*mb, list(1)))
-	p := l.plan(desiredState(5*mb, pinnedTopic("orders", list(2))))
-	l.applyInterrupted(p)
-	writes := len(l.Writes())
-	l.configureRun = func(o *apply.Options) {
-		o.Approve = func(got *plans.Plan, _ *state.Snapshot) error {
-			if got.Digest != p.Digest {
-				t.Errorf("asked about %s, not %s", got.Digest, p.Digest)
-			}
-			return errors.New("not this one")
-		}
-	}
-	if res, err := l.tryApply(nil); err == nil || res.Exit != apply.ExitRefused || len(l.Writes()) != writes {
-		t.Errorf("exit %d, %v, %d writes", res.Exit, err, len(l.Writes())-writes)
-	}
-	l.configureRun = nil
-	l.expectDone(nil)
-}
-
-// A plan in the journal is validated like a plan file: its steps must follow from its changes.
-func TestAForgedPlanInTheJournalIsRefused(t *testing.T) {
+// Write access to the journal is not enough to get a plan applied.
+func TestAForgedPlanInTheJournalIsNotApplied(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, liveTopic("orders", 100*mb, list(1)), liveTopic("users", mb, list(1)))
 	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
@@ -55,10 +31,13 @@ func TestAForgedPlanInTheJournalIsRefused(t *testing.T) {
 		l.must(err)
 		l.must(j.Append(t.Context(), journal.Record{At: l.clock.Now(), Kind: journal.KindBegin, Begin: &b}))
 	})
-	l.expectRefused(nil, "journal_plan")
+	l.expectDone(l.planAgain())
+	if p := l.partition("users", 0); p.Replicas[0] != 1 {
+		t.Errorf("got %+v, want it still on broker 1\n%s", p, l.eventLog())
+	}
 }
 
-// The configuration's limits hold for a resumed run, whatever the journal says.
+// The configuration's limits hold, whatever the journal says.
 func TestAForgedThrottleInTheJournalIsIgnored(t *testing.T) {
 	t.Parallel()
 	l, d := newSlowCopyLab(t)
@@ -68,8 +47,7 @@ func TestAForgedThrottleInTheJournalIsIgnored(t *testing.T) {
 		b.Throttle = new(int64)
 		l.must(j.Append(t.Context(), journal.Record{At: l.clock.Now(), Kind: journal.KindBegin, Begin: &b}))
 	})
-	l.configureRun = func(o *apply.Options) { o.Settings = &d.Apply }
-	if res := l.expectDone(nil); res.Elapsed < 15 {
+	if res := l.expectDone(l.planAgain()); res.Elapsed < 15 {
 		t.Errorf("100 MB were copied in %.0f s, want at least 15 under the configured throttle\n%s", res.Elapsed, l.eventLog())
 	}
 }
@@ -124,19 +102,18 @@ func TestARunThatHasLostItsLockStops(t *testing.T) {
 	first := l.sharedJournal()
 	l.configureRun = func(o *apply.Options) { o.Journal = first }
 	l.once(func(e event.Event) bool { return e.Kind == event.Submitted }, func() { l.InjectFault(sandbox.Fault{Key: offsetCommit, Code: unknownMember, Times: 1}) })
-	if res := l.expectStopped(l.plan(d)); !strings.Contains(res.Reason, "the lock") || !res.CanResume || !res.JournalLost {
-		t.Fatalf("want %q in Reason, CanResume = true and JournalLost = true, got %s\n%s", "the lock", res.Reason, l.eventLog())
+	if res := l.expectStopped(l.plan(d)); !strings.Contains(res.Reason, "the lock") || res.Next == nil || !res.JournalLost {
+		t.Fatalf("want %q in Reason, a command in Next and JournalLost = true, got %s\n%s", "the lock", res.Reason, l.eventLog())
 	}
 	l.must(first.Close())
 	l.configureRun = func(o *apply.Options) {
 		o.Journal, o.LockTimeout = l.sharedJournal(), time.Minute
 	}
-	l.expectDone(nil)
+	l.expectDone(l.plan(d))
 	l.expectConverged(d, "")
 }
 
-// A resumed run repeats a request that has no answer in the journal, but only if the plan contains
-// it.
+// A run sends only the requests of its own plan, even if the journal has another one without an answer.
 func TestAForgedMoveInTheJournalIsNotSubmitted(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, liveTopic("orders", 100*mb, list(1)), liveTopic("users", mb, list(1, 3)))
@@ -149,7 +126,7 @@ func TestAForgedMoveInTheJournalIsNotSubmitted(t *testing.T) {
 		}})
 		l.must(err)
 	})
-	l.expectDone(nil)
+	l.expectDone(l.planAgain())
 	if p := l.partition("users", 0); len(p.Replicas) != 2 {
 		t.Errorf("want len(Replicas) = 2, got %+v\n%s", p, l.eventLog())
 	}

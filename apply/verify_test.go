@@ -104,7 +104,7 @@ func (l *lab) expectVerdict(res apply.Result, want plans.UnmetState, says string
 		first = res.Remainder[0]
 	}
 	fails := want != "" && want != plans.Temporary && want != plans.Exempt
-	if !res.Finished || res.CanResume || (res.Exit == apply.ExitStopped) != fails || first.State != want || !strings.Contains(first.String(), says) {
+	if !res.Finished || res.Next != nil || (res.Exit == apply.ExitStopped) != fails || first.State != want || !strings.Contains(first.String(), says) {
 		l.Errorf("got %+v, want a finished run with the remainder %q: %s", res, want, says)
 	}
 	l.journal(func(j *journal.Journal) {

@@ -206,7 +206,7 @@ func TestAnUncleanElectionOfAnOfflinePartitionNeedsConsent(t *testing.T) {
 	}
 }
 
-func TestConsentCanBeWithdrawnBeforeARunIsResumed(t *testing.T) {
+func TestConsentCanBeWithdrawnBeforeAPlanIsApplied(t *testing.T) {
 	d := desired(declaredTopic("t", 1, 1))
 	d.Topics[0].AllowDataLoss.Any = true
 	p := planOf(d, cluster(1, 0, withOverrides(topic("t", on(1)), "retention.ms", "-1")))

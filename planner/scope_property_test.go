@@ -62,7 +62,7 @@ func checkAnyScope(t *rapid.T, d *config.Desired, s *state.Snapshot) {
 		t.Fatalf("an empty scope gives %s and %v", formatSteps(p), codes(p))
 	}
 	if what := planner.Undeclared(d, p); what != "" && !p.Errored {
-		t.Fatalf("the plan cannot be resumed: it %s: %+v", what, p.Changes)
+		t.Fatalf("the plan exceeds its configuration: it %s: %+v", what, p.Changes)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestOnlyKeysInScopeStartChanges(t *testing.T) {
 			}
 		}
 		if what := planner.Undeclared(d, p); what != "" && !p.Errored {
-			t.Fatalf("the plan cannot be resumed: it %s: %+v", what, p.Changes)
+			t.Fatalf("the plan exceeds its configuration: it %s: %+v", what, p.Changes)
 		}
 	})
 }

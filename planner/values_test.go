@@ -80,7 +80,7 @@ func TestOnlyDeclaredValuesInScopeChange(t *testing.T) {
 			t.Errorf("%s: %q, want %q; %v", name, got, test.want, codes(p))
 		}
 		if what := planner.Undeclared(d, p); what != "" {
-			t.Errorf("%s: the plan cannot be resumed: it %s", name, what)
+			t.Errorf("%s: the plan exceeds its configuration: it %s", name, what)
 		}
 		if fmt.Sprint(*s.Values[state.Quotas.Block]) != before {
 			t.Errorf("%s: planning has changed the snapshot", name)

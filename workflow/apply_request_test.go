@@ -12,24 +12,22 @@ import (
 func TestOnlyAnApprovedRequestChangesTheConfiguredCluster(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "snapshot.json")
 	must(t, state.WriteFile(file, snapshotOf("a")))
-	approved, wrongDigest := ApplyRequest{AutoApprove: true}, ApplyRequest{AutoApprove: true, ExpectDigest: "sha256:0"}
+	approved := ApplyRequest{AutoApprove: true}
 	for name, test := range map[string]struct {
 		options   Options
 		request   ApplyRequest
 		wantError string
 		wantWrite bool
 	}{
-		"approved":                        {request: approved, wantWrite: true},
-		"confirmed":                       {request: ApplyRequest{Confirm: func(string) error { return nil }}, wantWrite: true},
-		"declined":                        {request: ApplyRequest{Confirm: func(string) error { return errors.New("declined") }}, wantError: "declined"},
-		"not approved":                    {wantError: "not approved"},
-		"a wrong digest":                  {request: wrongDigest, wantError: "not the expected plan"},
-		"a rehearsal":                     {options: Options{Sandbox: file}, request: approved},
-		"a rehearsal with a wrong digest": {options: Options{Sandbox: file}, request: wrongDigest, wantError: "not the expected plan"},
-		"a rehearsal of a merge":          {options: Options{Sandbox: file}, request: ApplyRequest{Changed: true}, wantError: "cannot be used together"},
-		"a speed without a rehearsal":     {request: ApplyRequest{AutoApprove: true, Speed: 2}, wantError: "needs -sandbox"},
-		"a snapshot file":                 {options: Options{Snapshot: file}, request: approved, wantError: "cannot be changed"},
-		"brokers that do not exist":       {options: Options{WhatIf: true}, request: approved, wantError: "cannot be applied"},
+		"approved":                    {request: approved, wantWrite: true},
+		"confirmed":                   {request: ApplyRequest{Confirm: func(string) error { return nil }}, wantWrite: true},
+		"declined":                    {request: ApplyRequest{Confirm: func(string) error { return errors.New("declined") }}, wantError: "declined"},
+		"not approved":                {wantError: "not approved"},
+		"a rehearsal":                 {options: Options{Sandbox: file}, request: approved},
+		"a rehearsal of a merge":      {options: Options{Sandbox: file}, request: ApplyRequest{Changed: true}, wantError: "cannot be used together"},
+		"a speed without a rehearsal": {request: ApplyRequest{AutoApprove: true, Speed: 2}, wantError: "needs -sandbox"},
+		"a snapshot file":             {options: Options{Snapshot: file}, request: approved, wantError: "cannot be changed"},
+		"brokers that do not exist":   {options: Options{WhatIf: true}, request: approved, wantError: "cannot be applied"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

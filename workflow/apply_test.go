@@ -55,20 +55,15 @@ topic "a" {
   config          = { "retention.ms" = "1d" }
   replicas { class = "east" }
 }`
-	resumed, saved := ApplyRequest{Resume: true}, ApplyRequest{PlanFile: "plan.json"}
 	snap := snapshotOf("a")
 	snap.Brokers[0].Rack, snap.Topics[0].Partitions[0].Size = "r1", state.KnownSize(0)
 	for name, test := range map[string]struct {
-		request                        ApplyRequest
-		label, planned, declared, want string
+		planned, declared, want string
 	}{
-		"a resumed plan is declared":    {resumed, "prod", grows, grows, ""},
-		"it has another label":          {resumed, "dev", grows, grows, `The plan is of cluster "dev", not "prod"`},
-		"it is no longer declared":      {resumed, "prod", grows, `topic "a" {}`, `The journal's plan adds partitions to topic "a"`},
-		"a saved plan may differ":       {saved, "prod", grows, `topic "a" {}`, ""},
-		"but not in a deletion":         {saved, "prod", deletes, `topic "a" {}`, `The plan deletes topic "a"`},
-		"nor in a loss of records":      {saved, "prod", losesAndGrows, grows, `The plan allows data loss in topic "a"`},
-		"a loss beside a rule of racks": {saved, "prod", losesAndGrows, losesAndGrows, ""},
+		"a saved plan may differ":       {grows, `topic "a" {}`, ""},
+		"but not in a deletion":         {deletes, `topic "a" {}`, `The plan deletes topic "a"`},
+		"nor in a loss of records":      {losesAndGrows, grows, `The plan allows data loss in topic "a"`},
+		"a loss beside a rule of racks": {losesAndGrows, losesAndGrows, ""},
 	} {
 		ws := workspaceOf(t, prodBlock+devBlock+test.declared)
 		ws.Options.Config.Cluster = "prod"
@@ -76,8 +71,8 @@ topic "a" {
 		log, err := journal.OpenFile(t.TempDir(), snap.ClusterID)
 		must(t, err)
 		ws.Journal = journal.Open(log, snap.ClusterID)
-		r := &applyRun{ws: ws, request: test.request}
-		expectError(t, name, r.approve(t.Context(), planOf(t, prodBlock+devBlock+test.planned, test.label, snap), snap), test.want)
+		r := &applyRun{Plan: planOf(t, prodBlock+devBlock+test.planned, "prod", snap), ws: ws, request: ApplyRequest{PlanFile: "plan.json"}}
+		expectError(t, name, r.approve(t.Context(), snap), test.want)
 	}
 }
 

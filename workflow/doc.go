@@ -2,16 +2,11 @@
 // It parses no flags and does not use the terminal.
 //
 // Each command is one function that takes [Options], such as [Plan], [Review], [Drift] and [Apply]. It opens
-// and closes what it needs, and makes all of its checks. To apply exactly the plan that was reviewed:
+// and closes what it needs, and makes all of its checks. To apply a plan once somebody has approved it:
 //
-//	o := workflow.Options{Dir: "prod"}
-//	planned := workflow.Plan(ctx, o)
-//	if planned.Plan.Errored {
-//		return // Plan returns no error. The plan's diagnostics say what is wrong.
-//	}
-//	applied, err := workflow.Apply(ctx, o, workflow.ApplyRequest{ExpectDigest: planned.Plan.Digest, AutoApprove: true})
+//	applied, err := workflow.Apply(ctx, workflow.Options{Dir: "prod"}, workflow.ApplyRequest{Show: show, Confirm: ask})
 //
-// Here, Apply plans again, and refuses to start if the new plan has another digest.
+// To apply a plan that was reviewed earlier, save it with [ballast/planner/plans.Encode], and set PlanFile.
 //
 // To use an embedded cluster, start one with [ballast/state/sandbox.Start], and put its addresses into
 // Options.Connect.Bootstrap.

@@ -12,7 +12,7 @@ import (
 	"ballast/workflow"
 )
 
-// This example plans a new topic on an embedded cluster, and applies exactly that plan.
+// This example plans a new topic on an embedded cluster, and creates it.
 func Example() {
 	brokers := []state.Broker{{ID: 1, Alive: true}, {ID: 2, Alive: true}, {ID: 3, Alive: true}}
 	cluster, err := sandbox.Start(sandbox.Options{Snapshot: &state.Snapshot{ClusterID: "example", Brokers: brokers}})
@@ -37,7 +37,7 @@ func Example() {
 		fmt.Println(change.Action, change.Topic)
 	}
 
-	applied, err := workflow.Apply(ctx, o, workflow.ApplyRequest{ExpectDigest: plan.Digest, AutoApprove: true})
+	applied, err := workflow.Apply(ctx, o, workflow.ApplyRequest{AutoApprove: true})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -19,9 +19,6 @@ const offsetsTopic = "__consumer_offsets"
 // has received replicas of the topic. The new plan is shown, checked and confirmed like the first one. The lock stays
 // held for the run. The argument before is the snapshot that the first plan was made from.
 func (r *applyRun) includeOffsetsTopic(ctx context.Context, before *state.Snapshot) error {
-	if r.request.ExpectDigest != "" {
-		return nil // The user has asked for exactly this plan.
-	}
 	drains := slices.ContainsFunc(r.Plan.Brokers, func(b plans.Broker) bool { return b.Drains })
 	if !drains || !r.lockMayCreateOffsetsTopic(before) {
 		return nil

@@ -28,6 +28,8 @@ type observation struct {
 	// live is the cluster exactly as it was read, or nil with a snapshot file. In contrast, snapshot is adjusted for
 	// planning: for example, it has the original value of a min ISR that an apply has temporarily lowered.
 	live *state.Snapshot
+	// recorded is the journal as it was when live was read, or nil with a snapshot file.
+	recorded *journal.State
 	// client is nil if the snapshot comes from a file.
 	client *kafka.Client
 	// facts reads extra data for the findings, such as traffic rates and groups. If it is nil, nothing more is read.
@@ -155,7 +157,7 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if journalErr != nil {
 		seen.noteUnreadJournal(snap, journalErr)
 	}
-	seen.client, seen.live = ws.Client, snap
+	seen.client, seen.live, seen.recorded = ws.Client, snap, recorded
 	ws.noteJournalHealth(snap)
 	if !extra.hidesFindings {
 		if journalErr == nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"ballast/apply"
 	"ballast/config"
@@ -102,8 +103,7 @@ func planTargets(ctx context.Context, ws *workspace, extra extraReads) (Planned,
 		return Planned{Plan: planner.Errored(options, nil)}, observation{}
 	}
 	if ws.Options.Throttle != nil {
-		// -throttle overwrites the throttle in the loaded configuration. Keep the declared throttle, which
-		// digestAsDeclared needs to compute the digest that a reviewer has seen.
+		// -throttle overwrites the throttle in the loaded configuration. Advice still needs the declared one.
 		ws.declaredThrottle = new(d.Apply.Throttle)
 		d.Apply.Throttle = *ws.Options.Throttle
 	}
@@ -169,5 +169,8 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 func (seen observation) result(planned Planned) Planned {
 	planned.Snapshot = seen.snapshot
 	planned.Plan.CreatesJournal = seen.lacksJournal && len(planned.Plan.Steps) > 0
+	if p := planned.Plan; seen.recorded != nil && !p.Scope.IsMerge && p.CanApply() {
+		p.Diagnostics = slices.Concat(p.Diagnostics, endedWorkWarnings(p, seen), putBackWarnings(p, seen.recorded))
+	}
 	return planned
 }

@@ -1,9 +1,13 @@
 package workflow
 
 import (
+	"strings"
 	"testing"
 
+	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
 )
 
 func TestASuggestedCommandKeepsTheConnectionOfANamedCluster(t *testing.T) {
@@ -14,8 +18,8 @@ func TestASuggestedCommandKeepsTheConnectionOfANamedCluster(t *testing.T) {
 		LocalJournal: "repair",
 		HasFlag:      func(string, string) bool { return true },
 	}}
-	const want = "ballast apply -resume -cluster prod -bootstrap localhost:9092 -local-journal repair kafka"
-	if got := ws.Suggest("apply", "-resume"); got != want {
+	const want = "ballast apply -changed -cluster prod -bootstrap localhost:9092 -local-journal repair kafka"
+	if got := ws.Suggest("apply", "-changed"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -34,18 +38,37 @@ func TestACommandThatIsSuggestedForASnapshotHasNoConnection(t *testing.T) {
 	}
 }
 
-func TestAfterACeilingOnlyACautiousThrottleIsSuggested(t *testing.T) {
-	for _, c := range []struct {
-		flag       int64
-		mode, want string
+func TestAdviceIsAsSlowAsTheUnfinishedApply(t *testing.T) {
+	for name, c := range map[string]struct {
+		recorded      int64
+		remedy        diag.Remedy
+		ownFlag, want string
 	}{
-		{80, "-changed", "ballast apply -changed"},
-		{0, "-changed", "ballast apply -changed"},
-		{5, "-changed", "ballast apply -changed -throttle RATE"},
-		{5, "-resume", "ballast apply -resume"},
+		"a slower rate":             {recorded: 2_000_000, want: " -throttle 2MB/s"},
+		"it is not rounded":         {recorded: 1 << 20, want: " -throttle 1.048576MB/s"},
+		"a very slow rate":          {recorded: 1500, want: " -throttle 1.5kB/s"},
+		"a faster rate":             {recorded: 80_000_000},
+		"no limit":                  {recorded: 0},
+		"a forged rate":             {recorded: -1},
+		"a repair":                  {recorded: 2_000_000, remedy: diag.Remedy{Repairs: true}},
+		"advice about this run":     {recorded: 2_000_000, ownFlag: "none", want: " -throttle none"},
+		"advice about the earlier":  {recorded: 2_000_000, remedy: diag.Remedy{Continues: true}, ownFlag: "none", want: " -throttle 2MB/s"},
+		"the earlier one is faster": {recorded: 0, remedy: diag.Remedy{Continues: true}, ownFlag: "none"},
 	} {
-		ws := newWorkspace(Options{Dir: ".", ThrottleFlag: "RATE", Throttle: &config.Throttle{BytesPerSecond: c.flag}})
-		ws.declaredThrottle, ws.hasLeftCeiling = &config.Throttle{BytesPerSecond: 50}, true
-		expectText(t, "the command", ws.Suggest("apply", c.mode), c.want)
+		ws := newWorkspace(Options{Dir: ".", ThrottleFlag: c.ownFlag})
+		ws.declaredThrottle = &config.Throttle{BytesPerSecond: 50_000_000}
+		log, err := journal.OpenFile(t.TempDir(), "c1")
+		must(t, err)
+		ws.Journal = journal.Open(log, "c1")
+		must(t, ws.Journal.Lock(t.Context(), journal.Holder{}))
+		begin := &journal.Begin{Plan: []byte("{}"), Throttle: &c.recorded}
+		must(t, ws.Journal.Append(t.Context(), journal.Record{Kind: journal.KindBegin, Begin: begin}))
+		c.remedy.Command = phrase.ApplyCommand
+		got := ws.Complete(c.remedy).Command
+		expectText(t, name, got.String(), "ballast apply"+c.want)
+		if parsed, _ := config.ParseThrottle(got[len(got)-1]); strings.HasSuffix(c.want, "/s") && parsed.BytesPerSecond != c.recorded {
+			t.Errorf("%s: %s means %d B/s, want %d", name, got, parsed.BytesPerSecond, c.recorded)
+		}
+		ws.close()
 	}
 }

@@ -41,8 +41,6 @@ type workspace struct {
 	// declaredThrottle keeps the configured throttle after Options.Throttle has overwritten it in Loaded.
 	// Until then it is nil.
 	declaredThrottle *config.Throttle
-	// hasLeftCeiling is true if the command's run has ended with a rate that somebody has lowered.
-	hasLeftCeiling bool
 	// repairFlags are extra flags for the `ballast apply` command that is suggested when the journal's
 	// brokers are down.
 	repairFlags []string

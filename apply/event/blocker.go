@@ -31,6 +31,10 @@ type Blocker struct {
 
 	// Lasting is true if waiting will not help. The blocked tasks are then postponed at once.
 	Lasting bool `json:"-"`
+	// Outage is true if a partition that refuses writes holds back moves in the whole cluster. Settling is true once that
+	// outage is over, while the gate waits for gate_settle.
+	Outage   bool `json:"-"`
+	Settling bool `json:"-"`
 	// AwaitsMove is true if the gate stays closed until the move of the named partition has ended.
 	AwaitsMove bool `json:"-"`
 	// More lists further reasons why the same gate is closed.

@@ -94,8 +94,7 @@ func drawRecords(t *rapid.T) []Record {
 	r := rapid.SampledFrom([]Record{
 		{Kind: KindBegin, Holder: holder, Begin: &Begin{Plan: []byte("{}"), Outline: &Outline{Digest: "d"}, Waiting: n == 0}},
 		{Kind: KindBegin, Holder: holder, Begin: &Begin{}},
-		{Kind: KindResume, Holder: holder},
-		{Kind: KindResume, Holder: holder, Throttle: new(int64(n))},
+		{Kind: KindBaselines, Baselines: []Baseline{{Work: []plans.Address{"balance"}, Excused: Outages{Offline: []state.TopicPartition{moves[0].Key()}}}}},
 		{Kind: KindWrite, Write: &Write{Op: opReassign, Items: []Item{request.Item}, Moves: moves}},
 		{Kind: KindWrite, Write: &Write{Op: OpCancel, Moves: moves}},
 		{Kind: KindWrite, Write: &Write{Op: Op(plans.MoveLogDir), Items: []Item{LogDirItem(&dirMoves[0])}, LogDirMoves: dirMoves}},
@@ -128,9 +127,6 @@ func TestACheckpointAnywhereChangesNothing(t *testing.T) {
 		shortened := slices.Clone(all)
 		for range rapid.IntRange(1, 30).Draw(t, "length") {
 			for _, r := range drawRecords(t) {
-				if r.Kind == KindResume && !stateAfter(all...).Unfinished() {
-					continue
-				}
 				r.At = noon.Add(time.Duration(len(all)) * 20 * time.Second)
 				all, shortened = append(all, r), append(shortened, r)
 			}
@@ -402,25 +398,15 @@ func TestANewPlanForgetsTheProgressOfTheLastOne(t *testing.T) {
 		{Kind: KindWrite, Write: &Write{Op: OpCancel, Moves: moves}},
 		{Kind: KindEnded, At: noon.Add(time.Second), Moves: moves},
 		{Kind: KindStop, At: noon.Add(time.Minute), Note: "interrupted"},
-		{Kind: KindResume, At: noon.Add(time.Hour)},
 	}
 	for want, s := range map[string]*State{
-		`"interrupted" after 1m0s, 1 cancelled`: stateAfter(records...),
-		`"" after 0s, 0 cancelled`:              stateAfter(append(records, planOf(1))...),
+		`"interrupted", 1 cancelled`: stateAfter(records...),
+		`"", 0 cancelled`:            stateAfter(append(records, planOf(1))...),
 	} {
-		got := fmt.Sprintf("%q after %s, %d cancelled", s.Note, s.Spent, len(s.Cancels))
+		got := fmt.Sprintf("%q, %d cancelled", s.Note, len(s.Cancels))
 		if got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
-	}
-}
-
-func TestACheckpointKeepsTheTimeOfEarlierRuns(t *testing.T) {
-	begin := planOf(1)
-	begin.At = noon
-	s := stateAfter(begin, Record{Kind: KindStop, At: noon.Add(time.Minute)}, Record{Kind: KindResume, At: noon.Add(time.Hour)})
-	if spent := read(t, logOf(t, s.checkpoint("c1"))).Spent; spent != time.Minute {
-		t.Errorf("the earlier runs took %s", spent)
 	}
 }
 
@@ -582,14 +568,5 @@ func TestACheckpointIsWrittenOnlyIfItSavesEnough(t *testing.T) {
 		if (len(log.records) == 1) != c.want {
 			t.Errorf("%s: %d records are left, want a single checkpoint: %t", name, len(log.records), c.want)
 		}
-	}
-}
-
-func TestTheThrottleOfAResumeAppliesToLaterRuns(t *testing.T) {
-	begin := planOf(1)
-	begin.Begin.Throttle = new(int64(50))
-	s := stateAfter(begin, Record{Kind: KindResume, Throttle: new(int64(5))}, Record{Kind: KindResume})
-	if got := *s.Begin.Throttle; got != 5 {
-		t.Errorf("the throttle is %d, want 5", got)
 	}
 }

@@ -101,9 +101,9 @@ func TestAnApplyThatEndedStaysEnded(t *testing.T) {
 	// This is the record of a later `throttle clear` that was killed.
 	later := Record{Kind: KindWrite, Write: &Write{Op: OpRestore}}
 	if m := stateAfter(begin, Record{Kind: KindEnd}, later); m.Unfinished() || !m.Complete() {
-		t.Error("it could be resumed")
+		t.Error("it counts as unfinished")
 	}
-	if m := stateAfter(begin, Record{Kind: KindStop}, Record{Kind: KindResume}, later); !m.Unfinished() {
+	if m := stateAfter(begin, Record{Kind: KindStop}, later); !m.Unfinished() {
 		t.Error("a run that was killed has ended")
 	}
 }

@@ -162,6 +162,9 @@ var codes = []Code{
 
 	{Name: "unread", Kind: Unknown},
 	{Name: "journal_unreadable", Kind: Unknown},
+	{Name: "gate_closed", Kind: Outage},
+	{Name: "earlier_work_ends", Kind: MergeCaveat},
+	{Name: "min_isr_put_back", Kind: MergeCaveat},
 	{Name: "acls_unknown", Kind: Unknown},
 	{Name: "balance_unknown", Kind: Unknown},
 	{Name: "config_unreadable", Kind: Unknown, Plural: "have configs that could not be read"},

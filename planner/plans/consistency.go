@@ -10,9 +10,8 @@ import (
 )
 
 // checkChanges returns an error if the changes of topics contradict themselves, which means that
-// the plan was edited. Such a plan could pass one check and do something else. For example, -resume
-// compares the number of partitions with the configuration, but the steps follow from the
-// assignments.
+// the plan was edited. Such a plan could pass one check and do something else. For example, a policy
+// checks the number of partitions, but the steps follow from the assignments.
 func checkChanges(changes []Change) error {
 	seen := map[string]bool{}
 	for i := range changes {

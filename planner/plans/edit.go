@@ -3,6 +3,7 @@ package plans
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -133,6 +134,36 @@ func (e *Edit) Topic() string {
 		return e.LogDirMove.Topic
 	}
 	return ""
+}
+
+// MovedPartition returns the existing partition whose replicas, leader or log dir the edit changes, if there is one.
+func (e *Edit) MovedPartition() (tp state.TopicPartition, isMove bool) {
+	switch {
+	case e.Assignment != nil:
+		return state.TopicPartition{Topic: e.Change.Topic, Partition: e.Assignment.Partition}, len(e.Assignment.Before) > 0
+	case e.LogDirMove != nil:
+		return e.LogDirMove.TopicPartition, true
+	}
+	return tp, false
+}
+
+// MoveCauses returns the addresses that ask for an edit with a MovedPartition, or for a running reassignment that the
+// plan waits for. They are sorted.
+func (p *Plan) MoveCauses() []Address {
+	causes := map[Address]bool{}
+	for e := range p.Edits() {
+		if _, isMove := e.MovedPartition(); isMove {
+			for _, cause := range e.Causes {
+				causes[cause] = true
+			}
+		}
+	}
+	for _, move := range p.InFlight {
+		if move.Wanted {
+			causes[move.Cause] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(causes))
 }
 
 // Edits returns everything that the plan changes. Topics come first, in the order of Changes. Moves

@@ -29,7 +29,7 @@ type TemporaryMinISR struct {
 // started yet. It returns nil if the value can stay. liveMinISR is the topic's value before the change. If
 // liveMinISR is 0, which means unknown, the result is nil.
 //
-// Apply also calls this function when it resumes a plan, so the snapshot can show moves that have started or ended.
+// Apply also calls this function for a saved plan, so the snapshot can show moves that have started or ended.
 // Those moves do not count. If an earlier run has lowered the value for a move in flight, apply keeps it lowered.
 func TemporaryMinISRFor(c *Change, s *state.Snapshot, liveMinISR int) *TemporaryMinISR {
 	t := s.Topic(c.Topic)

@@ -47,7 +47,7 @@ func TestWhichOverridesMakeAPlanStale(t *testing.T) {
 	}
 }
 
-// Apply waits until it can read the configs, so that an interrupted run can be resumed.
+// Apply waits until it can read the configs, so that an interrupted run can be repeated.
 func TestUnreadableConfigsOfANewTopicAreNotStale(t *testing.T) {
 	p := planOf(Create, Change{Config: retention("1", "2", "")})
 	wantOnly(t, "unreadable", Stale(p, &state.Snapshot{Topics: []state.Topic{{Name: "a"}}}), "")

@@ -14,7 +14,7 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// Log keeps a journal in a compacted topic with one partition, so that any machine can resume a
+// Log keeps a journal in a compacted topic with one partition, so that any machine can continue a
 // run. It implements journal.Log, and is not safe for concurrent use. Its lock is a consumer group
 // with the topic's name. A holder that dies loses the lock when its session expires.
 //

@@ -19,6 +19,7 @@ const (
 	reactionTime = 90 * time.Second
 	// slowThrottle makes the copy of single last about twice as long as reactionTime.
 	slowThrottle = "100kB/s"
+	fastThrottle = "3MB/s"
 
 	// These values are set by hand. ballast never chooses one of them.
 	loweredRate = 54_321
@@ -157,10 +158,11 @@ func (in *incident) loosenThrottle(kind faultKind) string {
 	return fmt.Sprintf("set %s to %q", changed, value)
 }
 
-// hurry ends the slowThrottle of the run. Each signal doubles it.
+// hurry interrupts a run that has the slowThrottle, and continues its work with the fastThrottle.
 func (in *incident) hurry() {
-	for i := 0; i < 5 && in.run.runsFor(2*time.Second); i++ {
-		_ = in.run.process.Signal(syscall.SIGUSR2)
+	if !in.run.hasEnded() && in.run.process.Signal(syscall.SIGINT) == nil {
+		in.finish(in.run)
+		in.run = in.start(in.applyArguments() + " -throttle " + fastThrottle)
 	}
 }
 

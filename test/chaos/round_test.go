@@ -112,7 +112,7 @@ func (tr *trial) applyArguments() string {
 
 // unattended adds the flags with which a command asks no question, and waits for the lock of a killed run.
 func unattended(arguments string) string {
-	if !strings.Contains(arguments, "-changed") && !strings.Contains(arguments, "-resume") {
+	if !strings.Contains(arguments, "-changed") {
 		arguments += " -auto-approve"
 	}
 	if !strings.HasPrefix(arguments, "throttle") {

@@ -18,8 +18,6 @@ type RunOptions struct {
 	Journal string
 	// Throttle is nil, or replaces the plan's throttle. It is in bytes per second, and 0 means no limit.
 	Throttle *int64
-	// OwnPace means that signals or other settings can make the run slower than its plan estimates.
-	OwnPace bool
 	// IgnorePause is true if the run has -ignore-pause.
 	IgnorePause bool
 	// Recovery means that the command is `ballast cancel` or `ballast pause`, which have no plan.

@@ -97,7 +97,7 @@ func (r *Run) matchesEstimate(v sandbox.View) bool {
 		}
 	}
 	sizesKnown := r.plan.Estimate != nil && r.plan.Estimate.UnknownSizes == 0 && r.checker.copies.spaceTaken.IsZero()
-	return sizesKnown && len(v.Followers()) == 0 && r.options.Throttle == nil && !r.options.OwnPace
+	return sizesKnown && len(v.Followers()) == 0 && r.options.Throttle == nil
 }
 
 // checkEstimate returns an error if a run takes much longer than its estimate, and neither a fault

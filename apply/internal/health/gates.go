@@ -16,7 +16,7 @@ import (
 // wait and what an operator can do.
 //
 // LastingIf marks a blocker for which waiting will not help, so that the run postpones the task at once. The gates
-// assume this of a failed log dir, and of an outage that began before the plan's first write (WasOffline, WasDead).
+// assume this of a failed log dir, and of an outage that began before the run's first write.
 
 // MoveGate returns what the move of a partition must wait for, or nil. Every move needs a leader to copy
 // from, live target brokers, and no other tool's move of the same partition.
@@ -34,7 +34,7 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	if p.Leader == state.NoLeader {
 		const advice = "Start a broker that has its data."
 		return event.PartitionBlocker("offline", tp, event.NoBroker, advice,
-			"it has no leader to copy from").LastingIf(h.WasOffline[tp])
+			"it has no leader to copy from").LastingIf(h.ofRun.wasOffline[tp])
 	}
 	added := state.Without(m.After, m.Before)
 	if blocker := h.targetsGate(added); blocker != nil {
@@ -46,8 +46,12 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	if blocker := h.keptReplicasGate(tp, p, state.Without(m.After, added)); blocker != nil {
 		return blocker
 	}
-	if h.Unhealthy != nil {
-		return h.Unhealthy
+	outage := h.OutageGate(tp)
+	if takesBackMove := p.InFlight() && len(added) == 0; takesBackMove {
+		outage = h.ofRun.blocker // The outage that holds back some work must not hold back the revert of that work.
+	}
+	if outage != nil {
+		return outage
 	}
 	if len(added) == 0 {
 		return nil // It copies nothing, so it cannot compete with replicas that are catching up.

@@ -62,7 +62,7 @@ func TestHealthIgnoresNewPartitionsAndStuckReplicas(t *testing.T) {
 	f := NewFixture(t, "4,5,3 isr=4,5")
 	f.SetPartitions("4,5,3 isr=4,5", "1,2 isr=")
 	f.Advance(f.Limits.GateTimeout.Duration())
-	Expect(t, "a new partition without a leader", GateOf(f.Health.Unhealthy), "open")
+	Expect(t, "a new partition without a leader", GateOf(f.Health.OutageGate(state.TopicPartition{})), "open")
 	Expect(t, "until gate_timeout", GateOf(f.Health.CatchingUp[3]), "under_replicated")
 	f.Advance(time.Minute)
 	Expect(t, "after gate_timeout", GateOf(f.Health.CatchingUp[3]), "open")
@@ -127,7 +127,7 @@ func TestNobodyWaitsForABrokerThatWasDownBefore(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	f.View.Broker(3).Alive = false
 	f.Advance(0)
-	h := health.New(f.Session, step.NewJob(f.Session, f.Plan, nil), health.Baseline(f.View))
+	h := health.New(f.Session, step.NewJob(f.Session, f.Plan, nil))
 	Expect(t, "gate", GateOf(h.TargetsGate(ParseBrokers("3"))), "targets_alive, lasting")
 	Expect(t, "its replica is lost", h.IsLost(&state.Partition{}, 3), true)
 }
@@ -137,7 +137,7 @@ func TestAPartitionWithoutALeaderIsNeverHealthy(t *testing.T) {
 	// The last replica stays in the ISR although the partition has no leader.
 	f.Orders.Partitions[0].Leader = state.NoLeader
 	f.Advance(0)
-	Expect(t, "gate", GateOf(f.Health.Unhealthy), "offline")
+	Expect(t, "gate", GateOf(f.Health.OutageGate(state.TopicPartition{})), "offline")
 	Expect(t, "partitions out of sync", f.Health.UnderReplicated, 1)
 	Expect(t, "brokers that catch up", len(f.Health.CatchingUp), 0)
 }
@@ -164,8 +164,8 @@ func TestAHoldNamesAllThatItIsAbout(t *testing.T) {
 	f := NewFixture(t, "1", "2")
 	f.SetPartitions("1 isr=", "2 isr=")
 	f.Advance(0)
-	Expect(t, "the first partition", f.Health.Unhealthy.String(), "orders-0: it lost its leader")
-	ExpectText(t, "the others", f.Health.Unhealthy.More, "orders-1")
+	Expect(t, "the first partition", f.Health.OutageGate(state.TopicPartition{}).String(), "orders-0: it lost its leader")
+	ExpectText(t, "the others", f.Health.OutageGate(state.TopicPartition{}).More, "orders-1")
 	Expect(t, "a broker", f.Health.TargetsGate(ParseBrokers("9")).String(), "broker 9 is down, but should get replicas")
 }
 
@@ -248,9 +248,9 @@ func TestAPartitionThatTheRunCreatedCanHaveAnOutage(t *testing.T) {
 		f := NewFixture(t, "4,5")
 		f.SetPartitions("4,5", c.first)
 		f.Advance(time.Second)
-		Expect(t, name+", when it is new", GateOf(f.Health.Unhealthy), "open")
+		Expect(t, name+", when it is new", GateOf(f.Health.OutageGate(state.TopicPartition{})), "open")
 		f.SetPartitions("4,5", c.later)
 		f.Advance(time.Hour)
-		Expect(t, name, GateOf(f.Health.Unhealthy), c.want)
+		Expect(t, name, GateOf(f.Health.OutageGate(state.TopicPartition{})), c.want)
 	}
 }

@@ -11,14 +11,12 @@ import (
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/topicconfig"
-	"ballast/internal/lists"
-	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 )
 
-// Health tracks the problems that have appeared in the cluster since the plan's first write. Older problems do
-// not close the cluster-wide gate, so that a plan can repair an unhealthy cluster.
+// Health tracks the problems that have appeared in the cluster since the run's first write. See outages.go for
+// those that are older.
 type Health struct {
 	session *session.Session
 	// View is the view of the last call of Update.
@@ -32,13 +30,17 @@ type Health struct {
 	// defaultMinISR is what topics inherited before the first write, or 0 if that is unknown.
 	defaultMinISR int
 
-	// This group of fields describes the cluster before the first write.
-	WasDead     map[state.BrokerID]bool
-	WasOffline  map[state.TopicPartition]bool
-	WasUnderMin map[state.TopicPartition]bool
+	// WasDead has the brokers that were down before the first write.
+	WasDead map[state.BrokerID]bool
+	// Initial has the outages from before the first write.
+	Initial journal.Outages
+	// ofRun is the gate for outages that are newer than this run.
+	ofRun *outageGate
+	// ofWork has a gate for each of the journal's baselines, in their order. byPartition has those of each planned move.
+	ofWork      []*outageGate
+	byPartition map[state.TopicPartition][]*outageGate
 
-	// initialPartitions has each topic's number of partitions at the start of this run. If the run resumes a plan,
-	// that is later than the plan's first write.
+	// initialPartitions has each topic's number of partitions at the start of this run.
 	initialPartitions map[string]int
 
 	// cameUp has the partitions that were created during the run, and that have been healthy in some view.
@@ -48,17 +50,13 @@ type Health struct {
 	UnderReplicated int
 	// behindSince is when each partition was first seen with a replica that is catching up.
 	behindSince map[state.TopicPartition]time.Time
-	// Unhealthy is set while partitions have newly lost their leader or fallen below their min ISR. It stays set
-	// for gate_settle after that. The blocker's field Until has the end of that time.
-	Unhealthy *event.Blocker
 	// CatchingUp has a blocker for each broker that sends or receives data for a replica that is catching
 	// up. Each blocker also stays for gate_settle after that.
 	CatchingUp map[state.BrokerID]*event.Blocker
 }
 
-// New returns the Health for a job. The baseline lists the problems that existed before the plan's
-// first write.
-func New(s *session.Session, job *step.Job, baseline journal.Baseline) *Health {
+// New returns the Health for a job.
+func New(s *session.Session, job *step.Job) *Health {
 	v := job.Initial
 	inherited, _ := state.NewInheritance(v.Snapshot).Inherited(state.MinISRConfig)
 	h := &Health{
@@ -67,13 +65,16 @@ func New(s *session.Session, job *step.Job, baseline journal.Baseline) *Health {
 		limits:            job.Limits,
 		MinISR:            v.MinISRs(),
 		defaultMinISR:     topicconfig.IntValue(inherited.Value),
-		WasDead:           lists.Set(baseline.Dead),
-		WasOffline:        lists.Set(baseline.Offline),
-		WasUnderMin:       lists.Set(baseline.UnderMinISR),
+		WasDead:           map[state.BrokerID]bool{},
+		Initial:           journal.OutagesOf(v.Snapshot),
 		initialPartitions: map[string]int{},
 		cameUp:            map[state.TopicPartition]bool{},
 		behindSince:       map[state.TopicPartition]time.Time{},
 		CatchingUp:        map[state.BrokerID]*event.Blocker{},
+	}
+	h.ofRun = newOutageGate(h.Initial)
+	for _, broker := range v.Brokers {
+		h.WasDead[broker.ID] = !broker.Alive
 	}
 	for _, t := range v.Topics {
 		h.initialPartitions[t.Name] = len(t.Partitions)
@@ -94,24 +95,6 @@ func (h *Health) NoteCreated(s *plans.Step) {
 	}
 }
 
-// Baseline returns the brokers and partitions that are unhealthy in a view.
-func Baseline(v *session.View) (b journal.Baseline) {
-	for _, broker := range v.Brokers {
-		if !broker.Alive {
-			b.Dead = append(b.Dead, broker.ID)
-		}
-	}
-	minISR := v.MinISRs()
-	for tp, p := range v.Partitions {
-		if p.Leader == state.NoLeader {
-			b.Offline = append(b.Offline, tp)
-		} else if p.UnderMinISR(minISR[tp.Topic]) {
-			b.UnderMinISR = append(b.UnderMinISR, tp)
-		}
-	}
-	return b
-}
-
 // Update recomputes the cluster's problems from a new view. After a problem has ended, its gate stays
 // closed for the time in gate_settle.
 func (h *Health) Update(v *session.View) {
@@ -119,7 +102,7 @@ func (h *Health) Update(v *session.View) {
 	h.UnderReplicated = 0
 	expired := func(blocker *event.Blocker) bool { return !v.At.Before(blocker.Until) }
 	maps.DeleteFunc(h.CatchingUp, func(_ state.BrokerID, blocker *event.Blocker) bool { return expired(blocker) })
-	var outages []*event.Blocker
+	var degraded []state.TopicPartition
 	for tp, p := range v.Partitions {
 		healthy := len(p.ISR) == len(p.Replicas) && p.Leader != state.NoLeader
 		partitionsAtStart := h.initialPartitions[tp.Topic] // This is 0 for a topic that was created during the run.
@@ -137,36 +120,13 @@ func (h *Health) Update(v *session.View) {
 		if len(p.OutOfSync()) > 0 {
 			h.UnderReplicated++
 		}
-		if blocker := h.newOutage(tp, p); blocker != nil {
-			outages = append(outages, blocker)
-		}
+		degraded = append(degraded, tp)
 		h.noteCatchingUp(tp, p)
 	}
-	if len(outages) > 0 {
-		// The gate has only one blocker, so the other outages go into its field More.
-		h.Unhealthy = outages[0]
-		h.Unhealthy.More = outages[1:]
-		h.Unhealthy.Until = v.At.Add(h.limits.GateSettle.Duration()) // Each view with an outage restarts the wait.
-	} else if h.Unhealthy != nil && expired(h.Unhealthy) {
-		h.Unhealthy = nil
+	h.updateGate(h.ofRun, degraded)
+	for _, g := range h.ofWork {
+		h.updateGate(g, degraded)
 	}
-}
-
-// newOutage returns a blocker if a partition has lost its leader, or has fallen below its min ISR, since
-// the first write. Otherwise it returns nil.
-func (h *Health) newOutage(tp state.TopicPartition, p *state.Partition) *event.Blocker {
-	if h.WasOffline[tp] {
-		return nil // It cannot get worse than it was before the first write.
-	}
-	minISR := h.MinISR[tp.Topic]
-	switch {
-	case p.Leader == state.NoLeader:
-		return event.PartitionBlocker("offline", tp, event.NoBroker, "Start one of its brokers.", "it lost its leader")
-	case p.UnderMinISR(minISR) && !h.WasUnderMin[tp]:
-		return event.PartitionBlocker("min_isr", tp, event.NoBroker, "Check its brokers, their disks and their network.",
-			"it has only %s in sync, fewer than min.insync.replicas = %d", phrase.Count(len(p.ISR), "replica"), minISR)
-	}
-	return nil
 }
 
 // noteCatchingUp adds a partition's leader and its lagging replicas to h.CatchingUp, so that no new copy

@@ -251,6 +251,9 @@ func (k *SetConfig) Ended(tasks []*step.Task) error {
 			replaced = append(replaced, key)
 		}
 	}
+	if len(replaced) > 0 {
+		k.health.Update(k.session.View) // A lower value can end the outage for which the run is about to give up.
+	}
 	return k.settings.Forget(replaced)
 }
 

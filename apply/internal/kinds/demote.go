@@ -160,7 +160,7 @@ func (k *Demote) handoverGate(t *step.Task) *event.Blocker {
 	if wasEverPostponed {
 		return t.Blocker // Returning the blocker of the previous round keeps the gate closed.
 	}
-	return k.health.Unhealthy // This is nil while the cluster is healthy.
+	return k.health.OutageGate(t.Partition())
 }
 
 // Admit starts as many tasks as the limit on leader changes allows.

@@ -163,7 +163,7 @@ func TestACreatedTopicBelowItsMinISRClosesTheGate(t *testing.T) {
 		for _, b := range f.Initial.Brokers {
 			b.Config[state.MinISRConfig] = state.ConfigValue{Value: c.inherited, Source: state.SourceCluster}
 		}
-		f.Health = health.New(f.Session, f.Job, health.Baseline(f.Initial))
+		f.Health = health.New(f.Session, f.Job)
 		k := NewCreateTopic(f.Session, f.Health, f.Disks, f.Settings)
 		s := &plans.Step{Topic: "payments"}
 		if c.declared != nil {
@@ -178,7 +178,7 @@ func TestACreatedTopicBelowItsMinISRClosesTheGate(t *testing.T) {
 		f.Advance(0)
 		partitions[0] = ParsePartition("1,2,3 isr=1,2")
 		f.Advance(0)
-		Expect(t, name, GateOf(f.Health.Unhealthy), c.want)
+		Expect(t, name, GateOf(f.Health.OutageGate(state.TopicPartition{})), c.want)
 	}
 }
 

@@ -370,7 +370,7 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 	return cmp.Or(
 		k.disks.ReserveGate(to, disks.Copy{Replica: m.replica, Size: m.size}),
 		k.brokers[id].blocker,
-		k.health.Unhealthy,
+		k.health.OutageGate(t.Partition()),
 		k.health.CatchingUp[id],
 		k.settings.Gate(settings.ThrottleGate, temporary.LogDirRateKey(id), id),
 	)

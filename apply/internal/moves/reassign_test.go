@@ -131,8 +131,8 @@ func TestAMoveStartsOnlyUnderItsThrottleAndItsHold(t *testing.T) {
 	m.Postponed = true
 	Expect(t, "postponed for the hold", WantedBy(k, OrdersMinISR), "1")
 
-	resumed, _ := planMove(f, "1", "2")
-	Expect(t, "in the next run", WantedBy(resumed, OrdersMinISR), "1")
+	next, _ := planMove(f, "1", "2")
+	Expect(t, "in the next run", WantedBy(next, OrdersMinISR), "1")
 	f.SetPartitions("1,2")
 	k, m = planMove(f, "1,2", "1,3")
 	Expect(t, "a move that needs no hold", WantedBy(k, OrdersMinISR), "restore")
@@ -153,9 +153,9 @@ func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
 		"the choice is cordoned": {"/b", func(f *copyFixture) { f.b.Cordoned = true }, false},
 		"old brokers":            {"/b", func(f *copyFixture) { f.Stub.Old = true }, false},
 		"no new reading":         {"/b", func(f *copyFixture) { f.kind.space.checked = f.View.At }, false},
-		"resumed":                {"", func(*copyFixture) {}, false},
-		"resumed, draining":      {"", func(f *copyFixture) { f.a.Closed = true }, true},
-		"resumed, full":          {"", func(f *copyFixture) { f.a.Usable.Bytes = 99 }, true},
+		"running":                {"", func(*copyFixture) {}, false},
+		"running, draining":      {"", func(f *copyFixture) { f.a.Closed = true }, true},
+		"running, full":          {"", func(f *copyFixture) { f.a.Usable.Bytes = 99 }, true},
 	} {
 		f := newCopyFixture(t)
 		f.start()
@@ -241,15 +241,13 @@ func TestAMoveOfAnotherToolIsReportedOnce(t *testing.T) {
 
 func TestTheJournalKeepsHowAMoveEnded(t *testing.T) {
 	for name, c := range map[string]struct {
-		change  func(*copyFixture)
-		record  journal.Kind
-		resumed step.Status
+		change func(*copyFixture)
+		record journal.Kind
 	}{
-		"arrived":            {func(*copyFixture) {}, journal.KindEnded, step.Succeeded},
-		"moved back since":   {func(f *copyFixture) { f.SetPartitions("1,2") }, journal.KindEnded, step.Pending},
-		"failed":             {func(f *copyFixture) { f.move.Status = step.Failed }, journal.KindLost, step.Pending},
-		"of an earlier plan": {func(f *copyFixture) { f.move.Step = nil }, journal.KindLost, step.Pending},
-		"of another tool":    {func(f *copyFixture) { clear(f.Recorded.Moves) }, journal.KindAnswer, step.Pending},
+		"arrived":            {func(*copyFixture) {}, journal.KindEnded},
+		"failed":             {func(f *copyFixture) { f.move.Status = step.Failed }, journal.KindLost},
+		"of an earlier plan": {func(f *copyFixture) { f.move.Step = nil }, journal.KindLost},
+		"of another tool":    {func(f *copyFixture) { clear(f.Recorded.Moves) }, journal.KindAnswer},
 	} {
 		f := newCopyFixture(t)
 		f.start()
@@ -259,8 +257,6 @@ func TestTheJournalKeepsHowAMoveEnded(t *testing.T) {
 		f.Must(f.kind.Ended([]*step.Task{f.move.Task}))
 		Expect(t, name, f.Recorded.Last.Kind, c.record)
 		Expect(t, name+", in flight", f.move.inFlight(f.View), false)
-		_, again := planMove(f.Fixture, "1,2", "1,2,3")
-		Expect(t, name+", resumed", again.Status, c.resumed)
 	}
 }
 
@@ -336,17 +332,6 @@ func TestNoMoveStartsInTheRoundOfACancel(t *testing.T) {
 	Expect(t, "in the next one", f.Admitted(k, tasks[0]), 1)
 }
 
-func TestASignalChangesTheThrottleOfMoves(t *testing.T) {
-	f := NewFixture(t, "1,2")
-	factors := make(chan float64, 1)
-	factors <- 0.5
-	k := newReassign(f)
-	k.rateFactors = factors
-	TasksOf(k, StepTo("1,2", "1,3"))
-	f.Admitted(k)
-	Expect(t, "throttle", k.throttles.ceiling(), f.Limits.BytesPerSecond/2)
-}
-
 func TestAWaitingMoveDoesNotThrottleThatOfAnotherTool(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	list := temporary.TopicKey("orders", state.LeaderList)
@@ -396,7 +381,7 @@ func planMove(f *Fixture, before, after string) (*Reassign, *move) {
 }
 
 func newReassign(f *Fixture) *Reassign {
-	return NewReassign(f.Session, f.Job, f.Health, f.Disks, f.Settings, f.LeaderChanges, nil)
+	return NewReassign(f.Session, f.Job, f.Health, f.Disks, f.Settings, f.LeaderChanges)
 }
 
 func TestProgressIsReportedAtMostOncePerSecond(t *testing.T) {

@@ -82,8 +82,8 @@ func TestWhetherACopyIsSmallDependsOnThePresentRate(t *testing.T) {
 func TestTheTimeThatAMoveNeedsFollowsTheCeiling(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	f.MaxDuration = time.Minute
+	f.Limits.BytesPerSecond = 1
 	k := planMoves(f, "1,3")
-	k.throttles.rates.SetCeiling(1)
 	Expect(t, "starts", len(k.window.choose(k.queue.front)), 0)
 }
 

@@ -8,7 +8,7 @@ const (
 	Pending   Status = iota // The request still has to be sent.
 	Submitted               // The request was sent, or the cluster is already working on the task.
 	Succeeded               // The cluster shows the result.
-	Failed                  // The run has given up on the task. Another run can resume it.
+	Failed                  // The run has given up on the task. Another run can try it again.
 	Outdated                // The run has given up, because the cluster is no longer as the plan assumes.
 )
 

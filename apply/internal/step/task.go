@@ -165,13 +165,14 @@ func (t *Task) WaitFor(blocker *event.Blocker, now time.Time) {
 
 // startsNewWait reports whether the time toward gate_timeout starts from zero if the task gets the next blocker.
 //
-// If one blocker follows another, the time normally keeps running, so gate_timeout limits the whole wait. The exception
-// is a wait for lagging brokers. That wait has its own timeout, and must not use up the time of the gate that follows.
+// If one blocker follows another, the time normally keeps running, so gate_timeout limits the whole wait. Two waits must
+// not use up the time of the gate that follows. One for lagging brokers has its own timeout, and one for an outage can
+// last as long as the repair.
 func (t *Task) startsNewWait(next *event.Blocker) bool {
 	if t.Blocker == nil {
 		return true
 	}
-	return t.Blocker.IsLag() && !next.IsLag()
+	return (t.Blocker.IsLag() && !next.IsLag()) || (t.Blocker.Outage && !next.Outage)
 }
 
 // NoteMismatch notes that the cluster shows something unexpected for the task. It reports whether the

@@ -43,9 +43,9 @@ func (r *replacement) reads(topics string) {
 
 // apply runs apply and returns its output. It checks the exit code, and that User:app can read only the given
 // topic afterwards.
-func (r *replacement) apply(wantExit int, topic string, flags ...string) string {
+func (r *replacement) apply(wantExit int, topic string) string {
 	r.Helper()
-	code, out, errOut := ballast(append([]string{"apply", "-auto-approve", "-bootstrap", r.box.Bootstrap()[0], r.dir}, flags...)...)
+	code, out, errOut := ballast("apply", "-auto-approve", "-bootstrap", r.box.Bootstrap()[0], r.dir)
 	if acls := fmt.Sprint(r.box.Snapshot().ACLs()); code != wantExit || acls != `[Read on topic "`+topic+`"]` {
 		r.Fatalf("exit %d with the ACLs %s, want exit %d and only Read on topic %q:\n%s%s", code, acls, wantExit, topic, out, errOut)
 	}
@@ -58,15 +58,7 @@ func TestNothingIsRevokedIfAGrantFails(t *testing.T) {
 	t.Log(r.apply(exitPartWay, "old"))
 	heal()
 
-	// A resumed run refuses a grant or a revocation that the current configuration no longer asks for.
-	for topics, want := range map[string]string{``: "grants Read", `"new", "old"`: "revokes Read"} {
-		r.reads(topics)
-		if out := r.apply(exitError, "old", "-resume"); !strings.Contains(out, want) {
-			t.Errorf("got %v, want %q in it", out, want)
-		}
-	}
-	r.reads(`"new"`)
-	t.Log(r.apply(exitDone, "new", "-resume"))
+	t.Log(r.apply(exitDone, "new"))
 }
 
 func TestACLsChangeAlthoughAnswersAreLost(t *testing.T) {

@@ -61,7 +61,7 @@ func TestShellsComplete(t *testing.T) {
 				"ballast completion z":                "zsh",
 				"ballast plan -detail":                "-detailed-exitcode",
 				"ballast apply --auto":                "--auto-approve",
-				"ballast status -format ":             "json text",
+				"ballast apply -log-format ":          "json text",
 				"ballast plan --format=ma":            "--format=markdown",
 				"ballast plan kafka -json --cluster ": "dev prod",
 				"ballast apply -cluster p":            "preview prod",

@@ -73,7 +73,7 @@ func TestAMissingControllerIsNamedFirstAndSoon(t *testing.T) {
 		{"snapshot", journal, exitError},
 		{"import", journal, exitError},
 		{"apply -auto-approve", scene{}, exitError},
-		{"apply -resume", scene{after: stoppedApply}, exitError},
+		{"apply -auto-approve", scene{after: stoppedApply}, exitError},
 		{"cancel -auto-approve", journal, exitError},
 		{"elect -auto-approve", journal, exitError},
 		{"throttle clear", journal, exitError},

@@ -40,8 +40,8 @@ func TestHistoryAndStatusFollowARunThatDies(t *testing.T) {
 	s.ballast(exitDone, "cancel", "-auto-approve")
 	s.beforeSignal = nil
 	s.applyAndSignal(os.Interrupt)
-	s.ballast(exitDone, "apply", "-resume", "-throttle", "none")
-	if got, want := s.history(), "apply -resume done, apply stopped, cancel cancelled, apply aborted"; got != want {
+	s.ballast(exitDone, "apply", "-auto-approve", "-throttle", "none")
+	if got, want := s.history(), "apply done, apply stopped, cancel cancelled, apply aborted"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -240,7 +240,7 @@ func TestAMoveWithoutALocalRecordNamesItsCure(t *testing.T) {
 			t.Errorf("apply should stop, and name the cause:\n%s", o)
 		}
 		r.setConfig(state.BrokerResource, "4", state.SkipTieredConfig, "false")
-		r.expect(exitDone, "apply -resume -auto-approve")
+		r.expect(exitDone, "apply -auto-approve")
 	})
 }
 

@@ -41,7 +41,7 @@ func TestOldFilesKeepWorking(t *testing.T) {
 
 		box, bootstrap := k.start(string(k.kind) + ".json")
 		k.put(kindsJournal, read(file+".journal"))
-		k.run(exitDone, "apply", "-resume", "-bootstrap", bootstrap, k.dir)
+		k.run(exitDone, "apply", "-auto-approve", "-bootstrap", bootstrap, k.dir)
 		(&machine{T: k.T, dir: k.dir, box: box}).checkNothingLeft()
 	})
 }

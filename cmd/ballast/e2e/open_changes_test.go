@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -75,26 +74,6 @@ func TestWhatIsTakenBackDuringItsJobIsAConflict(t *testing.T) {
 	b.job(exitDone, `Conflict: topic "b": segment.ms`)
 	b.ballast(exitChanges, "1 blocked change", "drift")
 	b.checkConfig("b", segment, "")
-}
-
-func TestWhatIsTakenBackDuringAResumedMergeIsAConflict(t *testing.T) {
-	b := newBranch(t, topicA+topicB)
-	b.box.StallMove("a", 0)
-	b.commit(topicA + topicB + drain1)
-	b.applyUntil(aMoves, "-changed")(os.Interrupt)
-	b.box.ResumeMove("a", 0)
-	undoAtTheEnd := func(ctx context.Context, o apply.Options) (apply.Result, error) {
-		o.AwaitAgreement = func(context.Context, []string) {
-			b.must(b.box.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, state.CordonConfig, nil))
-			b.moveByHand("a", 0, 1, 2)
-		}
-		return apply.Run(ctx, o)
-	}
-	applied, err := workflow.Apply(t.Context(), workflow.Options{Dir: b.dir}, workflow.ApplyRequest{Resume: true, Execute: undoAtTheEnd})
-	b.must(err)
-	b.must(applied.Unrecorded)
-	b.job(exitDone, "Conflict: broker 1: drain")
-	b.checkText(b.box.Snapshot().Topic("a").Partitions[0].Replicas, "[1 2]")
 }
 
 func TestACancelledDrainStaysOpenAndIsNotStartedAgain(t *testing.T) {

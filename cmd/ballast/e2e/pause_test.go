@@ -39,8 +39,8 @@ func TestAnotherMachinePausesAJob(t *testing.T) {
 	ci.checkContains(ci.ballast(exitChanges, "drift"), "paused by ", `"backlog"`)
 	ci.checkContains(ci.ballast(exitPartWay, "apply", "-auto-approve", "-throttle", fastThrottle), "paused by ", `"backlog"`)
 
-	laptop.checkContains(laptop.ballast(exitDone, "unpause"), "ballast apply -resume")
-	ci.ballast(exitDone, "apply", "-resume", "-throttle", fastThrottle)
+	laptop.checkContains(laptop.ballast(exitDone, "unpause"), "To continue: ballast apply")
+	ci.ballast(exitDone, "apply", "-auto-approve", "-throttle", fastThrottle)
 	ci.checkNothingLeft()
 	ci.checkSubmittedOnce()
 }

@@ -22,7 +22,7 @@ var (
 	example = regexp.MustCompile(`for instance|…|= N\b|NAME|\[DIR\]|Examples:`)
 	// writingCommand matches the commands that change a cluster, as text or as their names in package phrase.
 	writingCommand = regexp.MustCompile(`\bballast (apply|cancel|elect|pause|unpause|throttle)\b|` +
-		`^(Apply\w*|Balance|Resume|Cancel\w*|ClearThrottles|Elect|Pause|Unpause)Command$`)
+		`^(Apply\w*|Balance|Cancel\w*|ClearThrottles|Elect|Pause|Unpause)Command$`)
 )
 
 // adviceSites is what the code advises. Both maps have positions as their keys.
@@ -99,6 +99,9 @@ func (s adviceSites) visit(node ast.Node) bool {
 }
 
 func isReadingCommand(e ast.Expr) bool {
+	if call, isCall := e.(*ast.CallExpr); isCall && selected(call.Fun) == "With" {
+		e = call.Fun.(*ast.SelectorExpr).X
+	}
 	return strings.HasSuffix(selected(e), "Command") && !writingCommand.MatchString(selected(e))
 }
 

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -168,7 +169,7 @@ func TestAWatchClearsTheScreenOnlyForTextOnATerminal(t *testing.T) {
 		{"text", false, false},
 	} {
 		ours, theirs := pty(t)
-		cmd := exec.Command(os.Args[0], "status", "-watch", "-format", test.format, b.dir)
+		cmd := exec.Command(os.Args[0], "status", "-watch", "-json="+strconv.FormatBool(test.format == "json"), b.dir)
 		var out io.Reader = ours
 		if test.onTerminal {
 			cmd.Stdout = theirs

@@ -10,7 +10,6 @@ import (
 
 	"ballast/apply"
 	"ballast/apply/event"
-	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/checker"
 )
@@ -54,7 +53,6 @@ func runOptions(o apply.Options) checker.RunOptions {
 		Journal:     o.Journal.Name(),
 		Throttle:    o.Throttle,
 		IgnorePause: o.IgnorePause,
-		OwnPace:     o.Rate != nil || o.Settings != nil,
 	}
 }
 
@@ -62,17 +60,13 @@ func runOptions(o apply.Options) checker.RunOptions {
 // checker.
 func run(ctx context.Context, checked checkedRun, o apply.Options) (apply.Result, error) {
 	watched := o
-	watched.Approve = func(p *plans.Plan, live *state.Snapshot) error {
+	watched.Approve = func(live *state.Snapshot) error {
 		if o.Approve != nil {
-			if err := o.Approve(p, live); err != nil {
+			if err := o.Approve(live); err != nil {
 				return err
 			}
 		}
-		approved := *p
-		if o.Settings != nil {
-			approved.Apply = *o.Settings
-		}
-		return asJSON(checked.Approve, &approved)
+		return asJSON(checked.Approve, o.Plan)
 	}
 	var eventErr error
 	watched.Events = func(e event.Event) {

@@ -152,7 +152,7 @@ func isBlankValue(value string) bool { return len(splitList(value)) == 0 }
 // safeguards are the flags that restrict a command. Without one of them, the command would change more or check
 // less.
 var safeguards = []string{
-	"base", "changed", "config", "expect-digest", "max-duration", "max-snapshot-age",
+	"base", "changed", "config", "max-duration", "max-snapshot-age",
 	"sandbox", "target", "throttle", "without-broker", "without-rack", "without-site",
 }
 

@@ -77,7 +77,10 @@ func writeDriftSections(t *layout.Writer, r *drift.Report) {
 	otherTransient := lists.Filter(transient, func(i drift.Item) bool { return !i.IsOutage() })
 	writeDifferences(t, "Outages (for their causes, run "+t.Mention(phrase.StatusCommand)+")", outages, layout.Red)
 	urgent, recurring := r.SplitWarnings()
-	writeBriefNotices(t, urgent)
+	for _, gate := range lists.Filter(urgent, isClosedGate) {
+		writeNotice(t, gate) // A brief notice would lack its commands.
+	}
+	writeBriefNotices(t, slices.DeleteFunc(urgent, isClosedGate))
 	losses := lists.Filter(r.Durable, func(i drift.Item) bool { return i.Loss != "" })
 	others := lists.Filter(r.Durable, func(i drift.Item) bool { return i.Loss == "" })
 	writeDifferences(t, "Differences that cannot be undone without deleting records", losses, layout.Red)

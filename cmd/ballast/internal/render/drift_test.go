@@ -37,7 +37,7 @@ func TestDriftHasASectionOnlyForWhatItFound(t *testing.T) {
 	principal := drift.UnmanagedGrantee{Grantee: config.Grantee{Principal: "User:old"}, ACLs: []state.ACL{{Operation: state.OpRead}}}
 	for want, r := range map[string]drift.Report{
 		"Temporary differences: broker 2 is down":       {Transient: []drift.Item{{Kind: drift.DeadBroker, Detail: "broker 2 is down"}}},
-		"not drained To finish: ballast apply -resume":  {Durable: []drift.Item{{Detail: "not drained", Remedies: []diag.Remedy{{Purpose: "To finish", Command: phrase.ResumeCommand}}}}},
+		"not drained To finish: ballast apply -changed": {Durable: []drift.Item{{Detail: "not drained", Remedies: []diag.Remedy{{Purpose: "To finish", Command: phrase.ApplyChangedCommand}}}}},
 		`absent_principal block): principal "User:old"`: {Principals: []drift.UnmanagedGrantee{principal}},
 		"Merged, but pending: topic":                    {Pending: []drift.OpenChange{pending}},
 		"2 more changes":                                {Pending: slices.Repeat([]drift.OpenChange{pending}, layout.FoldTopics+2)},

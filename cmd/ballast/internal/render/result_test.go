@@ -8,6 +8,7 @@ import (
 	"ballast/apply/event"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 )
 
@@ -32,13 +33,12 @@ func TestAnElectionSaysWhyItStopped(t *testing.T) {
 
 func TestAStoppedRunSaysWhatFitsItsEnd(t *testing.T) {
 	for want, r := range map[string]apply.Result{
-		"ballast apply -resume":         {},
-		"ballast plan":                  {Outdated: true},
-		"ballast status":                {JournalLost: true},
-		"5m (4m of it in earlier runs)": {Elapsed: 300, Earlier: 240, Counts: plans.Summary{TopicsUpdate: 1}},
+		"ballast apply -target broker.1": {},
+		"ballast plan -target broker.1":  {Outdated: true},
+		"ballast status":                 {JournalLost: true},
 	} {
 		r.Exit = apply.ExitStopped
-		r.CanResume = true
+		r.Next = phrase.ApplyCommand.With("-target", "broker.1")
 		var b strings.Builder
 		if err := Result(&b, r, layout.Options{}); err != nil || !strings.Contains(b.String(), want) {
 			t.Errorf("it does not say %q: %v\n%s", want, err, &b)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/internal/lists"
@@ -175,6 +176,8 @@ func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	return out
 }
 
+func isClosedGate(d diag.Diagnostic) bool { return d.Code == journal.ClosedGateCode }
+
 // journalNotices warns of what an apply has left unfinished.
 func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) {
 	warn := func(summary string, detail ...string) {
@@ -188,7 +191,8 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 	seemsStopped := d.Unfinished && d.Holder == nil
 	if mayBeRunning {
 		warn("An apply has not finished, and may still be running")
-	} else if seemsStopped && d.Pause == nil { // During a pause, the stop is intended.
+	} else if seemsStopped && d.Pause == nil && !slices.ContainsFunc(d.Findings, isClosedGate) {
+		// During a pause, the stop is intended. A closed gate has its own warning, with the commands.
 		summary := "An apply stopped before it finished"
 		if d.Note != "" {
 			summary += ": " + d.Note

@@ -28,7 +28,7 @@ func TestCommandsInWarningsAreCompletedAndNotWrapped(t *testing.T) {
 	const command = "ballast cancel -bootstrap kafka-1:9092 -var copies=2 prod"
 	complete := adding(strings.Fields(command)[2:]...)
 	var b strings.Builder
-	err := Status(&b, &status.Report{Unfinished: true, Next: phrase.ResumeCommand}, layout.Options{Width: 40, CompleteRemedy: complete})
+	err := Status(&b, &status.Report{Unfinished: true, Next: phrase.ApplyChangedCommand}, layout.Options{Width: 40, CompleteRemedy: complete})
 	if err != nil || strings.Count(b.String(), command) != 1 {
 		t.Errorf("want no error and strings.Count(b, command) = 1, got %v\n%s", err, &b)
 	}
@@ -78,7 +78,7 @@ func TestStatusNamesCopiesThatFallBehind(t *testing.T) {
 func TestStatusClaimsNothingThatItCouldNotRead(t *testing.T) {
 	unread := func(part state.Part) []status.Unread { return []status.Unread{{What: part}} }
 	for want, r := range map[string]*status.Report{
-		"An apply stopped before it finished":                 {Unfinished: true, Next: phrase.ResumeCommand},
+		"An apply stopped before it finished":                 {Unfinished: true, Next: phrase.ApplyChangedCommand},
 		"An apply has not finished, and may still be running": {Unfinished: true, Unread: unread(state.PartLock)},
 		", 0 moves in progress":                               {},
 		", unknown moves in progress":                         {Unread: unread(state.PartReassignments)},

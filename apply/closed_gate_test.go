@@ -1,0 +1,168 @@
+package apply_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"ballast/apply"
+	"ballast/apply/event"
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/state"
+)
+
+// newSlowDrainLab returns a lab that drains broker 1, one partition at a time. The topic "audit" refuses writes without
+// broker 6.
+func newSlowDrainLab(t *testing.T) (*lab, *config.Desired) {
+	l := newLab(t,
+		liveTopic("orders", 100*mb, list(3, 1), list(3, 1), list(3, 1)),
+		liveTopic("logs", 10*mb, list(4)),
+		withOverride(liveTopic("audit", 10*mb, list(4, 6)), state.MinISRConfig, "2"))
+	orders := declaredTopic("orders", 3, 2)
+	orders.Replicas.Brokers = list(1, 2, 3)
+	d := draining(desiredState(5*mb, orders), 1)
+	d.Apply.MaxBatchPartitions = 1
+	return l, d
+}
+
+// newClosedGateLab returns a lab whose drain an outage has stopped, with two moves left.
+func newClosedGateLab(t *testing.T) (*lab, *config.Desired) {
+	l, d := newSlowDrainLab(t)
+	l.once(copying, func() { l.must(l.StopBroker(6)) })
+	l.expectBlocker(l.expectStopped(l.plan(d)), "min_isr", "audit-0")
+	l.onEvent = nil
+	return l, d
+}
+
+func (l *lab) expectHeldDrain(d *config.Desired) {
+	l.Helper()
+	res := l.expectStopped(l.plan(d))
+	if !res.WaitsForOutage() || res.Moves.All-res.Moves.Done != 2 || len(res.InFlight) > 0 || res.Elapsed > 30 {
+		l.Fatalf("got %+v, want a run that stops at once, and leaves two moves\n%s", res, l.eventLog())
+	}
+}
+
+func TestAClosedGateStaysClosed(t *testing.T) {
+	t.Parallel()
+	for name, between := range map[string]func(*lab, *config.Desired){
+		"nothing":        func(*lab, *config.Desired) {},
+		"a pause":        func(l *lab, _ *config.Desired) { l.pause(); l.unpause() },
+		"a cancel":       func(l *lab, _ *config.Desired) { l.cancel(false) },
+		"another target": func(l *lab, _ *config.Desired) { l.expectDone(l.planOtherTopic("new")) },
+		"-ignore-pause": func(l *lab, d *config.Desired) {
+			l.configureRun = func(o *apply.Options) { o.IgnorePause = true }
+			l.expectHeldDrain(d)
+		},
+		"an election": func(l *lab, _ *config.Desired) {
+			l.must(l.StopBroker(3))
+			l.must(l.RestartBroker(3))
+			l.passTime(time.Minute)
+			l.journal(func(j *journal.Journal) {
+				_, err := apply.Elect(l.Context(), l.env(j), func(string, state.BrokerID) bool { return true }, config.DefaultApply().Elections)
+				l.must(err)
+			})
+		},
+		"newer work with copies": func(l *lab, d *config.Desired) {
+			d.Topics = append(d.Topics, pinnedTopic("logs", list(5)))
+			if l.expectHeldDrain(d); l.partition("logs", 0).Leader != 5 {
+				l.Errorf("the outage has held back work that is newer than itself\n%s", l.eventLog())
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l, d := newClosedGateLab(t)
+			between(l, d)
+			l.expectHeldDrain(d)
+			l.expectHeldDrain(d)
+			l.expectMessage("has held back this work since 2026-01-01T00:00:0")
+			if gates := l.recorded().ClosedGates(l.Snapshot()); len(gates) != 1 || !strings.Contains(gates[0].Summary, "broker 1 since") {
+				t.Errorf("got %+v, want one closed gate", gates)
+			}
+			l.must(l.RestartBroker(6))
+			l.passTime(time.Minute)
+			l.expectDone(l.plan(d))
+			if left := l.recorded().Baselines; len(left) > 0 {
+				t.Errorf("finished work has left %+v", left)
+			}
+		})
+	}
+}
+
+func TestAnOutageBetweenTwoRunsClosesTheGate(t *testing.T) {
+	t.Parallel()
+	l, d := newSlowDrainLab(t)
+	l.applyInterrupted(l.plan(d))
+	l.must(l.StopBroker(6))
+	l.passTime(time.Minute)
+	l.expectHeldDrain(d)
+}
+
+func TestAnOutageFromBeforeTheWorkHoldsNoRun(t *testing.T) {
+	t.Parallel()
+	l, d := newSlowDrainLab(t)
+	l.must(l.StopBroker(6))
+	l.applyInterrupted(l.plan(d))
+	l.expectDone(l.plan(d))
+}
+
+func TestAnOlderOutageCountsIfItComesBack(t *testing.T) {
+	t.Parallel()
+	l, d := newSlowDrainLab(t)
+	l.must(l.StopBroker(6))
+	l.applyInterrupted(l.plan(d))
+	l.must(l.RestartBroker(6))
+	l.passTime(time.Minute)
+	l.expectDone(l.planOtherTopic("new"))
+	l.must(l.StopBroker(6))
+	l.expectHeldDrain(d)
+}
+
+func TestAPersonOpensAClosedGate(t *testing.T) {
+	t.Parallel()
+	l, d := newClosedGateLab(t)
+	l.configureRun = func(o *apply.Options) { o.IgnoreOutage = true }
+	l.after(5*time.Second, l.askToStop)
+	l.expectStopped(l.plan(d))
+	l.configureRun = nil
+	l.expectDone(l.plan(d)) // The decision lasts.
+}
+
+func TestAnIgnoredOutageExcusesNoOther(t *testing.T) {
+	t.Parallel()
+	l, d := newClosedGateLab(t)
+	l.configureRun = func(o *apply.Options) { o.IgnoreOutage = true }
+	l.once(copying, func() { l.must(l.StopBroker(4)) })
+	l.expectBlocker(l.expectStopped(l.plan(d)), "offline", "it lost its leader")
+}
+
+func TestWithdrawnWorkForgetsItsClosedGate(t *testing.T) {
+	t.Parallel()
+	l, d := newClosedGateLab(t)
+	l.expectDone(l.plan(desiredState(5 * mb)))
+	l.expectDone(l.plan(d))
+}
+
+func TestARunThatEndsAnOutageFinishesTheHeldWork(t *testing.T) {
+	t.Parallel()
+	for name, cure := range map[string]func(*config.Desired){
+		"a repair that outlasts gate_timeout": func(d *config.Desired) {
+			d.Brokers = append(d.Brokers, config.Broker{ID: 6, Dead: true})
+			d.Apply.GateTimeout = 1
+		},
+		"a lower min ISR": func(d *config.Desired) { d.Topics = append(d.Topics, withMinISR(declaredTopic("audit", 1, 2), "1")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, d := newClosedGateLab(t)
+			cure(d)
+			l.onEvent = func(e event.Event) {
+				minISR, _ := l.Snapshot().Topic("audit").MinISR()
+				if e.Kind == event.Submitted && e.Partitions[0].Topic == "orders" && len(l.partition("audit", 0).ISR) < minISR {
+					t.Errorf("a move has started during the outage\n%s", l.eventLog())
+				}
+			}
+			l.expectDone(l.plan(d))
+		})
+	}
+}
