@@ -79,7 +79,7 @@ func whyFrozen(topo *topology, t *topicModel, partition int32) (string, []diag.R
 	case t.awaitsRestart[partition] != nil:
 		return "it needs a broker that is down. " + waitAdvice(t.awaitsRestart[partition]), nil
 	case t.awaitsSync[partition] != nil:
-		return "the replicas that it would keep are out of sync. Wait until they have caught up.", nil
+		return "some replicas that it would keep are out of sync. Wait until they have caught up.", nil
 	case topo.namesUnregistered(p.Target()):
 		unregistered := lists.Filter(p.Target(), func(id state.BrokerID) bool { return topo.broker(id).Unregistered })
 		replace := plans.ReplaceBroker(unregistered[0])

@@ -198,9 +198,7 @@ func TestTheLastLiveReplicaIsNeverGivenUp(t *testing.T) {
 	s.Brokers[1].Alive = false
 	s.Topics[0].Partitions[0].ISR = on(1)
 	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s)
-	if d := diagnostic(t, p, "infeasible_enough_brokers"); d.Summary != `Cannot place 1 replica of t-0: broker 2 is down (1 needed, 0 possible)` {
-		t.Errorf("got %+v, want an error that names t-0 and broker 2, which is down", d.Summary)
-	}
+	mentions(t, diagnostic(t, p, plans.AwaitsBroker), "Broker 2 is down", "t-0")
 	unchanged(t, p, "t")
 }
 

@@ -408,7 +408,7 @@ func findInFlight(moving []*InFlight, partition int32) *InFlight {
 // (KIP-455). The election step then only confirms the result.
 func needsElection(a *Assignment, moving []*InFlight) bool {
 	if a.LeaderAfter != a.After[0] {
-		// The preferred leader is down, so it cannot be elected.
+		// The preferred leader is down or lags, so it cannot be elected.
 		return false
 	}
 	isMoving := findInFlight(moving, a.Partition) != nil

@@ -1,0 +1,81 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"ballast/state"
+	"ballast/state/sandbox"
+	"ballast/test/wait"
+)
+
+// newRingBranch starts n brokers with the topic a. Its 48 partitions have three replicas each, and are spread evenly.
+// It commits hcl as the last applied commit.
+func newRingBranch(t *testing.T, n int, hcl string) *branch {
+	t.Parallel()
+	var lists []on
+	for i := range 48 {
+		id := func(offset int) state.BrokerID { return state.BrokerID((i+offset)%n + 1) }
+		lists = append(lists, on{id(0), id(1), id(2)})
+	}
+	snap := sandbox.Empty(n, 1)
+	snap.Topics = []state.Topic{topicOn("a", state.MinISRConfig, "1", lists...)}
+	b := startBranch(t, snap)
+	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), "max_batch_partitions = 1", `elections = { count = 500, every = "1s" }`, 1))
+	b.commit(hcl)
+	b.job(exitDone, "", "-since", "HEAD")
+	return b
+}
+
+// restartSlowly restarts a broker, whose replicas of the topic a stay out of sync until catchUp is called.
+func (b *branch) restartSlowly(id state.BrokerID) (catchUp func()) {
+	b.must(b.box.StopBroker(id))
+	for i := range int32(48) {
+		b.must(b.box.Fill("a", i, 2_000_000))
+		b.box.StallMove("a", i)
+	}
+	b.must(b.box.RestartBroker(id))
+	wait.Until(b, "the broker runs", func() bool { return b.box.Snapshot().Broker(id).Alive })
+	return func() {
+		for i := range int32(48) {
+			b.box.ResumeMove("a", i)
+		}
+		lags := func(p state.Partition) bool { return len(p.OutOfSync()) > 0 }
+		wait.Until(b, "the broker is in sync", func() bool { return !slices.ContainsFunc(b.box.Snapshot().Topic("a").Partitions, lags) })
+	}
+}
+
+// shares returns how many replicas and preferred leaders of the topic a each broker has.
+func (b *branch) shares() (replicas, leaders []int) {
+	s := b.box.Snapshot()
+	replicas, leaders = make([]int, len(s.Brokers)), make([]int, len(s.Brokers))
+	for _, p := range s.Topic("a").Partitions {
+		leaders[p.Replicas[0]-1]++
+		for _, id := range p.Replicas {
+			replicas[id-1]++
+		}
+	}
+	return replicas, leaders
+}
+
+func TestAFactorThatIsLoweredDuringACatchUpEndsEven(t *testing.T) {
+	b := newRingBranch(t, 3, topicA)
+	catchUp := b.restartSlowly(3)
+	b.merge(exitPartWay, "out of sync", topicWith("a", "replication_factor = 2"))
+	catchUp()
+	b.job(exitDone, "")
+	b.checkText(fmt.Sprint(b.shares()), "[32 32 32] [16 16 16]")
+}
+
+func TestADrainGivesAStoppedBrokerItsShareOfLeaders(t *testing.T) {
+	b := newRingBranch(t, 4, topicA)
+	b.must(b.box.StopBroker(3))
+	b.merge(exitPartWay, "broker 3 is down", topicA+drain1)
+	b.must(b.box.RestartBroker(3))
+	b.ballast(exitDone, "", "check", "-wait", "10m")
+	b.job(exitDone, "")
+	b.checkText(fmt.Sprint(b.shares()), "[0 48 48 48] [0 16 16 16]")
+	b.checkNothingIsOpen()
+}
