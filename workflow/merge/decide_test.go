@@ -136,6 +136,36 @@ func TestWhichKeysDiffer(t *testing.T) {
 	}
 }
 
+func TestTheEndOfADrainBalancesUnlessItsBrokerOrLogDirIsRetired(t *testing.T) {
+	live := cluster("")
+	live.Brokers = []state.Broker{
+		{ID: 1, Alive: true, LogDirs: []state.LogDir{{Path: "/a"}, {Path: "/failed", Offline: true}}},
+		{ID: 2},
+	}
+	broker := func(id int, lines string) string { return fmt.Sprintf("broker \"%d\" {\n%s\n}\n", id, lines) }
+	const drains = "drain = true"
+	dirDrains := func(path string) string { return fmt.Sprintf("log_dir %q { drain = true }", path) }
+	for name, test := range map[string]struct {
+		base, head string
+		balances   bool
+	}{
+		"the block is removed":           {broker(1, drains), "", true},
+		"drain = false":                  {broker(1, drains), broker(1, "drain = false"), true},
+		"the drain goes on":              {broker(1, drains), broker(1, drains+"\nweight = 2"), false},
+		"a stopped broker":               {broker(2, drains+"\nweight = 2"), "", false},
+		"an unregistered broker":         {broker(3, drains), "", false},
+		"a stopped broker, and a weight": {broker(2, drains), broker(1, "weight = 2"), true},
+		"a log dir":                      {broker(1, dirDrains("/a")), "", true},
+		"a log dir that dies":            {broker(1, dirDrains("/a")), broker(1, `log_dir "/a" { dead = true }`), false},
+		"a log dir that was removed":     {broker(1, dirDrains("/b")), "", false},
+		"a log dir that has failed":      {broker(1, dirDrains("/failed")), "", false},
+		"a log dir of a stopped broker":  {broker(2, dirDrains("/a")), "", false},
+	} {
+		keys := diff(declarationsOf(t, "balance {}\n"+test.base), declarationsOf(t, "balance {}\n"+test.head), live)
+		expectEqual(t, name, slices.Contains(keys, plans.BalanceKey), test.balances)
+	}
+}
+
 func TestTheVerdictOfAConfig(t *testing.T) {
 	const undeclared, unset = "-", ""
 	declaration := func(value string) string {

@@ -266,19 +266,44 @@ func (d *declarations) addLockoutConsent() {
 }
 
 // changesShares reports whether an edit of the broker blocks asks for balancing. It does if it changes a weight or a
-// disk size, or if it ends a demotion. A broker that drains or is dead has no share, so its block can be edited or
-// removed freely.
+// disk size, or if it ends a demotion or a drain. A broker that drains or is dead has no share, so its block can be
+// edited freely. See also onlyTidiesUp.
 func changesShares(before, after []config.Broker) bool {
 	base, head := config.Desired{Brokers: before}, config.Desired{Brokers: after}
 	return slices.ContainsFunc(slices.Concat(before, after), func(b config.Broker) bool {
 		old, now := base.DeclaredBroker(b.ID), head.DeclaredBroker(b.ID)
 		hasBlock := slices.ContainsFunc(after, func(other config.Broker) bool { return other.ID == b.ID })
-		isRetired := (old.Drain || old.Dead) && !hasBlock
-		if now.Drain || now.Dead || isRetired {
+		if now.Drain || now.Dead || (old.Dead && !hasBlock) {
 			return false
 		}
-		return old.Weight != now.Weight || old.Disk != now.Disk || (old.NoLeaders && !now.NoLeaders)
+		isUsedAgain := func(dir config.LogDir) bool { return dir.Drain && !now.LogDirs.At(dir.Path).Empties() }
+		endsDrain := old.Drain || slices.ContainsFunc(old.LogDirs, isUsedAgain)
+		endsDemotion := old.NoLeaders && !now.NoLeaders
+		return endsDrain || endsDemotion || old.Weight != now.Weight || old.Disk != now.Disk
 	})
+}
+
+// onlyTidiesUp reports whether the balance is declared alike in two configurations, apart from the ended drains of
+// retired brokers and log dirs. These can take no replicas, so the end of their drains is no reason to balance.
+func onlyTidiesUp(base, head *declarations, live *state.Snapshot) bool {
+	withoutRetired := func(v value) value {
+		var inUse []config.Broker
+		for _, block := range v.brokers {
+			b := live.Broker(block.ID)
+			runs := b != nil && b.Alive
+			if !runs && base.DeclaredBroker(block.ID).Drain {
+				continue
+			}
+			block.LogDirs = lists.Filter(block.LogDirs, func(dir config.LogDir) bool {
+				return runs && b.LogDir(dir.Path) != nil && !b.LogDir(dir.Path).Offline
+			})
+			inUse = append(inUse, block)
+		}
+		v.brokers = inUse
+		return v
+	}
+	key := plans.BalanceKey
+	return !valuesDiffer(key, withoutRetired(base.values[key]), withoutRetired(head.values[key]))
 }
 
 // movableTopics describes which undeclared topics a drain or the balance block can move. The result goes into
@@ -340,7 +365,8 @@ func valuesDiffer(key plans.Key, before, after value) bool {
 }
 
 // diff returns the sorted keys whose values differ between two configurations. It also compares the live
-// topics that have no block, because the rules for undeclared topics apply to them.
+// topics that have no block, because the rules for undeclared topics apply to them. The live brokers decide whether
+// the end of a drain changes the balance.
 func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 	names := lists.Map(live.Topics, func(t state.Topic) string { return t.Name })
 	for _, d := range []*declarations{base, head} {
@@ -348,6 +374,9 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 		names = append(names, lists.Map(d.Absent, func(t config.AbsentTopic) string { return t.Name })...)
 	}
 	changed := changedKeys(base.values, head.values, base, head)
+	if onlyTidiesUp(base, head, live) {
+		changed = slices.DeleteFunc(changed, func(key plans.Key) bool { return key == plans.BalanceKey })
+	}
 	for _, name := range lists.SortedUnique(names) {
 		if !hasSameBlock(name, base, head) {
 			changed = append(changed, changedKeys(base.topicValues(name), head.topicValues(name), base, head)...)

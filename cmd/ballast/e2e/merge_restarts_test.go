@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"ballast/internal/lists"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/wait"
@@ -15,13 +16,13 @@ import (
 // It commits hcl as the last applied commit.
 func newRingBranch(t *testing.T, n int, hcl string) *branch {
 	t.Parallel()
-	var lists []on
+	var replicas []on
 	for i := range 48 {
 		id := func(offset int) state.BrokerID { return state.BrokerID((i+offset)%n + 1) }
-		lists = append(lists, on{id(0), id(1), id(2)})
+		replicas = append(replicas, on{id(0), id(1), id(2)})
 	}
 	snap := sandbox.Empty(n, 1)
-	snap.Topics = []state.Topic{topicOn("a", state.MinISRConfig, "1", lists...)}
+	snap.Topics = []state.Topic{topicOn("a", state.MinISRConfig, "1", replicas...)}
 	b := startBranch(t, snap)
 	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), "max_batch_partitions = 1", `elections = { count = 500, every = "1s" }`, 1))
 	b.commit(hcl)
@@ -78,4 +79,33 @@ func TestADrainGivesAStoppedBrokerItsShareOfLeaders(t *testing.T) {
 	b.job(exitDone, "")
 	b.checkText(fmt.Sprint(b.shares()), "[0 48 48 48] [0 16 16 16]")
 	b.checkNothingIsOpen()
+}
+
+func TestTheEndOfADrainGivesABrokerItsShareBack(t *testing.T) {
+	const balanced = topicA + "balance {\n by = [\"replicas\"]\n tolerance = \"1%\"\n}\n"
+	b := newRingBranch(t, 4, balanced)
+	b.merge(exitDone, "", balanced+drain1)
+	b.merge(exitDone, "", balanced)
+	replicas, _ := b.shares()
+	b.checkText(replicas, "[36 36 36 36]")
+	b.checkNothingIsOpen()
+}
+
+func TestTheEndOfADrainGivesALogDirItsShareBack(t *testing.T) {
+	t.Parallel()
+	snap := sandbox.Empty(1, 0)
+	size := state.KnownSize(1e9)
+	snap.Brokers[0].LogDirs = []state.LogDir{{Path: "/a", Total: size, Usable: size}, {Path: "/b", Total: size, Usable: size}}
+	snap.Topics = []state.Topic{topicOn("a", state.MinISRConfig, "1", on{1}, on{1}, on{1}, on{1})}
+	for i := range snap.Topics[0].Partitions {
+		p := &snap.Topics[0].Partitions[i]
+		p.Size, p.LogDirs = state.KnownSize(1e8), state.ReplicaDirs{{Broker: 1, Path: "/b"}}
+	}
+	b := startBranch(t, snap)
+	const balanced = topicA + "balance {}\n"
+	b.commit(balanced + "broker \"1\" {\n log_dir \"/a\" { drain = true }\n}\n")
+	b.job(exitDone, "", "-since", "HEAD")
+	b.merge(exitDone, "", balanced)
+	isBack := func(p state.Partition) bool { return p.LogDirs.On(1) == "/a" }
+	b.checkText(len(lists.Filter(b.box.Snapshot().Topic("a").Partitions, isBack)), "2")
 }
