@@ -152,10 +152,16 @@ var relaxSpread = diag.Remedy{
 	Declare: `replicas { rack_spread = "none" }`,
 }
 
+var spreadEvenly = diag.Remedy{
+	Purpose: "To spread the replicas over the racks that there are",
+	In:      "its block",
+	Declare: `replicas { rack_spread = "even" }`,
+}
+
 // rejectInfeasible reports the rule that a topic cannot meet, and the brokers that the topic can use. The advice
 // is to wait for some brokers or to lift their cordons if that helps, and otherwise to relax the rule.
 func rejectInfeasible(c *clusterModel, input *placement.Problem, t *topicModel, failure *placement.Infeasible) {
-	wording := wordingFor(c, t, failure)
+	wording := wordingFor(c, input, t, failure)
 	source := t.source(wording.attribute)
 	if isUndeclared := t.want == nil; isUndeclared {
 		source = c.config.Unmanaged.Source
@@ -178,18 +184,28 @@ func rejectInfeasible(c *clusterModel, input *placement.Problem, t *topicModel, 
 }
 
 // wordingFor returns the failed rule's entry of infeasibleRules, adapted to what the topic declares.
-func wordingFor(c *clusterModel, t *topicModel, failure *placement.Infeasible) ruleWording {
+func wordingFor(c *clusterModel, input *placement.Problem, t *topicModel, failure *placement.Infeasible) ruleWording {
 	wording := infeasibleRules[failure.Rule]
 	if isUndeclared := t.want == nil; isUndeclared {
 		wording.fix = "add brokers, drain fewer at once, or list the topic in unmanaged.exclude"
 		wording.relax = nil
 		return wording
 	}
+	if failure.Rule == placement.RuleDistinct && fitsEvenly(input, t) {
+		wording.relax = []diag.Remedy{spreadEvenly} // Without any rule, a partition could end up in a single rack.
+	}
 	if restrictions := brokerRestrictions(t.want); len(restrictions) > 0 && fitsWithoutRestrictions(c, failure) {
 		wording.attribute = restrictions[0] // An error can point to only one place in the configuration.
 		wording.fix = "lower replication_factor, or allow more brokers in " + strings.Join(restrictions, " and ")
 	}
 	return wording
+}
+
+// fitsEvenly reports whether a topic that placement has rejected could be placed with rack_spread = "even".
+func fitsEvenly(input *placement.Problem, t *topicModel) bool {
+	rules := *t.rules
+	rules.RackSpread = placement.SpreadEven
+	return placement.Feasible(input, &rules)
 }
 
 // fitsWithoutRestrictions reports whether a topic has too few eligible brokers, although the cluster has enough. For

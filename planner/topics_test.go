@@ -423,7 +423,7 @@ func TestAnErrorSaysWhichRuleToRelax(t *testing.T) {
 	}{
 		{config.Replicas{RackSpread: config.SpreadNone, Racks: []string{"a"}}, 3, 9, "lower replication_factor, or allow more brokers in replicas.racks"},
 		{config.Replicas{RackSpread: config.SpreadNone, Brokers: on(1)}, 3, 8, "lower replication_factor, or allow more brokers in replicas.brokers"},
-		{config.Replicas{RackSpread: config.SpreadDistinct, Racks: []string{"a", "b"}}, 3, 10, `{ rack_spread = "none"`},
+		{config.Replicas{RackSpread: config.SpreadDistinct, Racks: []string{"a", "b"}}, 3, 10, `{ rack_spread = "even"`},
 		{config.Replicas{PerRack: map[string]int{"a": 3}}, 3, 11, "ask no rack for more replicas than it has brokers"},
 		{config.Replicas{}, 9, 7, "lower replication_factor, or add brokers"},
 	} {

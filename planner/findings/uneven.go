@@ -9,6 +9,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -24,21 +25,57 @@ func unevenLoad(c *cluster) []Finding {
 	if c.config.Cluster.Hosted || c.config.IgnoredWarnings.Has(code, "") || slices.ContainsFunc(brokers, isDown) {
 		return nil
 	}
-	facts := slices.Concat(unevenLeaders(c, brokers), unevenDisks(brokers))
+	facts := slices.Concat(unevenLeaders(c, brokers), unevenDisks(c, brokers))
 	if len(facts) == 0 {
 		return nil
 	}
-	f := Finding{Code: code, Summary: "The load is out of balance: " + strings.Join(facts, ", and ")}
-	if c.config.Balance != nil {
+	words := lists.Map(facts, func(u unevenness) string { return u.words })
+	f := Finding{Code: code, Summary: "The load is out of balance: " + strings.Join(words, ", and ")}
+	var missing []string
+	if c.config.Balance == nil {
+		missing = append(missing, "balance {}")
+	}
+	if slices.ContainsFunc(facts, func(u unevenness) bool { return u.needsUndeclared }) {
+		missing = append(missing, `unmanaged { replicas = "place" }`)
+	}
+	if len(missing) == 0 {
 		f.Detail = "A plan shows what the balance block can do about it."
 		return []Finding{f}
 	}
-	return []Finding{f.with(diag.Remedy{Purpose: "To even out the load", Declare: "balance {}"})}
+	return []Finding{f.with(diag.Remedy{Purpose: "To even out the load", Declare: strings.Join(missing, "\n")})}
+}
+
+// unevenness is one way in which the load is far from even.
+type unevenness struct {
+	words string
+	// needsUndeclared is set if the cause is partly in topics that a balance block moves only with replicas = "place".
+	needsUndeclared bool
+}
+
+// undeclaredPartitions returns the partitions that a balance block would leave alone, because they are not declared.
+func (c *cluster) undeclaredPartitions() (partitions []state.Partition) {
+	if c.config.Unmanaged.Replicas == config.UnmanagedPlace {
+		return nil
+	}
+	for _, t := range c.snapshot.Topics {
+		if !c.config.Mentions(t.Name) && !wildcard.MatchAny(c.config.Unmanaged.Exclude, t.Name) {
+			partitions = append(partitions, t.Partitions...)
+		}
+	}
+	return partitions
+}
+
+// addsToGap reports whether a part of the load causes at least a tenth of the gap between the most and the least
+// loaded broker. A balance block would make up for that by making the other topics uneven.
+func addsToGap(brokers []state.Broker, load, part func(state.Broker) float64) bool {
+	byLoad := func(a, b state.Broker) int { return cmp.Compare(load(a), load(b)) }
+	most, least := slices.MaxFunc(brokers, byLoad), slices.MinFunc(brokers, byLoad)
+	return part(most)-part(least) >= (load(most)-load(least))/10
 }
 
 // unevenLeaders names the broker that is furthest above its share of preferred leaders, if the gap is large. It
 // returns nil if any topic says where its leaders should be, because leaders are then uneven on purpose.
-func unevenLeaders(c *cluster, brokers []state.Broker) []string {
+func unevenLeaders(c *cluster, brokers []state.Broker) []unevenness {
 	brokers = lists.Filter(brokers, func(b state.Broker) bool { return !c.config.DeclaredBroker(b.ID).NoLeaders })
 	if len(brokers) == 0 || c.hasLeaderPreference() {
 		return nil
@@ -57,7 +94,16 @@ func unevenLeaders(c *cluster, brokers []state.Broker) []string {
 	if !isFarAboveShare(leaders(busiest), share) {
 		return nil
 	}
-	return []string{fmt.Sprintf("broker %d leads %.0f of %.0f partitions", busiest.ID, leaders(busiest), totalLeaders)}
+	undeclared := map[state.BrokerID]float64{}
+	for _, p := range c.undeclaredPartitions() {
+		if list := p.Target(); len(list) > 0 {
+			undeclared[list[0]]++
+		}
+	}
+	return []unevenness{{
+		words:           fmt.Sprintf("broker %d leads %.0f of %.0f partitions", busiest.ID, leaders(busiest), totalLeaders),
+		needsUndeclared: addsToGap(brokers, load, func(b state.Broker) float64 { return undeclared[b.ID] / weight(b) }),
+	}}
 }
 
 // isFarAboveShare reports whether a broker is the preferred leader of far more partitions than its share. The gap must
@@ -75,23 +121,32 @@ func (c *cluster) hasLeaderPreference() bool {
 }
 
 // unevenDisks gives the range of the brokers' disk use, if it is wide.
-func unevenDisks(brokers []state.Broker) []string {
+func unevenDisks(c *cluster, brokers []state.Broker) []unevenness {
 	const wideGap = 30 // This is in percentage points.
-	var percents []float64
+	used, total := map[state.BrokerID]float64{}, map[state.BrokerID]float64{}
 	for _, b := range brokers {
-		var used, total float64
 		for _, dir := range b.LogDirs {
 			if dir.Total.Known && dir.Usable.Known && !dir.Offline {
-				used += float64(dir.Total.Bytes - dir.Usable.Bytes)
-				total += float64(dir.Total.Bytes)
+				used[b.ID] += float64(dir.Total.Bytes - dir.Usable.Bytes)
+				total[b.ID] += float64(dir.Total.Bytes)
 			}
 		}
-		if total > 0 {
-			percents = append(percents, 100*used/total)
-		}
 	}
+	brokers = lists.Filter(brokers, func(b state.Broker) bool { return total[b.ID] > 0 })
+	percent := func(b state.Broker) float64 { return 100 * used[b.ID] / total[b.ID] }
+	percents := lists.Map(brokers, percent)
 	if len(percents) == 0 || slices.Max(percents)-slices.Min(percents) < wideGap {
 		return nil
 	}
-	return []string{fmt.Sprintf("disks are %.0f to %.0f %% full", slices.Min(percents), slices.Max(percents))}
+	undeclared := map[state.BrokerID]float64{}
+	for _, p := range c.undeclaredPartitions() {
+		for _, id := range p.Replicas {
+			undeclared[id] += float64(p.Size.Bytes)
+		}
+	}
+	undeclaredPercent := func(b state.Broker) float64 { return 100 * undeclared[b.ID] / total[b.ID] }
+	return []unevenness{{
+		words:           fmt.Sprintf("disks are %.0f to %.0f %% full", slices.Min(percents), slices.Max(percents)),
+		needsUndeclared: addsToGap(brokers, percent, undeclaredPercent),
+	}}
 }

@@ -35,3 +35,22 @@ func TestStatusNamesAnUnevenLoadOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestTheAdviceForAnUnevenLoadMovesUndeclaredTopicsOnlyIfTheyCauseIt(t *testing.T) {
+	const balance, place = "balance {}", `unmanaged { replicas = "place" }`
+	s := repeatedPartitions(30, ids{1, 2})
+	name := s.Topics[0].Name
+	for _, test := range []struct {
+		d    config.Desired
+		want string
+	}{
+		{config.Desired{}, balance + "\n" + place},
+		{config.Desired{Balance: &config.ClusterBalance{}}, place},
+		{config.Desired{Topics: []config.Topic{{Name: name}}}, balance},
+		{config.Desired{Unmanaged: config.Unmanaged{Replicas: config.UnmanagedPlace}}, balance},
+		{config.Desired{Unmanaged: config.Unmanaged{Exclude: []string{name}}}, balance},
+	} {
+		_, others := findings.Triage(&test.d, s)
+		equal(t, withCode("load_uneven", others)[0].Remedies[0].Declare, test.want)
+	}
+}

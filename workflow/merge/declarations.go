@@ -294,9 +294,7 @@ func onlyTidiesUp(base, head *declarations, live *state.Snapshot) bool {
 			if !runs && base.DeclaredBroker(block.ID).Drain {
 				continue
 			}
-			block.LogDirs = lists.Filter(block.LogDirs, func(dir config.LogDir) bool {
-				return runs && b.LogDir(dir.Path) != nil && !b.LogDir(dir.Path).Offline
-			})
+			block.LogDirs = lists.Filter(block.LogDirs, func(dir config.LogDir) bool { return runs && mayWork(b, dir.Path) })
 			inUse = append(inUse, block)
 		}
 		v.brokers = inUse
@@ -304,6 +302,12 @@ func onlyTidiesUp(base, head *declarations, live *state.Snapshot) bool {
 	}
 	key := plans.BalanceKey
 	return !valuesDiffer(key, withoutRetired(base.values[key]), withoutRetired(head.values[key]))
+}
+
+// mayWork reports whether a running broker has a working log dir at a path, or has not reported its log dirs.
+func mayWork(b *state.Broker, path string) bool {
+	dir := b.LogDir(path)
+	return len(b.LogDirs) == 0 || (dir != nil && !dir.Offline)
 }
 
 // movableTopics describes which undeclared topics a drain or the balance block can move. The result goes into

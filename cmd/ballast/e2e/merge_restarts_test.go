@@ -95,7 +95,7 @@ func TestTheEndOfADrainGivesALogDirItsShareBack(t *testing.T) {
 	t.Parallel()
 	snap := sandbox.Empty(1, 0)
 	size := state.KnownSize(1e9)
-	snap.Brokers[0].LogDirs = []state.LogDir{{Path: "/a", Total: size, Usable: size}, {Path: "/b", Total: size, Usable: size}}
+	snap.Brokers[0].LogDirs = []state.LogDir{{Path: "/a", Total: size, Usable: size}, {Path: "/b", Total: size, Usable: state.KnownSize(6e8)}}
 	snap.Topics = []state.Topic{topicOn("a", state.MinISRConfig, "1", on{1}, on{1}, on{1}, on{1})}
 	for i := range snap.Topics[0].Partitions {
 		p := &snap.Topics[0].Partitions[i]
@@ -105,7 +105,7 @@ func TestTheEndOfADrainGivesALogDirItsShareBack(t *testing.T) {
 	const balanced = topicA + "balance {}\n"
 	b.commit(balanced + "broker \"1\" {\n log_dir \"/a\" { drain = true }\n}\n")
 	b.job(exitDone, "", "-since", "HEAD")
-	b.merge(exitDone, "", balanced)
+	t.Log(b.merge(exitDone, "", balanced))
 	isBack := func(p state.Partition) bool { return p.LogDirs.On(1) == "/a" }
 	b.checkText(len(lists.Filter(b.box.Snapshot().Topic("a").Partitions, isBack)), "2")
 }

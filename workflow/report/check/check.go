@@ -83,7 +83,7 @@ func (c checker) judge(d *config.Desired, o Options, unread []state.Unread) (rea
 	unreadReasons, unreadWarnings := c.unreadFindings(otherUnread)
 	deadReasons, deadWarnings := c.deadBrokerFindings()
 	quorumReasons, quorumWarnings := c.quorumFindings()
-	partitionReasons, partitionWarnings := c.partitionFindings()
+	partitionReasons, partitionWarnings := c.partitionFindings(d)
 
 	warnings = slices.Concat(
 		c.unfinishedDrains(d),
