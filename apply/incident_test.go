@@ -176,7 +176,21 @@ func TestAForgedJournalCordonsNoBroker(t *testing.T) {
 	l.expectCordon(4, false)
 }
 
-func TestAMoveIsCancelledOnlyIfItsReplacementCanStart(t *testing.T) {
+func TestADiscardedCopyIsCancelledBeforeItsReplacementCanStart(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, liveTopic("events", 100*mb, list(1, 3)), liveTopic("orders", 100*mb, list(1, 5)))
+	events := pinnedTopic("events", list(1, 4))
+	l.applyFor(20*time.Second, l.plan(desiredState(mb, events, pinnedTopic("orders", list(1, 6)))))
+	l.StallMove("events", 0) // It keeps the only slot of broker 4.
+	d := desiredState(mb, events, pinnedTopic("orders", list(1, 4)))
+	d.Apply.MaxMovesPerBroker = 1
+	l.applyFor(20*time.Second, l.plan(d))
+	if p := l.partition("orders", 0); !p.IsOn(list(1, 5)) {
+		t.Errorf("orders-0 = %+v, want it back on [1 5]\n%s", p, l.eventLog())
+	}
+}
+
+func TestARepairIsCancelledOnlyIfItsReplacementCanStart(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		fault func(*lab)
@@ -191,6 +205,7 @@ func TestAMoveIsCancelledOnlyIfItsReplacementCanStart(t *testing.T) {
 			l := newLab(t, liveTopic("orders", 100*mb, list(1, 3, 5)))
 			l.applyInterrupted(l.plan(desiredState(mb, pinnedTopic("orders", list(2, 3, 5)))))
 			l.must(l.StopBroker(2))
+			l.must(l.StopBroker(1))
 			p := l.plan(desiredState(10*mb, pinnedTopic("orders", list(4, 3, 5))))
 			c.fault(l)
 			l.apply(p)

@@ -27,8 +27,9 @@ import (
 //   - Retarget: the planned move is submitted during the earlier move. completeRetarget then ends the earlier task.
 //   - CannotReplace: replacementGate blocks the planned move, and the user must decide.
 //
-// followEarlier chooses the takeover again in every round, since brokers can fail during the run. The earlier move is
-// cancelled or retargeted only once the planned move has passed all gates, has a slot, and has its throttle.
+// followEarlier chooses the takeover again in every round, since brokers can fail during the run. Copies that the
+// plan discards are cancelled at once. A retarget, and the cancel of a repair, wait until the planned move has passed all
+// gates, has a slot, and has its throttle.
 
 const (
 	takeoverGate = "takeover"
@@ -210,6 +211,18 @@ func (k *Reassign) cannotReplace(tp state.TopicPartition, p *state.Partition) *e
 	}
 	discard := diag.Remedy{Purpose: "To discard the copies instead", Command: phrase.CancelCommand}
 	return blocker(repair, "drop a replica in sync that the plan keeps").With(discard).LastingIf(true)
+}
+
+// cancelsAtOnce reports whether the earlier move of m is cancelled even if m cannot start yet. Its copies would only
+// waste bandwidth and disk space. But if an old replica is out of sync, they can be the fastest way back to redundancy.
+func (k *Reassign) cancelsAtOnce(m *move) bool {
+	isDue := m.Status == step.Pending && m.takeover == plans.CancelFirst && m.PreconditionMet()
+	if !isDue || k.session.Pause != nil {
+		return false
+	}
+	p := k.session.View.Partition(m.Partition())
+	areOldReplicasInSync := state.CountWithout(state.Without(p.Replicas, p.Adding), p.ISR) == 0
+	return areOldReplicasInSync && k.replacementGate(m) == nil
 }
 
 // cancelEarlier cancels the earlier moves that the given moves replace.
