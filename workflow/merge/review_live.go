@@ -27,34 +27,57 @@ func (r *reviewer) judgedChanges(pr *PullRequest) []*change {
 	if pr.Cursor != nil {
 		open = pr.Cursor.Open
 	}
-	var together map[plans.Key]string
-	if pr.Cursor != nil && pr.IsBehind && len(pr.Base) > 0 && r.applied() != nil {
-		together = r.conflictsOfOneJob(pr)
-		leftPending := lists.Filter(pr.judgeJob(r.applied(), r.base, open, r.live), (*change).isDue)
-		open = lists.Map(leftPending, func(c *change) journal.OpenChange { return c.OpenChange })
+	var conflictsTogether map[plans.Key]string
+	if hasUnseenMerges := pr.Cursor != nil && pr.IsBehind && len(pr.Base) > 0 && r.applied() != nil; hasUnseenMerges {
+		conflictsTogether = r.conflictsOfOneJob(pr)
+		open = r.pendingAfterEarlierJob(pr)
 	}
-	all := pr.judgeJob(r.base, r.head, open, r.live)
-	changes := lists.Filter(all, func(c *change) bool { return c.isFromThisRun })
-	r.pending = lists.Filter(all, func(c *change) bool { return !c.isFromThisRun })
+	ownJob := pr.judgeJob(r.base, r.head, open, r.live)
+	changes := lists.Filter(ownJob, func(c *change) bool { return c.isFromThisRun })
+	r.pending = lists.Filter(ownJob, func(c *change) bool { return !c.isFromThisRun })
 
-	awaitsFirstJob := pr.Cursor != nil && pr.Cursor.Commit == "" && !r.live.IsUnread(state.PartJournal)
 	r.awaitsCreation = map[plans.Address]bool{}
 	for _, c := range changes {
-		name := topicOf(c.Key)
-		editsMissingTopic := !r.isOfLiveTopic(c) && r.base.Topic(name) != nil && r.head.Topic(name) != nil
+		conflictsOnlyTogether := c.conflict == "" && conflictsTogether[c.Key] != ""
 		switch {
-		case editsMissingTopic && (c.verdict == writes || (awaitsFirstJob && (c.verdict == conflicts || c.CanMove()))):
+		case r.joinsPendingCreation(pr, c):
 			c.verdict, c.conflict = writes, ""
 			r.awaitsCreation[c.Address] = true
-		case c.conflict == "" && together[c.Key] != "":
-			c.conflict, c.needsEarlierJob = together[c.Key], true
-		case c.conflict != "" && !c.isUnexpectedLoss && !c.isHarmfulAdoption && len(open) > 0:
-			// The cluster can have the base's value, although the journal still has that value as pending.
-			inBase := cmp.Or(c.before.own, plans.Absent)
-			c.needsEarlierJob = c.Field == plans.FieldACL || c.Same(liveValue(c.Key, r.live), inBase)
+		case conflictsOnlyTogether:
+			c.conflict, c.needsEarlierJob = conflictsTogether[c.Key], true
+		case len(open) > 0 && c.meetsUnexpectedValue():
+			c.needsEarlierJob = r.mayHaveBaseValue(c)
 		}
 	}
 	return changes
+}
+
+// pendingAfterEarlierJob returns the changes that a job for the earlier merges alone would have to write.
+func (r *reviewer) pendingAfterEarlierJob(pr *PullRequest) []journal.OpenChange {
+	due := lists.Filter(pr.judgeJob(r.applied(), r.base, pr.Cursor.Open, r.live), (*change).isDue)
+	return lists.Map(due, func(c *change) journal.OpenChange { return c.OpenChange })
+}
+
+// joinsPendingCreation reports whether a change edits a topic that an earlier merge has declared, and that a job has yet
+// to create.
+func (r *reviewer) joinsPendingCreation(pr *PullRequest, c *change) bool {
+	name := topicOf(c.Key)
+	editsMissingTopic := !r.isOfLiveTopic(c) && r.base.Topic(name) != nil && r.head.Topic(name) != nil
+	awaitsFirstJob := pr.Cursor != nil && pr.Cursor.Commit == "" && !r.live.IsUnread(state.PartJournal)
+	joinsFirstJob := awaitsFirstJob && (c.verdict == conflicts || c.CanMove())
+	return editsMissingTopic && (c.verdict == writes || joinsFirstJob)
+}
+
+// meetsUnexpectedValue reports whether a change conflicts because of the live value, and not because it would do harm.
+func (c *change) meetsUnexpectedValue() bool {
+	return c.conflict != "" && !c.isUnexpectedLoss && !c.isHarmfulAdoption
+}
+
+// mayHaveBaseValue reports whether the cluster can have the base's value of a change. The change then conflicts only
+// because the journal still has that value as pending.
+func (r *reviewer) mayHaveBaseValue(c *change) bool {
+	inBase := cmp.Or(c.before.own, plans.Absent)
+	return c.Field == plans.FieldACL || c.Same(liveValue(c.Key, r.live), inBase)
 }
 
 // conflictsOfOneJob says for each key why a job that applies the earlier merges together with the pull request would
