@@ -125,30 +125,29 @@ runs:
 
     - name: Review
       id: review
-      if: inputs.command == 'review'
+      if: inputs.command == 'review' && github.event.pull_request.state != 'closed' # a new title starts a job, too
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
         BALLAST_CLUSTER: ${{ inputs.cluster }}
         SNAPSHOT: ${{ inputs.snapshot }}
         QUEUE_BASE: ${{ github.event.merge_group.base_sha }}
+        BASE_BRANCH: ${{ github.event.pull_request.base.ref }}
         REQUEST_HEAD: ${{ github.event.pull_request.head.sha }}
         WORK: ${{ steps.setup.outputs.work }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
       run: |
-        # An updated branch also ends in a merge commit. Its first parent is not the base.
-        if [ -z "$QUEUE_BASE" ] && [ "$(git rev-parse --quiet --verify HEAD^2 || echo none)" != "$REQUEST_HEAD" ]; then
-          echo "The checkout does not merge the pull request into its base. Check out its merge commit with fetch-depth: 0." >&2
+        if [ -z "$QUEUE_BASE" ] && ! git merge-base --is-ancestor "$REQUEST_HEAD" HEAD 2> /dev/null; then
+          echo "The checkout lacks the pull request's last commit. Check it out without a ref, and with fetch-depth: 0." >&2
           exit 1
         fi
         if [ "$SNAPSHOT" != none ]; then set -- -snapshot "${SNAPSHOT:-$WORK/snapshot.json}" -max-snapshot-age 24h; fi
         gate=0
-        "$WORK/bin/ballast" plan -base "${QUEUE_BASE:-HEAD^1}" "$@" \
+        "$WORK/bin/ballast" plan -base "${QUEUE_BASE:-refs/remotes/origin/$BASE_BRANCH}" "$@" \
           -out "$WORK/plan" -format markdown "$DIR" > "$WORK/summary.md" || gate=$?
         if [ -f "$WORK/plan" ]; then
           "$WORK/bin/ballast" show -format html "$WORK/plan" > "$WORK/plan.html"
           echo "page=$WORK/plan.html" >> "$GITHUB_OUTPUT"
-          echo "unchanged=$(jq '(.errored | not) and .review.keys + .review.blocks + .steps == [] and all(.diagnostics[]?; .code | IN("unused_edit", "file_not_read", "stops_merges") | not)' "$WORK/plan")" >> "$GITHUB_OUTPUT"
         fi
         exit "$gate"
 
@@ -167,15 +166,17 @@ runs:
       env:
         GH_TOKEN: ${{ github.token }}
         NUMBER: ${{ github.event.pull_request.number }}
-        UNCHANGED: ${{ steps.review.outputs.unchanged }}
         PAGE: ${{ steps.page.outputs.artifact-url }}
         WORK: ${{ steps.setup.outputs.work }}
         NAME: ${{ steps.setup.outputs.name }}
       run: |
         if [ ! -s "$WORK/summary.md" ]; then exit 0; fi
+        # An old job can be run again after the merge. The plan that was approved must stay.
+        state=$("$GITHUB_ACTION_PATH/.github/api.sh" "pulls/$NUMBER" | jq --raw-output .state)
+        if [ "$state" != open ]; then exit 0; fi
         cp "$WORK/summary.md" "$WORK/comment.md"
         if [ -n "$PAGE" ]; then printf '\n[The whole plan as a web page](%s)\n' "$PAGE" >> "$WORK/comment.md"; fi
-        "$GITHUB_ACTION_PATH/.github/comment.sh" "$NUMBER" plan "$NAME" "$WORK/comment.md" "$UNCHANGED"
+        "$GITHUB_ACTION_PATH/.github/comment.sh" "$NUMBER" plan "$NAME" "$WORK/comment.md"
 
     - name: Apply
       if: inputs.command == 'apply'
@@ -189,12 +190,16 @@ runs:
         NAME: ${{ steps.setup.outputs.name }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
       run: |
-        if [ -n "$TARGETS" ]; then set -- -auto-approve "-target=$TARGETS"; else set -- -changed; fi
-        echo "$WORK" > "$RUNNER_TEMP/ballast-apply.$NAME" # A report in this job finds the result there.
+        if [ -n "$TARGETS" ]; then
+          set -- -auto-approve "-target=$TARGETS"
+        else
+          set -- -changed
+          echo "$WORK" > "$RUNNER_TEMP/ballast-apply.$NAME" # A report in this job finds the result there.
+        fi
         # With exec, ballast gets the signal if the job is cancelled.
         exec "$WORK/bin/ballast" apply "$@" ${SINCE:+"-since=$SINCE"} -lock-timeout 5m -report "$WORK/summary.md" "$DIR"
 
-    - if: always() && inputs.command == 'apply' && inputs.targets == '' && github.event_name == 'push'
+    - if: always() && inputs.command == 'apply' && inputs.targets == ''
       continue-on-error: true # the job's color is that of the apply
       uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       with:
@@ -203,7 +208,7 @@ runs:
         retention-days: 7
         overwrite: true
 
-    - name: Comment with the result of the apply
+    - name: Comment with the results of the apply
       if: always() && inputs.command == 'report' && steps.setup.outputs.work != ''
       shell: bash
       env:
@@ -221,18 +226,12 @@ runs:
           GH_HOST=${GITHUB_SERVER_URL#*://} gh run download "$GITHUB_RUN_ID" --name "ballast-result-$NAME" --dir "$WORK" || true
         fi
         if [ ! -f "$result" ]; then
-          printf '\n### %s: the next job continues\n\nThis job failed or was interrupted before it left a result.\n' "${CLUSTER:-ballast}" > "$result"
+          printf '%s\n' '<!-- ballast-apply --><!-- time=0 commits=pushed -->' "### ${CLUSTER:-ballast}: the next job continues" \
+            '' 'This job failed or was interrupted before it left a result.' > "$result"
         fi
-        cp "$result" "$WORK/comment.md"
-        printf '\n[The job](%s)\n' "$GITHUB_SERVER_URL/$GH_REPO/actions/runs/$GITHUB_RUN_ID" >> "$WORK/comment.md"
-        unchanged=false
-        if grep -q '^### .*: nothing to apply' "$result"; then unchanged=true; fi
-        for commit in $(jq --raw-output '.commits[].id' "$GITHUB_EVENT_PATH"); do # a merge queue pushes several at once
-          "$GITHUB_ACTION_PATH/.github/api.sh" "commits/$commit/pulls" |
-            jq --arg commit "$commit" '.[] | select(.merge_commit_sha == $commit) | .number'
-        done | while read -r number; do
-          "$GITHUB_ACTION_PATH/.github/comment.sh" "$number" apply "$NAME" "$WORK/comment.md" "$unchanged"
-        done
+        run=$GITHUB_RUN_ID
+        if [ -n "$GITEA_ACTIONS" ]; then run=$GITHUB_RUN_NUMBER; fi
+        JOB_URL=$GITHUB_SERVER_URL/$GH_REPO/actions/runs/$run "$GITHUB_ACTION_PATH/.github/results.sh" "$NAME" "$result"
 
     - name: Pause
       if: inputs.command == 'pause'

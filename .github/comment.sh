@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Adds or replaces a cluster's comment on a pull request: comment.sh NUMBER KIND NAME FILE UNCHANGED
-# KIND is plan or apply. The first line of FILE is replaced by a marker, which finds the comment again.
-# If UNCHANGED is true, it comments only if an earlier plan has shown changes of this cluster.
+# Adds or replaces a cluster's comment on a pull request: comment.sh NUMBER KIND NAME FILE
+# KIND is plan or apply. ballast says in the first line of FILE how old a result is, and whether the comment is optional.
+# That line is replaced by a marker, which finds the comment again.
 set -euo pipefail
-number=$1 kind=$2 name=$3 file=$4 unchanged=$5
+number=$1 kind=$2 name=$3 file=$4
 api=$(dirname "${BASH_SOURCE[0]}")/api.sh
 
 page_size=100
@@ -11,19 +11,27 @@ page_size=100
 for ((page = 1; ; page++)); do
   "$api" "issues/$number/comments?per_page=$page_size&page=$page" > "$file.page"
   jq '.[]' "$file.page" >> "$file.comments"
-  if [ "$(jq length "$file.page")" -lt "$page_size" ]; then break; fi
+  if [ "$(jq length "$file.page")" -lt "$page_size" ] || [ -n "${GITEA_ACTIONS:-}" ]; then break; fi # Gitea has one page.
 done
 
-# find_comment KIND prints the id of the cluster's comment of that kind, if there is one.
+# find_comment KIND FIELD prints a field of the cluster's comment of that kind, if there is one.
 find_comment() {
-  jq --arg marker "<!-- ballast-$1 $name -->" \
-    'select(.user.login == "github-actions[bot]" and (.body | startswith($marker))) | .id' "$file.comments" | tail -n 1
+  local is_from_a_job='.user.login == "github-actions[bot]" or .user.id == -2' # The second is Gitea's.
+  jq --slurp --raw-output --arg marker "<!-- ballast-$1 $name -->" \
+    "map(select(($is_from_a_job) and (.body | startswith(\$marker)))) | last | .$2 // empty" "$file.comments"
 }
 
-sed "1s/.*/<!-- ballast-$kind $name -->/" "$file" | jq --raw-input --slurp '{body: .}' > "$file.json"
-comment=$(find_comment "$kind")
-if [ -n "$comment" ]; then
+# time_of TEXT prints the time in the first line of a comment, or 0.
+time_of() { if [[ ${1%%$'\n'*} =~ '<!-- time='([0-9]+) ]]; then echo "${BASH_REMATCH[1]}"; else echo 0; fi; }
+
+first_line=$(head -n 1 "$file")
+time=$(time_of "$first_line")
+sed "1s/.*/<!-- ballast-$kind $name --><!-- time=$time -->/" "$file" | jq --raw-input --slurp '{body: .}' > "$file.json"
+comment=$(find_comment "$kind" id)
+if [ "$time" -lt "$(time_of "$(find_comment "$kind" body)")" ]; then
+  echo "Pull request $number keeps its result."
+elif [ -n "$comment" ]; then
   "$api" "issues/comments/$comment" --request PATCH --data-binary "@$file.json" --output /dev/null
-elif [ "$unchanged" != true ] || [ -n "$(find_comment plan)" ]; then
+elif [[ $first_line != *'<!-- optional -->' ]] || [ -n "$(find_comment plan id)" ]; then
   "$api" "issues/$number/comments" --data-binary "@$file.json" --output /dev/null
 fi

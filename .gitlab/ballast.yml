@@ -81,19 +81,26 @@ workflow:
           exit 1
         fi
       }
+      # find_note KIND FIELD prints a field of this cluster's comment of that kind, if there is one.
       find_note() {
         gitlab "$notes?sort=asc&per_page=100" |
-          jq --arg marker "<!-- ballast-$1 $CLUSTER -->" '[.[] | select(.body | startswith($marker)) | .id][0] // empty'
+          jq --raw-output --arg marker "<!-- ballast-$1 $CLUSTER -->" "map(select(.body | startswith(\$marker)))[0].$2 // empty"
       }
-      # comment NUMBER KIND UNCHANGED adds or replaces this cluster's comment. KIND is plan or apply.
-      # If UNCHANGED is true, it comments only if an earlier plan has shown changes of this cluster.
+      # time_of TEXT prints the time in the first line of a comment, or 0.
+      time_of() { if [[ ${1%%$'\n'*} =~ '<!-- time='([0-9]+) ]]; then echo "${BASH_REMATCH[1]}"; else echo 0; fi; }
+      # comment NUMBER KIND adds or replaces this cluster's comment. KIND is plan or apply.
+      # ballast says in the first line how old a result is, and whether the comment is optional.
       comment() {
         notes=merge_requests/$1/notes
-        sed "1s/.*/<!-- ballast-$2 $CLUSTER -->/" "$work/comment.md" > "$work/marked.md"
-        note=$(find_note "$2")
-        if [ -n "$note" ]; then
+        first_line=$(head -n 1 "$work/comment.md")
+        time=$(time_of "$first_line")
+        sed "1s/.*/<!-- ballast-$2 $CLUSTER --><!-- time=$time -->/" "$work/comment.md" > "$work/marked.md"
+        note=$(find_note "$2" id)
+        if [ "$time" -lt "$(time_of "$(find_note "$2" body)")" ]; then
+          echo "Merge request $1 keeps its result."
+        elif [ -n "$note" ]; then
           gitlab "$notes/$note" --request PUT --data-urlencode "body@$work/marked.md" --output /dev/null
-        elif [ "$3" != true ] || [ -n "$(find_note plan)" ]; then
+        elif [[ $first_line != *'<!-- optional -->' ]] || [ -n "$(find_note plan id)" ]; then
           gitlab "$notes" --data-urlencode "body@$work/marked.md" --output /dev/null
         fi
       }
@@ -139,18 +146,19 @@ review:
       gitlab "jobs/artifacts/${CI_DEFAULT_BRANCH//\//%2F}/raw/.ballast-out/snapshot.json"
       --get --data-urlencode "job=drift: [$CLUSTER]" --output "$work/snapshot.json" ||
       echo "No snapshot was found. If the review needs one, run the drift job first." >&2
-    - base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
-    - gate=0 unchanged=false
+    - git fetch --quiet origin "refs/heads/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"
+    - base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-FETCH_HEAD} gate=0
     - >-
       ballast plan -base "$base" -snapshot "$work/snapshot.json" -max-snapshot-age 24h
       -out "$work/plan" -format markdown > "$work/comment.md" || gate=$?
     - |
       if [ -f "$work/plan" ]; then
-        unchanged=$(jq '(.errored | not) and .review.keys + .review.blocks + .steps == [] and all(.diagnostics[]?; .code | IN("unused_edit", "file_not_read", "stops_merges") | not)' "$work/plan")
         command ballast show -format html "$work/plan" > .ballast-out/plan.html
         printf '\n[The whole plan as a web page](%s)\n' "$CI_JOB_URL/artifacts/file/.ballast-out/plan.html" >> "$work/comment.md"
       fi
-    - comment "$CI_MERGE_REQUEST_IID" plan "$unchanged"
+    # An old job can be run again after the merge. The plan that was approved must stay.
+    - state=$(gitlab "merge_requests/$CI_MERGE_REQUEST_IID" | jq --raw-output .state)
+    - if [ "$state" != merged ]; then comment "$CI_MERGE_REQUEST_IID" plan; fi
     - exit "$gate"
 
 # Applies what was merged, and retries the pending changes.
@@ -159,34 +167,40 @@ apply:
   interruptible: true
   resource_group: ballast-$CLUSTER
   rules:
-    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && ($CI_PIPELINE_SOURCE == "push" || "$[[ inputs.schedule ]]" == "apply")
+    - if: &applies $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && ($CI_PIPELINE_SOURCE == "push" || "$[[ inputs.schedule ]]" == "apply")
   script:
     - ballast apply -changed -lock-timeout 5m -report ".ballast-out/$CLUSTER.md"
 
-# Comments on the merged request with the result. It has no environment, and so no access to Kafka.
+# Comments on the merged requests that have a new result. It has no environment, and so no access to Kafka.
 report:
   extends: .ballast
   stage: deploy
   needs: [{ job: apply }]
   rules:
-    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "push"
+    - if: *applies
       when: always
   variables:
     GIT_STRATEGY: empty # so that no committed file can pass for a result
   before_script: [*functions]
   script:
     - require_token
-    - result=.ballast-out/$CLUSTER.md unchanged=false
+    - result=.ballast-out/$CLUSTER.md answered=' '
     - |
       if [ ! -f "$result" ]; then
         result=$work/result.md
-        printf '\n### %s: the next job continues\n\nThis job failed or was interrupted before it left a result.\n' "$CLUSTER" > "$result"
+        printf '%s\n' '<!-- ballast-apply --><!-- time=0 commits=pushed -->' "### $CLUSTER: the next job continues" \
+          '' 'This job failed or was interrupted before it left a result.' > "$result"
       fi
-      if grep -q '^### .*: nothing to apply' "$result"; then unchanged=true; fi
-      cp "$result" "$work/comment.md"
-      printf '\n[The job](%s)\n' "$CI_PIPELINE_URL" >> "$work/comment.md"
-    - merged=$(gitlab "repository/commits/$CI_COMMIT_SHA/merge_requests" | jq '.[] | select(.state == "merged") | .iid')
-    - for number in $merged; do comment "$number" apply "$unchanged"; done
+      for target in $(sed -n 's/^<!-- ballast-apply .* commits=\([0-9a-z ]*\) -->.*/\1/p' "$result"); do
+        if [ "$target" = pushed ] && [ "$CI_PIPELINE_SOURCE" != push ]; then continue; fi
+        awk -v target="$target" '/^<!-- ballast-apply / { is_wanted = index($0, target) } is_wanted' "$result" > "$work/comment.md"
+        printf '\n[The job](%s)\n' "$CI_PIPELINE_URL" >> "$work/comment.md"
+        merged=$(gitlab "repository/commits/${target/pushed/$CI_COMMIT_SHA}/merge_requests" | jq '.[] | select(.state == "merged") | .iid')
+        for number in $merged; do # A request with several commits gets the first of their results.
+          if [[ $answered != *" $number "* ]]; then comment "$number" apply; fi
+          answered+="$number "
+        done
+      done
 
 # Evens out the load, up to max_copy.
 balance:
@@ -222,7 +236,7 @@ manual:
   script:
     - targets='$[[ inputs.targets ]]' since='$[[ inputs.since ]]'
     - if [ -n "$targets" ]; then ballast apply -auto-approve -target "$targets" -lock-timeout 5m -report .ballast-out/targets.md; fi
-    - ballast apply -changed ${since:+-since "$since"} -lock-timeout 5m -report .ballast-out/report.md
+    - ballast apply -changed ${since:+-since "$since"} -lock-timeout 5m # Without -report, the next apply job reports the results.
 
 # Takes the snapshot for reviews, and warns if the cluster differs from its configuration.
 drift:

@@ -28,7 +28,9 @@ import (
 // loadHead loads the configuration from the checked-out commit instead of the working tree, and returns the
 // planner's options. The options leave out the errors that affect only one team, topic or principal, because
 // package merge handles those. If err is nil, the caller must close the History.
-func loadHead(ctx context.Context, ws *workspace) (h *git.History, options planner.Options, err error) {
+//
+// If base is not "", the head is the merge of the checked-out commit with that revision, provided that git can make it.
+func loadHead(ctx context.Context, ws *workspace, base string) (h *git.History, options planner.Options, err error) {
 	ws.setLoaded(config.Empty())
 	if _, err := os.Stat(cmp.Or(ws.Options.Dir, ".")); errors.Is(err, os.ErrNotExist) {
 		return nil, options, diag.Fail("Cannot read the configuration", "%q does not exist.", ws.Options.Dir)
@@ -36,6 +38,10 @@ func loadHead(ctx context.Context, ws *workspace) (h *git.History, options plann
 	checkout, err := git.Open(ctx, ws.Options.Dir)
 	if err != nil {
 		return nil, options, err
+	}
+	checkedOut := checkout.Head
+	if base != "" {
+		checkout.MergeInto(ctx, base)
 	}
 	options = ws.loadWithSnapshot(func() {
 		if h, err = checkout.ReadHead(ctx, ws.Options.Dir, ws.Options.Config); err == nil {
@@ -53,7 +59,7 @@ func loadHead(ctx context.Context, ws *workspace) (h *git.History, options plann
 	// other teams.
 	if changed, _ := checkout.Uncommitted(ctx); len(changed) > 0 {
 		ignored := warning("uncommitted_changes", "Uncommitted changes are ignored",
-			"This command reads commit %.12s. To include %s, commit first.", h.Head, phrase.List("%q", changed))
+			"This command reads commit %.12s. To include %s, commit first.", checkedOut, phrase.List("%q", changed))
 		options.ConfigDiagnostics = append(options.ConfigDiagnostics, ignored)
 	}
 	return h, options, nil

@@ -64,7 +64,7 @@ func (r *repository) workspace() *workspace {
 func (r *repository) merge() *mergeRun {
 	r.Helper()
 	ws := r.workspace()
-	h, _, err := loadHead(r.Context(), ws)
+	h, _, err := loadHead(r.Context(), ws, "")
 	must(r.T, err)
 	r.Cleanup(h.Close)
 	return &mergeRun{ws: ws, history: h}
@@ -255,7 +255,7 @@ func TestUncommittedChangesAreAWarning(t *testing.T) {
 	r.commit(configs{"kafka": prodBlock})
 	ws := r.workspace()
 	writeConfig(t, ws.Options.Dir, "{")
-	h, options, err := loadHead(t.Context(), ws)
+	h, options, err := loadHead(t.Context(), ws, "")
 	must(t, err)
 	defer h.Close()
 	if got := options.ConfigDiagnostics; len(got) != 1 || got[0].Code != "uncommitted_changes" || got[0].Severity != diag.SeverityWarning {

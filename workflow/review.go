@@ -21,9 +21,9 @@ import (
 	"ballast/workflow/merge"
 )
 
-// Review makes the plan of a pull request (`plan -base`). It plans only the settings that the checked-out
-// commit has changed since it branched from the given base revision. If the plan has errors, the pull request
-// should not be merged.
+// Review makes the plan of a pull request (`plan -base`). It plans only the settings that a merge of the
+// checked-out commit would change in the given base revision. If the plan has errors, the pull request should not be
+// merged.
 func Review(ctx context.Context, o Options, baseRevision string) (result Planned) {
 	ws := newWorkspace(o)
 	defer ws.close()
@@ -33,7 +33,7 @@ func Review(ctx context.Context, o Options, baseRevision string) (result Planned
 	// Offline keeps the pull request's files from reading secrets. Without -snapshot, connectForReview still
 	// evaluates the cluster block with secrets. So an untrusted pull request needs -snapshot; see SECURITY.md.
 	ws.Options.Config.Offline = true
-	h, options, err := loadHead(ctx, ws)
+	h, options, err := loadHead(ctx, ws, baseRevision)
 	if err != nil {
 		return failedPlan(ctx, ws, err)
 	}
@@ -203,8 +203,9 @@ func (r *review) planWith(ctx context.Context, seen *observation) *plans.Plan {
 	return r.request.ReviewAfterJob(caughtUp, planForUser, predictJob)
 }
 
-// resolve returns the commit to compare with, which is the common ancestor of baseRevision and the head. If the base
-// branch has newer commits, the pull request does not undo them, so they must not appear as differences.
+// resolve returns the commit to compare with, which is the common ancestor of baseRevision and the head. That is the
+// base itself, unless git could not merge the two. The pull request does not undo the base's newer commits, so they
+// must not appear as differences.
 func (r *review) resolve(ctx context.Context, baseRevision string) (string, error) {
 	commit, err := r.history.Resolve(ctx, baseRevision)
 	if err != nil {
@@ -212,7 +213,7 @@ func (r *review) resolve(ctx context.Context, baseRevision string) (string, erro
 	}
 	common, err := r.history.CommonAncestor(ctx, commit)
 	if err == nil && common != commit {
-		r.warn("branch_behind", "The branch is behind its base",
+		r.warn("branch_behind", "The branch is behind its base, and git cannot merge them here",
 			"This review compares with commit %.12s, the last one that both branches share. "+
 				"The merge can have a different result. Update the branch.", common)
 	}

@@ -99,11 +99,12 @@ func TestAReviewDoesNotConnectWithoutItsSecrets(t *testing.T) {
 	}
 }
 
-func TestAReviewWarnsOnlyOfABranchThatIsBehind(t *testing.T) {
+func TestAReviewWarnsOnlyOfABranchThatGitCannotMerge(t *testing.T) {
 	t.Parallel()
 	r := newRepository(t)
 	common, newer := r.commit(configs{"kafka": prodBlock}), r.commit(configs{"kafka": prodBlock + `topic "a" {}`})
 	r.git("checkout", common)
+	r.commit(configs{"kafka": prodBlock + "# conflicts"})
 	for base, want := range map[string]string{common: "", newer: "branch_behind"} {
 		ws := r.workspace()
 		useSnapshot(t, ws, snapshotOf("a"))

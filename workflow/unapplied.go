@@ -58,6 +58,17 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 	return skipped, cmp.Or(err, context.Cause(reading))
 }
 
+// newCommits returns the commits of the main branch after the base, the oldest first. If -since names an older base,
+// it leaves out those up to the last applied commit, which already have their results.
+func newCommits(ctx context.Context, h *git.History, base *merge.Version, lastApplied string) ([]merge.Commit, error) {
+	start := base.Commit
+	// If git cannot tell, the only harm is that some results are posted again.
+	if isNewer, _ := h.Precedes(ctx, start, lastApplied); isNewer && h.CheckAncestor(ctx, lastApplied) == nil {
+		start = lastApplied
+	}
+	return h.CommitsSince(ctx, start, base.Dir, h.Dir)
+}
+
 // limitForSkipped returns the value of Cache.Work at which readSkipped stops. A limit is needed because a skipped
 // commit can be an unreviewed draft that is very slow to evaluate. One unit of work takes a few seconds.
 func limitForSkipped(workForBaseAndHead float64) float64 {

@@ -49,8 +49,27 @@ type Cursor struct {
 	// written since the last check, and may have resolved some. It is also set if a run's final check finds a conflict.
 	Stale bool `json:"stale,omitempty"`
 
+	// Merges lists the commits whose pull requests do not have their final result yet, the oldest first.
+	Merges []Merge `json:"merges,omitempty"`
+
 	// Unknown is carried over by SaveCursor, so callers can ignore it.
 	Unknown UnknownFields `json:",embed"`
+}
+
+// Merge is a commit that a job has taken up. The record only decides what a report says, and never what a job writes.
+type Merge struct {
+	Commit string `json:"commit"`
+	// Job is the head of the job that first saw the commit.
+	Job string `json:"job,omitempty"`
+	// Changed has the first few addresses that the commit changes, and MoreChanged counts the others.
+	Changed     []plans.Address `json:"changed,omitempty"`
+	MoreChanged int             `json:"more_changed,omitempty"`
+	// ReplacedBy is a later commit that has changed one of its keys again, while that key was still open.
+	ReplacedBy string `json:"replaced_by,omitempty"`
+	// GivenUp says why one of its changes was closed without being applied, or is "".
+	GivenUp string `json:"given_up,omitempty"`
+	// Reported identifies the result that a report has given last, or is "".
+	Reported string `json:"reported,omitempty"`
 }
 
 // Applied returns Commit and Behind in the form of state.Snapshot.LastApplied.
@@ -90,6 +109,8 @@ type OpenChange struct {
 	SinceDir string `json:"since_directory,omitempty"`
 	// SinceTree is git's tree id of that directory. See Cursor.Trees.
 	SinceTree string `json:"since_tree,omitempty"`
+	// Merge is the commit that has made the change. See Cursor.Merges.
+	Merge string `json:"merge,omitempty"`
 	// Opened is when a job first saw the change.
 	Opened time.Time `json:"opened_at"`
 	// Expected lists the live values that the change is allowed to overwrite. It is empty until such a
@@ -109,10 +130,6 @@ type OpenChange struct {
 	// Copying is true if an unfinished plan copies replicas for the change. `ballast cancel` uses it to find the
 	// changes that it cancels.
 	Copying bool `json:"copying,omitempty"`
-	// PostponementReported keeps one postponed change from failing every job. Apply postpones a change if a gate, such
-	// as a health check, holds the change back. The first such job fails, and sets this field. A later job that
-	// postpones the same change does not fail for that reason.
-	PostponementReported bool `json:"postponed,omitempty"`
 	// Refused is true if Kafka refused the change in the last job. It is stored for commands without write
 	// access, which cannot ask Kafka themselves.
 	Refused bool `json:"refused,omitempty"`
@@ -146,7 +163,7 @@ func (k OpenChange) IsPending() bool { return k.Cause == CausePending }
 // change cannot overwrite anything.
 func (k OpenChange) Held(cause Cause, reason string) OpenChange {
 	return OpenChange{
-		Key: k.Key, Cause: cause, Reason: reason,
+		Key: k.Key, Cause: cause, Reason: reason, Merge: k.Merge,
 		Since: k.Since, SinceDir: k.SinceDir, SinceTree: k.SinceTree, Opened: k.Opened, TopicID: k.TopicID,
 	}
 }

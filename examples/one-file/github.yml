@@ -45,6 +45,6 @@ jobs:
         uses: OWNER/ballast@v0.1.0
         env: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: "${{ secrets.KAFKA_WRITER_PASSWORD }}" }
         with: { command: apply, dir: kafka, installed: true, since: "${{ inputs.since }}" }
-      - if: always() && github.event_name == 'push' # Comments on the merged pull request.
+      - if: always() # Comments on the merged pull requests that have a new result.
         uses: OWNER/ballast@v0.1.0
         with: { command: report, dir: kafka }

@@ -10,22 +10,26 @@ default:
   image: { name: "REGISTRY/ballast:v0.1.0", entrypoint: [""] } # A shell executor uses the installed ballast.
   tags: [kafka]
   interruptible: true # A merge interrupts the running apply, and takes over its work.
-  after_script: # Comments on the merge request, also if the job has failed or was interrupted.
+  after_script: # Comments on merge requests, also if the job has failed or was interrupted.
     - |
-      if [[ $CI_PIPELINE_SOURCE =~ ^(schedule|web)$ ]] || [ ! -s .comment.md ]; then exit 0; fi
+      if [ ! -s .comment.md ]; then exit 0; fi
       project=$CI_API_V4_URL/projects/$CI_PROJECT_ID
-      gitlab() { curl --fail --silent --show-error --header "PRIVATE-TOKEN: ${GITLAB_TOKEN:?is not set}" "$@"; }
-      find_merged() { gitlab "$project/repository/commits/$CI_COMMIT_SHA/merge_requests" | jq '.[].iid'; }
-      for number in ${CI_MERGE_REQUEST_IID:-$(find_merged)}; do
-        gitlab "$project/merge_requests/$number/notes" --data-urlencode body@.comment.md --output /dev/null
+      api() { curl --fail --silent --show-error --header "PRIVATE-TOKEN: $GITLAB_TOKEN" "$project/$1" "${@:2}"; }
+      post() { api "merge_requests/$1/notes" --data-urlencode body@- --output /dev/null; }
+      if [ -n "$CI_MERGE_REQUEST_IID" ]; then post "$CI_MERGE_REQUEST_IID" < .comment.md; exit; fi
+      if [ "$CI_PIPELINE_SOURCE" = push ]; then sed -i.old "1s/=pushed/=$CI_COMMIT_SHA/" .comment.md; fi
+      for c in $(sed -n 's/^<!-- ballast-apply .* commits=\([0-9a-f ]*\) -->.*/\1/p' .comment.md); do
+        api "repository/commits/$c/merge_requests" | jq -r '.[] | select(.state == "merged") | "\(.iid) '"$c"'"'
+      done | awk '!seen[$1]++' | while read -r number c; do # A request gets the first result for its commits.
+        awk -v c="$c" '/^<!-- ballast-apply / { wanted = index($0, c) } wanted' .comment.md | post "$number"
       done
 
 review: # Plans what a merge request changes. Its Kafka user can only read.
   rules: [{ if: $CI_PIPELINE_SOURCE == "merge_request_event" }]
   script:
     - test "${GITLAB_TOKEN:?is not set. Add this variable, and do not protect it.}"
-    - base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
-    - ballast plan -base "$base" -format markdown kafka > .comment.md
+    - git fetch --quiet origin "refs/heads/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"
+    - ballast plan -base "${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-FETCH_HEAD}" -format markdown kafka > .comment.md
 
 undo: # Undoes drift. GitLab interrupts a job only for a new commit, so the shortest pause stops the running apply.
   rules: [{ if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $TARGETS }]
@@ -46,5 +50,4 @@ apply: # Applies what was merged, and retries pending changes.
 
 drift: # Fails if the cluster differs from its configuration.
   rules: [{ if: $CI_PIPELINE_SOURCE == "schedule" }]
-  script:
-    - ballast drift kafka # With -include undeclared, it also fails for topics and principals that have no block.
+  script: [ballast drift kafka] # With -include undeclared, it also fails for topics and principals without a block.

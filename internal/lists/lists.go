@@ -45,7 +45,7 @@ func Set[T comparable](list []T) map[T]bool {
 }
 
 // SortedUnique returns a sorted copy of a list, without duplicates.
-func SortedUnique(names []string) []string {
+func SortedUnique[S ~string](names []S) []S {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 

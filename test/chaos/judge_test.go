@@ -124,7 +124,7 @@ var (
 	blame = regexp.MustCompile(`(?i)\b(another\s+tool|other\s+tools|somebody|someone|conflicts?:|conflicts\s+with)`)
 	crash = regexp.MustCompile(`panic:|fatal error:|bug\s+in\s+ballast|is\s+not\s+safe\s+to\s+apply`)
 	// movesContinue finds the words of a run that leaves the work of earlier runs unfinished.
-	movesContinue = regexp.MustCompile(`(?m)^Stopped:|of an earlier run still in progress`)
+	movesContinue = regexp.MustCompile(`(?m)^Stopped:|^An earlier merge is|^Earlier (merges|work)|of an earlier run still in progress`)
 	// afterDeclaration finds a command that applies only after an edit, such as declaring a broker dead.
 	afterDeclaration = regexp.MustCompile(`}\s+Then run: .*`)
 	// advisedCommand finds a command that ends a line, and that would finish or repair something.

@@ -47,8 +47,10 @@ func (tr *trial) play(r round, random *rand.Rand) {
 	}
 	tr.finish(run)
 
-	// A merge's exit code covers only that merge, and not the work that an earlier job has left.
-	coversRequest := wasSettled || !tr.setup.byMerge
+	// A merge's exit code covers only that merge, and not the work that an earlier job has left. A job
+	// without a new commit also passes while that work waits for a pause.
+	isRetryInPause := in.paused && run != first
+	coversRequest := (wasSettled && !isRetryInPause) || !tr.setup.byMerge
 	tr.judgeSuccess(run, coversRequest, expectation{
 		since:      since,
 		victims:    in.victims(),

@@ -85,7 +85,7 @@ func TestAKeyIsAsOldAsItsFirstMerge(t *testing.T) {
 		m.Now = now
 		d := mustDecide(t, m, func(*config.Desired, plans.Scope) *plans.Plan { return &plans.Plan{Digest: "plan"} })
 		test.want.Key, test.want.Since, test.want.SinceDir, test.want.Started = segmentKey, withSegment(1), ".", true
-		test.want.Value = `"2"`
+		test.want.Value, test.want.Merge = `"2"`, withSegment(2)
 		expectEqual(t, "the cursor", d.Cursor,
 			journal.Cursor{Commit: withSegment(2), Dir: ".", Earlier: []string{withSegment(1)},
 				Trees: map[string]string{withSegment(2): ""}, Open: []journal.OpenChange{test.want}, Plan: "plan"})
@@ -111,7 +111,7 @@ func TestAKeyOfAnEarlierRunForgetsThatRunsPlan(t *testing.T) {
 	d := decide(t, "", "", cluster(""), plannerRefusing("", "drain"), earlier)
 	key.Reason = "No drain"
 	expectEqual(t, "the cursor", d.Cursor, journal.Cursor{Dir: ".", Trees: map[string]string{"": ""}, Open: []journal.OpenChange{key}})
-	expectEqual(t, "the notes", d.Notes, Notes{{Key: key.Key, Label: Pending, Reason: "No drain", Opened: key.Opened}})
+	expectEqual(t, "the notes", d.Notes, Notes{{Key: key.Key, Label: Pending, Reason: "No drain", Opened: key.Opened, Own: true}})
 }
 
 func TestAPendingChangeIsLookedUpInTheDirectoryOfItsCommit(t *testing.T) {

@@ -18,6 +18,8 @@ type Merge struct {
 	Base Versions
 	// Skipped has the commits between Base and Head, as ReadSkipped returns them.
 	Skipped Skipped
+	// Commits lists the commits that no job has seen, the oldest first. Each gets a result. See results.go.
+	Commits []Commit
 	// Cursor has the last applied commit and the open changes, as the last run has left them.
 	Cursor journal.Cursor
 	// Read reads the commits that declare the old values of open changes.
@@ -42,6 +44,11 @@ type Decision struct {
 	// Throttle is set if the merge changes the throttle. It is the new rate in bytes per second, which
 	// also applies to moves in progress.
 	Throttle *int64
+
+	// isRetry is true for a job without a new commit, such as the hourly one.
+	isRetry bool
+	// isNew marks the keys that the new commits change.
+	isNew map[plans.Key]bool
 }
 
 // Decide collects the changes between the base and the head, and those that earlier runs have left open.
@@ -60,7 +67,8 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	if p.Errored {
 		return &Decision{Plan: p}, nil
 	}
-	d := &Decision{Plan: p, Cursor: m.nextCursor(head)}
+	d := &Decision{Plan: p, Cursor: m.nextCursor(head), isNew: map[plans.Key]bool{}}
+	d.isRetry = m.Cursor.Commit == m.Head.Commit
 	w := workOf(p)
 	for _, c := range pending {
 		if c.verdict != writes {
@@ -74,7 +82,11 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	}
 	m.recheck(held, pending, head)
 	skipped := m.Skipped.changes(changes, head, m.Live, m.Now)
-	for _, c := range slices.Concat(changes, skipped, m.abandoned(pending, head)) {
+	all := slices.Concat(changes, skipped, m.abandoned(pending, head))
+	for _, c := range all {
+		if c.isFromThisRun {
+			c.Merge, d.isNew[c.Key] = m.commitOf(c.Key), true
+		}
 		d.add(c, m.Live)
 	}
 	d.Notes = slices.Concat(
@@ -84,6 +96,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 		lists.Map(findRepairedParts(base, head, m.Live), repairedPart.note),
 		droppedNotes(unconfirmed),
 	)
+	d.Cursor.Merges = m.nextMerges(all, d.Notes)
 	return d, nil
 }
 
@@ -157,7 +170,9 @@ func (d *Decision) notePending(c *change, live *state.Snapshot) {
 		d.Notes = append(d.Notes, c.note(journal.CauseConflict, c.conflict, live))
 	}
 	if somethingWaits := c.Reason != ""; somethingWaits {
-		d.Notes.addOnce(c.note(journal.CausePending, c.Reason, live))
+		note := c.note(journal.CausePending, c.Reason, live)
+		note.Own = note.Own || d.isRetry
+		d.Notes.addOnce(note)
 	}
 }
 

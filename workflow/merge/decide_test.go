@@ -354,15 +354,17 @@ func TestAnotherFactorAlsoReachesThePartitionsThatWereDone(t *testing.T) {
 	}
 }
 
-func TestAnUnfinishedKeyStaysOpenAndFailsOnlyTheRunsThatWorkOnIt(t *testing.T) {
+func TestAnUnfinishedKeyStaysOpenAndFailsOnlyJobsWithoutANewCommit(t *testing.T) {
 	earlier := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []plans.OwnValue{"2"}}
-	for own, steps := range [][]plans.Step{nil, {{Kind: plans.Reassign, Topic: "a", Moves: []plans.Move{{Topic: "a", After: []state.BrokerID{1, 2, 3}}}}}} {
-		d := decide(t, withFactor(3), withFactor(3), cluster(""), func(_ *config.Desired, scope plans.Scope) *plans.Plan {
-			unmet := []plans.Unmet{{Key: factorKey, State: plans.Waiting, Reason: "a broker is down"}}
-			return &plans.Plan{Scope: scope, Steps: steps, Unmet: unmet}
-		}, earlier)
-		if len(d.Notes.Own().With(Pending)) != own || len(Done(d.Cursor).Open) != 1 {
-			t.Errorf("with %d steps: got %+v, want one pending change, and %d that this run waits for", len(steps), d, own)
+	for _, steps := range [][]plans.Step{nil, {{Kind: plans.Reassign, Topic: "a", Moves: []plans.Move{{Topic: "a", After: []state.BrokerID{1, 2, 3}}}}}} {
+		for own, head := range []string{withFactor(3) + "\n# a new commit", withFactor(3)} {
+			d := decide(t, withFactor(3), head, cluster(""), func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+				unmet := []plans.Unmet{{Key: factorKey, State: plans.Waiting, Reason: "a broker is down"}}
+				return &plans.Plan{Scope: scope, Steps: steps, Unmet: unmet}
+			}, earlier)
+			if len(d.Notes.Own().With(Pending)) != own || len(Done(d.Cursor).Open) != 1 {
+				t.Errorf("with %d steps: got %+v, want one pending change, and %d that this run waits for", len(steps), d, own)
+			}
 		}
 	}
 }

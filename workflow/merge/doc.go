@@ -35,6 +35,8 @@
 //	skipped.go       reports what only the commits between the base and the head declare
 //	notes.go         reports what is not applied
 //	cursor.go        records the result of the run
+//	verdict.go       decides whether the job passes
+//	results.go       decides which pull requests get which result
 //
 // Before that, late.go makes a job wait for the writes of the job that it has interrupted.
 //

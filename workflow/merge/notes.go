@@ -21,8 +21,8 @@ type Note struct {
 	Label Label
 	// Reason is a sentence without a full stop.
 	Reason string
-	// Own is true if this run is responsible for the note: the change or the error is new in this run, or this
-	// run's plan includes the change. Only such notes make the run fail.
+	// Own is true if this run is responsible for the note: the change or the error is new in this run. A job without a
+	// new commit is responsible for all pending changes. Only such notes make the run fail.
 	Own bool
 	// Opened is when the change was opened. It is zero if the journal does not keep the note.
 	Opened time.Time
@@ -35,20 +35,21 @@ type Note struct {
 // Label is the word that a note begins with.
 type Label string
 
-// These are labels of notes. Pending and Conflict each correspond to a journal.Cause.
+// These are labels of notes. The first three each correspond to a journal.Cause.
 const (
-	Pending    Label = "Pending"
-	Conflict   Label = "Conflict"
-	Unreadable Label = "Cannot be read" // A team, topic or principal has errors. The key has only an address.
-	Repaired   Label = "Repaired"       // Such a part is valid for the first time, and agrees with the cluster.
-	Dropped    Label = "Dropped"        // Git does not confirm a change that the journal has.
-	Drift      Label = "Drift"          // No merge has caused the difference.
+	Pending      Label = "Pending"
+	Conflict     Label = "Conflict"
+	Cancellation Label = "Cancelled"
+	Unreadable   Label = "Cannot be read" // A team, topic or principal has errors. The key has only an address.
+	Repaired     Label = "Repaired"       // Such a part is valid for the first time, and agrees with the cluster.
+	Dropped      Label = "Dropped"        // Git does not confirm a change that the journal has.
+	Drift        Label = "Drift"          // No merge has caused the difference.
 )
 
 var labels = map[journal.Cause]Label{
 	journal.CausePending:   Pending,
 	journal.CauseConflict:  Conflict,
-	journal.CauseCancelled: "Cancelled",
+	journal.CauseCancelled: Cancellation,
 	journal.CauseSkipped:   "Skipped",
 }
 
@@ -58,19 +59,17 @@ func (n Note) String() string {
 
 // note returns the note about a change that is not applied. The cause says whether the change is pending or held.
 func (c *change) note(cause journal.Cause, reason string, live *state.Snapshot) Note {
-	n := Note{Label: labels[cause], Reason: reason}
+	n := Note{Label: labels[cause], Reason: reason, Own: c.isFromThisRun}
 	if !c.isReportedOnce {
 		n.Opened = c.Opened
 	}
 	if cause == journal.CausePending {
 		// All pending changes of a missing topic get the same key, so that addOnce can merge their notes.
 		n.Key = shownKey(c.Key, live)
-		n.Own = c.isFromThisRun || c.Started // Started means that the plan includes the change.
 		return n
 	}
 	// The change is held, so no job retries it. The note tells the user how to apply it by hand.
 	n.Key = c.Key
-	n.Own = c.isFromThisRun
 	if lowered := loweredMinISR(c.Key, live); lowered != nil {
 		n.Reason += fmt.Sprintf(". The brokers are configured with %d, so do not keep the lower value", lowered.Static)
 		n.IsLiveValueUnsafe = true
@@ -82,6 +81,18 @@ func (c *change) note(cause journal.Cause, reason string, live *state.Snapshot) 
 		}
 	}
 	return n
+}
+
+// noteOfRecord returns the note about an open change, as the journal has it.
+func noteOfRecord(open journal.OpenChange) Note {
+	return Note{Key: open.Key, Label: labels[open.Cause], Reason: open.Reason, Opened: open.Opened}
+}
+
+// IsOfEarlierMerge reports whether the note is about a change that an earlier merge has left open, and that this run
+// is not responsible for. An example is another team's change that has been in conflict since last week.
+func (n Note) IsOfEarlierMerge() bool {
+	isOpenChange := !n.Opened.IsZero()
+	return isOpenChange && !n.Own
 }
 
 // canApplyByHand reports whether `apply -target` can write the change. The head must declare a value for the key, and

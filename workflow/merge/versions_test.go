@@ -164,7 +164,7 @@ func TestANewBlockWithErrorsKeepsTheRulesForUndeclaredTopicsAway(t *testing.T) {
 
 func TestAPendingChangeWaitsAlsoIfNoCommitCanReadItsTopic(t *testing.T) {
 	d := decide(t, brokenTopic, brokenTopic, cluster("1"), acceptAll, journal.OpenChange{Key: segmentKey, Since: withSegment(1)})
-	expectEqual(t, "waiting", d.Notes.With(Pending), Notes{{Label: Pending, Key: segmentKey, Reason: hasErrors}})
+	expectEqual(t, "waiting", d.Notes.With(Pending), Notes{{Label: Pending, Key: segmentKey, Reason: hasErrors, Own: true}})
 }
 
 func TestAnErrorBelongsToTheCommitThatAddsItOrChangesItsFolder(t *testing.T) {

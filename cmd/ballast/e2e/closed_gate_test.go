@@ -41,12 +41,10 @@ func (b *branch) checkDrainIsHeld() {
 func TestNoJobOpensAClosedGate(t *testing.T) {
 	b := newBranchWithClosedGate(t)
 	for range 2 {
-		_, out, errOut := ballast("apply", "-changed", b.dir)
-		t.Log(out, errOut)
+		b.job(exitPartWay, "")
 		b.checkDrainIsHeld()
 	}
-	b.commit(onBrokers1To4 + drain1 + topicC)
-	ballast("apply", "-changed", b.dir)
+	b.merge(exitDone, "An earlier merge is still open", onBrokers1To4+drain1+topicC)
 	b.checkText(b.box.Snapshot().Topic("c") != nil, "true")
 	b.checkDrainIsHeld()
 	for _, command := range []string{"status", "drift"} {

@@ -152,10 +152,9 @@ func (f *forge) workspace(j job) string {
 	f.Helper()
 	dir := f.TempDir()
 	f.git("clone", "--quiet", "--branch", "main", f.repo, dir)
-	if j.updated {
+	if j.unmerged {
 		f.git("-C", dir, "checkout", "--quiet", f.requests[j.request-1].head)
-		f.git("-C", dir, "merge", "--quiet", "--no-ff", "--no-edit", "main")
-	} else if j.request > 0 {
+	} else if j.request > 0 && !j.onMain {
 		f.git("-C", dir, "merge", "--quiet", "--no-ff", "--no-edit", f.requests[j.request-1].head)
 	}
 	// A merge queue that squashes leaves no merge commit.
@@ -362,6 +361,7 @@ func (f *forge) githubAPI(mux *http.ServeMux) {
 		return comment.Body
 	}
 	handle("GET commits/{id}/pulls", func(w http.ResponseWriter, r *http.Request) { f.mergedBy(w, r.PathValue("id")) })
+	handle("GET pulls/{number}", func(w http.ResponseWriter, r *http.Request) { answerState(w, f.requestOf(r), "open", "closed") })
 	handle("GET issues/{number}/comments", func(w http.ResponseWriter, r *http.Request) {
 		f.comments(w, f.requestOf(r), false, 0, "")
 	})
@@ -388,6 +388,7 @@ func (f *forge) gitlabAPI(mux *http.ServeMux) {
 		http.NotFound(w, r)
 	})
 	handle("GET repository/commits/{id}/merge_requests", func(w http.ResponseWriter, r *http.Request) { f.mergedBy(w, r.PathValue("id")) })
+	handle("GET merge_requests/{number}", func(w http.ResponseWriter, r *http.Request) { answerState(w, of(r), "opened", "merged") })
 	handle("GET merge_requests/{number}/notes", func(w http.ResponseWriter, r *http.Request) { f.comments(w, of(r), false, 0, "") })
 	handle("POST merge_requests/{number}/notes", func(w http.ResponseWriter, r *http.Request) {
 		f.comments(w, of(r), true, 0, r.FormValue("body"))
@@ -398,12 +399,25 @@ func (f *forge) gitlabAPI(mux *http.ServeMux) {
 	})
 }
 
-// mergedBy responds with the pull request that a commit has merged, with the fields of GitHub and GitLab.
+// answerState responds with the state of a pull request, in the words of GitHub or GitLab.
+func answerState(w http.ResponseWriter, r *request, open, merged string) {
+	if r.merged == "" {
+		answer(w, map[string]string{"state": open})
+	} else {
+		answer(w, map[string]string{"state": merged})
+	}
+}
+
+// mergedBy responds with the pull request that a commit has merged, with the fields of GitHub and GitLab. As a real
+// forge can, it first lists all open requests.
 func (f *forge) mergedBy(w http.ResponseWriter, commit string) {
 	list := []any{}
 	for i, r := range f.requests {
-		if r.merged == commit {
-			list = append(list, map[string]any{"number": i + 1, "iid": i + 1, "state": "merged", "merge_commit_sha": commit})
+		switch r.merged {
+		case "":
+			list = slices.Insert(list, 0, any(map[string]any{"number": i + 1, "iid": i + 1, "state": "opened"}))
+		case commit:
+			list = append(list, map[string]any{"number": i + 1, "iid": i + 1, "state": "merged", "merged_at": "2026-01-01T00:00:00Z"})
 		}
 	}
 	answer(w, list)

@@ -36,7 +36,7 @@ func TestAConflictStaysOpenUntilTheClusterAgrees(t *testing.T) {
 	report := filepath.Join(t.TempDir(), "report.md")
 	reads := len(b.box.Requests(kmsg.DescribeACLs.Int16()))
 	b.job(exitDone, conflict, "-report", report)
-	if text := read(report); !strings.Contains(text, conflict) || !strings.Contains(text, "### lab: nothing to apply; 1 merged change is still open") {
+	if text := read(report); !strings.Contains(text, conflict) || !strings.Contains(text, "### lab: nothing to apply\n") {
 		t.Errorf("the report of an idle job hides the conflict:\n%s", text)
 	}
 	b.checkText(len(b.box.Requests(kmsg.DescribeACLs.Int16()))-reads, "0")

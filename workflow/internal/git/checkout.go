@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/workflow/merge"
 )
 
@@ -25,7 +26,7 @@ import (
 type Checkout struct {
 	// Dir is the directory's path in the repository, with slashes. It is "." for the repository's root.
 	Dir string
-	// Head is the commit that was checked out when Open was called.
+	// Head is the commit that was checked out when Open was called, unless MergeInto has replaced it.
 	Head string
 	// Cache keeps the evaluated folders of teams, so that another commit with the same files can reuse them.
 	Cache config.Cache
@@ -133,8 +134,12 @@ func (c *Checkout) entries(ctx context.Context, args ...string) ([]string, error
 // they are HCL files and not hidden. A committed .gitattributes can make this call fail, so callers must
 // be able to continue without its result.
 func (c *Checkout) Uncommitted(ctx context.Context) (changed []string, err error) {
-	entries, err := c.entries(ctx,
-		"status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignored", "--", c.Dir)
+	options, err := c.withoutFilters(ctx)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := c.entries(ctx, append(options,
+		"status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignored", "--", c.Dir)...)
 	if err != nil {
 		return nil, err
 	}
@@ -148,6 +153,19 @@ func (c *Checkout) Uncommitted(ctx context.Context) (changed []string, err error
 		}
 	}
 	return changed, nil
+}
+
+// withoutFilters returns options that turn off all filters in git's configuration. A filter is a program that git runs
+// to compare a file with its commit, and a committed .gitattributes can choose one.
+func (c *Checkout) withoutFilters(ctx context.Context) (options []string, err error) {
+	names, err := c.entries(ctx, "config", "-z", "--name-only", "--get-regexp", `^filter\..*\.(clean|process|required)$`)
+	if err != nil && !meansNo(err) {
+		return nil, err
+	}
+	for _, name := range names {
+		options = append(options, "-c", name+"=")
+	}
+	return options, nil
 }
 
 // isHidden reports whether a part of a path begins with a single dot, as in ".cache/a.hcl". A configuration cannot read
@@ -191,6 +209,29 @@ func (c *Checkout) CommonAncestor(ctx context.Context, commit string) (string, e
 		return "", err
 	}
 	return "", merge.Unusable("commit %.12s has no history in common with the checkout", commit)
+}
+
+// MergeInto replaces c.Head by a new commit that merges it into a revision, unless it already contains that revision.
+// No branch refers to the new commit. c.Head stays as it is if git cannot merge: the revision is unknown, the texts
+// conflict, git is older than 2.38, or the repository is read-only.
+func (c *Checkout) MergeInto(ctx context.Context, revision string) {
+	base, err := c.Resolve(ctx, revision)
+	if err != nil || c.CheckAncestor(ctx, base) == nil {
+		return
+	}
+	// A committed .gitattributes can choose a merge driver, which is a program. git reads no such file in a bare
+	// repository without attr.tree.
+	tree, err := c.text(ctx, "--git-dir=.git", "--bare", "-c", "core.bare=true", "-c", "attr.tree=",
+		"merge-tree", "--write-tree", base, c.Head)
+	if err != nil {
+		return
+	}
+	// With a fixed author and time, the same two commits always give the same merge.
+	const person = "ballast <> 0 +0000"
+	text := fmt.Sprintf("tree %s\nparent %s\nparent %s\nauthor %s\ncommitter %[4]s\n\nReview\n", tree, base, c.Head, person)
+	if merged, err := c.runWith(ctx, strings.NewReader(text), "hash-object", "-w", "-t", "commit", "--stdin"); err == nil {
+		c.Head = strings.TrimSpace(string(merged))
+	}
 }
 
 // FirstCommit returns the first commit of the head's branch, which identifies the repository. It returns
@@ -264,6 +305,26 @@ func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...str
 		merged = append(merged, Merged{Commit: commit, At: times[commit]})
 	}
 	return merged, nil
+}
+
+// CommitsSince is like MergedSince, but also returns the commits that change none of the directories.
+func (c *Checkout) CommitsSince(ctx context.Context, ancestor string, dirs ...string) ([]merge.Commit, error) {
+	if ancestor == c.Head {
+		return nil, nil
+	}
+	if err := c.CheckAncestor(ctx, ancestor); err != nil {
+		return nil, err
+	}
+	pairs, _, err := c.branchSince(ctx, ancestor)
+	if err != nil {
+		return nil, err
+	}
+	changing, err := c.changingCommits(ctx, pairs, dirs)
+	isChanging := lists.Set(changing)
+	slices.Reverse(pairs)
+	return lists.Map(pairs, func(pair commitPair) merge.Commit {
+		return merge.Commit{ID: pair.commit, EditsFiles: isChanging[pair.commit]}
+	}), err
 }
 
 // OwnCommits returns the commits that a rebase of the head onto an ancestor would replay, the oldest first. It leaves

@@ -515,3 +515,32 @@ func TestOnlyTheSelectedTeamsOfAnEarlierCommitAreRead(t *testing.T) {
 		t.Errorf("got %+v, want Desired.Topic(t1) other than nil and Desired.Topic(u1) = nil", v.Desired.Topics)
 	}
 }
+
+func TestAMergeRunsNoProgramAndLeavesTheCheckoutAlone(t *testing.T) {
+	r := newRepository(t)
+	ran := filepath.Join(t.TempDir(), "ran")
+	for _, name := range []string{"merge.mine.driver", "filter.mine.clean"} {
+		r.git("config", name, "touch "+ran+"; cat")
+	}
+	common := r.commit(files{"kafka/a.hcl": "1\n2\n3\n4\n5\n"})
+	base := r.commit(files{"kafka/a.hcl": "base\n2\n3\n4\n5\n"})
+	r.git("checkout", common)
+	head := r.commit(files{"kafka/a.hcl": "1\n2\n3\n4\nhead\n", "kafka/.gitattributes": "*.hcl merge=mine filter=mine\n"})
+	r.write(files{"kafka/a.hcl": "1\n2\n3\n4\nedit\n"}) // It has the same size, so git must read the file.
+	r.must(os.RemoveAll(ran))
+
+	c, err := Open(t.Context(), r.path("kafka"))
+	r.must(err)
+	c.MergeInto(t.Context(), base)
+	changed, err := c.Uncommitted(t.Context())
+	r.must(err)
+	if _, err := os.Stat(ran); err == nil {
+		t.Error("git has run a program that .gitattributes has chosen")
+	}
+	if r.git("rev-parse", "HEAD") != head || !slices.Equal(changed, []string{"kafka/a.hcl"}) {
+		t.Errorf("HEAD has moved, or the uncommitted files are %v", changed)
+	}
+	if got := r.git("show", c.Head+":kafka/a.hcl"); got != "base\n2\n3\n4\nhead" {
+		t.Errorf("the merge has %q; it needs git 2.38", got)
+	}
+}

@@ -34,11 +34,17 @@ const (
 	optional
 )
 
+// optionalMark ends the first line of a comment that has nothing to say about its cluster. CI uses such a comment only
+// to update a pull request that already has a comment about that cluster.
+const optionalMark = "<!-- optional -->"
+
 // markdown builds a comment for a pull request, of at most layout.MarkdownLimit bytes.
 type markdown struct {
 	// toSeeAll is the sentence that follows a part that was cut.
 	toSeeAll string
-	parts    []commentPart
+	// forCI follows the marker in the first line. It consists of HTML comments, such as optionalMark.
+	forCI string
+	parts []commentPart
 }
 
 type commentPart struct {
@@ -81,12 +87,12 @@ func (m *markdown) fold(summary, language, text string) {
 	}
 }
 
-// write writes the comment. CI jobs replace its first line, the marker, and read the title in its second line.
+// write writes the comment. Its first line has the marker, and is the only one that CI jobs read.
 //
 // Parts of equal priority share the space evenly, and a short one leaves its rest to the others. So a flood of grants
 // cannot push out a loss of data. If even a vital part is cut, the comment says so below the title.
 func (m *markdown) write(w io.Writer, marker, cluster, title string) error {
-	head := "<!-- " + layout.EscapeMarkdown(shorten(marker, 100)) + " -->\n### " +
+	head := "<!-- " + layout.EscapeMarkdown(shorten(marker, 100)) + " -->" + m.forCI + "\n### " +
 		layout.Prose(shorten(cmp.Or(cluster, "ballast"), 50)+": "+truncateTo(maxMessageLength, title)) + "\n"
 	// Each part can show its beginning, and has a margin for its heading and for the notice that it was cut.
 	const minBytes, margin = 700, 250
@@ -116,7 +122,9 @@ func (m *markdown) write(w io.Writer, marker, cluster, title string) error {
 	if isVitalCut {
 		head += "\n**This comment is too long to show all errors and risky changes.** " + m.toSeeAll + "\n"
 	}
-	_, err := io.WriteString(w, strings.Join(slices.Insert(texts, 0, head), "\n"))
+	// A line in a code block must not pass for the first line of another comment.
+	text := strings.ReplaceAll(strings.Join(slices.Insert(texts, 0, head), "\n"), "\n<!--", "\n <!--")
+	_, err := io.WriteString(w, text)
 	return err
 }
 

@@ -4,10 +4,12 @@ import (
 	"io"
 	"slices"
 
+	"ballast/apply"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
+	"ballast/workflow"
 	"ballast/workflow/merge"
 )
 
@@ -23,10 +25,10 @@ func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 }
 
 func writeMergeNotes(t *layout.Writer, bullet string, notes merge.Notes) {
-	earlier := lists.Filter(notes, isOfEarlierMerge)
+	earlier := lists.Filter(notes, merge.Note.IsOfEarlierMerge)
 	slices.SortStableFunc(earlier, func(a, b merge.Note) int { return b.Opened.Compare(a.Opened) })
 	shown := t.ShownCount(len(earlier), layout.FoldTopics)
-	others := slices.DeleteFunc(slices.Clone(notes), isOfEarlierMerge)
+	others := slices.DeleteFunc(slices.Clone(notes), merge.Note.IsOfEarlierMerge)
 	for _, note := range slices.Concat(others, earlier[:shown]) {
 		t.Line("%s%s", bullet, phrase.OneLine(note.String()))
 	}
@@ -39,12 +41,29 @@ func writeMergeNotes(t *layout.Writer, bullet string, notes merge.Notes) {
 	}
 }
 
-// isOfEarlierMerge reports whether a note is about a change that an earlier merge left open, and that this run is not
-// responsible for. An example is another team's change that has been in conflict since last week.
-func isOfEarlierMerge(n merge.Note) bool {
-	isOpenChange := !n.Opened.IsZero()
-	isOfThisRun := n.Own // The change is new in this run, or this run's plan includes it.
-	return isOpenChange && !isOfThisRun
+// EarlierWork writes one line about the earlier work that a passing job has not finished, if there is any.
+func EarlierWork(w io.Writer, a workflow.Applied, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		if words := earlierWorkWords(a.LeftOpen, a.Result, o); words != "" {
+			t.Wrapped("", words)
+		}
+	})
+}
+
+// earlierWorkWords describes the open changes of earlier merges, or else what a passing run has left, or returns "".
+func earlierWorkWords(notes merge.Notes, r apply.Result, o layout.Options) string {
+	if len(notes) == 0 {
+		if r.Exit == apply.ExitDone && r.Reason != "" {
+			return "Earlier work is not finished: " + phrase.JoinLines(r.Reason) + ". `ballast status` shows it."
+		}
+		return ""
+	}
+	addresses := lists.SortedUnique(lists.Map(notes, func(n merge.Note) plans.Address { return n.Address }))
+	if len(addresses) == 1 {
+		return "An earlier merge is still open. " + phrase.OneLine(notes[0].String())
+	}
+	names := phrase.Fold(addresses, o.ShownCount(len(addresses), layout.FoldSimilar), plans.Address.Words)
+	return "Earlier merges are still open: " + phrase.OneLine(names) + ". `ballast drift` says why."
 }
 
 // CancelledChanges writes the merged changes that `ballast cancel` has stopped.

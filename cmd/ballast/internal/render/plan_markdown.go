@@ -17,11 +17,14 @@ import (
 )
 
 // Markdown writes a plan as a comment for a pull request: the verdict, the errors, the changes by object, and the
-// warnings. The first line is the same for all plans of a cluster, so that CI can find and replace its previous
+// warnings. The first line begins alike for all plans of a cluster, so that CI can find and replace its previous
 // comment. Only the last line, which has the age of the cluster's data, depends on the argument now.
 func Markdown(w io.Writer, p *plans.Plan, now time.Time, o layout.Options) error {
 	o = forComment(o)
 	m := markdown{toSeeAll: "To see all, make this plan with -format text -full."}
+	if !needsComment(p) {
+		m.forCI = optionalMark
+	}
 	all := allNotices(p)
 	m.notices(vital, "error", lists.Filter(all, diag.IsError), o)
 	if p.CanApply() && (p.Review == nil || !p.Errored) {
@@ -62,6 +65,15 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time, o layout.Options) error
 	// The marker includes the cluster's name, because two cluster blocks can have the same cluster id.
 	marker := "ballast-plan " + p.Cluster.ID + " " + p.Cluster.Name
 	return m.write(w, strings.TrimSpace(marker), cmp.Or(p.Cluster.Name, p.Cluster.ID), planTitle(p, objects))
+}
+
+// needsComment reports whether a plan has something to say. A review has nothing if its pull request changes nothing on
+// the cluster, and its title names no risk.
+func needsComment(p *plans.Plan) bool {
+	if p.Review == nil || p.Errored {
+		return true
+	}
+	return len(p.Review.Keys)+len(p.Review.Blocks)+len(p.Steps) > 0 || len(riskWords(p, nil)) > 0
 }
 
 // foldPlanDetails adds how a plan is carried out, and where it comes from.

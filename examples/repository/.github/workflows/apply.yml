@@ -52,7 +52,7 @@ jobs:
 
   report: # It has no environment, and so no access to Kafka.
     needs: apply
-    if: always() && github.event_name == 'push'
+    if: always()
     strategy: *clusters
     runs-on: ubuntu-24.04
     permissions:
@@ -60,7 +60,7 @@ jobs:
       contents: read
       pull-requests: write
     steps:
-      - name: Comment on the merged pull request
+      - name: Comment on the merged pull requests that have a new result
         uses: OWNER/ballast@v0.1.0
         with:
           command: report
@@ -68,7 +68,7 @@ jobs:
           cluster: ${{ matrix.cluster }}
 
       - name: Refresh the snapshots
-        if: always() && strategy.job-index == '0'
+        if: always() && github.event_name == 'push' && strategy.job-index == '0'
         env:
           GH_TOKEN: ${{ github.token }}
           GH_ENTERPRISE_TOKEN: ${{ github.token }}

@@ -1,0 +1,192 @@
+package e2e
+
+import (
+	"html"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"ballast/apply/journal"
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+// In these tests, each merge gets its own verdict and result, whichever job does its work.
+
+// results maps each commit that a report names to its result.
+type results map[string]string
+
+// reportingJob runs a job with -report, and returns its results.
+func (b *branch) reportingJob(code int, flags ...string) results {
+	b.Helper()
+	file := filepath.Join(b.TempDir(), "report.md")
+	b.job(code, "", append(flags, "-report", file)...)
+	all := results{}
+	for _, comment := range strings.Split("\n"+read(file), "\n<!-- ballast-apply -->")[1:] {
+		for commit := range strings.FieldsSeq(regexp.MustCompile(`commits=(.*?) -->`).FindStringSubmatch(comment)[1]) {
+			all[commit] = html.UnescapeString(comment)
+		}
+	}
+	return all
+}
+
+// expectResults checks that exactly the given commits have a result, and that each matches its regular expression.
+func (b *branch) expectResults(got, want results) {
+	b.Helper()
+	for commit, pattern := range want {
+		if !regexp.MustCompile("(?s)" + pattern).MatchString(got[commit]) {
+			b.Fatalf("the result of %s does not match %q:\n%s", commit, pattern, got[commit])
+		}
+	}
+	if len(got) != len(want) {
+		b.Fatalf("got the results %v, want %d", got, len(want))
+	}
+}
+
+const drainOf2 = "broker \"2\" { drain = true }\n"
+
+// newBranchWithPausedDrain returns a branch whose last merge drains broker 2. That copy is in progress, and paused.
+func newBranchWithPausedDrain(t *testing.T) (b *branch, drain string) {
+	b = newBranch(t, topicA+topicB)
+	b.box.StallMove("a", 0)
+	drain = b.commit(topicA + topicB + drainOf2)
+	b.applyUntil(aMoves, "-changed")(os.Interrupt)
+	b.ballast(exitDone, "", "pause")
+	b.expectResults(b.reportingJob(exitDone), results{drain: "still pending.*broker 2"})
+	return b, drain
+}
+
+func TestAWaitingDrainFailsNoOtherMergeAndGetsItsResultInTheEnd(t *testing.T) {
+	b, drain := newBranchWithPausedDrain(t)
+	other := b.commit(topicA + topicB + drainOf2 + topicC)
+	b.expectResults(b.reportingJob(exitDone), results{other: `: applied in \d.*Created.*An earlier merge is still open[^\n]*broker 2`})
+	b.expectResults(b.reportingJob(exitDone), nil)
+	b.ballast(exitDone, "", "unpause")
+	b.box.ResumeMove("a", 0)
+	b.job(exitDone, "") // Somebody runs it by hand. The next report must still have the result.
+	b.expectResults(b.reportingJob(exitDone), results{drain: `: applied\n.*broker 2`})
+	b.expectResults(b.reportingJob(exitDone), nil)
+}
+
+func TestACancelledDrainGetsThatResult(t *testing.T) {
+	b, drain := newBranchWithPausedDrain(t)
+	b.ballast(exitDone, "", "cancel", "-auto-approve")
+	b.expectResults(b.reportingJob(exitDone), results{drain: `: cancelled\n.*broker 2`})
+	b.expectResults(b.reportingJob(exitDone), nil)
+}
+
+func TestARevertedDrainGetsThatResult(t *testing.T) {
+	b, drain := newBranchWithPausedDrain(t)
+	b.ballast(exitDone, "", "unpause")
+	revert := b.commit(topicA + topicB)
+	b.expectResults(b.reportingJob(exitDone), results{drain: ": reverted or replaced.*" + revert[:12], revert: ": applied"})
+}
+
+func TestMergesThatShareAJobGetTheirOwnResults(t *testing.T) {
+	b := newBranch(t, topicA+topicB)
+	b.setByHand("a", segment, "60000")
+	fine := b.commit(topicA + topicB + topicC)
+	conflicting := b.commit(topicWith("a", segmentOf("1h")) + topicB + topicC)
+	comment := b.commit(topicWith("a", segmentOf("1h")) + topicB + topicC + "# a comment\n")
+	b.expectResults(b.reportingJob(exitPartWay), results{
+		fine: `: applied\n.*topic "c"`, conflicting: "1 conflict", comment: "<!-- optional -->\n### lab: nothing to apply",
+	})
+	b.setByHand("a", segment, anHour)
+	b.expectResults(b.reportingJob(exitDone, "-since", fine), results{conflicting: ": applied\n"})
+}
+
+func TestAForgedJournalNamesNoCommitOutsideOfTheBranch(t *testing.T) {
+	b := newBranch(t, topicA)
+	unmerged := b.git("commit-tree", "-p", "HEAD", "-m", "An open pull request", "HEAD^{tree}")
+	b.editCursor(func(c *journal.Cursor) {
+		c.Merges = []journal.Merge{{Commit: unmerged}, {Commit: "pushed"}, {Commit: "../x"}}
+	})
+	b.expectResults(b.reportingJob(exitDone), nil)
+}
+
+func TestTheWorkflowsPostEachResultOnItsOwnRequest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs many jobs")
+	}
+	for name, r := range map[string]runner{"GitHub": (*forge).github, "GitLab": (*forge).gitlab} {
+		t.Run(name, func(t *testing.T) {
+			d, box := startDay(t, r)
+			d.must(exitDone, job{name: "drift"})
+			apply := func(code int, schedule string) {
+				d.must(code, job{name: "apply", schedule: schedule})
+				d.must(exitDone, job{name: "report", schedule: schedule})
+			}
+			const onBroker5 = "replicas { brokers = [1, 3, 5] }"
+			waiting := d.review(exitDone, "teams/search/waiting.hcl", topicWith("search.waiting", onBroker5))
+			skipped := d.review(exitDone, "teams/search/skipped.hcl", topicWith("search.skipped"))
+			open := d.review(exitDone, "teams/search/open.hcl", topicWith("search.open"))
+			if err := box.StopBroker(5); err != nil {
+				t.Fatal(err)
+			}
+			d.merge(skipped)
+			d.merge(waiting)
+			apply(exitPartWay, "")
+			old := d.lastRun(map[string]string{"GitHub": "apply.yml", "GitLab": "apply: [prod]"}[name])
+			d.checkComments(skipped, "1 to create", ": applied\n")
+			d.checkComments(waiting, "1 to create", ": applied in part")
+
+			if err := box.RestartBroker(5); err != nil {
+				t.Fatal(err)
+			}
+			apply(exitDone, "apply")
+			d.checkComments(waiting, "1 to create", ": applied\n")
+
+			// Somebody runs the old jobs again.
+			d.runs = append(d.runs, old)
+			d.must(exitDone, job{name: "report"})
+			d.must(exitDone, job{name: "review", request: waiting})
+			d.kafka = "127.0.0.1:1"
+			apply(exitError, "")
+			d.checkComments(waiting, "1 to create", ": applied\n")
+			d.checkComments(open, "1 to create")
+		})
+	}
+}
+
+func TestEveryWorkflowReviewsTheMergeOfABranchThatIsBehind(t *testing.T) {
+	t.Parallel()
+	box := startChecked(t, sandbox.Options{Snapshot: sandbox.Empty(3, 1), Speed: 1})
+	for _, r := range []runner{(*forge).oneFileOnGitHub, (*forge).oneFileOnGitLab, (*forge).gitlab} {
+		d := &day{forge: newForge(t, box.Bootstrap(), map[string]string{"kafka/v.hcl": `variable "width" { default = 3 }`}), runner: r}
+		request := d.propose("Use it", map[string]string{"kafka/main.hcl": d.oneFileCluster() + topicWith("c", "partitions = var.width")})
+		d.commit("Remove it", map[string]string{"kafka/v.hcl": ""})
+		d.must(exitError, job{name: "review", request: request, unmerged: true})
+		d.checkComments(request, "width")
+	}
+}
+
+// Only a rebase merge would show the job these two commits, so the review has nothing but that warning.
+func TestAReviewOfCommitsThatCancelEachOtherNeedsAComment(t *testing.T) {
+	b := newBranch(t, topicA, readACL("User:app", "a"))
+	b.commit(topicA + "# only a comment\n")
+	b.ballast(exitDone, "<!-- optional -->\n", "plan", "-base", "HEAD~1", "-format", "markdown")
+	b.commit(topicA + `principal "User:app" { reads = ["a"] }`)
+	b.commit(topicA)
+	if out := b.ballast(exitDone, "do not merge by rebase", "plan", "-base", "HEAD~2", "-format", "markdown"); strings.Contains(out, "optional") {
+		t.Errorf("the comment is optional:\n%s", out)
+	}
+}
+
+func TestWhereLeadersEndAfterARevert(t *testing.T) {
+	b := newBranch(t, topicA+topicB)
+	leaders := func() []state.BrokerID {
+		s := b.box.Snapshot()
+		return []state.BrokerID{s.Topic("a").Partitions[0].Leader, s.Topic("b").Partitions[0].Leader}
+	}
+	b.merge(exitDone, "", topicWith("a", "leaders { brokers = [2] }")+topicB)
+	b.merge(exitDone, "", topicA+topicB)
+	b.checkText(leaders(), "[2 1]")
+	b.merge(exitDone, "", topicA+topicB+`broker "1" { leaders = false }`)
+	b.checkText(leaders(), "[2 2]")
+	b.merge(exitDone, "", topicA+topicB)
+	if got := leaders(); got[0] == got[1] {
+		t.Errorf("the leaders are %v, want one of them back on broker 1", got)
+	}
+}
