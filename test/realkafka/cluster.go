@@ -98,7 +98,7 @@ func start(ctx context.Context, dir string, o Options, network network) (*Cluste
 // prepare creates the nodes, with their ports, directories and properties files.
 func (c *Cluster) prepare() error {
 	ids := append(c.Controllers(), c.Brokers()...)
-	ports, err := freePorts(len(ids) + c.Options.Brokers)
+	ports, err := FreePorts(len(ids) + c.Options.Brokers)
 	if err != nil {
 		return err
 	}

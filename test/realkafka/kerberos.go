@@ -44,7 +44,7 @@ const krb5Conf = `[libdefaults]
 func StartKDC(t testing.TB) *KDC {
 	t.Helper()
 	k := &KDC{t: t, dir: t.TempDir()}
-	ports, err := freePorts(1)
+	ports, err := FreePorts(1)
 	if err != nil {
 		t.Fatal(err)
 	}

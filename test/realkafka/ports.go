@@ -6,9 +6,9 @@ import (
 	"net"
 )
 
-// freePorts finds n loopback ports that nobody listens on. They are below the range that systems
+// FreePorts finds n loopback ports that nobody listens on. They are below the range that systems
 // use for outgoing connections, so that a killed broker finds its port free when it restarts.
-func freePorts(n int) ([]int, error) {
+func FreePorts(n int) ([]int, error) {
 	var ports []int
 	for range 1000 {
 		port := 20000 + rand.IntN(10000)
