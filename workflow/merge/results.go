@@ -196,7 +196,9 @@ type EndedJob struct {
 func (j EndedJob) Results(c journal.Cursor) (news []Result, after journal.Cursor) {
 	all := resultsOf(c)
 	j.markRunResults(all)
-	isNews := func(r Result) bool { return r.state() != r.Reported }
+	// CI can lose the report of an interrupted job. So the next job that is not interrupted repeats its final results.
+	isFinal := func(r Result) bool { return len(r.Open) == 0 && !j.IsInterrupted }
+	isNews := func(r Result) bool { return r.state() != r.Reported || isFinal(r) }
 	hasNews := lists.Set(lists.Map(lists.Filter(all, isNews), func(r Result) string { return r.Job }))
 	c.Merges = nil
 	for _, r := range all {
@@ -204,7 +206,7 @@ func (j EndedJob) Results(c journal.Cursor) (news []Result, after journal.Cursor
 		if isNews(r) || (len(r.Open) > 0 && hasNews[r.Job]) {
 			news = append(news, r)
 		}
-		if len(r.Open) > 0 {
+		if !isFinal(r) {
 			r.Reported = r.state()
 			c.Merges = append(c.Merges, r.Merge)
 		}
