@@ -157,7 +157,8 @@ const (
 	// ballast cannot see.
 	PartReplicas      Part = "replicas"
 	PartReassignments Part = "reassignments"
-	// PartMetadata is the current metadata. It is unread if the brokers disagree about the metadata.
+	// PartMetadata is the current metadata. It is unread if the brokers disagree about the metadata, or, without a
+	// name, if all of them are behind the controller.
 	PartMetadata      Part = "metadata"
 	PartFencedBrokers Part = "fenced_brokers"
 	PartELR           Part = "elr"
@@ -320,6 +321,12 @@ func (s *Snapshot) cannotConnectTo(id BrokerID) bool {
 func (s *Snapshot) LacksController() bool {
 	u, _ := s.FindUnread(PartReassignments, "")
 	return u.Cause == CauseTimeout
+}
+
+// WhyBehind returns why the snapshot can lack changes that Kafka had accepted before the command began, or "".
+func (s *Snapshot) WhyBehind() string {
+	u, _ := s.FindUnread(PartMetadata, "")
+	return u.Reason
 }
 
 // AddUnread appends entries to s.Unread, and skips any that are already listed.

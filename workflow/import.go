@@ -296,6 +296,10 @@ func (ws *workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	if err := ws.dial(ctx); err != nil {
 		return nil, err
 	}
+	if err := ws.requireController(ctx); err != nil {
+		return nil, err
+	}
+	ws.catchUp(ctx, nil)
 	began := time.Now()
 	snap, err := ws.readWithAccessAndValues(ctx)
 	if err != nil {

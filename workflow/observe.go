@@ -45,6 +45,8 @@ type extraReads struct {
 	values []*state.ValueKind
 	// hidesFindings means that the command does not show the findings of its plans, and needs no facts for them.
 	hidesFindings bool
+	// applies means that the command carries out its plan. If that plan is urgent, it does not wait for late brokers.
+	applies bool
 }
 
 // savedSnapshot is the result of reading the file of -snapshot.
@@ -140,6 +142,25 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if err := ws.openForPlan(ctx); err != nil {
 		return err
 	}
+	ws.catchUp(ctx, func() bool { return extra.applies && seen.hasUrgentPlan(ctx, ws, extra) })
+	return seen.readNow(ctx, ws, t, extra)
+}
+
+// hasUrgentPlan reports whether the configuration asks for urgent work on the cluster as its brokers show it now.
+func (seen observation) hasUrgentPlan(ctx context.Context, ws *workspace, extra extraReads) bool {
+	extra.hidesFindings = true
+	seen.options.Scope = plans.Scope{} // A merge decides on its scope later.
+	rulesOnly := *ws.Loaded.Desired
+	rulesOnly.Balance = nil // It is never urgent, and takes long to plan.
+	seen.options.ConfigDiagnostics = nil
+	if err := seen.readNow(ctx, ws, &trafficMeter{}, extra); err != nil {
+		return false
+	}
+	return isUrgent(planner.Make(&rulesOnly, rulesOnly.Cluster.EffectiveSnapshot(seen.snapshot), seen.options))
+}
+
+// readNow is the part of readLive that does not wait for late brokers.
+func (seen *observation) readNow(ctx context.Context, ws *workspace, t *trafficMeter, extra extraReads) error {
 	began := time.Now()
 	snap, err := ws.readCluster(ctx, t, seen.options)
 	if err != nil {

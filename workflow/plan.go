@@ -59,7 +59,7 @@ func (ws *workspace) nameCluster(planned *Planned) {
 // planToApply is like Plan, but also leaves out a team whose changes apply would refuse, such as a deletion
 // without consent.
 func planToApply(ctx context.Context, ws *workspace) Planned {
-	forAllTeams, seen := planTargets(ctx, ws, extraReads{})
+	forAllTeams, seen := planTargets(ctx, ws, extraReads{applies: true})
 	errorsOrRefusals := func(p *plans.Plan) []diag.Diagnostic {
 		if !p.CanApply() {
 			return errorsOf(p)

@@ -20,6 +20,7 @@ func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
 	ws.needOnlyClusterAndJournal()
+	ws.needsCurrentSnapshot = true
 	snap, err := ws.takeSnapshot(ctx)
 	if err == nil {
 		err = controllerError(snap.Unread...)

@@ -34,6 +34,8 @@ type workspace struct {
 	scope plans.Scope
 	// wantsTopic selects the topics that takeSnapshot reads. If it is nil, all are read.
 	wantsTopic func(*state.Topic) bool
+	// needsCurrentSnapshot makes takeSnapshot fail without a controller, and wait for brokers that are behind.
+	needsCurrentSnapshot bool
 	// saved is the snapshot file as loadForPlan has read it.
 	saved savedSnapshot
 	// rehearsedCluster is the cluster label in the snapshot of Options.Sandbox. It is "" unless apply rehearses.
@@ -184,6 +186,12 @@ func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	}
 	if err := ws.connect(ctx); err != nil {
 		return nil, err
+	}
+	if ws.needsCurrentSnapshot {
+		if err := ws.requireController(ctx); err != nil {
+			return nil, err
+		}
+		ws.catchUp(ctx, nil)
 	}
 	traffic.isWanted = ws.wantsTopic
 	snap, err := traffic.read(ctx, ws.Client)

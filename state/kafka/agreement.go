@@ -83,7 +83,7 @@ func (c *Client) topicsFromTwo(
 		snapshot *state.Snapshot
 		err      error
 	}
-	unasked := c.brokers.rankedAlive() // Brokers that answer come first, in random order.
+	unasked := c.brokers.withoutBootstrap(c.brokers.readable()) // Brokers that answer come first, in random order.
 	answers := make(chan answer, len(unasked))
 	pending := 0
 	askNext := func() {

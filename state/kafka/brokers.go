@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,6 +24,8 @@ type directory struct {
 	clusterID string
 	// bootstrap connects to the bootstrap address that answered first. It is separate from the brokers in byID.
 	bootstrap *connection.Broker
+	// barrier is nil unless Client.SetBarrier has set one.
+	barrier atomic.Pointer[barrier]
 
 	mu sync.Mutex
 	// byID also has the brokers that are no longer alive.
@@ -112,9 +115,9 @@ func (d *directory) ranked() []*connection.Broker {
 	return slices.Concat(byHealth[connection.Answering], byHealth[connection.Untried], byHealth[connection.Failing])
 }
 
-// rankedAlive is like the method ranked, but leaves out the bootstrap address.
-func (d *directory) rankedAlive() []*connection.Broker {
-	return slices.DeleteFunc(d.ranked(), func(b *connection.Broker) bool { return b == d.bootstrap })
+// withoutBootstrap removes the bootstrap address from a result of the methods ranked or readable.
+func (d *directory) withoutBootstrap(brokers []*connection.Broker) []*connection.Broker {
+	return slices.DeleteFunc(brokers, func(b *connection.Broker) bool { return b == d.bootstrap })
 }
 
 // sampleProbeWait is how long checkOutage gives a healthy broker to answer a probe. It is a rough choice.
@@ -152,6 +155,9 @@ func (d *directory) close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.closed = true
+	if b := d.barrier.Load(); b != nil {
+		b.stop()
+	}
 	for _, b := range d.byID {
 		b.Close()
 	}

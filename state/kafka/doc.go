@@ -20,5 +20,5 @@
 // *UncertainError means that a write got no answer. The caller must then read the cluster to see what happened.
 //
 // Read client.go first, then read.go and write.go (how requests are sent), and snapshot.go
-// (what is read). The journal begins in log.go.
+// (what is read). barrier.go keeps reads away from brokers that are behind. The journal begins in log.go.
 package kafka

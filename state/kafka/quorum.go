@@ -23,6 +23,15 @@ func (c *Client) Voters(ctx context.Context) (voters []state.Voter, err error) {
 }
 
 func (c *Client) readVoters(ctx context.Context) ([]state.Voter, error) {
+	log, err := c.readQuorum(ctx)
+	if log == nil {
+		return nil, err
+	}
+	return votersOf(log), nil
+}
+
+// readQuorum describes the metadata log. It returns nil after an error, and if the brokers lack DescribeQuorum.
+func (c *Client) readQuorum(ctx context.Context) (*kmsg.DescribeQuorumResponseTopicPartition, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	if !c.supports(req.Key()) {
 		return nil, nil
@@ -45,7 +54,7 @@ func (c *Client) readVoters(ctx context.Context) ([]state.Voter, error) {
 	if err := kafkaError(log.ErrorCode, log.ErrorMessage); err != nil {
 		return nil, err
 	}
-	return votersOf(log), nil
+	return log, nil
 }
 
 // AddVoters sets s.Voters, or records in s.Unread why they could not be read.

@@ -99,7 +99,7 @@ func (c *Client) readFromAny() requester {
 			cancel()
 			reading.Wait()
 		}()
-		unasked := c.brokers.ranked()
+		unasked := c.brokers.readable()
 		results := make(chan result, len(unasked))
 		pending := 0
 		askNext := func() {

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ func (c *Client) Snapshot(ctx context.Context) (*state.Snapshot, error) {
 // topics. isWanted can check a topic's name and replicas. If it is nil, all topics are kept. Do not plan from the
 // result, because the other topics would seem not to exist. SnapshotOf returns the same errors as Snapshot.
 func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) bool) (*state.Snapshot, error) {
+	behindAtStart := c.brokers.whyBehind()
 	s, _, err := c.withMoves(ctx, c.agreedTopics, nil)
 	if err != nil {
 		return nil, err
@@ -64,6 +66,9 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	s.TopicConfigKeys = s.ShownConfigKeys()
 	s.NotOffered.Configs = missingConfigs(s)
 	s.Unread = append(s.Unread, slices.Concat(unread...)...)
+	if err := cmp.Or(behindAtStart, c.brokers.whyBehind()); err != nil {
+		s.AddUnread(state.Unread{What: state.PartMetadata, Reason: err.Error(), Cause: state.CauseTimeout})
+	}
 	s, err = normalized(s)
 	if err == nil {
 		err = c.checkAddresses(ctx, s)

@@ -77,7 +77,8 @@ func (c *Client) controllerTargets(id state.BrokerID, afterNotController bool) (
 			return targets, nil
 		}
 	}
-	others := lists.Filter(c.brokers.rankedAlive(), func(b *connection.Broker) bool { return b.ID != id })
+	alive := c.brokers.withoutBootstrap(c.brokers.ranked())
+	others := lists.Filter(alive, func(b *connection.Broker) bool { return b.ID != id })
 	targets = append(targets, others...)
 	if len(targets) == 0 {
 		return nil, notAlive(id)

@@ -103,8 +103,8 @@ func servedVersions() (list []kmsg.ApiVersionsResponseApiKey) {
 }
 
 func apiVersions(c *call, _ *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) {
+	resp.FinalizedFeaturesEpoch = c.appliedOffset(c.broker)
 	if level := int16(c.metadataVersion); level > 0 {
-		resp.FinalizedFeaturesEpoch = int64(level)
 		resp.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{
 			{Name: state.MetadataVersionFeature, MinVersionLevel: level, MaxVersionLevel: level},
 		}

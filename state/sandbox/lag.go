@@ -12,6 +12,8 @@ import (
 // This file makes brokers show changes late, as busy ones do. The cluster remembers its earlier states, and a broker
 // answers from the state of a moment ago. That covers topics, partitions, leaders, ISRs, configs, ACLs and quotas.
 // The controller's answers, the list of live brokers, log dirs and records are always current.
+//
+// As with KRaft, each change is a record in a metadata log, and a broker tells how far it has applied that log.
 
 // DelayMetadata sets how late one broker shows changes, in place of Options.MetadataLag. Call it before the changes.
 // It fails if the broker is unknown.
@@ -80,7 +82,10 @@ func (p *partition) metadata() partitionMetadata {
 
 // saveMetadata must be called before a partition's metadata changes. The saved state shares the lists replicas, isr
 // and elr with the partition. So a change must replace those lists, and never modify them in place.
-func (c *cluster) saveMetadata(p *partition) { p.past.save(c, p.metadata) }
+func (c *cluster) saveMetadata(p *partition) {
+	p.past.save(c, p.metadata)
+	c.logChange()
+}
 
 // laggingMetadata returns a partition as a broker with the given delay shows it.
 func (c *cluster) laggingMetadata(p *partition, lag time.Duration) partitionMetadata {
@@ -103,7 +108,10 @@ type catalog struct {
 }
 
 // saveCatalog must be called before topics, partition counts, configs, ACLs or plain values change.
-func (c *cluster) saveCatalog() { c.past.save(c, c.copyCatalog) }
+func (c *cluster) saveCatalog() {
+	c.past.save(c, c.copyCatalog)
+	c.logChange()
+}
 
 func (c *cluster) copyCatalog() catalog {
 	saved := catalog{
@@ -150,4 +158,28 @@ func (c *call) asShown() *call {
 	shown.broker = new(*c.broker)
 	shown.broker.dynamic = old.dynamic[c.broker.id]
 	return &shown
+}
+
+// firstMetadataOffset is where the metadata log ends at the start. It is that of a cluster that has run for some days.
+const firstMetadataOffset = 1_000_000
+
+// logChange appends a record to the metadata log, which brokers with a lag apply late.
+func (c *cluster) logChange() {
+	c.pastOffsets.save(c, func() int64 { return c.metadataOffset })
+	c.metadataOffset++
+}
+
+// appliedOffset returns the offset of the last record before the first change that a broker does not show.
+//
+// Kafka's controller appends a no-op record twice per second, and clients wait for that. Here each call appends one, so
+// that no client waits unless a broker hides a change, even if the clock stands still.
+func (c *cluster) appliedOffset(b *broker) int64 {
+	c.metadataOffset++
+	if b.outdated != nil {
+		return b.outdated.offset
+	}
+	if past := c.pastOffsets.replacedAfter(c.now.Add(-b.lag)); len(past) > 0 {
+		return past[0].state
+	}
+	return c.metadataOffset
 }

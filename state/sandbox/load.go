@@ -29,6 +29,7 @@ func load(o Options) (*cluster, error) {
 		nextAutomation: o.Clock.Now(),
 		ratesStale:     true,
 		controller:     -1,
+		metadataOffset: firstMetadataOffset,
 	}
 	c.metadataVersion = s.MetadataVersion
 	for i := range s.Brokers {

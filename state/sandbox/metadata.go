@@ -260,6 +260,7 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 			}
 			item.LeaderID = voters[0]
 			item.LeaderEpoch = 1
+			item.HighWatermark = c.metadataOffset + 1
 			for _, id := range voters {
 				item.CurrentVoters = append(item.CurrentVoters, c.quorumMember(id))
 			}
@@ -281,6 +282,7 @@ func (c *cluster) quorumMember(id int32) kmsg.DescribeQuorumResponseTopicPartiti
 	}
 	return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
 		ReplicaID:             id,
+		LogEndOffset:          c.metadataOffset + 1,
 		LastFetchTimestamp:    caughtUpAt,
 		LastCaughtUpTimestamp: caughtUpAt,
 	}

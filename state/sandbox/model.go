@@ -242,6 +242,9 @@ type cluster struct {
 	now     time.Time
 	// The field past has the earlier topics, configs and ACLs that brokers with a lag still show; see lag.go.
 	past history[catalog]
+	// metadataOffset is the last offset of the metadata log. pastOffsets has its value before each recent change.
+	metadataOffset int64
+	pastOffsets    history[int64]
 	// lastFault is when a fault last changed an answer.
 	lastFault time.Time
 	// automationRuns counts how often runAutomation has acted. nextAutomation is when it acts next.

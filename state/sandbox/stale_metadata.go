@@ -15,6 +15,8 @@ import (
 type outdatedMetadata struct {
 	// The field answer is the frozen response, with all topics.
 	answer kmsg.MetadataResponse
+	// The field offset is the last offset of the metadata log that the broker has applied.
+	offset int64
 	// The field left is how many more times the broker gives this answer. If it is not positive,
 	// there is no limit. giveOutdatedAnswer counts it down.
 	left int
@@ -56,7 +58,7 @@ func (s *Sandbox) CutOff(id state.BrokerID, n int) error {
 	if b == nil {
 		return fmt.Errorf("sandbox: unknown broker %d", id)
 	}
-	old := &outdatedMetadata{answer: kmsg.NewMetadataResponse(), left: n}
+	old := &outdatedMetadata{answer: kmsg.NewMetadataResponse(), offset: c.metadataOffset, left: n}
 	allTopics := &kmsg.MetadataRequest{Version: 1} // A nil list of topics asks for all of them.
 	metadata(&call{cluster: c, sandbox: s, broker: b}, allTopics, &old.answer)
 	b.outdated = old

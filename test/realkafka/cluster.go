@@ -39,6 +39,8 @@ type Cluster struct {
 	nodes map[state.BrokerID]*node
 	// client has the brokers as its seeds, in the order of their ids.
 	client *kgo.Client
+	// proxy is nil without Options.LateBrokers.
+	proxy *controllerProxy
 }
 
 // Start runs a cluster until the test ends. It returns when all brokers are alive. If the test
@@ -127,6 +129,11 @@ func (c *Cluster) prepare() error {
 		n.propertiesFile = filepath.Join(n.dir, "server.properties")
 		c.nodes[id] = n
 	}
+	if c.Options.LateBrokers {
+		if c.proxy, err = startProxy(c.ControllerAddress()); err != nil {
+			return err
+		}
+	}
 	for _, n := range c.nodes {
 		if err := os.MkdirAll(n.dir, 0o755); err != nil {
 			return err
@@ -191,6 +198,9 @@ func (c *Cluster) stop() {
 	}
 	if c.client != nil {
 		c.client.Close()
+	}
+	if c.proxy != nil {
+		c.proxy.listener.Close()
 	}
 	c.writeClassArchive()
 	c.lock.Close()

@@ -63,6 +63,12 @@ func (c *Cluster) properties(n *node) map[string]string {
 			maps.Copy(p, o.Secure.properties(n))
 		}
 	}
+	if c.proxy != nil {
+		p["controller.quorum.voters"] = fmt.Sprintf("%d@%s", ControllerID, c.proxy.listener.Addr())
+		if n.id == ControllerID {
+			p["advertised.listeners"] = "CONTROLLER://" + c.proxy.listener.Addr().String()
+		}
+	}
 	if o.Authorizer {
 		p["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 		if o.ZooKeeper() {

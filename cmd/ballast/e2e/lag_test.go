@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"ballast/apply"
 	"ballast/apply/event"
 	"ballast/state"
@@ -63,6 +65,10 @@ func TestAMergeWaitsForBrokersThatAreBehind(t *testing.T) {
 
 func TestAPlanSaysThatOnlyTheControllerHasATopic(t *testing.T) {
 	b, _ := newLaggingBranch(t)
+	// Brokers that send no metadata offsets cannot be waited for.
+	b.box.InjectFault(sandbox.Fault{Key: kmsg.ApiVersions.Int16(), Rewrite: func(resp kmsg.Response) {
+		resp.(*kmsg.ApiVersionsResponse).FinalizedFeaturesEpoch = -1
+	}})
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: b.box.Bootstrap()})
 	b.must(err)
 	defer client.Close()

@@ -329,6 +329,16 @@ func (b *Broker) Lateness(ctx context.Context) (time.Duration, error) {
 	return roundTrip - b.shortestRoundTrip, nil
 }
 
+// MetadataOffset returns how far the broker has applied the metadata log. With KRaft, Apache Kafka sends that offset as
+// the epoch of its features. Other brokers can send any number, or -1. The errors are those of Read.
+func (b *Broker) MetadataOffset(ctx context.Context, timeout time.Duration) (int64, error) {
+	resp, err := b.Read(ctx, versionsRequest(), timeout)
+	if err != nil {
+		return 0, err
+	}
+	return resp.(*kmsg.ApiVersionsResponse).FinalizedFeaturesEpoch, nil
+}
+
 // Dial opens a connection for kafka-go. It fails if the broker does not return its versions within
 // the timeout: a broker that hangs still accepts connections, and kafka-go would keep choosing it.
 // The connection is not part of the pool, so the caller must close it.

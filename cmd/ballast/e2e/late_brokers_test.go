@@ -1,0 +1,158 @@
+package e2e
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+const (
+	oneDayMs, thirtyDaysMs = "86400000", "2592000000"
+	stuck                  = 100 * time.Hour
+	saysBehind             = "no broker shows the changes that the controller had accepted"
+)
+
+// keepingOneDay gives the topic "orders" a retention of one day, in the cluster and in the files.
+var keepingOneDay = scene{
+	before: withConfig("orders", state.RetentionMs, oneDayMs),
+	after: func(r *remote) {
+		r.declareIn("journal", `backend = "local"`)
+		r.declareRetention("1d")
+	},
+}
+
+func (r *remote) declareRetention(value string) {
+	r.declareIn(`topic "orders"`, `config = { "retention.ms" = "`+value+`" }`)
+}
+
+// raiseUnseen makes brokers late, and then raises the retention of "orders" to 30 days.
+func (r *remote) raiseUnseen(lag time.Duration, brokers ...state.BrokerID) {
+	for _, id := range brokers {
+		r.must(r.DelayMetadata(id, lag))
+	}
+	r.setConfig(state.TopicResource, "orders", state.RetentionMs, thirtyDaysMs)
+}
+
+func (r *remote) expectRaiseKept() {
+	r.Helper()
+	if got := r.Snapshot().Topic("orders").Config[state.RetentionMs].Value; got != thirtyDaysMs {
+		r.Errorf("the retention is %s, want the 30 days that were set by hand", got)
+	}
+}
+
+func TestOneStuckBrokerHidesNothingAndDelaysNothing(t *testing.T) {
+	t.Parallel()
+	onRemote(t, keepingOneDay, func(r *remote) {
+		r.raiseUnseen(stuck, 1)
+		for range 16 { // Reads go to a random broker.
+			if o := r.exitsWith(exitChanges, "drift"); o.took > 2*time.Second || strings.Contains(o.String(), "Cannot read") {
+				r.Fatalf("drift waits or warns:\n%s", o)
+			}
+		}
+	})
+}
+
+func TestEveryCommandSeesWhatKafkaHadAccepted(t *testing.T) {
+	t.Parallel()
+	for command, c := range map[string]struct {
+		code int
+		says string
+	}{
+		"drift":            {exitChanges, "30 days"},
+		"plan":             {exitDone, "30 days"},
+		"plan -base HEAD~": {exitError, "30 days"},
+		"import":           {exitDone, `"30d"`},
+		"snapshot":         {exitDone, thirtyDaysMs},
+		applyAll:           {exitError, "does not allow it"},
+		"apply -changed":   {exitPartWay, "Conflict"},
+		"a saved plan":     {exitError, "30 days"},
+	} {
+		onRemote(t, keepingOneDay, func(r *remote) {
+			merging("")(r)
+			r.declareRetention("7d")
+			committing(r)
+			if command == "a saved plan" {
+				file := filepath.Join(r.TempDir(), "saved.plan")
+				r.succeed("plan -out " + file)
+				command = "apply " + file + " -config"
+			}
+			r.raiseUnseen(20*time.Second, 1, 2, 3, 4)
+			o := r.exitsWith(c.code, command)
+			if said := strings.Join(strings.Fields(o.String()), " "); !strings.Contains(said, c.says) || strings.Contains(said, saysBehind) {
+				r.Errorf("%s should wait, and then say %q:\n%s", command, c.says, o)
+			}
+			r.expectRaiseKept()
+		})
+	}
+}
+
+func TestIfAllBrokersAreStuckNothingIsClearedOrDeleted(t *testing.T) {
+	t.Parallel()
+	onRemote(t, keepingOneDay, func(r *remote) {
+		merging("")(r)
+		r.raiseUnseen(stuck, 1, 2, 3, 4)
+		for _, command := range []string{"drift", "import", noChanges} {
+			r.prints(exitError, command, saysBehind)
+		}
+		r.prints(exitDone, "snapshot", saysBehind)
+
+		r.declareRetention("7d")
+		committing(r)
+		for _, command := range []string{"apply -changed", "apply -changed", applyAll} {
+			r.prints(exitPartWay, command, "it could delete records")
+			r.expectRaiseKept()
+		}
+	})
+}
+
+func TestUrgentWorkDoesNotWaitForStuckBrokers(t *testing.T) {
+	t.Parallel()
+	const soon = 10 * time.Second
+	onRemote(t, keepingOneDay, func(r *remote) {
+		r.raiseUnseen(stuck, 1, 2, 3, 4)
+		for _, command := range []string{"status", "cancel -auto-approve", "pause"} {
+			if o := r.succeed(command); o.took > soon {
+				r.Errorf("%s waits:\n%s", command, o)
+			}
+		}
+	})
+	const demotion = `broker "1" { leaders = false }`
+	reader := readACL("User:shop", "orders")
+	for name, c := range map[string]struct {
+		setup   []remoteAction
+		command string
+		write   kmsg.Key
+	}{
+		"a demotion":        {steps(declaring("", demotion)), applyAll, kmsg.AlterPartitionAssignments},
+		"a merged demotion": {steps(merging(demotion)), "apply -changed", kmsg.AlterPartitionAssignments},
+		"a repair": {
+			steps(settingOnTopic("orders", state.MinISRConfig, "3"), declaring(`topic "orders"`, "min_insync_replicas = 3"),
+				stopping(3), declaring("", `broker "3" { dead = true }`)),
+			applyAll, kmsg.AlterPartitionAssignments,
+		},
+		"a revocation": {nil, applyAll + " -target principal.User:shop", kmsg.DeleteACLs},
+	} {
+		withReader := keepingOneDay
+		withReader.before = func(o *sandbox.Options) {
+			keepingOneDay.before(o)
+			withACLs(reader)(o)
+		}
+		onRemote(t, withReader, func(r *remote) {
+			r.perform(c.setup)
+			r.raiseUnseen(stuck, 1, 2, 3, 4)
+			r.ForgetRequests()
+			began := time.Now()
+			o := r.run(c.command)
+			if writes := r.Requests(c.write.Int16()); len(writes) == 0 || writes[0].At.Sub(began) > soon {
+				r.Errorf("%s does not start within %s:\n%s", name, soon, o)
+			}
+			r.expectRaiseKept()
+		})
+	}
+}

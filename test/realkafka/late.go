@@ -1,0 +1,112 @@
+package realkafka
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+)
+
+// controllerProxy stands between the brokers and the controller, and can keep a broker from fetching metadata.
+type controllerProxy struct {
+	listener net.Listener
+	// held has the client ids whose fetches fail, as keys.
+	held sync.Map
+}
+
+// HoldMetadata keeps brokers from fetching the metadata log until release is called. Their heartbeats still pass, so
+// they stay alive, and answer from old metadata. It needs Options.LateBrokers.
+func (c *Cluster) HoldMetadata(ids ...state.BrokerID) (release func()) {
+	clientID := func(id state.BrokerID) string { return fmt.Sprintf("raft-client-%d", id) }
+	for _, id := range ids {
+		c.proxy.held.Store(clientID(id), true)
+	}
+	return func() {
+		for _, id := range ids {
+			c.proxy.held.Delete(clientID(id))
+		}
+	}
+}
+
+// startProxy passes connections on to a controller's address, until the caller closes the proxy's listener.
+func startProxy(controller string) (*controllerProxy, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	p := &controllerProxy{listener: listener}
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go p.serve(conn, controller)
+		}
+	}()
+	return p, nil
+}
+
+// serve passes the requests of one connection on. It closes the connection at a fetch that is held.
+func (p *controllerProxy) serve(broker net.Conn, address string) {
+	defer broker.Close()
+	controller, err := net.Dial("tcp", address)
+	if err != nil {
+		return
+	}
+	defer controller.Close()
+	go func() {
+		defer broker.Close()
+		_, _ = io.Copy(broker, controller)
+	}()
+	for {
+		var size [4]byte
+		if _, err := io.ReadFull(broker, size[:]); err != nil {
+			return
+		}
+		request := make([]byte, binary.BigEndian.Uint32(size[:]))
+		if _, err := io.ReadFull(broker, request); err != nil || p.holds(request) {
+			return
+		}
+		if _, err := controller.Write(append(size[:], request...)); err != nil {
+			return
+		}
+	}
+}
+
+func (p *controllerProxy) holds(request []byte) bool {
+	header := kbin.Reader{Src: request}
+	key, _, _, clientID := header.Int16(), header.Int16(), header.Int32(), header.String()
+	_, isHeld := p.held.Load(clientID)
+	return isHeld && key == kmsg.Fetch.Int16()
+}
+
+// AreBehind reports whether the controller has records that none of the brokers has fetched, and that a fetch in
+// progress would have returned by now.
+func (c *Cluster) AreBehind(ctx context.Context, ids ...state.BrokerID) bool {
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{
+		{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)},
+	}
+	resp, err := req.RequestWith(ctx, c.client.SeedBrokers()[0])
+	if err != nil || len(resp.Topics) == 0 {
+		return false
+	}
+	const records = 4 // The controller writes two no-op records per second.
+	log := resp.Topics[0].Partitions[0]
+	behind := 0
+	for _, broker := range log.Observers {
+		if slices.Contains(ids, state.BrokerID(broker.ReplicaID)) && broker.LogEndOffset+records < log.HighWatermark {
+			behind++
+		}
+	}
+	return behind == len(ids)
+}

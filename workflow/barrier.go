@@ -1,0 +1,40 @@
+package workflow
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"ballast/planner/plans"
+)
+
+// This file decides how long a command waits for brokers that are behind the controller. See kafka.Client.SetBarrier.
+// If it waits in vain, its snapshots list the metadata as unread. drift and import then fail, plans warn, and apply
+// takes no step that can delete records. status, pause and cancel never wait.
+
+const (
+	// catchUpTimeout outlasts the longest delay that was seen on busy brokers; see state.LagTimeout.
+	catchUpTimeout = time.Minute
+	// urgentCatchUpTimeout is for a plan that isUrgent. A healthy cluster needs about a second.
+	urgentCatchUpTimeout = 3 * time.Second
+)
+
+// catchUp waits until a broker shows what Kafka had accepted at the first call. The cluster must have a controller.
+//
+// If the brokers are late and isUrgent is not nil, it is called to decide whether the command must go on without them.
+func (ws *workspace) catchUp(ctx context.Context, isUrgent func() bool) {
+	if ws.Client.AwaitBarrier(ctx, urgentCatchUpTimeout) {
+		return
+	}
+	if isUrgent == nil || !isUrgent() {
+		ws.Client.AwaitBarrier(ctx, catchUpTimeout)
+	}
+}
+
+// isUrgent reports whether a plan demotes a broker, repairs a partition that refuses writes, or revokes access that
+// -target names.
+func isUrgent(p *plans.Plan) bool {
+	return p.Estimate.Unwritable > 0 || slices.ContainsFunc(p.Steps, func(s plans.Step) bool {
+		return s.Kind == plans.Demote || (s.Kind == plans.Revoke && len(p.Targets) > 0)
+	})
+}
