@@ -36,7 +36,7 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 		c.FindInheritingTopics(s, p.Changes)
 		if b := d.ValueBlock(c.Entity); b != nil {
 			c.AllowDataLoss = c.LosesData() && b.AllowDataLoss.Covers(c.NeededConsent())
-			checkValueRefusals(c, b, o.RefusedValues[c.Entity], r)
+			checkValueRefusals(s, c, b, o.RefusedValues[c.Entity], r)
 			checkOverridesAppliedFirst(d, c, b, r)
 			checkJournalLimits(d.Journal, s, c, b, r)
 		}
@@ -168,37 +168,60 @@ func removeValuesOf(
 	}
 }
 
-// checkValueRefusals reports the edits that Kafka is known to refuse. The argument refusal is the brokers' error for a
-// validate-only request with the whole change, or "". That error is reported only if no single edit has an error.
-func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal string, r *diagnostics) {
+// checkValueRefusals reports the edits that Kafka is known to refuse, now or at a restart. The argument refusal is the
+// brokers' error for a validate-only request with the whole change, or "". That error is reported only if no single
+// edit has an error.
+func checkValueRefusals(s *state.Snapshot, c *plans.ValueChange, b *config.ValueBlock, refusal string, r *diagnostics) {
 	countBefore := len(r.list)
 	for _, v := range c.Values {
-		fail := func(summary, detail string, remedies ...diag.Remedy) {
-			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.At(v.Name), summary, detail, remedies...)
-		}
-		before, after := v.NumberBefore(), v.NumberAfter()
-		isBigJump := before > 0 && (after > 2*before || after < before/2)
 		switch {
 		case v.Name == state.MinISRConfig && v.After == nil:
-			fail("The cluster's min.insync.replicas cannot be reset",
+			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.At(v.Name),
+				"The cluster's min.insync.replicas cannot be reset",
 				"Kafka refuses the reset if eligible leader replicas are enabled, "+
 					"and ballast does not know which value would apply instead.",
 				diag.Remedy{
 					Purpose: "To keep the value",
 					In:      "its block",
-					Declare: fmt.Sprintf("config = { %q = %d }", v.Name, before),
+					Declare: fmt.Sprintf("config = { %q = %d }", v.Name, v.NumberBefore()),
 				})
-		case slices.Contains(state.ThreadCounts, v.Name) && isBigJump:
-			fail(fmt.Sprintf("%s cannot change from %d to %d at once", v.Name, before, after),
-				"In one step, Kafka can at most double or halve a thread count. "+
-					fmt.Sprintf("Apply a value from %d to %d first.", max(1, before/2), 2*before))
+		case slices.Contains(state.ThreadCounts, v.Name):
+			checkThreadCount(s, v, b, r)
 		}
 	}
-	someEditFailed := len(r.list) > countBefore
+	someEditFailed := diag.HasErrors(r.list[countBefore:])
 	if refusal != "" && !someEditFailed {
 		r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.Source,
 			"The brokers refuse the change to "+c.Entity.Words(),
 			refusal+"\nCorrect the block so that Kafka accepts it.")
+	}
+}
+
+// checkThreadCount refuses a thread count that brokers do not accept now, or would not accept at a restart. See
+// state.Threads.
+func checkThreadCount(s *state.Snapshot, v plans.ValueEdit, b *config.ValueBlock, r *diagnostics) {
+	address, before, after := plans.EntityAddress(b.Entity), v.NumberBefore(), v.NumberAfter()
+	isBigJump := before > 0 && state.NearestThreads(before, after) != after
+	switch unfit := v.BrokersThatCannotRestart(s); {
+	case len(unfit) > 0:
+		static := s.Broker(unfit[0]).Threads[v.Name].Static
+		lowest, highest := state.ThreadRange(static)
+		r.failAbout(address, plans.ValueUnsafe, b.At(v.Name),
+			fmt.Sprintf("%s = %d would make %s ignore all broker defaults after a restart",
+				v.Name, after, phrase.Brokers(unfit)),
+			fmt.Sprintf("That includes the default retention. Broker %d starts with %d, so it accepts only %d to %d.\n",
+				unfit[0], static, lowest, highest)+
+				"Set the count in each broker's server.properties instead, and restart the brokers.")
+	case isBigJump && !s.AllIgnoreDefault(v.Name):
+		lowest, highest := state.ThreadRange(before)
+		r.failAbout(address, plans.ValueRefused, b.At(v.Name),
+			fmt.Sprintf("%s cannot change from %d to %d at once", v.Name, before, after),
+			"In one step, Kafka can at most double or halve a thread count. "+
+				fmt.Sprintf("Apply a value from %d to %d first.", lowest, highest))
+	case !s.KnowsThreads(v.Name):
+		r.warnAbout(address, plans.ValuesUnknown, b.At(v.Name), "The brokers' own "+v.Name+" is unknown",
+			"If the default is over twice or under half of that, a restarted broker ignores all broker defaults. "+
+				"To check that, plan with the live cluster or a new snapshot.")
 	}
 }
 
@@ -323,8 +346,11 @@ func ignoresDefault(t state.Topic, topicKey string) bool {
 
 // withClusterConfigs returns a broker after a change of the defaults. Per-broker values override the defaults.
 func withClusterConfigs(b state.Broker, c *plans.ValueChange) state.Broker {
-	b.Config = maps.Clone(b.Config)
+	b.Config, b.Threads = maps.Clone(b.Config), maps.Clone(b.Threads)
 	for _, v := range c.Values {
+		if threads, isKnown := b.Threads[v.Name]; isKnown {
+			b.Threads[v.Name] = threads.WithDefault(v.NumberAfter())
+		}
 		if len(b.Config) == 0 || b.Config[v.Name].Source == state.SourceBroker {
 			continue
 		}

@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -164,6 +165,46 @@ func TestDefaultsThatKafkaWouldRefuseFailThePlan(t *testing.T) {
 			t.Errorf("%s: got %v, want codesAmong(p, plans.ValueRefused) = %v", test.entries, codes(p), plans.ValueRefused)
 		} else {
 			mentions(t, diagnostic(t, p, plans.ValueRefused), test.refusal)
+		}
+	}
+}
+
+func TestAThreadCountMustSurviveARestart(t *testing.T) {
+	for _, test := range []struct {
+		// Broker 1 starts with 8 threads, and broker 2 with static. running is the count of both, if it is not before.
+		static, before, running, after int
+		code                           string
+	}{
+		{static: 8, after: 16},
+		{static: 8, after: 4},
+		{static: 8, before: 16, after: 17, code: plans.ValueUnsafe},
+		{static: 8, before: 4, after: 3, code: plans.ValueUnsafe},
+		{static: 4, after: 9, code: plans.ValueUnsafe},
+		{static: 8, before: 4, after: 16, code: plans.ValueRefused},
+
+		// The default is unsafe already.
+		{static: 8, before: 64, after: 32},
+		{static: 8, before: 1, after: 2},
+		{static: 8, before: 32, after: 64, code: plans.ValueUnsafe},
+		{static: 8, before: 64, after: 16, code: plans.ValueRefused},
+		{static: 8, before: 64, running: 8, after: 16},
+		{static: 64, before: 32, after: 20, code: plans.ValueUnsafe},
+	} {
+		const name = "num.io.threads"
+		s := withPlainValues(cluster(2, 0), "max.connections", "10")
+		if test.before > 0 {
+			s = withPlainValues(cluster(2, 0), name, fmt.Sprint(test.before))
+		}
+		for i, static := range []int{8, test.static} {
+			s.Brokers[i].Threads = map[string]state.Threads{
+				name: {Static: static, Default: test.before, Running: cmp.Or(test.running, test.before)},
+			}
+		}
+		p := planner.Make(loadHCL(t, defaultsBlock(fmt.Sprintf("%q = %d", name, test.after), false)), s, planner.Options{})
+		if got := codesAmong(p, plans.ValueUnsafe, plans.ValueRefused, plans.ValuesUnknown); got != test.code {
+			t.Errorf("%+v: got %q", test, got)
+		} else if got == plans.ValueUnsafe {
+			mentions(t, diagnostic(t, p, got), "server.properties")
 		}
 	}
 }

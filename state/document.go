@@ -48,6 +48,8 @@ type brokerDocument struct {
 
 	Unregistered bool `json:"unregistered,omitempty"`
 	StaticMinISR int  `json:"static_min_isr,omitempty"`
+
+	Threads map[string]Threads `json:"threads,omitempty"`
 }
 
 type logDirDocument struct {
@@ -135,6 +137,7 @@ func (b *Broker) document() brokerDocument {
 		Alive:        &b.Alive,
 		Unregistered: b.Unregistered,
 		StaticMinISR: b.StaticMinISR,
+		Threads:      b.Threads,
 		Cordoned:     b.Cordoned,
 		Config:       b.Config,
 	}
@@ -239,6 +242,7 @@ func (b *brokerDocument) broker() Broker {
 		Alive:        *b.Alive,
 		Unregistered: b.Unregistered && !*b.Alive, // A live broker is always registered.
 		StaticMinISR: b.StaticMinISR,
+		Threads:      b.Threads,
 		Cordoned:     b.Cordoned,
 		Config:       b.Config,
 	}

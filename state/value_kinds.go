@@ -147,13 +147,6 @@ var BrokerDefaults = &ValueKind{
 // as num.io.threads, leaves the cluster's value alone.
 func isDefaultForTopics(k *ValueKey) bool { return k.Topic != "" }
 
-// ThreadCounts are the broker configs for numbers of threads. Kafka refuses a change that more than doubles or halves
-// such a number: from 8 threads, one change can reach 4 to 16.
-var ThreadCounts = []string{
-	"background.threads", "log.cleaner.threads", "num.io.threads", "num.network.threads",
-	"num.recovery.threads.per.data.dir", "num.replica.fetchers",
-}
-
 // otherDynamicConfigs lists, by type, the keys of BrokerDefaults that are neither ThreadCounts nor
 // inherited by topics. The list follows Kafka's class DynamicBrokerConfig, up to Kafka 4.4.
 // Configs that load Java classes are left out.

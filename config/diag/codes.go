@@ -124,6 +124,7 @@ var codes = []Code{
 	{Name: "policy_unused", Kind: Ineffective, Off: AsAWhole},
 	{Name: "consent_unused", Kind: Ineffective, Off: ByTopic},
 
+	{Name: "restart_drops_defaults", Kind: Risky},
 	{Name: "redundancy_lowered", Kind: Risky, Off: ByTopic},
 	{Name: "rack_diversity_lowered", Kind: Risky, Off: ByTopic, Plural: "will span fewer racks"},
 	{Name: "min_isr_lowered", Kind: Risky, Off: ByTopic},

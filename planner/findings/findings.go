@@ -23,6 +23,7 @@ var rules = []func(c *cluster) []Finding{
 	fillingDisks,
 	nearlyFullLogDirs,
 	overriddenMinISR,
+	unsafeThreadCounts,
 	removedDenials,
 	ineffectiveGrants,
 	readersWithoutGroup,

@@ -50,6 +50,15 @@ func (v ValueEdit) NumberBefore() int { return intValue(v.Before) }
 // NumberAfter returns the new value as an integer, or 0 if it is not set or is not an integer.
 func (v ValueEdit) NumberAfter() int { return intValue(v.After) }
 
+// BrokersThatCannotRestart returns the brokers that would ignore all broker defaults after a restart, because the edit
+// sets a thread count that state.Threads.AllowsDefault rejects.
+func (v ValueEdit) BrokersThatCannotRestart(s *state.Snapshot) []state.BrokerID {
+	return s.BrokersWhere(v.Name, func(t state.Threads) bool {
+		t.Default = v.NumberBefore() // A broker can be late, and a run that is repeated finds its own value.
+		return v.After != nil && !t.AllowsDefault(v.NumberAfter())
+	})
+}
+
 func intValue(value *string) int {
 	if value == nil {
 		return 0

@@ -108,6 +108,8 @@ type configResult struct {
 	values map[string]state.ConfigValue
 	// staticMinISR is the state.Broker.StaticMinISR of a single broker, if the request names that config.
 	staticMinISR int
+	// threads is the state.Broker.Threads of a single broker, if the request names the min ISR too.
+	threads map[string]state.Threads
 	// hidden names the configs that are listed without a value, because Kafka treats them as secrets.
 	hidden []string
 	err    error
@@ -138,6 +140,9 @@ func describeConfigs(
 		found := configResult{err: kafkaError(a.ErrorCode, a.ErrorMessage)}
 		if found.err == nil {
 			found.values, found.staticMinISR = valuesOf(a.Configs), staticMinISR(a.Configs)
+			if req.IncludeSynonyms {
+				found.threads = threadsOf(a.Configs)
+			}
 			for j := range a.Configs {
 				if a.Configs[j].IsSensitive {
 					found.hidden = append(found.hidden, a.Configs[j].Name)
@@ -180,12 +185,45 @@ func staticMinISR(list []kmsg.DescribeConfigsResponseResourceConfig) int {
 	for i := range list {
 		for _, synonym := range list[i].ConfigSynonyms {
 			if synonym.Name == state.MinISRConfig && synonym.Source == kmsg.ConfigSourceStaticBrokerConfig {
-				n, _ := strconv.Atoi(strings.TrimSpace(orEmpty(synonym.Value)))
-				return n
+				return intOf(synonym.Value)
 			}
 		}
 	}
 	return 0
+}
+
+// threadsOf returns the thread counts that the synonyms of a broker's configs show, or nil.
+func threadsOf(list []kmsg.DescribeConfigsResponseResourceConfig) (counts map[string]state.Threads) {
+	for _, config := range list {
+		if !slices.Contains(state.ThreadCounts, config.Name) {
+			continue
+		}
+		bySource := map[kmsg.ConfigSource]int{}
+		for _, synonym := range config.ConfigSynonyms {
+			bySource[synonym.Source] = intOf(synonym.Value)
+		}
+		t := state.Threads{
+			Static:  cmp.Or(bySource[kmsg.ConfigSourceStaticBrokerConfig], bySource[kmsg.ConfigSourceDefaultConfig]),
+			Default: bySource[kmsg.ConfigSourceDynamicDefaultBrokerConfig],
+		}
+		if t.Static == 0 {
+			continue
+		}
+		if t.Default > 0 {
+			t.Running = intOf(config.Value)
+		}
+		if counts == nil {
+			counts = map[string]state.Threads{}
+		}
+		counts[config.Name] = t
+	}
+	return counts
+}
+
+// intOf returns a config's value as a number, or 0.
+func intOf(value *string) int {
+	n, _ := strconv.Atoi(strings.TrimSpace(orEmpty(value)))
+	return n
 }
 
 func sourceOf(config *kmsg.DescribeConfigsResponseResourceConfig) state.ConfigSource {

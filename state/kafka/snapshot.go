@@ -135,6 +135,7 @@ func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []stat
 			return
 		}
 		b.Config, b.StaticMinISR, errs[i] = results[0].values, results[0].staticMinISR, results[0].err
+		b.Threads = results[0].threads
 		maps.DeleteFunc(b.Config, func(key string, v state.ConfigValue) bool { return !keepsBrokerConfig(key, v) })
 	})
 	return unreadable(state.PartBrokerConfig, resources, errs)

@@ -3,10 +3,12 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/internal/lists"
@@ -138,6 +140,23 @@ func (c *Client) alterKind(
 		},
 	}
 	errs, _ := w.write(ctx, c, anyBroker, alters) // If a whole request fails, errs repeats its error for each item.
+	// A broker that has refused a default thread count at its start also refuses the steps back to a safe count. The
+	// other brokers accept them, so ask each one.
+	isThreadCount := func(change state.ConfigChange) bool { return slices.Contains(state.ThreadCounts, change.Name) }
+	if !errors.Is(errs[0], kerr.InvalidRequest) || !slices.ContainsFunc(alters[0].Changes, isThreadCount) {
+		return errs
+	}
+	for _, b := range c.brokers.alive() {
+		trial, _ := sendDefaults(ctx, c.readFrom(b.ID), alters, validateOnly)
+		if refusal, isAnswered := trial[defaultsEntity]; !isAnswered || refusal != nil {
+			continue
+		}
+		if mode == validateOnly {
+			return []error{nil}
+		}
+		errs, _ = w.write(ctx, c, b.ID, alters)
+		break
+	}
 	return errs
 }
 

@@ -46,7 +46,13 @@ var (
 		state.TieredStorageConfig: {kind: state.TypeBoolean, noDefault: true, readOnly: true},
 		state.SkipTieredConfig:    {kind: state.TypeBoolean, noDefault: true},
 		"num.partitions":          {kind: state.TypeInt, defaultValue: "1", readOnly: true},
-		"log.cleaner.threads":     {kind: state.TypeInt, defaultValue: "1"},
+
+		"background.threads":                {kind: state.TypeInt, defaultValue: "10"},
+		"log.cleaner.threads":               {kind: state.TypeInt, defaultValue: "1"},
+		"num.io.threads":                    {kind: state.TypeInt, defaultValue: "8"},
+		"num.network.threads":               {kind: state.TypeInt, defaultValue: "3"},
+		"num.recovery.threads.per.data.dir": {kind: state.TypeInt, defaultValue: "2"},
+		"num.replica.fetchers":              {kind: state.TypeInt, defaultValue: "1"},
 	}
 )
 

@@ -109,6 +109,9 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 	if from.StaticMinISR > 0 {
 		b.static[state.MinISRConfig] = fmt.Sprint(from.StaticMinISR)
 	}
+	for key, threads := range from.Threads {
+		b.static[key] = fmt.Sprint(threads.Static)
+	}
 	for key, v := range from.Config {
 		switch v.Source {
 		case state.SourceBroker:

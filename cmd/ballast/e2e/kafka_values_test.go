@@ -53,6 +53,8 @@ func TestQuotasAndDefaultsOnRealKafka(t *testing.T) {
 	b.ballast(exitDone, "No drift", "drift")
 
 	b.write("main.hcl", topic+defaultsWith(defaultOfOneDay+"\n\"num.io.threads\" = 1000"))
+	b.ballast(exitError, "accepts only 2 to 8", "plan")
+	b.write("main.hcl", topic+defaultsWith(defaultOfOneDay+"\n\"max.connections.per.ip.overrides\" = \"invalid\""))
 	b.ballast(exitError, "The brokers refuse the change to broker_defaults", "plan")
 
 	own := state.AlterConfigs{

@@ -64,6 +64,14 @@ func Make(seen Observation, o Options) (*Report, error) {
 	}
 	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept, hosted: d.Cluster.Hosted}
 	reasons, warnings := c.judge(d, o, unread)
+	general := generalDiagnostics(d, seen.Snapshot)
+	if c.restartDropsDefaults() {
+		isAboutThreads := func(d diag.Diagnostic) bool { return d.Code == findings.RestartDropsDefaults }
+		for _, found := range lists.Filter(general, isAboutThreads) {
+			reasons = append(reasons, Finding{Code: RestartDropsDefaults, Summary: found.Summary, Detail: found.Detail})
+		}
+		general = slices.DeleteFunc(general, isAboutThreads)
+	}
 	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
 	r.Without = state.NotNil(stopping) // newReport lists only o.WithoutBrokers. This adds the brokers of the racks.
 	r.Warnings = state.NotNil(warnings)
@@ -72,7 +80,7 @@ func Make(seen Observation, o Options) (*Report, error) {
 	r.Unread = unread
 	r.Leaders = state.NotNil(c.leaderChanges())
 	c.addTraffic(r)
-	r.Findings = generalDiagnostics(d, seen.Snapshot)
+	r.Findings = general
 	return r, nil
 }
 
@@ -256,6 +264,21 @@ func (c checker) stopsOnlyUnusedNodes() bool {
 	hasReplicas := slices.ContainsFunc(c.stopping, func(id state.BrokerID) bool { return loads[id].Replicas > 0 })
 	hasVote := slices.ContainsFunc(c.Snapshot.Voters, func(v state.Voter) bool { return c.stops(v.ID) })
 	return len(c.stopping) > 0 && !hasReplicas && !hasVote
+}
+
+// restartDropsDefaults reports whether a broker that stops would ignore the broker defaults once it starts again. A
+// broker that does not show its thread counts is assumed to have those of the others.
+func (c checker) restartDropsDefaults() bool {
+	for _, name := range state.ThreadCounts {
+		affected := c.Snapshot.BrokersWhere(name, state.Threads.BreaksRestart)
+		for _, id := range c.stopping {
+			b := c.Snapshot.Broker(id) // It is nil for a controller.
+			if slices.Contains(affected, id) || (len(affected) > 0 && b != nil && b.Threads == nil) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // unfinishedDrains names what the draining brokers still hold.
@@ -453,7 +476,12 @@ func (c checker) needs(u state.Unread) bool {
 		return false // No reason to fail the check depends on such a value.
 	}
 	switch u.What {
-	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartValidation,
+	case state.PartBrokerConfig:
+		// A restart depends on the thread counts. If they are denied, the check only warns, since it could never pass.
+		id, _ := u.Broker()
+		knowsThreads := slices.ContainsFunc(state.ThreadCounts, c.Snapshot.KnowsThreads)
+		return c.stops(id) && c.brokers[id].noAnswer == nil && !knowsThreads && u.Cause != "" && !u.Cause.IsDenial()
+	case state.PartELR, state.PartACLs, state.PartValidation,
 		state.PartGroups, state.PartGroupOffsets, state.PartGroupMembers, state.PartOffsets:
 		return false // The verdict rests on brokers, voters, ISRs and each topic's min ISR, and not on these parts.
 	case state.PartTopicConfig:

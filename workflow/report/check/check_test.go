@@ -135,6 +135,17 @@ func TestReasons(t *testing.T) {
 	claim("a broker that answers is not dead", "", dead(3), stop(1))
 	claim("a dead broker is still listed in sync", "would_be_under_min_isr", unread("log_dirs", "3"), dead(3), stop(1))
 
+	unsafeThreads := func(s *scenario) {
+		s.Snapshot.Broker(1).Threads = map[string]state.Threads{"num.io.threads": {Static: 8, Default: 32, Running: 32}}
+		s.Snapshot.Broker(2).Threads = map[string]state.Threads{"num.io.threads": {Static: 16, Default: 32, Running: 32}}
+	}
+	claim("a thread count is unsafe, and nothing stops", "", unsafeThreads)
+	claim("its broker stops", "restart_drops_defaults", unsafeThreads, stop(1))
+	claim("a broker with more threads stops", "", unsafeThreads, stop(2))
+	claim("a broker with unknown threads stops", "restart_drops_defaults", unsafeThreads, stop(3))
+	claim("no thread counts arrive", "unknown", unreadBecause(state.CauseTimeout, state.PartBrokerConfig, "1"), stop(1))
+	claim("thread counts are denied", "", unreadBecause(state.CauseUnauthorized, state.PartBrokerConfig, "1"), stop(1))
+
 	claim("configs are unknown", "unknown", func(s *scenario) { s.Snapshot.Topics[0].Config = nil })
 	claim("topics are hidden", "unknown", unread("replicas", "1"))
 	claim("brokers disagree", "unknown", unread("metadata", "1"))
