@@ -1,8 +1,12 @@
 package config
 
 import (
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/zclconf/go-cty/cty"
 
 	"ballast/internal/phrase"
 )
@@ -30,7 +34,8 @@ locals {
 		"indent":                  `indent(999, replace(local.mb, " ", "\n"))`,
 		"setproduct":              `setproduct(local.r, [local.mb])`,
 		"distinct":                `distinct(concat(local.r, local.r, local.r, local.r))`,
-		"a huge number as text":   `format("%d", "1e${99999999}")`,
+		"a long CSV header":       `csvdecode("${substr(local.mb, 0, 100000)}\n${replace(substr(local.mb, 0, 50000), " ", "a\n")}")`,
+		"many digits":             `[for a in range(5) : max(replace(local.mb, " ", "1"))]`,
 		"parseint":                `parseint(replace(local.mb, " ", "f"), 16)`,
 		"toset":                   `toset(flatten([for a in range(25) : local.r]))`,
 		"a huge number":           `"x${"1e${99999999}" + 0}"`,
@@ -44,12 +49,71 @@ locals {
 	}
 }
 
-// A reference is not checked, so format("%d", local.x[1]) would never end.
-func TestAHugeNumberCannotHideInACollection(t *testing.T) {
-	for _, expression := range []string{`split(",", "a,1e99999999")`, `{ a = "1e${99999999}" }`, `jsondecode("{\"1e99999999\": 1}")`} {
-		l := load(t, "locals { x = "+expression+" }\ntopic \"a\" { keyed = local.x != null }")
-		if len(l.Diagnostics) != 1 || !strings.Contains(l.Diagnostics[0].Detail, "huge number") {
-			t.Errorf("%s gives %q, want an error about a huge number", expression, codesAt(l))
+// withID declares a text that can be converted to a number, in a list and as a key. In the expression, it is ID.
+func withID(id, expression string) string {
+	return fmt.Sprintf(`
+locals {
+  ids  = split(",", %q)
+  byID = { (local.ids[0]) = 1 }
+  use  = %s
+}
+topic "a" { keyed = local.use != null }`, id, strings.ReplaceAll(expression, `ID"`, id+`"`))
+}
+
+// Each of these would take minutes, or hundreds of megabytes.
+func TestATextIsNotUsedAsAHugeNumber(t *testing.T) {
+	for _, expression := range []string{
+		`local.ids[0] + 1`, `local.ids[0] % 7`, `1 < "ID"`, `"x${-local.ids[0]}"`, `tonumber(local.ids[0])`,
+		`format("%d", local.ids[0])`, `format("%d", local.ids...)`, `format("%%%[2]s %[1]s %5.1f", "a", "ID")`,
+		`formatlist("%x", local.ids)`, `sum(concat(local.ids, [1]))`, `ceil("ID")`, `max(local.ids...)`, `range("ID")`,
+		`substr("a", 0, "ID")`, `local.ids["ID"]`, `local.ids[local.ids[0]]`, `[1]["ID"]`, `[[1]][*]["ID"]`,
+		`concat([1], [2])[keys(local.byID)[0]]`, `lookup(tomap({ a = 1 }), "b", "ID")`,
+		`lookup(tomap({ a = toset([1]) }), "b", ["ID"])`, `true ? ["ID"] : toset([1])`, `tolist([toset([1]), ["ID"]])`,
+		`distinct([["ID"], setsubtract([1], [1])])`, `jsondecode("ID")`, `yamldecode("!!float ID")`,
+	} {
+		for _, id := range []string{"1e99999999", "1e-99999999"} {
+			l := load(t, withID(id, expression))
+			if len(l.Diagnostics) != 1 || !regexp.MustCompile(`huge number|too large`).MatchString(l.Diagnostics[0].Detail) {
+				t.Errorf("%s gives %.300s, want an error about a huge number", expression, printed(t, l))
+			}
+		}
+	}
+	for _, block := range []string{
+		"type = number\n default = \"1e99999999\"",
+		"type = set(number)\n default = [\"1e99999999\"]",
+		"type = object({ a = optional(set(number), [\"1e99999999\"]) })\n default = {}",
+	} {
+		if l := load(t, "variable \"v\" {\n"+block+"\n}\ntopic \"a\" { keyed = var.v != null }"); len(l.Diagnostics) == 0 {
+			t.Errorf("%s is accepted", block)
+		}
+	}
+}
+
+func TestAnIDThatLooksLikeAHugeNumberIsAText(t *testing.T) {
+	for _, expression := range []string{
+		`"ID"`, `"a.${local.ids[0]}"`, `local.ids[0] == "a"`, `local.byID["ID"]`, `local.byID[local.ids[0]]`,
+		`format("%s-%d", "ID", 1)`, `toset(["ID", 1])`, `true ? "ID" : 1`, `upper("ID")`, `substr("ID", 0, 4)`,
+		`jsondecode("[\"1\", \"12e4567\"]")`, `csvdecode("commit\nID")`, `try(tonumber("ID"), 0)`,
+		`{ "12e4567" = 1 }[yamldecode("# IDs\n- { on: yes, commit: 12e4567 }")[0].commit]`,
+	} {
+		for _, id := range []string{"12e4567", strings.Repeat("1", 500)} {
+			if l := load(t, withID(id, expression)); len(l.Diagnostics) > 0 {
+				t.Errorf("%s gives %.300s", expression, printed(t, l))
+			}
+		}
+	}
+}
+
+func TestQuotingAnIDChangesNoOtherYAML(t *testing.T) {
+	const others = "a: [yes, 'no', 0x10, 1.50, ~, '', 2001-01-01, !!str 5]\nb: |\n  two\n   lines\nc:\nd: {e: }\n"
+	quoted, err := yamlDecode.Call([]cty.Value{cty.StringVal(others + "id: '12e4567'")})
+	plain, plainErr := yamlDecode.Call([]cty.Value{cty.StringVal(others + "id: 12e4567")})
+	if err != nil || plainErr != nil || !plain.RawEquals(quoted) {
+		t.Errorf("got %#v, %v, want %#v, %v", plain, plainErr, quoted, err)
+	}
+	for _, text := range []string{"- 12e4567\n---\n- a", "%TAG !e! tag:long\n---\n- a", "# a\r%TAG ! tag:long\r---\r- a"} {
+		if _, err := yamlDecode.Call([]cty.Value{cty.StringVal(text)}); err == nil {
+			t.Errorf("%q is accepted", text)
 		}
 	}
 }

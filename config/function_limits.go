@@ -1,6 +1,7 @@
 package config
 
 import (
+	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
-	"go.yaml.in/yaml/v3"
 
 	"ballast/config/internal/budget"
 )
@@ -50,7 +50,7 @@ var functionCosts = map[string]func(args []cty.Value) int{
 	"tolist":          conversionCost,
 	"tomap":           conversionCost,
 	"toset":           conversionCost,
-	"csvdecode":       decodingCost,
+	"csvdecode":       csvCost,
 	"yamldecode":      decodingCost,
 	"trim":            trimCost,
 	"setunion":        setCost,
@@ -72,6 +72,14 @@ var functionCosts = map[string]func(args []cty.Value) int{
 // charged like evaluating an expression.
 func decodingCost(args []cty.Value) int {
 	return budget.ExpressionCost * len(budget.TextOf(args[0]))
+}
+
+// csvCost adds to decodingCost that every row repeats the names of the header.
+func csvCost(args []cty.Value) int {
+	text := budget.TextOf(args[0])
+	reader := csv.NewReader(strings.NewReader(text))
+	_, _ = reader.Read() // csvdecode reports an invalid header.
+	return decodingCost(args) + int(reader.InputOffset())*strings.Count(text, "\n")/budget.BytesPerUnit
 }
 
 // trimCost is the cost of a call of trim(), which can compare each character of the text with each character of the
@@ -187,7 +195,10 @@ const (
 // Any other width or precision is below maxPadding.
 var oversizedVerb = regexp.MustCompile(`%[^a-zA-Z%]*?([0-9]{4,}|\*)`)
 
-// checkFormat rejects a layout whose padding could produce a huge string.
+// formatVerb matches "%%", or a verb. It captures the verb's argument index, if it has one, and its letter.
+var formatVerb = regexp.MustCompile(`%%|%[^a-zA-Z%\[]*(?:\[([0-9]+)\])?[^a-zA-Z%]*([a-zA-Z])`)
+
+// checkFormat rejects a layout whose padding could produce a huge string, and a huge number for a verb such as %d.
 func checkFormat(args []cty.Value) error {
 	if len(args) == 0 {
 		return nil
@@ -195,6 +206,24 @@ func checkFormat(args []cty.Value) error {
 	layout := strings.ReplaceAll(budget.TextOf(args[0]), "%%", "") // %% is a percent sign, and begins no verb.
 	if oversizedVerb.MatchString(layout) {
 		return errors.New("a width or precision can have three digits, and cannot be *")
+	}
+	index := 0
+	for _, verb := range formatVerb.FindAllStringSubmatch(budget.TextOf(args[0]), -1) {
+		if verb[0] == "%%" {
+			continue
+		}
+		index++
+		if verb[1] != "" {
+			index, _ = strconv.Atoi(verb[1])
+		}
+		if index >= len(args) || strings.Contains("sqtv", verb[2]) {
+			continue
+		}
+		for _, v := range elementsOrSelf(args[index]) { // formatlist() takes lists.
+			if err := budget.CheckNumberText(budget.TextOf(v)); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
@@ -226,45 +255,14 @@ func checkJSON(args []cty.Value) error {
 				depth--
 			}
 		case json.Number:
-			if err := budget.CheckText(string(t)); err != nil {
-				return err
+			if budget.IsHugeNumber(string(t)) {
+				return errors.New("the JSON has a huge number; if it is an ID or a hash, put it in quotes")
 			}
 		}
 		if depth > budget.MaxValueDepth {
 			return fmt.Errorf("the JSON is nested more than %d levels deep", budget.MaxValueDepth)
 		}
 	}
-}
-
-// checkYAML rejects YAML that is invalid, is nested too deeply, or has a huge number. It also rejects aliases and
-// merge keys, with which a short text can describe any amount of work. go-cty-yaml has no limits and does not export
-// its parser, so another library reads the text first.
-func checkYAML(args []cty.Value) error {
-	var document yaml.Node
-	if err := yaml.Unmarshal([]byte(budget.TextOf(args[0])), &document); err != nil {
-		return err
-	}
-	return checkYAMLNodes(document.Content, 0)
-}
-
-func checkYAMLNodes(nodes []*yaml.Node, depth int) error {
-	for _, node := range nodes {
-		if depth > budget.MaxValueDepth {
-			return fmt.Errorf("the YAML is nested more than %d levels deep", budget.MaxValueDepth)
-		}
-		if node.Kind == yaml.AliasNode || node.Tag == "!!merge" || node.Value == "<<" {
-			return fmt.Errorf("line %d: YAML aliases and merge keys are not supported. "+
-				"Repeat the value, or combine values with merge()", node.Line)
-		}
-		// YAML allows underscores between the digits of a number.
-		if err := budget.CheckText(strings.ReplaceAll(node.Value, "_", "")); err != nil {
-			return fmt.Errorf("line %d: %w", node.Line, err)
-		}
-		if err := checkYAMLNodes(node.Content, depth+1); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // checkProduct rejects a call of setproduct() with more than maxCombinations combinations.

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"maps"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/ext/tryfunc"
-	ctyyaml "github.com/zclconf/go-cty-yaml"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
@@ -83,12 +83,35 @@ var standardFunctions = map[string]function.Function{
 	"jsondecode": withCheck(stdlib.JSONDecodeFunc, checkJSON),
 	"tonumber":   withCheck(stdlib.MakeToFunc(cty.Number), checkNumberText),
 	"setproduct": withCheck(stdlib.SetProductFunc, checkProduct),
-	"yamldecode": withCheckOnce(ctyyaml.YAMLDecodeFunc, checkYAML),
+	"yamldecode": yamlDecode,
 }
 
 // checkNumberText keeps tonumber from converting a text such as "1e999999" to a huge number.
 func checkNumberText(args []cty.Value) error {
-	return budget.CheckText(budget.TextOf(args[0]))
+	return budget.CheckNumberText(budget.TextOf(args[0]))
+}
+
+// takesNumbers reports whether hcl converts one of a function's arguments to a number, or to a list of numbers.
+func takesNumbers(f function.Function) bool {
+	params := f.Params()
+	if rest := f.VarParam(); rest != nil {
+		params = append(params, *rest)
+	}
+	return slices.ContainsFunc(params, func(p function.Parameter) bool {
+		return p.Type == cty.Number || p.Type.Equals(cty.List(cty.Number))
+	})
+}
+
+// checkNumbers rejects a text that hcl has converted to a huge number.
+func checkNumbers(args []cty.Value) error {
+	for _, arg := range args {
+		if t := arg.Type(); t == cty.Number || t.Equals(cty.List(cty.Number)) {
+			if err := budget.CheckNumbers(arg); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // pureFunctions returns all functions of the language except file() and env(). Expensive calls are
@@ -103,6 +126,11 @@ func pureFunctions(b *budget.Budget) map[string]function.Function {
 		"sum":            sum,
 	}
 	maps.Copy(out, standardFunctions)
+	for name, f := range out {
+		if takesNumbers(f) {
+			out[name] = withCheck(f, checkNumbers)
+		}
+	}
 	// The budget is charged before the checks of standardFunctions run.
 	for name, cost := range functionCosts {
 		out[name] = withCheck(out[name], func(args []cty.Value) error { return b.Spend(cost(args)) })

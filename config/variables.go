@@ -381,7 +381,14 @@ func (l *loader) evaluateInput(v *variable, in *input, defaultValue cty.Value) c
 		l.add(v.invalidInput(in, wanted, err, at))
 		return cty.DynamicVal
 	}
+	if err := l.budget.CheckConversion(value, wanted); err != nil || l.budget.Err != nil {
+		l.add(v.invalidInput(in, wanted, cmp.Or(err, l.budget.Err), at))
+		return cty.DynamicVal
+	}
 	converted, err := convert.Convert(v.withAttributeDefaults(value), wanted)
+	if err == nil {
+		err = budget.CheckNumbers(converted)
+	}
 	if err != nil {
 		cause := err
 		if wanted.IsPrimitiveType() {

@@ -44,9 +44,8 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 	tokens, _ := hclsyntax.LexConfig(src, name, hcl.InitialPos) // The parser reports syntax errors later.
 	for _, t := range tokens {
 		switch t.Type {
-		case hclsyntax.TokenNumberLit, hclsyntax.TokenQuotedLit, hclsyntax.TokenStringLit:
-			// Strings are checked too, because hcl can convert one such as "1e999999" to a number.
-			if budget.CheckText(string(t.Bytes)) != nil {
+		case hclsyntax.TokenNumberLit:
+			if budget.IsHugeNumber(string(t.Bytes)) {
 				return refuse("number_too_large", "Number too large",
 					fmt.Sprintf("A number can have %d digits and an exponent of %d.", budget.MaxDigits, budget.MaxDigits), t.Range)
 			}

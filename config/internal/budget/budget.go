@@ -96,9 +96,9 @@ func (b *Budget) SetAside() (restore func()) {
 }
 
 // SpendOn takes the cost of a value from the budget.
-func (b *Budget) SpendOn(v cty.Value) error { return b.spendOn(v, valueSize{slack: b.Slack}) }
+func (b *Budget) SpendOn(v cty.Value) error { return b.spendOn(v, &valueSize{slack: b.Slack}) }
 
-func (b *Budget) spendOn(v cty.Value, size valueSize) error {
+func (b *Budget) spendOn(v cty.Value, size *valueSize) error {
 	if b.Err != nil {
 		return b.Err
 	}
@@ -109,17 +109,25 @@ func (b *Budget) spendOn(v cty.Value, size valueSize) error {
 // Evaluate returns the value of an expression. If the budget is used up, it returns an unknown value and no
 // diagnostics. So the caller must check b.Err afterwards, and report that error.
 func (b *Budget) Evaluate(e hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
+	v, _, diags := b.evaluate(e, ctx)
+	return v, diags
+}
+
+// evaluate is like Evaluate, and also reports whether the value has a string for which IsHugeNumber is true.
+func (b *Budget) evaluate(
+	e hclsyntax.Expression, ctx *hcl.EvalContext,
+) (v cty.Value, hasHugeText bool, diags hcl.Diagnostics) {
 	if b.Spend(ExpressionCost) != nil {
-		return cty.DynamicVal, nil
+		return cty.DynamicVal, false, nil
 	}
-	v, diags := e.Value(ctx)
+	v, diags = e.Value(ctx)
 	// A reference such as local.x only passes on a value that exists already. It makes no new text to check.
 	_, isReference := e.(*hclsyntax.ScopeTraversalExpr)
 	size := valueSize{slack: b.Slack, checksTexts: !isReference}
-	if b.Spend(len(diags)*DiagnosticCost) != nil || b.spendOn(v, size) != nil {
-		return cty.DynamicVal, nil
+	if b.Spend(len(diags)*DiagnosticCost) != nil || b.spendOn(v, &size) != nil {
+		return cty.DynamicVal, false, nil
 	}
-	return v, diags
+	return v, size.hasHugeText, diags
 }
 
 // TextOf returns the text of a value, or "" if the value is not a known string.

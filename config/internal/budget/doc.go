@@ -3,5 +3,5 @@
 // not time, so the same files pass or fail on every machine.
 //
 // Read budget.go first. meter.go charges expressions to a budget. values.go and regex.go estimate the costs of
-// values and of regular expressions.
+// values and of regular expressions. numbers.go keeps texts from becoming huge numbers.
 package budget

@@ -1,12 +1,9 @@
 package budget
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"unicode/utf8"
 
 	"github.com/zclconf/go-cty/cty"
@@ -16,9 +13,10 @@ import (
 type valueSize struct {
 	// slack raises the limit for this value to maxValueCost+slack.
 	slack int
-	// checksTexts applies CheckText to each string and key. A short string such as "1e999999" can cost much work later,
-	// if hcl converts it to a number.
+	// checksTexts applies CheckText to each string and key.
 	checksTexts bool
+	// hasHugeText is set if IsHugeNumber is true for one of the value's strings.
+	hasHugeText bool
 	// cost is the size of the value, which maxValueCost limits.
 	cost int
 	// conversion estimates the extra work of converting or comparing the value. For instance, cty sorts a set to
@@ -42,6 +40,10 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 	case v.Type() == cty.Number:
 		s.conversion += numberWork(v)
 		return checkMagnitude(v)
+	case v.Type() == cty.String && IsHugeNumber(v.AsString()):
+		s.hasHugeText = true
+		s.conversion += parsingWork(v.AsString())
+		return nil
 	case v.Type() == cty.String && s.checksTexts:
 		return CheckText(v.AsString())
 	case !v.CanIterateElements():
@@ -98,16 +100,6 @@ func CostOf(v cty.Value) int {
 	return size.cost
 }
 
-// checkMagnitude refuses a number that takes long to write as digits.
-func checkMagnitude(number cty.Value) error {
-	const maxBits = 4 * MaxDigits // A decimal digit takes less than 4 bits.
-	n := number.AsBigFloat()
-	if exponent := n.MantExp(nil); n.IsInf() || exponent > maxBits || exponent < -maxBits {
-		return errors.New("a number is too large or too small")
-	}
-	return nil
-}
-
 // UnificationCost estimates the work of finding one type for all elements of a tuple. It is charged in addition to
 // tupleWork, where cty is likely to do that work: for instance in tolist(). It is 0 if the elements already have the
 // same type, and for a value that is not a tuple.
@@ -126,27 +118,10 @@ func UnificationCost(v cty.Value) int {
 	return len(types) * typeChanges / comparisonsPerUnit
 }
 
-// MaxDigits limits the digits of a number, and its exponent.
-const MaxDigits = 400
-
-// numberPattern matches a number such as "1.5e+09". Its second group has the exponent's digits, here "9".
-var numberPattern = regexp.MustCompile(`^\s*[+-]?[0-9.]+([eEpP][+-]?0*([0-9]+))?\s*$`)
-
-// CheckText returns an error if a string is not UTF-8, or could be converted to a huge number.
+// CheckText returns an error if a string is not UTF-8.
 func CheckText(s string) error {
 	if !utf8.ValidString(s) {
 		return errors.New("it is not UTF-8 text")
-	}
-	m := numberPattern.FindStringSubmatch(s)
-	if m == nil {
-		return nil
-	}
-	const maxLength = MaxDigits + 10 // The margin allows for a sign, a point and an exponent.
-	exponentDigits := cmp.Or(m[2], "0")
-	exponent, err := strconv.Atoi(exponentDigits)
-	overflowsInt := err != nil
-	if overflowsInt || exponent > MaxDigits || len(s) > maxLength {
-		return errors.New(`the text reads as a huge number, like "1e999"; if it is an ID or a hash, add a prefix`)
 	}
 	return nil
 }
