@@ -54,6 +54,9 @@ func (s *soak) declareWhatIsOffered() {
 		want.ReplicationFactor = sandbox.FixedFactor
 		if t := live.Topic(want.Name); t != nil {
 			want.ReplicationFactor = live.HostedFactor(t)
+			if minISR, _ := t.MinISR(); !keepsMinISR && want.ReplicationFactor < minISR {
+				want.ReplicationFactor = 0 // A plan can refuse a declared factor that is below the min ISR.
+			}
 		}
 		delete(want.Config, state.MinISRConfig)
 		if keepsMinISR {

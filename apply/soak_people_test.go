@@ -359,6 +359,7 @@ func TestSoakRegressionsWithPeople(t *testing.T) {
 		"a run stops before the brokers show its throttle":       289,
 		"a run is continued after a higher min ISR ended a hold": 552,
 		"an override replaces the hold of an inherited value":    636,
+		"a late broker keeps showing a list that was edited":     7860053,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playPeople(t, seed) })

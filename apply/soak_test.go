@@ -463,6 +463,10 @@ func TestSoakRegressions(t *testing.T) {
 		"a demoted broker follows in a list that was moving":      7102,
 		"a late broker shows a min ISR from before its hold":      900310,
 		"a leader is late to show the min ISR before a hold":      902576,
+		"a late broker shows the hold of the previous run":        902070,
+		"a late broker shows the list of the previous run":        902290,
+		"a replica drops out just before a higher min ISR":        901125,
+		"a hosted topic has a factor below its min ISR":           901389,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })

@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"slices"
+	"time"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -108,6 +109,10 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 	otherELR := without(p.elr, []int32{id}) // The replica must not be listed twice.
 	p.elr = with(otherELR, id)
 	p.isr = without(p.isr, []int32{id})
+	if p.leftISRAt == nil {
+		p.leftISRAt = map[int32]time.Time{}
+	}
+	p.leftISRAt[id] = c.now
 	c.trimELR(p)
 	c.updateFollowers(p, float64(p.size))
 	p.follower(id).leftISRAt = c.now

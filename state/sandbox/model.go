@@ -122,6 +122,8 @@ type partition struct {
 	committed int64
 	// pending has the writes that are not committed yet, oldest first.
 	pending []pendingWrite
+	// leftISRAt has the time at which each replica last dropped out of the ISR.
+	leftISRAt map[int32]time.Time
 	// The field past has the earlier states that the metadata still shows; see Options.MetadataLag.
 	past history[partitionMetadata]
 }

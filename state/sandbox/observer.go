@@ -105,6 +105,8 @@ type Replication struct {
 	InSync int
 	// ShownInSync is the size of the ISR in the metadata of the broker that is furthest behind. See Options.MetadataLag.
 	ShownInSync int
+	// OutOfSyncFor says for each replica that has dropped out of the ISR how long ago that was.
+	OutOfSyncFor []time.Duration
 	// Required is how many replicas must be in sync for a write with acks=all.
 	Required int
 	// InFlight means that the partition is being reassigned.
@@ -135,6 +137,11 @@ func (v View) Replication(tp state.TopicPartition) (Replication, bool) {
 		Bytes:       p.size,
 		Copying:     map[state.BrokerID]int64{},
 		Futures:     map[state.BrokerID]int64{},
+	}
+	for _, id := range p.replicas {
+		if at, hasLeft := p.leftISRAt[id]; hasLeft && !slices.Contains(p.isr, id) {
+			r.OutOfSyncFor = append(r.OutOfSyncFor, v.cluster.now.Sub(at))
+		}
 	}
 	for _, id := range without(p.adding, p.isr) {
 		r.Copying[state.BrokerID(id)] = p.bytesAt(id)

@@ -51,7 +51,7 @@ func checkWrite(name string, before, after topicState, mayLackTemporaryMinISR bo
 		was := before.partitions[id]
 		now := after.partitions[id]
 		faultIsHidden := was.ShownInSync > was.InSync // A replica has failed, but no broker's metadata shows that yet.
-		if acceptsWrites(was) && !acceptsWrites(now) && !faultIsHidden {
+		if acceptsWrites(was) && !acceptsWrites(now) && !faultIsHidden && !raisedJustAfterAFailure(was, now) {
 			return refusesWrites(tp, now)
 		}
 		if cancelled := was.InFlight && !now.InFlight; cancelled && !acceptsWrites(was) {
@@ -65,6 +65,19 @@ func checkWrite(name string, before, after topicState, mayLackTemporaryMinISR bo
 		}
 	}
 	return nil
+}
+
+// raisedJustAfterAFailure reports whether a request has raised the min ISR, and the partition would accept writes but
+// for replicas that have dropped out since ballast's last check. Kafka has no conditional writes, so that is a limit.
+func raisedJustAfterAFailure(was, now sandbox.Replication) bool {
+	recent := 0
+	for _, age := range was.OutOfSyncFor {
+		if age < readingAge {
+			recent++
+		}
+	}
+	isOnlyARaise := now.Required > was.Required && now.Replicas == was.Replicas && now.InSync == was.InSync
+	return isOnlyARaise && now.InSync+recent >= now.Required
 }
 
 // mayLackTemporaryMinISR reports whether the plan sets a temporary min ISR for a topic, and a fault since the approval

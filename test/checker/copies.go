@@ -17,7 +17,7 @@ const (
 	rateTolerance = 1.05
 	// reactionTime is how long apply can take to notice that disk space is gone.
 	reactionTime = 30 * time.Second
-	// readingAge is how outdated apply's reading of the free space can be when it starts a copy.
+	// readingAge is how outdated apply's reading of the free space or of an ISR can be when it acts on that.
 	readingAge = 3 * time.Second
 )
 

@@ -176,7 +176,7 @@ func (s *Settings) replacesLateThrottle(v *wantedValue, record *temporary.Settin
 
 // The rest of this file is about restores. Their limit is state.LagTimeout, whatever the size of the cluster.
 
-// forgottenRecord is the record of a setting that this run has restored, and has removed from the journal.
+// forgottenRecord is the record of a setting that a recent run has restored, and has removed from the journal.
 type forgottenRecord struct {
 	temporary.Setting
 	at time.Time
