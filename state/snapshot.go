@@ -46,15 +46,6 @@ const NoLeader BrokerID = -1
 // with acks=all.
 const MinISRConfig = "min.insync.replicas"
 
-// The configs of replication throttles: the rates are configs of brokers, and the lists of
-// replicas that they apply to are configs of topics.
-const (
-	LeaderRate   = "leader.replication.throttled.rate"
-	FollowerRate = "follower.replication.throttled.rate"
-	LeaderList   = "leader.replication.throttled.replicas"
-	FollowerList = "follower.replication.throttled.replicas"
-)
-
 // CordonConfig is the broker config for log dirs that get no new replicas (KIP-1066, since
 // Kafka 4.3).
 const CordonConfig = "cordoned.log.dirs"

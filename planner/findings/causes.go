@@ -3,9 +3,7 @@ package findings
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -296,6 +294,7 @@ func laggingBrokers(c *cluster) (found []Finding) {
 			}
 		}
 	}
+	throttled := c.snapshot.ThrottledLags()
 	for _, b := range c.snapshot.Brokers {
 		if partitions := lagging[b.ID]; len(partitions) > 0 {
 			summary := fmt.Sprintf("Broker %d is out of sync on %s", b.ID, phrase.Count(len(partitions), "partition"))
@@ -303,7 +302,7 @@ func laggingBrokers(c *cluster) (found []Finding) {
 				Code:       "broker_lags",
 				Address:    plans.BrokerAddress(b.ID),
 				Summary:    summary + c.backlogWords(b.ID, partitions),
-				Detail:     c.adviceForLag(&b, partitions),
+				Detail:     adviceForLag(b.ID, throttled),
 				Partitions: partitions,
 			})
 		}
@@ -333,21 +332,19 @@ func (c *cluster) backlogWords(id state.BrokerID, partitions []state.TopicPartit
 	return ", and lacks " + phrase.Bytes(lacks)
 }
 
-// adviceForLag says what to do about a broker that is out of sync on the given partitions. It also names the broker's
-// replication throttle, if that applies to one of the partitions.
-func (c *cluster) adviceForLag(b *state.Broker, partitions []state.TopicPartition) string {
+// adviceForLag says what to do about a broker that is out of sync. It also names a replication throttle that slows it.
+func adviceForLag(id state.BrokerID, throttled []state.ThrottledLag) string {
 	advice := "After a restart, or with a new disk, it catches up by itself. Restart no other broker until then. " +
 		"If it makes no progress, check its log, disk and network."
-	isThrottled := func(tp state.TopicPartition) bool {
-		throttled := c.snapshot.Topic(tp.Topic).Config[state.FollowerList].Value
-		// The value is "*", or a list of partition:broker pairs such as "0:1,2:3".
-		entries := strings.Split(strings.ReplaceAll(throttled, " ", ""), ",")
-		return entries[0] == "*" || slices.Contains(entries, fmt.Sprintf("%d:%d", tp.Partition, b.ID))
-	}
-	rate, err := strconv.ParseInt(b.Config[state.FollowerRate].Value, 10, 64)
-	hasRateLimit := err == nil && rate < math.MaxInt64
-	if hasRateLimit && slices.ContainsFunc(partitions, isThrottled) {
-		advice += fmt.Sprintf(" Its %s limits it to %s/s.", state.FollowerRate, phrase.Bytes(rate))
+	if slowed := lists.Filter(throttled, func(l state.ThrottledLag) bool { return l.Follower == id }); len(slowed) > 0 {
+		advice += " " + LowestThrottle(slowed)
 	}
 	return advice
+}
+
+// LowestThrottle returns a sentence that names the lowest rate among lags, which must not be empty.
+func LowestThrottle(lags []state.ThrottledLag) string {
+	lowest := slices.MinFunc(lags, func(a, b state.ThrottledLag) int { return cmp.Compare(a.Rate, b.Rate) })
+	return fmt.Sprintf("A throttle slows broker %d: %s is %s/s on broker %d, and topic %q is listed for it.",
+		lowest.Follower, lowest.Throttle.RateConfig, phrase.Bytes(lowest.Rate), lowest.Throttle.Broker, lowest.Topic)
 }

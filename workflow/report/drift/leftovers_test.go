@@ -38,3 +38,22 @@ func TestWhichLeftoversAreDrift(t *testing.T) {
 		}
 	}
 }
+
+func TestAMoveOfAnotherTopicDoesNotHideAListThatSlowsABroker(t *testing.T) {
+	for moving, drifted := range map[int]bool{0: false, 1: true} {
+		rate := map[string]state.ConfigValue{state.LeaderRate: {Value: "5", Source: state.SourceBroker}}
+		list := map[string]state.ConfigValue{state.LeaderList: {Value: "0:1", Source: state.SourceTopic}}
+		lagging := state.Partition{Replicas: []state.BrokerID{1, 2, 3}, ISR: []state.BrokerID{1}, Leader: 1}
+		s := &state.Snapshot{
+			Brokers: []state.Broker{{ID: 1, Alive: true, Config: rate}, {ID: 2, Alive: true}, {ID: 3, Alive: true}},
+			Topics: []state.Topic{
+				{Name: "orders", Config: list, Partitions: []state.Partition{lagging}},
+				{Name: "other", Partitions: []state.Partition{lagging}},
+			},
+		}
+		s.Topics[moving].Partitions[0].Adding = []state.BrokerID{3}
+		if r := Make("test", &plans.Plan{}, s, &config.Desired{}); r.Drifted != drifted {
+			t.Errorf("%s moves: drifted is %t, with %+v", s.Topics[moving].Name, r.Drifted, r.Leftovers)
+		}
+	}
+}
