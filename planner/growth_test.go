@@ -61,6 +61,20 @@ func TestMinISRAboveAPartitionThatWaitsForARackIsAnError(t *testing.T) {
 	}
 }
 
+func TestAListThatSharesTheThrottleOfAPlanIsNamedOnce(t *testing.T) {
+	s := cluster(3, 0, topic("clicks", on(3, 2), on(1, 2)), topic("orders", on(1)), topic("views", on(1, 3)))
+	s.Topic("orders").Partitions[0].Size = state.KnownSize(1e6)
+	for _, name := range []string{"clicks", "views"} {
+		s.Topic(name).Config = map[string]state.ConfigValue{state.FollowerList: {Value: "*", Source: state.SourceTopic}}
+	}
+	orders := declaredTopic("orders", 1, 2)
+	orders.Replicas.Pin = map[int32][]state.BrokerID{0: {1, 2}}
+	w := diagnostic(t, planOf(desired(orders), s), "throttles_present")
+	if !strings.HasPrefix(w.Detail, `Replicas of topic "clicks" are listed`) {
+		t.Errorf("got %q, want only the topic that broker 2 follows", w.Detail)
+	}
+}
+
 func TestThrottlesOfOthersAreNamedOnBrokersThatCopy(t *testing.T) {
 	s := cluster(2, 0, topic("orders", on(1)))
 	s.Topics[0].Partitions[0].Size = state.KnownSize(1e6)

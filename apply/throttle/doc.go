@@ -13,6 +13,8 @@
 //
 //	throttle = the broker's rate + the live writes of the copied partitions
 //
+// The live writes of replicas that somebody else has listed come on top, because all lists share a broker's throttle.
+//
 // A broker's rate is how fast the broker may copy its backlog. The ceiling is the highest rate that the user allows.
 // A throttle update sets a new throttle in a broker's config.
 //

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -84,10 +84,36 @@ func advisedThrottle(writeRate, declared int64) int64 {
 	return max(schedule.NeededThrottle(writeRate), declared)
 }
 
-// existingThrottles names the replication throttles that are already set on the brokers that send or receive copies.
-// Another tool may have left them. It skips the brokers of ballast's running moves, where throttles are expected.
+// existingThrottles names the replication throttles that the plan's copies meet: the rates of the brokers that send or
+// receive copies, and the lists that put other replicas under the same rates. Another tool may have left them.
 func existingThrottles(p *placedPlan) []Finding {
-	var rates []string
+	used := map[state.Throttle]bool{}
+	for _, row := range p.plan.Brokers {
+		used[state.Throttle{Broker: row.ID, RateConfig: state.FollowerRate}] = row.BytesIn > 0
+		used[state.Throttle{Broker: row.ID, RateConfig: state.LeaderRate}] = row.BytesOut > 0
+	}
+	var sentences []string
+	if rates := existingRates(p, used); len(rates) > 0 {
+		sentences = append(sentences, phrase.List("%s", rates)+". "+
+			"Apply replaces them while it copies, but first waits for another tool's moves that use them. "+
+			"Afterwards it removes those that an earlier apply has left, and restores the others. "+
+			`With throttle = "none" they stay, and the time estimate takes them into account.`)
+	}
+	if topics := topicsUnder(p, used); len(topics) > 0 && p.config.Apply.BytesPerSecond > 0 && !p.plan.Hosted() {
+		sentences = append(sentences, fmt.Sprintf("Replicas of %s are listed as throttled. "+
+			"They share the throttle of apply, which therefore adds their write rate to it.",
+			phrase.NounAndList("topic", "%q", topics)))
+	}
+	if len(sentences) == 0 {
+		return nil
+	}
+	return []Finding{aboutPlan("throttles_present", "Replication throttles are already set", strings.Join(sentences, " ")).
+		with(diag.Remedy{Purpose: "To remove what is left over", Command: phrase.ClearThrottlesCommand})}
+}
+
+// existingRates describes the used throttles that have a rate. It skips the brokers of ballast's running moves, where
+// rates are expected.
+func existingRates(p *placedPlan, used map[state.Throttle]bool) (rates []string) {
 	var inOurMoves []state.BrokerID
 	for _, m := range p.plan.InFlight {
 		if m.Ours {
@@ -95,27 +121,40 @@ func existingThrottles(p *placedPlan) []Finding {
 		}
 	}
 	for _, row := range p.plan.Brokers {
-		b := p.live.Broker(row.ID)
-		if b == nil || slices.Contains(inOurMoves, b.ID) {
-			continue
-		}
-		addIf := func(affectsPlan bool, key string) {
-			if affectsPlan && b.Config[key].Value != "" {
-				rate := int64(topicconfig.IntValue(b.Config[key].Value))
-				rates = append(rates, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(rate), b.ID, key))
+		for _, config := range []string{state.FollowerRate, state.LeaderRate} {
+			throttle := state.Throttle{Broker: row.ID, RateConfig: config}
+			if rate, isSet := p.live.RateOf(throttle); isSet && used[throttle] && !slices.Contains(inOurMoves, row.ID) {
+				rates = append(rates, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(rate), row.ID, config))
 			}
 		}
-		addIf(row.BytesIn > 0, state.FollowerRate)
-		addIf(row.BytesOut > 0, state.LeaderRate)
 	}
-	if len(rates) == 0 {
-		return nil
+	return rates
+}
+
+// topicsUnder returns the topics whose lists put a replica in sync under one of the used throttles. It skips the topics
+// of ballast's running moves, where entries are expected, unless a list is "*".
+func topicsUnder(p *placedPlan, used map[state.Throttle]bool) (topics []string) {
+	hasOurMove := map[string]bool{}
+	for _, m := range p.plan.InFlight {
+		hasOurMove[m.Topic] = hasOurMove[m.Topic] || m.Ours
 	}
-	return []Finding{aboutPlan("throttles_present", "Replication throttles are already set",
-		phrase.List("%s", rates)+". Apply replaces them while it copies. "+
-			"Afterwards it removes those that an earlier apply has left, and restores the others. "+
-			`With throttle = "none" they stay, and the time estimate takes them into account.`).
-		with(diag.Remedy{Purpose: "To remove what is left over", Command: phrase.ClearThrottlesCommand})}
+	isUsed := func(throttle state.Throttle) bool { return used[throttle] }
+	for i := range p.live.Topics {
+		t := &p.live.Topics[i]
+		listed := t.ThrottledReplicas()
+		if listed.IsEmpty() || (hasOurMove[t.Name] && !listed.Leaders["*"] && !listed.Followers["*"]) {
+			continue
+		}
+		sharesThrottle := func(partition state.Partition) bool {
+			return slices.ContainsFunc(partition.ISR, func(id state.BrokerID) bool {
+				return slices.ContainsFunc(listed.ThrottlesOf(&partition, id), isUsed)
+			})
+		}
+		if slices.ContainsFunc(t.Partitions, sharesThrottle) {
+			topics = append(topics, t.Name)
+		}
+	}
+	return topics
 }
 
 const diskHeadroom = "disk_headroom"

@@ -11,6 +11,7 @@
 //	window.go     chooses which moves start now
 //	throttles.go  requests the rate limits that package throttle computes
 //	              (earlier_rates.go handles the rates of copies that an earlier run has started)
+//	              (shared_rates.go handles the replicas that others have listed as throttled)
 //	ceilings.go   reports the rates that somebody has lowered; redirects.go throttles the moves that somebody redirects
 //	pacer.go      adapts the throttles to the write delay
 //	progress.go   reports the progress of both kinds of move
