@@ -35,7 +35,8 @@
 //     is now cut to 20 MB/s. Clients must be using the bandwidth that was spare before. With so little to spare, the
 //     producers' queues drain only if the delay stays well below the usual target.
 //
-// A rate only grows while the copies use it, and stays between 100 kB/s and the ceiling.
+// A rate only grows while the copies use it, and stays between 100 kB/s and the ceiling. A run that stops leaves
+// at least UnwatchedRate, so that the end of a copy does not stall writes.
 //
 // # Files
 //

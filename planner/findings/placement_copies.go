@@ -95,7 +95,7 @@ func existingThrottles(p *placedPlan) []Finding {
 	var sentences []string
 	if rates := existingRates(p, used); len(rates) > 0 {
 		sentences = append(sentences, phrase.List("%s", rates)+". "+
-			"Apply replaces them while it copies, but first waits for another tool's moves that use them. "+
+			"Apply replaces them while it copies, but first waits for the running moves that use them. "+
 			"Afterwards it removes those that an earlier apply has left, and restores the others. "+
 			`With throttle = "none" they stay, and the time estimate takes them into account.`)
 	}

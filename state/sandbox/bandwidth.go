@@ -35,6 +35,7 @@ func (c *cluster) allocateBandwidth() {
 	}
 	c.ratesStale = false
 	c.resetLimits()
+	c.endStalls()
 	c.outOfSync = slices.DeleteFunc(c.outOfSync, func(f *follower) bool { return f.removed })
 	var waiting []*follower
 	for _, f := range c.outOfSync {

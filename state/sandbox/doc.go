@@ -13,6 +13,6 @@
 // of its Clock, so tests can control time. The timeouts of consumer groups and fetches follow the wall clock.
 //
 // Read sandbox.go first, then model.go (the state), progress.go (how time passes), bandwidth.go
-// (how fast replicas copy) and links.go (how copies delay writes). api.go lists the requests with
-// their handlers. Tests cause failures with faults.go and control.go.
+// (how fast replicas copy), and links.go and stalls.go (how copies delay writes). api.go lists the
+// requests with their handlers. Tests cause failures with faults.go and control.go.
 package sandbox

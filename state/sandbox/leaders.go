@@ -55,7 +55,11 @@ func (c *cluster) joinISR(f *follower) {
 	p.isr = with(p.isr, f.broker)
 	c.trimELR(p)
 	c.updateFollowers(p, 0)
+	epoch := p.epoch
 	c.completeMove(p)
+	if p.epoch != epoch {
+		c.stallAfterNewEpoch(f)
+	}
 }
 
 // fallBehindAgain ends the caught-up state of a follower. While a follower is caught up, it counts as having the whole

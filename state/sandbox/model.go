@@ -142,6 +142,8 @@ type follower struct {
 	// caughtUp means that the replica has all bytes, and joins the ISR at joinAt.
 	caughtUp bool
 	joinAt   time.Time
+	// usedUpUntil is when the throttle of its own broker allows the next fetch after it has caught up; see stalls.go.
+	usedUpUntil time.Time
 	// rate is the change of the field bytes per second: what the replica copies, minus what retention deletes from it
 	// (partition.turnover). A replica that copies 1 MB/s while retention deletes 3 MB/s shrinks, at a rate of -2 MB/s.
 	// allocateBandwidth sets the rate.
@@ -210,6 +212,9 @@ func containsAll(list, want []int32) bool { return len(without(want, list)) == 0
 // cluster is the state of the whole cluster, guarded by the Sandbox's lock.
 type cluster struct {
 	Options
+	// stalls has the writes that wait for a throttled replica. longestStall is the longest one that is over.
+	stalls       []stall
+	longestStall time.Duration
 	// acls is sorted.
 	acls []state.ACL
 	id   string

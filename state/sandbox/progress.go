@@ -167,6 +167,7 @@ func (c *cluster) copyToFollower(f *follower, d time.Duration) {
 		c.reserveSkipped(f)
 		f.caughtUp = true
 		f.joinAt = c.now.Add(d + joinDelay)
+		c.stallAtCatchUp(f, c.now.Add(d))
 		c.ratesStale = true
 	}
 }

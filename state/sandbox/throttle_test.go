@@ -214,3 +214,51 @@ func TestACopyMayShowItsBytesInSteps(t *testing.T) {
 	}
 	same(t, "MB shown each second", shown, []int64{0, 0, 0, 4, 4, 4, 4, 8, 8, 10})
 }
+
+func TestAThrottleStallsWritesWhenACopyEnds(t *testing.T) {
+	const leader, receiver = 1, 3
+	for name, c := range map[string]struct {
+		broker      int
+		rate        string
+		target      []int32
+		liftedAfter time.Duration
+		want        time.Duration
+	}{
+		"the leader's throttle":      {broker: leader, rate: "50000", target: ids(1, 2, 3), want: 11 * time.Second},
+		"at a higher rate":           {broker: leader, rate: "500000", target: ids(1, 2, 3), want: 2 * time.Second},
+		"until its entry is removed": {leader, "50000", ids(1, 2, 3), 3 * time.Second, 3 * time.Second},
+		"the follower's throttle":    {broker: receiver, rate: "50000", target: ids(1, 3), want: 11 * time.Second},
+		"until that is removed":      {receiver, "50000", ids(1, 3), 3 * time.Second, 3 * time.Second},
+		"without a new leader epoch": {broker: receiver, rate: "50000", target: ids(1, 2, 3)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			snapshot := sandbox.Empty(6, 3)
+			replicas := state.BrokerIDs(ids(1, 2))
+			p := state.Partition{Replicas: replicas, ISR: replicas, Leader: 1, Size: state.KnownSize(2 * MB), WriteRate: state.KnownRate(10)}
+			snapshot.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{p}}}
+			l := newLab(t, from(snapshot))
+			rate, list := state.LeaderRate, state.LeaderList
+			if c.broker == receiver {
+				rate, list = state.FollowerRate, state.FollowerList
+			}
+			l.mustSet(c.broker, brokerRes, strconv.Itoa(c.broker), rate, c.rate)
+			l.mustSet(1, topicRes, "t", list, "*")
+			l.move("t", 0, c.target...)
+			var longest time.Duration
+			for range 600 {
+				l.pass(100 * time.Millisecond)
+				var delay time.Duration
+				l.Inspect(func(v sandbox.View) {
+					delay, longest = v.WriteDelay(state.TopicPartition{Topic: "t"}), v.LongestStall()
+				})
+				if c.liftedAfter > 0 && delay >= c.liftedAfter {
+					l.mustSet(1, topicRes, "t", list, "9:9")
+				}
+			}
+			l.is("t", 0, c.target, c.target)
+			if longest.Round(time.Second) != c.want {
+				t.Errorf("writes waited for %s, want %s", longest, c.want)
+			}
+		})
+	}
+}

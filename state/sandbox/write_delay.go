@@ -36,7 +36,8 @@ type pendingWrite struct {
 // follower has held up writes.
 func (c *cluster) writeDelay(p *partition) time.Duration {
 	c.allocateBandwidth() // This brings the rates of the copies up to date.
-	var worstLink, worstFollower time.Duration
+	var worstLink time.Duration
+	worstFollower := c.stalledFor(p)
 	for _, id := range p.isr {
 		b := c.byID[id]
 		worstLink = max(worstLink, b.linkDelay())
@@ -92,7 +93,7 @@ func (c *cluster) advanceHighWatermark(p *partition) int64 {
 // Kafka, a leader that waits for no follower commits at once, however full its link is.
 func (c *cluster) delayOfProducers(p *partition) time.Duration {
 	hasProducers := p.writeRate() > 0
-	isLeaderAlone := len(p.isr) < 2 && !slices.ContainsFunc(p.followers, c.waitsFor)
+	isLeaderAlone := len(p.isr) < 2 && !slices.ContainsFunc(p.followers, c.waitsFor) && c.stalledFor(p) == 0
 	if !hasProducers || isLeaderAlone {
 		return 0
 	}
