@@ -71,6 +71,7 @@ func (tr *trial) playSeed(seed uint64, deadline time.Time) {
 		tr.deck.exclude(loseQuorum)
 	}
 	tr.copies = &copyWatch{observer: tr.observer, outages: tr.outages}
+	tr.writeTimes = newWriteTimes(tr.outages)
 	stopWatching := tr.watch()
 	defer stopWatching()
 	tr.createTopics()
@@ -78,6 +79,7 @@ func (tr *trial) playSeed(seed uint64, deadline time.Time) {
 	tr.traffic = &traffic{
 		observer:     tr.observer,
 		outages:      tr.outages,
+		writeTimes:   tr.writeTimes,
 		hasTraffic:   hasTraffic,
 		acknowledged: map[uint64]position{},
 	}
@@ -145,6 +147,8 @@ type tally struct {
 	records int
 	// excusedRefusals counts the refused writes that a fault explains.
 	excusedRefusals int
+	// excusedSlowWrites counts the writes that took longer than slowAfter, and have an excuse.
+	excusedSlowWrites int
 	// throttleChecks counts how often a running copy was checked for its throttle.
 	throttleChecks int
 	// silencesInStalls counts the commands that were silent for too long only because the machine stalled.
@@ -174,6 +178,7 @@ func (t *tally) report(elapsed, stalled time.Duration) string {
 	fmt.Fprintf(&b, "Runs:    %d\n", t.runs)
 	fmt.Fprintf(&b, "Records: %d acknowledged and read back\n", t.records)
 	fmt.Fprintf(&b, "Refused: %d writes that a fault explains\n", t.excusedRefusals)
+	fmt.Fprintf(&b, "Slow:    %d writes took over %s, and have an excuse\n", t.excusedSlowWrites, slowAfter)
 	fmt.Fprintf(&b, "Copies:  %d checks of a running copy's throttle\n", t.throttleChecks)
 	fmt.Fprintf(&b, "Stalls:  the machine stalled for %s, which explains %d long silences\n",
 		stalled.Round(time.Second), t.silencesInStalls)

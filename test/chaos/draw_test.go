@@ -121,6 +121,14 @@ func (e *editor) changeFactor(r request) string {
 	return fmt.Sprintf("replication factor of %s to %d", name, topic.factor)
 }
 
+// raiseFactor asks for one copy of each partition of a topic.
+func (e *editor) raiseFactor(r request) string {
+	name, topic := e.pickTopic(r)
+	topic.factor = min(topic.factor+1, 4)
+	r.topics[name] = topic
+	return fmt.Sprintf("replication factor of %s to %d", name, topic.factor)
+}
+
 func (e *editor) changeRacks(r request) string {
 	name, topic := e.pickTopic(r)
 	topic.racks = pick(e.random, [][]string{allRacks, {"r1", "r2"}, {"r1", "r3"}, {"r2", "r3"}})
@@ -248,7 +256,7 @@ func drawRound(edits *editor, faults *deck, random *rand.Rand, before request) r
 		probe:      pick(random, []string{"status", "check", "drift", "plan"}),
 		leavesWork: chance(random, 0.3),
 	}
-	r.awaitsCopies = chance(random, 0.7) || len(r.faults) > 1 || r.has(faultsOfCopies...)
+	r.awaitsCopies = chance(random, 0.7) || len(r.faults) > 1 || r.has(faultsOfCopies...) || r.has(oldList)
 	addEdit := func(choices []edit) {
 		var description string
 		r.request, description = edits.draw(choices, r.request)
@@ -256,6 +264,10 @@ func drawRound(edits *editor, faults *deck, random *rand.Rand, before request) r
 	}
 	if r.has(loneFaults...) {
 		addEdit([]edit{(*editor).moveSingle})
+		return r
+	}
+	if r.has(lowRate) {
+		addEdit([]edit{(*editor).raiseFactor})
 		return r
 	}
 	if r.awaitsCopies {
@@ -291,10 +303,10 @@ func (d *deck) draw(random *rand.Rand, count int) []faultKind {
 		d.left = d.kinds
 	}
 	hand := shuffled(random, d.left)
-	if slices.Contains(loneFaults, hand[0]) {
+	if slices.Contains(unpairedFaults, hand[0]) {
 		hand = hand[:1]
 	} else {
-		hand = without(hand, loneFaults)
+		hand = without(hand, unpairedFaults)
 	}
 	hand = hand[:min(count, len(hand))]
 	if count > 0 && hand[0] == restartBroker {
@@ -355,7 +367,7 @@ func TestEveryKindOfFaultHappensBeforeOneIsRepeated(t *testing.T) {
 		var happened []faultKind
 		for len(happened) < 3*len(allFaults) {
 			r := drawRound(edits, faults, random, before)
-			if r.has(loneFaults...) && len(r.faults) > 1 {
+			if r.has(unpairedFaults...) && len(r.faults) > 1 {
 				t.Fatalf("seed %d draws %v together", seed, r.faults)
 			}
 			if r.has(loneFaults...) && slices.Contains(r.request.topics[single.topic].racks, rackOf(1)) {

@@ -37,17 +37,21 @@ const (
 	cancelRun        faultKind = "cancel"
 	secondRun        faultKind = "second-run"
 	savedPlan        faultKind = "saved-plan"
+	oldList          faultKind = "old-list"
+	lowRate          faultKind = "low-rate"
 )
 
 var (
 	// loneFaults need a reaction of the run. They happen alone and on a settled cluster, because another fault would
 	// excuse a wrong reaction. Their rounds have one copy, which outlasts reactionTime.
 	loneFaults = []faultKind{lowerRate, raiseRate, removeThrottle, restoreMinISR}
+	// unpairedFaults also has lowRate, whose copies end under slowThrottle. Another fault would excuse their slow writes.
+	unpairedFaults = slices.Concat(loneFaults, []faultKind{lowRate})
 	// faultsOfCopies mean nothing without a running copy.
 	faultsOfCopies = slices.Concat(loneFaults, []faultKind{extendList, foreignCancel, pauseRun, cancelRun, secondRun})
 
 	allFaults = slices.Concat(faultsOfCopies, []faultKind{
-		savedPlan, foreignMove, killBallast, interruptBallast, busyProcessors,
+		savedPlan, oldList, lowRate, foreignMove, killBallast, interruptBallast, busyProcessors,
 		killBroker, killTwoBrokers, restartBroker, freezeBroker, freezeTwoBrokers, failOver, loseQuorum,
 	})
 )
@@ -123,7 +127,7 @@ func (in *incident) inject(kind faultKind) string {
 		return in.cancel()
 	case secondRun:
 		return in.runTwice()
-	case savedPlan:
+	case savedPlan, oldList, lowRate:
 		return "" // See startRun.
 	}
 	panic("unknown fault: " + kind)

@@ -28,7 +28,7 @@ const (
 )
 
 func (t throttle) isByHand() bool {
-	return t.value == strconv.Itoa(loweredRate) || t.value == raisedRate || t.value == addedEntry
+	return t.value == strconv.Itoa(loweredRate) || t.value == raisedRate || t.hasOnlyEntriesByHand()
 }
 
 // alter changes a config by hand, and reports whether Kafka has accepted that.
@@ -46,9 +46,11 @@ func (tr *trial) alter(s setting, operation kadm.IncrementalOp, value string) bo
 
 // removeThrottlesByHand removes the throttles that the test has set, because ballast must leave them.
 func (tr *trial) removeThrottlesByHand() {
-	if !tr.steppedIn {
+	if !tr.steppedIn && !tr.hasOldLists {
 		return
 	}
+	tr.hasOldLists = false
+	defer tr.writeTimes.noteOldList(false)
 	tr.requireNone("the test has removed its throttles", func(seen *observation) (left []string) {
 		for _, throttle := range seen.throttles {
 			if throttle.isByHand() {

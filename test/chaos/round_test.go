@@ -25,7 +25,7 @@ const (
 
 // play edits the files, runs ballast under the round's faults, and judges the outcome.
 func (tr *trial) play(r round, random *rand.Rand) {
-	if r.has(loneFaults...) {
+	if r.has(unpairedFaults...) || r.has(oldList) {
 		tr.settle()
 	}
 	tr.note("edits: %s; faults: %v", strings.Join(r.edits, "; "), r.faults)
@@ -35,6 +35,10 @@ func (tr *trial) play(r round, random *rand.Rand) {
 		since = tr.settledAt
 	}
 	tr.isSettled = false
+	tr.writeTimes.noteRound(r, wasSettled)
+	if r.has(oldList) {
+		tr.leaveOldLists()
+	}
 	tr.loseBrokers(without(r.request.deadBrokers(), tr.request.deadBrokers()))
 	tr.declare(r.request)
 
@@ -46,6 +50,7 @@ func (tr *trial) play(r round, random *rand.Rand) {
 		tr.restartBrokenBrokers()
 	}
 	tr.finish(run)
+	tr.traffic.isEager.Store(false)
 
 	// A merge's exit code covers only that merge, and not the work that an earlier job has left. A job
 	// without a new commit also passes while that work waits for a pause.
@@ -66,6 +71,9 @@ func (tr *trial) play(r round, random *rand.Rand) {
 	if r.has(savedPlan) && tr.setup.byMerge {
 		run = tr.run(tr.applyArguments()) // The commit still gets its job.
 	}
+	if r.has(oldList) {
+		tr.requireOldLists("no command was asked to remove the old lists")
+	}
 	if !r.leavesWork {
 		tr.followAdvice(run)
 	}
@@ -81,6 +89,10 @@ func (tr *trial) play(r round, random *rand.Rand) {
 func (tr *trial) startRun(r round) *command {
 	switch {
 	case r.has(loneFaults...):
+		return tr.start(tr.applyArguments() + " -throttle " + slowThrottle)
+	case r.has(lowRate):
+		tr.noteFault(lowRate, "chose a throttle of "+slowThrottle, true)
+		tr.traffic.isEager.Store(true)
 		return tr.start(tr.applyArguments() + " -throttle " + slowThrottle)
 	case r.has(savedPlan) && tr.run("plan -out "+planFile).exitCode == 0:
 		tr.noteFault(savedPlan, "saved the plan", false)
@@ -128,6 +140,7 @@ func (tr *trial) loseBrokers(brokers []int32) {
 	if len(brokers) == 0 {
 		return
 	}
+	defer tr.writeTimes.noteFault(time.Now())
 	tr.outages.noteDown(brokers)
 	tr.onBrokers(brokers, tr.cluster.Kill)
 	tr.note("killed brokers %v for good", brokers)
@@ -146,6 +159,7 @@ func (in *incident) unfold(r round) (injected int) {
 		return 0
 	}
 	hitsCopies := slices.ContainsFunc(in.seen.partitions, func(p partition) bool { return len(p.adding) > 0 })
+	began := time.Now()
 	for _, kind := range r.faults {
 		if description := in.inject(kind); description != "" {
 			in.noteFault(kind, description, hitsCopies)
@@ -166,6 +180,9 @@ func (in *incident) unfold(r round) (injected int) {
 	}
 	in.heal()
 	in.note("healed")
+	if in.isClusterHurt() {
+		in.writeTimes.noteFault(began)
+	}
 	for _, c := range in.beside {
 		in.finish(c)
 	}
@@ -325,8 +342,8 @@ func (tr *trial) requireNone(claim string, findProblems func(*observation) []str
 	}
 }
 
-// requireNoHarm fails the test if a copy had no throttle, or if no fault explains a write that was refused before the
-// given time.
+// requireNoHarm fails the test if a copy had no throttle, or if nothing explains a write that was refused or slow
+// before the given time.
 func (tr *trial) requireNoHarm(until time.Time) {
 	unthrottled, checks := tr.copies.takeFindings()
 	tr.tally.throttleChecks += checks
@@ -337,6 +354,11 @@ func (tr *trial) requireNoHarm(until time.Time) {
 	tr.tally.excusedRefusals += excused
 	if len(unexplained) > 0 {
 		tr.report("no fault explains these refused writes:\n%s", firstLines(unexplained))
+	}
+	unexplained, excused = tr.writeTimes.judge(until)
+	tr.tally.excusedSlowWrites += excused
+	if len(unexplained) > 0 {
+		tr.report("nothing explains why these writes took over %s:\n%s", slowAfter, firstLines(unexplained))
 	}
 }
 

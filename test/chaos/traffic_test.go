@@ -20,7 +20,8 @@ import (
 
 const (
 	writeInterval = 250 * time.Millisecond
-	writeTimeout  = 10 * time.Second
+	// eagerInterval is so short that a record arrives between two fetches of a copy. Only then can its end stall writes.
+	eagerInterval = 10 * time.Millisecond
 	recordBytes   = 100
 	// Each partition that has traffic starts with fillRecords records of fillRecordBytes bytes. The
 	// records of single are four times as large, so that its copy can outlast reactionTime.
@@ -31,10 +32,14 @@ const (
 // traffic writes numbered records with acks=all. It sends its own requests and never retries, because a
 // producer's retries would hide refusals.
 type traffic struct {
-	observer *observer
-	outages  *outages
+	observer   *observer
+	outages    *outages
+	writeTimes *writeTimes
 	// hasTraffic reports whether to write to a partition.
 	hasTraffic func(partitionID) bool
+
+	// isEager is true while the partitions that are being copied get a record every eagerInterval.
+	isEager atomic.Bool
 
 	metadata   atomic.Pointer[kmsg.MetadataResponse]
 	lastNumber atomic.Uint64
@@ -59,7 +64,15 @@ func (tr *traffic) start(ctx context.Context) (stop func()) {
 	// Each broker has its own writer, so that a frozen broker holds up no other.
 	for _, broker := range allBrokers {
 		writers.Go(func() {
-			every(ctx, writeInterval, func() { tr.write(ctx, broker, recordBytes) })
+			var wroteToAll time.Time
+			every(ctx, eagerInterval, func() {
+				if time.Since(wroteToAll) >= writeInterval {
+					wroteToAll = time.Now()
+					tr.write(ctx, broker, recordBytes, tr.hasTraffic)
+				} else if tr.isEager.Load() {
+					tr.write(ctx, broker, recordBytes, tr.writeTimes.isCopying)
+				}
+			})
 		})
 	}
 	return func() {
@@ -77,7 +90,7 @@ func (tr *traffic) fill(ctx context.Context) error {
 	for _, broker := range allBrokers {
 		writers.Go(func() {
 			for range fillRecords {
-				tr.write(ctx, broker, fillRecordBytes)
+				tr.write(ctx, broker, fillRecordBytes, tr.hasTraffic)
 			}
 		})
 	}
@@ -93,16 +106,23 @@ func (tr *traffic) refreshMetadata(ctx context.Context) error {
 	return err
 }
 
-// write sends one record to each partition that the broker leads, and notes the answers.
-func (tr *traffic) write(ctx context.Context, broker int32, size int) {
-	request, numbers := tr.produceRequest(broker, size)
+// write sends one record to each chosen partition that the broker leads, and notes the answers.
+func (tr *traffic) write(ctx context.Context, broker int32, size int, isChosen func(partitionID) bool) {
+	request, numbers := tr.produceRequest(broker, size, isChosen)
 	if len(numbers) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*writeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	sent := time.Now()
 	response, err := request.RequestWith(ctx, tr.observer.client.Broker(int(broker)))
+	during := span{sent, time.Now()}
+	// A request lasts as long as its slowest partition. If Kafka names none, the broker as a whole was slow.
+	if during.to.Sub(sent) > slowAfter && (err != nil || !hasTimedOut(response)) {
+		for id := range numbers {
+			tr.writeTimes.noteSlow(id, during)
+		}
+	}
 	if err != nil {
 		return
 	}
@@ -122,8 +142,10 @@ func (tr *traffic) write(ctx context.Context, broker int32, size int) {
 			err := kerr.ErrorForCode(p.ErrorCode)
 			if err == nil {
 				tr.acknowledged[numbers[id]] = position{id, p.BaseOffset}
+			} else if errors.Is(err, kerr.RequestTimedOut) {
+				tr.writeTimes.noteSlow(id, during)
 			} else if hasTooFewReplicas(err) {
-				tr.outages.noteRefusal(id, span{sent, time.Now()})
+				tr.outages.noteRefusal(id, during)
 				refusing = append(refusing, id.topic)
 			}
 		}
@@ -138,22 +160,35 @@ func (tr *traffic) write(ctx context.Context, broker int32, size int) {
 	}
 }
 
+func hasTimedOut(response *kmsg.ProduceResponse) bool {
+	for _, topic := range response.Topics {
+		for _, p := range topic.Partitions {
+			if p.ErrorCode == kerr.RequestTimedOut.Code {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 func hasTooFewReplicas(err error) bool {
 	return errors.Is(err, kerr.NotEnoughReplicas) || errors.Is(err, kerr.NotEnoughReplicasAfterAppend)
 }
 
-// produceRequest returns a request with a new record for each partition that the broker leads, and the numbers
-// of these records.
-func (tr *traffic) produceRequest(broker int32, size int) (*kmsg.ProduceRequest, map[partitionID]uint64) {
+// produceRequest returns a request with a new record for each chosen partition that the broker leads, and the
+// numbers of these records.
+func (tr *traffic) produceRequest(
+	broker int32, size int, isChosen func(partitionID) bool,
+) (*kmsg.ProduceRequest, map[partitionID]uint64) {
 	request := kmsg.NewPtrProduceRequest()
 	request.Acks = -1
-	request.TimeoutMillis = int32(writeTimeout.Milliseconds())
+	request.TimeoutMillis = int32(slowAfter.Milliseconds())
 	numbers := map[partitionID]uint64{}
 	for _, topic := range tr.metadata.Load().Topics {
 		records := kmsg.ProduceRequestTopic{Topic: *topic.Topic, TopicID: topic.TopicID}
 		for _, p := range topic.Partitions {
 			id := partitionID{*topic.Topic, p.Partition}
-			if p.Leader != broker || !tr.hasTraffic(id) {
+			if p.Leader != broker || !isChosen(id) {
 				continue
 			}
 			numbers[id] = tr.lastNumber.Add(1)

@@ -42,11 +42,12 @@ type trial struct {
 	stalls *stallMeter
 	deck   *deck
 
-	cluster  *realkafka.Cluster
-	observer *observer
-	traffic  *traffic
-	outages  *outages
-	copies   *copyWatch
+	cluster    *realkafka.Cluster
+	observer   *observer
+	traffic    *traffic
+	outages    *outages
+	copies     *copyWatch
+	writeTimes *writeTimes
 
 	// dir has the repository and the transcript. It is kept if the seed fails.
 	dir        string
@@ -60,6 +61,8 @@ type trial struct {
 	settledAt time.Time
 	// steppedIn is true if the test has changed a move or a config since then.
 	steppedIn bool
+	// hasOldLists is true from leaveOldLists until the test removes them.
+	hasOldLists bool
 	// thawed has the brokers that the last incident froze, if the cluster has ZooKeeper. See brokenBroker.
 	thawed []int32
 }
@@ -85,7 +88,7 @@ func (tr *trial) startCluster() {
 	tr.t.Cleanup(tr.observer.watcher.Close)
 }
 
-// watch shows the cluster to tr.outages and tr.copies, until the function that it returns is called.
+// watch shows the cluster to tr.outages, tr.writeTimes and tr.copies, until the function that it returns is called.
 func (tr *trial) watch() (stop func()) {
 	const interval = 500 * time.Millisecond
 	ctx, cancel := context.WithCancel(tr.t.Context())
@@ -95,11 +98,13 @@ func (tr *trial) watch() (stop func()) {
 		every(ctx, interval, func() {
 			if total := tr.stalls.total(); total > stalled {
 				tr.outages.noteStall(span{time.Now().Add(stalled - total), time.Now()})
+				tr.writeTimes.noteFault(time.Now().Add(stalled - total))
 				stalled = total
 			}
 			for _, id := range tr.outages.runningBrokers() {
 				if seen, err := tr.observer.askBroker(ctx, id); err == nil {
 					tr.outages.observe(time.Now(), seen)
+					tr.writeTimes.observe(time.Now(), seen)
 					return
 				}
 			}
@@ -197,6 +202,7 @@ func (tr *trial) start(arguments string) *command {
 	tr.must(c.start(tr.t.Context(), tr.repository()))
 	if strings.HasPrefix(arguments, "apply") {
 		tr.tally.runs++
+		tr.writeTimes.noteApply(c.ended)
 	}
 	return c
 }

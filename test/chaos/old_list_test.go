@@ -1,0 +1,56 @@
+package chaos
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// This file has the lists of throttled replicas that an old move has left behind, before a run starts.
+
+// oldEntries name some replicas of half of a topic's partitions, and some brokers that have no such replica.
+const oldEntries = "0:1,0:2,0:3,1:4,1:5,1:6,2:1,2:3,2:5"
+
+var oldLists = []setting{
+	{topic: "orders", key: followerList},
+	{topic: "orders", key: "leader.replication.throttled.replicas"},
+}
+
+func isInOldList(id partitionID) bool { return id.topic == oldLists[0].topic && id.partition <= 2 }
+
+// hasOnlyEntriesByHand reports whether the test has written each entry of a list.
+func (t throttle) hasOnlyEntriesByHand() bool {
+	byHand := []string{addedEntry}
+	if slices.Contains(oldLists, t.setting) {
+		byHand = append(byHand, strings.Split(oldEntries, ",")...)
+	}
+	return len(without(strings.Split(t.value, ","), byHand)) == 0
+}
+
+// leaveOldLists sets the lists. That is no step into a run, so it excuses no failure of the next one.
+func (tr *trial) leaveOldLists() {
+	tr.hasOldLists = true
+	tr.writeTimes.noteOldList(true)
+	for _, list := range oldLists {
+		tr.must(tr.observer.alter(tr.t.Context(), list, kadm.SetConfig, oldEntries))
+	}
+	tr.requireOldLists("the test has set the old lists")
+	tr.noteFault(oldList, "left old lists of throttled replicas", false)
+}
+
+// requireOldLists fails the test unless the lists have all of their entries.
+func (tr *trial) requireOldLists(claim string) {
+	tr.requireNone(claim, func(seen *observation) (problems []string) {
+		for _, list := range oldLists {
+			isComplete := func(t throttle) bool {
+				return t.setting == list && len(without(strings.Split(oldEntries, ","), strings.Split(t.value, ","))) == 0
+			}
+			if !slices.ContainsFunc(seen.throttles, isComplete) {
+				problems = append(problems, fmt.Sprintf("%s lacks some of %s", list, oldEntries))
+			}
+		}
+		return problems
+	})
+}
