@@ -224,7 +224,16 @@ func (r *Report) Add(writeDelay, lasted time.Duration, slowed []state.BrokerID) 
 	}
 }
 
-// String returns two or three sentences.
+// Advice returns a sentence that says how to copy faster, if the write delay has limited most of the copying. Otherwise
+// it returns "".
+func (r *Report) Advice() string {
+	if r.SlowedSeconds <= r.Seconds/2 {
+		return ""
+	}
+	return "To copy faster, at the price of slower writes, raise max_write_delay in the apply block."
+}
+
+// String returns two to four sentences.
 func (r *Report) String() string {
 	s := fmt.Sprintf("Measured write delay: %s before the copies, %s on average during them, and up to %s. "+
 		"The slowest writes often take ten times longer.",
@@ -233,7 +242,7 @@ func (r *Report) String() string {
 		s += fmt.Sprintf(" Copies were slowed for the producers of %s, %.0f %% of the time.",
 			phrase.Brokers(r.Slowed), 100*r.SlowedSeconds/max(r.Seconds, 1))
 	}
-	return s
+	return strings.TrimSpace(s + " " + r.Advice())
 }
 
 func milliseconds(seconds float64) string { return fmt.Sprintf("%.0f ms", 1000*seconds) }

@@ -73,3 +73,12 @@ func TestTheReportWeighsDelaysByTheirTime(t *testing.T) {
 		t.Errorf("got %+v, want %v", r.String(), want)
 	}
 }
+
+func TestARunThatWasSlowedMostOfTheTimeNamesTheSetting(t *testing.T) {
+	var r Report
+	r.Add(0, 10*time.Second, nil)
+	r.Add(0, 11*time.Second, []state.BrokerID{4})
+	if want := "52 % of the time. To copy faster, at the price of slower writes, raise max_write_delay"; !strings.Contains(r.String(), want) {
+		t.Errorf("got %q, want %q in it", r.String(), want)
+	}
+}

@@ -1,7 +1,6 @@
 package busytest
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +8,8 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -23,16 +24,13 @@ import (
 )
 
 var (
-	picture = flag.String("picture", "", "draw the write delay of the drain, with and without the gate, into this SVG file")
+	picture = flag.String("picture", "", "draw the runs of BenchmarkKafkaSpeedAgainstDelay into this SVG file")
 	verbose = flag.Bool("output", false, "print the output of apply, and the write delay of each second")
 )
 
 const (
 	// goodput is the fraction of a link that carries data, after the headers of TCP, IP and Ethernet.
 	goodput = 0.956
-	// load is the producers' rate in bytes per second. With replication and the consumer, it uses about a
-	// third of a link of 8 MB/s.
-	load = 3.2 * mb
 
 	calmBefore = 10 * time.Second
 	// doubleAfter is the time from the first move until the producers double their rate.
@@ -50,16 +48,20 @@ const (
 // fetches.
 type network struct {
 	// link is the speed of each link in bytes per second.
-	link   int64
+	link int64
+	// load is the producers' rate in bytes per second.
+	load   float64
 	config map[string]string
 }
 
 var (
 	// smallFetches has fetches of an eighth of Kafka's default size. Its links of 8 MB/s therefore have the
 	// timing of links of 64 MB/s with default fetches.
-	smallFetches   = network{8 * mb, map[string]string{"replica.fetch.max.bytes": "131072", "replica.fetch.response.max.bytes": "1310720"}}
-	defaultFetches = network{link: 20 * mb}
-	fastLinks      = network{link: 100 * mb}
+	// The load, with its replication and the consumer, uses about a third of a link.
+	smallFetches = network{8 * mb, 3.2 * mb, map[string]string{"replica.fetch.max.bytes": "131072", "replica.fetch.response.max.bytes": "1310720"}}
+	// defaultFetches also has Kafka's default for the time that a replica can lag.
+	defaultFetches = network{20 * mb, 6 * mb, map[string]string{"replica.lag.time.max.ms": "30000"}}
+	fastLinks      = network{link: 100 * mb, load: 3.2 * mb}
 )
 
 // scenario describes one benchmark run. It moves a quarter of the replicas of 32 partitions off broker 4, or
@@ -71,6 +73,9 @@ type scenario struct {
 	newBroker bool
 	// settings is the body of the apply block.
 	settings string
+	// If toolRate is set, kafka-reassign-partitions makes the moves instead of ballast, with this throttle in bytes per
+	// second.
+	toolRate int64
 
 	// during starts a disturbance once the first partition moves, and can kill the run. It can be nil.
 	during func(c *cluster, clients *clients, kill func()) (stop func())
@@ -89,17 +94,11 @@ type outcome struct {
 // BenchmarkKafkaBehindLinks prints the producers' write delay while ballast copies 360 MB over links
 // that are much slower than its default throttle. The "gate" runs use max_write_delay, and fail if they
 // exceed the limits. The "fixed" runs turn it off, for comparison.
-//
-//	make bench-kafka PICTURE=docs/images/write-delay.svg
 func BenchmarkKafkaBehindLinks(b *testing.B) {
 	const mostRatio, mostP99 = 2.3, time.Second
 	drained := scenario{network: smallFetches, partitionBytes: 15 * mb}
-	var gate, fixed outcome
-	b.Run("drain/gate", func(b *testing.B) {
-		gate = drained.run(b)
-		gate.check(b, mostRatio, mostP99)
-	})
-	b.Run("drain/fixed", func(b *testing.B) { fixed = drained.with(gateOff).run(b) })
+	b.Run("drain/gate", func(b *testing.B) { drained.run(b).check(b, mostRatio, mostP99) })
+	b.Run("drain/fixed", func(b *testing.B) { drained.with(gateOff).run(b) })
 	grown := drained
 	grown.newBroker = true
 	b.Run("new-broker/gate", func(b *testing.B) { grown.run(b).check(b, mostRatio, mostP99) })
@@ -112,40 +111,38 @@ func BenchmarkKafkaBehindLinks(b *testing.B) {
 		}
 	})
 	b.Run("producers-double/fixed", func(b *testing.B) { doubled.with(gateOff).run(b).reportDoubled(b) })
-	if *picture == "" {
-		return
-	}
-	if gate.clients == nil || fixed.clients == nil {
-		b.Fatal("the picture needs both runs of the drain")
-	}
-	if err := os.WriteFile(*picture, draw(gate.clients, fixed.clients), 0o644); err != nil {
-		b.Fatal(err)
-	}
 }
 
-// BenchmarkKafkaWithDefaultFetches drains 900 MB three times with the gate, and once with each of three fixed
-// throttles. It prints the median drain beside the fastest throttle that keeps the same limits.
-func BenchmarkKafkaWithDefaultFetches(b *testing.B) {
+// BenchmarkKafkaSpeedAgainstDelay drains 600 MB with kafka-reassign-partitions at three throttles, and with ballast at
+// two values of max_write_delay. It fails if ballast's defaults exceed the limits.
+//
+//	make bench-kafka PICTURE=docs/images/speed-and-delay.svg
+func BenchmarkKafkaSpeedAgainstDelay(b *testing.B) {
 	const mostRatio, mostP99 = 4.5, 1200 * time.Millisecond
-	s := scenario{network: defaultFetches, partitionBytes: 37.5 * mb}
-	var drains []outcome
-	for i := range 3 {
-		b.Run(fmt.Sprint("gate-", i+1), func(b *testing.B) {
-			o := s.run(b)
-			o.check(b, mostRatio, mostP99)
-			drains = append(drains, o)
+	s := scenario{network: defaultFetches, partitionBytes: 25 * mb}
+	var points []point
+	for _, rate := range []int64{7, 9, 11} {
+		b.Run(fmt.Sprintf("kafka-reassign-partitions/%dMB", rate), func(b *testing.B) {
+			byTool := s
+			byTool.toolRate = rate * mb
+			o := byTool.run(b)
+			points = append(points, point{ofKafka, fmt.Sprintf("%d MB/s", rate), o.seconds, o.p50, o.p99})
 		})
 	}
-	best := "none keeps the limits"
-	for _, throttle := range []string{"4MB", "5.5MB", "7MB"} {
-		b.Run("fixed-"+throttle, func(b *testing.B) {
-			if o := s.with(gateOff + fmt.Sprintf("\nthrottle = \"%s/s\"", throttle)).run(b); o.p50 <= mostMedian && o.p99 <= mostP99 {
-				best = fmt.Sprintf("%s/s, %s", throttle, o)
+	for i, delay := range []string{"100ms", "250ms"} {
+		b.Run("ballast/"+delay, func(b *testing.B) {
+			o := s.with(fmt.Sprintf("max_write_delay = %q", delay)).run(b)
+			points = append(points, point{ofBallast, delay, o.seconds, o.p50, o.p99})
+			if isDefault := i == 0; isDefault {
+				o.check(b, mostRatio, mostP99)
 			}
 		})
 	}
-	if slices.SortFunc(drains, func(x, y outcome) int { return cmp.Compare(x.seconds, y.seconds) }); len(drains) > 0 {
-		fmt.Printf("The median drain: %s\nThe best fixed throttle: %s\n", drains[len(drains)/2], best)
+	if *picture == "" || len(points) == 0 {
+		return
+	}
+	if err := os.WriteFile(*picture, draw(points), 0o644); err != nil {
+		b.Fatal(err)
 	}
 }
 
@@ -213,10 +210,14 @@ func (s scenario) run(b *testing.B) outcome {
 	c.create(before, sizes)
 	c.must(c.LimitLinks(s.link))
 	c.declare(change, "apply {", s.settings, "}")
-	o := outcome{clients: c.startClients(load, 2)}
+	o := outcome{clients: c.startClients(s.load, 2)}
 	time.Sleep(calmBefore)
-	o.allowed = c.mostReceived() / (goodput*float64(s.link) - load*replicas/after)
-	s.apply(c, o.clients)
+	o.allowed = c.mostReceived() / (goodput*float64(s.link) - s.load*replicas/after)
+	if s.toolRate > 0 {
+		c.reassignWithTool(s.toolRate)
+	} else {
+		s.apply(c, o.clients)
+	}
 	o.stop()
 	for _, w := range o.writes {
 		if w.err != nil {
@@ -262,6 +263,24 @@ func (s scenario) apply(c *cluster, clients *clients) {
 	if *verbose {
 		fmt.Printf("%s\n", apply.output)
 	}
+}
+
+// reassignWithTool lets kafka-reassign-partitions make the moves of ballast's plan, and waits for their end.
+func (c *cluster) reassignWithTool(rate int64) {
+	plan, moves := filepath.Join(c.TempDir(), "plan"), filepath.Join(c.TempDir(), "moves.json")
+	c.must(c.ballast(c.Context(), "plan", "-traffic", "none", "-out", plan).Run())
+	document, err := exec.Command(c.program, "reassignment", plan).Output()
+	c.must(err)
+	c.must(os.WriteFile(moves, document, 0o644))
+	if out, err := c.Tool(realkafka.ReassignCommand, "--bootstrap-server", c.Address(1),
+		"--execute", "--reassignment-json-file", moves, "--throttle", fmt.Sprint(rate)); err != nil {
+		c.Fatalf("%v\n%s", err, out)
+	}
+	client := c.client()
+	wait.Until(c, "the moves have ended", func() bool {
+		running, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(c.Context(), client)
+		return err == nil && running.ErrorCode == 0 && len(running.Topics) == 0
+	})
 }
 
 // doubleProducers doubles the load during the copies, and kills the run some time later.
