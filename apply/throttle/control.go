@@ -12,10 +12,10 @@ import (
 
 // broker is the state of one broker's rate control. Rates are bytes per second.
 //
-// The ceiling is the highest rate that the run allows. The limit is the highest write delay that the run allows. A cut
+// The max rate is the highest rate that the run allows. The limit is the highest write delay that the run allows. A cut
 // lowers the rate sharply when the delay exceeds the limit. phase.go defines the ramp, rest, slow start and the pause.
 type broker struct {
-	rate      float64 // how fast it can copy its backlog; +Inf if only the ceiling limits it
+	rate      float64 // how fast it can copy its backlog; +Inf if only the max rate limits it
 	threshold float64 // the rate at which slow start ends
 	ownPeak   float64 // its highest throughput while its delay was within the limit
 	isRising  bool    // the last adjustment has raised the rate noticeably
@@ -45,7 +45,7 @@ type broker struct {
 // Rates are bytes per second.
 const (
 	firstRate = 2_000_000
-	minRate   = 100_000 // the lowest rate, unless the ceiling is lower; producers' writes come on top
+	minRate   = 100_000 // the lowest rate, unless the max rate is lower; producers' writes come on top
 	// A broker that has fallen to minRate counts as being at the lowest rate until it exceeds recoveredRate.
 	recoveredRate = 4 * minRate
 )
@@ -81,7 +81,7 @@ const (
 )
 
 // StartSlowly makes all brokers start at a low rate, which [Rates.Steer] then raises. Without
-// it they start at the ceiling.
+// it they start at the max rate.
 func (r *Rates) StartSlowly() {
 	r.startsSlowly = true
 	r.usual = firstRate
@@ -237,13 +237,13 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 		if b.isAtRest(now) { // on a ramp, pressure covers only a second, too little to set the threshold by
 			b.threshold = b.rate
 		}
-	case isRateInUse && b.rate < float64(r.ceiling):
+	case isRateInUse && b.rate < float64(r.maxRate):
 		r.raise(now, id)
 	}
 	b.adjustedAt = now
 	b.isRising = b.rate > (1+leastChange)*before
-	if b.rate >= float64(r.ceiling) {
-		b.rate = math.Inf(1) // from now on, only the ceiling limits the broker
+	if b.rate >= float64(r.maxRate) {
+		b.rate = math.Inf(1) // from now on, only the max rate limits the broker
 	}
 }
 
@@ -344,16 +344,16 @@ func (r *Rates) updateUsual(now time.Time) {
 	}
 }
 
-// SingleCopyRate returns the bytes per second that a broker copies, if its own write delay keeps it below the ceiling.
+// SingleCopyRate returns the bytes per second that a broker copies, if its own write delay keeps it below the max rate.
 // For any other broker, it returns 0.
 //
 // A broker that is limited in this way should have only one large copy in each direction. A second copy would not make
 // the broker faster. That copy would only add more live writes, and enlarge every fetch that producers wait for.
 func (r *Rates) SingleCopyRate(id state.BrokerID) int64 {
 	b := r.brokers[id]
-	isAtCeiling := r.Of(id) >= r.ceiling
+	isAtMaxRate := r.Of(id) >= r.maxRate
 	isLimitedByPeers := b != nil && b.waitsForPeer
-	if isAtCeiling || isLimitedByPeers {
+	if isAtMaxRate || isLimitedByPeers {
 		return 0
 	}
 	if b == nil { // its throughput has not been measured yet

@@ -15,7 +15,7 @@
 //
 // The live writes of replicas that somebody else has listed come on top, because all lists share a broker's throttle.
 //
-// A broker's rate is how fast the broker may copy its backlog. The ceiling is the highest rate that the user allows.
+// A broker's rate is how fast the broker may copy its backlog. The max rate is the highest rate that the user allows.
 // A throttle update sets a new throttle in a broker's config.
 //
 // # Choosing a broker's rate
@@ -35,7 +35,7 @@
 //     is now cut to 20 MB/s. Clients must be using the bandwidth that was spare before. With so little to spare, the
 //     producers' queues drain only if the delay stays well below the usual target.
 //
-// A rate only grows while the copies use it, and stays between 100 kB/s and the ceiling. A run that stops leaves
+// A rate only grows while the copies use it, and stays between 100 kB/s and the max rate. A run that stops leaves
 // at least UnwatchedRate, so that the end of a copy does not stall writes.
 //
 // # Files

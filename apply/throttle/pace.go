@@ -18,7 +18,7 @@ type Limit string
 
 // The limits.
 const (
-	ByCeiling   Limit = "ceiling"    // the throttle of the configuration, which some broker has reached
+	ByThrottle  Limit = "throttle"   // the throttle of the configuration, which some broker has reached
 	BySlowStart Limit = "slow_start" // the rate is still rising
 	ByProducers Limit = "producers"  // the write delay of some brokers
 	ByGate      Limit = "gate"       // a gate blocks a move, and no other move is ready to start
@@ -69,7 +69,7 @@ func (p Pace) Waiting() string {
 // Reason returns words such as "limited by the throttle", or "" if no limit is known.
 func (p Pace) Reason() string {
 	switch p.LimitedBy {
-	case ByCeiling:
+	case ByThrottle:
 		return "limited by the throttle"
 	case BySlowStart:
 		return "speeding up"
@@ -107,19 +107,19 @@ var awaitedAtGate = map[string]string{
 }
 
 // Limit returns what limits the copies that run now. Brokers can have different limits, so it returns the first of
-// [ByProducers], [BySlowStart] and [ByCeiling] that applies to any broker. With ByProducers, it also returns the
+// [ByProducers], [BySlowStart] and [ByThrottle] that applies to any broker. With ByProducers, it also returns the
 // brokers. It returns "" if none of the three applies, as when links or disks are the bottleneck.
 func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
-	var isAnyRising, isAnyAtCeiling bool
+	var isAnyRising, isAnyAtMaxRate bool
 	for id, b := range r.brokers {
 		switch {
 		case b.usableRate() == 0: // It copies nothing.
-		case r.isHeldBelowCeiling(b) && b.yieldsToProducers(now):
+		case r.isHeldBelowMaxRate(b) && b.yieldsToProducers(now):
 			slowed = append(slowed, id)
-		case r.isHeldBelowCeiling(b) && b.isRising:
+		case r.isHeldBelowMaxRate(b) && b.isRising:
 			isAnyRising = true
-		case r.copiesAtCeiling(id):
-			isAnyAtCeiling = true
+		case r.copiesAtMaxRate(id):
+			isAnyAtMaxRate = true
 		}
 	}
 	switch {
@@ -128,8 +128,8 @@ func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
 		return ByProducers, slowed
 	case isAnyRising:
 		return BySlowStart, nil
-	case isAnyAtCeiling:
-		return ByCeiling, nil
+	case isAnyAtMaxRate:
+		return ByThrottle, nil
 	}
 	return "", nil
 }
@@ -145,26 +145,26 @@ func (b *broker) yieldsToProducers(now time.Time) bool {
 	return wasCutRecently && !b.isRising
 }
 
-// copiesAtCeiling reports whether a broker's rate is the ceiling, and its measured throughput comes close to that rate.
-// For example, with a ceiling of 100 MB/s, a broker that copies only 20 MB/s is limited by something else.
-func (r *Rates) copiesAtCeiling(id state.BrokerID) bool {
+// copiesAtMaxRate reports whether a broker's rate is the max rate, and its measured throughput comes close to it.
+// For example, with a max rate of 100 MB/s, a broker that copies only 20 MB/s is limited by something else.
+func (r *Rates) copiesAtMaxRate(id state.BrokerID) bool {
 	// Kafka delivers about 0.75 of a throttle. This fraction leaves a small margin below that.
-	const minFractionOfCeiling = 0.7
+	const minFractionOfMaxRate = 0.7
 	throughput, _ := r.throughput(id, quotaWindow) // It is 0 until there are enough measurements.
-	return r.Of(id) == r.ceiling && throughput >= minFractionOfCeiling*float64(r.ceiling)
+	return r.Of(id) == r.maxRate && throughput >= minFractionOfMaxRate*float64(r.maxRate)
 }
 
-// HoldsBackCopies reports whether the rate that [Rates.Steer] has chosen keeps any copy below the ceiling.
+// HoldsBackCopies reports whether the rate that [Rates.Steer] has chosen keeps any copy below the max rate.
 func (r *Rates) HoldsBackCopies() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(r.brokers)), r.isHeldBelowCeiling)
+	return slices.ContainsFunc(slices.Collect(maps.Values(r.brokers)), r.isHeldBelowMaxRate)
 }
 
-// isHeldBelowCeiling reports whether a broker's rate is below the ceiling, and its copies would use a higher one.
-func (r *Rates) isHeldBelowCeiling(b *broker) bool {
+// isHeldBelowMaxRate reports whether a broker's rate is below the max rate, and its copies would use a higher one.
+func (r *Rates) isHeldBelowMaxRate(b *broker) bool {
 	// A copy between brokers gains from a higher rate only on the broker that is its bottleneck. A move between log dirs
 	// involves no other broker, so it can always use the whole rate.
 	wouldUseHigherRate := b.isBottleneck || b.movesLogDir
-	return b.rate < float64(r.ceiling) && wouldUseHigherRate
+	return b.rate < float64(r.maxRate) && wouldUseHigherRate
 }
 
 // AtLowestRate returns the brokers whose write delay has kept their copies at the lowest rate for at least

@@ -15,7 +15,7 @@ func TestAPaceSaysWhatLimitsIt(t *testing.T) {
 	for want, p := range map[string]Pace{
 		"":                                         {},
 		", write delay 31 ms":                      {WriteDelay: new(0.031)},
-		", limited by the throttle":                {LimitedBy: ByCeiling},
+		", limited by the throttle":                {LimitedBy: ByThrottle},
 		", speeding up":                            {LimitedBy: BySlowStart},
 		", slowed for the producers of broker 4":   {LimitedBy: ByProducers, Slowed: []state.BrokerID{4}},
 		", other moves wait for disk space":        {LimitedBy: ByGate, Gate: "disk"},

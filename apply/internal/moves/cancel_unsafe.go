@@ -19,7 +19,7 @@ func (k *Reassign) CancelUnsafe() (bool, error) {
 	if gaveUp, err := k.giveUpUnwritable(); gaveUp || err != nil {
 		return gaveUp, err
 	}
-	reasons, err := k.space.guardDisks(k.throttles.ceiling())
+	reasons, err := k.space.guardDisks(k.throttles.maxRate())
 	if err != nil {
 		return false, err
 	}

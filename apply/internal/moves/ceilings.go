@@ -43,7 +43,7 @@ func (k *Reassign) reportCeilings(wanted temporary.Wanted) {
 	var all []ceilingNews
 	var limiting []temporary.Key
 	for key := range k.session.Recorded.Settings {
-		if rate, exists := k.settings.Ceiling(key); exists && rate < max(k.throttles.ceiling(), k.throttles.earlier[key]) {
+		if rate, exists := k.settings.Ceiling(key); exists && rate < max(k.throttles.maxRate(), k.throttles.earlier[key]) {
 			limiting = append(limiting, key)
 		}
 	}

@@ -25,7 +25,7 @@ func (k *MoveLogDir) throttles() *throttles { return k.reassign.throttles }
 func (k *MoveLogDir) rates() *throttle.Rates { return k.throttles().rates }
 
 // limit returns the throttle in bytes per second, or 0 if there is none.
-func (k *MoveLogDir) limit() int64 { return k.throttles().ceiling() }
+func (k *MoveLogDir) limit() int64 { return k.throttles().maxRate() }
 
 // rateOf returns the bytes per second at which a broker is currently allowed to copy, or 0 if there is no
 // throttle.

@@ -107,7 +107,7 @@ func TestCopiesStartSlowlyOnlyBesideProducersThatCanBeMeasured(t *testing.T) {
 		c.change(f)
 		f.pacer.measure()
 		Expect(t, name+", measured", f.pacer.monitor != nil, c.measured)
-		Expect(t, name+", slowly", rates.Of(3) < rates.Ceiling(), c.slowly)
+		Expect(t, name+", slowly", rates.Of(3) < rates.MaxRate(), c.slowly)
 		ExpectText(t, name, f.Said(event.Skipped), c.skipped)
 		ExpectText(t, name, f.Said(event.Warning), c.warning)
 		f.measureAfter(time.Minute)
@@ -171,7 +171,7 @@ func TestOnlyLatenessThatAllBrokersShareIsPutDownToTheLink(t *testing.T) {
 		f.producers.shared, f.producers.overload, f.producers.delay = c.shared, c.overload, c.delay
 		want := int64(lowestRate)
 		if c.isFast {
-			want = f.kind.throttles.rates.Ceiling()
+			want = f.kind.throttles.rates.MaxRate()
 		}
 		Expect(t, name, f.copyFor(50*time.Second, nil), want)
 		Expect(t, name+", named", strings.Contains(f.Said(event.Warning), "this machine's link"), c.shared > 0)

@@ -127,7 +127,7 @@ func (t *throttles) redirectedRate(key temporary.Key) int64 {
 		return rate
 	}
 	if t.job.ThrottleGiven || t.isLeftByPause(key) {
-		rate = t.ceiling()
+		rate = t.maxRate()
 	}
 	return min(rate, cmp.Or(t.rates.AfterCut(key), rate))
 }

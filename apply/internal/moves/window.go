@@ -50,7 +50,7 @@ func (w *window) rebuild(ignored map[*move]bool) {
 	w.schedule.ReceiveRates = w.meter.speeds.receiving.rates(len(w.meter.brokers))
 	w.schedule.SendRates = w.meter.speeds.sending.rates(len(w.meter.brokers))
 	if w.rates != nil {
-		w.schedule.Rate = w.rates.Ceiling()
+		w.schedule.Rate = w.rates.MaxRate()
 		w.schedule.Rates = lists.Map(w.meter.brokers, w.rates.Of)
 		w.schedule.SingleCopyRates = lists.Map(w.meter.brokers, w.rates.SingleCopyRate)
 	}

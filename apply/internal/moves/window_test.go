@@ -73,13 +73,13 @@ func TestWhenTheNextCopyOfABrokerStarts(t *testing.T) {
 func TestWhetherACopyIsSmallDependsOnThePresentRate(t *testing.T) {
 	f := sizedFixture(t, 10_000_000, "1,2", "1,2")
 	k := planMoves(f, "1,3", "1,3")
-	Expect(t, "at the ceiling", len(k.window.choose(k.queue.front)), 2)
+	Expect(t, "at the max rate", len(k.window.choose(k.queue.front)), 2)
 	k.throttles.rates.StartSlowly()
 	f.Advance(0)
 	Expect(t, "at a low rate", len(k.window.choose(k.queue.front)), 1)
 }
 
-func TestTheTimeThatAMoveNeedsFollowsTheCeiling(t *testing.T) {
+func TestTheTimeThatAMoveNeedsFollowsTheMaxRate(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	f.MaxDuration = time.Minute
 	f.Limits.BytesPerSecond = 1
