@@ -45,7 +45,7 @@ var (
 	// loneFaults need a reaction of the run. They happen alone and on a settled cluster, because another fault would
 	// excuse a wrong reaction. Their rounds have one copy, which outlasts reactionTime.
 	loneFaults = []faultKind{lowerRate, raiseRate, removeThrottle, restoreMinISR}
-	// unpairedFaults also has lowRate, whose copies end under slowThrottle. Another fault would excuse their slow writes.
+	// unpairedFaults also has lowRate, whose copies end under lowThrottle. Another fault would excuse their slow writes.
 	unpairedFaults = slices.Concat(loneFaults, []faultKind{lowRate})
 	// faultsOfCopies mean nothing without a running copy.
 	faultsOfCopies = slices.Concat(loneFaults, []faultKind{extendList, foreignCancel, pauseRun, cancelRun, secondRun})

@@ -20,6 +20,8 @@ const (
 	// slowThrottle makes the copy of single last about twice as long as reactionTime.
 	slowThrottle = "100kB/s"
 	fastThrottle = "3MB/s"
+	// lowThrottle is so low that a throttled fetch waits for most of Kafka's quota window.
+	lowThrottle = "50kB/s"
 
 	// These values are set by hand. ballast never chooses one of them.
 	loweredRate = 54_321

@@ -91,9 +91,9 @@ func (tr *trial) startRun(r round) *command {
 	case r.has(loneFaults...):
 		return tr.start(tr.applyArguments() + " -throttle " + slowThrottle)
 	case r.has(lowRate):
-		tr.noteFault(lowRate, "chose a throttle of "+slowThrottle, true)
+		tr.noteFault(lowRate, "chose a throttle of "+lowThrottle, true)
 		tr.traffic.isEager.Store(true)
-		return tr.start(tr.applyArguments() + " -throttle " + slowThrottle)
+		return tr.start(tr.applyArguments() + " -throttle " + lowThrottle)
 	case r.has(savedPlan) && tr.run("plan -out "+planFile).exitCode == 0:
 		tr.noteFault(savedPlan, "saved the plan", false)
 		return tr.start(unattended("apply") + " " + planFile)

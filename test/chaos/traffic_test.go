@@ -23,6 +23,8 @@ const (
 	// eagerInterval is so short that a record arrives between two fetches of a copy. Only then can its end stall writes.
 	eagerInterval = 10 * time.Millisecond
 	recordBytes   = 100
+	// eagerRecordBytes is only the number of the record, because ballast adds the writes to its throttle.
+	eagerRecordBytes = 8
 	// Each partition that has traffic starts with fillRecords records of fillRecordBytes bytes. The
 	// records of single are four times as large, so that its copy can outlast reactionTime.
 	fillRecords     = 100
@@ -70,7 +72,7 @@ func (tr *traffic) start(ctx context.Context) (stop func()) {
 					wroteToAll = time.Now()
 					tr.write(ctx, broker, recordBytes, tr.hasTraffic)
 				} else if tr.isEager.Load() {
-					tr.write(ctx, broker, recordBytes, tr.writeTimes.isCopying)
+					tr.write(ctx, broker, eagerRecordBytes, tr.writeTimes.isCopying)
 				}
 			})
 		})
