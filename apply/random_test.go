@@ -46,8 +46,8 @@ func TestRandomPlansAreCarriedOut(t *testing.T) {
 				if !l.applyKilled(p, killPoint{write: r.IntN(2) == 0, at: 1 + r.IntN(12), before: r.IntN(2) == 0}) {
 					break
 				}
-				if p = l.plan(d); l.recorded().Unfinished() && r.IntN(2) == 0 {
-					p = nil
+				if isSaved := r.IntN(2) == 0; !isSaved {
+					p = l.plan(d)
 				}
 				l.expectDone(p)
 			case 1:

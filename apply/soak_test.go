@@ -34,7 +34,7 @@ var (
 
 // TestSoak applies random plans under random faults, some of which last until the run has ended.
 // The checker must find no broken promise. Once all faults are healed, apply must reach the
-// declared state. Each seed also plays a scenario in which a person steps in.
+// declared state. Each seed also plays an outage, and a scenario in which a person steps in.
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	started := time.Now()
@@ -49,6 +49,7 @@ func TestSoak(t *testing.T) {
 		seed := *soakSeed + runs
 		passed := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Run("faults", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playSeed(t, seed) }) })
+			t.Run("outage", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playOutage(t, seed) }) })
 			t.Run("people", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playPeople(t, seed) }) })
 		})
 		if !passed {
@@ -154,6 +155,33 @@ func playSeed(t *testing.T, seed uint64) {
 	}
 }
 
+// playOutage lets a broker die during a slow drain, and retries while it is down. Few faults of play close a gate for
+// long enough.
+func playOutage(t *testing.T, seed uint64) {
+	s := newSoak(t, seed)
+	defer func() {
+		if t.Failed() {
+			t.Log("\n" + s.eventLog())
+		}
+	}()
+	s.desired.Topics, s.desired.Absent = nil, nil
+	s.desired.Brokers = []config.Broker{{ID: s.anyBroker(), Drain: true}}
+	s.desired.Apply.MaxBatchPartitions = 1
+	s.letBrokersCatchUp()
+	heal := func() {}
+	s.once(func(e event.Event) bool { return e.Kind == event.Submitted }, func() { heal = s.brokerDies() })
+	pick(s.random, s.attempt, s.attempt, s.attemptInterrupted)(s.plan(s.desired))
+	for range 2 {
+		s.passTime(s.randomDelay())
+		s.attemptAgain()
+	}
+	s.note("the fault heals")
+	s.onEvent = nil
+	heal()
+	s.clock.Advance(time.Minute)
+	s.converge()
+}
+
 // play applies a plan under up to five of the given faults, and sometimes continues or cancels it. It
 // then heals all faults and checks that apply reaches the declared state.
 func (s *soak) play(faults []fault) {
@@ -167,6 +195,9 @@ func (s *soak) play(faults []fault) {
 		s.attemptWithSecondPlan(plan)
 	} else {
 		pick(s.random, s.attempt, s.attempt, s.attemptKilled, s.attemptInterrupted, s.attemptOvertaken)(plan)
+	}
+	for i := 0; i < 2 && s.checker.HasClosedGate(); i++ {
+		s.attemptAgain()
 	}
 	s.duringPause()
 	switch s.random.IntN(4) {
@@ -263,7 +294,7 @@ func (s *soak) attemptAgain() {
 	if len(s.behaviors) > 0 {
 		s.client.AddFixedOverrides(s.Context(), snap)
 	}
-	if plan := s.planOf(s.desired, snap); !plan.Errored {
+	if plan := s.planOf(s.desired, snap); plan.CanApply() {
 		s.attempt(plan)
 	}
 }

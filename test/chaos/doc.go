@@ -11,5 +11,6 @@
 // with franz-go.
 //
 // Read chaos_test.go first, then round_test.go. judge_test.go judges the state after a run. While it runs,
-// outages_test.go judges refused writes, write_times_test.go slow writes, and copies_test.go the throttles.
+// outages_test.go judges refused writes, write_times_test.go slow writes, copies_test.go the throttles, and
+// gates_test.go a retry.
 package chaos

@@ -63,6 +63,9 @@ type incident struct {
 	run    *command
 	// seen is the cluster just before the faults.
 	seen *observation
+	// earlierRequest is the request before the round. wasSettled is true if the cluster matched it.
+	earlierRequest request
+	wasSettled     bool
 	// isAlone is true if the round began on a settled cluster, and has no second fault.
 	isAlone bool
 	// beside has the commands that were started beside the run.
@@ -72,7 +75,6 @@ type incident struct {
 	frozen            []int32
 	killedControllers []int32
 	busyLoops         []*exec.Cmd
-	stoppedBallast    bool
 	paused            bool
 }
 
@@ -204,7 +206,6 @@ func (in *incident) signalBallast(signal syscall.Signal) string {
 	if in.run.process.Signal(signal) != nil {
 		return ""
 	}
-	in.stoppedBallast = true
 	return fmt.Sprintf("sent ballast the signal %q", signal)
 }
 

@@ -127,6 +127,8 @@ var (
 	movesContinue = regexp.MustCompile(`(?m)^Stopped:|^An earlier merge is|^Earlier (merges|work)|of an earlier run still in progress`)
 	// afterDeclaration finds a command that applies only after an edit, such as declaring a broker dead.
 	afterDeclaration = regexp.MustCompile(`}\s+Then run: .*`)
+	// override finds a command that opens a closed gate. The test heals its faults instead.
+	override = regexp.MustCompile(`ballast apply .*-ignore-outage.*`)
 	// advisedCommand finds a command that ends a line, and that would finish or repair something.
 	advisedCommand = regexp.MustCompile(`(?m)(?:: |^\s+)ballast ((?:apply|elect|throttle clear)\b.*)$`)
 )
@@ -144,7 +146,7 @@ func lineWith(pattern *regexp.Regexp, output string) string {
 
 // adviceIn returns the arguments of the last command that the output advises, or "".
 func adviceIn(output string) string {
-	output = afterDeclaration.ReplaceAllString(output, "")
+	output = override.ReplaceAllString(afterDeclaration.ReplaceAllString(output, ""), "")
 	matches := advisedCommand.FindAllStringSubmatch(output, -1)
 	if len(matches) == 0 {
 		return ""

@@ -242,7 +242,6 @@ func (in *incident) stopWith(arguments string) bool {
 // pause pauses the run. An apply during the pause must add no replica to a partition.
 func (in *incident) pause() string {
 	in.paused = true
-	in.stoppedBallast = true
 	if in.stopWith("pause") {
 		before := in.observe()
 		in.trial.run(in.applyArguments())

@@ -40,10 +40,12 @@ func (tr *trial) play(r round, random *rand.Rand) {
 		tr.leaveOldLists()
 	}
 	tr.loseBrokers(without(r.request.deadBrokers(), tr.request.deadBrokers()))
+	earlierRequest := tr.request
 	tr.declare(r.request)
 
 	first := tr.startRun(r)
 	in := &incident{trial: tr, random: random, run: first, isAlone: wasSettled && len(r.faults) == 1}
+	in.earlierRequest, in.wasSettled = earlierRequest, wasSettled
 	injected := in.unfold(r)
 	run := in.run
 	for run.runsFor(5 * time.Second) {
@@ -160,6 +162,7 @@ func (in *incident) unfold(r round) (injected int) {
 	}
 	hitsCopies := slices.ContainsFunc(in.seen.partitions, func(p partition) bool { return len(p.adding) > 0 })
 	began := time.Now()
+	wasCalm := in.wasSettled && in.stayedCalm()
 	for _, kind := range r.faults {
 		if description := in.inject(kind); description != "" {
 			in.noteFault(kind, description, hitsCopies)
@@ -171,10 +174,13 @@ func (in *incident) unfold(r round) (injected int) {
 		in.hurry()
 	}
 	healsAt := time.Now().Add(r.duration)
-	hasEnded := !in.run.runsFor(r.duration)
-	if hasEnded && in.stoppedBallast && in.isClusterHurt() {
+	if wasCalm && hitsCopies {
+		in.retryDuringOutage()
+	}
+	hasEnded := !in.run.runsFor(time.Until(healsAt))
+	if hasEnded && in.run.exitCode != 0 && in.isClusterHurt() && time.Now().Before(healsAt) {
 		in.finish(in.run)
-		in.note("running ballast again while the other fault lasts")
+		in.note("running ballast again while the fault lasts")
 		in.run = in.start(in.applyArguments())
 		in.run.runsFor(time.Until(healsAt))
 	}

@@ -27,6 +27,7 @@ const (
 	Bystander Promise = "only moving partitions are throttled"
 	Estimate  Promise = "runs keep to their estimate"
 	Takeover  Promise = "a takeover keeps the replicas that its plan keeps"
+	Gates     Promise = "a closed gate stays closed"
 )
 
 // Violation is a broken promise.
@@ -65,6 +66,8 @@ type Checker struct {
 	copies      copyMeter
 	// unordered has the partitions whose last reassignment was a cancel. A later run can still restore their order.
 	unordered map[state.TopicPartition]bool
+	// refused has the moves that runs have postponed because of an outage that still lasts.
+	refused map[state.TopicPartition]refusal
 	// lifted has the earlier value of each cordon that a run has lifted, until a run ends with exit code 0.
 	lifted map[state.BrokerID]string
 	// progress is the last time that a copy or a step made progress.
@@ -98,6 +101,7 @@ func Start(o sandbox.Options, report func(Violation)) (*Checker, error) {
 		redirected:  map[replica]bool{},
 		unwritable:  map[state.TopicPartition]bool{},
 		unordered:   map[state.TopicPartition]bool{},
+		refused:     map[state.TopicPartition]refusal{},
 		lifted:      map[state.BrokerID]string{},
 		temporary:   temporarySettings{},
 		overwritten: map[setting]string{},
@@ -150,6 +154,7 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 		run.lastWrite = &writes[i]
 		c.verify(v, Shown, run.checkShown(v, writes[i]))
 		c.verify(v, Takeover, run.checkTakeover(v, w))
+		c.verify(v, Gates, c.checkGate(v, w))
 		if _, seen := before[w.Topic]; !seen && !isThrottle(w.setting.key) {
 			before[w.Topic] = readTopic(v, w.Topic)
 		}
@@ -208,6 +213,7 @@ func (c *Checker) Tick(v sandbox.View) func() {
 	followers := v.Followers()
 	c.inherited = c.stillInherited(followers)
 	return func() {
+		c.forgetEndedOutages(v)
 		copied := map[throttle]int64{}
 		for tp, was := range before {
 			now, _ := v.Replication(tp)

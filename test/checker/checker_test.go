@@ -101,6 +101,14 @@ func (r *rogue) throttleAndRestart() {
 	r.clock.Advance(time.Minute)
 }
 
+// moveAfterPostponing postpones the move of "t" because "busy" is offline, and then starts it.
+func (r *rogue) moveAfterPostponing() {
+	r.must(nil, r.box.StopBroker(2))
+	r.must(nil, r.box.StopBroker(3))
+	r.must(nil, r.Event([]byte(`{"event": "deferred", "partitions": [{"topic": "t"}], "holds": [{"gate": "offline", "topic": "busy"}]}`)))
+	r.move()
+}
+
 func TestEachPromiseCanFail(t *testing.T) {
 	const steps = `"steps": [
 		{"kind": "reassign", "topic": "t", "moves": [{"after": [2]}, {"after": [1, 2, 3]}]},
@@ -139,6 +147,7 @@ func TestEachPromiseCanFail(t *testing.T) {
 		"a list that is too early": {"", (*rogue).throttleAndRestart, 3, checker.Bystander},
 		"a cancel of a kept copy":  {steps + "," + moved, replaceMove(), 3, checker.Takeover},
 		"a retarget that hangs":    {steps, replaceMove(2), 3, checker.Shown},
+		"a move through a gate":    {steps + "," + moved, (*rogue).moveAfterPostponing, 3, checker.Gates},
 		"an endless wait":          {"", func(r *rogue) { r.clock.Advance(time.Hour) }, 3, checker.Timely},
 	} {
 		t.Run(name, func(t *testing.T) {

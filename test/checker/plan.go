@@ -69,6 +69,7 @@ type change struct {
 type assignment struct {
 	Partition     int32
 	Before, After []state.BrokerID
+	Causes        []string
 	Interim       []state.BrokerID
 	FirstStage    []state.BrokerID `json:"first_stage"`
 	LeaderBefore  state.BrokerID   `json:"leader_before"`
@@ -96,6 +97,16 @@ func (p *plan) change(topic string) change {
 		}
 	}
 	return change{}
+}
+
+// assignment returns the plan's assignment of a partition, if it has one.
+func (p *plan) assignment(tp state.TopicPartition) (assignment, bool) {
+	for _, a := range p.change(tp.Topic).Assignments {
+		if a.Partition == tp.Partition {
+			return a, true
+		}
+	}
+	return assignment{}, false
 }
 
 // allowsInheritedLoss reports whether the plan shows that a topic loses records because of a new broker

@@ -20,6 +20,8 @@ type RunOptions struct {
 	Throttle *int64
 	// IgnorePause is true if the run has -ignore-pause.
 	IgnorePause bool
+	// IgnoreOutage is true if the run has -ignore-outage.
+	IgnoreOutage bool
 	// Recovery means that the command is `ballast cancel` or `ballast pause`, which have no plan.
 	Recovery bool
 
@@ -97,21 +99,27 @@ func (r *Run) Approve(document []byte) error {
 			}
 		}
 		r.checker.temporary.dropDeclared(p)
+		r.forgetEndedWork()
 	})
 	return nil
 }
 
-// Event reads the rates that an event announces. It returns an error for invalid JSON.
+// Event reads the rates that an event announces, and the moves that it postpones. It returns an error for invalid JSON.
 func (r *Run) Event(document []byte) error {
 	var event struct {
-		Event     string
-		Throttles []struct {
+		Event      string
+		Partitions []state.TopicPartition
+		Blockers   []blocker `json:"holds"`
+		Throttles  []struct {
 			Resource    struct{ Name string }
 			Name, After string
 		}
 	}
 	if err := json.Unmarshal(document, &event); err != nil {
 		return fmt.Errorf("the checker cannot read the event: %w", err)
+	}
+	for _, b := range event.Blockers {
+		r.checker.Sandbox.Inspect(func(v sandbox.View) { r.noteRefusals(v, b, event.Partitions) })
 	}
 	for _, t := range event.Throttles {
 		if event.Event == "throttle_restored" {

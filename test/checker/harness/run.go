@@ -50,14 +50,15 @@ func Pause(ctx context.Context, c *checker.Checker, env apply.Env, length time.D
 
 func runOptions(o apply.Options) checker.RunOptions {
 	return checker.RunOptions{
-		Journal:     o.Journal.Name(),
-		Throttle:    o.Throttle,
-		IgnorePause: o.IgnorePause,
+		Journal:      o.Journal.Name(),
+		Throttle:     o.Throttle,
+		IgnorePause:  o.IgnorePause,
+		IgnoreOutage: o.IgnoreOutage,
 	}
 }
 
-// run calls apply.Run, and passes the approved plan, the throttle events and the exit code to the
-// checker.
+// run calls apply.Run, and passes the approved plan, the exit code, and the events about throttles
+// and postponed moves to the checker.
 func run(ctx context.Context, checked checkedRun, o apply.Options) (apply.Result, error) {
 	watched := o
 	watched.Approve = func(live *state.Snapshot) error {
@@ -70,7 +71,7 @@ func run(ctx context.Context, checked checkedRun, o apply.Options) (apply.Result
 	}
 	var eventErr error
 	watched.Events = func(e event.Event) {
-		if len(e.Throttles) > 0 {
+		if len(e.Throttles) > 0 || e.Kind == event.Deferred {
 			eventErr = errors.Join(eventErr, asJSON(checked.Event, e))
 		}
 		if o.Events != nil {
