@@ -217,7 +217,8 @@ func (k *Reassign) cannotReplace(tp state.TopicPartition, p *state.Partition) *e
 // waste bandwidth and disk space. But if an old replica is out of sync, they can be the fastest way back to redundancy.
 func (k *Reassign) cancelsAtOnce(m *move) bool {
 	isDue := m.Status == step.Pending && m.takeover == plans.CancelFirst && m.PreconditionMet()
-	if !isDue || k.session.Pause != nil {
+	mustWait := m.Blocked() || m.Blocker.IsLag() // For example, a demotion still expects the earlier move's replicas.
+	if !isDue || mustWait || k.session.Pause != nil {
 		return false
 	}
 	p := k.session.View.Partition(m.Partition())
