@@ -3,11 +3,16 @@ package config
 import (
 	"fmt"
 	"regexp"
+	"runtime/metrics"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/internal/budget"
 	"ballast/internal/phrase"
 )
 
@@ -35,6 +40,7 @@ locals {
 		"setproduct":              `setproduct(local.r, [local.mb])`,
 		"distinct":                `distinct(concat(local.r, local.r, local.r, local.r))`,
 		"a long CSV header":       `csvdecode("${substr(local.mb, 0, 100000)}\n${replace(substr(local.mb, 0, 50000), " ", "a\n")}")`,
+		"deep JSON":               `jsondecode("${replace(substr(local.kb, 0, 90), " ", "[")}\"${local.mb}\"${replace(substr(local.kb, 0, 90), " ", "]")}")`,
 		"many digits":             `[for a in range(5) : max(replace(local.mb, " ", "1"))]`,
 		"parseint":                `parseint(replace(local.mb, " ", "f"), 16)`,
 		"toset":                   `toset(flatten([for a in range(25) : local.r]))`,
@@ -85,6 +91,40 @@ func TestATextIsNotUsedAsAHugeNumber(t *testing.T) {
 	} {
 		if l := load(t, "variable \"v\" {\n"+block+"\n}\ntopic \"a\" { keyed = var.v != null }"); len(l.Diagnostics) == 0 {
 			t.Errorf("%s is accepted", block)
+		}
+	}
+}
+
+// Any work on the digits of 1e99999999 allocates 40 MB. A new function is covered automatically.
+func TestNoFunctionWorksOnAHugeNumber(t *testing.T) {
+	values := []string{`"1e99999999"`, `["1e99999999"]`, `"%d"`, `1`, `toset([1])`, `tomap({ a = 1 })`}
+	calls := slices.Clone(values)
+	for i := 0; strings.Count(calls[i], ";") < 2; i++ {
+		for _, next := range values {
+			calls = append(calls, calls[i]+";"+next)
+		}
+	}
+	allocated := func() uint64 {
+		sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
+		metrics.Read(sample)
+		return sample[0].Value.Uint64()
+	}
+	b := &budget.Budget{}
+	ctx := &hcl.EvalContext{Functions: pureFunctions(b)}
+	for name := range ctx.Functions {
+		for _, args := range calls {
+			if !strings.Contains(args, "1e9") {
+				continue
+			}
+			call := name + "(" + strings.ReplaceAll(args, ";", ", ") + ")"
+			e, _ := hclsyntax.ParseExpression([]byte(call), "", hcl.InitialPos)
+			*b = budget.Budget{Left: budget.OfTeam}
+			b.Meter(e)
+			before := allocated()
+			b.Evaluate(e, ctx)
+			if bytes := allocated() - before; bytes > 30e6 {
+				t.Errorf("%s allocates %d bytes", call, bytes)
+			}
 		}
 	}
 }

@@ -237,16 +237,20 @@ func checkIndent(args []cty.Value) error {
 	return nil
 }
 
-// checkJSON rejects JSON that is nested too deeply or has a huge number.
-func checkJSON(args []cty.Value) error {
-	depth := 0
+// checkJSON rejects JSON that is nested too deeply or has a huge number. It also charges for the nesting, because cty
+// copies and parses the text again at each level.
+func checkJSON(b *budget.Budget, args []cty.Value) error {
+	const freeLevels, bytesPerUnit = 8, 8 // These are rough choices. Ordinary data costs nothing.
+	depth, copiedBytes := 0, 0
 	decoder := json.NewDecoder(strings.NewReader(budget.TextOf(args[0])))
 	decoder.UseNumber()
 	for {
+		start := decoder.InputOffset()
 		token, err := decoder.Token()
-		if err != nil {
-			return nil // The text has ended, or it has a syntax error that jsondecode will report.
+		if err != nil { // The text has ended, or it has a syntax error that jsondecode will report.
+			return b.Spend(copiedBytes / bytesPerUnit)
 		}
+		copiedBytes += int(decoder.InputOffset()-start) * max(0, depth-freeLevels)
 		switch t := token.(type) {
 		case json.Delim:
 			if t == '[' || t == '{' {

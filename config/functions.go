@@ -35,6 +35,7 @@ var standardFunctions = map[string]function.Function{
 	"flatten":         stdlib.FlattenFunc,
 	"floor":           stdlib.FloorFunc,
 	"join":            stdlib.JoinFunc,
+	"jsondecode":      stdlib.JSONDecodeFunc,
 	"jsonencode":      stdlib.JSONEncodeFunc,
 	"keys":            stdlib.KeysFunc,
 	"length":          stdlib.LengthFunc,
@@ -80,7 +81,6 @@ var standardFunctions = map[string]function.Function{
 	"format":     withCheck(stdlib.FormatFunc, checkFormat),
 	"formatlist": withCheck(stdlib.FormatListFunc, checkFormat),
 	"indent":     withCheck(stdlib.IndentFunc, checkIndent),
-	"jsondecode": withCheck(stdlib.JSONDecodeFunc, checkJSON),
 	"tonumber":   withCheck(stdlib.MakeToFunc(cty.Number), checkNumberText),
 	"setproduct": withCheck(stdlib.SetProductFunc, checkProduct),
 	"yamldecode": yamlDecode,
@@ -135,6 +135,7 @@ func pureFunctions(b *budget.Budget) map[string]function.Function {
 	for name, cost := range functionCosts {
 		out[name] = withCheck(out[name], func(args []cty.Value) error { return b.Spend(cost(args)) })
 	}
+	out["jsondecode"] = withCheckOnce(out["jsondecode"], func(args []cty.Value) error { return checkJSON(b, args) })
 	for name, call := range budget.RegexCalls {
 		out[name] = withCheckOnce(out[name], func(args []cty.Value) error { return b.SpendOnRegex(call, args) })
 	}

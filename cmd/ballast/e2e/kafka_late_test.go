@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +17,19 @@ import (
 func TestLateBrokersOnRealKafka(t *testing.T) {
 	realkafka.RequireAll(t)
 	s := newStoryOn(t, realkafka.Options{Brokers: 3, Racks: 1, Version: realkafka.DefaultVersion, LateBrokers: true})
+	s.run("metadata is held back", heldMetadataHidesNothing)
+	s.run("thread counts", anUnsafeThreadCountIsUndone)
+}
+
+// declareVia writes a configuration whose only bootstrap address is that of one broker.
+func (s *story) declareVia(id state.BrokerID, hcl string) {
+	hcl += fmt.Sprintf("\ncluster \"lab\" { bootstrap = [%q] }\n", s.kafka.Address(id))
+	if err := os.WriteFile(filepath.Join(s.dir, "main.hcl"), []byte(hcl), 0o600); err != nil {
+		s.Fatal(err)
+	}
+}
+
+func heldMetadataHidesNothing(t *testing.T, s *story) {
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -22,13 +37,11 @@ func TestLateBrokersOnRealKafka(t *testing.T) {
 		}
 	}
 	declare := func(retention string) {
-		check(os.WriteFile(filepath.Join(s.dir, "main.hcl"), []byte(`
-cluster "lab" { bootstrap = ["`+s.kafka.Address(2)+`"] }
-topic "orders" {
+		s.declareVia(2, `topic "orders" {
   partitions         = 1
   replication_factor = 3
   config             = { "retention.ms" = "`+retention+`" }
-}`), 0o600))
+}`)
 	}
 	client := s.client
 	orders := []state.ConfigResource{{Type: state.TopicResource, Name: "orders"}}
@@ -84,4 +97,56 @@ topic "orders" {
 	if out := s.ballast(exitError, "apply", "-auto-approve"); !strings.Contains(out, "60 days") {
 		t.Errorf("apply does not see the raise:\n%s", out)
 	}
+}
+
+// anUnsafeThreadCountIsUndone starts from a cluster in which one broker has restarted and ignores all defaults. That
+// broker refuses the first step back, and the others refuse to skip it.
+func anUnsafeThreadCountIsUndone(t *testing.T, s *story) {
+	shownBy := func(id state.BrokerID, key string) string {
+		own := []state.ConfigResource{{Type: state.BrokerResource, Name: fmt.Sprint(id)}}
+		values, _ := s.client.ConfigsFrom(t.Context(), id, own, []string{key})
+		return values[0][key].Value
+	}
+	await := func(key, value string, ids ...state.BrokerID) {
+		for _, id := range ids {
+			wait.Until(t, fmt.Sprintf("broker %d has %s = %s", id, key, value), func() bool { return shownBy(id, key) == value })
+		}
+	}
+	declare := func(count int) {
+		s.declareVia(1, fmt.Sprintf(`broker_defaults {
+  config = { "min.insync.replicas" = 1, "log.retention.ms" = "30d", %q = %d }
+}`, fetchers, count))
+	}
+	declare(2)
+	s.ballast(exitDone, "apply", "-auto-approve")
+	declare(4)
+	if out := s.ballast(exitError, "apply", "-auto-approve"); !strings.Contains(out, "server.properties") {
+		t.Errorf("the refusal does not say where the count belongs:\n%s", out)
+	}
+
+	for _, count := range []string{"4", "8"} {
+		byHand := state.AlterConfigs{
+			Resource: state.ConfigResource{Type: state.BrokerResource},
+			Changes:  []state.ConfigChange{{Name: fetchers, Value: &count}},
+		}
+		errs, err := s.client.AlterConfigs(t.Context(), []state.AlterConfigs{byHand})
+		if err := errors.Join(append(errs, err)...); err != nil {
+			t.Fatal(err)
+		}
+		await(fetchers, count, 1, 2, 3)
+	}
+	s.ballast(exitChanges, "check", "-without-broker", "3")
+	if err := errors.Join(s.kafka.Kill(3), s.kafka.Restart(3)); err != nil {
+		t.Fatal(err)
+	}
+	await(fetchers, "1", 3)
+	if out := s.ballast(exitDone, "status"); !strings.Contains(out, "No broker default is in effect on broker 3") {
+		t.Errorf("status does not report broker 3:\n%s", out)
+	}
+	for _, count := range []int{4, 2} {
+		declare(count)
+		s.ballast(exitDone, "apply", "-auto-approve")
+	}
+	await("log.retention.ms", thirtyDaysMs, 3)
+	s.ballast(exitDone, "check", "-without-broker", "3")
 }
