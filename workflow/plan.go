@@ -170,7 +170,8 @@ func (seen observation) result(planned Planned) Planned {
 	planned.Snapshot = seen.snapshot
 	planned.Plan.CreatesJournal = seen.lacksJournal && len(planned.Plan.Steps) > 0
 	if p := planned.Plan; seen.recorded != nil && !p.Scope.IsMerge && p.CanApply() {
-		p.Diagnostics = slices.Concat(p.Diagnostics, endedWorkWarnings(p, seen), putBackWarnings(p, seen.recorded))
+		warnings := slices.Concat(endedWorkWarnings(p, seen), putBackWarnings(p, seen.recorded))
+		p.Diagnostics = append(p.Diagnostics, warnings...) // An empty list must not become nil, which is null in JSON.
 	}
 	return planned
 }
