@@ -149,13 +149,14 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 // hasUrgentPlan reports whether the configuration asks for urgent work on the cluster as its brokers show it now.
 func (seen observation) hasUrgentPlan(ctx context.Context, ws *workspace, extra extraReads) bool {
 	extra.hidesFindings = true
-	seen.options.Scope = plans.Scope{} // A merge decides on its scope later.
-	rulesOnly := *ws.Loaded.Desired
-	rulesOnly.Balance = nil // It is never urgent, and takes long to plan.
-	seen.options.ConfigDiagnostics = nil
-	if err := seen.readNow(ctx, ws, &trafficMeter{}, extra); err != nil {
+	seen.options.Scope = plans.Only() // Without the balance in scope, no traffic is measured.
+	if err := seen.readNow(ctx, ws, &trafficMeter{reporter: ws.Options.Reporter}, extra); err != nil {
 		return false
 	}
+	// A merge decides on its scope later, so plan all blocks. A balance is never urgent, and takes long to plan.
+	seen.options.Scope, seen.options.ConfigDiagnostics = plans.Scope{}, nil
+	rulesOnly := *ws.Loaded.Desired
+	rulesOnly.Balance = nil
 	return isUrgent(planner.Make(&rulesOnly, rulesOnly.Cluster.EffectiveSnapshot(seen.snapshot), seen.options))
 }
 

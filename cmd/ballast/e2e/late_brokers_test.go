@@ -129,7 +129,11 @@ func TestUrgentWorkDoesNotWaitForStuckBrokers(t *testing.T) {
 		command string
 		write   kmsg.Key
 	}{
-		"a demotion":        {steps(declaring("", demotion)), applyAll, kmsg.AlterPartitionAssignments},
+		"a demotion": {steps(declaring("", demotion)), applyAll, kmsg.AlterPartitionAssignments},
+		"a demotion beside a balance and a longer retention": {
+			steps(declaring("", demotion+"\nbalance { by = [\"network\"] }"), func(r *remote) { r.declareRetention("7d") }),
+			applyAll, kmsg.AlterPartitionAssignments,
+		},
 		"a merged demotion": {steps(merging(demotion)), "apply -changed", kmsg.AlterPartitionAssignments},
 		"a repair": {
 			steps(settingOnTopic("orders", state.MinISRConfig, "3"), declaring(`topic "orders"`, "min_insync_replicas = 3"),
