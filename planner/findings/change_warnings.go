@@ -350,24 +350,31 @@ func deletion(t *topicChange) {
 	if t.Action != plans.Delete {
 		return
 	}
-	size := t.before.Size()
-	// With allow_unknown_size, apply also deletes records that arrive after the plan. So even a topic that is empty now
-	// may lose records.
-	mayLoseRecords := !t.before.HasNoRecords() || t.AllowUnknownSize
-	if !size.Known && mayLoseRecords {
+	size := DeletedSize(t.before, t.Change)
+	if size == "" {
 		t.describe("topic_deleted", "Deletes all records", "The cluster offers no sizes, so their amount is unknown.")
 		return
 	}
-	// From here on, the size is known, or the offsets show that the topic is empty. Every deletion has MaxBytes.
-	maxBytes := *t.MaxBytes
+	maxBytes := *t.MaxBytes // Every deletion has MaxBytes.
 	limit := phrase.Bytes(maxBytes)
 	if t.before.HasRemoteData() {
 		limit += " on the brokers" // max_bytes does not count the records in tiered storage.
 	}
 	isMoving := slices.ContainsFunc(t.before.Partitions, func(p state.Partition) bool { return p.InFlight() })
-	t.describe("topic_deleted", fmt.Sprintf("Deletes all records (%s)", SizeWords(t.before)),
+	t.describe("topic_deleted", fmt.Sprintf("Deletes all records (%s)", size),
 		sentenceIf(isMoving, "One of its partitions is being moved."),
-		sentenceIf(maxBytes > size.Bytes, "Your max_bytes allows deleting up to %s.", limit))
+		sentenceIf(maxBytes > t.before.Size().Bytes, "Your max_bytes allows deleting up to %s.", limit))
+}
+
+// DeletedSize words how much data the deletion of a topic removes, or returns "" if that is unknown.
+func DeletedSize(t *state.Topic, deletion *plans.Change) string {
+	// With allow_unknown_size, apply also deletes records that arrive after the plan. So even a topic that is empty now
+	// may lose records.
+	mayLoseRecords := !t.HasNoRecords() || deletion.AllowUnknownSize
+	if !t.Size().Known && mayLoseRecords {
+		return ""
+	}
+	return SizeWords(t)
 }
 
 // lowerRedundancy warns of a lower replication factor. If the factor stays, it warns of pins that remove replicas.

@@ -219,7 +219,7 @@ func partInDigest(c Change) Change {
 	c.Source = nil
 	c.Risks = nil
 	c.Rules = nil
-	c.HeldBytes = 0
+	c.HeldBytes, c.HeldSize = 0, ""
 	c.InEffect = ""
 	c.Config = slices.Clone(c.Config)
 	for i := range c.Config {

@@ -55,15 +55,22 @@ func BrokerKey(id state.BrokerID, field Field, item string) Key {
 func (k Key) Words() string {
 	switch {
 	case k == BalanceKey, k == ThrottleKey:
-		return string(k.Field)
+		return k.Name()
 	case k.Field == FieldExists, k.Field == FieldAbsent, k.Field == "":
 		return k.Address.Words()
-	case Fields[k.Field].isNamedByItem:
-		return k.Address.Words() + ": " + k.Item
-	case k.Item != "":
-		return k.Address.Words() + ": " + string(k.Field) + " of " + strconv.Quote(k.Item)
 	}
-	return k.Address.Words() + ": " + string(k.Field)
+	return k.Address.Words() + ": " + k.Name()
+}
+
+// Name returns the key without its address, such as "retention.ms" or `drain of "/data/a"`.
+func (k Key) Name() string {
+	switch {
+	case Fields[k.Field].isNamedByItem:
+		return k.Item
+	case k.Item != "":
+		return string(k.Field) + " of " + strconv.Quote(k.Item)
+	}
+	return string(k.Field)
 }
 
 // ACLKey returns the key of an ACL. Its address has no team, so the key stays the same if the

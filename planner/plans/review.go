@@ -17,6 +17,8 @@ type KeyChange struct {
 	Key
 	Before string `json:"before,omitempty"`
 	After  string `json:"after,omitempty"`
+	// Rules has the attributes that differ, if the key is that of a topic's replicas or leaders block.
+	Rules []RuleChange `json:"rules,omitempty"`
 	// Loss names the records that the change deletes or allows to be deleted, such as "records older
 	// than 7 days".
 	Loss string `json:"loss,omitempty"`
@@ -26,6 +28,14 @@ type KeyChange struct {
 	Matches bool `json:"matches,omitempty"`
 	// Deny is true if the key is a DENY rule.
 	Deny bool `json:"deny,omitempty"`
+}
+
+// RuleChange is an attribute of a placement rule that a pull request changes, such as "leaders.racks". Before and After
+// are HCL, or "" if the attribute is not set.
+type RuleChange struct {
+	Name   string `json:"name"`
+	Before string `json:"before,omitempty"`
+	After  string `json:"after,omitempty"`
 }
 
 // Revokes reports whether the change takes access away: by a removed grant, a new DENY rule, or an absent principal.

@@ -25,6 +25,9 @@ type value struct {
 	// context describes other declarations that affect what the value does. If they change, the key counts
 	// as changed.
 	context string
+	// rules is the config.Replicas or config.Leaders that own encodes, or nil. class has the members of its broker class.
+	rules any
+	class *config.Replicas
 	// sites has the site blocks that a placement rule depends on. See regroupsRacks.
 	sites config.Sites
 	// brokers has the broker blocks that the balance depends on. See changesShares.
@@ -207,13 +210,14 @@ func placementOf(t *config.Topic, from *config.Desired) (ofReplicas, ofLeaders v
 		}
 	}
 	// Add the members of the topic's broker class, so that an edit of the class counts as a change of the topic.
-	rules := asJSON(replicas)
+	ofReplicas = value{own: asJSON(replicas), rules: replicas}
 	for _, class := range from.Classes {
 		if class.Name == replicas.Class {
-			rules += " with " + asJSON(config.Replicas{Brokers: class.Brokers, Racks: class.Racks})
+			ofReplicas.class = &config.Replicas{Brokers: class.Brokers, Racks: class.Racks}
+			ofReplicas.own += " with " + asJSON(ofReplicas.class)
 		}
 	}
-	ofReplicas.own, ofLeaders.own = rules, asJSON(leaders)
+	ofLeaders = value{own: asJSON(leaders), rules: leaders}
 	if followsSites(&replicas) {
 		ofReplicas.sites = from.Sites
 	}

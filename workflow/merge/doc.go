@@ -45,6 +45,7 @@
 // review.go uses the same parts for a pull request. review_snapshot.go first brings an older snapshot up to the
 // base. review_losses.go and review_pending.go find the records that the pull request can delete.
 // review_consent.go checks the consent for those losses.
+// review_rules.go lists the changed attributes of placement rules.
 // review_policies.go and review_leaders.go find the policy failures and the mistyped names that the pull request adds.
 // review_live.go predicts what conflicts or waits in the merge's job. review_conflicts.go says how to end a conflict.
 //

@@ -209,6 +209,7 @@ func (r *reviewer) listKeys(changes []*change) {
 	for _, c := range changes {
 		k := plans.KeyChange{Key: c.Key, Loss: r.lossOf(c), Conflict: c.conflict}
 		k.Before, k.After = c.declaredWords()
+		k.Rules = c.changedRules()
 		k.Deny = c.Field == plans.FieldACL && c.acl().Deny
 		hasLoss := k.Loss != ""
 		if r.isListed(c, addsOrRemovesBlock[c.Address], hasLoss) {

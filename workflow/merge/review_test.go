@@ -447,3 +447,23 @@ func TestOnlyThePullRequestThatAddsAnUnknownLeaderRackFails(t *testing.T) {
 		expectEqual(t, name+": the nearest name", strings.Contains(fmt.Sprint(p.Diagnostics), `Did you mean "east"? If`), test.fails)
 	}
 }
+
+func TestAReviewListsRulesInTheWordsOfTheFiles(t *testing.T) {
+	rules := func(lines string) string { return "topic \"a\" {\n replicas {\n" + lines + "\n}\n}\n" }
+	class := func(broker string) string { return `broker_class "x" { brokers = [` + broker + "] }\n" }
+	for _, test := range []struct {
+		base, head string
+		want       plans.RuleChange
+	}{
+		{rules(""), rules(`racks = ["r1", "r2"]`), plans.RuleChange{Name: "replicas.racks", After: `["r1", "r2"]`}},
+		{rules("pin = { 0 = [1, 2] }"), rules(""), plans.RuleChange{Name: "replicas.pin", Before: "{ 0 = [1, 2] }"}},
+		{rules(""), rules(`per_rack = { "r 1" = 2 }`), plans.RuleChange{Name: "replicas.per_rack", After: `{ "r 1" = 2 }`}},
+		{
+			class("1") + rules(`class = "x"`), class("2") + rules(`class = "x"`),
+			plans.RuleChange{Name: "replicas.class.brokers", Before: "[1]", After: "[2]"},
+		},
+	} {
+		keys := review(t, test.base, test.head, cluster("")).Review.Keys
+		expectEqual(t, test.head, keys[0].Rules, []plans.RuleChange{test.want})
+	}
+}

@@ -24,7 +24,8 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), timestamp(r.Cluster.TakenAt))
 		t.Blank()
 		writeDriftSections(t, r)
-		t.Paragraph(layout.Bold, driftSummary(r))
+		summary := driftHeadline(r, ": ") + "."
+		t.Paragraph(layout.Bold, strings.Join(append([]string{summary}, driftCaveats(r)...), " "))
 		t.Remedies("", r.Remedies...)
 	})
 }
@@ -33,8 +34,7 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 func DriftMarkdown(w io.Writer, r *drift.Report, o layout.Options) error {
 	o = forComment(o)
 	m := &markdown{toSeeAll: "The job's log has the rest."}
-	verdict, rest, _ := strings.Cut(driftSummary(r), ".")
-	m.paragraphs(vital, "", layout.Prose(strings.TrimSpace(rest)))
+	m.paragraphs(vital, "", layout.Prose(strings.Join(driftCaveats(r), " ")))
 	m.notices(vital, "error", r.Diagnostics, o)
 	if sections := asText(o, func(t *layout.Writer) { writeDriftSections(t, r) }); sections != "" {
 		m.diff(vital, "", strings.Split(sections, "\n"))
@@ -42,7 +42,7 @@ func DriftMarkdown(w io.Writer, r *drift.Report, o layout.Options) error {
 	for _, remedy := range r.Remedies {
 		addDriftRemedy(m, o.Complete(remedy))
 	}
-	return m.write(w, "ballast-drift", r.Cluster.Name, strings.ToLower(strings.Replace(verdict, ":", ",", 1)))
+	return m.write(w, "ballast-drift", r.Cluster.Name, strings.ToLower(driftHeadline(r, ", ")))
 }
 
 // addDriftRemedy adds one of drift.Report.Remedies. Commands are inline code, which wraps.
@@ -306,7 +306,7 @@ func writeOpenChanges(t *layout.Writer, title string, open []drift.OpenChange) {
 func driftVerdict(r *drift.Report) string {
 	switch {
 	case r.Drifted:
-		return "Drift: " + phrase.Count(len(r.Durable), "difference")
+		return "Drift"
 	case r.Failed(): // There are errors, and they affect the whole report.
 		return "Drift is unknown"
 	case r.HasIncluded():
@@ -321,9 +321,12 @@ func driftVerdict(r *drift.Report) string {
 	return "No drift"
 }
 
-// driftSummary returns the last line of a drift report.
-func driftSummary(r *drift.Report) string {
+// driftHeadline returns the verdict with its counts. The separator comes between the verdict and its differences.
+func driftHeadline(r *drift.Report, separator string) string {
 	line := driftVerdict(r)
+	if r.Drifted {
+		line += separator + phrase.Count(len(r.Durable), "difference")
+	}
 	if n := len(r.Blocked); n > 0 {
 		line += ", " + phrase.Count(n, "blocked change")
 	}
@@ -336,22 +339,27 @@ func driftSummary(r *drift.Report) string {
 	if n := len(r.Leftovers); n > 0 {
 		line += ", " + phrase.Count(n, "leftover setting")
 	}
-	line += "."
+	return line
+}
+
+// driftCaveats returns the sentences that follow the headline.
+func driftCaveats(r *drift.Report) (sentences []string) {
 	if slices.ContainsFunc(r.Transient, drift.Item.IsOutage) {
-		line += " Clients are failing: see the outages above."
+		sentences = append(sentences, "Clients are failing: see the outages above.")
 	}
 	if n := len(r.Undeclared); n > 0 {
-		line += " " + english.Plural(n, "topic is", "topics are") + " not declared."
+		sentences = append(sentences, english.Plural(n, "topic is", "topics are")+" not declared.")
 	}
 	byName := lists.GroupBy(r.Principals, func(p drift.UnmanagedGrantee) string { return p.Principal })
 	if n := len(byName); n > 0 {
-		line += " " + english.Plural(n, "principal has", "principals have") + " undeclared ACLs."
+		sentences = append(sentences, english.Plural(n, "principal has", "principals have")+" undeclared ACLs.")
 	}
 	if r.Failed() {
-		line += " Because of the errors, ballast may have missed some differences."
+		sentences = append(sentences, "Because of the errors, ballast may have missed some differences.")
 	} else if r.Errored {
 		teams := english.PluralWord(len(r.BrokenTeams), "team", "teams") + " " + phrase.List("%s", r.BrokenTeams)
-		line += " Because of errors in the files of " + teams + ", ballast may have missed some differences."
+		sentences = append(sentences,
+			"Because of errors in the files of "+teams+", ballast may have missed some differences.")
 	}
-	return line
+	return sentences
 }

@@ -238,8 +238,8 @@ func (o *object) describe(p *plans.Plan, notices []diag.Diagnostic) {
 	}
 	isRefused := slices.ContainsFunc(notices, func(d diag.Diagnostic) bool { return d.Code == "data_loss" })
 	for _, d := range lists.Filter(notices, describesDeletedRecords) {
-		if o.verb == deletes { // Only the notice has the size in tiered storage.
-			size := strings.Trim(strings.TrimPrefix(d.Effect, "Deletes all records"), " ()")
+		if o.verb == deletes {
+			size := valueOr(o.change, plans.Change{}).HeldSize
 			o.rows = append(o.rows, row{section: ordinary, name: "size", text: cmp.Or(size, "unknown"), isFigure: true})
 		}
 		if !isRefused { // That error has the same advice.
@@ -283,12 +283,12 @@ func (o *object) describeEdit(e *plans.Edit, loss string) {
 
 // describeKey adds the rows of a key that no edit shows.
 func (o *object) describeKey(k *plans.KeyChange, isLive bool) {
-	name := strings.TrimPrefix(k.Words(), k.Address.Words()+": ")
+	name := k.Name()
 	if k.Field == plans.FieldReplicationFactor {
 		name = "replication factor"
 	}
 	first := len(o.rows)
-	switch rules := changedRules(k); {
+	switch {
 	case k.Field == plans.FieldACL && k.Matches && isLive && k.After != "":
 		o.add(ordinary, k.Key, "", k.Item)
 	case k.Field == plans.FieldACL:
@@ -306,9 +306,9 @@ func (o *object) describeKey(k *plans.KeyChange, isLive bool) {
 		o.add(ordinary, k.Key, "", name+" is no longer declared")
 	case allowsLockout(*k): // Like a conflict, this is marked and never folded.
 		o.add(conflicting, k.Key, "", name+" = "+k.After)
-	case len(rules) > 0:
-		for _, rule := range rules {
-			o.add(ordinary, k.Key, rule[0], rule[1])
+	case len(k.Rules) > 0:
+		for _, rule := range k.Rules {
+			o.add(ordinary, k.Key, rule.Name, cmp.Or(rule.Before, "unset")+" -> "+cmp.Or(rule.After, "unset"))
 		}
 	case k.Before == "":
 		o.add(ordinary, k.Key, "", name+" = "+k.After)

@@ -454,16 +454,3 @@ func TestAPlanNamesOnlyTheGatesThatCanWork(t *testing.T) {
 	p.Diagnostics = []diag.Diagnostic{{Code: "disk_unchecked"}}
 	inOrder(t, draw(t, p, layout.Options{}), "Gates:    brokers alive, replicas in sync\n")
 }
-
-func TestAReviewShowsRulesInTheWordsOfTheFiles(t *testing.T) {
-	for _, c := range []struct{ before, after, want string }{
-		{`{}`, `{"racks":["r1","r2"]}`, `replicas.racks: unset -> ["r1", "r2"]`},
-		{`{"pin":{"0":[1,2]},"racks":["a"]}`, `{"racks":["a"]}`, `replicas.pin: { 0 = [1, 2] } -> unset`},
-		{`{"class":"x"} with {"brokers":[1]}`, `{"class":"x"} with {"brokers":[2]}`, `replicas.class.brokers: [1] -> [2]`},
-	} {
-		got := changedRules(&plans.KeyChange{Key: plans.TopicKey("a", plans.FieldReplicas, ""), Before: c.before, After: c.after})
-		if len(got) != 1 || strings.Join(got[0][:], ": ") != c.want {
-			t.Errorf("got %s, want %s", got, c.want)
-		}
-	}
-}
