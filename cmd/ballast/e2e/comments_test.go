@@ -28,7 +28,7 @@ func TestAResultNamesWhatAMergeHasApplied(t *testing.T) {
 		}
 	}
 	b.setByHand("a", segment, "60000")
-	merge(topicWith("a", segmentOf("1h"))+topicB, "### lab: not applied, 1 conflict\n", "")
+	merge(topicWith("a", segmentOf("1h"))+topicB, "### lab: not applied, 1 conflict\n", "\nLater jobs do not retry a conflict.")
 	merge(topicWith("a", segmentOf("2h"))+topicWith("b", segmentOf("2h")), "### lab: applied in part, 1 conflict\n",
 		"- Changed `b`: segment.ms 2 hours.")
 }

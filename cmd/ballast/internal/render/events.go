@@ -213,7 +213,8 @@ func isImportantEvent(e event.Event) bool {
 // remembers the reasons, and returns "" as details if they are the same as last time.
 func (v *Events) describeGates(e event.Event) (message, details string) {
 	var b strings.Builder
-	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeBlockers(t, detailIndent, e.Blockers) })
+	blockers := blockerList(v.Options, "", e.Blockers)
+	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeOutline(t, detailIndent, blockers) })
 	message = "Still waiting"
 	if reasons := b.String(); reasons != v.lastBlockers {
 		v.lastBlockers = reasons
@@ -227,30 +228,25 @@ func (v *Events) describeGates(e event.Event) (message, details string) {
 	return fmt.Sprintf("%s: %s of at most %s", message, waited, timeout), details
 }
 
-// writeBlockers writes each reason to wait once, with the partitions that it affects. If successive reasons have the
+// blockerList lists each reason to wait once, with the partitions that it affects. If successive reasons have the
 // same advice, the advice is written only below the last of them.
-func writeBlockers(t *layout.Writer, indent string, list []event.Blocker) {
+func blockerList(o layout.Options, heading string, list []event.Blocker) outline {
 	type reason struct{ why, advice string }
 	advice := func(b event.Blocker) string { return diag.Text(b.Do, b.Remedies) }
 	groups := lists.GroupBy(list, func(b event.Blocker) reason { return reason{why: b.Why, advice: advice(b)} })
-	shown := groups[:t.ShownCount(len(groups), layout.FoldItems)]
-	for i, group := range shown {
-		t.Wrapped(indent, blockersLine(t, group))
-		first := group[0] // All blockers of a group have the same advice.
-		nextHasSameAdvice := i+1 < len(shown) && advice(shown[i+1][0]) == advice(first)
-		if nextHasSameAdvice {
-			continue
+	describe := func(shown [][]event.Blocker, i int) listItem {
+		item := listItem{text: blockersLine(o, shown[i])}
+		first := shown[i][0] // All blockers of a group have the same advice.
+		if nextHasSameAdvice := i+1 < len(shown) && advice(shown[i+1][0]) == advice(first); !nextHasSameAdvice {
+			item.advice, item.remedies = first.Do, first.Remedies
 		}
-		if first.Do != "" {
-			t.Line("%s  %s", indent, first.Do)
-		}
-		t.Remedies(indent+"  ", first.Remedies...)
+		return item
 	}
-	t.Folded(indent, len(groups)-len(shown), "reason")
+	return foldedList(o, passage{heading: heading, style: wrapped, noun: "reason"}, groups, describe)
 }
 
 // blockersLine returns the reason that a group of blockers shares, after the partitions that they name, if any.
-func blockersLine(t *layout.Writer, group []event.Blocker) string {
+func blockersLine(o layout.Options, group []event.Blocker) string {
 	var names []string
 	for _, b := range group {
 		if b.Topic != "" {
@@ -260,7 +256,7 @@ func blockersLine(t *layout.Writer, group []event.Blocker) string {
 	if len(names) == 0 {
 		return group[0].Why
 	}
-	return t.List(names) + ": " + group[0].Why
+	return o.List(names) + ": " + group[0].Why
 }
 
 func (v *Events) encode(document any) {

@@ -6,6 +6,7 @@ import (
 
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -21,24 +22,28 @@ import (
 //
 // The second list is shortened, so that one team cannot flood the CI logs of all others.
 func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
-	return layout.Write(w, o, func(t *layout.Writer) { writeMergeNotes(t, "", notes) })
+	return layout.Write(w, o, func(t *layout.Writer) {
+		writeOutline(t, "", noteList(o, "", notes))
+		if len(notes) > 0 {
+			t.Blank()
+		}
+	})
 }
 
-func writeMergeNotes(t *layout.Writer, bullet string, notes merge.Notes) {
+// noteList lists the notes as MergeNotes describes.
+func noteList(o layout.Options, heading string, notes merge.Notes) outline {
 	earlier := lists.Filter(notes, merge.Note.IsOfEarlierMerge)
 	slices.SortStableFunc(earlier, func(a, b merge.Note) int { return b.Opened.Compare(a.Opened) })
-	shown := t.ShownCount(len(earlier), layout.FoldTopics)
+	shown := o.ShownCount(len(earlier), layout.FoldTopics)
 	others := slices.DeleteFunc(slices.Clone(notes), merge.Note.IsOfEarlierMerge)
+	list := passage{heading: heading, style: oneLine, folded: len(earlier) - shown, noun: "open change"}
 	for _, note := range slices.Concat(others, earlier[:shown]) {
-		t.Line("%s%s", bullet, phrase.OneLine(note.String()))
+		list.items = append(list.items, listItem{text: phrase.OneLine(note.String())})
 	}
-	t.Folded("", len(earlier)-shown, "open change")
 	if len(earlier) > 0 {
-		t.Command("To check the open changes of earlier merges", phrase.DriftCommand)
+		list.remedies = []diag.Remedy{{Purpose: "To check the open changes of earlier merges", Command: phrase.DriftCommand}}
 	}
-	if len(notes) > 0 {
-		t.Blank()
-	}
+	return outline{list}
 }
 
 // EarlierWork writes one line about the earlier work that a passing job has not finished, if there is any.

@@ -6,7 +6,10 @@ import (
 	"testing"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow"
@@ -63,6 +66,36 @@ func TestNothingInAResultIsMarkup(t *testing.T) {
 		Failed: []apply.Left{{Topic: forgery, Why: forgery}}, Remainder: []plans.Unmet{{State: plans.Blocked, Reason: forgery}},
 	}
 	notes := merge.Notes{{Reason: forgery}, {Key: plans.ConfigKey("a", forgery), Own: true}}
-	checkNoMarkup(t, reportOf(t, workflow.Applied{Result: r, Notes: notes, Unapplied: errors.New("no\n" + notes[1].String())}))
+	checkNoMarkup(t, reportOf(t, workflow.Applied{Result: r, Notes: notes, Unapplied: errors.New("no"), Outlook: []string{forgery}}))
 	checkNoMarkup(t, reportOf(t, workflow.Applied{Result: apply.Result{Exit: apply.ExitRefused}, Unapplied: errors.New(forgery)}))
+}
+
+// blockedRun is a stopped run with each kind of list.
+func blockedRun() apply.Result {
+	replace := []diag.Remedy{plans.ReplaceBroker(4)}
+	r := apply.Result{
+		Exit: apply.ExitStopped, Reason: "timeout", Plan: sample(), Next: phrase.ApplyCommand, CanCancel: true,
+		Blockers:   []event.Blocker{{Topic: "a", Why: "broker 4 is down", Do: "Start it.", Remedies: replace, Seconds: 90}},
+		InFlight:   []state.OngoingReassignment{{TopicPartition: state.TopicPartition{Topic: "a"}, Replicas: []state.BrokerID{1, 4}, Adding: []state.BrokerID{4}}},
+		HeldMinISR: []apply.HeldMinISR{{Topic: "a", Undo: "kafka-configs --alter"}},
+		Deferred:   []apply.Left{{Kind: plans.Reassign, Topic: "b", Partitions: []int32{1}, Why: "broker 4 is down", Remedies: replace}},
+		Remainder:  []plans.Unmet{{Key: plans.ConfigKey("c", "segment.ms"), State: plans.Blocked, Reason: "it is refused"}},
+	}
+	r.Moves.All = 2
+	return r
+}
+
+func TestTheTerminalAndACommentShowTheSameOutline(t *testing.T) {
+	var terminal strings.Builder
+	if err := Result(&terminal, blockedRun(), layout.Options{CompleteRemedy: adding("kafka")}); err != nil {
+		t.Fatal(err)
+	}
+	inOrder(t, terminal.String(),
+		"  Blocked for 1m30s by:\n    a-0: broker 4 is down\n      Start it.\n      If it never comes back, declare: ",
+		"  Moves that continue:\n    a-0: adds broker 4\n", "are in sync:\n    kafka-configs --alter\n",
+		"  Postponed:\n    - move b-1\n  Not applied:\n    - topic", "\n\nTo continue: ballast apply kafka\n")
+	inOrder(t, reportOf(t, workflow.Applied{Result: blockedRun()}),
+		"**Blocked for 1m30s by:**\n- a-0: broker 4 is down<br>Start it.<br>If it never comes back, declare: `broker",
+		"**Moves that continue:**\n- a-0: adds broker 4\n", "are in sync:**\n- `kafka-configs --alter`\n",
+		"**Postponed:**\n- move b-1\n\n**Not applied:**\n- topic", "\n\nTo continue: `ballast apply kafka`\n")
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 )
 
@@ -111,9 +112,8 @@ func (o Options) Paint(s Style, text string) Raw {
 // creates the Writer, returns the first error at the end.
 type Writer struct {
 	Options
-	w *bufio.Writer
-	// writtenRepairs has the remedies for lost replicas that were already written. Each is written only once.
-	writtenRepairs []string
+	w       *bufio.Writer
+	repairs Repairs
 }
 
 // Write calls draw with a Writer for w. Then it flushes the Writer, and returns the first write error.
@@ -147,22 +147,31 @@ func (t *Writer) Verbatim(format string, args ...any) {
 	t.w.WriteString(FormatEscaped(phrase.OneLine, format, args) + "\n")
 }
 
-// Remedies writes each remedy after passing it through Complete. Several problems can share a remedy that rebuilds
-// lost replicas. Such a remedy is written only once.
+// Remedies writes each remedy after passing it through Complete. It writes each repair only once.
 func (t *Writer) Remedies(indent string, remedies ...diag.Remedy) {
-	for _, r := range remedies {
-		r = t.Complete(r)
-		if r.Repairs {
-			repair := r.Declare + r.Command.String()
-			if slices.Contains(t.writtenRepairs, repair) {
-				continue
-			}
-			t.writtenRepairs = append(t.writtenRepairs, repair)
-		}
+	for _, r := range t.repairs.WithoutRepeated(lists.Map(remedies, t.Complete)) {
 		for _, line := range r.Lines(t.LineWidth() - len(indent)) {
 			t.Verbatim("%s%s", indent, line)
 		}
 	}
+}
+
+// Repairs remembers the remedies for lost replicas that a text has shown, since several problems can share one.
+type Repairs struct{ shown []string }
+
+// WithoutRepeated returns the remedies without the repairs that were shown, and counts the others as shown.
+func (s *Repairs) WithoutRepeated(remedies []diag.Remedy) (toShow []diag.Remedy) {
+	for _, r := range remedies {
+		if r.Repairs {
+			repair := r.Declare + r.Command.String()
+			if slices.Contains(s.shown, repair) {
+				continue
+			}
+			s.shown = append(s.shown, repair)
+		}
+		toShow = append(toShow, r)
+	}
+	return toShow
 }
 
 // Command writes a remedy that has only a command. The purpose can start with an indent.
@@ -212,6 +221,11 @@ func (o Options) List(names []string) string {
 // Folded writes a line that says that n items were left out. It writes nothing if n is 0.
 func (t *Writer) Folded(indent string, n int, noun string) {
 	if n > 0 {
-		t.Line("%s… %s; use -full to see all", indent, phrase.Count(n, "more "+noun))
+		t.Line("%s%s", indent, FoldedWords(n, noun))
 	}
+}
+
+// FoldedWords says that n items were left out.
+func FoldedWords(n int, noun string) string {
+	return "… " + phrase.Count(n, "more "+noun) + "; use -full to see all"
 }
