@@ -157,11 +157,11 @@ func (m *model) successorRank(p *partition, b int16) int32 {
 	}
 }
 
-// hasTakenOver reports whether broker b leads a partition because the preferred leader is down.
+// hasTakenOver reports whether broker b leads a partition because the preferred leader is down or lags.
 func (m *model) hasTakenOver(p *partition, b int16) bool {
 	liveLeader := p.Leader
 	preferredLeader := p.leader
-	return b == liveLeader && !m.Brokers[preferredLeader].Alive
+	return b == liveLeader && (!m.Brokers[preferredLeader].Alive || has(p.OutOfISR, preferredLeader))
 }
 
 // sortBySuccessorRank sorts the followers of a list by successorRank.
