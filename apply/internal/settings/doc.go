@@ -4,10 +4,11 @@
 // Package moves says which settings are needed. Package temporary decides what to do with a setting, given the
 // journal's record and the value that the brokers show. This package carries out those decisions.
 //
-//	settings.go   writes the settings; read it first
-//	restore.go    restores the earlier values
-//	alter.go      sends the writes of both files to Kafka
-//	lag.go        handles brokers that show a write late
-//	others.go     handles the rates that somebody lowers, and the lists that somebody edits
-//	topic_ids.go  handles topics that are deleted and created again
+//	settings.go    writes the settings; read it first
+//	restore.go     restores the earlier values
+//	alter.go       sends the writes of both files to Kafka
+//	lag.go         handles brokers that show a write late
+//	own_writes.go  recognizes ballast's own values on such brokers
+//	others.go      handles the rates that somebody lowers, and the lists that somebody edits
+//	topic_ids.go   handles topics that are deleted and created again
 package settings

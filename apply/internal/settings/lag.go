@@ -81,32 +81,14 @@ func (s *Settings) noteAcceptedValue(key temporary.Key, v *wantedValue, at time.
 	if v.accepted != v.Value {
 		v.accepted = v.Value
 		v.acceptedAt = at
-		s.unshown[key] = at
-	}
-}
-
-// noteOverlap notes if a value is written before brokers have shown ballast's previous write. Say that ballast writes
-// A, B and A again. A broker that shows A may then still show B afterwards.
-func (s *Settings) noteOverlap(d decision) {
-	_, overlaps := s.unshown[d.key]
-	if record := s.recordOf(d.key); record != nil && !d.isChangedByOthers() {
-		previous := record.Latest()
-		isRepeated := state.SameOverride(previous, d.next.Latest())
-		showsOlder := !d.shown.Known || record.IsOurs(d.shown.Own) || state.SameOverride(d.shown.Own, record.Prior)
-		overlaps = record.Restored || (!isRepeated && showsOlder && !state.SameOverride(d.shown.Own, previous))
-	}
-	if old, wasRestored := s.forgotten[d.key]; wasRestored && s.recordOf(d.key) == nil {
-		overlaps = overlaps || old.IsOurs(d.shown.Own)
-	}
-	if overlaps {
-		s.overlapsUntil[d.key] = s.session.Clock.Now().Add(state.LagTimeout)
+		s.ours.noteAccepted(key, at)
 	}
 }
 
 // MayShowOlderValue reports whether even a broker that has confirmed a setting can still show an earlier write of
 // this run.
 func (s *Settings) MayShowOlderValue(key temporary.Key) bool {
-	return s.session.Clock.Now().Before(s.overlapsUntil[key])
+	return s.ours.mayShowOlder(key)
 }
 
 // resendIfPriorMayBeStale prevents a false warning that somebody has removed ballast's value.
@@ -176,40 +158,11 @@ func (s *Settings) replacesLateThrottle(v *wantedValue, record *temporary.Settin
 
 // The rest of this file is about restores. Their limit is state.LagTimeout, whatever the size of the cluster.
 
-// forgottenRecord is the record of a setting that a recent run has restored, and has removed from the journal.
-type forgottenRecord struct {
-	temporary.Setting
-	at time.Time
-}
-
-// recordFor returns the record that explains the value that brokers show, or nil. Usually that is the journal's record.
-// But a broker that is behind can still show a value that ballast has just restored, so recordFor also looks in
-// s.forgotten. Otherwise that stale value would count as in place, or be saved as the value to restore.
-//
-// A record lists only ballast's last few values. If this run has written the shown value earlier than those, WithShown
-// adds that value to the returned record.
-func (s *Settings) recordFor(key temporary.Key, shown *string) *temporary.Setting {
-	if record := s.recordOf(key); record != nil {
-		return s.ours.WithShown(record, shown)
-	}
-	old, wasRestored := s.forgotten[key]
-	isRecent := wasRestored && s.session.Clock.Now().Sub(old.at) < state.LagTimeout
-	if !isRecent || old.IsOfDeletedTopic(s.topicOf(key)) {
-		return nil
-	}
-	record := s.ours.WithShown(&old.Setting, shown)
-	explainsShownValue := record.IsOurs(shown) || state.SameOverride(shown, old.Prior)
-	if explainsShownValue {
-		return record
-	}
-	return nil // Somebody else has set the shown value, so the old record does not explain it.
-}
-
-// noteShown removes a setting from s.unshown once brokers agree that it no longer has its prior value.
+// noteShown counts ballast's value as shown once brokers agree that it no longer has its prior value.
 func (s *Settings) noteShown(record temporary.Setting, seen session.Reading) {
 	showsPrior := !seen.Deleted && state.SameOverride(seen.Own, record.Prior)
 	if seen.Known && !showsPrior {
-		delete(s.unshown, record.Key)
+		s.ours.noteShown(record.Key)
 	}
 }
 
@@ -217,9 +170,9 @@ func (s *Settings) noteShown(record temporary.Setting, seen session.Reading) {
 //
 // Say a short copy ends before the brokers have shown its throttle. They show the prior value, both before the throttle
 // reaches them and after the restore does. So the prior value does not prove that the restore has taken effect. The
-// doubt ends once brokers show the throttle. noteShown then removes the setting from s.unshown.
+// doubt ends once brokers show the throttle. See noteShown.
 func (s *Settings) mustWaitUntilShown(record temporary.Setting) bool {
-	acceptedAt, isUnshown := s.unshown[record.Key]
+	acceptedAt, isUnshown := s.ours.unshownSince(record.Key)
 	if !isUnshown {
 		return false
 	}

@@ -124,8 +124,8 @@ func (s *Settings) observe(records ...temporary.Setting) error {
 func (s *Settings) afterLowering(
 	record temporary.Setting, shown *string, attempt temporary.Attempt,
 ) (temporary.Setting, bool) {
-	_, attempt.Unshown = s.unshown[record.Key]
-	return s.ours.WithShown(&record, shown).AfterLowering(shown, attempt, s.job.Limits.BytesPerSecond, s.session.View.At)
+	_, attempt.Unshown = s.ours.unshownSince(record.Key)
+	return s.ours.complete(record, shown).AfterLowering(shown, attempt, s.job.Limits.BytesPerSecond, s.session.View.At)
 }
 
 // withCeiling returns the record of a wanted value with the ceiling that the last reading shows, or nil if the
@@ -144,8 +144,8 @@ func (s *Settings) withCeiling(key temporary.Key, v *wantedValue, record *tempor
 	if !isLowered {
 		return nil
 	}
-	if _, isUnshown := s.unshown[key]; !isUnshown {
-		s.ours.Forget(key)
+	if _, isUnshown := s.ours.unshownSince(key); !isUnshown {
+		s.ours.noteOlderValuesGone(key)
 	}
 	return &lowered
 }
@@ -165,7 +165,7 @@ func (s *Settings) afterShown(key temporary.Key, v *wantedValue) *temporary.Sett
 	if !isNeeded {
 		return nil
 	}
-	s.ours.Forget(key)
+	s.ours.noteOlderValuesGone(key)
 	return &next
 }
 
@@ -186,7 +186,7 @@ func (s *Settings) recordLastChange(record temporary.Setting, shown *string) (te
 		}
 		return slices.Contains(p.Adding, id) || (record.Name == state.LeaderList && slices.Contains(p.Replicas, id))
 	}
-	if edited, isEdited := s.ours.WithShown(&record, shown).AfterEdit(shown, isInForeignMove); isEdited {
+	if edited, isEdited := s.ours.complete(record, shown).AfterEdit(shown, isInForeignMove); isEdited {
 		delete(s.resendRestoreAt, record.Key)
 		return edited, s.observe(edited)
 	}

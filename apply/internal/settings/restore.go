@@ -208,21 +208,24 @@ func (s *Settings) release(records []temporary.Setting) (lateRestores []temporar
 		}
 		switch action {
 		case temporary.Restore:
-			record.UnshownSince = s.unshown[record.Key]
+			record.UnshownSince, _ = s.ours.unshownSince(record.Key)
 			toRestore = append(toRestore, record)
 		case temporary.Forget:
 			finished = append(finished, record.Key)
-			delete(s.forgotten, record.Key)
 			isGoneWithTopic := seen.Deleted || isTopicReplaced // Such a setting does not count as restored.
-			if record.Lowered != nil {
+			switch {
+			case record.Lowered != nil:
+				s.ours.noteGivenUp(record.Key)
 				s.reportKept(record, seen)
-			} else if !isGoneWithTopic {
+			case isGoneWithTopic:
+				s.ours.noteGivenUp(record.Key)
+			default:
+				s.ours.noteRestored(record)
 				restored = append(restored, record)
-				s.forgotten[record.Key] = forgottenRecord{Setting: record, at: s.session.Clock.Now()}
 			}
 		case temporary.Yield:
 			finished = append(finished, record.Key)
-			delete(s.forgotten, record.Key)
+			s.ours.noteGivenUp(record.Key)
 			s.reportKept(record, seen)
 		case temporary.Wait, temporary.InPlace, temporary.Write, temporary.PutBack, temporary.Correct:
 			// Wait leaves the setting for the next call. The other actions occur only while a value is being set.
@@ -298,7 +301,7 @@ func (s *Settings) decideRelease(record temporary.Setting, seen session.Reading)
 	}
 	inherited := s.inheritedAfterRestore(record)
 	// A lagging broker can show a value of this run that the record no longer lists. That value is still ballast's.
-	completeRecord := s.ours.WithShown(&record, seen.Own)
+	completeRecord := s.ours.complete(record, seen.Own)
 	if action := temporary.Release(*completeRecord, seen.Observed, inherited); action != temporary.Restore {
 		return action
 	}
