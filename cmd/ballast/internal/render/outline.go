@@ -13,7 +13,7 @@ import (
 // An outline is a sequence of passages.
 type outline []passage
 
-// A passage is a sentence, a list, or advice. The fields are in the order in which they are shown, and each is optional.
+// A passage is a sentence, a list, or advice. Its fields are optional, and are shown in this order.
 type passage struct {
 	sentence string
 	// heading introduces the items. It has no colon.
