@@ -21,10 +21,16 @@ func TestEveryPromiseNamesItsTest(t *testing.T) {
 			t.Errorf("%s does not exist", match[1])
 		}
 	}
-	promises, _, _ := strings.Cut(string(page), "## Limits")
-	for line := range strings.Lines(promises) {
-		if strings.HasPrefix(line, "- ") && !named.MatchString(line) {
-			t.Errorf("no test is named in %s", line)
+	for _, heading := range []string{"Ten promises", "Promises in detail"} {
+		_, rest, found := strings.Cut(string(page), "\n## "+heading+"\n")
+		if !found {
+			t.Errorf("the section %q is missing", heading)
+		}
+		promises, _, _ := strings.Cut(rest, "\n## ")
+		for line := range strings.Lines(promises) {
+			if strings.HasPrefix(line, "- ") && !named.MatchString(line) {
+				t.Errorf("no test is named in %s", line)
+			}
 		}
 	}
 }
