@@ -13,15 +13,17 @@ default:
   after_script: # Comments on merge requests, also if the job has failed or was interrupted.
     - |
       if [ ! -s .comment.md ]; then exit 0; fi
-      project=$CI_API_V4_URL/projects/$CI_PROJECT_ID
+      project=$CI_API_V4_URL/projects/$CI_PROJECT_ID reviewed=$CI_MERGE_REQUEST_IID
       api() { curl --fail --silent --show-error --header "PRIVATE-TOKEN: $GITLAB_TOKEN" "$project/$1" "${@:2}"; }
       post() { api "merge_requests/$1/notes" --data-urlencode body@- --output /dev/null; }
-      if [ -n "$CI_MERGE_REQUEST_IID" ]; then post "$CI_MERGE_REQUEST_IID" < .comment.md; exit; fi
+      is_open() { [ "$(api "merge_requests/$1" | jq -r .state)" != merged ]; }
+      if [ -n "$reviewed" ] && is_open "$reviewed"; then post "$reviewed" < .comment.md; fi
       if [ "$CI_PIPELINE_SOURCE" = push ]; then sed -i.old "1s/=pushed/=$CI_COMMIT_SHA/" .comment.md; fi
       for c in $(sed -n 's/^<!-- ballast-apply .* commits=\([0-9a-f ]*\) -->.*/\1/p' .comment.md); do
         api "repository/commits/$c/merge_requests" | jq -r '.[] | select(.state == "merged") | "\(.iid) '"$c"'"'
-      done | awk '!seen[$1]++' | while read -r number c; do # A request gets the first result for its commits.
-        awk -v c="$c" '/^<!-- ballast-apply / { wanted = index($0, c) } wanted' .comment.md | post "$number"
+      done | awk '!seen[$1]++' | while read -r n c; do # A request gets its first result. A failed rerun adds none.
+        if grep -q 'time=0 ' .comment.md && [[ $(api "merge_requests/$n/notes") = *ballast-apply* ]]; then continue; fi
+        awk -v c="$c" '/^<!-- ballast-apply / { wanted = index($0, c) } wanted' .comment.md | post "$n"
       done
 
 review: # Plans what a merge request changes. Its Kafka user can only read.

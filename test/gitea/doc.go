@@ -1,5 +1,5 @@
-// Package gitea runs examples/one-file/github.yml on a real Gitea, with its real runner and real Kafka, all on loopback.
-// `make test-gitea` starts it. Without its flags, the test is skipped.
+// Package gitea runs examples/one-file/github.yml on a real Gitea, with its real runner and real Kafka, all on
+// loopback. `make test-gitea` starts it. Without its flags, the test is skipped.
 //
 // Gitea cannot download actions here, so testdata has stand-ins for those of other people.
 //

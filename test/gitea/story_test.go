@@ -159,7 +159,7 @@ func (s *story) handOverADrain() {
 	s.merge(later, "merge")
 	s.expectEnd(interrupted, "cancelled")
 	s.expectRun("success")
-	s.expectComments(drain, "drains broker 3", `: applied\n.*broker 3`)
+	s.expectComments(drain, "drains broker 3", `: applied\n.*Broker 3 is empty`)
 	s.expectComments(later, "1 to create", ": applied and verified.*audit")
 	wait.Until(s, "the broker is empty, and no throttle is left", func() bool {
 		orders := s.snapshot().Topic("orders")

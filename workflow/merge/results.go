@@ -46,7 +46,7 @@ type Result struct {
 // IsUnfinished reports whether a change of the commit is open, or was given up.
 func (r Result) IsUnfinished() bool { return len(r.Open) > 0 || r.GivenUp != "" }
 
-// state identifies a result. It ignores why and how many changes are open, so that an hourly job does not repeat itself.
+// state identifies a result. It ignores why and how many changes are open, so that hourly jobs do not repeat it.
 func (r Result) state() string {
 	labels := lists.SortedUnique(lists.Map(r.Open, func(n Note) Label { return n.Label }))
 	return fmt.Sprint(labels, r.GivenUp != "", r.ReplacedBy != "")
@@ -240,8 +240,8 @@ func (j EndedJob) markRunResults(all []Result) {
 	}
 }
 
-// WithoutReport returns the cursor to save after a job that writes no report, such as a run by hand. It keeps the latest
-// results for the next job that does.
+// WithoutReport returns the cursor to save after a job that writes no report, such as a run by hand. It keeps the
+// latest results for the next job that does.
 func WithoutReport(c journal.Cursor) journal.Cursor {
 	all, final := resultsOf(c), 0
 	c.Merges = nil
@@ -265,5 +265,5 @@ func resultsOf(c journal.Cursor) []Result {
 	for _, k := range c.Open {
 		open[k.Merge] = append(open[k.Merge], noteOfRecord(k))
 	}
-	return lists.Map(c.Merges, func(record journal.Merge) Result { return Result{Merge: record, Open: open[record.Commit]} })
+	return lists.Map(c.Merges, func(m journal.Merge) Result { return Result{Merge: m, Open: open[m.Commit]} })
 }

@@ -58,8 +58,8 @@ func (r *reviewer) pendingAfterEarlierJob(pr *PullRequest) []journal.OpenChange 
 	return lists.Map(due, func(c *change) journal.OpenChange { return c.OpenChange })
 }
 
-// joinsPendingCreation reports whether a change edits a topic that an earlier merge has declared, and that a job has yet
-// to create.
+// joinsPendingCreation reports whether a change edits a topic that an earlier merge has declared, and that a job has
+// yet to create.
 func (r *reviewer) joinsPendingCreation(pr *PullRequest, c *change) bool {
 	name := topicOf(c.Key)
 	editsMissingTopic := !r.isOfLiveTopic(c) && r.base.Topic(name) != nil && r.head.Topic(name) != nil

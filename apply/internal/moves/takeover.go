@@ -28,8 +28,8 @@ import (
 //   - CannotReplace: replacementGate blocks the planned move, and the user must decide.
 //
 // followEarlier chooses the takeover again in every round, since brokers can fail during the run. Copies that the
-// plan discards are cancelled at once. A retarget, and the cancel of a repair, wait until the planned move has passed all
-// gates, has a slot, and has its throttle.
+// plan discards are cancelled at once. A retarget, and the cancel of a repair, wait until the planned move has passed
+// all gates, has a slot, and has its throttle.
 
 const (
 	takeoverGate = "takeover"

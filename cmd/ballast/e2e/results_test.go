@@ -61,7 +61,7 @@ func newBranchWithPausedDrain(t *testing.T) (b *branch, drain string) {
 func TestAWaitingDrainFailsNoOtherMergeAndGetsItsResultInTheEnd(t *testing.T) {
 	b, drain := newBranchWithPausedDrain(t)
 	other := b.commit(topicA + topicB + drainOf2 + topicC)
-	b.expectResults(b.reportingJob(exitDone), results{other: `: applied in \d.*Created.*An earlier merge is still open[^\n]*broker 2`})
+	b.expectResults(b.reportingJob(exitDone), results{other: `: applied in (\d|under).*Created.*An earlier merge is still open[^\n]*broker 2`})
 	b.expectResults(b.reportingJob(exitDone), nil)
 	b.ballast(exitDone, "", "unpause")
 	b.box.ResumeMove("a", 0)
@@ -135,6 +135,14 @@ func TestTheWorkflowsPostEachResultOnItsOwnRequest(t *testing.T) {
 			if err := box.RestartBroker(5); err != nil {
 				t.Fatal(err)
 			}
+			d.await("all replicas are in sync", func(s *state.Snapshot) bool {
+				for _, p := range s.Partitions {
+					if len(p.ISR) < len(p.Replicas) {
+						return false
+					}
+				}
+				return true
+			})
 			apply(exitDone, "apply")
 			d.checkComments(waiting, "1 to create", ": applied\n")
 

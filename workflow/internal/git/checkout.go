@@ -228,7 +228,8 @@ func (c *Checkout) MergeInto(ctx context.Context, revision string) {
 	}
 	// With a fixed author and time, the same two commits always give the same merge.
 	const person = "ballast <> 0 +0000"
-	text := fmt.Sprintf("tree %s\nparent %s\nparent %s\nauthor %s\ncommitter %[4]s\n\nReview\n", tree, base, c.Head, person)
+	text := fmt.Sprintf("tree %s\nparent %s\nparent %s\nauthor %s\ncommitter %s\n\nReview\n",
+		tree, base, c.Head, person, person)
 	if merged, err := c.runWith(ctx, strings.NewReader(text), "hash-object", "-w", "-t", "commit", "--stdin"); err == nil {
 		c.Head = strings.TrimSpace(string(merged))
 	}

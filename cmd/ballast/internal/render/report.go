@@ -72,7 +72,8 @@ func writeMergeResult(w io.Writer, a Outcome, r merge.Result, o layout.Options) 
 	say := func(format string, args ...any) {
 		m.paragraphs(vital, "", layout.Prose(truncateTo(2*maxMessageLength, phrase.OneLine(fmt.Sprintf(format, args...)))))
 	}
-	changed := strings.Join(lists.Map(r.Changed, plans.Address.Words), ", ") + CountIfAny(" and %s", r.MoreChanged, "other")
+	changed := strings.Join(lists.Map(r.Changed, plans.Address.Words), ", ")
+	changed += CountIfAny(" and %s", r.MoreChanged, "other")
 	title := mergeTitle(r)
 	switch {
 	case title == nothingToApply:
@@ -87,6 +88,9 @@ func writeMergeResult(w io.Writer, a Outcome, r merge.Result, o layout.Options) 
 			"For those settings, see its result. The cluster has the others.", r.Commit, changed, r.ReplacedBy)
 	default:
 		say("The cluster has all changes of commit %.12s: %s.", r.Commit, changed)
+		if slices.ContainsFunc(r.Changed, plans.Address.IsBroker) {
+			m.paragraphs(vital, "\n\n", drainedSentences(a.Result)...)
+		}
 	}
 	return m.write(w, "ballast-apply", a.Cluster, title)
 }
