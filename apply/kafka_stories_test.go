@@ -21,7 +21,7 @@ import (
 
 func TestKafkaCopiesUnderAThrottle(t *testing.T) {
 	r := newRealLab(t)
-	const size = 20 * mb
+	const size = 30 * mb
 	r.createTopic("raised", size, list(1), list(3))
 	d := desiredState(5*mb, pinnedTopic("raised", list(3, 1), list(3, 5)))
 	p := r.plan(d)

@@ -116,7 +116,7 @@ func BenchmarkKafkaBehindLinks(b *testing.B) {
 // BenchmarkKafkaSpeedAgainstDelay drains 600 MB with kafka-reassign-partitions at three throttles, and with ballast at
 // two values of max_write_delay. It fails if ballast's defaults exceed the limits.
 //
-//	make bench-kafka PICTURE=docs/images/speed-and-delay.svg
+//	make bench-kafka PICTURE=speed-and-delay.svg
 func BenchmarkKafkaSpeedAgainstDelay(b *testing.B) {
 	const mostRatio, mostP99 = 4.5, 1200 * time.Millisecond
 	s := scenario{network: defaultFetches, partitionBytes: 25 * mb}
