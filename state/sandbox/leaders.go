@@ -2,8 +2,8 @@ package sandbox
 
 import (
 	"slices"
-	"time"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
