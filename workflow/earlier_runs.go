@@ -19,10 +19,8 @@ import (
 // a mistake in a checkout that lacks the other run's edit.
 func endedWorkWarnings(p *plans.Plan, seen observation) []diag.Diagnostic {
 	ended := map[plans.Address]bool{}
-	for _, begin := range seen.recorded.UnfinishedApplies() {
-		if earlier, err := begin.DecodePlan(""); err == nil { // An unreadable plan has no work to name.
-			maps.Copy(ended, causesOfUnstartedCopies(earlier, seen.snapshot))
-		}
+	for _, earlier := range seen.recorded.UnfinishedPlans() {
+		maps.Copy(ended, causesOfUnstartedCopies(earlier, seen.snapshot))
 	}
 	if len(ended) == 0 {
 		return nil

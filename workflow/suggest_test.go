@@ -72,3 +72,8 @@ func TestAdviceIsAsSlowAsTheUnfinishedApply(t *testing.T) {
 		ws.close()
 	}
 }
+
+func TestASuggestedApplyOfAFileNamesItsConfigurationWithAFlag(t *testing.T) {
+	in := Invocation{Loaded: config.Empty(), Options: Options{Dir: "prod"}}
+	expectText(t, "the command", in.Suggest("apply", "review.plan"), "ballast apply review.plan -config prod")
+}

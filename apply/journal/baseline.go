@@ -65,9 +65,8 @@ func (o Outages) All() []state.TopicPartition { return slices.Concat(o.Offline, 
 type Baseline struct {
 	// Work has the addresses that ask for the moves, such as a broker with drain = true.
 	Work []plans.Address `json:"work"`
-	// IsMerge and Targets are those of the plan that began the work.
-	IsMerge bool     `json:"merge,omitempty"`
-	Targets []string `json:"targets,omitempty"`
+	// IsMerge is true if a job has begun the work. The work then lasts as long as it has an open change.
+	IsMerge bool `json:"merge,omitempty"`
 	// Excused has the outages that have lasted since before the work began.
 	Excused Outages `json:"excused,omitzero"`
 	// ClosedAt is when a run first saw the newer outage that now holds back the work, or zero.
@@ -76,29 +75,22 @@ type Baseline struct {
 
 // Equal reports whether two baselines are the same.
 func (b Baseline) Equal(other Baseline) bool {
-	return slices.Equal(b.Work, other.Work) && b.IsMerge == other.IsMerge && slices.Equal(b.Targets, other.Targets) &&
+	return slices.Equal(b.Work, other.Work) && b.IsMerge == other.IsMerge &&
 		slices.Equal(b.Excused.Offline, other.Excused.Offline) &&
 		slices.Equal(b.Excused.UnderMinISR, other.Excused.UnderMinISR) && b.ClosedAt.Equal(other.ClosedAt)
 }
 
 // BaselinesFor returns the baselines for a run of p, which finds the outages now. Work that p continues keeps its
-// baseline, unless ignoreOutages is true. Work that p begins gets a new one. Work that p ends loses its baseline.
-func (s *State) BaselinesFor(p *plans.Plan, now Outages, ignoreOutages bool) (baselines []Baseline) {
+// baseline. Work that p begins gets a new one, and so does the work at the addresses in anew. Work that has ended loses
+// its baseline.
+func (s *State) BaselinesFor(p *plans.Plan, now Outages, anew []plans.Address) (baselines []Baseline) {
 	planned := p.MoveCauses()
-	isPlanned, isUnmet := lists.Set(planned), lists.Set(p.UnmetAddresses())
-	isLeftOpen := s.openOutside(p.Scope)
+	isPlanned, isAnew, isOpen := lists.Set(planned), lists.Set(anew), s.openWork(p.Unmet)
 	hasBaseline := map[plans.Address]bool{}
 	for _, b := range s.Baselines {
 		b.Work = lists.Filter(b.Work, func(a plans.Address) bool {
-			switch {
-			case isPlanned[a]:
-				return !ignoreOutages
-			case isUnmet[a]:
-				return true
-			case p.Scope.IsMerge && b.IsMerge:
-				return isLeftOpen[a] // A job knows of all merged work that is still open.
-			}
-			return !p.Scope.HasAll(a)
+			mayLastOutsideOfScope := !b.IsMerge && !p.Scope.HasAll(a)
+			return !isAnew[a] && (isPlanned[a] || isOpen[a] || mayLastOutsideOfScope)
 		})
 		var newer Outages
 		if b.Excused, newer = now.Split(b.Excused); len(newer.All()) == 0 {
@@ -112,29 +104,42 @@ func (s *State) BaselinesFor(p *plans.Plan, now Outages, ignoreOutages bool) (ba
 		}
 	}
 	if begun := lists.Filter(planned, func(a plans.Address) bool { return !hasBaseline[a] }); len(begun) > 0 {
-		baselines = append(baselines, Baseline{Work: begun, IsMerge: p.Scope.IsMerge, Targets: p.Targets, Excused: now})
+		baselines = append(baselines, Baseline{Work: begun, IsMerge: p.Scope.IsMerge, Excused: now})
 	}
 	return baselines
 }
 
-// openOutside returns the addresses that have an open merged change outside of a scope.
-func (s *State) openOutside(scope plans.Scope) map[plans.Address]bool {
-	open := map[plans.Address]bool{}
+// openWork returns the addresses that can have work which a plan lacks, for example because it waits for a broker.
+// They have an unmet change, or an open merged change.
+func (s *State) openWork(unmet []plans.Unmet) map[plans.Address]bool {
+	open := lists.Set(lists.Map(unmet, func(u plans.Unmet) plans.Address { return u.Address }))
 	for _, cursor := range s.cursors {
 		for _, change := range cursor.Open {
-			open[change.Address] = open[change.Address] || !scope.HasKey(change.Key)
+			open[change.Address] = true
 		}
 	}
 	return open
 }
 
+// WithoutPersonsWork returns the addresses at which no unfinished apply outside of CI has moves.
+func (s *State) WithoutPersonsWork(addresses []plans.Address) []plans.Address {
+	if len(addresses) == 0 || len(s.Baselines) == 0 {
+		return addresses
+	}
+	for _, p := range s.UnfinishedPlans() {
+		if !p.Scope.IsMerge {
+			isPlanned := lists.Set(p.MoveCauses())
+			addresses = lists.Filter(addresses, func(a plans.Address) bool { return !isPlanned[a] })
+		}
+	}
+	return addresses
+}
+
 // BaselinesAfter returns the baselines that are left once all steps of p are done. The argument remainder has the
 // requested changes that the cluster still lacks.
 func (s *State) BaselinesAfter(p *plans.Plan, remainder []plans.Unmet) (baselines []Baseline) {
-	isDone := lists.Set(p.MoveCauses())
-	for _, u := range lists.Filter(remainder, plans.Unmet.Fails) {
-		delete(isDone, u.Address)
-	}
+	isOpen := s.openWork(remainder)
+	isDone := lists.Set(lists.Filter(p.MoveCauses(), func(a plans.Address) bool { return !isOpen[a] }))
 	for _, b := range s.Baselines {
 		if b.Work = lists.Filter(b.Work, func(a plans.Address) bool { return !isDone[a] }); len(b.Work) > 0 {
 			baselines = append(baselines, b)
@@ -146,36 +151,42 @@ func (s *State) BaselinesAfter(p *plans.Plan, remainder []plans.Unmet) (baseline
 // ClosedGateCode is the code of the warnings from ClosedGates.
 const ClosedGateCode = "gate_closed"
 
-// ClosedGates returns a warning for each piece of unfinished work that an outage in live holds back.
+// ClosedGates returns a warning for each unfinished apply whose work an outage in live holds back.
 func (s *State) ClosedGates(live *state.Snapshot) (warnings []diag.Diagnostic) {
-	if !s.Unfinished() {
+	now := OutagesOf(live)
+	if len(now.All()) == 0 {
 		return nil
 	}
-	now := OutagesOf(live)
-	for _, b := range s.Baselines {
-		_, newer := now.Split(b.Excused)
-		if len(newer.All()) == 0 {
-			continue
+	for _, p := range s.UnfinishedPlans() {
+		isPlanned := lists.Set(p.MoveCauses())
+		for _, b := range s.Baselines {
+			_, newer := now.Split(b.Excused)
+			b.Work = lists.Filter(b.Work, func(a plans.Address) bool { return isPlanned[a] })
+			if len(b.Work) > 0 && len(newer.All()) > 0 {
+				warnings = append(warnings, closedGateWarning(b, newer, p.ApplyCommand()))
+			}
 		}
-		since := ""
-		if !b.ClosedAt.IsZero() {
-			since = " since " + b.ClosedAt.UTC().Format(time.RFC3339)
-		}
-		next := plans.ApplyCommand(b.IsMerge, b.Targets)
-		warnings = append(warnings, diag.Diagnostic{
-			Severity: diag.SeverityWarning,
-			Code:     ClosedGateCode,
-			Summary: fmt.Sprintf("An outage has held back the moves for %s%s",
-				phrase.Safe(phrase.List("%s", lists.Map(b.Work, plans.Address.Words))), since),
-			Detail: fmt.Sprintf("Writes to %s began to fail during that work. No run starts its moves until they work again.",
-				phrase.List("%s", newer.All())),
-			Remedies: []diag.Remedy{
-				{Purpose: "Once the outage is over", Command: next, Continues: true},
-				{Purpose: "To go on in spite of it", Command: next.With(IgnoreOutageFlag), Continues: true},
-			},
-		})
 	}
 	return warnings
+}
+
+func closedGateWarning(b Baseline, newer Outages, next phrase.Command) diag.Diagnostic {
+	since := ""
+	if !b.ClosedAt.IsZero() {
+		since = " since " + b.ClosedAt.UTC().Format(time.RFC3339)
+	}
+	work := phrase.Safe(phrase.List("%s", lists.Map(b.Work, plans.Address.Words)))
+	return diag.Diagnostic{
+		Severity: diag.SeverityWarning,
+		Code:     ClosedGateCode,
+		Summary:  "An outage has held back the moves for " + work + since,
+		Detail: fmt.Sprintf("Writes to %s began to fail during that work. No run starts its moves until they work again.",
+			phrase.List("%s", newer.All())),
+		Remedies: []diag.Remedy{
+			{Purpose: "Once the outage is over", Command: next, Continues: true},
+			{Purpose: "To go on in spite of it", Command: next.With(IgnoreOutageFlag), Continues: true},
+		},
+	}
 }
 
 // IgnoreOutageFlag is the flag of apply that lets work go on in spite of the present outages.

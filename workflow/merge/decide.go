@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -49,6 +50,23 @@ type Decision struct {
 	isRetry bool
 	// isNew marks the keys that the new commits change.
 	isNew map[plans.Key]bool
+}
+
+// NewWork returns the addresses at which the new commits change a key that can cause moves, and no earlier change of
+// such a key is still open. For example, the revert of a drain is new work. A demotion of the draining broker is not.
+func (d *Decision) NewWork() []plans.Address {
+	isNew := map[plans.Address]bool{}
+	for key := range d.isNew {
+		if plans.CanCauseOtherEdits(key) {
+			isNew[key.Address] = true
+		}
+	}
+	for _, open := range d.Cursor.Open {
+		if plans.CanCauseOtherEdits(open.Key) && !d.isNew[open.Key] {
+			delete(isNew, open.Address)
+		}
+	}
+	return slices.Sorted(maps.Keys(isNew))
 }
 
 // Decide collects the changes between the base and the head, and those that earlier runs have left open.

@@ -68,3 +68,54 @@ func TestARevertAndANewMergeOpenAClosedGate(t *testing.T) {
 	b.checkDrainIsHeld()
 	b.merge(exitDone, "Broker 1 is empty", onBrokers1To4+drain1)
 }
+
+func TestAnotherEditOfTheSameBrokerOpensNoGate(t *testing.T) {
+	b := newBranchWithClosedGate(t)
+	b.commit(onBrokers1To4 + "broker \"1\" {\n drain = true\n leaders = false\n}\n")
+	ballast("apply", "-changed", b.dir)
+	b.job(exitPartWay, "An outage has held back this work")
+	b.checkDrainIsHeld()
+}
+
+// While broker 2 is down, no plan has a move for the drain.
+func TestAGateStaysClosedWhileItsWorkWaitsForABroker(t *testing.T) {
+	b := newBranchWithClosedGate(t)
+	b.must(b.box.StopBroker(2))
+	b.commit(onBrokers1To4 + drain1 + topicC)
+	ballast("apply", "-changed", b.dir)
+	b.must(b.box.RestartBroker(2))
+	wait.Until(t, "broker 2 is in sync", func() bool { return len(b.box.Snapshot().Topic("b").Partitions[0].ISR) == 2 })
+	ballast("apply", "-changed", b.dir)
+	b.checkDrainIsHeld()
+}
+
+func TestAnOutdatedCheckoutOpensNoGate(t *testing.T) {
+	b := newBranchWithClosedGate(t)
+	b.write("main.hcl", onBrokers1To4+`broker "1" {}`)
+	ballast("apply", "-auto-approve", "-target", "broker.1", b.dir)
+	b.job(exitPartWay, "An outage has held back this work")
+	b.checkDrainIsHeld()
+}
+
+func TestTheRevertOfHeldWorkIsNewWork(t *testing.T) {
+	t.Parallel()
+	snap := sandbox.Empty(5, 1)
+	on := func(id int32, list ...state.BrokerID) state.Partition {
+		return state.Partition{ID: id, Replicas: list, ISR: list, Leader: list[0], Size: state.KnownSize(int64(2-id) * 1_000_000)}
+	}
+	snap.Topics = []state.Topic{
+		{Name: "a", Config: map[string]state.ConfigValue{}, Partitions: []state.Partition{on(0, 2, 1), on(1, 2, 1)}},
+		{Name: "audit", Config: map[string]state.ConfigValue{}, Partitions: []state.Partition{on(0, 5)}},
+	}
+	before, after := topicWith("a", "replicas { brokers = [1, 2] }"), topicWith("a", "replicas { brokers = [2, 3] }")
+	b := startBranch(t, snap)
+	b.commit(before)
+	b.job(exitDone, "", "-since", "HEAD")
+	b.box.StallMove("a", 0)
+	b.commit(after)
+	b.applyUntil(aMoves, "-changed")(os.Kill)
+	b.must(b.box.StopBroker(5))
+	b.box.ResumeMove("a", 0)
+	b.job(exitPartWay, "An outage has held back this work")
+	b.merge(exitDone, "Done", before)
+}
