@@ -122,3 +122,21 @@ func TestOnlyTheRepairOfRefusedWritesSpeedsUpAnotherTool(t *testing.T) {
 		})
 	}
 }
+
+func TestABusyRepairLeavesAnotherToolItsRate(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, liveTopic("clicks", 10_000*mb, list(1)), liveTopic("orders", 50*mb, list(1, 2, 4)))
+	l.must(l.Traffic("orders", 0, 3*mb))
+	l.must(l.StopBroker(4))
+	l.passTime(10 * time.Second)
+	l.moveClicksAt(2 * mb)
+	d := desiredState(50*mb, pinnedTopic("orders", list(1, 2, 3)))
+	d.Brokers = []config.Broker{{ID: 4, Dead: true, Weight: 1}}
+	var early, late int64
+	l.after(60*time.Second, func() { early = l.copiedOfClicks() })
+	l.after(120*time.Second, func() { late = l.copiedOfClicks() })
+	l.applyFor(130*time.Second, l.plan(d))
+	if copied := late - early; copied < 30*mb || copied > 130*mb {
+		t.Errorf("the other tool has copied %d bytes in a minute, want a share of its 2 MB/s\n%s", copied, l.eventLog())
+	}
+}

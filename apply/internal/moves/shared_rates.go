@@ -228,11 +228,12 @@ func (k *Reassign) sharedRateGate(m *move) *event.Blocker {
 func (t *throttles) keepForeignRates(wanted temporary.Wanted) {
 	for _, key := range slices.SortedFunc(maps.Keys(t.shared.copies), temporary.Key.Compare) {
 		want, theirs, tp := wanted[key], t.shared.rates[key], t.shared.copies[key]
-		if ours, isWanted := state.ParseThrottleRate(want.Value); !isWanted || ours <= theirs {
+		limit := theirs + t.writesInSync(key)
+		if ours, isWanted := state.ParseThrottleRate(want.Value); !isWanted || ours <= limit {
 			continue
 		}
 		if !want.Urgent {
-			want.Value, want.Steered = strconv.FormatInt(theirs, 10), false
+			want.Value, want.Steered = strconv.FormatInt(limit, 10), limit != theirs
 			wanted[key] = want
 			if t.asked[key] != "" {
 				t.asked[key] = want.Value // Pending moves must wait for the rate that is really written.
@@ -244,6 +245,17 @@ func (t *throttles) keepForeignRates(wanted temporary.Wanted) {
 				key.Of, phrase.Bytes(theirs), tp, t.session.OtherStarter())
 		}
 	}
+}
+
+// writesInSync returns the bytes per second that followers in sync take from a rate because of ballast's own entries.
+// Without room for them, all copies under that rate could stop.
+func (t *throttles) writesInSync(rate temporary.Key) (sum int64) {
+	for _, c := range t.listed {
+		if c.ThrottlesSources() && rate == temporary.BrokerKey(c.Leader, state.LeaderRate) {
+			sum += c.WriteRate * int64(c.Followers)
+		}
+	}
+	return sum
 }
 
 // foreignWrites returns the bytes per second that foreign replicas in sync take from each rate.
