@@ -49,6 +49,10 @@ type Cursor struct {
 	// written since the last check, and may have resolved some. It is also set if a run's final check finds a conflict.
 	Stale bool `json:"stale,omitempty"`
 
+	// Deleted lists the topics that other plans have deleted since the last job. If a new commit asks for one of these
+	// deletions, its consent is spent already.
+	Deleted []plans.Address `json:"deleted,omitempty"`
+
 	// Merges lists the commits whose pull requests do not have their final result yet, the oldest first.
 	Merges []Merge `json:"merges,omitempty"`
 
@@ -304,6 +308,10 @@ func (s *State) addCursors(r Record) {
 		} else if r.Kind == KindWrite && len(c.Open) > 0 {
 			// The cursor does not track this plan's requests, so any write may have resolved some of its open changes.
 			c.Stale = true
+		}
+		if !belongsToCurrentPlan && r.Write != nil && r.Write.Op == Op(plans.DeleteTopic) {
+			topics := lists.Map(r.Write.Items, func(item Item) plans.Address { return item.Address })
+			c.Deleted = lists.SortedUnique(slices.Concat(c.Deleted, topics))
 		}
 		s.cursors[name] = c
 	}

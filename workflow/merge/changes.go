@@ -146,10 +146,17 @@ func (m *Merge) newChanges(base, head *declarations) []*change {
 		}
 		if t := m.Live.Topic(topicOf(key)); t != nil && c.deletesTopic() {
 			c.TopicID = t.ID
+			if slices.Contains(m.Cursor.Deleted, key.Address) {
+				c.TopicID = idOfDeletedTopic
+			}
 		}
 		return c
 	})
 }
+
+// idOfDeletedTopic stands for the id of a topic that a person's run has deleted before any job saw the merge. No live
+// topic has it.
+const idOfDeletedTopic = "deleted"
 
 // HasChanges reports whether the head declares anything differently than the base, or repairs a part that the base
 // cannot read. It uses only the names of the live topics, which rules for undeclared topics can match.

@@ -58,8 +58,28 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 	}
 }
 
-// judge sets the verdict of one change. The verdict is done unless one of the cases below finds a difference.
+// judge sets the verdict of one change.
 func (c *change) judge(head *declarations, live *state.Snapshot) {
+	before := c.OpenChange
+	c.compareWithCluster(head, live)
+	// Old metadata must not close a change for good, because no later job would look at it again.
+	isFinal := c.verdict == done || c.verdict == conflicts
+	if why := live.WhyBehind(); why != "" && isFinal && c.IsPending() && c.hasLiveValue() {
+		c.OpenChange, c.conflict = before, ""
+		c.wait(why)
+	}
+}
+
+// hasLiveValue reports whether the verdict of the change depends on what the cluster shows.
+func (c *change) hasLiveValue() bool {
+	if c.Field == plans.FieldACL || c.Field == plans.FieldAbsent || isKnownValue(c.Key) {
+		return true
+	}
+	return c.target.isDeclared() && c.Field != plans.FieldConsent && topicOf(c.Key) != ""
+}
+
+// compareWithCluster sets the verdict done, unless one of its cases finds a difference.
+func (c *change) compareWithCluster(head *declarations, live *state.Snapshot) {
 	c.verdict = done
 	switch {
 	case c.Field == plans.FieldACL:

@@ -60,6 +60,8 @@ func TestTheVerdictsOfTopicsAndBrokers(t *testing.T) {
 	const gone = `Conflict: topic "a": %s: the topic does not exist.`
 	partitions := func(n int) string { return fmt.Sprintf(`topic "a" { partitions = %d }`, n) }
 	without := func(unread ...state.Unread) *state.Snapshot { return &state.Snapshot{Unread: unread} }
+	stale := cluster("2")
+	stale.Unread = []state.Unread{{What: state.PartMetadata, Reason: "the brokers are behind"}}
 	noConfigs, inherited := cluster(""), cluster("")
 	noConfigs.Topics[0].Config = nil
 	inherited.Topics[0].Config["segment.ms"] = state.ConfigValue{Value: "2", Source: state.SourceDefault}
@@ -101,6 +103,8 @@ func TestTheVerdictsOfTopicsAndBrokers(t *testing.T) {
 		"an undeclared topic gets a factor": {
 			"", "defaults \"all\" {\n topics = [\"*\"]\n undeclared = true\n replication_factor = 3\n}", cluster(""), "topic.a leaders, topic.a replicas, topic.a replication_factor",
 		},
+		"old metadata closes nothing":      {withSegment(1), withSegment(2), stale, `Pending: topic "a": segment.ms: the brokers are behind.`},
+		"nor does it show a conflict":      {withSegment(1), withSegment(3), stale, `Pending: topic "a": segment.ms: the brokers are behind.`},
 		"a drain starts":                   {"", drain, cluster(""), "broker.1 drain"},
 		"a removed drain is stopped":       {drain, "", cluster(""), "broker.1 drain"},
 		"a removed drain = false closes":   {`broker "1" { drain = false }`, "", cluster(""), ""},
