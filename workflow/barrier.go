@@ -21,7 +21,7 @@ const (
 
 // catchUp waits until a broker shows what Kafka had accepted at the first call. The cluster must have a controller.
 //
-// If the brokers are late and isUrgent is not nil, it is called to decide whether the command must go on without them.
+// If the brokers are late, isUrgent decides whether the command must continue without them. It can be nil.
 func (ws *workspace) catchUp(ctx context.Context, isUrgent func() bool) {
 	if ws.Client.AwaitBarrier(ctx, urgentCatchUpTimeout) {
 		return

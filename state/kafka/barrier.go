@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,8 +74,8 @@ func (c *Client) SetBarrier() {
 	go c.watchBarrier(ctx, b, live)
 }
 
-// AwaitBarrier waits until a broker has passed the barrier, and reports whether one has. It calls SetBarrier if there
-// is no barrier yet. It gives up once the barrier is older than limit, no broker can be reached, or ctx ends.
+// AwaitBarrier waits until a broker has passed the barrier, and reports whether one has. If no barrier is set, it calls
+// SetBarrier. It gives up once the barrier is older than limit, no broker can be reached, or ctx ends.
 func (c *Client) AwaitBarrier(ctx context.Context, limit time.Duration) bool {
 	if c.brokers.barrier.Load() == nil {
 		c.SetBarrier()
@@ -167,9 +168,13 @@ func canBeOffset(number, target int64) bool {
 // quorumChanges are the answers to DescribeQuorum while the quorum has no leader.
 var quorumChanges = append([]error{kerr.NotLeaderForPartition}, failoverErrors...)
 
-// lastOffset returns the offset of the last record that the controller has accepted. If the cluster refuses to tell,
-// it returns the highest offset of the brokers. The result is at most 0 if they send none. After an error, try again.
+// lastOffset returns the offset of the last record that the controller has accepted. If the cluster refuses that
+// read, it returns the brokers' highest offset. The result is at most 0 if they send none. After an error, try again.
 func (c *Client) lastOffset(ctx context.Context) (int64, error) {
+	highest, err := c.highestBrokerOffset(ctx)
+	if err != nil || highest <= 0 {
+		return highest, err
+	}
 	log, err := c.readQuorum(ctx)
 	switch {
 	case isUnanswered(err):
@@ -179,7 +184,7 @@ func (c *Client) lastOffset(ctx context.Context) (int64, error) {
 	case log != nil && log.HighWatermark > 0:
 		return log.HighWatermark - 1, nil
 	}
-	return c.highestBrokerOffset(ctx)
+	return highest, nil
 }
 
 // highestBrokerOffset asks all live brokers, but does not wait long for the rest once one has answered. It fails if
@@ -196,7 +201,7 @@ func (c *Client) highestBrokerOffset(ctx context.Context) (int64, error) {
 		}
 	})
 	if !slices.Contains(errs, nil) {
-		return 0, errors.New("no broker answers")
+		return 0, cmp.Or(append(errs, errors.New("no broker is alive"))...)
 	}
 	return slices.Max(offsets), nil
 }

@@ -143,10 +143,11 @@ func TestABrokerMustMoveOnAfterItShowsTheLastOffset(t *testing.T) {
 
 func TestBrokersThatSendNoOffsetsAreNotWaitedFor(t *testing.T) {
 	for name, injected := range map[string]faults{
-		"no epoch":              {sendingEpoch(always(-1))},
-		"no epoch, no quorum":   {sendingEpoch(always(-1)), lack(kmsg.DescribeQuorum)},
-		"a small constant":      {sendingEpoch(always(7))},
-		"a time as their epoch": {sendingEpoch(always(1_700_000_000_000))},
+		"no epoch":                  {sendingEpoch(always(-1))},
+		"no epoch, no quorum":       {sendingEpoch(always(-1)), lack(kmsg.DescribeQuorum)},
+		"no epoch, a silent quorum": {sendingEpoch(always(-1)), hang(kmsg.DescribeQuorum)},
+		"a small constant":          {sendingEpoch(always(7))},
+		"a time as their epoch":     {sendingEpoch(always(1_700_000_000_000))},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withLags(t, nil, injected, func(c lateCluster) {

@@ -104,6 +104,7 @@ func TestIfAllBrokersAreStuckNothingIsClearedOrDeleted(t *testing.T) {
 
 		r.declareRetention("7d")
 		committing(r)
+		r.prints(exitDone, "plan -base HEAD~", saysBehind)
 		for _, command := range []string{"apply -changed", "apply -changed", applyAll} {
 			r.prints(exitPartWay, command, "it could delete records")
 			r.expectRaiseKept()

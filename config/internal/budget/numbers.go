@@ -12,9 +12,9 @@ import (
 )
 
 // A short text such as "1e99999999" can be converted to a number, and it takes minutes to write that number as digits,
-// to add to it, or to put it into a set. But a commit ID can look the same. So such a text is refused only where it is
+// to add to it, or to put it into a set. But a commit ID can look the same. So such a text is refused only if it is
 // used as a number:
-//   - Meter checks the operands of arithmetic, the indexes of lists, and texts that cty could put into a set of numbers.
+//   - Meter checks the operands of arithmetic, the indexes of lists, and texts that cty could put in a set of numbers.
 //   - Functions call CheckNumbers or CheckNumberText on the arguments that they use as numbers.
 
 // MaxDigits limits the digits of a number, and its exponent.
