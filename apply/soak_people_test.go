@@ -360,6 +360,7 @@ func TestSoakRegressionsWithPeople(t *testing.T) {
 		"a run is continued after a higher min ISR ended a hold": 552,
 		"an override replaces the hold of an inherited value":    636,
 		"a late broker keeps showing a list that was edited":     7860053,
+		"a run follows another tool's move of what it had moved": 9100295,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playPeople(t, seed) })

@@ -77,6 +77,8 @@ type Checker struct {
 	// moving, with the time at which that began.
 	throttledSince map[replica]time.Time
 
+	// placedByOthers has the last time at which another client may have changed the replicas of each topic.
+	placedByOthers map[string]time.Time
 	// livenessChanged is the last time that a broker stopped or started.
 	livenessChanged time.Time
 	// runStopped is the last time that a run stopped with its plan partially applied.
@@ -105,6 +107,8 @@ func Start(o sandbox.Options, report func(Violation)) (*Checker, error) {
 		lifted:      map[state.BrokerID]string{},
 		temporary:   temporarySettings{},
 		overwritten: map[setting]string{},
+
+		placedByOthers: map[string]time.Time{},
 	}
 	o.Observer = c
 	var err error
@@ -246,6 +250,9 @@ func (c *Checker) Disturb(v sandbox.View, d sandbox.Disturbance) {
 	}
 	if d.Space {
 		c.copies.spaceTaken = v.Now()
+	}
+	if d.Config == "" {
+		c.placedByOthers[d.Topic] = v.Now()
 	}
 	if isThrottle(d.Config) {
 		c.copies.overruled = true

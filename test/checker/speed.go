@@ -83,8 +83,14 @@ func (r *Run) isTimed() bool { return r.options.Abort != nil && !r.approved.IsZe
 
 // matchesEstimate reports whether a run begins under the conditions that its estimate assumes. All sizes must
 // be known, the plan's throttle must apply, and no copy can be under way. All brokers must be running, without
-// a throttle from another tool.
+// a throttle from another tool. And no other tool can just have moved a topic of the plan, since ballast can take that
+// for stale metadata, and wait.
 func (r *Run) matchesEstimate(v sandbox.View) bool {
+	for topic, at := range r.checker.placedByOthers {
+		if v.Now().Sub(at) < state.LagTimeout && len(r.plan.change(topic).Assignments) > 0 {
+			return false
+		}
+	}
 	for _, b := range r.plan.Brokers {
 		if !isReachable(v.Broker(b.ID)) {
 			return false
