@@ -28,7 +28,7 @@ first_line=$(head -n 1 "$file")
 time=$(time_of "$first_line")
 sed "1s/.*/<!-- ballast-$kind $name --><!-- time=$time -->/" "$file" | jq --raw-input --slurp '{body: .}' > "$file.json"
 comment=$(find_comment "$kind" id)
-if [ "$time" -lt "$(time_of "$(find_comment "$kind" body)")" ]; then
+if [ "$kind" = apply ] && [ "$time" -lt "$(time_of "$(find_comment apply body)")" ]; then
   echo "Pull request $number keeps its result."
 elif [ -n "$comment" ]; then
   "$api" "issues/comments/$comment" --request PATCH --data-binary "@$file.json" --output /dev/null

@@ -67,24 +67,24 @@ workflow:
       # The files that ballast trusts are outside of the checkout, where a merge request cannot put them.
       work=$(mktemp -d)
       ballast() { command ballast "$@" -cluster "$CLUSTER" "$dir"; }
-      gitlab() {
-        path=$1; shift
-        curl --fail --silent --show-error --location --header "PRIVATE-TOKEN: $token" "$@" "$CI_API_V4_URL/projects/$CI_PROJECT_ID/$path"
-      }
-      # require_token ends the job with advice, unless GitLab accepts the token.
+      api() { curl --fail --silent --show-error --location --header "PRIVATE-TOKEN: $token" "${@:2}" "$CI_API_V4_URL/$1"; }
+      gitlab() { api "projects/$CI_PROJECT_ID/$1" "${@:2}"; }
+      # require_token sets author to the id of the token's user. It ends the job with advice, unless GitLab accepts the token.
       require_token() {
         if [ -z "$token" ]; then
           echo "GITLAB_TOKEN is not set. Add this variable, and do not protect it: merge requests get no protected variables." >&2
           exit 1
-        elif ! gitlab "merge_requests?per_page=1" --output /dev/null; then
+        elif ! gitlab "merge_requests?per_page=1" --output /dev/null || ! author=$(api user | jq --exit-status .id); then
           echo "Cannot use GitLab's API. Check that GITLAB_TOKEN has the role Reporter and the scope api, and has not expired." >&2
           exit 1
         fi
       }
       # find_note KIND FIELD prints a field of this cluster's comment of that kind, if there is one.
+      # Anybody can write a note with the marker, so only those of the token's user count.
       find_note() {
         gitlab "$notes?sort=asc&per_page=100" |
-          jq --raw-output --arg marker "<!-- ballast-$1 $CLUSTER -->" "map(select(.body | startswith(\$marker)))[0].$2 // empty"
+          jq --raw-output --argjson author "$author" --arg marker "<!-- ballast-$1 $CLUSTER -->" \
+            "map(select(.author.id == \$author and (.body | startswith(\$marker))))[0].$2 // empty"
       }
       # time_of TEXT prints the time in the first line of a comment, or 0.
       time_of() { if [[ ${1%%$'\n'*} =~ '<!-- time='([0-9]+) ]]; then echo "${BASH_REMATCH[1]}"; else echo 0; fi; }
@@ -96,7 +96,7 @@ workflow:
         time=$(time_of "$first_line")
         sed "1s/.*/<!-- ballast-$2 $CLUSTER --><!-- time=$time -->/" "$work/comment.md" > "$work/marked.md"
         note=$(find_note "$2" id)
-        if [ "$time" -lt "$(time_of "$(find_note "$2" body)")" ]; then
+        if [ "$2" = apply ] && [ "$time" -lt "$(time_of "$(find_note apply body)")" ]; then
           echo "Merge request $1 keeps its result."
         elif [ -n "$note" ]; then
           gitlab "$notes/$note" --request PUT --data-urlencode "body@$work/marked.md" --output /dev/null

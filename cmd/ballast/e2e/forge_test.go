@@ -311,19 +311,35 @@ func (f *forge) listRuns(w http.ResponseWriter, o map[string]string) {
 	answer(w, list)
 }
 
+// jobUser is the id of the user whose token GitLab's jobs have.
+const jobUser = 7
+
 // comments responds with the comments of a pull request. Before that, it adds a comment if add is true, or
-// replaces the comment with the given id. Comment i of pull request n has the id 100*n + i.
+// replaces the comment with the given id. Comment i of pull request n has the id 100*n + i. The response
+// starts with comments that a stranger has forged. No job may trust or edit them.
 func (f *forge) comments(w http.ResponseWriter, r *request, add bool, id int, text string) {
 	number := slices.Index(f.requests, r) + 1
 	switch {
 	case add:
 		r.comments = append(r.comments, text)
+	case id%100 >= len(r.comments) && id > 0:
+		http.Error(w, "that is not your comment", http.StatusForbidden)
+		return
 	case id > 0:
 		r.comments[id%100] = text
 	}
 	list := []any{}
+	for i, kind := range []string{"plan", "apply"} {
+		list = append(list, map[string]any{
+			"id": number*100 + 99 - i, "body": "<!-- ballast-" + kind + " prod --><!-- time=9999999999999 -->",
+			"user": map[string]any{"login": "stranger"}, "author": map[string]any{"id": jobUser + 1},
+		})
+	}
 	for i, body := range r.comments {
-		list = append(list, map[string]any{"id": number*100 + i, "body": body, "user": map[string]any{"login": "github-actions[bot]"}})
+		list = append(list, map[string]any{
+			"id": number*100 + i, "body": body,
+			"user": map[string]any{"login": "github-actions[bot]"}, "author": map[string]any{"id": jobUser},
+		})
 	}
 	answer(w, list)
 }
@@ -376,6 +392,9 @@ func (f *forge) githubAPI(mux *http.ServeMux) {
 
 // gitlabAPI serves the parts of GitLab's API that the pipelines use.
 func (f *forge) gitlabAPI(mux *http.ServeMux) {
+	f.api(mux, "/api/v4/", "PRIVATE-TOKEN", "token")("GET user", func(w http.ResponseWriter, _ *http.Request) {
+		answer(w, map[string]int{"id": jobUser})
+	})
 	handle, of := f.api(mux, "/api/v4/projects/1/", "PRIVATE-TOKEN", "token"), f.requestOf
 	handle("GET merge_requests", func(w http.ResponseWriter, _ *http.Request) { answer(w, []any{}) })
 	handle("GET jobs/artifacts/{ref}/raw/.ballast-out/{file}", func(w http.ResponseWriter, r *http.Request) {
