@@ -154,6 +154,8 @@ func TestTheEndOfADrainBalancesUnlessItsBrokerOrLogDirIsRetired(t *testing.T) {
 		"drain = false":                  {broker(1, drains), broker(1, "drain = false"), true},
 		"the drain goes on":              {broker(1, drains), broker(1, drains+"\nweight = 2"), false},
 		"a stopped broker":               {broker(2, drains+"\nweight = 2"), "", false},
+		"drain = false, while stopped":   {broker(2, drains), broker(2, "drain = false"), true},
+		"the same for a log dir":         {broker(2, dirDrains("/a")), broker(2, `log_dir "/a" { drain = false }`), true},
 		"an unregistered broker":         {broker(3, drains), "", false},
 		"a stopped broker, and a weight": {broker(2, drains), broker(1, "weight = 2"), true},
 		"a log dir":                      {broker(1, dirDrains("/a")), "", true},

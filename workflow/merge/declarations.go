@@ -289,16 +289,25 @@ func changesShares(before, after []config.Broker) bool {
 
 // onlyTidiesUp reports whether the balance is declared alike in two configurations, apart from the ended drains of
 // retired brokers and log dirs. These can take no replicas, so the end of their drains is no reason to balance.
+//
+// What is on a stopped broker counts as retired, unless the head asks for it back: with drain = false for a broker that
+// is still registered, or with a block for the log dir.
 func onlyTidiesUp(base, head *declarations, live *state.Snapshot) bool {
 	withoutRetired := func(v value) value {
 		var inUse []config.Broker
 		for _, block := range v.brokers {
 			b := live.Broker(block.ID)
 			runs := b != nil && b.Alive
-			if !runs && base.DeclaredBroker(block.ID).Drain {
+			now := head.DeclaredBroker(block.ID)
+			if !runs && base.DeclaredBroker(block.ID).Drain && !isExpectedBack(now, live) {
 				continue
 			}
-			block.LogDirs = lists.Filter(block.LogDirs, func(dir config.LogDir) bool { return runs && mayWork(b, dir.Path) })
+			block.LogDirs = lists.Filter(block.LogDirs, func(dir config.LogDir) bool {
+				if runs {
+					return mayWork(b, dir.Path)
+				}
+				return slices.ContainsFunc(now.LogDirs, func(other config.LogDir) bool { return other.Path == dir.Path })
+			})
 			inUse = append(inUse, block)
 		}
 		v.brokers = inUse
@@ -306,6 +315,12 @@ func onlyTidiesUp(base, head *declarations, live *state.Snapshot) bool {
 	}
 	key := plans.BalanceKey
 	return !valuesDiffer(key, withoutRetired(base.values[key]), withoutRetired(head.values[key]))
+}
+
+// isExpectedBack reports whether a broker is declared with drain = false, and is stopped but still registered.
+func isExpectedBack(block config.Broker, live *state.Snapshot) bool {
+	b := live.Broker(block.ID)
+	return block.Undrain && b != nil && !b.Alive && !b.Unregistered
 }
 
 // mayWork reports whether a running broker has a working log dir at a path, or has not reported its log dirs.

@@ -94,10 +94,23 @@ func (c *change) compareWithCluster(head *declarations, live *state.Snapshot) {
 		c.verdict = done
 	case c.Field == plans.FieldConsent: // Consent has nothing to write.
 		c.verdict = done
-	case topicOf(c.Key) == "": // Keys of brokers, the balance and the throttle have no live value to compare with.
+	case c.Key == plans.BalanceKey:
+		c.judgeBalance(live)
+	case topicOf(c.Key) == "": // Keys of brokers and the throttle have no live value to compare with.
 		c.verdict = writes
 	default:
 		c.judgeTopic(head, live)
+	}
+}
+
+// judgeBalance makes the balance wait for a stopped broker whose drain has ended. The planner would take such a broker
+// for retired if it is empty, and balance without it.
+func (c *change) judgeBalance(live *state.Snapshot) {
+	c.verdict = writes
+	for _, block := range c.target.brokers {
+		if isExpectedBack(block, live) {
+			c.wait(fmt.Sprintf("broker %d is down. Start the broker, or unregister it", block.ID))
+		}
 	}
 }
 
