@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -65,6 +66,9 @@ type Merge struct {
 	Commit string `json:"commit"`
 	// Job is the head of the job that first saw the commit.
 	Job string `json:"job,omitempty"`
+	// TakenUpBy is set if no job could read the commit, for example because of an error in the top folder. It is the
+	// next commit that could be read. The changes of both count as those of that commit, so both have the same result.
+	TakenUpBy string `json:"taken_up_by,omitempty"`
 	// Changed has the first few addresses that the commit changes, and MoreChanged counts the others.
 	Changed     []plans.Address `json:"changed,omitempty"`
 	MoreChanged int             `json:"more_changed,omitempty"`
@@ -75,6 +79,9 @@ type Merge struct {
 	// Reported identifies the result that a report has given last, or is "".
 	Reported string `json:"reported,omitempty"`
 }
+
+// ResultFrom returns the commit whose changes decide the result. OpenChange.Merge names that commit.
+func (m Merge) ResultFrom() string { return cmp.Or(m.TakenUpBy, m.Commit) }
 
 // Applied returns Commit and Behind in the form of state.Snapshot.LastApplied.
 func (c Cursor) Applied() []state.AppliedCommit {

@@ -67,17 +67,23 @@ func (r Result) rank() int {
 
 // commitOf returns the new commit that has changed a key last.
 func (m *Merge) commitOf(key plans.Key) string {
-	if len(m.Skipped.steps[key]) == 0 {
-		return m.commitOfHeadFiles()
+	switch {
+	case len(m.Skipped.steps[key]) > 0:
+		return m.commitOfFiles(m.Skipped.lastStep(key).commit)
+	case key == plans.BalanceKey:
+		return m.commitOfFiles(cmp.Or(m.Skipped.lastToEditBalance, m.Head.Commit))
+	case topicOf(key) != "":
+		return m.commitOfFiles(cmp.Or(m.Skipped.lastToEditUndeclared, m.Head.Commit))
 	}
-	return m.commitOfStep(m.Skipped.lastStep(key))
+	return m.commitOfHeadFiles()
 }
 
-func (m *Merge) commitOfStep(st step) string {
-	if st.commit == m.Head.Commit {
+// commitOfFiles returns the commit that has brought the configuration of a skipped commit, or of the head.
+func (m *Merge) commitOfFiles(commit string) string {
+	if commit == m.Head.Commit {
 		return m.commitOfHeadFiles()
 	}
-	return st.commit
+	return commit
 }
 
 // commitOfHeadFiles returns the commit that has last edited the configuration. The head itself may only edit a README.
@@ -95,14 +101,13 @@ func (m *Merge) commitOfHeadFiles() string {
 func (m *Merge) nextMerges(changes []*change, notes Notes) []journal.Merge {
 	merges := slices.Clone(m.Cursor.Merges)
 	changed := m.changedAddresses(changes)
-	// An error in a team's folder, for example, fails the job without being a change. Any edit can have caused it.
-	failure := slices.IndexFunc(notes, func(n Note) bool { return n.Own && n.Field == "" })
-	for _, c := range m.Commits {
-		addresses := lists.SortedUnique(changed[c.ID])
+	for i, c := range m.Commits {
+		record := journal.Merge{Commit: c.ID, Job: m.Head.Commit, TakenUpBy: m.takenUpBy(i)}
+		addresses := lists.SortedUnique(changed[record.ResultFrom()])
 		n := min(len(addresses), maxChanged)
-		record := journal.Merge{Commit: c.ID, Job: m.Head.Commit, Changed: addresses[:n], MoreChanged: len(addresses) - n}
-		if c.EditsFiles && failure >= 0 {
-			record.GivenUp = notes[failure].Words() + ": " + notes[failure].Reason
+		record.Changed, record.MoreChanged = addresses[:n], len(addresses)-n
+		if c.EditsFiles {
+			record.GivenUp = m.failureOf(record.ResultFrom(), notes)
 		}
 		merges = append(merges, record)
 	}
@@ -110,7 +115,7 @@ func (m *Merge) nextMerges(changes []*change, notes Notes) []journal.Merge {
 
 	replacedBy := m.replacements(changes)
 	for i := range merges {
-		merges[i].ReplacedBy = cmp.Or(merges[i].ReplacedBy, replacedBy[merges[i].Commit])
+		merges[i].ReplacedBy = cmp.Or(merges[i].ReplacedBy, replacedBy[merges[i].ResultFrom()])
 	}
 	isConsidered := map[plans.Key]bool{}
 	for _, c := range changes {
@@ -127,6 +132,34 @@ func (m *Merge) nextMerges(changes []*change, notes Notes) []journal.Merge {
 	return merges
 }
 
+// takenUpBy returns journal.Merge.TakenUpBy for m.Commits[i].
+func (m *Merge) takenUpBy(i int) string {
+	if !m.Skipped.isPassedOver[m.Commits[i].ID] {
+		return ""
+	}
+	for _, later := range m.Commits[i+1:] {
+		if later.EditsFiles && !m.Skipped.isPassedOver[later.ID] {
+			return later.ID
+		}
+	}
+	return ""
+}
+
+// failureOf says how a commit fails the job other than by a change, or returns "". An example is an error in a team's
+// folder. If it is unknown which commit has caused a failure, it counts for all.
+func (m *Merge) failureOf(commit string, notes Notes) string {
+	for _, n := range notes {
+		if !n.Own || n.Field != "" {
+			continue
+		}
+		culprits := lists.Map(m.Skipped.causedErrors[ownerOf(n.Address, m.Head)], m.commitOfFiles)
+		if n.Label != Unreadable || len(culprits) == 0 || slices.Contains(culprits, commit) {
+			return n.Words() + ": " + n.Reason
+		}
+	}
+	return ""
+}
+
 // changedAddresses returns the addresses that each new commit changes, with repetitions.
 func (m *Merge) changedAddresses(changes []*change) map[string][]plans.Address {
 	changed := map[string][]plans.Address{}
@@ -137,7 +170,7 @@ func (m *Merge) changedAddresses(changes []*change) map[string][]plans.Address {
 	}
 	for key, steps := range m.Skipped.steps {
 		for _, st := range steps {
-			commit := m.commitOfStep(st)
+			commit := m.commitOfFiles(st.commit)
 			changed[commit] = append(changed[commit], key.Address)
 		}
 	}
@@ -165,7 +198,7 @@ func (m *Merge) replacements(changes []*change) map[string]string {
 	}
 	for key, steps := range m.Skipped.steps {
 		for _, st := range steps {
-			replace(key, m.commitOfStep(st), m.commitOf(key))
+			replace(key, m.commitOfFiles(st.commit), m.commitOf(key))
 		}
 	}
 	return replacedBy
@@ -174,7 +207,7 @@ func (m *Merge) replacements(changes []*change) map[string]string {
 // givenUp returns a copy of merges in which a commit has a change that was closed without being applied.
 func givenUp(merges []journal.Merge, commit, reason string) []journal.Merge {
 	return lists.Map(merges, func(record journal.Merge) journal.Merge {
-		if record.Commit == commit {
+		if record.ResultFrom() == commit {
 			record.GivenUp = cmp.Or(record.GivenUp, reason)
 		}
 		return record
@@ -196,18 +229,24 @@ type EndedJob struct {
 func (j EndedJob) Results(c journal.Cursor) (news []Result, after journal.Cursor) {
 	all := resultsOf(c)
 	j.markRunResults(all)
-	// CI can lose the report of an interrupted job. So the next job that is not interrupted repeats its final results.
+	// CI can lose the report of an interrupted job. So the next job that is not interrupted repeats its results.
 	isFinal := func(r Result) bool { return len(r.Open) == 0 && !j.IsInterrupted }
-	isNews := func(r Result) bool { return r.state() != r.Reported || isFinal(r) }
+	asReported := func(r Result) string {
+		if j.IsInterrupted {
+			return r.state() + " by an interrupted job"
+		}
+		return r.state()
+	}
+	isNews := func(r Result) bool { return (r.Reported != r.state() && r.Reported != asReported(r)) || isFinal(r) }
 	hasNews := lists.Set(lists.Map(lists.Filter(all, isNews), func(r Result) string { return r.Job }))
 	c.Merges = nil
 	for _, r := range all {
 		// Commits that came together can be of one pull request. The end of one must not hide what is open in another.
 		if isNews(r) || (len(r.Open) > 0 && hasNews[r.Job]) {
 			news = append(news, r)
+			r.Reported = asReported(r)
 		}
 		if !isFinal(r) {
-			r.Reported = r.state()
 			c.Merges = append(c.Merges, r.Merge)
 		}
 	}
@@ -265,5 +304,5 @@ func resultsOf(c journal.Cursor) []Result {
 	for _, k := range c.Open {
 		open[k.Merge] = append(open[k.Merge], noteOfRecord(k))
 	}
-	return lists.Map(c.Merges, func(m journal.Merge) Result { return Result{Merge: m, Open: open[m.Commit]} })
+	return lists.Map(c.Merges, func(m journal.Merge) Result { return Result{Merge: m, Open: open[m.ResultFrom()]} })
 }

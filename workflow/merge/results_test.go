@@ -25,6 +25,18 @@ func TestTheFinalResultOfAnInterruptedJobIsRepeatedOnce(t *testing.T) {
 	expectEqual(t, "the next one", reportedBy(EndedJob{}, &c), []string{})
 }
 
+func TestAConflictThatAnInterruptedJobHasReportedIsRepeatedOnce(t *testing.T) {
+	c := journal.Cursor{
+		Merges: []journal.Merge{{Commit: "a"}},
+		Open:   []journal.OpenChange{{Merge: "a", Cause: journal.CauseConflict}},
+	}
+	expectEqual(t, "its own job", reportedBy(EndedJob{IsInterrupted: true}, &c), []string{"a"})
+	expectEqual(t, "another interrupted job", reportedBy(EndedJob{IsInterrupted: true}, &c), []string{})
+	expectEqual(t, "a job that ends", reportedBy(EndedJob{}, &c), []string{"a"})
+	expectEqual(t, "a later interrupted job", reportedBy(EndedJob{IsInterrupted: true}, &c), []string{})
+	expectEqual(t, "the next job that ends", reportedBy(EndedJob{}, &c), []string{})
+}
+
 func TestTheEndOfOneCommitDoesNotHideTheConflictOfAnotherInItsPullRequest(t *testing.T) {
 	c := journal.Cursor{
 		Merges: []journal.Merge{{Commit: "a", Job: "b"}, {Commit: "b", Job: "b"}, {Commit: "c", Job: "c"}},

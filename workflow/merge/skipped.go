@@ -35,6 +35,13 @@ type Skipped struct {
 	last *declarations
 	// unread counts the commits that were beyond maxSkipped, or that would have cost too much.
 	unread int
+	// isPassedOver marks the commits that are unread or cannot be used. Their changes are steps of the next commit.
+	isPassedOver map[string]bool
+	// causedErrors has the commits that ownErrors blames for errors. The keys are the results of ownerOf.
+	causedErrors map[plans.Address][]string
+	// lastToEditBalance and lastToEditUndeclared are the latest commits that change the balance, and the rules for
+	// undeclared topics. Such changes can lack a step, because they depend on the live cluster.
+	lastToEditBalance, lastToEditUndeclared string
 }
 
 // step is the change of a key by one commit.
@@ -57,7 +64,13 @@ func ReadSkipped(
 		return Skipped{}, nil
 	}
 	// Every commit counts as unread until the loop has read it.
-	s := Skipped{steps: map[plans.Key][]step{}, last: declare(base), unread: len(commits)}
+	s := Skipped{
+		steps:        map[plans.Key][]step{},
+		last:         declare(base),
+		unread:       len(commits),
+		isPassedOver: lists.Set(lists.Map(commits, func(c state.AppliedCommit) string { return c.Commit })),
+		causedErrors: map[plans.Address][]string{},
+	}
 	if len(commits) > maxSkipped {
 		commits = commits[len(commits)-maxSkipped:] // Keep the newest.
 	}
@@ -70,6 +83,7 @@ func ReadSkipped(
 			break
 		}
 		s.unread--
+		s.isPassedOver[c.Commit] = v == nil
 		if v != nil && !v.IsEmpty() {
 			s.advanceTo(v)
 		}
@@ -87,7 +101,33 @@ func (s *Skipped) advanceTo(v *Version) {
 		st := step{before: c.before, after: c.target, commit: v.Commit, record: c.OpenChange}
 		s.steps[key] = append(s.steps[key], st)
 	}
+	if differs(plans.BalanceKey, s.last, next) {
+		s.lastToEditBalance = v.Commit
+	}
+	if previous := s.last.versions.latest(); previous != nil {
+		if rulesForUndeclared(previous.Desired) != rulesForUndeclared(v.Desired) {
+			s.lastToEditUndeclared = v.Commit
+		}
+		for _, d := range ownErrors(previous, v) {
+			owner := ownerOf(addressOf(d), v)
+			s.causedErrors[owner] = append(s.causedErrors[owner], v.Commit)
+		}
+	}
 	s.last = next
+}
+
+// rulesForUndeclared describes the blocks that can apply to topics without a block.
+func rulesForUndeclared(d *config.Desired) plans.OwnValue {
+	patterns := lists.Filter(d.Patterns, func(p config.Pattern) bool { return p.Undeclared })
+	return asJSON([]any{patterns, d.Defaults, d.Unmanaged})
+}
+
+// ownerOf returns the address of the team that owns an address, or else the address itself.
+func ownerOf(address plans.Address, v *Version) plans.Address {
+	if team := address.Team(v.Desired); team != "" {
+		return plans.TeamAddress(team)
+	}
+	return address
 }
 
 // versionsToKeep returns the versions that can fill in for blocks with errors in the next commit. These are the latest

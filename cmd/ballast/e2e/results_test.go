@@ -97,6 +97,54 @@ func TestMergesThatShareAJobGetTheirOwnResults(t *testing.T) {
 	b.expectResults(b.reportingJob(exitDone, "-since", fine), results{conflicting: ": applied\n"})
 }
 
+func TestAMergeThatBreaksTheTopFolderGetsTheResultOfItsRepair(t *testing.T) {
+	b := newBranch(t, topicA+topicB)
+	b.setByHand("a", segment, "60000")
+	files := topicWith("a", segmentOf("1h")) + topicB + topicC
+	broken := b.commit(files + "{")
+	b.job(exitError, "")
+	repair := b.commit(files)
+	b.expectResults(b.reportingJob(exitPartWay), results{broken: "1 conflict", repair: "1 conflict"})
+	b.setByHand("a", segment, anHour)
+	const applied = `: applied\n.*topic "c"`
+	b.expectResults(b.reportingJob(exitDone, "-since", repair), results{broken: applied, repair: applied})
+}
+
+func TestATeamsErrorIsNotInTheResultOfAnotherTeam(t *testing.T) {
+	const teams = "team \"one\" { topics = [\"a*\"] }\nteam \"two\" { topics = [\"c*\"] }\n"
+	b := newBranch(t, teams)
+	b.write("teams/one/main.hcl", `topic "a" {`)
+	broken := b.commit(teams)
+	b.write("teams/two/main.hcl", topicC)
+	fine := b.commit(teams)
+	b.expectResults(b.reportingJob(exitPartWay), results{broken: "team.one: Unclosed", fine: `: applied\n.*topic "c"`})
+	b.ballast(exitChanges, "errors in the files of team one", "drift")
+}
+
+func TestASkippedCommitGetsTheResultOfItsRulesForUndeclaredTopics(t *testing.T) {
+	b := newBranch(t, topicA)
+	const rules = "defaults \"rest\" {\n topics = [\"b*\"]\n undeclared = true\n replication_factor = 3\n}\n"
+	skipped := b.commit(topicA + rules)
+	comment := b.commit("# a comment\n" + topicA + rules)
+	b.expectResults(b.reportingJob(exitDone), results{skipped: `: applied`, comment: "nothing to apply"})
+}
+
+func TestADrainThatEndsDuringARestartBalancesOnceItsBrokerIsBack(t *testing.T) {
+	files := topicWith("a", "partitions = 10", "replication_factor = 2") + topicB + "balance { by = [\"replicas\"] }\n"
+	b := newBranch(t, topicA+topicB)
+	b.commit(files + `broker "5" { drain = true }`)
+	b.reportingJob(exitDone)
+	b.must(b.box.StopBroker(5))
+	ended := b.commit(files + `broker "5" { drain = false }`)
+	comment := b.commit("# a comment\n" + files + `broker "5" { drain = false }`)
+	b.expectResults(b.reportingJob(exitPartWay), results{ended: "broker 5 is down", comment: "nothing to apply"})
+	b.must(b.box.RestartBroker(5))
+	b.expectResults(b.reportingJob(exitDone), results{ended: `: applied\n.*balance`})
+	if got := b.box.Snapshot().Loads()[5].Replicas; got == 0 {
+		t.Error("broker 5 stays empty")
+	}
+}
+
 func TestAForgedJournalNamesNoCommitOutsideOfTheBranch(t *testing.T) {
 	b := newBranch(t, topicA)
 	unmerged := b.git("commit-tree", "-p", "HEAD", "-m", "An open pull request", "HEAD^{tree}")
