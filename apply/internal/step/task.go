@@ -165,9 +165,9 @@ func (t *Task) WaitFor(blocker *event.Blocker, now time.Time) {
 
 // startsNewWait reports whether the time toward gate_timeout starts from zero if the task gets the next blocker.
 //
-// If one blocker follows another, the time normally keeps running, so gate_timeout limits the whole wait. Two waits must
-// not use up the time of the gate that follows. One for lagging brokers has its own timeout, and one for an outage can
-// last as long as the repair.
+// If one blocker follows another, the time normally keeps running, so gate_timeout limits the whole wait. Two waits
+// must not use up the time of the gate that follows. One for lagging brokers has its own timeout, and one for an outage
+// can last as long as the repair.
 func (t *Task) startsNewWait(next *event.Blocker) bool {
 	if t.Blocker == nil {
 		return true
