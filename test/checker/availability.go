@@ -3,6 +3,7 @@ package checker
 import (
 	"fmt"
 	"reflect"
+	"time"
 
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -78,6 +79,13 @@ func raisedJustAfterAFailure(was, now sandbox.Replication) bool {
 	}
 	isOnlyARaise := now.Required > was.Required && now.Replicas == was.Replicas && now.InSync == was.InSync
 	return isOnlyARaise && now.InSync+recent >= now.Required
+}
+
+// hidesMinISR reports whether another client has changed a topic's min ISR so recently that no run can know it.
+func (c *Checker) hidesMinISR(v sandbox.View, topic string) bool {
+	const roundTrip = 100 * time.Millisecond
+	changed, hasChanged := c.minISRSetByOthers[topic]
+	return hasChanged && v.Now().Sub(changed) <= v.MetadataLag()+roundTrip
 }
 
 // mayLackTemporaryMinISR reports whether the plan sets a temporary min ISR for a topic, and a fault since the approval

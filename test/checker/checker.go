@@ -66,6 +66,8 @@ type Checker struct {
 	copies      copyMeter
 	// unordered has the partitions whose last reassignment was a cancel. A later run can still restore their order.
 	unordered map[state.TopicPartition]bool
+	// minISRSetByOthers is when another client last changed the min ISR of each topic.
+	minISRSetByOthers map[string]time.Time
 	// refused has the moves that runs have postponed because of an outage that still lasts.
 	refused map[state.TopicPartition]refusal
 	// lifted has the earlier value of each cordon that a run has lifted, until a run ends with exit code 0.
@@ -110,6 +112,7 @@ func Start(o sandbox.Options, report func(Violation)) (*Checker, error) {
 
 		placedByOthers: map[string]time.Time{},
 	}
+	c.minISRSetByOthers = map[string]time.Time{}
 	o.Observer = c
 	var err error
 	c.Sandbox, err = sandbox.Start(o)
@@ -166,7 +169,9 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 	return func() {
 		for name, was := range before {
 			now := readTopic(v, name)
-			c.verify(v, Writable, checkWrite(name, was, now, run.mayLackTemporaryMinISR(v, name)))
+			if writes[0].kind != reassign || !c.hidesMinISR(v, name) {
+				c.verify(v, Writable, checkWrite(name, was, now, run.mayLackTemporaryMinISR(v, name)))
+			}
 			approved := run.plan.change(name)
 			if changesDefaults {
 				approved.AllowDataLoss = run.plan.allowsInheritedLoss(name)
@@ -253,6 +258,9 @@ func (c *Checker) Disturb(v sandbox.View, d sandbox.Disturbance) {
 	}
 	if d.Config == "" {
 		c.placedByOthers[d.Topic] = v.Now()
+	}
+	if d.Config == state.MinISRConfig {
+		c.minISRSetByOthers[d.Topic] = v.Now()
 	}
 	if isThrottle(d.Config) {
 		c.copies.overruled = true

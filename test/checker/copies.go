@@ -84,6 +84,9 @@ func (m *copyMeter) keepRates(v sandbox.View, tp state.TopicPartition) {
 // addCopied adds to the given map the bytes by which the new replicas of a partition have reduced
 // their lag. Newly produced records do not count, because every replica must fetch those anyway.
 func addCopied(copied map[throttle]int64, was, now sandbox.Replication) {
+	if was.Leader == state.NoLeader {
+		return // Nothing can be copied. If the lag shrinks, retention has deleted the records.
+	}
 	add := func(key string, before, after map[state.BrokerID]int64) {
 		for id, had := range before {
 			has, stillCopying := after[id]
