@@ -107,7 +107,6 @@ func TestFilesThatCouldExhaustTheParserAreRefused(t *testing.T) {
 		"blocks":            {strings.Repeat("a {\n", 20_000), "too_deep"},
 		"an exponent":       {in("1e10000000"), "number_too_large"},
 		"a small exponent":  {in("1e-10000000"), "number_too_large"},
-		"a quoted exponent": {in(`"1e10000000"`), "number_too_large"},
 		"digits":            {in(strings.Repeat("9", 100_000)), "number_too_large"},
 		"invalid UTF-8":     {in("\"\xff\""), "invalid_utf8"},
 		"10 MB":             {strings.Repeat("# 3456789\n", 1_000_000), "file_too_large"},
@@ -309,5 +308,13 @@ func TestADrainBreaksNoTopicOfACommit(t *testing.T) {
 	dir := write(t, "main.hcl", "broker \"1\" { drain = true }\ntopic \"a\" {\n replicas { pin = { \"0\" = [1] } }\n}")
 	if files, commit := Load(dir, Options{}), Load(dir, Options{Commit: hclfile.Disk(dir)}); files.Desired.Topic("a") != nil || commit.Desired.Topic("a") == nil {
 		t.Errorf("the files give\n%s\nand the commit gives\n%s", printed(t, files), printed(t, commit))
+	}
+}
+
+// A text is checked only where it is used as a number.
+func TestAQuotedExponentIsRefusedByItsAttribute(t *testing.T) {
+	l := Load(write(t, "main.hcl", `topic "a" { partitions = "1e10000000" }`), Options{})
+	if out := printed(t, l); !strings.Contains(out, "Use a whole number") || len(out) > 4000 {
+		t.Errorf("got %.2000s, want a short error about the number", out)
 	}
 }
