@@ -13,8 +13,10 @@ default:
   after_script: # Comments on merge requests, also if the job has failed or was interrupted.
     - |
       if [ ! -s .comment.md ]; then exit 0; fi
-      project=$CI_API_V4_URL/projects/$CI_PROJECT_ID reviewed=$CI_MERGE_REQUEST_IID
-      api() { curl --fail --silent --show-error --header "PRIVATE-TOKEN: $GITLAB_TOKEN" "$project/$1" "${@:2}"; }
+      reviewed=$CI_MERGE_REQUEST_IID
+      call() { curl --fail --silent --show-error --header "PRIVATE-TOKEN: $GITLAB_TOKEN" "$CI_API_V4_URL/$1" "${@:2}"; }
+      api() { call "projects/$CI_PROJECT_ID/$1" "${@:2}"; }
+      own_notes() { api "merge_requests/$1/notes" | jq ".[] | select(.author.id == $(call user | jq .id)) | .body"; }
       post() { api "merge_requests/$1/notes" --data-urlencode body@- --output /dev/null; }
       is_open() { [ "$(api "merge_requests/$1" | jq -r .state)" != merged ]; }
       if [ -n "$reviewed" ] && is_open "$reviewed"; then post "$reviewed" < .comment.md; fi
@@ -22,7 +24,7 @@ default:
       for c in $(sed -n 's/^<!-- ballast-apply .* commits=\([0-9a-f ]*\) -->.*/\1/p' .comment.md); do
         api "repository/commits/$c/merge_requests" | jq -r '.[] | select(.state == "merged") | "\(.iid) '"$c"'"'
       done | awk '!seen[$1]++' | while read -r n c; do # A request gets its first result. A failed rerun adds none.
-        if grep -q 'time=0 ' .comment.md && [[ $(api "merge_requests/$n/notes") = *ballast-apply* ]]; then continue; fi
+        if grep -q 'time=0 ' .comment.md && [[ $(own_notes "$n") = *ballast-apply* ]]; then continue; fi
         awk -v c="$c" '/^<!-- ballast-apply / { wanted = index($0, c) } wanted' .comment.md | post "$n"
       done
 

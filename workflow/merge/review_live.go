@@ -88,7 +88,7 @@ func (r *reviewer) conflictsOfOneJob(pr *PullRequest) map[plans.Key]string {
 	for _, c := range changes {
 		reasons[c.Key] = c.conflict
 	}
-	skipped := Skipped{steps: map[plans.Key][]step{}, last: r.applied()}
+	skipped := skippedAfter(r.applied())
 	skipped.advanceTo(pr.Base.latest())
 	skipped.advanceTo(pr.Head)
 	covered := coveredKeys(changes)

@@ -64,13 +64,9 @@ func ReadSkipped(
 		return Skipped{}, nil
 	}
 	// Every commit counts as unread until the loop has read it.
-	s := Skipped{
-		steps:        map[plans.Key][]step{},
-		last:         declare(base),
-		unread:       len(commits),
-		isPassedOver: lists.Set(lists.Map(commits, func(c state.AppliedCommit) string { return c.Commit })),
-		causedErrors: map[plans.Address][]string{},
-	}
+	s := skippedAfter(declare(base))
+	s.unread = len(commits)
+	s.isPassedOver = lists.Set(lists.Map(commits, func(c state.AppliedCommit) string { return c.Commit }))
 	if len(commits) > maxSkipped {
 		commits = commits[len(commits)-maxSkipped:] // Keep the newest.
 	}
@@ -90,6 +86,11 @@ func ReadSkipped(
 	}
 	s.advanceTo(head)
 	return s, nil
+}
+
+// skippedAfter returns a Skipped without steps, to which advanceTo can add the commits after base.
+func skippedAfter(base *declarations) Skipped {
+	return Skipped{steps: map[plans.Key][]step{}, last: base, causedErrors: map[plans.Address][]string{}}
 }
 
 // advanceTo adds the steps from s.last to v, which is the next commit, and moves s.last on to v.
