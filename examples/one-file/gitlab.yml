@@ -5,7 +5,6 @@ spec:
 ---
 workflow: { auto_cancel: { on_new_commit: interruptible } }
 variables: { GIT_DEPTH: "0", KAFKA_USER: ballast-reader, KAFKA_PASSWORD: $KAFKA_READER_PASSWORD }
-
 default:
   image: { name: "REGISTRY/ballast:v0.1.0", entrypoint: [""] } # A shell executor uses the installed ballast.
   tags: [kafka]
@@ -13,13 +12,12 @@ default:
   after_script: # Comments on merge requests, also if the job has failed or was interrupted.
     - |
       if [ ! -s .comment.md ]; then exit 0; fi
-      reviewed=$CI_MERGE_REQUEST_IID
       call() { curl --fail --silent --show-error --header "PRIVATE-TOKEN: $GITLAB_TOKEN" "$CI_API_V4_URL/$1" "${@:2}"; }
       api() { call "projects/$CI_PROJECT_ID/$1" "${@:2}"; }
       own_notes() { api "merge_requests/$1/notes" | jq ".[] | select(.author.id == $(call user | jq .id)) | .body"; }
       post() { api "merge_requests/$1/notes" --data-urlencode body@- --output /dev/null; }
-      is_open() { [ "$(api "merge_requests/$1" | jq -r .state)" != merged ]; }
-      if [ -n "$reviewed" ] && is_open "$reviewed"; then post "$reviewed" < .comment.md; fi
+      is_open() { [ -n "$1" ] && [ "$(api "merge_requests/$1" | jq -r .state)" != merged ]; }
+      if is_open "$CI_MERGE_REQUEST_IID"; then post "$CI_MERGE_REQUEST_IID" < .comment.md; fi
       if [ "$CI_PIPELINE_SOURCE" = push ]; then sed -i.old "1s/=pushed/=$CI_COMMIT_SHA/" .comment.md; fi
       for c in $(sed -n 's/^<!-- ballast-apply .* commits=\([0-9a-f ]*\) -->.*/\1/p' .comment.md); do
         api "repository/commits/$c/merge_requests" | jq -r '.[] | select(.state == "merged") | "\(.iid) '"$c"'"'
