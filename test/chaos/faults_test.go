@@ -94,7 +94,7 @@ func (in *incident) inject(kind faultKind) string {
 	case killBroker:
 		return in.kill(in.drawVictims(1))
 	case killTwoBrokers:
-		return in.kill(in.drawVictims(2))
+		return in.kill(in.drawOutage())
 	case freezeBroker:
 		return in.freeze(in.drawVictims(1))
 	case freezeTwoBrokers:
@@ -144,6 +144,27 @@ func (in *incident) canAlsoLose(brokers []int32) bool {
 func (in *incident) drawVictims(count int) []int32 {
 	running := without(shuffled(in.random, allBrokers), slices.Concat(in.victims(), in.request.deadBrokers()))
 	return chooseVictims(running, min(count, 2-len(in.victims())), in.canAlsoLose)
+}
+
+// drawOutage returns two brokers whose loss makes a partition refuse writes, but leaves the moves in flight and those
+// from the same brokers able to go on. Only a gate then stops them. A random pair seldom does that. It is the fallback.
+func (in *incident) drawOutage() []int32 {
+	var gaining, losing []int32
+	for _, p := range in.seen.partitions {
+		if p.partitionID != single {
+			gaining = append(gaining, p.adding...)
+		}
+		losing = append(losing, p.removing...)
+	}
+	for _, p := range shuffled(in.random, in.declaredPartitions()) {
+		candidates := without(shuffled(in.random, p.isr), slices.Concat(gaining, in.request.deadBrokers()))
+		pair := chooseVictims(candidates, 2, in.canAlsoLose)
+		wouldRefuse := len(pair) == 2 && len(p.isr)-2 < in.request.topics[p.topic].minISR
+		if wouldRefuse && len(among(p.replicas, losing)) == 0 && len(in.victims()) == 0 {
+			return pair
+		}
+	}
+	return in.drawVictims(2)
 }
 
 func (in *incident) kill(brokers []int32) string {
