@@ -361,6 +361,11 @@ func (t *Topic) ReplicationFactor() int {
 	return most
 }
 
+// InFlight reports whether one of the topic's partitions is being reassigned.
+func (t *Topic) InFlight() bool {
+	return slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.InFlight() })
+}
+
 // HasReplicasOn reports whether a broker has a replica of the topic after moves in flight.
 // A nil topic has none.
 func (t *Topic) HasReplicasOn(id BrokerID) bool {

@@ -3,7 +3,6 @@ package state
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -119,7 +118,7 @@ func (s *Snapshot) ThrottledLags() (lags []ThrottledLag) {
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			for _, id := range p.OutOfSync() {
-				if b := s.Broker(id); b == nil || !b.Alive || slices.Contains(p.Offline, id) {
+				if s.Broker(id).ReplicaState(p) != Lagging {
 					continue
 				}
 				for _, throttle := range listed.ThrottlesOf(p, id) {

@@ -360,9 +360,8 @@ func deletion(t *topicChange) {
 	if t.before.HasRemoteData() {
 		limit += " on the brokers" // max_bytes does not count the records in tiered storage.
 	}
-	isMoving := slices.ContainsFunc(t.before.Partitions, func(p state.Partition) bool { return p.InFlight() })
 	t.describe("topic_deleted", fmt.Sprintf("Deletes all records (%s)", size),
-		sentenceIf(isMoving, "One of its partitions is being moved."),
+		sentenceIf(t.before.InFlight(), "One of its partitions is being moved."),
 		sentenceIf(maxBytes > t.before.Size().Bytes, "Your max_bytes allows deleting up to %s.", limit))
 }
 

@@ -31,7 +31,7 @@ func (d *Decision) Passes(run *apply.Result, after journal.Cursor) bool {
 	isOwn := func(open journal.OpenChange) bool { return d.isNew[open.Key] }
 	own := lists.Filter(d.Cursor.Open, isOwn)
 	isEarlierWork := func(open journal.OpenChange) bool { return open.Started && !isOwn(open) }
-	hasEarlierWork := slices.ContainsFunc(d.Cursor.Open, isEarlierWork) || len(run.InFlight)+len(run.LogDirMoves) > 0
+	hasEarlierWork := slices.ContainsFunc(d.Cursor.Open, isEarlierWork) || run.MovesInProgress() > 0
 	hasWorkLeft := func(open journal.OpenChange) bool { return leavesFollowUp(open, run) }
 	if !hasEarlierWork || slices.ContainsFunc(after.Open, isOwn) || slices.ContainsFunc(own, hasWorkLeft) {
 		return false
