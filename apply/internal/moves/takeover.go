@@ -222,7 +222,7 @@ func (k *Reassign) cancelsAtOnce(m *move) bool {
 		return false
 	}
 	p := k.session.View.Partition(m.Partition())
-	areOldReplicasInSync := state.CountWithout(state.Without(p.Replicas, p.Adding), p.ISR) == 0
+	areOldReplicasInSync := len(p.OutOfSync()) == 0
 	return areOldReplicasInSync && k.replacementGate(m) == nil
 }
 
