@@ -86,15 +86,65 @@ func readerOf(ctx context.Context, h *git.History) merge.Reader {
 	}
 }
 
-// cursorOf returns the cursor of a cluster label and its name in the journal. The name is "" if there is no
-// such cursor.
-func cursorOf(cursors map[string]journal.Cursor, label string) (name string, c journal.Cursor) {
+// errSeveralCursors is the error of findCursor if it cannot choose.
+var errSeveralCursors = errors.New("the journal names a commit for several earlier labels of the cluster block")
+
+// findCursor returns the journal's name for the cursor of the head's cluster block, or "" if there is none. That is the
+// cursor with the block's label, or else the only one that can be from before a rename (see mayPrecedeRename).
+//
+// If several can be, the name is "", and the error wraps errSeveralCursors. If git fails, the error comes with the name
+// that the directory suggests.
+func findCursor(ctx context.Context, h *git.History, cursors map[string]journal.Cursor) (name string, err error) {
+	if name := nameOfLabel(cursors, h.Latest.Desired.Cluster.Name); name != "" {
+		return name, nil
+	}
+	var matches []string
 	for _, name := range slices.Sorted(maps.Keys(cursors)) {
-		if c := cursors[name]; c.Cluster == label {
-			return name, c
+		isMatch, gitErr := mayPrecedeRename(ctx, h, cursors[name])
+		if err = cmp.Or(err, gitErr); isMatch {
+			matches = append(matches, name)
 		}
 	}
-	return "", journal.Cursor{}
+	switch len(matches) {
+	case 0:
+		return "", err
+	case 1:
+		return matches[0], err
+	}
+	labels := lists.Map(matches, func(name string) string { return cursors[name].Cluster })
+	return "", cmp.Or(err, fmt.Errorf("%w: %s", errSeveralCursors, phrase.List("%q", labels)))
+}
+
+// nameOfLabel returns the journal's name for the cursor with a label, or "" if there is none.
+func nameOfLabel(cursors map[string]journal.Cursor, label string) string {
+	for _, name := range slices.Sorted(maps.Keys(cursors)) {
+		if cursors[name].Cluster == label {
+			return name
+		}
+	}
+	return ""
+}
+
+// mayPrecedeRename reports whether a cursor can be that of the head's cluster block, although it has another label. For
+// example, the head's block is "prod-eu", and it was called "prod" in the commit and directory of a cursor for "prod".
+//
+// If git cannot show that commit, the cursor's repository and directory decide. A directory has only one block for the
+// Kafka cluster that the journal belongs to. So the result is valid even with an error.
+func mayPrecedeRename(ctx context.Context, h *git.History, c journal.Cursor) (bool, error) {
+	isSameDir := c.Dir == h.Dir
+	hasCommit, err := h.Contains(ctx, c.Commit)
+	if err != nil {
+		return isSameDir, err
+	}
+	if !hasCommit {
+		isSameRepository, err := h.Contains(ctx, c.FirstCommit)
+		return isSameDir && (isSameRepository || err != nil), err
+	}
+	label, found, err := h.EarlierLabel(ctx, c.Commit, c.Dir)
+	if err != nil {
+		return isSameDir, err
+	}
+	return found && label == c.Cluster, nil
 }
 
 // readCursor returns the cursor of the loaded configuration, or the zero Cursor if there is none. It takes no
@@ -107,40 +157,19 @@ func (ws *workspace) readCursor(ctx context.Context) (journal.Cursor, error) {
 // cursorIn is like readCursor, for a journal that was already read.
 func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) journal.Cursor {
 	cursors := recorded.Cursors()
-	name, c := cursorOf(cursors, ws.Loaded.Desired.Cluster.Name)
+	name := nameOfLabel(cursors, ws.Loaded.Desired.Cluster.Name)
 	if name != "" || len(cursors) == 0 {
-		return c
+		return cursors[name] // This case needs no git.
 	}
-	return cursorOfDirectory(ctx, ws.Options.Dir, cursors) // The cluster block may have been renamed.
-}
-
-// cursorOfDirectory returns the cursor that has the repository and the path of a directory, whatever its label is.
-// All cursors in a journal are for one Kafka cluster, and a directory has only one block for that cluster. So a single
-// match is that block's cursor. With no match or several, the result is the zero Cursor.
-//
-// Unlike renamedCursor, it reads no earlier commits, so it also serves commands that load the working tree.
-func cursorOfDirectory(ctx context.Context, dir string, cursors map[string]journal.Cursor) journal.Cursor {
-	checkout, openErr := git.Open(ctx, dir)
-	if errors.Is(openErr, git.ErrNoRepository) {
+	checkout, err := git.Open(ctx, ws.Options.Dir)
+	if errors.Is(err, git.ErrNoRepository) {
 		return journal.Cursor{}
 	}
-	// After any other error, git.Open still returns a checkout with a valid Dir.
 	defer checkout.Close()
-	matches := lists.Filter(slices.Collect(maps.Values(cursors)), func(c journal.Cursor) bool {
-		return c.Dir == checkout.Dir
-	})
-	// If git fails or the clone is too shallow, a cursor may or may not be of this repository. Such a cursor still
-	// matches, so that the caller's checks run and report the problem with git.
-	if openErr == nil {
-		matches = lists.Filter(matches, func(c journal.Cursor) bool {
-			isSameRepository, err := checkout.Contains(ctx, c.FirstCommit)
-			return isSameRepository || err != nil
-		})
-	}
-	if len(matches) != 1 {
-		return journal.Cursor{}
-	}
-	return matches[0]
+	loaded := merge.NewVersion(checkout.Head, checkout.Dir, ws.Loaded, nil)
+	// The caller checks the cursor with git, and reports a failure of git then.
+	name, _ = findCursor(ctx, &git.History{Checkout: checkout, Latest: loaded}, cursors)
+	return cursors[name]
 }
 
 // addLastApplied copies the last applied commits from the journal into a snapshot. A review that only has the
@@ -165,18 +194,30 @@ func (m *mergeRun) chooseCursor(
 	ctx context.Context, cursors map[string]journal.Cursor,
 ) (name string, c journal.Cursor, err error) {
 	h, label := m.history, m.ws.Loaded.Desired.Cluster.Name
-	name, c = cursorOf(cursors, label)
-	if name == "" {
-		return renamedOrNewCursor(ctx, h, cursors, label)
+	newName := fmt.Sprintf("%s@%.12s", label, h.Head)
+	name, err = findCursor(ctx, h, cursors)
+	switch isAmbiguous := errors.Is(err, errSeveralCursors); {
+	case isAmbiguous && m.options.Since == "":
+		return "", c, diag.Fail("It is unclear which commit was applied last",
+			"Nothing was applied, because %v.\nPass the last commit that was applied:\n  %s", err, m.suggestSince("COMMIT"))
+	case err != nil && !isAmbiguous:
+		return "", c, err
+	case name == "":
+		return newName, c, nil
 	}
+
+	c = cursors[name]
+	isRenamed := c.Cluster != label
 	err = h.CheckAncestor(ctx, c.Commit)
-	switch {
-	case errors.Is(err, merge.ErrUnusableCommit): // The head does not contain the last applied commit.
+	switch lacksCommit := errors.Is(err, merge.ErrUnusableCommit); {
+	case lacksCommit && isRenamed: // The cursor can belong to a fork of this repository, which still needs it.
+		return newName, journal.Cursor{}, nil
+	case lacksCommit:
 		c, err = m.continueInOtherHistory(ctx, c, err)
 		return name, c, err
 	case err != nil:
 		return "", c, err
-	case c.Dir == h.Dir:
+	case c.Dir == h.Dir || isRenamed:
 		return name, c, nil
 	}
 	// The label's cursor names another directory. It is the right cursor only if the configuration has moved from there.
@@ -188,46 +229,6 @@ func (m *mergeRun) chooseCursor(
 		return "", c, m.labelIsTaken("the directory "+phrase.Quote(c.Dir), "")
 	}
 	return name, c, nil
-}
-
-// renamedOrNewCursor returns the cursor for a label that no cursor has, and its name in the journal. A renamed cluster
-// block keeps its cursor and that cursor's name. A new block gets an empty cursor with a new name.
-func renamedOrNewCursor(
-	ctx context.Context, h *git.History, cursors map[string]journal.Cursor, label string,
-) (string, journal.Cursor, error) {
-	name, c, err := renamedCursor(ctx, h, cursors)
-	if isRenamed := name != ""; isRenamed || err != nil {
-		return name, c, err
-	}
-	return fmt.Sprintf("%s@%.12s", label, h.Head), journal.Cursor{}, nil
-}
-
-// renamedCursor returns the cursor of the cluster's previous label. The name is "" if the cluster block was
-// not renamed.
-//
-// For example, the head's block is "prod-eu", and a cursor has the label "prod". That cursor is the right one if the
-// head's block was called "prod" in the cursor's commit and directory.
-func renamedCursor(
-	ctx context.Context, h *git.History, cursors map[string]journal.Cursor,
-) (string, journal.Cursor, error) {
-	for _, name := range slices.Sorted(maps.Keys(cursors)) {
-		c := cursors[name]
-		isInHistory, err := h.Contains(ctx, c.Commit)
-		if err != nil {
-			return "", journal.Cursor{}, err
-		}
-		if !isInHistory {
-			continue
-		}
-		label, found, err := h.EarlierLabel(ctx, c.Commit, c.Dir)
-		if err != nil {
-			return name, c, err
-		}
-		if found && label == c.Cluster {
-			return name, c, nil
-		}
-	}
-	return "", journal.Cursor{}, nil
 }
 
 // labelIsTaken returns the error for a label whose cursor belongs to another configuration. owner describes that

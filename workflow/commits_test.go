@@ -102,6 +102,7 @@ func TestWhichCursorAMergeContinuesFrom(t *testing.T) {
 		"that of its earlier label":         {cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: first}, continues: true},
 		"that label in another directory":   {cursor: journal.Cursor{Cluster: "old", Dir: "other", Commit: first}},
 		"that label in another repository":  {cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: foreign}},
+		"that of a fork":                    {cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: foreign, FirstCommit: first}},
 		"that of another label":             {cursor: journal.Cursor{Cluster: "dev", Dir: "kafka", Commit: head}},
 		"that of a label that it never had": {cursor: journal.Cursor{Cluster: "dev", Dir: "kafka", Commit: first}},
 	} {
@@ -111,6 +112,41 @@ func TestWhichCursorAMergeContinuesFrom(t *testing.T) {
 		if err == nil && (got == "" || (got == "kafka") != test.continues || (c.Commit != "") != test.continues) {
 			t.Errorf("%s: got %q, %+v, want the old cursor to continue: %t", name, got, c, test.continues)
 		}
+	}
+}
+
+func TestAMergeDoesNotGuessBetweenTwoEarlierLabels(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	cursors := map[string]journal.Cursor{}
+	for _, label := range []string{"a", "b"} {
+		cursors[label] = journal.Cursor{Cluster: label, Dir: "kafka", Commit: r.commit(configs{"kafka": `cluster "` + label + `" {}`})}
+	}
+	r.commit(configs{"kafka": prodBlock})
+	m := r.merge()
+	_, _, err := m.chooseCursor(t.Context(), cursors)
+	expectError(t, "the merge", err, `earlier labels of the cluster block: "a", "b"`)
+
+	m.options.Since = "HEAD~1"
+	if name, c, err := m.chooseCursor(t.Context(), cursors); err != nil || name == "" || c.Commit != "" {
+		t.Errorf("with -since: got %q, %+v, %v, want a new cursor", name, c, err)
+	}
+}
+
+func TestOtherCommandsFindTheCursorThatAMergeWouldFind(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	first := r.commit(configs{"before": `cluster "old" { cluster_id = "1" }`})
+	r.commit(configs{"kafka": `cluster "prod" { cluster_id = "1" }`})
+	ws := r.workspace()
+	snapshot := snapshotOf()
+	snapshot.ClusterID = "1"
+	useCluster(t, ws, snapshot)
+	must(t, ws.open(t.Context()))
+	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
+	must(t, ws.saveCursor(t.Context(), "old", journal.Cursor{Cluster: "old", Dir: "before", Commit: first, FirstCommit: first}))
+	if c, err := ws.readCursor(t.Context()); err != nil || c.Commit != first {
+		t.Errorf("got %+v, %v, want the cursor from before the move and the rename", c, err)
 	}
 }
 
