@@ -63,6 +63,27 @@ func (p *Partition) UnderMinISR(minISR int) bool {
 	return len(p.ISR) < min(minISR, replicasBeforeMove)
 }
 
+// Outage says how badly a partition has failed. A higher value is worse.
+type Outage int
+
+// These are the values of Outage.
+const (
+	NoOutage    Outage = iota
+	BelowMinISR        // See Partition.UnderMinISR.
+	Leaderless
+)
+
+// Outage returns the partition's outage, given its topic's min ISR.
+func (p *Partition) Outage(minISR int) Outage {
+	switch {
+	case p.Leader == NoLeader:
+		return Leaderless
+	case p.UnderMinISR(minISR):
+		return BelowMinISR
+	}
+	return NoOutage
+}
+
 // FirstLeaderless returns the id of the first partition without a leader, or -1.
 func (t *Topic) FirstLeaderless() int {
 	return slices.IndexFunc(t.Partitions, func(p Partition) bool { return p.Leader == NoLeader })

@@ -26,33 +26,51 @@ type Outages struct {
 func OutagesOf(s *state.Snapshot) (o Outages) {
 	minISR := s.MinISRs()
 	for tp, p := range s.Partitions {
-		if p.Leader == state.NoLeader {
-			o.Offline = append(o.Offline, tp)
-		} else if p.UnderMinISR(minISR[tp.Topic]) {
-			o.UnderMinISR = append(o.UnderMinISR, tp)
-		}
+		o.add(tp, p.Outage(minISR[tp.Topic]))
 	}
 	slices.SortFunc(o.Offline, state.TopicPartition.Compare)
 	slices.SortFunc(o.UnderMinISR, state.TopicPartition.Compare)
 	return o
 }
 
-// Split divides o into the outages that are no worse than in earlier, and the others.
-func (o Outages) Split(earlier Outages) (older, newer Outages) {
-	wasOffline := lists.Set(earlier.Offline)
-	wasUnwritable := lists.Set(earlier.All())
-	for _, tp := range o.Offline {
-		if wasOffline[tp] {
-			older.Offline = append(older.Offline, tp)
-		} else {
-			newer.Offline = append(newer.Offline, tp)
-		}
+func (o *Outages) add(tp state.TopicPartition, outage state.Outage) {
+	switch outage {
+	case state.Leaderless:
+		o.Offline = append(o.Offline, tp)
+	case state.BelowMinISR:
+		o.UnderMinISR = append(o.UnderMinISR, tp)
+	case state.NoOutage:
 	}
+}
+
+// OutageIndex has the outage of each partition that has one.
+type OutageIndex map[state.TopicPartition]state.Outage
+
+// Index returns the outages by partition.
+func (o Outages) Index() OutageIndex {
+	index := OutageIndex{}
 	for _, tp := range o.UnderMinISR {
-		if wasUnwritable[tp] {
-			older.UnderMinISR = append(older.UnderMinISR, tp)
+		index[tp] = state.BelowMinISR
+	}
+	for _, tp := range o.Offline {
+		index[tp] = state.Leaderless
+	}
+	return index
+}
+
+// Excuses reports whether a partition's present outage is no worse than the one in the index.
+func (earlier OutageIndex) Excuses(tp state.TopicPartition, now state.Outage) bool {
+	return now <= earlier[tp]
+}
+
+// Split divides o into the outages that earlier excuses, and the others.
+func (o Outages) Split(earlier Outages) (older, newer Outages) {
+	before, now := earlier.Index(), o.Index()
+	for _, tp := range o.All() {
+		if before.Excuses(tp, now[tp]) {
+			older.add(tp, now[tp])
 		} else {
-			newer.UnderMinISR = append(newer.UnderMinISR, tp)
+			newer.add(tp, now[tp])
 		}
 	}
 	return older, newer
@@ -184,10 +202,10 @@ func closedGateWarning(b Baseline, newer Outages, next phrase.Command) diag.Diag
 			phrase.List("%s", newer.All())),
 		Remedies: []diag.Remedy{
 			{Purpose: "Once the outage is over", Command: next, Continues: true},
-			{Purpose: "To go on in spite of it", Command: next.With(IgnoreOutageFlag), Continues: true},
+			{Purpose: "To continue despite it", Command: next.With(IgnoreOutageFlag), Continues: true},
 		},
 	}
 }
 
-// IgnoreOutageFlag is the flag of apply that lets work go on in spite of the present outages.
+// IgnoreOutageFlag is the flag of apply that lets work continue despite the present outages.
 const IgnoreOutageFlag = "-ignore-outage"

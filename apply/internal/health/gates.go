@@ -34,7 +34,7 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	if p.Leader == state.NoLeader {
 		const advice = "Start a broker that has its data."
 		return event.PartitionBlocker("offline", tp, event.NoBroker, advice,
-			"it has no leader to copy from").LastingIf(h.ofRun.wasOffline[tp])
+			"it has no leader to copy from").LastingIf(h.ofRun.wasOffline(tp))
 	}
 	added := state.Without(m.After, m.Before)
 	if blocker := h.targetsGate(added); blocker != nil {

@@ -191,7 +191,7 @@ func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
 	case len(p.ELR) > 0:
 		return event.PartitionBlocker(minISRChangeGate, tp, p.ELR[0], "Start its brokers.",
 			"it has no leader. Changing min.insync.replicas now would rule out brokers %v as leaders", p.ELR).
-			LastingIf(h.ofRun.wasOffline[tp])
+			LastingIf(h.ofRun.wasOffline(tp))
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 
 	"ballast/apply/event"
 	"ballast/apply/journal"
-	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -15,7 +14,7 @@ import (
 // outageGate is closed while the cluster has an outage that its baseline does not excuse, and for gate_settle after
 // that. See journal.Baseline.
 type outageGate struct {
-	wasOffline, wasUnderMin map[state.TopicPartition]bool
+	baseline journal.OutageIndex
 	// closedAt is when a run first found the gate closed. It is zero while the gate is open.
 	closedAt time.Time
 	// blocker is nil while the gate is open.
@@ -23,12 +22,12 @@ type outageGate struct {
 }
 
 func newOutageGate(excused journal.Outages) *outageGate {
-	return &outageGate{wasOffline: lists.Set(excused.Offline), wasUnderMin: lists.Set(excused.UnderMinISR)}
+	return &outageGate{baseline: excused.Index()}
 }
 
-// excuses reports whether a partition in an outage is no worse off than in the gate's baseline.
-func (g *outageGate) excuses(tp state.TopicPartition, p *state.Partition) bool {
-	return g.wasOffline[tp] || (g.wasUnderMin[tp] && p.Leader != state.NoLeader)
+// wasOffline reports whether a partition had no leader in the gate's baseline.
+func (g *outageGate) wasOffline(tp state.TopicPartition) bool {
+	return g.baseline[tp] == state.Leaderless
 }
 
 // Follow makes each move of a plan wait for the outages that are newer than the baseline of its work. Without a call,
@@ -90,10 +89,9 @@ func (h *Health) updateGate(g *outageGate, degraded []state.TopicPartition) {
 	var outages []*event.Blocker
 	isOlderThanRun := false
 	for _, tp := range degraded {
-		p := h.View.Partition(tp)
-		if blocker := h.outageOf(tp, p); blocker != nil && !g.excuses(tp, p) {
-			outages = append(outages, blocker)
-			isOlderThanRun = isOlderThanRun || h.ofRun.excuses(tp, p)
+		if outage := h.View.Partition(tp).Outage(h.MinISR[tp.Topic]); !g.baseline.Excuses(tp, outage) {
+			outages = append(outages, h.outageBlocker(tp, outage))
+			isOlderThanRun = isOlderThanRun || h.ofRun.baseline.Excuses(tp, outage)
 		}
 	}
 	switch {
@@ -116,15 +114,12 @@ func (h *Health) updateGate(g *outageGate, degraded []state.TopicPartition) {
 	}
 }
 
-// outageOf returns a blocker if a partition has no leader, or is below its min ISR. Otherwise it returns nil.
-func (h *Health) outageOf(tp state.TopicPartition, p *state.Partition) *event.Blocker {
-	minISR := h.MinISR[tp.Topic]
-	switch {
-	case p.Leader == state.NoLeader:
+// outageBlocker returns the blocker for a partition that has an outage.
+func (h *Health) outageBlocker(tp state.TopicPartition, outage state.Outage) *event.Blocker {
+	if outage == state.Leaderless {
 		return event.PartitionBlocker("offline", tp, event.NoBroker, "Start one of its brokers.", "it lost its leader")
-	case p.UnderMinISR(minISR):
-		return event.PartitionBlocker("min_isr", tp, event.NoBroker, "Check its brokers, their disks and their network.",
-			"it has only %s in sync, fewer than min.insync.replicas = %d", phrase.Count(len(p.ISR), "replica"), minISR)
 	}
-	return nil
+	return event.PartitionBlocker("min_isr", tp, event.NoBroker, "Check its brokers, their disks and their network.",
+		"it has only %s in sync, fewer than min.insync.replicas = %d",
+		phrase.Count(len(h.View.Partition(tp).ISR), "replica"), h.MinISR[tp.Topic])
 }
