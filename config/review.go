@@ -28,6 +28,8 @@ var reviewedBlocks = []string{
 type BlockChange struct {
 	// Block is the header of the block, such as `apply` or `policy "naming"`.
 	Block string `json:"block"`
+	// Type is the header without its labels, such as "apply" or "policy".
+	Type string `json:"type,omitempty"`
 	// Before is "" for a new block, and After is "" for a removed block.
 	Before string `json:"before"`
 	After  string `json:"after"`
@@ -46,6 +48,7 @@ func ChangedBlocks(base, head *Loaded) []BlockChange {
 			if !slices.Equal(before[name], after[name]) {
 				changes = append(changes, BlockChange{
 					Block:  name,
+					Type:   kind,
 					Before: joinLines(before[name], nil),
 					After:  joinLines(after[name], before[name]),
 				})

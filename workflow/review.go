@@ -8,7 +8,6 @@ import (
 	"os"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"ballast/config"
@@ -385,7 +384,7 @@ func (r *review) changesNothing(p *plans.Plan) bool {
 	if target == nil || !target.DeclaresSameAs(r.request.Head.Desired) {
 		return false
 	}
-	return lists.All(p.Review.Blocks, func(b config.BlockChange) bool { return strings.HasPrefix(b.Block, "cluster ") })
+	return lists.All(p.Review.Blocks, func(b config.BlockChange) bool { return b.Type == "cluster" })
 }
 
 // planWithoutCluster returns a plan that only lists the changed settings.

@@ -158,16 +158,23 @@ func (m measure) text(u state.Usage) string {
 	if v == nil {
 		return "unknown"
 	}
-	mark := approximately(m.isTraffic && u.Approximate)
-	if m.isTraffic && *v != 0 {
-		switch {
-		case *v < 0.05: // It would be rounded to 0.0.
-			return "<0.1"
-		case *v < 9.95: // A higher rate is rounded to 10 or more.
-			return fmt.Sprintf("%s%.1f", mark, *v)
-		}
+	if m.isTiny(*v) {
+		return "<0.1"
+	}
+	mark := approximately(m.isMarked(u))
+	if m.isTraffic && *v != 0 && *v < 9.95 { // A higher rate is rounded to 10 or more.
+		return fmt.Sprintf("%s%.1f", mark, *v)
 	}
 	return fmt.Sprintf("%s%.0f", mark, *v)
+}
+
+// isTiny reports whether a figure is traffic that would be rounded to 0.0.
+func (m measure) isTiny(v float64) bool { return m.isTraffic && v != 0 && v < 0.05 }
+
+// isMarked reports whether the figure is written with estimateMark.
+func (m measure) isMarked(u state.Usage) bool {
+	v := m.value(u)
+	return m.isTraffic && u.Approximate && v != nil && !m.isTiny(*v)
 }
 
 // change returns a broker's figure before and after a plan, without its unit.
@@ -337,10 +344,9 @@ func usageNote(usages []state.Usage) string {
 	return trafficNote(usages[firstWithTraffic].Seconds, slices.ContainsFunc(usages, showsEstimateMark))
 }
 
-// showsEstimateMark reports whether any figure of a usage is written with estimateMark. Checking u.Approximate is not
-// enough, because a tiny rate is written as "<0.1", without the mark.
+// showsEstimateMark reports whether any figure of a usage is written with estimateMark.
 func showsEstimateMark(u state.Usage) bool {
-	return slices.ContainsFunc(measures, func(m measure) bool { return strings.HasPrefix(m.text(u), estimateMark) })
+	return slices.ContainsFunc(measures, func(m measure) bool { return m.isMarked(u) })
 }
 
 // trafficNote returns a sentence that says which period the traffic rates cover, or "" if that is unknown.

@@ -40,7 +40,7 @@ func blockWords(blocks []config.BlockChange) string {
 			verb = "removes "
 		}
 		name := shorten(b.Block, 40)
-		if hasLabel := strings.Contains(b.Block, " "); !hasLabel {
+		if hasLabel := b.Block != b.Type; !hasLabel {
 			name = "the " + name + " block"
 		}
 		words = append(words, verb+name)

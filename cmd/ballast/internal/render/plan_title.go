@@ -39,7 +39,7 @@ func planTitle(p *plans.Plan, objects []*object) string {
 	// The first pull request adds all of ballast's settings, so the title of an adoption leaves them out.
 	blocks := changedBlocks(p)
 	isFirst := lists.All(blocks, func(b config.BlockChange) bool { return b.Before == "" }) &&
-		slices.ContainsFunc(blocks, func(b config.BlockChange) bool { return strings.HasPrefix(b.Block, "cluster ") })
+		slices.ContainsFunc(blocks, func(b config.BlockChange) bool { return b.Type == "cluster" })
 	if len(blocks) > 0 && (!isFirst || adopted == "") {
 		changed = append(changed, blockWords(blocks))
 	}

@@ -56,11 +56,11 @@ func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast b
 		if progressLast {
 			writeProgress(t, d)
 		}
-		line := "Status:"
+		var facts []string
 		for _, f := range statusFacts(d) {
-			line += " " + f.Text + " " + f.Label + ","
+			facts = append(facts, f.Text+" "+f.Label)
 		}
-		t.Line("%s", t.Paint(layout.Bold, strings.TrimSuffix(line, ",")+"."))
+		t.Line("%s", t.Paint(layout.Bold, "Status: "+strings.Join(facts, ", ")+"."))
 	})
 }
 
