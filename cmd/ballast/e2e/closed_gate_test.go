@@ -58,7 +58,7 @@ func TestNoJobOpensAClosedGate(t *testing.T) {
 
 func TestAJobCanGoOnInSpiteOfAnOutage(t *testing.T) {
 	b := newBranchWithClosedGate(t)
-	b.job(exitPartWay, "To go on in spite of the outage: ballast apply -changed -ignore-outage")
+	b.job(exitPartWay, "To continue despite the outage: ballast apply -changed -ignore-outage")
 	b.job(exitDone, "Broker 1 is empty", "-ignore-outage")
 }
 
