@@ -58,8 +58,11 @@ func (s *Settings) IsOnlyLate(key temporary.Key, value string, brokers ...state.
 
 // canLagExplain reports whether lag can explain why the given brokers have not confirmed v. That includes the normal
 // delay. Lag does not explain a broker that gives no answer at all.
+//
+// Lag can also delay the write itself, because ballast writes no value while brokers disagree about the present one.
 func (s *Settings) canLagExplain(v *wantedValue, unconfirmed []state.BrokerID) bool {
-	return v.hasAnswersFrom(unconfirmed) && s.isWithinLongestLag(v)
+	awaitsAgreement := v.reading.IsDisputed() && s.session.View.At.Sub(v.since) < state.LagTimeout
+	return v.hasAnswersFrom(unconfirmed) && (s.isWithinLongestLag(v) || awaitsAgreement)
 }
 
 // hasAnswersFrom reports whether all given brokers have answered in the last reading.
