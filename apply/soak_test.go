@@ -34,7 +34,7 @@ var (
 
 // TestSoak applies random plans under random faults, some of which last until the run has ended.
 // The checker must find no broken promise. Once all faults are healed, apply must reach the
-// declared state. Each seed also plays an outage, and a scenario in which a person steps in.
+// declared state. Each seed also plays two outages, and a scenario in which a person steps in.
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	started := time.Now()
@@ -49,7 +49,8 @@ func TestSoak(t *testing.T) {
 		seed := *soakSeed + runs
 		passed := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Run("faults", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playSeed(t, seed) }) })
-			t.Run("outage", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playOutage(t, seed) }) })
+			t.Run("outage", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playOutage(t, seed, 1) }) })
+			t.Run("deaths", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playOutage(t, seed, 2) }) })
 			t.Run("people", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playPeople(t, seed) }) })
 		})
 		if !passed {
@@ -155,29 +156,39 @@ func playSeed(t *testing.T, seed uint64) {
 	}
 }
 
-// playOutage lets a broker die during a slow drain, and retries while it is down. Few faults of play close a gate for
-// long enough.
-func playOutage(t *testing.T, seed uint64) {
+// playOutage lets brokers die during a slow run, and retries while they are down. Few faults of play close a gate for
+// long enough. Either one broker dies during a drain, or two die when a random plan begins.
+func playOutage(t *testing.T, seed uint64, deaths int) {
 	s := newSoak(t, seed)
 	defer func() {
 		if t.Failed() {
 			t.Log("\n" + s.eventLog())
 		}
 	}()
-	s.desired.Topics, s.desired.Absent = nil, nil
-	s.desired.Brokers = []config.Broker{{ID: s.anyBroker(), Drain: true}}
+	moment := began
+	if deaths == 1 {
+		s.desired.Topics, s.desired.Absent = nil, nil
+		s.desired.Brokers = []config.Broker{{ID: s.anyBroker(), Drain: true}}
+		moment = func(e event.Event) bool { return e.Kind == event.Submitted }
+	}
 	s.desired.Apply.MaxBatchPartitions = 1
 	s.letBrokersCatchUp()
-	heal := func() {}
-	s.once(func(e event.Event) bool { return e.Kind == event.Submitted }, func() { heal = s.brokerDies() })
+	var heals []func()
+	s.once(moment, func() {
+		for range deaths {
+			heals = append(heals, s.brokerDies())
+		}
+	})
 	pick(s.random, s.attempt, s.attempt, s.attemptInterrupted)(s.plan(s.desired))
 	for range 2 {
 		s.passTime(s.randomDelay())
 		s.attemptAgain()
 	}
-	s.note("the fault heals")
+	s.note("all faults heal")
 	s.onEvent = nil
-	heal()
+	for _, heal := range heals {
+		heal()
+	}
 	s.clock.Advance(time.Minute)
 	s.converge()
 }
@@ -501,6 +512,15 @@ func TestSoakRegressions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })
+		})
+	}
+	for name, seed := range map[string]uint64{
+		"an offline partition rules out the hold of a repair": 1009,
+		"late brokers show a finished repair as stalled":      1046,
+		"late brokers disagree about a restored list":         1126,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { playOutage(t, seed, 2) })
 		})
 	}
 }

@@ -3,6 +3,7 @@ package checker
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"ballast/state"
@@ -89,11 +90,12 @@ func (c *Checker) hidesMinISR(v sandbox.View, topic string) bool {
 }
 
 // mayLackTemporaryMinISR reports whether the plan sets a temporary min ISR for a topic, and a fault since the approval
-// may have prevented that.
+// may have prevented that. So does a partition without a leader, whose eligible leader replicas Kafka would forget.
 func (r *Run) mayLackTemporaryMinISR(v sandbox.View, topic string) bool {
+	isOffline := func(p sandbox.Replication) bool { return p.Leader == state.NoLeader }
 	for _, temporary := range r.plan.TemporaryMinISRs {
 		if temporary.Topic == topic {
-			return !v.LastFault().Before(r.approved)
+			return !v.LastFault().Before(r.approved) || slices.ContainsFunc(readTopic(v, topic).partitions, isOffline)
 		}
 	}
 	return false

@@ -80,9 +80,12 @@ func (k *Reassign) cancelUnableToFinish() (bool, error) {
 
 // shouldCancelStalled reports whether a move has stalled, and on_failed_gate asks for a cancel. The run postpones a
 // stalled move at the end of the same round, so a refused cancel is not repeated.
+//
+// The repair of refused writes is never cancelled for this reason. That would gain nothing, and its new replica can
+// already be in sync while late brokers still show it as stalled.
 func (k *Reassign) shouldCancelStalled(m *move) bool {
 	return m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate &&
-		!StaysOpen(k.session.View, k.job, m.Partition())
+		!StaysOpen(k.session.View, k.job, m.Partition()) && !k.IsUrgent(m.Task)
 }
 
 // isLeftToTakeover reports whether a cancel of m would throw away a copy that this run's plan still wants.
