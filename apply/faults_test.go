@@ -157,6 +157,23 @@ func TestAStalledMoveIsTakenBackIfThePlanSaysSo(t *testing.T) {
 	}
 }
 
+func TestALaterRunWaitsOnlyBrieflyForACopyToABrokerThatIsDown(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
+	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
+	d.Apply.StallTimeout = 900
+	l.applyInterrupted(l.plan(d))
+	l.must(l.StopBroker(5))
+	l.passTime(time.Minute)
+	began := l.clock.Now()
+	l.expectBlocker(l.expectStopped(l.tryPlan(d)), "stall", "broker 5 is down")
+	if took := l.clock.Now().Sub(began); took > 2*time.Minute || len(l.partition("orders", 0).Adding) == 0 {
+		t.Errorf("the run took %s, want it to end soon and to leave the move\n%s", took, l.eventLog())
+	}
+	l.must(l.RestartBroker(5))
+	l.expectDone(l.plan(d))
+}
+
 // A broker dies while throttles are being set. No move to it is submitted until it is back, and
 // then the run succeeds.
 func TestNothingIsSubmittedToABrokerThatHasDied(t *testing.T) {

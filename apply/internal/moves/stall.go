@@ -5,6 +5,7 @@ import (
 
 	"ballast/apply/event"
 	"ballast/apply/internal/step"
+	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -23,6 +24,8 @@ const (
 	// minCatchUpTimeout is the least time that a move gets to catch up with its producers, however short stall_timeout
 	// is. The value is a rough choice.
 	minCatchUpTimeout = 2 * time.Minute
+	// restartGrace is how long a run waits for a receiver that was already down, and may only be restarting.
+	restartGrace = time.Minute
 )
 
 // A round is one pass of the run's polling loop. Rounds take longer on a large cluster, where a fixed period could end
@@ -54,7 +57,8 @@ func (m *move) stalled() bool { return m.Blocker != nil && m.Blocker.Gate == sta
 
 // checkStall samples the backlog of a move in progress, and returns a blocker if the move has stalled. The run does
 // not wait for such a move. A move has stalled if it stands still, or if it never catches up with its producers.
-func (m *meter) checkStall(mv *move, p *state.Partition) *event.Blocker {
+// The argument wasDead has the brokers that were down when the run began.
+func (m *meter) checkStall(mv *move, p *state.Partition, wasDead map[state.BrokerID]bool) *event.Blocker {
 	now := m.session.View.At
 	if mv.advanced.IsZero() {
 		mv.advanced = now.Add(slowStart) // The move is new, so its timeout begins only after slowStart.
@@ -64,7 +68,7 @@ func (m *meter) checkStall(mv *move, p *state.Partition) *event.Blocker {
 	if m.job.Limits.StallTimeout == 0 {
 		return nil // The stall check is turned off.
 	}
-	if !m.standsStill(mv) && !m.neverCatchesUp(mv) {
+	if !m.standsStill(mv) && !m.neverCatchesUp(mv) && !m.wasStalledBeforeRun(p, wasDead) {
 		return nil
 	}
 	blocker := m.explainStall(mv, p)
@@ -79,6 +83,18 @@ func (m *meter) stallTimeout() time.Duration {
 // standsStill reports whether a move has not advanced at all for the stall timeout.
 func (m *meter) standsStill(mv *move) bool {
 	return m.session.View.At.Sub(mv.advanced) >= m.stallTimeout()
+}
+
+// wasStalledBeforeRun reports whether a move copies only to brokers that have been down since before the run, and
+// restartGrace is over. Every job would otherwise hold the lock for the stall timeout. A cancel discards work, so it
+// still needs the whole timeout.
+func (m *meter) wasStalledBeforeRun(p *state.Partition, wasDead map[state.BrokerID]bool) bool {
+	if m.job.Limits.OnFailedGate == config.CancelOnFailedGate || m.session.View.At.Sub(m.session.Began) < restartGrace {
+		return false
+	}
+	copying := state.Without(state.Without(p.Adding, p.Removing), p.ISR)
+	isStillDown := func(id state.BrokerID) bool { return wasDead[id] && !m.session.View.Alive[id] }
+	return len(copying) > 0 && lists.All(copying, isStillDown)
 }
 
 // neverCatchesUp reports whether a move has been falling behind its producers for too long. For example, its copy

@@ -19,7 +19,7 @@ func minutesUntilStall(t *testing.T, backlogAt func(minute int64) int64) int64 {
 		if backlog := backlogAt(minute); backlog != unknownBytes {
 			m.remaining.Bytes = m.arrived + backlog
 		}
-		if k.meter.checkStall(m, f.View.Partition(Orders0)) != nil {
+		if k.meter.checkStall(m, f.View.Partition(Orders0), nil) != nil {
 			return minute
 		}
 		f.Advance(time.Minute)
@@ -34,7 +34,7 @@ func TestASizeThatWasUnknownDoesNotMakeACopyFallBehind(t *testing.T) {
 	for _, size := range []int64{unknownBytes, 5000, 5000} {
 		m.remaining.Bytes = size
 		m.arrived += 100
-		k.meter.checkStall(m, f.View.Partition(Orders0))
+		k.meter.checkStall(m, f.View.Partition(Orders0), nil)
 		Expect(t, "the copy falls behind", m.fallsBehind(), false)
 		f.Advance(time.Minute)
 	}
