@@ -16,19 +16,18 @@ import (
 // removalTimeout is how long a run waits for removed replicas to leave the log dirs.
 const removalTimeout = 10 * time.Second
 
-// reportDrained emits an event for each broker that the plan has emptied, and returns the messages of these events. It
-// also warns if such a broker votes in the metadata quorum. Brokers that are not empty are listed in Result.Remainder.
-func reportDrained(s *session.Session, plan *plans.Plan, live *state.Snapshot) (messages []string) {
-	if len(plan.Steps) == 0 {
-		return nil // The plan has moved nothing, so it has emptied no broker.
+// emptiedBrokers returns the brokers that a plan drains, and that are empty after it. The snapshot can be nil.
+func emptiedBrokers(plan *plans.Plan, live *state.Snapshot) []plans.Broker {
+	if live == nil || len(plan.Steps) == 0 {
+		return nil // Without steps, the plan has moved nothing, so it has emptied no broker.
 	}
 	loads := live.Loads()
-	var drained []plans.Broker
-	for _, b := range plan.Brokers {
-		if b.Drains && loads[b.ID].Replicas == 0 {
-			drained = append(drained, b)
-		}
-	}
+	return lists.Filter(plan.Brokers, func(b plans.Broker) bool { return b.Drains && loads[b.ID].Replicas == 0 })
+}
+
+// reportDrained emits an event for each broker that the plan has emptied, and returns the messages of these events. It
+// also warns if such a broker votes in the metadata quorum. Brokers that are not empty are listed in Result.Remainder.
+func reportDrained(s *session.Session, drained []plans.Broker) (messages []string) {
 	if len(drained) == 0 {
 		return nil
 	}
