@@ -212,6 +212,7 @@ func (r *review) resolve(ctx context.Context, baseRevision string) (string, erro
 	}
 	common, err := r.history.CommonAncestor(ctx, commit)
 	if err == nil && common != commit {
+		r.request.IsOutdated = true
 		r.warn("branch_behind", "The branch is behind its base, and git cannot merge them here",
 			"This review compares with commit %.12s, the last one that both branches share. "+
 				"The merge can have a different result. Update the branch.", common)

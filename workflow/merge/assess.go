@@ -71,15 +71,15 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 		default: // The change waits or is held. It needs a person, unless it only waits for brokers to recover.
 			isBlocked = !awaitsBrokers[c.Key]
 		}
-		open = append(open, c.asOpen(isBlocked, m.Live))
+		open = append(open, c.asOpen(isBlocked, head, m.Live))
 	}
 	return open, nil
 }
 
 // asOpen returns the change as `ballast drift` reports it. The reason and the target are those that a job would show
 // in its note about the change.
-func (c *change) asOpen(isBlocked bool, live *state.Snapshot) Open {
-	note := c.note(c.Cause, c.Reason, live)
+func (c *change) asOpen(isBlocked bool, head *declarations, live *state.Snapshot) Open {
+	note := c.note(c.Cause, c.Reason, head, live)
 	shown := Open{OpenChange: c.OpenChange, IsBlocked: isBlocked, Target: note.Target}
 	shown.Reason = note.Reason
 	return shown

@@ -105,7 +105,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 		if c.isFromThisRun {
 			c.Merge, d.isNew[c.Key] = m.commitOf(c.Key), true
 		}
-		d.add(c, m.Live)
+		d.add(c, head, m.Live)
 	}
 	d.Notes = slices.Concat(
 		d.Notes,
@@ -114,7 +114,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 		lists.Map(findRepairedParts(base, head, m.Live), repairedPart.note),
 		droppedNotes(unconfirmed),
 	)
-	d.Cursor.Merges = m.nextMerges(all, d.Notes)
+	d.Cursor.Merges = m.nextMerges(all, d.Notes, head)
 	return d, nil
 }
 
@@ -160,15 +160,15 @@ func (m *Merge) declarations() (base, head *declarations) {
 
 // add adds the notes about a judged change to the decision. It also keeps the change open in the cursor,
 // unless the change is done or is reported only once.
-func (d *Decision) add(c *change, live *state.Snapshot) {
+func (d *Decision) add(c *change, head *declarations, live *state.Snapshot) {
 	switch c.verdict {
 	case done:
 		return
 	case conflicts: // This is also the verdict staysHeld.
 		c.holdConflict() // A change that was pending until this run becomes held.
-		d.noteHeld(c, live)
+		d.noteHeld(c, head, live)
 	case waits, writes:
-		d.notePending(c, live)
+		d.notePending(c, head, live)
 	}
 	if !c.isReportedOnce {
 		d.Cursor.Open = append(d.Cursor.Open, c.OpenChange)
@@ -177,18 +177,18 @@ func (d *Decision) add(c *change, live *state.Snapshot) {
 
 // noteHeld adds the note about a held change. The change's Cause says whether it conflicts, was cancelled or was
 // skipped, and its Reason gives the details.
-func (d *Decision) noteHeld(c *change, live *state.Snapshot) {
-	d.Notes = append(d.Notes, c.note(c.Cause, c.Reason, live))
+func (d *Decision) noteHeld(c *change, head *declarations, live *state.Snapshot) {
+	d.Notes = append(d.Notes, c.note(c.Cause, c.Reason, head, live))
 }
 
 // notePending adds the notes about a pending change. A change that the plan applies in full gets no note.
-func (d *Decision) notePending(c *change, live *state.Snapshot) {
+func (d *Decision) notePending(c *change, head *declarations, live *state.Snapshot) {
 	// A change of the replication factor can conflict in partition 0, and still be pending for partition 1.
 	if somePartitionsConflict := c.conflict != ""; somePartitionsConflict {
-		d.Notes = append(d.Notes, c.note(journal.CauseConflict, c.conflict, live))
+		d.Notes = append(d.Notes, c.note(journal.CauseConflict, c.conflict, head, live))
 	}
 	if somethingWaits := c.Reason != ""; somethingWaits {
-		note := c.note(journal.CausePending, c.Reason, live)
+		note := c.note(journal.CausePending, c.Reason, head, live)
 		note.Own = note.Own || d.isRetry
 		d.Notes.addOnce(note)
 	}

@@ -422,7 +422,7 @@ func TestTheNoteOfAMissingTopicIsOwnIfAnyOfItsKeysIs(t *testing.T) {
 	for _, fresh := range [][]bool{{false, false}, {true, false}, {false, true}} {
 		var d Decision
 		for i, key := range []plans.Key{segmentKey, factorKey} {
-			d.add(&change{OpenChange: journal.OpenChange{Key: key, Reason: "why"}, verdict: waits, isFromThisRun: fresh[i]}, &state.Snapshot{})
+			d.add(&change{OpenChange: journal.OpenChange{Key: key, Reason: "why"}, verdict: waits, isFromThisRun: fresh[i]}, nil, &state.Snapshot{})
 		}
 		expectEqual(t, fmt.Sprint(fresh), d.Notes.With(Pending), Notes{{Label: Pending, Key: existsKey, Reason: "why", Own: fresh[0] || fresh[1]}})
 	}

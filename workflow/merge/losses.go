@@ -28,6 +28,11 @@ func (c *change) setsLimit() bool {
 // true, because quotas have the same Field as broker defaults.
 func isBrokerDefault(limit *change) bool { return limit.Field == plans.FieldValue }
 
+// hasConsent reports whether the declarations allow the change of a config or a default to delete records.
+func (c *change) hasConsent(d *declarations) bool {
+	return d.consentAt(c.Address).Allows(c.Item, c.target.own.Text())
+}
+
 // wouldDeleteRecords reports whether writing only this change to the live cluster would delete records. It reports
 // false if the live value was not read.
 func (c *change) wouldDeleteRecords(live *state.Snapshot) bool {

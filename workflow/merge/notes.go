@@ -58,7 +58,7 @@ func (n Note) String() string {
 }
 
 // note returns the note about a change that is not applied. The cause says whether the change is pending or held.
-func (c *change) note(cause journal.Cause, reason string, live *state.Snapshot) Note {
+func (c *change) note(cause journal.Cause, reason string, head *declarations, live *state.Snapshot) Note {
 	n := Note{Label: labels[cause], Reason: reason, Own: c.isFromThisRun}
 	if !c.isReportedOnce {
 		n.Opened = c.Opened
@@ -77,10 +77,18 @@ func (c *change) note(cause journal.Cause, reason string, live *state.Snapshot) 
 	if c.canApplyByHand(live) {
 		n.Target = shownKey(c.Key, live).Target() // For a missing topic, this selects the whole topic.
 		if c.wouldDeleteRecords(live) {
-			n.Reason += ". Overwriting it deletes records, which needs allow_data_loss in its block"
+			n.Reason += ". Overwriting it deletes records" + c.consentWords(head)
 		}
 	}
 	return n
+}
+
+// consentWords ends a sentence about the records that the change deletes.
+func (c *change) consentWords(head *declarations) string {
+	if c.hasConsent(head) {
+		return ", and its allow_data_loss already allows that"
+	}
+	return ", which needs allow_data_loss in its block"
 }
 
 // noteOfRecord returns the note about an open change, as the journal has it.

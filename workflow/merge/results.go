@@ -3,6 +3,7 @@ package merge
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"ballast/apply"
@@ -97,17 +98,17 @@ func (m *Merge) commitOfHeadFiles() string {
 }
 
 // nextMerges returns the merges for the new cursor: those of the old cursor, and the new commits. The arguments are the
-// judged changes and the notes of the run.
-func (m *Merge) nextMerges(changes []*change, notes Notes) []journal.Merge {
+// judged changes, the notes of the run, and the declarations that the run applies.
+func (m *Merge) nextMerges(changes []*change, notes Notes, head *declarations) []journal.Merge {
 	merges := slices.Clone(m.Cursor.Merges)
-	changed := m.changedAddresses(changes)
+	changed, hidden := m.changedAddresses(changes), m.hiddenChanges(head)
 	for i, c := range m.Commits {
 		record := journal.Merge{Commit: c.ID, Job: m.Head.Commit, TakenUpBy: m.takenUpBy(i)}
 		addresses := lists.SortedUnique(changed[record.ResultFrom()])
 		n := min(len(addresses), maxChanged)
 		record.Changed, record.MoreChanged = addresses[:n], len(addresses)-n
 		if c.EditsFiles {
-			record.GivenUp = m.failureOf(record.ResultFrom(), notes)
+			record.GivenUp = cmp.Or(m.failureOf(record.ResultFrom(), notes), hidden[record.ResultFrom()])
 		}
 		merges = append(merges, record)
 	}
@@ -158,6 +159,22 @@ func (m *Merge) failureOf(commit string, notes Notes) string {
 		}
 	}
 	return ""
+}
+
+// hiddenChanges maps each skipped commit to one of its changes that a later commit's errors keep from being applied.
+func (m *Merge) hiddenChanges(head *declarations) map[string]string {
+	const why = ": a later commit has errors there. This change waits until a merge fixes them"
+	hidden := map[string]string{}
+	for _, key := range slices.SortedFunc(maps.Keys(m.Skipped.steps), plans.Key.Compare) {
+		if !m.Skipped.isHiddenByErrors(key, head) {
+			continue
+		}
+		for _, st := range m.Skipped.steps[key] {
+			commit := m.commitOfFiles(st.commit)
+			hidden[commit] = cmp.Or(hidden[commit], key.Address.Words()+why)
+		}
+	}
+	return hidden
 }
 
 // changedAddresses returns the addresses that each new commit changes, with repetitions.

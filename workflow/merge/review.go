@@ -38,7 +38,9 @@ type PullRequest struct {
 	Drafts Skipped
 	// IsBehind is true if the last applied commit is an ancestor of Target.
 	IsBehind bool
-	Now      time.Time
+	// IsOutdated is true if the base branch has commits after Target, and git could not merge them into Head.
+	IsOutdated bool
+	Now        time.Time
 
 	// observed is the cluster as it was read, if Live is the result of CatchUp.
 	observed *state.Snapshot

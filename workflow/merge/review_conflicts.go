@@ -33,7 +33,7 @@ const awaitEarlierJob = "A job that covers both merges would take the live value
 // pending change for which the pull request gives the missing consent.
 func (r *reviewer) checkConflicts(pr *PullRequest, changes []*change) {
 	released := lists.Filter(r.pending, func(c *change) bool {
-		return c.setsLimit() && r.isAllowed(c) && !r.base.consentAt(c.Address).Allows(c.Item, c.target.own.Text())
+		return c.setsLimit() && c.hasConsent(r.head) && !c.hasConsent(r.base)
 	})
 	conflicting := lists.Filter(slices.Concat(changes, released), func(c *change) bool { return c.conflict != "" })
 	if len(conflicting) == 0 {
@@ -63,6 +63,8 @@ func (r *reviewer) checkConflicts(pr *PullRequest, changes []*change) {
 		undo, overwrite := undos[key], cmp.Or(overwrites[edited[i]], widerOverwrites[edited[i]])
 		canUndo := undo != nil && len(undo.losses)+len(undo.alsoChanges) == 0
 		switch {
+		case pr.IsOutdated:
+			d.Detail = "A later merge into the base branch may have made that change. Update the branch first."
 		case c.needsEarlierJob:
 			d.Summary = "No job has applied an earlier merge of " + c.Words()
 			d.Detail = awaitEarlierJob

@@ -76,7 +76,7 @@ func (r *reviewer) warnOfReusedConsent(address plans.Address, needed config.Cons
 func (r *reviewer) checkUnexpectedLosses(changes []*change) {
 	const advice = "Declare the live value first. Then change it, with allow_data_loss."
 	for _, c := range changes {
-		if c.isUnexpectedLoss && !r.isAllowed(c) {
+		if c.isUnexpectedLoss && !c.hasConsent(r.head) {
 			r.report(c.Key, diag.Diagnostic{
 				Severity: diag.SeverityError,
 				Code:     "data_loss",

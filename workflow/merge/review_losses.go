@@ -54,7 +54,7 @@ func (r *reviewer) lossOf(c *change) string {
 //   - If somebody has restored the 7 days by then, writing 1 day deletes records. Without consent, the merge refuses
 //     that. With consent it writes 1 day, so the review must show the loss from 7 days to 1 day.
 func (r *reviewer) declaresFixWithoutConsent(c *change) bool {
-	return !r.isAllowed(c) && r.declaresFixByHand(c)
+	return !c.hasConsent(r.head) && r.declaresFixByHand(c)
 }
 
 // declaresFixByHand reports whether a change sets a limit, such as retention.ms, to a value that somebody has already
@@ -115,7 +115,7 @@ func (r *reviewer) configLoss(c *change) string {
 	transition := r.transition(before, after)
 	loss := transition.Loss(c.Item).String()
 	mayElectUncleanly := c.Item == state.UncleanElection && !transition.After.Is(c.Item, false)
-	if mayElectUncleanly && r.isAllowed(c) { // Partitions can go offline after the snapshot, and the consent covers them.
+	if mayElectUncleanly && c.hasConsent(r.head) { // Partitions can go offline after the snapshot, and the consent covers them.
 		return cmp.Or(loss, "the newest records of partitions that are offline at the merge")
 	}
 	return loss
@@ -359,9 +359,4 @@ func (r *reviewer) withLaterTopics() *state.Snapshot {
 	s := *r.live
 	s.Unread = append(slices.Clip(s.Unread), state.Unread{What: state.PartTopic, Name: plans.LaterTopics})
 	return &s
-}
-
-// isAllowed reports whether the head lets the change of a config or a default delete records.
-func (r *reviewer) isAllowed(c *change) bool {
-	return r.head.consentAt(c.Address).Allows(c.Item, c.target.own.Text())
 }
