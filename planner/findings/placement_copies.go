@@ -96,6 +96,7 @@ func existingThrottles(p *placedPlan) []Finding {
 	if rates := existingRates(p, used); len(rates) > 0 {
 		sentences = append(sentences, phrase.List("%s", rates)+". "+
 			"Apply replaces them while it copies, but first waits for the running moves that use them. "+
+			"A repair shares the rate of such a move instead, and can then take much longer than estimated. "+
 			"Afterwards it removes those that an earlier apply has left, and restores the others. "+
 			`With throttle = "none" they stay, and the time estimate takes them into account.`)
 	}

@@ -127,6 +127,9 @@ type Edit struct {
 // copiedBytes returns how many bytes the edit copies, or 0 if the size is unknown.
 func (e *Edit) copiedBytes() int64 { return int64(e.Copies) * e.CopySize.Bytes }
 
+// OnlyCancels reports whether the edit only takes back a running move. Its Copies then have their data already.
+func (e *Edit) OnlyCancels() bool { return e.Field == FieldReplicas && e.Assignment.OnlyCancels() }
+
 // LosesData reports whether the edit changes a config or a default so that Kafka deletes records.
 func (e *Edit) LosesData() bool {
 	return (e.Config != nil && e.Config.LosesData()) || (e.Value != nil && len(e.Value.Losses) > 0)

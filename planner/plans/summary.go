@@ -159,7 +159,7 @@ func (p *Plan) Work() map[Address]*Work {
 				work.Change = e.Change
 			}
 			// Causes starts with one entry for each copy. Any later entries cause no copy, such as the cause of a config edit.
-			if causesCopy := i < e.Copies; causesCopy {
+			if causesCopy := i < e.Copies && !e.OnlyCancels(); causesCopy {
 				work.Copies++
 				work.Bytes += e.CopySize.Bytes
 			}

@@ -77,6 +77,57 @@ func TestACancelledDrainGetsThatResult(t *testing.T) {
 	b.expectResults(b.reportingJob(exitDone), nil)
 }
 
+func TestTheReviewOfARevertedDrainShowsACancelAndNoCopy(t *testing.T) {
+	b, _ := newBranchWithPausedDrain(t)
+	b.commit(topicA + topicB)
+	out := b.ballast(exitDone, "cancels 1 move", "plan", "-base", "HEAD~1", "-format", "markdown")
+	if strings.Contains(out, "copies 1 replica") {
+		t.Errorf("the review shows a copy:\n%s", out)
+	}
+}
+
+func TestDriftInAnOldCheckoutOffersNoUndo(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.merge(exitDone, "", topicWith("a", segmentOf("1h")))
+	b.git("checkout", "HEAD~1")
+	if out := b.ballast(exitChanges, "This checkout lacks the last applied commit", "drift"); strings.Contains(out, "To undo") {
+		t.Errorf("drift offers to undo a merge:\n%s", out)
+	}
+}
+
+func TestAConflictBehindTheBaseAdvisesAnUpdate(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.merge(exitDone, "", topicWith("a", segmentOf("2h")))
+	main := b.git("rev-parse", "HEAD")
+	b.git("checkout", "HEAD~1")
+	b.commit(topicWith("a", segmentOf("3h")))
+	if out := b.ballast(exitError, "Update the branch first", "plan", "-base", main); strings.Contains(out, "First merge") {
+		t.Errorf("the review asks for a pull request that the base already has:\n%s", out)
+	}
+}
+
+func TestAConflictSaysWhetherItsOverwriteHasConsent(t *testing.T) {
+	for consent, says := range map[string]string{"": "needs allow_data_loss", "allow_data_loss = true": "already allows that"} {
+		retention := func(days string) string { return topicWith("a", consent, `config = { "retention.ms" = "`+days+`" }`) }
+		t.Run(says, func(t *testing.T) {
+			b := newBranch(t, retention("30d"))
+			b.setByHand("a", "retention.ms", "-1")
+			b.merge(exitPartWay, says, retention("5d"))
+		})
+	}
+}
+
+func TestAJobThatFinishesAPersonsDrainLeavesNoUnfinishedApply(t *testing.T) {
+	b := newBranch(t, topicA+topicB)
+	b.box.StallMove("a", 0)
+	b.commit(topicA + topicB + drainOf2)
+	b.applyUntil(aMoves, "-auto-approve", "-target", "broker.2")(os.Interrupt)
+	b.box.ResumeMove("a", 0)
+	if out := b.job(exitDone, "Broker 2 is empty") + b.ballast(exitDone, "", "status"); strings.Contains(out, "To continue") {
+		t.Errorf("the drain is still shown as unfinished:\n%s", out)
+	}
+}
+
 func TestARevertedDrainGetsThatResult(t *testing.T) {
 	b, drain := newBranchWithPausedDrain(t)
 	b.ballast(exitDone, "", "unpause")
@@ -119,6 +170,20 @@ func TestATeamsErrorIsNotInTheResultOfAnotherTeam(t *testing.T) {
 	fine := b.commit(teams)
 	b.expectResults(b.reportingJob(exitPartWay), results{broken: "team.one: Unclosed", fine: `: applied\n.*topic "c"`})
 	b.ballast(exitChanges, "errors in the files of team one", "drift")
+}
+
+func TestAChangeThatALaterErrorHidesIsNotReportedAsApplied(t *testing.T) {
+	for name, edit := range map[string]string{"a new topic": topicA + topicC, "a config": topicWith("a", segmentOf("1h"))} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, topicA)
+			hidden := b.commit(edit)
+			fine := b.commit(edit + topicWith("d", "partitions = 1", "replication_factor = 2"))
+			b.write("twice.hcl", edit)
+			broken := b.commit(edit + topicWith("d", "partitions = 1", "replication_factor = 2"))
+			const waits = `: (not applied|applied in part).*Duplicate`
+			b.expectResults(b.reportingJob(exitPartWay), results{hidden: waits, fine: `: applied\n`, broken: waits})
+		})
+	}
 }
 
 func TestASkippedCommitGetsTheResultOfItsRulesForUndeclaredTopics(t *testing.T) {

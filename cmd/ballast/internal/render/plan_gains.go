@@ -68,8 +68,12 @@ func gainsOf(brokers []plans.Broker) []gain {
 	leaders := newQuantity(brokers, notableLeaders, func(l plans.Load) int64 { return int64(l.Leaders) })
 	return lists.Map(brokers, func(b plans.Broker) gain {
 		var parts []string
+		storage := max(data.weight(b), diskWeight(b))
+		if b.BytesIn == 0 {
+			storage = 0 // A cancel only lets the broker keep its data.
+		}
 		// The bytes and the share of the disk explain each other, so both are shown if either is notable.
-		if data.weight(b) > 0 || diskWeight(b) > 0 {
+		if storage > 0 {
 			parts = NonEmpty(dataChange(b), diskChange(b))
 		}
 		// Only one direction of traffic is shown. If both are notable, that is the outgoing one, whichever weighs more.
@@ -83,7 +87,7 @@ func gainsOf(brokers []plans.Broker) []gain {
 		}
 		return gain{
 			broker: int32(b.ID),
-			weight: max(diskWeight(b), data.weight(b), in.weight(b), out.weight(b), leaders.weight(b)),
+			weight: max(storage, in.weight(b), out.weight(b), leaders.weight(b)),
 			words:  strings.Join(parts, ", "),
 		}
 	})

@@ -82,11 +82,13 @@ type cost struct {
 // words describes the work on replicas and on leaders. Each text can be "".
 func (c cost) words() (replicas, leaders string) {
 	var counts plans.Summary
-	counts.Add(slices.Values(c.edits))
+	others := lists.Filter(c.edits, func(e plans.Edit) bool { return !e.OnlyCancels() })
+	counts.Add(slices.Values(others))
 	// A copy usually replaces a replica, so the removals would count the same moves again.
 	replicas = cmp.Or(CountIfAny("copies %s"+sizeSuffix(c.bytes), c.copies, "replica"),
 		CountIfAny("removes %s", counts.ReplicasRemoved, "replica"))
-	return replicas, CountIfAny("moves %s", counts.LeadersMoved, "leader")
+	cancels := CountIfAny("cancels %s", len(c.edits)-len(others), "move")
+	return strings.Join(NonEmpty(replicas, cancels), ", "), CountIfAny("moves %s", counts.LeadersMoved, "leader")
 }
 
 // objectsOf returns the objects of a plan, with the riskiest and the costliest first.
