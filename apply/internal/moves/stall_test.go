@@ -5,6 +5,7 @@ import (
 	"time"
 
 	. "ballast/apply/internal/fixture"
+	"ballast/state"
 )
 
 // minutesUntilStall copies a partition for two hours, with a stall_timeout of 15m. It returns the minute in which the
@@ -61,5 +62,25 @@ func TestACopyStallsIfItStaysBehindItsProducers(t *testing.T) {
 		"grows with dips":               {func(minute int64) int64 { return 50 + 10*minute + 25*(minute%2) }, 30},
 	} {
 		Expect(t, "the minute of the stall if the backlog "+name, minutesUntilStall(t, c.backlogAt), c.stallsAt)
+	}
+}
+
+func TestWhenACopyIsNearlyDone(t *testing.T) {
+	const mb = 1_000_000
+	for name, c := range map[string]struct {
+		untiered state.Size
+		onDisk   int64
+		want     bool
+	}{
+		"half of the log":                       {onDisk: 500 * mb},
+		"its last fetches":                      {onDisk: 998 * mb, want: true},
+		"the last fetches of the local records": {state.KnownSize(100 * mb), 98 * mb, true},
+		"a tiered copy that began earlier":      {state.KnownSize(100 * mb), 300 * mb, false},
+	} {
+		progress := copyProgress{untiered: c.untiered, onDisk: map[state.BrokerID]int64{3: c.onDisk}}
+		progress.remaining.Bytes = progress.copySize(1000 * mb)
+		if got := progress.isNearlyCopied(3); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
 	}
 }

@@ -112,6 +112,26 @@ func TestIfAllBrokersAreStuckNothingIsClearedOrDeleted(t *testing.T) {
 	})
 }
 
+func TestAJobThatWaitsForStuckBrokersGivesItsLockToAPause(t *testing.T) {
+	t.Parallel()
+	onRemote(t, keepingOneDay, func(r *remote) {
+		merging("")(r)
+		r.raiseUnseen(stuck, 1, 2, 3, 4)
+		r.declareRetention("7d")
+		committing(r)
+		job := make(chan outcome)
+		go func() { job <- r.run("apply -changed") }()
+		time.Sleep(10 * time.Second) // The clock is simulated. By now, the job has the lock.
+		if o := r.succeed("pause"); o.took > 10*time.Second {
+			r.Errorf("pause waits:\n%s", o)
+		}
+		if o := <-job; !strings.Contains(o.String(), "This job has given its lock to") {
+			r.Errorf("the job does not say why it has ended:\n%s", o)
+		}
+		r.expectRaiseKept()
+	})
+}
+
 func TestUrgentWorkDoesNotWaitForStuckBrokers(t *testing.T) {
 	t.Parallel()
 	const soon = 10 * time.Second
