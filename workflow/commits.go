@@ -89,30 +89,40 @@ func readerOf(ctx context.Context, h *git.History) merge.Reader {
 // errSeveralCursors is the error of findCursor if it cannot choose.
 var errSeveralCursors = errors.New("the journal names a commit for several earlier labels of the cluster block")
 
-// findCursor returns the journal's name for the cursor of the head's cluster block, or "" if there is none. That is the
-// cursor with the block's label, or else the only one that can be from before a rename (see mayPrecedeRename).
-//
-// If several can be, the name is "", and the error wraps errSeveralCursors. If git fails, the error comes with the name
-// that the directory suggests.
-func findCursor(ctx context.Context, h *git.History, cursors map[string]journal.Cursor) (name string, err error) {
+// evidence says how certain it is that a cursor belongs to the head's cluster block. A higher value is more certain.
+type evidence int
+
+const (
+	unrelated evidence = iota
+	// likely means that git cannot show the cursor's commit, but that the cursor is for this directory. A directory has
+	// only one block for the journal's Kafka cluster. But the cursor can still belong to a fork of the repository.
+	likely
+	// proven means that the block has the cursor's label, or had it in the cursor's commit and directory.
+	proven
+)
+
+// findCursor returns the journal's name for the cursor with the best evidence, even if the head's cluster block was
+// renamed. The name is "" if there is none, or if several are equally good. For several proven ones, the error wraps
+// errSeveralCursors. If git fails, the result is valid too, but at best likely for the cursors that git has failed on.
+func findCursor(
+	ctx context.Context, h *git.History, cursors map[string]journal.Cursor,
+) (name string, best evidence, err error) {
 	if name := nameOfLabel(cursors, h.Latest.Desired.Cluster.Name); name != "" {
-		return name, nil
+		return name, proven, nil
 	}
-	var matches []string
+	names := map[evidence][]string{}
 	for _, name := range slices.Sorted(maps.Keys(cursors)) {
-		isMatch, gitErr := mayPrecedeRename(ctx, h, cursors[name])
-		if err = cmp.Or(err, gitErr); isMatch {
-			matches = append(matches, name)
-		}
+		found, gitErr := evidenceOfRename(ctx, h, cursors[name])
+		names[found], best, err = append(names[found], name), max(best, found), cmp.Or(err, gitErr)
 	}
-	switch len(matches) {
-	case 0:
-		return "", err
-	case 1:
-		return matches[0], err
+	if best != unrelated && len(names[best]) == 1 {
+		return names[best][0], best, err
 	}
-	labels := lists.Map(matches, func(name string) string { return cursors[name].Cluster })
-	return "", cmp.Or(err, fmt.Errorf("%w: %s", errSeveralCursors, phrase.List("%q", labels)))
+	if best == proven && err == nil {
+		labels := lists.Map(names[best], func(name string) string { return cursors[name].Cluster })
+		err = fmt.Errorf("%w: %s", errSeveralCursors, phrase.List("%q", labels))
+	}
+	return "", unrelated, err
 }
 
 // nameOfLabel returns the journal's name for the cursor with a label, or "" if there is none.
@@ -125,26 +135,34 @@ func nameOfLabel(cursors map[string]journal.Cursor, label string) string {
 	return ""
 }
 
-// mayPrecedeRename reports whether a cursor can be that of the head's cluster block, although it has another label. For
-// example, the head's block is "prod-eu", and it was called "prod" in the commit and directory of a cursor for "prod".
-//
-// If git cannot show that commit, the cursor's repository and directory decide. A directory has only one block for the
-// Kafka cluster that the journal belongs to. So the result is valid even with an error.
-func mayPrecedeRename(ctx context.Context, h *git.History, c journal.Cursor) (bool, error) {
-	isSameDir := c.Dir == h.Dir
+// evidenceOfRename checks a cursor that has another label than the head's cluster block. For example, the block is
+// "prod-eu", and the cursor is for "prod". The result is valid even with an error.
+func evidenceOfRename(ctx context.Context, h *git.History, c journal.Cursor) (evidence, error) {
+	byDirectory := unrelated
+	if c.Dir == h.Dir {
+		byDirectory = likely
+	}
+	if h.Head == "" { // git.Open has failed.
+		return byDirectory, nil
+	}
 	hasCommit, err := h.Contains(ctx, c.Commit)
 	if err != nil {
-		return isSameDir, err
+		return byDirectory, err
 	}
 	if !hasCommit {
 		isSameRepository, err := h.Contains(ctx, c.FirstCommit)
-		return isSameDir && (isSameRepository || err != nil), err
+		if !isSameRepository && err == nil {
+			return unrelated, nil
+		}
+		return byDirectory, err
 	}
-	label, found, err := h.EarlierLabel(ctx, c.Commit, c.Dir)
-	if err != nil {
-		return isSameDir, err
+	switch label, found, err := h.EarlierLabel(ctx, c.Commit, c.Dir); {
+	case err != nil:
+		return byDirectory, err
+	case found && label == c.Cluster:
+		return proven, nil
 	}
-	return found && label == c.Cluster, nil
+	return unrelated, nil
 }
 
 // readCursor returns the cursor of the loaded configuration, or the zero Cursor if there is none. It takes no
@@ -167,8 +185,8 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 	}
 	defer checkout.Close()
 	loaded := merge.NewVersion(checkout.Head, checkout.Dir, ws.Loaded, nil)
-	// The caller checks the cursor with git, and reports a failure of git then.
-	name, _ = findCursor(ctx, &git.History{Checkout: checkout, Latest: loaded}, cursors)
+	// A likely cursor is enough to warn of an outdated checkout. The caller's own checks report a failure of git.
+	name, _, _ = findCursor(ctx, &git.History{Checkout: checkout, Latest: loaded}, cursors)
 	return cursors[name]
 }
 
@@ -194,30 +212,30 @@ func (m *mergeRun) chooseCursor(
 	ctx context.Context, cursors map[string]journal.Cursor,
 ) (name string, c journal.Cursor, err error) {
 	h, label := m.history, m.ws.Loaded.Desired.Cluster.Name
-	newName := fmt.Sprintf("%s@%.12s", label, h.Head)
-	name, err = findCursor(ctx, h, cursors)
+	name, found, err := findCursor(ctx, h, cursors)
 	switch isAmbiguous := errors.Is(err, errSeveralCursors); {
 	case isAmbiguous && m.options.Since == "":
 		return "", c, diag.Fail("It is unclear which commit was applied last",
-			"Nothing was applied, because %v.\nPass the last commit that was applied:\n  %s", err, m.suggestSince("COMMIT"))
+			"Nothing was applied, because %v.\nGive the block its previous label again. "+
+				"Or pass the last commit that was applied, which gives up the merged changes that are still open:\n  %s",
+			err, m.suggestSince("COMMIT"))
 	case err != nil && !isAmbiguous:
 		return "", c, err
-	case name == "":
-		return newName, c, nil
+	case found != proven:
+		return fmt.Sprintf("%s@%.12s", label, h.Head), c, nil
 	}
-
 	c = cursors[name]
-	isRenamed := c.Cluster != label
+	if isRenamed := c.Cluster != label; isRenamed {
+		return name, c, nil // findCursor has checked its commit and its directory.
+	}
 	err = h.CheckAncestor(ctx, c.Commit)
-	switch lacksCommit := errors.Is(err, merge.ErrUnusableCommit); {
-	case lacksCommit && isRenamed: // The cursor can belong to a fork of this repository, which still needs it.
-		return newName, journal.Cursor{}, nil
-	case lacksCommit:
+	switch {
+	case errors.Is(err, merge.ErrUnusableCommit): // The head does not contain the last applied commit.
 		c, err = m.continueInOtherHistory(ctx, c, err)
 		return name, c, err
 	case err != nil:
 		return "", c, err
-	case c.Dir == h.Dir || isRenamed:
+	case c.Dir == h.Dir:
 		return name, c, nil
 	}
 	// The label's cursor names another directory. It is the right cursor only if the configuration has moved from there.

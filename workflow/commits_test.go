@@ -127,6 +127,11 @@ func TestAMergeDoesNotGuessBetweenTwoEarlierLabels(t *testing.T) {
 	_, _, err := m.chooseCursor(t.Context(), cursors)
 	expectError(t, "the merge", err, `earlier labels of the cluster block: "a", "b"`)
 
+	orphan := journal.Cursor{Cluster: "a", Dir: "kafka", Commit: strings.Repeat("1", 40), FirstCommit: cursors["a"].Commit}
+	if name, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"a": orphan, "b": cursors["b"]}); name != "b" {
+		t.Errorf("beside a cursor whose commit is gone: got %q, %v, want the other one", name, err)
+	}
+
 	m.options.Since = "HEAD~1"
 	if name, c, err := m.chooseCursor(t.Context(), cursors); err != nil || name == "" || c.Commit != "" {
 		t.Errorf("with -since: got %q, %+v, %v, want a new cursor", name, c, err)
