@@ -50,8 +50,8 @@ type Cursor struct {
 	// written since the last check, and may have resolved some. It is also set if a run's final check finds a conflict.
 	Stale bool `json:"stale,omitempty"`
 
-	// Deleted lists the topics that other plans have deleted since the last job. If a new commit asks for one of these
-	// deletions, its consent is spent already.
+	// Deleted lists the topics that other plans have deleted before any job has read their deletion. If a new commit asks
+	// for one of these deletions, its consent is spent already.
 	Deleted []plans.Address `json:"deleted,omitempty"`
 
 	// Merges lists the commits whose pull requests do not have their final result yet, the oldest first.

@@ -85,7 +85,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	if p.Errored {
 		return &Decision{Plan: p}, nil
 	}
-	d := &Decision{Plan: p, Cursor: m.nextCursor(head), isNew: map[plans.Key]bool{}}
+	d := &Decision{Plan: p, Cursor: m.nextCursor(base, head), isNew: map[plans.Key]bool{}}
 	d.isRetry = m.Cursor.Commit == m.Head.Commit
 	w := workOf(p)
 	for _, c := range pending {
