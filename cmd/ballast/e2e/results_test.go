@@ -86,13 +86,22 @@ func TestTheReviewOfARevertedDrainShowsACancelAndNoCopy(t *testing.T) {
 	}
 }
 
-func TestDriftInAnOldCheckoutOffersNoUndo(t *testing.T) {
-	b := newBranch(t, topicA)
-	b.merge(exitDone, "", topicWith("a", segmentOf("1h")))
+func TestDriftInAnOldCheckoutAdvisesNothingThatUndoesAMerge(t *testing.T) {
+	b, _ := newBranchWithPausedDrain(t)
+	b.merge(exitDone, "", topicWith("a", segmentOf("1h"))+topicB)
 	b.git("checkout", "HEAD~1")
-	if out := b.ballast(exitChanges, "This checkout lacks the last applied commit", "drift"); strings.Contains(out, "To undo") {
+	if out := b.ballast(exitChanges, "This checkout lacks the last applied commit", "drift"); strings.Contains(out, "ballast apply") {
 		t.Errorf("drift offers to undo a merge:\n%s", out)
 	}
+}
+
+func TestABrokenHeadDoesNotHideTheLastAppliedCommitOfAnotherLabel(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.relabel("lab", "renamed")
+	b.merge(exitDone, "", topicWith("a", segmentOf("1h")))
+	b.git("checkout", "HEAD~1")
+	b.git("checkout", "--orphan", "unborn")
+	b.apply(exitError, "Cannot check whether this checkout has commit")
 }
 
 func TestAConflictBehindTheBaseAdvisesAnUpdate(t *testing.T) {

@@ -502,8 +502,11 @@ func (c *Checkout) requireWholeHistory(ctx context.Context, commit string) error
 	return err
 }
 
+// ErrTooShallow is wrapped by the errors of a shallow clone that lacks the history for an answer.
+var ErrTooShallow = errors.New("the checkout is too shallow")
+
 func tooShallow(commit string) error {
-	return fmt.Errorf("the checkout is too shallow: its history ends before commit %.12s\n"+
+	return fmt.Errorf("%w: its history ends before commit %.12s\n"+
 		"Deepen it: git fetch --unshallow\n"+
-		"In GitHub Actions, set fetch-depth: 0 for actions/checkout. In GitLab CI, set GIT_DEPTH: 0", commit)
+		"In GitHub Actions, set fetch-depth: 0 for actions/checkout. In GitLab CI, set GIT_DEPTH: 0", ErrTooShallow, commit)
 }
