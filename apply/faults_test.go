@@ -166,9 +166,10 @@ func TestALaterRunWaitsOnlyBrieflyForACopyToABrokerThatIsDown(t *testing.T) {
 	l.must(l.StopBroker(5))
 	l.passTime(time.Minute)
 	began := l.clock.Now()
+	l.configureRun = func(o *apply.Options) { o.Began = began.Add(-5 * time.Minute) } // It has waited for the lock.
 	l.expectBlocker(l.expectStopped(l.tryPlan(d)), "stall", "broker 5 is down")
-	if took := l.clock.Now().Sub(began); took > 2*time.Minute || len(l.partition("orders", 0).Adding) == 0 {
-		t.Errorf("the run took %s, want it to end soon and to leave the move\n%s", took, l.eventLog())
+	if took := l.clock.Now().Sub(began); took < time.Minute || took > 2*time.Minute || len(l.partition("orders", 0).Adding) == 0 {
+		t.Errorf("the run took %s, want it to wait a minute and to leave the move\n%s", took, l.eventLog())
 	}
 	l.must(l.RestartBroker(5))
 	l.expectDone(l.plan(d))

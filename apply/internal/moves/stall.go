@@ -68,7 +68,7 @@ func (m *meter) checkStall(mv *move, p *state.Partition, wasDead map[state.Broke
 	if m.job.Limits.StallTimeout == 0 {
 		return nil // The stall check is turned off.
 	}
-	if !m.standsStill(mv) && !m.neverCatchesUp(mv) && !m.wasStalledBeforeRun(p, wasDead) {
+	if !m.standsStill(mv) && !m.neverCatchesUp(mv) && !m.wasStalledBeforeRun(mv, p, wasDead) {
 		return nil
 	}
 	blocker := m.explainStall(mv, p)
@@ -88,8 +88,8 @@ func (m *meter) standsStill(mv *move) bool {
 // wasStalledBeforeRun reports whether a move copies only to brokers that have been down since before the run, and
 // restartGrace is over. Every job would otherwise hold the lock for the stall timeout. A cancel discards work, so it
 // still needs the whole timeout.
-func (m *meter) wasStalledBeforeRun(p *state.Partition, wasDead map[state.BrokerID]bool) bool {
-	if m.job.Limits.OnFailedGate == config.CancelOnFailedGate || m.session.View.At.Sub(m.session.Began) < restartGrace {
+func (m *meter) wasStalledBeforeRun(mv *move, p *state.Partition, wasDead map[state.BrokerID]bool) bool {
+	if m.job.Limits.OnFailedGate == config.CancelOnFailedGate || m.session.View.At.Sub(mv.advanced) < restartGrace-slowStart {
 		return false
 	}
 	copying := state.Without(state.Without(p.Adding, p.Removing), p.ISR)
