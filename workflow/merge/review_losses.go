@@ -115,7 +115,8 @@ func (r *reviewer) configLoss(c *change) string {
 	transition := r.transition(before, after)
 	loss := transition.Loss(c.Item).String()
 	mayElectUncleanly := c.Item == state.UncleanElection && !transition.After.Is(c.Item, false)
-	if mayElectUncleanly && c.hasConsent(r.head) { // Partitions can go offline after the snapshot, and the consent covers them.
+	if mayElectUncleanly && c.hasConsent(r.head) {
+		// Partitions can go offline after the snapshot, and the consent covers them.
 		return cmp.Or(loss, "the newest records of partitions that are offline at the merge")
 	}
 	return loss

@@ -89,7 +89,8 @@ func (m *meter) standsStill(mv *move) bool {
 // restartGrace is over. Every job would otherwise hold the lock for the stall timeout. A cancel discards work, so it
 // still needs the whole timeout.
 func (m *meter) wasStalledBeforeRun(mv *move, p *state.Partition, wasDead map[state.BrokerID]bool) bool {
-	if m.job.Limits.OnFailedGate == config.CancelOnFailedGate || m.session.View.At.Sub(mv.advanced) < restartGrace-slowStart {
+	waited := m.session.View.At.Sub(mv.advanced) + slowStart // checkStall has set mv.advanced at its first call.
+	if m.job.Limits.OnFailedGate == config.CancelOnFailedGate || waited < restartGrace {
 		return false
 	}
 	copying := state.Without(state.Without(p.Adding, p.Removing), p.ISR)
