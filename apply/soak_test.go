@@ -197,6 +197,9 @@ func playOutage(t *testing.T, seed uint64, deaths int) {
 // then heals all faults and checks that apply reaches the declared state.
 func (s *soak) play(faults []fault) {
 	s.letBrokersCatchUp()
+	if s.desired.Cluster.Hosted && s.tryPlan(s.desired).Errored {
+		s.letBrokersCatchUp() // A late broker can show a move of the provider that has ended. safety.md names that.
+	}
 	plan := s.plan(s.desired)
 	for range 1 + s.random.IntN(5) {
 		s.schedule(pick(s.random, faults...))
@@ -509,6 +512,7 @@ func TestSoakRegressions(t *testing.T) {
 		"a late broker shows the list of the previous run":        902290,
 		"a replica drops out just before a higher min ISR":        901125,
 		"a hosted topic has a factor below its min ISR":           901389,
+		"a late broker shows a provider's move after its end":     31044,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })
