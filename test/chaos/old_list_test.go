@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,6 +28,17 @@ func (t throttle) hasOnlyEntriesByHand() bool {
 		byHand = append(byHand, strings.Split(oldEntries, ",")...)
 	}
 	return len(without(strings.Split(t.value, ","), byHand)) == 0
+}
+
+// oldListInStatus matches the row in which status rightly says that another tool has set an old list.
+var oldListInStatus = regexp.MustCompile(`(?m)^ *(leader|follower)\.replication\.throttled\.replicas .* another tool +topic "orders"$`)
+
+// withoutOldLists returns a command's output without the rows about the old lists, if the test has set them.
+func (tr *trial) withoutOldLists(output string) string {
+	if !tr.hasOldLists {
+		return output
+	}
+	return oldListInStatus.ReplaceAllString(output, "")
 }
 
 // leaveOldLists sets the lists. That is no step into a run, so it excuses no failure of the next one.

@@ -379,7 +379,7 @@ func (tr *trial) finish(c *command) {
 	if line := lineWith(crash, output); line != "" {
 		tr.fail("`ballast %s` crashed: %s", c.arguments, line)
 	}
-	if line := lineWith(blame, output); line != "" && !tr.steppedIn {
+	if line := lineWith(blame, tr.withoutOldLists(output)); line != "" && !tr.steppedIn {
 		tr.report("`ballast %s` blames somebody who did nothing: %s", c.arguments, line)
 	}
 	if c.longestOwnSilence > maxSilence {
