@@ -70,7 +70,7 @@ func draw(points []point) []byte {
 		if p.series == ofKafka { // The labels of the two tools must not overlap.
 			text(at, slowest-11, "middle", p.color, p.setting)
 		} else {
-			text(at, median+19, "middle", p.color, p.setting)
+			text(at+10, median+4, "start", p.color, p.setting)
 		}
 	}
 	svg.WriteString("</svg>\n")
