@@ -154,13 +154,14 @@ func (s *State) WithoutPersonsWork(addresses []plans.Address) []plans.Address {
 }
 
 // BaselinesAfter returns the baselines that are left once all steps of p are done. The argument remainder has the
-// requested changes that the cluster still lacks. The drains of the emptied brokers are done, whoever has begun them.
-func (s *State) BaselinesAfter(p *plans.Plan, remainder []plans.Unmet, emptied []plans.Broker) (baselines []Baseline) {
+// requested changes that the cluster still lacks. The drains of the emptied brokers are done, even those of a person.
+func (s *State) BaselinesAfter(p *plans.Plan, remainder []plans.Unmet, emptied []plans.Address) []Baseline {
 	isOpen := s.openWork(remainder)
 	isDone := lists.Set(lists.Filter(p.MoveCauses(), func(a plans.Address) bool { return !isOpen[a] }))
-	for _, b := range emptied {
-		isDone[plans.BrokerAddress(b.ID)] = true
+	for _, address := range emptied {
+		isDone[address] = true
 	}
+	var baselines []Baseline
 	for _, b := range s.Baselines {
 		if b.Work = lists.Filter(b.Work, func(a plans.Address) bool { return !isDone[a] }); len(b.Work) > 0 {
 			baselines = append(baselines, b)
