@@ -217,7 +217,7 @@ func (m *mergeRun) chooseCursor(
 	case isAmbiguous && m.options.Since == "":
 		return "", c, diag.Fail("It is unclear which commit was applied last",
 			"Nothing was applied, because %v.\nGive the block its previous label again. "+
-				"Or pass the last commit that was applied, which gives up the merged changes that are still open:\n  %s",
+				"Or pass the last commit that was applied. Jobs then no longer retry the pending changes:\n  %s",
 			err, m.suggestSince("COMMIT"))
 	case err != nil && !isAmbiguous:
 		return "", c, err

@@ -97,7 +97,7 @@ func existingThrottles(p *placedPlan) []Finding {
 		sentences = append(sentences, phrase.List("%s", rates)+". "+
 			"Apply replaces them while it copies, but first waits for the running moves that use them. "+
 			"A repair shares the rate of such a move instead, and can then take much longer than estimated. "+
-			"Afterwards it removes those that an earlier apply has left, and restores the others. "+
+			"Afterwards apply removes the throttles that an earlier apply has left, and restores the others. "+
 			`With throttle = "none" they stay, and the time estimate takes them into account.`)
 	}
 	if topics := topicsUnder(p, used); len(topics) > 0 && p.config.Apply.BytesPerSecond > 0 && !p.plan.Hosted() {
