@@ -3,7 +3,9 @@ apiVersion: batch/v1
 kind: CronJob
 metadata: { name: ballast-apply }
 spec:
-  schedule: "*/15 * * * *"
+  # A job that is replaced does not fail. To report a stuck drain, a job must outlast the wait for the lock, plus
+  # gate_timeout (30m) or twice stall_timeout (15m). So one job per hour gets 45 minutes.
+  schedule: "0,15 * * * *"
   concurrencyPolicy: Replace # the next job takes over a long drain, and brings the new merges
   jobTemplate:
     spec:
