@@ -1,0 +1,58 @@
+package forge
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"ballast/internal/lists"
+)
+
+// gitea is a repository on Gitea, whose API mostly follows GitHub's. Each server describes it at /api/swagger.
+type gitea struct{ github }
+
+func newGitea(s settings) gitea {
+	g := gitea{newGitHub(s)}
+	g.rights = "the scopes write:issue and read:repository"
+	return g
+}
+
+// giteaCommit has the parts of a commit that a rebase keeps.
+type giteaCommit struct {
+	Commit struct {
+		Message string `json:"message"`
+		Author  struct {
+			Date time.Time `json:"date"`
+		} `json:"author"`
+	} `json:"commit"`
+}
+
+func (c giteaCommit) isCopyOf(other giteaCommit) bool {
+	return c.Commit.Message == other.Commit.Message && c.Commit.Author.Date.Equal(other.Commit.Author.Date)
+}
+
+// Gitea knows only the last commit of a rebase merge. The others are found by comparing them with the request's own.
+func (g gitea) mergedRequests(ctx context.Context, commit string, later int) ([]int, error) {
+	pull, err := get[githubPull](ctx, g.server, g.path("/commits/%s/pull", commit))
+	if !hasStatus(err, http.StatusNotFound) {
+		return g.mergedHere(pull), err
+	}
+	// Reading the commit also proves that the 404 was not about a repository that the token cannot see.
+	const brief = "verification=false&files=false"
+	merged, err := get[giteaCommit](ctx, g.server, g.path("/git/commits/%s?%s", commit, brief))
+	if err != nil || later == 0 {
+		return nil, err
+	}
+	proposed, err := getPages[giteaCommit](ctx, g.server, g.path("/pulls/%d/commits?%s&limit=%d", later, brief, pageSize))
+	if slices.ContainsFunc(proposed, merged.isCopyOf) {
+		return []int{later}, nil
+	}
+	return nil, err
+}
+
+// Gitea has no pages of comments.
+func (g gitea) comments(ctx context.Context, number int) ([]posted, error) {
+	all, err := get[[]githubComment](ctx, g.server, g.path("/issues/%d/comments", number))
+	return lists.Map(all, githubComment.posted), err
+}

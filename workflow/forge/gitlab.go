@@ -1,0 +1,79 @@
+package forge
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"ballast/internal/lists"
+)
+
+// gitlab is a project on GitLab, which calls a comment a note. See https://docs.gitlab.com/api/rest.
+type gitlab struct {
+	server
+	// project is an id, or a path such as GROUP/NAME.
+	project string
+}
+
+func newGitLab(s settings) gitlab {
+	const rights = "the role Reporter and the scope api"
+	return gitlab{server{s.url, "Private-Token", s.token, rights}, s.repository}
+}
+
+type gitlabUser struct {
+	ID   int64  `json:"id"`
+	Name string `json:"username"`
+}
+
+type gitlabNote struct {
+	ID     int64      `json:"id"`
+	Body   string     `json:"body"`
+	Author gitlabUser `json:"author"`
+}
+
+func (n gitlabNote) posted() posted { return posted{id: n.ID, text: n.Body, author: user(n.Author)} }
+
+type gitlabRequest struct {
+	IID   int    `json:"iid"`
+	State string `json:"state"`
+	SHA   string `json:"sha"`
+}
+
+func (g gitlab) path(format string, args ...any) string {
+	return "/projects/" + url.PathEscape(g.project) + fmt.Sprintf(format, args...)
+}
+
+func (g gitlab) user(ctx context.Context) (user, error) {
+	u, err := get[gitlabUser](ctx, g.server, "/user")
+	return user(u), err
+}
+
+func (g gitlab) request(ctx context.Context, number int) (pullRequest, error) {
+	r, err := get[gitlabRequest](ctx, g.server, g.path("/merge_requests/%d", number))
+	isOver := r.State == "merged" || r.State == "closed" || r.State == "locked" // It is locked during its merge.
+	return pullRequest{isOpen: !isOver, head: r.SHA}, err
+}
+
+// GitLab lists only the requests whose target is this project.
+func (g gitlab) mergedRequests(ctx context.Context, commit string, _ int) ([]int, error) {
+	path := g.path("/repository/commits/%s/merge_requests?per_page=%d", commit, pageSize)
+	all, err := get[[]gitlabRequest](ctx, g.server, path)
+	merged := lists.Filter(all, func(r gitlabRequest) bool { return r.State == "merged" })
+	return lists.Map(merged, func(r gitlabRequest) int { return r.IID }), err
+}
+
+func (g gitlab) comments(ctx context.Context, number int) ([]posted, error) {
+	path := g.path("/merge_requests/%d/notes?sort=asc&per_page=%d", number, pageSize)
+	all, err := getPages[gitlabNote](ctx, g.server, path)
+	return lists.Map(all, gitlabNote.posted), err
+}
+
+func (g gitlab) save(ctx context.Context, number int, id int64, text string) (posted, error) {
+	method, path := http.MethodPost, g.path("/merge_requests/%d/notes", number)
+	if id != 0 {
+		method, path = http.MethodPut, g.path("/merge_requests/%d/notes/%d", number, id)
+	}
+	n, err := write[gitlabNote](ctx, g.server, method, path, text)
+	return n.posted(), err
+}
