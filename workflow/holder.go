@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ballast/apply/journal"
+	"ballast/workflow/forge"
 	"ballast/workflow/internal/git"
 )
 
@@ -24,17 +25,8 @@ func Holder(command string) journal.Holder {
 	if host, err := os.Hostname(); err == nil {
 		h.Host = host
 	}
-	h.URL = jobURL()
+	h.URL = forge.Environment(os.Getenv).JobURL()
 	return h
-}
-
-// jobURL returns the page of this job of GitHub Actions, GitLab CI or Jenkins, or "".
-func jobURL() string {
-	server, repository, run := os.Getenv("GITHUB_SERVER_URL"), os.Getenv("GITHUB_REPOSITORY"), os.Getenv("GITHUB_RUN_ID")
-	if server != "" && repository != "" && run != "" {
-		return server + "/" + repository + "/actions/runs/" + run
-	}
-	return cmp.Or(os.Getenv("CI_JOB_URL"), os.Getenv("BUILD_URL"))
 }
 
 // commit returns the commit that the configuration comes from, or "" if it is unknown. The result can end in

@@ -61,7 +61,7 @@ type Cursor struct {
 	Unknown UnknownFields `json:",embed"`
 }
 
-// Merge is a commit that a job has taken up. The record only decides what a report says, and never what a job writes.
+// Merge is a commit that a job has taken up. The record only decides what a result says, and never what a job writes.
 type Merge struct {
 	Commit string `json:"commit"`
 	// Job is the head of the job that first saw the commit.
@@ -76,8 +76,8 @@ type Merge struct {
 	ReplacedBy string `json:"replaced_by,omitempty"`
 	// GivenUp says why one of its changes was closed without being applied, or is "".
 	GivenUp string `json:"given_up,omitempty"`
-	// Reported identifies the result that a report has given last, or is "".
-	Reported string `json:"reported,omitempty"`
+	// IsPromised is true if a job with -comment has seen the commit. It then stays until the forge has its result.
+	IsPromised bool `json:"promised,omitempty"`
 }
 
 // ResultFrom returns the commit whose changes decide the result. OpenChange.Merge names that commit.

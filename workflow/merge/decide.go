@@ -21,6 +21,8 @@ type Merge struct {
 	Skipped Skipped
 	// Commits lists the commits that no job has seen, the oldest first. Each gets a result. See results.go.
 	Commits []Commit
+	// Comments is true for a job with -comment. See journal.Merge.IsPromised.
+	Comments bool
 	// Cursor has the last applied commit and the open changes, as the last run has left them.
 	Cursor journal.Cursor
 	// Read reads the commits that declare the old values of open changes.
@@ -50,6 +52,8 @@ type Decision struct {
 	isRetry bool
 	// isNew marks the keys that the new commits change.
 	isNew map[plans.Key]bool
+	// isNewCommit marks Merge.Commits.
+	isNewCommit map[string]bool
 }
 
 // NewWork returns the addresses at which the new commits change a key that can cause moves, and no earlier change of
@@ -87,6 +91,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	}
 	d := &Decision{Plan: p, Cursor: m.nextCursor(base, head), isNew: map[plans.Key]bool{}}
 	d.isRetry = m.Cursor.Commit == m.Head.Commit
+	d.isNewCommit = lists.Set(lists.Map(m.Commits, func(c Commit) string { return c.ID }))
 	w := workOf(p)
 	for _, c := range pending {
 		if c.verdict != writes {

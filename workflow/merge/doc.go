@@ -36,7 +36,8 @@
 //	notes.go         reports what is not applied
 //	cursor.go        records the result of the run
 //	verdict.go       decides whether the job passes
-//	results.go       decides which pull requests get which result
+//	results.go       keeps the list of the commits that wait for a result
+//	requests.go      gives each pull request its own part of the run
 //
 // Before that, late.go makes a job wait for the writes of the job that it has interrupted.
 //

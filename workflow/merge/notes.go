@@ -259,5 +259,20 @@ func (n Notes) Unmet(p *plans.Plan) []plans.Unmet {
 	return unmet
 }
 
+// Overwrite returns the command that applies the first held change by hand, if there is one.
+func (n Notes) Overwrite() []diag.Remedy {
+	for _, note := range n {
+		if note.Target == "" {
+			continue
+		}
+		purpose := "Declare the live value, or overwrite it"
+		if note.IsLiveValueUnsafe {
+			purpose = "To overwrite the lower value"
+		}
+		return []diag.Remedy{{Purpose: purpose, Command: phrase.ApplyCommand.With("-target", note.Target)}}
+	}
+	return nil
+}
+
 // Lines returns a sentence for each note.
 func (n Notes) Lines() []string { return lists.Map(n, Note.String) }

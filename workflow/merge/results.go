@@ -2,28 +2,23 @@ package merge
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 
-	"ballast/apply"
 	"ballast/apply/journal"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
 )
 
 // A merge's own job is not always the one that ends its work. That job can be interrupted, killed or skipped, and a
-// change can wait for days. So the cursor lists each merged commit until a report has given its final result. Each job
-// reports the commits whose result differs from the one that was reported last.
-//
-// ballast knows commits, and not pull requests. After a rebase merge, a pull request has several commits. CI then
-// posts only the first of their results, so results that need attention come first.
+// change can wait for days. So the cursor lists each merged commit until the forge has taken its final result. This
+// file keeps that list. requests.go turns it into the results of pull requests.
 
 const (
 	// maxMerges limits the length of journal.Cursor.Merges.
 	maxMerges = 200
-	// maxUnreported is how many final results wait in the cursor while jobs write no report.
-	maxUnreported = 10
+	// maxUnpromised is how many final results wait in the cursor if no job with -comment has seen them.
+	maxUnpromised = 10
 	// maxChanged limits the length of journal.Merge.Changed.
 	maxChanged = 5
 )
@@ -33,37 +28,6 @@ type Commit struct {
 	ID string
 	// EditsFiles is true if the commit changes a file in the configuration's directory.
 	EditsFiles bool
-}
-
-// Result says what has become of the changes of a merged commit.
-type Result struct {
-	journal.Merge
-	// Open has the changes that are still open.
-	Open Notes
-	// IsRunResult is true if the result of the whole run is also the result of this commit.
-	IsRunResult bool
-}
-
-// IsUnfinished reports whether a change of the commit is open, or was given up.
-func (r Result) IsUnfinished() bool { return len(r.Open) > 0 || r.GivenUp != "" }
-
-// state identifies a result. It ignores why and how many changes are open, so that hourly jobs do not repeat it.
-func (r Result) state() string {
-	labels := lists.SortedUnique(lists.Map(r.Open, func(n Note) Label { return n.Label }))
-	return fmt.Sprint(labels, r.GivenUp != "", r.ReplacedBy != "")
-}
-
-// rank orders the results of a job.
-func (r Result) rank() int {
-	switch {
-	case r.IsUnfinished():
-		return 0
-	case r.ReplacedBy != "":
-		return 2
-	case len(r.Changed) == 0:
-		return 3
-	}
-	return 1
 }
 
 // commitOf returns the new commit that has changed a key last.
@@ -116,7 +80,8 @@ func (m *Merge) nextMerges(changes []*change, notes Notes, head *declarations) [
 
 	replacedBy := m.replacements(changes)
 	for i := range merges {
-		merges[i].ReplacedBy = cmp.Or(merges[i].ReplacedBy, replacedBy[merges[i].ResultFrom()])
+		merges[i].ReplacedBy = cmp.Or(replacedBy[merges[i].ResultFrom()], merges[i].ReplacedBy)
+		merges[i].IsPromised = merges[i].IsPromised || m.Comments
 	}
 	isConsidered := map[plans.Key]bool{}
 	for _, c := range changes {
@@ -194,12 +159,18 @@ func (m *Merge) changedAddresses(changes []*change) map[string][]plans.Address {
 	return changed
 }
 
-// replacements maps each commit that has an unapplied change to a new commit that changes the same key again.
+// replacements maps each commit that has an unapplied change to the last new commit that changes such a key again. If
+// any of them belongs to another pull request, the last one does.
 func (m *Merge) replacements(changes []*change) map[string]string {
+	position := map[string]int{}
+	for i, c := range m.Commits {
+		position[c.ID] = i
+	}
 	replacedBy := map[string]string{}
 	replace := func(key plans.Key, earlier, later string) {
-		if earlier != later && key != plans.ThrottleKey { // A throttle is in effect as soon as its job runs.
-			replacedBy[earlier] = max(replacedBy[earlier], later) // Any of them will do, but always the same one.
+		isLast := position[later] >= position[replacedBy[earlier]]
+		if earlier != later && isLast && key != plans.ThrottleKey { // A throttle is in effect as soon as its job runs.
+			replacedBy[earlier] = later
 		}
 	}
 	newCommit := map[plans.Key]string{}
@@ -231,95 +202,35 @@ func givenUp(merges []journal.Merge, commit, reason string) []journal.Merge {
 	})
 }
 
-// EndedJob describes a job after its run.
-type EndedJob struct {
-	// Commits is Merge.Commits.
-	Commits []Commit
-	// Run has the exit status of the whole job.
-	Run *apply.Result
-	// IsInterrupted is true if a signal has stopped the run.
-	IsInterrupted bool
-}
-
-// Results returns the results that a job must report, and the cursor that records them as reported. The argument c is
-// the cursor after the run. The commits of the results come from the journal, so the caller must check them.
-func (j EndedJob) Results(c journal.Cursor) (news []Result, after journal.Cursor) {
-	all := resultsOf(c)
-	j.markRunResults(all)
-	// CI can lose the report of an interrupted job. So the next job that is not interrupted repeats its results.
-	isFinal := func(r Result) bool { return len(r.Open) == 0 && !j.IsInterrupted }
-	asReported := func(r Result) string {
-		if j.IsInterrupted {
-			return r.state() + " by an interrupted job"
-		}
-		return r.state()
-	}
-	isNews := func(r Result) bool { return (r.Reported != r.state() && r.Reported != asReported(r)) || isFinal(r) }
-	hasNews := lists.Set(lists.Map(lists.Filter(all, isNews), func(r Result) string { return r.Job }))
-	c.Merges = nil
-	for _, r := range all {
-		// Commits that came together can be of one pull request. The end of one must not hide what is open in another.
-		if isNews(r) || (len(r.Open) > 0 && hasNews[r.Job]) {
-			news = append(news, r)
-			r.Reported = asReported(r)
-		}
-		if !isFinal(r) {
-			c.Merges = append(c.Merges, r.Merge)
-		}
-	}
-	slices.SortStableFunc(news, func(a, b Result) int { return cmp.Compare(a.rank(), b.rank()) })
-	return news, c
-}
-
-// markRunResults sets IsRunResult for the new commits that the run's result describes truly. That result has the most
-// details, but it can be about another commit's conflict, or say that the next job continues an earlier drain.
-func (j EndedJob) markRunResults(all []Result) {
-	isNew := lists.Set(lists.Map(j.Commits, func(c Commit) string { return c.ID }))
-	hasCulprit := slices.ContainsFunc(all, func(r Result) bool { return isNew[r.Commit] && r.IsUnfinished() })
-	passes := j.Run.Exit == apply.ExitDone
-	for i := range all {
-		switch r := &all[i]; {
-		case !isNew[r.Commit]:
-		case len(r.Open) > 0:
-			r.IsRunResult = true
-		case j.IsInterrupted:
-		case r.IsUnfinished():
-			r.IsRunResult = !passes
-		case r.ReplacedBy != "":
-		case len(r.Changed) == 0:
-			r.IsRunResult = passes && !j.Run.Wrote && j.Run.Moves.Done == 0
-		case passes:
-			r.IsRunResult = len(j.Run.Applied) > 0
-		default:
-			r.IsRunResult = !hasCulprit
-		}
-	}
-}
-
-// WithoutReport returns the cursor to save after a job that writes no report, such as a run by hand. It keeps the
-// latest results for the next job that does.
-func WithoutReport(c journal.Cursor) journal.Cursor {
-	all, final := resultsOf(c), 0
-	c.Merges = nil
-	for _, r := range slices.Backward(all) {
-		isKept := len(r.Open) > 0
-		if !isKept && len(r.Changed) > 0 {
+// Undelivered returns the cursor to save at the end of a job, without the commits that isDelivered marks.
+//
+// A team may never use -comment. So of the commits that no job with that flag has seen, only the open and the latest
+// ones stay. The next such job then posts the results of a run by hand.
+func Undelivered(c journal.Cursor, isDelivered map[string]bool) journal.Cursor {
+	isOpen := lists.Set(lists.Map(c.Open, func(open journal.OpenChange) string { return open.Merge }))
+	// Commits that came together can be of one pull request, so they stay together.
+	staysTogether, final := map[string]bool{}, 0
+	for _, m := range slices.Backward(c.Merges) {
+		if isOpen[m.ResultFrom()] {
+			staysTogether[m.Job] = true
+		} else if len(m.Changed) > 0 && final < maxUnpromised {
+			staysTogether[m.Job] = true
 			final++
-			isKept = final <= maxUnreported
-		}
-		if isKept {
-			c.Merges = append(c.Merges, r.Merge)
 		}
 	}
-	slices.Reverse(c.Merges)
+	c.Merges = lists.Filter(c.Merges, func(m journal.Merge) bool {
+		return !isDelivered[m.Commit] && (m.IsPromised || staysTogether[m.Job])
+	})
 	return c
 }
 
-// resultsOf returns the present result of each merge in a cursor.
-func resultsOf(c journal.Cursor) []Result {
-	open := map[string]Notes{}
-	for _, k := range c.Open {
-		open[k.Merge] = append(open[k.Merge], noteOfRecord(k))
+// Contributors returns the commits that are new and change something, or whose changes the plan continues.
+func (d *Decision) Contributors() []journal.Merge {
+	hasWork := map[string]bool{}
+	for _, open := range d.Cursor.Open {
+		hasWork[open.Merge] = hasWork[open.Merge] || open.Started
 	}
-	return lists.Map(c.Merges, func(m journal.Merge) Result { return Result{Merge: m, Open: open[m.ResultFrom()]} })
+	return lists.Filter(d.Cursor.Merges, func(m journal.Merge) bool {
+		return len(m.Changed) > 0 && (d.isNewCommit[m.Commit] || hasWork[m.ResultFrom()])
+	})
 }

@@ -1,12 +1,12 @@
 package e2e
 
 import (
-	"html"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/apply/journal"
 	"ballast/state"
@@ -15,21 +15,29 @@ import (
 
 // In these tests, each merge gets its own verdict and result, whichever job does its work.
 
-// results maps each commit that a report names to its result.
+// results maps commits to the comments on their pull requests.
 type results map[string]string
 
-// reportingJob runs a job with -report, and returns its results.
+// reportingJob runs a job with -comment, and returns the comments that it has added or changed. Each commit has a pull
+// request of its own.
 func (b *branch) reportingJob(code int, flags ...string) results {
 	b.Helper()
-	file := filepath.Join(b.TempDir(), "report.md")
-	b.job(code, "", append(flags, "-report", file)...)
-	all := results{}
-	for _, comment := range strings.Split("\n"+read(file), "\n<!-- ballast-apply -->")[1:] {
-		for commit := range strings.FieldsSeq(regexp.MustCompile(`commits=(.*?) -->`).FindStringSubmatch(comment)[1]) {
-			all[commit] = html.UnescapeString(comment)
+	h, changed := b.hosted("github"), results{}
+	for commit := range strings.FieldsSeq(b.git("rev-list", "HEAD")) {
+		if h.requestOf[commit] == 0 {
+			h.merged(commit)
 		}
 	}
-	return all
+	for commit, number := range h.requestOf {
+		changed[commit] = h.comment(number)
+	}
+	h.commentingJob(code, flags...)
+	for commit, before := range changed {
+		if changed[commit] = h.comment(h.requestOf[commit]); changed[commit] == before {
+			delete(changed, commit)
+		}
+	}
+	return changed
 }
 
 // expectResults checks that exactly the given commits have a result, and that each matches its regular expression.
@@ -61,11 +69,11 @@ func newBranchWithPausedDrain(t *testing.T) (b *branch, drain string) {
 func TestAWaitingDrainFailsNoOtherMergeAndGetsItsResultInTheEnd(t *testing.T) {
 	b, drain := newBranchWithPausedDrain(t)
 	other := b.commit(topicA + topicB + drainOf2 + topicC)
-	b.expectResults(b.reportingJob(exitDone), results{other: `: applied in (\d|under).*Created.*An earlier merge is still open[^\n]*broker 2`})
+	b.expectResults(b.reportingJob(exitDone), results{other: `: applied\n.*Created.*An earlier merge is still open[^\n]*broker 2`})
 	b.expectResults(b.reportingJob(exitDone), nil)
 	b.ballast(exitDone, "", "unpause")
 	b.box.ResumeMove("a", 0)
-	b.job(exitDone, "") // Somebody runs it by hand. The next report must still have the result.
+	b.job(exitDone, "") // Somebody runs it by hand. The next job must still post the result.
 	b.expectResults(b.reportingJob(exitDone), results{drain: `: applied\n.*broker 2`})
 	b.expectResults(b.reportingJob(exitDone), nil)
 }
@@ -149,9 +157,9 @@ func TestMergesThatShareAJobGetTheirOwnResults(t *testing.T) {
 	b.setByHand("a", segment, "60000")
 	fine := b.commit(topicA + topicB + topicC)
 	conflicting := b.commit(topicWith("a", segmentOf("1h")) + topicB + topicC)
-	comment := b.commit(topicWith("a", segmentOf("1h")) + topicB + topicC + "# a comment\n")
+	b.commit(topicWith("a", segmentOf("1h")) + topicB + topicC + "# a comment\n")
 	b.expectResults(b.reportingJob(exitPartWay), results{
-		fine: `: applied\n.*topic "c"`, conflicting: "1 conflict", comment: "<!-- optional -->\n### lab: nothing to apply",
+		fine: ": applied\n.*Created `c`", conflicting: "1 conflict",
 	})
 	b.setByHand("a", segment, anHour)
 	b.expectResults(b.reportingJob(exitDone, "-since", fine), results{conflicting: ": applied\n"})
@@ -164,7 +172,10 @@ func TestAMergeThatBreaksTheTopFolderGetsTheResultOfItsRepair(t *testing.T) {
 	broken := b.commit(files + "{")
 	b.job(exitError, "")
 	repair := b.commit(files)
-	b.expectResults(b.reportingJob(exitPartWay), results{broken: "1 conflict", repair: "1 conflict"})
+	b.expectResults(b.reportingJob(exitPartWay), results{
+		broken: "1 conflict.*includes the changes of " + repair[:12],
+		repair: "1 conflict.*includes the changes of " + broken[:12],
+	})
 	b.setByHand("a", segment, anHour)
 	const applied = `: applied\n.*topic "c"`
 	b.expectResults(b.reportingJob(exitDone, "-since", repair), results{broken: applied, repair: applied})
@@ -177,7 +188,7 @@ func TestATeamsErrorIsNotInTheResultOfAnotherTeam(t *testing.T) {
 	broken := b.commit(teams)
 	b.write("teams/two/main.hcl", topicC)
 	fine := b.commit(teams)
-	b.expectResults(b.reportingJob(exitPartWay), results{broken: "team.one: Unclosed", fine: `: applied\n.*topic "c"`})
+	b.expectResults(b.reportingJob(exitPartWay), results{broken: "team.one: Unclosed", fine: ": applied\n.*Created `c`"})
 	b.ballast(exitChanges, "errors in the files of team one", "drift")
 }
 
@@ -190,7 +201,7 @@ func TestAChangeThatALaterErrorHidesIsNotReportedAsApplied(t *testing.T) {
 			b.write("twice.hcl", edit)
 			broken := b.commit(edit + topicWith("d", "partitions = 1", "replication_factor = 2"))
 			const waits = `: (not applied|applied in part).*Duplicate`
-			b.expectResults(b.reportingJob(exitPartWay), results{hidden: waits, fine: `: applied\n`, broken: waits})
+			b.expectResults(b.reportingJob(exitPartWay), results{hidden: "not applied.*a later commit has errors", fine: `: applied\n`, broken: waits})
 		})
 	}
 }
@@ -199,8 +210,8 @@ func TestASkippedCommitGetsTheResultOfItsRulesForUndeclaredTopics(t *testing.T) 
 	b := newBranch(t, topicA)
 	const rules = "defaults \"rest\" {\n topics = [\"b*\"]\n undeclared = true\n replication_factor = 3\n}\n"
 	skipped := b.commit(topicA + rules)
-	comment := b.commit("# a comment\n" + topicA + rules)
-	b.expectResults(b.reportingJob(exitDone), results{skipped: `: applied`, comment: "nothing to apply"})
+	b.commit("# a comment\n" + topicA + rules)
+	b.expectResults(b.reportingJob(exitDone), results{skipped: `: applied`})
 }
 
 func TestADrainThatEndsDuringARestartBalancesOnceItsBrokerIsBack(t *testing.T) {
@@ -210,8 +221,8 @@ func TestADrainThatEndsDuringARestartBalancesOnceItsBrokerIsBack(t *testing.T) {
 	b.reportingJob(exitDone)
 	b.must(b.box.StopBroker(5))
 	ended := b.commit(files + `broker "5" { drain = false }`)
-	comment := b.commit("# a comment\n" + files + `broker "5" { drain = false }`)
-	b.expectResults(b.reportingJob(exitPartWay), results{ended: "broker 5 is down", comment: "nothing to apply"})
+	b.commit("# a comment\n" + files + `broker "5" { drain = false }`)
+	b.expectResults(b.reportingJob(exitPartWay), results{ended: "broker 5 is down"})
 	b.must(b.box.RestartBroker(5))
 	b.expectResults(b.reportingJob(exitDone), results{ended: `: applied\n.*balance`})
 	if got := b.box.Snapshot().Loads()[5].Replicas; got == 0 {
@@ -221,9 +232,10 @@ func TestADrainThatEndsDuringARestartBalancesOnceItsBrokerIsBack(t *testing.T) {
 
 func TestAForgedJournalNamesNoCommitOutsideOfTheBranch(t *testing.T) {
 	b := newBranch(t, topicA)
-	unmerged := b.git("commit-tree", "-p", "HEAD", "-m", "An open pull request", "HEAD^{tree}")
+	unmerged := b.git("commit-tree", "-p", "HEAD", "-m", "Merged into another branch", "HEAD^{tree}")
+	b.hosted("github").merged(unmerged)
 	b.editCursor(func(c *journal.Cursor) {
-		c.Merges = []journal.Merge{{Commit: unmerged}, {Commit: "pushed"}, {Commit: "../x"}}
+		c.Merges = []journal.Merge{{Commit: unmerged, GivenUp: "forged"}, {Commit: "HEAD"}, {Commit: "../x"}}
 	})
 	b.expectResults(b.reportingJob(exitDone), nil)
 }
@@ -296,12 +308,14 @@ func TestEveryWorkflowReviewsTheMergeOfABranchThatIsBehind(t *testing.T) {
 func TestAReviewOfCommitsThatCancelEachOtherNeedsAComment(t *testing.T) {
 	b := newBranch(t, topicA, readACL("User:app", "a"))
 	b.commit(topicA + "# only a comment\n")
-	b.ballast(exitDone, "<!-- optional -->\n", "plan", "-base", "HEAD~1", "-format", "markdown")
+	h := b.hosted("github")
+	number := h.forge.Open("")
+	h.review(exitDone, number, "HEAD~1")
+	assert.Empty(t, h.comment(number))
 	b.commit(topicA + `principal "User:app" { reads = ["a"] }`)
 	b.commit(topicA)
-	if out := b.ballast(exitDone, "do not merge by rebase", "plan", "-base", "HEAD~2", "-format", "markdown"); strings.Contains(out, "optional") {
-		t.Errorf("the comment is optional:\n%s", out)
-	}
+	h.review(exitDone, number, "HEAD~2")
+	assert.Contains(t, h.comment(number), "do not merge by rebase")
 }
 
 func TestWhereLeadersEndAfterARevert(t *testing.T) {

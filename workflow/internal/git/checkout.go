@@ -328,6 +328,12 @@ func (c *Checkout) CommitsSince(ctx context.Context, ancestor string, dirs ...st
 	}), err
 }
 
+// MayEdit is false if a commit is known to have the same directory as its first parent.
+func (c *Checkout) MayEdit(ctx context.Context, commit string) bool {
+	_, err := c.run(ctx, "diff-tree", "--quiet", "-r", commit+"^", commit, "--", c.Dir)
+	return err != nil
+}
+
 // OwnCommits returns the commits that a rebase of the head onto an ancestor would replay, the oldest first. It leaves
 // out those that do not change the configuration's directory. Unlike MergedSince, it follows all parents, because CI
 // checks a pull request out as a merge commit. It fails only if git does.

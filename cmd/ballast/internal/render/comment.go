@@ -34,17 +34,11 @@ const (
 	optional
 )
 
-// optionalMark ends the first line of a comment that has nothing to say about its cluster. CI uses such a comment only
-// to update a pull request that already has a comment about that cluster.
-const optionalMark = "<!-- optional -->"
-
 // markdown builds a comment for a pull request, of at most layout.MarkdownLimit bytes.
 type markdown struct {
 	// toSeeAll is the sentence that follows a part that was cut.
 	toSeeAll string
-	// forCI follows the marker in the first line. It consists of HTML comments, such as optionalMark.
-	forCI string
-	parts []commentPart
+	parts    []commentPart
 }
 
 type commentPart struct {
@@ -87,12 +81,18 @@ func (m *markdown) fold(summary, language, text string) {
 	}
 }
 
-// write writes the comment. Its first line has the marker, and is the only one that CI jobs read.
+// writeDocument writes a comment as a document. Its first line says what it is, so that -report replaces no other file.
+func writeDocument(w io.Writer, kind, comment string) error {
+	_, err := io.WriteString(w, "<!-- "+layout.EscapeMarkdown(shorten(kind, 100))+" -->\n"+comment)
+	return err
+}
+
+// text returns the comment.
 //
 // Parts of equal priority share the space evenly, and a short one leaves its rest to the others. So a flood of grants
 // cannot push out a loss of data. If even a vital part is cut, the comment says so below the title.
-func (m *markdown) write(w io.Writer, marker, cluster, title string) error {
-	head := "<!-- " + layout.EscapeMarkdown(shorten(marker, 100)) + " -->" + m.forCI + "\n### " +
+func (m *markdown) text(cluster, title string) string {
+	head := "### " +
 		layout.Prose(shorten(cmp.Or(cluster, "ballast"), 50)+": "+truncateTo(maxMessageLength, title)) + "\n"
 	// Each part can show its beginning, and has a margin for its heading and for the notice that it was cut.
 	const minBytes, margin = 700, 250
@@ -122,10 +122,7 @@ func (m *markdown) write(w io.Writer, marker, cluster, title string) error {
 	if isVitalCut {
 		head += "\n**This comment is too long to show all errors and risky changes.** " + m.toSeeAll + "\n"
 	}
-	// A line in a code block must not pass for the first line of another comment.
-	text := strings.ReplaceAll(strings.Join(slices.Insert(texts, 0, head), "\n"), "\n<!--", "\n <!--")
-	_, err := io.WriteString(w, text)
-	return err
+	return strings.Join(slices.Insert(texts, 0, head), "\n")
 }
 
 // maxNotices is how many errors, and how many warnings, a comment shows unfolded.

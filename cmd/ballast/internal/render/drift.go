@@ -42,7 +42,7 @@ func DriftMarkdown(w io.Writer, r *drift.Report, o layout.Options) error {
 	for _, remedy := range r.Remedies {
 		addDriftRemedy(m, o.Complete(remedy))
 	}
-	return m.write(w, "ballast-drift", r.Cluster.Name, strings.ToLower(driftHeadline(r, ", ")))
+	return writeDocument(w, "ballast-drift", m.text(r.Cluster.Name, strings.ToLower(driftHeadline(r, ", "))))
 }
 
 // addDriftRemedy adds one of drift.Report.Remedies. Commands are inline code, which wraps.

@@ -16,15 +16,16 @@ import (
 	"ballast/planner/plans"
 )
 
-// Markdown writes a plan as a comment for a pull request: the verdict, the errors, the changes by object, and the
-// warnings. The first line begins alike for all plans of a cluster, so that CI can find and replace its previous
-// comment. Only the last line, which has the age of the cluster's data, depends on the argument now.
+// Markdown writes PlanComment as a document.
 func Markdown(w io.Writer, p *plans.Plan, now time.Time, o layout.Options) error {
+	return writeDocument(w, strings.TrimSpace("ballast-plan "+p.Cluster.ID+" "+p.Cluster.Name), PlanComment(p, now, o))
+}
+
+// PlanComment returns a plan as a comment for a pull request: the verdict, the errors, the changes by object, and the
+// warnings. Only the last line, which has the age of the cluster's data, depends on the argument now.
+func PlanComment(p *plans.Plan, now time.Time, o layout.Options) string {
 	o = forComment(o)
 	m := markdown{toSeeAll: "To see all, make this plan with -format text -full."}
-	if !needsComment(p) {
-		m.forCI = optionalMark
-	}
 	all := allNotices(p)
 	m.notices(vital, "error", lists.Filter(all, diag.IsError), o)
 	if p.CanApply() && (p.Review == nil || !p.Errored) {
@@ -62,14 +63,12 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time, o layout.Options) error
 	if !isLiveReview(p) {
 		m.paragraphs(optional, "", ageLine(p.Cluster.TakenAt, now))
 	}
-	// The marker includes the cluster's name, because two cluster blocks can have the same cluster id.
-	marker := "ballast-plan " + p.Cluster.ID + " " + p.Cluster.Name
-	return m.write(w, strings.TrimSpace(marker), cmp.Or(p.Cluster.Name, p.Cluster.ID), planTitle(p, objects))
+	return m.text(cmp.Or(p.Cluster.Name, p.Cluster.ID), planTitle(p, objects))
 }
 
-// needsComment reports whether a plan has something to say. A review has nothing if its pull request changes nothing on
+// NeedsComment reports whether a plan has something to say. A review has nothing if its pull request changes nothing on
 // the cluster, and its title names no risk.
-func needsComment(p *plans.Plan) bool {
+func NeedsComment(p *plans.Plan) bool {
 	if p.Review == nil || p.Errored {
 		return true
 	}

@@ -1,128 +1,161 @@
 package render
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"ballast/apply"
+	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
+	"ballast/state"
 	"ballast/workflow/merge"
 )
 
-// This file writes the file of `apply -report`. With -changed, that file is a series of comments for pull requests.
-// docs/ci.md describes their first lines, which CI jobs read.
+// This file has the results of `apply` in Markdown: that of a whole run for -report, and that of one pull request for
+// -comment.
 
 const (
-	nothingToApply = "nothing to apply"
-	seeTheLog      = "The log of the run has the rest."
+	nothingToApply   = "nothing to apply"
+	nextJobContinues = "the next job continues"
+	needsNoRestart   = "This job was interrupted, for example by a later merge. You do not have to restart it."
+	seeTheLog        = "The log of the run has the rest."
 )
 
-// Report writes an outcome as Markdown: the result of the run, and then the results of the merged commits that it does
-// not describe.
+// Report writes the result of a whole run as one document. If the run has served several commits, it names them.
 func Report(w io.Writer, a Outcome, o layout.Options) error {
 	o = forComment(o)
-	if err := writeRunResult(w, a, o); err != nil {
-		return err
+	m := &markdown{toSeeAll: seeTheLog}
+	title := addRunResult(m, a, o)
+	if len(a.Merges) > 1 {
+		m.say("This job has worked on several commits:")
+		lines := lists.Map(a.Merges, func(c journal.Merge) string {
+			return fmt.Sprintf("%.12s: %s.", c.Commit, addressWords(c.Changed, c.MoreChanged > 0))
+		})
+		m.paragraphs(normal, "\n", listItems(lines, "commit", o)...)
 	}
-	for _, r := range a.Merges {
-		if r.IsRunResult {
-			continue
-		}
-		if _, err := fmt.Fprintln(w); err != nil {
-			return err
-		}
-		if err := writeMergeResult(w, a, r, o); err != nil {
-			return err
-		}
-	}
-	return nil
+	return writeDocument(w, "ballast-apply", m.text(a.Cluster, title))
 }
 
-// runResultMarks returns the marks that name the commits for the result of the whole run.
-func runResultMarks(a Outcome) string {
+// ResultComment returns what has become of the changes of one pull request.
+func ResultComment(a Outcome, r merge.Result, o layout.Options) string {
+	o = forComment(o)
+	m := &markdown{toSeeAll: seeTheLog}
+	if len(r.Includes) > 0 {
+		m.say("This result includes the changes of %s, because no job could read each commit on its own.",
+			phrase.List("%.12s", r.Includes))
+	}
+	if r.IsRunResult {
+		title := addRunResult(m, a, o)
+		return m.text(a.Cluster, title)
+	}
+	if r.IsEmpty() {
+		m.say("This pull request changes nothing on this cluster.")
+		return m.text(a.Cluster, nothingToApply)
+	}
+	addOwnState(m, a.Result, r, o)
+	addDoneEdits(m, r.Done, !r.IsUnfinished(), o)
+	m.paragraphs(vital, "\n\n", drainedSentences(ownDrains(a.Result, r))...)
+	for _, warning := range a.Result.FullDisks {
+		m.paragraphs(vital, "", "**Warning:** "+layout.Prose(warning))
+	}
+	if len(r.Earlier) > 0 {
+		m.say("%s", earlierWorkWords(r.Earlier, a.Result, o))
+	} else if stopped := a.Result; r.IsFinal() && stopped.Reason != "" && !stopped.Finished && !a.IsHandedOver {
+		m.say("The job has not finished all its work: %s.", phrase.JoinLines(stopped.Reason))
+	}
+	return m.text(a.Cluster, mergeTitle(r))
+}
+
+// addOwnState adds what a pull request still lacks, and what to do about it.
+func addOwnState(m *markdown, run apply.Result, r merge.Result, o layout.Options) {
+	if len(r.Running) > 0 {
+		m.say("The job has begun to change %s. This comment will show the result.", addressWords(r.Running, false))
+	}
+	if r.IsHandedOver {
+		m.say(needsNoRestart)
+	}
+	missing := r.Open.Lines()
+	if r.GivenUp != "" {
+		missing = slices.Insert(missing, 0, "Not applied: "+r.GivenUp+".")
+	}
+	m.paragraphs(vital, "\n", listItems(missing, "change", o)...)
+	remedies := r.Open.Overwrite()
+	if len(r.Open.With(merge.Pending)) > 0 && !r.IsHandedOver {
+		m.say("Each later job retries the pending changes.")
+		if run.WaitsForOutage() {
+			remedies = append(remedies, nextCommands(run)...)
+		}
+	}
+	changed := addressWords(r.Changed, r.HasMoreChanges)
 	switch {
-	case !a.IsMerge:
-		return ""
-	case !a.KnowsMerges:
-		// Only CI knows whether a push has started the job. With this time, the comment replaces no other result.
-		return commitsMark(0, "pushed")
-	}
-	described := lists.Filter(a.Merges, func(r merge.Result) bool { return r.IsRunResult })
-	marks := commitsMark(a.Ended.UnixMilli(), lists.Map(described, func(r merge.Result) string { return r.Commit })...)
-	if a.Exit == apply.ExitDone && !hasChanged(a.Result) {
-		marks += optionalMark
-	}
-	return marks
-}
-
-// commitsMark names the commits that a result is for. The time keeps a late job from replacing a newer result.
-func commitsMark(unixMillis int64, commits ...string) string {
-	return fmt.Sprintf("<!-- time=%d commits=%s -->", unixMillis, strings.Join(commits, " "))
-}
-
-// writeMergeResult writes what has become of the changes of one commit.
-func writeMergeResult(w io.Writer, a Outcome, r merge.Result, o layout.Options) error {
-	m := markdown{toSeeAll: seeTheLog, forCI: commitsMark(a.Ended.UnixMilli(), r.Commit)}
-	say := func(format string, args ...any) {
-		m.paragraphs(vital, "", layout.Prose(truncateTo(2*maxMessageLength, phrase.OneLine(fmt.Sprintf(format, args...)))))
-	}
-	changed := strings.Join(lists.Map(r.Changed, plans.Address.Words), ", ")
-	changed += CountIfAny(" and %s", r.MoreChanged, "other")
-	title := mergeTitle(r)
-	switch {
-	case title == nothingToApply:
-		m.forCI += optionalMark
-		say("Commit %.12s changes nothing on this cluster.", r.Commit)
+	case len(remedies) > 0:
+		m.outline(vital, o, outline{{remedies: remedies}})
+	case len(missing) > 0 && !r.IsHandedOver:
+		m.say("`ballast drift` shows what to do.")
 	case r.IsUnfinished():
-		say("The cluster lacks changes of commit %.12s:", r.Commit)
-		m.paragraphs(vital, "\n", unfinishedItems(r, o)...)
-		say("`ballast drift` shows what to do.")
 	case r.ReplacedBy != "":
-		say("Commit %.12s changes %s. Before that was finished, commit %.12s has changed some or all of it again. "+
-			"For those settings, see its result. The cluster has the others.", r.Commit, changed, r.ReplacedBy)
-	default:
-		say("The cluster has all changes of commit %.12s: %s.", r.Commit, changed)
-		if slices.ContainsFunc(r.Changed, plans.Address.IsBroker) {
-			m.paragraphs(vital, "\n\n", drainedSentences(a.Result)...)
-		}
+		m.say("This pull request changes %s. Before that was finished, commit %.12s has changed some or all of it again. "+
+			"For those settings, see its result. The cluster has the others.", changed, r.ReplacedBy)
+	case !r.IsNew || len(r.Done) == 0: // Otherwise the list of edits says it all.
+		m.say("The cluster has all changes of this pull request: %s.", changed)
 	}
-	return m.write(w, "ballast-apply", a.Cluster, title)
+}
+
+// ownDrains returns the messages about the emptied brokers of a pull request. Each begins with its broker.
+func ownDrains(run apply.Result, r merge.Result) []string {
+	own := lists.Set(slices.Concat(r.Changed, lists.Map(r.Done, func(e plans.Edit) plans.Address { return e.Causes[0] })))
+	return lists.Filter(run.Drained, func(message string) bool {
+		var id state.BrokerID
+		_, err := fmt.Sscanf(message, "Broker %d", &id)
+		return err == nil && own[plans.BrokerAddress(id)]
+	})
+}
+
+// say adds a paragraph of plain text.
+func (m *markdown) say(format string, args ...any) {
+	m.paragraphs(vital, "", layout.Prose(truncateTo(2*maxMessageLength, phrase.OneLine(fmt.Sprintf(format, args...)))))
+}
+
+func addressWords(addresses []plans.Address, hasMore bool) string {
+	n := min(len(addresses), layout.FoldItems)
+	words := strings.Join(lists.Map(addresses[:n], plans.Address.Words), ", ")
+	if hasMore || n < len(addresses) {
+		words += " and others"
+	}
+	return words
 }
 
 func mergeTitle(r merge.Result) string {
 	isPending := func(n merge.Note) bool { return n.Label == merge.Pending }
+	conflicts := CountIfAny(", %s", len(r.Open.With(merge.Conflict)), "conflict")
 	switch {
+	case r.Seconds > 0:
+		return "in progress, about " + formatSeconds(r.Seconds) + conflicts
+	case len(r.Running) > 0:
+		return "in progress" + conflicts
+	case r.IsHandedOver:
+		return nextJobContinues + conflicts
 	case len(r.Open.With(merge.Cancellation)) > 0:
 		return "cancelled"
 	case len(r.Open) > 0 && lists.All(r.Open, isPending):
 		return "still pending"
 	case r.IsUnfinished():
-		return "not applied in full" + CountIfAny(", %s", len(r.Open.With(merge.Conflict)), "conflict")
+		return "not applied in full" + conflicts
 	case r.ReplacedBy != "":
 		return "reverted or replaced by a later merge"
-	case len(r.Changed) == 0:
-		return nothingToApply
 	}
 	return "applied"
 }
 
-// unfinishedItems returns a list in Markdown of the changes that are open or were given up.
-func unfinishedItems(r merge.Result, o layout.Options) []string {
-	lines := lists.Map(r.Open, func(n merge.Note) string {
-		n.Reason = cmp.Or(n.Reason, "no job has finished it yet")
-		return n.String()
-	})
-	if r.GivenUp != "" {
-		lines = slices.Insert(lines, 0, phrase.Capitalize(r.GivenUp)+".")
-	}
+// listItems returns lines as a list in Markdown. The noun says what a line is about.
+func listItems(lines []string, noun string, o layout.Options) []string {
 	if n := o.ShownCount(len(lines), layout.FoldItems); n < len(lines) {
-		lines = append(lines[:n], "… and "+more(len(lines)-n, "change")+".")
+		lines = append(lines[:n], "… and "+more(len(lines)-n, noun)+".")
 	}
 	return lists.Map(lines, func(line string) string {
 		return "- " + layout.Prose(truncateTo(maxMessageLength, phrase.OneLine(line)))

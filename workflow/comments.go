@@ -1,0 +1,136 @@
+package workflow
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/internal/waits"
+	"ballast/workflow/forge"
+	"ballast/workflow/internal/git"
+	"ballast/workflow/merge"
+)
+
+// This file has the flag -comment. delivery.go posts the results of a job during and after its run.
+
+// Comments makes `apply -changed` post a result on each merged pull request. If the forge fails, Apply only warns.
+type Comments struct {
+	// Env names the forge, and has its token.
+	Env forge.Environment
+	// Render returns the result of one pull request as Markdown. During the run, job has no Result.
+	// Render is called from another goroutine.
+	Render func(job Applied, own merge.Result) string
+}
+
+// PostReview posts the plan of Review on the job's pull request. It posts nothing for a fork, a merge queue or an
+// outdated job, and reports the reason. It fails if a variable is missing, if the forge refuses, or if the plan
+// is not that of the pull request.
+func PostReview(ctx context.Context, o Options, env forge.Environment, plan forge.Comment) error {
+	ws := newWorkspace(o)
+	defer waits.Begin(ctx, "the forge to take the comment")()
+	review, err := env.Review()
+	if review.ChoosesCheckout && !ws.hasCommit(ctx, review.Head) && ctx.Err() == nil {
+		return diag.Fail("The checkout lacks the pull request's last commit",
+			"This plan is not that of the pull request. Check it out without a ref, and with fetch-depth: 0.")
+	}
+	var client *forge.Client
+	if err == nil {
+		client, err = ws.forgeClient(ctx, env)
+	}
+	if err == nil {
+		err = client.PostPlan(ctx, review, plan)
+	}
+	switch {
+	case err == nil:
+	case ctx.Err() != nil:
+		return diag.Interrupted()
+	case errors.As(err, new(forge.NoCommentError)):
+		ws.Options.Reporter.Notice("No comment was posted: " + err.Error() + ".")
+	default:
+		return diag.Fail("Cannot comment on the pull request",
+			"%s. Run this job again to post the plan.", phrase.Capitalize(err.Error()))
+	}
+	return nil
+}
+
+// hasCommit reports whether a commit is known to be HEAD, or one of its ancestors.
+func (ws *workspace) hasCommit(ctx context.Context, commit string) bool {
+	checkout, err := git.Open(ctx, ws.Options.Dir)
+	return err == nil && checkout.CheckAncestor(ctx, commit) == nil
+}
+
+// forgeClient names the cluster by the flag -cluster. Its label is unknown while the files have errors, and the comment
+// about their repair must replace the one about the errors.
+func (ws *workspace) forgeClient(ctx context.Context, env forge.Environment) (*forge.Client, error) {
+	dir := filepath.ToSlash(filepath.Clean(ws.Options.Dir))
+	if checkout, _ := git.Open(ctx, dir); checkout != nil { // Otherwise the command has that error to report.
+		dir = checkout.Dir
+	}
+	return forge.New(env, dir, ws.Options.Config.Cluster)
+}
+
+// openForge sets r.forge, or warns why it cannot.
+func (r *applyRun) openForge(ctx context.Context) {
+	var err error
+	r.forge, err = r.ws.forgeClient(ctx, r.request.Comments.Env)
+	r.warnOfForge(err)
+}
+
+// finishComments ends the posting of a job that has released its lock. The argument refusal is the error of Apply.
+func (r *applyRun) finishComments(ctx context.Context, job Applied, refusal error) {
+	defer waits.Begin(ctx, "the forge to take the results")()
+	if r.delivery != nil {
+		r.warnOfForge(r.delivery.close(ctx))
+		return
+	}
+	timeout := waitWithoutLock
+	if ctx.Err() != nil {
+		timeout = waitWithLock // CI kills a cancelled job within seconds.
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	job.Unapplied = refusal
+	r.warnOfForge(r.postRefusal(ctx, job))
+}
+
+// postRefusal posts why a job could not take up its commits, on the pull request that has started it. The comment
+// replaces no result, because the job may only be a repetition of one that has succeeded.
+func (r *applyRun) postRefusal(ctx context.Context, job Applied) error {
+	commit := r.pushedCommit(ctx)
+	if commit.ID == "" {
+		return nil
+	}
+	number, err := r.forge.RequestOf(ctx, commit.ID, 0)
+	if number == 0 {
+		return err
+	}
+	text := r.request.Comments.Render(job, merge.Result{IsRunResult: true})
+	comment := forge.Comment{Text: text, IsOptional: !commit.EditsFiles, State: text, IsRepeat: true}
+	err = r.forge.PostResult(ctx, number, comment)
+	if errors.Is(err, forge.ErrNewerResult) {
+		return nil
+	}
+	return err
+}
+
+// pushedCommit returns the commit whose merge has started the job. It is empty unless the checkout has it.
+func (r *applyRun) pushedCommit(ctx context.Context) merge.Commit {
+	checkout, err := git.Open(ctx, r.ws.Options.Dir)
+	if err != nil {
+		return merge.Commit{}
+	}
+	commit := r.request.Comments.Env.PushedCommit(checkout.Head)
+	if checkout.CheckAncestor(ctx, commit) != nil {
+		return merge.Commit{}
+	}
+	return merge.Commit{ID: commit, EditsFiles: checkout.MayEdit(ctx, commit)}
+}
+
+func (r *applyRun) warnOfForge(err error) {
+	if err != nil {
+		r.ws.Options.Reporter.Notice("Warning: Cannot comment on the pull requests: " + err.Error() + ".\n" +
+			"The next job with -comment posts the missing results.")
+	}
+}

@@ -1,0 +1,236 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sort"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ballast/apply/journal"
+	"ballast/workflow/forge"
+	"ballast/workflow/merge"
+)
+
+const (
+	// postInterval is the time between two looks at a run. A run that is over sooner posts each result only once.
+	postInterval = 2 * time.Second
+	// After a failure, the interval starts at firstRetry and doubles up to lastRetry.
+	firstRetry, lastRetry = 15 * time.Second, 10 * time.Minute
+	// Work in progress gets a comment if its estimate is at least longWork, or once half of that has passed.
+	longWork = time.Minute
+	// After its run, a job waits for the forge for waitWithLock, and records what was delivered. It then releases the
+	// lock, and continues to post for waitWithoutLock. The next job finds those comments, and records them.
+	waitWithLock, waitWithoutLock = 4 * time.Second, 20 * time.Second
+)
+
+// delivery posts the results of one job from a goroutine of its own, so that the forge cannot delay the run. The run
+// only leaves its latest progress here.
+type delivery struct {
+	client *forge.Client
+	render func(Applied, merge.Result) string
+	// merges has the commits that wait for a result, the oldest first.
+	merges []journal.Merge
+	// checkAncestor is git.Checkout.CheckAncestor.
+	checkAncestor func(ctx context.Context, commit string) error
+	// began is the time of all results of this job. The job had the lock then. If it loses the lock and continues, its
+	// results are still older than those of the next job.
+	began time.Time
+
+	latest atomic.Pointer[progress]
+	// runEnded is closed once latest is final, and done once the goroutine has set err and returned.
+	runEnded, done chan struct{}
+	err            error
+	cancel         context.CancelFunc
+
+	// requestOf has the forge's answers. shown has the merge.Result.State that each pull request has got during the run.
+	// Only the goroutine uses them.
+	requestOf map[lookup]int
+	shown     map[int]string
+
+	mutex sync.Mutex
+	// isDelivered marks the commits that can leave the cursor.
+	isDelivered map[string]bool
+}
+
+// progress is what a job knows at one moment.
+type progress struct {
+	merge.Job
+	applied Applied
+}
+
+// start starts the goroutine. The caller must call finish, and then close.
+func (d *delivery) start(ctx context.Context) {
+	d.began = time.Now()
+	d.runEnded, d.done = make(chan struct{}), make(chan struct{})
+	d.requestOf, d.shown, d.isDelivered = map[lookup]int{}, map[int]string{}, map[string]bool{}
+	ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx)) // An interrupted job has results, too.
+	go func() {
+		defer close(d.done)
+		d.followRun(ctx)
+		d.err = d.post(ctx, d.latest.Load(), true)
+	}()
+}
+
+// update stores the progress of the run. It never waits.
+func (d *delivery) update(job merge.Job, applied Applied) {
+	d.latest.Store(&progress{Job: job, applied: applied})
+}
+
+// finish posts the results of the ended run, and returns the commits that were delivered within waitWithLock.
+func (d *delivery) finish(job merge.Job, applied Applied) (isDelivered map[string]bool) {
+	d.update(job, applied)
+	close(d.runEnded)
+	select {
+	case <-d.done:
+	case <-time.After(waitWithLock):
+	}
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	return maps.Clone(d.isDelivered)
+}
+
+// close ends the goroutine after waitWithoutLock, or as soon as ctx ends. It returns why a result was not posted.
+func (d *delivery) close(ctx context.Context) error {
+	select {
+	case <-d.done:
+	case <-ctx.Done():
+	case <-time.After(waitWithoutLock):
+	}
+	d.cancel()
+	<-d.done
+	return d.err
+}
+
+// followRun posts early results until the run ends. It reports no error, because the final results make up for it.
+func (d *delivery) followRun(ctx context.Context) {
+	var posted *progress
+	isLong, becomesLong := false, time.After(longWork/2)
+	for pause := postInterval; ; {
+		select {
+		case <-d.runEnded:
+			return
+		case <-becomesLong:
+			isLong, posted = true, nil
+		case <-time.After(pause):
+		}
+		switch p := d.latest.Load(); {
+		case p == nil, p == posted, p.After != nil:
+		case d.post(ctx, p, isLong) == nil:
+			posted, pause = p, postInterval
+		default:
+			pause = min(max(2*pause, firstRetry), lastRetry)
+		}
+	}
+}
+
+// post gives each pull request its result, the newest first. It returns the first error. The argument isLong says that
+// all work in progress is worth a comment.
+func (d *delivery) post(ctx context.Context, p *progress, isLong bool) (failure error) {
+	results := p.Results()
+	for end := len(d.merges); end > 0; {
+		if p.After == nil && d.latest.Load().After != nil {
+			return nil // The final results are waiting.
+		}
+		number, start, err := d.lastRequest(ctx, d.merges[:end])
+		var commits []string
+		for _, m := range d.merges[start:end] {
+			commits = append(commits, m.Commit)
+		}
+		end = start
+		result := results.Of(commits...)
+		endsSoon := len(result.Running) > 0 && !isLong && float64(result.Seconds) < longWork.Seconds()
+		if err == nil && number != 0 && !endsSoon {
+			err = d.postResult(ctx, number, p, result)
+		}
+		if err == nil && p.After != nil && result.IsFinal() {
+			d.markDelivered(commits)
+		}
+		if failure = cmp.Or(failure, err); forge.IsUnavailable(err) {
+			break
+		}
+	}
+	return failure
+}
+
+func (d *delivery) postResult(ctx context.Context, number int, p *progress, result merge.Result) error {
+	state := result.State()
+	if p.After == nil && d.shown[number] == state {
+		return nil
+	}
+	err := d.client.PostResult(ctx, number, forge.Comment{
+		Text:       d.render(p.applied, result),
+		IsOptional: result.IsEmpty(),
+		Time:       d.began,
+		State:      state,
+		IsRepeat:   !result.IsNew && len(result.Done)+len(result.Running) == 0,
+	})
+	if err == nil {
+		d.shown[number] = state
+	}
+	return err
+}
+
+func (d *delivery) markDelivered(commits []string) {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	for _, commit := range commits {
+		d.isDelivered[commit] = true
+	}
+}
+
+// lastRequest returns the pull request of the last of some commits, or 0, and the index of the request's first commit.
+// The commits of a request follow each other, and one job has seen them all first. After an error, start skips all
+// commits of that job: a result for only some commits of a request could hide the conflict of another.
+func (d *delivery) lastRequest(ctx context.Context, merges []journal.Merge) (number, start int, err error) {
+	last := len(merges) - 1
+	first := slices.IndexFunc(merges, func(m journal.Merge) bool { return m.Job == merges[last].Job })
+	if number, err = d.lookUp(ctx, merges[last].Commit, 0); number == 0 && err == nil {
+		return 0, last, nil
+	}
+	// A binary search needs few requests even for the rebase of a long branch.
+	start = first + sort.Search(last-first, func(i int) bool {
+		other := 0
+		if err == nil {
+			other, err = d.lookUp(ctx, merges[first+i].Commit, number)
+		}
+		return other == number
+	})
+	if err != nil {
+		return 0, first, err
+	}
+	return number, start, nil
+}
+
+// lookup has the arguments of forge.Client.RequestOf.
+type lookup struct {
+	commit string
+	later  int
+}
+
+// lookUp is forge.Client.RequestOf for a commit that the journal names.
+func (d *delivery) lookUp(ctx context.Context, commit string, later int) (int, error) {
+	number, isKnown := d.requestOf[lookup{commit, later}]
+	if number = cmp.Or(number, d.requestOf[lookup{commit: commit}]); isKnown || number != 0 {
+		return number, nil
+	}
+	// The journal is not trusted. It must not make a job comment on the pull request of another branch, for example.
+	if err := d.checkAncestor(context.WithoutCancel(ctx), commit); errors.Is(err, merge.ErrUnusableCommit) {
+		return 0, nil
+	} else if err != nil {
+		return 0, err
+	}
+	number, err := d.client.RequestOf(ctx, commit, later)
+	if err != nil {
+		return 0, err
+	}
+	if number != 0 {
+		later = 0 // Only the answer "none" depends on it.
+	}
+	d.requestOf[lookup{commit, later}] = number
+	return number, nil
+}
