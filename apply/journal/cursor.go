@@ -69,6 +69,9 @@ type Merge struct {
 	// TakenUpBy is set if no job could read the commit, for example because of an error in the top folder. It is the
 	// next commit that could be read. The changes of both count as those of that commit, so both have the same result.
 	TakenUpBy string `json:"taken_up_by,omitempty"`
+	// WaitedSince is set if the commit fixes the errors of a team, topic or principal, and so brings the changes that have
+	// waited for that. It is the last commit in which that part was valid.
+	WaitedSince string `json:"waited_since,omitempty"`
 	// Changed has the first few addresses that the commit changes, and MoreChanged counts the others.
 	Changed     []plans.Address `json:"changed,omitempty"`
 	MoreChanged int             `json:"more_changed,omitempty"`

@@ -26,6 +26,8 @@ type change struct {
 	// oldVersion is the version that declares the old value, or nil if that declaration has errors in every
 	// version.
 	oldVersion *Version
+	// waitedSince is the commit of oldVersion, if that fills in for a later version with errors.
+	waitedSince string
 	// expiredRequests lists the requests of earlier runs whose outcome is unknown, and which are too old to
 	// send again. See repeatWithin.
 	expiredRequests []journal.Sent
@@ -126,6 +128,9 @@ func newChange(open journal.OpenChange, old, head *declarations) *change {
 	c.oldVersion = old.source(open.Key, c.target) // For a new ACL, only the target names the principal's block.
 	if v := cmp.Or(c.oldVersion, old.versions.latest()); v != nil {
 		c.Since, c.SinceDir, c.SinceTree = v.Commit, v.Dir, v.Tree
+		if v != old.versions.latest() {
+			c.waitedSince = v.Commit
+		}
 	}
 	return c
 }

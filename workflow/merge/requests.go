@@ -32,8 +32,8 @@ type Result struct {
 	HasMoreChanges bool
 	// Includes has the commits of other requests whose changes cannot be told apart from its own.
 	Includes []string
-	// ReplacedBy and GivenUp are as in journal.Merge.
-	ReplacedBy, GivenUp string
+	// WaitedSince, ReplacedBy and GivenUp are as in journal.Merge.
+	WaitedSince, ReplacedBy, GivenUp string
 	// Done has the edits that this job has made for the request.
 	Done []plans.Edit
 	// Open has its open changes, apart from those that the run is working on. Running has the addresses of those.
@@ -215,7 +215,7 @@ func (rs *Results) Of(commits ...string) (r Result) {
 // add adds the changes of one commit to a result.
 func (rs *Results) add(r *Result, m journal.Merge) {
 	r.Changed, r.HasMoreChanges = append(r.Changed, m.Changed...), r.HasMoreChanges || m.MoreChanged > 0
-	r.GivenUp = cmp.Or(r.GivenUp, m.GivenUp)
+	r.WaitedSince, r.GivenUp = cmp.Or(r.WaitedSince, m.WaitedSince), cmp.Or(r.GivenUp, m.GivenUp)
 	r.Done = append(r.Done, rs.done[m.ResultFrom()]...)
 	r.IsNew = r.IsNew || rs.job.Decision.isNewCommit[m.Commit]
 	for _, open := range rs.open[m.ResultFrom()] {

@@ -65,9 +65,10 @@ func (m *Merge) commitOfHeadFiles() string {
 // judged changes, the notes of the run, and the declarations that the run applies.
 func (m *Merge) nextMerges(changes []*change, notes Notes, head *declarations) []journal.Merge {
 	merges := slices.Clone(m.Cursor.Merges)
-	changed, hidden := m.changedAddresses(changes), m.hiddenChanges(head)
+	changed, hidden, waitedSince := m.changedAddresses(changes), m.hiddenChanges(head), m.repairs(changes)
 	for i, c := range m.Commits {
 		record := journal.Merge{Commit: c.ID, Job: m.Head.Commit, TakenUpBy: m.takenUpBy(i)}
+		record.WaitedSince = waitedSince[record.ResultFrom()]
 		addresses := lists.SortedUnique(changed[record.ResultFrom()])
 		n := min(len(addresses), maxChanged)
 		record.Changed, record.MoreChanged = addresses[:n], len(addresses)-n
@@ -157,6 +158,19 @@ func (m *Merge) changedAddresses(changes []*change) map[string][]plans.Address {
 		}
 	}
 	return changed
+}
+
+// repairs returns journal.Merge.WaitedSince for each new commit.
+func (m *Merge) repairs(changes []*change) map[string]string {
+	waitedSince := map[string]string{}
+	for _, c := range lists.Filter(changes, func(c *change) bool { return c.isFromThisRun }) {
+		since := c.waitedSince
+		if len(m.Skipped.steps[c.Key]) > 0 {
+			since = m.Skipped.lastStep(c.Key).waitedSince
+		}
+		waitedSince[c.Merge] = cmp.Or(waitedSince[c.Merge], since)
+	}
+	return waitedSince
 }
 
 // replacements maps each commit that has an unapplied change to the last new commit that changes such a key again. If

@@ -50,6 +50,8 @@ type step struct {
 	commit        string
 	// record has the key, and names the commit that declares the old value.
 	record journal.OpenChange
+	// waitedSince is change.waitedSince.
+	waitedSince string
 }
 
 // ReadSkipped evaluates the commits between the base and the head, which are given with the oldest first. It
@@ -99,7 +101,7 @@ func (s *Skipped) advanceTo(v *Version) {
 	noLiveTopics := &state.Snapshot{} // So a topic gets steps only if one of the two commits has a block for it.
 	for _, key := range diff(s.last, next, noLiveTopics) {
 		c := newChange(journal.OpenChange{Key: key}, s.last, next)
-		st := step{before: c.before, after: c.target, commit: v.Commit, record: c.OpenChange}
+		st := step{before: c.before, after: c.target, commit: v.Commit, record: c.OpenChange, waitedSince: c.waitedSince}
 		s.steps[key] = append(s.steps[key], st)
 	}
 	if differs(plans.BalanceKey, s.last, next) {

@@ -157,12 +157,60 @@ func TestARebasedRequestGetsOneResultForAllItsCommits(t *testing.T) {
 	}
 }
 
+func TestTheRepairOfATeamSaysThatItIncludesOthersChanges(t *testing.T) {
+	for name, hasOwnJob := range map[string]bool{"in a job of its own": true, "in the same job": false} {
+		t.Run(name, func(t *testing.T) {
+			const team = `team "one" { topics = ["c*"] }`
+			h := newBranch(t, team).hosted("github")
+			valid := h.git("rev-parse", "HEAD")
+			h.write("teams/one/main.hcl", topicC+"{")
+			h.merged(h.commit(team))
+			if hasOwnJob {
+				h.commentingJob(exitPartWay)
+			}
+			h.write("teams/one/main.hcl", topicC)
+			repair := h.merged(h.commit(team))
+			h.commentingJob(exitDone)
+			assert.Contains(t, h.comment(repair), "includes the changes after commit "+valid[:12])
+		})
+	}
+}
+
+func TestEachKindOfChangeIsInItsOwnResult(t *testing.T) {
+	h := newBranch(t, topicA+topicB, readACL("User:old", "a")).hosted("github")
+	files, requestOf := topicA+topicB, map[string]int{}
+	merge := func(says, edited string) {
+		files = edited + "\n"
+		requestOf[says] = h.merged(h.commit(files))
+	}
+	merge("User:new", files+`principal "User:new" { reads = ["a"] }`)
+	merge("User:old", files+`absent_principal "User:old" {}`)
+	merge("replication factor 3", strings.Replace(files, topicA, topicWith("a", "replication_factor = 3"), 1))
+	merge("2 partitions", strings.Replace(files, topicB, topicWith("b", "partitions = 2"), 1))
+	merge("broker 2", files+drainOf2)
+	h.commentingJob(exitDone)
+	for own, number := range requestOf {
+		t.Log(h.comment(number))
+		assert.Regexp(t, "- Changed .*"+own, h.comment(number))
+		for other := range requestOf {
+			if other != own {
+				assert.NotContains(t, h.comment(number), other)
+			}
+		}
+	}
+}
+
+// neverStopWaitingForA stalls the copies of topic "a", and makes jobs wait for them.
+func (h *hosting) neverStopWaitingForA() {
+	h.write("cluster.hcl", strings.Replace(read(filepath.Join(h.dir, "cluster.hcl")), `"20s"`, `"1h"`, 1))
+	h.box.StallMove("a", 0)
+}
+
 // startLongDrain merges a drain of broker 2 that never ends by itself, and stops its job with a signal.
 func startLongDrain(t *testing.T, signal os.Signal, code int) (h *hosting, drain int) {
 	slow.Test(t, "waits for early results")
 	h = newBranch(t, topicA+topicB).hosted("github")
-	h.write("cluster.hcl", strings.Replace(read(filepath.Join(h.dir, "cluster.hcl")), `"20s"`, `"1h"`, 1))
-	h.box.StallMove("a", 0)
+	h.neverStopWaitingForA()
 	drain = h.merged(h.commit(topicA + topicB + drainOf2))
 	job, end := h.start("apply", "-changed", "-throttle", "10kB/s")
 	h.awaitComment(drain, ": in progress, about ")
@@ -188,6 +236,19 @@ func TestASmallMergeGetsItsResultDuringADrain(t *testing.T) {
 	assert.NotRegexp(t, "(?i)broker|moved|copied", h.comment(small))
 	assert.Contains(t, h.comment(drain), "Broker 2 is empty")
 	assert.NotContains(t, h.comment(drain), "Created")
+}
+
+func TestAResultDoesNotWaitForAnotherConfigOfItsTopic(t *testing.T) {
+	slow.Test(t, "waits for an early result")
+	h := newBranch(t, topicA).hosted("github")
+	h.neverStopWaitingForA()
+	raised := []string{"replication_factor = 4", "min_insync_replicas = 3"}
+	h.commit(topicWith("a", raised...))
+	small := h.merged(h.commit(topicWith("a", append(raised, segmentOf("1h"))...)))
+	_, end := h.start("apply", "-changed")
+	h.awaitComment(small, ": applied\n")
+	h.box.ResumeMove("a", 0)
+	end(exitDone)
 }
 
 func TestTheFinalCheckCorrectsAnEarlyResult(t *testing.T) {

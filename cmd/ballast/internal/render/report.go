@@ -49,6 +49,10 @@ func ResultComment(a Outcome, r merge.Result, o layout.Options) string {
 		m.say("This result includes the changes of %s, because no job could read each commit on its own.",
 			phrase.List("%.12s", r.Includes))
 	}
+	if r.WaitedSince != "" {
+		m.say("This pull request fixes errors. Its result includes the changes after commit %.12s that have waited for that.",
+			r.WaitedSince)
+	}
 	if r.IsRunResult {
 		title := addRunResult(m, a, o)
 		return m.text(a.Cluster, title)
