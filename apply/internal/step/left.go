@@ -1,6 +1,7 @@
 package step
 
 import (
+	"ballast/apply/event"
 	"ballast/config/diag"
 	"ballast/planner/plans"
 )
@@ -15,6 +16,8 @@ type Left struct {
 	Partitions []int32       `json:"partitions,omitempty"`
 	Why        string        `json:"why,omitempty"`
 	Remedies   []diag.Remedy `json:"remedies,omitempty"`
+	// Blocker is what a postponed part has waited for, or nil. With several Partitions, it is that of the first.
+	Blocker *event.Blocker `json:"-"`
 }
 
 // Left describes the task as a part of the plan that was not carried out, with the reason if there is one.
@@ -26,6 +29,9 @@ func (t *Task) Left() Left {
 		Topic:    t.Topic,
 		Why:      t.whyLeft(),
 		Remedies: t.Remedies,
+	}
+	if t.Postponed && t.UnmetNeed == nil {
+		l.Blocker = t.Blocker
 	}
 	if t.hasPartition() {
 		l.Partitions = []int32{t.Partition().Partition}
