@@ -89,12 +89,6 @@ func writeLines(w io.Writer, text []byte) error {
 	return out.Flush()
 }
 
-// WriteFile writes a snapshot document to a file. It replaces the file only
-// when the whole document is on disk. It fails if Encode does, or if the file cannot be written.
-func WriteFile(path string, s *Snapshot) error {
-	return ReplaceFile(path, 0o644, func(w io.Writer) error { return Encode(w, s) })
-}
-
 // ReadFile reads a snapshot document from a file; see Decode. It fails if the file cannot be read, or is not
 // a valid snapshot.
 func ReadFile(path string) (*Snapshot, []string, error) {

@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -185,13 +186,13 @@ func shuffle(s *Snapshot, r *rand.Rand) {
 	}
 }
 
-func TestWriteFileReplacesTheWholeFile(t *testing.T) {
+func TestReplaceFileReplacesTheWholeFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s.json")
 	if err := os.WriteFile(path, []byte("old"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s, _ := decodeText(t, small)
-	if err := WriteFile(path, s); err != nil {
+	if err := ReplaceFile(path, 0o644, func(w io.Writer) error { return Encode(w, s) }); err != nil {
 		t.Fatal(err)
 	}
 	got, _, err := ReadFile(path)
@@ -208,12 +209,13 @@ func TestWriteFileReplacesTheWholeFile(t *testing.T) {
 	}
 }
 
-func TestWriteFileKeepsTheOldFileIfTheSnapshotIsInvalid(t *testing.T) {
+func TestReplaceFileKeepsTheOldFileIfTheSnapshotIsInvalid(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s.json")
 	if err := os.WriteFile(path, []byte("old"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := WriteFile(path, &Snapshot{Brokers: []Broker{{ID: 1}, {ID: 1}}}); err == nil {
+	invalid := &Snapshot{Brokers: []Broker{{ID: 1}, {ID: 1}}}
+	if err := ReplaceFile(path, 0o644, func(w io.Writer) error { return Encode(w, invalid) }); err == nil {
 		t.Error("no error")
 	}
 	if got, _ := os.ReadFile(path); string(got) != "old" {

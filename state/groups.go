@@ -58,9 +58,6 @@ type GroupMember struct {
 	Pattern string `json:"pattern,omitempty"`
 	// Assigned lists the partitions that the member has now, sorted.
 	Assigned []TopicPartition `json:"assigned"`
-	// Target lists the partitions that the member will have after the rebalance. Only groups of the
-	// type ConsumerGroup report it.
-	Target []TopicPartition `json:"-"`
 	// Malformed is the error from decoding the member's metadata, or "".
 	Malformed string `json:"-"`
 }

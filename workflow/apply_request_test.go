@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"ballast/apply"
-	"ballast/state"
+	"ballast/test/snapshotfile"
 )
 
 func TestOnlyAnApprovedRequestChangesTheConfiguredCluster(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "snapshot.json")
-	must(t, state.WriteFile(file, snapshotOf("a")))
+	snapshotfile.Write(t, file, snapshotOf("a"))
 	approved := ApplyRequest{AutoApprove: true}
 	for name, test := range map[string]struct {
 		options   Options

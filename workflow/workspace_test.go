@@ -15,6 +15,7 @@ import (
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/snapshotfile"
 )
 
 // recordingReporter is a Reporter that keeps the notices, and the summaries of the diagnostics.
@@ -104,7 +105,7 @@ func snapshotOf(topics ...string) *state.Snapshot {
 func useSnapshot(t *testing.T, ws *workspace, snap *state.Snapshot) {
 	t.Helper()
 	ws.Options.Snapshot = filepath.Join(t.TempDir(), "snapshot.json")
-	must(t, state.WriteFile(ws.Options.Snapshot, snap))
+	snapshotfile.Write(t, ws.Options.Snapshot, snap)
 }
 
 // useCluster starts an embedded cluster from snap, and gives the workspace the flags to reach it in memory.

@@ -93,8 +93,8 @@ func TestBalanceNeverExceedsMaxCopy(t *testing.T) {
 		if extra := bytesCopied(p, s) - bytesCopied(p, byRules); extra > p.Balance.MaxCopy {
 			t.Fatalf("%d bytes more than the rules need", extra)
 		}
-		if p.Balance.MaxCopy == 0 && s.Copies > byRules.Copies {
-			t.Fatalf("%d copies, the rules need %d", s.Copies, byRules.Copies)
+		if p.Balance.MaxCopy == 0 && countCopies(p, s) > countCopies(p, byRules) {
+			t.Fatalf("%d copies, the rules need %d", countCopies(p, s), countCopies(p, byRules))
 		}
 	})
 }
@@ -167,7 +167,7 @@ func checkStableUnderNoise(t *testing.T, p *Problem, s *Solution) {
 		}
 	}
 	if second := Solve(next); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
-		t.Errorf("a second plan changes lists: it copies %d replicas and moves %d leaders", second.Copies, second.LeaderMoves)
+		t.Errorf("a second plan changes lists: it copies %d replicas and moves %d leaders", countCopies(next, second), countLeaderMoves(next, second))
 	}
 }
 
@@ -385,8 +385,8 @@ func TestBalanceMovesAnEvenTopicIfItStaysAsEven(t *testing.T) {
 	p := balancing(DiskUse, []int16{0, 0}, gigabytesOn(1, 0)...)
 	p.Topics[0].EvenReplicas = true
 	p.Topics = slices.Repeat(p.Topics, 4)
-	if s := Solve(p); s.Copies != 2 {
-		t.Errorf("it ends on %v after %d copies, want 2 copies", listsOf(s), s.Copies)
+	if s := Solve(p); countCopies(p, s) != 2 {
+		t.Errorf("it ends on %v after %d copies, want 2 copies", listsOf(s), countCopies(p, s))
 	}
 }
 
@@ -409,9 +409,9 @@ func TestADrainStartsNoBalanceWithinTheTolerance(t *testing.T) {
 	for onFuller, wantMore := range map[int]bool{54: false, 56: true} {
 		p := balancing(DiskUse, []int16{0, 0, 0}, slices.Concat(gigabytesOn(2, 0), gigabytesOn(onFuller, 1), gigabytesOn(98-onFuller, 2))...)
 		p.Brokers[0].Drains, p.Topics[0].Eligible = true, []int16{1, 2}
-		if s := Solve(p); (s.Copies > 2) != wantMore {
+		if s := Solve(p); (countCopies(p, s) > 2) != wantMore {
 			t.Errorf("with %d GB on broker 1, %d replicas are copied, want more than the 2 of the drain: %t",
-				onFuller, s.Copies, wantMore)
+				onFuller, countCopies(p, s), wantMore)
 		}
 	}
 }
@@ -458,7 +458,7 @@ func TestSmallClustersAreBalancedWithTheFewestBytesAndLeaderChanges(t *testing.T
 		if slices.ContainsFunc(s.Balance.Measures, func(m MeasureReport) bool { return m.After.Matters }) {
 			t.Errorf("%v stays uneven: %+v", c.lists, s.Balance)
 		}
-		if cheaper := cheaperBalance(p, slices.Clone(c.lists), 0, bytesCopied(p, s), s.LeaderMoves); cheaper != nil {
+		if cheaper := cheaperBalance(p, slices.Clone(c.lists), 0, bytesCopied(p, s), countLeaderMoves(p, s)); cheaper != nil {
 			t.Errorf("%v ends on %v, but %v is cheaper", c.lists, listsOf(s), cheaper)
 		}
 	}
@@ -541,7 +541,7 @@ func TestANearlyFullDiskMattersMoreThanTraffic(t *testing.T) {
 		others := []Partition{{Replicas: []int16{0, 1}, Size: 10e9}, {Replicas: []int16{1}, WriteRate: 20e6}}
 		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: others})
 		p.Brokers[0].Disk, p.Brokers[1].Disk = &Disk{Capacity: 100e9, Free: free}, &Disk{Capacity: 100e9, Free: 90e9}
-		return Solve(p).Copies
+		return countCopies(p, Solve(p))
 	}
 	if nearlyFull, roomy := copiesWith(1e9), copiesWith(70e9); nearlyFull <= roomy {
 		t.Errorf("%d partitions leave a nearly full disk, and %d one with space", nearlyFull, roomy)
@@ -555,8 +555,8 @@ func TestOneCopyServesBothAnEvenTopicAndTheBalance(t *testing.T) {
 	p := balancing(DiskUse, []int16{0, 0}, partitions...)
 	p.Balance.Measures = []Measure{DiskUse, ReplicaCount}
 	p.Topics[0].EvenReplicas = true
-	if s := Solve(p); s.Copies != 1 || bytesCopied(p, s) != 8e9 {
-		t.Errorf("it ends on %v after %d copies, want one copy of 8 GB", listsOf(s), s.Copies)
+	if s := Solve(p); countCopies(p, s) != 1 || bytesCopied(p, s) != 8e9 {
+		t.Errorf("it ends on %v after %d copies, want one copy of 8 GB", listsOf(s), countCopies(p, s))
 	}
 }
 
@@ -590,8 +590,8 @@ func TestABalanceCopiesOnlyWhatReachesTheBand(t *testing.T) {
 	} {
 		p := balancing(DiskUse, []int16{0, 0, 0}, test.movable...)
 		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: test.fixed})
-		if s := Solve(p); s.Copies != 19 {
-			t.Errorf("%s: %d replicas are copied, want 19", name, s.Copies)
+		if s := Solve(p); countCopies(p, s) != 19 {
+			t.Errorf("%s: %d replicas are copied, want 19", name, countCopies(p, s))
 		}
 	}
 }
@@ -610,8 +610,9 @@ func TestAChangeThatHelpsOnlyItsTargetNamesItsMeasure(t *testing.T) {
 // One copy evens out the writes, and leaves the topic with one and three replicas on the two brokers.
 func TestABalanceOfWritesAloneCanMakeATopicLessEven(t *testing.T) {
 	busy, idle := Partition{Replicas: []int16{0}, WriteRate: 1e7}, Partition{Replicas: []int16{1}}
-	if s := Solve(balancing(NetworkIn, []int16{0, 0}, busy, busy, idle, idle)); s.Copies != 1 {
-		t.Errorf("it ends on %v after %d copies, want 1 copy", listsOf(s), s.Copies)
+	p := balancing(NetworkIn, []int16{0, 0}, busy, busy, idle, idle)
+	if s := Solve(p); countCopies(p, s) != 1 {
+		t.Errorf("it ends on %v after %d copies, want 1 copy", listsOf(s), countCopies(p, s))
 	}
 }
 
@@ -731,8 +732,8 @@ func TestOnlyLeadersChangeToRelieveOneBusyBroker(t *testing.T) {
 		return slices.Repeat([]Partition{{Replicas: brokers, Size: 1e9, ReadRate: 1e6}}, n)
 	}
 	p := balancing(NetworkOut, []int16{0, 0, 0, 0}, slices.Concat(led(23, 0, 1), led(19, 1, 2), led(19, 2, 3), led(19, 3, 1))...)
-	if s := Solve(p); s.Copies != 0 || s.LeaderMoves != 2 {
-		t.Errorf("it has %d copies and %d leader changes, want 0 and 2", s.Copies, s.LeaderMoves)
+	if s := Solve(p); countCopies(p, s) != 0 || countLeaderMoves(p, s) != 2 {
+		t.Errorf("it has %d copies and %d leader changes, want 0 and 2", countCopies(p, s), countLeaderMoves(p, s))
 	}
 }
 
@@ -746,8 +747,8 @@ func TestABalanceThatStaysUnevenNeedsALargeGainOnOneBroker(t *testing.T) {
 		}
 		p := balancing(NetworkIn, make([]int16, 5), partitions...)
 		p.Brokers[2].Disk, p.Brokers[3].Disk, p.Brokers[4].Disk = &Disk{Free: free}, &Disk{Free: free}, &Disk{}
-		if s := Solve(p); (s.Copies > 0) != wantCopies {
-			t.Errorf("with %d free bytes, %d replicas are copied, want any copies: %t", free, s.Copies, wantCopies)
+		if s := Solve(p); (countCopies(p, s) > 0) != wantCopies {
+			t.Errorf("with %d free bytes, %d replicas are copied, want any copies: %t", free, countCopies(p, s), wantCopies)
 		}
 	}
 }
@@ -796,8 +797,8 @@ func TestABalanceCopiesNothingForAPointOrTwo(t *testing.T) {
 		}
 		p := balancing(NetworkIn, []int16{0, 0}, partitions...)
 		p.Brokers[1].Disk = &Disk{Free: free}
-		if s := Solve(p); (s.Copies > 0) != wantCopies {
-			t.Errorf("with %d free bytes, %d replicas are copied, want any copies: %t", free, s.Copies, wantCopies)
+		if s := Solve(p); (countCopies(p, s) > 0) != wantCopies {
+			t.Errorf("with %d free bytes, %d replicas are copied, want any copies: %t", free, countCopies(p, s), wantCopies)
 		}
 	}
 }

@@ -174,7 +174,7 @@ func TestReorderingCopiesNothingAndMovesNoLeader(t *testing.T) {
 		p := ringProblem(3)
 		p.Balance.Measures = measures
 		s := Solve(p)
-		if most := mostLeaders(p, s); most != 6 || s.Copies+s.LeaderMoves > 0 || len(s.Topics[0].Balanced) != 6 {
+		if most := mostLeaders(p, s); most != 6 || countCopies(p, s)+countLeaderMoves(p, s) > 0 || len(s.Topics[0].Balanced) != 6 {
 			t.Errorf("%s: a broker leads %d after a failure: %+v; want 6, from 6 reordered partitions without copies or leader changes",
 				name, most, s)
 		}
@@ -290,7 +290,7 @@ func TestCopiesOfBusyPartitionsGoToDifferentSuccessors(t *testing.T) {
 		partitions[0].ReadRate, partitions[other].ReadRate = 1e7, 1e7
 		p := draining(4, partitions...)
 		p.Balance = &Balance{Measures: []Measure{NetworkOut}, Tolerance: 0.1}
-		if s := Solve(p); s.Copies != 4 || s.Topics[0].Replicas[0][1] == s.Topics[other].Replicas[0][1] {
+		if s := Solve(p); countCopies(p, s) != 4 || s.Topics[0].Replicas[0][1] == s.Topics[other].Replicas[0][1] {
 			t.Errorf("with traffic in topics 0 and %d, it ends on %v, want 4 copies, and different followers for these two",
 				other, listsOf(s))
 		}

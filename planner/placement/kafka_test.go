@@ -24,11 +24,12 @@ func TestNewBrokersGetTheirShareOnKafkasLayouts(t *testing.T) {
 func checkShares(t *testing.T, l layout) {
 	p := l.problem()
 	s := Solve(p)
-	if s.CopiesBound > s.Copies {
-		t.Errorf("%d copies, bound %d", s.Copies, s.CopiesBound)
+	if s.CopiesBound > countCopies(p, s) {
+		t.Errorf("%d copies, bound %d", countCopies(p, s), s.CopiesBound)
 	}
-	if second := Solve(afterSolution(p, s)); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
-		t.Errorf("a second plan copies %d and moves %d leaders", second.Copies, second.LeaderMoves)
+	next := afterSolution(p, s)
+	if second := Solve(next); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
+		t.Errorf("a second plan copies %d and moves %d leaders", countCopies(next, second), countLeaderMoves(next, second))
 	}
 	replicas, leaders, received := make([]int, len(p.Brokers)), make([]int, len(p.Brokers)), make([]float64, len(p.Brokers))
 	for i, topic := range s.Topics {

@@ -139,7 +139,7 @@ func report(b *testing.B, p *Problem, s *Solution) {
 	b.Logf("one leads %d after a failure", mostLeaders(p, s))
 	b.ReportMetric(float64(copies), "copies")
 	b.ReportMetric(float64(s.CopiesBound), "bound")
-	b.ReportMetric(float64(s.LeaderMoves), "leadermoves")
+	b.ReportMetric(float64(countLeaderMoves(p, s)), "leadermoves")
 	b.ReportMetric(float64(bytes/1e9), "GB")
 	for _, group := range []string{"old", "new"} {
 		r, l, n := []int{}, []int{}, []int64{}

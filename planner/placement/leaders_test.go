@@ -90,8 +90,8 @@ func TestEvenLeadersChangesAsFewLeadersAsItMust(t *testing.T) {
 	p.Topics[0].EvenLeaders = true
 	p.Topics[0].Partitions = slices.Repeat([]Partition{{RF: 3, Replicas: upTo(3)}}, 6)
 	s := Solve(p)
-	if got := leadersOn(3, s.Topics...); !slices.Equal(got, []int{2, 2, 2}) || s.LeaderMoves != 4 {
-		t.Errorf("the brokers lead %v after %d changes, want [2 2 2] after 4", got, s.LeaderMoves)
+	if got := leadersOn(3, s.Topics...); !slices.Equal(got, []int{2, 2, 2}) || countLeaderMoves(p, s) != 4 {
+		t.Errorf("the brokers lead %v after %d changes, want [2 2 2] after 4", got, countLeaderMoves(p, s))
 	}
 }
 
@@ -124,7 +124,7 @@ func TestEvenLeadersNeedNoMoreChangesThanAnyOtherChoice(t *testing.T) {
 			best = min(best, rate(counts, changes))
 		}
 		s := Solve(p)
-		if got := rate(leadersOn(brokers, s.Topics...), s.LeaderMoves); got != best {
+		if got := rate(leadersOn(brokers, s.Topics...), countLeaderMoves(p, s)); got != best {
 			t.Fatalf("%+v ends on %v, which rates %d, want %d", topic.Partitions, listsOf(s), got, best)
 		}
 	}
@@ -135,8 +135,8 @@ func TestAnEvenTopicMovesFollowersBeforeLeaders(t *testing.T) {
 	p := newTopicsProblem(3, 0, 1, 0)
 	p.Topics[0].EvenReplicas = true
 	p.Topics[0].Partitions = slices.Repeat([]Partition{{RF: 2, Replicas: []int16{0, 1}}, {RF: 2, Replicas: []int16{1, 0}, Leader: 1}}, 3)
-	if s := Solve(p); s.Copies != 4 || s.LeaderMoves != 0 {
-		t.Errorf("it ends on %v after %d copies and %d leader changes, want 4 and 0", listsOf(s), s.Copies, s.LeaderMoves)
+	if s := Solve(p); countCopies(p, s) != 4 || countLeaderMoves(p, s) != 0 {
+		t.Errorf("it ends on %v after %d copies and %d leader changes, want 4 and 0", listsOf(s), countCopies(p, s), countLeaderMoves(p, s))
 	}
 }
 

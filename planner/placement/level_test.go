@@ -152,8 +152,8 @@ func TestALowerReplicationFactorEndsEvenIfOneBrokerLeadsNothing(t *testing.T) {
 		if got := replicasOn(3, solution.Topics[0]); !slices.Equal(got, []int{8, 8, 8}) {
 			t.Fatalf("seed %d: the brokers keep %v replicas, want 8 each", seed, got)
 		}
-		if solution.Copies > 0 || solution.LeaderMoves > 0 {
-			t.Fatalf("seed %d: %d copies and %d leader moves, want none", seed, solution.Copies, solution.LeaderMoves)
+		if countCopies(p, solution) > 0 || countLeaderMoves(p, solution) > 0 {
+			t.Fatalf("seed %d: %d copies and %d leader moves, want none", seed, countCopies(p, solution), countLeaderMoves(p, solution))
 		}
 	}
 }
@@ -212,8 +212,8 @@ func TestDroppingSeveralReplicasKeepsAllRacks(t *testing.T) {
 				t.Fatalf("seed %d: a partition ends on %v, want one replica in each rack", seed, list)
 			}
 		}
-		if solution.Copies > 0 {
-			t.Fatalf("seed %d: %d copies, want none", seed, solution.Copies)
+		if countCopies(p, solution) > 0 {
+			t.Fatalf("seed %d: %d copies, want none", seed, countCopies(p, solution))
 		}
 	}
 }

@@ -14,10 +14,10 @@ func TestNoPlanCopiesLessThanTheBound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := drawProblem(t)
 		s := Solve(p)
-		if s.CopiesBound > s.Copies {
-			t.Fatalf("%d copies, bound %d: %v\n%+v", s.Copies, s.CopiesBound, listsOf(s), *p)
+		if s.CopiesBound > countCopies(p, s) {
+			t.Fatalf("%d copies, bound %d: %v\n%+v", countCopies(p, s), s.CopiesBound, listsOf(s), *p)
 		}
-		if n++; s.CopiesBound == s.Copies {
+		if n++; s.CopiesBound == countCopies(p, s) {
 			reached++
 		}
 	})
@@ -48,8 +48,8 @@ func TestAnEmptyRackCostsACopyEvenIfItsSiteIsFull(t *testing.T) {
 		p.Sites = inThreeSites().Sites
 		p.Topics[0].Partitions = []Partition{{RF: test.rf, Replicas: test.before}}
 		s := Solve(p)
-		if list := s.Topics[0].Replicas[0]; s.Copies != test.want || s.CopiesBound != test.want || !has(list, 2) && !has(list, 11) {
-			t.Errorf("%s: it ends on %v, with %d copies and a bound of %d", name, list, s.Copies, s.CopiesBound)
+		if list := s.Topics[0].Replicas[0]; countCopies(p, s) != test.want || s.CopiesBound != test.want || !has(list, 2) && !has(list, 11) {
+			t.Errorf("%s: it ends on %v, with %d copies and a bound of %d", name, list, countCopies(p, s), s.CopiesBound)
 		}
 	}
 }

@@ -46,11 +46,12 @@ func TestASecondSolutionWithSitesChangesNothing(t *testing.T) {
 
 func checkSecondSolution(t *rapid.T, p *Problem) {
 	first := Solve(p)
-	second := Solve(afterSolution(p, first))
+	next := afterSolution(p, first)
+	second := Solve(next)
 	if !reflect.DeepEqual(listsOf(first), listsOf(second)) {
 		t.Fatalf("%v, then %v\n%+v", listsOf(first), listsOf(second), *p)
 	}
-	if second.Copies != 0 || second.LeaderMoves != 0 {
-		t.Fatalf("%d copies, %d leaders", second.Copies, second.LeaderMoves)
+	if countCopies(next, second) != 0 || countLeaderMoves(next, second) != 0 {
+		t.Fatalf("%d copies, %d leaders", countCopies(next, second), countLeaderMoves(next, second))
 	}
 }

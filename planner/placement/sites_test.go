@@ -17,14 +17,15 @@ func inThreeSites(partitions ...Partition) *Problem {
 // test each fault alone.
 func TestOneCopyMendsASiteWithTooFewOrTooMany(t *testing.T) {
 	for _, before := range [][]int16{{0, 1, 3, 4}, {0, 1, 2, 3, 6}} {
-		s := Solve(inThreeSites(Partition{RF: int16(len(before)), Replicas: before}))
+		p := inThreeSites(Partition{RF: int16(len(before)), Replicas: before})
+		s := Solve(p)
 		inSite := make([]int, 3)
 		for _, b := range s.Topics[0].Replicas[0] {
 			inSite[b/3]++
 		}
-		if slices.Min(inSite) != 1 || slices.Max(inSite) != 2 || s.Copies != 1 || s.CopiesBound != 1 {
+		if slices.Min(inSite) != 1 || slices.Max(inSite) != 2 || countCopies(p, s) != 1 || s.CopiesBound != 1 {
 			t.Errorf("%v -> %v: %d copies, and a bound of %d; want 1 for both, and 1 or 2 replicas in each site",
-				before, s.Topics[0].Replicas[0], s.Copies, s.CopiesBound)
+				before, s.Topics[0].Replicas[0], countCopies(p, s), s.CopiesBound)
 		}
 	}
 }

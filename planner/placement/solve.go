@@ -31,7 +31,7 @@ func Solve(in *Problem) *Solution {
 		p := &m.partitions[i]
 		list := p.slotsIn(finalLists)
 		out.Topics[p.topic.index].add(p, list)
-		out.addToTotals(m, p, list)
+		out.countForcedLeaderMove(m, p, list)
 	}
 	out.addSpared(m)
 	return out
@@ -146,21 +146,19 @@ func (p *partition) changesOnlyForFailover(list []int16) bool {
 // field rebalanced does not prove that, because the partition may have ended where it was before the plan.
 func (p *partition) changesForBalance() bool { return p.rebalanced && !p.keepsBrokersAndLeader() }
 
-// addToTotals counts the copies and the leader change that a partition's final list causes.
+// countForcedLeaderMove counts the leader change of a partition's final list, if no plan can avoid it.
 //
 // Apply elects the preferred leader of every list that changes. For example, broker 2 leads a partition on [1 2 3]. If
 // the list becomes [1 3 2], the leader changes to broker 1. If the list stays as it is, no leader change is counted.
-func (s *Solution) addToTotals(m *model, p *partition, list []int16) {
+func (s *Solution) countForcedLeaderMove(m *model, p *partition, list []int16) {
 	if p.isNew() || slices.Equal(list, p.Replicas) {
 		return
 	}
-	s.Copies += p.copies()
 	const exceptNoBroker = none
 	leaderNow, leaderAfterPlan := p.Leader, m.firstAlive(list, exceptNoBroker)
 	if leaderAfterPlan == leaderNow {
 		return
 	}
-	s.LeaderMoves++
 	isForced := leaderNow != none && (p.pinned || !p.allows(leaderNow))
 	if isForced {
 		s.LeaderMovesBound++

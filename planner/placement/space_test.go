@@ -40,8 +40,9 @@ func TestAnEvenTopicNeverMovesToAFullerDisk(t *testing.T) {
 		"one disk is full":          {[]int16{0, 0, 0}, []int64{5, 60, 5}, 1, []int16{2}},
 		"a full disk has its share": {[]int16{0, 0, 1}, []int64{500, 5, 5}, 0, []int16{2}},
 	} {
-		s := Solve(withFreeBytes(test.free, evenTopicOn(test.before...)))
-		if s.Copies != test.copies || !slices.Equal(s.Topics[0].NoSpace, test.noSpace) {
+		p := withFreeBytes(test.free, evenTopicOn(test.before...))
+		s := Solve(p)
+		if countCopies(p, s) != test.copies || !slices.Equal(s.Topics[0].NoSpace, test.noSpace) {
 			t.Errorf("%s: it ends on %v, and brokers %v lack space", name, s.Topics[0].Replicas, s.Topics[0].NoSpace)
 		}
 	}
@@ -49,10 +50,11 @@ func TestAnEvenTopicNeverMovesToAFullerDisk(t *testing.T) {
 
 // Broker 1 has space for the first topic only once the second one has moved away from it.
 func TestAnEvenTopicUsesTheSpaceThatALaterOneFrees(t *testing.T) {
-	s := Solve(withFreeBytes([]int64{500, 95, 500}, evenTopicOn(0, 0, 2), evenTopicOn(1, 1, 1)))
-	if first := s.Topics[0]; s.Copies != 3 || first.NoSpace != nil {
+	p := withFreeBytes([]int64{500, 95, 500}, evenTopicOn(0, 0, 2), evenTopicOn(1, 1, 1))
+	s := Solve(p)
+	if first := s.Topics[0]; countCopies(p, s) != 3 || first.NoSpace != nil {
 		t.Errorf("it ends on %v after %d copies, and brokers %v lack space; want 3 copies and no lack of space",
-			first.Replicas, s.Copies, first.NoSpace)
+			first.Replicas, countCopies(p, s), first.NoSpace)
 	}
 }
 

@@ -64,9 +64,6 @@ const (
 type FieldInfo struct {
 	// Blocks has the kinds of addresses that have the field, as Address.Block returns them.
 	Blocks []string
-	// IsDerived is true if the field occurs only in edits, and nobody can declare it. For example, the planner
-	// chooses the log dir of a replica. Such a field never differs between two commits.
-	IsDerived bool
 
 	// canConflict is true if the declared value is stored in the cluster, where somebody could change it by hand.
 	// It is false for FieldReplicas: the declared value is a set of placement rules, which the cluster does not store.
@@ -89,8 +86,8 @@ var Fields = map[Field]FieldInfo{
 	FieldConsent:           {Blocks: []string{"topic", "principal", state.BrokerDefaults.Block}, isNamedByItem: true},
 	FieldDrain:             {Blocks: []string{"broker"}, canMove: true},
 	FieldDead:              {Blocks: []string{"broker"}, canMove: true},
-	FieldCordon:            {Blocks: []string{"broker"}, IsDerived: true},
-	FieldLogDir:            {Blocks: []string{"broker"}, IsDerived: true},
+	FieldCordon:            {Blocks: []string{"broker"}},
+	FieldLogDir:            {Blocks: []string{"broker"}},
 	FieldACL:               {Blocks: []string{"principal"}, canConflict: true, isNamedByItem: true},
 	FieldAbsent:            {Blocks: []string{"principal"}},
 	FieldValue:             {Blocks: valueBlocks, canConflict: true, isNamedByItem: true},

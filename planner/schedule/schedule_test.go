@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/internal/lists"
 	"ballast/planner/logdirs"
 )
@@ -132,9 +134,9 @@ func TestLeadersChangeAFewAtATime(t *testing.T) {
 		m.NewLeader = true
 		moves = append(moves, m)
 	}
-	if p := Simulate(moves, l, make([]Broker, 2)); p.Seconds < 30 || p.Seconds > 31 || p.Requests != 4 {
-		t.Errorf("got %+v, want Seconds at least 30, Seconds at most 31 and Requests = 4", p)
-	}
+	p := Simulate(moves, l, make([]Broker, 2))
+	assert.InDelta(t, 30.5, p.Seconds, 0.5)
+	assert.InDeltaSlice(t, []float64{0, 0, 10, 10, 20, 20, 30}, p.Ended, 1)
 }
 
 func TestAnExistingThrottleSlowsCopies(t *testing.T) {

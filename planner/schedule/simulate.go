@@ -26,8 +26,6 @@ type Simulation struct {
 	Seconds float64
 	// Ended has the time in seconds at which each move ends.
 	Ended []float64
-	// Requests is the number of reassignment requests.
-	Requests int
 	// PeakBytes and PeakReplicas are the most that each broker holds beyond what it held at first.
 	PeakBytes    []int64
 	PeakReplicas []int
@@ -167,7 +165,6 @@ func (s *simulator) startMoves() int {
 	if len(chosen) == 0 {
 		return 0
 	}
-	s.Requests++
 	started := s.waiting.takeCandidates(chosen)
 	for _, i := range started {
 		s.start(i)

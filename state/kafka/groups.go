@@ -340,7 +340,6 @@ func consumerGroup(a *kmsg.ConsumerGroupDescribeResponseGroup) state.Group {
 			Topics:     lists.SortedUnique(m.SubscribedTopics),
 			Pattern:    orEmpty(m.SubscribedTopicRegex),
 			Assigned:   partitions(m.Assignment),
-			Target:     partitions(m.TargetAssignment),
 		})
 	}
 	sortMembers(g.Members)

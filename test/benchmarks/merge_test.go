@@ -11,6 +11,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/snapshotfile"
 )
 
 // BenchmarkReviewAndMerge measures the review and the merge of a pull request that adds one topic, with
@@ -73,7 +74,7 @@ func newTeamRepository(b *testing.B, topics, teams int) *teamRepository {
 			snapshot.Topics[i].Config[state.RetentionMs] = state.ConfigValue{Value: "86400000", Source: state.SourceTopic}
 		}
 	}
-	r.must(state.WriteFile(filepath.Join(r.dir, SnapshotFile), snapshot))
+	snapshotfile.Write(b, filepath.Join(r.dir, SnapshotFile), snapshot)
 	r.box, err = sandbox.Start(sandbox.Options{Snapshot: snapshot})
 	r.must(err)
 	b.Cleanup(func() { r.box.Close() })

@@ -2,6 +2,7 @@ package benchmarks
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -103,7 +104,8 @@ const (
 
 // Write puts a snapshot and the configuration into a directory.
 func (s Scenario) Write(dir string, snapshot *state.Snapshot) error {
-	if err := state.WriteFile(filepath.Join(dir, SnapshotFile), snapshot); err != nil {
+	encode := func(w io.Writer) error { return state.Encode(w, snapshot) }
+	if err := state.ReplaceFile(filepath.Join(dir, SnapshotFile), 0o644, encode); err != nil {
 		return err
 	}
 	return os.WriteFile(filepath.Join(dir, ConfigFile), []byte(s.HCL()), 0o644)

@@ -138,7 +138,6 @@ func TestAPartitionWithoutALeaderIsNeverHealthy(t *testing.T) {
 	f.Orders.Partitions[0].Leader = state.NoLeader
 	f.Advance(0)
 	Expect(t, "gate", GateOf(f.Health.OutageGate(state.TopicPartition{})), "offline")
-	Expect(t, "partitions out of sync", f.Health.UnderReplicated, 1)
 	Expect(t, "brokers that catch up", len(f.Health.CatchingUp), 0)
 }
 

@@ -46,8 +46,6 @@ type Health struct {
 	// cameUp has the partitions that were created during the run, and that have been healthy in some view.
 	cameUp map[state.TopicPartition]bool
 
-	// UnderReplicated is the number of partitions with a replica that is out of sync.
-	UnderReplicated int
 	// behindSince is when each partition was first seen with a replica that is catching up.
 	behindSince map[state.TopicPartition]time.Time
 	// CatchingUp has a blocker for each broker that sends or receives data for a replica that is catching
@@ -99,7 +97,6 @@ func (h *Health) NoteCreated(s *plans.Step) {
 // closed for the time in gate_settle.
 func (h *Health) Update(v *session.View) {
 	h.View = v
-	h.UnderReplicated = 0
 	expired := func(blocker *event.Blocker) bool { return !v.At.Before(blocker.Until) }
 	maps.DeleteFunc(h.CatchingUp, func(_ state.BrokerID, blocker *event.Blocker) bool { return expired(blocker) })
 	var degraded []state.TopicPartition
@@ -116,9 +113,6 @@ func (h *Health) Update(v *session.View) {
 		if healthy || isStarting {
 			delete(h.behindSince, tp)
 			continue
-		}
-		if len(p.OutOfSync()) > 0 {
-			h.UnderReplicated++
 		}
 		degraded = append(degraded, tp)
 		h.noteCatchingUp(tp, p)

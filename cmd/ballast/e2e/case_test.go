@@ -12,6 +12,7 @@ import (
 
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/snapshotfile"
 )
 
 // expectation is the contents of a case's expect.json: the result that plan or validate must have.
@@ -127,11 +128,7 @@ func (j *caseRun) validate() {
 // checkPlan plans from the case's snapshot and runs all checks on the result.
 func (j *caseRun) checkPlan() {
 	file := filepath.Join(j.dir, "snapshot.json")
-	before, _, err := state.ReadFile(file)
-	if err != nil {
-		j.Fatal(err)
-	}
-	j.before = before
+	j.before = snapshotfile.Read(j, file)
 	code, out, errOut := j.planOf(file)
 	for _, text := range j.want.NeverShown {
 		if strings.Contains(out+errOut, text) {
@@ -140,6 +137,7 @@ func (j *caseRun) checkPlan() {
 	}
 	j.exit = code
 	j.checkExit(code, errOut)
+	var err error
 	if j.plan, err = plans.Decode(strings.NewReader(out), "plan"); err != nil {
 		j.Fatal(err)
 	}
@@ -210,9 +208,7 @@ func (j *caseRun) checkOrder(file, first string) {
 // checkSecondPlan plans again on the final state, and checks that no changes are left.
 func (j *caseRun) checkSecondPlan() {
 	file := filepath.Join(j.dir, "after.json")
-	if err := state.WriteFile(file, j.after); err != nil {
-		j.Fatal(err)
-	}
+	snapshotfile.Write(j, file, j.after)
 	code, out, errOut := j.planOf(file)
 	if code != 0 {
 		j.Errorf("the second plan exits with %d: %s%s", code, errOut, firstOf(out, 400))

@@ -15,6 +15,7 @@ import (
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
 	"ballast/test/realkafka"
+	"ballast/test/snapshotfile"
 )
 
 // irregularCluster returns a cluster like one that has grown over years. It has 200 topics of all sizes, and
@@ -193,8 +194,6 @@ func snapshotOfSingleReplicas(t *testing.T, topics ...string) string {
 		s.Topics = append(s.Topics, state.Topic{Name: name, Config: configs, Partitions: []state.Partition{{Replicas: list, ISR: list, Leader: 1}}})
 	}
 	file := filepath.Join(t.TempDir(), "snapshot.json")
-	if err := state.WriteFile(file, s); err != nil {
-		t.Fatal(err)
-	}
+	snapshotfile.Write(t, file, s)
 	return file
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"ballast/state"
+	"ballast/test/snapshotfile"
 	"ballast/test/wait"
 )
 
@@ -122,10 +123,7 @@ func (s *story) readsTheLastDay() {
 
 	file := filepath.Join(s.TempDir(), "day.json")
 	s.ballast(exitDone, "snapshot", "-out", file)
-	snap, _, err := state.ReadFile(file)
-	if err != nil {
-		s.Fatal(err)
-	}
+	snap := snapshotfile.Read(s, file)
 	for _, l := range logs {
 		p, want := snap.Topic(l.topic).Partitions[0], l.want*datedRecordBytes
 		s.Logf("%s: %+v for %s, of %.0f B/s", l.topic, p.WriteRate, p.TrafficPeriod, want)

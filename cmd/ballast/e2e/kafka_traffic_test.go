@@ -14,6 +14,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/kafka"
+	"ballast/test/snapshotfile"
 	"ballast/test/wait"
 )
 
@@ -120,10 +121,7 @@ func (s *story) measures(workloads []*workload) (file string, snap *state.Snapsh
 	wait.Until(s, "all groups keep up, and retention has begun", func() bool { return s.isSteady(workloads) })
 	file = filepath.Join(s.TempDir(), "traffic.json")
 	s.ballast(exitDone, "snapshot", "-traffic", window.String(), "-out", file)
-	snap, _, err := state.ReadFile(file)
-	if err != nil {
-		s.Fatal(err)
-	}
+	snap = snapshotfile.Read(s, file)
 	for _, w := range workloads {
 		var write, read float64
 		for _, p := range snap.Topic(w.topic).Partitions {

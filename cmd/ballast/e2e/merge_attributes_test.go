@@ -35,10 +35,11 @@ func fieldOf(block string, field plans.Field) string { return block + " " + stri
 // declaredFields returns the rows of plans.Fields that a diff can have, sorted.
 func declaredFields() (fields []string) {
 	for field, info := range plans.Fields {
+		if field == plans.FieldCordon || field == plans.FieldLogDir {
+			continue // The planner derives these, and nobody can declare them.
+		}
 		for _, block := range info.Blocks {
-			if !info.IsDerived {
-				fields = append(fields, fieldOf(block, field))
-			}
+			fields = append(fields, fieldOf(block, field))
 		}
 	}
 	return lists.SortedUnique(fields)

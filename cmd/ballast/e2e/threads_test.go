@@ -11,6 +11,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/snapshotfile"
 )
 
 const (
@@ -34,8 +35,7 @@ func TestTwoStepsDoNotReachAnUnsafeThreadCount(t *testing.T) {
 		}
 
 		// A snapshot without the brokers' own counts gives a plan, which apply then checks.
-		saved, _, err := state.ReadFile(snapshot)
-		r.must(err)
+		saved := snapshotfile.Read(r, snapshot)
 		for i := range saved.Brokers {
 			saved.Brokers[i].Threads = nil
 		}
