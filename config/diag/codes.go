@@ -73,6 +73,7 @@ var codes = []Code{
 
 	{Name: "offline", Kind: Outage},
 	{Name: "under_min_isr", Kind: Outage},
+	{Name: "gate_closed", Kind: Outage},
 	{Name: "still_failing", Kind: Outage},
 
 	{Name: "broker_lags", Kind: Degraded},
@@ -163,9 +164,6 @@ var codes = []Code{
 
 	{Name: "unread", Kind: Unknown},
 	{Name: "journal_unreadable", Kind: Unknown},
-	{Name: "gate_closed", Kind: Outage},
-	{Name: "earlier_work_ends", Kind: MergeCaveat},
-	{Name: "min_isr_put_back", Kind: MergeCaveat},
 	{Name: "acls_unknown", Kind: Unknown},
 	{Name: "balance_unknown", Kind: Unknown},
 	{Name: "config_unreadable", Kind: Unknown, Plural: "have configs that could not be read"},
@@ -207,6 +205,8 @@ var codes = []Code{
 	{Name: "conflict", Kind: MergeCaveat},
 	{Name: "consent_reused", Kind: MergeCaveat},
 	{Name: "may_stay_pending", Kind: MergeCaveat},
+	{Name: "earlier_work_ends", Kind: MergeCaveat},
+	{Name: "min_isr_put_back", Kind: MergeCaveat},
 	{Name: "needs_squash", Kind: MergeCaveat},
 	{Name: "no_longer_declared", Kind: MergeCaveat},
 	{Name: "no_snapshot", Kind: MergeCaveat},

@@ -10,7 +10,7 @@ topic "clicks" {
   min_insync_replicas = 2
 }
 
-# Records have keys, so the plan warns that keys will map to different partitions.
+# The plan warns that keys will map to different partitions, unless a topic has keyed = false.
 topic "invoices" {
   partitions          = 6
   replication_factor  = 3
