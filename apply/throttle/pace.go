@@ -236,7 +236,7 @@ func (r *Report) Advice() string {
 // String returns two to four sentences.
 func (r *Report) String() string {
 	s := fmt.Sprintf("Measured write delay: %s before the copies, %s on average during them, and up to %s. "+
-		"The slowest writes often take ten times longer.",
+		"Single writes were not measured, and can take ten times longer.",
 		milliseconds(r.Before), milliseconds(r.Mean), milliseconds(r.Highest))
 	if len(r.Slowed) > 0 {
 		s += fmt.Sprintf(" Copies were slowed for the producers of %s, %.0f %% of the time.",

@@ -67,7 +67,7 @@ func TestTheReportWeighsDelaysByTheirTime(t *testing.T) {
 	r.Add(20*time.Millisecond, 30*time.Second, nil)
 	r.Add(420*time.Millisecond, 10*time.Second, []state.BrokerID{4})
 	want := "Measured write delay: 10 ms before the copies, 120 ms on average during them, and up to 420 ms. " +
-		"The slowest writes often take ten times longer. " +
+		"Single writes were not measured, and can take ten times longer. " +
 		"Copies were slowed for the producers of broker 4, 25 % of the time."
 	if r.String() != want {
 		t.Errorf("got %+v, want %v", r.String(), want)

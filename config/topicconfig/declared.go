@@ -38,7 +38,8 @@ func Check(key, value string, at hcl.Range) diag.Diagnostic {
 		return diag.WarningAt("vendor_config_key", "Vendor "+name,
 			"This config is not part of Apache Kafka, so only the vendor's brokers can check it.", at)
 	case !known && !IsRemovedKey(key):
-		detail := fmt.Sprintf("Kafka %s does not have this config.%s", KafkaVersion, phrase.Suggestion(SuggestKey(key)))
+		detail := fmt.Sprintf("ballast knows the configs of Kafka up to %s, and this is not one of them.%s",
+			KafkaVersion, phrase.Suggestion(SuggestKey(key)))
 		return diag.WarningAt("unknown_config_key", "Unknown "+name, detail, at)
 	}
 	return diag.Diagnostic{}

@@ -41,7 +41,8 @@ func deletedInUse(t *topicChange) {
 		return
 	}
 	if clients := t.users().describeClients(); clients != "" {
-		t.warn("deleted_topic_in_use", "", "will be deleted, but is in use", clients, "Stop or move these clients first.")
+		t.warn("deleted_topic_in_use", "", "will be deleted, but is in use", clients,
+			"If these clients still run, stop or move them first.")
 	}
 }
 

@@ -266,7 +266,7 @@ func TestApplicationsAreGuessedFromTheirGroups(t *testing.T) {
 	groups := offsets{"app": 1, "connect-archive": 1, "plain": 1}
 	s := cluster(consumed(topicOfSize("a", 1), groups), consumed(topicOfSize("app-sums-repartition", 1), groups))
 	f := only(t, "deleted_topic_in_use", findingsOfChanges(&config.Desired{}, s, cluster(s.Topics[1]), deletion))
-	expect(t, f.Detail, `Kafka Streams applications, guessed from names: "app". Sink connectors, guessed from names: "archive". Stop`)
+	expect(t, f.Detail, `Kafka Streams applications, guessed from names: "app". Sink connectors, guessed from names: "archive". If these`)
 
 	// An application's own internal topic is not one of its inputs.
 	equal(t, findings.NewUsage(&config.Desired{}, s).Of(&s.Topics[1]).Streams, nil)

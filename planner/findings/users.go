@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -17,6 +18,8 @@ import (
 type Users struct {
 	// Writes and Reads are the sums over all partitions. A sum is unknown if the rate of one partition is unknown.
 	Writes, Reads state.Rate
+	// period is the longest time over which the rates of a partition are averaged, or 0 if that is unknown.
+	period time.Duration
 	// Groups are the groups with offsets or members, the furthest behind first. If no group was found:
 	//   - Groups is empty, but not nil, if all offsets were read. The topic has no groups.
 	//   - Groups is nil if some offsets could not be read. The topic may have groups.
@@ -53,6 +56,7 @@ func UsersOf(t *state.Topic) Users {
 		p := &t.Partitions[i]
 		u.Writes = sumOf(u.Writes, p.WriteRate)
 		u.Reads = sumOf(u.Reads, p.ReadRate)
+		u.period = max(u.period, p.TrafficPeriod)
 		if p.Offsets == nil || p.Offsets.Committed == nil {
 			groupsKnown = false
 			continue
@@ -100,9 +104,18 @@ func (u Users) describeClients() string {
 	return joinSentences(u.describeProducers(), u.describeConsumers())
 }
 
+// average words a rate so that nobody takes it for the present one: the clients may have stopped since.
+func (u Users) average(rate state.Rate) string {
+	words := phrase.Bytes(rate.BytesPerSecond) + "/s on average"
+	if u.period > 0 {
+		words += " over " + phrase.Roughly(u.period)
+	}
+	return words
+}
+
 func (u Users) describeProducers() string {
 	return joinSentences(
-		sentenceIf(u.Writes.BytesPerSecond > 0, "Producers write %s/s.", phrase.Bytes(u.Writes.BytesPerSecond)),
+		sentenceIf(u.Writes.BytesPerSecond > 0, "Producers wrote %s.", u.average(u.Writes)),
 		sentenceIf(len(u.Writers) > 0, "Allowed to write: %s.", phrase.List("%q", u.Writers)))
 }
 
@@ -116,7 +129,7 @@ func (u Users) describeConsumers() string {
 		}
 	}
 	return joinSentences(
-		sentenceIf(u.Reads.BytesPerSecond > 0, "Consumers read %s/s.", phrase.Bytes(u.Reads.BytesPerSecond)),
+		sentenceIf(u.Reads.BytesPerSecond > 0, "Consumers read %s.", u.average(u.Reads)),
 		groupSentence(u.Groups),
 		sentenceIf(len(streams) > 0, "Kafka Streams applications, guessed from names: %s.", phrase.List("%q", streams)),
 		sentenceIf(len(connectors) > 0, "Sink connectors, guessed from names: %s.", phrase.List("%q", connectors)),

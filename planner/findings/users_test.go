@@ -85,8 +85,8 @@ func TestEachSignOfUseIsEnoughToWarnOfADeletion(t *testing.T) {
 		acls []state.ACL
 		want string
 	}{
-		{p: state.Partition{WriteRate: state.KnownRate(1)}, want: "Producers write 1 B/s."},
-		{p: state.Partition{ReadRate: state.KnownRate(1)}, want: "Consumers read 1 B/s."},
+		{p: state.Partition{WriteRate: state.KnownRate(1)}, want: "Producers wrote 1 B/s on average."},
+		{p: state.Partition{ReadRate: state.KnownRate(1)}, want: "Consumers read 1 B/s on average."},
 		{p: committed(0, 1, map[string]int64{"g": 1}), want: `Consumer groups: "g"` + behind + "."},
 		{p: committed(0, 1, six), want: `Consumer groups: "e" (1 record behind), "a"` + behind + `, "b"` + behind + `, "c"` + behind + `, "d"` + behind + " and 1 more."},
 		{acls: []state.ACL{acl("User:w", state.OpWrite, "a")}, want: `Allowed to write: "User:w".`},
@@ -96,7 +96,7 @@ func TestEachSignOfUseIsEnoughToWarnOfADeletion(t *testing.T) {
 		d := granting(config.Desired{Absent: []config.AbsentTopic{{Name: "a", Source: line(7)}, {Name: "b", Source: line(8)}}}, test.acls...)
 		f := only(t, "deleted_topic_in_use", findingsOfChanges(d, cluster(topicWith("", test.p)), cluster(), deletion))
 		expectLocation(t, f, diag.Clients, "topic.a", line(7))
-		equal(t, f.Detail, test.want+" Stop or move these clients first.")
+		equal(t, f.Detail, test.want+" If these clients still run, stop or move them first.")
 	}
 }
 
@@ -107,5 +107,5 @@ func TestOnlyATopicInUseThatGrowsIsNamed(t *testing.T) {
 	d := &config.Desired{Topics: []config.Topic{{Name: "c", Lines: map[string]diag.Source{"partitions": line(2)}}}}
 	f := only(t, "grown_topic_in_use", findingsOfChanges(d, before, after, growth("b", 1, 2), growth("c", 1, 2)))
 	expectLocation(t, f, diag.Risky, "topic.c", line(2))
-	equal(t, f.Detail, "Producers write 7 B/s. Partitions cannot be removed later.")
+	equal(t, f.Detail, "Producers wrote 7 B/s on average. Partitions cannot be removed later.")
 }

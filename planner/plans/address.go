@@ -68,5 +68,8 @@ func (a Address) Words() string {
 	if a.IsBroker() {
 		return strings.Replace(string(a), ".", " ", 1)
 	}
+	if a == ThrottleKey.Address {
+		return "the apply block"
+	}
 	return string(a)
 }

@@ -54,8 +54,10 @@ func BrokerKey(id state.BrokerID, field Field, item string) Key {
 // Words returns the key as part of a sentence, such as `topic "orders": retention.ms`.
 func (k Key) Words() string {
 	switch {
-	case k == BalanceKey, k == ThrottleKey:
+	case k == BalanceKey:
 		return k.Name()
+	case k == ThrottleKey:
+		return "the new throttle in " + k.Address.Words()
 	case k.Field == FieldExists, k.Field == FieldAbsent, k.Field == "":
 		return k.Address.Words()
 	}

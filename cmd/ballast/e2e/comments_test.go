@@ -13,7 +13,7 @@ func TestALiveReviewAdoptsOnlyWhatTheClusterHas(t *testing.T) {
 	b.ballast(exitDone, "### lab: adopts 1 topic and 1 ACL, and changes none of them\n",
 		"plan", "-base", "HEAD~1", "-format", "markdown")
 	b.takeSnapshot()
-	b.review(exitDone, `+     Read on topic "a" is granted (as in the snapshot)`, "-format", "markdown")
+	b.review(exitDone, `+     Read on topic "a" is granted (needs no change in the snapshot)`, "-format", "markdown")
 }
 
 func TestAResultNamesWhatAMergeHasApplied(t *testing.T) {

@@ -151,10 +151,14 @@ func clusterFlags(flags ...cli.Flag) []cli.Flag {
 	return configFlags(append(flags, bootstrap, commandConfigFlag())...)
 }
 
-// writeFlags adds the flags of commands that write to a cluster.
+// writeFlags adds the flags of commands that ask for confirmation, and then write to a cluster.
 func writeFlags(flags ...cli.Flag) []cli.Flag {
+	return lockFlags(append(flags, boolFlag("auto-approve", "write to the cluster without asking for confirmation"))...)
+}
+
+// lockFlags adds the flags of commands that take the journal's lock.
+func lockFlags(flags ...cli.Flag) []cli.Flag {
 	return clusterFlags(append(flags,
-		boolFlag("auto-approve", "write to the cluster without asking for confirmation"),
 		localJournalFlag(),
 		durationFlag("lock-timeout", "wait up to `TIME` (such as 10m) for another run to end"),
 		oneOf(withDefault(formatText, stringFlag("log-format", "write progress to standard error as `FORMAT`: text or json")),

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"html/template"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,11 +28,17 @@ var pageStyle template.CSS
 var pageScript template.JS
 
 var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
-	"tone":  severityClass,
-	"word":  noticeLabel,
-	"codes": codeSuffix,
-	"split": strings.Split,
+	"tone":      severityClass,
+	"word":      noticeLabel,
+	"codes":     codeSuffix,
+	"split":     strings.Split,
+	"keepUnits": keepUnits,
 }).Parse(pageHTML))
+
+var figureAndUnit = regexp.MustCompile(`(\d) ([kMGTPE]?B\b|%|(?:second|minute|hour|day)s?\b)`)
+
+// keepUnits joins each figure and its unit with a no-break space, so that "3.6 GB" stays on one line.
+func keepUnits(text string) string { return figureAndUnit.ReplaceAllString(text, "$1\u00a0$2") }
 
 // page is the input of the template html/page.html. The result is one web page
 // that needs no network and no other file. The template writes the text and the tables. The script

@@ -386,11 +386,11 @@ func copiesWords(p *plans.Plan) string {
 func balanceWords(b *plans.Balance) string {
 	var parts []string
 	for _, m := range b.Measures {
-		change := arrow(fmt.Sprintf("%.0f", m.BeforePercent), fmt.Sprintf("%.0f", m.AfterPercent))
+		change := arrow(fmt.Sprintf("±%.0f", m.BeforePercent), fmt.Sprintf("±%.0f", m.AfterPercent))
 		parts = append(parts, fmt.Sprintf("%s %s %%", m.Measure.Words(), change))
 	}
-	words := fmt.Sprintf("Largest deviation of a broker from its even share (tolerance %g %%): %s",
-		b.TolerancePercent, strings.Join(parts, ", "))
+	words := fmt.Sprintf("Brokers differ from an even share by: %s (tolerance ±%g %%)",
+		strings.Join(parts, ", "), b.TolerancePercent)
 	if names := negligibleMeasures(b); len(names) > 0 {
 		words += ". The remaining amounts are too small to balance: " + strings.Join(names, ", ")
 	}

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/dustin/go-humanize/english"
-
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -36,8 +34,8 @@ type gain struct {
 	words string
 }
 
-// gainWords returns words such as "broker 3 gets most: 29 -> 59 GB, disk 71 -> 82 %", or "" if no broker gains
-// notably. Brokers with the same figures are named together.
+// gainWords returns words such as "load rises most on broker 3: 29 -> 59 GB, disk 71 -> 82 %", or "" if no broker
+// gains notably. Brokers with the same figures are named together.
 func gainWords(p *plans.Plan) string {
 	if !p.MovesReplicasOrLeaders() {
 		return ""
@@ -55,7 +53,7 @@ func gainWords(p *plans.Plan) string {
 	// Compare the words and not the weights, because brokers whose figures round to the same text look equal to the user.
 	equal := lists.Filter(gains, func(g gain) bool { return g.words == most.words })
 	who := phrase.Brokers(lists.Map(equal, func(g gain) int32 { return g.broker }))
-	return fmt.Sprintf("%s %s most: %s", who, english.PluralWord(len(equal), "gets", "get"), most.words)
+	return fmt.Sprintf("load rises most on %s: %s", who, most.words)
 }
 
 // gainsOf returns the gain of each broker.

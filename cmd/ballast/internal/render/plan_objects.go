@@ -325,9 +325,9 @@ func (o *object) describeKey(k *plans.KeyChange, isLive bool) {
 			r.section, r.text = min(r.section, conflicting), r.text+" (conflict)"
 		case !k.Matches || k.Field == plans.FieldExists:
 		case !isLive:
-			r.text += " (as in the snapshot)"
+			r.text += " (needs no change in the snapshot)"
 		case o.verb != adopts:
-			r.text += " (as on the cluster)"
+			r.text += " (needs no change on the cluster)"
 		}
 	}
 	if k.Conflict != "" && !isLive {

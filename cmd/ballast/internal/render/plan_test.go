@@ -129,7 +129,7 @@ This plan deletes data:
       partitions 1, replication factor 3, retention.ms 1000 (1 second)
 
 Copies:   1 replica (1.2 GB), the fewest possible
-Brokers:  broker 5 gets most: 0 B -> 1.2 GB
+Brokers:  load rises most on broker 5: 0 B -> 1.2 GB
 Batches:  up to 5 copies per broker at a time
 Gates:    brokers alive, replicas in sync, disk space, write delay under 100ms
 Time:     about 24s at 50 MB/s per broker; broker 5 is the busiest
