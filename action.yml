@@ -3,7 +3,7 @@ description: Reviews, applies and watches the Kafka configuration in a directory
 
 inputs:
   command:
-    description: review, apply, report, pause, unpause, cancel or drift
+    description: "review, apply, pause, unpause, cancel or drift. The first two need the permission pull-requests: write."
     required: true
   dir:
     description: The directory with the configuration.
@@ -20,9 +20,6 @@ inputs:
       "topic.orders, team.payments". The same holds as for since.
   include:
     description: With drift, what else fails the job. It is undeclared, transient, or both with a comma.
-  installed:
-    description: If true, use the ballast on the runner's PATH. Nothing is then downloaded or built.
-    default: "false"
   duration:
     description: With pause, for how long.
     default: 4h
@@ -34,54 +31,38 @@ inputs:
   pushgateway:
     description: With drift, the URL of a Prometheus Pushgateway for the metrics.
   snapshot:
-    description: >-
-      By default, drift saves a snapshot of the cluster, and review reads the latest one. With none, drift saves
-      no snapshot, and review reads the live cluster. Review also accepts a file outside of the checkout.
+    description: With review, a snapshot file outside of the checkout. The default is the latest one that drift has saved.
   drift-workflow:
     description: With review, the file of the workflow that runs drift.
     default: drift.yml
 
-# No input names the program: it is the runner's own, or else the release whose tag names this action.
-# With a commit or a branch instead, Go is set up to build that. No step that runs it has GitHub's token.
+# No input names the program: it is the release whose tag names this action.
+# With a commit or a branch instead, Go is set up to build that. It gets GitHub's token only to comment.
 # The files that it trusts are outside of the checkout, where a pull request cannot put them.
 runs:
   using: composite
   steps:
     - name: Install ballast
       id: setup
-      if: always() # a report can be a step of a job that was cancelled
       shell: bash
       env:
         COMMAND: ${{ inputs.command }}
         DIR: ${{ inputs.dir }}
         BALLAST_CLUSTER: ${{ inputs.cluster }}
-        INSTALLED: ${{ inputs.installed }}
         REPOSITORY: ${{ github.action_repository }}
         REF: ${{ github.action_ref }}
       run: |
         case "$COMMAND" in
-          review | apply | report | pause | unpause | cancel | drift) ;;
-          *) echo "Invalid command: use review, apply, report, pause, unpause, cancel or drift." >&2; exit 1 ;;
+          review | apply | pause | unpause | cancel | drift) ;;
+          *) echo "Invalid command: use review, apply, pause, unpause, cancel or drift." >&2; exit 1 ;;
         esac
         work=$(mktemp -d "$RUNNER_TEMP/ballast.XXXXXX")
         name=${DIR//[^A-Za-z0-9_]/-}
         journal=$RUNNER_TOOL_CACHE/ballast/$GITHUB_REPOSITORY/$name
-        name+=${BALLAST_CLUSTER:+.${BALLAST_CLUSTER//[^A-Za-z0-9_.-]/-}} # of snapshots, comments and metrics
+        name+=${BALLAST_CLUSTER:+.${BALLAST_CLUSTER//[^A-Za-z0-9_.-]/-}} # of artifacts and metrics
         mkdir "$work/bin"
         mkdir -p "$journal" 2> /dev/null || true # Only a local journal needs it, and then ballast reports the error.
-        if [ "$COMMAND" = report ]; then
-          echo "A report does not need the program."
-        elif [ "$INSTALLED" = true ]; then
-          program=$(type -P ballast) || true
-          if [[ $program != /* || $program == "$PWD"/* ]]; then
-            echo "ballast is not installed on the runner's PATH, outside of the checkout. Run make install there." >&2
-            exit 1
-          fi
-          ln -s "$program" "$work/bin/ballast"
-        elif [ "${INSTALLED:-false}" != false ]; then
-          echo "Invalid input installed: use true or false." >&2
-          exit 1
-        elif [[ $REF =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]]; then
+        if [[ $REF =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]]; then
           "$GITHUB_ACTION_PATH/.github/download.sh" "$GITHUB_SERVER_URL/$REPOSITORY" "$REF" "$work/bin"
         else
           echo "build=true" >> "$GITHUB_OUTPUT"
@@ -133,17 +114,13 @@ runs:
         SNAPSHOT: ${{ inputs.snapshot }}
         QUEUE_BASE: ${{ github.event.merge_group.base_sha }}
         BASE_BRANCH: ${{ github.event.pull_request.base.ref }}
-        REQUEST_HEAD: ${{ github.event.pull_request.head.sha }}
+        GITHUB_TOKEN: ${{ github.token }}
         WORK: ${{ steps.setup.outputs.work }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
       run: |
-        if [ -z "$QUEUE_BASE" ] && ! git merge-base --is-ancestor "$REQUEST_HEAD" HEAD 2> /dev/null; then
-          echo "The checkout lacks the pull request's last commit. Check it out without a ref, and with fetch-depth: 0." >&2
-          exit 1
-        fi
-        if [ "$SNAPSHOT" != none ]; then set -- -snapshot "${SNAPSHOT:-$WORK/snapshot.json}" -max-snapshot-age 24h; fi
         gate=0
-        "$WORK/bin/ballast" plan -base "${QUEUE_BASE:-refs/remotes/origin/$BASE_BRANCH}" "$@" \
+        "$WORK/bin/ballast" plan -base "${QUEUE_BASE:-refs/remotes/origin/$BASE_BRANCH}" -comment \
+          -snapshot "${SNAPSHOT:-$WORK/snapshot.json}" -max-snapshot-age 24h \
           -out "$WORK/plan" -format markdown "$DIR" > "$WORK/summary.md" || gate=$?
         if [ -f "$WORK/plan" ]; then
           "$WORK/bin/ballast" show -format html "$WORK/plan" > "$WORK/plan.html"
@@ -151,32 +128,13 @@ runs:
         fi
         exit "$gate"
 
-    - id: page
-      if: ${{ !cancelled() && steps.review.outputs.page != '' }}
+    - if: ${{ !cancelled() && steps.review.outputs.page != '' }}
       continue-on-error: true # the job's color is that of the review
       uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       with:
         name: ballast-plan-${{ steps.setup.outputs.name }}
         path: ${{ steps.review.outputs.page }}
         overwrite: true
-
-    - name: Comment # a fork and a merge queue cannot comment, but the job's summary has the plan, too
-      if: ${{ !cancelled() && inputs.command == 'review' && github.event.pull_request.head.repo.full_name == github.repository }}
-      shell: bash
-      env:
-        GH_TOKEN: ${{ github.token }}
-        NUMBER: ${{ github.event.pull_request.number }}
-        PAGE: ${{ steps.page.outputs.artifact-url }}
-        WORK: ${{ steps.setup.outputs.work }}
-        NAME: ${{ steps.setup.outputs.name }}
-      run: |
-        if [ ! -s "$WORK/summary.md" ]; then exit 0; fi
-        # An old job can be run again after the merge. The plan that was approved must stay.
-        state=$("$GITHUB_ACTION_PATH/.github/api.sh" "pulls/$NUMBER" | jq --raw-output .state)
-        if [ "$state" != open ]; then exit 0; fi
-        cp "$WORK/summary.md" "$WORK/comment.md"
-        if [ -n "$PAGE" ]; then printf '\n[The whole plan as a web page](%s)\n' "$PAGE" >> "$WORK/comment.md"; fi
-        "$GITHUB_ACTION_PATH/.github/comment.sh" "$NUMBER" plan "$NAME" "$WORK/comment.md"
 
     - name: Apply
       if: inputs.command == 'apply'
@@ -186,52 +144,13 @@ runs:
         BALLAST_CLUSTER: ${{ inputs.cluster }}
         SINCE: ${{ inputs.since }}
         TARGETS: ${{ inputs.targets }}
+        GITHUB_TOKEN: ${{ github.token }}
         WORK: ${{ steps.setup.outputs.work }}
-        NAME: ${{ steps.setup.outputs.name }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
       run: |
-        if [ -n "$TARGETS" ]; then
-          set -- -auto-approve "-target=$TARGETS"
-        else
-          set -- -changed
-          echo "$WORK" > "$RUNNER_TEMP/ballast-apply.$NAME" # A report in this job finds the result there.
-        fi
+        if [ -n "$TARGETS" ]; then set -- -auto-approve "-target=$TARGETS"; else set -- -changed -comment; fi
         # With exec, ballast gets the signal if the job is cancelled.
         exec "$WORK/bin/ballast" apply "$@" ${SINCE:+"-since=$SINCE"} -lock-timeout 5m -report "$WORK/summary.md" "$DIR"
-
-    - if: always() && inputs.command == 'apply' && inputs.targets == ''
-      continue-on-error: true # the job's color is that of the apply
-      uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
-      with:
-        name: ballast-result-${{ steps.setup.outputs.name }}
-        path: ${{ steps.setup.outputs.work }}/summary.md
-        retention-days: 7
-        overwrite: true
-
-    - name: Comment with the results of the apply
-      if: always() && inputs.command == 'report' && steps.setup.outputs.work != ''
-      shell: bash
-      env:
-        GH_TOKEN: ${{ github.token }}
-        GH_ENTERPRISE_TOKEN: ${{ github.token }}
-        GH_REPO: ${{ github.repository }}
-        CLUSTER: ${{ inputs.cluster }}
-        WORK: ${{ steps.setup.outputs.work }}
-        NAME: ${{ steps.setup.outputs.name }}
-      run: |
-        if [ -f "$RUNNER_TEMP/ballast-apply.$NAME" ]; then # The apply was a step of this job.
-          result=$(cat "$RUNNER_TEMP/ballast-apply.$NAME")/summary.md
-        else
-          result=$WORK/summary.md
-          GH_HOST=${GITHUB_SERVER_URL#*://} gh run download "$GITHUB_RUN_ID" --name "ballast-result-$NAME" --dir "$WORK" || true
-        fi
-        if [ ! -f "$result" ]; then
-          printf '%s\n' '<!-- ballast-apply --><!-- time=0 commits=pushed -->' "### ${CLUSTER:-ballast}: the next job continues" \
-            '' 'This job failed or was interrupted before it left a result.' > "$result"
-        fi
-        run=$GITHUB_RUN_ID
-        if [ -n "$GITEA_ACTIONS" ]; then run=$GITHUB_RUN_NUMBER; fi
-        JOB_URL=$GITHUB_SERVER_URL/$GH_REPO/actions/runs/$run "$GITHUB_ACTION_PATH/.github/results.sh" "$NAME" "$result"
 
     - name: Pause
       if: inputs.command == 'pause'
@@ -266,7 +185,7 @@ runs:
       run: exec "$WORK/bin/ballast" cancel -auto-approve -lock-timeout 5m "$DIR"
 
     - name: Take a snapshot
-      if: inputs.command == 'drift' && inputs.snapshot != 'none'
+      if: inputs.command == 'drift'
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
@@ -277,7 +196,7 @@ runs:
       run: |
         "$WORK/bin/ballast" snapshot -traffic "$TRAFFIC" -out "$WORK/snapshot.json" "$DIR"
 
-    - if: inputs.command == 'drift' && inputs.snapshot != 'none'
+    - if: inputs.command == 'drift'
       uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       with:
         name: ballast-snapshot-${{ steps.setup.outputs.name }}

@@ -38,7 +38,7 @@ spec:
     targets:
       description: For the manual job, the addresses to apply without a review.
       default: ""
-      regex: ^[\w.*?:=@/, -]*$
+      regex: ^[\w.*?:=@/,'+ -]*$ # nothing that the shell expands between double quotes
     duration:
       description: For the pause job, for how long.
       default: 4h
@@ -60,50 +60,12 @@ workflow:
   variables:
     GIT_DEPTH: 0
   before_script:
-    - &functions |
-      # ballast gets neither the token, nor flags from variables.
-      token=$GITLAB_TOKEN; unset GITLAB_TOKEN "${!BALLAST_@}"
+    - |
+      unset "${!BALLAST_@}" # ballast gets no flags from variables.
       dir='$[[ inputs.dir ]]'
       # The files that ballast trusts are outside of the checkout, where a merge request cannot put them.
       work=$(mktemp -d)
       ballast() { command ballast "$@" -cluster "$CLUSTER" "$dir"; }
-      api() { curl --fail --silent --show-error --location --header "PRIVATE-TOKEN: $token" "${@:2}" "$CI_API_V4_URL/$1"; }
-      gitlab() { api "projects/$CI_PROJECT_ID/$1" "${@:2}"; }
-      # require_token sets author to the id of the token's user. It ends the job with advice, unless GitLab accepts the token.
-      require_token() {
-        if [ -z "$token" ]; then
-          echo "GITLAB_TOKEN is not set. Add this variable, and do not protect it: merge requests get no protected variables." >&2
-          exit 1
-        elif ! gitlab "merge_requests?per_page=1" --output /dev/null || ! author=$(api user | jq --exit-status .id); then
-          echo "Cannot use GitLab's API. Check that GITLAB_TOKEN has the role Reporter and the scope api, and has not expired." >&2
-          exit 1
-        fi
-      }
-      # find_note KIND FIELD prints a field of this cluster's comment of that kind, if there is one.
-      # Anybody can write a note with the marker, so only those of the token's user count.
-      find_note() {
-        gitlab "$notes?sort=asc&per_page=100" |
-          jq --raw-output --argjson author "$author" --arg marker "<!-- ballast-$1 $CLUSTER -->" \
-            "map(select(.author.id == \$author and (.body | startswith(\$marker))))[0].$2 // empty"
-      }
-      # time_of TEXT prints the time in the first line of a comment, or 0.
-      time_of() { if [[ ${1%%$'\n'*} =~ '<!-- time='([0-9]+) ]]; then echo "${BASH_REMATCH[1]}"; else echo 0; fi; }
-      # comment NUMBER KIND adds or replaces this cluster's comment. KIND is plan or apply.
-      # ballast says in the first line how old a result is, and whether the comment is optional.
-      comment() {
-        notes=merge_requests/$1/notes
-        first_line=$(head -n 1 "$work/comment.md")
-        time=$(time_of "$first_line")
-        sed "1s/.*/<!-- ballast-$2 $CLUSTER --><!-- time=$time -->/" "$work/comment.md" > "$work/marked.md"
-        note=$(find_note "$2" id)
-        if [ "$2" = apply ] && [ "$time" -lt "$(time_of "$(find_note apply body)")" ]; then
-          echo "Merge request $1 keeps its result."
-        elif [ -n "$note" ]; then
-          gitlab "$notes/$note" --request PUT --data-urlencode "body@$work/marked.md" --output /dev/null
-        elif [[ $first_line != *'<!-- optional -->' ]] || [ -n "$(find_note plan id)" ]; then
-          gitlab "$notes" --data-urlencode "body@$work/marked.md" --output /dev/null
-        fi
-      }
     - export BALLAST_JOURNAL_DIR="$HOME/.local/state/ballast/$CI_PROJECT_ID/${dir//[^A-Za-z0-9_]/-}"
     - mkdir -p "$BALLAST_JOURNAL_DIR" 2> /dev/null || true # Only a local journal needs it, and then ballast reports the error.
     - |
@@ -141,24 +103,17 @@ review:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event" # also in a merge train
   script:
-    - require_token
     - >-
-      gitlab "jobs/artifacts/${CI_DEFAULT_BRANCH//\//%2F}/raw/.ballast-out/snapshot.json"
+      curl --fail --silent --show-error --location --header "PRIVATE-TOKEN: $GITLAB_TOKEN"
+      "$CI_API_V4_URL/projects/$CI_PROJECT_ID/jobs/artifacts/${CI_DEFAULT_BRANCH//\//%2F}/raw/.ballast-out/snapshot.json"
       --get --data-urlencode "job=drift: [$CLUSTER]" --output "$work/snapshot.json" ||
       echo "No snapshot was found. If the review needs one, run the drift job first." >&2
     - git fetch --quiet origin "refs/heads/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"
     - base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-FETCH_HEAD} gate=0
     - >-
       ballast plan -base "$base" -snapshot "$work/snapshot.json" -max-snapshot-age 24h
-      -out "$work/plan" -format markdown > "$work/comment.md" || gate=$?
-    - |
-      if [ -f "$work/plan" ]; then
-        command ballast show -format html "$work/plan" > .ballast-out/plan.html
-        printf '\n[The whole plan as a web page](%s)\n' "$CI_JOB_URL/artifacts/file/.ballast-out/plan.html" >> "$work/comment.md"
-      fi
-    # An old job can be run again after the merge. The plan that was approved must stay.
-    - state=$(gitlab "merge_requests/$CI_MERGE_REQUEST_IID" | jq --raw-output .state)
-    - if [ "$state" != merged ]; then comment "$CI_MERGE_REQUEST_IID" plan; fi
+      -out "$work/plan" -comment || gate=$?
+    - if [ -f "$work/plan" ]; then command ballast show -format html "$work/plan" > .ballast-out/plan.html; fi
     - exit "$gate"
 
 # Applies what was merged, and retries the pending changes.
@@ -167,40 +122,9 @@ apply:
   interruptible: true
   resource_group: ballast-$CLUSTER
   rules:
-    - if: &applies $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && ($CI_PIPELINE_SOURCE == "push" || "$[[ inputs.schedule ]]" == "apply")
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && ($CI_PIPELINE_SOURCE == "push" || "$[[ inputs.schedule ]]" == "apply")
   script:
-    - ballast apply -changed -lock-timeout 5m -report ".ballast-out/$CLUSTER.md"
-
-# Comments on the merged requests that have a new result. It has no environment, and so no access to Kafka.
-report:
-  extends: .ballast
-  stage: deploy
-  needs: [{ job: apply }]
-  rules:
-    - if: *applies
-      when: always
-  variables:
-    GIT_STRATEGY: empty # so that no committed file can pass for a result
-  before_script: [*functions]
-  script:
-    - require_token
-    - result=.ballast-out/$CLUSTER.md answered=' '
-    - |
-      if [ ! -f "$result" ]; then
-        result=$work/result.md
-        printf '%s\n' '<!-- ballast-apply --><!-- time=0 commits=pushed -->' "### $CLUSTER: the next job continues" \
-          '' 'This job failed or was interrupted before it left a result.' > "$result"
-      fi
-      for target in $(sed -n 's/^<!-- ballast-apply .* commits=\([0-9a-z ]*\) -->.*/\1/p' "$result"); do
-        if [ "$target" = pushed ] && [ "$CI_PIPELINE_SOURCE" != push ]; then continue; fi
-        awk -v target="$target" '/^<!-- ballast-apply / { is_wanted = index($0, target) } is_wanted' "$result" > "$work/comment.md"
-        printf '\n[The job](%s)\n' "$CI_PIPELINE_URL" >> "$work/comment.md"
-        merged=$(gitlab "repository/commits/${target/pushed/$CI_COMMIT_SHA}/merge_requests" | jq '.[] | select(.state == "merged") | .iid')
-        for number in $merged; do # A request with several commits gets the first of their results.
-          if [[ $answered != *" $number "* ]]; then comment "$number" apply; fi
-          answered+="$number "
-        done
-      done
+    - ballast apply -changed -comment -lock-timeout 5m
 
 # Evens out the load, up to max_copy.
 balance:
@@ -234,9 +158,9 @@ manual:
   environment: $CLUSTER-manual
   interruptible: true
   script:
-    - targets='$[[ inputs.targets ]]' since='$[[ inputs.since ]]'
-    - if [ -n "$targets" ]; then ballast apply -auto-approve -target "$targets" -lock-timeout 5m -report .ballast-out/targets.md; fi
-    - ballast apply -changed ${since:+-since "$since"} -lock-timeout 5m # Without -report, the next apply job reports the results.
+    - targets="$[[ inputs.targets ]]" since='$[[ inputs.since ]]'
+    - if [ -n "$targets" ]; then ballast apply -auto-approve "-target=$targets" -lock-timeout 5m -report .ballast-out/targets.md; fi
+    - ballast apply -changed ${since:+-since "$since"} -comment -lock-timeout 5m
 
 # Takes the snapshot for reviews, and warns if the cluster differs from its configuration.
 drift:

@@ -1,4 +1,4 @@
-# Fetches the main branch, and applies what was merged. It needs journal { backend = "kafka" }.
+# Fetches the main branch, applies what was merged, and posts the results. It needs journal { backend = "kafka" }.
 apiVersion: batch/v1
 kind: CronJob
 metadata: { name: ballast-apply }
@@ -32,7 +32,7 @@ spec:
           containers:
             - name: apply
               image: *image
-              args: [apply, -changed, -lock-timeout, 5m, repo/kafka]
-              envFrom: [{ secretRef: { name: kafka } }]
+              args: [apply, -changed, -comment, -lock-timeout, 5m, repo/kafka]
+              envFrom: [{ secretRef: { name: kafka } }, { secretRef: { name: forge } }]
               volumeMounts: *work
               securityContext: *restricted

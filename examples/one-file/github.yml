@@ -10,21 +10,22 @@ on:
 permissions: { contents: read, pull-requests: write }
 
 jobs:
-  check: # Reviews a pull request, or looks for drift. Its Kafka user can only read.
+  check: # Its Kafka user can only read.
+    name: review or drift
     if: github.event_name != 'push' && inputs.targets == ''
     runs-on: [self-hosted, kafka]
     concurrency: kafka-check-${{ github.ref }}
+    env: { KAFKA_USER: ballast-reader, KAFKA_PASSWORD: "${{ secrets.KAFKA_READER_PASSWORD }}" }
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { fetch-depth: 0, persist-credentials: false }
-      - uses: OWNER/ballast@v0.1.0
-        env: { KAFKA_USER: ballast-reader, KAFKA_PASSWORD: "${{ secrets.KAFKA_READER_PASSWORD }}" }
-        with:
-          command: ${{ github.event_name == 'pull_request' && 'review' || 'drift' }}
-          dir: kafka
-          snapshot: none # read the live cluster
-          installed: true # use the runner's ballast
-          # include: undeclared # also fail for topics and principals that have no block
+      - name: Review the pull request
+        if: github.event.pull_request.state == 'open'
+        env: { GITHUB_TOKEN: "${{ github.token }}" }
+        run: ballast plan -base "refs/remotes/origin/$GITHUB_BASE_REF" -comment -full kafka
+      - name: Look for drift # With -include undeclared, it also fails for topics and principals without a block.
+        if: github.event_name != 'pull_request'
+        run: ballast drift -report "$GITHUB_STEP_SUMMARY" kafka
 
   apply: # Applies what was merged, and retries pending changes.
     if: github.event_name != 'pull_request'
@@ -33,18 +34,14 @@ jobs:
     concurrency: # A merge or a run with targets interrupts the running job, and takes over its work.
       group: kafka-apply
       cancel-in-progress: ${{ github.event_name == 'push' || inputs.targets != '' }}
+    env: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: "${{ secrets.KAFKA_WRITER_PASSWORD }}" }
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         id: checkout
         with: { ref: main, fetch-depth: 0, persist-credentials: false }
-      - if: inputs.targets != '' # Undoes drift.
-        uses: OWNER/ballast@v0.1.0
-        env: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: "${{ secrets.KAFKA_WRITER_PASSWORD }}" }
-        with: { command: apply, dir: kafka, installed: true, targets: "${{ inputs.targets }}" }
+      - if: inputs.targets != '' # Undoes drift. With exec, ballast gets the signal if the job is cancelled.
+        env: { TARGETS: "${{ inputs.targets }}" }
+        run: exec ballast apply -auto-approve "-target=$TARGETS" -lock-timeout 5m kafka
       - if: ${{ !cancelled() && steps.checkout.outcome == 'success' }} # A wrong target must not stop a drain.
-        uses: OWNER/ballast@v0.1.0
-        env: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: "${{ secrets.KAFKA_WRITER_PASSWORD }}" }
-        with: { command: apply, dir: kafka, installed: true, since: "${{ inputs.since }}" }
-      - if: always() # Comments on the merged pull requests that have a new result.
-        uses: OWNER/ballast@v0.1.0
-        with: { command: report, dir: kafka }
+        env: { GITHUB_TOKEN: "${{ github.token }}", SINCE: "${{ inputs.since }}" }
+        run: exec ballast apply -changed ${SINCE:+"-since=$SINCE"} -comment -lock-timeout 5m kafka

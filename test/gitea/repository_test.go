@@ -9,6 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/test/wait"
 )
 
@@ -33,29 +36,16 @@ func (s *server) create(name string, isPrivate bool, contents files) *repository
 	return r
 }
 
-// publishActions creates ballast's action and the stand-ins for the actions that it and the workflow use.
-func (s *server) publishActions() {
+// workflow returns the short workflow. As docs/ci.md says, it names a mirror of actions/checkout, which it creates.
+func (s *server) workflow() string {
 	s.create("checkout", false, files{"action.yml": s.read("testdata/checkout.yml")})
-	for _, name := range []string{"upload-artifact", "setup-go"} {
-		s.create(name, false, files{"action.yml": s.read("testdata/unavailable.yml")})
-	}
-	action := files{"action.yml": withLocalActions(s.read("../../action.yml"))}
-	scripts, err := filepath.Glob("../../.github/*.sh")
-	must(s.T, err)
-	for _, script := range scripts {
-		action[".github/"+filepath.Base(script)] = s.read(script)
-	}
-	s.create("ballast", false, action)
-}
-
-// withLocalActions replaces the name of each action by that of its repository on the server.
-func withLocalActions(yaml string) string {
-	return regexp.MustCompile(`uses: \w+/([\w-]+)@\S+`).ReplaceAllString(yaml, "uses: "+owner+"/$1@main")
+	mirror := s.url + "/" + owner + "/checkout@main"
+	return regexp.MustCompile(`actions/checkout@\w+`).ReplaceAllString(s.read("../../examples/one-file/github.yml"), mirror)
 }
 
 func (s *server) read(file string) string {
 	text, err := os.ReadFile(file)
-	must(s.T, err)
+	require.NoError(s, err)
 	return string(text)
 }
 
@@ -81,9 +71,11 @@ func (r *repository) checkOut(revision string) {
 	r.git("checkout", "--detach", revision)
 }
 
+func branchOf(title string) string { return strings.ToLower(strings.ReplaceAll(title, " ", "-")) }
+
 // propose opens a pull request with some files on top of the clone's last commit, and returns its number.
 func (r *repository) propose(title string, contents files) int {
-	branch := strings.ToLower(strings.ReplaceAll(title, " ", "-"))
+	branch := branchOf(title)
 	r.push(branch, title, contents)
 	var request struct{ Number int }
 	r.call("POST", r.api+"pulls", fields{"title": title, "head": branch, "base": "main"}, &request)
@@ -130,9 +122,7 @@ func (r *repository) expectEnd(run int, conclusion string) (log string) {
 		text, _ := r.request("GET", fmt.Sprint(r.api, "actions/jobs/", job.ID, "/logs"), nil) // A skipped job has none.
 		log += string(text)
 	}
-	if state.Conclusion != conclusion {
-		r.Fatalf("run %d ends with %q, want %q:\n%s", run, state.Conclusion, conclusion, log)
-	}
+	require.Equal(r, conclusion, state.Conclusion, "run %d:\n%s", run, log)
 	return log
 }
 
@@ -166,17 +156,22 @@ func (r *repository) comments(number int) (bodies []string) {
 func (r *repository) expectComments(number int, patterns ...string) {
 	r.Helper()
 	comments := r.comments(number)
-	if len(comments) != len(patterns) {
-		r.Fatalf("request %d has the comments %q, want %d", number, comments, len(patterns))
-	}
+	require.Len(r, comments, len(patterns), "request %d", number)
 	for i, pattern := range patterns {
-		r.expectMatch(comments[i], pattern)
+		assert.Regexp(r, "(?s)"+pattern, comments[i])
 	}
 }
 
-func (r *repository) expectMatch(text, pattern string) {
+// result returns the last comment of a pull request, which must have one.
+func (r *repository) result(number int) string {
 	r.Helper()
-	if !regexp.MustCompile("(?s)" + pattern).MatchString(text) {
-		r.Errorf("nothing matches %q in:\n%s", pattern, text)
-	}
+	comments := r.comments(number)
+	require.NotEmpty(r, comments, "request %d", number)
+	return comments[len(comments)-1]
+}
+
+// awaitResult waits until the last comment of a pull request contains a text.
+func (r *repository) awaitResult(number int, text string) {
+	r.Helper()
+	r.poll(fmt.Sprintf("request %d says %q", number, text), func() bool { return strings.Contains(r.result(number), text) })
 }

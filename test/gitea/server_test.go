@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"ballast/test/realkafka"
 	"ballast/test/wait"
 )
@@ -46,7 +48,7 @@ INSTALL_LOCK = true
 [service]
 DISABLE_REGISTRATION = true
 [actions]
-DEFAULT_ACTIONS_URL = self
+ENDLESS_TASK_TIMEOUT = 72h
 [cron.update_checker]
 ENABLED = false
 [cron.start_schedule_tasks]
@@ -56,6 +58,7 @@ ENABLED = false
 // runnerSettings lets a review run beside an apply.
 const runnerSettings = `runner:
   capacity: 3
+  timeout: 72h
   fetch_interval: 1s
   fetch_interval_max: 1s
   labels: ["self-hosted:host", "kafka:host"]
@@ -68,9 +71,9 @@ host:
 // startServer starts Gitea and its runner in a directory. They end with the test.
 func startServer(t *testing.T, dir string) *server {
 	ports, err := realkafka.FreePorts(1)
-	must(t, err)
+	require.NoError(t, err)
 	me, err := user.Current()
-	must(t, err)
+	require.NoError(t, err)
 	s := &server{T: t, dir: dir, url: fmt.Sprintf("http://127.0.0.1:%d", ports[0])}
 
 	s.write(dir+"/app.ini", fmt.Sprintf(settings, me.Username, dir, ports[0]))
@@ -109,18 +112,16 @@ func (s *server) command(dir, program string, args ...string) *exec.Cmd {
 func (s *server) run(cmd *exec.Cmd) string {
 	s.Helper()
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		s.Fatalf("%s: %v\n%s", cmd, err, out)
-	}
+	require.NoError(s, err, "%s:\n%s", cmd, out)
 	return strings.TrimSpace(string(out))
 }
 
 // start starts a program that runs until the test ends.
 func (s *server) start(cmd *exec.Cmd, logName string) {
 	log, err := os.Create(filepath.Join(s.dir, logName))
-	must(s.T, err)
+	require.NoError(s, err)
 	cmd.Stdout, cmd.Stderr = log, log
-	must(s.T, cmd.Start())
+	require.NoError(s, cmd.Start())
 	s.Cleanup(func() {
 		cmd.Wait()
 		log.Close()
@@ -129,8 +130,8 @@ func (s *server) start(cmd *exec.Cmd, logName string) {
 
 func (s *server) write(file, text string) {
 	s.Helper()
-	must(s.T, os.MkdirAll(filepath.Dir(file), 0o755))
-	must(s.T, os.WriteFile(file, []byte(text), 0o755))
+	require.NoError(s, os.MkdirAll(filepath.Dir(file), 0o755))
+	require.NoError(s, os.WriteFile(file, []byte(text), 0o755))
 }
 
 // fields is the body of a request.
@@ -139,9 +140,9 @@ type fields map[string]any
 // request calls Gitea's API, and returns the body of a successful answer.
 func (s *server) request(method, path string, body fields) ([]byte, error) {
 	text, err := json.Marshal(body)
-	must(s.T, err)
+	require.NoError(s, err)
 	request, err := http.NewRequestWithContext(s.Context(), method, s.url+"/api/v1/"+path, bytes.NewReader(text))
-	must(s.T, err)
+	require.NoError(s, err)
 	request.Header.Set("Content-Type", "application/json")
 	request.SetBasicAuth(owner, password)
 	response, err := http.DefaultClient.Do(request)
@@ -160,15 +161,8 @@ func (s *server) request(method, path string, body fields) ([]byte, error) {
 func (s *server) call(method, path string, body fields, into any) {
 	s.Helper()
 	answer, err := s.request(method, path, body)
-	must(s.T, err)
+	require.NoError(s, err)
 	if into != nil {
-		must(s.T, json.Unmarshal(answer, into))
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
+		require.NoError(s, json.Unmarshal(answer, into))
 	}
 }

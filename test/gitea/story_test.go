@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/test/realkafka"
@@ -32,20 +35,20 @@ func TestTheShortWorkflowOnGitea(t *testing.T) {
 		t.Skip("make test-gitea runs this test")
 	}
 	t.Setenv("CI", "true") // Without Java, the test must fail, and not be skipped.
-	must(t, os.Mkdir(*output, 0o700))
+	require.NoError(t, os.Mkdir(*output, 0o700))
 	server := startServer(t, *output)
-	server.publishActions()
 	s := &story{repository: server.create("kafka", true, files{"README.md": "Kafka\n"})}
 	s.cluster = realkafka.Start(t, realkafka.Options{Brokers: 4, Racks: 1})
 	var err error
 	s.client, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.cluster.Bootstrap()})
-	must(t, err)
+	require.NoError(t, err)
 	defer s.client.Close()
 
 	s.adoptTheCluster()
 	s.mergeABranchThatIsBehind()
 	s.refuseAConflict()
 	s.findAndUndoDrift()
+	s.mergeThreeInARow()
 	s.handOverADrain()
 }
 
@@ -63,7 +66,7 @@ func (s *story) byHand(segmentTime string) {
 
 func (s *story) snapshot() *state.Snapshot {
 	snap, err := s.client.Snapshot(s.Context())
-	must(s.T, err)
+	require.NoError(s, err)
 	return snap
 }
 
@@ -93,7 +96,7 @@ func (s *story) adoptTheCluster() {
 	s.byHand("2h")
 	s.run(s.command(s.dir, *ballast, "import", "-bootstrap", s.cluster.Bootstrap()[0], "kafka"))
 	first := s.propose("Adopt the cluster", files{
-		".github/workflows/kafka.yml": withLocalActions(s.read("../../examples/one-file/github.yml")),
+		".github/workflows/kafka.yml": s.workflow(),
 		"kafka/apply.hcl":             throttle("100kB/s"), // A drain lasts until a merge raises this.
 	})
 	s.expectRun("success")
@@ -104,7 +107,7 @@ func (s *story) adoptTheCluster() {
 
 func (s *story) mergeABranchThatIsBehind() {
 	s.push("main", "Push without a request", files{"kafka/variables.hcl": `variable "width" { default = 2 }` + "\n"})
-	s.expectMatch(s.expectRun("success"), `Commit [0-9a-f]{12} has no pull request`)
+	assert.NotContains(s, s.expectRun("success"), "Cannot comment")
 
 	// Only the merge with main has the variable.
 	s.checkOut("origin/main~1")
@@ -120,9 +123,7 @@ func (s *story) mergeABranchThatIsBehind() {
 	before := s.comments(request)
 	s.call("PATCH", fmt.Sprint(s.api, "pulls/", request), fields{"title": "Add refunds and returns"}, nil)
 	s.expectRun("success")
-	if after := s.comments(request); !slices.Equal(after, before) {
-		s.Errorf("a new title has changed the comments to %q", after)
-	}
+	assert.Equal(s, before, s.comments(request), "a new title changes no comment")
 }
 
 func (s *story) refuseAConflict() {
@@ -136,31 +137,74 @@ func (s *story) refuseAConflict() {
 func (s *story) findAndUndoDrift() {
 	const target = "topic.orders:segment.ms"
 	s.dispatch("")
-	s.expectMatch(s.expectRun("failure"), "-target "+target)
+	assert.Contains(s, s.expectRun("failure"), "-target "+target)
 	s.dispatch(target)
 	s.expectRun("success")
 	s.dispatch("")
-	s.expectMatch(s.expectRun("success"), "No drift")
+	assert.Contains(s, s.expectRun("success"), "No drift")
+}
+
+// reviewed opens a pull request on top of main with one commit for each set of files, and waits for its reviews.
+func (s *story) reviewed(title string, first files, more ...files) int {
+	s.checkOut("origin/main")
+	request := s.propose(title, first)
+	s.expectRun("success")
+	for _, contents := range more {
+		s.push(branchOf(title), title+", continued", contents)
+		s.expectRun("success")
+	}
+	return request
+}
+
+// Each merge cancels the job of the one before, unless that has ended. So one job can do the work of all three.
+func (s *story) mergeThreeInARow() {
+	deletes := s.reviewed("Delete returns", files{"kafka/returns.hcl": `absent_topic "returns" {}`})
+	creates := s.reviewed("Add clicks and views",
+		files{"kafka/clicks.hcl": newTopic("clicks")}, files{"kafka/views.hcl": newTopic("views")})
+	harmless := s.reviewed("Add a note", files{"kafka/note.hcl": "# Ask before you drain a broker.\n"})
+	s.merge(deletes, "squash")
+	s.nextRun()
+	s.merge(creates, "rebase")
+	s.nextRun()
+	s.merge(harmless, "merge")
+	s.expectRun("success")
+
+	s.expectComments(deletes, "1 to delete", ": applied.*returns")
+	assert.NotContains(s, s.result(deletes), "clicks")
+	s.expectComments(creates, "2 to create", ": applied.*clicks.*views")
+	assert.NotContains(s, s.result(creates), "returns")
+	assert.Empty(s, s.comments(harmless))
 }
 
 func (s *story) handOverADrain() {
 	const broker = 3
 	partitions := s.snapshot().Topic("orders").Partitions
-	slow := partitions[slices.IndexFunc(partitions, func(p state.Partition) bool { return slices.Contains(p.Replicas, broker) })].ID
-	must(s.T, s.cluster.Fill(s.Context(), "orders", slow, 100_000_000))
-	drain := s.propose("Drain a broker", files{"kafka/drain.hcl": fmt.Sprintf("broker \"%d\" { drain = true }\n", broker)})
-	s.expectRun("success")
+	isOnBroker := func(p state.Partition) bool { return slices.Contains(p.Replicas, broker) }
+	slow := partitions[slices.IndexFunc(partitions, isOnBroker)].ID
+	isCopying := func(snap *state.Snapshot) bool { return snap.Topic("orders").Partitions[slow].InFlight() }
+	require.NoError(s, s.cluster.Fill(s.Context(), "orders", slow, 100_000_000))
+	drain := s.reviewed("Drain a broker", files{"kafka/drain.hcl": fmt.Sprintf(`broker "%d" { drain = true }`, broker)})
 	s.merge(drain, "merge")
-	interrupted := s.nextRun()
-	s.await("the drain copies", func(snap *state.Snapshot) bool { return snap.Topic("orders").Partitions[slow].InFlight() })
+	firstJob := s.nextRun()
+	s.await("the drain copies", isCopying)
+	s.awaitResult(drain, ": in progress, about ")
 
-	later := s.propose("Add audit", files{"kafka/audit.hcl": newTopic("audit"), "kafka/apply.hcl": throttle("50MB/s")})
-	s.expectRun("success")
-	s.merge(later, "merge")
-	s.expectEnd(interrupted, "cancelled")
+	small := s.reviewed("Add audit", files{"kafka/audit.hcl": newTopic("audit")})
+	s.merge(small, "merge")
+	s.expectEnd(firstJob, "cancelled")
+	secondJob := s.nextRun()
+	s.awaitResult(small, ": applied")
+	assert.True(s, isCopying(s.snapshot()), "the result arrives during the drain")
+
+	// Gitea ends the token of a cancelled job at once, so only a later job can give the drain its result.
+	faster := s.reviewed("Copy faster", files{"kafka/apply.hcl": throttle("50MB/s")})
+	s.merge(faster, "merge")
+	s.expectEnd(secondJob, "cancelled")
 	s.expectRun("success")
 	s.expectComments(drain, "drains broker 3", `: applied\n.*Broker 3 is empty`)
-	s.expectComments(later, "1 to create", ": applied and verified.*audit")
+	s.expectComments(small, "1 to create", ": applied.*audit")
+	assert.NotRegexp(s, "(?i)broker 3", s.result(small))
+	s.expectComments(faster, "changes the apply block", ": applied")
 	wait.Until(s, "the broker is empty, and no throttle is left", func() bool {
 		orders := s.snapshot().Topic("orders")
 		return !orders.HasReplicasOn(broker) && orders.Config[state.FollowerList].Value == ""

@@ -9,7 +9,7 @@ import (
 )
 
 func TestTheOneFileWorkflowsAreShort(t *testing.T) {
-	const maxLines, maxColumns = 55, 120
+	const maxLines, maxColumns = 48, 120
 	for _, file := range []string{"github.yml", "gitlab.yml"} {
 		text, err := os.ReadFile("../../examples/one-file/" + file)
 		if err != nil {

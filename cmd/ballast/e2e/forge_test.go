@@ -17,6 +17,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"ballast/workflow/forge/forgetest"
 )
 
 // forge is a fake of GitHub and GitLab, on which the tests run the CI workflows that ballast ships. It has a
@@ -35,8 +37,12 @@ type forge struct {
 	server  *httptest.Server
 	mu      sync.Mutex
 	runs    []*pipelineRun
+	// api answers ballast's calls, and keeps the comments.
+	api *forgetest.Forge
 	// requests has pull request n at index n-1.
 	requests []*request
+	// dispatched has the workflows that jobs have started.
+	dispatched []string
 	// metrics has what the Pushgateway holds, by cluster.
 	metrics map[string]string
 	// refusesUploads makes GitHub refuse all artifacts.
@@ -49,7 +55,6 @@ type forge struct {
 type request struct {
 	// head is the last commit of the request, and merged is its merge commit once it has one.
 	head, merged string
-	comments     []string
 }
 
 // pipelineRun is one run of a GitHub workflow or a GitLab pipeline. artifacts maps the name of each artifact
@@ -74,8 +79,9 @@ func newForge(t *testing.T, kafka []string, files map[string]string) *forge {
 	mux.HandleFunc("POST /gh", f.gh)
 	f.metrics = map[string]string{}
 	mux.HandleFunc("/metrics/job/ballast/cluster/{name}", f.pushMetrics)
-	f.githubAPI(mux)
-	f.gitlabAPI(mux)
+	f.api = forgetest.New()
+	mux.Handle("/api/", f.api)
+	mux.HandleFunc("GET /api/v4/projects/1/jobs/artifacts/{ref}/raw/.ballast-out/{file}", f.serveArtifact)
 	f.publishRelease(mux)
 	f.server = httptest.NewServer(mux)
 	t.Cleanup(f.server.Close)
@@ -135,6 +141,7 @@ func (f *forge) open(commit func()) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.requests = append(f.requests, &request{head: head})
+	f.api.Open(head)
 	f.git("switch", "--quiet", "main")
 	return number
 }
@@ -145,6 +152,7 @@ func (f *forge) merge(number int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.requests[number-1].merged = f.git("rev-parse", "HEAD")
+	f.api.Merge(number, f.requests[number-1].merged)
 }
 
 // workspace returns a new checkout for a job. For a review, the pull request is merged into it.
@@ -239,18 +247,6 @@ func (f *forge) end(run *pipelineRun, ok bool) {
 	run.ok = ok
 }
 
-// lastRun returns the latest run with a name, or an empty one.
-func (f *forge) lastRun(name string) *pipelineRun {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, run := range slices.Backward(f.runs) {
-		if run.name == name {
-			return run
-		}
-	}
-	return &pipelineRun{}
-}
-
 // secretOf returns the Kafka addresses that the jobs of a CI environment get as their secret.
 func (f *forge) secretOf(environment string) string {
 	return map[string]string{"prod": f.kafka, "staging": f.staging}[strings.TrimSuffix(environment, "-manual")]
@@ -284,6 +280,7 @@ func (f *forge) gh(w http.ResponseWriter, r *http.Request) {
 		if read(exampleWorkflows+args[2]) == "" {
 			http.NotFound(w, r)
 		}
+		f.dispatched = append(f.dispatched, args[2])
 	case "run download":
 		id, _ := strconv.Atoi(args[2])
 		from, ok := f.runs[id-1].artifacts[o["name"]]
@@ -311,135 +308,21 @@ func (f *forge) listRuns(w http.ResponseWriter, o map[string]string) {
 	answer(w, list)
 }
 
-// jobUser is the id of the user whose token GitLab's jobs have.
-const jobUser = 7
-
-// comments responds with the comments of a pull request. Before that, it adds a comment if add is true, or
-// replaces the comment with the given id. Comment i of pull request n has the id 100*n + i. The response
-// starts with comments that a stranger has forged. No job may trust or edit them.
-func (f *forge) comments(w http.ResponseWriter, r *request, add bool, id int, text string) {
-	number := slices.Index(f.requests, r) + 1
-	switch {
-	case add:
-		r.comments = append(r.comments, text)
-	case id%100 >= len(r.comments) && id > 0:
-		http.Error(w, "that is not your comment", http.StatusForbidden)
+// serveArtifact serves a file of the latest successful job with a name, as GitLab does.
+func (f *forge) serveArtifact(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("PRIVATE-TOKEN") != forgetest.Token {
+		http.Error(w, "who are you?", http.StatusUnauthorized)
 		return
-	case id > 0:
-		r.comments[id%100] = text
 	}
-	list := []any{}
-	for i, kind := range []string{"plan", "apply"} {
-		list = append(list, map[string]any{
-			"id": number*100 + 99 - i, "body": "<!-- ballast-" + kind + " prod --><!-- time=9999999999999 -->",
-			"user": map[string]any{"login": "stranger"}, "author": map[string]any{"id": jobUser + 1},
-		})
-	}
-	for i, body := range r.comments {
-		list = append(list, map[string]any{
-			"id": number*100 + i, "body": body,
-			"user": map[string]any{"login": "github-actions[bot]"}, "author": map[string]any{"id": jobUser},
-		})
-	}
-	answer(w, list)
-}
-
-// api returns a function that adds endpoints below a path. They refuse a request whose header lacks the token.
-func (f *forge) api(mux *http.ServeMux, root, header, token string) func(pattern string, serve http.HandlerFunc) {
-	return func(pattern string, serve http.HandlerFunc) {
-		method, path, _ := strings.Cut(pattern, " ")
-		mux.HandleFunc(method+" "+root+path, func(w http.ResponseWriter, r *http.Request) {
-			f.mu.Lock()
-			defer f.mu.Unlock()
-			if r.Header.Get(header) != token {
-				http.Error(w, "who are you?", http.StatusUnauthorized)
-				return
-			}
-			serve(w, r)
-		})
-	}
-}
-
-// requestOf returns the pull request whose number is in the path of an API call.
-func (f *forge) requestOf(r *http.Request) *request {
-	n, _ := strconv.Atoi(r.PathValue("number"))
-	return f.requests[n-1]
-}
-
-// githubAPI serves the parts of GitHub's API that the action uses for comments.
-func (f *forge) githubAPI(mux *http.ServeMux) {
-	handle := f.api(mux, "/api/v3/repos/team/kafka/", "Authorization", "Bearer token")
-	bodyOf := func(r *http.Request) string {
-		var comment struct{ Body string }
-		if err := json.NewDecoder(r.Body).Decode(&comment); err != nil {
-			f.Errorf("the comment is not JSON: %v", err)
-		}
-		return comment.Body
-	}
-	handle("GET commits/{id}/pulls", func(w http.ResponseWriter, r *http.Request) { f.mergedBy(w, r.PathValue("id")) })
-	handle("GET pulls/{number}", func(w http.ResponseWriter, r *http.Request) { answerState(w, f.requestOf(r), "open", "closed") })
-	handle("GET issues/{number}/comments", func(w http.ResponseWriter, r *http.Request) {
-		f.comments(w, f.requestOf(r), false, 0, "")
-	})
-	handle("POST issues/{number}/comments", func(w http.ResponseWriter, r *http.Request) {
-		f.comments(w, f.requestOf(r), true, 0, bodyOf(r))
-	})
-	handle("PATCH issues/comments/{id}", func(w http.ResponseWriter, r *http.Request) {
-		id, _ := strconv.Atoi(r.PathValue("id"))
-		f.comments(w, f.requests[id/100-1], false, id, bodyOf(r))
-	})
-}
-
-// gitlabAPI serves the parts of GitLab's API that the pipelines use.
-func (f *forge) gitlabAPI(mux *http.ServeMux) {
-	f.api(mux, "/api/v4/", "PRIVATE-TOKEN", "token")("GET user", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, map[string]int{"id": jobUser})
-	})
-	handle, of := f.api(mux, "/api/v4/projects/1/", "PRIVATE-TOKEN", "token"), f.requestOf
-	handle("GET merge_requests", func(w http.ResponseWriter, _ *http.Request) { answer(w, []any{}) })
-	handle("GET jobs/artifacts/{ref}/raw/.ballast-out/{file}", func(w http.ResponseWriter, r *http.Request) {
-		for _, run := range slices.Backward(f.runs) {
-			if run.ok && run.ref == r.PathValue("ref") && run.artifacts[r.FormValue("job")] != "" {
-				http.ServeFile(w, r, filepath.Join(run.artifacts[r.FormValue("job")], r.PathValue("file")))
-				return
-			}
-		}
-		http.NotFound(w, r)
-	})
-	handle("GET repository/commits/{id}/merge_requests", func(w http.ResponseWriter, r *http.Request) { f.mergedBy(w, r.PathValue("id")) })
-	handle("GET merge_requests/{number}", func(w http.ResponseWriter, r *http.Request) { answerState(w, of(r), "opened", "merged") })
-	handle("GET merge_requests/{number}/notes", func(w http.ResponseWriter, r *http.Request) { f.comments(w, of(r), false, 0, "") })
-	handle("POST merge_requests/{number}/notes", func(w http.ResponseWriter, r *http.Request) {
-		f.comments(w, of(r), true, 0, r.FormValue("body"))
-	})
-	handle("PUT merge_requests/{number}/notes/{id}", func(w http.ResponseWriter, r *http.Request) {
-		id, _ := strconv.Atoi(r.PathValue("id"))
-		f.comments(w, of(r), false, id, r.FormValue("body"))
-	})
-}
-
-// answerState responds with the state of a pull request, in the words of GitHub or GitLab.
-func answerState(w http.ResponseWriter, r *request, open, merged string) {
-	if r.merged == "" {
-		answer(w, map[string]string{"state": open})
-	} else {
-		answer(w, map[string]string{"state": merged})
-	}
-}
-
-// mergedBy responds with the pull request that a commit has merged, with the fields of GitHub and GitLab. As a real
-// forge can, it first lists all open requests.
-func (f *forge) mergedBy(w http.ResponseWriter, commit string) {
-	list := []any{}
-	for i, r := range f.requests {
-		switch r.merged {
-		case "":
-			list = slices.Insert(list, 0, any(map[string]any{"number": i + 1, "iid": i + 1, "state": "opened"}))
-		case commit:
-			list = append(list, map[string]any{"number": i + 1, "iid": i + 1, "state": "merged", "merged_at": "2026-01-01T00:00:00Z"})
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, run := range slices.Backward(f.runs) {
+		if run.ok && run.ref == r.PathValue("ref") && run.artifacts[r.FormValue("job")] != "" {
+			http.ServeFile(w, r, filepath.Join(run.artifacts[r.FormValue("job")], r.PathValue("file")))
+			return
 		}
 	}
-	answer(w, list)
+	http.NotFound(w, r)
 }
 
 // pushMetrics serves a Pushgateway: PUT replaces the metrics of a cluster, and POST adds to them.

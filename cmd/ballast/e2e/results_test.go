@@ -248,10 +248,7 @@ func TestTheWorkflowsPostEachResultOnItsOwnRequest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d, box := startDay(t, r)
 			d.must(exitDone, job{name: "drift"})
-			apply := func(code int, schedule string) {
-				d.must(code, job{name: "apply", schedule: schedule})
-				d.must(exitDone, job{name: "report", schedule: schedule})
-			}
+			apply := func(code int, schedule string) { d.must(code, job{name: "apply", schedule: schedule}) }
 			const onBroker5 = "replicas { brokers = [1, 3, 5] }"
 			waiting := d.review(exitDone, "teams/search/waiting.hcl", topicWith("search.waiting", onBroker5))
 			skipped := d.review(exitDone, "teams/search/skipped.hcl", topicWith("search.skipped"))
@@ -262,7 +259,6 @@ func TestTheWorkflowsPostEachResultOnItsOwnRequest(t *testing.T) {
 			d.merge(skipped)
 			d.merge(waiting)
 			apply(exitPartWay, "")
-			old := d.lastRun(map[string]string{"GitHub": "apply.yml", "GitLab": "apply: [prod]"}[name])
 			d.checkComments(skipped, "1 to create", ": applied\n")
 			d.checkComments(waiting, "1 to create", ": applied in part")
 
@@ -281,8 +277,6 @@ func TestTheWorkflowsPostEachResultOnItsOwnRequest(t *testing.T) {
 			d.checkComments(waiting, "1 to create", ": applied\n")
 
 			// Somebody runs the old jobs again.
-			d.runs = append(d.runs, old)
-			d.must(exitDone, job{name: "report"})
 			d.must(exitDone, job{name: "review", request: waiting})
 			d.kafka = "127.0.0.1:1"
 			apply(exitError, "")

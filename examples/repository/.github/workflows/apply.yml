@@ -12,7 +12,7 @@ permissions: {}
 
 jobs:
   apply:
-    strategy: &clusters
+    strategy:
       fail-fast: false
       matrix:
         cluster: [staging, prod]
@@ -24,6 +24,7 @@ jobs:
     timeout-minutes: 4320 # three days, for plans that copy a lot
     permissions:
       contents: read
+      pull-requests: write # the results
     env:
       KAFKA_USER: ${{ secrets.KAFKA_USER }}
       KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}
@@ -50,25 +51,15 @@ jobs:
           cluster: ${{ matrix.cluster }}
           targets: balance
 
-  report: # It has no environment, and so no access to Kafka.
+  refresh: # It can start workflows, so it has no environment, and no access to Kafka.
     needs: apply
-    if: always()
-    strategy: *clusters
+    if: always() && github.event_name == 'push'
     runs-on: ubuntu-24.04
     permissions:
-      actions: write # gets the result, and starts the drift workflow
+      actions: write
       contents: read
-      pull-requests: write
     steps:
-      - name: Comment on the merged pull requests that have a new result
-        uses: OWNER/ballast@v0.1.0
-        with:
-          command: report
-          dir: kafka
-          cluster: ${{ matrix.cluster }}
-
       - name: Refresh the snapshots
-        if: always() && github.event_name == 'push' && strategy.job-index == '0'
         env:
           GH_TOKEN: ${{ github.token }}
           GH_ENTERPRISE_TOKEN: ${{ github.token }}

@@ -73,6 +73,7 @@ jobs:
     timeout-minutes: 4320
     permissions:
       contents: read
+      pull-requests: write # the results
     env: *secrets
     steps:
       - *checkout
@@ -102,19 +103,3 @@ jobs:
           dir: kafka
           cluster: ${{ inputs.cluster }}
           since: ${{ inputs.since }}
-
-  report: # It has no environment, and so no access to Kafka.
-    needs: manual
-    if: always() && inputs.command == 'apply'
-    runs-on: ubuntu-24.04
-    permissions:
-      actions: read # the result
-      contents: read
-      pull-requests: write
-    steps:
-      - name: Comment on the merged pull requests that have a new result
-        uses: OWNER/ballast@v0.1.0
-        with:
-          command: report
-          dir: kafka
-          cluster: ${{ inputs.cluster }}
