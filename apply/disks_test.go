@@ -20,6 +20,7 @@ import (
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/checker/harness"
+	"ballast/test/slow"
 )
 
 // twoDisks gives broker 2 the log dirs /a and /b, of 1 GB each, and puts all its replicas in /a.
@@ -384,10 +385,7 @@ func tightCluster(r *rand.Rand) (state.Topic, func(*sandbox.Options)) {
 
 // Each broker passes all of its replicas on to the next one, so most copies need the space of others.
 func TestAnAcceptedPlanFinishesOnTightDisks(t *testing.T) {
-	seeds, accepted := 60, 0
-	if testing.Short() {
-		seeds = 12
-	}
+	seeds, accepted := slow.Size(12, 60), 0
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			orders, withDisks := tightCluster(rand.New(rand.NewPCG(uint64(seed), 0)))

@@ -19,11 +19,13 @@ import (
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/checker/harness"
+	"ballast/test/slow"
 )
 
 // Each kind of write request must survive a change of controller, a lost request, a lost response,
 // a late response and a quota.
 func TestAnswersToWritesAreLateLostOrNotController(t *testing.T) {
+	slow.Test(t, "tries a fault at every request")
 	t.Parallel()
 	for _, key := range []kmsg.Key{kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments, kmsg.ElectLeaders, kmsg.DeleteTopics} {
 		for name, order := range map[string]func(*lab){
@@ -48,6 +50,7 @@ func TestAnswersToWritesAreLateLostOrNotController(t *testing.T) {
 // Each kind of read request must survive a lost request, a lost response and a late response in the
 // middle of a copy.
 func TestAnswersToQuestionsAreLateOrLost(t *testing.T) {
+	slow.Test(t, "tries a fault at every request")
 	t.Parallel()
 	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.ListPartitionReassignments, kmsg.DescribeConfigs, kmsg.DescribeLogDirs, kmsg.ListOffsets} {
 		for name, order := range map[string]func(*lab){

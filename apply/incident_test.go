@@ -16,6 +16,7 @@ import (
 	"ballast/planner"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // In these tests, something goes wrong during a drain, and a new plan takes over its moves and its cordon.
@@ -257,9 +258,7 @@ func TestATakeoverKeepsANewReplicaThatProducersNeed(t *testing.T) {
 // The target of a drain dies, and another broker is demoted. The run that takes over is killed at each journal
 // record and at each write in turn.
 func TestATakeoverIsKilledAnywhereAndRunAgain(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a sweep of faults")
-	}
+	slow.Test(t, "tries a fault at every point")
 	t.Parallel()
 	atEachKillPoint(t, takeoverKilledAt)
 }

@@ -3,7 +3,6 @@ package apply_test
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -38,15 +37,7 @@ type realLab struct {
 	stop chan struct{}
 }
 
-// defaultKafkaTests lists the tests on real Kafka that a plain `go test` runs. With
-// BALLAST_TEST_STORIES=all (`make test-long`) all of them run, which takes ten minutes.
-var defaultKafkaTests = []string{"TestKafkaCopiesThenPartitions", "TestKafkaMinISRTogetherWithCopies", "TestKafkaKilledAndRunAgain", "TestKafkaTheControllerRestarts"}
-
 func newRealLab(t *testing.T) *realLab {
-	name, _, _ := strings.Cut(t.Name(), "/")
-	if !slices.Contains(defaultKafkaTests, name) {
-		realkafka.RequireAll(t)
-	}
 	c := realkafka.Shared(t)
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: c.Bootstrap(), Timeout: 10 * time.Second})
 	r := &realLab{T: t, cluster: c, client: client, dir: t.TempDir()}

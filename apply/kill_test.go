@@ -13,6 +13,7 @@ import (
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/checker/harness"
+	"ballast/test/slow"
 )
 
 // killableProcess simulates a process that is killed during a run. It wraps the journal's log and
@@ -43,8 +44,8 @@ type killPoint struct {
 func atEachKillPoint(t *testing.T, try func(t *testing.T, k killPoint) (more bool)) {
 	t.Helper()
 	for _, k := range []killPoint{{write: true, before: true}, {write: true}, {}} {
-		for more := true; more; {
-			k.at++
+		k.at = 1
+		for more := true; more; k.at += killStride() {
 			more = false // A subtest that fails or is not selected must end the loop.
 			t.Run(fmt.Sprintf("%+v", k), func(t *testing.T) { more = try(t, k) })
 		}
@@ -155,6 +156,9 @@ func (l *lab) inKillableProcess(k killPoint, do func(context.Context, apply.Env)
 	l.journalIn(p, func(j *journal.Journal) { do(ctx, apply.Env{Cluster: p, Journal: j, Clock: l.clock}) })
 }
 
+// killStride is the distance between two kill points that a sweep tries. The quick set takes a sample.
+func killStride() int { return slow.Size(5, 1) }
+
 // A run is killed at each journal record and at each cluster write in turn, and is then run again.
 // It must reach the same result, submit no move twice, remove its own throttles and restore those
 // of other tools.
@@ -164,11 +168,11 @@ func TestKilledAnywhereAndRunAgain(t *testing.T) {
 		t.Run(fmt.Sprintf("write=%t,before=%t", k.write, k.before), func(t *testing.T) {
 			t.Parallel()
 			for more := true; more; {
-				k.at++
+				k.at += killStride()
 				t.Run(fmt.Sprint(k.at), func(t *testing.T) { more = killedAndRunAgain(t, k) })
 			}
 			if k.at < 8 {
-				t.Errorf("only %d kill points were tried, want at least 7", k.at-1)
+				t.Errorf("the run has only %d kill points, want at least 7", k.at-1)
 			}
 		})
 	}

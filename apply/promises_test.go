@@ -14,6 +14,7 @@ import (
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // These tests put apply into situations in which it could easily break a promise of docs/safety.md.
@@ -198,6 +199,7 @@ func TestATopicThatOneAnswerLacksIsNotTakenForDeleted(t *testing.T) {
 var writeKeys = []kmsg.Key{kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments, kmsg.ElectLeaders, kmsg.DeleteTopics}
 
 func TestARunEndsIfAWriteNeverSucceeds(t *testing.T) {
+	slow.Test(t, "tries a fault at every request")
 	for _, key := range writeKeys {
 		for name, fault := range map[string]sandbox.Fault{
 			"not controller": {Key: key.Int16(), Code: kerr.NotController.Code},

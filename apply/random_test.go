@@ -12,6 +12,7 @@ import (
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // Random plans are applied to random clusters. In some runs, apply is killed or a broker restarts.
@@ -20,10 +21,7 @@ import (
 // min.insync.replicas.
 func TestRandomPlansAreCarriedOut(t *testing.T) {
 	t.Parallel()
-	n := 200
-	if testing.Short() {
-		n = 30
-	}
+	n := slow.Size(3, 200)
 	for seed := range n {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

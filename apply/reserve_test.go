@@ -15,6 +15,7 @@ import (
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // smallDisks gives each broker one log dir of 1 GB, so its reserve is 50 MB.
@@ -230,10 +231,7 @@ func TestARefusedRepairInPartKeepsTheSpaceForTheNextPlan(t *testing.T) {
 
 func TestAnAcceptedRepairFinishesOnTightDisks(t *testing.T) {
 	t.Parallel()
-	seeds := 60
-	if testing.Short() {
-		seeds = 6
-	}
+	seeds := slow.Size(6, 60)
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 0))

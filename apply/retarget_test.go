@@ -15,6 +15,7 @@ import (
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // In these tests, a new plan keeps a copy of the move that it replaces.
@@ -162,9 +163,7 @@ func TestARefusedRetargetKeepsTheEarlierMove(t *testing.T) {
 }
 
 func TestARetargetIsKilledAnywhereAndRunAgain(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a sweep of faults")
-	}
+	slow.Test(t, "tries a fault at every point")
 	t.Parallel()
 	for _, next := range []string{"saved plan", "apply", "revert"} {
 		t.Run(next, func(t *testing.T) {

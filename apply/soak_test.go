@@ -24,6 +24,7 @@ import (
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/checker/harness"
+	"ballast/test/slow"
 )
 
 var (
@@ -36,6 +37,7 @@ var (
 // The checker must find no broken promise. Once all faults are healed, apply must reach the
 // declared state. Each seed also plays two outages, and a scenario in which a person steps in.
 func TestSoak(t *testing.T) {
+	slow.Test(t, "plays many random runs")
 	t.Parallel()
 	started := time.Now()
 	more := func(runs uint64) bool {

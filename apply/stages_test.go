@@ -17,6 +17,7 @@ import (
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // In these tests, the undeclared topic "orders" has lost so many replicas that it refuses writes.
@@ -148,9 +149,7 @@ func TestTheSecondStageStartsWithItsThrottle(t *testing.T) {
 }
 
 func TestARepairThatIsKilledAnywhereKeepsTheReplicationFactor(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a sweep of faults")
-	}
+	slow.Test(t, "tries a fault at every point")
 	t.Parallel()
 	twoOfThreeDead.onEachVersion(t, func(t *testing.T, o outage) {
 		t.Parallel()

@@ -14,9 +14,11 @@ import (
 
 	"ballast/config/internal/budget"
 	"ballast/internal/phrase"
+	"ballast/test/slow"
 )
 
 func TestShortFilesCannotAskForUnlimitedWork(t *testing.T) {
+	slow.Test(t, "exhausts the limits of a file")
 	const prelude = `
 locals {
   r  = range(1000)

@@ -13,6 +13,7 @@ import (
 	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/internal/lists"
+	"ballast/test/slow"
 )
 
 // write creates a temporary directory with some files, and returns its path. The arguments alternate between
@@ -88,6 +89,7 @@ func TestUnusualDirectories(t *testing.T) {
 }
 
 func TestFilesThatCouldExhaustTheParserAreRefused(t *testing.T) {
+	slow.Test(t, "exhausts the limits of a file")
 	in := func(expression string) string { return "topic \"a\" {\n  partitions = " + expression + "\n}\n" }
 	for name, c := range map[string]struct{ text, code string }{
 		"parentheses":       {in(strings.Repeat("(", 20_000) + "1" + strings.Repeat(")", 20_000)), "too_deep"},

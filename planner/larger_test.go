@@ -8,14 +8,13 @@ import (
 	"ballast/config"
 	"ballast/planner"
 	"ballast/state"
+	"ballast/test/slow"
 )
 
 // The property tests draw small clusters, in which rules seldom interact. These clusters have up to
 // 15 brokers and about 100 partitions, under random combinations of rules.
 func TestPlansOfLargerClustersPassVerification(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes minutes")
-	}
+	slow.Test(t, "takes minutes")
 	for seed := range int64(150) {
 		l := generator{rand.New(rand.NewSource(seed))}
 		s := l.cluster()

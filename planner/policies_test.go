@@ -11,6 +11,7 @@ import (
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/slow"
 )
 
 // loadHCL loads a configuration from HCL text, and fails the test if it has errors.
@@ -304,9 +305,7 @@ principal "`+principal+`" { reads = ["shop.*"] }`)
 }
 
 func TestAPolicyCanReadMoreEditsThanADeclaredValueCanHave(t *testing.T) {
-	if testing.Short() {
-		t.Skip("evaluates a long list")
-	}
+	slow.Test(t, "evaluates a long list")
 	edits := func(yield func(config.PolicyEdit) bool) {
 		for range 120_000 {
 			yield(config.PolicyEdit{Address: "topic.orders", Field: "replicas", Item: "100", Before: "1,2,3", After: "1,2,4"})

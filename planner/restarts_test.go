@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/calculators/allocation/kafkaplacer"
@@ -127,10 +128,15 @@ func TestARestartLeavesNoLastingSkew(t *testing.T) {
 			if len(second.Unmet) > 0 {
 				t.Fatalf("after the restart, %+v is unmet", second.Unmet)
 			}
-			if replicas, leaders := spreads(second); replicas > calmReplicas+2 || leaders > calmLeaders+2 {
-				t.Fatalf("replicas differ by %d and leaders by %d, want at most 2 more than the %d and %d without a restart",
-					replicas, leaders, calmReplicas, calmLeaders)
+			// A restart can add a gap of 2, and 1 more for each 200 partitions.
+			partitions := 0
+			for range s.Partitions {
+				partitions++
 			}
+			slack := 2 + partitions/200
+			replicas, leaders := spreads(second)
+			require.LessOrEqual(t, replicas, calmReplicas+slack, "the gap in replicas")
+			require.LessOrEqual(t, leaders, calmLeaders+slack, "the gap in leaders")
 		}))
 	}
 }

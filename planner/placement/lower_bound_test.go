@@ -21,7 +21,7 @@ func TestNoPlanCopiesLessThanTheBound(t *testing.T) {
 			reached++
 		}
 	})
-	// With -short, there are too few cases for a meaningful ratio.
+	// The quick set has too few cases for a meaningful ratio.
 	if t.Logf("%d of %d bounds are reached", reached, n); n >= 100 && reached*10 < n*9 {
 		t.Error("fewer than nine in ten")
 	}

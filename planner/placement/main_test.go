@@ -1,16 +1,9 @@
 package placement
 
 import (
-	"flag"
-	"os"
 	"testing"
+
+	"ballast/test/property"
 )
 
-// TestMain draws fewer random cases with -short.
-func TestMain(m *testing.M) {
-	flag.Parse()
-	if testing.Short() {
-		flag.Set("rapid.checks", "25")
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { property.Main(m, 5) }

@@ -5,6 +5,8 @@ import (
 	"math/rand"
 	"slices"
 	"testing"
+
+	"ballast/test/slow"
 )
 
 // A shape returns the move of a partition. The argument counts partitions from a random start in each topic.
@@ -88,10 +90,7 @@ func BenchmarkEstimateAgainstExactSimulation(b *testing.B) {
 }
 
 func TestNoEstimateIsBelowTheBusiestLink(t *testing.T) {
-	n := 100_000
-	if testing.Short() {
-		n = 5000
-	}
+	n := slow.Size(5000, 100_000)
 	for name, s := range shapes {
 		t.Run(name, func(t *testing.T) {
 			moves := s.generate(n, gb)

@@ -20,9 +20,6 @@ type tools struct {
 
 func newTools(t *testing.T) *tools {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("NOT TESTED WITH KAFKA'S TOOLS: -short")
-	}
 	realkafka.Require(t)
 	jars, err := realkafka.Jars(t.Context(), realkafka.DefaultVersion)
 	if err != nil {

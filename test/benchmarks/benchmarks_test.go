@@ -8,15 +8,15 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"ballast/test/slow"
 )
 
 // build compiles the program to measure and returns its path. If BALLAST_BINARY is set, it returns that path
 // instead.
 func build(tb testing.TB) string {
 	tb.Helper()
-	if testing.Short() {
-		tb.Skip("builds ballast and runs it")
-	}
+	slow.Test(tb, "builds ballast and runs it")
 	if binary := os.Getenv("BALLAST_BINARY"); binary != "" {
 		return binary
 	}

@@ -16,7 +16,7 @@ import (
 // until replica.lag.time.max.ms.
 func TestKafkaABusyDrainEndsAndARestartDelaysNoOtherPartition(t *testing.T) {
 	const requestTimeout = 10 * time.Second
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	c := newCluster(t, realkafka.Options{Config: map[string]string{"replica.lag.time.max.ms": "45000"}})
 	sizes := slices.Repeat([]int64{recordBytes}, 16)
 	sizes[2] = 30 * mb

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -87,35 +86,6 @@ func (o Options) release() string { return strings.TrimSuffix(o.Version, withZoo
 func (o Options) rack(id state.BrokerID) string {
 	perRack := (o.Brokers + o.Racks - 1) / o.Racks
 	return fmt.Sprintf("r%d", 1+(int(id)-1)/perRack)
-}
-
-// RequireAll is like Require, for slow tests that a plain `go test` leaves out. It also skips the test
-// unless BALLAST_TEST_STORIES is "all".
-func RequireAll(t testing.TB) {
-	t.Helper()
-	Require(t)
-	if os.Getenv("BALLAST_TEST_STORIES") != "all" {
-		t.Skip("BALLAST_TEST_STORIES=all runs this test")
-	}
-}
-
-// Require skips the test if a real cluster cannot run here. With CI=true it
-// fails the test instead. With -short no test starts a cluster.
-func Require(t testing.TB) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("starts Apache Kafka, which -short leaves out")
-	}
-	for _, program := range []string{"java", "mvn"} {
-		if _, err := exec.LookPath(program); err == nil {
-			continue
-		}
-		const reason = "NOT TESTED ON A REAL CLUSTER: %s is not installed (Java 17 and Maven run Apache Kafka for this test)"
-		if os.Getenv("CI") == "true" {
-			t.Fatalf(reason, program)
-		}
-		t.Skipf(reason, program)
-	}
 }
 
 // allowRetry marks a test as one that test/runtests runs a second time if it fails.

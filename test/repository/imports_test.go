@@ -34,7 +34,7 @@ var libraries = map[string]string{
 	"github.com/urfave/cli/v2":      "cmd/ballast/internal/command",
 	"ballast/state/kafka":           "state/ workflow test/",
 	"ballast/state/sandbox":         "cmd/ballast/internal/command workflow test/",
-	"flag":                          "cmd/ballast/internal/command",
+	"flag":                          "cmd/ballast/internal/command test/property",
 }
 
 func TestImports(t *testing.T) {

@@ -1,6 +1,6 @@
-// Runtests is `go test` with one difference: a test that fails on real Kafka runs a second
-// time, because brokers on a busy machine can miss a time limit. The output names each
-// such test. Any other failure is final, and so are panics, timeouts and data races.
+// Runtests is `go test` with two differences. Its last lines say what ran, and what was skipped. And a test that
+// fails on real Kafka runs a second time, because brokers on a busy machine can miss a time limit. The output names
+// each such test. Any other failure is final, and so are panics, timeouts and data races.
 //
 //	go run ./test/runtests [flags of go test] PACKAGES
 package main
@@ -56,5 +56,6 @@ func goTest(args ...string) (results, error) {
 	if err != nil {
 		return nil, errors.Join(err, events.Close(), cmd.Wait())
 	}
+	found.printSummary(os.Stdout)
 	return found, cmd.Wait()
 }

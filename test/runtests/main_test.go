@@ -3,6 +3,8 @@ package main
 import (
 	"os"
 	"testing"
+
+	"ballast/test/slow"
 )
 
 // flakyTests is the source of a package whose tests fail only on their first run. The exception is
@@ -43,9 +45,7 @@ func TestKafkaPanics(t *testing.T) {
 `
 
 func TestOnlyFailuresOnRealKafkaGetASecondAttempt(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds test binaries")
-	}
+	slow.Test(t, "builds test binaries")
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{"go.mod": "module flaky\ngo 1.26\n", "flaky_test.go": flakyTests} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {

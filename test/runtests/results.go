@@ -29,6 +29,8 @@ type packageResult struct {
 	failed      bool
 	ranAllTests bool // false after a panic, a timeout or a build error
 	raced       bool
+	passed      int
+	skips       []skip
 	failures    []string            // tests and subtests
 	onKafka     []string            // tests and subtests that got a real cluster
 	output      map[string][]string // the output of each test that has not passed
@@ -82,7 +84,11 @@ func (p *packageResult) addTestEvent(e event) {
 		}
 	case "fail":
 		p.failures = append(p.failures, e.Test)
-	case "pass", "skip":
+	case "pass":
+		p.passed++
+		delete(p.output, e.Test)
+	case "skip":
+		p.skips = append(p.skips, skip{e.Test, skipReason(p.output[e.Test])})
 		delete(p.output, e.Test)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/state"
+	"ballast/test/slow"
 )
 
 // directory is a configuration directory into which the tests import several clusters.
@@ -212,6 +213,7 @@ func newDirectory(t *rapid.T) directory {
 
 // All plans are empty, also after an update of one cluster, and each topic has one block.
 func TestThreeClustersImportInAnyOrder(t *testing.T) {
+	slow.Test(t, "imports many random clusters")
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		labels, live := drawClusters(t)
@@ -302,6 +304,7 @@ var handWrittenBlocks = []string{
 }
 
 func TestClustersJoinFilesThatPeopleWrote(t *testing.T) {
+	slow.Test(t, "imports many random clusters")
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		labels, live := drawClusters(t)

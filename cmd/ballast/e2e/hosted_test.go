@@ -12,6 +12,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // newHosted starts 4 brokers with the given behaviors of hosted services, and with the topic "orders". If the
@@ -111,10 +112,7 @@ func TestEverydayTasksPassOnHostedClusters(t *testing.T) {
 	for _, behavior := range sandbox.Behaviors {
 		clusters = append(clusters, []sandbox.Behavior{behavior})
 	}
-	if testing.Short() {
-		clusters = clusters[2:4]
-	}
-	for _, behaviors := range clusters {
+	for _, behaviors := range slow.Size(clusters[2:4], clusters) {
 		t.Run(fmt.Sprint(behaviors[:min(len(behaviors), 3)]), func(t *testing.T) {
 			b := newHosted(t, behaviors...)
 			has := func(some ...sandbox.Behavior) bool {
@@ -173,8 +171,8 @@ func TestWhatAHostedClusterCannotDoIsOneClearError(t *testing.T) {
 		"remote data":            {sandbox.RemoteLogDir, true, `absent_topic "orders" { max_bytes = "2MB" }`, plan, exitError, "allow_remote = true"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if c.exit == exitPartWay && testing.Short() {
-				t.Skip("it waits for metadata that can lag")
+			if c.exit == exitPartWay {
+				slow.Test(t, "waits for metadata that can lag")
 			}
 			b := newHosted(t, c.behavior)
 			b.write("main.hcl", fmt.Sprintf("cluster \"lab\" {\nbootstrap = [%q]\nplace_replicas = %t\n}\n%s", b.box.Bootstrap()[0], !c.hosted, c.hcl))

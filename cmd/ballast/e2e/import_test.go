@@ -92,7 +92,7 @@ func TestAnImportHasNoChanges(t *testing.T) {
 
 // This test repeats TestAnImportHasNoChanges on Apache Kafka.
 func TestAnImportHasNoChangesOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	live := realkafka.Start(t, realkafka.Options{Brokers: 3, Racks: 3})
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: live.Bootstrap()})
 	if err != nil {

@@ -44,7 +44,7 @@ const storePassword = realPassword + "-store"
 // TestAccessOnRealKafka connects with the files of Kafka's own tools, and lets real clients
 // try what was granted and revoked.
 func TestAccessOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	s := newAccessStory(t)
 	own := s.createOwnACLs()
 	s.connectsWithEachStore()
@@ -93,7 +93,7 @@ func TestAccessOnRealKafka(t *testing.T) {
 }
 
 func TestEveryACLOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	s := &accessStory{story: newStoryOn(t, realkafka.Options{Brokers: 1, Authorizer: true})}
 	s.createACLs(randomACLs(rand.New(rand.NewPCG(1, 0)), 300))
 	if out := s.ballast(exitDone, "import", "-bootstrap", s.kafka.Bootstrap()[0]); strings.Contains(out, "Not imported") {

@@ -22,7 +22,7 @@ import (
 // TestAuthorizerOnRealKafka compares state.Authorizer with the operations that Kafka reports as allowed (KIP-430),
 // on random ACLs.
 func TestAuthorizerOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	for _, isOpen := range []bool{false, true} {
 		t.Run(fmt.Sprint("allow.everyone=", isOpen), func(t *testing.T) {
 			s := newAuthorizerStory(t, isOpen)

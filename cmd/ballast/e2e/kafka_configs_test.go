@@ -32,7 +32,7 @@ func TestConfigVerdictsMatchInTheSandbox(t *testing.T) {
 }
 
 func TestConfigVerdictsMatchOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	properties := realkafka.TieredStorage(t)
 	properties["log.retention.hours"] = "48"
 	properties["log.local.retention.ms"] = "3600000"

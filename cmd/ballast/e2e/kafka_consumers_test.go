@@ -12,7 +12,7 @@ import (
 )
 
 func TestConsumersOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	live := realkafka.Start(t, realkafka.Options{Brokers: 3, Racks: 3})
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: live.Bootstrap()})
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 func TestKerberosOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	kdc := realkafka.StartKDC(t)
 	kdc.AddPrincipal("deploy/ci", "old.keytab")
 	// The new key has a type that the keys of the KDC and the broker lack.

@@ -15,7 +15,7 @@ import (
 )
 
 func TestLateBrokersOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	s := newStoryOn(t, realkafka.Options{Brokers: 3, Racks: 1, Version: realkafka.DefaultVersion, LateBrokers: true})
 	s.run("metadata is held back", heldMetadataHidesNothing)
 	s.run("thread counts", anUnsafeThreadCountIsUndone)

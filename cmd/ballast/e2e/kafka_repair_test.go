@@ -19,7 +19,7 @@ import (
 // Six partitions of 10 MB lose two of their three replicas. Brokers 2 and 3 have space for three copies each, and for a
 // fourth in their reserve. Broker 4 is also unregistered, which Kafka 3.9 does not show.
 func TestATightRepairOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	const partitions, dead = 6, "broker \"4\" { dead = true }\nbroker \"5\" { dead = true }\n"
 	s := &diskStory{story: newStoryOn(t, realkafka.Options{Brokers: 5, Racks: 1, Disks: []int64{140 * megabyte}})}
 	s.createTopic(state.NewTopic{

@@ -29,7 +29,7 @@ import (
 // the disk of a new replica. Each partition has 31 MB in segments of 4 MB, and keeps 12 MB or more
 // on its brokers. The story ends with the deletion of tiered topics.
 func TestTieredStorageOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	properties := realkafka.TieredStorage(t)
 	for _, key := range []string{"replication.factor", "min.isr", "num.partitions"} {
 		properties["share.coordinator.state.topic."+key] = "1"

@@ -17,7 +17,7 @@ import (
 
 // The brokers run the newest Kafka, but the cluster starts at the metadata.version of 3.9.
 func TestUpgradeOnRealKafka(t *testing.T) {
-	realkafka.RequireAll(t)
+	realkafka.Require(t)
 	if os.Getenv("BALLAST_TEST_KAFKA") == "" {
 		t.Skip("make test-versions runs this test")
 	}

@@ -18,6 +18,7 @@ import (
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 const (
@@ -151,10 +152,7 @@ func randomUsers(seed uint64) scene {
 
 func TestALivePlanFindsWhatASnapshotFinds(t *testing.T) {
 	t.Parallel()
-	clusters := uint64(8)
-	if testing.Short() {
-		clusters = 1
-	}
+	clusters := slow.Size[uint64](1, 8)
 	for seed := range clusters {
 		onRemote(t, randomUsers(seed), func(r *remote) {
 			file := r.saveSnapshot()

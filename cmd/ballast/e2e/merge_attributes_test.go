@@ -14,6 +14,7 @@ import (
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // attributeCase is a pull request that sets one attribute of the language.
@@ -185,7 +186,7 @@ func clientCases() map[string]attributeCase {
 	return cases
 }
 
-// TestEveryAttributeIsMergedAndReverted walks the language's schema. With -short, it still demands a case or a
+// TestEveryAttributeIsMergedAndReverted walks the language's schema. In the quick set, it still demands a case or a
 // reason for each attribute, but plays only one case per field.
 func TestEveryAttributeIsMergedAndReverted(t *testing.T) {
 	t.Parallel()
@@ -197,7 +198,7 @@ func TestEveryAttributeIsMergedAndReverted(t *testing.T) {
 			if !hasCase && !wildcard.MatchAny(slices.Collect(maps.Keys(unmerged)), path) {
 				t.Errorf("%s has neither a case in attributeCases, nor a reason in unmerged", path)
 			}
-			if hasCase && (!testing.Short() || !isPlayed[c.field]) {
+			if hasCase && (slow.Enabled() || !isPlayed[c.field]) {
 				isPlayed[c.field] = true
 				t.Run(path, c.play)
 			}

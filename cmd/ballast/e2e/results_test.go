@@ -11,6 +11,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // In these tests, each merge gets its own verdict and result, whichever job does its work.
@@ -241,9 +242,7 @@ func TestAForgedJournalNamesNoCommitOutsideOfTheBranch(t *testing.T) {
 }
 
 func TestTheWorkflowsPostEachResultOnItsOwnRequest(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs many jobs")
-	}
+	slow.Test(t, "runs many jobs")
 	for name, r := range map[string]runner{"GitHub": (*forge).github, "GitLab": (*forge).gitlab} {
 		t.Run(name, func(t *testing.T) {
 			d, box := startDay(t, r)

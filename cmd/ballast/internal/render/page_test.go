@@ -20,6 +20,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/slow"
 	"ballast/workflow/report/status"
 )
 
@@ -36,9 +37,7 @@ func pageOf(t *testing.T, p *plans.Plan) string {
 // without the embedded data.
 func openInBrowser(t *testing.T, page, script string) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a browser, which -short leaves out")
-	}
+	slow.Test(t, "starts a browser")
 	var browser string
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if path, err := exec.LookPath(name); err == nil {
@@ -170,9 +169,7 @@ func TestFlowsSayWhereReplicasComeFrom(t *testing.T) {
 }
 
 func TestABrowserOpensTwoHundredThousandPartitions(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	slow.Test(t, "renders a huge plan")
 	page := pageOf(t, largePlan())
 	dom := openInBrowser(t, page, `const d = document.querySelector("#list details"); d.open = true; d.dispatchEvent(new Event("toggle"));`)
 	if !strings.Contains(dom, "2,000 of 2,000 topics, the first 10 shown") {

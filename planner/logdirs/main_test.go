@@ -1,0 +1,9 @@
+package logdirs
+
+import (
+	"testing"
+
+	"ballast/test/property"
+)
+
+func TestMain(m *testing.M) { property.Main(m, 20) }

@@ -1,0 +1,9 @@
+package importer
+
+import (
+	"testing"
+
+	"ballast/test/property"
+)
+
+func TestMain(m *testing.M) { property.Main(m, 20) }
