@@ -194,9 +194,7 @@ func (b *block) asValues(kind *state.ValueKind, config cty.Value) (map[string]st
 // inherits it, and a key that no topic inherits gets no warning.
 func warnOfBareConfig(b *block, key *state.ValueKey, given cty.Value, at hcl.Range) {
 	written, _ := asConfigText(given) // The value is valid, so this cannot fail.
-	if warning := topicconfig.CheckBareNumber(key.Topic, written, at); warning.Code != "" {
-		// Name the key that the user wrote, instead of the topic config.
-		warning.Summary = "Very small value for config " + phrase.Quote(key.Name)
+	if warning := topicconfig.CheckBareNumber(key.Name, key.Topic, written, at); warning.Code != "" {
 		b.loader.add(warning)
 	}
 }

@@ -143,7 +143,7 @@ func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, 
 	}
 	problem := topicconfig.Check(key, text, at)
 	if problem.Code == "" {
-		problem = topicconfig.CheckBareNumber(key, given, at)
+		problem = topicconfig.CheckBareNumber(key, key, given, at)
 	}
 	if problem.Code != "" {
 		b.loader.add(problem.About(b.topic))

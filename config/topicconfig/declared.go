@@ -45,52 +45,8 @@ func Check(key, value string, at hcl.Range) diag.Diagnostic {
 	return diag.Diagnostic{}
 }
 
-// CheckBareNumber checks a bare number, which is one without a unit. It warns if the number was probably meant in
-// another unit. Otherwise it returns the zero Diagnostic.
-func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
-	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
-	limit, hasLimit := smallValues[key]
-	if err != nil || !hasLimit {
-		return diag.Diagnostic{}
-	}
-	if n > 0 && n < limit.lowestUsual {
-		detail := fmt.Sprintf(limit.hint, n)
-		return diag.WarningAt("suspicious_unit", "Very small value for config "+phrase.Quote(key), detail, at)
-	}
-	return diag.Diagnostic{}
-}
-
 // IsClean reports whether Check accepts a config with neither an error nor a warning.
 func IsClean(key, value string) bool { return Check(key, value, hcl.Range{}).Code == "" }
-
-// These are the smallest duration and size that are safe to write without a unit: CheckBareNumber never warns of a
-// number that is at least this large. WithUnit adds a unit below these limits, so that its results cause no warning.
-const (
-	minBareMs    = 10_000
-	minBareBytes = 1 << 20
-)
-
-// smallValues has the lowest usual value of some configs, and the hint for a lower one. A lower number was
-// probably meant in another unit.
-var smallValues = map[string]struct {
-	lowestUsual int64
-	hint        string
-}{
-	"retention.ms":          {minBareMs, millisecondsHint},
-	"segment.ms":            {minBareMs, millisecondsHint},
-	"local.retention.ms":    {minBareMs, millisecondsHint},
-	"retention.bytes":       {minBareBytes, bytesHint},
-	"local.retention.bytes": {minBareBytes, bytesHint},
-	"segment.bytes":         {4096, segmentHint},
-	"max.message.bytes":     {1024, messageHint},
-}
-
-const (
-	millisecondsHint = "%d milliseconds are less than 10 seconds. A day is \"1d\"."
-	bytesHint        = "%d bytes per partition are less than 1 MB. A gigabyte is \"1GB\"."
-	segmentHint      = `Most batches of records do not fit into a segment of %d bytes. A megabyte is "1MiB".`
-	messageHint      = `Most batches of records have more than %d bytes. A megabyte is "1MB".`
-)
 
 // unitSuffixes maps the endings that people expect of config keys to those that Kafka uses.
 var unitSuffixes = map[string]string{
@@ -150,7 +106,7 @@ func InKafkaUnits(key, value string) (string, error) {
 }
 
 // WithUnit is the reverse of InKafkaUnits. It returns a value as a person would write it, such as "7d", or
-// unchanged if no unit fits. Small numbers always get a unit, because CheckBareNumber would warn of them.
+// unchanged if no unit fits. A number always gets a unit if CheckBareNumber would warn of it.
 func WithUnit(key, value string) string {
 	n, err := strconv.ParseInt(value, 10, 64)
 	t := kafkaKeys[key].Type
@@ -162,7 +118,11 @@ func WithUnit(key, value string) string {
 	case strings.HasSuffix(key, ".bytes"):
 		return units.FormatBytes(n, minBareBytes)
 	case strings.HasSuffix(key, ".ms"):
-		return units.FormatMilliseconds(n, minBareMs)
+		text := units.FormatMilliseconds(n, minBareMs)
+		if isSuspicious(key, n) && !quantityPattern.MatchString(text) {
+			text += "ms"
+		}
+		return text
 	}
 	return value
 }

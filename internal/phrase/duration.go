@@ -1,6 +1,8 @@
 package phrase
 
 import (
+	"fmt"
+	"math"
 	"time"
 )
 
@@ -24,4 +26,30 @@ func Roughly(d time.Duration) string {
 		return Count(int(d.Round(time.Minute).Minutes()), "minute")
 	}
 	return Count(int(d.Seconds()), "second")
+}
+
+// Milliseconds returns the duration of a config in a unit that fits. It is exact if that takes a small number, as in
+// "36 hours". Otherwise it rounds, as in "about 10 minutes" or "about 4.2 days".
+func Milliseconds(n int64) string {
+	const day, maxExactCount = 86_400_000, 120
+	units := []struct {
+		ms   int64
+		name string
+	}{{day, "day"}, {3_600_000, "hour"}, {60_000, "minute"}, {1000, "second"}}
+	for _, u := range units {
+		if n > 0 && n%u.ms == 0 && (u.ms == day || n/u.ms <= maxExactCount) {
+			return Count(int(n/u.ms), u.name)
+		}
+	}
+	for _, u := range units {
+		if n < u.ms {
+			continue
+		}
+		count := float64(n) / float64(u.ms)
+		if tenths := int64(math.Round(count * 10)); tenths < 100 && tenths%10 != 0 {
+			return fmt.Sprintf("about %d.%d %ss", tenths/10, tenths%10, u.name)
+		}
+		return "about " + Count(int(math.Round(count)), u.name)
+	}
+	return fmt.Sprint(n, " ms")
 }

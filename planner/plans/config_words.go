@@ -2,10 +2,9 @@ package plans
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
-
-	"github.com/dustin/go-humanize"
 
 	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
@@ -22,29 +21,18 @@ func ConfigWords(key, value string) string {
 	// In tiered storage (KIP-405), -2 means that the local limit equals the total limit.
 	case n == -2 && strings.HasPrefix(key, "local.retention."):
 		return "the same as " + strings.TrimPrefix(key, "local.")
-	case n < 0 && strings.Contains(key, "retention."):
+	case n < 0 && strings.Contains(key, "retention."), n == math.MaxInt64 && strings.HasSuffix(key, ".ms"):
 		return "unlimited"
 	case strings.HasSuffix(key, ".bytes") && n >= 0:
 		return phrase.Bytes(n)
 	case strings.HasSuffix(key, ".ms"):
-		return durationWords(n)
+		return phrase.Milliseconds(n)
 	}
 	return value
 }
 
-// durationWords returns n milliseconds in the largest unit that divides them, such as "36 hours".
-func durationWords(n int64) string {
-	units := []struct {
-		ms   int64
-		name string
-	}{{86_400_000, "day"}, {3_600_000, "hour"}, {60_000, "minute"}, {1000, "second"}}
-	for _, u := range units {
-		if n > 0 && n%u.ms == 0 {
-			return phrase.Count(int(n/u.ms), u.name)
-		}
-	}
-	return humanize.Comma(n) + " ms"
-}
+// withoutAbout makes results of ConfigWords equal if they seem to be one value, as "7 days" and "about 7 days" do.
+func withoutAbout(words string) string { return strings.TrimPrefix(words, "about ") }
 
 // Words returns the change as a person would say it: "retention.ms changes from
 // 30 days to 7 days".
@@ -57,7 +45,7 @@ func (c *ConfigChange) Words() string {
 	}
 	before, after := words(c.Before), words(c.After)
 	valuesDiffer := c.Before != nil && c.After != nil && *c.Before != *c.After
-	if valuesDiffer && before == after {
+	if valuesDiffer && withoutAbout(before) == withoutAbout(after) {
 		before, after = *c.Before, *c.After // Rounding would hide the change.
 	}
 	return fmt.Sprintf("%s changes from %s to %s", c.Name, before, after)

@@ -232,7 +232,7 @@ func needsQuotes(text string) bool {
 // returns all values exactly.
 func (k Key) ShowApart(values ...OwnValue) []string {
 	rounded := lists.Map(values, k.Show)
-	distinctValues, distinctRounded := len(lists.Set(values)), len(lists.Set(rounded))
+	distinctValues, distinctRounded := len(lists.Set(values)), len(lists.Set(lists.Map(rounded, withoutAbout)))
 	if distinctRounded == distinctValues {
 		return rounded
 	}
