@@ -50,19 +50,25 @@ func (g *growth) likelyTrend() float64 {
 // partitions has the forecasts of the live partitions, followed by a zero entry for each added one.
 func forecastAdded(partitions []growth, live *state.Topic, old, next state.Retention) {
 	existing, added := partitions[:len(live.Partitions)], partitions[len(live.Partitions):]
+	keptShare := float64(len(existing)) / float64(len(partitions))
 	first := &live.Partitions[0]
 	laterSize := state.KnownSize(state.WholeBytes(float64(first.Size.Bytes) + existing[0].trend.bytes))
 	staysAtSizeLimit := old.Local.IsReachedBy(first.Size) && next.Local.IsReachedBy(laterSize)
 	if staysAtSizeLimit || math.IsInf(next.Local.Seconds, 1) { // The existing partitions do not shrink.
+		sibling := &state.Partition{Size: first.Size, WriteRate: meanWriteRate(live, keptShare)}
 		for i := range added {
-			added[i] = growthOfAdded(first, old, next)
+			added[i] = growthOfAdded(sibling, old, next)
+		}
+		if takeOverWrites := added[0].trend.rate > 0; takeOverWrites {
+			for i := range existing {
+				existing[i].trend.rate *= keptShare
+			}
 		}
 		return
 	}
 	// The shares follow the writes, so divide the sizes that the time limit alone would allow.
 	byAge := next
 	byAge.Local.Bytes = math.Inf(1)
-	keptShare := float64(len(existing)) / float64(len(partitions))
 	var total, measured float64
 	basis := SteadyRates
 	for i := range existing {
@@ -85,4 +91,20 @@ func forecastAdded(partitions []growth, live *state.Topic, old, next state.Reten
 	for i := range added {
 		added[i] = growth{shift: shift{bytes: expected, seconds: next.Local.Seconds}, basis: basis}
 	}
+}
+
+// meanWriteRate returns a share of the mean write rate of a topic's measured partitions, rounded up. The result is
+// unknown if none was measured.
+func meanWriteRate(t *state.Topic, share float64) state.Rate {
+	var total, measured float64
+	for i := range t.Partitions {
+		if rate := t.Partitions[i].WriteRate; rate.Known {
+			total += float64(rate.BytesPerSecond)
+			measured++
+		}
+	}
+	if measured == 0 {
+		return state.Rate{}
+	}
+	return state.KnownRate(state.WholeBytes(math.Ceil(share * total / measured)))
 }
