@@ -258,9 +258,28 @@ func prefixPattern(prefix string) string {
 func targets(c *cli.Context) []string {
 	var all []string
 	for _, value := range c.StringSlice("target") {
-		all = append(all, splitTargets(value)...)
+		all = append(all, splitTargets(withoutFlags(value))...)
 	}
 	return all
+}
+
+// pastedTarget matches a -target flag as ballast prints it. Its group 1 is the address, as phrase.ShellWord quotes it.
+var pastedTarget = regexp.MustCompile(`(?:^|\s)--?target[\s=]+((?:'\w[^']*'|\w)(?:'[^']*'|\\'|[^\s'])*)`)
+
+// withoutFlags turns "-target A -target B" into a list of A and B, because people paste the advice of drift into the
+// input of a CI job. Of a whole command, it keeps only the targets.
+func withoutFlags(value string) string {
+	var addresses []string
+	for _, match := range pastedTarget.FindAllStringSubmatch(value, -1) {
+		addresses = append(addresses, strings.NewReplacer(`\'`, "'", "'", "").Replace(match[1]))
+	}
+	if len(addresses) == 0 {
+		return value
+	}
+	if rest := strings.TrimSpace(pastedTarget.ReplaceAllString(value, "")); !strings.HasPrefix(rest, "ballast apply") {
+		addresses = append(addresses, rest)
+	}
+	return strings.Join(addresses, "\n")
 }
 
 // splitTargets splits one value of -target at commas and spaces. However, the name of a principal can contain commas
