@@ -159,3 +159,16 @@ func (r configResolver) afterStep(
 	}
 	return out
 }
+
+// setInheritedMinISRs sets Change.InheritedMinISR of the new topics. The argument after is the cluster after the plan,
+// which can also change the brokers' default.
+func setInheritedMinISRs(p *plans.Plan, after *state.Snapshot) {
+	inheritance := state.NewInheritance(after)
+	isMinISR := func(k plans.ConfigChange) bool { return k.Name == state.MinISRConfig }
+	for i := range p.Changes {
+		if c := &p.Changes[i]; c.Action == plans.Create && !slices.ContainsFunc(c.Config, isMinISR) {
+			inherited, _ := inheritance.Inherited(state.MinISRConfig)
+			c.InheritedMinISR = topicconfig.IntValue(inherited.Value)
+		}
+	}
+}

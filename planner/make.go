@@ -128,6 +128,7 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
 	estimateRun(c, topics, p, sim)
 	reportOnBrokers(c, topics, p, after, disks, sim, r)
+	setInheritedMinISRs(p, after)
 	checkCompletePlan(c, topics, p, after, o, r)
 	addErrorsOf(r, topics)
 	postponed.reportAndRestoreScope(p, requestedScope, r)

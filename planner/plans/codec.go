@@ -220,7 +220,7 @@ func partInDigest(c Change) Change {
 	c.Risks = nil
 	c.Rules = nil
 	c.HeldBytes, c.HeldSize = 0, ""
-	c.InEffect = ""
+	c.InEffect, c.InheritedMinISR = "", 0
 	c.Config = slices.Clone(c.Config)
 	for i := range c.Config {
 		k := &c.Config[i]

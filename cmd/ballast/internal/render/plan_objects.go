@@ -384,6 +384,9 @@ func newTopicWords(c *plans.Change) []string {
 	for _, k := range c.Config {
 		words = append(words, newConfigWords(&k))
 	}
+	if c.InheritedMinISR > 0 {
+		words = append(words, fmt.Sprintf("%s %d (default)", state.MinISRConfig, c.InheritedMinISR))
+	}
 	for _, name := range slices.Sorted(maps.Keys(c.Rules)) {
 		words = append(words, name+" "+c.Rules[name])
 	}
