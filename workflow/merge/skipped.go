@@ -270,8 +270,8 @@ func (s *Skipped) hadLiveValue(key plans.Key, live *state.Snapshot) bool {
 // mergeAgain is the advice for a declaration that was removed before it took effect.
 const mergeAgain = "If it is still needed, merge it again"
 
-// withdrawn returns a note if a step was never applied, and its declaration was removed. An example is an
-// absent_principal block that was cleaned up too early.
+// withdrawn returns a note if a removal was never applied, and its declaration is gone. An example is an
+// absent_principal block that was cleaned up too early. Any other such step is usually a typo that was corrected.
 func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *state.Snapshot) (Note, bool) {
 	st, found := s.lastWithdrawnStep(key)
 	if !found || !st.isOutstanding(key, s.last, covered, live) {
@@ -300,16 +300,15 @@ func (s *Skipped) lastWithdrawnStep(key plans.Key) (step, bool) {
 	return step{}, false
 }
 
-// isWithdrawn reports whether later commits have taken back what the step declares. The argument final is the key's
-// value after all steps. A step is not withdrawn if its value was merely replaced, such as 6 partitions by 12.
+// isWithdrawn reports whether the step removes a topic, access or a broker's replicas, and later commits have taken
+// that back. The argument final is the key's value after all steps.
 func (st step) isWithdrawn(key plans.Key, final value) bool {
-	switch {
-	case !st.after.isDeclared():
-		return false // The step declares nothing that could be taken back.
-	case st.isDeletion(key):
+	if st.isDeletion(key) {
 		return final.own != plans.Absent // The absent_topic block was removed, or replaced by a topic block.
 	}
-	return !final.isDeclared()
+	removesAccess := key.Field == plans.FieldAbsent || (st.after.acl != nil && st.after.acl.Deny)
+	emptiesBroker := key.Field == plans.FieldDrain || key.Field == plans.FieldDead
+	return (removesAccess || emptiesBroker) && st.after.isDeclared() && !final.isDeclared()
 }
 
 // isDeletion reports whether the step declares that the topic of a key must not exist.
@@ -346,9 +345,9 @@ func (st step) isOutstanding(
 	return hasLiveValue && st.judged(key, declared, live).isDue()
 }
 
-// isBrokerFlagOutstanding is isOutstanding for the flags drain, dead and leaders. The cluster does not store these
-// flags, so the result is an estimate: a flag that is set to true is outstanding while the broker has replicas. That
-// fits drain and dead, which empty the broker. The flag leaders, and the flags of a log dir, get the same test.
+// isBrokerFlagOutstanding is isOutstanding for the flags drain and dead. The cluster does not store these flags, so the
+// result is an estimate: a flag that is set to true is outstanding while the broker has replicas. The flags of a log
+// dir get the same test.
 func (st step) isBrokerFlagOutstanding(id state.BrokerID, live *state.Snapshot) bool {
 	isOnBroker := func(t state.Topic) bool { return t.HasReplicasOn(id) }
 	return st.after.own == on && slices.ContainsFunc(live.Topics, isOnBroker)
