@@ -46,11 +46,14 @@ func (l *loader) readCluster() Cluster {
 	// Read the attributes that can hold credentials first, to learn which environment variables are secret.
 	// bootstrap and cluster_id appear in messages, so they must not use those variables.
 	b.scope = credentialScope
-	sasl := b.innerBlock("sasl")
-	c.SASL = l.readSASL(sasl)
+	sasl, tls := b.innerBlock("sasl"), b.innerBlock("tls")
 	l.ownPrincipal = l.principalOf(sasl)
-	c.TLS = l.readTLS(b.innerBlock("tls"))
-	read(b, "properties_file", &c.PropertiesFile, l.asPath)
+	if !l.options.skipsLogin() {
+		c.SASL, c.TLS = l.readSASL(sasl), l.readTLS(tls)
+		read(b, "properties_file", &c.PropertiesFile, l.asPath)
+	} else if tls.exists() {
+		c.TLS = &TLS{Source: sourceOf(tls.at)}
+	}
 	b.scope = shownScope
 	read(b, "bootstrap", &c.Bootstrap, asAddresses)
 	read(b, "cluster_id", &c.ClusterID, asText)

@@ -16,6 +16,7 @@ import (
 	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/config/internal/budget"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 )
 
@@ -48,7 +49,7 @@ func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 	if !l.checkSecretAccess(e, references, in) {
 		return cty.NilVal, false
 	}
-	if !l.checkReferences(references, in.topic) {
+	if !l.checkDottedKeys(e, references, in) || !l.checkReferences(references, in.topic) {
 		return cty.NilVal, false
 	}
 	v, diags := l.budget.Evaluate(e, in.ctx)
@@ -72,6 +73,43 @@ func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 		l.explainUnknown(e, in.topic)
 	}
 	return v, known
+}
+
+// checkDottedKeys reports whether all keys with dots are in quotes, and adds an error for each other one. HCL takes the
+// key in { retention.ms = 1 } for a reference, and would suggest parentheses.
+func (l *loader) checkDottedKeys(e hclsyntax.Expression, references []hcl.Traversal, in scope) bool {
+	names := map[hcl.Range]string{}
+	for _, t := range references {
+		name := strings.Join(namesIn(t), ".")
+		_, isConfig := topicconfig.KnownKey(name) // An example is local.retention.ms.
+		isInput := slices.Contains([]string{"var", "local", "each", "cluster", "topic", "change", "plan"}, t.RootName())
+		if len(t) > 1 && (isConfig || !isInput) {
+			names[t.SourceRange()] = name
+		}
+	}
+	if len(names) == 0 || in.secrets != noSecrets {
+		return true
+	}
+	ok := true
+	_ = hclsyntax.VisitAll(e, func(node hclsyntax.Node) hcl.Diagnostics {
+		object, isObject := node.(*hclsyntax.ObjectConsExpr)
+		if !isObject {
+			return nil
+		}
+		for _, item := range object.Items {
+			if at := item.KeyExpr.Range(); names[at] != "" {
+				ok = false
+				value := l.text(item.ValueExpr.Range())
+				if !shortNumber.MatchString(value) && !shortText.MatchString(value) {
+					value = "…"
+				}
+				detail := fmt.Sprintf("Write: %s = %s", phrase.Quote(names[at]), value)
+				l.add(diag.ErrorAt("invalid_expression", "A key with dots must be in quotes", detail, at).About(in.topic))
+			}
+		}
+		return nil
+	})
+	return ok
 }
 
 // explainUnknown makes sure that the user sees an error for an expression that should have a value, but is unknown.

@@ -41,6 +41,9 @@ type Options struct {
 	// Offline is for commands that never connect. They run on files that nobody has reviewed, so they evaluate
 	// no password, no sensitive variable and no call of env.
 	Offline bool
+	// HasOwnLogin means that the caller replaces the cluster block's sasl, tls and properties_file. These then need
+	// no variable and no file. Of them, Desired.Cluster shows only whether there is a tls block.
+	HasOwnLogin bool
 
 	// Commit is nil, or has the files of the directory as they are in a git commit. With a Commit, only its files
 	// decide what is declared, while Vars, VarFiles, Env and the files on the disk affect only the cluster block.
@@ -208,6 +211,8 @@ type loader struct {
 	defaults *layer
 	// ownPrincipal is the principal that ballast connects as. It is "" unless it is known without secrets.
 	ownPrincipal string
+	// loginInputs has the variables and locals that need no value. See findLoginInputs.
+	loginInputs map[string]bool
 	// skippedVariables are declared, but not evaluated, because the blocks of Options.Blocks do not use them. They are
 	// remembered so that a value for one of them is not an error, and so that CanShowVariable knows them.
 	skippedVariables map[string]*variable
@@ -270,6 +275,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 func (l *loader) readAllBlocks(d *Desired) {
 	// Variables and locals come first, because the expressions of the other blocks refer to them. That includes the
 	// attribute clusters, which dropOtherClusters evaluates.
+	l.loginInputs = l.findLoginInputs()
 	l.readVariables()
 	l.readLocals()
 	l.dropOtherClusters()
@@ -338,7 +344,7 @@ func (l *loader) addFile(f *hclfile.File) {
 	}
 	content, diags := body.Content(schema.TopLevel)
 	for _, d := range diag.FromHCL(diags, "invalid_block") {
-		l.add(l.withHint(d, "", nil))
+		l.add(l.withHint(d, "", &body))
 	}
 	for _, b := range content.Blocks {
 		l.blocks[b.Type] = append(l.blocks[b.Type], b)

@@ -94,6 +94,11 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 	}
 	ctx := l.ctx.NewChild()
 	ctx.Variables = map[string]cty.Value{"local": l.withoutHidden("local", needs)}
+	if l.team == nil && l.loginInputs["local."+current.name] {
+		if _, problems := l.budget.Evaluate(current.attr.Expr, ctx); problems.HasErrors() {
+			return // Its file or variable is missing, so it stays unknown.
+		}
+	}
 	if v, ok := l.evaluate(current.attr.Expr, scope{ctx: ctx, allowsUnknown: true}); ok {
 		current.value = v
 	}

@@ -3,6 +3,8 @@ package config
 import (
 	"fmt"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -220,7 +222,7 @@ func (b *block) checkNames() {
 	_, diags := b.body.Content(schema.ByPath[b.path])
 	for _, d := range diag.FromHCL(diags, "invalid_block") {
 		*b.failed = true
-		b.loader.add(b.loader.withHint(d, b.path, b.body.Attributes).About(b.topic))
+		b.loader.add(b.loader.withHint(d, b.path, b.body).About(b.topic))
 	}
 }
 
@@ -230,8 +232,8 @@ func place(at hcl.Range) string { return sourceOf(at).Place() }
 func sourceOf(at hcl.Range) diag.Source { return diag.Source{File: at.Filename, Line: at.Start.Line} }
 
 // withHint replaces hcl's message about an unknown attribute or block, if there is a better hint.
-// The path and the attributes are those of the surrounding block. At the top of a file, both are empty.
-func (l *loader) withHint(d diag.Diagnostic, path string, attributes hclsyntax.Attributes) diag.Diagnostic {
+// The path and the body are those of the surrounding block. At the top of a file, the path is "".
+func (l *loader) withHint(d diag.Diagnostic, path string, body *hclsyntax.Body) diag.Diagnostic {
 	if d.Code != "unknown_attribute" && d.Code != "unknown_block" {
 		return d
 	}
@@ -240,12 +242,21 @@ func (l *loader) withHint(d diag.Diagnostic, path string, attributes hclsyntax.A
 	if hint == "" {
 		return d
 	}
-	if a := attributes[name]; a != nil {
+	if a := body.Attributes[name]; a != nil {
 		switch value := l.text(a.Expr.Range()); {
 		case shortNumber.MatchString(value):
 			hint = strings.Replace(hint, habits.Number, value, 1)
 		case shortText.MatchString(value):
 			hint = strings.Replace(hint, habits.Text, value, 1)
+		}
+	}
+	// The blocks are in the order of the file, which can have very many.
+	i, isBlock := slices.BinarySearchFunc(body.Blocks, d.At.Start.Byte, func(b *hclsyntax.Block, start int) int {
+		return b.TypeRange.Start.Byte - start
+	})
+	if isBlock && len(body.Blocks[i].Labels) == 1 {
+		if label := strconv.Quote(body.Blocks[i].Labels[0]); shortText.MatchString(label) {
+			hint = strings.ReplaceAll(hint, habits.Text, label)
 		}
 	}
 	d.Detail = hint
@@ -273,6 +284,10 @@ func hintForUnknownName(name, path string) string {
 	switch {
 	case name == "on" && schema.HasName(path, "clusters") && !schema.HasName(path, "on"):
 		return fmt.Sprintf(`A %s block cannot have on. Write one block for each cluster, with clusters = ["NAME"].`, path)
+	case path == "" && slices.Contains([]string{"rack", "racks", "zone"}, name):
+		return "Racks need no block, because each broker reports its broker.rack. In a topic, write:\n" +
+			`replicas { racks = ["…"] } to place its replicas, or` + "\n" +
+			`leaders { racks = ["…"] } to choose its leaders.`
 	case path == "broker" && (name == "config" || name == "configs"):
 		return "ballast does not manage the configs of single brokers. " +
 			"For all brokers, use a broker_defaults block. For one, use kafka-configs."

@@ -176,7 +176,8 @@ func (l *loader) checkSecretAccess(e hclsyntax.Expression, references []hcl.Trav
 		if in.secrets == noSecrets {
 			refuse("env_not_allowed", "env() works only in the cluster block",
 				"Other blocks cannot read the environment, because it can contain credentials. "+
-					"Use a variable instead: declare it with a variable block, and set it in a -var-file.",
+					"Write the value here, in a locals block, or as the default of a variable. "+
+					"An `on` block can set another value for one cluster.",
 				call.Range())
 		}
 	}

@@ -258,8 +258,8 @@ func TestNoOutputDependsOnASecret(t *testing.T) {
 
 func TestTryDoesNotHideThatEnvIsNotAllowed(t *testing.T) {
 	l := load(t, `topic "a" { partitions = try(env("SIZE"), 1) }`)
-	if codesAt(l) != "env_not_allowed main.hcl:1" || !strings.Contains(printed(t, l), "Use a variable") {
-		t.Errorf("got %+v, want codesAt(l) = %q and %q in it", printed(t, l), "env_not_allowed main.hcl:1", "Use a variable")
+	if codesAt(l) != "env_not_allowed main.hcl:1" || !strings.Contains(printed(t, l), "default of a variable") {
+		t.Errorf("got %+v, want codesAt(l) = %q and %q in it", printed(t, l), "env_not_allowed main.hcl:1", "default of a variable")
 	}
 }
 

@@ -47,7 +47,7 @@ type variable struct {
 	input *input
 	// failed means that the block has an error.
 	failed bool
-	// unset is true if the variable has no value, and only other clusters use it (see isForOtherClusters). The missing
+	// unset is true if the variable has no value, and only other clusters or a replaced login use it. The missing
 	// value is an error only if an evaluated expression refers to the variable.
 	unset bool
 	// value is what the cluster block sees. It is unknown if there is an error.
@@ -100,7 +100,7 @@ func (l *loader) readVariables() {
 func (l *loader) decideValue(v *variable) (forOtherBlocks cty.Value, exists bool) {
 	hasDefault := v.defaultExpr != nil
 	hasValue := v.input != nil || hasDefault
-	if !hasValue && l.isForOtherClusters(v) {
+	if !hasValue && (l.isForOtherClusters(v) || l.loginInputs["var."+v.name]) {
 		v.unset = true
 		return cty.NilVal, false
 	}
@@ -114,10 +114,10 @@ func (l *loader) decideValue(v *variable) (forOtherBlocks cty.Value, exists bool
 }
 
 // readSensitiveVariables decides the values of the sensitive variables, which only the cluster block sees.
-// With Options.Offline they stay unknown. A variable that only other clusters use also stays unknown, because
+// With Options.Offline or HasOwnLogin they stay unknown. So does a variable that only other clusters use, because
 // a CI job has only the secrets of its own cluster.
 func (l *loader) readSensitiveVariables() {
-	if l.options.Offline {
+	if l.options.Offline || l.options.HasOwnLogin {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {

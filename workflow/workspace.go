@@ -53,6 +53,7 @@ func newWorkspace(o Options) *workspace {
 	if o.Reporter == nil {
 		o.Reporter = silentReporter{}
 	}
+	o.Config.HasOwnLogin = o.Connect.CommandConfig != ""
 	ws := &workspace{Invocation: Invocation{Options: o, Loaded: config.Empty()}}
 	// The reporter gets a copy of the Invocation in setLoaded. Through this pointer, the copy also sees what the
 	// command reads later.

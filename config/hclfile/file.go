@@ -2,6 +2,7 @@ package hclfile
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"regexp"
 	"sort"
@@ -12,6 +13,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/config/schema"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 )
 
@@ -50,7 +52,7 @@ func Parse(name string, src []byte) *File {
 	}
 	// The parser's details can quote the source, and so reveal a secret. ballast's own advice is safe to show.
 	for i, d := range f.Diags {
-		if advice := f.syntaxAdvice(d.Line); advice != "" {
+		if advice := cmp.Or(f.syntaxAdvice(d.Line), f.bareConfigAdvice(d)); advice != "" {
 			f.Diags[i].Detail = advice
 		} else if !f.isPrintable(d.Line) {
 			f.Diags[i].Detail = fmt.Sprintf("Look at column %d. Write attributes as NAME = VALUE, and put text in quotes. "+
@@ -69,6 +71,24 @@ func (f *File) syntaxAdvice(line int) string {
 		return advice
 	}
 	return f.missingEqualsAdvice(line)
+}
+
+// dottedAttribute matches the start of a line such as `retention.ms = 1`, and captures the name.
+var dottedAttribute = regexp.MustCompile(`^\s*"?(\w+(?:\.\w+)+)"?\s*=`)
+
+// bareConfigAdvice returns advice if a topic config is written like an attribute of a block. Otherwise it returns "".
+func (f *File) bareConfigAdvice(d diag.Diagnostic) string {
+	if d.Summary != "Argument or block definition required" && d.Summary != "Invalid argument name" {
+		return "" // The line can be inside of a map, and have another error.
+	}
+	m := dottedAttribute.FindSubmatch(f.line(d.Line))
+	if m == nil {
+		return ""
+	}
+	if _, isConfig := topicconfig.KnownKey(string(m[1])); !isConfig {
+		return ""
+	}
+	return fmt.Sprintf("Kafka's topic configs go into a map: config = { %q = … }", m[1])
 }
 
 var (

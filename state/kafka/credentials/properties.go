@@ -24,21 +24,40 @@ import (
 // An unsupported property of the chosen protocol or mechanism is an error. Other unknown properties
 // are ignored. Errors are of type *SettingError.
 func ReadProperties(setting, path string) (kafka.Options, error) {
-	values, err := parseProperties(setting, path, properties.ISO_8859_1) // Java uses this encoding.
+	p, err := readSettings(setting, path)
 	if err != nil {
 		return kafka.Options{}, err
+	}
+	return p.options()
+}
+
+// ReadPropertiesInPlaceOfTLS is ReadProperties for a file that replaces a tls block. It also fails if the file has no
+// security.protocol, because Kafka's default would turn TLS off.
+func ReadPropertiesInPlaceOfTLS(setting, path string) (kafka.Options, error) {
+	p, err := readSettings(setting, path)
+	if err != nil {
+		return kafka.Options{}, err
+	}
+	if p.protocol() == "" {
+		return kafka.Options{}, invalid(setting, "replaces the tls block, but has no security.protocol, which would turn "+
+			"TLS off. Add security.protocol=SSL or SASL_SSL to the file, or PLAINTEXT if you need no encryption")
+	}
+	return p.options()
+}
+
+// readSettings reads a properties file, and expands its references.
+func readSettings(setting, path string) (*settings, error) {
+	values, err := parseProperties(setting, path, properties.ISO_8859_1) // Java uses this encoding.
+	if err != nil {
+		return nil, err
 	}
 	p := &settings{values: values, dir: filepath.Dir(path), isExpanded: map[string]bool{}}
 	// The protocol and the mechanism decide which other properties are ignored, so expand them first.
 	// The second call names them again, but no property is expanded twice.
 	if err := p.expandUnlessIgnored("security.protocol", "sasl.mechanism"); err != nil {
-		return kafka.Options{}, err
+		return nil, err
 	}
-	allNames := slices.Sorted(maps.Keys(values))
-	if err := p.expandUnlessIgnored(allNames...); err != nil {
-		return kafka.Options{}, err
-	}
-	return p.options()
+	return p, p.expandUnlessIgnored(slices.Sorted(maps.Keys(values))...)
 }
 
 // expandUnlessIgnored replaces references such as ${env:NAME} in the named properties, in the given order. It skips
