@@ -102,7 +102,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 
 // warnOfFragileTopics warns of the topics in the written files that refuse writes if one broker is down.
 // r.Diagnostics already has some of these warnings, but misses the topics that inherit their min ISR from the brokers.
-// It also warns of a lowered default min ISR, which the import has left out.
+// It also warns of a lowered default min ISR, which the import has left out, and of skipped topics with one replica.
 func (ws *workspace) warnOfFragileTopics(r importer.Result, snap *state.Snapshot) {
 	isWritten := lists.Set(lists.Map(r.Files, func(f importer.File) string { return filepath.ToSlash(f.Name) }))
 	type problem struct{ code, address string }
@@ -117,6 +117,8 @@ func (ws *workspace) warnOfFragileTopics(r importer.Result, snap *state.Snapshot
 		hasNoSpareReplica := f.Code == "min_isr_equals_rf" || f.Code == "rf_below_min_isr"
 		return hasNoSpareReplica && isWritten[f.Source.File] && !isReported[problem{f.Code, string(f.Address)}]
 	})
+	found = append(found, findings.SingleReplicas(r.Loaded.Desired, snap)...)
+	ws.declared = r.Loaded.Desired // A remedy must fit the files as they are now, which can have another cluster.
 	ws.Options.Reporter.GroupedDiagnostics(r.Loaded, findings.Diagnostics(found))
 }
 

@@ -132,6 +132,7 @@ var codes = []Code{
 	{Name: "min_isr_held", Kind: Risky, Off: ByTopic},
 	{Name: "growth_factor", Kind: Risky, Off: ByTopic},
 	{Name: "few_replicas", Kind: Risky, Off: ByTopic},
+	{Name: "single_replica", Kind: Risky, Off: ByTopic},
 	{Name: "min_isr_equals_rf", Kind: Risky, Off: ByTopic},
 	{Name: "rf_below_min_isr", Kind: Risky, Off: ByTopic},
 	{Name: "unclean_leader_election", Kind: Risky, Off: ByTopic},

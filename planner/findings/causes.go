@@ -33,6 +33,7 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 		brokersNotRebuilt(c),
 		returnedBrokers(c),
 		laggingBrokers(c),
+		SingleReplicas(d, s),
 		unevenLoad(c),
 	)
 	for _, f := range all {

@@ -6,10 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/internal/wildcard"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -129,26 +127,6 @@ func minISRAboveFactor(c *cluster, t *state.Topic, factor, minISR int) *Finding 
 	f.edit = redundancy
 	f.addition = []string{f.Summary + ".", f.Detail}
 	return f
-}
-
-// ReplicateJournal returns the remedy for a journal with fewer than three replicas, as on a cluster that has grown from
-// one broker. A topic block is refused for the journal, so the remedy is a defaults block. The result is empty if the
-// journal has three replicas, or cannot get them.
-func ReplicateJournal(d *config.Desired, s *state.Snapshot) []diag.Remedy {
-	const factor = 3
-	journal := s.Topic(d.Journal.Topic)
-	if journal == nil || journal.ReplicationFactor() >= factor || len(s.Brokers) < factor {
-		return nil
-	}
-	if d.Cluster.Hosted || wildcard.MatchAny(d.Unmanaged.Exclude, journal.Name) {
-		return nil
-	}
-	const block = "defaults %q {\n  topics             = [%q]\n  undeclared         = true\n  replication_factor = %d\n}"
-	return []diag.Remedy{{
-		Purpose: "To add replicas to ballast's journal",
-		Declare: fmt.Sprintf(block, unusedDefaultsName(d, "journal"), journal.Name, factor),
-		Command: phrase.ApplyCommand.With(phrase.TargetFlags([]string{plans.TopicAddress(journal.Name).Target()})...),
-	}}
 }
 
 // uncleanElection warns of unclean.leader.election.enable. The loss of records comes from Kafka's

@@ -1,0 +1,114 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// A cluster that began with one broker keeps one replica of __consumer_offsets. Import skips such topics, so they stay
+// that way after a team has added replicas to all topics in its files. This file names them, and has the remedy.
+
+// safeFactor is the replication factor with which a topic can keep a min ISR of 2 while a broker is down.
+const safeFactor = 3
+
+// SingleReplicas returns one finding if topics that import skips have partitions with only one replica. It returns
+// none for a cluster that has one broker, or that places replicas itself.
+func SingleReplicas(d *config.Desired, s *state.Snapshot) []Finding {
+	const code = "single_replica"
+	brokers := lists.Filter(s.Brokers, func(b state.Broker) bool {
+		return !d.DeclaredBroker(b.ID).Drain && !d.DeclaredBroker(b.ID).Dead
+	})
+	if len(brokers) < 2 || d.Cluster.Hosted || s.NotOffered.Replicas {
+		return nil
+	}
+	isIgnored := func(name string) bool { return d.IgnoredWarnings.Has(code, name) }
+	topics := slices.DeleteFunc(skippedWithOneReplica(d, s), isIgnored)
+	if len(topics) == 0 {
+		return nil
+	}
+	factor := min(safeFactor, len(brokers))
+	f := Finding{
+		Code:    code,
+		Summary: "There is only one replica of " + phrase.NounAndList("undeclared topic", "%q", topics),
+		Detail: joinSentences("Each partition is unavailable whenever its only broker is down.",
+			sentenceIf(slices.Contains(topics, "__consumer_offsets"),
+				"That stops consumer groups on all topics, and can stop ballast's lock.")),
+	}
+	for _, alike := range lists.GroupBy(topics, func(name string) string { return obstacleToFactor(d, name, factor) }) {
+		if obstacle := obstacleToFactor(d, alike[0], factor); obstacle != "" {
+			f.Detail += fmt.Sprintf("\nFor %s, %s.", fewNames(alike), obstacle)
+			continue
+		}
+		block, command := factorForUndeclared(d, "replicated", alike, factor)
+		f.Remedies = []diag.Remedy{{Purpose: "To add replicas", Declare: block, Command: command}}
+	}
+	return []Finding{f}
+}
+
+// skippedWithOneReplica returns the undeclared topics of Kafka, of ballast and of other tools in which a partition
+// has one replica.
+func skippedWithOneReplica(d *config.Desired, s *state.Snapshot) (names []string) {
+	usage := NewUsage(d, s)
+	for i := range s.Topics {
+		t := &s.Topics[i]
+		hasOne := slices.ContainsFunc(t.Partitions, func(p state.Partition) bool { return len(p.Target()) == 1 })
+		if !hasOne || mayBeDeclared(d, t.Name) {
+			continue
+		}
+		if d.Expects(t) || t.Name == d.Journal.Topic || usage.ManagerByName(t.Name).Glob != "" {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
+// obstacleToFactor says what to do if a new defaults block cannot give an undeclared topic a replication factor.
+// Otherwise it returns "".
+func obstacleToFactor(d *config.Desired, topic string, factor int) string {
+	switch rules, _ := d.UndeclaredRules(topic); {
+	case wildcard.MatchAny(d.Unmanaged.Exclude, topic):
+		return "first remove the entry in unmanaged.exclude"
+	case topic == d.Journal.Topic && factor < safeFactor:
+		return "first add a third broker"
+	case rules != nil && rules.ReplicationFactor == 1:
+		return "raise the replication_factor at " + rules.At("replication_factor").Place()
+	case rules != nil && rules.ReplicationFactor > 1:
+		return "apply the replication_factor at " + rules.At("replication_factor").Place()
+	}
+	return ""
+}
+
+// ReplicateJournal returns the remedy for a journal with fewer than three replicas, as on a cluster that has grown from
+// one broker. A topic block is refused for the journal, so the remedy is a defaults block. The result is empty if the
+// journal has three replicas, or cannot get them.
+func ReplicateJournal(d *config.Desired, s *state.Snapshot) []diag.Remedy {
+	journal := s.Topic(d.Journal.Topic)
+	if journal == nil || journal.ReplicationFactor() >= safeFactor || len(s.Brokers) < safeFactor {
+		return nil
+	}
+	if d.Cluster.Hosted || wildcard.MatchAny(d.Unmanaged.Exclude, journal.Name) {
+		return nil
+	}
+	block, command := factorForUndeclared(d, "journal", []string{journal.Name}, safeFactor)
+	return []diag.Remedy{{Purpose: "To add replicas to ballast's journal", Declare: block, Command: command}}
+}
+
+// factorForUndeclared returns a defaults block that gives undeclared topics a replication factor, and the command that
+// applies it. Unlike a topic block, it leaves the partitions and configs to the topics' owners.
+func factorForUndeclared(d *config.Desired, label string, topics []string, factor int) (string, phrase.Command) {
+	const block = "defaults %q {\n  topics             = [%s]\n  undeclared         = true\n  replication_factor = %d\n}"
+	quoted := strings.Join(lists.Map(topics, strconv.Quote), ", ")
+	targets := lists.Map(topics, func(topic string) string { return plans.TopicAddress(topic).Target() })
+	return fmt.Sprintf(block, unusedDefaultsName(d, label), quoted, factor),
+		phrase.ApplyCommand.With(phrase.TargetFlags(targets)...)
+}
