@@ -115,6 +115,15 @@ func (l *Loaded) Text(name string) []byte {
 	return nil
 }
 
+// FilesOfAllClusters returns Desired.Files, and the *.hcl files of all declared teams, even of those that only another
+// cluster has. A name can repeat. Desired must not be nil.
+func (l *Loaded) FilesOfAllClusters() []string {
+	if l.loader == nil {
+		return nil
+	}
+	return slices.Concat(l.Desired.Files, lists.Filter(l.loader.subfolders.Files, l.loader.isInTeamFolder))
+}
+
 // Load reads all *.hcl files of a directory and of its teams' folders as one configuration. It does not stop
 // at the first error, but returns all of them in Loaded.Diagnostics.
 //
@@ -204,6 +213,8 @@ type loader struct {
 	options    Options
 	files      map[string]*hclfile.File
 	subfolders hclfile.Subfolders
+	// teamFolders has the folders of the teams of all clusters.
+	teamFolders []string
 	// isIncomplete means that a file could not be read or parsed, so declarations can be missing.
 	isIncomplete bool
 	variables    map[string]*variable
@@ -254,7 +265,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 	d.Clusters, d.Identities = l.clusters, l.identities
 	// List the folders before dropOtherClusters removes the teams of other clusters. Otherwise warnOfUnreadFiles would
 	// warn of those teams' folders.
-	allTeamFolders := lists.Map(l.blocks["team"], func(b *hcl.Block) string {
+	l.teamFolders = lists.Map(l.blocks["team"], func(b *hcl.Block) string {
 		team := Team{Name: b.Labels[0]}
 		return team.Folder()
 	})
@@ -266,7 +277,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 		return l.result(nil)
 	}
 	d.Digest = digest(*d)
-	l.warnOfUnreadFiles(allTeamFolders)
+	l.warnOfUnreadFiles()
 	l.warnOfMisnamedFiles()
 	return l.result(d)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
+	"ballast/config/hclfile"
 	"ballast/internal/lists"
 )
 
@@ -39,6 +40,15 @@ func (p *Policy) ReadsTheSame(a, b PolicyInput) bool {
 	}
 	first, second := &hcl.EvalContext{Variables: a.variables()}, &hcl.EvalContext{Variables: b.variables()}
 	return lists.All(p.reads, func(r policyRead) bool { return r.valueIn(first).RawEquals(r.valueIn(second)) })
+}
+
+// ReadsLiveValue reports whether the condition reads something that the cluster stores for a topic. Only the files
+// decide topic.keyed and topic.team.
+func (p *Policy) ReadsLiveValue() bool {
+	return slices.ContainsFunc(p.reads, func(r policyRead) bool {
+		name := hclfile.ReferencedName(r.path)
+		return r.path.RootName() == "topic" && name != "keyed" && name != "team"
+	})
 }
 
 // valueIn returns the value that ReadsTheSame compares for the reference. Without r.word, that is the value at r.path,

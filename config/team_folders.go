@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -265,14 +264,18 @@ func (d *Desired) WithoutTeams(names []string) *Desired {
 	return &out
 }
 
+// isInTeamFolder reports whether a file belongs to a team of any cluster.
+func (l *loader) isInTeamFolder(name string) bool {
+	return slices.ContainsFunc(l.teamFolders, func(folder string) bool { return strings.HasPrefix(name, folder) })
+}
+
 // warnOfUnreadFiles warns of *.hcl files in subfolders that belong to no team of any cluster.
-func (l *loader) warnOfUnreadFiles(teamFolders []string) {
+func (l *loader) warnOfUnreadFiles() {
 	const maxWarnings = 20
 	unread := slices.DeleteFunc(slices.Clone(l.subfolders.Files), func(name string) bool {
 		// In l.files, a -var-file has the path that the user gave, which includes the directory.
 		isVarFile := l.files[filepath.Join(l.dir, name)] != nil
-		isOfTeam := slices.ContainsFunc(teamFolders, func(folder string) bool { return strings.HasPrefix(name, folder) })
-		return isOfTeam || isVarFile
+		return l.isInTeamFolder(name) || isVarFile
 	})
 	warned := min(len(unread), maxWarnings)
 	others := unread[warned:]
@@ -287,10 +290,6 @@ func (l *loader) warnOfUnreadFiles(teamFolders []string) {
 	}
 }
 
-// ballastBlock matches the start of a block that ballast has, and that Terraform does not have.
-var ballastBlock = regexp.MustCompile(
-	`(?m)^(topic|absent_topic|principal|absent_principal|quota|broker|broker_defaults|defaults|balance|policy)\s*["{]`)
-
 // warnOfMisnamedFiles warns of files such as main.tf that have ballast's blocks.
 func (l *loader) warnOfMisnamedFiles() {
 	const maxReads = 50 // A team's folder can have any number of such files.
@@ -298,7 +297,7 @@ func (l *loader) warnOfMisnamedFiles() {
 		return isInTopFolder(name) || strings.HasPrefix(name, hclfile.TeamsFolder)
 	})
 	for _, name := range names[:min(len(names), maxReads)] {
-		if text, err := hclfile.ReadConfiguration(l.source, name); err == nil && ballastBlock.Match(text) {
+		if text, err := hclfile.ReadConfiguration(l.source, name); err == nil && len(hclfile.Headers(name, text)) > 0 {
 			l.add(diag.WarningAt("file_not_read", "File "+phrase.Quote(name)+" is not read",
 				"Its declarations have no effect, because ballast reads only *.hcl files. Rename the file.",
 				hcl.Range{Filename: name}))

@@ -63,8 +63,8 @@ type review struct {
 	//     configuration, readBase reads Target again from the old directory.
 	//   - Base is what Head is compared with. It is Target, but parts with errors come from the last applied commits.
 	request merge.PullRequest
-	// readErr is the first failure of request.Read. Package merge reads the last applied commits on demand, and
-	// continues without them after a failure. The review is then invalid.
+	// readErr is the first failure of request.Read or request.Unread. Package merge calls them on demand, and
+	// continues without their results after a failure. The review is then invalid.
 	readErr error
 	// hasJobAdvanced is true if a job has changed the cursor while the review read the cluster.
 	hasJobAdvanced bool
@@ -467,6 +467,11 @@ func (r *review) readBase(ctx context.Context, lastApplied []state.AppliedCommit
 		}
 	}
 	r.request.LastApplied, r.request.Read = lastApplied, r.reader(ctx)
+	r.request.Unread = func(base *merge.Version) (before, after merge.UnreadFiles) {
+		before, after, err := r.history.UnreadFiles(ctx, base)
+		r.readErr = cmp.Or(r.readErr, err)
+		return before, after
+	}
 	r.request.Base, err = merge.ReadBase(usableTarget, lastApplied, r.request.Read)
 	return err
 }

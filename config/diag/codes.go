@@ -203,6 +203,7 @@ var codes = []Code{
 	{Name: "base_replaced", Kind: MergeCaveat},
 	{Name: "base_unreadable", Kind: MergeCaveat},
 	{Name: "branch_behind", Kind: MergeCaveat},
+	{Name: "configs_omitted", Kind: MergeCaveat},
 	{Name: "conflict", Kind: MergeCaveat},
 	{Name: "consent_reused", Kind: MergeCaveat},
 	{Name: "may_stay_pending", Kind: MergeCaveat},

@@ -48,6 +48,7 @@
 // review_consent.go checks the consent for those losses.
 // review_rules.go lists the changed attributes of placement rules.
 // review_policies.go and review_leaders.go find the policy failures and the mistyped names that the pull request adds.
+// review_moved.go finds blocks that have moved into unread files. review_adoption.go checks new blocks of live topics.
 // review_live.go predicts what conflicts or waits in the merge's job. review_conflicts.go says how to end a conflict.
 //
 // teams_at_fault.go finds the teams that cause an error of the whole plan, such as a full disk.

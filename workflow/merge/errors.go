@@ -82,5 +82,5 @@ func isOldUnreadFile(d diag.Diagnostic, base, head *Version) bool {
 	isSame := func(old diag.Diagnostic) bool { return old.Code == d.Code && old.File == d.File }
 	// If folder is not the name of a team, neither map has it, and it counts as untouched.
 	isUntouched := base.folders[folder] == head.folders[folder]
-	return d.Code == "file_not_read" && isUntouched && slices.ContainsFunc(base.Diagnostics, isSame)
+	return d.Code == CodeFileNotRead && isUntouched && slices.ContainsFunc(base.Diagnostics, isSame)
 }

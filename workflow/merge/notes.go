@@ -2,9 +2,11 @@ package merge
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"ballast/apply/journal"
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -30,6 +32,10 @@ type Note struct {
 	Target string
 	// IsLiveValueUnsafe is true if no advice should keep the live value. See state.LoweredMinISR.
 	IsLiveValueUnsafe bool
+
+	// loss is the value that Target writes, if that deletes records. lacksConsent is true unless the block allows it.
+	loss         plans.OwnValue
+	lacksConsent bool
 }
 
 // Label is the word that a note begins with.
@@ -78,6 +84,7 @@ func (c *change) note(cause journal.Cause, reason string, head *declarations, li
 		n.Target = shownKey(c.Key, live).Target() // For a missing topic, this selects the whole topic.
 		if c.wouldDeleteRecords(live) {
 			n.Reason += ". Overwriting it deletes records" + c.consentWords(head)
+			n.loss, n.lacksConsent = c.target.own, !c.hasConsent(head)
 		}
 	}
 	return n
@@ -259,19 +266,59 @@ func (n Notes) Unmet(p *plans.Plan) []plans.Unmet {
 	return unmet
 }
 
-// Overwrite returns the command that applies the first held change by hand, if there is one.
+// maxOverwritten limits the advice to as many changes as a person can check. `ballast drift` lists the others.
+const maxOverwritten = 20
+
+// Overwrite returns the remedies that write the held changes by hand. They share one command, except that a block gets
+// its own if it would lose records, or if its live value must not be kept.
 func (n Notes) Overwrite() []diag.Remedy {
-	for _, note := range n {
-		if note.Target == "" {
-			continue
+	held := lists.Filter(n, func(note Note) bool { return note.Target != "" })
+	held = held[:min(len(held), maxOverwritten)]
+	apart := map[plans.Address]plans.Address{}
+	for _, note := range held {
+		if note.loss != "" || note.IsLiveValueUnsafe {
+			apart[note.Address] = note.Address
 		}
-		purpose := "Declare the live value, or overwrite it"
-		if note.IsLiveValueUnsafe {
-			purpose = "To overwrite the lower value"
-		}
-		return []diag.Remedy{{Purpose: purpose, Command: phrase.ApplyCommand.With("-target", note.Target)}}
 	}
-	return nil
+	// A topic's counts can depend on each other, for example through a policy. So the command also writes pending ones.
+	isHeld := lists.Set(lists.Map(held, func(note Note) plans.Address { return note.Address }))
+	for _, note := range n.With(Pending) {
+		isCount := note.Field == plans.FieldPartitions || note.Field == plans.FieldReplicationFactor ||
+			note.Key == plans.ConfigKey(topicOf(note.Key), state.MinISRConfig)
+		if isCount && isHeld[note.Address] {
+			note.Target = note.Key.Target()
+			held = append(held, note)
+		}
+	}
+	return lists.Map(lists.GroupBy(held, func(note Note) plans.Address { return apart[note.Address] }), overwriteOf)
+}
+
+// overwriteOf returns one remedy for some notes. If any of them loses records, all must be of one block.
+func overwriteOf(notes []Note) diag.Remedy {
+	targets := lists.SortedUnique(lists.Map(notes, func(note Note) string { return note.Target }))
+	command := phrase.ApplyCommand.With(phrase.TargetFlags(targets)...)
+	needed := config.Consent{Values: map[string]*string{}}
+	for _, note := range notes {
+		if note.loss != "" {
+			needed.Values[note.Item] = note.loss.Text()
+		}
+	}
+	if slices.ContainsFunc(notes, func(note Note) bool { return note.lacksConsent }) {
+		return diag.Remedy{
+			Purpose: "Declare the live value. Or, if you agree to the loss",
+			In:      notes[0].Address.Words(),
+			Declare: needed.Line(),
+			Command: command,
+		}
+	}
+	remedy := diag.Remedy{Purpose: "Declare the live value, or overwrite it", Command: command}
+	if slices.ContainsFunc(notes, func(note Note) bool { return note.IsLiveValueUnsafe }) {
+		remedy = diag.Remedy{Purpose: "To overwrite the lower value", Command: command}
+	}
+	if needed.IsGiven() {
+		remedy.Notes = []string{"That command deletes records."}
+	}
+	return remedy
 }
 
 // Lines returns a sentence for each note.

@@ -31,6 +31,9 @@ type PullRequest struct {
 	// LastApplied has the commits that were applied when Live was taken, and Read reads them.
 	LastApplied []state.AppliedCommit
 	Read        Reader
+	// Unread returns the unread files that differ between a version and Head, as each of the two has them. It is nil
+	// if Head is not a commit.
+	Unread func(base *Version) (before, after UnreadFiles)
 	// Cursor is set only for a live review, which has just read Live from the cluster. Such a review fails on a
 	// conflict. The cursor is empty if no job has run, or if the journal cannot be read.
 	Cursor *journal.Cursor
@@ -145,6 +148,8 @@ func (r *reviewer) addWarningsAndErrors(pr *PullRequest, changes []*change, make
 	if pr.Live != nil && len(pr.Base) > 0 && len(r.head.Policies) > 0 {
 		r.checkPolicies()
 	}
+	r.warnOfOmittedConfigs(changes)
+	r.checkMovedBlocks(pr)
 }
 
 // withDiagnosticsOfFiles returns a plan's diagnostics, together with those that the pull request adds to the files.

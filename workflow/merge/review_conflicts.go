@@ -82,11 +82,25 @@ func (r *reviewer) checkConflicts(pr *PullRequest, changes []*change) {
 				remedy.In, remedy.Declare = "its block", overwrite.consent.Line()
 			}
 			d.Remedies = []diag.Remedy{remedy}
+		case r.isInNewBlock(key):
+			d.Detail += "\nFirst declare it as it is. The next pull request can change it."
 		default:
 			d.Detail += "\nballast cannot apply that value to this cluster. Remove the change from this pull request."
 		}
+		if r.isInNewBlock(key) && !pr.IsOutdated && !c.needsEarlierJob {
+			d.Remedies = slices.Insert(d.Remedies, 0, r.importAgain(topicOf(key)))
+		}
 		r.report(c.Key, d)
 	}
+}
+
+// isInNewBlock reports whether the pull request adds the block of a key, and an import can write its live value there.
+func (r *reviewer) isInNewBlock(key plans.Key) bool {
+	if isKnownValue(key) {
+		isNew := r.base.ValueBlock(entityOf(key)) == nil && r.head.ValueBlock(entityOf(key)) != nil
+		return isNew && loweredMinISR(key, r.live) == nil
+	}
+	return r.adopts(topicOf(key))
 }
 
 // withRetention adds the retention settings of the keys' blocks in which the head differs from the cluster. An apply
@@ -214,6 +228,10 @@ func (r *reviewer) adviceToKeep(key plans.Key) string {
 	switch text := live.Text(); {
 	case key.Field == plans.FieldExists:
 		edit = "removes the topic's block"
+	case live == plans.Absent && r.hasDefault(key) && key.Item == state.MinISRConfig:
+		edit = "declares `min_insync_replicas = null` in the topic's block"
+	case live == plans.Absent && r.hasDefault(key):
+		edit = fmt.Sprintf("declares `%q = null` in the topic's config", key.Item)
 	case live == plans.Absent:
 		edit = "leaves out " + key.Item
 	case text == nil:
@@ -228,7 +246,17 @@ func (r *reviewer) adviceToKeep(key plans.Key) string {
 	default:
 		edit = fmt.Sprintf("declares `%s = %s`", key.Item, *text)
 	}
+	if r.isInNewBlock(key) {
+		return "Edit this pull request so that it " + edit + ". The next one can change that value."
+	}
 	return "First merge a pull request that " + edit + ". Then update this one."
+}
+
+// hasDefault reports whether a topic's block would inherit a config from a defaults block if it left the config out.
+func (r *reviewer) hasDefault(key plans.Key) bool {
+	inBase, _ := r.base.DefaultsOf(topicOf(key))
+	inHead, _ := r.head.DefaultsOf(topicOf(key))
+	return key.Field == plans.FieldConfig && (inBase.Config[key.Item] != "" || inHead.Config[key.Item] != "")
 }
 
 // tryKeeping reviews a pull request that declares the live values of some keys. It returns the keys for which that

@@ -3,6 +3,7 @@ package merge
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"ballast/config"
@@ -61,6 +62,12 @@ func NewVersion(commit, dir string, loaded *config.Loaded, folders map[string]st
 		v.brokenBlocks = lists.Set(lists.Map(brokenPrincipals, blockOf))
 	}
 	return v
+}
+
+// PathInDir converts a path in the repository to one that is relative to v.Dir, such as "a.hcl" or "../a.hcl".
+func (v *Version) PathInDir(name string) (relative string, isInside bool) {
+	relative, _ = filepath.Rel(v.Dir, name) // This cannot fail, since both paths start at the repository's root.
+	return filepath.ToSlash(relative), filepath.IsLocal(relative)
 }
 
 // Reader evaluates the configuration in a directory of a commit. It must evaluate at least the given part.

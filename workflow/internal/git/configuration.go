@@ -308,7 +308,7 @@ func (h *History) otherChangedDirs(ctx context.Context, commit string) ([]string
 	if err != nil {
 		return nil, err
 	}
-	changed = lists.Filter(changed, func(name string) bool { return path.Ext(name) == ".hcl" })
+	changed = lists.Filter(changed, isHCL)
 	changedDirs := lists.SortedUnique(lists.Map(changed, path.Dir))
 	// Any changed directory can be the top folder of a configuration. If both "old" and "old/teams/a" have changed,
 	// the second is a team's folder in the first, and not a configuration of its own.

@@ -10,6 +10,7 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
+	"ballast/workflow/merge"
 )
 
 // This file orders, merges and writes notices. A notice is a diagnostic as the user sees it: an error, a warning,
@@ -40,11 +41,14 @@ func labelRank(d diag.Diagnostic) int { return slices.Index(noticeLabels, notice
 // rankWithinLabel orders the notices that have the same label. Lower ranks come first.
 func rankWithinLabel(d diag.Diagnostic) int {
 	const (
-		incompleteRepair = iota
+		movedBlocks = iota
+		incompleteRepair
 		describesChange
 		other
 	)
 	switch {
+	case d.Code == merge.CodeFileNotRead && diag.IsError(d):
+		return movedBlocks
 	case d.Code == plans.RepairIncomplete:
 		return incompleteRepair
 	case d.Effect != "":

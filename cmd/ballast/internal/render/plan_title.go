@@ -99,7 +99,7 @@ func riskWords(p *plans.Plan, objects []*object) (words []string) {
 	// Without these, a pull request that changes nothing in the cluster would get the title "no changes".
 	addIf(warns("stops_merges"), "stops later merges")
 	addIf(warns("needs_squash"), "do not merge by rebase")
-	addIf(warns("file_not_read"), "has a file that is not read")
+	addIf(warns(merge.CodeFileNotRead), "has a file that is not read")
 	addIf(warns("unused_edit"), "has an edit without effect")
 	return words
 }
