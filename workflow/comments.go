@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"time"
 
 	"ballast/config/diag"
 	"ballast/internal/phrase"
@@ -22,6 +23,8 @@ type Comments struct {
 	// Render returns the result of one pull request as Markdown. During the run, job has no Result.
 	// Render is called from another goroutine.
 	Render func(job Applied, own merge.Result) string
+	// LockWait is how long a job keeps its lock after the run, to record what the forge takes. 0 means four seconds.
+	LockWait time.Duration
 }
 
 // PostReview posts the plan of Review on the job's pull request. It posts nothing for a fork, a merge queue or an

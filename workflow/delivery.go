@@ -31,8 +31,8 @@ const (
 // delivery posts the results of one job from a goroutine of its own, so that the forge cannot delay the run. The run
 // only leaves its latest progress here.
 type delivery struct {
+	Comments
 	client *forge.Client
-	render func(Applied, merge.Result) string
 	// merges has the commits that wait for a result, the oldest first.
 	merges []journal.Merge
 	// checkAncestor is git.Checkout.CheckAncestor.
@@ -81,13 +81,13 @@ func (d *delivery) update(job merge.Job, applied Applied) {
 	d.latest.Store(&progress{Job: job, applied: applied})
 }
 
-// finish posts the results of the ended run, and returns the commits that were delivered within waitWithLock.
+// finish posts the results of the ended run, and returns the commits that were delivered within LockWait.
 func (d *delivery) finish(job merge.Job, applied Applied) (isDelivered map[string]bool) {
 	d.update(job, applied)
 	close(d.runEnded)
 	select {
 	case <-d.done:
-	case <-time.After(waitWithLock):
+	case <-time.After(cmp.Or(d.LockWait, waitWithLock)):
 	}
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
@@ -163,7 +163,7 @@ func (d *delivery) postResult(ctx context.Context, number int, p *progress, resu
 		return nil
 	}
 	err := d.client.PostResult(ctx, number, forge.Comment{
-		Text:       d.render(p.applied, result),
+		Text:       d.Render(p.applied, result),
 		IsOptional: result.IsEmpty(),
 		Time:       d.began,
 		State:      state,

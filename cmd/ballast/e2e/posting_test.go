@@ -190,7 +190,6 @@ func TestEachKindOfChangeIsInItsOwnResult(t *testing.T) {
 	merge("broker 2", files+drainOf2)
 	h.commentingJob(exitDone)
 	for own, number := range requestOf {
-		t.Log(h.comment(number))
 		assert.Regexp(t, "- Changed .*"+own, h.comment(number))
 		for other := range requestOf {
 			if other != own {

@@ -29,7 +29,8 @@ func resultComments(c *cli.Context) *workflow.Comments {
 		return nil
 	}
 	return &workflow.Comments{
-		Env: programOf(c).forgeEnv,
+		Env:      programOf(c).forgeEnv,
+		LockWait: programOf(c).ForgeLockWait,
 		Render: func(job workflow.Applied, own merge.Result) string {
 			return render.ResultComment(outcomeOf(c, job), own, textOptions(c))
 		},

@@ -1,0 +1,40 @@
+package workflow
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"ballast/apply"
+	"ballast/apply/journal"
+	"ballast/planner/plans"
+	"ballast/workflow/merge"
+)
+
+func TestAStuckDeliveryDelaysNoRoundAndKeepsTheLockOnlyForSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		isStuck, answer := make(chan bool, 2), make(chan error)
+		d := &delivery{merges: []journal.Merge{{Commit: "a"}}, checkAncestor: func(context.Context, string) error {
+			isStuck <- true
+			<-answer
+			return assert.AnError
+		}}
+		job := merge.Job{Decision: &merge.Decision{}, Run: apply.Result{Plan: &plans.Plan{}}}
+		d.start(t.Context())
+		d.update(job, Applied{})
+		<-isStuck
+
+		began := time.Now()
+		d.update(job, Applied{})
+		assert.Zero(t, time.Since(began))
+		job.After = &journal.Cursor{}
+		assert.Empty(t, d.finish(job, Applied{}))
+		assert.Equal(t, 4*time.Second, time.Since(began))
+
+		close(answer)
+		assert.ErrorIs(t, d.close(t.Context()), assert.AnError)
+	})
+}
