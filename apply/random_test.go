@@ -104,7 +104,7 @@ func randomTopics(r *rand.Rand) (out []state.Topic) {
 func randomDesired(r *rand.Rand, topics []state.Topic) *config.Desired {
 	d := desiredState([]int64{0, 5 * mb, 50 * mb}[r.IntN(3)])
 	d.Apply.MaxMovesPerBroker, d.Apply.MaxBatchPartitions = 1+r.IntN(4), 1+r.IntN(12)
-	d.Apply.ReclaimFirst = r.IntN(4) == 0
+	r.IntN(4) // Without this draw, the seeds of the regression tests would give other scenarios.
 	d.Apply.Elections.Count, d.Apply.Elections.Every = 1+r.IntN(10), 1
 	for _, t := range append(topics, state.Topic{Name: "new"}) {
 		if len(t.Partitions) > 0 && r.IntN(8) == 0 {

@@ -221,9 +221,19 @@ func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error
 func (b *block) checkNames() {
 	_, diags := b.body.Content(schema.ByPath[b.path])
 	for _, d := range diag.FromHCL(diags, "invalid_block") {
+		if b.path == "apply" && d.Code == "unknown_attribute" && b.loader.text(d.At) == "reclaim_first" {
+			b.warnOfObsolete("reclaim_first", d.At)
+			continue
+		}
 		*b.failed = true
 		b.loader.add(b.loader.withHint(d, b.path, b.body).About(b.topic))
 	}
+}
+
+// warnOfObsolete reports a setting from the time when deletions waited for moves. An error would stop all merges.
+func (b *block) warnOfObsolete(name string, at hcl.Range) {
+	b.loader.add(diag.WarningAt("obsolete_setting", name+" has no effect",
+		"Deletions and shorter retentions never wait for moves. Remove this setting.", at))
 }
 
 // place returns the start of a range for messages: main.hcl:7.

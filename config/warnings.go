@@ -49,6 +49,8 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 // checkIgnoredCode reports an ignore_warning block whose warning is unknown, or cannot be turned off as it asks.
 func checkIgnoredCode(b *block, code string, at hcl.Range) {
 	switch {
+	case code == "copies_before_cut":
+		b.warnOfObsolete("ignore_warning "+phrase.Quote(code), at)
 	case !slices.Contains(diag.WarningCodes(), code):
 		b.fail("unknown_warning", "Unknown warning "+phrase.Quote(code),
 			"docs/reference/warnings.md lists the codes."+phrase.DidYouMean(code, diag.WarningCodes()), at)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/config"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -120,14 +122,13 @@ func TestAPlanAdvisesCuttingTheRetentionBeforeCopying(t *testing.T) {
 	const advice = `the lower retention of topic "t" first`
 	for key, value := range map[string]string{state.RetentionMs: "1h", state.RetentionBytes: "1GB"} {
 		d := raised(key, value)
-		mentions(t, diagnostic(t, planOf(d, twoHalves(30, 30)), "copies_before_cut"), "300 GB", "apply "+advice)
+		mentions(t, diagnostic(t, planOf(d, twoHalves(70, 70)), "disk_full"), "apply "+advice)
 		refused := merged(d, twoHalves(70, 70),
 			plans.TopicKey("t", plans.FieldReplicationFactor, ""), plans.TopicKey("t", plans.FieldConfig, key))
 		mentions(t, diagnostic(t, refused, "disk_full"), "merge "+advice)
 	}
 	for key, value := range map[string]string{state.RetentionMs: "6d", state.RetentionBytes: "1TB"} {
-		if reports(planOf(raised(key, value), twoHalves(30, 30)), "copies_before_cut") {
-			t.Errorf("%s = %s deletes little, want no advice", key, value)
-		}
+		full := diagnostic(t, planOf(raised(key, value), twoHalves(70, 70)), "disk_full")
+		assert.NotContains(t, full.Detail, advice, "%s = %s deletes little", key, value)
 	}
 }

@@ -27,7 +27,7 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 		// than those sizes. Placement gets the lower figure.
 		free = min(free, space.capacity-use.total)
 	}
-	disk := &placement.Disk{Capacity: space.capacity, Free: free, Released: use.leaving}
+	disk := &placement.Disk{Capacity: space.capacity, Free: free, Released: use.leaving + use.deleted}
 	if l != nil {
 		l.Place() // The replicas of draining log dirs get their space first.
 		disk.LogDirs = lists.Map(l.OpenDirs(), (*logdirs.Dir).FreeForCopies)
@@ -36,12 +36,6 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 	disk.Cordoned = b.cordonedCapacity()
 	if c.config.Balance.Uses(config.ByDisk) {
 		disk.NeededSoon = spaceNeededSoon(c, b.ID)
-	}
-	if c.config.Apply.ReclaimFirst { // Topics are deleted before the copies start, so the copies can use their space.
-		disk.Free += use.deleted
-	} else { // Released is all space that becomes free later. Deleted is the part of it that comes too late for copies.
-		disk.Released += use.deleted
-		disk.Deleted = use.deleted
 	}
 	return disk
 }

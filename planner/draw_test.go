@@ -99,7 +99,7 @@ func drawDesired(t *rapid.T, s *state.Snapshot) *config.Desired {
 	d.Apply.MaxBatchPartitions = rapid.IntRange(1, 3).Draw(t, "batch")
 	d.Apply.MaxMovesPerBroker = rapid.IntRange(1, 3).Draw(t, "moves per broker")
 	d.Apply.Elections.Count = rapid.IntRange(1, 3).Draw(t, "elections")
-	d.Apply.ReclaimFirst = rapid.Bool().Draw(t, "reclaim")
+	rapid.Bool().Draw(t, "unused") // The failures in testdata/rapid replay only with the same draws.
 	for _, id := range brokerIDs(s) {
 		if n := rapid.IntRange(0, 6).Draw(t, "broker"); n < 3 {
 			d.Brokers = append(d.Brokers, config.Broker{ID: id, Drain: n == 0, Weight: n + 1})

@@ -168,10 +168,7 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 
 	switch {
 	case t.isDeleted():
-		// Copies can use a deleted topic's space only with ReclaimFirst. Otherwise apply deletes after all moves.
-		if c.config.Apply.ReclaimFirst {
-			l.growth[dir] -= size
-		}
+		l.growth[dir] -= size // A deletion waits for no move, so copies can use its space.
 	case !staysOnBroker(t, p, id):
 		l.growth[dir] -= size // The replica is gone after the plan.
 		dir.Leaving += size   // But it takes its space until its move ends.

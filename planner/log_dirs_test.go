@@ -141,23 +141,21 @@ func TestADrainOfABrokersOnlyLogDirNamesWhatStays(t *testing.T) {
 // among several log dirs, the copy may go to one in which nothing is freed.
 func TestACopyCountsOnFreedSpaceOnlyIfItCanUseIt(t *testing.T) {
 	for name, test := range map[string]struct {
-		deleted, reclaimFirst, twoDirs, fixedDirs bool
-		fits                                      bool
+		deleted, twoDirs, fixedDirs bool
+		fits                        bool
 	}{
 		"a move in flight frees it":   {fits: true},
 		"in one of two log dirs":      {twoDirs: true, fits: true},
 		"in the only, fixed log dir":  {fixedDirs: true, fits: true},
 		"in one of two fixed dirs":    {twoDirs: true, fixedDirs: true},
-		"a later deletion frees it":   {deleted: true},
-		"an early deletion frees it":  {deleted: true, reclaimFirst: true, fits: true},
-		"a deletion in one fixed dir": {deleted: true, reclaimFirst: true, twoDirs: true, fixedDirs: true},
+		"a deletion frees it":         {deleted: true, fits: true},
+		"a deletion in one fixed dir": {deleted: true, twoDirs: true, fixedDirs: true},
 	} {
 		s := withFreeSpace(cluster(3, 0, storedOn("old", 2, 900), storedOn("t", 1, 300)), 700, 100, 100)
 		s.FixedLogDirs = test.fixedDirs
 		w := declaredTopic("t", 1, 1)
 		w.Replicas.Brokers = on(2)
 		d := desired(w)
-		d.Apply.ReclaimFirst = test.reclaimFirst
 		if test.deleted {
 			d.Absent = []config.AbsentTopic{{Name: "old", MaxBytes: 1000 * gigabyte}}
 		} else {

@@ -232,12 +232,9 @@ func reportOnBrokers(
 	summarizeLogDirs(c, disks.layouts, p)
 
 	checkDiskSpace(c, disks, sim, r)
-	if f := findings.CopiesBeforeCut(c.snapshot, after, p); f != nil {
-		// A merge that leaves out a refused change shows only the error, so the advice must be a part of that.
-		if i := slices.IndexFunc(r.list, func(d diag.Diagnostic) bool { return d.Code == diskFull }); i >= 0 {
-			r.list[i].Detail += " " + f.Detail
-		} else if !c.config.Apply.ReclaimFirst {
-			r.addFindings(c.declared, []findings.Finding{*f})
+	if i := slices.IndexFunc(r.list, func(d diag.Diagnostic) bool { return d.Code == diskFull }); i >= 0 {
+		if advice := findings.AdviceToCutFirst(c.snapshot, after, p); advice != "" {
+			r.list[i].Detail += " " + advice
 		}
 	}
 	for i := range c.brokers {

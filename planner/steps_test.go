@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/planner/plans"
@@ -25,19 +27,15 @@ func TestMinISRIsLoweredBeforeReplicasGoAndRaisedAfterTheyCame(t *testing.T) {
 	}
 }
 
-func TestDataIsDeletedLastUnlessSpaceIsReclaimedFirst(t *testing.T) {
+func TestNeitherDeletionsNorMovesWaitForEachOther(t *testing.T) {
 	s := cluster(3, 0, topic("gone", on(1)), topic("kept", on(1, 2)))
 	d := desired(declaredTopic("kept", 2, 3, "retention.ms", "1000", "max.message.bytes", "2000000"))
 	d.Absent = []config.AbsentTopic{{Name: "gone", MaxBytes: 100}}
 	p := planOf(d, s)
 	noErrors(t, p)
-	if got, want := formatSteps(p), "set_config(kept max.message.bytes) reassign(kept) add_partitions(kept) set_config(kept retention.ms) delete_topic(gone)"; got != want {
-		t.Errorf("got %+v, want %q", got, want)
-	}
-	d.Apply.ReclaimFirst = true
-	if got, want := formatSteps(planOf(d, s)), "delete_topic(gone) set_config(kept max.message.bytes retention.ms) reassign(kept) add_partitions(kept)"; got != want {
-		t.Errorf("got %+v, want %q", got, want)
-	}
+	assert.Equal(t, "delete_topic(gone) set_config(kept max.message.bytes) set_config(kept retention.ms) "+
+		"reassign(kept) add_partitions(kept)", formatSteps(p))
+	assert.Equal(t, "[] [] [2] [2] [4]", formatWaits(p))
 }
 
 // retention.ms has no effect on a compacted topic. If it were set before the topic becomes
@@ -46,12 +44,12 @@ func TestRetentionChangesTogetherWithTheCleanupPolicy(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(1)))
 	p := planOf(desired(declaredTopic("t", 1, 2, "cleanup.policy", "compact", "retention.ms", "1000", "segment.ms", "1000")), s)
 	noErrors(t, p)
-	if got, want := formatSteps(p), "set_config(t segment.ms) reassign(t) set_config(t cleanup.policy retention.ms)"; got != want {
+	if got, want := formatSteps(p), "set_config(t segment.ms) set_config(t cleanup.policy retention.ms) reassign(t)"; got != want {
 		t.Errorf("got %+v, want %q", got, want)
 	}
 }
 
-// The steps of different topics do not wait for each other. Only deletions wait for all moves.
+// The steps of different topics do not wait for each other.
 func TestStepsWaitForStepsOfTheirTopic(t *testing.T) {
 	s := cluster(3, 0, topic("grown", on(1)), topic("raised", on(1)))
 	d := desired(declaredTopic("fresh", 1, 1), declaredTopic("grown", 2, 1), declaredTopic("raised", 2, 2))
@@ -62,15 +60,6 @@ func TestStepsWaitForStepsOfTheirTopic(t *testing.T) {
 	}
 	if got := formatWaits(p); got != "[] [] [] [3]" {
 		t.Errorf("got %+v, want %q", got, "[] [] [] [3]")
-	}
-	s.Topics = append([]state.Topic{topic("gone", on(1)), topic("gone2", on(1))}, s.Topics...)
-	d.Absent = []config.AbsentTopic{{Name: "gone", MaxBytes: 100}, {Name: "gone2", MaxBytes: 100}}
-	if got := formatWaits(planOf(d, s)); got != "[] [] [] [3] [3] [5]" {
-		t.Errorf("got %+v, want %q", got, "[] [] [] [3] [3] [5]")
-	}
-	d.Apply.ReclaimFirst = true
-	if got := formatWaits(planOf(d, s)); got != "[] [] [2] [] [3] [5]" {
-		t.Errorf("got %+v, want %q", got, "[] [] [2] [] [3] [5]")
 	}
 }
 

@@ -122,6 +122,7 @@ var codes = []Code{
 	{Name: "rack_without_brokers", Kind: Ineffective, Off: ByTopic},
 	{Name: "site_without_brokers", Kind: Ineffective, Off: AsAWhole},
 	{Name: "log_dir_not_found", Kind: Ineffective, Off: AsAWhole},
+	{Name: "obsolete_setting", Kind: Ineffective},
 	{Name: "policy_unused", Kind: Ineffective, Off: AsAWhole},
 	{Name: "consent_unused", Kind: Ineffective, Off: ByTopic},
 
@@ -191,7 +192,6 @@ var codes = []Code{
 	{Name: "broker_cordoned", Kind: Limitation, Off: AsAWhole},
 	{Name: "broker_unregistered", Kind: Limitation, Off: AsAWhole},
 	{Name: "bytes_uneven", Kind: Limitation, Off: AsAWhole},
-	{Name: "copies_before_cut", Kind: Limitation, Off: AsAWhole},
 	{Name: "leaders_stay", Kind: Limitation, Off: AsAWhole},
 	{Name: "log_dirs_fixed", Kind: Limitation, Off: AsAWhole},
 	{Name: "log_dirs_may_share", Kind: Limitation, Off: AsAWhole},

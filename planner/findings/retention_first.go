@@ -11,14 +11,13 @@ import (
 	"ballast/state"
 )
 
-// CopiesBeforeCut returns a finding if a plan copies much data that its own lower retention deletes, and otherwise nil.
-// The Detail is one sentence of advice, which also suits an error about disk space. The argument after is the cluster
-// after the plan. Copies that rebuild lost replicas do not count, since they should not wait.
-func CopiesBeforeCut(live, after *state.Snapshot, p *plans.Plan) *Finding {
+// AdviceToCutFirst returns a sentence for an error about disk space, if a plan counts much data to copy that its own
+// lower retention deletes. Otherwise it returns "". The argument after is the cluster after the plan. Copies that
+// rebuild lost replicas do not count, since they should not wait.
+func AdviceToCutFirst(live, after *state.Snapshot, p *plans.Plan) string {
 	const worthMentioning = 100e6 // in bytes
 	inheritance := state.NewInheritance(live)
 	var topics []string
-	var total int64
 	for i := range p.Changes {
 		c := &p.Changes[i]
 		was, will := live.Topic(c.Topic), after.Topic(c.Topic)
@@ -35,22 +34,18 @@ func CopiesBeforeCut(live, after *state.Snapshot, p *plans.Plan) *Finding {
 		}
 		if copied >= worthMentioning {
 			topics = append(topics, c.Topic)
-			total += copied
 		}
 	}
 	if len(topics) == 0 {
-		return nil
+		return ""
 	}
 	verb := "apply"
 	if p.Scope.IsMerge {
 		verb = "merge"
 	}
-	f := aboutPlan("copies_before_cut",
-		fmt.Sprintf("The plan copies %s, much of which its lower retention deletes", phrase.Bytes(total)),
-		fmt.Sprintf("To copy less, %s the lower retention of %s first, and the rest once Kafka has deleted the old records.",
-			verb, phrase.NounAndList("topic", "%q", topics)))
-	f.sharedBy = topics
-	return &f
+	return fmt.Sprintf(
+		"To copy less, %s the lower retention of %s first, and the rest once Kafka has deleted the old records.",
+		verb, phrase.NounAndList("topic", "%q", topics))
 }
 
 // shrinksMuch reports whether a lower limit probably deletes a quarter of a partition, or more.

@@ -82,7 +82,7 @@ func (m *model) repairsFit() bool {
 		for _, b := range p.receivers() {
 			// The copy is already charged to the disk. Add its bytes back to get the space in which it starts.
 			d := &m.disks[b]
-			if d.Disk != nil && !logdirs.Fits(p.bytes(), d.freeAfterCopies()+p.bytes(), m.Headroom) {
+			if d.Disk != nil && !logdirs.Fits(p.bytes(), d.freeAtEnd+p.bytes(), m.Headroom) {
 				return false
 			}
 			if d.dirs != nil && !d.dirs.fits(0, m.Headroom) {
@@ -267,7 +267,7 @@ func (d *disk) keepsMinFree(size int64) bool {
 	if d.dirsAboveMinFree != nil {
 		return d.dirsAboveMinFree.fits(size, noHeadroom)
 	}
-	return d.freeAfterCopies()-size >= d.minFree
+	return d.freeAtEnd-size >= d.minFree
 }
 
 // tinyGrowth returns the state.TinyGrowth of the smallest log dir. The disk's space must be known.

@@ -12,11 +12,10 @@ import (
 // the plan is applied. If possible, it should also fit at the peak of the run, when copies have
 // arrived but the old replicas have not been deleted yet.
 //
-// A disk has three amounts of free space, for three moments:
+// A disk has two amounts of free space, for two moments:
 //
-//	freeAtPeak       all copies have arrived, and no replica has left yet
-//	freeAfterCopies  the old replicas have left too
-//	freeAtEnd        the plan's deleted topics are gone too
+//	freeAtPeak  all copies have arrived, and no replica has left yet
+//	freeAtEnd   the old replicas and the plan's deleted topics are gone
 
 // disk is the space on a broker under the placement so far, in bytes.
 type disk struct {
@@ -63,13 +62,9 @@ func (d *disk) chargeLogDirs(p *Partition, b int16, bytes int64) {
 	}
 }
 
-// freeAfterCopies returns the free space once all moves have ended. It leaves out Disk.Deleted, which becomes free too
-// late for any copy.
-func (d *disk) freeAfterCopies() int64 { return d.freeAtEnd - d.Deleted }
-
 // fits reports whether a further copy fits on the disk, even if it starts after all other copies.
 func (d *disk) fits(size int64, headroom float64) bool {
-	if !logdirs.Fits(size, d.freeAfterCopies(), headroom) {
+	if !logdirs.Fits(size, d.freeAtEnd, headroom) {
 		return false
 	}
 	return d.dirs == nil || d.dirs.fits(size, headroom)

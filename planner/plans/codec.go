@@ -47,13 +47,42 @@ func Decode(r io.Reader, name string) (*Plan, error) {
 	return p, nil
 }
 
-func decode(r io.Reader) (*Plan, error) {
+// DecodeLenient reads a plan that is only looked at, and must never be applied, such as the plan in a journal. Unlike
+// Decode, it accepts any revision, unknown fields and any steps, and verifies no checksum. It still refuses another
+// format or version, and changes that contradict themselves.
+func DecodeLenient(r io.Reader) (*Plan, error) {
+	src, err := readDocument(r)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{}
+	if err := json.Unmarshal(src, p); err != nil {
+		return nil, err
+	}
+	if p.Format != Format || p.Version != Version {
+		return nil, fmt.Errorf("this is not a plan of version %d", Version)
+	}
+	if err := checkConsistent(p); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+func readDocument(r io.Reader) ([]byte, error) {
 	src, err := io.ReadAll(io.LimitReader(r, maxDocument+1))
 	if err != nil {
 		return nil, err
 	}
 	if len(src) > maxDocument {
 		return nil, fmt.Errorf("the document is larger than %d bytes", int64(maxDocument))
+	}
+	return src, nil
+}
+
+func decode(r io.Reader) (*Plan, error) {
+	src, err := readDocument(r)
+	if err != nil {
+		return nil, err
 	}
 	dec := json.NewDecoder(bytes.NewReader(src))
 	dec.DisallowUnknownFields()
@@ -88,13 +117,14 @@ func decode(r io.Reader) (*Plan, error) {
 	return p, checkNotEdited(p)
 }
 
+func checkConsistent(p *Plan) error {
+	return cmp.Or(checkAccess(p.Access), checkValues(p.Values), checkChanges(p.Changes))
+}
+
 // checkNotEdited returns an error if the document shows signs of an edit. Anybody can compute a new checksum, so
 // it also checks that the changes are consistent, and that the steps and the digest follow from them.
 func checkNotEdited(p *Plan) error {
-	if err := cmp.Or(checkAccess(p.Access), checkValues(p.Values)); err != nil {
-		return err
-	}
-	if err := checkChanges(p.Changes); err != nil {
+	if err := checkConsistent(p); err != nil {
 		return err
 	}
 	// The checksum is computed from the plan encoded again, not from the bytes of the file. So a change of white space

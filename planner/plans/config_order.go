@@ -9,27 +9,24 @@ import (
 )
 
 // splitConfigs divides a topic's config changes into those that apply makes before the topic's partitions move
-// (early), and those that it makes afterwards (late). Only three kinds of change can be late.
-func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []StepConfig) {
-	isRetentionLate := retentionComesLate(changes, reclaimFirst)
+// (early), those that shorten its retention, whatever the moves do (cut), and those that wait for the moves (late).
+//
+// All retention keys are in the same group, so that they change in one request. With a mix of old and new values,
+// Kafka can refuse the request, or delete records that neither the old nor the new values would delete.
+func splitConfigs(changes []ConfigChange) (early, cut, late []StepConfig) {
+	isCut := slices.ContainsFunc(changes, shortensRetention)
 	for i := range changes {
-		c := &changes[i]
-		isLate := false
-		switch {
-		case c.Name == state.MinISRConfig:
-			isLate = minISRComesLate(c)
-		case state.IsRetentionKey(c.Name):
-			isLate = isRetentionLate
-		case c.Name == state.UncleanElection:
-			isLate = uncleanElectionComesLate(c)
-		}
-		if isLate {
+		switch c := &changes[i]; {
+		case state.IsRetentionKey(c.Name) && isCut:
+			cut = append(cut, c.Step())
+		case c.Name == state.MinISRConfig && minISRComesLate(c),
+			c.Name == state.UncleanElection && uncleanElectionComesLate(c):
 			late = append(late, c.Step())
-		} else {
+		default:
 			early = append(early, c.Step())
 		}
 	}
-	return early, late
+	return early, cut, late
 }
 
 // minISRComesLate reports whether a change of min.insync.replicas waits for the moves. A higher value can need the
@@ -40,16 +37,14 @@ func minISRComesLate(c *ConfigChange) bool {
 	return topicconfig.IntValue(after) >= topicconfig.IntValue(before)
 }
 
-// retentionComesLate reports whether a topic's changes of retention wait for the moves. They wait if one of them
-// deletes records, unless reclaimFirst asks to free space first.
-//
-// The answer holds for all retention keys, so that they change in one request. With a mix of old and new values,
-// Kafka can refuse the request, or delete records that neither the old nor the new values would delete.
-func retentionComesLate(changes []ConfigChange, reclaimFirst bool) bool {
-	deletesRecords := slices.ContainsFunc(changes, func(c ConfigChange) bool {
-		return state.IsRetentionKey(c.Name) && c.LosesData()
-	})
-	return deletesRecords && !reclaimFirst
+// shortensRetention reports whether a change of retention frees disk space. A lower local retention does so without a
+// loss, because tiered storage keeps the records.
+func shortensRetention(c ConfigChange) bool {
+	if c.Name == state.LocalRetentionMs || c.Name == state.LocalRetentionBytes {
+		before, after := c.Values()
+		return ParseLimit(after) < ParseLimit(before)
+	}
+	return state.IsRetentionKey(c.Name) && c.LosesData()
 }
 
 // uncleanElectionComesLate reports whether a change of unclean.leader.election.enable waits for the moves. An unclean

@@ -91,9 +91,7 @@ func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 		g := group{broker: m.Broker, cause: m.Cause}
 		if _, hasStep := stepIDs[g]; !hasStep {
 			emptyStep := Step{Kind: MoveLogDir, Address: m.Cause, Broker: &g.broker, Throttle: o.settings.BytesPerSecond}
-			// With reclaim_first, topics are deleted before any move. Otherwise lastDeletion is 0, which o.add ignores.
-			waitsFor := slices.Concat(reassignStepsOf[m.Broker], []int{o.lastDeletion})
-			stepIDs[g] = o.add(emptyStep, waitsFor...)
+			stepIDs[g] = o.add(emptyStep, reassignStepsOf[m.Broker]...)
 		}
 		step := o.step(stepIDs[g])
 		step.LogDirMoves = append(step.LogDirMoves, m)

@@ -14,8 +14,8 @@ import (
 // Order returns the steps that carry out a plan, and which steps each of them waits for. The steps
 // follow from the plan's other fields alone, so Decode can compute them again to detect an edit.
 //
-// Most steps wait only for other steps of the same topic. Deletions of topics are an exception. They
-// come after all reassignments, or before them if reclaim_first is set.
+// Most steps wait only for other steps of the same topic. People delete topics and shorten retentions when disks fill,
+// so these steps wait for no move. No move waits for them either: the disk gate holds a copy that needs their space.
 func Order(p *Plan) []Step {
 	changes := p.Changes
 	inFlight := p.InFlight
@@ -27,9 +27,7 @@ func Order(p *Plan) []Step {
 			o.addCreation(&changes[i])
 		}
 	}
-	if p.Apply.ReclaimFirst {
-		o.addDeletionsBeforeMoves(deleteSteps(changes))
-	}
+	o.addDeletions(changes)
 	moving := map[string][]*InFlight{}
 	for i := range inFlight {
 		moving[inFlight[i].Topic] = append(moving[inFlight[i].Topic], &inFlight[i])
@@ -38,9 +36,6 @@ func Order(p *Plan) []Step {
 		o.addUpdate(c, moving[c.Topic])
 	}
 	o.addLogDirMoves(p.LogDirMoves)
-	if !p.Apply.ReclaimFirst {
-		o.addDeletionsAfterMoves(deleteSteps(changes))
-	}
 	o.addValues(p.Values)
 	o.addRevocations(p.Access)
 	return o.steps
@@ -50,9 +45,6 @@ func Order(p *Plan) []Step {
 type stepBuilder struct {
 	settings config.Apply
 	steps    []Step
-	// lastDeletion is the step that all moves wait for if reclaim_first is set. It is 0 if there is
-	// none.
-	lastDeletion int
 	// firstRevocation is the id of the first step that deletes ACLs. It is 0 until there is one.
 	firstRevocation int
 	// uncordons has the id of the step that removes each broker's cordon.
@@ -221,50 +213,27 @@ func unchangedMove(topic string, partition int32, replicas []state.BrokerID) Mov
 	return Move{Topic: topic, Partition: partition, Before: replicas, After: replicas}
 }
 
-// deleteSteps returns a step, still without an id, for each topic that the plan deletes.
-func deleteSteps(changes []Change) (steps []Step) {
+func (o *stepBuilder) addDeletions(changes []Change) {
 	for i := range changes {
 		if c := &changes[i]; c.Action == Delete {
-			steps = append(steps, Step{Kind: DeleteTopic, Topic: c.Topic, MaxBytes: c.MaxBytes, AllowRemote: c.AllowRemote})
+			o.add(Step{Kind: DeleteTopic, Topic: c.Topic, MaxBytes: c.MaxBytes, AllowRemote: c.AllowRemote})
 		}
 	}
-	return steps
 }
 
-// addDeletionsBeforeMoves adds the deletions for reclaim_first. To keep waits_for short, the last deletion waits for
-// the other deletions, and the moves wait only for the last.
-func (o *stepBuilder) addDeletionsBeforeMoves(deletions []Step) {
-	if len(deletions) == 0 {
-		return
-	}
-	last := len(deletions) - 1
-	var otherIDs []int
-	for _, s := range deletions[:last] {
-		otherIDs = append(otherIDs, o.add(s))
-	}
-	o.lastDeletion = o.add(deletions[last], otherIDs...)
-}
-
-// addDeletionsAfterMoves adds deletions that wait for all reassign steps. To keep waits_for short, only the first
-// deletion lists those steps, and the other deletions wait for the first.
-func (o *stepBuilder) addDeletionsAfterMoves(deletions []Step) {
-	if len(deletions) == 0 {
-		return
-	}
-	firstID := o.add(deletions[0], o.reassigns...)
-	for _, s := range deletions[1:] {
-		o.add(s, firstID)
-	}
-}
-
-// addUpdate adds the steps of an existing topic. The config changes that its moves may need come
-// first, and then the moves. New partitions, elections and the remaining config changes wait for
+// addUpdate adds the steps of an existing topic. The config changes that its moves may need come first. The moves and
+// a shorter retention follow, side by side. New partitions, elections and the remaining config changes wait for
 // the moves.
 func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
-	early, late := splitConfigs(c.Config, o.settings.ReclaimFirst)
-	var earlyID int
+	early, cut, late := splitConfigs(c.Config)
+	var earlyID, cutID int
 	if len(early) > 0 {
 		earlyID = o.add(Step{Kind: SetConfig, Topic: c.Topic, Config: early})
+	}
+	if len(cut) > 0 {
+		setCut := Step{Kind: SetConfig, Topic: c.Topic, Config: cut}
+		setCut.need(earlyID) // The cut was validated only in combination with the early changes.
+		cutID = o.add(setCut)
 	}
 	reassignID := o.addReassign(c, moving, earlyID)
 
@@ -297,13 +266,13 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 		if setLate.Changed(state.MinISRConfig) != nil {
 			setLate.need(reassignID) // A higher min.insync.replicas could stop producers if new replicas are missing.
 		}
-		o.add(setLate, reassignID)
+		o.add(setLate, reassignID, cutID) // Kafka refuses a request that names a topic twice.
 	}
 }
 
 // AwaitsMoves reports whether the change has new partitions or configs that wait for the topic's moves.
-func (c *Change) AwaitsMoves(settings config.Apply) bool {
-	_, late := splitConfigs(c.Config, settings.ReclaimFirst)
+func (c *Change) AwaitsMoves() bool {
+	_, _, late := splitConfigs(c.Config)
 	return c.Partitions != nil || len(late) > 0
 }
 
@@ -341,7 +310,7 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 		// A move to fewer replicas would stop producers if min.insync.replicas were not lowered first.
 		s.need(configID)
 	}
-	id := o.add(s, o.lastDeletion, configID, o.demotions[c.Topic])
+	id := o.add(s, configID, o.demotions[c.Topic])
 	o.reassigns = append(o.reassigns, id)
 	return id
 }

@@ -3,6 +3,7 @@ package plans
 import (
 	"slices"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -75,6 +76,11 @@ func (s *Step) Changed(key string) *StepConfig {
 		return &s.Config[i]
 	}
 	return nil
+}
+
+// SetsOnlyRetention reports whether the step changes the retention of an existing topic, and nothing else.
+func (s *Step) SetsOnlyRetention() bool {
+	return s.Kind == SetConfig && lists.All(s.Config, func(c StepConfig) bool { return state.IsRetentionKey(c.Name) })
 }
 
 // Growth returns how many partitions the topic has before and after a step that adds some. It relies on Moves

@@ -283,7 +283,7 @@ func TestTheSpaceOfADeletedTopicComesBackAfterAMinute(t *testing.T) {
 	onRemote(t, withJobs(func(s *state.Snapshot, _ *state.Topic, _ *state.Partition) {
 		s.Brokers[0].LogDirs[0].Usable = state.KnownSize(1000)
 	}), func(r *remote) {
-		r.declareOnly(deleteJobs + "\napply { reclaim_first = true }\ntopic \"orders\" {\nmin_insync_replicas = 2\nreplication_factor = 4\n}")
+		r.declareOnly(deleteJobs + "\ntopic \"orders\" {\nmin_insync_replicas = 2\nreplication_factor = 4\n}")
 		if o := r.run("apply -auto-approve"); o.code != exitDone || o.took < time.Minute || !strings.Contains(o.out, "Warning: The log dir") {
 			t.Errorf("apply should wait a minute for the space, and name the full disk:\n%s", o)
 		}
