@@ -153,11 +153,12 @@ func (s *State) WithoutPersonsWork(addresses []plans.Address) []plans.Address {
 	return addresses
 }
 
-// BaselinesAfter returns the baselines that are left once all steps of p are done. The argument remainder has the
-// requested changes that the cluster still lacks. The drains of the emptied brokers are done, even those of a person.
-func (s *State) BaselinesAfter(p *plans.Plan, remainder []plans.Unmet, emptied []plans.Address) []Baseline {
+// BaselinesAfter returns the baselines that are left once the planned moves for the addresses in moved are done. The
+// argument remainder has the requested changes that the cluster still lacks. The drains of the emptied brokers are done
+// in any case.
+func (s *State) BaselinesAfter(moved []plans.Address, remainder []plans.Unmet, emptied []plans.Address) []Baseline {
 	isOpen := s.openWork(remainder)
-	isDone := lists.Set(lists.Filter(p.MoveCauses(), func(a plans.Address) bool { return !isOpen[a] }))
+	isDone := lists.Set(lists.Filter(moved, func(a plans.Address) bool { return !isOpen[a] }))
 	for _, address := range emptied {
 		isDone[address] = true
 	}
@@ -176,7 +177,7 @@ const ClosedGateCode = "gate_closed"
 // ClosedGates returns a warning for each unfinished apply whose work an outage in live holds back.
 func (s *State) ClosedGates(live *state.Snapshot) (warnings []diag.Diagnostic) {
 	now := OutagesOf(live)
-	if len(now.All()) == 0 {
+	if len(now.All()) == 0 || !s.HasWorkLeft(live) {
 		return nil
 	}
 	for _, p := range s.UnfinishedPlans() {
