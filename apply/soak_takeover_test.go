@@ -17,11 +17,7 @@ import (
 // attemptWithSecondPlan interrupts a run during its copies, changes the declarations of brokers, and applies a
 // second plan in the middle of the first. That run can be killed or interrupted, too.
 func (s *soak) attemptWithSecondPlan(first *plans.Plan) {
-	stop := make(chan struct{})
-	s.configureRun = func(o *apply.Options) { o.Stop = stop }
-	s.once(func(e event.Event) bool { return e.Kind == event.Submitted }, func() { close(stop) })
-	s.attempt(first)
-	s.configureRun, s.onEvent = nil, nil
+	s.attemptUntilSubmitted(first)
 
 	s.desired.Brokers = s.secondBrokers(s.random)
 	s.note("a second plan has the brokers %+v", s.desired.Brokers)
@@ -55,4 +51,13 @@ func (s *soak) secondBrokers(r *rand.Rand) []config.Broker {
 	}
 	blocks[r.IntN(len(blocks))].NoLeaders = true
 	return blocks
+}
+
+// attemptUntilSubmitted interrupts a run once it has submitted its first moves.
+func (s *soak) attemptUntilSubmitted(plan *plans.Plan) {
+	stop := make(chan struct{})
+	s.configureRun = func(o *apply.Options) { o.Stop = stop }
+	s.once(func(e event.Event) bool { return e.Kind == event.Submitted }, func() { close(stop) })
+	s.attempt(plan)
+	s.configureRun, s.onEvent = nil, nil
 }

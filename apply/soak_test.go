@@ -35,7 +35,7 @@ var (
 
 // TestSoak applies random plans under random faults, some of which last until the run has ended.
 // The checker must find no broken promise. Once all faults are healed, apply must reach the
-// declared state. Each seed also plays two outages, and a scenario in which a person steps in.
+// declared state. Each seed also plays two outages, deletions during a drain, and a person who steps in.
 func TestSoak(t *testing.T) {
 	slow.Test(t, "plays many random runs")
 	t.Parallel()
@@ -53,6 +53,7 @@ func TestSoak(t *testing.T) {
 			t.Run("faults", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playSeed(t, seed) }) })
 			t.Run("outage", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playOutage(t, seed, 1) }) })
 			t.Run("deaths", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playOutage(t, seed, 2) }) })
+			t.Run("freed", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playFreedSpace(t, seed) }) })
 			t.Run("people", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playPeople(t, seed) }) })
 		})
 		if !passed {

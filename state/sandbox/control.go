@@ -76,6 +76,7 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 		return fmt.Errorf("broker %d: %w", id, err)
 	}
 	clear(b.chosenDirs) // The new process forgets the log dirs that AlterReplicaLogDirs chose in advance.
+	b.stranded = nil
 	c.reportDisturbance(Disturbance{Liveness: true})
 	c.fence(b) // A killed broker's session may not have expired yet. The broker stays fenced until joinAt.
 	b.running = true

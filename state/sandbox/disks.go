@@ -169,6 +169,7 @@ func (c *cluster) dropLog(p *partition, id int32) {
 func (c *cluster) failDir(d *logDir) {
 	b := d.broker
 	d.offline = true
+	b.stranded = append(b.stranded, d.replicas...)
 	c.ratesStale = true
 	for _, f := range slices.Clone(b.futures) {
 		if f.to == d || b.dir(f.p) == d {

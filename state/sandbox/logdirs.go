@@ -141,7 +141,7 @@ func (c *call) alterLogDir(tp state.TopicPartition, path string) int16 {
 	switch {
 	case to == nil:
 		return kerr.LogDirNotFound.Code
-	case to.offline:
+	case to.offline, slices.Contains(b.stranded, p):
 		return kerr.KafkaStorageError.Code
 	case to.cordoned():
 		return kerr.InvalidReplicaAssignment.Code // Kafka refuses this even if it would cancel a move.

@@ -43,6 +43,9 @@ type broker struct {
 	// chosenDirs has the log dirs that AlterReplicaLogDirs chose for replicas that do not exist
 	// yet.
 	chosenDirs map[state.TopicPartition]*logDir
+	// stranded has the partitions that were in a log dir when it failed. Until the broker restarts, it neither copies
+	// them again nor accepts a log dir for them, even if a move has removed the replica meanwhile.
+	stranded []*partition
 	// dynamic has the broker's own dynamic configs (DYNAMIC_BROKER_CONFIG).
 	dynamic map[string]string
 	// static has the broker's static configs in addition to cluster.static.

@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -209,5 +210,5 @@ func (c *cluster) canCopy(f *follower) bool {
 	if !followerUp || !leaderUp || paused {
 		return false
 	}
-	return !b.dir(f.p).offline
+	return !b.dir(f.p).offline && !slices.Contains(b.stranded, f.p)
 }

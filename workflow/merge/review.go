@@ -139,6 +139,7 @@ func (r *reviewer) addWarningsAndErrors(pr *PullRequest, changes []*change, make
 		r.checkPendingCreations()
 		r.explainTooFewReplicas()
 		r.warnOfOtherDrift(changes)
+		r.warnOfOtherMoves()
 	} else {
 		r.checkUnexpectedLosses(changes)
 	}

@@ -215,3 +215,30 @@ func (r *reviewer) warnOfOtherDrift(changes []*change) {
 		}
 	}
 }
+
+// warnOfOtherMoves warns of the changes that wait for moves which the pull request does not cause.
+func (r *reviewer) warnOfOtherMoves() {
+	for i := range r.plan.Changes {
+		c := &r.plan.Changes[i]
+		t := r.live.Topic(c.Topic)
+		if t == nil || c.Action != plans.Update || c.Hosted || !c.AwaitsMoves() {
+			continue
+		}
+		isMovedBy := func(earlier *change) bool {
+			if id, isBroker := earlier.Address.Broker(); isBroker {
+				block := r.head.DeclaredBroker(id)
+				return (block.Drain || block.Dead) && t.HasReplicasOn(id)
+			}
+			return earlier.Copying && topicOf(earlier.Key) == c.Topic
+		}
+		isMovedByJob := slices.ContainsFunc(r.pending, isMovedBy)
+		const outlook = "Those moves are not part of this plan or its estimate, and can take hours. " +
+			"`ballast status` shows their progress."
+		switch topic := plans.TopicAddress(c.Topic).Words(); {
+		case c.Partitions != nil && (isMovedByJob || t.InFlight()):
+			r.warn(c.Topic, "may_stay_pending", "The new partitions of "+topic+" wait until its moves have ended", outlook)
+		case isMovedByJob:
+			r.warn(c.Topic, "may_stay_pending", "A config of "+topic+" waits until its moves have ended", outlook)
+		}
+	}
+}

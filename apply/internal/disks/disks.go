@@ -40,6 +40,8 @@ type Disks struct {
 	kept map[*LogDir][]keptSpace
 	// refusals counts how often in a row each broker has refused ballast's choice of a log dir.
 	refusals map[state.BrokerID]int
+	// stranded marks the choices of a log dir that a broker has refused because of its other, failed log dir.
+	stranded map[state.AlterLogDir]bool
 
 	// transfers and emergenciesWait are the arguments of Expect. outlooks is nil until a round needs it.
 	transfers       func() []Transfer
@@ -101,6 +103,7 @@ func New(s *session.Session, job *step.Job) *Disks {
 		Claims:     map[Replica]*Claim{},
 		WriteRates: map[state.TopicPartition]int64{},
 		refusals:   map[state.BrokerID]int{},
+		stranded:   map[state.AlterLogDir]bool{},
 		transfers:  func() []Transfer { return nil },
 	}
 	for _, b := range s.View.Brokers {
@@ -354,8 +357,8 @@ func (d *Disks) CanChoose(id state.BrokerID) bool {
 // AssignLogDirs sends the chosen log dirs of replicas to their brokers. It returns the partitions for
 // which a broker has refused the choice. The error is set only if the run must stop writing.
 //
-// A refusal also affects later choices. If the log dir is at fault, AssignLogDirs closes it. Any other refusal counts
-// against the broker, until CanChoose is false.
+// A refusal also affects later choices. If the log dir is at fault, AssignLogDirs closes it. If only the replica
+// is, StrandedGate holds it back. Any other refusal counts against the broker, until CanChoose is false.
 func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
 	errs, err := AlterLogDirs(d.session, journal.OpChooseLogDir, choices)
 	refused := map[state.TopicPartition]bool{}
@@ -368,6 +371,8 @@ func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 		}
 		refused[choices[i].TopicPartition] = true
 		switch {
+		case errors.Is(answer, kerr.KafkaStorageError) && d.failedDir(id) != nil:
+			d.stranded[choices[i]] = true // If the chosen log dir has failed too, the next reading shows that.
 		case isDirUnusable(answer):
 			d.Dir(id, choices[i].Path).Closed = true
 		case !isCounted[id]:
@@ -376,6 +381,28 @@ func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 		}
 	}
 	return refused, err
+}
+
+// failedDir returns a log dir of the broker that is offline, or nil.
+func (d *Disks) failedDir(id state.BrokerID) *LogDir {
+	if i := slices.IndexFunc(d.Dirs[id], func(dir *LogDir) bool { return dir.Offline }); i >= 0 {
+		return d.Dirs[id][i]
+	}
+	return nil
+}
+
+// StrandedGate returns a blocker if a broker has refused a partition in a healthy log dir. Until it restarts, a broker
+// remembers each partition of a failed log dir as offline, even after a cancel has removed that replica. Kafka would
+// accept another move to that broker, but never start its copy.
+func (d *Disks) StrandedGate(dir *LogDir, tp state.TopicPartition) *event.Blocker {
+	failed := d.failedDir(dir.Broker)
+	if failed == nil || !d.stranded[dir.Request(tp)] {
+		return nil
+	}
+	advice := fmt.Sprintf("Repair that log dir, and restart broker %d.", dir.Broker)
+	return event.PartitionBlocker(plans.GateDiskSpace, tp, dir.Broker, advice,
+		"broker %d cannot copy it again, because its earlier copy is in the failed log dir %q", dir.Broker, failed.Path).
+		LastingIf(true)
 }
 
 // isChoiceTaken reports whether a broker's answer means that it will use the chosen log dir. If the replica does not

@@ -2,6 +2,7 @@ package kinds
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/dustin/go-humanize"
@@ -123,6 +124,9 @@ func (k *DeleteTopic) whyNotEmpty(t *state.Topic, whyMustBeEmpty string) string 
 	var offsets map[int32]state.Offsets
 	readOffsets := func(ctx context.Context) (err error) {
 		offsets, err = k.session.Cluster.Offsets(ctx, t.Name)
+		if errors.Is(err, kerr.UnknownTopicOrPartition) { // One stale answer can lack the topic.
+			offsets, err = k.session.Cluster.Offsets(ctx, t.Name)
+		}
 		return err
 	}
 	err := k.session.RetryRead("the offsets of topic "+t.Name, session.MeasureTimeout, readOffsets)

@@ -264,9 +264,7 @@ func (p *pacer) pace() throttle.Pace {
 	slices.SortFunc(pace.Behind, state.TopicPartition.Compare)
 	needed := p.neededBrokers()
 	pace.Down = state.Without(needed, p.session.View.Live(needed))
-	if p.throttles.rates != nil {
-		pace.LimitedBy, pace.Slowed = p.throttles.rates.Limit(p.session.Clock.Now())
-	}
+	pace.LimitedBy, pace.Slowed = p.limitOfRates()
 	// A pace names only one limit. Slowed producers come first, then a closed gate, and then the other limits of the
 	// rates. So a gate is named even while earlier moves are still copying.
 	if blocker := p.blockerOfPendingMoves(); blocker != nil && pace.LimitedBy != throttle.ByProducers {
@@ -274,6 +272,25 @@ func (p *pacer) pace() throttle.Pace {
 		pace.Gate = blocker.Gate
 	}
 	return pace
+}
+
+// limitOfRates returns the result of throttle.Rates.Limit, or "" if the run has no throttle.
+func (p *pacer) limitOfRates() (throttle.Limit, []state.BrokerID) {
+	if p.throttles.rates == nil {
+		return "", nil
+	}
+	return p.throttles.rates.Limit(p.session.Clock.Now())
+}
+
+func (p *pacer) isSpeedingUp() bool {
+	limit, _ := p.limitOfRates()
+	return limit == throttle.BySlowStart
+}
+
+// slowedBrokers returns the brokers whose rate the run keeps low because of their write delay.
+func (p *pacer) slowedBrokers() []state.BrokerID {
+	_, slowed := p.limitOfRates()
+	return state.Union(slowed, p.atLowest...)
 }
 
 // blockerOfPendingMoves returns the blocker of the first pending move that waits at a gate. It returns nil if there is

@@ -43,9 +43,9 @@ type progressReporter struct {
 	unmeasured []*move
 	// lastSampleIncomplete is true if the last sample was taken while there were unmeasured moves.
 	lastSampleIncomplete bool
-	// interruptedAt is the last time at which a copy needed a broker that was down or did not answer. A rate that
-	// includes that time says nothing about the time left. Reassign.reportProgress sets this field.
-	interruptedAt time.Time
+	// unsteadyAt is the last time at which the rate was still rising, or a copy needed a broker that was down or did not
+	// answer. A rate that includes that time says nothing about the time left. Reassign.reportProgress sets this field.
+	unsteadyAt time.Time
 }
 
 // report emits a progress event, at most once per second and only while moves run or finish. The event embeds
@@ -72,7 +72,7 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	pr.addSample(sample{now, p.BytesDone})
 	if first := pr.samples[0]; now.After(first.at) && p.BytesDone > first.bytes {
 		p.Rate = float64(p.BytesDone-first.bytes) / now.Sub(first.at).Seconds()
-		if first.at.After(pr.interruptedAt) {
+		if first.at.After(pr.unsteadyAt) {
 			p.Left = float64(p.Bytes-p.BytesDone) / p.Rate
 		}
 	}

@@ -219,6 +219,9 @@ func (g *spaceGuard) chooseLogDirs(m *move) (dirs []*disks.LogDir, canStart bool
 			return nil, false, event.ClusterBlocker(plans.GateDiskSpace, id, "Repair it, or plan again.",
 				"all log dirs of broker %d are offline, cordoned or draining", id)
 		}
+		if blocker := g.disks.StrandedGate(dir, m.Partition()); blocker != nil {
+			return nil, false, blocker
+		}
 		if !g.disks.Fits(dir, size) { // The copy would not fit even if no other copy were waiting.
 			return nil, false, g.disks.NoSpace(dir, m.Partition(), size)
 		}

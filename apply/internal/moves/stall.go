@@ -188,8 +188,9 @@ func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
 // fallsBehind reports whether a move's backlog has stopped shrinking, and has not dropped below backlogToBeat since.
 func (c *copyProgress) fallsBehind() bool { return !c.behindSince.IsZero() }
 
-// warnOfBacklogs warns of the moves that fall behind their producers, once per move.
-func (m *meter) warnOfBacklogs() {
+// warnOfBacklogs warns of the moves that fall behind their producers, once per move. The argument slowed has the
+// brokers whose rate is low because of their write delay.
+func (m *meter) warnOfBacklogs(slowed []state.BrokerID) {
 	behind := lists.Filter(m.queue.front, func(mv *move) bool {
 		trailsProducers := mv.fallsBehind() && mv.writeRate > 0
 		return mv.Status == step.Submitted && trailsProducers && !mv.warned
@@ -202,6 +203,8 @@ func (m *meter) warnOfBacklogs() {
 	for _, mv := range behind {
 		if hasCeiling(m.session, mv) {
 			advice = "Somebody lowered their throttle"
+		} else if state.Overlap(mv.sources, slowed) || state.Overlap(mv.receivers, slowed) {
+			advice = "ballast slows them because writes are delayed. To copy faster anyway, raise max_write_delay"
 		}
 		mv.warned = true
 		backlog += mv.backlog.bytes

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -93,7 +94,13 @@ func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 	}
 	message := "Throttle set " + where // Only a list has changed, and the rates stay as they are.
 	if len(rates) > 0 {
-		message = fmt.Sprintf("Throttle set to %s/s per broker, %s", phrase.Bytes(slices.Max(rates)), where)
+		rate, verb := slices.Max(rates), "set to"
+		s.firstRate = cmp.Or(s.firstRate, rate)
+		canRise := rate < s.job.Limits.BytesPerSecond && !areLowered && s.session.Pause == nil && !s.session.Stopping
+		if canRise && rate == s.firstRate {
+			verb = "starts at"
+		}
+		message = fmt.Sprintf("Throttle %s %s/s per broker, %s", verb, phrase.Bytes(rate), where)
 	}
 	s.session.Emit(event.Event{
 		Kind:      event.ThrottleSet,

@@ -32,7 +32,7 @@ func TestHistoryAndStatusFollowARunThatDies(t *testing.T) {
 		if got := s.history(); got != "apply running" {
 			t.Errorf("during the run: %s", got)
 		}
-		if out := s.ballast(exitDone, "status"); !regexp.MustCompile(`An apply is running.*\n(.*\n)?Progress: 0 of 6 moves done, .* of 1.4 GB`).MatchString(out) {
+		if out := s.ballast(exitDone, "status"); !regexp.MustCompile(`An apply is running.*\n(.*\n)?Progress: 6 moves left, .* still to copy`).MatchString(out) {
 			t.Errorf("no progress:\n%s", out)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"ballast/apply/journal"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
@@ -33,7 +34,7 @@ type OpenChange struct {
 const causePending = "pending"
 
 // AddOpenChanges adds the open changes to the report. A blocked change counts as drift. A pending change needs no
-// action, so the differences that it will fix are removed from the report.
+// action, so the differences that it will fix are removed from the report. Set r.Pause first.
 func (r *Report) AddOpenChanges(open []merge.Open, now time.Time) {
 	if len(open) == 0 {
 		return
@@ -41,6 +42,9 @@ func (r *Report) AddOpenChanges(open []merge.Open, now time.Time) {
 	isOpen := map[plans.Key]bool{}
 	for _, change := range open {
 		isOpen[change.Key] = true
+		if r.Pause == nil && journal.BlamesPause(change.Reason) {
+			change.Reason = "the next job continues it"
+		}
 		if change.IsBlocked {
 			r.Blocked = append(r.Blocked, describeOpen(change, now))
 		} else {

@@ -22,7 +22,7 @@ type Progress struct {
 	// Rate is the bytes per second since the previous report, or nil if unknown.
 	Rate *float64 `json:"bytes_per_second,omitempty"`
 	// Left is the number of seconds that remain at that rate. It is never less than the time that ballast's
-	// slowest copy needs. It is nil if Rate is nil, or if the apply waits for a broker that is down.
+	// slowest copy needs. It is nil if Rate is nil or still rising, or if the apply waits for a broker that is down.
 	Left *float64 `json:"left_seconds,omitempty"`
 
 	// Pace is the throttle's state as the apply last recorded it. It is nil unless the apply is running.
@@ -47,11 +47,15 @@ func (rep *Report) addProgress(snap *state.Snapshot, recorded *journal.State, pr
 	for _, c := range plan.Changes {
 		topic := snap.Topic(c.Topic)
 		for _, a := range c.Assignments {
-			isNewPartition := len(a.Before) == 0
-			isMove := c.Action == plans.Update && !isNewPartition && !slices.Equal(a.Before, a.After)
-			if isMove {
+			if isMove(&a) {
 				progress.addMove(a, topic)
 			}
+		}
+	}
+	for _, m := range plan.InFlight {
+		c := plan.ChangeOf(m.Topic)
+		if isCounted := c != nil && isMove(c.Assignment(m.Partition)); m.Wanted && !isCounted {
+			progress.addMove(adoptedMove(m, snap), snap.Topic(m.Topic))
 		}
 	}
 	for _, m := range plan.LogDirMoves {
@@ -62,6 +66,20 @@ func (rep *Report) addProgress(snap *state.Snapshot, recorded *journal.State, pr
 	}
 	rep.Progress = progress
 	rep.accountForSlowestCopy()
+}
+
+// isMove reports whether an assignment changes the replicas of an existing partition. It can be nil.
+func isMove(a *plans.Assignment) bool {
+	return a != nil && len(a.Before) > 0 && !slices.Equal(a.Before, a.After)
+}
+
+// adoptedMove describes a move that was already running when the plan was made. The plan lacks its size.
+func adoptedMove(m plans.InFlight, snap *state.Snapshot) plans.Assignment {
+	a := plans.Assignment{Partition: m.Partition, After: m.Target}
+	if p := snap.Partition(state.TopicPartition{Topic: m.Topic, Partition: m.Partition}); p != nil {
+		a.Bytes = new(p.Size.Bytes * int64(len(m.Adding)))
+	}
+	return a
 }
 
 // addMove adds a planned move to the progress. The argument topic is nil if the cluster does not show the
@@ -103,8 +121,8 @@ func (p *Progress) addRate(earlier *Progress, seconds float64) {
 	}
 	rate := float64(copied) / seconds
 	p.Rate = &rate
-	waitsForDownBroker := p.Pace != nil && len(p.Pace.Down) > 0
-	if !waitsForDownBroker { // Nobody knows when a broker comes back, so Left then stays unknown.
+	// Nobody knows when a broker comes back, or how far a rate will rise.
+	if p.Pace == nil || (len(p.Pace.Down) == 0 && p.Pace.LimitedBy != throttle.BySlowStart) {
 		secondsLeft := float64(p.Bytes-p.BytesDone) / rate
 		p.Left = &secondsLeft
 	}

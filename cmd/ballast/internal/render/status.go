@@ -222,9 +222,13 @@ func applyWords(d *status.Report) string {
 		lines = append(lines, "An apply is running: "+d.Holder.String()+".")
 	}
 	if p := d.Progress; p != nil && p.Moves > 0 {
-		line := fmt.Sprintf("Progress: %s done", phrase.CountOutOf(p.MovesDone, p.Moves, "move"))
+		// A run that continues earlier work knows only what was left for it.
+		line := fmt.Sprintf("Progress: %s left", phrase.Count(p.Moves-p.MovesDone, "move"))
+		if p.MovesDone > 0 {
+			line += fmt.Sprintf(", %d done in this run", p.MovesDone)
+		}
 		if p.Bytes > 0 {
-			line += fmt.Sprintf(", %s of %s (%d %%)", phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes), 100*p.BytesDone/p.Bytes)
+			line += fmt.Sprintf(", %s still to copy", phrase.Bytes(p.Bytes-p.BytesDone))
 		}
 		if p.Rate != nil && p.Left != nil && isRunning {
 			line += ", " + secondsLeft(p.Left) + " left at the present " + measuredRate(p.Rate)

@@ -1,0 +1,91 @@
+package e2e
+
+import (
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ballast/state"
+	"ballast/test/realkafka"
+)
+
+// TestADrainHoldsUpNothingOnRealKafka drains broker 2 twice. All copies go to broker 3.
+func TestADrainHoldsUpNothingOnRealKafka(t *testing.T) {
+	realkafka.Require(t)
+	s := &diskStory{story: newStoryOn(t, realkafka.Options{
+		Brokers: 3,
+		Racks:   1,
+		Disks:   []int64{200 * megabyte, 200 * megabyte},
+		Config: map[string]string{
+			"log.segment.delete.delay.ms":     "500",
+			"log.initial.task.delay.ms":       "0",
+			"log.retention.check.interval.ms": "1000",
+		},
+	})}
+	s.spaceIsFreedDuringADrain()
+	s.configure(`broker "2" { drain = false }` + "\n" + aIsAbsent + `absent_topic "c" { max_bytes = "1GB" }`)
+	s.show("apply", "-auto-approve")
+	s.aFailedLogDirHoldsOnlyItsOwnCopy()
+}
+
+const drainOfBroker2 = `broker "2" { drain = true }` + "\n"
+
+func (s *diskStory) spaceIsFreedDuringADrain() {
+	for name, size := range map[string]int64{"a": 20, "b": 50, "c": 40} { // The largest moves first.
+		s.createTopic(state.NewTopic{Name: name, Assignments: [][]state.BrokerID{{1, 2}}})
+		s.fill(name, 1, size*megabyte)
+	}
+	s.configure(drainOfBroker2)
+	cmd, _ := s.background("apply", "-auto-approve", "-throttle", "100kB/s")
+	s.untilSnapshot("topic b moves", func(now *state.Snapshot) bool { return now.Topic("b").InFlight() })
+	require.NoError(s, cmd.Process.Signal(os.Interrupt))
+	require.Error(s, cmd.Wait())
+
+	s.configure(drainOfBroker2 + bIsAbsent + `
+topic "a" {
+  config          = { "retention.ms" = "1s" }
+  allow_data_loss = { "retention.ms" = "1s" }
+}`)
+	cmd, out := s.background("apply", "-auto-approve", "-throttle", "1MB/s")
+	now := s.untilSnapshot("the records of two topics are gone", func(now *state.Snapshot) bool {
+		return now.Topic("b") == nil && now.Topic("a").Size() == state.KnownSize(0)
+	})
+	assert.True(s, now.Topic("c").HasReplicasOn(2), "the drain still runs")
+	assert.NoError(s, cmd.Wait())
+	s.Log(out)
+	assert.Contains(s, out.String(), "Broker 2 is empty")
+	s.checkNothingLeft()
+}
+
+func (s *diskStory) aFailedLogDirHoldsOnlyItsOwnCopy() {
+	s.awaitCordon(2, false)
+	s.createTopic(state.NewTopic{Name: "orders", Assignments: slices.Repeat([][]state.BrokerID{{1, 2}}, 3)})
+	s.fill("orders", 1, 30*megabyte) // The largest partition moves first.
+	s.configureApply("max_batch_partitions = 1", drainOfBroker2)
+	cmd, _ := s.background("apply", "-auto-approve", "-throttle", "300kB/s")
+	var dir string
+	s.untilSnapshot("a copy runs", func(now *state.Snapshot) bool {
+		dir = now.Topic("orders").Partitions[0].LogDirs.On(3)
+		return dir != ""
+	})
+	require.NoError(s, cmd.Process.Signal(os.Interrupt))
+	require.Error(s, cmd.Wait())
+	s.leaveFree(dir, 0)
+	s.untilSnapshot("its log dir has failed", func(now *state.Snapshot) bool { return now.Broker(3).LogDir(dir).Offline })
+	s.show("cancel", "-auto-approve")
+
+	out := s.ballast(exitPartWay, "apply", "-auto-approve")
+	s.Log(out)
+	assert.Contains(s, out, "Repair that log dir, and restart broker 3")
+	assert.Equal(s, 1, s.metadata().Loads()[2].Replicas, "the other partitions have moved")
+
+	s.freeAll(dir)
+	require.NoError(s, s.kafka.Stop(3))
+	require.NoError(s, s.kafka.Restart(3))
+	s.awaitInSync()
+	s.show("apply", "-auto-approve")
+	s.checkNothingLeft()
+}
