@@ -305,8 +305,8 @@ func lowerMinISR(t *topicChange) {
 // Package clustertest tests this on real Kafka.
 func minISRHeld(t *topicChange) {
 	if held := t.temporaryMinISR; held != nil {
-		effect := fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies",
-			held.Value, held.Before)
+		effect := fmt.Sprintf("apply lowers min.insync.replicas from %d to %d during the copies",
+			held.Before, held.Value)
 		t.describe("min_isr_held", effect,
 			"Otherwise Kafka would refuse writes with acks=all until they end.",
 			sentenceIf(held.Weakened > 0, "This weakens %s with more replicas: meanwhile, writes need only %s in sync.",

@@ -126,7 +126,7 @@ func TestATemporaryMinISRIsNamedWithItsTopic(t *testing.T) {
 	}
 	f := only(t, "min_isr_held", findingsOfWholePlan(&config.Desired{}, s, s, p))
 	equal(t, f.Address, "topic.b")
-	expect(t, message(f), "at 1 instead of 2", "This weakens 3 other partitions")
+	expect(t, message(f), "from 2 to 1", "This weakens 3 other partitions")
 }
 
 func TestEachConfigThatDeletesRecordsIsNamed(t *testing.T) {

@@ -153,7 +153,8 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 		if !h.session.View.Writable(p, before) && h.session.View.Writable(p, held) {
 			tp := state.TopicPartition{Topic: topic, Partition: p.ID}
 			return event.PartitionBlocker("min_isr_hold", tp, behind[0], event.CheckReplica,
-				"its replica on broker %d is out of sync, so min.insync.replicas cannot be held at %d", behind[0], held)
+				"its replica on broker %d is out of sync, so min.insync.replicas cannot be lowered to %d",
+				behind[0], held)
 		}
 	}
 	return nil

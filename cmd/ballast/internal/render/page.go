@@ -35,7 +35,7 @@ var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
 	"keepUnits": keepUnits,
 }).Parse(pageHTML))
 
-var figureAndUnit = regexp.MustCompile(`(\d) ([kMGTPE]?B\b|%|(?:second|minute|hour|day)s?\b)`)
+var figureAndUnit = regexp.MustCompile(`(\d) ([kMGTPE]?B\b|%|(?:second|minute|hour|day|replica|leader)s?\b)`)
 
 // keepUnits joins each figure and its unit with a no-break space, so that "3.6 GB" stays on one line.
 func keepUnits(text string) string { return figureAndUnit.ReplaceAllString(text, "$1\u00a0$2") }
