@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
 	"github.com/urfave/cli/v2"
 )
 
@@ -30,10 +30,10 @@ func TestFlagsCanBeAnywhereAfterTheCommand(t *testing.T) {
 		"version":                            "version --",
 		"plan -target topic.a -target=t.b D": "plan -target=topic.a -target=t.b -- D",
 	} {
-		got := reorderArgs(app, append([]string{"ballast"}, strings.Fields(line)...))
-		if diff := cmp.Diff(strings.Fields(want), got[1:]); diff != "" {
-			t.Errorf("%s:\n%s", line, diff)
-		}
+		t.Run(line, func(t *testing.T) {
+			got := reorderArgs(app, append([]string{"ballast"}, strings.Fields(line)...))
+			assert.Equal(t, strings.Fields(want), got[1:])
+		})
 	}
 }
 
@@ -48,9 +48,11 @@ func TestTyposGetSuggestions(t *testing.T) {
 		"help applly":       `Did you mean "apply"?`,
 		"zzzzzzzzz":         "`ballast help` lists the commands",
 	} {
-		if code, _, errOut := ballast(strings.Fields(line)...); code != exitError || !strings.Contains(errOut, want) {
-			t.Errorf("%s: exit %d without %q: %s", line, code, want, errOut)
-		}
+		t.Run(line, func(t *testing.T) {
+			code, _, errOut := ballast(strings.Fields(line)...)
+			assert.Equal(t, exitError, code)
+			assert.Contains(t, errOut, want)
+		})
 	}
 }
 
@@ -60,9 +62,7 @@ func TestEveryFlagHasItsEnvironmentVariable(t *testing.T) {
 			name := f.Names()[0]
 			want := "BALLAST_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 			vars := f.(cli.DocGenerationFlag).GetEnvVars()
-			if len(vars) != 1 || vars[0] != want {
-				t.Errorf("%s -%s has %v, want %s", command.Name, name, vars, want)
-			}
+			assert.Equal(t, []string{want}, vars, "%s -%s", command.Name, name)
 		}
 	}
 }
@@ -70,17 +70,13 @@ func TestEveryFlagHasItsEnvironmentVariable(t *testing.T) {
 func TestEveryCommandIsDocumented(t *testing.T) {
 	for _, command := range newApp().Commands {
 		code, out, _ := ballast("help", "-full", command.Name)
-		if code != exitDone {
-			t.Errorf("help %s: exit %d", command.Name, code)
-		}
+		assert.Equal(t, exitDone, code, "help %s", command.Name)
 		for _, f := range command.Flags {
-			if name := f.Names()[0]; !strings.Contains(out, "-"+name) {
-				t.Errorf("help %s does not name -%s", command.Name, name)
-			}
+			name := f.Names()[0]
+			assert.Contains(t, out, "-"+name, command.Name)
 		}
-		if command.Usage == "" || command.UsageText == "" {
-			t.Errorf("%s has no usage", command.Name)
-		}
+		assert.NotEmpty(t, command.Usage, command.Name)
+		assert.NotEmpty(t, command.UsageText, command.Name)
 	}
 }
 

@@ -3,6 +3,8 @@ package command
 import (
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestFlagsAgainstEnvironmentVariables(t *testing.T) {
@@ -21,9 +23,8 @@ func TestFlagsAgainstEnvironmentVariables(t *testing.T) {
 		t.Run(test.variable+" "+test.command, func(t *testing.T) {
 			name, value, _ := strings.Cut(test.variable, "=")
 			t.Setenv(name, value)
-			if _, out, errOut := ballast(strings.Fields(test.command)...); !strings.Contains(out+errOut, test.want) {
-				t.Errorf("want %q in:\n%s%s", test.want, out, errOut)
-			}
+			_, out, errOut := ballast(strings.Fields(test.command)...)
+			assert.Contains(t, out+errOut, test.want)
 		})
 	}
 }

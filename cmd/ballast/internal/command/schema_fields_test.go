@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/google/jsonschema-go/jsonschema"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/calculators/allocation"
 	"ballast/calculators/consumers"
@@ -69,9 +71,7 @@ var typesWithOwnEncoding = []reflect.Type{
 func TestSchemasMatchTheirTypes(t *testing.T) {
 	t.Parallel()
 	files, _ := filepath.Glob("../../../../docs/schemas/*.schema.json")
-	if len(files) != len(documentTypes)+1 {
-		t.Errorf("each schema except that of snapshots needs an entry in documentTypes: %v", files)
-	}
+	assert.Len(t, files, len(documentTypes)+1, "each schema except that of snapshots needs an entry in documentTypes")
 	for name, documentType := range documentTypes {
 		root := schemaOf(t, name).Schema()
 		schemaComparison{T: t, defs: root.Defs}.compare(name, documentType, root)
@@ -92,8 +92,7 @@ func (c schemaComparison) compare(path string, goType reflect.Type, schema *json
 	if slices.Contains(typesWithOwnEncoding, goType) {
 		return
 	}
-	if schema == nil {
-		c.Errorf("%s is not in the schema", path)
+	if !assert.NotNil(c, schema, "%s is not in the schema", path) {
 		return
 	}
 	if name, isRef := strings.CutPrefix(schema.Ref, "#/$defs/"); isRef {
@@ -108,9 +107,7 @@ func (c schemaComparison) compare(path string, goType reflect.Type, schema *json
 		c.compareFields(path, goType, schema)
 	case kind == reflect.String && schema.Enum != nil:
 		for _, value := range constantsOf(c.T, goType) {
-			if !slices.Contains(schema.Enum, any(value)) {
-				c.Errorf("%s: the schema lacks the value %q of %s", path, value, goType)
-			}
+			assert.Contains(c, schema.Enum, any(value), "%s: the schema lacks the value %q of %s", path, value, goType)
 		}
 	}
 }
@@ -118,9 +115,8 @@ func (c schemaComparison) compare(path string, goType reflect.Type, schema *json
 // compareFields checks that a struct and its schema have the same fields. A field must be
 // required if and only if it is always written.
 func (c schemaComparison) compareFields(path string, goType reflect.Type, schema *jsonschema.Schema) {
-	if others, _ := json.Marshal(schema.AdditionalProperties); string(others) != "false" {
-		c.Errorf("%s: the schema accepts unknown fields", path)
-	}
+	others, _ := json.Marshal(schema.AdditionalProperties)
+	assert.Equal(c, "false", string(others), "%s: the schema accepts unknown fields", path)
 	inType := map[string]bool{}
 	for _, field := range reflect.VisibleFields(goType) {
 		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
@@ -132,15 +128,11 @@ func (c schemaComparison) compareFields(path string, goType reflect.Type, schema
 		if schemaExceptions[path+"."+name] != "" {
 			continue
 		}
-		if slices.Contains(schema.Required, name) == strings.Contains(options, "omit") {
-			c.Errorf("%s.%s: the schema is wrong about whether it is always written", path, name)
-		}
+		assert.Equal(c, !strings.Contains(options, "omit"), slices.Contains(schema.Required, name), "%s: %s", path, name)
 		c.compare(path+"."+name, field.Type, schema.Properties[name])
 	}
 	for name := range schema.Properties {
-		if !inType[name] {
-			c.Errorf("%s.%s is only in the schema", path, name)
-		}
+		assert.True(c, inType[name], "%s.%s is only in the schema", path, name)
 	}
 }
 
@@ -158,9 +150,7 @@ func constantsOf(t *testing.T, goType reflect.Type) (values []string) {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.SkipObjectResolution)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for node := range ast.Preorder(file) {
 			spec, isSpec := node.(*ast.ValueSpec)
 			if !isSpec || len(spec.Values) != 1 {

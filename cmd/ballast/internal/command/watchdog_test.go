@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
 	"ballast/internal/waits"
@@ -28,9 +30,7 @@ func watchedOutput(t *testing.T, commandLine string, work func(*cli.Context)) st
 			work(c)
 			return nil
 		}
-		if err := app.RunContext(t.Context(), args); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, app.RunContext(t.Context(), args))
 	})
 	return regexp.MustCompile(`\d\d:\d\d:\d\d  `).ReplaceAllString(stderr.String(), "")
 }
@@ -79,9 +79,9 @@ func TestNoCommandIsSilentForAMinute(t *testing.T) {
 			`{"at":"2000-01-01T00:00:40Z","event":"waiting","message":"Still working after 40s"}` + "\n" +
 				`{"at":"2000-01-01T00:01:20Z","event":"waiting","message":"Still working after 1m20s"}` + "\n"},
 	} {
-		if got := watchedOutput(t, test.commandLine, test.work); got != test.want {
-			t.Errorf("%s: the command prints\n%s\nbut should print\n%s", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, test.want, watchedOutput(t, test.commandLine, test.work))
+		})
 	}
 }
 
@@ -92,7 +92,6 @@ func TestTheWatchdogDoesNotInterruptAPrompt(t *testing.T) {
 		resume()
 		time.Sleep(time.Minute)
 	})
-	if strings.Count(got, "Still working") != 1 {
-		t.Errorf("only the minute after the prompt should be reported, but the command prints\n%s", got)
-	}
+	assert.Equal(t, 1, strings.Count(got, "Still working"),
+		"only the minute after the prompt should be reported, but the command prints")
 }

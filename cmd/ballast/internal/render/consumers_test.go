@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/calculators/consumers"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/state"
@@ -26,9 +29,9 @@ func TestPartitionsAreShownAsRanges(t *testing.T) {
 		"orders 0,2,4,6 …": parts("orders", 0, 2, 4, 6, 8),
 		`"\x1b[31m" 0`:     parts("\x1b[31m", 0),
 	} {
-		if got := partitionRanges(&layout.Writer{}, list); got != want {
-			t.Errorf("%v is %q, want %q", list, got, want)
-		}
+		t.Run(want, func(t *testing.T) {
+			assert.Equal(t, want, partitionRanges(&layout.Writer{}, list))
+		})
 	}
 }
 
@@ -37,36 +40,42 @@ func TestMemberNamesAreShortened(t *testing.T) {
 	g := &consumers.Group{Members: []state.GroupMember{
 		{ID: "app" + uuid}, {ID: "x" + uuid, InstanceID: "one"}, {ID: "short"},
 	}}
-	got := memberNames(g, false)
-	for id, want := range map[string]string{
-		"app" + uuid: "app-01234567…", "x" + uuid: "one (static)", "short": "short",
-	} {
-		if got[id] != want {
-			t.Errorf("%s is called %q, want %q", id, got[id], want)
-		}
-	}
-	if full := memberNames(g, true); full["app"+uuid] != "app"+uuid {
-		t.Errorf("in full, %q", full)
-	}
+	want := map[string]string{"app" + uuid: "app-01234567…", "x" + uuid: "one (static)", "short": "short"}
+	assert.Equal(t, want, memberNames(g, false))
+	full := memberNames(g, true)
+	assert.Equal(t, "app"+uuid, full["app"+uuid])
 }
 
 // No name can act as a control sequence or as markup.
 func TestNamesOfGroupsAndMembersAreInert(t *testing.T) {
 	const evil = "\x1b[31m<b>@all|\n```"
-	g := consumers.Group{Group: evil, Type: evil, State: evil, Assignor: evil, Now: &consumers.Spread{}, Members: []state.GroupMember{{ID: evil, ClientID: evil}},
-		Missing: []string{evil}, Unassigned: parts(evil, 0), Notes: []string{evil}, Forecasts: []consumers.Forecast{{Assignor: evil, Members: []consumers.Change{{ID: evil, After: parts(evil, 0)}}}}}
-	d := &consumers.Document{ClusterID: evil, Topics: []consumers.Topic{{Topic: evil, After: 1}}, Groups: []consumers.Group{g, {Group: evil, Error: evil}}, Unread: []state.Unread{{Name: evil, Reason: evil}}, Plan: "p"}
+	g := consumers.Group{
+		Group:      evil,
+		Type:       evil,
+		State:      evil,
+		Assignor:   evil,
+		Now:        &consumers.Spread{},
+		Members:    []state.GroupMember{{ID: evil, ClientID: evil}},
+		Missing:    []string{evil},
+		Unassigned: parts(evil, 0),
+		Notes:      []string{evil},
+		Forecasts: []consumers.Forecast{
+			{Assignor: evil, Members: []consumers.Change{{ID: evil, After: parts(evil, 0)}}},
+		},
+	}
+	d := &consumers.Document{
+		ClusterID: evil,
+		Topics:    []consumers.Topic{{Topic: evil, After: 1}},
+		Groups:    []consumers.Group{g, {Group: evil, Error: evil}},
+		Unread:    []state.Unread{{Name: evil, Reason: evil}},
+		Plan:      "p",
+	}
 	var out, comment bytes.Buffer
-	if err := Consumers(&out, d, layout.Options{}); err != nil {
-		t.Fatal(err)
-	}
-	if err := ConsumersMarkdown(&comment, d); err != nil {
-		t.Fatal(err)
-	}
-	if strings.Contains(out.String(), "\x1b") || strings.Contains(comment.String(), "\x1b") || strings.Contains(comment.String(), "\n```\n") {
-		t.Errorf("want no %q in out, no %q in comment and no %q in comment, got %q\n%q",
-			"\x1b", "\x1b", "\n```\n", out.String(), comment.String())
-	}
+	require.NoError(t, Consumers(&out, d, layout.Options{}))
+	require.NoError(t, ConsumersMarkdown(&comment, d))
+	assert.NotContains(t, out.String(), "\x1b")
+	assert.NotContains(t, comment.String(), "\x1b")
+	assert.NotContains(t, comment.String(), "\n```\n")
 }
 
 func TestManyMembersAreFolded(t *testing.T) {
@@ -75,24 +84,26 @@ func TestManyMembersAreFolded(t *testing.T) {
 		g.Members = append(g.Members, state.GroupMember{ID: fmt.Sprint("m", i), Assigned: parts("t", int32(i))})
 	}
 	for full, want := range map[bool]int{false: foldMembers, true: 30} {
-		var out bytes.Buffer
-		if err := Consumers(&out, &consumers.Document{Groups: []consumers.Group{g}}, layout.Options{Full: full}); err != nil {
-			t.Fatal(err)
-		}
-		// The header line also begins with "m".
-		if n := strings.Count(out.String(), "\n  m"); n != want+1 {
-			t.Errorf("full %v: got %d lines, want a header and %d members\n%s", full, n, want, out.String())
-		}
+		t.Run(fmt.Sprintf("full=%v", full), func(t *testing.T) {
+			var out bytes.Buffer
+			require.NoError(t, Consumers(&out, &consumers.Document{Groups: []consumers.Group{g}}, layout.Options{Full: full}))
+			// The header line also begins with "m".
+			assert.Equal(t, want+1, strings.Count(out.String(), "\n  m"), out.String())
+		})
 	}
 }
 
 func TestShareAndStreamsGroupsShowWhatTheirMembersRead(t *testing.T) {
 	members := []state.GroupMember{{ID: "m", Assigned: parts("orders", 0)}}
-	for _, g := range []consumers.Group{{Type: state.ShareGroup, Members: members}, {Type: state.StreamsGroup, Members: members}, {Type: state.ShareGroup}} {
-		var out bytes.Buffer
-		if err := Consumers(&out, &consumers.Document{Groups: []consumers.Group{g}}, layout.Options{}); err != nil {
-			t.Fatal(err)
-		}
-		checkShown(t, out.String(), g.Members != nil, "reads now", "m 1 orders 0")
+	for name, g := range map[string]consumers.Group{
+		"a share group":   {Type: state.ShareGroup, Members: members},
+		"a streams group": {Type: state.StreamsGroup, Members: members},
+		"no members":      {Type: state.ShareGroup},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var out bytes.Buffer
+			require.NoError(t, Consumers(&out, &consumers.Document{Groups: []consumers.Group{g}}, layout.Options{}))
+			checkShownIf(t, g.Members != nil, out.String(), "reads now", "m 1 orders 0")
+		})
 	}
 }

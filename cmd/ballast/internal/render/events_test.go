@@ -1,11 +1,13 @@
 package render
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/mattn/go-runewidth"
+	"github.com/stretchr/testify/assert"
 
 	"ballast/apply/event"
 	"ballast/apply/throttle"
@@ -17,7 +19,9 @@ import (
 func waiting(waited float64) event.Event {
 	var holds []event.Blocker
 	for p := range int32(12) {
-		holds = append(holds, event.Blocker{Gate: "in_sync", Topic: "orders", Partition: p, Why: "out of sync on broker 3", Do: "Start broker 3."})
+		holds = append(holds, event.Blocker{
+			Gate: "in_sync", Topic: "orders", Partition: p, Why: "out of sync on broker 3", Do: "Start broker 3.",
+		})
 	}
 	holds = append(holds, event.Blocker{Gate: "targets_alive", Broker: 4, Why: "broker 4 is down", Do: "Start broker 4."})
 	return event.Event{Kind: event.GateWaiting, At: time.Unix(0, 0), Blockers: holds, Waited: waited, Timeout: 1800,
@@ -39,9 +43,7 @@ func TestReasonsToWaitAreShownOnce(t *testing.T) {
 00:00:00  Still waiting at gates in_sync, targets_alive: 30s of at most 30m
 00:00:00  Still waiting at gates in_sync, targets_alive: 1m of at most 30m
 `
-	if b.String() != want {
-		t.Errorf("got:\n%s\nwant:\n%s", b.String(), want)
-	}
+	assert.Equal(t, want, b.String())
 }
 
 func TestALaterReasonToWaitIsShown(t *testing.T) {
@@ -51,42 +53,44 @@ func TestALaterReasonToWaitIsShown(t *testing.T) {
 	other := waiting(30)
 	other.Blockers = other.Blockers[12:]
 	v.Event(other)
-	if got := strings.Count(b.String(), "broker 4 is down"); got != 2 {
-		t.Errorf("the broker that is down is shown %d times, want twice:\n%s", got, b.String())
-	}
+	assert.Equal(t, 2, strings.Count(b.String(), "broker 4 is down"))
 }
 
 // The events of a drain of thousands of partitions fit on a screen, and hide no warning.
 func TestRoutineEventsAreFolded(t *testing.T) {
-	for o, want := range map[*EventOptions]int{
-		{Bar: true}:                            1,
-		{Options: layout.Options{Quiet: true}}: 1,
-		{}:                                     routineLines + 2,
-		{Options: layout.Options{Full: true}}:  1001,
-		{JSON: true}:                           1001,
+	for name, c := range map[string]struct {
+		options EventOptions
+		lines   int
+	}{
+		"a bar": {EventOptions{Bar: true}, 1},
+		"quiet": {EventOptions{Options: layout.Options{Quiet: true}}, 1},
+		"a log": {EventOptions{}, routineLines + 2},
+		"full":  {EventOptions{Options: layout.Options{Full: true}}, 1001},
+		"JSON":  {EventOptions{JSON: true}, 1001},
 	} {
-		var b strings.Builder
-		v := NewEvents(&b, *o)
-		for range 1000 {
-			v.Event(event.Event{Kind: event.StepDone, Partitions: []state.TopicPartition{{Topic: "orders"}}})
-		}
-		v.Event(event.Event{Kind: event.Warning, Message: "Broker 3 votes"})
-		if got := strings.Count(b.String(), "\n"); got != want || !strings.Contains(b.String(), "Broker 3 votes") {
-			t.Errorf("%+v: %d lines, want %d with the warning", o, got, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			var b strings.Builder
+			v := NewEvents(&b, c.options)
+			for range 1000 {
+				v.Event(event.Event{Kind: event.StepDone, Partitions: []state.TopicPartition{{Topic: "orders"}}})
+			}
+			v.Event(event.Event{Kind: event.Warning, Message: "Broker 3 votes"})
+			assert.Equal(t, c.lines, strings.Count(b.String(), "\n"))
+			assert.Contains(t, b.String(), "Broker 3 votes")
+		})
 	}
 }
 
 func TestATextLogShowsOnlyTheFirstThrottle(t *testing.T) {
 	for full, want := range map[bool]int{false: 1, true: 3} {
-		var out strings.Builder
-		view := NewEvents(&out, EventOptions{Options: layout.Options{Full: full}})
-		for range 3 {
-			view.Event(event.Event{Kind: event.ThrottleSet, Message: "Throttle set", Throttles: []event.ThrottleChange{{}}})
-		}
-		if got := strings.Count(out.String(), "Throttle set"); got != want {
-			t.Errorf("with -full %v: %d lines, want %d", full, got, want)
-		}
+		t.Run(fmt.Sprintf("full=%v", full), func(t *testing.T) {
+			var out strings.Builder
+			view := NewEvents(&out, EventOptions{Options: layout.Options{Full: full}})
+			for range 3 {
+				view.Event(event.Event{Kind: event.ThrottleSet, Message: "Throttle set", Throttles: []event.ThrottleChange{{}}})
+			}
+			assert.Equal(t, want, strings.Count(out.String(), "Throttle set"))
+		})
 	}
 }
 
@@ -94,47 +98,55 @@ func TestTheBarNamesABrokerThatIsDown(t *testing.T) {
 	p := &event.Progress{Moves: 12, MovesDone: 4, Bytes: 3e12, BytesDone: 1e12, Left: -1}
 	p.Pace = throttle.Pace{WriteDelay: new(0.12), Down: []state.BrokerID{5}}
 	var b strings.Builder
-	NewEvents(&b, EventOptions{Bar: true, Options: layout.Options{Width: 80}}).Event(event.Event{Kind: event.Progressed, Progress: p})
-	if got := b.String(); !strings.Contains(got, "waiting for broker 5 (down)") || strings.Contains(got, "left") {
-		t.Errorf("got %q, want broker 5 and no time left", got)
-	}
+	NewEvents(&b, EventOptions{Bar: true, Options: layout.Options{Width: 80}}).Event(event.Event{
+		Kind: event.Progressed, Progress: p,
+	})
+	got := b.String()
+	assert.Contains(t, got, "waiting for broker 5 (down)")
+	assert.NotContains(t, got, "left")
 }
 
 func TestTheBarShowsTheWriteDelayAtAnyWidth(t *testing.T) {
 	p := &event.Progress{Moves: 1200, MovesDone: 400, Bytes: 3e12, BytesDone: 1e12, Left: 8 * 3600}
 	p.Pace = throttle.Pace{Rate: 70e6, WriteDelay: new(0.12), LimitedBy: throttle.ByProducers, Slowed: []state.BrokerID{4}}
-	for width, want := range map[int]string{40: "write delay 120 ms", 80: "write delay 120 ms, 8h left, 70 MB/s", 120: "slowed for the producers of broker 4"} {
-		var b strings.Builder
-		NewEvents(&b, EventOptions{Bar: true, Options: layout.Options{Width: width}}).Event(event.Event{Kind: event.Progressed, Progress: p})
-		for line := range strings.SplitSeq(b.String(), "\r") {
-			if runewidth.StringWidth(line) > width || (strings.Contains(line, "left") && !strings.Contains(line, want)) {
-				t.Errorf("at %d columns: %q", width, line)
+	for width, want := range map[int]string{
+		40: "write delay 120 ms", 80: "write delay 120 ms, 8h left, 70 MB/s", 120: "slowed for the producers of broker 4",
+	} {
+		t.Run(fmt.Sprintf("width=%v", width), func(t *testing.T) {
+			var b strings.Builder
+			NewEvents(&b, EventOptions{Bar: true, Options: layout.Options{Width: width}}).Event(event.Event{
+				Kind: event.Progressed, Progress: p,
+			})
+			for line := range strings.SplitSeq(b.String(), "\r") {
+				assert.LessOrEqual(t, runewidth.StringWidth(line), width)
+				if strings.Contains(line, "left") {
+					assert.Contains(t, line, want)
+				}
 			}
-		}
-		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), " 0%") {
-			t.Errorf("at %d columns: got %q, want %q in it, and no 0%%", width, &b, want)
-		}
+			assert.Contains(t, b.String(), want)
+			assert.NotContains(t, b.String(), " 0%")
+		})
 	}
 }
 
 func TestTheBarShowsNoTimeIfItIsUnknownOrAllMovesAreDone(t *testing.T) {
-	for _, p := range []event.Progress{{Moves: 2, Left: -1}, {Moves: 2, MovesDone: 2}} {
-		checkShown(t, barWords(&p, 200), false, "left")
-	}
+	assert.NotContains(t, barWords(&event.Progress{Moves: 2, Left: -1}, 200), "left")
+	assert.NotContains(t, barWords(&event.Progress{Moves: 2, MovesDone: 2}, 200), "left")
 }
 
 func TestTheBarShowsBytesOnlyIfSomethingIsCopied(t *testing.T) {
-	checkShown(t, barWords(&event.Progress{Moves: 2, Bytes: 3e12, BytesDone: 1e12}, 200), true, "1.0 TB of 3.0 TB")
-	checkShown(t, barWords(&event.Progress{Moves: 2}, 200), false, "B of")
+	assert.Contains(t, unwrapped(barWords(&event.Progress{Moves: 2, Bytes: 3e12, BytesDone: 1e12}, 200)),
+		"1.0 TB of 3.0 TB")
+	assert.NotContains(t, unwrapped(barWords(&event.Progress{Moves: 2}, 200)), "B of")
 }
 
 func TestTheBarGrowsOnAWideTerminal(t *testing.T) {
 	for width, want := range map[int]int{80: 10, 140: 20, 200: 30} {
-		var b strings.Builder
-		progress := event.Event{Kind: event.Progressed, Progress: &event.Progress{Moves: 2}}
-		NewEvents(&b, EventOptions{Bar: true, Options: layout.Options{Width: width}}).Event(progress)
-		if !strings.Contains(b.String(), "|"+strings.Repeat(" ", want)+"|") {
-			t.Errorf("at %d columns: got %q, want a bar that is %d wide", width, &b, want)
-		}
+		t.Run(fmt.Sprintf("width=%v", width), func(t *testing.T) {
+			var b strings.Builder
+			progress := event.Event{Kind: event.Progressed, Progress: &event.Progress{Moves: 2}}
+			NewEvents(&b, EventOptions{Bar: true, Options: layout.Options{Width: width}}).Event(progress)
+			assert.Contains(t, b.String(), "|"+strings.Repeat(" ", want)+"|")
+		})
 	}
 }

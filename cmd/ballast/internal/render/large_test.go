@@ -5,6 +5,8 @@ import (
 	"io"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -16,11 +18,16 @@ func largePlan() *plans.Plan {
 	p.Changes = nil
 	size := int64(1_000_000_000)
 	for t := range 2_000 {
-		c := plans.Change{Topic: fmt.Sprintf("topic-%04d", t), Action: plans.Update, ReplicationFactor: &plans.BeforeAfter{Before: 2, After: 3}}
+		c := plans.Change{
+			Topic:             fmt.Sprintf("topic-%04d", t),
+			Action:            plans.Update,
+			ReplicationFactor: &plans.BeforeAfter{Before: 2, After: 3},
+		}
 		for n := range int32(100) {
 			a, b, d := state.BrokerID((t+int(n))%300), state.BrokerID((t+int(n)+1)%300), state.BrokerID((t+int(n)+2)%300)
-			c.Assignments = append(c.Assignments, plans.Assignment{Partition: n, Before: []state.BrokerID{a, b}, After: []state.BrokerID{a, b, d},
-				LeaderBefore: a, LeaderAfter: a, Bytes: &size, Reasons: []plans.Reason{plans.ReasonReplicationFactor}})
+			c.Assignments = append(c.Assignments,
+				plans.Assignment{Partition: n, Before: []state.BrokerID{a, b}, After: []state.BrokerID{a, b, d},
+					LeaderBefore: a, LeaderAfter: a, Bytes: &size, Reasons: []plans.Reason{plans.ReasonReplicationFactor}})
 		}
 		p.Changes = append(p.Changes, c)
 	}
@@ -41,9 +48,7 @@ func BenchmarkLargePlans(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				if err := draw(); err != nil {
-					b.Fatal(err)
-				}
+				require.NoError(b, draw())
 			}
 		})
 	}

@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/planner/plans"
@@ -13,27 +16,32 @@ import (
 
 func TestACommentFitsWhateverAValueHolds(t *testing.T) {
 	for _, piece := range []string{"`", "`x", "<", "\u0301"} {
-		value := strings.Repeat(piece, 40_000)
-		p := &plans.Plan{Cluster: plans.Cluster{Name: value}}
-		p.Changes = []plans.Change{{Topic: "t", Action: plans.Update, Config: []plans.ConfigChange{{Name: "x", After: &value}}}}
-		p.Diagnostics = []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "Policy", Detail: value}}
-		var b strings.Builder
-		if err := Markdown(&b, p, time.Time{}, layout.Options{}); err != nil || b.Len() > layout.MarkdownLimit {
-			t.Errorf("%q: %d bytes, %v", piece, b.Len(), err)
-		}
+		t.Run(piece, func(t *testing.T) {
+			value := strings.Repeat(piece, 40_000)
+			p := &plans.Plan{Cluster: plans.Cluster{Name: value}}
+			p.Changes = []plans.Change{
+				{Topic: "t", Action: plans.Update, Config: []plans.ConfigChange{{Name: "x", After: &value}}},
+			}
+			p.Diagnostics = []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "Policy", Detail: value}}
+			var b strings.Builder
+			require.NoError(t, Markdown(&b, p, time.Time{}, layout.Options{}))
+			assert.LessOrEqual(t, b.Len(), layout.MarkdownLimit)
+		})
 	}
 }
 
 func TestAPageCallsARevocationALossUnlessThePlanHasErrors(t *testing.T) {
 	p := &plans.Plan{Access: []plans.AccessChange{{Revocations: []state.ACL{{Principal: "User:app"}}}}}
-	checkShown(t, pageOf(t, p), true, `<h1 class="loss">`)
+	assert.Contains(t, unwrapped(pageOf(t, p)), `<h1 class="loss">`)
 	p.Errored, p.Diagnostics = true, []diag.Diagnostic{{Severity: diag.SeverityError}}
-	checkShown(t, pageOf(t, p), true, `<h1 class="error">`)
+	assert.Contains(t, unwrapped(pageOf(t, p)), `<h1 class="error">`)
 }
 
 func TestAllTopicsThatShareALossAreNamed(t *testing.T) {
 	topics := strings.Split("abcdefghijklmnopqrstuvwxyz", "")
 	for code, isLoss := range map[string]bool{"topic_deleted": true, "few_replicas": false} {
-		checkShown(t, otherTopicNames(diag.Diagnostic{Severity: diag.SeverityWarning, Code: code}, topics), isLoss, "z")
+		t.Run(code, func(t *testing.T) {
+			checkShownIf(t, isLoss, otherTopicNames(diag.Diagnostic{Severity: diag.SeverityWarning, Code: code}, topics), "z")
+		})
 	}
 }

@@ -8,10 +8,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/apply/temporary"
 	"ballast/cmd/ballast/internal/render/layout"
@@ -27,9 +29,7 @@ import (
 func pageOf(t *testing.T, p *plans.Plan) string {
 	t.Helper()
 	var b strings.Builder
-	if err := HTML(&b, p); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, HTML(&b, p))
 	return b.String()
 }
 
@@ -50,54 +50,53 @@ func openInBrowser(t *testing.T, page, script string) string {
 	}
 	file := filepath.Join(t.TempDir(), "plan.html")
 	page = strings.Replace(page, "</body>", "<script>"+script+"</script></body>", 1)
-	if err := os.WriteFile(file, []byte(page), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(page), 0o644))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, browser, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
 		"--user-data-dir="+t.TempDir(), "--virtual-time-budget=5000", "--window-size=1200,900", "--dump-dom", "file://"+file)
 	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%s: %v", browser, err)
-	}
+	require.NoError(t, err, browser)
 	dom := string(out)
 	return dom[:strings.Index(dom, `<script type="application/json"`)]
 }
 
 func TestAPageNeedsNoNetwork(t *testing.T) {
-	if m := regexp.MustCompile(`(?i)(src|href)\s*=\s*["']?[^#"'\s]|@import|url\(|https?:`).FindString(pageOf(t, sample())); m != "" {
-		t.Errorf("the page refers to %q", m)
-	}
+	link := regexp.MustCompile(`(?i)(src|href)\s*=\s*["']?[^#"'\s]|@import|url\(|https?:`).FindString(pageOf(t, sample()))
+	assert.Empty(t, link)
 }
 
 func TestAPageShowsWhatMattersWithoutItsScript(t *testing.T) {
 	page := pageOf(t, sample())
-	inOrder(t, page[strings.Index(page, "<body>"):], `<h1 class="loss">Deletes data; 1 to create, 2 to change, 1 to delete; copies `+"1.2\u00a0GB in about 24s</h1>", "Plan: 1 to create, 2 to change, 1 to delete", "1.2\u00a0GB",
-		`Topic &#34;old&#34;: Deletes all records (5 GB)`, "Broker 4 is dead", `<td data-head="broker">5</td><td class="left" data-head="rack">ラック</td>`, `<script type="application/json"`)
+	inOrder(t, page[strings.Index(page, "<body>"):],
+		`<h1 class="loss">Deletes data; 1 to create, 2 to change, 1 to delete; copies `+"1.2\u00a0GB in about 24s</h1>",
+		"Plan: 1 to create, 2 to change, 1 to delete", "1.2\u00a0GB",
+		`Topic &#34;old&#34;: Deletes all records (5 GB)`, "Broker 4 is dead",
+		`<td data-head="broker">5</td><td class="left" data-head="rack">ラック</td>`, `<script type="application/json"`)
 }
 
 func TestAPageShowsTheRisksOfATopicWithItsChange(t *testing.T) {
 	p := &plans.Plan{Changes: []plans.Change{{Topic: "old", Action: plans.Delete}}}
 	p.AddFindings([]diag.Diagnostic{
-		effect("old", "topic_deleted", "a loss", ""), effect("old", "few_replicas", "ignored", ""), effect("old", "no_leader", "a risk", ""),
+		effect("old", "topic_deleted", "a loss", ""), effect("old", "few_replicas", "ignored", ""),
+		effect("old", "no_leader", "a risk", ""),
 	}, config.IgnoredWarnings{"few_replicas": nil})
-	if got := planData(p).Topics[0].Notices; !slices.Equal(got, []topicNotice{{Loss: true, Text: "a loss."}, {Text: "a risk."}}) {
-		t.Errorf("the notices are %+v", got)
-	}
+	assert.Equal(t, []topicNotice{{Loss: true, Text: "a loss."}, {Text: "a risk."}}, planData(p).Topics[0].Notices)
 }
 
 func TestABrowserDrawsTheClusterAndTheTopics(t *testing.T) {
-	dom := openInBrowser(t, pageOf(t, sample()), `document.querySelectorAll("details").forEach((d) => { d.open = true; });`)
+	dom := openInBrowser(t, pageOf(t, sample()),
+		`document.querySelectorAll("details").forEach((d) => { d.open = true; });`)
 	for _, want := range []string{
-		"4 of 4 topics", `<span class="sign">−</span><strong>old</strong>`, `<p class="loss">Deletes records older than 7 days.</p>`,
-		`<td class="left list">1 2 <span class="added">+5</span></td>`, `<td class="left list">1 2 <span class="removed">−3</span></td>`,
-		`aria-label="Broker 5 in ラック, 0 B → 1.2 GB, 0 replicas → 1 replica, 0 leaders"`, ">rack r1</text>", `<path class="copy"`,
+		"4 of 4 topics", `<span class="sign">−</span><strong>old</strong>`,
+		`<p class="loss">Deletes records older than 7 days.</p>`,
+		`<td class="left list">1 2 <span class="added">+5</span></td>`,
+		`<td class="left list">1 2 <span class="removed">−3</span></td>`,
+		`aria-label="Broker 5 in ラック, 0 B → 1.2 GB, 0 replicas → 1 replica, 0 leaders"`, ">rack r1</text>",
+		`<path class="copy"`,
 		`<td class="left list">1 (default) → 2</td>`,
 	} {
-		if !strings.Contains(dom, want) {
-			t.Errorf("the page lacks %s", want)
-		}
+		assert.Contains(t, dom, want)
 	}
 }
 
@@ -113,9 +112,7 @@ func TestABrowserSearchesByNameAndByBroker(t *testing.T) {
 		hits[0].dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true }));
 		told.push(search.value, document.getElementById("count").textContent);
 		document.querySelector(".summary").textContent = told.join(" | ");`)
-	if want := "1 of 4 topics | 2 of 4 topics | broker 1 | 2 of 4 topics"; !strings.Contains(dom, want) {
-		t.Errorf("not %q: %s", want, regexp.MustCompile(`<p class="summary">.*`).FindString(dom))
-	}
+	assert.Contains(t, dom, "1 of 4 topics | 2 of 4 topics | broker 1 | 2 of 4 topics")
 }
 
 // The Tab key stops only once in the picture of the cluster. The arrow keys move between its brokers.
@@ -129,79 +126,79 @@ func TestTheClusterIsUsedByKeyboard(t *testing.T) {
 		}
 		told.push(document.activeElement.broker.id, document.querySelectorAll(".hit[tabindex='0']").length + " stop", document.getElementById("tip").textContent.split("\n")[0]);
 		document.querySelector(".summary").textContent = told.join(" ");`)
-	if want := "1 6 5 5 6 1 stop Broker 6 in r2"; !strings.Contains(dom, want) {
-		t.Errorf("not %q: %s", want, regexp.MustCompile(`<p class="summary">.*`).FindString(dom))
-	}
+	assert.Contains(t, dom, "1 6 5 5 6 1 stop Broker 6 in r2")
 }
 
 func TestNothingInAPageIsMarkup(t *testing.T) {
 	page := pageOf(t, hostilePlan())
-	if strings.Contains(page, "<img") || strings.ContainsAny(page, "\x1b\u202e") {
-		t.Error("a value is written as it is")
-	}
-	dom := openInBrowser(t, page, `document.querySelectorAll("details").forEach((d) => { d.open = true; }); document.querySelector(".hit").focus();`)
-	if strings.Contains(dom, "<img") {
-		t.Error("a value became markup in the browser")
-	}
-	if n := strings.Count(dom, "&lt;img"); n < 20 {
-		t.Errorf("the value is shown %d times, want at least 20", n)
-	}
+	assert.NotContains(t, page, "<img", "a value is written as it is")
+	assert.False(t, strings.ContainsAny(page, "\x1b\u202e"), "a value is written as it is")
+	dom := openInBrowser(t, page,
+		`document.querySelectorAll("details").forEach((d) => { d.open = true; }); document.querySelector(".hit").focus();`)
+	assert.NotContains(t, dom, "<img", "a value became markup in the browser")
+	assert.GreaterOrEqual(t, strings.Count(dom, "&lt;img"), 20)
 }
 
 // An added replica flows from the broker of the replica that it replaces. If it replaces none, it is a copy
 // from the leader.
 func TestFlowsSayWhereReplicasComeFrom(t *testing.T) {
 	b := func(ids ...state.BrokerID) []state.BrokerID { return ids }
-	p := &plans.Plan{Brokers: []plans.Broker{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}}, Changes: []plans.Change{{Topic: "t", Action: plans.Update, Assignments: []plans.Assignment{
-		{Before: b(1, 2), After: b(1, 3, 4), LeaderBefore: 1, LeaderAfter: 1, Bytes: ptr(int64(20))},
-		{Before: b(1, 2), After: b(3, 2), LeaderBefore: 1, LeaderAfter: 3, Bytes: ptr(int64(5))},
-		{After: b(4, 1), LeaderBefore: -1, LeaderAfter: 4},
-	}}}}
+	p := &plans.Plan{
+		Brokers: []plans.Broker{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}},
+		Changes: []plans.Change{{Topic: "t", Action: plans.Update, Assignments: []plans.Assignment{
+			{Before: b(1, 2), After: b(1, 3, 4), LeaderBefore: 1, LeaderAfter: 1, Bytes: new(int64(20))},
+			{Before: b(1, 2), After: b(3, 2), LeaderBefore: 1, LeaderAfter: 3, Bytes: new(int64(5))},
+			{After: b(4, 1), LeaderBefore: -1, LeaderAfter: 4},
+		}}},
+	}
 	d := planData(p)
 	got, err := json.Marshal(d.Flows)
 	want := `[{"from":2,"to":3,"copy":false,"n":[10,1,0]},{"from":1,"to":4,"copy":true,"n":[10,1,0]},{"from":1,"to":3,"copy":false,"n":[5,1,1]}]`
-	if err != nil || string(got) != want {
-		t.Errorf("got %s, %v, want no error and got = %v", got, err, want)
-	}
-	if d.Brokers[3].Created != (figures{0, 1, 1}) || d.Brokers[0].Created != (figures{0, 1, 0}) {
-		t.Errorf("new replicas are %v", d.Brokers)
-	}
+	require.NoError(t, err)
+	assert.Equal(t, want, string(got))
+	assert.Equal(t, figures{0, 1, 1}, d.Brokers[3].Created)
+	assert.Equal(t, figures{0, 1, 0}, d.Brokers[0].Created)
 }
 
 func TestABrowserOpensTwoHundredThousandPartitions(t *testing.T) {
 	slow.Test(t, "renders a huge plan")
 	page := pageOf(t, largePlan())
-	dom := openInBrowser(t, page, `const d = document.querySelector("#list details"); d.open = true; d.dispatchEvent(new Event("toggle"));`)
-	if !strings.Contains(dom, "2,000 of 2,000 topics, the first 10 shown") {
-		t.Error("the topics are not listed")
-	}
-	if n := strings.Count(dom, "<"); n > 20_000 {
-		t.Errorf("%d elements are drawn at once", n)
-	}
+	dom := openInBrowser(t, page,
+		`const d = document.querySelector("#list details"); d.open = true; d.dispatchEvent(new Event("toggle"));`)
+	assert.Contains(t, dom, "2,000 of 2,000 topics, the first 10 shown", "the topics are not listed")
+	assert.LessOrEqual(t, strings.Count(dom, "<"), 20_000)
 }
 
 func TestAPlanWithoutMovesShowsNoBrokers(t *testing.T) {
 	p := sample()
 	p.Summary = plans.Summary{TopicsCreate: 1}
 	var b strings.Builder
-	if err := Text(&b, p, layout.Options{}); err != nil || strings.Contains(b.String(), "Brokers:") {
-		t.Errorf("want no error and no %q in it, got %v\n%s", "Brokers:", err, &b)
-	}
-	if strings.Contains(pageOf(t, p), `id="picture"`) {
-		t.Error("the page has a picture")
-	}
+	require.NoError(t, Text(&b, p, layout.Options{}))
+	assert.NotContains(t, b.String(), "Brokers:")
+	assert.NotContains(t, pageOf(t, p), `id="picture"`, "the page has a picture")
 }
 
 // drainStatus returns the status of a cluster of 90 brokers on which 1,500 topics are moving.
 func drainStatus() *status.Report {
 	r := &status.Report{}
 	for id := range state.BrokerID(90) {
-		r.Brokers = append(r.Brokers, status.Broker{ID: id, Alive: true, Bytes: new(int64(13e11)), Usage: state.Usage{DiskPercent: new(65.0)}})
+		r.Brokers = append(r.Brokers, status.Broker{
+			ID: id, Alive: true, Bytes: new(int64(13e11)), Usage: state.Usage{DiskPercent: new(65.0)},
+		})
 	}
 	for i := range 1500 {
 		topic := fmt.Sprint("payments.ledger-entries.v", i)
-		r.Moves = append(r.Moves, status.Move{TopicPartition: state.TopicPartition{Topic: topic}, Target: []state.BrokerID{1}, Adding: []state.BrokerID{1}, Removing: []state.BrokerID{10}})
-		r.Throttles = append(r.Throttles, temporary.Throttle{Resource: state.ConfigResource{Type: state.TopicResource, Name: topic}, Name: state.LeaderList, Value: fmt.Sprint(i, ":1")})
+		r.Moves = append(r.Moves, status.Move{
+			TopicPartition: state.TopicPartition{Topic: topic},
+			Target:         []state.BrokerID{1},
+			Adding:         []state.BrokerID{1},
+			Removing:       []state.BrokerID{10},
+		})
+		r.Throttles = append(r.Throttles, temporary.Throttle{
+			Resource: state.ConfigResource{Type: state.TopicResource, Name: topic},
+			Name:     state.LeaderList,
+			Value:    fmt.Sprint(i, ":1"),
+		})
 		r.Unread = append(r.Unread, status.Unread{What: "topic_config", Name: topic, Reason: "denied"})
 	}
 	return r
@@ -209,22 +206,20 @@ func drainStatus() *status.Report {
 
 func TestTheStatusOfALargeClusterFitsATerminal(t *testing.T) {
 	var b strings.Builder
-	if err := Status(&b, drainStatus(), layout.Options{Width: 100}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, Status(&b, drainStatus(), layout.Options{Width: 100}))
 	lines := strings.Split(b.String(), "\n")
-	if len(lines) > 60 || slices.ContainsFunc(lines, func(line string) bool { return layout.Width(line) > 100 }) {
-		t.Errorf("the status has over 60 lines, or a line of over 100 columns:\n%s", &b)
+	assert.LessOrEqual(t, len(lines), 60)
+	for _, line := range lines {
+		assert.LessOrEqual(t, layout.Width(line), 100, line)
 	}
 }
 
 func TestAPageSortsBrokersBySiteRackAndID(t *testing.T) {
 	d := planData(&plans.Plan{Brokers: []plans.Broker{
-		{ID: 1, Site: "west", Rack: "a"}, {ID: 2, Site: "east", Rack: "c"}, {ID: 4, Site: "east", Rack: "b"}, {ID: 3, Site: "east", Rack: "b"},
+		{ID: 1, Site: "west", Rack: "a"}, {ID: 2, Site: "east", Rack: "c"}, {ID: 4, Site: "east", Rack: "b"},
+		{ID: 3, Site: "east", Rack: "b"},
 	}})
-	if got := lists.Map(d.Brokers, func(b pageBroker) state.BrokerID { return b.ID }); !slices.Equal(got, []state.BrokerID{3, 4, 2, 1}) {
-		t.Errorf("the order is %v", got)
-	}
+	assert.Equal(t, []state.BrokerID{3, 4, 2, 1}, lists.Map(d.Brokers, func(b pageBroker) state.BrokerID { return b.ID }))
 }
 
 func TestAPageSaysWhatHappensToEachTopic(t *testing.T) {
@@ -234,17 +229,15 @@ func TestAPageSaysWhatHappensToEachTopic(t *testing.T) {
 	}
 	for _, c := range sample().Changes {
 		got, losesData := topics[c.Topic], c.Topic == "old" || c.Topic == "users"
-		if got.Action != c.Action || got.Loss != losesData || got.Words != changeWords(c) {
-			t.Errorf("topic %q is %+v", c.Topic, got)
-		}
+		assert.Equal(t, c.Action, got.Action, c.Topic)
+		assert.Equal(t, losesData, got.Loss, c.Topic)
+		assert.Equal(t, changeWords(c), got.Words, c.Topic)
 	}
-	if got := topics["users"].Values; !slices.Equal(got, [][2]string{{"cleanup.policy", "compact -> delete (default)"}}) {
-		t.Errorf("the settings are %q", got)
-	}
+	assert.Equal(t, [][2]string{{"cleanup.policy", "compact -> delete (default)"}}, topics["users"].Values)
 }
 
 func TestAPageShowsMovesBetweenLogDirs(t *testing.T) {
 	for _, moves := range [][]plans.LogDirMove{nil, {{Broker: 1, From: "/a", To: "/b"}}} {
-		checkShown(t, pageOf(t, &plans.Plan{LogDirMoves: moves}), moves != nil, "Moves between log dirs")
+		checkShownIf(t, moves != nil, pageOf(t, &plans.Plan{LogDirMoves: moves}), "Moves between log dirs")
 	}
 }

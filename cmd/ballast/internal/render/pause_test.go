@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply"
 	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/render/layout"
@@ -15,11 +18,9 @@ func TestASlowedRepairIsListedOnceAndIsNoReasonToCancel(t *testing.T) {
 	r := apply.PauseResult{Pause: &journal.Pause{}}
 	r.Slowed, r.Repairs = repair, repair
 	var out strings.Builder
-	if err := PauseResult(&out, r, "", layout.Options{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, PauseResult(&out, r, "", layout.Options{}))
 	got := out.String()
-	if !strings.Contains(got, "1 move slowed") || strings.Contains(got, "not slowed") || strings.Contains(got, "cancel") {
-		t.Errorf("want one slowed move, and no advice to cancel it; got:\n%s", got)
-	}
+	assert.Contains(t, got, "1 move slowed")
+	assert.NotContains(t, got, "not slowed")
+	assert.NotContains(t, got, "cancel")
 }

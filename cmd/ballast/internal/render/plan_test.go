@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config"
 	"ballast/config/diag"
@@ -16,26 +19,25 @@ import (
 	"ballast/workflow/report/status"
 )
 
-func ptr[T any](v T) *T { return &v }
-
 // draw renders a plan as text for a terminal.
 func draw(t *testing.T, p *plans.Plan, o layout.Options) string {
 	t.Helper()
 	var b strings.Builder
-	if err := Text(&b, p, o); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, Text(&b, p, o))
 	return b.String()
 }
 
-// checkShown checks that an output has all of the texts if isShown is true, and otherwise none of them. Each
-// run of white space in the output counts as one space.
-func checkShown(t *testing.T, output string, isShown bool, texts ...string) {
+// unwrapped undoes the wrapping and alignment of an output: each run of white space becomes one space.
+func unwrapped(output string) string { return strings.Join(strings.Fields(output), " ") }
+
+// checkShownIf checks an optional part of a screen: its texts all appear if the condition holds, and otherwise none.
+func checkShownIf(t *testing.T, condition bool, output string, texts ...string) {
 	t.Helper()
-	words := strings.Join(strings.Fields(output), " ")
 	for _, text := range texts {
-		if strings.Contains(words, text) != isShown {
-			t.Errorf("%q is shown: %v, want %v\n%s", text, !isShown, isShown, output[:min(len(output), 2000)])
+		if condition {
+			assert.Contains(t, unwrapped(output), text)
+		} else {
+			assert.NotContains(t, unwrapped(output), text)
 		}
 	}
 }
@@ -43,7 +45,9 @@ func checkShown(t *testing.T, output string, isShown bool, texts ...string) {
 // effect returns a finding about the change of a topic.
 func effect(topic, code, effect, detail string) diag.Diagnostic {
 	summary := fmt.Sprintf("Topic %q: %s", topic, effect)
-	return diag.Diagnostic{Severity: diag.SeverityWarning, Code: code, Topic: topic, Summary: summary, Effect: effect, Detail: detail}
+	return diag.Diagnostic{
+		Severity: diag.SeverityWarning, Code: code, Topic: topic, Summary: summary, Effect: effect, Detail: detail,
+	}
 }
 
 // sample returns a plan that creates, changes and deletes topics, with moves, data loss and warnings.
@@ -51,35 +55,91 @@ func sample() *plans.Plan {
 	weak := effect("orders", "min_isr_equals_rf", "One broker down stops producers", "Lower min.insync.replicas.")
 	weak.File, weak.Line = "topics.hcl", 3
 	return &plans.Plan{
-		Cluster:    plans.Cluster{ID: "abc", Name: "prod", TakenAt: "2026-01-01T00:00:00Z"},
-		Summary:    plans.Summary{TopicsCreate: 1, TopicsUpdate: 2, TopicsDelete: 1, ReplicasAdded: 1, ReplicasRemoved: 1, LeadersMoved: 1, ConfigsChanged: 2, BytesToCopy: 1_200_000_000},
+		Cluster: plans.Cluster{ID: "abc", Name: "prod", TakenAt: "2026-01-01T00:00:00Z"},
+		Summary: plans.Summary{
+			TopicsCreate:    1,
+			TopicsUpdate:    2,
+			TopicsDelete:    1,
+			ReplicasAdded:   1,
+			ReplicasRemoved: 1,
+			LeadersMoved:    1,
+			ConfigsChanged:  2,
+			BytesToCopy:     1_200_000_000,
+		},
 		Optimality: plans.Optimality{ReplicaCopies: plans.BoundedCount{Planned: 1, LowerBound: 1}},
 		Changes: []plans.Change{
 			{
 				Topic: "audit", Action: plans.Create, Source: &diag.Source{File: "topics.hcl", Line: 12},
 				Partitions:        &plans.BeforeAfter{After: 1},
 				ReplicationFactor: &plans.BeforeAfter{After: 3},
-				Config:            []plans.ConfigChange{{Name: "retention.ms", After: ptr("1000"), AfterSource: state.SourceTopic}},
-				Assignments:       []plans.Assignment{{After: []state.BrokerID{1, 3, 5}, LeaderBefore: -1, LeaderAfter: 1, Reasons: []plans.Reason{plans.ReasonNew}}},
+				Config:            []plans.ConfigChange{{Name: "retention.ms", After: new("1000"), AfterSource: state.SourceTopic}},
+				Assignments: []plans.Assignment{
+					{After: []state.BrokerID{1, 3, 5}, LeaderBefore: -1, LeaderAfter: 1, Reasons: []plans.Reason{plans.ReasonNew}},
+				},
 			},
 			{
 				Topic: "orders", Action: plans.Update, Source: &diag.Source{File: "topics.hcl", Line: 3},
 				ReplicationFactor: &plans.BeforeAfter{Before: 2, After: 3},
-				Config:            []plans.ConfigChange{{Name: "min.insync.replicas", Before: ptr("1"), BeforeSource: state.SourceDefault, After: ptr("2"), AfterSource: state.SourceTopic}},
+				Config: []plans.ConfigChange{
+					{
+						Name:         "min.insync.replicas",
+						Before:       new("1"),
+						BeforeSource: state.SourceDefault,
+						After:        new("2"),
+						AfterSource:  state.SourceTopic,
+					},
+				},
 				Assignments: []plans.Assignment{
-					{Partition: 9, Before: []state.BrokerID{1, 2}, After: []state.BrokerID{1, 2, 5}, LeaderBefore: 1, LeaderAfter: 1, Bytes: ptr(int64(1_200_000_000)), Reasons: []plans.Reason{plans.ReasonReplicationFactor}},
-					{Partition: 10, Before: []state.BrokerID{1, 2, 3}, After: []state.BrokerID{2, 1}, LeaderBefore: 1, LeaderAfter: 2, Reasons: []plans.Reason{plans.ReasonDrain, plans.ReasonLeader}},
+					{
+						Partition:    9,
+						Before:       []state.BrokerID{1, 2},
+						After:        []state.BrokerID{1, 2, 5},
+						LeaderBefore: 1,
+						LeaderAfter:  1,
+						Bytes:        new(int64(1_200_000_000)),
+						Reasons:      []plans.Reason{plans.ReasonReplicationFactor},
+					},
+					{
+						Partition:    10,
+						Before:       []state.BrokerID{1, 2, 3},
+						After:        []state.BrokerID{2, 1},
+						LeaderBefore: 1,
+						LeaderAfter:  2,
+						Reasons:      []plans.Reason{plans.ReasonDrain, plans.ReasonLeader},
+					},
 				},
 			},
 			{Topic: "old", Action: plans.Delete, Partitions: &plans.BeforeAfter{Before: 4}},
 			{
 				Topic: "users", Action: plans.Update,
-				Config: []plans.ConfigChange{{Name: "cleanup.policy", Before: ptr("compact"), BeforeSource: state.SourceTopic, After: ptr("delete"), AfterSource: state.SourceDefault, Loss: plans.RecordLoss{{Rule: plans.LossByAge, To: 604800000}}, DataLoss: "records older than 7 days"}},
+				Config: []plans.ConfigChange{
+					{
+						Name:         "cleanup.policy",
+						Before:       new("compact"),
+						BeforeSource: state.SourceTopic,
+						After:        new("delete"),
+						AfterSource:  state.SourceDefault,
+						Loss:         plans.RecordLoss{{Rule: plans.LossByAge, To: 604800000}},
+						DataLoss:     "records older than 7 days",
+					},
+				},
 			},
 		},
 		Brokers: []plans.Broker{
-			{ID: 1, Rack: "r1", Before: plans.Load{Replicas: 2, Leaders: 2, Bytes: 2e9}, Peak: plans.Load{Replicas: 4, Leaders: 2, Bytes: 2e9}, After: plans.Load{Replicas: 3, Leaders: 1, Bytes: 2e9}},
-			{ID: 5, Rack: "ラック", Peak: plans.Load{Replicas: 1, Bytes: 12e8}, After: plans.Load{Replicas: 1, Bytes: 12e8}, BytesIn: 12e8},
+			{
+				ID:     1,
+				Rack:   "r1",
+				Before: plans.Load{Replicas: 2, Leaders: 2, Bytes: 2e9},
+				Peak:   plans.Load{Replicas: 4, Leaders: 2, Bytes: 2e9},
+				After:  plans.Load{Replicas: 3, Leaders: 1, Bytes: 2e9},
+			},
+			{
+				ID:      5,
+				Rack:    "ラック",
+				Peak:    plans.Load{Replicas: 1, Bytes: 12e8},
+				After:   plans.Load{Replicas: 1, Bytes: 12e8},
+				BytesIn: 12e8,
+			},
 			{ID: 6, Rack: "r2"},
 		},
 		Steps: []plans.Step{
@@ -89,10 +149,17 @@ func sample() *plans.Plan {
 			{ID: 4, Kind: plans.SetConfig, Topic: "users"},
 			{ID: 5, Kind: plans.DeleteTopic, Topic: "old"},
 		},
-		Estimate: plans.Estimate{Bytes: 12e8, Seconds: 24, BottleneckBroker: ptr(state.BrokerID(5))},
+		Estimate: plans.Estimate{Bytes: 12e8, Seconds: 24, BottleneckBroker: new(state.BrokerID(5))},
 		Apply:    config.DefaultApply(),
 		Diagnostics: []diag.Diagnostic{
-			{Severity: diag.SeverityWarning, Code: "x", Summary: "Broker 4 is dead", Detail: "Its replicas stay where they are.", File: "cluster.hcl", Line: 7},
+			{
+				Severity: diag.SeverityWarning,
+				Code:     "x",
+				Summary:  "Broker 4 is dead",
+				Detail:   "Its replicas stay where they are.",
+				File:     "cluster.hcl",
+				Line:     7,
+			},
 			weak,
 			effect("old", "topic_deleted", "Deletes all records (5 GB)", ""),
 			effect("users", "cleanup_policy_delete", "Deletes records older than 7 days", ""),
@@ -144,34 +211,31 @@ Plan: 1 to create, 2 to change, 1 to delete. It deletes data from 2 topics. With
 `
 
 func TestPlanShowsDataLossThenChangesThenWarnings(t *testing.T) {
-	if got := draw(t, sample(), layout.Options{}); got != sampleText {
-		t.Errorf("got:\n%s\nwant:\n%s", got, sampleText)
-	}
+	assert.Equal(t, sampleText, draw(t, sample(), layout.Options{}))
 }
 
 func TestColourAddsNothingElse(t *testing.T) {
 	coloured := draw(t, sample(), layout.Options{Color: true})
-	for _, want := range []string{"\x1b[32m5\x1b[0m", "\x1b[1;31mDeletes all records (5 GB). This cannot be undone.\x1b[0m"} {
-		if !strings.Contains(coloured, want) {
-			t.Errorf("%q is missing", want)
-		}
+	for _, want := range []string{
+		"\x1b[32m5\x1b[0m", "\x1b[1;31mDeletes all records (5 GB). This cannot be undone.\x1b[0m",
+	} {
+		assert.Contains(t, coloured, want)
 	}
-	if got := layout.Uncoloured(coloured); got != sampleText {
-		t.Errorf("without colours it is:\n%s", got)
-	}
+	assert.Equal(t, sampleText, layout.Uncoloured(coloured))
 }
 
 func TestQuietShowsWarningsAndSummary(t *testing.T) {
 	got := draw(t, sample(), layout.Options{Quiet: true})
-	if !strings.Contains(got, "This cannot be undone.") || !strings.Contains(got, "Warning: Broker 4") || strings.Contains(got, "audit") || strings.Contains(got, "Brokers:") {
-		t.Errorf("got: got %s, want %q in it, %q in it, no %q in it and no %q in it",
-			got, "This cannot be undone.", "Warning: Broker 4", "audit", "Brokers:")
-	}
+	assert.Contains(t, got, "This cannot be undone.")
+	assert.Contains(t, got, "Warning: Broker 4")
+	assert.NotContains(t, got, "audit")
+	assert.NotContains(t, got, "Brokers:")
 }
 
 // hostile is a text that tries to inject Markdown, HTML and terminal escapes. A pull request could use it as
 // a name, a value or a message.
-const hostile = "x`|</code></details><img src=x onerror=alert(1)>@octocat #1 [a](http://b) www.c.d **e** --></script>\n```\n# f\x1b[31m\u202e\r"
+const hostile = "x`|</code></details><img src=x onerror=alert(1)>@octocat #1 [a](http://b) www.c.d **e** " +
+	"--></script>\n```\n# f\x1b[31m\u202e\r"
 
 // hostilePlan returns the sample plan with the hostile text in every field that a configuration or a cluster
 // controls.
@@ -185,7 +249,9 @@ func hostilePlan() *plans.Plan {
 		c := &p.Changes[i]
 		c.Topic, c.Source = hostile, &diag.Source{File: hostile}
 		for j := range c.Config {
-			c.Config[j] = plans.ConfigChange{Name: hostile, Before: ptr(hostile), BeforeSource: hostile, After: ptr(hostile), AfterSource: hostile}
+			c.Config[j] = plans.ConfigChange{
+				Name: hostile, Before: new(hostile), BeforeSource: hostile, After: new(hostile), AfterSource: hostile,
+			}
 		}
 		for j := range c.Assignments {
 			c.Assignments[j].Reasons = []plans.Reason{hostile}
@@ -197,27 +263,25 @@ func hostilePlan() *plans.Plan {
 	for i, d := range p.Diagnostics {
 		p.Diagnostics[i] = effect(hostile, d.Code, hostile, hostile)
 	}
-	p.Diagnostics[0] = diag.Diagnostic{Severity: diag.SeverityWarning, Code: hostile, Summary: hostile, Detail: hostile, Topic: hostile, File: hostile}
+	p.Diagnostics[0] = diag.Diagnostic{
+		Severity: diag.SeverityWarning, Code: hostile, Summary: hostile, Detail: hostile, Topic: hostile, File: hostile,
+	}
 	return p
 }
 
 func TestNothingInAPlanCommandsTheTerminal(t *testing.T) {
 	got := draw(t, hostilePlan(), layout.Options{Full: true})
-	for _, r := range got {
-		if r != '\n' && (r < ' ' || r == '\u202e') {
-			t.Fatalf("%U is written", r)
-		}
-	}
-	if strings.Contains(got, "\n# f") {
-		t.Error("a value begins a line of its own")
-	}
+	assert.NotRegexp(t, `[\x00-\x09\x0b-\x1f\x{202e}]`, got, "a control character other than a line feed")
+	assert.NotContains(t, got, "\n# f", "a value begins a line of its own")
 }
 
 // planAddingPartitions returns a plan that adds partitions to n topics, each with the same kind of risk.
 func planAddingPartitions(n int) *plans.Plan {
 	p := &plans.Plan{}
 	for i := range n {
-		c := plans.Change{Topic: fmt.Sprintf("topic-%04d", i), Action: plans.Update, Partitions: &plans.BeforeAfter{Before: 8, After: 12}}
+		c := plans.Change{
+			Topic: fmt.Sprintf("topic-%04d", i), Action: plans.Update, Partitions: &plans.BeforeAfter{Before: 8, After: 12},
+		}
 		p.Diagnostics = append(p.Diagnostics, effect(c.Topic, "keys_remapped", "Keys move", ""))
 		for id := range int32(40) {
 			c.Assignments = append(c.Assignments, plans.Assignment{Partition: 8 + id, After: []state.BrokerID{1, 2, 3}})
@@ -232,31 +296,30 @@ func TestLongPlansAreFoldedAndFullShowsAll(t *testing.T) {
 	p.Diagnostics[700].Severity = diag.SeverityError
 	p.Changes[900] = plans.Change{Topic: "topic-0900", Action: plans.Delete}
 	p.Diagnostics = slices.Delete(p.Diagnostics, 900, 901)
-	got := strings.Join(strings.Fields(draw(t, p, layout.Options{})), " ")
+	got := unwrapped(draw(t, p, layout.Options{}))
 	for _, want := range []string{
 		`topic "topic-0900" will be deleted`, `Error: Topic "topic-0700"`, `Warning: Topic "topic-0000"`,
 		"The same applies to 1,497 more topics: topic-0001 … topic-0699 (699), topic-0701 … topic-0899 (199), topic-0901 … topic-1499 (599)",
 		`topic "topic-0002" will be changed`, "~ 1,496 more topics will be changed partitions 8 -> 12",
 	} {
-		if !strings.Contains(got, want) {
-			t.Errorf("%q is missing:\n%s", want, got)
-		}
+		assert.Contains(t, got, want)
 	}
-	if full := draw(t, p, layout.Options{Full: true}); strings.Count(full, "new [1 2 3]") != 1499*40 || strings.Count(full, "Keys move") != 1499 {
-		t.Error("-full leaves something out")
-	}
+	full := draw(t, p, layout.Options{Full: true})
+	assert.Equal(t, 1499*40, strings.Count(full, "new [1 2 3]"), "-full leaves something out")
+	assert.Equal(t, 1499, strings.Count(full, "Keys move"), "-full leaves something out")
 }
 
 // New topics put nothing at risk, so they are the first to be folded.
 func TestNewTopicsAreFoldedAndRisksNever(t *testing.T) {
 	p := sample()
 	for i := range 30 {
-		p.Changes = append(p.Changes, plans.Change{Topic: fmt.Sprintf("new-%02d", i), Action: plans.Create, Partitions: &plans.BeforeAfter{After: 6}})
+		p.Changes = append(p.Changes, plans.Change{
+			Topic: fmt.Sprintf("new-%02d", i), Action: plans.Create, Partitions: &plans.BeforeAfter{After: 6},
+		})
 	}
 	got := draw(t, p, layout.Options{})
-	if !strings.Contains(got, "+ 30 topics will be created\n      partitions 6\n      new-00 … new-29 (30)\n") || !strings.Contains(got, "cleanup.policy  compact") {
-		t.Errorf("got: got %s, want one entry for the 30 equal topics, and another for the compacted one", got)
-	}
+	assert.Contains(t, got, "+ 30 topics will be created\n      partitions 6\n      new-00 … new-29 (30)\n")
+	assert.Contains(t, got, "cleanup.policy  compact")
 }
 
 // Diagnostics are merged only if they say the same about several topics.
@@ -264,53 +327,75 @@ func TestTheSameDiagnosticOfManyTopicsIsShownOnce(t *testing.T) {
 	var all []diag.Diagnostic
 	for i := range 14 {
 		name := fmt.Sprintf("t%02d", i)
-		all = append(all, diag.Diagnostic{Severity: diag.SeverityError, Code: "racks", Topic: name, Summary: fmt.Sprintf("%q needs 3 racks", name), Detail: "Add racks."})
+		all = append(all, diag.Diagnostic{
+			Severity: diag.SeverityError,
+			Code:     "racks",
+			Topic:    name,
+			Summary:  fmt.Sprintf("%q needs 3 racks", name),
+			Detail:   "Add racks.",
+		})
 	}
-	all = append(all, diag.Diagnostic{Severity: diag.SeverityError, Code: "racks", Topic: "u", Summary: "u needs 3 racks", Detail: "Add brokers."})
+	all = append(all, diag.Diagnostic{
+		Severity: diag.SeverityError, Code: "racks", Topic: "u", Summary: "u needs 3 racks", Detail: "Add brokers.",
+	})
 	got := MergeSimilar(all)
-	if len(got) != 2 || got[0].Detail != "Add racks.\nThe same applies to 13 more topics: t01 … t13 (13)" || all[0].Detail != "Add racks." {
-		t.Errorf("got %v, want length = 2, got[0].Detail = %q and all[0].Detail = %q",
-			got, "Add racks.\nThe same applies to 13 more topics: t01 … t13 (13)", "Add racks.")
-	}
+	require.Len(t, got, 2)
+	assert.Equal(t, "Add racks.\nThe same applies to 13 more topics: t01 … t13 (13)", got[0].Detail)
+	assert.Equal(t, "Add racks.", all[0].Detail)
 }
 
 func TestMergedConflictsSayWhichTopicTheirAdviceIsFor(t *testing.T) {
 	var all []diag.Diagnostic
 	for i := range 14 {
-		all = append(all, diag.Diagnostic{Severity: diag.SeverityError, Code: "conflict", Topic: fmt.Sprint("t", i), Detail: fmt.Sprint(i)})
+		all = append(all, diag.Diagnostic{
+			Severity: diag.SeverityError, Code: "conflict", Topic: fmt.Sprint("t", i), Detail: fmt.Sprint(i),
+		})
 	}
 	inOrder(t, MergeSimilar(all)[0].Detail, "13 more topics", `only for "t0"`)
 }
 
 func TestLongValuesShowWhatDiffers(t *testing.T) {
-	list := func(mid string) *string { return ptr(strings.Repeat("0:1,", 20) + mid + strings.Repeat("9:9,", 20)) }
+	list := func(mid string) *string { return new(strings.Repeat("0:1,", 20) + mid + strings.Repeat("9:9,", 20)) }
 	p := sample()
-	p.Changes[1].Config = []plans.ConfigChange{{Name: "k", Before: list("5:1,"), BeforeSource: state.SourceTopic, After: list("7:2,"), AfterSource: state.SourceTopic}}
-	if got := draw(t, p, layout.Options{}); !strings.Contains(got, "[-5:1-]{+7:2+}") {
-		t.Errorf("no difference shown:\n%s", got)
+	p.Changes[1].Config = []plans.ConfigChange{
+		{
+			Name:         "k",
+			Before:       list("5:1,"),
+			BeforeSource: state.SourceTopic,
+			After:        list("7:2,"),
+			AfterSource:  state.SourceTopic,
+		},
 	}
+	assert.Contains(t, draw(t, p, layout.Options{}), "[-5:1-]{+7:2+}", "no difference shown")
 }
 
 func TestALongValueThatStaysTheSameShowsItsNewSource(t *testing.T) {
 	long := new(strings.Repeat("0:1,", 20))
-	pin := plans.ConfigChange{Name: "k", Before: long, BeforeSource: state.SourceDefault, After: long, AfterSource: state.SourceTopic, Pins: true}
-	checkShown(t, configWords(pin), true, "(default) -> ", "(now set on the topic)")
-	reset := plans.ConfigChange{Name: "k", Before: long, BeforeSource: state.SourceTopic, After: long, AfterSource: state.SourceDefault}
-	checkShown(t, configWords(reset), true, " -> ", "(default)")
+	pin := plans.ConfigChange{
+		Name: "k", Before: long, BeforeSource: state.SourceDefault, After: long, AfterSource: state.SourceTopic, Pins: true,
+	}
+	assert.Contains(t, unwrapped(configWords(pin)), "(default) -> ")
+	assert.Contains(t, unwrapped(configWords(pin)), "(now set on the topic)")
+	reset := plans.ConfigChange{
+		Name: "k", Before: long, BeforeSource: state.SourceTopic, After: long, AfterSource: state.SourceDefault,
+	}
+	assert.Contains(t, unwrapped(configWords(reset)), " -> ")
+	assert.Contains(t, unwrapped(configWords(reset)), "(default)")
 }
 
 func TestNarrowTerminalsLoseTheLeastImportantColumns(t *testing.T) {
 	got := draw(t, longSample(), layout.Options{Width: 60})
-	if !strings.Contains(got, "hidden columns: peak, sends") || strings.Contains(got, "hidden columns: data") {
-		t.Errorf("got: got %s, want %q in it and no %q in it", got, "hidden columns: peak, sends", "hidden columns: data")
-	}
+	assert.Contains(t, got, "hidden columns: peak, sends")
+	assert.NotContains(t, got, "hidden columns: data")
 }
 
 func TestDurationsHaveTwoUnits(t *testing.T) {
-	for n, want := range map[int64]string{0: "0s", 59: "59s", 60: "1m", 90: "1m30s", 3600: "1h", 19200: "5h20m", 360000: "4d4h"} {
-		if got := formatSeconds(n); got != want {
-			t.Errorf("formatSeconds(%d) = %q, want %q", n, got, want)
-		}
+	for n, want := range map[int64]string{
+		0: "0s", 59: "59s", 60: "1m", 90: "1m30s", 3600: "1h", 19200: "5h20m", 360000: "4d4h",
+	} {
+		t.Run(want, func(t *testing.T) {
+			assert.Equal(t, want, formatSeconds(n))
+		})
 	}
 }
 
@@ -319,14 +404,14 @@ func TestUnknownSizesAreNotCalledZeroBytes(t *testing.T) {
 		0:             {"Time:     unknown", "1 replica (of unknown size)"},
 		1_200_000_000: {"at least 1m (the sizes of 2 partitions are not known)", "1 replica (at least 1.2 GB)"},
 	} {
-		p := sample()
-		p.Summary.BytesToCopy, p.Estimate = bytes, plans.Estimate{Bytes: bytes, Seconds: bytes / 20_000_000, UnknownSizes: 2}
-		got := draw(t, p, layout.Options{Width: 200})
-		for _, w := range want {
-			if !strings.Contains(got, w) {
-				t.Errorf("%q is missing:\n%s", w, got)
+		t.Run(fmt.Sprintf("bytes=%v", bytes), func(t *testing.T) {
+			p := sample()
+			p.Summary.BytesToCopy, p.Estimate = bytes, plans.Estimate{Bytes: bytes, Seconds: bytes / 20_000_000, UnknownSizes: 2}
+			got := draw(t, p, layout.Options{Width: 200})
+			for _, w := range want {
+				assert.Contains(t, got, w)
 			}
-		}
+		})
 	}
 }
 
@@ -340,39 +425,25 @@ func TestAPlanWithoutChangesSaysWhy(t *testing.T) {
 		InFlight: []plans.InFlight{{}},
 		Steps:    []plans.Step{{Kind: plans.Reassign, Topic: "orders", Moves: []plans.Move{{Before: target, After: target}}}},
 	}
-	for want, p := range map[string]*plans.Plan{
-		"too small to balance: disk":              tiny,
-		"finish moving 1 partition":               moving,
-		"No changes beyond the moves in progress": moving,
-	} {
-		var b strings.Builder
-		if err := Text(&b, p, layout.Options{Width: 200}); err != nil || !strings.Contains(b.String(), want) {
-			t.Errorf("it does not say %q: %v\n%s", want, err, &b)
-		}
-	}
+	wide := layout.Options{Width: 200}
+	assert.Contains(t, draw(t, tiny, wide), "too small to balance: disk")
+	assert.Contains(t, draw(t, moving, wide), "finish moving 1 partition")
+	assert.Contains(t, draw(t, moving, wide), "No changes beyond the moves in progress")
 }
 
 func TestEveryKindOfStepHasAVerb(t *testing.T) {
 	source, err := os.ReadFile("../../../../planner/plans/step.go")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	kinds := regexp.MustCompile(`Kind = "(\w+)"`).FindAllStringSubmatch(string(source), -1)
 	for _, kind := range kinds {
-		if stepVerbs[plans.Kind(kind[1])] == "" {
-			t.Errorf("stepVerbs lacks %s", kind[1])
-		}
+		assert.NotEmpty(t, stepVerbs[plans.Kind(kind[1])], "stepVerbs lacks %s", kind[1])
 	}
-	if len(kinds) != len(stepVerbs) {
-		t.Errorf("planner/plans/step.go has %d kinds, and stepVerbs has %d", len(kinds), len(stepVerbs))
-	}
+	assert.Len(t, kinds, len(stepVerbs))
 }
 
 func TestAPlanThatWaitsDoesNotClaimThatAllMatches(t *testing.T) {
 	p := &plans.Plan{Unmet: []plans.Unmet{{Key: plans.Key{Address: "topic.a"}, State: plans.Waiting}}}
-	if line := summary(p, false); !strings.HasPrefix(line, "No changes are possible now") {
-		t.Errorf("got %+v, want %q at the start of it", line, "No changes are possible now")
-	}
+	assert.Regexp(t, "^No changes are possible now", summary(p, false))
 }
 
 func TestTheSummaryOfAnEmptyPlanSaysWhatWasCompared(t *testing.T) {
@@ -386,9 +457,9 @@ func TestTheSummaryOfAnEmptyPlanSaysWhatWasCompared(t *testing.T) {
 		"No changes in the parts that could be read.":  {Scope: limited, Diagnostics: unread},
 		"Plan: 1 to change.":                           {Review: review},
 	} {
-		if got := summary(p, false); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+		t.Run(want, func(t *testing.T) {
+			assert.Equal(t, want, summary(p, false))
+		})
 	}
 }
 
@@ -396,9 +467,11 @@ func TestErrorsAreLeftOutOnlyIfTheCallerPrintsThem(t *testing.T) {
 	p := sample()
 	p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityError, Summary: "Too few racks"})
 	for _, elsewhere := range []bool{true, false} {
-		text := draw(t, p, layout.Options{ErrorsElsewhere: elsewhere})
-		checkShown(t, text, !elsewhere, "Too few racks")
-		checkShown(t, text, true, "Broker 4 is dead")
+		t.Run(fmt.Sprintf("elsewhere=%v", elsewhere), func(t *testing.T) {
+			text := draw(t, p, layout.Options{ErrorsElsewhere: elsewhere})
+			checkShownIf(t, !elsewhere, text, "Too few racks")
+			assert.Contains(t, unwrapped(text), "Broker 4 is dead")
+		})
 	}
 }
 
@@ -414,21 +487,25 @@ func TestNoticesAreLabelledAndOrderedBySeverity(t *testing.T) {
 
 func TestBrokersHaveAColumnForTheirSite(t *testing.T) {
 	for _, site := range []string{"", "east"} {
-		p := longSample()
-		p.Brokers[0].Site = site
-		checkShown(t, draw(t, p, layout.Options{Width: 200}), site != "", "broker site rack", "1 east r1")
-		r := &status.Report{Brokers: []status.Broker{{ID: 1, Site: site, Rack: "r1"}}}
-		checkShown(t, statusText(t, r), site != "", "broker site rack", "1 east r1")
+		t.Run("site="+site, func(t *testing.T) {
+			p := longSample()
+			p.Brokers[0].Site = site
+			checkShownIf(t, site != "", draw(t, p, layout.Options{Width: 200}), "broker site rack", "1 east r1")
+			r := &status.Report{Brokers: []status.Broker{{ID: 1, Site: site, Rack: "r1"}}}
+			checkShownIf(t, site != "", statusText(t, r), "broker site rack", "1 east r1")
+		})
 	}
 }
 
 func TestAPlanExplainsTheTrafficOfBrokers(t *testing.T) {
-	for _, u := range []state.Usage{{}, {NetworkIn: new(int64(1e6)), Seconds: 3600}} {
-		p := longSample()
-		p.Brokers[0].Before.Usage, p.Brokers[0].After.Usage = u, u
-		for _, output := range []string{draw(t, p, layout.Options{}), pageOf(t, p)} {
-			checkShown(t, output, u.NetworkIn != nil, "Traffic is averaged over the last 1h.")
-		}
+	for name, u := range map[string]state.Usage{"unknown": {}, "measured": {NetworkIn: new(int64(1e6)), Seconds: 3600}} {
+		t.Run(name, func(t *testing.T) {
+			p := longSample()
+			p.Brokers[0].Before.Usage, p.Brokers[0].After.Usage = u, u
+			for _, output := range []string{draw(t, p, layout.Options{}), pageOf(t, p)} {
+				checkShownIf(t, u.NetworkIn != nil, output, "Traffic is averaged over the last 1h.")
+			}
+		})
 	}
 }
 
@@ -441,10 +518,11 @@ func TestTheTablesOfALargePlanHaveItsNewBroker(t *testing.T) {
 		})
 	}
 	p.Brokers = append(p.Brokers, plans.Broker{
-		ID: 50, Rack: "new-rack", After: plans.Load{Replicas: 50, Bytes: 1e9}, LogDirs: []plans.LogDir{{Path: "/new", UsedAfter: 50}},
+		ID: 50, Rack: "new-rack", After: plans.Load{Replicas: 50, Bytes: 1e9},
+		LogDirs: []plans.LogDir{{Path: "/new", UsedAfter: 50}},
 	})
 	for _, want := range []string{"new-rack", "/new"} {
-		checkShown(t, draw(t, p, layout.Options{}), true, want)
+		assert.Contains(t, unwrapped(draw(t, p, layout.Options{})), want)
 	}
 }
 

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply"
 	"ballast/apply/event"
 	"ballast/cmd/ballast/internal/render/layout"
@@ -19,9 +22,7 @@ import (
 func reportOf(t *testing.T, a workflow.Applied) string {
 	t.Helper()
 	var b strings.Builder
-	if err := Report(&b, Outcome{Applied: a, Cluster: "prod"}, layout.Options{CompleteRemedy: adding("kafka")}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, Report(&b, Outcome{Applied: a, Cluster: "prod"}, layout.Options{CompleteRemedy: adding("kafka")}))
 	return b.String()
 }
 
@@ -36,17 +37,36 @@ func TestTheTitleOfAResultAgreesWithWhatHappened(t *testing.T) {
 		notes     merge.Notes
 		unapplied error
 	}{
-		{"applied and verified in 5m", apply.Result{Finished: true, Counts: one, Elapsed: 300}, nil, nil},
-		{"nothing to apply", apply.Result{Finished: true}, nil, nil},
-		{"not applied", apply.Result{Exit: apply.ExitRefused}, nil, failure},
-		{"not applied", apply.Result{Exit: stopped, Wrote: true, Failed: []apply.Left{{}}}, nil, nil},
-		{"not applied, 1 conflict", apply.Result{Exit: stopped, Finished: true, Remainder: blocked}, conflict, failure},
-		{"applied in part, 1 conflict", apply.Result{Exit: stopped, Finished: true, Remainder: blocked, Counts: one}, conflict, failure},
-		{"applied in part", apply.Result{Exit: stopped, Wrote: true, InFlight: []state.OngoingReassignment{{}}}, nil, nil},
-		{"applied, but not verified", apply.Result{Exit: stopped, Finished: true, Remainder: unverified, Counts: one}, nil, nil},
-		{"stopped before any change was confirmed", apply.Result{Exit: stopped, Wrote: true}, nil, nil},
+		{want: "applied and verified in 5m", result: apply.Result{Finished: true, Counts: one, Elapsed: 300}, unapplied: nil},
+		{want: "nothing to apply", result: apply.Result{Finished: true}, unapplied: nil},
+		{want: "not applied", result: apply.Result{Exit: apply.ExitRefused}, unapplied: failure},
+		{want: "not applied", result: apply.Result{Exit: stopped, Wrote: true, Failed: []apply.Left{{}}}, unapplied: nil},
+		{
+			want:      "not applied, 1 conflict",
+			result:    apply.Result{Exit: stopped, Finished: true, Remainder: blocked},
+			notes:     conflict,
+			unapplied: failure,
+		},
+		{
+			want:      "applied in part, 1 conflict",
+			result:    apply.Result{Exit: stopped, Finished: true, Remainder: blocked, Counts: one},
+			notes:     conflict,
+			unapplied: failure,
+		},
+		{
+			want:      "applied in part",
+			result:    apply.Result{Exit: stopped, Wrote: true, InFlight: []state.OngoingReassignment{{}}},
+			unapplied: nil,
+		},
+		{
+			want:      "applied, but not verified",
+			result:    apply.Result{Exit: stopped, Finished: true, Remainder: unverified, Counts: one},
+			unapplied: nil,
+		},
+		{want: "stopped before any change was confirmed", result: apply.Result{Exit: stopped, Wrote: true}, unapplied: nil},
 	} {
-		inOrder(t, reportOf(t, workflow.Applied{Result: c.result, Notes: c.notes, Unapplied: c.unapplied}), "\n### prod: "+c.want+"\n")
+		inOrder(t, reportOf(t, workflow.Applied{Result: c.result, Notes: c.notes, Unapplied: c.unapplied}),
+			"\n### prod: "+c.want+"\n")
 	}
 }
 
@@ -57,17 +77,21 @@ func TestAResultBeginsWithWhatIsLeftAndClaimsOnlyWhatIsDone(t *testing.T) {
 	}
 	got := reportOf(t, workflow.Applied{Result: r})
 	inOrder(t, got, "Stopped: timeout", ": `ballast cancel kafka`", "Changed `users`", "**deletes ", "- Created `audit`.")
-	checkShown(t, got, false, "`old`", "replication factor")
+	assert.NotContains(t, unwrapped(got), "`old`")
+	assert.NotContains(t, unwrapped(got), "replication factor")
 }
 
 func TestNothingInAResultIsMarkup(t *testing.T) {
 	r := apply.Result{
 		Exit: apply.ExitStopped, Reason: forgery, Plan: hostilePlan(), Counts: plans.Summary{TopicsCreate: 1},
-		Failed: []apply.Left{{Topic: forgery, Why: forgery}}, Remainder: []plans.Unmet{{State: plans.Blocked, Reason: forgery}},
+		Failed:    []apply.Left{{Topic: forgery, Why: forgery}},
+		Remainder: []plans.Unmet{{State: plans.Blocked, Reason: forgery}},
 	}
 	notes := merge.Notes{{Reason: forgery}, {Key: plans.ConfigKey("a", forgery), Own: true}}
-	checkNoMarkup(t, reportOf(t, workflow.Applied{Result: r, Notes: notes, Unapplied: errors.New("no"), Outlook: []string{forgery}}))
-	checkNoMarkup(t, reportOf(t, workflow.Applied{Result: apply.Result{Exit: apply.ExitRefused}, Unapplied: errors.New(forgery)}))
+	checkNoMarkup(t,
+		reportOf(t, workflow.Applied{Result: r, Notes: notes, Unapplied: errors.New("no"), Outlook: []string{forgery}}))
+	checkNoMarkup(t,
+		reportOf(t, workflow.Applied{Result: apply.Result{Exit: apply.ExitRefused}, Unapplied: errors.New(forgery)}))
 }
 
 // blockedRun is a stopped run with each kind of list.
@@ -75,11 +99,15 @@ func blockedRun() apply.Result {
 	replace := []diag.Remedy{plans.ReplaceBroker(4)}
 	r := apply.Result{
 		Exit: apply.ExitStopped, Reason: "timeout", Plan: sample(), Next: phrase.ApplyCommand, CanCancel: true,
-		Blockers:   []event.Blocker{{Topic: "a", Why: "broker 4 is down", Do: "Start it.", Remedies: replace, Seconds: 90}},
-		InFlight:   []state.OngoingReassignment{{TopicPartition: state.TopicPartition{Topic: "a"}, Replicas: []state.BrokerID{1, 4}, Adding: []state.BrokerID{4}}},
+		Blockers: []event.Blocker{{Topic: "a", Why: "broker 4 is down", Do: "Start it.", Remedies: replace, Seconds: 90}},
+		InFlight: []state.OngoingReassignment{
+			{TopicPartition: state.TopicPartition{Topic: "a"}, Replicas: []state.BrokerID{1, 4}, Adding: []state.BrokerID{4}},
+		},
 		HeldMinISR: []apply.HeldMinISR{{Topic: "a", Undo: "kafka-configs --alter"}},
-		Deferred:   []apply.Left{{Kind: plans.Reassign, Topic: "b", Partitions: []int32{1}, Why: "broker 4 is down", Remedies: replace}},
-		Remainder:  []plans.Unmet{{Key: plans.ConfigKey("c", "segment.ms"), State: plans.Blocked, Reason: "it is refused"}},
+		Deferred: []apply.Left{
+			{Kind: plans.Reassign, Topic: "b", Partitions: []int32{1}, Why: "broker 4 is down", Remedies: replace},
+		},
+		Remainder: []plans.Unmet{{Key: plans.ConfigKey("c", "segment.ms"), State: plans.Blocked, Reason: "it is refused"}},
 	}
 	r.Moves.All = 2
 	return r
@@ -87,9 +115,7 @@ func blockedRun() apply.Result {
 
 func TestTheTerminalAndACommentShowTheSameOutline(t *testing.T) {
 	var terminal strings.Builder
-	if err := Result(&terminal, blockedRun(), layout.Options{CompleteRemedy: adding("kafka")}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, Result(&terminal, blockedRun(), layout.Options{CompleteRemedy: adding("kafka")}))
 	inOrder(t, terminal.String(),
 		"  Blocked for 1m30s by:\n    a-0: broker 4 is down\n      Start it.\n      If it never comes back, declare: ",
 		"  Moves that continue:\n    a-0: adds broker 4\n", "are in sync:\n    kafka-configs --alter\n",

@@ -1,8 +1,12 @@
 package render
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/apply"
 	"ballast/apply/event"
@@ -16,18 +20,17 @@ func TestCommandsToCopyAreNotWrapped(t *testing.T) {
 	undo := "kafka-configs --alter --entity-type topics --entity-name orders --delete-config min.insync.replicas"
 	r := apply.Result{Exit: apply.ExitStopped, HeldMinISR: []apply.HeldMinISR{{Topic: "orders", Undo: undo}}}
 	var b strings.Builder
-	if err := Result(&b, r, layout.Options{Width: 60}); err != nil || !strings.Contains(b.String(), undo) {
-		t.Errorf("want no error and %q in it, got %v\n%s", undo, err, &b)
-	}
+	require.NoError(t, Result(&b, r, layout.Options{Width: 60}))
+	assert.Contains(t, b.String(), undo)
 }
 
 func TestAnElectionSaysWhyItStopped(t *testing.T) {
 	for _, reason := range []string{"", "interrupted"} {
-		var b strings.Builder
-		if err := ElectResult(&b, apply.ElectResult{Reason: reason}, layout.Options{}); err != nil {
-			t.Fatal(err)
-		}
-		checkShown(t, b.String(), reason != "", "Stopped: "+reason)
+		t.Run("reason="+reason, func(t *testing.T) {
+			var b strings.Builder
+			require.NoError(t, ElectResult(&b, apply.ElectResult{Reason: reason}, layout.Options{}))
+			checkShownIf(t, reason != "", b.String(), "Stopped: "+reason)
+		})
 	}
 }
 
@@ -37,12 +40,13 @@ func TestAStoppedRunSaysWhatFitsItsEnd(t *testing.T) {
 		"ballast plan -target broker.1":  {Outdated: true},
 		"ballast status":                 {JournalLost: true},
 	} {
-		r.Exit = apply.ExitStopped
-		r.Next = phrase.ApplyCommand.With("-target", "broker.1")
-		var b strings.Builder
-		if err := Result(&b, r, layout.Options{}); err != nil || !strings.Contains(b.String(), want) {
-			t.Errorf("it does not say %q: %v\n%s", want, err, &b)
-		}
+		t.Run(want, func(t *testing.T) {
+			r.Exit = apply.ExitStopped
+			r.Next = phrase.ApplyCommand.With("-target", "broker.1")
+			var b strings.Builder
+			require.NoError(t, Result(&b, r, layout.Options{}))
+			assert.Contains(t, b.String(), want)
+		})
 	}
 }
 
@@ -53,27 +57,33 @@ func TestManyPartsThatDidNotStartAreCounted(t *testing.T) {
 			apply.Left{Kind: plans.Reassign, Topic: "orders", Partitions: []int32{0, 1, 2}},
 			apply.Left{Kind: plans.ElectLeaders, Topic: "orders", Partitions: []int32{0}})
 	}
-	for full, want := range map[bool]string{false: "  Not started: 120 moves, 40 elections.\n", true: "- elect leaders of orders-0\n"} {
-		var b strings.Builder
-		if err := Result(&b, r, layout.Options{Full: full}); err != nil || !strings.Contains(b.String(), want) {
-			t.Errorf("it does not say %q: %v\n%s", want, err, &b)
-		}
+	for full, want := range map[bool]string{
+		false: "  Not started: 120 moves, 40 elections.\n", true: "- elect leaders of orders-0\n",
+	} {
+		t.Run(fmt.Sprintf("full=%v", full), func(t *testing.T) {
+			var b strings.Builder
+			require.NoError(t, Result(&b, r, layout.Options{Full: full}))
+			assert.Contains(t, b.String(), want)
+		})
 	}
 }
 
 func TestAStoppedRunSaysForHowLongItWasBlocked(t *testing.T) {
 	for want, blockers := range map[string][]event.Blocker{
-		"Stopped: timeout":                       nil,
-		"Blocked by: broker 4 is down":           {{Why: "broker 4 is down"}},
-		"Blocked for 1m by: broker 4 is down":    {{Why: "broker 4 is down", Seconds: 60}},
-		"Blocked by: one two Wait. three Start.": {{Why: "one", Do: "Wait."}, {Why: "two", Do: "Wait."}, {Why: "three", Do: "Start."}},
+		"Stopped: timeout":                    nil,
+		"Blocked by: broker 4 is down":        {{Why: "broker 4 is down"}},
+		"Blocked for 1m by: broker 4 is down": {{Why: "broker 4 is down", Seconds: 60}},
+		"Blocked by: one two Wait. three Start.": {
+			{Why: "one", Do: "Wait."}, {Why: "two", Do: "Wait."}, {Why: "three", Do: "Start."},
+		},
 	} {
-		var b strings.Builder
-		if err := Result(&b, apply.Result{Exit: apply.ExitStopped, Reason: "timeout", Blockers: blockers}, layout.Options{}); err != nil {
-			t.Fatal(err)
-		}
-		checkShown(t, b.String(), true, want)
-		checkShown(t, b.String(), blockers != nil, "Blocked")
+		t.Run(want, func(t *testing.T) {
+			var b strings.Builder
+			err := Result(&b, apply.Result{Exit: apply.ExitStopped, Reason: "timeout", Blockers: blockers}, layout.Options{})
+			require.NoError(t, err)
+			assert.Contains(t, unwrapped(b.String()), want)
+			checkShownIf(t, blockers != nil, b.String(), "Blocked")
+		})
 	}
 }
 
@@ -87,12 +97,12 @@ func adding(args ...string) func(diag.Remedy) diag.Remedy {
 
 func TestOnlyAFinishedRunListsItsWaits(t *testing.T) {
 	for _, finished := range []bool{true, false} {
-		r := apply.Result{Exit: apply.ExitStopped, Finished: finished, Plan: &plans.Plan{}}
-		r.Waits = map[string]float64{"isr": 60}
-		var b strings.Builder
-		if err := Result(&b, r, layout.Options{}); err != nil {
-			t.Fatal(err)
-		}
-		checkShown(t, b.String(), finished, "Waited up to")
+		t.Run(fmt.Sprintf("finished=%v", finished), func(t *testing.T) {
+			r := apply.Result{Exit: apply.ExitStopped, Finished: finished, Plan: &plans.Plan{}}
+			r.Waits = map[string]float64{"isr": 60}
+			var b strings.Builder
+			require.NoError(t, Result(&b, r, layout.Options{}))
+			checkShownIf(t, finished, b.String(), "Waited up to")
+		})
 	}
 }

@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/workflow/report/topics"
 )
@@ -14,30 +17,32 @@ func TestTopicsSayWhichPeriodTheirTrafficCovers(t *testing.T) {
 		"Traffic is unknown.":                   {{Name: "orders"}},
 		"0 topics":                              nil,
 	} {
-		var b strings.Builder
-		if err := Topics(&b, &topics.Report{TrafficSeconds: 3600, Topics: list}, layout.Options{}); err != nil {
-			t.Fatal(err)
-		}
-		checkShown(t, b.String(), true, want)
-		checkShown(t, b.String(), list != nil, "Traffic", "orders")
+		t.Run(want, func(t *testing.T) {
+			var b strings.Builder
+			require.NoError(t, Topics(&b, &topics.Report{TrafficSeconds: 3600, Topics: list}, layout.Options{}))
+			assert.Contains(t, unwrapped(b.String()), want)
+			checkShownIf(t, list != nil, b.String(), "Traffic", "orders")
+		})
 	}
 }
 
 func TestTopicsHaveAColumnForTheirManagerOnlyIfOneHasIt(t *testing.T) {
 	for _, manager := range []string{"", "Kafka Streams"} {
-		var b strings.Builder
-		if err := Topics(&b, &topics.Report{Topics: []topics.Topic{{Name: "a"}, {Name: "b", ManagedBy: manager}}}, layout.Options{}); err != nil {
-			t.Fatal(err)
-		}
-		checkShown(t, b.String(), manager != "", "managed by", "Kafka Streams")
+		t.Run("manager="+manager, func(t *testing.T) {
+			var b strings.Builder
+			err := Topics(&b, &topics.Report{Topics: []topics.Topic{{Name: "a"}, {Name: "b", ManagedBy: manager}}},
+				layout.Options{})
+			require.NoError(t, err)
+			checkShownIf(t, manager != "", b.String(), "managed by", "Kafka Streams")
+		})
 	}
 }
 
 func TestANarrowTableOfTopicsDropsTheRatesFirst(t *testing.T) {
-	topic := topics.Topic{Name: strings.Repeat("x", 65), Load: topics.Load{Writes: new(int64(1e6)), Reads: new(int64(1e6))}}
-	var b strings.Builder
-	if err := Topics(&b, &topics.Report{Topics: []topics.Topic{topic}}, layout.Options{Width: 100}); err != nil {
-		t.Fatal(err)
+	topic := topics.Topic{
+		Name: strings.Repeat("x", 65), Load: topics.Load{Writes: new(int64(1e6)), Reads: new(int64(1e6))},
 	}
-	checkShown(t, b.String(), true, "hidden columns: writes, reads;")
+	var b strings.Builder
+	require.NoError(t, Topics(&b, &topics.Report{Topics: []topics.Topic{topic}}, layout.Options{Width: 100}))
+	assert.Contains(t, unwrapped(b.String()), "hidden columns: writes, reads;")
 }
