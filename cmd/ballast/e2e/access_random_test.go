@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -8,6 +9,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -32,7 +36,8 @@ func randomACLs(r *rand.Rand, n int) []state.ACL {
 		if acl.Kind == state.OnCluster {
 			acl.Name = state.WholeCluster.Name
 		}
-		concernsBrokers := acl.Kind == state.OnCluster && (acl.Operation == state.OpAll || acl.Operation == state.OpClusterAction)
+		concernsBrokers := acl.Kind == state.OnCluster &&
+			(acl.Operation == state.OpAll || acl.Operation == state.OpClusterAction)
 		if !acl.Allows(state.OpAlter, state.WholeCluster) && !concernsBrokers {
 			acls = append(acls, acl)
 		}
@@ -55,48 +60,45 @@ func emptyPrincipals(t testing.TB, dir string) {
 		}
 		return os.WriteFile(path, principalBlock.ReplaceAll(text, []byte("$1}")), 0o644)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }
 
 func TestEveryACLIsImportedAndGoesWithItsBlock(t *testing.T) {
 	t.Parallel()
 	for seed, n := range []int{5, 40, 600} {
-		r := rand.New(rand.NewPCG(uint64(seed), 0))
-		start := func(acls []state.ACL) *sandbox.Sandbox {
-			snap := emptyCluster(1)
-			snap.Access = &state.Access{Authorizer: true, ACLs: acls}
-			return startChecked(t, sandbox.Options{Snapshot: snap})
-		}
-		dir := t.TempDir()
-		run := func(box *sandbox.Sandbox, args ...string) {
-			t.Helper()
-			if code, out, errOut := ballast(append(args, "-bootstrap", box.Bootstrap()[0], dir)...); code != exitDone || strings.Contains(errOut, "Not imported") {
-				t.Fatalf("%d ACLs, %s exits with %d:\n%.2000s%.2000s", n, args, code, out, errOut)
+		t.Run(fmt.Sprintf("%d ACLs", n), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(uint64(seed), 0))
+			start := func(acls []state.ACL) *sandbox.Sandbox {
+				snap := emptyCluster(1)
+				snap.Access = &state.Access{Authorizer: true, ACLs: acls}
+				return startChecked(t, sandbox.Options{Snapshot: snap})
 			}
-		}
-		if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(`team "orders" { topics = ["orders.*"] }`), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		acls := randomACLs(r, n)
-		box := start(acls)
-		run(box, "import")
-		run(box, "plan", "-detailed-exitcode")
+			dir := t.TempDir()
+			run := func(box *sandbox.Sandbox, args ...string) {
+				t.Helper()
+				code, out, errOut := ballast(append(args, "-bootstrap", box.Bootstrap()[0], dir)...)
+				require.Equal(t, exitDone, code, "%s\n%.2000s\n%.2000s", args, out, errOut)
+				require.NotContains(t, errOut, "Not imported", "%s", args)
+			}
+			err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(`team "orders" { topics = ["orders.*"] }`), 0o644)
+			require.NoError(t, err)
+			acls := randomACLs(r, n)
+			box := start(acls)
+			run(box, "import")
+			run(box, "plan", "-detailed-exitcode")
 
-		// After changes by hand, -update makes the plan empty again.
-		changed := start(state.SortedACLs(acls[:len(acls)/2], randomACLs(r, n/2)))
-		run(changed, "import", "-update")
-		run(changed, "plan", "-detailed-exitcode")
+			// After changes by hand, -update makes the plan empty again.
+			changed := start(state.SortedACLs(acls[:len(acls)/2], randomACLs(r, n/2)))
+			run(changed, "import", "-update")
+			run(changed, "plan", "-detailed-exitcode")
 
-		// The same files create the imported ACLs on the first cluster. With empty blocks, they revoke all
-		// ACLs.
-		run(box, "apply", "-auto-approve")
-		run(box, "plan", "-detailed-exitcode")
-		emptyPrincipals(t, dir)
-		run(box, "apply", "-auto-approve")
-		if left := box.Snapshot().ACLs(); len(left) > 0 {
-			t.Errorf("of %d ACLs, these are left: %v", n, left)
-		}
+			// The same files create the imported ACLs on the first cluster. With empty blocks, they revoke all
+			// ACLs.
+			run(box, "apply", "-auto-approve")
+			run(box, "plan", "-detailed-exitcode")
+			emptyPrincipals(t, dir)
+			run(box, "apply", "-auto-approve")
+			assert.Empty(t, box.Snapshot().ACLs())
+		})
 	}
 }

@@ -1,12 +1,12 @@
 package e2e
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -25,7 +25,9 @@ type replacement struct {
 func newReplacement(t *testing.T) *replacement {
 	t.Parallel()
 	snap := emptyCluster(3)
-	old := state.ACL{Principal: "User:app", Resource: state.Resource{Kind: state.OnTopic, Name: "old"}, Operation: state.OpRead, Host: "*"}
+	old := state.ACL{
+		Principal: "User:app", Resource: state.Resource{Kind: state.OnTopic, Name: "old"}, Operation: state.OpRead, Host: "*",
+	}
 	snap.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{old}}
 	box := startChecked(t, sandbox.Options{Snapshot: snap})
 	r := &replacement{T: t, box: box, dir: t.TempDir()}
@@ -36,9 +38,7 @@ func newReplacement(t *testing.T) *replacement {
 // reads declares which topics User:app reads. topics is the contents of an HCL list.
 func (r *replacement) reads(topics string) {
 	text := `principal "User:app" { reads = [` + topics + `] }`
-	if err := os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(text), 0o644); err != nil {
-		r.Fatal(err)
-	}
+	require.NoError(r, os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(text), 0o644))
 }
 
 // apply runs apply and returns its output. It checks the exit code, and that User:app can read only the given
@@ -46,9 +46,8 @@ func (r *replacement) reads(topics string) {
 func (r *replacement) apply(wantExit int, topic string) string {
 	r.Helper()
 	code, out, errOut := ballast("apply", "-auto-approve", "-bootstrap", r.box.Bootstrap()[0], r.dir)
-	if acls := fmt.Sprint(r.box.Snapshot().ACLs()); code != wantExit || acls != `[Read on topic "`+topic+`"]` {
-		r.Fatalf("exit %d with the ACLs %s, want exit %d and only Read on topic %q:\n%s%s", code, acls, wantExit, topic, out, errOut)
-	}
+	require.Equal(r, wantExit, code, "%s\n%s", out, errOut)
+	require.Equal(r, []state.ACL{readACL("User:app", topic)}, r.box.Snapshot().ACLs())
 	return out + errOut
 }
 
@@ -71,15 +70,10 @@ func TestACLsChangeAlthoughAnswersAreLost(t *testing.T) {
 func TestOnlyPrincipalBlocksNeedToReadACLs(t *testing.T) {
 	r := newReplacement(t)
 	r.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeACLs.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
-	if out, want := r.apply(exitError, "old"), "needs Describe on the cluster"; !strings.Contains(out, want) {
-		t.Errorf("got %v, want %q in it", out, want)
-	}
-	if err := os.Truncate(filepath.Join(r.dir, "main.hcl"), 0); err != nil {
-		t.Fatal(err)
-	}
+	out := r.apply(exitError, "old")
+	assert.Contains(t, out, "needs Describe on the cluster")
+	require.NoError(t, os.Truncate(filepath.Join(r.dir, "main.hcl"), 0))
 	r.box.ForgetRequests()
 	r.apply(exitDone, "old")
-	if len(r.box.Requests(kmsg.DescribeACLs.Int16())) > 0 {
-		t.Error("it asked for ACLs")
-	}
+	assert.Empty(t, r.box.Requests(kmsg.DescribeACLs.Int16()), "it asked for ACLs")
 }

@@ -10,6 +10,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config/diag"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -38,14 +41,12 @@ func (j *caseRun) checkExpected() {
 	j.checkStepOrder()
 	j.checkAfter()
 	for _, s := range j.plan.Steps {
-		if want, ok := j.want.EveryStep[s.Kind]; ok && s.ID != want.ID {
-			j.Errorf("step %d is another %s", s.ID, s.Kind)
+		if want, ok := j.want.EveryStep[s.Kind]; ok {
+			assert.Equal(j, want.ID, s.ID, "there is only one %s", s.Kind)
 		}
 	}
 	for _, c := range j.plan.Changes {
-		if slices.Contains(j.want.Unchanged, c.Topic) {
-			j.Errorf("%s must not change", c.Topic)
-		}
+		assert.NotContains(j, j.want.Unchanged, c.Topic)
 	}
 }
 
@@ -55,15 +56,13 @@ func (j *caseRun) checkDiagnostics() {
 		severity diag.Severity
 	}{{j.want.Errors, diag.SeverityError}, {j.want.Warnings, diag.SeverityWarning}, {j.want.Diagnostics, ""}} {
 		for _, w := range want.list {
-			if !slices.ContainsFunc(j.plan.Diagnostics, func(d diag.Diagnostic) bool {
+			assert.True(j, slices.ContainsFunc(j.plan.Diagnostics, func(d diag.Diagnostic) bool {
 				return (want.severity == "" || d.Severity == want.severity) && w.matches(d)
-			}) {
-				j.Errorf("no %s like %+v in %+v", want.severity, w, j.plan.Diagnostics)
-			}
+			}), "no %s like %+v in %+v", want.severity, w, j.plan.Diagnostics)
 		}
 	}
-	if j.want.NoErrors && diag.HasErrors(j.plan.Diagnostics) {
-		j.Errorf("unexpected errors in %+v", j.plan.Diagnostics)
+	if j.want.NoErrors {
+		assert.False(j, diag.HasErrors(j.plan.Diagnostics), "%+v", j.plan.Diagnostics)
 	}
 }
 
@@ -108,9 +107,7 @@ func (j *caseRun) checkPrinted(text string) {
 				found = true
 			}
 		}
-		if !found {
-			j.Errorf("no error like %+v in:\n%s", w, text)
-		}
+		assert.True(j, found, "no error like %+v in:\n%s", w, text)
 	}
 }
 
@@ -121,9 +118,7 @@ func (j *caseRun) checkNumbers() {
 	var summary map[string]any
 	json.Unmarshal(doc, &summary)
 	for field, want := range j.want.Summary {
-		if summary[field] != want {
-			j.Errorf("summary.%s is %v, want %v", field, summary[field], want)
-		}
+		assert.Equal(j, want, summary[field], field)
 	}
 	n := j.countChanges()
 	copies := j.want.Copies
@@ -139,8 +134,8 @@ func (j *caseRun) checkNumbers() {
 		{"removed", j.want.Removed, n.ReplicasRemoved},
 		{"leader_moves", j.want.LeaderMoves, n.LeadersMoved},
 	} {
-		if c.want != nil && *c.want != c.got {
-			j.Errorf("%s is %d, want %d", c.what, c.got, *c.want)
+		if c.want != nil {
+			assert.Equal(j, *c.want, c.got, c.what)
 		}
 	}
 }
@@ -151,9 +146,7 @@ func (j *caseRun) checkWantedAssignments() {
 		for id, w := range rows {
 			n, _ := strconv.Atoi(id)
 			tp := state.TopicPartition{Topic: topic, Partition: int32(n)}
-			if why := w.mismatch(final[tp]); why != "" {
-				j.Errorf("%s ends on %v, %s", show(tp), final[tp], why)
-			}
+			assert.Empty(j, w.mismatch(final[tp]), "%s ends on %v", show(tp), final[tp])
 		}
 	}
 }
@@ -190,17 +183,13 @@ func (j *caseRun) checkConfigs() {
 				}
 			}
 		}
-		if got, want := slices.Sorted(maps.Keys(rows)), slices.Sorted(maps.Keys(keys)); !slices.Equal(got, want) {
-			j.Errorf("%s: configs %v change, want %v", topic, got, want)
-		}
+		assert.Equal(j, slices.Sorted(maps.Keys(keys)), slices.Sorted(maps.Keys(rows)), "changed configs of %s", topic)
 		for name, fields := range keys {
 			doc, _ := json.Marshal(rows[name])
 			var row map[string]any
 			json.Unmarshal(doc, &row)
 			for field, want := range fields {
-				if row[field] != want {
-					j.Errorf("%s: config %s.%s is %v, want %v", topic, name, field, row[field], want)
-				}
+				assert.Equal(j, want, row[field], "%s: %s of config %s", topic, field, name)
 			}
 		}
 	}
@@ -209,18 +198,18 @@ func (j *caseRun) checkConfigs() {
 func (j *caseRun) checkRisks() {
 	for topic, wanted := range j.want.Risks {
 		for _, w := range wanted {
-			if !slices.ContainsFunc(j.plan.Changes, func(c plans.Change) bool {
-				return c.Topic == topic && slices.ContainsFunc(c.Risks, func(r plans.Risk) bool { return mentions(r.Code+" "+r.Message, w) })
-			}) {
-				j.Errorf("%s: no risk that says %q", topic, w)
-			}
+			assert.True(j, slices.ContainsFunc(j.plan.Changes, func(c plans.Change) bool {
+				return c.Topic == topic && slices.ContainsFunc(c.Risks, func(r plans.Risk) bool {
+					return mentions(r.Code+" "+r.Message, w)
+				})
+			}), "%s: no risk that says %q", topic, w)
 		}
 	}
 }
 
 func (j *caseRun) checkInFlight() {
 	for _, want := range j.want.InFlight {
-		if !slices.ContainsFunc(j.plan.InFlight, func(m plans.InFlight) bool {
+		assert.True(j, slices.ContainsFunc(j.plan.InFlight, func(m plans.InFlight) bool {
 			doc, _ := json.Marshal(m)
 			var row map[string]any
 			json.Unmarshal(doc, &row)
@@ -230,9 +219,7 @@ func (j *caseRun) checkInFlight() {
 				}
 			}
 			return true
-		}) {
-			j.Errorf("in_flight has no %v: %+v", want, j.plan.InFlight)
-		}
+		}), "in_flight has no %v: %+v", want, j.plan.InFlight)
 	}
 }
 
@@ -241,19 +228,24 @@ func (j *caseRun) checkInFlight() {
 func (j *caseRun) checkStepOrder() {
 	pairs := j.want.Steps
 	for _, t := range j.want.NeverSameTime {
-		pairs = append(pairs, struct{ Before, After wantedStep }{wantedStep{plans.Reassign, t}, wantedStep{plans.AddPartitions, t}})
+		pairs = append(pairs, struct{ Before, After wantedStep }{
+			wantedStep{plans.Reassign, t},
+			wantedStep{plans.AddPartitions, t},
+		})
 	}
 	for _, p := range pairs {
 		first, then := j.stepIndexes(p.Before), j.stepIndexes(p.After)
-		if len(first) == 0 || len(then) == 0 || slices.Max(first) >= slices.Min(then) {
-			j.Errorf("%v is at %v, %v at %v", p.Before, first, p.After, then)
-		}
+		require.NotEmpty(j, first, "no step is %v", p.Before)
+		require.NotEmpty(j, then, "no step is %v", p.After)
+		assert.Less(j, slices.Max(first), slices.Min(then), "%v comes before %v", p.Before, p.After)
 	}
 }
 
 func (j *caseRun) stepIndexes(w wantedStep) (out []int) {
 	for i, s := range j.plan.Steps {
-		about := w.Topic == "" || s.Topic == w.Topic || slices.ContainsFunc(s.Moves, func(m plans.Move) bool { return m.Topic == w.Topic })
+		about := w.Topic == "" || s.Topic == w.Topic || slices.ContainsFunc(s.Moves, func(m plans.Move) bool {
+			return m.Topic == w.Topic
+		})
 		if s.Kind == w.Kind && about {
 			out = append(out, i)
 		}
@@ -294,26 +286,20 @@ func skew[K comparable](load map[K]int, over []K) int {
 func (j *caseRun) checkAfter() {
 	w := j.want.After
 	for topic, most := range w.TopicReplicaSpread {
-		if got := skew(j.countPerBroker(topic, false), j.eligible(topic)); got > most {
-			j.Errorf("replicas of %s are %d apart: %v", topic, got, j.countPerBroker(topic, false))
-		}
+		assert.LessOrEqual(j, skew(j.countPerBroker(topic, false), j.eligible(topic)), most, topic)
 	}
 	for topic, most := range w.TopicLeaderSpread {
 		over := j.eligible(topic)
 		if l := j.want.Rules.Topics[topic].LeaderBrokers; l != nil {
 			over = l
 		}
-		if got := skew(j.countPerBroker(topic, true), over); got > most {
-			j.Errorf("leaders of %s are %d apart: %v", topic, got, j.countPerBroker(topic, true))
-		}
+		assert.LessOrEqual(j, skew(j.countPerBroker(topic, true), over), most, topic)
 	}
 	j.checkLeaderRacks()
 	for topic, rows := range w.ReplicasPerBroker {
 		for id, want := range rows {
 			n, _ := strconv.Atoi(id)
-			if got := j.countPerBroker(topic, false)[state.BrokerID(n)]; got != want {
-				j.Errorf("%s has %d replicas on broker %d, want %d", topic, got, n, want)
-			}
+			assert.Equal(j, want, j.countPerBroker(topic, false)[state.BrokerID(n)], "%s on broker %d", topic, n)
 		}
 	}
 	j.checkPlaces()
@@ -330,9 +316,7 @@ func (j *caseRun) checkLeaderRacks() {
 		for b, n := range j.countPerBroker(topic, true) {
 			load[rackOf(j.before, b)] += n
 		}
-		if got := skew(load, racks); got > most {
-			j.Errorf("leaders of %s by rack are %d apart: %v", topic, got, load)
-		}
+		assert.LessOrEqual(j, skew(load, racks), most, topic)
 	}
 }
 
@@ -342,15 +326,13 @@ func (j *caseRun) checkPlaces() {
 	before := layoutOf(j.before)
 	for tp, list := range layoutOf(j.after) {
 		for _, b := range w.NoReplicaOn {
-			if slices.Contains(list, b) {
-				j.Errorf("broker %d still holds %s", b, show(tp))
-			}
+			assert.NotContains(j, list, b, show(tp))
 		}
 		if slices.Contains(w.RackEven, tp.Topic) {
 			j.checkRacks(tp, declaredTopic{RackSpread: "even"}, list, j.eligible(tp.Topic))
 		}
-		if was := racksOf(j.before, before[tp]); w.DistinctRacksNotLower && racksOf(j.before, list) < min(was, len(list)) {
-			j.Errorf("%s spans fewer racks than the %d before", show(tp), was)
+		if was := racksOf(j.before, before[tp]); w.DistinctRacksNotLower {
+			assert.GreaterOrEqual(j, racksOf(j.before, list), min(was, len(list)), show(tp))
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -92,7 +94,9 @@ func (j *caseRun) changed(t state.Topic, c plans.Change) state.Topic {
 	for _, a := range c.Assignments {
 		i := slices.IndexFunc(t.Partitions, func(p state.Partition) bool { return p.ID == a.Partition })
 		if i < 0 {
-			t.Partitions = append(t.Partitions, state.Partition{ID: a.Partition, Leader: state.NoLeader, Size: state.KnownSize(0)})
+			t.Partitions = append(t.Partitions, state.Partition{
+				ID: a.Partition, Leader: state.NoLeader, Size: state.KnownSize(0),
+			})
 			i = len(t.Partitions) - 1
 		}
 		j.setReplicas(&t.Partitions[i], a.After)
@@ -199,14 +203,10 @@ func key(m plans.Move) state.TopicPartition {
 
 func (s *stepReplay) create(step plans.Step) {
 	exists := s.before.Topic(step.Topic) != nil
-	if exists == (step.Kind == plans.CreateTopic) {
-		s.Errorf("step %d: %s of %q, which exists: %v", step.ID, step.Kind, step.Topic, exists)
-	}
+	assert.NotEqual(s, step.Kind == plans.CreateTopic, exists, "step %d: %s of %q", step.ID, step.Kind, step.Topic)
 	for _, m := range step.Moves {
 		tp := key(m)
-		if s.layout[tp] != nil {
-			s.Errorf("step %d: creates %s, which exists", step.ID, show(tp))
-		}
+		assert.Nil(s, s.layout[tp], "step %d creates %s, which exists", step.ID, show(tp))
 		s.layout[tp], s.leaders[tp], s.inSync[tp] = m.After, m.After[0], len(liveBrokers(s.before, m.After))
 	}
 	s.grown[step.Topic] = s.grown[step.Topic] || step.Kind == plans.AddPartitions
@@ -215,12 +215,8 @@ func (s *stepReplay) create(step plans.Step) {
 func (s *stepReplay) reassign(step plans.Step) {
 	for _, m := range step.Moves {
 		tp := key(m)
-		if s.grown[tp.Topic] {
-			s.Errorf("step %d: %s is reassigned after its topic has grown", step.ID, show(tp))
-		}
-		if !slices.Equal(m.Before, s.layout[tp]) {
-			s.Errorf("step %d: %s is said to be %v, is %v", step.ID, show(tp), m.Before, s.layout[tp])
-		}
+		assert.False(s, s.grown[tp.Topic], "step %d: %s is reassigned after its topic has grown", step.ID, show(tp))
+		assert.Equal(s, s.layout[tp], m.Before, "step %d: %s", step.ID, show(tp))
 		live := liveBrokers(s.before, m.After)
 		s.checkSafe(step, tp, len(live), s.minISROf(tp.Topic))
 		s.layout[tp], s.inSync[tp] = m.After, len(live)
@@ -253,30 +249,22 @@ func (s *stepReplay) setMinISR(step plans.Step) {
 func (s *stepReplay) checkSafe(step plans.Step, tp state.TopicPartition, sync, minimum int) {
 	had := s.inSync[tp]
 	declared := len(liveBrokers(s.before, layoutOf(s.after)[tp])) < minISR(s.after, tp.Topic)
-	switch {
-	case had > 0 && sync == 0:
-		s.Errorf("step %d: %s has no living replica left", step.ID, show(tp))
-	case had >= s.minISROf(tp.Topic) && sync < max(1, minimum) && !declared:
-		s.Errorf("step %d: %s has %d living replicas, min ISR is %d", step.ID, show(tp), sync, minimum)
+	if had > 0 {
+		assert.NotZero(s, sync, "step %d: %s has no living replica left", step.ID, show(tp))
+	}
+	if had >= s.minISROf(tp.Topic) && !declared {
+		assert.GreaterOrEqual(s, sync, max(1, minimum), "step %d: %s falls below its min ISR", step.ID, show(tp))
 	}
 }
 
 // checkResult checks that the steps end with the same replicas and leaders as the plan's changes.
 func (s *stepReplay) checkResult() {
-	want := layoutOf(s.after)
-	for tp := range s.layout {
-		if !slices.Equal(s.layout[tp], want[tp]) {
-			s.Errorf("the steps end with %s on %v, the changes with %v", show(tp), s.layout[tp], want[tp])
-		}
-	}
-	if len(want) != len(s.layout) {
-		s.Errorf("the steps end with %d partitions, the changes with %d", len(s.layout), len(want))
-	}
+	assert.Equal(s, layoutOf(s.after), s.layout, "the steps end where the changes do")
 	for _, c := range s.plan.Changes {
 		for _, a := range c.Assignments {
 			tp := state.TopicPartition{Topic: c.Topic, Partition: a.Partition}
-			if s.layout[tp] != nil && alive(s.before, a.After[0]) && s.leaders[tp] != a.After[0] {
-				s.Errorf("the steps leave %s led by %d, the changes by %d", show(tp), s.leaders[tp], a.After[0])
+			if s.layout[tp] != nil && alive(s.before, a.After[0]) {
+				assert.Equal(s, a.After[0], s.leaders[tp], "the leader of %s after the steps", show(tp))
 			}
 		}
 	}

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/snapshotfile"
@@ -84,9 +87,8 @@ type caseRun struct {
 func TestCases(t *testing.T) {
 	t.Parallel()
 	dirs, err := filepath.Glob("testdata/cases/*/expect.json")
-	if err != nil || len(dirs) == 0 {
-		t.Fatal("there are no cases")
-	}
+	require.NoError(t, err)
+	require.NotEmpty(t, dirs, "there are no cases")
 	for _, file := range dirs {
 		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) { runCase(t, file) })
 	}
@@ -95,17 +97,11 @@ func TestCases(t *testing.T) {
 func runCase(t *testing.T, file string) {
 	j := &caseRun{T: t, dir: t.TempDir()}
 	src, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	d := json.NewDecoder(bytes.NewReader(src))
 	d.DisallowUnknownFields()
-	if err := d.Decode(&j.want); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.CopyFS(j.dir, os.DirFS(filepath.Dir(file))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.Decode(&j.want))
+	require.NoError(t, os.CopyFS(j.dir, os.DirFS(filepath.Dir(file))))
 	os.Remove(filepath.Join(j.dir, "expect.json"))
 	if j.want.Verb == "validate" {
 		j.validate()
@@ -131,16 +127,13 @@ func (j *caseRun) checkPlan() {
 	j.before = snapshotfile.Read(j, file)
 	code, out, errOut := j.planOf(file)
 	for _, text := range j.want.NeverShown {
-		if strings.Contains(out+errOut, text) {
-			j.Errorf("%q is shown", text)
-		}
+		assert.NotContains(j, out+errOut, text)
 	}
 	j.exit = code
 	j.checkExit(code, errOut)
 	var err error
-	if j.plan, err = plans.Decode(strings.NewReader(out), "plan"); err != nil {
-		j.Fatal(err)
-	}
+	j.plan, err = plans.Decode(strings.NewReader(out), "plan")
+	require.NoError(j, err)
 	j.after = j.replayChanges()
 	j.checkDocument()
 	j.checkChanges()
@@ -165,9 +158,7 @@ func (j *caseRun) checkExit(code int, errOut string) {
 	default:
 		return
 	}
-	if code != want {
-		j.Errorf("exit %d, want %d: %s", code, want, errOut)
-	}
+	assert.Equal(j, want, code, errOut)
 }
 
 // checkOrder shuffles the lists in the snapshot file and plans again. The output must equal first.
@@ -176,9 +167,7 @@ func (j *caseRun) checkOrder(file, first string) {
 	src, _ := os.ReadFile(file)
 	d := json.NewDecoder(bytes.NewReader(src))
 	d.UseNumber()
-	if err := d.Decode(&doc); err != nil {
-		j.Fatal(err)
-	}
+	require.NoError(j, d.Decode(&doc))
 	shuffle := func(list any) {
 		l, _ := list.([]any)
 		rand.New(rand.NewSource(7)).Shuffle(len(l), func(a, b int) { l[a], l[b] = l[b], l[a] })
@@ -197,12 +186,9 @@ func (j *caseRun) checkOrder(file, first string) {
 	if err == nil {
 		err = os.WriteFile(file, shuffled, 0o644)
 	}
-	if err != nil {
-		j.Fatal(err)
-	}
-	if _, out, _ := j.planOf(file); out != first {
-		j.Error("the plan depends on the order of the snapshot")
-	}
+	require.NoError(j, err)
+	_, out, _ := j.planOf(file)
+	assert.Equal(j, first, out, "the plan depends on the order of the snapshot")
 }
 
 // checkSecondPlan plans again on the final state, and checks that no changes are left.
@@ -210,9 +196,7 @@ func (j *caseRun) checkSecondPlan() {
 	file := filepath.Join(j.dir, "after.json")
 	snapshotfile.Write(j, file, j.after)
 	code, out, errOut := j.planOf(file)
-	if code != 0 {
-		j.Errorf("the second plan exits with %d: %s%s", code, errOut, firstOf(out, 400))
-	}
+	assert.Equal(j, exitDone, code, "the second plan: %s%s", errOut, firstOf(out, 400))
 }
 
 func firstOf(s string, n int) string { return s[:min(n, len(s))] }

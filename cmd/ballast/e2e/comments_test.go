@@ -2,8 +2,9 @@ package e2e
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestALiveReviewAdoptsOnlyWhatTheClusterHas(t *testing.T) {
@@ -23,12 +24,14 @@ func TestAResultNamesWhatAMergeHasApplied(t *testing.T) {
 		t.Helper()
 		b.commit(hcl)
 		b.job(exitPartWay, "", "-report", report)
-		if got := read(report); !strings.Contains(got, title) || !strings.Contains(got, done) || strings.Contains(got, "Changed `a`") {
-			t.Errorf("want %q and %q, got:\n%s", title, done, got)
-		}
+		got := read(report)
+		assert.Contains(t, got, title)
+		assert.Contains(t, got, done)
+		assert.NotContains(t, got, "Changed `a`")
 	}
 	b.setByHand("a", segment, "60000")
-	merge(topicWith("a", segmentOf("1h"))+topicB, "### lab: not applied, 1 conflict\n", "\nLater jobs do not retry a conflict.")
+	merge(topicWith("a", segmentOf("1h"))+topicB, "### lab: not applied, 1 conflict\n",
+		"\nLater jobs do not retry a conflict.")
 	merge(topicWith("a", segmentOf("2h"))+topicWith("b", segmentOf("2h")), "### lab: applied in part, 1 conflict\n",
 		"- Changed `b`: segment.ms 2 hours.")
 }

@@ -8,19 +8,18 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // completionScript writes the completion script for a shell to a file, and returns its path.
 func completionScript(t *testing.T, shell string) string {
 	t.Helper()
 	code, out, errOut := ballast("completion", shell)
-	if code != exitDone {
-		t.Fatalf("exit %d: %s", code, errOut)
-	}
+	require.Equal(t, exitDone, code, errOut)
 	file := filepath.Join(t.TempDir(), "completion")
-	if err := os.WriteFile(file, []byte(out), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(out), 0o644))
 	return file
 }
 
@@ -28,12 +27,18 @@ func completionScript(t *testing.T, shell string) string {
 func completionDir(t *testing.T) string {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"kafka": "cluster \"dev\" {}\ncluster \"prod\" { bootstrap = env(\"UNSET\") }\n",
-		"other": "cluster \"preview\" {}\ncluster \"p\\u001b[2J\" {}\n",
+		"kafka": `
+			cluster "dev" {}
+			cluster "prod" { bootstrap = env("UNSET") }
+		`,
+		"other": `
+			cluster "preview" {}
+			cluster "p\u001b[2J" {}
+		`,
 	} {
-		if err := errors.Join(os.Mkdir(filepath.Join(dir, name), 0o755), os.WriteFile(filepath.Join(dir, name, "main.hcl"), []byte(text), 0o644)); err != nil {
-			t.Fatal(err)
-		}
+		err := errors.Join(os.Mkdir(filepath.Join(dir, name), 0o755),
+			os.WriteFile(filepath.Join(dir, name, "main.hcl"), []byte(text), 0o644))
+		require.NoError(t, err)
 	}
 	return dir
 }
@@ -66,52 +71,58 @@ func TestShellsComplete(t *testing.T) {
 				"ballast plan kafka -json --cluster ": "dev prod",
 				"ballast apply -cluster p":            "preview prod",
 			} {
-				cmd := exec.Command(shell, "-c", driver)
-				cmd.Dir, cmd.Env = dir, append(os.Environ(), "SCRIPT="+script, "LINE="+line, "HOME="+t.TempDir())
-				out, err := cmd.CombinedOutput()
-				if got := strings.Join(slices.Sorted(strings.FieldsSeq(string(out))), " "); err != nil || got != want {
-					t.Errorf("%q is completed to %q, want %q (%v)", line, got, want, err)
-				}
+				t.Run(line, func(t *testing.T) {
+					cmd := exec.Command(shell, "-c", driver)
+					cmd.Dir, cmd.Env = dir, append(os.Environ(), "SCRIPT="+script, "LINE="+line, "HOME="+t.TempDir())
+					out, err := cmd.CombinedOutput()
+					got := strings.Join(slices.Sorted(strings.FieldsSeq(string(out))), " ")
+					require.NoError(t, err)
+					assert.Equal(t, want, got)
+				})
 			}
 		})
 	}
 }
 
 func TestFileNamesAreLeftToTheShell(t *testing.T) {
-	for _, words := range [][]string{{"", "plan"}, {"", "plan", "-snapshot"}, {"", "throttle", "clear"}, {"", "nope"}, {"", "plan", "--"}} {
-		if code, out, errOut := ballast(append([]string{"__complete"}, words...)...); code != exitDone || out+errOut != "" {
-			t.Errorf("%q: exit %d: %s%s", words, code, out, errOut)
-		}
+	for _, words := range [][]string{
+		{"", "plan"}, {"", "plan", "-snapshot"}, {"", "throttle", "clear"}, {"", "nope"}, {"", "plan", "--"},
+	} {
+		code, out, errOut := ballast(append([]string{"__complete"}, words...)...)
+		assert.Equal(t, exitDone, code, "%q\n%s\n%s", words, out, errOut)
+		assert.Empty(t, out+errOut, "%q", words)
 	}
 }
 
 func TestUnknownShellsAreRefused(t *testing.T) {
-	if code, _, errOut := ballast("completion", "tcsh"); code != exitError || !strings.Contains(errOut, "bash, zsh or fish") {
-		t.Errorf("exit %d: %s", code, errOut)
-	}
+	code, _, errOut := ballast("completion", "tcsh")
+	assert.Equal(t, exitError, code)
+	assert.Contains(t, errOut, "bash, zsh or fish")
 }
 
 func TestCompletionOffersOnlyWhatFitsOnItsLine(t *testing.T) {
 	dir := t.TempDir()
-	const labels = `cluster "prod" {}` + "\n" + `cluster "p\tq" {}` + "\n" + `cluster "p\nq" {}` + "\n" + `cluster "p\u001b[2J" {}`
-	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(labels), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	const labels = `
+		cluster "prod" {}
+		cluster "p\tq" {}
+		cluster "p\nq" {}
+		cluster "p\u001b[2J" {}`
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(labels), 0o644))
 	for current, want := range map[string]string{"-cluster=": "-cluster=prod\t\n", "cluster=": ""} {
-		if _, out, _ := ballast("__complete", current, "plan", dir); out != want {
-			t.Errorf("%q is completed to %q, want %q", current, out, want)
-		}
+		t.Run(current, func(t *testing.T) {
+			_, out, _ := ballast("__complete", current, "plan", dir)
+			assert.Equal(t, want, out)
+		})
 	}
 }
 
 func TestARequestForCompletionsWithoutArgumentsIsAnError(t *testing.T) {
-	if code, out, errOut := ballast("__complete"); code != exitError || out != "" {
-		t.Errorf("exit %d: %s%s", code, out, errOut)
-	}
+	code, out, errOut := ballast("__complete")
+	assert.Equal(t, exitError, code, errOut)
+	assert.Empty(t, out)
 }
 
 func TestTheChoicesOfAFlagAreCompleted(t *testing.T) {
-	if _, out, _ := ballast("__complete", "ma", "plan", "-format"); out != "markdown\t\n" {
-		t.Errorf("got %q, want %q", out, "markdown\t\n")
-	}
+	_, out, _ := ballast("__complete", "ma", "plan", "-format")
+	assert.Equal(t, "markdown\t\n", out)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -79,17 +80,19 @@ func TestAMissingControllerIsNamedFirstAndSoon(t *testing.T) {
 		{"throttle clear", journal, exitError},
 	} {
 		for name, fail := range outages {
-			onRemote(t, c.scene, func(r *remote) {
-				fail(r)
-				o := r.run(c.command)
-				first, _, _ := strings.Cut(strings.TrimSpace(o.errOut+o.out), "\n")
-				code := c.code
-				if name == "ZooKeeper" && c.command == "pause" {
-					code = exitError // Taking the lock needs the configs of the journal's topic.
-				}
-				if o.code != code || o.took > 30*time.Second || !strings.Contains(first, "No controller answers") {
-					t.Errorf("%s, %s: want exit %d within 30s, and the controller first:\n%s", name, c.command, code, o)
-				}
+			t.Run(name+", "+c.command, func(t *testing.T) {
+				onRemote(t, c.scene, func(r *remote) {
+					fail(r)
+					o := r.run(c.command)
+					first, _, _ := strings.Cut(strings.TrimSpace(o.errOut+o.out), "\n")
+					code := c.code
+					if name == "ZooKeeper" && c.command == "pause" {
+						code = exitError // Taking the lock needs the configs of the journal's topic.
+					}
+					assert.Equal(t, code, o.code, "%s", o)
+					assert.LessOrEqual(t, o.took, 30*time.Second)
+					assert.Contains(t, first, "No controller answers")
+				})
 			})
 		}
 	}
@@ -103,14 +106,16 @@ func TestASlowOrRestartingControllerIsNoOutage(t *testing.T) {
 			time.AfterFunc(20*time.Second, r.failController(sandbox.Fault{Code: kerr.NotController.Code}))
 		},
 	} {
-		for _, command := range []string{"check", "plan", "drift", "apply -auto-approve"} {
-			onRemote(t, scene{before: withJournal}, func(r *remote) {
-				disturb(r)
-				if o := r.run(command); o.code != exitDone || strings.Contains(o.String(), "controller answers") {
-					t.Errorf("%s, %s: want exit 0, and no missing controller:\n%s", name, command, o)
-				}
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			for _, command := range []string{"check", "plan", "drift", "apply -auto-approve"} {
+				onRemote(t, scene{before: withJournal}, func(r *remote) {
+					disturb(r)
+					o := r.run(command)
+					assert.Equal(t, exitDone, o.code, "%s\n%s", command, o)
+					assert.NotContains(t, o.String(), "controller answers", command)
+				})
+			}
+		})
 	}
 }
 
@@ -121,9 +126,9 @@ func TestARunThatHasBegunWaitsForTheController(t *testing.T) {
 			go func() { time.AfterFunc(5*time.Minute, r.failController(deadKRaftController)) }()
 		}})
 		o := r.run("apply -auto-approve")
-		if o.code != exitDone || o.took < 5*time.Minute || !strings.Contains(o.errOut, "no answer from a controller") {
-			t.Errorf("want exit 0 after the outage, which the run names:\n%s", o)
-		}
+		assert.Equal(t, exitDone, o.code, "%s", o)
+		assert.GreaterOrEqual(t, o.took, 5*time.Minute)
+		assert.Contains(t, o.errOut, "no answer from a controller")
 	})
 }
 
@@ -138,9 +143,8 @@ func TestWaitingForZooKeeperBlocksOnlyOneThreadOfTheBrokers(t *testing.T) {
 				blocked++
 			}
 		}
-		if o.code != exitChanges || blocked != 1 {
-			t.Errorf("want exit 2 after one request for topic configs, got %d:\n%s", blocked, o)
-		}
+		assert.Equal(t, exitChanges, o.code, "%s", o)
+		assert.Equal(t, 1, blocked, "requests for topic configs")
 	})
 }
 
@@ -153,8 +157,8 @@ func TestAControllerThatHangsWhileItWaitsForZooKeeperIsNamed(t *testing.T) {
 			r.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: []state.BrokerID{1}, Delay: time.Hour})
 		})
 		o := r.run("drift")
-		if o.code != exitError || o.took > 30*time.Second || !strings.Contains(o.errOut, "No controller answers") {
-			t.Errorf("want exit 1 within 30s, and the controller:\n%s", o)
-		}
+		assert.Equal(t, exitError, o.code, "%s", o)
+		assert.LessOrEqual(t, o.took, 30*time.Second)
+		assert.Contains(t, o.errOut, "No controller answers")
 	})
 }

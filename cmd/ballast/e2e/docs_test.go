@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 )
 
@@ -15,13 +17,13 @@ import (
 func pages(t *testing.T) map[string]string {
 	t.Helper()
 	texts := map[string]string{}
-	for _, pattern := range []string{"../../../*.md", "../../../docs/*.md", "../../../docs/*/*.md", "../../../examples/*/*.md"} {
+	for _, pattern := range []string{
+		"../../../*.md", "../../../docs/*.md", "../../../docs/*/*.md", "../../../examples/*/*.md",
+	} {
 		files, _ := filepath.Glob(pattern)
 		for _, file := range files {
 			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			texts[file] = string(text)
 		}
 	}
@@ -36,8 +38,10 @@ func TestDocsUseFlagsThatExist(t *testing.T) {
 		for _, line := range commandLine.FindAllStringSubmatch(text, -1) {
 			command := app.Command(line[1])
 			for _, name := range flag.FindAllStringSubmatch(line[2], -1) {
-				if command != nil && !slices.ContainsFunc(command.Flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name[1]) }) {
-					t.Errorf("%s: %s has no flag -%s", file, command.Name, name[1])
+				if command != nil {
+					assert.True(t, slices.ContainsFunc(command.Flags, func(f cli.Flag) bool {
+						return slices.Contains(f.Names(), name[1])
+					}), "%s: %s has no flag -%s", file, command.Name, name[1])
 				}
 			}
 		}
@@ -53,10 +57,10 @@ func TestDocsLinkToWhatExists(t *testing.T) {
 			if m[1] != "" {
 				target = filepath.Join(filepath.Dir(file), m[1])
 			}
-			if _, err := os.Stat(target); err != nil {
-				t.Errorf("%s: %v", file, err)
-			} else if m[2] != "" && !slices.Contains(anchors(all[target]), m[2]) {
-				t.Errorf("%s: %s has no heading #%s", file, target, m[2])
+			_, err := os.Stat(target)
+			require.NoError(t, err, file)
+			if m[2] != "" {
+				assert.Contains(t, anchors(all[target]), m[2], file)
 			}
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -28,17 +30,23 @@ func (b *branch) followDrift(purpose string, flags ...string) string {
 func TestUndoingDriftDeletesNoRecords(t *testing.T) {
 	const hostile = `principal "User:x topic.a:retention.ms" { writes = ["a"] }`
 	b := newBranch(t, topicWith("a", shortRetention, "allow_data_loss = true")+topicC+
-		"absent_topic \"b\" { max_bytes = \"1GB\" }\n"+
-		"broker_defaults {\nconfig = { \"log.retention.bytes\" = \"1GB\", \"min.insync.replicas\" = 1 }\nallow_data_loss = true\n}\n"+hostile)
+		`
+			absent_topic "b" { max_bytes = "1GB" }
+			broker_defaults {
+				config = { "log.retention.bytes" = "1GB", "min.insync.replicas" = 1 }
+				allow_data_loss = true
+			}
+		`+hostile)
 	b.setByHand("a", segment, anHour)
 	report := b.followDrift("To undo it", "-auto-approve")
-	b.checkText(strings.Count(report, "Undoing it deletes"), "3")
+	require.Equal(t, 3, strings.Count(report, "Undoing it deletes"))
 	b.ballast(exitChanges, "Drift: 3 differences", "drift")
 }
 
 // The whole plan turns deletion off, so only the command's own plan shows what the shorter retention deletes.
 func TestUndoingAPartOfTheDriftDeletesNoRecords(t *testing.T) {
-	b := newBranch(t, topicWith("a", `config = { "cleanup.policy" = "compact", "retention.ms" = "1h" }`, "allow_data_loss = true"))
+	b := newBranch(t, topicWith("a", `config = { "cleanup.policy" = "compact", "retention.ms" = "1h" }`,
+		"allow_data_loss = true"))
 	b.setByHand("a", segment, anHour)
 	b.followDrift("To undo it", "-auto-approve")
 	b.ballast(exitChanges, "Drift: 2 differences", "drift")
@@ -69,9 +77,7 @@ func TestUndoingDriftLeavesOutAMoveThatMustWait(t *testing.T) {
 		r.declareIn("", `broker "4" { dead = true }`)
 		r.perform(steps(stopping(4), settingOnTopic("orders", segment, anHour)))
 		_, command := printedRemedy("To undo it", r.run("drift"))
-		if want := "ballast apply -target topic.orders:segment.ms DIR"; command != want {
-			r.Errorf("drift advises %q, want %q", command, want)
-		}
+		assert.Equal(r, "ballast apply -target topic.orders:segment.ms DIR", command)
 	})
 }
 
@@ -109,7 +115,6 @@ func TestTheUsersOfTheGuideToCIAreNotMentionedInDrift(t *testing.T) {
 	b := newBranch(t, users, node)
 	b.write("cluster.hcl", strings.Replace(read(filepath.Join(b.dir, "cluster.hcl")), `"local"`, `"kafka"`, 1))
 	b.ballast(exitDone, "", "apply", "-auto-approve")
-	if out := b.ballast(exitDone, "No drift", "drift", "-full"); strings.Contains(out, "User:ballast-") {
-		t.Errorf("drift mentions a user of the guide:\n%s", out)
-	}
+	out := b.ballast(exitDone, "No drift", "drift", "-full")
+	assert.NotContains(t, out, "User:ballast-", "drift mentions a user of the guide")
 }

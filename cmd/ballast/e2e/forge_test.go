@@ -18,6 +18,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/workflow/forge/forgetest"
 )
 
@@ -95,9 +98,7 @@ func (f *forge) git(args ...string) string {
 	cmd := exec.Command("git", append([]string{"-c", "user.name=Test", "-c", "user.email=test@localhost"}, args...)...)
 	cmd.Dir = f.repo
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		f.Fatalf("git %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
+	require.NoError(f, err, "git %s\n%s", strings.Join(args, " "), out)
 	return strings.TrimSpace(string(out))
 }
 
@@ -113,12 +114,8 @@ func (f *forge) commit(message string, files map[string]string) string {
 
 func (f *forge) put(file, text string) {
 	f.Helper()
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		f.Fatal(err)
-	}
-	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, os.MkdirAll(filepath.Dir(file), 0o755))
+	require.NoError(f, os.WriteFile(file, []byte(text), 0o644))
 }
 
 // propose opens a pull request that writes some files, and returns its number.
@@ -182,9 +179,7 @@ func (f *forge) shell(dir, script string, env map[string]string) (string, int) {
 func (f *forge) command(ctx context.Context, dir, script string, env map[string]string) *exec.Cmd {
 	f.Helper()
 	bin, err := filepath.Abs("testdata/bin")
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	path := bin + ":" + os.Getenv("PATH")
 	if env["PATH"] != "" {
 		path = env["PATH"] + ":" + path
@@ -222,8 +217,7 @@ func (f *forge) keep(run *pipelineRun, name, path string) {
 			err = os.WriteFile(filepath.Join(dir, filepath.Base(path)), src, 0o644)
 		}
 	}
-	if err != nil {
-		f.Errorf("nothing to keep as %s: %v", name, err)
+	if !assert.NoError(f, err, "nothing to keep as %s", name) {
 		return
 	}
 	f.mu.Lock()

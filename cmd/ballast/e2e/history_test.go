@@ -3,9 +3,11 @@ package e2e
 import (
 	"encoding/json"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/apply/journal"
 )
@@ -16,9 +18,7 @@ func (s *machine) history() string {
 	out := s.ballast(exitDone, "history", "-json")
 	checkSchema(s.T, schemaOf(s.T, "history"), "history", out)
 	var d struct{ Runs []journal.Run }
-	if err := json.Unmarshal([]byte(out), &d); err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, json.Unmarshal([]byte(out), &d))
 	var runs []string
 	for _, r := range d.Runs {
 		runs = append(runs, r.Command+" "+string(r.Result))
@@ -29,19 +29,14 @@ func (s *machine) history() string {
 func TestHistoryAndStatusFollowARunThatDies(t *testing.T) {
 	s := newQuickstart(t)
 	s.beforeSignal = func(int) {
-		if got := s.history(); got != "apply running" {
-			t.Errorf("during the run: %s", got)
-		}
-		if out := s.ballast(exitDone, "status"); !regexp.MustCompile(`An apply is running.*\n(.*\n)?Progress: 6 moves left, .* still to copy`).MatchString(out) {
-			t.Errorf("no progress:\n%s", out)
-		}
+		assert.Equal(t, "apply running", s.history(), "during the run")
+		out := s.ballast(exitDone, "status")
+		assert.Regexp(t, `An apply is running.*\n(.*\n)?Progress: 6 moves left, .* still to copy`, out)
 	}
 	s.applyAndSignal(os.Kill)
 	s.ballast(exitDone, "cancel", "-auto-approve")
 	s.beforeSignal = nil
 	s.applyAndSignal(os.Interrupt)
 	s.ballast(exitDone, "apply", "-auto-approve", "-throttle", "none")
-	if got, want := s.history(), "apply done, apply stopped, cancel cancelled, apply aborted"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, "apply done, apply stopped, cancel cancelled, apply aborted", s.history())
 }

@@ -8,10 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -19,15 +22,11 @@ import (
 // cluster moves replicas by itself, its move of partition 1 never ends. The repository is still empty.
 func newHosted(t *testing.T, behaviors ...sandbox.Behavior) *branch {
 	t.Parallel()
-	snap := sandbox.Empty(4, 0)
-	snap.Access = &state.Access{Authorizer: true}
-	orders := state.Topic{Name: "orders", Config: map[string]state.ConfigValue{}}
-	for id := range int32(2) {
-		list := []state.BrokerID{1, 2, 3}
-		orders.Partitions = append(orders.Partitions, state.Partition{ID: id, Replicas: list, ISR: list, Leader: 1, Size: state.KnownSize(1_000_000)})
+	snap := emptyCluster(4)
+	snap.Topics = []state.Topic{given.SizedTopic("orders", 1e6, given.On(1, 2, 3), given.On(1, 2, 3))}
+	o := sandbox.Options{
+		Snapshot: snap, Speed: 100, Behaviors: behaviors, Stalled: []state.TopicPartition{{Topic: "orders", Partition: 1}},
 	}
-	snap.Topics = []state.Topic{orders}
-	o := sandbox.Options{Snapshot: snap, Speed: 100, Behaviors: behaviors, Stalled: []state.TopicPartition{{Topic: "orders", Partition: 1}}}
 	if !slices.Contains(behaviors, sandbox.MoveReplicas) {
 		o.Stalled = nil
 	}
@@ -47,7 +46,7 @@ func newRepository(t *testing.T) *branch {
 func (b *branch) read(name string) string {
 	b.Helper()
 	text, err := os.ReadFile(filepath.Join(b.dir, name))
-	b.must(err)
+	require.NoError(b, err)
 	return string(text)
 }
 
@@ -68,9 +67,7 @@ func (b *branch) followTheREADME(grants bool) {
 	b.Helper()
 	applies := func(says string) {
 		b.Helper()
-		if out := b.ballast(exitDone, says, "apply", "-auto-approve"); strings.Contains(out, "is down") {
-			b.Errorf("got %v, want no %q in it", out, "is down")
-		}
+		assert.NotContains(b, b.ballast(exitDone, says, "apply", "-auto-approve"), "is down")
 		b.ballast(exitDone, "No changes", "plan", "-detailed-exitcode")
 	}
 	b.ballast(exitDone, "No changes", "plan", "-detailed-exitcode")
@@ -94,7 +91,10 @@ func (b *branch) followTheREADME(grants bool) {
 	b.job(exitDone, "", "-since", "HEAD")
 	b.merge(exitDone, "1 topic created", topicWith("payments", "partitions = 3", "replication_factor = 3")+
 		topicWith("audit", "partitions = 1", "replication_factor = 3"))
-	b.merge(exitDone, "2 topics deleted", "absent_topic \"payments\" {}\nabsent_topic \"audit\" {}\n")
+	b.merge(exitDone, "2 topics deleted", `
+		absent_topic "payments" {}
+		absent_topic "audit" {}
+	`)
 
 	b.ballast(exitDone, "No drift", "drift")
 	b.ballast(exitDone, "", "check")
@@ -119,9 +119,8 @@ func TestEverydayTasksPassOnHostedClusters(t *testing.T) {
 				return slices.ContainsFunc(some, func(one sandbox.Behavior) bool { return slices.Contains(behaviors, one) })
 			}
 			isSet := b.importCluster()
-			if want := has(sandbox.LackReassignments, sandbox.DenyReassignments, sandbox.HideReplicas); isSet != want {
-				t.Fatalf("import writes place_replicas = false: %t, want %t:\n%s", isSet, want, b.read("cluster.hcl"))
-			}
+			require.Equal(t, has(sandbox.LackReassignments, sandbox.DenyReassignments, sandbox.HideReplicas), isSet,
+				"whether import writes place_replicas = false")
 			if !isSet && has(sandbox.RefuseAssignments, sandbox.IgnoreAssignments, sandbox.MoveReplicas, sandbox.DenyLogDirs) {
 				b.leavePlacementToCluster()
 			}
@@ -146,42 +145,176 @@ func TestWhatAHostedClusterCannotDoIsOneClearError(t *testing.T) {
 		exit     int
 		says     string
 	}{
-		"refused creation":       {sandbox.RefuseAssignments, false, newTopic(three), plan, exitError, setIt},
-		"refused growth":         {sandbox.RefuseAssignments, false, topicWith("orders", "partitions = 3"), plan, exitError, setIt},
-		"other brokers":          {sandbox.IgnoreAssignments, false, newTopic(three, moves), apply, exitPartWay, setIt},
-		"refused factor":         {sandbox.RefuseFactor, true, newTopic(two), plan, exitError, "factor must be 3"},
-		"replaced factor":        {sandbox.ReplaceFactor, true, newTopic(two), plan, exitError, "would use replication_factor = 3"},
-		"another factor":         {sandbox.RefuseFactor, true, topicWith("orders", two), plan, exitError, "its block: replication_factor = 3"},
-		"another factor drifts":  {sandbox.RefuseFactor, true, topicWith("orders", two), []string{"drift"}, exitChanges, "so declare 3"},
-		"a rule":                 {sandbox.LackReassignments, true, topicWith("orders", moves), []string{"validate"}, exitError, "replicas.brokers needs"},
-		"a drain":                {sandbox.LackReassignments, true, drain1, plan, exitError, "broker block needs"},
-		"an election":            {sandbox.LackReassignments, true, "", []string{"elect"}, exitError, "chooses its leaders itself"},
-		"no reassignments":       {sandbox.LackReassignments, false, topicWith("orders", moves), plan, exitError, setIt},
-		"denied reassignments":   {sandbox.DenyReassignments, false, topicWith("orders", moves), apply, exitError, "denies the list of its moves"},
-		"no replicas":            {sandbox.HideReplicas, false, topicWith("orders"), plan, exitError, setIt},
-		"no replicas to check":   {sandbox.HideReplicas, true, "", []string{"check", "-without-broker", "2"}, exitChanges, "effect of a stop is unknown"},
-		"no sizes":               {sandbox.DenyLogDirs, true, `absent_topic "orders" { max_bytes = "1TB" }`, plan, exitError, "allow_unknown_size = true"},
-		"no sizes, with consent": {sandbox.DenyLogDirs, true, `absent_topic "orders" { allow_unknown_size = true }`, apply, exitDone, "amount is unknown"},
-		"unknown sizes":          {sandbox.DenyLogDirs, false, `absent_topic "orders" { allow_unknown_size = true }`, plan, exitError, "needs Describe"},
-		"unknown disks":          {sandbox.DenyLogDirs, false, "", []string{"check"}, exitChanges, "needs Describe on the cluster"},
-		"no disks to check":      {sandbox.DenyLogDirs, true, "", []string{"check"}, exitDone, "does not offer it: disks, the KRaft quorum"},
-		"no min ISR":             {sandbox.LackConfigs, true, topicWith("orders", "min_insync_replicas = 2"), plan, exitError, "does not offer min.insync"},
-		"no throttles":           {sandbox.LackConfigs, false, topicWith("orders", moves), plan, exitError, "does not offer replication throttles"},
-		"refused min ISR":        {sandbox.RefuseMinISR, true, topicWith("orders", "min_insync_replicas = 2"), plan, exitError, "POLICY_VIOLATION"},
-		"remote data":            {sandbox.RemoteLogDir, true, `absent_topic "orders" { max_bytes = "2MB" }`, plan, exitError, "allow_remote = true"},
+		"refused creation": {
+			behavior: sandbox.RefuseAssignments, hcl: newTopic(three), command: plan, exit: exitError, says: setIt,
+		},
+		"refused growth": {
+			behavior: sandbox.RefuseAssignments,
+			hcl:      topicWith("orders", "partitions = 3"),
+			command:  plan,
+			exit:     exitError,
+			says:     setIt,
+		},
+		"other brokers": {
+			behavior: sandbox.IgnoreAssignments, hcl: newTopic(three, moves), command: apply, exit: exitPartWay, says: setIt,
+		},
+		"refused factor": {
+			behavior: sandbox.RefuseFactor,
+			hosted:   true,
+			hcl:      newTopic(two),
+			command:  plan,
+			exit:     exitError,
+			says:     "factor must be 3",
+		},
+		"replaced factor": {
+			behavior: sandbox.ReplaceFactor,
+			hosted:   true,
+			hcl:      newTopic(two),
+			command:  plan,
+			exit:     exitError,
+			says:     "would use replication_factor = 3",
+		},
+		"another factor": {
+			behavior: sandbox.RefuseFactor,
+			hosted:   true,
+			hcl:      topicWith("orders", two),
+			command:  plan,
+			exit:     exitError,
+			says:     "its block: replication_factor = 3",
+		},
+		"another factor drifts": {
+			behavior: sandbox.RefuseFactor,
+			hosted:   true,
+			hcl:      topicWith("orders", two),
+			command:  []string{"drift"},
+			exit:     exitChanges,
+			says:     "so declare 3",
+		},
+		"a rule": {
+			behavior: sandbox.LackReassignments,
+			hosted:   true,
+			hcl:      topicWith("orders", moves),
+			command:  []string{"validate"},
+			exit:     exitError,
+			says:     "replicas.brokers needs",
+		},
+		"a drain": {
+			behavior: sandbox.LackReassignments,
+			hosted:   true,
+			hcl:      drain1,
+			command:  plan,
+			exit:     exitError,
+			says:     "broker block needs",
+		},
+		"an election": {
+			behavior: sandbox.LackReassignments,
+			hosted:   true,
+			command:  []string{"elect"},
+			exit:     exitError,
+			says:     "chooses its leaders itself",
+		},
+		"no reassignments": {
+			behavior: sandbox.LackReassignments, hcl: topicWith("orders", moves), command: plan, exit: exitError, says: setIt,
+		},
+		"denied reassignments": {
+			behavior: sandbox.DenyReassignments,
+			hcl:      topicWith("orders", moves),
+			command:  apply,
+			exit:     exitError,
+			says:     "denies the list of its moves",
+		},
+		"no replicas": {
+			behavior: sandbox.HideReplicas, hcl: topicWith("orders"), command: plan, exit: exitError, says: setIt,
+		},
+		"no replicas to check": {
+			behavior: sandbox.HideReplicas,
+			hosted:   true,
+			command:  []string{"check", "-without-broker", "2"},
+			exit:     exitChanges,
+			says:     "effect of a stop is unknown",
+		},
+		"no sizes": {
+			behavior: sandbox.DenyLogDirs,
+			hosted:   true,
+			hcl:      `absent_topic "orders" { max_bytes = "1TB" }`,
+			command:  plan,
+			exit:     exitError,
+			says:     "allow_unknown_size = true",
+		},
+		"no sizes, with consent": {
+			behavior: sandbox.DenyLogDirs,
+			hosted:   true,
+			hcl:      `absent_topic "orders" { allow_unknown_size = true }`,
+			command:  apply,
+			exit:     exitDone,
+			says:     "amount is unknown",
+		},
+		"unknown sizes": {
+			behavior: sandbox.DenyLogDirs,
+			hcl:      `absent_topic "orders" { allow_unknown_size = true }`,
+			command:  plan,
+			exit:     exitError,
+			says:     "needs Describe",
+		},
+		"unknown disks": {
+			behavior: sandbox.DenyLogDirs, command: []string{"check"}, exit: exitChanges, says: "needs Describe on the cluster",
+		},
+		"no disks to check": {
+			behavior: sandbox.DenyLogDirs,
+			hosted:   true,
+			command:  []string{"check"},
+			exit:     exitDone,
+			says:     "does not offer it: disks, the KRaft quorum",
+		},
+		"no min ISR": {
+			behavior: sandbox.LackConfigs,
+			hosted:   true,
+			hcl:      topicWith("orders", "min_insync_replicas = 2"),
+			command:  plan,
+			exit:     exitError,
+			says:     "does not offer min.insync",
+		},
+		"no throttles": {
+			behavior: sandbox.LackConfigs,
+			hcl:      topicWith("orders", moves),
+			command:  plan,
+			exit:     exitError,
+			says:     "does not offer replication throttles",
+		},
+		"refused min ISR": {
+			behavior: sandbox.RefuseMinISR,
+			hosted:   true,
+			hcl:      topicWith("orders", "min_insync_replicas = 2"),
+			command:  plan,
+			exit:     exitError,
+			says:     "POLICY_VIOLATION",
+		},
+		"remote data": {
+			behavior: sandbox.RemoteLogDir,
+			hosted:   true,
+			hcl:      `absent_topic "orders" { max_bytes = "2MB" }`,
+			command:  plan,
+			exit:     exitError,
+			says:     "allow_remote = true",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.exit == exitPartWay {
 				slow.Test(t, "waits for metadata that can lag")
 			}
 			b := newHosted(t, c.behavior)
-			b.write("main.hcl", fmt.Sprintf("cluster \"lab\" {\nbootstrap = [%q]\nplace_replicas = %t\n}\n%s", b.box.Bootstrap()[0], !c.hosted, c.hcl))
+			b.write("main.hcl", fmt.Sprintf(`
+				cluster "lab" {
+					bootstrap = [%q]
+					place_replicas = %t
+				}
+				%s`, b.box.Bootstrap()[0], !c.hosted, c.hcl))
 			out := strings.Join(strings.Fields(b.ballast(c.exit, "", c.command...)), " ")
-			if !strings.Contains(out, c.says) || strings.Count(out, "Error:") > 1+len(c.command)/2 || strings.Contains(out, "omebody else") {
-				t.Errorf("it does not say only %q:\n%s", c.says, out)
-			}
-			if writes := b.box.Writes(); c.exit == exitError && len(writes) > 0 {
-				t.Errorf("it wrote %v", writes)
+			assert.Contains(t, out, c.says)
+			assert.LessOrEqual(t, strings.Count(out, "Error:"), 1+len(c.command)/2)
+			assert.NotContains(t, out, "omebody else")
+			if writes := b.box.Writes(); c.exit == exitError {
+				assert.Empty(t, writes)
 			}
 		})
 	}
@@ -192,21 +325,17 @@ func TestReviewsSeeWhatIsNotOffered(t *testing.T) {
 	b := newHosted(t, sandbox.LackReassignments, sandbox.DenyLogDirs, sandbox.LackConfigs, sandbox.FixSegmentBytes)
 	b.importCluster()
 	file := filepath.Join(b.root, "prod.json")
-	if out := b.ballast(exitDone, "Saved", "snapshot", "-out", file); strings.Contains(out, "Warning") {
-		t.Errorf("got %v, want no %q in it", out, "Warning")
-	}
+	assert.NotContains(t, b.ballast(exitDone, "Saved", "snapshot", "-out", file), "Warning")
 	b.ballast(exitDone, "No changes", "plan", "-snapshot", file)
 
 	b.write("main.hcl", topicWith("new", "partitions = 2", "replication_factor = 3"))
 	saved := filepath.Join(b.root, "reviewed.plan")
 	b.ballast(exitDone, "1 topic created", "apply", "-auto-approve", "-sandbox", file)
 	b.ballast(exitDone, "", "plan", "-snapshot", file, "-out", saved)
-	if code, out, errOut := ballast("apply", "-config", b.dir, saved); code != exitDone {
-		t.Fatalf("got %v, %v, want code = exitDone", out, errOut)
-	}
+	code, out, errOut := ballast("apply", "-config", b.dir, saved)
+	require.Equal(t, exitDone, code, "%v\n%v", out, errOut)
 	for _, r := range b.box.Requests(kmsg.CreateTopics.Int16()) {
-		if topic := r.Message.(*kmsg.CreateTopicsRequest).Topics[0]; len(topic.ReplicaAssignment) > 0 {
-			t.Errorf("ballast chose the brokers of %s", topic.Topic)
-		}
+		topic := r.Message.(*kmsg.CreateTopicsRequest).Topics[0]
+		assert.Empty(t, topic.ReplicaAssignment, "the cluster chooses the brokers of %s", topic.Topic)
 	}
 }

@@ -11,9 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/realkafka"
 	"ballast/test/snapshotfile"
 )
@@ -95,9 +99,7 @@ func TestAnImportHasNoChangesOnRealKafka(t *testing.T) {
 	realkafka.Require(t)
 	live := realkafka.Start(t, realkafka.Options{Brokers: 3, Racks: 3})
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: live.Bootstrap()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { client.Close() })
 	var ask []state.NewTopic
 	var names []string
@@ -112,12 +114,8 @@ func TestAnImportHasNoChangesOnRealKafka(t *testing.T) {
 		ask, names = append(ask, n), append(names, n.Name)
 	}
 	errs, err := client.CreateTopics(t.Context(), ask)
-	if err := errors.Join(append(errs, err)...); err != nil {
-		t.Fatal(err)
-	}
-	if err := live.AwaitTopics(t.Context(), names...); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(append(errs, err)...))
+	require.NoError(t, live.AwaitTopics(t.Context(), names...))
 	importsToNoChanges(t, live.Bootstrap())
 	if live.Options.Major() < 4 {
 		storyOn(t, live).importsASmallSegment()
@@ -126,20 +124,21 @@ func TestAnImportHasNoChangesOnRealKafka(t *testing.T) {
 
 // importsASmallSegment imports a topic whose segments are smaller than Kafka 4 accepts.
 func (s *story) importsASmallSegment() {
-	s.createTopic(state.NewTopic{Name: "small", Assignments: [][]state.BrokerID{{1, 2, 3}}, Config: map[string]string{"segment.bytes": "100000"}})
+	s.createTopic(state.NewTopic{
+		Name: "small", Assignments: [][]state.BrokerID{{1, 2, 3}}, Config: map[string]string{"segment.bytes": "100000"},
+	})
 	s.client.AwaitAgreement(s.Context(), []string{"small"})
 	s.ballast(exitDone, "import", "-bootstrap", s.kafka.Bootstrap()[0])
-	if topics := read(filepath.Join(s.dir, "topics.hcl")); !strings.Contains(topics, "segment.bytes") || strings.Contains(topics, "ignore_config") {
-		s.Errorf("import wrote:\n%s", topics)
-	}
+	topics := read(filepath.Join(s.dir, "topics.hcl"))
+	assert.Contains(s, topics, "segment.bytes")
+	assert.NotContains(s, topics, "ignore_config")
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
 	for _, command := range []string{"status", "check", "drift -full"} {
 		cmd, out := s.command(strings.Fields(command)...)
 		// The exit code is ignored, because the other topics are placed badly on purpose.
 		_ = cmd.Run()
-		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), "segment.bytes = 100000, which Kafka 4 does not accept") {
-			s.Errorf("%s says:\n%s", command, out)
-		}
+		assert.Contains(s, unwrapped(out.String()),
+			"segment.bytes = 100000, which Kafka 4 does not accept", command)
 	}
 }
 
@@ -151,47 +150,50 @@ func importsToNoChanges(t *testing.T, bootstrap []string, flags ...string) {
 	mustRun := func(args ...string) string {
 		t.Helper()
 		code, out, errOut := ballast(append(args, dir)...)
-		if code != exitDone {
-			t.Fatalf("%s: exit %d\n%s%s", strings.Join(args, " "), code, out, errOut)
-		}
+		require.Equal(t, exitDone, code, "%s\n%s\n%s", strings.Join(args, " "), out, errOut)
 		return out
 	}
 	mustRun(append([]string{"import", "-bootstrap", strings.Join(bootstrap, ",")}, flags...)...)
 	mustRun("fmt", "-check")
-	if plan := mustRun("plan", "-detailed-exitcode"); !strings.Contains(plan, "No changes. 200 topics match their declarations") {
-		t.Errorf("with %q:\n%s", flags, plan)
-	}
+	plan := mustRun("plan", "-detailed-exitcode")
+	assert.Contains(t, plan, "No changes. 200 topics match their declarations", "%q", flags)
 }
 
 func TestImportTakesTopicsOfApplicationsOnlyWithInternal(t *testing.T) {
 	file := snapshotOfSingleReplicas(t, "orders", "_schemas")
-	for internal, want := range map[string]string{"-internal=false": "Imported 1 topic", "-internal": "Imported 2 topics"} {
-		if code, _, errOut := ballast("import", "-snapshot", file, internal, t.TempDir()); code != exitDone || !strings.Contains(errOut, want) {
-			t.Errorf("%s: exit %d: %s\nwant success and %q", internal, code, errOut, want)
-		}
+	for internal, want := range map[string]string{
+		"-internal=false": "Imported 1 topic", "-internal": "Imported 2 topics",
+	} {
+		t.Run(internal, func(t *testing.T) {
+			code, _, errOut := ballast("import", "-snapshot", file, internal, t.TempDir())
+			assert.Equal(t, exitDone, code)
+			assert.Contains(t, errOut, want)
+		})
 	}
 }
 
 func TestImportDoesNotPromiseAnEmptyPlanIfSomethingDiffers(t *testing.T) {
 	dir := t.TempDir()
-	const missing = "topic \"missing\" {\n  partitions = 1\n  replication_factor = 1\n}\n"
-	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(missing), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	const missing = `
+		topic "missing" {
+			partitions = 1
+			replication_factor = 1
+		}
+	`
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(missing), 0o644))
 	code, _, errOut := ballast("import", "-snapshot", snapshotOfSingleReplicas(t, "orders"), dir)
-	if code != exitDone || !strings.Contains(errOut, "which shows the remaining differences") {
-		t.Errorf("exit %d: %s", code, errOut)
-	}
+	assert.Equal(t, exitDone, code)
+	assert.Contains(t, errOut, "which shows the remaining differences")
 }
 
-// snapshotOfSingleReplicas writes a snapshot of three brokers and returns its path. Each topic has one replica, on broker 1.
+// snapshotOfSingleReplicas writes a snapshot of three brokers and returns its path. Each topic has
+// one replica, on broker 1.
 func snapshotOfSingleReplicas(t *testing.T, topics ...string) string {
 	t.Helper()
-	s, list := sandbox.Empty(3, 3), []state.BrokerID{1}
+	s := sandbox.Empty(3, 3)
 	s.ClusterID, s.TakenAt = "lab-0000000000000000A", time.Now()
 	for _, name := range slices.Sorted(slices.Values(topics)) {
-		configs := map[string]state.ConfigValue{state.MinISRConfig: {Value: "1", Source: state.SourceDefault}}
-		s.Topics = append(s.Topics, state.Topic{Name: name, Config: configs, Partitions: []state.Partition{{Replicas: list, ISR: list, Leader: 1}}})
+		s.Topics = append(s.Topics, given.WithDefaults(given.Topic(name, given.On(1)), state.MinISRConfig, "1"))
 	}
 	file := filepath.Join(t.TempDir(), "snapshot.json")
 	snapshotfile.Write(t, file, s)

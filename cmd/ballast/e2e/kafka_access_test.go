@@ -13,12 +13,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
@@ -65,9 +66,7 @@ func TestAccessOnRealKafka(t *testing.T) {
 		"internal topic": s.creates("app-store-changelog"),
 	}
 	for _, name := range []string{"write", "transaction", "read", "internal topic"} {
-		if err := declared[name](); err != nil {
-			t.Errorf("%s is declared, but: %v", name, err)
-		}
+		require.NoError(t, declared[name](), "%s is declared, but", name)
 	}
 	s.checkDenied(map[string]func() error{
 		"write to a topic that it reads": s.produces("payments.refunds"),
@@ -80,58 +79,56 @@ func TestAccessOnRealKafka(t *testing.T) {
 	s.importPlansEmpty()
 
 	s.declare(`principal "User:me" {}`)
-	if out := s.run(exitError, "apply", "-auto-approve"); !strings.Contains(out, "lock ballast out") {
-		t.Errorf("got %v, want %q in it", out, "lock ballast out")
-	}
+	assert.Contains(t, s.run(exitError, "apply", "-auto-approve"), "lock ballast out")
 	s.declare(`principal "User:app" {}`)
 	s.run(exitChanges, "drift")
 	s.run(exitDone, "apply", "-auto-approve")
 	s.checkDenied(declared)
-	if left, err := s.client.ACLsFrom(t.Context(), 1); !slices.Equal(left, own) {
-		t.Errorf("the ACLs are %v, want %v: %v", left, own, err)
-	}
+	left, err := s.client.ACLsFrom(t.Context(), 1)
+	require.NoError(t, err)
+	assert.Equal(t, own, left)
 }
 
 func TestEveryACLOnRealKafka(t *testing.T) {
 	realkafka.Require(t)
 	s := &accessStory{story: newStoryOn(t, realkafka.Options{Brokers: 1, Authorizer: true})}
 	s.createACLs(randomACLs(rand.New(rand.NewPCG(1, 0)), 300))
-	if out := s.ballast(exitDone, "import", "-bootstrap", s.kafka.Bootstrap()[0]); strings.Contains(out, "Not imported") {
-		t.Errorf("got %v, want no %q in it", out, "Not imported")
-	}
+	assert.NotContains(t, s.ballast(exitDone, "import", "-bootstrap", s.kafka.Bootstrap()[0]), "Not imported")
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
 	emptyPrincipals(t, s.dir)
 	s.ballast(exitDone, "apply", "-auto-approve")
-	if left, err := s.client.ACLsFrom(t.Context(), 1); len(left) > 0 || err != nil {
-		t.Errorf("these ACLs are left: %v, %v", left, err)
-	}
+	left, err := s.client.ACLsFrom(t.Context(), 1)
+	require.NoError(t, err)
+	assert.Empty(t, left)
 }
 
 func newAccessStory(t *testing.T) *accessStory {
 	a := newAuthority(t)
 	stores := t.TempDir()
-	a.must(os.WriteFile(filepath.Join(stores, "trust.PEM"), a.pem, 0o600))
+	require.NoError(a, os.WriteFile(filepath.Join(stores, "trust.PEM"), a.pem, 0o600))
 	for _, args := range []string{
 		"-genkeypair -keyalg RSA -dname CN=client -alias client -keystore key.PKCS12",
-		"-importkeystore -srckeystore key.PKCS12 -srcstorepass " + storePassword + " -destkeystore key.JKS -deststoretype JKS",
+		"-importkeystore -srckeystore key.PKCS12 -srcstorepass " + storePassword +
+			" -destkeystore key.JKS -deststoretype JKS",
 		"-importcert -file trust.PEM -alias ca -keystore key.PKCS12",
 		"-importcert -file trust.PEM -keystore trust.PKCS12",
 		"-importcert -file trust.PEM -keystore trust.JKS -storetype JKS",
 	} {
-		cmd := exec.Command("keytool", strings.Fields(args+" -J-XX:TieredStopAtLevel=1 -noprompt -storepass "+storePassword)...)
+		cmd := exec.Command("keytool",
+			strings.Fields(args+" -J-XX:TieredStopAtLevel=1 -noprompt -storepass "+storePassword)...)
 		cmd.Dir = stores
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("keytool %s: %v\n%s", args, err, out)
-		}
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "keytool %s\n%s", args, out)
 	}
 	store, err := os.ReadFile(filepath.Join(stores, "key.PKCS12"))
-	a.must(err)
+	require.NoError(a, err)
 	key, leaf, _, err := pkcs12.DecodeChain(store, storePassword)
-	a.must(err)
+	require.NoError(a, err)
 	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	a.must(err)
+	require.NoError(a, err)
 	leafPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: leaf.Raw})
-	a.must(os.WriteFile(filepath.Join(stores, "key.PEM"), append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), leafPEM...), 0o600))
+	require.NoError(a, os.WriteFile(filepath.Join(stores, "key.PEM"),
+		append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), leafPEM...), 0o600))
 
 	_, _, brokerCertificate, brokerKey := a.issue(false)
 	secure := &realkafka.Secure{
@@ -139,8 +136,12 @@ func newAccessStory(t *testing.T) *accessStory {
 		ClientAuthorities: string(a.pem) + string(leafPEM),
 	}
 	config := map[string]string{"transaction.state.log.num.partitions": "1"}
-	s := &accessStory{story: newStoryOn(t, realkafka.Options{Brokers: 2, Authorizer: true, Secure: secure, Config: config}), stores: stores}
-	s.tls = &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{{Certificate: [][]byte{leaf.Raw}, PrivateKey: key}}}
+	s := &accessStory{
+		story: newStoryOn(t, realkafka.Options{Brokers: 2, Authorizer: true, Secure: secure, Config: config}), stores: stores,
+	}
+	s.tls = &tls.Config{
+		RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{{Certificate: [][]byte{leaf.Raw}, PrivateKey: key}},
+	}
 	s.tls.RootCAs.AddCert(a.cert)
 	return s
 }
@@ -162,9 +163,8 @@ func (s *accessStory) createOwnACLs() []state.ACL {
 
 // createACLs adds sorted ACLs to a cluster without any.
 func (s *accessStory) createACLs(acls []state.ACL) {
-	if errs, err := s.client.CreateACLs(s.Context(), acls); errors.Join(append(errs, err)...) != nil {
-		s.Fatalf("got %v, %v, want errors.Join(append(errs, err)...) = nil", errs, err)
-	}
+	errs, err := s.client.CreateACLs(s.Context(), acls)
+	require.NoError(s, errors.Join(append(errs, err)...))
 	for _, id := range s.kafka.Brokers() {
 		wait.Until(s, "the broker has the ACLs", func() bool {
 			shown, _ := s.client.ACLsFrom(s.Context(), id)
@@ -183,7 +183,8 @@ func (s *accessStory) properties(kind string, more ...string) string {
 		scramLogin(realPassword),
 	}
 	for _, store := range []string{"key", "trust"} {
-		lines = append(lines, "ssl."+store+"store.type="+kind, "ssl."+store+"store.location="+filepath.Join(s.stores, store+"."+kind))
+		lines = append(lines, "ssl."+store+"store.type="+kind,
+			"ssl."+store+"store.location="+filepath.Join(s.stores, store+"."+kind))
 		if kind != "PEM" {
 			lines = append(lines, "ssl."+store+"store.password="+storePassword)
 		}
@@ -193,16 +194,16 @@ func (s *accessStory) properties(kind string, more ...string) string {
 }
 
 func scramLogin(password string) string {
-	return `sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="me" password="` + password + `";`
+	return `sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="me" password="` +
+		password + `";`
 }
 
 // run runs ballast, and checks that it shows no secret.
 func (s *accessStory) run(exit int, args ...string) string {
 	s.Helper()
 	out := s.ballast(exit, args...)
-	if strings.Contains(out, realPassword) || strings.Contains(out, "PRIVATE KEY") {
-		s.Errorf("a secret is shown:\n%s", out)
-	}
+	assert.NotContains(s, out, realPassword, "a secret is shown")
+	assert.NotContains(s, out, "PRIVATE KEY", "a secret is shown")
 	s.Logf("ballast %s:\n%.1500s", args[0], out)
 	return out
 }
@@ -210,9 +211,9 @@ func (s *accessStory) run(exit int, args ...string) string {
 func (s *accessStory) connectsWithEachStore() {
 	for _, kind := range []string{"PKCS12", "JKS", "PEM"} {
 		file := s.properties(kind)
-		if out, err := s.kafka.Tool(realkafka.TopicCommand, "--bootstrap-server", s.kafka.SecureBootstrap()[0], "--command-config", file, "--list"); err != nil {
-			s.Fatalf("kafka-topics with %s: %v\n%s", kind, err, out)
-		}
+		out, err := s.kafka.Tool(realkafka.TopicCommand, "--bootstrap-server", s.kafka.SecureBootstrap()[0],
+			"--command-config", file, "--list")
+		require.NoError(s, err, "kafka-topics with %s\n%s", kind, out)
 		s.run(exitDone, "status", "-command-config", file)
 	}
 	for _, mistake := range []string{
@@ -232,10 +233,10 @@ func (s *accessStory) connectsWithOAuth() {
 	}))
 	defer endpoint.Close()
 	file := s.properties("JKS", "sasl.mechanism=OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url="+endpoint.URL,
-		`sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required extension_pool="a" clientId="id" clientSecret="`+realPassword+`";`)
-	if out := s.run(exitDone, "snapshot", "-command-config", file); !strings.Contains(out, `"reader":["User:me"]`) {
-		s.Error("ballast does not know its principal")
-	}
+		`sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required `+
+			`extension_pool="a" clientId="id" clientSecret="`+realPassword+`";`)
+	out := s.run(exitDone, "snapshot", "-command-config", file)
+	assert.Contains(s, out, `"reader":["User:me"]`, "ballast does not know its principal")
 }
 
 func (s *accessStory) declare(principals string) {
@@ -255,9 +256,8 @@ func (s *accessStory) importPlansEmpty() {
 	file := s.properties("JKS")
 	defer func(dir string) { s.dir = dir }(s.dir)
 	s.dir = s.TempDir()
-	if out := s.run(exitDone, "import", "-command-config", file); !regexp.MustCompile(`3 topics(,| and) 1 principal`).MatchString(out) {
-		s.Errorf("got %v, want 3 topics and 1 principal", out)
-	}
+	out := s.run(exitDone, "import", "-command-config", file)
+	assert.Regexp(s, `3 topics(,| and) 1 principal`, out)
 	s.run(exitDone, "plan", "-detailed-exitcode")
 }
 
@@ -265,7 +265,8 @@ func (s *accessStory) importPlansEmpty() {
 func (s *accessStory) asApp(try func(context.Context, *kgo.Client) error, options ...kgo.Opt) func() error {
 	return func() error {
 		login := oauth.Auth{Token: unsignedToken("app", time.Now().Add(time.Hour))}.AsMechanism()
-		client, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.kafka.SecureBootstrap()...), kgo.DialTLSConfig(s.tls), kgo.SASL(login),
+		client, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.kafka.SecureBootstrap()...), kgo.DialTLSConfig(s.tls),
+			kgo.SASL(login),
 			kgo.MetadataMinAge(100*time.Millisecond), kgo.UnknownTopicRetries(-1))...)
 		if err != nil {
 			return err
@@ -315,8 +316,6 @@ func (s *accessStory) creates(topic string) func() error {
 func (s *accessStory) checkDenied(attempts map[string]func() error) {
 	s.Helper()
 	for name, attempt := range attempts {
-		if err := attempt(); err == nil || !strings.Contains(err.Error(), "_AUTHORIZATION_FAILED") {
-			s.Errorf("%s must be denied, but: %v", name, err)
-		}
+		require.ErrorContains(s, attempt(), "_AUTHORIZATION_FAILED", "%s must be denied", name)
 	}
 }

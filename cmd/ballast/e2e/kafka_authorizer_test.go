@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,7 +28,9 @@ func TestAuthorizerOnRealKafka(t *testing.T) {
 	for _, isOpen := range []bool{false, true} {
 		t.Run(fmt.Sprint("allow.everyone=", isOpen), func(t *testing.T) {
 			s := newAuthorizerStory(t, isOpen)
-			clients := map[string]*kgo.Client{"User:one": s.logIn("one"), "User:two": s.logIn("two"), state.AnyUser: s.logIn("stranger")}
+			clients := map[string]*kgo.Client{
+				"User:one": s.logIn("one"), "User:two": s.logIn("two"), state.AnyUser: s.logIn("stranger"),
+			}
 			seen := map[state.Verdict]int{}
 			for seed := range uint64(40) {
 				acls := overlappingACLs(rand.New(rand.NewPCG(seed, 0)))
@@ -36,14 +40,11 @@ func TestAuthorizerOnRealKafka(t *testing.T) {
 						s.compareVerdicts(state.NewAuthorizer(acls).On(r), principal, r, allowed, isOpen, seen)
 					}
 				}
-				if errs, err := s.client.DeleteACLs(t.Context(), acls); errors.Join(append(errs, err)...) != nil {
-					t.Fatalf("deleting the ACLs: %v, %v", errs, err)
-				}
+				errs, err := s.client.DeleteACLs(t.Context(), acls)
+				require.NoError(t, errors.Join(append(errs, err)...))
 			}
 			t.Logf("compared: %v", seen)
-			if len(seen) != 3 {
-				t.Errorf("compared %v, want each of the three verdicts", seen)
-			}
+			assert.Len(t, seen, 3, "want each of the three verdicts")
 		})
 	}
 }
@@ -52,8 +53,13 @@ var authorizedTopics = []string{"a", "ab", "abc", "b", "ba"}
 
 // reportedOperations are those that Kafka reports for each kind of resource. Describe comes first.
 var reportedOperations = map[state.ResourceKind][]state.Operation{
-	state.OnTopic:   {state.OpDescribe, state.OpRead, state.OpWrite, state.OpCreate, state.OpDelete, state.OpAlter, state.OpDescribeConfigs, state.OpAlterConfigs},
-	state.OnCluster: {state.OpDescribe, state.OpClusterAction, state.OpCreate, state.OpAlter, state.OpDescribeConfigs, state.OpAlterConfigs},
+	state.OnTopic: {
+		state.OpDescribe, state.OpRead, state.OpWrite, state.OpCreate, state.OpDelete, state.OpAlter, state.OpDescribeConfigs,
+		state.OpAlterConfigs,
+	},
+	state.OnCluster: {
+		state.OpDescribe, state.OpClusterAction, state.OpCreate, state.OpAlter, state.OpDescribeConfigs, state.OpAlterConfigs,
+	},
 }
 
 func newAuthorizerStory(t *testing.T, isOpen bool) *accessStory {
@@ -68,7 +74,11 @@ func newAuthorizerStory(t *testing.T, isOpen bool) *accessStory {
 	})}
 	s.tls.RootCAs.AddCert(a.cert)
 	for _, name := range authorizedTopics {
-		s.put(name+".hcl", fmt.Sprintf("topic %q {\npartitions = 1\nreplication_factor = 1\n}", name))
+		s.put(name+".hcl", fmt.Sprintf(`
+			topic %q {
+				partitions = 1
+				replication_factor = 1
+			}`, name))
 	}
 	s.ballast(exitDone, "apply", "-auto-approve", "-bootstrap", s.kafka.Bootstrap()[0])
 	return s
@@ -77,9 +87,7 @@ func newAuthorizerStory(t *testing.T, isOpen bool) *accessStory {
 func (s *accessStory) logIn(user string) *kgo.Client {
 	login := oauth.Auth{Token: unsignedToken(user, time.Now().Add(time.Hour))}.AsMechanism()
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.kafka.SecureBootstrap()...), kgo.DialTLSConfig(s.tls), kgo.SASL(login))
-	if err != nil {
-		s.Fatalf("connecting as %s: %v", user, err)
-	}
+	require.NoError(s, err, "connecting as %s", user)
 	s.Cleanup(client.Close)
 	return client
 }
@@ -88,7 +96,9 @@ func (s *accessStory) logIn(user string) *kgo.Client {
 func overlappingACLs(r *rand.Rand) (acls []state.ACL) {
 	pick := func(texts ...string) string { return texts[r.IntN(len(texts))] }
 	for range 1 + r.IntN(30) {
-		resource := state.Resource{Kind: state.OnTopic, Name: pick(append([]string{"*"}, authorizedTopics...)...), Prefixed: r.IntN(2) == 0}
+		resource := state.Resource{
+			Kind: state.OnTopic, Name: pick(append([]string{"*"}, authorizedTopics...)...), Prefixed: r.IntN(2) == 0,
+		}
 		if r.IntN(3) == 0 {
 			resource = state.WholeCluster
 		}
@@ -97,8 +107,9 @@ func overlappingACLs(r *rand.Rand) (acls []state.ACL) {
 			Principal: pick("User:one", "User:one", "User:two", "User:*", "User:*", "User:One", "Group:*"),
 			Resource:  resource,
 			Operation: operations[r.IntN(len(operations))],
-			Host:      pick("*", "*", "*", "*", "127.0.0.1", "127.0.0.1", "192.0.2.1", "localhost", "127.0.0.*", "127.0.0.0/8", "10.0.0.0/8"),
-			Deny:      r.IntN(4) == 0,
+			Host: pick("*", "*", "*", "*", "127.0.0.1", "127.0.0.1", "192.0.2.1", "localhost", "127.0.0.*", "127.0.0.0/8",
+				"10.0.0.0/8"),
+			Deny: r.IntN(4) == 0,
 		})
 	}
 	return state.SortedACLs(acls)
@@ -109,18 +120,14 @@ func (s *accessStory) allowedOperations(client *kgo.Client) map[state.Resource]i
 	describe := kmsg.NewPtrDescribeClusterRequest()
 	describe.IncludeClusterAuthorizedOperations = true
 	cluster, err := describe.RequestWith(s.Context(), client.SeedBrokers()[0])
-	if err != nil {
-		s.Fatalf("describing the cluster: %v", err)
-	}
+	require.NoError(s, err, "describing the cluster")
 	request := kmsg.NewPtrMetadataRequest()
 	request.IncludeTopicAuthorizedOperations = true
 	for _, name := range authorizedTopics {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
 	metadata, err := request.RequestWith(s.Context(), client.SeedBrokers()[0])
-	if err != nil {
-		s.Fatalf("describing the topics: %v", err)
-	}
+	require.NoError(s, err, "describing the topics")
 	allowed := map[state.Resource]int32{state.WholeCluster: cluster.ClusterAuthorizedOperations}
 	for _, t := range metadata.Topics {
 		if t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
@@ -132,19 +139,18 @@ func (s *accessStory) allowedOperations(client *kgo.Client) map[state.Resource]i
 }
 
 // compareVerdicts checks the model's verdicts on one resource against Kafka's bits, and counts them in seen.
-func (s *accessStory) compareVerdicts(acls state.ResourceACLs, principal string, r state.Resource, bits int32, isOpen bool, seen map[state.Verdict]int) {
+func (s *accessStory) compareVerdicts(
+	acls state.ResourceACLs, principal string, r state.Resource, bits int32, isOpen bool, seen map[state.Verdict]int,
+) {
 	for _, op := range reportedOperations[r.Kind] {
 		verdict := acls.Decide(state.Attempt{Principal: principal, Host: "127.0.0.1", Operation: op})
 		seen[verdict]++
 		bit, _ := kmsg.ParseACLOperation(string(op))
 		got, want := verdict == state.Allowed || (verdict == state.Unprotected && isOpen), bits&(1<<bit) != 0
-		if got != want {
-			s.Fatalf("%s of %s on %s is %s, but Kafka's answer is %t. ACLs: %#v", op, principal, r.Words(), verdict, want, acls)
-		}
+		require.Equal(s, want, got, "%s of %s on %s is %s, but Kafka disagrees. ACLs: %#v", op, principal, r.Words(),
+			verdict, acls)
 		if op == state.OpDescribe && !want {
-			if bits != 0 {
-				s.Errorf("without Describe on %s, Kafka reports the operations %b, want none", r.Words(), bits)
-			}
+			assert.Zero(s, bits, "without Describe on %s", r.Words())
 			return
 		}
 	}

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
@@ -24,9 +27,7 @@ import (
 
 func TestConfigVerdictsMatchInTheSandbox(t *testing.T) {
 	box, err := sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(1, 1), Speed: 1000})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { box.Close() })
 	compareConfigVerdicts(t, box.Bootstrap(), 10)
 }
@@ -36,7 +37,9 @@ func TestConfigVerdictsMatchOnRealKafka(t *testing.T) {
 	properties := realkafka.TieredStorage(t)
 	properties["log.retention.hours"] = "48"
 	properties["log.local.retention.ms"] = "3600000"
-	live := realkafka.Start(t, realkafka.Options{Brokers: 1, Racks: 1, Version: realkafka.DefaultVersion, Config: properties})
+	live := realkafka.Start(t, realkafka.Options{
+		Brokers: 1, Racks: 1, Version: realkafka.DefaultVersion, Config: properties,
+	})
 	compareConfigVerdicts(t, live.Bootstrap(), 250)
 }
 
@@ -57,9 +60,7 @@ var startingConfigs = []map[string]string{
 // brokers validate the same. Both must refuse exactly the same ones.
 func compareConfigVerdicts(t *testing.T, bootstrap []string, rounds int) {
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: bootstrap, Timeout: 2 * time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { client.Close() })
 	snap := createStartingTopics(t, client)
 	random := rand.New(rand.NewPCG(1, 2))
@@ -81,16 +82,15 @@ func compareConfigVerdicts(t *testing.T, bootstrap []string, rounds int) {
 		theirs, _ := client.Refusals(t.Context(), kafka.Trial{Topics: creations, Configs: alters})
 		refused += len(theirs)
 		for _, topic := range wanted {
-			if ours := refusalOffline(snap, topic); (ours == "") != (theirs[topic.Name] == nil) {
-				t.Errorf("%s with %v\nballast: %s\nbrokers: %v", topic.Name, topic.Config, ours, theirs[topic.Name])
-			}
+			ours := refusalOffline(snap, topic)
+			assert.Equal(t, theirs[topic.Name] == nil, ours == "", "%s with %v\nballast: %s\nbrokers: %v",
+				topic.Name, topic.Config, ours, theirs[topic.Name])
 		}
 	}
 	all := 2 * rounds * len(startingConfigs)
 	t.Logf("the brokers refused %d of %d", refused, all)
-	if refused < all/5 || refused > all*4/5 {
-		t.Error("the changes are too one-sided to compare anything")
-	}
+	assert.GreaterOrEqual(t, refused, all/5, "the changes are too one-sided to compare anything")
+	assert.LessOrEqual(t, refused, all*4/5, "the changes are too one-sided to compare anything")
 }
 
 func topicOnBroker1(name string, overrides map[string]string) state.NewTopic {
@@ -103,15 +103,11 @@ func createStartingTopics(t *testing.T, client *kafka.Client) *state.Snapshot {
 		topics = append(topics, topicOnBroker1(fmt.Sprint("old-", i), overrides))
 	}
 	errs, err := client.CreateTopics(t.Context(), topics)
-	if err := errors.Join(append(errs, err)...); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(append(errs, err)...))
 	var snap *state.Snapshot
 	wait.Until(t, "the topics exist", func() bool {
 		snap, err = client.Snapshot(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		missing := func(topic state.NewTopic) bool {
 			return snap.Topic(topic.Name) == nil || snap.Topic(topic.Name).Config == nil
 		}
@@ -122,7 +118,9 @@ func createStartingTopics(t *testing.T, client *kafka.Client) *state.Snapshot {
 
 // changeRandomly sets or resets up to three keys, mostly those that depend on each other.
 // It leaves out the keys for which ballast is stricter than Kafka on purpose.
-func changeRandomly(random *rand.Rand, before map[string]string) (after map[string]string, changes []state.ConfigChange) {
+func changeRandomly(
+	random *rand.Rand, before map[string]string,
+) (after map[string]string, changes []state.ConfigChange) {
 	after = maps.Clone(before)
 	n := 1 + random.IntN(3)
 	for _, i := range random.Perm(len(state.TopicConfigs)) {
@@ -150,7 +148,9 @@ func valuesToTry(k state.TopicConfig) []string {
 	case k.Valid.Words != nil:
 		return append([]string{"compact,delete", "delete, compact", "Delete", " " + k.Default}, k.Valid.Words...)
 	}
-	values := []string{k.Default, "-3", "-2", "-1", "0", "1", "0.5", "3600000", "7200000", "999999999", "9223372036854775807"}
+	values := []string{
+		k.Default, "-3", "-2", "-1", "0", "1", "0.5", "3600000", "7200000", "999999999", "9223372036854775807",
+	}
 	for _, edge := range []float64{k.Valid.Min - 1, k.Valid.Min, k.Valid.Max, k.Valid.Max + 1} {
 		if !math.IsInf(edge, 0) {
 			values = append(values, strconv.Itoa(int(edge)))

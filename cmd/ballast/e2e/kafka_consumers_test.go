@@ -2,8 +2,10 @@ package e2e
 
 import (
 	"encoding/json"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/calculators/consumers"
 	"ballast/state"
@@ -15,27 +17,22 @@ func TestConsumersOnRealKafka(t *testing.T) {
 	realkafka.Require(t)
 	live := realkafka.Start(t, realkafka.Options{Brokers: 3, Racks: 3})
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: live.Bootstrap()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { client.Close() })
 	errs, err := client.CreateTopics(t.Context(), []state.NewTopic{
 		{Name: "orders", Assignments: [][]state.BrokerID{{1}, {2}, {3}, {1}, {2}}},
 	})
-	if err != nil || errs[0] != nil {
-		t.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
-	}
-	if err := live.AwaitTopics(t.Context(), "orders"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, errs[0])
+	require.NoError(t, live.AwaitTopics(t.Context(), "orders"))
 	g := &groupTest{T: t, dir: t.TempDir()}
 	g.configure(live.Bootstrap())
-	if code, out := g.ballast("consumers", "-group", "billing"); code != exitError || !strings.Contains(out, "the group does not exist") {
-		t.Errorf("before anybody joins: exit %d, %s", code, out)
-	}
-	if s, err := client.Metadata(t.Context(), []string{"__consumer_offsets"}); err != nil || s.Topic("__consumer_offsets") != nil {
-		t.Errorf("to look for a group made the topic of groups: %v", err)
-	}
+	code, out := g.ballast("consumers", "-group", "billing")
+	assert.Equal(t, exitError, code, "before anybody joins")
+	assert.Contains(t, out, "the group does not exist", "before anybody joins")
+	s, err := client.Metadata(t.Context(), []string{"__consumer_offsets"})
+	require.NoError(t, err)
+	assert.Nil(t, s.Topic("__consumer_offsets"), "to look for a group made the topic of groups")
 	for group, assignor := range map[string]string{"billing": "range", "audit": serverSideAssignor} {
 		joinMembers(t, live.Bootstrap(), group, assignor, "orders", 2)
 	}
@@ -54,13 +51,13 @@ func (g *groupTest) assignedByTheCoordinator() {
 		}
 		_, out := g.ballast("consumers", args...)
 		var d consumers.Document
-		if err := json.Unmarshal([]byte(out), &d); err != nil || len(d.Groups) != 1 {
-			g.Fatalf("got %v, %v, want no error and len(Groups) = 1", err, out)
-		}
+		require.NoError(g, json.Unmarshal([]byte(out), &d), out)
+		require.Len(g, d.Groups, 1)
 		got := d.Groups[0]
-		if got.Type != state.ConsumerGroup || got.Assignor != serverSideAssignor || got.Now == nil || got.Now.Partitions != 5 || (len(got.Forecasts) == 1) != (assignor != "") {
-			g.Errorf("-assignor %q: got %s\nwant a consumer group with 5 partitions, assigned by %q, and a forecast only with -assignor",
-				assignor, out, serverSideAssignor)
-		}
+		assert.Equal(g, state.ConsumerGroup, got.Type, "-assignor %q\n%s", assignor, out)
+		assert.Equal(g, serverSideAssignor, got.Assignor, "-assignor %q", assignor)
+		require.NotNil(g, got.Now, "-assignor %q", assignor)
+		assert.Equal(g, 5, got.Now.Partitions, "-assignor %q", assignor)
+		assert.Equal(g, assignor != "", len(got.Forecasts) == 1, "-assignor %q", assignor)
 	}
 }

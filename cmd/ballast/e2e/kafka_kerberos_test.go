@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state/kafka"
 	"ballast/state/kafka/credentials"
 	"ballast/test/realkafka"
@@ -37,10 +40,15 @@ func TestKerberosOnRealKafka(t *testing.T) {
 
 	logIn := func(attribute string, exit int, want string) {
 		t.Helper()
-		s.put("cluster.hcl", fmt.Sprintf("cluster \"c\" {\n bootstrap = [%q]\n sasl {\n mechanism = \"GSSAPI\"\n %s\n }\n}", address, attribute))
-		if got := s.ballast(exit, "topics"); !strings.Contains(got, want) {
-			t.Errorf("with %q: got\n%s\nwant %q", attribute, got, want)
-		}
+		s.put("cluster.hcl", fmt.Sprintf(`
+			cluster "c" {
+				bootstrap = [%q]
+				sasl {
+					mechanism = "GSSAPI"
+					%s
+				}
+			}`, address, attribute))
+		assert.Contains(t, s.ballast(exit, "topics"), want, "with %q", attribute)
 	}
 	logIn("", exitDone, "orders")
 	logIn(`keytab_file = env("KEYTAB")`, exitDone, "orders")
@@ -53,29 +61,19 @@ func TestKerberosOnRealKafka(t *testing.T) {
 // kerberosOutlastsItsKeytabAndKDC opens connections as one long run does. It stops the KDC.
 func kerberosOutlastsItsKeytabAndKDC(t *testing.T, kdc *realkafka.KDC, address string) {
 	sasl, err := credentials.Kerberos{Keytab: credentials.Input{File: kdc.Path("old.keytab")}}.SASL()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	connect := func() error {
 		client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: []string{address}, SASL: sasl})
 		if err != nil {
 			return err
 		}
 		defer client.Close()
-		if got := client.Principals(t.Context())[0]; got != "User:deploy" {
-			t.Errorf("principal = %q, want User:deploy", got)
-		}
+		assert.Equal(t, "User:deploy", client.Principals(t.Context())[0])
 		return nil
 	}
-	if connect() == nil {
-		t.Error("an old keytab logs in, want an error")
-	}
-	if err := os.Rename(kdc.Path("deploy.keytab"), kdc.Path("old.keytab")); err != nil {
-		t.Fatal(err)
-	}
+	require.Error(t, connect(), "an old keytab logs in, want an error")
+	require.NoError(t, os.Rename(kdc.Path("deploy.keytab"), kdc.Path("old.keytab")))
 	wait.UntilNil(t, "the replaced keytab logs in", connect)
 	kdc.Stop()
-	if err := connect(); err != nil {
-		t.Errorf("with a ticket but without the KDC: %v, want a connection", err)
-	}
+	require.NoError(t, connect(), "with a ticket but without the KDC")
 }

@@ -3,11 +3,12 @@ package e2e
 import (
 	"context"
 	"crypto/rand"
-	"math"
 	"path/filepath"
 	"strconv"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -55,9 +56,7 @@ func (l datedLog) write(s *story, producer *kgo.Client) {
 	for age := l.from; age >= l.to; age -= l.every {
 		batch = append(batch, l.record(strconv.FormatBool(age == l.from), age))
 		if isLast := age-l.every < l.to; isLast || time.Duration(len(batch))*l.every >= 10*time.Minute {
-			if err := producer.ProduceSync(s.Context(), batch...).FirstErr(); err != nil {
-				s.Fatal(err)
-			}
+			require.NoError(s, producer.ProduceSync(s.Context(), batch...).FirstErr())
 			batch = nil
 		}
 	}
@@ -75,24 +74,66 @@ func (l datedLog) produce(ctx context.Context, client *kgo.Client) {
 func (s *story) readsTheLastDay() {
 	const day = state.Day
 	sixHours := map[string]string{"retention.ms": "21600000", "segment.ms": "1800000"}
-	compacted := map[string]string{"cleanup.policy": "compact", "segment.bytes": "1048576", "min.cleanable.dirty.ratio": "0.01"}
+	compacted := map[string]string{
+		"cleanup.policy": "compact", "segment.bytes": "1048576", "min.cleanable.dirty.ratio": "0.01",
+	}
 	logs := []datedLog{
 		{topic: "smooth", from: 2 * day, every: time.Minute, want: 1 / 60.0, period: day},
 		{topic: "compressed", from: 2 * day, every: time.Minute, isCompressed: true, want: 1 / 60.0, period: day},
-		{topic: "batch", from: day + 2*time.Hour, to: day + time.Hour, every: time.Minute, want: 1800 / day.Seconds(), period: day},
-		{topic: "short", config: sixHours, from: 12 * time.Hour, every: time.Minute, want: 1 / 60.0, period: 6 * time.Hour, isApproximate: true},
+		{
+			topic:  "batch",
+			from:   day + 2*time.Hour,
+			to:     day + time.Hour,
+			every:  time.Minute,
+			want:   1800 / day.Seconds(),
+			period: day,
+		},
+		{
+			topic:         "short",
+			config:        sixHours,
+			from:          12 * time.Hour,
+			every:         time.Minute,
+			want:          1 / 60.0,
+			period:        6 * time.Hour,
+			isApproximate: true,
+		},
 		{topic: "young", from: 2 * time.Hour, every: time.Minute, want: 1 / 60.0, period: 2 * time.Hour, isApproximate: true},
-		{topic: "compacted", config: compacted, from: 3 * time.Hour, every: time.Second, isWrittenNow: true, want: 1, period: 3 * time.Hour, isApproximate: true},
+		{
+			topic:         "compacted",
+			config:        compacted,
+			from:          3 * time.Hour,
+			every:         time.Second,
+			isWrittenNow:  true,
+			want:          1,
+			period:        3 * time.Hour,
+			isApproximate: true,
+		},
 		{topic: "purged", from: time.Hour, every: time.Second, isWrittenNow: true, want: 10, isApproximate: true},
 		{topic: "idle", from: 3 * day, to: 2 * day, every: time.Hour, period: day},
 		{topic: "idle-compacted", config: compacted, from: 3 * day, to: 2 * day, every: time.Hour, period: day},
-		{topic: "backfill", from: 3 * day, to: 2 * day, every: time.Hour, isWrittenNow: true, liveAge: 2 * day, want: 10, isApproximate: true},
-		{topic: "future", from: -30 * time.Minute, to: -30 * time.Minute, every: time.Minute, isWrittenNow: true, want: 10, isApproximate: true},
+		{
+			topic:         "backfill",
+			from:          3 * day,
+			to:            2 * day,
+			every:         time.Hour,
+			isWrittenNow:  true,
+			liveAge:       2 * day,
+			want:          10,
+			isApproximate: true,
+		},
+		{
+			topic:         "future",
+			from:          -30 * time.Minute,
+			to:            -30 * time.Minute,
+			every:         time.Minute,
+			isWrittenNow:  true,
+			want:          10,
+			isApproximate: true,
+		},
 	}
-	producer, err := kgo.NewClient(kgo.SeedBrokers(s.kafka.Bootstrap()...), kgo.MetadataMinAge(100*time.Millisecond), kgo.ProducerLinger(0))
-	if err != nil {
-		s.Fatal(err)
-	}
+	producer, err := kgo.NewClient(kgo.SeedBrokers(s.kafka.Bootstrap()...), kgo.MetadataMinAge(100*time.Millisecond),
+		kgo.ProducerLinger(0))
+	require.NoError(s, err)
 	defer producer.Close()
 	for _, l := range logs {
 		l.write(s, producer)
@@ -108,9 +149,8 @@ func (s *story) readsTheLastDay() {
 	})
 	var purge kadm.Offsets
 	purge.AddOffset("purged", 0, -1, -1)
-	if _, err := kadm.NewClient(producer).DeleteRecords(s.Context(), purge); err != nil {
-		s.Fatal(err)
-	}
+	_, err = kadm.NewClient(producer).DeleteRecords(s.Context(), purge)
+	require.NoError(s, err)
 	for _, l := range logs {
 		if l.isWrittenNow {
 			s.runClient(l.produce, kgo.ProducerLinger(0))
@@ -127,10 +167,9 @@ func (s *story) readsTheLastDay() {
 	for _, l := range logs {
 		p, want := snap.Topic(l.topic).Partitions[0], l.want*datedRecordBytes
 		s.Logf("%s: %+v for %s, of %.0f B/s", l.topic, p.WriteRate, p.TrafficPeriod, want)
-		isRight := p.WriteRate.Known && math.Abs(float64(p.WriteRate.BytesPerSecond)-want) <= want/10
-		hasPeriod := (p.TrafficPeriod - l.period).Abs() <= max(l.period/10, time.Minute)
-		if !isRight || !hasPeriod || p.WriteRate.Approximate != l.isApproximate {
-			s.Errorf("the rate of %s is wrong", l.topic)
-		}
+		assert.True(s, p.WriteRate.Known, l.topic)
+		assert.InDelta(s, want, float64(p.WriteRate.BytesPerSecond), want/10, l.topic)
+		assert.LessOrEqual(s, (p.TrafficPeriod - l.period).Abs(), max(l.period/10, time.Minute), l.topic)
+		assert.Equal(s, l.isApproximate, p.WriteRate.Approximate, l.topic)
 	}
 }

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 	"ballast/test/realkafka"
@@ -24,18 +26,10 @@ func TestLateBrokersOnRealKafka(t *testing.T) {
 // declareVia writes a configuration whose only bootstrap address is that of one broker.
 func (s *story) declareVia(id state.BrokerID, hcl string) {
 	hcl += fmt.Sprintf("\ncluster \"lab\" { bootstrap = [%q] }\n", s.kafka.Address(id))
-	if err := os.WriteFile(filepath.Join(s.dir, "main.hcl"), []byte(hcl), 0o600); err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, os.WriteFile(filepath.Join(s.dir, "main.hcl"), []byte(hcl), 0o600))
 }
 
 func heldMetadataHidesNothing(t *testing.T, s *story) {
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	declare := func(retention string) {
 		s.declareVia(2, `topic "orders" {
   partitions         = 1
@@ -48,12 +42,12 @@ func heldMetadataHidesNothing(t *testing.T, s *story) {
 	setByHand := func(retention string) {
 		changes := []state.ConfigChange{{Name: state.RetentionMs, Value: &retention}}
 		errs, err := client.AlterConfigs(t.Context(), []state.AlterConfigs{{Resource: orders[0], Changes: changes}})
-		check(err)
-		check(errs[0])
+		require.NoError(t, err)
+		require.NoError(t, errs[0])
 	}
 	shownBy := func(id state.BrokerID) string {
 		values, errs := client.ConfigsFrom(t.Context(), id, orders, []string{state.RetentionMs})
-		check(errs[0])
+		require.NoError(t, errs[0])
 		return values[0][state.RetentionMs].Value
 	}
 	// A fetch that has already passed the proxy can still bring a change, so hold waits.
@@ -70,33 +64,24 @@ func heldMetadataHidesNothing(t *testing.T, s *story) {
 	release2 := hold(2)
 	setByHand(thirtyDaysMs)
 	for range 8 { // Without a barrier, a third of the runs would ask broker 2.
-		if out := s.ballast(exitChanges, "drift"); strings.Contains(out, "Cannot read") {
-			t.Errorf("one late broker causes a warning:\n%s", out)
-		}
+		assert.NotContains(t, s.ballast(exitChanges, "drift"), "Cannot read", "one late broker causes a warning")
 	}
 	declare("7d")
 	s.ballast(exitError, "apply", "-auto-approve")
-	if got := shownBy(2); got != oneDayMs {
-		t.Fatalf("broker 2 shows %s, so it was not late", got)
-	}
+	require.Equal(t, oneDayMs, shownBy(2), "broker 2 is late")
 
 	releaseOthers := hold(1, 3)
 	setByHand(sixtyDaysMs)
 	client.SetBarrier()
-	if client.AwaitBarrier(t.Context(), 3*time.Second) {
-		t.Error("a broker passes the barrier although all are held")
-	}
+	assert.False(t, client.AwaitBarrier(t.Context(), 3*time.Second), "a broker passes the barrier although all are held")
 	snap, err := client.Snapshot(t.Context())
-	if check(err); snap.WhyBehind() == "" {
-		t.Errorf("the snapshot does not say that it is behind: %+v", snap.Unread)
-	}
+	require.NoError(t, err)
+	assert.NotEmpty(t, snap.WhyBehind(), "the snapshot does not say that it is behind")
 	s.ballast(exitDone, "status")
 	release2()
 	defer releaseOthers()
 	declare("45d")
-	if out := s.ballast(exitError, "apply", "-auto-approve"); !strings.Contains(out, "60 days") {
-		t.Errorf("apply does not see the raise:\n%s", out)
-	}
+	assert.Contains(t, s.ballast(exitError, "apply", "-auto-approve"), "60 days", "apply does not see the raise")
 }
 
 // anUnsafeThreadCountIsUndone starts from a cluster in which one broker has restarted and ignores all defaults. That
@@ -120,9 +105,8 @@ func anUnsafeThreadCountIsUndone(t *testing.T, s *story) {
 	declare(2)
 	s.ballast(exitDone, "apply", "-auto-approve")
 	declare(4)
-	if out := s.ballast(exitError, "apply", "-auto-approve"); !strings.Contains(out, "server.properties") {
-		t.Errorf("the refusal does not say where the count belongs:\n%s", out)
-	}
+	out := s.ballast(exitError, "apply", "-auto-approve")
+	assert.Contains(t, out, "server.properties", "the refusal does not say where the count belongs")
 
 	for _, count := range []string{"4", "8"} {
 		byHand := state.AlterConfigs{
@@ -130,19 +114,14 @@ func anUnsafeThreadCountIsUndone(t *testing.T, s *story) {
 			Changes:  []state.ConfigChange{{Name: fetchers, Value: &count}},
 		}
 		errs, err := s.client.AlterConfigs(t.Context(), []state.AlterConfigs{byHand})
-		if err := errors.Join(append(errs, err)...); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(append(errs, err)...))
 		await(fetchers, count, 1, 2, 3)
 	}
 	s.ballast(exitChanges, "check", "-without-broker", "3")
-	if err := errors.Join(s.kafka.Kill(3), s.kafka.Restart(3)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(s.kafka.Kill(3), s.kafka.Restart(3)))
 	await(fetchers, "1", 3)
-	if out := s.ballast(exitDone, "status"); !strings.Contains(out, "No broker default is in effect on broker 3") {
-		t.Errorf("status does not report broker 3:\n%s", out)
-	}
+	out = s.ballast(exitDone, "status")
+	assert.Contains(t, out, "No broker default is in effect on broker 3", "status does not report broker 3")
 	for _, count := range []int{4, 2} {
 		declare(count)
 		s.ballast(exitDone, "apply", "-auto-approve")

@@ -10,7 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
+	"ballast/test/given"
 	"ballast/test/realkafka"
 	"ballast/test/wait"
 )
@@ -18,25 +22,23 @@ import (
 // adviceForLostPartitionsWorks destroys broker 2 with its disk, and follows the plan's advice. That broker
 // has the only replica of orders-1, and the only in-sync replica of payments-0. Another tool moves a partition to it.
 func adviceForLostPartitionsWorks(t *testing.T, s *story) {
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	const records, bytes = 10, 100_000
 	s.createTopic(state.NewTopic{Name: "orders", Assignments: [][]state.BrokerID{{1}, {2}}})
 	s.createTopic(state.NewTopic{Name: "payments", Assignments: [][]state.BrokerID{{2, 3}}})
 	s.createTopic(state.NewTopic{Name: "moved", Assignments: [][]state.BrokerID{{1}}})
 	s.fill("orders", 2, bytes)
 	s.fill("payments", 1, bytes)
-	must(s.kafka.Stop(3))
-	s.awaitMetadata("broker 3 is out of sync", func(now *state.Snapshot) bool { return len(now.Topic("payments").Partitions[0].ISR) == 1 })
+	require.NoError(t, s.kafka.Stop(3))
+	s.awaitMetadata("broker 3 is out of sync", func(now *state.Snapshot) bool {
+		return len(now.Topic("payments").Partitions[0].ISR) == 1
+	})
 	s.fill("payments", 1, bytes)
-	must(s.kafka.Stop(2))
-	must(s.kafka.Restart(3))
-	errs, err := s.client.Reassign(t.Context(), []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: "moved"}, Replicas: on{2}}})
-	must(errors.Join(append(errs, err)...))
+	require.NoError(t, s.kafka.Stop(2))
+	require.NoError(t, s.kafka.Restart(3))
+	errs, err := s.client.Reassign(t.Context(), []state.Reassignment{
+		{TopicPartition: state.TopicPartition{Topic: "moved"}, Replicas: given.On(2)},
+	})
+	require.NoError(t, errors.Join(append(errs, err)...))
 
 	s.declare("", `broker "2" { dead = true }`)
 	var advice string
@@ -46,11 +48,13 @@ func adviceForLostPartitionsWorks(t *testing.T, s *story) {
 		advice = out.String()
 		return strings.Contains(advice, "For step 1") && strings.Contains(advice, "For step 3")
 	})
-	must(s.followWithTool(realkafka.ElectionCommand, "For step 1", advice))
-	must(s.followWithTool(realkafka.ReassignCommand, "To cancel only that", advice))
-	s.awaitMetadata("the move to broker 2 is cancelled", func(now *state.Snapshot) bool { return !now.Topic("moved").Partitions[0].InFlight() })
-	must(s.kafka.ReplaceDisk(2))
-	must(s.kafka.Restart(2))
+	require.NoError(t, s.followWithTool(realkafka.ElectionCommand, "For step 1", advice))
+	require.NoError(t, s.followWithTool(realkafka.ReassignCommand, "To cancel only that", advice))
+	s.awaitMetadata("the move to broker 2 is cancelled", func(now *state.Snapshot) bool {
+		return !now.Topic("moved").Partitions[0].InFlight()
+	})
+	require.NoError(t, s.kafka.ReplaceDisk(2))
+	require.NoError(t, s.kafka.Restart(2))
 
 	// Kafka does not always elect the empty broker by itself. It also refuses an election until it knows the
 	// new log dir, so the test retries.
@@ -87,31 +91,24 @@ func (s *story) followWithTool(class, purpose, output string) error {
 
 // pauseOutlastsFailures pauses right after the death of the lock's coordinator, and then without a controller.
 func pauseOutlastsFailures(t *testing.T, s *story) {
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	s.declare("", "")
 	s.ballast(exitDone, "pause")
 	s.awaitInSync()
 	const hashOfGroup = 501350285 // Java's hashCode of "ballast-journal", without its sign.
 	now, err := s.client.Metadata(t.Context(), nil)
-	must(err)
+	require.NoError(t, err)
 	offsets := now.Topic("__consumer_offsets").Partitions
-	must(s.kafka.Kill(offsets[hashOfGroup%len(offsets)].Leader))
+	require.NoError(t, s.kafka.Kill(offsets[hashOfGroup%len(offsets)].Leader))
 	s.show("pause")
 
-	must(s.kafka.Pause(realkafka.ControllerID))
-	defer func() { must(s.kafka.Resume(realkafka.ControllerID)) }()
+	require.NoError(t, s.kafka.Pause(realkafka.ControllerID))
+	defer func() { require.NoError(t, s.kafka.Resume(realkafka.ControllerID)) }()
 	for _, command := range []string{"status", "pause", "drift"} {
 		cmd, out := s.command(command)
 		began := time.Now()
 		_ = cmd.Run()
 		t.Logf("%s took %s:\n%s", command, time.Since(began), out)
-		if first, _, _ := strings.Cut(strings.TrimSpace(out.String()), "\n"); !strings.Contains(first, "No controller answers") {
-			t.Errorf("%s starts with %q, want the controller", command, first)
-		}
+		first, _, _ := strings.Cut(strings.TrimSpace(out.String()), "\n")
+		assert.Contains(t, first, "No controller answers", command)
 	}
 }

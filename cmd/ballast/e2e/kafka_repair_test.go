@@ -3,12 +3,13 @@ package e2e
 import (
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
@@ -20,7 +21,10 @@ import (
 // fourth in their reserve. Broker 4 is also unregistered, which Kafka 3.9 does not show.
 func TestATightRepairOnRealKafka(t *testing.T) {
 	realkafka.Require(t)
-	const partitions, dead = 6, "broker \"4\" { dead = true }\nbroker \"5\" { dead = true }\n"
+	const partitions, dead = 6, `
+		broker "4" { dead = true }
+		broker "5" { dead = true }
+	`
 	s := &diskStory{story: newStoryOn(t, realkafka.Options{Brokers: 5, Racks: 1, Disks: []int64{140 * megabyte}})}
 	s.createTopic(state.NewTopic{
 		Name:        "orders",
@@ -29,18 +33,13 @@ func TestATightRepairOnRealKafka(t *testing.T) {
 	})
 	s.fill("orders", partitions, 10*megabyte)
 	for _, id := range []state.BrokerID{2, 3} {
-		if err := s.kafka.ResizeDisk(id, 0, 42*megabyte); err != nil {
-			t.Fatal(err)
-		}
-		if err := s.kafka.Kill(id + 2); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.kafka.ResizeDisk(id, 0, 42*megabyte))
+		require.NoError(t, s.kafka.Kill(id+2))
 	}
 	s.awaitReplicasInSync(partitions)
 	if !s.kafka.Options.ZooKeeper() {
-		if out, err := s.kafka.Tool("org.apache.kafka.tools.ClusterTool", "unregister", "--id", "4", "-b", s.kafka.Address(1)); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
+		out, err := s.kafka.Tool("org.apache.kafka.tools.ClusterTool", "unregister", "--id", "4", "-b", s.kafka.Address(1))
+		require.NoError(t, err, out)
 	}
 	accepted, refused := s.writeInTurn("orders", partitions)
 	wait.Until(t, "writes are refused", func() bool { return refused.Load() >= partitions })
@@ -54,25 +53,20 @@ func TestATightRepairOnRealKafka(t *testing.T) {
 	s.Log(s.ballast(exitDone, "status"))
 
 	advice, _ := printedRemedy("To fill the disks anyway", outcome{out: out})
-	if !strings.Contains(advice, "disk_headroom = 1") || !strings.Contains(strings.Join(strings.Fields(out), " "), "free some space") {
-		t.Fatal("the advice is missing")
-	}
+	require.Contains(t, advice, "disk_headroom = 1", "the advice is missing")
+	require.Contains(t, unwrapped(out), "free some space", "the advice is missing")
 	s.configureApply("disk_headroom = 1", dead)
 	s.Log(s.ballast(exitPartWay, "apply", "-auto-approve", "-local-journal", t.TempDir()))
 	s.awaitReplicasInSync(2*partitions + 2)
 
 	for _, id := range []state.BrokerID{2, 3} {
-		if err := s.kafka.ResizeDisk(id, 0, 140*megabyte); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.kafka.ResizeDisk(id, 0, 140*megabyte))
 	}
 	s.configure(dead)
 	s.show("apply", "-auto-approve")
 	s.awaitInSync()
 	s.checkNothingLeft()
-	if refused.Load() > 0 {
-		t.Errorf("%d writes were refused after the first run", refused.Load())
-	}
+	assert.Zero(t, refused.Load(), "writes that were refused after the first run")
 	s.Logf("%d writes in a row were accepted", accepted.Load())
 }
 
@@ -97,9 +91,7 @@ func (s *diskStory) awaitReplicasInSync(want int) {
 // replicas in sync, and the accepted writes since the last of those.
 func (s *diskStory) writeInTurn(topic string, partitions int32) (accepted, refused *atomic.Int64) {
 	producer, err := realkafka.NewProducer([]string{s.kafka.Address(1)})
-	if err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, err)
 	accepted, refused = &atomic.Int64{}, &atomic.Int64{}
 	var running sync.WaitGroup
 	running.Go(func() {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,9 +28,7 @@ func (r documentedRight) String() string {
 
 func documentedRights(t *testing.T) (rights []documentedRight) {
 	doc, err := os.ReadFile("../../../docs/guides/connect.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	row := regexp.MustCompile(`(?m)^\| (plan|apply|journal) \| (\w+) \| (topic|group|cluster)(?: (\S+))? \|`)
 	for _, m := range row.FindAllStringSubmatch(string(doc), -1) {
 		rights = append(rights, documentedRight{m[1], m[2], m[3], m[4]})
@@ -40,9 +40,7 @@ func documentedRights(t *testing.T) (rights []documentedRight) {
 func (r documentedRight) acl(s *story) *kadm.ACLBuilder {
 	s.Helper()
 	op, err := kmsg.ParseACLOperation(r.operation)
-	if err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, err)
 	b := kadm.NewACLs().Allow("User:me").AllowHosts("*").Operations(op).ResourcePatternType(kadm.ACLPatternLiteral)
 	switch r.kind {
 	case "topic":
@@ -57,32 +55,33 @@ func (r documentedRight) acl(s *story) *kadm.ACLBuilder {
 // SCRAM with exactly the rights of docs/guides/connect.md, and with each missing in turn.
 func documentedRightsAreEnoughAndNeeded(t *testing.T, s *story) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.kafka.Bootstrap()...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	admin := kadm.NewClient(client)
 	grant := func(r documentedRight) {
 		t.Helper()
-		if done, err := admin.CreateACLs(t.Context(), r.acl(s)); err != nil || done[0].Err != nil {
-			t.Fatalf("got %+v, %+v, %v, want no error and no error", r, done, err)
-		}
+		done, err := admin.CreateACLs(t.Context(), r.acl(s))
+		require.NoError(t, err, "%+v", r)
+		require.NoError(t, done[0].Err, "%+v", r)
 	}
 	revoke := func(r documentedRight) {
 		t.Helper()
-		if done, err := admin.DeleteACLs(t.Context(), r.acl(s)); err != nil || len(done) != 1 || len(done[0].Deleted) != 1 {
-			t.Fatalf("got %+v, %+v, %v, want no error, len(done) = 1 and len(done[0].Deleted) = 1", r, done, err)
-		}
+		done, err := admin.DeleteACLs(t.Context(), r.acl(s))
+		require.NoError(t, err, "%+v", r)
+		require.Len(t, done, 1, "%+v", r)
+		require.Len(t, done[0].Deleted, 1, "%+v", r)
 	}
 	errs, err := s.client.CreateTopics(t.Context(), []state.NewTopic{
 		{Name: "orders", Assignments: [][]state.BrokerID{{1}, {2}}}, {Name: "retired", Assignments: [][]state.BrokerID{{3}}},
 	})
-	if err != nil || errs[0] != nil || errs[1] != nil {
-		t.Fatalf("got %v, %v, want no error, errs[0] = nil and errs[1] = nil", errs, err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, errs[0])
+	require.NoError(t, errs[1])
 	s.fill("orders", 2, 1_000_000)
 	offsets := kadm.Offsets{"orders": {0: {Topic: "orders", At: 1, LeaderEpoch: -1}}}
-	wait.Until(s, "a group has read the topic", func() bool { return admin.CommitAllOffsets(t.Context(), "billing", offsets) == nil })
+	wait.Until(s, "a group has read the topic", func() bool {
+		return admin.CommitAllOffsets(t.Context(), "billing", offsets) == nil
+	})
 	s.put("main.hcl", secureCluster(s)+`
 topic "orders" {
   partitions          = 3
@@ -132,9 +131,9 @@ absent_topic "retired" {}
 		cmd.Run()
 		return cmd.ProcessState.ExitCode() == exitDone && !strings.Contains(out.String(), "needs ")
 	})
-	if dir, out := s.importAsUser(exitDone); strings.Contains(out+read(dir+"/cluster.hcl"), "place_replicas") {
-		t.Errorf("with the rights of plan, import takes the cluster for a hosted one:\n%s", out)
-	}
+	dir, out := s.importAsUser(exitDone)
+	assert.NotContains(t, out+read(dir+"/cluster.hcl"), "place_replicas",
+		"with the rights of plan, import takes the cluster for a hosted one")
 	for _, r := range of("plan") {
 		revoke(r)
 		exit := exitError
@@ -155,12 +154,16 @@ absent_topic "retired" {}
 		says(r, exitError, []string{"apply", "-auto-approve"}, "Nothing was applied", "--operation "+r.operation+" --"+r.kind)
 		grant(r)
 	}
-	if snap, err := s.client.Snapshot(t.Context()); err != nil || len(snap.Topic("orders").Partitions) != 2 || snap.Topic("payments") != nil || snap.Topic("retired") == nil {
-		t.Fatalf("a refused apply has written: %v", err)
-	}
+	snap, err := s.client.Snapshot(t.Context())
+	require.NoError(t, err)
+	// The refused apply has written nothing.
+	require.Len(t, snap.Topic("orders").Partitions, 2)
+	require.Nil(t, snap.Topic("payments"))
+	require.NotNil(t, snap.Topic("retired"))
 	for _, r := range of("journal") {
 		revoke(r)
-		says(r, exitError, []string{"apply", "-auto-approve"}, "User:me --operation "+r.operation+" --"+r.kind+" ballast-journal")
+		says(r, exitError, []string{"apply", "-auto-approve"},
+			"User:me --operation "+r.operation+" --"+r.kind+" ballast-journal")
 		grant(r)
 	}
 	wait.Until(s, "apply has all its rights", func() bool {
@@ -178,10 +181,9 @@ absent_topic "retired" {}
 func (s *story) importAsUser(wantExit int) (dir, out string) {
 	s.Helper()
 	dir = s.T.TempDir()
-	code, _, out := ballast("import", "-bootstrap", s.kafka.SecureBootstrap()[0], "-command-config", s.clientProperties(), dir)
-	if code != wantExit {
-		s.Fatalf("import exits with %d, want %d:\n%s", code, wantExit, out)
-	}
+	code, _, out := ballast("import", "-bootstrap", s.kafka.SecureBootstrap()[0], "-command-config",
+		s.clientProperties(), dir)
+	require.Equal(s, wantExit, code, out)
 	return dir, out
 }
 
@@ -189,14 +191,14 @@ func (s *story) importAsUser(wantExit int) (dir, out string) {
 func (s *story) clientProperties() string {
 	s.put("client.properties", fmt.Sprintf("security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n"+
 		"ssl.truststore.type=PEM\nssl.truststore.location=%s/ca.pem\n"+
-		"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"me\" password=%q;\n", s.dir, realPassword))
+		"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"me\" password=%q;\n",
+		s.dir, realPassword))
 	return s.dir + "/client.properties"
 }
 
 func (s *story) importsNothingWithoutRights() {
-	if _, out := s.importAsUser(exitError); !strings.Contains(out, "User:me --operation Describe --topic '*'") {
-		s.Errorf("without rights, import says:\n%s", out)
-	}
+	_, out := s.importAsUser(exitError)
+	assert.Contains(s, out, "User:me --operation Describe --topic '*'", "without rights")
 }
 
 // waitsForTheQuota creates more partitions than controller_mutation_rate allows at once, and checks that
@@ -208,9 +210,9 @@ func (s *story) waitsForTheQuota(admin *kadm.Client) {
 		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("me")}},
 		Ops:    []kadm.AlterClientQuotaOp{{Key: "controller_mutation_rate", Value: 2}},
 	}
-	if done, err := admin.AlterClientQuotas(s.Context(), []kadm.AlterClientQuotaEntry{quota}); err != nil || done[0].Err != nil {
-		s.Fatalf("got %+v, %v, want no error and no error", done, err)
-	}
+	done, err := admin.AlterClientQuotas(s.Context(), []kadm.AlterClientQuotaEntry{quota})
+	require.NoError(s, err)
+	require.NoError(s, done[0].Err)
 	var blocks strings.Builder
 	for i := range topics {
 		blocks.WriteString(topicWith(fmt.Sprint("new-", i), "partitions = 6", "replication_factor = 1"))
@@ -218,7 +220,6 @@ func (s *story) waitsForTheQuota(admin *kadm.Client) {
 	s.put("new.hcl", blocks.String())
 	out := s.ballast(exitDone, "apply", "-auto-approve")
 	s.Log(out)
-	if !strings.Contains(out, "Waiting for the quota controller_mutation_rate") || strings.Contains(out, "to answer CreateTopics") {
-		s.Error("apply does not say that it waits for the quota")
-	}
+	assert.Contains(s, out, "Waiting for the quota controller_mutation_rate")
+	assert.NotContains(s, out, "to answer CreateTopics")
 }

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -52,9 +54,9 @@ func TestTieredStorageOnRealKafka(t *testing.T) {
 		Resource: state.ConfigResource{Type: state.BrokerResource},
 		Changes:  []state.ConfigChange{{Name: state.SkipTieredConfig, Value: new("true")}},
 	}
-	if errs, err := s.client.AlterConfigs(t.Context(), []state.AlterConfigs{skip}); err != nil || errs[0] != nil {
-		t.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
-	}
+	errs, err := s.client.AlterConfigs(t.Context(), []state.AlterConfigs{skip})
+	require.NoError(t, err)
+	require.NoError(t, errs[0])
 	wait.Until(t, "all full segments are in tiered storage", func() bool {
 		now, err := s.client.Snapshot(t.Context())
 		if err != nil {
@@ -66,13 +68,11 @@ func TestTieredStorageOnRealKafka(t *testing.T) {
 	copied, out := s.copiesAsPlanned("skipping", 1, 4*megabyte)
 	lines := regexp.MustCompile(` of (\S+) (\w+) copied`).FindAllStringSubmatch(out, -1)
 	for _, progress := range lines {
-		if total, err := units.ParseBytes(progress[1] + progress[2]); err != nil || !isNear(total, copied) {
-			t.Errorf("the progress says%s", progress[0])
-		}
+		total, err := units.ParseBytes(progress[1] + progress[2])
+		require.NoError(t, err, progress[0])
+		assert.InEpsilon(t, copied, total, sizeTolerance, progress[0])
 	}
-	if len(lines) == 0 {
-		t.Error("apply has shown no progress")
-	}
+	assert.NotEmpty(t, lines, "apply has shown no progress")
 	s.copiesAsPlanned("young", 10*megabyte, 11*megabyte)
 
 	clients := &clientStory{story: s}
@@ -85,24 +85,25 @@ func TestTieredStorageOnRealKafka(t *testing.T) {
 func (s *clientStory) deletesATieredQueue(topic string) {
 	connect := func(options ...kgo.Opt) *kgo.Client {
 		client, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.kafka.Bootstrap()...))...)
-		s.must(err)
+		require.NoError(s, err)
 		s.Cleanup(client.Close)
 		return client
 	}
 	s.app = connect()
 	s.admin = kadm.NewClient(s.app)
-	connect(kgo.ConsumerGroup("tail"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+	connect(kgo.ConsumerGroup("tail"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
 	worker := connect(kgo.ShareGroup("workers"), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(200*time.Millisecond))
 	// A share group begins at the end of the log, and has no offset until it acknowledges a record.
 	wait.Until(s.T, "the share group gets a record", func() bool {
-		s.must(s.send(kgo.Record{Topic: topic}))
+		require.NoError(s, s.send(kgo.Record{Topic: topic}))
 		ctx, cancel := context.WithTimeout(s.Context(), time.Second)
 		defer cancel()
 		fetched := worker.PollFetches(ctx)
 		fetched.EachRecord(func(r *kgo.Record) { r.Ack(kgo.AckAccept) })
 		return fetched.NumRecords() > 0
 	})
-	s.must(worker.FlushAcks(s.Context()))
+	require.NoError(s, worker.FlushAcks(s.Context()))
 	var acknowledged int64
 	wait.Until(s.T, "both groups read the topic", func() bool {
 		now, err := s.client.Snapshot(s.Context())
@@ -114,24 +115,29 @@ func (s *clientStory) deletesATieredQueue(topic string) {
 	})
 	worker.Close()
 	for range 7 {
-		s.must(s.send(kgo.Record{Topic: topic}))
+		require.NoError(s, s.send(kgo.Record{Topic: topic}))
 	}
-	s.must(s.admin.CommitAllOffsets(s.Context(), "asleep", kadm.OffsetsList{{Topic: topic, At: 7, LeaderEpoch: -1}}.Offsets()))
+	require.NoError(s,
+		s.admin.CommitAllOffsets(s.Context(), "asleep", kadm.OffsetsList{{Topic: topic, At: 7, LeaderEpoch: -1}}.Offsets()))
 
-	s.declare(fmt.Sprintf("absent_topic %q {\nallow_remote = true\nmax_bytes = \"20MB\"\n}", topic))
+	s.declare(fmt.Sprintf(`
+		absent_topic %q {
+			allow_remote = true
+			max_bytes = "20MB"
+		}`, topic))
 	s.shows("topics -full", "asleep, workers, tail")
 	file := filepath.Join(s.dir, "snapshot.json")
 	s.shows("snapshot -out " + file)
 	saved, _, err := files.ReadSnapshot(file)
-	s.must(err)
+	require.NoError(s, err)
 	local, remote := saved.Topic(topic).Size().Bytes, saved.Topic(topic).RemoteSize().Bytes
-	if !isNear(local+remote, 31*megabyte) {
-		s.Errorf("the topic has %d local and %d remote bytes, want 31 MB in all", local, remote)
-	}
+	assert.InEpsilon(s, 31*megabyte, local+remote, sizeTolerance, "%d local and %d remote bytes", local, remote)
 	behind := func(offset int64) string {
 		return phrase.Count(int(saved.Topic(topic).Partitions[0].Offsets.Latest-offset), "record") + " behind)"
 	}
-	for _, command := range []string{"plan -snapshot " + file, "apply -auto-approve -sandbox " + file, "apply -auto-approve"} {
+	for _, command := range []string{
+		"plan -snapshot " + file, "apply -auto-approve -sandbox " + file, "apply -auto-approve",
+	} {
 		s.shows(command, "about "+phrase.Bytes(remote)+" in tiered storage", `"workers" (share group, `+behind(acknowledged),
 			`"tail" (1 member, no offsets)`, `"asleep" (`+behind(7))
 	}
@@ -140,15 +146,24 @@ func (s *clientStory) deletesATieredQueue(topic string) {
 // movesAndDeletesARemoteTopic follows the advice about a topic without local records.
 func (s *clientStory) movesAndDeletesARemoteTopic(topic string) {
 	wait.Until(s.T, "the last segment has left the disk", func() bool { return s.bytesOnDisk(topic, 1) == 0 })
-	s.declare(fmt.Sprintf("topic %q {\nignore_config = [\"*\"]\nreplicas { pin = { 0 = [1, 2] } }\n}", topic))
+	s.declare(fmt.Sprintf(`
+		topic %q {
+			ignore_config = ["*"]
+			replicas { pin = { 0 = [1, 2] } }
+		}`, topic))
 	s.shows("plan", "move will not end", "--broker 2 --add-config "+state.SkipTieredConfig+"=false")
-	_, err := s.admin.AlterBrokerConfigs(s.Context(), []kadm.AlterConfig{{Name: state.SkipTieredConfig, Value: new("false")}}, 2)
-	s.must(err)
+	_, err := s.admin.AlterBrokerConfigs(s.Context(),
+		[]kadm.AlterConfig{{Name: state.SkipTieredConfig, Value: new("false")}}, 2)
+	require.NoError(s, err)
 	s.shows("apply -auto-approve", "1 replica copied")
 
 	s.declare(fmt.Sprintf("absent_topic %q { allow_remote = true }", topic))
 	s.ballast(exitError, "plan")
-	s.declare(fmt.Sprintf("absent_topic %q {\nallow_remote = true\nmax_bytes = 1\n}", topic))
+	s.declare(fmt.Sprintf(`
+		absent_topic %q {
+			allow_remote = true
+			max_bytes = 1
+		}`, topic))
 	s.shows("apply -auto-approve", "records of unknown size in tiered storage", "1 topic deleted")
 }
 
@@ -187,29 +202,21 @@ topic %q {
 	// The copy is throttled to last about this long, so that apply has progress to show.
 	const seconds = 8
 	text := fmt.Appendf(nil, layout, s.kafka.Address(1), most/seconds/1000, topic)
-	if err := os.WriteFile(filepath.Join(s.dir, "main.hcl"), text, 0o644); err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, os.WriteFile(filepath.Join(s.dir, "main.hcl"), text, 0o644))
 	var plan plans.Plan
 	cmd, planned := s.command("plan", "-json")
 	// Warnings must not get mixed into the JSON document.
 	cmd.Stderr = s.Output()
-	if err := errors.Join(cmd.Run(), json.Unmarshal(planned.Bytes(), &plan)); err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, errors.Join(cmd.Run(), json.Unmarshal(planned.Bytes(), &plan)))
 	out = s.ballast(exitDone, "apply", "-auto-approve")
 	copied = s.bytesOnDisk(topic, 2)
 	s.Logf("%s: Kafka has copied %d of the leader's %d bytes\n%s", topic, copied, s.bytesOnDisk(topic, 1), out)
-	if copied < least || copied > most {
-		s.Errorf("%s: want a copy of %d to %d bytes", topic, least, most)
-	}
-	for what, bytes := range map[string]int64{"summary": plan.Summary.BytesToCopy, "estimate": plan.Estimate.Bytes} {
-		if !isNear(bytes, copied) {
-			s.Errorf("%s: the %s has %d bytes", topic, what, bytes)
-		}
-	}
+	assert.GreaterOrEqual(s, copied, least, topic)
+	assert.LessOrEqual(s, copied, most, topic)
+	assert.InEpsilon(s, copied, plan.Summary.BytesToCopy, sizeTolerance, topic)
+	assert.InEpsilon(s, copied, plan.Estimate.Bytes, sizeTolerance, topic)
 	return copied, out
 }
 
-// isNear reports whether shown is within 5% of copied.
-func isNear(shown, copied int64) bool { return math.Abs(float64(shown-copied)) <= 0.05*float64(copied) }
+// sizeTolerance is the fraction by which a size that ballast shows may differ from the real one.
+const sizeTolerance = 0.05

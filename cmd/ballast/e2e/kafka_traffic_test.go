@@ -3,13 +3,14 @@ package e2e
 import (
 	"context"
 	"crypto/rand"
-	"math"
 	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"ballast/state"
@@ -67,7 +68,8 @@ func (w *workload) start(s *story) {
 	}
 	s.createTopic(topic)
 	w.written = map[time.Time]int{}
-	s.runClient(w.produce, kgo.WithHooks(w), kgo.ProducerBatchCompression(w.codec), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	s.runClient(w.produce, kgo.WithHooks(w), kgo.ProducerBatchCompression(w.codec),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for _, group := range w.groups {
 		consume := func(ctx context.Context, client *kgo.Client) {
 			for ctx.Err() == nil {
@@ -92,10 +94,9 @@ func (w *workload) produce(ctx context.Context, client *kgo.Client) {
 
 // runClient runs a client of the cluster until the test ends.
 func (s *story) runClient(work func(context.Context, *kgo.Client), options ...kgo.Opt) {
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.kafka.Bootstrap()...), kgo.MetadataMinAge(100*time.Millisecond))...)
-	if err != nil {
-		s.Fatal(err)
-	}
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.kafka.Bootstrap()...),
+		kgo.MetadataMinAge(100*time.Millisecond))...)
+	require.NoError(s, err)
 	var running sync.WaitGroup
 	running.Go(func() { work(s.Context(), client) })
 	s.Cleanup(func() {
@@ -106,12 +107,10 @@ func (s *story) runClient(work func(context.Context, *kgo.Client), options ...kg
 
 func (s *story) createTopic(topic state.NewTopic) {
 	s.Helper()
-	if errs, err := s.client.CreateTopics(s.Context(), []state.NewTopic{topic}); err != nil || errs[0] != nil {
-		s.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
-	}
-	if err := s.kafka.AwaitTopics(s.Context(), topic.Name); err != nil {
-		s.Fatal(err)
-	}
+	errs, err := s.client.CreateTopics(s.Context(), []state.NewTopic{topic})
+	require.NoError(s, err)
+	require.NoError(s, errs[0])
+	require.NoError(s, s.kafka.AwaitTopics(s.Context(), topic.Name))
 }
 
 // measures takes a snapshot with traffic once all clients keep up, and compares its rates with
@@ -131,9 +130,8 @@ func (s *story) measures(workloads []*workload) (file string, snap *state.Snapsh
 		wantWrite := w.rate(snap.TakenAt.Add(-window), snap.TakenAt)
 		wantRead := wantWrite * float64(len(w.groups))
 		s.Logf("%s: measured %.0f B/s written and %.0f read, of %.0f and %.0f", w.topic, write, read, wantWrite, wantRead)
-		if math.Abs(write-wantWrite) > wantWrite/10 || math.Abs(read-wantRead) > wantRead/10 {
-			s.Errorf("the rates of %s are off by more than 10%%", w.topic)
-		}
+		assert.InDelta(s, wantWrite, write, wantWrite/10, w.topic)
+		assert.InDelta(s, wantRead, read, wantRead/10, w.topic)
 	}
 	return file, snap
 }
@@ -167,7 +165,11 @@ func trafficIsMeasuredAndBalanced(t *testing.T, s *story) {
 	workloads := []*workload{
 		{topic: "orders", recordBytes: 1000, groups: []string{"billing", "search", "audit"}},
 		{topic: "clicks", recordBytes: 20_000, codec: kgo.Lz4Compression(), groups: []string{"reports"}},
-		{topic: "metrics", recordBytes: 40_000, config: map[string]string{"retention.bytes": "1000000", "segment.bytes": "1048576"}},
+		{
+			topic:       "metrics",
+			recordBytes: 40_000,
+			config:      map[string]string{"retention.bytes": "1000000", "segment.bytes": "1048576"},
+		},
 	}
 	for _, w := range workloads {
 		w.start(s)
@@ -191,9 +193,8 @@ balance { by = ["network"] }`)
 		share := (rates[0] + rates[1] + rates[2]) / 3
 		// The balance ignores differences below this many bytes per second.
 		const noise = 100_000
-		if max(slices.Max(rates)-share, share-slices.Min(rates)) > max(share/10, noise) {
-			t.Errorf("%v B/s are not within the tolerance", rates)
-		}
+		assert.LessOrEqual(t, max(slices.Max(rates)-share, share-slices.Min(rates)), max(share/10, noise),
+			"%v B/s are not within the tolerance", rates)
 	}
 	s.readsTheLastDay()
 }

@@ -1,13 +1,13 @@
 package e2e
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
@@ -26,14 +26,17 @@ func TestUpgradeOnRealKafka(t *testing.T) {
 		BrokerConfig: map[string]string{state.MinISRConfig: "2"},
 	})
 	declare := func(more string) {
-		const format = "cluster \"real\" { bootstrap = [%q] }\napply { gate_settle = \"1s\" }\n%s%s\n"
+		const format = `
+			cluster "real" { bootstrap = [%q] }
+			apply { gate_settle = "1s" }
+			%s%s
+		`
 		s.put("main.hcl", fmt.Sprintf(format, s.kafka.Address(1), newTopic("orders", 2), more))
 	}
 	says := func(exit int, command, want string) {
 		t.Helper()
-		if out := s.ballast(exit, command); !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
-			t.Errorf("%s does not say %q:\n%s", command, want, out)
-		}
+		out := s.ballast(exit, command)
+		assert.Contains(t, unwrapped(out), want, command)
 	}
 	awaitDefault := func(value string) {
 		wait.Until(t, "all brokers have the default min ISR "+value, func() bool {
@@ -49,9 +52,8 @@ func TestUpgradeOnRealKafka(t *testing.T) {
 		Resource: state.ConfigResource{Type: state.BrokerResource, Name: "3"},
 		Changes:  []state.ConfigChange{{Name: state.CordonConfig, Value: new("*")}},
 	}})
-	if err != nil || !errors.Is(errs[0], kerr.InvalidConfig) {
-		t.Fatalf("a cordon gets %v and %v, want INVALID_CONFIG", errs, err)
-	}
+	require.NoError(t, err)
+	require.ErrorIs(t, errs[0], kerr.InvalidConfig)
 	declare(readerInRange)
 	says(exitError, "plan", "ranges of hosts")
 	declare(removedDefault)

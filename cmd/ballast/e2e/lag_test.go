@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
@@ -30,7 +32,7 @@ func newLaggingBranch(t *testing.T) (*branch, *sandbox.Virtual) {
 	b.box = startChecked(t, sandbox.Options{Snapshot: snap, Clock: clock, MetadataLag: 50 * time.Second})
 	b.write("cluster.hcl", fmt.Sprintf("cluster \"lab\" { bootstrap = [%q] }\n", b.box.Bootstrap()[0])+
 		"journal { backend = \"local\" }\n")
-	b.must(os.WriteFile(filepath.Join(b.root, ".gitignore"), []byte(".ballast\n"), 0o644))
+	require.NoError(b, os.WriteFile(filepath.Join(b.root, ".gitignore"), []byte(".ballast\n"), 0o644))
 	b.commit("")
 	b.job(exitDone, "", "-since", "HEAD")
 	return b, clock
@@ -53,11 +55,10 @@ func TestAMergeWaitsForBrokersThatAreBehind(t *testing.T) {
 			var said []string
 			request.Events = func(e event.Event) { said = append(said, e.Message) }
 			applied, err := workflow.Apply(t.Context(), workflow.Options{Dir: b.dir}, request)
-			b.must(err)
+			require.NoError(t, err)
 			log := strings.Join(said, "\n")
-			if applied.Exit != apply.ExitDone || !strings.Contains(log, "brokers 1, 2, 3 do not show") {
-				t.Errorf("got exit %d, want a wait for the brokers and exit 0:\n%s", applied.Exit, log)
-			}
+			assert.Equal(t, apply.ExitDone, applied.Exit)
+			assert.Contains(t, log, "brokers 1, 2, 3 do not show")
 			b.checkNothingIsOpen()
 		})
 	}
@@ -70,10 +71,10 @@ func TestAPlanSaysThatOnlyTheControllerHasATopic(t *testing.T) {
 		resp.(*kmsg.ApiVersionsResponse).FinalizedFeaturesEpoch = -1
 	}})
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: b.box.Bootstrap()})
-	b.must(err)
+	require.NoError(t, err)
 	defer client.Close()
 	_, err = client.CreateTopics(t.Context(), []state.NewTopic{{Name: "c", Partitions: 1, ReplicationFactor: 1}})
-	b.must(err)
+	require.NoError(t, err)
 	b.commit(topicC)
 	b.ballast(exitError, "The controller has this topic", "plan")
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
@@ -34,16 +36,15 @@ func (r *remote) declareRetention(value string) {
 // raiseUnseen makes brokers late, and then raises the retention of "orders" to 30 days.
 func (r *remote) raiseUnseen(lag time.Duration, brokers ...state.BrokerID) {
 	for _, id := range brokers {
-		r.must(r.DelayMetadata(id, lag))
+		require.NoError(r, r.DelayMetadata(id, lag))
 	}
 	r.setConfig(state.TopicResource, "orders", state.RetentionMs, thirtyDaysMs)
 }
 
 func (r *remote) expectRaiseKept() {
 	r.Helper()
-	if got := r.Snapshot().Topic("orders").Config[state.RetentionMs].Value; got != thirtyDaysMs {
-		r.Errorf("the retention is %s, want the 30 days that were set by hand", got)
-	}
+	got := r.Snapshot().Topic("orders").Config[state.RetentionMs].Value
+	assert.Equal(r, thirtyDaysMs, got, "want the 30 days that were set by hand")
 }
 
 func TestOneStuckBrokerHidesNothingAndDelaysNothing(t *testing.T) {
@@ -51,9 +52,9 @@ func TestOneStuckBrokerHidesNothingAndDelaysNothing(t *testing.T) {
 	onRemote(t, keepingOneDay, func(r *remote) {
 		r.raiseUnseen(stuck, 1)
 		for range 16 { // Reads go to a random broker.
-			if o := r.exitsWith(exitChanges, "drift"); o.took > 2*time.Second || strings.Contains(o.String(), "Cannot read") {
-				r.Fatalf("drift waits or warns:\n%s", o)
-			}
+			o := r.exitsWith(exitChanges, "drift")
+			require.LessOrEqual(r, o.took, 2*time.Second, "%s", o)
+			require.NotContains(r, o.String(), "Cannot read")
 		}
 	})
 }
@@ -73,21 +74,23 @@ func TestEveryCommandSeesWhatKafkaHadAccepted(t *testing.T) {
 		"apply -changed":   {exitPartWay, "Conflict"},
 		"a saved plan":     {exitError, "30 days"},
 	} {
-		onRemote(t, keepingOneDay, func(r *remote) {
-			merging("")(r)
-			r.declareRetention("7d")
-			committing(r)
-			if command == "a saved plan" {
-				file := filepath.Join(r.TempDir(), "saved.plan")
-				r.succeed("plan -out " + file)
-				command = "apply " + file + " -config"
-			}
-			r.raiseUnseen(20*time.Second, 1, 2, 3, 4)
-			o := r.exitsWith(c.code, command)
-			if said := strings.Join(strings.Fields(o.String()), " "); !strings.Contains(said, c.says) || strings.Contains(said, saysBehind) {
-				r.Errorf("%s should wait, and then say %q:\n%s", command, c.says, o)
-			}
-			r.expectRaiseKept()
+		t.Run(command, func(t *testing.T) {
+			onRemote(t, keepingOneDay, func(r *remote) {
+				merging("")(r)
+				r.declareRetention("7d")
+				committing(r)
+				if command == "a saved plan" {
+					file := filepath.Join(r.TempDir(), "saved.plan")
+					r.succeed("plan -out " + file)
+					command = "apply " + file + " -config"
+				}
+				r.raiseUnseen(20*time.Second, 1, 2, 3, 4)
+				o := r.exitsWith(c.code, command)
+				said := strings.Join(strings.Fields(o.String()), " ")
+				assert.Contains(r, said, c.says)
+				assert.NotContains(r, said, saysBehind)
+				r.expectRaiseKept()
+			})
 		})
 	}
 }
@@ -122,12 +125,10 @@ func TestAJobThatWaitsForStuckBrokersGivesItsLockToAPause(t *testing.T) {
 		job := make(chan outcome)
 		go func() { job <- r.run("apply -changed") }()
 		time.Sleep(10 * time.Second) // The clock is simulated. By now, the job has the lock.
-		if o := r.succeed("pause"); o.took > 10*time.Second {
-			r.Errorf("pause waits:\n%s", o)
-		}
-		if o := <-job; !strings.Contains(o.String(), "This job has given its lock to") {
-			r.Errorf("the job does not say why it has ended:\n%s", o)
-		}
+		o := r.succeed("pause")
+		assert.LessOrEqual(r, o.took, 10*time.Second, "%s", o)
+		o = <-job
+		assert.Contains(r, o.String(), "This job has given its lock to", "the job does not say why it has ended")
 		r.expectRaiseKept()
 	})
 }
@@ -138,9 +139,8 @@ func TestUrgentWorkDoesNotWaitForStuckBrokers(t *testing.T) {
 	onRemote(t, keepingOneDay, func(r *remote) {
 		r.raiseUnseen(stuck, 1, 2, 3, 4)
 		for _, command := range []string{"status", "cancel -auto-approve", "pause"} {
-			if o := r.succeed(command); o.took > soon {
-				r.Errorf("%s waits:\n%s", command, o)
-			}
+			o := r.succeed(command)
+			assert.LessOrEqual(r, o.took, soon, "%s\n%s", command, o)
 		}
 	})
 	const demotion = `broker "1" { leaders = false }`
@@ -163,21 +163,23 @@ func TestUrgentWorkDoesNotWaitForStuckBrokers(t *testing.T) {
 		},
 		"a revocation": {nil, applyAll + " -target principal.User:shop", kmsg.DeleteACLs},
 	} {
-		withReader := keepingOneDay
-		withReader.before = func(o *sandbox.Options) {
-			keepingOneDay.before(o)
-			withACLs(reader)(o)
-		}
-		onRemote(t, withReader, func(r *remote) {
-			r.perform(c.setup)
-			r.raiseUnseen(stuck, 1, 2, 3, 4)
-			r.ForgetRequests()
-			began := time.Now()
-			o := r.run(c.command)
-			if writes := r.Requests(c.write.Int16()); len(writes) == 0 || writes[0].At.Sub(began) > soon {
-				r.Errorf("%s does not start within %s:\n%s", name, soon, o)
+		t.Run(name, func(t *testing.T) {
+			withReader := keepingOneDay
+			withReader.before = func(o *sandbox.Options) {
+				keepingOneDay.before(o)
+				withACLs(reader)(o)
 			}
-			r.expectRaiseKept()
+			onRemote(t, withReader, func(r *remote) {
+				r.perform(c.setup)
+				r.raiseUnseen(stuck, 1, 2, 3, 4)
+				r.ForgetRequests()
+				began := time.Now()
+				o := r.run(c.command)
+				writes := r.Requests(c.write.Int16())
+				require.NotEmpty(r, writes, "%s", o)
+				assert.LessOrEqual(r, writes[0].At.Sub(began), soon)
+				r.expectRaiseKept()
+			})
 		})
 	}
 }

@@ -7,31 +7,39 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
 const (
 	liveCluster = `cluster "lab" { bootstrap = ["` + forwardedPort + `"] }` + "\n"
-	deleteJobs  = "absent_topic \"jobs\" {\nmax_bytes = \"1TB\"\nallow_remote = true\n}"
-	moveJobs    = "topic \"jobs\" {\nignore_config = [\"*\"]\nreplicas { pin = { 0 = [1, 2, 4] } }\n}"
+	deleteJobs  = `
+		absent_topic "jobs" {
+			max_bytes = "1TB"
+			allow_remote = true
+		}`
+	moveJobs = `
+		topic "jobs" {
+			ignore_config = ["*"]
+			replicas { pin = { 0 = [1, 2, 4] } }
+		}`
 )
 
 // withJobs returns a scene whose first topic is "jobs". Its only partition has 4,000 records of 10 kB.
 func withJobs(change func(*state.Snapshot, *state.Topic, *state.Partition)) scene {
 	return scene{before: func(o *sandbox.Options) {
-		jobs := topicOn("jobs", "", "", []state.BrokerID{1, 2, 3})
-		clear(jobs.Config)
+		jobs := given.Topic("jobs", given.On(1, 2, 3))
 		p := &jobs.Partitions[0]
 		p.Size, p.Offsets = state.KnownSize(40e6), &state.Positions{Offsets: state.Offsets{Latest: 4000}}
 		change(o.Snapshot, &jobs, p)
@@ -46,11 +54,13 @@ func tiered(t *state.Topic, p *state.Partition, localRecords int64) {
 }
 
 func allowed(principal string, op state.Operation, kind state.ResourceKind, name string) state.ACL {
-	return state.ACL{Principal: principal, Resource: state.Resource{Kind: kind, Name: name}, Operation: op, Host: state.Wildcard}
+	return state.ACL{
+		Principal: principal, Resource: state.Resource{Kind: kind, Name: name}, Operation: op, Host: state.Wildcard,
+	}
 }
 
 func (r *remote) declareOnly(hcl string) {
-	r.must(os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(liveCluster+hcl), 0o600))
+	require.NoError(r, os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(liveCluster+hcl), 0o600))
 }
 
 func (r *remote) saveSnapshot() (file string) {
@@ -62,7 +72,7 @@ func (r *remote) saveSnapshot() (file string) {
 // findings returns what a plan says beyond its edits.
 func (r *remote) findings(flags string) (lines []string) {
 	var p plans.Plan
-	r.must(json.Unmarshal([]byte(r.run("plan -json "+flags).out), &p))
+	require.NoError(r, json.Unmarshal([]byte(r.run("plan -json "+flags).out), &p))
 	for _, d := range p.Diagnostics {
 		lines = append(lines, fmt.Sprint(d.Severity, " ", d.Code, ": ", d.Summary, ". ", d.Detail))
 	}
@@ -81,15 +91,40 @@ func everyEdit() []string {
 		deleteJobs,
 		`absent_topic "jobs" { allow_remote = true }`,
 		`absent_topic "missing" {}`,
-		"unmanaged { replicas = \"place\" }\nbalance { by = [\"disk\"] }",
+		`
+			unmanaged { replicas = "place" }
+			balance { by = ["disk"] }`,
 		moveJobs,
-		"topic \"jobs\" {\nignore_config = [\"*\"]\npartitions = 3\n}",
-		"topic \"jobs\" {\nignore_config = [\"*\"]\nreplication_factor = 4\n}",
-		"topic \"jobs\" {\nignore_config = [\"*\"]\nreplication_factor = 2\n}",
+		`
+			topic "jobs" {
+				ignore_config = ["*"]
+				partitions = 3
+			}`,
+		`
+			topic "jobs" {
+				ignore_config = ["*"]
+				replication_factor = 4
+			}`,
+		`
+			topic "jobs" {
+				ignore_config = ["*"]
+				replication_factor = 2
+			}`,
 		`topic "jobs" {}`,
-		"topic \"new\" {\npartitions = 4\nreplication_factor = 3\n}",
-		"topic \"new\" {\npartitions = 4\nreplication_factor = 3\nconfig = { \"retention.bytes\" = \"300GB\" }\n}",
-		"unmanaged { replicas = \"drain\" }\nbroker \"1\" { drain = true }",
+		`
+			topic "new" {
+				partitions = 4
+				replication_factor = 3
+			}`,
+		`
+			topic "new" {
+				partitions = 4
+				replication_factor = 3
+				config = { "retention.bytes" = "300GB" }
+			}`,
+		`
+			unmanaged { replicas = "drain" }
+			broker "1" { drain = true }`,
 		`broker "1" { leaders = false }`,
 		`principal "User:shop" {}`,
 		`principal "User:new" { reads = ["jobs", "orders"] }`,
@@ -97,19 +132,28 @@ func everyEdit() []string {
 		`quota "User:shop" { producer_byte_rate = "1kB/s" }`,
 		`quota "User:worker" { consumer_byte_rate = "1kB/s" }`,
 		`quota "User:Shop" { request_percentage = 50 }`,
-		"quota \"all\" {\nprincipal = \"*\"\nrequest_percentage = 0.01\n}",
+		`
+			quota "all" {
+				principal = "*"
+				request_percentage = 0.01
+			}`,
 	}
 	for _, config := range [][2]string{
 		{"retention.ms", "1h"}, {"retention.ms", "300d"}, {"retention.bytes", "1GB"}, {"retention.bytes", "9TB"},
 		{"segment.bytes", "2GB"}, {"segment.ms", "1h"}, {"cleanup.policy", "compact"}, {"min.insync.replicas", "3"},
-		{"max.message.bytes", "1000"}, {"max.message.bytes", "9MB"}, {"compression.type", "uncompressed"}, {"compression.type", "lz4"},
+		{"max.message.bytes", "1000"}, {"max.message.bytes", "9MB"}, {"compression.type", "uncompressed"},
+		{"compression.type", "lz4"},
 		{"message.timestamp.type", "LogAppendTime"}, {"message.timestamp.before.max.ms", "1h"},
 	} {
 		known, _ := state.TopicConfigNamed(config[0])
 		defaults := map[string]string{state.MinISRConfig: "1", known.Broker: config[1]}
 		text, _ := json.Marshal(defaults)
 		edits = append(edits,
-			fmt.Sprintf("topic \"jobs\" {\nignore_config = [\"remote.*\"]\nconfig = { %q = %q }\n}", config[0], config[1]),
+			fmt.Sprintf(`
+				topic "jobs" {
+					ignore_config = ["remote.*"]
+					config = { %q = %q }
+				}`, config[0], config[1]),
 			fmt.Sprintf("broker_defaults { config = %s }", text))
 	}
 	return edits
@@ -159,9 +203,7 @@ func TestALivePlanFindsWhatASnapshotFinds(t *testing.T) {
 			for _, hcl := range everyEdit() {
 				r.declareOnly(hcl)
 				saved := r.findings("-snapshot " + file)
-				if diff := cmp.Diff(saved, r.findings("")); diff != "" {
-					t.Errorf("cluster %d with\n%s\n(-snapshot +live):\n%s", seed, hcl, diff)
-				}
+				assert.Equal(t, saved, r.findings(""), "seed %d, %s", seed, hcl)
 			}
 		})
 	}
@@ -181,9 +223,8 @@ func TestALivePlanReadsOnlyWhatItsEditsNeed(t *testing.T) {
 			r.declareOnly(hcl)
 			r.ForgetRequests()
 			r.expect(exitDone, "plan")
-			if got := (reads{r.Loads()[kmsg.ListOffsets.Int16()].Requests > 0, r.Loads()[kmsg.OffsetFetch.Int16()].Requests > 0}); got != want {
-				t.Errorf("the plan of %s reads %+v, want %+v", hcl, got, want)
-			}
+			got := reads{r.Loads()[kmsg.ListOffsets.Int16()].Requests > 0, r.Loads()[kmsg.OffsetFetch.Int16()].Requests > 0}
+			assert.Equal(t, want, got, hcl)
 		}
 	})
 }
@@ -200,7 +241,9 @@ func TestShareGroupsAndActiveMembersAreUsers(t *testing.T) {
 		r.expect(exitDone, "topics -idle", "1 topic,")
 		checkSchema(t, schemaOf(t, "topics"), "the topics", r.run("topics -json").out)
 		checkSchema(t, schemaOf(t, "snapshot"), "the snapshot", read(r.saveSnapshot()))
-		for _, key := range []kmsg.Key{kmsg.DescribeGroups, kmsg.DescribeShareGroupOffsets, kmsg.DescribeACLs, kmsg.ListOffsets} {
+		for _, key := range []kmsg.Key{
+			kmsg.DescribeGroups, kmsg.DescribeShareGroupOffsets, kmsg.DescribeACLs, kmsg.ListOffsets,
+		} {
 			remove := r.InjectFault(sandbox.Fault{Key: key.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
 			r.expect(exitDone, "plan", "Cannot read the")
 			remove()
@@ -214,32 +257,35 @@ func TestADeletionCountsRemoteRecords(t *testing.T) {
 		30: "(300 kB on the brokers, and about 39 MB in tiered storage)",
 		0:  "(0 B on the brokers, and 3,900 records of unknown size in tiered storage)",
 	} {
-		onRemote(t, withJobs(func(_ *state.Snapshot, jobs *state.Topic, p *state.Partition) {
-			tiered(jobs, p, localRecords)
-			p.Offsets.Start, p.Offsets.Committed = new(int64(100)), map[string]int64{"asleep": 110}
-		}), func(r *remote) {
-			checkSchema(t, schemaOf(t, "topics"), "the topics", r.run("topics -json").out)
-			r.declareOnly(`absent_topic "jobs" { allow_remote = true }`)
-			r.expect(exitError, "plan", "will not be deleted", "max_bytes")
-			r.declareOnly(deleteJobs)
-			r.expect(exitDone, "apply -auto-approve", want, `"asleep" (3,890 records behind)`, "1 topic deleted")
+		t.Run(fmt.Sprintf("localRecords=%v", localRecords), func(t *testing.T) {
+			onRemote(t, withJobs(func(_ *state.Snapshot, jobs *state.Topic, p *state.Partition) {
+				tiered(jobs, p, localRecords)
+				p.Offsets.Start, p.Offsets.Committed = new(int64(100)), map[string]int64{"asleep": 110}
+			}), func(r *remote) {
+				checkSchema(t, schemaOf(t, "topics"), "the topics", r.run("topics -json").out)
+				r.declareOnly(`absent_topic "jobs" { allow_remote = true }`)
+				r.expect(exitError, "plan", "will not be deleted", "max_bytes")
+				r.declareOnly(deleteJobs)
+				r.expect(exitDone, "apply -auto-approve", want, `"asleep" (3,890 records behind)`, "1 topic deleted")
+			})
 		})
 	}
 }
 
 func TestAMoveWithoutALocalRecordNamesItsCure(t *testing.T) {
 	t.Parallel()
-	onRemote(t, withJobs(func(_ *state.Snapshot, jobs *state.Topic, p *state.Partition) { tiered(jobs, p, 0) }), func(r *remote) {
-		const cure = "--broker 4 --add-config " + state.SkipTieredConfig + "=false"
-		r.setConfig(state.BrokerResource, "", state.SkipTieredConfig, "true")
-		r.declareOnly(moveJobs + "\napply { stall_timeout = \"10s\" }")
-		r.expect(exitDone, "plan", "move will not end", cure)
-		if o := r.run("apply -auto-approve"); o.code != exitPartWay || !strings.Contains(o.String(), "waits for a local one") {
-			t.Errorf("apply should stop, and name the cause:\n%s", o)
-		}
-		r.setConfig(state.BrokerResource, "4", state.SkipTieredConfig, "false")
-		r.expect(exitDone, "apply -auto-approve")
-	})
+	onRemote(t, withJobs(func(_ *state.Snapshot, jobs *state.Topic, p *state.Partition) { tiered(jobs, p, 0) }),
+		func(r *remote) {
+			const cure = "--broker 4 --add-config " + state.SkipTieredConfig + "=false"
+			r.setConfig(state.BrokerResource, "", state.SkipTieredConfig, "true")
+			r.declareOnly(moveJobs + "\napply { stall_timeout = \"10s\" }")
+			r.expect(exitDone, "plan", "move will not end", cure)
+			o := r.run("apply -auto-approve")
+			assert.Equal(t, exitPartWay, o.code, "apply should stop, and name the cause\n%s", o)
+			assert.Contains(t, o.String(), "waits for a local one", "apply should stop, and name the cause")
+			r.setConfig(state.BrokerResource, "4", state.SkipTieredConfig, "false")
+			r.expect(exitDone, "apply -auto-approve")
+		})
 }
 
 func TestStatusSamplesANearlyFullDisk(t *testing.T) {
@@ -248,7 +294,7 @@ func TestStatusSamplesANearlyFullDisk(t *testing.T) {
 		p.Size, p.WriteRate, p.Offsets = state.KnownSize(6e9), state.KnownRate(10_000), nil
 		s.Brokers[1].LogDirs[0].Usable = state.KnownSize(32e9)
 	}), func(r *remote) {
-		r.must(r.Traffic("jobs", 0, 40e6))
+		require.NoError(r, r.Traffic("jobs", 0, 40e6))
 		time.Sleep(10 * time.Second) // The clock is simulated.
 		r.expect(exitDone, "status", "fill up in 13 minutes", `"jobs" (40 MB/s)`, "the last seconds")
 	})
@@ -262,13 +308,17 @@ func TestAPlanShowsTheLimitsInEffect(t *testing.T) {
 		r.expect(exitDone, "plan", "keeps records for only 28 hours", "-> 28 hours (100 GB, by retention.bytes) at 1.0 MB/s")
 		checkSchema(t, schemaOf(t, "plan"), "the plan", r.run("plan -json").out)
 
-		const all = "quota \"all\" {\nprincipal = \"*\"\nproducer_byte_rate = \"100kB/s\"\n}\n"
+		const all = `
+			quota "all" {
+				principal = "*"
+				producer_byte_rate = "100kB/s"
+			}
+		`
 		r.declareOnly(all)
 		r.expect(exitDone, "plan", "below the traffic", `"User:shop" uses up to 1.0 MB/s ("jobs")`)
 		r.declareOnly(all + `quota "User:shop" { producer_byte_rate = "50MB/s" }`)
-		if o := r.expect(exitDone, "apply -auto-approve", "no limit -> 50 MB/s; by its ACLs"); strings.Contains(o.out, "below the traffic") {
-			t.Errorf("a default should not throttle a principal with its own quota:\n%s", o)
-		}
+		o := r.expect(exitDone, "apply -auto-approve", "no limit -> 50 MB/s; by its ACLs")
+		assert.NotContains(t, o.out, "below the traffic", "a default should not throttle a principal with its own quota")
 		r.declareOnly(all + `quota "User:shop" {}`)
 		r.expect(exitDone, "plan", `falls from 50 MB/s to 100 kB/s (from quota "User:*")`, "in effect: 50 MB/s -> 100 kB/s")
 		checkSchema(t, schemaOf(t, "plan"), "the plan", r.run("plan -json").out)
@@ -283,17 +333,24 @@ func TestTheSpaceOfADeletedTopicComesBackAfterAMinute(t *testing.T) {
 	onRemote(t, withJobs(func(s *state.Snapshot, _ *state.Topic, _ *state.Partition) {
 		s.Brokers[0].LogDirs[0].Usable = state.KnownSize(1000)
 	}), func(r *remote) {
-		r.declareOnly(deleteJobs + "\ntopic \"orders\" {\nmin_insync_replicas = 2\nreplication_factor = 4\n}")
-		if o := r.run("apply -auto-approve"); o.code != exitDone || o.took < time.Minute || !strings.Contains(o.out, "Warning: The log dir") {
-			t.Errorf("apply should wait a minute for the space, and name the full disk:\n%s", o)
-		}
+		r.declareOnly(deleteJobs + `
+			topic "orders" {
+				min_insync_replicas = 2
+				replication_factor = 4
+			}`)
+		o := r.run("apply -auto-approve")
+		assert.Equal(t, exitDone, o.code, "%s", o)
+		assert.GreaterOrEqual(t, o.took, time.Minute)
+		assert.Contains(t, o.out, "Warning: The log dir")
 	})
 }
 
 func TestAQuietSampleDoesNotHideProducers(t *testing.T) {
 	t.Parallel()
-	onRemote(t, withJobs(func(_ *state.Snapshot, jobs *state.Topic, p *state.Partition) { tiered(jobs, p, 30) }), func(r *remote) {
-		r.declareOnly(`topic "jobs" { config = { "remote.storage.enable" = true, "message.timestamp.before.max.ms" = "1h" } }`)
-		r.expect(exitDone, "plan", "will refuse records")
-	})
+	onRemote(t, withJobs(func(_ *state.Snapshot, jobs *state.Topic, p *state.Partition) { tiered(jobs, p, 30) }),
+		func(r *remote) {
+			r.declareOnly(
+				`topic "jobs" { config = { "remote.storage.enable" = true, "message.timestamp.before.max.ms" = "1h" } }`)
+			r.expect(exitDone, "plan", "will refuse records")
+		})
 }

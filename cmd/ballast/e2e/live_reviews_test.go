@@ -8,7 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply/journal"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -24,9 +28,10 @@ func (b *branch) reviewLive(code int, hcl string, texts ...string) {
 	b.Helper()
 	out := b.reviewOf(code, "", hcl)
 	for _, text := range texts {
-		text, isUnwanted := strings.CutPrefix(text, "!")
-		if strings.Contains(strings.Join(strings.Fields(out), " "), text) == isUnwanted {
-			b.Fatalf("want %q in the review to be %t:\n%s", text, !isUnwanted, out)
+		if text, isUnwanted := strings.CutPrefix(text, "!"); isUnwanted {
+			require.NotContains(b, unwrapped(out), text)
+		} else {
+			require.Contains(b, unwrapped(out), text)
 		}
 	}
 }
@@ -64,7 +69,8 @@ func TestTheAdviceForAConflictWorks(t *testing.T) {
 		},
 		"limits that depend on each other": {
 			head: a(`config = { "cleanup.policy" = "compact", "retention.ms" = "1d" }`, withConsent), byHand: func(*branch) {},
-			says: []string{"deletes all but the latest", "!Declare that value"}, overwrite: "topic.a:cleanup.policy,topic.a:retention.ms",
+			says:      []string{"deletes all but the latest", "!Declare that value"},
+			overwrite: "topic.a:cleanup.policy,topic.a:retention.ms",
 		},
 		"an adoption that deletes records": {
 			head: a(retentionOf("1d"), withConsent), byHand: func(*branch) {}, says: []string{"would not set 1 day"}, kept: a(),
@@ -74,16 +80,19 @@ func TestTheAdviceForAConflictWorks(t *testing.T) {
 			byHand: func(b *branch) { b.moveByHand("a", 0, 1) }, undo: "topic.a:replication_factor",
 		},
 		"partitions": {
-			base: a("partitions = 1"), head: a("partitions = 3"), byHand: func(b *branch) { b.must(b.box.ForeignPartitions("a", 2)) },
-			says: []string{"`partitions = 2`", noUndo}, kept: a("partitions = 2"),
+			base: a("partitions = 1"), head: a("partitions = 3"),
+			byHand: func(b *branch) { require.NoError(b, b.box.ForeignPartitions("a", 2)) },
+			says:   []string{"`partitions = 2`", noUndo}, kept: a("partitions = 2"),
 		},
 		"a replication factor": {
-			base: a("replication_factor = 2"), head: a("replication_factor = 4"), byHand: func(b *branch) { b.moveByHand("a", 0, 1, 2, 3) },
-			says: []string{"`replication_factor = 3`"}, undo: "topic.a:replication_factor",
+			base: a("replication_factor = 2"), head: a("replication_factor = 4"),
+			byHand: func(b *branch) { b.moveByHand("a", 0, 1, 2, 3) },
+			says:   []string{"`replication_factor = 3`"}, undo: "topic.a:replication_factor",
 		},
 		"a deleted topic": {
-			base: topicC, head: strings.Replace(topicC, "1", "2", 1), byHand: func(b *branch) { b.must(b.box.ForeignDelete("c")) },
-			says: []string{"but not on the cluster", "removes the topic's block"}, undo: "topic.c",
+			base: topicC, head: strings.Replace(topicC, "1", "2", 1),
+			byHand: func(b *branch) { require.NoError(b, b.box.ForeignDelete("c")) },
+			says:   []string{"but not on the cluster", "removes the topic's block"}, undo: "topic.c",
 		},
 		"an adoption": {
 			head: a(segmentOf("2d")), byHand: setting(segment, anHour),
@@ -94,9 +103,11 @@ func TestTheAdviceForAConflictWorks(t *testing.T) {
 			says: []string{"`producer_byte_rate = 9000000`"}, undo: "quota.User:app",
 		},
 		"an inherited default": {
-			base: a() + defaultsWith(`"log.retention.ms" = "10d"`), head: a(retentionOf("2d"), withConsent) + defaultsWith(`"log.retention.ms" = "10d"`),
+			base:   a() + defaultsWith(`"log.retention.ms" = "10d"`),
+			head:   a(retentionOf("2d"), withConsent) + defaultsWith(`"log.retention.ms" = "10d"`),
 			byHand: func(b *branch) { b.setValueByHand(defaultKey, thirtyDays) },
-			says:   []string{"`\"log.retention.ms\" = \"30d\"` in broker_defaults", noUndo}, kept: a() + defaultsWith(`"log.retention.ms" = "30d"`),
+			says:   []string{"`\"log.retention.ms\" = \"30d\"` in broker_defaults", noUndo},
+			kept:   a() + defaultsWith(`"log.retention.ms" = "30d"`),
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -135,7 +146,7 @@ func TestEarlierMergesAndOtherDriftFailNoLiveReview(t *testing.T) {
 	b.reviewLive(exitDone, topicWith("a", retentionOf("30d")), "!conflict")
 	b.job(exitDone, "")
 
-	b.must(b.box.StopBroker(5))
+	require.NoError(t, b.box.StopBroker(5))
 	b.reviewLive(exitError, newTopic("c", 6))
 	b.commit("")
 	b.reviewLive(exitDone, newTopic("c", 5), "stays pending", "cannot be created yet")
@@ -164,7 +175,7 @@ func TestALiveReviewFailsIfOneJobWouldMissItsRevert(t *testing.T) {
 	b.job(exitDone, "")
 	b.reviewLive(exitDone, topicA)
 	b.job(exitDone, "")
-	b.checkText(b.box.Snapshot().ACLs(), "[]")
+	require.Empty(t, b.box.Snapshot().ACLs())
 }
 
 func TestConsentForAPendingChangeMeetsItsConflict(t *testing.T) {
@@ -192,14 +203,12 @@ func TestTheUndoOfADefaultDoesNotCountOnAnotherUndo(t *testing.T) {
 
 func TestALiveReviewNamesADeletedTopicOnce(t *testing.T) {
 	b := newBranch(t, topicA)
-	b.must(b.box.ForeignDelete("a"))
+	require.NoError(t, b.box.ForeignDelete("a"))
 	const rule, missing = "replicas { brokers = [3, 4] }", "but not on the cluster"
 	b.reviewLive(exitDone, topicWith("a", rule), missing)
 	b.job(exitDone, "")
 	out := b.reviewOf(exitError, "", topicWith("a", "partitions = 2", segmentOf("1h")))
-	if strings.Count(out, missing) != 1 {
-		t.Errorf("want %q once:\n%s", missing, out)
-	}
+	assert.Equal(t, 1, strings.Count(out, missing), out)
 }
 
 func TestAReviewDoesNotAdviseRemovingTheConsentThatItDemands(t *testing.T) {
@@ -226,14 +235,17 @@ func TestARevertWinsOverAWriteThatTheBrokersDoNotShowYet(t *testing.T) {
 	snap := sandbox.Empty(1, 1)
 	snap.Access = &state.Access{Authorizer: true}
 	b.box = startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1, MetadataLag: 2 * time.Second})
-	b.write("cluster.hcl", `cluster "lab" { bootstrap = ["`+b.box.Bootstrap()[0]+"\"] }\njournal { backend = \"local\" }\n")
+	b.write("cluster.hcl", `
+		cluster "lab" { bootstrap = ["`+b.box.Bootstrap()[0]+`"] }
+		journal { backend = "local" }
+	`)
 	b.write(".gitignore", journal.LocalDir)
 	b.commit("")
 	b.job(exitDone, "", "-since", "HEAD")
 	b.commit(appReadsA)
 	b.stopJobAt(1, os.Interrupt, false)
 	b.merge(exitDone, "", "")
-	b.checkText(b.box.Snapshot().ACLs(), "[]")
+	require.Empty(t, b.box.Snapshot().ACLs())
 }
 
 func TestAVerifiedChangeIsClosedAlthoughItsJobIsKilled(t *testing.T) {
@@ -242,9 +254,7 @@ func TestAVerifiedChangeIsClosedAlthoughItsJobIsKilled(t *testing.T) {
 	b.job(exitDone, "")
 	b.commit(topicA + strings.Replace(appReadsA, `"a"`, `"a*"`, 1))
 	b.stopJobAt(2, os.Kill, true) // The revocation follows once the brokers show the grant.
-	if pending := b.pendingInJournal(); len(pending) != 1 || !pending[aclKey("a")] {
-		t.Errorf("got %v as pending, want only the revocation", pending)
-	}
+	assert.Equal(t, map[plans.Key]bool{aclKey("a"): true}, b.pendingInJournal(), "want only the revocation")
 }
 
 const ownerOfA = `team "t" { topics = ["a*"] }`
@@ -252,7 +262,7 @@ const ownerOfA = `team "t" { topics = ["a*"] }`
 // newBranchWithBrokenTeam returns a branch whose only applied commit has the given file in the folder of ownerOfA.
 func newBranchWithBrokenTeam(t *testing.T, broken string) *branch {
 	b := newBranch(t, "", readACL("User:app", "a"))
-	b.must(os.RemoveAll(filepath.Join(b.dir, ".ballast")))
+	require.NoError(b, os.RemoveAll(filepath.Join(b.dir, ".ballast")))
 	b.write("teams/t/main.hcl", broken)
 	b.commit(ownerOfA)
 	b.job(exitDone, "", "-since", "HEAD")
@@ -301,14 +311,14 @@ func TestARepairIsComparedWithTheClusterUnderItsNewOwner(t *testing.T) {
 	const brokenFolder, brokenBlock = "topic {", `principal "User:app" { reads = local.missing }`
 	moved := topicWith("a", "replicas { brokers = [4, 5] }")
 	for name, c := range map[string]struct{ broken, top, folder, target string }{
-		"a topic":             {brokenFolder, renamed, moved, "topic.a"},
-		"a principal":         {brokenFolder, renamed, revoked, "team.u.principal.User:app"},
-		"only that principal": {brokenBlock, renamed, revoked, "team.u.principal.User:app"},
-		"a dissolved team":    {brokenFolder, moved, "", "topic.a"},
+		"a topic":             {broken: brokenFolder, top: renamed, folder: moved, target: "topic.a"},
+		"a principal":         {broken: brokenFolder, top: renamed, folder: revoked, target: "team.u.principal.User:app"},
+		"only that principal": {broken: brokenBlock, top: renamed, folder: revoked, target: "team.u.principal.User:app"},
+		"a dissolved team":    {broken: brokenFolder, top: moved, target: "topic.a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBranchWithBrokenTeam(t, c.broken)
-			b.must(os.RemoveAll(filepath.Join(b.dir, "teams")))
+			require.NoError(t, os.RemoveAll(filepath.Join(b.dir, "teams")))
 			if c.folder != "" {
 				b.write("teams/u/main.hcl", c.folder)
 			}
@@ -343,5 +353,5 @@ func TestAPrincipalsNameAddsNoTargetToTheAdvice(t *testing.T) {
 	b.job(exitPartWay, "-target '"+advice)
 	b.ballast(exitChanges, "-target '"+advice, "drift")
 	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", advice)
-	b.checkText(len(b.box.Snapshot().ACLs()), "1")
+	require.Len(t, b.box.Snapshot().ACLs(), 1)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"ballast/state"
@@ -32,7 +33,8 @@ func joinGroup(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	n, err := strconv.Atoi(args[3])
 	ts.Check(err)
-	joinMembers(ts.Value("test").(testing.TB), strings.Split(ts.Getenv("BALLAST_BOOTSTRAP"), ","), args[0], args[1], args[2], n)
+	joinMembers(ts.Value("test").(testing.TB), strings.Split(ts.Getenv("BALLAST_BOOTSTRAP"), ","), args[0],
+		args[1], args[2], n)
 }
 
 // joinMembers starts n consumers with the instance ids i1, i2, … and waits until their group is stable.
@@ -43,21 +45,18 @@ func joinMembers(t testing.TB, bootstrap []string, group, assignor, topics strin
 		opts := []kgo.Opt{
 			kgo.SeedBrokers(bootstrap...), kgo.ConsumerGroup(group), kgo.InstanceID(fmt.Sprintf("i%d", i+1)),
 			kgo.ConsumeTopics(strings.Split(topics, ",")...), kgo.Balancers(clientAssignors[assignor]),
-			kgo.HeartbeatInterval(100 * time.Millisecond), kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(300 * time.Millisecond),
+			kgo.HeartbeatInterval(100 * time.Millisecond), kgo.MetadataMinAge(100 * time.Millisecond),
+			kgo.MetadataMaxAge(300 * time.Millisecond),
 		}
 		if assignor == serverSideAssignor {
 			opts = append(opts, kgo.ServerSideBalancer())
 		}
 		m, err := kgo.NewClient(opts...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(m.Close)
 	}
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: bootstrap})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer client.Close()
 	wait.Until(t, "group "+group+" is stable", func() bool {
 		got, errs, err := client.DescribeGroups(t.Context(), []state.GroupListing{{Name: group}})

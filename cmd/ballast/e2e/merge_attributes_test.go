@@ -8,12 +8,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config/schema"
 	"ballast/internal/lists"
 	"ballast/internal/wildcard"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -67,13 +71,20 @@ func blockWith(header string, lines ...string) string {
 	return header + " {\n" + strings.Join(lines, "\n") + "\n}\n"
 }
 
-const twoSites = "site \"east\" { racks = [\"r1\"] }\nsite \"west\" { racks = [\"r2\", \"r3\"] }\n"
+const twoSites = `
+	site "east" { racks = ["r1"] }
+	site "west" { racks = ["r2", "r3"] }
+`
 
 // settingCases has the attributes that topic, defaults and on blocks share. Here, before and after are the body of
 // such a block.
 var settingCases = map[string]attributeCase{
-	"partitions":           {field: "topic partitions", before: "partitions = 2", after: "partitions = 3", irreversible: "partitions"},
-	"replication_factor":   {field: "topic replication_factor", before: "replication_factor = 2", after: "replication_factor = 3"},
+	"partitions": {
+		field: "topic partitions", before: "partitions = 2", after: "partitions = 3", irreversible: "partitions",
+	},
+	"replication_factor": {
+		field: "topic replication_factor", before: "replication_factor = 2", after: "replication_factor = 3",
+	},
 	"min_insync_replicas":  {field: "topic config", after: "min_insync_replicas = 2"},
 	"config":               {field: "topic config", after: segmentOf("1h")},
 	"ignore_config":        {field: "topic config", before: `ignore_config = ["segment.ms"]`, after: segmentOf("1h")},
@@ -88,8 +99,12 @@ var settingCases = map[string]attributeCase{
 	"leaders.racks":        {field: "topic leaders", after: `leaders { racks = ["r2"] }`},
 	"leaders.brokers":      {field: "topic leaders", after: `leaders { brokers = [3] }`},
 	"leaders.sites":        {field: "topic leaders", after: `leaders { sites = ["west"] }`},
-	"leaders.required":     {field: "topic leaders", before: `leaders { brokers = [2] }`, after: blockWith("leaders", "brokers = [2]", "required = true")},
-	"leaders.balance":      {field: "topic leaders", after: `leaders { balance = "topic" }`},
+	"leaders.required": {
+		field:  "topic leaders",
+		before: `leaders { brokers = [2] }`,
+		after:  blockWith("leaders", "brokers = [2]", "required = true"),
+	},
+	"leaders.balance": {field: "topic leaders", after: `leaders { balance = "topic" }`},
 }
 
 // attributeCases returns all cases by the path of their attribute, such as "topic.replicas.racks".
@@ -103,7 +118,9 @@ func attributeCases() map[string]attributeCase {
 		"defaults.on": topicA + blockWith("defaults", blockWith(`on "lab"`, "%s")),
 	} {
 		for name, c := range settingCases {
-			others := map[string]string{"replicas.class": `broker_class "fast" { brokers = [1, 4] }`, "leaders.sites": twoSites}[name]
+			others := map[string]string{
+				"replicas.class": `broker_class "fast" { brokers = [1, 4] }`, "leaders.sites": twoSites,
+			}[name]
 			c.before, c.after = fmt.Sprintf(format, c.before)+others, fmt.Sprintf(format, c.after)+others
 			cases[path+"."+name] = c
 		}
@@ -123,9 +140,13 @@ func clusterCases() map[string]attributeCase {
 	inClass := topicWith("a", `replicas { class = "fast" }`) + `broker_class "fast" { %s }`
 	const balanced = "balance { by = [\"replicas\"] }\n"
 	return map[string]attributeCase{
-		"broker.drain":         added("broker drain", topicA, drain1),
-		"broker.leaders":       added("broker leaders", topicA, `broker "1" { leaders = false }`),
-		"broker.dead":          {field: "broker dead", after: `broker "3" { dead = true }`, fault: func(box *sandbox.Sandbox) error { return box.StopBroker(3) }},
+		"broker.drain":   added("broker drain", topicA, drain1),
+		"broker.leaders": added("broker leaders", topicA, `broker "1" { leaders = false }`),
+		"broker.dead": {
+			field: "broker dead",
+			after: `broker "3" { dead = true }`,
+			fault: func(box *sandbox.Sandbox) error { return box.StopBroker(3) },
+		},
 		"broker.weight":        quiet(edited("balance balance", balanced+`broker "2" { %s }`, "", "weight = 2")),
 		"broker.disk":          quiet(edited("balance balance", balanced+`broker "2" { %s }`, "", `disk = "1TB"`)),
 		"broker.log_dir.drain": added("broker drain", topicA, blockWith(`broker "3"`, `log_dir "/a" { drain = true }`)),
@@ -133,20 +154,27 @@ func clusterCases() map[string]attributeCase {
 			field: "broker dead", before: topicA, after: topicA + blockWith(`broker "3"`, `log_dir "/a" { dead = true }`),
 			fault: func(box *sandbox.Sandbox) error { return box.FailLogDir(3, "/a") },
 		},
-		"broker_class.brokers":            edited("topic replicas", inClass, "brokers = [1, 3]", "brokers = [1, 4]"),
-		"broker_class.racks":              edited("topic replicas", inClass, `racks = ["r1", "r2"]`, `racks = ["r1", "r3"]`),
-		"site.racks":                      added("topic replicas", topicA, strings.NewReplacer("r1", "r3", "r3", "r1").Replace(twoSites)),
-		"defaults.topics":                 edited("topic config", topicA+blockWith(`defaults "some"`, "topics = [%q]", segmentOf("1h")), "b*", "a*"),
-		"defaults.undeclared":             edited("topic config", blockWith(`defaults "some"`, `topics = ["a*"]`, "undeclared = %s", "min_insync_replicas = 2"), "false", "true"),
-		"absent_topic.max_bytes":          added("topic exists", "", `absent_topic "a" { max_bytes = "1GB" }`),
-		"absent_topic.allow_remote":       quiet(edited("topic consent", `absent_topic "b" { %s }`, "", "allow_remote = true")),
-		"absent_topic.allow_unknown_size": quiet(edited("topic consent", `absent_topic "b" { %s }`, "", "allow_unknown_size = true")),
-		"unmanaged.replicas":              edited("broker drain", drain1+`unmanaged { %s }`, `replicas = "keep"`, ""),
-		"unmanaged.exclude":               edited("broker drain", drain1+blockWith("unmanaged", `replicas = "drain"`, "%s"), `exclude = ["a"]`, ""),
-		"balance.by":                      added("balance balance", topicA, balanced),
-		"balance.tolerance":               quiet(edited("balance balance", `balance { %s }`, "", `tolerance = "20%"`)),
-		"balance.max_copy":                edited("balance balance", topicA+blockWith("balance", `by = ["replicas"]`, "max_copy = %q"), "1B", "1GB"),
-		"apply.throttle":                  quiet(added("apply throttle", "", `apply { throttle = "1MB/s" }`)),
+		"broker_class.brokers": edited("topic replicas", inClass, "brokers = [1, 3]", "brokers = [1, 4]"),
+		"broker_class.racks":   edited("topic replicas", inClass, `racks = ["r1", "r2"]`, `racks = ["r1", "r3"]`),
+		"site.racks": added("topic replicas", topicA,
+			strings.NewReplacer("r1", "r3", "r3", "r1").Replace(twoSites)),
+		"defaults.topics": edited("topic config",
+			topicA+blockWith(`defaults "some"`, "topics = [%q]", segmentOf("1h")), "b*", "a*"),
+		"defaults.undeclared": edited("topic config",
+			blockWith(`defaults "some"`, `topics = ["a*"]`, "undeclared = %s", "min_insync_replicas = 2"), "false", "true"),
+		"absent_topic.max_bytes": added("topic exists", "", `absent_topic "a" { max_bytes = "1GB" }`),
+		"absent_topic.allow_remote": quiet(edited("topic consent", `absent_topic "b" { %s }`,
+			"", "allow_remote = true")),
+		"absent_topic.allow_unknown_size": quiet(edited("topic consent", `absent_topic "b" { %s }`,
+			"", "allow_unknown_size = true")),
+		"unmanaged.replicas": edited("broker drain", drain1+`unmanaged { %s }`, `replicas = "keep"`, ""),
+		"unmanaged.exclude": edited("broker drain", drain1+blockWith("unmanaged", `replicas = "drain"`, "%s"),
+			`exclude = ["a"]`, ""),
+		"balance.by":        added("balance balance", topicA, balanced),
+		"balance.tolerance": quiet(edited("balance balance", `balance { %s }`, "", `tolerance = "20%"`)),
+		"balance.max_copy": edited("balance balance",
+			topicA+blockWith("balance", `by = ["replicas"]`, "max_copy = %q"), "1B", "1GB"),
+		"apply.throttle": quiet(added("apply throttle", "", `apply { throttle = "1MB/s" }`)),
 	}
 }
 
@@ -157,30 +185,45 @@ func clientCases() map[string]attributeCase {
 		return attributeCase{field: "quota value", after: blockWith(`quota "User:app"`, lines...)}
 	}
 	cases := map[string]attributeCase{
-		"absent_principal.name":           {field: "principal absent", after: `absent_principal "old" { name = "User:legacy" }`},
-		"broker_defaults.config":          {field: "broker_defaults value", before: defaultsWith(""), after: defaultsWith(`"log.roll.ms" = "1h"`)},
-		"broker_defaults.allow_data_loss": {field: "broker_defaults consent", after: defaultsWith("", withConsent), writesNothing: true},
-		"quota.principal":                 quota(`principal = "*"`, rate),
-		"quota.client_id":                 quota(`client_id = "batch"`, rate),
-		"quota.ip":                        quota(`ip = "*"`, "connection_creation_rate = 5000"),
-		"quota.connection_creation_rate":  quota(`ip = "10.0.0.1"`, "connection_creation_rate = 5000"),
+		"absent_principal.name": {
+			field: "principal absent", after: `absent_principal "old" { name = "User:legacy" }`,
+		},
+		"broker_defaults.config": {
+			field: "broker_defaults value", before: defaultsWith(""), after: defaultsWith(`"log.roll.ms" = "1h"`),
+		},
+		"broker_defaults.allow_data_loss": {
+			field: "broker_defaults consent", after: defaultsWith("", withConsent), writesNothing: true,
+		},
+		"quota.principal":                quota(`principal = "*"`, rate),
+		"quota.client_id":                quota(`client_id = "batch"`, rate),
+		"quota.ip":                       quota(`ip = "*"`, "connection_creation_rate = 5000"),
+		"quota.connection_creation_rate": quota(`ip = "10.0.0.1"`, "connection_creation_rate = 5000"),
 	}
-	for _, name := range []string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate"} {
+	for _, name := range []string{
+		"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate",
+	} {
 		cases["quota."+name] = quota(name + " = 5000")
 	}
 	for _, name := range []string{"writes", "reads", "groups", "transactional_ids", "owns"} {
-		cases["principal."+name] = attributeCase{field: "principal acl", before: blockWith(app), after: blockWith(app, name+` = ["b*"]`)}
+		cases["principal."+name] = attributeCase{
+			field: "principal acl", before: blockWith(app), after: blockWith(app, name+` = ["b*"]`),
+		}
 	}
 	for _, kind := range []string{"principal", "absent_principal"} {
 		header := kind + ` "User:app"`
 		cases[kind+".allow_cluster_lockout"] = attributeCase{
-			field: "principal consent", before: blockWith(header), after: blockWith(header, "allow_cluster_lockout = true"), writesNothing: true,
+			field: "principal consent", before: blockWith(header), after: blockWith(header, "allow_cluster_lockout = true"),
+			writesNothing: true,
 		}
 	}
 	for _, kind := range []string{"allow", "deny"} {
-		for name, line := range map[string]string{"resources": "", "operations": "", "hosts": `hosts = ["10.0.0.1"]`, "pattern_type": `pattern_type = "prefixed"`} {
+		for name, line := range map[string]string{
+			"resources": "", "operations": "", "hosts": `hosts = ["10.0.0.1"]`, "pattern_type": `pattern_type = "prefixed"`,
+		} {
 			rule := blockWith(kind, `resources = ["topic:b"]`, `operations = ["Read"]`, line)
-			cases["principal."+kind+"."+name] = attributeCase{field: "principal acl", before: blockWith(app), after: blockWith(app, rule)}
+			cases["principal."+kind+"."+name] = attributeCase{
+				field: "principal acl", before: blockWith(app), after: blockWith(app, rule),
+			}
 		}
 	}
 	return cases
@@ -195,8 +238,9 @@ func TestEveryAttributeIsMergedAndReverted(t *testing.T) {
 		for _, attribute := range schema.ByPath[block].Attributes {
 			path := block + "." + attribute.Name
 			c, hasCase := cases[path]
-			if !hasCase && !wildcard.MatchAny(slices.Collect(maps.Keys(unmerged)), path) {
-				t.Errorf("%s has neither a case in attributeCases, nor a reason in unmerged", path)
+			if !hasCase {
+				assert.True(t, wildcard.MatchAny(slices.Collect(maps.Keys(unmerged)), path),
+					"%s has neither a case in attributeCases, nor a reason in unmerged", path)
 			}
 			if hasCase && (slow.Enabled() || !isPlayed[c.field]) {
 				isPlayed[c.field] = true
@@ -204,25 +248,19 @@ func TestEveryAttributeIsMergedAndReverted(t *testing.T) {
 			}
 		}
 	}
-	if got, want := slices.Sorted(maps.Keys(isPlayed)), declaredFields(); !slices.Equal(got, want) {
-		t.Errorf("the cases change the fields %q, want %q", got, want)
-	}
+	assert.Equal(t, declaredFields(), slices.Sorted(maps.Keys(isPlayed)))
 }
 
 // attributeCluster has 6 brokers in 3 racks. Both partitions of topic "a" are on brokers 1 and 3. Broker 3 has two
 // log dirs.
 func attributeCluster() *state.Snapshot {
-	s := sandbox.Empty(6, 3)
-	s.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{legacyACL}}
+	s := given.WithACLs(sandbox.Empty(6, 3), legacyACL)
 	dirs := slices.Repeat(s.Broker(3).LogDirs, 2)
 	dirs[0].Path, dirs[1].Path = "/a", "/b"
 	s.Broker(3).LogDirs = dirs
-	a := state.Topic{Name: "a", Config: map[string]state.ConfigValue{}}
-	for id := range int32(2) {
-		list := []state.BrokerID{1, 3}
-		a.Partitions = append(a.Partitions, state.Partition{
-			ID: id, Replicas: list, ISR: list, Leader: 1, Size: state.KnownSize(1000), LogDirs: state.ReplicaDirs{{Broker: 3, Path: "/a"}},
-		})
+	a := given.SizedTopic("a", 1000, given.On(1, 3), given.On(1, 3))
+	for i := range a.Partitions {
+		a.Partitions[i].LogDirs = state.ReplicaDirs{{Broker: 3, Path: "/a"}}
 	}
 	s.Topics = []state.Topic{a}
 	return s
@@ -234,13 +272,12 @@ func (c attributeCase) play(t *testing.T) {
 	withoutApplyBlock, _, _ := strings.Cut(b.read("cluster.hcl"), "apply {")
 	b.write("cluster.hcl", withoutApplyBlock)
 	if c.fault != nil {
-		b.must(c.fault(b.box))
+		require.NoError(b, c.fault(b.box))
 	}
 	base := b.commit(c.before)
 	b.commit(c.after)
-	if p := b.reviewAndApply(c.field, "-since", base); p.Empty() != c.writesNothing {
-		t.Errorf("the merge has %d steps, but writesNothing is %t", len(p.Steps), c.writesNothing)
-	}
+	p := b.reviewAndApply(c.field, "-since", base)
+	assert.Equal(t, c.writesNothing, p.Empty())
 	b.commit(c.before)
 	if c.irreversible != "" {
 		b.ballast(exitError, c.irreversible, "plan", "-base", "HEAD~1")
@@ -253,15 +290,13 @@ func (c attributeCase) play(t *testing.T) {
 // returns the review.
 func (b *branch) reviewAndApply(field string, flags ...string) (p plans.Plan) {
 	b.Helper()
-	b.must(json.NewDecoder(strings.NewReader(b.ballast(exitDone, "", "plan", "-json", "-base", "HEAD~1"))).Decode(&p))
+	review := b.ballast(exitDone, "", "plan", "-json", "-base", "HEAD~1")
+	require.NoError(b, json.NewDecoder(strings.NewReader(review)).Decode(&p))
 	listed := lists.Map(p.ReviewedKeys(), func(k plans.KeyChange) string { return fieldOf(k.Address.Block(), k.Field) })
-	if !slices.Contains(listed, field) {
-		b.Fatalf("the review lists %q, want %q", listed, field)
-	}
-	if code, out := b.applyBesideOthers(append(flags, "-changed")...); code != exitDone {
-		b.Fatalf("the job ends with %d, want 0:\n%s", code, out)
-	}
-	b.checkText(b.pendingInJournal(), "map[]")
+	require.Contains(b, listed, field)
+	code, out := b.applyBesideOthers(append(flags, "-changed")...)
+	require.Equal(b, exitDone, code, out)
+	require.Empty(b, b.pendingInJournal())
 	b.ballast(exitDone, "No changes", "plan", "-detailed-exitcode")
 	return p
 }

@@ -1,14 +1,17 @@
 package e2e
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/internal/lists"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/wait"
 )
 
@@ -16,15 +19,16 @@ import (
 // It commits hcl as the last applied commit.
 func newRingBranch(t *testing.T, n int, hcl string) *branch {
 	t.Parallel()
-	var replicas []on
+	var replicas [][]state.BrokerID
 	for i := range 48 {
 		id := func(offset int) state.BrokerID { return state.BrokerID((i+offset)%n + 1) }
-		replicas = append(replicas, on{id(0), id(1), id(2)})
+		replicas = append(replicas, given.On(id(0), id(1), id(2)))
 	}
 	snap := sandbox.Empty(n, 1)
-	snap.Topics = []state.Topic{topicOn("a", state.MinISRConfig, "1", replicas...)}
+	snap.Topics = []state.Topic{given.WithOverrides(given.SizedTopic("a", 1e6, replicas...), state.MinISRConfig, "1")}
 	b := startBranch(t, snap)
-	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), "max_batch_partitions = 1", `elections = { count = 500, every = "1s" }`, 1))
+	b.write("cluster.hcl",
+		strings.Replace(b.read("cluster.hcl"), "max_batch_partitions = 1", `elections = { count = 500, every = "1s" }`, 1))
 	b.commit(hcl)
 	b.job(exitDone, "", "-since", "HEAD")
 	return b
@@ -32,19 +36,21 @@ func newRingBranch(t *testing.T, n int, hcl string) *branch {
 
 // restartSlowly restarts a broker, whose replicas of the topic a stay out of sync until catchUp is called.
 func (b *branch) restartSlowly(id state.BrokerID) (catchUp func()) {
-	b.must(b.box.StopBroker(id))
+	require.NoError(b, b.box.StopBroker(id))
 	for i := range int32(48) {
-		b.must(b.box.Fill("a", i, 2_000_000))
+		require.NoError(b, b.box.Fill("a", i, 2_000_000))
 		b.box.StallMove("a", i)
 	}
-	b.must(b.box.RestartBroker(id))
+	require.NoError(b, b.box.RestartBroker(id))
 	wait.Until(b, "the broker runs", func() bool { return b.box.Snapshot().Broker(id).Alive })
 	return func() {
 		for i := range int32(48) {
 			b.box.ResumeMove("a", i)
 		}
 		lags := func(p state.Partition) bool { return len(p.OutOfSync()) > 0 }
-		wait.Until(b, "the broker is in sync", func() bool { return !slices.ContainsFunc(b.box.Snapshot().Topic("a").Partitions, lags) })
+		wait.Until(b, "the broker is in sync", func() bool {
+			return !slices.ContainsFunc(b.box.Snapshot().Topic("a").Partitions, lags)
+		})
 	}
 }
 
@@ -67,27 +73,36 @@ func TestAFactorThatIsLoweredDuringACatchUpEndsEven(t *testing.T) {
 	b.merge(exitPartWay, "out of sync", topicWith("a", "replication_factor = 2"))
 	catchUp()
 	b.job(exitDone, "")
-	b.checkText(fmt.Sprint(b.shares()), "[32 32 32] [16 16 16]")
+	replicas, leaders := b.shares()
+	assert.Equal(t, []int{32, 32, 32}, replicas)
+	assert.Equal(t, []int{16, 16, 16}, leaders)
 }
 
 func TestADrainGivesAStoppedBrokerItsShareOfLeaders(t *testing.T) {
 	b := newRingBranch(t, 4, topicA)
-	b.must(b.box.StopBroker(3))
+	require.NoError(t, b.box.StopBroker(3))
 	b.merge(exitPartWay, "broker 3 is down", topicA+drain1)
-	b.must(b.box.RestartBroker(3))
+	require.NoError(t, b.box.RestartBroker(3))
 	b.ballast(exitDone, "", "check", "-wait", "10m")
 	b.job(exitDone, "")
-	b.checkText(fmt.Sprint(b.shares()), "[0 48 48 48] [0 16 16 16]")
+	replicas, leaders := b.shares()
+	assert.Equal(t, []int{0, 48, 48, 48}, replicas)
+	assert.Equal(t, []int{0, 16, 16, 16}, leaders)
 	b.checkNothingIsOpen()
 }
 
 func TestTheEndOfADrainGivesABrokerItsShareBack(t *testing.T) {
-	const balanced = topicA + "balance {\n by = [\"replicas\"]\n tolerance = \"1%\"\n}\n"
+	const balanced = topicA + `
+		balance {
+			by = ["replicas"]
+			tolerance = "1%"
+		}
+	`
 	b := newRingBranch(t, 4, balanced)
 	b.merge(exitDone, "", balanced+drain1)
 	b.merge(exitDone, "", balanced)
 	replicas, _ := b.shares()
-	b.checkText(replicas, "[36 36 36 36]")
+	require.Equal(t, []int{36, 36, 36, 36}, replicas)
 	b.checkNothingIsOpen()
 }
 
@@ -95,17 +110,27 @@ func TestTheEndOfADrainGivesALogDirItsShareBack(t *testing.T) {
 	t.Parallel()
 	snap := sandbox.Empty(1, 0)
 	size := state.KnownSize(1e9)
-	snap.Brokers[0].LogDirs = []state.LogDir{{Path: "/a", Total: size, Usable: size}, {Path: "/b", Total: size, Usable: state.KnownSize(6e8)}}
-	snap.Topics = []state.Topic{topicOn("a", state.MinISRConfig, "1", on{1}, on{1}, on{1}, on{1})}
+	snap.Brokers[0].LogDirs = []state.LogDir{
+		{Path: "/a", Total: size, Usable: size},
+		{Path: "/b", Total: size, Usable: state.KnownSize(6e8)},
+	}
+	snap.Topics = []state.Topic{
+		given.WithOverrides(given.SizedTopic("a", 1e6, given.On(1), given.On(1), given.On(1), given.On(1)),
+			state.MinISRConfig, "1"),
+	}
 	for i := range snap.Topics[0].Partitions {
 		p := &snap.Topics[0].Partitions[i]
 		p.Size, p.LogDirs = state.KnownSize(1e8), state.ReplicaDirs{{Broker: 1, Path: "/b"}}
 	}
 	b := startBranch(t, snap)
 	const balanced = topicA + "balance {}\n"
-	b.commit(balanced + "broker \"1\" {\n log_dir \"/a\" { drain = true }\n}\n")
+	b.commit(balanced + `
+		broker "1" {
+			log_dir "/a" { drain = true }
+		}
+	`)
 	b.job(exitDone, "", "-since", "HEAD")
 	t.Log(b.merge(exitDone, "", balanced))
 	isBack := func(p state.Partition) bool { return p.LogDirs.On(1) == "/a" }
-	b.checkText(len(lists.Filter(b.box.Snapshot().Topic("a").Partitions, isBack)), "2")
+	require.Len(t, lists.Filter(b.box.Snapshot().Topic("a").Partitions, isBack), 2)
 }

@@ -5,8 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 )
 
 const (
@@ -37,9 +40,8 @@ func upgrading(r *remote) { r.Upgrade(state.VersionWithHostRanges) }
 // prints runs a command, and checks its exit code and a part of its output, regardless of line breaks.
 func (r *remote) prints(exit int, command, want string) {
 	r.Helper()
-	if o := r.exitsWith(exit, command); !strings.Contains(strings.Join(strings.Fields(o.out+o.errOut), " "), want) {
-		r.Errorf("%s does not say %q:\n%s", command, want, o)
-	}
+	o := r.exitsWith(exit, command)
+	assert.Contains(r, unwrapped(o.out+o.errOut), want, command)
 }
 
 func TestAPlanUsesOnlyWhatTheMetadataVersionAllows(t *testing.T) {
@@ -52,9 +54,7 @@ func TestAPlanUsesOnlyWhatTheMetadataVersionAllows(t *testing.T) {
 		r.prints(exitError, "plan", "ranges of hosts")
 		upgrading(r)
 		r.succeed(applyAll)
-		if !r.Snapshot().Broker(3).Cordoned {
-			r.Error("after the upgrade, broker 3 has no cordon")
-		}
+		assert.True(r, r.Snapshot().Broker(3).Cordoned, "after the upgrade, broker 3 has no cordon")
 	})
 }
 
@@ -65,17 +65,15 @@ func TestEveryCommandNoticesALoweredMinISR(t *testing.T) {
 		for _, command := range []string{noChanges, "status", "drift", "import"} {
 			r.prints(exitDone, command, brokersHave2)
 		}
-		if text := read(filepath.Join(r.dir, ".output", "broker-defaults.hcl")); strings.Contains(text, state.MinISRConfig) {
-			r.Errorf("the import declares the lowered value:\n%s", text)
-		}
+		text := read(filepath.Join(r.dir, ".output", "broker-defaults.hcl"))
+		assert.NotContains(r, text, state.MinISRConfig, "the import declares the lowered value")
 		r.declareIn("", "broker_defaults {}")
 		r.prints(exitDone, noChanges, `config = { "min.insync.replicas" = 2 }`)
 		r.prints(exitChanges, "drift", `config = { "min.insync.replicas" = 2 }`)
 		r.declareIn("broker_defaults", `config = { "min.insync.replicas" = 1 }`)
 		for _, command := range []string{noChanges, "status", "drift"} {
-			if o := r.succeed(command); strings.Contains(o.String(), "configured") {
-				r.Errorf("%s warns of a declared default:\n%s", command, o)
-			}
+			o := r.succeed(command)
+			assert.NotContains(r, o.String(), "configured", command)
 		}
 	})
 }
@@ -89,21 +87,24 @@ func TestAMergeRestoresALoweredMinISR(t *testing.T) {
 	}{
 		"the brokers' value": {merged: defaultOf2, want: "2"},
 		"another value":      {merged: strings.Replace(defaultOf2, "2", "3", 1), want: "1"},
-		"writes would fail":  {merged: defaultOf2, down: on{4}, want: "1"},
+		"writes would fail":  {merged: defaultOf2, down: given.On(4), want: "1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			prepare := func(o *sandbox.Options) {
 				beforeUpgrade(o)
-				withTopic("heir", on{1, 4})(o)
+				withTopic("heir", given.On(1, 4))(o)
 				o.Snapshot.Topic("heir").Config = map[string]state.ConfigValue{}
 			}
 			onRemote(t, scene{before: prepare}, func(r *remote) {
-				r.declareIn("", "broker_defaults {}\napply { gate_timeout = \"1m\" }")
+				r.declareIn("", `
+					broker_defaults {}
+					apply { gate_timeout = "1m" }`)
 				r.perform(steps(merging(test.merged), upgrading, stopping(test.down...)))
 				o := r.run("apply -changed")
 				got := r.Snapshot().Topic("heir").Config[state.MinISRConfig].Value
-				if got != test.want || (got == "2" && o.code != exitDone) {
-					r.Errorf("the min ISR is %s, want %s:\n%s", got, test.want, o)
+				assert.Equal(r, test.want, got, "%s", o)
+				if got == "2" {
+					assert.Equal(r, exitDone, o.code)
 				}
 			})
 		})
@@ -116,12 +117,10 @@ func TestNoAdviceKeepsALoweredMinISR(t *testing.T) {
 		r.declareIn("", "broker_defaults {}")
 		r.perform(steps(merging(strings.Replace(defaultOf2, "2", "3", 1)), upgrading))
 		review := r.exitsWith(exitError, "plan -base HEAD~").String()
-		if !strings.Contains(strings.Join(strings.Fields(review), " "), `= "2"`) || strings.Contains(review, "To undo") {
-			r.Errorf("want only the advice to declare 2:\n%s", review)
-		}
-		if o := r.exitsWith(exitChanges, "drift"); strings.Contains(o.String(), "import -update") {
-			r.Errorf("drift advises keeping the value:\n%s", o)
-		}
+		assert.Contains(r, unwrapped(review), `= "2"`)
+		assert.NotContains(r, review, "To undo")
+		o := r.exitsWith(exitChanges, "drift")
+		assert.NotContains(r, o.String(), "import -update", "drift advises keeping the value")
 		r.declareIn("", defaultOf2)
 		committing(r)
 		r.succeed("plan -base HEAD~2")
@@ -135,9 +134,9 @@ func TestAJobDoesNotAdviseKeepingALoweredMinISR(t *testing.T) {
 		r.perform(steps(merging(strings.Replace(defaultOf2, "2", "3", 1)), upgrading))
 		const overwrite = "apply -target broker_defaults:min.insync.replicas"
 		out := strings.Join(strings.Fields(r.exitsWith(exitPartWay, "apply -changed").String()), " ")
-		if !strings.Contains(out, "configured with 2") || !strings.Contains(out, overwrite) || strings.Contains(out, "Declare the live") {
-			r.Errorf("want only the advice to overwrite the value:\n%s", out)
-		}
+		assert.Contains(r, out, "configured with 2")
+		assert.Contains(r, out, overwrite)
+		assert.NotContains(r, out, "Declare the live")
 		r.succeed(overwrite + " -auto-approve")
 		r.succeed(noChanges)
 	})

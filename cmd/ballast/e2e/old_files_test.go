@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply/journal"
@@ -59,11 +60,11 @@ func (k *kindTest) saveInterruptedRun(file string) {
 	box, bootstrap := k.start("cluster.json")
 	records := func() string { return read(filepath.Join(k.dir, kindsJournal)) }
 	isRecorded := func() bool { return strings.Contains(records(), `"op":"`+string(k.kind)+`"`) }
-	box.InjectFault(sandbox.Fault{Key: k.request.Int16(), Only: func(kmsg.Request) bool { return isRecorded() }, Delay: 1000 * time.Hour})
+	box.InjectFault(sandbox.Fault{
+		Key: k.request.Int16(), Only: func(kmsg.Request) bool { return isRecorded() }, Delay: 1000 * time.Hour,
+	})
 	cmd := exec.Command(os.Args[0], "apply", "-bootstrap", bootstrap, "-config", k.dir, file+".plan")
-	if err := cmd.Start(); err != nil {
-		k.Fatal(err)
-	}
+	require.NoError(k, cmd.Start())
 	wait.Until(k, "the write is recorded", isRecorded)
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
@@ -75,25 +76,19 @@ func (k *kindTest) saveInterruptedRun(file string) {
 		os.WriteFile(file+".journal", k.withoutMachine(records()), 0o644),
 		os.RemoveAll(filepath.Join(k.dir, journal.LocalDir)),
 	)
-	if err != nil {
-		k.Fatal(err)
-	}
+	require.NoError(k, err)
 }
 
 // withoutMachine replaces the names of the user and the host in a journal.
 func (k *kindTest) withoutMachine(records string) (out []byte) {
 	for line := range strings.SplitSeq(records, "\n") {
 		r, err := journal.Decode([]byte(line))
-		if err != nil {
-			k.Fatal(err)
-		}
+		require.NoError(k, err)
 		if r.Holder != nil {
 			r.Holder.User, r.Holder.Host = "user", "host"
 		}
 		encoded, err := journal.Encode(r)
-		if err != nil {
-			k.Fatal(err)
-		}
+		require.NoError(k, err)
 		out = append(append(out, bytes.TrimSpace(encoded)...), '\n')
 	}
 	return out

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -21,7 +23,9 @@ import (
 func (b *branch) checkNothingIsOpen() {
 	b.Helper()
 	b.job(exitDone, "")
-	b.editCursor(func(c *journal.Cursor) { b.checkText(c.Open, "[]") })
+	b.editCursor(func(c *journal.Cursor) {
+		require.Empty(b, c.Open)
+	})
 }
 
 func TestAConflictStaysOpenUntilTheClusterAgrees(t *testing.T) {
@@ -36,10 +40,10 @@ func TestAConflictStaysOpenUntilTheClusterAgrees(t *testing.T) {
 	report := filepath.Join(t.TempDir(), "report.md")
 	reads := len(b.box.Requests(kmsg.DescribeACLs.Int16()))
 	b.job(exitDone, conflict, "-report", report)
-	if text := read(report); !strings.Contains(text, conflict) || !strings.Contains(text, "### lab: nothing to apply\n") {
-		t.Errorf("the report of an idle job hides the conflict:\n%s", text)
-	}
-	b.checkText(len(b.box.Requests(kmsg.DescribeACLs.Int16()))-reads, "0")
+	text := read(report)
+	assert.Contains(t, text, conflict, "the report of an idle job hides the conflict")
+	assert.Contains(t, text, "### lab: nothing to apply\n", "the report of an idle job hides the conflict")
+	require.Len(t, b.box.Requests(kmsg.DescribeACLs.Int16()), reads, "an idle job reads no ACLs")
 
 	b.setByHand("a", segment, "")
 	b.merge(exitDone, "it is unset, declared 1 hour", topicWith("a", segmentOf("1h"))+topicB)
@@ -51,26 +55,28 @@ func TestAConflictStaysOpenUntilTheClusterAgrees(t *testing.T) {
 
 func TestAConflictOfSomePartitionsOutlastsTheMovesOfTheOthers(t *testing.T) {
 	b := newBranch(t, topicWith("a", "replication_factor = 2"))
-	b.must(b.box.ForeignPartitions("a", 2))
+	require.NoError(t, b.box.ForeignPartitions("a", 2))
 	b.moveByHand("a", 0, 1)
 	b.merge(exitPartWay, "partition 0 has 1 replica", topicWith("a", "replication_factor = 3"))
 	b.ballast(exitChanges, "replication_factor, conflict for", "drift")
 	b.moveByHand("a", 0, 1, 2)
 	b.job(exitDone, `Conflict: topic "a": replication_factor: partition 0 has 2 replicas`)
 	partitions := b.box.Snapshot().Topic("a").Partitions
-	b.checkText([]int{len(partitions[0].Replicas), len(partitions[1].Replicas)}, "[2 3]")
+	require.Len(t, partitions[0].Replicas, 2)
+	require.Len(t, partitions[1].Replicas, 3)
 }
 
 func TestWhatIsTakenBackDuringItsJobIsAConflict(t *testing.T) {
 	b := newBranch(t, topicA+topicB)
 	b.commit(topicWith("a", "replication_factor = 3") + topicWith("b", segmentOf("1h")))
-	applied, err := workflow.Apply(t.Context(), workflow.Options{Dir: b.dir}, workflow.ApplyRequest{Changed: true, Events: func(e event.Event) {
-		if e.Kind == event.StepDone && e.Topic == "b" {
-			b.setByHand("b", segment, "")
-		}
-	}})
-	b.must(err)
-	b.checkText(applied.Exit == apply.ExitStopped, "true")
+	applied, err := workflow.Apply(t.Context(), workflow.Options{Dir: b.dir},
+		workflow.ApplyRequest{Changed: true, Events: func(e event.Event) {
+			if e.Kind == event.StepDone && e.Topic == "b" {
+				b.setByHand("b", segment, "")
+			}
+		}})
+	require.NoError(t, err)
+	require.Equal(t, apply.ExitStopped, applied.Exit)
 	b.job(exitDone, `Conflict: topic "b": segment.ms`)
 	b.ballast(exitChanges, "1 blocked change", "drift")
 	b.checkConfig("b", segment, "")
@@ -91,7 +97,9 @@ func TestACancelledDrainStaysOpenAndIsNotStartedAgain(t *testing.T) {
 
 func TestASkippedRemovalOfAccessStaysOpen(t *testing.T) {
 	const absent = `absent_principal "User:app" {}`
-	for name, test := range map[string]struct{ skipped, fix string }{"a grant": {appReadsA, absent}, "a principal": {absent, appReadsA}} {
+	for name, test := range map[string]struct{ skipped, fix string }{
+		"a grant": {appReadsA, absent}, "a principal": {absent, appReadsA},
+	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBranch(t, "", readACL("User:app", "a"))
 			b.commit(test.skipped)
@@ -99,7 +107,7 @@ func TestASkippedRemovalOfAccessStaysOpen(t *testing.T) {
 			b.merge(exitDone, "Skipped: principal", topicA)
 			metrics := filepath.Join(t.TempDir(), "metrics")
 			b.ballast(exitChanges, "1 blocked change", "drift", "-metrics", metrics)
-			b.checkText(strings.Contains(read(metrics), `kind="blocked_access"`), "true")
+			require.Contains(t, read(metrics), `kind="blocked_access"`)
 			b.commit(test.fix)
 			b.checkNothingIsOpen()
 		})
@@ -133,7 +141,8 @@ func TestDriftKnowsWhatKafkaHasRefusedAJob(t *testing.T) {
 
 func TestANewBlockMakesOnlyHarmlessChanges(t *testing.T) {
 	for _, line := range []string{
-		"partitions = 2", "replication_factor = 1", `replicas { pin = { "0" = [1] } }`, "replicas { per_rack = { r1 = 1 } }", segmentOf("1h"),
+		"partitions = 2", "replication_factor = 1", `replicas { pin = { "0" = [1] } }`, "replicas { per_rack = { r1 = 1 } }",
+		segmentOf("1h"),
 	} {
 		t.Run(line, func(t *testing.T) {
 			b := newBranch(t, "")
@@ -143,7 +152,9 @@ func TestANewBlockMakesOnlyHarmlessChanges(t *testing.T) {
 			b.job(exitPartWay, `Conflict: topic "a"`)
 			b.merge(exitDone, `Conflict: topic "a"`, hcl+topicC)
 			s := b.box.Snapshot()
-			b.checkText([]int{len(s.Topic("a").Partitions), s.Topic("a").ReplicationFactor(), s.Topic("b").ReplicationFactor()}, "[1 2 3]")
+			require.Len(t, s.Topic("a").Partitions, 1)
+			require.Equal(t, 2, s.Topic("a").ReplicationFactor())
+			require.Equal(t, 3, s.Topic("b").ReplicationFactor())
 			b.checkConfig("a", segment, "60000")
 			b.checkConfig("b", segment, anHour)
 		})
@@ -155,9 +166,10 @@ func TestANewBlockLowersNoMinISRAndReplacesNoQuota(t *testing.T) {
 	b := newBranch(t, "")
 	b.merge(exitDone, "", defaults)
 	b.setValueByHand(quotaKey, "5000")
-	b.merge(exitPartWay, "its min ISR is 2", defaults+topicWith("a", "min_insync_replicas = 1")+`quota "User:app" { producer_byte_rate = "1MB/s" }`)
+	b.merge(exitPartWay, "its min ISR is 2",
+		defaults+topicWith("a", "min_insync_replicas = 1")+`quota "User:app" { producer_byte_rate = "1MB/s" }`)
 	b.checkConfig("a", state.MinISRConfig, "")
-	b.checkText(liveValue(b.box.Snapshot(), quotaKey), "5000")
+	require.Equal(t, "5000", liveValue(b.box.Snapshot(), quotaKey))
 }
 
 func TestABlockStaysNewWhileItsTopicWaitsToBeCreated(t *testing.T) {
@@ -166,8 +178,9 @@ func TestABlockStaysNewWhileItsTopicWaitsToBeCreated(t *testing.T) {
 	b.merge(exitPartWay, "Pending", pending)
 	b.commit(topicWith("c", "partitions = 1", "replication_factor = 3"))
 	b.ballast(exitDone, "1 topic created", "apply", "-auto-approve")
-	b.merge(exitPartWay, "the topic already exists", topicWith("c", "partitions = 1", "replication_factor = 1", `replicas { pin = { "0" = [1] } }`))
-	b.checkText(b.box.Snapshot().Topic("c").ReplicationFactor(), "3")
+	b.merge(exitPartWay, "the topic already exists",
+		topicWith("c", "partitions = 1", "replication_factor = 1", `replicas { pin = { "0" = [1] } }`))
+	require.Equal(t, 3, b.box.Snapshot().Topic("c").ReplicationFactor())
 }
 
 func TestATargetForOneSettingNamesTheOtherThatItNeeds(t *testing.T) {
@@ -175,7 +188,7 @@ func TestATargetForOneSettingNamesTheOtherThatItNeeds(t *testing.T) {
 	b := newBranch(t, topicA)
 	for _, test := range []struct{ replicas, given, missing string }{{"3", minISR, factor}, {"1", factor, minISR}} {
 		b.commit(topicWith("a", "replication_factor = "+test.replicas, "min_insync_replicas = "+test.replicas))
-		b.checkText(strings.Contains(b.ballast(exitDone, "No changes", "plan", "-target", "topic.a:partitions"), "matches"), "false")
+		require.NotContains(t, b.ballast(exitDone, "No changes", "plan", "-target", "topic.a:partitions"), "matches")
 		b.ballast(exitError, test.missing, "plan", "-target", test.given)
 		b.ballast(exitDone, "1 config", "apply", "-auto-approve", "-target", test.given, "-target", test.missing)
 	}
@@ -223,7 +236,7 @@ func TestTheAdviceOfAnOldJobUndoesNoRevert(t *testing.T) {
 	b.merge(exitDone, "Revoked", "")
 	b.git("checkout", "--quiet", "HEAD~1")
 	b.followAdvice("is newer than the checkout", exitDone, "")
-	b.checkText(b.box.Snapshot().ACLs(), "[]")
+	require.Empty(t, b.box.Snapshot().ACLs())
 }
 
 func TestAnAppliedCommitCanNameAWarningThatNoLongerExists(t *testing.T) {
@@ -235,7 +248,9 @@ func TestAnAppliedCommitCanNameAWarningThatNoLongerExists(t *testing.T) {
 }
 
 func TestATypoCanBeRevertedBeforeItsJob(t *testing.T) {
-	for right, typo := range map[string]string{"partitions = 1": "partitions = 60", "": `config = { "retention.ms" = "700d" }`} {
+	for right, typo := range map[string]string{
+		"partitions = 1": "partitions = 60", "": `config = { "retention.ms" = "700d" }`,
+	} {
 		t.Run(typo, func(t *testing.T) {
 			b := newBranch(t, topicWith("a", right))
 			b.propose(exitDone, "", topicWith("a", typo))
@@ -275,7 +290,7 @@ func TestARebuiltClusterGetsAllThatItLacks(t *testing.T) {
 	b.review(exitDone, "The snapshot is of another cluster")
 	b.job(exitDone, "", "-since", "HEAD")
 	b.job(exitPartWay, `Conflict: topic "a": partitions`, "-since", last)
-	b.checkText(b.box.Snapshot().Topic("c") != nil, "true")
+	require.NotNil(t, b.box.Snapshot().Topic("c"))
 }
 
 // The commands are those of "A rebuilt cluster" in docs/explanations/merges.md.
@@ -301,7 +316,7 @@ func TestConsentThatFollowsAVariableIsOlderConsent(t *testing.T) {
 			topicWith("a", `config = { "retention.ms" = local.keep }`, `allow_data_loss = { "retention.ms" = local.keep }`)
 	}
 	b := newBranch(t, topicA)
-	b.checkText(strings.Contains(b.propose(exitDone, "deletes", keeps("3d")), "An older"), "false")
+	require.NotContains(t, b.propose(exitDone, "deletes", keeps("3d")), "An older")
 	b.job(exitDone, "")
 	b.propose(exitDone, "An older allow_data_loss", keeps("3m"))
 }

@@ -2,8 +2,13 @@ package e2e
 
 import (
 	"os"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ballast/state"
+	"ballast/test/given"
 )
 
 // startJob starts a slow apply as a job of GitHub Actions, and waits for its moves. The returned function waits
@@ -11,17 +16,14 @@ import (
 func (s *machine) startJob() (stopped func() string) {
 	s.Helper()
 	job, out := s.command("apply", "-auto-approve", "-throttle", slowThrottle)
-	job.Env = append(os.Environ(), "GITHUB_SERVER_URL=https://git.example.com", "GITHUB_REPOSITORY=ops/kafka", "GITHUB_RUN_ID=42")
-	if err := job.Start(); err != nil {
-		s.Fatal(err)
-	}
+	job.Env = append(os.Environ(), "GITHUB_SERVER_URL=https://git.example.com", "GITHUB_REPOSITORY=ops/kafka",
+		"GITHUB_RUN_ID=42")
+	require.NoError(s, job.Start())
 	s.Cleanup(func() { job.Process.Kill() })
 	s.awaitMoves()
 	return func() string {
 		job.Wait()
-		if code := job.ProcessState.ExitCode(); code != exitPartWay {
-			s.Errorf("the job exits with %d, want %d:\n%s", code, exitPartWay, out)
-		}
+		assert.Equal(s, exitPartWay, job.ProcessState.ExitCode(), "%s", out)
 		return out.String()
 	}
 }
@@ -31,15 +33,26 @@ func TestAnotherMachinePausesAJob(t *testing.T) {
 	ci.declare("journal.hcl", kafkaJournalBlock)
 	stopped := ci.startJob()
 	laptop := ci.another()
-	laptop.checkContains(laptop.ballast(exitError, "apply", "-auto-approve"), "https://git.example.com/ops/kafka/actions/runs/42", "ballast pause")
-	laptop.checkContains(laptop.ballast(exitDone, "pause", "-reason", "backlog"), "slowed, but not stopped", "ballast cancel", "ballast unpause")
-	ci.checkContains(stopped(), "interrupted: pause by ")
+	out := laptop.ballast(exitError, "apply", "-auto-approve")
+	assert.Contains(t, out, "https://git.example.com/ops/kafka/actions/runs/42")
+	assert.Contains(t, out, "ballast pause")
+	out = laptop.ballast(exitDone, "pause", "-reason", "backlog")
+	assert.Contains(t, out, "slowed, but not stopped")
+	assert.Contains(t, out, "ballast cancel")
+	assert.Contains(t, out, "ballast unpause")
+	assert.Contains(t, stopped(), "interrupted: pause by ")
 
-	ci.checkContains(ci.ballast(exitDone, "status"), "paused by ", `"backlog"`)
-	ci.checkContains(ci.ballast(exitChanges, "drift"), "paused by ", `"backlog"`)
-	ci.checkContains(ci.ballast(exitPartWay, "apply", "-auto-approve", "-throttle", fastThrottle), "paused by ", `"backlog"`)
+	out = ci.ballast(exitDone, "status")
+	assert.Contains(t, out, "paused by ")
+	assert.Contains(t, out, `"backlog"`)
+	out = ci.ballast(exitChanges, "drift")
+	assert.Contains(t, out, "paused by ")
+	assert.Contains(t, out, `"backlog"`)
+	out = ci.ballast(exitPartWay, "apply", "-auto-approve", "-throttle", fastThrottle)
+	assert.Contains(t, out, "paused by ")
+	assert.Contains(t, out, `"backlog"`)
 
-	laptop.checkContains(laptop.ballast(exitDone, "unpause"), "To continue: ballast apply")
+	assert.Contains(t, laptop.ballast(exitDone, "unpause"), "To continue: ballast apply")
 	ci.ballast(exitDone, "apply", "-auto-approve", "-throttle", fastThrottle)
 	ci.checkNothingLeft()
 	ci.checkSubmittedOnce()
@@ -48,12 +61,13 @@ func TestAnotherMachinePausesAJob(t *testing.T) {
 func TestASecondTerminalCancelsARunningApply(t *testing.T) {
 	s := newQuickstart(t)
 	stopped := s.startJob()
-	s.checkContains(s.ballast(exitError, "cancel"), "This run will be stopped: apply by ", "-auto-approve")
+	out := s.ballast(exitError, "cancel")
+	assert.Contains(t, out, "This run will be stopped: apply by ")
+	assert.Contains(t, out, "-auto-approve")
 	s.ballast(exitDone, "cancel", "-auto-approve")
-	s.checkContains(stopped(), "interrupted: cancel by ")
-	if s.moving() > 0 || s.throttles() > 0 {
-		t.Errorf("%d moves and %d throttles are left, want none", s.moving(), s.throttles())
-	}
+	assert.Contains(t, stopped(), "interrupted: cancel by ")
+	assert.Zero(t, s.moving())
+	assert.Zero(t, s.throttles())
 }
 
 func TestADemotionSucceedsBesidePausedCopies(t *testing.T) {
@@ -62,29 +76,32 @@ func TestADemotionSucceedsBesidePausedCopies(t *testing.T) {
 		stoppedApply(r)
 		r.succeed("pause")
 		r.declareIn("", `broker "1" { leaders = false }`)
-		if o := r.succeed(applyAll + " -target broker.1"); strings.Contains(o.String(), "unpause") {
-			r.Errorf("want no advice to end the pause, got %s", o)
-		}
-		if p := r.Snapshot().Topic("orders").Partitions[0]; p.Leader == 1 || !p.InFlight() {
-			r.Errorf("got %+v, want a move in flight and another leader than 1", p)
-		}
+		o := r.succeed(applyAll + " -target broker.1")
+		assert.NotContains(r, o.String(), "unpause", "want no advice to end the pause")
+		p := r.Snapshot().Topic("orders").Partitions[0]
+		assert.NotEqual(r, state.BrokerID(1), p.Leader)
+		assert.True(r, p.InFlight(), "%+v", p)
 	})
 }
 
 func TestNoLeaderReturnsToADemotedBrokerAfterACancel(t *testing.T) {
 	t.Parallel()
-	const block = "topic \"audit\" {\n replicas { pin = { \"0\" = [1, 2, 3] } }\n}\n"
-	onRemote(t, scene{before: withTopic("audit", on{4, 2, 3}), hcl: block + `broker "4" { drain = true }` + "\n"}, func(r *remote) {
+	const hcl = `
+		topic "audit" {
+			replicas { pin = { "0" = [1, 2, 3] } }
+		}
+		broker "4" { drain = true }
+	`
+	onRemote(t, scene{before: withTopic("audit", given.On(4, 2, 3)), hcl: hcl}, func(r *remote) {
 		r.StallMove("audit", 0)
 		r.exitsWith(exitPartWay, applyAll)
 		r.declareIn("", `broker "2" { leaders = false }`)
 		// The cordon of broker 4 keeps the cancel from restoring the order, so broker 2 comes first.
-		if out := r.succeed("cancel -auto-approve").String(); !strings.Contains(out, "To demote it again: ballast apply -target broker.2") {
-			r.Errorf("want the command that demotes broker 2, got:\n%s", out)
-		}
+		out := r.succeed("cancel -auto-approve").String()
+		assert.Contains(r, out, "To demote it again: ballast apply -target broker.2")
 		r.run("elect -auto-approve")
-		if p := r.Snapshot().Topic("audit").Partitions[0]; p.Replicas[0] != 2 || p.Leader == 2 {
-			r.Errorf("got %+v, want broker 2 to be preferred, but not elected", p)
-		}
+		p := r.Snapshot().Topic("audit").Partitions[0]
+		assert.Equal(r, state.BrokerID(2), p.Replicas[0])
+		assert.NotEqual(r, state.BrokerID(2), p.Leader)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"ballast/cmd/ballast/internal/command"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 )
 
 // Scripts depend on these exit codes, so the tests do not take them from the program.
@@ -21,7 +22,5 @@ var version = tested.NewApp().Version
 
 // emptyCluster returns a cluster with an authorizer and without topics.
 func emptyCluster(brokers int) *state.Snapshot {
-	snap := sandbox.Empty(brokers, 0)
-	snap.Access = &state.Access{Authorizer: true}
-	return snap
+	return given.WithACLs(sandbox.Empty(brokers, 0))
 }

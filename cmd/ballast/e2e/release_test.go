@@ -10,6 +10,9 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 var actionRepository, actionTag, _ = strings.Cut(ballastAction, "@")
@@ -31,17 +34,14 @@ func releaseFiles(t *testing.T) (archive, checksums string) {
 // publishRelease serves a release of the program under test. A directory with a wrapper script stands in for
 // the container image.
 func (f *forge) publishRelease(mux *http.ServeMux) {
-	const script = "#!/bin/sh\necho $$ > \"${PID_FILE:-/dev/null}\"; BALLAST_TEST_IS_MAIN=1 BALLAST_TRAFFIC=none %s=%q exec %q \"$@\"\n"
+	const script = "#!/bin/sh\necho $$ > \"${PID_FILE:-/dev/null}\"; " +
+		"BALLAST_TEST_IS_MAIN=1 BALLAST_TRAFFIC=none %s=%q exec %q \"$@\"\n"
 	image := f.home + "/image"
 	f.put(image+"/ballast", fmt.Sprintf(script, checkersVariable, checkers(), os.Args[0]))
-	if err := os.Chmod(image+"/ballast", 0o755); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, os.Chmod(image+"/ballast", 0o755))
 	archive, checksums := releaseFiles(f.T)
 	data, err := exec.Command("tar", "-czf", "-", "-C", image, "ballast").Output()
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	f.put(filepath.Join(f.release, archive), string(data))
 	f.put(filepath.Join(f.release, checksums), fmt.Sprintf("%x  %s\n", sha256.Sum256(data), archive))
 	path := "/" + actionRepository + "/releases/download/" + actionTag + "/"
@@ -51,9 +51,7 @@ func (f *forge) publishRelease(mux *http.ServeMux) {
 // actionPath returns the absolute path of the directory with action.yml.
 func actionPath(t *testing.T) string {
 	path, err := filepath.Abs("../../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return path
 }
 
@@ -67,16 +65,15 @@ func (f *forge) install(action, ref string) (out, program string) {
 		"RUNNER_TEMP": temp, "RUNNER_TOOL_CACHE": temp,
 	})
 	if steps := readAction(f.T).Runs.Steps; strings.Contains(read(temp+"/output"), "build=true") {
-		if !strings.HasPrefix(steps[1].Uses, "actions/setup-go@") || steps[1].If != steps[2].If {
-			f.Errorf("the step before the build is %+v, want one that sets up Go", steps[1])
-		}
+		assert.Regexp(f, "^actions/setup-go@", steps[1].Uses)
+		assert.Equal(f, steps[2].If, steps[1].If)
 		work, _ := filepath.Glob(temp + "/ballast.*")
-		out, code = f.shell(f.repo, steps[2].Run, map[string]string{"WORK": work[0], "GITHUB_ACTION_PATH": action, "GOCACHE": goCache(f.T)})
+		out, code = f.shell(f.repo, steps[2].Run, map[string]string{
+			"WORK": work[0], "GITHUB_ACTION_PATH": action, "GOCACHE": goCache(f.T),
+		})
 	}
 	found, _ := filepath.Glob(temp + "/*/bin/ballast")
-	if (code == 0) != (len(found) == 1) {
-		f.Errorf("the step ends with %d, and leaves %v:\n%s", code, found, out)
-	}
+	assert.Equal(f, len(found) == 1, code == 0, "%d\n%s", code, out)
 	return out, strings.Join(found, "")
 }
 
@@ -95,9 +92,9 @@ func TestTheActionInstallsOnlyWhatMatchesTheChecksums(t *testing.T) {
 		"a tag without a release": {"v0.0.0", right, "Cannot download"},
 	} {
 		f.put(checksums, c.checksums)
-		if out, program := f.install(actionPath(t), c.tag); !strings.Contains(out, c.refusal) || (program == "") != (c.refusal != "") {
-			t.Errorf("%s: installed %q:\n%s", name, program, out)
-		}
+		out, program := f.install(actionPath(t), c.tag)
+		assert.Contains(t, out, c.refusal, name)
+		assert.Equal(t, c.refusal != "", program == "", "%s: %q", name, program)
 	}
 }
 
@@ -108,9 +105,9 @@ func TestTheActionBuildsACommit(t *testing.T) {
 		"cmd/ballast/main.go": "package main\n\nfunc main() { println(\"built\") }\n",
 	})
 	log, program := f.install(f.repo, f.git("rev-parse", "HEAD"))
-	if out, err := exec.Command(program).CombinedOutput(); err != nil || string(out) != "built\n" {
-		t.Errorf("%v: want no error and out = %q, got %s\n%s", err, "built\n", out, log)
-	}
+	out, err := exec.Command(program).CombinedOutput()
+	require.NoError(t, err, log)
+	assert.Equal(t, "built\n", string(out))
 }
 
 func goCache(t *testing.T) string {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply/journal"
@@ -38,19 +39,20 @@ func whilePaused(r *remote) func() {
 // whileLocked holds the lock as a job does: it has an unfinished plan, and stops if another command asks for that.
 func whileLocked(r *remote) func() {
 	client, err := kafka.Dial(r.Context(), kafka.Options{Bootstrap: []string{forwardedPort}, Proxy: r.network.Dial})
-	r.must(err)
+	require.NoError(r, err)
 	log, err := client.OpenLog(r.Context(), kafka.LogOptions{Topic: "ballast-journal"})
-	r.must(err)
+	require.NoError(r, err)
 	j := journal.Open(log, r.ClusterID())
 	if err := j.Lock(r.Context(), journal.Holder{Command: "apply"}); err != nil {
-		r.must(errors.Join(j.Close(), client.Close()))
+		require.NoError(r, errors.Join(j.Close(), client.Close()))
 		r.Skip(err)
 	}
 	recorded, err := j.Read(r.Context())
-	r.must(err)
+	require.NoError(r, err)
 	hasOwnPlan := !recorded.Unfinished()
 	if hasOwnPlan {
-		r.must(j.Append(r.Context(), journal.Record{Kind: journal.KindBegin, Begin: &journal.Begin{Plan: []byte("{}")}}))
+		require.NoError(r,
+			j.Append(r.Context(), journal.Record{Kind: journal.KindBegin, Begin: &journal.Begin{Plan: []byte("{}")}}))
 	}
 	ctx, stop := context.WithCancel(r.Context())
 	j.OnPreempt(ctx, func(journal.Holder) { stop() })
@@ -65,7 +67,7 @@ func whileLocked(r *remote) func() {
 	}()
 	return func() {
 		stop()
-		r.must(<-ended)
+		require.NoError(r, <-ended)
 	}
 }
 

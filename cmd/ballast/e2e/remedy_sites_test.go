@@ -10,10 +10,15 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // adviceFolders have the code that writes findings, and the reasons why a command stops.
-var adviceFolders = []string{"../../../apply", "../../../planner", "../../../workflow", "../internal/render", "../internal/command/elect.go"}
+var adviceFolders = []string{
+	"../../../apply", "../../../planner", "../../../workflow", "../internal/render", "../internal/command/elect.go",
+}
 
 var (
 	// declarationInProse matches advice such as "declare dead = true for it".
@@ -35,7 +40,9 @@ type adviceSites struct {
 }
 
 func findAdvice(t *testing.T) adviceSites {
-	sites := adviceSites{files: token.NewFileSet(), purposes: map[token.Position]string{}, prose: map[token.Position]string{}}
+	sites := adviceSites{
+		files: token.NewFileSet(), purposes: map[token.Position]string{}, prose: map[token.Position]string{},
+	}
 	for _, folder := range adviceFolders {
 		err := filepath.WalkDir(folder, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || isOfImport(path) {
@@ -47,9 +54,7 @@ func findAdvice(t *testing.T) adviceSites {
 			}
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	return sites
 }
@@ -152,8 +157,6 @@ func TestEveryRemedyHasACase(t *testing.T) {
 		positions[purpose] = append(positions[purpose], position)
 	}
 	for purpose, list := range positions {
-		if tested[purpose] < len(list) {
-			t.Errorf("%q has %d cases in remedyCases, want one for each of %v", purpose, tested[purpose], list)
-		}
+		assert.GreaterOrEqual(t, tested[purpose], len(list), "remedyCases needs a case of %q for each of %v", purpose, list)
 	}
 }

@@ -2,15 +2,16 @@ package e2e
 
 import (
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/apply/journal"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -45,13 +46,9 @@ func (b *branch) reportingJob(code int, flags ...string) results {
 func (b *branch) expectResults(got, want results) {
 	b.Helper()
 	for commit, pattern := range want {
-		if !regexp.MustCompile("(?s)" + pattern).MatchString(got[commit]) {
-			b.Fatalf("the result of %s does not match %q:\n%s", commit, pattern, got[commit])
-		}
+		require.Regexp(b, "(?s)"+pattern, got[commit], "the result of %s", commit)
 	}
-	if len(got) != len(want) {
-		b.Fatalf("got the results %v, want %d", got, len(want))
-	}
+	require.Len(b, got, len(want))
 }
 
 const drainOf2 = "broker \"2\" { drain = true }\n"
@@ -70,7 +67,9 @@ func newBranchWithPausedDrain(t *testing.T) (b *branch, drain string) {
 func TestAWaitingDrainFailsNoOtherMergeAndGetsItsResultInTheEnd(t *testing.T) {
 	b, drain := newBranchWithPausedDrain(t)
 	other := b.commit(topicA + topicB + drainOf2 + topicC)
-	b.expectResults(b.reportingJob(exitDone), results{other: `: applied\n.*Created.*An earlier merge is still open[^\n]*broker 2`})
+	b.expectResults(b.reportingJob(exitDone), results{
+		other: `: applied\n.*Created.*An earlier merge is still open[^\n]*broker 2`,
+	})
 	b.expectResults(b.reportingJob(exitDone), nil)
 	b.ballast(exitDone, "", "unpause")
 	b.box.ResumeMove("a", 0)
@@ -90,18 +89,15 @@ func TestTheReviewOfARevertedDrainShowsACancelAndNoCopy(t *testing.T) {
 	b, _ := newBranchWithPausedDrain(t)
 	b.commit(topicA + topicB)
 	out := b.ballast(exitDone, "cancels 1 move", "plan", "-base", "HEAD~1", "-format", "markdown")
-	if strings.Contains(out, "copies 1 replica") {
-		t.Errorf("the review shows a copy:\n%s", out)
-	}
+	assert.NotContains(t, out, "copies 1 replica", "the review shows a copy")
 }
 
 func TestDriftInAnOldCheckoutAdvisesNothingThatUndoesAMerge(t *testing.T) {
 	b, _ := newBranchWithPausedDrain(t)
 	b.merge(exitDone, "", topicWith("a", segmentOf("1h"))+topicB)
 	b.git("checkout", "HEAD~1")
-	if out := b.ballast(exitChanges, "This checkout lacks the last applied commit", "drift"); strings.Contains(out, "ballast apply") {
-		t.Errorf("drift offers to undo a merge:\n%s", out)
-	}
+	out := b.ballast(exitChanges, "This checkout lacks the last applied commit", "drift")
+	assert.NotContains(t, out, "ballast apply", "drift offers to undo a merge")
 }
 
 func TestABrokenHeadDoesNotHideTheLastAppliedCommitOfAnotherLabel(t *testing.T) {
@@ -119,13 +115,14 @@ func TestAConflictBehindTheBaseAdvisesAnUpdate(t *testing.T) {
 	main := b.git("rev-parse", "HEAD")
 	b.git("checkout", "HEAD~1")
 	b.commit(topicWith("a", segmentOf("3h")))
-	if out := b.ballast(exitError, "Update the branch first", "plan", "-base", main); strings.Contains(out, "First merge") {
-		t.Errorf("the review asks for a pull request that the base already has:\n%s", out)
-	}
+	out := b.ballast(exitError, "Update the branch first", "plan", "-base", main)
+	assert.NotContains(t, out, "First merge", "the review asks for a pull request that the base already has")
 }
 
 func TestAConflictSaysWhetherItsOverwriteHasConsent(t *testing.T) {
-	for consent, says := range map[string]string{"": "needs allow_data_loss", "allow_data_loss = true": "already allows that"} {
+	for consent, says := range map[string]string{
+		"": "needs allow_data_loss", "allow_data_loss = true": "already allows that",
+	} {
 		retention := func(days string) string { return topicWith("a", consent, `config = { "retention.ms" = "`+days+`" }`) }
 		t.Run(says, func(t *testing.T) {
 			b := newBranch(t, retention("30d"))
@@ -141,16 +138,17 @@ func TestAJobThatFinishesAPersonsDrainLeavesNoUnfinishedApply(t *testing.T) {
 	b.commit(topicA + topicB + drainOf2)
 	b.applyUntil(aMoves, "-auto-approve", "-target", "broker.2")(os.Interrupt)
 	b.box.ResumeMove("a", 0)
-	if out := b.job(exitDone, "Broker 2 is empty") + b.ballast(exitDone, "", "status"); strings.Contains(out, "To continue") {
-		t.Errorf("the drain is still shown as unfinished:\n%s", out)
-	}
+	out := b.job(exitDone, "Broker 2 is empty") + b.ballast(exitDone, "", "status")
+	assert.NotContains(t, out, "To continue", "the drain is still shown as unfinished")
 }
 
 func TestARevertedDrainGetsThatResult(t *testing.T) {
 	b, drain := newBranchWithPausedDrain(t)
 	b.ballast(exitDone, "", "unpause")
 	revert := b.commit(topicA + topicB)
-	b.expectResults(b.reportingJob(exitDone), results{drain: ": reverted or replaced.*" + revert[:12], revert: ": applied"})
+	b.expectResults(b.reportingJob(exitDone), results{
+		drain: ": reverted or replaced.*" + revert[:12], revert: ": applied",
+	})
 }
 
 func TestMergesThatShareAJobGetTheirOwnResults(t *testing.T) {
@@ -194,7 +192,9 @@ func TestATeamsErrorIsNotInTheResultOfAnotherTeam(t *testing.T) {
 }
 
 func TestAChangeThatALaterErrorHidesIsNotReportedAsApplied(t *testing.T) {
-	for name, edit := range map[string]string{"a new topic": topicA + topicC, "a config": topicWith("a", segmentOf("1h"))} {
+	for name, edit := range map[string]string{
+		"a new topic": topicA + topicC, "a config": topicWith("a", segmentOf("1h")),
+	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBranch(t, topicA)
 			hidden := b.commit(edit)
@@ -202,14 +202,22 @@ func TestAChangeThatALaterErrorHidesIsNotReportedAsApplied(t *testing.T) {
 			b.write("twice.hcl", edit)
 			broken := b.commit(edit + topicWith("d", "partitions = 1", "replication_factor = 2"))
 			const waits = `: (not applied|applied in part).*Duplicate`
-			b.expectResults(b.reportingJob(exitPartWay), results{hidden: "not applied.*a later commit has errors", fine: `: applied\n`, broken: waits})
+			b.expectResults(b.reportingJob(exitPartWay), results{
+				hidden: "not applied.*a later commit has errors", fine: `: applied\n`, broken: waits,
+			})
 		})
 	}
 }
 
 func TestASkippedCommitGetsTheResultOfItsRulesForUndeclaredTopics(t *testing.T) {
 	b := newBranch(t, topicA)
-	const rules = "defaults \"rest\" {\n topics = [\"b*\"]\n undeclared = true\n replication_factor = 3\n}\n"
+	const rules = `
+		defaults "rest" {
+			topics = ["b*"]
+			undeclared = true
+			replication_factor = 3
+		}
+	`
 	skipped := b.commit(topicA + rules)
 	b.commit("# a comment\n" + topicA + rules)
 	b.expectResults(b.reportingJob(exitDone), results{skipped: `: applied`})
@@ -220,15 +228,13 @@ func TestADrainThatEndsDuringARestartBalancesOnceItsBrokerIsBack(t *testing.T) {
 	b := newBranch(t, topicA+topicB)
 	b.commit(files + `broker "5" { drain = true }`)
 	b.reportingJob(exitDone)
-	b.must(b.box.StopBroker(5))
+	require.NoError(t, b.box.StopBroker(5))
 	ended := b.commit(files + `broker "5" { drain = false }`)
 	b.commit("# a comment\n" + files + `broker "5" { drain = false }`)
 	b.expectResults(b.reportingJob(exitPartWay), results{ended: "broker 5 is down"})
-	b.must(b.box.RestartBroker(5))
+	require.NoError(t, b.box.RestartBroker(5))
 	b.expectResults(b.reportingJob(exitDone), results{ended: `: applied\n.*balance`})
-	if got := b.box.Snapshot().Loads()[5].Replicas; got == 0 {
-		t.Error("broker 5 stays empty")
-	}
+	assert.NotZero(t, b.box.Snapshot().Loads()[5].Replicas, "broker 5 stays empty")
 }
 
 func TestAForgedJournalNamesNoCommitOutsideOfTheBranch(t *testing.T) {
@@ -246,24 +252,20 @@ func TestTheWorkflowsPostEachResultOnItsOwnRequest(t *testing.T) {
 	for name, r := range map[string]runner{"GitHub": (*forge).github, "GitLab": (*forge).gitlab} {
 		t.Run(name, func(t *testing.T) {
 			d, box := startDay(t, r)
-			d.must(exitDone, job{name: "drift"})
-			apply := func(code int, schedule string) { d.must(code, job{name: "apply", schedule: schedule}) }
+			d.expectJob(exitDone, job{name: "drift"})
+			apply := func(code int, schedule string) { d.expectJob(code, job{name: "apply", schedule: schedule}) }
 			const onBroker5 = "replicas { brokers = [1, 3, 5] }"
 			waiting := d.review(exitDone, "teams/search/waiting.hcl", topicWith("search.waiting", onBroker5))
 			skipped := d.review(exitDone, "teams/search/skipped.hcl", topicWith("search.skipped"))
 			open := d.review(exitDone, "teams/search/open.hcl", topicWith("search.open"))
-			if err := box.StopBroker(5); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, box.StopBroker(5))
 			d.merge(skipped)
 			d.merge(waiting)
 			apply(exitPartWay, "")
 			d.checkComments(skipped, "1 to create", ": applied\n")
 			d.checkComments(waiting, "1 to create", ": applied in part")
 
-			if err := box.RestartBroker(5); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, box.RestartBroker(5))
 			d.await("all replicas are in sync", func(s *state.Snapshot) bool {
 				for _, p := range s.Partitions {
 					if len(p.ISR) < len(p.Replicas) {
@@ -276,7 +278,7 @@ func TestTheWorkflowsPostEachResultOnItsOwnRequest(t *testing.T) {
 			d.checkComments(waiting, "1 to create", ": applied\n")
 
 			// Somebody runs the old jobs again.
-			d.must(exitDone, job{name: "review", request: waiting})
+			d.expectJob(exitDone, job{name: "review", request: waiting})
 			d.kafka = "127.0.0.1:1"
 			apply(exitError, "")
 			d.checkComments(waiting, "1 to create", ": applied\n")
@@ -289,10 +291,14 @@ func TestEveryWorkflowReviewsTheMergeOfABranchThatIsBehind(t *testing.T) {
 	t.Parallel()
 	box := startChecked(t, sandbox.Options{Snapshot: sandbox.Empty(3, 1), Speed: 1})
 	for _, r := range []runner{(*forge).oneFileOnGitHub, (*forge).oneFileOnGitLab, (*forge).gitlab} {
-		d := &day{forge: newForge(t, box.Bootstrap(), map[string]string{"kafka/v.hcl": `variable "width" { default = 3 }`}), runner: r}
-		request := d.propose("Use it", map[string]string{"kafka/main.hcl": d.oneFileCluster() + topicWith("c", "partitions = var.width")})
+		d := &day{
+			forge: newForge(t, box.Bootstrap(), map[string]string{"kafka/v.hcl": `variable "width" { default = 3 }`}), runner: r,
+		}
+		request := d.propose("Use it", map[string]string{
+			"kafka/main.hcl": d.oneFileCluster() + topicWith("c", "partitions = var.width"),
+		})
 		d.commit("Remove it", map[string]string{"kafka/v.hcl": ""})
-		d.must(exitError, job{name: "review", request: request, unmerged: true})
+		d.expectJob(exitError, job{name: "review", request: request, unmerged: true})
 		d.checkComments(request, "width")
 	}
 }
@@ -319,11 +325,10 @@ func TestWhereLeadersEndAfterARevert(t *testing.T) {
 	}
 	b.merge(exitDone, "", topicWith("a", "leaders { brokers = [2] }")+topicB)
 	b.merge(exitDone, "", topicA+topicB)
-	b.checkText(leaders(), "[2 1]")
+	require.Equal(t, given.On(2, 1), leaders())
 	b.merge(exitDone, "", topicA+topicB+`broker "1" { leaders = false }`)
-	b.checkText(leaders(), "[2 2]")
+	require.Equal(t, given.On(2, 2), leaders())
 	b.merge(exitDone, "", topicA+topicB)
-	if got := leaders(); got[0] == got[1] {
-		t.Errorf("the leaders are %v, want one of them back on broker 1", got)
-	}
+	got := leaders()
+	assert.NotEqual(t, got[1], got[0], "want one of them back on broker 1")
 }

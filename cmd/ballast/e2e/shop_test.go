@@ -48,15 +48,21 @@ func writeShop(ts *testscript.TestScript, _ bool, dirs []string) {
 
 func shopSnapshot() *state.Snapshot {
 	const diskBytes = 6e12
-	s := &state.Snapshot{ClusterID: "shop-1", TakenAt: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), MinISRCapped: new(true)}
+	s := &state.Snapshot{
+		ClusterID: "shop-1", TakenAt: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), MinISRCapped: new(true),
+	}
 	for i := range 400 {
 		s.Topics = append(s.Topics, shopTopic(i))
 	}
 	slices.SortFunc(s.Topics, func(a, b state.Topic) int { return strings.Compare(a.Name, b.Name) })
 	loads := s.Loads()
 	for id := state.BrokerID(1); id <= 12; id++ {
-		disk := state.LogDir{Path: "/data", Total: state.KnownSize(diskBytes), Usable: state.KnownSize(diskBytes - loads[id].Bytes)}
-		s.Brokers = append(s.Brokers, state.Broker{ID: id, Rack: fmt.Sprint("r", (id-1)%3+1), Alive: true, LogDirs: []state.LogDir{disk}})
+		disk := state.LogDir{
+			Path: "/data", Total: state.KnownSize(diskBytes), Usable: state.KnownSize(diskBytes - loads[id].Bytes),
+		}
+		s.Brokers = append(s.Brokers, state.Broker{
+			ID: id, Rack: fmt.Sprint("r", (id-1)%3+1), Alive: true, LogDirs: []state.LogDir{disk},
+		})
 	}
 	acl := func(principal string, op state.Operation, name string, prefixed bool) state.ACL {
 		resource := state.Resource{Kind: state.OnTopic, Name: name, Prefixed: prefixed}

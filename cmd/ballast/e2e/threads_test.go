@@ -6,11 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/snapshotfile"
 )
 
@@ -40,7 +42,7 @@ func TestTwoStepsDoNotReachAnUnsafeThreadCount(t *testing.T) {
 			saved.Brokers[i].Threads = nil
 		}
 		var text strings.Builder
-		r.must(state.Encode(&text, saved))
+		require.NoError(r, state.Encode(&text, saved))
 		writing("old.json", text.String())(r)
 		plan := filepath.Join(r.TempDir(), "saved.plan")
 		r.prints(exitDone, "plan -out "+plan+" -snapshot "+filepath.Join(r.dir, "old.json"), "is unknown")
@@ -61,7 +63,7 @@ func TestAnUnsafeThreadCountIsReportedAndCanBeUndone(t *testing.T) {
 
 		// Brokers that have restarted refuse the first step.
 		accept := r.InjectFault(sandbox.Fault{
-			Key: kmsg.IncrementalAlterConfigs.Int16(), Brokers: on{1, 2, 3}, Code: kerr.InvalidRequest.Code,
+			Key: kmsg.IncrementalAlterConfigs.Int16(), Brokers: given.On(1, 2, 3), Code: kerr.InvalidRequest.Code,
 		})
 		for _, count := range []int{4, 2} {
 			r.prints(exitChanges, restart, fmt.Sprintf("set it to %d", count))

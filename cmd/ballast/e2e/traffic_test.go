@@ -1,15 +1,17 @@
 package e2e
 
 import (
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 )
 
 // writtenAt returns a scene in which each partition of "orders" has 100 GB, and gets rate bytes per second.
@@ -38,10 +40,11 @@ func TestACommandWaitsOnlyForLogsThatNeedASample(t *testing.T) {
 		"it is compacted":  {writtenAt(1e6, state.CleanupPolicy, "compact"), 4 * time.Second, "~4.0 MB/s ~8.0 MB/s"},
 		"it is tiered":     {writtenAt(1e6, state.RemoteStorage, "true"), 4 * time.Second, "~4.0 MB/s ~8.0 MB/s"},
 	} {
-		onRemote(t, test.scene, func(r *remote) {
-			if o := r.expect(exitDone, "topics", test.says, "Traffic is averaged over the last 24h."); o.took != test.took {
-				t.Errorf("%s: got %s, want o.took = %v", name, o, test.took)
-			}
+		t.Run(name, func(t *testing.T) {
+			onRemote(t, test.scene, func(r *remote) {
+				o := r.expect(exitDone, "topics", test.says, "Traffic is averaged over the last 24h.")
+				assert.Equal(t, test.took, o.took, "%s", o)
+			})
 		})
 	}
 }
@@ -49,9 +52,9 @@ func TestACommandWaitsOnlyForLogsThatNeedASample(t *testing.T) {
 func TestTheEmbeddedClusterRemembersItsDay(t *testing.T) {
 	t.Parallel()
 	onRemote(t, writtenAt(0, state.CleanupPolicy, "delete"), func(r *remote) {
-		r.must(r.Traffic("orders", 0, 2.4e6))
+		require.NoError(r, r.Traffic("orders", 0, 2.4e6))
 		time.Sleep(time.Hour)
-		r.must(r.Traffic("orders", 0, 0))
+		require.NoError(r, r.Traffic("orders", 0, 0))
 		time.Sleep(22 * time.Hour)
 		r.expect(exitDone, "topics", " 100 kB/s")
 		r.expect(exitDone, "topics -idle", "0 topics")
@@ -70,7 +73,9 @@ func TestATopicIsNotIdleIfItsLogShowsLessThanTheDay(t *testing.T) {
 func TestRatesAreUnknownWithoutTheLookup(t *testing.T) {
 	t.Parallel()
 	onRemote(t, writtenAt(1e6, state.CleanupPolicy, "delete"), func(r *remote) {
-		r.InjectFault(sandbox.Fault{Key: kmsg.ListOffsets.Int16(), Brokers: []state.BrokerID{3}, Code: kerr.KafkaStorageError.Code, Times: 1})
+		r.InjectFault(sandbox.Fault{
+			Key: kmsg.ListOffsets.Int16(), Brokers: []state.BrokerID{3}, Code: kerr.KafkaStorageError.Code, Times: 1,
+		})
 		r.expect(exitDone, "topics", "Cannot read the offsets of broker 3", "Traffic is unknown.")
 	})
 }
@@ -82,14 +87,13 @@ func TestAPlanThatRaisesARetentionReadsTheDay(t *testing.T) {
 	fill := s.before
 	s.before = func(o *sandbox.Options) {
 		fill(o)
-		orders := topicOn("orders", state.MinISRConfig, "2", []state.BrokerID{1, 2, 3})
+		orders := given.WithOverrides(given.SizedTopic("orders", 1e6, given.On(1, 2, 3)), state.MinISRConfig, "2")
 		o.Snapshot.Topics[0].Name = "clicks"
 		o.Snapshot.Topics = append(o.Snapshot.Topics, orders)
 	}
 	onRemote(t, s, func(r *remote) {
 		r.expect(exitDone, "plan -target topic.clicks", "fill up", "the mean write rates of the last day")
-		if o := r.expect(exitDone, "plan -target topic.clicks -traffic none", "fill up"); !strings.Contains(o.out, "guess") {
-			t.Errorf("got %+v, want %q in o.out", o, "guess")
-		}
+		o := r.expect(exitDone, "plan -target topic.clicks -traffic none", "fill up")
+		assert.Contains(t, o.out, "guess")
 	})
 }
