@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
@@ -32,7 +34,9 @@ func BenchmarkClusterLoad(b *testing.B) {
 	// A probe is a request that measures the write delay. Each broker gets at most one in three seconds.
 	const mostProbes = 100
 	for b.Loop() {
-		box, options := drainOneBroker(b, Cluster{Racks: []int{100, 100, 100}, Topics: 2000, Partitions: 100, RF: 3, Striped: true})
+		box, options := drainOneBroker(b, Cluster{
+			Racks: []int{100, 100, 100}, Topics: 2000, Partitions: 100, RF: 3, Striped: true,
+		})
 		ctx, kill := context.WithCancel(b.Context())
 		began := options.Clock.Now()
 		measuredFrom := began
@@ -45,9 +49,8 @@ func BenchmarkClusterLoad(b *testing.B) {
 				kill()
 			}
 		}
-		if _, err := apply.Run(ctx, options); err != nil {
-			b.Fatal(err)
-		}
+		_, err := apply.Run(ctx, options)
+		require.NoError(b, err)
 		seconds := options.Clock.Now().Sub(measuredFrom).Seconds()
 		total := logLoad(b, box)
 		probes := float64(box.Loads()[kmsg.ListOffsets.Int16()].Requests) / seconds
@@ -56,10 +59,9 @@ func BenchmarkClusterLoad(b *testing.B) {
 		b.ReportMetric(requests, "requests/s")
 		b.ReportMetric(probes, "probes/s")
 		b.ReportMetric(megabytes, "MB-read/s")
-		if requests > mostRequests || probes > mostProbes || megabytes > mostMB {
-			b.Errorf("%.1f requests, %.1f probes and %.2f MB per second; the limits are %d, %d and %g",
-				requests, probes, megabytes, mostRequests, mostProbes, mostMB)
-		}
+		assert.LessOrEqual(b, requests, float64(mostRequests))
+		assert.LessOrEqual(b, probes, float64(mostProbes))
+		assert.LessOrEqual(b, megabytes, mostMB)
 	}
 }
 
@@ -70,7 +72,9 @@ func BenchmarkRehearsal(b *testing.B) {
 	const maxRatio = 75
 	for b.Loop() {
 		before := cpuTime()
-		box, options := drainOneBroker(b, Cluster{Racks: []int{10, 10, 10}, Topics: 1000, Partitions: 20, RF: 3, Striped: true})
+		box, options := drainOneBroker(b, Cluster{
+			Racks: []int{10, 10, 10}, Topics: 1000, Partitions: 20, RF: 3, Striped: true,
+		})
 		start := cpuTime() - before
 		options.Foresee = box.UntilNextEvent
 		ctx, kill := context.WithCancel(b.Context())
@@ -81,9 +85,8 @@ func BenchmarkRehearsal(b *testing.B) {
 		}
 		result, err := apply.Run(ctx, options)
 		logLoad(b, box)
-		if err != nil || result.Exit != apply.ExitDone {
-			b.Fatalf("%d of %d moves are done after %s of CPU time: %v", result.Moves.Done, result.Moves.All, cpuTime()-before, err)
-		}
+		require.NoError(b, err)
+		require.Equal(b, apply.ExitDone, result.Exit, result.Reason)
 		b.ReportMetric((cpuTime() - before).Seconds(), "CPU-s")
 		b.ReportMetric(float64(cpuTime()-before)/float64(start), "run/start")
 		b.ReportMetric(result.Elapsed/3600, "rehearsed-h")
@@ -95,7 +98,9 @@ func BenchmarkRehearsal(b *testing.B) {
 // broker would need to send all partitions that it leads, and stay within 30 % of the estimate.
 func BenchmarkWideDrain(b *testing.B) {
 	for b.Loop() {
-		box, options := drainOneBroker(b, Cluster{Racks: []int{20, 20, 20}, Topics: 600, Partitions: 50, RF: 3, Striped: true})
+		box, options := drainOneBroker(b, Cluster{
+			Racks: []int{20, 20, 20}, Topics: 600, Partitions: 50, RF: 3, Striped: true,
+		})
 		var alone float64
 		for _, p := range box.Snapshot().Partitions {
 			if p.Leader == BrokerID(0, 0) {
@@ -104,20 +109,19 @@ func BenchmarkWideDrain(b *testing.B) {
 		}
 		options.Foresee = box.UntilNextEvent
 		result, err := apply.Run(b.Context(), options)
-		if err != nil || result.Exit != apply.ExitDone {
-			b.Fatalf("got %+v, %v, want no error and result.Exit = %v", result.Reason, err, apply.ExitDone)
-		}
+		require.NoError(b, err)
+		require.Equal(b, apply.ExitDone, result.Exit, result.Reason)
 		estimate := float64(options.Plan.Estimate.Seconds)
 		b.ReportMetric(result.Elapsed, "rehearsed-s")
 		b.ReportMetric(estimate, "estimated-s")
 		b.ReportMetric(alone, "alone-s")
-		if result.Elapsed > alone/2 || math.Abs(result.Elapsed/estimate-1) > 0.3 {
-			b.Errorf("the drain takes %.0f s, want at most half of %.0f, and about %.0f", result.Elapsed, alone, estimate)
-		}
+		assert.LessOrEqual(b, result.Elapsed, alone/2)
+		assert.InEpsilon(b, estimate, result.Elapsed, 0.3)
 	}
 }
 
-var everyRound = flag.Bool("every-round", false, "let BenchmarkTwelveHours skip no rounds, like a real run; it then takes half an hour")
+var everyRound = flag.Bool("every-round", false,
+	"let BenchmarkTwelveHours skip no rounds, like a real run; it then takes half an hour")
 
 // BenchmarkTwelveHours rehearses a drain of 6 of 30 brokers with slow network links, while the load doubles
 // and falls again every four hours. It counts the throttle changes, and the bytes written to the journal.
@@ -126,20 +130,21 @@ func BenchmarkTwelveHours(b *testing.B) {
 	const leastHours, mostWrites, mostMB = 12, 4, 5
 	for b.Loop() {
 		snapshot, err := Cluster{Racks: []int{10, 10, 10}, Topics: 40, Partitions: 30, RF: 3, Striped: true}.Snapshot()
-		if err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, err)
 		for _, p := range snapshot.Partitions {
 			p.WriteRate = state.KnownRate(min(p.Size.Bytes/15_000, 1_000_000))
 			p.Size.Bytes = 16e9 + 7*p.Size.Bytes
 		}
-		box, options := planDrain(b, snapshot, BrokerID(0, 0), BrokerID(0, 1), BrokerID(1, 0), BrokerID(1, 1), BrokerID(2, 0), BrokerID(2, 1))
+		box, options := planDrain(b, snapshot, BrokerID(0, 0), BrokerID(0, 1), BrokerID(1, 0), BrokerID(1, 1), BrokerID(2, 0),
+			BrokerID(2, 1))
 		box.SetLink(70_000_000)
 		if !*everyRound {
 			options.Foresee = box.UntilNextEvent
 		}
 		began := options.Clock.Now()
-		writes := &throttleWrites{Cluster: options.Cluster, clock: options.Clock, from: began.Add(firstMinutes), lastMinute: map[string][]time.Time{}}
+		writes := &throttleWrites{
+			Cluster: options.Cluster, clock: options.Clock, from: began.Add(firstMinutes), lastMinute: map[string][]time.Time{},
+		}
 		options.Cluster = writes
 		load := 1.0
 		// A checkpoint shrinks the journal file, so written adds up only the growth of the file.
@@ -157,19 +162,17 @@ func BenchmarkTwelveHours(b *testing.B) {
 			box.ForgetRequests()
 		}
 		result, err := apply.Run(b.Context(), options)
-		if err != nil || result.Exit != apply.ExitDone {
-			b.Fatalf("got %+v, %v, want no error and result.Exit = %v", result.Reason, err, apply.ExitDone)
-		}
+		require.NoError(b, err)
+		require.Equal(b, apply.ExitDone, result.Exit, result.Reason)
 		hours, megabytes := result.Elapsed/3600, float64(written)/1e6
 		b.Logf("%d moves. %s", result.Moves.All, result.WriteDelay)
 		b.ReportMetric(hours, "rehearsed-h")
 		b.ReportMetric(megabytes, "MB-journal")
 		b.ReportMetric(float64(writes.most), "most-writes/min")
 		b.ReportMetric(float64(writes.all)/30/(60*hours), "writes/broker/min")
-		if hours < leastHours || writes.most > mostWrites || megabytes > mostMB {
-			b.Errorf("%.1f hours, up to %d writes in a minute and %.1f MB; it must take %d hours, and the limits are %d and %d",
-				hours, writes.most, megabytes, leastHours, mostWrites, mostMB)
-		}
+		assert.GreaterOrEqual(b, hours, float64(leastHours))
+		assert.LessOrEqual(b, writes.most, mostWrites)
+		assert.LessOrEqual(b, megabytes, float64(mostMB))
 	}
 }
 
@@ -189,7 +192,9 @@ func (w *throttleWrites) AlterConfigs(ctx context.Context, alters []state.AlterC
 	now := w.clock.Now()
 	for _, a := range alters {
 		if a.Resource.Type == state.BrokerResource && now.After(w.from) {
-			recent := slices.DeleteFunc(w.lastMinute[a.Resource.Name], func(at time.Time) bool { return now.Sub(at) >= time.Minute })
+			recent := slices.DeleteFunc(w.lastMinute[a.Resource.Name], func(at time.Time) bool {
+				return now.Sub(at) >= time.Minute
+			})
 			w.lastMinute[a.Resource.Name] = append(recent, now)
 			w.most = max(w.most, len(recent)+1)
 			w.all++
@@ -200,28 +205,21 @@ func (w *throttleWrites) AlterConfigs(ctx context.Context, alters []state.AlterC
 
 func drainOneBroker(b *testing.B, c Cluster) (*sandbox.Sandbox, apply.Options) {
 	snapshot, err := c.Snapshot()
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	return planDrain(b, snapshot, BrokerID(0, 0))
 }
 
 // planDrain starts an embedded cluster in virtual time, and plans a drain of some brokers at 50 MB/s.
 func planDrain(b *testing.B, snapshot *state.Snapshot, drained ...state.BrokerID) (*sandbox.Sandbox, apply.Options) {
-	must := func(err error) {
-		if err != nil {
-			b.Fatal(err)
-		}
-	}
 	clock := sandbox.NewVirtual(snapshot.TakenAt)
 	box, err := sandbox.Start(sandbox.Options{Snapshot: snapshot, Clock: clock})
-	must(err)
+	require.NoError(b, err)
 	b.Cleanup(func() { box.Close() })
 	client, err := kafka.Dial(b.Context(), kafka.Options{Bootstrap: box.Bootstrap()[:3]})
-	must(err)
+	require.NoError(b, err)
 	b.Cleanup(func() { client.Close() })
 	log, err := journal.OpenFile(b.TempDir(), box.ClusterID())
-	must(err)
+	require.NoError(b, err)
 	b.Cleanup(func() { log.Close() })
 
 	desired := &config.Desired{Apply: config.DefaultApply(), Journal: config.Journal{Backend: config.LocalJournal}}

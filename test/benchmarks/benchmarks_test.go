@@ -5,11 +5,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"reflect"
-	"strings"
 	"testing"
 
 	"ballast/test/slow"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // build compiles the program to measure and returns its path. If BALLAST_BINARY is set, it returns that path
@@ -21,9 +22,8 @@ func build(tb testing.TB) string {
 		return binary
 	}
 	binary := filepath.Join(tb.TempDir(), "ballast")
-	if out, err := exec.Command("go", "build", "-o", binary, "ballast/cmd/ballast").CombinedOutput(); err != nil {
-		tb.Fatalf("%v\n%s", err, out)
-	}
+	out, err := exec.Command("go", "build", "-o", binary, "ballast/cmd/ballast").CombinedOutput()
+	require.NoError(tb, err, "%s", out)
 	return binary
 }
 
@@ -37,17 +37,14 @@ func BenchmarkPromised(b *testing.B) {
 			var m Measured
 			for b.Loop() {
 				var err error
-				if m, err = Measure(binary, b.TempDir(), s); err != nil {
-					b.Fatal(err)
-				}
+				m, err = Measure(binary, b.TempDir(), s)
+				require.NoError(b, err)
 			}
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(m.Seconds(), "s/plan")
 			b.ReportMetric(m.CPU.Seconds(), "CPU-s/plan")
 			b.ReportMetric(float64(m.MiB), "MiB")
-			if over := m.BrokenPromises(); over != "" {
-				b.Error(over)
-			}
+			assert.Empty(b, m.BrokenPromises())
 			if len(runs) == 0 || runs[len(runs)-1].Scenario.Name != s.Name {
 				runs = append(runs, m)
 			}
@@ -64,31 +61,27 @@ func small() Scenario {
 
 func TestClustersAreTheSameEachTime(t *testing.T) {
 	first, err := small().Cluster.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if second, _ := small().Cluster.Snapshot(); !reflect.DeepEqual(first, second) {
-		t.Error("two snapshots differ")
-	}
+	require.NoError(t, err)
+	second, _ := small().Cluster.Snapshot()
+	assert.Equal(t, second, first, "two snapshots differ")
 }
 
 // This test runs one small scenario, so that the measuring code stays working between benchmark runs.
 func TestASmallRunIsMeasured(t *testing.T) {
 	m, err := Measure(build(t), t.TempDir(), small())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if m.MiB < 1 || m.Wall <= 0 || m.CPU <= 0 || m.Copies < 1 || m.Copies < m.Bound || m.Failover < 1 {
-		t.Errorf("got %+v, want MiB at least 1, Wall above 0, CPU above 0, Copies at least 1, Copies at least %v and Failover at least 1",
-			m, m.Bound)
-	}
-	if m.ShortReplicas != 0 || m.ShortLeaders > 25 || m.SecondPlanChanges != 0 || m.Busiest < 1 {
-		t.Errorf("got %+v, want ShortReplicas = 0, ShortLeaders at most 25, SecondPlanChanges = 0 and Busiest at least 1", m)
-	}
-	if over := m.BrokenPromises(); !strings.Contains(over, "promised are 1e-09; ") || !strings.Contains(over, "MiB, promised are 1") {
-		t.Errorf("got %+v, want %q in it and %q in it", over, "promised are 1e-09; ", "MiB, promised are 1")
-	}
-	if table := Table([]Measured{m}); !strings.Contains(table, "| small | ") {
-		t.Errorf("got %+v, want %q in it", table, "| small | ")
-	}
+	require.NoError(t, err)
+	assert.GreaterOrEqual(t, m.MiB, 1)
+	assert.Positive(t, m.Wall)
+	assert.Positive(t, m.CPU)
+	assert.GreaterOrEqual(t, m.Copies, 1)
+	assert.GreaterOrEqual(t, m.Copies, m.Bound)
+	assert.GreaterOrEqual(t, m.Failover, 1)
+	assert.Zero(t, m.ShortReplicas)
+	assert.LessOrEqual(t, m.ShortLeaders, 25.0)
+	assert.Zero(t, m.SecondPlanChanges)
+	assert.GreaterOrEqual(t, m.Busiest, 1.0)
+	over := m.BrokenPromises()
+	assert.Contains(t, over, "promised are 1e-09; ")
+	assert.Contains(t, over, "MiB, promised are 1")
+	assert.Contains(t, Table([]Measured{m}), "| small | ")
 }

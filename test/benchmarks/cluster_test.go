@@ -94,7 +94,9 @@ func (c Cluster) place(brokers []state.Broker, random *rand.Rand) ([][]state.Bro
 		return kafkaplacer.Striped{Brokers: brokers, Partitions: c.Partitions, RF: c.RF, Seed: random.Int64()}.Place()
 	}
 	n := len(brokers)
-	return kafkaplacer.Classic{Brokers: brokers, Partitions: c.Partitions, RF: c.RF, Start: random.IntN(n), Shift: random.IntN(n)}.Place()
+	return kafkaplacer.Classic{
+		Brokers: brokers, Partitions: c.Partitions, RF: c.RF, Start: random.IntN(n), Shift: random.IntN(n),
+	}.Place()
 }
 
 // BrokerID returns the id of a broker. The first rack has the ids from 1000, the second from 2000, and so on.
@@ -127,7 +129,9 @@ func (c Cluster) topic(i int, lists [][]state.BrokerID, random *rand.Rand) state
 	}
 	for id, list := range lists {
 		size := state.KnownSize(int64(1e9 * math.Exp(random.NormFloat64())))
-		t.Partitions = append(t.Partitions, state.Partition{ID: int32(id), Replicas: list, ISR: slices.Clone(list), Leader: list[0], Size: size})
+		t.Partitions = append(t.Partitions, state.Partition{
+			ID: int32(id), Replicas: list, ISR: slices.Clone(list), Leader: list[0], Size: size,
+		})
 	}
 	if c.Traffic {
 		addTraffic(&t, random)

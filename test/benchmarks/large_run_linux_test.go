@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state/sandbox"
 )
 
@@ -24,9 +27,8 @@ func BenchmarkLargeRun(b *testing.B) {
 		cmd := exec.CommandContext(b.Context(), binary, "apply", "-auto-approve", replaceAllBrokers(b))
 		out, err := cmd.StdoutPipe()
 		cmd.Stderr = cmd.Stdout
-		if err = errors.Join(err, cmd.Start()); err != nil {
-			b.Fatal(err)
-		}
+		err = errors.Join(err, cmd.Start())
+		require.NoError(b, err)
 		lines := bufio.NewScanner(out)
 		nextProgress := func() (time.Time, Used) {
 			for lines.Scan() {
@@ -49,26 +51,23 @@ func BenchmarkLargeRun(b *testing.B) {
 		b.ReportMetric(cores, "cores")
 		b.ReportMetric(ratio, "run/start")
 		b.ReportMetric(megabytes, "MB")
-		if ratio > maxRatio || megabytes > mostMB {
-			b.Errorf("%.1f times the CPU time of the start, and %.0f MB; the limits are %d and %d", ratio, megabytes, maxRatio, mostMB)
-		}
+		assert.LessOrEqual(b, ratio, float64(maxRatio))
+		assert.LessOrEqual(b, megabytes, float64(mostMB))
 	}
 }
 
 // replaceAllBrokers starts an embedded cluster in which half of the brokers are empty. It returns the directory
 // of a configuration that drains the others.
 func replaceAllBrokers(b *testing.B) (dir string) {
-	snapshot, err := Cluster{Racks: []int{20, 20, 20}, New: 50, Topics: 2000, Partitions: 50, RF: 3, Striped: true}.Snapshot()
-	if err != nil {
-		b.Fatal(err)
-	}
+	snapshot, err := Cluster{
+		Racks: []int{20, 20, 20}, New: 50, Topics: 2000, Partitions: 50, RF: 3, Striped: true,
+	}.Snapshot()
+	require.NoError(b, err)
 	for _, p := range snapshot.Partitions {
 		p.Size.Bytes = min(p.Size.Bytes, 1e9)
 	}
 	box, err := sandbox.Start(sandbox.Options{Snapshot: snapshot, Speed: 1})
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	b.Cleanup(func() { box.Close() })
 	text := fmt.Appendf(nil, "cluster \"large\" { bootstrap = [%q] }\n", box.Bootstrap()[0])
 	for i := range 30 {
@@ -78,9 +77,7 @@ func replaceAllBrokers(b *testing.B) (dir string) {
 		text = fmt.Appendf(text, "topic %q {}\n", t.Name)
 	}
 	dir = b.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, ConfigFile), text, 0o644); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, os.WriteFile(filepath.Join(dir, ConfigFile), text, 0o644))
 	return dir
 }
 
@@ -89,14 +86,11 @@ func usedSoFar(b *testing.B, pid int) Used {
 	const userField, tick = 13, 10 * time.Millisecond
 	stat, statErr := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	status, statusErr := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err := errors.Join(statErr, statusErr); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, errors.Join(statErr, statusErr))
 	_, peak, _ := strings.Cut(string(status), "VmHWM:")
 	times := strings.Fields(string(stat))[userField:]
 	var user, system, kibibytes int
-	if _, err := fmt.Sscan(times[0]+" "+times[1]+peak, &user, &system, &kibibytes); err != nil {
-		b.Fatal(err)
-	}
+	_, err := fmt.Sscan(times[0]+" "+times[1]+peak, &user, &system, &kibibytes)
+	require.NoError(b, err)
 	return Used{CPU: time.Duration(user+system) * tick, MiB: kibibytes / 1024}
 }

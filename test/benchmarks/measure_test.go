@@ -133,7 +133,8 @@ func applyTo(s *state.Snapshot, p *plans.Plan) {
 func (m Measured) BrokenPromises() string {
 	var over []string
 	if m.Ratio() > m.Scenario.Ratio {
-		over = append(over, fmt.Sprintf("%.1f times the CPU time of its reference, promised are %g", m.Ratio(), m.Scenario.Ratio))
+		over = append(over, fmt.Sprintf("%.1f times the CPU time of its reference, promised are %g",
+			m.Ratio(), m.Scenario.Ratio))
 	}
 	if most := m.Scenario.MiB; most > 0 && m.MiB > most {
 		over = append(over, fmt.Sprintf("%d MiB, promised are %d", m.MiB, most))
@@ -141,8 +142,9 @@ func (m Measured) BrokenPromises() string {
 	// Balancing each topic by itself promises nothing about the balance of the whole cluster.
 	hasBlock := m.Scenario.Balance != "topic"
 	if hasBlock && max(m.ShortReplicas, m.ShortLeaders) > 10 {
-		over = append(over, fmt.Sprintf("a new broker lacks %.1f %% of its replicas or %.1f %% of its leaders, promised are 10",
-			m.ShortReplicas, m.ShortLeaders))
+		over = append(over,
+			fmt.Sprintf("a new broker lacks %.1f %% of its replicas or %.1f %% of its leaders, promised are 10",
+				m.ShortReplicas, m.ShortLeaders))
 	}
 	if m.Scenario.Balance == "load" && m.Uneven > 10 {
 		over = append(over, fmt.Sprintf("a broker ends %.1f %% from its share, promised are 10", m.Uneven))

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/snapshotfile"
@@ -33,7 +36,8 @@ func BenchmarkReviewAndMerge(b *testing.B) {
 			for b.Loop() {
 				r.addTopic()
 				validate = r.ballast(binary, "validate")
-				review = r.ballast(binary, "plan", "-base", "HEAD~1", "-snapshot", SnapshotFile, "-out", "reviewed.plan", "-format", "markdown")
+				review = r.ballast(binary, "plan", "-base", "HEAD~1", "-snapshot", SnapshotFile, "-out", "reviewed.plan",
+					"-format", "markdown")
 				merge = r.ballast(binary, "apply", "-changed")
 			}
 			b.ReportMetric(0, "ns/op")
@@ -41,15 +45,12 @@ func BenchmarkReviewAndMerge(b *testing.B) {
 			check := func(name string, used Used) {
 				b.ReportMetric(used.CPU.Seconds(), "CPU-s/"+name)
 				b.ReportMetric(float64(used.MiB), "MiB/"+name)
-				if used.MiB<<20 >= 1e9 || used.CPU > maxRatio*validate.CPU {
-					b.Errorf("the %s took %+v, promised are 1 GB and %s", name, used, maxRatio*validate.CPU)
-				}
+				assert.Less(b, used.MiB<<20, int(1e9), name)
+				assert.LessOrEqual(b, used.CPU, maxRatio*validate.CPU, name)
 			}
 			check("review", review)
 			check("merge", merge)
-			if n := len(r.box.Snapshot().Topics); n != r.topics {
-				b.Errorf("the cluster has %d of %d topics", n, r.topics)
-			}
+			assert.Len(b, r.box.Snapshot().Topics, r.topics)
 		})
 	}
 }
@@ -67,7 +68,7 @@ type teamRepository struct {
 func newTeamRepository(b *testing.B, topics, teams int) *teamRepository {
 	r := &teamRepository{B: b, dir: b.TempDir(), teams: teams, files: map[string]*strings.Builder{}}
 	snapshot, err := Cluster{Racks: []int{10, 10, 10}, Topics: topics, Partitions: 10, RF: 3, Striped: true}.Snapshot()
-	r.must(err)
+	require.NoError(r, err)
 	for i := range snapshot.Topics {
 		snapshot.Topics[i].Name = r.declareTopic()
 		if teams > 0 {
@@ -76,22 +77,16 @@ func newTeamRepository(b *testing.B, topics, teams int) *teamRepository {
 	}
 	snapshotfile.Write(b, filepath.Join(r.dir, SnapshotFile), snapshot)
 	r.box, err = sandbox.Start(sandbox.Options{Snapshot: snapshot})
-	r.must(err)
+	require.NoError(r, err)
 	b.Cleanup(func() { r.box.Close() })
-	r.declare(ConfigFile, "cluster \"large\" { bootstrap = [%q] }\n%s", r.box.Bootstrap()[0], Scenario{Cluster: Cluster{RF: 3}}.HCL())
+	r.declare(ConfigFile, `cluster "large" { bootstrap = [%q] }
+	%s`, r.box.Bootstrap()[0], Scenario{Cluster: Cluster{RF: 3}}.HCL())
 	for team := range teams {
 		r.declare(ConfigFile, "team \"t%d\" { topics = [\"t%[1]d.*\"] }\n", team)
 	}
 	r.git("init")
 	r.commit()
 	return r
-}
-
-func (r *teamRepository) must(err error) {
-	r.Helper()
-	if err != nil {
-		r.Fatal(err)
-	}
 }
 
 func (r *teamRepository) declare(file, format string, args ...any) {
@@ -109,7 +104,10 @@ func (r *teamRepository) declareTopic() string {
 		name, file, config = team+"."+name, "teams/"+team+"/topics.hcl", "  config     = { \"retention.ms\" = \"1d\" }\n"
 	}
 	r.topics++
-	r.declare(file, "topic %q {\n  partitions = 10\n%s}\n", name, config)
+	r.declare(file, `topic %q {
+		partitions = 10
+		%s}
+	`, name, config)
 	return name
 }
 
@@ -121,19 +119,20 @@ func (r *teamRepository) addTopic() {
 func (r *teamRepository) commit() {
 	for name, text := range r.files {
 		file := filepath.Join(r.dir, name)
-		r.must(os.MkdirAll(filepath.Dir(file), 0o755))
-		r.must(os.WriteFile(file, []byte(text.String()), 0o644))
+		require.NoError(r, os.MkdirAll(filepath.Dir(file), 0o755))
+		require.NoError(r, os.WriteFile(file, []byte(text.String()), 0o644))
 	}
 	r.git("add", "*.hcl")
 	r.git("commit", "--message=change")
 }
 
 func (r *teamRepository) git(args ...string) {
-	r.must(exec.Command("git", append([]string{"-C", r.dir, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...).Run())
+	options := []string{"-C", r.dir, "-c", "user.name=test", "-c", "user.email=test@example.com"}
+	require.NoError(r, exec.Command("git", append(options, args...)...).Run())
 }
 
 func (r *teamRepository) ballast(command ...string) Used {
 	used, err := run(15*time.Minute, r.dir, command...)
-	r.must(err)
+	require.NoError(r, err)
 	return used
 }

@@ -11,6 +11,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // Used has the time and memory that a process used.
@@ -96,10 +99,9 @@ func TestMemoryIsThatOfThePlanAlone(t *testing.T) {
 		large[i] = 1
 	}
 	m, err := Measure(build(t), t.TempDir(), small())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if m.MiB < 5 || m.MiB > 200 || m.CPU <= 0 || large[0] != 1 {
-		t.Errorf("got %+v, want MiB at least 5, MiB at most 200, CPU above 0 and large[0] = 1", m)
-	}
+	require.NoError(t, err)
+	assert.GreaterOrEqual(t, m.MiB, 5)
+	assert.LessOrEqual(t, m.MiB, 200)
+	assert.Positive(t, m.CPU)
+	assert.Equal(t, byte(1), large[0])
 }

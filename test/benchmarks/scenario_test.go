@@ -74,9 +74,18 @@ func (s Scenario) reference() Scenario {
 // HCL returns the configuration.
 func (s Scenario) HCL() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "defaults {\n  replication_factor  = %d\n  min_insync_replicas = %d\n", s.Cluster.RF, max(s.Cluster.RF-1, 1))
+	fmt.Fprintf(&b, `defaults {
+  replication_factor  = %d
+  min_insync_replicas = %d
+`, s.Cluster.RF, max(s.Cluster.RF-1, 1))
 	if s.Balance == "topic" {
-		fmt.Fprintf(&b, "  replicas {\n    balance = %q\n  }\n  leaders {\n    balance = %q\n  }\n", s.Balance, s.Balance)
+		fmt.Fprintf(&b, `  replicas {
+    balance = %q
+  }
+  leaders {
+    balance = %q
+  }
+`, s.Balance, s.Balance)
 	}
 	b.WriteString("}\n")
 	switch s.Balance {
@@ -87,11 +96,19 @@ func (s Scenario) HCL() string {
 	}
 	for rack := range s.Cluster.Racks {
 		for i := range s.Drain {
-			fmt.Fprintf(&b, "\nbroker \"%d\" {\n  drain = true\n}\n", BrokerID(rack, i))
+			fmt.Fprintf(&b, `
+broker "%d" {
+  drain = true
+}
+`, BrokerID(rack, i))
 		}
 	}
 	for i := range s.Cluster.Topics {
-		fmt.Fprintf(&b, "\ntopic %q {\n  partitions = %d\n}\n", TopicName(i), s.Cluster.Partitions)
+		fmt.Fprintf(&b, `
+topic %q {
+  partitions = %d
+}
+`, TopicName(i), s.Cluster.Partitions)
 	}
 	return b.String()
 }

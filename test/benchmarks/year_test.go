@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
@@ -33,14 +35,14 @@ import (
 func BenchmarkYear(b *testing.B) {
 	for b.Loop() {
 		snapshot, err := Cluster{Racks: []int{4, 4, 4}, Topics: 20, Partitions: 10, RF: 3, Striped: true}.Snapshot()
-		must(b, err)
+		require.NoError(b, err)
 		for _, p := range snapshot.Partitions {
 			p.WriteRate = state.KnownRate(20_000)
 			p.Size = state.KnownSize(10e9)
 		}
 		clock := sandbox.NewVirtual(time.Now())
 		box, err := sandbox.Start(sandbox.Options{Snapshot: snapshot, Clock: clock, Link: 6_000_000})
-		must(b, err)
+		require.NoError(b, err)
 		b.Cleanup(func() { box.Close() })
 
 		y := newYear(b, box.Bootstrap(), box.Fill)
@@ -57,12 +59,15 @@ func BenchmarkYear(b *testing.B) {
 // Kafka compacts it within seconds.
 func BenchmarkYearOnKafka(b *testing.B) {
 	for b.Loop() {
-		live := realkafka.Start(b, realkafka.Options{Brokers: 4, Racks: 1, Config: map[string]string{"log.cleaner.backoff.ms": "1000"}})
+		live := realkafka.Start(b, realkafka.Options{
+			Brokers: 4, Racks: 1, Config: map[string]string{"log.cleaner.backoff.ms": "1000"},
+		})
 		y := newYear(b, live.Bootstrap(), func(topic string, partition int32, bytes int64) error {
 			return errors.Join(live.AwaitTopics(b.Context(), topic), live.Fill(b.Context(), topic, partition, bytes))
 		})
 		y.configureJournal(map[string]string{
-			"max.message.bytes": "262144", "segment.ms": "1000", "delete.retention.ms": "1000", "min.cleanable.dirty.ratio": "0.01",
+			"max.message.bytes": "262144", "segment.ms": "1000", "delete.retention.ms": "1000",
+			"min.cleanable.dirty.ratio": "0.01",
 		})
 		y.mergeOften(30)
 		// Broker 1 has a replica of the journal.
@@ -71,18 +76,11 @@ func BenchmarkYearOnKafka(b *testing.B) {
 		y.leavePending(8)
 		wait.Until(b, "compaction has removed the large plan", func() bool {
 			s, err := y.client.Snapshot(b.Context())
-			must(b, err)
+			require.NoError(b, err)
 			size := s.Topic(journalTopic).Partitions[0].Size
 			return size.Known && size.Bytes < maxJournalBytes
 		})
 		y.compareWithFirstDay()
-	}
-}
-
-func must(b *testing.B, err error) {
-	b.Helper()
-	if err != nil {
-		b.Fatal(err)
 	}
 }
 
@@ -105,11 +103,17 @@ type year struct {
 
 func newYear(b *testing.B, bootstrap []string, fill func(string, int32, int64) error) *year {
 	client, err := kafka.Dial(b.Context(), kafka.Options{Bootstrap: bootstrap})
-	must(b, err)
+	require.NoError(b, err)
 	b.Cleanup(func() { client.Close() })
 	y := &year{B: b, binary: build(b), dir: b.TempDir(), client: client, fill: fill}
 	top := fmt.Sprintf("cluster \"prod\" { bootstrap = [%q] }\njournal { backend = \"kafka\" }\n", bootstrap[0]) +
-		"defaults {\n partitions = 1\n replication_factor = 2\n}\napply { gate_settle = \"0s\" }\n"
+		`
+			defaults {
+				partitions = 1
+				replication_factor = 2
+			}
+			apply { gate_settle = "0s" }
+		`
 	for team := range teams {
 		top += fmt.Sprintf("team \"t%d\" { topics = [\"t%d.*\"] }\n", team, team)
 	}
@@ -121,14 +125,13 @@ func newYear(b *testing.B, bootstrap []string, fill func(string, int32, int64) e
 
 func (y *year) git(args ...string) {
 	options := []string{"-C", y.dir, "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "gc.auto=0"}
-	if out, err := exec.Command("git", append(options, args...)...).CombinedOutput(); err != nil {
-		y.Fatalf("%v\n%s", err, out)
-	}
+	out, err := exec.Command("git", append(options, args...)...).CombinedOutput()
+	require.NoError(y, err, "%s", out)
 }
 
 func (y *year) write(name, text string) {
 	file := filepath.Join(y.dir, name)
-	must(y.B, errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text+"\n"), 0o644)))
+	require.NoError(y.B, errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text+"\n"), 0o644)))
 }
 
 func (y *year) commit() {
@@ -158,9 +161,7 @@ func (y *year) ballast(code string, args ...string) (c cost) {
 	script := fmt.Sprintf(`BALLAST_LOG=debug "$@" >"$0" 2>&1; case $? in %s) ;; *) exit 1 ;; esac`, code)
 	used, err := run(10*time.Minute, y.dir, append([]string{"sh", "-c", script, log, y.binary}, args...)...)
 	text, readErr := os.ReadFile(log)
-	if err := errors.Join(err, readErr); err != nil {
-		y.Fatalf("%v does not end with %s: %v\n%s", args, code, err, regexp.MustCompile(`(?m)^.*DEBUG.*\n`).ReplaceAll(text, nil))
-	}
+	require.NoError(y, errors.Join(err, readErr), "%v does not end with %s", args, code)
 	for _, match := range fetchInLog.FindAllSubmatch(text, -1) {
 		bytes, _ := strconv.Atoi(string(match[1]))
 		c.journalBytes += bytes
@@ -192,9 +193,7 @@ func (y *year) mergeOften(times int) {
 		most = max(most, y.mergeOne().journalBytes)
 	}
 	y.Logf("up to merge %d, the most that one has read of the journal is %d kB", y.merges, most/1000)
-	if most > maxJournalBytes {
-		y.Error("that is too much")
-	}
+	assert.LessOrEqual(y, most, maxJournalBytes)
 }
 
 // mergeInBulk creates 2,000 topics in one merge.
@@ -211,7 +210,7 @@ func (y *year) mergeInBulk() {
 	// created later becomes writable only after all of them, so the test waits for such a topic.
 	y.ballast("0|3", "apply", "-changed")
 	errs, err := y.client.CreateTopics(y.Context(), []state.NewTopic{{Name: "later", Partitions: 1, ReplicationFactor: 1}})
-	must(y.B, errors.Join(errors.Join(errs...), err, y.fill("later", 0, 10_000)))
+	require.NoError(y.B, errors.Join(errors.Join(errs...), err, y.fill("later", 0, 10_000)))
 	y.mergeOften(1)
 }
 
@@ -224,7 +223,7 @@ func (y *year) leavePending(changes int) {
 	y.mergeOne()
 	for team, file := range y.pending {
 		topic := fmt.Sprintf("t%d.old", team)
-		must(y.B, y.fill(topic, 0, 100_000))
+		require.NoError(y.B, y.fill(topic, 0, 100_000))
 		y.merge("3", file, fmt.Sprintf(`absent_topic %q { max_bytes = "1kB" }`, topic))
 	}
 }
@@ -232,9 +231,11 @@ func (y *year) leavePending(changes int) {
 // drainForHours drains a broker in virtual time, under traffic that rises and falls every hour.
 func (y *year) drainForHours(box *sandbox.Sandbox, clock sandbox.Clock) {
 	log, err := y.client.OpenLog(y.Context(), kafka.LogOptions{Topic: journalTopic})
-	must(y.B, err)
+	require.NoError(y.B, err)
 	defer log.Close()
-	desired := &config.Desired{Apply: config.DefaultApply(), Journal: config.Journal{Backend: config.KafkaJournal, Topic: journalTopic}}
+	desired := &config.Desired{
+		Apply: config.DefaultApply(), Journal: config.Journal{Backend: config.KafkaJournal, Topic: journalTopic},
+	}
 	desired.Apply.Throttle = config.Throttle{BytesPerSecond: 4_000_000}
 	desired.Brokers = []config.Broker{{ID: BrokerID(0, 3), Drain: true, Weight: 1}}
 	desired.Unmanaged.Replicas = config.UnmanagedDrain
@@ -252,13 +253,13 @@ func (y *year) drainForHours(box *sandbox.Sandbox, clock sandbox.Clock) {
 		Foresee:     box.UntilNextEvent,
 		MaxDuration: 48 * time.Hour,
 	})
-	must(y.B, err)
+	require.NoError(y.B, err)
 	loads := box.Loads()
 	y.Logf("the drain took %.1f hours, %d changes of configs and %d writes to the journal",
 		result.Elapsed/3600, loads[kmsg.IncrementalAlterConfigs.Int16()].Requests, loads[kmsg.Produce.Int16()].Requests)
-	if result.Exit != apply.ExitDone || result.Elapsed < 12*3600 || result.WriteDelay == nil {
-		y.Fatalf("that is not a steered drain of 12 hours: %+v", result)
-	}
+	require.Equal(y, apply.ExitDone, result.Exit)
+	require.GreaterOrEqual(y, result.Elapsed, float64(12*3600))
+	require.NotNil(y, result.WriteDelay)
 }
 
 func (y *year) configureJournal(configs map[string]string) {
@@ -267,7 +268,7 @@ func (y *year) configureJournal(configs map[string]string) {
 		alter.Changes = append(alter.Changes, state.ConfigChange{Name: name, Value: &value})
 	}
 	errs, err := y.client.AlterConfigs(y.Context(), []state.AlterConfigs{alter})
-	must(y.B, errors.Join(append(errs, err)...))
+	require.NoError(y.B, errors.Join(append(errs, err)...))
 }
 
 // compareWithFirstDay measures some commands with the old journal, and again with a new journal and no
@@ -289,7 +290,7 @@ func (y *year) compareWithFirstDay() {
 	aged := measure("0", "0") // Its first merge commits that removal.
 
 	errs, err := y.client.DeleteTopics(y.Context(), []string{journalTopic})
-	must(y.B, errors.Join(append(errs, err)...))
+	require.NoError(y.B, errors.Join(append(errs, err)...))
 	wait.Until(y.B, "the journal is deleted", func() bool {
 		s, err := y.client.Metadata(y.Context(), nil)
 		return err == nil && s.Topic(journalTopic) == nil
@@ -299,15 +300,16 @@ func (y *year) compareWithFirstDay() {
 
 	table := "\n| command | kB of journal | CPU seconds (first day) | MiB (first day) |\n|---|---|---|---|\n"
 	for i, c := range aged {
-		table += fmt.Sprintf("| %s | %d | %.2f (%.2f) | %d (%d) |\n", names[i], c.journalBytes/1000, c.CPU.Seconds(), first[i].CPU.Seconds(), c.MiB, first[i].MiB)
-		if c.journalBytes == 0 || c.journalBytes > maxJournalBytes || c.CPU > 2*first[i].CPU || c.MiB > 2*first[i].MiB {
-			y.Errorf("%s takes %+v, and %+v on the first day; want 1 to %d bytes of journal, and at most twice the CPU and memory",
-				names[i], c, first[i], maxJournalBytes)
-		}
+		table += fmt.Sprintf("| %s | %d | %.2f (%.2f) | %d (%d) |\n", names[i], c.journalBytes/1000, c.CPU.Seconds(),
+			first[i].CPU.Seconds(), c.MiB, first[i].MiB)
+		assert.NotZero(y, c.journalBytes, names[i])
+		assert.LessOrEqual(y, c.journalBytes, maxJournalBytes, names[i])
+		assert.LessOrEqual(y, c.CPU, 2*first[i].CPU, names[i])
+		assert.LessOrEqual(y, c.MiB, 2*first[i].MiB, names[i])
 		// To judge pending changes, a command does the work of a merge, and reads the commit of each one.
-		if got, limit := withPending[i], 3*(first[i].CPU+first[0].CPU); got.journalBytes > maxJournalBytes || got.CPU > limit {
-			y.Errorf("with pending changes, %s takes %+v; want at most %d bytes of journal, and %s of CPU", names[i], got, maxJournalBytes, limit)
-		}
+		got, limit := withPending[i], 3*(first[i].CPU+first[0].CPU)
+		assert.LessOrEqual(y, got.journalBytes, maxJournalBytes, "%s with pending changes", names[i])
+		assert.LessOrEqual(y, got.CPU, limit, "%s with pending changes", names[i])
 	}
 	fmt.Println(table)
 	y.ReportMetric(0, "ns/op")
@@ -319,7 +321,8 @@ func cheapest(command func() cost) cost {
 	best := command()
 	for range 2 {
 		c := command()
-		best.CPU, best.MiB, best.journalBytes = min(best.CPU, c.CPU), min(best.MiB, c.MiB), max(best.journalBytes, c.journalBytes)
+		best.CPU, best.MiB, best.journalBytes = min(best.CPU, c.CPU), min(best.MiB, c.MiB), max(best.journalBytes,
+			c.journalBytes)
 	}
 	return best
 }

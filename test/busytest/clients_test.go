@@ -55,7 +55,8 @@ func (c *cluster) startClients(bytesPerSecond float64, producerCount int) *clien
 	for range producerCount {
 		producers = append(producers, c.client(kgo.RecordDeliveryTimeout(40*time.Second)))
 	}
-	consumer := c.client(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.FetchMaxWait(500*time.Millisecond))
+	consumer := c.client(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()),
+		kgo.FetchMaxWait(500*time.Millisecond))
 	watcher := c.client()
 	running.Go(func() { cs.produce(ctx, producers, c.partitions) })
 	running.Go(func() {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -41,21 +42,13 @@ func newCluster(t testing.TB, o realkafka.Options) *cluster {
 	c := &cluster{TB: t, dir: t.TempDir(), program: os.Getenv("BALLAST_BINARY")}
 	if c.program == "" {
 		c.program = filepath.Join(t.TempDir(), "ballast")
-		if out, err := exec.Command("go", "build", "-o", c.program, "ballast/cmd/ballast").CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
+		out, err := exec.Command("go", "build", "-o", c.program, "ballast/cmd/ballast").CombinedOutput()
+		require.NoError(t, err, "%s", out)
 	}
 	o.Brokers = cmp.Or(o.Brokers, 4)
 	o.Racks = cmp.Or(o.Racks, 1)
 	c.Cluster = realkafka.Start(t, o)
 	return c
-}
-
-func (c *cluster) must(err error) {
-	c.Helper()
-	if err != nil {
-		c.Fatal(err)
-	}
 }
 
 // client returns a client that retries as quickly as Kafka's Java client.
@@ -69,7 +62,7 @@ func (c *cluster) client(more ...kgo.Opt) *kgo.Client {
 		kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 	)...)
-	c.must(err)
+	require.NoError(c, err)
 	c.Cleanup(client.Close)
 	return client
 }
@@ -104,13 +97,14 @@ func (c *cluster) createTopic(name string, lists [][]int32, configs map[string]s
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
 	for p, list := range lists {
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: list})
+		t.ReplicaAssignment = append(t.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: list})
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, t)
 	_, err := request.RequestWith(c.Context(), c.client())
-	c.must(err)
-	c.must(c.AwaitTopics(c.Context(), name))
+	require.NoError(c, err)
+	require.NoError(c, c.AwaitTopics(c.Context(), name))
 }
 
 // fill writes the given number of bytes to each partition, in batches of one record like the producers. A
@@ -126,17 +120,24 @@ func (c *cluster) fill(sizes []int64) {
 			}
 		}
 	}
-	c.must(writer.ProduceSync(c.Context(), records...).FirstErr())
+	require.NoError(c, writer.ProduceSync(c.Context(), records...).FirstErr())
 }
 
 // declare writes a configuration with the topic as it was created, and further blocks.
 func (c *cluster) declare(blocks ...string) {
-	c.write(fmt.Sprintf("topic %q {\npartitions = %d\nreplication_factor = %d\nmin_insync_replicas = 2\n}\n%s\n",
+	c.write(fmt.Sprintf(`
+		topic %q {
+			partitions = %d
+			replication_factor = %d
+			min_insync_replicas = 2
+		}
+		%s
+	`,
 		topic, c.partitions, replicas, strings.Join(blocks, "\n")))
 }
 
 func (c *cluster) write(text string) {
-	c.must(os.WriteFile(filepath.Join(c.dir, "main.hcl"), []byte(text), 0o644))
+	require.NoError(c, os.WriteFile(filepath.Join(c.dir, "main.hcl"), []byte(text), 0o644))
 }
 
 // ballast returns a command of the program for the configuration and the cluster.

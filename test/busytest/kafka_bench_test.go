@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
@@ -58,7 +60,11 @@ var (
 	// smallFetches has fetches of an eighth of Kafka's default size. Its links of 8 MB/s therefore have the
 	// timing of links of 64 MB/s with default fetches.
 	// The load, with its replication and the consumer, uses about a third of a link.
-	smallFetches = network{8 * mb, 3.2 * mb, map[string]string{"replica.fetch.max.bytes": "131072", "replica.fetch.response.max.bytes": "1310720"}}
+	smallFetches = network{
+		8 * mb,
+		3.2 * mb,
+		map[string]string{"replica.fetch.max.bytes": "131072", "replica.fetch.response.max.bytes": "1310720"},
+	}
 	// defaultFetches also has Kafka's default for the time that a replica can lag.
 	defaultFetches = network{20 * mb, 6 * mb, map[string]string{"replica.lag.time.max.ms": "30000"}}
 	fastLinks      = network{link: 100 * mb, load: 3.2 * mb}
@@ -106,9 +112,7 @@ func BenchmarkKafkaBehindLinks(b *testing.B) {
 	doubled := drained
 	doubled.during = doubleProducers
 	b.Run("producers-double/gate", func(b *testing.B) {
-		if p50 := doubled.run(b).reportDoubled(b); p50 > mostMedian {
-			b.Errorf("the median write took %s; the limit is %s", p50, mostMedian)
-		}
+		assert.LessOrEqual(b, doubled.run(b).reportDoubled(b), mostMedian)
 	})
 	b.Run("producers-double/fixed", func(b *testing.B) { doubled.with(gateOff).run(b).reportDoubled(b) })
 }
@@ -142,9 +146,7 @@ func BenchmarkKafkaSpeedAgainstDelay(b *testing.B) {
 	if *picture == "" || len(points) == 0 {
 		return
 	}
-	if err := os.WriteFile(*picture, draw(points), 0o644); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, os.WriteFile(*picture, draw(points), 0o644))
 }
 
 // BenchmarkKafkaBesideAStutteringBroker drains 1 GB twice: with healthy brokers, and while one of the
@@ -156,8 +158,8 @@ func BenchmarkKafkaBesideAStutteringBroker(b *testing.B) {
 	b.Run("healthy", func(b *testing.B) { healthy = s.run(b) })
 	s.during = stutter
 	b.Run("stuttering", func(b *testing.B) {
-		if o := s.run(b); healthy.seconds > 0 && o.seconds > mostRatio*healthy.seconds {
-			b.Errorf("it took %.1f times as long; the limit is %d", o.seconds/healthy.seconds, mostRatio)
+		if o := s.run(b); healthy.seconds > 0 {
+			assert.LessOrEqual(b, o.seconds, mostRatio*healthy.seconds)
 		}
 	})
 }
@@ -174,9 +176,7 @@ func BenchmarkKafkaComesToRest(b *testing.B) {
 	}
 	o := s.run(b)
 	o.check(b, 2.3, time.Second)
-	if o.seconds < 60*leastMinutes {
-		b.Errorf("the drain took only %.0f s, want at least %v minutes", o.seconds, leastMinutes)
-	}
+	assert.GreaterOrEqual(b, o.seconds, float64(60*leastMinutes))
 	most := 0
 	for _, id := range slices.Sorted(maps.Keys(changes)) {
 		perMinute := make([]int, int(o.seconds/60)+1)
@@ -187,9 +187,7 @@ func BenchmarkKafkaComesToRest(b *testing.B) {
 		most = max(most, slices.Max(perMinute[min(firstMinutes, len(perMinute)-1):]))
 	}
 	b.ReportMetric(float64(most), "most-writes/min")
-	if most > mostWrites {
-		b.Errorf("%d writes in a minute; the limit is %d", most, mostWrites)
-	}
+	assert.LessOrEqual(b, most, mostWrites)
 }
 
 func (s scenario) with(settings string) scenario {
@@ -209,7 +207,7 @@ func (s scenario) run(b *testing.B) outcome {
 		before, after, change = 3, 4, `balance { by = ["disk", "replicas", "leaders"] }`
 	}
 	c.create(before, sizes)
-	c.must(c.LimitLinks(s.link))
+	require.NoError(c, c.LimitLinks(s.link))
 	c.declare(change, "apply {", s.settings, "}")
 	o := outcome{clients: c.startClients(s.load, 2)}
 	time.Sleep(calmBefore)
@@ -221,9 +219,7 @@ func (s scenario) run(b *testing.B) outcome {
 	}
 	o.stop()
 	for _, w := range o.writes {
-		if w.err != nil {
-			b.Fatalf("a write failed: %v", w.err)
-		}
+		require.NoError(b, w.err, "a write failed")
 	}
 	during := o.moving()
 	o.seconds = during.to.Sub(during.from).Seconds()
@@ -235,13 +231,13 @@ func (s scenario) run(b *testing.B) outcome {
 // mostReceived returns the most bytes that the plan copies to one broker.
 func (c *cluster) mostReceived() (most float64) {
 	out, err := c.ballast(c.Context(), "plan", "-json", "-traffic", "none").Output()
-	c.must(err)
+	require.NoError(c, err)
 	var plan struct {
 		Brokers []struct {
 			BytesIn float64 `json:"bytes_in"`
 		}
 	}
-	c.must(json.Unmarshal(out, &plan))
+	require.NoError(c, json.Unmarshal(out, &plan))
 	for _, b := range plan.Brokers {
 		most = max(most, b.BytesIn)
 	}
@@ -258,8 +254,8 @@ func (s scenario) apply(c *cluster, clients *clients) {
 		wait.Until(c, "a partition moves", func() bool { return !clients.moving().from.IsZero() || apply.ended() })
 		defer s.during(c, clients, kill)()
 	}
-	if err := apply.wait(); err != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		c.Errorf("got %v, want no error before the run is cancelled", err)
+	if err := apply.wait(); err != nil {
+		assert.ErrorIs(c, ctx.Err(), context.Canceled, "apply fails before it is cancelled: %v", err)
 	}
 	if *verbose {
 		fmt.Printf("%s\n", apply.output)
@@ -269,14 +265,13 @@ func (s scenario) apply(c *cluster, clients *clients) {
 // reassignWithTool lets kafka-reassign-partitions make the moves of ballast's plan, and waits for their end.
 func (c *cluster) reassignWithTool(rate int64) {
 	plan, moves := filepath.Join(c.TempDir(), "plan"), filepath.Join(c.TempDir(), "moves.json")
-	c.must(c.ballast(c.Context(), "plan", "-traffic", "none", "-out", plan).Run())
+	require.NoError(c, c.ballast(c.Context(), "plan", "-traffic", "none", "-out", plan).Run())
 	document, err := exec.Command(c.program, "reassignment", plan).Output()
-	c.must(err)
-	c.must(os.WriteFile(moves, document, 0o644))
-	if out, err := c.Tool(realkafka.ReassignCommand, "--bootstrap-server", c.Address(1),
-		"--execute", "--reassignment-json-file", moves, "--throttle", fmt.Sprint(rate)); err != nil {
-		c.Fatalf("%v\n%s", err, out)
-	}
+	require.NoError(c, err)
+	require.NoError(c, os.WriteFile(moves, document, 0o644))
+	out, err := c.Tool(realkafka.ReassignCommand, "--bootstrap-server", c.Address(1),
+		"--execute", "--reassignment-json-file", moves, "--throttle", fmt.Sprint(rate))
+	require.NoError(c, err, out)
 	client := c.client()
 	wait.Until(c, "the moves have ended", func() bool {
 		running, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(c.Context(), client)
@@ -301,9 +296,7 @@ func stutter(c *cluster, _ *clients, _ func()) (stop func()) {
 		for time.Sleep(3 * time.Second); ctx.Err() == nil; time.Sleep(300 * time.Millisecond) {
 			paused := c.Pause(2)
 			time.Sleep(400 * time.Millisecond)
-			if err := errors.Join(paused, c.Resume(2)); err != nil {
-				c.Error(err)
-			}
+			assert.NoError(c, errors.Join(paused, c.Resume(2)))
 		}
 	})
 	return func() {
@@ -337,7 +330,8 @@ func (c *cluster) watchThrottles() (stop func() map[int32][]time.Time) {
 			for _, r := range response.Resources {
 				hasChanged := false
 				for _, rate := range r.Configs {
-					if key := [2]string{r.ResourceName, rate.Name}; rate.Source == kmsg.ConfigSourceDynamicBrokerConfig && *rate.Value != last[key] {
+					if key := [2]string{r.ResourceName, rate.Name}; rate.Source == kmsg.ConfigSourceDynamicBrokerConfig &&
+						*rate.Value != last[key] {
 						last[key], hasChanged = *rate.Value, true
 					}
 				}
@@ -355,7 +349,8 @@ func (c *cluster) watchThrottles() (stop func() map[int32][]time.Time) {
 }
 
 func (o outcome) String() string {
-	return fmt.Sprintf("%.0f s, %.1f times what the links allow, write p50 %.0f ms, p99 %.0f ms", o.seconds, o.seconds/o.allowed, millis(o.p50), millis(o.p99))
+	return fmt.Sprintf("%.0f s, %.1f times what the links allow, write p50 %.0f ms, p99 %.0f ms",
+		o.seconds, o.seconds/o.allowed, millis(o.p50), millis(o.p99))
 }
 
 func (o outcome) report(b *testing.B) {
@@ -373,9 +368,9 @@ func (o outcome) report(b *testing.B) {
 
 // check fails if the copies took more than mostRatio times what the links allow, or if writes were too slow.
 func (o outcome) check(b *testing.B, mostRatio float64, mostP99 time.Duration) {
-	if o.seconds > mostRatio*o.allowed || o.p50 > mostMedian || o.p99 > mostP99 {
-		b.Errorf("%s; the limits are %g times, %s and %s", o, mostRatio, mostMedian, mostP99)
-	}
+	assert.LessOrEqual(b, o.seconds, mostRatio*o.allowed, "%s", o)
+	assert.LessOrEqual(b, o.p50, mostMedian)
+	assert.LessOrEqual(b, o.p99, mostP99)
 }
 
 // reportDoubled reports the write delay with doubled producers, and returns its median. It skips the first
@@ -383,9 +378,7 @@ func (o outcome) check(b *testing.B, mostRatio float64, mostP99 time.Duration) {
 func (o outcome) reportDoubled(b *testing.B) time.Duration {
 	during := o.moving()
 	during.from = during.from.Add(doubleAfter + recoveryTime)
-	if !during.from.Before(during.to) {
-		b.Fatal("the copy ended too early to judge the doubling")
-	}
+	require.True(b, during.from.Before(during.to), "the copy ended too early to judge the doubling")
 	b.ReportMetric(millis(o.percentile(during, 50)), "p50-ms-doubled")
 	b.ReportMetric(millis(o.percentile(during, 99)), "p99-ms-doubled")
 	return o.percentile(during, 50)

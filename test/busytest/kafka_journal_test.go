@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"ballast/test/realkafka"
 	"ballast/test/wait"
 )
@@ -36,8 +38,8 @@ apply {
 	apply := c.start(ctx, "apply", "-auto-approve")
 	watcher := c.client()
 	wait.Until(t, "a partition moves", func() bool { return apply.ended() || len(movingPartitions(ctx, watcher, 1)) > 0 })
-	c.must(c.Pause(1))
-	defer func() { c.must(c.Resume(1)) }()
-	c.must(apply.wait())
+	require.NoError(c, c.Pause(1))
+	defer func() { require.NoError(c, c.Resume(1)) }()
+	require.NoError(c, apply.wait())
 	t.Logf("%s", apply.output)
 }

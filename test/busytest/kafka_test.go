@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"ballast/test/realkafka"
 	"ballast/test/wait"
 )
@@ -30,18 +32,18 @@ func TestKafkaABusyDrainEndsAndARestartDelaysNoOtherPartition(t *testing.T) {
 	defer cancel()
 	apply := c.start(ctx, "apply", "-auto-approve")
 	wait.Until(t, "a partition moves", func() bool { return !clients.moving().from.IsZero() || apply.ended() })
-	c.must(c.Stop(1))
-	c.must(c.Restart(1))
-	if err := apply.wait(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(c, c.Stop(1))
+	require.NoError(c, c.Restart(1))
+	require.NoError(t, apply.wait())
 	clients.stop()
 
 	for _, w := range clients.writes {
 		move := clients.moves[w.partition]
 		wasMoving := w.due.Before(move.to.Add(time.Second)) && w.due.Add(w.took).After(move.from)
-		if !wasMoving && (w.err != nil || w.took > requestTimeout) {
-			t.Fatalf("a write to partition %d at %s took %s: %v\n%s", w.partition, w.due.Format(time.TimeOnly), w.took, w.err, apply.output)
+		if !wasMoving {
+			const which = "the write to partition %d at %s\n%s"
+			require.NoError(t, w.err, which, w.partition, w.due, apply.output)
+			require.LessOrEqual(t, w.took, requestTimeout, which, w.partition, w.due, apply.output)
 		}
 	}
 }

@@ -41,9 +41,11 @@ func draw(points []point) []byte {
 		fmt.Fprintf(&svg, `<text x="%.0f" y="%.0f" text-anchor="%s" fill="%s">%s</text>`+"\n", x, y, anchor, color, words)
 	}
 	dot := func(x, y float64, color, fill string) {
-		fmt.Fprintf(&svg, `<circle cx="%.0f" cy="%.0f" r="5" stroke="%s" stroke-width="2" fill="%s"/>`+"\n", x, y, color, fill)
+		fmt.Fprintf(&svg, `<circle cx="%.0f" cy="%.0f" r="5" stroke="%s" stroke-width="2" fill="%s"/>`+"\n",
+			x, y, color, fill)
 	}
-	svg.WriteString(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 720 380" font-family="sans-serif" font-size="13">` + "\n")
+	svg.WriteString(
+		`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 720 380" font-family="sans-serif" font-size="13">` + "\n")
 	svg.WriteString(`<rect width="720" height="380" fill="white"/>` + "\n")
 	text(left, 25, "start", "black", "Time of a write with acks=all while a broker is drained")
 	for i, s := range []series{ofKafka, ofBallast} {

@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 var (
@@ -34,9 +37,7 @@ func TestChaos(t *testing.T) {
 		t.Skip("make chaos runs this test")
 	}
 	faults, err := newDeck(*firstFaults)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	began := time.Now()
 	deadline := began.Add(*duration)
 	total := &tally{faults: map[faultKind]int{}}
@@ -55,8 +56,8 @@ func TestChaos(t *testing.T) {
 	fmt.Fprint(t.Output(), total.report(time.Since(began), stalls.total()))
 	// A short test has too few faults for a share to mean anything.
 	const enoughFaults = 20
-	if faults := total.allFaults(); faults >= enoughFaults && 2*total.faultsOnCopies < faults {
-		t.Errorf("only %d of %d faults hit a run with copies in flight", total.faultsOnCopies, faults)
+	if faults := total.allFaults(); faults >= enoughFaults {
+		assert.GreaterOrEqual(t, 2*total.faultsOnCopies, faults, "half of the faults must hit a run with copies in flight")
 	}
 }
 
@@ -83,7 +84,7 @@ func (tr *trial) playSeed(seed uint64, deadline time.Time) {
 		hasTraffic:   hasTraffic,
 		acknowledged: map[uint64]position{},
 	}
-	tr.must(tr.traffic.fill(tr.t.Context()))
+	require.NoError(tr, tr.traffic.fill(tr.t.Context()))
 	stopTraffic := tr.traffic.start(tr.t.Context())
 	defer stopTraffic()
 
@@ -119,9 +120,7 @@ func (tr *trial) keepFilesOnFailure(seed uint64) {
 	if err == nil {
 		tr.transcript, err = os.Create(filepath.Join(tr.dir, "transcript.log"))
 	}
-	if err != nil {
-		tr.t.Fatal(err)
-	}
+	require.NoError(tr.t, err)
 	again := fmt.Sprintf("make chaos SEED=%d TIME=20m FAULTS=%s", seed, joinKinds(tr.deck.left))
 	tr.t.Cleanup(func() {
 		tr.transcript.Close()

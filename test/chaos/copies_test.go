@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -181,13 +182,14 @@ func TestTheJudgeFindsACopyWithoutAThrottle(t *testing.T) {
 		"unthrottled by hand":   {after: copying, exempted: replica{broker: 2}},
 		"beside another's copy": {after: copying, exempted: replica{single, 3}, isFinding: true},
 	} {
-		w := &copyWatch{outages: newOutages()}
-		w.exempt(c.exempted)
-		for id, rate := range ratesBetween(copying, c.after, 2, map[string]string{"2": c.rate, single.topic: c.list}) {
-			w.judge(replica{id, 2}, rate)
-		}
-		if found, _ := w.takeFindings(); (len(found) > 0) != c.isFinding {
-			t.Errorf("%s: the judge found %q", name, found)
-		}
+		t.Run(name, func(t *testing.T) {
+			w := &copyWatch{outages: newOutages()}
+			w.exempt(c.exempted)
+			for id, rate := range ratesBetween(copying, c.after, 2, map[string]string{"2": c.rate, single.topic: c.list}) {
+				w.judge(replica{id, 2}, rate)
+			}
+			found, _ := w.takeFindings()
+			assert.Equal(t, c.isFinding, len(found) > 0, "%q", found)
+		})
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 const (
@@ -367,11 +370,12 @@ func TestEveryKindOfFaultHappensBeforeOneIsRepeated(t *testing.T) {
 		var happened []faultKind
 		for len(happened) < 3*len(allFaults) {
 			r := drawRound(edits, faults, random, before)
-			if r.has(unpairedFaults...) && len(r.faults) > 1 {
-				t.Fatalf("seed %d draws %v together", seed, r.faults)
+			if r.has(unpairedFaults...) {
+				require.LessOrEqual(t, len(r.faults), 1, "seed %d draws %v together", seed, r.faults)
 			}
-			if r.has(loneFaults...) && slices.Contains(r.request.topics[single.topic].racks, rackOf(1)) {
-				t.Fatalf("seed %d draws %v, but %q does not move %s", seed, r.faults, r.edits, single)
+			if r.has(loneFaults...) {
+				require.NotContains(t, r.request.topics[single.topic].racks, rackOf(1), "seed %d draws %v, but does not move %s",
+					seed, r.faults, single)
 			}
 			for _, kind := range r.faults {
 				if chance(random, 0.7) { // The cluster does not always allow a fault.
@@ -381,9 +385,7 @@ func TestEveryKindOfFaultHappensBeforeOneIsRepeated(t *testing.T) {
 			}
 		}
 		for pass := range slices.Chunk(happened, len(allFaults)) {
-			if missing := without(allFaults, pass); len(missing) > 0 {
-				t.Errorf("seed %d repeats a fault before %v", seed, missing)
-			}
+			assert.Empty(t, without(allFaults, pass), "seed %d repeats a fault before it has drawn these", seed)
 		}
 	}
 }
@@ -402,14 +404,9 @@ func TestTheKindsThatAreLeftRepeatTheDraws(t *testing.T) {
 	original, _ := newDeck("")
 	for seed := range uint64(10) {
 		again, err := newDeck(joinKinds(original.left))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, want := deal(again, seed), deal(original, seed); !slices.Equal(got, want) {
-			t.Errorf("seed %d draws %v when it is repeated, want %v", seed, got, want)
-		}
+		require.NoError(t, err)
+		assert.Equal(t, deal(original, seed), deal(again, seed), "seed %d", seed)
 	}
-	if _, err := newDeck("pause,typo"); err == nil {
-		t.Error("an unknown kind is accepted")
-	}
+	_, err := newDeck("pause,typo")
+	require.Error(t, err, "an unknown kind is accepted")
 }

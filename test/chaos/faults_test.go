@@ -10,6 +10,8 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 )
 
@@ -286,7 +288,7 @@ func (in *incident) occupyProcessors() string {
 	for range loopsPerProcessor * runtime.NumCPU() {
 		// The loop ends with its parent, even if that is killed.
 		loop := exec.CommandContext(in.t.Context(), "sh", "-c", "while kill -0 $PPID; do :; done")
-		in.must(loop.Start())
+		require.NoError(in, loop.Start())
 		in.busyLoops = append(in.busyLoops, loop)
 	}
 	return fmt.Sprintf("started %d busy loops", len(in.busyLoops))
@@ -295,7 +297,7 @@ func (in *incident) occupyProcessors() string {
 // heal ends all faults of the cluster, and waits until the brokers are alive.
 func (in *incident) heal() {
 	for _, loop := range in.busyLoops {
-		in.must(loop.Process.Kill())
+		require.NoError(in, loop.Process.Kill())
 		_ = loop.Wait()
 	}
 	in.onBrokers(in.frozen, in.cluster.Resume)
@@ -315,7 +317,7 @@ const brokenBroker = "Error while processing LeaderAndIsr request"
 func (tr *trial) restartBrokenBrokers() {
 	for _, id := range without(tr.thawed, tr.request.deadBrokers()) {
 		log, err := os.ReadFile(tr.cluster.LogFile(state.BrokerID(id)))
-		tr.must(err)
+		require.NoError(tr, err)
 		lastStart := bytes.LastIndex(log, []byte("Kafka startTimeMs"))
 		if bytes.LastIndex(log, []byte(brokenBroker)) > lastStart {
 			tr.note("broker %d has not survived its freeze, so it is restarted", id)

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // This file retries a run during an outage, as the hourly job does. The outage has closed the gate of the first run, so
@@ -84,18 +86,27 @@ func TestTheJudgeFindsAMoveThroughAClosedGate(t *testing.T) {
 		before, after partition
 		isStarted     bool
 	}{
-		"it stays":          {partition{replicas: ids{1, 2}}, partition{replicas: ids{1, 2}}, false},
-		"it moves":          {partition{replicas: ids{1, 2}}, partition{replicas: ids{1, 3, 2}, adding: ids{3}, removing: ids{2}}, true},
-		"it has moved":      {partition{replicas: ids{1, 2}}, partition{replicas: ids{1, 3}}, true},
-		"a move has ended":  {partition{replicas: ids{1, 3, 2}, adding: ids{3}, removing: ids{2}}, partition{replicas: ids{1, 3}}, false},
+		"it stays": {partition{replicas: ids{1, 2}}, partition{replicas: ids{1, 2}}, false},
+		"it moves": {
+			partition{replicas: ids{1, 2}},
+			partition{replicas: ids{1, 3, 2}, adding: ids{3}, removing: ids{2}},
+			true,
+		},
+		"it has moved": {partition{replicas: ids{1, 2}}, partition{replicas: ids{1, 3}}, true},
+		"a move has ended": {
+			partition{replicas: ids{1, 3, 2}, adding: ids{3}, removing: ids{2}},
+			partition{replicas: ids{1, 3}},
+			false,
+		},
 		"it is repaired":    {partition{replicas: ids{1, 6}}, partition{replicas: ids{1, 3}}, false},
 		"it gains replicas": {partition{replicas: ids{1, 2}}, partition{replicas: ids{1, 2, 3}}, false},
 		"it is reordered":   {partition{replicas: ids{1, 2}}, partition{replicas: ids{2, 1}}, false},
 	} {
-		live := ids{1, 2, 3}
-		got := startedMoves(&observation{partitions: []partition{c.before}}, &observation{liveBrokers: live, partitions: []partition{c.after}})
-		if (len(got) > 0) != c.isStarted {
-			t.Errorf("%s: the judge found %q", name, got)
-		}
+		t.Run(name, func(t *testing.T) {
+			live := ids{1, 2, 3}
+			got := startedMoves(&observation{partitions: []partition{c.before}},
+				&observation{liveBrokers: live, partitions: []partition{c.after}})
+			assert.Equal(t, c.isStarted, len(got) > 0, "%q", got)
+		})
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // undeclaredTopics are the topics that no block declares. They must keep their replication factor and min ISR.
@@ -124,7 +127,8 @@ var (
 	blame = regexp.MustCompile(`(?i)\b(another\s+tool|other\s+tools|somebody|someone|conflicts?:|conflicts\s+with)`)
 	crash = regexp.MustCompile(`panic:|fatal error:|bug\s+in\s+ballast|is\s+not\s+safe\s+to\s+apply`)
 	// movesContinue finds the words of a run that leaves the work of earlier runs unfinished.
-	movesContinue = regexp.MustCompile(`(?m)^Stopped:|^An earlier merge is|^Earlier (merges|work)|of an earlier run still in progress`)
+	movesContinue = regexp.MustCompile(
+		`(?m)^Stopped:|^An earlier merge is|^Earlier (merges|work)|of an earlier run still in progress`)
 	// afterDeclaration finds a command that applies only after an edit, such as declaring a broker dead.
 	afterDeclaration = regexp.MustCompile(`}\s+Then run: .*`)
 	// override finds a command that opens a closed gate. The test heals its faults instead.
@@ -174,9 +178,7 @@ func TestTheJudgeFindsEachMismatch(t *testing.T) {
 			minISR: map[string]int{"orders": 2, "single": 2, "app-events": 2},
 		}
 	}
-	if found := mismatches(matching(), want, nil); len(found) > 0 {
-		t.Fatalf("a cluster that matches the request has the mismatches %q", found)
-	}
+	require.Empty(t, mismatches(matching(), want, nil))
 	for expected, spoil := range map[string]func(*observation){
 		"is still moving":          func(o *observation) { o.partitions[0].adding = []int32{1} },
 		"should have 3 replicas":   func(o *observation) { o.partitions[2].replicas = []int32{1, 3} },
@@ -194,11 +196,13 @@ func TestTheJudgeFindsEachMismatch(t *testing.T) {
 			o.throttles = []throttle{{setting{topic: "orders"}, "0:1," + addedEntry}, {setting{topic: "single"}, addedEntry}}
 		},
 	} {
-		seen := matching()
-		spoil(seen)
-		if found := mismatches(seen, want, []int32{2}); len(found) != 1 || !strings.Contains(found[0], expected) {
-			t.Errorf("the judge should find only %q, but found %q", expected, found)
-		}
+		t.Run(expected, func(t *testing.T) {
+			seen := matching()
+			spoil(seen)
+			found := mismatches(seen, want, []int32{2})
+			require.Len(t, found, 1)
+			assert.Contains(t, found[0], expected)
+		})
 	}
 }
 
@@ -218,9 +222,10 @@ func TestTheJudgeChecksTheActualLeaders(t *testing.T) {
 		"after a failover":         {leader: 3, hurt: []int32{1}, allElected: true},
 		"after a fault elsewhere":  {leader: 2, hurt: []int32{4}, allElected: true, isWrong: true},
 	} {
-		seen := &observation{partitions: []partition{{leader: c.leader, replicas: []int32{1, 2, 3}, isr: []int32{1, 2, 3}}}}
-		if found := leaderMismatches(seen, want, c.hurt, c.allElected); (len(found) > 0) != c.isWrong {
-			t.Errorf("%s: the judge found %q", name, found)
-		}
+		t.Run(name, func(t *testing.T) {
+			seen := &observation{partitions: []partition{{leader: c.leader, replicas: []int32{1, 2, 3}, isr: []int32{1, 2, 3}}}}
+			found := leaderMismatches(seen, want, c.hurt, c.allElected)
+			assert.Equal(t, c.isWrong, len(found) > 0, "%q", found)
+		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
@@ -31,7 +32,8 @@ func (t throttle) hasOnlyEntriesByHand() bool {
 }
 
 // oldListInStatus matches the row in which status rightly says that another tool has set an old list.
-var oldListInStatus = regexp.MustCompile(`(?m)^ *(leader|follower)\.replication\.throttled\.replicas .* another tool +topic "orders"$`)
+var oldListInStatus = regexp.MustCompile(
+	`(?m)^ *(leader|follower)\.replication\.throttled\.replicas .* another tool +topic "orders"$`)
 
 // withoutOldLists returns a command's output without the rows about the old lists, if the test has set them.
 func (tr *trial) withoutOldLists(output string) string {
@@ -46,7 +48,7 @@ func (tr *trial) leaveOldLists() {
 	tr.hasOldLists = true
 	tr.writeTimes.noteOldList(true)
 	for _, list := range oldLists {
-		tr.must(tr.observer.alter(tr.t.Context(), list, kadm.SetConfig, oldEntries))
+		require.NoError(tr, tr.observer.alter(tr.t.Context(), list, kadm.SetConfig, oldEntries))
 	}
 	tr.requireOldLists("the test has set the old lists")
 	tr.noteFault(oldList, "left old lists of throttled replicas", false)

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // observationLag is how far apart a refused write and the observation that explains it can be.
@@ -189,33 +191,65 @@ func TestAFaultExcusesOnlyTheRefusalsThatItExplains(t *testing.T) {
 		isExcused bool
 		moments   []moment
 	}{
-		"no fault":                   {false, []moment{{3, all, all, nil}}},
-		"a fault elsewhere":          {false, []moment{{2, ids{1, 2}, ids{1}, ids{4}}}},
-		"enough replicas remain":     {false, []moment{{2, all, ids{1, 2}, ids{3}}}},
-		"too few remain":             {true, []moment{{2, all, ids{1}, ids{2, 3}}}},
-		"the metadata is late":       {true, []moment{{3, all, all, ids{3}}}},
-		"the broker catches up":      {true, []moment{{3, all, ids{1, 2}, ids{3}}, {3, all, ids{1, 2}, nil}}},
-		"the broker has caught up":   {false, []moment{{3, all, ids{1, 2}, ids{3}}, {3, all, all, nil}}},
-		"the replica was replaced":   {false, []moment{{2, ids{1, 3}, ids{1}, ids{3}}, {2, ids{1, 2}, ids{1, 2}, ids{3}}}},
-		"a busy broker drops out":    {true, []moment{{3, all, all, nil}, {3, all, ids{1, 2}, nil}}},
-		"a copy needs more replicas": {false, []moment{{2, ids{1}, ids{1}, nil}, {2, ids{1, 2}, ids{1}, nil}}},
-		"a raise during the fault":   {false, []moment{{2, all, ids{1, 2}, ids{3}}, {3, all, ids{1, 2}, ids{3}}}},
-		"a cut is not applied yet":   {true, []moment{{3, all, all, nil}, {1, all, ids{1, 2}, ids{3}}}},
+		"no fault":               {moments: []moment{{minISR: 3, replicas: all, isr: all}}},
+		"a fault elsewhere":      {moments: []moment{{minISR: 2, replicas: ids{1, 2}, isr: ids{1}, down: ids{4}}}},
+		"enough replicas remain": {moments: []moment{{minISR: 2, replicas: all, isr: ids{1, 2}, down: ids{3}}}},
+		"too few remain": {
+			isExcused: true, moments: []moment{{minISR: 2, replicas: all, isr: ids{1}, down: ids{2, 3}}},
+		},
+		"the metadata is late": {isExcused: true, moments: []moment{{minISR: 3, replicas: all, isr: all, down: ids{3}}}},
+		"the broker catches up": {
+			isExcused: true,
+			moments: []moment{
+				{minISR: 3, replicas: all, isr: ids{1, 2}, down: ids{3}},
+				{minISR: 3, replicas: all, isr: ids{1, 2}},
+			},
+		},
+		"the broker has caught up": {
+			moments: []moment{{minISR: 3, replicas: all, isr: ids{1, 2}, down: ids{3}}, {minISR: 3, replicas: all, isr: all}},
+		},
+		"the replica was replaced": {
+			moments: []moment{
+				{minISR: 2, replicas: ids{1, 3}, isr: ids{1}, down: ids{3}},
+				{minISR: 2, replicas: ids{1, 2}, isr: ids{1, 2}, down: ids{3}},
+			},
+		},
+		"a busy broker drops out": {
+			isExcused: true,
+			moments:   []moment{{minISR: 3, replicas: all, isr: all}, {minISR: 3, replicas: all, isr: ids{1, 2}}},
+		},
+		"a copy needs more replicas": {
+			moments: []moment{
+				{minISR: 2, replicas: ids{1}, isr: ids{1}},
+				{minISR: 2, replicas: ids{1, 2}, isr: ids{1}},
+			},
+		},
+		"a raise during the fault": {
+			moments: []moment{
+				{minISR: 2, replicas: all, isr: ids{1, 2}, down: ids{3}},
+				{minISR: 3, replicas: all, isr: ids{1, 2}, down: ids{3}},
+			},
+		},
+		"a cut is not applied yet": {
+			isExcused: true,
+			moments:   []moment{{minISR: 3, replicas: all, isr: all}, {minISR: 1, replicas: all, isr: ids{1, 2}, down: ids{3}}},
+		},
 	} {
-		o := newOutages()
-		id := partitionID{"orders", 0}
-		var now time.Time
-		for _, m := range c.moments {
-			now = now.Add(time.Minute)
-			o.noteUp(allBrokers)
-			o.noteDown(m.down)
-			o.noteRequest(request{topics: map[string]topicRequest{id.topic: {minISR: m.minISR}}}, false)
-			o.observe(now, &observation{partitions: []partition{{partitionID: id, replicas: m.replicas, isr: m.isr}}})
-		}
-		o.noteRefusal(id, span{now, now})
-		if unexplained, _ := o.judgeRefusals(now); (len(unexplained) == 0) != c.isExcused {
-			t.Errorf("%s: the unexplained refusals are %q", name, unexplained)
-		}
+		t.Run(name, func(t *testing.T) {
+			o := newOutages()
+			id := partitionID{"orders", 0}
+			var now time.Time
+			for _, m := range c.moments {
+				now = now.Add(time.Minute)
+				o.noteUp(allBrokers)
+				o.noteDown(m.down)
+				o.noteRequest(request{topics: map[string]topicRequest{id.topic: {minISR: m.minISR}}}, false)
+				o.observe(now, &observation{partitions: []partition{{partitionID: id, replicas: m.replicas, isr: m.isr}}})
+			}
+			o.noteRefusal(id, span{now, now})
+			unexplained, _ := o.judgeRefusals(now)
+			assert.Equal(t, c.isExcused, len(unexplained) == 0, "%q", unexplained)
+		})
 	}
 }
 
@@ -227,10 +261,9 @@ func TestAnExcuseCoversOnePartitionForItsTime(t *testing.T) {
 	o.noteRefusal(single, span{soon, soon})
 	o.noteRefusal(partitionID{"orders", 0}, span{start, start})
 	o.noteRefusal(single, span{late, late})
-	if got, excused := o.judgeRefusals(soon); !slices.Equal(got, []string{"00:00:00 orders-0"}) || excused != 1 {
-		t.Errorf("at first, %q are unexplained and %d excused", got, excused)
-	}
-	if got, _ := o.judgeRefusals(late); !slices.Equal(got, []string{"01:00:00 single-0"}) {
-		t.Errorf("later, %q are unexplained", got)
-	}
+	got, excused := o.judgeRefusals(soon)
+	assert.Equal(t, []string{"00:00:00 orders-0"}, got, "at first")
+	assert.Equal(t, 1, excused, "at first")
+	got, _ = o.judgeRefusals(late)
+	assert.Equal(t, []string{"01:00:00 single-0"}, got)
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
@@ -258,7 +259,7 @@ func (in *incident) pause() string {
 
 // unpause ends a pause. The journal can need a while to recover from other faults.
 func (tr *trial) unpause() {
-	tr.must(tr.await(recoveryTime, func() error {
+	require.NoError(tr, tr.await(recoveryTime, func() error {
 		if c := tr.run("unpause"); c.exitCode != 0 {
 			return fmt.Errorf("`ballast unpause` exited with %d", c.exitCode)
 		}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 const (
@@ -146,7 +148,7 @@ func (tr *trial) loseBrokers(brokers []int32) {
 	tr.outages.noteDown(brokers)
 	tr.onBrokers(brokers, tr.cluster.Kill)
 	tr.note("killed brokers %v for good", brokers)
-	tr.must(tr.await(recoveryTime, func() error {
+	require.NoError(tr, tr.await(recoveryTime, func() error {
 		seen, err := tr.observer.observe(tr.t.Context())
 		if err == nil && len(without(brokers, seen.liveBrokers)) < len(brokers) {
 			return fmt.Errorf("the live brokers are still %v", seen.liveBrokers)
@@ -211,7 +213,7 @@ func (in *incident) awaitMoment(r round) bool {
 
 // awaitRecovery waits until all replicas on live brokers are in sync.
 func (tr *trial) awaitRecovery() {
-	tr.must(tr.await(recoveryTime, func() error {
+	require.NoError(tr, tr.await(recoveryTime, func() error {
 		tr.restartBrokenBrokers()
 		seen, err := tr.observer.observe(tr.t.Context())
 		if err != nil {

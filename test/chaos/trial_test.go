@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 	"ballast/test/realkafka"
 )
@@ -78,12 +80,12 @@ func (tr *trial) startCluster() {
 		}
 		for _, id := range append(tr.cluster.Brokers(), tr.cluster.Controllers()...) {
 			log, _ := os.ReadFile(tr.cluster.LogFile(id))
-			tr.must(os.WriteFile(filepath.Join(tr.dir, fmt.Sprintf("node-%d.log", id)), log, 0o644))
+			require.NoError(tr, os.WriteFile(filepath.Join(tr.dir, fmt.Sprintf("node-%d.log", id)), log, 0o644))
 		}
 	})
 	var err error
 	tr.observer, err = newObserver(tr.cluster.Bootstrap())
-	tr.must(err)
+	require.NoError(tr, err)
 	tr.t.Cleanup(tr.observer.client.Close)
 	tr.t.Cleanup(tr.observer.watcher.Close)
 }
@@ -124,14 +126,14 @@ func (tr *trial) createTopics() {
 	for name, topic := range topics {
 		configs := map[string]*string{minISRConfig: new(strconv.Itoa(topic.minISR))}
 		_, err := tr.observer.admin.CreateTopic(tr.t.Context(), int32(topic.partitions), int16(topic.factor), configs, name)
-		tr.must(err)
+		require.NoError(tr, err)
 	}
 	tr.placeSingleReplica()
 	backend := "local"
 	if tr.setup.kafkaJournal {
 		backend = "kafka"
 	}
-	tr.must(os.Mkdir(tr.repository(), 0o755))
+	require.NoError(tr, os.Mkdir(tr.repository(), 0o755))
 	tr.git("init", "--quiet")
 	tr.writeFile(".gitignore", ".ballast\n")
 	tr.writeFile("settings.hcl", fmt.Sprintf(settings, strings.Join(tr.cluster.Bootstrap(), `", "`), backend))
@@ -154,8 +156,10 @@ func (tr *trial) createTopics() {
 func (tr *trial) placeSingleReplica() {
 	tr.copies.exempt(replica{single, tr.setup.singleBroker})
 	replicas := []int32{tr.setup.singleBroker}
-	tr.must(tr.await(metadataLag, func() error { return tr.observer.reassign(tr.t.Context(), single, replicas) }))
-	tr.must(tr.await(metadataLag, func() error {
+	require.NoError(tr, tr.await(metadataLag, func() error {
+		return tr.observer.reassign(tr.t.Context(), single, replicas)
+	}))
+	require.NoError(tr, tr.await(metadataLag, func() error {
 		if !slices.Equal(tr.observe().partition(single).replicas, replicas) {
 			return fmt.Errorf("%s is not on broker %v", single, replicas)
 		}
@@ -182,7 +186,7 @@ func (tr *trial) declare(r request) {
 }
 
 func (tr *trial) writeFile(name, text string) {
-	tr.must(os.WriteFile(filepath.Join(tr.repository(), name), []byte(text), 0o644))
+	require.NoError(tr, os.WriteFile(filepath.Join(tr.repository(), name), []byte(text), 0o644))
 }
 
 func (tr *trial) git(arguments ...string) {
@@ -199,7 +203,7 @@ func (tr *trial) start(arguments string) *command {
 	tr.commands++
 	c := &command{number: tr.commands, arguments: arguments, transcript: tr.transcript, stalls: tr.stalls}
 	tr.note("command %d: ballast %s", c.number, arguments)
-	tr.must(c.start(tr.t.Context(), tr.repository()))
+	require.NoError(tr, c.start(tr.t.Context(), tr.repository()))
 	if strings.HasPrefix(arguments, "apply") {
 		tr.tally.runs++
 		tr.writeTimes.noteApply(c.ended)
@@ -216,7 +220,7 @@ func (tr *trial) run(arguments string) *command {
 
 // observe reads the cluster, with some patience for brokers that have just failed.
 func (tr *trial) observe() (seen *observation) {
-	tr.must(tr.await(metadataLag, func() (err error) {
+	require.NoError(tr, tr.await(metadataLag, func() (err error) {
 		seen, err = tr.observer.observe(tr.t.Context())
 		return err
 	}))
@@ -226,7 +230,7 @@ func (tr *trial) observe() (seen *observation) {
 // onBrokers calls a method of the cluster, such as Kill, for each broker.
 func (tr *trial) onBrokers(brokers []int32, action func(state.BrokerID) error) {
 	for _, id := range brokers {
-		tr.must(action(state.BrokerID(id)))
+		require.NoError(tr, action(state.BrokerID(id)))
 	}
 }
 
@@ -249,8 +253,7 @@ func (tr *trial) fail(format string, arguments ...any) {
 	tr.t.FailNow()
 }
 
-func (tr *trial) must(err error) {
-	if err != nil {
-		tr.fail("the test cannot continue: %v", err)
-	}
-}
+// Errorf and FailNow let assertions fail through [trial.report].
+func (tr *trial) Errorf(format string, arguments ...any) { tr.report(format, arguments...) }
+
+func (tr *trial) FailNow() { tr.t.FailNow() }

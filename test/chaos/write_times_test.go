@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
 const (
@@ -247,33 +249,33 @@ func TestWhichSlowWritesAreExcused(t *testing.T) {
 		"two unwatched copies":  {true, []func(*given){stopRun, func(g *given) { g.otherReceiver = 3 }}},
 		"an unwatched low rate": {true, []func(*given){stopRun, func(g *given) { g.w.mayLeaveLowRate = true }}},
 	} {
-		g := &given{w: newWriteTimes(newOutages()), otherReceiver: 6, run: &span{from: at(5)}}
-		g.w.applies = []*span{g.run}
-		for _, change := range c.changes {
-			change(g)
-		}
-		for second := range 40 {
-			seen := &observation{partitions: []partition{
-				{partitionID: moved, leader: 1, replicas: []int32{1, 2}, isr: []int32{1, 2}},
-				{partitionID: other, leader: 4, replicas: []int32{4, 5}, isr: []int32{4, 5}},
-				{partitionID: still, leader: 5, replicas: []int32{5, 6}, isr: []int32{5, 6}},
-			}}
-			for i, receiver := range []int32{3, g.otherReceiver} {
-				p := &seen.partitions[i]
-				if second >= 10 {
-					p.replicas = append(p.replicas, receiver)
-				}
-				if second >= 30 {
-					p.isr = p.replicas
-				}
+		t.Run(name, func(t *testing.T) {
+			g := &given{w: newWriteTimes(newOutages()), otherReceiver: 6, run: &span{from: at(5)}}
+			g.w.applies = []*span{g.run}
+			for _, change := range c.changes {
+				change(g)
 			}
-			g.w.outages.observe(at(second), seen)
-			g.w.observe(at(second), seen)
-		}
-		g.w.noteSlow(moved, during)
-		unexplained, _ := g.w.judge(at(60))
-		if isFound := slices.Contains(unexplained, during.from.Format(time.TimeOnly)+" orders-0"); isFound == c.isExcused {
-			t.Errorf("%s: the unexplained writes are %q", name, unexplained)
-		}
+			for second := range 40 {
+				seen := &observation{partitions: []partition{
+					{partitionID: moved, leader: 1, replicas: []int32{1, 2}, isr: []int32{1, 2}},
+					{partitionID: other, leader: 4, replicas: []int32{4, 5}, isr: []int32{4, 5}},
+					{partitionID: still, leader: 5, replicas: []int32{5, 6}, isr: []int32{5, 6}},
+				}}
+				for i, receiver := range []int32{3, g.otherReceiver} {
+					p := &seen.partitions[i]
+					if second >= 10 {
+						p.replicas = append(p.replicas, receiver)
+					}
+					if second >= 30 {
+						p.isr = p.replicas
+					}
+				}
+				g.w.outages.observe(at(second), seen)
+				g.w.observe(at(second), seen)
+			}
+			g.w.noteSlow(moved, during)
+			unexplained, _ := g.w.judge(at(60))
+			assert.Equal(t, !c.isExcused, slices.Contains(unexplained, during.from.Format(time.TimeOnly)+" orders-0"))
+		})
 	}
 }

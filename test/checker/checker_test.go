@@ -1,14 +1,17 @@
 package checker_test
 
 import (
-	"slices"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
 	"ballast/test/checker"
+	"ballast/test/given"
 )
 
 // rogue plays a run of apply that breaks safety promises on purpose, to show that the checker notices. Its
@@ -27,46 +30,49 @@ type rogue struct {
 func newRogue(t *testing.T, plan string) *rogue {
 	r := &rogue{T: t, clock: sandbox.NewVirtual(time.Now())}
 	cluster := sandbox.Empty(3, 1)
-	one := []state.BrokerID{1}
-	cluster.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: one, ISR: one, Leader: 1, Size: state.KnownSize(1e10)}}}}
-	two := []state.BrokerID{2, 3}
-	cluster.Topics = append(cluster.Topics, state.Topic{Name: "busy", Partitions: []state.Partition{{Replicas: two, ISR: two, Leader: 2}}})
-	c, err := checker.Start(sandbox.Options{Snapshot: cluster, Clock: r.clock}, func(v checker.Violation) { r.broken = append(r.broken, v.Promise) })
-	r.must(nil, err)
+	cluster.Topics = []state.Topic{given.SizedTopic("t", 1e10, given.On(1)), given.Topic("busy", given.On(2, 3))}
+	c, err := checker.Start(sandbox.Options{Snapshot: cluster, Clock: r.clock}, func(v checker.Violation) {
+		r.broken = append(r.broken, v.Promise)
+	})
+	require.NoError(r, err)
 	r.box = c.Sandbox
 	t.Cleanup(func() { r.box.Close() })
 	r.client, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: r.box.Bootstrap()})
-	r.must(nil, err)
+	require.NoError(r, err)
 	t.Cleanup(func() { r.client.Close() })
 	r.Run = c.Begin(checker.RunOptions{Abort: func() {}})
-	r.must(nil, r.Approve([]byte("{"+plan+"}")))
+	require.NoError(r, r.Approve([]byte("{"+plan+"}")))
 	return r
 }
 
-func (r *rogue) must(errs []error, err error) {
+func (r *rogue) expectAccepted(errs []error, err error) {
 	for _, err := range append(errs, err) {
-		if err != nil {
-			r.Fatal(err)
-		}
+		require.NoError(r, err)
 	}
 }
 
 func (r *rogue) set(key, value string) {
 	topic := state.ConfigResource{Type: state.TopicResource, Name: "t"}
-	r.must(r.client.AlterConfigs(r.Context(), []state.AlterConfigs{{Resource: topic, Changes: []state.ConfigChange{{Name: key, Value: &value}}}}))
+	r.expectAccepted(r.client.AlterConfigs(r.Context(), []state.AlterConfigs{
+		{Resource: topic, Changes: []state.ConfigChange{{Name: key, Value: &value}}},
+	}))
 }
 
 // setValue returns a function that sets a quota or a broker default.
 func setValue(block, name, key, value string) func(*rogue) {
 	return func(r *rogue) {
-		alter := state.AlterValues{Entity: state.Entity{Block: block, Name: name}, Changes: []state.ConfigChange{{Name: key, Value: &value}}}
-		r.must(r.client.AlterValues(r.Context(), []state.AlterValues{alter}))
+		alter := state.AlterValues{
+			Entity: state.Entity{Block: block, Name: name}, Changes: []state.ConfigChange{{Name: key, Value: &value}},
+		}
+		r.expectAccepted(r.client.AlterValues(r.Context(), []state.AlterValues{alter}))
 	}
 }
 
 // move reassigns topic "t" to broker 2, and lets a minute pass.
 func (r *rogue) move() {
-	r.must(r.client.Reassign(r.Context(), []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: "t"}, Replicas: []state.BrokerID{2}}}))
+	r.expectAccepted(r.client.Reassign(r.Context(), []state.Reassignment{
+		{TopicPartition: state.TopicPartition{Topic: "t"}, Replicas: []state.BrokerID{2}},
+	}))
 	r.clock.Advance(time.Minute)
 }
 
@@ -74,9 +80,11 @@ func (r *rogue) move() {
 // submits the given replicas, or a cancel if there are none.
 func replaceMove(replicas ...state.BrokerID) func(*rogue) {
 	return func(r *rogue) {
-		r.must(nil, r.box.StopBroker(3))
+		require.NoError(r, r.box.StopBroker(3))
 		for _, list := range [][]state.BrokerID{{1, 2, 3}, replicas} {
-			r.must(r.client.Reassign(r.Context(), []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: "t"}, Replicas: list}}))
+			r.expectAccepted(r.client.Reassign(r.Context(), []state.Reassignment{
+				{TopicPartition: state.TopicPartition{Topic: "t"}, Replicas: list},
+			}))
 			r.clock.Advance(time.Minute)
 		}
 	}
@@ -91,21 +99,25 @@ func (r *rogue) waitForFault() {
 
 // throttleAndRestart puts the topic "busy" on a throttle list, and makes its follower catch up.
 func (r *rogue) throttleAndRestart() {
-	r.must(nil, r.box.ForeignConfig(state.ConfigResource{Type: state.BrokerResource}, state.LeaderRate, new("1000")))
+	require.NoError(r, r.box.ForeignConfig(state.ConfigResource{Type: state.BrokerResource}, state.LeaderRate,
+		new("1000")))
 	list := state.ConfigChange{Name: state.LeaderList, Value: new("0:2")}
 	busy := state.ConfigResource{Type: state.TopicResource, Name: "busy"}
-	r.must(r.client.AlterConfigs(r.Context(), []state.AlterConfigs{{Resource: busy, Changes: []state.ConfigChange{list}}}))
-	r.must(nil, r.box.StopBroker(3))
-	r.must(nil, r.box.Fill("busy", 0, 1e9))
-	r.must(nil, r.box.RestartBroker(3))
+	r.expectAccepted(r.client.AlterConfigs(r.Context(),
+		[]state.AlterConfigs{{Resource: busy, Changes: []state.ConfigChange{list}}}))
+	require.NoError(r, r.box.StopBroker(3))
+	require.NoError(r, r.box.Fill("busy", 0, 1e9))
+	require.NoError(r, r.box.RestartBroker(3))
 	r.clock.Advance(time.Minute)
 }
 
 // moveAfterPostponing postpones the move of "t" because "busy" is offline, and then starts it.
 func (r *rogue) moveAfterPostponing() {
-	r.must(nil, r.box.StopBroker(2))
-	r.must(nil, r.box.StopBroker(3))
-	r.must(nil, r.Event([]byte(`{"event": "deferred", "partitions": [{"topic": "t"}], "holds": [{"gate": "offline", "topic": "busy"}]}`)))
+	require.NoError(r, r.box.StopBroker(2))
+	require.NoError(r, r.box.StopBroker(3))
+	const deferred = `{"event": "deferred", "partitions": [{"topic": "t"}],
+		"holds": [{"gate": "offline", "topic": "busy"}]}`
+	require.NoError(r, r.Event([]byte(deferred)))
 	r.move()
 }
 
@@ -117,8 +129,10 @@ func TestEachPromiseCanFail(t *testing.T) {
 			{"name": "min.insync.replicas", "after": "2"},
 			{"name": "retention.ms", "after": "1"},
 			{"name": "cleanup.policy", "after": "compact"}]}]`
-	const defaults = `"steps": [{"kind": "set_values", "address": "broker_defaults", "config": [{"name": "log.retention.ms", "after": "1"}]}]`
-	const quota = `"steps": [{"kind": "set_values", "address": "quota.User:a", "config": [{"name": "producer_byte_rate", "after": "1"}]}]`
+	const defaults = `"steps": [
+		{"kind": "set_values", "address": "broker_defaults", "config": [{"name": "log.retention.ms", "after": "1"}]}]`
+	const quota = `"steps": [
+		{"kind": "set_values", "address": "quota.User:a", "config": [{"name": "producer_byte_rate", "after": "1"}]}]`
 	const moved = `"changes": [{"topic": "t", "assignments": [{"after": [2]}]}]`
 	for name, c := range map[string]struct {
 		plan   string
@@ -126,29 +140,67 @@ func TestEachPromiseCanFail(t *testing.T) {
 		exit   int
 		broken checker.Promise
 	}{
-		"a sound run":              {steps + "," + moved, (*rogue).move, 0, ""},
-		"a copy under min ISR 2":   {steps, func(r *rogue) { r.set(state.MinISRConfig, "2"); r.move() }, 3, checker.Writable},
-		"a shorter retention":      {steps, func(r *rogue) { r.set("retention.ms", "1") }, 3, checker.Consent},
-		"compaction":               {steps, func(r *rogue) { r.set("cleanup.policy", "compact") }, 3, checker.Consent},
-		"a large deletion":         {steps, func(r *rogue) { r.must(r.client.DeleteTopics(r.Context(), []string{"t"})) }, 3, checker.Consent},
-		"a move without a step":    {"", (*rogue).move, 3, checker.Shown},
-		"a shorter default":        {defaults, setValue("broker_defaults", "", "log.retention.ms", "1"), 3, checker.Consent},
-		"a sound quota":            {quota, setValue("quota", "User:a", "producer_byte_rate", "1"), 0, ""},
-		"the quota of another":     {quota, setValue("quota", "User:b", "producer_byte_rate", "1"), 3, checker.Shown},
-		"exit 0 without its quota": {quota, func(*rogue) {}, 0, checker.ExitCode},
-		"another value":            {steps, func(r *rogue) { r.set("retention.ms", "-1") }, 3, checker.Shown},
-		"no throttle":              {steps + `, "apply": {"throttle_bytes_per_second": 100000000}`, (*rogue).move, 3, checker.Throttled},
-		"a copy that overflows":    {steps, func(r *rogue) { r.must(nil, r.box.SetDisk(2, 9e9)); r.move() }, 3, checker.DiskSpace},
-		"exit 0 too early":         {moved, func(*rogue) {}, 0, checker.ExitCode},
-		"exit 0 with a throttle":   {"", func(r *rogue) { r.set(state.FollowerList, "0:2") }, 0, checker.ExitCode},
-		"exit 1 after a write":     {steps, (*rogue).move, 1, checker.ExitCode},
-		"a slow run":               {`"estimate": {"seconds": 100}`, func(r *rogue) { r.clock.Advance(191 * time.Second) }, 3, checker.Estimate},
-		"a slow run under a fault": {`"estimate": {"seconds": 100}`, (*rogue).waitForFault, 3, ""},
-		"a list that is too early": {"", (*rogue).throttleAndRestart, 3, checker.Bystander},
-		"a cancel of a kept copy":  {steps + "," + moved, replaceMove(), 3, checker.Takeover},
-		"a retarget that hangs":    {steps, replaceMove(2), 3, checker.Shown},
-		"a move through a gate":    {steps + "," + moved, (*rogue).moveAfterPostponing, 3, checker.Gates},
-		"an endless wait":          {"", func(r *rogue) { r.clock.Advance(time.Hour) }, 3, checker.Timely},
+		"a sound run": {plan: steps + "," + moved, act: (*rogue).move, exit: 0},
+		"a copy under min ISR 2": {
+			plan: steps, act: func(r *rogue) { r.set(state.MinISRConfig, "2"); r.move() }, exit: 3, broken: checker.Writable,
+		},
+		"a shorter retention": {
+			plan: steps, act: func(r *rogue) { r.set("retention.ms", "1") }, exit: 3, broken: checker.Consent,
+		},
+		"compaction": {
+			plan: steps, act: func(r *rogue) { r.set("cleanup.policy", "compact") }, exit: 3, broken: checker.Consent,
+		},
+		"a large deletion": {
+			plan:   steps,
+			act:    func(r *rogue) { r.expectAccepted(r.client.DeleteTopics(r.Context(), []string{"t"})) },
+			exit:   3,
+			broken: checker.Consent,
+		},
+		"a move without a step": {act: (*rogue).move, exit: 3, broken: checker.Shown},
+		"a shorter default": {
+			plan: defaults, act: setValue("broker_defaults", "", "log.retention.ms", "1"), exit: 3, broken: checker.Consent,
+		},
+		"a sound quota": {
+			plan: quota, act: setValue("quota", "User:a", "producer_byte_rate", "1"), exit: 0,
+		},
+		"the quota of another": {
+			plan: quota, act: setValue("quota", "User:b", "producer_byte_rate", "1"), exit: 3, broken: checker.Shown,
+		},
+		"exit 0 without its quota": {plan: quota, act: func(*rogue) {}, exit: 0, broken: checker.ExitCode},
+		"another value": {
+			plan: steps, act: func(r *rogue) { r.set("retention.ms", "-1") }, exit: 3, broken: checker.Shown,
+		},
+		"no throttle": {
+			plan:   steps + `, "apply": {"throttle_bytes_per_second": 100000000}`,
+			act:    (*rogue).move,
+			exit:   3,
+			broken: checker.Throttled,
+		},
+		"a copy that overflows": {
+			plan:   steps,
+			act:    func(r *rogue) { require.NoError(r, r.box.SetDisk(2, 9e9)); r.move() },
+			exit:   3,
+			broken: checker.DiskSpace,
+		},
+		"exit 0 too early": {plan: moved, act: func(*rogue) {}, exit: 0, broken: checker.ExitCode},
+		"exit 0 with a throttle": {
+			act: func(r *rogue) { r.set(state.FollowerList, "0:2") }, exit: 0, broken: checker.ExitCode,
+		},
+		"exit 1 after a write": {plan: steps, act: (*rogue).move, exit: 1, broken: checker.ExitCode},
+		"a slow run": {
+			plan:   `"estimate": {"seconds": 100}`,
+			act:    func(r *rogue) { r.clock.Advance(191 * time.Second) },
+			exit:   3,
+			broken: checker.Estimate,
+		},
+		"a slow run under a fault": {plan: `"estimate": {"seconds": 100}`, act: (*rogue).waitForFault, exit: 3},
+		"a list that is too early": {act: (*rogue).throttleAndRestart, exit: 3, broken: checker.Bystander},
+		"a cancel of a kept copy":  {plan: steps + "," + moved, act: replaceMove(), exit: 3, broken: checker.Takeover},
+		"a retarget that hangs":    {plan: steps, act: replaceMove(2), exit: 3, broken: checker.Shown},
+		"a move through a gate": {
+			plan: steps + "," + moved, act: (*rogue).moveAfterPostponing, exit: 3, broken: checker.Gates,
+		},
+		"an endless wait": {act: func(r *rogue) { r.clock.Advance(time.Hour) }, exit: 3, broken: checker.Timely},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRogue(t, c.plan)
@@ -158,9 +210,7 @@ func TestEachPromiseCanFail(t *testing.T) {
 			if c.broken != "" {
 				want = append(want, c.broken)
 			}
-			if !slices.Equal(r.broken, want) {
-				t.Errorf("broken promises: %q, want %q", r.broken, want)
-			}
+			assert.Equal(t, want, r.broken)
 		})
 	}
 }

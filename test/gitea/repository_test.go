@@ -40,7 +40,8 @@ func (s *server) create(name string, isPrivate bool, contents files) *repository
 func (s *server) workflow() string {
 	s.create("checkout", false, files{"action.yml": s.read("testdata/checkout.yml")})
 	mirror := s.url + "/" + owner + "/checkout@main"
-	return regexp.MustCompile(`actions/checkout@\w+`).ReplaceAllString(s.read("../../examples/one-file/github.yml"), mirror)
+	return regexp.MustCompile(`actions/checkout@\w+`).ReplaceAllString(s.read("../../examples/one-file/github.yml"),
+		mirror)
 }
 
 func (s *server) read(file string) string {
@@ -173,5 +174,7 @@ func (r *repository) result(number int) string {
 // awaitResult waits until the last comment of a pull request contains a text.
 func (r *repository) awaitResult(number int, text string) {
 	r.Helper()
-	r.poll(fmt.Sprintf("request %d says %q", number, text), func() bool { return strings.Contains(r.result(number), text) })
+	r.poll(fmt.Sprintf("request %d says %q", number, text), func() bool {
+		return strings.Contains(r.result(number), text)
+	})
 }

@@ -76,11 +76,19 @@ func (s *story) await(what string, holds func(*state.Snapshot) bool) {
 }
 
 func newTopic(name string) string {
-	return fmt.Sprintf("topic %q {\n  partitions         = 1\n  replication_factor = 2\n}\n", name)
+	return fmt.Sprintf(`topic %q {
+  partitions         = 1
+  replication_factor = 2
+}
+`, name)
 }
 
 func throttle(rate string) string {
-	return fmt.Sprintf("apply {\n  throttle    = %q\n  gate_settle = \"1s\"\n}\n", rate)
+	return fmt.Sprintf(`apply {
+  throttle    = %q
+  gate_settle = "1s"
+}
+`, rate)
 }
 
 // edited returns the configuration's files that have a text, with that text replaced.
@@ -111,7 +119,9 @@ func (s *story) mergeABranchThatIsBehind() {
 
 	// Only the merge with main has the variable.
 	s.checkOut("origin/main~1")
-	request := s.propose("Add refunds", files{"kafka/refunds.hcl": strings.Replace(newTopic("refunds"), "1", "var.width", 1)})
+	request := s.propose("Add refunds", files{
+		"kafka/refunds.hcl": strings.Replace(newTopic("refunds"), "1", "var.width", 1),
+	})
 	s.expectRun("success")
 	s.push("add-refunds", "Add returns", files{"kafka/returns.hcl": newTopic("returns")})
 	s.expectRun("success")

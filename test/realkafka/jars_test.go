@@ -1,23 +1,19 @@
 package realkafka
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestMavenFillsAnEmptyCache(t *testing.T) {
 	Require(t)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	dir, err := Jars(t.Context(), DefaultVersion)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(filepath.Join(dir, "kafka-tools-"+DefaultVersion+".jar")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.FileExists(t, filepath.Join(dir, "kafka-tools-"+DefaultVersion+".jar"))
 	left, err := filepath.Glob(filepath.Join(filepath.Dir(dir), "*.tmp*"))
-	if err != nil || len(left) > 0 {
-		t.Fatalf("half-filled directories are left: %v %v", left, err)
-	}
+	require.NoError(t, err)
+	require.Empty(t, left, "half-filled directories are left")
 }

@@ -8,11 +8,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // layers lists the top folders. Outside of tests, a package imports only from its own folder and from later
 // ones. docs/architecture.md has a diagram.
-var layers = []string{"test", "cmd", "docs", "workflow", "calculators", "apply", "planner", "config", "state", "internal"}
+var layers = []string{
+	"test", "cmd", "docs", "workflow", "calculators", "apply", "planner", "config", "state", "internal",
+}
 
 // onlyImports restricts the packages that must know less than their layer allows. The checker must not share
 // the product's rules, and the solvers must not depend on the language or on the plan document.
@@ -40,19 +45,13 @@ var libraries = map[string]string{
 func TestImports(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-f", "{{.ImportPath}} {{join .Imports \" \"}}", "ballast/...").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for line := range strings.Lines(string(out)) {
 		fields := strings.Fields(line)
 		from := strings.TrimPrefix(fields[0], "ballast/")
-		if layer(from) < 0 {
-			t.Errorf("package %s is in none of the folders %v", from, layers)
-		}
+		assert.GreaterOrEqual(t, layer(from), 0, "package %s is in none of the folders %v", from, layers)
 		for _, imported := range fields[1:] {
-			if reason := importProblem(from, imported); reason != "" {
-				t.Errorf("%s imports %s, but %s", from, imported, reason)
-			}
+			assert.Empty(t, importProblem(from, imported), "%s imports %s", from, imported)
 		}
 	}
 }
@@ -95,19 +94,15 @@ func layer(name string) int {
 // it.
 func TestArchitectureIsTrue(t *testing.T) {
 	doc, err := os.ReadFile("../../docs/architecture.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	name := regexp.MustCompile("`([A-Za-z]+)` in `([a-z_/]+\\.go)`")
 	for _, m := range name.FindAllStringSubmatch(string(doc), -1) {
-		if text, _ := os.ReadFile(filepath.Join("../..", m[2])); !strings.Contains(string(text), m[1]) {
-			t.Errorf("%s is not in %s", m[1], m[2])
-		}
+		text, _ := os.ReadFile(filepath.Join("../..", m[2]))
+		assert.Contains(t, string(text), m[1], m[2])
 	}
 	path := regexp.MustCompile("`((?:apply|calculators|cmd|config|docs|internal|planner|state|test|workflow)/[a-z_/.]+)`")
 	for _, m := range path.FindAllStringSubmatch(string(doc), -1) {
-		if _, err := os.Stat(filepath.Join("../..", m[1])); err != nil {
-			t.Error(err)
-		}
+		_, err := os.Stat(filepath.Join("../..", m[1]))
+		require.NoError(t, err)
 	}
 }

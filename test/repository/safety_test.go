@@ -6,32 +6,31 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // Each promise in docs/safety.md names a test, and each test that the page names exists.
 func TestEveryPromiseNamesItsTest(t *testing.T) {
 	page, err := os.ReadFile("../../docs/safety.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	exists := testNames(t)
 	named := regexp.MustCompile("`(Test\\w+|\\w+\\.txtar)`")
 	for _, match := range named.FindAllStringSubmatch(string(page), -1) {
-		if !exists[match[1]] {
-			t.Errorf("%s does not exist", match[1])
-		}
+		assert.True(t, exists[match[1]], "%s does not exist", match[1])
 	}
 	for _, heading := range []string{"Ten promises", "Promises in detail"} {
-		_, rest, found := strings.Cut(string(page), "\n## "+heading+"\n")
-		if !found {
-			t.Errorf("the section %q is missing", heading)
-		}
-		promises, _, _ := strings.Cut(rest, "\n## ")
-		for line := range strings.Lines(promises) {
-			if strings.HasPrefix(line, "- ") && !named.MatchString(line) {
-				t.Errorf("no test is named in %s", line)
+		t.Run(heading, func(t *testing.T) {
+			_, rest, found := strings.Cut(string(page), "\n## "+heading+"\n")
+			assert.True(t, found, "the section %q is missing", heading)
+			promises, _, _ := strings.Cut(rest, "\n## ")
+			for line := range strings.Lines(promises) {
+				if strings.HasPrefix(line, "- ") {
+					assert.Regexp(t, named, line, "each promise names a test")
+				}
 			}
-		}
+		})
 	}
 }
 
@@ -53,8 +52,6 @@ func testNames(t *testing.T) map[string]bool {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return names
 }
