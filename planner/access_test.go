@@ -5,9 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // reads returns the ACL that lets a principal read a topic.
@@ -33,7 +36,14 @@ func TestWhatAClustersAuthorizerAllowsAPlanToDo(t *testing.T) {
 	const (
 		absent  = "absent_principal \"User:app\" {}\n"
 		granted = "principal \"User:app\" { reads = [\"new\"] }\n"
-		denied  = "principal \"User:app\" {\n deny {\n resources = [\"topic:new\"]\n operations = [\"Read\"]\n }\n}\n"
+		denied  = `
+			principal "User:app" {
+				deny {
+					resources = ["topic:new"]
+					operations = ["Read"]
+				}
+			}
+		`
 	)
 	readBy := func(reader string) *state.Access {
 		return &state.Access{Authorizer: true, Reader: []string{reader}, ACLs: []state.ACL{reads("User:app", "old")}}
@@ -43,30 +53,40 @@ func TestWhatAClustersAuthorizerAllowsAPlanToDo(t *testing.T) {
 		live           *state.Access
 		codes, changes string
 	}{
-		"an absent principal":              {absent, readBy("User:ballast"), "", "-old"},
-		"ballast itself is absent":         {absent, readBy("User:app"), "locks_out_ballast", ""},
-		"a grant to ballast itself":        {`principal "User:app" { reads = ["old", "new"] }`, readBy("User:app"), "", "+new"},
-		"absent, with unknown ACLs":        {absent, nil, plans.ACLsUnknown, ""},
-		"absent, without an authorizer":    {absent, &state.Access{}, "", ""},
-		"denied, without an authorizer":    {absent + denied, &state.Access{}, "no_authorizer", ""},
-		"a grant without an authorizer":    {granted, &state.Access{}, "no_authorizer", ""},
-		"no rights, without an authorizer": {`principal "User:app" {}`, &state.Access{}, "no_authorizer", ""},
+		"an absent principal":      {hcl: absent, live: readBy("User:ballast"), changes: "-old"},
+		"ballast itself is absent": {hcl: absent, live: readBy("User:app"), codes: "locks_out_ballast", changes: ""},
+		"a grant to ballast itself": {
+			hcl: `principal "User:app" { reads = ["old", "new"] }`, live: readBy("User:app"), changes: "+new",
+		},
+		"absent, with unknown ACLs":     {hcl: absent, codes: plans.ACLsUnknown, changes: ""},
+		"absent, without an authorizer": {hcl: absent, live: &state.Access{}, changes: ""},
+		"denied, without an authorizer": {
+			hcl: absent + denied, live: &state.Access{}, codes: "no_authorizer", changes: "",
+		},
+		"a grant without an authorizer": {hcl: granted, live: &state.Access{}, codes: "no_authorizer", changes: ""},
+		"no rights, without an authorizer": {
+			hcl: `principal "User:app" {}`, live: &state.Access{}, codes: "no_authorizer", changes: "",
+		},
 	} {
-		s := cluster(1, 0)
-		s.Access = test.live
-		p := planOfText(t, test.hcl, s)
-		if codesAmong(p, "locks_out_ballast", "no_authorizer", plans.ACLsUnknown) != test.codes || changedACLs(p) != test.changes {
-			t.Errorf("%s: got %q, %v, want the codes %q and the changes %q", name, changedACLs(p), codes(p), test.codes, test.changes)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := given.Cluster(1, 0)
+			s.Access = test.live
+			p := planOfText(t, test.hcl, s)
+			assert.Equal(t, test.codes, codesAmong(p, "locks_out_ballast", "no_authorizer", plans.ACLsUnknown))
+			assert.Equal(t, test.changes, changedACLs(p))
+		})
 	}
 }
 
 func TestAMergeChangesOnlyTheACLsOfItsKeys(t *testing.T) {
-	d := loadHCL(t, "principal \"User:app\" { reads = [\"new\", \"later\"] }\nabsent_principal \"User:gone\" {}\n")
+	d := loadHCL(t, `
+		principal "User:app" { reads = ["new", "later"] }
+		absent_principal "User:gone" {}
+	`)
 	deny, ofNewerKafka := reads("User:gone", "denied"), reads("User:gone", "unknown")
 	deny.Deny = true
 	ofNewerKafka.Operation = "Teleport"
-	s := cluster(1, 0)
+	s := given.Cluster(1, 0)
 	s.Access = &state.Access{Authorizer: true, ACLs: state.SortedACLs([]state.ACL{
 		reads("User:app", "old"), reads("User:app", "manual"), reads("User:gone", "left"), deny, ofNewerKafka,
 	})}
@@ -75,9 +95,11 @@ func TestAMergeChangesOnlyTheACLsOfItsKeys(t *testing.T) {
 		"-old":  plans.ACLKey(reads("User:app", "old")),
 		"-left": plans.AbsentKey("User:gone"),
 	} {
-		if p := merged(d, s, key); changedACLs(p) != want || p.Errored {
-			t.Errorf("%q, want %q; %v", changedACLs(p), want, codes(p))
-		}
+		t.Run(want, func(t *testing.T) {
+			p := merged(d, s, key)
+			assert.Equal(t, want, changedACLs(p))
+			noErrors(t, p)
+		})
 	}
 
 	// ACLs that cannot be read stop only a merge that needs them.
@@ -91,9 +113,21 @@ func TestAMergeChangesOnlyTheACLsOfItsKeys(t *testing.T) {
 }
 
 func TestAChangeOfAccessIsJudgedByItsEffect(t *testing.T) {
-	const newTopic = "topic \"new\" {\n partitions = 1\n replication_factor = 1\n}\nprincipal \"User:app\" { writes = [\"new\"] }"
+	const newTopic = `
+		topic "new" {
+			partitions = 1
+			replication_factor = 1
+		}
+		principal "User:app" { writes = ["new"] }`
 	fromHost := func(host string) string {
-		return fmt.Sprintf("principal \"User:app\" {\n deny {\n resources = [\"topic:t\"]\n operations = [\"Write\"]\n hosts = [%q]\n }\n}", host)
+		return fmt.Sprintf(`
+			principal "User:app" {
+				deny {
+					resources = ["topic:t"]
+					operations = ["Write"]
+					hosts = [%q]
+				}
+			}`, host)
 	}
 	for name, test := range map[string]struct {
 		hcl string
@@ -111,22 +145,30 @@ func TestAChangeOfAccessIsJudgedByItsEffect(t *testing.T) {
 		"a shortened address":             {fromHost("::1"), nil, "principal_misspelt"},
 		"an address as Java writes it":    {fromHost("2001:db8:0:0:0:0:0:1"), nil, ""},
 	} {
-		s := cluster(1, 0)
-		s.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{{Leader: 1, Replicas: []state.BrokerID{1}, ISR: []state.BrokerID{1}}}}}
-		s.Access = &state.Access{Authorizer: true, Reader: []string{"User:ballast"}, Groups: test.groups, ACLs: []state.ACL{reads("User:old", "t")}}
-		p := planOfText(t, test.hcl, s)
-		if got := codesAmong(p, "first_acl", "last_acl", "wide_access", "principal_misspelt"); got != test.want || p.Errored {
-			t.Errorf("%s: got %v, want %q", name, codes(p), test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := given.Cluster(1, 0)
+			s.Topics = []state.Topic{
+				{Name: "t", Partitions: []state.Partition{{Leader: 1, Replicas: []state.BrokerID{1}, ISR: []state.BrokerID{1}}}},
+			}
+			s.Access = &state.Access{
+				Authorizer: true, Reader: []string{"User:ballast"}, Groups: test.groups, ACLs: []state.ACL{reads("User:old", "t")},
+			}
+			p := planOfText(t, test.hcl, s)
+			assert.Equal(t, test.want, codesAmong(p, "first_acl", "last_acl", "wide_access", "principal_misspelt"))
+			noErrors(t, p)
+		})
 	}
 }
 
 func TestASavedPlanHasNoMoreConsentThanTheFiles(t *testing.T) {
-	s := cluster(1, 0)
-	s.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{{Principal: "User:node", Resource: state.WholeCluster, Operation: state.OpClusterAction, Host: "*"}}}
+	s := given.Cluster(1, 0)
+	s.Access = &state.Access{
+		Authorizer: true,
+		ACLs: []state.ACL{
+			{Principal: "User:node", Resource: state.WholeCluster, Operation: state.OpClusterAction, Host: "*"},
+		},
+	}
 	p := planOfText(t, `absent_principal "User:node" { allow_cluster_lockout = true }`, s)
 	noErrors(t, p)
-	if got := planner.Undeclared(loadHCL(t, `absent_principal "User:node" {}`), p); !strings.Contains(got, "allow_cluster_lockout") {
-		t.Errorf("the undeclared part is %q, want allow_cluster_lockout", got)
-	}
+	assert.Contains(t, planner.Undeclared(loadHCL(t, `absent_principal "User:node" {}`), p), "allow_cluster_lockout")
 }

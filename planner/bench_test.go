@@ -6,21 +6,26 @@ import (
 	"io"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // largeDrain returns a cluster of 60 brokers in three racks, and a configuration that drains six of
 // them. Each topic has 100 partitions with one replica per rack.
 func largeDrain(topics int) (*config.Desired, *state.Snapshot) {
-	s, d := cluster(60, 3), desired()
+	s, d := given.Cluster(60, 3), desired()
 	for i := range topics {
 		t := state.Topic{Name: fmt.Sprintf("t%05d", i), Config: map[string]state.ConfigValue{}}
 		for p := range 100 {
 			n := state.BrokerID(i + p)
-			list := on(n%20*3+1, (n+7)%20*3+2, (n+13)%20*3+3)
-			t.Partitions = append(t.Partitions, state.Partition{ID: int32(p), Replicas: list, ISR: list, Leader: list[0], Size: state.KnownSize(int64(1000 + p*i))})
+			list := given.On(n%20*3+1, (n+7)%20*3+2, (n+13)%20*3+3)
+			t.Partitions = append(t.Partitions, state.Partition{
+				ID: int32(p), Replicas: list, ISR: list, Leader: list[0], Size: state.KnownSize(int64(1000 + p*i)),
+			})
 		}
 		s.Topics = append(s.Topics, t)
 		d.Topics = append(d.Topics, declaredTopic(t.Name, 100, 3))
@@ -33,9 +38,7 @@ func BenchmarkMake(b *testing.B) {
 		d, s := largeDrain(topics)
 		b.Run(fmt.Sprintf("%dpartitions", topics*100), func(b *testing.B) {
 			for b.Loop() {
-				if p := planOf(d, s); p.Errored {
-					b.Fatalf("got %v, want no errors", codes(p))
-				}
+				require.False(b, planOf(d, s).Errored)
 			}
 		})
 	}
@@ -44,23 +47,18 @@ func BenchmarkMake(b *testing.B) {
 func BenchmarkCodec(b *testing.B) {
 	p := planOf(largeDrain(200))
 	var doc bytes.Buffer
-	if err := plans.Encode(&doc, p); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, plans.Encode(&doc, p))
 	b.Run("encode", func(b *testing.B) {
 		b.SetBytes(int64(doc.Len()))
 		for b.Loop() {
-			if err := plans.Encode(io.Discard, p); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, plans.Encode(io.Discard, p))
 		}
 	})
 	b.Run("decode", func(b *testing.B) {
 		b.SetBytes(int64(doc.Len()))
 		for b.Loop() {
-			if _, err := plans.Decode(bytes.NewReader(doc.Bytes()), "p"); err != nil {
-				b.Fatal(err)
-			}
+			_, err := plans.Decode(bytes.NewReader(doc.Bytes()), "p")
+			require.NoError(b, err)
 		}
 	})
 }
@@ -69,7 +67,7 @@ func BenchmarkCodec(b *testing.B) {
 // the same brokers. In the other, each topic allows a different set.
 func BenchmarkInfeasible(b *testing.B) {
 	for _, own := range []bool{false, true} {
-		s, d := cluster(300, 3), desired()
+		s, d := given.Cluster(300, 3), desired()
 		for i := range 5000 {
 			w := declaredTopic(fmt.Sprintf("t%05d", i), 1, 3)
 			w.Replicas = config.Replicas{Class: "ssd", RackSpread: config.SpreadDistinct}
@@ -88,9 +86,7 @@ func BenchmarkInfeasible(b *testing.B) {
 		drain(d, 1, 2, 3)
 		b.Run(fmt.Sprintf("ownBrokers=%t", own), func(b *testing.B) {
 			for b.Loop() {
-				if p := planOf(d, s); !p.Errored {
-					b.Fatal("it can be planned")
-				}
+				require.True(b, planOf(d, s).Errored)
 			}
 		})
 	}

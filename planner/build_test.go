@@ -6,53 +6,24 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // This file has the builders and assertions that the tests of the planner share.
 
-// cluster returns a snapshot of the topics on live brokers 1 to n. The brokers are assigned in turn
-// to the racks a, b, c and so on. If racks is 0, they have no rack.
-func cluster(n, racks int, topics ...state.Topic) *state.Snapshot {
-	s := &state.Snapshot{ClusterID: "lab", Topics: topics}
-	for i := range n {
-		b := state.Broker{ID: state.BrokerID(i + 1), Alive: true}
-		if racks > 0 {
-			b.Rack = string(rune('a' + i%racks))
-		}
-		s.Brokers = append(s.Brokers, b)
-	}
-	slices.SortFunc(s.Topics, func(a, b state.Topic) int { return strings.Compare(a.Name, b.Name) })
-	return s
-}
-
-// topic returns a live topic with one partition per replica list. Each partition holds 100 bytes,
-// is fully in sync and is led by its first replica.
+// topic returns a live topic with the facts that a plan needs: 100 bytes in each partition, and the inherited
+// configs that decide about writes and retention.
 func topic(name string, lists ...[]state.BrokerID) state.Topic {
-	t := state.Topic{Name: name, Config: map[string]state.ConfigValue{
-		"min.insync.replicas": {Value: "1", Source: state.SourceDefault},
-		"retention.ms":        {Value: "604800000", Source: state.SourceDefault},
-		"cleanup.policy":      {Value: "delete", Source: state.SourceDefault},
-	}}
-	for i, l := range lists {
-		t.Partitions = append(t.Partitions, state.Partition{ID: int32(i), Replicas: l, ISR: l, Leader: l[0], Size: state.KnownSize(100)})
-	}
-	return t
-}
-
-// on returns a replica list, so that topic("t", on(1, 2)) reads as a topic on brokers 1 and 2.
-func on(ids ...state.BrokerID) []state.BrokerID { return ids }
-
-// withOverrides sets topic-level configs on a live topic, given as alternating keys and values.
-func withOverrides(t state.Topic, pairs ...string) state.Topic {
-	for i := 0; i < len(pairs); i += 2 {
-		t.Config[pairs[i]] = state.ConfigValue{Value: pairs[i+1], Source: state.SourceTopic}
-	}
-	return t
+	return given.WithDefaults(given.SizedTopic(name, 100, lists...),
+		"min.insync.replicas", "1", "retention.ms", "604800000", "cleanup.policy", "delete")
 }
 
 // declaredTopic returns the declaration of a topic, with configs as alternating keys and values. A
@@ -61,7 +32,9 @@ func withOverrides(t state.Topic, pairs ...string) state.Topic {
 func declaredTopic(name string, partitions, rf int, pairs ...string) config.Topic {
 	t := config.Topic{Name: name, Partitions: partitions, ReplicationFactor: rf, Config: map[string]string{},
 		Source: diag.Source{File: "main.hcl", Line: 5},
-		Lines:  map[string]diag.Source{"partitions": {File: "main.hcl", Line: 6}, "replication_factor": {File: "main.hcl", Line: 7}}}
+		Lines: map[string]diag.Source{
+			"partitions": {File: "main.hcl", Line: 6}, "replication_factor": {File: "main.hcl", Line: 7},
+		}}
 	for i := 0; i < len(pairs); i += 2 {
 		t.Config[pairs[i]] = pairs[i+1]
 	}
@@ -71,13 +44,19 @@ func declaredTopic(name string, partitions, rf int, pairs ...string) config.Topi
 // desired returns a configuration that declares the topics. It turns off the warnings that the
 // small topics of these tests would otherwise cause.
 func desired(topics ...config.Topic) *config.Desired {
-	weakTopics := config.IgnoredWarnings{"few_replicas": nil, "min_isr_equals_rf": nil, "unclean_leader_election": nil, "broker_load": nil}
-	return &config.Desired{Apply: config.DefaultApply(), Topics: topics, Files: []string{"main.hcl"}, IgnoredWarnings: weakTopics}
+	weakTopics := config.IgnoredWarnings{
+		"few_replicas": nil, "min_isr_equals_rf": nil, "unclean_leader_election": nil, "broker_load": nil,
+	}
+	return &config.Desired{
+		Apply: config.DefaultApply(), Topics: topics, Files: []string{"main.hcl"}, IgnoredWarnings: weakTopics,
+	}
 }
 
 func drain(d *config.Desired, ids ...state.BrokerID) *config.Desired {
 	for _, id := range ids {
-		d.Brokers = append(d.Brokers, config.Broker{ID: id, Drain: true, Weight: 1, Source: diag.Source{File: "main.hcl", Line: 1}})
+		d.Brokers = append(d.Brokers, config.Broker{
+			ID: id, Drain: true, Weight: 1, Source: diag.Source{File: "main.hcl", Line: 1},
+		})
 	}
 	return d
 }
@@ -127,11 +106,9 @@ func codes(p *plans.Plan) []string {
 	return out
 }
 
-func noErrors(t *testing.T, p *plans.Plan) {
+func noErrors(t rapid.TB, p *plans.Plan) {
 	t.Helper()
-	if p.Errored {
-		t.Fatalf("errored: %v", codes(p))
-	}
+	require.False(t, p.Errored, "%v", codes(p))
 }
 
 // change returns the plan's change of a topic, and fails the test if there is none.
@@ -150,9 +127,7 @@ func change(t *testing.T, p *plans.Plan, name string) plans.Change {
 func unchanged(t *testing.T, p *plans.Plan, name string) {
 	t.Helper()
 	for _, c := range p.Changes {
-		if c.Topic == name {
-			t.Fatalf("topic %s changes: %+v", name, c)
-		}
+		require.NotEqual(t, name, c.Topic, "%+v", c)
 	}
 }
 

@@ -7,12 +7,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // changedConfigs formats a topic's config changes, each as "key before(source) -> after(source)".
@@ -23,30 +27,31 @@ func changedConfigs(c plans.Change) string {
 		if k.Pins {
 			pins = " pins"
 		}
-		out = append(out, fmt.Sprintf("%s %s(%s) -> %s(%s)%s", k.Name, show(k.Before), k.BeforeSource, show(k.After), k.AfterSource, pins))
+		out = append(out, fmt.Sprintf("%s %s(%s) -> %s(%s)%s", k.Name, show(k.Before), k.BeforeSource, show(k.After),
+			k.AfterSource, pins))
 	}
 	return strings.Join(out, "; ")
 }
 
 func TestATopicOwnsItsOverrides(t *testing.T) {
-	live := withOverrides(topic("t", on(1)), "retention.ms", "1000", "segment.ms", "60000", "max.message.bytes", "5",
-		"leader.replication.throttled.replicas", "0:1", "follower.replication.throttled.replicas", "*", "confluent.tier.enable", "true", "flush.ms", "9")
-	other := topic("other", on(2))
+	live := given.WithOverrides(topic("t", given.On(1)), "retention.ms", "1000", "segment.ms", "60000",
+		"max.message.bytes", "5",
+		"leader.replication.throttled.replicas", "0:1", "follower.replication.throttled.replicas", "*",
+		"confluent.tier.enable", "true", "flush.ms", "9")
+	other := topic("other", given.On(2))
 	other.Config["segment.ms"] = state.ConfigValue{Value: "604800000", Source: state.SourceStatic}
 	w := declaredTopic("t", 1, 1, "max.message.bytes", "5", "cleanup.policy", "delete", "min.insync.replicas", "1")
 	w.IgnoreConfig = []string{"flush.*"}
-	p := planOf(desired(w), cluster(2, 0, other, live))
+	p := planOf(desired(w), given.Cluster(2, 0, other, live))
 	noErrors(t, p)
 	got := changedConfigs(change(t, p, "t"))
 	wanted := "cleanup.policy delete(default) -> delete(topic) pins; min.insync.replicas 1(default) -> 1(topic) pins; " +
 		"retention.ms 1000(topic) -> 604800000(default); segment.ms 60000(topic) -> 604800000(static)"
-	if got != wanted {
-		t.Errorf("the changed configs are\n%s\nwant\n%s", got, wanted)
-	}
+	assert.Equal(t, wanted, got)
 	over := p.Assumptions.Overrides["t"]
-	if len(over) != 3 || over["retention.ms"] != "1000" || over["flush.ms"] != "" {
-		t.Errorf("the plan assumes the overrides %v, want 3, with retention.ms at 1000 and without flush.ms", over)
-	}
+	require.Len(t, over, 3)
+	assert.Equal(t, "1000", over["retention.ms"])
+	assert.Empty(t, over["flush.ms"])
 }
 
 // The rule holds both for live topics and for new ones.
@@ -54,84 +59,89 @@ func TestADeclaredConfigIsSetEvenIfIgnoreConfigMatchesIt(t *testing.T) {
 	live := declaredTopic("live", 1, 2, "retention.ms", "7", "min.insync.replicas", "2")
 	fresh := declaredTopic("new", 1, 2, "retention.ms", "7", "min.insync.replicas", "2")
 	live.IgnoreConfig, fresh.IgnoreConfig = []string{"*"}, []string{"*"}
-	p := planOf(desired(live, fresh), cluster(2, 0, withOverrides(topic("live", on(1, 2)), "retention.ms", "9", "segment.ms", "60000")))
+	s := given.Cluster(2, 0,
+		given.WithOverrides(topic("live", given.On(1, 2)), "retention.ms", "9", "segment.ms", "60000"))
+	p := planOf(desired(live, fresh), s)
 	noErrors(t, p)
-	if got, want := changedConfigs(change(t, p, "live")), "min.insync.replicas 1(default) -> 2(topic); retention.ms 9(topic) -> 7(topic)"; got != want {
-		t.Errorf("got %+v, want %q", got, want)
-	}
-	if got := len(change(t, p, "new").Config); got != 2 {
-		t.Errorf("a new topic is created with %d configs, not 2", got)
-	}
+	want := "min.insync.replicas 1(default) -> 2(topic); retention.ms 9(topic) -> 7(topic)"
+	assert.Equal(t, want, changedConfigs(change(t, p, "live")))
+	assert.Len(t, change(t, p, "new").Config, 2)
 }
 
 // A new topic can declare the value that it would inherit anyway. The plan marks that override as a
 // pin if another topic shows the inherited value.
 func TestANewTopicPinsWhatItWouldInherit(t *testing.T) {
-	other := topic("other", on(1))
+	other := topic("other", given.On(1))
 	other.Config["segment.ms"] = state.ConfigValue{Value: "1000", Source: state.SourceCluster}
-	p := planOf(desired(declaredTopic("new", 1, 1, "segment.ms", "1000", "retention.ms", "5", "flush.ms", "9223372036854775807")), cluster(1, 0, other))
+	s := given.Cluster(1, 0, other)
+	d := desired(declaredTopic("new", 1, 1, "segment.ms", "1000", "retention.ms", "5", "flush.ms", "9223372036854775807"))
+	p := planOf(d, s)
 	noErrors(t, p)
-	if got, want := changedConfigs(change(t, p, "new")), "flush.ms null() -> 9223372036854775807(topic); retention.ms null() -> 5(topic); segment.ms null() -> 1000(topic) pins"; got != want {
-		t.Errorf("got %+v, want %q", got, want)
-	}
+	want := "flush.ms null() -> 9223372036854775807(topic); retention.ms null() -> 5(topic); segment.ms null() -> 1000(topic) pins"
+	assert.Equal(t, want, changedConfigs(change(t, p, "new")))
 }
 
 func TestAResetToAnUnknownValueIsShownAsUnknown(t *testing.T) {
-	p := planOf(desired(declaredTopic("t", 1, 1)), cluster(1, 0, withOverrides(topic("t", on(1)), "retention.ms", "-1")))
+	s := given.Cluster(1, 0, given.WithOverrides(topic("t", given.On(1)), "retention.ms", "-1"))
+	p := planOf(desired(declaredTopic("t", 1, 1)), s)
 	c := change(t, p, "t")
-	if got, want := changedConfigs(c), "retention.ms -1(topic) -> null(default)"; got != want {
-		t.Errorf("got %+v, want %q", got, want)
-	}
-	if !strings.Contains(c.Risks[0].Message, "unknown") || c.Risks[0].Code != "retention_lowered" {
-		t.Errorf("got %+v, want %q in Risks[0].Message and Risks[0].Code = %q", c.Risks, "unknown", "retention_lowered")
-	}
-	if after := p.Steps[0].Config[0].After; after != nil {
-		t.Error("a reset does not delete the override")
-	}
+	assert.Equal(t, "retention.ms -1(topic) -> null(default)", changedConfigs(c))
+	assert.Contains(t, c.Risks[0].Message, "unknown")
+	assert.Equal(t, "retention_lowered", c.Risks[0].Code)
+	assert.Nil(t, p.Steps[0].Config[0].After, "a reset deletes the override")
 }
 
 func TestConfigsThatCouldNotBeReadAreNotEmpty(t *testing.T) {
-	live := topic("t", on(1))
+	live := topic("t", given.On(1))
 	live.Config = nil
-	s := cluster(2, 0, live)
-	s.Unread = []state.Unread{{What: "topic_config", Name: "t", Reason: "TOPIC_AUTHORIZATION_FAILED: needs DescribeConfigs on the topic"}}
+	s := given.Cluster(2, 0, live)
+	s.Unread = []state.Unread{
+		{What: "topic_config", Name: "t", Reason: "TOPIC_AUTHORIZATION_FAILED: needs DescribeConfigs on the topic"},
+	}
 	p := planOf(desired(declaredTopic("t", 2, 1, "retention.ms", "1000")), s)
 	unchanged(t, p, "t")
 	d := diagnostic(t, p, "config_unreadable")
-	if d.Severity != diag.SeverityError || d.Topic != "t" || !strings.Contains(d.Detail, "DescribeConfigs") {
-		t.Errorf("got %+v, want Severity = %v, Topic = %q and %q in Detail", d, diag.SeverityError, "t", "DescribeConfigs")
-	}
+	assert.Equal(t, diag.SeverityError, d.Severity)
+	assert.Equal(t, "t", d.Topic)
+	assert.Contains(t, d.Detail, "DescribeConfigs")
 	p = planOf(desired(declaredTopic("t", 2, 1)), s)
 	noErrors(t, p)
-	if d := diagnostic(t, p, "config_unreadable"); d.Severity != diag.SeverityWarning || p.Summary.PartitionsAdded != 1 {
-		t.Errorf("got %+v, want Severity = %v and Summary.PartitionsAdded = 1", d, diag.SeverityWarning)
-	}
+	d = diagnostic(t, p, "config_unreadable")
+	assert.Equal(t, diag.SeverityWarning, d.Severity)
+	assert.Equal(t, 1, p.Summary.PartitionsAdded)
 }
 
 func TestAKeyThatTheBrokersDoNotKnowIsAnErrorOnALiveCluster(t *testing.T) {
-	live := topic("t", on(1))
+	live := topic("t", given.On(1))
 	d := desired(declaredTopic("t", 1, 1, "retention.hours", "1"))
-	complete := cluster(1, 0, live)
+	complete := given.Cluster(1, 0, live)
 	complete.TopicConfigKeys = topicconfig.KnownKeys()
 	p := planOf(d, complete)
-	if got := diagnostic(t, p, "config_key_unsupported"); got.Severity != diag.SeverityError || !strings.Contains(got.Detail, "retention.ms") {
-		t.Errorf("got %+v, want Severity = %v and %q in Detail", got, diag.SeverityError, "retention.ms")
-	}
+	got := diagnostic(t, p, "config_key_unsupported")
+	assert.Equal(t, diag.SeverityError, got.Severity)
+	assert.Contains(t, got.Detail, "retention.ms")
 	unchanged(t, p, "t")
-	noErrors(t, planOf(d, cluster(1, 0, live)))
+	noErrors(t, planOf(d, given.Cluster(1, 0, live)))
 }
 
 // If the brokers' keys are known, their error replaces the configuration's warning.
 func TestAnUnknownConfigKeyIsReportedOnce(t *testing.T) {
 	dir := t.TempDir()
-	text := "topic \"t\" {\n partitions = 1\n replication_factor = 1\n config = {\n  \"retention.hours\" = 1\n  \"segment.hours\" = 2\n }\n}\n"
-	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	text := `
+		topic "t" {
+			partitions = 1
+			replication_factor = 1
+			config = {
+				"retention.hours" = 1
+				"segment.hours" = 2
+			}
+		}
+	`
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(text), 0o600))
 	l := config.Load(dir, config.Options{})
 	count := func(complete []string) map[string]int {
 		o := planner.Options{ConfigDiagnostics: l.Diagnostics}
-		s := cluster(1, 0)
+		s := given.Cluster(1, 0)
 		s.TopicConfigKeys = complete
 		n := map[string]int{}
 		for _, d := range planner.Make(l.Desired, s, o).Diagnostics {
@@ -139,24 +149,23 @@ func TestAnUnknownConfigKeyIsReportedOnce(t *testing.T) {
 		}
 		return n
 	}
-	if n := count(append(topicconfig.KnownKeys(), "segment.hours")); n["config_key_unsupported"] != 1 || n["unknown_config_key"] != 1 {
-		t.Errorf("with the broker's keys, the codes are %v, want config_key_unsupported and unknown_config_key once each", n)
-	}
-	if n := count(nil); n["config_key_unsupported"] != 0 || n["unknown_config_key"] != 2 {
-		t.Errorf("offline, the codes are %v, want unknown_config_key twice and no config_key_unsupported", n)
-	}
+	n := count(append(topicconfig.KnownKeys(), "segment.hours"))
+	assert.Equal(t, 1, n["config_key_unsupported"], "with the broker's keys")
+	assert.Equal(t, 1, n["unknown_config_key"], "with the broker's keys")
+	n = count(nil)
+	assert.Zero(t, n["config_key_unsupported"])
+	assert.Equal(t, 2, n["unknown_config_key"])
 }
 
 func TestFewerReplicasThanADeclaredOrInheritedMinISRAreRefused(t *testing.T) {
-	live := topic("t", on(1, 2, 3))
+	live := topic("t", given.On(1, 2, 3))
 	live.Config["min.insync.replicas"] = state.ConfigValue{Value: "2", Source: state.SourceCluster}
-	p := planOf(desired(declaredTopic("t", 1, 1)), cluster(3, 0, live))
+	p := planOf(desired(declaredTopic("t", 1, 1)), given.Cluster(3, 0, live))
 	d := diagnostic(t, p, "rf_below_min_isr")
-	if d.Line != 7 || !strings.Contains(d.FullDetail(), "min_insync_replicas") {
-		t.Errorf("got %+v, want Line = 7 and %q in Detail", d, "min_insync_replicas")
-	}
+	assert.Equal(t, 7, d.Line)
+	assert.Contains(t, d.FullDetail(), "min_insync_replicas")
 	unchanged(t, p, "t")
-	noErrors(t, planOf(desired(declaredTopic("t", 1, 1, "min.insync.replicas", "1")), cluster(3, 0, live)))
+	noErrors(t, planOf(desired(declaredTopic("t", 1, 1, "min.insync.replicas", "1")), given.Cluster(3, 0, live)))
 }
 
 func TestRisks(t *testing.T) {
@@ -166,28 +175,76 @@ func TestRisks(t *testing.T) {
 		want config.Topic
 		risk string
 	}{
-		{"keys", topic("t", on(1)), keyed(declaredTopic("t", 2, 1)), "keys_remapped"},
-		{"no keys", topic("t", on(1)), declaredTopic("t", 2, 1), "keys_remapped"},
-		{"compacted", withOverrides(topic("t", on(1)), "cleanup.policy", "compact"), declaredTopic("t", 2, 1, "cleanup.policy", "compact"), "keys_remapped"},
-		{"retention", topic("t", on(1)), declaredTopic("t", 1, 1, "retention.ms", "5"), "retention_lowered"},
-		{"retention raised", topic("t", on(1)), declaredTopic("t", 1, 1, "retention.ms", "-1"), ""},
-		{"compaction", topic("t", on(1)), declaredTopic("t", 1, 1, "cleanup.policy", "compact"), "cleanup_policy_compact keyless_records_refused"},
-		{"deletion", withOverrides(topic("t", on(1)), "cleanup.policy", "compact"), declaredTopic("t", 1, 1, "cleanup.policy", "delete"), "cleanup_policy_delete"},
-		{"unclean", topic("t", on(1)), declaredTopic("t", 1, 1, "unclean.leader.election.enable", "true"), "unclean_leader_election"},
-		{"min ISR is RF", topic("t", on(1, 2)), declaredTopic("t", 1, 2, "min.insync.replicas", "2"), "min_isr_equals_rf broker_failure"},
-		{"min ISR lowered", withOverrides(topic("t", on(1, 2, 3)), "min.insync.replicas", "2"), declaredTopic("t", 1, 3, "min.insync.replicas", "1"), "min_isr_lowered"},
-		{"one copy", topic("t", on(1, 2)), declaredTopic("t", 1, 1), "redundancy_lowered broker_failure"},
-		{"messages", topic("t", on(1)), declaredTopic("t", 1, 1, "max.message.bytes", "10"), "max_message_bytes_lowered"},
+		{name: "keys", live: topic("t", given.On(1)), want: keyed(declaredTopic("t", 2, 1)), risk: "keys_remapped"},
+		{name: "no keys", live: topic("t", given.On(1)), want: declaredTopic("t", 2, 1), risk: "keys_remapped"},
+		{
+			name: "compacted",
+			live: given.WithOverrides(topic("t", given.On(1)), "cleanup.policy", "compact"),
+			want: declaredTopic("t", 2, 1, "cleanup.policy", "compact"),
+			risk: "keys_remapped",
+		},
+		{
+			name: "retention",
+			live: topic("t", given.On(1)),
+			want: declaredTopic("t", 1, 1, "retention.ms", "5"),
+			risk: "retention_lowered",
+		},
+		{
+			name: "retention raised",
+			live: topic("t", given.On(1)),
+			want: declaredTopic("t", 1, 1, "retention.ms", "-1"),
+			risk: "",
+		},
+		{
+			name: "compaction",
+			live: topic("t", given.On(1)),
+			want: declaredTopic("t", 1, 1, "cleanup.policy", "compact"),
+			risk: "cleanup_policy_compact keyless_records_refused",
+		},
+		{
+			name: "deletion",
+			live: given.WithOverrides(topic("t", given.On(1)), "cleanup.policy", "compact"),
+			want: declaredTopic("t", 1, 1, "cleanup.policy", "delete"),
+			risk: "cleanup_policy_delete",
+		},
+		{
+			name: "unclean",
+			live: topic("t", given.On(1)),
+			want: declaredTopic("t", 1, 1, "unclean.leader.election.enable", "true"),
+			risk: "unclean_leader_election",
+		},
+		{
+			name: "min ISR is RF",
+			live: topic("t", given.On(1, 2)),
+			want: declaredTopic("t", 1, 2, "min.insync.replicas", "2"),
+			risk: "min_isr_equals_rf broker_failure",
+		},
+		{
+			name: "min ISR lowered",
+			live: given.WithOverrides(topic("t", given.On(1, 2, 3)), "min.insync.replicas", "2"),
+			want: declaredTopic("t", 1, 3, "min.insync.replicas", "1"),
+			risk: "min_isr_lowered",
+		},
+		{
+			name: "one copy",
+			live: topic("t", given.On(1, 2)),
+			want: declaredTopic("t", 1, 1),
+			risk: "redundancy_lowered broker_failure",
+		},
+		{
+			name: "messages",
+			live: topic("t", given.On(1)),
+			want: declaredTopic("t", 1, 1, "max.message.bytes", "10"),
+			risk: "max_message_bytes_lowered",
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			d := withAllWarnings(desired(test.want))
 			d.IgnoredWarnings = config.IgnoredWarnings{"few_replicas": nil}
-			p := planOf(d, cluster(3, 0, test.live))
+			p := planOf(d, given.Cluster(3, 0, test.live))
 			noErrors(t, p)
-			if got := riskCodes(change(t, p, "t")); got != test.risk {
-				t.Errorf("%q, want %q", got, test.risk)
-			}
+			assert.Equal(t, test.risk, riskCodes(change(t, p, "t")))
 		})
 	}
 }
@@ -201,47 +258,41 @@ func TestFewerRacksThanBeforeAreARisk(t *testing.T) {
 	w := declaredTopic("t", 1, 2)
 	w.Replicas.RackSpread = config.SpreadNone
 	w.Replicas.Racks = []string{"a"}
-	p := planOf(desired(w), cluster(4, 2, topic("t", on(1, 2))))
+	p := planOf(desired(w), given.Cluster(4, 2, topic("t", given.On(1, 2))))
 	noErrors(t, p)
-	if got := riskCodes(change(t, p, "t")); got != "rack_diversity_lowered" {
-		t.Errorf("got %+v, want %q", got, "rack_diversity_lowered")
-	}
+	assert.Equal(t, "rack_diversity_lowered", riskCodes(change(t, p, "t")))
 }
 
 func TestAMoveThatKeepsADeadReplicaMayNotComplete(t *testing.T) {
-	s := cluster(4, 0, topic("t", on(1, 4)))
+	s := given.Cluster(4, 0, topic("t", given.On(1, 4)))
 	s.Brokers[3].Alive = false
-	s.Topics[0].Partitions[0].ISR = on(1)
+	s.Topics[0].Partitions[0].ISR = given.On(1)
 	p := planOf(desired(declaredTopic("t", 1, 3)), s)
 	noErrors(t, p)
-	if got := riskCodes(change(t, p, "t")); got != "may_not_complete" {
-		t.Errorf("got %+v, want %q", got, "may_not_complete")
-	}
+	assert.Equal(t, "may_not_complete", riskCodes(change(t, p, "t")))
 	diagnostic(t, p, "broker_down")
 }
 
 func TestWithoutALeaderThereIsNothingToCopyFrom(t *testing.T) {
-	s := cluster(2, 0, topic("t", on(2)))
+	s := given.Cluster(2, 0, topic("t", given.On(2)))
 	s.Brokers[1].Alive = false
 	s.Topics[0].Partitions[0].ISR, s.Topics[0].Partitions[0].Leader = nil, state.NoLeader
 	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 2), s)
 	noErrors(t, p)
-	if got := riskCodes(change(t, p, "t")); got != "may_not_complete" {
-		t.Errorf("got %+v, want %q", got, "may_not_complete")
-	}
+	assert.Equal(t, "may_not_complete", riskCodes(change(t, p, "t")))
 }
 
 // An override that the plan sets can hide the only place that showed an inherited value.
 // The next plan then knows less, which is not an error.
 func TestAPlanThatHidesAnInheritedValuePassesVerification(t *testing.T) {
-	shows, falls := topic("shows", on(1, 2, 3)), withOverrides(topic("falls", on(1, 2)), "min.insync.replicas", "2")
+	shows := topic("shows", given.On(1, 2, 3))
+	falls := given.WithOverrides(topic("falls", given.On(1, 2)), "min.insync.replicas", "2")
 	shows.Config["min.insync.replicas"] = state.ConfigValue{Value: "2", Source: state.SourceCluster}
-	p := planOf(desired(declaredTopic("falls", 1, 1), declaredTopic("shows", 1, 3, "min.insync.replicas", "1")), cluster(3, 0, falls, shows))
+	s := given.Cluster(3, 0, falls, shows)
+	p := planOf(desired(declaredTopic("falls", 1, 1), declaredTopic("shows", 1, 3, "min.insync.replicas", "1")), s)
 	diagnostic(t, p, "rf_below_min_isr")
 	for _, d := range p.Diagnostics {
-		if d.Code == "internal_proof" {
-			t.Errorf("got %+v, want Code other than %q", d, "internal_proof")
-		}
+		assert.NotEqual(t, "internal_proof", d.Code, "%+v", d)
 	}
 	unchanged(t, p, "falls")
 }

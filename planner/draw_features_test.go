@@ -141,10 +141,12 @@ func setBlock(d *config.Desired, block config.Broker) {
 // when a case fails.
 func logInput(t *rapid.T, d *config.Desired, s *state.Snapshot) {
 	for _, b := range s.Brokers {
-		t.Logf("broker %d: rack %q, alive %t, cordoned %t, %v, %+v", b.ID, b.Rack, b.Alive, b.Cordoned, b.LogDirs, d.DeclaredBroker(b.ID))
+		t.Logf("broker %d: rack %q, alive %t, cordoned %t, %v, %+v", b.ID, b.Rack, b.Alive, b.Cordoned, b.LogDirs,
+			d.DeclaredBroker(b.ID))
 	}
 	for name, p := range s.Partitions {
-		t.Logf("%s: %v +%v -%v, leader %d, ISR %v, offline %v", name, p.Replicas, p.Adding, p.Removing, p.Leader, p.ISR, p.Offline)
+		t.Logf("%s: %v +%v -%v, leader %d, ISR %v, offline %v", name, p.Replicas, p.Adding, p.Removing, p.Leader,
+			p.ISR, p.Offline)
 	}
 	for _, want := range d.Topics {
 		t.Logf("topic %s: %d x %d, %+v, %+v", want.Name, want.Partitions, want.ReplicationFactor, want.Replicas, want.Leaders)

@@ -23,7 +23,10 @@ func drawCluster(t *rapid.T) *state.Snapshot {
 			b.Rack = fmt.Sprintf("r%d", id%racks)
 		}
 		if rapid.IntRange(0, 3).Draw(t, "log dirs") == 0 {
-			b.LogDirs = []state.LogDir{{Path: "/broken", Offline: true}, {Path: "/d", Total: state.KnownSize(5000), Usable: state.KnownSize(int64(rapid.IntRange(0, 3000).Draw(t, "free")))}}
+			b.LogDirs = []state.LogDir{
+				{Path: "/broken", Offline: true},
+				{Path: "/d", Total: state.KnownSize(5000), Usable: state.KnownSize(int64(rapid.IntRange(0, 3000).Draw(t, "free")))},
+			}
 		}
 		s.Brokers = append(s.Brokers, b)
 	}
@@ -39,7 +42,9 @@ func drawTopic(t *rapid.T, s *state.Snapshot, i int) state.Topic {
 		"retention.ms":        {Value: "604800000", Source: state.SourceDefault},
 	}}
 	if rapid.Bool().Draw(t, "override") {
-		topic.Config["min.insync.replicas"] = state.ConfigValue{Value: fmt.Sprint(rapid.IntRange(1, 3).Draw(t, "minISR")), Source: state.SourceTopic}
+		topic.Config["min.insync.replicas"] = state.ConfigValue{
+			Value: fmt.Sprint(rapid.IntRange(1, 3).Draw(t, "minISR")), Source: state.SourceTopic,
+		}
 	}
 	if rapid.Bool().Draw(t, "retention") {
 		topic.Config["retention.ms"] = state.ConfigValue{Value: "1000", Source: state.SourceTopic}
@@ -123,7 +128,9 @@ func drawDesired(t *rapid.T, s *state.Snapshot) *config.Desired {
 		}
 	}
 	d.Classes = []config.BrokerClass{{Name: "some", Brokers: []state.BrokerID{1, 2, 3, 4}}}
-	d.Unmanaged.Replicas = rapid.SampledFrom([]config.UnmanagedReplicas{config.UnmanagedKeep, config.UnmanagedDrain, config.UnmanagedPlace}).Draw(t, "unmanaged")
+	d.Unmanaged.Replicas = rapid.SampledFrom([]config.UnmanagedReplicas{
+		config.UnmanagedKeep, config.UnmanagedDrain, config.UnmanagedPlace,
+	}).Draw(t, "unmanaged")
 	return d
 }
 

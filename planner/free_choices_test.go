@@ -6,12 +6,16 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/calculators/allocation/kafkaplacer"
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // everyday is a cluster that Kafka has placed, with a configuration that declares it as it is.
@@ -25,12 +29,10 @@ func onEverydayClusters(t *testing.T, rf int, test func(t *testing.T, e *everyda
 	for seed, shape := range slices.Repeat([][2]int{{4, 0}, {7, 0}, {6, 2}, {6, 3}, {12, 3}}, 2) {
 		random := rand.New(rand.NewPCG(uint64(seed), 1))
 		brokers := shape[0]
-		e := &everyday{Desired: desired(), live: cluster(brokers, shape[1])}
+		e := &everyday{Desired: desired(), live: given.Cluster(brokers, shape[1])}
 		for i, n := range append([]int{4 * brokers, 50, 24, 12, 6, 3}, slices.Repeat([]int{1}, 20)...) {
 			placed, err := kafkaplacer.Striped{Brokers: e.live.Brokers, Partitions: n, RF: rf, Seed: random.Int64()}.Place()
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			name := fmt.Sprintf("t%02d", i)
 			e.live.Topics = append(e.live.Topics, withSize(topic(name, placed...), 1+random.Int64N(20)))
 			e.Topics = append(e.Topics, declaredTopic(name, n, rf))
@@ -43,9 +45,8 @@ func onEverydayClusters(t *testing.T, rf int, test func(t *testing.T, e *everyda
 func (e *everyday) apply(t *testing.T, targets ...string) *plans.Plan {
 	t.Helper()
 	p := e.applyOnce(t, targets...)
-	if again := planner.Make(e.Desired, e.live, planner.Options{Targets: targets}); len(again.Changes) > 0 {
-		t.Fatalf("the second plan changes %+v", again.Changes)
-	}
+	again := planner.Make(e.Desired, e.live, planner.Options{Targets: targets})
+	require.Empty(t, again.Changes)
 	return p
 }
 
@@ -68,7 +69,7 @@ func (e *everyday) setFactor(rf int) {
 func (e *everyday) demote() { setBlock(e.Desired, config.Broker{ID: 1, NoLeaders: true}) }
 
 func (e *everyday) loseBroker() {
-	takeDown(e.live, 1)
+	given.Down(e.live, 1)
 	setBlock(e.Desired, config.Broker{ID: 1, Dead: true})
 }
 
@@ -93,7 +94,7 @@ var everydayEdits = map[string]struct {
 	"demote":            {rf: 3, edit: (*everyday).demote},
 	"demote by target":  {rf: 3, targets: []string{"broker.1"}, edit: (*everyday).demote},
 	"demote undeclared": {rf: 3, edit: func(e *everyday) { e.Topics = nil; e.demote() }},
-	"demote while down": {rf: 3, edit: func(e *everyday) { takeDown(e.live, 1); e.demote() }},
+	"demote while down": {rf: 3, edit: func(e *everyday) { given.Down(e.live, 1); e.demote() }},
 	"repair racks": {rf: 3, edit: func(e *everyday) {
 		e.live.Brokers[0].Rack, e.live.Brokers[1].Rack = e.live.Brokers[1].Rack, e.live.Brokers[0].Rack
 	}},
@@ -105,14 +106,11 @@ func TestNoExchangeOfFreeChoicesIsClearlyMoreEven(t *testing.T) {
 			onEverydayClusters(t, test.rf, func(t *testing.T, e *everyday) {
 				test.edit(e)
 				p := e.apply(t, test.targets...)
-				if copies := p.Optimality.ReplicaCopies; copies.Planned != copies.LowerBound {
-					t.Errorf("it copies %+v, want the fewest", copies)
-				}
+				copies := p.Optimality.ReplicaCopies
+				assert.Equal(t, copies.LowerBound, copies.Planned)
 				for _, c := range p.Changes {
 					for _, a := range c.Assignments {
-						if better := e.betterChoice(c.Topic, a); better != "" {
-							t.Fatalf("%s-%d goes from %v to %v, but %s", c.Topic, a.Partition, a.Before, a.After, better)
-						}
+						require.Empty(t, e.betterChoice(c.Topic, a), "%s-%d, %v", c.Topic, a.Partition, a.Before)
 					}
 				}
 			})
@@ -141,10 +139,12 @@ func (e *everyday) betterChoice(name string, a plans.Assignment) string {
 	}
 	for _, from := range a.After[1:] {
 		for _, to := range state.Without(e.live.LiveBrokers(), a.After) {
-			exchanged := append(state.Without(a.After, on(from)), to)
-			isFree := slices.Contains(a.Before, from) == slices.Contains(a.Before, to) && e.racksOf(exchanged) >= e.racksOf(a.After)
+			exchanged := append(state.Without(a.After, given.On(from)), to)
+			isFree := slices.Contains(a.Before, from) == slices.Contains(a.Before, to) &&
+				e.racksOf(exchanged) >= e.racksOf(a.After)
 			ahead := ofTopic[from].Replicas - ofTopic[to].Replicas
-			if isFree && !e.DeclaredBroker(to).Drain && (ahead > 1 || (ahead == 1 && isFarAbove(all[from].Bytes, all[to].Bytes))) {
+			if isFree && !e.DeclaredBroker(to).Drain &&
+				(ahead > 1 || (ahead == 1 && isFarAbove(all[from].Bytes, all[to].Bytes))) {
 				return fmt.Sprintf("broker %d could take the place of %d", to, from)
 			}
 		}
@@ -172,8 +172,8 @@ func TestTheEndOfADemotionReturnsTheBrokersShare(t *testing.T) {
 		"undeclared": func(e *everyday) { e.Topics = nil },
 		"with rules": func(e *everyday) {
 			e.Topics[0].Leaders.Balance = config.BalanceTopic
-			e.Topics[3].Leaders.Brokers = on(2, 1)
-			e.Topics[6].Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2, 3)}
+			e.Topics[3].Leaders.Brokers = given.On(2, 1)
+			e.Topics[6].Replicas.Pin = map[int32][]state.BrokerID{0: given.On(1, 2, 3)}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -185,18 +185,17 @@ func TestTheEndOfADemotionReturnsTheBrokersShare(t *testing.T) {
 				setBlock(e.Desired, config.Broker{ID: 1, Leads: true})
 				for _, c := range e.apply(t, "broker.1").Changes {
 					for _, a := range c.Assignments {
-						if a.Copies() > 0 || !a.EndsDemotion() || !slices.Equal(a.Causes, []plans.Address{"broker.1"}) {
-							t.Fatalf("%s has %+v, want only the end of the demotion", c.Topic, a)
-						}
+						require.Zero(t, a.Copies(), "%s, %+v", c.Topic, a)
+						require.True(t, a.EndsDemotion(), "%s, %+v", c.Topic, a)
+						require.Equal(t, []plans.Address{"broker.1"}, a.Causes, "%s, %+v", c.Topic, a)
 					}
 				}
 				share := e.live.Loads()[1].Replicas / 3
-				if got := e.places(1); got[0] < share*8/10 || got[1] < share*2/3 {
-					t.Errorf("the broker is first and second in %v lists, want about %d each", got, share)
-				}
-				if rest := planOf(e.Desired, e.live); len(rest.Changes) > 0 {
-					t.Errorf("the rules of the topics then change %+v", rest.Changes)
-				}
+				got := e.places(1)
+				assert.GreaterOrEqual(t, got[0], share*8/10)
+				assert.GreaterOrEqual(t, got[1], share*2/3)
+				rest := planOf(e.Desired, e.live)
+				assert.Empty(t, rest.Changes)
 			})
 		})
 	}
@@ -213,31 +212,27 @@ func TestTheEndOfADemotionAndABalanceAgree(t *testing.T) {
 }
 
 func TestAMergedEndOfADemotionWaitsForItsBroker(t *testing.T) {
-	s := cluster(2, 0, topic("t", times(4, 2, 1)...))
-	takeDown(s, 1)
+	s := given.Cluster(2, 0, topic("t", times(4, 2, 1)...))
+	given.Down(s, 1)
 	p := merged(declareBroker(desired(), config.Broker{ID: 1, Leads: true}), s, plans.BrokerKey(1, plans.FieldLeaders, ""))
 	unchanged(t, p, "t")
-	if len(p.Unmet) != 1 || p.Unmet[0].State != plans.Temporary {
-		t.Errorf("it leaves %+v unmet, want one temporary entry", p.Unmet)
-	}
+	require.Len(t, p.Unmet, 1)
+	assert.Equal(t, plans.Temporary, p.Unmet[0].State)
 }
 
 func TestTheSecondReplicaFollowsTheLeaderRules(t *testing.T) {
 	w := declaredTopic("t", 1, 3)
 	w.Leaders.Racks = []string{"a", "b"}
-	s := cluster(3, 3, topic("t", on(1, 3, 2)))
-	if after := change(t, planOf(desired(w), s), "t").Assignments[0].After; !slices.Equal(after, on(1, 2, 3)) {
-		t.Errorf("t-0 ends on %v, want [1 2 3]", after)
-	}
+	s := given.Cluster(3, 3, topic("t", given.On(1, 3, 2)))
+	assert.Equal(t, given.On(1, 2, 3), change(t, planOf(desired(w), s), "t").Assignments[0].After)
 	s.Broker(3).Cordoned = true
 	unchanged(t, planOf(desired(w), s), "t")
 
-	s.Broker(3).Cordoned, s.Topics[0].Partitions[0].Adding = false, on(2)
+	s.Broker(3).Cordoned, s.Topics[0].Partitions[0].Adding = false, given.On(2)
 	p := merged(desired(w), s, plans.TopicKey("t", plans.FieldLeaders, ""))
 	unchanged(t, p, "t")
-	if len(p.Unmet) != 1 || p.Unmet[0].State != plans.Temporary {
-		t.Errorf("during a move, it leaves %+v unmet, want one temporary entry", p.Unmet)
-	}
+	require.Len(t, p.Unmet, 1, "during a move")
+	assert.Equal(t, plans.Temporary, p.Unmet[0].State)
 }
 
 func TestABalanceKeepsTheLeadersOfEachTopicSpread(t *testing.T) {
@@ -248,9 +243,7 @@ func TestABalanceKeepsTheLeadersOfEachTopicSpread(t *testing.T) {
 		for _, live := range e.live.Topics[:3] {
 			share := (len(live.Partitions)-1)/len(e.live.Brokers) + 1
 			for id, load := range (&state.Snapshot{Topics: []state.Topic{live}}).Loads() {
-				if load.Leaders > (3*share+1)/2 {
-					t.Errorf("broker %d leads %d partitions of %s, want about %d", id, load.Leaders, live.Name, share)
-				}
+				assert.LessOrEqual(t, load.Leaders, (3*share+1)/2, "broker %d, %s", id, live.Name)
 			}
 		}
 	})

@@ -5,10 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 func TestPoliciesSeeWarningsThatAreTurnedOff(t *testing.T) {
@@ -26,18 +30,15 @@ policy "of the plan" {
   error_message = "no"
 }
 `)
-	s := cluster(3, 0, topic("a", on(1, 2, 3)))
+	s := given.Cluster(3, 0, topic("a", given.On(1, 2, 3)))
 	p := planOf(d, s)
-	if risk := change(t, p, "a").Risks[0]; risk.Code != "keys_remapped" || !risk.Ignored {
-		t.Errorf("got %+v, want risk.Code = %q and risk.Ignored = true", risk, "keys_remapped")
-	}
-	if slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "grant_without_topic" }) {
-		t.Errorf("got %+v, want no grant_without_topic", p.Diagnostics)
-	}
+	risk := change(t, p, "a").Risks[0]
+	assert.Equal(t, "keys_remapped", risk.Code)
+	assert.True(t, risk.Ignored)
+	assert.False(t, reports(p, "grant_without_topic"))
 	for _, list := range [][]diag.Diagnostic{p.Diagnostics, planner.CheckPolicies(d, p, s)} {
-		if failed := slices.DeleteFunc(slices.Clone(list), func(d diag.Diagnostic) bool { return d.Code != "policy" }); len(failed) != 2 {
-			t.Errorf("got %+v, want len(failed) = 2", list)
-		}
+		failed := slices.DeleteFunc(slices.Clone(list), func(d diag.Diagnostic) bool { return d.Code != "policy" })
+		assert.Len(t, failed, 2, "%+v", list)
 	}
 }
 
@@ -52,13 +53,15 @@ policy "durable" {
   error_message = "no"
 }
 `)
-	s := cluster(3, 0, topic("heir", on(1, 2, 3)), topic("own", on(1, 2, 3)))
-	s.Values = map[string]*state.ValueSet{"broker_defaults": {Entities: map[string]map[string]string{"": {state.MinISRConfig: "2"}}}}
+	s := given.Cluster(3, 0, topic("heir", given.On(1, 2, 3)), topic("own", given.On(1, 2, 3)))
+	s.Values = map[string]*state.ValueSet{
+		"broker_defaults": {Entities: map[string]map[string]string{"": {state.MinISRConfig: "2"}}},
+	}
 	s.Topic("heir").Config = map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceCluster}}
 	s.Topic("own").Config = map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceTopic}}
-	if failed := planner.CheckPolicies(d, planOf(d, s), s); len(failed) != 1 || failed[0].Topic != "heir" {
-		t.Errorf("got %+v, want length = 1 and failed[0].Topic = %q", failed, "heir")
-	}
+	failed := planner.CheckPolicies(d, planOf(d, s), s)
+	require.Len(t, failed, 1)
+	assert.Equal(t, "heir", failed[0].Topic)
 }
 
 func TestPoliciesSeeInheritedWarningsThatAreShown(t *testing.T) {
@@ -70,52 +73,54 @@ policy "durable" {
   error_message = topic.name
 }
 `)
-	s := withPlainValues(cluster(3, 0, topic("heir", on(1, 2, 3))), state.MinISRConfig, "2")
+	s := withPlainValues(given.Cluster(3, 0, topic("heir", given.On(1, 2, 3))), state.MinISRConfig, "2")
 	s.Topic("heir").Config[state.MinISRConfig] = state.ConfigValue{Value: "2", Source: state.SourceCluster}
-	if p := planOf(d, s); policyFailures(p.Diagnostics) != "heir" || len(p.IgnoredWarnings)+len(p.IgnoredByTopic) > 0 {
-		t.Errorf("%v, and turned off: %v %v", codes(p), p.IgnoredWarnings, p.IgnoredByTopic)
-	}
+	p := planOf(d, s)
+	assert.Equal(t, "heir", policyFailures(p.Diagnostics))
+	assert.Empty(t, p.IgnoredWarnings)
+	assert.Empty(t, p.IgnoredByTopic)
 }
 
 // Codes are listed by topic only for topics that inherit a new default.
 func TestAPlanListsEachWarningThatIsTurnedOffOnce(t *testing.T) {
-	s := cluster(1, 0, topic("a", on(1)), topic("b", on(1)))
+	s := given.Cluster(1, 0, topic("a", given.On(1)), topic("b", given.On(1)))
 	s.Topic("a").Config, s.Topic("b").Config = nil, nil
 	d := desired(declaredTopic("a", 1, 1), declaredTopic("b", 1, 1))
 	d.IgnoredWarnings[plans.ConfigUnreadable] = nil
-	if p := planOf(d, s); !slices.Equal(p.IgnoredWarnings, []string{plans.ConfigUnreadable}) || len(p.IgnoredByTopic) > 0 {
-		t.Errorf("got %v %v, want IgnoredWarnings = %+v and IgnoredByTopic empty",
-			p.IgnoredWarnings, p.IgnoredByTopic, []string{plans.ConfigUnreadable})
-	}
+	p := planOf(d, s)
+	assert.Equal(t, []string{plans.ConfigUnreadable}, p.IgnoredWarnings)
+	assert.Empty(t, p.IgnoredByTopic)
 }
 
 func TestASmallSegmentIsRefusedOnlyByKafka4(t *testing.T) {
 	d := loadHCL(t, `topic "a" { config = { "segment.bytes" = 100000 } }`)
-	for keys, isRefused := range map[string]bool{"message.format.version segment.bytes": false, "segment.bytes": true, "": false} {
-		s := cluster(3, 0, topic("a", []state.BrokerID{1, 2, 3}))
-		if keys != "" {
-			s.TopicConfigKeys = strings.Fields(keys)
-		}
-		noErrors(t, planOf(desired(declaredTopic("a", 0, 0, "segment.bytes", "5000000")), s))
-		if p := planOf(d, s); p.Errored != isRefused {
-			t.Errorf("%s: got %+v, want Errored = %v", keys, p.Diagnostics, isRefused)
-		}
+	for keys, isRefused := range map[string]bool{
+		"message.format.version segment.bytes": false, "segment.bytes": true, "": false,
+	} {
+		t.Run(keys, func(t *testing.T) {
+			s := given.Cluster(3, 0, topic("a", []state.BrokerID{1, 2, 3}))
+			if keys != "" {
+				s.TopicConfigKeys = strings.Fields(keys)
+			}
+			noErrors(t, planOf(desired(declaredTopic("a", 0, 0, "segment.bytes", "5000000")), s))
+			p := planOf(d, s)
+			assert.Equal(t, isRefused, p.Errored, "%+v", p.Diagnostics)
+		})
 	}
 }
 
 func TestTheLimitsOfKafka4ApplyOnlyToValuesThatAPlanSets(t *testing.T) {
-	s := cluster(1, 0, withOverrides(topic("a", on(1)), "segment.bytes", "5000000"))
+	s := given.Cluster(1, 0, given.WithOverrides(topic("a", given.On(1)), "segment.bytes", "5000000"))
 	s.TopicConfigKeys = []string{"segment.bytes"}
 	noErrors(t, planOf(desired(declaredTopic("a", 1, 1)), s))
 
 	p := planOf(desired(declaredTopic("a", 1, 1, "message.format.version", "2.8")), s)
-	if got := codesAmong(p, "config_key_unsupported", "invalid_config_value"); got != "config_key_unsupported" {
-		t.Errorf("a key that Kafka 4 has removed: %v", codes(p))
-	}
+	got := codesAmong(p, "config_key_unsupported", "invalid_config_value")
+	assert.Equal(t, "config_key_unsupported", got, "a key that Kafka 4 has removed")
 }
 
 func TestAnErrorCannotBeTurnedOffLikeAWarningWithItsCode(t *testing.T) {
-	s := cluster(1, 0, topic("a", on(1)))
+	s := given.Cluster(1, 0, topic("a", given.On(1)))
 	s.Topic("a").Config = nil
 	d := desired(declaredTopic("a", 1, 1, "flush.ms", "5"))
 	d.IgnoredWarnings[plans.ConfigUnreadable] = nil

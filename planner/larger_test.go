@@ -5,6 +5,8 @@ import (
 	"math/rand"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/config"
 	"ballast/planner"
 	"ballast/state"
@@ -28,16 +30,12 @@ func TestPlansOfLargerClustersPassVerification(t *testing.T) {
 		}
 		p := planner.Make(d, s, options)
 		for _, x := range p.Diagnostics {
-			if x.Code == "internal_proof" {
-				t.Errorf("seed %d: %s: %s", seed, x.Topic, x.Summary)
-			}
+			assert.NotEqual(t, "internal_proof", x.Code, "seed %d: %+v", seed, x)
 		}
-		if c := p.Optimality.ReplicaCopies; c.LowerBound > c.Planned {
-			t.Errorf("seed %d: %d copies, at least %d", seed, c.Planned, c.LowerBound)
-		}
-		if again := planner.Make(d, shuffled(s, seed), options); again.Digest != p.Digest {
-			t.Errorf("seed %d: another order gives another plan", seed)
-		}
+		c := p.Optimality.ReplicaCopies
+		assert.LessOrEqual(t, c.LowerBound, c.Planned, "seed %d", seed)
+		again := planner.Make(d, shuffled(s, seed), options)
+		assert.Equal(t, p.Digest, again.Digest, "seed %d: another order gives another plan", seed)
 	}
 }
 
@@ -71,7 +69,9 @@ func (r generator) topic(s *state.Snapshot, i int) state.Topic {
 		brokers = max(rf, brokers/2)
 	}
 	for id := range 1 + r.Intn(16) {
-		p := state.Partition{ID: int32(id), Leader: state.NoLeader, Size: state.Size{Bytes: int64(r.Intn(1000)), Known: !r.oneIn(5)}}
+		p := state.Partition{
+			ID: int32(id), Leader: state.NoLeader, Size: state.Size{Bytes: int64(r.Intn(1000)), Known: !r.oneIn(5)},
+		}
 		for _, x := range r.Perm(brokers)[:rf] {
 			p.Replicas = append(p.Replicas, s.Brokers[x].ID)
 		}
@@ -94,7 +94,9 @@ func (r generator) topic(s *state.Snapshot, i int) state.Topic {
 func (r generator) desired(s *state.Snapshot) *config.Desired {
 	d := &config.Desired{Apply: config.DefaultApply()}
 	d.Apply.MaxBatchPartitions = 1 + r.Intn(10)
-	d.Unmanaged.Replicas = []config.UnmanagedReplicas{config.UnmanagedKeep, config.UnmanagedDrain, config.UnmanagedPlace}[r.Intn(3)]
+	d.Unmanaged.Replicas = []config.UnmanagedReplicas{
+		config.UnmanagedKeep, config.UnmanagedDrain, config.UnmanagedPlace,
+	}[r.Intn(3)]
 	for _, b := range s.Brokers {
 		if n := r.Intn(12); n < 4 {
 			d.Brokers = append(d.Brokers, config.Broker{ID: b.ID, Drain: n == 0, Weight: n})
@@ -110,7 +112,9 @@ func (r generator) desired(s *state.Snapshot) *config.Desired {
 
 func (r generator) declared(t *state.Topic, racks bool) config.Topic {
 	balances := []config.Balance{config.BalanceKeep, config.BalanceTopic}
-	w := config.Topic{Name: t.Name, Partitions: len(t.Partitions) + r.Intn(4), ReplicationFactor: r.Intn(5), Config: map[string]string{}}
+	w := config.Topic{
+		Name: t.Name, Partitions: len(t.Partitions) + r.Intn(4), ReplicationFactor: r.Intn(5), Config: map[string]string{},
+	}
 	w.Replicas.Balance, w.Leaders.Balance = balances[r.Intn(2)], balances[r.Intn(2)]
 	if racks {
 		w.Replicas.RackSpread = []config.RackSpread{"", "", "even", "none", "distinct"}[r.Intn(5)]

@@ -1,15 +1,19 @@
 package planner_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/config"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // drawDisks gives each live broker the log dirs /a and /b. On some brokers /a has failed, and on
@@ -36,7 +40,9 @@ func drawDisks(t *rapid.T, s *state.Snapshot, d *config.Desired) {
 		}
 		declared := slices.ContainsFunc(d.Brokers, func(block config.Broker) bool { return block.ID == b.ID })
 		if !declared && rapid.IntRange(0, 2).Draw(t, "block") == 2 {
-			d.Brokers = append(d.Brokers, config.Broker{ID: b.ID, LogDirs: config.LogDirs{{Path: "/a", Dead: failed, Drain: !failed}}})
+			d.Brokers = append(d.Brokers, config.Broker{
+				ID: b.ID, LogDirs: config.LogDirs{{Path: "/a", Dead: failed, Drain: !failed}},
+			})
 		}
 	}
 }
@@ -71,14 +77,13 @@ func TestFailedAndDrainingDisksGetNoReplicaAndNoLeader(t *testing.T) {
 			}
 		}
 		for _, to := range targets {
-			if s.Broker(to.Broker).LogDir(to.Path).Offline || p.ClosesLogDir(to.Broker, to.Path) {
-				t.Fatalf("%+v gets a replica", to)
-			}
+			require.False(t, s.Broker(to.Broker).LogDir(to.Path).Offline, "%+v", to)
+			require.False(t, p.ClosesLogDir(to.Broker, to.Path), "%+v", to)
 		}
 		for _, step := range p.Steps {
 			for _, m := range step.Moves {
-				if step.Kind == plans.ElectLeaders && slices.Contains(s.Partition(m.Key()).Offline, m.After[0]) {
-					t.Fatalf("%+v elects an offline replica of %+v", m, s.Partition(m.Key()))
+				if step.Kind == plans.ElectLeaders {
+					require.NotContains(t, s.Partition(m.Key()).Offline, m.After[0], "the new leader of %s", m.Key())
 				}
 			}
 		}
@@ -102,37 +107,35 @@ func withLogDirs(s *state.Snapshot, id state.BrokerID, freeInA, freeInB int64) *
 }
 
 func TestACopyGoesToTheLogDirWithMostSpace(t *testing.T) {
-	s := withLogDirs(cluster(2, 0, storedOn("t", 1, 100)), 2, 500, 900)
+	s := withLogDirs(given.Cluster(2, 0, storedOn("t", 1, 100)), 2, 500, 900)
 	a := change(t, planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s), "t").Assignments[0]
-	if got := a.LogDirs.On(2); got != "/b" {
-		t.Errorf("it goes to %q", got)
-	}
+	assert.Equal(t, "/b", a.LogDirs.On(2))
 }
 
 func TestALogDirWithoutReportedSizesCountsItsFutureReplicas(t *testing.T) {
-	s := withLogDirs(cluster(1, 0, storedOn("t", 1, 100)), 1, 0, 0)
+	s := withLogDirs(given.Cluster(1, 0, storedOn("t", 1, 100)), 1, 0, 0)
 	s.Broker(1).LogDirs = []state.LogDir{{Path: "/a"}, {Path: "/b"}}
 	s.Topics[0].Partitions[0].Future = map[state.BrokerID]state.FutureReplica{1: {Path: "/b", Bytes: 90 * gigabyte}}
 	p := planOf(declareBroker(desired(), config.Broker{ID: 1, Disk: 2000 * gigabyte}), s)
-	if got := p.Brokers[0].LogDirs[1]; got.UsedBefore != 90*gigabyte || got.UsedAfter != 100*gigabyte {
-		t.Errorf("got %+v, want 90 GB before and 100 GB after", got)
-	}
+	got := p.Brokers[0].LogDirs[1]
+	assert.Equal(t, int64(90*gigabyte), got.UsedBefore)
+	assert.Equal(t, int64(100*gigabyte), got.UsedAfter)
 }
 
 func TestAMergeIgnoresTheKeysOfALogDirOutsideItsScope(t *testing.T) {
-	s := withLogDirs(cluster(2, 0, storedOn("t", 1, 100)), 1, 900, 900)
+	s := withLogDirs(given.Cluster(2, 0, storedOn("t", 1, 100)), 1, 900, 900)
 	d := declareBroker(desired(), config.Broker{ID: 1, LogDirs: config.LogDirs{{Path: "/a", Drain: true, Dead: true}}})
 	noErrors(t, merged(d, s, plans.BrokerKey(1, plans.FieldDrain, "/a")))
 	diagnostic(t, merged(d, s, plans.BrokerKey(1, plans.FieldDead, "/a")), "log_dir_alive")
 }
 
 func TestADrainOfABrokersOnlyLogDirNamesWhatStays(t *testing.T) {
-	s := withFreeSpace(cluster(2, 0, storedOn("theirs", 1, 100)), 900)
+	s := withFreeSpace(given.Cluster(2, 0, storedOn("theirs", 1, 100)), 900)
 	d := declareBroker(desired(), config.Broker{ID: 1, LogDirs: config.LogDirs{{Path: "/data", Drain: true}}})
 	mentions(t, diagnostic(t, planOf(d, s), "drain_incomplete"), "log dir of broker 1", "theirs-0")
 
 	pinned := declaredTopic("theirs", 1, 1)
-	pinned.Replicas.Pin = map[int32][]state.BrokerID{0: on(1)}
+	pinned.Replicas.Pin = map[int32][]state.BrokerID{0: given.On(1)}
 	d.Topics = []config.Topic{pinned}
 	diagnostic(t, merged(d, s, plans.BrokerKey(1, plans.FieldDrain, "/data")), "pin_outside_scope")
 }
@@ -151,23 +154,24 @@ func TestACopyCountsOnFreedSpaceOnlyIfItCanUseIt(t *testing.T) {
 		"a deletion frees it":         {deleted: true, fits: true},
 		"a deletion in one fixed dir": {deleted: true, twoDirs: true, fixedDirs: true},
 	} {
-		s := withFreeSpace(cluster(3, 0, storedOn("old", 2, 900), storedOn("t", 1, 300)), 700, 100, 100)
-		s.FixedLogDirs = test.fixedDirs
-		w := declaredTopic("t", 1, 1)
-		w.Replicas.Brokers = on(2)
-		d := desired(w)
-		if test.deleted {
-			d.Absent = []config.AbsentTopic{{Name: "old", MaxBytes: 1000 * gigabyte}}
-		} else {
-			old := &s.Topic("old").Partitions[0]
-			old.Replicas, old.Adding, old.Removing = on(3, 2), on(3), on(2)
-		}
-		if test.twoDirs {
-			withLogDirs(s, 2, 100, 100)
-		}
-		if p := planOf(d, s); reports(p, "disk_full") == test.fits {
-			t.Errorf("%s: got %v, want reports(p, disk_full) other than %v", name, codes(p), test.fits)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := withFreeSpace(given.Cluster(3, 0, storedOn("old", 2, 900), storedOn("t", 1, 300)), 700, 100, 100)
+			s.FixedLogDirs = test.fixedDirs
+			w := declaredTopic("t", 1, 1)
+			w.Replicas.Brokers = given.On(2)
+			d := desired(w)
+			if test.deleted {
+				d.Absent = []config.AbsentTopic{{Name: "old", MaxBytes: 1000 * gigabyte}}
+			} else {
+				old := &s.Topic("old").Partitions[0]
+				old.Replicas, old.Adding, old.Removing = given.On(3, 2), given.On(3), given.On(2)
+			}
+			if test.twoDirs {
+				withLogDirs(s, 2, 100, 100)
+			}
+			p := planOf(d, s)
+			assert.Equal(t, !test.fits, reports(p, "disk_full"), "%v", codes(p))
+		})
 	}
 }
 
@@ -179,18 +183,25 @@ func TestABrokerThatIsBeingEmptiedGetsNoReplicasInAnyScope(t *testing.T) {
 		failed bool
 		why    string
 	}{
-		"one log dir drains":  {block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}},
-		"all log dirs drain":  {block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Drain: true}, {Path: "/b", Drain: true}}}, why: closed},
-		"one log dir is dead": {block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Dead: true}}}, failed: true, why: closed},
-		"the broker drains":   {block: config.Broker{Drain: true}, why: "which is draining"},
-		"it and a dir drain":  {block: config.Broker{Drain: true, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}, why: "Cannot pin t-0 to broker 2"},
+		"one log dir drains": {block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}},
+		"all log dirs drain": {
+			block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Drain: true}, {Path: "/b", Drain: true}}}, why: closed,
+		},
+		"one log dir is dead": {
+			block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Dead: true}}}, failed: true, why: closed,
+		},
+		"the broker drains": {block: config.Broker{Drain: true}, why: "which is draining"},
+		"it and a dir drain": {
+			block: config.Broker{Drain: true, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}},
+			why:   "Cannot pin t-0 to broker 2",
+		},
 		"it is declared dead": {block: config.Broker{Dead: true}, why: "Cannot pin t-0 to broker 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := withLogDirs(cluster(2, 0), 2, 900, 900)
+			s := withLogDirs(given.Cluster(2, 0), 2, 900, 900)
 			s.Broker(2).LogDirs[0].Offline = test.failed
 			w := declaredTopic("t", 1, 1)
-			w.Replicas.Pin = map[int32][]state.BrokerID{0: on(2)}
+			w.Replicas.Pin = map[int32][]state.BrokerID{0: given.On(2)}
 			test.block.ID = 2
 			d := declareBroker(desired(w), test.block)
 			scopes := []plans.Scope{plans.Only("topic.t")}
@@ -216,9 +227,11 @@ func TestALogDirBlockIsComparedWithItsBroker(t *testing.T) {
 		code   string
 		moves  int
 	}{
-		"it drains":             {block: drains, moves: 1},
-		"its broker is down":    {block: drains, change: func(s *state.Snapshot) { takeDown(s, 1) }},
-		"log dirs are unknown":  {block: drains, change: func(s *state.Snapshot) { s.Broker(1).LogDirs = nil }, code: "log_dirs_unknown"},
+		"it drains":          {block: drains, moves: 1},
+		"its broker is down": {block: drains, change: func(s *state.Snapshot) { given.Down(s, 1) }},
+		"log dirs are unknown": {
+			block: drains, change: func(s *state.Snapshot) { s.Broker(1).LogDirs = nil }, code: "log_dirs_unknown",
+		},
 		"its path is wrong":     {block: config.LogDir{Path: "/c", Drain: true}, code: "log_dir_not_found"},
 		"it empties nothing":    {block: config.LogDir{Path: "/c"}},
 		"it is dead, but works": {block: config.LogDir{Path: "/a", Dead: true}, code: "log_dir_alive"},
@@ -227,15 +240,17 @@ func TestALogDirBlockIsComparedWithItsBroker(t *testing.T) {
 		},
 		"its broker is empty": {block: drains, change: func(s *state.Snapshot) { s.Topics[0] = storedOn("t", 2, 100) }},
 	} {
-		s := withLogDirs(cluster(2, 0, storedOn("t", 1, 100)), 1, 900, 1000)
-		if test.change != nil {
-			test.change(s)
-		}
-		p := planOf(declareBroker(desired(declaredTopic("t", 1, 1)), config.Broker{ID: 1, LogDirs: config.LogDirs{test.block}}), s)
-		got := codesAmong(p, "log_dirs_unknown", "log_dir_not_found", "log_dir_alive", "drain_incomplete")
-		if got != test.code || len(p.LogDirMoves) != test.moves {
-			t.Errorf("%s: got %+v; %v, want got = %v and len(LogDirMoves) = %v", name, p.LogDirMoves, codes(p), test.code, test.moves)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := withLogDirs(given.Cluster(2, 0, storedOn("t", 1, 100)), 1, 900, 1000)
+			if test.change != nil {
+				test.change(s)
+			}
+			d := declareBroker(desired(declaredTopic("t", 1, 1)), config.Broker{ID: 1, LogDirs: config.LogDirs{test.block}})
+			p := planOf(d, s)
+			got := codesAmong(p, "log_dirs_unknown", "log_dir_not_found", "log_dir_alive", "drain_incomplete")
+			assert.Equal(t, test.code, got)
+			assert.Len(t, p.LogDirMoves, test.moves)
+		})
 	}
 }
 
@@ -244,12 +259,14 @@ func TestTheEstimateCoversCopiesBetweenBrokersAndBetweenLogDirs(t *testing.T) {
 		"a broker":  {ID: 1, Drain: true},
 		"a log dir": {ID: 1, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}},
 	} {
-		d := declareBroker(desired(declaredTopic("t", 1, 1)), block)
-		d.Apply.BytesPerSecond = gigabyte / 10
-		p := planOf(d, withLogDirs(cluster(2, 0, storedOn("t", 1, 100)), 1, 900, 1000))
-		if p.Estimate.Bytes != 100*gigabyte || p.Estimate.Seconds < 1000 || p.Estimate.Seconds > 1200 {
-			t.Errorf("%s drains: the estimate is %+v, want 100 GB in 1000 to 1200 s", name, p.Estimate)
-		}
+		t.Run(name, func(t *testing.T) {
+			d := declareBroker(desired(declaredTopic("t", 1, 1)), block)
+			d.Apply.BytesPerSecond = gigabyte / 10
+			p := planOf(d, withLogDirs(given.Cluster(2, 0, storedOn("t", 1, 100)), 1, 900, 1000))
+			assert.Equal(t, int64(100*gigabyte), p.Estimate.Bytes)
+			assert.GreaterOrEqual(t, p.Estimate.Seconds, int64(1000))
+			assert.LessOrEqual(t, p.Estimate.Seconds, int64(1200))
+		})
 	}
 }
 
@@ -262,26 +279,29 @@ func TestLogDirsThatABalanceLeavesUnevenAreNamed(t *testing.T) {
 		"the topic cannot move":  {d: balanced(desired(), config.ByDisk), uneven: true},
 		"disks are not balanced": {d: balanced(desired(), config.ByReplicas)},
 	} {
-		if p := planOf(test.d, withLogDirs(cluster(1, 0, storedOn("t", 1, 300, 300)), 1, 400, 1000)); reports(p, "balance_out_of_reach") != test.uneven {
-			t.Errorf("%s: got %v, want reports(p, balance_out_of_reach) = %v", name, codes(p), test.uneven)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := planOf(test.d, withLogDirs(given.Cluster(1, 0, storedOn("t", 1, 300, 300)), 1, 400, 1000))
+			assert.Equal(t, test.uneven, reports(p, "balance_out_of_reach"), "%v", codes(p))
+		})
 	}
 }
 
 // The copies need 600 GB. Two log dirs on one file system would report the same free space.
 func TestCopiesThatNeedTwoIdenticalLogDirsGetAWarning(t *testing.T) {
 	for free, warns := range map[[2]int64]bool{{500, 500}: true, {500, 501}: false, {600, 600}: false} {
-		s := withLogDirs(cluster(2, 0, storedOn("t", 1, 300, 300)), 2, free[0], free[1])
-		if p := planOf(drain(desired(declaredTopic("t", 2, 1)), 1), s); p.Errored || reports(p, "log_dirs_may_share") != warns {
-			t.Errorf("%v GB free: %v", free, codes(p))
-		}
+		t.Run(fmt.Sprintf("%+v", free), func(t *testing.T) {
+			s := withLogDirs(given.Cluster(2, 0, storedOn("t", 1, 300, 300)), 2, free[0], free[1])
+			p := planOf(drain(desired(declaredTopic("t", 2, 1)), 1), s)
+			noErrors(t, p)
+			assert.Equal(t, warns, reports(p, "log_dirs_may_share"), "%v", codes(p))
+		})
 	}
 }
 
 // Broker 1 is empty, and always has more free space in total than broker 2.
 func TestALargeCopyGoesToABrokerWhereOneLogDirCanTakeIt(t *testing.T) {
 	planWith := func(freeInA, freeInB int64) *plans.Plan {
-		s := withFreeSpace(cluster(3, 0, storedOn("t", 3, 500), storedOn("u", 2, 200)), 0, 800, 500)
+		s := withFreeSpace(given.Cluster(3, 0, storedOn("t", 3, 500), storedOn("u", 2, 200)), 0, 800, 500)
 		return planOf(drain(desired(declaredTopic("t", 1, 1)), 3), withLogDirs(s, 1, freeInA, freeInB))
 	}
 	expectGigabytes(t, planWith(900, 100), 500, 200, 0)
@@ -289,30 +309,30 @@ func TestALargeCopyGoesToABrokerWhereOneLogDirCanTakeIt(t *testing.T) {
 }
 
 func TestUnknownContentOfLogDirsMattersOnlyIfOneDrains(t *testing.T) {
-	s := withLogDirs(cluster(2, 0, storedOn("t", 1, 100), storedOn("u", 2, 100)), 2, 900, 1000)
+	s := withLogDirs(given.Cluster(2, 0, storedOn("t", 1, 100), storedOn("u", 2, 100)), 2, 900, 1000)
 	s.Topic("u").Partitions[0].LogDirs = nil
-	if p := planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s); p.Errored || reports(p, "drain_incomplete") {
-		t.Errorf("got %v, want no errors and reports(p, drain_incomplete) = false", codes(p))
-	}
+	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s)
+	noErrors(t, p)
+	assert.False(t, reports(p, "drain_incomplete"), "%v", codes(p))
 }
 
 // Broker 3 has 300 GB free, but each of its log dirs takes only one of the three copies.
 func TestARepairDoesWhatFitsIntoTheLogDirs(t *testing.T) {
-	s := withLogDirs(cluster(3, 0, withSize(topic("t", on(2, 1), on(2, 1), on(2, 1)), 80)), 3, 150, 150)
-	takeDown(s, 1)
+	s := withLogDirs(given.Cluster(3, 0, withSize(topic("t", given.On(2, 1), given.On(2, 1), given.On(2, 1)), 80)),
+		3, 150, 150)
+	given.Down(s, 1)
 	p := planOf(declareBroker(desired(), config.Broker{ID: 1, Dead: true}), s)
 	noErrors(t, p)
-	if diagnostic(t, p, "repair_incomplete"); p.Summary.ReplicasAdded != 2 {
-		t.Errorf("it copies %d replicas, want 2", p.Summary.ReplicasAdded)
-	}
+	diagnostic(t, p, "repair_incomplete")
+	assert.Equal(t, 2, p.Summary.ReplicasAdded)
 }
 
 // The space for the repair depends on a move that needs the space of the repaired partition.
 func TestARepairThatFitsInNoOrderIsLeftOut(t *testing.T) {
-	s := withFreeSpace(cluster(3, 0, withSize(topic("t", on(2, 1)), 300), storedOn("u", 3, 400)), 0, 200, 200)
-	takeDown(s, 1)
+	s := withFreeSpace(given.Cluster(3, 0, withSize(topic("t", given.On(2, 1)), 300), storedOn("u", 3, 400)), 0, 200, 200)
+	given.Down(s, 1)
 	repaired, moved := declaredTopic("t", 1, 1), declaredTopic("u", 1, 1)
-	repaired.Replicas.Brokers, moved.Replicas.Brokers = on(3), on(2)
+	repaired.Replicas.Brokers, moved.Replicas.Brokers = given.On(3), given.On(2)
 	p := planOf(declareBroker(desired(repaired, moved), config.Broker{ID: 1, Dead: true}), s)
 	diagnostic(t, p, "repair_incomplete")
 	unchanged(t, p, "t")

@@ -1,11 +1,11 @@
 package planner_test
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/config"
@@ -14,6 +14,7 @@ import (
 	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // declareBroker adds or replaces a broker block, and fills in its weight and source line.
@@ -60,9 +61,7 @@ func TestABrokerWithoutLeadersLeadsNothing(t *testing.T) {
 		if p.Errored {
 			return
 		}
-		if p.Summary.ReplicasAdded > before.Summary.ReplicasAdded {
-			t.Fatalf("%d replicas are copied instead of %d", p.Summary.ReplicasAdded, before.Summary.ReplicasAdded)
-		}
+		require.LessOrEqual(t, p.Summary.ReplicasAdded, before.Summary.ReplicasAdded)
 		for _, topic := range afterPlan(p, s).Topics {
 			for _, part := range topic.Partitions {
 				was := s.Topic(topic.Name)
@@ -71,13 +70,13 @@ func TestABrokerWithoutLeadersLeadsNothing(t *testing.T) {
 				}
 				// Broker 90 is not registered, and Kafka refuses a replica list that names it.
 				canChange := !slices.Contains(part.Replicas, 90)
-				if was != nil && int(part.ID) < len(was.Partitions) && canChange && part.Leader == 0 && slices.ContainsFunc(part.ISR, canLead) {
-					t.Fatalf("broker 0 leads %s-%d on %v", topic.Name, part.ID, part.Replicas)
+				if was != nil && int(part.ID) < len(was.Partitions) && canChange && slices.ContainsFunc(part.ISR, canLead) {
+					require.NotEqual(t, state.BrokerID(0), part.Leader, "%s-%d on %v", topic.Name, part.ID, part.Replicas)
 				}
 			}
 		}
-		if again := planner.Make(d, afterPlan(p, s), planner.Options{}); len(again.Changes) > 0 && healthy && !awaitsRestart(p) {
-			t.Fatalf("the second plan changes %+v", again.Changes)
+		if again := planner.Make(d, afterPlan(p, s), planner.Options{}); healthy && !awaitsRestart(p) {
+			require.Empty(t, again.Changes)
 		}
 	})
 }
@@ -85,35 +84,33 @@ func TestABrokerWithoutLeadersLeadsNothing(t *testing.T) {
 // The broker hands over its leaderships in all topics, including undeclared, excluded and internal
 // ones. Only the partitions that it leads are reordered.
 func TestOnlyListsOfTheBrokerWithoutLeadersAreReordered(t *testing.T) {
-	s := cluster(3, 0, topic("__consumer_offsets", on(1, 2), on(2, 1), on(3, 1)), topic("mine", on(1, 3), on(3, 1)), topic("theirs", on(1, 2, 3), on(1, 2, 3), on(1)))
+	s := given.Cluster(3, 0, topic("__consumer_offsets", given.On(1, 2), given.On(2, 1), given.On(3, 1)),
+		topic("mine", given.On(1, 3), given.On(3, 1)), topic("theirs", given.On(1, 2, 3), given.On(1, 2, 3), given.On(1)))
 	d := declareBroker(desired(declaredTopic("mine", 2, 2)), config.Broker{ID: 1, NoLeaders: true})
 	d.Unmanaged.Exclude = []string{"__*"}
 	p := planOf(d, s)
 	noErrors(t, p)
-	if p.Summary.LeadersMoved != 4 || p.Summary.ReplicasAdded+p.Summary.ReplicasRemoved != 0 {
-		t.Errorf("got %+v, want 4 leader changes and the same replicas", p.Summary)
-	}
-	if w := diagnostic(t, p, "leaders_stay"); !strings.Contains(w.Detail, "theirs-2") {
-		t.Errorf("got %+v, want %q in Detail", w, "theirs-2")
-	}
-	if two, three := p.Brokers[1].After.Leaders, p.Brokers[2].After.Leaders; two != 3 || three != 4 {
-		t.Errorf("brokers 2 and 3 lead %d and %d partitions", two, three)
-	}
+	assert.Equal(t, 4, p.Summary.LeadersMoved)
+	assert.Zero(t, p.Summary.ReplicasAdded)
+	assert.Zero(t, p.Summary.ReplicasRemoved)
+	assert.Contains(t, diagnostic(t, p, "leaders_stay").Detail, "theirs-2")
+	assert.Equal(t, 3, p.Brokers[1].After.Leaders)
+	assert.Equal(t, 4, p.Brokers[2].After.Leaders)
 }
 
 func TestABrokerGetsItsLeadersBackIfTheyAreBalanced(t *testing.T) {
-	s := cluster(3, 0, topic("t", on(2, 1), on(2, 3), on(3, 1), on(3, 2), on(2, 1), on(3, 1)))
+	live := topic("t", given.On(2, 1), given.On(2, 3), given.On(3, 1), given.On(3, 2), given.On(2, 1), given.On(3, 1))
+	s := given.Cluster(3, 0, live)
 	p := planOf(desired(declaredTopic("t", 6, 2)), s)
 	unchanged(t, p, "t")
-	if f := findings.Diagnose(desired(), s); len(f) != 1 || f[0].Summary != "Broker 1 is not the preferred leader of any partition" {
-		t.Errorf("got %+v, want length = 1 and f[0].Summary = %q", f, "Broker 1 is not the preferred leader of any partition")
-	}
+	f := findings.Diagnose(desired(), s)
+	require.Len(t, f, 1)
+	assert.Equal(t, "Broker 1 is not the preferred leader of any partition", f[0].Summary)
 	balanced := declaredTopic("t", 6, 2)
 	balanced.Leaders.Balance = config.BalanceTopic
 	p = planOf(desired(balanced), s)
-	if p.Brokers[0].After.Leaders != 2 || p.Summary.ReplicasAdded > 0 {
-		t.Errorf("got %+v %+v, want Brokers[0].After.Leaders = 2 and Summary.ReplicasAdded at most 0", p.Brokers, p.Summary)
-	}
+	assert.Equal(t, 2, p.Brokers[0].After.Leaders)
+	assert.Zero(t, p.Summary.ReplicasAdded)
 }
 
 // Every replica on a dead broker is replaced, in declared and undeclared topics. There are two
@@ -123,19 +120,13 @@ func TestADeadBrokerIsReplaced(t *testing.T) {
 		s := drawCluster(t)
 		i := rapid.IntRange(0, len(s.Brokers)-1).Draw(t, "dead")
 		dead := s.Brokers[i].ID
-		s.Brokers[i].Alive = false
-		for j := range s.Topics {
-			for k := range s.Topics[j].Partitions {
-				p := &s.Topics[j].Partitions[k]
-				if p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(b state.BrokerID) bool { return b == dead }); p.Leader == dead {
-					p.Leader = append(p.ISR, state.NoLeader)[0]
-				}
-			}
-		}
+		given.Down(s, dead)
 		d := drawDesired(t, s)
 		p := planner.Make(declareBroker(d, config.Broker{ID: dead, Dead: true}), s, planner.Options{})
 		expectVerified(t, p)
-		lacksSpace := slices.ContainsFunc(p.Diagnostics, func(w diag.Diagnostic) bool { return w.Code == "repair_incomplete" })
+		lacksSpace := slices.ContainsFunc(p.Diagnostics, func(w diag.Diagnostic) bool {
+			return w.Code == "repair_incomplete"
+		})
 		if p.Errored || lacksSpace {
 			return
 		}
@@ -149,8 +140,9 @@ func TestADeadBrokerIsReplaced(t *testing.T) {
 					continue
 				}
 				down := slices.ContainsFunc(others, func(b state.BrokerID) bool { return s.Broker(b) == nil || !s.Broker(b).Alive })
-				if len(others) < len(part.Replicas) && len(others) > 0 && !down && s.Topic(topic.Name).Partitions[part.ID].Leader != state.NoLeader {
-					t.Fatalf("%s-%d stays on dead broker %d: %v", topic.Name, part.ID, dead, part.Replicas)
+				if len(others) < len(part.Replicas) && len(others) > 0 && !down {
+					require.Equal(t, state.NoLeader, s.Topic(topic.Name).Partitions[part.ID].Leader,
+						"%s-%d may stay on dead broker %d only if it has no leader", topic.Name, part.ID, dead)
 				}
 			}
 		}
@@ -158,24 +150,16 @@ func TestADeadBrokerIsReplaced(t *testing.T) {
 }
 
 func TestWhatIsLostWithADeadBrokerIsNamed(t *testing.T) {
-	s := cluster(4, 0, topic("__consumer_offsets", on(4, 1)), topic("lost", on(4), on(1, 4)), topic("untouched", on(1, 2)))
-	s.Brokers[3].Alive = false
-	for i := range s.Topics {
-		for j := range s.Topics[i].Partitions {
-			p := &s.Topics[i].Partitions[j]
-			p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(b state.BrokerID) bool { return b == 4 })
-			p.Leader = append(p.ISR, state.NoLeader)[0]
-		}
-	}
+	s := given.Cluster(4, 0, topic("__consumer_offsets", given.On(4, 1)), topic("lost", given.On(4), given.On(1, 4)),
+		topic("untouched", given.On(1, 2)))
+	given.Down(s, 4)
 	p := planOf(declareBroker(desired(), config.Broker{ID: 4, Dead: true}), s)
 	noErrors(t, p)
-	if w := diagnostic(t, p, "partitions_lost"); !strings.Contains(w.Summary, "1 partition cannot be recovered: lost-0") {
-		t.Errorf("got %+v, want %q in Summary", w, "1 partition cannot be recovered: lost-0")
-	}
+	assert.Contains(t, diagnostic(t, p, "partitions_lost").Summary, "1 partition cannot be recovered: lost-0")
 	change(t, p, "__consumer_offsets")
-	if c := change(t, p, "lost"); len(c.Assignments) != 1 || c.Assignments[0].Partition != 1 {
-		t.Errorf("got %+v, want len(Assignments) = 1 and Assignments[0].Partition = 1", c)
-	}
+	c := change(t, p, "lost")
+	require.Len(t, c.Assignments, 1)
+	assert.Equal(t, int32(1), c.Assignments[0].Partition)
 	unchanged(t, p, "untouched")
 	s.Brokers[3].Alive = true
 	diagnostic(t, planOf(declareBroker(desired(), config.Broker{ID: 4, Dead: true}), s), "broker_alive")
@@ -183,55 +167,44 @@ func TestWhatIsLostWithADeadBrokerIsNamed(t *testing.T) {
 
 // Since Kafka 4.3, a broker's configs show that it supports cordons.
 func TestADrainingBrokerIsCordoned(t *testing.T) {
-	s := cluster(3, 0, topic("t", on(1, 2)))
+	s := given.Cluster(3, 0, topic("t", given.On(1, 2)))
 	for i := range s.Brokers {
 		s.Brokers[i].Config = map[string]state.ConfigValue{state.CordonConfig: {Source: state.SourceDefault}}
 	}
 	s.Brokers[0].Config = nil
-	cordons := func(b config.Broker) string {
-		out := ""
+	cordons := func(b config.Broker) map[state.BrokerID]bool {
+		out := map[state.BrokerID]bool{}
 		for _, b := range planOf(declareBroker(desired(), b), s).Brokers {
 			if b.Cordons != nil {
-				out += fmt.Sprint(b.ID, *b.Cordons)
+				out[b.ID] = *b.Cordons
 			}
 		}
 		return out
 	}
-	if got := cordons(config.Broker{ID: 3, Drain: true}); got != "3 true" {
-		t.Errorf("drained: %q", got)
-	}
-	if got := cordons(config.Broker{ID: 1, Drain: true}); got != "" {
-		t.Errorf("an older broker: %q", got)
-	}
+	assert.Equal(t, map[state.BrokerID]bool{3: true}, cordons(config.Broker{ID: 3, Drain: true}))
+	assert.Empty(t, cordons(config.Broker{ID: 1, Drain: true}), "an older broker")
 	before := planOf(desired(), s)
 	drained := planOf(declareBroker(desired(), config.Broker{ID: 3, Drain: true}), s)
-	if drained.Empty() || drained.Digest == before.Digest {
-		t.Error("a cordon is not a change")
-	}
+	assert.False(t, drained.Empty(), "a cordon is a change")
+	assert.NotEqual(t, before.Digest, drained.Digest, "a cordon is a change")
 	s.Brokers[2].Cordoned = true
-	if got := cordons(config.Broker{ID: 3, Undrain: true}); got != "3 false" {
-		t.Errorf("back in use: %q", got)
-	}
-	if got := cordons(config.Broker{ID: 3}) + cordons(config.Broker{ID: 3, Drain: true}); got != "" {
-		t.Errorf("as it is: %q", got)
-	}
+	assert.Equal(t, map[state.BrokerID]bool{3: false}, cordons(config.Broker{ID: 3, Undrain: true}), "back in use")
+	assert.Empty(t, cordons(config.Broker{ID: 3}), "drain is not written")
+	assert.Empty(t, cordons(config.Broker{ID: 3, Drain: true}), "already cordoned")
 }
 
 func TestADrainWarnsOfATopicThatOnlyLeavesADeadBroker(t *testing.T) {
-	s := cluster(4, 0, topic("a", on(1, 2), on(2, 4)))
+	s := given.Cluster(4, 0, topic("a", given.On(1, 2), given.On(2, 4)))
 	s.Brokers[3].Alive = false
 	p := planOf(declareBroker(drain(desired(), 1), config.Broker{ID: 4, Dead: true}), s)
-	if d := diagnostic(t, p, "drain_incomplete"); !strings.Contains(d.FullDetail(), "To move undeclared topics") {
-		t.Errorf("got %+v, want %q in it", d.Detail, "To move undeclared topics")
-	}
+	assert.Contains(t, diagnostic(t, p, "drain_incomplete").FullDetail(), "To move undeclared topics")
 }
 
 // Kafka elects the next replica of the list if the leader fails.
 func TestABrokerWithoutLeadersIsTheLastToTakeOver(t *testing.T) {
-	p := planOf(declareBroker(desired(), config.Broker{ID: 1, NoLeaders: true}), cluster(3, 0, topic("a", on(1, 2, 3))))
-	if got := change(t, p, "a").Assignments[0].After; !slices.Equal(got, on(2, 3, 1)) {
-		t.Errorf("got %v, want %v", got, on(2, 3, 1))
-	}
+	s := given.Cluster(3, 0, topic("a", given.On(1, 2, 3)))
+	p := planOf(declareBroker(desired(), config.Broker{ID: 1, NoLeaders: true}), s)
+	assert.Equal(t, given.On(2, 3, 1), change(t, p, "a").Assignments[0].After)
 }
 
 func TestADrainSaysIfItsCordonCannotBeCompared(t *testing.T) {
@@ -247,31 +220,39 @@ func TestADrainSaysIfItsCordonCannotBeCompared(t *testing.T) {
 		hasReplicas bool
 		want        diag.Severity
 	}{
-		"all was read":                      {block: drains, live: supports},
-		"no log dirs":                       {block: drains, live: supports, unread: []state.Part{dirs}, want: diag.SeverityError},
-		"no log dirs of an older broker":    {block: drains, live: older, unread: []state.Part{dirs}},
-		"no configs":                        {block: drains, live: older, unread: []state.Part{configs}, want: diag.SeverityError},
-		"no configs, but already cordoned":  {block: drains, live: cordoned, unread: []state.Part{configs}},
-		"nothing, and drain = false":        {block: undrains, live: older, unread: []state.Part{dirs, configs}, hasReplicas: true, want: diag.SeverityError},
-		"nothing, but replicas must move":   {block: drains, live: older, unread: []state.Part{dirs, configs}, hasReplicas: true, want: diag.SeverityWarning},
+		"all was read": {block: drains, live: supports},
+		"no log dirs": {
+			block: drains, live: supports, unread: []state.Part{dirs}, want: diag.SeverityError,
+		},
+		"no log dirs of an older broker": {block: drains, live: older, unread: []state.Part{dirs}},
+		"no configs": {
+			block: drains, live: older, unread: []state.Part{configs}, want: diag.SeverityError,
+		},
+		"no configs, but already cordoned": {block: drains, live: cordoned, unread: []state.Part{configs}},
+		"nothing, and drain = false": {
+			block: undrains, live: older, unread: []state.Part{dirs, configs}, hasReplicas: true, want: diag.SeverityError,
+		},
+		"nothing, but replicas must move": {
+			block: drains, live: older, unread: []state.Part{dirs, configs}, hasReplicas: true, want: diag.SeverityWarning,
+		},
 		"nothing, but the broker is down":   {block: drains, live: state.Broker{ID: 2}, unread: []state.Part{dirs, configs}},
 		"nothing, but drain is not written": {block: config.Broker{ID: 2}, live: older, unread: []state.Part{dirs, configs}},
 	} {
-		s := cluster(2, 0, topic("t", on(1)))
-		if test.hasReplicas {
-			s = cluster(2, 0, topic("t", on(2)))
-		}
-		s.Brokers[1] = test.live
-		for _, part := range test.unread {
-			s.AddUnread(state.Unread{What: part, Name: "2", Cause: state.CauseTimeout})
-		}
-		var got diag.Severity
-		if p := planOf(declareBroker(desired(declaredTopic("t", 1, 1)), test.block), s); reports(p, plans.CordonUnknown) {
-			got = diagnostic(t, p, plans.CordonUnknown).Severity
-		}
-		if got != test.want {
-			t.Errorf("%s: %q, want %q", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := given.Cluster(2, 0, topic("t", given.On(1)))
+			if test.hasReplicas {
+				s = given.Cluster(2, 0, topic("t", given.On(2)))
+			}
+			s.Brokers[1] = test.live
+			for _, part := range test.unread {
+				s.AddUnread(state.Unread{What: part, Name: "2", Cause: state.CauseTimeout})
+			}
+			var got diag.Severity
+			if p := planOf(declareBroker(desired(declaredTopic("t", 1, 1)), test.block), s); reports(p, plans.CordonUnknown) {
+				got = diagnostic(t, p, plans.CordonUnknown).Severity
+			}
+			assert.Equal(t, test.want, got)
+		})
 	}
 }
 
@@ -281,29 +262,28 @@ func TestABrokerIsNamedOnlyForWhatKeepsItsPartitions(t *testing.T) {
 		block config.Broker
 		want  string
 	}{
-		"down":                   {fault: takeDown},
-		"down, without leaders":  {fault: takeDown, block: config.Broker{NoLeaders: true}},
+		"down":                   {fault: brokerFaults["down"]},
+		"down, without leaders":  {fault: brokerFaults["down"], block: config.Broker{NoLeaders: true}},
 		"its rack is unknown":    {fault: takeDownAndHideRack, want: "rack_unknown"},
 		"dead, in unknown rack":  {fault: takeDownAndHideRack, block: config.Broker{Dead: true}},
 		"unregistered":           {fault: brokerFaults["unregistered"], want: "broker_unregistered"},
 		"cordoned":               {fault: brokerFaults["cordoned"], want: "broker_cordoned"},
 		"cordoned for its drain": {fault: brokerFaults["cordoned"], block: config.Broker{Drain: true}},
 	} {
-		s := cluster(4, 2, topic("t", on(1)))
-		test.fault(s, 1)
-		test.block.ID = 1
-		p := planOf(declareBroker(desired(declaredTopic("t", 1, 1)), test.block), s)
-		if got := codesAmong(p, "rack_unknown", "broker_unregistered", "broker_cordoned", "leaders_stay"); got != test.want {
-			t.Errorf("%s: got %v, want got = %v", name, codes(p), test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := given.Cluster(4, 2, topic("t", given.On(1)))
+			test.fault(s, 1)
+			test.block.ID = 1
+			p := planOf(declareBroker(desired(declaredTopic("t", 1, 1)), test.block), s)
+			assert.Equal(t, test.want, codesAmong(p, "rack_unknown", "broker_unregistered", "broker_cordoned", "leaders_stay"))
+		})
 	}
 
 	// A cordon is expected while the drain is only outside of the scope.
-	s := cluster(2, 0, topic("t", on(1)))
+	s := given.Cluster(2, 0, topic("t", given.On(1)))
 	s.Broker(1).Cordoned = true
-	if p := planner.Make(drain(desired(declaredTopic("t", 1, 1)), 1), s, planner.Options{Scope: plans.Only("topic.t")}); reports(p, "broker_cordoned") {
-		t.Errorf("got %v, want reports(p, broker_cordoned) = false", codes(p))
-	}
+	p := planner.Make(drain(desired(declaredTopic("t", 1, 1)), 1), s, planner.Options{Scope: plans.Only("topic.t")})
+	assert.False(t, reports(p, "broker_cordoned"), "%v", codes(p))
 }
 
 // Only t-0 is both managed by the plan and on the unhealthy broker.
@@ -313,12 +293,13 @@ func TestOnlyPartitionsThatABrokerHoldsBackAreNamed(t *testing.T) {
 		"broker_unregistered": brokerFaults["unregistered"],
 		"broker_cordoned":     brokerFaults["cordoned"],
 	} {
-		s := cluster(4, 2, topic("t", on(1, 2), on(3, 4)), topic("theirs", on(1, 2)))
-		fault(s, 1)
-		p := planOf(desired(declaredTopic("t", 2, 2)), s)
-		if mentions(t, diagnostic(t, p, code), "1 partition", "t-0"); codesAmong(p, code, "leaders_stay") != code {
-			t.Errorf("got %v, want codesAmong(p, code, leaders_stay) = %v", codes(p), code)
-		}
+		t.Run(code, func(t *testing.T) {
+			s := given.Cluster(4, 2, topic("t", given.On(1, 2), given.On(3, 4)), topic("theirs", given.On(1, 2)))
+			fault(s, 1)
+			p := planOf(desired(declaredTopic("t", 2, 2)), s)
+			mentions(t, diagnostic(t, p, code), "1 partition", "t-0")
+			assert.Equal(t, code, codesAmong(p, code, "leaders_stay"))
+		})
 	}
 }
 
@@ -333,34 +314,32 @@ func TestAnUnknownRackIsBlamedOnlyIfARuleNeedsIt(t *testing.T) {
 		"the topic only drains": undeclared,
 		"the topic has errors":  desired(declaredTopic("t", 2, 9)),
 	} {
-		s := cluster(4, 2, topic("t", on(1, 2), on(3, 4)))
-		takeDownAndHideRack(s, 1)
-		if p := planOf(d, s); reports(p, "rack_unknown") {
-			t.Errorf("%s: got %v, want reports(p, rack_unknown) = false", name, codes(p))
-		}
+		t.Run(name, func(t *testing.T) {
+			s := given.Cluster(4, 2, topic("t", given.On(1, 2), given.On(3, 4)))
+			takeDownAndHideRack(s, 1)
+			p := planOf(d, s)
+			assert.False(t, reports(p, "rack_unknown"), "%v", codes(p))
+		})
 	}
 }
 
 func TestAPartitionThatACordonHoldsBackIsNotBlamedOnARack(t *testing.T) {
-	s := cluster(4, 2, topic("t", on(1, 2), on(3, 4)))
+	s := given.Cluster(4, 2, topic("t", given.On(1, 2), given.On(3, 4)))
 	takeDownAndHideRack(s, 1)
 	s.Broker(3).Cordoned = true
 	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 2, 2)), s), "rack_unknown"), "1 partition", "t-0")
 
-	s = cluster(2, 0, topic("t", on(1)))
+	s = given.Cluster(2, 0, topic("t", given.On(1)))
 	s.Broker(1).Cordoned = true
-	if p := planOf(desired(declaredTopic("t", 1, 1)), s); codesAmong(p, "rack_unknown", "broker_cordoned") != "broker_cordoned" {
-		t.Errorf("without racks: %v", codes(p))
-	}
+	p := planOf(desired(declaredTopic("t", 1, 1)), s)
+	assert.Equal(t, "broker_cordoned", codesAmong(p, "rack_unknown", "broker_cordoned"), "without racks")
 }
 
 func TestEvenLeadersAreElectedEvenIfNoListChanges(t *testing.T) {
-	s := cluster(2, 0, topic("t", on(1, 2), on(2, 1)))
+	s := given.Cluster(2, 0, topic("t", given.On(1, 2), given.On(2, 1)))
 	s.Topics[0].Partitions[0].Leader = 2
 	w := declaredTopic("t", 2, 2)
 	unchanged(t, planOf(desired(w), s), "t")
 	w.Leaders.Balance = config.BalanceTopic
-	if got := formatSteps(planOf(desired(w), s)); !strings.HasPrefix(got, string(plans.ElectLeaders)) {
-		t.Errorf("the steps are %q", got)
-	}
+	assert.Regexp(t, "^"+string(plans.ElectLeaders), formatSteps(planOf(desired(w), s)))
 }

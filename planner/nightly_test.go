@@ -8,9 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/planner/findings"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // dailyLoad models the producer of a partition, whose rate follows a daily cycle. Each record has
@@ -45,7 +49,7 @@ type dailyCluster struct {
 
 func newDailyCluster() (*dailyCluster, *config.Desired) {
 	random := rand.New(rand.NewPCG(1, 2))
-	c := &dailyCluster{Snapshot: cluster(60, 3), loads: map[state.TopicPartition]dailyLoad{}}
+	c := &dailyCluster{Snapshot: given.Cluster(60, 3), loads: map[state.TopicPartition]dailyLoad{}}
 	d := balanced(desired(), config.ByDisk, config.ByNetwork)
 	for i := range 150 {
 		name := fmt.Sprintf("t%03d", i)
@@ -53,7 +57,7 @@ func newDailyCluster() (*dailyCluster, *config.Desired) {
 		var lists [][]state.BrokerID
 		for p := range int32(20) {
 			inRack := func(rack int32) state.BrokerID { return state.BrokerID(3*random.Int32N(20) + (p+rack)%3 + 1) }
-			lists = append(lists, on(inRack(0), inRack(1), inRack(2)))
+			lists = append(lists, given.On(inRack(0), inRack(1), inRack(2)))
 			c.loads[state.TopicPartition{Topic: name, Partition: p}] = load
 		}
 		c.Topics = append(c.Topics, topic(name, lists...))
@@ -82,7 +86,9 @@ func (c *dailyCluster) at(hour float64) *state.Snapshot {
 	capacity := int64(3 * weekBytes / 60 / 0.6)
 	loads := s.Loads()
 	for i, b := range s.Brokers {
-		s.Brokers[i].LogDirs = []state.LogDir{{Path: "/data", Total: state.KnownSize(capacity), Usable: state.KnownSize(capacity - loads[b.ID].Bytes)}}
+		s.Brokers[i].LogDirs = []state.LogDir{
+			{Path: "/data", Total: state.KnownSize(capacity), Usable: state.KnownSize(capacity - loads[b.ID].Bytes)},
+		}
 	}
 	return &s
 }
@@ -92,7 +98,9 @@ func (c *dailyCluster) byDay(hour float64) *state.Snapshot {
 	s := c.at(hour)
 	day := state.FirstRecords{}
 	for _, q := range s.DayQueries(s.TakenAt) {
-		day[q.TopicPartition] = state.FirstRecord{Offset: c.loads[q.TopicPartition].written(float64(q.Since.Unix()) / 3600), At: q.Since}
+		day[q.TopicPartition] = state.FirstRecord{
+			Offset: c.loads[q.TopicPartition].written(float64(q.Since.Unix()) / 3600), At: q.Since,
+		}
 	}
 	s.MeasureLastDay(day, nil, nil)
 	return s
@@ -110,25 +118,21 @@ func TestOnlyTheFirstNightlyPlanMovesSomething(t *testing.T) {
 	const firstNight = 30*24 + 1.5
 	c, d := newDailyCluster()
 	first := planOf(d, c.byDay(firstNight))
-	if noErrors(t, first); first.Summary.ReplicasAdded == 0 {
-		t.Fatal("the cluster is even from the start")
-	}
+	noErrors(t, first)
+	require.NotZero(t, first.Summary.ReplicasAdded, "the cluster is even from the start")
 	c.Snapshot = afterPlan(first, c.byDay(firstNight))
 
 	for _, hours := range []float64{12, 24, 48, 72, 96, 120, 144, 155} { // six nights, and twice by day
-		if p := planOf(d, c.byDay(firstNight+hours)); len(p.Changes) > 0 || p.Errored {
-			t.Errorf("after %g hours, the plan has %+v", hours, p.Summary)
-		}
+		p := planOf(d, c.byDay(firstNight+hours))
+		assert.Empty(t, p.Changes, "after %g hours", hours)
+		assert.False(t, p.Errored, "after %g hours", hours)
 	}
-	if p := planOf(d, c.byMinute(firstNight+24)); len(p.Changes) == 0 {
-		t.Error("the load is too even to tell the day's mean from that of a minute")
-	}
+	p := planOf(d, c.byMinute(firstNight+24))
+	assert.NotEmpty(t, p.Changes, "the load is too even to tell the day's mean from that of a minute")
 	for hour := firstNight; hour < firstNight+24; hour += 2 {
 		for _, s := range []*state.Snapshot{c.byDay(hour), c.byMinute(hour)} {
 			for _, f := range findings.Diagnose(d, s) {
-				if f.Code == "disk_will_fill" {
-					t.Errorf("at hour %g, with the rates of %s: %s", hour, s.TrafficPeriod, f.Summary)
-				}
+				assert.NotEqual(t, "disk_will_fill", f.Code, "at hour %g: with the rates of %s", hour, s.TrafficPeriod)
 			}
 		}
 	}

@@ -6,11 +6,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -18,13 +22,9 @@ import (
 func loadHCL(t *testing.T, hcl string) *config.Desired {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(hcl), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(hcl), 0o600))
 	l := config.Load(dir, config.Options{})
-	if diag.HasErrors(l.Diagnostics) {
-		t.Fatalf("got %+v, want no errors", l.Diagnostics)
-	}
+	require.False(t, diag.HasErrors(l.Diagnostics), "%+v", l.Diagnostics)
 	return l.Desired
 }
 
@@ -61,7 +61,9 @@ policy "small" {
   topics        = ["r*"]
 }
 `)
-	p := planOf(d, cluster(4, 2, topic("gone", on(1)), topic("low", on(2)), topic("raised", on(1, 2), on(2, 1))))
+	s := given.Cluster(4, 2, topic("gone", given.On(1)), topic("low", given.On(2)),
+		topic("raised", given.On(1, 2), given.On(2, 1)))
+	p := planOf(d, s)
 	var said []string
 	for _, x := range p.Diagnostics {
 		if x.Code == "policy" {
@@ -69,14 +71,14 @@ policy "small" {
 		}
 	}
 	got := strings.Join(said, "; ")
-	if !strings.Contains(got, "warning low: low has 1") || !strings.Contains(got, "warning raised: 200 bytes, ") || len(said) != 2 || p.Errored {
-		t.Errorf("got %s, want %q in it, %q in it, len(said) = 2 and no errors",
-			got, "warning low: low has 1", "warning raised: 200 bytes, ")
-	}
-	if change(t, p, "raised"); p.Summary.TopicsDelete != 1 {
-		t.Error("a policy changes what is planned")
-	}
-	p = planner.Make(d, cluster(4, 2, topic("low", on(2)), topic("raised", on(1, 2), on(2, 1))), planner.Options{Targets: []string{"topic.raised"}})
+	assert.Contains(t, got, "warning low: low has 1")
+	assert.Contains(t, got, "warning raised: 200 bytes, ")
+	assert.Len(t, said, 2)
+	assert.False(t, p.Errored)
+	change(t, p, "raised")
+	assert.Equal(t, 1, p.Summary.TopicsDelete, "a policy does not change what is planned")
+	p = planner.Make(d, given.Cluster(4, 2, topic("low", given.On(2)), topic("raised", given.On(1, 2), given.On(2, 1))),
+		planner.Options{Targets: []string{"topic.raised"}})
 	noErrors(t, p)
 }
 
@@ -92,12 +94,12 @@ policy "three copies" {
   error_message = "It has ${topic.replication_factor}"
 }
 `)
-	s := cluster(4, 2, topic("a", on(1)))
+	s := given.Cluster(4, 2, topic("a", given.On(1)))
 	s.NotOffered.Replicas = true
 	scope := plans.OnlyKeys([]plans.Key{plans.TopicKey("a", plans.FieldPartitions, "")}, "topic.a")
-	if p := planner.Make(d, s, planner.Options{Scope: scope}); p.Errored || len(p.Changes) != 1 {
-		t.Errorf("got %+v, want no errors and len(Changes) = 1", p.Diagnostics)
-	}
+	p := planner.Make(d, s, planner.Options{Scope: scope})
+	noErrors(t, p)
+	assert.Len(t, p.Changes, 1)
 }
 
 func TestAPlanFileIsJudgedByItsChanges(t *testing.T) {
@@ -117,13 +119,13 @@ policy "everything" {
   error_message = join(" ", [topic.name, topic.partitions, topic.replication_factor, topic.keyed, topic.config["retention.ms"], topic.replicas_per_rack["a"] + topic.replicas_per_rack["b"], change.action, change.bytes, plan.replicas_added])
 }
 `)
-	s := cluster(4, 2, topic("low", on(2)), topic("raised", on(1, 2)))
+	s := given.Cluster(4, 2, topic("low", given.On(2)), topic("raised", given.On(1, 2)))
 	p := planOf(d, s)
 	got := planner.CheckPolicies(d, p, s)
-	if len(got) != 1 || got[0].Detail != "raised 2 3 true 1000 6 update 100 1" || got[0].Severity != diag.SeverityError || got[0].Line == 0 {
-		t.Errorf("got %+v, want length = 1, got[0].Detail = %q, got[0].Severity = %v and got[0].Line other than 0",
-			got, "raised 2 3 true 1000 6 update 100 1", diag.SeverityError)
-	}
+	require.Len(t, got, 1)
+	assert.Equal(t, "raised 2 3 true 1000 6 update 100 1", got[0].Detail)
+	assert.Equal(t, diag.SeverityError, got[0].Severity)
+	assert.NotZero(t, got[0].Line)
 }
 
 func TestAPolicyThatCannotBeEvaluatedNamesTheTopic(t *testing.T) {
@@ -144,19 +146,20 @@ policy "every second" {
   error_message = "no"
 }
 `)
-	p := planOf(d, cluster(1, 0))
+	p := planOf(d, given.Cluster(1, 0))
 	var said []string
-	of := 0
+	violations := 0
 	for _, x := range p.Diagnostics {
 		if x.Code == "policy" {
-			of++
+			violations++
 		} else if x.Severity == diag.SeverityError {
 			said = append(said, x.Topic+": "+x.Detail)
 		}
 	}
-	if len(said) != 2 || !strings.Contains(said[0], `for topic "a"`) || !strings.Contains(said[1], `for topic "b"`) || of != 2 {
-		t.Errorf("got %d %q, want len(said) = 2, %q in said[0], %q in said[1] and of = 2", of, said, `for topic "a"`, `for topic "b"`)
-	}
+	require.Len(t, said, 2)
+	assert.Contains(t, said[0], `for topic "a"`)
+	assert.Contains(t, said[1], `for topic "b"`)
+	assert.Equal(t, 2, violations)
 }
 
 func TestWarningsAboutWeakTopicsCanBeTurnedOff(t *testing.T) {
@@ -171,7 +174,8 @@ topic "c" { replication_factor = 4 }
 topic "d" { config = { "unclean.leader.election.enable" = true } }
 topic "a-test" {}
 `
-	s := cluster(4, 0, topic("a", on(1, 2)), topic("b", on(1, 2)), topic("c", on(1, 2, 3, 4)), topic("theirs", on(1)))
+	s := given.Cluster(4, 0, topic("a", given.On(1, 2)), topic("b", given.On(1, 2)), topic("c", given.On(1, 2, 3, 4)),
+		topic("theirs", given.On(1)))
 	said := func(hcl string) string {
 		p := planOf(loadHCL(t, hcl), s)
 		noErrors(t, p)
@@ -184,24 +188,20 @@ topic "a-test" {}
 		return strings.Join(out, "; ")
 	}
 	want := `d: Topic "d" has fewer than three replicas; b: Topic "b" has min.insync.replicas as high as the replication factor (2); d: Topic "d" has unclean.leader.election.enable = true`
-	if got := said(topics); got != want {
-		t.Errorf("got %s, want %v", got, want)
-	}
-	if got := said(topics + `
+	assert.Equal(t, want, said(topics))
+	got := said(topics + `
 ignore_warning "few_replicas" {}
 ignore_warning "min_isr_equals_rf" { topics = "b" }
 ignore_warning "unclean_leader_election" {}
-`); got != "" {
-		t.Errorf("got %s, want an empty text", got)
-	}
+`)
+	assert.Empty(t, got)
 	s.Brokers = s.Brokers[:2]
 	s.Topics = nil
-	if got, want := said(`topic "a" {
+	got = said(`topic "a" {
   partitions         = 4001
   replication_factor = 1
-}`), ": Too many partitions per broker: up to 2001"; got != want {
-		t.Errorf("got %s, want %q", got, want)
-	}
+}`)
+	assert.Equal(t, ": Too many partitions per broker: up to 2001", got)
 }
 
 func TestAPolicyOfThePlanIsReportedOnce(t *testing.T) {
@@ -217,16 +217,17 @@ policy "of the plan" {
   error_message = "too many"
 }
 `)
-	p := planOf(d, cluster(4, 2))
+	p := planOf(d, given.Cluster(4, 2))
 	var said []diag.Diagnostic
 	for _, x := range p.Diagnostics {
 		if x.Code == "policy" {
 			said = append(said, x)
 		}
 	}
-	if len(said) != 1 || said[0].Topic != "" || said[0].Line != 9 || !p.Errored {
-		t.Errorf("got %+v, want length = 1, an empty said[0].Topic, said[0].Line = 9 and errors", said)
-	}
+	require.Len(t, said, 1)
+	assert.Empty(t, said[0].Topic)
+	assert.Equal(t, 9, said[0].Line)
+	assert.True(t, p.Errored)
 }
 
 func TestAPolicyThatMatchesNoTopicGetsAWarning(t *testing.T) {
@@ -253,33 +254,38 @@ policy "of the plan" {
   error_message = "many"
 }
 `)
-	p := planner.Make(d, cluster(2, 2, topic("orders", on(1)), topic("old-1", on(2))), planner.Options{Targets: []string{"topic.orders"}})
+	s := given.Cluster(2, 2, topic("orders", given.On(1)), topic("old-1", given.On(2)))
+	p := planner.Make(d, s, planner.Options{Targets: []string{"topic.orders"}})
 	var said []diag.Diagnostic
 	for _, x := range p.Diagnostics {
 		if x.Code == "policy_unused" {
 			said = append(said, x)
 		}
 	}
-	if len(said) != 1 || !strings.Contains(said[0].Summary, `"slip"`) || !strings.Contains(said[0].Detail, `"order", "orders-*"`) || said[0].Line != 4 {
-		t.Errorf("got %+v, want length = 1, %q in said[0].Summary, %q in said[0].Detail and said[0].Line = 4",
-			said, `"slip"`, `"order", "orders-*"`)
-	}
+	require.Len(t, said, 1)
+	assert.Contains(t, said[0].Summary, `"slip"`)
+	assert.Contains(t, said[0].Detail, `"order", "orders-*"`)
+	assert.Equal(t, 4, said[0].Line)
 }
 
 func TestASavedPlanPassesThePoliciesThatItWasMadeWith(t *testing.T) {
-	const policy = "policy \"three\" {\n condition = topic.replication_factor >= 3\n error_message = \"too few\"\n}\n"
-	d := loadHCL(t, policy+"unmanaged { replicas = \"drain\" }\nbroker \"1\" { drain = true }\n")
-	s := cluster(3, 0, topic("undeclared", on(1)))
+	const policy = `
+		policy "three" {
+			condition = topic.replication_factor >= 3
+			error_message = "too few"
+		}
+	`
+	d := loadHCL(t, policy+`
+		unmanaged { replicas = "drain" }
+		broker "1" { drain = true }
+	`)
+	s := given.Cluster(3, 0, topic("undeclared", given.On(1)))
 	p := planOf(d, s)
 	noErrors(t, p)
-	if got := planner.CheckPolicies(d, p, s); len(got) > 0 {
-		t.Errorf("with its own configuration: %+v", got)
-	}
+	assert.Empty(t, planner.CheckPolicies(d, p, s), "with its own configuration")
 	other := loadHCL(t, policy)
 	p.Config.Digest = other.Digest // forged
-	if len(planner.CheckPolicies(other, p, s)) == 0 {
-		t.Error("it passes a configuration that does not ask for it")
-	}
+	assert.NotEmpty(t, planner.CheckPolicies(other, p, s), "with a configuration that does not ask for it")
 }
 
 const noAnonymous = `
@@ -290,17 +296,17 @@ policy "nothing anonymous" {
 `
 
 func TestAPolicyCanRefuseAGrant(t *testing.T) {
-	s := cluster(1, 0)
+	s := given.Cluster(1, 0)
 	s.Access = &state.Access{Authorizer: true}
 	for principal, refused := range map[string]bool{"User:ANONYMOUS": true, "User:app": false} {
-		d := loadHCL(t, noAnonymous+`
+		t.Run(principal, func(t *testing.T) {
+			d := loadHCL(t, noAnonymous+`
 team "shop" { topics = ["shop.*"] }
 principal "`+principal+`" { reads = ["shop.*"] }`)
-		p := planOf(d, s)
-		if p.Errored != refused || diag.HasErrors(planner.CheckPolicies(d, p, s)) != refused {
-			t.Errorf("%s: got %+v, want Errored = %v and diag.HasErrors(planner.CheckPolicies(d, p, s)) = %v",
-				principal, p.Diagnostics, refused, refused)
-		}
+			p := planOf(d, s)
+			assert.Equal(t, refused, p.Errored, "%+v", p.Diagnostics)
+			assert.Equal(t, refused, diag.HasErrors(planner.CheckPolicies(d, p, s)), "%+v", p.Diagnostics)
+		})
 	}
 }
 
@@ -312,9 +318,7 @@ func TestAPolicyCanReadMoreEditsThanADeclaredValueCanHave(t *testing.T) {
 		}
 	}
 	in := config.PolicyInput{Plan: config.PolicyPlan{Edits: &config.PolicyEdits{All: edits}}}
-	if diags := loadHCL(t, noAnonymous).Policies[0].Evaluate(config.PolicyBudgets{}, in); len(diags) > 0 {
-		t.Errorf("got %+v, want none", diags)
-	}
+	assert.Empty(t, loadHCL(t, noAnonymous).Policies[0].Evaluate(config.PolicyBudgets{}, in))
 }
 
 func TestPoliciesSeeATopicAsItWasAndTheRisksOfAllChanges(t *testing.T) {
@@ -326,10 +330,8 @@ topic "a" {
 policy "everything" {
   condition     = false
   error_message = "${change.partitions_before} ${change.replication_factor_before} ${contains(plan.risks, "keys_remapped")}"
-}`, cluster(4, 0, topic("a", on(1, 2, 3))))
-	if got := policyFailures(p.Diagnostics); got != "1 3 true" {
-		t.Errorf("the policy sees %q", got)
-	}
+}`, given.Cluster(4, 0, topic("a", given.On(1, 2, 3))))
+	assert.Equal(t, "1 3 true", policyFailures(p.Diagnostics))
 }
 
 func TestPoliciesJudgeATopicOutsideOfTheScopeOnlyIfItChanges(t *testing.T) {
@@ -341,10 +343,9 @@ policy "no copies" {
   condition     = plan.replicas_added == 0
   error_message = topic.name
 }`)
-	p := planner.Make(d, cluster(2, 0, topic("moved", on(1)), topic("untouched", on(2))), planner.Options{Scope: plans.Only("broker.1")})
-	if got := policyFailures(p.Diagnostics); got != "moved" {
-		t.Errorf("the policy fails for %q", got)
-	}
+	s := given.Cluster(2, 0, topic("moved", given.On(1)), topic("untouched", given.On(2)))
+	p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker.1")})
+	assert.Equal(t, "moved", policyFailures(p.Diagnostics))
 }
 
 func TestAPlanForAHostedClusterHasRisksPoliciesAndAssumptions(t *testing.T) {
@@ -354,13 +355,10 @@ topic "a" { config = { "retention.ms" = 5 } }
 policy "keep records" {
   condition     = !change.deletes_records
   error_message = topic.name
-}`, cluster(3, 0, withOverrides(topic("a", on(1, 2, 3)), "retention.ms", "1000")))
-	if got := riskCodes(change(t, p, "a")); got != "retention_lowered" || policyFailures(p.Diagnostics) != "a" {
-		t.Errorf("the risks are %q; %v", got, codes(p))
-	}
-	if got := p.Assumptions.Overrides["a"]["retention.ms"]; got != "1000" {
-		t.Errorf("the plan assumes a retention of %q", got)
-	}
+}`, given.Cluster(3, 0, given.WithOverrides(topic("a", given.On(1, 2, 3)), "retention.ms", "1000")))
+	assert.Equal(t, "retention_lowered", riskCodes(change(t, p, "a")))
+	assert.Equal(t, "a", policyFailures(p.Diagnostics))
+	assert.Equal(t, "1000", p.Assumptions.Overrides["a"]["retention.ms"])
 }
 
 func TestPoliciesSeeTheFactorOfPartitionsThatAHostedClusterPlaces(t *testing.T) {
@@ -374,8 +372,6 @@ topic "new" {
 policy "everything" {
   condition     = false
   error_message = "${topic.name} ${topic.partitions} ${topic.replication_factor}"
-}`, cluster(3, 0, topic("grown", on(1, 2))))
-	if got := policyFailures(p.Diagnostics); got != "grown 2 2; new 1 3" {
-		t.Errorf("the policy sees %q", got)
-	}
+}`, given.Cluster(3, 0, topic("grown", given.On(1, 2))))
+	assert.Equal(t, "grown 2 2; new 1 3", policyFailures(p.Diagnostics))
 }

@@ -8,19 +8,19 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 func encoded(t *rapid.T, p *plans.Plan) string {
 	var b bytes.Buffer
-	if err := plans.Encode(&b, p); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, plans.Encode(&b, p))
 	return b.String()
 }
 
@@ -29,7 +29,9 @@ func afterMovesInFlight(s *state.Snapshot) *state.Snapshot {
 	for i := range s.Topics {
 		for j := range s.Topics[i].Partitions {
 			if p := &s.Topics[i].Partitions[j]; p.InFlight() {
-				s = planner.Replay(s, plans.Step{Kind: plans.Reassign, Moves: []plans.Move{{Topic: s.Topics[i].Name, Partition: p.ID, After: p.Target()}}})
+				s = planner.Replay(s, plans.Step{
+					Kind: plans.Reassign, Moves: []plans.Move{{Topic: s.Topics[i].Name, Partition: p.ID, After: p.Target()}},
+				})
 			}
 		}
 	}
@@ -39,9 +41,7 @@ func afterMovesInFlight(s *state.Snapshot) *state.Snapshot {
 // expectVerified fails the test if the planner's own verification of the plan has found a mistake.
 func expectVerified(t *rapid.T, p *plans.Plan) {
 	for _, d := range p.Diagnostics {
-		if d.Code == "internal_proof" {
-			t.Fatalf("%s: got %s, want Code other than %q", d.Topic, d.Summary, "internal_proof")
-		}
+		require.NotEqual(t, "internal_proof", d.Code, "%s: %s %s", d.Topic, d.Summary, d.Detail)
 	}
 }
 
@@ -63,7 +63,7 @@ func withOnlyReplicasOnDisks(s *state.Snapshot) *state.Snapshot {
 func keepLagging(before, after *state.Snapshot) {
 	for name, was := range before.Partitions {
 		if p := after.Partition(name); p != nil && p != was {
-			p.ISR = state.Without(p.ISR, state.Without(was.OutOfSync(), on(p.Leader)))
+			p.ISR = state.Without(p.ISR, state.Without(was.OutOfSync(), given.On(p.Leader)))
 		}
 	}
 }
@@ -95,7 +95,8 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 // first plan cannot rely on that replica, so the second plan has more options and can differ.
 func hasCaughtUpToLead(before, after *state.Snapshot, topic string) bool {
 	for name, was := range before.Partitions {
-		if p := after.Partition(name); name.Topic == topic && p != nil && was.InFlight() && slices.Contains(was.OutOfSync(), p.Leader) {
+		if p := after.Partition(name); name.Topic == topic && p != nil && was.InFlight() &&
+			slices.Contains(was.OutOfSync(), p.Leader) {
 			return true
 		}
 	}
@@ -121,7 +122,9 @@ func awaitsRestart(p *plans.Plan) bool {
 
 // awaitsSync reports whether a plan postpones partitions of the topic until replicas are in sync.
 func awaitsSync(p *plans.Plan, topic string) bool {
-	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "awaits_sync" && d.Topic == topic })
+	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
+		return d.Code == "awaits_sync" && d.Topic == topic
+	})
 }
 
 func TestPlansWithAllFeaturesPassTheSafetyCheck(t *testing.T) {
@@ -138,9 +141,8 @@ func TestPlansThatTakeOverMovesPassTheSafetyCheckAndCanBeSaved(t *testing.T) {
 			Targets:   rapid.SampledFrom([][]string{nil, {"broker.*"}}).Draw(t, "targets"),
 		})
 		expectVerified(t, p)
-		if _, err := plans.Decode(strings.NewReader(encoded(t, p)), "the plan"); err != nil {
-			t.Fatalf("Decode = %v, want no error", err)
-		}
+		_, err := plans.Decode(strings.NewReader(encoded(t, p)), "the plan")
+		require.NoError(t, err)
 	})
 }
 
@@ -150,9 +152,7 @@ func TestThePlanDoesNotDependOnTheOrderOfTheSnapshot(t *testing.T) {
 		d := drawDesired(t, s)
 		one := encoded(t, planner.Make(d, s, planner.Options{}))
 		two := encoded(t, planner.Make(d, shuffled(s, rapid.Int64().Draw(t, "seed")), planner.Options{}))
-		if one != two {
-			t.Fatalf("two plans of one cluster:\n%s\n%s", one, two)
-		}
+		require.Equal(t, one, two)
 	})
 }
 
@@ -161,12 +161,8 @@ func TestAPlanIsReadBackAsItWasWritten(t *testing.T) {
 		s := drawCluster(t)
 		doc := encoded(t, planner.Make(drawDesired(t, s), s, planner.Options{}))
 		p, err := plans.Decode(bytes.NewReader([]byte(doc)), "plan.json")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if again := encoded(t, p); again != doc {
-			t.Fatalf("read back as\n%s\nwas\n%s", again, doc)
-		}
+		require.NoError(t, err)
+		require.Equal(t, doc, encoded(t, p))
 	})
 }
 
@@ -177,9 +173,7 @@ func TestAPlanIsNeverStaleForItsOwnSteps(t *testing.T) {
 		p := planner.Make(drawDesired(t, s), s, planner.Options{})
 		at := afterMovesInFlight(s)
 		for i := 0; ; i++ {
-			if stale := plans.Stale(p, at); len(stale) > 0 {
-				t.Fatalf("after %d steps: %s", i, stale[0])
-			}
+			require.Empty(t, plans.Stale(p, at), "after %d steps", i)
 			if i == len(p.Steps) {
 				break
 			}
@@ -196,21 +190,18 @@ func TestStepsKeepTheOrder(t *testing.T) {
 		p := planner.Make(drawDesired(t, s), s, planner.Options{})
 		grown, at := map[string]bool{}, afterMovesInFlight(s)
 		for i, step := range p.Steps {
-			if step.ID != i+1 || slices.ContainsFunc(step.WaitsFor, func(id int) bool { return id >= step.ID }) {
-				t.Fatalf("step %d has the id %d and waits for %v", i+1, step.ID, step.WaitsFor)
+			require.Equal(t, i+1, step.ID)
+			for _, awaited := range step.WaitsFor {
+				require.Less(t, awaited, step.ID)
 			}
 			was := at.Topic(step.Topic)
 			at = planner.Replay(at, step)
 			switch step.Kind {
 			case plans.AddPartitions:
 				grown[step.Topic] = true
-				if n := len(was.Partitions[0].Replicas); len(step.Moves[0].After) != n {
-					t.Fatalf("step %d adds partitions of %d replicas, and partition 0 has %d", step.ID, len(step.Moves[0].After), n)
-				}
+				require.Len(t, step.Moves[0].After, len(was.Partitions[0].Replicas), "step %d", step.ID)
 			case plans.Reassign:
-				if grown[step.Topic] {
-					t.Fatalf("step %d moves partitions of %s after it grew", step.ID, step.Topic)
-				}
+				require.False(t, grown[step.Topic], "step %d moves partitions of %s after it grew", step.ID, step.Topic)
 			}
 		}
 	})
@@ -226,9 +217,7 @@ func TestMakingAPlanChangesNothingOfItsInput(t *testing.T) {
 		for at, i := s, 0; i < len(p.Steps); i++ {
 			at = planner.Replay(at, p.Steps[i])
 		}
-		if is := fmt.Sprintf("%+v %+v", *s, *d); is != was {
-			t.Fatalf("was\n%s\nis\n%s", was, is)
-		}
+		require.Equal(t, was, fmt.Sprintf("%+v %+v", *s, *d))
 	})
 }
 
@@ -260,11 +249,11 @@ func TestEveryStateOnTheWayIsSafe(t *testing.T) {
 func expectSafeStep(t *rapid.T, step plans.Step, was, is, end *state.Topic) {
 	for i := range was.Partitions {
 		before, after, final := len(was.Partitions[i].ISR), len(is.Partitions[i].ISR), len(end.Partitions[i].ISR)
-		if before > 0 && after == 0 {
-			t.Fatalf("step %d (%s): %s-%d has no live replica", step.ID, step.Kind, is.Name, i)
+		if before > 0 {
+			require.NotZero(t, after, "step %d (%s): the ISR of %s-%d", step.ID, step.Kind, is.Name, i)
 		}
-		if before >= minISROf(was) && after < minISROf(is) && final >= minISROf(end) {
-			t.Fatalf("step %d (%s): %s-%d has %d in sync, min ISR %d", step.ID, step.Kind, is.Name, i, after, minISROf(is))
+		if before >= minISROf(was) && final >= minISROf(end) {
+			require.GreaterOrEqual(t, after, minISROf(is), "step %d (%s): the ISR of %s-%d", step.ID, step.Kind, is.Name, i)
 		}
 	}
 }
@@ -280,7 +269,8 @@ func minISROf(t *state.Topic) int {
 // A snapshot file can contain anything. Unless it is rejected when it is read, the planner must
 // return a plan, possibly with errors, and must never panic.
 func TestNoSnapshotMakesThePlannerPanic(t *testing.T) {
-	ids := rapid.SliceOfN(rapid.Map(rapid.Int32Range(-1, 9), func(n int32) state.BrokerID { return state.BrokerID(n) }), 0, 3)
+	id := rapid.Map(rapid.Int32Range(-1, 9), func(n int32) state.BrokerID { return state.BrokerID(n) })
+	ids := rapid.SliceOfN(id, 0, 3)
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawCluster(t)
 		d := drawDesired(t, s)
@@ -307,9 +297,8 @@ func TestNoSnapshotMakesThePlannerPanic(t *testing.T) {
 			return
 		}
 		p := planner.Make(d, s, planner.Options{})
-		if _, err := plans.Decode(bytes.NewReader([]byte(encoded(t, p))), "p"); err != nil {
-			t.Fatal(err)
-		}
+		_, err := plans.Decode(bytes.NewReader([]byte(encoded(t, p))), "p")
+		require.NoError(t, err)
 		plans.Stale(p, s)
 	})
 }

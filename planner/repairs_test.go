@@ -7,11 +7,14 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/config"
 	"ballast/planner"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // before43 makes the brokers' configs look like those of a Kafka without cordons.
@@ -24,7 +27,7 @@ func before43(s *state.Snapshot) {
 // A copy of 30 GB would use the reserve of broker 5, but not that of broker 4.
 func TestWhichCopiesOfARepairGetSpace(t *testing.T) {
 	type edit = func(*config.Desired, *state.Snapshot)
-	writable := func(_ *config.Desired, s *state.Snapshot) { withOverrides(s.Topics[0], state.MinISRConfig, "1") }
+	writable := func(_ *config.Desired, s *state.Snapshot) { given.WithOverrides(s.Topics[0], state.MinISRConfig, "1") }
 	old := func(_ *config.Desired, s *state.Snapshot) { before43(s) }
 	refused := func(_ *config.Desired, s *state.Snapshot) {
 		s.Broker(1).Unregistered, s.Broker(2).Unregistered = true, true
@@ -38,7 +41,7 @@ func TestWhichCopiesOfARepairGetSpace(t *testing.T) {
 			d.Topics[0].Replicas.Pin = pin
 		}
 	}
-	pin := map[int32][]state.BrokerID{0: on(3, 4, 5)}
+	pin := map[int32][]state.BrokerID{0: given.On(3, 4, 5)}
 	for name, c := range map[string]struct {
 		edits  []edit
 		copies int
@@ -66,9 +69,8 @@ func TestWhichCopiesOfARepairGetSpace(t *testing.T) {
 			}
 			p := planOf(d, s)
 			noErrors(t, p)
-			if p.Summary.ReplicasAdded != c.copies || reports(p, "repair_incomplete") != p.IsIncomplete() {
-				t.Errorf("got %+v and %v, want %d copies", p.Changes, codes(p), c.copies)
-			}
+			assert.Equal(t, c.copies, p.Summary.ReplicasAdded)
+			assert.Equal(t, p.IsIncomplete(), reports(p, "repair_incomplete"))
 		})
 	}
 }
@@ -77,15 +79,14 @@ func TestARepairInPartIsNotShownAsHarm(t *testing.T) {
 	d, s := twoDead(1)
 	p := planOf(d, withFreeSpace(s, 0, 0, 500, 500, 10))
 	mentions(t, diagnostic(t, p, "repair_incomplete"), "1 partition in part", "30 GB")
-	if got := codesAmong(p, "at_min_isr", "broker_failure") + riskCodes(change(t, p, "orders")); got != "" {
-		t.Errorf("got %q, want no further warning", got)
-	}
+	assert.Empty(t, codesAmong(p, "at_min_isr", "broker_failure"))
+	assert.Empty(t, riskCodes(change(t, p, "orders")))
 }
 
 // Every job retries a repair that is incomplete.
 func TestManySmallRepairsAreNotTiny(t *testing.T) {
 	d, s := twoDead(20)
-	withOverrides(withSize(s.Topics[0], 1), state.MinISRConfig, "1")
+	given.WithOverrides(withSize(s.Topics[0], 1), state.MinISRConfig, "1")
 	p := planOf(d, withFreeSpace(s, 0, 0, 500, 50, 50))
 	unchanged(t, p, "orders")
 	mentions(t, diagnostic(t, p, "repair_incomplete"), "20 partitions", "40 GB", "disk_headroom = 1")
@@ -93,7 +94,7 @@ func TestManySmallRepairsAreNotTiny(t *testing.T) {
 
 // drawOutage returns a cluster with one or two dead brokers, whose log dirs are 30 to 90 % full.
 func drawOutage(t *rapid.T) (*config.Desired, *state.Snapshot) {
-	s := cluster(rapid.IntRange(6, 9).Draw(t, "brokers"), rapid.SampledFrom([]int{0, 3}).Draw(t, "racks"))
+	s := given.Cluster(rapid.IntRange(6, 9).Draw(t, "brokers"), rapid.SampledFrom([]int{0, 3}).Draw(t, "racks"))
 	dirs, ids := rapid.IntRange(1, 2).Draw(t, "log dirs"), s.LiveBrokers()
 	r := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "layout"), 0))
 	used := map[state.ReplicaDir]int64{}
@@ -106,7 +107,7 @@ func drawOutage(t *rapid.T) (*config.Desired, *state.Snapshot) {
 			p.LogDirs = append(p.LogDirs, dir)
 			used[dir] += p.Size.Bytes
 		}
-		s.Topics = append(s.Topics, withOverrides(live, state.MinISRConfig, fmt.Sprint(1+r.IntN(len(p.Replicas)-1))))
+		s.Topics = append(s.Topics, given.WithOverrides(live, state.MinISRConfig, fmt.Sprint(1+r.IntN(len(p.Replicas)-1))))
 	}
 	percent := 90 - rapid.Int64Range(0, 60).Draw(t, "points below 90 %")
 	for _, id := range ids {
@@ -120,7 +121,7 @@ func drawOutage(t *rapid.T) (*config.Desired, *state.Snapshot) {
 	}
 	d := desired()
 	for _, id := range ids[:2-rapid.IntRange(0, 1).Draw(t, "one survives")] {
-		takeDown(s, id)
+		given.Down(s, id)
 		s.Broker(id).LogDirs = nil
 		declareBroker(d, config.Broker{ID: id, Dead: true})
 	}
@@ -135,9 +136,9 @@ func TestOutagesGiveScarceSpaceToWritesFirst(t *testing.T) {
 			before43(s)
 		}
 		p := planOf(d, s)
-		if p.Errored || planner.Undeclared(d, p) != "" || reports(p, "repair_incomplete") != p.IsIncomplete() {
-			t.Fatalf("got %v and %v", codes(p), p.Unmet)
-		}
+		noErrors(t, p)
+		require.Empty(t, planner.Undeclared(d, p))
+		require.Equal(t, p.IsIncomplete(), reports(p, "repair_incomplete"))
 		alive := s.LiveBrokers()
 		forWrites, ordinary := map[*state.LogDir]int64{}, map[*state.LogDir]int64{}
 		var unwritable []*state.Partition
@@ -152,9 +153,9 @@ func TestOutagesGiveScarceSpaceToWritesFirst(t *testing.T) {
 			}
 			a := p.ChangeOf(tp.Topic).Assignments[0]
 			staysOpenWithoutNeed := isOld && needed <= 0 && state.CountWithout(a.After, alive) > 0
-			if len(a.After) != len(a.Before) || state.CountWithout(live.ISR, a.After) > 0 || staysOpenWithoutNeed {
-				t.Fatalf("%s: %+v", tp, a)
-			}
+			require.Len(t, a.After, len(a.Before), "%s", tp)
+			require.Zero(t, state.CountWithout(live.ISR, a.After), "%s", tp)
+			require.False(t, staysOpenWithoutNeed, "%s", tp)
 			for i, id := range state.Without(state.Union(slices.Clone(a.FirstStage), a.After...), a.Before) {
 				dir := s.Broker(id).LogDir(cmp.Or(a.LogDirs.On(id), "/0"))
 				if i < needed {
@@ -165,16 +166,17 @@ func TestOutagesGiveScarceSpaceToWritesFirst(t *testing.T) {
 			}
 		}
 		for dir, bytes := range ordinary {
-			if free := dir.Usable.Bytes - forWrites[dir] - bytes; free < dir.Total.Bytes/20 && bytes > dir.Total.Bytes/200 {
-				t.Fatalf("%+v ends with %d bytes free, after %d bytes that no writes need", dir, free, bytes)
+			if free := dir.Usable.Bytes - forWrites[dir] - bytes; free < dir.Total.Bytes/20 {
+				require.LessOrEqual(t, bytes, dir.Total.Bytes/200, "%+v", dir)
 			}
 		}
 		// Without a rack rule, any other broker can take the one copy that such a partition needs.
 		for _, live := range unwritable {
 			for _, id := range state.Without(alive, live.ISR) {
 				b := s.Broker(id)
-				if dir := &b.LogDirs[0]; b.Rack == "" && len(b.LogDirs) == 1 && dir.Usable.Bytes-forWrites[dir] > live.Size.Bytes*12/10 {
-					t.Fatalf("%+v refuses writes, although broker %d has space", live, id)
+				if dir := &b.LogDirs[0]; b.Rack == "" && len(b.LogDirs) == 1 {
+					require.LessOrEqual(t, dir.Usable.Bytes-forWrites[dir], live.Size.Bytes*12/10,
+						"%+v refuses writes, although broker %d has space", live, id)
 				}
 			}
 		}
@@ -183,7 +185,7 @@ func TestOutagesGiveScarceSpaceToWritesFirst(t *testing.T) {
 
 func TestGrowthWhosePartitionZeroWaitsForSpaceSaysSo(t *testing.T) {
 	d, s := twoDead(1)
-	s.Brokers = append(s.Brokers, cluster(6, 0).Brokers[5])
+	s.Brokers = append(s.Brokers, given.Cluster(6, 0).Brokers[5])
 	d.Topics = []config.Topic{declaredTopic("orders", 2, 4, state.MinISRConfig, "2")}
 	p := planOf(d, withFreeSpace(s, 0, 0, 500, 500, 10, 10))
 	mentions(t, diagnostic(t, p, "growth_factor"), "no disk has the space")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
@@ -13,6 +14,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // bringBack starts a broker again, and lets its replicas catch up and lead.
@@ -30,20 +32,14 @@ func TestARestartChangesWhenAnEditIsDoneButNotWhere(t *testing.T) {
 			onEverydayClusters(t, everydayEdits[name].rf, func(t *testing.T, e *everyday) {
 				everydayEdits[name].edit(e)
 				calm := planOf(e.Desired, e.live)
-				takeDown(e.live, 4)
+				given.Down(e.live, 4)
 				first := e.applyOnce(t)
 				bringBack(e.live, 4)
 				second := e.apply(t)
-				if reports(first, plans.AwaitsBroker) != (len(second.Changes) > 0) {
-					t.Errorf("%d topics change later, and the first plan says %v", len(second.Changes), codes(first))
-				}
-				if got, want := first.Summary.ReplicasAdded+second.Summary.ReplicasAdded, calm.Summary.ReplicasAdded; got != want {
-					t.Errorf("it takes %d copies, want %d as without the restart", got, want)
-				}
+				assert.Equal(t, len(second.Changes) > 0, reports(first, plans.AwaitsBroker))
+				assert.Equal(t, calm.Summary.ReplicasAdded, first.Summary.ReplicasAdded+second.Summary.ReplicasAdded)
 				for i, b := range second.Brokers {
-					if got, want := b.After.Replicas, calm.Brokers[i].After.Replicas; max(got-want, want-got) > 4 {
-						t.Errorf("broker %d ends with %d replicas, want about %d as without the restart", b.ID, got, want)
-					}
+					assert.InDelta(t, calm.Brokers[i].After.Replicas, b.After.Replicas, 4, "broker %d", b.ID)
 				}
 			})
 		})
@@ -61,8 +57,10 @@ func catchUp(s *state.Snapshot, id state.BrokerID) {
 // drawEdit draws a healthy cluster as Kafka would fill it, and an edit of it. Only broker 1 can be drained.
 // Each call of the result returns a fresh copy of both.
 func drawEdit(t *rapid.T) func() (*config.Desired, *state.Snapshot) {
-	shape := rapid.SampledFrom([][2]int{{3, 0}, {3, 3}, {4, 0}, {5, 0}, {6, 2}, {6, 3}, {9, 3}}).Draw(t, "brokers and racks")
-	edit := rapid.SampledFrom([]string{"3 to 2", "3 to 1", "2 to 1", "2 to 3", "drain", "drain and 3 to 2"}).Draw(t, "edit")
+	shape := rapid.SampledFrom([][2]int{{3, 0}, {3, 3}, {4, 0}, {5, 0}, {6, 2}, {6, 3}, {9, 3}}).Draw(t,
+		"brokers and racks")
+	edit := rapid.SampledFrom([]string{"3 to 2", "3 to 1", "2 to 1", "2 to 3", "drain", "drain and 3 to 2"}).Draw(t,
+		"edit")
 	before, after, drains := 3, 2, edit[0] == 'd'
 	if edit == "drain" {
 		after = 3
@@ -74,12 +72,10 @@ func drawEdit(t *rapid.T) func() (*config.Desired, *state.Snapshot) {
 	sizes := rapid.SliceOfN(rapid.IntRange(1, 200), 1, 8).Draw(t, "partitions")
 	seed := rapid.Int64().Draw(t, "seed")
 	return func() (*config.Desired, *state.Snapshot) {
-		d, s := desired(), cluster(shape[0], shape[1])
+		d, s := desired(), given.Cluster(shape[0], shape[1])
 		for i, n := range sizes {
 			placed, err := kafkaplacer.Striped{Brokers: s.Brokers, Partitions: n, RF: before, Seed: seed + int64(i)}.Place()
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			s.Topics = append(s.Topics, topic(fmt.Sprint("t", i), placed...))
 			d.Topics = append(d.Topics, declaredTopic(fmt.Sprint("t", i), n, after))
 		}
@@ -97,12 +93,14 @@ func spreads(p *plans.Plan) (replicas, leaders int) {
 	gap := func(count func(plans.Broker) int) int {
 		return slices.Max(lists.Map(brokers, count)) - slices.Min(lists.Map(brokers, count))
 	}
-	return gap(func(b plans.Broker) int { return b.After.Replicas }), gap(func(b plans.Broker) int { return b.After.Leaders })
+	replicas = gap(func(b plans.Broker) int { return b.After.Replicas })
+	leaders = gap(func(b plans.Broker) int { return b.After.Leaders })
+	return replicas, leaders
 }
 
 func TestARestartLeavesNoLastingSkew(t *testing.T) {
 	phases := map[string]func(*state.Snapshot, state.BrokerID){
-		"stopped":     takeDown,
+		"stopped":     brokerFaults["down"],
 		"catching up": fallBehind,
 		"not elected": func(s *state.Snapshot, id state.BrokerID) { fallBehind(s, id); catchUp(s, id) },
 	}
@@ -118,16 +116,12 @@ func TestARestartLeavesNoLastingSkew(t *testing.T) {
 			}
 			restart(s, id)
 			first := planOf(d, s)
-			if first.Errored {
-				t.Fatalf("errored: %v", codes(first))
-			}
+			noErrors(t, first)
 			expectNoNeededReplicaLost(t, first, s)
 			s = afterPlan(first, s)
 			catchUp(s, id)
 			second := planOf(d, s)
-			if len(second.Unmet) > 0 {
-				t.Fatalf("after the restart, %+v is unmet", second.Unmet)
-			}
+			require.Empty(t, second.Unmet, "after the restart")
 			// A restart can add a gap of 2, and 1 more for each 200 partitions.
 			partitions := 0
 			for range s.Partitions {
@@ -148,9 +142,8 @@ func expectNoNeededReplicaLost(t *rapid.T, p *plans.Plan, s *state.Snapshot) {
 		for _, a := range c.Assignments {
 			live := s.Partition(state.TopicPartition{Topic: c.Topic, Partition: a.Partition})
 			inSync := state.Without(a.After, live.OutOfSync())
-			if len(inSync) < min(len(live.ISR), len(a.After)) || !slices.Contains(inSync, a.LeaderAfter) {
-				t.Fatalf("%s-%d goes from %v with the ISR %v to %v, led by %d", c.Topic, a.Partition, a.Before, live.ISR, a.After, a.LeaderAfter)
-			}
+			require.GreaterOrEqual(t, len(inSync), min(len(live.ISR), len(a.After)), "%s-%d, %v", c.Topic, a.Partition, a.Before)
+			require.Contains(t, inSync, a.LeaderAfter, "%s-%d, %v", c.Topic, a.Partition, a.Before)
 		}
 	}
 }
@@ -162,16 +155,18 @@ func TestWhatWaitsForAReplicaToCatchUp(t *testing.T) {
 		block      config.Broker
 		want       []state.BrokerID // nil if the partition waits
 	}{
-		"a lower factor":               {rf: 2, minISR: 1},
-		"a factor of 1":                {rf: 1, minISR: 1},
-		"a higher factor":              {rf: 4, minISR: 1, want: on(3, 1, 2, 4)},
-		"a drain of another broker":    {rf: 3, minISR: 2, block: config.Broker{ID: 2, Drain: true}, want: on(3, 1, 4)},
-		"a lower factor, if demoted":   {rf: 2, minISR: 1, block: config.Broker{ID: 3, NoLeaders: true}, want: on(1, 2)},
-		"a lower factor, if it drains": {rf: 2, minISR: 1, block: config.Broker{ID: 3, Drain: true}, want: on(1, 2)},
+		"a lower factor":            {rf: 2, minISR: 1},
+		"a factor of 1":             {rf: 1, minISR: 1},
+		"a higher factor":           {rf: 4, minISR: 1, want: given.On(3, 1, 2, 4)},
+		"a drain of another broker": {rf: 3, minISR: 2, block: config.Broker{ID: 2, Drain: true}, want: given.On(3, 1, 4)},
+		"a lower factor, if demoted": {
+			rf: 2, minISR: 1, block: config.Broker{ID: 3, NoLeaders: true}, want: given.On(1, 2),
+		},
+		"a lower factor, if it drains": {rf: 2, minISR: 1, block: config.Broker{ID: 3, Drain: true}, want: given.On(1, 2)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			minISR := fmt.Sprint(test.minISR)
-			s := cluster(4, 0, withOverrides(topic("t", on(3, 1, 2)), state.MinISRConfig, minISR))
+			s := given.Cluster(4, 0, given.WithOverrides(topic("t", given.On(3, 1, 2)), state.MinISRConfig, minISR))
 			d := desired(declaredTopic("t", 1, test.rf, state.MinISRConfig, minISR))
 			if test.block.ID != 0 {
 				setBlock(d, test.block)
@@ -184,9 +179,9 @@ func TestWhatWaitsForAReplicaToCatchUp(t *testing.T) {
 				mentions(t, diagnostic(t, p, plans.AwaitsSync), "t-0", "broker 3", "leaders = false")
 				return
 			}
-			if a := change(t, p, "t").Assignments[0]; !slices.Equal(a.After, test.want) || a.LeaderAfter != 1 {
-				t.Errorf("t-0 ends on %v, led by %d, want %v, led by 1", a.After, a.LeaderAfter, test.want)
-			}
+			a := change(t, p, "t").Assignments[0]
+			assert.Equal(t, test.want, a.After)
+			assert.Equal(t, state.BrokerID(1), a.LeaderAfter)
 		})
 	}
 }
@@ -195,7 +190,7 @@ func TestWhatWaitsForAReplicaToCatchUp(t *testing.T) {
 func TestWhatWaitsForARestart(t *testing.T) {
 	drains := func(d *config.Desired, _ *state.Snapshot) { drain(d, 1) }
 	dies := func(d *config.Desired, s *state.Snapshot) {
-		takeDown(s, 1)
+		given.Down(s, 1)
 		setBlock(d, config.Broker{ID: 1, Dead: true})
 	}
 	fills := func(d *config.Desired, s *state.Snapshot) {
@@ -203,7 +198,7 @@ func TestWhatWaitsForARestart(t *testing.T) {
 		withFreeSpace(s, 20, 900, 900, 900, 900, 900)
 	}
 	refusesWrites := func(d *config.Desired, s *state.Snapshot) {
-		withOverrides(s.Topics[0], state.MinISRConfig, "2")
+		given.WithOverrides(s.Topics[0], state.MinISRConfig, "2")
 		d.Topics[0].Config[state.MinISRConfig] = "2"
 		fallBehind(s, 3)
 		drain(d, 1)
@@ -214,18 +209,21 @@ func TestWhatWaitsForARestart(t *testing.T) {
 		edit   func(*config.Desired, *state.Snapshot)
 		waits  bool
 	}{
-		"a copy to it":                 {on(1, 2, 3), 3, drains, true},
-		"a shrink that keeps it":       {on(4, 2, 3), 2, drains, true},
-		"a shrink that keeps only it":  {on(4, 2), 1, drains, true},
-		"a lost replica":               {on(1, 2, 3), 3, dies, false},
-		"a lost replica beside it":     {on(1, 2, 4), 3, dies, false},
-		"a full disk":                  {on(1, 2, 3), 3, fills, false},
-		"refused writes":               {on(2, 3), 3, refusesWrites, false},
-		"refused writes because of it": {on(2, 4), 3, refusesWrites, false},
+		"a copy to it":                 {before: given.On(1, 2, 3), rf: 3, edit: drains, waits: true},
+		"a shrink that keeps it":       {before: given.On(4, 2, 3), rf: 2, edit: drains, waits: true},
+		"a shrink that keeps only it":  {before: given.On(4, 2), rf: 1, edit: drains, waits: true},
+		"a lost replica":               {before: given.On(1, 2, 3), rf: 3, edit: dies, waits: false},
+		"a lost replica beside it":     {before: given.On(1, 2, 4), rf: 3, edit: dies, waits: false},
+		"a full disk":                  {before: given.On(1, 2, 3), rf: 3, edit: fills, waits: false},
+		"refused writes":               {before: given.On(2, 3), rf: 3, edit: refusesWrites, waits: false},
+		"refused writes because of it": {before: given.On(2, 4), rf: 3, edit: refusesWrites, waits: false},
 	} {
-		for code, stop := range map[string]func(*state.Snapshot, state.BrokerID){plans.AwaitsBroker: takeDown, "rack_unknown": takeDownAndHideRack} {
+		for code, stop := range map[string]func(*state.Snapshot, state.BrokerID){
+			plans.AwaitsBroker: brokerFaults["down"], "rack_unknown": takeDownAndHideRack,
+		} {
 			t.Run(name+", "+code, func(t *testing.T) {
-				d, s := desired(declaredTopic("t", 1, test.rf)), cluster(6, 3, topic("t", test.before), topic("u", on(2, 4)))
+				d := desired(declaredTopic("t", 1, test.rf))
+				s := given.Cluster(6, 3, topic("t", test.before), topic("u", given.On(2, 4)))
 				stop(s, 4)
 				test.edit(d, s)
 				p := planOf(d, s)
@@ -233,38 +231,37 @@ func TestWhatWaitsForARestart(t *testing.T) {
 				if test.waits {
 					unchanged(t, p, "t")
 					mentions(t, diagnostic(t, p, code), "Broker 4", "t-0", "dead = true")
-					if len(p.Unmet) != 1 || p.Unmet[0].State != plans.Waiting {
-						t.Errorf("it leaves %+v unmet, want one entry that waits", p.Unmet)
-					}
+					require.Len(t, p.Unmet, 1)
+					assert.Equal(t, plans.Waiting, p.Unmet[0].State)
 					return
 				}
 				a := change(t, p, "t").Assignments[0]
-				if len(a.After) != test.rf || a.After[0] == 4 || slices.Contains(state.Without(a.After, a.Before), 4) {
-					t.Errorf("t-0 ends on %v, want %d replicas that do not need broker 4", a.After, test.rf)
-				}
+				require.Len(t, a.After, test.rf)
+				assert.NotEqual(t, state.BrokerID(4), a.After[0])
+				assert.NotContains(t, state.Without(a.After, a.Before), state.BrokerID(4))
 			})
 		}
 	}
 }
 
 func TestNewPartitionsAvoidARestartingBroker(t *testing.T) {
-	s := cluster(3, 3, topic("t", on(1, 3)))
-	takeDown(s, 3)
+	s := given.Cluster(3, 3, topic("t", given.On(1, 3)))
+	given.Down(s, 3)
 	p := planOf(desired(declaredTopic("t", 6, 2), declaredTopic("u", 6, 2)), s)
 	noErrors(t, p)
-	if got := p.Brokers[2].After.Replicas; got != 1 || len(p.Changes) != 2 {
-		t.Errorf("broker 3 ends with %d replicas after %d changes, want 1 after 2", got, len(p.Changes))
-	}
+	assert.Equal(t, 1, p.Brokers[2].After.Replicas)
+	assert.Len(t, p.Changes, 2)
 }
 
 func TestNothingWaitsForAnEmptyBrokerThatIsDown(t *testing.T) {
-	s := cluster(6, 3, topic("t", on(1, 2, 3)))
-	takeDown(s, 4)
+	s := given.Cluster(6, 3, topic("t", given.On(1, 2, 3)))
+	given.Down(s, 4)
 	change(t, planOf(drain(desired(declaredTopic("t", 1, 3)), 1), s), "t")
 }
 
 func TestTheMinISRDoesNotRiseAboveAPartitionThatWaits(t *testing.T) {
-	s := cluster(3, 3, topic("t", on(1)), topic("u", on(2, 3)))
-	takeDown(s, 3)
-	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 1, 3, state.MinISRConfig, "2")), s), "rf_below_min_isr"), "Broker 3 is down")
+	s := given.Cluster(3, 3, topic("t", given.On(1)), topic("u", given.On(2, 3)))
+	given.Down(s, 3)
+	d := desired(declaredTopic("t", 1, 3, state.MinISRConfig, "2"))
+	mentions(t, diagnostic(t, planOf(d, s), "rf_below_min_isr"), "Broker 3 is down")
 }

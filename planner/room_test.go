@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/config"
@@ -15,6 +17,7 @@ import (
 	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // withDisks gives each live broker one log dir of the given gigabytes, which holds only its replicas.
@@ -42,7 +45,7 @@ func diskPercents(p *plans.Plan) (percents []float64) {
 // mixedCluster has two racks, each with a disk of 2 TB and one of 500 GB. All are 24 % full.
 func mixedCluster() *state.Snapshot {
 	lists := slices.Concat(times(48, 1), times(48, 2), times(12, 3), times(12, 4))
-	return withDisks(cluster(4, 2, withSize(topic("t", lists...), 10)), 2000, 2000, 500, 500)
+	return withDisks(given.Cluster(4, 2, withSize(topic("t", lists...), 10)), 2000, 2000, 500, 500)
 }
 
 func TestAHigherFactorKeepsDisksOfSeveralSizesClose(t *testing.T) {
@@ -51,14 +54,14 @@ func TestAHigherFactorKeepsDisksOfSeveralSizesClose(t *testing.T) {
 		"by hand":    planOf(d, s),
 		"by a merge": merged(d, s, plans.TopicKey("t", plans.FieldReplicationFactor, "")),
 	} {
-		noErrors(t, p)
-		percents := diskPercents(p)
-		if slices.Max(percents)-slices.Min(percents) > 15 || reports(p, "bytes_uneven") {
-			t.Errorf("%s: the disks end at %v %%, want them within 15 points and no warning: %v", name, percents, codes(p))
-		}
-		if p.Summary.ReplicasAdded != 120 || p.Summary.LeadersMoved != 0 {
-			t.Errorf("%s: the summary is %+v, want 120 copies and no leader change", name, p.Summary)
-		}
+		t.Run(name, func(t *testing.T) {
+			noErrors(t, p)
+			percents := diskPercents(p)
+			assert.LessOrEqual(t, slices.Max(percents)-slices.Min(percents), 15.0)
+			assert.False(t, reports(p, "bytes_uneven"))
+			assert.Equal(t, 120, p.Summary.ReplicasAdded)
+			assert.Zero(t, p.Summary.LeadersMoved)
+		})
 	}
 }
 
@@ -67,9 +70,9 @@ func TestAnExplanationNamesTheDiskThatACopySpares(t *testing.T) {
 	for partition := range int32(48) {
 		if r := explained(t, d, s, "t", partition).Replicas[1]; strings.Contains(r.Why, "more room") {
 			verdict := alternativeFor(t, r, 4).Verdict
-			if r.Broker != 2 || !strings.Contains(r.Why, "broker 4 would be") || !strings.Contains(verdict, "% full") {
-				t.Errorf("got %+v, want a copy to broker 2 that spares the disk of broker 4", r)
-			}
+			assert.Equal(t, state.BrokerID(2), r.Broker)
+			assert.Contains(t, r.Why, "broker 4 would be")
+			assert.Contains(t, verdict, "% full")
 			return
 		}
 	}
@@ -83,18 +86,20 @@ func TestAPlanThatLeavesDisksFarApartNamesTheRemedy(t *testing.T) {
 	pinned := declaredTopic("t", 0, 0)
 	pinned.Replicas.Pin = map[int32][]state.BrokerID{}
 	for partition := range int32(12) {
-		pinned.Replicas.Pin[partition] = on(3)
+		pinned.Replicas.Pin[partition] = given.On(3)
 	}
 	for name, test := range map[string]struct {
 		d       *config.Desired
 		targets []string
 		want    []string
 	}{
-		"an even topic":            {d: desired(even), want: []string{"weight", `balance { by = ["disk"] }`}},
-		"new partitions":           {d: desired(large), want: []string{"weight", "new partitions"}},
-		"pins":                     {d: desired(pinned), want: []string{"between 18 and 48 %", "broker 3 the fullest"}},
-		"a balance of leaders":     {d: balanced(desired(pinned), config.ByLeaders), want: []string{`add "disk"`}},
-		"a balance outside of it":  {balanced(desired(pinned), config.ByDisk), []string{"topic.t"}, []string{"-target balance"}},
+		"an even topic":        {d: desired(even), want: []string{"weight", `balance { by = ["disk"] }`}},
+		"new partitions":       {d: desired(large), want: []string{"weight", "new partitions"}},
+		"pins":                 {d: desired(pinned), want: []string{"between 18 and 48 %", "broker 3 the fullest"}},
+		"a balance of leaders": {d: balanced(desired(pinned), config.ByLeaders), want: []string{`add "disk"`}},
+		"a balance outside of it": {
+			balanced(desired(pinned), config.ByDisk), []string{"topic.t"}, []string{"-target balance"},
+		},
 		"a plan that adds no data": {d: desired(declaredTopic("u", 40, 1))},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -105,8 +110,8 @@ func TestAPlanThatLeavesDisksFarApartNamesTheRemedy(t *testing.T) {
 			p := planner.Make(test.d, s, planner.Options{Targets: test.targets})
 			if test.want != nil {
 				mentions(t, diagnostic(t, p, "bytes_uneven"), test.want...)
-			} else if reports(p, "bytes_uneven") {
-				t.Errorf("the plan says %v, want no warning about the disks", codes(p))
+			} else {
+				assert.False(t, reports(p, "bytes_uneven"), "the plan says %v, want no warning about the disks", codes(p))
 			}
 		})
 	}
@@ -128,7 +133,7 @@ func TestACopyThatCanWaitLeavesFivePercentFree(t *testing.T) {
 		}},
 		"a repair that restores writes": {megabytes: 10_000, freeGB: 110, edit: func(d *config.Desired, s *state.Snapshot) {
 			s.Topics[0].Config[state.MinISRConfig] = state.ConfigValue{Value: "2", Source: state.SourceDefault}
-			takeDown(s, 1)
+			given.Down(s, 1)
 			declareBroker(d, config.Broker{ID: 1, Dead: true})
 		}},
 		"another log dir has room, but not for these": {
@@ -140,7 +145,7 @@ func TestACopyThatCanWaitLeavesFivePercentFree(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := withFreeSpace(cluster(3, 0, topic("t", times(10, 1, 3)...)), 500, test.freeGB, 500)
+			s := withFreeSpace(given.Cluster(3, 0, topic("t", times(10, 1, 3)...)), 500, test.freeGB, 500)
 			for _, p := range s.Partitions {
 				p.Size = state.KnownSize(test.megabytes * 1e6)
 			}
@@ -151,15 +156,17 @@ func TestACopyThatCanWaitLeavesFivePercentFree(t *testing.T) {
 			p := planOf(d, s)
 			if test.isRefused {
 				mentions(t, diagnostic(t, p, "disk_full"), "Broker 2", "5 % free", "disk_headroom = 1")
-			} else if noErrors(t, p); p.Summary.ReplicasAdded != 10 {
-				t.Errorf("the plan has %d copies, want 10", p.Summary.ReplicasAdded)
+			} else {
+				noErrors(t, p)
+				assert.Equal(t, 10, p.Summary.ReplicasAdded)
 			}
 		})
 	}
 }
 
 func TestAnErrorAboutDiskSpaceNamesTheLargestCopy(t *testing.T) {
-	s := cluster(2, 0, withSize(topic("a", on(1)), 5), withSize(topic("b", on(1)), 20), withSize(topic("c", on(1)), 5))
+	s := given.Cluster(2, 0, withSize(topic("a", given.On(1)), 5), withSize(topic("b", given.On(1)), 20),
+		withSize(topic("c", given.On(1)), 5))
 	d := drain(desired(declaredTopic("a", 1, 1), declaredTopic("b", 1, 1), declaredTopic("c", 1, 1)), 1)
 	tooFull := diagnostic(t, planOf(d, withFreeSpace(s, 500, 70)), "disk_full")
 	mentions(t, tooFull, "must leave 5 % free", "The largest copy is b-0 (20 GB).")
@@ -170,27 +177,30 @@ func TestAnErrorAboutDiskSpaceNamesTheLargestCopy(t *testing.T) {
 // Log dir /a of broker 1 has 100 GB. Its other log dir can take 70 GB before it is 95 % full.
 func TestTheDrainOfALogDirLeavesFivePercentFree(t *testing.T) {
 	for brokers, wantCopies := range map[int]int{1: 0, 2: 3} {
-		s := cluster(brokers, 0, withSize(topic("t", times(10, 1)...), 10))
-		s.Broker(1).LogDirs = []state.LogDir{logDirAt("/a", 1000*gigabyte, 10), logDirAt("/b", 1000*gigabyte, 88)}
-		for _, p := range s.Partitions {
-			putReplica(p, 1, s.Broker(1).LogDirs[0])
-		}
-		block := config.Broker{ID: 1, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}
-		p := planOf(declareBroker(desired(declaredTopic("t", 0, 1)), block), s)
-		if brokers == 1 {
-			mentions(t, diagnostic(t, p, "disk_full"), `log dir "/b" to 98.0 %`)
-		} else if noErrors(t, p); p.Summary.ReplicasAdded != wantCopies || len(p.LogDirMoves) != 7 {
-			t.Errorf("%d replicas leave the broker and %d stay, want 3 and 7", p.Summary.ReplicasAdded, len(p.LogDirMoves))
-		}
+		t.Run(fmt.Sprintf("brokers=%v", brokers), func(t *testing.T) {
+			s := given.Cluster(brokers, 0, withSize(topic("t", times(10, 1)...), 10))
+			s.Broker(1).LogDirs = []state.LogDir{logDirAt("/a", 1000*gigabyte, 10), logDirAt("/b", 1000*gigabyte, 88)}
+			for _, p := range s.Partitions {
+				putReplica(p, 1, s.Broker(1).LogDirs[0])
+			}
+			block := config.Broker{ID: 1, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}
+			p := planOf(declareBroker(desired(declaredTopic("t", 0, 1)), block), s)
+			if brokers == 1 {
+				mentions(t, diagnostic(t, p, "disk_full"), `log dir "/b" to 98.0 %`)
+			} else {
+				noErrors(t, p)
+				assert.Equal(t, wantCopies, p.Summary.ReplicasAdded)
+				assert.Len(t, p.LogDirMoves, 7)
+			}
+		})
 	}
 }
 
 func TestABalanceLeavesFivePercentFree(t *testing.T) {
-	s := withFreeSpace(cluster(2, 0, withSize(topic("t", times(90, 1)...), 10)), 10, 80)
+	s := withFreeSpace(given.Cluster(2, 0, withSize(topic("t", times(90, 1)...), 10)), 10, 80)
 	p := planOf(balanced(desired(declaredTopic("t", 0, 1)), config.ByDisk), s)
-	if noErrors(t, p); p.Summary.ReplicasAdded > 3 {
-		t.Errorf("the plan copies %d replicas, want at most the 3 that leave 50 GB free", p.Summary.ReplicasAdded)
-	}
+	noErrors(t, p)
+	assert.LessOrEqual(t, p.Summary.ReplicasAdded, 3)
 }
 
 // Broker 1 is dead and broker 2 drains. Brokers 3 and 4 have the space for the repair, but not for the drain.
@@ -204,22 +214,22 @@ func TestARefusedDrainDoesNotStopARepair(t *testing.T) {
 		for _, freeGB := range []int64{120, 70} { // With 70 GB, the copies do not fit at all.
 			t.Run(fmt.Sprint(name, ", ", freeGB), func(t *testing.T) {
 				lists := slices.Concat(times(2, 2, 1), times(14, 2))
-				s := withFreeSpace(cluster(4, 0, withSize(topic("t", lists...), 10)), 500, 500, freeGB, freeGB)
-				takeDown(s, 1)
+				s := withFreeSpace(given.Cluster(4, 0, withSize(topic("t", lists...), 10)), 500, 500, freeGB, freeGB)
+				given.Down(s, 1)
 				d := declareBroker(drain(desired(declaredTopic("t", 0, 0)), 2), config.Broker{ID: 1, Dead: true})
 				p := planner.Make(d, s, options)
 				noErrors(t, p)
-				if loads := afterPlan(p, s).Loads(); loads[1].Replicas != 0 || loads[2].Replicas != 16 {
-					t.Errorf("the brokers end with %v, want broker 1 empty and broker 2 unchanged", loads)
-				}
+				loads := afterPlan(p, s).Loads()
+				assert.Zero(t, loads[1].Replicas)
+				assert.Equal(t, 16, loads[2].Replicas)
 				mentions(t, diagnostic(t, p, "awaits_space"), "broker 2 is left out", "too little disk space")
 				isPending := func(u plans.Unmet) bool { return u.Fails() && u.Address == drained.Address }
-				if !slices.ContainsFunc(p.Unmet, isPending) || (p.Scope.IsMerge && p.Unmet[0].Key != drained) {
-					t.Errorf("the plan leaves %+v unmet, want the drain", p.Unmet)
+				assert.True(t, slices.ContainsFunc(p.Unmet, isPending), "%+v", p.Unmet)
+				if p.Scope.IsMerge {
+					assert.Equal(t, drained, p.Unmet[0].Key)
 				}
-				if what := planner.Undeclared(d, p); what != "" || !p.Scope.HasKey(drained) {
-					t.Errorf("the plan %q and has the scope %+v, want only what was requested", what, p.Scope)
-				}
+				assert.Empty(t, planner.Undeclared(d, p))
+				assert.True(t, p.Scope.HasKey(drained), "%+v", p.Scope)
 			})
 		}
 	}
@@ -227,9 +237,9 @@ func TestARefusedDrainDoesNotStopARepair(t *testing.T) {
 
 // The topic's new override must be in place before the default falls, or the topic loses records.
 func TestABrokerDefaultWaitsForATopicThatLacksSpace(t *testing.T) {
-	repaired, large := withSize(topic("r", on(2, 1)), 10), withSize(topic("t", times(14, 2)...), 10)
-	s := withPlainValues(withFreeSpace(cluster(4, 0, repaired, large), 500, 500, 120, 120))
-	takeDown(s, 1)
+	repaired, large := withSize(topic("r", given.On(2, 1)), 10), withSize(topic("t", times(14, 2)...), 10)
+	s := withPlainValues(withFreeSpace(given.Cluster(4, 0, repaired, large), 500, 500, 120, 120))
+	given.Down(s, 1)
 	d := loadHCL(t, defaultsBlock(`"log.retention.ms" = 1000`, true)+`
 		broker "1" { dead = true }
 		topic "t" {
@@ -240,9 +250,7 @@ func TestABrokerDefaultWaitsForATopicThatLacksSpace(t *testing.T) {
 	noErrors(t, p)
 	change(t, p, "r")
 	unchanged(t, p, "t")
-	if len(p.Values) > 0 {
-		t.Errorf("the plan sets %s, want it to leave the defaults alone", changedValues(p))
-	}
+	assert.Empty(t, p.Values, "want it to leave the defaults alone")
 }
 
 func TestNoPlanThatCanWaitOverfillsDisksOfAnySize(t *testing.T) {
@@ -269,8 +277,9 @@ func TestNoPlanThatCanWaitOverfillsDisksOfAnySize(t *testing.T) {
 				dirs = []plans.LogDir{{TotalBytes: total, UsedBefore: used, UsedAfter: used + b.After.Bytes - b.Before.Bytes}}
 			}
 			for _, dir := range dirs {
-				if dir.UsedAfter > dir.TotalBytes-dir.TotalBytes/100*5 && dir.UsedAfter-dir.UsedBefore > dir.TotalBytes/200 {
-					t.Fatalf("broker %d ends with %+v, want 5 %% free: %v", b.ID, dir, codes(p))
+				if dir.UsedAfter-dir.UsedBefore > dir.TotalBytes/200 {
+					require.GreaterOrEqual(t, dir.TotalBytes-dir.UsedAfter, dir.TotalBytes/100*5,
+						"5 %% of broker %d stay free: %v", b.ID, codes(p))
 				}
 			}
 		}
@@ -293,14 +302,11 @@ func TestTheSizesOfDisksNeverCauseACopy(t *testing.T) {
 		}
 		want := planOf(d, s).Summary.ReplicasAdded
 		resize(s)
-		if got := planOf(d, s).Summary.ReplicasAdded; got != want {
-			t.Fatalf("the plan has %d copies, want %d as without disks", got, want)
-		}
+		require.Equal(t, want, planOf(d, s).Summary.ReplicasAdded)
 		d, s = applied(d, s)
 		resize(s)
-		if again := planOf(d, s); len(again.Changes) > 0 {
-			t.Fatalf("after the disks were resized, the second plan changes %+v", again.Changes)
-		}
+		again := planOf(d, s)
+		require.Empty(t, again.Changes, "after the disks were resized")
 	})
 }
 
@@ -312,7 +318,7 @@ func TestTheEndOfADemotionEvensOutTraffic(t *testing.T) {
 		brokers := 3 + 3*int(seed%2)
 		var topics []state.Topic
 		for i, name := range random.Perm(10 * brokers) {
-			list := on(state.BrokerID(i%brokers + 1))
+			list := given.On(state.BrokerID(i%brokers + 1))
 			for _, rack := range random.Perm(2) {
 				list = append(list, state.BrokerID((i+rack+1)%3+3*random.IntN(brokers/3)+1))
 			}
@@ -323,7 +329,7 @@ func TestTheEndOfADemotionEvensOutTraffic(t *testing.T) {
 			}
 			topics = append(topics, live)
 		}
-		e := &everyday{Desired: desired(), live: cluster(brokers, 3, topics...)}
+		e := &everyday{Desired: desired(), live: given.Cluster(brokers, 3, topics...)}
 		e.demote()
 		e.apply(t)
 		setBlock(e.Desired, config.Broker{ID: 1, Leads: true})
@@ -332,12 +338,9 @@ func TestTheEndOfADemotionEvensOutTraffic(t *testing.T) {
 		for _, partition := range e.live.Partitions {
 			sent[partition.Replicas[0]-1] += partition.ReadRate.BytesPerSecond
 		}
-		if led := lists.Map(sent, func(rate int64) int64 { return rate / busy }); slices.Max(led) != 2 {
-			t.Errorf("seed %d: the brokers lead %v busy partitions, want 2 each", seed, led)
-		}
-		if findings.NeedsOf(e.Desired, e.live, p).Of("t00") == 0 {
-			t.Errorf("seed %d: a live plan does not measure the traffic", seed)
-		}
+		led := lists.Map(sent, func(rate int64) int64 { return rate / busy })
+		assert.Equal(t, int64(2), slices.Max(led), "seed %d", seed)
+		assert.NotZero(t, findings.NeedsOf(e.Desired, e.live, p).Of("t00"), "seed %d: a live plan measures the traffic", seed)
 	}
 }
 
@@ -351,8 +354,8 @@ func TestTrafficDoesNotMakeATopicUnevenAtTheEndOfADemotion(t *testing.T) {
 		e.apply(t)
 		setBlock(e.Desired, config.Broker{ID: 1, Leads: true})
 		e.apply(t)
-		if led := (&state.Snapshot{Topics: e.live.Topics[:1]}).Loads()[1].Leaders; led < 3 || led > 5 {
-			t.Errorf("the broker leads %d partitions of the first topic, want about its share of 4", led)
-		}
+		led := (&state.Snapshot{Topics: e.live.Topics[:1]}).Loads()[1].Leaders
+		assert.GreaterOrEqual(t, led, 3)
+		assert.LessOrEqual(t, led, 5)
 	})
 }

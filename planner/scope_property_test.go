@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/config"
@@ -42,27 +43,26 @@ func checkAnyScope(t *rapid.T, d *config.Desired, s *state.Snapshot) {
 		in.checkChange(c)
 	}
 	for _, m := range p.LogDirMoves {
-		if !in.blockInScope(m.Broker).LogDirs.At(m.From).Drain && !in.balances(m.Topic) {
-			t.Fatalf("nothing in scope causes %+v", m)
+		if !in.blockInScope(m.Broker).LogDirs.At(m.From).Drain {
+			require.True(t, in.balances(m.Topic), "nothing in scope causes %+v", m)
 		}
 	}
 	for _, step := range p.Steps {
-		onlyMoves := slices.Contains([]plans.Kind{plans.Demote, plans.Reassign, plans.ElectLeaders, plans.MoveLogDir}, step.Kind)
-		if step.Topic != "" && !in.scope.Has(plans.TopicAddress(step.Topic)) && !onlyMoves {
-			t.Fatalf("a step is outside of the scope: %+v", step)
+		moves := []plans.Kind{plans.Demote, plans.Reassign, plans.ElectLeaders, plans.MoveLogDir}
+		if step.Topic != "" && !in.scope.Has(plans.TopicAddress(step.Topic)) {
+			require.Contains(t, moves, step.Kind, "a step is outside of the scope: %+v", step)
 		}
 	}
 	// Work also has the addresses of changed ACLs and cordons.
 	for address := range p.Work() {
-		if !in.scope.Has(address) {
-			t.Fatalf("the plan changes %s: %+v", address, p.Changes)
-		}
+		require.True(t, in.scope.Has(address), "the plan changes %s", address)
 	}
-	if len(addresses) == 0 && (p.Errored || len(p.Steps) > 0) {
-		t.Fatalf("an empty scope gives %s and %v", formatSteps(p), codes(p))
+	if len(addresses) == 0 {
+		noErrors(t, p)
+		require.Empty(t, p.Steps)
 	}
-	if what := planner.Undeclared(d, p); what != "" && !p.Errored {
-		t.Fatalf("the plan exceeds its configuration: it %s: %+v", what, p.Changes)
+	if what := planner.Undeclared(d, p); !p.Errored {
+		require.Empty(t, what, "%+v", p.Changes)
 	}
 }
 
@@ -90,13 +90,15 @@ func TestOnlyKeysInScopeStartChanges(t *testing.T) {
 			changesFactor := a != nil && len(a.Before) > 0 && len(a.Before) != len(a.After)
 			hasFactor := scope.HasKey(plans.TopicKey(e.Topic(), plans.FieldReplicationFactor, e.Item)) ||
 				scope.HasKey(plans.TopicKey(e.Topic(), plans.FieldReplicas, "")) // with a pin
-			isOfPartitions := e.Field == plans.FieldReplicationFactor
-			if (!scope.Covers(&e) && !isOfPartitions) || (changesFactor && !hasFactor) {
-				t.Fatalf("no key of %v asks for %+v", keys, e)
+			if e.Field != plans.FieldReplicationFactor {
+				require.True(t, scope.Covers(&e), "%+v", e)
+			}
+			if changesFactor {
+				require.True(t, hasFactor, "%+v", e)
 			}
 		}
-		if what := planner.Undeclared(d, p); what != "" && !p.Errored {
-			t.Fatalf("the plan exceeds its configuration: it %s: %+v", what, p.Changes)
+		if what := planner.Undeclared(d, p); !p.Errored {
+			require.Empty(t, what, "%+v", p.Changes)
 		}
 	})
 }
@@ -129,28 +131,24 @@ func declaredKeys(d *config.Desired, s *state.Snapshot) (keys []plans.Key) {
 func (in scopeOracle) checkChange(c plans.Change) {
 	for _, a := range c.Assignments {
 		for _, id := range state.Without(a.After, a.Before) {
-			if in.desired.DeclaredBroker(id).Drain {
-				in.Fatalf("%s: draining broker %d gets a replica: %+v", c.Topic, id, a)
-			}
+			require.False(in, in.desired.DeclaredBroker(id).Drain, "%s: draining broker %d gets a replica", c.Topic, id)
 		}
 	}
 	if in.scope.Has(plans.TopicAddress(c.Topic)) {
 		return
 	}
-	if c.Action != plans.Update || c.Partitions != nil || c.ReplicationFactor != nil || len(c.Config) > 0 {
-		in.Fatalf("a topic outside of the scope changes: %+v", c)
-	}
+	require.Equal(in, plans.Update, c.Action)
+	require.Nil(in, c.Partitions)
+	require.Nil(in, c.ReplicationFactor)
+	require.Empty(in, c.Config)
 	for _, a := range c.Assignments {
 		live := &in.snapshot.Topic(c.Topic).Partitions[a.Partition]
-		switch {
-		case len(a.After) != len(live.Target()):
-			in.Fatalf("%s gets another number of replicas: %+v", c.Topic, a)
-		case in.balances(c.Topic) && !live.InFlight():
-		case !in.causesRemovals(live, a.After):
-			in.Fatalf("%s loses a replica without a cause: %+v", c.Topic, a)
-		case !in.causesLeader(live, a.After):
-			in.Fatalf("%s gets another leader without a cause: %+v", c.Topic, a)
+		require.Len(in, a.After, len(live.Target()), "%s: %+v", c.Topic, a)
+		if in.balances(c.Topic) && !live.InFlight() {
+			continue
 		}
+		require.True(in, in.causesRemovals(live, a.After), "%s loses a replica without a cause: %+v", c.Topic, a)
+		require.True(in, in.causesLeader(live, a.After), "%s gets another leader without a cause: %+v", c.Topic, a)
 	}
 }
 
@@ -238,8 +236,7 @@ func checkBrokerOutsideOfTheScope(t *rapid.T, d *config.Desired, s *state.Snapsh
 	for _, c := range p.Changes {
 		// A topic without replicas on the broker treats the drain as complete. If that leaves its
 		// site with one rack less, the other racks can take more replicas, so the topic can change.
-		if len(d.Sites) == 0 || s.Topic(c.Topic).HasReplicasOn(block.ID) {
-			t.Fatalf("%+v causes %+v", block, c)
-		}
+		require.NotEmpty(t, d.Sites, "%+v", c)
+		require.False(t, s.Topic(c.Topic).HasReplicasOn(block.ID), "%+v: %+v", c, block)
 	}
 }

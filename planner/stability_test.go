@@ -4,17 +4,19 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // drawHealthyCluster draws a cluster whose brokers are all alive and in sync.
 func drawHealthyCluster(t *rapid.T, maxPartitions int) *state.Snapshot {
-	s := cluster(rapid.IntRange(3, 8).Draw(t, "brokers"), 0)
+	s := given.Cluster(rapid.IntRange(3, 8).Draw(t, "brokers"), 0)
 	racks := rapid.IntRange(0, 4).Draw(t, "racks")
 	for i := range s.Brokers {
 		s.Brokers[i].ID--
@@ -61,13 +63,11 @@ func TestCreatingOrDeletingATopicChangesNoOther(t *testing.T) {
 		if name == "t0" {
 			s.Topics = slices.DeleteFunc(s.Topics, func(t state.Topic) bool { return t.Name == name })
 		} else {
-			lopsided := on(rapid.SampledFrom(brokerIDs(s)).Draw(t, "broker"))
+			lopsided := given.On(rapid.SampledFrom(brokerIDs(s)).Draw(t, "broker"))
 			s.Topics = append(s.Topics, topic(name, slices.Repeat([][]state.BrokerID{lopsided}, 50)...))
 		}
 		for _, c := range planOf(d, s).Changes {
-			if c.Topic != name {
-				t.Fatalf("got %+v, want Topic = %v", c, name)
-			}
+			require.Equal(t, name, c.Topic, "%+v", c)
 		}
 	})
 }
@@ -85,30 +85,19 @@ func checkRestartsChangeNothing(t *rapid.T, d *config.Desired, s *state.Snapshot
 		if slices.ContainsFunc(d.Brokers, func(b config.Broker) bool { return b.ID == id && b.Drain }) {
 			continue
 		}
-		takeDown(s, id)
+		given.Down(s, id)
 		if rapid.Bool().Draw(t, "rack unknown") {
 			s.Broker(id).Rack = ""
 		}
 	}
-	if p := planOf(d, s); len(p.Changes) > 0 || p.Errored {
-		t.Fatalf("want Changes empty and no errors, got %+v\n%v", p.Changes, codes(p))
-	}
+	p := planOf(d, s)
+	require.Empty(t, p.Changes)
+	noErrors(t, p)
 }
 
-// takeDown stops a broker, and lets other replicas take over as Kafka does.
-func takeDown(s *state.Snapshot, id state.BrokerID) {
-	s.Broker(id).Alive = false
-	for _, p := range s.Partitions {
-		p.ISR = state.Without(p.ISR, on(id))
-		if p.Leader == id {
-			p.Leader = append(slices.Clone(p.ISR), state.NoLeader)[0]
-		}
-	}
-}
-
-// takeDownAndHideRack is like takeDown for Kafka before 4.0, which does not show the rack of a broker
+// takeDownAndHideRack is like given.Down for Kafka before 4.0, which does not show the rack of a broker
 // that is down.
 func takeDownAndHideRack(s *state.Snapshot, id state.BrokerID) {
-	takeDown(s, id)
+	given.Down(s, id)
 	s.Broker(id).Rack = ""
 }

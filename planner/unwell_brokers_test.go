@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/config"
@@ -14,12 +16,13 @@ import (
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // brokerFaults maps the name of each kind of unhealthy broker to a function that puts a broker into
 // that state.
 var brokerFaults = map[string]func(s *state.Snapshot, id state.BrokerID){
-	"down":    takeDown,
+	"down":    func(s *state.Snapshot, id state.BrokerID) { given.Down(s, id) },
 	"lagging": fallBehind,
 	"refilling": func(s *state.Snapshot, id state.BrokerID) {
 		fallBehind(s, id)
@@ -29,7 +32,7 @@ var brokerFaults = map[string]func(s *state.Snapshot, id state.BrokerID){
 	},
 	"cordoned": func(s *state.Snapshot, id state.BrokerID) { s.Broker(id).Cordoned = true },
 	"unregistered": func(s *state.Snapshot, id state.BrokerID) {
-		takeDown(s, id)
+		given.Down(s, id)
 		*s.Broker(id) = state.Broker{ID: id, Unregistered: true}
 	},
 	"failed disk": func(s *state.Snapshot, id state.BrokerID) {
@@ -45,7 +48,7 @@ var brokerFaults = map[string]func(s *state.Snapshot, id state.BrokerID){
 // fallBehind takes a broker out of every ISR that has another replica.
 func fallBehind(s *state.Snapshot, id state.BrokerID) {
 	for _, p := range s.Partitions {
-		if others := state.Without(p.ISR, on(id)); len(others) > 0 {
+		if others := state.Without(p.ISR, given.On(id)); len(others) > 0 {
 			p.ISR = others
 			if p.Leader == id {
 				p.Leader = others[0]
@@ -74,7 +77,9 @@ func drawUnhealthy(t *rapid.T) (*config.Desired, *state.Snapshot) {
 			load := s.Loads()[b.ID]
 			total := int64(100*load.Replicas) + rapid.Int64Range(1, 2000).Draw(t, "spare")
 			free := total - load.Bytes
-			b.LogDirs = []state.LogDir{{Path: "/d", Total: state.KnownSize(total), Usable: state.KnownSize(free), Cordoned: b.Cordoned}}
+			b.LogDirs = []state.LogDir{
+				{Path: "/d", Total: state.KnownSize(total), Usable: state.KnownSize(free), Cordoned: b.Cordoned},
+			}
 			if hasOfflineReplicas(s, b.ID) && rapid.Bool().Draw(t, "reports its failed log dir") {
 				b.LogDirs = append(b.LogDirs, state.LogDir{Path: "/failed", Offline: true})
 			}
@@ -106,14 +111,12 @@ func TestUnwellBrokersGetNothingThatTheyCannotTake(t *testing.T) {
 		expectVerified(t, p)
 		for _, c := range p.Changes {
 			for _, a := range c.Assignments {
-				if problem := whyImpossible(s, c.Topic, a); problem != "" {
-					t.Fatalf("%s-%d goes from %v to %v: %s", c.Topic, a.Partition, a.Before, a.After, problem)
-				}
+				require.Empty(t, whyImpossible(s, c.Topic, a), "%s-%d goes from %v to %v", c.Topic, a.Partition, a.Before, a.After)
 			}
 		}
 		for _, b := range p.Brokers {
-			if dirs := s.Broker(b.ID).LogDirs; !p.Errored && b.BytesIn > 0 && b.After.Bytes > dirs[0].Total.Bytes {
-				t.Fatalf("broker %d ends with %d of %d bytes", b.ID, b.After.Bytes, dirs[0].Total.Bytes)
+			if dirs := s.Broker(b.ID).LogDirs; !p.Errored && b.BytesIn > 0 {
+				require.LessOrEqual(t, b.After.Bytes, dirs[0].Total.Bytes, "broker %d", b.ID)
 			}
 		}
 	})
@@ -146,200 +149,195 @@ func whyImpossible(s *state.Snapshot, topic string, a plans.Assignment) string {
 func mentions(t *testing.T, d diag.Diagnostic, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
-		if !strings.Contains(d.Summary+"\n"+d.FullDetail(), part) {
-			t.Errorf("%q is missing in: %s\n%s", part, d.Summary, d.Detail)
-		}
+		assert.Contains(t, d.Summary+"\n"+d.FullDetail(), part)
 	}
 }
 
 // withSize sets the size of each partition of a topic.
 func withSize(t state.Topic, gigabytes int64) state.Topic {
-	for i := range t.Partitions {
-		t.Partitions[i].Size = state.KnownSize(gigabytes * gigabyte)
-	}
-	return t
+	return given.WithSize(t, gigabytes*gigabyte)
 }
 
 func TestWhatABrokerMustStillFetchCounts(t *testing.T) {
 	// A lagging broker does not report the sizes of its replicas, and a refilling one does.
 	for _, trouble := range []string{"lagging", "refilling"} {
-		s := withFreeSpace(cluster(3, 0, withSize(topic("logs", on(1, 2)), 800), withSize(topic("t", on(1, 3)), 150)), 50, 1000, 850)
-		brokerFaults[trouble](s, 2)
-		s.Topics[1].Partitions[0].Size = state.KnownSize(200 * gigabyte)
-		full := diagnostic(t, planOf(drain(desired(declaredTopic("t", 1, 2)), 3), s), "disk_full")
-		mentions(t, full, "Broker 2", "has 1.0 TB free and must still fetch 800 GB", "copies 200 GB")
-		mentions(t, diagnostic(t, planOf(balanced(desired(declaredTopic("t", 1, 2))), s), "balance_paused"), "broker 2 refills")
+		t.Run(trouble, func(t *testing.T) {
+			logs := withSize(topic("logs", given.On(1, 2)), 800)
+			s := withFreeSpace(given.Cluster(3, 0, logs, withSize(topic("t", given.On(1, 3)), 150)), 50, 1000, 850)
+			brokerFaults[trouble](s, 2)
+			s.Topics[1].Partitions[0].Size = state.KnownSize(200 * gigabyte)
+			full := diagnostic(t, planOf(drain(desired(declaredTopic("t", 1, 2)), 3), s), "disk_full")
+			mentions(t, full, "Broker 2", "has 1.0 TB free and must still fetch 800 GB", "copies 200 GB")
+			d := balanced(desired(declaredTopic("t", 1, 2)))
+			mentions(t, diagnostic(t, planOf(d, s), "balance_paused"), "broker 2 refills")
+		})
 	}
 }
 
 func TestABrokerThatLagsALittleKeepsItsFreeSpace(t *testing.T) {
-	s := withFreeSpace(cluster(3, 0, withSize(topic("logs", on(1, 2)), 600), withSize(topic("t", on(1, 3)), 200)), 200, 350, 800)
+	logs := withSize(topic("logs", given.On(1, 2)), 600)
+	s := withFreeSpace(given.Cluster(3, 0, logs, withSize(topic("t", given.On(1, 3)), 200)), 200, 350, 800)
 	fallBehind(s, 2)
 	expectGigabytes(t, planOf(drain(desired(declaredTopic("t", 1, 2)), 3), s), 800, 800, 0)
 }
 
 func TestARestartingBrokerIsWhatToWaitFor(t *testing.T) {
-	s := cluster(3, 3)
-	takeDown(s, 3)
-	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 1, 3)), s), "infeasible_enough_brokers"), "broker 3 is down", "Wait for broker 3")
-	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 1, 4)), s), "infeasible_enough_brokers"), "lower replication_factor")
+	s := given.Cluster(3, 3)
+	given.Down(s, 3)
+	d := desired(declaredTopic("t", 1, 3))
+	mentions(t, diagnostic(t, planOf(d, s), "infeasible_enough_brokers"), "broker 3 is down", "Wait for broker 3")
+	p := planOf(desired(declaredTopic("t", 1, 4)), s)
+	mentions(t, diagnostic(t, p, "infeasible_enough_brokers"), "lower replication_factor")
 }
 
 func TestAdviceNamesOnlyBrokersThatHelp(t *testing.T) {
-	s := cluster(6, 3)
-	for _, id := range on(1, 3, 6) {
-		takeDown(s, id)
-	}
+	s := given.Cluster(6, 3)
+	given.Down(s, 1, 3, 6)
 	spread := declaredTopic("t", 1, 3)
 	spread.Replicas.RackSpread = config.SpreadDistinct
 	mentions(t, diagnostic(t, planOf(desired(spread), s), "infeasible_rack_spread_distinct"), "Wait for brokers 3, 6 ")
 
 	// A broker whose rack is unknown may be in the rack that lacks one.
-	s = clusterInRacks("a b a")
+	s = given.ClusterInRacks("a b a")
 	takeDownAndHideRack(s, 3)
 	perRack := declaredTopic("t", 1, 2)
 	perRack.Replicas.PerRack = map[string]int{"a": 2}
 	mentions(t, diagnostic(t, planOf(desired(perRack), s), "infeasible_per_rack"), "Wait for broker 3 ")
 
-	s = cluster(3, 3)
+	s = given.Cluster(3, 3)
 	brokerFaults["cordoned"](s, 3)
-	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 1, 3)), s), "infeasible_enough_brokers"), "lift the cordon of broker 3")
+	d := desired(declaredTopic("t", 1, 3))
+	mentions(t, diagnostic(t, planOf(d, s), "infeasible_enough_brokers"), "lift the cordon of broker 3")
 }
 
 func TestFewerReplicasNeverMeansTheOneOnAFailedDisk(t *testing.T) {
-	s := cluster(4, 3, topic("t", on(1, 4, 2))) // 1 and 4 share a rack
+	s := given.Cluster(4, 3, topic("t", given.On(1, 4, 2))) // 1 and 4 share a rack
 	brokerFaults["failed disk"](s, 2)
-	if after := change(t, planOf(desired(declaredTopic("t", 1, 2)), s), "t").Assignments[0].After; !state.SameSet(after, on(1, 3)) {
-		t.Errorf("t-0 ends on %v", after)
-	}
+	after := change(t, planOf(desired(declaredTopic("t", 1, 2)), s), "t").Assignments[0].After
+	assert.ElementsMatch(t, given.On(1, 3), after)
 }
 
 func TestFewerReplicasCanLeaveTheRackOfAFailedDisk(t *testing.T) {
-	s := cluster(4, 3, topic("t", on(1, 2, 3, 4)))
+	s := given.Cluster(4, 3, topic("t", given.On(1, 2, 3, 4)))
 	brokerFaults["failed disk"](s, 3)
 	for _, spread := range []config.RackSpread{config.SpreadEven, config.SpreadKeep} {
-		w := declaredTopic("t", 1, 3)
-		w.Replicas.RackSpread = spread
-		if after := change(t, planOf(desired(w), s), "t").Assignments[0].After; !state.SameSet(after, on(1, 2, 4)) {
-			t.Errorf("%s: t-0 ends on %v", spread, after)
-		}
+		t.Run(string(spread), func(t *testing.T) {
+			w := declaredTopic("t", 1, 3)
+			w.Replicas.RackSpread = spread
+			assert.ElementsMatch(t, given.On(1, 2, 4), change(t, planOf(desired(w), s), "t").Assignments[0].After)
+		})
 	}
 }
 
 func TestAMoveInFlightLeavesNoLeaderWhereNoneMayBe(t *testing.T) {
-	s := cluster(4, 0, topic("t", on(1, 2, 3)))
-	takeDown(s, 1)
+	s := given.Cluster(4, 0, topic("t", given.On(1, 2, 3)))
+	given.Down(s, 1)
 	p := &s.Topics[0].Partitions[0]
 	// Broker 2 becomes the leader once this move in flight has ended.
-	p.Leader, p.ISR, p.Removing = 3, on(3), on(3)
+	p.Leader, p.ISR, p.Removing = 3, given.On(3), given.On(3)
 	w := declaredTopic("t", 1, 3)
-	w.Replicas.Brokers = on(1, 2, 4)
+	w.Replicas.Brokers = given.On(1, 2, 4)
 	d := desired(w)
 	setBlock(d, config.Broker{ID: 2, NoLeaders: true})
 	plan := planOf(d, s)
 	noErrors(t, plan)
-	if after := change(t, plan, "t").Assignments[0].After; after[0] != 4 {
-		t.Errorf("t-0 ends on %v, want broker 4 first", after)
-	}
+	assert.Equal(t, state.BrokerID(4), change(t, plan, "t").Assignments[0].After[0])
 }
 
 func TestFewerReplicasWaitForTheOneThatStays(t *testing.T) {
-	s := cluster(2, 0, topic("t", on(1, 2)))
+	s := given.Cluster(2, 0, topic("t", given.On(1, 2)))
 	fallBehind(s, 2)
 	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s)
 	unchanged(t, p, "t")
 	noErrors(t, p)
 	mentions(t, diagnostic(t, p, "awaits_sync"), "t-0", "Wait for broker 2")
-	if p.Summary.TopicsUnchanged != 0 {
-		t.Error("the topic counts as matching its declaration")
-	}
+	assert.Zero(t, p.Summary.TopicsUnchanged, "the topic does not match its declaration")
 }
 
 func TestAReplicaOnAnUnregisteredBrokerHasAWayOut(t *testing.T) {
-	s := cluster(4, 0, topic("t", on(1, 2)))
+	s := given.Cluster(4, 0, topic("t", given.On(1, 2)))
 	brokerFaults["unregistered"](s, 2)
 	d := drain(desired(declaredTopic("t", 1, 2)), 1)
 	p := planOf(d, s)
 	unchanged(t, p, "t")
 	mentions(t, diagnostic(t, p, "broker_unregistered"), "Broker 2", "t-0", "dead = true")
-	if codesAmong(p, "broker_unregistered") != "broker_unregistered" {
-		t.Errorf("other brokers are blamed, too: %v", codes(p))
-	}
+	assert.Equal(t, "broker_unregistered", codesAmong(p, "broker_unregistered"), "only one broker is blamed")
 	setBlock(d, config.Broker{ID: 2, Dead: true})
-	if after := change(t, planOf(d, s), "t").Assignments[0].After; !state.SameSet(after, on(3, 4)) {
-		t.Errorf("t-0 ends on %v", after)
-	}
+	assert.ElementsMatch(t, given.On(3, 4), change(t, planOf(d, s), "t").Assignments[0].After)
 }
 
 func TestAPinCanReplaceABrokerThatOnlyAReplicaListNames(t *testing.T) {
-	s := cluster(2, 0, topic("t", on(1, 90)))
-	s.Topics[0].Partitions[0].ISR = on(1)
+	s := given.Cluster(2, 0, topic("t", given.On(1, 90)))
+	s.Topics[0].Partitions[0].ISR = given.On(1)
 	w := declaredTopic("t", 1, 2)
 	mentions(t, diagnostic(t, planOf(desired(w), s), "broker_unregistered"), "Broker 90", "t-0")
-	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2)}
-	if after := change(t, planOf(desired(w), s), "t").Assignments[0].After; !slices.Equal(after, on(1, 2)) {
-		t.Errorf("t-0 ends on %v", after)
-	}
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: given.On(1, 2)}
+	assert.Equal(t, given.On(1, 2), change(t, planOf(desired(w), s), "t").Assignments[0].After)
 }
 
 func TestAPinReordersNothingWhileOneOfItsBrokersIsDown(t *testing.T) {
-	s := cluster(3, 0, topic("t", on(1, 2, 3)))
+	s := given.Cluster(3, 0, topic("t", given.On(1, 2, 3)))
 	w := declaredTopic("t", 1, 3)
-	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(2, 1, 3)}
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: given.On(2, 1, 3)}
 	change(t, planOf(desired(w), s), "t")
-	takeDown(s, 3)
+	given.Down(s, 3)
 	p := planOf(desired(w), s)
 	noErrors(t, p)
 	unchanged(t, p, "t")
 }
 
 func TestARepairThatFillsTheRackMateCanUseFewerRacks(t *testing.T) {
-	s := withFreeSpace(cluster(6, 3, withSize(topic("t", on(1, 2, 3), on(2, 3, 1)), 200)), 600, 600, 600, 300, 1000, 1000)
-	takeDown(s, 1)
+	s := withFreeSpace(given.Cluster(6, 3, withSize(topic("t", given.On(1, 2, 3), given.On(2, 3, 1)), 200)), 600, 600, 600,
+		300, 1000, 1000)
+	given.Down(s, 1)
 	d := desired(declaredTopic("t", 2, 3))
 	setBlock(d, config.Broker{ID: 1, Dead: true})
 	mentions(t, diagnostic(t, planOf(d, s), "repair_incomplete"), "1 partition", "200 GB", `rack_spread = "none"`)
 	d.Topics[0].Replicas.RackSpread = config.SpreadNone
-	if p := planOf(d, s); p.Errored || p.Summary.ReplicasAdded != 2 {
-		t.Errorf("with the advice, the plan has %d copies and %v, want 2 and no error", p.Summary.ReplicasAdded, codes(p))
-	}
+	p := planOf(d, s)
+	require.False(t, p.Errored, "with the advice: %v", codes(p))
+	assert.Equal(t, 2, p.Summary.ReplicasAdded, "with the advice")
 }
 
 func TestADeclaredLeaderThatLagsWaits(t *testing.T) {
-	s := cluster(2, 0, topic("t", on(1, 2)))
+	s := given.Cluster(2, 0, topic("t", given.On(1, 2)))
 	fallBehind(s, 2)
 	pinned, preferring := declaredTopic("t", 1, 2), declaredTopic("t", 1, 2)
-	pinned.Replicas.Pin = map[int32][]state.BrokerID{0: on(2, 1)}
-	preferring.Leaders.Brokers = on(2)
-	for _, w := range []config.Topic{pinned, preferring} {
-		p := planOf(desired(w), s)
-		unchanged(t, p, "t")
-		mentions(t, diagnostic(t, p, "leader_lags"), "t-0", "Wait for broker 2")
+	pinned.Replicas.Pin = map[int32][]state.BrokerID{0: given.On(2, 1)}
+	preferring.Leaders.Brokers = given.On(2)
+	for name, w := range map[string]config.Topic{
+		"a pin":        pinned,
+		"a preference": preferring,
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := planOf(desired(w), s)
+			unchanged(t, p, "t")
+			mentions(t, diagnostic(t, p, "leader_lags"), "t-0", "Wait for broker 2")
 
-		key := plans.TopicKey("t", plans.FieldLeaders, "")
-		if w.Replicas.Pin != nil {
-			key.Field = plans.FieldReplicas
-		}
-		merged := planner.Make(desired(w), s, planner.Options{Scope: plans.OnlyKeys([]plans.Key{key}, key.Address)})
-		if open := merged.Unmet; len(open) != 1 || open[0].Key != key {
-			t.Errorf("a merge of %v leaves %v pending, want only that change", key, open)
-		}
+			key := plans.TopicKey("t", plans.FieldLeaders, "")
+			if w.Replicas.Pin != nil {
+				key.Field = plans.FieldReplicas
+			}
+			merged := planner.Make(desired(w), s, planner.Options{Scope: plans.OnlyKeys([]plans.Key{key}, key.Address)})
+			require.Len(t, merged.Unmet, 1)
+			assert.Equal(t, key, merged.Unmet[0].Key)
+		})
 	}
 }
 
 func TestOnlyADeclaredLeaderThatLagsIsAwaited(t *testing.T) {
-	s := cluster(3, 0, topic("t", on(1, 3), on(2, 1)))
+	s := given.Cluster(3, 0, topic("t", given.On(1, 3), given.On(2, 1)))
 	fallBehind(s, 2)
 	w := declaredTopic("t", 2, 2)
-	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(3, 1)}
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: given.On(3, 1)}
 	// Broker 3 is in sync but must not lead, and t-1 has no declared leader.
-	if p := planOf(declareBroker(desired(w), config.Broker{ID: 3, NoLeaders: true}), s); p.Errored || reports(p, "leader_lags") {
-		t.Errorf("got %v, want no errors and reports(p, leader_lags) = false", codes(p))
-	}
+	p := planOf(declareBroker(desired(w), config.Broker{ID: 3, NoLeaders: true}), s)
+	noErrors(t, p)
+	assert.False(t, reports(p, "leader_lags"), "%v", codes(p))
 }
 
 func TestWhatIfTakesDeclaredBrokersAsNewAndEmpty(t *testing.T) {
-	s := cluster(1, 0, storedOn("t", 1, 9, 9))
+	s := given.Cluster(1, 0, storedOn("t", 1, 9, 9))
 	d := balanced(desired(declaredTopic("t", 2, 1)), config.ByDisk)
 	diagnostic(t, planner.Make(d, s, planner.Options{WhatIf: true}), "what_if_no_brokers")
 
@@ -348,32 +346,28 @@ func TestWhatIfTakesDeclaredBrokersAsNewAndEmpty(t *testing.T) {
 	p := planner.Make(d, s, planner.Options{WhatIf: true})
 	expectGigabytes(t, p, 9, 9)
 	var saved bytes.Buffer
-	if err := plans.Encode(&saved, p); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := plans.Decode(&saved, "p"); err == nil || !strings.Contains(err.Error(), "-what-if") {
-		t.Errorf("reading it back: %v", err)
-	}
+	require.NoError(t, plans.Encode(&saved, p))
+	_, err := plans.Decode(&saved, "p")
+	require.ErrorContains(t, err, "-what-if", "reading it back")
 }
 
 func TestWhatIfSaysWhyItsBrokersMayStayEmpty(t *testing.T) {
-	s := cluster(3, 3, topic("t", on(1, 2, 3)))
+	s := given.Cluster(3, 3, topic("t", given.On(1, 2, 3)))
 	d := balanced(desired(declaredTopic("t", 1, 3)))
 	setBlock(d, config.Broker{ID: 13, Rack: "typo"})
 	p := planner.Make(d, s, planner.Options{WhatIf: true, Targets: []string{"broker.13"}})
 	mentions(t, diagnostic(t, p, "what_if"), "-target balance", `No existing broker is in rack "typo"`)
 
 	setBlock(d, config.Broker{ID: 13, Rack: "a"})
-	if w := diagnostic(t, planner.Make(d, s, planner.Options{WhatIf: true}), "what_if"); strings.Contains(w.Detail, "No existing broker") {
-		t.Errorf("got %+v, want no %q in it", w.Detail, "No existing broker")
-	}
+	w := diagnostic(t, planner.Make(d, s, planner.Options{WhatIf: true}), "what_if")
+	assert.NotContains(t, w.Detail, "No existing broker")
 }
 
 func TestTheErrorNamesTheFullBrokerAmongThoseThatReceive(t *testing.T) {
-	s := withFreeSpace(cluster(4, 0, storedOn("t", 1, 200)), 800, 1000, 1000, 100)
+	s := withFreeSpace(given.Cluster(4, 0, storedOn("t", 1, 200)), 800, 1000, 1000, 100)
 	s.Broker(2).LogDirs = nil
 	w := declaredTopic("t", 1, 4)
-	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2, 3, 4)}
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: given.On(1, 2, 3, 4)}
 	mentions(t, diagnostic(t, planOf(desired(w), s), "disk_full"), "Broker 4 has too little")
 
 	// The copy just fits on broker 3.
@@ -386,15 +380,23 @@ func TestAdviceToUseFewerRacksFitsTheTopicsRules(t *testing.T) {
 	perRack := declaredTopic("t", 1, 2)
 	perRack.Replicas.PerRack = map[string]int{"a": 1, "b": 1}
 	const forUndeclared, forPerRack = "Undeclared topics follow defaults", "First remove their per_rack"
-	for want, d := range map[string]*config.Desired{"": desired(declaredTopic("t", 1, 2)), forUndeclared: desired(), forPerRack: desired(perRack)} {
-		s := withFreeSpace(cluster(4, 2, withSize(topic("t", on(1, 2)), 200)), 800, 800, 100, 1000)
-		takeDown(s, 1)
-		detail := diagnostic(t, planOf(declareBroker(d, config.Broker{ID: 1, Dead: true}), s), "repair_incomplete").FullDetail()
-		for _, advice := range []string{forUndeclared, forPerRack} {
-			if strings.Contains(detail, advice) != (advice == want) {
-				t.Errorf("want only %q: %s", want, detail)
+	for name, test := range map[string]struct {
+		want string
+		d    *config.Desired
+	}{
+		"a declared topic":      {"", desired(declaredTopic("t", 1, 2))},
+		"an undeclared topic":   {forUndeclared, desired()},
+		"a topic with per_rack": {forPerRack, desired(perRack)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := withFreeSpace(given.Cluster(4, 2, withSize(topic("t", given.On(1, 2)), 200)), 800, 800, 100, 1000)
+			given.Down(s, 1)
+			p := planOf(declareBroker(test.d, config.Broker{ID: 1, Dead: true}), s)
+			detail := diagnostic(t, p, "repair_incomplete").FullDetail()
+			for _, advice := range []string{forUndeclared, forPerRack} {
+				assert.Equal(t, advice == test.want, strings.Contains(detail, advice))
 			}
-		}
+		})
 	}
 }
 
@@ -407,21 +409,27 @@ func TestAdviceNamesOnlyBrokersThatTheTopicCouldUse(t *testing.T) {
 		drains bool
 		want   string
 	}{
-		"down":                     {fault: takeDown, rack: "a", want: "1 other broker is down. Nothing is planned for this topic. Wait for broker 2"},
+		"down": {
+			fault: brokerFaults["down"], rack: "a",
+			want: "1 other broker is down. Nothing is planned for this topic. Wait for broker 2",
+		},
 		"down, in an unknown rack": {fault: takeDownAndHideRack, rack: "a", want: "Wait for broker 2"},
-		"down, in another rack":    {fault: takeDown, rack: "b", want: "0). Nothing is planned for this topic. " + relax},
-		"down, and draining":       {fault: takeDown, rack: "a", drains: true, want: relax},
+		"down, in another rack": {
+			fault: brokerFaults["down"], rack: "b", want: "0). Nothing is planned for this topic. " + relax,
+		},
+		"down, and draining":       {fault: brokerFaults["down"], rack: "a", drains: true, want: relax},
 		"unregistered":             {fault: brokerFaults["unregistered"], rack: "a", want: relax},
 		"cordoned":                 {fault: brokerFaults["cordoned"], rack: "a", want: "lift the cordon of broker 2."},
 		"cordoned in another rack": {fault: brokerFaults["cordoned"], rack: "b", want: relax},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := clusterInRacks("a " + test.rack)
+			s := given.ClusterInRacks("a " + test.rack)
 			test.fault(s, 2)
 			w := declaredTopic("t", 1, 2)
 			w.Replicas = config.Replicas{Racks: []string{"a"}, RackSpread: config.SpreadNone}
 			d := declareBroker(desired(w), config.Broker{ID: 2, Drain: test.drains})
-			mentions(t, diagnostic(t, planner.Make(d, s, planner.Options{Scope: plans.Only("topic.t")}), "infeasible_enough_brokers"), test.want)
+			p := planner.Make(d, s, planner.Options{Scope: plans.Only("topic.t")})
+			mentions(t, diagnostic(t, p, "infeasible_enough_brokers"), test.want)
 		})
 	}
 }
@@ -429,31 +437,38 @@ func TestAdviceNamesOnlyBrokersThatTheTopicCouldUse(t *testing.T) {
 // Broker 2 uses 450 GB of the 700 GB that its replicas need. Two of them report what they lack, and
 // the rest must be missing from the third.
 func TestWhatABrokerLacksCountsOnce(t *testing.T) {
-	arriving, reported := withSize(topic("arriving", on(1, 2)), 100), withSize(topic("reported", on(1, 2)), 200)
-	arriving.Partitions[0].Adding = on(2)
+	arriving := withSize(topic("arriving", given.On(1, 2)), 100)
+	reported := withSize(topic("reported", given.On(1, 2)), 200)
+	arriving.Partitions[0].Adding = given.On(2)
 	arriving.Partitions[0].Copied = map[state.BrokerID]int64{2: 50 * gigabyte}
 	reported.Partitions[0].Copied = map[state.BrokerID]int64{2: 100 * gigabyte}
-	s := withFreeSpace(cluster(2, 0, arriving, reported, withSize(topic("silent", on(1, 2)), 400), storedOn("t", 1, 300)), 0, 550)
+	silent := withSize(topic("silent", given.On(1, 2)), 400)
+	s := withFreeSpace(given.Cluster(2, 0, arriving, reported, silent, storedOn("t", 1, 300)), 0, 550)
 	fallBehind(s, 2)
-	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 1, 2)), s), "disk_full"), "has 550 GB free and must still fetch 250 GB")
+	d := desired(declaredTopic("t", 1, 2))
+	mentions(t, diagnostic(t, planOf(d, s), "disk_full"), "has 550 GB free and must still fetch 250 GB")
 }
 
 func TestAWarningNamesAllPartitionsThatWaitAndTheirBrokers(t *testing.T) {
-	s := cluster(3, 0, topic("t", on(1, 2), on(1, 3)))
+	s := given.Cluster(3, 0, topic("t", given.On(1, 2), given.On(1, 3)))
 	fallBehind(s, 2)
 	fallBehind(s, 3)
 	preferring := declaredTopic("t", 2, 2)
-	preferring.Leaders.Brokers = on(2, 3)
-	for code, d := range map[string]*config.Desired{"leader_lags": desired(preferring), "awaits_sync": drain(desired(declaredTopic("t", 2, 1)), 1)} {
-		mentions(t, diagnostic(t, planOf(d, s), code), `Topic "t"`, "t-0, t-1", "Wait for brokers 2, 3")
+	preferring.Leaders.Brokers = given.On(2, 3)
+	for code, d := range map[string]*config.Desired{
+		"leader_lags": desired(preferring), "awaits_sync": drain(desired(declaredTopic("t", 2, 1)), 1),
+	} {
+		t.Run(code, func(t *testing.T) {
+			mentions(t, diagnostic(t, planOf(d, s), code), `Topic "t"`, "t-0, t-1", "Wait for brokers 2, 3")
+		})
 	}
 }
 
 func TestABrokerWithoutLeadersStaysFirstIfThePinnedLeaderLags(t *testing.T) {
-	s := cluster(2, 0, topic("t", on(1, 2)))
+	s := given.Cluster(2, 0, topic("t", given.On(1, 2)))
 	fallBehind(s, 2)
 	w := declaredTopic("t", 1, 2)
-	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(2, 1)}
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: given.On(2, 1)}
 	p := planOf(declareBroker(desired(w), config.Broker{ID: 1, NoLeaders: true}), s)
 	noErrors(t, p)
 	unchanged(t, p, "t")

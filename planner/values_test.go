@@ -3,13 +3,18 @@ package planner_test
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 var brokerDefaults = state.Entity{Block: state.BrokerDefaults.Block}
@@ -32,7 +37,11 @@ func withPlainValues(s *state.Snapshot, pairs ...string) *state.Snapshot {
 
 // defaultsBlock returns a broker_defaults block with the given entries of its config map.
 func defaultsBlock(entries string, allowsDataLoss bool) string {
-	return fmt.Sprintf("broker_defaults {\n config = { %s }\n allow_data_loss = %t\n}\n", entries, allowsDataLoss)
+	return fmt.Sprintf(`broker_defaults {
+		config = { %s }
+		allow_data_loss = %t
+	}
+	`, entries, allowsDataLoss)
 }
 
 // changedValues formats a plan's changes of plain values, each as "address key=value key=value".
@@ -66,51 +75,60 @@ func TestOnlyDeclaredValuesInScopeChange(t *testing.T) {
 		"an absent principal":            {hcl: absent, want: removed},
 		"the address of the quota":       {raised + absent, plans.Only("quota.User:a"), ofA},
 		"the key of the principal":       {raised + absent, onlyKey(plans.AbsentKey("User:b")), removed},
-		"one key of the quota":           {raised, onlyKey(plans.ValueKey(quotaOf("User:a"), "producer_byte_rate")), "quota.User:a producer_byte_rate=5000"},
+		"one key of the quota": {
+			raised, onlyKey(plans.ValueKey(quotaOf("User:a"), "producer_byte_rate")), "quota.User:a producer_byte_rate=5000",
+		},
 		"sorted by their entities": {
 			hcl:  "quota \"User:c\" { producer_byte_rate = 5000 }\n" + absent,
 			want: removed + "; quota.User:c producer_byte_rate=5000",
 		},
-		"only inherited defaults reset": {hcl: defaultsBlock(`"max.connections" = 9`, false), want: "broker_defaults log.segment.bytes=null max.connections=9"},
+		"only inherited defaults reset": {
+			hcl: defaultsBlock(`"max.connections" = 9`, false), want: "broker_defaults log.segment.bytes=null max.connections=9",
+		},
 	} {
-		d := loadHCL(t, test.hcl)
-		s := withPlainValues(cluster(1, 0), "log.segment.bytes", "5000000", "num.io.threads", "8")
-		before := fmt.Sprint(*s.Values[state.Quotas.Block])
-		p := planner.Make(d, s, planner.Options{Scope: test.scope})
-		if got := changedValues(p); got != test.want || p.Errored {
-			t.Errorf("%s: %q, want %q; %v", name, got, test.want, codes(p))
-		}
-		if what := planner.Undeclared(d, p); what != "" {
-			t.Errorf("%s: the plan exceeds its configuration: it %s", name, what)
-		}
-		if fmt.Sprint(*s.Values[state.Quotas.Block]) != before {
-			t.Errorf("%s: planning has changed the snapshot", name)
-		}
+		t.Run(name, func(t *testing.T) {
+			d := loadHCL(t, test.hcl)
+			s := withPlainValues(given.Cluster(1, 0), "log.segment.bytes", "5000000", "num.io.threads", "8")
+			before := withPlainValues(given.Cluster(1, 0)).Values[state.Quotas.Block]
+			p := planner.Make(d, s, planner.Options{Scope: test.scope})
+			assert.Equal(t, test.want, changedValues(p))
+			noErrors(t, p)
+			assert.Empty(t, planner.Undeclared(d, p))
+			assert.Equal(t, before, s.Values[state.Quotas.Block], "planning has changed the snapshot")
+		})
 	}
 }
 
 func TestQuotasThatCannotBeReadAreNotEmpty(t *testing.T) {
-	d := loadHCL(t, "quota \"User:a\" { producer_byte_rate = 5000 }\nquota \"User:b\" { producer_byte_rate = 5000 }\n")
-	bothKeys := plans.OnlyKeys([]plans.Key{plans.ValueKey(quotaOf("User:a"), "producer_byte_rate"), plans.ValueKey(quotaOf("User:b"), "producer_byte_rate")})
+	d := loadHCL(t, `
+		quota "User:a" { producer_byte_rate = 5000 }
+		quota "User:b" { producer_byte_rate = 5000 }
+	`)
+	bothKeys := plans.OnlyKeys([]plans.Key{
+		plans.ValueKey(quotaOf("User:a"), "producer_byte_rate"), plans.ValueKey(quotaOf("User:b"), "producer_byte_rate"),
+	})
 	for name, test := range map[string]struct {
 		live    *state.ValueSet
 		scope   plans.Scope
 		codes   string
 		changes int
 	}{
-		"read":                 {live: &state.ValueSet{}, changes: 2},
-		"not in the snapshot":  {codes: plans.ValuesUnknown, changes: 2},
-		"not offered":          {live: &state.ValueSet{NotOffered: true}, codes: "not_offered"},
-		"unreadable":           {live: &state.ValueSet{Unreadable: "timeout"}, codes: "values_unreadable"},
-		"unreadable, merged":   {live: &state.ValueSet{Unreadable: "timeout"}, scope: bothKeys, codes: "values_unreadable values_unreadable"},
+		"read":                {live: &state.ValueSet{}, changes: 2},
+		"not in the snapshot": {codes: plans.ValuesUnknown, changes: 2},
+		"not offered":         {live: &state.ValueSet{NotOffered: true}, codes: "not_offered"},
+		"unreadable":          {live: &state.ValueSet{Unreadable: "timeout"}, codes: "values_unreadable"},
+		"unreadable, merged": {
+			live: &state.ValueSet{Unreadable: "timeout"}, scope: bothKeys, codes: "values_unreadable values_unreadable",
+		},
 		"outside of the scope": {live: &state.ValueSet{Unreadable: "timeout"}, scope: plans.Only()},
 	} {
-		s := cluster(1, 0)
-		s.Values = map[string]*state.ValueSet{state.Quotas.Block: test.live}
-		p := planner.Make(d, s, planner.Options{Scope: test.scope})
-		if got := codesAmong(p, plans.ValuesUnknown, "not_offered", "values_unreadable"); got != test.codes || len(p.Values) != test.changes {
-			t.Errorf("%s: %v, and the changes %q", name, codes(p), changedValues(p))
-		}
+		t.Run(name, func(t *testing.T) {
+			s := given.Cluster(1, 0)
+			s.Values = map[string]*state.ValueSet{state.Quotas.Block: test.live}
+			p := planner.Make(d, s, planner.Options{Scope: test.scope})
+			assert.Equal(t, test.codes, codesAmong(p, plans.ValuesUnknown, "not_offered", "values_unreadable"))
+			assert.Len(t, p.Values, test.changes)
+		})
 	}
 }
 
@@ -127,14 +145,16 @@ func TestAnAbsentPrincipalWarnsOfQuotasThatMayStay(t *testing.T) {
 		"not in the snapshot":        {warns: true},
 		"a hosted cluster times out": {live: &state.ValueSet{Unreadable: "timeout"}, hosted: true, warns: true},
 	} {
-		d := desired()
-		d.AbsentPrincipals = []config.AbsentPrincipal{{Name: "User:b"}}
-		d.Cluster.Hosted = test.hosted
-		s := withPlainValues(cluster(1, 0))
-		s.Values[state.Quotas.Block] = test.live
-		if p := planOf(d, s); p.Errored || reports(p, plans.ValuesUnknown) != test.warns {
-			t.Errorf("%s: got %v, want no errors and reports(p, plans.ValuesUnknown) = %v", name, codes(p), test.warns)
-		}
+		t.Run(name, func(t *testing.T) {
+			d := desired()
+			d.AbsentPrincipals = []config.AbsentPrincipal{{Name: "User:b"}}
+			d.Cluster.Hosted = test.hosted
+			s := withPlainValues(given.Cluster(1, 0))
+			s.Values[state.Quotas.Block] = test.live
+			p := planOf(d, s)
+			noErrors(t, p)
+			assert.Equal(t, test.warns, reports(p, plans.ValuesUnknown), "%v", codes(p))
+		})
 	}
 }
 
@@ -156,16 +176,18 @@ func TestDefaultsThatKafkaWouldRefuseFailThePlan(t *testing.T) {
 		{entries: minISR + `"num.io.threads" = 9`, trial: "POLICY_VIOLATION", refusal: "POLICY_VIOLATION"},
 		{entries: minISR + `"num.io.threads" = 17`, trial: "INVALID_CONFIG", refusal: "from 4 to 16"},
 	} {
-		s := withPlainValues(cluster(1, 0), "min.insync.replicas", "2", "num.io.threads", "8", "max.connections", "10", "log.segment.bytes", "5000000")
-		o := planner.Options{RefusedValues: map[state.Entity]string{brokerDefaults: test.trial}}
-		p := planner.Make(loadHCL(t, defaultsBlock(test.entries, false)), s, o)
-		if test.refusal == "" {
-			noErrors(t, p)
-		} else if codesAmong(p, plans.ValueRefused) != plans.ValueRefused {
-			t.Errorf("%s: got %v, want codesAmong(p, plans.ValueRefused) = %v", test.entries, codes(p), plans.ValueRefused)
-		} else {
-			mentions(t, diagnostic(t, p, plans.ValueRefused), test.refusal)
-		}
+		t.Run(test.entries, func(t *testing.T) {
+			s := withPlainValues(given.Cluster(1, 0), "min.insync.replicas", "2", "num.io.threads", "8", "max.connections", "10",
+				"log.segment.bytes", "5000000")
+			o := planner.Options{RefusedValues: map[state.Entity]string{brokerDefaults: test.trial}}
+			p := planner.Make(loadHCL(t, defaultsBlock(test.entries, false)), s, o)
+			if test.refusal == "" {
+				noErrors(t, p)
+			} else {
+				require.Equal(t, plans.ValueRefused, codesAmong(p, plans.ValueRefused), "%v", codes(p))
+				mentions(t, diagnostic(t, p, plans.ValueRefused), test.refusal)
+			}
+		})
 	}
 }
 
@@ -190,22 +212,24 @@ func TestAThreadCountMustSurviveARestart(t *testing.T) {
 		{static: 8, before: 64, running: 8, after: 16},
 		{static: 64, before: 32, after: 20, code: plans.ValueUnsafe},
 	} {
-		const name = "num.io.threads"
-		s := withPlainValues(cluster(2, 0), "max.connections", "10")
-		if test.before > 0 {
-			s = withPlainValues(cluster(2, 0), name, fmt.Sprint(test.before))
-		}
-		for i, static := range []int{8, test.static} {
-			s.Brokers[i].Threads = map[string]state.Threads{
-				name: {Static: static, Default: test.before, Running: cmp.Or(test.running, test.before)},
+		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
+			const name = "num.io.threads"
+			s := withPlainValues(given.Cluster(2, 0), "max.connections", "10")
+			if test.before > 0 {
+				s = withPlainValues(given.Cluster(2, 0), name, fmt.Sprint(test.before))
 			}
-		}
-		p := planner.Make(loadHCL(t, defaultsBlock(fmt.Sprintf("%q = %d", name, test.after), false)), s, planner.Options{})
-		if got := codesAmong(p, plans.ValueUnsafe, plans.ValueRefused, plans.ValuesUnknown); got != test.code {
-			t.Errorf("%+v: got %q", test, got)
-		} else if got == plans.ValueUnsafe {
-			mentions(t, diagnostic(t, p, got), "server.properties")
-		}
+			for i, static := range []int{8, test.static} {
+				s.Brokers[i].Threads = map[string]state.Threads{
+					name: {Static: static, Default: test.before, Running: cmp.Or(test.running, test.before)},
+				}
+			}
+			p := planner.Make(loadHCL(t, defaultsBlock(fmt.Sprintf("%q = %d", name, test.after), false)), s, planner.Options{})
+			got := codesAmong(p, plans.ValueUnsafe, plans.ValueRefused, plans.ValuesUnknown)
+			require.Equal(t, test.code, got)
+			if got == plans.ValueUnsafe {
+				mentions(t, diagnostic(t, p, got), "server.properties")
+			}
+		})
 	}
 }
 
@@ -223,13 +247,15 @@ func TestConsentForADefaultCountsOnlyIfRecordsAreDeleted(t *testing.T) {
 		"no change with consent": {retention: "7d", allows: true, unused: true},
 		"outside of the scope":   {retention: "1d", allows: true, scope: plans.Only()},
 	} {
-		d := loadHCL(t, defaultsBlock(fmt.Sprintf(`"log.retention.ms" = %q`, test.retention), test.allows))
-		p := planner.Make(d, withPlainValues(cluster(1, 0, topic("t", on(1))), "log.retention.ms", days(7)), planner.Options{Scope: test.scope})
-		noErrors(t, p)
-		if consents := len(p.Values) > 0 && p.Values[0].AllowDataLoss; consents != test.consents || reports(p, "consent_unused") != test.unused {
-			t.Errorf("%s: got %+v, %v, want consents = %v and reports(p, consent_unused) = %v",
-				name, p.Values, codes(p), test.consents, test.unused)
-		}
+		t.Run(name, func(t *testing.T) {
+			d := loadHCL(t, defaultsBlock(fmt.Sprintf(`"log.retention.ms" = %q`, test.retention), test.allows))
+			s := withPlainValues(given.Cluster(1, 0, topic("t", given.On(1))), "log.retention.ms", days(7))
+			p := planner.Make(d, s, planner.Options{Scope: test.scope})
+			noErrors(t, p)
+			consents := slices.ContainsFunc(p.Values, func(c plans.ValueChange) bool { return c.AllowDataLoss })
+			assert.Equal(t, test.consents, consents)
+			assert.Equal(t, test.unused, reports(p, "consent_unused"), "%v", codes(p))
+		})
 	}
 }
 
@@ -239,70 +265,77 @@ func TestADefaultCannotDeleteRecordsOfATopicThatMayDeclareItsOwn(t *testing.T) {
 		declare func(d *config.Desired)
 		refused bool
 	}{
-		"undeclared":          {declare: func(*config.Desired) {}},
-		"meant to inherit":    {declare: func(d *config.Desired) { d.Topics = []config.Topic{declaredTopic("t", 1, 1)} }},
-		"its own retention":   {func(d *config.Desired) { d.Topics = []config.Topic{declaredTopic("t", 1, 1, "retention.ms", "-1")} }, true},
+		"undeclared":       {declare: func(*config.Desired) {}},
+		"meant to inherit": {declare: func(d *config.Desired) { d.Topics = []config.Topic{declaredTopic("t", 1, 1)} }},
+		"its own retention": {
+			func(d *config.Desired) { d.Topics = []config.Topic{declaredTopic("t", 1, 1, "retention.ms", "-1")} }, true,
+		},
 		"a block with errors": {func(d *config.Desired) { d.Broken = []string{"t"} }, true},
-		"a team with errors":  {func(d *config.Desired) { d.Teams = []config.Team{{Name: "shop", Topics: []string{"t*"}, Broken: true}} }, true},
+		"a team with errors": {
+			func(d *config.Desired) { d.Teams = []config.Team{{Name: "shop", Topics: []string{"t*"}, Broken: true}} }, true,
+		},
 	} {
-		d := loadHCL(t, defaultsBlock(`"log.retention.ms" = "1d"`, true))
-		test.declare(d)
-		s := withPlainValues(cluster(1, 0, topic("t", on(1))), "log.retention.ms", days(7))
-		if p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker_defaults")}); reports(p, plans.ValueUnsafe) != test.refused {
-			t.Errorf("%s: got %v, want reports(p, plans.ValueUnsafe) = %v", name, codes(p), test.refused)
-		}
+		t.Run(name, func(t *testing.T) {
+			d := loadHCL(t, defaultsBlock(`"log.retention.ms" = "1d"`, true))
+			test.declare(d)
+			s := withPlainValues(given.Cluster(1, 0, topic("t", given.On(1))), "log.retention.ms", days(7))
+			p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker_defaults")})
+			assert.Equal(t, test.refused, reports(p, plans.ValueUnsafe), "%v", codes(p))
+		})
 	}
 }
 
 func TestADefaultMinISRCannotRiseAboveTheReplicasOfItsTopics(t *testing.T) {
-	unreadable := topic("t", on(1))
+	unreadable := topic("t", given.On(1))
 	unreadable.Config = nil
 	for name, test := range map[string]struct {
 		live            state.Topic
 		before          string
 		hidden, refused bool
 	}{
-		"enough replicas":         {live: topic("t", on(1, 2)), before: "1"},
-		"too few replicas":        {live: topic("t", on(1, 2), on(1)), before: "1", refused: true},
-		"unreadable configs":      {live: unreadable, before: "1", refused: true},
-		"a value of its own":      {live: withOverrides(topic("t", on(1)), "min.insync.replicas", "1"), before: "1"},
-		"the default is lowered":  {live: topic("t", on(1)), before: "3"},
-		"the replicas are hidden": {live: topic("t", on(1)), before: "1", hidden: true},
+		"enough replicas":    {live: topic("t", given.On(1, 2)), before: "1"},
+		"too few replicas":   {live: topic("t", given.On(1, 2), given.On(1)), before: "1", refused: true},
+		"unreadable configs": {live: unreadable, before: "1", refused: true},
+		"a value of its own": {
+			live: given.WithOverrides(topic("t", given.On(1)), "min.insync.replicas", "1"), before: "1",
+		},
+		"the default is lowered":  {live: topic("t", given.On(1)), before: "3"},
+		"the replicas are hidden": {live: topic("t", given.On(1)), before: "1", hidden: true},
 	} {
-		d := loadHCL(t, defaultsBlock(`"min.insync.replicas" = 2`, false))
-		s := withPlainValues(cluster(2, 0, test.live), "min.insync.replicas", test.before)
-		d.Cluster.Hosted, s.NotOffered.Replicas = test.hidden, test.hidden
-		if p := planOf(d, s); p.Errored != test.refused || reports(p, plans.ValueUnsafe) != test.refused {
-			t.Errorf("%s: got %v, want Errored = %v and reports(p, plans.ValueUnsafe) = %v", name, codes(p), test.refused, test.refused)
-		}
+		t.Run(name, func(t *testing.T) {
+			d := loadHCL(t, defaultsBlock(`"min.insync.replicas" = 2`, false))
+			s := withPlainValues(given.Cluster(2, 0, test.live), "min.insync.replicas", test.before)
+			d.Cluster.Hosted, s.NotOffered.Replicas = test.hidden, test.hidden
+			p := planOf(d, s)
+			assert.Equal(t, test.refused, p.Errored)
+			assert.Equal(t, test.refused, reports(p, plans.ValueUnsafe), "%v", codes(p))
+		})
 	}
 }
 
 func TestForgedValuesMustBeDeclared(t *testing.T) {
 	const cut = `"log.retention.ms" = "1d"`
-	s := withPlainValues(cluster(1, 0, topic("t", on(1))), "log.retention.ms", days(7), "num.io.threads", "8")
+	s := withPlainValues(given.Cluster(1, 0, topic("t", given.On(1))), "log.retention.ms", days(7), "num.io.threads", "8")
 	p := planOfText(t, defaultsBlock(cut, true), s)
-	for hcl, want := range map[string]string{
-		defaultsBlock(cut, true):                         "",
-		defaultsBlock(cut, false):                        "allows data loss in broker_defaults",
-		defaultsBlock(`"log.retention.ms" = "2d"`, true): "changes log.retention.ms of broker_defaults",
-		`topic "t" {}`:                                   "changes log.retention.ms of broker_defaults",
+	for name, test := range map[string]struct{ hcl, want string }{
+		"as declared":     {defaultsBlock(cut, true), ""},
+		"without consent": {defaultsBlock(cut, false), "allows data loss in broker_defaults"},
+		"another value":   {defaultsBlock(`"log.retention.ms" = "2d"`, true), "changes log.retention.ms of broker_defaults"},
+		"no block":        {`topic "t" {}`, "changes log.retention.ms of broker_defaults"},
 	} {
-		if got := planner.Undeclared(loadHCL(t, hcl), p); got != want {
-			t.Errorf("%s: %q, want %q", hcl, got, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, test.want, planner.Undeclared(loadHCL(t, test.hcl), p))
+		})
 	}
 
 	// A block that does not declare a number of threads leaves it as it is.
 	p.Values[0].Values = []plans.ValueEdit{{StepConfig: plans.StepConfig{Name: "num.io.threads", Before: new("8")}}}
-	if got := planner.Undeclared(loadHCL(t, defaultsBlock(cut, true)), p); got != "changes num.io.threads of broker_defaults" {
-		t.Errorf("a forged reset: %q", got)
-	}
+	got := planner.Undeclared(loadHCL(t, defaultsBlock(cut, true)), p)
+	assert.Equal(t, "changes num.io.threads of broker_defaults", got, "a forged reset")
 
 	p.Values[0].Values = nil
-	if got := planner.Undeclared(loadHCL(t, `topic "t" {}`), p); got != "allows data loss in broker_defaults" {
-		t.Errorf("consent without values or a block: %q", got)
-	}
+	got = planner.Undeclared(loadHCL(t, `topic "t" {}`), p)
+	assert.Equal(t, "allows data loss in broker_defaults", got, "consent without values or a block")
 }
 
 // Topic a only inherits the new default, and b also changes itself. Topic own overrides the default.
@@ -317,20 +350,16 @@ policy "everything" {
   error_message = "${topic.name} ${change.action} ${change.deletes_records} ${topic.config["retention.ms"]} ${join(",", change.configs)}"
 }
 `)
-	own := withOverrides(topic("own", on(1)), "retention.ms", days(7))
-	s := withPlainValues(cluster(1, 0, topic("a", on(1)), topic("b", on(1)), own, topic("theirs", on(1))), "log.retention.ms", days(7))
+	own := given.WithOverrides(topic("own", given.On(1)), "retention.ms", days(7))
+	live := given.Cluster(1, 0, topic("a", given.On(1)), topic("b", given.On(1)), own, topic("theirs", given.On(1)))
+	s := withPlainValues(live, "log.retention.ms", days(7))
 	const a, b = "a update true 86400000 retention.ms", "b update true 86400000 flush.ms,retention.ms"
 	p := planOf(d, s)
-	if got := policyFailures(p.Diagnostics); got != a+"; "+b {
-		t.Errorf("the whole plan: %s", got)
-	}
-	if got := policyFailures(planner.CheckPolicies(d, p, s)); got != b+"; "+a {
-		t.Errorf("the saved plan: %s", got)
-	}
+	assert.Equal(t, a+"; "+b, policyFailures(p.Diagnostics), "the whole plan")
+	assert.Equal(t, b+"; "+a, policyFailures(planner.CheckPolicies(d, p, s)), "the saved plan")
 	p = planner.Make(d, s, planner.Options{Scope: plans.Only("broker_defaults")})
-	if got := policyFailures(p.Diagnostics); got != a+"; b update true 86400000 retention.ms" {
-		t.Errorf("a plan of the defaults alone: %s", got)
-	}
+	got := policyFailures(p.Diagnostics)
+	assert.Equal(t, a+"; b update true 86400000 retention.ms", got, "a plan of the defaults alone")
 }
 
 func TestPoliciesSeeATopicsOwnLossBesideAHarmlessDefault(t *testing.T) {
@@ -341,42 +370,41 @@ policy "keep records" {
 }
 topic "a" {}
 topic "b" { config = { "retention.ms" = "1d" } }`
-	s := withPlainValues(cluster(1, 0, topic("a", on(1)), topic("b", on(1))))
-	if got := policyFailures(planOfText(t, defaultsBlock(`"log.segment.bytes" = 5000000`, false)+rest, s).Diagnostics); got != "b" {
-		t.Errorf("the policy fails for %q", got)
-	}
+	s := withPlainValues(given.Cluster(1, 0, topic("a", given.On(1)), topic("b", given.On(1))))
+	got := policyFailures(planOfText(t, defaultsBlock(`"log.segment.bytes" = 5000000`, false)+rest, s).Diagnostics)
+	assert.Equal(t, "b", got)
 }
 
 // A merge keeps an empty block for each quota that its commit has removed.
 func TestTheQuotaOfAnAbsentPrincipalIsRemovedOnce(t *testing.T) {
 	d := loadHCL(t, `absent_principal "User:b" {}`)
 	d.Values = []config.ValueBlock{{Entity: quotaOf("User:b")}}
-	p := merged(d, withPlainValues(cluster(1, 0)), plans.AbsentKey("User:b"), plans.ValueKey(quotaOf("User:b"), "producer_byte_rate"))
-	if got, want := changedValues(p), "quota.User:b producer_byte_rate=null"; got != want {
-		t.Errorf("got %+v, want %q", got, want)
-	}
+	s := withPlainValues(given.Cluster(1, 0))
+	p := merged(d, s, plans.AbsentKey("User:b"), plans.ValueKey(quotaOf("User:b"), "producer_byte_rate"))
+	assert.Equal(t, "quota.User:b producer_byte_rate=null", changedValues(p))
 }
 
 func TestOnlyAPrincipalThatLosesAQuotaIsSaidToKeepItsPassword(t *testing.T) {
 	for principal, warns := range map[string]bool{"User:b": true, "User:c": false} {
-		p := planOfText(t, fmt.Sprintf("absent_principal %q {}", principal), withPlainValues(cluster(1, 0)))
-		if reports(p, "password_stays") != warns {
-			t.Errorf("%s: got %v, want reports(p, password_stays) = %v", principal, codes(p), warns)
-		}
+		t.Run(principal, func(t *testing.T) {
+			p := planOfText(t, fmt.Sprintf("absent_principal %q {}", principal), withPlainValues(given.Cluster(1, 0)))
+			assert.Equal(t, warns, reports(p, "password_stays"), "%v", codes(p))
+		})
 	}
 }
 
 func TestANewQuotaThatAnUndeclaredOneHidesGetsAWarning(t *testing.T) {
-	s := withPlainValues(cluster(1, 0))
+	s := withPlainValues(given.Cluster(1, 0))
 	withAnyClient := state.QuotaEntity{state.QuotaPrincipal: new("c"), state.QuotaClientID: nil}
 	s.Values[state.Quotas.Block].Entities[withAnyClient.String()] = map[string]string{"producer_byte_rate": "1000"}
 	diagnostic(t, planOfText(t, `quota "User:c" { producer_byte_rate = 5000 }`, s), "quota_hidden")
 
 	// Quotas that the plan removes hide nothing.
 	s.Values[state.Quotas.Block].Entities["User:c"] = map[string]string{"producer_byte_rate": "5000"}
-	if p := planOfText(t, "absent_principal \"User:c\" {}\nquota \"User:d\" { producer_byte_rate = 5000 }", s); reports(p, "quota_hidden") {
-		t.Errorf("got %v, want reports(p, quota_hidden) = false", codes(p))
-	}
+	p := planOfText(t, `
+		absent_principal "User:c" {}
+		quota "User:d" { producer_byte_rate = 5000 }`, s)
+	assert.False(t, reports(p, "quota_hidden"), "%v", codes(p))
 }
 
 // Topic hidden cannot be described, so a policy cannot judge it. A number of threads is not a topic config.
@@ -388,13 +416,11 @@ policy "everything" {
   condition     = change.action == "none"
   error_message = "${topic.name} ${topic.config["retention.ms"]} ${contains(keys(topic.config), "")}"
 }`)
-	s := withPlainValues(cluster(1, 0, topic("seen", on(1))), "log.retention.ms", days(7))
+	s := withPlainValues(given.Cluster(1, 0, topic("seen", given.On(1))), "log.retention.ms", days(7))
 	s.AddUnread(state.Unread{What: state.PartTopic, Name: "hidden"})
 	p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker_defaults")})
 	for _, got := range []string{policyFailures(p.Diagnostics), policyFailures(planner.CheckPolicies(d, p, s))} {
-		if got != "seen "+days(9)+" false" {
-			t.Errorf("got %+v, want %q", got, "seen "+days(9)+" false")
-		}
+		assert.Equal(t, "seen "+days(9)+" false", got)
 	}
 }
 
@@ -404,10 +430,8 @@ quota "User:b" { producer_byte_rate = 5000 }
 policy "everything" {
   condition     = plan.values_changed == 0
   error_message = join("; ", [for e in plan.edits : "${e.address} ${e.field} ${e.item} ${e.before} ${e.after}"])
-}`, withPlainValues(cluster(1, 0)))
-	if got := policyFailures(p.Diagnostics); got != "quota.User:b value producer_byte_rate 3000 5000" {
-		t.Errorf("the policy sees %q", got)
-	}
+}`, withPlainValues(given.Cluster(1, 0)))
+	assert.Equal(t, "quota.User:b value producer_byte_rate 3000 5000", policyFailures(p.Diagnostics))
 }
 
 // Both topics inherit a lower minimum, and one also grows. That the policy has failed before is no
@@ -420,75 +444,92 @@ policy "everything" {
   condition     = false
   error_message = "${topic.name} ${topic.keyed} ${change.partitions_before} ${join(",", change.risks)}"
 }`)
-	s := withPlainValues(cluster(3, 0, topic("grown", on(1, 2, 3)), topic("heir", on(1, 2, 3))), state.MinISRConfig, "2")
+	s := withPlainValues(given.Cluster(3, 0, topic("grown", given.On(1, 2, 3)), topic("heir", given.On(1, 2, 3))),
+		state.MinISRConfig, "2")
 	for _, live := range s.Topics {
 		live.Config[state.MinISRConfig] = state.ConfigValue{Value: "2", Source: state.SourceCluster}
 	}
 	p := planOf(d, s)
 	for _, got := range []string{policyFailures(p.Diagnostics), policyFailures(planner.CheckPolicies(d, p, s))} {
-		if want := "grown false 1 keys_remapped,min_isr_lowered; heir true 1 min_isr_lowered"; got != want {
-			t.Errorf("got %+v, want %q", got, want)
-		}
+		assert.Equal(t, "grown false 1 keys_remapped,min_isr_lowered; heir true 1 min_isr_lowered", got)
 	}
 }
 
 func TestAChangeOfValuesPointsToTheBlockThatAsksForIt(t *testing.T) {
-	p := planOfText(t, "quota \"User:a\" { producer_byte_rate = 5000 }\nabsent_principal \"User:b\" {}", withPlainValues(cluster(1, 0)))
-	if len(p.Values) != 2 {
-		t.Fatalf("got %+v, want len(Values) = 2", changedValues(p))
-	}
-	if declared := p.Values[0]; declared.Source.Line != 1 || declared.Cause != "" {
-		t.Errorf("got %+v, want declared.Source.Line = 1 and an empty declared.Cause", declared)
-	}
-	if removed := p.Values[1]; removed.Source.Line != 2 || removed.Cause != "principal.User:b" {
-		t.Errorf("got %+v, want removed.Source.Line = 2 and removed.Cause = %q", removed, "principal.User:b")
-	}
+	p := planOfText(t, `quota "User:a" { producer_byte_rate = 5000 }
+	absent_principal "User:b" {}`, withPlainValues(given.Cluster(1, 0)))
+	require.Len(t, p.Values, 2)
+	declared := p.Values[0]
+	assert.Equal(t, 1, declared.Source.Line)
+	assert.Empty(t, declared.Cause)
+	removed := p.Values[1]
+	assert.Equal(t, 2, removed.Source.Line)
+	assert.Equal(t, plans.Address("principal.User:b"), removed.Cause)
 }
 
 func TestNewPartitionsOfAHostedTopicHaveEnoughReplicasForADefaultMinISR(t *testing.T) {
-	const hcl = "cluster \"lab\" { place_replicas = false }\ntopic \"t\" { partitions = 2 }\n"
-	s := withPlainValues(cluster(3, 0, topic("t", on(1, 2, 3))), state.MinISRConfig, "1")
+	const hcl = `
+		cluster "lab" { place_replicas = false }
+		topic "t" { partitions = 2 }
+	`
+	s := withPlainValues(given.Cluster(3, 0, topic("t", given.On(1, 2, 3))), state.MinISRConfig, "1")
 	noErrors(t, planOfText(t, hcl+defaultsBlock(`"min.insync.replicas" = 2`, false), s))
 }
 
 func TestADefaultMinISRCannotRiseWhileTopicsAreHidden(t *testing.T) {
 	for _, unread := range []state.Unread{{What: state.PartTopic, Name: "secret"}, {What: state.PartTopicList}} {
-		s := withPlainValues(cluster(2, 0, topic("t", on(1, 2))), state.MinISRConfig, "1")
-		s.AddUnread(unread)
-		mentions(t, diagnostic(t, planOfText(t, defaultsBlock(`"min.insync.replicas" = 2`, false), s), plans.ValueUnsafe), "cannot be checked")
+		t.Run(string(unread.What), func(t *testing.T) {
+			s := withPlainValues(given.Cluster(2, 0, topic("t", given.On(1, 2))), state.MinISRConfig, "1")
+			s.AddUnread(unread)
+			p := planOfText(t, defaultsBlock(`"min.insync.replicas" = 2`, false), s)
+			mentions(t, diagnostic(t, p, plans.ValueUnsafe), "cannot be checked")
+		})
 	}
 }
 
 func TestADefaultBelowALocalRetentionIsNamed(t *testing.T) {
-	tiered := withOverrides(topic("t", on(1)), state.RemoteStorage, "true", state.LocalRetentionMs, days(2))
-	s := withPlainValues(cluster(2, 0, tiered), "log.retention.ms", days(7))
+	tiered := given.WithOverrides(topic("t", given.On(1)), state.RemoteStorage, "true", state.LocalRetentionMs, days(2))
+	s := withPlainValues(given.Cluster(2, 0, tiered), "log.retention.ms", days(7))
 	const problem = "local.retention.ms is above retention.ms"
-	mentions(t, diagnostic(t, planOfText(t, defaultsBlock(`"log.retention.ms" = "1d"`, true), s), "default_conflict"), problem)
+	p := planOfText(t, defaultsBlock(`"log.retention.ms" = "1d"`, true), s)
+	mentions(t, diagnostic(t, p, "default_conflict"), problem)
 
 	s.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: days(1), Source: state.SourceCluster}
-	drain := planOfText(t, "unmanaged { replicas = \"drain\" }\nbroker \"1\" { drain = true }", s)
+	drain := planOfText(t, `unmanaged { replicas = "drain" }
+	broker "1" { drain = true }`, s)
 	mentions(t, diagnostic(t, drain, "default_conflict"), problem)
 }
 
 func TestALimitThatHitsBallastIsNamed(t *testing.T) {
-	quota := func(selector, limit string) string { return fmt.Sprintf("quota \"q\" {\n%s\n%s\n}\n", selector, limit) }
+	quota := func(selector, limit string) string {
+		return fmt.Sprintf(`
+			quota "q" {
+				%s
+				%s
+			}
+		`, selector, limit)
+	}
 	const tiny = "request_percentage = 0.01"
-	for hcl, want := range map[string]bool{
-		quota(`principal = "*"`, tiny):                                                      true,
-		quota(`client_id = "*"`, tiny):                                                      true,
-		quota(`client_id = "ballast"`, tiny):                                                true,
-		quota(`principal = "User:deploy"`, tiny):                                            true,
-		quota(`ip = "*"`, "connection_creation_rate = 1"):                                   true,
-		quota(`principal = "User:app"`, tiny):                                               false,
-		quota(`principal = "*"`, "request_percentage = 50"):                                 false,
-		quota(`principal = "*"`, tiny) + `quota "User:deploy" { request_percentage = 200 }`: false,
-		defaultsBlock(`"max.connections.per.ip" = 1`, false):                                true,
-		defaultsBlock(`"max.connections.per.ip" = 500`, false):                              false,
+	for name, test := range map[string]struct {
+		hcl  string
+		want bool
+	}{
+		"all users":          {quota(`principal = "*"`, tiny), true},
+		"all clients":        {quota(`client_id = "*"`, tiny), true},
+		"its client id":      {quota(`client_id = "ballast"`, tiny), true},
+		"its user":           {quota(`principal = "User:deploy"`, tiny), true},
+		"all addresses":      {quota(`ip = "*"`, "connection_creation_rate = 1"), true},
+		"another user":       {quota(`principal = "User:app"`, tiny), false},
+		"a generous quota":   {quota(`principal = "*"`, "request_percentage = 50"), false},
+		"its own quota wins": {quota(`principal = "*"`, tiny) + `quota "User:deploy" { request_percentage = 200 }`, false},
+		"few connections":    {defaultsBlock(`"max.connections.per.ip" = 1`, false), true},
+		"many connections":   {defaultsBlock(`"max.connections.per.ip" = 500`, false), false},
 	} {
-		s := withPlainValues(cluster(1, 0))
-		s.Access = &state.Access{Authorizer: true, Reader: []string{"User:deploy"}}
-		if p := planOfText(t, hcl, s); reports(p, "limits_ballast") != want {
-			t.Errorf("%s\ngives %v, want limits_ballast: %t", hcl, codes(p), want)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := withPlainValues(given.Cluster(1, 0))
+			s.Access = &state.Access{Authorizer: true, Reader: []string{"User:deploy"}}
+			p := planOfText(t, test.hcl, s)
+			assert.Equal(t, test.want, reports(p, "limits_ballast"), "%v", codes(p))
+		})
 	}
 }

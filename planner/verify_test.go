@@ -6,10 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // verifyTampered plans to lower the replication factor of one topic, add partitions to another and
@@ -19,7 +23,9 @@ func verifyTampered(tamper func(steps []plans.Step, lowered *topicModel) []plans
 	for id := range 4 {
 		s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(id), Alive: id < 3})
 	}
-	lowered := state.Topic{Name: "lowered", Config: map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceTopic}}}
+	lowered := state.Topic{
+		Name: "lowered", Config: map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceTopic}},
+	}
 	grown := state.Topic{Name: "grown", Config: map[string]state.ConfigValue{}}
 	list := []state.BrokerID{0, 1, 2}
 	lowered.Partitions = []state.Partition{{Replicas: list, ISR: list}}
@@ -27,10 +33,14 @@ func verifyTampered(tamper func(steps []plans.Step, lowered *topicModel) []plans
 	gone := grown
 	gone.Name, gone.Partitions = "gone", []state.Partition{{Replicas: list[:1], ISR: list[:1], Size: state.KnownSize(0)}}
 	s.Topics = []state.Topic{gone, grown, lowered}
-	d := &config.Desired{Apply: config.DefaultApply(), Absent: []config.AbsentTopic{{Name: "gone"}}, Topics: []config.Topic{
-		{Name: "grown", Partitions: 2, ReplicationFactor: 2},
-		{Name: "lowered", Partitions: 1, ReplicationFactor: 1, Config: map[string]string{state.MinISRConfig: "1"}},
-	}}
+	d := &config.Desired{
+		Apply:  config.DefaultApply(),
+		Absent: []config.AbsentTopic{{Name: "gone"}},
+		Topics: []config.Topic{
+			{Name: "grown", Partitions: 2, ReplicationFactor: 2},
+			{Name: "lowered", Partitions: 1, ReplicationFactor: 1, Config: map[string]string{state.MinISRConfig: "1"}},
+		},
+	}
 	c, r := newClusterModel(d, s), &diagnostics{}
 	topics := selectTopics(d, s)
 	place(c, topics)
@@ -53,13 +63,10 @@ func findStep(steps []plans.Step, kind plans.Kind) *plans.Step {
 }
 
 func TestASoundPlanIsSafe(t *testing.T) {
-	for _, d := range verifyTampered(func(steps []plans.Step, _ *topicModel) []plans.Step { return steps }) {
-		t.Errorf("%+v", d)
-	}
+	assert.Empty(t, verifyTampered(func(steps []plans.Step, _ *topicModel) []plans.Step { return steps }))
 }
 
 func TestAPlanWithAMistakeIsNotSafe(t *testing.T) {
-	on := func(ids ...state.BrokerID) []state.BrokerID { return ids }
 	without := func(steps []plans.Step, kind plans.Kind) []plans.Step {
 		return slices.DeleteFunc(steps, func(s plans.Step) bool { return s.Kind == kind })
 	}
@@ -73,18 +80,22 @@ func TestAPlanWithAMistakeIsNotSafe(t *testing.T) {
 		"a step is done twice": func(steps []plans.Step, _ *topicModel) []plans.Step {
 			return append(steps, *findStep(steps, plans.AddPartitions))
 		},
-		"no config changes":   func(steps []plans.Step, _ *topicModel) []plans.Step { return without(steps, plans.SetConfig) },
-		"no topic is deleted": func(steps []plans.Step, _ *topicModel) []plans.Step { return without(steps, plans.DeleteTopic) },
+		"no config changes": func(steps []plans.Step, _ *topicModel) []plans.Step {
+			return without(steps, plans.SetConfig)
+		},
+		"no topic is deleted": func(steps []plans.Step, _ *topicModel) []plans.Step {
+			return without(steps, plans.DeleteTopic)
+		},
 		"a move ends elsewhere": func(steps []plans.Step, _ *topicModel) []plans.Step {
-			findStep(steps, plans.Reassign).Moves[0].After = on(1)
+			findStep(steps, plans.Reassign).Moves[0].After = given.On(1)
 			return steps
 		},
 		"a move begins elsewhere": func(steps []plans.Step, _ *topicModel) []plans.Step {
-			findStep(steps, plans.Reassign).Moves[0].Before = on(1)
+			findStep(steps, plans.Reassign).Moves[0].Before = given.On(1)
 			return steps
 		},
 		"a move to a dead broker": func(steps []plans.Step, _ *topicModel) []plans.Step {
-			findStep(steps, plans.Reassign).Moves[0].After = on(3)
+			findStep(steps, plans.Reassign).Moves[0].After = given.On(3)
 			return steps
 		},
 		"a move of no partition": func(steps []plans.Step, _ *topicModel) []plans.Step {
@@ -103,15 +114,17 @@ func TestAPlanWithAMistakeIsNotSafe(t *testing.T) {
 			return append(steps, plans.Step{Kind: plans.CreateTopic, Topic: "grown"})
 		},
 		"a broken rule": func(steps []plans.Step, lowered *topicModel) []plans.Step {
-			lowered.after[0], lowered.change.Assignments[0].After, findStep(steps, plans.Reassign).Moves[0].After = on(0, 1, 2), on(0, 1, 2), on(0, 1, 2)
+			lowered.after[0], lowered.change.Assignments[0].After, findStep(steps, plans.Reassign).Moves[0].After = given.On(0,
+				1, 2),
+				given.On(0, 1, 2), given.On(0, 1, 2)
 			return steps
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found := verifyTampered(tamper)
-			if len(found) == 0 || found[0].Code != "internal_proof" || found[0].Severity != diag.SeverityError {
-				t.Errorf("it passes: %+v", found)
-			}
+			require.NotEmpty(t, found)
+			assert.Equal(t, "internal_proof", found[0].Code)
+			assert.Equal(t, diag.SeverityError, found[0].Severity)
 		})
 	}
 }
@@ -121,16 +134,16 @@ func TestAPlanThatBreaksTheRackRuleIsNotSafe(t *testing.T) {
 	for id, rack := range []string{"a", "a", "b"} {
 		s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(id), Rack: rack, Alive: true})
 	}
-	d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "new", Partitions: 1, ReplicationFactor: 2}}}
+	d := &config.Desired{
+		Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "new", Partitions: 1, ReplicationFactor: 2}},
+	}
 	c := newClusterModel(d, s)
 	topics := selectTopics(d, s)
 	place(c, topics)
 	topics[0].after[0] = []state.BrokerID{0, 1} // as if placement had a bug
 	found := &diagnostics{}
 	verify(c, topics, plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply}), found)
-	if !strings.Contains(fmt.Sprint(found.list), "breaks the rack rule") {
-		t.Errorf("it passes: %+v", found.list)
-	}
+	assert.Contains(t, fmt.Sprint(found.list), "breaks the rack rule")
 }
 
 func TestAPlanThatBreaksALeaderRuleIsNotSafe(t *testing.T) {
@@ -139,19 +152,21 @@ func TestAPlanThatBreaksALeaderRuleIsNotSafe(t *testing.T) {
 		"has no replica where leaders are required":          {2, 0},
 		"preferred leader is not where leaders are required": {2, 1},
 	} {
-		s := &state.Snapshot{Brokers: []state.Broker{{ID: 0, Alive: true}, {ID: 1, Alive: true}, {ID: 2, Alive: true}}}
-		d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "new", Partitions: 1, ReplicationFactor: 2}}}
-		d.Brokers = []config.Broker{{ID: 0, NoLeaders: true}}
-		d.Topics[0].Leaders = config.Leaders{Brokers: []state.BrokerID{1}, Required: true}
-		c := newClusterModel(d, s)
-		topics := selectTopics(d, s)
-		place(c, topics)
-		topics[0].after[0] = replicas // as if placement had a bug
-		found := &diagnostics{}
-		verify(c, topics, plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply}), found)
-		if !strings.Contains(fmt.Sprint(found.list), problem) {
-			t.Errorf("%v: got %+v, want %q", replicas, found.list, problem)
-		}
+		t.Run(problem, func(t *testing.T) {
+			s := &state.Snapshot{Brokers: []state.Broker{{ID: 0, Alive: true}, {ID: 1, Alive: true}, {ID: 2, Alive: true}}}
+			d := &config.Desired{
+				Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "new", Partitions: 1, ReplicationFactor: 2}},
+			}
+			d.Brokers = []config.Broker{{ID: 0, NoLeaders: true}}
+			d.Topics[0].Leaders = config.Leaders{Brokers: []state.BrokerID{1}, Required: true}
+			c := newClusterModel(d, s)
+			topics := selectTopics(d, s)
+			place(c, topics)
+			topics[0].after[0] = replicas // as if placement had a bug
+			found := &diagnostics{}
+			verify(c, topics, plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply}), found)
+			assert.Contains(t, fmt.Sprint(found.list), problem)
+		})
 	}
 }
 
@@ -165,26 +180,30 @@ func TestABalanceThatWorsensTheSpreadIsNotSafe(t *testing.T) {
 		{[]state.BrokerID{0, 3}, []state.BrokerID{0, 1}, false},
 		{[]state.BrokerID{0, 2}, []state.BrokerID{0, 1}, true},
 	} {
-		s := &state.Snapshot{Topics: []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: test.before, ISR: test.before}}}}}
-		for id, rack := range []string{"a", "a", "a", "b"} {
-			s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(id), Rack: rack, Alive: true})
-		}
-		d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "t"}}}
-		d.Balance = &config.ClusterBalance{By: []config.Measure{config.ByReplicas}, Tolerance: config.DefaultTolerance}
-		c, topics := newScopedModel(d, s, plans.Only(plans.BalanceAddress))
-		place(c, topics)
-		topics[0].after[0] = test.after
-		found := &diagnostics{}
-		verify(c, topics, plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply}), found)
-		if strings.Contains(fmt.Sprint(found.list), "breaks the rack rule") == test.isSafe {
-			t.Errorf("%v -> %v: got %+v, want the rack rule to hold: %t", test.before, test.after, found.list, test.isSafe)
-		}
+		t.Run(fmt.Sprintf("%v -> %v", test.before, test.after), func(t *testing.T) {
+			s := &state.Snapshot{
+				Topics: []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: test.before, ISR: test.before}}}},
+			}
+			for id, rack := range []string{"a", "a", "a", "b"} {
+				s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(id), Rack: rack, Alive: true})
+			}
+			d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "t"}}}
+			d.Balance = &config.ClusterBalance{By: []config.Measure{config.ByReplicas}, Tolerance: config.DefaultTolerance}
+			c, topics := newScopedModel(d, s, plans.Only(plans.BalanceAddress))
+			place(c, topics)
+			topics[0].after[0] = test.after
+			found := &diagnostics{}
+			verify(c, topics, plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply}), found)
+			assert.Equal(t, !test.isSafe, strings.Contains(fmt.Sprint(found.list), "breaks the rack rule"), "%+v", found.list)
+		})
 	}
 }
 
 func TestAPlanWithALeaderThatLagsIsNotSafe(t *testing.T) {
 	s := &state.Snapshot{Brokers: []state.Broker{{ID: 0, Alive: true}, {ID: 1, Alive: true}}}
-	s.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: []state.BrokerID{0, 1}, ISR: []state.BrokerID{0}}}}}
+	s.Topics = []state.Topic{
+		{Name: "t", Partitions: []state.Partition{{Replicas: []state.BrokerID{0, 1}, ISR: []state.BrokerID{0}}}},
+	}
 	d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "t", ReplicationFactor: 1}}}
 	c := newClusterModel(d, s)
 	topics := selectTopics(d, s)
@@ -192,9 +211,7 @@ func TestAPlanWithALeaderThatLagsIsNotSafe(t *testing.T) {
 	topics[0].after[0] = []state.BrokerID{1} // as if placement had a bug
 	found := &diagnostics{}
 	verify(c, topics, plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply}), found)
-	if !strings.Contains(fmt.Sprint(found.list), "led by a replica that is out of sync") {
-		t.Errorf("it passes: %+v", found.list)
-	}
+	assert.Contains(t, fmt.Sprint(found.list), "led by a replica that is out of sync")
 }
 
 func TestAPlanThatOmitsNewPartitionsOfAHostedTopicIsNotSafe(t *testing.T) {
@@ -206,7 +223,5 @@ func TestAPlanThatOmitsNewPartitionsOfAHostedTopicIsNotSafe(t *testing.T) {
 	d.Cluster.Hosted = true
 	r := &diagnostics{}
 	verify(newClusterModel(d, s), selectTopics(d, s), nil, r)
-	if len(r.list) != 1 {
-		t.Errorf("a plan without steps got %+v, want one error", r.list)
-	}
+	assert.Len(t, r.list, 1)
 }

@@ -4,47 +4,57 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/planner/findings"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 func TestWhichBrokersAreDown(t *testing.T) {
-	leaving := state.Partition{Replicas: ids{1, 2, 4}, Removing: ids{4}, ISR: ids{1, 2}, Leader: 1}
+	leaving := state.Partition{Replicas: given.On(1, 2, 4), Removing: given.On(4), ISR: given.On(1, 2), Leader: 1}
 	for name, test := range map[string]struct {
 		block config.Broker
 		s     *state.Snapshot
 		want  string
 	}{
-		"all run":               {s: cluster(topic("a", "", ids{1, 2}))},
+		"all run":               {s: cluster(topic("a", "", given.On(1, 2)))},
 		"empty":                 {s: down(cluster(), 4, 2), want: "broker.2; broker.4"},
-		"only in replica lists": {s: cluster(topic("a", "", ids{1, 9, 0})), want: "broker.0; broker.9"},
-		"still to be chosen":    {s: cluster(topic("a", "", ids{1, -1}))},
-		"dead":                  {config.Broker{ID: 3, Dead: true}, down(cluster(topic("a", "", ids{1, 3})), 3, 4), "broker.4"},
-		"nearly drained":        {block: config.Broker{ID: 4, Drain: true}, s: down(cluster(topicWith("", leaving)), 4)},
+		"only in replica lists": {s: cluster(topic("a", "", given.On(1, 9, 0))), want: "broker.0; broker.9"},
+		"still to be chosen":    {s: cluster(topic("a", "", given.On(1, -1)))},
+		"dead": {
+			config.Broker{ID: 3, Dead: true},
+			down(cluster(topic("a", "", given.On(1, 3))), 3, 4),
+			"broker.4",
+		},
+		"nearly drained": {block: config.Broker{ID: 4, Drain: true}, s: down(cluster(topicWith("", leaving)), 4)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			equal(t, each(withCode(findings.BrokerDown, findings.Diagnose(declaring(test.block), test.s)), address), test.want)
+			found := findings.Diagnose(declaring(test.block), test.s)
+			assert.Equal(t, test.want, each(withCode(findings.BrokerDown, found), address))
 		})
 	}
 }
 
 func TestTheAdviceForABrokerThatIsDown(t *testing.T) {
 	d := declaring(config.Broker{ID: 4, Source: line(3)})
-	expect(t, only(t, findings.BrokerDown, findings.Diagnose(d, down(cluster(), 4))).Detail, "It gets no new replicas.")
+	found := findings.Diagnose(d, down(cluster(), 4))
+	assert.Contains(t, only(t, findings.BrokerDown, found).Detail, "It gets no new replicas.")
 
-	s := down(cluster(topic("a", "", ids{1, 2}, ids{1, 4})), 4)
+	s := down(cluster(topic("a", "", given.On(1, 2), given.On(1, 4))), 4)
 	f := only(t, findings.BrokerDown, findings.Diagnose(d, s))
 	expectLocation(t, f, diag.Broken, "broker.4", line(3))
-	equal(t, f.Partitions, []state.TopicPartition{{Topic: "a", Partition: 1}})
-	expect(t, f.Detail, "It has replicas of 1 partition. Start it.")
+	assert.Equal(t, []state.TopicPartition{{Topic: "a", Partition: 1}}, f.Partitions)
+	assert.Contains(t, f.Detail, "It has replicas of 1 partition. Start it.")
 
 	d.Cluster.Hosted = true
-	s.Topics[0] = topic("a", "", ids{1, 4}, ids{2, 4})
+	s.Topics[0] = topic("a", "", given.On(1, 4), given.On(2, 4))
 	f = only(t, findings.BrokerDown, findings.Diagnose(d, s))
-	equal(t, f.Detail, "It has replicas of 2 partitions.")
-	equal(t, len(f.Partitions), 2)
+	assert.Equal(t, "It has replicas of 2 partitions.", f.Detail)
+	assert.Len(t, f.Partitions, 2)
 }
 
 // withFailedDisk gives broker 4 a second log dir, "/failed", which is offline.
@@ -56,29 +66,34 @@ func withFailedDisk(s *state.Snapshot) *state.Snapshot {
 func TestTheAdviceForAFailedLogDir(t *testing.T) {
 	for name, test := range map[string]struct {
 		dead             bool
-		offline          ids
+		offline          []state.BrokerID
 		affected, advice string
 	}{
-		"empty":             {false, nil, "[]", "No replica remains in this log dir."},
-		"empty and dead":    {true, nil, "[]", "No replica remains in this log dir."},
-		"of another broker": {false, ids{2}, "[]", "No replica remains in this log dir."},
-		"with replicas":     {false, ids{4}, "[a-0]", "a-0. Repair the disk"},
-		"dead":              {true, ids{4}, "[a-0]", "a-0. To be rebuilt"},
+		"empty":             {affected: "[]", advice: "No replica remains in this log dir."},
+		"empty and dead":    {dead: true, affected: "[]", advice: "No replica remains in this log dir."},
+		"of another broker": {offline: given.On(2), affected: "[]", advice: "No replica remains in this log dir."},
+		"with replicas":     {offline: given.On(4), affected: "[a-0]", advice: "a-0. Repair the disk"},
+		"dead":              {dead: true, offline: given.On(4), affected: "[a-0]", advice: "a-0. To be rebuilt"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := withFailedDisk(cluster(topicWith("", state.Partition{Replicas: ids{1, 2, 4}, ISR: ids{1}, Leader: 1, Offline: test.offline})))
-			d := declaring(config.Broker{ID: 4, Source: line(3), LogDirs: config.LogDirs{{Path: "/failed", Dead: test.dead, Source: line(4)}}})
+			s := withFailedDisk(
+				cluster(topicWith("", state.Partition{
+					Replicas: given.On(1, 2, 4), ISR: given.On(1), Leader: 1, Offline: test.offline,
+				})))
+			d := declaring(config.Broker{
+				ID: 4, Source: line(3), LogDirs: config.LogDirs{{Path: "/failed", Dead: test.dead, Source: line(4)}},
+			})
 			f := only(t, findings.LogDirFailed, findings.Diagnose(d, s))
 			expectLocation(t, f, diag.Broken, "broker.4", line(4))
-			equal(t, f.Summary, `Log dir "/failed" of broker 4 has failed`)
-			equal(t, each([]findings.Finding{f}, partitions), test.affected)
-			expect(t, f.Detail, test.advice)
+			assert.Equal(t, `Log dir "/failed" of broker 4 has failed`, f.Summary)
+			assert.Equal(t, test.affected, each([]findings.Finding{f}, partitions))
+			assert.Contains(t, f.Detail, test.advice)
 		})
 	}
 }
 
 func TestALogDirOfABrokerThatIsDownHasNotFailed(t *testing.T) {
-	expect(t, diagnosed(&config.Desired{}, down(withFailedDisk(cluster()), 4), findings.LogDirFailed))
+	assert.Empty(t, diagnosed(&config.Desired{}, down(withFailedDisk(cluster()), 4), findings.LogDirFailed))
 }
 
 func TestWhichPartitionsAreLost(t *testing.T) {
@@ -92,19 +107,29 @@ func TestWhichPartitionsAreLost(t *testing.T) {
 		p     state.Partition
 		lost  bool
 	}{
-		"on a dead broker":         {dead, state.Partition{Replicas: ids{1, 3}, Leader: none}, true},
-		"led by a dead broker":     {dead, state.Partition{Replicas: ids{3}, Leader: 3}, true},
-		"with a live leader":       {dead, state.Partition{Replicas: ids{1, 3}, Leader: 1}, false},
-		"leaving a dead broker":    {dead, state.Partition{Replicas: ids{1, 3}, Removing: ids{3}, Leader: none}, false},
-		"its broker can return":    {config.Broker{ID: 3}, state.Partition{Replicas: ids{3}, Leader: none}, false},
-		"dead, but it runs":        {config.Broker{ID: 1, Dead: true}, state.Partition{Replicas: ids{1}, Leader: none}, false},
-		"on a dead disk":           {deadDir("/failed"), state.Partition{Replicas: ids{4}, Offline: ids{4}, Leader: none}, true},
-		"beside a dead disk":       {deadDir("/failed"), state.Partition{Replicas: ids{4}, Leader: none}, false},
-		"its disk can be repaired": {deadDir("/data"), state.Partition{Replicas: ids{4}, Offline: ids{4}, Leader: none}, false},
+		"on a dead broker":     {dead, state.Partition{Replicas: given.On(1, 3), Leader: none}, true},
+		"led by a dead broker": {dead, state.Partition{Replicas: given.On(3), Leader: 3}, true},
+		"with a live leader":   {dead, state.Partition{Replicas: given.On(1, 3), Leader: 1}, false},
+		"leaving a dead broker": {
+			dead, state.Partition{Replicas: given.On(1, 3), Removing: given.On(3), Leader: none}, false,
+		},
+		"its broker can return": {config.Broker{ID: 3}, state.Partition{Replicas: given.On(3), Leader: none}, false},
+		"dead, but it runs": {
+			config.Broker{ID: 1, Dead: true},
+			state.Partition{Replicas: given.On(1), Leader: none},
+			false,
+		},
+		"on a dead disk": {
+			deadDir("/failed"), state.Partition{Replicas: given.On(4), Offline: given.On(4), Leader: none}, true,
+		},
+		"beside a dead disk": {deadDir("/failed"), state.Partition{Replicas: given.On(4), Leader: none}, false},
+		"its disk can be repaired": {
+			deadDir("/data"), state.Partition{Replicas: given.On(4), Offline: given.On(4), Leader: none}, false,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := down(withFailedDisk(cluster(topicWith("", test.p))), 3)
-			equal(t, diagnosed(declaring(test.block), s, "partitions_lost") != "", test.lost)
+			assert.Equal(t, test.lost, diagnosed(declaring(test.block), s, "partitions_lost") != "")
 		})
 	}
 }
@@ -112,75 +137,81 @@ func TestWhichPartitionsAreLost(t *testing.T) {
 func TestAPartitionIsNotLostWhileACompleteReplicaCanReturn(t *testing.T) {
 	// Broker 1 is dead, 2 is only down, 3 runs, and 4 has a failed disk.
 	for name, test := range map[string]struct {
-		isr, elr ids
+		isr, elr []state.BrokerID
 		lost     bool
 	}{
-		"in sync on a broker that is down":  {isr: ids{2}},
-		"eligible on a broker that is down": {elr: ids{1, 2}},
-		"in sync on a failed disk":          {isr: ids{4}},
-		"in sync only on the dead broker":   {isr: ids{1}, lost: true},
+		"in sync on a broker that is down":  {isr: given.On(2)},
+		"eligible on a broker that is down": {elr: given.On(1, 2)},
+		"in sync on a failed disk":          {isr: given.On(4)},
+		"in sync only on the dead broker":   {isr: given.On(1), lost: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := state.Partition{Replicas: ids{1, 2, 3, 4}, Offline: ids{4}, Leader: state.NoLeader}
+			p := state.Partition{Replicas: given.On(1, 2, 3, 4), Offline: given.On(4), Leader: state.NoLeader}
 			p.ISR, p.ELR = test.isr, test.elr
 			s := down(withFailedDisk(cluster(topicWith("", p))), 1, 2)
-			equal(t, diagnosed(declaring(config.Broker{ID: 1, Dead: true}), s, "partitions_lost") != "", test.lost)
+			assert.Equal(t, test.lost, diagnosed(declaring(config.Broker{ID: 1, Dead: true}), s, "partitions_lost") != "")
 		})
 	}
 }
 
 func TestAPartitionIsNotLostWhileItMayBeOnADiskThatCanBeRepaired(t *testing.T) {
-	p := state.Partition{Replicas: ids{4}, ISR: ids{4}, Offline: ids{4}, Leader: state.NoLeader}
+	p := state.Partition{Replicas: given.On(4), ISR: given.On(4), Offline: given.On(4), Leader: state.NoLeader}
 	s := withFailedDisk(cluster(topicWith("", p)))
 	s.Broker(4).LogDirs[0].Offline = true
 	bothDead := config.LogDirs{{Path: "/data", Dead: true}, {Path: "/failed", Dead: true}}
-	expect(t, diagnosed(declaring(config.Broker{ID: 4, LogDirs: bothDead[:1]}), s, "partitions_lost"))
-	expect(t, diagnosed(declaring(config.Broker{ID: 4, LogDirs: bothDead}), s, "partitions_lost"), "cannot be recovered")
+	assert.Empty(t, diagnosed(declaring(config.Broker{ID: 4, LogDirs: bothDead[:1]}), s, "partitions_lost"))
+	got := diagnosed(declaring(config.Broker{ID: 4, LogDirs: bothDead}), s, "partitions_lost")
+	assert.Contains(t, got, "cannot be recovered")
 }
 
 func TestLostPartitionsOfASpecialTopicAreNamedApart(t *testing.T) {
-	s := down(cluster(topic("__consumer_offsets", "", ids{4}), topic("a", "", ids{4}, ids{1}), topic("b", "", ids{4})), 4)
+	special := topic("__consumer_offsets", "", given.On(4))
+	s := down(cluster(special, topic("a", "", given.On(4), given.On(1)), topic("b", "", given.On(4))), 4)
 	found := withCode("partitions_lost", findings.Diagnose(declaring(config.Broker{ID: 4, Dead: true}), s))
-	if got, want := each(found, partitions), "[a-0 b-0]; [__consumer_offsets-0]"; got != want {
-		t.Fatalf("got %+v, want %q", got, want)
-	}
+	require.Equal(t, "[a-0 b-0]; [__consumer_offsets-0]", each(found, partitions))
 	expectLocation(t, found[0], diag.Broken, "", diag.Source{})
-	expect(t, found[0].Summary+found[0].Detail, "2 partitions cannot be recovered: a-0, b-0", "comes back. To bring these")
-	expect(t, found[1].Detail, "Keep the topic: Kafka needs its other partitions. To bring these")
+	assert.Contains(t, found[0].Summary+found[0].Detail, "2 partitions cannot be recovered: a-0, b-0")
+	assert.Contains(t, found[0].Summary+found[0].Detail, "comes back. To bring these")
+	assert.Contains(t, found[1].Detail, "Keep the topic: Kafka needs its other partitions. To bring these")
 }
 
 // repeatedPartitions returns a cluster whose topic "a" has n partitions on each replica list.
-func repeatedPartitions(n int, lists ...ids) *state.Snapshot {
+func repeatedPartitions(n int, lists ...[]state.BrokerID) *state.Snapshot {
 	return cluster(topic("a", "", slices.Repeat(lists, n)...))
 }
 
 func TestTooManyPartitionsPerBroker(t *testing.T) {
 	d := &config.Desired{}
-	atTheLimits := repeatedPartitions(2000, ids{1, 2}, ids{3, 2})
-	expect(t, diagnosed(d, atTheLimits, "broker_load"))
+	atTheLimits := repeatedPartitions(2000, given.On(1, 2), given.On(3, 2))
+	assert.Empty(t, diagnosed(d, atTheLimits, "broker_load"))
 
-	leaders := repeatedPartitions(2001, ids{1, 2})
-	expect(t, diagnosed(&config.Desired{IgnoredWarnings: config.IgnoredWarnings{"broker_load": nil}}, leaders, "broker_load"))
+	leaders := repeatedPartitions(2001, given.On(1, 2))
+	ignoring := &config.Desired{IgnoredWarnings: config.IgnoredWarnings{"broker_load": nil}}
+	assert.Empty(t, diagnosed(ignoring, leaders, "broker_load"))
 	f := only(t, "broker_load", findings.Diagnose(d, leaders))
 	expectLocation(t, f, diag.Risky, "", diag.Source{})
-	expect(t, f.Summary+f.Warning().FullDetail(), "up to 2001", "replicas: 1. ", `ignore_warning "broker_load" {}`)
+	got := f.Summary + f.Warning().FullDetail()
+	assert.Contains(t, got, "up to 2001")
+	assert.Contains(t, got, "replicas: 1. ")
+	assert.Contains(t, got, `ignore_warning "broker_load" {}`)
 
-	both := cluster(atTheLimits.Topics[0], topic("b", "", ids{3, 2}))
+	both := cluster(atTheLimits.Topics[0], topic("b", "", given.On(3, 2)))
 	f = only(t, "broker_load", findingsOfPlan(d, leaders, both))
-	expect(t, f.Summary+f.Detail, "up to 4001 (2001 without this plan)", "replicas: 2, 3. ")
+	assert.Contains(t, f.Summary+f.Detail, "up to 4001 (2001 without this plan)")
+	assert.Contains(t, f.Summary+f.Detail, "replicas: 2, 3. ")
 }
 
 func TestWhichBrokersShouldLead(t *testing.T) {
-	following := func() *state.Snapshot { return repeatedPartitions(3, ids{1, 4}, ids{2, 4}, ids{3, 4}) }
+	following := func() *state.Snapshot { return repeatedPartitions(3, given.On(1, 4), given.On(2, 4), given.On(3, 4)) }
 	preferring := func(l config.Leaders) *config.Desired {
 		return &config.Desired{Topics: []config.Topic{{Name: "a", Leaders: l}}}
 	}
 	// With two lists, the cluster has eight partitions, so each broker's share of leaders is two.
-	ending := func(lists ...ids) *state.Snapshot {
-		return cluster(topic("a", "", slices.Repeat([]ids{{1}, {2}, {3}}, 2)...), topic("b", "", lists...))
+	ending := func(lists ...[]state.BrokerID) *state.Snapshot {
+		return cluster(topic("a", "", slices.Repeat([][]state.BrokerID{{1}, {2}, {3}}, 2)...), topic("b", "", lists...))
 	}
-	leaving := ending(ids{1, 4}, ids{2, 4})
-	leaving.Topics[1].Partitions[0].Removing = ids{4}
+	leaving := ending(given.On(1, 4), given.On(2, 4))
+	leaving.Topics[1].Partitions[0].Removing = given.On(4)
 	for name, test := range map[string]struct {
 		d    *config.Desired
 		s    *state.Snapshot
@@ -188,37 +219,39 @@ func TestWhichBrokersShouldLead(t *testing.T) {
 	}{
 		"no preference":         {preferring(config.Leaders{}), following(), "broker.4"},
 		"preferred racks":       {preferring(config.Leaders{Racks: []string{"b"}}), following(), ""},
-		"preferred brokers":     {preferring(config.Leaders{Brokers: ids{1}}), following(), ""},
+		"preferred brokers":     {preferring(config.Leaders{Brokers: given.On(1)}), following(), ""},
 		"draining":              {declaring(config.Broker{ID: 4, Drain: true}), following(), ""},
 		"down":                  {declaring(), down(following(), 4), ""},
 		"all are down":          {declaring(), down(following(), 1, 2, 3, 4), ""},
-		"a share of replicas":   {declaring(), ending(ids{1, 4}, ids{2, 4}), "broker.4"},
-		"less than a share":     {declaring(), ending(ids{1, 4}, ids{2}), ""},
+		"a share of replicas":   {declaring(), ending(given.On(1, 4), given.On(2, 4)), "broker.4"},
+		"less than a share":     {declaring(), ending(given.On(1, 4), given.On(2)), ""},
 		"less after a move":     {declaring(), leaving, ""},
-		"it leads one":          {declaring(), ending(ids{1, 4}, ids{4, 2}), ""},
-		"a share of one":        {declaring(), repeatedPartitions(2, ids{1, 4}, ids{2, 4}, ids{3, 4}), ""},
-		"a share of under two":  {declaring(), repeatedPartitions(7, ids{1, 4}), ""},
-		"only live ones divide": {declaring(), down(repeatedPartitions(3, ids{1, 4}, ids{2, 4}), 3), "broker.4"},
-		"the only live one":     {declaring(), down(repeatedPartitions(2, ids{1, 4}), 1, 2, 3), "broker.4"},
+		"it leads one":          {declaring(), ending(given.On(1, 4), given.On(4, 2)), ""},
+		"a share of one":        {declaring(), repeatedPartitions(2, given.On(1, 4), given.On(2, 4), given.On(3, 4)), ""},
+		"a share of under two":  {declaring(), repeatedPartitions(7, given.On(1, 4)), ""},
+		"only live ones divide": {declaring(), down(repeatedPartitions(3, given.On(1, 4), given.On(2, 4)), 3), "broker.4"},
+		"the only live one":     {declaring(), down(repeatedPartitions(2, given.On(1, 4)), 1, 2, 3), "broker.4"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			equal(t, each(withCode("leaders_away", findings.Diagnose(test.d, test.s)), address), test.want)
+			assert.Equal(t, test.want, each(withCode("leaders_away", findings.Diagnose(test.d, test.s)), address))
 		})
 	}
-	f := only(t, "leaders_away", findingsOfPlan(declaring(), following(), repeatedPartitions(4, ids{1, 3}, ids{2, 4})))
+	found := findingsOfPlan(declaring(), following(), repeatedPartitions(4, given.On(1, 3), given.On(2, 4)))
+	f := only(t, "leaders_away", found)
 	expectLocation(t, f, diag.Risky, "broker.3", diag.Source{})
 }
 
 func TestWhichBrokersCanBeUnregistered(t *testing.T) {
 	// Broker 1 runs, broker 2 has a replica, and broker 3 is declared dead.
-	d, s := declaring(config.Broker{ID: 3, Dead: true}), down(cluster(topic("a", "", ids{2})), 2, 3, 4)
-	equal(t, each(findings.EmptyBrokers(d, s), address), "broker.4")
+	d, s := declaring(config.Broker{ID: 3, Dead: true}), down(cluster(topic("a", "", given.On(2))), 2, 3, 4)
+	assert.Equal(t, "broker.4", each(findings.EmptyBrokers(d, s), address))
 }
 
 func TestBrokersThatLeadNothingShareOneFinding(t *testing.T) {
-	s := repeatedPartitions(8, ids{1, 2, 3, 4})
+	s := repeatedPartitions(8, given.On(1, 2, 3, 4))
 	f := only(t, "leaders_away", findings.Diagnose(declaring(), s))
-	expect(t, f.Summary, "Brokers 2, 3, 4 are not")
-	f = only(t, "leaders_away", findingsOfPlan(declaring(), repeatedPartitions(4, ids{1, 4}, ids{2, 4}, ids{3, 4}), s))
-	expect(t, f.Summary, "Brokers 2, 3 are not")
+	assert.Contains(t, f.Summary, "Brokers 2, 3, 4 are not")
+	found := findingsOfPlan(declaring(), repeatedPartitions(4, given.On(1, 4), given.On(2, 4), given.On(3, 4)), s)
+	f = only(t, "leaders_away", found)
+	assert.Contains(t, f.Summary, "Brokers 2, 3 are not")
 }

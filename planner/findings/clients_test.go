@@ -1,6 +1,7 @@
 package findings_test
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -9,12 +10,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // offsets maps consumer groups to their committed offsets.
@@ -42,13 +47,13 @@ func consumed(t state.Topic, groups offsets) state.Topic {
 
 // topicOfSize returns a topic with n partitions on brokers 1, 2 and 3.
 func topicOfSize(name string, n int) state.Topic {
-	return topic(name, "", slices.Repeat([]ids{{1, 2, 3}}, n)...)
+	return topic(name, "", slices.Repeat([][]state.BrokerID{{1, 2, 3}}, n)...)
 }
 
 // topicWithDefaults returns a topic "a" that has Kafka's default for every config, except for the
 // given overrides. They are written as for topic.
 func topicWithDefaults(configs string) state.Topic {
-	t := topic("a", configs, ids{1, 2, 3})
+	t := topic("a", configs, given.On(1, 2, 3))
 	for _, k := range state.TopicConfigs {
 		if _, isSet := t.Config[k.Name]; !isSet {
 			t.Config[k.Name] = state.ConfigValue{Value: k.Default, Source: state.SourceDefault}
@@ -66,10 +71,13 @@ func findingsOfConfig(block config.Topic, before state.Topic, key, value string)
 	change := plans.Change{Topic: "a", Action: plans.Update, Config: []plans.ConfigChange{
 		{Name: key, Before: new(before.Config[key].Value), After: &value, AfterSource: state.SourceTopic},
 	}}
-	change.Config[0].SetLoss(plans.NewConfigTransition(&before, change.Config, state.NewInheritance(cluster(before))).Loss(key))
+	change.Config[0].SetLoss(
+		plans.NewConfigTransition(&before, change.Config, state.NewInheritance(cluster(before))).Loss(key))
 	block.Name = "a"
 	found := findingsOfChanges(&config.Desired{Topics: []config.Topic{block}}, cluster(before), cluster(after), change)
-	return lists.Filter(found, func(f findings.Finding) bool { return f.Kind() == diag.Clients || f.Code == "segment_below_batch" })
+	return lists.Filter(found, func(f findings.Finding) bool {
+		return f.Kind() == diag.Clients || f.Code == "segment_below_batch"
+	})
 }
 
 func TestEveryTopicConfigIsJudgedForClients(t *testing.T) {
@@ -83,18 +91,22 @@ func TestEveryTopicConfigIsJudgedForClients(t *testing.T) {
 		"message.timestamp.after.max.ms":  {"", "1000", "timestamps_refused"},
 		"message.timestamp.before.max.ms": {"", "1000", "timestamps_refused"},
 		"message.timestamp.type":          {"", "LogAppendTime", "timestamps_change"},
-		"min.compaction.lag.ms":           {"cleanup.policy compact min.compaction.lag.ms 86400000", "0", "unread_records_deleted"},
-		"min.insync.replicas":             {"", "3", "writes_refused"},
-		"retention.bytes":                 {"", "1000000", "unread_records_deleted"},
-		"retention.ms":                    {"", "1000", "unread_records_deleted"},
-		"segment.bytes":                   {"max.message.bytes 9000000", "2000000", "segment_below_batch"},
+		"min.compaction.lag.ms": {
+			"cleanup.policy compact min.compaction.lag.ms 86400000", "0", "unread_records_deleted",
+		},
+		"min.insync.replicas": {"", "3", "writes_refused"},
+		"retention.bytes":     {"", "1000000", "unread_records_deleted"},
+		"retention.ms":        {"", "1000", "unread_records_deleted"},
+		"segment.bytes":       {"max.message.bytes 9000000", "2000000", "segment_below_batch"},
 	}
 	harmless := map[string]string{
-		"it changes only the work of brokers": "compression.gzip.level compression.lz4.level compression.zstd.level file.delete.delay.ms " +
+		"it changes only the work of brokers": "compression.gzip.level compression.lz4.level compression.zstd.level " +
+			"file.delete.delay.ms " +
 			"flush.messages flush.ms index.interval.bytes preallocate segment.index.bytes segment.jitter.ms segment.ms " +
 			"follower.replication.throttled.replicas leader.replication.throttled.replicas",
 		"it changes only when allowed compaction runs": "max.compaction.lag.ms min.cleanable.dirty.ratio",
-		"consumers read the records from tiered storage": "local.retention.bytes local.retention.ms remote.copy.lag.bytes remote.copy.lag.ms " +
+		"consumers read the records from tiered storage": "local.retention.bytes local.retention.ms " +
+			"remote.copy.lag.bytes remote.copy.lag.ms " +
 			"remote.log.copy.disable remote.log.delete.on.disable",
 		"it has its own test":                     "remote.storage.enable",
 		"the rule about weak topics judges it":    "unclean.leader.election.enable",
@@ -102,21 +114,21 @@ func TestEveryTopicConfigIsJudgedForClients(t *testing.T) {
 	}
 	excused := strings.Fields(strings.Join(slices.Collect(maps.Values(harmless)), " "))
 	for _, k := range state.TopicConfigs {
-		e, isHarmful := harmful[k.Name]
-		if isHarmful == slices.Contains(excused, k.Name) {
-			t.Errorf("%s must be either harmful or harmless", k.Name)
-		}
-		if isHarmful {
-			busy := consumed(withWriteRate(topicWithDefaults(e.before), 1000), offsets{"slow": 10})
-			busy.Partitions[0].ISR = ids{1, 2}
-			equal(t, each(findingsOfConfig(config.Topic{}, busy, k.Name, e.value), code), e.want)
-		}
+		t.Run(k.Name, func(t *testing.T) {
+			e, isHarmful := harmful[k.Name]
+			assert.Equal(t, !slices.Contains(excused, k.Name), isHarmful, "%s must be either harmful or harmless", k.Name)
+			if isHarmful {
+				busy := consumed(given.WithWriteRate(topicWithDefaults(e.before), 1000), offsets{"slow": 10})
+				busy.Partitions[0].ISR = given.On(1, 2)
+				assert.Equal(t, e.want, each(findingsOfConfig(config.Topic{}, busy, k.Name, e.value), code))
+			}
+		})
 	}
 }
 
 func TestHarmlessChangesAffectNoClient(t *testing.T) {
 	busy := func(configs string) state.Topic {
-		return consumed(withWriteRate(topicWithDefaults(configs), 200_000), offsets{"fast": 1000})
+		return consumed(given.WithWriteRate(topicWithDefaults(configs), 200_000), offsets{"fast": 1000})
 	}
 	// The records that this topic's group has not read are already gone.
 	purged := consumed(topicWithDefaults(""), offsets{"late": 10})
@@ -128,12 +140,16 @@ func TestHarmlessChangesAffectNoClient(t *testing.T) {
 	}{
 		{topic: busy(""), block: config.Topic{Keyed: true}, key: "cleanup.policy", value: "compact"},
 		{topic: busy("cleanup.policy compact"), key: "cleanup.policy", value: "compact,delete"},
-		{topic: withWriteRate(topicWithDefaults(""), 0), key: "cleanup.policy", value: "compact"},
+		{topic: given.WithWriteRate(topicWithDefaults(""), 0), key: "cleanup.policy", value: "compact"},
 		{topic: busy(""), key: "min.insync.replicas", value: "3"},
 		{topic: busy(""), key: "compression.type", value: "zstd"},
 		{topic: busy("compression.type uncompressed"), key: "compression.type", value: "uncompressed"},
 		{topic: busy(""), key: "cleanup.policy", value: "delete"},
-		{topic: topicWith("min.insync.replicas 2", state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{1}, Leader: 1}), key: "min.insync.replicas", value: "3"},
+		{
+			topic: topicWith("min.insync.replicas 2", state.Partition{Replicas: given.On(1, 2, 3), ISR: given.On(1), Leader: 1}),
+			key:   "min.insync.replicas",
+			value: "3",
+		},
 		{topic: busy(""), key: "max.message.bytes", value: "9000000"},
 		{topic: busy("max.message.bytes 9000000"), key: "max.message.bytes", value: "9000000"},
 		{topic: busy(""), key: "segment.bytes", value: "1048576"},
@@ -142,19 +158,20 @@ func TestHarmlessChangesAffectNoClient(t *testing.T) {
 		{topic: busy(""), key: "message.timestamp.type", value: "CreateTime"},
 		{topic: busy(""), key: "message.timestamp.after.max.ms", value: "7200000"},
 		{topic: busy("message.timestamp.type LogAppendTime"), key: "message.timestamp.before.max.ms", value: "1000"},
-		{topic: withWriteRate(topicWithDefaults(""), 5), key: "message.timestamp.type", value: "LogAppendTime"},
+		{topic: given.WithWriteRate(topicWithDefaults(""), 5), key: "message.timestamp.type", value: "LogAppendTime"},
 	} {
-		if found := findingsOfConfig(test.block, test.topic, test.key, test.value); len(found) > 0 {
-			t.Errorf("%s = %s: got %+v, want none", test.key, test.value, found)
-		}
+		t.Run(fmt.Sprintf("%s = %s", test.key, test.value), func(t *testing.T) {
+			assert.Empty(t, findingsOfConfig(test.block, test.topic, test.key, test.value))
+		})
 	}
 }
 
 func TestTheConfigsOfANewTopicAffectNoClient(t *testing.T) {
 	creation := setting("a", state.CleanupPolicy, "compact")
-	creation.Action, creation.Partitions, creation.ReplicationFactor = plans.Create, &plans.BeforeAfter{After: 1}, &plans.BeforeAfter{After: 3}
+	creation.Action, creation.Partitions, creation.ReplicationFactor = plans.Create, &plans.BeforeAfter{After: 1},
+		&plans.BeforeAfter{After: 3}
 	d := granting(config.Desired{}, acl("User:w", state.OpWrite, "a"))
-	expect(t, each(findingsOfChanges(d, cluster(), cluster(topicWithDefaults("cleanup.policy compact")), creation), summary))
+	assert.Empty(t, findingsOfChanges(d, cluster(), cluster(topicWithDefaults("cleanup.policy compact")), creation))
 }
 
 func TestWhichSignsSuggestProducers(t *testing.T) {
@@ -164,15 +181,26 @@ func TestWhichSignsSuggestProducers(t *testing.T) {
 		acls  []state.ACL
 		want  string
 	}{
-		"nothing":                   {topic: topicWith("", empty)},
-		"records in tiered storage": {topic: topicWith("remote.storage.enable true", empty), want: "Its traffic was not measured"},
-		"the right to write":        {topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a")}, `Allowed to write: "User:w". If producers`},
-		"that right and a wildcard": {topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a"), acl("User:w", state.OpWrite, "*")}, `"User:w"`},
+		"nothing": {topic: topicWith("", empty)},
+		"records in tiered storage": {
+			topic: topicWith("remote.storage.enable true", empty), want: "Its traffic was not measured",
+		},
+		"the right to write": {
+			topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a")}, `Allowed to write: "User:w". If producers`,
+		},
+		"that right and a wildcard": {
+			topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a"), acl("User:w", state.OpWrite, "*")}, `"User:w"`,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := cluster(test.topic)
-			found := findingsOfChanges(granting(config.Desired{}, test.acls...), s, s, setting("a", "compression.type", "uncompressed"))
-			expectPart(t, each(withCode("batches_uncompressed", found), message), test.want)
+			found := findingsOfChanges(granting(config.Desired{}, test.acls...), s, s,
+				setting("a", "compression.type", "uncompressed"))
+			if got := each(withCode("batches_uncompressed", found), message); test.want == "" {
+				assert.Empty(t, got)
+			} else {
+				assert.Contains(t, got, test.want)
+			}
 		})
 	}
 }
@@ -184,54 +212,86 @@ func TestWhatAnotherTypeOfTimestampsDoes(t *testing.T) {
 		"LogAppendTime": {"CreateTime", `Topic "a" will refuse records with timestamps more than 1 hour in the future; ` +
 			`Topic "a" will give consumers the producer's timestamps instead of the broker's`},
 	} {
-		busy := consumed(withWriteRate(topicWithDefaults(limits+before), 1000), offsets{"g": 1000})
-		equal(t, each(findingsOfConfig(config.Topic{}, busy, key, test.after), summary), test.want)
+		t.Run(before, func(t *testing.T) {
+			busy := consumed(given.WithWriteRate(topicWithDefaults(limits+before), 1000), offsets{"g": 1000})
+			assert.Equal(t, test.want, each(findingsOfConfig(config.Topic{}, busy, key, test.after), summary))
+		})
 	}
 }
 
 func TestAHigherMinISRStopsAPartitionThatIsAtTheOldOne(t *testing.T) {
-	atMinISR := topicWith("min.insync.replicas 2", state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{1, 2}, Leader: 1})
-	expect(t, only(t, "writes_refused", findingsOfConfig(config.Topic{}, atMinISR, state.MinISRConfig, "3")).Summary, "to 1 partition")
+	atMinISR := topicWith("min.insync.replicas 2",
+		state.Partition{Replicas: given.On(1, 2, 3), ISR: given.On(1, 2), Leader: 1})
+	found := findingsOfConfig(config.Topic{}, atMinISR, state.MinISRConfig, "3")
+	assert.Contains(t, only(t, "writes_refused", found).Summary, "to 1 partition")
 }
 
 func TestOnlyProducersOfOrdinaryTopicsCanLowerTheirBatches(t *testing.T) {
-	busy := withWriteRate(topicWithDefaults(""), 1000)
+	busy := given.WithWriteRate(topicWithDefaults(""), 1000)
 	for _, busy.Internal = range []bool{false, true} {
 		f := only(t, "max_message_bytes_lowered", findingsOfConfig(config.Topic{}, busy, "max.message.bytes", "1000"))
-		equal(t, strings.Contains(f.Detail, "Lower their batch.size"), !busy.Internal)
+		assert.Equal(t, !busy.Internal, strings.Contains(f.Detail, "Lower their batch.size"))
 	}
 }
 
 func TestUnmeasuredProducersCount(t *testing.T) {
-	f := only(t, "keyless_records_refused", findingsOfConfig(config.Topic{}, topicWithDefaults(""), "cleanup.policy", "compact"))
-	expect(t, f.Detail, "Its traffic was not measured")
+	found := findingsOfConfig(config.Topic{}, topicWithDefaults(""), "cleanup.policy", "compact")
+	f := only(t, "keyless_records_refused", found)
+	assert.Contains(t, f.Detail, "Its traffic was not measured")
 }
 
 func TestWhichGroupsLoseUnreadRecords(t *testing.T) {
 	groups := offsets{"done": 1000, "near": 990, "half": 500, "far": 100}
-	tiered := consumed(topicWithDefaults("remote.storage.enable true"), offsets{"local": 600, "first_local": 500, "remote": 100})
+	tiered := consumed(topicWithDefaults("remote.storage.enable true"),
+		offsets{"local": 600, "first_local": 500, "remote": 100})
 	tiered.Partitions[0].Offsets.Earliest = 500
 	trimmed := consumed(topicWithDefaults(""), offsets{"near": 900, "far": 600})
 	trimmed.Partitions[0].Offsets.Earliest = 500
-	fast := consumed(withWriteRate(topicWithDefaults(""), gb), groups)
+	fast := consumed(given.WithWriteRate(topicWithDefaults(""), gb), groups)
 	for name, test := range map[string]struct {
 		topic            state.Topic
 		key, value, want string
 	}{
-		"by size":              {consumed(topicWithDefaults(""), groups), "retention.bytes", "60000000000", "far"},
-		"by the old retention": {consumed(topicWithDefaults(""), groups), "retention.ms", day, "far half"},
-		"by the rate":          {consumed(withWriteRate(topicWithDefaults(""), 1_000_000), groups), "retention.ms", day, "far"},
-		"no longer written":    {consumed(withWriteRate(topicWithDefaults(""), 0), groups), "retention.ms", day, "far half near"},
-		"without an estimate":  {consumed(topicWithDefaults("retention.ms -1"), groups), "retention.ms", day, "far half near"},
-		"compacted until now":  {consumed(topicWithDefaults("cleanup.policy compact retention.ms "+day), groups), "cleanup.policy", "delete", "far half near"},
-		"in tiered storage":    {tiered, "remote.storage.enable", "false", "remote"},
-		"after old records":    {trimmed, "retention.bytes", "60000000000", "far"},
-		"a minute is kept":     {fast, "retention.ms", "1", "far"},
+		"by size": {
+			topic: consumed(topicWithDefaults(""), groups), key: "retention.bytes", value: "60000000000", want: "far",
+		},
+		"by the old retention": {
+			topic: consumed(topicWithDefaults(""), groups), key: "retention.ms", value: day, want: "far half",
+		},
+		"by the rate": {
+			topic: consumed(given.WithWriteRate(topicWithDefaults(""), 1_000_000), groups),
+			key:   "retention.ms",
+			value: day,
+			want:  "far",
+		},
+		"no longer written": {
+			topic: consumed(given.WithWriteRate(topicWithDefaults(""), 0), groups),
+			key:   "retention.ms",
+			value: day,
+			want:  "far half near",
+		},
+		"without an estimate": {
+			topic: consumed(topicWithDefaults("retention.ms -1"), groups),
+			key:   "retention.ms",
+			value: day,
+			want:  "far half near",
+		},
+		"compacted until now": {
+			topic: consumed(topicWithDefaults("cleanup.policy compact retention.ms "+day), groups),
+			key:   "cleanup.policy",
+			value: "delete",
+			want:  "far half near",
+		},
+		"in tiered storage": {topic: tiered, key: "remote.storage.enable", value: "false", want: "remote"},
+		"after old records": {topic: trimmed, key: "retention.bytes", value: "60000000000", want: "far"},
+		"a minute is kept":  {topic: fast, key: "retention.ms", value: "1", want: "far"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := only(t, "unread_records_deleted", findingsOfConfig(config.Topic{}, test.topic, test.key, test.value))
-			named := lists.Map(regexp.MustCompile(`"(\w+)"`).FindAllStringSubmatch(f.Detail, -1), func(m []string) string { return m[1] })
-			equal(t, strings.Join(named, " "), test.want)
+			named := lists.Map(regexp.MustCompile(`"(\w+)"`).FindAllStringSubmatch(f.Detail, -1), func(m []string) string {
+				return m[1]
+			})
+			assert.Equal(t, test.want, strings.Join(named, " "))
 		})
 	}
 }
@@ -244,20 +304,25 @@ func TestWhenMorePartitionsStopAStreamsApplication(t *testing.T) {
 		otherGroup    string
 		stops         bool
 	}{
-		"a changelog":            {"app-sums-changelog", 2, 2, "", true},
-		"a foreign-key join":     {"app-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000014-topic", 2, 2, "", true},
-		"a slightly wider input": {"app-sums-changelog", 3, 3, "", true},
-		"a much wider input":     {"app-sums-changelog", 4, 4, "", false},
-		"of a narrower input":    {"app-sums-changelog", 1, 1, "", false},
-		"it grows, too":          {"app-sums-changelog", 2, 4, "", false},
-		"an ordinary topic":      {"app-sums", 2, 2, "", false},
-		"of another application": {"app-v2-sums-changelog", 2, 2, "app-v2", false},
+		"a changelog": {internal: "app-sums-changelog", before: 2, after: 2, stops: true},
+		"a foreign-key join": {
+			internal: "app-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000014-topic", before: 2, after: 2, stops: true,
+		},
+		"a slightly wider input": {internal: "app-sums-changelog", before: 3, after: 3, stops: true},
+		"a much wider input":     {internal: "app-sums-changelog", before: 4, after: 4, stops: false},
+		"of a narrower input":    {internal: "app-sums-changelog", before: 1, after: 1, stops: false},
+		"it grows, too":          {internal: "app-sums-changelog", before: 2, after: 4, stops: false},
+		"an ordinary topic":      {internal: "app-sums", before: 2, after: 2, stops: false},
+		"of another application": {
+			internal: "app-v2-sums-changelog", before: 2, after: 2, otherGroup: "app-v2", stops: false,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := cluster(consumed(topicOfSize("a", 2), offsets{"app": 1}), topicOfSize(test.internal, test.before))
 			before.Access = &state.Access{Groups: []string{test.otherGroup}}
-			found := findingsOfChanges(&config.Desired{}, before, cluster(topicOfSize("a", 4), topicOfSize(test.internal, test.after)), growth("a", 2, 4))
-			equal(t, len(withCode("streams_input_grows", found)) == 1, test.stops)
+			s := cluster(topicOfSize("a", 4), topicOfSize(test.internal, test.after))
+			found := findingsOfChanges(&config.Desired{}, before, s, growth("a", 2, 4))
+			assert.Equal(t, test.stops, len(withCode("streams_input_grows", found)) == 1)
 		})
 	}
 }
@@ -266,41 +331,53 @@ func TestApplicationsAreGuessedFromTheirGroups(t *testing.T) {
 	groups := offsets{"app": 1, "connect-archive": 1, "plain": 1}
 	s := cluster(consumed(topicOfSize("a", 1), groups), consumed(topicOfSize("app-sums-repartition", 1), groups))
 	f := only(t, "deleted_topic_in_use", findingsOfChanges(&config.Desired{}, s, cluster(s.Topics[1]), deletion))
-	expect(t, f.Detail, `Kafka Streams applications, guessed from names: "app". Sink connectors, guessed from names: "archive". If these`)
+	assert.Contains(t, f.Detail,
+		`Kafka Streams applications, guessed from names: "app". Sink connectors, guessed from names: "archive". If these`)
 
 	// An application's own internal topic is not one of its inputs.
-	equal(t, findings.NewUsage(&config.Desired{}, s).Of(&s.Topics[1]).Streams, nil)
+	assert.Nil(t, findings.NewUsage(&config.Desired{}, s).Of(&s.Topics[1]).Streams)
 
 	// An internal topic that the plan deletes cannot stop the application.
-	expect(t, each(withCode("streams_input_grows", findingsOfChanges(&config.Desired{}, s, cluster(topicOfSize("a", 2)), growth("a", 1, 2))), summary))
+	found := findingsOfChanges(&config.Desired{}, s, cluster(topicOfSize("a", 2)), growth("a", 1, 2))
+	assert.Empty(t, withCode("streams_input_grows", found))
 }
 
 func TestSmallSegmentsAreNamedAgainIfReplicasAreCopied(t *testing.T) {
 	s := cluster(topicWithDefaults("segment.bytes 2000000 max.message.bytes 9000000"))
 	d := &config.Desired{Topics: []config.Topic{{Name: "a"}}}
-	move := plans.Change{Topic: "a", Action: plans.Update, Assignments: []plans.Assignment{{Before: ids{1, 2, 3}, After: ids{4, 2, 3}, LeaderBefore: 1}}}
+	move := plans.Change{
+		Topic:       "a",
+		Action:      plans.Update,
+		Assignments: []plans.Assignment{{Before: given.On(1, 2, 3), After: given.On(4, 2, 3), LeaderBefore: 1}},
+	}
 	only(t, "segment_below_batch", findingsOfChanges(d, s, s, move))
 
 	// If the plan also causes the problem, it is still named only once.
-	for key, before := range map[string]string{"segment.bytes": "max.message.bytes 9000000", "max.message.bytes": "segment.bytes 2000000"} {
-		both := setting("a", key, s.Topics[0].Config[key].Value)
-		both.Assignments = move.Assignments
-		only(t, "segment_below_batch", findingsOfChanges(d, cluster(topicWithDefaults(before)), s, both))
+	for key, before := range map[string]string{
+		"segment.bytes": "max.message.bytes 9000000", "max.message.bytes": "segment.bytes 2000000",
+	} {
+		t.Run(key, func(t *testing.T) {
+			both := setting("a", key, s.Topics[0].Config[key].Value)
+			both.Assignments = move.Assignments
+			only(t, "segment_below_batch", findingsOfChanges(d, cluster(topicWithDefaults(before)), s, both))
+		})
 	}
 
-	move.Assignments[0].After = ids{2, 1, 3}
-	equal(t, each(findingsOfChanges(d, s, s, move), code), "")
+	move.Assignments[0].After = given.On(2, 1, 3)
+	assert.Empty(t, findingsOfChanges(d, s, s, move))
 }
 
 func TestSmallSegmentsAreNamedAgainIfTheyGetSmaller(t *testing.T) {
 	before := topicWithDefaults("segment.bytes 3000000 max.message.bytes 9000000")
-	expect(t, each(findingsOfConfig(config.Topic{}, before, "segment.bytes", "2000000"), summary), "(3.0 MB and 9.0 MB without this plan)")
-	expect(t, each(findingsOfConfig(config.Topic{}, before, "segment.bytes", "4000000"), summary))
+	found := findingsOfConfig(config.Topic{}, before, "segment.bytes", "2000000")
+	assert.Contains(t, each(found, summary), "(3.0 MB and 9.0 MB without this plan)")
+	assert.Empty(t, findingsOfConfig(config.Topic{}, before, "segment.bytes", "4000000"))
 }
 
 func TestAWildcardAloneIsNoUse(t *testing.T) {
 	d := granting(config.Desired{}, acl("User:audit", state.OpRead, "*"), acl("User:admin", state.OpAll, "*"))
-	equal(t, each(withCode("deleted_topic_in_use", findingsOfChanges(d, cluster(topicOfSize("a", 1)), cluster(), deletion)), code), "")
+	found := findingsOfChanges(d, cluster(topicOfSize("a", 1)), cluster(), deletion)
+	assert.Empty(t, withCode("deleted_topic_in_use", found))
 }
 
 func onGroup(principal, name string) state.ACL {
@@ -311,7 +388,9 @@ func onGroup(principal, name string) state.ACL {
 
 func TestWhoseAccessIsInUse(t *testing.T) {
 	type acls = []state.ACL
-	read, group, write := acl("User:a", state.OpRead, "fares"), onGroup("User:a", "g"), acl("User:a", state.OpWrite, "fares")
+	read := acl("User:a", state.OpRead, "fares")
+	group := onGroup("User:a", "g")
+	write := acl("User:a", state.OpWrite, "fares")
 	transactions := acl("User:a", state.OpWrite, "a-*")
 	transactions.Kind = state.OnTransactionalID
 	moreTransactions, ofAllUsers, describes := transactions, transactions, transactions
@@ -322,15 +401,25 @@ func TestWhoseAccessIsInUse(t *testing.T) {
 		rate                   state.Rate
 		want                   string
 	}{
-		"the topic":                     {stay: acls{group}, revoked: acls{read}, want: consumes},
-		"the group":                     {stay: acls{read}, revoked: acls{group}, want: consumes},
-		"a new DENY":                    {stay: acls{read, group}, granted: acls{deny(acl("User:*", state.OpRead, "f*"))}, want: consumes},
-		"another group":                 {stay: acls{onGroup("User:a", "h")}, revoked: acls{read}},
-		"a prefix replaces it":          {stay: acls{group}, revoked: acls{read}, granted: acls{acl("User:a", state.OpRead, "f*")}},
-		"all users keep it":             {stay: acls{group, acl("User:*", state.OpRead, "fares")}, revoked: acls{read}},
-		"another one fits too":          {stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "g")}, revoked: acls{read}},
-		"another one fits worse":        {stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "*")}, revoked: acls{read}, want: consumes},
-		"a producer":                    {stay: acls{acl("User:admin", state.OpAll, "*")}, revoked: acls{write}, rate: state.KnownRate(5), want: writes},
+		"the topic": {stay: acls{group}, revoked: acls{read}, want: consumes},
+		"the group": {stay: acls{read}, revoked: acls{group}, want: consumes},
+		"a new DENY": {
+			stay: acls{read, group}, granted: acls{deny(acl("User:*", state.OpRead, "f*"))}, want: consumes,
+		},
+		"another group": {stay: acls{onGroup("User:a", "h")}, revoked: acls{read}},
+		"a prefix replaces it": {
+			stay: acls{group}, revoked: acls{read}, granted: acls{acl("User:a", state.OpRead, "f*")},
+		},
+		"all users keep it": {stay: acls{group, acl("User:*", state.OpRead, "fares")}, revoked: acls{read}},
+		"another one fits too": {
+			stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "g")}, revoked: acls{read},
+		},
+		"another one fits worse": {
+			stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "*")}, revoked: acls{read}, want: consumes,
+		},
+		"a producer": {
+			stay: acls{acl("User:admin", state.OpAll, "*")}, revoked: acls{write}, rate: state.KnownRate(5), want: writes,
+		},
 		"its transactional id":          {stay: acls{write}, revoked: acls{transactions}, want: "in transactions"},
 		"another transactional id":      {stay: acls{write, moreTransactions}, revoked: acls{transactions}},
 		"all users keep that id":        {stay: acls{write, ofAllUsers}, revoked: acls{transactions}},
@@ -340,13 +429,25 @@ func TestWhoseAccessIsInUse(t *testing.T) {
 		"an unmeasured wildcard":        {revoked: acls{acl("User:a", state.OpWrite, "*")}},
 		"an idle producer":              {revoked: acls{write}, rate: state.KnownRate(0)},
 		"an unmeasured producer":        {revoked: acls{write}, want: writes + ` topic "fares", which may be in use`},
-		"one of two producers":          {stay: acls{acl("User:b", state.OpWrite, "fares")}, revoked: acls{write}, rate: state.KnownRate(5)},
+		"one of two producers": {
+			stay: acls{acl("User:b", state.OpWrite, "fares")}, revoked: acls{write}, rate: state.KnownRate(5),
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			before, after := clusterWithACLs(slices.Concat(test.stay, test.revoked)...), clusterWithACLs(slices.Concat(test.stay, test.granted)...)
+			before := clusterWithACLs(slices.Concat(test.stay, test.revoked)...)
+			after := clusterWithACLs(slices.Concat(test.stay, test.granted)...)
 			consumed(before.Topics[0], offsets{"g": 1}).Partitions[0].WriteRate = test.rate
-			p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Grants: test.granted, Revocations: test.revoked}}}
-			expectPart(t, each(withCode("revoked_access_in_use", findingsOfWholePlan(&config.Desired{}, before, after, p)), summary), test.want)
+			p := &plans.Plan{
+				Access: []plans.AccessChange{
+					{Grantee: config.Grantee{Principal: "User:a"}, Grants: test.granted, Revocations: test.revoked},
+				},
+			}
+			found := findingsOfWholePlan(&config.Desired{}, before, after, p)
+			if got := each(withCode("revoked_access_in_use", found), summary); test.want == "" {
+				assert.Empty(t, got)
+			} else {
+				assert.Contains(t, got, test.want)
+			}
 		})
 	}
 }
@@ -361,12 +462,14 @@ func TestALockoutPointsToTheClosestChangeOfAccess(t *testing.T) {
 		ofTop:    {ofTop, allUsers},
 		allUsers: {another, allUsers},
 	} {
-		p := &plans.Plan{Access: lists.Map(grantees, func(g config.Grantee) plans.AccessChange {
-			return plans.AccessChange{Grantee: g, Source: line(3), Revocations: []state.ACL{write}}
-		})}
-		f := only(t, "revoked_access_in_use", findingsOfWholePlan(d, clusterWithACLs(write), clusterWithACLs(), p))
-		expectLocation(t, f, diag.Clients, plans.AccessAddress(want), line(3))
-		equal(t, f.Topic(), "fares")
+		t.Run(fmt.Sprintf("%+v", want), func(t *testing.T) {
+			p := &plans.Plan{Access: lists.Map(grantees, func(g config.Grantee) plans.AccessChange {
+				return plans.AccessChange{Grantee: g, Source: line(3), Revocations: []state.ACL{write}}
+			})}
+			f := only(t, "revoked_access_in_use", findingsOfWholePlan(d, clusterWithACLs(write), clusterWithACLs(), p))
+			expectLocation(t, f, diag.Clients, plans.AccessAddress(want), line(3))
+			assert.Equal(t, "fares", f.Topic())
+		})
 	}
 }
 
@@ -378,13 +481,21 @@ func TestARevocationWithoutEffectIsNamed(t *testing.T) {
 		acl("User:b", state.OpRead, "f*"):  "",
 		acl("User:a", state.OpWrite, "f*"): "",
 	} {
-		p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Revocations: []state.ACL{read}}}}
-		found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(read, other), clusterWithACLs(other), p)
-		found = withCode("principal_keeps_access", found)
-		expectPart(t, each(found, message), want)
-		for _, f := range found {
-			equal(t, f.Address, "principal.User:a")
-		}
+		t.Run(fmt.Sprint(other), func(t *testing.T) {
+			p := &plans.Plan{
+				Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Revocations: []state.ACL{read}}},
+			}
+			found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(read, other), clusterWithACLs(other), p)
+			found = withCode("principal_keeps_access", found)
+			if want == "" {
+				assert.Empty(t, found)
+			} else {
+				assert.Contains(t, each(found, message), want)
+			}
+			for _, f := range found {
+				assert.Equal(t, plans.Address("principal.User:a"), f.Address)
+			}
+		})
 	}
 }
 
@@ -393,21 +504,27 @@ func TestARangeOfHostsKeepsRevokedAccess(t *testing.T) {
 	revoked.Host = "10.0.0.5"
 	change := plans.AccessChange{Grantee: config.Grantee{Principal: "User:a"}, Revocations: []state.ACL{revoked}}
 	for hosts, want := range map[string]int{"10.0.0.0/8": 1, "11.0.0.0/8": 0} {
-		other := revoked
-		other.Host = hosts
-		p := &plans.Plan{Access: []plans.AccessChange{change}}
-		found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(revoked, other), clusterWithACLs(other), p)
-		equal(t, len(withCode("principal_keeps_access", found)), want)
+		t.Run(hosts, func(t *testing.T) {
+			other := revoked
+			other.Host = hosts
+			p := &plans.Plan{Access: []plans.AccessChange{change}}
+			found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(revoked, other), clusterWithACLs(other), p)
+			assert.Len(t, withCode("principal_keeps_access", found), want)
+		})
 	}
 }
 
 func TestTheFirstACLOfAResourceIsNamed(t *testing.T) {
 	grants := []state.ACL{acl("User:a", state.OpRead, "f*"), acl("User:a", state.OpWrite, "fares")}
-	for existing, want := range map[string]string{"other": `This plan adds the first ACL to topic "fares"`, "fares": "", "fa*": ""} {
-		old := acl("User:b", state.OpRead, existing)
-		p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Grants: grants}}}
-		found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(old), clusterWithACLs(old, grants[0], grants[1]), p)
-		equal(t, each(withCode("first_acl", found), summary), want)
+	for existing, want := range map[string]string{
+		"other": `This plan adds the first ACL to topic "fares"`, "fares": "", "fa*": "",
+	} {
+		t.Run(existing, func(t *testing.T) {
+			old := acl("User:b", state.OpRead, existing)
+			p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Grants: grants}}}
+			found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(old), clusterWithACLs(old, grants[0], grants[1]), p)
+			assert.Equal(t, want, each(withCode("first_acl", found), summary))
+		})
 	}
 }
 
@@ -421,22 +538,29 @@ func TestAReaderNeedsAGroup(t *testing.T) {
 	read := acl("User:a", state.OpRead, "fares")
 	d := granting(config.Desired{}, read)
 	only(t, "reader_without_group", findingsOfPlan(d, clusterWithACLs(), clusterWithACLs(read)))
-	only(t, "reader_without_group", findingsOfPlan(d, clusterWithACLs(), clusterWithACLs(read, deny(onGroup("User:a", "g")))))
+	found := findingsOfPlan(d, clusterWithACLs(), clusterWithACLs(read, deny(onGroup("User:a", "g"))))
+	only(t, "reader_without_group", found)
 	ofAllUsers, ofCluster := acl(state.AnyUser, state.OpRead, "fares"), read
 	ofCluster.Resource = state.WholeCluster
-	expect(t, diagnosed(granting(config.Desired{}, ofAllUsers), clusterWithACLs(ofAllUsers), "reader_without_group"))
-	for _, after := range []*state.Snapshot{
-		clusterWithACLs(read, onGroup("User:a", "g")), clusterWithACLs(read, onGroup("User:*", "*")),
-		clusterWithACLs(deny(read)), clusterWithACLs(acl("User:a", state.OpWrite, "fares")), clusterWithACLs(ofCluster),
+	assert.Empty(t, diagnosed(granting(config.Desired{}, ofAllUsers), clusterWithACLs(ofAllUsers), "reader_without_group"))
+	for name, after := range map[string]*state.Snapshot{
+		"a group of its own":    clusterWithACLs(read, onGroup("User:a", "g")),
+		"a group of all users":  clusterWithACLs(read, onGroup("User:*", "*")),
+		"a denial":              clusterWithACLs(deny(read)),
+		"a writer":              clusterWithACLs(acl("User:a", state.OpWrite, "fares")),
+		"an ACL of the cluster": clusterWithACLs(ofCluster),
 	} {
-		equal(t, each(withCode("reader_without_group", findingsOfPlan(d, clusterWithACLs(), after)), code), "")
+		t.Run(name, func(t *testing.T) {
+			assert.Empty(t, withCode("reader_without_group", findingsOfPlan(d, clusterWithACLs(), after)))
+		})
 	}
-	equal(t, each(withCode("reader_without_group", findingsOfPlan(d, clusterWithACLs(read), clusterWithACLs(read))), code), "")
+	assert.Empty(t, withCode("reader_without_group", findingsOfPlan(d, clusterWithACLs(read), clusterWithACLs(read))))
 }
 
 func TestAReaderWithSeveralBlocksIsNamedOnce(t *testing.T) {
 	fares, trips := acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpRead, "trips")
-	only(t, "reader_without_group", findings.Diagnose(granting(config.Desired{}, fares, trips), clusterWithACLs(fares, trips)))
+	found := findings.Diagnose(granting(config.Desired{}, fares, trips), clusterWithACLs(fares, trips))
+	only(t, "reader_without_group", found)
 }
 
 func TestWhichConfigsHaveNoEffect(t *testing.T) {
@@ -450,39 +574,50 @@ func TestWhichConfigsHaveNoEffect(t *testing.T) {
 		"local.retention.ms 5 remote.storage.enable true": "",
 		"compression.zstd.level 9":                        `ignores compression.zstd.level, because compression.type is "producer"`,
 	} {
-		live := topicWithDefaults(configs)
-		d := &config.Desired{Topics: []config.Topic{{Name: "a", Config: live.Overrides(), Lines: map[string]diag.Source{}}}}
-		got := each(withCode("config_without_effect", findings.Diagnose(d, cluster(live))), summary)
-		equal(t, strings.TrimPrefix(got, `Topic "a" `), want)
+		t.Run(configs, func(t *testing.T) {
+			live := topicWithDefaults(configs)
+			d := &config.Desired{Topics: []config.Topic{{Name: "a", Config: live.Overrides(), Lines: map[string]diag.Source{}}}}
+			got := each(withCode("config_without_effect", findings.Diagnose(d, cluster(live))), summary)
+			assert.Equal(t, want, strings.TrimPrefix(got, `Topic "a" `))
 
-		for key := range live.Overrides() {
-			d.Topics[0].Lines["config."+key] = line(3)
-		}
-		d.Defaults.Lines = d.Topics[0].Lines
-		equal(t, each(withCode("config_without_effect", findings.Diagnose(d, cluster(live))), summary), "")
+			for key := range live.Overrides() {
+				d.Topics[0].Lines["config."+key] = line(3)
+			}
+			d.Defaults.Lines = d.Topics[0].Lines
+			assert.Empty(t, withCode("config_without_effect", findings.Diagnose(d, cluster(live))))
+		})
 	}
 }
 
 func TestAConfigIsIneffectiveOnlyIfItIsDeclaredAndSet(t *testing.T) {
-	declared := &config.Desired{Topics: []config.Topic{{Name: "a", Config: map[string]string{state.LocalRetentionMs: "5000"}}}}
+	declared := &config.Desired{
+		Topics: []config.Topic{{Name: "a", Config: map[string]string{state.LocalRetentionMs: "5000"}}},
+	}
 
 	// A cluster that does not show remote.storage.enable has no tiered storage.
-	s := cluster(topic("a", "local.retention.ms 5000", ids{1, 2, 3}))
-	expect(t, diagnosed(declared, s, "config_without_effect"), "ignores local.retention.ms")
-	expect(t, diagnosed(&config.Desired{Topics: []config.Topic{{Name: "a"}}}, s, "config_without_effect"))
-	expect(t, diagnosed(declared, cluster(topicWithDefaults("")), "config_without_effect"))
+	s := cluster(topic("a", "local.retention.ms 5000", given.On(1, 2, 3)))
+	assert.Contains(t, diagnosed(declared, s, "config_without_effect"), "ignores local.retention.ms")
+	assert.Empty(t, diagnosed(&config.Desired{Topics: []config.Topic{{Name: "a"}}}, s, "config_without_effect"))
+	assert.Empty(t, diagnosed(declared, cluster(topicWithDefaults("")), "config_without_effect"))
 }
 
 func TestConfigsThatKafka4DoesNotAccept(t *testing.T) {
-	for configs, want := range map[string]int{"segment.bytes 100000 message.format.version 2.8": 2, "segment.bytes 1048576": 0} {
-		equal(t, len(withCode("config_blocks_upgrade", findings.Diagnose(&config.Desired{}, cluster(topicWithDefaults(configs))))), want)
+	for configs, want := range map[string]int{
+		"segment.bytes 100000 message.format.version 2.8": 2, "segment.bytes 1048576": 0,
+	} {
+		t.Run(configs, func(t *testing.T) {
+			found := findings.Diagnose(&config.Desired{}, cluster(topicWithDefaults(configs)))
+			assert.Len(t, withCode("config_blocks_upgrade", found), want)
+		})
 	}
 	s := cluster(topicWithDefaults("segment.bytes 100000"))
-	expect(t, only(t, "config_blocks_upgrade", findings.Diagnose(&config.Desired{}, s)).Detail, "Raise it to 1048576 or more")
+	assert.Contains(t, only(t, "config_blocks_upgrade", findings.Diagnose(&config.Desired{}, s)).Detail,
+		"Raise it to 1048576 or more")
 	removed := cluster(topicWithDefaults("message.format.version 2.8"))
-	expect(t, only(t, "config_blocks_upgrade", findings.Diagnose(&config.Desired{}, removed)).Detail, "has removed this config")
+	assert.Contains(t, only(t, "config_blocks_upgrade", findings.Diagnose(&config.Desired{}, removed)).Detail,
+		"has removed this config")
 	s.Topics[0].Config["segment.bytes"] = state.ConfigValue{Value: "100000", Source: state.SourceStatic}
-	expect(t, diagnosed(&config.Desired{}, s, "config_blocks_upgrade"))
+	assert.Empty(t, diagnosed(&config.Desired{}, s, "config_blocks_upgrade"))
 }
 
 func TestAPlanRepeatsConfigsThatCannotWorkOnlyInItsScope(t *testing.T) {
@@ -490,12 +625,14 @@ func TestAPlanRepeatsConfigsThatCannotWorkOnlyInItsScope(t *testing.T) {
 		"config_without_effect": {"min.compaction.lag.ms 5000", "compression.zstd.level 9"},
 		"config_blocks_upgrade": {"segment.bytes 100000", "message.format.version 2.8"},
 	} {
-		one, both := cluster(topicWithDefaults(configs[0])), cluster(topicWithDefaults(configs[0]+" "+configs[1]))
-		d := &config.Desired{Topics: []config.Topic{{Name: "a", Config: both.Topics[0].Overrides()}}}
-		equal(t, only(t, code, findingsOfPlan(d, one, one)).Code, code)
+		t.Run(code, func(t *testing.T) {
+			one, both := cluster(topicWithDefaults(configs[0])), cluster(topicWithDefaults(configs[0]+" "+configs[1]))
+			d := &config.Desired{Topics: []config.Topic{{Name: "a", Config: both.Topics[0].Overrides()}}}
+			assert.Equal(t, code, only(t, code, findingsOfPlan(d, one, one)).Code)
 
-		outside := findings.Change{Live: one, Without: one, With: both, InScope: plans.Only("topic.other").Has}
-		expect(t, only(t, code, findings.Compare(d, outside)).Summary, strings.Fields(configs[1])[0])
+			outside := findings.Change{Live: one, Without: one, With: both, InScope: plans.Only("topic.other").Has}
+			assert.Contains(t, only(t, code, findings.Compare(d, outside)).Summary, strings.Fields(configs[1])[0])
+		})
 	}
 }
 
@@ -505,7 +642,8 @@ func TestWhoManagesATopic(t *testing.T) {
 	d := granting(config.Desired{Teams: []config.Team{{Name: "shop", Topics: []string{"shop.*"}}}},
 		groups, deny(acl("User:app", state.OpAll, "denied-*")), acl("User:app", state.OpWrite, "written-*"),
 		acl("User:app", state.OpAll, "app-*"), acl("User:lead", state.OpAll, "shop.*"), acl("User:old", state.OpAll, "fares"))
-	s := cluster(topicOfSize("mm2-offsets.east.internal", 1), topicOfSize("west.checkpoints.internal", 1), topicOfSize("mm2-offset-syncs.north.internal", 1))
+	s := cluster(topicOfSize("mm2-offsets.east.internal", 1), topicOfSize("west.checkpoints.internal", 1),
+		topicOfSize("mm2-offset-syncs.north.internal", 1))
 	s.Access = &state.Access{Reader: []string{"User:deploy"}, ACLs: []state.ACL{acl("User:deploy", state.OpAll, "f*")}}
 	usage := findings.NewUsage(d, s)
 	for name, want := range map[string]string{
@@ -514,22 +652,34 @@ func TestWhoManagesATopic(t *testing.T) {
 		"app-cache": `principal "User:app"`, "shop.carts": "", "fares": "",
 		"group-a": "", "denied-a": "", "written-a": "",
 	} {
-		equal(t, usage.ManagerOf(name).Name, want)
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, want, usage.ManagerOf(name).Name)
+		})
 	}
-	equal(t, usage.ManagerOf("app-cache").Glob, "app-*")
-	equal(t, usage.ManagerOf("east.orders").Glob, "east.*")
+	assert.Equal(t, "app-*", usage.ManagerOf("app-cache").Glob)
+	assert.Equal(t, "east.*", usage.ManagerOf("east.orders").Glob)
 }
 
 func TestAConfigOfAMirrorIsUndone(t *testing.T) {
 	s := cluster(topicOfSize("east.checkpoints.internal", 1), topicOfSize("east.orders", 1))
-	change := plans.Change{Topic: "east.orders", Action: plans.Update, Config: []plans.ConfigChange{{Name: "retention.ms", After: new(day)}}}
-	expect(t, only(t, "mirror_changed", findingsOfChanges(&config.Desired{}, s, s, change)).Detail, "guess from names", `"east"`)
+	change := plans.Change{
+		Topic: "east.orders", Action: plans.Update, Config: []plans.ConfigChange{{Name: "retention.ms", After: new(day)}},
+	}
+	got := only(t, "mirror_changed", findingsOfChanges(&config.Desired{}, s, s, change)).Detail
+	assert.Contains(t, got, "guess from names")
+	assert.Contains(t, got, `"east"`)
 
 	// MirrorMaker leaves these two configs alone, and a new topic has no configs to undo.
 	creation := change
 	creation.Action, creation.Partitions = plans.Create, &plans.BeforeAfter{After: 1}
-	for _, c := range []plans.Change{setting("east.orders", state.MinISRConfig, "1"), setting("east.orders", "message.timestamp.type", "CreateTime"), creation} {
-		expect(t, each(withCode("mirror_changed", findingsOfChanges(&config.Desired{}, s, s, c)), summary))
+	for name, c := range map[string]plans.Change{
+		"the min ISR":            setting("east.orders", state.MinISRConfig, "1"),
+		"the type of timestamps": setting("east.orders", "message.timestamp.type", "CreateTime"),
+		"a new topic":            creation,
+	} {
+		t.Run(name, func(t *testing.T) {
+			assert.Empty(t, withCode("mirror_changed", findingsOfChanges(&config.Desired{}, s, s, c)))
+		})
 	}
 }
 
@@ -537,18 +687,15 @@ func TestAConfigOfAMirrorIsUndone(t *testing.T) {
 func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 	read := func(path string) string {
 		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return string(text)
 	}
 	manual := read("../../docs/reference/warnings.md")
 	for _, code := range diag.WarningCodes() {
-		if !strings.Contains(manual, "`"+code+"`") {
-			t.Errorf("docs/reference/warnings.md does not list %s", code)
-		}
+		assert.Contains(t, manual, "`"+code+"`", "docs/reference/warnings.md does not list %s", code)
 	}
-	raises := regexp.MustCompile(`(?:\b(?:Code|code): +|\b(?:warn|warnProducers|describe|about|aboutTopic|aboutBroker|aboutPlan)\(|\bwarnAbout\([^"\n]*|\b(?:r\.warn|topicWarning)\((?:""|\w+), )"([a-z_]+)",`)
+	raises := regexp.MustCompile(
+		`(?:\b(?:Code|code): +|\b(?:warn|warnProducers|describe|about|aboutTopic|aboutBroker|aboutPlan)\(|\bwarnAbout\([^"\n]*|\b(?:r\.warn|topicWarning)\((?:""|\w+), )"([a-z_]+)",`)
 	ofFindings, _ := filepath.Glob("*.go")
 	ofPlanner, _ := filepath.Glob("../*.go")
 	ofMerges, _ := filepath.Glob("../../workflow/merge/*.go")
@@ -556,17 +703,18 @@ func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 		for _, m := range raises.FindAllStringSubmatch(read(path), -1) {
 			isListed := diag.Lookup(m[1]).Kind != 0 && strings.Contains(manual, "`"+m[1]+"`")
 			isError := m[1] == "data_loss" || m[1] == "no_such_rack"
-			if !strings.HasSuffix(path, "_test.go") && !isListed && !isError {
-				t.Errorf("%s: config/diag/codes.go or docs/reference/warnings.md does not list %s", path, m[1])
+			if !strings.HasSuffix(path, "_test.go") && !isError {
+				assert.True(t, isListed, "%s: config/diag/codes.go or docs/reference/warnings.md does not list %s", path, m[1])
 			}
 		}
 	}
 }
 
 func TestWithoutOffsetsTheACLsShowAStreamsApplication(t *testing.T) {
-	s := cluster(topic("a", "", ids{1}), topic("matcher-store-changelog", "", ids{1}))
-	usage := findings.NewUsage(granting(config.Desired{}, acl("User:m", state.OpRead, "a"), onGroup("User:m", "matcher")), s)
-	equal(t, len(usage.Of(&s.Topics[0]).Streams), 1)
+	s := cluster(topic("a", "", given.On(1)), topic("matcher-store-changelog", "", given.On(1)))
+	d := granting(config.Desired{}, acl("User:m", state.OpRead, "a"), onGroup("User:m", "matcher"))
+	usage := findings.NewUsage(d, s)
+	assert.Len(t, usage.Of(&s.Topics[0]).Streams, 1)
 	s.Topics[0].Partitions[0].Offsets = &state.Positions{Committed: map[string]int64{}}
-	equal(t, len(usage.Of(&s.Topics[0]).Streams), 0)
+	assert.Empty(t, usage.Of(&s.Topics[0]).Streams)
 }

@@ -3,17 +3,19 @@ package findings_test
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/planner/findings"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // clusterWithACLs returns a cluster with an authorizer, the topic "fares" and the given ACLs.
 func clusterWithACLs(acls ...state.ACL) *state.Snapshot {
-	s := cluster(topic("fares", "", ids{1, 2, 3}))
-	s.Access = &state.Access{Authorizer: true, ACLs: state.SortedACLs(acls)}
-	return s
+	return given.WithACLs(cluster(topic("fares", "", given.On(1, 2, 3))), state.SortedACLs(acls)...)
 }
 
 // granting adds a principal block for each ACL to d. The blocks are on lines 1, 2 and so on.
@@ -39,12 +41,14 @@ func TestWhichGrantsLackTheirTopic(t *testing.T) {
 		unread string
 		lacks  bool
 	}{
-		"nobody creates it":      {d: granting(config.Desired{}, read), lacks: true},
-		"a group":                {d: granting(config.Desired{}, group)},
-		"a denial":               {d: granting(config.Desired{}, deny(read))},
-		"declared":               {d: granting(config.Desired{Topics: []config.Topic{{Name: "later"}}}, read)},
-		"declared with errors":   {d: granting(config.Desired{Broken: []string{"later"}}, read)},
-		"of a broken team":       {d: granting(config.Desired{Teams: []config.Team{{Name: "t", Topics: []string{"la*"}, Broken: true}}}, read)},
+		"nobody creates it":    {d: granting(config.Desired{}, read), lacks: true},
+		"a group":              {d: granting(config.Desired{}, group)},
+		"a denial":             {d: granting(config.Desired{}, deny(read))},
+		"declared":             {d: granting(config.Desired{Topics: []config.Topic{{Name: "later"}}}, read)},
+		"declared with errors": {d: granting(config.Desired{Broken: []string{"later"}}, read)},
+		"of a broken team": {
+			d: granting(config.Desired{Teams: []config.Team{{Name: "t", Topics: []string{"la*"}, Broken: true}}}, read),
+		},
 		"the journal":            {d: granting(config.Desired{Journal: config.Journal{Topic: "later"}}, read)},
 		"expected":               {d: granting(config.Desired{Unmanaged: config.Unmanaged{Expected: []string{"la*"}}}, read)},
 		"topics are hidden":      {d: granting(config.Desired{}, read), unread: "topic"},
@@ -61,23 +65,22 @@ func TestWhichGrantsLackTheirTopic(t *testing.T) {
 			if test.unread != "" {
 				s.Unread = []state.Unread{{What: state.Part(test.unread)}}
 			}
-			equal(t, diagnosed(test.d, s, "grant_without_topic") != "", test.lacks)
+			assert.Equal(t, test.lacks, diagnosed(test.d, s, "grant_without_topic") != "")
 		})
 	}
 }
 
 func TestAMissingTopicIsNamedOncePerPrincipal(t *testing.T) {
 	d := granting(config.Desired{Teams: []config.Team{{Name: "t", Topics: []string{"fa*"}}}},
-		acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpWrite, "fares"), acl("User:a", state.OpRead, "later"), acl("User:b", state.OpRead, "later"))
+		acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpWrite, "fares"), acl("User:a", state.OpRead, "later"),
+		acl("User:b", state.OpRead, "later"))
 	found := findingsOfPlan(d, clusterWithACLs(), cluster())
 	found = withCode("grant_without_topic", found)
-	if got, want := each(found, address), "team.t.principal.User:a; principal.User:a; principal.User:b"; got != want {
-		t.Fatalf("got %+v, want %q", got, want)
-	}
+	require.Equal(t, "team.t.principal.User:a; principal.User:a; principal.User:b", each(found, address))
 	expectLocation(t, found[1], diag.Ineffective, "principal.User:a", line(3))
-	expect(t, found[0].Summary, `"fares", which will be deleted`)
-	expect(t, found[1].Summary, `"later", which does not exist`)
-	equal(t, found[1].Topic(), "later")
+	assert.Contains(t, found[0].Summary, `"fares", which will be deleted`)
+	assert.Contains(t, found[1].Summary, `"later", which does not exist`)
+	assert.Equal(t, "later", found[1].Topic())
 }
 
 func TestWhichDenialsDefeatAGrant(t *testing.T) {
@@ -96,21 +99,27 @@ func TestWhichDenialsDefeatAGrant(t *testing.T) {
 		"itself a denial":      {deny(read), deny(read), false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			equal(t, diagnosed(granting(config.Desired{}, test.grant), clusterWithACLs(test.rule), "grant_denied") != "", test.denied)
+			got := diagnosed(granting(config.Desired{}, test.grant), clusterWithACLs(test.rule), "grant_denied")
+			assert.Equal(t, test.denied, got != "")
 		})
 	}
 }
 
 func TestEachGrantThatAPlannedDenialDefeatsIsNamed(t *testing.T) {
 	d := &config.Desired{Principals: []config.Principal{
-		{Name: "User:a", ACLs: []state.ACL{deny(acl("User:a", state.OpRead, "x")), acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpWrite, "fares")}},
+		{
+			Name: "User:a",
+			ACLs: []state.ACL{
+				deny(acl("User:a", state.OpRead, "x")), acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpWrite, "fares"),
+			},
+		},
 		{Name: "User:b", ACLs: []state.ACL{acl("User:b", state.OpRead, "fares")}},
 	}}
-	found := findingsOfPlan(d, clusterWithACLs(), clusterWithACLs(deny(acl("User:*", state.OpAll, "a*")), deny(acl("User:*", state.OpAll, "f*"))))
-	if got, want := each(found, address), "principal.User:a; principal.User:a; principal.User:b"; got != want {
-		t.Fatalf("got %+v, want %q", got, want)
-	}
-	expect(t, found[1].Summary+found[1].Detail, `"User:a" is denied Write on topic "fares"`, `"User:*" has DENY All on topic "f*"`)
+	found := findingsOfPlan(d, clusterWithACLs(),
+		clusterWithACLs(deny(acl("User:*", state.OpAll, "a*")), deny(acl("User:*", state.OpAll, "f*"))))
+	require.Equal(t, "principal.User:a; principal.User:a; principal.User:b", each(found, address))
+	assert.Contains(t, found[1].Summary+found[1].Detail, `"User:a" is denied Write on topic "fares"`)
+	assert.Contains(t, found[1].Summary+found[1].Detail, `"User:*" has DENY All on topic "f*"`)
 }
 
 func TestMisspeltPrincipals(t *testing.T) {
@@ -133,20 +142,25 @@ func TestMisspeltPrincipals(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			// The plan gives the declared principals their ACLs.
-			found := findingsOfPlan(granting(config.Desired{}, reading(test.declared)...), clusterWithACLs(reading(test.live)...), clusterWithACLs(reading(test.declared)...))
+			found := findingsOfPlan(granting(config.Desired{}, reading(test.declared)...),
+				clusterWithACLs(reading(test.live)...), clusterWithACLs(reading(test.declared)...))
 			if test.meant == "" {
-				expect(t, each(withCode("principal_misspelt", found), summary))
+				assert.Empty(t, withCode("principal_misspelt", found))
 				return
 			}
-			expect(t, only(t, "principal_misspelt", found).Detail, `Did you mean "`+test.meant+`"?`)
+			assert.Contains(t, only(t, "principal_misspelt", found).Detail, `Did you mean "`+test.meant+`"?`)
 		})
 	}
-	denials := granting(config.Desired{}, deny(acl("user:a", state.OpRead, "fares")), deny(acl("user:a", state.OpWrite, "fares")), deny(acl("user:b", state.OpRead, "fares")))
-	equal(t, each(findings.Diagnose(denials, clusterWithACLs()), address), "principal.user:a; principal.user:b")
+	denials := granting(config.Desired{}, deny(acl("user:a", state.OpRead, "fares")),
+		deny(acl("user:a", state.OpWrite, "fares")), deny(acl("user:b", state.OpRead, "fares")))
+	assert.Equal(t, "principal.user:a; principal.user:b", each(findings.Diagnose(denials, clusterWithACLs()), address))
 }
 
 func TestOnlyADenialThatGoesWidensAccess(t *testing.T) {
-	grant, stays, goes := acl("User:a", state.OpRead, "fares"), deny(acl("User:b", state.OpRead, "fares")), deny(acl("User:c", state.OpRead, "fares"))
-	f := only(t, "wide_access", findingsOfPlan(&config.Desired{}, clusterWithACLs(grant, stays, goes), clusterWithACLs(stays)))
+	grant := acl("User:a", state.OpRead, "fares")
+	stays := deny(acl("User:b", state.OpRead, "fares"))
+	goes := deny(acl("User:c", state.OpRead, "fares"))
+	found := findingsOfPlan(&config.Desired{}, clusterWithACLs(grant, stays, goes), clusterWithACLs(stays))
+	f := only(t, "wide_access", found)
 	expectLocation(t, f, diag.Risky, "principal.User:c", diag.Source{})
 }

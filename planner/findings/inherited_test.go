@@ -3,9 +3,12 @@ package findings_test
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/config"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 var brokerDefaults = state.Entity{Block: state.BrokerDefaults.Block}
@@ -17,12 +20,40 @@ func TestANewDefaultIsJudgedForEachTopicThatInheritsIt(t *testing.T) {
 		internal           bool
 		code, summary      string
 	}{
-		"a lower limit":                   {"max.message.bytes", "9000", "1000", state.SourceCluster, false, "max_message_bytes_lowered", `Topic "a": max.message.bytes is lowered from 9000 to 1000`},
-		"a higher limit":                  {"max.message.bytes", "1000", "9000", state.SourceCluster, false, "", ""},
-		"an override":                     {"max.message.bytes", "9000", "1000", state.SourceTopic, false, "", ""},
-		"an internal topic":               {"max.message.bytes", "9000", "1000", state.SourceCluster, true, "max_message_bytes_lowered", `Topic "a": max.message.bytes is lowered`},
-		"compaction of an internal topic": {"cleanup.policy", "delete", "compact", state.SourceCluster, true, "", ""},
-		"compaction":                      {"cleanup.policy", "delete", "compact", state.SourceCluster, false, "keyless_records_refused", `Topic "a" becomes compacted`},
+		"a lower limit": {
+			key:     "max.message.bytes",
+			before:  "9000",
+			after:   "1000",
+			source:  state.SourceCluster,
+			code:    "max_message_bytes_lowered",
+			summary: `Topic "a": max.message.bytes is lowered from 9000 to 1000`,
+		},
+		"a higher limit": {
+			key: "max.message.bytes", before: "1000", after: "9000", source: state.SourceCluster, summary: "",
+		},
+		"an override": {
+			key: "max.message.bytes", before: "9000", after: "1000", source: state.SourceTopic, summary: "",
+		},
+		"an internal topic": {
+			key:      "max.message.bytes",
+			before:   "9000",
+			after:    "1000",
+			source:   state.SourceCluster,
+			internal: true,
+			code:     "max_message_bytes_lowered",
+			summary:  `Topic "a": max.message.bytes is lowered`,
+		},
+		"compaction of an internal topic": {
+			key: "cleanup.policy", before: "delete", after: "compact", source: state.SourceCluster, internal: true, summary: "",
+		},
+		"compaction": {
+			key:     "cleanup.policy",
+			before:  "delete",
+			after:   "compact",
+			source:  state.SourceCluster,
+			code:    "keyless_records_refused",
+			summary: `Topic "a" becomes compacted`,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			info, _ := state.TopicConfigNamed(test.key)
@@ -36,14 +67,17 @@ func TestANewDefaultIsJudgedForEachTopicThatInheritsIt(t *testing.T) {
 				return s
 			}
 			edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: info.Broker, Before: &test.before, After: &test.after}}
-			p := &plans.Plan{Values: []plans.ValueChange{{Entity: brokerDefaults, Source: line(4), Values: []plans.ValueEdit{edit}}}}
+			p := &plans.Plan{
+				Values: []plans.ValueChange{{Entity: brokerDefaults, Source: line(4), Values: []plans.ValueEdit{edit}}},
+			}
 			p.Values[0].FindInheritingTopics(with(test.before), nil)
 			found := findingsOfWholePlan(&config.Desired{}, with(test.before), with(test.after), p)
-			equal(t, each(found, code), test.code)
+			assert.Equal(t, test.code, each(found, code))
 			for _, f := range found {
-				equal(t, []any{string(f.Address), f.Source}, []any{"topic.a", line(4)})
-				equal(t, f.Summary[:len(test.summary)], test.summary)
-				expect(t, f.Detail, "It inherits this from broker_defaults.")
+				assert.Equal(t, "topic.a", string(f.Address))
+				assert.Equal(t, line(4), f.Source)
+				assert.Equal(t, test.summary, f.Summary[:len(test.summary)])
+				assert.Contains(t, f.Detail, "It inherits this from broker_defaults.")
 			}
 		})
 	}
@@ -51,7 +85,8 @@ func TestANewDefaultIsJudgedForEachTopicThatInheritsIt(t *testing.T) {
 
 func TestANewDefaultDoesNotRepeatTheFindingsOfATopicsOwnChange(t *testing.T) {
 	with := func(configs, maxBytes string) *state.Snapshot {
-		a := consumed(withWriteRate(topicWithDefaults("message.timestamp.after.max.ms 1000 "+configs), 1000), offsets{"g": 1000})
+		a := consumed(given.WithWriteRate(topicWithDefaults("message.timestamp.after.max.ms 1000 "+configs), 1000),
+			offsets{"g": 1000})
 		a.Config["max.message.bytes"] = state.ConfigValue{Value: maxBytes, Source: state.SourceCluster}
 		return cluster(a)
 	}
@@ -59,8 +94,13 @@ func TestANewDefaultDoesNotRepeatTheFindingsOfATopicsOwnChange(t *testing.T) {
 	after := with("message.timestamp.type CreateTime compression.type uncompressed", "9000")
 	own := setting("a", "compression.type", "uncompressed")
 	own.Config = append(own.Config, setting("a", "message.timestamp.type", "CreateTime").Config...)
-	edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: "message.max.bytes", Before: new("1000"), After: new("9000")}, Topics: []string{"a"}}
-	p := &plans.Plan{Changes: []plans.Change{own}, Values: []plans.ValueChange{{Entity: brokerDefaults, Values: []plans.ValueEdit{edit}}}}
+	edit := plans.ValueEdit{
+		StepConfig: plans.StepConfig{Name: "message.max.bytes", Before: new("1000"), After: new("9000")},
+		Topics:     []string{"a"},
+	}
+	p := &plans.Plan{
+		Changes: []plans.Change{own}, Values: []plans.ValueChange{{Entity: brokerDefaults, Values: []plans.ValueEdit{edit}}},
+	}
 	found := findingsOfWholePlan(&config.Desired{}, before, after, p)
-	equal(t, each(found, code), "batches_uncompressed; timestamps_refused; timestamps_change")
+	assert.Equal(t, "batches_uncompressed; timestamps_refused; timestamps_change", each(found, code))
 }

@@ -1,8 +1,12 @@
 package findings_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -10,6 +14,7 @@ import (
 	"ballast/planner/placement"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 func TestBalanceNamesSeveralBrokersInThePlural(t *testing.T) {
@@ -21,10 +26,11 @@ func TestBalanceNamesSeveralBrokersInThePlural(t *testing.T) {
 		"Balance is paused while brokers 1, 2 refill their disks": {Refilling: two},
 		"The disk capacity is unknown for brokers 1, 2":           {UnknownCapacity: two},
 	} {
-		found := findings.DiagnoseBalance(&config.ClusterBalance{}, balance)
-		if len(found) != 1 || found[0].Summary != want {
-			t.Errorf("got %+v, want one finding with the summary %q", found, want)
-		}
+		t.Run(want, func(t *testing.T) {
+			found := findings.DiagnoseBalance(&config.ClusterBalance{}, balance)
+			require.Len(t, found, 1)
+			assert.Equal(t, want, found[0].Summary)
+		})
 	}
 }
 
@@ -38,11 +44,13 @@ func TestMeasuresWithTheSameObstacleShareAFinding(t *testing.T) {
 			{Measure: plans.NetworkIn, Broker: 2, Percent: -20, Obstacle: placement.CopyLimit},
 		},
 	})
-	if len(found) != 2 || found[0].Code != "balance_limited" || found[1].Code != "balance_out_of_reach" {
-		t.Fatalf("got %+v, want length = 2, found[0].Code = %q and found[1].Code = %q", found, "balance_limited", "balance_out_of_reach")
-	}
-	expect(t, found[0].Detail, "Broker 1 remains 12.5 % above its share of disk. Broker 2 remains 20 % below its share of network in.")
-	expect(t, found[1].Detail, "Broker 3 remains 40 % above", `rack "a": 2, rack "b": 1`)
+	require.Len(t, found, 2)
+	require.Equal(t, "balance_limited", found[0].Code)
+	require.Equal(t, "balance_out_of_reach", found[1].Code)
+	assert.Contains(t, found[0].Detail,
+		"Broker 1 remains 12.5 % above its share of disk. Broker 2 remains 20 % below its share of network in.")
+	assert.Contains(t, found[1].Detail, "Broker 3 remains 40 % above")
+	assert.Contains(t, found[1].Detail, `rack "a": 2, rack "b": 1`)
 	expectLocation(t, found[0], diag.Limitation, plans.BalanceAddress, line(7))
 }
 
@@ -58,15 +66,24 @@ func TestCopiesThatNeedSeparateFileSystemsAreNamed(t *testing.T) {
 		"the copies fit only on two disks": {second: dir("/b", 100), growth: 51, want: 1},
 		"the copies fit on one disk":       {second: dir("/b", 100), growth: 50},
 		"the log dirs differ":              {second: dir("/b", 101), growth: 51},
-		"their capacities differ":          {second: state.LogDir{Path: "/b", Total: state.KnownSize(2000), Usable: state.KnownSize(100)}, growth: 51},
-		"one log dir is too small":         {second: dir("/b", 500), growth: 101},
+		"their capacities differ": {
+			second: state.LogDir{Path: "/b", Total: state.KnownSize(2000), Usable: state.KnownSize(100)}, growth: 51,
+		},
+		"one log dir is too small": {second: dir("/b", 500), growth: 101},
 	} {
-		live := &state.Snapshot{Brokers: []state.Broker{{ID: 1, Alive: true, LogDirs: []state.LogDir{dir("/a", 100), c.second}}}}
-		facts := findings.Placement{Brokers: []findings.PlacedBroker{{LogDirs: findings.PlacedLogDirs{PeakGrowth: []int64{c.growth, c.growth}}}}}
-		found := findings.DiagnosePlacement(&config.Desired{}, live, &plans.Plan{Brokers: []plans.Broker{{ID: 1}}}, facts)
-		if len(found) != c.want || (c.want > 0 && found[0].Code != "log_dirs_may_share") {
-			t.Errorf("%s: got %+v, want %d of log_dirs_may_share", name, found, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			live := &state.Snapshot{
+				Brokers: []state.Broker{{ID: 1, Alive: true, LogDirs: []state.LogDir{dir("/a", 100), c.second}}},
+			}
+			facts := findings.Placement{
+				Brokers: []findings.PlacedBroker{{LogDirs: findings.PlacedLogDirs{PeakGrowth: []int64{c.growth, c.growth}}}},
+			}
+			found := findings.DiagnosePlacement(&config.Desired{}, live, &plans.Plan{Brokers: []plans.Broker{{ID: 1}}}, facts)
+			require.Len(t, found, c.want)
+			if c.want > 0 {
+				assert.Equal(t, "log_dirs_may_share", found[0].Code)
+			}
+		})
 	}
 }
 
@@ -74,7 +91,7 @@ func TestLogDirsOfUnknownSizeDoNotSeemToShareAFileSystem(t *testing.T) {
 	p := newPlaced()
 	p.live.Brokers[0].LogDirs = []state.LogDir{{Path: "/a"}, {Path: "/b"}}
 	p.Brokers[0].LogDirs.PeakGrowth = []int64{gb, gb}
-	expect(t, each(p.diagnose(), message))
+	assert.Empty(t, p.diagnose())
 }
 
 func TestWhatAnUnmeasuredLoadMeansForTheBalance(t *testing.T) {
@@ -83,14 +100,38 @@ func TestWhatAnUnmeasuredLoadMeansForTheBalance(t *testing.T) {
 		isBalanced bool
 		want, fix  string
 	}{
-		{plans.DiskUse, false, "The size of 1 partition is unknown. This plan does not balance the disk load.", "DescribeLogDirs"},
-		{plans.DiskUse, true, "Balance neither counts their size nor moves them: a-0.", "DescribeLogDirs"},
-		{plans.NetworkIn, false, "The traffic of 1 partition is unknown. This plan does not balance the network load.", "Describe permission on the topics"},
-		{plans.NetworkOut, false, "The consumer traffic of 1 partition is unknown. This plan does not balance the network out load.", "all consumer groups"},
+		{
+			measure: plans.DiskUse,
+			want:    "The size of 1 partition is unknown. This plan does not balance the disk load.",
+			fix:     "DescribeLogDirs",
+		},
+		{
+			measure:    plans.DiskUse,
+			isBalanced: true,
+			want:       "Balance neither counts their size nor moves them: a-0.",
+			fix:        "DescribeLogDirs",
+		},
+		{
+			measure: plans.NetworkIn,
+			want:    "The traffic of 1 partition is unknown. This plan does not balance the network load.",
+			fix:     "Describe permission on the topics",
+		},
+		{
+			measure: plans.NetworkOut,
+			want:    "The consumer traffic of 1 partition is unknown. This plan does not balance the network out load.",
+			fix:     "all consumer groups",
+		},
 	} {
-		load := findings.UnmeasuredLoad{Measure: test.measure, Partitions: []state.TopicPartition{{Topic: "a"}}, BalancesAnyway: test.isBalanced}
-		found := findings.DiagnoseBalance(&config.ClusterBalance{}, &findings.Balance{Unmeasured: []findings.UnmeasuredLoad{load}})
-		expect(t, message(only(t, "balance_unknown", found)), test.want, test.fix)
+		t.Run(fmt.Sprintf("measure=%v,isBalanced=%v", test.measure, test.isBalanced), func(t *testing.T) {
+			load := findings.UnmeasuredLoad{
+				Measure: test.measure, Partitions: []state.TopicPartition{{Topic: "a"}}, BalancesAnyway: test.isBalanced,
+			}
+			found := findings.DiagnoseBalance(&config.ClusterBalance{},
+				&findings.Balance{Unmeasured: []findings.UnmeasuredLoad{load}})
+			got := message(only(t, "balance_unknown", found))
+			assert.Contains(t, got, test.want)
+			assert.Contains(t, got, test.fix)
+		})
 	}
 }
 
@@ -125,10 +166,22 @@ func TestTheAdviceForAnIncompleteDrain(t *testing.T) {
 		byKeys    bool
 		advice    string
 	}{
-		"undeclared":            {findings.RemainingTopics{HasUndeclared: true}, false, `To move undeclared topics to other brokers, too, declare: unmanaged { replicas = "drain" }`},
-		"with errors":           {findings.RemainingTopics{WithErrors: a}, true, `Fix the errors of "a".`},
-		"outside of the target": {findings.RemainingTopics{OutOfScope: a}, false, `A plan that also covers "a" may move more: add -target topic.a.`},
-		"outside of a merge":    {findings.RemainingTopics{OutOfScope: a}, true, `The change is pending until the rules of "a" let them move.`},
+		"undeclared": {
+			findings.RemainingTopics{HasUndeclared: true},
+			false,
+			`To move undeclared topics to other brokers, too, declare: unmanaged { replicas = "drain" }`,
+		},
+		"with errors": {findings.RemainingTopics{WithErrors: a}, true, `Fix the errors of "a".`},
+		"outside of the target": {
+			findings.RemainingTopics{OutOfScope: a},
+			false,
+			`A plan that also covers "a" may move more: add -target topic.a.`,
+		},
+		"outside of a merge": {
+			findings.RemainingTopics{OutOfScope: a},
+			true,
+			`The change is pending until the rules of "a" let them move.`,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPlaced()
@@ -136,21 +189,36 @@ func TestTheAdviceForAnIncompleteDrain(t *testing.T) {
 			p.Brokers[1].Remaining, p.plan.Scope.IsMerge = test.remaining, test.byKeys
 			f := only(t, "drain_incomplete", p.diagnose())
 			expectLocation(t, f, diag.Limitation, "broker.2", line(2))
-			equal(t, strings.ReplaceAll(f.Warning().FullDetail(), "\n", " "), `These topics will still have replicas on the broker: "a". `+test.advice)
+			assert.Equal(t, `These topics will still have replicas on the broker: "a". `+test.advice,
+				strings.ReplaceAll(f.Warning().FullDetail(), "\n", " "))
 		})
 	}
 }
 
 func TestWhyLogDirsDoNotEndAsDeclared(t *testing.T) {
-	for want, dirs := range map[string]findings.PlacedLogDirs{
-		"": {},
-		"log dir of broker 2 will not be empty. These replicas stay: a-0.":  {Remaining: []state.TopicPartition{{Topic: "a"}}},
-		"log dir of broker 2 will not be empty. The snapshot does not have": {DrainsUnknownReplicas: true},
-		"Log dirs stay uneven on broker 2. ":                                {Uneven: true},
+	for name, test := range map[string]struct {
+		want string
+		dirs findings.PlacedLogDirs
+	}{
+		"they end as declared": {"", findings.PlacedLogDirs{}},
+		"replicas remain": {"log dir of broker 2 will not be empty. These replicas stay: a-0.", findings.PlacedLogDirs{
+			Remaining: []state.TopicPartition{{Topic: "a"}},
+		}},
+		"unknown replicas": {
+			"log dir of broker 2 will not be empty. The snapshot does not have",
+			findings.PlacedLogDirs{DrainsUnknownReplicas: true},
+		},
+		"uneven": {"Log dirs stay uneven on broker 2. ", findings.PlacedLogDirs{Uneven: true}},
 	} {
-		p := newPlaced()
-		p.config.Balance, p.Brokers[1].LogDirs = &config.ClusterBalance{}, dirs
-		expectPart(t, each(p.diagnose(), message), want)
+		t.Run(name, func(t *testing.T) {
+			p := newPlaced()
+			p.config.Balance, p.Brokers[1].LogDirs = &config.ClusterBalance{}, test.dirs
+			if got := each(p.diagnose(), message); test.want == "" {
+				assert.Empty(t, got)
+			} else {
+				assert.Contains(t, got, test.want)
+			}
+		})
 	}
 }
 
@@ -174,7 +242,7 @@ func TestWhenTheBalanceBlockIsSuggested(t *testing.T) {
 				p.plan.Brokers[i].After.Bytes = size * gb
 			}
 			test.edit(p)
-			equal(t, each(p.diagnose(), summary), test.want)
+			assert.Equal(t, test.want, each(p.diagnose(), summary))
 		})
 	}
 }
@@ -184,7 +252,9 @@ func TestALackOfSpacePointsToItsBroker(t *testing.T) {
 	p.Brokers[2].LacksSpaceFor = []string{"a", "b"}
 	f := only(t, "balance_out_of_reach", p.diagnose())
 	expectLocation(t, f, diag.Limitation, "", line(3))
-	expect(t, message(f), "Broker 3 has too little disk space for its share of 2 topics", `"a", "b"`)
+	got := message(f)
+	assert.Contains(t, got, "Broker 3 has too little disk space for its share of 2 topics")
+	assert.Contains(t, got, `"a", "b"`)
 }
 
 func TestWhichRacksAndSitesAreTooSmall(t *testing.T) {
@@ -210,68 +280,88 @@ func TestWhichRacksAndSitesAreTooSmall(t *testing.T) {
 				p.plan.Brokers[i].Before.Replicas, p.plan.Brokers[i].After.Replicas = 10, 10
 			}
 			p.Domains, p.plan.Brokers[0].After.Replicas, p.plan.Summary.ReplicasAdded = test.domains, 20, 10
-			equal(t, each(p.diagnose(), summary), test.want)
+			assert.Equal(t, test.want, each(p.diagnose(), summary))
 		})
 	}
 }
 
 func TestMisplacedLeadersPointToTheirPreference(t *testing.T) {
 	lines := map[string]diag.Source{"leaders.brokers": line(1), "leaders.racks": line(2), "leaders.sites": line(3)}
-	for at, leaders := range map[int]config.Leaders{1: {Brokers: ids{1}}, 2: {Racks: []string{"a"}}, 3: {Sites: []string{"east"}}} {
-		p := newPlaced()
-		rules := &config.Topic{Leaders: leaders, Lines: lines}
-		p.Topics = []findings.PlacedTopic{{Name: "a", Rules: rules, WithoutLeaderPlace: []state.TopicPartition{{Topic: "a"}}}}
-		expectLocation(t, only(t, "leaders_no_replica", p.diagnose()), diag.Limitation, "topic.a", line(at))
+	for name, test := range map[string]struct {
+		at      int
+		leaders config.Leaders
+	}{
+		"brokers": {1, config.Leaders{Brokers: given.On(1)}},
+		"racks":   {2, config.Leaders{Racks: []string{"a"}}},
+		"sites":   {3, config.Leaders{Sites: []string{"east"}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPlaced()
+			rules := &config.Topic{Leaders: test.leaders, Lines: lines}
+			p.Topics = []findings.PlacedTopic{
+				{Name: "a", Rules: rules, WithoutLeaderPlace: []state.TopicPartition{{Topic: "a"}}},
+			}
+			expectLocation(t, only(t, "leaders_no_replica", p.diagnose()), diag.Limitation, "topic.a", line(test.at))
+		})
 	}
 }
 
 func TestALaggingReplicaCanBeAMoveOnlyIfMovesAreUnread(t *testing.T) {
-	p := newPlaced(topicWith("", state.Partition{Replicas: ids{1, 2}, ISR: ids{1}, Leader: 1}), topicOfSize("b", 1))
+	p := newPlaced(topicWith("", state.Partition{Replicas: given.On(1, 2), ISR: given.On(1), Leader: 1}),
+		topicOfSize("b", 1))
 	p.Topics = []findings.PlacedTopic{{Name: "a"}, {Name: "b"}, {Name: "new"}}
-	expect(t, each(p.diagnose(), summary))
+	assert.Empty(t, p.diagnose())
 	p.live.Unread = []state.Unread{{What: state.PartReassignments}}
-	equal(t, each(p.diagnose(), summary), `Moves can be in progress for topic "a"`)
+	assert.Equal(t, `Moves can be in progress for topic "a"`, each(p.diagnose(), summary))
 }
 
 func TestOnlyCopiesCountAsUnknownSizes(t *testing.T) {
 	p := newPlaced()
 	p.plan.Changes = []plans.Change{{Topic: "a", Assignments: []plans.Assignment{
-		{Before: ids{1}, After: ids{2}, Bytes: new(int64(gb))},
-		{Before: ids{1, 2}, After: ids{2, 1}},
-		{After: ids{1}},
+		{Before: given.On(1), After: given.On(2), Bytes: new(int64(gb))},
+		{Before: given.On(1, 2), After: given.On(2, 1)},
+		{After: given.On(1)},
 	}}}
-	expect(t, each(p.diagnose(), summary))
+	assert.Empty(t, p.diagnose())
 	p.plan.Changes[0].Assignments[0].Bytes = nil
-	equal(t, each(p.diagnose(), summary), "The size of 1 partition to copy is unknown")
+	assert.Equal(t, "The size of 1 partition to copy is unknown", each(p.diagnose(), summary))
 }
 
 func TestSlowCopiesPointToTheBusiestTopic(t *testing.T) {
-	p := newPlaced(withWriteRate(topicOfSize("a", 1), 1e6), withWriteRate(topicOfSize("b", 1), 50e6))
+	p := newPlaced(given.WithWriteRate(topicOfSize("a", 1), 1e6), given.WithWriteRate(topicOfSize("b", 1), 50e6))
 	p.SlowCopies = []state.TopicPartition{{Topic: "a"}, {Topic: "b"}}
 	f := only(t, "copy_too_slow", p.diagnose())
-	equal(t, f.Address, "topic.b")
-	expect(t, message(f), "a-0, b-0", "up to 50 MB/s")
+	assert.Equal(t, plans.Address("topic.b"), f.Address)
+	got := message(f)
+	assert.Contains(t, got, "a-0, b-0")
+	assert.Contains(t, got, "up to 50 MB/s")
 
 	p.config.Apply.BytesPerSecond = 900e6
-	expect(t, only(t, "copy_too_slow", p.diagnose()).Detail, "needs 950 MB/s", "at least 900 MB/s")
+	got = only(t, "copy_too_slow", p.diagnose()).Detail
+	assert.Contains(t, got, "needs 950 MB/s")
+	assert.Contains(t, got, "at least 900 MB/s")
 }
 
 func TestOnlyThrottlesThatLimitACopyAreNamed(t *testing.T) {
 	p := newPlaced()
 	for i := range p.live.Brokers {
-		p.live.Brokers[i].Config = map[string]state.ConfigValue{state.LeaderRate: {Value: "1000000"}, state.FollowerRate: {Value: "2000000"}}
+		p.live.Brokers[i].Config = map[string]state.ConfigValue{
+			state.LeaderRate: {Value: "1000000"}, state.FollowerRate: {Value: "2000000"},
+		}
 	}
-	expect(t, each(p.diagnose(), summary))
+	assert.Empty(t, p.diagnose())
 
 	// Broker 3 has no throttle, and broker 9 is not registered.
 	p.live.Brokers[2].Config = nil
-	p.plan.Brokers = []plans.Broker{{ID: 1, BytesOut: gb}, {ID: 2, BytesIn: gb}, {ID: 3, BytesIn: gb}, {ID: 9, BytesOut: gb}}
-	equal(t, strings.Split(only(t, "throttles_present", p.diagnose()).Detail, ". ")[0],
-		"1.0 MB/s on broker 1 ("+state.LeaderRate+"), 2.0 MB/s on broker 2 ("+state.FollowerRate+")")
+	p.plan.Brokers = []plans.Broker{
+		{ID: 1, BytesOut: gb}, {ID: 2, BytesIn: gb}, {ID: 3, BytesIn: gb}, {ID: 9, BytesOut: gb},
+	}
+	assert.Equal(t, "1.0 MB/s on broker 1 ("+state.LeaderRate+"), 2.0 MB/s on broker 2 ("+state.FollowerRate+")",
+		strings.Split(only(t, "throttles_present", p.diagnose()).Detail, ". ")[0])
 
 	// The throttles of ballast's own moves are no news, and `throttle clear` would leave them.
 	p.plan.InFlight = []plans.InFlight{{Target: []state.BrokerID{2}, Removing: []state.BrokerID{1}, Ours: true}}
-	expect(t, each(withCode("throttles_present", p.diagnose()), summary))
+	assert.Empty(t, withCode("throttles_present", p.diagnose()))
 }
 
 func TestWhenTheSpaceForCopiesIsLowOrUnknown(t *testing.T) {
@@ -281,10 +371,21 @@ func TestWhenTheSpaceForCopiesIsLowOrUnknown(t *testing.T) {
 		waits      bool
 		want       string
 	}{
-		"the reserve stays free":    {free: 400 * gb, gets: 300 * gb},
-		"it uses the reserve":       {free: 400 * gb, gets: 301 * gb, want: `Topic "a": Low disk space: broker 2 has 400 GB free and gets up to 301 GB more`},
-		"it waits for space":        {free: 400 * gb, gets: gb, waits: true, want: `Topic "a": Low disk space: broker 2 has 400 GB free and gets up to 1.0 GB more`},
-		"it is full":                {gets: gb, want: `Topic "a": Low disk space: broker 2 has 0 B free and gets up to 1.0 GB more`},
+		"the reserve stays free": {free: 400 * gb, gets: 300 * gb},
+		"it uses the reserve": {
+			free: 400 * gb,
+			gets: 301 * gb,
+			want: `Topic "a": Low disk space: broker 2 has 400 GB free and gets up to 301 GB more`,
+		},
+		"it waits for space": {
+			free:  400 * gb,
+			gets:  gb,
+			waits: true,
+			want:  `Topic "a": Low disk space: broker 2 has 400 GB free and gets up to 1.0 GB more`,
+		},
+		"it is full": {
+			gets: gb, want: `Topic "a": Low disk space: broker 2 has 0 B free and gets up to 1.0 GB more`,
+		},
 		"full, but gets no bytes":   {},
 		"unknown":                   {free: -1, gets: gb, want: "Unknown free disk space on broker 2"},
 		"unknown, but gets nothing": {free: -1},
@@ -295,10 +396,10 @@ func TestWhenTheSpaceForCopiesIsLowOrUnknown(t *testing.T) {
 			row := &p.plan.Brokers[1]
 			row.BytesIn, row.Before.Bytes, row.Peak.Bytes = test.gets, 600*gb, 600*gb+test.gets
 			p.plan.Changes = []plans.Change{
-				{Topic: "a", Assignments: []plans.Assignment{{Before: ids{1}, After: ids{2}, Bytes: &test.gets}}},
-				{Topic: "b", Assignments: []plans.Assignment{{Before: ids{2}, After: ids{2, 3}, Bytes: new(int64)}}},
+				{Topic: "a", Assignments: []plans.Assignment{{Before: given.On(1), After: given.On(2), Bytes: &test.gets}}},
+				{Topic: "b", Assignments: []plans.Assignment{{Before: given.On(2), After: given.On(2, 3), Bytes: new(int64)}}},
 			}
-			equal(t, each(p.diagnose(), summary), test.want)
+			assert.Equal(t, test.want, each(p.diagnose(), summary))
 		})
 	}
 }
@@ -319,9 +420,9 @@ func TestFixedLogDirsMatterOnlyIfAPlanWouldChooseOne(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newPlaced()
 			p.plan.Summary.ReplicasAdded, p.config.Balance, p.plan.Scope = test.added, test.balance, test.scope
-			expect(t, each(p.diagnose(), code))
+			assert.Empty(t, p.diagnose())
 			p.live.FixedLogDirs = true
-			equal(t, each(p.diagnose(), code) == "log_dirs_fixed", test.matters)
+			assert.Equal(t, test.matters, each(p.diagnose(), code) == "log_dirs_fixed")
 		})
 	}
 }
@@ -335,14 +436,24 @@ func TestOnlyALogDirThatAPlanFillsIsNamed(t *testing.T) {
 		{Path: "/relieved", TotalBytes: 1000, UsedBefore: 990, UsedAfter: 950},
 		{Path: "/unknown", UsedAfter: 950},
 	}
-	expect(t, message(only(t, "log_dir_nearly_full", p.diagnose())), `Log dir "/filled" of broker 2`, "99 B of 1.0 kB free")
+	got := message(only(t, "log_dir_nearly_full", p.diagnose()))
+	assert.Contains(t, got, `Log dir "/filled" of broker 2`)
+	assert.Contains(t, got, "99 B of 1.0 kB free")
 }
 
 func TestLowDiskSpaceIsAConsequenceOfTheTopicsThatAreCopiedThere(t *testing.T) {
-	p := newPlaced(topic("a", "", ids{1}), topic("b", "", ids{1}))
+	p := newPlaced(topic("a", "", given.On(1)), topic("b", "", given.On(1)))
 	p.plan.Changes = []plans.Change{
-		{Topic: "a", Action: plans.Update, Assignments: []plans.Assignment{{Before: ids{1}, After: ids{2}, Bytes: new(int64(400 * gb))}}},
-		{Topic: "b", Action: plans.Update, Assignments: []plans.Assignment{{Before: ids{1}, After: ids{3}, Bytes: new(int64(gb))}}},
+		{
+			Topic:       "a",
+			Action:      plans.Update,
+			Assignments: []plans.Assignment{{Before: given.On(1), After: given.On(2), Bytes: new(int64(400 * gb))}},
+		},
+		{
+			Topic:       "b",
+			Action:      plans.Update,
+			Assignments: []plans.Assignment{{Before: given.On(1), After: given.On(3), Bytes: new(int64(gb))}},
+		},
 	}
 	p.plan.Brokers[1].BytesIn, p.plan.Brokers[1].Peak.Bytes = 400*gb, 400*gb
 	p.plan.Brokers[2].BytesIn, p.plan.Brokers[2].Peak.Bytes = gb, gb
@@ -352,14 +463,16 @@ func TestLowDiskSpaceIsAConsequenceOfTheTopicsThatAreCopiedThere(t *testing.T) {
 func TestTopicsThatFillADiskShareOneWarningAndEachHasTheRisk(t *testing.T) {
 	p := newPlaced()
 	for _, name := range []string{"a", "b", "c"} {
-		copies := []plans.Assignment{{Before: ids{1}, After: ids{2}, Bytes: new(int64(120 * gb))}}
+		copies := []plans.Assignment{{Before: given.On(1), After: given.On(2), Bytes: new(int64(120 * gb))}}
 		p.plan.Changes = append(p.plan.Changes, plans.Change{Topic: name, Assignments: copies})
 	}
 	p.plan.Brokers[1].BytesIn, p.plan.Brokers[1].Peak.Bytes = 360*gb, 360*gb
 	f := only(t, "disk_headroom", p.diagnose())
-	expect(t, message(f), "Low disk space: broker 2", `topics "a", "b", "c"`)
+	got := message(f)
+	assert.Contains(t, got, "Low disk space: broker 2")
+	assert.Contains(t, got, `topics "a", "b", "c"`)
 	p.plan.AddFindings([]diag.Diagnostic{f.Warning()}, p.config.IgnoredWarnings)
 	for _, change := range p.plan.Changes {
-		equal(t, len(change.Risks), 1)
+		assert.Len(t, change.Risks, 1)
 	}
 }

@@ -4,8 +4,11 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -25,23 +28,39 @@ func TestWhatAnAbsentPrincipalKeeps(t *testing.T) {
 		before, after *state.Snapshot
 		code, detail  string
 	}{
-		"its access goes":        {clusterWithACLs(read), clusterWithACLs(), "password_stays", "use kafka-configs.\n"},
-		"its quota goes":         {limited("User:a"), clusterWithACLs(), "password_stays", "use kafka-configs.\n"},
-		"its DENY rule stays":    {clusterWithACLs(read, deny(read)), clusterWithACLs(deny(read)), "password_stays", "Its DENY rules stay, too: DENY Read"},
-		"a rule is unknown":      {unknown, unknown, "principal_keeps_access", "kafka-acls"},
-		"it is already gone":     {clusterWithACLs(), clusterWithACLs(), "", ""},
-		"it gets a DENY rule":    {clusterWithACLs(), clusterWithACLs(deny(read)), "", ""},
-		"another loses access":   {clusterWithACLs(ofAnother), clusterWithACLs(), "", ""},
-		"another loses its rate": {limited("User:b"), clusterWithACLs(), "", ""},
+		"its access goes": {
+			before: clusterWithACLs(read), after: clusterWithACLs(), code: "password_stays", detail: "use kafka-configs.\n",
+		},
+		"its quota goes": {
+			before: limited("User:a"), after: clusterWithACLs(), code: "password_stays", detail: "use kafka-configs.\n",
+		},
+		"its DENY rule stays": {
+			before: clusterWithACLs(read, deny(read)),
+			after:  clusterWithACLs(deny(read)),
+			code:   "password_stays",
+			detail: "Its DENY rules stay, too: DENY Read",
+		},
+		"a rule is unknown":      {before: unknown, after: unknown, code: "principal_keeps_access", detail: "kafka-acls"},
+		"it is already gone":     {before: clusterWithACLs(), after: clusterWithACLs(), detail: ""},
+		"it gets a DENY rule":    {before: clusterWithACLs(), after: clusterWithACLs(deny(read)), detail: ""},
+		"another loses access":   {before: clusterWithACLs(ofAnother), after: clusterWithACLs(), detail: ""},
+		"another loses its rate": {before: limited("User:b"), after: clusterWithACLs(), detail: ""},
 		"it keeps an unknown rule as well": {
-			clusterWithACLs(append(slices.Clone(unknown.ACLs()), read)...), unknown, "principal_keeps_access; password_stays", "kafka-acls",
+			before: clusterWithACLs(append(slices.Clone(unknown.ACLs()), read)...),
+			after:  unknown,
+			code:   "principal_keeps_access; password_stays",
+			detail: "kafka-acls",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := &config.Desired{AbsentPrincipals: []config.AbsentPrincipal{{Name: "User:a", Source: line(5)}}}
 			found := findingsOfPlan(d, test.before, test.after)
-			equal(t, each(found, code), test.code)
-			expectPart(t, textOfPlan(d, test.before, test.after), test.detail)
+			assert.Equal(t, test.code, each(found, code))
+			if got := textOfPlan(d, test.before, test.after); test.detail == "" {
+				assert.Empty(t, got)
+			} else {
+				assert.Contains(t, got, test.detail)
+			}
 			for _, f := range found {
 				expectLocation(t, f, diag.Ineffective, "principal.User:a", line(5))
 			}
@@ -51,11 +70,14 @@ func TestWhatAnAbsentPrincipalKeeps(t *testing.T) {
 
 func TestLeavingOneTeamDoesNotRetireAPrincipal(t *testing.T) {
 	type acls = []state.ACL
-	carts, orders, fares := acl("User:a", state.OpWrite, "shop.carts"), acl("User:a", state.OpWrite, "shop.orders"), acl("User:a", state.OpWrite, "fares")
+	carts := acl("User:a", state.OpWrite, "shop.carts")
+	orders := acl("User:a", state.OpWrite, "shop.orders")
+	fares := acl("User:a", state.OpWrite, "fares")
 	d := &config.Desired{
 		Teams: []config.Team{{Name: "shop", Topics: []string{"shop.*"}}},
 		Principals: []config.Principal{
-			{Name: "User:0", Folder: "shop", Source: line(1)}, {Name: "User:a", Source: line(2)}, {Name: "User:a", Folder: "shop", Source: line(3)},
+			{Name: "User:0", Folder: "shop", Source: line(1)}, {Name: "User:a", Source: line(2)},
+			{Name: "User:a", Folder: "shop", Source: line(3)},
 		},
 	}
 	for name, test := range map[string]struct {
@@ -73,29 +95,34 @@ func TestLeavingOneTeamDoesNotRetireAPrincipal(t *testing.T) {
 		"another keeps access":      {stay: acls{acl("User:b", state.OpWrite, "fares")}, revoked: acls{carts}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			found := findingsOfPlan(d, clusterWithACLs(slices.Concat(test.stay, test.revoked)...), clusterWithACLs(slices.Concat(test.stay, test.granted)...))
+			found := findingsOfPlan(d, clusterWithACLs(slices.Concat(test.stay, test.revoked)...),
+				clusterWithACLs(slices.Concat(test.stay, test.granted)...))
 			if !test.warns {
-				expect(t, each(withCode("principal_keeps_access", found), summary))
+				assert.Empty(t, withCode("principal_keeps_access", found))
 				return
 			}
 			f := only(t, "principal_keeps_access", found)
 			expectLocation(t, f, diag.Ineffective, "team.shop.principal.User:a", line(3))
-			equal(t, f.Summary, `Principal "User:a" keeps Write on topic "fares"`)
-			expect(t, f.Warning().FullDetail(), `absent_principal "User:a" {}`)
+			assert.Equal(t, `Principal "User:a" keeps Write on topic "fares"`, f.Summary)
+			assert.Contains(t, f.Warning().FullDetail(), `absent_principal "User:a" {}`)
 		})
 	}
 }
 
 func TestAnAbsentPrincipalIsNotAdvisedToBeDeclaredAbsent(t *testing.T) {
-	d := &config.Desired{Teams: []config.Team{{Name: "shop", Topics: []string{"shop.*"}}}, AbsentPrincipals: []config.AbsentPrincipal{{Name: "User:a"}}}
+	d := &config.Desired{
+		Teams:            []config.Team{{Name: "shop", Topics: []string{"shop.*"}}},
+		AbsentPrincipals: []config.AbsentPrincipal{{Name: "User:a"}},
+	}
 	unknown := acl("User:a", "Teleport", "fares")
-	found := findingsOfPlan(d, clusterWithACLs(unknown, acl("User:a", state.OpWrite, "shop.carts")), clusterWithACLs(unknown))
-	expect(t, only(t, "principal_keeps_access", found).Detail, "kafka-acls")
+	found := findingsOfPlan(d, clusterWithACLs(unknown, acl("User:a", state.OpWrite, "shop.carts")),
+		clusterWithACLs(unknown))
+	assert.Contains(t, only(t, "principal_keeps_access", found).Detail, "kafka-acls")
 }
 
 func TestWhatOneAbsentPrincipalKeepsHidesNothingOfAnother(t *testing.T) {
 	old, added := acl("User:a", "Teleport", "fares"), acl("User:b", "Teleport", "fares")
 	d := &config.Desired{AbsentPrincipals: []config.AbsentPrincipal{{Name: "User:a"}, {Name: "User:b"}}}
 	found := findingsOutsideThePlan(d, clusterWithACLs(old), clusterWithACLs(old, added))
-	equal(t, only(t, "principal_keeps_access", found).Address, "principal.User:b")
+	assert.Equal(t, plans.Address("principal.User:b"), only(t, "principal_keeps_access", found).Address)
 }

@@ -8,7 +8,7 @@ import (
 
 	"ballast/config"
 	"ballast/planner/findings"
-	"ballast/state"
+	"ballast/test/given"
 )
 
 func TestSkippedTopicsWithOneReplicaAreNamed(t *testing.T) {
@@ -32,11 +32,7 @@ func TestSkippedTopicsWithOneReplicaAreNamed(t *testing.T) {
 		"turned off":        {3, offsets, `ignore_warning "single_replica" {}`, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			partitions := []state.Partition{{Replicas: []state.BrokerID{1}}}
-			s := &state.Snapshot{Topics: []state.Topic{{Name: c.topic, Partitions: partitions}}}
-			for i := range c.brokers {
-				s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(i + 1), Alive: true})
-			}
+			s := given.Cluster(c.brokers, 0, given.Topic(c.topic, given.On(1)))
 			loaded := config.Load(t.TempDir(), config.Options{Edited: map[string][]byte{"main.hcl": []byte(c.hcl)}})
 			require.Empty(t, loaded.Diagnostics)
 

@@ -1,8 +1,11 @@
 package findings_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -15,7 +18,9 @@ import (
 func TestUnreadPartsWithTheSameCauseShareAWarning(t *testing.T) {
 	type parts = []state.Unread
 	silent := func(what state.Part, broker string) state.Unread {
-		return state.Unread{What: what, Name: broker, Reason: "no answer from " + broker, Cause: state.CauseSilent, Address: "kafka:9092"}
+		return state.Unread{
+			What: what, Name: broker, Reason: "no answer from " + broker, Cause: state.CauseSilent, Address: "kafka:9092",
+		}
 	}
 	denied := func(what state.Part, name string) state.Unread {
 		return state.Unread{What: what, Name: name, Reason: "denied", Cause: state.CauseUnauthorized}
@@ -24,16 +29,28 @@ func TestUnreadPartsWithTheSameCauseShareAWarning(t *testing.T) {
 		unread          parts
 		summary, advice string
 	}{
-		{parts{silent(state.PartBrokerConfig, "3"), silent(state.PartLogDirs, "3")}, "the configs and the log dirs of broker 3", "Check the broker's log"},
-		{parts{silent(state.PartBrokerConfig, "2"), silent(state.PartLogDirs, "3")}, "the configs of broker 2, and the log dirs of broker 3", "from 2\nno answer from 3"},
+		{
+			parts{silent(state.PartBrokerConfig, "3"), silent(state.PartLogDirs, "3")},
+			"the configs and the log dirs of broker 3",
+			"Check the broker's log",
+		},
+		{
+			parts{silent(state.PartBrokerConfig, "2"), silent(state.PartLogDirs, "3")},
+			"the configs of broker 2, and the log dirs of broker 3",
+			"from 2\nno answer from 3",
+		},
 		{parts{denied(state.PartTopicConfig, "a")}, `the configs of topic "a"`, "Grant it:"},
 		{parts{denied(state.PartGroups, "")}, "the consumer groups", "Grant it:"},
 		{parts{denied(state.PartACLs, ""), denied(state.PartQuorum, "3")}, "the ACLs; the KRaft quorum", "Grant it:"},
 	} {
-		warnings := findings.Unread(test.unread)
-		summaries := lists.Map(warnings, func(d diag.Diagnostic) string { return strings.TrimPrefix(d.Summary, "Cannot read ") })
-		equal(t, strings.Join(summaries, "; "), test.summary)
-		expect(t, warnings[0].Detail, test.advice)
+		t.Run(test.summary, func(t *testing.T) {
+			warnings := findings.Unread(test.unread)
+			summaries := lists.Map(warnings, func(d diag.Diagnostic) string {
+				return strings.TrimPrefix(d.Summary, "Cannot read ")
+			})
+			assert.Equal(t, test.summary, strings.Join(summaries, "; "))
+			assert.Contains(t, warnings[0].Detail, test.advice)
+		})
 	}
 }
 
@@ -56,9 +73,13 @@ func TestAPlanWarnsOfUnreadOffsetsOnlyIfItNeedsThem(t *testing.T) {
 		"other timestamps":    {plan: changing(setting("a", "message.timestamp.type", "LogAppendTime")), want: both},
 		"another config":      {plan: changing(setting("a", "flush.ms", day))},
 		"a new topic":         {plan: changing(plans.Change{Action: plans.Create, Partitions: &plans.BeforeAfter{After: 1}})},
-		"a shorter default": {plan: plans.Plan{Values: []plans.ValueChange{{Entity: brokerDefaults, Values: []plans.ValueEdit{{
-			StepConfig: plans.StepConfig{Name: "log.retention.ms"}, Topics: []string{"a"}, Losses: []plans.InheritedLoss{{Topics: []string{"a"}, Loss: loss}},
-		}}}}}, want: both},
+		"a shorter default": {
+			plan: plans.Plan{Values: []plans.ValueChange{{Entity: brokerDefaults, Values: []plans.ValueEdit{{
+				StepConfig: plans.StepConfig{Name: "log.retention.ms"}, Topics: []string{"a"},
+				Losses: []plans.InheritedLoss{{Topics: []string{"a"}, Loss: loss}},
+			}}}}},
+			want: both,
+		},
 		"a revocation":          {plan: plans.Plan{Access: []plans.AccessChange{{Revocations: read}}}, want: both},
 		"a grant":               {plan: plans.Plan{Access: []plans.AccessChange{{Grants: read}}}, want: groups},
 		"a balance of traffic":  {balance: byNetwork, want: both},
@@ -67,7 +88,8 @@ func TestAPlanWarnsOfUnreadOffsetsOnlyIfItNeedsThem(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := cluster(topicWithDefaults(""))
 			s.Unread = []state.Unread{{What: state.PartGroups}, {What: state.PartOffsets}}
-			equal(t, each(findings.UnreadForPlan(&config.Desired{Balance: test.balance}, s, &test.plan), summary), test.want)
+			assert.Equal(t, test.want,
+				each(findings.UnreadForPlan(&config.Desired{Balance: test.balance}, s, &test.plan), summary))
 		})
 	}
 }
@@ -78,29 +100,35 @@ func TestOnlyDeniedMovesSuggestAHostedCluster(t *testing.T) {
 		{What: state.PartReassignments, Cause: state.CauseTimeout}:  false,
 		{What: state.PartLogDirs, Cause: state.CauseRejected}:       false,
 	} {
-		f := only(t, plans.Unread, findings.UnreadForPlan(&config.Desired{}, &state.Snapshot{Unread: []state.Unread{unread}}, &plans.Plan{}))
-		equal(t, strings.Contains(f.Warning().FullDetail(), plans.HostedAdvice.Declare), want)
-		equal(t, f.Kind(), diag.Unknown)
+		t.Run(fmt.Sprintf("%+v", unread), func(t *testing.T) {
+			s := &state.Snapshot{Unread: []state.Unread{unread}}
+			f := only(t, plans.Unread, findings.UnreadForPlan(&config.Desired{}, s, &plans.Plan{}))
+			assert.Equal(t, want, strings.Contains(f.Warning().FullDetail(), plans.HostedAdvice.Declare))
+			assert.Equal(t, diag.Unknown, f.Kind())
+		})
 	}
 }
 
 func TestUnreadPartsWithDifferentCausesGetTheirOwnWarnings(t *testing.T) {
 	for name, pair := range map[string][]state.Unread{
-		"the cause at an address": {{Address: "kafka:9092", Cause: state.CauseSilent}, {Address: "kafka:9093", Cause: state.CauseUnreachable}},
-		"the cause":               {{Cause: state.CauseTimeout}, {Cause: state.CauseUnauthorized}},
-		"the reason":              {{Reason: "one"}, {Reason: "another"}},
+		"the cause at an address": {
+			{Address: "kafka:9092", Cause: state.CauseSilent},
+			{Address: "kafka:9093", Cause: state.CauseUnreachable},
+		},
+		"the cause":  {{Cause: state.CauseTimeout}, {Cause: state.CauseUnauthorized}},
+		"the reason": {{Reason: "one"}, {Reason: "another"}},
 	} {
-		pair[0].What, pair[0].Name = state.PartLogDirs, "1"
-		pair[1].What, pair[1].Name = state.PartLogDirs, "2"
-		if warnings := findings.Unread(pair); len(warnings) != 2 {
-			t.Errorf("%s differs, but the warnings are %+v, want 2", name, warnings)
-		}
+		t.Run(name, func(t *testing.T) {
+			pair[0].What, pair[0].Name = state.PartLogDirs, "1"
+			pair[1].What, pair[1].Name = state.PartLogDirs, "2"
+			assert.Len(t, findings.Unread(pair), 2)
+		})
 	}
 }
 
 func TestTheRightForSeveralUnreadTopicsIsGrantedOnAll(t *testing.T) {
 	a := state.Unread{What: state.PartTopicConfig, Name: "orders", Cause: state.CauseUnauthorized}
 	b := state.Unread{What: state.PartTopicConfig, Name: "fares", Cause: state.CauseUnauthorized}
-	expect(t, findings.WhyUnread(a), "orders")
-	expect(t, findings.WhyUnread(a, b), "--topic '*'")
+	assert.Contains(t, findings.WhyUnread(a), "orders")
+	assert.Contains(t, findings.WhyUnread(a, b), "--topic '*'")
 }

@@ -1,43 +1,54 @@
 package findings_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
 func TestWhichQuotasHaveNoEffect(t *testing.T) {
 	const produce, consume = "producer_byte_rate", "consumer_byte_rate"
 	for _, test := range []struct{ declared, live, liveKey, want string }{
-		{"client_id:a", "User:*", produce, "quota_hidden"},
-		{"client_id:a", "User:*/client_id:a", produce, "quota_hidden"},
-		{"client_id:*", "User:*/client_id:*", produce, "quota_hidden"},
-		{"User:a", "User:a/client_id:*", produce, "quota_hidden"},
-		{"User:*", "client_id:a", produce, "quota_hidden"},
-		{"User:User:a", "User:b", produce, "principal_misspelt"},
-		{"ip:10.0.0.1", "User:*", produce, ""},
-		{"ip:10.0.0.1", "User:*/client_id:*", produce, ""},
-		{"User:a/client_id:b", "User:a/client_id:*", produce, ""},
-		{"client_id:a", "User:*", consume, ""},
-		{"client_id:a", "User:b", produce, ""},
-		{"client_id:a", "User:*/client_id:b", produce, ""},
-		{"User:a", "User:*", produce, ""},
-		{"User:a/client_id:b", "User:a", produce, ""},
+		{declared: "client_id:a", live: "User:*", liveKey: produce, want: "quota_hidden"},
+		{declared: "client_id:a", live: "User:*/client_id:a", liveKey: produce, want: "quota_hidden"},
+		{declared: "client_id:*", live: "User:*/client_id:*", liveKey: produce, want: "quota_hidden"},
+		{declared: "User:a", live: "User:a/client_id:*", liveKey: produce, want: "quota_hidden"},
+		{declared: "User:*", live: "client_id:a", liveKey: produce, want: "quota_hidden"},
+		{declared: "User:User:a", live: "User:b", liveKey: produce, want: "principal_misspelt"},
+		{declared: "ip:10.0.0.1", live: "User:*", liveKey: produce, want: ""},
+		{declared: "ip:10.0.0.1", live: "User:*/client_id:*", liveKey: produce, want: ""},
+		{declared: "User:a/client_id:b", live: "User:a/client_id:*", liveKey: produce, want: ""},
+		{declared: "client_id:a", live: "User:*", liveKey: consume, want: ""},
+		{declared: "client_id:a", live: "User:b", liveKey: produce, want: ""},
+		{declared: "client_id:a", live: "User:*/client_id:b", liveKey: produce, want: ""},
+		{declared: "User:a", live: "User:*", liveKey: produce, want: ""},
+		{declared: "User:a/client_id:b", live: "User:a", liveKey: produce, want: ""},
 	} {
-		s := cluster()
-		s.Values = map[string]*state.ValueSet{"quota": {Entities: map[string]map[string]string{test.live: {test.liveKey: "1"}}}}
-		block := config.ValueBlock{Entity: state.Entity{Block: "quota", Name: test.declared}, Values: map[string]string{produce: "2"}}
-		codes := lists.Map(findings.Diagnose(&config.Desired{Values: []config.ValueBlock{block}}, s), func(f findings.Finding) string { return f.Code })
-		codes = slices.DeleteFunc(codes, func(code string) bool { return code != "quota_hidden" && code != "principal_misspelt" })
-		if got := strings.Join(codes, " "); got != test.want {
-			t.Errorf("%+v has the findings %q, want %q", test, got, test.want)
-		}
+		t.Run(fmt.Sprintf("declared=%v,live=%v,liveKey=%v", test.declared, test.live, test.liveKey), func(t *testing.T) {
+			s := cluster()
+			s.Values = map[string]*state.ValueSet{
+				"quota": {Entities: map[string]map[string]string{test.live: {test.liveKey: "1"}}},
+			}
+			block := config.ValueBlock{
+				Entity: state.Entity{Block: "quota", Name: test.declared}, Values: map[string]string{produce: "2"},
+			}
+			codes := lists.Map(findings.Diagnose(&config.Desired{Values: []config.ValueBlock{block}}, s),
+				func(f findings.Finding) string { return f.Code })
+			codes = slices.DeleteFunc(codes, func(code string) bool {
+				return code != "quota_hidden" && code != "principal_misspelt"
+			})
+			assert.Equal(t, test.want, strings.Join(codes, " "))
+		})
 	}
 }
 
@@ -53,30 +64,43 @@ func TestAHiddenQuotaPointsToABlockThatCanBeChanged(t *testing.T) {
 	}
 	expectLocation(t, only(t, "quota_hidden", diagnose(hider, hidden)), diag.Ineffective, "quota.client_id:a", line(2))
 	expectLocation(t, only(t, "quota_hidden", diagnose(hider)), diag.Ineffective, "quota.User:*", line(1))
-	equal(t, only(t, "quota_hidden", diagnose(quota("User:b", rate, 3))).Address, "quota.client_id:a")
+	assert.Equal(t, plans.Address("quota.client_id:a"),
+		only(t, "quota_hidden", diagnose(quota("User:b", rate, 3))).Address)
 
 	// An empty block removes its quota, and without any quota block, quotas are not ballast's concern.
-	expect(t, each(diagnose(quota("User:*", nil, 1), quota("User:User:a", nil, 3)), code))
-	expect(t, each(diagnose(config.ValueBlock{Entity: brokerDefaults}), code))
+	assert.Empty(t, diagnose(quota("User:*", nil, 1), quota("User:User:a", nil, 3)))
+	assert.Empty(t, diagnose(config.ValueBlock{Entity: brokerDefaults}))
 }
 
 func TestADefaultIsHiddenByABrokersOwnValue(t *testing.T) {
-	d := &config.Desired{Values: []config.ValueBlock{{Entity: brokerDefaults, Values: map[string]string{"num.io.threads": "8"}}}}
+	d := &config.Desired{
+		Values: []config.ValueBlock{{Entity: brokerDefaults, Values: map[string]string{"num.io.threads": "8"}}},
+	}
 	s := cluster()
 	for source, want := range map[state.ConfigSource]string{
 		state.SourceBroker: "no effect on broker 2. Broker 2 has its own value, 4.",
 		state.SourceStatic: "",
 	} {
-		s.Brokers[1].Config = map[string]state.ConfigValue{"num.io.threads": {Value: "4", Source: source}}
-		expectPart(t, each(findings.Diagnose(d, s), message), want)
+		t.Run(string(source), func(t *testing.T) {
+			s.Brokers[1].Config = map[string]state.ConfigValue{"num.io.threads": {Value: "4", Source: source}}
+			if got := each(findings.Diagnose(d, s), message); want == "" {
+				assert.Empty(t, got)
+			} else {
+				assert.Contains(t, got, want)
+			}
+		})
 	}
 }
 
 func TestAQuotaThatWasAlreadyHiddenHidesNoNewFinding(t *testing.T) {
-	one, both := map[string]string{"producer_byte_rate": "1"}, map[string]string{"producer_byte_rate": "1", "consumer_byte_rate": "1"}
+	one := map[string]string{"producer_byte_rate": "1"}
+	both := map[string]string{"producer_byte_rate": "1", "consumer_byte_rate": "1"}
 	hiding := func(rates map[string]string) *state.Snapshot {
 		return withQuotas(cluster(), map[string]map[string]string{"User:*": rates, "client_id:a": both})
 	}
-	d := &config.Desired{Values: []config.ValueBlock{{Entity: state.Entity{Block: "quota", Name: "client_id:a"}, Values: both}}}
-	expect(t, only(t, "quota_hidden", findingsOutsideThePlan(d, hiding(one), hiding(both))).Summary, "consumer_byte_rate")
+	d := &config.Desired{
+		Values: []config.ValueBlock{{Entity: state.Entity{Block: "quota", Name: "client_id:a"}, Values: both}},
+	}
+	assert.Contains(t, only(t, "quota_hidden", findingsOutsideThePlan(d, hiding(one), hiding(both))).Summary,
+		"consumer_byte_rate")
 }

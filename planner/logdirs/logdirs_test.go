@@ -1,10 +1,13 @@
 package logdirs
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -37,22 +40,22 @@ func TestANewDiskGetsItsShareWithTheFewestBytes(t *testing.T) {
 	b.add(1000, 100, 100, 100, 100, 100, 100)
 	b.add(1000, 300, 200, 100)
 	twiceAsLarge := b.add(2000)
-	if copied := b.balance(math.MaxInt64); copied != 600 || twiceAsLarge.Used != 600 {
-		t.Errorf("copied %d, and the new disk has %d, want 600 for both", copied, twiceAsLarge.Used)
-	}
+	assert.Equal(t, int64(600), b.balance(math.MaxInt64))
+	assert.Equal(t, int64(600), twiceAsLarge.Used)
 }
 
 func TestOneUnevenLogDirIsEvenedOutWithThoseThatAreEven(t *testing.T) {
 	for name, replicas := range map[string]struct{ uneven, others int }{"too full": {60, 49}, "too empty": {40, 51}} {
-		b := &Broker{Headroom: 1.2}
-		uneven := b.add(1000, slices.Repeat([]int64{10}, replicas.uneven)...)
-		for range 10 {
-			b.add(1000, slices.Repeat([]int64{10}, replicas.others)...)
-		}
-		// The share is 500, and half of the tolerance is 25.
-		if copied := b.balance(math.MaxInt64); copied != 80 || !b.IsEven(0.05) {
-			t.Errorf("%s: copied %d, and the uneven log dir ends with %d, want 80 copied and even log dirs", name, copied, uneven.Used)
-		}
+		t.Run(name, func(t *testing.T) {
+			b := &Broker{Headroom: 1.2}
+			uneven := b.add(1000, slices.Repeat([]int64{10}, replicas.uneven)...)
+			for range 10 {
+				b.add(1000, slices.Repeat([]int64{10}, replicas.others)...)
+			}
+			// The share is 500, and half of the tolerance is 25.
+			assert.Equal(t, int64(80), b.balance(math.MaxInt64), "the uneven log dir ends at %d", uneven.Used)
+			assert.True(t, b.IsEven(0.05))
+		})
 	}
 }
 
@@ -63,9 +66,9 @@ func TestAReplicaThatGetsAnotherTargetCountsOnceAtThePeak(t *testing.T) {
 	drains.Closed, drains.Drains = true, true
 	large, small := b.add(10_000, 5000), b.add(1000)
 	b.balance(math.MaxInt64)
-	if drains.Peak() != 200 || large.Peak() != 5000 || small.Peak() != 200 {
-		t.Errorf("the peaks are %d, %d and %d, want 200, 5000 and 200", drains.Peak(), large.Peak(), small.Peak())
-	}
+	assert.Equal(t, int64(200), drains.Peak())
+	assert.Equal(t, int64(5000), large.Peak())
+	assert.Equal(t, int64(200), small.Peak())
 }
 
 func TestEmptyReplicasAreSpread(t *testing.T) {
@@ -73,9 +76,7 @@ func TestEmptyReplicasAreSpread(t *testing.T) {
 	b.add(1e9)
 	b.add(1e9)
 	b.Place()
-	if b.Replicas[0].To == b.Replicas[1].To {
-		t.Error("both are in one log dir")
-	}
+	assert.NotSame(t, b.Replicas[1].To, b.Replicas[0].To)
 }
 
 func TestACopyPrefersALogDirThatHasTheSpaceNow(t *testing.T) {
@@ -83,22 +84,31 @@ func TestACopyPrefersALogDirThatHasTheSpaceNow(t *testing.T) {
 		dirs []*Dir
 		want string
 	}{
-		"less space, but now":       {[]*Dir{{Path: "/later", Total: 1000, Leaving: 950}, {Path: "/now", Total: 1000, Used: 800}}, "/now"},
-		"once a replica has left":   {[]*Dir{{Path: "/full", Total: 1000, Used: 950}, {Path: "/later", Total: 1000, Leaving: 950}}, "/later"},
-		"just enough space now":     {[]*Dir{{Path: "/later", Total: 1000, Leaving: 950}, {Path: "/now", Total: 1000, Used: 880}}, "/now"},
+		"less space, but now": {
+			[]*Dir{{Path: "/later", Total: 1000, Leaving: 950}, {Path: "/now", Total: 1000, Used: 800}},
+			"/now",
+		},
+		"once a replica has left": {
+			[]*Dir{{Path: "/full", Total: 1000, Used: 950}, {Path: "/later", Total: 1000, Leaving: 950}},
+			"/later",
+		},
+		"just enough space now": {
+			[]*Dir{{Path: "/later", Total: 1000, Leaving: 950}, {Path: "/now", Total: 1000, Used: 880}},
+			"/now",
+		},
 		"just enough space later":   {[]*Dir{{Path: "/later", Total: 1000, Used: 880, Leaving: 50}}, "/later"},
 		"an unknown capacity":       {[]*Dir{{Path: "/full", Total: 1000, Used: 950}, {Path: "/unknown"}}, "/unknown"},
 		"no space for the headroom": {[]*Dir{{Path: "/full", Total: 1000, Used: 890}}, ""},
 	} {
-		r := &Replica{Size: 100}
-		b := &Broker{Headroom: 1.2, Dirs: test.dirs, Replicas: []*Replica{r}}
-		got := ""
-		if unplaced := b.Place(); len(unplaced) == 0 {
-			got = r.To.Path
-		}
-		if got != test.want {
-			t.Errorf("%s: it goes to %q, want %q", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			r := &Replica{Size: 100}
+			b := &Broker{Headroom: 1.2, Dirs: test.dirs, Replicas: []*Replica{r}}
+			got := ""
+			if unplaced := b.Place(); len(unplaced) == 0 {
+				got = r.To.Path
+			}
+			assert.Equal(t, test.want, got)
+		})
 	}
 }
 
@@ -119,9 +129,7 @@ func TestCopiesFitTheirDisksAndTheBudget(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawBroker(t, 1)
 		budget := rapid.Int64Range(0, 5000).Draw(t, "budget")
-		if copied := b.balance(budget); copied > budget {
-			t.Fatalf("copied %d", copied)
-		}
+		require.LessOrEqual(t, b.balance(budget), budget)
 		peak := map[*Dir]int64{}
 		for _, r := range b.Replicas {
 			peak[r.From] += r.Size
@@ -129,14 +137,10 @@ func TestCopiesFitTheirDisksAndTheBudget(t *testing.T) {
 				continue
 			}
 			peak[r.To] += r.Size
-			if r.To.Closed {
-				t.Fatal("a closed log dir gets a replica")
-			}
+			require.False(t, r.To.Closed, "a closed log dir gets a replica")
 		}
 		for _, d := range b.Dirs {
-			if peak[d] > d.Total {
-				t.Fatalf("a log dir of %d holds %d", d.Total, peak[d])
-			}
+			require.LessOrEqual(t, peak[d], d.Total)
 		}
 	})
 }
@@ -151,22 +155,21 @@ func TestASecondBalanceMovesNothing(t *testing.T) {
 		for _, d := range b.Dirs {
 			d.movedToOtherDirs = 0
 		}
-		if copied := b.balance(math.MaxInt64); copied > 0 {
-			t.Fatalf("copied %d again", copied)
-		}
+		require.Zero(t, b.balance(math.MaxInt64))
 	})
 }
 
 // Both log dirs have 1000 bytes, so a difference of 10 from the share is negligible.
 func TestABalanceStartsOnlyBeyondTheToleranceAndANegligibleDifference(t *testing.T) {
 	for used, want := range map[[2]int]bool{{540, 460}: false, {560, 440}: true, {18, 0}: false, {22, 0}: true} {
-		b := &Broker{Headroom: 1.2}
-		for _, n := range used {
-			b.add(1000, slices.Repeat([]int64{1}, n)...)
-		}
-		if copied := b.balance(math.MaxInt64); (copied > 0) != want {
-			t.Errorf("from %v, it copies %d, want a balance: %t", used, copied, want)
-		}
+		t.Run(fmt.Sprintf("%+v", used), func(t *testing.T) {
+			b := &Broker{Headroom: 1.2}
+			for _, n := range used {
+				b.add(1000, slices.Repeat([]int64{1}, n)...)
+			}
+			copied := b.balance(math.MaxInt64)
+			assert.Equal(t, want, copied > 0)
+		})
 	}
 }
 
@@ -176,14 +179,14 @@ func TestAMoveTakesNeitherLogDirPastItsShare(t *testing.T) {
 		"two give": {{100, 150, 350}, {100, 150, 350}, {300}},
 		"two get":  {{100, 100, 150, 350}, {400}, {400}},
 	} {
-		b := &Broker{Headroom: 1.2}
-		for _, sizes := range dirs {
-			b.add(1000, sizes...)
-		}
-		if copied := b.balance(math.MaxInt64); copied != 200 || !b.IsEven(0) {
-			t.Errorf("%s: copied %d, and the log dirs end with %d, %d and %d, want 200 copied and even log dirs",
-				name, copied, b.Dirs[0].Used, b.Dirs[1].Used, b.Dirs[2].Used)
-		}
+		t.Run(name, func(t *testing.T) {
+			b := &Broker{Headroom: 1.2}
+			for _, sizes := range dirs {
+				b.add(1000, sizes...)
+			}
+			assert.Equal(t, int64(200), b.balance(math.MaxInt64))
+			assert.True(t, b.IsEven(0))
+		})
 	}
 }
 
@@ -191,36 +194,36 @@ func TestAReplicaThatLeavesTheBrokerCountsAtThePeak(t *testing.T) {
 	d := &Dir{Total: 1000, Used: 300, Leaving: 200}
 	b := &Broker{Headroom: 1.2, Dirs: []*Dir{d}, Replicas: []*Replica{{Size: 100}}}
 	b.Place()
-	if d.Used != 400 || d.Peak() != 600 {
-		t.Errorf("it ends with %d after a peak of %d, want 400 after 600", d.Used, d.Peak())
-	}
+	assert.Equal(t, int64(400), d.Used)
+	assert.Equal(t, int64(600), d.Peak())
 }
 
 // The first log dir has 200 free bytes, and gives 400 to the second.
 func TestACopyCannotUseTheSpaceThatAMoveBetweenLogDirsFrees(t *testing.T) {
 	for size, wantUnplaced := range map[int64]int{150: 0, 300: 1} {
-		b := &Broker{Headroom: 1.2}
-		b.add(1000, 400, 400)
-		second := b.add(1000)
-		b.balance(math.MaxInt64)
-		second.Closed = true
-		b.Replicas = append(b.Replicas, &Replica{Size: size})
-		if unplaced := b.Place(); second.Used != 400 || len(unplaced) != wantUnplaced {
-			t.Errorf("with a copy of %d, %d are unplaced, and the second log dir has %d, want %d and 400",
-				size, len(unplaced), second.Used, wantUnplaced)
-		}
+		t.Run(fmt.Sprintf("size=%v", size), func(t *testing.T) {
+			b := &Broker{Headroom: 1.2}
+			b.add(1000, 400, 400)
+			second := b.add(1000)
+			b.balance(math.MaxInt64)
+			second.Closed = true
+			b.Replicas = append(b.Replicas, &Replica{Size: size})
+			unplaced := b.Place()
+			assert.Equal(t, int64(400), second.Used)
+			assert.Len(t, unplaced, wantUnplaced)
+		})
 	}
 }
 
 func TestACopyGoesToTheLogDirThatIsLeastFullAfterwards(t *testing.T) {
 	for size, want := range map[int64]string{10: "/small", 100: "/large"} {
-		r := &Replica{Size: size}
-		dirs := []*Dir{{Path: "/small", Total: 200}, {Path: "/large", Total: 10_000, Used: 1000}}
-		b := &Broker{Headroom: 1.2, ByShare: true, Dirs: dirs, Replicas: []*Replica{r}}
-		b.Place()
-		if r.To.Path != want {
-			t.Errorf("a copy of %d goes to %s, want %s", size, r.To.Path, want)
-		}
+		t.Run(fmt.Sprintf("size=%v", size), func(t *testing.T) {
+			r := &Replica{Size: size}
+			dirs := []*Dir{{Path: "/small", Total: 200}, {Path: "/large", Total: 10_000, Used: 1000}}
+			b := &Broker{Headroom: 1.2, ByShare: true, Dirs: dirs, Replicas: []*Replica{r}}
+			b.Place()
+			assert.Equal(t, want, r.To.Path)
+		})
 	}
 }
 
@@ -228,11 +231,13 @@ func TestACopyGoesToTheLogDirThatIsLeastFullAfterwards(t *testing.T) {
 // than the first copy.
 func TestOnlyASmallReplicaIsExpectedToGrow(t *testing.T) {
 	for size, wantTogether := range map[int64]bool{5000: true, 200: false} {
-		first, second := &Replica{Size: size}, &Replica{Size: 100}
-		b := &Broker{Headroom: 1.2, Dirs: []*Dir{{Total: 1e6}, {Total: 1e6, Used: size + 500}}, Replicas: []*Replica{first, second}}
-		b.Place()
-		if together := first.To == second.To; together != wantTogether {
-			t.Errorf("after a copy of %d, the next one goes to the same log dir: %t, want %t", size, together, wantTogether)
-		}
+		t.Run(fmt.Sprintf("size=%v", size), func(t *testing.T) {
+			first, second := &Replica{Size: size}, &Replica{Size: 100}
+			b := &Broker{
+				Headroom: 1.2, Dirs: []*Dir{{Total: 1e6}, {Total: 1e6, Used: size + 500}}, Replicas: []*Replica{first, second},
+			}
+			b.Place()
+			assert.Equal(t, wantTogether, first.To == second.To)
+		})
 	}
 }

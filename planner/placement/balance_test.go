@@ -1,19 +1,25 @@
 package placement
 
 import (
+	"fmt"
 	"maps"
 	"math"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
 // balanceAll returns a Balance of all measures, with a tolerance of 10 % and no limit on copies.
 func balanceAll() *Balance {
-	return &Balance{Measures: []Measure{DiskUse, NetworkIn, NetworkOut, ReplicaCount, LeaderCount}, Tolerance: 0.1, MaxCopy: math.MaxInt64}
+	return &Balance{
+		Measures:  []Measure{DiskUse, NetworkIn, NetworkOut, ReplicaCount, LeaderCount},
+		Tolerance: 0.1,
+		MaxCopy:   math.MaxInt64,
+	}
 }
 
 // drawLoads gives the partitions of a problem widely varying sizes and rates, and turns on
@@ -78,9 +84,8 @@ func checkBalanced(t *rapid.T, p *Problem) {
 		}
 	}
 	for _, next := range []*Problem{afterSolution(withoutBalance(p), s), afterSolution(p, s)} {
-		if second := Solve(next); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
-			t.Fatalf("%v, then %v\n%+v\n%+v", listsOf(s), listsOf(second), next.Balance, *p)
-		}
+		second := Solve(next)
+		require.Equal(t, listsOf(s), listsOf(second), "%+v", next.Balance)
 	}
 }
 
@@ -90,11 +95,9 @@ func TestBalanceNeverExceedsMaxCopy(t *testing.T) {
 		p.Balance.MaxCopy = rapid.Int64Range(0, 30).Draw(t, "max GB") * 1e9
 		byRules := Solve(withoutBalance(p))
 		s := Solve(p)
-		if extra := bytesCopied(p, s) - bytesCopied(p, byRules); extra > p.Balance.MaxCopy {
-			t.Fatalf("%d bytes more than the rules need", extra)
-		}
-		if p.Balance.MaxCopy == 0 && countCopies(p, s) > countCopies(p, byRules) {
-			t.Fatalf("%d copies, the rules need %d", countCopies(p, s), countCopies(p, byRules))
+		require.LessOrEqual(t, bytesCopied(p, s)-bytesCopied(p, byRules), p.Balance.MaxCopy)
+		if p.Balance.MaxCopy == 0 {
+			require.LessOrEqual(t, countCopies(p, s), countCopies(p, byRules))
 		}
 	})
 }
@@ -166,17 +169,14 @@ func checkStableUnderNoise(t *testing.T, p *Problem, s *Solution) {
 			part.ReadRate = part.ReadRate * (95 + random.Int64N(11)) / 100
 		}
 	}
-	if second := Solve(next); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
-		t.Errorf("a second plan changes lists: it copies %d replicas and moves %d leaders", countCopies(next, second), countLeaderMoves(next, second))
-	}
+	second := Solve(next)
+	assert.Equal(t, listsOf(s), listsOf(second))
 }
 
 func TestNewBrokersGetTheirShareOfEveryLoadFromManyTopics(t *testing.T) {
 	p := problemWithTraffic(expansion)
 	s := Solve(p)
-	if worst := worstDistance(p, s, upTo(12)); worst > 0.075 {
-		t.Errorf("a broker ends %.3f from its share, want at most 0.075", worst)
-	}
+	assert.LessOrEqual(t, worstDistance(p, s, upTo(12)), 0.075)
 	stored := int64(0)
 	for i, topic := range s.Topics {
 		onNewBroker := 0
@@ -186,13 +186,9 @@ func TestNewBrokersGetTheirShareOfEveryLoadFromManyTopics(t *testing.T) {
 				onNewBroker++
 			}
 		}
-		if onNewBroker > 5 {
-			t.Errorf("topic %d has %d replicas on a new broker, want at most 5 for a share of 3", i, onNewBroker)
-		}
+		assert.LessOrEqual(t, onNewBroker, 5, "topic %d", i)
 	}
-	if copied := bytesCopied(p, s); copied > stored/4 {
-		t.Errorf("%d of %d bytes are copied, the new brokers' share is a quarter", copied, stored)
-	}
+	assert.LessOrEqual(t, bytesCopied(p, s), stored/4)
 	checkStableUnderNoise(t, p, s)
 }
 
@@ -204,18 +200,14 @@ func TestLimitedPlansUseTheirBudgetAndAddUp(t *testing.T) {
 		s := Solve(p)
 		worst := worstDistance(p, s, upTo(12))
 		copied := bytesCopied(p, s)
-		if copied > p.Balance.MaxCopy || copied < p.Balance.MaxCopy*9/10 || worst > last-0.2 {
-			t.Fatalf("%d of %d bytes lead from %.2f to %.2f", copied, p.Balance.MaxCopy, last, worst)
-		}
-		if obstacle := s.Balance.Measures[0].Obstacle; obstacle != CopyLimit {
-			t.Errorf("the obstacle is %q", obstacle)
-		}
+		require.LessOrEqual(t, copied, p.Balance.MaxCopy)
+		require.GreaterOrEqual(t, copied, p.Balance.MaxCopy*9/10)
+		require.LessOrEqual(t, worst, last-0.2)
+		assert.Equal(t, CopyLimit, s.Balance.Measures[0].Obstacle)
 		last = worst
 		p = afterSolution(p, s)
 	}
-	if worst := worstDistance(p, Solve(p), upTo(12)); worst > 0.1 {
-		t.Errorf("after four plans, a broker is %.3f from its share, want at most 0.1", worst)
-	}
+	assert.LessOrEqual(t, worstDistance(p, Solve(p), upTo(12)), 0.1, "after four plans")
 }
 
 // When an approved balance is applied, the bytes of the reviewed plan become MaxCopy. That limit
@@ -224,9 +216,7 @@ func TestALimitOfThePlansOwnBytesChangesNothing(t *testing.T) {
 	p := problemWithTraffic(expansion)
 	reviewed := Solve(p)
 	p.Balance.MaxCopy = bytesCopied(p, reviewed)
-	if !reflect.DeepEqual(listsOf(reviewed), listsOf(Solve(p))) {
-		t.Error("the plans differ")
-	}
+	assert.Equal(t, listsOf(reviewed), listsOf(Solve(p)))
 }
 
 func TestAnObstacleIsNamedAndTheRestIsStillBalanced(t *testing.T) {
@@ -237,31 +227,45 @@ func TestAnObstacleIsNamedAndTheRestIsStillBalanced(t *testing.T) {
 		change   func(p *Problem)
 		peers    []int16 // These brokers can still be even among themselves.
 	}{
-		{UnequalRacks, 0, []int{4, 4, 2}, func(*Problem) {}, upTo(8)},
-		{HeavyPartition, 2, []int{4, 4, 4}, func(p *Problem) {
-			p.Topics[0].Partitions[0] = Partition{RF: 1, Replicas: []int16{10}, Pin: []int16{10}, Leader: 10, ReadRate: 1e9}
-		}, upTo(10)},
-		{ImmovableLoad, 0, []int{4, 4, 4}, func(p *Problem) {
-			large := Partition{RF: 3, Replicas: []int16{0, 4, 8}, Size: 1e11}
-			p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: slices.Repeat([]Partition{large}, 50)})
-		}, []int16{1, 2, 3, 5, 6, 7}},
-		{TopicRules, 2, []int{4, 4, 4}, func(p *Problem) {
-			for i := range p.Topics {
-				p.Topics[i].LeaderRank = []int16{0, 0, 0, 0, 1, 1, 1, 1, 1, 1, 1, 1}
-				p.Topics[i].LeaderRanks = 1
-			}
-		}, upTo(4)},
+		{obstacle: UnequalRacks, measure: 0, racks: []int{4, 4, 2}, change: func(*Problem) {}, peers: upTo(8)},
+		{
+			obstacle: HeavyPartition,
+			measure:  2,
+			racks:    []int{4, 4, 4},
+			change: func(p *Problem) {
+				p.Topics[0].Partitions[0] = Partition{RF: 1, Replicas: []int16{10}, Pin: []int16{10}, Leader: 10, ReadRate: 1e9}
+			},
+			peers: upTo(10),
+		},
+		{
+			obstacle: ImmovableLoad,
+			measure:  0,
+			racks:    []int{4, 4, 4},
+			change: func(p *Problem) {
+				large := Partition{RF: 3, Replicas: []int16{0, 4, 8}, Size: 1e11}
+				p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: slices.Repeat([]Partition{large}, 50)})
+			},
+			peers: []int16{1, 2, 3, 5, 6, 7},
+		},
+		{
+			obstacle: TopicRules,
+			measure:  2,
+			racks:    []int{4, 4, 4},
+			change: func(p *Problem) {
+				for i := range p.Topics {
+					p.Topics[i].LeaderRank = []int16{0, 0, 0, 0, 1, 1, 1, 1, 1, 1, 1, 1}
+					p.Topics[i].LeaderRanks = 1
+				}
+			},
+			peers: upTo(4),
+		},
 	} {
 		t.Run(string(c.obstacle), func(t *testing.T) {
 			p := problemWithTraffic(layout{racks: c.racks, fresh: 4})
 			c.change(p)
 			s := Solve(p)
-			if got := s.Balance.Measures[c.measure]; got.Obstacle != c.obstacle {
-				t.Errorf("got %+v, want Obstacle = %v", got, c.obstacle)
-			}
-			if worst := worstDistance(p, s, c.peers); worst > 0.12 {
-				t.Errorf("the other brokers are up to %.3f from their mean, want at most 0.12", worst)
-			}
+			assert.Equal(t, c.obstacle, s.Balance.Measures[c.measure].Obstacle)
+			assert.LessOrEqual(t, worstDistance(p, s, c.peers), 0.12)
 			checkStableUnderNoise(t, p, s)
 		})
 	}
@@ -280,13 +284,19 @@ func TestFewPartitionsEndWithAGapToTheTolerance(t *testing.T) {
 			for j := range int16(6) {
 				written := load.written * (98 + random.Int64N(5)) / 100
 				replicas := []int16{j % rf, 1 - j%rf}[:rf]
-				p.Topics[i].Partitions[j] = Partition{RF: rf, Replicas: replicas, Leader: replicas[0], Movable: true, Size: size, WriteRate: written, ReadRate: written * load.groups}
+				p.Topics[i].Partitions[j] = Partition{
+					RF:        rf,
+					Replicas:  replicas,
+					Leader:    replicas[0],
+					Movable:   true,
+					Size:      size,
+					WriteRate: written,
+					ReadRate:  written * load.groups,
+				}
 			}
 		}
 		for _, m := range Solve(p).Balance.Measures {
-			if math.Abs(m.After.Fraction) > 0.075 {
-				t.Errorf("try %d: got %+v, want it to end within 0.075 of the share", try, m)
-			}
+			assert.InDelta(t, 0, m.After.Fraction, 0.075, "try %d: %+v", try, m)
 		}
 	}
 }
@@ -319,27 +329,49 @@ func TestTheObstacleIsWhatKeepsTheWorstBrokerFromItsShare(t *testing.T) {
 		full       int // This broker has no free space.
 		want       Obstacle
 	}{
-		"three partitions on two brokers": {[]int16{0, 0}, nil, gigabytesOn(3, 0), none, NoUsefulStep},
-		"the fuller of the two is full":   {[]int16{0, 0}, nil, append(gigabytesOn(2, 0), gigabytesOn(1, 1)...), 0, NoUsefulStep},
-		"the empty one is full":           {[]int16{0, 0}, nil, gigabytesOn(4, 0), 1, DiskSpace},
-		"a small rack needs a replica":    {[]int16{0, 1, 1, 1, 1, 2, 2, 2, 2}, nil, gigabytesOn(24, 0, 1, 2, 5), none, UnequalRacks},
-		"unequal racks in equal sites":    {[]int16{0, 1, 1, 2, 3, 3}, [][]int16{{0, 1}, {2, 3}}, gigabytesOn(12, 0, 1, 3, 4), none, UnequalRacks},
-		"unequal sites":                   {[]int16{0, 1, 1}, [][]int16{{0}, {1}}, gigabytesOn(12, 0, 1), none, UnequalSites},
+		"three partitions on two brokers": {
+			racks: []int16{0, 0}, partitions: gigabytesOn(3, 0), full: none, want: NoUsefulStep,
+		},
+		"the fuller of the two is full": {
+			racks: []int16{0, 0}, partitions: append(gigabytesOn(2, 0), gigabytesOn(1, 1)...), full: 0, want: NoUsefulStep,
+		},
+		"the empty one is full": {racks: []int16{0, 0}, partitions: gigabytesOn(4, 0), full: 1, want: DiskSpace},
+		"a small rack needs a replica": {
+			racks: []int16{0, 1, 1, 1, 1, 2, 2, 2, 2}, partitions: gigabytesOn(24, 0, 1, 2, 5), full: none, want: UnequalRacks,
+		},
+		"unequal racks in equal sites": {
+			racks:      []int16{0, 1, 1, 2, 3, 3},
+			sites:      [][]int16{{0, 1}, {2, 3}},
+			partitions: gigabytesOn(12, 0, 1, 3, 4),
+			full:       none,
+			want:       UnequalRacks,
+		},
+		"unequal sites": {
+			racks:      []int16{0, 1, 1},
+			sites:      [][]int16{{0}, {1}},
+			partitions: gigabytesOn(12, 0, 1),
+			full:       none,
+			want:       UnequalSites,
+		},
 		"a full disk beside unequal sites": {
-			[]int16{0, 0, 1, 1, 1, 2, 2, 2, 2}, [][]int16{{0}, {1}, {2}}, gigabytesOn(12, 0, 2, 5), 4, DiskSpace,
+			racks:      []int16{0, 0, 1, 1, 1, 2, 2, 2, 2},
+			sites:      [][]int16{{0}, {1}, {2}},
+			partitions: gigabytesOn(12, 0, 2, 5),
+			full:       4,
+			want:       DiskSpace,
 		},
 	} {
-		p := balancing(DiskUse, test.racks, test.partitions...)
-		p.Sites = test.sites
-		for b := range p.Brokers {
-			p.Brokers[b].Disk = &Disk{Capacity: 40e9, Free: 30e9}
-			if b == test.full {
-				p.Brokers[b].Disk.Free = 0
+		t.Run(name, func(t *testing.T) {
+			p := balancing(DiskUse, test.racks, test.partitions...)
+			p.Sites = test.sites
+			for b := range p.Brokers {
+				p.Brokers[b].Disk = &Disk{Capacity: 40e9, Free: 30e9}
+				if b == test.full {
+					p.Brokers[b].Disk.Free = 0
+				}
 			}
-		}
-		if got := Solve(p).Balance.Measures[0]; got.Obstacle != test.want {
-			t.Errorf("%s: %+v, want %s", name, got, test.want)
-		}
+			assert.Equal(t, test.want, Solve(p).Balance.Measures[0].Obstacle)
+		})
 	}
 }
 
@@ -355,16 +387,21 @@ func TestAChangeNamesTheMeasureThatItServes(t *testing.T) {
 		changes    int
 		want       Balanced
 	}{
-		"a new leader": {[]Partition{read, read}, false, 1, Balanced{Serves: NetworkOut}},
-		"a swap":       {[]Partition{busy, busy, idle, idle}, true, 2, Balanced{Serves: NetworkIn, Copies: 1}},
+		"a new leader": {partitions: []Partition{read, read}, changes: 1, want: Balanced{Serves: NetworkOut}},
+		"a swap": {
+			partitions: []Partition{busy, busy, idle, idle},
+			even:       true,
+			changes:    2,
+			want:       Balanced{Serves: NetworkIn, Copies: 1},
+		},
 	} {
-		p := balancing(DiskUse, []int16{0, 0}, test.partitions...)
-		p.Balance.Measures = []Measure{DiskUse, NetworkIn, NetworkOut}
-		p.Topics[0].EvenReplicas = test.even
-		got := slices.Collect(maps.Values(Solve(p).Topics[0].Balanced))
-		if !slices.Equal(got, slices.Repeat([]Balanced{test.want}, test.changes)) {
-			t.Errorf("%s: got %+v, want %+v", name, got, slices.Repeat([]Balanced{test.want}, test.changes))
-		}
+		t.Run(name, func(t *testing.T) {
+			p := balancing(DiskUse, []int16{0, 0}, test.partitions...)
+			p.Balance.Measures = []Measure{DiskUse, NetworkIn, NetworkOut}
+			p.Topics[0].EvenReplicas = test.even
+			got := slices.Collect(maps.Values(Solve(p).Topics[0].Balanced))
+			assert.Equal(t, slices.Repeat([]Balanced{test.want}, test.changes), got)
+		})
 	}
 }
 
@@ -372,12 +409,12 @@ func TestAChangeNamesTheMeasureThatItServes(t *testing.T) {
 // more than its share.
 func TestBalanceKeepsTheLeadersOfATopicEvenIfItAsksForThat(t *testing.T) {
 	for even, want := range map[bool][]int{true: {2, 2}, false: {1, 3}} {
-		p := balancing(LeaderCount, []int16{0, 0}, append(gigabytesOn(2, 0, 1), gigabytesOn(2, 1, 0)...)...)
-		p.Topics[0].EvenLeaders = even
-		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: gigabytesOn(4, 0, 1)})
-		if got := leadersOn(2, Solve(p).Topics[0]); !slices.Equal(got, want) {
-			t.Errorf("with even leaders %t, the brokers lead %v, want %v", even, got, want)
-		}
+		t.Run(fmt.Sprintf("even=%v", even), func(t *testing.T) {
+			p := balancing(LeaderCount, []int16{0, 0}, append(gigabytesOn(2, 0, 1), gigabytesOn(2, 1, 0)...)...)
+			p.Topics[0].EvenLeaders = even
+			p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: gigabytesOn(4, 0, 1)})
+			assert.Equal(t, want, leadersOn(2, Solve(p).Topics[0]))
+		})
 	}
 }
 
@@ -385,34 +422,34 @@ func TestBalanceMovesAnEvenTopicIfItStaysAsEven(t *testing.T) {
 	p := balancing(DiskUse, []int16{0, 0}, gigabytesOn(1, 0)...)
 	p.Topics[0].EvenReplicas = true
 	p.Topics = slices.Repeat(p.Topics, 4)
-	if s := Solve(p); countCopies(p, s) != 2 {
-		t.Errorf("it ends on %v after %d copies, want 2 copies", listsOf(s), countCopies(p, s))
-	}
+	s := Solve(p)
+	assert.Equal(t, 2, countCopies(p, s))
 }
 
 // Broker 0 drains, and broker 1 has a replica of all six partitions. Its share is four.
 func TestBalanceAddsCopiesToADrainOnlyForMovablePartitions(t *testing.T) {
 	for movable, want := range map[bool]int{true: 4, false: 6} {
-		p := balancing(DiskUse, []int16{0, 0, 0, 0}, gigabytesOn(6, 1, 0)...)
-		p.Brokers[0].Drains, p.Topics[0].Eligible = true, []int16{1, 2, 3}
-		for i := range p.Topics[0].Partitions {
-			p.Topics[0].Partitions[i].Movable = movable
-		}
-		if got := replicasOn(4, Solve(p).Topics[0]); got[1] != want {
-			t.Errorf("with movable %t, the brokers end with %v replicas, want %d on broker 1", movable, got, want)
-		}
+		t.Run(fmt.Sprintf("movable=%v", movable), func(t *testing.T) {
+			p := balancing(DiskUse, []int16{0, 0, 0, 0}, gigabytesOn(6, 1, 0)...)
+			p.Brokers[0].Drains, p.Topics[0].Eligible = true, []int16{1, 2, 3}
+			for i := range p.Topics[0].Partitions {
+				p.Topics[0].Partitions[i].Movable = movable
+			}
+			assert.Equal(t, want, replicasOn(4, Solve(p).Topics[0])[1])
+		})
 	}
 }
 
 // Broker 0 drains two partitions, and the share of the others is 50 GB.
 func TestADrainStartsNoBalanceWithinTheTolerance(t *testing.T) {
 	for onFuller, wantMore := range map[int]bool{54: false, 56: true} {
-		p := balancing(DiskUse, []int16{0, 0, 0}, slices.Concat(gigabytesOn(2, 0), gigabytesOn(onFuller, 1), gigabytesOn(98-onFuller, 2))...)
-		p.Brokers[0].Drains, p.Topics[0].Eligible = true, []int16{1, 2}
-		if s := Solve(p); (countCopies(p, s) > 2) != wantMore {
-			t.Errorf("with %d GB on broker 1, %d replicas are copied, want more than the 2 of the drain: %t",
-				onFuller, countCopies(p, s), wantMore)
-		}
+		t.Run(fmt.Sprintf("onFuller=%v", onFuller), func(t *testing.T) {
+			p := balancing(DiskUse, []int16{0, 0, 0},
+				slices.Concat(gigabytesOn(2, 0), gigabytesOn(onFuller, 1), gigabytesOn(98-onFuller, 2))...)
+			p.Brokers[0].Drains, p.Topics[0].Eligible = true, []int16{1, 2}
+			s := Solve(p)
+			assert.Equal(t, wantMore, countCopies(p, s) > 2, "the drain alone needs 2 copies")
+		})
 	}
 }
 
@@ -420,9 +457,7 @@ func TestADrainStartsNoBalanceWithinTheTolerance(t *testing.T) {
 func TestAHeavyPartitionGetsABrokerOfItsOwn(t *testing.T) {
 	p := balancing(DiskUse, []int16{0, 0, 0}, append(gigabytesOn(1, 0), gigabytesOn(8, 1)...)...)
 	p.Topics[0].Partitions[0].Size = 1000e9
-	if got := replicasOn(3, Solve(p).Topics[0]); !slices.Equal(got, []int{1, 4, 4}) {
-		t.Errorf("the brokers end with %v replicas", got)
-	}
+	assert.Equal(t, []int{1, 4, 4}, replicasOn(3, Solve(p).Topics[0]))
 }
 
 // The search is a heuristic, but in these cases no cheaper plan reaches its goal.
@@ -433,34 +468,56 @@ func TestSmallClustersAreBalancedWithTheFewestBytesAndLeaderChanges(t *testing.T
 		// These have the GB and the MB/s read of each partition.
 		sizes, reads []int64
 	}{
-		{3, [][]int16{{1}, {0}, {0}, {1}, {1}, {0}}, []int64{8, 9, 2, 2, 2, 8}, nil},
-		{3, [][]int16{{0}, {0}, {0}, {0}, {0}, {0}, {1}}, []int64{2, 6, 3, 8, 2, 5, 4}, nil},
-		{4, [][]int16{{0, 2}, {2, 3}, {2, 0}, {3, 0}, {1, 2}, {2, 1}}, []int64{2, 7, 6, 6, 1, 4}, nil},
-		{3, [][]int16{{1, 0}, {2, 0}, {1, 0}, {1, 0}, {0, 1}, {1, 0}}, []int64{4, 3, 5, 3, 1, 6}, []int64{4, 8, 3, 1, 2, 8}},
-		{4, [][]int16{{0, 2}, {3, 0}, {1, 2}, {0, 1}, {2, 0}, {0, 3}}, []int64{8, 4, 7, 1, 4, 3}, nil},
-		{3, [][]int16{{0, 1}, {1, 0}, {2, 1}, {1, 0}, {1, 0}, {1, 2}, {1, 0}}, []int64{4, 3, 9, 1, 4, 2, 8}, []int64{5, 6, 2, 7, 4, 5, 6}},
-		{3, [][]int16{{2, 0}, {0, 1}, {1, 0}, {0, 1}, {1, 0}, {1, 0}, {2, 0}}, []int64{8, 4, 2, 9, 9, 6, 4}, nil},
-		{3, [][]int16{{1, 2}, {2, 0}, {1, 0}, {0, 1}, {2, 0}}, []int64{6, 3, 5, 2, 8}, nil},
-		{4, [][]int16{{0, 1}, {1, 0}, {2, 1}, {3, 1}, {2, 3}}, []int64{9, 9, 9, 8, 1}, nil},
+		{brokers: 3, lists: [][]int16{{1}, {0}, {0}, {1}, {1}, {0}}, sizes: []int64{8, 9, 2, 2, 2, 8}},
+		{brokers: 3, lists: [][]int16{{0}, {0}, {0}, {0}, {0}, {0}, {1}}, sizes: []int64{2, 6, 3, 8, 2, 5, 4}},
+		{
+			brokers: 4,
+			lists:   [][]int16{{0, 2}, {2, 3}, {2, 0}, {3, 0}, {1, 2}, {2, 1}},
+			sizes:   []int64{2, 7, 6, 6, 1, 4},
+		},
+		{
+			brokers: 3,
+			lists:   [][]int16{{1, 0}, {2, 0}, {1, 0}, {1, 0}, {0, 1}, {1, 0}},
+			sizes:   []int64{4, 3, 5, 3, 1, 6},
+			reads:   []int64{4, 8, 3, 1, 2, 8},
+		},
+		{
+			brokers: 4,
+			lists:   [][]int16{{0, 2}, {3, 0}, {1, 2}, {0, 1}, {2, 0}, {0, 3}},
+			sizes:   []int64{8, 4, 7, 1, 4, 3},
+		},
+		{
+			brokers: 3,
+			lists:   [][]int16{{0, 1}, {1, 0}, {2, 1}, {1, 0}, {1, 0}, {1, 2}, {1, 0}},
+			sizes:   []int64{4, 3, 9, 1, 4, 2, 8},
+			reads:   []int64{5, 6, 2, 7, 4, 5, 6},
+		},
+		{
+			brokers: 3,
+			lists:   [][]int16{{2, 0}, {0, 1}, {1, 0}, {0, 1}, {1, 0}, {1, 0}, {2, 0}},
+			sizes:   []int64{8, 4, 2, 9, 9, 6, 4},
+		},
+		{brokers: 3, lists: [][]int16{{1, 2}, {2, 0}, {1, 0}, {0, 1}, {2, 0}}, sizes: []int64{6, 3, 5, 2, 8}},
+		{brokers: 4, lists: [][]int16{{0, 1}, {1, 0}, {2, 1}, {3, 1}, {2, 3}}, sizes: []int64{9, 9, 9, 8, 1}},
 	} {
-		partitions := make([]Partition, len(c.lists))
-		for i, list := range c.lists {
-			partitions[i] = Partition{Replicas: list, Size: c.sizes[i] * 1e9}
-		}
-		for i, read := range c.reads {
-			partitions[i].ReadRate = read * 1e6
-		}
-		p := balancing(DiskUse, make([]int16, c.brokers), partitions...)
-		if c.reads != nil {
-			p.Balance.Measures = []Measure{DiskUse, NetworkOut}
-		}
-		s := Solve(p)
-		if slices.ContainsFunc(s.Balance.Measures, func(m MeasureReport) bool { return m.After.Matters }) {
-			t.Errorf("%v stays uneven: %+v", c.lists, s.Balance)
-		}
-		if cheaper := cheaperBalance(p, slices.Clone(c.lists), 0, bytesCopied(p, s), countLeaderMoves(p, s)); cheaper != nil {
-			t.Errorf("%v ends on %v, but %v is cheaper", c.lists, listsOf(s), cheaper)
-		}
+		t.Run(fmt.Sprint(c.lists), func(t *testing.T) {
+			partitions := make([]Partition, len(c.lists))
+			for i, list := range c.lists {
+				partitions[i] = Partition{Replicas: list, Size: c.sizes[i] * 1e9}
+			}
+			for i, read := range c.reads {
+				partitions[i].ReadRate = read * 1e6
+			}
+			p := balancing(DiskUse, make([]int16, c.brokers), partitions...)
+			if c.reads != nil {
+				p.Balance.Measures = []Measure{DiskUse, NetworkOut}
+			}
+			s := Solve(p)
+			for _, m := range s.Balance.Measures {
+				assert.False(t, m.After.Matters, "%+v", m)
+			}
+			assert.Nil(t, cheaperBalance(p, slices.Clone(c.lists), 0, bytesCopied(p, s), countLeaderMoves(p, s)))
+		})
 	}
 }
 
@@ -519,33 +576,34 @@ func isNearTheMean(p *Problem, lists [][]int16) bool {
 // The disks have 1000 GB, so a broker can be 10 GB from its share. Broker 0 leads too many partitions.
 func TestANegligibleDifferenceInBytesIsLeftAlone(t *testing.T) {
 	for onFuller, want := range map[int]int{25: 25, 35: 21} {
-		p := balancing(DiskUse, []int16{0, 0}, slices.Concat(gigabytesOn(onFuller, 0), gigabytesOn(40-onFuller, 1))...)
-		p.Balance.Measures = []Measure{DiskUse, LeaderCount}
-		idle := balancing(DiskUse, []int16{0, 0}, slices.Repeat([]Partition{{Replicas: []int16{0, 1}}}, 40)...)
-		p.Topics = append(p.Topics, idle.Topics...)
-		for b := range p.Brokers {
-			p.Brokers[b].Disk = &Disk{Capacity: 1000e9, Free: 900e9}
-		}
-		if s := Solve(p); replicasOn(2, s.Topics[0])[0] != want || s.Balance.Measures[1].After.Matters {
-			t.Errorf("from %d GB, the brokers end with %v: %+v; want %d on broker 0, and no difference that matters",
-				onFuller, replicasOn(2, s.Topics[0]), s.Balance, want)
-		}
+		t.Run(fmt.Sprintf("onFuller=%v", onFuller), func(t *testing.T) {
+			p := balancing(DiskUse, []int16{0, 0}, slices.Concat(gigabytesOn(onFuller, 0), gigabytesOn(40-onFuller, 1))...)
+			p.Balance.Measures = []Measure{DiskUse, LeaderCount}
+			idle := balancing(DiskUse, []int16{0, 0}, slices.Repeat([]Partition{{Replicas: []int16{0, 1}}}, 40)...)
+			p.Topics = append(p.Topics, idle.Topics...)
+			for b := range p.Brokers {
+				p.Brokers[b].Disk = &Disk{Capacity: 1000e9, Free: 900e9}
+			}
+			s := Solve(p)
+			assert.Equal(t, want, replicasOn(2, s.Topics[0])[0])
+			assert.False(t, s.Balance.Measures[1].After.Matters)
+		})
 	}
 }
 
 // The writes are even and the bytes are not. Each move improves the bytes, and makes the writes worse.
 func TestANearlyFullDiskMattersMoreThanTraffic(t *testing.T) {
 	copiesWith := func(free int64) int {
-		p := balancing(DiskUse, []int16{0, 0}, slices.Repeat([]Partition{{Replicas: []int16{0}, Size: 1e9, WriteRate: 1e6}}, 20)...)
+		p := balancing(DiskUse, []int16{0, 0},
+			slices.Repeat([]Partition{{Replicas: []int16{0}, Size: 1e9, WriteRate: 1e6}}, 20)...)
 		p.Balance.Measures = []Measure{DiskUse, NetworkIn}
 		others := []Partition{{Replicas: []int16{0, 1}, Size: 10e9}, {Replicas: []int16{1}, WriteRate: 20e6}}
 		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: others})
 		p.Brokers[0].Disk, p.Brokers[1].Disk = &Disk{Capacity: 100e9, Free: free}, &Disk{Capacity: 100e9, Free: 90e9}
 		return countCopies(p, Solve(p))
 	}
-	if nearlyFull, roomy := copiesWith(1e9), copiesWith(70e9); nearlyFull <= roomy {
-		t.Errorf("%d partitions leave a nearly full disk, and %d one with space", nearlyFull, roomy)
-	}
+	nearlyFull, roomy := copiesWith(1e9), copiesWith(70e9)
+	assert.Greater(t, nearlyFull, roomy)
 }
 
 // The rules alone would move the smallest partition. Moving the largest instead also evens out the bytes.
@@ -555,29 +613,29 @@ func TestOneCopyServesBothAnEvenTopicAndTheBalance(t *testing.T) {
 	p := balancing(DiskUse, []int16{0, 0}, partitions...)
 	p.Balance.Measures = []Measure{DiskUse, ReplicaCount}
 	p.Topics[0].EvenReplicas = true
-	if s := Solve(p); countCopies(p, s) != 1 || bytesCopied(p, s) != 8e9 {
-		t.Errorf("it ends on %v after %d copies, want one copy of 8 GB", listsOf(s), countCopies(p, s))
-	}
+	s := Solve(p)
+	assert.Equal(t, 1, countCopies(p, s))
+	assert.Equal(t, int64(8e9), bytesCopied(p, s))
 }
 
 // The later pass changes a leader, either in its first stage or for the traffic.
 func TestAChangeOfALaterPassNamesTheMeasureThatItServes(t *testing.T) {
 	for evenLeaders, want := range map[bool]Measure{true: LeaderCount, false: NetworkOut} {
-		p := balancing(NetworkOut, []int16{0, 0}, slices.Repeat([]Partition{{Replicas: []int16{0, 1}, ReadRate: 1e7}}, 2)...)
-		m := newModel(p)
-		m.followRules()
-		p.Topics[0].EvenLeaders = evenLeaders
-		next := m.afterPlan()
-		next.followRules()
-		newBalancer(next).run(0)
-		m.adopt(next)
-		s, lists := TopicSolution{Replicas: make([][]int16, 2)}, m.orderFollowers()
-		for i := range m.partitions {
-			s.add(&m.partitions[i], m.partitions[i].slotsIn(lists))
-		}
-		if got := slices.Collect(maps.Values(s.Balanced)); !slices.Equal(got, []Balanced{{Serves: want}}) {
-			t.Errorf("with even leaders %t: %+v", evenLeaders, got)
-		}
+		t.Run(fmt.Sprintf("evenLeaders=%v", evenLeaders), func(t *testing.T) {
+			p := balancing(NetworkOut, []int16{0, 0}, slices.Repeat([]Partition{{Replicas: []int16{0, 1}, ReadRate: 1e7}}, 2)...)
+			m := newModel(p)
+			m.followRules()
+			p.Topics[0].EvenLeaders = evenLeaders
+			next := m.afterPlan()
+			next.followRules()
+			newBalancer(next).run(0)
+			m.adopt(next)
+			s, lists := TopicSolution{Replicas: make([][]int16, 2)}, m.orderFollowers()
+			for i := range m.partitions {
+				s.add(&m.partitions[i], m.partitions[i].slotsIn(lists))
+			}
+			assert.Equal(t, []Balanced{{Serves: want}}, slices.Collect(maps.Values(s.Balanced)))
+		})
 	}
 }
 
@@ -588,11 +646,12 @@ func TestABalanceCopiesOnlyWhatReachesTheBand(t *testing.T) {
 		"two replicas":   {gigabytesOn(30, 0, 1), nil},
 		"immovable load": {gigabytesOn(40, 1), gigabytesOn(20, 0)},
 	} {
-		p := balancing(DiskUse, []int16{0, 0, 0}, test.movable...)
-		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: test.fixed})
-		if s := Solve(p); countCopies(p, s) != 19 {
-			t.Errorf("%s: %d replicas are copied, want 19", name, countCopies(p, s))
-		}
+		t.Run(name, func(t *testing.T) {
+			p := balancing(DiskUse, []int16{0, 0, 0}, test.movable...)
+			p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: test.fixed})
+			s := Solve(p)
+			assert.Equal(t, 19, countCopies(p, s))
+		})
 	}
 }
 
@@ -601,19 +660,18 @@ func TestAChangeThatHelpsOnlyItsTargetNamesItsMeasure(t *testing.T) {
 	led := func(n int, brokers ...int16) []Partition {
 		return slices.Repeat([]Partition{{Replicas: brokers, ReadRate: 1e6}}, n)
 	}
-	p := balancing(NetworkOut, []int16{0, 0, 0, 0}, slices.Concat(led(21, 0, 3), led(21, 1, 3), led(21, 2, 3), led(17, 3, 0))...)
-	if got := slices.Collect(maps.Values(Solve(p).Topics[0].Balanced)); !slices.Equal(got, slices.Repeat([]Balanced{{Serves: NetworkOut}}, 2)) {
-		t.Errorf("got %+v, want %+v", got, slices.Repeat([]Balanced{{Serves: NetworkOut}}, 2))
-	}
+	p := balancing(NetworkOut, []int16{0, 0, 0, 0},
+		slices.Concat(led(21, 0, 3), led(21, 1, 3), led(21, 2, 3), led(17, 3, 0))...)
+	got := slices.Collect(maps.Values(Solve(p).Topics[0].Balanced))
+	assert.Equal(t, slices.Repeat([]Balanced{{Serves: NetworkOut}}, 2), got)
 }
 
 // One copy evens out the writes, and leaves the topic with one and three replicas on the two brokers.
 func TestABalanceOfWritesAloneCanMakeATopicLessEven(t *testing.T) {
 	busy, idle := Partition{Replicas: []int16{0}, WriteRate: 1e7}, Partition{Replicas: []int16{1}}
 	p := balancing(NetworkIn, []int16{0, 0}, busy, busy, idle, idle)
-	if s := Solve(p); countCopies(p, s) != 1 {
-		t.Errorf("it ends on %v after %d copies, want 1 copy", listsOf(s), countCopies(p, s))
-	}
+	s := Solve(p)
+	assert.Equal(t, 1, countCopies(p, s))
 }
 
 // randomSearch returns the start of a search round on four brokers, with random loads and multipliers.
@@ -687,9 +745,7 @@ func TestTheSearchFindsTheStepThatGainsMost(t *testing.T) {
 				source, target := spreadDeltas(b, s)
 				got = gainOf(b, s) - source - target
 			}
-			if got < want-1e-6 {
-				t.Fatalf("try %d: partition %d gains %g, want %g", try, it.id, got, want)
-			}
+			require.GreaterOrEqual(t, got, want-1e-6, "try %d: the gain of partition %d", try, it.id)
 		}
 	}
 }
@@ -720,9 +776,7 @@ func TestTheSearchFindsTheSwapThatGainsMost(t *testing.T) {
 		if s := b.bestSwap(0, items); s.partner != none {
 			got = gainOf(b, s.give.step, s.get.step)
 		}
-		if math.Abs(got-want) > 1e-6 {
-			t.Fatalf("try %d: the swap gains %g, want %g", try, got, want)
-		}
+		require.InDelta(t, want, got, 1e-6, "try %d", try)
 	}
 }
 
@@ -731,25 +785,27 @@ func TestOnlyLeadersChangeToRelieveOneBusyBroker(t *testing.T) {
 	led := func(n int, brokers ...int16) []Partition {
 		return slices.Repeat([]Partition{{Replicas: brokers, Size: 1e9, ReadRate: 1e6}}, n)
 	}
-	p := balancing(NetworkOut, []int16{0, 0, 0, 0}, slices.Concat(led(23, 0, 1), led(19, 1, 2), led(19, 2, 3), led(19, 3, 1))...)
-	if s := Solve(p); countCopies(p, s) != 0 || countLeaderMoves(p, s) != 2 {
-		t.Errorf("it has %d copies and %d leader changes, want 0 and 2", countCopies(p, s), countLeaderMoves(p, s))
-	}
+	p := balancing(NetworkOut, []int16{0, 0, 0, 0},
+		slices.Concat(led(23, 0, 1), led(19, 1, 2), led(19, 2, 3), led(19, 3, 1))...)
+	s := Solve(p)
+	assert.Zero(t, countCopies(p, s))
+	assert.Equal(t, 2, countLeaderMoves(p, s))
 }
 
 // Brokers 0 and 1 have half more than their share of writes, since broker 4 is full and has none.
 // Brokers 2 and 3 have their share, and little space.
 func TestABalanceThatStaysUnevenNeedsALargeGainOnOneBroker(t *testing.T) {
 	for free, wantCopies := range map[int64]bool{7e9: false, 20e9: true} {
-		partitions := slices.Concat(gigabytesOn(150, 0), gigabytesOn(150, 1), gigabytesOn(100, 2), gigabytesOn(100, 3))
-		for i := range partitions {
-			partitions[i].WriteRate = 1e6
-		}
-		p := balancing(NetworkIn, make([]int16, 5), partitions...)
-		p.Brokers[2].Disk, p.Brokers[3].Disk, p.Brokers[4].Disk = &Disk{Free: free}, &Disk{Free: free}, &Disk{}
-		if s := Solve(p); (countCopies(p, s) > 0) != wantCopies {
-			t.Errorf("with %d free bytes, %d replicas are copied, want any copies: %t", free, countCopies(p, s), wantCopies)
-		}
+		t.Run(fmt.Sprintf("free=%v", free), func(t *testing.T) {
+			partitions := slices.Concat(gigabytesOn(150, 0), gigabytesOn(150, 1), gigabytesOn(100, 2), gigabytesOn(100, 3))
+			for i := range partitions {
+				partitions[i].WriteRate = 1e6
+			}
+			p := balancing(NetworkIn, make([]int16, 5), partitions...)
+			p.Brokers[2].Disk, p.Brokers[3].Disk, p.Brokers[4].Disk = &Disk{Free: free}, &Disk{Free: free}, &Disk{}
+			s := Solve(p)
+			assert.Equal(t, wantCopies, countCopies(p, s) > 0)
+		})
 	}
 }
 
@@ -778,12 +834,12 @@ func TestAHotPartitionCausesOnlyCopiesThatRelieveItsBroker(t *testing.T) {
 			for i, replicas := range s.Topics[0].Replicas {
 				rates[replicas[0]] += partitions[i].WriteRate / 1e6
 			}
-			if got := slices.Max(rates); got < test.least || got > test.most {
-				t.Errorf("the brokers take %v MB/s, want %d to %d on the busiest", rates, test.least, test.most)
-			}
-			if got := s.Balance.Measures[0]; got.Obstacle != HeavyPartition || got.Partition != 60 {
-				t.Errorf("report = %+v, want partition 60 as the obstacle", got)
-			}
+			got := slices.Max(rates)
+			assert.GreaterOrEqual(t, got, test.least)
+			assert.LessOrEqual(t, got, test.most)
+			worst := s.Balance.Measures[0]
+			assert.Equal(t, HeavyPartition, worst.Obstacle)
+			assert.Equal(t, int32(60), worst.Partition)
 		})
 	}
 }
@@ -791,14 +847,15 @@ func TestAHotPartitionCausesOnlyCopiesThatRelieveItsBroker(t *testing.T) {
 // Two brokers are 12.5 % from their share of writes. Each copy gains half a point, but only a few fit.
 func TestABalanceCopiesNothingForAPointOrTwo(t *testing.T) {
 	for free, wantCopies := range map[int64]bool{4e9: false, 6e9: true} {
-		partitions := slices.Concat(gigabytesOn(225, 0), gigabytesOn(175, 1))
-		for i := range partitions {
-			partitions[i].WriteRate = 1e6
-		}
-		p := balancing(NetworkIn, []int16{0, 0}, partitions...)
-		p.Brokers[1].Disk = &Disk{Free: free}
-		if s := Solve(p); (countCopies(p, s) > 0) != wantCopies {
-			t.Errorf("with %d free bytes, %d replicas are copied, want any copies: %t", free, countCopies(p, s), wantCopies)
-		}
+		t.Run(fmt.Sprintf("free=%v", free), func(t *testing.T) {
+			partitions := slices.Concat(gigabytesOn(225, 0), gigabytesOn(175, 1))
+			for i := range partitions {
+				partitions[i].WriteRate = 1e6
+			}
+			p := balancing(NetworkIn, []int16{0, 0}, partitions...)
+			p.Brokers[1].Disk = &Disk{Free: free}
+			s := Solve(p)
+			assert.Equal(t, wantCopies, countCopies(p, s) > 0)
+		})
 	}
 }

@@ -1,8 +1,9 @@
 package placement
 
 import (
-	"math"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // Each of two racks must carry a load of 60. The first rack has only one broker. In the second
@@ -16,15 +17,15 @@ func TestTheLowestLevelRisesWithinTheBoundsOfRacks(t *testing.T) {
 	}
 	waterFill([]waterFillNode{root})
 	for i, want := range []float64{60, 40, 40} {
-		if math.Abs(brokers[i].load-want) > 0.01 {
-			t.Errorf("broker %d gets %g, want %g", i, brokers[i].load, want)
-		}
+		assert.InDelta(t, want, brokers[i].load, 0.01, "broker %d", i)
 	}
 }
 
 // Two pools share broker 1, so the first must give way to the second. Brokers 3 and 4 are too full to get anything.
 func TestPoolsThatShareABrokerEndAtOneLevel(t *testing.T) {
-	brokers := []waterFillBroker{{share: 100}, {share: 100}, {share: 100}, {share: 100, load: 500}, {share: 100, load: 500}}
+	brokers := []waterFillBroker{
+		{share: 100}, {share: 100}, {share: 100}, {share: 100, load: 500}, {share: 100, load: 500},
+	}
 	poolOn := func(racks ...[]int) waterFillNode {
 		root := waterFillNode{minLoad: 150, maxLoad: 150}
 		for _, members := range racks {
@@ -38,8 +39,6 @@ func TestPoolsThatShareABrokerEndAtOneLevel(t *testing.T) {
 	}
 	waterFill([]waterFillNode{poolOn([]int{0, 1, 3}, []int{4}), poolOn([]int{1, 2, 3}, []int{4})})
 	for i, want := range []float64{100, 100, 100, 500, 500} {
-		if math.Abs(brokers[i].load-want) > 0.1 {
-			t.Errorf("broker %d gets %g, want %g", i, brokers[i].load, want)
-		}
+		assert.InDelta(t, want, brokers[i].load, 0.1, "broker %d", i)
 	}
 }

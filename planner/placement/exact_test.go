@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -44,17 +46,15 @@ func checkAgainstAllPlacements(t rapid.TB, p *Problem) {
 	least, all := 0, true
 	for i := range p.Topics {
 		if broken := s.Topics[i].Infeasible; broken != nil {
-			if legal := legalSets(p, i, int(broken.Partition), nil); len(legal) > 0 {
-				t.Fatalf("%+v, but %v are legal\n%+v", *broken, legal, *p)
-			}
+			require.Empty(t, legalSets(p, i, int(broken.Partition), nil))
 			continue
 		}
 		copies, tried := compare(t, p, s, i)
 		least += copies
 		all = all && tried
 	}
-	if all && s.CopiesBound > least {
-		t.Fatalf("the bound is %d, but %d copies are enough\n%+v", s.CopiesBound, least, *p)
+	if all {
+		require.LessOrEqual(t, s.CopiesBound, least)
 	}
 }
 
@@ -87,7 +87,7 @@ func compare(t rapid.TB, p *Problem, s *Solution, topic int) (copies int, tried 
 				try(j + 1)
 			}
 		} else if v := costOfLists(p, topic, lists); v.less(got) {
-			t.Fatalf("topic %d costs %+v on %v; %+v is possible on %v\n%+v", topic, got, listsOf(s), v, lists, *p)
+			t.Fatalf("topic %d: %v costs %+v, but the solution costs %+v", topic, lists, v, got)
 		}
 	}
 	try(0)
@@ -99,9 +99,7 @@ func compare(t rapid.TB, p *Problem, s *Solution, topic int) (copies int, tried 
 func checkLegal(t rapid.TB, p *Problem, topic, partition int, list []int16) [][]int16 {
 	legal := legalSets(p, topic, partition, list)
 	sorted := slices.Sorted(slices.Values(list))
-	if !slices.ContainsFunc(legal, func(set []int16) bool { return slices.Equal(set, sorted) }) {
-		t.Fatalf("partition %d of topic %d is on %v, allowed are %v\n%+v", partition, topic, list, legal, *p)
-	}
+	require.Contains(t, legal, sorted, "partition %d of topic %d", partition, topic)
 	return legal
 }
 
@@ -241,18 +239,19 @@ func TestTwoMovesCanBreakARuleTogether(t *testing.T) {
 		"a required leader stays":  {true, []int16{2, 1}, true},
 		"no required leader stays": {true, []int16{2, 4}, false},
 	} {
-		p := balancing(DiskUse, []int16{0, 1, 2, 2, 3}, gigabytesOn(1, 0, 1)...)
-		topic := &p.Topics[0]
-		topic.EvenReplicas, topic.LeaderRank, topic.LeaderRanks, topic.LeaderRequired = true, []int16{0, 0, 1, 1, 1}, 1, test.required
-		m := newModel(p)
-		m.keepReplicas()
-		s := newSpreader(m)
-		s.prepare(&m.topics[0])
-		for slot, to := range test.targets {
-			s.move(int32(slot), to)
-		}
-		if got := s.isLegal(0); got != test.want {
-			t.Errorf("%s: legal is %t, want %t", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := balancing(DiskUse, []int16{0, 1, 2, 2, 3}, gigabytesOn(1, 0, 1)...)
+			topic := &p.Topics[0]
+			topic.EvenReplicas, topic.LeaderRank, topic.LeaderRanks, topic.LeaderRequired = true, []int16{0, 0, 1, 1, 1}, 1,
+				test.required
+			m := newModel(p)
+			m.keepReplicas()
+			s := newSpreader(m)
+			s.prepare(&m.topics[0])
+			for slot, to := range test.targets {
+				s.move(int32(slot), to)
+			}
+			assert.Equal(t, test.want, s.isLegal(0))
+		})
 	}
 }

@@ -1,9 +1,11 @@
 package placement
 
 import (
-	"math"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // failoverLoadsOf returns the loads of brokers without racks. There are three, unless a list names more.
@@ -26,39 +28,49 @@ func equalRanks(int32, int16) int32 { return 0 }
 
 func TestFollowersShareWhatTheyTakeOver(t *testing.T) {
 	lowerIsBetter := func(_ int32, b int16) int32 { return int32(b) }
-	for want, rank := range map[int]func(int32, int16) int32{1: equalRanks, 0: lowerIsBetter} {
-		f, partitions := failoverLoadsOf(rank, []int16{0, 1, 2}, []int16{0, 1, 2})
-		f.search(partitions, 0, 10)
-		if reordered := int(partitions[0].list[1]+partitions[1].list[1]) - 2; reordered != want {
-			t.Errorf("%v, want %d reordered", partitions, want)
-		}
+	for name, test := range map[string]struct {
+		want int
+		rank func(int32, int16) int32
+	}{
+		"equal ranks":               {1, equalRanks},
+		"one follower is preferred": {0, lowerIsBetter},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, partitions := failoverLoadsOf(test.rank, []int16{0, 1, 2}, []int16{0, 1, 2})
+			f.search(partitions, 0, 10)
+			assert.Equal(t, test.want, int(partitions[0].list[1]+partitions[1].list[1])-2)
+		})
 	}
 }
 
 func TestACopyGoesToTheBrokerThatTakesOverLeast(t *testing.T) {
 	f, partitions := failoverLoadsOf(equalRanks, []int16{0, 1}, []int16{0, 1})
 	p := &partitions[0]
-	if !f.overloads(p, 1.1) {
-		t.Fatal("broker 1 takes over all, and is not overloaded")
-	}
-	if to := f.redirect(p, []int16{2}, 0, func(int16) bool { return false }); to != none {
-		t.Errorf("it goes to the forbidden broker %d", to)
-	}
-	if to := f.redirect(p, []int16{2}, 0, func(int16) bool { return true }); to != 2 || p.list[1] != 2 || f.overloads(p, 1.1) {
-		t.Errorf("it goes to broker %d: %v, want broker 2 as the second replica, without an overload", to, p.list)
-	}
+	require.True(t, f.overloads(p, 1.1), "broker 1 takes over all")
+	assert.Equal(t, int16(none), f.redirect(p, []int16{2}, 0, func(int16) bool { return false }))
+	assert.Equal(t, int16(2), f.redirect(p, []int16{2}, 0, func(int16) bool { return true }))
+	assert.Equal(t, int16(2), p.list[1])
+	assert.False(t, f.overloads(p, 1.1))
 }
 
 // Broker 1 takes over four partitions, broker 2 one, and broker 3 none.
 func TestACopyGoesToTheBestCandidateThatRanksNoWorse(t *testing.T) {
 	lastIsWorse := func(_ int32, b int16) int32 { return int32(b / 3) }
-	for want, rank := range map[int16]func(int32, int16) int32{3: equalRanks, 2: lastIsWorse} {
-		for _, candidates := range [][]int16{{2, 3}, {3, 2}} {
-			f, partitions := failoverLoadsOf(rank, []int16{0, 1}, []int16{0, 1}, []int16{0, 1}, []int16{0, 1}, []int16{0, 2, 3})
-			if to := f.redirect(&partitions[0], candidates, 0, func(int16) bool { return true }); to != want {
-				t.Errorf("of %v, it goes to broker %d, want %d", candidates, to, want)
+	for name, test := range map[string]struct {
+		want int16
+		rank func(int32, int16) int32
+	}{
+		"equal ranks":                    {3, equalRanks},
+		"the best candidate ranks worse": {2, lastIsWorse},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, candidates := range [][]int16{{2, 3}, {3, 2}} {
+				f, partitions := failoverLoadsOf(test.rank, []int16{0, 1}, []int16{0, 1}, []int16{0, 1}, []int16{0, 1},
+					[]int16{0, 2, 3})
+				to := f.redirect(&partitions[0], candidates, 0, func(int16) bool { return true })
+				assert.Equal(t, test.want, to, "%v", candidates)
 			}
-		}
+		})
 	}
 }
 
@@ -69,20 +81,34 @@ func TestThePeakIsRelativeToTheBrokersThatShouldLead(t *testing.T) {
 		change func(brokers []Broker)
 		want   failoverPeak
 	}{
-		"three survivors":                    {func([]Broker) {}, failoverPeak{relativeLoad: 2, share: 1}},
-		"one is down":                        {func(b []Broker) { b[3].Alive = false }, failoverPeak{relativeLoad: 2 / 1.5, share: 1.5}},
-		"one drains":                         {func(b []Broker) { b[3].Drains = true }, failoverPeak{relativeLoad: 2 / 1.5, share: 1.5}},
-		"one should not lead":                {func(b []Broker) { b[3].NoLeaders = true }, failoverPeak{relativeLoad: 2 / 1.5, share: 1.5}},
-		"only the empty one is not draining": {func(b []Broker) { b[0].Drains, b[1].Drains, b[2].Drains = true, true, true }, failoverPeak{}},
+		"three survivors": {func([]Broker) {}, failoverPeak{relativeLoad: 2, share: 1}},
+		"one is down": {
+			func(b []Broker) { b[3].Alive = false }, failoverPeak{relativeLoad: 2 / 1.5, share: 1.5},
+		},
+		"one drains": {
+			func(b []Broker) { b[3].Drains = true }, failoverPeak{relativeLoad: 2 / 1.5, share: 1.5},
+		},
+		"one should not lead": {
+			func(b []Broker) { b[3].NoLeaders = true }, failoverPeak{relativeLoad: 2 / 1.5, share: 1.5},
+		},
+		"only the empty one is not draining": {
+			func(b []Broker) { b[0].Drains, b[1].Drains, b[2].Drains = true, true, true }, failoverPeak{},
+		},
 	} {
-		p := newTopicsProblem(4, 0, 0, 0)
-		p.Topics = []Topic{{Fixed: true, Partitions: []Partition{{Replicas: []int16{0, 1}}, {Replicas: []int16{1, 2}}, {Replicas: []int16{2, 0}}}}}
-		test.change(p.Brokers)
-		m := newModel(p)
-		got := m.loadsAfterFailures(LeaderCount, m.brokerOf).peaks()[brokerFails]
-		if math.Abs(got.relativeLoad-test.want.relativeLoad) > 1e-9 || got.share != test.want.share {
-			t.Errorf("%s: %+v, want %+v", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := newTopicsProblem(4, 0, 0, 0)
+			p.Topics = []Topic{
+				{
+					Fixed:      true,
+					Partitions: []Partition{{Replicas: []int16{0, 1}}, {Replicas: []int16{1, 2}}, {Replicas: []int16{2, 0}}},
+				},
+			}
+			test.change(p.Brokers)
+			m := newModel(p)
+			got := m.loadsAfterFailures(LeaderCount, m.brokerOf).peaks()[brokerFails]
+			assert.InDelta(t, test.want.relativeLoad, got.relativeLoad, 1e-9)
+			assert.Equal(t, test.want.share, got.share)
+		})
 	}
 }
 
@@ -93,25 +119,33 @@ func TestAFailedRackLeavesOnlyTheTrafficToTheOtherFollowers(t *testing.T) {
 	p.Topics[0].Fixed = true
 	m := newModel(p)
 	f := m.loadsAfterFailures(NetworkOut, m.brokerOf)
-	if got, want := f.peaks()[rackFails], (failoverPeak{relativeLoad: 2, share: 550}); got != want {
-		t.Errorf("%+v, want one of two brokers to send all 1100 bytes", got)
-	}
+	want := failoverPeak{relativeLoad: 2, share: 550}
+	assert.Equal(t, want, f.peaks()[rackFails], "want one of two brokers to send all 1100 bytes")
 	for rack := range p.Racks {
-		if got := f.evenLoadAfter(len(p.Brokers) + rack); got != 550 {
-			t.Errorf("without rack %d, the share is %g, want 550", rack, got)
-		}
+		assert.Equal(t, 550.0, f.evenLoadAfter(len(p.Brokers)+rack), "without rack %d", rack)
 	}
 }
 
 // If broker 2 fails, broker 1 takes over from it. Without that replica, broker 0 leads both partitions.
 func TestAReplicaOnAFailedDiskTakesNothingOver(t *testing.T) {
-	for want, offline := range map[float64][]int16{1: nil, 2: {1}} {
-		p := newTopicsProblem(3, 0, 0, 0)
-		p.Topics = []Topic{{Fixed: true, Partitions: []Partition{{Replicas: []int16{2, 1, 0}, Offline: offline}, {Replicas: []int16{0, 1}}}}}
-		m := newModel(p)
-		peaks := m.loadsAfterFailures(LeaderCount, m.brokerOf).peaks()
-		if peaks != [failureKinds]failoverPeak{brokerFails: {relativeLoad: want, share: 1}} {
-			t.Errorf("with %v offline: %+v", offline, peaks)
-		}
+	for name, test := range map[string]struct {
+		want    float64
+		offline []int16
+	}{
+		"all disks work":                       {1, nil},
+		"the disk of the successor has failed": {2, []int16{1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newTopicsProblem(3, 0, 0, 0)
+			p.Topics = []Topic{
+				{
+					Fixed:      true,
+					Partitions: []Partition{{Replicas: []int16{2, 1, 0}, Offline: test.offline}, {Replicas: []int16{0, 1}}},
+				},
+			}
+			m := newModel(p)
+			peaks := m.loadsAfterFailures(LeaderCount, m.brokerOf).peaks()
+			assert.Equal(t, [failureKinds]failoverPeak{brokerFails: {relativeLoad: test.want, share: 1}}, peaks)
+		})
 	}
 }

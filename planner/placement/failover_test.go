@@ -1,8 +1,11 @@
 package placement
 
 import (
+	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // mostLeaders returns the highest number of partitions that any broker leads after any one other
@@ -69,11 +72,9 @@ func TestAnyBrokersLeadersSpreadOverAllOthers(t *testing.T) {
 		{"100 topics of 6 partitions on 6 brokers", newTopicsProblem(6, 0, 100, 6), 122},
 		{"100 topics of 6 partitions on 12 brokers in 3 racks", newTopicsProblem(12, 3, 100, 6), 57},
 	} {
-		if got := mostLeaders(c.p, Solve(c.p)); got > c.most {
-			t.Errorf("%s: one leads %d after a failure, want at most %d", c.name, got, c.most)
-		} else {
-			t.Logf("%s: %d", c.name, got)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			assert.LessOrEqual(t, mostLeaders(c.p, Solve(c.p)), c.most)
+		})
 	}
 }
 
@@ -93,12 +94,13 @@ func TestTheSecondReplicaIsOneThatShouldLead(t *testing.T) {
 			}
 		},
 	} {
-		p := newTopicsProblem(3, 0, 1, 6)
-		change(p)
-		lists := Solve(p).Topics[0].Replicas
-		if slices.ContainsFunc(lists, func(list []int16) bool { return list[2] != unsuitable }) {
-			t.Errorf("%s: broker %d is not last in %v", name, unsuitable, lists)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := newTopicsProblem(3, 0, 1, 6)
+			change(p)
+			for _, list := range Solve(p).Topics[0].Replicas {
+				assert.Equal(t, int16(unsuitable), list[2], "the last of %v", list)
+			}
+		})
 	}
 }
 
@@ -131,9 +133,7 @@ func worstAfterLoss(p *Problem, s *Solution, groups [][]int16) (worst float64) {
 
 func TestBalanceEvensOutTheTrafficAfterARackFails(t *testing.T) {
 	p := problemWithTraffic(expansion)
-	if worst := worstAfterRackLoss(p, Solve(p)); worst > 1.12 {
-		t.Errorf("a broker sends %.2f times an even share, want at most 1.12", worst)
-	}
+	assert.LessOrEqual(t, worstAfterRackLoss(p, Solve(p)), 1.12)
 }
 
 func TestAPlanWithoutRatesKeepsAnOrderByTraffic(t *testing.T) {
@@ -143,18 +143,12 @@ func TestAPlanWithoutRatesKeepsAnOrderByTraffic(t *testing.T) {
 	changes := func() bool {
 		return slices.ContainsFunc(Solve(p).Topics, func(s TopicSolution) bool { return len(s.Balanced) > 0 })
 	}
-	if !changes() {
-		t.Error("a balance of counts alone finds nothing to reorder")
-	}
+	assert.True(t, changes(), "a balance of counts alone reorders followers")
 	p.Balance.LacksTraffic = true
-	if changes() {
-		t.Error("it reorders followers")
-	}
+	assert.False(t, changes(), "without the rates, the order stays")
 	circle := ringProblem(3)
 	circle.Balance = p.Balance
-	if most := mostLeaders(circle, Solve(circle)); most != 6 {
-		t.Errorf("a bad order stays: a broker leads %d after a failure, want 6", most)
-	}
+	assert.Equal(t, 6, mostLeaders(circle, Solve(circle)))
 }
 
 // ringProblem returns a balanced cluster with the worst order of followers: if a broker fails, the
@@ -164,28 +158,29 @@ func ringProblem(brokers int) *Problem {
 	p.Balance = balanceAll()
 	for i := range p.Topics[0].Partitions {
 		list := append(upTo(brokers)[i%brokers:], upTo(i%brokers)...)
-		p.Topics[0].Partitions[i] = Partition{RF: int16(brokers), Replicas: list, Leader: list[0], Movable: true, ReadRate: 1e6}
+		p.Topics[0].Partitions[i] = Partition{
+			RF: int16(brokers), Replicas: list, Leader: list[0], Movable: true, ReadRate: 1e6,
+		}
 	}
 	return p
 }
 
 func TestReorderingCopiesNothingAndMovesNoLeader(t *testing.T) {
 	for name, measures := range map[string][]Measure{"traffic": {NetworkOut}, "counts": {LeaderCount}} {
-		p := ringProblem(3)
-		p.Balance.Measures = measures
-		s := Solve(p)
-		if most := mostLeaders(p, s); most != 6 || countCopies(p, s)+countLeaderMoves(p, s) > 0 || len(s.Topics[0].Balanced) != 6 {
-			t.Errorf("%s: a broker leads %d after a failure: %+v; want 6, from 6 reordered partitions without copies or leader changes",
-				name, most, s)
-		}
-		for id, change := range s.Topics[0].Balanced {
-			if !change.Failover {
-				t.Errorf("%s: partition %d names another reason: %+v", name, id, change)
+		t.Run(name, func(t *testing.T) {
+			p := ringProblem(3)
+			p.Balance.Measures = measures
+			s := Solve(p)
+			assert.Equal(t, 6, mostLeaders(p, s))
+			assert.Zero(t, countCopies(p, s))
+			assert.Zero(t, countLeaderMoves(p, s))
+			assert.Len(t, s.Topics[0].Balanced, 6)
+			for id, change := range s.Topics[0].Balanced {
+				assert.True(t, change.Failover, "partition %d", id)
 			}
-		}
-		if second := Solve(afterSolution(p, s)); len(second.Topics[0].Balanced) > 0 {
-			t.Errorf("%s: a second plan changes %v", name, second.Topics[0].Balanced)
-		}
+			second := Solve(afterSolution(p, s))
+			assert.Empty(t, second.Topics[0].Balanced)
+		})
 	}
 }
 
@@ -200,9 +195,7 @@ func TestTheThirdReplicaTakesOverIfTheSecondFailsWithTheLeader(t *testing.T) {
 		otherRack := 2 - leader/2*2
 		p.Topics[0].Partitions[i].Replicas = []int16{leader, leader ^ 1, otherRack, otherRack + 1}
 	}
-	if worst := worstAfterRackLoss(p, Solve(p)); worst != 1 {
-		t.Errorf("a broker sends %.2f times an even share, want exactly its share", worst)
-	}
+	assert.Equal(t, 1.0, worstAfterRackLoss(p, Solve(p)), "want exactly its share")
 }
 
 // Brokers 0 and 1 are in one rack. Each leads one topic, whose preference keeps the other one second.
@@ -215,9 +208,8 @@ func TestTheThirdReplicaIsChosenEvenIfTheSecondMustStay(t *testing.T) {
 		topic.Partitions = []Partition{part, part}
 		topic.LeaderRank, topic.LeaderRanks = []int16{leader, 1 - leader, 2, 2}, 2
 	}
-	if s := Solve(p); worstAfterRackLoss(p, s) != 1 {
-		t.Errorf("it ends on %v, want even traffic after a rack fails", listsOf(s))
-	}
+	s := Solve(p)
+	assert.Equal(t, 1.0, worstAfterRackLoss(p, s), "want even traffic after a rack fails")
 }
 
 // A drain changes all lists, and broker 1 leads them. By counts alone, one follower could take over
@@ -226,39 +218,39 @@ func TestListsThatChangeAnywayAreOrderedByTraffic(t *testing.T) {
 	for other := 1; other < 4; other++ {
 		partitions := slices.Repeat([]Partition{{Replicas: []int16{1, 2, 0}}}, 4)
 		partitions[0].ReadRate, partitions[other].ReadRate = 1e7, 1e7
-		if s := Solve(draining(4, partitions...)); s.Topics[0].Replicas[0][1] == s.Topics[other].Replicas[0][1] {
-			t.Errorf("with traffic in topics 0 and %d, it ends on %v", other, listsOf(s))
-		}
+		s := Solve(draining(4, partitions...))
+		assert.NotEqual(t, s.Topics[other].Replicas[0][1], s.Topics[0].Replicas[0][1],
+			"with traffic in topics 0 and %d", other)
 	}
 }
 
 // Each broker has a rack of its own, and all lists name the other site's brokers in the same order.
 func TestTheOtherSiteSharesTheLeadersOfASiteThatFails(t *testing.T) {
 	for _, perSite := range []int{2, 3} {
-		p := ringProblem(2 * perSite)
-		p.Racks = len(p.Brokers)
-		p.Sites = slices.Collect(slices.Chunk(upTo(p.Racks), perSite))
-		for b := range p.Brokers {
-			p.Brokers[b].Rack = int16(b)
-		}
-		for i := range p.Topics[0].Partitions {
-			part := &p.Topics[0].Partitions[i]
-			own, other := p.Sites[int(part.Leader)/perSite], p.Sites[1-int(part.Leader)/perSite]
-			at := slices.Index(own, part.Leader)
-			part.Replicas = slices.Concat(own[at:], own[:at], other)
-		}
-		// The preference for the leader's own site keeps its brokers ahead of the others.
-		p.Topics = append(p.Topics, p.Topics[0])
-		for site := range p.Topics {
-			topic := &p.Topics[site]
-			isElsewhere := func(part Partition) bool { return !has(p.Sites[site], part.Leader) }
-			topic.Partitions = slices.DeleteFunc(slices.Clone(topic.Partitions), isElsewhere)
-			topic.LeaderRank, topic.LeaderRanks = slices.Repeat([]int16{1}, p.Racks), 1
-			clear(topic.LeaderRank[site*perSite:][:perSite])
-		}
-		if worst := worstAfterLoss(p, Solve(p), p.Sites); worst != 1 {
-			t.Errorf("%d brokers per site: one sends %.2f times an even share, want exactly its share", perSite, worst)
-		}
+		t.Run(fmt.Sprintf("perSite=%v", perSite), func(t *testing.T) {
+			p := ringProblem(2 * perSite)
+			p.Racks = len(p.Brokers)
+			p.Sites = slices.Collect(slices.Chunk(upTo(p.Racks), perSite))
+			for b := range p.Brokers {
+				p.Brokers[b].Rack = int16(b)
+			}
+			for i := range p.Topics[0].Partitions {
+				part := &p.Topics[0].Partitions[i]
+				own, other := p.Sites[int(part.Leader)/perSite], p.Sites[1-int(part.Leader)/perSite]
+				at := slices.Index(own, part.Leader)
+				part.Replicas = slices.Concat(own[at:], own[:at], other)
+			}
+			// The preference for the leader's own site keeps its brokers ahead of the others.
+			p.Topics = append(p.Topics, p.Topics[0])
+			for site := range p.Topics {
+				topic := &p.Topics[site]
+				isElsewhere := func(part Partition) bool { return !has(p.Sites[site], part.Leader) }
+				topic.Partitions = slices.DeleteFunc(slices.Clone(topic.Partitions), isElsewhere)
+				topic.LeaderRank, topic.LeaderRanks = slices.Repeat([]int16{1}, p.Racks), 1
+				clear(topic.LeaderRank[site*perSite:][:perSite])
+			}
+			assert.Equal(t, 1.0, worstAfterLoss(p, Solve(p), p.Sites), "want exactly its share")
+		})
 	}
 }
 
@@ -273,13 +265,13 @@ func TestSomeListsAreNeverReordered(t *testing.T) {
 		"not allowed to":   func(_ *Problem, part *Partition) { part.Movable = false },
 		"a broker refills": func(p *Problem, _ *Partition) { p.Brokers[0].Refills = true },
 	} {
-		p := ringProblem(3)
-		for i := range p.Topics[0].Partitions {
-			change(p, &p.Topics[0].Partitions[i])
-		}
-		if changed := Solve(p).Topics[0].Balanced; len(changed) > 0 {
-			t.Errorf("%s: got %v, want none", name, changed)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := ringProblem(3)
+			for i := range p.Topics[0].Partitions {
+				change(p, &p.Topics[0].Partitions[i])
+			}
+			assert.Empty(t, Solve(p).Topics[0].Balanced)
+		})
 	}
 }
 
@@ -290,10 +282,10 @@ func TestCopiesOfBusyPartitionsGoToDifferentSuccessors(t *testing.T) {
 		partitions[0].ReadRate, partitions[other].ReadRate = 1e7, 1e7
 		p := draining(4, partitions...)
 		p.Balance = &Balance{Measures: []Measure{NetworkOut}, Tolerance: 0.1}
-		if s := Solve(p); countCopies(p, s) != 4 || s.Topics[0].Replicas[0][1] == s.Topics[other].Replicas[0][1] {
-			t.Errorf("with traffic in topics 0 and %d, it ends on %v, want 4 copies, and different followers for these two",
-				other, listsOf(s))
-		}
+		s := Solve(p)
+		assert.Equal(t, 4, countCopies(p, s), "with traffic in topics 0 and %d", other)
+		assert.NotEqual(t, s.Topics[other].Replicas[0][1], s.Topics[0].Replicas[0][1],
+			"with traffic in topics 0 and %d", other)
 	}
 }
 
@@ -306,9 +298,7 @@ func TestEachPairOfBrokersSharesEquallyManyPartitions(t *testing.T) {
 		shared[[2]int16{slices.Min(list), slices.Max(list)}]++
 	}
 	for pair, n := range shared {
-		if n != 2 {
-			t.Errorf("brokers %v share %d partitions, want 2", pair, n)
-		}
+		assert.Equal(t, 2, n, "%v", pair)
 	}
 }
 
@@ -316,13 +306,11 @@ func TestEachPairOfBrokersSharesEquallyManyPartitions(t *testing.T) {
 func TestEachTopicOrdersItsFollowersByItsOwnPreference(t *testing.T) {
 	p := newTopicsProblem(3, 0, 2, 6)
 	p.Topics[1].LeaderRank, p.Topics[1].LeaderRanks = []int16{0, 0, 1}, 1
-	if lists := Solve(p).Topics[1].Replicas; slices.ContainsFunc(lists, func(list []int16) bool { return list[2] != 2 }) {
-		t.Errorf("broker 2 is not last in %v", lists)
+	for _, list := range Solve(p).Topics[1].Replicas {
+		assert.Equal(t, int16(2), list[2], "the last of %v", list)
 	}
 }
 
 func TestAClusterWithTooManyBrokersToCountPairsIsStillPlaced(t *testing.T) {
-	if got := replicasOn(2049, Solve(newTopicsProblem(2049, 3, 1, 10)).Topics[0]); slices.Max(got) != 1 {
-		t.Errorf("a broker gets %d of 30 replicas, want 1", slices.Max(got))
-	}
+	assert.Equal(t, 1, slices.Max(replicasOn(2049, Solve(newTopicsProblem(2049, 3, 1, 10)).Topics[0])))
 }

@@ -2,9 +2,10 @@ package placement
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // After an expansion, no broker is more than 5 % short of its share of replicas or leaders. The new
@@ -24,14 +25,12 @@ func TestNewBrokersGetTheirShareOnKafkasLayouts(t *testing.T) {
 func checkShares(t *testing.T, l layout) {
 	p := l.problem()
 	s := Solve(p)
-	if s.CopiesBound > countCopies(p, s) {
-		t.Errorf("%d copies, bound %d", countCopies(p, s), s.CopiesBound)
-	}
-	next := afterSolution(p, s)
-	if second := Solve(next); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
-		t.Errorf("a second plan copies %d and moves %d leaders", countCopies(next, second), countLeaderMoves(next, second))
-	}
-	replicas, leaders, received := make([]int, len(p.Brokers)), make([]int, len(p.Brokers)), make([]float64, len(p.Brokers))
+	assert.LessOrEqual(t, s.CopiesBound, countCopies(p, s))
+	second := Solve(afterSolution(p, s))
+	assert.Equal(t, listsOf(s), listsOf(second))
+	replicas := make([]int, len(p.Brokers))
+	leaders := make([]int, len(p.Brokers))
+	received := make([]float64, len(p.Brokers))
 	for i, topic := range s.Topics {
 		for j, list := range topic.Replicas {
 			leaders[list[0]]++
@@ -49,9 +48,7 @@ func checkShares(t *testing.T, l layout) {
 				own = append(own, received[b])
 			}
 		}
-		if slices.Max(own) > 1.1*slices.Min(own) {
-			t.Errorf("new brokers of rack %d receive %.0f bytes, want them within 10 %% of each other", r, own)
-		}
+		assert.LessOrEqual(t, slices.Max(own), 1.1*slices.Min(own), "rack %d", r)
 	}
 	partitions := l.topics * l.partitions
 	for b := range p.Brokers {
@@ -61,12 +58,9 @@ func checkShares(t *testing.T, l layout) {
 		if len(l.racks) >= l.rf {
 			share = min(share, partitions/l.racks[p.Brokers[b].Rack])
 		}
-		if replicas[b]*100 < share*95 {
-			t.Errorf("broker %d holds %d replicas, its share is %d", b, replicas[b], share)
-		}
-		if lead := partitions / len(p.Brokers); leaders[b]*100 < lead*95 {
-			t.Errorf("broker %d leads %d partitions, its share is %d", b, leaders[b], lead)
-		}
+		assert.GreaterOrEqual(t, replicas[b]*100, share*95, "broker %d", b)
+		lead := partitions / len(p.Brokers)
+		assert.GreaterOrEqual(t, leaders[b]*100, lead*95, "broker %d", b)
 	}
 }
 

@@ -54,7 +54,9 @@ func (l layout) problem() *Problem {
 		if l.striped {
 			lists, err = kafkaplacer.Striped{Brokers: old, Partitions: l.partitions, RF: l.rf, Seed: random.Int64()}.Place()
 		} else {
-			lists, err = kafkaplacer.Classic{Brokers: old, Partitions: l.partitions, RF: l.rf, Start: random.IntN(len(old)), Shift: random.IntN(len(old))}.Place()
+			lists, err = kafkaplacer.Classic{
+				Brokers: old, Partitions: l.partitions, RF: l.rf, Start: random.IntN(len(old)), Shift: random.IntN(len(old)),
+			}.Place()
 		}
 		if err != nil {
 			panic(err)
@@ -76,14 +78,34 @@ var layouts = []struct {
 	name string
 	layout
 }{
-	{"striped, topic", layout{striped: true, racks: []int{100, 100, 100}, fresh: 10, topics: 2000, partitions: 100, rf: 3, even: true}},
+	{
+		"striped, topic",
+		layout{striped: true, racks: []int{100, 100, 100}, fresh: 10, topics: 2000, partitions: 100, rf: 3, even: true},
+	},
 	{"classic, topic", layout{racks: []int{100, 100, 100}, fresh: 10, topics: 2000, partitions: 100, rf: 3, even: true}},
-	{"RF 2, striped, topic", layout{striped: true, racks: []int{100, 100, 100}, fresh: 10, topics: 2000, partitions: 100, rf: 2, even: true}},
-	{"RF 2, classic, topic", layout{racks: []int{100, 100, 100}, fresh: 10, topics: 2000, partitions: 100, rf: 2, even: true}},
-	{"unequal racks, striped, topic", layout{striped: true, racks: []int{120, 90, 60, 30}, fresh: 10, topics: 2000, partitions: 100, rf: 3, even: true}},
-	{"unequal racks, classic, topic", layout{racks: []int{120, 90, 60, 30}, fresh: 10, topics: 2000, partitions: 100, rf: 3, even: true}},
-	{"drain, striped", layout{striped: true, racks: []int{100, 100, 100}, drain: 10, topics: 2000, partitions: 100, rf: 3}},
-	{"1M, classic, topic", layout{racks: []int{100, 100, 100}, fresh: 10, topics: 3334, partitions: 100, rf: 3, even: true}},
+	{
+		"RF 2, striped, topic",
+		layout{striped: true, racks: []int{100, 100, 100}, fresh: 10, topics: 2000, partitions: 100, rf: 2, even: true},
+	},
+	{
+		"RF 2, classic, topic",
+		layout{racks: []int{100, 100, 100}, fresh: 10, topics: 2000, partitions: 100, rf: 2, even: true},
+	},
+	{
+		"unequal racks, striped, topic",
+		layout{striped: true, racks: []int{120, 90, 60, 30}, fresh: 10, topics: 2000, partitions: 100, rf: 3, even: true},
+	},
+	{
+		"unequal racks, classic, topic",
+		layout{racks: []int{120, 90, 60, 30}, fresh: 10, topics: 2000, partitions: 100, rf: 3, even: true},
+	},
+	{
+		"drain, striped", layout{striped: true, racks: []int{100, 100, 100}, drain: 10, topics: 2000, partitions: 100, rf: 3},
+	},
+	{
+		"1M, classic, topic",
+		layout{racks: []int{100, 100, 100}, fresh: 10, topics: 3334, partitions: 100, rf: 3, even: true},
+	},
 	{"no racks, classic, topic", layout{racks: []int{300}, fresh: 10, topics: 2000, partitions: 100, rf: 3, even: true}},
 	{"nothing to do", layout{racks: []int{10, 10, 10}, topics: 5000, partitions: 10, rf: 3}},
 }
@@ -117,7 +139,10 @@ func cpu() float64 {
 // report adds the copies and leader changes of a solution to the benchmark's results. It also logs
 // the replicas and leaders per broker, for old and new brokers separately.
 func report(b *testing.B, p *Problem, s *Solution) {
-	replicas, leaders, was, in := make([]int, len(p.Brokers)), make([]int, len(p.Brokers)), make([]int, len(p.Brokers)), make([]int64, len(p.Brokers))
+	replicas := make([]int, len(p.Brokers))
+	leaders := make([]int, len(p.Brokers))
+	was := make([]int, len(p.Brokers))
+	in := make([]int64, len(p.Brokers))
 	copies, bytes := 0, int64(0)
 	for i, t := range s.Topics {
 		for j, list := range t.Replicas {
@@ -155,6 +180,7 @@ func report(b *testing.B, p *Problem, s *Solution) {
 		for _, x := range n {
 			sum += x
 		}
-		b.Logf("%s: %d to %d replicas, %d to %d leaders, most in %.2f of mean", group, slices.Min(r), slices.Max(r), slices.Min(l), slices.Max(l), float64(slices.Max(n))*float64(len(n))/max(1, float64(sum)))
+		b.Logf("%s: %d to %d replicas, %d to %d leaders, most in %.2f of mean", group, slices.Min(r), slices.Max(r),
+			slices.Min(l), slices.Max(l), float64(slices.Max(n))*float64(len(n))/max(1, float64(sum)))
 	}
 }

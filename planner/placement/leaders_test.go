@@ -5,6 +5,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // leadersOn returns the number of preferred leaders on each broker.
@@ -24,32 +27,30 @@ func TestARequiredLeaderCostsAsFewHealthyReplicasAsPossible(t *testing.T) {
 		ranks, outOfISR, want []int16
 		rf                    int16
 	}{
-		"the best rank if both are in sync":   {[]int16{2, 2, 0, 1}, nil, []int16{2, 1}, 2},
-		"a worse rank replaces one that lags": {[]int16{2, 2, 0, 1}, []int16{1}, []int16{3, 0}, 2},
-		"equal ranks, and the first lags":     {[]int16{2, 2, 0, 0}, []int16{0}, []int16{2, 1}, 2},
-		"equal ranks, and the second lags":    {[]int16{2, 2, 0, 0}, []int16{1}, []int16{3, 0}, 2},
-		"a follower is preferred":             {[]int16{2, 0, 0, 2}, nil, []int16{1, 0}, 2},
-		"only the preferred follower stays":   {[]int16{2, 0, 2, 2}, nil, []int16{1}, 1},
+		"the best rank if both are in sync":   {ranks: []int16{2, 2, 0, 1}, want: []int16{2, 1}, rf: 2},
+		"a worse rank replaces one that lags": {ranks: []int16{2, 2, 0, 1}, outOfISR: []int16{1}, want: []int16{3, 0}, rf: 2},
+		"equal ranks, and the first lags":     {ranks: []int16{2, 2, 0, 0}, outOfISR: []int16{0}, want: []int16{2, 1}, rf: 2},
+		"equal ranks, and the second lags":    {ranks: []int16{2, 2, 0, 0}, outOfISR: []int16{1}, want: []int16{3, 0}, rf: 2},
+		"a follower is preferred":             {ranks: []int16{2, 0, 0, 2}, want: []int16{1, 0}, rf: 2},
+		"only the preferred follower stays":   {ranks: []int16{2, 0, 2, 2}, want: []int16{1}, rf: 1},
 	} {
-		p := newTopicsProblem(4, 2, 1, 0)
-		topic := &p.Topics[0]
-		topic.LeaderRank, topic.LeaderRanks, topic.LeaderRequired = test.ranks, 2, true
-		topic.Partitions = []Partition{{RF: test.rf, Replicas: []int16{0, 1}, OutOfISR: test.outOfISR}}
-		if has(test.outOfISR, 0) {
-			topic.Partitions[0].Leader = 1
-		}
-		if got := Solve(p).Topics[0].Replicas[0]; !slices.Equal(got, test.want) {
-			t.Errorf("%s: it ends on %v, want %v", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := newTopicsProblem(4, 2, 1, 0)
+			topic := &p.Topics[0]
+			topic.LeaderRank, topic.LeaderRanks, topic.LeaderRequired = test.ranks, 2, true
+			topic.Partitions = []Partition{{RF: test.rf, Replicas: []int16{0, 1}, OutOfISR: test.outOfISR}}
+			if has(test.outOfISR, 0) {
+				topic.Partitions[0].Leader = 1
+			}
+			assert.Equal(t, test.want, Solve(p).Topics[0].Replicas[0])
+		})
 	}
 }
 
 func TestACopyGoesToAPreferredLeaderEvenIfAnotherBrokerIsEmptier(t *testing.T) {
 	p := draining(4, Partition{Replicas: []int16{0, 1}}, Partition{Replicas: []int16{3}})
 	p.Topics[0].LeaderRank, p.Topics[0].LeaderRanks = []int16{1, 1, 1, 0}, 1
-	if got := Solve(p).Topics[0].Replicas[0]; !slices.Equal(got, []int16{3, 1}) {
-		t.Errorf("it ends on %v", got)
-	}
+	assert.Equal(t, []int16{3, 1}, Solve(p).Topics[0].Replicas[0])
 }
 
 // Broker 1 should not lead, but leads two partitions in place of broker 0.
@@ -62,27 +63,25 @@ func TestAPreferredLeaderIsReplacedOnlyIfNoElectionCanRelieveAnExcludedBroker(t 
 		"it is down":                 {false, []int16{0, 1, 2}, []int16{2, 1, 0}},
 		"no other broker could lead": {false, []int16{0, 1}, []int16{0, 1}},
 	} {
-		p := newTopicsProblem(3, 0, 1, 0)
-		p.Brokers[0].Alive, p.Brokers[1].NoLeaders = test.alive, true
-		part := Partition{RF: int16(len(test.before)), Replicas: test.before, Leader: 1}
-		if !test.alive {
-			p.Topics[0].Eligible, part.OutOfISR = []int16{1, 2}, []int16{0}
-		}
-		p.Topics[0].Partitions = []Partition{part, part}
-		for _, got := range Solve(p).Topics[0].Replicas {
-			if !slices.Equal(got, test.want) {
-				t.Errorf("%s: it ends on %v, want %v", name, got, test.want)
+		t.Run(name, func(t *testing.T) {
+			p := newTopicsProblem(3, 0, 1, 0)
+			p.Brokers[0].Alive, p.Brokers[1].NoLeaders = test.alive, true
+			part := Partition{RF: int16(len(test.before)), Replicas: test.before, Leader: 1}
+			if !test.alive {
+				p.Topics[0].Eligible, part.OutOfISR = []int16{1, 2}, []int16{0}
 			}
-		}
+			p.Topics[0].Partitions = []Partition{part, part}
+			for _, got := range Solve(p).Topics[0].Replicas {
+				assert.Equal(t, test.want, got)
+			}
+		})
 	}
 }
 
 func TestTheLeadersOfSmallTopicsFollowTheWeights(t *testing.T) {
 	p := newTopicsProblem(3, 0, 8, 1)
 	p.Brokers[2].Weight = 2
-	if got := leadersOn(3, Solve(p).Topics...); !slices.Equal(got, []int{2, 2, 4}) {
-		t.Errorf("the brokers lead %v", got)
-	}
+	assert.Equal(t, []int{2, 2, 4}, leadersOn(3, Solve(p).Topics...))
 }
 
 func TestEvenLeadersChangesAsFewLeadersAsItMust(t *testing.T) {
@@ -90,9 +89,8 @@ func TestEvenLeadersChangesAsFewLeadersAsItMust(t *testing.T) {
 	p.Topics[0].EvenLeaders = true
 	p.Topics[0].Partitions = slices.Repeat([]Partition{{RF: 3, Replicas: upTo(3)}}, 6)
 	s := Solve(p)
-	if got := leadersOn(3, s.Topics...); !slices.Equal(got, []int{2, 2, 2}) || countLeaderMoves(p, s) != 4 {
-		t.Errorf("the brokers lead %v after %d changes, want [2 2 2] after 4", got, countLeaderMoves(p, s))
-	}
+	assert.Equal(t, []int{2, 2, 2}, leadersOn(3, s.Topics...))
+	assert.Equal(t, 4, countLeaderMoves(p, s))
 }
 
 func TestEvenLeadersNeedNoMoreChangesThanAnyOtherChoice(t *testing.T) {
@@ -124,9 +122,7 @@ func TestEvenLeadersNeedNoMoreChangesThanAnyOtherChoice(t *testing.T) {
 			best = min(best, rate(counts, changes))
 		}
 		s := Solve(p)
-		if got := rate(leadersOn(brokers, s.Topics...), countLeaderMoves(p, s)); got != best {
-			t.Fatalf("%+v ends on %v, which rates %d, want %d", topic.Partitions, listsOf(s), got, best)
-		}
+		require.Equal(t, best, rate(leadersOn(brokers, s.Topics...), countLeaderMoves(p, s)))
 	}
 }
 
@@ -134,10 +130,13 @@ func TestEvenLeadersNeedNoMoreChangesThanAnyOtherChoice(t *testing.T) {
 func TestAnEvenTopicMovesFollowersBeforeLeaders(t *testing.T) {
 	p := newTopicsProblem(3, 0, 1, 0)
 	p.Topics[0].EvenReplicas = true
-	p.Topics[0].Partitions = slices.Repeat([]Partition{{RF: 2, Replicas: []int16{0, 1}}, {RF: 2, Replicas: []int16{1, 0}, Leader: 1}}, 3)
-	if s := Solve(p); countCopies(p, s) != 4 || countLeaderMoves(p, s) != 0 {
-		t.Errorf("it ends on %v after %d copies and %d leader changes, want 4 and 0", listsOf(s), countCopies(p, s), countLeaderMoves(p, s))
-	}
+	p.Topics[0].Partitions = slices.Repeat([]Partition{
+		{RF: 2, Replicas: []int16{0, 1}},
+		{RF: 2, Replicas: []int16{1, 0}, Leader: 1},
+	}, 3)
+	s := Solve(p)
+	assert.Equal(t, 4, countCopies(p, s))
+	assert.Zero(t, countLeaderMoves(p, s))
 }
 
 // Each of two brokers gives one of its three replicas to the third broker.
@@ -147,8 +146,7 @@ func TestAnEvenTopicMovesALaggingReplicaFirst(t *testing.T) {
 		p.Topics[0].EvenReplicas = true
 		p.Topics[0].Partitions = slices.Repeat([]Partition{{RF: 2, Replicas: []int16{0, 1}}}, 3)
 		p.Topics[0].Partitions[lagging].OutOfISR = []int16{1}
-		if s := Solve(p); !slices.Equal(s.Topics[0].Replicas[lagging], []int16{0, 2}) {
-			t.Errorf("if partition %d lags, it ends on %v", lagging, listsOf(s))
-		}
+		s := Solve(p)
+		assert.Equal(t, []int16{0, 2}, s.Topics[0].Replicas[lagging], "if partition %d lags", lagging)
 	}
 }

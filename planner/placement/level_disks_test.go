@@ -3,6 +3,8 @@ package placement
 import (
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // Broker 3 drains its 30 replicas. Brokers 0 and 1 have disks of 10,000 bytes that are 60 % full. Broker 2 is empty.
@@ -17,16 +19,16 @@ func TestCopiesSpareADiskThatWouldEndMuchFuller(t *testing.T) {
 		"tiny copies stay even":                        {size: 5, capacity: 30_000, want: []int{10, 10, 10}},
 		"a topic that must be even stays even":         {size: 200, capacity: 30_000, even: true, want: []int{10, 10, 10}},
 	} {
-		drained := Partition{RF: 1, Leader: 3, Replicas: []int16{3}, Size: test.size}
-		p := newTopicsProblem(4, 0, 0, 0)
-		p.Topics = []Topic{{Eligible: upTo(3), EvenReplicas: test.even, Partitions: slices.Repeat([]Partition{drained}, 30)}}
-		p.Brokers[0].Disk = &Disk{Capacity: 10_000, Free: 4000}
-		p.Brokers[1].Disk = &Disk{Capacity: 10_000, Free: 4000}
-		p.Brokers[2].Disk = &Disk{Capacity: test.capacity, Free: test.capacity}
-		p.Brokers[3].Drains = true
-		if got := replicasOn(3, Solve(p).Topics[0]); !slices.Equal(got, test.want) {
-			t.Errorf("%s: the brokers get %v copies, want %v", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			drained := Partition{RF: 1, Leader: 3, Replicas: []int16{3}, Size: test.size}
+			p := newTopicsProblem(4, 0, 0, 0)
+			p.Topics = []Topic{{Eligible: upTo(3), EvenReplicas: test.even, Partitions: slices.Repeat([]Partition{drained}, 30)}}
+			p.Brokers[0].Disk = &Disk{Capacity: 10_000, Free: 4000}
+			p.Brokers[1].Disk = &Disk{Capacity: 10_000, Free: 4000}
+			p.Brokers[2].Disk = &Disk{Capacity: test.capacity, Free: test.capacity}
+			p.Brokers[3].Drains = true
+			assert.Equal(t, test.want, replicasOn(3, Solve(p).Topics[0]))
+		})
 	}
 }
 
@@ -36,11 +38,11 @@ func TestACopyPrefersADiskThatKeepsItsMinimumFree(t *testing.T) {
 		"one log dir":  {Capacity: 1000, Free: 59},
 		"two log dirs": {Capacity: 1000, Free: 80, LogDirs: []int64{34, 46}, LogDirCapacities: []int64{500, 900}},
 	} {
-		p := draining(3, Partition{Replicas: []int16{0}, Size: 10}, Partition{Replicas: []int16{2}, Size: 500})
-		p.Headroom = 1.2
-		p.Brokers[1].Disk, p.Brokers[2].Disk = &tight, &Disk{Capacity: 1000, Free: 70}
-		if got := Solve(p).Topics[0].Replicas[0]; got[0] != 2 {
-			t.Errorf("%s: the replica ends on %v, want broker 2", name, got)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := draining(3, Partition{Replicas: []int16{0}, Size: 10}, Partition{Replicas: []int16{2}, Size: 500})
+			p.Headroom = 1.2
+			p.Brokers[1].Disk, p.Brokers[2].Disk = &tight, &Disk{Capacity: 1000, Free: 70}
+			assert.Equal(t, int16(2), Solve(p).Topics[0].Replicas[0][0])
+		})
 	}
 }

@@ -1,8 +1,12 @@
 package placement
 
 import (
+	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // draining returns a problem in which broker 0 drains. Each partition is in a topic of its own.
@@ -22,14 +26,14 @@ func draining(brokers int, partitions ...Partition) *Problem {
 func TestADrainSharesBytesAndTraffic(t *testing.T) {
 	idle := Partition{Replicas: []int16{1}}
 	for name, heavy := range map[string]Partition{"bytes": {Size: 1e12}, "writes": {WriteRate: 1e7}} {
-		heavy.Replicas = []int16{0}
-		onEmpty := 0
-		for _, topic := range Solve(draining(3, heavy, heavy, heavy, heavy, idle, idle, idle, idle)).Topics {
-			onEmpty += int(topic.Replicas[0][0]) - 1
-		}
-		if onEmpty != 2 {
-			t.Errorf("%s: the empty broker gets %d of 4, want 2", name, onEmpty)
-		}
+		t.Run(name, func(t *testing.T) {
+			heavy.Replicas = []int16{0}
+			onEmpty := 0
+			for _, topic := range Solve(draining(3, heavy, heavy, heavy, heavy, idle, idle, idle, idle)).Topics {
+				onEmpty += int(topic.Replicas[0][0]) - 1
+			}
+			assert.Equal(t, 2, onEmpty)
+		})
 	}
 }
 
@@ -40,18 +44,15 @@ func TestADrainSharesTheTrafficOfLeaders(t *testing.T) {
 	for _, topic := range Solve(draining(3, busy, busy, busy, busy, idle, idle, idle, idle)).Topics {
 		ledByEmpty += int(topic.Replicas[0][0]) - 1
 	}
-	if ledByEmpty != 2 {
-		t.Errorf("the empty broker leads %d of 4, want 2", ledByEmpty)
-	}
+	assert.Equal(t, 2, ledByEmpty)
 }
 
 func TestANewPartitionAvoidsTheBrokerWithMostBytes(t *testing.T) {
 	idle := Partition{Replicas: []int16{1}}
 	p := draining(3, idle, idle, idle, Partition{Replicas: []int16{2}, Size: 1e12})
 	p.Topics = append(p.Topics, Topic{Eligible: []int16{1, 2}, Partitions: []Partition{{RF: 1, Leader: none, Size: -1}}})
-	if list := Solve(p).Topics[4].Replicas[0]; list[0] != 1 {
-		t.Errorf("the new partition is on %v, want broker 1", list)
-	}
+	list := Solve(p).Topics[4].Replicas[0]
+	assert.Equal(t, int16(1), list[0])
 }
 
 // In the first case, the two brokers differ by exactly the drained bytes, and still receive equal
@@ -62,16 +63,17 @@ func TestBrokersThatAreAboutAsFullReceiveEqualBytes(t *testing.T) {
 		held [2]int64
 		want int
 	}{{[2]int64{1050e9, 950e9}, 2}, {[2]int64{1300e9, 700e9}, 4}} {
-		p := draining(3, drained, drained, drained, drained,
-			Partition{Replicas: []int16{1}, Size: c.held[0]}, Partition{Replicas: []int16{2}, Size: c.held[1]})
-		p.Topics = append(p.Topics, draining(3, slices.Repeat([]Partition{{Replicas: []int16{1}}, {Replicas: []int16{2}}}, 50)...).Topics...)
-		onEmptier := 0
-		for _, topic := range Solve(p).Topics[:4] {
-			onEmptier += int(topic.Replicas[0][0]) - 1
-		}
-		if onEmptier != c.want {
-			t.Errorf("of brokers that hold %v, the emptier gets %d of 4, want %d", c.held, onEmptier, c.want)
-		}
+		t.Run(fmt.Sprintf("held=%v", c.held), func(t *testing.T) {
+			p := draining(3, drained, drained, drained, drained,
+				Partition{Replicas: []int16{1}, Size: c.held[0]}, Partition{Replicas: []int16{2}, Size: c.held[1]})
+			p.Topics = append(p.Topics,
+				draining(3, slices.Repeat([]Partition{{Replicas: []int16{1}}, {Replicas: []int16{2}}}, 50)...).Topics...)
+			onEmptier := 0
+			for _, topic := range Solve(p).Topics[:4] {
+				onEmptier += int(topic.Replicas[0][0]) - 1
+			}
+			assert.Equal(t, c.want, onEmptier)
+		})
 	}
 }
 
@@ -79,11 +81,11 @@ func TestBrokersThatAreAboutAsFullReceiveEqualBytes(t *testing.T) {
 func TestADrainSharesBytesOnlyWithBrokersThatHaveTheSpace(t *testing.T) {
 	drained := Partition{Replicas: []int16{0}, Size: 10e9}
 	for free, want := range map[int64]int16{900e9: 2, 5e9: 1} {
-		p := draining(3, drained, Partition{Replicas: []int16{1}, Size: 100e9})
-		p.Brokers[2].Disk = &Disk{Capacity: 1000e9, Free: free}
-		if got := Solve(p).Topics[0].Replicas[0]; got[0] != want {
-			t.Errorf("with %d free bytes, it ends on %v, want broker %d", free, got, want)
-		}
+		t.Run(fmt.Sprintf("free=%v", free), func(t *testing.T) {
+			p := draining(3, drained, Partition{Replicas: []int16{1}, Size: 100e9})
+			p.Brokers[2].Disk = &Disk{Capacity: 1000e9, Free: free}
+			assert.Equal(t, want, Solve(p).Topics[0].Replicas[0][0])
+		})
 	}
 }
 
@@ -99,9 +101,7 @@ func TestADrainSendsTheLargestCopyToTheEmptiestBroker(t *testing.T) {
 		}
 		p.Topics = []Topic{drained, held}
 		for i, list := range Solve(p).Topics[0].Replicas {
-			if int(list[0]) != 5-sizes[i] {
-				t.Errorf("of the sizes %v, partition %d ends on %v, want broker %d", sizes, i, list, 5-sizes[i])
-			}
+			assert.Equal(t, 5-sizes[i], int(list[0]), "the broker of partition %d, with the sizes %v", i, sizes)
 		}
 	}
 }
@@ -113,9 +113,7 @@ func TestADrainSharesTheTrafficOnlyAmongPreferredLeaders(t *testing.T) {
 		for i := range p.Topics {
 			p.Topics[i].LeaderRank, p.Topics[i].LeaderRanks = []int16{1, 0, 1, 1}, 1
 		}
-		if got := leadersOn(4, Solve(p).Topics...); got[1] != 4 {
-			t.Errorf("from %v, the brokers lead %v, want broker 1 to lead all 4", before, got)
-		}
+		assert.Equal(t, 4, leadersOn(4, Solve(p).Topics...)[1], "from %v", before)
 	}
 }
 
@@ -129,12 +127,12 @@ func TestALowerReplicationFactorDropsALaggingReplicaOrElseThatOnTheFullerBroker(
 		"the second is fuller": {2, nil, []int16{0, 1}},
 		"the emptier one lags": {2, []int16{1}, []int16{0, 2}},
 	} {
-		p := newTopicsProblem(3, 0, 2, 0)
-		p.Topics[0].Partitions = []Partition{{RF: 2, Replicas: upTo(3), OutOfISR: test.outOfISR}}
-		p.Topics[1].Partitions = []Partition{{RF: 1, Replicas: []int16{test.fuller}, Leader: test.fuller}}
-		if got := Solve(p).Topics[0].Replicas[0]; !slices.Equal(got, test.want) {
-			t.Errorf("%s: it ends on %v, want %v", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := newTopicsProblem(3, 0, 2, 0)
+			p.Topics[0].Partitions = []Partition{{RF: 2, Replicas: upTo(3), OutOfISR: test.outOfISR}}
+			p.Topics[1].Partitions = []Partition{{RF: 1, Replicas: []int16{test.fuller}, Leader: test.fuller}}
+			assert.Equal(t, test.want, Solve(p).Topics[0].Replicas[0])
+		})
 	}
 }
 
@@ -149,12 +147,9 @@ func TestALowerReplicationFactorEndsEvenIfOneBrokerLeadsNothing(t *testing.T) {
 			p.Topics[0].Partitions = append(p.Topics[0].Partitions, Partition{RF: 2, Replicas: replicas, Leader: leader})
 		}
 		solution := Solve(p)
-		if got := replicasOn(3, solution.Topics[0]); !slices.Equal(got, []int{8, 8, 8}) {
-			t.Fatalf("seed %d: the brokers keep %v replicas, want 8 each", seed, got)
-		}
-		if countCopies(p, solution) > 0 || countLeaderMoves(p, solution) > 0 {
-			t.Fatalf("seed %d: %d copies and %d leader moves, want none", seed, countCopies(p, solution), countLeaderMoves(p, solution))
-		}
+		require.Equal(t, []int{8, 8, 8}, replicasOn(3, solution.Topics[0]), "seed %d", seed)
+		require.Zero(t, countCopies(p, solution), "seed %d", seed)
+		require.Zero(t, countLeaderMoves(p, solution), "seed %d", seed)
 	}
 }
 
@@ -177,16 +172,16 @@ func TestNoOtherChoiceOfDroppedReplicasIsMoreEven(t *testing.T) {
 				Partition{RF: 2, Replicas: replicas, Leader: replicas[0], Size: int64(order[3]) * 1e9})
 		}
 		got := Solve(p).Topics[0].Replicas
+		least := skew(got)
 		for choices := range 1 << partitions {
 			var other [][]int16
 			for i, part := range topic.Partitions {
 				keptFollower := 1 + choices>>i&1
 				other = append(other, []int16{part.Leader, part.Replicas[keptFollower]})
 			}
-			if skew(other) < skew(got) {
-				t.Fatalf("seed %d: it ends on %v, but %v is more even", seed, got, other)
-			}
+			least = min(least, skew(other))
 		}
+		require.Equal(t, least, skew(got), "seed %d: it ends on %v", seed, got)
 	}
 }
 
@@ -208,13 +203,9 @@ func TestDroppingSeveralReplicasKeepsAllRacks(t *testing.T) {
 			for _, b := range list {
 				used[b%racks] = true
 			}
-			if len(used) != racks {
-				t.Fatalf("seed %d: a partition ends on %v, want one replica in each rack", seed, list)
-			}
+			require.Len(t, used, racks, "seed %d: the racks of %v", seed, list)
 		}
-		if countCopies(p, solution) > 0 {
-			t.Fatalf("seed %d: %d copies, want none", seed, countCopies(p, solution))
-		}
+		require.Zero(t, countCopies(p, solution), "seed %d", seed)
 	}
 }
 
@@ -232,7 +223,6 @@ func TestManyNewTopicsKeepTheNumbersOfReplicasEven(t *testing.T) {
 			counts[b]++
 		}
 	}
-	if slices.Min(counts) < 95 || slices.Max(counts) > 105 {
-		t.Errorf("the brokers hold %v replicas, want 95 to 105", counts)
-	}
+	assert.GreaterOrEqual(t, slices.Min(counts), 95)
+	assert.LessOrEqual(t, slices.Max(counts), 105)
 }

@@ -1,10 +1,10 @@
 package placement
 
 import (
-	"reflect"
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -48,10 +48,7 @@ func checkSecondSolution(t *rapid.T, p *Problem) {
 	first := Solve(p)
 	next := afterSolution(p, first)
 	second := Solve(next)
-	if !reflect.DeepEqual(listsOf(first), listsOf(second)) {
-		t.Fatalf("%v, then %v\n%+v", listsOf(first), listsOf(second), *p)
-	}
-	if countCopies(next, second) != 0 || countLeaderMoves(next, second) != 0 {
-		t.Fatalf("%d copies, %d leaders", countCopies(next, second), countLeaderMoves(next, second))
-	}
+	require.Equal(t, listsOf(first), listsOf(second))
+	require.Zero(t, countCopies(next, second))
+	require.Zero(t, countLeaderMoves(next, second))
 }

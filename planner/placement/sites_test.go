@@ -3,6 +3,9 @@ package placement
 import (
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // inThreeSites returns a problem with three sites of three racks each. Rack i has only broker i.
@@ -16,17 +19,22 @@ func inThreeSites(partitions ...Partition) *Problem {
 // With two sites, too many replicas in one site mean too few in the other. It takes three sites to
 // test each fault alone.
 func TestOneCopyMendsASiteWithTooFewOrTooMany(t *testing.T) {
-	for _, before := range [][]int16{{0, 1, 3, 4}, {0, 1, 2, 3, 6}} {
-		p := inThreeSites(Partition{RF: int16(len(before)), Replicas: before})
-		s := Solve(p)
-		inSite := make([]int, 3)
-		for _, b := range s.Topics[0].Replicas[0] {
-			inSite[b/3]++
-		}
-		if slices.Min(inSite) != 1 || slices.Max(inSite) != 2 || countCopies(p, s) != 1 || s.CopiesBound != 1 {
-			t.Errorf("%v -> %v: %d copies, and a bound of %d; want 1 for both, and 1 or 2 replicas in each site",
-				before, s.Topics[0].Replicas[0], countCopies(p, s), s.CopiesBound)
-		}
+	for name, before := range map[string][]int16{
+		"too few":  {0, 1, 3, 4},
+		"too many": {0, 1, 2, 3, 6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := inThreeSites(Partition{RF: int16(len(before)), Replicas: before})
+			s := Solve(p)
+			inSite := make([]int, 3)
+			for _, b := range s.Topics[0].Replicas[0] {
+				inSite[b/3]++
+			}
+			assert.Equal(t, 1, slices.Min(inSite))
+			assert.Equal(t, 2, slices.Max(inSite))
+			assert.Equal(t, 1, countCopies(p, s))
+			assert.Equal(t, 1, s.CopiesBound)
+		})
 	}
 }
 
@@ -40,20 +48,27 @@ func TestTheRackOfALostReplicaStillCountsDuringABalance(t *testing.T) {
 		p.Brokers[b].Rack = rack
 	}
 	p.Topics[0].Partitions = []Partition{
-		{RF: 5, Leader: 3, Movable: true, Replicas: []int16{3, 4, 0, 1}, Lost: []int16{0}, Size: 3e9, WriteRate: 5e6, ReadRate: 5e6},
+		{
+			RF:        5,
+			Leader:    3,
+			Movable:   true,
+			Replicas:  []int16{3, 4, 0, 1},
+			Lost:      []int16{0},
+			Size:      3e9,
+			WriteRate: 5e6,
+			ReadRate:  5e6,
+		},
 		{RF: 5, Leader: 1, Movable: true, Replicas: []int16{1, 2, 6, 3}, Lost: []int16{1}, WriteRate: 8e6, ReadRate: 16e6},
 	}
-	if list := Solve(p).Topics[0].Replicas[1]; has(list, 4) && has(list, 7) {
-		t.Errorf("it ends on %v", list)
-	}
+	assert.NotSubset(t, Solve(p).Topics[0].Replicas[1], []int16{4, 7}, "these brokers share a rack")
 }
 
 func TestABoundAllowsBothOfItsEnds(t *testing.T) {
-	for replicas, want := range []bool{false, true, true, false} {
-		if got := (Bound{Min: 1, Max: 2}).Allows(int16(replicas)); got != want {
-			t.Errorf("1 to 2 allows %d replicas: %t, want %t", replicas, got, want)
-		}
-	}
+	b := Bound{Min: 1, Max: 2}
+	assert.False(t, b.Allows(0))
+	assert.True(t, b.Allows(1))
+	assert.True(t, b.Allows(2))
+	assert.False(t, b.Allows(3))
 }
 
 // Racks 0 and 1 are in one site, and racks 2 and 3 in the other. Domain 4 has the brokers without a rack.
@@ -68,13 +83,15 @@ func TestEvenBoundsCountOnlyRacksWithBrokers(t *testing.T) {
 		"an empty rack":           {[]int16{0, 2, 3}, Exactly(2), Exactly(2)},
 		"an empty site":           {[]int16{0, 1}, Exactly(2), Bound{Max: 4}},
 	} {
-		brokersIn := make([]int16, d.Len())
-		for _, rack := range test.racks {
-			d.Add(brokersIn, rack, 1)
-		}
-		if got := d.EvenBounds(4, brokersIn); got[0] != test.rack || got[d.SiteOf(0)] != test.site {
-			t.Errorf("%s: rack 0 has %v, and its site %v", name, got[0], got[d.SiteOf(0)])
-		}
+		t.Run(name, func(t *testing.T) {
+			brokersIn := make([]int16, d.Len())
+			for _, rack := range test.racks {
+				d.Add(brokersIn, rack, 1)
+			}
+			got := d.EvenBounds(4, brokersIn)
+			assert.Equal(t, test.rack, got[0])
+			assert.Equal(t, test.site, got[d.SiteOf(0)])
+		})
 	}
 }
 
@@ -90,28 +107,44 @@ func TestAnInfeasibleTopicNamesItsRule(t *testing.T) {
 		partition Partition
 		want      Rule
 	}{
-		"per_rack fits":                {Topic{RackSpread: SpreadPerRack, PerRack: []int16{1, 1}}, Partition{RF: 2}, ""},
-		"per_rack asks for more":       {Topic{RackSpread: SpreadPerRack, PerRack: []int16{1, 1}}, Partition{RF: 1}, RulePerRack},
-		"per_rack asks for fewer":      {Topic{RackSpread: SpreadPerRack, PerRack: []int16{1, 1}}, Partition{RF: 3}, RulePerRack},
-		"a site has too few brokers":   {Topic{RackSpread: SpreadEven, Eligible: []int16{0, 1, 2, 3}}, Partition{RF: 4}, RuleSites},
-		"the leader's place is free":   {required(Topic{}), Partition{RF: 1}, ""},
-		"its broker is not eligible":   {required(Topic{Eligible: []int16{1}}), Partition{RF: 1}, RuleLeaderRequired},
-		"its replica can stay there":   {required(Topic{Eligible: []int16{1}}), Partition{RF: 1, Replicas: []int16{0}, Stays: []int16{0}}, ""},
-		"its rack can hold no replica": {required(Topic{RackSpread: SpreadPerRack, PerRack: []int16{0, 1}}), Partition{RF: 1}, RuleLeaderRequired},
+		"per_rack fits": {Topic{RackSpread: SpreadPerRack, PerRack: []int16{1, 1}}, Partition{RF: 2}, ""},
+		"per_rack asks for more": {
+			Topic{RackSpread: SpreadPerRack, PerRack: []int16{1, 1}},
+			Partition{RF: 1},
+			RulePerRack,
+		},
+		"per_rack asks for fewer": {
+			Topic{RackSpread: SpreadPerRack, PerRack: []int16{1, 1}},
+			Partition{RF: 3},
+			RulePerRack,
+		},
+		"a site has too few brokers": {
+			Topic{RackSpread: SpreadEven, Eligible: []int16{0, 1, 2, 3}},
+			Partition{RF: 4},
+			RuleSites,
+		},
+		"the leader's place is free": {required(Topic{}), Partition{RF: 1}, ""},
+		"its broker is not eligible": {required(Topic{Eligible: []int16{1}}), Partition{RF: 1}, RuleLeaderRequired},
+		"its replica can stay there": {
+			required(Topic{Eligible: []int16{1}}), Partition{RF: 1, Replicas: []int16{0}, Stays: []int16{0}}, "",
+		},
+		"its rack can hold no replica": {
+			required(Topic{RackSpread: SpreadPerRack, PerRack: []int16{0, 1}}), Partition{RF: 1}, RuleLeaderRequired,
+		},
 	} {
-		p := inThreeSites()
-		if test.topic.Eligible == nil {
-			test.topic.Eligible = upTo(9)
-		}
-		test.topic.Partitions = []Partition{test.partition}
-		p.Topics[0] = test.topic
-		var got Rule
-		if in := Solve(p).Topics[0].Infeasible; in != nil {
-			got = in.Rule
-		}
-		if got != test.want {
-			t.Errorf("%s: %q, want %q", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := inThreeSites()
+			if test.topic.Eligible == nil {
+				test.topic.Eligible = upTo(9)
+			}
+			test.topic.Partitions = []Partition{test.partition}
+			p.Topics[0] = test.topic
+			var got Rule
+			if in := Solve(p).Topics[0].Infeasible; in != nil {
+				got = in.Rule
+			}
+			assert.Equal(t, test.want, got)
+		})
 	}
 }
 
@@ -120,18 +153,19 @@ func TestANewPartitionHasOneReplicaInEachSite(t *testing.T) {
 	p := inThreeSites(Partition{RF: 3, Leader: -1})
 	p.Topics[0].LeaderRank, p.Topics[0].LeaderRanks = []int16{0, 0, 0, 1, 1, 1, 1, 1, 1}, 1
 	list := Solve(p).Topics[0].Replicas[0]
-	if sorted := slices.Sorted(slices.Values(list)); list[0] > 2 || sorted[1]/3 != 1 || sorted[2]/3 != 2 {
-		t.Errorf("it is on %v, want one replica in each site, and the leader in the first", list)
-	}
+	sorted := slices.Sorted(slices.Values(list))
+	assert.LessOrEqual(t, list[0], int16(2))
+	assert.Equal(t, int16(1), sorted[1]/3)
+	assert.Equal(t, int16(2), sorted[2]/3)
 }
 
 func TestARackWithTooFewBrokersIsNamed(t *testing.T) {
 	p := inThreeSites(Partition{RF: 3})
 	p.Topics[0].RackSpread, p.Topics[0].PerRack = SpreadPerRack, []int16{1, 2}
 	want := Infeasible{Rule: RulePerRack, RF: 3, Domain: 1, Need: 2, Have: 1}
-	if got := Solve(p).Topics[0].Infeasible; got == nil || *got != want {
-		t.Errorf("got %+v, want other than nil and got = %v", got, want)
-	}
+	got := Solve(p).Topics[0].Infeasible
+	require.NotNil(t, got)
+	assert.Equal(t, want, *got)
 }
 
 func TestAnEvenTopicMovesWithinAndBetweenSites(t *testing.T) {
@@ -139,18 +173,17 @@ func TestAnEvenTopicMovesWithinAndBetweenSites(t *testing.T) {
 		p := inThreeSites(slices.Repeat([]Partition{{RF: int16(len(before)), Replicas: before}}, 9)...)
 		p.Topics[0].EvenReplicas = true
 		s := Solve(p)
-		if got := replicasOn(9, s.Topics[0]); slices.Min(got) != slices.Max(got) {
-			t.Errorf("from %v, the brokers end with %v replicas", before, got)
-		}
+		got := replicasOn(9, s.Topics[0])
+		assert.Equal(t, slices.Max(got), slices.Min(got), "from %v", before)
 	}
 }
 
 // Each of three racks must have one or two of the four replicas, and broker 0 is alone in its rack.
 func TestASmallRackKeepsItsReplicaOfEachPartition(t *testing.T) {
 	p := layout{racks: []int{1, 4, 4}, topics: 1, partitions: 9, rf: 4, even: true}.problem()
-	if got := replicasOn(9, Solve(p).Topics[0]); got[0] != 9 || slices.Max(got[1:]) != 4 {
-		t.Errorf("the brokers end with %v replicas, want 9 on the first, and up to 4 on the others", got)
-	}
+	got := replicasOn(9, Solve(p).Topics[0])
+	assert.Equal(t, 9, got[0])
+	assert.Equal(t, 4, slices.Max(got[1:]))
 }
 
 // replicasOn returns the number of a topic's replicas on each broker.
@@ -169,7 +202,8 @@ func TestAnEvenSpreadDoesNotLimitDomainsWithoutUsableRacks(t *testing.T) {
 	d.Add(brokersIn, 0, 1)
 	d.Add(brokersIn, 1, 1)
 	topic := Topic{RackSpread: SpreadEven}
-	if got := topic.Bounds(d, 2, brokersIn); got[0] != Exactly(1) || got[2] != (Bound{Max: 2}) || got[d.NoRack()] != (Bound{Max: 2}) {
-		t.Errorf("the bounds are %v", got)
-	}
+	got := topic.Bounds(d, 2, brokersIn)
+	assert.Equal(t, Exactly(1), got[0])
+	assert.Equal(t, Bound{Max: 2}, got[2])
+	assert.Equal(t, Bound{Max: 2}, got[d.NoRack()])
 }

@@ -1,8 +1,10 @@
 package placement
 
 import (
-	"slices"
+	"fmt"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // evenTopicOn returns a topic with EvenReplicas for three brokers. Its partitions have one replica
@@ -32,19 +34,20 @@ func TestAnEvenTopicNeverMovesToAFullerDisk(t *testing.T) {
 		copies  int
 		noSpace []int16
 	}{
-		"plenty of space":           {[]int16{0, 0, 0}, []int64{500, 500, 500}, 2, nil},
-		"one disk is low":           {[]int16{0, 0, 0}, []int64{500, 500, 60}, 1, []int16{2}},
-		"just the reserve is left":  {[]int16{0, 0, 0}, []int64{500, 500, 110}, 2, nil},
-		"a byte less is left":       {[]int16{0, 0, 0}, []int64{500, 500, 109}, 1, []int16{2}},
-		"all disks are low":         {[]int16{0, 0, 0}, []int64{60, 60, 60}, 2, nil},
-		"one disk is full":          {[]int16{0, 0, 0}, []int64{5, 60, 5}, 1, []int16{2}},
-		"a full disk has its share": {[]int16{0, 0, 1}, []int64{500, 5, 5}, 0, []int16{2}},
+		"plenty of space":           {before: []int16{0, 0, 0}, free: []int64{500, 500, 500}, copies: 2, noSpace: nil},
+		"one disk is low":           {before: []int16{0, 0, 0}, free: []int64{500, 500, 60}, copies: 1, noSpace: []int16{2}},
+		"just the reserve is left":  {before: []int16{0, 0, 0}, free: []int64{500, 500, 110}, copies: 2, noSpace: nil},
+		"a byte less is left":       {before: []int16{0, 0, 0}, free: []int64{500, 500, 109}, copies: 1, noSpace: []int16{2}},
+		"all disks are low":         {before: []int16{0, 0, 0}, free: []int64{60, 60, 60}, copies: 2, noSpace: nil},
+		"one disk is full":          {before: []int16{0, 0, 0}, free: []int64{5, 60, 5}, copies: 1, noSpace: []int16{2}},
+		"a full disk has its share": {before: []int16{0, 0, 1}, free: []int64{500, 5, 5}, copies: 0, noSpace: []int16{2}},
 	} {
-		p := withFreeBytes(test.free, evenTopicOn(test.before...))
-		s := Solve(p)
-		if countCopies(p, s) != test.copies || !slices.Equal(s.Topics[0].NoSpace, test.noSpace) {
-			t.Errorf("%s: it ends on %v, and brokers %v lack space", name, s.Topics[0].Replicas, s.Topics[0].NoSpace)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := withFreeBytes(test.free, evenTopicOn(test.before...))
+			s := Solve(p)
+			assert.Equal(t, test.copies, countCopies(p, s))
+			assert.Equal(t, test.noSpace, s.Topics[0].NoSpace)
+		})
 	}
 }
 
@@ -52,10 +55,9 @@ func TestAnEvenTopicNeverMovesToAFullerDisk(t *testing.T) {
 func TestAnEvenTopicUsesTheSpaceThatALaterOneFrees(t *testing.T) {
 	p := withFreeBytes([]int64{500, 95, 500}, evenTopicOn(0, 0, 2), evenTopicOn(1, 1, 1))
 	s := Solve(p)
-	if first := s.Topics[0]; countCopies(p, s) != 3 || first.NoSpace != nil {
-		t.Errorf("it ends on %v after %d copies, and brokers %v lack space; want 3 copies and no lack of space",
-			first.Replicas, countCopies(p, s), first.NoSpace)
-	}
+	first := s.Topics[0]
+	assert.Equal(t, 3, countCopies(p, s))
+	assert.Nil(t, first.NoSpace)
 }
 
 // The disks of brokers 2 and 3 are full. Broker 2 has no replica of the topic, and broker 3 has one.
@@ -77,12 +79,12 @@ func TestABrokerLacksSpaceOnlyIfItWouldOtherwiseGetAReplica(t *testing.T) {
 			p.Brokers[0].Drains, topic.Eligible, topic.EvenReplicas = true, []int16{1, 2, 3}, false
 		}, nil},
 	} {
-		p := withFreeBytes([]int64{500, 500, 5, 5}, evenTopicOn(0, 0, 0, 1, 1, 3))
-		p.Topics[0].Eligible = upTo(4)
-		test.change(p, &p.Topics[0])
-		if got := Solve(p).Topics[0]; !slices.Equal(got.NoSpace, test.want) {
-			t.Errorf("%s: it ends on %v, and brokers %v lack space, want %v", name, got.Replicas, got.NoSpace, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := withFreeBytes([]int64{500, 500, 5, 5}, evenTopicOn(0, 0, 0, 1, 1, 3))
+			p.Topics[0].Eligible = upTo(4)
+			test.change(p, &p.Topics[0])
+			assert.Equal(t, test.want, Solve(p).Topics[0].NoSpace)
+		})
 	}
 }
 
@@ -94,24 +96,23 @@ func TestAnEvenTopicPassesReplicasOnIfTheDirectMoveLacksSpace(t *testing.T) {
 		p.Brokers[b].Rack = 0
 	}
 	p.Topics[0].Partitions[0].Size, p.Topics[0].Partitions[1].Size = 200, 200
-	if s := Solve(p); !slices.Equal(replicasOn(3, s.Topics[0]), []int{1, 1, 1}) {
-		t.Errorf("it ends on %v", listsOf(s))
-	}
+	s := Solve(p)
+	assert.Equal(t, []int{1, 1, 1}, replicasOn(3, s.Topics[0]))
 }
 
 // Broker 1 is dead. The copy fits on broker 2, but only in its reserve.
 func TestARepairLeavesAReserveThatItsWritesDoNotNeed(t *testing.T) {
 	for forWrites, want := range map[int]int16{0: 3, 1: 2} {
-		repair := &Repair{Live: 1, Replaced: []int16{1}, ForWrites: forWrites}
-		lost := Partition{RF: 2, Replicas: []int16{0, 1}, Size: 30, Repair: repair}
-		p := withFreeBytes([]int64{500, 0, 60, 500}, Topic{Eligible: []int16{0, 2, 3}, Partitions: []Partition{lost}})
-		p.Brokers[1].Alive, p.Brokers[1].Drains, p.Headroom = false, true, 1.2
-		m := newModel(p)
-		m.placeReplicas()
-		m.assignAll(&m.partitions[0], []int16{0, 2})
-		m, _ = m.rationRepairs()
-		if got := m.partitions[0].receivers(); !slices.Equal(got, []int16{want}) {
-			t.Errorf("writes need %d copies: the copy goes to %v, want %d", forWrites, got, want)
-		}
+		t.Run(fmt.Sprintf("forWrites=%v", forWrites), func(t *testing.T) {
+			repair := &Repair{Live: 1, Replaced: []int16{1}, ForWrites: forWrites}
+			lost := Partition{RF: 2, Replicas: []int16{0, 1}, Size: 30, Repair: repair}
+			p := withFreeBytes([]int64{500, 0, 60, 500}, Topic{Eligible: []int16{0, 2, 3}, Partitions: []Partition{lost}})
+			p.Brokers[1].Alive, p.Brokers[1].Drains, p.Headroom = false, true, 1.2
+			m := newModel(p)
+			m.placeReplicas()
+			m.assignAll(&m.partitions[0], []int16{0, 2})
+			m, _ = m.rationRepairs()
+			assert.Equal(t, []int16{want}, m.partitions[0].receivers())
+		})
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestSortingDoesNotDependOnTheOrderBefore(t *testing.T) {
@@ -15,9 +17,8 @@ func TestSortingDoesNotDependOnTheOrderBefore(t *testing.T) {
 			sortHeaviestFirst(sorted[seed], func(id *int) (float64, int32) { return float64(weight(*id)), int32(*id) })
 		}
 		descends := slices.IsSortedFunc(sorted[0], func(a, b int) int { return cmp.Compare(weight(b), weight(a)) })
-		keepsAll := len(slices.Compact(slices.Sorted(slices.Values(sorted[0])))) == n
-		if !descends || !keepsAll || !slices.Equal(sorted[0], sorted[1]) {
-			t.Errorf("got %v, want all items in the same descending order", sorted)
-		}
+		assert.True(t, descends, "%v", sorted[0])
+		assert.Len(t, slices.Compact(slices.Sorted(slices.Values(sorted[0]))), n, "no element is lost")
+		assert.Equal(t, sorted[1], sorted[0])
 	}
 }

@@ -1,8 +1,9 @@
 package plans
 
 import (
-	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/config"
 	"ballast/state"
@@ -30,13 +31,9 @@ func TestStepsNeedTheACLChangesThatMustComeFirst(t *testing.T) {
 				continue
 			}
 			dependencies++
-			if !slices.Contains(s.Needs, first.ID) {
-				t.Errorf("%+v can be applied without %+v", change(s), change(first))
-			}
+			assert.Contains(t, s.Needs, first.ID)
 		}
 	}
 	// Four pairs of changes depend on each other, for each of the four pairs of principals.
-	if dependencies != 16 {
-		t.Errorf("found %d dependencies, want 16", dependencies)
-	}
+	assert.Equal(t, 16, dependencies)
 }

@@ -1,23 +1,13 @@
 package plans
 
 import (
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 )
-
-// wantOnly checks that there is exactly one sentence, and that it contains text. If text is "",
-// there must be no sentence.
-func wantOnly(t *testing.T, name string, sentences []string, text string) {
-	t.Helper()
-	if text == "" && len(sentences) == 0 {
-		return
-	}
-	if text == "" || len(sentences) != 1 || !strings.Contains(sentences[0], text) {
-		t.Errorf("%s: got %q, want %q", name, sentences, text)
-	}
-}
 
 // planOf returns a plan that changes topic "a".
 func planOf(action Action, c Change) *Plan {
@@ -26,12 +16,24 @@ func planOf(action Action, c Change) *Plan {
 	return &Plan{Changes: []Change{c}}
 }
 
-func brokers(ids ...state.BrokerID) []state.BrokerID { return ids }
-
 func retention(before, after, loss string) []ConfigChange {
-	k := ConfigChange{Name: state.RetentionMs, Before: &before, After: &after, AfterSource: state.SourceTopic, DataLoss: loss}
+	k := ConfigChange{
+		Name: state.RetentionMs, Before: &before, After: &after, AfterSource: state.SourceTopic, DataLoss: loss,
+	}
 	if loss != "" {
 		k.Loss = RecordLoss{{Rule: LossByAge, From: new(ParseLimit(before)), To: ParseLimit(after)}}
 	}
 	return []ConfigChange{k}
+}
+
+// expectRefusal checks that there is exactly one reason not to apply a plan, and that it contains text. If text is
+// "", there must be none.
+func expectRefusal(t *testing.T, reasons []string, text string) {
+	t.Helper()
+	if text == "" {
+		assert.Empty(t, reasons)
+		return
+	}
+	require.Len(t, reasons, 1)
+	assert.Contains(t, reasons[0], text)
 }

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/state"
 )
@@ -25,25 +28,24 @@ func TestASealedPlanThatContradictsItselfIsRefused(t *testing.T) {
 		"an unknown action":          func(p *Plan) { p.Changes[0].Action = "rename" },
 		"a topic twice":              func(p *Plan) { p.Changes = append(p.Changes, p.Changes[0]) },
 	} {
-		p := &Plan{Format: Format, Version: Version, Revision: Revision, Changes: []Change{{
-			Topic:      "orders",
-			Action:     Update,
-			Partitions: &BeforeAfter{Before: 1, After: 2},
-			Assignments: []Assignment{
-				{Partition: 0, Before: []state.BrokerID{1}, After: []state.BrokerID{2}},
-				{Partition: 1, After: []state.BrokerID{3}},
-			},
-		}}}
-		edit(p)
-		p.Steps = Order(p)
-		p.Digest = Digest(p)
-		var document bytes.Buffer
-		if err := Encode(&document, p); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := Decode(&document, name); (err == nil) != (name == "nothing") {
-			t.Errorf("%s: got %v, want success: %v", name, err, (name == "nothing"))
-		}
+		t.Run(name, func(t *testing.T) {
+			p := &Plan{Format: Format, Version: Version, Revision: Revision, Changes: []Change{{
+				Topic:      "orders",
+				Action:     Update,
+				Partitions: &BeforeAfter{Before: 1, After: 2},
+				Assignments: []Assignment{
+					{Partition: 0, Before: []state.BrokerID{1}, After: []state.BrokerID{2}},
+					{Partition: 1, After: []state.BrokerID{3}},
+				},
+			}}}
+			edit(p)
+			p.Steps = Order(p)
+			p.Digest = Digest(p)
+			var document bytes.Buffer
+			require.NoError(t, Encode(&document, p))
+			_, err := Decode(&document, name)
+			assert.Equal(t, name == "nothing", err == nil, "%v", err)
+		})
 	}
 }
 
@@ -51,9 +53,8 @@ func TestTheDigestCoversEachOfManyChanges(t *testing.T) {
 	p := &Plan{Changes: slices.Repeat([]Change{{Topic: "a", Action: Update}}, 130)}
 	for _, i := range []int{0, 63, 64, 129} {
 		before := Digest(p)
-		if p.Changes[i].Action = Delete; Digest(p) == before {
-			t.Errorf("the digest does not cover change %d", i)
-		}
+		p.Changes[i].Action = Delete
+		assert.NotEqual(t, before, Digest(p), "change %d", i)
 	}
 }
 
@@ -70,26 +71,29 @@ func TestASealedPlanWithAccessOrValuesThatNoBlockCanHaveIsRefused(t *testing.T) 
 		"a quota":            {&Plan{Values: []ValueChange{valueChange(appQuota, produceRate)}}, true},
 		"the listeners":      {&Plan{Values: []ValueChange{valueChange(brokerDefaults, "listeners")}}, false},
 	} {
-		p := test.plan
-		p.Format, p.Version, p.Revision = Format, Version, Revision
-		p.Steps = Order(p)
-		p.Digest = Digest(p)
-		var b bytes.Buffer
-		if err := Encode(&b, p); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := Decode(&b, "plan.json"); (err == nil) != test.valid {
-			t.Errorf("%s: got %v, want success: %v", name, err, test.valid)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := test.plan
+			p.Format, p.Version, p.Revision = Format, Version, Revision
+			p.Steps = Order(p)
+			p.Digest = Digest(p)
+			var b bytes.Buffer
+			require.NoError(t, Encode(&b, p))
+			_, err := Decode(&b, "plan.json")
+			assert.Equal(t, test.valid, err == nil, "%v", err)
+		})
 	}
 }
 
 func TestAllButTheEndIsCopiedHoweverTheTextArrives(t *testing.T) {
 	const text = `{"checksum":""}`
-	for _, r := range []io.Reader{strings.NewReader(text), iotest.OneByteReader(strings.NewReader(text))} {
-		var b bytes.Buffer
-		if err := copyAllBut(&b, r, 3); err != nil || b.String() != `{"checksum":` {
-			t.Errorf("got %s, %v, want no error and b = %q", &b, err, `{"checksum":`)
-		}
+	for name, r := range map[string]io.Reader{
+		"at once":      strings.NewReader(text),
+		"byte by byte": iotest.OneByteReader(strings.NewReader(text)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			var b bytes.Buffer
+			require.NoError(t, copyAllBut(&b, r, 3))
+			assert.Equal(t, `{"checksum":`, b.String())
+		})
 	}
 }

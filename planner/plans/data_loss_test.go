@@ -1,8 +1,12 @@
 package plans
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 )
@@ -41,28 +45,41 @@ const (
 func TestWhichTransitionsLoseRecords(t *testing.T) {
 	offline := &state.Topic{Partitions: []state.Partition{{Leader: state.NoLeader}}}
 	for _, c := range []struct{ key, before, after, want string }{
-		{state.RetentionMs, "retention.ms=2", "retention.ms=2", ""},
-		{state.RetentionMs, "retention.ms=-1", "retention.ms=2", "records older"},
-		{state.RetentionMs, "retention.ms=2", "", unknownLoss},
-		{state.RetentionMs, "cleanup.policy=compact", "retention.ms=2", ""},
-		{state.RetentionMs, "", "retention.ms=2 cleanup.policy=compact", ""},
-		{state.CleanupPolicy, "cleanup.policy=delete", "", unknownLoss},
-		{state.CleanupPolicy, "cleanup.policy=compact", "retention.ms=2", unknownLoss},
-		{state.CleanupPolicy, "cleanup.policy=compact,delete", "", ""},
-		{state.CleanupPolicy, "cleanup.policy=delete", "cleanup.policy=compact", compacted},
-		{state.CleanupPolicy, "cleanup.policy=compact", "cleanup.policy=delete retention.ms=2", "records older"},
-		{state.CleanupPolicy, "cleanup.policy=compact", "cleanup.policy=delete retention.ms=-1 retention.bytes=-1", ""},
-		{state.RemoteStorage, "", "", "all records in tiered storage"},
-		{state.RemoteStorage, "remote.storage.enable=false", "", ""},
-		{state.RemoteStorage, "", "remote.storage.enable=true", ""},
-		{state.UncleanElection, "", "", "the newest records"},
-		{state.UncleanElection, "unclean.leader.election.enable=true", "", ""},
-		{state.UncleanElection, "", "unclean.leader.election.enable=false", ""},
+		{key: state.RetentionMs, before: "retention.ms=2", after: "retention.ms=2", want: ""},
+		{key: state.RetentionMs, before: "retention.ms=-1", after: "retention.ms=2", want: "records older"},
+		{key: state.RetentionMs, before: "retention.ms=2", want: unknownLoss},
+		{key: state.RetentionMs, before: "cleanup.policy=compact", after: "retention.ms=2", want: ""},
+		{key: state.RetentionMs, after: "retention.ms=2 cleanup.policy=compact", want: ""},
+		{key: state.CleanupPolicy, before: "cleanup.policy=delete", want: unknownLoss},
+		{key: state.CleanupPolicy, before: "cleanup.policy=compact", after: "retention.ms=2", want: unknownLoss},
+		{key: state.CleanupPolicy, before: "cleanup.policy=compact,delete", want: ""},
+		{key: state.CleanupPolicy, before: "cleanup.policy=delete", after: "cleanup.policy=compact", want: compacted},
+		{
+			key:    state.CleanupPolicy,
+			before: "cleanup.policy=compact",
+			after:  "cleanup.policy=delete retention.ms=2",
+			want:   "records older",
+		},
+		{
+			key:    state.CleanupPolicy,
+			before: "cleanup.policy=compact",
+			after:  "cleanup.policy=delete retention.ms=-1 retention.bytes=-1",
+			want:   "",
+		},
+		{key: state.RemoteStorage, want: "all records in tiered storage"},
+		{key: state.RemoteStorage, before: "remote.storage.enable=false", want: ""},
+		{key: state.RemoteStorage, after: "remote.storage.enable=true", want: ""},
+		{key: state.UncleanElection, want: "the newest records"},
+		{key: state.UncleanElection, before: "unclean.leader.election.enable=true", want: ""},
+		{key: state.UncleanElection, after: "unclean.leader.election.enable=false", want: ""},
 	} {
-		got := ConfigTransition{Before: lookupOf(c.before), After: lookupOf(c.after), topic: offline}.Loss(c.key).String()
-		if !strings.HasPrefix(got, c.want) || (c.want == "" && got != "") {
-			t.Errorf("%s from %q to %q: got %q, want %q", c.key, c.before, c.after, got, c.want)
-		}
+		t.Run(fmt.Sprintf("%s from %q to %q", c.key, c.before, c.after), func(t *testing.T) {
+			got := ConfigTransition{Before: lookupOf(c.before), After: lookupOf(c.after), topic: offline}.Loss(c.key).String()
+			assert.Regexp(t, "^"+c.want, got)
+			if c.want == "" {
+				assert.Empty(t, got)
+			}
+		})
 	}
 }
 
@@ -90,9 +107,9 @@ func TestWhichLossAConsentCovers(t *testing.T) {
 		"agreed to an unknown one": {RecordLoss{{Rule: LossUnknown}}, size(4, 2), true},
 		"it is unknown now":        {size(4, 2), RecordLoss{{Rule: LossUnknown}}, false},
 	} {
-		if got := c.agreed.covers(c.now); got != c.want {
-			t.Errorf("%s: got %t, want %v", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.want, c.agreed.covers(c.now))
+		})
 	}
 }
 
@@ -105,13 +122,18 @@ func TestAConfigIsAppliedOnlyIfTheTopicShowsIt(t *testing.T) {
 	}{
 		"the old value": {overrides("retention.ms=3"), false, false},
 		"the new value": {overrides("retention.ms=2"), true, false},
-		"inherited":     {map[string]state.ConfigValue{state.RetentionMs: {Value: "2", Source: state.SourceCluster}}, false, true},
-		"unreadable":    {nil, false, false},
+		"inherited": {
+			map[string]state.ConfigValue{state.RetentionMs: {Value: "2", Source: state.SourceCluster}},
+			false,
+			true,
+		},
+		"unreadable": {nil, false, false},
 	} {
-		topic := &state.Topic{Config: c.live}
-		if set.isAppliedTo(topic) != c.set || reset.isAppliedTo(topic) != c.reset {
-			t.Errorf("%s: set %t, reset %t", name, set.isAppliedTo(topic), reset.isAppliedTo(topic))
-		}
+		t.Run(name, func(t *testing.T) {
+			topic := &state.Topic{Config: c.live}
+			assert.Equal(t, c.set, set.isAppliedTo(topic))
+			assert.Equal(t, c.reset, reset.isAppliedTo(topic))
+		})
 	}
 }
 
@@ -122,15 +144,20 @@ func TestALossSaysWhichRecordsGo(t *testing.T) {
 		{state.RetentionBytes, "retention.bytes=5", "all but the newest 5 B of each partition"},
 		{state.TombstoneRetention, "delete.retention.ms=172800000", "tombstones older than 2 days"},
 		{state.MinCompactionLag, "min.compaction.lag.ms=0", compacted},
-		{state.MinCompactionLag, "min.compaction.lag.ms=172800000", "records older than 2 days, except the latest of each key"},
+		{
+			state.MinCompactionLag,
+			"min.compaction.lag.ms=172800000",
+			"records older than 2 days, except the latest of each key",
+		},
 		{state.CleanupPolicy, "cleanup.policy=compact", compacted},
 		{state.CleanupPolicy, "cleanup.policy=delete", unknownLoss + ", even the latest of a key"},
 		{state.UncleanElection, "", ""},
 	} {
-		online := &state.Topic{Partitions: []state.Partition{{Leader: 1}}}
-		if got := (ConfigTransition{Before: lookupOf(""), After: lookupOf(c.after), topic: online}).Loss(c.key).String(); got != c.want {
-			t.Errorf("%s: got %q, want %q", c.after, got, c.want)
-		}
+		t.Run(c.after, func(t *testing.T) {
+			online := &state.Topic{Partitions: []state.Partition{{Leader: 1}}}
+			got := (ConfigTransition{Before: lookupOf(""), After: lookupOf(c.after), topic: online}).Loss(c.key).String()
+			assert.Equal(t, c.want, got)
+		})
 	}
 }
 
@@ -143,20 +170,24 @@ func TestConsentIsComparedWithTheLiveTopic(t *testing.T) {
 		want        string
 		unseen      bool
 	}{
-		"agreed":          {Update, "a", "retention.ms=3", true, "", false},
-		"not agreed":      {Update, "a", "retention.ms=3", false, loss, false},
-		"raised since":    {Update, "a", "retention.ms=4", true, loss, true},
-		"lowered since":   {Update, "a", "retention.ms=1", false, "", false},
-		"compacted since": {Update, "a", "retention.ms=3 cleanup.policy=compact", false, "", false},
-		"a deleted topic": {Update, "b", "retention.ms=3", false, "", false},
-		"a new topic":     {Create, "a", "retention.ms=3", false, "", false},
+		"agreed":        {action: Update, topic: "a", live: "retention.ms=3", consent: true, want: ""},
+		"not agreed":    {action: Update, topic: "a", live: "retention.ms=3", want: loss},
+		"raised since":  {action: Update, topic: "a", live: "retention.ms=4", consent: true, want: loss, unseen: true},
+		"lowered since": {action: Update, topic: "a", live: "retention.ms=1", want: ""},
+		"compacted since": {
+			action: Update, topic: "a", live: "retention.ms=3 cleanup.policy=compact", want: "",
+		},
+		"a deleted topic": {action: Update, topic: "b", live: "retention.ms=3", want: ""},
+		"a new topic":     {action: Create, topic: "a", live: "retention.ms=3", want: ""},
 	} {
-		p := planOf(c.action, Change{Config: retention("3", "2", loss), AllowDataLoss: c.consent})
-		got := UnconsentedLosses(&p.Changes[0], &state.Snapshot{Topics: []state.Topic{{Name: c.topic, Config: overrides(c.live)}}})
-		wantOnly(t, name, got, c.want)
-		if strings.Contains(strings.Join(got, ""), "does not show") != c.unseen {
-			t.Errorf("%s: got %q, want a note on what the cluster does not show: %t", name, got, c.unseen)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := planOf(c.action, Change{Config: retention("3", "2", loss), AllowDataLoss: c.consent})
+			got := UnconsentedLosses(&p.Changes[0], &state.Snapshot{
+				Topics: []state.Topic{{Name: c.topic, Config: overrides(c.live)}},
+			})
+			expectRefusal(t, got, c.want)
+			assert.Equal(t, c.unseen, strings.Contains(strings.Join(got, ""), "does not show"), "%q", got)
+		})
 	}
 }
 
@@ -166,23 +197,22 @@ func TestOnlyALossNeedsConsent(t *testing.T) {
 		{Topic: "agreed", Config: retention("3", "2", "old"), AllowDataLoss: true},
 		{Topic: "not agreed", Config: retention("3", "2", "old")},
 	}})
-	if len(got) != 1 || got[0].Topic != "not agreed" {
-		t.Errorf("got %+v, want length = 1 and got[0].Topic = %q", got, "not agreed")
-	}
+	require.Len(t, got, 1)
+	assert.Equal(t, "not agreed", got[0].Topic)
 }
 
 func TestATransitionInventsNoValues(t *testing.T) {
 	changes := append(retention("3", "2", ""), ConfigChange{Name: "reset"})
 	transition := NewConfigTransition(nil, changes, state.NewInheritance(&state.Snapshot{}))
 	for key, want := range map[string]*string{state.RetentionMs: new("2"), "reset": nil, "unchanged": nil} {
-		if got := transition.Describe(key); got.Before != nil || !state.SameOverride(got.After, want) {
-			t.Errorf("%s: got %s, want Before = nil and state.SameOverride(After, want) = true", key, got.Words())
-		}
+		t.Run(key, func(t *testing.T) {
+			got := transition.Describe(key)
+			assert.Nil(t, got.Before)
+			assert.Equal(t, want, got.After)
+		})
 	}
 }
 
 func TestALocalRetentionOfMinusTwoIsNotUnlimited(t *testing.T) {
-	if got, want := ConfigWords("local.retention.ms", "-2"), "the same as retention.ms"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Equal(t, "the same as retention.ms", ConfigWords("local.retention.ms", "-2"))
 }

@@ -1,8 +1,11 @@
 package plans
 
 import (
+	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/config/diag"
 )
@@ -18,13 +21,14 @@ func TestTheEditsOfATopic(t *testing.T) {
 		"only configs": {planOf(Update, Change{Config: slices.Repeat(all.Config, 2)}), []Field{FieldConfig, FieldConfig}},
 		"a deletion":   {planOf(Delete, Change{}), []Field{FieldExists}},
 	} {
-		var got []Field
-		for e := range test.plan.Edits() {
-			got = append(got, e.Field)
-		}
-		if !slices.Equal(got, test.want) || test.plan.Empty() {
-			t.Errorf("%s: got %v, want %v", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			var got []Field
+			for e := range test.plan.Edits() {
+				got = append(got, e.Field)
+			}
+			assert.Equal(t, test.want, got)
+			assert.False(t, test.plan.Empty())
+		})
 	}
 }
 
@@ -40,9 +44,9 @@ func TestTheWordsForAKey(t *testing.T) {
 		{"principal.User:app", FieldACL, "Read"}:   `principal "User:app": Read`,
 		ValueKey(appQuota, produceRate):            `quota "User:app": producer_byte_rate`,
 	} {
-		if got := key.Words(); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		t.Run(want, func(t *testing.T) {
+			assert.Equal(t, want, key.Words())
+		})
 	}
 }
 
@@ -59,14 +63,16 @@ func TestKeysOfANewerVersionAreNotKnown(t *testing.T) {
 		{"newer.a", FieldValue, produceRate}:                 false,
 		TopicKey("a", FieldThrottle, ""):                     false,
 	} {
-		if key.IsKnown() != want {
-			t.Errorf("%+v: want %t", key, want)
-		}
+		t.Run(fmt.Sprintf("%+v", key), func(t *testing.T) {
+			assert.Equal(t, want, key.IsKnown())
+		})
 	}
 }
 
 func TestAKeyOfOneValueCoversNoOtherEditOfItsAddress(t *testing.T) {
-	move := Edit{Key: TopicKey("a", FieldReplicas, "0"), Causes: []Address{"topic.a"}, Change: &Change{}, Assignment: &Assignment{}}
+	move := Edit{
+		Key: TopicKey("a", FieldReplicas, "0"), Causes: []Address{"topic.a"}, Change: &Change{}, Assignment: &Assignment{},
+	}
 	quota := Edit{Key: ValueKey(appQuota, produceRate), Causes: []Address{"quota.User:app"}}
 	grant := Edit{Key: Key{"principal.User:app", FieldACL, "Read"}, Causes: []Address{"principal.User:app"}}
 	for _, test := range []struct {
@@ -81,9 +87,9 @@ func TestAKeyOfOneValueCoversNoOtherEditOfItsAddress(t *testing.T) {
 		{grant, AbsentKey("User:app"), true},
 		{grant, Key{"principal.User:app", FieldACL, "Write"}, false},
 	} {
-		if OnlyKeys([]Key{test.key}).Covers(&test.edit) != test.want {
-			t.Errorf("%+v covers %+v: want %t", test.key, test.edit.Key, test.want)
-		}
+		t.Run(test.key.Words(), func(t *testing.T) {
+			assert.Equal(t, test.want, OnlyKeys([]Key{test.key}).Covers(&test.edit))
+		})
 	}
 }
 
@@ -93,17 +99,22 @@ func TestWhichDeclarationsRevokeAccess(t *testing.T) {
 		FieldAbsent: {ifAdded: true},
 		FieldConfig: {},
 	} {
-		added, removed := KeyChange{Key: Key{Field: field}, After: Present}, KeyChange{Key: Key{Field: field}, Before: Present}
-		if added.Revokes() != revokes.ifAdded || removed.Revokes() != revokes.ifRemoved {
-			t.Errorf("%s: want %+v", field, revokes)
-		}
+		t.Run(string(field), func(t *testing.T) {
+			added := KeyChange{Key: Key{Field: field}, After: Present}
+			removed := KeyChange{Key: Key{Field: field}, Before: Present}
+			assert.Equal(t, revokes.ifAdded, added.Revokes())
+			assert.Equal(t, revokes.ifRemoved, removed.Revokes())
+		})
 	}
 }
 
 func TestWhichDiagnosticsSayThatSomethingIsUnread(t *testing.T) {
-	for code, want := range map[string]bool{Unread: true, JournalUnreadable: true, ACLsUnknown: true, ValueRefused: false} {
-		if p := (Plan{Diagnostics: []diag.Diagnostic{{Code: code}}}); p.HasUnread() != want {
-			t.Errorf("%s: want %t", code, want)
-		}
+	for code, want := range map[string]bool{
+		Unread: true, JournalUnreadable: true, ACLsUnknown: true, ValueRefused: false,
+	} {
+		t.Run(code, func(t *testing.T) {
+			p := Plan{Diagnostics: []diag.Diagnostic{{Code: code}}}
+			assert.Equal(t, want, p.HasUnread())
+		})
 	}
 }

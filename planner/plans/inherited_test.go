@@ -1,9 +1,11 @@
 package plans_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/planner/plans"
 	"ballast/state"
@@ -21,31 +23,48 @@ func TestWhichTopicsLoseRecordsToADefault(t *testing.T) {
 			topic("compacted", "compact", state.SourceDefault), topic("heir", "delete", state.SourceDefault),
 			topic("own", "delete", state.SourceTopic), {Name: "unreadable"},
 		},
-		Unread: []state.Unread{{What: state.PartTopic, Name: "heir"}, {What: state.PartTopic, Name: "secret"}, {What: state.PartLogDirs, Name: "1"}},
+		Unread: []state.Unread{
+			{What: state.PartTopic, Name: "heir"},
+			{What: state.PartTopic, Name: "secret"},
+			{What: state.PartLogDirs, Name: "1"},
+		},
 	}
 	retention := func(topic string, after string, source state.ConfigSource) plans.Change {
-		return plans.Change{Topic: topic, Action: plans.Update, Config: []plans.ConfigChange{{Name: state.RetentionMs, After: &after, AfterSource: source}}}
+		return plans.Change{
+			Topic:  topic,
+			Action: plans.Update,
+			Config: []plans.ConfigChange{{Name: state.RetentionMs, After: &after, AfterSource: source}},
+		}
 	}
 	for name, test := range map[string]struct {
 		after *string
 		first []plans.Change
 		want  string
 	}{
-		"longer":           {new(month), nil, ""},
-		"shorter":          {new(day), nil, `records older than 1 day in topics "heir", "secret", "unreadable"`},
-		"reset":            {nil, nil, `an unknown number of records in topics "heir", "secret", "unreadable"`},
-		"after a creation": {new(day), []plans.Change{{Topic: "secret", Action: plans.Create}}, `records older than 1 day in topics "heir", "unreadable"`},
+		"longer":  {new(month), nil, ""},
+		"shorter": {new(day), nil, `records older than 1 day in topics "heir", "secret", "unreadable"`},
+		"reset":   {nil, nil, `an unknown number of records in topics "heir", "secret", "unreadable"`},
+		"after a creation": {
+			new(day),
+			[]plans.Change{{Topic: "secret", Action: plans.Create}},
+			`records older than 1 day in topics "heir", "unreadable"`,
+		},
 		"after other changes": {
 			new(day),
-			[]plans.Change{retention("heir", week, state.SourceTopic), retention("own", week, state.SourceDefault), {Topic: "unreadable", Action: plans.Delete}},
+			[]plans.Change{
+				retention("heir", week, state.SourceTopic),
+				retention("own", week, state.SourceDefault),
+				{Topic: "unreadable", Action: plans.Delete},
+			},
 			`records older than 1 day in topics "own", "secret"`,
 		},
 	} {
-		edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: "log.retention.ms", After: test.after}}
-		c := plans.ValueChange{Entity: state.Entity{Block: "broker_defaults"}, Values: []plans.ValueEdit{edit}}
-		if c.FindInheritingTopics(s, test.first); c.Values[0].LossWords() != test.want {
-			t.Errorf("%s deletes %q, want %q", name, c.Values[0].LossWords(), test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: "log.retention.ms", After: test.after}}
+			c := plans.ValueChange{Entity: state.Entity{Block: "broker_defaults"}, Values: []plans.ValueEdit{edit}}
+			c.FindInheritingTopics(s, test.first)
+			assert.Equal(t, test.want, c.Values[0].LossWords())
+		})
 	}
 }
 
@@ -55,7 +74,8 @@ func inheriting(retention string, topics ...string) *state.Snapshot {
 	s := &state.Snapshot{Values: map[string]*state.ValueSet{"broker_defaults": defaults}}
 	for _, name := range topics {
 		s.Topics = append(s.Topics, state.Topic{Name: name, Config: map[string]state.ConfigValue{
-			state.CleanupPolicy: {Value: "delete", Source: state.SourceTopic}, state.RetentionMs: {Value: retention, Source: state.SourceCluster},
+			state.CleanupPolicy: {Value: "delete", Source: state.SourceTopic},
+			state.RetentionMs:   {Value: retention, Source: state.SourceCluster},
 		}})
 	}
 	return s
@@ -76,21 +96,17 @@ func TestTopicsThatCannotBeListedAreAssumedToInherit(t *testing.T) {
 	s := inheriting("2000", "a")
 	s.Unread = []state.Unread{{What: state.PartTopicList}}
 	c := shorterDefault(s)
-	if got := c.Values[0].Losses; len(got) != 1 || !slices.Equal(got[0].Topics, []string{"(hidden topics)", "a"}) {
-		t.Errorf("the losses are %v, want one, of the hidden topics and \"a\"", got)
-	}
-	if got := c.Values[1].Topics; got != nil {
-		t.Errorf("%v inherit a number of threads", got)
-	}
+	got := c.Values[0].Losses
+	require.Len(t, got, 1)
+	assert.Equal(t, []string{"(hidden topics)", "a"}, got[0].Topics)
+	assert.Nil(t, c.Values[1].Topics)
 }
 
 func TestAnUnreadableTopicCanOverrideTheDefaultPolicy(t *testing.T) {
 	s := inheriting("2000", "compacted")
 	s.Topics[0].Config[state.CleanupPolicy] = state.ConfigValue{Value: "compact", Source: state.SourceCluster}
 	s.Topics = append(s.Topics, state.Topic{Name: "unreadable"})
-	if got := shorterDefault(s).Values[0].LossWords(); got != `records older than 1 second in topic "unreadable"` {
-		t.Errorf("the default deletes %q", got)
-	}
+	assert.Equal(t, `records older than 1 second in topic "unreadable"`, shorterDefault(s).Values[0].LossWords())
 }
 
 func TestOnlyADefaultThatDeletesRecordsNeedsConsent(t *testing.T) {
@@ -104,9 +120,9 @@ func TestOnlyADefaultThatDeletesRecordsNeedsConsent(t *testing.T) {
 		"an allowed loss": {allowed, 0},
 		"no topics":       {shorterDefault(inheriting("2000")), 0},
 	} {
-		if got := plans.ValueChangesWithoutConsent(&plans.Plan{Values: []plans.ValueChange{test.change}}); len(got) != test.want {
-			t.Errorf("%s: got %+v, want length = %v", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Len(t, plans.ValueChangesWithoutConsent(&plans.Plan{Values: []plans.ValueChange{test.change}}), test.want)
+		})
 	}
 }
 
@@ -124,11 +140,11 @@ func TestConsentToADefaultCoversOnlyTheLossesThatThePlanShows(t *testing.T) {
 		"older records were kept":   {inheriting("9000", "a"), true, loss + `topic "a"`},
 		"fewer records are at risk": {inheriting("1500", "a"), true, ""},
 	} {
-		c := shorterDefault(inheriting("2000", "a"))
-		c.AllowDataLoss = test.allowed
-		if got := strings.Join(c.UnconsentedLosses(test.live, nil), "; "); got != test.want {
-			t.Errorf("%s: got %q, want %v", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			c := shorterDefault(inheriting("2000", "a"))
+			c.AllowDataLoss = test.allowed
+			assert.Equal(t, test.want, strings.Join(c.UnconsentedLosses(test.live, nil), "; "))
+		})
 	}
 }
 
@@ -137,13 +153,15 @@ func TestAnInheritedChangeHasTheLossOfItsOwnTopic(t *testing.T) {
 	s.Topics[0].Config[state.CleanupPolicy] = state.ConfigValue{Value: "compact", Source: state.SourceTopic}
 	p := &plans.Plan{Values: []plans.ValueChange{shorterDefault(s)}}
 	for topic, loses := range map[string]bool{"compacted": false, "heir": true} {
-		if c := p.InheritedChange(topic); len(c.Config) != 1 || c.Changed(state.RetentionMs) == nil || c.LosesData() != loses {
-			t.Errorf("%s: got %+v, want len(Config) = 1, Changed(state.RetentionMs) other than nil and LosesData() = %v", topic, c, loses)
-		}
+		t.Run(topic, func(t *testing.T) {
+			c := p.InheritedChange(topic)
+			assert.Len(t, c.Config, 1)
+			assert.NotNil(t, c.Changed(state.RetentionMs))
+			assert.Equal(t, loses, c.LosesData(), "%+v", c)
+		})
 	}
-	if p.InheritedChange("other") != nil || new(plans.Plan).InheritedChange("heir") != nil {
-		t.Error("a topic inherits a change that does not concern it")
-	}
+	assert.Nil(t, p.InheritedChange("other"))
+	assert.Nil(t, new(plans.Plan).InheritedChange("heir"))
 }
 
 func TestADefaultThatAllowsUncleanElectionsLosesRecordsOnlyOfOfflinePartitions(t *testing.T) {
@@ -153,8 +171,9 @@ func TestADefaultThatAllowsUncleanElectionsLosesRecordsOnlyOfOfflinePartitions(t
 	}
 	edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: state.UncleanElection, After: new("true")}}
 	c := plans.ValueChange{Entity: state.Entity{Block: "broker_defaults"}, Values: []plans.ValueEdit{edit}}
-	c.FindInheritingTopics(&state.Snapshot{Topics: []state.Topic{topic("offline", state.NoLeader), topic("online", 1)}}, nil)
-	if losses := c.Values[0].Losses; len(losses) != 1 || !slices.Equal(losses[0].Topics, []string{"offline"}) {
-		t.Errorf("the losses are %+v, want one, of the topic \"offline\"", losses)
-	}
+	s := &state.Snapshot{Topics: []state.Topic{topic("offline", state.NoLeader), topic("online", 1)}}
+	c.FindInheritingTopics(s, nil)
+	losses := c.Values[0].Losses
+	require.Len(t, losses, 1)
+	assert.Equal(t, []string{"offline"}, losses[0].Topics)
 }

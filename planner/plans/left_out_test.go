@@ -1,8 +1,9 @@
 package plans
 
 import (
-	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/config/diag"
 )
@@ -12,22 +13,16 @@ func TestOnlyTheErrorsOfAPartThatIsLeftOutLetAPlanRun(t *testing.T) {
 		return diag.Diagnostic{Severity: diag.SeverityError, Address: address}
 	}
 	p := &Plan{Errored: true}
-	if p.CanApply() {
-		t.Error("a plan that failed without a diagnostic can be applied")
-	}
+	assert.False(t, p.CanApply(), "it failed without a diagnostic")
 
 	p = &Plan{}
 	p.LeaveOut(TopicKey("a", FieldReplicas, ""), "it does not fit", errorAt("topic.a"))
 	p.LeaveOut(Key{Address: "team.t"}, "it has errors", errorAt("topic.t1"), errorAt("topic.t2"))
-	if got, want := p.LeftOut(), []Address{"team.t", "topic.a"}; !slices.Equal(got, want) {
-		t.Errorf("the plan leaves out %q, want %q", got, want)
-	}
-	if !p.Errored || !p.CanApply() || !p.IsIncomplete() {
-		t.Errorf("errored = %t, can apply = %t, incomplete = %t, want all three", p.Errored, p.CanApply(), p.IsIncomplete())
-	}
+	assert.Equal(t, []Address{"team.t", "topic.a"}, p.LeftOut())
+	assert.True(t, p.Errored)
+	assert.True(t, p.CanApply())
+	assert.True(t, p.IsIncomplete())
 
 	p.Diagnostics = append(p.Diagnostics, errorAt("topic.a"))
-	if p.CanApply() {
-		t.Error("the plan can be applied in spite of an error that no part was left out for")
-	}
+	assert.False(t, p.CanApply(), "no part was left out for this error")
 }

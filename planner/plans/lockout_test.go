@@ -2,9 +2,11 @@ package plans
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -20,7 +22,13 @@ func parseACLs(text string) []state.ACL {
 		if f := strings.Fields(rule); len(f) > 0 {
 			user, host, _ := strings.Cut(f[0], "@")
 			resource := state.Resource{Kind: state.ResourceKind(f[2]), Name: f[3]}
-			acls = append(acls, state.ACL{Principal: "User:" + user, Operation: state.Operation(f[1]), Resource: resource, Host: cmp.Or(host, "*"), Deny: len(f) > 4})
+			acls = append(acls, state.ACL{
+				Principal: "User:" + user,
+				Operation: state.Operation(f[1]),
+				Resource:  resource,
+				Host:      cmp.Or(host, "*"),
+				Deny:      len(f) > 4,
+			})
 		}
 	}
 	return state.SortedACLs(acls)
@@ -38,62 +46,99 @@ func TestLockouts(t *testing.T) {
 		name, stays, revoke, grant string
 		want                       string
 	}{
-		{"its rights on topics", admin, "me All topic *", "", refused},
-		{"narrower rights", admin, "me All topic *", "me All topic orders", refused},
-		{"wider rights", admin, "me All topic orders", "me All topic *", ""},
-		{"a right that it does not use", admin + "me Describe topic *", "me Read topic orders", "", ""},
-		{"its journal", admin + "me Describe topic *", "me Write topic *", "", refused},
-		{"its lock", admin, "me Read group journal", "", refused},
-		{"everybody's rights", admin, "* All topic *", "", refused},
-		{"everybody's rights, as a super user", "", "* All topic *", "", ""},
-		{"under a mapped name", "mapped All cluster kafka-cluster", "mapped All topic *", "", refused},
-		{"its right to change ACLs", "", admin, "", refused},
-		{"a right on the cluster that it does not use", admin, "me IdempotentWrite cluster kafka-cluster", "", ""},
-		{"a DENY for itself", full, "", "me Describe topic orders deny", refused},
-		{"a DENY for everybody", admin, "", "* All cluster kafka-cluster deny", refused},
-		{"a DENY of what it does not do", full, "", "* Write topic other deny", ""},
-		{"another admin", admin + "other All cluster kafka-cluster", "other All topic *", "", ""},
-		{"the first ACL of an open topic", admin, "", "app Read topic orders", refused},
-		{"the first ACL, as a super user", "", "", "app Read topic orders", ""},
-		{"the journal's first ACL, without any ACL", "", "", "app Read topic journal", refused},
-		{"a DENY for everybody, without any ACL", "", "", "* All topic * deny", refused},
-		{"the first ACL of a new topic", admin, "", "app Read topic new", refused},
-		{"the first ACL of a later topic", admin, "", "app Read topic later", limited},
-		{"the same by a team", admin, "", "team Read topic later", refused},
-		{"a safeguard against deletions", full, "", "me Delete topic * deny", limited},
-		{"a right that this plan needs", full, "", "me Create topic * deny", refused},
-		{"a banned host", full, "", "*@192.0.2.1 All topic * deny", limited},
-		{"a ban of its own host", admin + "me@192.0.2.1 All topic *", "", "*@192.0.2.1 All topic * deny", refused},
-		{"the brokers' right", full, node, "", fenced},
-		{"the brokers' right as the last ACL", "", node, "", fenced},
-		{"the brokers' right within All", full, "node All" + cluster, "", fenced},
-		{"All is narrowed to it", full, "node All" + cluster, node, ""},
-		{"it is narrowed to one host", full, node, "node@192.0.2.1 ClusterAction" + cluster, fenced},
-		{"a range replaces its host", full, "node@192.0.2.1 All" + cluster, "node@192.0.2.0/24 All" + cluster, fenced},
-		{"its range is banned", "node@192.0.2.1 ClusterAction" + cluster, "", "*@192.0.2.0/24 All" + cluster + " deny", fenced},
-		{"everybody keeps it", full + "* ClusterAction" + cluster, node, "", ""},
-		{"everybody loses it", full, "* ClusterAction" + cluster, "", fenced},
-		{"it is denied to everybody", full + node, "", "* ClusterAction" + cluster + " deny", fenced},
-		{"it is denied to one who lacks it", full + node, "", "app All" + cluster + " deny", ""},
-		{"with consent", full, "consenting All" + cluster, "", "warning cluster_lockout"},
-		{"the first ACL of an open cluster", "", "", "app IdempotentWrite" + cluster, fenced},
-		{"the first ACLs serve all", "", "", admin + node, ""},
-		{"the first ACL of a closed cluster", "app Read group web", "", "app IdempotentWrite" + cluster, ""},
+		{name: "its rights on topics", stays: admin, revoke: "me All topic *", want: refused},
+		{name: "narrower rights", stays: admin, revoke: "me All topic *", grant: "me All topic orders", want: refused},
+		{name: "wider rights", stays: admin, revoke: "me All topic orders", grant: "me All topic *", want: ""},
+		{
+			name: "a right that it does not use", stays: admin + "me Describe topic *", revoke: "me Read topic orders", want: "",
+		},
+		{name: "its journal", stays: admin + "me Describe topic *", revoke: "me Write topic *", want: refused},
+		{name: "its lock", stays: admin, revoke: "me Read group journal", want: refused},
+		{name: "everybody's rights", stays: admin, revoke: "* All topic *", want: refused},
+		{name: "everybody's rights, as a super user", revoke: "* All topic *", want: ""},
+		{name: "under a mapped name", stays: "mapped All cluster kafka-cluster", revoke: "mapped All topic *", want: refused},
+		{name: "its right to change ACLs", revoke: admin, want: refused},
+		{
+			name:   "a right on the cluster that it does not use",
+			stays:  admin,
+			revoke: "me IdempotentWrite cluster kafka-cluster",
+			want:   "",
+		},
+		{name: "a DENY for itself", stays: full, grant: "me Describe topic orders deny", want: refused},
+		{name: "a DENY for everybody", stays: admin, grant: "* All cluster kafka-cluster deny", want: refused},
+		{name: "a DENY of what it does not do", stays: full, grant: "* Write topic other deny", want: ""},
+		{name: "another admin", stays: admin + "other All cluster kafka-cluster", revoke: "other All topic *", want: ""},
+		{name: "the first ACL of an open topic", stays: admin, grant: "app Read topic orders", want: refused},
+		{name: "the first ACL, as a super user", grant: "app Read topic orders", want: ""},
+		{name: "the journal's first ACL, without any ACL", grant: "app Read topic journal", want: refused},
+		{name: "a DENY for everybody, without any ACL", grant: "* All topic * deny", want: refused},
+		{name: "the first ACL of a new topic", stays: admin, grant: "app Read topic new", want: refused},
+		{name: "the first ACL of a later topic", stays: admin, grant: "app Read topic later", want: limited},
+		{name: "the same by a team", stays: admin, grant: "team Read topic later", want: refused},
+		{name: "a safeguard against deletions", stays: full, grant: "me Delete topic * deny", want: limited},
+		{name: "a right that this plan needs", stays: full, grant: "me Create topic * deny", want: refused},
+		{name: "a banned host", stays: full, grant: "*@192.0.2.1 All topic * deny", want: limited},
+		{
+			name:  "a ban of its own host",
+			stays: admin + "me@192.0.2.1 All topic *",
+			grant: "*@192.0.2.1 All topic * deny",
+			want:  refused,
+		},
+		{name: "the brokers' right", stays: full, revoke: node, want: fenced},
+		{name: "the brokers' right as the last ACL", revoke: node, want: fenced},
+		{name: "the brokers' right within All", stays: full, revoke: "node All" + cluster, want: fenced},
+		{name: "All is narrowed to it", stays: full, revoke: "node All" + cluster, grant: node, want: ""},
+		{
+			name:   "it is narrowed to one host",
+			stays:  full,
+			revoke: node,
+			grant:  "node@192.0.2.1 ClusterAction" + cluster,
+			want:   fenced,
+		},
+		{
+			name:   "a range replaces its host",
+			stays:  full,
+			revoke: "node@192.0.2.1 All" + cluster,
+			grant:  "node@192.0.2.0/24 All" + cluster,
+			want:   fenced,
+		},
+		{
+			name:  "its range is banned",
+			stays: "node@192.0.2.1 ClusterAction" + cluster,
+			grant: "*@192.0.2.0/24 All" + cluster + " deny",
+			want:  fenced,
+		},
+		{name: "everybody keeps it", stays: full + "* ClusterAction" + cluster, revoke: node, want: ""},
+		{name: "everybody loses it", stays: full, revoke: "* ClusterAction" + cluster, want: fenced},
+		{name: "it is denied to everybody", stays: full + node, grant: "* ClusterAction" + cluster + " deny", want: fenced},
+		{name: "it is denied to one who lacks it", stays: full + node, grant: "app All" + cluster + " deny", want: ""},
+		{name: "with consent", stays: full, revoke: "consenting All" + cluster, want: "warning cluster_lockout"},
+		{name: "the first ACL of an open cluster", grant: "app IdempotentWrite" + cluster, want: fenced},
+		{name: "the first ACLs serve all", grant: admin + node, want: ""},
+		{
+			name:  "the first ACL of a closed cluster",
+			stays: "app Read group web",
+			grant: "app IdempotentWrite" + cluster,
+			want:  "",
+		},
 	} {
-		live := &state.Snapshot{
-			Topics: []state.Topic{{Name: "orders"}},
-			Access: &state.Access{Authorizer: true, Reader: []string{"User:me"}, Groups: []string{"web"}, ACLs: parseACLs(c.stays + "," + c.revoke)},
-		}
-		change := AccessChange{Grants: parseACLs(c.grant), Revocations: parseACLs(c.revoke)}
-		change.Principal = parseACLs(c.grant + "," + c.revoke)[0].Principal
-		p := &Plan{Access: []AccessChange{change}, Journal: config.Journal{Backend: config.KafkaJournal, Topic: "journal"}}
-		p.Changes = []Change{{Topic: "new", Action: Create}}
-		p.Access[0].AllowClusterLockout = change.Principal == "User:consenting"
-		found := Lockouts(p, live, func(g config.Grantee) bool { return g.Principal == "User:team" })
-		got := strings.Join(lists.Map(found, func(d diag.Diagnostic) string { return string(d.Severity) + " " + d.Code }), "; ")
-		if got != c.want {
-			t.Errorf("%s: got %q, want %q: %v", c.name, got, c.want, lists.Map(found, diag.Diagnostic.Message))
-		}
+		t.Run(c.name, func(t *testing.T) {
+			live := &state.Snapshot{
+				Topics: []state.Topic{{Name: "orders"}},
+				Access: &state.Access{
+					Authorizer: true, Reader: []string{"User:me"}, Groups: []string{"web"}, ACLs: parseACLs(c.stays + "," + c.revoke),
+				},
+			}
+			change := AccessChange{Grants: parseACLs(c.grant), Revocations: parseACLs(c.revoke)}
+			change.Principal = parseACLs(c.grant + "," + c.revoke)[0].Principal
+			p := &Plan{Access: []AccessChange{change}, Journal: config.Journal{Backend: config.KafkaJournal, Topic: "journal"}}
+			p.Changes = []Change{{Topic: "new", Action: Create}}
+			p.Access[0].AllowClusterLockout = change.Principal == "User:consenting"
+			found := Lockouts(p, live, func(g config.Grantee) bool { return g.Principal == "User:team" })
+			verdicts := lists.Map(found, func(d diag.Diagnostic) string { return string(d.Severity) + " " + d.Code })
+			got := strings.Join(verdicts, "; ")
+			assert.Equal(t, c.want, got)
+		})
 	}
 }
 
@@ -108,35 +153,42 @@ func TestAPlanKeepsTheRightToConfigureBrokersIfItNeedsIt(t *testing.T) {
 		"a move between log dirs": {Plan{LogDirMoves: make([]LogDirMove, 1)}, true},
 		"a plain value":           {Plan{Values: make([]ValueChange, 1)}, true},
 	} {
-		const right = "me AlterConfigs cluster kafka-cluster"
-		acls := parseACLs("me Alter cluster kafka-cluster, me DescribeConfigs cluster kafka-cluster, me All topic *," + right)
-		live := &state.Snapshot{
-			Topics: []state.Topic{{Name: "orders"}},
-			Access: &state.Access{Authorizer: true, Reader: []string{"User:me"}, ACLs: acls},
-		}
-		c.plan.Access = []AccessChange{{Grantee: config.Grantee{Principal: "User:me"}, Revocations: parseACLs(right)}}
-		found := Lockouts(&c.plan, live, func(config.Grantee) bool { return false })
-		if diag.HasErrors(found) != c.refused {
-			t.Errorf("%s: got %v, want refused = %v", name, lists.Map(found, diag.Diagnostic.Message), c.refused)
-		}
+		t.Run(name, func(t *testing.T) {
+			const right = "me AlterConfigs cluster kafka-cluster"
+			acls := parseACLs("me Alter cluster kafka-cluster, me DescribeConfigs cluster kafka-cluster, me All topic *," +
+				right)
+			live := &state.Snapshot{
+				Topics: []state.Topic{{Name: "orders"}},
+				Access: &state.Access{Authorizer: true, Reader: []string{"User:me"}, ACLs: acls},
+			}
+			c.plan.Access = []AccessChange{{Grantee: config.Grantee{Principal: "User:me"}, Revocations: parseACLs(right)}}
+			found := Lockouts(&c.plan, live, func(config.Grantee) bool { return false })
+			assert.Equal(t, c.refused, diag.HasErrors(found))
+		})
 	}
 }
 
 func TestTheFirstACLsAreRefusedOnlyInDoubt(t *testing.T) {
-	for want, access := range map[string]state.Access{
-		"locks_out_ballast cluster_lockout": {},
-		"cluster_lockout":                   {BrokersNeedACLs: true},
-		"":                                  {BrokersNeedACLs: true, ControllersNeedACLs: true},
+	for name, test := range map[string]struct {
+		want   string
+		access state.Access
+	}{
+		"nobody is known to need ACLs": {"locks_out_ballast cluster_lockout", state.Access{}},
+		"brokers need ACLs":            {"cluster_lockout", state.Access{BrokersNeedACLs: true}},
+		"controllers need them too":    {"", state.Access{BrokersNeedACLs: true, ControllersNeedACLs: true}},
 	} {
-		access.Reader, access.Groups = []string{"User:me"}, []string{"web"}
-		p := &Plan{
-			Access:  []AccessChange{{Grants: parseACLs("ci Alter cluster kafka-cluster, ci Describe topic *, ci Read topic journal")}},
-			Journal: config.Journal{Backend: config.KafkaJournal, Topic: "journal"},
-		}
-		found := Lockouts(p, &state.Snapshot{Access: &access}, func(config.Grantee) bool { return false })
-		if got := strings.Join(lists.Map(found, func(d diag.Diagnostic) string { return d.Code }), " "); got != want {
-			t.Errorf("with %+v: got %q, want %q", access, got, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			test.access.Reader, test.access.Groups = []string{"User:me"}, []string{"web"}
+			p := &Plan{
+				Access: []AccessChange{
+					{Grants: parseACLs("ci Alter cluster kafka-cluster, ci Describe topic *, ci Read topic journal")},
+				},
+				Journal: config.Journal{Backend: config.KafkaJournal, Topic: "journal"},
+			}
+			found := Lockouts(p, &state.Snapshot{Access: &test.access}, func(config.Grantee) bool { return false })
+			got := strings.Join(lists.Map(found, func(d diag.Diagnostic) string { return d.Code }), " ")
+			assert.Equal(t, test.want, got)
+		})
 	}
 }
 
@@ -146,13 +198,14 @@ func TestNoStepLeavesWiderAccessThanBeforeOrAfter(t *testing.T) {
 		Grants:      parseACLs("app Read topic *, app Read topic new deny"),
 		Revocations: parseACLs("app Write topic *, app Write topic old deny"),
 	}
-	var got []string
-	for _, s := range Order(&Plan{Access: []AccessChange{change}}) {
-		got = append(got, fmt.Sprint(s.Kind == Grant, s.ACLs, s.Needs))
-	}
-	const want = `true [DENY Read on topic "new"] []; true [Read on topic "*"] [1]; ` +
-		`false [Write on topic "*"] [1 2]; false [DENY Write on topic "old"] [1 2 3]`
-	if strings.Join(got, "; ") != want {
-		t.Errorf("got %+v, want strings.Join(got, ; ) = %v", got, want)
+	steps := Order(&Plan{Access: []AccessChange{change}})
+	require.Len(t, steps, 4)
+	for i, want := range []Step{
+		{Kind: Grant, ACLs: parseACLs("app Read topic new deny")},
+		{Kind: Grant, ACLs: parseACLs("app Read topic *"), Needs: []int{1}},
+		{Kind: Revoke, ACLs: parseACLs("app Write topic *"), Needs: []int{1, 2}},
+		{Kind: Revoke, ACLs: parseACLs("app Write topic old deny"), Needs: []int{1, 2, 3}},
+	} {
+		assert.Equal(t, want, Step{Kind: steps[i].Kind, ACLs: steps[i].ACLs, Needs: steps[i].Needs})
 	}
 }

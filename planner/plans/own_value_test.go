@@ -1,8 +1,9 @@
 package plans
 
 import (
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/state"
 )
@@ -15,27 +16,30 @@ func TestDifferentValuesNeverLookTheSame(t *testing.T) {
 		live, declared OwnValue
 		want           string
 	}{
-		{size, SetTo("1000000"), SetTo("2000000"), "it is 1.0 MB, declared 2.0 MB"},
-		{size, SetTo("1048576"), SetTo("1000000"), "it is 1048576, declared 1000000"},
-		{size, Absent, SetTo("1000000"), "it is unset, declared 1.0 MB"},
-		{ConfigKey("a", "retention.bytes"), SetTo("-1"), SetTo("-5"), "it is -1, declared -5"},
-		{policy, SetTo(""), Absent, `it is "", declared unset`},
-		{policy, SetTo("unset"), Absent, `it is "unset", declared unset`},
-		{policy, SetTo("a\nb"), SetTo("absent"), `it is "a\nb", declared absent`},
-		{ValueKey(appQuota, produceRate), SetTo("5000001"), SetTo("5000000"), "it is 5000001, declared 5000000"},
-		{maxBytes, Number(1048576), Number(1000000), "it is 1048576, declared 1000000"},
+		{key: size, live: SetTo("1000000"), declared: SetTo("2000000"), want: "it is 1.0 MB, declared 2.0 MB"},
+		{key: size, live: SetTo("1048576"), declared: SetTo("1000000"), want: "it is 1048576, declared 1000000"},
+		{key: size, live: Absent, declared: SetTo("1000000"), want: "it is unset, declared 1.0 MB"},
+		{key: ConfigKey("a", "retention.bytes"), live: SetTo("-1"), declared: SetTo("-5"), want: "it is -1, declared -5"},
+		{key: policy, live: SetTo(""), declared: Absent, want: `it is "", declared unset`},
+		{key: policy, live: SetTo("unset"), declared: Absent, want: `it is "unset", declared unset`},
+		{key: policy, live: SetTo("a\nb"), declared: SetTo("absent"), want: `it is "a\nb", declared absent`},
+		{
+			key:      ValueKey(appQuota, produceRate),
+			live:     SetTo("5000001"),
+			declared: SetTo("5000000"),
+			want:     "it is 5000001, declared 5000000",
+		},
+		{key: maxBytes, live: Number(1048576), declared: Number(1000000), want: "it is 1048576, declared 1000000"},
 	} {
-		if got := test.key.DescribeDifference(test.live, test.declared); got != test.want {
-			t.Errorf("%s and %s are worded as %q, want %q", test.live, test.declared, got, test.want)
-		}
+		t.Run(test.want, func(t *testing.T) {
+			assert.Equal(t, test.want, test.key.DescribeDifference(test.live, test.declared))
+		})
 	}
 }
 
 func TestRoundingDoesNotHideAChangeOfTheValueInEffect(t *testing.T) {
 	c := ConfigChange{Name: "retention.bytes", Before: new("1048576"), After: new("1000000")}
-	if got, want := c.Words(), "retention.bytes changes from 1048576 to 1000000"; got != want {
-		t.Errorf("the change is worded as %q, want %q", got, want)
-	}
+	assert.Equal(t, "retention.bytes changes from 1048576 to 1000000", c.Words())
 }
 
 func TestAKeyReadsOnlyWhatIsSetAtItsAddress(t *testing.T) {
@@ -49,22 +53,24 @@ func TestAKeyReadsOnlyWhatIsSetAtItsAddress(t *testing.T) {
 		},
 		Unread: []state.Unread{{What: state.PartTopic, Name: "hidden"}},
 	}
-	for _, test := range []struct {
+	for name, test := range map[string]struct {
 		key       Key
 		want      OwnValue
 		isUnknown bool
 	}{
-		{key: ConfigKey("a", "segment.ms"), want: SetTo("1")},
-		{key: ConfigKey("a", "retention.ms"), want: Absent},
-		{key: ConfigKey("missing", "segment.ms")},
-		{key: TopicKey("missing", FieldExists, ""), want: Absent},
-		{key: TopicKey("hidden", FieldExists, ""), isUnknown: true},
-		{key: ConfigKey("no-configs", "segment.ms"), isUnknown: true},
-		{key: ValueKey(appQuota, produceRate), isUnknown: true},
+		"an override":                 {key: ConfigKey("a", "segment.ms"), want: SetTo("1")},
+		"an inherited value":          {key: ConfigKey("a", "retention.ms"), want: Absent},
+		"a config of a missing topic": {key: ConfigKey("missing", "segment.ms")},
+		"a missing topic":             {key: TopicKey("missing", FieldExists, ""), want: Absent},
+		"a hidden topic":              {key: TopicKey("hidden", FieldExists, ""), isUnknown: true},
+		"unread configs":              {key: ConfigKey("no-configs", "segment.ms"), isUnknown: true},
+		"unread quotas":               {key: ValueKey(appQuota, produceRate), isUnknown: true},
 	} {
-		if got := test.key.Read(live); got.Value != test.want || got.IsUnknown() != test.isUnknown {
-			t.Errorf("%s reads as %+v, want the value %q and unknown = %t", test.key.Words(), got, test.want, test.isUnknown)
-		}
+		t.Run(name, func(t *testing.T) {
+			got := test.key.Read(live)
+			assert.Equal(t, test.want, got.Value)
+			assert.Equal(t, test.isUnknown, got.IsUnknown())
+		})
 	}
 }
 
@@ -73,14 +79,14 @@ func TestAnInheritedValueIsNotAnOwnValue(t *testing.T) {
 		"it is unset, declared 1 second": {BeforeSource: state.SourceDefault, AfterSource: state.SourceTopic},
 		"it is 1 second, declared unset": {BeforeSource: state.SourceTopic, AfterSource: state.SourceDefault},
 	} {
-		change.Name, change.Before, change.After = "segment.ms", new("1000"), new("1000")
-		c := Change{Topic: "a", Action: Update, Config: []ConfigChange{change}}
-		var got []string
-		for e := range c.Edits() {
-			got = append(got, e.DescribeDifference(e.Own()))
-		}
-		if strings.Join(got, "; ") != want {
-			t.Errorf("the edits are worded as %q, want %q", got, want)
-		}
+		t.Run(want, func(t *testing.T) {
+			change.Name, change.Before, change.After = "segment.ms", new("1000"), new("1000")
+			c := Change{Topic: "a", Action: Update, Config: []ConfigChange{change}}
+			var got []string
+			for e := range c.Edits() {
+				got = append(got, e.DescribeDifference(e.Own()))
+			}
+			assert.Equal(t, []string{want}, got)
+		})
 	}
 }

@@ -3,7 +3,10 @@ package plans
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/state"
+	"ballast/test/given"
 )
 
 func TestWhichBrokersMakeAPlanStale(t *testing.T) {
@@ -20,11 +23,13 @@ func TestWhichBrokersMakeAPlanStale(t *testing.T) {
 		"unlisted, with replicas": {AssumedBroker{2, "a"}, nil, ""},
 		"unregistered":            {AssumedBroker{1, "a"}, nil, "not registered"},
 	} {
-		p := planOf(Create, Change{})
-		p.Changes = append(p.Changes, Change{Topic: "b", Action: Update}) // This change places no replicas.
-		p.Assumptions.Brokers = []AssumedBroker{c.planned}
-		b := state.Topic{Name: "b", Partitions: []state.Partition{{Replicas: brokers(2)}}}
-		wantOnly(t, name, Stale(p, &state.Snapshot{Brokers: c.live, Topics: []state.Topic{b}}), c.want)
+		t.Run(name, func(t *testing.T) {
+			p := planOf(Create, Change{})
+			p.Changes = append(p.Changes, Change{Topic: "b", Action: Update}) // This change places no replicas.
+			p.Assumptions.Brokers = []AssumedBroker{c.planned}
+			b := state.Topic{Name: "b", Partitions: []state.Partition{{Replicas: given.On(2)}}}
+			expectRefusal(t, Stale(p, &state.Snapshot{Brokers: c.live, Topics: []state.Topic{b}}), c.want)
+		})
 	}
 }
 
@@ -37,33 +42,35 @@ func TestWhichOverridesMakeAPlanStale(t *testing.T) {
 		"segment.ms=9 retention.ms=2 flush.ms=1": {"flush.ms", ""},
 		"segment.ms=9 retention.ms=2 ignored=1":  {"", ""},
 	} {
-		s := &state.Snapshot{Topics: []state.Topic{{Name: "a", Config: overrides(live)}}}
-		change := Change{Config: retention("1", "2", "")}
-		update := planOf(Update, change)
-		update.Assumptions.Overrides = map[string]map[string]string{"a": parseConfigs("segment.ms=9")}
-		update.Assumptions.Ignored = map[string][]string{"a": {"ignored"}}
-		wantOnly(t, live, Stale(update, s), want.update)
-		wantOnly(t, live+", of a new topic", Stale(planOf(Create, change), s), want.creation)
+		t.Run(live, func(t *testing.T) {
+			s := &state.Snapshot{Topics: []state.Topic{{Name: "a", Config: overrides(live)}}}
+			change := Change{Config: retention("1", "2", "")}
+			update := planOf(Update, change)
+			update.Assumptions.Overrides = map[string]map[string]string{"a": parseConfigs("segment.ms=9")}
+			update.Assumptions.Ignored = map[string][]string{"a": {"ignored"}}
+			expectRefusal(t, Stale(update, s), want.update)
+			expectRefusal(t, Stale(planOf(Create, change), s), want.creation)
+		})
 	}
 }
 
 // Apply waits until it can read the configs, so that an interrupted run can be repeated.
 func TestUnreadableConfigsOfANewTopicAreNotStale(t *testing.T) {
 	p := planOf(Create, Change{Config: retention("1", "2", "")})
-	wantOnly(t, "unreadable", Stale(p, &state.Snapshot{Topics: []state.Topic{{Name: "a"}}}), "")
+	assert.Empty(t, Stale(p, &state.Snapshot{Topics: []state.Topic{{Name: "a"}}}))
 }
 
 func TestWhichTopicsMakeAPlanStale(t *testing.T) {
-	// on returns a topic with one partition on each of the brokers.
-	on := func(replicas ...state.BrokerID) []state.Topic {
+	// topicOn returns a topic with one partition on each of the brokers.
+	topicOn := func(replicas ...state.BrokerID) []state.Topic {
 		topic := state.Topic{Name: "a", ID: "1"}
 		for _, id := range replicas {
-			topic.Partitions = append(topic.Partitions, state.Partition{Replicas: brokers(id)})
+			topic.Partitions = append(topic.Partitions, state.Partition{Replicas: given.On(id)})
 		}
 		return []state.Topic{topic}
 	}
-	moved := Assignment{Before: brokers(1), After: brokers(2)}
-	added := Assignment{Partition: 1, After: brokers(3)}
+	moved := Assignment{Before: given.On(1), After: given.On(2)}
+	added := Assignment{Partition: 1, After: given.On(3)}
 	move := planOf(Update, Change{TopicID: "1", Assignments: []Assignment{moved}})
 	growth := planOf(Update, Change{Partitions: &BeforeAfter{1, 2}, Assignments: []Assignment{moved, added}})
 	creation := planOf(Create, Change{Partitions: &BeforeAfter{0, 2}})
@@ -74,27 +81,28 @@ func TestWhichTopicsMakeAPlanStale(t *testing.T) {
 		// places is true if replicas remain to be placed. A new broker then makes the plan stale.
 		places bool
 	}{
-		"not moved yet":        {move, on(1), "", true},
-		"moved":                {move, on(2), "", false},
-		"moved elsewhere":      {move, on(4), "a-0", true},
-		"no such partition":    {move, on(), "a-0", true},
-		"deleted":              {move, nil, "deleted", false},
-		"created again":        {move, []state.Topic{{Name: "a", ID: "2"}}, "another topic", false},
-		"deleted as planned":   {planOf(Delete, Change{TopicID: "1"}), nil, "", false},
-		"not added yet":        {growth, on(2), "", true},
-		"not added, and moved": {growth, on(4), "a-0", true},
-		"added":                {growth, on(2, 3), "", false},
-		"added elsewhere":      {growth, on(2, 4), "a-1", true},
-		"more added":           {growth, on(2, 3, 3), "3 partitions", false},
-		"created by a client":  {creation, on(1), "1 partition", false},
+		"not moved yet":        {plan: move, live: topicOn(1), want: "", places: true},
+		"moved":                {plan: move, live: topicOn(2), want: "", places: false},
+		"moved elsewhere":      {plan: move, live: topicOn(4), want: "a-0", places: true},
+		"no such partition":    {plan: move, live: topicOn(), want: "a-0", places: true},
+		"deleted":              {plan: move, want: "deleted", places: false},
+		"created again":        {plan: move, live: []state.Topic{{Name: "a", ID: "2"}}, want: "another topic", places: false},
+		"deleted as planned":   {plan: planOf(Delete, Change{TopicID: "1"}), want: "", places: false},
+		"not added yet":        {plan: growth, live: topicOn(2), want: "", places: true},
+		"not added, and moved": {plan: growth, live: topicOn(4), want: "a-0", places: true},
+		"added":                {plan: growth, live: topicOn(2, 3), want: "", places: false},
+		"added elsewhere":      {plan: growth, live: topicOn(2, 4), want: "a-1", places: true},
+		"more added":           {plan: growth, live: topicOn(2, 3, 3), want: "3 partitions", places: false},
+		"created by a client":  {plan: creation, live: topicOn(1), want: "1 partition", places: false},
 	} {
-		s := &state.Snapshot{Topics: c.live}
-		reasons := Stale(c.plan, s)
-		wantOnly(t, name, reasons, c.want)
-		s.Brokers = []state.Broker{{ID: 9}}
-		if got := Stale(c.plan, s); (len(got) > len(reasons)) != c.places {
-			t.Errorf("%s, with a new broker: got %q", name, got)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := &state.Snapshot{Topics: c.live}
+			reasons := Stale(c.plan, s)
+			expectRefusal(t, reasons, c.want)
+			s.Brokers = []state.Broker{{ID: 9}}
+			got := Stale(c.plan, s)
+			assert.Equal(t, c.places, len(got) > len(reasons), "%q", got)
+		})
 	}
 }
 
@@ -112,17 +120,26 @@ func TestAResetNeedsReadableConfigs(t *testing.T) {
 		"unreadable now":     {read, nil, "unreadable"},
 		"unreadable before":  {nil, overrides(""), "unreadable"},
 	} {
-		p := planOf(Update, Change{Config: []ConfigChange{{Name: state.RetentionMs, After: new("2"), AfterSource: state.SourceCluster}}})
-		p.Assumptions.Overrides = c.read
-		wantOnly(t, name, Stale(p, &state.Snapshot{Topics: []state.Topic{{Name: "a", Config: c.live}}}), c.want)
+		t.Run(name, func(t *testing.T) {
+			p := planOf(Update, Change{
+				Config: []ConfigChange{{Name: state.RetentionMs, After: new("2"), AfterSource: state.SourceCluster}},
+			})
+			p.Assumptions.Overrides = c.read
+			expectRefusal(t, Stale(p, &state.Snapshot{Topics: []state.Topic{{Name: "a", Config: c.live}}}), c.want)
+		})
 	}
 }
 
 func TestAPlanIsBoundToItsClusterAndItsLogDirs(t *testing.T) {
-	wantOnly(t, "another cluster", Stale(&Plan{}, &state.Snapshot{ClusterID: "other"}), "the cluster")
-	p := &Plan{LogDirMoves: []LogDirMove{{TopicPartition: state.TopicPartition{Topic: "a"}, Broker: 1, From: "/a", To: "/b"}}}
+	expectRefusal(t, Stale(&Plan{}, &state.Snapshot{ClusterID: "other"}), "the cluster")
+	p := &Plan{
+		LogDirMoves: []LogDirMove{{TopicPartition: state.TopicPartition{Topic: "a"}, Broker: 1, From: "/a", To: "/b"}},
+	}
 	for path, want := range map[string]string{"/a": "", "/b": "", "": "", "/c": `is now "/c"`} {
-		live := state.Partition{Replicas: brokers(1), LogDirs: state.ReplicaDirs{{Broker: 1, Path: path}}}
-		wantOnly(t, path, Stale(p, &state.Snapshot{Topics: []state.Topic{{Name: "a", Partitions: []state.Partition{live}}}}), want)
+		t.Run(path, func(t *testing.T) {
+			live := state.Partition{Replicas: given.On(1), LogDirs: state.ReplicaDirs{{Broker: 1, Path: path}}}
+			s := &state.Snapshot{Topics: []state.Topic{{Name: "a", Partitions: []state.Partition{live}}}}
+			expectRefusal(t, Stale(p, s), want)
+		})
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/state"
 )
 
@@ -25,17 +27,19 @@ func valueChange(e state.Entity, names ...string) ValueChange {
 
 func TestAValueIsShownInItsUnit(t *testing.T) {
 	for _, test := range []struct{ name, before, after, want string }{
-		{produceRate, "5000000", "7000000", "5.0 MB/s to 7.0 MB/s"},
-		{produceRate, "5000000", "5000001", "5000000 to 5000001"},
-		{"request_percentage", "50", "12.5", "50 % to 12.5 %"},
-		{"controller_mutation_rate", "5", "10", "5 per second to 10 per second"},
-		{"of_a_newer_kafka", "5000", "7000", "5000 to 7000"},
+		{name: produceRate, before: "5000000", after: "7000000", want: "5.0 MB/s to 7.0 MB/s"},
+		{name: produceRate, before: "5000000", after: "5000001", want: "5000000 to 5000001"},
+		{name: "request_percentage", before: "50", after: "12.5", want: "50 % to 12.5 %"},
+		{name: "controller_mutation_rate", before: "5", after: "10", want: "5 per second to 10 per second"},
+		{name: "of_a_newer_kafka", before: "5000", after: "7000", want: "5000 to 7000"},
 	} {
-		c := ValueChange{Entity: appQuota}
-		before, after := c.Words(&ValueEdit{StepConfig: StepConfig{Name: test.name, Before: &test.before, After: &test.after}})
-		if got := before + " to " + after; got != test.want {
-			t.Errorf("%s: got %s, want %s", test.name, got, test.want)
-		}
+		t.Run(test.name, func(t *testing.T) {
+			c := ValueChange{Entity: appQuota}
+			before, after := c.Words(&ValueEdit{
+				StepConfig: StepConfig{Name: test.name, Before: &test.before, After: &test.after},
+			})
+			assert.Equal(t, test.want, before+" to "+after)
+		})
 	}
 }
 
@@ -49,10 +53,12 @@ func TestWhichValuesMakeAPlanStale(t *testing.T) {
 		"producer_byte_rate=3":                      "is now 3 B/s, but the plan changes it from 2 B/s to 1 B/s",
 		"consumer_byte_rate=3":                      "is now unset",
 	} {
-		quotas := &state.ValueSet{Entities: map[string]map[string]string{appQuota.Name: parseConfigs(live)}}
-		wantOnly(t, live, Stale(p, &state.Snapshot{Values: map[string]*state.ValueSet{"quota": quotas}}), want)
+		t.Run(live, func(t *testing.T) {
+			quotas := &state.ValueSet{Entities: map[string]map[string]string{appQuota.Name: parseConfigs(live)}}
+			expectRefusal(t, Stale(p, &state.Snapshot{Values: map[string]*state.ValueSet{"quota": quotas}}), want)
+		})
 	}
-	wantOnly(t, "not read", Stale(p, &state.Snapshot{}), "")
+	assert.Empty(t, Stale(p, &state.Snapshot{}))
 }
 
 func TestAPlanCanHaveOnlyValuesThatABlockCanDeclare(t *testing.T) {
@@ -76,9 +82,10 @@ func TestAPlanCanHaveOnlyValuesThatABlockCanDeclare(t *testing.T) {
 		"a value twice":          {changes{valueChange(appQuota, produceRate, produceRate)}, false},
 		"an entity twice":        {changes{quota, quota}, false},
 	} {
-		if err := checkValues(test.changes); (err == nil) != test.valid {
-			t.Errorf("%s: got %v, want success: %v", name, err, test.valid)
-		}
+		t.Run(name, func(t *testing.T) {
+			err := checkValues(test.changes)
+			assert.Equal(t, test.valid, err == nil, "%v", err)
+		})
 	}
 }
 
@@ -87,7 +94,11 @@ func TestADefaultWaitsForTheStepsOfTopicsThatItDependsOn(t *testing.T) {
 	p := &Plan{
 		Brokers: []Broker{{ID: 1, Cordons: new(true)}},
 		Changes: []Change{
-			{Topic: "configured", Action: Update, Config: []ConfigChange{{Name: "segment.ms", After: new("1"), AfterSource: state.SourceTopic}}},
+			{
+				Topic:  "configured",
+				Action: Update,
+				Config: []ConfigChange{{Name: "segment.ms", After: new("1"), AfterSource: state.SourceTopic}},
+			},
 			{Topic: "created", Action: Create, Config: retention("1", "2", "")},
 			{Topic: "deleted", Action: Delete},
 			{Topic: "overridden", Action: Update, Config: retention("1", "2", "")},
@@ -97,31 +108,39 @@ func TestADefaultWaitsForTheStepsOfTopicsThatItDependsOn(t *testing.T) {
 		change          ValueChange
 		needs, waitsFor topics
 	}{
-		"a quota":       {valueChange(appQuota, produceRate), nil, nil},
-		"the retention": {valueChange(brokerDefaults, "log.retention.ms"), topics{"overridden"}, topics{"configured", "deleted", "overridden"}},
-		"the min ISR":   {valueChange(brokerDefaults, state.MinISRConfig), nil, topics{"configured", "created", "deleted", "overridden"}},
+		"a quota": {valueChange(appQuota, produceRate), nil, nil},
+		"the retention": {
+			valueChange(brokerDefaults, "log.retention.ms"), topics{"overridden"}, topics{"configured", "deleted", "overridden"},
+		},
+		"the min ISR": {
+			valueChange(brokerDefaults, state.MinISRConfig), nil, topics{"configured", "created", "deleted", "overridden"},
+		},
 	} {
-		p.Values = []ValueChange{test.change}
-		steps := Order(p)
-		topicsOf := func(ids []int) (names topics) {
-			for _, id := range ids {
-				names = append(names, steps[id-1].Topic)
+		t.Run(name, func(t *testing.T) {
+			p.Values = []ValueChange{test.change}
+			steps := Order(p)
+			topicsOf := func(ids []int) (names topics) {
+				for _, id := range ids {
+					names = append(names, steps[id-1].Topic)
+				}
+				slices.Sort(names)
+				return names
 			}
-			slices.Sort(names)
-			return names
-		}
-		last := steps[len(steps)-1]
-		if needs, waitsFor := topicsOf(last.Needs), topicsOf(last.WaitsFor); !slices.Equal(needs, test.needs) || !slices.Equal(waitsFor, test.waitsFor) {
-			t.Errorf("%s needs %q, and waits for %q", name, needs, waitsFor)
-		}
+			last := steps[len(steps)-1]
+			needs, waitsFor := topicsOf(last.Needs), topicsOf(last.WaitsFor)
+			assert.Equal(t, test.needs, needs)
+			assert.Equal(t, test.waitsFor, waitsFor)
+		})
 	}
 }
 
 func TestAPlanThatChangesOnlyValuesIsNotEmpty(t *testing.T) {
-	p := &Plan{Values: []ValueChange{valueChange(brokerDefaults, "num.io.threads"), valueChange(appQuota, consumeRate, produceRate)}}
-	if edits := slices.Collect(p.Edits()); p.Empty() || len(edits) != 3 {
-		t.Errorf("the edits are %+v, want 3 in a plan that is not empty", edits)
+	p := &Plan{
+		Values: []ValueChange{valueChange(brokerDefaults, "num.io.threads"), valueChange(appQuota, consumeRate, produceRate)},
 	}
+	edits := slices.Collect(p.Edits())
+	assert.False(t, p.Empty())
+	assert.Len(t, edits, 3)
 }
 
 func TestTheDigestCoversAValueButNotItsLineOrItsHeirs(t *testing.T) {
@@ -131,25 +150,21 @@ func TestTheDigestCoversAValueButNotItsLineOrItsHeirs(t *testing.T) {
 		return Digest(&Plan{Values: []ValueChange{c}})
 	}
 	original := digest(func(*ValueChange) {})
-	if digest(func(c *ValueChange) { c.Source.Line, c.Values[0].Topics = 7, []string{"a"} }) != original {
-		t.Error("an explanation changes the digest")
-	}
-	if digest(func(c *ValueChange) { c.Values[0].After = new("2") }) == original {
-		t.Error("another value has the same digest")
-	}
+	assert.Equal(t, original, digest(func(c *ValueChange) { c.Source.Line, c.Values[0].Topics = 7, []string{"a"} }))
+	assert.NotEqual(t, original, digest(func(c *ValueChange) { c.Values[0].After = new("2") }))
 }
 
 func TestTheEditAndTheStepOfAValueSayWhatChanges(t *testing.T) {
 	p := &Plan{Values: []ValueChange{valueChange(appQuota, produceRate)}}
 	c := &p.Values[0]
-	if e := slices.Collect(p.Edits())[0]; e.Before != Absent || e.After != "1" || !slices.Equal(e.Causes, []Address{"quota.User:app"}) {
-		t.Errorf("a new value is %+v", e)
-	}
-	if configs := Order(p)[0].Config; !slices.Equal(configs, []StepConfig{c.Values[0].StepConfig}) {
-		t.Errorf("its step sets %+v", configs)
-	}
+	e := slices.Collect(p.Edits())[0]
+	assert.Equal(t, Absent, e.Before)
+	assert.Equal(t, "1", e.After)
+	assert.Equal(t, []Address{"quota.User:app"}, e.Causes)
+	assert.Equal(t, []StepConfig{c.Values[0].StepConfig}, Order(p)[0].Config)
 	c.Cause, c.Values[0].Before, c.Values[0].After = "principal.User:app", new("2"), nil
-	if e := slices.Collect(p.Edits())[0]; e.Before != "2" || e.After != Absent || !slices.Equal(e.Causes, []Address{c.Cause}) {
-		t.Errorf("a removed value is %+v", e)
-	}
+	e = slices.Collect(p.Edits())[0]
+	assert.Equal(t, "2", e.Before)
+	assert.Equal(t, Absent, e.After)
+	assert.Equal(t, []Address{c.Cause}, e.Causes)
 }

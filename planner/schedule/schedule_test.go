@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"fmt"
 	"math/rand"
 	"slices"
 	"testing"
@@ -13,7 +14,9 @@ import (
 
 const gb = 1_000_000_000
 
-var limits = Limits{PerBroker: 5, Partitions: 1000, Bytes: 500 * gb, Headroom: 1.2, Rate: 50_000_000, Leaders: 1000, Every: 1}
+var limits = Limits{
+	PerBroker: 5, Partitions: 1000, Bytes: 500 * gb, Headroom: 1.2, Rate: 50_000_000, Leaders: 1000, Every: 1,
+}
 
 // copyOf returns a move that copies bytes from one broker to others.
 func copyOf(bytes int64, from int32, to ...int32) *Move {
@@ -37,30 +40,37 @@ func TestThePlanTakesHardlyLongerThanItsBusiestBroker(t *testing.T) {
 		brokers, moves int
 		move           func(size int64) *Move
 	}{
-		"6 brokers become 9":        {9, 300, func(n int64) *Move { return copyOf(n, int32(r.Intn(6)), int32(6+r.Intn(3))) }},
-		"270 brokers become 300":    {300, 60000, func(n int64) *Move { return copyOf(n, int32(r.Intn(270)), int32(270+r.Intn(30))) }},
-		"one of 50 drains, RF 1":    {50, 1000, func(n int64) *Move { return copyOf(n, 0, int32(1+r.Intn(49))) }},
-		"RF is raised from 1 to 3":  {6, 300, func(n int64) *Move { a, b, c := threeBrokers(6); return copyOf(n, a, b, c) }},
-		"everything is rebalanced":  {12, 500, func(n int64) *Move { a, b, _ := threeBrokers(12); return copyOf(n, a, b) }},
-		"one of 50 drains, RF 3":    {50, 1000, func(n int64) *Move { return copyOf(n, int32(r.Intn(3)*r.Intn(17)), int32(40+r.Intn(10))) }},
+		"6 brokers become 9": {9, 300, func(n int64) *Move { return copyOf(n, int32(r.Intn(6)), int32(6+r.Intn(3))) }},
+		"270 brokers become 300": {
+			300, 60000, func(n int64) *Move { return copyOf(n, int32(r.Intn(270)), int32(270+r.Intn(30))) },
+		},
+		"one of 50 drains, RF 1":   {50, 1000, func(n int64) *Move { return copyOf(n, 0, int32(1+r.Intn(49))) }},
+		"RF is raised from 1 to 3": {6, 300, func(n int64) *Move { a, b, c := threeBrokers(6); return copyOf(n, a, b, c) }},
+		"everything is rebalanced": {12, 500, func(n int64) *Move { a, b, _ := threeBrokers(12); return copyOf(n, a, b) }},
+		"one of 50 drains, RF 3": {
+			50, 1000, func(n int64) *Move { return copyOf(n, int32(r.Intn(3)*r.Intn(17)), int32(40+r.Intn(10))) },
+		},
 		"a single partition of 300": {6, 300, func(n int64) *Move { return copyOf(n/300, 1, int32(2+r.Intn(4))) }},
 	} {
-		for kind, size := range sizes {
-			r.Seed(1)
-			var moves []*Move
-			longest := 0.0
-			for range c.moves {
-				m := c.move(size())
-				moves, longest = append(moves, m), max(longest, float64(m.Bytes)/float64(limits.Rate)/throttleEfficiency)
+		t.Run(name, func(t *testing.T) {
+			for kind, size := range sizes {
+				t.Run(kind, func(t *testing.T) {
+					r.Seed(1)
+					var moves []*Move
+					longest := 0.0
+					for range c.moves {
+						m := c.move(size())
+						moves, longest = append(moves, m), max(longest, float64(m.Bytes)/float64(limits.Rate)/throttleEfficiency)
+					}
+					slices.SortStableFunc(moves, Compare)
+					p := Simulate(moves, limits, make([]Broker, c.brokers))
+					least := max(trafficOf(moves, c.brokers).minSeconds(limits.Rate), longest)
+					ratio := p.Seconds / least
+					assert.GreaterOrEqual(t, ratio, 0.99)
+					assert.LessOrEqual(t, ratio, 1.15)
+				})
 			}
-			slices.SortStableFunc(moves, Compare)
-			p := Simulate(moves, limits, make([]Broker, c.brokers))
-			least := max(trafficOf(moves, c.brokers).minSeconds(limits.Rate), longest)
-			if ratio := p.Seconds / least; ratio < 0.99 || ratio > 1.15 {
-				t.Errorf("%s, %s sizes: %.0f s, and the busiest broker needs %.0f: a ratio of %.2f, want 0.99 to 1.15",
-					name, kind, p.Seconds, least, ratio)
-			}
-		}
+		})
 	}
 }
 
@@ -70,19 +80,17 @@ func TestCopiesInParallel(t *testing.T) {
 	l := limits
 	l.PerBroker = 2
 	w := NewWindow(l, 5)
-	got := w.Start([]*Move{copyOf(gb, 0, 1), copyOf(gb, 0, 1), copyOf(gb, 0, 2), copyOf(gb, 0, 3), copyOf(gb, 4, 3), copyOf(0, 0, 1)})
-	if !slices.Equal(got, []int{0, 2, 4, 5}) {
-		t.Errorf("got %+v, want [0 2 4 5]", got)
-	}
+	got := w.Start([]*Move{
+		copyOf(gb, 0, 1), copyOf(gb, 0, 1), copyOf(gb, 0, 2), copyOf(gb, 0, 3), copyOf(gb, 4, 3), copyOf(0, 0, 1),
+	})
+	assert.Equal(t, []int{0, 2, 4, 5}, got)
 }
 
 func TestALargeCopyGoesAlone(t *testing.T) {
 	l := limits
 	l.Bytes = 10 * gb
 	w := NewWindow(l, 2)
-	if got := w.Start([]*Move{copyOf(50*gb, 0, 1), copyOf(gb, 0, 1)}); !slices.Equal(got, []int{0}) {
-		t.Errorf("got %+v, want [0]", got)
-	}
+	assert.Equal(t, []int{0}, w.Start([]*Move{copyOf(50*gb, 0, 1), copyOf(gb, 0, 1)}))
 }
 
 // Two brokers swap large partitions. The first one fits only after many small partitions have left broker 0.
@@ -96,7 +104,9 @@ func TestAMoveWaitsForTheSpaceThatOthersFree(t *testing.T) {
 	add := func(from, to int32, bytes int64) {
 		m := copyOf(bytes, from, to)
 		arrival := logdirs.Copy{Broker: disks[to].Broker, Replica: &logdirs.Replica{Size: bytes}}
-		m.From, m.Disks = []int32{from}, &logdirs.Move{Size: bytes, Copies: []logdirs.Copy{arrival}, Frees: disks[from : from+1]}
+		m.From, m.Disks = []int32{from}, &logdirs.Move{
+			Size: bytes, Copies: []logdirs.Copy{arrival}, Frees: disks[from : from+1],
+		}
 		moves = append(moves, m)
 	}
 	for range 10 {
@@ -107,9 +117,9 @@ func TestAMoveWaitsForTheSpaceThatOthersFree(t *testing.T) {
 		add(0, 1, 10*gb/maxExactMoves)
 	}
 	logdirs.Order(lists.Map(moves, func(m *Move) *logdirs.Move { return m.Disks }))
-	if p := Simulate(moves, limits, make([]Broker, 2)); slices.Contains(p.Ended, 0) || slices.Max(p.PeakBytes) > 15*gb {
-		t.Errorf("the first move ends after %g s, and the peaks are %v; want all moves to end within 15 GB", slices.Min(p.Ended), p.PeakBytes)
-	}
+	p := Simulate(moves, limits, make([]Broker, 2))
+	assert.NotContains(t, p.Ended, 0.0)
+	assert.LessOrEqual(t, slices.Max(p.PeakBytes), int64(15*gb))
 }
 
 // One move runs at a time. Broker 1 gets two replicas, gives both away, and then gets a small one.
@@ -120,9 +130,9 @@ func TestThePeakIsTheMostThatABrokerHoldsBeyondItsStart(t *testing.T) {
 		return &Move{Bytes: bytes, Source: from, From: []int32{from}, To: []int32{to}}
 	}
 	moves := []*Move{between(0, 1, 5*gb), between(0, 1, 4*gb), between(1, 0, 3*gb), between(1, 0, 2*gb), between(0, 1, gb)}
-	if p := Simulate(moves, l, make([]Broker, 2)); !slices.Equal(p.PeakBytes, []int64{0, 9 * gb}) || !slices.Equal(p.PeakReplicas, []int{0, 2}) {
-		t.Errorf("got %+v, want PeakBytes = %+v and PeakReplicas = [0 2]", p, []int64{0, 9 * gb})
-	}
+	p := Simulate(moves, l, make([]Broker, 2))
+	assert.Equal(t, []int64{0, 9 * gb}, p.PeakBytes)
+	assert.Equal(t, []int{0, 2}, p.PeakReplicas)
 }
 
 func TestLeadersChangeAFewAtATime(t *testing.T) {
@@ -144,72 +154,68 @@ func TestAnExistingThrottleSlowsCopies(t *testing.T) {
 	l.Rate = 0
 	moves := []*Move{copyOf(gb, 0, 1)}
 	brokers := make([]Broker, 2)
-	if p := Simulate(moves, l, brokers); p.Seconds != gb/Unthrottled {
-		t.Errorf("without a throttle: %+v", p)
-	}
+	assert.Equal(t, float64(gb/Unthrottled), Simulate(moves, l, brokers).Seconds, "without a throttle")
 	brokers[0].Out = 10_000_000
-	if p := Simulate(moves, l, brokers); p.Seconds != gb/10_000_000/throttleEfficiency {
-		t.Errorf("got %+v, want Seconds = %v", p, gb/10_000_000/throttleEfficiency)
-	}
+	assert.Equal(t, gb/10_000_000/throttleEfficiency, Simulate(moves, l, brokers).Seconds)
 }
 
 // The first copy takes 22 s, and both together 44 s.
 func TestADeadlineCountsTheCopiesInFlight(t *testing.T) {
 	for seconds, want := range map[float64]int{22: 0, 44: 1, 45: 2} {
-		w := NewWindow(limits, 3)
-		w.SecondsLeft = seconds
-		if got := len(w.Start([]*Move{copyOf(gb, 0, 1), copyOf(gb, 0, 2)})); got != want {
-			t.Errorf("with %g s left, %d moves start, want %d", seconds, got, want)
-		}
+		t.Run(fmt.Sprintf("seconds=%v", seconds), func(t *testing.T) {
+			w := NewWindow(limits, 3)
+			w.SecondsLeft = seconds
+			assert.Len(t, w.Start([]*Move{copyOf(gb, 0, 1), copyOf(gb, 0, 2)}), want)
+		})
 	}
 }
 
 func TestASlowedBrokerGetsFewerCopies(t *testing.T) {
 	for rate, want := range map[int64]int{limits.Rate: 7, 2_000_000: 1} {
-		w := NewWindow(limits, 2)
-		w.Rates = []int64{limits.Rate, rate}
-		if got := len(w.Start(slices.Repeat([]*Move{copyOf(20_000_000, 0, 1)}, 20))); got != want {
-			t.Errorf("at %d bytes per second, %d moves start, want %d", rate, got, want)
-		}
+		t.Run(fmt.Sprintf("rate=%v", rate), func(t *testing.T) {
+			w := NewWindow(limits, 2)
+			w.Rates = []int64{limits.Rate, rate}
+			assert.Len(t, w.Start(slices.Repeat([]*Move{copyOf(20_000_000, 0, 1)}, 20)), want)
+		})
 	}
 }
 
 func TestTheNextSingleCopyStartsInTheLastRound(t *testing.T) {
 	for left, want := range map[int64]int{1000: 1, 1001: 0} {
-		for _, brokers := range [][]int64{{1000, 0, 0, 0}, {0, 1000, 0, 0}} {
-			w := NewWindow(limits, 4)
-			w.SingleCopyRates = brokers
-			running := copyOf(gb, 0, 1)
-			running.Arrived = gb - left
-			w.Add(running)
-			next := map[bool]*Move{true: copyOf(gb, 0, 2), false: copyOf(gb, 3, 1)}[brokers[0] > 0]
-			if got := len(w.Start([]*Move{next, next})); got != want {
-				t.Errorf("%v, with %d bytes left: %d moves start, want %d", brokers, left, got, want)
+		t.Run(fmt.Sprintf("left=%v", left), func(t *testing.T) {
+			for _, brokers := range [][]int64{{1000, 0, 0, 0}, {0, 1000, 0, 0}} {
+				w := NewWindow(limits, 4)
+				w.SingleCopyRates = brokers
+				running := copyOf(gb, 0, 1)
+				running.Arrived = gb - left
+				w.Add(running)
+				next := map[bool]*Move{true: copyOf(gb, 0, 2), false: copyOf(gb, 3, 1)}[brokers[0] > 0]
+				assert.Len(t, w.Start([]*Move{next, next}), want, "%v, with %d bytes left", brokers, left)
 			}
-		}
+		})
 	}
 }
 
 func TestNoCopyStartsThatWouldStarveABusyOne(t *testing.T) {
 	for writeRate, want := range map[int64]int{10_000_000: 3, limits.Rate: 1, 80_000_000: 1} {
-		busy := copyOf(gb, 0, 1)
-		busy.WriteRate = writeRate
-		w := NewWindow(limits, 4)
-		if got := len(w.Start([]*Move{busy, copyOf(gb, 0, 2), copyOf(gb, 3, 1)})); got != want {
-			t.Errorf("beside %d bytes per second of writes, %d moves start, want %d", writeRate, got, want)
-		}
+		t.Run(fmt.Sprintf("writeRate=%v", writeRate), func(t *testing.T) {
+			busy := copyOf(gb, 0, 1)
+			busy.WriteRate = writeRate
+			w := NewWindow(limits, 4)
+			assert.Len(t, w.Start([]*Move{busy, copyOf(gb, 0, 2), copyOf(gb, 3, 1)}), want)
+		})
 	}
 }
 
 func TestATinyPartitionWithFastProducersWaitsForItsTurn(t *testing.T) {
 	for writeRate, want := range map[int64]int{1000: 1, 4 * limits.Rate: 0} {
-		w := NewWindow(limits, 3)
-		w.Add(copyOf(gb, 0, 1))
-		tiny := copyOf(1000, 2, 1)
-		tiny.WriteRate = writeRate
-		if got := len(w.Start([]*Move{tiny})); got != want {
-			t.Errorf("with %d bytes per second of writes, %d moves start, want %d", writeRate, got, want)
-		}
+		t.Run(fmt.Sprintf("writeRate=%v", writeRate), func(t *testing.T) {
+			w := NewWindow(limits, 3)
+			w.Add(copyOf(gb, 0, 1))
+			tiny := copyOf(1000, 2, 1)
+			tiny.WriteRate = writeRate
+			assert.Len(t, w.Start([]*Move{tiny}), want)
+		})
 	}
 }
 
@@ -218,9 +224,7 @@ func TestABusyCopyIsNotStarvedWheneverItStarts(t *testing.T) {
 	for busy := range 3 {
 		moves := []*Move{copyOf(gb, 0, 1), copyOf(gb, 0, 2), copyOf(gb, 0, 3)}
 		moves[busy].WriteRate = 30_000_000
-		if got := NewWindow(limits, 4).Start(moves); !slices.Equal(got, []int{0, 1}) {
-			t.Errorf("if move %d is busy, %v start", busy, got)
-		}
+		assert.Equal(t, []int{0, 1}, NewWindow(limits, 4).Start(moves), "if move %d is busy", busy)
 	}
 }
 
@@ -236,9 +240,9 @@ func TestFlowsShareTheRateOfEachEnd(t *testing.T) {
 		"a slow receiver":     {[]*Flow{{From: 0, To: 3}, {From: 0, To: 1}}, []float64{200, 800}},
 		"no leader":           {[]*Flow{{From: None, To: 0}, {From: None, To: 3}}, []float64{1000, 200}},
 	} {
-		ShareBandwidth(test.flows, []float64{1000, 1000, 1000, 200}, []float64{1000, 1000, 1000, 100})
-		if got := []float64{test.flows[0].Rate, test.flows[1].Rate}; !slices.Equal(got, test.want) {
-			t.Errorf("%s: %v, want %v", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			ShareBandwidth(test.flows, []float64{1000, 1000, 1000, 200}, []float64{1000, 1000, 1000, 100})
+			assert.Equal(t, test.want, []float64{test.flows[0].Rate, test.flows[1].Rate})
+		})
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/test/slow"
 )
 
@@ -65,9 +67,7 @@ func compareWithExact(t testing.TB, s shape, n int, meanBytes float64) float64 {
 	moves := s.generate(n, meanBytes)
 	got := Simulate(moves, defaultLimits(), make([]Broker, s.brokers)).Seconds
 	exact := newSimulator(moves, defaultLimits(), make([]Broker, s.brokers)).run().Seconds
-	if math.Abs(got/exact-1) > 0.15 {
-		t.Errorf("%d moves of %g bytes take %.0f s, want within 15 %% of %.0f", n, meanBytes, got, exact)
-	}
+	assert.InDelta(t, 1, got/exact, 0.15, "n = %d, meanBytes %g", n, meanBytes)
 	return got / exact
 }
 
@@ -95,9 +95,9 @@ func TestNoEstimateIsBelowTheBusiestLink(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			moves := s.generate(n, gb)
 			got := Simulate(moves, defaultLimits(), make([]Broker, s.brokers)).Seconds
-			if link := trafficOf(moves, s.brokers).minSeconds(limits.Rate); got < link || got > 1.7*link {
-				t.Errorf("the moves take %.0f s, want 1 to 1.7 times the %.0f s of the busiest link", got, link)
-			}
+			link := trafficOf(moves, s.brokers).minSeconds(limits.Rate)
+			assert.GreaterOrEqual(t, got, link)
+			assert.LessOrEqual(t, got, 1.7*link)
 		})
 	}
 }

@@ -1,8 +1,9 @@
 package schedule
 
 import (
-	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 var (
@@ -33,9 +34,7 @@ func TestTheOrderOfUrgency(t *testing.T) {
 		{Need: Need{Live: 1, LiveAfter: 1, Unwritable: true}, Bytes: 1}, // This move does not help the producers.
 	}
 	for i := 1; i < len(order); i++ {
-		if got := Compare(order[i-1], order[i]); got >= 0 {
-			t.Errorf("Compare(%+v, %+v) = %d, want a negative number", *order[i-1], *order[i], got)
-		}
+		assert.Negative(t, Compare(order[i-1], order[i]), "move %d comes before move %d", i-1, i)
 	}
 }
 
@@ -46,30 +45,34 @@ func TestWhatStartsBesideALongCopy(t *testing.T) {
 		waiting []*Move
 		want    []int
 	}{
-		"one emergency":             {waiting: []*Move{needed(unwritable, copyOf(gb, 0, 1)), needed(unwritable, copyOf(gb, 0, 1))}, want: []int{0}},
-		"one emergency per sender":  {waiting: []*Move{needed(diskFills, copyOf(gb, 0, 2)), needed(diskFills, copyOf(gb, 0, 3))}, want: []int{0}},
-		"writes before a disk":      {running: diskFills, waiting: []*Move{needed(unwritable, copyOf(gb, 0, 1))}, want: []int{0}},
-		"no other repair":           {waiting: []*Move{needed(repair, copyOf(gb, 0, 1))}},
-		"nothing in a repair's way": {waiting: []*Move{needed(repair, copyOf(gb, 0, 2)), copyOf(gb, 3, 2), copyOf(gb, 2, 3)}, want: []int{2}},
+		"one emergency": {
+			waiting: []*Move{needed(unwritable, copyOf(gb, 0, 1)), needed(unwritable, copyOf(gb, 0, 1))}, want: []int{0},
+		},
+		"one emergency per sender": {
+			waiting: []*Move{needed(diskFills, copyOf(gb, 0, 2)), needed(diskFills, copyOf(gb, 0, 3))}, want: []int{0},
+		},
+		"writes before a disk": {
+			running: diskFills, waiting: []*Move{needed(unwritable, copyOf(gb, 0, 1))}, want: []int{0},
+		},
+		"no other repair": {waiting: []*Move{needed(repair, copyOf(gb, 0, 1))}},
+		"nothing in a repair's way": {
+			waiting: []*Move{needed(repair, copyOf(gb, 0, 2)), copyOf(gb, 3, 2), copyOf(gb, 2, 3)}, want: []int{2},
+		},
 	} {
-		l := limits
-		l.PerBroker, l.Bytes = 1, gb
-		w := NewWindow(l, 5)
-		w.Add(needed(c.running, copyOf(500*gb, 0, 1)))
-		if got := w.Start(c.waiting); !slices.Equal(got, c.want) {
-			t.Errorf("%s: moves %v start, want %v", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			l := limits
+			l.PerBroker, l.Bytes = 1, gb
+			w := NewWindow(l, 5)
+			w.Add(needed(c.running, copyOf(500*gb, 0, 1)))
+			assert.Equal(t, c.want, w.Start(c.waiting))
+		})
 	}
 }
 
 func TestAnEmergencyPassesTheLimitOfPartitionsAndSharesItsSenderWithNobody(t *testing.T) {
 	w := NewWindow(limits, 3)
 	w.Partitions = 0
-	if got := w.Start([]*Move{needed(unwritable, copyOf(gb, 0, 1))}); len(got) != 1 {
-		t.Errorf("moves %v start, want the emergency", got)
-	}
+	assert.Len(t, w.Start([]*Move{needed(unwritable, copyOf(gb, 0, 1))}), 1)
 	w.Partitions = 10
-	if got := w.Start([]*Move{copyOf(gb, 0, 2)}); len(got) != 0 {
-		t.Errorf("moves %v start beside the emergency, want none", got)
-	}
+	assert.Empty(t, w.Start([]*Move{copyOf(gb, 0, 2)}))
 }
