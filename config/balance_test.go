@@ -1,37 +1,52 @@
 package config
 
 import (
-	"slices"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config/diag"
 )
 
 func TestBalanceBlock(t *testing.T) {
-	if b := load(t, "balance {}").Desired.Balance; b.Tolerance != 0.1 || b.MaxCopy != nil || !b.Uses(ByNetwork) {
-		t.Errorf("got %+v, want Tolerance = 0.1, MaxCopy = nil and Uses(ByNetwork) = true", b)
-	}
-	b := load(t, "balance {\nby = [\"leaders\", \"disk\"]\ntolerance = \"2.5%\"\nmax_copy = 0\n}").Desired.Balance
-	if !slices.Equal(b.By, []Measure{ByDisk, ByLeaders}) || b.Tolerance != 0.025 || *b.MaxCopy != 0 {
-		t.Errorf("got %+v, want By = %+v, Tolerance = 0.025 and MaxCopy = 0", b, []Measure{ByDisk, ByLeaders})
-	}
+	b := load(t, "balance {}").Desired.Balance
+	assert.Equal(t, 0.1, b.Tolerance)
+	assert.Nil(t, b.MaxCopy)
+	assert.True(t, b.Uses(ByNetwork), "%+v", b)
+	b = load(t, `
+		balance {
+			by = ["leaders", "disk"]
+			tolerance = "2.5%"
+			max_copy = 0
+		}`).Desired.Balance
+	assert.Equal(t, []Measure{ByDisk, ByLeaders}, b.By)
+	assert.Equal(t, 0.025, b.Tolerance)
+	assert.Zero(t, *b.MaxCopy)
 }
 
 func TestMistakesAboutBalanceSayWhatToWrite(t *testing.T) {
-	for text, advice := range map[string]string{
-		`balance { by = ["disks"] }`:                            `Did you mean "disk"`,
-		`balance { by = [] }`:                                   "leave it out",
-		`balance { tolerance = 10 }`:                            `from "1%" to "100%"`,
-		`balance { tolerance = "NaN%" }`:                        `from "1%" to "100%"`,
-		`balance { max_copy = -1 }`:                             `"500GB"`,
-		"defaults {\nleaders { balance = \"cluster\" }\n}":      "balance { by =",
-		"topic \"t\" {\nreplicas { balance = \"cluster\" }\n}":  "balance { by =",
-		"topic \"t\" {\nreplicas { balance_by = \"bytes\" }\n}": "balance { by =",
+	for name, test := range map[string]struct{ text, advice string }{
+		"a misspelled measure":          {`balance { by = ["disks"] }`, `Did you mean "disk"`},
+		"no measure":                    {`balance { by = [] }`, "leave it out"},
+		"a tolerance without a unit":    {`balance { tolerance = 10 }`, `from "1%" to "100%"`},
+		"a tolerance that is no number": {`balance { tolerance = "NaN%" }`, `from "1%" to "100%"`},
+		"a negative limit":              {`balance { max_copy = -1 }`, `"500GB"`},
+		"in the defaults": {`defaults {
+leaders { balance = "cluster" }
+}`, "balance { by ="},
+		"in a topic": {`topic "t" {
+replicas { balance = "cluster" }
+}`, "balance { by ="},
+		"a measure in a topic": {`topic "t" {
+replicas { balance_by = "bytes" }
+}`, "balance { by ="},
 	} {
-		l := load(t, text)
-		if !diag.HasErrors(l.Diagnostics) || !strings.Contains(l.Diagnostics[0].Detail, advice) || l.Desired.Balance != nil {
-			t.Errorf("%s: got %+v, want errors, %q in Diagnostics[0].Detail and Desired.Balance = nil", text, l.Diagnostics, advice)
-		}
+		t.Run(name, func(t *testing.T) {
+			l := load(t, test.text)
+			require.True(t, diag.HasErrors(l.Diagnostics))
+			assert.Contains(t, l.Diagnostics[0].Detail, test.advice)
+			assert.Nil(t, l.Desired.Balance)
+		})
 	}
 }

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"regexp"
 	"runtime/metrics"
 	"slices"
 	"strings"
@@ -10,6 +9,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/internal/budget"
@@ -50,9 +51,9 @@ locals {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := load(t, prelude+"topic \"a\" { name = "+expression+" }\n")
-			if l.Desired != nil || len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "too_expensive" {
-				t.Errorf("got %.500s, want Desired = nil, len(Diagnostics) = 1 and Diagnostics[0].Code = %q", printed(t, l), "too_expensive")
-			}
+			assert.Nil(t, l.Desired)
+			require.Len(t, l.Diagnostics, 1)
+			assert.Equal(t, "too_expensive", l.Diagnostics[0].Code)
 		})
 	}
 }
@@ -81,9 +82,8 @@ func TestATextIsNotUsedAsAHugeNumber(t *testing.T) {
 	} {
 		for _, id := range []string{"1e99999999", "1e-99999999"} {
 			l := load(t, withID(id, expression))
-			if len(l.Diagnostics) != 1 || !regexp.MustCompile(`huge number|too large`).MatchString(l.Diagnostics[0].Detail) {
-				t.Errorf("%s gives %.300s, want an error about a huge number", expression, printed(t, l))
-			}
+			require.Len(t, l.Diagnostics, 1, expression)
+			assert.Regexp(t, `huge number|too large`, l.Diagnostics[0].Detail, expression)
 		}
 	}
 	for _, block := range []string{
@@ -91,9 +91,12 @@ func TestATextIsNotUsedAsAHugeNumber(t *testing.T) {
 		"type = set(number)\n default = [\"1e99999999\"]",
 		"type = object({ a = optional(set(number), [\"1e99999999\"]) })\n default = {}",
 	} {
-		if l := load(t, "variable \"v\" {\n"+block+"\n}\ntopic \"a\" { keyed = var.v != null }"); len(l.Diagnostics) == 0 {
-			t.Errorf("%s is accepted", block)
-		}
+		l := load(t, `
+			variable "v" {
+				`+block+`
+			}
+			topic "a" { keyed = var.v != null }`)
+		assert.NotEmpty(t, l.Diagnostics, block)
 	}
 }
 
@@ -124,9 +127,7 @@ func TestNoFunctionWorksOnAHugeNumber(t *testing.T) {
 			b.Meter(e)
 			before := allocated()
 			b.Evaluate(e, ctx)
-			if bytes := allocated() - before; bytes > 30e6 {
-				t.Errorf("%s allocates %d bytes", call, bytes)
-			}
+			assert.LessOrEqual(t, allocated()-before, uint64(30e6), "bytes allocated by %s", call)
 		}
 	}
 }
@@ -139,9 +140,8 @@ func TestAnIDThatLooksLikeAHugeNumberIsAText(t *testing.T) {
 		`{ "12e4567" = 1 }[yamldecode("# IDs\n- { on: yes, commit: 12e4567 }")[0].commit]`,
 	} {
 		for _, id := range []string{"12e4567", strings.Repeat("1", 500)} {
-			if l := load(t, withID(id, expression)); len(l.Diagnostics) > 0 {
-				t.Errorf("%s gives %.300s", expression, printed(t, l))
-			}
+			l := load(t, withID(id, expression))
+			assert.Empty(t, l.Diagnostics, expression)
 		}
 	}
 }
@@ -150,13 +150,12 @@ func TestQuotingAnIDChangesNoOtherYAML(t *testing.T) {
 	const others = "a: [yes, 'no', 0x10, 1.50, ~, '', 2001-01-01, !!str 5]\nb: |\n  two\n   lines\nc:\nd: {e: }\n"
 	quoted, err := yamlDecode.Call([]cty.Value{cty.StringVal(others + "id: '12e4567'")})
 	plain, plainErr := yamlDecode.Call([]cty.Value{cty.StringVal(others + "id: 12e4567")})
-	if err != nil || plainErr != nil || !plain.RawEquals(quoted) {
-		t.Errorf("got %#v, %v, want %#v, %v", plain, plainErr, quoted, err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, plainErr)
+	assert.True(t, plain.RawEquals(quoted), "%#v", plain)
 	for _, text := range []string{"- 12e4567\n---\n- a", "%TAG !e! tag:long\n---\n- a", "# a\r%TAG ! tag:long\r---\r- a"} {
-		if _, err := yamlDecode.Call([]cty.Value{cty.StringVal(text)}); err == nil {
-			t.Errorf("%q is accepted", text)
-		}
+		_, err := yamlDecode.Call([]cty.Value{cty.StringVal(text)})
+		require.Error(t, err, text)
 	}
 }
 
@@ -172,28 +171,32 @@ topic "all" {
   config     = merge({ "retention.ms" = "7d" }, { "cleanup.policy" = each.value > 3 ? "compact" : "delete" })
 }
 `)
-	if len(l.Diagnostics) > 0 || len(l.Desired.Topics) != 10_000 {
-		t.Errorf("got %.500s, want Diagnostics empty and len(Desired.Topics) = 10_000", printed(t, l))
-	}
+	assert.Empty(t, l.Diagnostics)
+	assert.Len(t, l.Desired.Topics, 10_000)
 }
 
 // Comparing two names takes time proportional to the product of their lengths, and the budget does not count
 // that work.
 func TestVeryLongNamesGetNoSuggestion(t *testing.T) {
 	long := strings.Repeat("a", 1000)
-	if phrase.Nearest("x"+long, []string{"y" + long}) != "" {
-		t.Error("the names were compared")
-	}
+	assert.Empty(t, phrase.Nearest("x"+long, []string{"y" + long}))
 }
 
 func TestALongListInForEachIsPaidForOnlyOnce(t *testing.T) {
 	comment := "/*" + strings.Repeat(" ", 500_000) + "*/"
-	for body, fits := range map[string]bool{
-		"for_each = concat(" + comment + "[for i in range(500) : \"t${i}\"])\n name = each.key": true,
-		"for_each = [for i in range(500) : \"t${i}\"]\n name = lower(" + comment + "each.key)":  false,
+	for name, test := range map[string]struct {
+		body string
+		fits bool
+	}{
+		"in for_each": {"for_each = concat(" + comment + "[for i in range(500) : \"t${i}\"])\n name = each.key", true},
+		"in the body": {"for_each = [for i in range(500) : \"t${i}\"]\n name = lower(" + comment + "each.key)", false},
 	} {
-		if l := load(t, "topic \"a\" {\n"+body+"\n}"); (len(l.Diagnostics) == 0) != fits {
-			t.Errorf("%.40s gives %q", body, codesAt(l))
-		}
+		t.Run(name, func(t *testing.T) {
+			l := load(t, `
+			topic "a" {
+				`+test.body+`
+			}`)
+			assert.Equal(t, test.fits, len(l.Diagnostics) == 0)
+		})
 	}
 }

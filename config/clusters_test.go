@@ -2,11 +2,10 @@ package config
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config/diag"
 	"ballast/config/hclfile"
@@ -19,9 +18,7 @@ const devAndProd = "cluster \"dev\" {}\ncluster \"prod\" {}\n"
 func declaredFor(t *testing.T, dir, cluster string) *Desired {
 	t.Helper()
 	l := Load(dir, Options{Cluster: cluster})
-	if len(l.Diagnostics) > 0 {
-		t.Fatalf("unexpected for %s:\n%s", cluster, printed(t, l))
-	}
+	require.Empty(t, l.Diagnostics, cluster)
 	return l.Desired
 }
 
@@ -135,9 +132,10 @@ principal "User:api-prod" { reads = ["shop.carts"] }
 `),
 	}
 	for cluster, dir := range alone {
-		if got, want := declaredFor(t, shared, cluster), declaredFor(t, dir, ""); got.Digest != want.Digest {
-			t.Errorf("%s has\n%+v\nnot\n%+v", cluster, got, want)
-		}
+		t.Run(cluster, func(t *testing.T) {
+			want := declaredFor(t, dir, "")
+			assert.Equal(t, want.Digest, declaredFor(t, shared, cluster).Digest)
+		})
 	}
 }
 
@@ -154,12 +152,8 @@ defaults "b" {
 }
 topic "ab" {}
 `)
-	if got := declaredFor(t, dir, "dev").Topic("ab"); got.Partitions != 1 {
-		t.Errorf("dev has %+v, want 1 partition", got)
-	}
-	if got := printed(t, Load(dir, Options{Cluster: "prod"})); !strings.Contains(got, "disagree on partitions") {
-		t.Errorf("prod has:\n%s", got)
-	}
+	assert.Equal(t, 1, declaredFor(t, dir, "dev").Topic("ab").Partitions)
+	assert.Contains(t, printed(t, Load(dir, Options{Cluster: "prod"})), "disagree on partitions")
 }
 
 func TestAConfigThatAnOnBlockClearsCausesNoConflict(t *testing.T) {
@@ -175,12 +169,9 @@ defaults "b" {
 }
 topic "ab" {}
 `)
-	if got := declaredFor(t, dir, "dev").Topic("ab").Config; got["retention.ms"] != "86400000" {
-		t.Errorf("dev has %v", got)
-	}
-	if l := Load(dir, Options{Cluster: "prod"}); !strings.HasPrefix(codesAt(l), "defaults_conflict") {
-		t.Errorf("prod has:\n%s", printed(t, l))
-	}
+	assert.Equal(t, "86400000", declaredFor(t, dir, "dev").Topic("ab").Config["retention.ms"])
+	l := Load(dir, Options{Cluster: "prod"})
+	assert.Regexp(t, "^defaults_conflict", codesAt(l))
 }
 
 func TestAnInvalidDefaultBreaksOnlyTheTopicsThatInheritIt(t *testing.T) {
@@ -197,24 +188,27 @@ topic "own-both" {
 }
 `)
 	for cluster, want := range map[string][]string{"dev": {"own-factor", "own-partitions"}, "prod": {"own-factor"}} {
-		if diff := cmp.Diff(want, Load(dir, Options{Cluster: cluster}).Desired.Broken); diff != "" {
-			t.Errorf("%s: %s", cluster, diff)
-		}
+		t.Run(cluster, func(t *testing.T) {
+			assert.Equal(t, want, Load(dir, Options{Cluster: cluster}).Desired.Broken)
+		})
 	}
 }
 
 func TestNoClusterIsGuessed(t *testing.T) {
-	for _, c := range []struct{ text, flag, want string }{
-		{devAndProd, "", "Choose one with -cluster dev or -cluster prod."},
-		{devAndProd, "prdo", `Did you mean "prod"?`},
-		{`cluster "prod" {}`, "dev", `Unknown cluster "dev"`},
-		{`topic "a" {}`, "dev", "has no cluster block"},
-		{"cluster \"\" {}\n" + devAndProd, "", "Empty name"},
+	for name, c := range map[string]struct{ text, flag, want string }{
+		"none is chosen":       {devAndProd, "", "Choose one with -cluster dev or -cluster prod."},
+		"a misspelled name":    {devAndProd, "prdo", `Did you mean "prod"?`},
+		"not the only cluster": {`cluster "prod" {}`, "dev", `Unknown cluster "dev"`},
+		"no cluster block":     {`topic "a" {}`, "dev", "has no cluster block"},
+		"an empty label":       {"cluster \"\" {}\n" + devAndProd, "", "Empty name"},
 	} {
-		l := Load(write(t, "main.hcl", c.text), Options{Cluster: c.flag})
-		if got := printed(t, l); l.Desired != nil || len(l.Diagnostics) != 1 || !strings.Contains(got, c.want) {
-			t.Errorf("-cluster %q with\n%s\ngives\n%s\nwant no configuration, and one diagnostic with %q", c.flag, c.text, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			l := Load(write(t, "main.hcl", c.text), Options{Cluster: c.flag})
+			got := printed(t, l)
+			assert.Nil(t, l.Desired)
+			assert.Len(t, l.Diagnostics, 1)
+			assert.Contains(t, got, c.want)
+		})
 	}
 }
 
@@ -222,9 +216,9 @@ func TestAFileThatCannotBeParsedHidesNoCluster(t *testing.T) {
 	dir := write(t, "a.hcl", `cluster "dev" {}`+"\n"+`topic "a" { clusters = ["prod"] }`, "b.hcl", `cluster "prod" {`)
 	for _, cluster := range []string{"", "dev", "prod"} {
 		l := Load(dir, Options{Cluster: cluster})
-		if l.Desired != nil || len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "syntax_error" {
-			t.Errorf("-cluster %q gives\n%s\nwant no configuration, and one syntax error", cluster, printed(t, l))
-		}
+		assert.Nil(t, l.Desired, cluster)
+		require.Len(t, l.Diagnostics, 1, cluster)
+		assert.Equal(t, "syntax_error", l.Diagnostics[0].Code, cluster)
 	}
 }
 
@@ -237,9 +231,9 @@ func TestAFileThatCannotBeParsedCausesNoOtherError(t *testing.T) {
 		"a local can be in the file":    {`topic "a" { partitions = local.n }`, Options{}},
 		"a variable can be in the file": {`topic "a" { partitions = var.n }`, Options{Vars: []string{"n=1"}}},
 	} {
-		if got := codesAt(Load(write(t, "a.hcl", c.text, "b.hcl", "locals {"), c.options)); got != "syntax_error b.hcl:1" {
-			t.Errorf("%s: got %s, want %q", name, got, "syntax_error b.hcl:1")
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, "syntax_error b.hcl:1", codesAt(Load(write(t, "a.hcl", c.text, "b.hcl", "locals {"), c.options)))
+		})
 	}
 }
 
@@ -270,23 +264,20 @@ func TestOnlyTheChosenClustersSecretsAreNeeded(t *testing.T) {
 		asked = append(asked, name)
 		return "", false
 	}})
-	if len(l.Diagnostics) > 0 || l.Desired.Cluster.SASL.Password.Reveal() != "hunter2" {
-		t.Errorf("lab has\n%s", printed(t, l))
-	}
-	if slices.Contains(asked, "DEV_LOGIN") || slices.Contains(asked, "BALLAST_VAR_dev_token") {
-		t.Errorf("it read %v", asked)
-	}
-	if got := printed(t, Load(dir, Options{Cluster: "dev"})); !strings.Contains(got, `No value for variable "dev_token"`) {
-		t.Errorf("dev has\n%s", got)
-	}
+	assert.Empty(t, l.Diagnostics)
+	assert.Equal(t, "hunter2", l.Desired.Cluster.SASL.Password.Reveal())
+	assert.NotContains(t, asked, "DEV_LOGIN")
+	assert.NotContains(t, asked, "BALLAST_VAR_dev_token")
+	assert.Contains(t, printed(t, Load(dir, Options{Cluster: "dev"})), `No value for variable "dev_token"`)
 }
 
 func TestAnEarlierVersionWithoutTheClusterHasItsOwnLabelsAndTheDefaultSettings(t *testing.T) {
 	later := declaredFor(t, write(t, "main.hcl", devAndProd), "dev")
-	l := Load(write(t, "main.hcl", "cluster \"prod\" {}\napply { max_moves_per_broker = 1 }"), Options{LaterVersion: later})
-	if diff := cmp.Diff(DefaultApply(), l.Desired.Apply); diff != "" || !slices.Equal(l.Clusters, []string{"prod"}) {
-		t.Errorf("it has the clusters %q, and these other settings:\n%s", l.Clusters, diff)
-	}
+	l := Load(write(t, "main.hcl", `
+		cluster "prod" {}
+		apply { max_moves_per_broker = 1 }`), Options{LaterVersion: later})
+	assert.Equal(t, DefaultApply(), l.Desired.Apply)
+	assert.Equal(t, []string{"prod"}, l.Clusters)
 }
 
 func TestNoClustersSecretIsInReach(t *testing.T) {
@@ -296,27 +287,42 @@ func TestNoClustersSecretIsInReach(t *testing.T) {
 		{"teams/shop/t.hcl", `topic "shop.x" { clusters = [var.lab_password] }`},
 		{"teams/shop/t.hcl", `topic "shop.x" { name = "shop.${var.dev_token}" }`},
 		{"teams/shop/t.hcl", `topic "shop.x" { name = "shop.${cluster.sasl.password}" }`},
-		{"teams/shop/t.hcl", "topic \"shop.x\" {\n on \"prod\" { partitions = env(\"DEV_LOGIN\") }\n}"},
+		{"teams/shop/t.hcl", `
+			topic "shop.x" {
+				on "prod" { partitions = env("DEV_LOGIN") }
+			}`},
 		{"teams/shop/t.hcl", `cluster "mine" {}`},
 		{"prod.hcl", `cluster "prod" { cluster_id = env("DEV_LOGIN") }`},
 	} {
-		l := Load(write(t, "main.hcl", clustersWithSecrets, "prod.hcl", `cluster "prod" {}`, c.file, c.text), Options{Cluster: "prod", Env: env})
-		if got := printed(t, l); !strings.Contains(got, "Error") || strings.Contains(got+fmt.Sprint(l.Desired), "hunter2") {
-			t.Errorf("%s gives\n%s", c.text, got)
-		}
+		t.Run(c.text, func(t *testing.T) {
+			l := Load(write(t, "main.hcl", clustersWithSecrets, "prod.hcl", `cluster "prod" {}`, c.file, c.text),
+				Options{Cluster: "prod", Env: env})
+			got := printed(t, l)
+			assert.Contains(t, got, "Error")
+			assert.NotContains(t, got+fmt.Sprint(l.Desired), "hunter2")
+		})
 	}
 }
 
 func TestAReviewShowsOnlyTheBlocksOfItsCluster(t *testing.T) {
-	const policy = "policy \"p\" {\n clusters = %s\n condition = cluster.name != \"\"\n error_message = \"no\"\n}\n"
-	base := write(t, "main.hcl", devAndProd+fmt.Sprintf(policy, `["dev"]`))
-	head := write(t, "main.hcl", "cluster \"dev\" {}\ncluster \"prod\" { cluster_id = \"x\" }\n"+fmt.Sprintf(policy, `["dev", "prod"]`))
-	for cluster, want := range map[string][]string{"dev": {}, "prod": {`cluster "prod"`, `policy "p"`}} {
-		o := Options{Cluster: cluster}
-		got := lists.Map(ChangedBlocks(Load(base, o), Load(head, o)), func(c BlockChange) string { return c.Block })
-		if !slices.Equal(got, want) {
-			t.Errorf("the changed blocks of %s are %q, want %q", cluster, got, want)
+	const policy = `
+		policy "p" {
+			clusters = %s
+			condition = cluster.name != ""
+			error_message = "no"
 		}
+	`
+	base := write(t, "main.hcl", devAndProd+fmt.Sprintf(policy, `["dev"]`))
+	head := write(t, "main.hcl", `
+		cluster "dev" {}
+		cluster "prod" { cluster_id = "x" }
+	`+fmt.Sprintf(policy, `["dev", "prod"]`))
+	for cluster, want := range map[string][]string{"dev": nil, "prod": {`cluster "prod"`, `policy "p"`}} {
+		t.Run(cluster, func(t *testing.T) {
+			o := Options{Cluster: cluster}
+			got := lists.Map(ChangedBlocks(Load(base, o), Load(head, o)), func(c BlockChange) string { return c.Block })
+			assert.Equal(t, want, got)
+		})
 	}
 }
 
@@ -333,50 +339,106 @@ cluster "prod" {}
 `
 	declaredFor(t, write(t, "main.hcl", clusters), "prod")
 	for cluster, text := range map[string]string{"dev": "", "prod": `topic "t" { name = var.dev_host }`} {
-		if got := printed(t, Load(write(t, "main.hcl", clusters+text), Options{Cluster: cluster})); !strings.Contains(got, "No value for variable") {
-			t.Errorf("%s has\n%s", cluster, got)
-		}
+		t.Run(cluster, func(t *testing.T) {
+			got := printed(t, Load(write(t, "main.hcl", clusters+text), Options{Cluster: cluster}))
+			assert.Contains(t, got, "No value for variable")
+		})
 	}
 }
 
 func TestAMisplacedAttributeOrLabelIsReportedOnce(t *testing.T) {
-	for text, want := range map[string]string{
-		"topic \"a\" {\n clusters = [\"dev\"]\n on \"dev\" {}\n}":                                         "",
-		"topic \"a\" {\n clusters = [\"dev\"]\n on \"deb\" {}\n}":                                         "unknown_cluster main.hcl:5",
-		"topic \"a\" {\n on {}\n}":                                                                        "invalid_block main.hcl:4",
-		"topic \"a\" {\n replicas \"prod\" {}\n clusters = [\"dev\"]\n}":                                  "invalid_block main.hcl:4",
-		"variable \"a\" {\n default = 1\n clusters = [\"deb\"]\n}":                                        "unknown_attribute main.hcl:5",
-		"topic \"a\" {\n clusters = [each.key]\n}":                                                        "unknown_variable main.hcl:4",
-		"apply {\n clusters = [each.key]\n for_each = []\n}":                                              "unknown_variable main.hcl:4",
-		"topic \"a\" {\n clusters = [\"prod\"]\n for_each = 1\n}":                                         "",
-		"topic \"a\" {\n clusters = [each.key]\n for_each = [\"prod\"]\n name = \"a\"\n on \"dev\" {}\n}": "",
+	for name, test := range map[string]struct{ text, want string }{
+		"all in its place": {`topic "a" {
+			clusters = ["dev"]
+			on "dev" {}
+		}`, ""},
+		"on an unknown cluster": {`topic "a" {
+			clusters = ["dev"]
+			on "deb" {}
+		}`, "unknown_cluster main.hcl:5"},
+		"on without a label": {"topic \"a\" {\n on {}\n}", "invalid_block main.hcl:4"},
+		"replicas with a label": {`topic "a" {
+			replicas "prod" {}
+			clusters = ["dev"]
+		}`, "invalid_block main.hcl:4"},
+		"clusters in a variable": {`variable "a" {
+			default = 1
+			clusters = ["deb"]
+		}`, "unknown_attribute main.hcl:5"},
+		"each without for_each": {`topic "a" {
+			clusters = [each.key]
+		}`, "unknown_variable main.hcl:4"},
+		"each in apply": {`apply {
+			clusters = [each.key]
+			for_each = []
+		}`, "unknown_variable main.hcl:4"},
+		"a mistake for another cluster": {`topic "a" {
+			clusters = ["prod"]
+			for_each = 1
+		}`, ""},
+		"clusters from for_each": {`topic "a" {
+			clusters = [each.key]
+			for_each = ["prod"]
+			name = "a"
+			on "dev" {}
+		}`, ""},
 	} {
-		if got := codesAt(Load(write(t, "main.hcl", devAndProd+text), Options{Cluster: "dev"})); got != want {
-			t.Errorf("%s\ngives %q, want %q", text, got, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, test.want, codesAt(Load(write(t, "main.hcl", devAndProd+test.text), Options{Cluster: "dev"})))
+		})
 	}
 }
 
 func TestAnOnBlockKeepsTheClearedConfigAndTheErrorsOfItsBlock(t *testing.T) {
-	const defaults = "defaults {\n config = { \"retention.ms\" = \"1d\" }\n}\n"
-	dir := write(t, "main.hcl", devAndProd+defaults+"topic \"a\" {\n config = null\n on \"dev\" { partitions = 1 }\n}")
-	if got := declaredFor(t, dir, "dev").Topic("a").Config; len(got) > 0 {
-		t.Errorf("the topic inherits %v", got)
-	}
-	for _, text := range []string{
-		"topic \"a\" {\n keyed = 5\n on \"dev\" { partitions = 1 }\n}",
-		"topic \"a\" {\n on \"dev\" { keyed = 5 }\n}",
-		"topic \"a\" {}\ndefaults {\n config = 5\n on \"dev\" { partitions = 1 }\n}",
-		"topic \"a\" {}\ndefaults {\n on \"dev\" { config = 5 }\n}",
-	} {
-		if d := Load(write(t, "main.hcl", devAndProd+text), Options{Cluster: "dev"}).Desired; !slices.Equal(d.Broken, []string{"a"}) {
-			t.Errorf("%s\nbreaks %v", text, d.Broken)
+	const defaults = `
+		defaults {
+			config = { "retention.ms" = "1d" }
 		}
+	`
+	dir := write(t, "main.hcl", devAndProd+defaults+`
+		topic "a" {
+			config = null
+			on "dev" { partitions = 1 }
+		}`)
+	assert.Empty(t, declaredFor(t, dir, "dev").Topic("a").Config)
+	for name, text := range map[string]string{
+		"an error in the topic": `
+			topic "a" {
+				keyed = 5
+				on "dev" { partitions = 1 }
+			}`,
+		"in the on block of the topic": `
+			topic "a" {
+				on "dev" { keyed = 5 }
+			}`,
+		"in the defaults": `
+			topic "a" {}
+			defaults {
+				config = 5
+				on "dev" { partitions = 1 }
+			}`,
+		"in the on block of the defaults": `
+			topic "a" {}
+			defaults {
+				on "dev" { config = 5 }
+			}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := Load(write(t, "main.hcl", devAndProd+text), Options{Cluster: "dev"}).Desired
+			assert.Equal(t, []string{"a"}, d.Broken)
+		})
 	}
 }
 
 func TestTheFileWithAPasswordIsNotPartOfACommit(t *testing.T) {
-	const text = "cluster \"c\" {\n sasl {\n mechanism = \"SCRAM-SHA-512\"\n username = \"me\"\n password = file(\"password\")\n }\n}"
+	const text = `
+		cluster "c" {
+			sasl {
+				mechanism = "SCRAM-SHA-512"
+				username = "me"
+				password = file("password")
+			}
+		}`
 	withFile, without := write(t, "main.hcl", text, "password", "hunter2"), write(t, "main.hcl", text)
 	for name, c := range map[string]struct {
 		dir     string
@@ -387,14 +449,21 @@ func TestTheFileWithAPasswordIsNotPartOfACommit(t *testing.T) {
 		"a merge needs it on the disk": {without, Options{Commit: hclfile.Disk(withFile)}, true},
 		"a review does without it":     {without, Options{Commit: hclfile.Disk(without), Offline: true}, false},
 	} {
-		if l := Load(c.dir, c.options); diag.HasErrors(l.Diagnostics) != c.fails {
-			t.Errorf("%s: got %s, want diag.HasErrors(Diagnostics) = %v", name, printed(t, l), c.fails)
-		}
+		t.Run(name, func(t *testing.T) {
+			l := Load(c.dir, c.options)
+			assert.Equal(t, c.fails, diag.HasErrors(l.Diagnostics), printed(t, l))
+		})
 	}
 }
 
 func TestWhereTheClusterBlockLooksForAFile(t *testing.T) {
-	const text = "cluster \"c\" {\n sasl {\n mechanism = \"SCRAM-SHA-512\"\n username = file(\"user\")\n password = \"x\"\n }\n}"
+	const text = `cluster "c" {
+		sasl {
+			mechanism = "SCRAM-SHA-512"
+			username = file("user")
+			password = "x"
+		}
+	}`
 	const missing = "invalid_call main.hcl:4"
 	disk, without := write(t, "main.hcl", text, "user", "on disk"), write(t, "main.hcl", text)
 	commit := hclfile.Disk(write(t, "main.hcl", text, "user", "in commit"))
@@ -403,15 +472,21 @@ func TestWhereTheClusterBlockLooksForAFile(t *testing.T) {
 		options       Options
 		user, problem string
 	}{
-		"a merge reads the disk":         {disk, Options{Commit: commit}, "on disk", ""},
-		"a review reads the commit":      {disk, Options{Commit: commit, Offline: true}, "in commit", ""},
-		"a review does without the file": {disk, Options{Commit: hclfile.Disk(without), Offline: true}, "", ""},
-		"a merge misses the file":        {without, Options{Commit: commit}, "", missing},
-		"a check of the disk misses it":  {without, Options{Offline: true}, "", missing},
+		"a merge reads the disk": {dir: disk, options: Options{Commit: commit}, user: "on disk", problem: ""},
+		"a review reads the commit": {
+			dir: disk, options: Options{Commit: commit, Offline: true}, user: "in commit", problem: "",
+		},
+		"a review does without the file": {
+			dir: disk, options: Options{Commit: hclfile.Disk(without), Offline: true}, problem: "",
+		},
+		"a merge misses the file":       {dir: without, options: Options{Commit: commit}, problem: missing},
+		"a check of the disk misses it": {dir: without, options: Options{Offline: true}, problem: missing},
 	} {
-		if l := Load(c.dir, c.options); l.Desired.Cluster.SASL.Username != c.user || codesAt(l) != c.problem {
-			t.Errorf("%s: the user is %q, with\n%s", name, l.Desired.Cluster.SASL.Username, printed(t, l))
-		}
+		t.Run(name, func(t *testing.T) {
+			l := Load(c.dir, c.options)
+			assert.Equal(t, c.user, l.Desired.Cluster.SASL.Username, printed(t, l))
+			assert.Equal(t, c.problem, codesAt(l))
+		})
 	}
 }
 
@@ -419,7 +494,6 @@ func TestAReviewShowsTheValueOfPlaceReplicas(t *testing.T) {
 	base := Load(write(t, "main.hcl", `cluster "prod" {}`), Options{})
 	head := Load(write(t, "main.hcl", `cluster "prod" { place_replicas = false }`), Options{})
 	changes := ChangedBlocks(base, head)
-	if len(changes) != 1 || !strings.Contains(changes[0].After, "place_replicas = false") {
-		t.Errorf("the review shows %q, want one block with place_replicas = false", changes)
-	}
+	require.Len(t, changes, 1)
+	assert.Contains(t, changes[0].After, "place_replicas = false")
 }

@@ -3,6 +3,8 @@ package config
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/zclconf/go-cty/cty"
 )
 
@@ -12,9 +14,7 @@ func TestConsentIsPrintedAsItIsWritten(t *testing.T) {
 		`allow_data_loss = { "cleanup.policy" = "compact,delete", "retention.bytes" = "5GB", "retention.ms" = null }`,
 		`allow_data_loss = { "remote.storage.enable" = "false", "retention.ms" = "3d" }`,
 	} {
-		if got := loadValid(t, `topic "a" { `+want+` }`).Topics[0].AllowDataLoss.Line(); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		assert.Equal(t, want, loadValid(t, `topic "a" { `+want+` }`).Topics[0].AllowDataLoss.Line())
 	}
 }
 
@@ -22,9 +22,15 @@ func TestInvalidConsentIsRefused(t *testing.T) {
 	entry := func(key, value string) cty.Value {
 		return cty.ObjectVal(map[string]cty.Value{key: cty.StringVal(value)})
 	}
-	for _, v := range []cty.Value{cty.StringVal("3d"), entry("log.retention.ms", "3d"), entry("retention.ms", "soon"), entry("", "")} {
-		if got, err := asTopicConsent(v); err == nil {
-			t.Errorf("%#v gives %s, want an error", v, got)
-		}
+	for name, v := range map[string]cty.Value{
+		"not a map":           cty.StringVal("3d"),
+		"a config of brokers": entry("log.retention.ms", "3d"),
+		"an invalid value":    entry("retention.ms", "soon"),
+		"an empty key":        entry("", ""),
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, err := asTopicConsent(v)
+			require.Error(t, err)
+		})
 	}
 }

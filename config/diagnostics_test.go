@@ -8,11 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/tools/txtar"
 
 	"ballast/config/diag"
@@ -30,9 +30,8 @@ var update = flag.Bool("update", false, "write what the diagnostics are now into
 //   - "never-shown" has words that no diagnostic can contain.
 func TestDiagnostics(t *testing.T) {
 	paths, err := filepath.Glob("testdata/diagnostics/*.txtar")
-	if err != nil || len(paths) == 0 {
-		t.Fatalf("no cases: %v", err)
-	}
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txtar"), func(t *testing.T) { checkArchive(t, path) })
 	}
@@ -41,9 +40,7 @@ func TestDiagnostics(t *testing.T) {
 // checkArchive runs one case of TestDiagnostics. With -update, it rewrites the expected output instead.
 func checkArchive(t *testing.T, path string) {
 	archive, err := txtar.ParseFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	dir, want := t.TempDir(), ""
 	var never []string
 	var o Options
@@ -58,28 +55,20 @@ func checkArchive(t *testing.T, path string) {
 		case "never-shown":
 			never = strings.Fields(string(f.Data))
 		default:
-			if err := os.WriteFile(filepath.Join(dir, f.Name), f.Data, 0o644); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(filepath.Join(dir, f.Name), f.Data, 0o644))
 		}
 		files = append(files, f)
 	}
 	got := printedWithCodes(t, Load(dir, o), dir)
 	for _, secret := range never {
-		if strings.Contains(got, secret) {
-			t.Errorf("%s is shown", secret)
-		}
+		assert.NotContains(t, got, secret)
 	}
 	if *update {
 		archive.Files = append(files, txtar.File{Name: "want", Data: []byte(got)})
-		if err := os.WriteFile(path, txtar.Format(archive), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, txtar.Format(archive), 0o644))
 		return
 	}
-	if got != want {
-		t.Errorf("printed:\n%s\nwanted:\n%s", got, want)
-	}
+	assert.Equal(t, want, got)
 }
 
 // parseArguments turns the "args" file of an archive into options for Load.
@@ -112,9 +101,7 @@ func printedWithCodes(t *testing.T, l *Loaded, dir string) string {
 		b.WriteString(strings.TrimSpace(d.Code+" "+quoteUnlessEmpty(d.Topic)) + "\n")
 		// The path is replaced before printing, so that its length does not affect the line wraps.
 		d.Detail = strings.ReplaceAll(d.Detail, dir, "DIR")
-		if err := l.Print(&b, []diag.Diagnostic{d}, hclfile.PrintOptions{Width: 100}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.Print(&b, []diag.Diagnostic{d}, hclfile.PrintOptions{Width: 100}))
 	}
 	if l.Desired == nil {
 		b.WriteString("nothing evaluated\n")
@@ -164,36 +151,65 @@ func TestAnUnknownNameGetsOnlyAdviceThatFitsItsBlock(t *testing.T) {
 		{`broker_defaults {`, "nope = 1", "go into a map"},
 		{`quota "User:a" {`, "nope = 1", none},
 	} {
-		text := c.blocks + "\n" + c.line + strings.Repeat("\n}", strings.Count(c.blocks, "{"))
-		if l := load(t, "cluster \"dev\" {}\n"+text); len(l.Diagnostics) != 1 || !strings.Contains(l.Diagnostics[0].Detail, c.want) {
-			t.Errorf("%s\ngives\n%s\nwant one diagnostic with %q", text, printed(t, l), c.want)
-		}
+		t.Run(c.blocks+c.line, func(t *testing.T) {
+			text := c.blocks + "\n" + c.line + strings.Repeat("\n}", strings.Count(c.blocks, "{"))
+			l := load(t, "cluster \"dev\" {}\n"+text)
+			require.Len(t, l.Diagnostics, 1)
+			assert.Contains(t, l.Diagnostics[0].Detail, c.want)
+		})
 	}
 }
 
 func TestAnErrorSaysWhereToLookAndWhatToWrite(t *testing.T) {
-	const pattern = "defaults %q {\n topics = [\"*\"]\n partitions = %d\n}\n"
-	for _, c := range []struct{ text, want string }{
-		{"topic \"a\" {\n on \"dev\" {}\n on \"dev\" {}\n on \"dev\" {}\n}", "already declared at main.hcl:3."},
-		{"team \"a\" { topics = [\"a*\"] }\nteam \"b\" { topics = [\"ab*\"] }", `"a*" (main.hcl:2)`},
-		{"topic \"a\" {\n leaders { sites = [\"east\"] }\n}", `Declare it: site "east" { racks = […] }`},
-		{fmt.Sprintf(pattern, "x", 1) + fmt.Sprintf(pattern, "y", 2) + `topic "a" {}`, `"x" and "y"`},
+	const pattern = `defaults %q {
+		topics = ["*"]
+		partitions = %d
+	}
+	`
+	for name, c := range map[string]struct{ text, want string }{
+		"repeated on blocks": {`topic "a" {
+			on "dev" {}
+			on "dev" {}
+			on "dev" {}
+		}`, "already declared at main.hcl:3."},
+		"teams that overlap": {`team "a" { topics = ["a*"] }
+		team "b" { topics = ["ab*"] }`, `"a*" (main.hcl:2)`},
+		"an undeclared site": {`topic "a" {
+			leaders { sites = ["east"] }
+		}`, `Declare it: site "east" { racks = […] }`},
+		"defaults that disagree": {
+			fmt.Sprintf(pattern, "x", 1) + fmt.Sprintf(pattern, "y", 2) + `topic "a" {}`, `"x" and "y"`,
+		},
 	} {
-		l := load(t, "cluster \"dev\" {}\n"+c.text)
-		lacksIt := func(d diag.Diagnostic) bool { return !strings.Contains(d.Summary+d.Detail, c.want) }
-		if !diag.HasErrors(l.Diagnostics) || slices.ContainsFunc(l.Diagnostics, lacksIt) {
-			t.Errorf("%s\ngives\n%s", c.text, printed(t, l))
-		}
+		t.Run(name, func(t *testing.T) {
+			l := load(t, "cluster \"dev\" {}\n"+c.text)
+			assert.True(t, diag.HasErrors(l.Diagnostics), printed(t, l))
+			for _, d := range l.Diagnostics {
+				assert.Contains(t, d.Summary+d.Detail, c.want)
+			}
+		})
 	}
 }
 
 func TestPrintShowsTheSourceLine(t *testing.T) {
-	l := load(t, "topic \"clicks\" {\n  partitions = 3\n}\n")
+	l := load(t, `topic "clicks" {
+  partitions = 3
+}
+`)
 	var b strings.Builder
-	diags := []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "Partitions can only grow", Detail: strings.Repeat("word ", 20) + "24.", Topic: "clicks", File: "main.hcl", Line: 2}, {Severity: diag.SeverityWarning, Summary: "x", File: "gone.hcl", Line: 9}, {Severity: diag.SeverityWarning, Summary: "y", Topic: "z"}}
-	if err := l.Print(&b, diags, hclfile.PrintOptions{Width: 60}); err != nil {
-		t.Fatal(err)
+	diags := []diag.Diagnostic{
+		{
+			Severity: diag.SeverityError,
+			Summary:  "Partitions can only grow",
+			Detail:   strings.Repeat("word ", 20) + "24.",
+			Topic:    "clicks",
+			File:     "main.hcl",
+			Line:     2,
+		},
+		{Severity: diag.SeverityWarning, Summary: "x", File: "gone.hcl", Line: 9},
+		{Severity: diag.SeverityWarning, Summary: "y", Topic: "z"},
 	}
+	require.NoError(t, l.Print(&b, diags, hclfile.PrintOptions{Width: 60}))
 	want := `Error: Partitions can only grow
 
   on main.hcl line 2, in topic "clicks":
@@ -211,16 +227,10 @@ Warning: y
   topic "z"
 
 `
-	if b.String() != want {
-		t.Errorf("%s", cmp.Diff(want, b.String()))
-	}
+	assert.Equal(t, want, b.String())
 	b.Reset()
-	if err := l.Print(&b, diags[:1], hclfile.PrintOptions{Color: true}); err != nil {
-		t.Fatal(err)
-	}
-	if !strings.Contains(b.String(), "\x1b[31mError:\x1b[0m \x1b[1mPartitions") {
-		t.Errorf("no colour: %q", b.String())
-	}
+	require.NoError(t, l.Print(&b, diags[:1], hclfile.PrintOptions{Color: true}))
+	assert.Contains(t, b.String(), "\x1b[31mError:\x1b[0m \x1b[1mPartitions")
 }
 
 // expectation is the result that a case in testdata/cases expects from validate.
@@ -241,28 +251,18 @@ type mention struct {
 // TestAcceptanceCases checks that one printed error or warning has all that a case expects.
 func TestAcceptanceCases(t *testing.T) {
 	dirs, _ := filepath.Glob("testdata/cases/*")
-	if len(dirs) == 0 {
-		t.Fatal("no cases")
-	}
+	require.NotEmpty(t, dirs, "no cases")
 	for _, dir := range dirs {
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			var want expectation
 			data, err := os.ReadFile(filepath.Join(dir, "expect.json"))
-			if err == nil {
-				err = json.Unmarshal(data, &want)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
+			require.NoError(t, json.Unmarshal(data, &want))
 			l := Load(dir, Options{})
-			if failed := diag.HasErrors(l.Diagnostics); failed != (want.Exit == 1) {
-				t.Errorf("errors: %v\n%s", failed, printed(t, l))
-			}
+			assert.Equal(t, want.Exit == 1, diag.HasErrors(l.Diagnostics), printed(t, l))
 			blocks := regexp.MustCompile(`(?m)^[^\w\n]*(?:Error|Warning)\b`).Split(printed(t, l), -1)[1:]
 			for _, m := range append(want.Errors, want.Diagnostics...) {
-				if !m.among(blocks) {
-					t.Errorf("nothing like %+v in\n%s", m, printed(t, l))
-				}
+				assert.True(t, m.among(blocks), "nothing like %+v in\n%s", m, printed(t, l))
 			}
 		})
 	}

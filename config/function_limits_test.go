@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/internal/budget"
@@ -15,11 +17,11 @@ func TestThePaddingOfEachRowIsChargedBeforeTheCall(t *testing.T) {
 	const verbs, rows, width = 100, 50, 999
 	column := cty.ListVal(slices.Repeat([]cty.Value{cty.StringVal("1")}, rows))
 	for _, verb := range []string{"%999[1]s", "%-999[1]s", "%.999[1]f"} {
-		layout := cty.StringVal(strings.Repeat(verb, verbs))
-		charged := functionCosts["formatlist"]([]cty.Value{layout, column}) * budget.BytesPerUnit
-		if built := verbs * rows * width; charged < built {
-			t.Errorf("formatlist with %s builds %d bytes, but pays for only %d", verb, built, charged)
-		}
+		t.Run(verb, func(t *testing.T) {
+			layout := cty.StringVal(strings.Repeat(verb, verbs))
+			charged := functionCosts["formatlist"]([]cty.Value{layout, column}) * budget.BytesPerUnit
+			assert.GreaterOrEqual(t, charged, verbs*rows*width)
+		})
 	}
 }
 
@@ -31,10 +33,10 @@ func TestFormatListIsChargedForAWholeMapInEveryRow(t *testing.T) {
 	}
 	column := cty.ListVal(slices.Repeat([]cty.Value{cty.StringVal("1")}, rows))
 	for name, arg := range map[string]cty.Value{"a map": cty.MapVal(values), "an object": cty.ObjectVal(values)} {
-		charged := functionCosts["formatlist"]([]cty.Value{cty.StringVal("%v%s"), arg, column}) * budget.BytesPerUnit
-		if built := rows * entries * valueBytes; charged < built {
-			t.Errorf("formatlist with %s builds %d bytes, but pays for only %d", name, built, charged)
-		}
+		t.Run(name, func(t *testing.T) {
+			charged := functionCosts["formatlist"]([]cty.Value{cty.StringVal("%v%s"), arg, column}) * budget.BytesPerUnit
+			assert.GreaterOrEqual(t, charged, rows*entries*valueBytes)
+		})
 	}
 }
 
@@ -44,9 +46,8 @@ func TestToMapIsChargedForComparingItsElements(t *testing.T) {
 		attributes[strconv.Itoa(i)] = cty.True
 	}
 	tomap := pureFunctions(&budget.Budget{Left: 10 * len(attributes)})["tomap"]
-	if _, err := tomap.Call([]cty.Value{cty.ObjectVal(attributes)}); err == nil {
-		t.Error("tomap compares all pairs of 1000 elements, but pays at most 10 units per element")
-	}
+	_, err := tomap.Call([]cty.Value{cty.ObjectVal(attributes)})
+	require.Error(t, err, "tomap compares all pairs of 1000 elements, but pays at most 10 units per element")
 }
 
 func TestTheLargestElementIsMeasuredOnlyOnce(t *testing.T) {
@@ -56,7 +57,5 @@ func TestTheLargestElementIsMeasuredOnlyOnce(t *testing.T) {
 		return testing.AllocsPerRun(1, func() { largestElement(cty.TupleVal(elements)) })
 	}
 	first, last := allocations(slices.Concat(large, small)), allocations(slices.Concat(small, large))
-	if first > 2*last {
-		t.Errorf("the search allocates %v times if the largest element is first, and %v times if it is last", first, last)
-	}
+	assert.LessOrEqual(t, first, 2*last)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/tools/txtar"
 
 	"ballast/config/diag"
@@ -22,9 +23,7 @@ func seeds(f *testing.F) {
 	paths, _ := filepath.Glob("testdata/diagnostics/*.txtar")
 	for _, path := range paths {
 		archive, err := txtar.ParseFile(path)
-		if err != nil {
-			f.Fatal(err)
-		}
+		require.NoError(f, err)
 		for _, file := range archive.Files {
 			if strings.HasSuffix(file.Name, ".hcl") {
 				f.Add(file.Data)
@@ -48,18 +47,17 @@ func FuzzLoad(f *testing.F) {
 			l = loadFor(l.Clusters[1])
 		}
 		var out bytes.Buffer
-		if err := l.Print(&out, l.Diagnostics, hclfile.PrintOptions{Width: 80}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.Print(&out, l.Diagnostics, hclfile.PrintOptions{Width: 80}))
 		for _, r := range out.String() {
-			if r != '\n' && !strconv.IsPrint(r) {
-				t.Fatalf("%q printed", r)
+			if r != '\n' {
+				require.True(t, strconv.IsPrint(r), "r = %q", r)
 			}
 		}
 		for _, d := range l.Diagnostics {
-			if d.File == "" || d.Line == 0 || d.Code == "" || d.Summary == "" {
-				t.Fatalf("incomplete: %+v", d)
-			}
+			require.NotEmpty(t, d.File, "%+v", d)
+			require.NotZero(t, d.Line, "%+v", d)
+			require.NotEmpty(t, d.Code, "%+v", d)
+			require.NotEmpty(t, d.Summary, "%+v", d)
 		}
 		if l.Desired == nil {
 			return
@@ -68,9 +66,8 @@ func FuzzLoad(f *testing.F) {
 			p.Evaluate(PolicyBudgets{}, PolicyInput{Topic: PolicyTopic{Name: "a"}})
 		}
 		for _, topic := range l.Desired.Topics {
-			if CheckTopicName(topic.Name) != nil || topic.Partitions < 0 {
-				t.Fatalf("got %+v, want CheckTopicName(topic.Name) = nil and topic.Partitions at least 0", topic)
-			}
+			require.NoError(t, CheckTopicName(topic.Name), "%+v", topic)
+			require.GreaterOrEqual(t, topic.Partitions, 0, "%+v", topic)
 		}
 	})
 }
@@ -84,11 +81,7 @@ func FuzzFormat(f *testing.F) {
 			return
 		}
 		twice, diags := hclfile.Format("main.hcl", once)
-		if diag.HasErrors(diags) {
-			t.Fatalf("%q became %q: %+v", src, once, diags)
-		}
-		if !bytes.Equal(once, twice) {
-			t.Fatalf("%q became %q, then %q", src, once, twice)
-		}
+		require.False(t, diag.HasErrors(diags), "%q became %q: %+v", src, once, diags)
+		require.Equal(t, string(once), string(twice))
 	})
 }

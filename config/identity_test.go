@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/internal/lists"
 )
 
@@ -38,11 +40,11 @@ func TestWhichEarlierBlockIsTheSameCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			later := declaredFor(t, write(t, "main.hcl", clusterBlocks(test.later)), "dev")
-			l := Load(write(t, "main.hcl", clusterBlocks(test.earlier)+`topic "t" { name = cluster.name }`), Options{LaterVersion: later})
+			l := Load(write(t, "main.hcl", clusterBlocks(test.earlier)+`topic "t" { name = cluster.name }`),
+				Options{LaterVersion: later})
 			got := strings.Join(lists.Map(l.Desired.Topics, func(t Topic) string { return t.Name }), " ")
-			if got != test.want || len(l.Diagnostics) > 0 {
-				t.Errorf("earlier label = %q, want %q\n%s", got, test.want, printed(t, l))
-			}
+			assert.Equal(t, test.want, got)
+			assert.Empty(t, l.Diagnostics)
 		})
 	}
 }
@@ -58,11 +60,13 @@ variable "id" { default = "id-dev" }`
 		options Options
 		want    string
 	}{
-		"a string":                      {id: `"id-dev"`},
-		"none":                          {id: "null"},
-		"a local":                       {id: "local.id"},
-		"the default of a variable":     {id: "var.id"},
-		"-var":                          {id: "var.id", options: Options{Vars: []string{"id=x"}}, want: "invalid_value main.hcl:1"},
+		"a string":                  {id: `"id-dev"`},
+		"none":                      {id: "null"},
+		"a local":                   {id: "local.id"},
+		"the default of a variable": {id: "var.id"},
+		"-var": {
+			id: "var.id", options: Options{Vars: []string{"id=x"}}, want: "invalid_value main.hcl:1",
+		},
 		"env":                           {id: `env("ID")`, options: Options{Env: env}, want: "invalid_value main.hcl:1"},
 		"env in a review":               {id: `env("ID")`, options: Options{Offline: true}, want: "invalid_value main.hcl:1"},
 		"the id of prod":                {id: `"id-prod"`, want: "duplicate_cluster main.hcl:2"},
@@ -71,9 +75,7 @@ variable "id" { default = "id-dev" }`
 		t.Run(name, func(t *testing.T) {
 			test.options.Cluster = "dev"
 			l := Load(write(t, "main.hcl", `cluster "dev" { cluster_id = `+test.id+" }"+others), test.options)
-			if got := codesAt(l); got != test.want {
-				t.Errorf("errors = %q, want %q", got, test.want)
-			}
+			assert.Equal(t, test.want, codesAt(l))
 		})
 	}
 }

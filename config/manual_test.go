@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config/diag"
 	"ballast/config/hclfile"
@@ -20,9 +22,7 @@ import (
 func manual(t *testing.T) string {
 	t.Helper()
 	data, err := os.ReadFile("../docs/reference/language.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(data)
 }
 
@@ -54,17 +54,15 @@ func TestManualDescribesEveryAttribute(t *testing.T) {
 		if m := regexp.MustCompile(`^##+ (.*)\n`).FindStringSubmatch(line); m != nil {
 			heading = m[1]
 		}
-		if m := regexp.MustCompile("^\\| `([a-z_]+)` \\|").FindStringSubmatch(line); m != nil && schema.ByPath[heading] != nil {
-			if path := heading + "." + m[1]; !known[path] {
-				t.Errorf("%s does not exist, or is there twice", path)
-			} else {
+		if m := regexp.MustCompile("^\\| `([a-z_]+)` \\|").FindStringSubmatch(line); m != nil &&
+			schema.ByPath[heading] != nil {
+			path := heading + "." + m[1]
+			if assert.True(t, known[path], "%s does not exist, or is there twice", path) {
 				delete(known, path)
 			}
 		}
 	}
-	for path := range known {
-		t.Errorf("%s is not described", path)
-	}
+	assert.Empty(t, known, "attributes that are not described")
 }
 
 // TestManualsExamplesWork loads every example of the manual. Together they use
@@ -87,18 +85,14 @@ func TestManualsExamplesWork(t *testing.T) {
 			clusters = []string{""}
 		}
 		for _, cluster := range clusters {
-			if l := Load(dir, Options{Cluster: cluster}); len(l.Diagnostics) > 0 {
-				t.Errorf("want Diagnostics empty, got %s\n%s", m[1], printed(t, l))
-			}
+			l := Load(dir, Options{Cluster: cluster})
+			assert.Empty(t, l.Diagnostics, m[1])
 		}
-		if out, _ := hclfile.Format("main.hcl", []byte(m[1])); string(out) != m[1] {
-			t.Errorf("not formatted:\n%s\nbut\n%s", m[1], out)
-		}
+		out, _ := hclfile.Format("main.hcl", []byte(m[1]))
+		assert.Equal(t, m[1], string(out))
 		note("", hclfile.Parse("main.hcl", []byte(m[1])).Body)
 	}
-	for path := range unused {
-		t.Errorf("no example has %s", path)
-	}
+	assert.Empty(t, unused, "attributes that no example has")
 }
 
 func TestManualHasEveryName(t *testing.T) {
@@ -113,9 +107,7 @@ func TestManualHasEveryName(t *testing.T) {
 		}
 	}
 	for _, name := range names {
-		if !regexp.MustCompile("`" + regexp.QuoteMeta(name) + "[`(]").MatchString(text) {
-			t.Errorf("%s is not in the manual", name)
-		}
+		assert.Regexp(t, "`"+regexp.QuoteMeta(name)+"[`(]", text, "%s is not in the manual", name)
 	}
 }
 
@@ -128,19 +120,21 @@ func TestManualHasEveryCode(t *testing.T) {
 	}
 	paths, _ := filepath.Glob("*.go")
 	ofParts, _ := filepath.Glob("*/*.go")
+	raises := regexp.MustCompile(`\b(?:ErrorAt|WarningAt|fail|report|refuse|diag\.New|duplicateError|FromHCL)` +
+		`\((?:[^"\n]*|"[^"]*"[^",]*, )"([a-z_0-9]+)"`)
 	for _, path := range slices.Concat(paths, ofParts) {
 		src, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if strings.HasSuffix(path, "_test.go") || filepath.Dir(path) == "importer" {
 			continue
 		}
-		for _, m := range regexp.MustCompile(`\b(?:ErrorAt|WarningAt|fail|report|refuse|diag\.New|duplicateError|FromHCL)\((?:[^"\n]*|"[^"]*"[^",]*, )"([a-z_0-9]+)"`).FindAllStringSubmatch(string(src), -1) {
+		for _, m := range raises.FindAllStringSubmatch(string(src), -1) {
 			found[m[1]] = true
 		}
 	}
-	for _, b := range []string{"broker", "broker_class", "cluster", "defaults", "ignore_warning", "policy", "site", "team"} {
+	for _, b := range []string{
+		"broker", "broker_class", "cluster", "defaults", "ignore_warning", "policy", "site", "team",
+	} {
 		found["duplicate_"+b] = true
 	}
 	delete(found, "duplicate_")
@@ -151,10 +145,6 @@ func TestManualHasEveryCode(t *testing.T) {
 	if after == want {
 		return
 	}
-	if !*update {
-		t.Fatalf("the manual has\n%s\nbut the code\n%s", after, want)
-	}
-	if err := os.WriteFile("../docs/reference/language.md", []byte(before+marker+want), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.True(t, *update, "the manual has\n%s\nbut the code\n%s", after, want)
+	require.NoError(t, os.WriteFile("../docs/reference/language.md", []byte(before+marker+want), 0o644))
 }

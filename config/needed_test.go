@@ -3,6 +3,9 @@ package config
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config/diag"
 )
 
@@ -27,32 +30,38 @@ cluster "a" {
 		"journal {\n backend: kafka\n}":           true,
 		"topic \"a\" {\n  journal {}\n":           true,
 	} {
-		for _, files := range [][]string{{"main.hcl", needed + text}, {"main.hcl", needed, "other.hcl", text}} {
-			l := Load(write(t, files...), Options{Blocks: []string{"cluster", "journal"}})
-			if diag.HasErrors(l.Diagnostics) != counts {
-				t.Errorf("%s gives %s", text, printed(t, l))
-			} else if !counts && (l.Desired.Cluster.Bootstrap[0] != "kafka:1" || l.Desired.Journal.Source.Line != 0) {
-				t.Errorf("%s gives %+v", text, l.Desired)
+		t.Run(text, func(t *testing.T) {
+			for _, files := range [][]string{{"main.hcl", needed + text}, {"main.hcl", needed, "other.hcl", text}} {
+				l := Load(write(t, files...), Options{Blocks: []string{"cluster", "journal"}})
+				require.Equal(t, counts, diag.HasErrors(l.Diagnostics), printed(t, l))
+				if !counts {
+					assert.Equal(t, "kafka:1", l.Desired.Cluster.Bootstrap[0])
+					assert.Zero(t, l.Desired.Journal.Source.Line)
+				}
 			}
-		}
+		})
 	}
 }
 
 func TestABrokenNeededBlockWithAnUnquotedLabelIsReported(t *testing.T) {
 	for _, text := range []string{"broker 3 {\n}\n", "cluster prod { = }\n"} {
 		l := Load(write(t, "main.hcl", text), Options{Blocks: []string{"cluster", "broker"}})
-		if len(l.Diagnostics) == 0 || l.Diagnostics[0].Code != "syntax_error" {
-			t.Errorf("%q: got %q, want a syntax error", text, printed(t, l))
-		}
+		require.NotEmpty(t, l.Diagnostics, text)
+		assert.Equal(t, "syntax_error", l.Diagnostics[0].Code, text)
 	}
 }
 
 func TestABlockAfterAnUnclosedOneIsRecoveredWithOrWithoutQuotes(t *testing.T) {
 	for _, label := range []string{`"prod"`, "prod"} {
-		text := "topic \"a\" {\ncluster " + label + " {\n  bootstrap = [\"kafka:1\"]\n}\n"
-		l := Load(write(t, "main.hcl", text), Options{Blocks: []string{"cluster"}})
-		if diag.HasErrors(l.Diagnostics) || l.Desired.Cluster.Name != "prod" {
-			t.Errorf("with the label %s: got %q, want the cluster block without errors", label, printed(t, l))
-		}
+		t.Run(label, func(t *testing.T) {
+			text := `topic "a" {
+cluster ` + label + ` {
+  bootstrap = ["kafka:1"]
+}
+`
+			l := Load(write(t, "main.hcl", text), Options{Blocks: []string{"cluster"}})
+			require.False(t, diag.HasErrors(l.Diagnostics), printed(t, l))
+			assert.Equal(t, "prod", l.Desired.Cluster.Name)
+		})
 	}
 }

@@ -5,13 +5,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/internal/lists"
 	"ballast/state"
 )
 
 // valuesOf returns the address and the values of each block of plain values.
 func valuesOf(d *Desired) string {
-	return strings.Join(lists.Map(d.Values, func(b ValueBlock) string { return fmt.Sprint(b.Address(), " ", b.Values) }), ", ")
+	blocks := lists.Map(d.Values, func(b ValueBlock) string { return fmt.Sprint(b.Address(), " ", b.Values) })
+	return strings.Join(blocks, ", ")
 }
 
 func quotaWith(lines ...string) string {
@@ -19,15 +23,26 @@ func quotaWith(lines ...string) string {
 }
 
 func brokerDefaultsWith(entry string) string {
-	return "broker_defaults {\nconfig = {\n" + entry + "\n}\n}\n"
+	return `broker_defaults {
+config = {
+` + entry + `
+}
+}
+`
 }
 
 func TestPlainValuesAreDeclaredInKafkasUnits(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"locals {}", ""},
 		{quotaWith(), "quota.User:a map[]"},
-		{quotaWith(`producer_byte_rate = "5MB/s"`, `consumer_byte_rate = 1000`), "quota.User:a map[consumer_byte_rate:1000 producer_byte_rate:5000000]"},
-		{quotaWith(`request_percentage = "1e7"`, `controller_mutation_rate = 0.5`), "quota.User:a map[controller_mutation_rate:0.5 request_percentage:10000000]"},
+		{
+			quotaWith(`producer_byte_rate = "5MB/s"`, `consumer_byte_rate = 1000`),
+			"quota.User:a map[consumer_byte_rate:1000 producer_byte_rate:5000000]",
+		},
+		{
+			quotaWith(`request_percentage = "1e7"`, `controller_mutation_rate = 0.5`),
+			"quota.User:a map[controller_mutation_rate:0.5 request_percentage:10000000]",
+		},
 		{quotaWith(`principal = "*"`), "quota.User:* map[]"},
 		{quotaWith(`principal = "User:b"`, `client_id = "batch"`), "quota.User:b/client_id:batch map[]"},
 		{quotaWith(`client_id = "*"`), "quota.client_id:* map[]"},
@@ -40,11 +55,14 @@ func TestPlainValuesAreDeclaredInKafkasUnits(t *testing.T) {
 		{brokerDefaultsWith(`"log.cleanup.policy" = "compact"`), "broker_defaults map[log.cleanup.policy:compact]"},
 		{brokerDefaultsWith(`"num.io.threads" = 1`), "broker_defaults map[num.io.threads:1]"},
 		{brokerDefaultsWith(`"max.connections" = 1`), "broker_defaults map[max.connections:1]"},
-		{brokerDefaultsWith(`"log.cleaner.io.max.bytes.per.second" = "Infinity"`), "broker_defaults map[log.cleaner.io.max.bytes.per.second:Infinity]"},
+		{
+			brokerDefaultsWith(`"log.cleaner.io.max.bytes.per.second" = "Infinity"`),
+			"broker_defaults map[log.cleaner.io.max.bytes.per.second:Infinity]",
+		},
 	} {
-		if got := valuesOf(loadValid(t, c.text)); got != c.want {
-			t.Errorf("%s\ndeclares %q, want %q", c.text, got, c.want)
-		}
+		t.Run(c.text, func(t *testing.T) {
+			assert.Equal(t, c.want, valuesOf(loadValid(t, c.text)))
+		})
 	}
 }
 
@@ -69,8 +87,13 @@ func TestABlockWithAnInvalidPlainValueDeclaresNothing(t *testing.T) {
 		{quotaWith(`allow_data_loss = 5`), 2, "allow_data_loss"},
 		{`quota "a" {}`, 1, `"User:NAME"`},
 		{`quota "a" { name = [] }`, 1, "Invalid value for name"},
-		{"broker_defaults {\nlog_retention = 1\n}", 2, `config = { "KEY" = … }`},
-		{"broker_defaults {\nconfig = merge(\n{ x = 1 })\n}", 2, `Invalid config "x"`},
+		{`broker_defaults {
+			log_retention = 1
+		}`, 2, `config = { "KEY" = … }`},
+		{`broker_defaults {
+			config = merge(
+				{ x = 1 })
+		}`, 2, `Invalid config "x"`},
 		{brokerDefaultsWith(`"num.io.threads" = 0`), 3, "1 or more"},
 		{brokerDefaultsWith(`"max.connections" = 0`), 3, "refuses all connections"},
 		{brokerDefaultsWith(`"max.connection.creation.rate" = 0`), 3, "refuses all connections"},
@@ -86,36 +109,44 @@ func TestABlockWithAnInvalidPlainValueDeclaresNothing(t *testing.T) {
 		{brokerDefaultsWith(`"replica.alter.log.dirs.io.max.bytes.per.second" = 1`), 3, "Throttles and cordons"},
 		{brokerDefaultsWith(`"cordoned.log.dirs" = "*"`), 3, "Throttles and cordons"},
 	} {
-		l := load(t, c.text)
-		if got := printed(t, l); len(l.Diagnostics) != 1 || l.Diagnostics[0].Line != c.line || !strings.Contains(got, c.want) || len(l.Desired.Values) > 0 {
-			t.Errorf("%s\ndeclares %q, with\n%s\nwant no values, and one diagnostic in line %d with %q",
-				c.text, valuesOf(l.Desired), got, c.line, c.want)
-		}
+		t.Run(c.text, func(t *testing.T) {
+			l := load(t, c.text)
+			got := printed(t, l)
+			require.Len(t, l.Diagnostics, 1)
+			assert.Equal(t, c.line, l.Diagnostics[0].Line)
+			assert.Contains(t, got, c.want)
+			assert.Empty(t, l.Desired.Values)
+		})
 	}
 }
 
 func TestAValueThatProbablyLacksItsUnitIsDeclaredWithAWarning(t *testing.T) {
-	for text, want := range map[string]string{
-		quotaWith(`producer_byte_rate = 999`):        "suspicious_unit main.hcl:2",
-		quotaWith(`producer_byte_rate = "999B/s"`):   "",
-		brokerDefaultsWith(`"log.retention.ms" = 7`): "suspicious_unit main.hcl:3",
+	for name, test := range map[string]struct{ text, want string }{
+		"a bare rate":        {quotaWith(`producer_byte_rate = 999`), "suspicious_unit main.hcl:2"},
+		"a rate with a unit": {quotaWith(`producer_byte_rate = "999B/s"`), ""},
+		"a bare retention":   {brokerDefaultsWith(`"log.retention.ms" = 7`), "suspicious_unit main.hcl:3"},
 	} {
-		if l := load(t, text); codesAt(l) != want || len(l.Desired.Values) != 1 {
-			t.Errorf("%s\ngives %s\nwant one declared block, and the diagnostics %q", text, printed(t, l), want)
-		}
+		t.Run(name, func(t *testing.T) {
+			l := load(t, test.text)
+			assert.Equal(t, test.want, codesAt(l))
+			assert.Len(t, l.Desired.Values, 1)
+		})
 	}
-	if got := printed(t, load(t, brokerDefaultsWith(`"log.retention.ms" = 7`))); !strings.Contains(got, `value for config "log.retention.ms"`) {
-		t.Errorf("the warning does not name the broker's config:\n%s", got)
-	}
+	got := printed(t, load(t, brokerDefaultsWith(`"log.retention.ms" = 7`)))
+	assert.Contains(t, got, `value for config "log.retention.ms"`, "the warning does not name the broker's config")
 }
 
 func TestTheBlockOfAnEntityIsFoundWhereverItIsDeclared(t *testing.T) {
-	d := loadValid(t, "quota \"User:c\" {}\nquota \"User:b\" {}\nquota \"User:a\" {}")
-	for name, want := range map[string]bool{"User:a": true, "User:b": true, "User:c": true, "User:d": false} {
-		if b := d.ValueBlock(state.Entity{Block: "quota", Name: name}); (b != nil && b.Name == name) != want {
-			t.Errorf("%s has %+v", name, b)
-		}
+	d := loadValid(t, `
+		quota "User:c" {}
+		quota "User:b" {}
+		quota "User:a" {}`)
+	for _, name := range []string{"User:a", "User:b", "User:c"} {
+		block := d.ValueBlock(state.Entity{Block: "quota", Name: name})
+		require.NotNil(t, block, name)
+		assert.Equal(t, name, block.Name)
 	}
+	assert.Nil(t, d.ValueBlock(state.Entity{Block: "quota", Name: "User:d"}))
 }
 
 func TestAPlainValueIsTracedToItsLineOrElseToItsBlock(t *testing.T) {
@@ -127,61 +158,68 @@ func TestAPlainValueIsTracedToItsLineOrElseToItsBlock(t *testing.T) {
 		{quotaWith("request_percentage = 5"), "producer_byte_rate", 1},
 		{brokerDefaultsWith(`"num.io.threads" = 8`), "num.io.threads", 3},
 	} {
-		if got := loadValid(t, c.text).Values[0].At(c.key); got.Line != c.line {
-			t.Errorf("%s\nhas %s at %+v", c.text, c.key, got)
-		}
+		t.Run(c.key, func(t *testing.T) {
+			assert.Equal(t, c.line, loadValid(t, c.text).Values[0].At(c.key).Line)
+		})
 	}
 }
 
 func TestOnlyOneBlockCanDeclareAQuota(t *testing.T) {
-	for text, want := range map[string]string{
-		`quota "b" { principal = "User:a" }`:                     "duplicate_block main.hcl:2",
-		`quota "b" { principal = "User:b" }`:                     "",
-		"quota \"b\" {}\nquota \"c\" { client_id = \"\" }":       "invalid_name main.hcl:2, invalid_value main.hcl:3",
-		"quota \"b\" { ip = \"x\" }\nquota \"c\" { ip = \"y\" }": "invalid_name main.hcl:2, invalid_name main.hcl:3",
+	for name, test := range map[string]struct{ text, want string }{
+		"the same principal": {`quota "b" { principal = "User:a" }`, "duplicate_block main.hcl:2"},
+		"another principal":  {`quota "b" { principal = "User:b" }`, ""},
+		"two invalid entities": {
+			"quota \"b\" {}\nquota \"c\" { client_id = \"\" }", "invalid_name main.hcl:2, invalid_value main.hcl:3",
+		},
+		"two invalid addresses": {
+			"quota \"b\" { ip = \"x\" }\nquota \"c\" { ip = \"y\" }", "invalid_name main.hcl:2, invalid_name main.hcl:3",
+		},
 	} {
-		if got := codesAt(load(t, "quota \"User:a\" {}\n"+text)); got != want {
-			t.Errorf("%s\ngives %q, want %q", text, got, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, test.want, codesAt(load(t, "quota \"User:a\" {}\n"+test.text)))
+		})
 	}
 }
 
 func TestBrokerDefaultsAllowDataLossOnlyIfTheySaySo(t *testing.T) {
-	for text, want := range map[string]bool{"broker_defaults {}": false, "broker_defaults { allow_data_loss = true }": true} {
-		if got := loadValid(t, text).Values[0].AllowDataLoss.Any; got != want {
-			t.Errorf("%s allows data loss: %t, want %t", text, got, want)
-		}
+	for text, want := range map[string]bool{
+		"broker_defaults {}": false, "broker_defaults { allow_data_loss = true }": true,
+	} {
+		t.Run(text, func(t *testing.T) {
+			assert.Equal(t, want, loadValid(t, text).Values[0].AllowDataLoss.Any)
+		})
 	}
 }
 
 func TestOnlyTheKindsOfValuesThatMatterAreRead(t *testing.T) {
-	for text, want := range map[string]string{
-		`topic "a" {}`:                 "[]",
-		`quota "User:a" {}`:            "[quota]",
-		`broker_defaults {}`:           "[broker_defaults]",
-		`absent_principal "User:a" {}`: "[quota]",
+	for text, want := range map[string][]string{
+		`topic "a" {}`:                 nil,
+		`quota "User:a" {}`:            {"quota"},
+		`broker_defaults {}`:           {"broker_defaults"},
+		`absent_principal "User:a" {}`: {"quota"},
 	} {
-		if got := fmt.Sprint(lists.Map(loadValid(t, text).ValueKinds(), func(k *state.ValueKind) string { return k.Block })); got != want {
-			t.Errorf("%s needs %s, want %s", text, got, want)
-		}
+		t.Run(text, func(t *testing.T) {
+			got := lists.Map(loadValid(t, text).ValueKinds(), func(k *state.ValueKind) string { return k.Block })
+			assert.Equal(t, want, got)
+		})
 	}
 }
 
 func TestValuesAreTheSameIfKafkaReadsThemAlike(t *testing.T) {
-	for _, c := range []struct {
+	for name, c := range map[string]struct {
 		a, b *string
 		want bool
 	}{
-		{nil, nil, true},
-		{nil, new("5"), false},
-		{new("5"), new("5.0"), true},
-		{new("5"), new("6"), false},
-		{new("many"), new("many"), true},
-		{new("many"), new("few"), false},
+		"both unset":                {nil, nil, true},
+		"one unset":                 {nil, new("5"), false},
+		"two spellings of a number": {new("5"), new("5.0"), true},
+		"different numbers":         {new("5"), new("6"), false},
+		"the same text":             {new("many"), new("many"), true},
+		"different texts":           {new("many"), new("few"), false},
 	} {
-		if got := SameValue(state.Quotas.Key("request_percentage"), c.a, c.b); got != c.want {
-			t.Errorf("%s and %s: got %t, want %v", state.QuoteValue(c.a), state.QuoteValue(c.b), got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.want, SameValue(state.Quotas.Key("request_percentage"), c.a, c.b))
+		})
 	}
 }
 
@@ -191,21 +229,23 @@ func TestWhichLiveValuesABlockCanDeclare(t *testing.T) {
 		block, name, key, value string
 		entity, all             bool
 	}{
-		{"quota", "User:a", rate, "5000", true, true},
-		{"quota", "User:*/client_id:batch", rate, "5000", true, true},
-		{"quota", "User:a", rate, "0", true, false},
-		{"quota", "User:a", "new_rate", "5000", true, false},
-		{"quota", "client_id:batch-%2A", rate, "5000", false, false},
-		{"quota", "User:cafe\u0301", rate, "5000", false, false}, // HCL would turn the letter and its accent into one character.
-		{"quota", "User:a/tenant:b", rate, "5000", false, false},
-		{"broker_defaults", "", overrides, "host:5", true, true},
-		{"broker_defaults", "", overrides, "cafe\u0301:5", true, false},
-		{"broker_defaults", "1", overrides, "host:5", false, false},
-		{"new_kind", "a", rate, "5000", false, false},
+		{block: "quota", name: "User:a", key: rate, value: "5000", entity: true, all: true},
+		{block: "quota", name: "User:*/client_id:batch", key: rate, value: "5000", entity: true, all: true},
+		{block: "quota", name: "User:a", key: rate, value: "0", entity: true, all: false},
+		{block: "quota", name: "User:a", key: "new_rate", value: "5000", entity: true, all: false},
+		{block: "quota", name: "client_id:batch-%2A", key: rate, value: "5000", all: false},
+		// HCL would turn the letter and its accent into one character.
+		{block: "quota", name: "User:cafe\u0301", key: rate, value: "5000", all: false},
+		{block: "quota", name: "User:a/tenant:b", key: rate, value: "5000", all: false},
+		{block: "broker_defaults", key: overrides, value: "host:5", entity: true, all: true},
+		{block: "broker_defaults", key: overrides, value: "cafe\u0301:5", entity: true, all: false},
+		{block: "broker_defaults", name: "1", key: overrides, value: "host:5", all: false},
+		{block: "new_kind", name: "a", key: rate, value: "5000", all: false},
 	} {
-		e := state.Entity{Block: c.block, Name: c.name}
-		if entity, all := canDeclareEntity(e), CanDeclareValue(e, c.key, c.value); entity != c.entity || all != c.all {
-			t.Errorf("%+v: got %t for the entity, and %t for the value", c, entity, all)
-		}
+		t.Run(c.name+" "+c.key+"="+c.value, func(t *testing.T) {
+			e := state.Entity{Block: c.block, Name: c.name}
+			assert.Equal(t, c.entity, canDeclareEntity(e))
+			assert.Equal(t, c.all, CanDeclareValue(e, c.key, c.value))
+		})
 	}
 }

@@ -4,14 +4,24 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func policyWith(condition string) string {
-	return "policy \"p\" {\n condition = " + condition + "\n error_message = \"${change.action} is refused\"\n}\n"
+	return `policy "p" {
+ condition = ` + condition + `
+ error_message = "${change.action} is refused"
+}
+`
 }
 
 func TestAPolicyFailsWithoutAClusterOnlyIfTheFilesDecide(t *testing.T) {
-	const topic = "defaults { partitions = 500 }\ntopic \"a\" { config = { \"retention.ms\" = \"1d\" } }\n"
+	const topic = `
+		defaults { partitions = 500 }
+		topic "a" { config = { "retention.ms" = "1d" } }
+	`
 	for condition, want := range map[string]int{
 		`topic.partitions <= 120`:                       1,
 		`topic.partitions <= 120 && change.bytes < 9`:   1,
@@ -34,9 +44,9 @@ func TestAPolicyFailsWithoutAClusterOnlyIfTheFilesDecide(t *testing.T) {
 		`!contains(keys(topic.config), "cleanup.policy")`:                 0,
 		`length(plan.edits) > 0`:                                          0,
 	} {
-		if got := loadValid(t, topic+policyWith(condition)).CheckDeclared(); len(got) != want {
-			t.Errorf("%s: failures = %v, want %d", condition, got, want)
-		}
+		t.Run(condition, func(t *testing.T) {
+			assert.Len(t, loadValid(t, topic+policyWith(condition)).CheckDeclared(), want)
+		})
 	}
 }
 
@@ -49,9 +59,8 @@ policy "p" {
 }
 `
 	got := loadValid(t, text).CheckDeclared()
-	if len(got) != 1 || got[0].Code != "policy" {
-		t.Errorf("failures = %v, want only the violation of the policy", got)
-	}
+	require.Len(t, got, 1)
+	assert.Equal(t, "policy", got[0].Code, "want only the violation of the policy")
 }
 
 func TestAPolicyNamesOnlyCodesAndActionsThatExist(t *testing.T) {
@@ -72,12 +81,12 @@ func TestAPolicyNamesOnlyCodesAndActionsThatExist(t *testing.T) {
 		`length([for r in change.risks : r if r == WORD]) == 0`:              "topic_deleted",
 		`length([for w in local.words : w if contains(plan.risks, w)]) == 0`: "topic_deleted",
 	} {
-		for word, want := range map[string]int{valid: 0, valid + "x": 1} {
-			text := strings.ReplaceAll("locals { words = [WORD] }\n"+policyWith(condition), "WORD", fmt.Sprintf("%q", word))
-			if got := Load(write(t, "main.hcl", text), Options{}).Diagnostics; len(got) != want {
-				t.Errorf("%s with %q: diagnostics = %v, want %d", condition, word, got, want)
-			}
-		}
+		t.Run(condition, func(t *testing.T) {
+			text := "locals { words = [WORD] }\n" + policyWith(condition)
+			with := func(word string) *Loaded { return load(t, strings.ReplaceAll(text, "WORD", fmt.Sprintf("%q", word))) }
+			assert.Empty(t, with(valid).Diagnostics)
+			assert.Len(t, with(valid+"x").Diagnostics, 1)
+		})
 	}
 }
 
@@ -95,12 +104,12 @@ func TestAConditionThatCanNeverBeEvaluatedIsAnError(t *testing.T) {
 		`[for e in [{ feld = 1, field = "x" }] : e.feld if e.field == "x"] == []`: 0,
 		`[for e in [for e in plan.edits : { a = e }] : e.a] == []`:                0,
 	} {
-		l := Load(write(t, "main.hcl", policyWith(condition)), Options{})
-		if len(l.Diagnostics) != want {
-			t.Errorf("%s: diagnostics = %v, want %d", condition, l.Diagnostics, want)
-		}
-		if want > 0 && len(l.Desired.Policies) > 0 {
-			t.Errorf("%s: the policy is kept, so a plan would report its mistake again", condition)
-		}
+		t.Run(condition, func(t *testing.T) {
+			l := Load(write(t, "main.hcl", policyWith(condition)), Options{})
+			assert.Len(t, l.Diagnostics, want)
+			if want > 0 {
+				assert.Empty(t, l.Desired.Policies, "the policy is kept, so a plan would report its mistake again")
+			}
+		})
 	}
 }

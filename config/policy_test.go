@@ -1,9 +1,12 @@
 package config
 
 import (
-	"slices"
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config/diag"
 	"ballast/config/internal/budget"
@@ -44,23 +47,35 @@ func policyMessages(d *Desired, in PolicyInput) string {
 
 func TestPoliciesAreEvaluatedOnPlainData(t *testing.T) {
 	l := load(t, policies)
-	if len(l.Diagnostics) > 0 {
-		t.Fatalf("got %+v, want Diagnostics empty", printed(t, l))
-	}
-	for _, c := range []struct {
+	require.Empty(t, l.Diagnostics)
+	for name, c := range map[string]struct {
 		in   PolicyInput
 		want string
 	}{
-		{PolicyInput{Topic: PolicyTopic{Name: "a", ReplicationFactor: 3}}, ""},
-		{PolicyInput{Topic: PolicyTopic{Name: "a", ReplicationFactor: 2}}, `error a Policy "copies" fails for topic "a": a needs 3 replicas`},
-		{PolicyInput{Topic: PolicyTopic{Name: "tmp-a", ReplicationFactor: 1}}, ""},
-		{PolicyInput{Topic: PolicyTopic{Name: "orders-eu", ReplicationFactor: 3}, Change: PolicyChange{Bytes: 1000}}, `warning orders-eu Policy "small moves" fails for topic "orders-eu": too much at once`},
-		{PolicyInput{Topic: PolicyTopic{Name: "state-x", ReplicationFactor: 3, Config: map[string]string{"cleanup.policy": "compact"}}}, ""},
-		{PolicyInput{Topic: PolicyTopic{Name: "state-x", ReplicationFactor: 3}}, `error state-x Invalid index: The given key does not identify an element in this collection value.`},
+		"enough replicas": {PolicyInput{Topic: PolicyTopic{Name: "a", ReplicationFactor: 3}}, ""},
+		"too few replicas": {
+			PolicyInput{Topic: PolicyTopic{Name: "a", ReplicationFactor: 2}},
+			`error a Policy "copies" fails for topic "a": a needs 3 replicas`,
+		},
+		"an exempt topic": {PolicyInput{Topic: PolicyTopic{Name: "tmp-a", ReplicationFactor: 1}}, ""},
+		"a large move": {
+			PolicyInput{Topic: PolicyTopic{Name: "orders-eu", ReplicationFactor: 3}, Change: PolicyChange{Bytes: 1000}},
+			`warning orders-eu Policy "small moves" fails for topic "orders-eu": too much at once`,
+		},
+		"a config that is set": {
+			PolicyInput{
+				Topic: PolicyTopic{Name: "state-x", ReplicationFactor: 3, Config: map[string]string{"cleanup.policy": "compact"}},
+			},
+			"",
+		},
+		"a config that is missing": {
+			PolicyInput{Topic: PolicyTopic{Name: "state-x", ReplicationFactor: 3}},
+			`error state-x Invalid index: The given key does not identify an element in this collection value.`,
+		},
 	} {
-		if got := policyMessages(l.Desired, c.in); got != c.want {
-			t.Errorf("%+v: %q, not %q", c.in.Topic, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.want, policyMessages(l.Desired, c.in))
+		})
 	}
 }
 
@@ -86,9 +101,8 @@ policy "misspelt" {
 	for _, d := range l.Diagnostics {
 		codes = append(codes, d.Code)
 	}
-	if got, want := strings.Join(codes, " "), "invalid_expression unknown_variable duplicate_policy missing_attribute unknown_attribute"; got != want {
-		t.Errorf("%s, not %s\n%s", got, want, printed(t, l))
-	}
+	want := "invalid_expression unknown_variable duplicate_policy missing_attribute unknown_attribute"
+	assert.Equal(t, want, strings.Join(codes, " "))
 }
 
 func TestWarningsAreTurnedOffByCodeAndTopic(t *testing.T) {
@@ -96,16 +110,14 @@ func TestWarningsAreTurnedOffByCodeAndTopic(t *testing.T) {
 ignore_warning "few_replicas" { topics = ["tmp-*"] }
 ignore_warning "keys_remapped" { topics = "*" }
 `)
-	if len(l.Diagnostics) > 0 {
-		t.Fatalf("got %+v, want Diagnostics empty", printed(t, l))
-	}
+	require.Empty(t, l.Diagnostics)
 	for warning, want := range map[[2]string]bool{
 		{"broker_load", ""}: true, {"few_replicas", "tmp-a"}: true, {"few_replicas", "orders"}: false,
 		{"keys_remapped", "orders"}: true, {"keys_remapped", ""}: false, {"growth_factor", "tmp-a"}: false,
 	} {
-		if l.Desired.IgnoredWarnings.Has(warning[0], warning[1]) != want {
-			t.Errorf("%q: want %t", warning, want)
-		}
+		t.Run(fmt.Sprintf("%+v", warning), func(t *testing.T) {
+			assert.Equal(t, want, l.Desired.IgnoredWarnings.Has(warning[0], warning[1]))
+		})
 	}
 }
 
@@ -117,10 +129,13 @@ func TestSomeWarningsCannotBeTurnedOff(t *testing.T) {
 		`ignore_warning "unread" {}`:                    "cannot be turned off",
 		`ignore_warning "broker_load" { topics = "a" }`: "not about one topic",
 	} {
-		l := load(t, block)
-		if got := printed(t, l); !strings.Contains(got, want) || (l.Desired != nil && len(l.Desired.IgnoredWarnings) > 0) {
-			t.Errorf("%s: got %s, want %q, and no warning turned off", block, got, want)
-		}
+		t.Run(block, func(t *testing.T) {
+			l := load(t, block)
+			assert.Contains(t, printed(t, l), want)
+			if l.Desired != nil {
+				assert.Empty(t, l.Desired.IgnoredWarnings)
+			}
+		})
 	}
 }
 
@@ -130,18 +145,20 @@ func TestAnUnknownValueIsAnError(t *testing.T) {
 locals { unknown = contains([1], null) }
 `
 	for _, value := range []string{"contains([1], null)", "local.unknown"} {
-		loadWith := func(block string) *Loaded {
-			return Load(write(t, "main.hcl", prelude+strings.ReplaceAll(block, "VALUE", value)), Options{Offline: true})
-		}
-		for _, block := range []string{`topic "a" { keyed = VALUE }`, `unmanaged { exclude = VALUE ? ["a"] : ["b"] }`} {
-			if !diag.HasErrors(loadWith(block).Diagnostics) {
-				t.Errorf("%s is valid with %s", block, value)
+		t.Run(value, func(t *testing.T) {
+			loadWith := func(block string) *Loaded {
+				return Load(write(t, "main.hcl", prelude+strings.ReplaceAll(block, "VALUE", value)), Options{Offline: true})
 			}
-		}
-		policy := loadWith("policy \"p\" {\n condition = VALUE\n error_message = \"no\"\n}").Desired.Policies[0]
-		if !diag.HasErrors(policy.Evaluate(PolicyBudgets{}, PolicyInput{})) {
-			t.Errorf("the condition %s passes", value)
-		}
+			for _, block := range []string{`topic "a" { keyed = VALUE }`, `unmanaged { exclude = VALUE ? ["a"] : ["b"] }`} {
+				assert.True(t, diag.HasErrors(loadWith(block).Diagnostics), block)
+			}
+			policy := loadWith(`
+				policy "p" {
+					condition = VALUE
+					error_message = "no"
+				}`).Desired.Policies[0]
+			assert.True(t, diag.HasErrors(policy.Evaluate(PolicyBudgets{}, PolicyInput{})))
+		})
 	}
 }
 
@@ -166,10 +183,14 @@ func TestWhichValuesAConditionReads(t *testing.T) {
 		`[for k in ["a"] : lookup(topic.config, k, "")] == []`: false,
 		`length(plan.edits) == topic.partitions`:               false,
 	} {
-		p := loadValid(t, "policy \"p\" {\n error_message = \"no\"\n condition = "+condition+"\n}").Policies[0]
-		if got := p.ReadsTheSame(before, after); got != want {
-			t.Errorf("%s: ReadsTheSame = %t, want %t", condition, got, want)
-		}
+		t.Run(condition, func(t *testing.T) {
+			p := loadValid(t, `
+				policy "p" {
+					error_message = "no"
+					condition = `+condition+`
+				}`).Policies[0]
+			assert.Equal(t, want, p.ReadsTheSame(before, after))
+		})
 	}
 }
 
@@ -186,11 +207,9 @@ func TestEachPassHasItsOwnBudgetButATeamCannotSpendManyOfThem(t *testing.T) {
 		}
 		return enough
 	}
-	got := []int{
-		passesUntilFailure("", budget.Total), passesUntilFailure("costly", budget.Total),
-		passesUntilFailure("hostile", 2*budget.Total), passesUntilFailure("hostile", 1), passesUntilFailure("other", 1),
-	}
-	if want := []int{50, 9, 0, 0, 50}; !slices.Equal(got, want) {
-		t.Errorf("got %v passes, want %v", got, want)
-	}
+	assert.Equal(t, 50, passesUntilFailure("", budget.Total), "the top folder never fails")
+	assert.Equal(t, 9, passesUntilFailure("costly", budget.Total))
+	assert.Zero(t, passesUntilFailure("hostile", 2*budget.Total))
+	assert.Zero(t, passesUntilFailure("hostile", 1), "a team that has overspent gets nothing more")
+	assert.Equal(t, 50, passesUntilFailure("other", 1))
 }

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 )
@@ -36,18 +37,20 @@ cluster "c" {
 		`principal "User:x*" { reads = [] }`:                    "invalid_name",
 		`principal "User:CN=*.example.com" { reads = ["a.x"] }`: "",
 	} {
-		if code != "" {
-			code += " teams/a/x.hcl:1"
-		}
-		if got := codesAt(Load(write(t, "main.hcl", top, "teams/a/x.hcl", text), Options{})); got != code {
-			t.Errorf("%s: got %s, want %v", text, got, code)
-		}
+		t.Run(text, func(t *testing.T) {
+			if code != "" {
+				code += " teams/a/x.hcl:1"
+			}
+			assert.Equal(t, code, codesAt(Load(write(t, "main.hcl", top, "teams/a/x.hcl", text), Options{})))
+		})
 	}
 }
 
 func TestBlocksAddUpAndRevokeOnlyWithinTheirReach(t *testing.T) {
 	d := Load(write(t, "main.hcl", twoTeams+`principal "User:top" { reads = ["a.1"] }`,
-		"teams/a/x.hcl", "principal \"User:top\" { reads = [\"a.2\"] }\nprincipal \"User:team\" {}"), Options{}).Desired
+		"teams/a/x.hcl", `
+			principal "User:top" { reads = ["a.2"] }
+			principal "User:team" {}`), Options{}).Desired
 	var live []state.ACL
 	for _, principal := range []string{"User:top", "User:team", "User:undeclared"} {
 		for _, name := range []string{"a.1", "b.1", "a*"} {
@@ -67,9 +70,7 @@ func TestBlocksAddUpAndRevokeOnlyWithinTheirReach(t *testing.T) {
 		`{User:top a} +[Read on topic "a.2"] -[]`,
 		`{User:top b} +[] -[Read on topic "b.1"]`,
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
+	assert.Equal(t, want, got)
 }
 
 func TestTeamsStayInsideTheirPatternsInAllowBlocks(t *testing.T) {
@@ -89,46 +90,81 @@ func TestTeamsStayInsideTheirPatternsInAllowBlocks(t *testing.T) {
 		"allow resources = [\"topic:a.x\"]\nhosts = [\"\\u001b\"]":       "invalid_value",
 		"allow resources = [\"topic:a.x\"]\nhosts = []":                  "invalid_value",
 	} {
-		kind, attributes, _ := strings.Cut(rule, " ")
-		text := "principal \"User:x\" {\n" + kind + " {\noperations = [\"Alter\"]\n" + attributes + "\n}\n}"
-		l := Load(write(t, "main.hcl", `team "a" { topics = ["a.*", "one", "kafka-*", "?"] }`, "teams/a/x.hcl", text), Options{})
-		if got, _, _ := strings.Cut(codesAt(l), " "); got != code || l.Desired.Principals[0].Broken != (code != "") {
-			t.Errorf("%s gives %s", rule, printed(t, l))
-		}
+		t.Run(rule, func(t *testing.T) {
+			kind, attributes, _ := strings.Cut(rule, " ")
+			text := `
+			principal "User:x" {
+				` + kind + ` {
+					operations = ["Alter"]
+					` + attributes + `
+				}
+			}`
+			l := Load(write(t, "main.hcl", `team "a" { topics = ["a.*", "one", "kafka-*", "?"] }`, "teams/a/x.hcl", text),
+				Options{})
+			got, _, _ := strings.Cut(codesAt(l), " ")
+			assert.Equal(t, code, got)
+			assert.Equal(t, code != "", l.Desired.Principals[0].Broken)
+		})
 	}
 }
 
 func TestOnlyTheTopFolderCanDeclareAnUnreadablePrincipal(t *testing.T) {
-	const team, block = `team "a" { topics = ["a*"] }`, "principal \"User:\\n\" {\nallow {\nresources = [\"group:a\"]\noperations = [\"Read\"]\n}\n}"
+	const team, block = `team "a" { topics = ["a*"] }`, `
+		principal "User:\n" {
+			allow {
+				resources = ["group:a"]
+				operations = ["Read"]
+			}
+		}`
 	for file, want := range map[string]string{"top.hcl": "unusual_name", "teams/a/x.hcl": "invalid_value"} {
-		if got := codesAt(Load(write(t, "main.hcl", team, file, block), Options{})); got != want+" "+file+":2" {
-			t.Errorf("%s gives %q, want %s in line 2", file, got, want)
-		}
+		t.Run(file, func(t *testing.T) {
+			assert.Equal(t, want+" "+file+":3", codesAt(Load(write(t, "main.hcl", team, file, block), Options{})))
+		})
 	}
 }
 
 func TestATeamPaysForTheNumberAndTheLengthOfItsACLs(t *testing.T) {
-	const block = "principal \"User:%s\" {\nallow {\nresources = [for i in range(%d) : \"group:a${i}\"]\n" +
-		"hosts = [for i in range(100) : \"h${i}\"]\noperations = [\"Read\"]\n}\n}"
-	for text, isBroken := range map[string]bool{
-		fmt.Sprintf(block, "x", 200):                       false,
-		fmt.Sprintf(block, "x", 400):                       true,
-		fmt.Sprintf(block, strings.Repeat("x", 30_000), 2): true,
+	const block = `
+		principal "User:%s" {
+			allow {
+				resources = [for i in range(%d) : "group:a${i}"]
+				hosts = [for i in range(100) : "h${i}"]
+				operations = ["Read"]
+			}
+		}`
+	for name, test := range map[string]struct {
+		text     string
+		isBroken bool
+	}{
+		"many":     {fmt.Sprintf(block, "x", 200), false},
+		"too many": {fmt.Sprintf(block, "x", 400), true},
+		"too long": {fmt.Sprintf(block, strings.Repeat("x", 30_000), 2), true},
 	} {
-		l := Load(write(t, "main.hcl", `team "a" { topics = ["a*"] }`, "teams/a/x.hcl", text), Options{})
-		if l.Desired.IsBrokenTeam("a") != isBroken {
-			t.Errorf("%.200s gives %s", text, codesAt(l))
-		}
+		t.Run(name, func(t *testing.T) {
+			l := Load(write(t, "main.hcl", `team "a" { topics = ["a*"] }`, "teams/a/x.hcl", test.text), Options{})
+			assert.Equal(t, test.isBroken, l.Desired.IsBrokenTeam("a"))
+		})
 	}
 }
 
 func TestAnACLMustFitInARequest(t *testing.T) {
 	long := strings.Repeat("x", 1<<15)
-	for _, names := range [][]any{{long, "g", "*"}, {"x", long, "*"}, {"x", "g", long}} {
-		const block = "principal \"User:%s\" {\nallow {\nresources = [\"group:%s\"]\nhosts = [%q]\noperations = [\"Read\"]\n}\n}"
-		if got, want := codesAt(Load(write(t, "main.hcl", fmt.Sprintf(block, names...)), Options{})), "invalid_value main.hcl:2"; got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+	for name, names := range map[string][]any{
+		"a long principal": {long, "g", "*"},
+		"a long resource":  {"x", long, "*"},
+		"a long host":      {"x", "g", long},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const block = `principal "User:%s" {
+			allow {
+				resources = ["group:%s"]
+				hosts = [%q]
+				operations = ["Read"]
+			}
+		}`
+			want := "invalid_value main.hcl:2"
+			assert.Equal(t, want, codesAt(Load(write(t, "main.hcl", fmt.Sprintf(block, names...)), Options{})))
+		})
 	}
 }
 
@@ -150,57 +186,72 @@ cluster "c" {
 		`absent_principal "User:old" {}`:     "duplicate_block main.hcl:9",
 		`absent_principal "x" { name = [] }`: "invalid_value main.hcl:9",
 	} {
-		if l := load(t, top+text); codesAt(l) != code || (len(l.Desired.AbsentPrincipals) == 2) != (code == "") {
-			t.Errorf("%s retires %v, with\n%s", text, l.Desired.AbsentPrincipals, printed(t, l))
-		}
+		t.Run(text, func(t *testing.T) {
+			l := load(t, top+text)
+			assert.Equal(t, code, codesAt(l))
+			assert.Equal(t, code == "", len(l.Desired.AbsentPrincipals) == 2, printed(t, l))
+		})
 	}
 }
 
 func TestAnAbsentPrincipalIsFoundWhereverItIsDeclared(t *testing.T) {
-	d := loadValid(t, "absent_principal \"User:c\" {}\nabsent_principal \"User:b\" {}\nabsent_principal \"User:a\" {}")
-	for name, want := range map[string]bool{"User:a": true, "User:b": true, "User:c": true, "User:d": false} {
-		if absent := d.AbsentPrincipal(name); (absent != nil && absent.Name == name) != want {
-			t.Errorf("%s has %+v", name, absent)
-		}
+	d := loadValid(t, `
+		absent_principal "User:c" {}
+		absent_principal "User:b" {}
+		absent_principal "User:a" {}`)
+	for _, name := range []string{"User:a", "User:b", "User:c"} {
+		block := d.AbsentPrincipal(name)
+		require.NotNil(t, block, name)
+		assert.Equal(t, name, block.Name)
 	}
+	assert.Nil(t, d.AbsentPrincipal("User:d"))
 }
 
 func TestAnAbsentPrincipalIsTracedToItsBlock(t *testing.T) {
-	l := load(t, "quota \"User:old\" {}\nabsent_principal \"User:old\" {}")
-	if d := l.Diagnostics; len(d) != 1 || d[0].Address != "principal.User:old" || !strings.Contains(d[0].Detail, "block at main.hcl:2") {
-		t.Errorf("got %+v, want one warning about User:old that points to main.hcl:2", d)
-	}
-	if b := l.Desired.Access(nil)[0].Block; b.Name != "User:old" || b.Source.Line != 2 {
-		t.Errorf("its ACLs are managed by %+v, want the block of User:old in line 2", b)
-	}
+	l := load(t, `quota "User:old" {}
+	absent_principal "User:old" {}`)
+	d := l.Diagnostics
+	require.Len(t, d, 1)
+	assert.Equal(t, "principal.User:old", d[0].Address)
+	assert.Contains(t, d[0].Detail, "block at main.hcl:2")
+	b := l.Desired.Access(nil)[0].Block
+	assert.Equal(t, "User:old", b.Name)
+	assert.Equal(t, 2, b.Source.Line)
 }
 
 func TestAnAbsentPrincipalLosesItsGrantsAndQuotasButNoDenial(t *testing.T) {
-	const denial = "principal \"User:old\" {\n deny {\n resources = [\"topic:a.1\"]\n operations = [\"Read\"]\n }\n}"
-	var live []state.ACL
+	const denial = `principal "User:old" {
+		deny {
+			resources = ["topic:a.1"]
+			operations = ["Read"]
+		}
+	}`
+	var live, grants []state.ACL
 	for _, name := range []string{"a.1", "b.1"} {
 		acl, _ := Activities[1].acl("User:old", name)
 		denied := acl
 		denied.Deny = true
 		live = append(live, acl, denied)
+		grants = append(grants, acl)
 	}
-	for _, c := range []struct{ top, team, want string }{
-		{},
-		{top: denial},
-		{top: `quota "User:old" {}`, want: "principal_absent top.hcl:1"},
-		{top: `principal "User:old" { reads = ["a.1", "c"] }`, want: "principal_absent top.hcl:1"},
-		{team: `principal "User:old" { reads = ["a.1"] }`, want: "principal_absent teams/a/x.hcl:1"},
-		{top: `principal "User:old" { reads = [""] }`, want: "invalid_value top.hcl:1"},
+	for name, c := range map[string]struct{ top, team, want string }{
+		"no other block":    {},
+		"a denial":          {top: denial},
+		"a quota":           {top: `quota "User:old" {}`, want: "principal_absent top.hcl:1"},
+		"a grant":           {top: `principal "User:old" { reads = ["a.1", "c"] }`, want: "principal_absent top.hcl:1"},
+		"a grant of a team": {team: `principal "User:old" { reads = ["a.1"] }`, want: "principal_absent teams/a/x.hcl:1"},
+		"an invalid grant":  {top: `principal "User:old" { reads = [""] }`, want: "invalid_value top.hcl:1"},
 	} {
-		l := Load(write(t, "main.hcl", twoTeams+"absent_principal \"User:old\" {}\nquota \"User:new\" {}", "top.hcl", c.top, "teams/a/x.hcl", c.team), Options{})
-		if codesAt(l) != c.want || valuesOf(l.Desired) != "quota.User:new map[]" {
-			t.Errorf("%s%s leaves %s, with\n%s\nwant only the quota of User:new, with %q",
-				c.top, c.team, valuesOf(l.Desired), printed(t, l), c.want)
-		}
-		a := l.Desired.Access(live)[0]
-		if got := fmt.Sprintf("+%v -%v", a.Missing(), a.Surplus()); got != `+[] -[Read on topic "a.1" Read on topic "b.1"]` || a.Broken {
-			t.Errorf("%s%s gives %s; broken: %t", c.top, c.team, got, a.Broken)
-		}
+		t.Run(name, func(t *testing.T) {
+			l := Load(write(t, "main.hcl", twoTeams+`absent_principal "User:old" {}
+		quota "User:new" {}`, "top.hcl", c.top, "teams/a/x.hcl", c.team), Options{})
+			assert.Equal(t, c.want, codesAt(l))
+			assert.Equal(t, "quota.User:new map[]", valuesOf(l.Desired))
+			a := l.Desired.Access(live)[0]
+			assert.Empty(t, a.Missing())
+			assert.Equal(t, grants, a.Surplus())
+			assert.False(t, a.Broken)
+		})
 	}
 }
 
@@ -213,11 +264,12 @@ func TestAPlanLeavesAloneAnACLThatNoBlockCanDeclare(t *testing.T) {
 		"a name that HCL edits":      func(a *state.ACL) { a.Name = decomposed },
 		"a host that HCL edits":      func(a *state.ACL) { a.Host = decomposed },
 	} {
-		acl, _ := Activities[1].acl("User:a", "orders")
-		before := CanDeclare(acl)
-		if change(&acl); !before || CanDeclare(acl) {
-			t.Errorf("%s: got %t before the change, and %t after it", name, before, CanDeclare(acl))
-		}
+		t.Run(name, func(t *testing.T) {
+			acl, _ := Activities[1].acl("User:a", "orders")
+			require.True(t, CanDeclare(acl))
+			change(&acl)
+			assert.False(t, CanDeclare(acl))
+		})
 	}
 }
 
@@ -225,9 +277,11 @@ func TestOnlyAnOrdinaryNameCanBeListedInAnAttribute(t *testing.T) {
 	for name, want := range map[string]string{
 		"app": "groups", strings.Repeat("x", 1000): "groups", strings.Repeat("x", 1001): "", "app ": "", "cafe\u0301": "",
 	} {
-		acl := state.ACL{Principal: "User:a", Resource: state.Resource{Kind: state.OnGroup, Name: name}, Operation: state.OpRead, Host: "*"}
-		if got := AttributeOf(acl); got != want {
-			t.Errorf("%.20q with %d bytes belongs in %q, want %q", name, len(name), got, want)
-		}
+		t.Run(fmt.Sprintf("%.5q of %d bytes", name, len(name)), func(t *testing.T) {
+			acl := state.ACL{
+				Principal: "User:a", Resource: state.Resource{Kind: state.OnGroup, Name: name}, Operation: state.OpRead, Host: "*",
+			}
+			assert.Equal(t, want, AttributeOf(acl))
+		})
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/config/diag"
 	"ballast/config/schema"
 )
@@ -28,9 +30,8 @@ func TestEveryDeclaredAttributeIsRead(t *testing.T) {
 				text += `cluster "1" {}`
 			}
 			l := load(t, text)
-			if !slices.ContainsFunc(l.Diagnostics, func(d diag.Diagnostic) bool { return d.Line == depth+1 }) {
-				t.Errorf("nothing reads\n%s", text)
-			}
+			assert.True(t, slices.ContainsFunc(l.Diagnostics, func(d diag.Diagnostic) bool { return d.Line == depth+1 }),
+				"nothing reads\n%s", text)
 		}
 		for _, inner := range b.Blocks {
 			check(opening, depth+1, inner)
@@ -42,17 +43,25 @@ func TestEveryDeclaredAttributeIsRead(t *testing.T) {
 }
 
 func TestABlockAcceptsOnlyTheAttributesOfItsKind(t *testing.T) {
-	for text, want := range map[string]string{
-		`quota "User:a" { client_id = "b" }`:                              "",
-		`quota "User:a" { config = {} }`:                                  "unknown_attribute main.hcl:2",
-		`quota "User:a" { allow_data_loss = true }`:                       "unknown_attribute main.hcl:2",
-		`apply { clusters = ["dev"] }`:                                    "",
-		`apply { name = "a" }`:                                            "unknown_attribute main.hcl:2",
-		"variable \"a\" {\n default = 1\n clusters = [\"dev\"]\n}":        "unknown_attribute main.hcl:4",
-		"topic \"a\" {\n on \"dev\" {\n keyed = true\n leaders {}\n }\n}": "",
+	for name, test := range map[string]struct{ text, want string }{
+		"client_id in a quota": {`quota "User:a" { client_id = "b" }`, ""},
+		"config in a quota":    {`quota "User:a" { config = {} }`, "unknown_attribute main.hcl:2"},
+		"consent in a quota":   {`quota "User:a" { allow_data_loss = true }`, "unknown_attribute main.hcl:2"},
+		"clusters in apply":    {`apply { clusters = ["dev"] }`, ""},
+		"name in apply":        {`apply { name = "a" }`, "unknown_attribute main.hcl:2"},
+		"clusters in a variable": {`variable "a" {
+			default = 1
+			clusters = ["dev"]
+		}`, "unknown_attribute main.hcl:4"},
+		"the rules of a topic in on": {`topic "a" {
+			on "dev" {
+				keyed = true
+				leaders {}
+			}
+		}`, ""},
 	} {
-		if got := codesAt(load(t, "cluster \"dev\" {}\n"+text)); got != want {
-			t.Errorf("%s\ngives %q, want %q", text, got, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, test.want, codesAt(load(t, "cluster \"dev\" {}\n"+test.text)))
+		})
 	}
 }

@@ -2,11 +2,15 @@ package config
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config/diag"
 	"ballast/config/hclfile"
@@ -17,42 +21,155 @@ import (
 func TestMistakesShowNoSecret(t *testing.T) {
 	for _, line := range []string{
 		// These are not valid HCL.
-		`password: "hunter2"`, `password "hunter2"`, `"password" = "hunter2"`, `password = "hunter2`, `password = "hunter2" x`, `password = "hunter2\q"`,
-		`password = 'hunter2'`, `token = "hunter2${"`, "password = [\n  \"hunter2\"\n", `password = "%{hunter2}"`, "password = <<EOT\nhunter2\n", `password hunter2 = ""`, `password = hunter2!`,
+		`password: "hunter2"`, `password "hunter2"`, `"password" = "hunter2"`, `password = "hunter2`,
+		`password = "hunter2" x`, `password = "hunter2\q"`,
+		`password = 'hunter2'`, `token = "hunter2${"`, "password = [\n  \"hunter2\"\n", `password = "%{hunter2}"`,
+		"password = <<EOT\nhunter2\n", `password hunter2 = ""`, `password = hunter2!`,
 		// These are valid HCL, but cannot be evaluated.
-		`password = hunter2`, `password = hunter2("x")`, `password = "hunter2" + nope`, `password = format("%s%d", "hunter2", nope)`, `password = parseint("hunter2", 10)`,
-		`password = lookup({ a = "hunter2" }, "b")`, "password = join(\"\", [\n  \"hunter2\",\n  nope,\n ])", "password = <<EOT\nhunter2 ${nope}\nEOT", `password = { hunter2 = 1 }`,
+		`password = hunter2`, `password = hunter2("x")`, `password = "hunter2" + nope`,
+		`password = format("%s%d", "hunter2", nope)`, `password = parseint("hunter2", 10)`,
+		`password = lookup({ a = "hunter2" }, "b")`, "password = join(\"\", [\n  \"hunter2\",\n  nope,\n ])",
+		"password = <<EOT\nhunter2 ${nope}\nEOT", `password = { hunter2 = 1 }`,
 		// These have the password in the wrong place.
-		`passwd = "hunter2"`, `psswrd = "hunter2" + nope`, `mechanism = "hunter2"`, `username = ["hunter2"]`, `password "hunter2" {}`, "hunter {\n  two = \"hunter2\"\n}",
+		`passwd = "hunter2"`, `psswrd = "hunter2" + nope`, `mechanism = "hunter2"`, `username = ["hunter2"]`,
+		`password "hunter2" {}`, `hunter {
+  two = "hunter2"
+}`,
 	} {
-		checkHidden(t, "cluster \"a\" {\n  bootstrap = [\"a:1\"]\n  sasl {\n    mechanism = \"PLAIN\"\n    username = \"me\"\n    "+line+"\n  }\n}\n")
-		checkHidden(t, "topic \"a\" {\n  partitions = 1\n}\ncluster \"a\" {\n  sasl {\n"+line+"\n}\n}\n")
+		checkHidden(t, `cluster "a" {
+  bootstrap = ["a:1"]
+  sasl {
+    mechanism = "PLAIN"
+    username = "me"
+    `+line+`
+  }
+}
+`)
+		checkHidden(t, `topic "a" {
+  partitions = 1
+}
+cluster "a" {
+  sasl {
+`+line+`
+}
+}
+`)
 	}
 	for _, text := range []string{
-		"cluster \"a\" {\n  bootstrap = [\"me:hunter2@kafka:9092\"]\n}\n",
-		"cluster \"a\" {\n  bootstrap = \"SASL_SSL://me:hunter2@kafka:9092\"\n}\n",
+		`cluster "a" {
+  bootstrap = ["me:hunter2@kafka:9092"]
+}
+`,
+		`cluster "a" {
+  bootstrap = "SASL_SSL://me:hunter2@kafka:9092"
+}
+`,
 		"cluster \"a\" { sasl { password = \"hunter2\" + } }\n",
-		"cluster \"a\" {\n  password = \"hunter2${nope}\"\n}\n",
-		"cluster \"a\" {\n  sasl = { password = \"hunter2\" }\n}\n",
-		"cluser \"a\" {\n  sasl { password = \"hunter2\" }\n}\n",
-		"cluster {\n  sasl { password = \"hunter2\" }\n}\n",
+		`cluster "a" {
+  password = "hunter2${nope}"
+}
+`,
+		`cluster "a" {
+  sasl = { password = "hunter2" }
+}
+`,
+		`cluser "a" {
+  sasl { password = "hunter2" }
+}
+`,
+		`cluster {
+  sasl { password = "hunter2" }
+}
+`,
 		"topic \"b\" {}\n  cluser \"a\" {\n    sasl { password: \"hunter2\" }\n  }\n",
 		"sasl { password = \"hunter2\" }\n",
 		"password = \"hunter2\"\n",
 		"password: \"hunter2\"\n",
-		"variable \"v\" {\n  sensitive = true\n  type = number\n  default = \"hunter2\"\n}\n",
-		"variable \"v\" {\n  sensitive = true\n  type = list(number)\n  default = { hunter2 = 1 }\n}\n",
-		"variable \"v\" {\n  sensitive = true\n  default = \"hunter2${nope}\"\n}\n",
-		"variable \"v\" {\n  sensitive = true\n  default: \"hunter2\"\n}\n",
-		"variable \"v\" {\n  sensitive = true\n  defualt = \"hunter2\"\n}\n",
-		"variable \"v\" {\n  sensitive = \"hunter2\"\n}\n",
-		"variable \"v\" {\n  sensitive = true\n  default = \"hunter2\"\n  validation {\n    condition = parseint(var.v, 10) > 1\n    error_message = \"\"\n  }\n}\n",
-		"variable \"v\" {\n  sensitive = true\n  default = \"hunter2\"\n}\ntopic \"a\" {\n  name = var.v\n}\n",
-		"variable \"v\" {\n  sensitive = true\n  default = \"hunter2\"\n}\ntopic \"a\" {\n  partitions = parseint(\"1${var.v}\", 10)\n}\n",
-		"variable \"v\" {\n  sensitive = true\n  default = { hunter2 = 1 }\n}\ntopic \"a\" {\n  partitions = var.v.x\n}\n",
-		"locals {\n  p = \"hunter2\n}\n",
-		"locals { p = \"hunter2\" }\ncluster \"a\" {\n  sasl {\n    mechanism = \"PLAIN\"\n    username = \"me\"\n    password = local.p + 1\n  }\n}\n",
-		"variable \"v\" {\n  sensitive = true\n  default = \"hunter2\"\n}\ncluster \"a\" {\n  cluster_id = var.v\n}\n",
+		`variable "v" {
+  sensitive = true
+  type = number
+  default = "hunter2"
+}
+`,
+		`variable "v" {
+  sensitive = true
+  type = list(number)
+  default = { hunter2 = 1 }
+}
+`,
+		`variable "v" {
+  sensitive = true
+  default = "hunter2${nope}"
+}
+`,
+		`variable "v" {
+  sensitive = true
+  default: "hunter2"
+}
+`,
+		`variable "v" {
+  sensitive = true
+  defualt = "hunter2"
+}
+`,
+		`variable "v" {
+  sensitive = "hunter2"
+}
+`,
+		`variable "v" {
+  sensitive = true
+  default = "hunter2"
+  validation {
+    condition = parseint(var.v, 10) > 1
+    error_message = ""
+  }
+}
+`,
+		`variable "v" {
+  sensitive = true
+  default = "hunter2"
+}
+topic "a" {
+  name = var.v
+}
+`,
+		`variable "v" {
+  sensitive = true
+  default = "hunter2"
+}
+topic "a" {
+  partitions = parseint("1${var.v}", 10)
+}
+`,
+		`variable "v" {
+  sensitive = true
+  default = { hunter2 = 1 }
+}
+topic "a" {
+  partitions = var.v.x
+}
+`,
+		`locals {
+  p = "hunter2
+}
+`,
+		`locals { p = "hunter2" }
+cluster "a" {
+  sasl {
+    mechanism = "PLAIN"
+    username = "me"
+    password = local.p + 1
+  }
+}
+`,
+		`variable "v" {
+  sensitive = true
+  default = "hunter2"
+}
+cluster "a" {
+  cluster_id = var.v
+}
+`,
 	} {
 		checkHidden(t, text)
 	}
@@ -62,90 +179,137 @@ func TestMistakesShowNoSecret(t *testing.T) {
 func checkHidden(t *testing.T, text string) {
 	t.Helper()
 	l := load(t, text)
-	if len(l.Diagnostics) == 0 {
-		t.Errorf("no error in\n%s", text)
-	}
+	assert.NotEmpty(t, l.Diagnostics, "no error in\n%s", text)
 	document, err := json.Marshal(l.Diagnostics)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var formatted strings.Builder
 	_, diags := hclfile.Format("main.hcl", []byte(text))
-	if err := hclfile.PrintDiagnostics(&formatted, diags, "main.hcl", []byte(text), hclfile.PrintOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, hclfile.PrintDiagnostics(&formatted, diags, "main.hcl", []byte(text), hclfile.PrintOptions{}))
 	for _, shown := range []string{printed(t, l), string(document), formatted.String()} {
-		if strings.Contains(shown, "hunter2") {
-			t.Errorf("%s\ngives\n%s", text, shown)
-		}
+		assert.NotContains(t, shown, "hunter2", text)
 	}
 }
 
 func TestAValueWithTheNameOfABlockIsNotPrinted(t *testing.T) {
 	for _, name := range []string{"team", "topic", "policy"} {
-		checkHidden(t, "locals {\n  "+name+" = \"hunter2\n}\n")
+		checkHidden(t, `locals {
+  `+name+` = "hunter2
+}
+`)
 	}
 }
 
 func TestVariableFilesAreNotPrinted(t *testing.T) {
-	dir := write(t, "main.hcl", "variable \"v\" {\n type = number\n}\n")
-	for _, text := range []string{"v = \"hunter2\"\n", "v = \"hunter2${nope}\"\n", "v: \"hunter2\"\n", "v = hunter2\n", "w = \"hunter2\"\n", "v \"hunter2\" {}\n", "partitions = \"hunter2\n"} {
-		l := Load(dir, Options{VarFiles: []string{write(t, "a.vars", text) + "/a.vars"}})
-		if out := printed(t, l); strings.Contains(out, "hunter2") || !strings.Contains(out, "a.vars") {
-			t.Errorf("%s gives\n%s", text, out)
-		}
+	dir := write(t, "main.hcl", `variable "v" {
+ type = number
+}
+`)
+	for name, line := range map[string]string{
+		"a wrong type":        `v = "hunter2"`,
+		"an invalid template": `v = "hunter2${nope}"`,
+		"a colon":             `v: "hunter2"`,
+		"no quotes":           `v = hunter2`,
+		"an unknown variable": `w = "hunter2"`,
+		"a block":             `v "hunter2" {}`,
+		"no closing quote":    `partitions = "hunter2`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := Load(dir, Options{VarFiles: []string{write(t, "a.vars", line+"\n") + "/a.vars"}})
+			out := printed(t, l)
+			assert.NotContains(t, out, "hunter2")
+			assert.Contains(t, out, "a.vars")
+		})
 	}
 }
 
 func TestSourceLinesOfTopicsArePrinted(t *testing.T) {
 	for _, text := range []string{
-		"topic \"a\" {\n  partitions = \"many\"\n}\n",
+		`topic "a" {
+  partitions = "many"
+}
+`,
 		"topic \"a\" {\n  partitions: \"many\"\n}\n",
-		"topic \"a\" {\n  config = {\n    \"retention.ms\" = \"many\n  }\n}\n",
-		"cluster \"a\" {}\n\ndefaults {\n  replicas {\n    racks = \"many\" +\n  }\n}\n",
+		`topic "a" {
+  config = {
+    "retention.ms" = "many
+  }
+}
+`,
+		`cluster "a" {}
+
+defaults {
+  replicas {
+    racks = "many" +
+  }
+}
+`,
 	} {
-		if out := printed(t, load(t, text)); !strings.Contains(out, "many") {
-			t.Errorf("%s gives\n%s", text, out)
-		}
+		assert.Contains(t, printed(t, load(t, text)), "many", text)
 	}
 }
 
 func TestAMissingPasswordIsExplained(t *testing.T) {
-	l := load(t, "cluster \"a\" {\n sasl {\n  mechanism = \"PLAIN\"\n  username = \"me\"\n  password = env(\"KAFKA_PASSWORD\")\n }\n}\n")
-	if out, want := printed(t, l), "the environment variable KAFKA_PASSWORD is not set"; !strings.Contains(out, want) {
-		t.Errorf("got %v, want %q in it", out, want)
-	}
+	l := load(t, `cluster "a" {
+ sasl {
+  mechanism = "PLAIN"
+  username = "me"
+  password = env("KAFKA_PASSWORD")
+ }
+}
+`)
+	assert.Contains(t, printed(t, l), "the environment variable KAFKA_PASSWORD is not set")
 }
 
 func TestAnInvalidPasswordIsReportedWithoutItsValue(t *testing.T) {
-	const text = "variable \"p\" { sensitive = true }\ncluster \"c\" {\n sasl {\n mechanism = \"SCRAM-SHA-512\"\n username = \"me\"\n password = "
-	for password, want := range map[string]string{"[var.p]": "invalid_value main.hcl:6", "env()": "invalid_call main.hcl:6"} {
-		l := Load(write(t, "main.hcl", text+password+"\n }\n}"), Options{Vars: []string{"p=hunter2"}})
-		if got := printed(t, l); codesAt(l) != want || strings.Contains(got, "hunter2") || l.Diagnostics[0].Ctx != nil {
-			t.Errorf("%s gives %s, want %s without the password or an evaluation context\n%s", password, codesAt(l), want, got)
-		}
+	const text = `variable "p" { sensitive = true }
+		cluster "c" {
+		  sasl {
+		    mechanism = "SCRAM-SHA-512"
+		    username  = "me"
+		    password  = %s
+		  }
+		}`
+	for password, want := range map[string]string{
+		"[var.p]": "invalid_value main.hcl:6", "env()": "invalid_call main.hcl:6",
+	} {
+		t.Run(password, func(t *testing.T) {
+			l := Load(write(t, "main.hcl", fmt.Sprintf(text, password)), Options{Vars: []string{"p=hunter2"}})
+			got := printed(t, l)
+			assert.Equal(t, want, codesAt(l))
+			assert.NotContains(t, got, "hunter2")
+			assert.Nil(t, l.Diagnostics[0].Ctx)
+		})
 	}
 }
 
 func TestFileReadsOnlyTheConfigurationsDirectory(t *testing.T) {
-	dir := write(t, "main.hcl", "variable \"path\" {}\ntopic \"a\" { partitions = strlen(file(var.path)) }\n", "seven", "7", ".hidden", "7",
+	dir := write(t, "main.hcl", "variable \"path\" {}\ntopic \"a\" { partitions = strlen(file(var.path)) }\n", "seven",
+		"7", ".hidden", "7",
 		"lfs", "version https://git-lfs.github.com/spec/v1\n")
 	outside := write(t, "seven", "7")
-	for path, target := range map[string]string{"link": "seven", "out": filepath.Join(outside, "seven"), "dir": outside, "deep": "/", "secret": ".hidden",
-		"absolute": filepath.Join(dir, "seven"), "loop": "loop"} {
-		if err := os.Symlink(target, filepath.Join(dir, path)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for path, ok := range map[string]bool{
-		"seven": true, "./seven": true, "link": true, filepath.Join(dir, "seven"): false, "absolute": false, "loop": false, "lfs": false,
-		"out": false, "dir/seven": false, "deep/etc/hostname": false, "../" + filepath.Base(outside) + "/seven": false, filepath.Join(outside, "seven"): false,
-		".hidden": false, "secret": false, "": false, ".": false, "..": false, "/": false, "none": false, "/dev/zero": false,
+	for path, target := range map[string]string{
+		"link":     "seven",
+		"out":      filepath.Join(outside, "seven"),
+		"dir":      outside,
+		"deep":     "/",
+		"secret":   ".hidden",
+		"absolute": filepath.Join(dir, "seven"),
+		"loop":     "loop",
 	} {
-		l := Load(dir, Options{Vars: []string{"path=" + path}})
-		if diag.HasErrors(l.Diagnostics) == ok {
-			t.Errorf("file(%q): %s", path, printed(t, l))
-		}
+		require.NoError(t, os.Symlink(target, filepath.Join(dir, path)))
+	}
+	read := func(path string) []diag.Diagnostic {
+		return Load(dir, Options{Vars: []string{"path=" + path}}).Diagnostics
+	}
+	for _, path := range []string{"seven", "./seven", "link"} {
+		assert.Empty(t, read(path), "file(%q)", path)
+	}
+	for _, path := range []string{
+		filepath.Join(dir, "seven"), filepath.Join(outside, "seven"), "../" + filepath.Base(outside) + "/seven",
+		"absolute", "loop", "out", "dir/seven", "deep/etc/hostname", "secret",
+		"lfs", ".hidden", "", ".", "..", "/", "none", "/dev/zero",
+	} {
+		assert.True(t, diag.HasErrors(read(path)), "file(%q) is refused", path)
 	}
 }
 
@@ -166,20 +330,26 @@ cluster "prod" {
 }
 `
 	o := Options{Offline: true, Env: func(string) (string, bool) { return "\xff is not valid for anything", true }}
-	if l := Load(write(t, "main.hcl", text), o); len(l.Diagnostics) > 0 {
-		t.Errorf("got %+v, want Diagnostics empty", printed(t, l))
-	}
-	if l := Load(write(t, "main.hcl", "cluster \"a\" {\n  bootstrap = [\"kafka\"]\n  sasl { mechanism = \"SCRM\" }\n}\n"), o); len(l.Diagnostics) != 2 {
-		t.Errorf("got %s\nwant 2 diagnostics, because literal values are checked offline too", printed(t, l))
-	}
+	l := Load(write(t, "main.hcl", text), o)
+	assert.Empty(t, l.Diagnostics)
+	l = Load(write(t, "main.hcl", `cluster "a" {
+  bootstrap = ["kafka"]
+  sasl { mechanism = "SCRM" }
+}
+`), o)
+	assert.Len(t, l.Diagnostics, 2)
 }
 
 func TestConfigKeysCannotCarryMarkup(t *testing.T) {
 	for _, key := range []string{`a\nb`, "`x`", "a b", "<b>", "é", `a\u202eb`, ""} {
-		l := load(t, "topic \"a\" {\n  config = { \""+key+"\" = 1 }\n}\n")
-		if !diag.HasErrors(l.Diagnostics) || len(l.Desired.Topics) > 0 {
-			t.Errorf("%q is accepted", key)
-		}
+		t.Run(key, func(t *testing.T) {
+			l := load(t, `topic "a" {
+  config = { "`+key+`" = 1 }
+}
+`)
+			assert.True(t, diag.HasErrors(l.Diagnostics))
+			assert.Empty(t, l.Desired.Topics)
+		})
 	}
 }
 
@@ -207,16 +377,16 @@ team "a" { topics = ["a.*"] }
 // everything that a user could see: the diagnostics, and the declarations outside of the cluster block.
 func outputWith(t *testing.T, password string, files ...string) (output string, failed bool) {
 	t.Helper()
-	dir := write(t, append([]string{"main.hcl", withSecrets, "token", password, "client.properties", "ssl.key.password=" + password}, files...)...)
+	dir := write(t, append([]string{
+		"main.hcl", withSecrets, "token", password, "client.properties", "ssl.key.password=" + password,
+	}, files...)...)
 	l := Load(dir, Options{Env: func(name string) (string, bool) { return password, name != "BALLAST_VAR_stage" }})
 	l.Desired.Cluster = Cluster{}
 	for _, p := range l.Desired.Policies {
 		l.Diagnostics = append(l.Diagnostics, p.Evaluate(PolicyBudgets{}, PolicyInput{})...)
 	}
 	document, err := json.Marshal(l.Desired)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return strings.ReplaceAll(printed(t, l)+string(document), dir, "DIR"), diag.HasErrors(l.Diagnostics)
 }
 
@@ -241,46 +411,59 @@ func TestNoOutputDependsOnASecret(t *testing.T) {
 			for _, use := range uses {
 				text := strings.ReplaceAll(use, "SECRET", secret)
 				one, _ := outputWith(t, "hunter2", file, text)
-				if other, _ := outputWith(t, "open-sesame", file, text); one != other {
-					t.Errorf("%s in %s gives\n%s\nor\n%s", text, file, one, other)
-				}
+				other, _ := outputWith(t, "open-sesame", file, text)
+				assert.Equal(t, other, one, "%s\n%s", file, text)
 			}
 		}
 	}
 	check("teams/a/x.hcl", slices.Concat(everywhere, inTeams), uses)
-	check("x.hcl", everywhere, append(uses, "policy \"p\" {\n condition = false\n error_message = SECRET\n}"))
+	check("x.hcl", everywhere, append(uses, `policy "p" {
+ condition = false
+ error_message = SECRET
+}`))
 
 	const harmless = `topic "a.x" { name = "a.${var.stage}${file("teams/a/own")}" }`
-	if output, failed := outputWith(t, "hunter2", "teams/a/own", "1", "teams/a/x.hcl", harmless); failed {
-		t.Errorf("got %v, want failed = false", output)
-	}
+	output, failed := outputWith(t, "hunter2", "teams/a/own", "1", "teams/a/x.hcl", harmless)
+	assert.False(t, failed, output)
 }
 
 func TestTryDoesNotHideThatEnvIsNotAllowed(t *testing.T) {
 	l := load(t, `topic "a" { partitions = try(env("SIZE"), 1) }`)
-	if codesAt(l) != "env_not_allowed main.hcl:1" || !strings.Contains(printed(t, l), "default of a variable") {
-		t.Errorf("got %+v, want codesAt(l) = %q and %q in it", printed(t, l), "env_not_allowed main.hcl:1", "default of a variable")
-	}
+	assert.Equal(t, "env_not_allowed main.hcl:1", codesAt(l))
+	assert.Contains(t, printed(t, l), "default of a variable")
 }
 
 func TestAttributesThatMessagesShowRefuseCredentials(t *testing.T) {
-	for name, refused := range map[string]bool{"LOGIN": true, "AWS_SECRET_ACCESS_KEY": true, "BALLAST_VAR_key": true, "ID": false} {
-		text := "variable \"key\" { sensitive = true }\ncluster \"a\" {\n cluster_id = env(\"" + name + "\")\n tls {}\n" +
-			" sasl {\n  mechanism = \"OAUTHBEARER\"\n  token = env(\"LOGIN\")\n }\n}\n"
-		l := Load(write(t, "main.hcl", text), Options{Env: func(string) (string, bool) { return "hunter2", true }})
-		if (l.Desired.Cluster.ClusterID == "") != refused || strings.Contains(printed(t, l), "hunter2") {
-			t.Errorf("%s gives\n%s", name, printed(t, l))
-		}
+	for name, refused := range map[string]bool{
+		"LOGIN": true, "AWS_SECRET_ACCESS_KEY": true, "BALLAST_VAR_key": true, "ID": false,
+	} {
+		t.Run(name, func(t *testing.T) {
+			text := `variable "key" { sensitive = true }
+cluster "a" {
+ cluster_id = env("` + name + `")
+ tls {}
+ sasl {
+  mechanism = "OAUTHBEARER"
+  token = env("LOGIN")
+ }
+}
+`
+			l := Load(write(t, "main.hcl", text), Options{Env: func(string) (string, bool) { return "hunter2", true }})
+			assert.Equal(t, refused, l.Desired.Cluster.ClusterID == "")
+			assert.NotContains(t, printed(t, l), "hunter2")
+		})
 	}
 }
 
 func TestAnErrorDoesNotQuoteTheEnvironment(t *testing.T) {
 	o := Options{Env: func(string) (string, bool) { return "hunter2", true }}
 	for expression, isShown := range map[string]bool{`tonumber(env("ID"))`: false, `tonumber(lower("HUNTER2"))`: true} {
-		l := Load(write(t, "main.hcl", `cluster "a" { cluster_id = `+expression+` }`), o)
-		if out := printed(t, l); !diag.HasErrors(l.Diagnostics) || strings.Contains(out, "hunter2") != isShown {
-			t.Errorf("%s gives\n%s", expression, out)
-		}
+		t.Run(expression, func(t *testing.T) {
+			l := Load(write(t, "main.hcl", `cluster "a" { cluster_id = `+expression+` }`), o)
+			out := printed(t, l)
+			assert.True(t, diag.HasErrors(l.Diagnostics), out)
+			assert.Equal(t, isShown, strings.Contains(out, "hunter2"), out)
+		})
 	}
 }
 
@@ -290,15 +473,29 @@ func TestAnEmptyEnvironmentVariableIsNamedUnlessItsNameIsSecret(t *testing.T) {
 		`env("KAFKA_PASSWORD")`: "variable KAFKA_PASSWORD is empty",
 		`env(env("TOKEN"))`:     "It is empty",
 	} {
-		text := "cluster \"a\" {\n sasl {\n mechanism = \"PLAIN\"\n username = \"me\"\n password = " + password + "\n }\n}"
-		if out := printed(t, Load(write(t, "main.hcl", text), o)); !strings.Contains(out, want) || strings.Contains(out, "hunter2") {
-			t.Errorf("%s gives\n%s", password, out)
-		}
+		t.Run(password, func(t *testing.T) {
+			text := `cluster "a" {
+ sasl {
+ mechanism = "PLAIN"
+ username = "me"
+ password = ` + password + `
+ }
+}`
+			out := printed(t, Load(write(t, "main.hcl", text), o))
+			assert.Contains(t, out, want)
+			assert.NotContains(t, out, "hunter2")
+		})
 	}
 }
 
 func TestAKeyInPlaceOfItsPathIsNotShown(t *testing.T) {
-	checkHidden(t, "cluster \"a\" {\n tls {\n cert_file = \"c.pem\"\n key_file = \"-----BEGIN PRIVATE KEY----- hunter2\"\n }\n}\n")
+	checkHidden(t, `cluster "a" {
+ tls {
+ cert_file = "c.pem"
+ key_file = "-----BEGIN PRIVATE KEY----- hunter2"
+ }
+}
+`)
 }
 
 func TestErrorsDoNotQuoteAFileWithCredentials(t *testing.T) {
@@ -308,9 +505,12 @@ func TestErrorsDoNotQuoteAFileWithCredentials(t *testing.T) {
 		`env(file("client.properties"))`,
 		`[for name in ["client.properties"] : tonumber(file(name))]`,
 	} {
-		dir := write(t, "client.properties", "ssl.key.password=hunter2", "main.hcl", `topic "a" { partitions = `+expression+` }`)
-		if out := printed(t, Load(dir, Options{Offline: true})); out == "" || strings.Contains(out, "hunter2") {
-			t.Errorf("%s gives\n%s", expression, out)
-		}
+		t.Run(expression, func(t *testing.T) {
+			dir := write(t, "client.properties", "ssl.key.password=hunter2", "main.hcl",
+				`topic "a" { partitions = `+expression+` }`)
+			out := printed(t, Load(dir, Options{Offline: true}))
+			assert.NotEmpty(t, out)
+			assert.NotContains(t, out, "hunter2")
+		})
 	}
 }

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config/diag"
 	"ballast/config/hclfile"
@@ -35,18 +36,19 @@ func TestTeamsHaveTheirOwnFoldersAndLocals(t *testing.T) {
 	l := Load(write(t, "main.hcl", twoTeams,
 		"teams/a/locals.hcl", `locals { n = local.shared * 3 }`,
 		"teams/a/eu/topics.hcl", `topic "a.x" { partitions = local.n }`,
-		"teams/b/topics.hcl", "locals { n = 1 }\ntopic \"b.x\" { partitions = local.n }\nabsent_topic \"b.old\" {}",
+		"teams/b/topics.hcl", `
+			locals { n = 1 }
+			topic "b.x" { partitions = local.n }
+			absent_topic "b.old" {}`,
 	), Options{})
-	if len(l.Diagnostics) > 0 {
-		t.Fatalf("got %+v, want Diagnostics empty", printed(t, l))
-	}
+	require.Empty(t, l.Diagnostics)
 	d := l.Desired
-	if d.Topic("a.x").Partitions != 6 || d.Topic("b.x").Partitions != 1 || len(d.Absent) != 1 || len(d.Files) != 4 {
-		t.Errorf("got %+v, want Topic(a.x).Partitions = 6, Topic(b.x).Partitions = 1, len(Absent) = 1 and len(Files) = 4", d)
-	}
-	if d.TeamOf("b.undeclared") != "b" || d.TeamOf("c.x") != "" {
-		t.Error("a topic belongs to a team by its name")
-	}
+	assert.Equal(t, 6, d.Topic("a.x").Partitions)
+	assert.Equal(t, 1, d.Topic("b.x").Partitions)
+	assert.Len(t, d.Absent, 1)
+	assert.Len(t, d.Files, 4)
+	assert.Equal(t, "b", d.TeamOf("b.undeclared"), "a topic belongs to a team by its name")
+	assert.Empty(t, d.TeamOf("c.x"), "a topic belongs to a team by its name")
 }
 
 func TestATeamCannotReachBeyondItsTopics(t *testing.T) {
@@ -62,15 +64,19 @@ func TestATeamCannotReachBeyondItsTopics(t *testing.T) {
 		`locals { shared = 9 }`:                   "duplicate_local",
 		`topic "a.x" { partitions = local.of_b }`: "unknown_variable",
 	} {
-		l := Load(write(t, "main.hcl", twoTeams, "teams/a/x.hcl", "\n"+text,
-			"teams/b/x.hcl", "locals { of_b = 1 }\ntopic \"b.x\" { partitions = local.shared }"), Options{})
-		if got := codesAt(l); got != code+" teams/a/x.hcl:2" {
-			t.Errorf("%s: got %s, want %v", text, got, code+" teams/a/x.hcl:2")
-		}
-		d := l.Desired
-		if other := d.Topic("b.x"); other == nil || other.Partitions != 2 || len(d.Brokers)+len(d.Absent)+len(d.Patterns) > 0 {
-			t.Errorf("%s has an effect: %+v", text, d)
-		}
+		t.Run(text, func(t *testing.T) {
+			l := Load(write(t, "main.hcl", twoTeams, "teams/a/x.hcl", "\n"+text,
+				"teams/b/x.hcl", `locals { of_b = 1 }
+				topic "b.x" { partitions = local.shared }`), Options{})
+			assert.Equal(t, code+" teams/a/x.hcl:2", codesAt(l))
+			d := l.Desired
+			other := d.Topic("b.x")
+			require.NotNil(t, other)
+			assert.Equal(t, 2, other.Partitions)
+			assert.Empty(t, d.Brokers)
+			assert.Empty(t, d.Absent)
+			assert.Empty(t, d.Patterns)
+		})
 	}
 }
 
@@ -79,30 +85,42 @@ func TestABrokenFolderStopsOnlyItsTeam(t *testing.T) {
 	for i := range 1000 {
 		fmt.Fprintf(&cycles, "a%d = [local, local.a%d]\n", i, 999-i)
 	}
-	for text, code := range map[string]string{
-		`topic "a.y" {`:                        "syntax_error",
-		`topic "b.y" {}`:                       "not_allowed_in_team",
-		"locals { n = 1 }\nlocals { n = 2 }":   "duplicate_local",
-		"locals {\n" + cycles.String() + "}":   "cycle",
-		`locals { n = env("PASSWORD") }`:       "env_not_allowed",
-		`locals { n = file("teams/b/x.hcl") }`: "invalid_call",
-		`locals { n = setproduct(range(999), [format("%999s", "")], range(99)) }`:         "too_expensive",
-		`locals { n = regexall("(.{0,999}x)|.", format("%999s%999s%999s", "", "", "")) }`: "too_expensive",
+	for name, test := range map[string]struct{ text, code string }{
+		"a syntax error":          {`topic "a.y" {`, "syntax_error"},
+		"a topic of another team": {`topic "b.y" {}`, "not_allowed_in_team"},
+		"a duplicate local":       {"locals { n = 1 }\nlocals { n = 2 }", "duplicate_local"},
+		"many cycles":             {"locals {\n" + cycles.String() + "}", "cycle"},
+		"the environment":         {`locals { n = env("PASSWORD") }`, "env_not_allowed"},
+		"a file of another team":  {`locals { n = file("teams/b/x.hcl") }`, "invalid_call"},
+		"a huge product": {
+			`locals { n = setproduct(range(999), [format("%999s", "")], range(99)) }`, "too_expensive",
+		},
+		"a slow pattern": {
+			`locals { n = regexall("(.{0,999}x)|.", format("%999s%999s%999s", "", "", "")) }`, "too_expensive",
+		},
 	} {
-		l := Load(write(t, "main.hcl", twoTeams+"principal \"User:x\" {}",
-			"teams/a/good.hcl", `topic "a.x" {}`, "teams/a/x.hcl", text,
-			"teams/b/x.hcl", "locals { n = [for i in range(999) : i] }\ntopic \"b.x\" { partitions = local.n[2] }"), Options{})
-		if len(l.Diagnostics) > maxTeamErrors || l.Diagnostics[0].Code != code || l.Diagnostics[0].Address != "team.a" {
-			t.Fatalf("%.80s gives %.500s", text, printed(t, l))
-		}
-		d := l.Desired
-		if !d.Teams[0].Broken || d.Teams[1].Broken || len(d.Topics) != 1 || d.Topic("b.x").Partitions != 2 || !d.Mentions("a.any") {
-			t.Errorf("%.80s gives %+v, want only team a broken, its topics still mentioned, and b.x with 2 partitions", text, d)
-		}
-		granted := state.ACL{Principal: "User:x", Resource: state.Resource{Kind: state.OnTopic, Name: "a.x"}, Operation: state.OpRead, Host: "*"}
-		if access := d.Access([]state.ACL{granted}); access[0].Broken || !access[1].Broken {
-			t.Errorf("%.80s: the team's ACLs can be revoked", text)
-		}
+		t.Run(name, func(t *testing.T) {
+			l := Load(write(t, "main.hcl", twoTeams+"principal \"User:x\" {}",
+				"teams/a/good.hcl", `topic "a.x" {}`, "teams/a/x.hcl", test.text,
+				"teams/b/x.hcl", `
+					locals { n = [for i in range(999) : i] }
+					topic "b.x" { partitions = local.n[2] }`), Options{})
+			require.LessOrEqual(t, len(l.Diagnostics), maxTeamErrors)
+			require.Equal(t, test.code, l.Diagnostics[0].Code)
+			require.Equal(t, "team.a", l.Diagnostics[0].Address)
+			d := l.Desired
+			assert.True(t, d.Teams[0].Broken)
+			assert.False(t, d.Teams[1].Broken)
+			assert.Len(t, d.Topics, 1)
+			assert.Equal(t, 2, d.Topic("b.x").Partitions)
+			assert.True(t, d.Mentions("a.any"))
+			granted := state.ACL{
+				Principal: "User:x", Resource: state.Resource{Kind: state.OnTopic, Name: "a.x"}, Operation: state.OpRead, Host: "*",
+			}
+			access := d.Access([]state.ACL{granted})
+			assert.False(t, access[0].Broken, "only the ACLs of the broken team are frozen")
+			assert.True(t, access[1].Broken, "only the ACLs of the broken team are frozen")
+		})
 	}
 }
 
@@ -113,20 +131,26 @@ policy "p" {
   condition     = length(regexall(".{0,200}z|.", lookup(topic.config, "v", ""))) == 0
   error_message = "no"
 }`, "teams/a/x.hcl", `topic "x_1" {}`, "teams/b/x.hcl", `topic "x.1" {}`), Options{})
-	if diag.HasErrors(l.Diagnostics) || len(l.Desired.Topics) != 2 || codesAt(l) != "topic_name_collision teams/b/x.hcl:1" {
-		t.Errorf("got %+v, want no errors, len(Desired.Topics) = 2 and codesAt(l) = %q",
-			printed(t, l), "topic_name_collision teams/b/x.hcl:1")
-	}
+	require.False(t, diag.HasErrors(l.Diagnostics), printed(t, l))
+	assert.Len(t, l.Desired.Topics, 2)
+	assert.Equal(t, "topic_name_collision teams/b/x.hcl:1", codesAt(l))
 	policy := l.Desired.Policies[0]
 	budgets := PolicyBudgets{}
-	costly := policy.Evaluate(budgets, PolicyInput{Topic: PolicyTopic{Name: "x_1", Team: "a", Config: map[string]string{"v": strings.Repeat("a", 1e6)}}})
-	if other := policy.Evaluate(budgets, PolicyInput{Topic: PolicyTopic{Name: "x.1", Team: "b"}}); !diag.HasErrors(costly) || other != nil {
-		t.Errorf("%v, then %v", costly, other)
-	}
+	costly := policy.Evaluate(budgets, PolicyInput{
+		Topic: PolicyTopic{Name: "x_1", Team: "a", Config: map[string]string{"v": strings.Repeat("a", 1e6)}},
+	})
+	other := policy.Evaluate(budgets, PolicyInput{Topic: PolicyTopic{Name: "x.1", Team: "b"}})
+	assert.True(t, diag.HasErrors(costly), "%v", costly)
+	assert.Nil(t, other)
 }
 
 func TestTheJournalBelongsToNoTeam(t *testing.T) {
-	const top = "team \"b\" { topics = [\"b*\"] }\njournal {\n backend = \"kafka\"\n topic = \"books\"\n}"
+	const top = `
+		team "b" { topics = ["b*"] }
+		journal {
+			backend = "kafka"
+			topic = "books"
+		}`
 	for text, allowed := range map[string]bool{
 		`principal "User:x" { owns = ["ballast-journal"] }`: false,
 		`principal "User:x" { owns = ["b*"] }`:              false,
@@ -134,10 +158,11 @@ func TestTheJournalBelongsToNoTeam(t *testing.T) {
 		`absent_topic "ballast-journal" {}`:                 false,
 		`principal "User:x" { owns = ["books.*", "bi*"] }`:  true,
 	} {
-		l := Load(write(t, "main.hcl", top, "teams/b/x.hcl", text), Options{})
-		if diag.HasErrors(l.Diagnostics) == allowed || l.Desired.TeamOf("books") != "" {
-			t.Errorf("%s gives %s", text, printed(t, l))
-		}
+		t.Run(text, func(t *testing.T) {
+			l := Load(write(t, "main.hcl", top, "teams/b/x.hcl", text), Options{})
+			assert.Equal(t, !allowed, diag.HasErrors(l.Diagnostics), printed(t, l))
+			assert.Empty(t, l.Desired.TeamOf("books"))
+		})
 	}
 }
 
@@ -151,60 +176,68 @@ func TestInvalidTeamsAndPatterns(t *testing.T) {
 		`defaults "x" {}`:                  "missing_attribute",
 		`defaults { topics = ["a.*"] }`:    "invalid_block",
 	} {
-		if got := codesAt(load(t, twoTeams+text)); !strings.HasPrefix(got, code+" main.hcl:4") {
-			t.Errorf("%s: got %s, want %q at the start of it", text, got, code+" main.hcl:4")
-		}
+		t.Run(text, func(t *testing.T) {
+			got := codesAt(load(t, twoTeams+text))
+			assert.Regexp(t, "^"+code+` main\.hcl:4`, got)
+		})
 	}
 }
 
 func TestATeamHasAtMostAThousandGlobs(t *testing.T) {
 	for more, want := range map[string]string{`[]`: "", `["b"]`: "invalid_value main.hcl:1"} {
-		if got := codesAt(load(t, `team "a" { topics = concat([for i in range(1000) : "a${i}"], `+more+`) }`)); got != want {
-			t.Errorf("a thousand and %s give %q, want %q", more, got, want)
-		}
+		t.Run(more, func(t *testing.T) {
+			assert.Equal(t, want, codesAt(load(t, `team "a" { topics = concat([for i in range(1000) : "a${i}"], `+more+`) }`)))
+		})
 	}
 }
 
 func TestNoFileIsSkippedSilently(t *testing.T) {
 	dir := write(t, "main.hcl", twoTeams, "teams/ab/x.hcl", "", "old/x.hcl", "", ".git/x.hcl", "")
-	if got, want := codesAt(Load(dir, Options{})), "file_not_read old/x.hcl:0, file_not_read teams/ab/x.hcl:0"; got != want {
-		t.Errorf("got %+v, want %q", got, want)
-	}
-	if err := os.Symlink("../old", filepath.Join(dir, "teams/a")); err != nil {
-		t.Fatal(err)
-	}
-	if l := Load(dir, Options{}); !l.Desired.Teams[0].Broken || !strings.Contains(printed(t, l), "symbolic link") {
-		t.Errorf("got %+v, want Desired.Teams[0].Broken = true and %q in it", printed(t, l), "symbolic link")
-	}
+	assert.Equal(t, "file_not_read old/x.hcl:0, file_not_read teams/ab/x.hcl:0", codesAt(Load(dir, Options{})))
+	require.NoError(t, os.Symlink("../old", filepath.Join(dir, "teams/a")))
+	l := Load(dir, Options{})
+	assert.True(t, l.Desired.Teams[0].Broken)
+	assert.Contains(t, printed(t, l), "symbolic link")
 }
 
 func TestALinkOrAttributesBreakTheirTeam(t *testing.T) {
 	for name, breaks := range map[string]bool{
-		"teams/a/link": true, "teams/a/sub/link.hcl": true, "teams/a/.gitattributes": true, "teams/a/sub/.GitAttributes": true,
-		"teams/a/.#x.hcl": false, "teams/ab": false, "teams/.gitattributes": false, ".gitattributes": false,
+		"teams/a/link": true, "teams/a/sub/link.hcl": true, "teams/a/.gitattributes": true,
+		"teams/a/sub/.GitAttributes": true,
+		"teams/a/.#x.hcl":            false, "teams/ab": false, "teams/.gitattributes": false, ".gitattributes": false,
 	} {
-		dir := write(t, "main.hcl", twoTeams, "teams/a/sub/own", "")
-		err := os.WriteFile(filepath.Join(dir, name), nil, 0o644)
-		if !strings.HasSuffix(name, "ttributes") {
-			err = errors.Join(os.Remove(filepath.Join(dir, name)), os.Symlink("sub/own", filepath.Join(dir, name)))
-		}
-		if l := Load(dir, Options{}); err != nil || l.Desired.Teams[0].Broken != breaks || l.Desired.Teams[1].Broken {
-			t.Errorf("%s: want no error, Desired.Teams[0].Broken = %v and Desired.Teams[1].Broken = false, got %v\n%s",
-				name, breaks, err, printed(t, l))
-		}
+		t.Run(name, func(t *testing.T) {
+			dir := write(t, "main.hcl", twoTeams, "teams/a/sub/own", "")
+			err := os.WriteFile(filepath.Join(dir, name), nil, 0o644)
+			if !strings.HasSuffix(name, "ttributes") {
+				err = errors.Join(os.Remove(filepath.Join(dir, name)), os.Symlink("sub/own", filepath.Join(dir, name)))
+			}
+			require.NoError(t, err)
+			l := Load(dir, Options{})
+			assert.Equal(t, breaks, l.Desired.Teams[0].Broken)
+			assert.False(t, l.Desired.Teams[1].Broken)
+		})
 	}
 }
 
 func TestTheNameOfATeamsFileForgesNoLineOfAMessage(t *testing.T) {
-	const name, valid = "teams/a/x\nDone.hcl", "topic \"a.x\" {\npartitions = 1\nreplication_factor = 1\n}\n"
-	if l := Load(write(t, "main.hcl", twoTeams, name, valid), Options{}); l.Desired.Topic("a.x") == nil {
-		t.Errorf("the file is not read:\n%s", printed(t, l))
-	}
-	for _, faulty := range []string{`topic "other" {}`, valid + valid, "topic \"a.x\" {\npartitions = 1\npartitions = 2\n}"} {
-		text := printed(t, Load(write(t, "main.hcl", twoTeams, name, faulty), Options{}))
-		if escaped := strings.Count(text, `x\nDone`); escaped == 0 || escaped != strings.Count(text, "Done") {
-			t.Errorf("got %v, want escaped other than 0 and escaped = %v", text, strings.Count(text, "Done"))
+	const name, valid = "teams/a/x\nDone.hcl", `
+		topic "a.x" {
+			partitions = 1
+			replication_factor = 1
 		}
+	`
+	l := Load(write(t, "main.hcl", twoTeams, name, valid), Options{})
+	assert.NotNil(t, l.Desired.Topic("a.x"))
+	for _, faulty := range []string{`topic "other" {}`, valid + valid, `
+		topic "a.x" {
+			partitions = 1
+			partitions = 2
+		}`} {
+		text := printed(t, Load(write(t, "main.hcl", twoTeams, name, faulty), Options{}))
+		escaped := strings.Count(text, `x\nDone`)
+		assert.NotZero(t, escaped)
+		assert.Equal(t, strings.Count(text, "Done"), escaped)
 	}
 }
 
@@ -214,21 +247,26 @@ func TestAnUnreadPartOfAFolderIsItsOnlyError(t *testing.T) {
 	dir := write(t, "main.hcl", twoTeams, "teams/a/a.hcl", `topic "a.x" { partitions = local.n }`)
 	for want, o := range map[string]Options{
 		"Cannot read the folder": {Submodules: []string{"teams/a/sub/"}},
-		"is too large":           {Edited: map[string][]byte{"teams/a/b.hcl": half, "teams/a/c.hcl": half, "teams/a/d.hcl": []byte(local)}},
+		"is too large": {
+			Edited: map[string][]byte{"teams/a/b.hcl": half, "teams/a/c.hcl": half, "teams/a/d.hcl": []byte(local)},
+		},
 	} {
-		l := Load(dir, o)
-		if len(l.Diagnostics) != 1 || !strings.Contains(l.Diagnostics[0].Summary, want) || !l.Desired.IsBrokenTeam("a") || l.Desired.IsBrokenTeam("b") {
-			t.Errorf("want only %q, got\n%s", want, printed(t, l))
-		}
+		t.Run(want, func(t *testing.T) {
+			l := Load(dir, o)
+			require.Len(t, l.Diagnostics, 1)
+			assert.Contains(t, l.Diagnostics[0].Summary, want)
+			assert.True(t, l.Desired.IsBrokenTeam("a"), printed(t, l))
+			assert.False(t, l.Desired.IsBrokenTeam("b"), printed(t, l))
+		})
 	}
 }
 
 func TestTheLastFileCountsTowardTheSizeOfAFolder(t *testing.T) {
 	half := "#" + strings.Repeat(" ", hclfile.MaxFileBytes/2)
 	l := Load(write(t, "main.hcl", twoTeams, "teams/a/a.hcl", half, "teams/a/b.hcl", half), Options{})
-	if len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "file_too_large" || !l.Desired.IsBrokenTeam("a") {
-		t.Errorf("want only file_too_large, got\n%s", printed(t, l))
-	}
+	require.Len(t, l.Diagnostics, 1)
+	assert.Equal(t, "file_too_large", l.Diagnostics[0].Code)
+	assert.True(t, l.Desired.IsBrokenTeam("a"), printed(t, l))
 }
 
 func TestGlobsOverlapIfATextMatchesBoth(t *testing.T) {
@@ -246,9 +284,7 @@ func TestGlobsOverlapIfATextMatchesBoth(t *testing.T) {
 	for _, a := range globs {
 		for _, b := range globs {
 			want := slices.ContainsFunc(texts, func(s string) bool { return wildcard.Match(a, s) && wildcard.Match(b, s) })
-			if wildcard.Overlap(a, b) != want {
-				t.Fatalf("%q and %q: want %v", a, b, want)
-			}
+			require.Equal(t, want, wildcard.Overlap(a, b), "%q and %q", a, b)
 		}
 	}
 }
@@ -291,13 +327,9 @@ topic "pay.dlq" {}`)
 		"pay.own.dlq 5 [r1] map[min.insync.replicas:2 retention.ms:30000]",
 		"plain 2 [r1] map[compression.type:zstd retention.ms:86400000]",
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
-	if codesAt(l) != "defaults_conflict main.hcl:18" || !slices.Equal(l.Desired.Broken, []string{"pay.dlq"}) {
-		t.Errorf("got %+v, want codesAt(l) = %q and Desired.Broken = %+v",
-			printed(t, l), "defaults_conflict main.hcl:18", []string{"pay.dlq"})
-	}
+	assert.Equal(t, want, got)
+	assert.Equal(t, "defaults_conflict main.hcl:18", codesAt(l))
+	assert.Equal(t, []string{"pay.dlq"}, l.Desired.Broken)
 }
 
 func TestTheJournalFollowsNoListOfTwoBrokers(t *testing.T) {
@@ -311,78 +343,94 @@ defaults "all" {
 }
 `
 	for brokers, want := range map[string]bool{"[1, 2]": false, "[1, 2, 3]": true} {
-		d := loadValid(t, fmt.Sprintf(text, brokers))
-		if rules, _ := d.UndeclaredRules(d.Journal.Topic); (rules != nil) != want {
-			t.Errorf("brokers = %s: the journal follows the list: %v, want %v", brokers, rules != nil, want)
-		}
+		t.Run(brokers, func(t *testing.T) {
+			d := loadValid(t, fmt.Sprintf(text, brokers))
+			rules, _ := d.UndeclaredRules(d.Journal.Topic)
+			assert.Equal(t, want, rules != nil)
+		})
 	}
 }
 
 func TestUndeclaredTopicsTakeOnlyWhatTheirPatternStates(t *testing.T) {
 	d := loadValid(t, rulesByPattern)
 	rules, errs := d.UndeclaredRules("a.dlq")
-	got := fmt.Sprint(rules.Partitions, rules.ReplicationFactor, rules.Replicas.Racks, rules.Config, errs)
-	if want := "0 3 [] map[min.insync.replicas:2] []"; got != want {
-		t.Errorf("got %+v, want %q", got, want)
-	}
+	require.Empty(t, errs)
+	assert.Zero(t, rules.Partitions)
+	assert.Equal(t, 3, rules.ReplicationFactor)
+	assert.Empty(t, rules.Replicas.Racks)
+	assert.Equal(t, map[string]string{"min.insync.replicas": "2"}, rules.Config)
 	for _, name := range []string{"plain", "fixed.dlq", "__internal.dlq"} {
-		if rules, _ := d.UndeclaredRules(name); rules != nil {
-			t.Errorf("%s has rules", name)
-		}
+		rules, _ := d.UndeclaredRules(name)
+		assert.Nil(t, rules, "%s has rules", name)
 	}
-	if _, errs := d.UndeclaredRules("pay.dlq"); len(errs) != 1 {
-		t.Errorf("got %v, want one error for two patterns that disagree", errs)
-	}
+	_, errs = d.UndeclaredRules("pay.dlq")
+	assert.Len(t, errs, 1, "want one error for two patterns that disagree")
 }
 
 func TestATopicKnowsWhichAttributesItInherits(t *testing.T) {
 	d := loadValid(t, rulesByPattern+`topic "a.dlq" { replication_factor = 5 }`)
-	for attribute, want := range map[string]bool{"replicas.racks": true, "partitions": true, "replication_factor": false, "keyed": false} {
-		if d.IsFromDefaults(d.Topic("a.dlq"), attribute) != want {
-			t.Errorf("%s: want %t", attribute, want)
-		}
+	for attribute, want := range map[string]bool{
+		"replicas.racks": true, "partitions": true, "replication_factor": false, "keyed": false,
+	} {
+		t.Run(attribute, func(t *testing.T) {
+			assert.Equal(t, want, d.IsFromDefaults(d.Topic("a.dlq"), attribute))
+		})
 	}
 }
 
 func TestWhichLiveTopicsNeedNoDeclaration(t *testing.T) {
 	d := loadValid(t, `unmanaged { expected = ["connect-*"] }`)
 	for topic, want := range map[*state.Topic]bool{
-		{Name: "orders"}: false, {Name: "connect-status"}: true, {Name: "__consumer_offsets"}: true, {Name: "vendor", Internal: true}: true,
+		{Name: "orders"}: false, {Name: "connect-status"}: true, {Name: "__consumer_offsets"}: true,
+		{Name: "vendor", Internal: true}: true,
 	} {
-		if d.Expects(topic) != want {
-			t.Errorf("%s: want %t", topic.Name, want)
-		}
+		t.Run(topic.Name, func(t *testing.T) {
+			assert.Equal(t, want, d.Expects(topic))
+		})
 	}
 }
 
 func TestASubmoduleAboveOrWithinItsFolderBreaksATeam(t *testing.T) {
-	for submodule, want := range map[string]string{"teams/": "true true", "teams/a/": "true false", "teams/a/sub/": "true false", "teams/ab/": "false false"} {
-		d := Load(write(t, "main.hcl", twoTeams), Options{Submodules: []string{submodule}}).Desired
-		if got := fmt.Sprint(d.IsBrokenTeam("a"), d.IsBrokenTeam("b")); got != want {
-			t.Errorf("%s: got %s, want %v", submodule, got, want)
-		}
+	for submodule, want := range map[string]struct{ a, b bool }{
+		"teams/": {a: true, b: true}, "teams/a/": {a: true}, "teams/a/sub/": {a: true}, "teams/ab/": {},
+	} {
+		t.Run(submodule, func(t *testing.T) {
+			d := Load(write(t, "main.hcl", twoTeams), Options{Submodules: []string{submodule}}).Desired
+			assert.Equal(t, want.a, d.IsBrokenTeam("a"))
+			assert.Equal(t, want.b, d.IsBrokenTeam("b"))
+		})
 	}
 }
 
 func TestANameWithAnErrorCausesNoOtherError(t *testing.T) {
 	for _, kind := range []string{"topic", "principal", "broker"} {
-		file := "teams/a/x.hcl"
-		if kind == "broker" {
-			file = "brokers.hcl"
-		}
-		text := strings.Repeat(kind+" \"a\" { name = [] }\n", 2)
-		l := Load(write(t, "main.hcl", twoTeams, file, text), Options{Only: Part{Topic: func(string) bool { return false }}})
-		if got := codesAt(l); got != fmt.Sprintf("invalid_value %s:1, invalid_value %[1]s:2", file) {
-			t.Errorf("%s: got %s, want %v", kind, got, fmt.Sprintf("invalid_value %s:1, invalid_value %[1]s:2", file))
-		}
+		t.Run(kind, func(t *testing.T) {
+			file := "teams/a/x.hcl"
+			if kind == "broker" {
+				file = "brokers.hcl"
+			}
+			text := strings.Repeat(kind+" \"a\" { name = [] }\n", 2)
+			l := Load(write(t, "main.hcl", twoTeams, file, text), Options{Only: Part{Topic: func(string) bool { return false }}})
+			assert.Equal(t, fmt.Sprintf("invalid_value %s:1, invalid_value %[1]s:2", file), codesAt(l))
+		})
 	}
 }
 
 func TestAnErrorInNamedDefaultsOrAClassLeavesTheirTopicsAlone(t *testing.T) {
 	for _, line := range []string{"replication_factor = 0", `replicas { class = "broken" }`} {
-		d := load(t, "broker_class \"broken\" {}\ntopic \"a.x\" {}\ntopic \"b.x\" {}\ndefaults \"a\" {\n topics = [\"a.*\"]\n undeclared = true\n"+line+"\n}").Desired
-		if rules, _ := d.UndeclaredRules("a.y"); rules != nil || !slices.Equal(d.Broken, []string{"a.x"}) {
-			t.Errorf("%s breaks %v, and an undeclared topic gets %+v", line, d.Broken, rules)
-		}
+		t.Run(line, func(t *testing.T) {
+			d := load(t, `
+			broker_class "broken" {}
+			topic "a.x" {}
+			topic "b.x" {}
+			defaults "a" {
+				topics = ["a.*"]
+				undeclared = true
+				`+line+`
+			}`).Desired
+			rules, _ := d.UndeclaredRules("a.y")
+			assert.Nil(t, rules)
+			assert.Equal(t, []string{"a.x"}, d.Broken)
+		})
 	}
 }

@@ -2,10 +2,10 @@ package config
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config/diag"
 	"ballast/config/units"
@@ -66,26 +66,30 @@ absent_topic "old" {
 
 func TestConfigurationBecomesPlainData(t *testing.T) {
 	d := loadValid(t, plain)
-	if want := (Cluster{Name: "prod", Bootstrap: []string{"kafka-1:9092", "[::1]:9093"}, ClusterID: "4L6g3nShT-eMCtK--X86sw", Source: diag.Source{File: "main.hcl", Line: 1}}); !cmp.Equal(d.Cluster, want) {
-		t.Error(cmp.Diff(want, d.Cluster))
+	want := Cluster{
+		Name:      "prod",
+		Bootstrap: []string{"kafka-1:9092", "[::1]:9093"},
+		ClusterID: "4L6g3nShT-eMCtK--X86sw",
+		Source:    diag.Source{File: "main.hcl", Line: 1},
 	}
-	if want := []Broker{{ID: 0, Rack: "r3", Weight: 2, Source: diag.Source{File: "main.hcl", Line: 6}}, {ID: 6, Drain: true, Weight: 1, Source: diag.Source{File: "main.hcl", Line: 5}}}; !cmp.Equal(d.Brokers, want) {
-		t.Error(cmp.Diff(want, d.Brokers))
-	}
-	if want := []AbsentTopic{{"old", 1 << 30, true, false, diag.Source{File: "main.hcl", Line: 46}}}; !cmp.Equal(d.Absent, want) {
-		t.Error(cmp.Diff(want, d.Absent))
-	}
-	if !cmp.Equal(d.Apply, DefaultApply()) {
-		t.Error(cmp.Diff(DefaultApply(), d.Apply))
-	}
-	if len(d.Topics) != 2 || d.Topics[0].Name != "orders" || d.Topics[1].Name != "plain" {
-		t.Fatalf("the topics are %+v, want orders and plain", d.Topics)
-	}
+	assert.Equal(t, want, d.Cluster)
+	assert.Equal(t, []Broker{
+		{ID: 0, Rack: "r3", Weight: 2, Source: diag.Source{File: "main.hcl", Line: 6}},
+		{ID: 6, Drain: true, Weight: 1, Source: diag.Source{File: "main.hcl", Line: 5}},
+	}, d.Brokers)
+	assert.Equal(t, []AbsentTopic{
+		{Name: "old", MaxBytes: 1 << 30, AllowRemote: true, Source: diag.Source{File: "main.hcl", Line: 46}},
+	}, d.Absent)
+	assert.Equal(t, DefaultApply(), d.Apply)
+	require.Len(t, d.Topics, 2)
+	require.Equal(t, "orders", d.Topics[0].Name)
+	require.Equal(t, "plain", d.Topics[1].Name)
 	checkOrders(t, d.Topics[0])
 	rest := d.Topics[1]
-	if rest.ReplicationFactor != 3 || rest.Replicas.Balance != BalanceTopic || rest.At("replication_factor").Line != 11 || rest.At("partitions").Line != 45 {
-		t.Errorf("got %+v, want a factor of 3 from line 11, balance by topic, and partitions from line 45", rest)
-	}
+	assert.Equal(t, 3, rest.ReplicationFactor)
+	assert.Equal(t, BalanceTopic, rest.Replicas.Balance)
+	assert.Equal(t, 11, rest.At("replication_factor").Line)
+	assert.Equal(t, 45, rest.At("partitions").Line)
 }
 
 func checkOrders(t *testing.T, got Topic) {
@@ -103,18 +107,21 @@ func checkOrders(t *testing.T, got Topic) {
 		Leaders:      Leaders{Racks: []string{"r1"}, Brokers: []state.BrokerID{2}, Balance: BalanceTopic},
 		Source:       diag.Source{File: "main.hcl", Line: 22},
 	}
-	if !cmp.Equal(got, want) {
-		t.Error(cmp.Diff(want, got))
-	}
-	for path, line := range map[string]int{"partitions": 23, "config.retention.ms": 26, "config.min.insync.replicas": 12, "replicas.racks": 34, "replicas.rack_spread": 18, "leaders.balance": 41} {
-		if lines[path].Line != line {
-			t.Errorf("%s is at line %d, not %d", path, lines[path].Line, line)
-		}
+	assert.Equal(t, want, got)
+	for path, line := range map[string]int{
+		"partitions":                 23,
+		"config.retention.ms":        26,
+		"config.min.insync.replicas": 12,
+		"replicas.racks":             34,
+		"replicas.rack_spread":       18,
+		"leaders.balance":            41,
+	} {
+		t.Run(path, func(t *testing.T) {
+			assert.Equal(t, line, lines[path].Line)
+		})
 	}
 	for _, path := range []string{"config.compression.type", "replicas.balance"} {
-		if _, there := lines[path]; there {
-			t.Errorf("%s was taken away", path)
-		}
+		assert.NotContains(t, lines, path, "%s was taken away", path)
 	}
 }
 
@@ -145,16 +152,21 @@ unmanaged {
 journal { backend = "local" }
 `)
 	topic := d.Topics[0]
-	want := Replicas{Class: "ssd", PerRack: map[string]int{"r1": 2, "r2": 1}, Pin: map[int32][]state.BrokerID{1: {9, 8, 7}}, Balance: BalanceTopic}
-	if !cmp.Equal(topic.Replicas, want) || !topic.Leaders.Required {
-		t.Errorf("got %+v, want topic.Replicas = %v and topic.Leaders.Required = true", topic, want)
+	want := Replicas{
+		Class:   "ssd",
+		PerRack: map[string]int{"r1": 2, "r2": 1},
+		Pin:     map[int32][]state.BrokerID{1: {9, 8, 7}},
+		Balance: BalanceTopic,
 	}
-	if want := []BrokerClass{{"near", nil, []string{"r1"}, diag.Source{File: "main.hcl", Line: 3}}, {"ssd", []state.BrokerID{7, 8, 9}, nil, diag.Source{File: "main.hcl", Line: 2}}}; !cmp.Equal(d.Classes, want) {
-		t.Error(cmp.Diff(want, d.Classes))
-	}
-	if want := (Unmanaged{Replicas: UnmanagedDrain, Exclude: []string{"__*"}, Source: diag.Source{File: "main.hcl", Line: 20}}); !cmp.Equal(d.Unmanaged, want) {
-		t.Error(cmp.Diff(want, d.Unmanaged))
-	}
+	assert.Equal(t, want, topic.Replicas)
+	assert.True(t, topic.Leaders.Required)
+	assert.Equal(t, []BrokerClass{
+		{Name: "near", Racks: []string{"r1"}, Source: diag.Source{File: "main.hcl", Line: 3}},
+		{Name: "ssd", Brokers: []state.BrokerID{7, 8, 9}, Source: diag.Source{File: "main.hcl", Line: 2}},
+	}, d.Classes)
+	assert.Equal(t, Unmanaged{
+		Replicas: UnmanagedDrain, Exclude: []string{"__*"}, Source: diag.Source{File: "main.hcl", Line: 20},
+	}, d.Unmanaged)
 }
 
 func TestForEachDeclaresManyTopics(t *testing.T) {
@@ -175,9 +187,7 @@ topic "renamed" { name = "other" }
 	for _, topic := range d.Topics {
 		got = append(got, fmt.Sprint(topic.Name, " ", topic.Partitions))
 	}
-	if want := []string{"audit-eu 12", "audit-us 24", "other 0", "plain-x 0", "plain-y 0"}; !cmp.Equal(got, want) {
-		t.Errorf("got %+v, want %v", got, want)
-	}
+	assert.Equal(t, []string{"audit-eu 12", "audit-us 24", "other 0", "plain-x 0", "plain-y 0"}, got)
 }
 
 func TestIgnoreConfigWinsOverDefaults(t *testing.T) {
@@ -191,12 +201,8 @@ topic "a" {
 topic "b" {
   config = null
 }`)
-	if want := map[string]string{"segment.ms": "3600000"}; !cmp.Equal(d.Topics[0].Config, want) {
-		t.Errorf("the config is %v, want %v", d.Topics[0].Config, want)
-	}
-	if len(d.Topics[1].Config) != 0 {
-		t.Errorf("taken away: %v", d.Topics[1].Config)
-	}
+	assert.Equal(t, map[string]string{"segment.ms": "3600000"}, d.Topics[0].Config)
+	assert.Empty(t, d.Topics[1].Config)
 }
 
 func TestConfigsAcceptUnits(t *testing.T) {
@@ -212,23 +218,40 @@ func TestConfigsAcceptUnits(t *testing.T) {
     "preallocate"           = " True"
   }
 }`)
-	want := map[string]string{"retention.bytes": "500000000000", "segment.bytes": "67108864", "retention.ms": "604800000", "segment.ms": "5400000", "flush.ms": "9223372036854775807",
-		"local.retention.bytes": "-2", "local.retention.ms": "3600000", "preallocate": "true"}
-	if got := d.Topics[0].Config; !cmp.Equal(got, want) {
-		t.Error(cmp.Diff(want, got))
+	want := map[string]string{
+		"retention.bytes":       "500000000000",
+		"segment.bytes":         "67108864",
+		"retention.ms":          "604800000",
+		"segment.ms":            "5400000",
+		"flush.ms":              "9223372036854775807",
+		"local.retention.bytes": "-2",
+		"local.retention.ms":    "3600000",
+		"preallocate":           "true",
 	}
-	for _, bad := range []string{`"retention.bytes" = "5 lots"`, `"retention.ms" = "7GB"`, `"segment.bytes" = "64m"`, `"retention.ms" = "1us"`, `"flush.messages" = "1k"`} {
-		if l := load(t, "topic \"a\" {\n config = { "+bad+" }\n}\n"); len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "invalid_config_value" {
-			t.Errorf("%s: got %s, want len(Diagnostics) = 1 and Diagnostics[0].Code = %q", bad, printed(t, l), "invalid_config_value")
-		}
+	assert.Equal(t, want, d.Topics[0].Config)
+	for _, bad := range []string{
+		`"retention.bytes" = "5 lots"`, `"retention.ms" = "7GB"`, `"segment.bytes" = "64m"`, `"retention.ms" = "1us"`,
+		`"flush.messages" = "1k"`,
+	} {
+		t.Run(bad, func(t *testing.T) {
+			l := load(t, `
+			topic "a" {
+				config = { `+bad+` }
+			}
+		`)
+			require.Len(t, l.Diagnostics, 1)
+			assert.Equal(t, "invalid_config_value", l.Diagnostics[0].Code)
+		})
 	}
 }
 
 func TestOnlyTheTopicItselfAllowsDataLoss(t *testing.T) {
-	d := loadValid(t, "topic \"a\" { allow_data_loss = true }\ntopic \"b\" {}\n")
-	if !d.Topics[0].AllowDataLoss.Any || d.Topics[1].AllowDataLoss.Any {
-		t.Errorf("got %+v, want Topics[0].AllowDataLoss.Any = true and Topics[1].AllowDataLoss.Any = false", d.Topics)
-	}
+	d := loadValid(t, `
+		topic "a" { allow_data_loss = true }
+		topic "b" {}
+	`)
+	assert.True(t, d.Topics[0].AllowDataLoss.Any)
+	assert.False(t, d.Topics[1].AllowDataLoss.Any)
 }
 
 func TestABrokenClassIsReportedOnce(t *testing.T) {
@@ -240,17 +263,16 @@ topic "t" {
   replicas { class = "fast" }
 }
 `)
-	if len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "invalid_broker_class" {
-		t.Errorf("got %+v, want length = 1 and Diagnostics[0].Code = %q", l.Diagnostics, "invalid_broker_class")
-	}
-	if len(l.Desired.Topics) != 0 || len(l.Desired.Broken) != 1 {
-		t.Errorf("topics %+v are planned, %v are not", l.Desired.Topics, l.Desired.Broken)
-	}
+	require.Len(t, l.Diagnostics, 1)
+	assert.Equal(t, "invalid_broker_class", l.Diagnostics[0].Code)
+	assert.Empty(t, l.Desired.Topics)
+	assert.Len(t, l.Desired.Broken, 1)
 }
 
 func TestPerRackAndPinsWinOverRackSpread(t *testing.T) {
 	for _, rule := range []string{`per_rack = { r1 = 2 }`, `pin = { "0" = [1, 2] }`} {
-		l := load(t, `topic "t" {
+		t.Run(rule, func(t *testing.T) {
+			l := load(t, `topic "t" {
   partitions         = 1
   replication_factor = 2
   replicas {
@@ -260,9 +282,8 @@ func TestPerRackAndPinsWinOverRackSpread(t *testing.T) {
   }
 }
 `)
-		if len(l.Diagnostics) > 0 {
-			t.Errorf("%s: got %+v, want none", rule, l.Diagnostics)
-		}
+			assert.Empty(t, l.Diagnostics)
+		})
 	}
 }
 
@@ -280,33 +301,38 @@ func TestAllMistakesInAPinAreReportedTogether(t *testing.T) {
 		text += d.Detail
 	}
 	for _, want := range []string{`"x" is not a partition`, "Partition 1: the list is empty", "Partition 2: "} {
-		if !strings.Contains(text, want) {
-			t.Errorf("%q is not in %q", want, text)
-		}
+		assert.Contains(t, text, want)
 	}
 }
 
 // If the topics were planned anyway, the plan would reset each config that the defaults were meant to set.
 func TestAnInvalidConfigMapOfDefaultsBreaksItsTopics(t *testing.T) {
 	for _, value := range []string{`{ "retention.ms" = local.typo }`, `"7d"`} {
-		d := load(t, "defaults { config = "+value+" }\ntopic \"a\" {}").Desired
-		if len(d.Topics) != 0 || len(d.Broken) != 1 {
-			t.Errorf("config = %s gives the topics %+v, want none, and one that is broken", value, d.Topics)
-		}
+		t.Run(value, func(t *testing.T) {
+			d := load(t, `
+			defaults { config = `+value+` }
+			topic "a" {}`).Desired
+			assert.Empty(t, d.Topics)
+			assert.Len(t, d.Broken, 1)
+		})
 	}
 }
 
 func TestAnInvalidMinISROfDefaultsBreaksOnlyTheTopicsThatInheritIt(t *testing.T) {
-	l := load(t, "defaults { min_insync_replicas = 0 }\ntopic \"inherits\" {}\ntopic \"own\" { min_insync_replicas = 1 }")
-	if d := l.Desired; d.Topic("inherits") != nil || d.Topic("own") == nil {
-		t.Errorf("it breaks %v, with\n%s", d.Broken, printed(t, l))
-	}
+	l := load(t, `
+		defaults { min_insync_replicas = 0 }
+		topic "inherits" {}
+		topic "own" { min_insync_replicas = 1 }`)
+	d := l.Desired
+	assert.Nil(t, d.Topic("inherits"))
+	assert.NotNil(t, d.Topic("own"))
 }
 
 func TestSizesWithFractionsAreExact(t *testing.T) {
 	for size, want := range map[string]int64{"4.1MB": 4_100_000, "1.5 KiB": 1536, "010kB": 10_000, "7": 7} {
-		if got, err := units.ParseBytes(size); got != want {
-			t.Errorf("%s: got %d, %v, want got = %v", size, got, err, want)
-		}
+		t.Run(size, func(t *testing.T) {
+			got, _ := units.ParseBytes(size)
+			assert.Equal(t, want, got)
+		})
 	}
 }

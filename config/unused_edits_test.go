@@ -3,13 +3,18 @@ package config
 import (
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestAnEditThatEveryClusterOverridesIsNamed(t *testing.T) {
 	const (
-		clusters = "cluster \"dev\" {}\ncluster \"prod\" {}\n"
-		onDev    = "on \"dev\" { min_insync_replicas = 1 }\n"
-		onProd   = "on \"prod\" { config = { \"min.insync.replicas\" = null } }\n"
+		clusters = `
+			cluster "dev" {}
+			cluster "prod" {}
+		`
+		onDev  = "on \"dev\" { min_insync_replicas = 1 }\n"
+		onProd = "on \"prod\" { config = { \"min.insync.replicas\" = null } }\n"
 	)
 	for _, c := range []struct {
 		name, lines string
@@ -20,13 +25,14 @@ func TestAnEditThatEveryClusterOverridesIsNamed(t *testing.T) {
 		{"another cluster uses it", "min_insync_replicas = VALUE\n" + onDev, 0},
 		{"another line is edited", "partitions = VALUE\nmin_insync_replicas = 2\n" + onDev + onProd, 0},
 	} {
-		for _, header := range []string{"defaults", `topic "a"`} {
-			version := func(value string) *Loaded {
-				return Load(write(t, "main.hcl", clusters+header+" {\n"+strings.ReplaceAll(c.lines, "VALUE", value)+"}\n"), Options{Cluster: "dev"})
+		t.Run(c.name, func(t *testing.T) {
+			for _, header := range []string{"defaults", `topic "a"`} {
+				version := func(value string) *Loaded {
+					return Load(write(t, "main.hcl", clusters+header+" {\n"+strings.ReplaceAll(c.lines, "VALUE", value)+"}\n"),
+						Options{Cluster: "dev"})
+				}
+				assert.Len(t, UnusedEdits(version("2"), version("3")), c.want, header)
 			}
-			if got := UnusedEdits(version("2"), version("3")); len(got) != c.want {
-				t.Errorf("%s, in %s: warnings = %v, want %d", c.name, header, got, c.want)
-			}
-		}
+		})
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/internal/lists"
@@ -14,10 +17,11 @@ import (
 // partitions evaluates an expression as the partitions attribute of a topic, and returns the result.
 func partitions(t *testing.T, expression string) int {
 	t.Helper()
-	l := Load(write(t, "main.hcl", "topic \"a\" {\n partitions = "+expression+"\n}\n", "seven.txt", "7\n"), Options{})
-	if len(l.Diagnostics) > 0 {
-		t.Fatalf("%s: got %s, want Diagnostics empty", expression, printed(t, l))
-	}
+	l := Load(write(t, "main.hcl", `topic "a" {
+ partitions = `+expression+`
+}
+`, "seven.txt", "7\n"), Options{})
+	require.Empty(t, l.Diagnostics, expression)
 	return l.Desired.Topics[0].Partitions
 }
 
@@ -50,27 +54,28 @@ func TestExpressions(t *testing.T) {
 		`tonumber(format("%d", 6))`:      6,
 		`length(toset(["a", "a", "b"]))`: 2,
 	} {
-		if got := partitions(t, expression); got != want {
-			t.Errorf("%s is %d, not %d", expression, got, want)
-		}
+		t.Run(expression, func(t *testing.T) {
+			assert.Equal(t, want, partitions(t, expression))
+		})
 	}
 }
 
 func TestYAMLCannotAskForUnlimitedWork(t *testing.T) {
-	for text, want := range map[string]string{
-		`a: &a [1]\nb: [*a, *a]`:    "line 2: YAML aliases",
-		`'<<': {a: 1}`:              "merge keys",
-		`!!merge x: {a: 1}`:         "merge keys",
-		`!!float 1e9_999_999: a`:    "huge number",
-		`a: [`:                      "line 1",
-		strings.Repeat("- ", 200):   "nested more than",
-		strings.Repeat("[", 20_000): "depth",
-		`${replace(format("%999s", ""), " ", format("%999s%99s", "", ""))}`: "too many or too large",
+	for name, test := range map[string]struct{ text, want string }{
+		"an alias":           {`a: &a [1]\nb: [*a, *a]`, "line 2: YAML aliases"},
+		"a merge key":        {`'<<': {a: 1}`, "merge keys"},
+		"a tagged merge key": {`!!merge x: {a: 1}`, "merge keys"},
+		"a huge number":      {`!!float 1e9_999_999: a`, "huge number"},
+		"a syntax error":     {`a: [`, "line 1"},
+		"deep blocks":        {strings.Repeat("- ", 200), "nested more than"},
+		"deep lists":         {strings.Repeat("[", 20_000), "depth"},
+		"a long text":        {`${replace(format("%999s", ""), " ", format("%999s%99s", "", ""))}`, "too many or too large"},
 	} {
-		l := load(t, `topic "a" { name = yamldecode("`+text+`") }`)
-		if len(l.Diagnostics) != 1 || !strings.Contains(l.Diagnostics[0].Detail, want) {
-			t.Errorf("%.40s gives %.500s, want one error with %q", text, printed(t, l), want)
-		}
+		t.Run(name, func(t *testing.T) {
+			l := load(t, `topic "a" { name = yamldecode("`+test.text+`") }`)
+			require.Len(t, l.Diagnostics, 1)
+			assert.Contains(t, l.Diagnostics[0].Detail, test.want)
+		})
 	}
 }
 
@@ -92,36 +97,44 @@ topic "limits" { partitions = 10 * var.limits.low + var.limits.high }
 `
 
 func TestVariablesComeFromTheNearestSource(t *testing.T) {
-	value := func(o Options, files ...string) string {
+	value := func(t *testing.T, o Options, files ...string) string {
 		dir := write(t, append([]string{"main.hcl", variables}, files...)...)
 		for i, f := range o.VarFiles {
 			o.VarFiles[i] = filepath.Join(dir, f)
 		}
 		l := Load(dir, o)
-		if diag.HasErrors(l.Diagnostics) {
-			t.Fatalf("got %+v, want no errors", printed(t, l))
-		}
+		require.False(t, diag.HasErrors(l.Diagnostics), printed(t, l))
 		d := l.Desired
-		return fmt.Sprintf("%s %d %d %d", d.Topic("env").Config["confluent.env"], d.Topic("size").Partitions, d.Topic("names").Partitions, d.Topic("limits").Partitions)
+		return fmt.Sprintf("%s %d %d %d", d.Topic("env").Config["confluent.env"], d.Topic("size").Partitions,
+			d.Topic("names").Partitions, d.Topic("limits").Partitions)
 	}
 	env := func(name string) (string, bool) {
-		v, ok := map[string]string{"BALLAST_VAR_env": "from-env", "BALLAST_VAR_size": "2", "BALLAST_VAR_names": `["a", "b"]`}[name]
+		v, ok := map[string]string{
+			"BALLAST_VAR_env": "from-env", "BALLAST_VAR_size": "2", "BALLAST_VAR_names": `["a", "b"]`,
+		}[name]
 		return v, ok
 	}
-	files := []string{"one.hclvars", "env = \"one\"\nsize = 3\nlimits = { low = 2, high = 3 }\n", "two.hclvars", "env = \"two\"\n"}
-	for _, c := range []struct {
+	files := []string{
+		"one.hclvars", "env = \"one\"\nsize = 3\nlimits = { low = 2, high = 3 }\n", "two.hclvars", "env = \"two\"\n",
+	}
+	for name, c := range map[string]struct {
 		o    Options
 		want string
 	}{
-		{Options{}, "dev 1 1 19"},
-		{Options{Env: env}, "from-env 2 3 19"},
-		{Options{Env: env, VarFiles: []string{"one.hclvars"}}, "one 3 3 23"},
-		{Options{Env: env, VarFiles: []string{"one.hclvars", "two.hclvars"}}, "two 3 3 23"},
-		{Options{Env: env, VarFiles: []string{"one.hclvars"}, Vars: []string{"env=a=b", "size=4", "size=5", "limits={low=0}"}}, "a=b 5 3 9"},
+		"the defaults":    {Options{}, "dev 1 1 19"},
+		"the environment": {Options{Env: env}, "from-env 2 3 19"},
+		"a file":          {Options{Env: env, VarFiles: []string{"one.hclvars"}}, "one 3 3 23"},
+		"the later file":  {Options{Env: env, VarFiles: []string{"one.hclvars", "two.hclvars"}}, "two 3 3 23"},
+		"the last flag": {
+			Options{
+				Env: env, VarFiles: []string{"one.hclvars"}, Vars: []string{"env=a=b", "size=4", "size=5", "limits={low=0}"},
+			},
+			"a=b 5 3 9",
+		},
 	} {
-		if got := value(c.o, files...); got != c.want {
-			t.Errorf("%+v: %s, not %s", c.o, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.want, value(t, c.o, files...))
+		})
 	}
 }
 
@@ -129,83 +142,132 @@ func TestVariablesAreInTheDigestUnlessSensitive(t *testing.T) {
 	digest := func(text, value string) string {
 		return Load(write(t, "main.hcl", text), Options{Vars: []string{"v=" + value}}).Desired.Digest
 	}
-	open, secret := "variable \"v\" {}\ntopic \"a\" { name = var.v }\n", "variable \"v\" {\n sensitive = true\n}\n"
-	if digest(open, "a") == digest(open, "b") {
-		t.Error("it does not follow a variable")
-	}
-	if digest(secret, "a") != digest(secret, "b") {
-		t.Error("it follows a sensitive variable")
-	}
+	open, secret := `
+		variable "v" {}
+		topic "a" { name = var.v }
+	`, `
+		variable "v" {
+			sensitive = true
+		}
+	`
+	assert.NotEqual(t, digest(open, "b"), digest(open, "a"))
+	assert.Equal(t, digest(secret, "b"), digest(secret, "a"))
 }
 
 func TestAFailedFunctionShowsNoStackTrace(t *testing.T) {
 	for _, call := range []string{`log(-1, 2)`, `try(indent(-1, "a"))`} {
-		if out := printed(t, load(t, `topic "a" { partitions = `+call+` }`)); out == "" || strings.Contains(out, "goroutine") {
-			t.Errorf("%s gives\n%.300s", call, out)
-		}
+		t.Run(call, func(t *testing.T) {
+			out := printed(t, load(t, `topic "a" { partitions = `+call+` }`))
+			assert.NotEmpty(t, out)
+			assert.NotContains(t, out, "goroutine")
+		})
 	}
 }
 
 func TestValuesFromOutsideOfACommitReachOnlyTheClusterBlock(t *testing.T) {
 	const (
-		cluster     = "cluster \"c\" { bootstrap = [\"kafka:${var.n}\"] }\n"
-		login       = "cluster \"c\" {\n sasl {\n mechanism = \"SCRAM-SHA-512\"\n username = var.n\n password = \"x\"\n }\n}\n"
+		cluster = "cluster \"c\" { bootstrap = [\"kafka:${var.n}\"] }\n"
+		login   = `cluster "c" {
+			sasl {
+				mechanism = "SCRAM-SHA-512"
+				username = var.n
+				password = "x"
+			}
+		}
+		`
 		plain       = "variable \"n\" {}\n"
 		withDefault = "variable \"n\" { default = 1 }\n"
-		validated   = "variable \"n\" {\n validation {\n condition = var.n < 2\n error_message = \"No.\"\n }\n}\n"
-		topic       = "topic \"a.x\" { partitions = var.n }\n"
-		hidden      = "topic \"a.x\" { partitions = try(var[lower(\"N\")], 7) }\n"
-		refused     = "variable_not_in_repository "
+		validated   = `variable "n" {
+			validation {
+				condition = var.n < 2
+				error_message = "No."
+			}
+		}
+		`
+		topic   = "topic \"a.x\" { partitions = var.n }\n"
+		hidden  = "topic \"a.x\" { partitions = try(var[lower(\"N\")], 7) }\n"
+		refused = "variable_not_in_repository "
 	)
 	for name, test := range map[string]struct {
 		top, team      string
 		given, offline bool
-		// want has the diagnostics, the bootstrap addresses and the partition count of each topic.
-		want string
+		// The remaining fields are the expected result.
+		problems   string
+		bootstrap  []string
+		partitions []int
 	}{
-		"a default":                    {top: withDefault + topic, want: " [] [1]"},
-		"for the cluster":              {top: plain + cluster, given: true, want: " [kafka:2] []"},
-		"for its login":                {top: plain + login, given: true, want: " [] []"},
-		"over its default":             {top: withDefault + cluster, given: true, want: " [kafka:2] []"},
-		"a review does without it":     {top: validated + cluster, offline: true, want: " [] []"},
-		"a merge does not":             {top: plain + cluster, want: "missing_variable main.hcl:1 [] []"},
-		"a secret is not refused":      {top: "variable \"n\" { sensitive = true }\n", given: true, want: " [] []"},
-		"an unused one can be missing": {top: plain, want: " [] []"},
-		"a team needs a default":       {top: plain + cluster, team: topic, given: true, want: refused + "teams/a/x.hcl:1 [kafka:2] []"},
-		"it is validated":              {top: validated + cluster, given: true, want: "invalid_variable main.hcl:3 [kafka:2] []"},
-		"only for a team":              {top: withDefault, team: topic, given: true, want: refused + "main.hcl:1, " + refused + "teams/a/x.hcl:1 [] [1]"},
-		"also for a topic":             {top: withDefault + cluster + topic, given: true, want: refused + "main.hcl:3 [kafka:2] []"},
-		"a topic needs a default":      {top: plain + topic, offline: true, want: refused + "main.hcl:2 [] []"},
-		"a team gets the default":      {top: withDefault + cluster, team: topic, given: true, want: refused + "teams/a/x.hcl:1 [kafka:2] [1]"},
-		"it cannot tell jobs apart":    {top: withDefault + cluster, team: hidden, given: true, want: " [kafka:2] [1]"},
-		"not without a default either": {top: plain + cluster, team: hidden, given: true, want: " [kafka:2] [7]"},
-		"a review validates it":        {top: validated + cluster, given: true, offline: true, want: "invalid_variable main.hcl:3 [kafka:2] []"},
-		"a local can have its name":    {top: plain + "locals { n = 3 }\n" + strings.Replace(topic, "var.", "local.", 1), want: " [] [3]"},
+		"a default":                    {top: withDefault + topic, partitions: []int{1}},
+		"for the cluster":              {top: plain + cluster, given: true, bootstrap: []string{"kafka:2"}},
+		"for its login":                {top: plain + login, given: true},
+		"over its default":             {top: withDefault + cluster, given: true, bootstrap: []string{"kafka:2"}},
+		"a review does without it":     {top: validated + cluster, offline: true},
+		"a merge does not":             {top: plain + cluster, problems: "missing_variable main.hcl:1"},
+		"a secret is not refused":      {top: "variable \"n\" { sensitive = true }\n", given: true},
+		"an unused one can be missing": {top: plain},
+		"a team needs a default": {
+			top: plain + cluster, team: topic, given: true, problems: refused + "teams/a/x.hcl:1",
+			bootstrap: []string{"kafka:2"},
+		},
+		"it is validated": {
+			top: validated + cluster, given: true, problems: "invalid_variable main.hcl:3", bootstrap: []string{"kafka:2"},
+		},
+		"only for a team": {
+			top: withDefault, team: topic, given: true, problems: refused + "main.hcl:1, " + refused + "teams/a/x.hcl:1",
+			partitions: []int{1},
+		},
+		"also for a topic": {
+			top: withDefault + cluster + topic, given: true, problems: refused + "main.hcl:3", bootstrap: []string{"kafka:2"},
+		},
+		"a topic needs a default": {top: plain + topic, offline: true, problems: refused + "main.hcl:2"},
+		"a team gets the default": {
+			top: withDefault + cluster, team: topic, given: true, problems: refused + "teams/a/x.hcl:1",
+			bootstrap: []string{"kafka:2"}, partitions: []int{1},
+		},
+		"it cannot tell jobs apart": {
+			top: withDefault + cluster, team: hidden, given: true, bootstrap: []string{"kafka:2"}, partitions: []int{1},
+		},
+		"not without a default either": {
+			top: plain + cluster, team: hidden, given: true, bootstrap: []string{"kafka:2"}, partitions: []int{7},
+		},
+		"a review validates it": {
+			top: validated + cluster, given: true, offline: true, problems: "invalid_variable main.hcl:3",
+			bootstrap: []string{"kafka:2"},
+		},
+		"a local can have its name": {
+			top: plain + "locals { n = 3 }\n" + strings.Replace(topic, "var.", "local.", 1), partitions: []int{3},
+		},
 	} {
-		dir := write(t, "main.hcl", test.top+`team "a" { topics = ["a.*"] }`, "teams/a/x.hcl", test.team)
-		l := Load(dir, Options{Commit: hclfile.Disk(dir), Offline: test.offline, Env: func(string) (string, bool) { return "2", test.given }})
-		got := fmt.Sprint(codesAt(l), " ", l.Desired.Cluster.Bootstrap, lists.Map(l.Desired.Topics, func(t Topic) int { return t.Partitions }))
-		if got != test.want {
-			t.Errorf("%s: got %q, want %q", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			dir := write(t, "main.hcl", test.top+`team "a" { topics = ["a.*"] }`, "teams/a/x.hcl", test.team)
+			l := Load(dir, Options{
+				Commit: hclfile.Disk(dir), Offline: test.offline, Env: func(string) (string, bool) { return "2", test.given },
+			})
+			assert.Equal(t, test.problems, codesAt(l))
+			assert.ElementsMatch(t, test.bootstrap, l.Desired.Cluster.Bootstrap)
+			assert.Equal(t, test.partitions, lists.Map(l.Desired.Topics, func(t Topic) int { return t.Partitions }))
+		})
 	}
 }
 
 func TestTheErrorForAValueOutsideOfACommitNamesItsOrigin(t *testing.T) {
-	dir := write(t, "main.hcl", "variable \"n\" {}\ntopic \"a\" { partitions = var.n }")
+	dir := write(t, "main.hcl", `
+		variable "n" {}
+		topic "a" { partitions = var.n }`)
 	for want, vars := range map[string][]string{"It has no default.": nil, "It comes from -var.": {"n=2"}} {
-		if got := printed(t, Load(dir, Options{Commit: hclfile.Disk(dir), Vars: vars})); !strings.Contains(got, want) {
-			t.Errorf("%q gives\n%s\nwant %q in it", vars, got, want)
-		}
+		t.Run(want, func(t *testing.T) {
+			assert.Contains(t, printed(t, Load(dir, Options{Commit: hclfile.Disk(dir), Vars: vars})), want)
+		})
 	}
 }
 
 func TestALocalWithoutAValueIsAnErrorOnlyWhereItIsUsed(t *testing.T) {
 	const local = "locals { n = contains([1], null) ? 1 : 2 }\n"
-	for text, want := range map[string]string{"": "", `topic "a" { partitions = local.n }`: "invalid_expression main.hcl:2"} {
-		if got := codesAt(load(t, local+text)); got != want {
-			t.Errorf("%q gives %q, want %q", text, got, want)
-		}
+	for text, want := range map[string]string{
+		"": "", `topic "a" { partitions = local.n }`: "invalid_expression main.hcl:2",
+	} {
+		t.Run(text, func(t *testing.T) {
+			assert.Equal(t, want, codesAt(load(t, local+text)))
+		})
 	}
 }
 
@@ -220,19 +282,21 @@ func TestAVariableIsShownOnlyIfItIsKnownToBeNoSecret(t *testing.T) {
 		"a file that is not parsable": {[]string{"main.hcl", plain, "cluster.hcl", "cluster {"}, false},
 		"no files":                    {nil, false},
 	} {
-		if got := Load(write(t, c.files...), Options{}).CanShowVariable("v"); got != c.want {
-			t.Errorf("%s: got %t, want %v", name, got, c.want)
-		}
-		if got := Load(write(t, c.files...), Options{Blocks: []string{"cluster"}}).CanShowVariable("v"); got != c.want {
-			t.Errorf("%s: got %t when only the cluster block is read, want %t", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.want, Load(write(t, c.files...), Options{}).CanShowVariable("v"))
+			assert.Equal(t, c.want, Load(write(t, c.files...), Options{Blocks: []string{"cluster"}}).CanShowVariable("v"))
+		})
 	}
 }
 
 func TestWhichValueAVariableGetsAndWhoSeesIt(t *testing.T) {
 	const (
-		forProd = "cluster \"dev\" {}\ncluster \"prod\" { cluster_id = \"id-${var.n}\" }\ntopic \"a\" { partitions = var.n }\n"
-		secret  = "variable \"n\" { sensitive = true }\n"
+		forProd = `
+			cluster "dev" {}
+			cluster "prod" { cluster_id = "id-${var.n}" }
+			topic "a" { partitions = var.n }
+		`
+		secret = "variable \"n\" { sensitive = true }\n"
 	)
 	given := func(string) (string, bool) { return "2", true }
 	for name, c := range map[string]struct {
@@ -242,25 +306,32 @@ func TestWhichValueAVariableGetsAndWhoSeesIt(t *testing.T) {
 	}{
 		"a default that another cluster uses": {forProd + `variable "n" { default = 3 }`, Options{Cluster: "dev"}, 3},
 		"a value that another cluster uses":   {forProd + `variable "n" {}`, Options{Cluster: "dev", Env: given}, 2},
-		"a local with the name of a secret":   {secret + "locals { n = 4 }\ntopic \"a\" { partitions = local.n }", Options{Env: given}, 4},
+		"a local with the name of a secret": {secret + `
+			locals { n = 4 }
+			topic "a" { partitions = local.n }`, Options{Env: given}, 4},
 	} {
-		if l := Load(write(t, "main.hcl", c.text), c.options); len(l.Diagnostics) > 0 || l.Desired.Topic("a").Partitions != c.want {
-			t.Errorf("%s: got %s, want Diagnostics empty and Desired.Topic(a).Partitions = %v", name, printed(t, l), c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			l := Load(write(t, "main.hcl", c.text), c.options)
+			assert.Empty(t, l.Diagnostics)
+			assert.Equal(t, c.want, l.Desired.Topic("a").Partitions)
+		})
 	}
 }
 
 func TestADefaultThatCannotBeEvaluatedShowsWhyUnlessItIsSensitive(t *testing.T) {
-	const block = "variable \"env\" {\n type = string\n default = lower(\"DEV\")\n sensitive = %t\n}\n"
+	const block = `
+		variable "env" {
+			type = string
+			default = lower("DEV")
+			sensitive = %t
+		}
+	`
 	for _, sensitive := range []bool{false, true} {
-		l := Load(write(t, "main.hcl", fmt.Sprintf(block, sensitive)), Options{})
-		if len(l.Diagnostics) != 1 {
-			t.Fatalf("with sensitive = %t, got\n%s\nwant one error", sensitive, printed(t, l))
-		}
-		detail := l.Diagnostics[0].Detail
-		wantsCause := !sensitive
-		if strings.Contains(detail, "Functions may not be called here") != wantsCause {
-			t.Errorf("with sensitive = %t, the error says %q; want the cause only if not sensitive", sensitive, detail)
-		}
+		t.Run(fmt.Sprintf("sensitive=%v", sensitive), func(t *testing.T) {
+			l := Load(write(t, "main.hcl", fmt.Sprintf(block, sensitive)), Options{})
+			require.Len(t, l.Diagnostics, 1)
+			detail := l.Diagnostics[0].Detail
+			assert.Equal(t, !sensitive, strings.Contains(detail, "Functions may not be called here"), detail)
+		})
 	}
 }

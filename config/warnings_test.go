@@ -1,6 +1,10 @@
 package config
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
 
 func TestAWarningIsTurnedOffOnlyWhereAValidBlockSaysSo(t *testing.T) {
 	for _, c := range []struct {
@@ -17,13 +21,14 @@ func TestAWarningIsTurnedOffOnlyWhereAValidBlockSaysSo(t *testing.T) {
 		{code: "topic_deleted", problem: "invalid_block main.hcl:1"},
 		{code: "few_replica", problem: "unknown_warning main.hcl:1"},
 	} {
-		l := load(t, `ignore_warning "`+c.code+`" { `+c.body+` }`)
-		off := l.Desired.IgnoredWarnings
-		if codesAt(l) != c.problem || off.Has(c.code, "a") != c.a || off.Has(c.code, "b") != c.b || off.Has(c.code, "") != c.none {
-			t.Errorf("%+v turns off %v, with\n%s", c, off, printed(t, l))
-		}
-		if off.Has("broker_load", "a") {
-			t.Errorf("%+v turns off another warning", c)
-		}
+		t.Run(c.code+" "+c.body, func(t *testing.T) {
+			l := load(t, `ignore_warning "`+c.code+`" { `+c.body+` }`)
+			off := l.Desired.IgnoredWarnings
+			assert.Equal(t, c.problem, codesAt(l))
+			assert.Equal(t, c.a, off.Has(c.code, "a"))
+			assert.Equal(t, c.b, off.Has(c.code, "b"))
+			assert.Equal(t, c.none, off.Has(c.code, ""))
+			assert.False(t, off.Has("broker_load", "a"), "other warnings stay on")
+		})
 	}
 }

@@ -4,19 +4,34 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestAnErrorBecomesADiagnosticThatKeepsItsOwnCode(t *testing.T) {
-	for _, c := range []struct {
+	for name, c := range map[string]struct {
 		err                   error
 		code, summary, detail string
 	}{
-		{errors.New("no broker\n\nTry again.\n"), "given", "No broker", "Try again."},
-		{Fail("No broker", "Try %s.", "again"), "given", "No broker", "Try again."},
-		{fmt.Errorf("wrapped: %w", FailAt(Source{}, "own", "No broker", "")), "own", "No broker", ""},
+		"a plain error": {
+			err: errors.New("no broker\n\nTry again.\n"), code: "given", summary: "No broker", detail: "Try again.",
+		},
+		"a failure without a code": {
+			err: Fail("No broker", "Try %s.", "again"), code: "given", summary: "No broker", detail: "Try again.",
+		},
+		"a wrapped failure with a code": {
+			err:     fmt.Errorf("wrapped: %w", FailAt(Source{}, "own", "No broker", "")),
+			code:    "own",
+			summary: "No broker",
+			detail:  "",
+		},
 	} {
-		if d := FromError(c.err, "given"); d.Severity != SeverityError || d.Code != c.code || d.Summary != c.summary || d.Detail != c.detail {
-			t.Errorf("%q becomes %+v", c.err, d)
-		}
+		t.Run(name, func(t *testing.T) {
+			d := FromError(c.err, "given")
+			assert.Equal(t, SeverityError, d.Severity)
+			assert.Equal(t, c.code, d.Code)
+			assert.Equal(t, c.summary, d.Summary)
+			assert.Equal(t, c.detail, d.Detail)
+		})
 	}
 }

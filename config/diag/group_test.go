@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestAGroupIsTrueForEachOfItsTopics(t *testing.T) {
@@ -11,7 +14,9 @@ func TestAGroupIsTrueForEachOfItsTopics(t *testing.T) {
 		var all []Diagnostic
 		for i, figure := range []int{3, 3, 3, 1} {
 			topic := fmt.Sprint("t", i)
-			all = append(all, Diagnostic{Severity: SeverityWarning, Code: code.Name, Topic: topic, Summary: fmt.Sprintf("Topic %q gets %d", topic, figure)})
+			all = append(all, Diagnostic{
+				Severity: SeverityWarning, Code: code.Name, Topic: topic, Summary: fmt.Sprintf("Topic %q gets %d", topic, figure),
+			})
 		}
 		var got strings.Builder
 		for _, g := range Group(all) {
@@ -21,22 +26,18 @@ func TestAGroupIsTrueForEachOfItsTopics(t *testing.T) {
 		if code.Plural != "" {
 			want = "t0[t1 t2 t3]" + code.Plural + ";"
 		}
-		if got.String() != want {
-			t.Errorf("groups of %s = %q, want %q", code.Name, &got, want)
-		}
+		assert.Equal(t, want, got.String(), code.Name)
 	}
 }
 
 func TestTheTableHidesNothingSerious(t *testing.T) {
-	if len(codesByName) != len(codes) {
-		t.Errorf("the table has %d rows, want one for each of its %d names", len(codes), len(codesByName))
-	}
+	assert.Len(t, codesByName, len(codes))
 	for _, code := range codes {
-		if (code.Kind <= Loss || code.Kind == Unknown) && code.Off != Never {
-			t.Errorf("%s can be turned off, want it always shown", code.Name)
+		if code.Kind <= Loss || code.Kind == Unknown {
+			assert.Equal(t, Never, code.Off, "%s can be turned off, want it always shown", code.Name)
 		}
-		if code.Kind <= Clients && code.Plural != "" {
-			t.Errorf("%s is grouped as %q, want the figures of each topic shown", code.Name, code.Plural)
+		if code.Kind <= Clients {
+			assert.Empty(t, code.Plural, "%s: want the figures of each topic shown", code.Name)
 		}
 	}
 }
@@ -47,18 +48,27 @@ func TestWhichDifferentTextsAreGrouped(t *testing.T) {
 		code                string
 		topics, lines, want int
 	}{
-		"the clients of one line":  {SeverityWarning, "revoked_access_in_use", 2, 1, 1},
-		"the clients of two lines": {SeverityWarning, "revoked_access_in_use", 6, 2, 2},
-		"unread records":           {SeverityWarning, "unread_records_deleted", 4, 1, 4},
-		"a few errors":             {SeverityError, "racks", 4, 1, 4},
-		"a flood of errors":        {SeverityError, "racks", 400, 400, 1},
+		"the clients of one line":  {severity: SeverityWarning, code: "revoked_access_in_use", topics: 2, lines: 1, want: 1},
+		"the clients of two lines": {severity: SeverityWarning, code: "revoked_access_in_use", topics: 6, lines: 2, want: 2},
+		"unread records":           {severity: SeverityWarning, code: "unread_records_deleted", topics: 4, lines: 1, want: 4},
+		"a few errors":             {severity: SeverityError, code: "racks", topics: 4, lines: 1, want: 4},
+		"a flood of errors":        {severity: SeverityError, code: "racks", topics: 400, lines: 400, want: 1},
 	} {
-		var all []Diagnostic
-		for i := range test.topics {
-			all = append(all, Diagnostic{Severity: test.severity, Code: test.code, Topic: fmt.Sprint("t", i), Detail: fmt.Sprint(i), File: "f", Line: i % test.lines})
-		}
-		if got := Group(all); len(got) != test.want || (got[0].Plural != "") != (test.want < test.topics) {
-			t.Errorf("%s: %d groups, and the first says %q; want %d", name, len(got), got[0].Plural, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			var all []Diagnostic
+			for i := range test.topics {
+				all = append(all, Diagnostic{
+					Severity: test.severity,
+					Code:     test.code,
+					Topic:    fmt.Sprint("t", i),
+					Detail:   fmt.Sprint(i),
+					File:     "f",
+					Line:     i % test.lines,
+				})
+			}
+			got := Group(all)
+			require.Len(t, got, test.want)
+			assert.Equal(t, test.want < test.topics, got[0].Plural != "")
+		})
 	}
 }

@@ -2,11 +2,13 @@ package hclfile
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // diskWith returns a directory with some files. A text that begins with "-> " makes the file a symbolic link.
@@ -21,9 +23,7 @@ func diskWith(t *testing.T, files map[string]string) Disk {
 		} else {
 			err = errors.Join(err, os.WriteFile(file, []byte(text), 0o644))
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	return Disk(dir)
 }
@@ -36,9 +36,7 @@ func TestNoPathOrLinkLeavesItsFolder(t *testing.T) {
 		"teams/a/to-own": "-> own", "teams/a/to-hidden": "-> .hidden", "teams/a/to-b": "-> ../b",
 		"absolute": "-> /top", "loop": "-> loop",
 	})
-	if err := os.Truncate(dir.path("large"), 2*MaxFileBytes); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(dir.path("large"), 2*MaxFileBytes))
 	for _, c := range []struct{ folder, name, want string }{
 		{team, "teams/a/own", "content"},
 		{team, "teams/a/to-own", "content"},
@@ -58,10 +56,15 @@ func TestNoPathOrLinkLeavesItsFolder(t *testing.T) {
 		{"", "pointer", "Git LFS"},
 		{"", "large", "the limit is"},
 	} {
-		text, err := ReadWithin(dir, c.folder, c.name)
-		if (err == nil) != (c.want == "content") || !strings.Contains(fmt.Sprint(string(text), err), c.want) {
-			t.Errorf("%s within %q gives %.20q, %v, want %q", c.name, c.folder, text, err, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			text, err := ReadWithin(dir, c.folder, c.name)
+			if c.want != "content" {
+				require.ErrorContains(t, err, c.want)
+				return
+			}
+			require.NoError(t, err)
+			assert.Equal(t, c.want, string(text))
+		})
 	}
 }
 
@@ -86,11 +89,14 @@ func TestAListingSortsOutWhatIsNotAConfigurationFile(t *testing.T) {
 		"main.hcl": "", ".main.hcl": "", "notes": "", "folder.hcl/a.hcl": "", "module/a.hcl": "", ".git/a.hcl": "",
 		"locked/a.hcl": "", "sub/notes": "", "sub/.GitAttributes": "", "sub/link.hcl": "-> ../main.hcl",
 	})}
-	if top, err := List(dir); err != nil || fmt.Sprint(top) != "[main.hcl]" {
-		t.Errorf("the top folder has %v, %v", top, err)
+	top, err := List(dir)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"main.hcl"}, top)
+	want := Subfolders{
+		Files:      []string{"folder.hcl/a.hcl"},
+		Links:      []string{"sub/link.hcl"},
+		Attributes: []string{"sub/.GitAttributes"},
+		Skipped:    []string{"locked/", "module/"},
 	}
-	const want = "{Files:[folder.hcl/a.hcl] Misnamed:[] Links:[sub/link.hcl] Attributes:[sub/.GitAttributes] Skipped:[locked/ module/]}"
-	if got := fmt.Sprintf("%+v", ListSubfolders(dir)); got != want {
-		t.Errorf("the subfolders have %s, want %s", got, want)
-	}
+	assert.Equal(t, want, ListSubfolders(dir))
 }

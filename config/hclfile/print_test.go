@@ -1,14 +1,22 @@
 package hclfile
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config/diag"
 )
 
 func TestADiagnosticQuotesOnlyALineThatExistsAndHasNoPassword(t *testing.T) {
-	const src = "topic \"a\" {\n  partitions = 0\n  password = \"hunter2\"\n}\ntopic \"b\" {}"
+	const src = `topic "a" {
+  partitions = 0
+  password = "hunter2"
+}
+topic "b" {}`
 	kept, dropped := Parse("kept.hcl", []byte(src)), Parse("dropped.hcl", []byte(src))
 	dropped.DropBody()
 	for _, c := range []struct {
@@ -17,30 +25,31 @@ func TestADiagnosticQuotesOnlyALineThatExistsAndHasNoPassword(t *testing.T) {
 		clusters []string
 		want     string
 	}{
-		{"kept.hcl", 2, nil, `Error: No on kept.hcl line 2, in topic "a": 2: partitions = 0`},
-		{"dropped.hcl", 2, nil, `Error: No on dropped.hcl line 2, in topic "a": 2: partitions = 0`},
-		{"kept.hcl", 3, nil, `Error: No on kept.hcl line 3, in topic "a"`},
-		{"kept.hcl", 1, nil, `Error: No on kept.hcl line 1, in topic "a": 1: topic "a" {`},
-		{"kept.hcl", 5, nil, `Error: No on kept.hcl line 5, in topic "b": 5: topic "b" {}`},
-		{"kept.hcl", 6, nil, `Error: No on kept.hcl line 6`},
-		{"kept.hcl", 99, nil, `Error: No on kept.hcl line 99`},
-		{"unknown.hcl", 2, []string{"dev"}, `Error: No (cluster "dev") on unknown.hcl line 2`},
+		{file: "kept.hcl", line: 2, want: `Error: No on kept.hcl line 2, in topic "a": 2: partitions = 0`},
+		{file: "dropped.hcl", line: 2, want: `Error: No on dropped.hcl line 2, in topic "a": 2: partitions = 0`},
+		{file: "kept.hcl", line: 3, want: `Error: No on kept.hcl line 3, in topic "a"`},
+		{file: "kept.hcl", line: 1, want: `Error: No on kept.hcl line 1, in topic "a": 1: topic "a" {`},
+		{file: "kept.hcl", line: 5, want: `Error: No on kept.hcl line 5, in topic "b": 5: topic "b" {}`},
+		{file: "kept.hcl", line: 6, want: `Error: No on kept.hcl line 6`},
+		{file: "kept.hcl", line: 99, want: `Error: No on kept.hcl line 99`},
+		{file: "unknown.hcl", line: 2, clusters: []string{"dev"}, want: `Error: No (cluster "dev") on unknown.hcl line 2`},
 	} {
-		d := diag.Diagnostic{Severity: diag.SeverityError, Summary: "No", Clusters: c.clusters}
-		d.File, d.Line = c.file, c.line
-		var out strings.Builder
-		err := Print(&out, []diag.Diagnostic{d}, map[string]*File{kept.Name: kept, dropped.Name: dropped}, PrintOptions{})
-		if got := strings.Join(strings.Fields(out.String()), " "); err != nil || got != c.want {
-			t.Errorf("got %q, %v; want %q", got, err, c.want)
-		}
+		t.Run(fmt.Sprintf("%s:%d", c.file, c.line), func(t *testing.T) {
+			d := diag.Diagnostic{Severity: diag.SeverityError, Summary: "No", Clusters: c.clusters}
+			d.File, d.Line = c.file, c.line
+			var out strings.Builder
+			err := Print(&out, []diag.Diagnostic{d}, map[string]*File{kept.Name: kept, dropped.Name: dropped}, PrintOptions{})
+			got := strings.Join(strings.Fields(out.String()), " ")
+			require.NoError(t, err)
+			assert.Equal(t, c.want, got)
+		})
 	}
 }
 
 func TestAPasswordInAnObjectIsNotPrintable(t *testing.T) {
 	for _, entry := range []string{`password: "hunter2"`, `"ssl.key.password" : "hunter2"`} {
-		if Parse("main.hcl", []byte(`topic "a" { config = { `+entry+` } }`)).isPrintable(1) {
-			t.Errorf("a line with %s can be printed", entry)
-		}
+		assert.False(t, Parse("main.hcl", []byte(`topic "a" { config = { `+entry+` } }`)).isPrintable(1),
+			"a line with %s can be printed", entry)
 	}
 }
 
@@ -51,9 +60,9 @@ func TestOnlyAMapIsSaidToNeedAnEqualsSign(t *testing.T) {
 		`topic app-config {`:        false,
 		`topic config {`:            false,
 	} {
-		detail := Parse("main.hcl", []byte(header+"\n  \"retention.ms\" = 1\n}\n")).Diags[0].Detail
-		if got := strings.Contains(detail, "needs an equals sign"); got != want {
-			t.Errorf("the error after %q says %q, want advice on an equals sign: %t", header, detail, want)
-		}
+		t.Run(header, func(t *testing.T) {
+			detail := Parse("main.hcl", []byte(header+"\n  \"retention.ms\" = 1\n}\n")).Diags[0].Detail
+			assert.Equal(t, want, strings.Contains(detail, "needs an equals sign"), detail)
+		})
 	}
 }

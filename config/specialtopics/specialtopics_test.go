@@ -1,6 +1,10 @@
 package specialtopics
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
 
 func TestANameTellsWhoKeepsItsStateInATopic(t *testing.T) {
 	for _, c := range []struct {
@@ -18,10 +22,10 @@ func TestANameTellsWhoKeepsItsStateInATopic(t *testing.T) {
 		{name: "mm2-offsets.east"},
 		{name: "orders.internal"},
 	} {
-		kafka, streams, alias := IsKafkasOwn(c.name), IsOfStreams(c.name), MirrorAlias(c.name)
-		if kafka != c.ofKafka || streams != c.ofStreams || alias != c.mirrorAlias {
-			t.Errorf("%+v: got %t, %t and %q, want kafka = %v, streams = %v and alias = %v",
-				c, kafka, streams, alias, c.ofKafka, c.ofStreams, c.mirrorAlias)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			assert.Equal(t, c.ofKafka, IsKafkasOwn(c.name))
+			assert.Equal(t, c.ofStreams, IsOfStreams(c.name))
+			assert.Equal(t, c.mirrorAlias, MirrorAlias(c.name))
+		})
 	}
 }

@@ -2,9 +2,13 @@ package topicconfig
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // kafkaValues returns the rows of testdata/kafka-values.tsv, which records how Kafka treats many values of
@@ -13,9 +17,7 @@ import (
 func kafkaValues(t *testing.T) (rows [][4]string) {
 	t.Helper()
 	data, err := os.ReadFile("testdata/kafka-values.tsv")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, line := range strings.Split(strings.TrimSpace(string(data)), "\n")[1:] {
 		f := strings.Split(line, "\t")
 		var row [4]string
@@ -24,9 +26,7 @@ func kafkaValues(t *testing.T) (rows [][4]string) {
 			if row[i] == "" {
 				continue
 			}
-			if err := json.Unmarshal([]byte(row[i]), &row[i]); err != nil {
-				t.Fatalf("%s: %v", line, err)
-			}
+			require.NoError(t, json.Unmarshal([]byte(row[i]), &row[i]), line)
 		}
 		rows = append(rows, row)
 	}
@@ -38,30 +38,27 @@ func TestValuesAreAcceptedAsByKafka(t *testing.T) {
 	for _, row := range kafkaValues(t) {
 		key, value, taken := row[0], row[1], row[2] == "taken"
 		keys[key] = true
-		if err := CheckValue(key, value); (err == nil && !NeedsKafka3(key, value)) != taken {
-			t.Errorf("%s = %q: Kafka: %s, here: %v", key, value, row[2], err)
-		}
-		if taken && !SameValue(key, value, row[3]) {
-			t.Errorf("%s: %q and %q, as Kafka writes it, are said to differ", key, value, row[3])
+		err := CheckValue(key, value)
+		isAccepted := err == nil && !NeedsKafka3(key, value)
+		assert.Equal(t, taken, isAccepted, "%s = %q: %v", key, value, err)
+		if taken {
+			assert.True(t, SameValue(key, value, row[3]), "%s: %q and %q, as Kafka writes it, are said to differ",
+				key, value, row[3])
 		}
 	}
 	for _, k := range KnownKeys() {
-		if !keys[k] && !IsThrottleKey(k) {
-			t.Errorf("%s is not one of Kafka's topic configs", k)
+		if !keys[k] {
+			assert.True(t, IsThrottleKey(k), "%s is not one of Kafka's topic configs", k)
 		}
 		delete(keys, k)
 	}
-	for k := range keys {
-		t.Errorf("%s of Kafka is missing", k)
-	}
+	assert.Empty(t, keys, "configs of Kafka that are missing")
 }
 
 func TestEveryDefaultIsValid(t *testing.T) {
 	for _, k := range KnownKeys() {
 		info, _ := KnownKey(k)
-		if err := CheckValue(k, info.Default); err != nil {
-			t.Errorf("%s: default %q: %v", k, info.Default, err)
-		}
+		require.NoError(t, CheckValue(k, info.Default), "%s: default %q", k, info.Default)
 	}
 }
 
@@ -70,20 +67,20 @@ func TestSameValue(t *testing.T) {
 		key, a, b string
 		same      bool
 	}{
-		{"retention.ms", "-1", "-1", true},
-		{"retention.ms", "007", "7", true},
-		{"retention.ms", "9223372036854775807", "9223372036854775806", false},
-		{"cleanup.policy", "compact,delete", "delete, compact", true},
-		{"cleanup.policy", "compact", "compact,delete", false},
-		{"preallocate", "TRUE", "true", true},
-		{"min.cleanable.dirty.ratio", "0.50", "0.5", true},
-		{"compression.type", "ZSTD", "zstd", false},
-		{"retention.ms", "abc", "abc", true},
-		{"vendor.key", "1", "01", false},
+		{key: "retention.ms", a: "-1", b: "-1", same: true},
+		{key: "retention.ms", a: "007", b: "7", same: true},
+		{key: "retention.ms", a: "9223372036854775807", b: "9223372036854775806", same: false},
+		{key: "cleanup.policy", a: "compact,delete", b: "delete, compact", same: true},
+		{key: "cleanup.policy", a: "compact", b: "compact,delete", same: false},
+		{key: "preallocate", a: "TRUE", b: "true", same: true},
+		{key: "min.cleanable.dirty.ratio", a: "0.50", b: "0.5", same: true},
+		{key: "compression.type", a: "ZSTD", b: "zstd", same: false},
+		{key: "retention.ms", a: "abc", b: "abc", same: true},
+		{key: "vendor.key", a: "1", b: "01", same: false},
 	} {
-		if got := SameValue(c.key, c.a, c.b); got != c.same {
-			t.Errorf("SameValue(%q, %q, %q) = %v", c.key, c.a, c.b, got)
-		}
+		t.Run(fmt.Sprintf("key=%v,a=%v,b=%v", c.key, c.a, c.b), func(t *testing.T) {
+			assert.Equal(t, c.same, SameValue(c.key, c.a, c.b))
+		})
 	}
 }
 
@@ -101,8 +98,8 @@ func TestSuggestKey(t *testing.T) {
 		"retention.ms":        "",
 		"number.of.squirrels": "",
 	} {
-		if got := SuggestKey(given); got != want {
-			t.Errorf("SuggestKey(%q) = %q, want %q", given, got, want)
-		}
+		t.Run(given, func(t *testing.T) {
+			assert.Equal(t, want, SuggestKey(given))
+		})
 	}
 }
