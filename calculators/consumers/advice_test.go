@@ -1,8 +1,10 @@
 package consumers
 
 import (
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 )
@@ -16,28 +18,61 @@ func TestAdviceFollowsTheGroupsNumbers(t *testing.T) {
 		topics   [][]string
 		want     []string
 	}{
-		{"eager", "roundrobin", Spread{Least: 2, Most: 2}, [][]string{one, one}, []string{"Use cooperative-sticky"}},
-		{"already cooperative", "cooperative-sticky", Spread{Least: 2, Most: 2}, [][]string{one, one}, nil},
-		{"the coordinator assigns", "", Spread{Least: 2, Most: 2}, [][]string{one, one}, nil},
-		{"different topics", "range", Spread{Least: 2, Most: 2}, [][]string{one, two}, []string{"one group per set of topics"}},
-		{"the same topics in another order", "cooperative-sticky", Spread{Least: 2, Most: 2}, [][]string{two, {"b", "a"}}, nil},
-		{"range over two topics", "range", Spread{Least: 2, Most: 4}, [][]string{two, two}, []string{"4 partitions, others have 2"}},
-		{"idle members", "cooperative-sticky", Spread{Most: 1, Idle: 2}, [][]string{one, one, one}, []string{"2 of 3 members are idle"}},
-		{"one member", "range", Spread{Least: 5, Most: 5}, [][]string{two}, nil},
+		{
+			name:     "eager",
+			assignor: "roundrobin",
+			spread:   Spread{Least: 2, Most: 2},
+			topics:   [][]string{one, one},
+			want:     []string{"Use cooperative-sticky"},
+		},
+		{
+			name:     "already cooperative",
+			assignor: "cooperative-sticky",
+			spread:   Spread{Least: 2, Most: 2},
+			topics:   [][]string{one, one},
+			want:     nil,
+		},
+		{name: "the coordinator assigns", spread: Spread{Least: 2, Most: 2}, topics: [][]string{one, one}, want: nil},
+		{
+			name:     "different topics",
+			assignor: "range",
+			spread:   Spread{Least: 2, Most: 2},
+			topics:   [][]string{one, two},
+			want:     []string{"one group per set of topics"},
+		},
+		{
+			name:     "the same topics in another order",
+			assignor: "cooperative-sticky",
+			spread:   Spread{Least: 2, Most: 2},
+			topics:   [][]string{two, {"b", "a"}},
+			want:     nil,
+		},
+		{
+			name:     "range over two topics",
+			assignor: "range",
+			spread:   Spread{Least: 2, Most: 4},
+			topics:   [][]string{two, two},
+			want:     []string{"4 partitions, others have 2"},
+		},
+		{
+			name:     "idle members",
+			assignor: "cooperative-sticky",
+			spread:   Spread{Most: 1, Idle: 2},
+			topics:   [][]string{one, one, one},
+			want:     []string{"2 of 3 members are idle"},
+		},
+		{name: "one member", assignor: "range", spread: Spread{Least: 5, Most: 5}, topics: [][]string{two}, want: nil},
 	} {
-		g := &state.Group{}
-		for _, topics := range c.topics {
-			g.Members = append(g.Members, state.GroupMember{Topics: topics})
-		}
-		got := advice(g, Assignor(c.assignor), c.spread)
-		if len(got) != len(c.want) {
-			t.Errorf("%s: got %q, want length = %v", c.name, got, len(c.want))
-			continue
-		}
-		for i := range got {
-			if !strings.Contains(got[i], c.want[i]) {
-				t.Errorf("%s: got %q, want %q in it", c.name, got[i], c.want[i])
+		t.Run(c.name, func(t *testing.T) {
+			g := &state.Group{}
+			for _, topics := range c.topics {
+				g.Members = append(g.Members, state.GroupMember{Topics: topics})
 			}
-		}
+			got := advice(g, Assignor(c.assignor), c.spread)
+			require.Len(t, got, len(c.want))
+			for i := range got {
+				assert.Contains(t, got[i], c.want[i])
+			}
+		})
 	}
 }

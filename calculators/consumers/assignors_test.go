@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 )
@@ -64,7 +66,10 @@ type kafkaCase struct {
 
 func (c *kafkaCase) members() (out []member) {
 	for _, m := range c.Members {
-		out = append(out, member{state.GroupMember{ID: m.ID, InstanceID: m.InstanceID, Topics: m.Topics, Assigned: m.Owned.partitions()}, m.Generation})
+		out = append(out, member{
+			state.GroupMember{ID: m.ID, InstanceID: m.InstanceID, Topics: m.Topics, Assigned: m.Owned.partitions()},
+			m.Generation,
+		})
 	}
 	return out
 }
@@ -83,13 +88,9 @@ func kafkaCases(t *testing.T) (cases []kafkaCase) {
 	t.Helper()
 	for _, file := range []string{"testdata/assignors.json", "testdata/static.json"} {
 		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		var d struct{ Cases []kafkaCase }
-		if err := json.Unmarshal(text, &d); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, json.Unmarshal(text, &d))
 		cases = append(cases, d.Cases...)
 	}
 	return cases
@@ -100,44 +101,31 @@ func TestAssignAnswersAsKafkaDoes(t *testing.T) {
 		t.Run(fmt.Sprintf("%s/%s", c.Assignor, c.Kind), func(t *testing.T) {
 			members := c.members()
 			got, rebalances := assign(c.Assignor, members, snapshotOf(c.Topics))
-			if want := max(1, c.Rounds); rebalances != want {
-				t.Errorf("%s: %d rebalances, with Kafka %d", c.Description, rebalances, want)
-			}
+			assert.Equal(t, max(1, c.Rounds), rebalances)
 			want := c.Assignment.assignment()
 			if c.OrderSensitive { // Kafka's result depends on a hash map, so only the counts are compared.
-				if diff := cmp.Diff(counts(want), counts(got)); diff != "" {
-					t.Errorf("%s: %s", c.Description, diff)
-				}
-				if w, n := moves(members, want), moves(members, got); w != n {
-					t.Errorf("%s: %d partitions move, with Kafka %d", c.Description, n, w)
-				}
+				assert.Equal(t, counts(want), counts(got))
+				assert.Equal(t, moves(members, want), moves(members, got))
 				return
 			}
-			same(t, c.Description, want, got)
+			assert.Empty(t, cmp.Diff(want, got, cmpopts.EquateEmpty()))
 			if c.Assignor != CooperativeSticky {
 				return
 			}
 			g := newGroup(members, snapshotOf(c.Topics))
 			owners := g.sticky()
-			same(t, c.Description+": target", c.Target.assignment(), g.assignment(owners))
+			assert.Empty(t, cmp.Diff(c.Target.assignment(), g.assignment(owners), cmpopts.EquateEmpty()), "target")
 			g.withhold(owners)
 			first := g.assignment(owners)
-			same(t, c.Description+": first rebalance", c.FirstRound.assignment(), first)
+			assert.Empty(t, cmp.Diff(c.FirstRound.assignment(), first, cmpopts.EquateEmpty()), "first rebalance")
 			revoked := Assignment{}
 			for _, m := range members {
 				if list := without(sorted(m.Assigned), first[m.ID]); len(list) > 0 {
 					revoked[m.ID] = list
 				}
 			}
-			same(t, c.Description+": revoked", c.Revoked.assignment(), revoked)
+			assert.Empty(t, cmp.Diff(c.Revoked.assignment(), revoked, cmpopts.EquateEmpty()), "revoked")
 		})
-	}
-}
-
-func same(t *testing.T, what string, want, got Assignment) {
-	t.Helper()
-	if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" {
-		t.Errorf("%s: %s", what, diff)
 	}
 }
 

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/state"
@@ -12,9 +13,10 @@ import (
 
 func TestAnEmptyGroupHasNothing(t *testing.T) {
 	for _, a := range Assignors {
-		if got, _ := assign(a, nil, snapshotOf(map[string]int32{"t": 3})); len(got) != 0 {
-			t.Errorf("%s: got %v, want none", a, got)
-		}
+		t.Run(string(a), func(t *testing.T) {
+			got, _ := assign(a, nil, snapshotOf(map[string]int32{"t": 3}))
+			assert.Empty(t, got)
+		})
 	}
 }
 
@@ -43,7 +45,10 @@ func drawGroup(t *rapid.T) (map[string]int32, []member) {
 	alike := rapid.Bool().Draw(t, "alike")
 	var members []member
 	for i := range rapid.IntRange(1, 5).Draw(t, "members") {
-		m := member{state.GroupMember{ID: fmt.Sprintf("m%d", i), Topics: names}, rapid.Int32Range(-1, 2).Draw(t, "generation")}
+		m := member{
+			state.GroupMember{ID: fmt.Sprintf("m%d", i), Topics: names},
+			rapid.Int32Range(-1, 2).Draw(t, "generation"),
+		}
 		if !alike {
 			m.Topics = rapid.SliceOfDistinct(rapid.SampledFrom(names), rapid.ID).Draw(t, "subscribes")
 		}
@@ -81,15 +86,13 @@ func checkReaders(t *rapid.T, a Assignor, topics map[string]int32, members []mem
 	}
 	for id, list := range got {
 		for _, tp := range list {
-			if other, taken := readers[tp]; taken || !subscribes[id][tp.Topic] || tp.Partition >= topics[tp.Topic] {
-				t.Fatalf("%s: %s has %v, %s too", a, id, tp, other)
-			}
+			require.NotContains(t, readers, tp, "%s", a)
+			require.True(t, subscribes[id][tp.Topic], "%s", a)
+			require.Less(t, tp.Partition, topics[tp.Topic], "%s", a)
 			readers[tp] = id
 		}
 	}
-	if len(readers) != want {
-		t.Fatalf("%s: %d of %d partitions are read", a, len(readers), want)
-	}
+	require.Len(t, readers, want, "%s", a)
 }
 
 func TestTheOrderOfMembersDoesNotMatter(t *testing.T) {
@@ -99,9 +102,7 @@ func TestTheOrderOfMembersDoesNotMatter(t *testing.T) {
 		for _, a := range Assignors {
 			first, _ := assign(a, members, snapshotOf(topics))
 			second, _ := assign(a, shuffled, snapshotOf(topics))
-			if diff := cmp.Diff(first, second); diff != "" {
-				t.Fatal(a, diff)
-			}
+			require.Equal(t, first, second, "%v", a)
 		}
 	})
 }
@@ -113,7 +114,5 @@ func TestCompareReportsGainedAndLostPartitions(t *testing.T) {
 		{ID: "b", Before: tps("t", 2), After: tps("t"), Gained: tps("t"), Lost: tps("t", 2)},
 		{ID: "a", Before: tps("t", 0, 1), After: tps("t", 0, 3), Gained: tps("t", 3), Lost: tps("t", 1)},
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
+	assert.Equal(t, want, got)
 }

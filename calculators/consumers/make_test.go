@@ -3,29 +3,35 @@ package consumers
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // cluster returns a snapshot with one topic. Each given broker holds the only replica of one partition.
 func cluster(topic string, replicas ...state.BrokerID) *state.Snapshot {
-	s := &state.Snapshot{ClusterID: "c", Brokers: []state.Broker{{ID: 1, Rack: "r1"}, {ID: 2, Rack: "r2"}}, Topics: []state.Topic{{Name: topic}}}
-	for i, id := range replicas {
-		s.Topics[0].Partitions = append(s.Topics[0].Partitions, state.Partition{ID: int32(i), Replicas: []state.BrokerID{id}})
-	}
-	return s
+	return given.ClusterInRacks("r1 r2", given.Topic(topic, slices.Collect(slices.Chunk(replicas, 1))...))
 }
 
 // group returns a group whose two members each read one partition of topic "t", after applying change to it.
 func group(change func(*state.Group)) state.Group {
-	g := state.Group{GroupListing: state.GroupListing{Name: "g", Type: state.ClassicGroup, ProtocolType: "consumer", State: state.GroupStable}, Assignor: "range",
+	g := state.Group{
+		GroupListing: state.GroupListing{
+			Name: "g", Type: state.ClassicGroup, ProtocolType: "consumer", State: state.GroupStable,
+		},
+		Assignor: "range",
 		Members: []state.GroupMember{
 			{ID: "a", Topics: []string{"t"}, Assigned: []state.TopicPartition{{Topic: "t", Partition: 0}}},
 			{ID: "b", Topics: []string{"t"}, Assigned: []state.TopicPartition{{Topic: "t", Partition: 1}}},
-		}}
+		},
+	}
 	change(&g)
 	return g
 }
@@ -33,7 +39,9 @@ func group(change func(*state.Group)) state.Group {
 // describeGroup returns the report on one group. err is the error from reading that group, if any.
 func describeGroup(g state.Group, err error, assignors ...Assignor) Group {
 	s := cluster("t", 1, 2)
-	return Make(&Reading{Before: s, After: s, Groups: []state.Group{g}, Errors: []error{err}, Assignors: assignors}).Groups[0]
+	return Make(&Reading{
+		Before: s, After: s, Groups: []state.Group{g}, Errors: []error{err}, Assignors: assignors,
+	}).Groups[0]
 }
 
 func TestANoteExplainsAMissingForecast(t *testing.T) {
@@ -43,20 +51,51 @@ func TestANoteExplainsAMissingForecast(t *testing.T) {
 		asked  []Assignor
 		want   string
 	}{
-		{"no members", func(g *state.Group) { g.Members, g.State = nil, state.GroupEmpty }, nil, "no members now"},
-		{"rebalancing", func(g *state.Group) { g.State, g.Assignor = "PreparingRebalance", "" }, nil, "rebalancing now (PreparingRebalance)"},
-		{"Kafka Connect", func(g *state.Group) { g.ProtocolType = "connect" }, nil, "not consumers: they use the protocol \"connect\""},
-		{"a share group", func(g *state.Group) { g.Type = state.ShareGroup }, nil, "share group"},
-		{"the coordinator assigns", func(g *state.Group) { g.Type, g.Assignor = state.ConsumerGroup, "uniform" }, nil, "The coordinator assigns partitions (KIP-848, assignor \"uniform\")"},
-		{"an assignor of somebody's", func(g *state.Group) { g.Assignor = "stream" }, nil, "not one of Kafka's four"},
-		{"words that cannot be read", func(g *state.Group) { g.Members[1].Malformed = "its subscription of 3 bytes is not one of consumers'" }, nil, "Cannot read member \"b\": its subscription"},
-		{"racks", func(g *state.Group) { g.Members[0].Rack = "r1" }, nil, "range considers them (KIP-881)"},
-		{"a pattern", func(g *state.Group) { g.Type, g.Members[0].Pattern = state.ConsumerGroup, "t.*" }, []Assignor{Sticky}, "with a pattern that the coordinator resolves"},
+		{
+			name:   "no members",
+			change: func(g *state.Group) { g.Members, g.State = nil, state.GroupEmpty },
+			want:   "no members now",
+		},
+		{
+			name:   "rebalancing",
+			change: func(g *state.Group) { g.State, g.Assignor = "PreparingRebalance", "" },
+			want:   "rebalancing now (PreparingRebalance)",
+		},
+		{
+			name:   "Kafka Connect",
+			change: func(g *state.Group) { g.ProtocolType = "connect" },
+			want:   "not consumers: they use the protocol \"connect\"",
+		},
+		{name: "a share group", change: func(g *state.Group) { g.Type = state.ShareGroup }, want: "share group"},
+		{
+			name:   "the coordinator assigns",
+			change: func(g *state.Group) { g.Type, g.Assignor = state.ConsumerGroup, "uniform" },
+			want:   "The coordinator assigns partitions (KIP-848, assignor \"uniform\")",
+		},
+		{
+			name:   "an assignor of somebody's",
+			change: func(g *state.Group) { g.Assignor = "stream" },
+			want:   "not one of Kafka's four",
+		},
+		{
+			name:   "words that cannot be read",
+			change: func(g *state.Group) { g.Members[1].Malformed = "its subscription of 3 bytes is not one of consumers'" },
+			want:   "Cannot read member \"b\": its subscription",
+		},
+		{name: "racks", change: func(g *state.Group) { g.Members[0].Rack = "r1" }, want: "range considers them (KIP-881)"},
+		{
+			name:   "a pattern",
+			change: func(g *state.Group) { g.Type, g.Members[0].Pattern = state.ConsumerGroup, "t.*" },
+			asked:  []Assignor{Sticky},
+			want:   "with a pattern that the coordinator resolves",
+		},
 	} {
-		g := describeGroup(group(c.change), nil, c.asked...)
-		if len(g.Forecasts) > 0 || len(g.Notes) != 1 || !strings.Contains(g.Notes[0], c.want) {
-			t.Errorf("%s: got %+v, want Forecasts empty, len(Notes) = 1 and %q in Notes[0]", c.name, g, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			g := describeGroup(group(c.change), nil, c.asked...)
+			assert.Empty(t, g.Forecasts)
+			require.Len(t, g.Notes, 1)
+			assert.Contains(t, g.Notes[0], c.want)
+		})
 	}
 }
 
@@ -68,46 +107,48 @@ func TestNewPartitionsAreUnassignedUntilARebalance(t *testing.T) {
 		change func(*state.Group)
 		want   bool
 	}{
-		{"all is read", cluster("t", 1, 2), same, false},
-		{"one more", cluster("t", 1, 2, 1), same, true},
-		{"a topic that nobody reads", cluster("u", 1, 2, 1), same, false},
-		{"while it rebalances", cluster("t", 1, 2, 1), func(g *state.Group) { g.State = "PreparingRebalance" }, false},
+		{name: "all is read", s: cluster("t", 1, 2), change: same, want: false},
+		{name: "one more", s: cluster("t", 1, 2, 1), change: same, want: true},
+		{name: "a topic that nobody reads", s: cluster("u", 1, 2, 1), change: same, want: false},
+		{
+			name:   "while it rebalances",
+			s:      cluster("t", 1, 2, 1),
+			change: func(g *state.Group) { g.State = "PreparingRebalance" },
+			want:   false,
+		},
 	} {
-		if g := group(c.change); hasUnassigned(&g, c.s) != c.want {
-			t.Errorf("%s: it is said not to be %t", c.name, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			g := group(c.change)
+			assert.Equal(t, c.want, hasUnassigned(&g, c.s))
+		})
 	}
 }
 
 func TestAServerAssignedGroupIsPredictedForAGivenAssignor(t *testing.T) {
 	g := describeGroup(group(func(g *state.Group) { g.Type, g.Assignor = state.ConsumerGroup, "uniform" }), nil, Sticky)
-	if len(g.Forecasts) != 1 || g.Forecasts[0].Own || len(g.Forecasts[0].Moved) > 0 {
-		t.Errorf("got %+v, want len(Forecasts) = 1, Forecasts[0].Own = false and Forecasts[0].Moved empty", g)
-	}
+	require.Len(t, g.Forecasts, 1)
+	assert.False(t, g.Forecasts[0].Own)
+	assert.Empty(t, g.Forecasts[0].Moved)
 }
 
 func TestADeletedTopicIsNamedWithoutAForecast(t *testing.T) {
 	g := group(func(g *state.Group) { g.Type, g.Assignor = state.ConsumerGroup, "uniform" })
 	r := &Reading{Before: cluster("t", 1, 2), After: cluster("u", 1), Groups: []state.Group{g}, Errors: []error{nil}}
 	const want = "the plan deletes: t."
-	if notes := strings.Join(Make(r).Groups[0].Notes, " "); !strings.Contains(notes, want) {
-		t.Errorf("got %q, want %q in it", notes, want)
-	}
+	assert.Contains(t, strings.Join(Make(r).Groups[0].Notes, " "), want)
 }
 
 func TestAnUnreadableGroupHasOnlyItsError(t *testing.T) {
 	g := describeGroup(group(func(*state.Group) {}), errors.New("may not"))
-	if g.Error != "may not" || len(g.Members) > 0 || g.Now != nil {
-		t.Errorf("got %+v, want Error = %q, Members empty and Now = nil", g, "may not")
-	}
+	assert.Equal(t, "may not", g.Error)
+	assert.Empty(t, g.Members)
+	assert.Nil(t, g.Now)
 }
 
 func TestAMoveOfAMissingPartitionIsIgnored(t *testing.T) {
 	move := plans.Assignment{Partition: 5, After: []state.BrokerID{2}}
 	p := &plans.Plan{Changes: []plans.Change{{Topic: "t", Action: plans.Update, Assignments: []plans.Assignment{move}}}}
-	if got := partitionCount(After(cluster("t", 1), p), "t"); got != 1 {
-		t.Errorf("got %d partitions, want 1", got)
-	}
+	assert.Equal(t, 1, partitionCount(After(cluster("t", 1), p), "t"))
 }
 
 func TestAPlanCreatesGrowsAndDeletes(t *testing.T) {
@@ -119,15 +160,17 @@ func TestAPlanCreatesGrowsAndDeletes(t *testing.T) {
 			Assignments: []plans.Assignment{{Partition: 0, After: one}, {Partition: 1, After: one}}},
 		{Topic: "goes", Action: plans.Delete},
 		{Topic: "grows", Action: plans.Update, Partitions: &plans.BeforeAfter{Before: 1, After: 3},
-			Assignments: []plans.Assignment{{Partition: 0, After: []state.BrokerID{2}}, {Partition: 2, After: one}, {Partition: 1, After: one}}},
+			Assignments: []plans.Assignment{
+				{Partition: 0, After: []state.BrokerID{2}},
+				{Partition: 2, After: one},
+				{Partition: 1, After: one},
+			}},
 	}})
 	got, _ := json.Marshal(resized(before, after))
-	if want := `[{"topic":"comes","before":0,"after":2},{"topic":"goes","before":2,"after":0},{"topic":"grows","before":1,"after":3}]`; string(got) != want {
-		t.Errorf("got %s, want got = %v", got, want)
-	}
-	if len(before.Topics[1].Partitions) != 1 || before.Topics[1].Partitions[0].Replicas[0] != 1 {
-		t.Errorf("the snapshot was changed: %+v", before.Topics[1])
-	}
+	want := `[{"topic":"comes","before":0,"after":2},{"topic":"goes","before":2,"after":0},{"topic":"grows","before":1,"after":3}]`
+	assert.Equal(t, want, string(got))
+	require.Len(t, before.Topics[1].Partitions, 1)
+	assert.Equal(t, state.BrokerID(1), before.Topics[1].Partitions[0].Replicas[0], "the snapshot was changed")
 }
 
 func TestMissingSubscribedTopicsAreReported(t *testing.T) {
@@ -135,30 +178,28 @@ func TestMissingSubscribedTopicsAreReported(t *testing.T) {
 		g.Members[0].Topics = []string{"gone", "t"}
 		g.Members[1].Assigned = nil
 	}), nil)
-	if len(g.Missing) != 1 || g.Missing[0] != "gone" || len(g.Unassigned) != 1 || g.Unassigned[0].Partition != 1 || len(g.Forecasts) != 1 {
-		t.Errorf("got %+v, want len(Missing) = 1, Missing[0] = %q, len(Unassigned) = 1, Unassigned[0].Partition = 1 and len(Forecasts) = 1",
-			g, "gone")
-	}
+	assert.Equal(t, []string{"gone"}, g.Missing)
+	require.Len(t, g.Unassigned, 1)
+	assert.Equal(t, int32(1), g.Unassigned[0].Partition)
+	assert.Len(t, g.Forecasts, 1)
 }
 
 func TestANoteForAllAssignorsIsShownOnce(t *testing.T) {
 	g := group(func(g *state.Group) { g.Members[0].Pattern = "t.*" })
-	if notes := describeGroup(g, nil, Assignors...).Notes; len(notes) != 1 {
-		t.Errorf("got %q, want length = 1", notes)
-	}
+	assert.Len(t, describeGroup(g, nil, Assignors...).Notes, 1)
 }
 
 func TestATaskOfAStreamsGroupHasOnlyPartitionsThatExist(t *testing.T) {
 	for groupType, want := range map[state.GroupType]int{state.StreamsGroup: 1, state.ShareGroup: 2} {
-		g := group(func(g *state.Group) {
-			g.Type = groupType
-			g.Members[0].Assigned = []state.TopicPartition{{Topic: "t", Partition: 2}, {Topic: "t", Partition: 0}}
+		t.Run(string(groupType), func(t *testing.T) {
+			g := group(func(g *state.Group) {
+				g.Type = groupType
+				g.Members[0].Assigned = []state.TopicPartition{{Topic: "t", Partition: 2}, {Topic: "t", Partition: 0}}
+			})
+			got := describeGroup(g, nil).Members[0].Assigned
+			require.Len(t, got, want)
+			assert.Zero(t, got[want-1].Partition)
+			assert.Equal(t, int32(2), g.Members[0].Assigned[0].Partition, "the group was changed")
 		})
-		if got := describeGroup(g, nil).Members[0].Assigned; len(got) != want || got[want-1].Partition != 0 {
-			t.Errorf("a member of a %s group has %v, want %d partitions that end with partition 0", groupType, got, want)
-		}
-		if g.Members[0].Assigned[0].Partition != 2 {
-			t.Errorf("the group was changed: %+v", g)
-		}
 	}
 }

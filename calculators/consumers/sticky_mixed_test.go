@@ -3,6 +3,8 @@ package consumers
 import (
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // In this group, partitionToMove passes a partition back and forth between two members.
@@ -21,8 +23,6 @@ func TestTheStickyAssignorEndsIfItsMovesRepeat(t *testing.T) {
 		}
 	}
 	for p, m := range g.stickyMixed() {
-		if !g.subscribes[m][g.topicOf[p]] {
-			t.Errorf("partition %d goes to member %d, which does not subscribe to its topic", p, m)
-		}
+		assert.True(t, g.subscribes[m][g.topicOf[p]], "member %d subscribes to the topic of partition %d", m, p)
 	}
 }

@@ -3,6 +3,8 @@ package phrase
 import (
 	"errors"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestSentenceHasACapitalLetterAndAPeriod(t *testing.T) {
@@ -12,14 +14,12 @@ func TestSentenceHasACapitalLetterAndAPeriod(t *testing.T) {
 		"did you mean x?": "Did you mean x?",
 		"éclair is taken": "Éclair is taken.",
 	} {
-		if got := Sentence(errors.New(text)); got != want {
-			t.Errorf("Sentence(%q) = %q, want %q", text, got, want)
-		}
+		t.Run(text, func(t *testing.T) {
+			assert.Equal(t, want, Sentence(errors.New(text)))
+		})
 	}
 }
 
 func TestBothNumbersOfACountHaveCommas(t *testing.T) {
-	if got, want := CountOutOf(1437, 1443, "move"), "1,437 of 1,443 moves"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Equal(t, "1,437 of 1,443 moves", CountOutOf(1437, 1443, "move"))
 }

@@ -3,6 +3,8 @@ package phrase
 import (
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestRoughlyRoundsToTheLargestUnit(t *testing.T) {
@@ -10,8 +12,8 @@ func TestRoughlyRoundsToTheLargestUnit(t *testing.T) {
 		119 * time.Second: "119 seconds", 2 * time.Minute: "2 minutes", 149 * time.Minute: "2 hours",
 		150 * time.Minute: "3 hours", 47 * time.Hour: "47 hours", 60 * time.Hour: "3 days",
 	} {
-		if got := Roughly(d); got != want {
-			t.Errorf("Roughly(%s) = %s, want %s", d, got, want)
-		}
+		t.Run(d.String(), func(t *testing.T) {
+			assert.Equal(t, want, Roughly(d))
+		})
 	}
 }

@@ -3,6 +3,8 @@ package phrase
 import (
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestWrapKeepsTextToCopyOnOneLine(t *testing.T) {
@@ -17,8 +19,6 @@ func TestWrapKeepsTextToCopyOnOneLine(t *testing.T) {
 		"Note: ballast has no\nstate file",
 		"Note: ballast plans\nno moves here.",
 	} {
-		if got := strings.Join(Wrap(strings.ReplaceAll(want, "\n", " "), 21), "\n"); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+		assert.Equal(t, want, strings.Join(Wrap(strings.ReplaceAll(want, "\n", " "), 21), "\n"))
 	}
 }

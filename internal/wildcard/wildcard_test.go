@@ -1,6 +1,11 @@
 package wildcard
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
 
 func TestMatchGlob(t *testing.T) {
 	for _, c := range []struct {
@@ -13,17 +18,17 @@ func TestMatchGlob(t *testing.T) {
 		{"a*b*c", "aXbYbc", true}, {"a*b*c", "acb", false}, {"a?c", "abc", true}, {"a?c", "ac", false},
 		{"a.c", "abc", false}, {"[a]", "a", false}, {"", "", true}, {"", "a", false}, {"**", "x", true},
 	} {
-		if got := Match(c.pattern, c.s); got != c.match {
-			t.Errorf("MatchGlob(%q, %q) = %v", c.pattern, c.s, got)
-		}
+		t.Run(fmt.Sprintf("pattern=%v,s=%v", c.pattern, c.s), func(t *testing.T) {
+			assert.Equal(t, c.match, Match(c.pattern, c.s))
+		})
 	}
 }
 
 func TestAQuestionMarkMatchesAWholeCharacter(t *testing.T) {
 	for pattern, want := range map[string]bool{"a?b": true, "a???b": false, "*??b": true, "*???b": false, "*€?": true} {
-		if got := Match(pattern, "a€b"); got != want {
-			t.Errorf("%q matches a€b: got %v, want %v", pattern, got, want)
-		}
+		t.Run(pattern, func(t *testing.T) {
+			assert.Equal(t, want, Match(pattern, "a€b"))
+		})
 	}
 	for _, c := range []struct {
 		a, b string
@@ -32,8 +37,9 @@ func TestAQuestionMarkMatchesAWholeCharacter(t *testing.T) {
 		{"a?b", "a€b", true}, {"a???b", "a€b", false}, {"?b*", "€b*", true}, {"*a?", "*a€", true},
 		{"?a*", "€b*", false}, {"*a?", "*b€", false}, {"a*z", "abc*xyz", true}, {"*", "a*b", true},
 	} {
-		if Overlap(c.a, c.b) != c.want || Overlap(c.b, c.a) != c.want {
-			t.Errorf("%q and %q overlap: want %v in both orders", c.a, c.b, c.want)
-		}
+		t.Run(fmt.Sprintf("%q and %q overlap", c.a, c.b), func(t *testing.T) {
+			assert.Equal(t, c.want, Overlap(c.a, c.b))
+			assert.Equal(t, c.want, Overlap(c.b, c.a))
+		})
 	}
 }

@@ -2,12 +2,12 @@ package kafkaplacer
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 )
@@ -46,19 +46,19 @@ func (c *classicCase) problem() Classic {
 
 func TestClassicPlacesAsKafkaDoes(t *testing.T) {
 	text, err := os.ReadFile("testdata/classic-allocator.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var d struct{ Cases []classicCase }
-	if err := json.Unmarshal(text, &d); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(text, &d))
 	for _, c := range d.Cases {
 		t.Run(c.Kind+"/"+c.Description, func(t *testing.T) {
 			lists, err := c.problem().Place()
 			if c.Error != "" {
-				if err == nil || c.Error == "AdminOperationException" && !errors.Is(err, errSomeRacks) || c.Error == "InvalidPartitionsException" && !errors.Is(err, errNoPartitions) {
-					t.Errorf("%v, Kafka has %s", err, c.Error)
+				require.Error(t, err)
+				if c.Error == "AdminOperationException" {
+					require.ErrorIs(t, err, errSomeRacks)
+				}
+				if c.Error == "InvalidPartitionsException" {
+					require.ErrorIs(t, err, errNoPartitions)
 				}
 				return
 			}
@@ -66,23 +66,23 @@ func TestClassicPlacesAsKafkaDoes(t *testing.T) {
 			for i, list := range lists {
 				got[fmt.Sprint(c.First+i)] = list
 			}
-			if diff := cmp.Diff(c.Assignment, got); err != nil || diff != "" {
-				t.Error(err, diff)
-			}
+			require.NoError(t, err)
+			assert.Equal(t, c.Assignment, got)
 		})
 	}
 }
 
 func TestClassicRefusesWithoutPanic(t *testing.T) {
-	for _, c := range []Classic{
-		{},
-		{Partitions: 1, RF: 1},
-		{Partitions: 1, RF: 0, Brokers: []state.Broker{{ID: 1}}},
-		{Partitions: 1, RF: 2, Brokers: []state.Broker{{ID: 1}}},
-		{Partitions: 1, RF: 1, Start: -1, Brokers: []state.Broker{{ID: 1}}},
+	for name, c := range map[string]Classic{
+		"nothing":          {},
+		"no brokers":       {Partitions: 1, RF: 1},
+		"no replicas":      {Partitions: 1, RF: 0, Brokers: []state.Broker{{ID: 1}}},
+		"too few brokers":  {Partitions: 1, RF: 2, Brokers: []state.Broker{{ID: 1}}},
+		"a negative start": {Partitions: 1, RF: 1, Start: -1, Brokers: []state.Broker{{ID: 1}}},
 	} {
-		if _, err := c.Place(); err == nil {
-			t.Errorf("%+v is placed", c)
-		}
+		t.Run(name, func(t *testing.T) {
+			_, err := c.Place()
+			require.Error(t, err)
+		})
 	}
 }

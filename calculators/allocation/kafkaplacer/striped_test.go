@@ -6,16 +6,15 @@ import (
 	"os"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 )
 
 func TestStripedPlacesAsKafkaDoes(t *testing.T) {
 	text, err := os.ReadFile("testdata/striped-placer.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var d struct {
 		Cases []struct {
 			Seed       int64
@@ -29,9 +28,7 @@ func TestStripedPlacesAsKafkaDoes(t *testing.T) {
 			Assignment [][]state.BrokerID
 		}
 	}
-	if err := json.Unmarshal(text, &d); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(text, &d))
 	for i, c := range d.Cases {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			p := Striped{Partitions: c.Partitions, RF: c.RF, Seed: c.Seed}
@@ -43,23 +40,23 @@ func TestStripedPlacesAsKafkaDoes(t *testing.T) {
 				p.Brokers = append(p.Brokers, broker)
 			}
 			got, err := p.Place()
-			if diff := cmp.Diff(c.Assignment, got); err != nil || diff != "" {
-				t.Error(err, diff)
-			}
+			require.NoError(t, err)
+			assert.Equal(t, c.Assignment, got)
 		})
 	}
 }
 
 func TestStripedRefusesWithoutPanic(t *testing.T) {
-	for _, s := range []Striped{
-		{},
-		{Partitions: 1, RF: 1},
-		{Partitions: 1, RF: 1, Brokers: []state.Broker{{ID: 1, Alive: false}}},
-		{Partitions: 1, RF: 2, Brokers: []state.Broker{{ID: 1, Alive: true}}},
-		{Partitions: 0, RF: 1, Brokers: []state.Broker{{ID: 1, Alive: true}}},
+	for name, s := range map[string]Striped{
+		"nothing":         {},
+		"no brokers":      {Partitions: 1, RF: 1},
+		"no live broker":  {Partitions: 1, RF: 1, Brokers: []state.Broker{{ID: 1, Alive: false}}},
+		"too few brokers": {Partitions: 1, RF: 2, Brokers: []state.Broker{{ID: 1, Alive: true}}},
+		"no partitions":   {Partitions: 0, RF: 1, Brokers: []state.Broker{{ID: 1, Alive: true}}},
 	} {
-		if _, err := s.Place(); err == nil {
-			t.Errorf("%+v is placed", s)
-		}
+		t.Run(name, func(t *testing.T) {
+			_, err := s.Place()
+			require.Error(t, err)
+		})
 	}
 }
