@@ -48,6 +48,7 @@ func (l *loader) readCluster() Cluster {
 	b.scope = credentialScope
 	sasl, tls := b.innerBlock("sasl"), b.innerBlock("tls")
 	l.ownPrincipal = l.principalOf(sasl)
+	c.LacksUser = l.ownPrincipal == "" && l.userNeedsLoginInput(sasl)
 	if !l.options.skipsLogin() {
 		c.SASL, c.TLS = l.readSASL(sasl), l.readTLS(tls)
 		read(b, "properties_file", &c.PropertiesFile, l.asPath)

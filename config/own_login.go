@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -44,4 +45,11 @@ func (l *loader) findLoginInputs() map[string]bool {
 		delete(inputs, name)
 	}
 	return inputs
+}
+
+// userNeedsLoginInput reports whether a sasl block takes its user from one of l.loginInputs.
+func (l *loader) userNeedsLoginInput(sasl *block) bool {
+	user := cmp.Or(sasl.expression("username"), sasl.expression("principal"))
+	isInput := func(name string) bool { return l.loginInputs[name] }
+	return user != nil && slices.ContainsFunc(l.namesOf(user.Variables()), isInput)
 }

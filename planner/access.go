@@ -40,6 +40,11 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 	//   - possiblyOwn has the same principals. If none of them can change ACLs, the guess may be wrong, so possiblyOwn
 	//     then also has the principals that can. No team can declare any of them.
 	possiblyOwn := live.OwnPrincipals() // It is empty if live is nil.
+	if d.Cluster.LacksUser && live != nil {
+		// live.Reader is an operator. CI's user can be any principal that can change ACLs.
+		withoutReader := state.Access{ACLs: live.ACLs}
+		possiblyOwn = slices.Concat(possiblyOwn, withoutReader.OwnPrincipals())
+	}
 	for _, a := range compared {
 		address, at := plans.AccessAddress(a.Grantee), a.Block.Source
 		change := plans.AccessChange{Grantee: a.Grantee, Source: at, Grants: a.Missing(), Revocations: a.Surplus()}
@@ -55,6 +60,11 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 			r.failAbout(address, "locks_out_ballast", at,
 				fmt.Sprintf("Principal %q is ballast's own", a.Principal),
 				"Give ballast other credentials first, or remove the absent_principal block.")
+		case a.IsAbsent && d.Cluster.LacksUser && slices.Contains(possiblyOwn, a.Principal):
+			r.failAbout(address, "locks_out_ballast", at,
+				fmt.Sprintf("Principal %q can be ballast's own", a.Principal),
+				"It can change ACLs, and the user of the sasl block is unknown. "+
+					"Give that user's variable a value, or leave out -command-config.")
 		case s.MetadataVersion.IsBefore(state.VersionWithHostRanges) && slices.ContainsFunc(change.Grants, hasRange):
 			r.failAbout(address, "not_offered", at,
 				fmt.Sprintf("The cluster does not offer ranges of hosts, which principal %q declares", a.Principal),
