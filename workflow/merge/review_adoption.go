@@ -14,7 +14,7 @@ import (
 	"ballast/state"
 )
 
-// This file helps a pull request to declare an existing topic as it is. A later pull request can then change it.
+// This file has the advice for declaring the live values of an existing topic. A later pull request can then change it.
 
 // adopts reports whether the pull request adds the block of a topic that already exists.
 func (r *reviewer) adopts(topic string) bool {

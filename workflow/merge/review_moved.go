@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/internal/lists"
@@ -51,7 +52,7 @@ func (r *reviewer) checkMovedBlocks(pr *PullRequest) {
 	others := slices.DeleteFunc(r.plan.Diagnostics, func(d diag.Diagnostic) bool {
 		return d.Code == CodeFileNotRead && isNamed[d.File]
 	})
-	r.plan.Diagnostics = slices.Insert(others, 0, movedBlocksError(files))
+	r.plan.Diagnostics = slices.Insert(others, 0, movedBlocksError(files, pr.Head.Desired.Teams))
 }
 
 func removesDeclaration(k plans.KeyChange) bool {
@@ -86,9 +87,10 @@ func surplus(files, others map[string][]hclfile.Header) map[hclfile.Header]bool 
 }
 
 // movedBlocksError returns the error for one or more files, whose paths are relative to the configuration.
-func movedBlocksError(files []string) diag.Diagnostic {
+func movedBlocksError(files []string, teams []config.Team) diag.Diagnostic {
 	fix := "Move the blocks back."
-	if strings.HasPrefix(files[0], hclfile.TeamsFolder) {
+	hasFile := func(t config.Team) bool { return strings.HasPrefix(files[0], t.Folder()) }
+	if strings.HasPrefix(files[0], hclfile.TeamsFolder) && !slices.ContainsFunc(teams, hasFile) {
 		fix = "Move the blocks back, or declare the team."
 	}
 	detail := "This pull request also removes declarations from the files that are read. " +

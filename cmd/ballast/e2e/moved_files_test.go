@@ -34,7 +34,7 @@ func TestAReviewFailsOnlyIfBlocksMoveIntoAnUnreadFile(t *testing.T) {
 		"an undeclared team": {moveTo("teams/u/shop.hcl"), "teams/u/shop.hcl"},
 		"a hidden folder":    {moveTo(".access/shop.hcl"), ".access/shop.hcl"},
 		"another extension":  {moveTo("shop.hlc"), "shop.hlc"},
-		"another directory":  {moveTo("../shop.hcl"), "../shop.hcl"},
+		"another directory":  {moveTo("../shop.tf"), "../shop.tf"},
 		"an old unread file": {files{"shop.hcl": "", "old/notes.hcl": unused + shop}, "old/notes.hcl"},
 		"a syntax error":     {files{"shop.hcl": "", "x/shop.hcl": shop + "}"}, "x/shop.hcl"},
 		"only a policy":      {files{"rules.hcl": "", "x/rules.hcl": retentionIsLimited}, "x/rules.hcl"},

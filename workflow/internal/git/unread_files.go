@@ -14,8 +14,8 @@ import (
 )
 
 // UnreadFiles returns the files with ballast's blocks that no configuration reads, in an earlier version and in the
-// head. It looks only at the files that differ between the two, or that the head no longer reads. Outside of the
-// configuration's directory, it looks only at *.hcl files. It fails if git does.
+// head. It looks only at the files that differ between the two, or that the head no longer reads.
+// It fails if git does.
 func (h *History) UnreadFiles(ctx context.Context, base *merge.Version) (before, after merge.UnreadFiles, err error) {
 	changed, err := h.entries(ctx, "diff-tree", "-r", "-z", "--name-only", "--no-renames", base.Commit, h.Head)
 	if err != nil {
@@ -41,10 +41,8 @@ func (h *History) UnreadFiles(ctx context.Context, base *merge.Version) (before,
 func (h *History) unreadAmong(ctx context.Context, v *merge.Version, names []string) (merge.UnreadFiles, error) {
 	isRead := lists.Set(v.FilesOfAllClusters())
 	return h.headers(ctx, v.Commit, names, func(name string) bool {
-		if inDir, isInside := v.PathInDir(name); isInside {
-			return !isRead[inDir]
-		}
-		return isHCL(name)
+		inDir, _ := v.PathInDir(name)
+		return !isRead[inDir]
 	})
 }
 
