@@ -18,7 +18,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ballast/workflow/forge/forgetest"
@@ -217,7 +216,8 @@ func (f *forge) keep(run *pipelineRun, name, path string) {
 			err = os.WriteFile(filepath.Join(dir, filepath.Base(path)), src, 0o644)
 		}
 	}
-	if !assert.NoError(f, err, "nothing to keep as %s", name) {
+	if err != nil {
+		f.Errorf("nothing to keep as %s: %v", name, err)
 		return
 	}
 	f.mu.Lock()

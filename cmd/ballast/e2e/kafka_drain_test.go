@@ -54,7 +54,7 @@ topic "a" {
 		return now.Topic("b") == nil && now.Topic("a").Size() == state.KnownSize(0)
 	})
 	assert.True(s, now.Topic("c").HasReplicasOn(2), "the drain still runs")
-	assert.NoError(s, cmd.Wait())
+	require.NoError(s, cmd.Wait(), "%s", out)
 	s.Log(out)
 	assert.Contains(s, out.String(), "Broker 2 is empty")
 	s.checkNothingLeft()

@@ -56,7 +56,7 @@ func (h *hosting) merged(commits ...string) int {
 func (h *hosting) comment(number int) string {
 	h.Helper()
 	all := h.forge.Comments(number)
-	require.LessOrEqual(h, len(all), 1, all)
+	require.LessOrEqual(h, len(all), 1, "%q", all)
 	return html.UnescapeString(strings.Join(all, ""))
 }
 
