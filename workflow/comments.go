@@ -21,8 +21,8 @@ type Comments struct {
 	// Env names the forge, and has its token.
 	Env forge.Environment
 	// Render returns the result of one pull request as Markdown. During the run, job has no Result.
-	// Render is called from another goroutine.
-	Render func(job Applied, own merge.Result) string
+	// Render is called from another goroutine, so it must complete remedies with the given Invocation.
+	Render func(in Invocation, job Applied, own merge.Result) string
 	// LockWait is how long a job keeps its lock after the run, to record what the forge takes. 0 means four seconds.
 	LockWait time.Duration
 }
@@ -109,7 +109,7 @@ func (r *applyRun) postRefusal(ctx context.Context, job Applied) error {
 	if number == 0 {
 		return err
 	}
-	text := r.request.Comments.Render(job, merge.Result{IsRunResult: true})
+	text := r.request.Comments.Render(r.ws.Invocation, job, merge.Result{IsRunResult: true})
 	comment := forge.Comment{Text: text, IsOptional: !commit.EditsFiles, State: text, IsRepeat: true}
 	err = r.forge.PostResult(ctx, number, comment)
 	if errors.Is(err, forge.ErrNewerResult) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sort"
@@ -29,10 +30,12 @@ const (
 )
 
 // delivery posts the results of one job from a goroutine of its own, so that the forge cannot delay the run. The run
-// only leaves its latest progress here.
+// only leaves its latest progress here. The goroutine must read nothing else that the run writes, such as the journal.
 type delivery struct {
 	Comments
 	client *forge.Client
+	// invocation is the result of workspace.detached.
+	invocation Invocation
 	// merges has the commits that wait for a result, the oldest first.
 	merges []journal.Merge
 	// checkAncestor is git.Checkout.CheckAncestor.
@@ -131,6 +134,11 @@ func (d *delivery) followRun(ctx context.Context) {
 // post gives each pull request its result, the newest first. It returns the first error. The argument isLong says that
 // all work in progress is worth a comment.
 func (d *delivery) post(ctx context.Context, p *progress, isLong bool) (failure error) {
+	defer func() { // A panic would end the process, and leave the run's temporary settings behind.
+		if cause := recover(); cause != nil {
+			failure = fmt.Errorf("internal error: %v. Please report this bug", cause)
+		}
+	}()
 	results := p.Results()
 	for end := len(d.merges); end > 0; {
 		if p.After == nil && d.latest.Load().After != nil {
@@ -163,7 +171,7 @@ func (d *delivery) postResult(ctx context.Context, number int, p *progress, resu
 		return nil
 	}
 	err := d.client.PostResult(ctx, number, forge.Comment{
-		Text:       d.Render(p.applied, result),
+		Text:       d.Render(d.invocation, p.applied, result),
 		IsOptional: result.IsEmpty(),
 		Time:       d.began,
 		State:      state,

@@ -38,3 +38,21 @@ func TestAStuckDeliveryDelaysNoRoundAndKeepsTheLockOnlyForSeconds(t *testing.T) 
 		assert.ErrorIs(t, d.close(t.Context()), assert.AnError)
 	})
 }
+
+func TestAPanicWhilePostingIsOnlyAnError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hasPanicked := make(chan bool, 2)
+		d := &delivery{merges: []journal.Merge{{Commit: "a"}}, checkAncestor: func(context.Context, string) error {
+			hasPanicked <- true
+			panic("broken")
+		}}
+		job := merge.Job{Decision: &merge.Decision{}, Run: apply.Result{Plan: &plans.Plan{}}}
+		d.start(t.Context())
+		d.update(job, Applied{})
+		<-hasPanicked
+
+		job.After = &journal.Cursor{}
+		assert.Empty(t, d.finish(job, Applied{}))
+		assert.ErrorContains(t, d.close(t.Context()), "internal error: broken")
+	})
+}

@@ -43,6 +43,8 @@ type workspace struct {
 	// declaredThrottle keeps the configured throttle after Options.Throttle has overwritten it in Loaded.
 	// Until then it is nil.
 	declaredThrottle *config.Throttle
+	// detachedThrottleFlag is the result of unfinishedThrottleFlag without a Journal. See detached.
+	detachedThrottleFlag string
 	// repairFlags are extra flags for the `ballast apply` command that is suggested when the journal's
 	// brokers are down.
 	repairFlags []string

@@ -237,6 +237,29 @@ func TestASmallMergeGetsItsResultDuringADrain(t *testing.T) {
 	assert.NotContains(t, h.comment(drain), "Created")
 }
 
+func TestAConflictGetsItsCommandDuringADrain(t *testing.T) {
+	h, _ := startLongDrain(t, os.Interrupt, exitPartWay)
+	h.setByHand("a", segment, "60000")
+	number := h.merged(h.commit(topicWith("a", segmentOf("1h")) + topicB + drainOf2))
+	_, end := h.start("apply", "-changed")
+	h.awaitComment(number, "-target topic.a:segment.ms")
+	assert.Contains(t, h.comment(number), "10kB/s")
+	h.box.ResumeMove("a", 0)
+	end(exitPartWay)
+}
+
+// The run writes the journal while another goroutine renders the comments.
+func TestTheAdviceInAResultDoesNotReadTheJournal(t *testing.T) {
+	h := newBranch(t, topicA).hosted("github")
+	h.setByHand("a", segment, "60000")
+	h.ballast(exitDone, "", "pause")
+	number := h.merged(h.commit(topicWith("a", segmentOf("1h"))))
+	const fromJournal = "Wait for the end of the pause"
+	assert.Contains(t, h.commentingJob(exitPartWay), fromJournal)
+	assert.Contains(t, h.comment(number), "-target topic.a:segment.ms")
+	assert.NotContains(t, h.comment(number), fromJournal)
+}
+
 func TestAResultDoesNotWaitForAnotherConfigOfItsTopic(t *testing.T) {
 	slow.Test(t, "waits for an early result")
 	h := newBranch(t, topicA).hosted("github")

@@ -31,8 +31,10 @@ func resultComments(c *cli.Context) *workflow.Comments {
 	return &workflow.Comments{
 		Env:      programOf(c).forgeEnv,
 		LockWait: programOf(c).ForgeLockWait,
-		Render: func(job workflow.Applied, own merge.Result) string {
-			return render.ResultComment(outcomeOf(c, job), own, textOptions(c))
+		Render: func(in workflow.Invocation, job workflow.Applied, own merge.Result) string {
+			o := textOptions(c)
+			o.CompleteRemedy = in.Complete
+			return render.ResultComment(outcomeOf(c, job), own, o)
 		},
 	}
 }
