@@ -44,6 +44,7 @@ func PostReview(ctx context.Context, o Options, env forge.Environment, plan forg
 	}
 	if err == nil {
 		err = client.PostPlan(ctx, review, plan)
+		ws.warnOfAuthor(client)
 	}
 	switch {
 	case err == nil:
@@ -83,6 +84,7 @@ func (r *applyRun) openForge(ctx context.Context) {
 
 // finishComments ends the posting of a job that has released its lock. The argument refusal is the error of Apply.
 func (r *applyRun) finishComments(ctx context.Context, job Applied, refusal error) {
+	defer r.ws.warnOfAuthor(r.forge)
 	defer waits.Begin(ctx, "the forge to take the results")()
 	if r.delivery != nil {
 		r.warnOfForge(r.delivery.close(ctx))
@@ -135,5 +137,12 @@ func (r *applyRun) warnOfForge(err error) {
 	if err != nil {
 		r.ws.Options.Reporter.Notice("Warning: Cannot comment on the pull requests: " + err.Error() + ".\n" +
 			"The next job with -comment posts the missing results.")
+	}
+}
+
+func (ws *workspace) warnOfAuthor(client *forge.Client) {
+	if login := client.UnexpectedAuthor; login != "" {
+		ws.Options.Reporter.Notice("Warning: Later jobs cannot update this job's comments, " +
+			"because the token cannot read its own login.\nSet BALLAST_FORGE_AUTHOR to " + phrase.Quote(login) + ".")
 	}
 }

@@ -37,6 +37,9 @@ func (u user) is(other user) bool {
 	return (u.ID != 0 && u.ID == other.ID) || (u.Name != "" && strings.EqualFold(u.Name, other.Name))
 }
 
+// isApp reports whether the account is that of a GitHub App. No person can register such a name.
+func (u user) isApp() bool { return strings.HasSuffix(u.Name, "[bot]") }
+
 type pullRequest struct {
 	isOpen bool
 	head   string
@@ -93,6 +96,9 @@ var ErrNewerResult = errors.New("the pull request has a newer result. Check the 
 // Client posts the comments about one cluster of one directory. It is not safe for concurrent use. Its errors end with
 // what to do, and never contain the token.
 type Client struct {
+	// UnexpectedAuthor is the token's login, if only a new comment has revealed it. No later job can update that comment.
+	UnexpectedAuthor string
+
 	api api
 	// subject names the directory and the cluster in markers.
 	subject string
@@ -103,6 +109,8 @@ type Client struct {
 	knowsAuthor bool
 	// hasAsked is true once the forge has said whose token it is, or has refused to.
 	hasAsked bool
+	// needsOwner is true if the token can be neither that of a job nor that of an app, so it must read its owner.
+	needsOwner bool
 }
 
 // jobAccounts has the authors of the comments that a job posts with its own token. Nobody can register these names.
@@ -129,6 +137,7 @@ func New(env Environment, dir, cluster string) (*Client, error) {
 	} else if s.kind == env.ownCI() {
 		c.author = jobAccounts[s.kind]
 	}
+	c.needsOwner = s.kind != "github" && c.author == user{}
 	return c, nil
 }
 
@@ -184,8 +193,8 @@ func (c *Client) post(ctx context.Context, number int, marker string, comment Co
 	own := lists.Filter(all, func(p posted) bool { return c.author.is(p.author) })
 	old, hasPlan := c.latest(own, marker), c.latest(own, planMarker).id != 0
 	shown := old
-	if c.author == (user{}) { // It can edit nothing, and must not add the same result every hour.
-		shown = c.latest(all, marker)
+	if old.id == 0 && !c.knowsAuthor { // An app can edit nothing then, and must not add the same result every hour.
+		shown = c.latest(lists.Filter(all, func(p posted) bool { return p.author.isApp() }), marker)
 	}
 	s := comment.stamp()
 	switch {
@@ -202,6 +211,9 @@ func (c *Client) post(ctx context.Context, number int, marker string, comment Co
 	}
 	saved, err := c.api.save(ctx, number, old.id, text)
 	if err == nil && !c.knowsAuthor {
+		if !c.author.is(saved.author) {
+			c.UnexpectedAuthor = saved.author.Name
+		}
 		c.author, c.knowsAuthor = saved.author, true
 	}
 	return err
@@ -213,9 +225,11 @@ func (c *Client) findAuthor(ctx context.Context) error {
 		return nil
 	}
 	owner, err := c.api.user(ctx)
-	if err == nil {
+	switch {
+	case err == nil:
 		c.author, c.knowsAuthor = owner, true
-	} else if !hasStatus(err, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound) {
+	case c.needsOwner && hasStatus(err, http.StatusForbidden),
+		!hasStatus(err, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound):
 		return err
 	}
 	c.hasAsked = true

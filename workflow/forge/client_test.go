@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -160,6 +161,50 @@ func TestAnUnknownAuthorEditsNothing(t *testing.T) {
 	require.Len(t, s.Comments(1), 2)
 	assert.Contains(t, s.Comments(1)[0], "pending")
 	assert.Contains(t, s.Comments(1)[1], "applied")
+}
+
+// replaceInAnswers makes the forge say one text in place of another.
+func (s *site) replaceInAnswers(old, replacement string) {
+	s.Fail(func(w http.ResponseWriter, r *http.Request, healthy http.Handler) {
+		answer := httptest.NewRecorder()
+		healthy.ServeHTTP(answer, r)
+		w.WriteHeader(answer.Code)
+		_, _ = w.Write([]byte(strings.ReplaceAll(answer.Body.String(), old, replacement)))
+	})
+}
+
+func TestAnAppInGitHubsOwnCIRepeatsNoResult(t *testing.T) {
+	s := newSite(t, "github")
+	s.replaceInAnswers("github-actions[bot]", "app[bot]")
+	first, pending := s.job(), Comment{State: "pending", IsRepeat: true}
+	require.NoError(t, first.PostResult(t.Context(), 1, pending))
+	assert.Equal(t, "app[bot]", first.UnexpectedAuthor)
+	require.NoError(t, s.post(pending))
+	assert.Len(t, s.Comments(1), 1)
+}
+
+func TestAPersonCannotSuppressTheResultOfAnUnknownAuthor(t *testing.T) {
+	s := newSite(t, "github")
+	s.leaveOwnCI()
+	result := Comment{State: "applied", IsRepeat: true}
+	require.NoError(t, s.post(result))
+	other := s.Open("other")
+	s.Say(other, s.onlyComment())
+	require.NoError(t, s.job().PostResult(t.Context(), other, result))
+	assert.Len(t, s.Comments(other), 1)
+}
+
+func TestAPersonalTokenMustReadItsOwner(t *testing.T) {
+	s := newSite(t, "gitea")
+	s.leaveOwnCI()
+	s.Fail(func(w http.ResponseWriter, r *http.Request, healthy http.Handler) {
+		if strings.HasSuffix(r.URL.Path, "/user") {
+			w.WriteHeader(http.StatusForbidden)
+		} else {
+			healthy.ServeHTTP(w, r)
+		}
+	})
+	assert.ErrorContains(t, s.post(Comment{}), "read:user")
 }
 
 func TestACommitBelongsOnlyToTheRequestThatHasMergedIt(t *testing.T) {

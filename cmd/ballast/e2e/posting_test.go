@@ -394,6 +394,18 @@ func TestAReviewOfAnotherBranchFailsEvenForAFork(t *testing.T) {
 	assert.Contains(t, end(exitError), "The checkout lacks the pull request's last commit")
 }
 
+func TestAJobThatCannotKnowItsLoginAsksForIt(t *testing.T) {
+	h := newBranch(t, topicA).hosted("github")
+	h.merged(h.commit(topicA + topicC))
+	assert.NotContains(t, h.commentingJob(exitDone), "BALLAST_FORGE_AUTHOR")
+	h.env = map[string]string{
+		"BALLAST_FORGE": "github", "BALLAST_FORGE_URL": h.env["GITHUB_API_URL"],
+		"BALLAST_FORGE_REPOSITORY": forgetest.Repository, "GITHUB_TOKEN": forgetest.Token,
+	}
+	h.merged(h.commit(topicWith("a", segmentOf("1h")) + topicC))
+	assert.Contains(t, h.commentingJob(exitDone), `Set BALLAST_FORGE_AUTHOR to "github-actions[bot]"`)
+}
+
 func TestOnlyReviewsAndMergesComment(t *testing.T) {
 	b := newBranch(t, topicA)
 	b.ballast(exitError, "-comment needs -base", "plan", "-comment")
