@@ -38,6 +38,9 @@ func PostReview(ctx context.Context, o Options, env forge.Environment, plan forg
 		return diag.Fail("The checkout lacks the pull request's last commit",
 			"This plan is not that of the pull request. Check it out without a ref, and with fetch-depth: 0.")
 	}
+	if review.Head == "" {
+		review.CheckedOut = ws.checkedOut(ctx)
+	}
 	var client *forge.Client
 	if err == nil {
 		client, err = ws.forgeClient(ctx, env)
@@ -52,6 +55,9 @@ func PostReview(ctx context.Context, o Options, env forge.Environment, plan forg
 		return diag.Interrupted()
 	case errors.As(err, new(forge.NoCommentError)):
 		ws.Options.Reporter.Notice("No comment was posted: " + err.Error() + ".")
+	case errors.Is(err, forge.ErrOtherCheckout):
+		return diag.Fail(phrase.Capitalize(err.Error()),
+			"This plan was not posted. Run the job for that commit, or for its merge with the base.")
 	default:
 		return diag.Fail("Cannot comment on the pull request",
 			"%s. Run this job again to post the plan.", phrase.Capitalize(err.Error()))
@@ -63,6 +69,14 @@ func PostReview(ctx context.Context, o Options, env forge.Environment, plan forg
 func (ws *workspace) hasCommit(ctx context.Context, commit string) bool {
 	checkout, err := git.Open(ctx, ws.Options.Dir)
 	return err == nil && checkout.CheckAncestor(ctx, commit) == nil
+}
+
+// checkedOut returns git.Checkout.HeadAndMerged, or nil if git fails. The plan then has that error.
+func (ws *workspace) checkedOut(ctx context.Context) (commits []string) {
+	if checkout, err := git.Open(ctx, ws.Options.Dir); err == nil {
+		commits, _ = checkout.HeadAndMerged(ctx)
+	}
+	return commits
 }
 
 // forgeClient names the cluster by the flag -cluster. Its label is unknown while the files have errors, and the comment

@@ -93,6 +93,9 @@ func (p posted) stamp() (s stamp) {
 // ErrNewerResult is the error for a result that was not posted, because its pull request has a newer one.
 var ErrNewerResult = errors.New("the pull request has a newer result. Check the clocks of the runners")
 
+// ErrOtherCheckout is the error for a plan that was not posted, because Review.CheckedOut lacks the request's head.
+var ErrOtherCheckout = errors.New("the checkout is not at the pull request's last commit")
+
 // Client posts the comments about one cluster of one directory. It is not safe for concurrent use. Its errors end with
 // what to do, and never contain the token.
 type Client struct {
@@ -159,7 +162,7 @@ func (c *Client) RequestOf(ctx context.Context, commit string, later int) (int, 
 }
 
 // PostPlan adds or replaces the plan of a pull request. Somebody can run an old job again, and the plan that was
-// approved must then stay. In that case, the error is a NoCommentError.
+// approved must then stay. In that case, the error is a NoCommentError or ErrOtherCheckout.
 func (c *Client) PostPlan(ctx context.Context, r Review, plan Comment) error {
 	return retry(ctx, func() error {
 		now, err := c.api.request(ctx, r.Number)
@@ -170,6 +173,8 @@ func (c *Client) PostPlan(ctx context.Context, r Review, plan Comment) error {
 			return errNotOpen
 		case differ(r.Head, now.head):
 			return errOldHead
+		case len(r.CheckedOut) > 0 && lists.All(r.CheckedOut, func(commit string) bool { return differ(commit, now.head) }):
+			return ErrOtherCheckout
 		}
 		return c.post(ctx, r.Number, planMarker, plan)
 	})

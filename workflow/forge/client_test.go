@@ -326,10 +326,10 @@ func TestWhichRequestAJobReviews(t *testing.T) {
 		want Review
 		err  error
 	}{
-		"GitHub":        {actionsOf("team/kafka"), Review{7, "abc", true}, nil},
-		"GitHub's fork": {actionsOf("parent/kafka"), Review{7, "abc", true}, errFork},
+		"GitHub":        {actionsOf("team/kafka"), Review{7, "abc", true, nil}, nil},
+		"GitHub's fork": {actionsOf("parent/kafka"), Review{7, "abc", true, nil}, errFork},
 		"merge queue":   {variables{"GITHUB_EVENT_NAME": "merge_group"}, Review{}, errQueue},
-		"GitLab":        {variables{"CI_MERGE_REQUEST_IID": "7", "CI_COMMIT_SHA": "abc"}, Review{7, "abc", false}, nil},
+		"GitLab":        {variables{"CI_MERGE_REQUEST_IID": "7", "CI_COMMIT_SHA": "abc"}, Review{7, "abc", false, nil}, nil},
 		"GitLab's fork": {variables{"CI_PROJECT_ID": "1", "CI_MERGE_REQUEST_SOURCE_PROJECT_ID": "2"}, Review{}, errFork},
 		"merge train":   {variables{"CI_MERGE_REQUEST_EVENT_TYPE": "merge_train"}, Review{}, errQueue},
 		"any other CI":  {variables{"BALLAST_FORGE_REQUEST": "7"}, Review{Number: 7}, nil},

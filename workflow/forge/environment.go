@@ -76,6 +76,8 @@ type Review struct {
 	Head string
 	// ChoosesCheckout is true if a step of the job has checked out the files. It may have chosen another branch.
 	ChoosesCheckout bool
+	// CheckedOut stands in for an unknown Head. If the caller sets it, the request's last commit must be one of these.
+	CheckedOut []string
 }
 
 // NoCommentError says why a review rightly posts nothing. It is not a failure.

@@ -381,6 +381,22 @@ func TestAReviewReplacesItsPlanOrFails(t *testing.T) {
 	assert.Contains(t, out, cannotComment)
 }
 
+func TestAnOldJobOfAnyOtherCIDoesNotReplaceThePlan(t *testing.T) {
+	h := newBranch(t, topicA).hosted("github")
+	base := h.git("rev-parse", "HEAD")
+	older := h.commit(topicWith("a", segmentOf("1h")))
+	last := h.commit(topicA + topicC)
+	dropped := h.commit(topicWith("a", segmentOf("2h")))
+	number := h.forge.Open(last)
+	h.git("checkout", h.git("commit-tree", "-p", base, "-p", last, "-m", "Merged by CI", last+"^{tree}"))
+	h.review(exitDone, number, base)
+	for _, commit := range []string{older, dropped} {
+		h.git("checkout", commit)
+		assert.Contains(t, h.review(exitError, number, base), "not at the pull request's last commit")
+		assert.Contains(t, h.comment(number), "1 to create")
+	}
+}
+
 func TestAReviewOfAnotherBranchFailsEvenForAFork(t *testing.T) {
 	h := newBranch(t, topicA).hosted("github")
 	const event = `{"pull_request": {"number": 1, "head": {"sha": %q, "repo": {"full_name": "fork/kafka"}}}}`

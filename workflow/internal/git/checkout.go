@@ -492,6 +492,18 @@ func meansNo(err error) bool {
 	return !isDamaged
 }
 
+// HeadAndMerged returns Head, and also its parents if it is a merge commit.
+func (c *Checkout) HeadAndMerged(ctx context.Context) ([]string, error) {
+	text, err := c.text(ctx, "rev-parse", c.Head+"^@")
+	if err != nil {
+		return nil, err
+	}
+	if parents := strings.Fields(text); len(parents) > 1 {
+		return append(parents, c.Head), nil
+	}
+	return []string{c.Head}, nil
+}
+
 // IsShallow reports whether the repository lacks the start of its history.
 func (c *Checkout) IsShallow(ctx context.Context) (bool, error) {
 	answer, err := c.text(ctx, "rev-parse", "--is-shallow-repository")
