@@ -75,6 +75,7 @@ func (d *delivery) start(ctx context.Context) {
 	go func() {
 		defer close(d.done)
 		d.followRun(ctx)
+		d.forgetMisses()
 		d.err = d.post(ctx, d.latest.Load(), true)
 	}()
 }
@@ -119,6 +120,7 @@ func (d *delivery) followRun(ctx context.Context) {
 			return
 		case <-becomesLong:
 			isLong, posted = true, nil
+			d.forgetMisses()
 		case <-time.After(pause):
 		}
 		switch p := d.latest.Load(); {
@@ -155,7 +157,8 @@ func (d *delivery) post(ctx context.Context, p *progress, isLong bool) (failure 
 		if err == nil && number != 0 && !endsSoon {
 			err = d.postResult(ctx, number, p, result)
 		}
-		if err == nil && p.After != nil && result.IsFinal() {
+		mayGetRequest := number == 0 && result.IsNew && !result.IsEmpty() // The next job asks once more.
+		if err == nil && p.After != nil && result.IsFinal() && !mayGetRequest {
 			d.markDelivered(commits)
 		}
 		if failure = cmp.Or(failure, err); forge.IsUnavailable(err) {
@@ -218,6 +221,11 @@ func (d *delivery) lastRequest(ctx context.Context, merges []journal.Merge) (num
 type lookup struct {
 	commit string
 	later  int
+}
+
+// forgetMisses makes lookUp ask again about commits without a pull request. A forge can lag behind its own push.
+func (d *delivery) forgetMisses() {
+	maps.DeleteFunc(d.requestOf, func(_ lookup, number int) bool { return number == 0 })
 }
 
 // lookUp is forge.Client.RequestOf for a commit that the journal names.

@@ -222,6 +222,15 @@ func TestACommitBelongsOnlyToTheRequestThatHasMergedIt(t *testing.T) {
 	})
 }
 
+func TestACommitBelongsToTheRequestThatGitLabIsStillMerging(t *testing.T) {
+	s := newSite(t, "gitlab")
+	s.Merge(1, "merge")
+	s.replaceInAnswers(`"merged"`, `"locked"`)
+	number, err := s.job().RequestOf(t.Context(), "merge", 0)
+	require.NoError(t, err)
+	assert.Equal(t, 1, number)
+}
+
 func TestAFailureSaysWhatToDo(t *testing.T) {
 	for name, test := range map[string]struct {
 		fault forgetest.Fault

@@ -60,6 +60,9 @@ func (g gitlab) mergedRequests(ctx context.Context, commit string, _ int) ([]int
 	path := g.path("/repository/commits/%s/merge_requests?per_page=%d", commit, pageSize)
 	all, err := get[[]gitlabRequest](ctx, g.server, path)
 	merged := lists.Filter(all, func(r gitlabRequest) bool { return r.State == "merged" })
+	if len(merged) == 0 { // GitLab pushes the commit before it unlocks the request.
+		merged = lists.Filter(all, func(r gitlabRequest) bool { return r.State == "locked" })
+	}
 	return lists.Map(merged, func(r gitlabRequest) int { return r.IID }), err
 }
 

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -152,7 +153,7 @@ func TestARebasedRequestGetsOneResultForAllItsCommits(t *testing.T) {
 			assert.Contains(t, h.comment(number), "-target topic.a:segment.ms")
 			assert.Contains(t, h.comment(number), "Created `c`")
 			assert.NotContains(t, h.comment(number), "`b`")
-			assert.Len(t, h.waitingCommits(), 3)
+			assert.Len(t, h.waitingCommits(), 4, "the next job asks again about the pushed commit")
 		})
 	}
 }
@@ -315,6 +316,34 @@ func TestTheNextJobPostsWhatTheForgeHasRefused(t *testing.T) {
 			assert.Empty(t, h.waitingCommits())
 		})
 	}
+}
+
+func TestTheNextJobAsksOnceMoreAboutACommitWithoutARequest(t *testing.T) {
+	h := newBranch(t, topicA).hosted("github")
+	late := h.commit(topicA + topicC)
+	h.commit(topicWith("a", segmentOf("1h")) + topicC)
+	h.commentingJob(exitDone)
+	number := h.merged(late)
+	h.commentingJob(exitDone)
+	assert.Contains(t, h.comment(number), ": applied\n")
+	assert.Empty(t, h.waitingCommits())
+}
+
+func TestALongJobFindsARequestThatTheForgeShowsLate(t *testing.T) {
+	slow.Test(t, "waits for an early result")
+	h := newBranch(t, topicA+topicB).hosted("github")
+	h.neverStopWaitingForA()
+	commit, number := h.commit(topicA+topicB+drainOf2), h.forge.Open("")
+	catchUp := sync.OnceFunc(func() {
+		h.forge.Merge(number, commit)
+		h.box.ResumeMove("a", 0)
+	})
+	h.forge.Fail(func(w http.ResponseWriter, r *http.Request, healthy http.Handler) {
+		healthy.ServeHTTP(w, r)
+		catchUp()
+	})
+	h.commentingJob(exitDone)
+	assert.Contains(t, h.comment(number), "Broker 2 is empty")
 }
 
 func TestALockedConversationHoldsUpNoOtherResult(t *testing.T) {
