@@ -157,6 +157,9 @@ func (m *Merge) changedAddresses(changes []*change) map[string][]plans.Address {
 			changed[commit] = append(changed[commit], key.Address)
 		}
 	}
+	for b := range m.Skipped.fixedBy { // Its errors hide what exactly it changes.
+		changed[b.commit] = append(changed[b.commit], b.owner)
+	}
 	return changed
 }
 
@@ -202,6 +205,9 @@ func (m *Merge) replacements(changes []*change) map[string]string {
 		for _, st := range steps {
 			replace(key, m.commitOfFiles(st.commit), m.commitOf(key))
 		}
+	}
+	for b, fix := range m.Skipped.fixedBy {
+		replace(plans.Key{Address: b.owner}, b.commit, m.commitOfFiles(fix))
 	}
 	return replacedBy
 }

@@ -39,9 +39,17 @@ type Skipped struct {
 	isPassedOver map[string]bool
 	// causedErrors has the commits that ownErrors blames for errors. The keys are the results of ownerOf.
 	causedErrors map[plans.Address][]string
+	// fixedBy has, for the entries of causedErrors, the first later commit in which the owner has no errors.
+	fixedBy map[breakage]string
 	// lastToEditBalance and lastToEditUndeclared are the latest commits that change the balance, and the rules for
 	// undeclared topics. Such changes can lack a step, because they depend on the live cluster.
 	lastToEditBalance, lastToEditUndeclared string
+}
+
+// breakage is an entry of Skipped.causedErrors.
+type breakage struct {
+	owner  plans.Address
+	commit string
 }
 
 // step is the change of a key by one commit.
@@ -92,7 +100,10 @@ func ReadSkipped(
 
 // skippedAfter returns a Skipped without steps, to which advanceTo can add the commits after base.
 func skippedAfter(base *declarations) Skipped {
-	return Skipped{steps: map[plans.Key][]step{}, last: base, causedErrors: map[plans.Address][]string{}}
+	return Skipped{
+		steps: map[plans.Key][]step{}, last: base,
+		causedErrors: map[plans.Address][]string{}, fixedBy: map[breakage]string{},
+	}
 }
 
 // advanceTo adds the steps from s.last to v, which is the next commit, and moves s.last on to v.
@@ -116,7 +127,23 @@ func (s *Skipped) advanceTo(v *Version) {
 			s.causedErrors[owner] = append(s.causedErrors[owner], v.Commit)
 		}
 	}
+	s.noteFixes(v)
 	s.last = next
+}
+
+// noteFixes adds the errors that end with a commit to s.fixedBy.
+func (s *Skipped) noteFixes(v *Version) {
+	isBroken := map[plans.Address]bool{}
+	for _, d := range lists.Filter(v.Diagnostics, IsIsolated) {
+		isBroken[ownerOf(addressOf(d), v)] = true
+	}
+	for owner, commits := range s.causedErrors {
+		for _, commit := range commits {
+			if b := (breakage{owner, commit}); !isBroken[owner] && s.fixedBy[b] == "" {
+				s.fixedBy[b] = v.Commit
+			}
+		}
+	}
 }
 
 // rulesForUndeclared describes the blocks that can apply to topics without a block.

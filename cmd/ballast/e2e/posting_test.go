@@ -177,6 +177,22 @@ func TestTheRepairOfATeamSaysThatItIncludesOthersChanges(t *testing.T) {
 	}
 }
 
+func TestABrokenRequestThatSharesAJobWithItsFixPointsToThatFix(t *testing.T) {
+	const team = `team "one" { topics = ["c*"] }`
+	h := newBranch(t, team).hosted("github")
+	commit := func(text string) string {
+		h.write("teams/one/main.hcl", text)
+		return h.commit(team)
+	}
+	broken := h.merged(commit(topicC + "{"))
+	draft, fix := commit(topicC+"{{"), commit(topicC)
+	repair := h.merged(draft, fix)
+	commit(topicC + "# a comment\n")
+	h.commentingJob(exitDone)
+	assert.Regexp(t, `(?s)replaced by a later merge.*changes team.*one.*commit `+fix[:12], h.comment(broken))
+	assert.Contains(t, h.comment(repair), ": applied")
+}
+
 func TestEachKindOfChangeIsInItsOwnResult(t *testing.T) {
 	h := newBranch(t, topicA+topicB, readACL("User:old", "a")).hosted("github")
 	files, requestOf := topicA+topicB, map[string]int{}
