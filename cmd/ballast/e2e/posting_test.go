@@ -525,3 +525,26 @@ func TestNoConfigurationCanReadTheToken(t *testing.T) {
 		assert.NotContains(t, h.comment(number), forgetest.Token, attack.text)
 	}
 }
+
+func TestNoSymlinkOfATeamLeadsToTheToken(t *testing.T) {
+	toRoot := strings.Repeat("../", 30)
+	for name, attack := range map[string]struct{ link, target, reads string }{
+		"a configuration file": {"link.hcl", "/proc/self/environ", "link.hcl"},
+		"a relative link":      {"link", toRoot + "proc/self/environ", "link"},
+		"a directory":          {"link", "/proc/self", "link/environ"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const team = `team "one" { topics = ["c*"] }`
+			h := newBranch(t, team).hosted("github")
+			h.write("teams/one/c.hcl", topicWith("c", `config = { "cleanup.policy" = file("teams/one/`+attack.reads+`") }`))
+			require.NoError(t, os.Symlink(attack.target, filepath.Join(h.dir, "teams/one", attack.link)))
+			commit := h.commit(team)
+			number := h.forge.Open(commit)
+			assert.Contains(t, h.review(exitError, number, "HEAD~1"), "symlink")
+			h.forge.Merge(number, commit)
+			h.commentingJob(exitPartWay)
+			assert.Len(t, h.forge.Comments(number), 2)
+			assert.NotContains(t, strings.Join(h.forge.Comments(number), ""), forgetest.Token)
+		})
+	}
+}
