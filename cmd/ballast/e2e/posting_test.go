@@ -242,7 +242,7 @@ func TestASmallMergeGetsItsResultDuringADrain(t *testing.T) {
 	small := h.merged(h.commit(topicWith("a", segmentOf("1h")) + topicB + topicC + drainOf2))
 	_, end := h.start("apply", "-changed")
 	h.awaitComment(small, ": applied\n")
-	assert.Contains(t, h.comment(small), "An earlier merge is still open")
+	assert.Contains(t, h.comment(small), "At the time of this comment: An earlier merge is still open")
 	assert.True(t, aMoves(h.box.Snapshot()))
 	assert.NotContains(t, h.comment(drain), ": applied")
 

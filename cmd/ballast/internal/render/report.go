@@ -68,7 +68,7 @@ func ResultComment(a Outcome, r merge.Result, o layout.Options) string {
 		m.paragraphs(vital, "", "**Warning:** "+layout.Prose(warning))
 	}
 	if len(r.Earlier) > 0 {
-		m.say("%s", earlierWorkWords(r.Earlier, a.Result, o))
+		m.say("At the time of this comment: %s", earlierWorkWords(r.Earlier, a.Result, o))
 	} else if stopped := a.Result; r.IsFinal() && stopped.Reason != "" && !stopped.Finished && !a.IsHandedOver {
 		m.say("The job has not finished all its work: %s.", phrase.JoinLines(stopped.Reason))
 	}
