@@ -17,7 +17,8 @@ jobs:
     concurrency: kafka-check-${{ github.ref }}
     env: { KAFKA_USER: ballast-reader, KAFKA_PASSWORD: "${{ secrets.KAFKA_READER_PASSWORD }}" }
     steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - name: Check out
+        uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { fetch-depth: 0, persist-credentials: false }
       - name: Review the pull request
         if: github.event.pull_request.state == 'open'

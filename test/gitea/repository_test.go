@@ -133,7 +133,7 @@ func (r *repository) expectRun(conclusion string) (log string) {
 	return r.expectEnd(r.nextRun(), conclusion)
 }
 
-// poll is wait.Until with fewer calls, because Gitea hashes the password for each request.
+// poll is wait.Until with fewer calls, which leaves the processors to Gitea and its jobs.
 func (r *repository) poll(what string, condition func() bool) {
 	r.Helper()
 	tick := time.Tick(time.Second)

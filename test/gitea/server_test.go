@@ -11,6 +11,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -27,6 +28,8 @@ const owner, password = "team", "only-on-loopback"
 type server struct {
 	*testing.T
 	dir, url string
+	// stopRunner ends the runner. Jobs then wait until startRunner is called.
+	stopRunner func()
 }
 
 // settings is Gitea's app.ini. It starts no scheduled jobs, because the time of day must not change the story.
@@ -45,6 +48,8 @@ SQLITE_JOURNAL_MODE = WAL
 SQLITE_TIMEOUT = 60000
 [security]
 INSTALL_LOCK = true
+; Each request hashes the password, so use few rounds.
+PASSWORD_HASH_ALGO = pbkdf2$100$50
 [service]
 DISABLE_REGISTRATION = true
 [actions]
@@ -55,10 +60,11 @@ ENABLED = false
 ENABLED = false
 `
 
-// runnerSettings lets a review run beside an apply.
+// runnerSettings lets a review run beside an apply. A fetch that times out would lose its job.
 const runnerSettings = `runner:
   capacity: 3
   timeout: 72h
+  fetch_timeout: 2m
   fetch_interval: 1s
   fetch_interval_max: 1s
   labels: ["self-hosted:host", "kafka:host"]
@@ -94,8 +100,12 @@ func startServer(t *testing.T, dir string) *server {
 	s.write(dir+"/runner.yml", fmt.Sprintf(runnerSettings, dir+"/jobs"))
 	s.run(s.command(dir, *runner, "--config", "runner.yml", "register", "--no-interactive",
 		"--instance", s.url, "--token", registration.Token))
-	s.start(s.command(dir, *runner, "--config", "runner.yml", "daemon"), "runner.log")
+	s.startRunner()
 	return s
+}
+
+func (s *server) startRunner() {
+	s.stopRunner = s.start(s.command(s.dir, *runner, "--config", "runner.yml", "daemon"), "runner.log")
 }
 
 // command prepares a program. Its environment has ballast on the PATH, and none of the developer's settings.
@@ -116,16 +126,19 @@ func (s *server) run(cmd *exec.Cmd) string {
 	return strings.TrimSpace(string(out))
 }
 
-// start starts a program that runs until the test ends.
-func (s *server) start(cmd *exec.Cmd, logName string) {
-	log, err := os.Create(filepath.Join(s.dir, logName))
+// start starts a program that runs until the test ends, or until stop is called.
+func (s *server) start(cmd *exec.Cmd, logName string) (stop func()) {
+	log, err := os.OpenFile(filepath.Join(s.dir, logName), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	require.NoError(s, err)
 	cmd.Stdout, cmd.Stderr = log, log
 	require.NoError(s, cmd.Start())
-	s.Cleanup(func() {
+	stop = sync.OnceFunc(func() {
+		cmd.Cancel()
 		cmd.Wait()
 		log.Close()
 	})
+	s.Cleanup(stop)
+	return stop
 }
 
 func (s *server) write(file, text string) {

@@ -166,17 +166,21 @@ func (s *story) reviewed(title string, first files, more ...files) int {
 	return request
 }
 
-// Each merge cancels the job of the one before, unless that has ended. So one job can do the work of all three.
+// No runner is free, and each merge cancels the job of the one before. So the last job does the work of all three.
 func (s *story) mergeThreeInARow() {
 	deletes := s.reviewed("Delete returns", files{"kafka/returns.hcl": `absent_topic "returns" {}`})
 	creates := s.reviewed("Add clicks and views",
 		files{"kafka/clicks.hcl": newTopic("clicks")}, files{"kafka/views.hcl": newTopic("views")})
 	harmless := s.reviewed("Add a note", files{"kafka/note.hcl": "# Ask before you drain a broker.\n"})
+	s.stopRunner()
 	s.merge(deletes, "squash")
-	s.nextRun()
+	firstJob := s.nextRun()
 	s.merge(creates, "rebase")
-	s.nextRun()
+	secondJob := s.nextRun()
 	s.merge(harmless, "merge")
+	s.expectEnd(firstJob, "cancelled")
+	s.expectEnd(secondJob, "cancelled")
+	s.startRunner()
 	s.expectRun("success")
 
 	s.expectComments(deletes, "1 to delete", ": applied.*returns")
@@ -213,7 +217,7 @@ func (s *story) handOverADrain() {
 	s.expectRun("success")
 	s.expectComments(drain, "drains broker 3", `: applied\n.*Broker 3 is empty`)
 	s.expectComments(small, "1 to create", ": applied.*audit")
-	assert.NotRegexp(s, "(?i)broker 3", s.result(small))
+	assert.NotRegexp(s, "(?i)moved|copied|is empty", s.result(small), "it claims nothing of the drain")
 	s.expectComments(faster, "changes the apply block", ": applied")
 	wait.Until(s, "the broker is empty, and no throttle is left", func() bool {
 		orders := s.snapshot().Topic("orders")
