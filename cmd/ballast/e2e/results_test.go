@@ -263,7 +263,7 @@ func TestTheWorkflowsPostEachResultOnItsOwnRequest(t *testing.T) {
 			d.merge(waiting)
 			apply(exitPartWay, "")
 			d.checkComments(skipped, "1 to create", ": applied\n")
-			d.checkComments(waiting, "1 to create", ": applied in part")
+			d.checkComments(waiting, "1 to create", ": still pending")
 
 			require.NoError(t, box.RestartBroker(5))
 			d.await("all replicas are in sync", func(s *state.Snapshot) bool {
