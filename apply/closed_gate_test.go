@@ -1,26 +1,29 @@
 package apply_test
 
 import (
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/apply"
 	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // newSlowDrainLab returns a lab that drains broker 1, one partition at a time. The topic "audit" refuses writes without
 // broker 6.
 func newSlowDrainLab(t *testing.T) (*lab, *config.Desired) {
 	l := newLab(t,
-		liveTopic("orders", 100*mb, list(3, 1), list(3, 1), list(3, 1)),
-		liveTopic("logs", 10*mb, list(4)),
-		withOverride(liveTopic("audit", 10*mb, list(4, 6)), state.MinISRConfig, "2"))
+		given.SizedTopic("orders", 100*mb, given.On(3, 1), given.On(3, 1), given.On(3, 1)),
+		given.SizedTopic("logs", 10*mb, given.On(4)),
+		given.WithOverrides(given.SizedTopic("audit", 10*mb, given.On(4, 6)), state.MinISRConfig, "2"))
 	orders := declaredTopic("orders", 3, 2)
-	orders.Replicas.Brokers = list(1, 2, 3)
+	orders.Replicas.Brokers = given.On(1, 2, 3)
 	d := draining(desiredState(5*mb, orders), 1)
 	d.Apply.MaxBatchPartitions = 1
 	return l, d
@@ -29,7 +32,7 @@ func newSlowDrainLab(t *testing.T) (*lab, *config.Desired) {
 // newClosedGateLab returns a lab whose drain an outage has stopped, with two moves left.
 func newClosedGateLab(t *testing.T) (*lab, *config.Desired) {
 	l, d := newSlowDrainLab(t)
-	l.once(copying, func() { l.must(l.StopBroker(6)) })
+	l.once(copying, func() { require.NoError(l, l.StopBroker(6)) })
 	l.expectBlocker(l.expectStopped(l.plan(d)), "min_isr", "audit-0")
 	l.onEvent = nil
 	return l, d
@@ -38,9 +41,10 @@ func newClosedGateLab(t *testing.T) (*lab, *config.Desired) {
 func (l *lab) expectHeldDrain(d *config.Desired) {
 	l.Helper()
 	res := l.expectStopped(l.plan(d))
-	if !res.WaitsForOutage() || res.Moves.All-res.Moves.Done != 2 || len(res.InFlight) > 0 || res.Elapsed > 30 {
-		l.Fatalf("got %+v, want a run that stops at once, and leaves two moves\n%s", res, l.eventLog())
-	}
+	require.True(l, res.WaitsForOutage(), "%+v", res)
+	require.Equal(l, 2, res.Moves.All-res.Moves.Done)
+	require.Empty(l, res.InFlight)
+	require.LessOrEqual(l, res.Elapsed, 30.0)
 }
 
 func TestAClosedGateStaysClosed(t *testing.T) {
@@ -55,19 +59,20 @@ func TestAClosedGateStaysClosed(t *testing.T) {
 			l.expectHeldDrain(d)
 		},
 		"an election": func(l *lab, _ *config.Desired) {
-			l.must(l.StopBroker(3))
-			l.must(l.RestartBroker(3))
+			require.NoError(l, l.StopBroker(3))
+			require.NoError(l, l.RestartBroker(3))
 			l.passTime(time.Minute)
 			l.journal(func(j *journal.Journal) {
-				_, err := apply.Elect(l.Context(), l.env(j), func(string, state.BrokerID) bool { return true }, config.DefaultApply().Elections)
-				l.must(err)
+				_, err := apply.Elect(l.Context(), l.env(j), func(string, state.BrokerID) bool { return true },
+					config.DefaultApply().Elections)
+				require.NoError(l, err)
 			})
 		},
 		"newer work with copies": func(l *lab, d *config.Desired) {
-			d.Topics = append(d.Topics, pinnedTopic("logs", list(5)))
-			if l.expectHeldDrain(d); l.partition("logs", 0).Leader != 5 {
-				l.Errorf("the outage has held back work that is newer than itself\n%s", l.eventLog())
-			}
+			d.Topics = append(d.Topics, pinnedTopic("logs", given.On(5)))
+			l.expectHeldDrain(d)
+			assert.Equal(l, state.BrokerID(5), l.partition("logs", 0).Leader,
+				"the outage has held back work that is newer than itself")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -77,15 +82,13 @@ func TestAClosedGateStaysClosed(t *testing.T) {
 			l.expectHeldDrain(d)
 			l.expectHeldDrain(d)
 			l.expectMessage("has held back this work since 2026-01-01T00:00:0")
-			if gates := l.recorded().ClosedGates(l.Snapshot()); len(gates) != 1 || !strings.Contains(gates[0].Summary, "broker 1 since") {
-				t.Errorf("got %+v, want one closed gate", gates)
-			}
-			l.must(l.RestartBroker(6))
+			gates := l.recorded().ClosedGates(l.Snapshot())
+			require.Len(t, gates, 1)
+			assert.Contains(t, gates[0].Summary, "broker 1 since", "want one closed gate")
+			require.NoError(l, l.RestartBroker(6))
 			l.passTime(time.Minute)
 			l.expectDone(l.plan(d))
-			if left := l.recorded().Baselines; len(left) > 0 {
-				t.Errorf("finished work has left %+v", left)
-			}
+			assert.Empty(t, l.recorded().Baselines)
 		})
 	}
 }
@@ -94,7 +97,7 @@ func TestAnOutageBetweenTwoRunsClosesTheGate(t *testing.T) {
 	t.Parallel()
 	l, d := newSlowDrainLab(t)
 	l.applyInterrupted(l.plan(d))
-	l.must(l.StopBroker(6))
+	require.NoError(l, l.StopBroker(6))
 	l.passTime(time.Minute)
 	l.expectHeldDrain(d)
 }
@@ -102,7 +105,7 @@ func TestAnOutageBetweenTwoRunsClosesTheGate(t *testing.T) {
 func TestAnOutageFromBeforeTheWorkHoldsNoRun(t *testing.T) {
 	t.Parallel()
 	l, d := newSlowDrainLab(t)
-	l.must(l.StopBroker(6))
+	require.NoError(l, l.StopBroker(6))
 	l.applyInterrupted(l.plan(d))
 	l.expectDone(l.plan(d))
 }
@@ -110,12 +113,12 @@ func TestAnOutageFromBeforeTheWorkHoldsNoRun(t *testing.T) {
 func TestAnOlderOutageCountsIfItComesBack(t *testing.T) {
 	t.Parallel()
 	l, d := newSlowDrainLab(t)
-	l.must(l.StopBroker(6))
+	require.NoError(l, l.StopBroker(6))
 	l.applyInterrupted(l.plan(d))
-	l.must(l.RestartBroker(6))
+	require.NoError(l, l.RestartBroker(6))
 	l.passTime(time.Minute)
 	l.expectDone(l.planOtherTopic("new"))
-	l.must(l.StopBroker(6))
+	require.NoError(l, l.StopBroker(6))
 	l.expectHeldDrain(d)
 }
 
@@ -133,7 +136,7 @@ func TestAnIgnoredOutageExcusesNoOther(t *testing.T) {
 	t.Parallel()
 	l, d := newClosedGateLab(t)
 	l.configureRun = func(o *apply.Options) { o.IgnoreOutage = true }
-	l.once(copying, func() { l.must(l.StopBroker(4)) })
+	l.once(copying, func() { require.NoError(l, l.StopBroker(4)) })
 	l.expectBlocker(l.expectStopped(l.plan(d)), "offline", "it lost its leader")
 }
 
@@ -151,15 +154,17 @@ func TestARunThatEndsAnOutageFinishesTheHeldWork(t *testing.T) {
 			d.Brokers = append(d.Brokers, config.Broker{ID: 6, Dead: true})
 			d.Apply.GateTimeout = 1
 		},
-		"a lower min ISR": func(d *config.Desired) { d.Topics = append(d.Topics, withMinISR(declaredTopic("audit", 1, 2), "1")) },
+		"a lower min ISR": func(d *config.Desired) {
+			d.Topics = append(d.Topics, withMinISR(declaredTopic("audit", 1, 2), "1"))
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, d := newClosedGateLab(t)
 			cure(d)
 			l.onEvent = func(e event.Event) {
 				minISR, _ := l.Snapshot().Topic("audit").MinISR()
-				if e.Kind == event.Submitted && e.Partitions[0].Topic == "orders" && len(l.partition("audit", 0).ISR) < minISR {
-					t.Errorf("a move has started during the outage\n%s", l.eventLog())
+				if e.Kind == event.Submitted && e.Partitions[0].Topic == "orders" {
+					assert.GreaterOrEqual(t, len(l.partition("audit", 0).ISR), minISR, "a move has started during the outage")
 				}
 			}
 			l.expectDone(l.plan(d))

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,6 +21,7 @@ import (
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/checker/harness"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -27,7 +30,10 @@ import (
 func TestAnswersToWritesAreLateLostOrNotController(t *testing.T) {
 	slow.Test(t, "tries a fault at every request")
 	t.Parallel()
-	for _, key := range []kmsg.Key{kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments, kmsg.ElectLeaders, kmsg.DeleteTopics} {
+	for _, key := range []kmsg.Key{
+		kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments,
+		kmsg.ElectLeaders, kmsg.DeleteTopics,
+	} {
 		for name, order := range map[string]func(*lab){
 			"not controller": func(l *lab) { l.InjectFault(sandbox.Fault{Key: int16(key), Code: 41, Times: 2}) },
 			"lost request":   func(l *lab) { l.InjectFault(sandbox.Fault{Key: int16(key), NoRequest: true, Times: 2}) },
@@ -52,7 +58,9 @@ func TestAnswersToWritesAreLateLostOrNotController(t *testing.T) {
 func TestAnswersToQuestionsAreLateOrLost(t *testing.T) {
 	slow.Test(t, "tries a fault at every request")
 	t.Parallel()
-	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.ListPartitionReassignments, kmsg.DescribeConfigs, kmsg.DescribeLogDirs, kmsg.ListOffsets} {
+	for _, key := range []kmsg.Key{
+		kmsg.Metadata, kmsg.ListPartitionReassignments, kmsg.DescribeConfigs, kmsg.DescribeLogDirs, kmsg.ListOffsets,
+	} {
 		for name, order := range map[string]func(*lab){
 			"lost request": func(l *lab) { l.InjectFault(sandbox.Fault{Key: int16(key), NoRequest: true, Times: 5}) },
 			"lost answer":  func(l *lab) { l.InjectFault(sandbox.Fault{Key: int16(key), NoAnswer: true, Times: 5}) },
@@ -60,7 +68,7 @@ func TestAnswersToQuestionsAreLateOrLost(t *testing.T) {
 		} {
 			t.Run(kmsg.NameForKey(int16(key))+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				l := newLab(t, liveTopic("old", 0, list(1)), liveTopic("orders", 20*mb, list(1), list(3)))
+				l := newLab(t, given.SizedTopic("old", 0, given.On(1)), given.SizedTopic("orders", 20*mb, given.On(1), given.On(3)))
 				d := desiredState(5*mb, declaredTopic("orders", 3, 2))
 				d.Absent = []config.AbsentTopic{{Name: "old"}}
 				l.once(copying, func() { order(l) })
@@ -73,9 +81,9 @@ func TestAnswersToQuestionsAreLateOrLost(t *testing.T) {
 // Before Kafka 4.0, a plan cannot see that a broker which is down was also unregistered.
 func TestARefusedListNamesItsBrokerThatIsDown(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", mb, list(1, 2)))
-	l.must(l.KillBroker(2))
-	p := l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 2, 3))))
+	l := newLab(t, given.SizedTopic("orders", mb, given.On(1, 2)))
+	require.NoError(l, l.KillBroker(2))
+	p := l.plan(desiredState(5*mb, pinnedTopic("orders", given.On(1, 2, 3))))
 	l.InjectFault(sandbox.Fault{Key: int16(kmsg.AlterPartitionAssignments), Code: kerr.InvalidReplicaAssignment.Code})
 	l.apply(p)
 	l.expectMessage("Broker 2 is down, and may be unregistered")
@@ -83,31 +91,34 @@ func TestARefusedListNamesItsBrokerThatIsDown(t *testing.T) {
 
 func TestTheSourcesLeaderDies(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", 100*mb, list(2, 3)))
-	p := l.plan(desiredState(5*mb, pinnedTopic("orders", list(2, 3, 5))))
-	l.once(copying, func() { l.must(l.KillBroker(2)) })
+	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(2, 3)))
+	p := l.plan(desiredState(5*mb, pinnedTopic("orders", given.On(2, 3, 5))))
+	l.once(copying, func() { require.NoError(l, l.KillBroker(2)) })
 	// Broker 2 is down, so its throttle cannot be removed. The exit code is therefore not checked.
 	res := l.apply(p)
-	if q := l.partition("orders", 0); q.Leader != 3 || !slices.Contains(q.ISR, 5) || res.Moves.Done != 1 {
-		t.Errorf("want Leader = 3, 5 in ISR and Moves.Done = 1, got %+v\n%s", q, l.eventLog())
-	}
+	q := l.partition("orders", 0)
+	assert.Equal(t, state.BrokerID(3), q.Leader)
+	assert.Contains(t, q.ISR, state.BrokerID(5))
+	assert.Equal(t, 1, res.Moves.Done)
 }
 
 // The receiving broker dies during a move. After stall_timeout, apply stops waiting for it,
 // finishes the other moves and keeps the throttle. Once the broker is back, a new run succeeds.
 func TestTheTargetDiesAndComesBack(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)), liveTopic("other", 1000*mb, list(2)))
-	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)), pinnedTopic("other", list(2, 4)))
+	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1, 3)), given.SizedTopic("other", 1000*mb, given.On(2)))
+	d := desiredState(5*mb, pinnedTopic("orders", given.On(1, 3, 5)), pinnedTopic("other", given.On(2, 4)))
 	p := l.plan(d)
-	l.once(copying, func() { l.must(l.KillBroker(5)) })
+	l.once(copying, func() { require.NoError(l, l.KillBroker(5)) })
 	res := l.expectStopped(p)
 	l.expectBlocker(res, "stall", "broker 5 is down, but should get replicas")
-	if len(res.Blockers) != 1 || len(res.InFlight) != 1 || len(res.Throttles) == 0 || res.Next == nil || !res.CanCancel || res.Moves.Done != 1 {
-		t.Errorf("want len(Blockers) = 1, len(InFlight) = 1, Throttles not empty, a command in Next, CanCancel = true and Moves.Done = 1, got %+v\n%s",
-			res, l.eventLog())
-	}
-	l.must(l.RestartBroker(5))
+	assert.Len(t, res.Blockers, 1)
+	assert.Len(t, res.InFlight, 1)
+	assert.NotEmpty(t, res.Throttles)
+	assert.NotNil(t, res.Next)
+	assert.True(t, res.CanCancel)
+	assert.Equal(t, 1, res.Moves.Done)
+	require.NoError(l, l.RestartBroker(5))
 	l.clock.Advance(time.Second)
 	l.onEvent = nil
 	l.expectDone(l.plan(d))
@@ -118,13 +129,13 @@ func TestProgressNamesADownBrokerInsteadOfTheTimeLeft(t *testing.T) {
 	t.Parallel()
 	for role, id := range map[string]state.BrokerID{"the receiver": 5, "the only source": 1} {
 		t.Run(role, func(t *testing.T) {
-			l := newLab(t, liveTopic("orders", 500*mb, list(1)), liveTopic("other", 1000*mb, list(2)))
-			p := l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 5)), pinnedTopic("other", list(2, 4))))
+			l := newLab(t, given.SizedTopic("orders", 500*mb, given.On(1)), given.SizedTopic("other", 1000*mb, given.On(2)))
+			p := l.plan(desiredState(5*mb, pinnedTopic("orders", given.On(1, 5)), pinnedTopic("other", given.On(2, 4))))
 			var killed, back time.Time
 			l.once(copying, func() {
-				l.must(l.KillBroker(id))
+				require.NoError(l, l.KillBroker(id))
 				killed = l.clock.Now()
-				l.after(time.Minute, func() { l.must(l.RestartBroker(id)); back = l.clock.Now() })
+				l.after(time.Minute, func() { require.NoError(l, l.RestartBroker(id)); back = l.clock.Now() })
 			})
 			l.expectDone(p)
 			var isNamed, hasEstimateAgain bool
@@ -136,45 +147,45 @@ func TestProgressNamesADownBrokerInsteadOfTheTimeLeft(t *testing.T) {
 				hasEstimate := e.Progress.Left > 0
 				hasEstimateAgain = hasEstimateAgain || (hasEstimate && e.At.After(back))
 				// The rate covers 15 seconds, so it still includes the outage shortly after the restart.
-				if hasEstimate && e.At.After(killed) && e.At.Before(back.Add(5*time.Second)) {
-					t.Errorf("%s after the kill, %.0f seconds are said to be left", e.At.Sub(killed), e.Progress.Left)
+				if hasEstimate && e.At.After(killed) {
+					assert.GreaterOrEqual(t, e.At, back.Add(5*time.Second), e.Message)
 				}
 			}
-			if !isNamed || !hasEstimateAgain {
-				t.Errorf("the broker is named: %t, an estimate returns: %t; want both\n%s", isNamed, hasEstimateAgain, l.eventLog())
-			}
+			assert.True(t, isNamed)
+			assert.True(t, hasEstimateAgain)
 		})
 	}
 }
 
 func TestAStalledMoveIsTakenBackIfThePlanSaysSo(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
-	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
+	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1, 3)))
+	d := desiredState(5*mb, pinnedTopic("orders", given.On(1, 3, 5)))
 	d.Apply.OnFailedGate = config.CancelOnFailedGate
 	p := l.plan(d)
-	l.once(copying, func() { l.must(l.KillBroker(5)) })
-	if res := l.expectStopped(p); len(res.InFlight) != 0 || len(l.messages(event.Canceled)) != 1 || fmt.Sprint(l.partition("orders", 0).Replicas) != "[1 3]" {
-		t.Errorf("want InFlight empty, len(l.messages(event.Canceled)) = 1 and fmt.Sprint(l.partition(orders, 0).Replicas) = %q, got %+v\n%s",
-			"[1 3]", res, l.eventLog())
-	}
+	l.once(copying, func() { require.NoError(l, l.KillBroker(5)) })
+	res := l.expectStopped(p)
+	assert.Empty(t, res.InFlight)
+	assert.Len(t, l.messages(event.Canceled), 1)
+	assert.Equal(t, given.On(1, 3), l.partition("orders", 0).Replicas)
 }
 
 func TestALaterRunWaitsOnlyBrieflyForACopyToABrokerThatIsDown(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
-	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
+	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1, 3)))
+	d := desiredState(5*mb, pinnedTopic("orders", given.On(1, 3, 5)))
 	d.Apply.StallTimeout = 900
 	l.applyInterrupted(l.plan(d))
-	l.must(l.StopBroker(5))
+	require.NoError(l, l.StopBroker(5))
 	l.passTime(time.Minute)
 	began := l.clock.Now()
 	l.configureRun = func(o *apply.Options) { o.Began = began.Add(-5 * time.Minute) } // It has waited for the lock.
 	l.expectBlocker(l.expectStopped(l.tryPlan(d)), "stall", "broker 5 is down")
-	if took := l.clock.Now().Sub(began); took < time.Minute || took > 2*time.Minute || len(l.partition("orders", 0).Adding) == 0 {
-		t.Errorf("the run took %s, want it to wait a minute and to leave the move\n%s", took, l.eventLog())
-	}
-	l.must(l.RestartBroker(5))
+	took := l.clock.Now().Sub(began)
+	assert.GreaterOrEqual(t, took, time.Minute)
+	assert.LessOrEqual(t, took, 2*time.Minute)
+	assert.NotEmpty(t, l.partition("orders", 0).Adding)
+	require.NoError(l, l.RestartBroker(5))
 	l.expectDone(l.plan(d))
 }
 
@@ -184,14 +195,12 @@ func TestNothingIsSubmittedToABrokerThatHasDied(t *testing.T) {
 	t.Parallel()
 	l, d := newSlowCopyLab(t)
 	p := l.plan(d)
-	l.once(func(e event.Event) bool { return e.Kind == event.ThrottleSet }, func() { l.must(l.StopBroker(5)) })
+	l.once(func(e event.Event) bool { return e.Kind == event.ThrottleSet }, func() { require.NoError(l, l.StopBroker(5)) })
 	back := time.Time{}
-	l.after(time.Minute, func() { l.must(l.RestartBroker(5)); back = l.clock.Now() })
+	l.after(time.Minute, func() { require.NoError(l, l.RestartBroker(5)); back = l.clock.Now() })
 	l.expectDone(p)
 	for _, r := range l.Requests(int16(kmsg.AlterPartitionAssignments)) {
-		if r.At.Before(back) {
-			t.Errorf("submitted while the broker was dead\n%s", l.eventLog())
-		}
+		assert.GreaterOrEqual(t, r.At, back, "submitted while the broker was dead")
 	}
 	l.expectConverged(d, "")
 }
@@ -206,9 +215,17 @@ func TestWhatSomebodyElseChanges(t *testing.T) {
 		topic, why string
 		change     func(*lab) error
 	}{
-		{"orders", `retention.ms is now 7 ms`, func(l *lab) error { return l.ForeignConfig(topic("orders"), "retention.ms", ptr("7")) }},
+		{
+			"orders",
+			`retention.ms is now 7 ms`,
+			func(l *lab) error { return l.ForeignConfig(topic("orders"), "retention.ms", new("7")) },
+		},
 		{"orders", "it no longer exists", func(l *lab) error { return l.ForeignDelete("orders") }},
-		{"orders", "it already exists, but it has 5 partitions", func(l *lab) error { return l.ForeignPartitions("orders", 5) }},
+		{
+			"orders",
+			"it already exists, but it has 5 partitions",
+			func(l *lab) error { return l.ForeignPartitions("orders", 5) },
+		},
 		{"orders", "its replicas are now [4]", func(l *lab) error {
 			return errors.Join(l.ForeignReassignment("orders", 0, 4))
 		}},
@@ -218,37 +235,32 @@ func TestWhatSomebodyElseChanges(t *testing.T) {
 			t.Parallel()
 			l, d := newAllStepsLab(t)
 			p := l.plan(d)
-			l.once(began, func() { l.must(c.change(l)) })
+			l.once(began, func() { require.NoError(l, c.change(l)) })
 			res := l.expectStopped(p)
-			if len(res.Failed) == 0 || res.Failed[0].Topic != c.topic || !strings.Contains(res.Failed[0].Why, strings.TrimPrefix(c.why, "it already exists, but ")) {
-				t.Errorf("want %q: %+v\n%s", c.why, res.Failed, l.eventLog())
-			}
-			if !res.Outdated {
-				t.Error("the result does not ask for a new plan")
-			}
+			require.NotEmpty(t, res.Failed)
+			assert.Equal(t, c.topic, res.Failed[0].Topic)
+			assert.Contains(t, res.Failed[0].Why, strings.TrimPrefix(c.why, "it already exists, but "))
+			assert.True(t, res.Outdated, "the result does not ask for a new plan")
 			for _, x := range slices.Concat(res.Failed, res.Left, res.Deferred) {
-				if x.Topic != c.topic {
-					t.Errorf("topic %s is left, too: %+v", x.Topic, x)
-				}
+				assert.Equal(t, c.topic, x.Topic, "%+v", x)
 			}
-			if l.Sandbox.Snapshot().Topic("old") != nil {
-				t.Error("other topics did not go on")
-			}
+			assert.Nil(t, l.Sandbox.Snapshot().Topic("old"), "other topics did not go on")
 		})
 	}
 }
 
 func TestAMoveIsTakenBackBySomebodyElse(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", 100*mb, list(1), list(2)))
-	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3), list(2, 4)))
+	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1), given.On(2)))
+	d := desiredState(5*mb, pinnedTopic("orders", given.On(1, 3), given.On(2, 4)))
 	p := l.plan(d)
-	l.once(copying, func() { l.must(l.ForeignReassignment("orders", 0)) })
+	l.once(copying, func() { require.NoError(l, l.ForeignReassignment("orders", 0)) })
 	res := l.expectStopped(p)
-	if len(res.Failed) != 1 || fmt.Sprint(res.Failed[0].Partitions) != "[0]" || !strings.Contains(res.Failed[0].Why, "cancelled its move") || res.Moves.Done != 1 || l.throttles() != "" {
-		t.Errorf("want len(Failed) = 1, fmt.Sprint(Failed[0].Partitions) = %q, %q in Failed[0].Why, Moves.Done = 1 and an empty l.throttles(), got %+v\n%s",
-			"[0]", "cancelled its move", res, l.eventLog())
-	}
+	require.Len(t, res.Failed, 1)
+	assert.Equal(t, []int32{0}, res.Failed[0].Partitions)
+	assert.Contains(t, res.Failed[0].Why, "cancelled its move")
+	assert.Equal(t, 1, res.Moves.Done)
+	assert.Empty(t, l.throttles())
 }
 
 // Apply cannot reach the receiving broker, but still notices the end of the copy. It reports the
@@ -258,12 +270,15 @@ func TestTheNetworkToOneBrokerFails(t *testing.T) {
 	l, d := newSlowCopyLab(t)
 	p := l.plan(d)
 	heal := func() {}
-	l.once(copying, func() { heal = l.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: list(5), NoRequest: true}) })
+	l.once(copying, func() {
+		heal = l.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: given.On(5), NoRequest: true})
+	})
 	res := l.expectStopped(p)
-	if len(res.InFlight) > 0 || len(res.Throttles) != 1 || res.Throttles[0].Resource.Name != "5" || res.Next == nil || len(l.partition("orders", 0).ISR) != 3 {
-		t.Errorf("want InFlight empty, len(Throttles) = 1, Throttles[0].Resource.Name = %q, a command in Next and len(l.partition(orders, 0).ISR) = 3, got %+v\n%s",
-			"5", res, l.eventLog())
-	}
+	assert.Empty(t, res.InFlight)
+	require.Len(t, res.Throttles, 1)
+	assert.Equal(t, "5", res.Throttles[0].Resource.Name)
+	assert.NotNil(t, res.Next)
+	assert.Len(t, l.partition("orders", 0).ISR, 3)
 	heal()
 	l.onEvent = nil
 	l.expectDone(l.planAgain())
@@ -273,8 +288,9 @@ func TestTheNetworkToOneBrokerFails(t *testing.T) {
 // A throttled copy advances in bursts, and it can start late. Neither counts as a stall.
 func TestBurstsAndASlowStartAreNoStall(t *testing.T) {
 	t.Parallel()
-	l := newLabWith(t, func(o *sandbox.Options) { o.SizeStep, o.CopyDelay = 50*mb, 25*time.Second }, liveTopic("orders", 100*mb, list(1)))
-	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3)))
+	l := newLabWith(t, func(o *sandbox.Options) { o.SizeStep, o.CopyDelay = 50*mb, 25*time.Second },
+		given.SizedTopic("orders", 100*mb, given.On(1)))
+	d := desiredState(5*mb, pinnedTopic("orders", given.On(1, 3)))
 	d.Apply.StallTimeout = 20
 	l.mustApply(d)
 }
@@ -283,8 +299,10 @@ func TestBurstsAndASlowStartAreNoStall(t *testing.T) {
 // that.
 func TestMetadataLagsBehind(t *testing.T) {
 	t.Parallel()
-	l := newLabWith(t, func(o *sandbox.Options) { o.MetadataLag = 1500 * time.Millisecond }, ledBy(liveTopic("led", mb, list(1, 3)), 3), liveTopic("old", 0, list(1)), liveTopic("orders", 5*mb, list(1), list(3)))
-	led := pinnedTopic("led", list(1, 3))
+	l := newLabWith(t, func(o *sandbox.Options) { o.MetadataLag = 1500 * time.Millisecond },
+		given.LedBy(given.SizedTopic("led", mb, given.On(1, 3)), 3), given.SizedTopic("old", 0, given.On(1)),
+		given.SizedTopic("orders", 5*mb, given.On(1), given.On(3)))
+	led := pinnedTopic("led", given.On(1, 3))
 	led.Leaders.Balance = config.BalanceTopic
 	d := desiredState(5*mb, led, declaredTopic("new", 2, 1), declaredTopic("orders", 4, 2))
 	d.Absent = []config.AbsentTopic{{Name: "old"}}
@@ -293,9 +311,7 @@ func TestMetadataLagsBehind(t *testing.T) {
 	l.clock.Advance(2 * time.Second)
 	l.expectConverged(d, "")
 	for what, times := range l.submitCounts() {
-		if times > 1 {
-			t.Errorf("%s was submitted %d times, want once\n%s", what, times, l.eventLog())
-		}
+		assert.LessOrEqual(t, times, 1, what)
 	}
 }
 
@@ -314,18 +330,16 @@ func (f *fullDiskLog) Append(ctx context.Context, record []byte) error {
 
 func TestALostSuspendedPlanDoesNotDenyTheWritesOfTheRun(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", 100*mb, list(1)))
-	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
+	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1)))
+	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", given.On(2)))))
 	p := l.plan(desiredState(5*mb, declaredTopic("new", 1, 1)))
 	p.Scope.Limited = true
 	l.journalIn(&fullAfterEndLog{Log: l.log}, func(j *journal.Journal) {
 		res, err := harness.Run(t.Context(), l.checker, apply.Options{Plan: p, Env: l.env(j)})
-		if want := "Nothing more was written"; err != nil || !strings.Contains(res.Reason, want) {
-			t.Errorf("got the reason %q and the error %v, want no error and %q in the reason", res.Reason, err, want)
+		if assert.NoError(t, err) {
+			assert.Contains(t, res.Reason, "Nothing more was written")
 		}
-		if strings.Contains(res.Reason, "Nothing was written") {
-			t.Errorf("the run has created a topic, but says %q", res.Reason)
-		}
+		assert.NotContains(t, res.Reason, "Nothing was written")
 	})
 }
 
@@ -357,13 +371,14 @@ func TestAJournalThatCannotBeWrittenEndsAllWriting(t *testing.T) {
 	p := l.plan(d)
 	l.journalIn(&fullDiskLog{l.log, 6}, func(j *journal.Journal) {
 		res, err := harness.Run(t.Context(), l.checker, apply.Options{Plan: p, Env: l.env(j)})
-		if err != nil || res.Exit != apply.ExitStopped || !strings.Contains(res.Reason, "no space left on device. Nothing more was written") {
-			t.Errorf("got %+v, %v, want no error, Exit = %v and %q in Reason",
-				res, err, apply.ExitStopped, "no space left on device. Nothing more was written")
+		if assert.NoError(t, err) {
+			assert.Equal(t, apply.ExitStopped, res.Exit)
+			assert.Contains(t, res.Reason, "no space left on device. Nothing more was written")
 		}
 	})
 	l.expectDone(l.planAgain())
-	l.expectConverged(d, "broker 1 "+followerRate+"=7777777 (cluster)\n"+l.throttles()[strings.Index(l.throttles(), "\n")+1:])
+	l.expectConverged(d,
+		"broker 1 "+followerRate+"=7777777 (cluster)\n"+l.throttles()[strings.Index(l.throttles(), "\n")+1:])
 }
 
 // Before Kafka 4.3, a move hangs if it keeps a dead replica. Its new replica is in sync, so
@@ -373,13 +388,13 @@ func TestACancelledMoveIsNotTakenForDone(t *testing.T) {
 	l := newLabWith(t, func(o *sandbox.Options) {
 		o.Before43 = true
 		o.MetadataLag = 1500 * time.Millisecond
-	}, liveTopic("orders", 50*mb, list(1, 3)))
-	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
+	}, given.SizedTopic("orders", 50*mb, given.On(1, 3)))
+	d := desiredState(5*mb, pinnedTopic("orders", given.On(1, 3, 5)))
 	d.Apply.OnFailedGate = config.CancelOnFailedGate
-	l.once(copying, func() { l.must(l.StopBroker(3)) })
-	if res := l.expectStopped(l.plan(d)); res.Moves.Done != 0 || len(l.messages(event.Canceled)) != 1 {
-		t.Errorf("want Moves.Done = 0 and len(l.messages(event.Canceled)) = 1, got %+v\n%s", res, l.eventLog())
-	}
+	l.once(copying, func() { require.NoError(l, l.StopBroker(3)) })
+	res := l.expectStopped(l.plan(d))
+	assert.Zero(t, res.Moves.Done)
+	assert.Len(t, l.messages(event.Canceled), 1)
 }
 
 func TestARunWaitsForTheQuotaOfNewPartitions(t *testing.T) {
@@ -392,9 +407,9 @@ func TestARunWaitsForTheQuotaOfNewPartitions(t *testing.T) {
 	began := l.clock.Now()
 	l.mustApply(d)
 	l.expectMessage("Waiting for the quota controller_mutation_rate")
-	if took := l.clock.Now().Sub(began); took < 55*time.Second || took > 70*time.Second {
-		t.Errorf("144 partitions at 2 per second, of which 22 are saved up, took %s, want 55s to 70s", took)
-	}
+	took := l.clock.Now().Sub(began)
+	assert.GreaterOrEqual(t, took, 55*time.Second)
+	assert.LessOrEqual(t, took, 70*time.Second)
 }
 
 func TestARunEndsIfTheQuotaLetsNothingThrough(t *testing.T) {
@@ -407,7 +422,7 @@ func TestARunEndsIfTheQuotaLetsNothingThrough(t *testing.T) {
 
 func TestRefusedPartitionsOfATopicWithMixedFactorsNameThatCause(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", mb, list(1, 3), list(1, 3), list(1)))
+	l := newLab(t, given.SizedTopic("orders", mb, given.On(1, 3), given.On(1, 3), given.On(1)))
 	l.InjectFault(sandbox.Fault{Key: kmsg.CreatePartitions.Int16(), Code: kerr.InvalidReplicaAssignment.Code})
 	l.expectStopped(l.plan(desiredState(mb, declaredTopic("orders", 4, 0))))
 	l.expectMessage("different numbers of replicas")

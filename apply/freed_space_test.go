@@ -15,6 +15,7 @@ import (
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 )
 
 const anHour = "3600000"
@@ -28,7 +29,7 @@ func withShortRetention(t config.Topic) config.Topic {
 func TestACutHoldsNoRepairOfItsTopic(t *testing.T) {
 	for name, answer := range map[string]*kerr.Error{"refused": kerr.PolicyViolation, "retried": kerr.RequestTimedOut} {
 		t.Run(name, func(t *testing.T) {
-			l := newLab(t, liveTopic("orders", 10*mb, list(1, 3), list(1, 3)))
+			l := newLab(t, given.SizedTopic("orders", 10*mb, given.On(1, 3), given.On(1, 3)))
 			require.NoError(t, l.StopBroker(3))
 			d := desiredState(5*mb, withShortRetention(declaredTopic("orders", 2, 2)))
 			d.Brokers = []config.Broker{{ID: 3, Dead: true, Drain: true}}
@@ -58,17 +59,18 @@ func TestACutIsDoneWhileAHigherMinISRWaitsForTheCopy(t *testing.T) {
 
 func TestADeletionHoldsOnlyTheCopyThatNeedsItsSpace(t *testing.T) {
 	start := func(t *testing.T) (*lab, *config.Desired) {
-		l := newLab(t, liveTopic("old", 800*mb, list(2)), liveTopic("orders", 300*mb, list(1), list(3)))
+		l := newLab(t, given.SizedTopic("old", 800*mb, given.On(2)),
+			given.SizedTopic("orders", 300*mb, given.On(1), given.On(3)))
 		require.NoError(t, l.SetDisk(2, 100*mb))
-		d := desiredState(50*mb, pinnedTopic("orders", list(2), list(4)))
+		d := desiredState(50*mb, pinnedTopic("orders", given.On(2), given.On(4)))
 		d.Absent = []config.AbsentTopic{{Name: "old", MaxBytes: 800 * mb}}
 		return l, d
 	}
 	t.Run("until Kafka has freed it", func(t *testing.T) {
 		l, d := start(t)
 		l.after(50*time.Second, func() {
-			assert.Equal(t, list(1), l.partition("orders", 0).Replicas)
-			assert.Equal(t, list(4), l.partition("orders", 1).Replicas)
+			assert.Equal(t, given.On(1), l.partition("orders", 0).Replicas)
+			assert.Equal(t, given.On(4), l.partition("orders", 1).Replicas)
 		})
 		assert.Greater(t, l.mustApply(d).Elapsed, 60.0)
 	})
@@ -77,24 +79,25 @@ func TestADeletionHoldsOnlyTheCopyThatNeedsItsSpace(t *testing.T) {
 		l.once(began, func() { require.NoError(t, l.Fill("old", 0, mb)) })
 		l.expectStopped(l.plan(d))
 		assert.NotNil(t, l.Snapshot().Topic("old"))
-		assert.Equal(t, list(1), l.partition("orders", 0).Replicas)
-		assert.Equal(t, list(4), l.partition("orders", 1).Replicas)
+		assert.Equal(t, given.On(1), l.partition("orders", 0).Replicas)
+		assert.Equal(t, given.On(4), l.partition("orders", 1).Replicas)
 	})
 }
 
 func TestAFailedLogDirHoldsOnlyTheCopyThatWasInIt(t *testing.T) {
-	l := newLabWith(t, twoDisks, liveTopic("orders", 200*mb, list(1)), liveTopic("small", 50*mb, list(1)))
-	d := desiredState(5*mb, pinnedTopic("orders", list(2)))
+	l := newLabWith(t, twoDisks, given.SizedTopic("orders", 200*mb, given.On(1)),
+		given.SizedTopic("small", 50*mb, given.On(1)))
+	d := desiredState(5*mb, pinnedTopic("orders", given.On(2)))
 	d.Apply.MaxBatchPartitions = 1
 	l.once(copying, func() { require.NoError(t, l.FailLogDir(2, l.partition("orders", 0).LogDirs.On(2))) })
 	l.expectStopped(l.plan(d))
 
-	d.Topics = append(d.Topics, pinnedTopic("small", list(2)))
+	d.Topics = append(d.Topics, pinnedTopic("small", given.On(2)))
 	for range 2 {
 		res := l.expectStopped(l.plan(d))
 		require.Len(t, res.Blockers, 1)
 		assert.Contains(t, res.Blockers[0].Why, "its earlier copy is in the failed log dir")
-		assert.Equal(t, list(2), l.partition("small", 0).Replicas)
+		assert.Equal(t, given.On(2), l.partition("small", 0).Replicas)
 		assert.Empty(t, l.throttles())
 	}
 
@@ -102,7 +105,7 @@ func TestAFailedLogDirHoldsOnlyTheCopyThatWasInIt(t *testing.T) {
 	require.NoError(t, l.RestartBroker(2))
 	l.passTime(time.Minute)
 	l.apply(l.plan(d))
-	assert.Equal(t, list(2), l.partition("orders", 0).Replicas)
+	assert.Equal(t, given.On(2), l.partition("orders", 0).Replicas)
 }
 
 // playFreedSpace interrupts a drain, and then deletes some topics and cuts the retention of others. One of them is

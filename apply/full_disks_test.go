@@ -4,6 +4,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ballast/test/given"
 )
 
 func TestTheResultNamesADiskThatIsAboutToFill(t *testing.T) {
@@ -15,24 +20,22 @@ func TestTheResultNamesADiskThatIsAboutToFill(t *testing.T) {
 		"much space":   {500_000 * mb, "^$"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newLab(t, liveTopic("orders", 300*mb, list(1)))
-			l.must(l.SetDisk(2, test.free))
-			l.must(l.Traffic("orders", 0, mb))
-			res := l.expectDone(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
-			if got := strings.Join(res.FullDisks, "\n"); !regexp.MustCompile(test.want).MatchString(got) {
-				t.Errorf("FullDisks = %q, want %s", got, test.want)
-			}
+			l := newLab(t, given.SizedTopic("orders", 300*mb, given.On(1)))
+			require.NoError(l, l.SetDisk(2, test.free))
+			require.NoError(l, l.Traffic("orders", 0, mb))
+			res := l.expectDone(l.plan(desiredState(5*mb, pinnedTopic("orders", given.On(2)))))
+			assert.Regexp(t, test.want, strings.Join(res.FullDisks, "\n"))
 		})
 	}
 }
 
 func TestDisksThatFillShareOneWarning(t *testing.T) {
-	l := newLab(t, liveTopic("orders", 300*mb, list(1)))
-	l.must(l.SetDisk(2, 900*mb))
-	l.must(l.SetDisk(3, 700*mb))
-	l.must(l.Traffic("orders", 0, mb))
-	got := l.expectDone(l.plan(desiredState(20*mb, pinnedTopic("orders", list(2, 3))))).FullDisks
-	if want := regexp.MustCompile(`of broker 3 has only .* within an hour: log dir .* of broker 2\.`); len(got) != 1 || !want.MatchString(got[0]) {
-		t.Errorf("FullDisks = %q, want one that matches %s", got, want)
-	}
+	l := newLab(t, given.SizedTopic("orders", 300*mb, given.On(1)))
+	require.NoError(l, l.SetDisk(2, 900*mb))
+	require.NoError(l, l.SetDisk(3, 700*mb))
+	require.NoError(l, l.Traffic("orders", 0, mb))
+	got := l.expectDone(l.plan(desiredState(20*mb, pinnedTopic("orders", given.On(2, 3))))).FullDisks
+	want := regexp.MustCompile(`of broker 3 has only .* within an hour: log dir .* of broker 2\.`)
+	require.Len(t, got, 1)
+	assert.Regexp(t, want, got[0])
 }

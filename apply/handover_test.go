@@ -3,13 +3,19 @@ package apply_test
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply/event"
 	"ballast/config"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // ledByOne has six partitions that broker 1 leads. Their followers are on all other brokers.
-var ledByOne = [][]state.BrokerID{list(1, 2), list(1, 3), list(1, 4), list(1, 5), list(1, 6), list(1, 3)}
+var ledByOne = [][]state.BrokerID{
+	given.On(1, 2), given.On(1, 3), given.On(1, 4), given.On(1, 5), given.On(1, 6), given.On(1, 3),
+}
 
 // drainOfOne returns a configuration that empties broker 1, regardless of racks.
 func drainOfOne(topic string, rate int64) *config.Desired {
@@ -22,22 +28,18 @@ func drainOfOne(topic string, rate int64) *config.Desired {
 
 func TestLeadersThatLeaveFirstHalveADrain(t *testing.T) {
 	t.Parallel()
-	l, d := newLab(t, liveTopic("orders", 100*mb, ledByOne...)), drainOfOne("orders", mb)
-	if got := l.mustApply(d).Elapsed; got > 300 {
-		t.Errorf("the drain takes %.0f s, want half of the 600 s that broker 1 needs alone\n%s", got, l.eventLog())
-	}
+	l, d := newLab(t, given.SizedTopic("orders", 100*mb, ledByOne...)), drainOfOne("orders", mb)
+	assert.LessOrEqual(t, l.mustApply(d).Elapsed, 300.0, "want half of the 600 s that broker 1 needs alone")
 	l.expectCordon(1, true)
 }
 
 func TestHandoversWaitForTheEndOfAPause(t *testing.T) {
 	t.Parallel()
-	l, d := newLab(t, liveTopic("orders", 100*mb, ledByOne...)), drainOfOne("orders", mb)
+	l, d := newLab(t, given.SizedTopic("orders", 100*mb, ledByOne...)), drainOfOne("orders", mb)
 	l.pause()
 	p := l.plan(d)
 	l.expectStopped(p)
-	if got := l.Snapshot().Loads()[1].Leaders; got != len(ledByOne) {
-		t.Errorf("during the pause, broker 1 leads %d partitions, want all", got)
-	}
+	assert.Len(t, ledByOne, l.Snapshot().Loads()[1].Leaders, "during the pause")
 	l.unpause()
 	l.expectDone(p)
 	l.expectCordon(1, true)
@@ -53,7 +55,7 @@ func TestKafkaOtherBrokersSendThePartitionsOfADrain(t *testing.T) {
 	senders := map[state.BrokerID]bool{}
 	r.onEvent = func(e event.Event) {
 		s, err := r.client.Metadata(r.Context(), []string{"handed-over"})
-		r.must(err)
+		require.NoError(r, err)
 		for _, p := range s.Partitions {
 			if state.CountWithout(p.Adding, p.ISR) > 0 {
 				senders[p.Leader] = true
@@ -63,8 +65,6 @@ func TestKafkaOtherBrokersSendThePartitionsOfADrain(t *testing.T) {
 	res := r.expectDone(r.plan(d))
 	r.onEvent = nil
 	t.Logf("%.0f s, senders: %v", res.Elapsed, senders)
-	if len(senders) < 4 {
-		t.Errorf("the senders are %v, want at least 4\n%s", senders, r.eventLog())
-	}
+	assert.GreaterOrEqual(t, len(senders), 4)
 	r.expectConverged(d, "")
 }

@@ -2,11 +2,12 @@ package apply_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,6 +17,7 @@ import (
 	"ballast/planner"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -23,7 +25,7 @@ import (
 
 // newDrainLab returns a lab with a declared drain of broker 1. Each of its three copies takes 100 s.
 func newDrainLab(t *testing.T) (*lab, *config.Desired) {
-	l := newLab(t, liveTopic("orders", 100*mb, list(3, 1, 5), list(1, 3, 5), list(3, 5, 1)))
+	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(3, 1, 5), given.On(1, 3, 5), given.On(3, 5, 1)))
 	d := desiredState(mb, declaredTopic("orders", 3, 3))
 	d.Topics[0].Replicas.RackSpread = config.SpreadEven
 	d.Brokers = []config.Broker{{ID: 1, Drain: true}}
@@ -34,27 +36,22 @@ func newDrainLab(t *testing.T) (*lab, *config.Desired) {
 func interruptedDrain(t *testing.T) (*lab, *config.Desired) {
 	l, d := newDrainLab(t)
 	l.applyInterrupted(l.plan(d))
-	if p := l.partition("orders", 0); !slices.Equal(p.Adding, list(2)) {
-		t.Fatalf("orders-0 = %+v, want a move to broker 2", p)
-	}
+	require.Equal(t, given.On(2), l.partition("orders", 0).Adding, "want a move to broker 2")
 	l.expectCordon(1, true)
 	return l, d
 }
 
 func (l *lab) expectCordon(id state.BrokerID, want bool) {
 	l.Helper()
-	if got := l.Snapshot().Broker(id).Cordoned; got != want {
-		l.Errorf("broker %d is cordoned = %t, want %t\n%s", id, got, want, l.eventLog())
-	}
+	assert.Equal(l, want, l.Snapshot().Broker(id).Cordoned, "broker %d", id)
 }
 
 // expectDemoted checks that a broker is neither the leader nor the preferred leader of any partition.
 func (l *lab) expectDemoted(id state.BrokerID) {
 	l.Helper()
 	for tp, p := range l.Snapshot().Partitions {
-		if p.Leader == id || p.Replicas[0] == id {
-			l.Errorf("%s = %+v, want another leader than %d\n%s", tp, *p, id, l.eventLog())
-		}
+		assert.NotEqual(l, id, p.Leader, "%s", tp)
+		assert.NotEqual(l, id, p.Replicas[0], "%s", tp)
 	}
 }
 
@@ -64,15 +61,15 @@ func (l *lab) expectSoundMoves() {
 	l.Helper()
 	s := l.Snapshot()
 	for tp, p := range s.Partitions {
-		if len(p.Target()) != 3 || len(p.Replicas)-len(p.Adding) != 3 {
-			l.Errorf("%s = %+v, want 3 replicas before and after its move", tp, *p)
-		}
+		assert.Len(l, p.Target(), 3, "%s", tp)
+		assert.Equal(l, 3, len(p.Replicas)-len(p.Adding), "%s", tp)
 		for _, id := range p.Adding {
 			isListed := strings.Contains(s.Topic(tp.Topic).Config[state.FollowerList].Value, fmt.Sprintf("%d:%d", p.ID, id))
 			hasRate := !s.Broker(id).Alive || s.Broker(id).Config[state.FollowerRate].Source == state.SourceBroker
-			if isOurs := l.recorded().OwnsMove(tp, p.Target()); !isListed || !hasRate || !isOurs {
-				l.Errorf("the copy of %s to broker %d: listed %t, rate %t, recorded %t, want all", tp, id, isListed, hasRate, isOurs)
-			}
+			isOurs := l.recorded().OwnsMove(tp, p.Target())
+			assert.True(l, isListed, "the copy of %s to broker %d", tp, id)
+			assert.True(l, hasRate, "the copy of %s to broker %d", tp, id)
+			assert.True(l, isOurs, "the copy of %s to broker %d", tp, id)
 		}
 	}
 }
@@ -82,15 +79,13 @@ func TestADemotionDoesNotWaitForADrain(t *testing.T) {
 	l, d := interruptedDrain(t)
 	d.Brokers = append(d.Brokers, config.Broker{ID: 3, NoLeaders: true})
 	l.targets = []string{"broker.3"}
-	if res := l.expectDone(l.plan(d)); res.Elapsed > 10 || res.Counts.LeadersMoved != 2 {
-		t.Errorf("%d leaders moved in %.0f s, want 2 in at most 10 s\n%s", res.Counts.LeadersMoved, res.Elapsed, l.eventLog())
-	}
+	res := l.expectDone(l.plan(d))
+	assert.LessOrEqual(t, res.Elapsed, 10.0)
+	assert.Equal(t, 2, res.Counts.LeadersMoved)
 	l.expectDemoted(3)
 	l.expectCordon(1, true)
 	l.expectSoundMoves()
-	if p := l.partition("orders", 0); p.Copied[2] == 0 {
-		t.Errorf("orders-0 = %+v, want its copy to continue", p)
-	}
+	assert.NotZero(t, l.partition("orders", 0).Copied[2], "want its copy to continue")
 	l.expectMessage("To continue it: ballast apply")
 	l.cancel(false)
 	l.expectDemoted(3)
@@ -119,39 +114,40 @@ func TestLeadersLeaveADrainingBrokerFirst(t *testing.T) {
 
 func TestAnInterimLeaderHandsOverToTheDeclaredOne(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", 300*mb, list(1, 3, 5)))
-	d := desiredState(mb, pinnedTopic("orders", list(2, 3, 5)))
+	l := newLab(t, given.SizedTopic("orders", 300*mb, given.On(1, 3, 5)))
+	d := desiredState(mb, pinnedTopic("orders", given.On(2, 3, 5)))
 	l.applyInterrupted(l.plan(d))
 	d.Brokers = []config.Broker{{ID: 1, NoLeaders: true}}
 	l.applyInterrupted(l.plan(d))
 	l.after(5*time.Second, func() { l.expectDemoted(1) })
 	l.expectDone(l.planAgain())
-	if p := l.partition("orders", 0); !p.IsOn(list(2, 3, 5)) || p.Leader != 2 || strings.Contains(l.eventLog(), "Postponed") {
-		t.Errorf("orders-0 = %+v, want it on [2 3 5] and led by 2, without a postponement\n%s", p, l.eventLog())
-	}
+	p := l.partition("orders", 0)
+	assert.True(t, p.IsOn(given.On(2, 3, 5)), "%+v", p)
+	assert.Equal(t, state.BrokerID(2), p.Leader)
+	assert.NotContains(t, l.eventLog(), "Postponed")
 }
 
 func TestADemotionWorksWhileItsBrokerIsDown(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", mb, list(1, 3, 5), list(3, 1, 5)))
-	l.must(l.StopBroker(1))
+	l := newLab(t, given.SizedTopic("orders", mb, given.On(1, 3, 5), given.On(3, 1, 5)))
+	require.NoError(l, l.StopBroker(1))
 	l.passTime(time.Minute)
 	d := desiredState(mb)
 	d.Brokers = []config.Broker{{ID: 1, NoLeaders: true}}
 	l.expectDone(l.plan(d))
 	for id := range 2 {
-		if p := l.partition("orders", id); p.Replicas[2] != 1 || p.Leader != p.Replicas[0] {
-			t.Errorf("got %+v, want broker 1 last, and the first replica as the leader", p)
-		}
+		p := l.partition("orders", id)
+		assert.Equal(t, state.BrokerID(1), p.Replicas[2])
+		assert.Equal(t, p.Replicas[0], p.Leader)
 	}
 }
 
 func TestADemotionStartsOnAnUnhealthyCluster(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("logs", mb, list(5)), liveTopic("orders", mb, list(1, 3, 5)))
+	l := newLab(t, given.SizedTopic("logs", mb, given.On(5)), given.SizedTopic("orders", mb, given.On(1, 3, 5)))
 	d := desiredState(mb)
 	d.Brokers = []config.Broker{{ID: 1, NoLeaders: true}}
-	l.once(began, func() { l.must(l.StopBroker(5)) })
+	l.once(began, func() { require.NoError(l, l.StopBroker(5)) })
 	l.expectDone(l.plan(d))
 	l.expectDemoted(1)
 }
@@ -170,8 +166,10 @@ func TestARefusedDemotionKeepsTheMoveAndTheCordon(t *testing.T) {
 func TestAForgedJournalCordonsNoBroker(t *testing.T) {
 	t.Parallel()
 	l, d := interruptedDrain(t)
-	forged, err := journal.Encode(journal.Record{Seq: l.recorded().Last.Seq + 1, Kind: journal.KindLifted, Lifted: map[state.BrokerID]string{4: "*"}})
-	l.must(err)
+	forged, err := journal.Encode(journal.Record{
+		Seq: l.recorded().Last.Seq + 1, Kind: journal.KindLifted, Lifted: map[state.BrokerID]string{4: "*"},
+	})
+	require.NoError(l, err)
 	l.log.records = append(l.log.records, forged)
 	l.expectDone(l.plan(d))
 	l.expectCordon(4, false)
@@ -179,16 +177,15 @@ func TestAForgedJournalCordonsNoBroker(t *testing.T) {
 
 func TestADiscardedCopyIsCancelledBeforeItsReplacementCanStart(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("events", 100*mb, list(1, 3)), liveTopic("orders", 100*mb, list(1, 5)))
-	events := pinnedTopic("events", list(1, 4))
-	l.applyFor(20*time.Second, l.plan(desiredState(mb, events, pinnedTopic("orders", list(1, 6)))))
+	l := newLab(t, given.SizedTopic("events", 100*mb, given.On(1, 3)), given.SizedTopic("orders", 100*mb, given.On(1, 5)))
+	events := pinnedTopic("events", given.On(1, 4))
+	l.applyFor(20*time.Second, l.plan(desiredState(mb, events, pinnedTopic("orders", given.On(1, 6)))))
 	l.StallMove("events", 0) // It keeps the only slot of broker 4.
-	d := desiredState(mb, events, pinnedTopic("orders", list(1, 4)))
+	d := desiredState(mb, events, pinnedTopic("orders", given.On(1, 4)))
 	d.Apply.MaxMovesPerBroker = 1
 	l.applyFor(20*time.Second, l.plan(d))
-	if p := l.partition("orders", 0); !p.IsOn(list(1, 5)) {
-		t.Errorf("orders-0 = %+v, want it back on [1 5]\n%s", p, l.eventLog())
-	}
+	p := l.partition("orders", 0)
+	assert.True(t, p.IsOn(given.On(1, 5)), "want it back on [1 5]: %+v", p)
 }
 
 func TestARepairIsCancelledOnlyIfItsReplacementCanStart(t *testing.T) {
@@ -197,22 +194,21 @@ func TestARepairIsCancelledOnlyIfItsReplacementCanStart(t *testing.T) {
 		fault func(*lab)
 		want  []state.BrokerID
 	}{
-		"it can":                     {func(*lab) {}, list(4, 3, 5)},
-		"the new target is down":     {func(l *lab) { l.must(l.StopBroker(4)) }, list(2, 3, 5)},
-		"the new target is full":     {func(l *lab) { l.must(l.SetDisk(4, mb)) }, list(2, 3, 5)},
-		"the journal lacks the move": {func(l *lab) { l.log.records = nil }, list(2, 3, 5)},
+		"it can":                     {func(*lab) {}, given.On(4, 3, 5)},
+		"the new target is down":     {func(l *lab) { require.NoError(l, l.StopBroker(4)) }, given.On(2, 3, 5)},
+		"the new target is full":     {func(l *lab) { require.NoError(l, l.SetDisk(4, mb)) }, given.On(2, 3, 5)},
+		"the journal lacks the move": {func(l *lab) { l.log.records = nil }, given.On(2, 3, 5)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newLab(t, liveTopic("orders", 100*mb, list(1, 3, 5)))
-			l.applyInterrupted(l.plan(desiredState(mb, pinnedTopic("orders", list(2, 3, 5)))))
-			l.must(l.StopBroker(2))
-			l.must(l.StopBroker(1))
-			p := l.plan(desiredState(10*mb, pinnedTopic("orders", list(4, 3, 5))))
+			l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1, 3, 5)))
+			l.applyInterrupted(l.plan(desiredState(mb, pinnedTopic("orders", given.On(2, 3, 5)))))
+			require.NoError(l, l.StopBroker(2))
+			require.NoError(l, l.StopBroker(1))
+			p := l.plan(desiredState(10*mb, pinnedTopic("orders", given.On(4, 3, 5))))
 			c.fault(l)
 			l.apply(p)
-			if got := l.partition("orders", 0); !slices.Equal(got.Target(), c.want) {
-				t.Errorf("orders-0 = %+v, want the target %v\n%s", got, c.want, l.eventLog())
-			}
+			got := l.partition("orders", 0)
+			assert.Equal(t, c.want, got.Target())
 		})
 	}
 }
@@ -223,35 +219,34 @@ func TestANewPlanReplacesOnlyTheMovesWhoseResultItDrops(t *testing.T) {
 		after   []state.BrokerID
 		cancels int
 	}{
-		"another target":  {list(4, 3), 1},
-		"a revert":        {list(1, 3), 1},
-		"another order":   {list(3, 2), 0},
-		"another replica": {list(2, 3, 5), 0},
+		"another target":  {given.On(4, 3), 1},
+		"a revert":        {given.On(1, 3), 1},
+		"another order":   {given.On(3, 2), 0},
+		"another replica": {given.On(2, 3, 5), 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newLab(t, liveTopic("orders", 50*mb, list(1, 3)))
+			l := newLab(t, given.SizedTopic("orders", 50*mb, given.On(1, 3)))
 			l.inheritMinISR("3") // Each copy needs a hold.
-			l.applyInterrupted(l.plan(desiredState(mb, pinnedTopic("orders", list(2, 3)))))
+			l.applyInterrupted(l.plan(desiredState(mb, pinnedTopic("orders", given.On(2, 3)))))
 			d := desiredState(mb, pinnedTopic("orders", c.after))
 			d.Topics[0].IgnoreConfig = []string{state.MinISRConfig}
 			snap := temporary.WithoutHolds(l.Snapshot(), l.recorded().SortedSettings())
 			l.expectDone(planner.Make(d, snap, planner.Options{MoveOwner: l.recorded().MoveOwner}))
 			l.expectConverged(d, "")
-			if got := l.submitCounts()["orders-0 to []"]; got != c.cancels || strings.Contains(l.eventLog(), "another tool") {
-				t.Errorf("%d cancels, want %d, and no word of another tool\n%s", got, c.cancels, l.eventLog())
-			}
+			assert.Equal(t, c.cancels, l.submitCounts()["orders-0 to []"])
+			assert.NotContains(t, l.eventLog(), "another tool")
 		})
 	}
 }
 
 func TestATakeoverKeepsANewReplicaThatProducersNeed(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, withOverride(liveTopic("orders", 20*mb, list(1, 3)), state.MinISRConfig, "2"))
-	l.applyInterrupted(l.plan(desiredState(mb, withMinISR(pinnedTopic("orders", list(1, 4, 5)), "2"))))
-	l.must(l.StopBroker(5))
+	l := newLab(t, given.WithOverrides(given.SizedTopic("orders", 20*mb, given.On(1, 3)), state.MinISRConfig, "2"))
+	l.applyInterrupted(l.plan(desiredState(mb, withMinISR(pinnedTopic("orders", given.On(1, 4, 5)), "2"))))
+	require.NoError(l, l.StopBroker(5))
 	l.passTime(time.Minute)
-	l.must(l.StopBroker(3))
-	l.expectStopped(l.plan(desiredState(mb, withMinISR(pinnedTopic("orders", list(1, 2, 6)), "2"))))
+	require.NoError(l, l.StopBroker(3))
+	l.expectStopped(l.plan(desiredState(mb, withMinISR(pinnedTopic("orders", given.On(1, 2, 6)), "2"))))
 	l.expectMessage("cannot be cancelled, because producers need a new replica")
 }
 
@@ -265,7 +260,7 @@ func TestATakeoverIsKilledAnywhereAndRunAgain(t *testing.T) {
 
 func takeoverKilledAt(t *testing.T, k killPoint) (wasKilled bool) {
 	l, d := interruptedDrain(t)
-	l.must(l.StopBroker(2))
+	require.NoError(l, l.StopBroker(2))
 	d.Apply.BytesPerSecond = 50 * mb
 	d.Brokers = append(d.Brokers, config.Broker{ID: 2, Dead: true}, config.Broker{ID: 3, NoLeaders: true})
 	wasKilled = l.applyKilled(l.plan(d), k)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"ballast/apply"
@@ -19,6 +20,7 @@ import (
 	"ballast/planner"
 	"ballast/state"
 	"ballast/state/kafka"
+	"ballast/test/given"
 	"ballast/test/realkafka"
 )
 
@@ -29,27 +31,27 @@ import (
 func BenchmarkKafka(b *testing.B) {
 	c := realkafka.Shared(b)
 	client, err := kafka.Dial(b.Context(), kafka.Options{Bootstrap: c.Bootstrap(), Timeout: 30 * time.Second})
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	defer client.Close()
 	r := &toolComparison{B: b, cluster: c, client: client}
-	r.create("latency", 0, [][]state.BrokerID{list(1, 3, 5), list(2, 4, 6), list(3, 5, 1), list(4, 6, 2), list(5, 1, 3), list(6, 2, 4)})
+	r.create("latency", 0, [][]state.BrokerID{
+		given.On(1, 3, 5), given.On(2, 4, 6), given.On(3, 5, 1), given.On(4, 6, 2), given.On(5, 1, 3), given.On(6, 2, 4),
+	})
 	var small, smallTo, large, largeTo [][]state.BrokerID
 	for i := range 200 {
 		at := func(n int) state.BrokerID { return state.BrokerID((i+n)%6 + 1) }
-		small, smallTo = append(small, list(at(0))), append(smallTo, list(at(0), at(2), at(4)))
+		small, smallTo = append(small, given.On(at(0))), append(smallTo, given.On(at(0), at(2), at(4)))
 	}
 	for i := range 20 {
-		large, largeTo = append(large, list(state.BrokerID(i%4+1))), append(largeTo, list(state.BrokerID(i%2+5)))
+		large, largeTo = append(large, given.On(state.BrokerID(i%4+1))), append(largeTo, given.On(state.BrokerID(i%2+5)))
 	}
 	warm := moveScenario{"warm-up", "first run, which is slow", 0, 20 * mb, small, smallTo}
 	r.run(warm, "kafka-reassign-partitions", r.official)
 	fmt.Printf("%-42s %-26s %8s %9s %8s %8s\n", "moves", "by", "seconds", "estimate", "p99", "max")
 	for _, m := range []moveScenario{
-		{"small", "200 partitions without data, RF 1 to 3", 0, 20 * mb, small, smallTo},
-		{"large", "1 GB to 2 new brokers at 20 MB/s", 50 * mb, 20 * mb, large, largeTo},
-		{"slow", "1 GB to 2 new brokers at 8 MB/s", 50 * mb, 8 * mb, large, largeTo},
+		{id: "small", name: "200 partitions without data, RF 1 to 3", bytes: 0, rate: 20 * mb, from: small, to: smallTo},
+		{id: "large", name: "1 GB to 2 new brokers at 20 MB/s", bytes: 50 * mb, rate: 20 * mb, from: large, to: largeTo},
+		{id: "slow", name: "1 GB to 2 new brokers at 8 MB/s", bytes: 50 * mb, rate: 8 * mb, from: large, to: largeTo},
 	} {
 		b.Run(m.id, func(b *testing.B) {
 			r := *r
@@ -84,19 +86,14 @@ type moveScenario struct {
 func (r *toolComparison) create(topic string, bytes int64, lists [][]state.BrokerID) {
 	r.Helper()
 	errs, err := r.client.CreateTopics(r.Context(), []state.NewTopic{{Name: topic, Assignments: lists}})
-	if err != nil || errs[0] != nil {
-		r.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
-	}
-	if err := r.cluster.AwaitTopics(r.Context(), topic); err != nil {
-		r.Fatal(err)
-	}
+	require.NoError(r, err)
+	require.NoError(r, errs[0])
+	require.NoError(r, r.cluster.AwaitTopics(r.Context(), topic))
 	for p := range lists {
 		if bytes == 0 {
 			continue
 		}
-		if err := r.cluster.Fill(r.Context(), topic, int32(p), bytes); err != nil {
-			r.Fatal(err)
-		}
+		require.NoError(r, r.cluster.Fill(r.Context(), topic, int32(p), bytes))
 	}
 }
 
@@ -143,9 +140,12 @@ func (r *toolComparison) written(t *state.Topic) bool {
 	for _, id := range r.cluster.Brokers() {
 		asked = append(asked, state.ConfigResource{Type: state.BrokerResource, Name: fmt.Sprint(id)})
 	}
-	values, _, err := r.client.Configs(r.Context(), asked, []string{"follower.replication.throttled.replicas", "follower.replication.throttled.rate"})
+	values, _, err := r.client.Configs(r.Context(), asked, []string{
+		"follower.replication.throttled.replicas", "follower.replication.throttled.rate",
+	})
 	return err == nil && slices.ContainsFunc(values, func(v map[string]state.ConfigValue) bool {
-		return v["follower.replication.throttled.replicas"].Value != "" || v["follower.replication.throttled.rate"].Value != ""
+		return v["follower.replication.throttled.replicas"].Value != "" ||
+			v["follower.replication.throttled.rate"].Value != ""
 	})
 }
 
@@ -161,10 +161,9 @@ func inSync(t *state.Topic, to [][]state.BrokerID) bool {
 // produce sends a record every 10 ms with acks=all until stop is called. For the records sent since
 // the given time, stop returns the 99th percentile and the maximum of their latency.
 func (r *toolComparison) produce() (stop func(since time.Time) (p99, most time.Duration)) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(r.cluster.Bootstrap()...), kgo.DefaultProduceTopic("latency"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-	if err != nil {
-		r.Fatal(err)
-	}
+	client, err := kgo.NewClient(kgo.SeedBrokers(r.cluster.Bootstrap()...), kgo.DefaultProduceTopic("latency"),
+		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	require.NoError(r, err)
 	ctx, cancel := context.WithCancel(r.Context())
 	var mu sync.Mutex
 	type record struct {
@@ -187,9 +186,7 @@ func (r *toolComparison) produce() (stop func(since time.Time) (p99, most time.D
 	return func(since time.Time) (p99, most time.Duration) {
 		cancel()
 		<-done
-		if err := client.Flush(r.Context()); err != nil {
-			r.Error(err)
-		}
+		require.NoError(r, client.Flush(r.Context()))
 		client.Close()
 		var took []time.Duration
 		for _, x := range records {
@@ -221,14 +218,11 @@ func (r *toolComparison) official(topic string, m moveScenario) {
 	if err == nil {
 		err = os.WriteFile(file, text, 0o644)
 	}
-	if err != nil {
-		r.Fatal(err)
-	}
+	require.NoError(r, err)
 	tool := func(args ...string) {
 		args = append([]string{"--bootstrap-server", r.cluster.Address(1), "--reassignment-json-file", file}, args...)
-		if out, err := r.cluster.Tool(realkafka.ReassignCommand, args...); err != nil {
-			r.Fatal(err, out)
-		}
+		out, err := r.cluster.Tool(realkafka.ReassignCommand, args...)
+		require.NoError(r, err, out)
 	}
 	tool("--execute", "--throttle", strconv.FormatInt(m.rate, 10))
 	r.await(topic, func(t *state.Topic) bool { return inSync(t, m.to) })
@@ -238,19 +232,14 @@ func (r *toolComparison) official(topic string, m moveScenario) {
 // ballast plans the moves and applies the plan.
 func (r *toolComparison) ballast(topic string, m moveScenario) {
 	snap, err := r.client.Snapshot(r.Context())
-	if err != nil {
-		r.Fatal(err)
-	}
+	require.NoError(r, err)
 	p := planner.Make(desiredState(m.rate, pinnedTopic(topic, m.to...)), snap, planner.Options{Tool: "bench"})
 	r.estimate = fmt.Sprint(p.Estimate.Seconds)
 	log, err := journal.OpenFile(r.TempDir(), r.client.ClusterID())
-	if err != nil {
-		r.Fatal(err)
-	}
+	require.NoError(r, err)
 	j := journal.Open(log, r.client.ClusterID())
 	defer j.Close()
 	res, err := apply.Run(r.Context(), apply.Options{Plan: p, Env: apply.Env{Cluster: r.client, Journal: j}})
-	if err != nil || res.Exit != apply.ExitDone {
-		r.Fatalf("got %v, %+v, want no error and Exit = %v", err, res.Reason, apply.ExitDone)
-	}
+	require.NoError(r, err, res.Reason)
+	require.Equal(r, apply.ExitDone, res.Exit)
 }

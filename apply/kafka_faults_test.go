@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -23,20 +25,20 @@ import (
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
+	"ballast/test/given"
 	"ballast/test/realkafka"
 )
 
 // The leader dies during a copy. The copy continues from another replica.
 func TestKafkaTheSourcesLeaderDies(t *testing.T) {
 	r := newRealLab(t)
-	r.createTopic("sourced", 20*mb, list(1, 3))
-	d := desiredState(mb, pinnedTopic("sourced", list(1, 3, 5)))
-	r.once(copying, func() { r.must(r.cluster.Kill(1)) })
+	r.createTopic("sourced", 20*mb, given.On(1, 3))
+	d := desiredState(mb, pinnedTopic("sourced", given.On(1, 3, 5)))
+	r.once(copying, func() { require.NoError(r, r.cluster.Kill(1)) })
 	res := r.apply(r.plan(d))
-	r.must(r.cluster.Restart(1))
-	if res.Moves.Done != 1 || r.submitted() != 1 {
-		t.Errorf("want Moves.Done = 1 and r.submitted() = 1, got %+v\n%s", res, r.eventLog())
-	}
+	require.NoError(r, r.cluster.Restart(1))
+	assert.Equal(t, 1, res.Moves.Done)
+	assert.Equal(t, 1, r.submitted())
 	r.awaitAlive(1, true)
 	r.onEvent = nil
 	r.expectDone(r.plan(d)) // takes the throttle off broker 1
@@ -47,17 +49,18 @@ func TestKafkaTheSourcesLeaderDies(t *testing.T) {
 // the throttle. Once the broker is back, the same plan succeeds.
 func TestKafkaTheTargetDies(t *testing.T) {
 	r := newRealLab(t)
-	r.createTopic("halted", 20*mb, list(1))
-	d := desiredState(mb, pinnedTopic("halted", list(1, 5)))
+	r.createTopic("halted", 20*mb, given.On(1))
+	d := desiredState(mb, pinnedTopic("halted", given.On(1, 5)))
 	d.Apply.StallTimeout = 20
 	p := r.plan(d)
-	r.once(copying, func() { r.must(r.cluster.Kill(5)) })
+	r.once(copying, func() { require.NoError(r, r.cluster.Kill(5)) })
 	res := r.apply(p)
-	if res.Exit != apply.ExitStopped || len(res.Blockers) != 1 || res.Blockers[0].Broker != 5 || len(res.Throttles) == 0 {
-		t.Errorf("want Exit = %v, len(Blockers) = 1, Blockers[0].Broker = 5 and Throttles not empty, got %+v\n%s",
-			apply.ExitStopped, res, r.eventLog())
+	assert.Equal(t, apply.ExitStopped, res.Exit)
+	if assert.Len(t, res.Blockers, 1) {
+		assert.Equal(t, state.BrokerID(5), res.Blockers[0].Broker)
 	}
-	r.must(r.cluster.Restart(5))
+	assert.NotEmpty(t, res.Throttles)
+	require.NoError(r, r.cluster.Restart(5))
 	r.awaitAlive(5, true)
 	r.onEvent = nil
 	r.expectDone(p)
@@ -68,14 +71,14 @@ func TestKafkaTheTargetDies(t *testing.T) {
 // run succeeds.
 func TestKafkaTheTargetIsSilent(t *testing.T) {
 	r := newRealLab(t)
-	r.createTopic("silent", 20*mb, list(1))
-	d := desiredState(mb, pinnedTopic("silent", list(1, 5)))
+	r.createTopic("silent", 20*mb, given.On(1))
+	d := desiredState(mb, pinnedTopic("silent", given.On(1, 5)))
 	var wait sync.WaitGroup
 	r.once(copying, func() {
-		r.must(r.cluster.Pause(5))
+		require.NoError(r, r.cluster.Pause(5))
 		wait.Go(func() {
 			r.awaitAlive(5, false)
-			r.must(r.cluster.Resume(5))
+			assert.NoError(r, r.cluster.Resume(5))
 		})
 	})
 	r.expectDone(r.plan(d))
@@ -87,10 +90,10 @@ func TestKafkaTheTargetIsSilent(t *testing.T) {
 // and then the run succeeds.
 func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
 	r := newRealLab(t)
-	r.createTopic("early", 5*mb, list(1))
-	d := desiredState(5*mb, pinnedTopic("early", list(1, 5)))
+	r.createTopic("early", 5*mb, given.On(1))
+	d := desiredState(5*mb, pinnedTopic("early", given.On(1, 5)))
 	p := r.plan(d)
-	r.must(r.cluster.Kill(5))
+	require.NoError(r, r.cluster.Kill(5))
 	inFlight := false
 	r.onEvent = func(e event.Event) {
 		if e.Kind == event.Submitted {
@@ -101,9 +104,7 @@ func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
 	restarted := r.restartOnceMissed(5)
 	r.expectDone(p)
 	restarted()
-	if inFlight {
-		t.Errorf("submitted to a dead broker\n%s", r.eventLog())
-	}
+	assert.False(t, inFlight, "submitted to a dead broker")
 	r.expectConverged(d, "")
 }
 
@@ -113,12 +114,12 @@ func TestKafkaTheControllerRestarts(t *testing.T) {
 	r := newRealLab(t)
 	controller := r.controller()
 	b := slices.DeleteFunc(r.cluster.Brokers(), func(id state.BrokerID) bool { return id == controller })
-	r.createTopic("steered", 10*mb, list(b[0]), list(b[2]))
-	d := desiredState(2*mb, pinnedTopic("steered", list(b[0], b[2]), list(b[2], b[0])))
+	r.createTopic("steered", 10*mb, given.On(b[0]), given.On(b[2]))
+	d := desiredState(2*mb, pinnedTopic("steered", given.On(b[0], b[2]), given.On(b[2], b[0])))
 	d.Apply.MaxBatchPartitions = 1
-	restarted := func() { t.Fatalf("no copy was seen in progress\n%s", r.eventLog()) }
+	restarted := func() { t.Fatal("no copy was seen in progress") }
 	r.once(copying, func() {
-		r.must(r.cluster.Kill(controller))
+		require.NoError(r, r.cluster.Kill(controller))
 		restarted = r.restartOnceMissed(controller)
 	})
 	r.expectDone(r.plan(d))
@@ -138,7 +139,7 @@ func (r *realLab) restartOnceMissed(id state.BrokerID) (restarted func()) {
 		}
 	}
 	r.Cleanup(func() { restart() })
-	return func() { r.must(restart()) }
+	return func() { require.NoError(r, restart()) }
 }
 
 // controller returns the node that answers requests about moves. In ZooKeeper mode, this is one of
@@ -149,10 +150,10 @@ func (r *realLab) controller() state.BrokerID {
 		return realkafka.ControllerID
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(r.cluster.Bootstrap()...))
-	r.must(err)
+	require.NoError(r, err)
 	defer client.Close()
 	m, err := kmsg.NewPtrMetadataRequest().RequestWith(r.Context(), client)
-	r.must(err)
+	require.NoError(r, err)
 	return state.BrokerID(m.ControllerID)
 }
 
@@ -163,33 +164,32 @@ func TestKafkaTopicsAreDeletedAndGrownByOthers(t *testing.T) {
 		t.Skip("with ZooKeeper, Kafka adds no partitions to a topic that moves")
 	}
 	for _, name := range []string{"vanishing", "outgrown", "staying"} {
-		r.createTopic(name, 15*mb, list(1))
+		r.createTopic(name, 15*mb, given.On(1))
 	}
 	outgrown := declaredTopic("outgrown", 3, 2)
 	p := r.plan(desiredState(2*mb, declaredTopic("vanishing", 1, 2), outgrown, declaredTopic("staying", 1, 2)))
 	r.once(copying, func() {
-		r.mustAll(r.client.DeleteTopics(t.Context(), []string{"vanishing"}))
+		r.expectAccepted(r.client.DeleteTopics(t.Context(), []string{"vanishing"}))
 		s, err := r.client.Snapshot(t.Context())
-		r.must(err)
-		list := []state.BrokerID{2, 4}[:len(s.Topic("outgrown").Partitions[0].Replicas)]
-		r.mustAll(r.client.AddPartitions(t.Context(), []state.NewPartitions{{Topic: "outgrown", Count: 2, Assignments: [][]state.BrokerID{list}}}))
+		require.NoError(r, err)
+		list := given.On(2, 4)[:len(s.Topic("outgrown").Partitions[0].Replicas)]
+		r.expectAccepted(r.client.AddPartitions(t.Context(), []state.NewPartitions{
+			{Topic: "outgrown", Count: 2, Assignments: [][]state.BrokerID{list}},
+		}))
 	})
 	res := r.apply(p)
 	failed := map[string]bool{}
 	for _, l := range res.Failed {
 		failed[l.Topic] = true
 	}
-	if res.Exit != apply.ExitStopped || len(failed) != 2 || !failed["vanishing"] || !failed["outgrown"] {
-		t.Errorf("exit %d: %s, failed %v; want a stop in which only \"vanishing\" and \"outgrown\" fail\n%s",
-			res.Exit, res.Reason, res.Failed, r.eventLog())
-	}
+	assert.Equal(t, apply.ExitStopped, res.Exit, res.Reason)
+	assert.Equal(t, map[string]bool{"vanishing": true, "outgrown": true}, failed)
 	r.await("the other topic to be raised", func(s *state.Snapshot) bool {
 		q := s.Topic("staying").Partitions[0]
 		return len(q.ISR) == 2 && !q.InFlight()
 	})
-	if left := r.throttles(); left != "" || len(res.Throttles) > 0 {
-		t.Errorf("throttles are left: %s, %v", left, res.Throttles)
-	}
+	assert.Empty(t, r.throttles())
+	assert.Empty(t, res.Throttles)
 }
 
 // These environment variables configure the child process that runChild runs in.
@@ -220,7 +220,9 @@ func runChild(at string) error {
 	if err != nil {
 		return err
 	}
-	client, err := kafka.Dial(context.Background(), kafka.Options{Bootstrap: strings.Split(os.Getenv(envBootstrap), ","), Timeout: 10 * time.Second})
+	client, err := kafka.Dial(context.Background(), kafka.Options{
+		Bootstrap: strings.Split(os.Getenv(envBootstrap), ","), Timeout: 10 * time.Second,
+	})
 	if err != nil {
 		return err
 	}
@@ -283,19 +285,15 @@ func TestKafkaKilledAndRunAgain(t *testing.T) {
 		t.Run(c.at, func(t *testing.T) {
 			r := newRealLab(t)
 			name := fmt.Sprintf("doomed-%d", i)
-			r.createTopic(name, 10*mb, list(2))
+			r.createTopic(name, 10*mb, given.On(2))
 			r.setConfig(state.BrokerResource, "6", followerRate, "7777777")
 			r.setConfig(state.TopicResource, name, "leader.replication.throttled.replicas", "0:9")
 			before := r.throttles()
-			d := desiredState(5*mb, pinnedTopic(name, list(2, 6)))
+			d := desiredState(5*mb, pinnedTopic(name, given.On(2, 6)))
 			r.applyInKilledChild(c.at, r.plan(d))
-			if r.throttles() == before {
-				t.Error("the process that was killed has left no throttle")
-			}
+			assert.NotEqual(t, before, r.throttles(), "the process that was killed has left no throttle")
 			r.expectDone(r.plan(d))
-			if again := r.submitted() > 0; again == c.submitted {
-				t.Errorf("submitted again: %t, and by the killed process: %t\n%s", again, c.submitted, r.eventLog())
-			}
+			assert.Equal(t, !c.submitted, r.submitted() > 0)
 			r.expectConverged(d, before)
 		})
 	}
@@ -307,16 +305,15 @@ func (r *realLab) applyInKilledChild(at string, p *plans.Plan) {
 	r.Helper()
 	file := r.TempDir() + "/doomed.plan"
 	f, err := os.Create(file)
-	r.must(err)
-	r.must(errors.Join(plans.Encode(f, p), f.Close()))
+	require.NoError(r, err)
+	require.NoError(r, errors.Join(plans.Encode(f, p), f.Close()))
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), envKillAt+"="+at, envPlan+"="+file, envJournalDir+"="+r.dir, envBootstrap+"="+strings.Join(r.cluster.Bootstrap(), ","))
+	cmd.Env = append(os.Environ(), envKillAt+"="+at, envPlan+"="+file, envJournalDir+"="+r.dir,
+		envBootstrap+"="+strings.Join(r.cluster.Bootstrap(), ","))
 	out, err := cmd.CombinedOutput()
 	var exit *exec.ExitError
-	if !errors.As(err, &exit) {
-		r.Fatalf("the process was not killed %s: %v\n%s", at, err, out)
-	}
-	if s, ok := exit.Sys().(syscall.WaitStatus); !ok || s.Signal() != syscall.SIGKILL {
-		r.Fatalf("the process was not killed %s: %v\n%s", at, err, out)
-	}
+	require.ErrorAs(r, err, &exit, "the process was not killed %s\n%s", at, out)
+	s, ok := exit.Sys().(syscall.WaitStatus)
+	require.True(r, ok, "the process was not killed %s\n%s", at, out)
+	require.Equal(r, syscall.SIGKILL, s.Signal(), "the process was not killed %s", at)
 }

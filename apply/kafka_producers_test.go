@@ -2,13 +2,14 @@ package apply_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -16,6 +17,7 @@ import (
 	"ballast/apply/event"
 	"ballast/config"
 	"ballast/state"
+	"ballast/test/given"
 	"ballast/test/realkafka"
 )
 
@@ -37,7 +39,7 @@ func producersKeepWriting(t *testing.T, topic string, d *config.Desired, kill bo
 	if r.cluster.Options.Version < "3.7" {
 		t.Skip("before Kafka 3.7, such a partition refuses acks=all anyway")
 	}
-	r.createTopic(topic, 4*mb, list(6), list(6))
+	r.createTopic(topic, 4*mb, given.On(6), given.On(6))
 	r.setConfig(state.BrokerResource, "", state.MinISRConfig, "2")
 	if len(d.Brokers) > 0 {
 		defer r.uncordon(d)
@@ -70,12 +72,12 @@ func TestKafkaSomebodyStepsIn(t *testing.T) {
 		t.Skip("before Kafka 3.7, a copy needs no lower min ISR")
 	}
 	const topic = "stepped-in"
-	r.createTopic(topic, 40*mb, list(6))
+	r.createTopic(topic, 40*mb, given.On(6))
 	r.setConfig(state.TopicResource, topic, state.MinISRConfig, "2")
 	hasMinISR := func(s *state.Snapshot) bool { return s.Topic(topic).Config[state.MinISRConfig].Value == "2" }
 	r.await("the min ISR", hasMinISR)
 	r.client.AwaitAgreement(r.Context(), []string{topic})
-	d := desiredState(mb, pinnedTopic(topic, list(6, 1)))
+	d := desiredState(mb, pinnedTopic(topic, given.On(6, 1)))
 	d.Topics[0].Config[state.MinISRConfig] = "2"
 	r.onEvent = func(e event.Event) {
 		if e.Kind == event.Submitted {
@@ -84,9 +86,9 @@ func TestKafkaSomebodyStepsIn(t *testing.T) {
 			r.setConfig(state.TopicResource, topic, state.MinISRConfig, "2")
 		}
 	}
-	if res := r.apply(r.plan(d)); res.Exit != apply.ExitStopped || !res.GaveUpCopies {
-		t.Fatalf("got %+v, want the copy to be given up\n%s", res, r.eventLog())
-	}
+	res := r.apply(r.plan(d))
+	require.Equal(t, apply.ExitStopped, res.Exit)
+	require.True(t, res.GaveUpCopies)
 	t.Log(r.eventLog())
 	r.await("their values, and no move", func(s *state.Snapshot) bool {
 		isCancelled := len(s.Topic(topic).Partitions[0].Replicas) == 1
@@ -94,9 +96,9 @@ func TestKafkaSomebodyStepsIn(t *testing.T) {
 	})
 	r.client.AwaitAgreement(r.Context(), []string{topic})
 	producer, err := realkafka.NewProducer(r.cluster.Bootstrap())
-	r.must(err)
+	require.NoError(r, err)
 	defer producer.Close()
-	r.must(producer.Write(r.Context(), state.TopicPartition{Topic: topic}, []byte("accepted again")))
+	require.NoError(r, producer.Write(r.Context(), state.TopicPartition{Topic: topic}, []byte("accepted again")))
 }
 
 // writeNumbers writes numbered records to the partitions in turn. The returned function stops it
@@ -104,7 +106,7 @@ func TestKafkaSomebodyStepsIn(t *testing.T) {
 // if Kafka reports too few replicas.
 func (r *realLab) writeNumbers(topic string, partitions int) (stop func() map[string]bool) {
 	producer, err := realkafka.NewProducer(r.cluster.Bootstrap())
-	r.must(err)
+	require.NoError(r, err)
 	ctx, cancel := context.WithCancel(r.Context())
 	acknowledged := map[string]bool{}
 	var writer sync.WaitGroup
@@ -114,9 +116,8 @@ func (r *realLab) writeNumbers(topic string, partitions int) (stop func() map[st
 		for number := 0; ctx.Err() == nil; number++ {
 			value := fmt.Sprint("record ", number)
 			err := producer.Write(ctx, state.TopicPartition{Topic: topic, Partition: int32(number % partitions)}, []byte(value))
-			if errors.Is(err, kerr.NotEnoughReplicas) || errors.Is(err, kerr.NotEnoughReplicasAfterAppend) {
-				r.Errorf("%s: got %v, want another error than %v and another error than %v",
-					value, err, kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend)
+			for _, refusal := range []error{kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend} {
+				assert.NotErrorIs(r, err, refusal, value)
 			}
 			if err == nil {
 				acknowledged[value] = true
@@ -134,18 +135,14 @@ func (r *realLab) writeNumbers(topic string, partitions int) (stop func() map[st
 
 // expectRecords consumes a topic, and fails the test unless it finds all the given record values.
 func (r *realLab) expectRecords(topic string, missing map[string]bool) {
-	if len(missing) == 0 {
-		r.Fatal("no record was written")
-	}
+	require.NotEmpty(r, missing, "no record was written")
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(r.cluster.Bootstrap()...), kgo.ConsumeTopics(topic))
-	r.must(err)
+	require.NoError(r, err)
 	defer consumer.Close()
 	ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
 	defer cancel()
 	for len(missing) > 0 && ctx.Err() == nil {
 		consumer.PollFetches(ctx).EachRecord(func(record *kgo.Record) { delete(missing, string(record.Value)) })
 	}
-	if len(missing) > 0 {
-		r.Errorf("acknowledged records are missing: %v", missing)
-	}
+	assert.Empty(r, missing, "acknowledged records are missing")
 }

@@ -5,10 +5,13 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/config"
 	"ballast/state"
+	"ballast/test/given"
 	"ballast/test/realkafka"
 	"ballast/test/wait"
 )
@@ -18,7 +21,9 @@ import (
 // fails, only the topic that ignores sites stops accepting writes.
 func TestKafkaASiteStopsAfterADrain(t *testing.T) {
 	r := newRealLab(t)
-	lists := [][]state.BrokerID{list(1, 3, 5, 6), list(5, 1, 4, 6), list(2, 4, 5, 6), list(1, 3, 4, 5), list(2, 3, 4, 6)}
+	lists := [][]state.BrokerID{
+		given.On(1, 3, 5, 6), given.On(5, 1, 4, 6), given.On(2, 4, 5, 6), given.On(1, 3, 4, 5), given.On(2, 3, 4, 6),
+	}
 	stretched, ignoring := declaredTopic("stretched", len(lists), 4), declaredTopic("ignoring", len(lists), 4)
 	ignoring.Replicas.RackSpread = config.SpreadNone
 	for _, topic := range []config.Topic{stretched, ignoring} {
@@ -32,21 +37,23 @@ func TestKafkaASiteStopsAfterADrain(t *testing.T) {
 	stop := r.writeNumbers("stretched", len(lists))
 	p := r.plan(d)
 	r.expectDone(p)
-	if loss := p.Failover.SiteLoss; loss.Site != "east" || loss.Offline > 0 || loss.BelowMinISR == 0 {
-		t.Errorf("the plan predicts %+v", loss)
-	}
-	east := list(1, 2, 3, 4)
+	loss := p.Failover.SiteLoss
+	assert.Equal(t, "east", loss.Site)
+	assert.Zero(t, loss.Offline)
+	assert.NotZero(t, loss.BelowMinISR)
+	east := given.On(1, 2, 3, 4)
 	for _, id := range east {
-		r.must(r.cluster.Kill(id))
-		defer func() { r.must(r.cluster.Restart(id)) }()
+		require.NoError(r, r.cluster.Kill(id))
+		defer func() { require.NoError(r, r.cluster.Restart(id)) }()
 	}
 	s := r.await("that no replica in the east is in sync", func(s *state.Snapshot) bool {
 		isInSyncInTheEast := func(p state.Partition) bool { return len(state.Without(p.ISR, east)) < len(p.ISR) }
-		return !slices.ContainsFunc(slices.Concat(s.Topic("stretched").Partitions, s.Topic("ignoring").Partitions), isInSyncInTheEast)
+		return !slices.ContainsFunc(slices.Concat(s.Topic("stretched").Partitions, s.Topic("ignoring").Partitions),
+			isInSyncInTheEast)
 	})
 
 	producer, err := realkafka.NewProducer([]string{r.cluster.Address(5), r.cluster.Address(6)})
-	r.must(err)
+	require.NoError(r, err)
 	defer producer.Close()
 	refusing := 0
 	for _, topic := range []string{"stretched", "ignoring"} {
@@ -57,15 +64,12 @@ func TestKafkaASiteStopsAfterADrain(t *testing.T) {
 				if !errors.Is(err, kerr.NotEnoughReplicas) {
 					return err
 				}
-				if refusing++; topic == "stretched" {
-					t.Errorf("%s on %v refuses acks=all", tp, partition.Replicas)
-				}
+				refusing++
+				assert.NotEqual(t, "stretched", topic, "the partition on %v refuses writes", partition.Replicas)
 				return nil
 			})
 		}
 	}
-	if refusing != p.Failover.SiteLoss.BelowMinISR {
-		t.Errorf("%d partitions refuse acks=all, but the plan predicted %+v", refusing, p.Failover.SiteLoss)
-	}
+	assert.Equal(t, p.Failover.SiteLoss.BelowMinISR, refusing)
 	r.expectRecords("stretched", stop())
 }

@@ -2,11 +2,15 @@ package apply_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/apply"
 	"ballast/apply/event"
@@ -40,25 +44,19 @@ type realLab struct {
 func newRealLab(t *testing.T) *realLab {
 	c := realkafka.Shared(t)
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: c.Bootstrap(), Timeout: 10 * time.Second})
+	require.NoError(t, err)
 	r := &realLab{T: t, cluster: c, client: client, dir: t.TempDir()}
-	r.must(err)
+	logOnFailure(t, r.eventLog)
 	t.Cleanup(func() { client.Close() })
 	return r
 }
 
-func (r *realLab) must(err error) {
+// expectAccepted checks that Kafka accepted a request and each of its items.
+func (r *realLab) expectAccepted(errs []error, err error) {
 	r.Helper()
-	if err != nil {
-		r.Fatal(err)
-	}
-}
-
-// mustAll checks that Kafka accepted a request and each of its items.
-func (r *realLab) mustAll(errs []error, err error) {
-	r.Helper()
-	r.must(err)
+	require.NoError(r, err)
 	for _, e := range errs {
-		r.must(e)
+		require.NoError(r, e)
 	}
 }
 
@@ -71,14 +69,14 @@ func (r *realLab) createTopic(name string, bytes int64, lists ...[]state.BrokerI
 		if err == nil && state.IsCordonRefusal(errs[0]) {
 			return false
 		}
-		r.mustAll(errs, err)
+		r.expectAccepted(errs, err)
 		return true
 	})
 	r.Cleanup(func() { r.client.DeleteTopics(context.Background(), []string{name}) })
-	r.must(r.cluster.AwaitTopics(r.Context(), name))
+	require.NoError(r, r.cluster.AwaitTopics(r.Context(), name))
 	for p := range lists {
 		if bytes > 0 {
-			r.must(r.cluster.Fill(r.Context(), name, int32(p), bytes))
+			require.NoError(r, r.cluster.Fill(r.Context(), name, int32(p), bytes))
 		}
 	}
 	r.await("the log dirs to show "+name, func(s *state.Snapshot) bool {
@@ -98,7 +96,7 @@ func (r *realLab) await(what string, holds func(*state.Snapshot) bool) *state.Sn
 	wait.UntilNil(r, "the cluster shows "+what, func() (err error) {
 		s, err = r.client.Snapshot(r.Context())
 		if err == nil && !holds(s) {
-			return fmt.Errorf("it does not\n%s", r.eventLog())
+			return errors.New("it does not")
 		}
 		return err
 	})
@@ -118,11 +116,9 @@ func (r *realLab) awaitAlive(id state.BrokerID, alive bool) {
 // restart is called or the test ends.
 func (r *realLab) kill(id state.BrokerID) (restart func()) {
 	r.Helper()
-	r.must(r.cluster.Kill(id))
+	require.NoError(r, r.cluster.Kill(id))
 	restart = sync.OnceFunc(func() {
-		if err := r.cluster.Restart(id); err != nil {
-			r.Error(err)
-		}
+		assert.NoError(r, r.cluster.Restart(id))
 	})
 	r.Cleanup(restart)
 	r.awaitAlive(id, false)
@@ -135,42 +131,44 @@ func (r *realLab) setConfig(kind state.ResourceType, of, name, value string) {
 	r.Helper()
 	resource := state.ConfigResource{Type: kind, Name: of}
 	alter := func(ctx context.Context, value *string) ([]error, error) {
-		return r.client.AlterConfigs(ctx, []state.AlterConfigs{{Resource: resource, Changes: []state.ConfigChange{{Name: name, Value: value}}}})
+		return r.client.AlterConfigs(ctx, []state.AlterConfigs{
+			{Resource: resource, Changes: []state.ConfigChange{{Name: name, Value: value}}},
+		})
 	}
 	var before *string
 	// Kafka refuses to delete the cluster default of min.insync.replicas, so the old value is
 	// restored.
 	if of == "" {
 		values, errs, err := r.client.Configs(r.Context(), []state.ConfigResource{resource}, []string{name})
-		r.mustAll(errs, err)
+		r.expectAccepted(errs, err)
 		if v, ok := values[0][name]; ok {
 			before = &v.Value
 		}
 	}
-	r.mustAll(alter(r.Context(), &value))
+	r.expectAccepted(alter(r.Context(), &value))
 	r.Cleanup(func() { alter(context.Background(), before) })
 }
 
 func (r *realLab) plan(d *config.Desired) *plans.Plan {
 	r.Helper()
 	snap, err := r.client.Snapshot(r.Context())
-	r.must(err)
+	require.NoError(r, err)
 	j := r.journal()
 	defer j.Close()
 	recorded, err := j.Read(r.Context())
-	r.must(err)
+	require.NoError(r, err)
 	snap = temporary.WithoutHolds(snap, recorded.SortedSettings())
-	p := planner.Make(d, snap, planner.Options{Tool: "test", MoveOwner: recorded.MoveOwner, InheritedCopies: recorded.InheritedCopies(snap)})
-	if p.Errored {
-		r.Fatalf("got %+v, want no errors", p.Diagnostics)
-	}
+	p := planner.Make(d, snap, planner.Options{
+		Tool: "test", MoveOwner: recorded.MoveOwner, InheritedCopies: recorded.InheritedCopies(snap),
+	})
+	require.False(r, p.Errored, "%+v", p.Diagnostics)
 	return p
 }
 
 func (r *realLab) journal() *journal.Journal {
 	r.Helper()
 	log, err := journal.OpenFile(r.dir, r.client.ClusterID())
-	r.must(err)
+	require.NoError(r, err)
 	return journal.Open(log, r.client.ClusterID())
 }
 
@@ -179,24 +177,21 @@ func (r *realLab) apply(p *plans.Plan) apply.Result {
 	r.Helper()
 	j := r.journal()
 	defer j.Close()
-	res, err := apply.Run(r.Context(), apply.Options{Plan: p, Env: apply.Env{Cluster: r.client, Journal: j, Stop: r.stop, Events: func(e event.Event) {
-		r.events = append(r.events, e)
-		if r.onEvent != nil {
-			r.onEvent(e)
-		}
-	}}})
-	if err != nil {
-		r.Fatalf("%v\n%s", err, r.eventLog())
-	}
+	res, err := apply.Run(r.Context(),
+		apply.Options{Plan: p, Env: apply.Env{Cluster: r.client, Journal: j, Stop: r.stop, Events: func(e event.Event) {
+			r.events = append(r.events, e)
+			if r.onEvent != nil {
+				r.onEvent(e)
+			}
+		}}})
+	require.NoError(r, err)
 	return res
 }
 
 func (r *realLab) expectDone(p *plans.Plan) apply.Result {
 	r.Helper()
 	res := r.apply(p)
-	if res.Exit != apply.ExitDone {
-		r.Fatalf("exit %d: %s\n%s", res.Exit, res.Reason, r.eventLog())
-	}
+	require.Equal(r, apply.ExitDone, res.Exit, res.Reason)
 	return res
 }
 
@@ -214,9 +209,7 @@ func (r *realLab) eventLog() string { return (&lab{events: r.events}).eventLog()
 
 func (r *realLab) expectMessage(text string) {
 	r.Helper()
-	if !strings.Contains(r.eventLog(), text) {
-		r.Errorf("not said: %q\n%s", text, r.eventLog())
-	}
+	assert.Contains(r, r.eventLog(), text)
 }
 
 // submitted returns the number of requests that started moves.
@@ -233,7 +226,7 @@ func (r *realLab) submitted() (n int) {
 // throttles.
 func (r *realLab) expectConverged(d *config.Desired, throttles string) {
 	r.Helper()
-	expectConverged(r, r.plan(d), r.throttles(), throttles, r.eventLog)
+	expectConverged(r, r.plan(d), r.throttles(), throttles)
 }
 
 // throttles returns the replication throttles that kafka-configs shows, one per line.
@@ -241,10 +234,9 @@ func (r *realLab) throttles() string {
 	r.Helper()
 	var out []string
 	for _, kind := range []string{"brokers", "topics"} {
-		text, err := r.cluster.Tool(realkafka.ConfigCommand, "--bootstrap-server", r.cluster.Address(1), "--describe", "--entity-type", kind)
-		if err != nil {
-			r.Fatal(err, text)
-		}
+		text, err := r.cluster.Tool(realkafka.ConfigCommand, "--bootstrap-server", r.cluster.Address(1), "--describe",
+			"--entity-type", kind)
+		require.NoError(r, err, text)
 		for line := range strings.Lines(text) {
 			if strings.Contains(line, "replication.throttled") {
 				out = append(out, strings.TrimSpace(line))

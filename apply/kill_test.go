@@ -7,12 +7,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/checker/harness"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -120,16 +124,18 @@ func (p *killableProcess) DeleteTopics(ctx context.Context, x []string) ([]error
 // newAllStepsLab returns a lab and a configuration whose plan creates, deletes, configures and
 // moves topics, adds partitions and elects a leader. Another tool has set throttles in the cluster.
 func newAllStepsLab(t *testing.T) (*lab, *config.Desired) {
-	l := newLab(t, ledBy(liveTopic("led", mb, list(1, 3)), 3), liveTopic("old", 0, list(1)), liveTopic("orders", 5*mb, list(1), list(3)),
-		withOverride(liveTopic("starred", 5*mb, list(5)), "follower.replication.throttled.replicas", "*"))
+	l := newLab(t, given.LedBy(given.SizedTopic("led", mb, given.On(1, 3)), 3), given.SizedTopic("old", 0, given.On(1)),
+		given.SizedTopic("orders", 5*mb, given.On(1), given.On(3)),
+		given.WithOverrides(given.SizedTopic("starred", 5*mb, given.On(5)), "follower.replication.throttled.replicas", "*"))
 	for _, of := range []string{"2", ""} {
-		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: of}, followerRate, ptr("7777777")))
+		require.NoError(l, l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: of}, followerRate,
+			new("7777777")))
 	}
-	led := pinnedTopic("led", list(1, 3))
+	led := pinnedTopic("led", given.On(1, 3))
 	led.Leaders.Balance = config.BalanceTopic
-	orders := pinnedTopic("orders", list(1, 4), list(3, 2), list(5, 2))
+	orders := pinnedTopic("orders", given.On(1, 4), given.On(3, 2), given.On(5, 2))
 	orders.Config["retention.ms"], orders.Config["min.insync.replicas"], orders.AllowDataLoss.Any = "3600000", "2", true
-	d := desiredState(5*mb, led, declaredTopic("new", 2, 1), orders, pinnedTopic("starred", list(5, 1)))
+	d := desiredState(5*mb, led, declaredTopic("new", 2, 1), orders, pinnedTopic("starred", given.On(5, 1)))
 	d.Absent = []config.AbsentTopic{{Name: "old"}}
 	return l, d
 }
@@ -140,8 +146,9 @@ func (l *lab) applyKilled(p *plans.Plan, k killPoint) (dead bool) {
 	l.Helper()
 	l.inKillableProcess(k, func(ctx context.Context, e apply.Env) {
 		res, err := harness.Run(ctx, l.checker, apply.Options{Plan: p, Env: e})
-		if dead = ctx.Err() != nil; dead && err == nil && res.Exit == apply.ExitDone {
-			l.Errorf("killed at %+v, and it says that all is done", k)
+		dead = ctx.Err() != nil
+		if dead && err == nil {
+			assert.NotEqual(l, apply.ExitDone, res.Exit)
 		}
 	})
 	return dead
@@ -171,9 +178,7 @@ func TestKilledAnywhereAndRunAgain(t *testing.T) {
 				k.at += killStride()
 				t.Run(fmt.Sprint(k.at), func(t *testing.T) { more = killedAndRunAgain(t, k) })
 			}
-			if k.at < 8 {
-				t.Errorf("the run has only %d kill points, want at least 7", k.at-1)
-			}
+			assert.GreaterOrEqual(t, k.at, 8, "the run has too few kill points")
 		})
 	}
 }
@@ -193,9 +198,7 @@ func killedAndRunAgain(t *testing.T, k killPoint) bool {
 	l.expectDone(plan)
 	l.expectConverged(d, throttles)
 	for what, times := range l.submitCounts() {
-		if times > 1 {
-			t.Errorf("%s was submitted %d times, want once\n%s", what, times, l.eventLog())
-		}
+		assert.LessOrEqual(t, times, 1, what)
 	}
 	return true
 }
@@ -204,33 +207,30 @@ func killedAndRunAgain(t *testing.T, k killPoint) bool {
 func TestACancelIsKilledAnywhereAndRunAgain(t *testing.T) {
 	t.Parallel()
 	atEachKillPoint(t, func(t *testing.T, k killPoint) (more bool) {
-		l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
-		l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(5, 3)))))
+		l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1, 3)))
+		l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", given.On(5, 3)))))
 		l.inKillableProcess(k, func(ctx context.Context, e apply.Env) {
 			_, _ = harness.Cancel(ctx, l.checker, e, false)
 			more = ctx.Err() != nil
 		})
 		l.cancel(false)
-		if p := l.partition("orders", 0); fmt.Sprint(p.Replicas) != "[1 3]" || l.throttles() != "" {
-			t.Errorf("killed at %+v: %+v, throttles %s\n%s", k, p, l.throttles(), l.eventLog())
-		}
+		assert.Equal(t, given.On(1, 3), l.partition("orders", 0).Replicas, "killed at %+v", k)
+		assert.Empty(t, l.throttles(), "killed at %+v", k)
 		return more
 	})
 }
 
 func TestAKilledCancelLeavesAPartitionThatAnotherToolHasMoved(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
-	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(5, 3)))))
+	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1, 3)))
+	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", given.On(5, 3)))))
 	cancel := &journal.Write{Op: journal.OpCancel, Moves: l.recorded().SortedMoves()}
 	l.record(journal.Record{Kind: journal.KindWrite, Write: cancel})
-	l.must(l.ForeignReassignment("orders", 0))
-	l.must(l.ForeignReassignment("orders", 0, 4, 3))
+	require.NoError(l, l.ForeignReassignment("orders", 0))
+	require.NoError(l, l.ForeignReassignment("orders", 0, 4, 3))
 	l.passTime(time.Minute)
-	if res := l.cancel(false); res.Exit != apply.ExitDone || l.throttles() != "" {
-		t.Errorf("got %+v and the throttles %q, want a finished cancel and no throttles", res, l.throttles())
-	}
-	if got := l.partition("orders", 0).Replicas; fmt.Sprint(got) != "[4 3]" {
-		t.Errorf("orders-0 is on %v, want [4 3]", got)
-	}
+	res := l.cancel(false)
+	assert.Equal(t, apply.ExitDone, res.Exit)
+	assert.Empty(t, l.throttles())
+	assert.Equal(t, given.On(4, 3), l.partition("orders", 0).Replicas)
 }

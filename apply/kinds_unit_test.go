@@ -3,6 +3,8 @@ package apply
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	. "ballast/apply/internal/fixture"
@@ -22,42 +24,48 @@ func TestACordonKeepsTheLogDirsThatOthersHaveCordoned(t *testing.T) {
 		written                 *string
 		recorded                string
 	}{
-		"a drain":            {drain: true, stage: step.StageNotStarted, written: new("*")},
-		"an empty list":      {drain: true, own: new(""), stage: step.StageNotStarted, written: new("*")},
-		"a list":             {drain: true, own: new("/b"), stage: step.StageNotStarted, written: new("/b,/a"), recorded: "/b"},
+		"a drain":       {drain: true, stage: step.StageNotStarted, written: new("*")},
+		"an empty list": {drain: true, own: new(""), stage: step.StageNotStarted, written: new("*")},
+		"a list": {
+			drain: true, own: new("/b"), stage: step.StageNotStarted, written: new("/b,/a"), recorded: "/b",
+		},
 		"one log dir":        {drain: true, oneDir: true, own: new("/a"), stage: step.StageNotStarted, written: new("*")},
 		"already cordoned":   {drain: true, own: new("*"), stage: step.StageCompleted},
 		"no answer":          {silent: "1", stage: step.StageUnknown},
 		"the end of a drain": {own: new("*"), stage: step.StageNotStarted},
-		"back to the list":   {own: new("/b,/a"), earlier: "/b", stage: step.StageNotStarted, written: new("/b"), recorded: "/b"},
-		"the list is lost":   {own: new("/b,/a"), stage: step.StageConflict},
-		"only the list":      {own: new("/b"), stage: step.StageCompleted},
-		"no cordon":          {stage: step.StageCompleted},
-		"a static cordon":    {static: "*", stage: step.StageConflict},
-		"a static list":      {static: "/b", stage: step.StageCompleted},
+		"back to the list": {
+			own: new("/b,/a"), earlier: "/b", stage: step.StageNotStarted, written: new("/b"), recorded: "/b",
+		},
+		"the list is lost": {own: new("/b,/a"), stage: step.StageConflict},
+		"only the list":    {own: new("/b"), stage: step.StageCompleted},
+		"no cordon":        {stage: step.StageCompleted},
+		"a static cordon":  {static: "*", stage: step.StageConflict},
+		"a static list":    {static: "/b", stage: step.StageCompleted},
 	} {
-		f := NewFixture(t, "1")
-		if !c.oneDir {
-			f.AddLogDir(1)
-		}
-		f.View.Broker(1).Config[key.Name] = state.ConfigValue{Value: c.static}
-		if c.own != nil {
-			f.Show(key, *c.own)
-		}
-		f.Recorded.Cordons[1] = c.earlier
-		f.Stub.Silent = ParseBrokers(c.silent)
-		l := loopOf(f, plans.Step{Kind: plans.Cordon, Broker: new(state.BrokerID(1)), Cordon: &c.drain})
-		f.Must(l.observeAll())
-		Expect(t, name, l.check(l.tasks[0]).Stage, c.stage)
-		f.Must(l.finish())
-		f.Must(l.start())
-		Expect(t, name+", recorded", f.Recorded.Cordons[1], c.recorded)
-		if c.stage != step.StageNotStarted {
-			Expect(t, name+", last record", f.Recorded.Last.Kind, "")
-			continue
-		}
-		written := f.Stub.Last.([]state.AlterConfigs)[0].Changes[0].Value
-		Expect(t, name, state.QuoteValue(written), state.QuoteValue(c.written))
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1")
+			if !c.oneDir {
+				f.AddLogDir(1)
+			}
+			f.View.Broker(1).Config[key.Name] = state.ConfigValue{Value: c.static}
+			if c.own != nil {
+				f.Show(key, *c.own)
+			}
+			f.Recorded.Cordons[1] = c.earlier
+			f.Stub.Silent = ParseBrokers(c.silent)
+			l := loopOf(f, plans.Step{Kind: plans.Cordon, Broker: new(state.BrokerID(1)), Cordon: &c.drain})
+			require.NoError(t, l.observeAll())
+			assert.Equal(t, c.stage, l.check(l.tasks[0]).Stage)
+			require.NoError(t, l.finish())
+			require.NoError(t, l.start())
+			assert.Equal(t, c.recorded, f.Recorded.Cordons[1], "recorded")
+			if c.stage != step.StageNotStarted {
+				assert.Empty(t, f.Recorded.Last.Kind, "last record")
+				return
+			}
+			written := f.Stub.Last.([]state.AlterConfigs)[0].Changes[0].Value
+			assert.Equal(t, state.QuoteValue(c.written), state.QuoteValue(written))
+		})
 	}
 }
 
@@ -70,10 +78,12 @@ func TestTheStagesOfAMissingTopic(t *testing.T) {
 		plans.Reassign:      step.TopicMissing,
 		plans.ElectLeaders:  step.TopicMissing,
 	} {
-		f := NewFixture(t, "1,2")
-		l := loopOf(f, StepOf(kind))
-		f.View.Topics = nil
-		Expect(t, string(kind), l.check(l.tasks[0]), want)
+		t.Run(string(kind), func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			l := loopOf(f, StepOf(kind))
+			f.View.Topics = nil
+			assert.Equal(t, want, l.check(l.tasks[0]))
+		})
 	}
 }
 
@@ -82,11 +92,11 @@ func TestATopicIsNeverDeletedTwice(t *testing.T) {
 	l := loopOf(f, StepOf(plans.DeleteTopic))
 	deletion := l.tasks[0]
 	deletion.Ours = true
-	Expect(t, "it still shows", l.check(deletion), step.NotStarted)
+	assert.Equal(t, step.NotStarted, l.check(deletion), "it still shows")
 	f.Orders.ID = "second"
-	Expect(t, "created again after the request", l.check(deletion), step.Completed)
+	assert.Equal(t, step.Completed, l.check(deletion), "created again after the request")
 	deletion.Ours = false
-	Expect(t, "created again before it", l.check(deletion), step.Recreated)
+	assert.Equal(t, step.Recreated, l.check(deletion), "created again before it")
 }
 
 func TestATopicIsCreatedWithItsReplicasAndOverrides(t *testing.T) {
@@ -94,26 +104,32 @@ func TestATopicIsCreatedWithItsReplicasAndOverrides(t *testing.T) {
 	step := StepOf(plans.CreateTopic)
 	step.Config = []plans.StepConfig{{Name: "a", After: new("1")}, {Name: "b"}}
 	l := loopOf(f, step)
-	ExpectText(t, "created by a client", l.check(l.tasks[0]).Why, "partition 0 is on [1 3]")
+	assert.Contains(t, l.check(l.tasks[0]).Why, "partition 0 is on [1 3]", "created by a client")
 	f.View.Topics = nil
-	f.Must(l.finish())
-	f.Must(l.start())
-	ExpectText(t, "replicas", f.Stub.Last, "[[1 2]]")
-	ExpectText(t, "configs", f.Stub.Last, "map[a:1]")
+	require.NoError(t, l.finish())
+	require.NoError(t, l.start())
+	created := f.Stub.Last.([]state.NewTopic)[0]
+	assert.Equal(t, [][]state.BrokerID{{1, 2}}, created.Assignments)
+	assert.Equal(t, map[string]string{"a": "1"}, created.Config)
 }
 
 func TestACLsAreSentAndTheirErrorsReported(t *testing.T) {
 	acls := []state.ACL{{Principal: "User:a"}, {Principal: "User:b"}}
-	for kind, want := range map[plans.Kind]string{plans.Grant: "[+User:a +User:b]", plans.Revoke: "[-User:a -User:b]"} {
-		f := NewFixture(t, "1")
-		l := loopOf(f, plans.Step{Kind: kind, ACLs: acls})
-		checks := preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}
-		ExpectText(t, "without an authorizer", checks.preconditions(), "no authorizer")
-		f.Stub.Authorization = state.Access{Authorizer: true, ACLs: acls[:1]}
-		f.Must(checks.preconditions())
-		f.Stub.Answer = KafkaError(kerr.PolicyViolation)
-		f.Must(l.runRounds())
-		ExpectText(t, "request", f.Stub.Last, want)
-		ExpectText(t, "failure", l.tasks[0].Failure, "POLICY")
+	for kind, want := range map[plans.Kind][]string{
+		plans.Grant:  {"+User:a", "+User:b"},
+		plans.Revoke: {"-User:a", "-User:b"},
+	} {
+		t.Run(string(kind), func(t *testing.T) {
+			f := NewFixture(t, "1")
+			l := loopOf(f, plans.Step{Kind: kind, ACLs: acls})
+			checks := preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}
+			require.ErrorContains(t, checks.preconditions(), "no authorizer", "without an authorizer")
+			f.Stub.Authorization = state.Access{Authorizer: true, ACLs: acls[:1]}
+			require.NoError(t, checks.preconditions())
+			f.Stub.Answer = KafkaError(kerr.PolicyViolation)
+			require.NoError(t, l.runRounds())
+			assert.Equal(t, want, f.Stub.Last)
+			assert.Contains(t, l.tasks[0].Failure, "POLICY")
+		})
 	}
 }

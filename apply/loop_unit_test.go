@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/apply/event"
@@ -55,8 +57,10 @@ func TestWhenTwoBrokersAgreeOnATask(t *testing.T) {
 		"other replicas":        {showing("1,2"), showing("1,3"), false},
 		"another topic id":      {showing("1,2"), recreated, false},
 	} {
-		Expect(t, name, showSame(task, c.a, c.b), c.want)
-		Expect(t, name+", in reverse", showSame(task, c.b, c.a), c.want)
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.want, showSame(task, c.a, c.b))
+			assert.Equal(t, c.want, showSame(task, c.b, c.a), "in reverse")
+		})
 	}
 }
 
@@ -67,43 +71,58 @@ func TestWhatAnAnswerMeansForATask(t *testing.T) {
 		accepted       bool
 		failure, retry string
 	}{
-		"accepted":     {nil, step.Submitted, true, "", ""},
-		"already done": {KafkaError(kerr.ElectionNotNeeded), step.Submitted, true, "", ""},
-		"no answer":    {errors.New("timeout"), step.Submitted, false, "", "timeout"},
-		"transient":    {KafkaError(kerr.NotController), step.Pending, false, "", "NOT_CONTROLLER"},
-		"too early":    {KafkaError(kerr.PreferredLeaderNotAvailable), step.Pending, false, "", "PREFERRED"},
-		"deleted":      {KafkaError(kerr.UnknownTopicOrPartition), step.Outdated, false, "no longer exists", ""},
-		"refused":      {KafkaError(kerr.PolicyViolation), step.Failed, false, "POLICY", ""},
+		"accepted":     {now: step.Submitted, accepted: true, retry: ""},
+		"already done": {answer: KafkaError(kerr.ElectionNotNeeded), now: step.Submitted, accepted: true, retry: ""},
+		"no answer":    {answer: errors.New("timeout"), now: step.Submitted, retry: "timeout"},
+		"transient":    {answer: KafkaError(kerr.NotController), now: step.Pending, retry: "NOT_CONTROLLER"},
+		"too early":    {answer: KafkaError(kerr.PreferredLeaderNotAvailable), now: step.Pending, retry: "PREFERRED"},
+		"deleted": {
+			answer: KafkaError(kerr.UnknownTopicOrPartition), now: step.Outdated, failure: "no longer exists", retry: "",
+		},
+		"refused": {answer: KafkaError(kerr.PolicyViolation), now: step.Failed, failure: "POLICY", retry: ""},
 	} {
-		f := NewFixture(t, "1,2 isr=2,1")
-		f.Stub.Answer = c.answer
-		l := loopOf(f, StepOf(plans.ElectLeaders))
-		f.Advance(time.Second)
-		f.Must(l.finish())
-		f.Must(l.start())
-		sent := l.tasks[0]
-		Expect(t, name, sent.Status, c.now)
-		Expect(t, name+", ours", sent.Ours, true)
-		Expect(t, name+", accepted", sent.Reply != step.Unconfirmed, c.accepted)
-		Expect(t, name+", last change", l.lastChange, f.Stub.Time)
-		Expect(t, name+", moves in the journal", len(f.Recorded.Moves), 0)
-		ExpectText(t, name, sent.Failure, c.failure)
-		ExpectText(t, name, f.Said(event.Failed), c.failure)
-		ExpectText(t, name, f.Said(event.Retry), c.retry)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2 isr=2,1")
+			f.Stub.Answer = c.answer
+			l := loopOf(f, StepOf(plans.ElectLeaders))
+			f.Advance(time.Second)
+			require.NoError(t, l.finish())
+			require.NoError(t, l.start())
+			sent := l.tasks[0]
+			assert.Equal(t, c.now, sent.Status)
+			assert.True(t, sent.Ours, "ours")
+			assert.Equal(t, c.accepted, sent.Reply != step.Unconfirmed, "accepted")
+			assert.Equal(t, f.Stub.Time, l.lastChange, "last change")
+			assert.Empty(t, f.Recorded.Moves, "moves in the journal")
+			if c.failure == "" {
+				assert.Empty(t, sent.Failure)
+				assert.Empty(t, f.Said(event.Failed))
+			} else {
+				assert.Contains(t, sent.Failure, c.failure)
+				assert.Contains(t, f.Said(event.Failed), c.failure)
+			}
+			if c.retry == "" {
+				assert.Empty(t, f.Said(event.Retry))
+			} else {
+				assert.Contains(t, f.Said(event.Retry), c.retry)
+			}
+		})
 	}
 }
 
 func TestARefusalForACordonIsRetriedOnlyBriefly(t *testing.T) {
 	f := NewFixture(t, "1,2 isr=2,1")
-	f.Stub.Answer = &state.Error{Code: kerr.InvalidReplicaAssignment.Code, Message: "all its log directories are cordoned."}
+	f.Stub.Answer = &state.Error{
+		Code: kerr.InvalidReplicaAssignment.Code, Message: "all its log directories are cordoned.",
+	}
 	l := loopOf(f, StepOf(plans.ElectLeaders))
 	for _, want := range []step.Status{step.Pending, step.Pending, step.Failed} {
 		f.Advance(session.MetadataGracePeriod / 2)
-		f.Must(l.finish())
-		f.Must(l.start())
-		Expect(t, "status", l.tasks[0].Status, want)
+		require.NoError(t, l.finish())
+		require.NoError(t, l.start())
+		assert.Equal(t, want, l.tasks[0].Status)
 	}
-	ExpectText(t, "failure", l.tasks[0].Failure, "cordoned")
+	assert.Contains(t, l.tasks[0].Failure, "cordoned")
 }
 
 func TestADefaultMinISRIsWrittenOnlyIfTwoBrokersConfirmTheISRs(t *testing.T) {
@@ -115,16 +134,18 @@ func TestADefaultMinISRIsWrittenOnlyIfTwoBrokersConfirmTheISRs(t *testing.T) {
 		"the ISR has shrunk":    {state.MinISRConfig, "1,2 isr=1", 0},
 		"another default":       {"message.max.bytes", "1,2 isr=1", 1},
 	} {
-		f := NewFixture(t, "1,2")
-		edit := plans.StepConfig{Name: c.key, Before: new("1"), After: new("2")}
-		entity := state.Entity{Block: state.BrokerDefaults.Block}
-		f.Plan.Values = []plans.ValueChange{{Entity: entity, Values: []plans.ValueEdit{{StepConfig: edit}}}}
-		change := plans.Step{Kind: plans.SetValues, Address: plans.EntityAddress(entity), Config: []plans.StepConfig{edit}}
-		l := loopOf(f, change)
-		l.tasks[0].Seen = step.StageNotStarted
-		f.Stub.Live = NewFixture(t, c.othersShow).Stub.Live
-		f.Must(l.start())
-		Expect(t, name, f.Stub.Writes, c.writes)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			edit := plans.StepConfig{Name: c.key, Before: new("1"), After: new("2")}
+			entity := state.Entity{Block: state.BrokerDefaults.Block}
+			f.Plan.Values = []plans.ValueChange{{Entity: entity, Values: []plans.ValueEdit{{StepConfig: edit}}}}
+			change := plans.Step{Kind: plans.SetValues, Address: plans.EntityAddress(entity), Config: []plans.StepConfig{edit}}
+			l := loopOf(f, change)
+			l.tasks[0].Seen = step.StageNotStarted
+			f.Stub.Live = NewFixture(t, c.othersShow).Stub.Live
+			require.NoError(t, l.start())
+			assert.Equal(t, c.writes, f.Stub.Writes)
+		})
 	}
 }
 
@@ -133,28 +154,28 @@ func TestTheLoopRunsStepsInTheirOrder(t *testing.T) {
 	deletion := StepOf(plans.DeleteTopic)
 	deletion.WaitsFor = []int{1}
 	l := loopOf(f, StepOf(plans.ElectLeaders), deletion)
-	Expect(t, "blocked at first", l.tasks[1].Blocked(), true)
+	assert.True(t, l.tasks[1].Blocked(), "blocked at first")
 	f.Stub.Effect = func() {
 		f.SetPartitions("1,2")
 		f.Stub.Effect = func() { f.Stub.Live.Topics = nil }
 	}
-	f.Must(l.runRounds())
-	Expect(t, "writes", f.Stub.Writes, 2)
-	Expect(t, "election", l.tasks[0].Status, step.Succeeded)
-	Expect(t, "deletion", l.tasks[1].Status, step.Succeeded)
-	Expect(t, "last change", l.lastChange, f.Stub.Time)
-	Expect(t, "the view of the gates", f.Health.View, f.View)
-	ExpectText(t, "report", f.Said(event.StepDone), "Deleted")
+	require.NoError(t, l.runRounds())
+	assert.Equal(t, 2, f.Stub.Writes)
+	assert.Equal(t, step.Succeeded, l.tasks[0].Status, "election")
+	assert.Equal(t, step.Succeeded, l.tasks[1].Status, "deletion")
+	assert.Equal(t, f.Stub.Time, l.lastChange)
+	assert.Same(t, f.View, f.Health.View, "the view of the gates")
+	assert.Contains(t, f.Said(event.StepDone), "Deleted", "report")
 }
 
 func TestConsentIsCheckedRightBeforeTheRequest(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	l := loopOf(f, StepOf(plans.DeleteTopic))
 	f.Stub.Live = NewFixture(t, "1,2", "1,2").Stub.Live
-	f.Must(l.finish())
-	f.Must(l.start())
-	Expect(t, "writes", f.Stub.Writes, 0)
-	ExpectText(t, "failure", l.tasks[0].Failure, "more than max_bytes")
+	require.NoError(t, l.finish())
+	require.NoError(t, l.start())
+	assert.Zero(t, f.Stub.Writes)
+	assert.Contains(t, l.tasks[0].Failure, "more than max_bytes")
 }
 
 func TestNoRequestReliesOnOutdatedMetadata(t *testing.T) {
@@ -167,22 +188,24 @@ func TestNoRequestReliesOnOutdatedMetadata(t *testing.T) {
 		"a new view":    {func(f *Fixture) { f.Advance(0) }, 1},
 		"a smaller ISR": {func(f *Fixture) { f.Stub.Live = NewFixture(t, "1,2 isr=1").Stub.Live }, 1},
 	} {
-		f := NewFixture(t, "1,2 isr=2,1")
-		l := loopOf(f, StepOf(plans.ElectLeaders), StepOf(plans.DeleteTopic))
-		f.Stub.Effect = func() { c.duringRequest(f) }
-		f.Must(l.finish())
-		f.Must(l.start())
-		Expect(t, name, f.Stub.Writes, c.writes)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2 isr=2,1")
+			l := loopOf(f, StepOf(plans.ElectLeaders), StepOf(plans.DeleteTopic))
+			f.Stub.Effect = func() { c.duringRequest(f) }
+			require.NoError(t, l.finish())
+			require.NoError(t, l.start())
+			assert.Equal(t, c.writes, f.Stub.Writes)
+		})
 	}
 }
 
 func TestSlowReadsDoNotKeepTasksFromStarting(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	l := loopOf(f, StepOf(plans.DeleteTopic))
-	f.Must(l.finish())
+	require.NoError(t, l.finish())
 	f.Stub.Time = f.Stub.Time.Add(time.Minute)
-	f.Must(l.start())
-	Expect(t, "writes", f.Stub.Writes, 1)
+	require.NoError(t, l.start())
+	assert.Equal(t, 1, f.Stub.Writes)
 }
 
 // Within a case, the observations are one metadata grace period apart.
@@ -197,28 +220,38 @@ func TestOnlyALastingMismatchFailsATask(t *testing.T) {
 		want         step.Status
 		gate         string
 	}{
-		"one stale answer":    {[]step.Observation{moving, step.NotStarted}, step.Submitted, "open"},
-		"late":                {[]step.Observation{moving, step.NotStarted, step.NotStarted}, step.Submitted, "metadata"},
-		"late on another":     {[]step.Observation{onlyOn(1, 2), onlyOn(1, 2)}, step.Submitted, "metadata"},
-		"undone":              {[]step.Observation{onlyOn(1, 2), onlyOn(2, 1)}, step.Outdated, "open"},
-		"stale twice":         {[]step.Observation{moving, step.NotStarted, moving, step.NotStarted}, step.Submitted, "open"},
-		"two brief conflicts": {[]step.Observation{step.TopicMissing, step.NotStarted, step.TopicMissing}, step.Pending, "open"},
-		"unreadable":          {[]step.Observation{step.Unreadable("no"), step.Unreadable("no")}, step.Pending, "unknown"},
-		"held up":             {[]step.Observation{step.InProgress(&event.Blocker{Gate: "leader"})}, step.Submitted, "leader"},
+		"one stale answer": {[]step.Observation{moving, step.NotStarted}, step.Submitted, "open"},
+		"late":             {[]step.Observation{moving, step.NotStarted, step.NotStarted}, step.Submitted, "metadata"},
+		"late on another":  {[]step.Observation{onlyOn(1, 2), onlyOn(1, 2)}, step.Submitted, "metadata"},
+		"undone":           {[]step.Observation{onlyOn(1, 2), onlyOn(2, 1)}, step.Outdated, "open"},
+		"stale twice":      {[]step.Observation{moving, step.NotStarted, moving, step.NotStarted}, step.Submitted, "open"},
+		"two brief conflicts": {
+			[]step.Observation{step.TopicMissing, step.NotStarted, step.TopicMissing},
+			step.Pending,
+			"open",
+		},
+		"unreadable": {[]step.Observation{step.Unreadable("no"), step.Unreadable("no")}, step.Pending, "unknown"},
+		"held up": {
+			[]step.Observation{step.InProgress(&event.Blocker{Gate: "leader"})},
+			step.Submitted,
+			"leader",
+		},
 	} {
-		f := NewFixture(t, "1,2")
-		l := loopOf(f, StepOf(plans.ElectLeaders))
-		for _, found := range c.observations {
-			if found.Stage == step.StageLate {
-				l.tasks[0].SetStatus(step.Submitted)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			l := loopOf(f, StepOf(plans.ElectLeaders))
+			for _, found := range c.observations {
+				if found.Stage == step.StageLate {
+					l.tasks[0].SetStatus(step.Submitted)
+				}
+				l.updateStatus(l.tasks[0], found)
+				l.lag.update(l.tasks)
+				f.Advance(session.MetadataGracePeriod)
 			}
-			l.updateStatus(l.tasks[0], found)
-			l.lag.update(l.tasks)
-			f.Advance(session.MetadataGracePeriod)
-		}
-		Expect(t, name, l.tasks[0].Status, c.want)
-		Expect(t, name, GateOf(l.tasks[0].Blocker), c.gate)
-		Expect(t, name+", retries", l.tasks[0].Retries, 0)
+			assert.Equal(t, c.want, l.tasks[0].Status)
+			assert.Equal(t, c.gate, GateOf(l.tasks[0].Blocker))
+			assert.Zero(t, l.tasks[0].Retries, "retries")
+		})
 	}
 }
 
@@ -228,11 +261,11 @@ func TestRetriesSlowDownAndEndAtTheGateTimeout(t *testing.T) {
 	election := l.tasks[0]
 	for _, pause := range []time.Duration{100 * time.Millisecond, 200 * time.Millisecond} {
 		l.retry(election, kerr.NotController)
-		Expect(t, "pause", election.NextTry.Sub(f.Stub.Time), pause)
+		assert.Equal(t, pause, election.NextTry.Sub(f.Stub.Time))
 		f.Advance(f.Limits.GateTimeout.Duration() / 2)
 	}
 	l.retry(election, kerr.NotController)
-	ExpectText(t, "failure", election.Failure, "did not carry it out")
+	assert.Contains(t, election.Failure, "did not carry it out")
 }
 
 func TestWhichTasksFailWithAnotherOne(t *testing.T) {
@@ -240,18 +273,40 @@ func TestWhichTasksFailWithAnotherOne(t *testing.T) {
 		failing, other step.Task
 		want           step.Status
 	}{
-		"not started":       {step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "orders"}, step.Task{}, step.Failed},
-		"started":           {step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "orders"}, step.Task{Status: step.Submitted}, step.Submitted},
-		"another address":   {step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "orders"}, step.Task{Address: "topic.b"}, step.Pending},
-		"a deleted topic":   {step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "deleted"}, step.Task{Status: step.Submitted}, step.Failed},
-		"not of a topic":    {step.Task{Kind: &kinds.Cordon{}, Step: &plans.Step{}}, step.Task{Status: step.Submitted}, step.Submitted},
+		"not started": {
+			step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "orders"},
+			step.Task{},
+			step.Failed,
+		},
+		"started": {
+			step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "orders"},
+			step.Task{Status: step.Submitted},
+			step.Submitted,
+		},
+		"another address": {
+			step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "orders"},
+			step.Task{Address: "topic.b"},
+			step.Pending,
+		},
+		"a deleted topic": {
+			step.Task{Kind: &moves.Reassign{}, Step: &plans.Step{}, Topic: "deleted"},
+			step.Task{Status: step.Submitted},
+			step.Failed,
+		},
+		"not of a topic": {
+			step.Task{Kind: &kinds.Cordon{}, Step: &plans.Step{}},
+			step.Task{Status: step.Submitted},
+			step.Submitted,
+		},
 		"an election":       {step.Task{Kind: &kinds.ElectLeaders{}, Step: &plans.Step{}}, step.Task{}, step.Pending},
 		"of an earlier run": {step.Task{Kind: &moves.Reassign{}}, step.Task{}, step.Pending},
 	} {
-		l := loopOf(NewFixture(t, "1"))
-		l.tasks = []*step.Task{&c.other}
-		l.fail(&c.failing, "no")
-		Expect(t, name, c.other.Status, c.want)
+		t.Run(name, func(t *testing.T) {
+			l := loopOf(NewFixture(t, "1"))
+			l.tasks = []*step.Task{&c.other}
+			l.fail(&c.failing, "no")
+			assert.Equal(t, c.want, c.other.Status)
+		})
 	}
 }
 
@@ -265,21 +320,23 @@ func TestAClosedGatePostponesATask(t *testing.T) {
 		"at gate_timeout":       {"1,2 isr=2", 30 * time.Minute, true},
 		"waiting does not help": {"1,2 isr=2 offline=1", time.Second, true},
 	} {
-		f := NewFixture(t, c.live)
-		next := StepOf(plans.DeleteTopic)
-		next.WaitsFor = []int{1}
-		l := loopOf(f, StepOf(plans.ElectLeaders), next)
-		f.Must(l.finish())
-		f.Must(l.start())
-		Expect(t, name+", writes", f.Stub.Writes, 0)
-		f.Advance(c.waited)
-		l.postpone()
-		Expect(t, name, l.tasks[0].Postponed, c.postponed)
-		Expect(t, name+", the next one waits", l.tasks[1].Blocked(), !c.postponed)
-		Expect(t, name+", counts as a change", l.lastChange.Equal(f.Stub.Time), c.postponed)
-		Expect(t, name+", reported", f.Said(event.Deferred) != "", c.postponed)
-		l.postpone()
-		Expect(t, name+", reported again", f.Said(event.Deferred), "")
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, c.live)
+			next := StepOf(plans.DeleteTopic)
+			next.WaitsFor = []int{1}
+			l := loopOf(f, StepOf(plans.ElectLeaders), next)
+			require.NoError(t, l.finish())
+			require.NoError(t, l.start())
+			assert.Zero(t, f.Stub.Writes, "writes")
+			f.Advance(c.waited)
+			l.postpone()
+			assert.Equal(t, c.postponed, l.tasks[0].Postponed)
+			assert.Equal(t, !c.postponed, l.tasks[1].Blocked(), "the next one waits")
+			assert.Equal(t, c.postponed, l.lastChange.Equal(f.Stub.Time), "counts as a change")
+			assert.Equal(t, c.postponed, f.Said(event.Deferred) != "", "reported")
+			l.postpone()
+			assert.Empty(t, f.Said(event.Deferred), "reported again")
+		})
 	}
 }
 
@@ -290,7 +347,11 @@ func TestWhenARunGivesUp(t *testing.T) {
 		idle  time.Duration
 		want  string
 	}{
-		"too long":              {[]*step.Task{{Turn: step.TooLong}, {Turn: step.AwaitsTask}, {Status: step.Succeeded}}, 0, "not finish in time"},
+		"too long": {
+			[]*step.Task{{Turn: step.TooLong}, {Turn: step.AwaitsTask}, {Status: step.Succeeded}},
+			0,
+			"not finish in time",
+		},
 		"another one fits":      {[]*step.Task{{Turn: step.TooLong}, {}}, 0, ""},
 		"too long, at a gate":   {[]*step.Task{{Turn: step.TooLong, Blocker: &event.Blocker{}}}, 0, ""},
 		"idle":                  {[]*step.Task{{}}, limit, ""},
@@ -298,14 +359,20 @@ func TestWhenARunGivesUp(t *testing.T) {
 		"behind a long copy":    {[]*step.Task{{}, {Status: step.Submitted}}, limit + 1, ""},
 		"behind a stalled copy": {[]*step.Task{{}, {Status: step.Submitted, Postponed: true}}, limit + 1, "could not start"},
 	} {
-		f := NewFixture(t, "1")
-		l := loopOf(f)
-		l.tasks = c.tasks
-		for _, task := range l.tasks {
-			task.Kind = &moves.Reassign{}
-		}
-		f.Advance(c.idle)
-		ExpectText(t, name, l.checkDeadlines(), c.want)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1")
+			l := loopOf(f)
+			l.tasks = c.tasks
+			for _, task := range l.tasks {
+				task.Kind = &moves.Reassign{}
+			}
+			f.Advance(c.idle)
+			if c.want == "" {
+				require.NoError(t, l.checkDeadlines())
+			} else {
+				require.ErrorContains(t, l.checkDeadlines(), c.want)
+			}
+		})
 	}
 }
 
@@ -318,30 +385,30 @@ func TestATaskWaitsForAllOfItsEarlierSteps(t *testing.T) {
 	d := newDependencies(steps, []*step.Task{first, ofTopic, ofPartition, started})
 	first.Postponed = true
 	d.update()
-	Expect(t, "missing", ofTopic.UnmetNeed, first)
+	assert.Same(t, first, ofTopic.UnmetNeed, "missing")
 	first.Postponed = false
 	d.update()
-	Expect(t, "missing once its gate opens", ofTopic.UnmetNeed, nil)
-	Expect(t, "a task of the topic", ofTopic.Blocked(), true)
-	Expect(t, "a task of the partition", ofPartition.Blocked(), true)
-	Expect(t, "a task that has started", started.Blocked(), false)
+	assert.Nil(t, ofTopic.UnmetNeed, "missing once its gate opens")
+	assert.True(t, ofTopic.Blocked(), "a task of the topic")
+	assert.True(t, ofPartition.Blocked(), "a task of the partition")
+	assert.False(t, started.Blocked(), "a task that has started")
 }
 
 func TestARunEndsWhenOnlyAClosedGateIsLeft(t *testing.T) {
 	f := NewFixture(t, "1,2 isr=2")
 	f.Limits.GateTimeout = 60
 	l := loopOf(f, StepOf(plans.ElectLeaders))
-	f.Must(l.runRounds())
-	Expect(t, "postponed", l.tasks[0].Postponed, true)
-	ExpectText(t, "report", f.Said(event.GateWaiting), "out of sync")
+	require.NoError(t, l.runRounds())
+	assert.True(t, l.tasks[0].Postponed)
+	assert.Contains(t, f.Said(event.GateWaiting), "out of sync", "report")
 
 	changed := l.lastChange
 	f.Advance(time.Second)
-	f.Must(l.finish())
+	require.NoError(t, l.finish())
 	l.tasks[0].Turn = step.AwaitsTask
-	f.Must(l.start())
-	Expect(t, "last change after an idle round", l.lastChange, changed)
-	Expect(t, "the gate of a blocked task", GateOf(l.tasks[0].Blocker), "open")
+	require.NoError(t, l.start())
+	assert.Equal(t, changed, l.lastChange, "last change after an idle round")
+	assert.Equal(t, "open", GateOf(l.tasks[0].Blocker), "the gate of a blocked task")
 }
 
 func TestAGateThatKeepsOpeningAndClosingEndsTheRun(t *testing.T) {
@@ -355,17 +422,17 @@ func TestAGateThatKeepsOpeningAndClosingEndsTheRun(t *testing.T) {
 		flapping.WaitFor(nil, f.View.At)
 		f.Advance(30 * time.Minute)
 	}
-	ExpectText(t, "the end", l.checkDeadlines(), "could not start")
-	Expect(t, "reports", strings.Count(f.Said(event.Deferred), "Postponed"), 1)
+	require.ErrorContains(t, l.checkDeadlines(), "could not start", "the end")
+	assert.Equal(t, 1, strings.Count(f.Said(event.Deferred), "Postponed"), "reports")
 }
 
 func TestARunWithTargetsDoesNotWaitForOtherMoves(t *testing.T) {
 	f := NewFixture(t, "1,2,3 isr=1,2 adding=3")
 	f.Recorded.Moves[Orders0] = StepTo("1,2", "1,2,3").Moves[0]
-	Expect(t, "without targets", loopOf(f).tasks[0].Active(), true)
+	assert.True(t, loopOf(f).tasks[0].Active(), "without targets")
 	f.Plan.Targets = []string{"topic.other"}
 	f.Plan.Scope = plans.Only("topic.other")
-	Expect(t, "with targets", loopOf(f).tasks[0].Active(), false)
+	assert.False(t, loopOf(f).tasks[0].Active(), "with targets")
 }
 
 func TestATaskStartsOnlyOnWhatThePlanAssumes(t *testing.T) {
@@ -382,21 +449,23 @@ func TestATaskStartsOnlyOnWhatThePlanAssumes(t *testing.T) {
 		"created again":     {func(f *Fixture, _ *step.Task) { f.Orders.ID = "second" }, 0, step.Outdated},
 		"moved by somebody": {func(f *Fixture, _ *step.Task) { f.SetPartitions("1,4") }, 0, step.Outdated},
 	} {
-		f := NewFixture(t, "1,2")
-		move := StepTo("1,2", "1,3")
-		move.Kind = plans.Reassign
-		l := loopOf(f, *move)
-		m := l.tasks[0]
-		sibling := &step.Task{Address: m.Address}
-		l.tasks = append(l.tasks, sibling)
-		c.change(f, m)
-		l.updateStatus(m, l.check(m))
-		Expect(t, name+", ready", len(l.ready(&queue{m.Kind, []*step.Task{m}})), c.ready)
-		Expect(t, name+", ended by one answer", m.Finished(), false)
-		f.Advance(session.MetadataGracePeriod)
-		l.updateStatus(m, l.check(m))
-		Expect(t, name+", later", m.Status, c.later)
-		Expect(t, name+", another task of the topic fails", sibling.Status == step.Failed, c.later == step.Outdated)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			move := StepTo("1,2", "1,3")
+			move.Kind = plans.Reassign
+			l := loopOf(f, *move)
+			m := l.tasks[0]
+			sibling := &step.Task{Address: m.Address}
+			l.tasks = append(l.tasks, sibling)
+			c.change(f, m)
+			l.updateStatus(m, l.check(m))
+			assert.Len(t, l.ready(&queue{m.Kind, []*step.Task{m}}), c.ready, "ready")
+			assert.False(t, m.Finished(), "ended by one answer")
+			f.Advance(session.MetadataGracePeriod)
+			l.updateStatus(m, l.check(m))
+			assert.Equal(t, c.later, m.Status, "later")
+			assert.Equal(t, c.later == step.Outdated, sibling.Status == step.Failed, "another task of the topic fails")
+		})
 	}
 }
 
@@ -412,13 +481,15 @@ func TestATaskWaitsForEarlierOnes(t *testing.T) {
 		"same partition":    {step.Task{Move: &plans.Move{}}, true, true},
 		"another partition": {step.Task{Move: &plans.Move{Partition: 1}}, false, false},
 	} {
-		steps := []plans.Step{{ID: 1}, {ID: 2, WaitsFor: []int{1}}, {ID: 3, WaitsFor: []int{1}, Needs: []int{1}}}
-		c.earlier.Step = &steps[0]
-		after := &step.Task{Step: &steps[1], Move: &plans.Move{}}
-		needs := &step.Task{Step: &steps[2], Move: &plans.Move{}}
-		newDependencies(steps, []*step.Task{&c.earlier, after, needs}).update()
-		Expect(t, name+", comes after it", after.Blocked(), c.ifAfter)
-		Expect(t, name+", needs it", needs.Blocked(), c.ifNeeded)
+		t.Run(name, func(t *testing.T) {
+			steps := []plans.Step{{ID: 1}, {ID: 2, WaitsFor: []int{1}}, {ID: 3, WaitsFor: []int{1}, Needs: []int{1}}}
+			c.earlier.Step = &steps[0]
+			after := &step.Task{Step: &steps[1], Move: &plans.Move{}}
+			needs := &step.Task{Step: &steps[2], Move: &plans.Move{}}
+			newDependencies(steps, []*step.Task{&c.earlier, after, needs}).update()
+			assert.Equal(t, c.ifAfter, after.Blocked(), "comes after it")
+			assert.Equal(t, c.ifNeeded, needs.Blocked(), "needs it")
+		})
 	}
 }
 
@@ -433,16 +504,22 @@ func TestWhichRefusalsGetTheAdviceForHostedClusters(t *testing.T) {
 		"a step without replicas": {kerr.ClusterAuthorizationFailed, false, false},
 		"another error":           {kerr.InvalidTopicException, true, false},
 	} {
-		f := NewFixture(t, "1,2")
-		f.Stub.Answer = KafkaError(c.answer)
-		s := StepOf(plans.DeleteTopic)
-		if !c.hasReplicas {
-			s.Moves = nil
-		}
-		l := loopOf(f, s)
-		f.Must(l.send(l.tasks[0].Kind, l.tasks))
-		ExpectText(t, name, l.tasks[0].Failure, c.answer.Message)
-		Expect(t, name, strings.Contains(diag.Text("", l.tasks[0].Remedies), plans.HostedAdvice.Declare), c.advised)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			f.Stub.Answer = KafkaError(c.answer)
+			s := StepOf(plans.DeleteTopic)
+			if !c.hasReplicas {
+				s.Moves = nil
+			}
+			l := loopOf(f, s)
+			require.NoError(t, l.send(l.tasks[0].Kind, l.tasks))
+			if c.answer.Message == "" {
+				assert.Empty(t, l.tasks[0].Failure)
+			} else {
+				assert.Contains(t, l.tasks[0].Failure, c.answer.Message)
+			}
+			assert.Equal(t, c.advised, strings.Contains(diag.Text("", l.tasks[0].Remedies), plans.HostedAdvice.Declare))
+		})
 	}
 }
 
@@ -454,12 +531,21 @@ func TestATaskOverTheQuotaIsRetriedOftenAndReportedSeldom(t *testing.T) {
 		after  time.Duration
 		writes int
 		report string
-	}{{0, 1, "controller_mutation_rate"}, {quotaPoll - 1, 1, ""}, {1, 2, ""}, {session.RepeatEvery - quotaPoll, 3, "controller_mutation_rate"}} {
+	}{
+		{0, 1, "controller_mutation_rate"},
+		{quotaPoll - 1, 1, ""},
+		{1, 2, ""},
+		{session.RepeatEvery - quotaPoll, 3, "controller_mutation_rate"},
+	} {
 		f.Advance(c.after)
-		f.Must(l.finish())
-		f.Must(l.start())
-		Expect(t, "writes", f.Stub.Writes, c.writes)
-		ExpectText(t, "report", f.Said(event.Retry), c.report)
+		require.NoError(t, l.finish())
+		require.NoError(t, l.start())
+		assert.Equal(t, c.writes, f.Stub.Writes, "after another %v", c.after)
+		if c.report == "" {
+			assert.Empty(t, f.Said(event.Retry), "report")
+		} else {
+			assert.Contains(t, f.Said(event.Retry), c.report)
+		}
 	}
 }
 
@@ -474,24 +560,24 @@ func TestAWaitIsReportedWhenItBeginsOrEndsAndNowAndThen(t *testing.T) {
 		blocker      *event.Blocker
 		waits, opens string
 	}{
-		{"without a wait", 0, nil, "", ""},
-		{"at first", 0, full, "", ""},
-		{"once it lasts", reportWaitsAfter, full, "Waiting: it is full", ""},
-		{"soon after", session.RepeatEvery - 1, full, "", ""},
-		{"later", 1, full, "Waiting: it is full", ""},
-		{"for another reason", 1, down, "Waiting: it is down", ""},
-		{"at its end", 1, nil, "", "No longer waiting"},
-		{"after its end", time.Hour, nil, "", ""},
+		{name: "without a wait"},
+		{name: "at first", blocker: full},
+		{name: "once it lasts", after: reportWaitsAfter, blocker: full, waits: "Waiting: it is full"},
+		{name: "soon after", after: session.RepeatEvery - 1, blocker: full},
+		{name: "later", after: 1, blocker: full, waits: "Waiting: it is full"},
+		{name: "for another reason", after: 1, blocker: down, waits: "Waiting: it is down"},
+		{name: "at its end", after: 1, opens: "No longer waiting"},
+		{name: "after its end", after: time.Hour},
 	} {
 		f.Advance(c.after)
 		waiting.WaitFor(c.blocker, f.View.At)
 		reporter.report(f.Session, f.Limits.GateTimeout, []*step.Task{waiting, postponed})
-		Expect(t, c.name, f.Said(event.GateWaiting), c.waits)
-		Expect(t, c.name, f.Said(event.GateOpen), c.opens)
+		assert.Equal(t, c.waits, f.Said(event.GateWaiting), c.name)
+		assert.Equal(t, c.opens, f.Said(event.GateOpen), c.name)
 	}
-	if atDisk, atTargets := reporter.longest["disk"], reporter.longest["targets_alive"]; atDisk != 33 || atTargets > 3 {
-		t.Errorf("the task waited 33s at the first gate and a moment at the second, but the result says %v", reporter.longest)
-	}
+	atDisk, atTargets := reporter.longest["disk"], reporter.longest["targets_alive"]
+	assert.Equal(t, 33.0, atDisk)
+	assert.LessOrEqual(t, atTargets, 3.0)
 }
 
 // gatedKind is a kind of step whose gate always returns the same blocker.
@@ -508,7 +594,7 @@ func TestTheDebugLogHasEachChangeOfAGate(t *testing.T) {
 	slog.SetDefault(slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelDebug})))
 	f := NewFixture(t, "1,2 isr=2,1")
 	l := loopOf(f, StepOf(plans.ElectLeaders))
-	f.Must(l.finish())
+	require.NoError(t, l.finish())
 	disk, offline := &event.Blocker{Gate: "disk"}, &event.Blocker{Gate: "offline"}
 	for _, c := range []struct {
 		blocker *event.Blocker
@@ -516,7 +602,11 @@ func TestTheDebugLogHasEachChangeOfAGate(t *testing.T) {
 	}{{nil, ""}, {disk, "gate closed"}, {disk, ""}, {offline, "gate=offline"}, {nil, "gate opened"}} {
 		logged.Reset()
 		l.ready(&queue{gatedKind{blocker: c.blocker}, l.tasks})
-		ExpectText(t, GateOf(c.blocker), logged.String(), c.want)
+		if c.want == "" {
+			assert.Empty(t, logged.String(), GateOf(c.blocker))
+		} else {
+			assert.Contains(t, logged.String(), c.want, GateOf(c.blocker))
+		}
 	}
 }
 
@@ -531,21 +621,25 @@ func TestAStoppedRunSaysWhatItWaitedForAndWhetherItCanBeCancelled(t *testing.T) 
 		"interrupted":          {stop: errors.New("interrupted"), reason: "interrupted", blockers: "disk for 60 s"},
 		"with a move going on": {moving: true, reason: "1 part of the plan was not applied"},
 	} {
-		f := NewFixture(t, "1,2 isr=2,1", "1,2,3 isr=1,2 adding=3")
-		f.Limits.BytesPerSecond = 0
-		l := loopOf(f, StepOf(plans.ElectLeaders))
-		if c.moving {
-			m := plans.Move{Topic: "orders", Partition: 1, Before: ParseBrokers("1,2"), After: ParseBrokers("1,2,3")}
-			f.Recorded.Moves[m.Key()] = m
-		}
-		l.tasks[0].WaitFor(&event.Blocker{Gate: "disk"}, f.View.At)
-		f.Advance(time.Minute)
-		res := finishRun(l, Options{}, c.stop)
-		blockers := lists.Map(res.Blockers, func(b event.Blocker) string { return fmt.Sprintf("%s for %.0f s", b.Gate, b.Seconds) })
-		Expect(t, name, res.Reason, c.reason)
-		Expect(t, name+", event", f.Said(event.Stopped), c.reason)
-		Expect(t, name+", blockers", strings.Join(blockers, ", "), c.blockers)
-		Expect(t, name+", can be cancelled", res.CanCancel, c.moving)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2 isr=2,1", "1,2,3 isr=1,2 adding=3")
+			f.Limits.BytesPerSecond = 0
+			l := loopOf(f, StepOf(plans.ElectLeaders))
+			if c.moving {
+				m := plans.Move{Topic: "orders", Partition: 1, Before: ParseBrokers("1,2"), After: ParseBrokers("1,2,3")}
+				f.Recorded.Moves[m.Key()] = m
+			}
+			l.tasks[0].WaitFor(&event.Blocker{Gate: "disk"}, f.View.At)
+			f.Advance(time.Minute)
+			res := finishRun(l, Options{}, c.stop)
+			blockers := lists.Map(res.Blockers, func(b event.Blocker) string {
+				return fmt.Sprintf("%s for %.0f s", b.Gate, b.Seconds)
+			})
+			assert.Equal(t, c.reason, res.Reason)
+			assert.Equal(t, c.reason, f.Said(event.Stopped), "event")
+			assert.Equal(t, c.blockers, strings.Join(blockers, ", "), "blockers")
+			assert.Equal(t, c.moving, res.CanCancel, "can be cancelled")
+		})
 	}
 }
 
@@ -554,8 +648,8 @@ func TestARunIsNotDoneWhileItsMovesGoOn(t *testing.T) {
 	f.Limits.BytesPerSecond = 0
 	f.Recorded.Moves[Orders0] = StepTo("1,2", "1,2,3").Moves[0]
 	res := finishRun(loopOf(f), Options{}, nil)
-	Expect(t, "reason", res.Reason, "1 move makes no progress")
-	Expect(t, "exit", res.Exit, ExitStopped)
+	assert.Equal(t, "1 move makes no progress", res.Reason)
+	assert.Equal(t, ExitStopped, res.Exit)
 }
 
 func TestNewPartitionsOfAHostedClusterCountOnceTheyExist(t *testing.T) {
@@ -572,11 +666,15 @@ func TestNewPartitionsOfAHostedClusterCountOnceTheyExist(t *testing.T) {
 		"another step failed": {[]*step.Task{added, configured, refused}, 2, 0},
 		"they were not added": {[]*step.Task{configured, task(plans.AddPartitions, step.Failed)}, 0, 0},
 	} {
-		change := plans.Change{Topic: "orders", Action: plans.Update, Hosted: true, Partitions: &plans.BeforeAfter{Before: 1, After: 3}}
-		res := Result{Plan: &plans.Plan{Changes: []plans.Change{change}}}
-		res.count(NewFixture(t, "1").View, c.tasks)
-		Expect(t, name+", partitions", res.Counts.PartitionsAdded, c.partitions)
-		Expect(t, name+", topics", res.Counts.TopicsUpdate, c.topics)
+		t.Run(name, func(t *testing.T) {
+			change := plans.Change{
+				Topic: "orders", Action: plans.Update, Hosted: true, Partitions: &plans.BeforeAfter{Before: 1, After: 3},
+			}
+			res := Result{Plan: &plans.Plan{Changes: []plans.Change{change}}}
+			res.count(NewFixture(t, "1").View, c.tasks)
+			assert.Equal(t, c.partitions, res.Counts.PartitionsAdded, "partitions")
+			assert.Equal(t, c.topics, res.Counts.TopicsUpdate, "topics")
+		})
 	}
 }
 
@@ -584,17 +682,23 @@ func TestTheJournalNamesATaskByItsStepOrItsPartition(t *testing.T) {
 	election := StepOf(plans.ElectLeaders)
 	election.Moves[0].Partition = 1
 	l := loopOf(NewFixture(t, "1,2", "1,2"), election, StepOf(plans.DeleteTopic))
-	Expect(t, "an election", l.tasks[0].Item(), journal.Item{Address: "topic.orders", Partition: 1})
-	Expect(t, "a deletion", l.tasks[1].Item(), journal.Item{Address: "topic.orders", Step: 2})
+	assert.Equal(t, journal.Item{Address: "topic.orders", Partition: 1}, l.tasks[0].Item(), "an election")
+	assert.Equal(t, journal.Item{Address: "topic.orders", Step: 2}, l.tasks[1].Item(), "a deletion")
 }
 
 func TestARunThatWouldTakeTooLongSaysHowMuchTimeIsLeft(t *testing.T) {
 	for elapsed, want := range map[time.Duration]string{20 * time.Second: "with 30s left", time.Minute: "with 0s left"} {
-		f := NewFixture(t, "1,2")
-		l := loopOf(f, StepOf(plans.ElectLeaders))
-		l.tasks[0].Turn, f.MaxDuration = step.TooLong, 50*time.Second
-		f.Advance(elapsed)
-		ExpectText(t, elapsed.String(), l.checkDeadlines(), want)
+		t.Run(fmt.Sprintf("elapsed=%v", elapsed), func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			l := loopOf(f, StepOf(plans.ElectLeaders))
+			l.tasks[0].Turn, f.MaxDuration = step.TooLong, 50*time.Second
+			f.Advance(elapsed)
+			if want == "" {
+				require.NoError(t, l.checkDeadlines())
+			} else {
+				require.ErrorContains(t, l.checkDeadlines(), want)
+			}
+		})
 	}
 }
 
@@ -604,7 +708,7 @@ func TestTheEventsOfAWaitSayWhatWaitsAndForHowLong(t *testing.T) {
 	f.Events = func(e event.Event) { last[e.Kind] = e }
 	l := loopOf(f, StepOf(plans.ElectLeaders), StepOf(plans.DeleteTopic))
 	l.waitForQuota(l.tasks[1:], false)
-	Expect(t, "held back by the quota", last[event.Retry].StepKind, plans.DeleteTopic)
+	assert.Equal(t, plans.DeleteTopic, last[event.Retry].StepKind, "held back by the quota")
 	for _, task := range l.tasks {
 		task.WaitFor(&event.Blocker{Gate: "disk"}, f.View.At)
 		f.Advance(time.Minute)
@@ -615,7 +719,7 @@ func TestTheEventsOfAWaitSayWhatWaitsAndForHowLong(t *testing.T) {
 		blockers := lists.Map(last[kind].Blockers, func(b event.Blocker) string {
 			return fmt.Sprintf("%d at %s for %.0f s", b.Partitions, b.Gate, b.Seconds)
 		})
-		Expect(t, string(kind), strings.Join(blockers, ", "), "2 at disk for 120 s")
+		assert.Equal(t, "2 at disk for 120 s", strings.Join(blockers, ", "), string(kind))
 	}
 }
 
@@ -625,8 +729,8 @@ func TestARunIsNotDoneWhileAMoveBetweenLogDirsGoesOn(t *testing.T) {
 	m := plans.LogDirMove{TopicPartition: Orders0, Broker: 1, From: "/a", To: "/b"}
 	f.Recorded.LogDirMoves[m.Request()] = m
 	res := finishRun(loopOf(f), Options{}, nil)
-	Expect(t, "reason", res.Reason, "1 move makes no progress")
-	Expect(t, "can be cancelled", res.CanCancel, true)
+	assert.Equal(t, "1 move makes no progress", res.Reason)
+	assert.True(t, res.CanCancel, "can be cancelled")
 }
 
 // fullLog is a journal that is empty, and fails every write.
@@ -646,9 +750,11 @@ func TestARunSaysWhyItCouldNotLeaveItsSettingsInOrder(t *testing.T) {
 		},
 		"a throttle is left": func(f *Fixture) { f.LeftBehind(temporary.BrokerKey(1, state.LeaderRate), "5") },
 	} {
-		f := NewFixture(t, "1,2")
-		f.Journal = journal.Open(fullLog{}, "")
-		change(f)
-		ExpectText(t, name, finishRun(loopOf(f, StepOf(plans.DeleteTopic)), Options{}, nil).Reason, "no space left")
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			f.Journal = journal.Open(fullLog{}, "")
+			change(f)
+			assert.Contains(t, finishRun(loopOf(f, StepOf(plans.DeleteTopic)), Options{}, nil).Reason, "no space left")
+		})
 	}
 }

@@ -1,9 +1,11 @@
 package apply_test
 
 import (
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/apply"
 	"ballast/apply/journal"
@@ -20,9 +22,7 @@ func TestACommandNamesTheRequiredFieldThatIsMissing(t *testing.T) {
 	errorOf := func(_ any, err error) error { return err }
 	expectMissing := func(command, field string, err error) {
 		t.Helper()
-		if err == nil || !strings.Contains(err.Error(), field+" is nil") {
-			t.Errorf("%s returns %v, want an error that names %s", command, err, field)
-		}
+		require.ErrorContains(t, err, field+" is nil", command)
 	}
 	cluster, j := unusedCluster{}, &journal.Journal{}
 
@@ -46,7 +46,6 @@ func TestACommandNamesTheRequiredFieldThatIsMissing(t *testing.T) {
 	expectMissing("Run", "Options.Plan", errorOf(apply.Run(ctx, withoutPlan)))
 	expectMissing("CheckCluster", "Options.Plan", apply.CheckCluster(ctx, withoutPlan, &state.Snapshot{}))
 
-	if res, _ := apply.Run(ctx, apply.Options{}); res.Exit != apply.ExitRefused {
-		t.Errorf("Run without options exits with %d, want %d", res.Exit, apply.ExitRefused)
-	}
+	res, _ := apply.Run(ctx, apply.Options{})
+	assert.Equal(t, apply.ExitRefused, res.Exit)
 }

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/temporary"
@@ -40,19 +43,25 @@ func TestPreflight(t *testing.T) {
 		"moves are denied":  {movesUnread(state.CauseUnauthorized), "unsupported"},
 		"moves are unread":  {movesUnread(state.CauseError), ""},
 		"old brokers":       {func(f *Fixture) { f.Stub.Old = true }, "unsupported"},
-		"missing right":     {func(f *Fixture) { f.Stub.Missing = []state.Right{{Operation: state.OpAlter}} }, "missing_rights"},
+		"missing right": {
+			func(f *Fixture) { f.Stub.Missing = []state.Right{{Operation: state.OpAlter}} }, "missing_rights",
+		},
 	} {
-		f := NewFixture(t, "1")
-		f.Plan.Steps = []plans.Step{{Kind: plans.Reassign, Topic: "orders"}}
-		f.Plan.Changes = []plans.Change{{Topic: "orders", Action: plans.Update,
-			Assignments: []plans.Assignment{{Before: ParseBrokers("1"), After: ParseBrokers("1,2")}}}}
-		f.Plan.Assumptions.Brokers = lists.Map(f.View.Brokers, func(b state.Broker) plans.AssumedBroker { return plans.AssumedBroker{ID: b.ID} })
-		c.change(f)
-		code := ""
-		if err := (preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}).check(); err != nil {
-			code = err.(*Refusal).Code
-		}
-		Expect(t, name, code, c.refusal)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1")
+			f.Plan.Steps = []plans.Step{{Kind: plans.Reassign, Topic: "orders"}}
+			f.Plan.Changes = []plans.Change{{Topic: "orders", Action: plans.Update,
+				Assignments: []plans.Assignment{{Before: ParseBrokers("1"), After: ParseBrokers("1,2")}}}}
+			f.Plan.Assumptions.Brokers = lists.Map(f.View.Brokers, func(b state.Broker) plans.AssumedBroker {
+				return plans.AssumedBroker{ID: b.ID}
+			})
+			c.change(f)
+			code := ""
+			if err := (preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}).check(); err != nil {
+				code = err.(*Refusal).Code
+			}
+			assert.Equal(t, c.refusal, code)
+		})
 	}
 }
 
@@ -62,37 +71,44 @@ func TestPreflightAsksOnlyForWhatIsStillNeeded(t *testing.T) {
 	f.Stub.Missing = []state.Right{{Operation: state.OpAlter}}
 	f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Value: 2, Before: 3} // already in effect
 	p := preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}
-	f.Must(p.check())
+	require.NoError(t, p.check())
 	p.options.Approve = func(*state.Snapshot) error { return errors.New("a policy fails") }
-	ExpectText(t, "the caller's check", p.check(), "a policy fails")
+	require.ErrorContains(t, p.check(), "a policy fails", "the caller's check")
 }
 
 func TestARefusalSaysWhatToChange(t *testing.T) {
 	p := &plans.Plan{Errored: true}
-	ExpectText(t, "only errors", CheckPlan(p), "Correct the errors first")
+	require.ErrorContains(t, CheckPlan(p), "Correct the errors first", "only errors")
 	p.Changes = []plans.Change{{Topic: "a", Source: &diag.Source{File: "a.hcl", Line: 3},
 		Config: []plans.ConfigChange{{}, {Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}}}}
-	ExpectText(t, "errors and changes", CheckPlan(p), "-target")
+	require.ErrorContains(t, CheckPlan(p), "-target", "errors and changes")
 	p.Errored = false
-	ExpectText(t, "a loss", diag.Text("", diag.RemediesOf(CheckPlan(p))), `topic "a" (a.hcl:3)`)
-	Expect(t, "losses", len(CheckPlan(p).(*Refusal).Items), 1)
+	assert.Contains(t, diag.Text("", diag.RemediesOf(CheckPlan(p))), `topic "a" (a.hcl:3)`, "a loss")
+	assert.Len(t, CheckPlan(p).(*Refusal).Items, 1, "losses")
 
 	p.Changes = nil
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
 	p.Values = []plans.ValueChange{{Entity: defaults, Source: diag.Source{File: "b.hcl", Line: 7},
 		Values: []plans.ValueEdit{{Losses: []plans.InheritedLoss{{}}}}}}
-	ExpectText(t, "a loss by a default", diag.Text("", diag.RemediesOf(CheckPlan(p))), defaults.Words()+" (b.hcl:7)")
+	assert.Contains(t, diag.Text("", diag.RemediesOf(CheckPlan(p))), defaults.Words()+" (b.hcl:7)", "a loss by a default")
 
 	f := NewFixture(t, "1")
 	f.Plan.Cluster.ID = "other"
-	ExpectText(t, "another cluster", preflight{session: f.Session, job: f.Job}.check().(*Refusal).Remedies[0].Purpose, "Check the bootstrap addresses")
+	assert.Contains(t, preflight{session: f.Session, job: f.Job}.check().(*Refusal).Remedies[0].Purpose,
+		"Check the bootstrap addresses", "another cluster")
 }
 
 func TestPreflightKnowsAStepThatSetsValues(t *testing.T) {
 	for kind, want := range map[plans.Kind]string{plans.SetValues: "", "newer": "cannot apply all steps"} {
-		f := NewFixture(t, "1")
-		f.Plan.Steps = []plans.Step{{Kind: kind}}
-		ExpectText(t, string(kind), preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}.knownKinds(), want)
+		t.Run(string(kind), func(t *testing.T) {
+			f := NewFixture(t, "1")
+			f.Plan.Steps = []plans.Step{{Kind: kind}}
+			if err := (preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f))}.knownKinds()); want == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, want)
+			}
+		})
 	}
 }
 
@@ -101,7 +117,7 @@ func TestPreflightRefusesALossThatThePlanDoesNotShow(t *testing.T) {
 	f.Plan.Assumptions.Overrides = map[string]map[string]string{"orders": f.Orders.Overrides()}
 	f.Plan.Changes = []plans.Change{{Topic: "orders", Action: plans.Update, AllowDataLoss: true,
 		Config: []plans.ConfigChange{{Name: state.RetentionMs, After: new("1"), AfterSource: state.SourceTopic}}}}
-	ExpectText(t, "refusal", preflight{session: f.Session, job: f.Job}.check(), "without consent")
+	require.ErrorContains(t, preflight{session: f.Session, job: f.Job}.check(), "without consent", "refusal")
 }
 
 func TestPreflightNamesWhatALostJournalHasLeft(t *testing.T) {
@@ -112,12 +128,12 @@ func TestPreflightNamesWhatALostJournalHasLeft(t *testing.T) {
 	f.LeftBehind(temporary.TopicKey("orders", state.FollowerList), "0:2")
 	f.SetConfig(state.MinISRConfig, "1")
 	p := preflight{session: f.Session, job: f.Job}
-	f.Must(p.check())
-	ExpectText(t, "with the journal", f.Said(event.Warning), "")
+	require.NoError(t, p.check())
+	assert.Empty(t, f.Said(event.Warning), "with the journal")
 
 	clear(f.Recorded.Settings)
-	f.Must(p.check())
+	require.NoError(t, p.check())
 	said := f.Said(event.Warning)
-	ExpectText(t, "throttles", said, "2 throttles are not in the journal")
-	ExpectText(t, "min ISR", said, "--topic orders --delete-config min.insync.replicas")
+	assert.Contains(t, said, "2 throttles are not in the journal")
+	assert.Contains(t, said, "--topic orders --delete-config min.insync.replicas", "min ISR")
 }

@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,6 +16,7 @@ import (
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -39,15 +42,13 @@ func simulate(t *testing.T, name string, test func(*lab), topics ...state.Topic)
 
 // inheritMinISR sets the cluster default of min.insync.replicas, which topics inherit.
 func (l *lab) inheritMinISR(value string) {
-	l.must(l.ForeignConfig(allBrokers, state.MinISRConfig, &value))
+	require.NoError(l, l.ForeignConfig(allBrokers, state.MinISRConfig, &value))
 }
 
 // wantMinISR checks a topic's override of min.insync.replicas. An empty want means no override.
 func (l *lab) wantMinISR(topic, want string) {
 	l.Helper()
-	if got := l.Sandbox.Snapshot().Topic(topic).Overrides()[state.MinISRConfig]; got != want {
-		l.Errorf("topic %s has min ISR %q, want %q\n%s", topic, got, want, l.eventLog())
-	}
+	assert.Equal(l, want, l.Sandbox.Snapshot().Topic(topic).Overrides()[state.MinISRConfig], topic)
 }
 
 // withMinISR declares min.insync.replicas.
@@ -70,63 +71,70 @@ func TestASingleReplicaStaysWritableWhileItIsCopied(t *testing.T) {
 		"min ISR declared":   desiredState(5*mb, withMinISR(declaredTopic("orders", 2, 3), "2")),
 		"undeclared, drain":  draining(desiredState(5*mb), 1),
 	} {
-		orders := liveTopic("orders", 500*mb, list(1), list(3))
-		simulate(t, name, func(l *lab) {
-			l.inheritMinISR("2")
-			l.mustApply(d)
-		}, orders)
-		simulate(t, name+", continued", func(l *lab) {
-			l.inheritMinISR("2")
-			l.applyInterrupted(l.plan(d))
-			l.wantMinISR("orders", "1")
-			l.expectDone(l.planAgain())
-			l.expectConverged(d, "")
-		}, orders)
-		simulate(t, name+", planned again", func(l *lab) {
-			l.inheritMinISR("2")
-			l.applyInterrupted(l.plan(d))
-			l.expectDone(l.plan(d))
-			l.expectConverged(d, "")
-		}, orders)
-		simulate(t, name+", cancelled", func(l *lab) {
-			l.inheritMinISR("2")
-			l.applyInterrupted(l.plan(d))
-			l.cancel(false)
-			l.wantMinISR("orders", "")
-		}, orders)
+		t.Run(name, func(t *testing.T) {
+			orders := given.SizedTopic("orders", 500*mb, given.On(1), given.On(3))
+			simulate(t, name, func(l *lab) {
+				l.inheritMinISR("2")
+				l.mustApply(d)
+			}, orders)
+			simulate(t, name+", continued", func(l *lab) {
+				l.inheritMinISR("2")
+				l.applyInterrupted(l.plan(d))
+				l.wantMinISR("orders", "1")
+				l.expectDone(l.planAgain())
+				l.expectConverged(d, "")
+			}, orders)
+			simulate(t, name+", planned again", func(l *lab) {
+				l.inheritMinISR("2")
+				l.applyInterrupted(l.plan(d))
+				l.expectDone(l.plan(d))
+				l.expectConverged(d, "")
+			}, orders)
+			simulate(t, name+", cancelled", func(l *lab) {
+				l.inheritMinISR("2")
+				l.applyInterrupted(l.plan(d))
+				l.cancel(false)
+				l.wantMinISR("orders", "")
+			}, orders)
+		})
 	}
 }
 
 func TestMinISRIsRaisedOnlyAfterTheMovesSucceed(t *testing.T) {
 	for name, fault := range map[string]struct{ cause, heal func(*lab) }{
-		"a target is down": {func(l *lab) { l.must(l.StopBroker(5)) }, func(l *lab) { l.must(l.RestartBroker(5)) }},
-		"a disk is full":   {func(l *lab) { l.must(l.SetDisk(5, mb)) }, func(l *lab) { l.must(l.SetDisk(5, 1e12)) }},
-		"the copy stalls":  {func(l *lab) { l.StallMove("orders", 0) }, func(l *lab) { l.ResumeMove("orders", 0) }},
+		"a target is down": {
+			func(l *lab) { require.NoError(l, l.StopBroker(5)) }, func(l *lab) { require.NoError(l, l.RestartBroker(5)) },
+		},
+		"a disk is full": {
+			func(l *lab) { require.NoError(l, l.SetDisk(5, mb)) }, func(l *lab) { require.NoError(l, l.SetDisk(5, 1e12)) },
+		},
+		"the copy stalls": {func(l *lab) { l.StallMove("orders", 0) }, func(l *lab) { l.ResumeMove("orders", 0) }},
 	} {
-		simulate(t, name, func(l *lab) {
-			d := desiredState(5*mb, withMinISR(pinnedTopic("orders", list(1, 3, 5)), "2"))
-			l.once(began, func() { fault.cause(l) })
-			l.expectStopped(l.plan(d))
-			l.wantMinISR("orders", "")
-			fault.heal(l)
-			l.passTime(time.Second)
-			l.expectDone(l.planAgain())
-			l.wantMinISR("orders", "2")
-		}, liveTopic("orders", 100*mb, list(1)))
+		t.Run(name, func(t *testing.T) {
+			simulate(t, name, func(l *lab) {
+				d := desiredState(5*mb, withMinISR(pinnedTopic("orders", given.On(1, 3, 5)), "2"))
+				l.once(began, func() { fault.cause(l) })
+				l.expectStopped(l.plan(d))
+				l.wantMinISR("orders", "")
+				fault.heal(l)
+				l.passTime(time.Second)
+				l.expectDone(l.planAgain())
+				l.wantMinISR("orders", "2")
+			}, given.SizedTopic("orders", 100*mb, given.On(1)))
+		})
 	}
 }
 
 func TestAPartitionThatFillsBeforeItsMoveIsThrottled(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("late", 0, list(1)), liveTopic("single", mb, list(4)))
-	l.once(began, func() { l.must(l.StopBroker(4)) }) // keeps the move waiting
+	l := newLab(t, given.SizedTopic("late", 0, given.On(1)), given.SizedTopic("single", mb, given.On(4)))
+	l.once(began, func() { require.NoError(l, l.StopBroker(4)) }) // keeps the move waiting
 	l.after(time.Minute, func() {
-		l.must(l.Fill("late", 0, 2000*mb))
-		l.must(l.RestartBroker(4))
+		require.NoError(l, l.Fill("late", 0, 2000*mb))
+		require.NoError(l, l.RestartBroker(4))
 	})
-	if res := l.expectDone(l.plan(desiredState(10*mb, pinnedTopic("late", list(2))))); res.Elapsed < 250 {
-		t.Errorf("2 GB took %.0f s, want at least 250 under the throttle\n%s", res.Elapsed, l.eventLog())
-	}
+	res := l.expectDone(l.plan(desiredState(10*mb, pinnedTopic("late", given.On(2)))))
+	assert.GreaterOrEqual(t, res.Elapsed, 250.0)
 }
 
 // staleConfigs returns a fault that makes the brokers report each list of throttled replicas as
@@ -147,7 +155,7 @@ func staleConfigs(brokers ...state.BrokerID) sandbox.Fault {
 func TestThrottlesAreRestoredWhileABrokerShowsOtherValues(t *testing.T) {
 	for id := range state.BrokerID(6) {
 		simulate(t, fmt.Sprint("broker ", id+1), func(l *lab) {
-			d := desiredState(5*mb, pinnedTopic("orders", list(1, 3)))
+			d := desiredState(5*mb, pinnedTopic("orders", given.On(1, 3)))
 			var heal func()
 			l.once(copying, func() { heal = l.InjectFault(staleConfigs(id + 1)) })
 			res := l.apply(l.plan(d))
@@ -156,7 +164,7 @@ func TestThrottlesAreRestoredWhileABrokerShowsOtherValues(t *testing.T) {
 				l.expectDone(l.planAgain())
 			}
 			l.expectConverged(d, "")
-		}, liveTopic("orders", 50*mb, list(1)))
+		}, given.SizedTopic("orders", 50*mb, given.On(1)))
 	}
 }
 
@@ -174,7 +182,9 @@ func missingTopic(name string, number int) sandbox.Fault {
 		},
 		Rewrite: func(answer kmsg.Response) {
 			m := answer.(*kmsg.MetadataResponse)
-			m.Topics = slices.DeleteFunc(slices.Clone(m.Topics), func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == name })
+			m.Topics = slices.DeleteFunc(slices.Clone(m.Topics), func(t kmsg.MetadataResponseTopic) bool {
+				return *t.Topic == name
+			})
 		},
 	}
 }
@@ -183,20 +193,24 @@ func TestATopicThatOneAnswerLacksIsNotTakenForDeleted(t *testing.T) {
 	for _, topic := range []string{"led", "old", "orders"} {
 		for number := range 12 {
 			simulate(t, fmt.Sprint(topic, " in answer ", number), func(l *lab) {
-				led := pinnedTopic("led", list(1, 3))
+				led := pinnedTopic("led", given.On(1, 3))
 				led.Leaders.Balance = config.BalanceTopic
-				d := desiredState(5*mb, led, pinnedTopic("orders", list(2, 1)))
+				d := desiredState(5*mb, led, pinnedTopic("orders", given.On(2, 1)))
 				d.Absent = []config.AbsentTopic{{Name: "old"}}
 				p := l.plan(d)
 				l.InjectFault(missingTopic(topic, number))
 				l.expectDone(p)
-			}, ledBy(liveTopic("led", mb, list(1, 3)), 3), liveTopic("old", 0, list(1)), liveTopic("orders", mb, list(1)))
+			}, given.LedBy(given.SizedTopic("led", mb, given.On(1, 3)), 3), given.SizedTopic("old", 0, given.On(1)),
+				given.SizedTopic("orders", mb, given.On(1)))
 		}
 	}
 }
 
 // writeKeys lists the kinds of write requests that the steps of a plan send.
-var writeKeys = []kmsg.Key{kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments, kmsg.ElectLeaders, kmsg.DeleteTopics}
+var writeKeys = []kmsg.Key{
+	kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments,
+	kmsg.ElectLeaders, kmsg.DeleteTopics,
+}
 
 func TestARunEndsIfAWriteNeverSucceeds(t *testing.T) {
 	slow.Test(t, "tries a fault at every request")
@@ -207,47 +221,48 @@ func TestARunEndsIfAWriteNeverSucceeds(t *testing.T) {
 			"lost":           {Key: key.Int16(), NoRequest: true},
 		} {
 			simulate(t, key.Name()+", "+name, func(l *lab) {
-				d := desiredState(5*mb, declaredTopic("new", 1, 1), pinnedTopic("orders", list(2, 1), list(3, 4)))
+				d := desiredState(5*mb, declaredTopic("new", 1, 1), pinnedTopic("orders", given.On(2, 1), given.On(3, 4)))
 				d.Absent = []config.AbsentTopic{{Name: "old"}}
 				heal := func() {}
 				l.once(began, func() { heal = l.InjectFault(fault) })
 				l.expectStopped(l.plan(d))
 				heal()
 				l.expectDone(l.planAgain())
-			}, liveTopic("old", 0, list(1)), liveTopic("orders", 20*mb, list(1)))
+			}, given.SizedTopic("old", 0, given.On(1)), given.SizedTopic("orders", 20*mb, given.On(1)))
 		}
 	}
 }
 
 func TestMaxDurationAlsoLimitsElectionsGatesAndRetries(t *testing.T) {
-	elections := desiredState(0, pinnedTopic("orders", list(3, 1), list(3, 1), list(3, 1)))
+	elections := desiredState(0, pinnedTopic("orders", given.On(3, 1), given.On(3, 1), given.On(3, 1)))
 	elections.Apply.Elections = config.Elections{Count: 1, Every: 60}
-	move := desiredState(0, pinnedTopic("orders", list(1, 5), list(1, 3), list(1, 3)))
+	move := desiredState(0, pinnedTopic("orders", given.On(1, 5), given.On(1, 3), given.On(1, 3)))
 	notController := sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Code: kerr.NotController.Code}
 	for name, c := range map[string]struct {
 		desired *config.Desired
 		fault   func(*lab)
 	}{
 		"elections":      {elections, func(*lab) {}},
-		"a closed gate":  {move, func(l *lab) { l.must(l.StopBroker(5)) }},
+		"a closed gate":  {move, func(l *lab) { require.NoError(l, l.StopBroker(5)) }},
 		"not controller": {move, func(l *lab) { l.InjectFault(notController) }},
 	} {
-		simulate(t, name, func(l *lab) {
-			l.configureRun = func(o *apply.Options) {
-				o.Clock = apply.WallClock{}
-				o.MaxDuration = 5 * time.Second
-			}
-			l.once(began, func() { c.fault(l) })
-			if res := l.expectStopped(l.plan(c.desired)); res.Elapsed > 20 {
-				l.Errorf("it stopped after %.0f s, want at most 20\n%s", res.Elapsed, l.eventLog())
-			}
-		}, liveTopic("orders", mb, list(1, 3), list(1, 3), list(1, 3)))
+		t.Run(name, func(t *testing.T) {
+			simulate(t, name, func(l *lab) {
+				l.configureRun = func(o *apply.Options) {
+					o.Clock = apply.WallClock{}
+					o.MaxDuration = 5 * time.Second
+				}
+				l.once(began, func() { c.fault(l) })
+				res := l.expectStopped(l.plan(c.desired))
+				assert.LessOrEqual(l, res.Elapsed, 20.0)
+			}, given.SizedTopic("orders", mb, given.On(1, 3), given.On(1, 3), given.On(1, 3)))
+		})
 	}
 }
 
 func TestACordonIsAStepLikeAnyOther(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", mb, list(1)))
+	l := newLab(t, given.SizedTopic("orders", mb, given.On(1)))
 	d := draining(desiredState(0), 6)
 	heal := func() {}
 	l.once(began, func() {
@@ -262,9 +277,9 @@ func TestACordonIsAStepLikeAnyOther(t *testing.T) {
 
 func TestAThrottleOnADeadBrokerThatKeepsAReplicaFailsNoRun(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)), liveTopic("undeclared", mb, list(1, 5)))
-	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 5)))))
-	l.must(l.StopBroker(5))
+	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1, 3)), given.SizedTopic("undeclared", mb, given.On(1, 5)))
+	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", given.On(1, 5)))))
+	require.NoError(l, l.StopBroker(5))
 	l.cancel(false)
 	d := desiredState(5*mb, declaredTopic("orders", 1, 2))
 	d.Brokers = []config.Broker{{ID: 5, Drain: true}}
@@ -275,35 +290,34 @@ func TestAThrottleOnADeadBrokerThatKeepsAReplicaFailsNoRun(t *testing.T) {
 
 func TestACancelKeepsANewReplicaThatProducersNeed(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, withOverride(liveTopic("orders", 50*mb, list(1, 2)), state.MinISRConfig, "2"))
-	d := desiredState(5*mb, withMinISR(pinnedTopic("orders", list(1, 3, 5)), "2"))
+	l := newLab(t, given.WithOverrides(given.SizedTopic("orders", 50*mb, given.On(1, 2)), state.MinISRConfig, "2"))
+	d := desiredState(5*mb, withMinISR(pinnedTopic("orders", given.On(1, 3, 5)), "2"))
 	d.Apply.OnFailedGate = config.CancelOnFailedGate
 	l.once(copying, func() {
-		l.must(l.StopBroker(2))
-		l.must(l.StopBroker(5))
+		require.NoError(l, l.StopBroker(2))
+		require.NoError(l, l.StopBroker(5))
 	})
 	l.expectStopped(l.plan(d))
 	l.expectMessage("lower the topic's min.insync.replicas to 1")
-	if res := l.cancel(false); len(res.Refused) != 1 || res.Exit != apply.ExitStopped {
-		t.Errorf("got %+v, want len(Refused) = 1 and Exit = %v", res, apply.ExitStopped)
-	}
-	l.must(l.ForeignConfig(topicResource("orders"), state.MinISRConfig, new("1")))
-	if res := l.cancel(false); len(res.Canceled) != 1 {
-		t.Errorf("got %+v, want len(Canceled) = 1", res)
-	}
+	res := l.cancel(false)
+	assert.Len(t, res.Refused, 1)
+	assert.Equal(t, apply.ExitStopped, res.Exit)
+	require.NoError(l, l.ForeignConfig(topicResource("orders"), state.MinISRConfig, new("1")))
+	res = l.cancel(false)
+	assert.Len(t, res.Canceled, 1)
 }
 
 // A broker that has lost its connection to the controller still shows a full ISR long after a
 // replica has died.
 func TestOldMetadataDoesNotRaiseTheMinISR(t *testing.T) {
-	for _, stale := range list(1, 2, 4, 5, 6) {
+	for _, stale := range given.On(1, 2, 4, 5, 6) {
 		simulate(t, fmt.Sprint("broker ", stale), func(l *lab) {
 			l.once(began, func() {
-				l.must(l.CutOff(stale, 0))
-				l.must(l.StopBroker(3))
+				require.NoError(l, l.CutOff(stale, 0))
+				require.NoError(l, l.StopBroker(3))
 			})
-			l.expectStopped(l.plan(desiredState(0, withMinISR(pinnedTopic("orders", list(1, 3)), "2"))))
-		}, liveTopic("orders", mb, list(1, 3)))
+			l.expectStopped(l.plan(desiredState(0, withMinISR(pinnedTopic("orders", given.On(1, 3)), "2"))))
+		}, given.SizedTopic("orders", mb, given.On(1, 3)))
 	}
 }
 
@@ -311,7 +325,7 @@ func TestOldMetadataDoesNotRaiseTheMinISR(t *testing.T) {
 // shows that default, and the topic can meet it only with its new replicas.
 func TestAResetMinISRComesAfterTheMovesIfTheDefaultIsHigher(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, withOverride(liveTopic("orders", mb, list(1)), state.MinISRConfig, "1"))
+	l := newLab(t, given.WithOverrides(given.SizedTopic("orders", mb, given.On(1)), state.MinISRConfig, "1"))
 	l.inheritMinISR("2")
 	l.mustApply(desiredState(0, declaredTopic("orders", 1, 3)))
 }
@@ -321,46 +335,44 @@ func TestAResetMinISRComesAfterTheMovesIfTheDefaultIsHigher(t *testing.T) {
 func TestProducersDoNotHideAStall(t *testing.T) {
 	t.Parallel()
 	for _, stale := range [][]state.BrokerID{nil, {2, 4}} {
-		l := newLab(t, liveTopic("orders", 50*mb, list(1)))
-		l.must(l.Traffic("orders", 0, 10_000))
+		l := newLab(t, given.SizedTopic("orders", 50*mb, given.On(1)))
+		require.NoError(l, l.Traffic("orders", 0, 10_000))
 		l.once(copying, func() {
-			l.must(l.StopBroker(5))
+			require.NoError(l, l.StopBroker(5))
 			for _, id := range stale {
-				l.must(l.CutOff(id, 0))
+				require.NoError(l, l.CutOff(id, 0))
 			}
 		})
-		d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
+		d := desiredState(5*mb, pinnedTopic("orders", given.On(1, 3, 5)))
 		d.Apply.StallTimeout = 25
-		if res := l.expectStopped(l.plan(d)); res.Elapsed > 90 {
-			t.Errorf("with old metadata on %v, the run ended after %.0f s, want at most 90\n%s", stale, res.Elapsed, l.eventLog())
-		}
+		res := l.expectStopped(l.plan(d))
+		assert.LessOrEqual(t, res.Elapsed, 90.0, "with old metadata on %v", stale)
 	}
 }
 
 func TestOldMetadataDoesNotHideAStall(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", 50*mb, list(1)))
+	l := newLab(t, given.SizedTopic("orders", 50*mb, given.On(1)))
 	l.once(copying, func() {
-		l.must(l.StopBroker(5))
+		require.NoError(l, l.StopBroker(5))
 		// Brokers 2 and 4 are cut off from the controller, so neither sees broker 3 join the ISR.
-		l.must(l.CutOff(2, 0))
-		l.must(l.CutOff(4, 0))
+		require.NoError(l, l.CutOff(2, 0))
+		require.NoError(l, l.CutOff(4, 0))
 	})
-	if res := l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5))))); res.Elapsed > 200 {
-		t.Errorf("it stopped after %.0f s, want at most 200\n%s", res.Elapsed, l.eventLog())
-	}
+	res := l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", given.On(1, 3, 5)))))
+	assert.LessOrEqual(t, res.Elapsed, 200.0)
 }
 
 func TestAReplicaThatReturnsDuringACopyMakesItsPartitionWritable(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", 100*mb, list(1, 2)))
+	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1, 2)))
 	l.inheritMinISR("3")
-	l.once(began, func() { l.must(l.StopBroker(2)) })
+	l.once(began, func() { require.NoError(l, l.StopBroker(2)) })
 	l.after(5*time.Second, func() {
 		l.wantMinISR("orders", "2")
-		l.must(l.RestartBroker(2))
+		require.NoError(l, l.RestartBroker(2))
 	})
-	l.mustApply(desiredState(5*mb, pinnedTopic("orders", list(1, 2, 3))))
+	l.mustApply(desiredState(5*mb, pinnedTopic("orders", given.On(1, 2, 3))))
 }
 
 // Within one write of throttles, the brokers accept their rates, but the topic's lists of throttled
@@ -368,9 +380,11 @@ func TestAReplicaThatReturnsDuringACopyMakesItsPartitionWritable(t *testing.T) {
 func TestAWriteThatPartlySucceedsLeavesNoThrottle(t *testing.T) {
 	simulate(t, "not controller", func(l *lab) {
 		l.once(began, func() {
-			heal := l.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Brokers: list(1), Code: kerr.NotController.Code})
+			heal := l.InjectFault(sandbox.Fault{
+				Key: kmsg.IncrementalAlterConfigs.Int16(), Brokers: given.On(1), Code: kerr.NotController.Code,
+			})
 			l.after(time.Second, heal)
 		})
-		l.mustApply(desiredState(5*mb, pinnedTopic("orders", list(3, 5))))
-	}, liveTopic("orders", mb, list(3)))
+		l.mustApply(desiredState(5*mb, pinnedTopic("orders", given.On(3, 5))))
+	}, given.SizedTopic("orders", mb, given.On(3)))
 }

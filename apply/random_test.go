@@ -7,11 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply"
 	"ballast/apply/event"
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -50,24 +54,25 @@ func TestRandomPlansAreCarriedOut(t *testing.T) {
 				l.expectDone(p)
 			case 1:
 				id := state.BrokerID(1 + r.IntN(6))
-				l.after(time.Duration(r.IntN(20))*time.Second, func() { l.must(l.StopBroker(id)) })
-				l.after(time.Duration(20+r.IntN(20))*time.Second, func() { l.must(l.RestartBroker(id)) })
-				if res := l.apply(p); res.Exit != apply.ExitDone && (len(res.Throttles) == 0 || len(res.Left)+len(res.Failed)+len(res.Deferred) > 0) {
-					t.Errorf("exit %d: %s\n%s", res.Exit, res.Reason, l.eventLog()) // only a throttle on the stopped broker may be left
+				l.after(time.Duration(r.IntN(20))*time.Second, func() { require.NoError(l, l.StopBroker(id)) })
+				l.after(time.Duration(20+r.IntN(20))*time.Second, func() { require.NoError(l, l.RestartBroker(id)) })
+				// only a throttle on the stopped broker may be left
+				if res := l.apply(p); res.Exit != apply.ExitDone {
+					assert.NotEmpty(t, res.Throttles, res.Reason)
+					assert.Empty(t, res.Left)
+					assert.Empty(t, res.Failed)
+					assert.Empty(t, res.Deferred)
 				}
 				l.passTime(time.Minute)
 				// The restart can have changed leaders, which a second run corrects.
 				l.expectDone(l.plan(d))
 			default:
-				if res := l.expectDone(p); res.Counts != p.Summary {
-					t.Errorf("counts %+v\nsummary %+v", res.Counts, p.Summary)
-				}
+				res := l.expectDone(p)
+				assert.Equal(t, p.Summary, res.Counts)
 			}
 			l.expectConverged(d, throttles)
 			for what, times := range l.submitCounts() {
-				if times > 1 {
-					t.Errorf("%s was submitted %d times, want once\n%s", what, times, l.eventLog())
-				}
+				assert.LessOrEqual(t, times, 1, what)
 			}
 		})
 	}
@@ -87,12 +92,12 @@ func randomTopics(r *rand.Rand) (out []state.Topic) {
 		for range 1 + r.IntN(6) {
 			lists = append(lists, randomList(r, rf))
 		}
-		t := liveTopic(fmt.Sprintf("t%d", i), size, lists...)
+		t := given.SizedTopic(fmt.Sprintf("t%d", i), size, lists...)
 		if r.IntN(3) == 0 {
-			t = ledBy(t, lists[0][rf-1])
+			t = given.LedBy(t, lists[0][rf-1])
 		}
 		if r.IntN(3) == 0 {
-			t = withOverride(t, "min.insync.replicas", fmt.Sprint(1+r.IntN(rf)))
+			t = given.WithOverrides(t, "min.insync.replicas", fmt.Sprint(1+r.IntN(rf)))
 		}
 		out = append(out, t)
 	}
@@ -160,11 +165,7 @@ func (l *lab) expectWithinLimits(d *config.Desired, refusedWrites map[state.Topi
 		}
 	}
 	for b, n := range copies {
-		if n > d.Apply.MaxMovesPerBroker {
-			l.Errorf("broker %d gets %d copies at a time\n%s", b, n, l.eventLog())
-		}
+		assert.LessOrEqual(l, n, d.Apply.MaxMovesPerBroker, "broker %d", b)
 	}
-	if inFlight > d.Apply.MaxBatchPartitions {
-		l.Errorf("%d partitions move at a time\n%s", inFlight, l.eventLog())
-	}
+	assert.LessOrEqual(l, inFlight, d.Apply.MaxBatchPartitions)
 }

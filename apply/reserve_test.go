@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -15,6 +16,7 @@ import (
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -23,7 +25,9 @@ func smallDisks(o *sandbox.Options) {
 	loads := o.Snapshot.Loads()
 	for i := range o.Snapshot.Brokers {
 		b := &o.Snapshot.Brokers[i]
-		b.LogDirs = []state.LogDir{{Path: "/a", Total: state.KnownSize(1000 * mb), Usable: state.KnownSize(1000*mb - loads[b.ID].Bytes)}}
+		b.LogDirs = []state.LogDir{
+			{Path: "/a", Total: state.KnownSize(1000 * mb), Usable: state.KnownSize(1000*mb - loads[b.ID].Bytes)},
+		}
 	}
 }
 
@@ -34,24 +38,24 @@ func TestASavedPlanLeavesTheReserve(t *testing.T) {
 		headroom        float64
 		done            int
 	}{
-		"two of four fit":               {10 * mb, 75 * mb, 1.2, 2},
-		"tiny copies":                   {mb, 30 * mb, 1.2, 4},
-		"tiny copies that add up":       {2 * mb, 30 * mb, 1.2, 0},
-		"disk_headroom = 1 allows them": {10 * mb, 45 * mb, 1, 4},
+		"two of four fit":               {size: 10 * mb, freeLater: 75 * mb, headroom: 1.2, done: 2},
+		"tiny copies":                   {size: mb, freeLater: 30 * mb, headroom: 1.2, done: 4},
+		"tiny copies that add up":       {size: 2 * mb, freeLater: 30 * mb, headroom: 1.2, done: 0},
+		"disk_headroom = 1 allows them": {size: 10 * mb, freeLater: 45 * mb, headroom: 1, done: 4},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newLabWith(t, smallDisks, liveTopic("orders", c.size, list(1), list(1), list(1), list(1)))
-			d := desiredState(20*mb, pinnedTopic("orders", list(2), list(2), list(2), list(2)))
+			l := newLabWith(t, smallDisks,
+				given.SizedTopic("orders", c.size, given.On(1), given.On(1), given.On(1), given.On(1)))
+			d := desiredState(20*mb, pinnedTopic("orders", given.On(2), given.On(2), given.On(2), given.On(2)))
 			d.Apply.DiskHeadroom, d.Apply.GateTimeout = c.headroom, 10
 			p := l.plan(d)
-			l.must(l.SetDisk(2, c.freeLater))
-			if res := l.apply(p); res.Moves.Done != c.done {
-				t.Fatalf("%d moves are done, want %d\n%s", res.Moves.Done, c.done, l.eventLog())
-			}
+			require.NoError(l, l.SetDisk(2, c.freeLater))
+			res := l.apply(p)
+			require.Equal(t, c.done, res.Moves.Done)
 			if c.done < 4 {
 				l.expectMessage("must keep 5 % free")
 				l.expectStopped(p)
-				l.must(l.SetDisk(2, 100*mb))
+				require.NoError(l, l.SetDisk(2, 100*mb))
 				l.expectDone(p)
 			}
 		})
@@ -60,20 +64,21 @@ func TestASavedPlanLeavesTheReserve(t *testing.T) {
 
 func TestACopyCanUseTheReserveUntilAnotherReplicaLeaves(t *testing.T) {
 	t.Parallel()
-	l := newLabWith(t, smallDisks, liveTopic("large", 40*mb, list(1)), liveTopic("small", 30*mb, list(2)))
-	l.must(l.SetDisk(1, 40*mb))
-	l.must(l.SetDisk(2, 65*mb))
-	l.mustApply(desiredState(20*mb, pinnedTopic("large", list(2)), pinnedTopic("small", list(1))))
+	l := newLabWith(t, smallDisks, given.SizedTopic("large", 40*mb, given.On(1)),
+		given.SizedTopic("small", 30*mb, given.On(2)))
+	require.NoError(l, l.SetDisk(1, 40*mb))
+	require.NoError(l, l.SetDisk(2, 65*mb))
+	l.mustApply(desiredState(20*mb, pinnedTopic("large", given.On(2)), pinnedTopic("small", given.On(1))))
 }
 
 func TestAMoveBetweenLogDirsLeavesTheReserve(t *testing.T) {
 	t.Parallel()
-	l := newLabWith(t, twoDisks, liveTopic("orders", 10*mb, list(2), list(2)))
+	l := newLabWith(t, twoDisks, given.SizedTopic("orders", 10*mb, given.On(2), given.On(2)))
 	d := desiredState(100 * mb)
 	d.Apply.GateTimeout = 10
 	d.Brokers = []config.Broker{{ID: 2, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}}
 	p := l.plan(d)
-	l.must(l.SetLogDir(2, "/b", 65*mb))
+	require.NoError(l, l.SetLogDir(2, "/b", 65*mb))
 	l.expectStopped(p)
 	l.expectLogDirs("orders", "/a /b")
 }
@@ -82,13 +87,15 @@ func TestAMoveBetweenLogDirsLeavesTheReserve(t *testing.T) {
 func tightOutage(t *testing.T, before43 bool, others ...state.Topic) (*lab, *config.Desired) {
 	l := newLabWith(t, func(o *sandbox.Options) {
 		o.Snapshot, o.Before43 = sandbox.Empty(5, 1), before43
-		o.Snapshot.Topics = append(others, withOverride(liveTopic("orders", 20*mb, list(1, 4, 5), list(4, 5, 1)), state.MinISRConfig, "2"))
+		o.Snapshot.Topics = append(others,
+			given.WithOverrides(given.SizedTopic("orders", 20*mb, given.On(1, 4, 5), given.On(4, 5, 1)),
+				state.MinISRConfig, "2"))
 		smallDisks(o)
 	})
 	d := desiredState(10 * mb)
 	d.Apply.GateTimeout, d.Apply.OnFailedGate = 10, config.CancelOnFailedGate
-	for _, id := range list(4, 5) {
-		l.must(l.StopBroker(id))
+	for _, id := range given.On(4, 5) {
+		require.NoError(l, l.StopBroker(id))
 		d.Brokers = append(d.Brokers, config.Broker{ID: id, Dead: true})
 	}
 	return l, d
@@ -96,7 +103,7 @@ func tightOutage(t *testing.T, before43 bool, others ...state.Topic) (*lab, *con
 
 func (l *lab) setDisks(usable int64, ids ...state.BrokerID) {
 	for _, id := range ids {
-		l.must(l.SetDisk(id, usable))
+		require.NoError(l, l.SetDisk(id, usable))
 	}
 }
 
@@ -104,9 +111,10 @@ func (l *lab) setDisks(usable int64, ids ...state.BrokerID) {
 func (l *lab) expectInSync(want int) {
 	l.Helper()
 	for id := range 2 {
-		if p := l.partition("orders", id); len(p.ISR) != want || len(p.Target()) != 3 || l.throttles() != "" {
-			l.Fatalf("got %+v and the throttles %q, want %d of 3 replicas in sync\n%s", p, l.throttles(), want, l.eventLog())
-		}
+		p := l.partition("orders", id)
+		require.Len(l, p.ISR, want)
+		require.Len(l, p.Target(), 3)
+		require.Empty(l, l.throttles())
 	}
 }
 
@@ -124,17 +132,16 @@ func TestARepairInPartRestoresWritesAndIsCompletedLater(t *testing.T) {
 			if c.isInterrupted {
 				l.applyInterrupted(l.plan(d))
 			}
-			if res := l.expectStopped(l.plan(d)); !res.Finished || res.CanCancel {
-				t.Errorf("got %+v, want a run that has finished its steps\n%s", res, l.eventLog())
-			}
+			res := l.expectStopped(l.plan(d))
+			assert.True(t, res.Finished)
+			assert.False(t, res.CanCancel)
 			l.expectInSync(2)
 			if c.losesJournal {
 				l.log = &memoryLog{}
 			}
 			l.expectDone(l.plan(desiredState(mb, declaredTopic("unrelated", 1, 1))))
-			if again := l.plan(d); len(again.Steps) > 0 {
-				t.Errorf("the next plan has the steps %+v, want none", again.Steps)
-			}
+			again := l.plan(d)
+			assert.Empty(t, again.Steps)
 			d.Apply.DiskHeadroom = 1
 			l.expectDone(l.plan(d))
 			l.expectInSync(3)
@@ -149,9 +156,9 @@ func TestACancelEndsThePlanBesideAnOpenRepair(t *testing.T) {
 	l.setDisks(60*mb, 2, 3)
 	l.applyInterrupted(l.plan(d))
 	l.passTime(time.Minute)
-	if res := l.cancel(false); len(res.Refused) == 0 || !strings.Contains(res.Refused[0].Why, "Leave it open") {
-		t.Errorf("got %+v, want the advice to leave the repair open", res)
-	}
+	res := l.cancel(false)
+	require.NotEmpty(t, res.Refused)
+	assert.Contains(t, res.Refused[0].Why, "Leave it open", "want the advice to leave the repair open")
 	l.expectThrottles("")
 	l.expectNoUnfinishedApply()
 }
@@ -162,14 +169,13 @@ func TestAnOpenRepairStaysIfTheReplacedBrokerReturns(t *testing.T) {
 	l.setDisks(60*mb, 2, 3)
 	l.expectStopped(l.plan(d))
 	replaced := l.partition("orders", 0).Removing[0]
-	l.must(l.RestartBroker(replaced))
+	require.NoError(l, l.RestartBroker(replaced))
 	l.passTime(time.Minute)
 	l.setDisks(10*mb, replaced)
 	d.Brokers = slices.DeleteFunc(d.Brokers, func(b config.Broker) bool { return b.ID == replaced })
 	d.Apply.StallTimeout = 5
-	if res := l.expectStopped(l.plan(d)); !res.Finished {
-		t.Errorf("got %+v, want a run that has finished its steps\n%s", res, l.eventLog())
-	}
+	res := l.expectStopped(l.plan(d))
+	assert.True(t, res.Finished, "want a run that has finished its steps")
 	l.expectCancels(0)
 }
 
@@ -180,9 +186,7 @@ func TestAPlanSaysThatAChangeWaitsForAnOpenRepair(t *testing.T) {
 	l.expectStopped(l.plan(d))
 	for _, orders := range []config.Topic{declaredTopic("orders", 3, 3), declaredTopic("orders", 2, 2)} {
 		d.Topics = []config.Topic{orders}
-		if got := fmt.Sprint(l.plan(d).Diagnostics); !strings.Contains(got, "must wait for the open repair") {
-			t.Errorf("got %s, want a warning", got)
-		}
+		assert.Contains(t, fmt.Sprint(l.plan(d).Diagnostics), "must wait for the open repair")
 	}
 	d.Apply.StallTimeout = 5
 	l.expectStopped(l.plan(d))
@@ -205,28 +209,32 @@ func TestTheLiveMinISRDecidesWhetherACopyCanUseTheReserve(t *testing.T) {
 func TestTheLiveISRDecidesWhetherACopyCanUseTheReserve(t *testing.T) {
 	t.Parallel()
 	for _, writesWork := range []bool{false, true} {
-		l, d := tightOutage(t, !writesWork)
-		p := l.plan(d)
-		l.setDisks(60*mb, 2, 3)
-		if writesWork {
-			l.must(l.RestartBroker(4))
-			l.passTime(10 * time.Second)
-		}
-		l.expectStopped(p)
-		l.expectInSync(2)
+		t.Run(fmt.Sprintf("writesWork=%v", writesWork), func(t *testing.T) {
+			l, d := tightOutage(t, !writesWork)
+			p := l.plan(d)
+			l.setDisks(60*mb, 2, 3)
+			if writesWork {
+				require.NoError(l, l.RestartBroker(4))
+				l.passTime(10 * time.Second)
+			}
+			l.expectStopped(p)
+			l.expectInSync(2)
+		})
 	}
 }
 
 func TestARefusedRepairInPartKeepsTheSpaceForTheNextPlan(t *testing.T) {
 	t.Parallel()
-	l, d := tightOutage(t, false, liveTopic("logs", 20*mb, list(1, 4)))
+	l, d := tightOutage(t, false, given.SizedTopic("logs", 20*mb, given.On(1, 4)))
 	l.setDisks(10*mb, 3)
 	d.Apply.MaxBatchPartitions = 1
 	p := l.plan(d)
-	l.InjectFault(sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Code: kerr.InvalidReplicaAssignment.Code, Times: 1})
-	if res := l.expectStopped(p); res.Moves.Done > 0 || !res.Outdated {
-		t.Errorf("got %+v, want no copy, and the need for a new plan\n%s", res, l.eventLog())
-	}
+	l.InjectFault(sandbox.Fault{
+		Key: kmsg.AlterPartitionAssignments.Int16(), Code: kerr.InvalidReplicaAssignment.Code, Times: 1,
+	})
+	res := l.expectStopped(p)
+	assert.Zero(t, res.Moves.Done)
+	assert.True(t, res.Outdated)
 }
 
 func TestAnAcceptedRepairFinishesOnTightDisks(t *testing.T) {
@@ -237,19 +245,19 @@ func TestAnAcceptedRepairFinishesOnTightDisks(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 0))
 			var topics []state.Topic
 			for i := range 10 {
-				replicas := list(1, 2, 3, 4, 5)
+				replicas := given.On(1, 2, 3, 4, 5)
 				r.Shuffle(5, func(a, b int) { replicas[a], replicas[b] = replicas[b], replicas[a] })
-				topic := liveTopic(fmt.Sprint("logs", i), (1+r.Int64N(60))*mb, slices.Clip(replicas[:3]))
-				topics = append(topics, withOverride(topic, state.MinISRConfig, fmt.Sprint(1+r.IntN(2))))
+				topic := given.SizedTopic(fmt.Sprint("logs", i), (1+r.Int64N(60))*mb, slices.Clip(replicas[:3]))
+				topics = append(topics, given.WithOverrides(topic, state.MinISRConfig, fmt.Sprint(1+r.IntN(2))))
 			}
 			l, d := tightOutage(t, seed%2 == 0, topics...)
 			d.Apply.BytesPerSecond = 50 * mb
-			for _, id := range list(1, 2, 3) {
+			for _, id := range given.On(1, 2, 3) {
 				l.setDisks((30+r.Int64N(220))*mb, id)
 			}
-			if res := l.apply(l.plan(d)); !res.Finished || l.throttles() != "" {
-				t.Fatalf("got %+v, want all steps done\n%s", res, l.eventLog())
-			}
+			res := l.apply(l.plan(d))
+			require.True(t, res.Finished)
+			require.Empty(t, l.throttles())
 			l.setDisks(700*mb, 1, 2, 3)
 			l.mustApply(d)
 		})

@@ -6,19 +6,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply/event"
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 )
-
-// writtenAt gives each partition of a topic producers, in bytes per second.
-func writtenAt(t state.Topic, rate int64) state.Topic {
-	for i := range t.Partitions {
-		t.Partitions[i].WriteRate = state.KnownRate(rate)
-	}
-	return t
-}
 
 func TestACopyRunsAtTheThrottleBesideTheListsOfOthers(t *testing.T) {
 	t.Parallel()
@@ -31,20 +27,20 @@ func TestACopyRunsAtTheThrottleBesideTheListsOfOthers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			topics := []state.Topic{
-				writtenAt(liveTopic("clicks", 100*mb, list(1, 3, 4), list(2, 3, 4)), 8*mb),
-				writtenAt(liveTopic("orders", 1200*mb, list(1, 2), list(1, 3)), 8*mb),
+				given.WithWriteRate(given.SizedTopic("clicks", 100*mb, given.On(1, 3, 4), given.On(2, 3, 4)), 8*mb),
+				given.WithWriteRate(given.SizedTopic("orders", 1200*mb, given.On(1, 2), given.On(1, 3)), 8*mb),
 			}
 			for _, topic := range topics {
 				for key, value := range map[string]string{state.LeaderList: c.leaders, state.FollowerList: c.followers} {
 					if topic.Name == c.topic && value != "" {
-						withOverride(topic, key, value)
+						given.WithOverrides(topic, key, value)
 					}
 				}
 			}
 			l := newLab(t, topics...)
-			if res := l.mustApply(desiredState(10*mb, pinnedTopic("orders", list(1, 3), list(1, 3)))); res.Elapsed < 110 || res.Elapsed > 145 {
-				t.Errorf("took %.0f s, want about 120 s\n%s", res.Elapsed, l.eventLog())
-			}
+			res := l.mustApply(desiredState(10*mb, pinnedTopic("orders", given.On(1, 3), given.On(1, 3))))
+			assert.GreaterOrEqual(t, res.Elapsed, 110.0)
+			assert.LessOrEqual(t, res.Elapsed, 145.0)
 		})
 	}
 }
@@ -53,13 +49,14 @@ func TestACopyRunsAtTheThrottleBesideTheListsOfOthers(t *testing.T) {
 func (l *lab) moveClicksAt(rate int64) {
 	for _, id := range []string{"1", "3"} {
 		for _, key := range []string{state.LeaderRate, state.FollowerRate} {
-			l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: id}, key, new(strconv.FormatInt(rate, 10))))
+			require.NoError(l, l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: id}, key,
+				new(strconv.FormatInt(rate, 10))))
 		}
 	}
 	clicks := state.ConfigResource{Type: state.TopicResource, Name: "clicks"}
-	l.must(l.ForeignConfig(clicks, state.LeaderList, new("0:1")))
-	l.must(l.ForeignConfig(clicks, state.FollowerList, new("0:3")))
-	l.must(l.ForeignReassignment("clicks", 0, 1, 3))
+	require.NoError(l, l.ForeignConfig(clicks, state.LeaderList, new("0:1")))
+	require.NoError(l, l.ForeignConfig(clicks, state.FollowerList, new("0:3")))
+	require.NoError(l, l.ForeignReassignment("clicks", 0, 1, 3))
 }
 
 // copiedOfClicks returns the bytes that broker 3 has of clicks-0. It is 0 once that copy has ended.
@@ -75,8 +72,9 @@ func TestAMoveWaitsForTheRateOfAnotherTool(t *testing.T) {
 	t.Parallel()
 	for name, startsAfter := range map[string]time.Duration{"before the run": 0, "during the run": 5 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			l := newLab(t, liveTopic("clicks", 120*mb, list(1)), liveTopic("first", 500*mb, list(5)), liveTopic("orders", 500*mb, list(1, 2)))
-			d := desiredState(50*mb, pinnedTopic("first", list(5, 6)), pinnedTopic("orders", list(1, 3)))
+			l := newLab(t, given.SizedTopic("clicks", 120*mb, given.On(1)), given.SizedTopic("first", 500*mb, given.On(5)),
+				given.SizedTopic("orders", 500*mb, given.On(1, 2)))
+			d := desiredState(50*mb, pinnedTopic("first", given.On(5, 6)), pinnedTopic("orders", given.On(1, 3)))
 			d.Apply.MaxBatchPartitions = 1
 			if startsAfter == 0 {
 				l.moveClicksAt(2 * mb)
@@ -86,9 +84,9 @@ func TestAMoveWaitsForTheRateOfAnotherTool(t *testing.T) {
 			var copied int64
 			l.after(startsAfter+50*time.Second, func() { copied = l.copiedOfClicks() })
 			res := l.expectDone(l.plan(d))
-			if copied < 95*mb || copied > 105*mb || res.Elapsed > 90 {
-				t.Errorf("the other tool copied %d bytes in 50 s, want 100 MB; the run took %.0f s\n%s", copied, res.Elapsed, l.eventLog())
-			}
+			assert.GreaterOrEqual(t, copied, int64(95*mb))
+			assert.LessOrEqual(t, copied, int64(105*mb))
+			assert.LessOrEqual(t, res.Elapsed, 90.0)
 			l.expectMessage("would have to replace its throttle on broker 3")
 		})
 	}
@@ -98,45 +96,45 @@ func TestOnlyTheRepairOfRefusedWritesSpeedsUpAnotherTool(t *testing.T) {
 	t.Parallel()
 	for minISR, isSpedUp := range map[string]bool{"1": false, "2": true} {
 		t.Run("min ISR "+minISR, func(t *testing.T) {
-			orders := withOverride(liveTopic("orders", 100*mb, list(1, 4)), state.MinISRConfig, minISR)
-			l := newLab(t, liveTopic("clicks", 10_000*mb, list(1)), orders, liveTopic("views", mb, list(1, 2)))
-			l.must(l.StopBroker(4))
+			orders := given.WithOverrides(given.SizedTopic("orders", 100*mb, given.On(1, 4)), state.MinISRConfig, minISR)
+			l := newLab(t, given.SizedTopic("clicks", 10_000*mb, given.On(1)), orders,
+				given.SizedTopic("views", mb, given.On(1, 2)))
+			require.NoError(l, l.StopBroker(4))
 			l.passTime(time.Minute)
 			l.moveClicksAt(2 * mb)
-			repaired := pinnedTopic("orders", list(1, 3))
+			repaired := pinnedTopic("orders", given.On(1, 3))
 			repaired.Config[state.MinISRConfig] = minISR
-			d := desiredState(50*mb, repaired, pinnedTopic("views", list(1, 3)))
+			d := desiredState(50*mb, repaired, pinnedTopic("views", given.On(1, 3)))
 			d.Brokers = []config.Broker{{ID: 4, Dead: true, Weight: 1}}
 			// By then, the repair has ended, and the other move waits.
 			var early, late int64
 			l.after(120*time.Second, func() { early = l.copiedOfClicks() })
 			l.after(150*time.Second, func() { late = l.copiedOfClicks() })
 			l.applyFor(160*time.Second, l.plan(d))
-			if p := l.partition("orders", 0); !state.SameSet(p.ISR, list(1, 3)) {
-				t.Errorf("orders-0 is not repaired: %+v\n%s", p, l.eventLog())
-			}
+			assert.ElementsMatch(t, given.On(1, 3), l.partition("orders", 0).ISR, "orders-0 is not repaired")
 			isSaid := strings.Contains(strings.Join(l.messages(event.Warning), "\n"), "also speeds up the move of clicks-0")
-			if (early > 250*mb) != isSpedUp || isSaid != isSpedUp || late-early > 61*mb {
-				t.Errorf("the other tool has copied %d bytes after 120 s, and %d after 150 s\n%s", early, late, l.eventLog())
-			}
+			assert.Equal(t, isSpedUp, early > 250*mb)
+			assert.Equal(t, isSpedUp, isSaid)
+			assert.LessOrEqual(t, late-early, int64(61*mb))
 		})
 	}
 }
 
 func TestABusyRepairLeavesAnotherToolItsRate(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("clicks", 10_000*mb, list(1)), liveTopic("orders", 50*mb, list(1, 2, 4)))
-	l.must(l.Traffic("orders", 0, 3*mb))
-	l.must(l.StopBroker(4))
+	l := newLab(t, given.SizedTopic("clicks", 10_000*mb, given.On(1)),
+		given.SizedTopic("orders", 50*mb, given.On(1, 2, 4)))
+	require.NoError(l, l.Traffic("orders", 0, 3*mb))
+	require.NoError(l, l.StopBroker(4))
 	l.passTime(10 * time.Second)
 	l.moveClicksAt(2 * mb)
-	d := desiredState(50*mb, pinnedTopic("orders", list(1, 2, 3)))
+	d := desiredState(50*mb, pinnedTopic("orders", given.On(1, 2, 3)))
 	d.Brokers = []config.Broker{{ID: 4, Dead: true, Weight: 1}}
 	var early, late int64
 	l.after(60*time.Second, func() { early = l.copiedOfClicks() })
 	l.after(120*time.Second, func() { late = l.copiedOfClicks() })
 	l.applyFor(130*time.Second, l.plan(d))
-	if copied := late - early; copied < 30*mb || copied > 130*mb {
-		t.Errorf("the other tool has copied %d bytes in a minute, want a share of its 2 MB/s\n%s", copied, l.eventLog())
-	}
+	copied := late - early
+	assert.GreaterOrEqual(t, copied, int64(30*mb))
+	assert.LessOrEqual(t, copied, int64(130*mb))
 }

@@ -6,12 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 )
 
 const (
@@ -25,8 +27,8 @@ func newDiskSoak(t *testing.T, seed uint64) *soak {
 	r := rand.New(rand.NewPCG(seed, 3))
 	s := &soak{random: r, desired: desiredState(soakDiskRate)}
 	for _, name := range []string{"t0", "t1", "t2"} {
-		onePerRack := list(pick(r, list(1, 2)...), pick(r, list(3, 4)...), pick(r, list(5, 6, 6)...))
-		s.topics = append(s.topics, liveTopic(name, pick[int64](r, 0, 60*mb, 250*mb), onePerRack))
+		onePerRack := given.On(pick(r, given.On(1, 2)...), pick(r, given.On(3, 4)...), pick(r, given.On(5, 6, 6)...))
+		s.topics = append(s.topics, given.SizedTopic(name, pick[int64](r, 0, 60*mb, 250*mb), onePerRack))
 		s.desired.Topics = append(s.desired.Topics, declaredTopic(name, 1+r.IntN(2), 3))
 	}
 	s.lab = newLabWith(t, func(o *sandbox.Options) {
@@ -38,8 +40,14 @@ func newDiskSoak(t *testing.T, seed uint64) *soak {
 	s.desired.Apply.GateTimeout = 30
 	s.desired.Apply.StallTimeout = 30
 	s.desired.Apply.OnFailedGate = pick(r, config.StopOnFailedGate, config.CancelOnFailedGate)
-	s.desired.Brokers = []config.Broker{{ID: 2}, {ID: 3, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}, {ID: 6, Drain: true}}
-	s.desired.Balance = pick(r, nil, &config.ClusterBalance{By: []config.Measure{config.ByDisk}, Tolerance: config.DefaultTolerance})
+	s.desired.Brokers = []config.Broker{
+		{ID: 2},
+		{ID: 3, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}},
+		{ID: 6, Drain: true},
+	}
+	s.desired.Balance = pick(r, nil, &config.ClusterBalance{
+		By: []config.Measure{config.ByDisk}, Tolerance: config.DefaultTolerance,
+	})
 	return s
 }
 
@@ -60,13 +68,16 @@ func addRandomDisks(r *rand.Rand, snap *state.Snapshot, b *state.Broker) {
 // are never killed or interrupted, because only a running apply protects the disks.
 func (s *soak) playWithDisks() {
 	if s.random.IntN(3) > 0 {
-		s.play([]fault{(*soak).diskFails, (*soak).logDirRequestsFail, (*soak).brokerDies, (*soak).requestsFail, (*soak).copyStalls, (*soak).producersWrite})
+		s.play([]fault{
+			(*soak).diskFails, (*soak).logDirRequestsFail, (*soak).brokerDies, (*soak).requestsFail, (*soak).copyStalls,
+			(*soak).producersWrite,
+		})
 		return
 	}
 	setFree := func(bytes int64) {
 		for id := range state.BrokerID(6) {
-			s.must(s.SetLogDir(id+1, "/a", bytes))
-			s.must(s.SetLogDir(id+1, "/b", bytes))
+			require.NoError(s, s.SetLogDir(id+1, "/a", bytes))
+			require.NoError(s, s.SetLogDir(id+1, "/b", bytes))
 		}
 	}
 	// This space lasts longer than the time that the checker gives apply to react.

@@ -8,19 +8,24 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 )
 
 // newHostedSoak returns a scenario on a cluster with random behaviors of hosted clusters.
 func newHostedSoak(t *testing.T, seed uint64) *soak {
 	r := rand.New(rand.NewPCG(seed, 7))
 	hosted := r.IntN(3) > 0
-	behaviors := []sandbox.Behavior{sandbox.ListTargets, sandbox.RemoteLogDir, sandbox.RemoveThrottles, sandbox.FixSegmentBytes}
+	behaviors := []sandbox.Behavior{
+		sandbox.ListTargets, sandbox.RemoteLogDir, sandbox.RemoveThrottles, sandbox.FixSegmentBytes,
+	}
 	if hosted {
 		behaviors = slices.Clone(sandbox.Behaviors)
 	}
@@ -75,17 +80,16 @@ func withBehavior(t *testing.T, behavior sandbox.Behavior, test func(l *lab)) {
 		test(newLabWith(t, func(o *sandbox.Options) {
 			simulated(o)
 			o.Behaviors = []sandbox.Behavior{behavior}
-		}, liveTopic("orders", 400*mb, list(1, 2))))
+		}, given.SizedTopic("orders", 400*mb, given.On(1, 2))))
 	})
 }
 
 func TestDroppedThrottlesAreNotWaitedForUntilTheGateTimeout(t *testing.T) {
 	withBehavior(t, sandbox.DropConfigs, func(l *lab) {
-		res := l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 3)))))
+		res := l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", given.On(1, 3)))))
 		l.expectMessage("may have dropped it")
-		if took := time.Duration(res.Elapsed) * time.Second; took > state.LagTimeout+time.Minute || len(l.submitCounts()) > 0 {
-			l.Errorf("it took %s, and submitted %v", took, l.submitCounts())
-		}
+		assert.LessOrEqual(l, time.Duration(res.Elapsed)*time.Second, state.LagTimeout+time.Minute)
+		assert.Empty(l, l.submitCounts())
 	})
 }
 
@@ -95,9 +99,8 @@ func TestDroppedConfigsAreReportedAsSuch(t *testing.T) {
 			topic := declaredTopic(name, 1, 2)
 			topic.Config[state.MinISRConfig] = "2"
 			l.events = nil
-			if res := l.expectStopped(l.plan(desiredState(0, topic))); !res.Outdated {
-				l.Error("the advice is to continue, which fails again")
-			}
+			res := l.expectStopped(l.plan(desiredState(0, topic)))
+			assert.True(l, res.Outdated, "the advice is to continue, which fails again")
 			l.expectMessage("the cluster ignores it")
 		}
 	})
@@ -105,7 +108,7 @@ func TestDroppedConfigsAreReportedAsSuch(t *testing.T) {
 
 func TestThrottlesThatAreRemovedEveryTwoMinutesArePutBack(t *testing.T) {
 	withBehavior(t, sandbox.RemoveThrottles, func(l *lab) {
-		d := desiredState(mb/2, pinnedTopic("orders", list(1, 3)))
+		d := desiredState(mb/2, pinnedTopic("orders", given.On(1, 3)))
 		l.mustApply(d)
 		l.expectMessage("puts it back every time")
 	})
@@ -113,10 +116,8 @@ func TestThrottlesThatAreRemovedEveryTwoMinutesArePutBack(t *testing.T) {
 
 func TestMovesWithoutLogDirsSayOnceWhatIsNotChecked(t *testing.T) {
 	withBehavior(t, sandbox.LackLogDirs, func(l *lab) {
-		l.mustApply(desiredState(50*mb, pinnedTopic("orders", list(1, 3))))
-		if n := strings.Count(l.eventLog(), "does not offer DescribeLogDirs"); n != 1 {
-			l.Errorf("the missing DescribeLogDirs is reported %d times, want once:\n%s", n, l.eventLog())
-		}
+		l.mustApply(desiredState(50*mb, pinnedTopic("orders", given.On(1, 3))))
+		assert.Equal(l, 1, strings.Count(l.eventLog(), "does not offer DescribeLogDirs"))
 	})
 }
 
@@ -128,7 +129,7 @@ func TestWithoutSizesATopicMustStillBeEmptyAtItsDeletion(t *testing.T) {
 
 		d.Topics, d.Absent = nil, []config.AbsentTopic{{Name: "new", MaxBytes: 1 << 40}}
 		p := l.plan(d)
-		l.must(l.Fill("new", 0, mb))
+		require.NoError(l, l.Fill("new", 0, mb))
 		l.expectStopped(p)
 		l.expectMessage("has records 0 to")
 	})
@@ -139,9 +140,8 @@ func TestCancelEndsARunInAClusterWithoutMoves(t *testing.T) {
 		l.InjectFault(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.PolicyViolation.Code})
 		l.expectStopped(l.plan(desiredState(0, declaredTopic("new", 1, 2))))
 		l.expectMessage("place_replicas = false")
-		if l.cancel(false); l.recorded().Unfinished() {
-			l.Error("the run is still unfinished")
-		}
+		l.cancel(false)
+		assert.False(l, l.recorded().Unfinished(), "the run is still unfinished")
 	})
 }
 

@@ -12,12 +12,16 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply"
 	"ballast/apply/journal"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/checker/harness"
+	"ballast/test/given"
 )
 
 // reactionTime is how long a run can take to react to a person.
@@ -55,11 +59,6 @@ var (
 // odd ones. Interventions, commands and faults take turns, so each is drawn before one is repeated.
 func playPeople(t *testing.T, seed uint64) {
 	p := &person{}
-	defer func() {
-		if t.Failed() && p.soak != nil {
-			t.Log("\n" + p.eventLog())
-		}
-	}()
 	stepIn := inTurn(interventions, seed/2)
 	if seed%2 == 0 {
 		p.soak = newSlowSoak(t, seed)
@@ -79,9 +78,9 @@ func newSlowSoak(t *testing.T, seed uint64) *soak {
 	s := &soak{random: r, topics: randomTopics(r)}
 	s.desired = randomDesired(r, s.topics)
 	s.desired.Apply.Throttle.BytesPerSecond = 100 * mb
-	slow, declared := liveTopic("slow", 20_000*mb, randomList(r, 1)), declaredTopic("slow", 1, 3)
+	slow, declared := given.SizedTopic("slow", 20_000*mb, randomList(r, 1)), declaredTopic("slow", 1, 3)
 	if r.IntN(2) == 0 {
-		slow = withOverride(slow, state.MinISRConfig, "2")
+		slow = given.WithOverrides(slow, state.MinISRConfig, "2")
 		declared.Config[state.MinISRConfig] = "2"
 	}
 	s.topics = append(s.topics, slow)
@@ -109,11 +108,9 @@ func (p *person) playAlone(stepIn intervention, next func(*person)) {
 		p.after(reactionTime, func() { close(stop) })
 	})
 	p.configureRun = func(o *apply.Options) { o.Stop = stop }
-	p.must(plans.Encode(&p.saved, p.plan(p.desired)))
+	require.NoError(p, plans.Encode(&p.saved, p.plan(p.desired)))
 	p.attempt(p.savedPlan())
-	if p.target.Topic == "" {
-		p.Fatal("the slow copy has not started")
-	}
+	require.NotEmpty(p, p.target.Topic, "the slow copy has not started")
 	if p.isWatched {
 		check()
 	} else {
@@ -132,9 +129,7 @@ func (p *person) playAlone(stepIn intervention, next func(*person)) {
 	p.clock.Advance(time.Hour / 4) // A redirected move ends meanwhile. No run would wait that long for it.
 	p.converge()
 	for _, key := range []string{state.LeaderList, state.FollowerList} {
-		if left := p.override(topicResource("slow"), key); left != "" && left != entryByHand {
-			p.Errorf("%s is left as %q", key, left)
-		}
+		assert.Contains(p, []string{"", entryByHand}, p.override(topicResource("slow"), key), key)
 	}
 }
 
@@ -142,7 +137,7 @@ func (p *person) playAlone(stepIn intervention, next func(*person)) {
 // person applies the first plan again.
 func (p *person) playAmongFaults(stepIn intervention, f fault) {
 	p.letBrokersCatchUp()
-	p.must(plans.Encode(&p.saved, p.plan(p.desired)))
+	require.NoError(p, plans.Encode(&p.saved, p.plan(p.desired)))
 	isHealed := false
 	p.lasting = append(p.lasting, func() { isHealed = true })
 	p.duringCopy("", func() {
@@ -206,8 +201,10 @@ func (p *person) rate() int64 {
 
 // expectThrottled checks that the copy has ended, or has a throttle of at most limit.
 func (p *person) expectThrottled(limit int64) {
-	if f, isCopying := p.targetNow(); isCopying && (!f.FollowerThrottled || p.rate() == 0 || p.rate() > limit) {
-		p.Errorf("the copy %+v has the rate %d, want a throttle of at most %d", f, p.rate(), limit)
+	if f, isCopying := p.targetNow(); isCopying {
+		assert.True(p, f.FollowerThrottled)
+		assert.NotZero(p, p.rate())
+		assert.LessOrEqual(p, p.rate(), limit)
 	}
 }
 
@@ -241,9 +238,7 @@ func (p *person) extendsList() func() {
 	p.set(topic, key, new(strings.TrimPrefix(p.override(topic, key)+","+entryByHand, ",")))
 	return func() {
 		p.expectThrottled(2 * p.desired.Apply.Throttle.BytesPerSecond)
-		if list := p.override(topic, key); !strings.Contains(list, entryByHand) {
-			p.Errorf("%s is %q, without the person's entry", key, list)
-		}
+		assert.Contains(p, p.override(topic, key), entryByHand)
 	}
 }
 
@@ -257,8 +252,8 @@ func (p *person) raisesMinISR() func() {
 	}
 	return func() {
 		p.expectWritable()
-		if got := p.override(topic, state.MinISRConfig); got != value && !p.asksAgain {
-			p.Errorf("the min ISR is %q, want the person's %q", got, value)
+		if !p.asksAgain {
+			assert.Equal(p, value, p.override(topic, state.MinISRConfig), "the person's min ISR stays")
 		}
 	}
 }
@@ -271,9 +266,8 @@ func (p *person) lowersMinISR() func() {
 
 func (p *person) expectWritable() {
 	p.Inspect(func(v sandbox.View) {
-		if r, _ := v.Replication(p.target.TopicPartition); r.InSync < r.Required {
-			p.Errorf("%s refuses writes: %+v", p.target.TopicPartition, r)
-		}
+		r, _ := v.Replication(p.target.TopicPartition)
+		assert.GreaterOrEqual(p, r.InSync, r.Required, "%s refuses writes", p.target.TopicPartition)
 	})
 }
 
@@ -281,7 +275,7 @@ func (p *person) expectWritable() {
 func (p *person) redirectsMove() func() {
 	live := p.Snapshot().Partition(p.target.TopicPartition)
 	unused := state.Without(randomList(p.random, 6), live.Replicas)
-	replicas := append(list(p.target.Leader, p.target.Broker), unused[:min(1, len(unused))]...)
+	replicas := append(given.On(p.target.Leader, p.target.Broker), unused[:min(1, len(unused))]...)
 	p.note("a person redirects %s to %v", p.target.TopicPartition, replicas)
 	p.ForeignReassignment(p.target.Topic, p.target.Partition, replicas...)
 	return func() { p.expectThrottled(2 * p.desired.Apply.Throttle.BytesPerSecond) }
@@ -302,15 +296,14 @@ func (p *person) startsSecondRun() func() {
 	p.note("a second run: %v", err)
 	hasWritten := len(p.Writes()) != writes || len(p.log.records) != records
 	return func() {
-		if err == nil || hasWritten {
-			p.Errorf("a second run got %v; it has written: %t", err, hasWritten)
-		}
+		assert.False(p, hasWritten, "a second run writes nothing")
+		assert.Error(p, err, "a second run is refused")
 	}
 }
 
 func (p *person) savedPlan() *plans.Plan {
 	plan, err := plans.Decode(bytes.NewReader(p.saved.Bytes()), "saved.plan")
-	p.must(err)
+	require.NoError(p, err)
 	return plan
 }
 

@@ -2,13 +2,13 @@ package apply_test
 
 import (
 	"math/rand/v2"
-	"slices"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/apply"
 	"ballast/apply/event"
 	"ballast/apply/temporary"
 	"ballast/config"
-	"ballast/config/diag"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -26,8 +26,10 @@ func (s *soak) attemptWithSecondPlan(first *plans.Plan) {
 	options := planner.Options{MoveOwner: s.recorded().MoveOwner, InheritedCopies: s.recorded().InheritedCopies(live)}
 	if second := planner.Make(s.desired, live, options); !second.Errored {
 		pick(s.random, s.attempt, s.attemptKilled, s.attemptInterrupted)(second)
-	} else if i := slices.IndexFunc(second.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "internal_proof" }); i >= 0 {
-		s.Errorf("the second plan: %+v", second.Diagnostics[i])
+	} else {
+		for _, d := range second.Diagnostics {
+			assert.NotEqual(s, "internal_proof", d.Code, "the second plan: %+v", d)
+		}
 	}
 }
 

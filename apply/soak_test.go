@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -24,6 +26,7 @@ import (
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/checker/harness"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -125,9 +128,9 @@ func (s *soak) delayMetadata(seed uint64) {
 	for id := range state.BrokerID(6) {
 		switch seed % 11 {
 		case 1, 3:
-			s.must(s.DelayMetadata(id+1, common))
+			require.NoError(s, s.DelayMetadata(id+1, common))
 		case 4:
-			s.must(s.DelayMetadata(id+1, pick(r, 0, draw())))
+			require.NoError(s, s.DelayMetadata(id+1, pick(r, 0, draw())))
 		}
 	}
 }
@@ -136,11 +139,6 @@ func (s *soak) delayMetadata(seed uint64) {
 // fifth has several disks per broker, and another fifth has heavy traffic.
 func playSeed(t *testing.T, seed uint64) {
 	var s *soak
-	defer func() {
-		if t.Failed() && s != nil {
-			t.Log("\n" + s.eventLog())
-		}
-	}()
 	switch {
 	case seed%7 == 6:
 		s = newHostedSoak(t, seed)
@@ -163,11 +161,6 @@ func playSeed(t *testing.T, seed uint64) {
 // long enough. Either one broker dies during a drain, or two die when a random plan begins.
 func playOutage(t *testing.T, seed uint64, deaths int) {
 	s := newSoak(t, seed)
-	defer func() {
-		if t.Failed() {
-			t.Log("\n" + s.eventLog())
-		}
-	}()
 	moment := began
 	if deaths == 1 {
 		s.desired.Topics, s.desired.Absent = nil, nil
@@ -253,8 +246,9 @@ func (s *soak) converge() {
 		if plan.Errored {
 			for _, d := range plan.Diagnostics {
 				isExplained := d.Code == "growth_factor" || (d.Code == "absent_topic_size_unknown" && s.hasLostADisk())
-				if d.Severity == diag.SeverityError && !isExplained { // a lost disk explains only these
-					s.Errorf("got %+v, want only errors that the case explains", d)
+				// a lost disk explains only these
+				if d.Severity == diag.SeverityError {
+					assert.True(s, isExplained, "%+v: want only errors that the case explains", d)
 				}
 			}
 			s.note("the plan has errors: %+v", plan.Diagnostics)
@@ -274,9 +268,8 @@ func (s *soak) converge() {
 	// Another tool's copy can fill a disk, and such a disk never recovers. That is not a failure of
 	// apply. If one of ballast's own copies fills a disk, the checker reports it.
 	lostItsDisk := func(b state.Broker) bool { return len(b.LogDirs) == 1 && b.LogDirs[0].Offline }
-	if !slices.ContainsFunc(s.Sandbox.Snapshot().Brokers, lostItsDisk) {
-		s.Errorf("three runs without faults did not reach the declared state")
-	}
+	assert.True(s, slices.ContainsFunc(s.Sandbox.Snapshot().Brokers, lostItsDisk),
+		"three runs without faults did not reach the declared state")
 }
 
 // note adds a line to the event log, which is printed if the scenario fails.
@@ -348,8 +341,8 @@ func (s *soak) attemptOvertaken(plan *plans.Plan) {
 	s.journalIn(first, func(j *journal.Journal) {
 		harness.Run(s.Context(), s.checker, apply.Options{Plan: plan, Env: s.env(j)})
 	})
-	if first.expired && len(s.Writes()) != first.writes {
-		s.Errorf("the first runner wrote without the lock")
+	if first.expired {
+		assert.Len(s, s.Writes(), first.writes, "the first runner wrote without the lock")
 	}
 	first.expired = true
 }
@@ -409,7 +402,8 @@ func (s *soak) brokerDies() func() {
 }
 
 func (s *soak) requestsFail() func() {
-	read := pick(s.random, kmsg.Metadata, kmsg.ListPartitionReassignments, kmsg.DescribeConfigs, kmsg.DescribeLogDirs, kmsg.ListOffsets)
+	read := pick(s.random, kmsg.Metadata, kmsg.ListPartitionReassignments, kmsg.DescribeConfigs, kmsg.DescribeLogDirs,
+		kmsg.ListOffsets)
 	key := pick(s.random, read, pick(s.random, writeKeys...), kmsg.IncrementalAlterConfigs)
 	f := pick(s.random,
 		sandbox.Fault{NoRequest: true},
@@ -421,7 +415,7 @@ func (s *soak) requestsFail() func() {
 	)
 	f.Key = key.Int16()
 	f.Times = pick(s.random, 0, 1, 3)
-	f.Brokers = pick(s.random, nil, list(s.anyBroker()))
+	f.Brokers = pick(s.random, nil, given.On(s.anyBroker()))
 	s.note("%s fails: %+v", key.Name(), f)
 	return s.InjectFault(f)
 }
@@ -487,7 +481,8 @@ func (s *soak) anotherToolWrites() func() {
 		s.note("another tool deletes %s", topic)
 		s.ForeignDelete(topic)
 	case 3:
-		config := pick(s.random, [2]string{state.MinISRConfig, "2"}, [2]string{state.FollowerList, "*"}, [2]string{"segment.ms", "60000"})
+		config := pick(s.random, [2]string{state.MinISRConfig, "2"}, [2]string{state.FollowerList, "*"},
+			[2]string{"segment.ms", "60000"})
 		s.note("another tool sets %v on %s", config, topic)
 		s.ForeignConfig(topicResource(topic), config[0], &config[1])
 	}

@@ -1,8 +1,9 @@
 package apply_test
 
 import (
-	"maps"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/apply"
 	"ballast/config"
@@ -35,9 +36,8 @@ func (s *soak) expectSameVerdict(res apply.Result) {
 			ofDrift = append(ofDrift, plans.TopicAddress(item.Topic))
 		}
 	}
-	if !maps.Equal(lists.Set(ofApply), lists.Set(ofDrift)) || (res.Exit == apply.ExitDone) != (len(ofDrift) == 0) {
-		s.Errorf("apply exits with %d and names %v, but drift names %+v", res.Exit, res.Remainder, report.Durable)
-	}
+	assert.Equal(s, lists.Set(ofDrift), lists.Set(ofApply), "apply and drift name the same differences")
+	assert.Equal(s, len(ofDrift) == 0, res.Exit == apply.ExitDone, "exit %d, and drift finds %v", res.Exit, ofDrift)
 }
 
 // drainWithObstacle drains a broker of the converged cluster, so that something remains. Either a pin keeps a topic

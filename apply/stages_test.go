@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,6 +19,7 @@ import (
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
@@ -31,13 +34,15 @@ type outage struct {
 	lag time.Duration
 }
 
-var twoOfThreeDead = outage{replicas: list(1, 4, 7), dead: list(4, 7), minISR: "2"}
+var twoOfThreeDead = outage{replicas: given.On(1, 4, 7), dead: given.On(4, 7), minISR: "2"}
 
 // start returns a lab with nine brokers, and a configuration that declares only the dead ones.
 func (o outage) start(t *testing.T) (*lab, *config.Desired) {
 	l := newLabWith(t, func(options *sandbox.Options) {
 		options.Snapshot = sandbox.Empty(9, 3)
-		options.Snapshot.Topics = []state.Topic{withOverride(liveTopic("orders", 20*mb, o.replicas), state.MinISRConfig, o.minISR)}
+		options.Snapshot.Topics = []state.Topic{
+			given.WithOverrides(given.SizedTopic("orders", 20*mb, o.replicas), state.MinISRConfig, o.minISR),
+		}
 		options.Before43 = o.before43
 		if o.lag > 0 {
 			simulated(options)
@@ -46,7 +51,7 @@ func (o outage) start(t *testing.T) (*lab, *config.Desired) {
 	})
 	d := desiredState(mb)
 	for _, id := range o.dead {
-		l.must(l.StopBroker(id))
+		require.NoError(l, l.StopBroker(id))
 		d.Brokers = append(d.Brokers, config.Broker{ID: id, Dead: true})
 	}
 	return l, d
@@ -62,9 +67,9 @@ func (o outage) onEachVersion(t *testing.T, test func(*testing.T, outage)) {
 // expectRepaired checks that orders-0 has all its replicas in sync, and that no throttle is left.
 func (l *lab) expectRepaired(o outage, d *config.Desired) {
 	l.Helper()
-	if p := l.partition("orders", 0); len(p.Replicas) != len(o.replicas) || len(p.ISR) != len(o.replicas) {
-		l.Errorf("orders-0 = %+v, want %d replicas, all in sync\n%s", p, len(o.replicas), l.eventLog())
-	}
+	p := l.partition("orders", 0)
+	assert.Len(l, p.Replicas, len(o.replicas))
+	assert.Len(l, p.ISR, len(o.replicas))
 	l.expectConverged(d, "")
 }
 
@@ -72,9 +77,7 @@ func (l *lab) expectRepaired(o outage, d *config.Desired) {
 func (l *lab) secondsUntilWritable() float64 {
 	l.Helper()
 	at := slices.IndexFunc(l.events, func(e event.Event) bool { return e.Kind == event.WritesRestored })
-	if at < 0 {
-		l.Fatalf("the run did not say that writes work again\n%s", l.eventLog())
-	}
+	require.GreaterOrEqual(l, at, 0, "the run did not say that writes work again")
 	return l.events[at].At.Sub(l.events[0].At).Seconds()
 }
 
@@ -85,22 +88,23 @@ func TestWritesComeBackBeforeTheOtherCopies(t *testing.T) {
 		left string
 	}{
 		"two of three":  {twoOfThreeDead, "1 copy is left"},
-		"three of four": {outage{replicas: list(1, 4, 7, 8), dead: list(4, 7, 8), minISR: "2"}, "2 copies are left"},
-		"three of five": {outage{replicas: list(1, 2, 4, 7, 8), dead: list(4, 7, 8), minISR: "3"}, "2 copies are left"},
+		"three of four": {outage{replicas: given.On(1, 4, 7, 8), dead: given.On(4, 7, 8), minISR: "2"}, "2 copies are left"},
+		"three of five": {
+			outage{replicas: given.On(1, 2, 4, 7, 8), dead: given.On(4, 7, 8), minISR: "3"},
+			"2 copies are left",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.onEachVersion(t, func(t *testing.T, o outage) {
 				l, d := o.start(t)
 				p := l.plan(d)
-				if e := p.Estimate; e.WritableSeconds > 30 || e.Seconds < 2*e.WritableSeconds-2 {
-					t.Errorf("estimate = %+v, want writes after one copy, and the end after at least two", e)
-				}
+				e := p.Estimate
+				assert.LessOrEqual(t, e.WritableSeconds, int64(30))
+				assert.GreaterOrEqual(t, e.Seconds, 2*e.WritableSeconds-2)
 				l.expectDone(p)
 				l.expectRepaired(o, d)
 				l.expectMessage("All partitions accept writes again. " + c.left)
-				if got := l.secondsUntilWritable(); got > 35 {
-					t.Errorf("writes work after %.0f s, want the time of one copy\n%s", got, l.eventLog())
-				}
+				assert.LessOrEqual(t, l.secondsUntilWritable(), 35.0, "want the time of one copy")
 			})
 		})
 	}
@@ -108,11 +112,11 @@ func TestWritesComeBackBeforeTheOtherCopies(t *testing.T) {
 
 func TestWritesComeBackFirstAfterLogDirsHaveFailed(t *testing.T) {
 	t.Parallel()
-	o := outage{replicas: list(1, 4, 7), minISR: "2"}
+	o := outage{replicas: given.On(1, 4, 7), minISR: "2"}
 	l, d := o.start(t)
-	for _, id := range list(4, 7) {
+	for _, id := range given.On(4, 7) {
 		path := l.Snapshot().Broker(id).LogDirs[0].Path
-		l.must(l.FailLogDir(id, path))
+		require.NoError(l, l.FailLogDir(id, path))
 		d.Brokers = append(d.Brokers, config.Broker{ID: id, LogDirs: config.LogDirs{{Path: path, Dead: true}}})
 	}
 	l.expectDone(l.plan(d))
@@ -162,9 +166,8 @@ func TestARepairThatIsKilledAnywhereKeepsTheReplicationFactor(t *testing.T) {
 			if k.at%3 > 0 {
 				l.passTime(5 * time.Second) // The copy in progress ends while no run is watching.
 			}
-			if p := l.partition("orders", 0); len(p.Target()) != len(o.replicas) {
-				t.Errorf("orders-0 = %+v, want a target of %d replicas", p, len(o.replicas))
-			}
+			p := l.partition("orders", 0)
+			assert.Len(t, p.Target(), len(o.replicas))
 			if k.at%2 == 0 && l.recorded().Unfinished() {
 				l.expectDone(l.planAgain())
 			} else {
@@ -181,7 +184,9 @@ func TestARepairThatIsKilledAnywhereKeepsTheReplicationFactor(t *testing.T) {
 func TestARefusedFirstStageBecomesOneMove(t *testing.T) {
 	t.Parallel()
 	l, d := twoOfThreeDead.start(t)
-	l.InjectFault(sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Code: kerr.InvalidReplicaAssignment.Code, Times: 1})
+	l.InjectFault(sandbox.Fault{
+		Key: kmsg.AlterPartitionAssignments.Int16(), Code: kerr.InvalidReplicaAssignment.Code, Times: 1,
+	})
 	l.expectDone(l.plan(d))
 	l.expectRepaired(twoOfThreeDead, d)
 	l.expectMessage("all its copies start at once")
@@ -191,12 +196,10 @@ func TestAFirstStageIsSkippedOnceWritesWork(t *testing.T) {
 	t.Parallel()
 	l, d := twoOfThreeDead.start(t)
 	p := l.plan(d)
-	l.must(l.RestartBroker(4))
+	require.NoError(l, l.RestartBroker(4))
 	l.passTime(10 * time.Second)
 	l.expectDone(p)
-	if got := l.submitCounts(); len(got) != 1 {
-		t.Errorf("submitted %v, want only the planned replicas", got)
-	}
+	assert.Len(t, l.submitCounts(), 1, "want only the planned replicas")
 }
 
 func TestARepairIsNotDoneIfItsFirstReceiverDiesBetweenTheStages(t *testing.T) {
@@ -206,11 +209,9 @@ func TestARepairIsNotDoneIfItsFirstReceiverDiesBetweenTheStages(t *testing.T) {
 	l.applyInterrupted(p)
 	l.passTime(time.Minute)
 	a := p.Changes[0].Assignments[0]
-	l.must(l.StopBroker(state.Without(a.FirstStage, a.Before)[0]))
+	require.NoError(l, l.StopBroker(state.Without(a.FirstStage, a.Before)[0]))
 	l.apply(p)
-	if got := l.partition("orders", 0); !slices.Equal(got.Replicas, a.After) {
-		t.Errorf("orders-0 = %+v, want the replicas %v\n%s", got, a.After, l.eventLog())
-	}
+	assert.Equal(t, a.After, l.partition("orders", 0).Replicas)
 }
 
 func TestANewPlanLetsTheFirstCopyFinish(t *testing.T) {
@@ -220,9 +221,7 @@ func TestANewPlanLetsTheFirstCopyFinish(t *testing.T) {
 		l.applyFor(8*time.Second, l.plan(d))
 		l.expectDone(l.plan(d))
 		l.expectRepaired(o, d)
-		if got := l.secondsUntilWritable(); got > 35 {
-			t.Errorf("writes work after %.0f s, want the time of one copy\n%s", got, l.eventLog())
-		}
+		assert.LessOrEqual(t, l.secondsUntilWritable(), 35.0, "want the time of one copy")
 	})
 }
 
@@ -232,9 +231,9 @@ func TestADeadlineLeavesOutOnlyTheSecondStage(t *testing.T) {
 		l, d := o.start(t)
 		l.configureRun = func(options *apply.Options) { options.MaxDuration = 38 * time.Second }
 		l.expectStopped(l.plan(d))
-		if p := l.partition("orders", 0); len(p.ISR) != 2 || state.CountWithout(p.Adding, p.ISR) > 0 {
-			t.Errorf("orders-0 = %+v, want two replicas in sync and no copy in progress\n%s", p, l.eventLog())
-		}
+		p := l.partition("orders", 0)
+		assert.Len(t, p.ISR, 2)
+		assert.Zero(t, state.CountWithout(p.Adding, p.ISR))
 		l.configureRun = nil
 		l.expectDone(l.planAgain())
 		l.expectRepaired(o, d)
@@ -244,18 +243,17 @@ func TestADeadlineLeavesOutOnlyTheSecondStage(t *testing.T) {
 // The other tool's move takes a replica off broker 2, which works. So it is more than a repair.
 func TestAStuckMoveOfAnotherToolGetsAdviceThatWorks(t *testing.T) {
 	t.Parallel()
-	l, d := outage{replicas: list(1, 2, 7), dead: list(7), minISR: "2", before43: true}.start(t)
-	l.must(l.ForeignReassignment("orders", 0, 1, 5, 7))
+	l, d := outage{replicas: given.On(1, 2, 7), dead: given.On(7), minISR: "2", before43: true}.start(t)
+	require.NoError(l, l.ForeignReassignment("orders", 0, 1, 5, 7))
 	l.passTime(time.Minute)
 	res := l.expectStopped(l.plan(d))
-	if len(res.Blockers) != 1 || len(res.Blockers[0].Remedies) != 1 {
-		t.Fatalf("blockers = %+v, want one with a remedy", res.Blockers)
-	}
+	require.Len(t, res.Blockers, 1)
+	require.Len(t, res.Blockers[0].Remedies, 1, "want one with a remedy")
 	file, err := plans.DecodeReassignment(strings.NewReader(res.Blockers[0].Remedies[0].Input))
-	l.must(err)
-	l.must(l.ForeignReassignment("orders", 0, file.Partitions[0].Replicas...))
+	require.NoError(l, err)
+	require.NoError(l, l.ForeignReassignment("orders", 0, file.Partitions[0].Replicas...))
 	l.passTime(time.Minute)
-	if p := l.partition("orders", 0); len(p.Replicas) != 3 || len(p.ISR) != 3 {
-		t.Errorf("orders-0 = %+v, want three replicas in sync", p)
-	}
+	p := l.partition("orders", 0)
+	assert.Len(t, p.Replicas, 3)
+	assert.Len(t, p.ISR, 3)
 }

@@ -2,11 +2,12 @@ package apply_test
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,6 +17,7 @@ import (
 	"ballast/config"
 	"ballast/planner/plans"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 )
 
 // beforeVerification calls do once a run has seen all its steps succeed, and lets all brokers learn of it.
@@ -43,15 +45,21 @@ func TestARunEndsByVerifyingItsRequest(t *testing.T) {
 		"nothing":                    {happens: func(*lab) {}},
 		"one answer lacks the topic": {happens: func(l *lab) { l.InjectFault(missingTopic("orders", 0)) }},
 		"a move is undone": {
-			func(l *lab) { l.must(l.ForeignReassignment("orders", 0, 1, 3)) }, plans.Conflict, "orders-0 is now assigned to [1 3]"},
+			func(l *lab) { require.NoError(l, l.ForeignReassignment("orders", 0, 1, 3)) }, plans.Conflict,
+			"orders-0 is now assigned to [1 3]"},
 		"a config is changed back": {
-			func(l *lab) { l.must(l.ForeignConfig(topicResource("orders"), "segment.ms", nil)) }, plans.Conflict, "segment.ms: it is now"},
-		"the topic is deleted": {func(l *lab) { l.must(l.ForeignDelete("orders")) }, plans.Conflict, "no longer exists"},
+			func(l *lab) { require.NoError(l, l.ForeignConfig(topicResource("orders"), "segment.ms", nil)) }, plans.Conflict,
+			"segment.ms: it is now"},
+		"the topic is deleted": {
+			func(l *lab) { require.NoError(l, l.ForeignDelete("orders")) }, plans.Conflict, "no longer exists",
+		},
 		"the drained broker gets a replica": {
-			func(l *lab) { l.must(l.ForeignReassignment("other", 0, 3)) }, plans.Waiting, "broker 3: it still has replicas of other-0"},
+			func(l *lab) { require.NoError(l, l.ForeignReassignment("other", 0, 3)) }, plans.Waiting,
+			"broker 3: it still has replicas of other-0"},
 		"a broker stops": {func(l *lab) { l.StopBroker(1) }, plans.Temporary, "orders-0 is out of sync on broker 1"},
 		"the configs are denied": {
-			failing(kmsg.DescribeConfigs, sandbox.Fault{Code: kerr.TopicAuthorizationFailed.Code}), plans.Unverified, "segment.ms"},
+			failing(kmsg.DescribeConfigs, sandbox.Fault{Code: kerr.TopicAuthorizationFailed.Code}), plans.Unverified,
+			"segment.ms"},
 		"no metadata": {failing(kmsg.Metadata, sandbox.Fault{NoAnswer: true}), plans.Unverified, "cannot be read"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -60,7 +68,8 @@ func TestARunEndsByVerifyingItsRequest(t *testing.T) {
 					simulated(o)
 					o.Before43 = true
 				}
-				l := newLabWith(t, withoutCordons, liveTopic("orders", mb, list(1, 3)), liveTopic("other", mb, list(2)))
+				l := newLabWith(t, withoutCordons, given.SizedTopic("orders", mb, given.On(1, 3)),
+					given.SizedTopic("other", mb, given.On(2)))
 				d := desiredState(50*mb, declaredTopic("orders", 1, 2))
 				d.Topics[0].Config = map[string]string{"segment.ms": "3600000"}
 				d.Brokers = []config.Broker{{ID: 3, Drain: true}}
@@ -73,7 +82,7 @@ func TestARunEndsByVerifyingItsRequest(t *testing.T) {
 
 func TestAnInterruptedFinalCheckDoesNotBlameTheCluster(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("orders", mb, list(1, 3)))
+	l := newLab(t, given.SizedTopic("orders", mb, given.On(1, 3)))
 	stop := make(chan struct{})
 	l.configureRun = func(o *apply.Options) {
 		o.Stop = stop
@@ -82,16 +91,16 @@ func TestAnInterruptedFinalCheckDoesNotBlameTheCluster(t *testing.T) {
 			<-ctx.Done()
 		}
 	}
-	res := l.expectStopped(l.plan(desiredState(50*mb, pinnedTopic("orders", list(1, 5)))))
+	res := l.expectStopped(l.plan(desiredState(50*mb, pinnedTopic("orders", given.On(1, 5)))))
 	l.expectVerdict(res, plans.Unverified, "the final check has stopped: interrupted")
 }
 
 func TestADrainIsDoneIfAnUndeclaredTopicIsDeletedAfterItsMove(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("scratch", mb, list(1, 3)))
+	l := newLab(t, given.SizedTopic("scratch", mb, given.On(1, 3)))
 	d := desiredState(50 * mb)
 	d.Brokers, d.Unmanaged.Replicas = []config.Broker{{ID: 3, Drain: true}}, config.UnmanagedDrain
-	l.beforeVerification(func() { l.must(l.ForeignDelete("scratch")) })
+	l.beforeVerification(func() { require.NoError(l, l.ForeignDelete("scratch")) })
 	l.expectVerdict(l.apply(l.plan(d)), plans.Exempt, "no longer exists")
 }
 
@@ -104,26 +113,27 @@ func (l *lab) expectVerdict(res apply.Result, want plans.UnmetState, says string
 		first = res.Remainder[0]
 	}
 	fails := want != "" && want != plans.Temporary && want != plans.Exempt
-	if !res.Finished || res.Next != nil || (res.Exit == apply.ExitStopped) != fails || first.State != want || !strings.Contains(first.String(), says) {
-		l.Errorf("got %+v, want a finished run with the remainder %q: %s", res, want, says)
-	}
+	assert.True(l, res.Finished)
+	assert.Nil(l, res.Next)
+	assert.Equal(l, fails, res.Exit == apply.ExitStopped, "%+v", res)
+	assert.Equal(l, want, first.State)
+	assert.Contains(l, first.String(), says)
 	l.journal(func(j *journal.Journal) {
 		runs, err := j.History(l.Context())
-		l.must(err)
-		if (runs[0].Result == journal.Incomplete) != fails || runs[0].Reason != res.Reason {
-			l.Errorf("the history has %+v, want the reason %q", runs[0], res.Reason)
-		}
+		require.NoError(l, err)
+		assert.Equal(l, fails, runs[0].Result == journal.Incomplete, "%+v", runs[0])
+		assert.Equal(l, res.Reason, runs[0].Reason)
 	})
 }
 
 func TestAMoveThatIsUndoneWhileOthersCopyIsAConflict(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("small", mb, list(1)), liveTopic("large", 2000*mb, list(3)))
+	l := newLab(t, given.SizedTopic("small", mb, given.On(1)), given.SizedTopic("large", 2000*mb, given.On(3)))
 	hasMoved := func(e event.Event) bool { return e.Kind == event.StepDone && e.Topic == "small" }
-	l.once(hasMoved, func() { l.after(5*time.Second, func() { l.must(l.ForeignReassignment("small", 0, 1)) }) })
-	res := l.apply(l.plan(desiredState(50*mb, pinnedTopic("large", list(4)), pinnedTopic("small", list(2)))))
+	l.once(hasMoved, func() {
+		l.after(5*time.Second, func() { require.NoError(l, l.ForeignReassignment("small", 0, 1)) })
+	})
+	res := l.apply(l.plan(desiredState(50*mb, pinnedTopic("large", given.On(4)), pinnedTopic("small", given.On(2)))))
 	l.expectVerdict(res, plans.Conflict, "small-0 is now assigned to [1], not [2]")
-	if res.Verified.Partitions != 1 {
-		t.Errorf("%d partitions are verified, want only the large one", res.Verified.Partitions)
-	}
+	assert.Equal(t, 1, res.Verified.Partitions, "want only the large one")
 }

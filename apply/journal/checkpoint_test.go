@@ -13,6 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/apply/temporary"
@@ -55,9 +57,7 @@ func logOf(t rapid.TB, records ...Record) *memoryLog {
 	for i, r := range records {
 		r.Seq = int64(i + 1)
 		text, err := Encode(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		log.records = append(log.records, text)
 	}
 	return log
@@ -66,9 +66,7 @@ func logOf(t rapid.TB, records ...Record) *memoryLog {
 // read returns the state that the next run on cluster c1 would read from log.
 func read(t rapid.TB, log Log) *State {
 	s, err := Open(log, "c1").Read(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s
 }
 
@@ -90,14 +88,26 @@ func drawRecords(t *rapid.T) []Record {
 	request := MoveRequest(plans.Reassign, "a", n)
 	setting := temporary.Setting{Key: temporary.BrokerKey(state.BrokerID(n), state.LeaderRate), Ours: []string{"1"}}
 	holder := &Holder{PID: int(n)}
-	key := OpenChange{Key: plans.TopicKey("a", plans.FieldReplicationFactor, ""), Expected: []plans.OwnValue{"1"}, Awaits: []Request{request}}
+	key := OpenChange{
+		Key:      plans.TopicKey("a", plans.FieldReplicationFactor, ""),
+		Expected: []plans.OwnValue{"1"},
+		Awaits:   []Request{request},
+	}
 	r := rapid.SampledFrom([]Record{
 		{Kind: KindBegin, Holder: holder, Begin: &Begin{Plan: []byte("{}"), Outline: &Outline{Digest: "d"}, Waiting: n == 0}},
 		{Kind: KindBegin, Holder: holder, Begin: &Begin{}},
-		{Kind: KindBaselines, Baselines: []Baseline{{Work: []plans.Address{"balance"}, Excused: Outages{Offline: []state.TopicPartition{moves[0].Key()}}}}},
+		{
+			Kind: KindBaselines,
+			Baselines: []Baseline{
+				{Work: []plans.Address{"balance"}, Excused: Outages{Offline: []state.TopicPartition{moves[0].Key()}}},
+			},
+		},
 		{Kind: KindWrite, Write: &Write{Op: opReassign, Items: []Item{request.Item}, Moves: moves}},
 		{Kind: KindWrite, Write: &Write{Op: OpCancel, Moves: moves}},
-		{Kind: KindWrite, Write: &Write{Op: Op(plans.MoveLogDir), Items: []Item{LogDirItem(&dirMoves[0])}, LogDirMoves: dirMoves}},
+		{
+			Kind:  KindWrite,
+			Write: &Write{Op: Op(plans.MoveLogDir), Items: []Item{LogDirItem(&dirMoves[0])}, LogDirMoves: dirMoves},
+		},
 		{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{setting}}},
 		{Kind: KindWrite, Write: &Write{Op: OpRestore, Settings: []temporary.Setting{setting}}},
 		{Kind: KindEnded, Moves: moves, LogDirMoves: dirMoves},
@@ -146,48 +156,48 @@ func TestACheckpointAnywhereChangesNothing(t *testing.T) {
 			return s
 		}
 		everything := cmp.Exporter(func(reflect.Type) bool { return true })
-		if diff := cmp.Diff(comparable(all), comparable(shortened), everything, cmpopts.EquateEmpty()); diff != "" {
-			t.Fatal(diff)
-		}
+		require.Empty(t, cmp.Diff(comparable(all), comparable(shortened), everything, cmpopts.EquateEmpty()))
 	})
 }
 
 // planOf returns a begin record whose plan is about size bytes long.
 func planOf(size int) Record {
-	return Record{Kind: KindBegin, Begin: &Begin{Plan: fmt.Appendf(nil, "%q", strings.Repeat("x", size)), Outline: &Outline{Digest: "d"}}}
+	return Record{
+		Kind:  KindBegin,
+		Begin: &Begin{Plan: fmt.Appendf(nil, "%q", strings.Repeat("x", size)), Outline: &Outline{Digest: "d"}},
+	}
 }
 
 func TestALargePlanIsKeptOnlyUntilItHasEnded(t *testing.T) {
 	log := &memoryLog{}
 	j := Open(log, "c1")
-	must(t, j.Append(t.Context(), planOf(1_000_000)))
-	must(t, j.Append(t.Context(), Record{Kind: KindStop}))
-	if s := read(t, log); len(s.Begin.Plan) < 1_000_000 || log.written > 1_100_000 {
-		t.Errorf("%d bytes of the plan are kept, and %d were written", len(s.Begin.Plan), log.written)
-	}
-	must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
-	if size := len(log.text()); size > 2000 || !read(t, log).Complete() {
-		t.Errorf("%d bytes are left, want a complete journal of at most 2000", size)
-	}
+	require.NoError(t, j.Append(t.Context(), planOf(1_000_000)))
+	require.NoError(t, j.Append(t.Context(), Record{Kind: KindStop}))
+	s := read(t, log)
+	assert.GreaterOrEqual(t, len(s.Begin.Plan), 1_000_000)
+	assert.LessOrEqual(t, log.written, 1_100_000)
+	require.NoError(t, j.Append(t.Context(), Record{Kind: KindEnd}))
+	assert.LessOrEqual(t, len(log.text()), 2000)
+	assert.True(t, read(t, log).Complete())
 }
 
 func TestALongRunKeepsItsJournalShort(t *testing.T) {
 	log := &memoryLog{}
 	j := Open(log, "c1")
-	must(t, j.Append(t.Context(), planOf(1000)))
+	require.NoError(t, j.Append(t.Context(), planOf(1000)))
 	setting := temporary.Setting{Key: temporary.BrokerKey(1, state.LeaderRate), Ours: []string{"1"}}
 	for range 1000 {
-		must(t, j.Append(t.Context(), Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{setting}}}))
-		must(t, j.Append(t.Context(), Record{Kind: KindAnswer, Answer: &Answer{Refused: map[int]string{0: "no"}}}))
+		require.NoError(t,
+			j.Append(t.Context(), Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{setting}}}))
+		require.NoError(t, j.Append(t.Context(), Record{Kind: KindAnswer, Answer: &Answer{Refused: map[int]string{0: "no"}}}))
 		// A checkpoint between a write and its answer would drop the write that the answer refers
 		// to.
-		if len(log.records) == 2 {
-			t.Fatal("an answer follows a checkpoint")
-		}
+		require.NotEqual(t, 2, len(log.records), "an answer follows a checkpoint")
 	}
-	if s, size := read(t, log), len(log.text()); size > 2*minSaving || !s.Unfinished() || s.Outstanding() {
-		t.Errorf("%d bytes add up to %+v; want at most %d bytes, and an unfinished plan with nothing outstanding", size, s, 2*minSaving)
-	}
+	s, size := read(t, log), len(log.text())
+	assert.LessOrEqual(t, size, 2*minSaving)
+	assert.True(t, s.Unfinished())
+	assert.False(t, s.Outstanding())
 }
 
 func TestSmallMergesDoNotWritePendingChangesAgain(t *testing.T) {
@@ -195,22 +205,25 @@ func TestSmallMergesDoNotWritePendingChangesAgain(t *testing.T) {
 	var pending []OpenChange
 	for i := range 2000 {
 		key := plans.TopicKey(fmt.Sprintf("t%04d", i), plans.FieldExists, "")
-		pending = append(pending, OpenChange{Key: key, Since: "first", Opened: noon, Expected: []plans.OwnValue{}, Reason: "it is not empty"})
+		pending = append(pending, OpenChange{
+			Key: key, Since: "first", Opened: noon, Expected: []plans.OwnValue{}, Reason: "it is not empty",
+		})
 	}
-	must(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first", Open: pending}, noon))
+	require.NoError(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first", Open: pending}, noon))
 	once := log.written
 	for _, commit := range []string{"second", "third", "fourth"} {
 		j := Open(log, "c1")
 		own := OpenChange{Key: plans.TopicKey("a", plans.FieldExists, ""), Started: true}
-		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Open: append([]OpenChange{own}, pending...), Plan: "d"}, noon))
-		must(t, j.Append(t.Context(), planOf(1000)))
-		must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
-		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Open: pending}, noon))
+		require.NoError(t, j.SaveCursor(t.Context(), "prod",
+			Cursor{Commit: commit, Open: append([]OpenChange{own}, pending...), Plan: "d"}, noon))
+		require.NoError(t, j.Append(t.Context(), planOf(1000)))
+		require.NoError(t, j.Append(t.Context(), Record{Kind: KindEnd}))
+		require.NoError(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Open: pending}, noon))
 	}
-	if c := read(t, log).Cursors()["prod"]; c.Commit != "fourth" || len(c.Open) != 2000 || log.written > once+10_000 {
-		t.Errorf("commit %q has %d pending changes after %d bytes were written, want \"fourth\" with 2000 after at most %d",
-			c.Commit, len(c.Open), log.written, once+10_000)
-	}
+	c := read(t, log).Cursors()["prod"]
+	assert.Equal(t, "fourth", c.Commit)
+	assert.Len(t, c.Open, 2000)
+	assert.LessOrEqual(t, log.written, once+10_000)
 }
 
 func TestACursorIsSavedOnlyIfItDiffers(t *testing.T) {
@@ -218,46 +231,43 @@ func TestACursorIsSavedOnlyIfItDiffers(t *testing.T) {
 	j := Open(log, "c1")
 	key := OpenChange{Key: plans.BalanceKey, Opened: time.Now(), Closed: []int32{1}}
 	for range 2 {
-		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: "a", Open: []OpenChange{key}}, noon))
+		require.NoError(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: "a", Open: []OpenChange{key}}, noon))
 	}
 	s, err := j.Read(t.Context())
-	if err != nil || s.Last.Seq != 2 {
-		t.Fatalf("got %d records and the error %v, want 2 records", s.Last.Seq, err)
-	}
+	require.NoError(t, err)
+	require.Equal(t, int64(2), s.Last.Seq)
 	changed := s.Cursors()["prod"]
 	changed.Open[0].Closed[0] = 2
-	must(t, j.SaveCursor(t.Context(), "prod", changed, noon))
-	if got := read(t, log).Cursors()["prod"].Open; len(got) != 1 || got[0].Closed[0] != 2 {
-		t.Errorf("after a change in place, the pending changes are %+v, want one in which partition 2 is done", got)
-	}
-	if j.SaveCursor(t.Context(), "prod", Cursor{Open: []OpenChange{{Key: plans.Key{Field: "new"}}}}, noon) == nil {
-		t.Error("it has saved a key that it would never return")
-	}
+	require.NoError(t, j.SaveCursor(t.Context(), "prod", changed, noon))
+	got := read(t, log).Cursors()["prod"].Open
+	require.Len(t, got, 1, "after a change in place")
+	assert.Equal(t, int32(2), got[0].Closed[0], "after a change in place: want one in which partition 2 is done")
+	require.Error(t, j.SaveCursor(t.Context(), "prod", Cursor{Open: []OpenChange{{Key: plans.Key{Field: "new"}}}}, noon),
+		"it has saved a key that it would never return")
 }
 
 func TestAWriteThatFailedCanHaveArrived(t *testing.T) {
 	log := &memoryLog{}
 	j := Open(log, "c1")
-	must(t, j.Append(t.Context(), planOf(1)))
+	require.NoError(t, j.Append(t.Context(), planOf(1)))
 	log.failure = errors.New("no answer")
-	if j.Append(t.Context(), Record{Kind: KindStop, Note: "interrupted"}) == nil {
-		t.Fatal("no error")
-	}
+	require.Error(t, j.Append(t.Context(), Record{Kind: KindStop, Note: "interrupted"}))
 	log.failure = nil
-	must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
-	if s := read(t, log); s.Note != "interrupted" || !s.Complete() {
-		t.Errorf("got %+v, want Note = %q and Complete() = true", s, "interrupted")
-	}
+	require.NoError(t, j.Append(t.Context(), Record{Kind: KindEnd}))
+	s := read(t, log)
+	assert.Equal(t, "interrupted", s.Note)
+	assert.True(t, s.Complete())
 }
 
 func TestAMoveThatAnotherToolHasRedirectedIsNotOurs(t *testing.T) {
 	target := []state.BrokerID{1, 2}
-	s := stateAfter(Record{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: []plans.Move{{Topic: "a", After: target}}}})
+	s := stateAfter(Record{
+		Kind: KindWrite, Write: &Write{Op: opReassign, Moves: []plans.Move{{Topic: "a", After: target}}},
+	})
 	moved, other := state.TopicPartition{Topic: "a"}, state.TopicPartition{Topic: "b"}
-	if !s.OwnsMove(moved, target) || s.OwnsMove(moved, []state.BrokerID{1, 3}) || s.OwnsMove(other, nil) {
-		t.Errorf("got %+v, want OwnsMove(moved, target) = true, OwnsMove(moved, []state.BrokerID{1, 3}) = false and OwnsMove(other, nil) = false",
-			s.Moves)
-	}
+	assert.True(t, s.OwnsMove(moved, target))
+	assert.False(t, s.OwnsMove(moved, []state.BrokerID{1, 3}))
+	assert.False(t, s.OwnsMove(other, nil))
 }
 
 func TestAReportSeesWhatHasFinishedWhileItWasRead(t *testing.T) {
@@ -271,13 +281,12 @@ func TestAReportSeesWhatHasFinishedWhileItWasRead(t *testing.T) {
 		Record{Kind: KindReleased, At: noon.Add(2 * time.Second), Released: []temporary.Key{setting.Key}},
 	)
 	seen := s.withFinishedSince(noon)
-	if len(seen.Moves) != 1 || seen.SortedMoves()[0].Partition != 1 || seen.Setting(setting.Key) == nil || s.Outstanding() {
-		t.Errorf("the report sees %+v of %+v; want it to see the move of partition 1 and the setting, although nothing is outstanding",
-			seen, s)
-	}
-	if s.add(Record{Kind: KindEnded, At: noon.Add(time.Hour), Moves: moves[:1]}); len(s.finished) != 1 {
-		t.Errorf("an hour later it remembers %+v, want only the latest record", s.finished)
-	}
+	assert.Len(t, seen.Moves, 1)
+	assert.Equal(t, int32(1), seen.SortedMoves()[0].Partition)
+	assert.NotNil(t, seen.Setting(setting.Key))
+	assert.False(t, s.Outstanding())
+	s.add(Record{Kind: KindEnded, At: noon.Add(time.Hour), Moves: moves[:1]})
+	assert.Len(t, s.finished, 1, "want only the latest record")
 }
 
 func TestASettingCountsAsRestoredOnlyOnceKafkaHasAcceptedItsRestore(t *testing.T) {
@@ -294,11 +303,13 @@ func TestASettingCountsAsRestoredOnlyOnceKafkaHasAcceptedItsRestore(t *testing.T
 		"unanswered": {restore, Answer{Unanswered: map[int]string{0: "timeout"}}, false},
 		"set again":  {set, Answer{}, false},
 	} {
-		s := stateAfter(set, c.write, Record{Kind: KindAnswer, Answer: &c.answer})
-		afterCheckpoint := read(t, logOf(t, s.checkpoint("c1")))
-		if before, after := s.Setting(settings[0].Key).Restored, afterCheckpoint.Setting(settings[0].Key).Restored; before != c.want || after != c.want {
-			t.Errorf("%s: restored is %t, and %t after a checkpoint, want %t both times", name, before, after, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := stateAfter(set, c.write, Record{Kind: KindAnswer, Answer: &c.answer})
+			afterCheckpoint := read(t, logOf(t, s.checkpoint("c1")))
+			before, after := s.Setting(settings[0].Key).Restored, afterCheckpoint.Setting(settings[0].Key).Restored
+			assert.Equal(t, c.want, before)
+			assert.Equal(t, c.want, after)
+		})
 	}
 }
 
@@ -308,9 +319,8 @@ func TestAReportSeesAMoveThatWasCancelledWhileItWasRead(t *testing.T) {
 		Record{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: []plans.Move{move}}},
 		Record{Kind: KindLost, At: noon.Add(time.Second), Moves: []plans.Move{move}},
 	)
-	if !s.withFinishedSince(noon).OwnsMove(move.Key(), move.After) {
-		t.Error("the report takes the move for another tool's")
-	}
+	assert.True(t, s.withFinishedSince(noon).OwnsMove(move.Key(), move.After),
+		"the report takes the move for another tool's")
 }
 
 func TestAReportSeesTheLatestMoveOfAPartition(t *testing.T) {
@@ -320,9 +330,7 @@ func TestAReportSeesTheLatestMoveOfAPartition(t *testing.T) {
 		Record{Kind: KindEnded, At: noon.Add(time.Second), Moves: first},
 		Record{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: second}},
 	)
-	if got := s.withFinishedSince(noon).SortedMoves(); !reflect.DeepEqual(got, second) {
-		t.Errorf("it sees %+v", got)
-	}
+	assert.Equal(t, second, s.withFinishedSince(noon).SortedMoves())
 }
 
 func TestAReportSeesFinishedLogDirMovesAlsoAfterACheckpoint(t *testing.T) {
@@ -333,9 +341,11 @@ func TestAReportSeesFinishedLogDirMovesAlsoAfterACheckpoint(t *testing.T) {
 		Record{Kind: KindEnded, At: noon.Add(time.Second), LogDirMoves: moves},
 	)
 	for name, s := range map[string]*State{"before": running, "after": read(t, logOf(t, running.checkpoint("c1")))} {
-		if seen := s.withFinishedSince(noon); !seen.HasLogDirMove(moves[0].Request()) || s.Outstanding() {
-			t.Errorf("%s the checkpoint, it sees %v of %v", name, seen.LogDirMoves, s.LogDirMoves)
-		}
+		t.Run(name, func(t *testing.T) {
+			seen := s.withFinishedSince(noon)
+			assert.True(t, seen.HasLogDirMove(moves[0].Request()))
+			assert.False(t, s.Outstanding())
+		})
 	}
 }
 
@@ -353,9 +363,10 @@ func TestAReportSeesTheFinishedMovesOfARunThatHasEnded(t *testing.T) {
 		"a checkpoint":  read(t, logOf(t, stateAfter(records...).checkpoint("c1"))),
 		"the next plan": stateAfter(append(records, next)...),
 	} {
-		if !s.withFinishedSince(noon).OwnsMove(move.Key(), move.After) {
-			t.Errorf("after %s, the report takes the move for another tool's", name)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.True(t, s.withFinishedSince(noon).OwnsMove(move.Key(), move.After),
+				"the report takes the move for another tool's")
+		})
 	}
 }
 
@@ -370,9 +381,11 @@ func TestAReportSeesTheEarlierValuesOfAThrottle(t *testing.T) {
 		"released and set again": stateAfter(set("0:4"), released, set("2:4")),
 		"rewritten often":        stateAfter(set("0:4"), set("0:4", "1:4"), set("1:4", "2:4")),
 	} {
-		if seen := s.withFinishedSince(noon).Setting(key); !seen.IsOurs(new("0:4")) || *seen.Latest() != "2:4" {
-			t.Errorf("%s: the report sees %q, want 0:4 among them, and 2:4 last", name, seen.Ours)
-		}
+		t.Run(name, func(t *testing.T) {
+			seen := s.withFinishedSince(noon).Setting(key)
+			assert.True(t, seen.IsOurs(new("0:4")))
+			assert.Equal(t, "2:4", *seen.Latest())
+		})
 	}
 }
 
@@ -384,9 +397,8 @@ func TestAReportSeesTheEarlierTargetOfAMoveUntilKafkaHasAnswered(t *testing.T) {
 		Record{Kind: KindWrite, At: noon.Add(-time.Second), Write: write},
 		Record{Kind: KindAnswer, At: noon.Add(time.Second), Answer: &Answer{}},
 	)
-	if !s.withFinishedSince(noon).OwnsMove(move.Key(), retarget.Earlier) {
-		t.Error("the report takes the earlier move for another tool's")
-	}
+	assert.True(t, s.withFinishedSince(noon).OwnsMove(move.Key(), retarget.Earlier),
+		"the report takes the earlier move for another tool's")
 }
 
 func TestANewPlanForgetsTheProgressOfTheLastOne(t *testing.T) {
@@ -399,15 +411,13 @@ func TestANewPlanForgetsTheProgressOfTheLastOne(t *testing.T) {
 		{Kind: KindEnded, At: noon.Add(time.Second), Moves: moves},
 		{Kind: KindStop, At: noon.Add(time.Minute), Note: "interrupted"},
 	}
-	for want, s := range map[string]*State{
-		`"interrupted", 1 cancelled`: stateAfter(records...),
-		`"", 0 cancelled`:            stateAfter(append(records, planOf(1))...),
-	} {
-		got := fmt.Sprintf("%q, %d cancelled", s.Note, len(s.Cancels))
-		if got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
-	}
+	stopped := stateAfter(records...)
+	assert.Equal(t, "interrupted", stopped.Note)
+	assert.Len(t, stopped.Cancels, 1)
+
+	replanned := stateAfter(append(records, planOf(1))...)
+	assert.Empty(t, replanned.Note)
+	assert.Empty(t, replanned.Cancels)
 }
 
 func TestAJournalShrinksAsSoonAsItsStateDoes(t *testing.T) {
@@ -417,17 +427,19 @@ func TestAJournalShrinksAsSoonAsItsStateDoes(t *testing.T) {
 			return errors.Join(j.Append(t.Context(), planOf(2*minSaving)), j.Append(t.Context(), planOf(1)))
 		},
 		"a large change is no longer pending": func(j *Journal) error {
-			return errors.Join(j.SaveCursor(t.Context(), "prod", large, noon), j.SaveCursor(t.Context(), "prod", Cursor{Commit: "a"}, noon))
+			return errors.Join(j.SaveCursor(t.Context(), "prod", large, noon),
+				j.SaveCursor(t.Context(), "prod", Cursor{Commit: "a"}, noon))
 		},
 	} {
-		log := &memoryLog{}
-		j := Open(log, "c1")
-		must(t, write(j))
-		must(t, j.Append(t.Context(), Record{Kind: KindStop, Note: "interrupted"}))
-		if size := len(log.text()); size > 2000 || len(log.records) != 2 || read(t, log).Note != "interrupted" {
-			t.Errorf("%s: %d bytes are left in %d records, want at most 2000 in 2 records, with the note \"interrupted\"",
-				name, size, len(log.records))
-		}
+		t.Run(name, func(t *testing.T) {
+			log := &memoryLog{}
+			j := Open(log, "c1")
+			require.NoError(t, write(j))
+			require.NoError(t, j.Append(t.Context(), Record{Kind: KindStop, Note: "interrupted"}))
+			assert.LessOrEqual(t, len(log.text()), 2000)
+			assert.Len(t, log.records, 2)
+			assert.Equal(t, "interrupted", read(t, log).Note)
+		})
 	}
 }
 
@@ -436,29 +448,30 @@ func TestAReaderNoticesOtherRecordsOfTheSameSize(t *testing.T) {
 	j := Open(log, "c1")
 	for _, note := range []string{"one", "two"} {
 		log.records = logOf(t, Empty().checkpoint("c1"), Record{Kind: KindStop, Note: note}).records
-		if s, err := j.Read(t.Context()); err != nil || s.Note != note {
-			t.Errorf("got %q, want %q: %v", s.Note, note, err)
-		}
+		s, err := j.Read(t.Context())
+		require.NoError(t, err)
+		assert.Equal(t, note, s.Note)
 	}
 }
 
 func TestNothingIsAppendedToAJournalThatWasFoundDamaged(t *testing.T) {
 	log := &memoryLog{}
 	j := Open(log, "c1")
-	must(t, j.Append(t.Context(), planOf(1)))
+	require.NoError(t, j.Append(t.Context(), planOf(1)))
 	log.records = append(log.records, []byte("garbage"))
-	if _, err := j.Read(t.Context()); err == nil {
-		t.Fatal("it reads garbage")
-	}
+	_, err := j.Read(t.Context())
+	require.Error(t, err, "it reads garbage")
 	written := log.written
-	if err := j.Append(t.Context(), Record{Kind: KindEnd}); !errors.As(err, new(*DamagedError)) || log.written != written {
-		t.Errorf("%d bytes were appended: %v", log.written-written, err)
-	}
+	err = j.Append(t.Context(), Record{Kind: KindEnd})
+	require.ErrorAs(t, err, new(*DamagedError))
+	assert.Equal(t, written, log.written)
 }
 
 func TestAMinISRIsRestoredToNoMoreThanTheDeclaredValue(t *testing.T) {
 	hold := temporary.Setting{Key: temporary.MinISRKey("a"), Prior: new("3"), Ours: []string{"1"}}
-	log := logOf(t, Empty().checkpoint("c1"), Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{hold}}})
+	log := logOf(t, Empty().checkpoint("c1"), Record{
+		Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{hold}},
+	})
 	for name, c := range map[string]struct {
 		declared state.ConfigValue
 		want     *string
@@ -469,16 +482,16 @@ func TestAMinISRIsRestoredToNoMoreThanTheDeclaredValue(t *testing.T) {
 		"an equal default": {state.ConfigValue{Value: "3", Source: state.SourceCluster}, new("3")},
 		"a lower default":  {state.ConfigValue{Value: "2", Source: state.SourceCluster}, nil},
 	} {
-		j := Open(log, "c1")
-		override := hold.OwnValue(map[string]state.ConfigValue{state.MinISRConfig: c.declared})
-		j.LimitRestores(
-			func(string) (*string, bool) { return override, c.declared.Value != "" },
-			func(context.Context) (state.ConfigValue, bool) { return c.declared, true })
-		s, err := j.Read(t.Context())
-		must(t, err)
-		if got := s.Setting(hold.Key).Prior; !state.SameOverride(got, c.want) {
-			t.Errorf("%s: it restores %s, want %s", name, state.QuoteValue(got), state.QuoteValue(c.want))
-		}
+		t.Run(name, func(t *testing.T) {
+			j := Open(log, "c1")
+			override := hold.OwnValue(map[string]state.ConfigValue{state.MinISRConfig: c.declared})
+			j.LimitRestores(
+				func(string) (*string, bool) { return override, c.declared.Value != "" },
+				func(context.Context) (state.ConfigValue, bool) { return c.declared, true })
+			s, err := j.Read(t.Context())
+			require.NoError(t, err)
+			assert.True(t, state.SameOverride(s.Setting(hold.Key).Prior, c.want))
+		})
 	}
 }
 
@@ -495,19 +508,21 @@ func TestARestoreRemovesAMinISROnlyIfTheDeclaredOneIsStillToCome(t *testing.T) {
 		"the default is unknown":       {new("2"), "", new("2")},
 		"it claims the declared value": {new("4"), "2", new("4")},
 	} {
-		hold := temporary.Setting{Key: temporary.MinISRKey("a"), Inherited: &state.ConfigValue{Value: "1"}, Ours: []string{"1", "4"}}
-		write := Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{hold}}}
-		j := Open(logOf(t, Empty().checkpoint("c1"), write), "c1")
-		j.LimitRestores(
-			func(string) (*string, bool) { return c.declared, true },
-			func(context.Context) (state.ConfigValue, bool) {
-				return state.ConfigValue{Value: c.inherited}, c.inherited != ""
-			})
-		s, err := j.Read(t.Context())
-		must(t, err)
-		if got := s.Setting(hold.Key).Prior; !state.SameOverride(got, c.want) {
-			t.Errorf("%s: it restores %s, want %s", name, state.QuoteValue(got), state.QuoteValue(c.want))
-		}
+		t.Run(name, func(t *testing.T) {
+			hold := temporary.Setting{
+				Key: temporary.MinISRKey("a"), Inherited: &state.ConfigValue{Value: "1"}, Ours: []string{"1", "4"},
+			}
+			write := Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{hold}}}
+			j := Open(logOf(t, Empty().checkpoint("c1"), write), "c1")
+			j.LimitRestores(
+				func(string) (*string, bool) { return c.declared, true },
+				func(context.Context) (state.ConfigValue, bool) {
+					return state.ConfigValue{Value: c.inherited}, c.inherited != ""
+				})
+			s, err := j.Read(t.Context())
+			require.NoError(t, err)
+			assert.True(t, state.SameOverride(s.Setting(hold.Key).Prior, c.want))
+		})
 	}
 }
 
@@ -516,10 +531,11 @@ func TestACheckpointCanLackItsPlanOrItsHistory(t *testing.T) {
 		"no plan":    {History: []historyEntry{{}}, Progress: &progress{}},
 		"no history": {Progress: &progress{Begin: planOf(1).Begin}},
 	} {
-		c.Version, c.Cluster = Version, "c1"
-		if s := read(t, logOf(t, Record{Kind: KindCheckpoint, Checkpoint: &c}, Record{Kind: KindEnd})); !s.Complete() {
-			t.Errorf("%s: got %+v, want Complete() = true", name, s)
-		}
+		t.Run(name, func(t *testing.T) {
+			c.Version, c.Cluster = Version, "c1"
+			s := read(t, logOf(t, Record{Kind: KindCheckpoint, Checkpoint: &c}, Record{Kind: KindEnd}))
+			assert.True(t, s.Complete())
+		})
 	}
 }
 
@@ -527,12 +543,12 @@ func TestACheckpointKeepsAllButTheDocumentOfAPlanThatHasEnded(t *testing.T) {
 	begin := planOf(1)
 	begin.Begin.Unknown = UnknownFields{"newer": []byte("7")}
 	s := read(t, logOf(t, stateAfter(begin, Record{Kind: KindEnd}).checkpoint("c1")))
-	if s.Last.Kind != KindCheckpoint {
-		t.Errorf("the record is of the kind %q", s.Last.Kind)
-	}
-	if b := s.Begin; len(b.Plan) > 0 || b.Outline == nil || b.Outline.Digest != "d" || string(b.Unknown["newer"]) != "7" {
-		t.Errorf("got %+v, want Plan empty, Outline other than nil, Outline.Digest = %q and Unknown[newer] = %q", b, "d", "7")
-	}
+	assert.Equal(t, KindCheckpoint, s.Last.Kind)
+	b := s.Begin
+	assert.Empty(t, b.Plan)
+	require.NotNil(t, b.Outline)
+	assert.Equal(t, "d", b.Outline.Digest)
+	assert.Equal(t, "7", string(b.Unknown["newer"]))
 }
 
 func TestACheckpointListsOutcomesInOrder(t *testing.T) {
@@ -548,9 +564,7 @@ func TestACheckpointListsOutcomesInOrder(t *testing.T) {
 		s.Outcomes[request] = Accepted
 		want = append(want, requestOutcome{request, Accepted})
 	}
-	if got := s.checkpoint("c1").Checkpoint.Progress.Outcomes; !slices.Equal(got, want) {
-		t.Errorf("got %+v, want %v", got, want)
-	}
+	assert.Equal(t, want, s.checkpoint("c1").Checkpoint.Progress.Outcomes)
 }
 
 func TestACheckpointIsWrittenOnlyIfItSavesEnough(t *testing.T) {
@@ -563,10 +577,10 @@ func TestACheckpointIsWrittenOnlyIfItSavesEnough(t *testing.T) {
 		"less than a third": {minSaving * 3 / 2, 4 * minSaving, false},
 		"more than a third": {minSaving * 5 / 2, 4 * minSaving, true},
 	} {
-		log := logOf(t, Empty().checkpoint("c1"), planOf(c.dropped))
-		must(t, Open(log, "c1").Append(t.Context(), planOf(c.kept)))
-		if (len(log.records) == 1) != c.want {
-			t.Errorf("%s: %d records are left, want a single checkpoint: %t", name, len(log.records), c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			log := logOf(t, Empty().checkpoint("c1"), planOf(c.dropped))
+			require.NoError(t, Open(log, "c1").Append(t.Context(), planOf(c.kept)))
+			assert.Equal(t, c.want, len(log.records) == 1, "want a single checkpoint: %d", len(log.records))
+		})
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/planner/plans"
 )
 
@@ -42,31 +45,33 @@ func logOfLines(lines []string) *memoryLog {
 
 func TestAFinishedJournalOfANewerVersionIsReadAndKept(t *testing.T) {
 	for _, version := range []int{Version, Version + 1} {
-		log := logOfLines(finishedJournal(version))
-		known := plans.TopicKey("a", plans.FieldExists, "")
-		if c := read(t, log).Cursors()["prod"]; c.Commit != "a" || len(c.Open) != 1 || c.Open[0].Key != known {
-			t.Fatalf("version %d: the cursor is %+v, want commit \"a\" with only %v pending", version, c, known)
-		}
-		for _, commit := range []string{"b", "c"} { // each run ends with a checkpoint
-			j := Open(log, "c1")
-			must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Open: []OpenChange{{Key: known, Reason: commit}}}, noon))
-			if j.version != Version {
-				t.Errorf("version %d: a record of version %d follows its checkpoint", version, Version)
+		t.Run(fmt.Sprintf("version=%v", version), func(t *testing.T) {
+			log := logOfLines(finishedJournal(version))
+			known := plans.TopicKey("a", plans.FieldExists, "")
+			c := read(t, log).Cursors()["prod"]
+			require.Equal(t, "a", c.Commit)
+			require.Len(t, c.Open, 1)
+			require.Equal(t, known, c.Open[0].Key)
+			for _, commit := range []string{"b", "c"} { // each run ends with a checkpoint
+				j := Open(log, "c1")
+				require.NoError(t,
+					j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Open: []OpenChange{{Key: known, Reason: commit}}}, noon))
+				assert.Equal(t, Version, j.version)
+				require.NoError(t, j.Append(t.Context(), planOf(2*minSaving)))
+				require.NoError(t, j.Append(t.Context(), Record{Kind: KindEnd}))
 			}
-			must(t, j.Append(t.Context(), planOf(2*minSaving)))
-			must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
-		}
-		for _, name := range strings.Fields("in_checkpoint in_run in_outline in_summary in_cursor in_key in_record address field") {
-			if len(log.records) != 1 || !strings.Contains(log.text(), `"new_`+name+`"`) {
-				t.Errorf("version %d: new_%s is lost: %s", version, name, log.records)
+			for _, name := range strings.Fields(
+				"in_checkpoint in_run in_outline in_summary in_cursor in_key in_record address field") {
+				assert.Len(t, log.records, 1, "new_%s is lost", name)
+				assert.Contains(t, log.text(), `"new_`+name+`"`, "new_%s is lost", name)
 			}
-		}
-		runs, err := Open(log, "c1").History(t.Context())
-		must(t, err)
-		if report, _ := json.Marshal(runs); len(runs) != 4 || runs[3].Plan.Digest != "old" || strings.Contains(string(report), "new_") {
-			t.Errorf("version %d: the history is %s, want 4 runs that end with the plan \"old\", and no unknown fields",
-				version, report)
-		}
+			runs, err := Open(log, "c1").History(t.Context())
+			require.NoError(t, err)
+			report, _ := json.Marshal(runs)
+			require.Len(t, runs, 4)
+			assert.Equal(t, "old", runs[3].Plan.Digest)
+			assert.NotContains(t, string(report), "new_")
+		})
 	}
 }
 
@@ -84,25 +89,25 @@ func TestOnlyAnUnfinishedRunOfANewerVersionIsRefused(t *testing.T) {
 		"a newer setting":           {append(finishedJournal(Version+1), set), true},
 		"one that is not set again": {append(finishedJournal(Version+1), set, release), false},
 	} {
-		s, err := Open(logOfLines(c.lines), "c1").Read(t.Context())
-		saysUpgrade := strings.Contains(fmt.Sprint(err), "Upgrade this ballast") && !errors.As(err, new(*DamagedError))
-		if (err != nil) != c.refused || saysUpgrade != c.refused || s.Outstanding() {
-			t.Errorf("%s: got %v, want an error: %v, saysUpgrade = %v and Outstanding() = false", name, err, c.refused, c.refused)
-		}
+		t.Run(name, func(t *testing.T) {
+			s, err := Open(logOfLines(c.lines), "c1").Read(t.Context())
+			saysUpgrade := strings.Contains(fmt.Sprint(err), "Upgrade this ballast") && !errors.As(err, new(*DamagedError))
+			assert.Equal(t, c.refused, err != nil, "%v", err)
+			assert.Equal(t, c.refused, saysUpgrade)
+			assert.False(t, s.Outstanding())
+		})
 	}
 }
 
 func TestATimeThatCannotBeWrittenAgainIsRefused(t *testing.T) {
 	line := `{"sum":"00000000","seq":1,"at":"2026-01-02T03:04:05+24:00"}`
-	if _, err := Decode(withRightChecksums([]byte(line))); err == nil {
-		t.Error("no error")
-	}
+	_, err := Decode(withRightChecksums([]byte(line)))
+	require.Error(t, err)
 }
 
 func TestAJournalFromBeforeTheFirstReleaseIsRefused(t *testing.T) {
 	for _, version := range []int{3, oldestVersion - 1} {
-		if _, err := Open(logOfLines(finishedJournal(version)), "c1").Read(t.Context()); !strings.Contains(fmt.Sprint(err), "is too old") {
-			t.Errorf("version %d: got %v, want a refusal", version, err)
-		}
+		_, err := Open(logOfLines(finishedJournal(version)), "c1").Read(t.Context())
+		require.ErrorContains(t, err, "is too old", "version %d", version)
 	}
 }

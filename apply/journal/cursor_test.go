@@ -1,8 +1,10 @@
 package journal
 
 import (
-	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/internal/lists"
 	"ballast/planner/plans"
@@ -18,14 +20,21 @@ func TestOnlyAnAnswerEndsARequestForAKey(t *testing.T) {
 		"refused":    {Answer{Refused: map[int]string{0: "no"}}, 1, 0},
 		"unanswered": {Answer{Unanswered: map[int]string{0: "timeout"}}, 1, 1},
 	} {
-		key := OpenChange{Expected: []plans.OwnValue{"1"}, Awaits: []Request{request}}
-		s := &State{Begin: &Begin{Outline: &Outline{Digest: "d"}}, cursors: map[string]Cursor{"prod": {Plan: "d", Open: []OpenChange{key}}}}
-		s.Last.Write = &Write{Op: request.Op, Items: []Item{request.Item}}
-		s.addCursors(s.Last)
-		s.addCursors(Record{Answer: &test.answer})
-		if open := s.cursors["prod"].Open; len(open) != test.open || (test.open > 0 && len(open[0].Sent) != test.sent) {
-			t.Errorf("%s: got %+v, want %d pending changes with %d requests", name, open, test.open, test.sent)
-		}
+		t.Run(name, func(t *testing.T) {
+			key := OpenChange{Expected: []plans.OwnValue{"1"}, Awaits: []Request{request}}
+			s := &State{
+				Begin:   &Begin{Outline: &Outline{Digest: "d"}},
+				cursors: map[string]Cursor{"prod": {Plan: "d", Open: []OpenChange{key}}},
+			}
+			s.Last.Write = &Write{Op: request.Op, Items: []Item{request.Item}}
+			s.addCursors(s.Last)
+			s.addCursors(Record{Answer: &test.answer})
+			open := s.cursors["prod"].Open
+			require.Len(t, open, test.open)
+			if test.open > 0 {
+				assert.Len(t, open[0].Sent, test.sent)
+			}
+		})
 	}
 }
 
@@ -34,62 +43,67 @@ func TestPendingChangesStaySortedAsTheyComeAndGo(t *testing.T) {
 	for _, topics := range [][]string{{"b"}, {"a", "b"}, {"a"}} {
 		want := lists.Map(topics, func(topic string) plans.Key { return plans.TopicKey(topic, plans.FieldExists, "") })
 		pending := lists.Map(want, func(key plans.Key) OpenChange { return OpenChange{Key: key} })
-		must(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first", Open: pending}, noon))
+		require.NoError(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first", Open: pending}, noon))
 		got := lists.Map(read(t, log).Cursors()["prod"].Open, func(k OpenChange) plans.Key { return k.Key })
-		if !slices.Equal(got, want) {
-			t.Errorf("got %v, want %v", got, want)
-		}
+		assert.Equal(t, want, got)
 	}
 }
 
 func TestAChangeOfTheReplicationFactorKeepsWhichPartitionsAreDone(t *testing.T) {
-	awaits := []Request{MoveRequest(plans.Reassign, "a", 0), MoveRequest(plans.Reassign, "a", 1), MoveRequest(plans.Reassign, "a", 2)}
-	for key, want := range map[plans.Key][]int32{plans.TopicKey("a", plans.FieldReplicationFactor, ""): {1}, plans.BalanceKey: nil} {
-		s := stateAfter(
-			planOf(1),
-			Record{Kind: KindCursor, Cursor: &cursorChange{Name: "prod", To: Cursor{Plan: "d", Open: []OpenChange{{Key: key, Awaits: awaits}}}}},
-			Record{Kind: KindEnded, Moves: []plans.Move{{Topic: "a", Partition: 1}}},
-			Record{Kind: KindLost, Moves: []plans.Move{{Topic: "a", Partition: 2}}},
-		)
-		if got := s.Cursors()["prod"].Open[0]; !slices.Equal(got.Closed, want) || len(got.Awaits) != 2 {
-			t.Errorf("got %+v, want Closed = %v and len(Awaits) = 2", got, want)
-		}
+	awaits := []Request{
+		MoveRequest(plans.Reassign, "a", 0), MoveRequest(plans.Reassign, "a", 1), MoveRequest(plans.Reassign, "a", 2),
+	}
+	for key, want := range map[plans.Key][]int32{
+		plans.TopicKey("a", plans.FieldReplicationFactor, ""): {1}, plans.BalanceKey: nil,
+	} {
+		t.Run(key.Words(), func(t *testing.T) {
+			s := stateAfter(
+				planOf(1),
+				Record{
+					Kind:   KindCursor,
+					Cursor: &cursorChange{Name: "prod", To: Cursor{Plan: "d", Open: []OpenChange{{Key: key, Awaits: awaits}}}},
+				},
+				Record{Kind: KindEnded, Moves: []plans.Move{{Topic: "a", Partition: 1}}},
+				Record{Kind: KindLost, Moves: []plans.Move{{Topic: "a", Partition: 2}}},
+			)
+			got := s.Cursors()["prod"].Open[0]
+			assert.Equal(t, want, got.Closed)
+			assert.Len(t, got.Awaits, 2)
+		})
 	}
 }
 
 func TestTheRecordOfACursorHasItsTime(t *testing.T) {
 	log := &memoryLog{}
-	must(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first"}, noon))
-	if got := read(t, log).Last.At; !got.Equal(noon) {
-		t.Errorf("got %+v, want Equal(noon) = true", got)
-	}
+	require.NoError(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first"}, noon))
+	got := read(t, log).Last.At
+	assert.True(t, got.Equal(noon), "%+v", got)
 }
 
 func TestAnAcceptedValueStaysPendingUntilItIsVerified(t *testing.T) {
 	request := Request{Op(plans.SetConfig), Item{Address: plans.TopicAddress("a"), Step: 1}}
-	open := OpenChange{Key: plans.ConfigKey("a", "segment.ms"), Expected: []plans.OwnValue{"1"}, Value: "2", Awaits: []Request{request}}
+	open := OpenChange{
+		Key: plans.ConfigKey("a", "segment.ms"), Expected: []plans.OwnValue{"1"}, Value: "2", Awaits: []Request{request},
+	}
 	s := stateAfter(
 		planOf(1),
 		Record{Kind: KindCursor, Cursor: &cursorChange{Name: "prod", To: Cursor{Plan: "d", Open: []OpenChange{open}}}},
 		Record{Kind: KindWrite, Write: &Write{Op: request.Op, Items: []Item{request.Item}}},
 		Record{Kind: KindAnswer, Answer: &Answer{}},
 	)
-	if got := s.Cursors()["prod"].Open; len(got) != 1 || len(got[0].Sent) != 1 || got[0].Sent[0].Outcome != Accepted {
-		t.Fatalf("got %+v, want one change with an accepted request", got)
-	}
+	got := s.Cursors()["prod"].Open
+	require.Len(t, got, 1)
+	require.Len(t, got[0].Sent, 1)
+	require.Equal(t, Accepted, got[0].Sent[0].Outcome, "want one change with an accepted request")
 	s.add(Record{Kind: KindEnded, Verified: s.Unverified([]Request{request})})
-	if got := s.Cursors()["prod"].Open; len(got) != 0 {
-		t.Errorf("got %+v, want no open change", got)
-	}
+	assert.Empty(t, s.Cursors()["prod"].Open, "want no open change")
 }
 
 func TestAChangeStaysOpenIfItsPlanDoesOnlyAPart(t *testing.T) {
 	move := MoveRequest(plans.Reassign, "a", 0)
 	for _, isPartial := range []bool{false, true} {
 		open := OpenChange{Awaits: []Request{move}, Partial: isPartial}
-		if isDone := open.advance(map[Request]requestStage{move: requestVerified}); isDone == isPartial {
-			t.Errorf("Partial = %t: got done = %t after its last move", isPartial, isDone)
-		}
+		assert.Equal(t, !isPartial, open.advance(map[Request]requestStage{move: requestVerified}), "Partial = %t", isPartial)
 	}
 }
 
@@ -99,7 +113,7 @@ func TestOnlyItsEndVerifiesAMove(t *testing.T) {
 	open.Expected = []plans.OwnValue{"2"}
 	open.noteSent(map[Request]requestStage{move: requestSent}, noon)
 	s := &State{cursors: map[string]Cursor{"prod": {Open: []OpenChange{open}}}}
-	if got := s.Unverified([]Request{move}); len(open.Sent) != 1 || len(got) != 0 {
-		t.Errorf("%+v was sent, and %+v can be verified; want one request and none", open.Sent, got)
-	}
+	got := s.Unverified([]Request{move})
+	assert.Len(t, open.Sent, 1)
+	assert.Empty(t, got)
 }

@@ -1,8 +1,10 @@
 package journal
 
 import (
-	"reflect"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/apply/temporary"
 	"ballast/state"
@@ -17,16 +19,13 @@ func TestACheckpointKeepsWhatOthersHaveDone(t *testing.T) {
 	before.add(Record{Kind: KindRedirected, Redirected: []Redirect{{Receivers: []state.BrokerID{3}}}})
 	before.add(Record{Kind: KindGaveUp, GaveUp: []string{"orders"}})
 	after.add(deepCopy(before.checkpoint("")))
-	if !reflect.DeepEqual(after.Ceilings[key], lowered) || len(after.Redirects) != 1 || len(after.GaveUp) != 1 {
-		t.Errorf("got %+v, %+v and %q, want one entry in each", after.Ceilings, after.Redirects, after.GaveUp)
-	}
+	assert.Equal(t, lowered, after.Ceilings[key])
+	assert.Len(t, after.Redirects, 1)
+	assert.Len(t, after.GaveUp, 1)
 }
 
 func TestObservedSettingsAndCeilingsCannotNameOtherConfigs(t *testing.T) {
 	forged := []temporary.Setting{{Key: temporary.TopicKey("orders", "retention.ms"), Prior: new("1")}}
-	for _, r := range []Record{{Observed: forged}, {Checkpoint: &Checkpoint{Ceilings: forged}}} {
-		if checkSettings(r) == nil {
-			t.Errorf("%+v is accepted", r)
-		}
-	}
+	require.Error(t, checkSettings(Record{Observed: forged}))
+	require.Error(t, checkSettings(Record{Checkpoint: &Checkpoint{Ceilings: forged}}))
 }

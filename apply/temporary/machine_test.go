@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 )
 
@@ -37,32 +40,82 @@ func TestSet(t *testing.T) {
 		written string
 		prior   *string
 	}{
-		"unknown":                     {key: rate, want: "5", action: Wait},
-		"first write":                 {key: rate, want: "5", seen: ownValue("9"), action: Write, written: "5", prior: new("9")},
+		"unknown": {key: rate, want: "5", action: Wait},
+		"first write": {
+			key: rate, want: "5", seen: ownValue("9"), action: Write, written: "5", prior: new("9"),
+		},
 		"somebody else's equal value": {key: rate, want: "5", seen: ownValue("5"), action: InPlace},
 		"confirmed":                   {key: rate, record: ours, want: "5", seen: ownValue("5"), action: InPlace},
-		"an older value shows":        {key: rate, record: ours, want: "5", seen: ownValue("4"), attempt: Attempt{InTransit: true}, action: Wait},
-		"back to an older value":      {key: rate, record: ours, want: "4", seen: ownValue("4"), action: Write, written: "4"},
-		"a lost write":                {key: rate, record: ours, want: "5", seen: unset, action: Write, written: "5"},
-		"a write that is on its way":  {key: rate, record: ours, want: "5", seen: unset, attempt: Attempt{InTransit: true}, action: Wait},
-		"a restore is on its way":     {key: rate, record: &Setting{Key: rate, Ours: []string{"5"}, Restored: true}, want: "5", seen: ownValue("5"), action: Write, written: "5"},
-		"removed by somebody":         {key: rate, record: ours, want: "5", seen: unset, attempt: Attempt{Confirmed: true, Corrected: true}, action: PutBack, written: "5"},
-		"a list replaced again":       {key: list, record: listed, want: "0:1", seen: ownValue("7:9"), attempt: Attempt{Corrected: true}, action: PutBack, written: "7:9,0:1", prior: new("7:9")},
-		"a list added to":             {key: list, record: listed, want: "2:1", seen: ownValue("0:1,7:9"), action: PutBack, written: "7:9,2:1", prior: new("7:9")},
-		"changed by somebody":         {key: rate, record: ours, want: "5", seen: ownValue("7"), action: Correct, written: "5", prior: new("7")},
-		"changed twice":               {key: rate, record: ours, want: "5", seen: ownValue("7"), attempt: Attempt{Corrected: true}, action: Yield},
-		"a list keeps other entries":  {key: list, want: "0:1,7:9", seen: ownValue("7:9"), action: Write, written: "7:9,0:1", prior: new("7:9")},
-		"a star has all entries":      {key: list, want: "0:1", seen: ownValue("*"), action: InPlace},
-		"a hold lowers":               {key: minISR, want: "1", seen: inheritedValue("2"), action: Write, written: "1"},
-		"a hold never raises":         {key: minISR, want: "2", seen: inheritedValue("1"), action: InPlace},
-		"a hold is not needed":        {key: minISR, want: "1", seen: inheritedValue("1"), action: InPlace},
-		"a hold needs the value":      {key: minISR, want: "1", seen: unset, action: Wait},
-		"a hold is never corrected":   {key: minISR, record: &Setting{Key: minISR, Ours: []string{"1"}}, want: "1", seen: ownValue("3"), action: Yield},
+		"an older value shows": {
+			key: rate, record: ours, want: "5", seen: ownValue("4"), attempt: Attempt{InTransit: true}, action: Wait,
+		},
+		"back to an older value": {key: rate, record: ours, want: "4", seen: ownValue("4"), action: Write, written: "4"},
+		"a lost write":           {key: rate, record: ours, want: "5", seen: unset, action: Write, written: "5"},
+		"a write that is on its way": {
+			key: rate, record: ours, want: "5", seen: unset, attempt: Attempt{InTransit: true}, action: Wait,
+		},
+		"a restore is on its way": {
+			key:     rate,
+			record:  &Setting{Key: rate, Ours: []string{"5"}, Restored: true},
+			want:    "5",
+			seen:    ownValue("5"),
+			action:  Write,
+			written: "5",
+		},
+		"removed by somebody": {
+			key:     rate,
+			record:  ours,
+			want:    "5",
+			seen:    unset,
+			attempt: Attempt{Confirmed: true, Corrected: true},
+			action:  PutBack,
+			written: "5",
+		},
+		"a list replaced again": {
+			key:     list,
+			record:  listed,
+			want:    "0:1",
+			seen:    ownValue("7:9"),
+			attempt: Attempt{Corrected: true},
+			action:  PutBack,
+			written: "7:9,0:1",
+			prior:   new("7:9"),
+		},
+		"a list added to": {
+			key:     list,
+			record:  listed,
+			want:    "2:1",
+			seen:    ownValue("0:1,7:9"),
+			action:  PutBack,
+			written: "7:9,2:1",
+			prior:   new("7:9"),
+		},
+		"changed by somebody": {
+			key: rate, record: ours, want: "5", seen: ownValue("7"), action: Correct, written: "5", prior: new("7"),
+		},
+		"changed twice": {
+			key: rate, record: ours, want: "5", seen: ownValue("7"), attempt: Attempt{Corrected: true}, action: Yield,
+		},
+		"a list keeps other entries": {
+			key: list, want: "0:1,7:9", seen: ownValue("7:9"), action: Write, written: "7:9,0:1", prior: new("7:9"),
+		},
+		"a star has all entries": {key: list, want: "0:1", seen: ownValue("*"), action: InPlace},
+		"a hold lowers":          {key: minISR, want: "1", seen: inheritedValue("2"), action: Write, written: "1"},
+		"a hold never raises":    {key: minISR, want: "2", seen: inheritedValue("1"), action: InPlace},
+		"a hold is not needed":   {key: minISR, want: "1", seen: inheritedValue("1"), action: InPlace},
+		"a hold needs the value": {key: minISR, want: "1", seen: unset, action: Wait},
+		"a hold is never corrected": {
+			key: minISR, record: &Setting{Key: minISR, Ours: []string{"1"}}, want: "1", seen: ownValue("3"), action: Yield,
+		},
 	} {
-		action, next := Set(c.key, c.record, c.want, c.seen, c.attempt)
-		if action != c.action || !state.SameOverride(next.Prior, c.prior) || (c.written != "" && *next.Latest() != c.written) {
-			t.Errorf("%s: action %d, record %+v", name, action, next)
-		}
+		t.Run(name, func(t *testing.T) {
+			action, next := Set(c.key, c.record, c.want, c.seen, c.attempt)
+			assert.Equal(t, c.action, action)
+			assert.True(t, state.SameOverride(next.Prior, c.prior), "%+v", next)
+			if c.written != "" {
+				assert.Equal(t, c.written, *next.Latest())
+			}
+		})
 	}
 }
 
@@ -75,38 +128,56 @@ func TestRelease(t *testing.T) {
 		inherited int
 		action    Action
 	}{
-		"unknown is not absent":        {throttle, Observed{}, 0, Wait},
-		"ours":                         {throttle, ownValue("5"), 0, Restore},
-		"ours can still be on its way": {throttle, unset, 0, Restore},
-		"the restore does not show":    {Setting{Key: rate, Ours: []string{"5"}, Restored: true}, ownValue("5"), 0, Restore},
-		"the restore shows":            {Setting{Key: rate, Ours: []string{"5"}, Restored: true}, unset, 0, Forget},
-		"a newer value":                {throttle, ownValue("7"), 0, Yield},
-		"a deleted topic":              {hold, Observed{Known: true, Deleted: true}, 0, Forget},
-		"a higher min ISR":             {hold, ownValue("2"), 3, Restore},
-		"an equal min ISR":             {hold, ownValue("2"), 2, Restore},
-		"a lower inherited min ISR":    {hold, ownValue("2"), 1, Yield},
-		"an unknown inherited min ISR": {hold, ownValue("2"), 0, Wait},
-		"a lower prior min ISR":        {Setting{Key: minISR, Prior: new("1"), Ours: []string{"2"}}, ownValue("2"), 3, Yield},
-		"another config":               {Setting{Key: TopicKey("orders", "retention.ms"), Prior: new("1"), Ours: []string{"9"}}, ownValue("9"), 0, Yield},
+		"unknown is not absent":        {record: throttle, seen: Observed{}, inherited: 0, action: Wait},
+		"ours":                         {record: throttle, seen: ownValue("5"), inherited: 0, action: Restore},
+		"ours can still be on its way": {record: throttle, seen: unset, inherited: 0, action: Restore},
+		"the restore does not show": {
+			record: Setting{Key: rate, Ours: []string{"5"}, Restored: true}, seen: ownValue("5"), inherited: 0, action: Restore,
+		},
+		"the restore shows": {
+			record: Setting{Key: rate, Ours: []string{"5"}, Restored: true}, seen: unset, inherited: 0, action: Forget,
+		},
+		"a newer value": {record: throttle, seen: ownValue("7"), inherited: 0, action: Yield},
+		"a deleted topic": {
+			record: hold, seen: Observed{Known: true, Deleted: true}, inherited: 0, action: Forget,
+		},
+		"a higher min ISR":             {record: hold, seen: ownValue("2"), inherited: 3, action: Restore},
+		"an equal min ISR":             {record: hold, seen: ownValue("2"), inherited: 2, action: Restore},
+		"a lower inherited min ISR":    {record: hold, seen: ownValue("2"), inherited: 1, action: Yield},
+		"an unknown inherited min ISR": {record: hold, seen: ownValue("2"), inherited: 0, action: Wait},
+		"a lower prior min ISR": {
+			record: Setting{Key: minISR, Prior: new("1"), Ours: []string{"2"}}, seen: ownValue("2"), inherited: 3, action: Yield,
+		},
+		"another config": {
+			record:    Setting{Key: TopicKey("orders", "retention.ms"), Prior: new("1"), Ours: []string{"9"}},
+			seen:      ownValue("9"),
+			inherited: 0,
+			action:    Yield,
+		},
 	} {
-		if action := Release(c.record, c.seen, c.inherited); action != c.action {
-			t.Errorf("%s: action %d, want %d", name, action, c.action)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.action, Release(c.record, c.seen, c.inherited))
+		})
 	}
 }
 
 func TestPlansDoNotSeeAHold(t *testing.T) {
 	_, record := Set(minISR, nil, "1", inheritedValue("2"), Attempt{})
-	for live, want := range map[string]state.ConfigValue{"1": inheritedValue("2").Effective, "3": ownValue("3").Effective} {
-		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue(live).Effective}}}}
-		got := WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name]
-		if got != want || s.Topics[0].Config[minISR.Name].Value != live {
-			t.Errorf("at %s, a plan sees %+v, want %+v; the snapshot has %+v, and must not change", live, got, want, s.Topics[0].Config)
-		}
+	for live, want := range map[string]state.ConfigValue{
+		"1": inheritedValue("2").Effective, "3": ownValue("3").Effective,
+	} {
+		t.Run(live, func(t *testing.T) {
+			s := &state.Snapshot{
+				Topics: []state.Topic{
+					{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue(live).Effective}},
+				},
+			}
+			got := WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name]
+			assert.Equal(t, want, got)
+			assert.Equal(t, live, s.Topics[0].Config[minISR.Name].Value)
+		})
 	}
-	if undo := record.UndoCommand(); !strings.HasSuffix(undo, "--topic orders --delete-config min.insync.replicas") {
-		t.Errorf("got %+v, want %q at the end of it", undo, "--topic orders --delete-config min.insync.replicas")
-	}
+	assert.Regexp(t, `--topic orders --delete-config min\.insync\.replicas$`, record.UndoCommand())
 }
 
 func TestPlansSeeAMinISRThatIsNotAHold(t *testing.T) {
@@ -115,10 +186,12 @@ func TestPlansSeeAMinISRThatIsNotAHold(t *testing.T) {
 		"a lower prior value":   {Key: minISR, Prior: new("1"), Ours: []string{"2"}},
 		"no prior value":        {Key: minISR, Ours: []string{"2"}},
 	} {
-		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("2").Effective}}}}
-		if got := WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name]; got.Value != "2" {
-			t.Errorf("%s: a plan sees %+v", name, got)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := &state.Snapshot{
+				Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("2").Effective}}},
+			}
+			assert.Equal(t, "2", WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name].Value)
+		})
 	}
 }
 
@@ -132,35 +205,34 @@ func TestAListKeepsPriorEntriesIfTheyFit(t *testing.T) {
 		"entries":               {ownValue("7:9"), "7:9,0:1"},
 		"no room for the comma": {ownValue(strings.Repeat("1", state.MaxConfigBytes-len("0:1"))), "0:1"},
 	} {
-		if _, next := Set(TopicKey("orders", state.LeaderList), nil, "0:1", c.seen, Attempt{}); *next.Latest() != c.want {
-			t.Errorf("%s: got %.20q, want %v", name, *next.Latest(), c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			_, next := Set(TopicKey("orders", state.LeaderList), nil, "0:1", c.seen, Attempt{})
+			assert.Equal(t, c.want, *next.Latest())
+		})
 	}
 }
 
 func TestNothingIsWrittenToADeletedTopic(t *testing.T) {
-	if action, _ := Set(list, nil, "0:1", Observed{Known: true, Deleted: true}, Attempt{}); action != Wait {
-		t.Errorf("action %d", action)
-	}
+	action, _ := Set(list, nil, "0:1", Observed{Known: true, Deleted: true}, Attempt{})
+	assert.Equal(t, Wait, action)
 }
 
 func TestANewValueDoesNotWaitForTheLastOne(t *testing.T) {
 	record := &Setting{Key: rate, Ours: []string{"5"}, Restored: true}
-	if action, next := Set(rate, record, "6", unset, Attempt{InTransit: true}); action != Write || next.Restored {
-		t.Errorf("action %d, record %+v", action, next)
-	}
+	action, next := Set(rate, record, "6", unset, Attempt{InTransit: true})
+	assert.Equal(t, Write, action)
+	assert.False(t, next.Restored)
 }
 
 func TestPlansSeeTheOverrideFromBeforeAHold(t *testing.T) {
 	_, record := Set(minISR, nil, "1", ownValue("3"), Attempt{})
-	s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("1").Effective}}}}
+	s := &state.Snapshot{
+		Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("1").Effective}}},
+	}
 	got := WithoutHolds(s, []Setting{{Key: MinISRKey("deleted")}, record}).Topics[0].Config[minISR.Name]
-	if got != ownValue("3").Effective || record.Inherited != nil {
-		t.Errorf("a plan sees %+v by %+v", got, record)
-	}
-	if undo := record.UndoCommand(); !strings.HasSuffix(undo, "--add-config min.insync.replicas=3") {
-		t.Errorf("got %+v, want %q at the end of it", undo, "--add-config min.insync.replicas=3")
-	}
+	assert.Equal(t, ownValue("3").Effective, got)
+	assert.Nil(t, record.Inherited)
+	assert.Regexp(t, `--add-config min\.insync\.replicas=3$`, record.UndoCommand())
 }
 
 func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
@@ -172,19 +244,16 @@ func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
 	}
 	shown := ownValue("1")
 	action, next := Set(rate, history.WithShown(record, shown.Own), "7", shown, Attempt{Confirmed: true})
-	if action != Write || next.Prior != nil || !next.IsOurs(shown.Own) {
-		t.Errorf("action %d, record %+v", action, next.Ours)
-	}
-	if history.WithShown(record, new("99")).IsOurs(new("99")) {
-		t.Error("a value that was never written counts as ours")
-	}
+	assert.Equal(t, Write, action)
+	assert.Nil(t, next.Prior)
+	assert.True(t, next.IsOurs(shown.Own))
+	assert.False(t, history.WithShown(record, new("99")).IsOurs(new("99")),
+		"a value that was never written counts as ours")
 }
 
 func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
 	_, first := Set(rate, nil, "5000000", ownValue("7000000"), Attempt{Suffix: "137"})
-	if *first.Latest() != "4999137" {
-		t.Errorf("got %+v, want first.Latest() = %q", first, "4999137")
-	}
+	assert.Equal(t, "4999137", *first.Latest())
 	restored := first
 	restored.Restored = true
 	for name, c := range map[string]struct {
@@ -193,55 +262,65 @@ func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
 		seen         string
 		covered      bool
 	}{
-		"another value":            {first, "2500900", "137", "4999137", true},
-		"in a later run":           {first, "2500900", "861", "3000137", true},
-		"a fixed rate":             {first, "9000000", "", "4999137", false},
-		"too low for a suffix":     {first, "900", "137", "4999137", false},
-		"somebody has changed it":  {first, "2500900", "137", "3000000", false},
-		"after a restore was sent": {restored, "2500900", "137", "4999137", false},
-		"the lowest with a suffix": {first, "50000", "137", "4999137", true},
-		"a fixed rate again":       {Setting{Key: rate, Ours: []string{"5000000", "900"}}, "5000000", "", "900", false},
-		"a rate that was fixed":    {Setting{Key: rate, Ours: []string{"5000000"}}, "2500900", "137", "5000000", false},
+		"another value":            {record: first, want: "2500900", suffix: "137", seen: "4999137", covered: true},
+		"in a later run":           {record: first, want: "2500900", suffix: "861", seen: "3000137", covered: true},
+		"a fixed rate":             {record: first, want: "9000000", seen: "4999137", covered: false},
+		"too low for a suffix":     {record: first, want: "900", suffix: "137", seen: "4999137", covered: false},
+		"somebody has changed it":  {record: first, want: "2500900", suffix: "137", seen: "3000000", covered: false},
+		"after a restore was sent": {record: restored, want: "2500900", suffix: "137", seen: "4999137", covered: false},
+		"the lowest with a suffix": {record: first, want: "50000", suffix: "137", seen: "4999137", covered: true},
+		"a fixed rate again": {
+			record: Setting{Key: rate, Ours: []string{"5000000", "900"}}, want: "5000000", seen: "900", covered: false,
+		},
+		"a rate that was fixed": {
+			record:  Setting{Key: rate, Ours: []string{"5000000"}},
+			want:    "2500900",
+			suffix:  "137",
+			seen:    "5000000",
+			covered: false,
+		},
 	} {
-		_, next := Set(rate, &c.record, c.want, ownValue(c.seen), Attempt{Suffix: c.suffix})
-		if c.record.Covers(next) != c.covered || !next.IsOurs(next.Latest()) {
-			t.Errorf("%s: got %+v, want c.record.Covers(next) = %v and next.IsOurs(next.Latest()) = true", name, next, c.covered)
-		}
+		t.Run(name, func(t *testing.T) {
+			_, next := Set(rate, &c.record, c.want, ownValue(c.seen), Attempt{Suffix: c.suffix})
+			assert.Equal(t, c.covered, c.record.Covers(next), "%+v", next)
+			assert.True(t, next.IsOurs(next.Latest()), "%+v", next)
+		})
 	}
 	for seen, want := range map[string]Action{"123137": Restore, "123000": Yield, "123861": Yield} {
-		if action := Release(first, ownValue(seen), 0); action != want {
-			t.Errorf("at %s, the action is %d, want %d", seen, action, want)
-		}
+		t.Run(seen, func(t *testing.T) {
+			assert.Equal(t, want, Release(first, ownValue(seen), 0))
+		})
 	}
 }
 
 func TestASuffixIsValidAndEndsNoCommonRate(t *testing.T) {
 	for random := range uint64(1000) {
 		record := Setting{Key: rate, Suffix: NewSuffix(random)}
-		for _, common := range []string{"5000000", "10485760", "99999999", "7777777", "1250000", "1000001", "1953125", "1048599"} {
-			if record.Validate() != nil || record.IsOurs(&common) {
-				t.Fatalf("the suffix is %q", record.Suffix)
-			}
+		for _, common := range []string{
+			"5000000", "10485760", "99999999", "7777777", "1250000", "1000001", "1953125", "1048599",
+		} {
+			require.NoError(t, record.Validate())
+			require.False(t, record.IsOurs(&common))
 		}
 	}
 	for _, forged := range []Setting{{Key: rate, Suffix: "000"}, {Key: rate, Suffix: "7"}, {Key: minISR, Suffix: "137"}} {
-		if forged.Validate() == nil {
-			t.Errorf("%+v is valid", forged)
-		}
+		require.Error(t, forged.Validate(), "%+v is valid", forged)
 	}
 }
 
 func TestAHoldOfADeletedTopicHidesNothingOfItsSuccessor(t *testing.T) {
 	record := Setting{Key: minISR, TopicID: "first", Prior: new("3"), Ours: []string{"1"}}
 	for id, want := range map[string]string{"first": "3", "second": "1"} {
-		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", ID: id, Config: map[string]state.ConfigValue{minISR.Name: ownValue("1").Effective}}}}
-		if got := WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name].Value; got != want {
-			t.Errorf("in the %s topic, a plan sees %s, want %s", id, got, want)
-		}
+		t.Run(id, func(t *testing.T) {
+			s := &state.Snapshot{
+				Topics: []state.Topic{
+					{Name: "orders", ID: id, Config: map[string]state.ConfigValue{minISR.Name: ownValue("1").Effective}},
+				},
+			}
+			assert.Equal(t, want, WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name].Value)
+		})
 	}
-	if record.IsOfDeletedTopic(nil) {
-		t.Error("a topic that was not read counts as created again")
-	}
+	assert.False(t, record.IsOfDeletedTopic(nil), "a topic that was not read counts as created again")
 }
 
 func TestManyValuesOfASteeredRateDoNotPushOutAFixedOne(t *testing.T) {
@@ -250,19 +329,21 @@ func TestManyValuesOfASteeredRateDoNotPushOutAFixedOne(t *testing.T) {
 		for _, value := range values {
 			record = record.afterWriting(value, "137")
 		}
-		if !record.IsOurs(new("5000000")) {
-			t.Errorf("after %v, the record has %v", values, record.Ours)
-		}
+		assert.True(t, record.IsOurs(new("5000000")), "after %v: the record has %v", values, record.Ours)
 	}
 }
 
 func TestAMinISRThatEqualsTheInheritedOneIsNotTemporary(t *testing.T) {
 	for inherited, want := range map[string]int{"3": 2, "2": 0} {
-		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("2").Effective}}}}
-		record := Setting{Key: minISR, Inherited: &state.ConfigValue{Value: inherited, Source: state.SourceCluster}, Ours: []string{"2"}}
-		if got := WithoutHolds(s, []Setting{record}).Topics[0].TemporaryMinISR; got != want {
-			t.Errorf("with a default of %s: got %d, want %d", inherited, got, want)
-		}
+		t.Run(inherited, func(t *testing.T) {
+			s := &state.Snapshot{
+				Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("2").Effective}}},
+			}
+			record := Setting{
+				Key: minISR, Inherited: &state.ConfigValue{Value: inherited, Source: state.SourceCluster}, Ours: []string{"2"},
+			}
+			assert.Equal(t, want, WithoutHolds(s, []Setting{record}).Topics[0].TemporaryMinISR)
+		})
 	}
 }
 
@@ -272,15 +353,18 @@ func TestAPlanSeesThroughOnlyAMinISRThatBallastHasLowered(t *testing.T) {
 		prior, want string
 		temporary   int
 	}{
-		"lowered":        {minISR, "3", "3", 2},
-		"raised":         {minISR, "1", "2", 0},
-		"another config": {TopicKey("orders", "x"), "3", "2", 0},
+		"lowered":        {key: minISR, prior: "3", want: "3", temporary: 2},
+		"raised":         {key: minISR, prior: "1", want: "2", temporary: 0},
+		"another config": {key: TopicKey("orders", "x"), prior: "3", want: "2", temporary: 0},
 	} {
-		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{c.key.Name: ownValue("2").Effective}}}}
-		got := WithoutHolds(s, []Setting{{Key: c.key, Prior: &c.prior, Ours: []string{"2"}}}).Topics[0]
-		if got.Config[c.key.Name].Value != c.want || got.TemporaryMinISR != c.temporary || s.Topics[0].Config[c.key.Name].Value != "2" {
-			t.Errorf("%s: a plan sees %+v of %+v; want the value %s and a temporary min ISR of %d, while the snapshot keeps 2",
-				name, got, s.Topics[0], c.want, c.temporary)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := &state.Snapshot{
+				Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{c.key.Name: ownValue("2").Effective}}},
+			}
+			got := WithoutHolds(s, []Setting{{Key: c.key, Prior: &c.prior, Ours: []string{"2"}}}).Topics[0]
+			assert.Equal(t, c.want, got.Config[c.key.Name].Value)
+			assert.Equal(t, c.temporary, got.TemporaryMinISR)
+			assert.Equal(t, "2", s.Topics[0].Config[c.key.Name].Value)
+		})
 	}
 }

@@ -3,6 +3,9 @@ package temporary
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 )
 
@@ -15,15 +18,15 @@ func TestAKeyBelongsToOneResource(t *testing.T) {
 		"x of broker 1":  {BrokerKey(1, "x"), state.SourceBroker},
 		"x of all brokers (the cluster's default)": {Key{Type: state.BrokerResource, Name: "x"}, state.SourceCluster},
 	} {
-		if _, ofBroker := c.key.Broker(); c.key.String() != words || ofBroker != (c.own == state.SourceBroker) {
-			t.Errorf("%s: got %q, of one broker: %t", words, c.key, ofBroker)
-		}
-		for _, source := range []state.ConfigSource{state.SourceTopic, state.SourceBroker, state.SourceCluster} {
-			isOwn := c.key.OwnValue(map[string]state.ConfigValue{"x": {Source: source}}) != nil
-			if isOwn != (source == c.own) {
-				t.Errorf("%s from %v: own is %t", words, source, isOwn)
+		t.Run(words, func(t *testing.T) {
+			_, ofBroker := c.key.Broker()
+			assert.Equal(t, words, c.key.String())
+			assert.Equal(t, c.own == state.SourceBroker, ofBroker)
+			for _, source := range []state.ConfigSource{state.SourceTopic, state.SourceBroker, state.SourceCluster} {
+				isOwn := c.key.OwnValue(map[string]state.ConfigValue{"x": {Source: source}}) != nil
+				assert.Equal(t, source == c.own, isOwn, "%s from %v", words, source)
 			}
-		}
+		})
 	}
 }
 
@@ -32,23 +35,18 @@ func TestForgedRecordsAreInvalid(t *testing.T) {
 		"a command in the topic": {Key: MinISRKey("a; reboot")},
 		"a command in the value": {Key: minISR, Prior: new("2; reboot")},
 	} {
-		if record.Validate() == nil {
-			t.Errorf("%s is valid", name)
-		}
+		t.Run(name, func(t *testing.T) {
+			require.Error(t, record.Validate())
+		})
 	}
-	if err := (Setting{Key: list, Prior: new("0:1, 0:2")}).Validate(); err != nil {
-		t.Error(err)
-	}
+	require.NoError(t, (Setting{Key: list, Prior: new("0:1, 0:2")}).Validate())
 }
 
 func TestThePriorValueIsNeverOurs(t *testing.T) {
 	record := Setting{Prior: new("5"), Ours: []string{"5", "6"}}
-	for value, want := range map[*string]bool{nil: false, new("5"): false, new("6"): true, new("7"): false} {
-		if got := record.IsOurs(value); got != want {
-			t.Errorf("%s: got %t, want %v", state.QuoteValue(value), got, want)
-		}
-	}
-	if latest := (Setting{}).Latest(); latest != nil {
-		t.Errorf("an empty record has %q", *latest)
-	}
+	assert.False(t, record.IsOurs(nil))
+	assert.False(t, record.IsOurs(new("5")))
+	assert.True(t, record.IsOurs(new("6")))
+	assert.False(t, record.IsOurs(new("7")))
+	assert.Nil(t, (Setting{}).Latest())
 }

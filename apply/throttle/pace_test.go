@@ -1,12 +1,14 @@
 package throttle
 
 import (
-	"fmt"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 )
@@ -22,29 +24,24 @@ func TestAPaceSaysWhatLimitsIt(t *testing.T) {
 		", other moves wait for brokers to answer": {LimitedBy: ByGate, Gate: "unknown"},
 		", other moves wait for the gate newer":    {LimitedBy: ByGate, Gate: "newer"},
 	} {
-		if p.Rate = 42 * mb; p.String() != "42 MB/s"+want {
-			t.Errorf("got %+v, want p = %q", p, "42 MB/s"+want)
-		}
+		t.Run("42 MB/s"+want, func(t *testing.T) {
+			p.Rate = 42 * mb
+			assert.Equal(t, "42 MB/s"+want, p.String())
+		})
 	}
 }
 
 func TestEveryDocumentedGateHasPlainWords(t *testing.T) {
 	doc, err := os.ReadFile("../../docs/explanations/runs.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, table, found := strings.Cut(string(doc), "| gate |")
-	if !found {
-		t.Fatal("runs.md has no table of gates")
-	}
+	require.True(t, found, "runs.md has no table of gates")
 	table, _, _ = strings.Cut(table, "\n\n")
 	gateName := regexp.MustCompile(`[a-z_]+`)
 	for _, row := range strings.Split(table, "\n")[1:] {
 		firstCell := strings.Split(row, "|")[1]
 		for _, gate := range gateName.FindAllString(firstCell, -1) {
-			if awaitedAtGate[gate] == "" {
-				t.Errorf("awaitedAtGate lacks the gate %q", gate)
-			}
+			assert.NotEmpty(t, awaitedAtGate[gate], "awaitedAtGate lacks the gate %q", gate)
 		}
 	}
 }
@@ -52,14 +49,12 @@ func TestEveryDocumentedGateHasPlainWords(t *testing.T) {
 func TestTheReportKeepsTheWorstDelayAndEachSlowedBroker(t *testing.T) {
 	var r Report
 	r.Add(900*time.Millisecond, 0, nil)
-	if want := "0 ms on average during them, and up to 900 ms."; !strings.Contains(r.String(), want) {
-		t.Errorf("got %+v, want %q in it", r.String(), want)
-	}
+	assert.Contains(t, r.String(), "0 ms on average during them, and up to 900 ms.")
 	r.Add(0, time.Second, []state.BrokerID{4, 5})
 	r.Add(0, time.Second, []state.BrokerID{2, 4})
-	if r.Highest != 0.9 || r.SlowedSeconds != 2 || fmt.Sprint(r.Slowed) != "[2 4 5]" {
-		t.Errorf("got %+v, want Highest = 0.9, SlowedSeconds = 2 and fmt.Sprint(Slowed) = %q", r, "[2 4 5]")
-	}
+	assert.Equal(t, 0.9, r.Highest)
+	assert.Equal(t, 2.0, r.SlowedSeconds)
+	assert.Equal(t, []state.BrokerID{2, 4, 5}, r.Slowed)
 }
 
 func TestTheReportWeighsDelaysByTheirTime(t *testing.T) {
@@ -69,16 +64,13 @@ func TestTheReportWeighsDelaysByTheirTime(t *testing.T) {
 	want := "Measured write delay: 10 ms before the copies, 120 ms on average during them, and up to 420 ms. " +
 		"Single writes were not measured, and can take ten times longer. " +
 		"Copies were slowed for the producers of broker 4, 25 % of the time."
-	if r.String() != want {
-		t.Errorf("got %+v, want %v", r.String(), want)
-	}
+	assert.Equal(t, want, r.String())
 }
 
 func TestARunThatWasSlowedMostOfTheTimeNamesTheSetting(t *testing.T) {
 	var r Report
 	r.Add(0, 10*time.Second, nil)
 	r.Add(0, 11*time.Second, []state.BrokerID{4})
-	if want := "52 % of the time. To copy faster, at the price of slower writes, raise max_write_delay"; !strings.Contains(r.String(), want) {
-		t.Errorf("got %q, want %q in it", r.String(), want)
-	}
+	want := "52 % of the time. To copy faster, at the price of slower writes, raise max_write_delay"
+	assert.Contains(t, r.String(), want)
 }

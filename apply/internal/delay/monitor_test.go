@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 )
@@ -59,7 +61,9 @@ func (f *fakeCluster) Sleep(_ context.Context, d time.Duration) error {
 }
 
 // offsets returns the log ends of the partitions, or their high watermarks if committed is true.
-func (f *fakeCluster) offsets(partitions []state.TopicPartition, committed bool) (map[state.TopicPartition]int64, error) {
+func (f *fakeCluster) offsets(
+	partitions []state.TopicPartition, committed bool,
+) (map[state.TopicPartition]int64, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.largestRequest = max(f.largestRequest, len(partitions))
@@ -82,11 +86,15 @@ func (f *fakeCluster) offsets(partitions []state.TopicPartition, committed bool)
 	return offsets, nil
 }
 
-func (f *fakeCluster) LogEnds(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (f *fakeCluster) LogEnds(
+	_ context.Context, _ state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
 	return f.offsets(partitions, false)
 }
 
-func (f *fakeCluster) HighWatermarks(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (f *fakeCluster) HighWatermarks(
+	_ context.Context, _ state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
 	return f.offsets(partitions, true)
 }
 
@@ -98,9 +106,7 @@ var allBrokers = []state.BrokerID{0, 1, 2, 3, 4, 5}
 // monitor returns a Monitor that tolerates 100 ms of extra delay and has measured its baseline.
 func (f *fakeCluster) monitor(t *testing.T) *Monitor {
 	m := NewMonitor(f, f, false, 100*ms)
-	if err := m.MeasureBaseline(t.Context(), f.Snapshot, allBrokers); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, m.MeasureBaseline(t.Context(), f.Snapshot, allBrokers))
 	return m
 }
 
@@ -108,9 +114,7 @@ func (f *fakeCluster) monitor(t *testing.T) *Monitor {
 // 4]".
 func (f *fakeCluster) slowBrokers(t *testing.T, m *Monitor) string {
 	readings, err := m.Measure(t.Context(), f.Snapshot, allBrokers)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var slow []state.BrokerID
 	for _, id := range allBrokers {
 		if readings[id].Delay > readings[id].Limit {
@@ -122,27 +126,34 @@ func (f *fakeCluster) slowBrokers(t *testing.T, m *Monitor) string {
 
 func TestADelayIsPutDownToTheBrokerThatCausesIt(t *testing.T) {
 	for delay, want := range map[time.Duration]string{70 * ms: "[]", 200 * ms: "[3]", time.Hour: "[3]"} {
-		f := newFakeCluster(12)
-		m := f.monitor(t)
-		f.delays[3] = delay
-		began := f.now
-		if got := f.slowBrokers(t, m); got != want || f.now.Sub(began) > 3*time.Second {
-			t.Errorf("at %s: brokers %s after %s, want %s", delay, got, f.now.Sub(began), want)
-		}
+		t.Run(fmt.Sprintf("delay=%v", delay), func(t *testing.T) {
+			f := newFakeCluster(12)
+			m := f.monitor(t)
+			f.delays[3] = delay
+			began := f.now
+			assert.Equal(t, want, f.slowBrokers(t, m))
+			assert.LessOrEqual(t, f.now.Sub(began), 3*time.Second)
+		})
 	}
 }
 
 func TestASlowBrokerLeavesTheOthersRoomToSpeedUp(t *testing.T) {
 	for _, delay := range []time.Duration{80 * ms, 400 * ms} {
-		f := newFakeCluster(12)
-		m := f.monitor(t)
-		f.delays[3] = delay
-		readings, err := m.Measure(t.Context(), f.Snapshot, allBrokers)
-		for id, r := range readings {
-			if err != nil || (id == 3 && r.Delay < delay) || (id != 3 && r.Ratio() > 0.3) {
-				t.Errorf("at %s, broker %d has %v, %v", delay, id, r, err)
+		t.Run(fmt.Sprintf("delay=%v", delay), func(t *testing.T) {
+			f := newFakeCluster(12)
+			m := f.monitor(t)
+			f.delays[3] = delay
+			readings, err := m.Measure(t.Context(), f.Snapshot, allBrokers)
+			for id, r := range readings {
+				require.NoError(t, err, "broker %d, %v", id, r)
+				if id == 3 {
+					assert.GreaterOrEqual(t, r.Delay, delay, "broker %d, %v", id, r)
+				}
+				if id != 3 {
+					assert.LessOrEqual(t, r.Ratio(), 0.3, "broker %d, %v", id, r)
+				}
 			}
-		}
+		})
 	}
 }
 
@@ -155,9 +166,10 @@ func TestEachOfSeveralSlowBrokersIsFound(t *testing.T) {
 	for range 15 {
 		f.slowBrokers(t, m)
 	}
-	if got := f.slowBrokers(t, m); !strings.Contains(got, "0") || !strings.Contains(got, "4") || strings.Contains(got, "3") {
-		t.Errorf("got %+v, want %q in it, %q in it and no %q in it", got, "0", "4", "3")
-	}
+	got := f.slowBrokers(t, m)
+	assert.Contains(t, got, "0")
+	assert.Contains(t, got, "4")
+	assert.NotContains(t, got, "3")
 }
 
 // latentCluster is a cluster whose leaders take answerTime to respond. It uses the time package as
@@ -174,7 +186,9 @@ func (latentCluster) Sleep(_ context.Context, d time.Duration) error {
 	return nil
 }
 
-func (w latentCluster) answer(leader state.BrokerID, partitions []state.TopicPartition, behind time.Duration) (map[state.TopicPartition]int64, error) {
+func (w latentCluster) answer(
+	leader state.BrokerID, partitions []state.TopicPartition, behind time.Duration,
+) (map[state.TopicPartition]int64, error) {
 	time.Sleep(w.answerTime(leader))
 	offsets := map[state.TopicPartition]int64{}
 	for _, tp := range partitions {
@@ -183,11 +197,15 @@ func (w latentCluster) answer(leader state.BrokerID, partitions []state.TopicPar
 	return offsets, nil
 }
 
-func (w latentCluster) LogEnds(_ context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (w latentCluster) LogEnds(
+	_ context.Context, leader state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
 	return w.answer(leader, partitions, 0)
 }
 
-func (w latentCluster) HighWatermarks(_ context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (w latentCluster) HighWatermarks(
+	_ context.Context, leader state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
 	return w.answer(leader, partitions, 5*ms)
 }
 
@@ -202,14 +220,17 @@ func TestALeaderThatAnswersLateRaisesOnlyItsOwnDelay(t *testing.T) {
 				return distance
 			}}
 			m := NewMonitor(w, w, true, 100*ms)
-			if err := m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers))
 			late = 500 * ms
 			readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers)
 			for _, id := range allBrokers {
-				if got := readings[id].Delay; err != nil || (id == 3 && got != late) || (id != 3 && got > 15*ms) {
-					t.Errorf("%s away, broker %d has %s, %v", distance, id, got, err)
+				got := readings[id].Delay
+				require.NoError(t, err, "distance %s, broker %d", distance, id)
+				if id == 3 {
+					assert.Equal(t, late, got, "distance %s, broker %d", distance, id)
+				}
+				if id != 3 {
+					assert.LessOrEqual(t, got, 15*ms, "distance %s, broker %d", distance, id)
 				}
 			}
 		})
@@ -218,25 +239,25 @@ func TestALeaderThatAnswersLateRaisesOnlyItsOwnDelay(t *testing.T) {
 
 func TestADelayAboveItsLimitCountsIfItStaysNearIt(t *testing.T) {
 	for afterwards, counts := range map[time.Duration]bool{20 * ms: false, 85 * ms: true, 150 * ms: true} {
-		synctest.Test(t, func(t *testing.T) {
-			var began time.Time
-			w := latentCluster{newFakeCluster(12), func(leader state.BrokerID) time.Duration {
-				switch {
-				case leader != 3 || began.IsZero():
-					return ms
-				case time.Since(began) < 100*ms:
-					return 150 * ms
-				}
-				return afterwards
-			}}
-			m := NewMonitor(w, w, true, 100*ms)
-			if err := m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers); err != nil {
-				t.Fatal(err)
-			}
-			began = time.Now()
-			if readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers); err != nil || (readings[3].Ratio() > 1) != counts {
-				t.Errorf("150ms and then %s read as %v, %v", afterwards, readings[3], err)
-			}
+		t.Run(fmt.Sprintf("afterwards=%v", afterwards), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var began time.Time
+				w := latentCluster{newFakeCluster(12), func(leader state.BrokerID) time.Duration {
+					switch {
+					case leader != 3 || began.IsZero():
+						return ms
+					case time.Since(began) < 100*ms:
+						return 150 * ms
+					}
+					return afterwards
+				}}
+				m := NewMonitor(w, w, true, 100*ms)
+				require.NoError(t, m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers))
+				began = time.Now()
+				readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers)
+				require.NoError(t, err)
+				assert.Equal(t, counts, readings[3].Ratio() > 1, "%v", readings[3])
+			})
 		})
 	}
 }
@@ -245,13 +266,10 @@ func TestTheLimitIsAboveTheDelayBeforeTheCopies(t *testing.T) {
 	f := newFakeCluster(12)
 	f.delays[3] = 400 * ms
 	m := f.monitor(t)
-	if got := f.slowBrokers(t, m); got != "[]" || !m.SeesProducers() {
-		t.Errorf("a broker that was always slow: %s", got)
-	}
+	assert.Equal(t, "[]", f.slowBrokers(t, m), "a broker that was always slow")
+	assert.True(t, m.SeesProducers(), "a broker that was always slow")
 	f.delays[3] = 800 * ms
-	if got := f.slowBrokers(t, m); got != "[3]" {
-		t.Errorf("once it is slower: %s", got)
-	}
+	assert.Equal(t, "[3]", f.slowBrokers(t, m), "once it is slower")
 }
 
 func TestABrokerWithoutABaselineGetsTheUsualOne(t *testing.T) {
@@ -260,12 +278,8 @@ func TestABrokerWithoutABaselineGetsTheUsualOne(t *testing.T) {
 		f.delays[id] = 400 * ms
 	}
 	m := NewMonitor(f, f, false, 100*ms)
-	if err := m.MeasureBaseline(t.Context(), f.Snapshot, allBrokers[:5]); err != nil {
-		t.Fatal(err)
-	}
-	if got := f.slowBrokers(t, m); got != "[]" {
-		t.Errorf("got %+v, want %q", got, "[]")
-	}
+	require.NoError(t, m.MeasureBaseline(t.Context(), f.Snapshot, allBrokers[:5]))
+	assert.Equal(t, "[]", f.slowBrokers(t, m))
 }
 
 func TestPartitionsAreMeasuredWhileTheyAreCopied(t *testing.T) {
@@ -276,9 +290,7 @@ func TestPartitionsAreMeasuredWhileTheyAreCopied(t *testing.T) {
 		p.Replicas = append(p.Replicas, 6)
 	}
 	f.delays[3] = 200 * ms
-	if got := f.slowBrokers(t, m); got != "[3]" {
-		t.Errorf("got %+v, want %q", got, "[3]")
-	}
+	assert.Equal(t, "[3]", f.slowBrokers(t, m))
 }
 
 // recoveringClock is a clock that clears the delays of all brokers once the time until has passed.
@@ -299,9 +311,7 @@ func TestOnePauseIsNotADelay(t *testing.T) {
 	m := f.monitor(t)
 	f.delays[3] = time.Hour
 	m.clock = recoveringClock{f, f.now.Add(300 * ms)}
-	if got := f.slowBrokers(t, m); got != "[]" {
-		t.Errorf("got %+v, want %q", got, "[]")
-	}
+	assert.Equal(t, "[]", f.slowBrokers(t, m))
 }
 
 func TestOneBusyPartitionIsFoundAmongManyIdleOnes(t *testing.T) {
@@ -313,10 +323,8 @@ func TestOneBusyPartitionIsFoundAmongManyIdleOnes(t *testing.T) {
 		f.slowBrokers(t, m)
 	}
 	f.delays[3] = 300 * ms
-	if got := f.slowBrokers(t, m); got != "[3 4 5]" || f.largestRequest > 4*sampleSize {
-		t.Errorf("the slow brokers are %s, with up to %d partitions per request; want [3 4 5] and at most %d",
-			got, f.largestRequest, 4*sampleSize)
-	}
+	assert.Equal(t, "[3 4 5]", f.slowBrokers(t, m))
+	assert.LessOrEqual(t, f.largestRequest, 4*sampleSize)
 }
 
 func TestAnIdleClusterIsSeldomMeasured(t *testing.T) {
@@ -324,33 +332,36 @@ func TestAnIdleClusterIsSeldomMeasured(t *testing.T) {
 	f.idle = func(int32) bool { return true }
 	m := f.monitor(t)
 	f.now = f.now.Add(time.Second)
-	if m.SeesProducers() || m.Due() {
-		t.Error("it sees producers, or measures again")
-	}
+	assert.False(t, m.SeesProducers())
+	assert.False(t, m.Due())
 }
 
 func TestADelayThatCannotBeMeasuredIsAnError(t *testing.T) {
 	f := newFakeCluster(12)
 	f.err = errors.New("denied")
-	if err := NewMonitor(f, f, false, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, allBrokers); !errors.Is(err, f.err) {
-		t.Errorf("without offsets: %v", err)
-	}
+	err := NewMonitor(f, f, false, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, allBrokers)
+	require.ErrorIs(t, err, f.err, "without offsets")
 	for _, p := range f.Partitions {
 		p.ISR = p.ISR[:2]
 	}
-	if err := NewMonitor(f, f, false, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, allBrokers); !errors.Is(err, ErrNoFollowers) {
-		t.Errorf("with a follower out of sync: %v", err)
-	}
+	err = NewMonitor(f, f, false, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, allBrokers)
+	require.ErrorIs(t, err, ErrNoFollowers, "with a follower out of sync")
 }
 
 func TestTheMeanLeavesOutThePauseAndTheMedianIsTheLowerOne(t *testing.T) {
 	for _, c := range []struct {
 		sorted       []time.Duration
 		mean, median time.Duration
-	}{{[]time.Duration{4}, 4, 4}, {[]time.Duration{4, 900}, 4, 4}, {[]time.Duration{2, 6, 900}, 4, 6}, {[]time.Duration{0, 0, 9, 900}, 3, 0}} {
-		if meanWithoutHighest(c.sorted) != c.mean || median(c.sorted) != c.median {
-			t.Errorf("%v: mean %s, median %s", c.sorted, meanWithoutHighest(c.sorted), median(c.sorted))
-		}
+	}{
+		{[]time.Duration{4}, 4, 4},
+		{[]time.Duration{4, 900}, 4, 4},
+		{[]time.Duration{2, 6, 900}, 4, 6},
+		{[]time.Duration{0, 0, 9, 900}, 3, 0},
+	} {
+		t.Run(fmt.Sprint(c.sorted), func(t *testing.T) {
+			assert.Equal(t, c.mean, meanWithoutHighest(c.sorted))
+			assert.Equal(t, c.median, median(c.sorted))
+		})
 	}
 }
 
@@ -364,14 +375,14 @@ func TestABaselineTakesNoMoreProbesThanItNeeds(t *testing.T) {
 		"without followers": {func(f *fakeCluster, _ *Monitor) { f.Topics = nil }, 1},
 		"interrupted":       {func(f *fakeCluster, m *Monitor) { m.clock = cancelledClock{f} }, 1},
 	} {
-		f := newFakeCluster(12)
-		m := NewMonitor(f, f, false, 100*ms)
-		c.change(f, m)
-		began := f.now
-		m.MeasureBaseline(t.Context(), f.Snapshot, allBrokers)
-		if got := 1 + int(f.now.Sub(began)/probeEvery); got != c.probes {
-			t.Errorf("%s: %d probes", name, got)
-		}
+		t.Run(name, func(t *testing.T) {
+			f := newFakeCluster(12)
+			m := NewMonitor(f, f, false, 100*ms)
+			c.change(f, m)
+			began := f.now
+			m.MeasureBaseline(t.Context(), f.Snapshot, allBrokers)
+			assert.Equal(t, c.probes, 1+int(f.now.Sub(began)/probeEvery))
+		})
 	}
 }
 
@@ -383,46 +394,44 @@ func TestAReadingHasTheBaselineOfItsBroker(t *testing.T) {
 	f.delays[3] = 400 * ms
 	m := f.monitor(t)
 	readings, err := m.Measure(t.Context(), f.Snapshot, []state.BrokerID{0, 3})
-	if usual := m.Baseline(); err != nil || len(readings) != 2 || usual < 20*ms || usual > 50*ms {
-		t.Fatalf("got the readings %v, a baseline of %s and the error %v; want 2 readings and 20ms to 50ms", readings, usual, err)
-	}
+	usual := m.Baseline()
+	require.NoError(t, err)
+	require.Len(t, readings, 2)
+	require.GreaterOrEqual(t, usual, 20*ms)
+	require.LessOrEqual(t, usual, 50*ms)
 	for id, r := range readings {
-		if r.Before < f.delays[id] || r.Before > 2*f.delays[id] || r.Limit != r.Before+100*ms {
-			t.Errorf("broker %d has the reading %v, want a baseline of one to two times %s, and a limit 100ms above it",
-				id, r, f.delays[id])
-		}
+		assert.GreaterOrEqual(t, r.Before, f.delays[id], "broker %d, %v", id, r)
+		assert.LessOrEqual(t, r.Before, 2*f.delays[id], "broker %d, %v", id, r)
+		assert.Equal(t, r.Before+100*ms, r.Limit, "broker %d, %v", id, r)
 	}
 }
 
 func TestADelayCanExceedAVeryHighLimit(t *testing.T) {
 	f := newFakeCluster(12)
 	f.delays[3] = time.Hour
-	if got := f.slowBrokers(t, NewMonitor(f, f, false, 5*time.Second)); got != "[3]" {
-		t.Errorf("got %+v, want %q", got, "[3]")
-	}
+	assert.Equal(t, "[3]", f.slowBrokers(t, NewMonitor(f, f, false, 5*time.Second)))
 }
 
 func TestTheDelayOfAStalledBrokerIsASecondUnderALowLimit(t *testing.T) {
 	f := newFakeCluster(12)
 	f.delays[3] = time.Hour
-	if readings, err := NewMonitor(f, f, false, ms).Measure(t.Context(), f.Snapshot, allBrokers); readings[3].Delay != time.Second {
-		t.Errorf("got %v, %v, want readings[3].Delay = %v", readings, err, time.Second)
-	}
+	readings, _ := NewMonitor(f, f, false, ms).Measure(t.Context(), f.Snapshot, allBrokers)
+	assert.Equal(t, time.Second, readings[3].Delay)
 }
 
 func TestOnlyADelayThatHasJustExceededItsLimitIsMeasuredAgain(t *testing.T) {
 	for delay, again := range map[time.Duration]bool{50 * ms: false, 80 * ms: false, 150 * ms: true} {
-		f := newFakeCluster(12)
-		m := f.monitor(t)
-		f.delays[3] = delay
-		began := f.now
-		if f.slowBrokers(t, m); f.now.Sub(began) >= confirmFor != again {
-			t.Errorf("at %s, it takes %s", delay, f.now.Sub(began))
-		}
-		began = f.now
-		if f.slowBrokers(t, m); f.now.Sub(began) >= confirmFor {
-			t.Errorf("at %s, the next one takes %s", delay, f.now.Sub(began))
-		}
+		t.Run(fmt.Sprintf("delay=%v", delay), func(t *testing.T) {
+			f := newFakeCluster(12)
+			m := f.monitor(t)
+			f.delays[3] = delay
+			began := f.now
+			f.slowBrokers(t, m)
+			assert.Equal(t, again, f.now.Sub(began) >= confirmFor)
+			began = f.now
+			f.slowBrokers(t, m)
+			assert.Less(t, f.now.Sub(began), confirmFor)
+		})
 	}
 }
 
@@ -430,12 +439,11 @@ func TestAMeasurementFailsUnlessThereIsNothingToMeasure(t *testing.T) {
 	f := newFakeCluster(12)
 	m := f.monitor(t)
 	f.err = errDenied
-	if _, err := m.Measure(t.Context(), f.Snapshot, allBrokers); !errors.Is(err, errDenied) {
-		t.Errorf("without offsets: %v", err)
-	}
-	if readings, err := m.Measure(t.Context(), f.Snapshot, []state.BrokerID{9}); err != nil || len(readings) > 0 {
-		t.Errorf("without partitions: %v, %v", readings, err)
-	}
+	_, err := m.Measure(t.Context(), f.Snapshot, allBrokers)
+	require.ErrorIs(t, err, errDenied, "without offsets")
+	readings, err := m.Measure(t.Context(), f.Snapshot, []state.BrokerID{9})
+	require.NoError(t, err, "without partitions")
+	assert.Empty(t, readings, "without partitions")
 }
 
 // frozenClock is a clock that always returns the same time.
@@ -457,11 +465,13 @@ func TestWhenAMeasurementIsDue(t *testing.T) {
 		"they have left": {idleProbeEvery - 1, idleAfter + 1, false},
 		"now and then":   {idleProbeEvery, time.Hour, true},
 	} {
-		now := time.Unix(1e9, 0)
-		m := Monitor{clock: frozenClock{now: now}, probedAt: now.Add(-c.probed), sampler: sampler{lastWrite: now.Add(-c.written)}}
-		if m.Due() != c.due {
-			t.Errorf("got %+v, want Due() = %v", name, c.due)
-		}
+		t.Run(name, func(t *testing.T) {
+			now := time.Unix(1e9, 0)
+			m := Monitor{
+				clock: frozenClock{now: now}, probedAt: now.Add(-c.probed), sampler: sampler{lastWrite: now.Add(-c.written)},
+			}
+			assert.Equal(t, c.due, m.Due())
+		})
 	}
 }
 
@@ -478,13 +488,11 @@ func TestAReadingHasTheLatestDelayAboveTheLimit(t *testing.T) {
 			return ms + 300*ms
 		}}
 		m := NewMonitor(w, w, true, 100*ms)
-		if err := m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers))
 		began = time.Now()
-		if readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers); err != nil || readings[3].Delay != 300*ms {
-			t.Errorf("got %v, %v, want no error and readings[3].Delay = %v", readings[3], err, 300*ms)
-		}
+		readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers)
+		require.NoError(t, err)
+		assert.Equal(t, 300*ms, readings[3].Delay)
 	})
 }
 
@@ -493,14 +501,12 @@ func TestAnAnswerIsLateComparedWithTheQuickestOneSoFar(t *testing.T) {
 		answerTime := 90 * ms
 		w := latentCluster{newFakeCluster(12), func(state.BrokerID) time.Duration { return answerTime }}
 		m := NewMonitor(w, w, true, 100*ms)
-		if err := m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers))
 		for _, late := range []time.Duration{0, 60 * ms} {
 			answerTime = 10*ms + late
-			if readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers); err != nil || readings[3].Delay != late {
-				t.Errorf("%s late: %v, %v", late, readings[3], err)
-			}
+			readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers)
+			require.NoError(t, err)
+			assert.Equal(t, late, readings[3].Delay)
 		}
 	})
 }
@@ -525,9 +531,7 @@ func TestAHighDelayCountsIfItCannotBeMeasuredAgain(t *testing.T) {
 	f.Topics[0].Partitions[1].ISR, f.Topics[0].Partitions[2].ISR = nil, nil // Only orders-3 measures brokers 3 to 5.
 	f.delays[3] = 200 * ms
 	m := NewMonitor(leavingCluster{f, f.now.Add(100 * ms)}, f, false, 100*ms)
-	if got := f.slowBrokers(t, m); got != "[3 4 5]" {
-		t.Errorf("got %+v, want %q", got, "[3 4 5]")
-	}
+	assert.Equal(t, "[3 4 5]", f.slowBrokers(t, m))
 }
 
 // mutingCluster is a cluster whose quota holds back each request for a second, except for the first few after
@@ -544,7 +548,9 @@ func (c *mutingCluster) AwaitQuota(context.Context, state.BrokerID) bool {
 	return true
 }
 
-func (c *mutingCluster) HighWatermarks(_ context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (c *mutingCluster) HighWatermarks(
+	_ context.Context, leader state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
 	if c.unmuted--; c.unmuted < 1 { // The log ends have used one connection.
 		time.Sleep(time.Second)
 	}
@@ -556,27 +562,27 @@ func TestAQuotaIsNoDelayAndHidesNone(t *testing.T) {
 		connections            int
 		writeDelay, late, want time.Duration
 	}{
-		"only the quota":        {4, 5 * ms, 0, 0},
-		"half of the limit":     {4, 45 * ms, 0, 50 * ms},
-		"near the limit":        {4, 80 * ms, 0, 85 * ms},
-		"less than the quota's": {4, 300 * ms, 0, 120 * ms},
-		"a stalled follower":    {4, time.Hour, 0, time.Second},
-		"an overloaded leader":  {4, 5 * ms, 200 * ms, 200 * ms},
-		"no second connection":  {1, 300 * ms, 0, time.Second},
+		"only the quota":        {connections: 4, writeDelay: 5 * ms, late: 0, want: 0},
+		"half of the limit":     {connections: 4, writeDelay: 45 * ms, late: 0, want: 50 * ms},
+		"near the limit":        {connections: 4, writeDelay: 80 * ms, late: 0, want: 85 * ms},
+		"less than the quota's": {connections: 4, writeDelay: 300 * ms, late: 0, want: 120 * ms},
+		"a stalled follower":    {connections: 4, writeDelay: time.Hour, late: 0, want: time.Second},
+		"an overloaded leader":  {connections: 4, writeDelay: 5 * ms, late: 200 * ms, want: 200 * ms},
+		"no second connection":  {connections: 1, writeDelay: 300 * ms, late: 0, want: time.Second},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			var late time.Duration
-			w := &mutingCluster{connections: 4}
-			w.latentCluster = latentCluster{newFakeCluster(1), func(state.BrokerID) time.Duration { return ms + late }}
-			m := NewMonitor(w, w, true, 100*ms)
-			if err := m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers); err != nil {
-				t.Fatal(err)
-			}
-			w.connections, w.writeDelay, late = c.connections, c.writeDelay, c.late
-			readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers)
-			if err != nil || readings[0].Delay != c.want || !m.IsOverQuota() {
-				t.Errorf("%s: got %v, %v, want a delay of %s", name, readings[0], err, c.want)
-			}
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var late time.Duration
+				w := &mutingCluster{connections: 4}
+				w.latentCluster = latentCluster{newFakeCluster(1), func(state.BrokerID) time.Duration { return ms + late }}
+				m := NewMonitor(w, w, true, 100*ms)
+				require.NoError(t, m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers))
+				w.connections, w.writeDelay, late = c.connections, c.writeDelay, c.late
+				readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers)
+				require.NoError(t, err)
+				assert.Equal(t, c.want, readings[0].Delay)
+				assert.True(t, m.IsOverQuota())
+			})
 		})
 	}
 }

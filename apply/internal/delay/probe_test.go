@@ -3,8 +3,12 @@ package delay
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 )
@@ -30,7 +34,9 @@ func (f failingCluster) hang() {
 	f.now = f.now.Add(f.hangs)
 }
 
-func (f failingCluster) LogEnds(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (f failingCluster) LogEnds(
+	ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
 	if leader == f.leader && f.ends != nil {
 		f.hang()
 		return nil, f.ends
@@ -38,7 +44,9 @@ func (f failingCluster) LogEnds(ctx context.Context, leader state.BrokerID, part
 	return f.fakeCluster.LogEnds(ctx, leader, partitions)
 }
 
-func (f failingCluster) HighWatermarks(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (f failingCluster) HighWatermarks(
+	ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
 	if leader == f.leader && f.marks != nil {
 		f.hang()
 		return nil, f.marks
@@ -60,13 +68,17 @@ func TestAProbeReportsADelayThatIsLittleTooHigh(t *testing.T) {
 		999 * ms:  {999 * ms, time.Second},
 		time.Hour: {time.Second, time.Second},
 	} {
-		f := newFakeCluster(6)
-		f.delays[0] = delay
-		m, err := probe{cluster: f, clock: f, longest: time.Second}.run(t.Context(), twoLeaders)
-		if got := m.delays[orders(0)]; err != nil || got < want.least || got > want.most || m.delays[orders(3)] != 0 || len(m.ends) != 2 {
-			t.Errorf("at %s: got %v, %v; want a delay of %s to %s for orders-0, none for orders-3, and 2 log ends",
-				delay, m, err, want.least, want.most)
-		}
+		t.Run(fmt.Sprintf("delay=%v", delay), func(t *testing.T) {
+			f := newFakeCluster(6)
+			f.delays[0] = delay
+			m, err := probe{cluster: f, clock: f, longest: time.Second}.run(t.Context(), twoLeaders)
+			got := m.delays[orders(0)]
+			require.NoError(t, err)
+			assert.GreaterOrEqual(t, got, want.least)
+			assert.LessOrEqual(t, got, want.most)
+			assert.Zero(t, m.delays[orders(3)])
+			assert.Len(t, m.ends, 2)
+		})
 	}
 }
 
@@ -81,20 +93,23 @@ func TestALeaderThatHangsHasTheLongestDelay(t *testing.T) {
 		"the log ends hang":         {failingCluster{ends: errDenied, hangs: time.Second}, time.Second, nil},
 		"the watermarks hang":       {failingCluster{marks: errDenied, hangs: time.Second}, time.Second, nil},
 	} {
-		c.cluster.fakeCluster = newFakeCluster(6)
-		m, err := probe{cluster: c.cluster, clock: c.cluster, longest: time.Second}.run(t.Context(), firstOnly)
-		if m.delays[orders(0)] != c.want || !errors.Is(err, c.err) {
-			t.Errorf("%s: got %v, %v, want m.delays[orders(0)] = %v and the error %v", name, m.delays, err, c.want, c.err)
-		}
+		t.Run(name, func(t *testing.T) {
+			c.cluster.fakeCluster = newFakeCluster(6)
+			m, err := probe{cluster: c.cluster, clock: c.cluster, longest: time.Second}.run(t.Context(), firstOnly)
+			assert.Equal(t, c.want, m.delays[orders(0)])
+			require.ErrorIs(t, err, c.err)
+		})
 	}
 }
 
 func TestAProbeLeavesOutALeaderThatRefuses(t *testing.T) {
 	f := newFakeCluster(6)
-	m, err := probe{cluster: failingCluster{fakeCluster: f, marks: errDenied}, clock: f, longest: time.Second}.run(t.Context(), twoLeaders)
-	if _, measured := m.delays[orders(3)]; err != nil || !measured || len(m.delays) != 1 {
-		t.Errorf("got %v, %v, want no error, measured = true and len(m.delays) = 1", m.delays, err)
-	}
+	m, err := probe{cluster: failingCluster{fakeCluster: f, marks: errDenied}, clock: f, longest: time.Second}.run(
+		t.Context(), twoLeaders)
+	_, measured := m.delays[orders(3)]
+	require.NoError(t, err)
+	assert.True(t, measured)
+	assert.Len(t, m.delays, 1)
 }
 
 func TestAnEmptyPartitionWithoutAWatermarkIsNotMeasured(t *testing.T) {
@@ -104,9 +119,9 @@ func TestAnEmptyPartitionWithoutAWatermarkIsNotMeasured(t *testing.T) {
 		waiting:    map[state.TopicPartition]int64{orders(0): 0},
 		delays:     map[state.TopicPartition]time.Duration{},
 	}
-	if (probe{cluster: failingCluster{fakeCluster: f, marks: errDenied}, clock: f, longest: time.Second}).recordDelays(t.Context(), l, 0); len(l.delays) > 0 {
-		t.Errorf("got %+v, want none", l.delays)
-	}
+	(probe{cluster: failingCluster{fakeCluster: f, marks: errDenied}, clock: f, longest: time.Second}).recordDelays(
+		t.Context(), l, 0)
+	assert.Empty(t, l.delays)
 }
 
 // cancelledClock is the clock of an interrupted run: every sleep fails.
@@ -118,24 +133,22 @@ func TestAnInterruptedProbeFails(t *testing.T) {
 	f := newFakeCluster(6)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := (probe{cluster: f, clock: f, longest: time.Second}).run(ctx, firstOnly); !errors.Is(err, context.Canceled) {
-		t.Errorf("during its requests: %v", err)
-	}
+	_, err := (probe{cluster: f, clock: f, longest: time.Second}).run(ctx, firstOnly)
+	require.ErrorIs(t, err, context.Canceled, "during its requests")
 }
 
 func TestAProbeEndsAtOnceIfItsWaitIsInterrupted(t *testing.T) {
 	f := newFakeCluster(6)
 	f.delays[0] = time.Hour
 	m, err := probe{cluster: f, clock: cancelledClock{f}, longest: time.Millisecond}.run(t.Context(), twoLeaders)
-	if _, isMeasured := m.delays[orders(0)]; isMeasured || err != nil {
-		t.Errorf("got %v, %v, want isMeasured = false and no error", m, err)
-	}
+	_, isMeasured := m.delays[orders(0)]
+	assert.False(t, isMeasured)
+	require.NoError(t, err)
 }
 
 func TestASlowRefusalOfTheLoginIsNoDelay(t *testing.T) {
 	refused := &state.NoAnswerError{Cause: state.CauseHandshake, Err: errDenied}
 	f := failingCluster{fakeCluster: newFakeCluster(12), ends: refused, hangs: time.Second}
-	if m, err := (probe{cluster: f, clock: f, longest: time.Second}).run(t.Context(), firstOnly); !errors.Is(err, errDenied) {
-		t.Errorf("got %v, %v, want the refusal", m.delays, err)
-	}
+	_, err := (probe{cluster: f, clock: f, longest: time.Second}).run(t.Context(), firstOnly)
+	require.ErrorIs(t, err, errDenied)
 }

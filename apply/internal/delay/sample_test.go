@@ -1,10 +1,14 @@
 package delay
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/state"
 )
@@ -20,9 +24,9 @@ func TestOnlyAPartitionWithAllOfItsFollowersShowsADelay(t *testing.T) {
 		"no follower":  {state.Partition{Replicas: allBrokers[:1], ISR: allBrokers[:1]}, false},
 		"no leader":    {state.Partition{Replicas: allBrokers[:2], ISR: allBrokers[:2], Leader: state.NoLeader}, false},
 	} {
-		if isMeasurable(&c.Partition) != c.want {
-			t.Errorf("got %+v, want isMeasurable(&Partition) = %v", name, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.want, isMeasurable(&c.Partition))
+		})
 	}
 }
 
@@ -30,9 +34,9 @@ func TestASampleHasThePartitionsThatABrokerLeadsOrFollows(t *testing.T) {
 	f := newFakeCluster(6)
 	f.Partition(orders(1)).Leader = state.NoLeader
 	chosen := (&sampler{}).choose(f.now, f.Snapshot, []state.BrokerID{3})
-	if len(chosen) != 2 || chosen[orders(2)] == nil || chosen[orders(3)] == nil {
-		t.Errorf("got %+v, want length = 2, chosen[orders(2)] other than nil and chosen[orders(3)] other than nil", chosen)
-	}
+	require.Len(t, chosen, 2)
+	assert.NotNil(t, chosen[orders(2)])
+	assert.NotNil(t, chosen[orders(3)])
 }
 
 func TestASampleKeepsBusyPartitionsAndTriesTheOthersInTurn(t *testing.T) {
@@ -43,29 +47,30 @@ func TestASampleKeepsBusyPartitionsAndTriesTheOthersInTurn(t *testing.T) {
 		return s.choose(f.now.Add(d), f.Snapshot, allBrokers[:1])
 	}
 	first := sampleAfter(0)
-	if len(first) != sampleSize || !maps.Equal(sampleAfter(turnEvery-1), first) {
-		t.Errorf("%d partitions, or others within one turn", len(first))
-	}
+	assert.Len(t, first, sampleSize)
+	assert.Equal(t, first, sampleAfter(turnEvery-1), "before the next turn")
 	old := slices.Collect(maps.Keys(first))
 	s.written[old[0]] = f.now.Add(turnEvery - idleAfter)
 	s.written[old[1]] = f.now.Add(turnEvery - idleAfter - 1)
-	if next := sampleAfter(turnEvery); len(next) != sampleSize+1 || next[old[0]] == nil || next[old[1]] != nil {
-		t.Errorf("the next turn has %d partitions", len(next))
-	}
+	next := sampleAfter(turnEvery)
+	require.Len(t, next, sampleSize+1)
+	assert.NotNil(t, next[old[0]])
+	assert.Nil(t, next[old[1]])
 }
 
 func TestTheTurnsOfASampleCoverEachPartitionOnce(t *testing.T) {
 	for length, turns := range map[int]int{0: 1, 1: 1, sampleSize: 1, sampleSize + 1: 2, 3 * sampleSize: 3} {
-		var list, covered []state.TopicPartition
-		for i := range int32(length) {
-			list = append(list, orders(i))
-		}
-		for turn := range turns {
-			covered = append(covered, spread(list, 7+turn)...)
-		}
-		if slices.SortFunc(covered, state.TopicPartition.Compare); !slices.Equal(covered, list) {
-			t.Errorf("of %d: %v", length, covered)
-		}
+		t.Run(fmt.Sprintf("length=%v", length), func(t *testing.T) {
+			var list, covered []state.TopicPartition
+			for i := range int32(length) {
+				list = append(list, orders(i))
+			}
+			for turn := range turns {
+				covered = append(covered, spread(list, 7+turn)...)
+			}
+			slices.SortFunc(covered, state.TopicPartition.Compare)
+			assert.Equal(t, list, covered)
+		})
 	}
 }
 
@@ -81,14 +86,18 @@ func TestAHigherLogEndOrADelayShowsAWrite(t *testing.T) {
 		"a higher end":      {[]int64{7, 8}, 0, true},
 		"a delay":           {[]int64{7}, 1, true},
 	} {
-		f := newFakeCluster(1)
-		s := NewMonitor(f, f, false, 100*ms).sampler
-		for _, end := range c.ends {
-			s.note(f.now, measurement{ends: map[state.TopicPartition]int64{orders(0): end}, delays: map[state.TopicPartition]time.Duration{orders(0): c.delay}})
-		}
-		if s.written[orders(0)].Equal(f.now) != c.written || s.lastWrite.Equal(f.now) != c.written {
-			t.Errorf("got %+v, want s.written[orders(0)].Equal(f.now) = %v and s.lastWrite.Equal(f.now) = %v", name, c.written, c.written)
-		}
+		t.Run(name, func(t *testing.T) {
+			f := newFakeCluster(1)
+			s := NewMonitor(f, f, false, 100*ms).sampler
+			for _, end := range c.ends {
+				s.note(f.now, measurement{
+					ends:   map[state.TopicPartition]int64{orders(0): end},
+					delays: map[state.TopicPartition]time.Duration{orders(0): c.delay},
+				})
+			}
+			assert.Equal(t, c.written, s.written[orders(0)].Equal(f.now))
+			assert.Equal(t, c.written, s.lastWrite.Equal(f.now))
+		})
 	}
 }
 
@@ -99,10 +108,10 @@ func TestOnlyADelayAboveTheHarmlessOneBlamesABroker(t *testing.T) {
 		partitions[orders(i)] = f.Partition(orders(i))
 	}
 	// Partition 0 is on brokers 0 to 2, and partition 2 on brokers 2 to 4.
-	got := attribution{}.addProbe(map[state.TopicPartition]time.Duration{orders(0): 150 * ms, orders(2): 100 * ms}, partitions, 100*ms)
-	if want := (map[state.BrokerID]time.Duration{0: 150 * ms, 1: 150 * ms, 2: 150 * ms, 3: 100 * ms, 4: 100 * ms}); !maps.Equal(got, want) {
-		t.Errorf("got %+v, want %v", got, want)
-	}
+	got := attribution{}.addProbe(map[state.TopicPartition]time.Duration{orders(0): 150 * ms, orders(2): 100 * ms},
+		partitions, 100*ms)
+	want := map[state.BrokerID]time.Duration{0: 150 * ms, 1: 150 * ms, 2: 150 * ms, 3: 100 * ms, 4: 100 * ms}
+	assert.Equal(t, want, got)
 }
 
 func TestABrokerKeepsItsLongestDelayBesideOnesThatAnotherBrokerCauses(t *testing.T) {
@@ -113,7 +122,6 @@ func TestABrokerKeepsItsLongestDelayBesideOnesThatAnotherBrokerCauses(t *testing
 		partitions[orders(1+i)] = &state.Partition{ISR: []state.BrokerID{1, 3}}
 	}
 	got := attribution{2: 5 * time.Second, 3: time.Minute}.addProbe(delays, partitions, 100*ms)
-	if got[1] != time.Second || got[3] != 200*ms {
-		t.Errorf("got %+v, want got[1] = %v and got[3] = %v", got, time.Second, 200*ms)
-	}
+	assert.Equal(t, time.Second, got[1])
+	assert.Equal(t, 200*ms, got[3])
 }

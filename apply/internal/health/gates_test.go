@@ -3,8 +3,11 @@ package health_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/internal/health"
@@ -15,46 +18,50 @@ import (
 
 func TestAMoveWaitsForItsOwnPartition(t *testing.T) {
 	for name, c := range map[string]struct{ live, after, down, want string }{
-		"healthy":                      {"1,2", "1,3", "", "open"},
-		"in flight":                    {"1,2,4 isr=1,2 adding=4", "1,3", "", "foreign_move"},
-		"no leader":                    {"1,2 isr=", "3,4,5", "", "offline, lasting"},
-		"target is down":               {"1,2", "1,3", "3", "targets_alive"},
-		"keeps a slow replica":         {"1,2 isr=1", "2,3", "", "in_sync"},
-		"keeps a failed replica":       {"1,2 isr=1 offline=2", "2,3", "", "in_sync, lasting"},
-		"grows despite a slow replica": {"1,2 isr=1", "1,2,3", "", "open"},
+		"healthy":                      {live: "1,2", after: "1,3", want: "open"},
+		"in flight":                    {live: "1,2,4 isr=1,2 adding=4", after: "1,3", want: "foreign_move"},
+		"no leader":                    {live: "1,2 isr=", after: "3,4,5", want: "offline, lasting"},
+		"target is down":               {live: "1,2", after: "1,3", down: "3", want: "targets_alive"},
+		"keeps a slow replica":         {live: "1,2 isr=1", after: "2,3", want: "in_sync"},
+		"keeps a failed replica":       {live: "1,2 isr=1 offline=2", after: "2,3", want: "in_sync, lasting"},
+		"grows despite a slow replica": {live: "1,2 isr=1", after: "1,2,3", want: "open"},
 	} {
-		f := NewFixture(t, c.live)
-		for _, id := range ParseBrokers(c.down) {
-			f.View.Broker(id).Alive = false
-		}
-		f.Advance(0)
-		Expect(t, name, GateOf(f.Health.MoveGate(StepTo("1,2", c.after).Moves[0])), c.want)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, c.live)
+			for _, id := range ParseBrokers(c.down) {
+				f.View.Broker(id).Alive = false
+			}
+			f.Advance(0)
+			assert.Equal(t, c.want, GateOf(f.Health.MoveGate(StepTo("1,2", c.after).Moves[0])))
+		})
 	}
 }
 
 func TestAMoveWaitsForOtherPartitions(t *testing.T) {
 	for name, c := range map[string]struct{ was, is, after, want string }{
-		"goes offline":                {"4,5", "4,5 isr=", "1,3", "offline"},
-		"was offline":                 {"4,5 isr=", "4,5 isr=", "1,3", "open"},
-		"falls below its min ISR":     {"4,5", "4,5 isr=4", "1,3", "min_isr"},
-		"was below its min ISR":       {"4,5 isr=4", "4,5 isr=4", "1,3", "open"},
-		"gets worse":                  {"4,5 isr=4", "4,5 isr=", "1,3", "offline"},
-		"catches up on the target":    {"4,5,3", "4,5,3 isr=4,5", "1,3", "under_replicated"},
-		"catches up from the source":  {"1,4,5", "1,4,5 isr=1,4", "1,3", "under_replicated"},
-		"catches up, but no copy":     {"1,4,5", "1,4,5 isr=1,4", "2,1", "open"},
-		"goes offline, with no copy":  {"4,5", "4,5 isr=", "2,1", "offline"},
-		"cannot catch up on its disk": {"4,5,3", "4,5,3 isr=4,5 offline=3", "1,3", "open"},
+		"goes offline":                {was: "4,5", is: "4,5 isr=", after: "1,3", want: "offline"},
+		"was offline":                 {was: "4,5 isr=", is: "4,5 isr=", after: "1,3", want: "open"},
+		"falls below its min ISR":     {was: "4,5", is: "4,5 isr=4", after: "1,3", want: "min_isr"},
+		"was below its min ISR":       {was: "4,5 isr=4", is: "4,5 isr=4", after: "1,3", want: "open"},
+		"gets worse":                  {was: "4,5 isr=4", is: "4,5 isr=", after: "1,3", want: "offline"},
+		"catches up on the target":    {was: "4,5,3", is: "4,5,3 isr=4,5", after: "1,3", want: "under_replicated"},
+		"catches up from the source":  {was: "1,4,5", is: "1,4,5 isr=1,4", after: "1,3", want: "under_replicated"},
+		"catches up, but no copy":     {was: "1,4,5", is: "1,4,5 isr=1,4", after: "2,1", want: "open"},
+		"goes offline, with no copy":  {was: "4,5", is: "4,5 isr=", after: "2,1", want: "offline"},
+		"cannot catch up on its disk": {was: "4,5,3", is: "4,5,3 isr=4,5 offline=3", after: "1,3", want: "open"},
 	} {
-		f := NewFixture(t, "1,2", c.was)
-		move := StepTo("1,2", c.after).Moves[0]
-		f.SetPartitions("1,2", c.is)
-		f.Advance(time.Minute)
-		Expect(t, name, GateOf(f.Health.MoveGate(move)), c.want)
-		f.SetPartitions("1,2", c.was)
-		f.Advance(time.Second)
-		Expect(t, name+", within gate_settle", GateOf(f.Health.MoveGate(move)), c.want)
-		f.Advance(f.Limits.GateSettle.Duration())
-		Expect(t, name+", after gate_settle", GateOf(f.Health.MoveGate(move)), "open")
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2", c.was)
+			move := StepTo("1,2", c.after).Moves[0]
+			f.SetPartitions("1,2", c.is)
+			f.Advance(time.Minute)
+			assert.Equal(t, c.want, GateOf(f.Health.MoveGate(move)))
+			f.SetPartitions("1,2", c.was)
+			f.Advance(time.Second)
+			assert.Equal(t, c.want, GateOf(f.Health.MoveGate(move)), "within gate_settle")
+			f.Advance(f.Limits.GateSettle.Duration())
+			assert.Equal(t, "open", GateOf(f.Health.MoveGate(move)), "after gate_settle")
+		})
 	}
 }
 
@@ -62,10 +69,10 @@ func TestHealthIgnoresNewPartitionsAndStuckReplicas(t *testing.T) {
 	f := NewFixture(t, "4,5,3 isr=4,5")
 	f.SetPartitions("4,5,3 isr=4,5", "1,2 isr=")
 	f.Advance(f.Limits.GateTimeout.Duration())
-	Expect(t, "a new partition without a leader", GateOf(f.Health.OutageGate(state.TopicPartition{})), "open")
-	Expect(t, "until gate_timeout", GateOf(f.Health.CatchingUp[3]), "under_replicated")
+	assert.Equal(t, "open", GateOf(f.Health.OutageGate(state.TopicPartition{})), "a new partition without a leader")
+	assert.Equal(t, "under_replicated", GateOf(f.Health.CatchingUp[3]), "until gate_timeout")
 	f.Advance(time.Minute)
-	Expect(t, "after gate_timeout", GateOf(f.Health.CatchingUp[3]), "open")
+	assert.Equal(t, "open", GateOf(f.Health.CatchingUp[3]), "after gate_timeout")
 }
 
 func TestAPlanDoesNotProlongAnOutageWithAHigherMinISR(t *testing.T) {
@@ -74,13 +81,15 @@ func TestAPlanDoesNotProlongAnOutageWithAHigherMinISR(t *testing.T) {
 		before, after int
 		want          string
 	}{
-		"enough in sync":         {"1,2,3", 2, 3, "open"},
-		"refuses writes already": {"1,2,3 isr=1", 2, 3, "min_isr_change"},
-		"has no leader":          {"1,2,3 isr=", 1, 2, "min_isr_change"},
-		"the cap hides the rise": {"1,2 isr=1", 2, 3, "open"},
-		"falls, but not enough":  {"1,2,3 isr=1", 3, 2, "open"},
+		"enough in sync":         {live: "1,2,3", before: 2, after: 3, want: "open"},
+		"refuses writes already": {live: "1,2,3 isr=1", before: 2, after: 3, want: "min_isr_change"},
+		"has no leader":          {live: "1,2,3 isr=", before: 1, after: 2, want: "min_isr_change"},
+		"the cap hides the rise": {live: "1,2 isr=1", before: 2, after: 3, want: "open"},
+		"falls, but not enough":  {live: "1,2,3 isr=1", before: 3, after: 2, want: "open"},
 	} {
-		Expect(t, name, GateOf(NewFixture(t, c.live).Health.PlannedMinISRGate("orders", c.before, c.after)), c.want)
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.want, GateOf(NewFixture(t, c.live).Health.PlannedMinISRGate("orders", c.before, c.after)))
+		})
 	}
 }
 
@@ -90,37 +99,44 @@ func TestTheGatesOfAMinISR(t *testing.T) {
 		before, after int
 		change, hold  string
 	}{
-		"stays writable":      {"1,2", 1, 2, "open", "open"},
-		"unknown before":      {"1,2", 0, 2, "unknown", "unknown"},
-		"unknown after":       {"1,2", 1, 0, "unknown", "unknown"},
-		"would refuse writes": {"1,2 isr=1", 1, 2, "min_isr_change", "min_isr_change"},
-		"cannot catch up":     {"1,2 isr=1 offline=2", 1, 2, "min_isr_change, lasting", "min_isr_change, lasting"},
-		"refuses them anyway": {"1,2,3 isr=1", 2, 3, "open", "open"},
-		"would accept writes": {"1,2 isr=1", 2, 1, "open", "min_isr_hold"},
-		"accepts them anyway": {"1,2,3 isr=1,2", 2, 1, "open", "open"},
-		"only lacks its copy": {"1,2 isr=1 adding=2", 2, 1, "open", "open"},
-		"eligible leaders":    {"1,2 isr= elr=1", 2, 1, "min_isr_change, lasting", "min_isr_change, lasting"},
-		"no eligible leaders": {"1,2 isr=", 2, 1, "open", "open"},
+		"stays writable":      {live: "1,2", before: 1, after: 2, change: "open", hold: "open"},
+		"unknown before":      {live: "1,2", before: 0, after: 2, change: "unknown", hold: "unknown"},
+		"unknown after":       {live: "1,2", before: 1, after: 0, change: "unknown", hold: "unknown"},
+		"would refuse writes": {live: "1,2 isr=1", before: 1, after: 2, change: "min_isr_change", hold: "min_isr_change"},
+		"cannot catch up": {
+			live: "1,2 isr=1 offline=2", before: 1, after: 2, change: "min_isr_change, lasting", hold: "min_isr_change, lasting",
+		},
+		"refuses them anyway": {live: "1,2,3 isr=1", before: 2, after: 3, change: "open", hold: "open"},
+		"would accept writes": {live: "1,2 isr=1", before: 2, after: 1, change: "open", hold: "min_isr_hold"},
+		"accepts them anyway": {live: "1,2,3 isr=1,2", before: 2, after: 1, change: "open", hold: "open"},
+		"only lacks its copy": {live: "1,2 isr=1 adding=2", before: 2, after: 1, change: "open", hold: "open"},
+		"eligible leaders": {
+			live: "1,2 isr= elr=1", before: 2, after: 1, change: "min_isr_change, lasting", hold: "min_isr_change, lasting",
+		},
+		"no eligible leaders": {live: "1,2 isr=", before: 2, after: 1, change: "open", hold: "open"},
 	} {
-		f := NewFixture(t, "4,5", c.live)
-		Expect(t, name, GateOf(f.Health.MinISRGate("orders", c.before, c.after)), c.change)
-		Expect(t, name+", for a hold", GateOf(f.Health.MinISRHoldGate("orders", c.before, c.after)), c.hold)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "4,5", c.live)
+			assert.Equal(t, c.change, GateOf(f.Health.MinISRGate("orders", c.before, c.after)))
+			assert.Equal(t, c.hold, GateOf(f.Health.MinISRHoldGate("orders", c.before, c.after)), "for a hold")
+		})
 	}
 
 	f := NewFixture(t, "1,2 isr=")
 	f.Health.SetSnapshotWithELR(NewFixture(t, "1,2").View)
-	Expect(t, "eligible leaders from before the failure", GateOf(f.Health.MinISRGate("orders", 2, 1)), "min_isr_change")
+	assert.Equal(t, "min_isr_change", GateOf(f.Health.MinISRGate("orders", 2, 1)),
+		"eligible leaders from before the failure")
 	f.View.Unconfirmed["orders"] = true
-	Expect(t, "missing from the metadata", GateOf(f.Health.MinISRGate("orders", 2, 1)), "unknown")
+	assert.Equal(t, "unknown", GateOf(f.Health.MinISRGate("orders", 2, 1)), "missing from the metadata")
 }
 
 func TestTheInheritedMinISRIsTheHighestOfAllLeaders(t *testing.T) {
 	f := NewFixture(t, "1", "2")
 	f.View.Broker(2).Config[state.MinISRConfig] = state.ConfigValue{Value: "3"}
 	f.Stub.Silent = ParseBrokers("2")
-	Expect(t, "one does not answer", f.Health.InheritedMinISR("orders"), 0)
+	assert.Zero(t, f.Health.InheritedMinISR("orders"), "one does not answer")
 	f.Stub.Silent = nil
-	Expect(t, "all answer", f.Health.InheritedMinISR("orders"), 3)
+	assert.Equal(t, 3, f.Health.InheritedMinISR("orders"), "all answer")
 }
 
 func TestNobodyWaitsForABrokerThatWasDownBefore(t *testing.T) {
@@ -128,8 +144,8 @@ func TestNobodyWaitsForABrokerThatWasDownBefore(t *testing.T) {
 	f.View.Broker(3).Alive = false
 	f.Advance(0)
 	h := health.New(f.Session, step.NewJob(f.Session, f.Plan, nil))
-	Expect(t, "gate", GateOf(h.TargetsGate(ParseBrokers("3"))), "targets_alive, lasting")
-	Expect(t, "its replica is lost", h.IsLost(&state.Partition{}, 3), true)
+	assert.Equal(t, "targets_alive, lasting", GateOf(h.TargetsGate(ParseBrokers("3"))))
+	assert.True(t, h.IsLost(&state.Partition{}, 3), "its replica is lost")
 }
 
 func TestAPartitionWithoutALeaderIsNeverHealthy(t *testing.T) {
@@ -137,19 +153,19 @@ func TestAPartitionWithoutALeaderIsNeverHealthy(t *testing.T) {
 	// The last replica stays in the ISR although the partition has no leader.
 	f.Orders.Partitions[0].Leader = state.NoLeader
 	f.Advance(0)
-	Expect(t, "gate", GateOf(f.Health.OutageGate(state.TopicPartition{})), "offline")
-	Expect(t, "brokers that catch up", len(f.Health.CatchingUp), 0)
+	assert.Equal(t, "offline", GateOf(f.Health.OutageGate(state.TopicPartition{})))
+	assert.Empty(t, f.Health.CatchingUp, "brokers that catch up")
 }
 
 func TestTheGateOfAMinISRLooksAtEveryPartition(t *testing.T) {
 	f := NewFixture(t, "1,2 isr=", "1,2 isr=1")
-	ExpectText(t, "after one without a leader", f.Health.MinISRGate("orders", 1, 2), "orders-1")
+	assert.Contains(t, fmt.Sprint(f.Health.MinISRGate("orders", 1, 2)), "orders-1", "after one without a leader")
 }
 
 func TestEligibleLeadersAreUnknownWithoutASnapshot(t *testing.T) {
 	f := NewFixture(t, "1,2 isr=")
 	f.Cluster = noSnapshots{f.Stub}
-	ExpectText(t, "gate", f.Health.MinISRGate("orders", 1, 2), "are unknown")
+	assert.Contains(t, fmt.Sprint(f.Health.MinISRGate("orders", 1, 2)), "are unknown")
 }
 
 // noSnapshots is a cluster on which every request for a full snapshot fails.
@@ -163,78 +179,88 @@ func TestAHoldNamesAllThatItIsAbout(t *testing.T) {
 	f := NewFixture(t, "1", "2")
 	f.SetPartitions("1 isr=", "2 isr=")
 	f.Advance(0)
-	Expect(t, "the first partition", f.Health.OutageGate(state.TopicPartition{}).String(), "orders-0: it lost its leader")
-	ExpectText(t, "the others", f.Health.OutageGate(state.TopicPartition{}).More, "orders-1")
-	Expect(t, "a broker", f.Health.TargetsGate(ParseBrokers("9")).String(), "broker 9 is down, but should get replicas")
+	assert.Equal(t, "orders-0: it lost its leader", f.Health.OutageGate(state.TopicPartition{}).String(),
+		"the first partition")
+	assert.Contains(t, fmt.Sprint(f.Health.OutageGate(state.TopicPartition{}).More), "orders-1", "the others")
+	assert.Equal(t, "broker 9 is down, but should get replicas", f.Health.TargetsGate(ParseBrokers("9")).String(),
+		"a broker")
 }
 
 func TestAReplicaThatFallsBehindAgainGetsANewTimeout(t *testing.T) {
 	for _, between := range []string{"1,2,3", "1,2,3 isr=1,2 offline=3"} {
-		f := NewFixture(t, "1,2,3 isr=1,2")
-		f.SetPartitions(between)
-		f.Advance(time.Hour)
-		f.SetPartitions("1,2,3 isr=1,2")
-		f.Advance(time.Second)
-		Expect(t, between, GateOf(f.Health.CatchingUp[3]), "under_replicated")
+		t.Run(between, func(t *testing.T) {
+			f := NewFixture(t, "1,2,3 isr=1,2")
+			f.SetPartitions(between)
+			f.Advance(time.Hour)
+			f.SetPartitions("1,2,3 isr=1,2")
+			f.Advance(time.Second)
+			assert.Equal(t, "under_replicated", GateOf(f.Health.CatchingUp[3]))
+		})
 	}
 }
 
 func TestGatesCopeWithMissingTopicsAndBrokers(t *testing.T) {
 	f := NewFixture(t, "1,2 isr=")
-	Expect(t, "inherited without leaders", f.Health.InheritedMinISR("orders"), 2)
+	assert.Equal(t, 2, f.Health.InheritedMinISR("orders"), "inherited without leaders")
 	f.Stub.Live.Topics = nil
 	f.Stub.Live.Brokers = nil
 	f.Advance(0)
-	Expect(t, "inherited without brokers", f.Health.InheritedMinISR("orders"), 0)
-	Expect(t, "min ISR", GateOf(f.Health.MinISRGate("orders", 1, 2)), "unknown")
-	Expect(t, "eligible leaders", GateOf(f.Health.EligibleLeadersGate(Orders0)), "min_isr_change")
+	assert.Zero(t, f.Health.InheritedMinISR("orders"), "inherited without brokers")
+	assert.Equal(t, "unknown", GateOf(f.Health.MinISRGate("orders", 1, 2)))
+	assert.Equal(t, "min_isr_change", GateOf(f.Health.EligibleLeadersGate(Orders0)))
 }
 
 func TestTheGateOfTheDefaultMinISR(t *testing.T) {
-	inherited, own := state.ConfigValue{Value: "1", Source: state.SourceCluster}, state.ConfigValue{Value: "1", Source: state.SourceTopic}
+	inherited := state.ConfigValue{Value: "1", Source: state.SourceCluster}
+	own := state.ConfigValue{Value: "1", Source: state.SourceTopic}
 	for name, c := range map[string]struct {
 		live  string
 		has   state.ConfigValue
 		after int
 		want  string
 	}{
-		"stays writable":               {"1,2", inherited, 2, "open"},
-		"would refuse writes":          {"1,2 isr=1", inherited, 2, "min_isr_change"},
-		"has an override":              {"1,2 isr=1", own, 2, "open"},
-		"could inherit it":             {"1,2 isr=1", state.ConfigValue{}, 2, "min_isr_change"},
-		"loses its eligible leaders":   {"1,2 isr= elr=1", own, 2, "min_isr_change, lasting"},
-		"the new default is not known": {"1,2", inherited, 0, "unknown"},
+		"stays writable":               {live: "1,2", has: inherited, after: 2, want: "open"},
+		"would refuse writes":          {live: "1,2 isr=1", has: inherited, after: 2, want: "min_isr_change"},
+		"has an override":              {live: "1,2 isr=1", has: own, after: 2, want: "open"},
+		"could inherit it":             {live: "1,2 isr=1", has: state.ConfigValue{}, after: 2, want: "min_isr_change"},
+		"loses its eligible leaders":   {live: "1,2 isr= elr=1", has: own, after: 2, want: "min_isr_change, lasting"},
+		"the new default is not known": {live: "1,2", has: inherited, after: 0, want: "unknown"},
 	} {
-		f := NewFixture(t, c.live)
-		f.Orders.Config[state.MinISRConfig] = c.has
-		Expect(t, name, GateOf(f.Health.DefaultMinISRGate(c.after)), c.want)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, c.live)
+			f.Orders.Config[state.MinISRConfig] = c.has
+			assert.Equal(t, c.want, GateOf(f.Health.DefaultMinISRGate(c.after)))
+		})
 	}
 
 	f := NewFixture(t, "1,2")
 	f.Cluster = noSnapshots{f.Stub}
-	Expect(t, "without a snapshot", GateOf(f.Health.DefaultMinISRGate(2)), "unknown")
+	assert.Equal(t, "unknown", GateOf(f.Health.DefaultMinISRGate(2)), "without a snapshot")
 }
 
 func TestTheGateOfTheDefaultMinISRUsesTheISRsOfThisRound(t *testing.T) {
 	for name, c := range map[string]struct{ earlier, now, topicNow, want string }{
-		"the ISR has shrunk":     {"1,2", "1,2 isr=1", "orders", "min_isr_change"},
-		"the ISR has grown":      {"1,2 isr=1", "1,2", "orders", "open"},
-		"the topic is new":       {"1,2", "1,2 isr=1", "fares", "min_isr_change"},
-		"the view lacks a topic": {"1,2", "1,2", "fares", "unknown"},
+		"the ISR has shrunk":     {earlier: "1,2", now: "1,2 isr=1", topicNow: "orders", want: "min_isr_change"},
+		"the ISR has grown":      {earlier: "1,2 isr=1", now: "1,2", topicNow: "orders", want: "open"},
+		"the topic is new":       {earlier: "1,2", now: "1,2 isr=1", topicNow: "fares", want: "min_isr_change"},
+		"the view lacks a topic": {earlier: "1,2", now: "1,2", topicNow: "fares", want: "unknown"},
 	} {
-		earlier := NewFixture(t, c.earlier)
-		earlier.Orders.Config[state.MinISRConfig] = state.ConfigValue{Value: "1", Source: state.SourceCluster}
-		f := NewFixture(t, c.now)
-		f.Orders.Name = c.topicNow
-		f.Health.SetSnapshotWithELR(earlier.View)
-		f.Advance(time.Second)
-		Expect(t, name, GateOf(f.Health.DefaultMinISRGate(2)), c.want)
+		t.Run(name, func(t *testing.T) {
+			earlier := NewFixture(t, c.earlier)
+			earlier.Orders.Config[state.MinISRConfig] = state.ConfigValue{Value: "1", Source: state.SourceCluster}
+			f := NewFixture(t, c.now)
+			f.Orders.Name = c.topicNow
+			f.Health.SetSnapshotWithELR(earlier.View)
+			f.Advance(time.Second)
+			assert.Equal(t, c.want, GateOf(f.Health.DefaultMinISRGate(2)))
+		})
 	}
 }
 
 func TestAHoldOfAMinISRNamesThePartitionThatWouldAcceptWrites(t *testing.T) {
 	f := NewFixture(t, "4,5", "1,2 isr=1")
-	ExpectText(t, "gate", f.Health.MinISRHoldGate("orders", 2, 1), "orders-1: its replica on broker 2 is out of sync")
+	assert.Contains(t, fmt.Sprint(f.Health.MinISRHoldGate("orders", 2, 1)),
+		"orders-1: its replica on broker 2 is out of sync")
 }
 
 func TestAPartitionThatTheRunCreatedCanHaveAnOutage(t *testing.T) {
@@ -244,12 +270,14 @@ func TestAPartitionThatTheRunCreatedCanHaveAnOutage(t *testing.T) {
 		"has never had a leader":  {"1,2 isr=", "1,2 isr=", "open"},
 		"has never been in sync":  {"1,2 isr=1", "1,2 isr=1", "open"},
 	} {
-		f := NewFixture(t, "4,5")
-		f.SetPartitions("4,5", c.first)
-		f.Advance(time.Second)
-		Expect(t, name+", when it is new", GateOf(f.Health.OutageGate(state.TopicPartition{})), "open")
-		f.SetPartitions("4,5", c.later)
-		f.Advance(time.Hour)
-		Expect(t, name, GateOf(f.Health.OutageGate(state.TopicPartition{})), c.want)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "4,5")
+			f.SetPartitions("4,5", c.first)
+			f.Advance(time.Second)
+			assert.Equal(t, "open", GateOf(f.Health.OutageGate(state.TopicPartition{})), "when it is new")
+			f.SetPartitions("4,5", c.later)
+			f.Advance(time.Hour)
+			assert.Equal(t, c.want, GateOf(f.Health.OutageGate(state.TopicPartition{})))
+		})
 	}
 }

@@ -3,6 +3,9 @@ package kinds
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/internal/step"
 	"ballast/apply/temporary"
@@ -15,7 +18,7 @@ import (
 func planConfig(f *Fixture, c plans.StepConfig) (*SetConfig, *step.Task) {
 	k := NewSetConfig(f.Session, f.Job, f.Health, f.Settings)
 	t := TaskOf(k, &plans.Step{Topic: "orders", Config: []plans.StepConfig{c}})
-	f.Must(k.Read([]*step.Task{t}))
+	require.NoError(f.T, k.Read([]*step.Task{t}))
 	return k, t
 }
 
@@ -24,19 +27,21 @@ func TestTheGateOfADeclaredMinISR(t *testing.T) {
 		override, planned *string
 		inherited, want   string
 	}{
-		"enough in sync":        {new("2"), nil, "3", "open"},
-		"too few in sync":       {new("3"), nil, "2", "min_isr_change"},
-		"the default has risen": {nil, new("2"), "3", "min_isr_change"},
-		"only the plan has it":  {nil, new("2"), "", "open"},
-		"an unknown default":    {nil, nil, "", "unknown"},
+		"enough in sync":        {override: new("2"), inherited: "3", want: "open"},
+		"too few in sync":       {override: new("3"), inherited: "2", want: "min_isr_change"},
+		"the default has risen": {planned: new("2"), inherited: "3", want: "min_isr_change"},
+		"only the plan has it":  {planned: new("2"), want: "open"},
+		"an unknown default":    {want: "unknown"},
 	} {
-		f := NewFixture(t, "1,2,3 isr=1,2")
-		f.Show(temporary.BrokerKey(1, state.MinISRConfig), c.inherited)
-		f.Changes["orders"] = &plans.Change{Config: []plans.ConfigChange{{Name: state.MinISRConfig, After: c.planned}}}
-		k, change := planConfig(f, plans.StepConfig{Name: state.MinISRConfig, After: c.override})
-		Expect(t, name, GateOf(k.Gate(change)), c.want)
-		k.shown = nil
-		Expect(t, name+", before a reading", GateOf(k.Gate(change)), "open")
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2,3 isr=1,2")
+			f.Show(temporary.BrokerKey(1, state.MinISRConfig), c.inherited)
+			f.Changes["orders"] = &plans.Change{Config: []plans.ConfigChange{{Name: state.MinISRConfig, After: c.planned}}}
+			k, change := planConfig(f, plans.StepConfig{Name: state.MinISRConfig, After: c.override})
+			assert.Equal(t, c.want, GateOf(k.Gate(change)))
+			k.shown = nil
+			assert.Equal(t, "open", GateOf(k.Gate(change)), "before a reading")
+		})
 	}
 }
 
@@ -48,24 +53,56 @@ func TestADeclaredMinISRReplacesAHold(t *testing.T) {
 		end      step.Status
 		replaced bool
 	}{
-		"the held value":  {plans.StepConfig{Name: state.MinISRConfig, After: new("1")}, step.StageCompleted, "keep", step.Succeeded, true},
-		"it fails":        {plans.StepConfig{Name: state.MinISRConfig, After: new("1")}, step.StageCompleted, "keep", step.Failed, false},
-		"the prior value": {plans.StepConfig{Name: state.MinISRConfig, Before: new("3")}, step.StageCompleted, "keep", step.Succeeded, false},
-		"another value":   {plans.StepConfig{Name: state.MinISRConfig, After: new("3")}, step.StageNotStarted, "keep", step.Failed, false},
-		"another config":  {plans.StepConfig{Name: state.RetentionMs}, step.StageCompleted, "restore", step.Succeeded, false},
+		"the held value": {
+			config:   plans.StepConfig{Name: state.MinISRConfig, After: new("1")},
+			stage:    step.StageCompleted,
+			wanted:   "keep",
+			end:      step.Succeeded,
+			replaced: true,
+		},
+		"it fails": {
+			config:   plans.StepConfig{Name: state.MinISRConfig, After: new("1")},
+			stage:    step.StageCompleted,
+			wanted:   "keep",
+			end:      step.Failed,
+			replaced: false,
+		},
+		"the prior value": {
+			config:   plans.StepConfig{Name: state.MinISRConfig, Before: new("3")},
+			stage:    step.StageCompleted,
+			wanted:   "keep",
+			end:      step.Succeeded,
+			replaced: false,
+		},
+		"another value": {
+			config:   plans.StepConfig{Name: state.MinISRConfig, After: new("3")},
+			stage:    step.StageNotStarted,
+			wanted:   "keep",
+			end:      step.Failed,
+			replaced: false,
+		},
+		"another config": {
+			config:   plans.StepConfig{Name: state.RetentionMs},
+			stage:    step.StageCompleted,
+			wanted:   "restore",
+			end:      step.Succeeded,
+			replaced: false,
+		},
 	} {
-		f := NewFixture(t, "1,2,3")
-		f.Changes["orders"] = &plans.Change{Config: []plans.ConfigChange{{Name: c.config.Name}}}
-		f.LeftBehind(OrdersMinISR, "1")
-		k, change := planConfig(f, c.config)
-		Expect(t, name, k.Check(change).Stage, c.stage)
-		Expect(t, name, GateOf(k.Gate(change)), "open")
-		Expect(t, name, WantedBy(k, OrdersMinISR), c.wanted)
-		change.Status = c.end
-		f.Must(k.Ended([]*step.Task{change}))
-		Expect(t, name+", after its end", WantedBy(k, OrdersMinISR), "restore")
-		Expect(t, name+", forgotten", len(f.Recorded.Settings) == 0, c.replaced)
-		Expect(t, name+", used by the gates", f.Health.MinISR["orders"] == 1, c.replaced)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2,3")
+			f.Changes["orders"] = &plans.Change{Config: []plans.ConfigChange{{Name: c.config.Name}}}
+			f.LeftBehind(OrdersMinISR, "1")
+			k, change := planConfig(f, c.config)
+			assert.Equal(t, c.stage, k.Check(change).Stage)
+			assert.Equal(t, "open", GateOf(k.Gate(change)))
+			assert.Equal(t, c.wanted, WantedBy(k, OrdersMinISR))
+			change.Status = c.end
+			require.NoError(t, k.Ended([]*step.Task{change}))
+			assert.Equal(t, "restore", WantedBy(k, OrdersMinISR), "after its end")
+			assert.Equal(t, c.replaced, len(f.Recorded.Settings) == 0, "forgotten")
+			assert.Equal(t, c.replaced, f.Health.MinISR["orders"] == 1, "used by the gates")
+		})
 	}
 }
 
@@ -74,17 +111,17 @@ func TestAHoldDoesNotHideAChangeByOthers(t *testing.T) {
 	f.LeftBehind(OrdersMinISR, "1")
 	f.Show(OrdersMinISR, "4")
 	k, change := planConfig(f, plans.StepConfig{Name: state.MinISRConfig, After: new("3")})
-	Expect(t, "stage", k.Check(change).Stage, step.StageConflict)
+	assert.Equal(t, step.StageConflict, k.Check(change).Stage)
 }
 
 func TestConsentToAConfigIsForOneTopic(t *testing.T) {
 	f := NewFixture(t, "1")
 	f.Changes["orders"] = &plans.Change{Topic: "orders", Action: plans.Update}
 	k, change := planConfig(f, plans.StepConfig{Name: state.RetentionMs})
-	ExpectText(t, "the same", k.Unconsented(change.Step, f.Stub.Live), "")
+	assert.Empty(t, k.Unconsented(change.Step, f.Stub.Live), "the same")
 	f.Orders.ID = "second"
-	ExpectText(t, "another one", k.Unconsented(change.Step, f.Stub.Live), "created again")
-	ExpectText(t, "none", k.Unconsented(change.Step, &state.Snapshot{}), "no longer shows")
+	assert.Contains(t, k.Unconsented(change.Step, f.Stub.Live), "created again", "another one")
+	assert.Contains(t, k.Unconsented(change.Step, &state.Snapshot{}), "no longer shows", "none")
 }
 
 func TestAMinISRThatBallastCannotReadIsNotWaitedFor(t *testing.T) {
@@ -92,15 +129,20 @@ func TestAMinISRThatBallastCannotReadIsNotWaitedFor(t *testing.T) {
 		unread state.Unread
 		want   string
 	}{
-		"broker configs are denied":    {state.Unread{What: state.PartBrokerConfig, Cause: state.CauseUnauthorized}, "unknown, lasting"},
+		"broker configs are denied": {
+			state.Unread{What: state.PartBrokerConfig, Cause: state.CauseUnauthorized},
+			"unknown, lasting",
+		},
 		"broker configs get no answer": {state.Unread{What: state.PartBrokerConfig, Cause: state.CauseTimeout}, "unknown"},
 		"something else is denied":     {state.Unread{What: state.PartELR, Cause: state.CauseUnauthorized}, "unknown"},
 	} {
-		f := NewFixture(t, "1,2")
-		f.Initial.Unread = []state.Unread{c.unread}
-		f.Show(temporary.BrokerKey(1, state.MinISRConfig), "")
-		f.Changes["orders"] = &plans.Change{Config: []plans.ConfigChange{{Name: state.MinISRConfig}}}
-		k, change := planConfig(f, plans.StepConfig{Name: state.MinISRConfig})
-		Expect(t, name, GateOf(k.Gate(change)), c.want)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			f.Initial.Unread = []state.Unread{c.unread}
+			f.Show(temporary.BrokerKey(1, state.MinISRConfig), "")
+			f.Changes["orders"] = &plans.Change{Config: []plans.ConfigChange{{Name: state.MinISRConfig}}}
+			k, change := planConfig(f, plans.StepConfig{Name: state.MinISRConfig})
+			assert.Equal(t, c.want, GateOf(k.Gate(change)))
+		})
 	}
 }

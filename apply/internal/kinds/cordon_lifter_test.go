@@ -5,9 +5,13 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/internal/session"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // brokerOneRefuses is a cluster in which the configs of broker 1 cannot be changed.
@@ -27,10 +31,10 @@ func TestOneFailingBrokerDoesNotKeepOtherCordonsLifted(t *testing.T) {
 	c := newCordonLifter(f.Session, f.Plan)
 	c.declared = ParseBrokers("1,2")
 
-	f.Must(c.restore(nil))
-	ExpectText(t, "still lifted", c.lifted(), "[1]")
-	ExpectText(t, "failure", c.failure, "refused")
-	Expect(t, "accepted writes", f.Stub.Writes, 1)
-	Expect(t, "broker 1 is retried at once", c.canWrite(1), false)
-	ExpectText(t, "at the end", c.restoreAll(), "broker 1 stays lifted until the next apply: refused")
+	require.NoError(t, c.restore(nil))
+	assert.Equal(t, given.On(1), c.lifted(), "still lifted")
+	require.ErrorContains(t, c.failure, "refused")
+	assert.Equal(t, 1, f.Stub.Writes, "accepted writes")
+	assert.False(t, c.canWrite(1), "broker 1 is retried at once")
+	require.ErrorContains(t, c.restoreAll(), "broker 1 stays lifted until the next apply: refused", "at the end")
 }

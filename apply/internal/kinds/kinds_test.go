@@ -3,8 +3,12 @@ package kinds
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
@@ -22,23 +26,25 @@ func TestTheStageOfAConfig(t *testing.T) {
 		live, silent     string
 		change, creation step.Stage
 	}{
-		"old value":   {"1", "", step.StageNotStarted, step.StageConflict},
-		"new value":   {"2", "", step.StageCompleted, step.StageCompleted},
-		"third value": {"3", "", step.StageConflict, step.StageConflict},
-		"no answer":   {"2", "1,2,3,4,5", step.StageUnknown, step.StageUnknown},
+		"old value":   {live: "1", change: step.StageNotStarted, creation: step.StageConflict},
+		"new value":   {live: "2", change: step.StageCompleted, creation: step.StageCompleted},
+		"third value": {live: "3", change: step.StageConflict, creation: step.StageConflict},
+		"no answer":   {live: "2", silent: "1,2,3,4,5", change: step.StageUnknown, creation: step.StageUnknown},
 	} {
-		f := NewFixture(t, "1,2")
-		f.SetConfig(state.RetentionMs, c.live)
-		f.Stub.Silent = ParseBrokers(c.silent)
-		s := StepTo("", "1,2")
-		s.Config = []plans.StepConfig{{Name: state.RetentionMs, Before: new("1"), After: new("2")}}
-		stageOf := func(k step.Kind) step.Stage {
-			tasks := k.Tasks([]*plans.Step{s})
-			f.Must(k.Read(tasks))
-			return k.Check(tasks[0]).Stage
-		}
-		Expect(t, name, stageOf(NewSetConfig(f.Session, f.Job, f.Health, f.Settings)), c.change)
-		Expect(t, name+" of a new topic", stageOf(NewCreateTopic(f.Session, f.Health, f.Disks, f.Settings)), c.creation)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			f.SetConfig(state.RetentionMs, c.live)
+			f.Stub.Silent = ParseBrokers(c.silent)
+			s := StepTo("", "1,2")
+			s.Config = []plans.StepConfig{{Name: state.RetentionMs, Before: new("1"), After: new("2")}}
+			stageOf := func(k step.Kind) step.Stage {
+				tasks := k.Tasks([]*plans.Step{s})
+				require.NoError(t, k.Read(tasks))
+				return k.Check(tasks[0]).Stage
+			}
+			assert.Equal(t, c.change, stageOf(NewSetConfig(f.Session, f.Job, f.Health, f.Settings)))
+			assert.Equal(t, c.creation, stageOf(NewCreateTopic(f.Session, f.Health, f.Disks, f.Settings)), "of a new topic")
+		})
 	}
 }
 
@@ -55,12 +61,14 @@ func TestTheStageAndGateOfNewPartitions(t *testing.T) {
 		"1,2; 3,5":      {step.StageConflict, "open"},
 		"1,2; 3,4; 3,4": {step.StageConflict, "open"},
 	} {
-		f := NewFixture(t, strings.Split(live, ";")...)
-		k := NewAddPartitions(f.Session, f.Health, f.Disks)
-		step := StepTo("", "3,4")
-		step.Moves[0].Partition = 1
-		Expect(t, live, k.Check(TaskOf(k, step)).Stage, want.stage)
-		Expect(t, live, GateOf(k.Gate(TaskOf(k, step))), want.gate)
+		t.Run(live, func(t *testing.T) {
+			f := NewFixture(t, strings.Split(live, ";")...)
+			k := NewAddPartitions(f.Session, f.Health, f.Disks)
+			step := StepTo("", "3,4")
+			step.Moves[0].Partition = 1
+			assert.Equal(t, want.stage, k.Check(TaskOf(k, step)).Stage)
+			assert.Equal(t, want.gate, GateOf(k.Gate(TaskOf(k, step))))
+		})
 	}
 }
 
@@ -76,11 +84,13 @@ func TestTheStageAndGateOfAnElection(t *testing.T) {
 		"1,2,3 adding=3":      {step.StageNotStarted, "foreign_move"},
 		"1,3":                 {step.StageConflict, "foreign_move"},
 	} {
-		f := NewFixture(t, live)
-		k := NewElectLeaders(f.Session, f.Health, f.LeaderChanges)
-		election := TaskOf(k, StepTo("1,2", "1,2"))
-		Expect(t, live, k.Check(election).Stage, want.stage)
-		Expect(t, live, GateOf(k.Gate(election)), want.gate)
+		t.Run(live, func(t *testing.T) {
+			f := NewFixture(t, live)
+			k := NewElectLeaders(f.Session, f.Health, f.LeaderChanges)
+			election := TaskOf(k, StepTo("1,2", "1,2"))
+			assert.Equal(t, want.stage, k.Check(election).Stage)
+			assert.Equal(t, want.gate, GateOf(k.Gate(election)))
+		})
 	}
 }
 
@@ -96,11 +106,13 @@ func TestTheStageOfACLs(t *testing.T) {
 		"one broker lags": {[]brokerACLs{{acls: acls}, {}}, step.StageNotStarted, step.StageNotStarted},
 		"no answer":       {[]brokerACLs{{err: errors.New("timeout")}}, step.StageUnknown, step.StageUnknown},
 	} {
-		k := &ChangeACLs{shown: c.shown}
-		change := TaskOf(k, &plans.Step{ACLs: acls})
-		Expect(t, name+", grant", k.Check(change).Stage, c.grant)
-		k.revokes = true
-		Expect(t, name+", revoke", k.Check(change).Stage, c.revoke)
+		t.Run(name, func(t *testing.T) {
+			k := &ChangeACLs{shown: c.shown}
+			change := TaskOf(k, &plans.Step{ACLs: acls})
+			assert.Equal(t, c.grant, k.Check(change).Stage, "grant")
+			k.revokes = true
+			assert.Equal(t, c.revoke, k.Check(change).Stage, "revoke")
+		})
 	}
 }
 
@@ -117,16 +129,16 @@ func TestEachReasonToKeepATopic(t *testing.T) {
 		"may hold records":       func(f *Fixture, _ *plans.Step) { f.Stub.LogOffsets = nil },
 		"has records":            func(f *Fixture, _ *plans.Step) { f.Stub.LogOffsets[0] = state.Offsets{Latest: 1} },
 	} {
-		f := NewFixture(t, "1")
-		f.Orders.Partitions[0].Size.Bytes = 0
-		f.Stub.LogOffsets = map[int32]state.Offsets{0: {}}
-		k := NewDeleteTopic(f.Session, f.Job)
-		step := &plans.Step{Topic: "orders", MaxBytes: new(int64(0))}
-		Expect(t, "an empty topic", k.Unconsented(step, f.Stub.Live), "")
-		change(f, step)
-		if got := k.Unconsented(step, f.Stub.Live); !strings.Contains(got, why) {
-			t.Errorf("got %q, want %q", got, why)
-		}
+		t.Run(why, func(t *testing.T) {
+			f := NewFixture(t, "1")
+			f.Orders.Partitions[0].Size.Bytes = 0
+			f.Stub.LogOffsets = map[int32]state.Offsets{0: {}}
+			k := NewDeleteTopic(f.Session, f.Job)
+			step := &plans.Step{Topic: "orders", MaxBytes: new(int64(0))}
+			assert.Empty(t, k.Unconsented(step, f.Stub.Live), "an empty topic")
+			change(f, step)
+			assert.Contains(t, k.Unconsented(step, f.Stub.Live), why)
+		})
 	}
 }
 
@@ -137,15 +149,17 @@ func TestConfigsThatWereNotReadDecideNothing(t *testing.T) {
 	change := NewSetConfig(f.Session, f.Job, f.Health, f.Settings)
 	unread := TaskOf(change, s)
 	admitted, err := change.Admit([]*step.Task{unread})
-	f.Must(err)
-	Expect(t, "admitted", len(admitted), 0)
-	Expect(t, "not read", change.Check(unread).Stage, step.StageNotStarted)
+	require.NoError(t, err)
+	assert.Empty(t, admitted)
+	assert.Equal(t, step.StageNotStarted, change.Check(unread).Stage, "not read")
 
-	change.shown = map[temporary.Key]session.Reading{OrdersMinISR: {Observed: temporary.Observed{Known: true, Deleted: true}}}
+	change.shown = map[temporary.Key]session.Reading{
+		OrdersMinISR: {Observed: temporary.Observed{Known: true, Deleted: true}},
+	}
 	creation := NewCreateTopic(f.Session, f.Health, f.Disks, f.Settings)
 	creation.shown = change.shown
-	Expect(t, "a broker lacks the topic", change.Check(unread).Stage, step.StageUnknown)
-	Expect(t, "a broker lacks the new topic", creation.Check(unread).Stage, step.StageUnknown)
+	assert.Equal(t, step.StageUnknown, change.Check(unread).Stage, "a broker lacks the topic")
+	assert.Equal(t, step.StageUnknown, creation.Check(unread).Stage, "a broker lacks the new topic")
 }
 
 func TestACreatedTopicBelowItsMinISRClosesTheGate(t *testing.T) {
@@ -154,31 +168,33 @@ func TestACreatedTopicBelowItsMinISRClosesTheGate(t *testing.T) {
 		inherited, want string
 		end             step.Status
 	}{
-		"declared":            {new("3"), "1", "min_isr", step.Succeeded},
-		"enough in sync":      {new("2"), "3", "open", step.Succeeded},
-		"inherited":           {nil, "3", "min_isr", step.Succeeded},
-		"the creation failed": {new("3"), "3", "open", step.Failed},
+		"declared":            {declared: new("3"), inherited: "1", want: "min_isr", end: step.Succeeded},
+		"enough in sync":      {declared: new("2"), inherited: "3", want: "open", end: step.Succeeded},
+		"inherited":           {inherited: "3", want: "min_isr", end: step.Succeeded},
+		"the creation failed": {declared: new("3"), inherited: "3", want: "open", end: step.Failed},
 	} {
-		f := NewFixture(t, "1,2,3")
-		for _, b := range f.Initial.Brokers {
-			b.Config[state.MinISRConfig] = state.ConfigValue{Value: c.inherited, Source: state.SourceCluster}
-		}
-		f.Health = health.New(f.Session, f.Job)
-		k := NewCreateTopic(f.Session, f.Health, f.Disks, f.Settings)
-		s := &plans.Step{Topic: "payments"}
-		if c.declared != nil {
-			s.Config = []plans.StepConfig{{Name: state.MinISRConfig, After: c.declared}}
-		}
-		creation := TaskOf(k, s)
-		creation.Status = c.end
-		f.Must(k.Ended([]*step.Task{creation}))
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2,3")
+			for _, b := range f.Initial.Brokers {
+				b.Config[state.MinISRConfig] = state.ConfigValue{Value: c.inherited, Source: state.SourceCluster}
+			}
+			f.Health = health.New(f.Session, f.Job)
+			k := NewCreateTopic(f.Session, f.Health, f.Disks, f.Settings)
+			s := &plans.Step{Topic: "payments"}
+			if c.declared != nil {
+				s.Config = []plans.StepConfig{{Name: state.MinISRConfig, After: c.declared}}
+			}
+			creation := TaskOf(k, s)
+			creation.Status = c.end
+			require.NoError(t, k.Ended([]*step.Task{creation}))
 
-		partitions := []state.Partition{ParsePartition("1,2,3")}
-		f.Stub.Live.Topics = append(f.Stub.Live.Topics, state.Topic{Name: s.Topic, Partitions: partitions})
-		f.Advance(0)
-		partitions[0] = ParsePartition("1,2,3 isr=1,2")
-		f.Advance(0)
-		Expect(t, name, GateOf(f.Health.OutageGate(state.TopicPartition{})), c.want)
+			partitions := []state.Partition{ParsePartition("1,2,3")}
+			f.Stub.Live.Topics = append(f.Stub.Live.Topics, state.Topic{Name: s.Topic, Partitions: partitions})
+			f.Advance(0)
+			partitions[0] = ParsePartition("1,2,3 isr=1,2")
+			f.Advance(0)
+			assert.Equal(t, c.want, GateOf(f.Health.OutageGate(state.TopicPartition{})))
+		})
 	}
 }
 
@@ -187,9 +203,9 @@ func TestAllowRemoteCoversTieredStorage(t *testing.T) {
 	k := NewDeleteTopic(f.Session, f.Job)
 	step := &plans.Step{Topic: "orders", MaxBytes: new(int64(100)), AllowRemote: true}
 	f.SetConfig(state.RemoteStorage, "true")
-	Expect(t, "tiered", k.whyNotDeletable(step, f.View.Snapshot), "")
+	assert.Empty(t, k.whyNotDeletable(step, f.View.Snapshot), "tiered")
 	f.Orders.Config = nil
-	Expect(t, "unknown", k.whyNotDeletable(step, f.View.Snapshot), "")
+	assert.Empty(t, k.whyNotDeletable(step, f.View.Snapshot), "unknown")
 }
 
 func TestNewPartitionsWaitOnlyWhileThatCanHelp(t *testing.T) {
@@ -197,15 +213,15 @@ func TestNewPartitionsWaitOnlyWhileThatCanHelp(t *testing.T) {
 	k := NewAddPartitions(f.Session, f.Health, f.Disks)
 	growth := TaskOf(k, StepTo("", "3,4"))
 	growth.WaitFor(k.Gate(growth), f.View.At)
-	Expect(t, "metadata can lag", GateOf(k.Gate(growth)), "topic_still")
-	ExpectText(t, "reason", k.Gate(growth), "orders-0: it has 1 replica")
+	assert.Equal(t, "topic_still", GateOf(k.Gate(growth)), "metadata can lag")
+	assert.Contains(t, fmt.Sprint(k.Gate(growth)), "orders-0: it has 1 replica", "reason")
 	f.Advance(state.LagTimeout)
-	Expect(t, "later", GateOf(k.Gate(growth)), "topic_still, lasting")
+	assert.Equal(t, "topic_still, lasting", GateOf(k.Gate(growth)), "later")
 	f.SetPartitions("1,2 adding=2")
 	f.Recorded.Moves[Orders0] = plans.Move{}
-	Expect(t, "during a move of ours", GateOf(k.Gate(growth)), "topic_still")
+	assert.Equal(t, "topic_still", GateOf(k.Gate(growth)), "during a move of ours")
 	f.SetPartitions()
-	Expect(t, "no partitions", k.Check(growth), step.TopicMissing)
+	assert.Equal(t, step.TopicMissing, k.Check(growth), "no partitions")
 }
 
 func TestElectionsWaitForTheirTurn(t *testing.T) {
@@ -216,13 +232,13 @@ func TestElectionsWaitForTheirTurn(t *testing.T) {
 	f.Admitted(k) // an interval begins with its first election
 	for _, want := range []int{1, 0, 1} {
 		f.Advance(f.Limits.Elections.Every.Duration() / 2)
-		Expect(t, "elections", f.Admitted(k, election, election), want)
+		assert.Equal(t, want, f.Admitted(k, election, election), "elections")
 	}
 	f.View.Alive[1] = false
-	Expect(t, "down, but still in the ISR", GateOf(k.Gate(election)), "in_sync")
+	assert.Equal(t, "in_sync", GateOf(k.Gate(election)), "down, but still in the ISR")
 	f.SetPartitions("3,4")
 	election.Turn = step.AwaitsTask
-	Expect(t, "before its move", k.Check(election), step.NotStarted)
+	assert.Equal(t, step.NotStarted, k.Check(election), "before its move")
 }
 
 func TestOneBrokerThatLagsDoesNotFailAGrant(t *testing.T) {
@@ -231,16 +247,16 @@ func TestOneBrokerThatLagsDoesNotFailAGrant(t *testing.T) {
 	k := NewGrant(f.Session, f.Job)
 	grant := TaskOf(k, &plans.Step{ACLs: acls})
 	grant.Turn = step.AwaitsTask
-	f.Must(k.Read([]*step.Task{grant, {Postponed: true}}))
-	Expect(t, "reads before its turn", len(k.shown), 0)
-	Expect(t, "before its turn", k.Check(grant), step.NotStarted)
+	require.NoError(t, k.Read([]*step.Task{grant, {Postponed: true}}))
+	assert.Empty(t, k.shown, "reads before its turn")
+	assert.Equal(t, step.NotStarted, k.Check(grant), "before its turn")
 
 	grant.Turn = step.Next
 	grant.Status = step.Submitted
 	k.shown = []brokerACLs{{acls: acls}, {}}
-	Expect(t, "one broker shows it", k.Check(grant).Stage, step.StageLate)
+	assert.Equal(t, step.StageLate, k.Check(grant).Stage, "one broker shows it")
 	k.shown = []brokerACLs{{}, {}}
-	Expect(t, "no broker shows it", k.Check(grant).Stage, step.StageNotStarted)
+	assert.Equal(t, step.StageNotStarted, k.Check(grant).Stage, "no broker shows it")
 }
 
 func TestADrainGoesOnWithoutACordonThatSomethingKeepsRemoving(t *testing.T) {
@@ -249,26 +265,46 @@ func TestADrainGoesOnWithoutACordonThatSomethingKeepsRemoving(t *testing.T) {
 		atFirst, later               step.Stage
 		warning                      string
 	}{
-		"it is removed":          {true, true, false, step.StageNotStarted, step.StageCompleted, "does not show its cordon"},
-		"it stays":               {true, true, true, step.StageCompleted, step.StageCompleted, ""},
-		"it was not accepted":    {true, false, false, step.StageNotStarted, step.StageNotStarted, ""},
-		"an uncordon is ignored": {false, true, true, step.StageNotStarted, step.StageNotStarted, ""},
+		"it is removed": {
+			cordon:   true,
+			accepted: true,
+			atFirst:  step.StageNotStarted,
+			later:    step.StageCompleted,
+			warning:  "does not show its cordon",
+		},
+		"it stays": {
+			cordon:     true,
+			accepted:   true,
+			isCordoned: true,
+			atFirst:    step.StageCompleted,
+			later:      step.StageCompleted,
+		},
+		"it was not accepted": {cordon: true, atFirst: step.StageNotStarted, later: step.StageNotStarted},
+		"an uncordon is ignored": {
+			accepted: true, isCordoned: true, atFirst: step.StageNotStarted, later: step.StageNotStarted,
+		},
 	} {
-		f := NewFixture(t, "1")
-		k := NewCordon(f.Session, f.Disks)
-		task := TaskOf(k, &plans.Step{Broker: new(state.BrokerID(1)), Cordon: &c.cordon})
-		if c.accepted {
-			task.Reply = step.Confirmed
-		}
-		if c.isCordoned {
-			f.Show(cordonKey(task), allLogDirs)
-		}
-		f.Must(k.Read([]*step.Task{task}))
-		Expect(t, name, k.Check(task).Stage, c.atFirst)
-		task.MismatchSince = f.View.At
-		f.Advance(state.LagTimeout)
-		Expect(t, name+", later", k.Check(task).Stage, c.later)
-		ExpectText(t, name, f.Said(event.Warning), c.warning)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1")
+			k := NewCordon(f.Session, f.Disks)
+			task := TaskOf(k, &plans.Step{Broker: new(state.BrokerID(1)), Cordon: &c.cordon})
+			if c.accepted {
+				task.Reply = step.Confirmed
+			}
+			if c.isCordoned {
+				f.Show(cordonKey(task), allLogDirs)
+			}
+			require.NoError(t, k.Read([]*step.Task{task}))
+			assert.Equal(t, c.atFirst, k.Check(task).Stage)
+			task.MismatchSince = f.View.At
+			f.Advance(state.LagTimeout)
+			assert.Equal(t, c.later, k.Check(task).Stage, "later")
+			if got := f.Said(event.Warning); c.warning == "" {
+				assert.Empty(t, got)
+			} else {
+				assert.Contains(t, got, c.warning)
+			}
+		})
 	}
 }
 
@@ -278,21 +314,23 @@ func TestADrainRecordsTheListOfCordonsThatItExtends(t *testing.T) {
 	k := NewCordon(f.Session, f.Disks)
 	task := TaskOf(k, &plans.Step{Broker: new(state.BrokerID(1)), Cordon: new(true)})
 	f.Show(cordonKey(task), "/b")
-	f.Must(k.Read([]*step.Task{task}))
-	Expect(t, "admitted", f.Admitted(k, task), 1)
-	Expect(t, "record", f.Recorded.Last.Kind, journal.KindCordons)
-	Expect(t, "list", f.Recorded.Cordons[1], "/b")
+	require.NoError(t, k.Read([]*step.Task{task}))
+	assert.Equal(t, 1, f.Admitted(k, task))
+	assert.Equal(t, journal.KindCordons, f.Recorded.Last.Kind)
+	assert.Equal(t, "/b", f.Recorded.Cordons[1], "list")
 }
 
 func TestAListOfCordonsStaysIfTheLogDirsAreUnknown(t *testing.T) {
 	for name, cordon := range map[string]bool{"cordon": true, "uncordon": false} {
-		f := NewFixture(t, "1")
-		delete(f.Disks.Dirs, 1)
-		k := NewCordon(f.Session, f.Disks)
-		task := TaskOf(k, &plans.Step{Broker: new(state.BrokerID(1)), Cordon: &cordon})
-		f.Show(cordonKey(task), "/a")
-		f.Must(k.Read([]*step.Task{task}))
-		Expect(t, name, k.Check(task).Stage, step.StageConflict)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1")
+			delete(f.Disks.Dirs, 1)
+			k := NewCordon(f.Session, f.Disks)
+			task := TaskOf(k, &plans.Step{Broker: new(state.BrokerID(1)), Cordon: &cordon})
+			f.Show(cordonKey(task), "/a")
+			require.NoError(t, k.Read([]*step.Task{task}))
+			assert.Equal(t, step.StageConflict, k.Check(task).Stage)
+		})
 	}
 }
 
@@ -310,15 +348,17 @@ func TestADemotionOnlyReordersAndElectsAReplicaInSync(t *testing.T) {
 		"other replicas":                {partition: "1,2,3", gate: "replicas_changed"},
 		"a move that does not show yet": {partition: "1,2", isMoved: true, gate: "replicas_changed"},
 	} {
-		f := NewFixture(t, c.partition)
-		if c.isOurs {
-			f.Recorded.Moves[Orders0] = StepTo("2", "1,2").Moves[0]
-		}
-		if c.isMoved {
-			f.Recorded.Outcomes[journal.MoveRequest(plans.Reassign, "orders", 0)] = journal.Accepted
-		}
-		k := NewDemote(f.Session, f.Job, f.Health, f.LeaderChanges)
-		blocker := cmp.Or(k.Gate(k.Tasks([]*plans.Step{StepTo("1,2", "2,1")})[0]), &event.Blocker{})
-		Expect(t, name, blocker.Gate, c.gate)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, c.partition)
+			if c.isOurs {
+				f.Recorded.Moves[Orders0] = StepTo("2", "1,2").Moves[0]
+			}
+			if c.isMoved {
+				f.Recorded.Outcomes[journal.MoveRequest(plans.Reassign, "orders", 0)] = journal.Accepted
+			}
+			k := NewDemote(f.Session, f.Job, f.Health, f.LeaderChanges)
+			blocker := cmp.Or(k.Gate(k.Tasks([]*plans.Step{StepTo("1,2", "2,1")})[0]), &event.Blocker{})
+			assert.Equal(t, c.gate, blocker.Gate)
+		})
 	}
 }

@@ -3,15 +3,20 @@ package kinds
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 const (
@@ -42,7 +47,9 @@ func (c *withDefaults) AddValues(_ context.Context, s *state.Snapshot, _ []*stat
 	return nil
 }
 
-func (c *withDefaults) ValuesFrom(_ context.Context, id state.BrokerID, _ *state.ValueKind) (map[string]map[string]string, error) {
+func (c *withDefaults) ValuesFrom(
+	_ context.Context, id state.BrokerID, _ *state.ValueKind,
+) (map[string]map[string]string, error) {
 	c.asked.Add(1)
 	if int(id) > len(c.shown) {
 		return nil, errors.New("no answer")
@@ -68,21 +75,29 @@ func TestTheStageOfAPlainValue(t *testing.T) {
 		blocked        bool
 		atFirst, later step.Stage
 	}{
-		"no broker shows it":      {[]string{oneWeek, oneWeek}, false, step.StageNotStarted, step.StageNotStarted},
-		"all that answer show it": {[]string{oneDay, oneDay}, false, step.StageCompleted, step.StageCompleted},
-		"one broker lags":         {[]string{oneDay, oneWeek}, false, step.StageLate, step.StageLate},
-		"a third value":           {[]string{oneDay, "1000"}, false, step.StageConflict, step.StageConflict},
-		"no answer":               {nil, false, step.StageUnknown, step.StageUnknown},
-		"before its turn":         {[]string{oneDay, oneDay}, true, step.StageNotStarted, step.StageNotStarted},
+		"no broker shows it": {
+			shown: []string{oneWeek, oneWeek}, atFirst: step.StageNotStarted, later: step.StageNotStarted,
+		},
+		"all that answer show it": {
+			shown: []string{oneDay, oneDay}, atFirst: step.StageCompleted, later: step.StageCompleted,
+		},
+		"one broker lags": {shown: []string{oneDay, oneWeek}, atFirst: step.StageLate, later: step.StageLate},
+		"a third value":   {shown: []string{oneDay, "1000"}, atFirst: step.StageConflict, later: step.StageConflict},
+		"no answer":       {atFirst: step.StageUnknown, later: step.StageUnknown},
+		"before its turn": {
+			shown: []string{oneDay, oneDay}, blocked: true, atFirst: step.StageNotStarted, later: step.StageNotStarted,
+		},
 	} {
-		f := NewFixture(t, "1")
-		k, change := lowerRetention(f, &withDefaults{shown: c.shown})
-		change.Status = step.Submitted
-		change.SetTurnIf(c.blocked, step.AwaitsTask)
-		f.Must(k.Read([]*step.Task{change}))
-		Expect(t, name, k.Check(change).Stage, c.atFirst)
-		f.Advance(session.MetadataGracePeriod)
-		Expect(t, name+", later", k.Check(change).Stage, c.later)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1")
+			k, change := lowerRetention(f, &withDefaults{shown: c.shown})
+			change.Status = step.Submitted
+			change.SetTurnIf(c.blocked, step.AwaitsTask)
+			require.NoError(t, k.Read([]*step.Task{change}))
+			assert.Equal(t, c.atFirst, k.Check(change).Stage)
+			f.Advance(session.MetadataGracePeriod)
+			assert.Equal(t, c.later, k.Check(change).Stage, "later")
+		})
 	}
 }
 
@@ -96,51 +111,76 @@ func TestADefaultChangesOnlyIfItIsReadableAndDeletesNoMoreThanAgreed(t *testing.
 		newTopic             bool
 		refusal, unconsented string
 	}{
-		"as agreed":            {reads: []state.ValueSet{asPlanned}, shows: true, allows: true},
-		"after a timeout":      {reads: []state.ValueSet{{Unreadable: "timeout"}, asPlanned}, shows: true, allows: true},
-		"a loss is not shown":  {reads: []state.ValueSet{asPlanned}, refusal: "data_loss", unconsented: `topic "orders"`},
-		"one more topic loses": {reads: []state.ValueSet{asPlanned}, shows: true, allows: true, newTopic: true, refusal: "data_loss", unconsented: `topic "payments"`},
-		"it is not offered":    {reads: []state.ValueSet{{NotOffered: true}}, refusal: "unsupported", unconsented: "cannot be read"},
-		"it is denied":         {reads: []state.ValueSet{{Unreadable: "no right", Denied: true}}, refusal: "unsupported", unconsented: "cannot be read"},
-		"somebody changed it":  {reads: []state.ValueSet{{Entities: retentionOf("1000")}}, refusal: "stale_plan"},
+		"as agreed":           {reads: []state.ValueSet{asPlanned}, shows: true, allows: true},
+		"after a timeout":     {reads: []state.ValueSet{{Unreadable: "timeout"}, asPlanned}, shows: true, allows: true},
+		"a loss is not shown": {reads: []state.ValueSet{asPlanned}, refusal: "data_loss", unconsented: `topic "orders"`},
+		"one more topic loses": {
+			reads:       []state.ValueSet{asPlanned},
+			shows:       true,
+			allows:      true,
+			newTopic:    true,
+			refusal:     "data_loss",
+			unconsented: `topic "payments"`,
+		},
+		"it is not offered": {
+			reads: []state.ValueSet{{NotOffered: true}}, refusal: "unsupported", unconsented: "cannot be read",
+		},
+		"it is denied": {
+			reads:       []state.ValueSet{{Unreadable: "no right", Denied: true}},
+			refusal:     "unsupported",
+			unconsented: "cannot be read",
+		},
+		"somebody changed it": {reads: []state.ValueSet{{Entities: retentionOf("1000")}}, refusal: "stale_plan"},
 		// apply.CheckPlan refuses this plan, with better advice.
 		"a shown loss lacks consent": {reads: []state.ValueSet{asPlanned}, shows: true, unconsented: `topic "orders"`},
 	} {
-		f := NewFixture(t, "1")
-		k, change := lowerRetention(f, &withDefaults{reads: c.reads})
-		if f.Plan.Values[0].AllowDataLoss = c.allows; c.shows {
-			f.Plan.Values[0].FindInheritingTopics(f.Stub.Live, nil)
-		}
-		if c.newTopic {
-			payments := *f.Orders
-			payments.Name = "payments"
-			f.Stub.Live.Topics = append(slices.Clip(f.Stub.Live.Topics), payments)
-			f.Initial.Snapshot = f.Stub.Live
-		}
-		refusal := &session.Refusal{}
-		if err := k.Precondition(); !errors.As(err, &refusal) {
-			f.Must(err)
-		}
-		Expect(t, name, refusal.Code, c.refusal)
-		ExpectText(t, name+", before its request", k.Unconsented(change.Step, f.Stub.Live), c.unconsented)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1")
+			k, change := lowerRetention(f, &withDefaults{reads: c.reads})
+			if f.Plan.Values[0].AllowDataLoss = c.allows; c.shows {
+				f.Plan.Values[0].FindInheritingTopics(f.Stub.Live, nil)
+			}
+			if c.newTopic {
+				payments := *f.Orders
+				payments.Name = "payments"
+				f.Stub.Live.Topics = append(slices.Clip(f.Stub.Live.Topics), payments)
+				f.Initial.Snapshot = f.Stub.Live
+			}
+			refusal := &session.Refusal{}
+			if err := k.Precondition(); !errors.As(err, &refusal) {
+				require.NoError(t, err)
+			}
+			assert.Equal(t, c.refusal, refusal.Code)
+			if got := k.Unconsented(change.Step, f.Stub.Live); c.unconsented == "" {
+				assert.Empty(t, got, "before its request")
+			} else {
+				assert.Contains(t, got, c.unconsented, "before its request")
+			}
+		})
 	}
 }
 
 func TestARefusalSaysWhyValuesCannotBeRead(t *testing.T) {
-	for want, set := range map[string]state.ValueSet{"no right": {Unreadable: "no right", Denied: true}, "does not offer": {NotOffered: true}} {
-		f := NewFixture(t, "1")
-		k, _ := lowerRetention(f, &withDefaults{reads: []state.ValueSet{set}})
-		ExpectText(t, "refusal", k.Precondition(), want)
+	for want, set := range map[string]state.ValueSet{
+		"no right": {Unreadable: "no right", Denied: true}, "does not offer": {NotOffered: true},
+	} {
+		t.Run(want, func(t *testing.T) {
+			f := NewFixture(t, "1")
+			k, _ := lowerRetention(f, &withDefaults{reads: []state.ValueSet{set}})
+			assert.ErrorContains(t, k.Precondition(), want)
+		})
 	}
 }
 
 func TestOnlyADefaultMinISRThatWouldStopProducersWaits(t *testing.T) {
 	for name, want := range map[string]string{state.MinISRConfig: "min_isr_change", defaultRetention: "open"} {
-		f := NewFixture(t, "1,2 isr=1")
-		f.Orders.Config[state.MinISRConfig] = state.ConfigValue{Value: "1", Source: state.SourceCluster}
-		k, change := lowerRetention(f, &withDefaults{})
-		f.Plan.Values[0].Values[0].StepConfig = plans.StepConfig{Name: name, Before: new("1"), After: new("2")}
-		Expect(t, name, GateOf(k.Gate(change)), want)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2 isr=1")
+			f.Orders.Config[state.MinISRConfig] = state.ConfigValue{Value: "1", Source: state.SourceCluster}
+			k, change := lowerRetention(f, &withDefaults{})
+			f.Plan.Values[0].Values[0].StepConfig = plans.StepConfig{Name: name, Before: new("1"), After: new("2")}
+			assert.Equal(t, want, GateOf(k.Gate(change)))
+		})
 	}
 }
 
@@ -148,17 +188,19 @@ func TestARunNamesTheBrokerThatLacksAValue(t *testing.T) {
 	f := NewFixture(t, "1")
 	k, change := lowerRetention(f, &withDefaults{shown: []string{oneDay, oneWeek, oneDay}})
 	change.Status = step.Submitted
-	f.Must(k.Read([]*step.Task{change}))
-	ExpectText(t, "behind", k.Check(change).Answers.Behind, "[2]")
+	require.NoError(t, k.Read([]*step.Task{change}))
+	assert.Equal(t, given.On(2), k.Check(change).Answers.Behind)
 }
 
 func TestEachBrokerIsAskedOnceForTheValuesThatAreDue(t *testing.T) {
 	for blocked, want := range map[bool]int32{false: 5, true: 0} {
-		f := NewFixture(t, "1")
-		cluster := &withDefaults{}
-		k, change := lowerRetention(f, cluster)
-		change.SetTurnIf(blocked, step.AwaitsTask)
-		f.Must(k.Read([]*step.Task{change, change}))
-		Expect(t, "requests", cluster.asked.Load(), want)
+		t.Run(fmt.Sprintf("blocked=%v", blocked), func(t *testing.T) {
+			f := NewFixture(t, "1")
+			cluster := &withDefaults{}
+			k, change := lowerRetention(f, cluster)
+			change.SetTurnIf(blocked, step.AwaitsTask)
+			require.NoError(t, k.Read([]*step.Task{change, change}))
+			assert.Equal(t, want, cluster.asked.Load(), "requests")
+		})
 	}
 }

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	. "ballast/apply/internal/fixture"
+	"github.com/stretchr/testify/assert"
+
 	"ballast/apply/internal/step"
 	"ballast/internal/lists"
 	"ballast/state"
@@ -19,14 +20,14 @@ func manyMoves(t *testing.T, n int) *Reassign {
 
 func TestPendingMovesAreMeasuredInTurns(t *testing.T) {
 	k := manyMoves(t, 4*pendingPerReading)
-	Expect(t, "partitions that the receiver is asked about", len(k.meter.receiverQueries()[3]), 1)
+	assert.Len(t, k.meter.receiverQueries()[3], 1, "partitions that the receiver is asked about")
 	measured := map[*move]bool{}
 	for range 3 {
 		due := k.meter.chooseForLeaders(nil)
-		Expect(t, "moves in a reading", len(due), 2*pendingPerReading)
+		assert.Len(t, due, 2*pendingPerReading, "moves in a reading")
 		maps.Copy(measured, lists.Set(due))
 	}
-	Expect(t, "moves in three readings", len(measured), len(k.queue.front))
+	assert.Len(t, measured, len(k.queue.front), "moves in three readings")
 }
 
 func TestAMoveDoesNotStartWithAnOldSize(t *testing.T) {
@@ -36,8 +37,8 @@ func TestAMoveDoesNotStartWithAnOldSize(t *testing.T) {
 	fresh, stale := k.queue.front[0], k.queue.front[1]
 	fresh.wasSizeRequested = true
 	k.meter.measureBeforeStart([]*move{fresh, stale})
-	Expect(t, "the size that was just read", fresh.remaining.Bytes, 1e6)
-	Expect(t, "the size that its leader does not confirm", stale.remaining.Bytes, -1)
+	assert.Equal(t, int64(1e6), fresh.remaining.Bytes, "the size that was just read")
+	assert.Equal(t, int64(-1), stale.remaining.Bytes, "the size that its leader does not confirm")
 }
 
 func TestEachReceiverKeepsMovesThatCanStartInAnyRound(t *testing.T) {
@@ -46,7 +47,9 @@ func TestEachReceiverKeepsMovesThatCanStartInAnyRound(t *testing.T) {
 	moves[3500].receivers = []state.BrokerID{4}
 	q.setAside(moves, moves[3600:3601])
 	for i, want := range map[int]bool{0: false, 3499: true, 3500: false, 3600: false, 4999: false} {
-		Expect(t, fmt.Sprintf("move %d is far back", i), moves[i].Turn == step.FarBack, want)
+		t.Run(fmt.Sprintf("move %d", i), func(t *testing.T) {
+			assert.Equal(t, want, moves[i].Turn == step.FarBack, "move %d is far back", i)
+		})
 	}
 }
 
@@ -54,8 +57,9 @@ func TestMovesThatWereSetAsideComeBackWhenOneIsChecked(t *testing.T) {
 	k := manyMoves(t, 5000)
 	k.queue.setAside(k.queue.front, nil)
 	near := k.queue.front
-	Expect(t, "some are set aside", len(near) < 5000, true)
-	Expect(t, "moves in front that are far back", len(lists.Filter(near, func(m *move) bool { return m.Turn == step.FarBack })), 0)
+	assert.Less(t, len(near), 5000, "some are set aside")
+	assert.Empty(t, lists.Filter(near, func(m *move) bool { return m.Turn == step.FarBack }),
+		"moves in front that are far back")
 	k.Check(k.queue.back[0].Task)
-	Expect(t, "different moves in front", len(lists.Set(k.queue.front)), 5000)
+	assert.Len(t, lists.Set(k.queue.front), 5000, "different moves in front")
 }

@@ -1,8 +1,12 @@
 package moves
 
 import (
+	"fmt"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/apply/event"
 	"ballast/apply/internal/disks"
@@ -16,27 +20,29 @@ import (
 
 func TestLeadersConfirmThatAMoveStopsNoWrites(t *testing.T) {
 	for name, c := range map[string]struct{ before, isr, after, minISR, silent, want string }{
-		"safe":                {"1,2", "1,2", "1,3", "2", "", "open"},
-		"during the move":     {"1", "1", "3", "2", "", "writable"},
-		"after the move":      {"1,2,3", "1,2", "1,3", "2", "", "writable"},
-		"refuses them anyway": {"1,2", "1", "1,3", "2", "", "open"},
-		"no value":            {"1,2", "1,2", "1,3", "", "", "unknown"},
-		"no answer":           {"1,2", "1,2", "1,3", "2", "1", "unknown"},
-		"only the order":      {"1,2", "1,2", "2,1", "2", "1", "open"},
+		"safe":                {before: "1,2", isr: "1,2", after: "1,3", minISR: "2", want: "open"},
+		"during the move":     {before: "1", isr: "1", after: "3", minISR: "2", want: "writable"},
+		"after the move":      {before: "1,2,3", isr: "1,2", after: "1,3", minISR: "2", want: "writable"},
+		"refuses them anyway": {before: "1,2", isr: "1", after: "1,3", minISR: "2", want: "open"},
+		"no value":            {before: "1,2", isr: "1,2", after: "1,3", want: "unknown"},
+		"no answer":           {before: "1,2", isr: "1,2", after: "1,3", minISR: "2", silent: "1", want: "unknown"},
+		"only the order":      {before: "1,2", isr: "1,2", after: "2,1", minISR: "2", silent: "1", want: "open"},
 	} {
-		f := NewFixture(t, c.before+" isr="+c.isr)
-		k, m := planMove(f, c.before, c.after)
-		f.SetConfig(state.MinISRConfig, c.minISR)
-		f.Stub.Silent = ParseBrokers(c.silent)
-		confirmed, err := k.writes.confirm([]*move{m})
-		f.Must(err)
-		Expect(t, name, GateOf(k.writes.gate(m)), c.want)
-		Expect(t, name+", confirmed", len(confirmed) == 1, c.want == "open")
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, c.before+" isr="+c.isr)
+			k, m := planMove(f, c.before, c.after)
+			f.SetConfig(state.MinISRConfig, c.minISR)
+			f.Stub.Silent = ParseBrokers(c.silent)
+			confirmed, err := k.writes.confirm([]*move{m})
+			require.NoError(t, err)
+			assert.Equal(t, c.want, GateOf(k.writes.gate(m)))
+			assert.Equal(t, c.want == "open", len(confirmed) == 1, "confirmed")
 
-		f.SetConfig(state.MinISRConfig, "1")
-		f.Stub.Silent = nil
-		f.Must(k.writes.refresh())
-		Expect(t, name+", once it is safe", GateOf(k.writes.gate(m)), "open")
+			f.SetConfig(state.MinISRConfig, "1")
+			f.Stub.Silent = nil
+			require.NoError(t, k.writes.refresh())
+			assert.Equal(t, "open", GateOf(k.writes.gate(m)), "once it is safe")
+		})
 	}
 }
 
@@ -50,11 +56,13 @@ func TestACopyNeedsALogDirWithRoom(t *testing.T) {
 		"offline":     {state.LogDir{Offline: true}, "disk"},
 		"cordoned":    {state.LogDir{Cordoned: true}, "disk"},
 	} {
-		f := NewFixture(t, "1,2")
-		k, m := planMove(f, "1,2", "1,3")
-		f.Disks.Dirs[3][0].LogDir = c.dir
-		_, _, blocker := k.space.chooseLogDirs(m)
-		Expect(t, name, GateOf(blocker), c.want)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			k, m := planMove(f, "1,2", "1,3")
+			f.Disks.Dirs[3][0].LogDir = c.dir
+			_, _, blocker := k.space.chooseLogDirs(m)
+			assert.Equal(t, c.want, GateOf(blocker))
+		})
 	}
 }
 
@@ -70,14 +78,14 @@ func TestMovesOfOtherToolsAreNeverCancelled(t *testing.T) {
 	// An earlier move of ballast's had another target.
 	f.Recorded.Moves[Orders0] = StepTo("1,2", "1,2,4").Moves[0]
 	cancelled, err := k.CancelUnsafe()
-	f.Must(err)
-	Expect(t, "cancelled", cancelled, false)
+	require.NoError(t, err)
+	assert.False(t, cancelled)
 
 	f.Recorded.Moves[Orders0] = *m.Move
 	k.meter.measured = f.View.At.Add(time.Minute)
 	reasons, err := k.space.guardDisks(0)
-	f.Must(err)
-	Expect(t, "own moves to cancel", len(reasons), 1)
+	require.NoError(t, err)
+	assert.Len(t, reasons, 1, "own moves to cancel")
 }
 
 func TestSpaceIsTrackedWhileAnotherToolMovesANewPartition(t *testing.T) {
@@ -85,15 +93,15 @@ func TestSpaceIsTrackedWhileAnotherToolMovesANewPartition(t *testing.T) {
 	k, _ := planMove(f, "1,2", "1,3")
 	f.SetPartitions("1,2", "4,5 isr=4 adding=5")
 	k.space.refresh()
-	Expect(t, "copies in flight", len(k.space.inFlight), 1)
+	assert.Len(t, k.space.inFlight, 1, "copies in flight")
 }
 
 func TestOnlyALeaderConfirmsItsMinISR(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	k, m := planMove(f, "1,2", "1,3")
 	f.View.Alive[1] = false // Other brokers then answer instead of the leader.
-	f.Must(k.writes.askLeaders(k.queue.front))
-	Expect(t, "gate", GateOf(k.writes.gate(m)), "unknown")
+	require.NoError(t, k.writes.askLeaders(k.queue.front))
+	assert.Equal(t, "unknown", GateOf(k.writes.gate(m)))
 }
 
 func TestAHoldLastsWhileAMoveNeedsIt(t *testing.T) {
@@ -109,18 +117,20 @@ func TestAHoldLastsWhileAMoveNeedsIt(t *testing.T) {
 		"postponed":           {postponed: true},
 		"failed":              {status: step.Failed},
 	} {
-		f := NewFixture(t, "1")
-		f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Value: 1, Before: 2}
-		k, m := planMove(f, "1", "2")
-		k.writes.prepare(k.queue.front)
-		m.Status = c.status
-		m.SetTurnIf(c.blocked, step.AwaitsTask)
-		m.Postponed = c.postponed
-		f.Stopping = c.stopping
-		wanted := temporary.Wanted{}
-		k.writes.addWanted(wanted, k.queue)
-		_, held := wanted[OrdersMinISR]
-		Expect(t, name, held, c.want)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1")
+			f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Value: 1, Before: 2}
+			k, m := planMove(f, "1", "2")
+			k.writes.prepare(k.queue.front)
+			m.Status = c.status
+			m.SetTurnIf(c.blocked, step.AwaitsTask)
+			m.Postponed = c.postponed
+			f.Stopping = c.stopping
+			wanted := temporary.Wanted{}
+			k.writes.addWanted(wanted, k.queue)
+			_, held := wanted[OrdersMinISR]
+			assert.Equal(t, c.want, held)
+		})
 	}
 }
 
@@ -133,14 +143,16 @@ func TestTheStageOfAMove(t *testing.T) {
 		"1,2,4 isr=1,2 adding=4": {step.StageNotStarted, step.StageConflict},
 		"1,4":                    {step.StageConflict, step.StageNotStarted},
 	} {
-		f := NewFixture(t, live)
-		k, m := planMove(f, "1,2", "1,2,3")
-		Expect(t, live+", pending", k.Check(m.Task).Stage, want.pending)
-		m.Status = step.Submitted
-		Expect(t, live+", submitted", k.Check(m.Task).Stage, want.submitted)
-		f.View.MovesUnknown = true
-		Expect(t, live+", moves unknown", k.Check(m.Task).Stage, step.StageUnknown)
-		Expect(t, live+", can be in flight", m.inFlight(f.View), true)
+		t.Run(live, func(t *testing.T) {
+			f := NewFixture(t, live)
+			k, m := planMove(f, "1,2", "1,2,3")
+			assert.Equal(t, want.pending, k.Check(m.Task).Stage, "pending")
+			m.Status = step.Submitted
+			assert.Equal(t, want.submitted, k.Check(m.Task).Stage, "submitted")
+			f.View.MovesUnknown = true
+			assert.Equal(t, step.StageUnknown, k.Check(m.Task).Stage, "moves unknown")
+			assert.True(t, m.inFlight(f.View), "can be in flight")
+		})
 	}
 }
 
@@ -150,8 +162,8 @@ func TestGuardsCopeWithMissingTopicsAndBrokers(t *testing.T) {
 	f.Stub.Live.Topics = nil
 	f.Stub.Live.Brokers = nil
 	f.Advance(0)
-	Expect(t, "stops writes", k.writes.stopsWrites(m, 2), false)
-	Expect(t, "in sync", k.space.inSync(disks.ReplicaOf(Orders0, 3)), false)
+	assert.False(t, k.writes.stopsWrites(m, 2))
+	assert.False(t, k.space.inSync(disks.ReplicaOf(Orders0, 3)))
 }
 
 func TestAReplicaThatIsStillToBeCreatedNeedsRoomInTheEmptiestLogDir(t *testing.T) {
@@ -159,39 +171,44 @@ func TestAReplicaThatIsStillToBeCreatedNeedsRoomInTheEmptiestLogDir(t *testing.T
 	a, b := f.AddLogDir(3)
 	f.Stub.Live.Broker(3).LogDirs[1].Usable = state.KnownSize(2000)
 	f.Disks.Read(map[state.BrokerID][]state.TopicPartition{3: nil})
-	Expect(t, "room in /a", f.Disks.Unclaimed(a), 1000)
-	Expect(t, "room in /b", f.Disks.Unclaimed(b), 1900)
+	assert.Equal(t, int64(1000), f.Disks.Unclaimed(a), "room in /a")
+	assert.Equal(t, int64(1900), f.Disks.Unclaimed(b), "room in /b")
 }
 
 func TestTheMinISROfAMoveThatHasEndedIsNotReadAgain(t *testing.T) {
 	for status, want := range map[step.Status]string{step.Pending: "unknown", step.Failed: "open"} {
-		f := NewFixture(t, "1,2")
-		k, m := planMove(f, "1,2", "1,3")
-		f.Stub.Silent = ParseBrokers("1")
-		f.Must(k.writes.askLeaders(k.queue.front))
-		m.Status = status
-		f.Must(k.writes.refresh())
-		Expect(t, "gate", GateOf(k.writes.gate(m)), want)
+		t.Run(fmt.Sprintf("status=%v", status), func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			k, m := planMove(f, "1,2", "1,3")
+			f.Stub.Silent = ParseBrokers("1")
+			require.NoError(t, k.writes.askLeaders(k.queue.front))
+			m.Status = status
+			require.NoError(t, k.writes.refresh())
+			assert.Equal(t, want, GateOf(k.writes.gate(m)))
+		})
 	}
 }
 
 func TestACancelOfAMoveThatHasEndedReportsNothing(t *testing.T) {
 	f := NewFixture(t, "1,3")
 	cancelled, refused, err := Cancel(f.Session, StepTo("1,2", "1,3").Moves)
-	f.Must(err)
-	Expect(t, "cancelled or refused", len(cancelled)+len(refused), 0)
-	Expect(t, "report", f.Said(event.Canceled), "")
+	require.NoError(t, err)
+	assert.Empty(t, cancelled, "cancelled or refused")
+	assert.Empty(t, refused, "cancelled or refused")
+	assert.Empty(t, f.Said(event.Canceled), "report")
 }
 
 func TestACopyNearItsEndStillClaimsAReserve(t *testing.T) {
 	// The copy has 100 bytes, and a headroom of 20. The reserve is at most 1 % of the disk.
 	for copied, want := range map[int64]int64{0: 120, 100: 10} {
-		f := NewFixture(t, "1,2")
-		dir, _ := f.AddLogDir(3)
-		dir.Total = state.KnownSize(5000)
-		replica := disks.ReplicaOf(Orders0, 3)
-		f.Disks.Logs[replica] = disks.ReplicaLog{Dir: dir, Bytes: copied}
-		f.Disks.Claim(replica, dir, 100)
-		Expect(t, "claimed", dir.Usable.Bytes-f.Disks.Unclaimed(dir), want)
+		t.Run(fmt.Sprintf("copied=%v", copied), func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			dir, _ := f.AddLogDir(3)
+			dir.Total = state.KnownSize(5000)
+			replica := disks.ReplicaOf(Orders0, 3)
+			f.Disks.Logs[replica] = disks.ReplicaLog{Dir: dir, Bytes: copied}
+			f.Disks.Claim(replica, dir, 100)
+			assert.Equal(t, want, dir.Usable.Bytes-f.Disks.Unclaimed(dir))
+		})
 	}
 }

@@ -6,9 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/apply/event"
 	"ballast/apply/internal/delay"
@@ -17,6 +21,7 @@ import (
 	"ballast/apply/temporary"
 	"ballast/apply/throttle"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // producingCluster is a stub cluster whose partitions get one record per millisecond, unless idle
@@ -32,7 +37,9 @@ type producingCluster struct {
 
 func (p *producingCluster) SharedLateness(context.Context) time.Duration { return p.shared }
 
-func (p *producingCluster) offsets(partitions []state.TopicPartition, behind time.Duration) (map[state.TopicPartition]int64, error) {
+func (p *producingCluster) offsets(
+	partitions []state.TopicPartition, behind time.Duration,
+) (map[state.TopicPartition]int64, error) {
 	if late := p.shared + p.overload; late > 0 {
 		p.Time = p.Time.Add(late)
 	}
@@ -46,11 +53,15 @@ func (p *producingCluster) offsets(partitions []state.TopicPartition, behind tim
 	return offsets, p.err
 }
 
-func (p *producingCluster) LogEnds(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (p *producingCluster) LogEnds(
+	_ context.Context, _ state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
 	return p.offsets(partitions, 0)
 }
 
-func (p *producingCluster) HighWatermarks(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (p *producingCluster) HighWatermarks(
+	_ context.Context, _ state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
 	return p.offsets(partitions, p.delay)
 }
 
@@ -102,17 +113,27 @@ func TestCopiesStartSlowlyOnlyBesideProducersThatCanBeMeasured(t *testing.T) {
 		"no follower in sync":  {change: func(f *pacerFixture) { f.SetPartitions("1,2 isr=1") }, skipped: "fixed rate"},
 		"no right for offsets": {change: func(f *pacerFixture) { f.producers.err = errors.New("denied") }, warning: "denied"},
 	} {
-		f := newPacerFixture(t)
-		rates := f.kind.throttles.rates
-		c.change(f)
-		f.pacer.measure()
-		Expect(t, name+", measured", f.pacer.monitor != nil, c.measured)
-		Expect(t, name+", slowly", rates.Of(3) < rates.MaxRate(), c.slowly)
-		ExpectText(t, name, f.Said(event.Skipped), c.skipped)
-		ExpectText(t, name, f.Said(event.Warning), c.warning)
-		f.measureAfter(time.Minute)
-		ExpectText(t, name+", later", f.Said(event.Skipped)+f.Said(event.Warning), "")
-		Expect(t, name+", a report without copies", f.kind.WriteDelay(), nil)
+		t.Run(name, func(t *testing.T) {
+			f := newPacerFixture(t)
+			rates := f.kind.throttles.rates
+			c.change(f)
+			f.pacer.measure()
+			assert.Equal(t, c.measured, f.pacer.monitor != nil, "measured")
+			assert.Equal(t, c.slowly, rates.Of(3) < rates.MaxRate(), "slowly")
+			if got := f.Said(event.Skipped); c.skipped == "" {
+				assert.Empty(t, got)
+			} else {
+				assert.Contains(t, got, c.skipped)
+			}
+			if got := f.Said(event.Warning); c.warning == "" {
+				assert.Empty(t, got)
+			} else {
+				assert.Contains(t, got, c.warning)
+			}
+			f.measureAfter(time.Minute)
+			assert.Empty(t, f.Said(event.Skipped)+f.Said(event.Warning), "later")
+			assert.Nil(t, f.kind.WriteDelay(), "a report without copies")
+		})
 	}
 }
 
@@ -124,14 +145,19 @@ func TestAHighWriteDelaySlowsTheCopiesAndIsReported(t *testing.T) {
 	f.measureAfter(time.Second)
 	f.producers.delay = time.Hour
 	f.measureAfter(time.Second)
-	Expect(t, "it is slower", f.kind.throttles.rates.Of(1) < before, true)
+	assert.Less(t, f.kind.throttles.rates.Of(1), before, "it is slower")
 	pace, report := f.pacer.pace(), f.kind.WriteDelay()
-	Expect(t, "pace", fmt.Sprintf("%v %s %v", *pace.WriteDelay, pace.LimitedBy, pace.Slowed), "1 producers [1]")
-	Expect(t, "report", fmt.Sprint(report.Before, report.Highest, report.Slowed), "0.01 1 [1]")
-	Expect(t, "measured", time.Duration(report.Seconds*1e9).Round(time.Second), f.Stub.Time.Sub(began).Round(time.Second))
+	assert.Equal(t, new(1.0), pace.WriteDelay)
+	assert.Equal(t, throttle.ByProducers, pace.LimitedBy)
+	assert.Equal(t, given.On(1), pace.Slowed)
+	assert.Equal(t, 0.01, report.Before)
+	assert.Equal(t, 1.0, report.Highest)
+	assert.Equal(t, []state.BrokerID{1}, report.Slowed)
+	assert.Equal(t, f.Stub.Time.Sub(began).Round(time.Second), time.Duration(report.Seconds*1e9).Round(time.Second),
+		"measured")
 
 	f.move.Status, f.move.Blocker = step.Pending, &event.Blocker{Gate: "disk"}
-	Expect(t, "producers come before a gate", f.pacer.pace().LimitedBy, throttle.ByProducers)
+	assert.Equal(t, throttle.ByProducers, f.pacer.pace().LimitedBy, "producers come before a gate")
 }
 
 // copyFor runs rounds for some time, and returns the highest rate of the leader in the last half of it. Unless
@@ -166,20 +192,22 @@ func TestOnlyLatenessThatAllBrokersShareIsPutDownToTheLink(t *testing.T) {
 		"that behind a slow link":        {shared: 130 * ms, overload: 130 * ms},
 		"slow writes behind a slow link": {shared: 130 * ms, delay: 200 * ms},
 	} {
-		f := newPacerFixture(t)
-		f.start()
-		f.producers.shared, f.producers.overload, f.producers.delay = c.shared, c.overload, c.delay
-		want := int64(lowestRate)
-		if c.isFast {
-			want = f.kind.throttles.rates.MaxRate()
-		}
-		Expect(t, name, f.copyFor(50*time.Second, nil), want)
-		Expect(t, name+", named", strings.Contains(f.Said(event.Warning), "this machine's link"), c.shared > 0)
+		t.Run(name, func(t *testing.T) {
+			f := newPacerFixture(t)
+			f.start()
+			f.producers.shared, f.producers.overload, f.producers.delay = c.shared, c.overload, c.delay
+			want := int64(lowestRate)
+			if c.isFast {
+				want = f.kind.throttles.rates.MaxRate()
+			}
+			assert.Equal(t, want, f.copyFor(50*time.Second, nil))
+			assert.Equal(t, c.shared > 0, strings.Contains(f.Said(event.Warning), "this machine's link"), "named")
 
-		f.producers.shared, f.producers.overload, f.producers.delay = 0, 0, 0
-		f.copyFor(time.Second, nil)
-		f.producers.overload = 130 * ms
-		Expect(t, name+", and then an overloaded leader", f.copyFor(2*time.Minute, nil), lowestRate)
+			f.producers.shared, f.producers.overload, f.producers.delay = 0, 0, 0
+			f.copyFor(time.Second, nil)
+			f.producers.overload = 130 * ms
+			assert.Equal(t, int64(lowestRate), f.copyFor(2*time.Minute, nil), "and then an overloaded leader")
+		})
 	}
 }
 
@@ -194,9 +222,10 @@ func TestLatenessThatTheCopiesCauseKeepsCounting(t *testing.T) {
 		}
 		wasTesting = f.pacer.testsLink
 	})
-	Expect(t, fmt.Sprint("a rate of ", highest), highest > 3e6 && highest < 10e6, true)
-	Expect(t, "tests of the link", tests, 1)
-	ExpectText(t, "warnings", f.Said(event.Warning), "")
+	assert.Greater(t, highest, int64(3e6))
+	assert.Less(t, highest, int64(10e6))
+	assert.Equal(t, 1, tests, "tests of the link")
+	assert.Empty(t, f.Said(event.Warning), "warnings")
 }
 
 func TestWhenTheWriteDelayIsMeasuredAgain(t *testing.T) {
@@ -209,11 +238,13 @@ func TestWhenTheWriteDelayIsMeasuredAgain(t *testing.T) {
 		"on a large cluster": {2 * time.Second, time.Second, false},
 		"a round later":      {2 * time.Second, 2 * time.Second, true},
 	} {
-		f := newPacerFixture(t)
-		f.Poll.Interval = c.interval
-		f.start()
-		f.measureAfter(c.after)
-		Expect(t, name, f.pacer.pace().WriteDelay != nil, c.want)
+		t.Run(name, func(t *testing.T) {
+			f := newPacerFixture(t)
+			f.Poll.Interval = c.interval
+			f.start()
+			f.measureAfter(c.after)
+			assert.Equal(t, c.want, f.pacer.pace().WriteDelay != nil)
+		})
 	}
 }
 
@@ -223,7 +254,7 @@ func TestTheTimeWithoutCopiesIsNotInTheReport(t *testing.T) {
 	f.Advance(time.Hour)
 	f.start()
 	f.measureAfter(time.Second)
-	Expect(t, "seconds", f.kind.WriteDelay().Seconds, 1)
+	assert.Equal(t, 1.0, f.kind.WriteDelay().Seconds)
 }
 
 func TestThePaceHasTheDelayOfTheSlowestBrokerWithProducers(t *testing.T) {
@@ -233,13 +264,13 @@ func TestThePaceHasTheDelayOfTheSlowestBrokerWithProducers(t *testing.T) {
 	// The repetition covers different iteration orders of the map.
 	for range 20 {
 		f.pacer.addToReport(readings, time.Second)
-		Expect(t, "the slowest", *f.pacer.pace().WriteDelay, 3)
+		assert.Equal(t, 3.0, *f.pacer.pace().WriteDelay, "the slowest")
 	}
 	f.pacer.addToReport(nil, time.Second)
-	Expect(t, "without readings", f.pacer.pace().WriteDelay, nil)
+	assert.Nil(t, f.pacer.pace().WriteDelay, "without readings")
 	f.Advance(time.Hour)
 	f.pacer.addToReport(readings, time.Second)
-	Expect(t, "without producers", f.pacer.pace().WriteDelay, nil)
+	assert.Nil(t, f.pacer.pace().WriteDelay, "without producers")
 }
 
 func TestEachLongFailureOfMeasurementsIsReportedOnce(t *testing.T) {
@@ -251,20 +282,24 @@ func TestEachLongFailureOfMeasurementsIsReportedOnce(t *testing.T) {
 		f.producers.err = errors.New("denied")
 		for _, want := range []string{"", "denied", ""} {
 			f.measureAfter(unmeasuredAfter / 2)
-			ExpectText(t, "warning", f.Said(event.Warning), want)
-			Expect(t, "delay", f.pacer.pace().WriteDelay, nil)
+			if got := f.Said(event.Warning); want == "" {
+				assert.Empty(t, got, "warning")
+			} else {
+				assert.Contains(t, got, want, "warning")
+			}
+			assert.Nil(t, f.pacer.pace().WriteDelay)
 		}
 	}
 	f.pacer.warnedOfFailures, f.MaxDuration = false, 1
 	f.measureAfter(time.Minute)
-	ExpectText(t, "at a stop", f.Said(event.Warning), "")
+	assert.Empty(t, f.Said(event.Warning), "at a stop")
 }
 
 func TestTheLiveBrokersAtBothEndsOfCopiesAreMeasured(t *testing.T) {
 	f := NewFixture(t, "1,2", "1,4")
 	k := planMoves(f, "1,3", "1,5")
 	f.View.Alive[4] = false
-	Expect(t, "brokers", state.SameSet(k.pacer.brokersOf(k.queue.front, nil), ParseBrokers("1,2,3,5")), true)
+	assert.ElementsMatch(t, ParseBrokers("1,2,3,5"), k.pacer.brokersOf(k.queue.front, nil))
 }
 
 func TestOnlyMovesThatAreStillToStartShowAGateInThePace(t *testing.T) {
@@ -276,11 +311,17 @@ func TestOnlyMovesThatAreStillToStartShowAGateInThePace(t *testing.T) {
 		"the first is ready":     {step.Task{}, held, ""},
 		"the other is blocked":   {held, step.Task{Turn: step.AwaitsTask}, throttle.ByGate},
 		"the other is in flight": {held, step.Task{Status: step.Submitted}, throttle.ByGate},
-		"a stalled copy":         {step.Task{Status: step.Submitted, Blocker: held.Blocker}, step.Task{Turn: step.AwaitsTask}, ""},
+		"a stalled copy": {
+			step.Task{Status: step.Submitted, Blocker: held.Blocker},
+			step.Task{Turn: step.AwaitsTask},
+			"",
+		},
 	} {
-		p := planMoves(NewFixture(t, "1,2")).pacer
-		p.queue.front = []*move{{Task: &c.first}, {Task: &c.second}}
-		Expect(t, name, p.pace().LimitedBy, c.want)
+		t.Run(name, func(t *testing.T) {
+			p := planMoves(NewFixture(t, "1,2")).pacer
+			p.queue.front = []*move{{Task: &c.first}, {Task: &c.second}}
+			assert.Equal(t, c.want, p.pace().LimitedBy)
+		})
 	}
 }
 
@@ -294,7 +335,7 @@ func TestThePaceListsTheCopiesInFlightThatFallBehind(t *testing.T) {
 	}
 	moveOf(k, 1).Status = step.Succeeded
 	moveOf(k, 2).behindSince = time.Time{}
-	Expect(t, "behind", fmt.Sprint(k.pacer.pace().Behind), "[orders-0 orders-3]")
+	assert.Equal(t, []state.TopicPartition{Orders0, {Topic: "orders", Partition: 3}}, k.pacer.pace().Behind)
 }
 
 func TestTheJournalGetsThePaceNowAndThenWhileMovesAreLeft(t *testing.T) {
@@ -302,17 +343,17 @@ func TestTheJournalGetsThePaceNowAndThenWhileMovesAreLeft(t *testing.T) {
 	recordsAfter := func(d time.Duration) bool {
 		f.Advance(d)
 		f.Recorded.Pace = nil
-		f.Must(f.pacer.recordPace(throttle.Pace{}))
+		require.NoError(t, f.pacer.recordPace(throttle.Pace{}))
 		return f.Recorded.Pace != nil
 	}
 	submit(f.Fixture, f.move)
-	Expect(t, "at the start", recordsAfter(0), false)
+	assert.False(t, recordsAfter(0), "at the start")
 	for range 2 {
-		Expect(t, "too soon", recordsAfter(paceEvery-1), false)
-		Expect(t, "in time", recordsAfter(1), true)
+		assert.False(t, recordsAfter(paceEvery-1), "too soon")
+		assert.True(t, recordsAfter(1), "in time")
 	}
 	f.move.Status = step.Succeeded
-	Expect(t, "after the last move", recordsAfter(paceEvery), false)
+	assert.False(t, recordsAfter(paceEvery), "after the last move")
 }
 
 func TestARunWarnsOnceOfABrokerThatStaysAtTheLowestRate(t *testing.T) {
@@ -322,24 +363,28 @@ func TestARunWarnsOnceOfABrokerThatStaysAtTheLowestRate(t *testing.T) {
 	for range 10 {
 		f.measureAfter(2 * time.Second)
 	}
-	ExpectText(t, "at first", f.Said(event.Warning), "")
+	assert.Empty(t, f.Said(event.Warning), "at first")
 	for _, want := range []string{"Broker 1 has copied at the lowest rate for a minute", ""} {
 		f.measureAfter(lowestRateFor)
-		ExpectText(t, "warning", f.Said(event.Warning), want)
-		Expect(t, "in the pace", fmt.Sprint(f.pacer.pace().AtLowestRate), "[1]")
+		if got := f.Said(event.Warning); want == "" {
+			assert.Empty(t, got, "warning")
+		} else {
+			assert.Contains(t, got, want, "warning")
+		}
+		assert.Equal(t, []state.BrokerID{1}, f.pacer.pace().AtLowestRate, "in the pace")
 	}
 	f.move.Status = step.Succeeded
 	f.kind.throttles.recompute()
 	f.measureAfter(time.Minute)
-	Expect(t, "after the copy", len(f.pacer.pace().AtLowestRate), 0)
+	assert.Empty(t, f.pacer.pace().AtLowestRate, "after the copy")
 }
 
 func TestTheJournalGetsThePaceOfLogDirMoves(t *testing.T) {
 	f := newDirFixture(t)
 	f.start()
 	for _, want := range []bool{false, true} {
-		f.Must(f.kind.reassign.pacer.recordPace(throttle.Pace{}))
-		Expect(t, "recorded", f.Recorded.Pace != nil, want)
+		require.NoError(t, f.kind.reassign.pacer.recordPace(throttle.Pace{}))
+		assert.Equal(t, want, f.Recorded.Pace != nil)
 		f.Advance(paceEvery)
 	}
 }
@@ -347,7 +392,9 @@ func TestTheJournalGetsThePaceOfLogDirMoves(t *testing.T) {
 // withoutOffsets is a stub cluster that reports the offsets of no partition.
 type withoutOffsets struct{ *StubCluster }
 
-func (withoutOffsets) PartitionOffsets(context.Context, []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, error) {
+func (withoutOffsets) PartitionOffsets(
+	context.Context, []state.OffsetQuery,
+) (map[state.TopicPartition]state.Offsets, error) {
 	return nil, errors.New("no offsets")
 }
 
@@ -360,64 +407,78 @@ func cutFor(f *Fixture, rates *throttle.Rates, id state.BrokerID) int64 {
 // The copy gets 1 MB/s, far less than its throttle.
 func TestACutStartsFromTheSpeedOfACopyIfItsReceiverReportsIt(t *testing.T) {
 	for silent, isKnown := range map[string]bool{"": true, "3": false} {
-		for _, id := range ParseBrokers("1,3") {
-			f := NewFixture(t, "1,2")
-			f.Cluster = withoutOffsets{f.Stub}
-			f.Limits.MaxWriteDelay = 0
-			k, m := planMove(f, "1,2", "1,3")
-			submit(f, m)
-			f.SetPartitions(movingTo3)
-			k.throttles.recompute()
-			for second := range int64(15) {
-				if second == 10 {
-					f.Stub.Silent = ParseBrokers(silent)
+		t.Run(silent, func(t *testing.T) {
+			for _, id := range ParseBrokers("1,3") {
+				f := NewFixture(t, "1,2")
+				f.Cluster = withoutOffsets{f.Stub}
+				f.Limits.MaxWriteDelay = 0
+				k, m := planMove(f, "1,2", "1,3")
+				submit(f, m)
+				f.SetPartitions(movingTo3)
+				k.throttles.recompute()
+				for second := range int64(15) {
+					if second == 10 {
+						f.Stub.Silent = ParseBrokers(silent)
+					}
+					f.Stub.Logs = []state.ReplicaSize{{TopicPartition: Orders0, Broker: 3, Dir: "/a", Bytes: second * 1e6}}
+					f.Advance(time.Second)
+					require.NoError(t, k.Read(nil))
 				}
-				f.Stub.Logs = []state.ReplicaSize{{TopicPartition: Orders0, Broker: 3, Dir: "/a", Bytes: second * 1e6}}
-				f.Advance(time.Second)
-				f.Must(k.Read(nil))
+				rate := cutFor(f, k.throttles.rates, id)
+				if isKnown {
+					assert.Greater(t, rate, int64(5e5), "broker %d", id)
+					assert.Less(t, rate, int64(1e6), "broker %d", id)
+				} else {
+					assert.Greater(t, rate, int64(1e7), "broker %d", id)
+				}
 			}
-			rate := cutFor(f, k.throttles.rates, id)
-			Expect(t, fmt.Sprintf("broker %d is cut to %d", id, rate), rate > 5e5 && rate < 1e6, isKnown)
-			Expect(t, fmt.Sprintf("broker %d is cut to %d", id, rate), rate > 1e7, !isKnown)
-		}
+		})
 	}
 }
 
 // The move copies 1 MB/s, far less than its throttle.
 func TestACutStartsFromTheSpeedOfALogDirMoveIfItsBrokerReportsIt(t *testing.T) {
 	for silent, isKnown := range map[string]bool{"": true, "1": false} {
-		f := newDirFixture(t)
-		f.setThrottle(5e7)
-		f.start()
-		f.Provide(f.kind)
-		for second := range int64(15) {
-			if second == 14 {
-				f.Stub.Silent = ParseBrokers(silent)
+		t.Run(silent, func(t *testing.T) {
+			f := newDirFixture(t)
+			f.setThrottle(5e7)
+			f.start()
+			f.Provide(f.kind)
+			for second := range int64(15) {
+				if second == 14 {
+					f.Stub.Silent = ParseBrokers(silent)
+				}
+				f.copiedAfter(time.Second, second*1e6, 1e9)
 			}
-			f.copiedAfter(time.Second, second*1e6, 1e9)
-		}
-		rate := cutFor(f.Fixture, f.kind.reassign.throttles.rates, 1)
-		Expect(t, fmt.Sprint("it is cut to ", rate), rate > 5e5 && rate < 1e6, isKnown)
-		Expect(t, fmt.Sprint("it is cut to ", rate), rate > 1e7, !isKnown)
+			rate := cutFor(f.Fixture, f.kind.reassign.throttles.rates, 1)
+			if isKnown {
+				assert.Greater(t, rate, int64(5e5))
+				assert.Less(t, rate, int64(1e6))
+			} else {
+				assert.Greater(t, rate, int64(1e7))
+			}
+		})
 	}
 }
 
 func TestASharedBrokerKeepsARateThatTheGateHasLowered(t *testing.T) {
 	for _, isCut := range []bool{false, true} {
-		f := NewFixture(t, movingTo3)
-		f.LeftBehind(receiverRate, "900000000")
-		k, m := planMove(f, "1,2", "1,3")
-		submit(f, m)
-		k.throttles.recompute()
-		want := int64(900_000_000)
-		if isCut {
-			want = cutFor(f, k.throttles.rates, 3)
-		}
-		wanted := temporary.Wanted{}
-		for _, isUsed := range []bool{true, false} {
+		t.Run(fmt.Sprintf("isCut=%v", isCut), func(t *testing.T) {
+			f := NewFixture(t, movingTo3)
+			f.LeftBehind(receiverRate, "900000000")
+			k, m := planMove(f, "1,2", "1,3")
+			submit(f, m)
 			k.throttles.recompute()
-			k.throttles.keepEarlierRates(wanted, rateUses{receiverRate: {byEarlierRun: true, byThisRun: isUsed}})
-		}
-		Expect(t, fmt.Sprint("the rate, with a cut: ", isCut), wanted[receiverRate].Value, fmt.Sprint(want))
+			want := int64(900_000_000)
+			if isCut {
+				want = cutFor(f, k.throttles.rates, 3)
+			}
+			wanted := temporary.Wanted{}
+			for _, isUsed := range []bool{true, false} {
+				k.throttles.recompute()
+				k.throttles.keepEarlierRates(wanted, rateUses{receiverRate: {byEarlierRun: true, byThisRun: isUsed}})
+			}
+			assert.Equal(t, strconv.FormatInt(want, 10), wanted[receiverRate].Value)
+		})
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/apply/event"
@@ -17,6 +19,7 @@ import (
 	"ballast/config"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // copyFixture is a fixture whose plan copies orders-0 to broker 3, without a throttle. That broker
@@ -56,22 +59,34 @@ func TestAMoveStartsOnlyIfItIsKnownToFit(t *testing.T) {
 		gate            string
 		starts, choices int
 	}{
-		"fits":                 {func(*copyFixture) {}, "open", 1, 1},
-		"Kafka chooses":        {func(f *copyFixture) { f.Stub.Old = true }, "open", 1, 0},
-		"the choice fails":     {func(f *copyFixture) { f.Stub.Answer = errors.New("timeout") }, "open", 0, 1},
-		"no log dirs at all":   {func(f *copyFixture) { clear(f.Disks.Dirs) }, "open", 1, 0},
-		"none of the receiver": {func(f *copyFixture) { delete(f.Disks.Dirs, 3) }, "unknown", 0, 0},
-		"a silent receiver":    {func(f *copyFixture) { f.kind.meter.unresponsive[3] = f.View.At }, "unknown", 0, 0},
-		"no size":              {func(f *copyFixture) { clear(f.kind.meter.sizes) }, "unknown", 0, 0},
-		"it has grown":         {func(f *copyFixture) { f.kind.meter.sizes[Orders0] = 999 }, "disk", 0, 0},
+		"fits":          {change: func(*copyFixture) {}, gate: "open", starts: 1, choices: 1},
+		"Kafka chooses": {change: func(f *copyFixture) { f.Stub.Old = true }, gate: "open", starts: 1, choices: 0},
+		"the choice fails": {
+			change: func(f *copyFixture) { f.Stub.Answer = errors.New("timeout") }, gate: "open", starts: 0, choices: 1,
+		},
+		"no log dirs at all": {change: func(f *copyFixture) { clear(f.Disks.Dirs) }, gate: "open", starts: 1, choices: 0},
+		"none of the receiver": {
+			change: func(f *copyFixture) { delete(f.Disks.Dirs, 3) }, gate: "unknown", starts: 0, choices: 0,
+		},
+		"a silent receiver": {
+			change: func(f *copyFixture) { f.kind.meter.unresponsive[3] = f.View.At }, gate: "unknown", starts: 0, choices: 0,
+		},
+		"no size": {
+			change: func(f *copyFixture) { clear(f.kind.meter.sizes) }, gate: "unknown", starts: 0, choices: 0,
+		},
+		"it has grown": {
+			change: func(f *copyFixture) { f.kind.meter.sizes[Orders0] = 999 }, gate: "disk", starts: 0, choices: 0,
+		},
 	} {
-		f := newCopyFixture(t)
-		c.change(f)
-		Expect(t, name, GateOf(f.kind.Gate(f.move.Task)), c.gate)
-		Expect(t, name+", not ready", f.Admitted(f.kind), 0)
-		Expect(t, name+", starts", f.Admitted(f.kind, f.move.Task), c.starts)
-		Expect(t, name+", choices of a log dir", f.Stub.Writes, c.choices)
-		Expect(t, name+", leader changes", f.LeaderChanges.Used, 0)
+		t.Run(name, func(t *testing.T) {
+			f := newCopyFixture(t)
+			c.change(f)
+			assert.Equal(t, c.gate, GateOf(f.kind.Gate(f.move.Task)))
+			assert.Zero(t, f.Admitted(f.kind), "not ready")
+			assert.Equal(t, c.starts, f.Admitted(f.kind, f.move.Task), "starts")
+			assert.Equal(t, c.choices, f.Stub.Writes, "choices of a log dir")
+			assert.Zero(t, f.LeaderChanges.Used, "leader changes")
+		})
 	}
 }
 
@@ -84,22 +99,22 @@ func TestTwoMovesDoNotGetTheSameSpace(t *testing.T) {
 	k := newReassign(f)
 	tasks := k.Tasks([]*plans.Step{StepTo("1,2", "1,3"), second})
 	k.space.refresh()
-	Expect(t, "starts", f.Admitted(k, tasks...), 1)
-	f.Must(k.Ended(nil))
-	Expect(t, "claims if no request follows", len(f.Disks.Claims), 0)
+	assert.Equal(t, 1, f.Admitted(k, tasks...), "starts")
+	require.NoError(t, k.Ended(nil))
+	assert.Empty(t, f.Disks.Claims, "claims if no request follows")
 
 	tasks[0].Status = step.Submitted
 	f.Advance(0)
-	f.Must(k.Ended(nil))
+	require.NoError(t, k.Ended(nil))
 	_, _, blocker := k.space.chooseLogDirs(k.queue.front[1])
-	Expect(t, "room during the first copy", GateOf(blocker), "disk")
-	Expect(t, "gate during the first copy", GateOf(k.Gate(tasks[1])), "open")
+	assert.Equal(t, "disk", GateOf(blocker), "room during the first copy")
+	assert.Equal(t, "open", GateOf(k.Gate(tasks[1])), "gate during the first copy")
 	f.SetPartitions("1,3", "1,2")
 	f.Advance(0)
-	f.Must(k.Ended(nil))
-	Expect(t, "gate after it", GateOf(k.Gate(tasks[1])), "disk")
+	require.NoError(t, k.Ended(nil))
+	assert.Equal(t, "disk", GateOf(k.Gate(tasks[1])), "gate after it")
 	f.View.Alive[3] = false
-	Expect(t, "health comes first", GateOf(k.Gate(tasks[1])), "targets_alive")
+	assert.Equal(t, "targets_alive", GateOf(k.Gate(tasks[1])), "health comes first")
 }
 
 func TestAMoveStartsOnlyUnderItsThrottleAndItsHold(t *testing.T) {
@@ -107,14 +122,14 @@ func TestAMoveStartsOnlyUnderItsThrottleAndItsHold(t *testing.T) {
 	f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Value: 1, Before: 2}
 	k, m := planMove(f, "1", "2")
 	k.space.refresh()
-	Expect(t, "the hold before its turn", WantedBy(k, OrdersMinISR), "restore")
-	Expect(t, "at first", f.Admitted(k, m.Task), 0)
-	Expect(t, "the hold", WantedBy(k, OrdersMinISR), "1")
-	Expect(t, "the list", WantedBy(k, temporary.TopicKey("orders", state.FollowerList)), "0:2")
+	assert.Equal(t, "restore", WantedBy(k, OrdersMinISR), "the hold before its turn")
+	assert.Zero(t, f.Admitted(k, m.Task), "at first")
+	assert.Equal(t, "1", WantedBy(k, OrdersMinISR), "the hold")
+	assert.Equal(t, "0:2", WantedBy(k, temporary.TopicKey("orders", state.FollowerList)))
 	f.Provide(k)
 	f.Advance(0)
-	Expect(t, "once they show", f.Admitted(k, m.Task), 1)
-	Expect(t, "leader changes", f.LeaderChanges.Used, 1)
+	assert.Equal(t, 1, f.Admitted(k, m.Task), "once they show")
+	assert.Equal(t, 1, f.LeaderChanges.Used)
 
 	// Broker 1 stops answering, so the temporary min ISR cannot be confirmed after it changes.
 	f.Stub.Silent = ParseBrokers("1")
@@ -122,21 +137,21 @@ func TestAMoveStartsOnlyUnderItsThrottleAndItsHold(t *testing.T) {
 	k.Temporary(wanted)
 	for _, value := range []string{"2", "1"} {
 		wanted[OrdersMinISR] = temporary.Want{Value: value, Brokers: ParseBrokers("1")}
-		f.Must(f.Settings.Reconcile(wanted))
+		require.NoError(t, f.Settings.Reconcile(wanted))
 	}
 	f.Stub.Silent = nil
 	f.Advance(time.Minute)
-	Expect(t, "an unconfirmed hold", f.Admitted(k, m.Task), 0)
-	Expect(t, "its gate", GateOf(k.Gate(m.Task)), "min_isr_hold")
+	assert.Zero(t, f.Admitted(k, m.Task), "an unconfirmed hold")
+	assert.Equal(t, "min_isr_hold", GateOf(k.Gate(m.Task)), "its gate")
 	m.Postponed = true
-	Expect(t, "postponed for the hold", WantedBy(k, OrdersMinISR), "1")
+	assert.Equal(t, "1", WantedBy(k, OrdersMinISR), "postponed for the hold")
 
 	next, _ := planMove(f, "1", "2")
-	Expect(t, "in the next run", WantedBy(next, OrdersMinISR), "1")
+	assert.Equal(t, "1", WantedBy(next, OrdersMinISR), "in the next run")
 	f.SetPartitions("1,2")
 	k, m = planMove(f, "1,2", "1,3")
-	Expect(t, "a move that needs no hold", WantedBy(k, OrdersMinISR), "restore")
-	Expect(t, "its gate", GateOf(k.Gate(m.Task)), "open")
+	assert.Equal(t, "restore", WantedBy(k, OrdersMinISR), "a move that needs no hold")
+	assert.Equal(t, "open", GateOf(k.Gate(m.Task)), "its gate")
 }
 
 func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
@@ -157,16 +172,18 @@ func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
 		"running, draining":      {"", func(f *copyFixture) { f.a.Closed = true }, true},
 		"running, full":          {"", func(f *copyFixture) { f.a.Usable.Bytes = 99 }, true},
 	} {
-		f := newCopyFixture(t)
-		f.start()
-		f.kind.space.chosen[newReplica] = f.Disks.Dir(3, c.chosen)
-		c.change(f)
-		// At this low rate, "/a" does not fill up before the next reading.
-		_, err := f.kind.space.guardDisks(1)
-		f.Must(err)
-		Expect(t, name, f.Stub.Writes == 1, c.redirected)
-		Expect(t, name+", claimed", len(f.b.Claims) == 1, c.redirected)
-		Expect(t, name+", reported", f.Said(event.Warning) != "", c.redirected)
+		t.Run(name, func(t *testing.T) {
+			f := newCopyFixture(t)
+			f.start()
+			f.kind.space.chosen[newReplica] = f.Disks.Dir(3, c.chosen)
+			c.change(f)
+			// At this low rate, "/a" does not fill up before the next reading.
+			_, err := f.kind.space.guardDisks(1)
+			require.NoError(t, err)
+			assert.Equal(t, c.redirected, f.Stub.Writes == 1)
+			assert.Equal(t, c.redirected, len(f.b.Claims) == 1, "claimed")
+			assert.Equal(t, c.redirected, f.Said(event.Warning) != "", "reported")
+		})
 	}
 }
 
@@ -174,10 +191,12 @@ func TestARedirectedCopyMustNotFillItsFirstLogDir(t *testing.T) {
 	f := newCopyFixture(t)
 	f.start()
 	f.Disks.Claim(newReplica, f.b, 100)
-	for free, want := range map[state.Size]string{state.KnownSize(100): "", state.KnownSize(99): "Kafka has put it", {}: ""} {
-		f.a.Usable = free
-		ExpectText(t, fmt.Sprint(free), f.kind.space.whyCopyUnsafe(newReplica, 0), want)
-	}
+	f.a.Usable = state.KnownSize(100)
+	assert.Empty(t, f.kind.space.whyCopyUnsafe(newReplica, 0), "just enough room")
+	f.a.Usable = state.KnownSize(99)
+	assert.Contains(t, f.kind.space.whyCopyUnsafe(newReplica, 0), "Kafka has put it")
+	f.a.Usable = state.Size{}
+	assert.Empty(t, f.kind.space.whyCopyUnsafe(newReplica, 0), "the free space is unknown")
 }
 
 func TestWhichMovesAreCancelled(t *testing.T) {
@@ -196,27 +215,37 @@ func TestWhichMovesAreCancelled(t *testing.T) {
 		"a full disk":          {full: true, failure: "still need", warning: "Cancelling"},
 		"Kafka refuses":        {full: true, answer: KafkaError(kerr.PolicyViolation), warning: "Cannot cancel"},
 	} {
-		f := newCopyFixture(t)
-		f.Admitted(f.kind, f.move.Task)
-		f.start()
-		if c.full {
-			f.a.Usable.Bytes = 99
-		}
-		if c.onFailedGate {
-			f.Limits.OnFailedGate = config.CancelOnFailedGate
-		}
-		if c.needed {
-			f.SetPartitions("1,2,3 isr=1,3 adding=3")
-		}
-		f.move.Blocker = c.hold
-		f.move.Postponed = c.postponed
-		f.Stub.Answer = c.answer
-		f.Stub.Effect = func() { f.SetPartitions("1,2") }
-		tried, err := f.kind.CancelUnsafe()
-		f.Must(err)
-		Expect(t, name+", tried", tried, f.Stub.Writes > 0)
-		ExpectText(t, name, f.move.Failure, c.failure)
-		ExpectText(t, name, f.Said(event.Warning), c.warning)
+		t.Run(name, func(t *testing.T) {
+			f := newCopyFixture(t)
+			f.Admitted(f.kind, f.move.Task)
+			f.start()
+			if c.full {
+				f.a.Usable.Bytes = 99
+			}
+			if c.onFailedGate {
+				f.Limits.OnFailedGate = config.CancelOnFailedGate
+			}
+			if c.needed {
+				f.SetPartitions("1,2,3 isr=1,3 adding=3")
+			}
+			f.move.Blocker = c.hold
+			f.move.Postponed = c.postponed
+			f.Stub.Answer = c.answer
+			f.Stub.Effect = func() { f.SetPartitions("1,2") }
+			tried, err := f.kind.CancelUnsafe()
+			require.NoError(t, err)
+			assert.Equal(t, f.Stub.Writes > 0, tried, "tried")
+			if c.failure == "" {
+				assert.Empty(t, f.move.Failure)
+			} else {
+				assert.Contains(t, f.move.Failure, c.failure)
+			}
+			if got := f.Said(event.Warning); c.warning == "" {
+				assert.Empty(t, got)
+			} else {
+				assert.Contains(t, got, c.warning)
+			}
+		})
 	}
 }
 
@@ -232,10 +261,10 @@ func TestAMoveOfAnotherToolIsReportedOnce(t *testing.T) {
 		f.kind.meter.measured = f.View.At
 		f.kind.Check(f.move.Task)
 		f.move.Status = step.Submitted
-		f.Must(f.kind.Ended(nil))
+		require.NoError(t, f.kind.Ended(nil))
 		f.Admitted(f.kind)
-		Expect(t, "adopted", f.Said(event.Adopted) != "", isNews)
-		Expect(t, "warning of a full disk", f.Said(event.Warning) != "", isNews)
+		assert.Equal(t, isNews, f.Said(event.Adopted) != "")
+		assert.Equal(t, isNews, f.Said(event.Warning) != "", "warning of a full disk")
 	}
 }
 
@@ -249,14 +278,16 @@ func TestTheJournalKeepsHowAMoveEnded(t *testing.T) {
 		"of an earlier plan": {func(f *copyFixture) { f.move.Step = nil }, journal.KindLost},
 		"of another tool":    {func(f *copyFixture) { clear(f.Recorded.Moves) }, journal.KindAnswer},
 	} {
-		f := newCopyFixture(t)
-		f.start()
-		f.SetPartitions("1,2,3")
-		f.move.Status = step.Succeeded
-		c.change(f)
-		f.Must(f.kind.Ended([]*step.Task{f.move.Task}))
-		Expect(t, name, f.Recorded.Last.Kind, c.record)
-		Expect(t, name+", in flight", f.move.inFlight(f.View), false)
+		t.Run(name, func(t *testing.T) {
+			f := newCopyFixture(t)
+			f.start()
+			f.SetPartitions("1,2,3")
+			f.move.Status = step.Succeeded
+			c.change(f)
+			require.NoError(t, f.kind.Ended([]*step.Task{f.move.Task}))
+			assert.Equal(t, c.record, f.Recorded.Last.Kind)
+			assert.False(t, f.move.inFlight(f.View), "in flight")
+		})
 	}
 }
 
@@ -267,17 +298,17 @@ func TestALaterPlanTakesOverAMove(t *testing.T) {
 	watched := later.Tasks(nil)[0]
 	wanted := temporary.Wanted{}
 	later.Temporary(wanted)
-	Expect(t, "without a step", watched.Status, step.Submitted)
-	Expect(t, "it keeps its settings", len(wanted) > 0, true)
+	assert.Equal(t, step.Submitted, watched.Status, "without a step")
+	assert.NotEmpty(t, wanted, "it keeps its settings")
 	k, m := planMove(f.Fixture, "1,2,3", "1,2,3")
-	Expect(t, "moves", len(k.queue.front), 1)
-	ExpectText(t, "receivers", m.receivers, "[3]")
+	assert.Len(t, k.queue.front, 1, "moves")
+	assert.Equal(t, given.On(3), m.receivers)
 
 	f.SetPartitions("1,4")
-	ExpectText(t, "in flight in the plan", k.Check(m.Task).Why, "was cancelled since")
-	Expect(t, "submitted, and possibly late", f.kind.Check(f.move.Task), step.NotStarted)
+	assert.Contains(t, k.Check(m.Task).Why, "was cancelled since", "in flight in the plan")
+	assert.Equal(t, step.NotStarted, f.kind.Check(f.move.Task), "submitted, and possibly late")
 	f.move.Status = step.Pending
-	ExpectText(t, "pending", f.kind.Check(f.move.Task).Why, "its replicas are now")
+	assert.Contains(t, f.kind.Check(f.move.Task).Why, "its replicas are now", "pending")
 }
 
 func TestMovesNeedTheRightsForTheirTemporarySettings(t *testing.T) {
@@ -288,7 +319,7 @@ func TestMovesNeedTheRightsForTheirTemporarySettings(t *testing.T) {
 	ofTopic := state.Right{Operation: state.OpAlterConfigs, Topic: "orders"}
 	expectRights := func(k step.Kind, want ...state.Right) {
 		t.Helper()
-		Expect(t, "rights", fmt.Sprint(k.Rights(f.move.Step)), fmt.Sprint(want))
+		assert.Equal(t, want, k.Rights(f.move.Step))
 	}
 	expectRights(f.kind, alter)
 	expectRights(dirs, alter)
@@ -305,15 +336,15 @@ func TestACopyClaimsTheLogDirThatItIsIn(t *testing.T) {
 	f.start()
 	clear(f.kind.meter.sizes) // The size from the start of the run then counts.
 	f.Disks.Logs[newReplica] = disks.ReplicaLog{Dir: f.b}
-	f.Must(f.kind.Ended(nil))
-	Expect(t, "room in /a", f.Disks.Unclaimed(f.a), 1000)
-	Expect(t, "room in /b", f.Disks.Unclaimed(f.b), 880)
-	ExpectText(t, "progress", f.Said(event.Progressed), "0 of 1 move")
+	require.NoError(t, f.kind.Ended(nil))
+	assert.Equal(t, int64(1000), f.Disks.Unclaimed(f.a), "room in /a")
+	assert.Equal(t, int64(880), f.Disks.Unclaimed(f.b), "room in /b")
+	assert.Contains(t, f.Said(event.Progressed), "0 of 1 move")
 
 	clear(f.Disks.Logs)
-	f.Must(f.kind.Ended(nil))
+	require.NoError(t, f.kind.Ended(nil))
 	f.Admitted(f.kind)
-	Expect(t, "claims in an unknown log dir", len(f.Disks.Claims), 0)
+	assert.Empty(t, f.Disks.Claims, "claims in an unknown log dir")
 }
 
 func TestNoMoveStartsInTheRoundOfACancel(t *testing.T) {
@@ -328,8 +359,8 @@ func TestNoMoveStartsInTheRoundOfACancel(t *testing.T) {
 	tasks[1].Blocker = &event.Blocker{Gate: stallGate}
 	k.space.refresh()
 	f.Stub.Effect = func() { f.SetPartitions("1,2", "1,2") }
-	Expect(t, "in that round", f.Admitted(k, tasks[0]), 0)
-	Expect(t, "in the next one", f.Admitted(k, tasks[0]), 1)
+	assert.Zero(t, f.Admitted(k, tasks[0]), "in that round")
+	assert.Equal(t, 1, f.Admitted(k, tasks[0]), "in the next one")
 }
 
 func TestAWaitingMoveDoesNotThrottleThatOfAnotherTool(t *testing.T) {
@@ -338,9 +369,9 @@ func TestAWaitingMoveDoesNotThrottleThatOfAnotherTool(t *testing.T) {
 	k, m := planMove(f, "1,2", "1,3")
 	k.space.refresh()
 	f.Admitted(k, m.Task)
-	Expect(t, "before its start", WantedBy(k, list), "0:1,0:2")
+	assert.Equal(t, "0:1,0:2", WantedBy(k, list), "before its start")
 	f.SetPartitions("1,2,4 isr=1,2 adding=4")
-	Expect(t, "once another tool moves the partition", WantedBy(k, list), "restore")
+	assert.Equal(t, "restore", WantedBy(k, list), "once another tool moves the partition")
 }
 
 func TestAGateLimitsThePaceOnlyIfNoMoveIsReady(t *testing.T) {
@@ -350,9 +381,9 @@ func TestAGateLimitsThePaceOnlyIfNoMoveIsReady(t *testing.T) {
 	k := newReassign(f)
 	tasks := TasksOf(k, StepTo("1,2", "1,3"), second)
 	tasks[0].Blocker = &event.Blocker{Gate: "disk"}
-	Expect(t, "one move waits", k.pacer.pace().Gate, "")
+	assert.Empty(t, k.pacer.pace().Gate, "one move waits")
 	tasks[1].Blocker = tasks[0].Blocker
-	Expect(t, "both wait", k.pacer.pace().Gate, "disk")
+	assert.Equal(t, "disk", k.pacer.pace().Gate, "both wait")
 }
 
 func TestOnlyTheLargestCopyIntoAFullDiskIsCancelled(t *testing.T) {
@@ -364,12 +395,12 @@ func TestOnlyTheLargestCopyIntoAFullDiskIsCancelled(t *testing.T) {
 	k := newReassign(f)
 	tasks := TasksOf(k)
 	k.space.refresh()
-	Expect(t, "claims, without the replica in sync", len(f.Disks.Claims), 2)
+	assert.Len(t, f.Disks.Claims, 2, "claims, without the replica in sync")
 	k.meter.measured = f.View.At
 	reasons, err := k.space.guardDisks(0)
-	f.Must(err)
-	ExpectText(t, "the small one", reasons[k.byTask[tasks[0]]], "")
-	ExpectText(t, "the large one", reasons[k.byTask[tasks[1]]], "still need")
+	require.NoError(t, err)
+	assert.Empty(t, reasons[k.byTask[tasks[0]]], "the small one")
+	assert.Contains(t, reasons[k.byTask[tasks[1]]], "still need", "the large one")
 }
 
 // planMove returns a Reassign kind with one move of orders-0. The replica lists are written like
@@ -387,26 +418,28 @@ func newReassign(f *Fixture) *Reassign {
 func TestProgressIsReportedAtMostOncePerSecond(t *testing.T) {
 	f := newCopyFixture(t)
 	f.start()
-	for _, c := range []struct {
-		after time.Duration
-		want  string
-	}{{0, "0 of 1 move"}, {time.Second - 1, ""}, {1, "0 of 1 move"}} {
-		f.Advance(c.after)
-		f.Must(f.kind.Ended(nil))
-		ExpectText(t, c.after.String(), f.Said(event.Progressed), c.want)
+	progressAfter := func(d time.Duration) string {
+		f.Advance(d)
+		require.NoError(t, f.kind.Ended(nil))
+		return f.Said(event.Progressed)
 	}
+	assert.Contains(t, progressAfter(0), "0 of 1 move")
+	assert.Empty(t, progressAfter(time.Second-1))
+	assert.Contains(t, progressAfter(1), "0 of 1 move")
 }
 
 func TestAConflictBlamesAnotherToolOnlyIfTheJournalKnowsOwnMoves(t *testing.T) {
 	starters := map[bool]string{true: "another tool", false: "a run that is not in this journal"}
 	for knowsOwnMoves, starter := range starters {
-		f := NewFixture(t, "1,2")
-		f.Recorded.HasAllRuns = knowsOwnMoves
-		k := planMoves(f, "1,3")
-		m := moveOf(k, 0)
-		m.Status = step.Submitted
-		f.SetPartitions("1,2,4 adding=4")
-		Expect(t, "the conflict", k.Check(m.Task).Why, starter+" is moving it to [1 2 4]")
+		t.Run(fmt.Sprintf("knowsOwnMoves=%v", knowsOwnMoves), func(t *testing.T) {
+			f := NewFixture(t, "1,2")
+			f.Recorded.HasAllRuns = knowsOwnMoves
+			k := planMoves(f, "1,3")
+			m := moveOf(k, 0)
+			m.Status = step.Submitted
+			f.SetPartitions("1,2,4 adding=4")
+			assert.Equal(t, starter+" is moving it to [1 2 4]", k.Check(m.Task).Why, "the conflict")
+		})
 	}
 }
 
@@ -415,18 +448,20 @@ func TestARefusedRepairInPartKeepsTheSpaceThatWritesNeed(t *testing.T) {
 		kerr.InvalidReplicaAssignment: plans.GateDiskSpace + ", lasting",
 		kerr.NotController:            "open",
 	} {
-		f := NewFixture(t, "1,2,3 isr=1", "1,4")
-		f.View.Broker(2).Alive, f.View.Broker(3).Alive = false, false
-		f.Advance(0)
-		f.Plan.Brokers = []plans.Broker{{ID: 2, Drains: true}, {ID: 3, Drains: true}}
-		k := newReassign(f)
-		ordinary := StepTo("1,4", "1,5")
-		ordinary.Moves[0].Partition = 1
-		tasks := TasksOf(k, StepTo("1,2,3", "1,4,3"), ordinary)
-		k.byTask[tasks[0]].remaining.Unwritable = true
-		f.Stub.Answer = KafkaError(answer)
-		_, err := k.Request(t.Context(), tasks[:1])
-		f.Must(err)
-		Expect(t, answer.Message, GateOf(k.placeholderGate(k.byTask[tasks[1]])), want)
+		t.Run(fmt.Sprint(answer), func(t *testing.T) {
+			f := NewFixture(t, "1,2,3 isr=1", "1,4")
+			f.View.Broker(2).Alive, f.View.Broker(3).Alive = false, false
+			f.Advance(0)
+			f.Plan.Brokers = []plans.Broker{{ID: 2, Drains: true}, {ID: 3, Drains: true}}
+			k := newReassign(f)
+			ordinary := StepTo("1,4", "1,5")
+			ordinary.Moves[0].Partition = 1
+			tasks := TasksOf(k, StepTo("1,2,3", "1,4,3"), ordinary)
+			k.byTask[tasks[0]].remaining.Unwritable = true
+			f.Stub.Answer = KafkaError(answer)
+			_, err := k.Request(t.Context(), tasks[:1])
+			require.NoError(t, err)
+			assert.Equal(t, want, GateOf(k.placeholderGate(k.byTask[tasks[1]])))
+		})
 	}
 }

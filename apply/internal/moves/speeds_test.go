@@ -1,9 +1,10 @@
 package moves
 
 import (
-	"slices"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestABrokerWithoutProgressCountsAsTheSlowest(t *testing.T) {
@@ -14,7 +15,5 @@ func TestABrokerWithoutProgressCountsAsTheSlowest(t *testing.T) {
 		3: {shrunk: -600, took: time.Minute},
 		4: {shrunk: 0, took: time.Second},
 	}
-	if got, want := measured.rates(6), []int64{100, 10, 10, 10, 100, 100}; !slices.Equal(got, want) {
-		t.Errorf("got the rates %v, want %v", got, want)
-	}
+	assert.Equal(t, []int64{100, 10, 10, 10, 100, 100}, measured.rates(6))
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	. "ballast/apply/internal/fixture"
 	"ballast/state"
 )
@@ -36,7 +38,7 @@ func TestASizeThatWasUnknownDoesNotMakeACopyFallBehind(t *testing.T) {
 		m.remaining.Bytes = size
 		m.arrived += 100
 		k.meter.checkStall(m, f.View.Partition(Orders0), nil)
-		Expect(t, "the copy falls behind", m.fallsBehind(), false)
+		assert.False(t, m.fallsBehind(), "the copy falls behind")
 		f.Advance(time.Minute)
 	}
 }
@@ -61,7 +63,9 @@ func TestACopyStallsIfItStaysBehindItsProducers(t *testing.T) {
 		"grows":                         {func(minute int64) int64 { return 50 + minute }, 30},
 		"grows with dips":               {func(minute int64) int64 { return 50 + 10*minute + 25*(minute%2) }, 30},
 	} {
-		Expect(t, "the minute of the stall if the backlog "+name, minutesUntilStall(t, c.backlogAt), c.stallsAt)
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.stallsAt, minutesUntilStall(t, c.backlogAt), "the minute of the stall if the backlog "+name)
+		})
 	}
 }
 
@@ -77,10 +81,10 @@ func TestWhenACopyIsNearlyDone(t *testing.T) {
 		"the last fetches of the local records": {state.KnownSize(100 * mb), 98 * mb, true},
 		"a tiered copy that began earlier":      {state.KnownSize(100 * mb), 300 * mb, false},
 	} {
-		progress := copyProgress{untiered: c.untiered, onDisk: map[state.BrokerID]int64{3: c.onDisk}}
-		progress.remaining.Bytes = progress.copySize(1000 * mb)
-		if got := progress.isNearlyCopied(3); got != c.want {
-			t.Errorf("%s: got %t, want %t", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			progress := copyProgress{untiered: c.untiered, onDisk: map[state.BrokerID]int64{3: c.onDisk}}
+			progress.remaining.Bytes = progress.copySize(1000 * mb)
+			assert.Equal(t, c.want, progress.isNearlyCopied(3))
+		})
 	}
 }

@@ -5,12 +5,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/internal/step"
 	"ballast/internal/lists"
 	"ballast/planner/schedule"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // sizedFixture returns a fixture whose partitions all have the given size. It has the default
@@ -28,19 +31,21 @@ func TestOnlyAMoveThatAdvancesTakesRoomInTheWindow(t *testing.T) {
 		status   step.Status
 		hold     *event.Blocker
 		starts   int
-		changing string
+		changing []state.BrokerID
 	}{
-		"in flight": {step.Submitted, nil, 0, "[2 3]"},
-		"stalled":   {step.Submitted, &event.Blocker{Gate: stallGate}, 1, "[]"},
-		"ended":     {step.Succeeded, nil, 1, "[]"},
+		"in flight": {status: step.Submitted, starts: 0, changing: given.On(2, 3)},
+		"stalled":   {status: step.Submitted, hold: &event.Blocker{Gate: stallGate}, starts: 1},
+		"ended":     {status: step.Succeeded, starts: 1},
 	} {
-		f := NewFixture(t, "1,2", "1,2")
-		f.Limits.MaxBatchPartitions = 1
-		k := planMoves(f, "1,3", "1,4")
-		k.queue.front[0].Status, k.queue.front[0].Blocker = c.status, c.hold
-		Expect(t, name+", free space changes", fmt.Sprint(lists.Filter(f.View.LiveBrokers(), k.window.willChangeSpace)), c.changing)
-		Expect(t, name, len(k.window.choose(k.queue.front[1:])), c.starts)
-		Expect(t, name+", again in that round", len(k.window.choose(k.queue.front[1:])), 0)
+		t.Run(name, func(t *testing.T) {
+			f := NewFixture(t, "1,2", "1,2")
+			f.Limits.MaxBatchPartitions = 1
+			k := planMoves(f, "1,3", "1,4")
+			k.queue.front[0].Status, k.queue.front[0].Blocker = c.status, c.hold
+			assert.Equal(t, c.changing, lists.Filter(f.View.LiveBrokers(), k.window.willChangeSpace), "free space changes")
+			assert.Len(t, k.window.choose(k.queue.front[1:]), c.starts)
+			assert.Empty(t, k.window.choose(k.queue.front[1:]), "again in that round")
+		})
 	}
 }
 
@@ -59,24 +64,26 @@ func TestWhenTheNextCopyOfABrokerStarts(t *testing.T) {
 		"a single copy":            {left: 3_000_000, slowly: true},
 		"in its last round":        {left: 1_000_000, slowly: true, starts: 1},
 	} {
-		f := sizedFixture(t, size, "1,2", "1,2")
-		f.Poll.Interval = c.interval
-		k := planMoves(f, "1,3", "1,3")
-		if c.slowly {
-			k.throttles.rates.StartSlowly()
-		}
-		k.queue.front[0].Status, k.queue.front[0].arrived = step.Submitted, size-c.left
-		Expect(t, name, len(k.window.choose(k.queue.front[1:])), c.starts)
+		t.Run(name, func(t *testing.T) {
+			f := sizedFixture(t, size, "1,2", "1,2")
+			f.Poll.Interval = c.interval
+			k := planMoves(f, "1,3", "1,3")
+			if c.slowly {
+				k.throttles.rates.StartSlowly()
+			}
+			k.queue.front[0].Status, k.queue.front[0].arrived = step.Submitted, size-c.left
+			assert.Len(t, k.window.choose(k.queue.front[1:]), c.starts)
+		})
 	}
 }
 
 func TestWhetherACopyIsSmallDependsOnThePresentRate(t *testing.T) {
 	f := sizedFixture(t, 10_000_000, "1,2", "1,2")
 	k := planMoves(f, "1,3", "1,3")
-	Expect(t, "at the max rate", len(k.window.choose(k.queue.front)), 2)
+	assert.Len(t, k.window.choose(k.queue.front), 2, "at the max rate")
 	k.throttles.rates.StartSlowly()
 	f.Advance(0)
-	Expect(t, "at a low rate", len(k.window.choose(k.queue.front)), 1)
+	assert.Len(t, k.window.choose(k.queue.front), 1, "at a low rate")
 }
 
 func TestTheTimeThatAMoveNeedsFollowsTheMaxRate(t *testing.T) {
@@ -84,14 +91,14 @@ func TestTheTimeThatAMoveNeedsFollowsTheMaxRate(t *testing.T) {
 	f.MaxDuration = time.Minute
 	f.Limits.BytesPerSecond = 1
 	k := planMoves(f, "1,3")
-	Expect(t, "starts", len(k.window.choose(k.queue.front)), 0)
+	assert.Empty(t, k.window.choose(k.queue.front), "starts")
 }
 
 func TestChosenMovesKeepTheirOrder(t *testing.T) {
 	f := sizedFixture(t, 60_000_000, "1,2", "1,2", "2,1")
 	k := planMoves(f, "1,3", "1,3", "2,4") // idle receivers are served first
-	chosen := lists.Map(k.window.choose(k.queue.front), func(m *move) state.TopicPartition { return m.Partition() })
-	Expect(t, "order", fmt.Sprint(chosen), "[orders-0 orders-1 orders-2]")
+	chosen := lists.Map(k.window.choose(k.queue.front), func(m *move) string { return m.Partition().String() })
+	assert.Equal(t, []string{"orders-0", "orders-1", "orders-2"}, chosen)
 }
 
 func TestAMoveIsTooLongOnlyIfNothingButTheTimeKeepsItBack(t *testing.T) {
@@ -108,34 +115,38 @@ func TestAMoveIsTooLongOnlyIfNothingButTheTimeKeepsItBack(t *testing.T) {
 		"no leader changes": {timeLeft: time.Hour, noLeaders: true},
 		"another limit":     {noMoves: true},
 	} {
-		f := sizedFixture(t, 1_000_000_000, "1,2", "4,5")
-		k := planMoves(f, "3,2", "4,1")
-		f.MaxDuration = c.timeLeft
-		if c.inFlight {
-			moveOf(k, 1).Status = step.Submitted
-		}
-		if c.noLeaders {
-			f.LeaderChanges.Limit.Count = 0
-		}
-		if c.noMoves {
-			f.Limits.MaxBatchPartitions = 0
-		}
-		m := moveOf(k, 0)
-		m.SetTurnIf(!c.tooLong, step.TooLong)
-		Expect(t, name, len(k.window.choose([]*move{m})), c.starts)
-		Expect(t, name+", too long", m.Turn == step.TooLong, c.tooLong)
+		t.Run(name, func(t *testing.T) {
+			f := sizedFixture(t, 1_000_000_000, "1,2", "4,5")
+			k := planMoves(f, "3,2", "4,1")
+			f.MaxDuration = c.timeLeft
+			if c.inFlight {
+				moveOf(k, 1).Status = step.Submitted
+			}
+			if c.noLeaders {
+				f.LeaderChanges.Limit.Count = 0
+			}
+			if c.noMoves {
+				f.Limits.MaxBatchPartitions = 0
+			}
+			m := moveOf(k, 0)
+			m.SetTurnIf(!c.tooLong, step.TooLong)
+			assert.Len(t, k.window.choose([]*move{m}), c.starts)
+			assert.Equal(t, c.tooLong, m.Turn == step.TooLong, "too long")
+		})
 	}
 }
 
 func TestAMoveNeverFitsOnlyIfAWholeRunIsTooShort(t *testing.T) {
 	for limit, neverFits := range map[time.Duration]bool{2 * time.Second: true, time.Hour: false} {
-		f := sizedFixture(t, 1_000_000_000, "1,2")
-		k := planMoves(f, "3,2")
-		f.MaxDuration = limit
-		f.Advance(limit - time.Second)
-		m := moveOf(k, 0)
-		Expect(t, limit.String()+", started", len(k.window.choose([]*move{m})), 0)
-		Expect(t, limit.String(), m.NeverFits, neverFits)
+		t.Run(fmt.Sprintf("limit=%v", limit), func(t *testing.T) {
+			f := sizedFixture(t, 1_000_000_000, "1,2")
+			k := planMoves(f, "3,2")
+			f.MaxDuration = limit
+			f.Advance(limit - time.Second)
+			m := moveOf(k, 0)
+			assert.Empty(t, k.window.choose([]*move{m}), "started")
+			assert.Equal(t, neverFits, m.NeverFits)
+		})
 	}
 }
 
@@ -143,7 +154,8 @@ func TestABrokerThatJoinsDuringARunIsNotMistakenForTheFirst(t *testing.T) {
 	k := planMoves(NewFixture(t, "2,1"), "2,3")
 	m := k.queue.front[0]
 	m.Status = step.Submitted
-	Expect(t, "free space changes on broker 1", k.window.willChangeSpace(1), true)
-	Expect(t, "free space changes on broker 9", k.window.willChangeSpace(9), false)
-	Expect(t, "source if broker 9 leads", k.meter.remainingOf(m, new(ParsePartition("9,1"))).Source, schedule.None)
+	assert.True(t, k.window.willChangeSpace(1), "free space changes on broker 1")
+	assert.False(t, k.window.willChangeSpace(9), "free space changes on broker 9")
+	assert.Equal(t, int32(schedule.None), k.meter.remainingOf(m, new(ParsePartition("9,1"))).Source,
+		"source if broker 9 leads")
 }

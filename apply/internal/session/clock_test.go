@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply/event"
 	"ballast/apply/journal"
 )
@@ -29,11 +31,12 @@ func (stoppedClock) Now() time.Time { return time.Unix(1e9, 0) }
 
 func TestRealTimeDoesNotCountOnASimulatedClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New(t.Context(), Env{Clock: stoppedClock{}, Journal: journal.Open(slowLog{}, ""), Events: func(e event.Event) { t.Error(e.Message) }})
+		s := New(t.Context(), Env{
+			Clock: stoppedClock{}, Journal: journal.Open(slowLog{}, ""), Events: func(e event.Event) { t.Error(e.Message) },
+		})
 		defer s.End()
 		err := s.LimitTo(time.Second, func() error { return s.Record(journal.Record{Kind: journal.KindStop}) })
-		if err != nil || s.ReadCtx.Err() != nil {
-			t.Errorf("%v; reads end with %v", err, s.ReadCtx.Err())
-		}
+		require.NoError(t, err)
+		require.NoError(t, s.ReadCtx.Err())
 	})
 }

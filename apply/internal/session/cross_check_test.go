@@ -2,8 +2,9 @@ package session_test
 
 import (
 	"fmt"
-	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/internal/session"
@@ -22,10 +23,12 @@ func TestWhichAnswersContradictTheView(t *testing.T) {
 		"only some have caught up": {"1,2,3 isr=1", "1,2,3 isr=1,2", true},
 		"a new replica has failed": {"1,2", "1,2,3,4 isr=1,2,3", true},
 	} {
-		topic := func(text string) *state.Topic {
-			return &state.Topic{Partitions: []state.Partition{ParsePartition(text)}}
-		}
-		Expect(t, name, session.ContradictsISRs(topic(c.view), topic(c.answer)), c.contradicts)
+		t.Run(name, func(t *testing.T) {
+			topic := func(text string) *state.Topic {
+				return &state.Topic{Partitions: []state.Partition{ParsePartition(text)}}
+			}
+			assert.Equal(t, c.contradicts, session.ContradictsISRs(topic(c.view), topic(c.answer)))
+		})
 	}
 }
 
@@ -34,12 +37,14 @@ func TestNoWriteReliesOnAnOutdatedViewOfItsTopic(t *testing.T) {
 		"it has grown":         func(f *Fixture) { f.SetPartitions("1,2", "3,4 isr=3") },
 		"it was created again": func(f *Fixture) { f.Orders.ID = "second" },
 	} {
-		newer := NewFixture(t, "1,2")
-		change(newer)
-		f := NewFixture(t, "1,2")
-		f.Stub.Live = newer.Stub.Live
-		confirmed := session.ConfirmedByOthers(f.Session, []string{"orders"}, func(topic string) string { return topic })
-		Expect(t, name, len(confirmed), 0)
+		t.Run(name, func(t *testing.T) {
+			newer := NewFixture(t, "1,2")
+			change(newer)
+			f := NewFixture(t, "1,2")
+			f.Stub.Live = newer.Stub.Live
+			confirmed := session.ConfirmedByOthers(f.Session, []string{"orders"}, func(topic string) string { return topic })
+			assert.Empty(t, confirmed)
+		})
 	}
 }
 
@@ -53,5 +58,5 @@ func TestEachOfManyTopicsIsConfirmed(t *testing.T) {
 	}
 	f.Stub.Live.Topics = f.Session.View.Topics[1:1199]
 	confirmed := session.ConfirmedByOthers(f.Session, names, func(topic string) string { return topic })
-	Expect(t, "all but the first and the last", slices.Equal(confirmed, names[1:1199]), true)
+	assert.Equal(t, names[1:1199], confirmed, "all but the first and the last")
 }

@@ -3,6 +3,8 @@ package session
 import (
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestOnlyARehearsalAddsRoundsForThrottlesAndElections(t *testing.T) {
@@ -12,14 +14,12 @@ func TestOnlyARehearsalAddsRoundsForThrottlesAndElections(t *testing.T) {
 		wroteSettings        bool
 		untilElections, want time.Duration
 	}{
-		{rehearsal, false, 0, time.Hour},
-		{rehearsal, true, 0, LongestWait},
-		{rehearsal, true, 0, time.Hour},
-		{rehearsal, false, time.Minute, time.Minute},
-		{&Poller{Interval: time.Hour}, true, time.Minute, time.Hour},
+		{poller: rehearsal, want: time.Hour},
+		{poller: rehearsal, wroteSettings: true, want: LongestWait},
+		{poller: rehearsal, wroteSettings: true, want: time.Hour},
+		{poller: rehearsal, untilElections: time.Minute, want: time.Minute},
+		{poller: &Poller{Interval: time.Hour}, wroteSettings: true, untilElections: time.Minute, want: time.Hour},
 	} {
-		if got := round.poller.Hurry(time.Hour, round.wroteSettings, round.untilElections); got != round.want {
-			t.Errorf("round %d waits %s, want %s", i, got, round.want)
-		}
+		assert.Equal(t, round.want, round.poller.Hurry(time.Hour, round.wroteSettings, round.untilElections), "round %d", i)
 	}
 }

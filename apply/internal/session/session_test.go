@@ -3,6 +3,7 @@ package session
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
@@ -11,8 +12,6 @@ import (
 func TestAWriteMayHaveHappenedAfterATimeoutOrADisconnect(t *testing.T) {
 	for _, e := range []*kerr.Error{kerr.RequestTimedOut, kerr.NetworkException} {
 		answer := answerTo(1, []error{&state.Error{Code: e.Code, Name: e.Message}})
-		if len(answer.Unanswered) != 1 {
-			t.Errorf("%s is recorded as %+v, want it to be unanswered", e.Message, answer)
-		}
+		assert.Len(t, answer.Unanswered, 1, "%s: want it to be unanswered", e.Message)
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/internal/waits"
@@ -30,18 +33,20 @@ func TestOnlyASignalCutsOffASlowJournal(t *testing.T) {
 		signalAt, takes, ends time.Duration
 		want                  error
 	}{
-		"no signal":      {time.Hour, time.Minute, time.Minute, nil},
-		"a quick record": {0, time.Second, time.Second, nil},
-		"a slow record":  {time.Second, time.Minute, time.Second + writeGrace, errJournalCutOff},
+		"no signal":      {signalAt: time.Hour, takes: time.Minute, ends: time.Minute, want: nil},
+		"a quick record": {signalAt: 0, takes: time.Second, ends: time.Second, want: nil},
+		"a slow record":  {signalAt: time.Second, takes: time.Minute, ends: time.Second + writeGrace, want: errJournalCutOff},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			s := New(t.Context(), Env{Journal: journal.Open(hangingLog{takes: c.takes}, "")})
-			defer s.End()
-			defer time.AfterFunc(c.signalAt, s.interrupt).Stop()
-			err := s.Record(journal.Record{Kind: journal.KindStop, Holder: &s.Holder})
-			if !errors.Is(err, c.want) || s.Elapsed() != c.ends || s.JournalLost != (err != nil) {
-				t.Errorf("%s: got %v after %s", name, err, s.Elapsed())
-			}
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := New(t.Context(), Env{Journal: journal.Open(hangingLog{takes: c.takes}, "")})
+				defer s.End()
+				defer time.AfterFunc(c.signalAt, s.interrupt).Stop()
+				err := s.Record(journal.Record{Kind: journal.KindStop, Holder: &s.Holder})
+				require.ErrorIs(t, err, c.want)
+				assert.Equal(t, c.ends, s.Elapsed())
+				assert.Equal(t, err != nil, s.JournalLost, "%v", err)
+			})
 		})
 	}
 }
@@ -65,13 +70,10 @@ func TestALostLoginIsWhyARunStops(t *testing.T) {
 			Events:  func(event.Event) { warnings++ },
 		})
 		defer s.End()
-		if err := s.Lock(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Lock())
 		for _, err := range []error{s.Sleep(time.Hour), s.Record(journal.Record{Kind: journal.KindStop, Holder: &s.Holder})} {
-			if !errors.Is(err, errRotated) || warnings != 1 {
-				t.Errorf("got %v and %d warnings", err, warnings)
-			}
+			require.ErrorIs(t, err, errRotated)
+			assert.Equal(t, 1, warnings)
 		}
 	})
 }
