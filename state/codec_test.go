@@ -4,15 +4,17 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -30,9 +32,7 @@ const small = `{"format":"ballast-snapshot","version":1,"cluster_id":"c","taken_
 func decodeText(t *testing.T, text string) (*Snapshot, []string) {
 	t.Helper()
 	s, warnings, err := Decode(strings.NewReader(text), "s.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s, warnings
 }
 
@@ -52,73 +52,161 @@ func TestDecode(t *testing.T) {
 			{ID: 1, Replicas: []BrokerID{1, 2}, Leader: NoLeader},
 		}}},
 	}
-	if diff := cmp.Diff(want, got); diff != "" || len(warnings) > 0 {
-		t.Errorf("%s\n%v", diff, warnings)
-	}
+	assert.Empty(t, cmp.Diff(want, got))
+	assert.Empty(t, warnings)
 }
 
 func TestUnknownFieldsAreAWarning(t *testing.T) {
 	got, warnings := decodeText(t, strings.ReplaceAll(small, `"isr"`, `"epoch":{"a":[1.5e3,null]},"isr"`))
-	if want := []string{`s.json: ignored unknown field "epoch"`}; !slices.Equal(warnings, want) {
-		t.Errorf("got %q, want %v", warnings, want)
-	}
-	if want, _ := decodeText(t, small); !cmp.Equal(want, got) {
-		t.Error(cmp.Diff(want, got))
-	}
+	assert.Equal(t, []string{`s.json: ignored unknown field "epoch"`}, warnings)
+	want, _ := decodeText(t, small)
+	assert.Empty(t, cmp.Diff(want, got))
 }
 
 func TestNoClusterIDIsAWarning(t *testing.T) {
 	_, warnings := decodeText(t, strings.Replace(small, `"cluster_id":"c",`, "", 1))
-	if len(warnings) != 1 || !strings.Contains(warnings[0], "cluster_id") {
-		t.Errorf("got %+v, want length = 1 and %q in warnings[0]", warnings, "cluster_id")
-	}
+	require.Len(t, warnings, 1)
+	assert.Contains(t, warnings[0], "cluster_id")
 }
 
 func TestInvalidDocuments(t *testing.T) {
 	for _, c := range []struct{ name, old, new, want string }{
-		{"another version", `"version":1`, `"version":2`, `s.json: the snapshot has version 2, but this ballast reads only version 1`},
-		{"another version with other types", `"version":1`, `"version":2,"topics":{}`, `the snapshot has version 2`},
-		{"another format", `"ballast-snapshot"`, `"ballast-plan"`, `this is not a snapshot: its format is "ballast-plan"`},
-		{"no format", `"format":"ballast-snapshot",`, ``, `its format is ""`},
-		{"wrong type", `"replicas":[2,1]`, `"replicas":"2,1"`, `s.json: line 7: topics.partitions.replicas has an invalid value; create the snapshot again`},
-		{"a fraction", `"bytes":7`, `"bytes":7.5`, `line 7: topics.partitions.bytes has an invalid value`},
-		{"bytes below zero", `"bytes":7`, `"bytes":-7`, `topic "t": partition 0: the size is negative`},
-		{"bytes above 64 bits", `"bytes":7`, `"bytes":99999999999999999999`, `line 7: topics.partitions.bytes has an invalid value`},
-		{"bytes that overflow sums", `"bytes":7`, `"bytes":9223372036854775807`, `more than a cluster can hold`},
-		{"a word for a bool", `"alive":true`, `"alive":yes`, `line 3: invalid character 'y'`},
-		{"id above 32 bits", `"id":2,"alive"`, `"id":2147483648,"alive"`, `line 4: brokers.id has an invalid value`},
-		{"id below zero", `"id":2,"alive"`, `"id":-2,"alive"`, `broker -2: ids start at 0`},
-		{"id null", `"id":2,"alive"`, `"id":null,"alive"`, `brokers[1]: "id" or "alive" is missing`},
-		{"broker twice", `"id":2,"alive"`, `"id":1,"alive"`, `broker 1 is listed twice`},
-		{"no isr", `"isr":[],`, ``, `topic "t", partitions[1]: "id", "replicas", "isr" or "leader" is missing`},
-		{"no leader", `,"leader":-1`, ``, `topic "t", partitions[1]: "id", "replicas", "isr" or "leader" is missing`},
-		{"no topics", `"topics"`, `"subjects"`, `"brokers" or "topics" is missing`},
-		{"partition twice", `"id":1,"replicas"`, `"id":0,"replicas"`, `topic "t": partition 0 is listed twice`},
-		{"a gap", `"id":1,"replicas"`, `"id":2,"replicas"`, `topic "t": partition 1 is missing`},
-		{"replica twice", `"replicas":[2,1]`, `"replicas":[2,2]`, `topic "t": partition 0: broker 2 has two replicas`},
-		{"no replicas", `"replicas":[2,1]`, `"replicas":[]`, `partition 0: 0 replicas; there must be 1 to 1000`},
-		{"a leader without a replica", `"leader":1`, `"leader":3`, `partition 0: leader 3 is not a replica`},
-		{"an in-sync broker without a replica", `"isr":[2,1]`, `"isr":[2,3]`, `isr: broker 3 is not a replica`},
-		{"isr twice", `"isr":[2,1]`, `"isr":[2,2]`, `isr: broker 2 is listed twice`},
-		{"a move that leaves nothing", `"removing":[]`, `"removing":[2,1]`, `partition 0: a move would remove all replicas`},
-		{"topic without a name", `"name":"t"`, `"name":""`, `the name is empty`},
-		{"a bad source", `"source":"broker"`, `"source":"magic"`, `broker 1: config "x": source "magic" is not topic, broker, cluster, static or default`},
-		{"a log dir twice", `[{"path":"/d",`, `[{"path":"/d"},{"path":"/d",`, `log dir "/d" is listed twice`},
-		{"a field twice", `"leader":1`, `"leader":1,"leader":2`, `line 7: duplicate object member name`},
-		{"a bad time", `2026-01-01T00:00:00Z`, `yesterday`, `line 1: taken_at has an invalid value`},
-		{"more after the end", `"config":{}}]}`, `"config":{}}]} {}`, `after top-level value`},
-		{"a bracket after the end", `"config":{}}]}`, `"config":{}}]}]`, `after top-level value`},
-		{"nested too deeply", `"internal":false`, `"deep":` + strings.Repeat("[", 50000), `exceeded max depth`},
+		{
+			name: "another version",
+			old:  `"version":1`,
+			new:  `"version":2`,
+			want: `s.json: the snapshot has version 2, but this ballast reads only version 1`,
+		},
+		{
+			name: "another version with other types",
+			old:  `"version":1`,
+			new:  `"version":2,"topics":{}`,
+			want: `the snapshot has version 2`,
+		},
+		{
+			name: "another format",
+			old:  `"ballast-snapshot"`,
+			new:  `"ballast-plan"`,
+			want: `this is not a snapshot: its format is "ballast-plan"`,
+		},
+		{name: "no format", old: `"format":"ballast-snapshot",`, new: ``, want: `its format is ""`},
+		{
+			name: "wrong type",
+			old:  `"replicas":[2,1]`,
+			new:  `"replicas":"2,1"`,
+			want: `s.json: line 7: topics.partitions.replicas has an invalid value; create the snapshot again`,
+		},
+		{
+			name: "a fraction",
+			old:  `"bytes":7`,
+			new:  `"bytes":7.5`,
+			want: `line 7: topics.partitions.bytes has an invalid value`,
+		},
+		{name: "bytes below zero", old: `"bytes":7`, new: `"bytes":-7`, want: `topic "t": partition 0: the size is negative`},
+		{
+			name: "bytes above 64 bits",
+			old:  `"bytes":7`,
+			new:  `"bytes":99999999999999999999`,
+			want: `line 7: topics.partitions.bytes has an invalid value`,
+		},
+		{
+			name: "bytes that overflow sums",
+			old:  `"bytes":7`,
+			new:  `"bytes":9223372036854775807`,
+			want: `more than a cluster can hold`,
+		},
+		{name: "a word for a bool", old: `"alive":true`, new: `"alive":yes`, want: `line 3: invalid character 'y'`},
+		{
+			name: "id above 32 bits",
+			old:  `"id":2,"alive"`,
+			new:  `"id":2147483648,"alive"`,
+			want: `line 4: brokers.id has an invalid value`,
+		},
+		{name: "id below zero", old: `"id":2,"alive"`, new: `"id":-2,"alive"`, want: `broker -2: ids start at 0`},
+		{name: "id null", old: `"id":2,"alive"`, new: `"id":null,"alive"`, want: `brokers[1]: "id" or "alive" is missing`},
+		{name: "broker twice", old: `"id":2,"alive"`, new: `"id":1,"alive"`, want: `broker 1 is listed twice`},
+		{
+			name: "no isr",
+			old:  `"isr":[],`,
+			new:  ``,
+			want: `topic "t", partitions[1]: "id", "replicas", "isr" or "leader" is missing`,
+		},
+		{
+			name: "no leader",
+			old:  `,"leader":-1`,
+			new:  ``,
+			want: `topic "t", partitions[1]: "id", "replicas", "isr" or "leader" is missing`,
+		},
+		{name: "no topics", old: `"topics"`, new: `"subjects"`, want: `"brokers" or "topics" is missing`},
+		{
+			name: "partition twice",
+			old:  `"id":1,"replicas"`,
+			new:  `"id":0,"replicas"`,
+			want: `topic "t": partition 0 is listed twice`,
+		},
+		{name: "a gap", old: `"id":1,"replicas"`, new: `"id":2,"replicas"`, want: `topic "t": partition 1 is missing`},
+		{
+			name: "replica twice",
+			old:  `"replicas":[2,1]`,
+			new:  `"replicas":[2,2]`,
+			want: `topic "t": partition 0: broker 2 has two replicas`,
+		},
+		{
+			name: "no replicas",
+			old:  `"replicas":[2,1]`,
+			new:  `"replicas":[]`,
+			want: `partition 0: 0 replicas; there must be 1 to 1000`,
+		},
+		{
+			name: "a leader without a replica",
+			old:  `"leader":1`,
+			new:  `"leader":3`,
+			want: `partition 0: leader 3 is not a replica`,
+		},
+		{
+			name: "an in-sync broker without a replica",
+			old:  `"isr":[2,1]`,
+			new:  `"isr":[2,3]`,
+			want: `isr: broker 3 is not a replica`,
+		},
+		{name: "isr twice", old: `"isr":[2,1]`, new: `"isr":[2,2]`, want: `isr: broker 2 is listed twice`},
+		{
+			name: "a move that leaves nothing",
+			old:  `"removing":[]`,
+			new:  `"removing":[2,1]`,
+			want: `partition 0: a move would remove all replicas`,
+		},
+		{name: "topic without a name", old: `"name":"t"`, new: `"name":""`, want: `the name is empty`},
+		{
+			name: "a bad source",
+			old:  `"source":"broker"`,
+			new:  `"source":"magic"`,
+			want: `broker 1: config "x": source "magic" is not topic, broker, cluster, static or default`,
+		},
+		{
+			name: "a log dir twice",
+			old:  `[{"path":"/d",`,
+			new:  `[{"path":"/d"},{"path":"/d",`,
+			want: `log dir "/d" is listed twice`,
+		},
+		{
+			name: "a field twice", old: `"leader":1`, new: `"leader":1,"leader":2`, want: `line 7: duplicate object member name`,
+		},
+		{name: "a bad time", old: `2026-01-01T00:00:00Z`, new: `yesterday`, want: `line 1: taken_at has an invalid value`},
+		{name: "more after the end", old: `"config":{}}]}`, new: `"config":{}}]} {}`, want: `after top-level value`},
+		{name: "a bracket after the end", old: `"config":{}}]}`, new: `"config":{}}]}]`, want: `after top-level value`},
+		{
+			name: "nested too deeply",
+			old:  `"internal":false`,
+			new:  `"deep":` + strings.Repeat("[", 50000),
+			want: `exceeded max depth`,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			text := strings.Replace(small, c.old, c.new, 1)
-			if text == small {
-				t.Fatalf("%q is not in the document", c.old)
-			}
+			require.NotEqual(t, small, text)
 			_, _, err := Decode(strings.NewReader(text), "s.json")
-			if err == nil || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("got %v\nwant … %s …", err, c.want)
-			}
+			require.ErrorContains(t, err, c.want)
 		})
 	}
 }
@@ -126,9 +214,7 @@ func TestInvalidDocuments(t *testing.T) {
 func TestIncompleteDocuments(t *testing.T) {
 	for i := range small {
 		_, _, err := Decode(strings.NewReader(small[:i]), "s.json")
-		if err == nil || !strings.Contains(err.Error(), "s.json: the document is incomplete") {
-			t.Fatalf("cut at %d: %v", i, err)
-		}
+		require.ErrorContains(t, err, "s.json: the document is incomplete", "cut at %d", i)
 	}
 }
 
@@ -136,37 +222,26 @@ func TestEncodeAndDecodeAreInverse(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawSnapshot(t)
 		var first, second bytes.Buffer
-		if err := Encode(&first, s); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, Encode(&first, s))
 		got, warnings, err := Decode(bytes.NewReader(first.Bytes()), "s.json")
-		if err != nil || len(warnings) > 0 {
-			t.Fatalf("got %v, %+v, want no error and warnings empty", err, warnings)
-		}
-		if diff := cmp.Diff(s, got); diff != "" {
-			t.Fatal(diff)
-		}
-		if !json.Valid(first.Bytes()) {
-			t.Fatalf("no JSON: %s", first.Bytes())
-		}
-		if err := Encode(&second, got); err != nil || !bytes.Equal(first.Bytes(), second.Bytes()) {
-			t.Fatalf("want no error and first.Bytes() = %v, got %v\n%s\n%s", second.Bytes(), err, first.Bytes(), second.Bytes())
-		}
+		require.NoError(t, err)
+		require.Empty(t, warnings)
+		require.Empty(t, cmp.Diff(s, got))
+		require.True(t, json.Valid(first.Bytes()))
+		require.NoError(t, Encode(&second, got))
+		require.Equal(t, string(second.Bytes()), string(first.Bytes()))
 	})
 }
 
 func TestEncodeDoesNotDependOnOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawSnapshot(t)
-		if err := s.Normalize(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Normalize())
 		var want, got bytes.Buffer
 		Encode(&want, s)
 		shuffle(s, rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)))
-		if err := Encode(&got, s); err != nil || got.String() != want.String() {
-			t.Fatalf("%v\n%s\n%s", err, want.String(), got.String())
-		}
+		require.NoError(t, Encode(&got, s))
+		require.Equal(t, want.String(), got.String())
 	})
 }
 
@@ -188,46 +263,31 @@ func shuffle(s *Snapshot, r *rand.Rand) {
 
 func TestReplaceFileReplacesTheWholeFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s.json")
-	if err := os.WriteFile(path, []byte("old"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte("old"), 0o600))
 	s, _ := decodeText(t, small)
-	if err := ReplaceFile(path, 0o644, func(w io.Writer) error { return Encode(w, s) }); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, ReplaceFile(path, 0o644, func(w io.Writer) error { return Encode(w, s) }))
 	got, _, err := ReadFile(path)
-	if diff := cmp.Diff(s, got); err != nil || diff != "" {
-		t.Error(err, diff)
-	}
+	diff := cmp.Diff(s, got)
+	require.NoError(t, err)
+	assert.Empty(t, diff)
 	info, _ := os.Stat(path)
-	if info.Mode().Perm() != 0o644 {
-		t.Errorf("mode %o", info.Mode().Perm())
-	}
+	assert.Equal(t, fs.FileMode(0o644), info.Mode().Perm())
 	left, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "*"))
-	if len(left) != 1 {
-		t.Errorf("the folder has %v, want only the written file", left)
-	}
+	assert.Len(t, left, 1, "want only the written file")
 }
 
 func TestReplaceFileKeepsTheOldFileIfTheSnapshotIsInvalid(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s.json")
-	if err := os.WriteFile(path, []byte("old"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte("old"), 0o600))
 	invalid := &Snapshot{Brokers: []Broker{{ID: 1}, {ID: 1}}}
-	if err := ReplaceFile(path, 0o644, func(w io.Writer) error { return Encode(w, invalid) }); err == nil {
-		t.Error("no error")
-	}
-	if got, _ := os.ReadFile(path); string(got) != "old" {
-		t.Errorf("the file has %q", got)
-	}
+	require.Error(t, ReplaceFile(path, 0o644, func(w io.Writer) error { return Encode(w, invalid) }))
+	got, _ := os.ReadFile(path)
+	assert.Equal(t, "old", string(got))
 }
 
 func TestReadFileNamesAMissingFile(t *testing.T) {
 	_, _, err := ReadFile(filepath.Join(t.TempDir(), "none.json"))
-	if err == nil || !strings.Contains(err.Error(), "none.json") {
-		t.Errorf("got %v, want an error and %q in the error", err, "none.json")
-	}
+	require.ErrorContains(t, err, "none.json")
 }
 
 func TestADocumentKeepsThePeriodOfTrafficAndTheAppliedCommits(t *testing.T) {
@@ -235,10 +295,7 @@ func TestADocumentKeepsThePeriodOfTrafficAndTheAppliedCommits(t *testing.T) {
 	s.TrafficPeriod = 90 * time.Second
 	s.LastApplied = []AppliedCommit{{Commit: "b", Dir: "prod"}, {Commit: "a", Dir: "prod", Teams: []string{"payments"}}}
 	var text bytes.Buffer
-	if err := Encode(&text, s); err != nil {
-		t.Fatal(err)
-	}
-	if got, _ := decodeText(t, text.String()); !cmp.Equal(s, got) {
-		t.Error(cmp.Diff(s, got))
-	}
+	require.NoError(t, Encode(&text, s))
+	got, _ := decodeText(t, text.String())
+	assert.Empty(t, cmp.Diff(s, got))
 }

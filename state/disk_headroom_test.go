@@ -1,15 +1,18 @@
 package state
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
 
 func TestACopyNeedsItsHeadroomAndAtLeastItsSize(t *testing.T) {
 	for headroom, needed := range map[float64]int64{0: 1000, 1: 1000, 1.25: 1250} {
-		if got := DiskNeeded(int64(1000), headroom); got != needed {
-			t.Errorf("with a headroom of %g, 1000 bytes need %d, want %d", headroom, got, needed)
-		}
-		if got := LargestCopy(needed, headroom); got != 1000 {
-			t.Errorf("with a headroom of %g, %d bytes fit into %d, want 1000", headroom, got, needed)
-		}
+		t.Run(fmt.Sprintf("headroom=%v", headroom), func(t *testing.T) {
+			assert.Equal(t, needed, DiskNeeded(int64(1000), headroom))
+			assert.Equal(t, int64(1000), LargestCopy(needed, headroom))
+		})
 	}
 }
 
@@ -25,8 +28,8 @@ func TestALogDirIsNearlyFullOnlyIfItsSizesAreKnown(t *testing.T) {
 		"unknown free space": {LogDir{Total: KnownSize(1e12)}, false},
 		"unknown total":      {LogDir{Usable: KnownSize(0)}, false},
 	} {
-		if got := c.dir.NearlyFull(); got != c.want {
-			t.Errorf("%s: got %t, want %v", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.want, c.dir.NearlyFull())
+		})
 	}
 }

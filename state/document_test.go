@@ -9,23 +9,20 @@ import (
 	"testing"
 
 	"github.com/google/jsonschema-go/jsonschema"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // The schema of a snapshot accepts unknown fields, since older versions must read newer snapshots.
 // So validating a snapshot does not show that the schema lacks one of its fields.
 func TestSchemaHasEveryField(t *testing.T) {
 	text, err := os.ReadFile("../docs/schemas/snapshot.schema.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var root jsonschema.Schema
-	if err := json.Unmarshal(text, &root); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(text, &root))
 	var check func(path string, goType reflect.Type, schema *jsonschema.Schema)
 	check = func(path string, goType reflect.Type, schema *jsonschema.Schema) {
-		if schema == nil {
-			t.Errorf("%s is not in the schema", path)
+		if !assert.NotNil(t, schema, "%s is not in the schema", path) {
 			return
 		}
 		if name, isRef := strings.CutPrefix(schema.Ref, "#/$defs/"); isRef {

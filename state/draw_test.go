@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -26,20 +27,35 @@ func drawSnapshot(t *rapid.T) *Snapshot {
 		s.Topics = append(s.Topics, topic)
 	}
 	if rapid.Bool().Draw(t, "unread") {
-		s.Unread = []Unread{{What: PartTopicConfig, Name: "t0", Reason: rapid.String().Draw(t, "reason"), Cause: CauseDNS, Address: "kafka-1:9092"}}
+		s.Unread = []Unread{
+			{
+				What:    PartTopicConfig,
+				Name:    "t0",
+				Reason:  rapid.String().Draw(t, "reason"),
+				Cause:   CauseDNS,
+				Address: "kafka-1:9092",
+			},
+		}
 	}
 	return s
 }
 
 func drawBroker(t *rapid.T, id BrokerID) Broker {
-	b := Broker{ID: id, Rack: rapid.SampledFrom([]string{"", "r1", "r\"2\\", "ü"}).Draw(t, "rack"), Alive: rapid.Bool().Draw(t, "alive"), Config: drawConfig(t)}
+	b := Broker{
+		ID:     id,
+		Rack:   rapid.SampledFrom([]string{"", "r1", "r\"2\\", "ü"}).Draw(t, "rack"),
+		Alive:  rapid.Bool().Draw(t, "alive"),
+		Config: drawConfig(t),
+	}
 	if rapid.Bool().Draw(t, "host") {
 		b.Host, b.Port = "host", rapid.IntRange(0, 65535).Draw(t, "port")
 	}
 	if rapid.Bool().Draw(t, "dirs known") {
 		b.LogDirs = []LogDir{}
 		for i := range rapid.IntRange(0, 2).Draw(t, "dirs") {
-			b.LogDirs = append(b.LogDirs, LogDir{Path: fmt.Sprintf("/d%d", i), Total: drawSize(t), Usable: drawSize(t), Offline: rapid.Bool().Draw(t, "offline")})
+			b.LogDirs = append(b.LogDirs, LogDir{
+				Path: fmt.Sprintf("/d%d", i), Total: drawSize(t), Usable: drawSize(t), Offline: rapid.Bool().Draw(t, "offline"),
+			})
 		}
 	}
 	return b
@@ -81,7 +97,9 @@ func drawPartition(t *rapid.T, brokers []Broker, id int32) Partition {
 		p.TrafficPeriod = time.Duration(rapid.IntRange(0, 86400).Draw(t, "seconds")) * time.Second
 		p.markApproximate(rapid.Bool().Draw(t, "compacted"))
 		committed := []map[string]int64{nil, {}, {"billing": 7}}
-		p.Offsets = &Positions{Offsets: Offsets{Earliest: 3, Latest: 9}, Committed: rapid.SampledFrom(committed).Draw(t, "committed")}
+		p.Offsets = &Positions{
+			Offsets: Offsets{Earliest: 3, Latest: 9}, Committed: rapid.SampledFrom(committed).Draw(t, "committed"),
+		}
 	}
 	for _, b := range drawSet(t, p.Replicas) {
 		p.AddReplica(ReplicaSize{Broker: b, Dir: "/d0", Bytes: 5, Future: rapid.Bool().Draw(t, "future")}, 2)
@@ -89,9 +107,7 @@ func drawPartition(t *rapid.T, brokers []Broker, id int32) Partition {
 	if len(p.ISR) > 0 {
 		p.Leader = p.ISR[0]
 	}
-	if err := p.normalize(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.normalize())
 	return p
 }
 

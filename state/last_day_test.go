@@ -1,9 +1,13 @@
 package state
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // dayScene is a partition, and what its leader answers. Records have 100 bytes.
@@ -87,93 +91,290 @@ func TestTheLastDayOfEachKindOfLog(t *testing.T) {
 		period time.Duration
 		asked  string
 	}{
-		"smooth":                {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: Day}, KnownRate(1000), Day, "day"},
-		"a batch an hour ago":   {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: time.Hour}, KnownRate(1000), Day, "day"},
-		"a fast clock":          {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: -time.Minute}, KnownRate(1000), Day, "day"},
-		"one record":            {dayScene{latest: 10, bytes: 1000, first: 9, age: time.Hour}, KnownRate(1), Day, "day"},
-		"never written":         {dayScene{}, KnownRate(0), Day, "day"},
-		"idle":                  {dayScene{latest: day, bytes: 100 * day}, KnownRate(0), Day, "day sample"},
-		"expired":               {dayScene{earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
-		"expired early":         {dayScene{config: sixHours, earliest: day, latest: day}, about(0), 6 * time.Hour, "day sample"},
-		"expired after a day":   {dayScene{config: "retention.ms 86400000", earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
-		"expired at once":       {dayScene{config: "retention.ms 0", earliest: day, latest: day}, about(0), time.Second, "day sample"},
-		"no limit of time":      {dayScene{config: "retention.ms -1", earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
-		"an unused local limit": {dayScene{config: "local.retention.ms 3600000", earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
-		"just purged":           {dayScene{earliest: day, latest: day, bytes: 5000}, about(0), time.Second, "day sample"},
-		"old timestamps":        {dayScene{latest: day, bytes: 100 * day, seconds: steady}, about(1000), 2 * time.Second, "day sample"},
-		"from the future":       {dayScene{latest: day, bytes: 100 * day, first: 5, age: -time.Hour, seconds: steady}, about(1000), 2 * time.Second, "day sample"},
-		"future, and quiet":     {dayScene{latest: day, bytes: 100 * day, first: 5, age: -time.Hour}, Rate{}, 0, "day sample"},
+		"smooth": {
+			dayScene: dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: Day},
+			want:     KnownRate(1000),
+			period:   Day,
+			asked:    "day",
+		},
+		"a batch an hour ago": {
+			dayScene: dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: time.Hour},
+			want:     KnownRate(1000),
+			period:   Day,
+			asked:    "day",
+		},
+		"a fast clock": {
+			dayScene: dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: -time.Minute},
+			want:     KnownRate(1000),
+			period:   Day,
+			asked:    "day",
+		},
+		"one record": {
+			dayScene: dayScene{latest: 10, bytes: 1000, first: 9, age: time.Hour}, want: KnownRate(1), period: Day, asked: "day",
+		},
+		"never written": {dayScene: dayScene{}, want: KnownRate(0), period: Day, asked: "day"},
+		"idle": {
+			dayScene: dayScene{latest: day, bytes: 100 * day}, want: KnownRate(0), period: Day, asked: "day sample",
+		},
+		"expired": {
+			dayScene: dayScene{earliest: day, latest: day}, want: KnownRate(0), period: Day, asked: "day sample",
+		},
+		"expired early": {
+			dayScene: dayScene{config: sixHours, earliest: day, latest: day},
+			want:     about(0),
+			period:   6 * time.Hour,
+			asked:    "day sample",
+		},
+		"expired after a day": {
+			dayScene: dayScene{config: "retention.ms 86400000", earliest: day, latest: day},
+			want:     KnownRate(0),
+			period:   Day,
+			asked:    "day sample",
+		},
+		"expired at once": {
+			dayScene: dayScene{config: "retention.ms 0", earliest: day, latest: day},
+			want:     about(0),
+			period:   time.Second,
+			asked:    "day sample",
+		},
+		"no limit of time": {
+			dayScene: dayScene{config: "retention.ms -1", earliest: day, latest: day},
+			want:     KnownRate(0),
+			period:   Day,
+			asked:    "day sample",
+		},
+		"an unused local limit": {
+			dayScene: dayScene{config: "local.retention.ms 3600000", earliest: day, latest: day},
+			want:     KnownRate(0),
+			period:   Day,
+			asked:    "day sample",
+		},
+		"just purged": {
+			dayScene: dayScene{earliest: day, latest: day, bytes: 5000},
+			want:     about(0),
+			period:   time.Second,
+			asked:    "day sample",
+		},
+		"old timestamps": {
+			dayScene: dayScene{latest: day, bytes: 100 * day, seconds: steady},
+			want:     about(1000),
+			period:   2 * time.Second,
+			asked:    "day sample",
+		},
+		"from the future": {
+			dayScene: dayScene{latest: day, bytes: 100 * day, first: 5, age: -time.Hour, seconds: steady},
+			want:     about(1000),
+			period:   2 * time.Second,
+			asked:    "day sample",
+		},
+		"future, and quiet": {
+			dayScene: dayScene{latest: day, bytes: 100 * day, first: 5, age: -time.Hour},
+			want:     Rate{},
+			period:   0,
+			asked:    "day sample",
+		},
 
 		"short retention": {
-			dayScene{config: sixHours, earliest: day, latest: day + 6*hour, bytes: 600 * hour, first: day, age: 6 * time.Hour},
-			about(1000), 6 * time.Hour, "day recent",
+			dayScene: dayScene{
+				config: sixHours, earliest: day, latest: day + 6*hour, bytes: 600 * hour, first: day, age: 6 * time.Hour,
+			},
+			want:   about(1000),
+			period: 6 * time.Hour,
+			asked:  "day recent",
 		},
 		"short retention, after a batch": {
-			dayScene{config: sixHours, earliest: day, latest: 2 * day, bytes: 100 * day, first: day, age: 4 * time.Hour, hasEnded: true},
-			about(1000), Day, "day recent",
+			dayScene: dayScene{
+				config: sixHours, earliest: day, latest: 2 * day, bytes: 100 * day, first: day, age: 4 * time.Hour, hasEnded: true,
+			},
+			want:   about(1000),
+			period: Day,
+			asked:  "day recent",
 		},
 		"at its limit of bytes": {
-			dayScene{config: "retention.bytes 3600000", earliest: day, latest: day + hour, bytes: 100 * hour, first: day, age: time.Hour},
-			about(1000), time.Hour, "day recent",
+			dayScene: dayScene{
+				config: "retention.bytes 3600000", earliest: day, latest: day + hour, bytes: 100 * hour, first: day, age: time.Hour,
+			},
+			want:   about(1000),
+			period: time.Hour,
+			asked:  "day recent",
 		},
-		"young":               {dayScene{latest: hour, bytes: 100 * hour, age: time.Hour}, about(1000), time.Hour, "day recent"},
-		"half an hour old":    {dayScene{latest: hour / 2, bytes: 50 * hour, age: time.Hour / 2}, about(1000), time.Hour / 2, "day recent"},
-		"young, and filled":   {dayScene{latest: day, bytes: 100 * day, age: time.Hour, hasEnded: true}, about(1000), Day, "day recent"},
-		"seconds old":         {dayScene{latest: 500, bytes: 50_000, age: time.Second, seconds: steady}, about(1000), 2 * time.Second, "day recent sample"},
-		"seconds old, filled": {dayScene{latest: day, bytes: 100 * day, age: time.Second}, about(1000), Day, "day recent sample"},
+		"young": {
+			dayScene: dayScene{latest: hour, bytes: 100 * hour, age: time.Hour},
+			want:     about(1000),
+			period:   time.Hour,
+			asked:    "day recent",
+		},
+		"half an hour old": {
+			dayScene: dayScene{latest: hour / 2, bytes: 50 * hour, age: time.Hour / 2},
+			want:     about(1000),
+			period:   time.Hour / 2,
+			asked:    "day recent",
+		},
+		"young, and filled": {
+			dayScene: dayScene{latest: day, bytes: 100 * day, age: time.Hour, hasEnded: true},
+			want:     about(1000),
+			period:   Day,
+			asked:    "day recent",
+		},
+		"seconds old": {
+			dayScene: dayScene{latest: 500, bytes: 50_000, age: time.Second, seconds: steady},
+			want:     about(1000),
+			period:   2 * time.Second,
+			asked:    "day recent sample",
+		},
+		"seconds old, filled": {
+			dayScene: dayScene{latest: day, bytes: 100 * day, age: time.Second},
+			want:     about(1000),
+			period:   Day,
+			asked:    "day recent sample",
+		},
 		"seconds old, and with its last records replaced": {
-			dayScene{latest: day, bytes: 100 * day, age: time.Second, seconds: [][2]int64{{-10, 0}, {10, 4000}}},
-			about(1000), Day, "day recent sample",
+			dayScene: dayScene{latest: day, bytes: 100 * day, age: time.Second, seconds: [][2]int64{{-10, 0}, {10, 4000}}},
+			want:     about(1000),
+			period:   Day,
+			asked:    "day recent sample",
 		},
 		"purged": {
-			dayScene{earliest: day, latest: day + 1200, bytes: 50e6, first: day, age: 2 * time.Minute, seconds: steady},
-			about(1000), 2 * time.Minute, "day recent sample",
+			dayScene: dayScene{
+				earliest: day, latest: day + 1200, bytes: 50e6, first: day, age: 2 * time.Minute, seconds: steady,
+			},
+			want:   about(1000),
+			period: 2 * time.Minute,
+			asked:  "day recent sample",
 		},
 		"purged, and quiet": {
-			dayScene{earliest: day, latest: day + 1, bytes: 86_400, first: day, age: 2 * time.Minute},
-			about(1), Day, "day recent sample",
+			dayScene: dayScene{earliest: day, latest: day + 1, bytes: 86_400, first: day, age: 2 * time.Minute},
+			want:     about(1),
+			period:   Day,
+			asked:    "day recent sample",
 		},
 		"purged, and quiet, with hours of records": {
-			dayScene{earliest: day, latest: day + 2*hour, bytes: 200 * hour, first: day, age: 2 * time.Hour},
-			about(1000), 2 * time.Hour, "day recent sample",
+			dayScene: dayScene{earliest: day, latest: day + 2*hour, bytes: 200 * hour, first: day, age: 2 * time.Hour},
+			want:     about(1000),
+			period:   2 * time.Hour,
+			asked:    "day recent sample",
 		},
 		"compacted, and quiet": {
-			dayScene{config: compacted, latest: hour / 2, bytes: 50 * hour, age: time.Hour / 2},
-			about(1000), time.Hour / 2, "day recent sample",
+			dayScene: dayScene{config: compacted, latest: hour / 2, bytes: 50 * hour, age: time.Hour / 2},
+			want:     about(1000),
+			period:   time.Hour / 2,
+			asked:    "day recent sample",
 		},
 		"compacted, and written again after a pause": {
-			dayScene{config: compacted, latest: hour, bytes: 5000, age: time.Hour, hasEnded: true, seconds: steady},
-			about(1000), time.Hour, "day recent sample",
+			dayScene: dayScene{config: compacted, latest: hour, bytes: 5000, age: time.Hour, hasEnded: true, seconds: steady},
+			want:     about(1000),
+			period:   time.Hour,
+			asked:    "day recent sample",
 		},
 		"compacted": {
-			dayScene{config: compacted, latest: day, bytes: 5000, first: day - 3*hour, age: 3 * time.Hour, seconds: cleaned},
-			about(1000), 3 * time.Hour, "day recent sample",
+			dayScene: dayScene{
+				config: compacted, latest: day, bytes: 5000, first: day - 3*hour, age: 3 * time.Hour, seconds: cleaned,
+			},
+			want:   about(1000),
+			period: 3 * time.Hour,
+			asked:  "day recent sample",
 		},
 		"compacted, and only cleaned": {
-			dayScene{config: compacted, latest: day, bytes: 5000, first: hour, age: 3 * time.Hour, seconds: cleaned[1:2]},
-			Rate{}, 0, "day recent sample",
+			dayScene: dayScene{
+				config: compacted, latest: day, bytes: 5000, first: hour, age: 3 * time.Hour, seconds: cleaned[1:2],
+			},
+			want:   Rate{},
+			period: 0,
+			asked:  "day recent sample",
 		},
 
-		"tiered":                   {dayScene{config: tiered, earliest: day, latest: day + hour, bytes: 100 * hour}, about(1000), time.Hour, "sample"},
-		"tiered, and small":        {dayScene{config: tiered, earliest: day, latest: day + 50, bytes: 5000, seconds: steady}, about(1000), 2 * time.Second, "sample"},
-		"tiered, and young":        {dayScene{config: tiered, latest: hour, bytes: 100 * hour}, about(0), time.Second, "sample"},
-		"tiered, with one limit":   {atLocalLimit(tiered + " local.retention.ms -2 retention.ms 3600000"), about(1000), time.Hour, "sample"},
-		"tiered, limited by bytes": {atLocalLimit(tiered + " local.retention.bytes 3600000"), about(1000), 2 * time.Second, "sample"},
-		"tiered, kept forever":     {atLocalLimit(tiered + " local.retention.ms -1"), about(1000), 2 * time.Second, "sample"},
-		"tiered at once":           {atLocalLimit(tiered + " local.retention.ms 0"), about(1000), 2 * time.Second, "sample"},
-		"tiered by a vendor":       {atLocalLimit("confluent.tier.enable true retention.ms 3600000 segment.bytes 100000"), about(1000), 2 * time.Second, "sample"},
-		"unreadable configs":       {dayScene{config: "unreadable", latest: hour, bytes: 100 * hour, seconds: steady}, about(1000), 2 * time.Second, "sample"},
+		"tiered": {
+			dayScene: dayScene{config: tiered, earliest: day, latest: day + hour, bytes: 100 * hour},
+			want:     about(1000),
+			period:   time.Hour,
+			asked:    "sample",
+		},
+		"tiered, and small": {
+			dayScene: dayScene{config: tiered, earliest: day, latest: day + 50, bytes: 5000, seconds: steady},
+			want:     about(1000),
+			period:   2 * time.Second,
+			asked:    "sample",
+		},
+		"tiered, and young": {
+			dayScene: dayScene{config: tiered, latest: hour, bytes: 100 * hour},
+			want:     about(0),
+			period:   time.Second,
+			asked:    "sample",
+		},
+		"tiered, with one limit": {
+			dayScene: atLocalLimit(tiered + " local.retention.ms -2 retention.ms 3600000"),
+			want:     about(1000),
+			period:   time.Hour,
+			asked:    "sample",
+		},
+		"tiered, limited by bytes": {
+			dayScene: atLocalLimit(tiered + " local.retention.bytes 3600000"),
+			want:     about(1000),
+			period:   2 * time.Second,
+			asked:    "sample",
+		},
+		"tiered, kept forever": {
+			dayScene: atLocalLimit(tiered + " local.retention.ms -1"),
+			want:     about(1000),
+			period:   2 * time.Second,
+			asked:    "sample",
+		},
+		"tiered at once": {
+			dayScene: atLocalLimit(tiered + " local.retention.ms 0"),
+			want:     about(1000),
+			period:   2 * time.Second,
+			asked:    "sample",
+		},
+		"tiered by a vendor": {
+			dayScene: atLocalLimit("confluent.tier.enable true retention.ms 3600000 segment.bytes 100000"),
+			want:     about(1000),
+			period:   2 * time.Second,
+			asked:    "sample",
+		},
+		"unreadable configs": {
+			dayScene: dayScene{config: "unreadable", latest: hour, bytes: 100 * hour, seconds: steady},
+			want:     about(1000),
+			period:   2 * time.Second,
+			asked:    "sample",
+		},
 
-		"no answer":               {dayScene{latest: day, bytes: 100 * day, silentAt: "day"}, Rate{}, 0, "day"},
-		"no second answer":        {dayScene{latest: hour, bytes: 100 * hour, age: time.Hour, silentAt: "recent"}, Rate{}, 0, "day recent"},
-		"no sample":               {dayScene{latest: day, bytes: 100 * day, silentAt: "sample"}, Rate{}, 0, "day sample"},
-		"no size of a record":     {dayScene{config: compacted, latest: day, bytes: 5000, age: time.Hour, silentAt: "sample"}, Rate{}, 0, "day recent sample"},
-		"truncated in the sample": {dayScene{latest: day, bytes: 100 * day, seconds: [][2]int64{{-10, -1000}}}, Rate{}, 0, "day sample"},
-		"truncated":               {dayScene{latest: hour, bytes: 100 * hour, first: day, age: time.Hour}, Rate{}, 0, "day"},
+		"no answer": {
+			dayScene: dayScene{latest: day, bytes: 100 * day, silentAt: "day"}, want: Rate{}, period: 0, asked: "day",
+		},
+		"no second answer": {
+			dayScene: dayScene{latest: hour, bytes: 100 * hour, age: time.Hour, silentAt: "recent"},
+			want:     Rate{},
+			period:   0,
+			asked:    "day recent",
+		},
+		"no sample": {
+			dayScene: dayScene{latest: day, bytes: 100 * day, silentAt: "sample"}, want: Rate{}, period: 0, asked: "day sample",
+		},
+		"no size of a record": {
+			dayScene: dayScene{config: compacted, latest: day, bytes: 5000, age: time.Hour, silentAt: "sample"},
+			want:     Rate{},
+			period:   0,
+			asked:    "day recent sample",
+		},
+		"truncated in the sample": {
+			dayScene: dayScene{latest: day, bytes: 100 * day, seconds: [][2]int64{{-10, -1000}}},
+			want:     Rate{},
+			period:   0,
+			asked:    "day sample",
+		},
+		"truncated": {
+			dayScene: dayScene{latest: hour, bytes: 100 * hour, first: day, age: time.Hour},
+			want:     Rate{},
+			period:   0,
+			asked:    "day",
+		},
 	} {
-		if p, asked := test.measure(); p.WriteRate != test.want || p.TrafficPeriod != test.period || asked != test.asked {
-			t.Errorf("%s: got %v for %s from %q, want %v for %s from %q", name, p.WriteRate, p.TrafficPeriod, asked, test.want, test.period, test.asked)
-		}
+		t.Run(name, func(t *testing.T) {
+			p, asked := test.measure()
+			assert.Equal(t, test.want, p.WriteRate)
+			assert.Equal(t, test.period, p.TrafficPeriod)
+			assert.Equal(t, test.asked, asked)
+		})
 	}
 }
 
@@ -190,21 +391,24 @@ func TestGroupsThatKeepUpReadWhatIsWritten(t *testing.T) {
 		"more than a day":    {commits{"stopped": 2*day - 1}, KnownRate(0)},
 		"it has not started": {commits{"new": 0}, KnownRate(0)},
 	} {
-		p, _ := dayScene{latest: 3 * day, bytes: 300 * day, first: 2 * day, age: Day, committed: test.committed}.measure()
-		if p.ReadRate != test.want {
-			t.Errorf("%s: got %v, want %v", name, p.ReadRate, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			p, _ := dayScene{latest: 3 * day, bytes: 300 * day, first: 2 * day, age: Day, committed: test.committed}.measure()
+			assert.Equal(t, test.want, p.ReadRate)
+		})
 	}
 }
 
 func TestAGroupThatHasMissedRecordsDoesNotKeepUp(t *testing.T) {
 	const hour = 36_000
 	for committed, want := range map[int64]int64{hour - 1: 0, hour: 1000} {
-		scene := dayScene{config: "retention.ms 3600000", earliest: hour, latest: 2 * hour, bytes: 100 * hour, first: hour, age: time.Hour}
-		scene.committed = commits{"g": committed}
-		if p, _ := scene.measure(); p.ReadRate != (Rate{BytesPerSecond: want, Known: true, Approximate: true}) {
-			t.Errorf("at offset %d: got %v, want about %d", committed, p.ReadRate, want)
-		}
+		t.Run(fmt.Sprintf("committed=%v", committed), func(t *testing.T) {
+			scene := dayScene{
+				config: "retention.ms 3600000", earliest: hour, latest: 2 * hour, bytes: 100 * hour, first: hour, age: time.Hour,
+			}
+			scene.committed = commits{"g": committed}
+			p, _ := scene.measure()
+			assert.Equal(t, Rate{BytesPerSecond: want, Known: true, Approximate: true}, p.ReadRate)
+		})
 	}
 }
 
@@ -221,30 +425,32 @@ func TestTheRecordSizeOfACompactedLogComesFromItsUndisturbedGrowth(t *testing.T)
 		"cleaned while written":        {[][2]int64{{10, -500}, {0, -500}}, 0},
 		"truncated, and written again": {[][2]int64{{-10, 0}, {20, 4000}}, 2000},
 	} {
-		p, _ := dayScene{config: "cleanup.policy compact", latest: 36_000, bytes: 3_600_000, age: time.Hour, seconds: test.seconds}.measure()
-		if p.WriteRate.BytesPerSecond != test.want || p.WriteRate.Known != (test.want > 0) {
-			t.Errorf("%s: got %v, want %d", name, p.WriteRate, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			p, _ := dayScene{
+				config: "cleanup.policy compact", latest: 36_000, bytes: 3_600_000, age: time.Hour, seconds: test.seconds,
+			}.measure()
+			assert.Equal(t, test.want, p.WriteRate.BytesPerSecond)
+			assert.Equal(t, test.want > 0, p.WriteRate.Known)
+		})
 	}
 }
 
 func TestAPartitionWithoutOffsetsHasNoRates(t *testing.T) {
 	s := withoutOffsets(compacted(logAt(60, 0, 1000, 100_000, nil)))
-	if queries := s.CompactedQueries(); len(queries) > 0 {
-		t.Errorf("it is sampled: %v", queries)
-	}
+	assert.Empty(t, s.CompactedQueries())
 	unknown := OffsetQuery{TopicPartition: TopicPartition{Topic: "deleted"}}
 	s.MeasureLastDay(nil, nil, s.NewSamples(append(s.OffsetQueries(), unknown)))
-	if p := s.Topics[0].Partitions[0]; p.WriteRate.Known || p.ReadRate.Known {
-		t.Errorf("got %v and %v, want WriteRate.Known = false and ReadRate.Known = false", p.WriteRate, p.ReadRate)
-	}
+	p := s.Topics[0].Partitions[0]
+	assert.False(t, p.WriteRate.Known)
+	assert.False(t, p.ReadRate.Known)
 }
 
 func TestLookupsAskForTheLastDayAndThenForTheLastQuarterOfWhatALogCovers(t *testing.T) {
 	s := compacted(logAt(1e9, 0, 1000, 100_000, nil))
 	day := s.DayQueries(s.TakenAt)
 	recent := s.RecentQueries(FirstRecords{{Topic: "t"}: {At: s.TakenAt.Add(-8 * time.Hour)}})
-	if len(day) != 1 || s.TakenAt.Sub(day[0].Since) != Day || len(recent) != 1 || s.TakenAt.Sub(recent[0].Since) != 2*time.Hour {
-		t.Errorf("at %s, it asks for %v and %v, want one query for the last day, and one for the last 2 hours", s.TakenAt, day, recent)
-	}
+	require.Len(t, day, 1)
+	assert.Equal(t, Day, s.TakenAt.Sub(day[0].Since))
+	require.Len(t, recent, 1)
+	assert.Equal(t, 2*time.Hour, s.TakenAt.Sub(recent[0].Since))
 }

@@ -4,14 +4,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
 
 	"ballast/state"
 )
 
 func TestTheLeaderSendsReadsAndOneCopyPerFollower(t *testing.T) {
 	s := &state.Snapshot{
-		Brokers: []state.Broker{{ID: 1, Alive: true}, {ID: 2, Alive: true}, {ID: 3, Alive: true}, {ID: 4, Alive: true}, {ID: 5}},
+		Brokers: []state.Broker{
+			{ID: 1, Alive: true}, {ID: 2, Alive: true}, {ID: 3, Alive: true}, {ID: 4, Alive: true}, {ID: 5},
+		},
 		Topics: []state.Topic{{Name: "t", Partitions: []state.Partition{
 			{Replicas: []state.BrokerID{1, 2, 3, 5}, Leader: 1, WriteRate: state.KnownRate(10), ReadRate: state.KnownRate(7)},
 			{Replicas: []state.BrokerID{3}, Leader: 3},
@@ -19,15 +21,15 @@ func TestTheLeaderSendsReadsAndOneCopyPerFollower(t *testing.T) {
 	}
 	rates := func(in, out int64) state.Usage { return state.Usage{NetworkIn: &in, NetworkOut: &out} }
 	want := map[state.BrokerID]state.Usage{1: rates(10, 27), 2: rates(10, 0), 3: {}, 4: rates(0, 0)}
-	if diff := cmp.Diff(want, s.NetworkUsage(s)); diff != "" {
-		t.Error(diff)
-	}
+	assert.Equal(t, want, s.NetworkUsage(s))
 }
 
 func TestNetworkUsageSaysHowLongItWasMeasured(t *testing.T) {
 	s := &state.Snapshot{Brokers: []state.Broker{{ID: 1, Alive: true}}, TrafficPeriod: time.Minute}
-	s.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: []state.BrokerID{1}, Leader: 1, WriteRate: state.KnownRate(10)}}}}
-	if got := s.NetworkUsage(s)[1].Seconds; got != 60 {
-		t.Errorf("measured for %d seconds, want 60", got)
+	s.Topics = []state.Topic{
+		{
+			Name: "t", Partitions: []state.Partition{{Replicas: []state.BrokerID{1}, Leader: 1, WriteRate: state.KnownRate(10)}},
+		},
 	}
+	assert.Equal(t, int64(60), s.NetworkUsage(s)[1].Seconds)
 }

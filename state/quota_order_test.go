@@ -1,10 +1,17 @@
 package state
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
 
 func TestEachQuotaGivesWayToTheNextInKafkasOrder(t *testing.T) {
 	for _, order := range [][]string{
-		{"User:a/client_id:c", "User:a/client_id:*", "User:a", "User:*/client_id:c", "User:*/client_id:*", "User:*", "client_id:c", "client_id:*"},
+		{
+			"User:a/client_id:c", "User:a/client_id:*", "User:a", "User:*/client_id:c", "User:*/client_id:*", "User:*",
+			"client_id:c", "client_id:*",
+		},
 		{"ip:10.0.0.1", "ip:*"},
 	} {
 		quotas := map[string]map[string]string{"User:b": {"key": "1"}}
@@ -13,9 +20,8 @@ func TestEachQuotaGivesWayToTheNextInKafkasOrder(t *testing.T) {
 		}
 		s := &Snapshot{Values: map[string]*ValueSet{Quotas.Block: {Entities: quotas}}}
 		for _, want := range append(order, "") {
-			if got, _ := s.BindingQuota(Entity{Block: Quotas.Block, Name: order[0]}, "key"); got.Name != want {
-				t.Errorf("the quota of %s is %q, want %q", order[0], got.Name, want)
-			}
+			got, _ := s.BindingQuota(Entity{Block: Quotas.Block, Name: order[0]}, "key")
+			assert.Equal(t, want, got.Name, order[0])
 			delete(quotas[want], "key")
 		}
 	}

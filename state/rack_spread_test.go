@@ -3,6 +3,8 @@ package state
 import (
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestIsEven(t *testing.T) {
@@ -11,9 +13,9 @@ func TestIsEven(t *testing.T) {
 		"a": true, "a,b": true, "a,b,a": true, "a,a": false, "a,a,a": false, "a,b,b,b": false,
 		"a,b,down": true, "a,a,down": false, "a,": false,
 	} {
-		if got := IsEvenSpread(strings.Split(list, ","), racks, noSites); got != want {
-			t.Errorf("%s: got %v, want %v", list, got, want)
-		}
+		t.Run(list, func(t *testing.T) {
+			assert.Equal(t, want, IsEvenSpread(strings.Split(list, ","), racks, noSites))
+		})
 	}
 }
 
@@ -26,17 +28,17 @@ func TestSitesAreEvenBeforeRacks(t *testing.T) {
 		"e1,e2,w1,w1": true, "e1,e2,w1": true, "e1,w1,w1": true,
 		"e1,e2,e3,w1": false, "e1,e1,w1,w1": false, "e1,e2": false,
 	} {
-		if got := IsEvenSpread(strings.Split(list, ","), racks, func(rack string) string { return rack[:1] }); got != want {
-			t.Errorf("%s: got %v, want %v", list, got, want)
-		}
+		t.Run(list, func(t *testing.T) {
+			assert.Equal(t, want, IsEvenSpread(strings.Split(list, ","), racks, func(rack string) string { return rack[:1] }))
+		})
 	}
 }
 
 func TestNoRackHasTooFewOrTooManyReplicas(t *testing.T) {
 	racks := map[string]bool{"a": true, "b": true, "c": true}
 	for list, want := range map[string]bool{"a,a,b,c": true, "a,a,b,b": false, "a,a,a,b,c": false} {
-		if got := IsEvenSpread(strings.Split(list, ","), racks, noSites); got != want {
-			t.Errorf("%s: got %v, want %v", list, got, want)
-		}
+		t.Run(list, func(t *testing.T) {
+			assert.Equal(t, want, IsEvenSpread(strings.Split(list, ","), racks, noSites))
+		})
 	}
 }

@@ -2,7 +2,11 @@ package state
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestMinISRIsTheEffectiveValue(t *testing.T) {
@@ -17,22 +21,21 @@ func TestMinISRIsTheEffectiveValue(t *testing.T) {
 		{map[string]ConfigValue{MinISRConfig: {Value: "3", Source: SourceCluster}}, 3, true},
 		{map[string]ConfigValue{MinISRConfig: {Value: "many", Source: SourceTopic}}, 0, false},
 	} {
-		topic := Topic{Config: c.config}
-		if got, ok := topic.MinISR(); got != c.want || ok != c.ok {
-			t.Errorf("%v: got %d %v, want got = %v and ok = %v", c.config, got, ok, c.want, c.ok)
-		}
+		t.Run(fmt.Sprintf("config=%v", c.config), func(t *testing.T) {
+			topic := Topic{Config: c.config}
+			got, ok := topic.MinISR()
+			assert.Equal(t, c.want, got)
+			assert.Equal(t, c.ok, ok)
+		})
 	}
 }
 
 func TestTopicSizeIsUnknownIfOnePartitionIs(t *testing.T) {
 	topic := Topic{Partitions: []Partition{{Size: KnownSize(3)}, {Size: KnownSize(4)}}}
-	if got := topic.Size(); got != KnownSize(7) {
-		t.Errorf("got %+v, want %v", got, KnownSize(7))
-	}
+	got := topic.Size()
+	assert.Equal(t, KnownSize(7), got)
 	topic.Partitions[1].Size = Size{}
-	if got := topic.Size(); got.Known {
-		t.Errorf("got %+v, want Known = false", got)
-	}
+	assert.False(t, topic.Size().Known)
 }
 
 func TestNormalizedSnapshotsCanBeShared(t *testing.T) {
@@ -43,17 +46,15 @@ func TestNormalizedSnapshotsCanBeShared(t *testing.T) {
 		go func() { done <- s.Normalize() }()
 	}
 	for range 4 {
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
+		require.NoError(t, <-done)
 	}
 }
 
 func TestTargetLeavesOutRemovedReplicas(t *testing.T) {
 	p := Partition{Replicas: []BrokerID{1, 2}, Removing: []BrokerID{2, 7, 8}}
-	if got := p.Target(); len(got) != 1 || got[0] != 1 {
-		t.Errorf("%v, want [1]", got)
-	}
+	got := p.Target()
+	require.Len(t, got, 1)
+	assert.Equal(t, BrokerID(1), got[0])
 }
 
 func TestResourcesInJSON(t *testing.T) {
@@ -61,9 +62,10 @@ func TestResourcesInJSON(t *testing.T) {
 		`{"type":"topic","name":"orders"}`: {TopicResource, "orders"},
 		`{"type":"broker","name":""}`:      {BrokerResource, ""},
 	} {
-		text, err := json.Marshal(r)
-		if err != nil || string(text) != want {
-			t.Errorf("got %s, %v, want no error and text = %v", text, err, want)
-		}
+		t.Run(want, func(t *testing.T) {
+			text, err := json.Marshal(r)
+			require.NoError(t, err)
+			assert.Equal(t, want, string(text))
+		})
 	}
 }

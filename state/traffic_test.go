@@ -1,15 +1,21 @@
 package state
 
 import (
+	"fmt"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
 type commits = map[string]int64
 
 // logAt returns a snapshot with one partition.
 func logAt(second, earliest, latest, bytes int64, committed commits) *Snapshot {
-	p := Partition{Size: KnownSize(bytes), Offsets: &Positions{Offsets: Offsets{Earliest: earliest, Latest: latest}, Committed: committed}}
+	p := Partition{
+		Size:    KnownSize(bytes),
+		Offsets: &Positions{Offsets: Offsets{Earliest: earliest, Latest: latest}, Committed: committed},
+	}
 	return &Snapshot{TakenAt: time.Unix(second, 0), Topics: []Topic{{Name: "t", Partitions: []Partition{p}}}}
 }
 
@@ -30,27 +36,79 @@ func TestTrafficFollowsFromOffsets(t *testing.T) {
 		now         *Snapshot
 		write, read Rate
 	}{
-		{"idle", logAt(60, 0, 1000, 100_000, commits{}), KnownRate(0), KnownRate(0)},
-		{"larger records than before", logAt(60, 0, 1600, 220_000, commits{}), KnownRate(2000), KnownRate(0)},
-		{"at the retention limit", logAt(60, 600, 1600, 100_000, commits{}), KnownRate(1000), KnownRate(0)},
-		{"only larger records are left", logAt(60, 1000, 1600, 120_000, commits{}), KnownRate(2000), KnownRate(0)},
-		{"purged to its end", logAt(60, 1600, 1600, 5000, commits{}), KnownRate(1000), KnownRate(0)},
-		{"a group keeps up", logAt(60, 0, 1600, 160_000, commits{"live": 1600, "slow": 100}), KnownRate(1000), KnownRate(1000)},
-		{"a group lags", logAt(60, 0, 1600, 160_000, commits{"slow": 400}), KnownRate(1000), KnownRate(500)},
-		{"a group rewinds", logAt(60, 0, 1600, 160_000, commits{"live": 0}), KnownRate(1000), KnownRate(0)},
-		{"groups are unreadable", logAt(60, 0, 1600, 160_000, nil), KnownRate(1000), Rate{}},
-		{"offsets are unreadable", withoutOffsets(logAt(60, 0, 1600, 160_000, nil)), Rate{}, Rate{}},
-		{"no time has passed", logAt(0, 0, 1600, 160_000, nil), Rate{}, Rate{}},
-		{"compacted, and cleaned", compacted(logAt(60, 0, 1600, 5000, commits{"slow": 400})), Rate{}, Rate{}},
-		{"compacted, and idle", compacted(logAt(60, 0, 1000, 100_000, commits{})), KnownRate(0), KnownRate(0)},
-		{"compacted, and only read", compacted(logAt(60, 0, 1000, 100_000, commits{"slow": 400})), Rate{0, true, true}, Rate{500, true, true}},
-		{"compacted, with unreadable groups", compacted(logAt(60, 0, 1600, 160_000, nil)), Rate{1000, true, true}, Rate{}},
-		{"recreated", logAt(60, 0, 10, 1000, commits{}), Rate{}, Rate{}},
+		{name: "idle", now: logAt(60, 0, 1000, 100_000, commits{}), write: KnownRate(0), read: KnownRate(0)},
+		{
+			name:  "larger records than before",
+			now:   logAt(60, 0, 1600, 220_000, commits{}),
+			write: KnownRate(2000),
+			read:  KnownRate(0),
+		},
+		{
+			name:  "at the retention limit",
+			now:   logAt(60, 600, 1600, 100_000, commits{}),
+			write: KnownRate(1000),
+			read:  KnownRate(0),
+		},
+		{
+			name:  "only larger records are left",
+			now:   logAt(60, 1000, 1600, 120_000, commits{}),
+			write: KnownRate(2000),
+			read:  KnownRate(0),
+		},
+		{name: "purged to its end", now: logAt(60, 1600, 1600, 5000, commits{}), write: KnownRate(1000), read: KnownRate(0)},
+		{
+			name:  "a group keeps up",
+			now:   logAt(60, 0, 1600, 160_000, commits{"live": 1600, "slow": 100}),
+			write: KnownRate(1000),
+			read:  KnownRate(1000),
+		},
+		{
+			name:  "a group lags",
+			now:   logAt(60, 0, 1600, 160_000, commits{"slow": 400}),
+			write: KnownRate(1000),
+			read:  KnownRate(500),
+		},
+		{
+			name:  "a group rewinds",
+			now:   logAt(60, 0, 1600, 160_000, commits{"live": 0}),
+			write: KnownRate(1000),
+			read:  KnownRate(0),
+		},
+		{name: "groups are unreadable", now: logAt(60, 0, 1600, 160_000, nil), write: KnownRate(1000), read: Rate{}},
+		{name: "offsets are unreadable", now: withoutOffsets(logAt(60, 0, 1600, 160_000, nil)), write: Rate{}, read: Rate{}},
+		{name: "no time has passed", now: logAt(0, 0, 1600, 160_000, nil), write: Rate{}, read: Rate{}},
+		{
+			name:  "compacted, and cleaned",
+			now:   compacted(logAt(60, 0, 1600, 5000, commits{"slow": 400})),
+			write: Rate{},
+			read:  Rate{},
+		},
+		{
+			name:  "compacted, and idle",
+			now:   compacted(logAt(60, 0, 1000, 100_000, commits{})),
+			write: KnownRate(0),
+			read:  KnownRate(0),
+		},
+		{
+			name:  "compacted, and only read",
+			now:   compacted(logAt(60, 0, 1000, 100_000, commits{"slow": 400})),
+			write: Rate{0, true, true},
+			read:  Rate{500, true, true},
+		},
+		{
+			name:  "compacted, with unreadable groups",
+			now:   compacted(logAt(60, 0, 1600, 160_000, nil)),
+			write: Rate{1000, true, true},
+			read:  Rate{},
+		},
+		{name: "recreated", now: logAt(60, 0, 10, 1000, commits{}), write: Rate{}, read: Rate{}},
 	} {
-		c.now.MeasureTraffic(earlier, nil)
-		if p := c.now.Topics[0].Partitions[0]; p.WriteRate != c.write || p.ReadRate != c.read {
-			t.Errorf("%s: got %v and %v, want %v and %v", c.name, p.WriteRate, p.ReadRate, c.write, c.read)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			c.now.MeasureTraffic(earlier, nil)
+			p := c.now.Topics[0].Partitions[0]
+			assert.Equal(t, c.write, p.WriteRate)
+			assert.Equal(t, c.read, p.ReadRate)
+		})
 	}
 }
 
@@ -58,7 +116,9 @@ func TestTheRateOfACompactedTopicDoesNotDependOnTheCleaner(t *testing.T) {
 	tp := TopicPartition{Topic: "t"}
 	earlier := logAt(0, 0, 1_000_000, 100_000, nil)
 	sampled := earlier.NewSamples(earlier.OffsetQueries())
-	sampled.Add(map[TopicPartition]LogReading{tp: {At: time.Unix(1, 0), Offsets: Offsets{Latest: 1_000_010}, Size: KnownSize(101_000)}})
+	sampled.Add(map[TopicPartition]LogReading{
+		tp: {At: time.Unix(1, 0), Offsets: Offsets{Latest: 1_000_010}, Size: KnownSize(101_000)},
+	})
 	for name, c := range map[string]struct {
 		bytes   int64
 		samples *Samples
@@ -68,11 +128,11 @@ func TestTheRateOfACompactedTopicDoesNotDependOnTheCleaner(t *testing.T) {
 		"it has run":                {100_100, sampled, Rate{1000, true, true}},
 		"it has run, and no sample": {90_000, nil, Rate{}},
 	} {
-		now := compacted(logAt(60, 0, 1_000_600, c.bytes, nil))
-		now.MeasureTraffic(earlier, c.samples)
-		if got := now.Partition(tp).WriteRate; got != c.want {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			now := compacted(logAt(60, 0, 1_000_600, c.bytes, nil))
+			now.MeasureTraffic(earlier, c.samples)
+			assert.Equal(t, c.want, now.Partition(tp).WriteRate)
+		})
 	}
 }
 
@@ -82,9 +142,7 @@ func TestTheRateOfARecreatedTopicIsUnknown(t *testing.T) {
 	now := logAt(60, 0, 1001, 100_100, nil)
 	now.Topics[0].ID = "new"
 	now.MeasureTraffic(earlier, nil)
-	if got := now.Topics[0].Partitions[0].WriteRate; got.Known {
-		t.Errorf("got %v, want Known = false", got)
-	}
+	assert.False(t, now.Topics[0].Partitions[0].WriteRate.Known)
 }
 
 func TestARateNeedsAnEarlierReading(t *testing.T) {
@@ -92,29 +150,31 @@ func TestARateNeedsAnEarlierReading(t *testing.T) {
 		"a new topic":        {TakenAt: time.Unix(0, 0)},
 		"unreadable offsets": withoutOffsets(logAt(0, 0, 1000, 100_000, nil)),
 	} {
-		now := logAt(60, 0, 1600, 160_000, commits{})
-		now.MeasureTraffic(earlier, nil)
-		if p := now.Topics[0].Partitions[0]; p.WriteRate.Known || p.ReadRate.Known {
-			t.Errorf("%s: got %v and %v, want WriteRate.Known = false and ReadRate.Known = false", name, p.WriteRate, p.ReadRate)
-		}
+		t.Run(name, func(t *testing.T) {
+			now := logAt(60, 0, 1600, 160_000, commits{})
+			now.MeasureTraffic(earlier, nil)
+			p := now.Topics[0].Partitions[0]
+			assert.False(t, p.WriteRate.Known)
+			assert.False(t, p.ReadRate.Known)
+		})
 	}
 }
 
 func TestATruncatedLogHasNoWriteRate(t *testing.T) {
 	before := LogReading{At: time.Unix(0, 0), Offsets: Offsets{Latest: 1000}, Size: KnownSize(100_000)}
 	for latest, want := range map[int64]Rate{990: {}, 1010: KnownRate(1000)} {
-		after := LogReading{At: time.Unix(1, 0), Offsets: Offsets{Latest: latest}, Size: KnownSize(100 * latest)}
-		if got := WriteRate(before, after); got != want {
-			t.Errorf("to offset %d: got %v, want %v", latest, got, want)
-		}
+		t.Run(fmt.Sprintf("latest=%v", latest), func(t *testing.T) {
+			after := LogReading{At: time.Unix(1, 0), Offsets: Offsets{Latest: latest}, Size: KnownSize(100 * latest)}
+			assert.Equal(t, want, WriteRate(before, after))
+		})
 	}
 }
 
 func TestOnlyCompactedTopicsAreSampled(t *testing.T) {
 	s := logAt(0, 0, 1000, 100_000, nil)
-	if plain, sampled := len(s.CompactedQueries()), len(compacted(s).CompactedQueries()); plain != 0 || sampled != 1 {
-		t.Errorf("%d queries without compaction, and %d with it, want 0 and 1", plain, sampled)
-	}
+	plain, sampled := len(s.CompactedQueries()), len(compacted(s).CompactedQueries())
+	assert.Zero(t, plain)
+	assert.Equal(t, 1, sampled)
 }
 
 func TestAReadingThatIsMissingOrHasNoSizeDoesNotDistortASample(t *testing.T) {
@@ -134,15 +194,11 @@ func TestAReadingThatIsMissingOrHasNoSizeDoesNotDistortASample(t *testing.T) {
 		{nil, true},
 		{reading(5, 1030, KnownSize(106_000)), true},
 	} {
-		if got := samples.Add(step.readings); got != step.isWritten {
-			t.Errorf("after reading %d, the log counts as written: %t", i, got)
-		}
+		assert.Equal(t, step.isWritten, samples.Add(step.readings), "after reading %d: the log counts as written", i)
 	}
 	now := compacted(logAt(60, 0, 1600, 50_000, nil))
 	now.MeasureTraffic(earlier, samples)
-	if got := now.Partition(tp).WriteRate; got.BytesPerSecond != 2000 {
-		t.Errorf("ten records of 200 bytes per second give %v, want 2000 bytes per second", got)
-	}
+	assert.Equal(t, int64(2000), now.Partition(tp).WriteRate.BytesPerSecond)
 }
 
 func TestTrafficIsCopiedOnlyToPartitionsThatWereMeasured(t *testing.T) {
@@ -151,13 +207,12 @@ func TestTrafficIsCopiedOnlyToPartitionsThatWereMeasured(t *testing.T) {
 	measured.TrafficPeriod, measured.Topics[0].Partitions[0].TrafficPeriod = Day, time.Hour
 	s.Topics[0].Partitions = append(s.Topics[0].Partitions, Partition{ID: 1})
 	s.CopyTraffic(measured)
-	if p := s.Topics[0].Partitions; p[0].WriteRate != KnownRate(7) || p[1].WriteRate.Known {
-		t.Errorf("got %v and %v, want p[0].WriteRate = %v and p[1].WriteRate.Known = false",
-			p[0].WriteRate, p[1].WriteRate, KnownRate(7))
-	}
-	if own := s.Topics[0].Partitions[0].TrafficPeriod; s.TrafficPeriod != Day || own != time.Hour {
-		t.Errorf("the snapshot's rates cover %s, and the partition's cover %s", s.TrafficPeriod, own)
-	}
+	p := s.Topics[0].Partitions
+	assert.Equal(t, KnownRate(7), p[0].WriteRate)
+	assert.False(t, p[1].WriteRate.Known)
+	own := s.Topics[0].Partitions[0].TrafficPeriod
+	assert.Equal(t, Day, s.TrafficPeriod)
+	assert.Equal(t, time.Hour, own)
 }
 
 func TestAMeasurementReplacesOlderRatesAndTheirPeriod(t *testing.T) {
@@ -169,13 +224,15 @@ func TestAMeasurementReplacesOlderRatesAndTheirPeriod(t *testing.T) {
 		"measured":     {logAt(0, 0, 1000, 100_000, nil), KnownRate(1000), time.Minute},
 		"not measured": {withoutOffsets(logAt(0, 0, 1000, 100_000, nil)), Rate{}, 0},
 	} {
-		now := logAt(60, 0, 1600, 160_000, nil)
-		p := &now.Topics[0].Partitions[0]
-		p.WriteRate, p.ReadRate, p.TrafficPeriod = KnownRate(7), KnownRate(7), Day
-		now.MeasureTraffic(c.earlier, nil)
-		if p.WriteRate != c.write || p.ReadRate.Known || p.TrafficPeriod != c.period {
-			t.Errorf("%s: got %v and %v for %s", name, p.WriteRate, p.ReadRate, p.TrafficPeriod)
-		}
+		t.Run(name, func(t *testing.T) {
+			now := logAt(60, 0, 1600, 160_000, nil)
+			p := &now.Topics[0].Partitions[0]
+			p.WriteRate, p.ReadRate, p.TrafficPeriod = KnownRate(7), KnownRate(7), Day
+			now.MeasureTraffic(c.earlier, nil)
+			assert.Equal(t, c.write, p.WriteRate)
+			assert.False(t, p.ReadRate.Known)
+			assert.Equal(t, c.period, p.TrafficPeriod)
+		})
 	}
 }
 
@@ -183,9 +240,8 @@ func TestAnUnknownRateIsNotApproximate(t *testing.T) {
 	now := compacted(logAt(60, 0, 1000, 100_000, nil))
 	p := &now.Topics[0].Partitions[0]
 	p.markApproximate(true)
-	if p.WriteRate != (Rate{}) || p.ReadRate != (Rate{}) {
-		t.Errorf("got %+v and %+v, want WriteRate = %+v and ReadRate = %+v", p.WriteRate, p.ReadRate, Rate{}, Rate{})
-	}
+	assert.Zero(t, p.WriteRate)
+	assert.Zero(t, p.ReadRate)
 }
 
 func TestASampleIsWrittenIfAnyOfItsLogsIs(t *testing.T) {
@@ -196,9 +252,10 @@ func TestASampleIsWrittenIfAnyOfItsLogsIs(t *testing.T) {
 		s.Topics[0].Partitions = append(s.Topics[0].Partitions, p)
 	}
 	for tp := range s.Partitions {
-		if !s.NewSamples(s.OffsetQueries()).Add(map[TopicPartition]LogReading{tp: {At: time.Unix(1, 0), Offsets: Offsets{Latest: 1001}}}) {
-			t.Errorf("a record in %v is not noticed", tp)
-		}
+		assert.True(t,
+			s.NewSamples(s.OffsetQueries()).Add(map[TopicPartition]LogReading{
+				tp: {At: time.Unix(1, 0), Offsets: Offsets{Latest: 1001}},
+			}), "a record in %v is not noticed", tp)
 	}
 }
 
@@ -210,17 +267,18 @@ func TestALogWhoseSizeBecomesUnknownHasNotShrunk(t *testing.T) {
 	now := compacted(logAt(60, 0, 1600, 160_000, nil))
 	earlier.Partition(tp).Size = Size{}
 	now.MeasureTraffic(earlier, samples)
-	if got := now.Partition(tp).WriteRate; got.BytesPerSecond != 1000 {
-		t.Errorf("ten records of 100 bytes per second give %v, want 1000 bytes per second", got)
-	}
+	assert.Equal(t, int64(1000), now.Partition(tp).WriteRate.BytesPerSecond)
 }
 
 func TestThePeriodOfTrafficIsWholeSecondsAndAtLeastOne(t *testing.T) {
-	for passed, want := range map[time.Duration]time.Duration{100 * time.Millisecond: time.Second, 2600 * time.Millisecond: 3 * time.Second} {
-		earlier, now := logAt(0, 0, 0, 0, nil), logAt(0, 0, 10, 1000, nil)
-		now.TakenAt = earlier.TakenAt.Add(passed)
-		if now.MeasureTraffic(earlier, nil); now.TrafficPeriod != want {
-			t.Errorf("after %s: got %s, want %s", passed, now.TrafficPeriod, want)
-		}
+	for passed, want := range map[time.Duration]time.Duration{
+		100 * time.Millisecond: time.Second, 2600 * time.Millisecond: 3 * time.Second,
+	} {
+		t.Run(fmt.Sprintf("passed=%v", passed), func(t *testing.T) {
+			earlier, now := logAt(0, 0, 0, 0, nil), logAt(0, 0, 10, 1000, nil)
+			now.TakenAt = earlier.TakenAt.Add(passed)
+			now.MeasureTraffic(earlier, nil)
+			assert.Equal(t, want, now.TrafficPeriod)
+		})
 	}
 }

@@ -3,9 +3,9 @@ package state
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -22,36 +22,90 @@ func TestAFailedReadKeepsItsCauseAndSaysWhatIsMissing(t *testing.T) {
 		cause  Cause
 		reason string
 	}{
-		{PartACLs, refusal(kerr.ClusterAuthorizationFailed, "dump"), CauseUnauthorized, "CLUSTER_AUTHORIZATION_FAILED: needs Describe on the cluster"},
-		{PartTopicConfig, refusal(kerr.TopicAuthorizationFailed, ""), CauseUnauthorized, "TOPIC_AUTHORIZATION_FAILED: needs DescribeConfigs on the topic"},
-		{PartGroupOffsets, refusal(kerr.GroupAuthorizationFailed, ""), CauseUnauthorized, "GROUP_AUTHORIZATION_FAILED: needs Describe on the group"},
-		{Quotas.Part(), refusal(kerr.ClusterAuthorizationFailed, ""), CauseUnauthorized, "CLUSTER_AUTHORIZATION_FAILED: needs DescribeConfigs on the cluster"},
-		{PartValidation, refusal(kerr.TopicAuthorizationFailed, "no"), CauseUnauthorized, "TOPIC_AUTHORIZATION_FAILED (29): no"},
-		{PartGroupOffsets, noRight, CauseUnauthorized, noRight.Error()},
-		{PartLogDirs, refusal(kerr.PolicyViolation, "no"), CauseRejected, "POLICY_VIOLATION (44): no"},
-		{PartLogDirs, ErrClosedOnRequest, CauseRejected, ErrClosedOnRequest.Error()},
-		{PartLogDirs, refusal(kerr.KafkaStorageError, "disk"), CauseError, "KAFKA_STORAGE_ERROR (56): disk"},
-		{PartLogDirs, refusal(kerr.BrokerNotAvailable, "broker 1 is not alive"), CauseDown, "broker 1 is not alive"},
-		{PartLogDirs, refusal(kerr.BrokerNotAvailable, ""), CauseDown, "BROKER_NOT_AVAILABLE (8)"},
-		{PartLogDirs, kerr.BrokerNotAvailable, CauseDown, kerr.BrokerNotAvailable.Error()},
-		{PartLogDirs, &NoAnswerError{Broker: 1, Address: "a:1", Cause: CauseSilent, Err: silence}, CauseSilent, "broker 1 at a:1: no answer"},
-		{PartACLs, &NoAnswerError{Broker: Bootstrap, Address: "a:1", Cause: CauseTimeout, Err: silence}, CauseTimeout, "a:1: no answer"},
+		{
+			what:   PartACLs,
+			err:    refusal(kerr.ClusterAuthorizationFailed, "dump"),
+			cause:  CauseUnauthorized,
+			reason: "CLUSTER_AUTHORIZATION_FAILED: needs Describe on the cluster",
+		},
+		{
+			what:   PartTopicConfig,
+			err:    refusal(kerr.TopicAuthorizationFailed, ""),
+			cause:  CauseUnauthorized,
+			reason: "TOPIC_AUTHORIZATION_FAILED: needs DescribeConfigs on the topic",
+		},
+		{
+			what:   PartGroupOffsets,
+			err:    refusal(kerr.GroupAuthorizationFailed, ""),
+			cause:  CauseUnauthorized,
+			reason: "GROUP_AUTHORIZATION_FAILED: needs Describe on the group",
+		},
+		{
+			what:   Quotas.Part(),
+			err:    refusal(kerr.ClusterAuthorizationFailed, ""),
+			cause:  CauseUnauthorized,
+			reason: "CLUSTER_AUTHORIZATION_FAILED: needs DescribeConfigs on the cluster",
+		},
+		{
+			what:   PartValidation,
+			err:    refusal(kerr.TopicAuthorizationFailed, "no"),
+			cause:  CauseUnauthorized,
+			reason: "TOPIC_AUTHORIZATION_FAILED (29): no",
+		},
+		{what: PartGroupOffsets, err: noRight, cause: CauseUnauthorized, reason: noRight.Error()},
+		{
+			what:   PartLogDirs,
+			err:    refusal(kerr.PolicyViolation, "no"),
+			cause:  CauseRejected,
+			reason: "POLICY_VIOLATION (44): no",
+		},
+		{what: PartLogDirs, err: ErrClosedOnRequest, cause: CauseRejected, reason: ErrClosedOnRequest.Error()},
+		{
+			what:   PartLogDirs,
+			err:    refusal(kerr.KafkaStorageError, "disk"),
+			cause:  CauseError,
+			reason: "KAFKA_STORAGE_ERROR (56): disk",
+		},
+		{
+			what:   PartLogDirs,
+			err:    refusal(kerr.BrokerNotAvailable, "broker 1 is not alive"),
+			cause:  CauseDown,
+			reason: "broker 1 is not alive",
+		},
+		{what: PartLogDirs, err: refusal(kerr.BrokerNotAvailable, ""), cause: CauseDown, reason: "BROKER_NOT_AVAILABLE (8)"},
+		{what: PartLogDirs, err: kerr.BrokerNotAvailable, cause: CauseDown, reason: kerr.BrokerNotAvailable.Error()},
+		{
+			what:   PartLogDirs,
+			err:    &NoAnswerError{Broker: 1, Address: "a:1", Cause: CauseSilent, Err: silence},
+			cause:  CauseSilent,
+			reason: "broker 1 at a:1: no answer",
+		},
+		{
+			what:   PartACLs,
+			err:    &NoAnswerError{Broker: Bootstrap, Address: "a:1", Cause: CauseTimeout, Err: silence},
+			cause:  CauseTimeout,
+			reason: "a:1: no answer",
+		},
 	} {
-		if u := NewUnread(c.what, "1", c.err); u.Cause != c.cause || u.Reason != c.reason {
-			t.Errorf("%s, %v: got %s and %q, want %s and %q", c.what, c.err, u.Cause, u.Reason, c.cause, c.reason)
-		}
+		t.Run(string(c.what), func(t *testing.T) {
+			u := NewUnread(c.what, "1", c.err)
+			assert.Equal(t, c.cause, u.Cause)
+			assert.Equal(t, c.reason, u.Reason)
+		})
 	}
 }
 
 func TestOnlyTheReadsOfDeadBrokersAreExpectedToFail(t *testing.T) {
-	unexpected := []Unread{{What: PartLogDirs, Name: "2"}, {What: PartLogDirs, Name: "9"}, {What: PartTopicConfig, Name: "1"}}
+	unexpected := []Unread{
+		{What: PartLogDirs, Name: "2"},
+		{What: PartLogDirs, Name: "9"},
+		{What: PartTopicConfig, Name: "1"},
+	}
 	s := &Snapshot{Brokers: []Broker{{ID: 1}, {ID: 2, Alive: true}}}
 	s.AddUnread(Unread{What: PartLogDirs, Name: "1"})
 	s.AddUnread(unexpected...)
 	s.AddUnread(unexpected...)
-	if got := s.UnexpectedUnread(); !slices.Equal(got, unexpected) {
-		t.Errorf("got %+v, want %v", got, unexpected)
-	}
+	assert.Equal(t, unexpected, s.UnexpectedUnread())
 }
 
 func TestNoBrokerAnswersOnlyIfAllLiveOnesCannotBeReached(t *testing.T) {
@@ -63,14 +117,14 @@ func TestNoBrokerAnswersOnlyIfAllLiveOnesCannotBeReached(t *testing.T) {
 		"one refuses":     {[]Cause{CauseDNS, CauseUnauthorized}, false},
 		"none is alive":   {[]Cause{CauseDown}, false},
 	} {
-		s := &Snapshot{}
-		for i, cause := range c.causes {
-			s.Brokers = append(s.Brokers, Broker{ID: BrokerID(i), Alive: cause != CauseDown})
-			s.AddUnread(Unread{What: PartLogDirs, Name: fmt.Sprint(i), Cause: cause})
-		}
-		if got := s.NoBrokerAnswers(); got != c.want {
-			t.Errorf("%s: got %t, want %v", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := &Snapshot{}
+			for i, cause := range c.causes {
+				s.Brokers = append(s.Brokers, Broker{ID: BrokerID(i), Alive: cause != CauseDown})
+				s.AddUnread(Unread{What: PartLogDirs, Name: fmt.Sprint(i), Cause: cause})
+			}
+			assert.Equal(t, c.want, s.NoBrokerAnswers())
+		})
 	}
 }
 
@@ -81,17 +135,29 @@ func TestAHostedClusterDoesNotOfferWhatItDeniesToEverybody(t *testing.T) {
 		notOffered   []string
 		movesUnknown bool
 	}{
-		"denied moves":          {Unread{What: PartReassignments, Cause: CauseUnauthorized}, nil, []string{ListReassignmentsAPI.Name}, true},
-		"unanswered moves":      {Unread{What: PartReassignments, Cause: CauseTimeout}, nil, nil, true},
-		"denied log dirs":       {Unread{What: PartLogDirs, Cause: CauseRejected}, nil, []string{DescribeLogDirsAPI.Name}, false},
-		"unanswered log dirs":   {Unread{What: PartLogDirs, Cause: CauseSilent}, nil, nil, false},
-		"one broker's log dirs": {Unread{What: PartLogDirs, Cause: CauseRejected}, []LogDir{{Path: "/a"}}, nil, false},
-		"denied configs":        {Unread{What: PartTopicConfig, Cause: CauseUnauthorized}, nil, nil, false},
+		"denied moves": {
+			unread:       Unread{What: PartReassignments, Cause: CauseUnauthorized},
+			notOffered:   []string{ListReassignmentsAPI.Name},
+			movesUnknown: true,
+		},
+		"unanswered moves": {unread: Unread{What: PartReassignments, Cause: CauseTimeout}, movesUnknown: true},
+		"denied log dirs": {
+			unread:       Unread{What: PartLogDirs, Cause: CauseRejected},
+			notOffered:   []string{DescribeLogDirsAPI.Name},
+			movesUnknown: false,
+		},
+		"unanswered log dirs": {unread: Unread{What: PartLogDirs, Cause: CauseSilent}, movesUnknown: false},
+		"one broker's log dirs": {
+			unread: Unread{What: PartLogDirs, Cause: CauseRejected}, otherDirs: []LogDir{{Path: "/a"}}, movesUnknown: false,
+		},
+		"denied configs": {unread: Unread{What: PartTopicConfig, Cause: CauseUnauthorized}, movesUnknown: false},
 	} {
-		s := (&Snapshot{Brokers: []Broker{{ID: 1}, {ID: 2, LogDirs: c.otherDirs}}, Unread: []Unread{c.unread}}).Hosted()
-		if !slices.Equal(s.NotOffered.Requests, c.notOffered) || s.IsUnread(c.unread.What) != (c.notOffered == nil) || s.MovesUnknown() != c.movesUnknown {
-			t.Errorf("%s: not offered: %v; unread: %v; moves are unknown: %t", name, s.NotOffered.Requests, s.Unread, s.MovesUnknown())
-		}
+		t.Run(name, func(t *testing.T) {
+			s := (&Snapshot{Brokers: []Broker{{ID: 1}, {ID: 2, LogDirs: c.otherDirs}}, Unread: []Unread{c.unread}}).Hosted()
+			assert.Equal(t, c.notOffered, s.NotOffered.Requests)
+			assert.Equal(t, c.notOffered == nil, s.IsUnread(c.unread.What))
+			assert.Equal(t, c.movesUnknown, s.MovesUnknown())
+		})
 	}
 }
 
@@ -101,16 +167,16 @@ func TestARightNamesItsResource(t *testing.T) {
 		{Operation: OpRead, Topic: "t"}: {`Read on topic "t"`, `Read on topic "*"`},
 		{Operation: OpRead, Group: "g"}: {`Read on group "g"`, `Read on group "*"`},
 	} {
-		if got := [2]string{right.String(), right.OnAll().String()}; got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+		t.Run(fmt.Sprint(right), func(t *testing.T) {
+			assert.Equal(t, want, [2]string{right.String(), right.OnAll().String()})
+		})
 	}
 }
 
 func TestAPartOfANewerVersionIsCalledByItsName(t *testing.T) {
 	for part, want := range map[Part]string{PartJournal: "the journal", "mirrors": `"mirrors"`} {
-		if got := part.Noun(); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		t.Run(string(part), func(t *testing.T) {
+			assert.Equal(t, want, part.Noun())
+		})
 	}
 }

@@ -1,10 +1,11 @@
 package state
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestTheNameOfAQuotaSaysWhomItLimits(t *testing.T) {
@@ -19,19 +20,20 @@ func TestTheNameOfAQuotaSaysWhomItLimits(t *testing.T) {
 		"client_id:a%2Fb":      {"", selectors{QuotaClientID: "a/b"}},
 		"ip:10.0.0.1":          {"", selectors{QuotaIP: "10.0.0.1"}},
 	} {
-		principal, selectors := Entity{Block: Quotas.Block, Name: name}.Principal(), Quotas.SelectorsOf(name)
-		if again := ParseQuotaEntity(name).String(); again != name || principal != want.principal || !maps.Equal(selectors, want.selectors) {
-			t.Errorf("%s: it is read as %s, of %q, with %v; want the same name, of %q, with %v",
-				name, again, principal, selectors, want.principal, want.selectors)
-		}
+		t.Run(name, func(t *testing.T) {
+			principal, selectors := Entity{Block: Quotas.Block, Name: name}.Principal(), Quotas.SelectorsOf(name)
+			assert.Equal(t, name, ParseQuotaEntity(name).String())
+			assert.Equal(t, want.principal, principal)
+			assert.Equal(t, want.selectors, selectors)
+		})
 	}
 }
 
 func TestAWildcardWithoutAPrefixNamesNoQuotaEntity(t *testing.T) {
 	for text, want := range map[string]string{"*": "", "User:app/*": "User:app"} {
-		if got := ParseQuotaEntity(text).String(); got != want {
-			t.Errorf("%q is read as %q, want %q", text, got, want)
-		}
+		t.Run(text, func(t *testing.T) {
+			assert.Equal(t, want, ParseQuotaEntity(text).String())
+		})
 	}
 }
 
@@ -47,31 +49,36 @@ func TestABlockRemovesOnlyTheUndeclaredKeysThatItManages(t *testing.T) {
 		{BrokerDefaults, "num.io.threads", false},
 		{BrokerDefaults, LeaderRate, false},
 	} {
-		if got := c.kind.Removes(c.key); got != c.want {
-			t.Errorf("%s: got %t, want %v", c.key, got, c.want)
-		}
+		t.Run(c.key, func(t *testing.T) {
+			assert.Equal(t, c.want, c.kind.Removes(c.key))
+		})
 	}
 }
 
 func TestTheUnitOfABrokerDefaultFollowsFromItsName(t *testing.T) {
 	for key, want := range map[string]Unit{
-		"log.retention.ms": Milliseconds, "log.retention.bytes": Bytes, "log.cleaner.io.max.bytes.per.second": BytesPerSecond, "num.io.threads": NoUnit,
+		"log.retention.ms": Milliseconds, "log.retention.bytes": Bytes, "log.cleaner.io.max.bytes.per.second": BytesPerSecond,
+		"num.io.threads": NoUnit,
 	} {
-		if got := BrokerDefaults.Key(key).Unit; got != want {
-			t.Errorf("%s: got %d, want %d", key, got, want)
-		}
+		t.Run(key, func(t *testing.T) {
+			assert.Equal(t, want, BrokerDefaults.Key(key).Unit)
+		})
 	}
 }
 
 func TestValuesAreKnownOnlyIfTheirKindWasRead(t *testing.T) {
 	read := &ValueSet{Entities: map[string]map[string]string{"User:app": {"producer_byte_rate": "1"}}}
-	for name, set := range map[string]*ValueSet{"read": read, "not read": nil, "unreadable": {Unreadable: "timeout"}, "not offered": {NotOffered: true}} {
-		s := &Snapshot{Values: map[string]*ValueSet{Quotas.Block: set}}
-		values, known := s.ValuesOf(Entity{Block: Quotas.Block, Name: "User:app"})
-		if want := set == read; known != want || (len(values) == 1) != want || (len(s.Entities(Quotas)) == 1) != want {
-			t.Errorf("%s: got %v, known: %t, of %v; want one known value of one entity: %t",
-				name, values, known, s.Entities(Quotas), want)
-		}
+	for name, set := range map[string]*ValueSet{
+		"read": read, "not read": nil, "unreadable": {Unreadable: "timeout"}, "not offered": {NotOffered: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &Snapshot{Values: map[string]*ValueSet{Quotas.Block: set}}
+			values, known := s.ValuesOf(Entity{Block: Quotas.Block, Name: "User:app"})
+			want := set == read
+			assert.Equal(t, want, known)
+			assert.Equal(t, want, len(values) == 1, "%v", values)
+			assert.Equal(t, want, len(s.Entities(Quotas)) == 1)
+		})
 	}
 }
 
@@ -81,20 +88,24 @@ func TestUnreadDefaultsAreTakenFromTheBrokersAndTopicsThatInheritThem(t *testing
 			MinISRConfig: {Value: "2", Source: SourceCluster}, "num.io.threads": {Value: "8", Source: SourceStatic},
 		}}},
 		Topics: []Topic{
-			{Config: map[string]ConfigValue{MinISRConfig: {Value: "1", Source: SourceCluster}, RetentionMs: {Value: "5", Source: SourceTopic}}},
+			{
+				Config: map[string]ConfigValue{
+					MinISRConfig: {Value: "1", Source: SourceCluster}, RetentionMs: {Value: "5", Source: SourceTopic},
+				},
+			},
 			{Config: map[string]ConfigValue{RetentionMs: {Value: "1000", Source: SourceCluster}}},
 		},
 	}
 	want := map[string]string{MinISRConfig: "2", "log.retention.ms": "1000"}
-	if got, known := s.ValuesOf(Entity{Block: BrokerDefaults.Block}); known || !maps.Equal(got, want) {
-		t.Errorf("got %v, known: %t; want %v, not known", got, known, want)
-	}
+	got, known := s.ValuesOf(Entity{Block: BrokerDefaults.Block})
+	assert.False(t, known)
+	assert.Equal(t, want, got)
 }
 
 func TestTheKeysOfBrokerDefaultsAreSorted(t *testing.T) {
-	if !slices.IsSortedFunc(BrokerDefaults.Keys, func(a, b ValueKey) int { return strings.Compare(a.Name, b.Name) }) {
-		t.Errorf("got %+v, want keys sorted by name", BrokerDefaults.Keys)
-	}
+	assert.True(t, slices.IsSortedFunc(BrokerDefaults.Keys, func(a, b ValueKey) int {
+		return strings.Compare(a.Name, b.Name)
+	}), "want keys sorted by name: %+v", BrokerDefaults.Keys)
 }
 
 func TestABrokerDefaultHasItsTypeAndTheTopicConfigThatInheritsIt(t *testing.T) {
@@ -103,8 +114,8 @@ func TestABrokerDefaultHasItsTypeAndTheTopicConfigThatInheritsIt(t *testing.T) {
 		{Name: "num.io.threads", Type: TypeInt},
 		{Name: "log.cleaner.io.buffer.load.factor", Type: TypeDouble},
 	} {
-		if got := *BrokerDefaults.Key(want.Name); got != want {
-			t.Errorf("got %+v, want %+v", got, want)
-		}
+		t.Run(want.Name, func(t *testing.T) {
+			assert.Equal(t, want, *BrokerDefaults.Key(want.Name))
+		})
 	}
 }

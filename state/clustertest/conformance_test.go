@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
@@ -41,9 +43,7 @@ func TestApacheKafkaBehavesAsKafkaDoes(t *testing.T) {
 func dial(t *testing.T, bootstrap []string) *kafka.Client {
 	t.Helper()
 	c, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: bootstrap})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { c.Close() })
 	return c
 }
@@ -64,9 +64,7 @@ func TestTheSandboxRefusesWritesAsOldVersionsDo(t *testing.T) {
 func embedded(t *testing.T, from *state.Snapshot) harness {
 	const speed = 8
 	s, err := sandbox.Start(sandbox.Options{Snapshot: from, Speed: speed, SessionTimeout: speed * time.Second / 2})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	return harness{
 		Cluster:   dial(t, s.Bootstrap()),

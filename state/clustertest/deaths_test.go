@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // deaths checks that a dead broker is fenced when its session expires. Its replicas stay, but are
@@ -16,10 +19,10 @@ func deaths(s *suite) {
 	if s.Kill == nil {
 		s.Skip("this cluster's brokers cannot be killed")
 	}
-	name := s.create(ids(6, 1), ids(1, 2), ids(1, 2))
-	s.must(s.Fill(s.ctx, name, 0, 200_000))
+	name := s.create(given.On(6, 1), given.On(1, 2), given.On(1, 2))
+	require.NoError(s, s.Fill(s.ctx, name, 0, 200_000))
 	finishTakeover := s.moveToDyingBroker()
-	s.must(s.Kill(6))
+	require.NoError(s, s.Kill(6))
 	dead := true
 	s.Cleanup(func() {
 		if dead {
@@ -36,16 +39,15 @@ func deaths(s *suite) {
 	errs, err := s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{{Topic: name}})
 	s.expectErrors("electing the dead", []error{kerr.PreferredLeaderNotAvailable}, errs, err)
 
-	s.must(s.Restart(6))
+	require.NoError(s, s.Restart(6))
 	dead = false
 	if s.ZooKeeper {
-		s.move(name, 1, ids(1, 6))
+		s.move(name, 1, given.On(1, 6))
 	}
 	s.awaitReplicas(name, 1, 1, 6)
-	if p := s.awaitReplicas(name, 0, 6, 1); p.Leader != 1 {
-		s.Errorf("broker %d leads after the preferred leader came back, want still broker 1", p.Leader)
-	}
-	s.mustAll(s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{{Topic: name}}))
+	p := s.awaitReplicas(name, 0, 6, 1)
+	assert.Equal(s, state.BrokerID(1), p.Leader, "want still broker 1")
+	s.expectAccepted(s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{{Topic: name}}))
 	s.await("the preferred leader leads", func() error {
 		if p := s.partition(name, 0); p.Leader != 6 {
 			return fmt.Errorf("%d leads", p.Leader)
@@ -67,7 +69,8 @@ func (s *suite) checkReportedDead(name string) error {
 		return fmt.Errorf("it is %+v", b)
 	case b.Rack != "r3" && !s.Before4:
 		return fmt.Errorf("its rack is %q", b.Rack)
-	case p.Leader != 1 || !slices.Equal(p.Replicas, ids(6, 1)) || !slices.Equal(p.ISR, ids(1)) || !slices.Equal(p.Offline, ids(6)):
+	case p.Leader != 1 || !slices.Equal(p.Replicas, given.On(6, 1)) || !slices.Equal(p.ISR, given.On(1)) ||
+		!slices.Equal(p.Offline, given.On(6)):
 		return fmt.Errorf("its partition is %+v", p)
 	}
 	return nil
@@ -78,19 +81,20 @@ func (s *suite) checkReportedDead(name string) error {
 func (s *suite) readWithout(id state.BrokerID) {
 	s.Helper()
 	snap, err := s.Cluster.Snapshot(s.ctx)
-	s.must(err)
+	require.NoError(s, err)
 	b := snap.Broker(id)
-	if b == nil || b.Alive || b.LogDirs != nil || b.Config != nil {
-		s.Errorf("in the snapshot, the dead broker is %+v", b)
-	}
+	require.NotNil(s, b, "in the snapshot")
+	assert.False(s, b.Alive, "in the snapshot")
+	assert.Nil(s, b.LogDirs, "in the snapshot")
+	assert.Nil(s, b.Config, "in the snapshot")
 	unread := map[string]bool{}
 	for _, u := range snap.Unread {
 		unread[string(u.What)+" "+u.Name] = true
 	}
-	if name := fmt.Sprint(id); !unread["log_dirs "+name] || !unread["broker_config "+name] {
-		s.Errorf("what could not be read of broker %d is not said: %v", id, snap.Unread)
-	}
-	_, errs, err := s.Cluster.LogDirs(s.ctx, ids(id, 1))
+	name := fmt.Sprint(id)
+	assert.True(s, unread["log_dirs "+name], "what could not be read of broker %d is not said", id)
+	assert.True(s, unread["broker_config "+name], "what could not be read of broker %d is not said", id)
+	_, errs, err := s.Cluster.LogDirs(s.ctx, given.On(id, 1))
 	s.expectErrors("log dirs of a dead and a live broker", []error{kerr.BrokerNotAvailable, nil}, errs, err)
 }
 
@@ -98,11 +102,12 @@ func (s *suite) readWithout(id state.BrokerID) {
 // leaves that of partition 1 waiting.
 func (s *suite) moveOntoDeadBroker(name string) {
 	s.Helper()
-	s.move(name, 1, ids(1, 6))
-	s.move(name, 2, ids(1, 6))
+	s.move(name, 1, given.On(1, 6))
+	s.move(name, 2, given.On(1, 6))
 	for n := int32(1); n <= 2; n++ {
 		s.await("the move waits", func() error {
-			if o := s.ongoing(name, n); o == nil || !state.SameSet(o.Adding, ids(6)) || !state.SameSet(o.Removing, ids(2)) {
+			if o := s.ongoing(name, n); o == nil || !state.SameSet(o.Adding, given.On(6)) ||
+				!state.SameSet(o.Removing, given.On(2)) {
 				return fmt.Errorf("it is %+v", o)
 			}
 			return nil
@@ -110,7 +115,7 @@ func (s *suite) moveOntoDeadBroker(name string) {
 	}
 	s.move(name, 2, nil)
 	s.await("the cancelled move is gone", func() error {
-		if p := s.partition(name, 2); p.InFlight() || !state.SameSet(p.Replicas, ids(1, 2)) {
+		if p := s.partition(name, 2); p.InFlight() || !state.SameSet(p.Replicas, given.On(1, 2)) {
 			return fmt.Errorf("it is %+v", *p)
 		}
 		return nil

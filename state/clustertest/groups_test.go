@@ -2,13 +2,13 @@ package clustertest_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,9 +23,7 @@ import (
 
 func TestGroupsInTheSandbox(t *testing.T) {
 	s, err := sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(6, 3), Speed: 1, SessionTimeout: 2 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	groups(t, s.Bootstrap(), func(context.Context, ...string) error { return nil })
 	t.Run("listed, empty and unknown ones", func(t *testing.T) { checkEmptyAndUnknownGroups(t, dial(t, s.Bootstrap())) })
@@ -58,13 +56,15 @@ func groups(t *testing.T, bootstrap []string, awaitTopics func(context.Context, 
 			create(t, c, topic, 5, awaitTopics)
 			members := join(t, bootstrap, name, topic, 2, kgo.Balancers(balancers[a]))
 			now := awaitStable(t, c, name, 5)
-			if now.Type != state.ClassicGroup || now.ProtocolType != state.ConsumerProtocol || now.Assignor != string(a) || len(now.Members) != 2 {
-				t.Fatalf("the group is %+v, want a classic group of 2 consumers with the assignor %s", now, a)
-			}
+			require.Equal(t, state.ClassicGroup, now.Type)
+			require.Equal(t, state.ConsumerProtocol, now.ProtocolType)
+			require.Equal(t, string(a), now.Assignor)
+			require.Len(t, now.Members, 2)
 			for _, m := range now.Members {
-				if !slices.Equal(m.Topics, []string{topic}) || m.ClientID != "client" || m.Malformed != "" || m.Host == "" {
-					t.Errorf("a member is %+v", m)
-				}
+				assert.Equal(t, []string{topic}, m.Topics)
+				assert.Equal(t, "client", m.ClientID)
+				assert.Empty(t, m.Malformed)
+				assert.NotEmpty(t, m.Host)
 			}
 			grows(t, c, topic, a, now)
 			leave(t, c, name, members)
@@ -76,58 +76,60 @@ func groups(t *testing.T, bootstrap []string, awaitTopics func(context.Context, 
 // grows adds partitions, and compares the group's new assignment with the prediction.
 func grows(t *testing.T, c *kafka.Client, topic string, a consumers.Assignor, now state.Group) {
 	t.Helper()
-	predicted := consumers.Predict(a, &now, &state.Snapshot{Topics: []state.Topic{{Name: topic, Partitions: make([]state.Partition, 8)}}})
-	errs, err := c.AddPartitions(t.Context(), []state.NewPartitions{{Topic: topic, Count: 8, Assignments: [][]state.BrokerID{{1}, {2}, {3}}}})
-	if err != nil || errs[0] != nil {
-		t.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
-	}
+	predicted := consumers.Predict(a, &now, &state.Snapshot{
+		Topics: []state.Topic{{Name: topic, Partitions: make([]state.Partition, 8)}},
+	})
+	errs, err := c.AddPartitions(t.Context(), []state.NewPartitions{
+		{Topic: topic, Count: 8, Assignments: [][]state.BrokerID{{1}, {2}, {3}}},
+	})
+	require.NoError(t, err)
+	require.NoError(t, errs[0])
 	after := awaitStable(t, c, now.Name, 8)
 	want, got := consumers.Assignment{}, consumers.Present(&after)
 	for _, x := range predicted.Members {
 		want[x.ID] = x.After
 	}
 	if a == consumers.Range || a == consumers.RoundRobin {
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("predicted, but not so: %s", diff)
-		}
+		assert.Equal(t, want, got, "predicted, but not so")
 		return
 	}
 	lost := 0
 	for _, x := range consumers.Compare(&now, got) {
 		lost += len(x.Lost)
 	}
-	if g, w := lost, len(predicted.Moved); g != w {
-		t.Errorf("%d partitions changed hands, and %d were predicted", g, w)
-	}
+	assert.Len(t, predicted.Moved, lost)
 }
 
 // checkEmptyAndUnknownGroups checks how the client lists and describes the empty groups that groups
 // has left, and groups that do not exist.
 func checkEmptyAndUnknownGroups(t *testing.T, c *kafka.Client) {
 	list, unread, err := c.ListGroups(t.Context())
-	if err != nil || len(unread) > 0 {
-		t.Fatalf("got %v, %+v, want no error and unread empty", err, unread)
-	}
+	require.NoError(t, err)
+	require.Empty(t, unread)
 	var found []string
 	for _, l := range list {
-		if l.ProtocolType == state.ConsumerProtocol && (l.Type == state.ClassicGroup || l.Type == "") && l.State == state.GroupEmpty {
+		if l.ProtocolType == state.ConsumerProtocol && (l.Type == state.ClassicGroup || l.Type == "") &&
+			l.State == state.GroupEmpty {
 			found = append(found, l.Name)
 		}
 	}
 	for _, a := range consumers.Assignors {
-		if !slices.Contains(found, "group-"+string(a)) {
-			t.Errorf("the empty group of %s is not in %+v", a, list)
-		}
+		assert.Contains(t, found, "group-"+string(a))
 	}
-	got, errs, err := c.DescribeGroups(t.Context(), []state.GroupListing{{Name: "group-range"}, {Name: "nobody"}, {Name: "nobody", Type: state.ConsumerGroup}, {Name: "group-range", Type: state.ConsumerGroup}})
-	if err != nil || errs[0] != nil || got[0].State != state.GroupEmpty || len(got[0].Members) > 0 {
-		t.Errorf("an empty group is %+v: %v %v", got, errs, err)
-	}
+	got, errs, err := c.DescribeGroups(t.Context(), []state.GroupListing{
+		{Name: "group-range"},
+		{Name: "nobody"},
+		{Name: "nobody", Type: state.ConsumerGroup},
+		{Name: "group-range", Type: state.ConsumerGroup},
+	})
+	require.NoError(t, err)
+	require.NoError(t, errs[0])
+	assert.Equal(t, state.GroupEmpty, got[0].State)
+	assert.Empty(t, got[0].Members)
 	for _, err := range errs[1:] {
 		var of *state.Error
-		if !errors.As(err, &of) || of.Code != kerr.GroupIDNotFound.Code {
-			t.Errorf("a group that is not there: %v", err)
-		}
+		require.ErrorAs(t, err, &of)
+		assert.Equal(t, kerr.GroupIDNotFound.Code, of.Code, "a group that is not there")
 	}
 }
 
@@ -135,12 +137,11 @@ func checkEmptyAndUnknownGroups(t *testing.T, c *kafka.Client) {
 // assigned the partitions.
 func rebalancing(t *testing.T, c *kafka.Client, bootstrap []string) {
 	m, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.ClientID("client"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(m.Close)
 	req := kmsg.NewPtrJoinGroupRequest()
-	req.Group, req.ProtocolType, req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = "half", state.ConsumerProtocol, 30_000, 30_000
+	req.Group, req.ProtocolType = "half", state.ConsumerProtocol
+	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = 30_000, 30_000
 	subscription := kmsg.NewConsumerMemberMetadata()
 	subscription.Topics = []string{"t"}
 	p := kmsg.NewJoinGroupRequestProtocol()
@@ -150,17 +151,17 @@ func rebalancing(t *testing.T, c *kafka.Client, bootstrap []string) {
 	// coordinator that is still loading refuses both.
 	wait.UntilNil(t, "the member has joined", func() error {
 		resp, err := req.RequestWith(t.Context(), m)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		req.MemberID = resp.MemberID
 		return kerr.ErrorForCode(resp.ErrorCode)
 	})
 	g := awaitGroup(t, c, "half", func(g *state.Group) bool { return g.State != state.GroupEmpty })
-	if g.State != "CompletingRebalance" || g.Assignor != "" || len(g.Members) != 1 || g.Members[0].ID != req.MemberID || g.Members[0].Topics != nil || g.Members[0].Malformed != "" {
-		t.Errorf("the group is %+v, want it to be completing a rebalance with no assignor, and one valid member %q without topics",
-			g, req.MemberID)
-	}
+	assert.Equal(t, "CompletingRebalance", g.State)
+	assert.Empty(t, g.Assignor)
+	require.Len(t, g.Members, 1)
+	assert.Equal(t, req.MemberID, g.Members[0].ID)
+	assert.Nil(t, g.Members[0].Topics)
+	assert.Empty(t, g.Members[0].Malformed)
 }
 
 func TestAGroupThatTheCoordinatorAssignsInApacheKafka(t *testing.T) {
@@ -170,33 +171,35 @@ func TestAGroupThatTheCoordinatorAssignsInApacheKafka(t *testing.T) {
 	}
 	c := dial(t, k.Bootstrap())
 	create(t, c, "gt-next", 5, k.AwaitTopics)
-	members := join(t, k.Bootstrap(), "group-next", "gt-next", 2, kgo.Balancers(kgo.StickyBalancer()), kgo.ServerSideBalancer())
+	members := join(t, k.Bootstrap(), "group-next", "gt-next", 2, kgo.Balancers(kgo.StickyBalancer()),
+		kgo.ServerSideBalancer())
 	g := awaitStable(t, c, "group-next", 5)
-	if g.Type != state.ConsumerGroup || g.Assignor != "uniform" || len(g.Members) != 2 || g.Members[0].Topics[0] != "gt-next" {
-		t.Errorf("the group is %+v, want a consumer group with the uniform assignor, and 2 members that read gt-next", g)
-	}
+	assert.Equal(t, state.ConsumerGroup, g.Type)
+	assert.Equal(t, "uniform", g.Assignor)
+	require.Len(t, g.Members, 2)
+	assert.Equal(t, "gt-next", g.Members[0].Topics[0])
 	listed, _, err := c.ListGroups(t.Context())
-	if err != nil || !slices.ContainsFunc(listed, func(l state.GroupListing) bool { return l.Name == "group-next" && l.Type == state.ConsumerGroup }) {
-		t.Errorf("it is listed as %+v: %v", listed, err)
-	}
+	require.NoError(t, err)
+	assert.True(t, slices.ContainsFunc(listed, func(l state.GroupListing) bool {
+		return l.Name == "group-next" && l.Type == state.ConsumerGroup
+	}), "%+v", listed)
 	leave(t, c, "group-next", members)
 }
 
 // create creates a topic with one replica per partition, and deletes it when the test ends.
-func create(t *testing.T, c *kafka.Client, topic string, partitions int, awaitTopics func(context.Context, ...string) error) {
+func create(
+	t *testing.T, c *kafka.Client, topic string, partitions int, awaitTopics func(context.Context, ...string) error,
+) {
 	t.Helper()
 	n := state.NewTopic{Name: topic}
 	for i := range partitions {
 		n.Assignments = append(n.Assignments, []state.BrokerID{state.BrokerID(i%6 + 1)})
 	}
 	errs, err := c.CreateTopics(t.Context(), []state.NewTopic{n})
-	if err != nil || errs[0] != nil {
-		t.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
-	}
+	require.NoError(t, err)
+	require.NoError(t, errs[0])
 	t.Cleanup(func() { remove(t, c, topic) })
-	if err := awaitTopics(t.Context(), topic); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, awaitTopics(t.Context(), topic))
 }
 
 // join lets clients join a group, one after another.
@@ -205,11 +208,10 @@ func join(t *testing.T, bootstrap []string, group, topic string, n int, more ...
 	for range n {
 		m, err := kgo.NewClient(append([]kgo.Opt{
 			kgo.SeedBrokers(bootstrap...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ClientID("client"),
-			kgo.HeartbeatInterval(200 * time.Millisecond), kgo.MetadataMinAge(200 * time.Millisecond), kgo.MetadataMaxAge(500 * time.Millisecond),
+			kgo.HeartbeatInterval(200 * time.Millisecond), kgo.MetadataMinAge(200 * time.Millisecond),
+			kgo.MetadataMaxAge(500 * time.Millisecond),
 		}, more...)...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(m.Close)
 		members = append(members, m)
 	}
@@ -233,9 +235,7 @@ func awaitGroup(t *testing.T, c *kafka.Client, name string, ready func(*state.Gr
 	t.Helper()
 	wait.UntilNil(t, "group "+name+" is ready", func() error {
 		got, errs, err := c.DescribeGroups(t.Context(), []state.GroupListing{{Name: name}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		group = got[0]
 		if errs[0] == nil && !ready(&group) {
 			return fmt.Errorf("it is %+v", group)

@@ -14,6 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
@@ -23,9 +26,7 @@ import (
 
 func TestALogInTheSandbox(t *testing.T) {
 	s, err := sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(6, 3), Speed: 1, SessionTimeout: 2 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	logs(t, s.Bootstrap())
 }
@@ -37,16 +38,10 @@ func logs(t *testing.T, bootstrap []string) {
 	c := dial(t, bootstrap)
 	t.Cleanup(func() { remove(t, c, logOptions.Topic) })
 	l := openLog(t, c)
-	if got := records(t, l); len(got) != 0 {
-		t.Fatalf("without a topic there are records: %q", got)
-	}
-	if err := l.Append(t.Context(), []byte("x")); err == nil {
-		t.Fatal("a record was added without the lock")
-	}
+	require.Empty(t, records(t, l), "without a topic there are records")
+	require.Error(t, l.Append(t.Context(), []byte("x")), "a record was added without the lock")
 	lock(t, l, "first")
-	if err := l.Append(t.Context(), []byte("x")); err == nil {
-		t.Fatal("a record was added to no run")
-	}
+	require.Error(t, l.Append(t.Context(), []byte("x")), "a record was added to no run")
 	big := bytes.Repeat([]byte("0123456789"), 250_000)
 	begin(t, l, "begin", "two", "", string(big))
 	wantRecords(t, l, "begin", "two", "", string(big))
@@ -57,9 +52,7 @@ func logs(t *testing.T, bootstrap []string) {
 
 	begin(t, l, "again", "b")
 	wantRecords(t, l, "again", "b")
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Close())
 
 	next := openLog(t, c)
 	lock(t, next, "second")
@@ -67,9 +60,7 @@ func logs(t *testing.T, bootstrap []string) {
 	wantRecords(t, next, "again", "b")
 	appendTo(t, next, "c")
 	wantRecords(t, next, "again", "b", "c")
-	if err := next.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, next.Close())
 	pausedHolder(t, c, bootstrap)
 	preempt(t, c)
 	smallMessages(t, c)
@@ -85,18 +76,14 @@ func preempt(t *testing.T, c *kafka.Client) {
 	holder.OnPreempt(t.Context(), func(requester []byte) { asked <- string(requester) })
 	pause := openLog(t, c)
 	defer pause.Close()
-	if err := pause.Preempt(t.Context(), []byte("pause")); !errors.As(err, new(*kafka.LogHeldError)) {
-		t.Fatalf("Preempt of a held lock = %v, want a LogHeldError", err)
-	}
+	err := pause.Preempt(t.Context(), []byte("pause"))
+	require.ErrorAs(t, err, new(*kafka.LogHeldError))
 	wait.Until(t, "the holder is asked to stop", func() bool { return len(asked) > 0 })
-	if by := <-asked; by != "pause" {
-		t.Errorf("asked to stop by %q, want by pause", by)
-	}
+	assert.Equal(t, "pause", <-asked)
 	appendTo(t, holder, "stop")
 	holder.Close()
-	if err := openLog(t, c).Lock(t.Context(), nil); !errors.As(err, new(*kafka.LogHeldError)) {
-		t.Fatalf("Lock while a request stands = %v, want a LogHeldError", err)
-	}
+	err = openLog(t, c).Lock(t.Context(), nil)
+	require.ErrorAs(t, err, new(*kafka.LogHeldError))
 	wait.Until(t, "the requester has the lock", func() bool { return pause.Preempt(t.Context(), []byte("pause")) == nil })
 	wantRecords(t, pause, "begin", "stop")
 	appendTo(t, pause, "paused")
@@ -109,9 +96,7 @@ func smallMessages(t *testing.T, c *kafka.Client) {
 		Changes:  []state.ConfigChange{{Name: "max.message.bytes", Value: new("100000")}},
 	}
 	errs, err := c.AlterConfigs(t.Context(), []state.AlterConfigs{limit})
-	if err := errors.Join(append(errs, err)...); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(append(errs, err)...))
 	c.AwaitAgreement(t.Context(), []string{logOptions.Topic})
 	l := openLog(t, c)
 	lock(t, l, "large")
@@ -126,12 +111,8 @@ func pausedHolder(t *testing.T, c *kafka.Client, bootstrap []string) {
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	cmd.Env = append(os.Environ(), holdVariable+"="+strings.Join(bootstrap, ","))
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		cmd.Process.Kill()
 		cmd.Wait()
@@ -139,35 +120,28 @@ func pausedHolder(t *testing.T, c *kafka.Client, bootstrap []string) {
 	lines := bufio.NewScanner(out)
 	says := func(want string) {
 		t.Helper()
-		if !lines.Scan() || !strings.HasPrefix(lines.Text(), want) {
-			t.Fatalf("the other process says %q, not %q", lines.Text(), want)
-		}
+		require.True(t, lines.Scan())
+		require.True(t, strings.HasPrefix(lines.Text(), want), "the holder says %q, want %q", lines.Text(), want)
 	}
 	says("holding")
 	expectLockRefused(t, c, "process")
-	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Process.Signal(syscall.SIGSTOP))
 	successor := openLog(t, c)
 	wait.UntilNil(t, "the lock of the paused process expires", func() error {
 		err := successor.Lock(t.Context(), []byte("successor"))
-		if err != nil && !errors.As(err, new(*kafka.LogHeldError)) {
-			t.Fatalf("got %v, want the lock, or a LogHeldError", err)
+		if err != nil {
+			require.ErrorAs(t, err, new(*kafka.LogHeldError), "want the lock, or a LogHeldError")
 		}
 		return err
 	})
 	records(t, successor)
 	appendTo(t, successor, "of the successor")
-	if err := cmd.Process.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Process.Signal(syscall.SIGCONT))
 	says("lost: ")
 	expectLockHeld(t, successor)
 	appendTo(t, successor, "last")
 	wantRecords(t, successor, "again", "b", "c", "of the process", "of the successor", "last")
-	if err := successor.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, successor.Close())
 }
 
 // holdVariable is the environment variable that makes the test binary run holdLock. Its value is
@@ -215,9 +189,7 @@ var logOptions = kafka.LogOptions{Topic: "ballast-journal", Session: 6 * time.Se
 func openLog(t *testing.T, c *kafka.Client) *kafka.Log {
 	t.Helper()
 	l, err := c.OpenLog(t.Context(), logOptions)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	return l
 }
@@ -226,33 +198,26 @@ func lock(t *testing.T, l *kafka.Log, who string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := l.Lock(ctx, []byte(who)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Lock(ctx, []byte(who)))
 }
 
 // expectLockRefused checks that another client cannot lock the log, and learns who holds the lock.
 func expectLockRefused(t *testing.T, c *kafka.Client, holder string) {
 	t.Helper()
 	var e *kafka.LogHeldError
-	if err := openLog(t, c).Lock(t.Context(), []byte("other")); !errors.As(err, &e) || string(e.Holder) != holder {
-		t.Fatalf("a lock that %q holds: %v (%+v)", holder, err, e)
-	}
+	require.ErrorAs(t, openLog(t, c).Lock(t.Context(), []byte("other")), &e)
+	require.Equal(t, holder, string(e.Holder))
 }
 
 func expectLockHeld(t *testing.T, l *kafka.Log) {
 	t.Helper()
-	if err := l.Held(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Held(t.Context()))
 }
 
 // begin restarts the log with first as its checkpoint, and appends the other records.
 func begin(t *testing.T, l *kafka.Log, first string, more ...string) {
 	t.Helper()
-	if err := l.Checkpoint(t.Context(), []byte(first)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Checkpoint(t.Context(), []byte(first)))
 	for _, r := range more {
 		appendTo(t, l, r)
 	}
@@ -260,17 +225,13 @@ func begin(t *testing.T, l *kafka.Log, first string, more ...string) {
 
 func appendTo(t *testing.T, l *kafka.Log, record string) {
 	t.Helper()
-	if err := l.Append(t.Context(), []byte(record)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Append(t.Context(), []byte(record)))
 }
 
 func records(t *testing.T, l *kafka.Log) [][]byte {
 	t.Helper()
 	got, err := l.Records(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return got
 }
 
@@ -278,9 +239,7 @@ func wantRecords(t *testing.T, l *kafka.Log, list ...string) {
 	t.Helper()
 	got := records(t, l)
 	short := func(s string) string { return fmt.Sprintf("%.20q (%d bytes)", s, len(s)) }
-	if len(got) != len(list) {
-		t.Fatalf("there are %d records, not %d", len(got), len(list))
-	}
+	require.Len(t, got, len(list))
 	for i := range list {
 		if string(got[i]) != list[i] {
 			t.Fatalf("record %d is %s, not %s", i, short(string(got[i])), short(list[i]))

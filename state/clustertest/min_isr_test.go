@@ -3,9 +3,11 @@ package clustertest_test
 import (
 	"fmt"
 
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
+	"ballast/test/given"
 	"ballast/test/realkafka"
 )
 
@@ -13,18 +15,17 @@ import (
 // needs at most all replicas, including those that a move is adding.
 func minISR(s *suite) {
 	snapshot, err := s.Cluster.Snapshot(s.ctx)
-	s.must(err)
+	require.NoError(s, err)
 	capped := !s.Before37
-	if snapshot.MinISRCapped == nil || *snapshot.MinISRCapped != capped {
-		s.Fatalf("the snapshot does not say that MinISRCapped is %t", capped)
-	}
-	name := s.create(ids(1))
-	s.must(s.Fill(s.ctx, name, 0, stalledBytes))
+	require.NotNil(s, snapshot.MinISRCapped)
+	require.Equal(s, capped, *snapshot.MinISRCapped)
+	name := s.create(given.On(1))
+	require.NoError(s, s.Fill(s.ctx, name, 0, stalledBytes))
 	s.stallCopies(name)
 	s.set(topicRes(name), state.MinISRConfig, "2")
 	s.acceptsWrites("one replica, min ISR 2", name, capped)
 
-	s.move(name, 0, ids(1, 3))
+	s.move(name, 0, given.On(1, 3))
 	s.acceptsWrites("a second replica is being added", name, false)
 
 	s.set(topicRes(name), state.MinISRConfig, "1")
@@ -47,7 +48,7 @@ func (s *suite) acceptsWrites(what, topic string, accepts bool) {
 		want = kerr.NotEnoughReplicas
 	}
 	producer, err := realkafka.NewProducer(s.Bootstrap)
-	s.must(err)
+	require.NoError(s, err)
 	defer producer.Close()
 	s.await(what, func() error {
 		if got := producer.Write(s.ctx, state.TopicPartition{Topic: topic}, nil); got != want {

@@ -5,25 +5,26 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // moves checks that a move ends with the requested replicas, in order and in sync, and that the
 // removed replica is deleted. The leader stays if it is still a replica. Otherwise the first of the
 // new replicas leads.
 func moves(s *suite) {
-	name := s.create(ids(1, 2), ids(1, 2), ids(1, 2))
-	s.must(s.Fill(s.ctx, name, 0, 500_000))
-	s.move(name, 0, ids(4, 2, 6))
-	s.move(name, 1, ids(3, 1))
-	if p := s.awaitReplicas(name, 0, 4, 2, 6); p.Leader != 4 {
-		s.Errorf("after the leader's replica went, %d leads, not the first of %v", p.Leader, p.Replicas)
-	}
-	if p := s.awaitReplicas(name, 1, 3, 1); p.Leader != 1 {
-		s.Errorf("a leader that stays a replica was replaced by %d", p.Leader)
-	}
+	name := s.create(given.On(1, 2), given.On(1, 2), given.On(1, 2))
+	require.NoError(s, s.Fill(s.ctx, name, 0, 500_000))
+	s.move(name, 0, given.On(4, 2, 6))
+	s.move(name, 1, given.On(3, 1))
+	p := s.awaitReplicas(name, 0, 4, 2, 6)
+	assert.Equal(s, state.BrokerID(4), p.Leader, "after the leader's replica went")
+	p = s.awaitReplicas(name, 1, 3, 1)
+	assert.Equal(s, state.BrokerID(1), p.Leader)
 	s.awaitReplicas(name, 2, 1, 2)
 	s.await("the new copy has the data", func() error {
 		if size, _ := s.replicaSize(6, name, 0); size < 500_000 {
@@ -42,21 +43,17 @@ func moves(s *suite) {
 // instantMoves checks that a move that copies nothing is complete when it is acknowledged, and is
 // never listed as in flight.
 func instantMoves(s *suite) {
-	name := s.create(ids(1, 3, 5), ids(1, 3, 5), ids(1, 3, 5))
-	s.move(name, 0, ids(5, 1, 3))
-	s.move(name, 1, ids(3, 5))
-	s.move(name, 2, ids(1, 3, 5))
+	name := s.create(given.On(1, 3, 5), given.On(1, 3, 5), given.On(1, 3, 5))
+	s.move(name, 0, given.On(5, 1, 3))
+	s.move(name, 1, given.On(3, 5))
+	s.move(name, 2, given.On(1, 3, 5))
 	for n := range int32(3) {
-		if o := s.ongoing(name, n); o != nil {
-			s.Errorf("%s-%d is in flight: %+v", name, n, *o)
-		}
+		assert.Nil(s, s.ongoing(name, n), "%s-%d is in flight", name, n)
 	}
-	if p := s.awaitReplicas(name, 0, 5, 1, 3); p.Leader != 1 {
-		s.Errorf("a new order made %d the leader", p.Leader)
-	}
-	if p := s.awaitReplicas(name, 1, 3, 5); p.Leader != 3 {
-		s.Errorf("without the leader's replica %d leads, not the first one", p.Leader)
-	}
+	p := s.awaitReplicas(name, 0, 5, 1, 3)
+	assert.Equal(s, state.BrokerID(1), p.Leader)
+	p = s.awaitReplicas(name, 1, 3, 5)
+	assert.Equal(s, state.BrokerID(3), p.Leader)
 }
 
 // stalledBytes is a partition's size if its copy must not end during a test. Even at a rate of 0, each leader
@@ -98,33 +95,33 @@ func (s *suite) setRate(id state.BrokerID, bytesPerSecond string) {
 // cancel checks that a throttled move is listed, that submitting it again changes nothing, and that
 // cancelling it restores the old set of replicas.
 func cancel(s *suite) {
-	name := s.create(ids(1, 2), ids(1, 2))
-	s.must(s.Fill(s.ctx, name, 0, stalledBytes))
-	s.must(s.Fill(s.ctx, name, 1, stalledBytes))
+	name := s.create(given.On(1, 2), given.On(1, 2))
+	require.NoError(s, s.Fill(s.ctx, name, 0, stalledBytes))
+	require.NoError(s, s.Fill(s.ctx, name, 1, stalledBytes))
 	s.stallCopies(name)
-	s.move(name, 0, ids(3, 4))
+	s.move(name, 0, given.On(3, 4))
 	// Kafka accepts the same move again, and changes nothing.
-	s.move(name, 0, ids(3, 4))
-	s.move(name, 1, ids(2, 3))
+	s.move(name, 0, given.On(3, 4))
+	s.move(name, 1, given.On(2, 3))
 	s.await("the move is in flight", func() error { return s.inFlight(name) })
 	all, err := s.Cluster.Metadata(s.ctx, nil)
-	s.must(err)
-	if p := all.Topic(name).Partitions[1]; !state.SameSet(p.Adding, ids(3)) || !state.SameSet(p.Removing, ids(1)) || !slices.Equal(p.Target(), ids(2, 3)) {
-		s.Errorf("%s-1 is %+v", name, p)
-	}
+	require.NoError(s, err)
+	p := all.Topic(name).Partitions[1]
+	assert.ElementsMatch(s, given.On(3), p.Adding, name)
+	assert.ElementsMatch(s, given.On(1), p.Removing, name)
+	assert.Equal(s, given.On(2, 3), p.Target(), name)
 	s.move(name, 0, nil)
 	s.move(name, 1, nil)
 	for n := range int32(2) {
 		s.await("the old replicas are back", func() error {
-			if p := s.partition(name, n); p.InFlight() || !state.SameSet(p.Replicas, ids(1, 2)) || !state.SameSet(p.ISR, ids(1, 2)) || p.Leader != 1 {
+			if p := s.partition(name, n); p.InFlight() || !state.SameSet(p.Replicas, given.On(1, 2)) ||
+				!state.SameSet(p.ISR, given.On(1, 2)) || p.Leader != 1 {
 				return fmt.Errorf("it is %+v", *p)
 			}
 			return nil
 		})
 	}
-	if p := s.partition(name, 1); !slices.Equal(p.Replicas, ids(2, 1)) {
-		s.Errorf("[1 2] -> [2 3], cancelled, is %v; Kafka leaves [2 1]", p.Replicas)
-	}
+	assert.Equal(s, given.On(2, 1), s.partition(name, 1).Replicas)
 	s.await("the partial copy goes", func() error {
 		// With ZooKeeper, the cancelled replica stays on the disk.
 		if _, ok := s.replicaSize(3, name, 0); ok && !s.ZooKeeper {
@@ -141,9 +138,12 @@ func (s *suite) inFlight(name string) error {
 	s.Helper()
 	o, p := s.ongoing(name, 0), s.partition(name, 0)
 	switch {
-	case o == nil || !slices.Equal(o.Replicas, ids(3, 4, 1, 2)) || !state.SameSet(o.Adding, ids(3, 4)) || !state.SameSet(o.Removing, ids(1, 2)):
+	case o == nil || !slices.Equal(o.Replicas, given.On(3, 4, 1, 2)) || !state.SameSet(o.Adding, given.On(3, 4)) ||
+		!state.SameSet(o.Removing, given.On(1, 2)):
 		return fmt.Errorf("it is listed as %+v", o)
-	case !slices.Equal(p.Replicas, ids(3, 4, 1, 2)) || !state.SameSet(p.Adding, ids(3, 4)) || !state.SameSet(p.Removing, ids(1, 2)) || !state.SameSet(p.ISR, ids(1, 2)) || p.Leader != 1:
+	case !slices.Equal(p.Replicas, given.On(3, 4, 1, 2)) || !state.SameSet(p.Adding, given.On(3, 4)) ||
+		!state.SameSet(p.Removing, given.On(1, 2)) ||
+		!state.SameSet(p.ISR, given.On(1, 2)) || p.Leader != 1:
 		return fmt.Errorf("it is %+v", *p)
 	}
 	return nil
@@ -151,18 +151,19 @@ func (s *suite) inFlight(name string) error {
 
 // moveErrors checks that each partition of a request is accepted or refused on its own.
 func moveErrors(s *suite) {
-	name := s.create(ids(1, 2), ids(1, 2))
+	name := s.create(given.On(1, 2), given.On(1, 2))
 	move := func(topic string, n int32, replicas []state.BrokerID) state.Reassignment {
 		return state.Reassignment{TopicPartition: state.TopicPartition{Topic: topic, Partition: n}, Replicas: replicas}
 	}
 	errs, err := s.Cluster.Reassign(s.ctx, []state.Reassignment{
-		move(name, 0, ids(1, 99)), move(name, 1, ids(2, 1)), move(name, 7, ids(1)), move(name+"-not", 0, ids(1)),
+		move(name, 0, given.On(1, 99)), move(name, 1, given.On(2, 1)), move(name, 7, given.On(1)),
+		move(name+"-not", 0, given.On(1)),
 	})
-	s.expectErrors("moving", []error{kerr.InvalidReplicaAssignment, nil, kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition}, errs, err)
-	for what, replicas := range map[string][]state.BrokerID{"a broker twice": ids(1, 1), "an empty list": ids(), "a negative id": ids(1, -5)} {
-		if replicas == nil {
-			replicas = []state.BrokerID{}
-		}
+	s.expectErrors("moving",
+		[]error{kerr.InvalidReplicaAssignment, nil, kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition}, errs, err)
+	for what, replicas := range map[string][]state.BrokerID{
+		"a broker twice": {1, 1}, "an empty list": {}, "a negative id": {1, -5},
+	} {
 		errs, err = s.Cluster.Reassign(s.ctx, []state.Reassignment{move(name, 0, replicas)})
 		s.expectErrors(what, []error{kerr.InvalidReplicaAssignment}, errs, err)
 	}

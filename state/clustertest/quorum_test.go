@@ -1,17 +1,19 @@
 package clustertest_test
 
+import (
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
 // quorum checks that the controllers are voters, and that none of the brokers is.
 func quorum(s *suite) {
 	voters, err := s.Cluster.Voters(s.ctx)
-	s.must(err)
+	require.NoError(s, err)
 	snap, err := s.Cluster.Snapshot(s.ctx)
-	s.must(err)
-	if (len(voters) == 0) != s.ZooKeeper {
-		s.Errorf("the voters are %v", voters)
-	}
+	require.NoError(s, err)
+	assert.Equal(s, s.ZooKeeper, len(voters) == 0, "%v", voters)
 	for _, v := range voters {
-		if snap.Broker(v.ID) != nil || !v.CaughtUp {
-			s.Errorf("voter %+v is a broker, or lags", v)
-		}
+		assert.Nil(s, snap.Broker(v.ID), "%+v", v)
+		assert.True(s, v.CaughtUp, "%+v", v)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
@@ -26,44 +28,25 @@ type suite struct {
 // cleanupTimeout limits requests after a test, whose own context has ended.
 const cleanupTimeout = time.Minute
 
-// ids makes a list of brokers.
-func ids(list ...state.BrokerID) []state.BrokerID { return list }
-
-// must ends the test at an error.
-func (s *suite) must(err error) {
+// expectAccepted checks that a request and each of its items succeeded.
+func (s *suite) expectAccepted(errs []error, err error) {
 	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
-}
-
-// mustAll checks that a request and each of its items succeeded.
-func (s *suite) mustAll(errs []error, err error) {
-	s.Helper()
-	s.must(err)
+	require.NoError(s, err)
 	for i, err := range errs {
-		if err != nil {
-			s.Fatalf("item %d: %v", i, err)
-		}
+		require.NoError(s, err, "item %d", i)
 	}
 }
 
 // expectErrors checks the error of each item of a request. In wanted, nil stands for success.
 func (s *suite) expectErrors(what string, wanted, errs []error, err error) {
 	s.Helper()
-	if err != nil {
-		s.Errorf("%s: %v", what, err)
-		return
-	}
-	if len(errs) != len(wanted) {
-		s.Errorf("%s: %d answers to %d items", what, len(errs), len(wanted))
-		return
-	}
+	require.NoError(s, err, what)
+	require.Len(s, errs, len(wanted), what)
 	for i, want := range wanted {
 		got := errs[i]
 		olderCode := s.Before4 && want == kerr.InvalidConfig && errors.Is(got, kerr.InvalidRequest)
-		if !errors.Is(got, want) && !olderCode {
-			s.Errorf("%s: item %d has the error %v, but Kafka's is %v", what, i, got, want)
+		if !olderCode {
+			assert.ErrorIs(s, got, want, "%s: item %d", what, i)
 		}
 	}
 }
@@ -96,13 +79,13 @@ func topicNameRune(r rune) rune {
 
 func (s *suite) createAs(name string, config map[string]string, assignments ...[]state.BrokerID) {
 	s.Helper()
-	s.mustAll(s.Cluster.CreateTopics(s.ctx, []state.NewTopic{{Name: name, Assignments: assignments, Config: config}}))
+	s.expectAccepted(s.Cluster.CreateTopics(s.ctx,
+		[]state.NewTopic{{Name: name, Assignments: assignments, Config: config}}))
 	s.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 		defer cancel()
-		if _, err := s.Cluster.DeleteTopics(ctx, []string{name}); err != nil {
-			s.Errorf("cleaning up: %v", err)
-		}
+		_, err := s.Cluster.DeleteTopics(ctx, []string{name})
+		assert.NoError(s, err)
 	})
 	// The next request can go to any broker.
 	s.Cluster.AwaitAgreement(s.ctx, []string{name})
@@ -124,7 +107,7 @@ func (s *suite) createAs(name string, config map[string]string, assignments ...[
 func (s *suite) topic(name string) *state.Topic {
 	s.Helper()
 	snap, err := s.Cluster.Metadata(s.ctx, []string{name})
-	s.must(err)
+	require.NoError(s, err)
 	return snap.Topic(name)
 }
 
@@ -146,7 +129,7 @@ func (s *suite) partition(topic string, n int32) *state.Partition {
 func (s *suite) ongoing(topic string, n int32) *state.OngoingReassignment {
 	s.Helper()
 	list, err := s.Cluster.Reassignments(s.ctx)
-	s.must(err)
+	require.NoError(s, err)
 	for i := range list {
 		if list[i].TopicPartition == (state.TopicPartition{Topic: topic, Partition: n}) {
 			return &list[i]
@@ -158,7 +141,9 @@ func (s *suite) ongoing(topic string, n int32) *state.OngoingReassignment {
 // move submits a reassignment of one partition; nil cancels it.
 func (s *suite) move(topic string, n int32, replicas []state.BrokerID) {
 	s.Helper()
-	s.mustAll(s.Cluster.Reassign(s.ctx, []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: topic, Partition: n}, Replicas: replicas}}))
+	s.expectAccepted(s.Cluster.Reassign(s.ctx, []state.Reassignment{
+		{TopicPartition: state.TopicPartition{Topic: topic, Partition: n}, Replicas: replicas},
+	}))
 }
 
 // awaitReplicas waits until a partition has these replicas in this order, all in sync, and no move
@@ -183,7 +168,8 @@ func (s *suite) set(res state.ConfigResource, key, value string) {
 	if value == "" {
 		change.Value = nil
 	}
-	s.mustAll(s.Cluster.AlterConfigs(s.ctx, []state.AlterConfigs{{Resource: res, Changes: []state.ConfigChange{change}}}))
+	s.expectAccepted(s.Cluster.AlterConfigs(s.ctx,
+		[]state.AlterConfigs{{Resource: res, Changes: []state.ConfigChange{change}}}))
 	if res.Type == state.TopicResource {
 		s.Cluster.AwaitAgreement(s.ctx, []string{res.Name})
 	}
@@ -211,7 +197,7 @@ func overridden(v state.ConfigValue, ok bool) bool {
 func (s *suite) config(res state.ConfigResource, key string) (state.ConfigValue, bool) {
 	s.Helper()
 	values, errs, err := s.Cluster.Configs(s.ctx, []state.ConfigResource{res}, []string{key})
-	s.mustAll(errs, err)
+	s.expectAccepted(errs, err)
 	v, ok := values[0][key]
 	return v, ok
 }
@@ -225,9 +211,8 @@ func (s *suite) resetAtEnd(res state.ConfigResource, keys ...string) {
 		for _, key := range keys {
 			alter.Changes = append(alter.Changes, state.ConfigChange{Name: key})
 		}
-		if errs, err := s.Cluster.AlterConfigs(ctx, []state.AlterConfigs{alter}); errors.Join(append(errs, err)...) != nil {
-			s.Errorf("cleaning up: %v %v", err, errs)
-		}
+		errs, err := s.Cluster.AlterConfigs(ctx, []state.AlterConfigs{alter})
+		assert.NoError(s, errors.Join(append(errs, err)...))
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ballast/state"
+	"ballast/test/given"
 )
 
 func TestPartitionsAddedAtASizeLimitShareTheMeasuredRate(t *testing.T) {
@@ -16,7 +17,7 @@ func TestPartitionsAddedAtASizeLimitShareTheMeasuredRate(t *testing.T) {
 	})
 	planned := live
 	for id := range int32(10) {
-		planned.Partitions = append(planned.Partitions, state.Partition{ID: id + 1, Replicas: []state.BrokerID{1}})
+		planned.Partitions = append(planned.Partitions, state.Partition{ID: id + 1, Replicas: given.On(1)})
 	}
 	left, fills := NewDisks(withFree600(live), withFree600(planned), nil).Broker(1).FullIn()
 	require.True(t, fills)

@@ -3,6 +3,8 @@ package kafka_test
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
@@ -18,27 +20,32 @@ func TestOnlyEvidenceShowsThatNodesNeedACLs(t *testing.T) {
 		voter                state.BrokerID
 		brokers, controllers bool
 	}{
-		"unset everywhere":      {[]entry{standard, supers}, 1, true, true},
-		"a separate controller": {[]entry{standard, supers}, 100, true, false},
-		"set on one broker":     {[]entry{standard, supers, open}, 1, false, false},
-		"set, with its value":   {[]entry{standard, supers, {Name: open.Name, Value: new("true")}}, 1, false, false},
-		"a filtered answer":     {[]entry{standard}, 1, false, false},
-		"another authorizer":    {[]entry{{Name: standard.Name, Value: new("Custom")}, supers}, 1, false, false},
+		"unset everywhere":      {ofBroker2: []entry{standard, supers}, voter: 1, brokers: true, controllers: true},
+		"a separate controller": {ofBroker2: []entry{standard, supers}, voter: 100, brokers: true, controllers: false},
+		"set on one broker":     {ofBroker2: []entry{standard, supers, open}, voter: 1, controllers: false},
+		"set, with its value": {
+			ofBroker2: []entry{standard, supers, {Name: open.Name, Value: new("true")}}, voter: 1, controllers: false,
+		},
+		"a filtered answer": {ofBroker2: []entry{standard}, voter: 1, controllers: false},
+		"another authorizer": {
+			ofBroker2: []entry{{Name: standard.Name, Value: new("Custom")}, supers}, voter: 1, controllers: false,
+		},
 	} {
-		box := start(t, func(s *state.Snapshot) {
-			s.Access = &state.Access{Authorizer: true}
-			s.Voters = []state.Voter{{ID: test.voter, CaughtUp: true}}
+		t.Run(name, func(t *testing.T) {
+			box := start(t, func(s *state.Snapshot) {
+				s.Access = &state.Access{Authorizer: true}
+				s.Voters = []state.Voter{{ID: test.voter, CaughtUp: true}}
+			})
+			box.InjectFault(rewrite(func(r *kmsg.DescribeConfigsResponse) {
+				r.Resources[0].Configs = []entry{standard, supers}
+				if r.Resources[0].ResourceName == "2" {
+					r.Resources[0].Configs = test.ofBroker2
+				}
+			}))
+			got, err := connect(t, box).Access(t.Context())
+			require.NoError(t, err)
+			assert.Equal(t, test.brokers, got.BrokersNeedACLs)
+			assert.Equal(t, test.controllers, got.ControllersNeedACLs)
 		})
-		box.InjectFault(rewrite(func(r *kmsg.DescribeConfigsResponse) {
-			r.Resources[0].Configs = []entry{standard, supers}
-			if r.Resources[0].ResourceName == "2" {
-				r.Resources[0].Configs = test.ofBroker2
-			}
-		}))
-		got, err := connect(t, box).Access(t.Context())
-		must(t, err)
-		if got.BrokersNeedACLs != test.brokers || got.ControllersNeedACLs != test.controllers {
-			t.Errorf("%s: got %+v, want brokers %t and controllers %t", name, got, test.brokers, test.controllers)
-		}
 	}
 }

@@ -2,12 +2,13 @@ package kafka_test
 
 import (
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,64 +19,57 @@ import (
 
 func TestASnapshotIsNotThatOfABrokerThatIsCutOff(t *testing.T) {
 	s := start(t, topics([]string{"a"}, 3))
-	if err := s.CutOff(2, 0); err != nil {
-		t.Fatal(err)
-	}
-	if errs, err := connect(t, s).CreateTopics(t.Context(), []state.NewTopic{newTopic("later")}); err != nil || errs[0] != nil {
-		t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
-	}
+	require.NoError(t, s.CutOff(2, 0))
+	errs, err := connect(t, s).CreateTopics(t.Context(), []state.NewTopic{newTopic("later")})
+	require.NoError(t, err)
+	require.NoError(t, errs[0])
 	// The client chooses brokers at random, so one read would not be enough.
 	for range 8 {
 		c := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[1:2]})
 		snap, err := c.Snapshot(t.Context())
-		if err != nil || snap.Topic("later") == nil || len(snap.Unread) > 0 {
-			t.Fatalf("got %v, %+v, want no error, snap.Topic(later) other than nil and snap.Unread empty", err, snap)
-		}
+		require.NoError(t, err)
+		require.NotNil(t, snap.Topic("later"))
+		require.Empty(t, snap.Unread)
 	}
 }
 
 func TestASnapshotWaitsForABrokerThatIsBehind(t *testing.T) {
 	s, err := sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(2, 2)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	// Connecting uses up some of the four stale answers.
-	if err := s.CutOff(1, 4); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.CutOff(1, 4))
 	writer := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[1:]})
-	if errs, err := writer.CreateTopics(t.Context(), []state.NewTopic{{Name: "later", Assignments: [][]state.BrokerID{{2, 1}}}}); err != nil || errs[0] != nil {
-		t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
-	}
+	errs, err := writer.CreateTopics(t.Context(),
+		[]state.NewTopic{{Name: "later", Assignments: [][]state.BrokerID{{2, 1}}}})
+	require.NoError(t, err)
+	require.NoError(t, errs[0])
 	snap, err := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[:1]}).Snapshot(t.Context())
-	if err != nil || snap.Topic("later") == nil || len(snap.Unread) > 0 {
-		t.Fatalf("got %v, %+v, want no error, snap.Topic(later) other than nil and snap.Unread empty", err, snap)
-	}
+	require.NoError(t, err)
+	require.NotNil(t, snap.Topic("later"))
+	require.Empty(t, snap.Unread)
 }
 
 func TestBrokersThatKeepDisagreeingAreReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, options := startInMemory(t, sandbox.Empty(2, 2))
-		if err := s.CutOff(1, 0); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.CutOff(1, 0))
 		c := dial(t, options)
-		if errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "later", Assignments: [][]state.BrokerID{{2, 1}}}}); err != nil || errs[0] != nil {
-			t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
-		}
+		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "later", Assignments: [][]state.BrokerID{{2, 1}}}})
+		require.NoError(t, err)
+		require.NoError(t, errs[0])
 		snap, err := c.Snapshot(t.Context())
-		if err != nil || len(snap.Unread) != 1 || snap.Unread[0].What != "metadata" || !strings.Contains(snap.Unread[0].Reason, `topic "later": one of them is behind`) {
-			t.Fatalf("got %v, %+v, want no error, len(snap.Unread) = 1, snap.Unread[0].What = %q and %q in snap.Unread[0].Reason",
-				err, snap, "metadata", `topic "later": one of them is behind`)
-		}
+		require.NoError(t, err)
+		require.Len(t, snap.Unread, 1)
+		require.Equal(t, state.Part("metadata"), snap.Unread[0].What)
+		require.Contains(t, snap.Unread[0].Reason, `topic "later": one of them is behind`)
 		shownBy := "2"
 		if snap.Topic("later") == nil {
 			shownBy = "1"
 		}
-		if u := snap.Unread[0]; u.Name != shownBy || u.Cause != state.CauseError {
-			t.Errorf("the topics are those of broker %s: %+v", shownBy, u)
-		}
+		u := snap.Unread[0]
+		assert.Equal(t, shownBy, u.Name)
+		assert.Equal(t, state.CauseError, u.Cause)
 	})
 }
 
@@ -84,10 +78,14 @@ func asksForAllTopics(r kmsg.Request) bool { return r.(*kmsg.MetadataRequest).To
 func TestASnapshotWaitsForASlowBrokerIfTheOtherFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, options := startInMemory(t, sandbox.Empty(2, 2))
-		s.InjectFault(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{1}, Code: kerr.UnknownServerError.Code})
-		s.InjectFault(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{2}, Delay: 8 * time.Second})
+		s.InjectFault(sandbox.Fault{
+			Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{1}, Code: kerr.UnknownServerError.Code,
+		})
+		s.InjectFault(sandbox.Fault{
+			Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{2}, Delay: 8 * time.Second,
+		})
 		_, err := dial(t, options).Snapshot(t.Context())
-		must(t, err)
+		require.NoError(t, err)
 	})
 }
 
@@ -95,36 +93,41 @@ func TestBrokersWithDifferentDefaultsAgree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := sandbox.Empty(6, 3)
 		topics([]string{"a"}, 1)(cluster)
-		cluster.Brokers[0].Config = map[string]state.ConfigValue{"log.retention.ms": {Value: "1000", Source: state.SourceStatic}}
+		cluster.Brokers[0].Config = map[string]state.ConfigValue{
+			"log.retention.ms": {Value: "1000", Source: state.SourceStatic},
+		}
 		_, options := startInMemory(t, cluster)
 		c := dial(t, options)
 		began := time.Now()
 		c.AwaitAgreement(t.Context(), []string{"a"})
-		if took := time.Since(began); took > time.Second {
-			t.Errorf("waited %v for defaults that never become equal", took)
-		}
+		assert.LessOrEqual(t, time.Since(began), time.Second)
 	})
 }
 
 func TestAStaleBrokerIsNotBelievedBecauseAnotherFails(t *testing.T) {
-	for _, fault := range []sandbox.Fault{{Code: kerr.UnknownServerError.Code}, {Delay: 20 * time.Second}} {
-		synctest.Test(t, func(t *testing.T) {
-			s, options := startInMemory(t, sandbox.Empty(3, 3))
-			must(t, s.CutOff(2, 0))
-			_, err := dial(t, options).CreateTopics(t.Context(), []state.NewTopic{newTopic("later")})
-			must(t, err)
-			fault.Key = metadataKey
-			fault.Only = asksForAllTopics
-			fault.Brokers = []state.BrokerID{3}
-			s.InjectFault(fault)
-			// The client chooses brokers at random, so one read would not be enough.
-			for range 10 {
-				snap, err := dial(t, options).Snapshot(t.Context())
-				must(t, err)
-				if snap.Topic("later") == nil && len(snap.Unread) == 0 {
-					t.Fatal("the snapshot is stale, and does not say so")
+	for name, fault := range map[string]sandbox.Fault{
+		"an error": {Code: kerr.UnknownServerError.Code},
+		"a delay":  {Delay: 20 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, options := startInMemory(t, sandbox.Empty(3, 3))
+				require.NoError(t, s.CutOff(2, 0))
+				_, err := dial(t, options).CreateTopics(t.Context(), []state.NewTopic{newTopic("later")})
+				require.NoError(t, err)
+				fault.Key = metadataKey
+				fault.Only = asksForAllTopics
+				fault.Brokers = []state.BrokerID{3}
+				s.InjectFault(fault)
+				// The client chooses brokers at random, so one read would not be enough.
+				for range 10 {
+					snap, err := dial(t, options).Snapshot(t.Context())
+					require.NoError(t, err)
+					if snap.Topic("later") == nil {
+						require.NotEmpty(t, snap.Unread, "the snapshot is stale, and does not say so")
+					}
 				}
-			}
+			})
 		})
 	}
 }
@@ -136,9 +139,9 @@ func TestAgreementIsAwaitedFromABrokerThatAnswersWithAnError(t *testing.T) {
 		time.AfterFunc(2*time.Second, n.InjectFault(behind))
 		began := time.Now()
 		c.AwaitAgreement(t.Context(), []string{"a"})
-		if took := time.Since(began); took < 2*time.Second || took > 3*time.Second {
-			t.Errorf("the broker has recovered after 2s, and the wait took %s", took)
-		}
+		took := time.Since(began)
+		assert.GreaterOrEqual(t, took, 2*time.Second)
+		assert.LessOrEqual(t, took, 3*time.Second)
 	})
 }
 
@@ -155,9 +158,9 @@ func TestASnapshotDoesNotWaitLongForASecondOpinion(t *testing.T) {
 				return asked > 1
 			}})
 			began := time.Now()
-			if _, err := dial(t, options).Snapshot(t.Context()); err != nil || time.Since(began) > silenceCost {
-				t.Errorf("one of %d brokers answers, after %s: %v", brokers, time.Since(began), err)
-			}
+			_, err := dial(t, options).Snapshot(t.Context())
+			require.NoError(t, err, "brokers %d", brokers)
+			assert.LessOrEqual(t, time.Since(began), silenceCost, "brokers %d", brokers)
 		})
 	}
 }
@@ -165,10 +168,12 @@ func TestASnapshotDoesNotWaitLongForASecondOpinion(t *testing.T) {
 func TestASlowAnswerIsKeptIfTheSecondOpinionTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, options := startInMemory(t, sandbox.Empty(2, 2))
-		s.InjectFault(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{1}, Delay: time.Minute})
+		s.InjectFault(sandbox.Fault{
+			Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{1}, Delay: time.Minute,
+		})
 		s.InjectFault(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{2}, Delay: time.Hour})
 		_, err := dial(t, options).Snapshot(t.Context())
-		must(t, err)
+		require.NoError(t, err)
 	})
 }
 
@@ -191,17 +196,17 @@ func TestLeaderChurnDoesNotHideAStaleBroker(t *testing.T) {
 		cluster := sandbox.Empty(6, 3)
 		topics([]string{"a"}, 50)(cluster)
 		s, options := startInMemory(t, cluster)
-		must(t, s.DelayMetadata(2, time.Hour))
+		require.NoError(t, s.DelayMetadata(2, time.Hour))
 		c := dial(t, options)
 		_, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("later")})
-		must(t, err)
+		require.NoError(t, err)
 		s.InjectFault(churnLeaders())
 		// The client chooses brokers at random, so one read would not be enough.
 		for range 100 {
 			snap, err := c.Snapshot(t.Context())
-			must(t, err)
-			if snap.Topic("later") == nil && len(snap.Unread) == 0 {
-				t.Fatal("the snapshot is stale, and does not say so")
+			require.NoError(t, err)
+			if snap.Topic("later") == nil {
+				require.NotEmpty(t, snap.Unread, "the snapshot is stale, and does not say so")
 			}
 		}
 	})
@@ -216,9 +221,8 @@ func TestLeaderChurnAloneDoesNotHoldUpASnapshot(t *testing.T) {
 		s.InjectFault(churnLeaders())
 		began := time.Now()
 		snap, err := c.Snapshot(t.Context())
-		must(t, err)
-		if took := time.Since(began); took > time.Second || len(snap.Unread) > 0 {
-			t.Errorf("took %s and left %v unread, want a whole snapshot within a second", took, snap.Unread)
-		}
+		require.NoError(t, err)
+		assert.LessOrEqual(t, time.Since(began), time.Second)
+		assert.Empty(t, snap.Unread)
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -30,13 +32,13 @@ func withLags(t *testing.T, lags []time.Duration, injected faults, test func(lat
 		snap.Topics = []state.Topic{{Name: "a", Partitions: []state.Partition{{Replicas: onAll, ISR: onAll, Leader: 1}}}}
 		box, options := startInMemory(t, snap)
 		for i, lag := range lags {
-			must(t, box.DelayMetadata(state.BrokerID(i+1), lag))
+			require.NoError(t, box.DelayMetadata(state.BrokerID(i+1), lag))
 		}
 		for _, f := range injected {
 			box.InjectFault(f)
 		}
 		resource := state.ConfigResource{Type: state.TopicResource, Name: "a"}
-		must(t, box.ForeignConfig(resource, state.RetentionMs, new(raisedRetention)))
+		require.NoError(t, box.ForeignConfig(resource, state.RetentionMs, new(raisedRetention)))
 		test(lateCluster{T: t, box: box, client: dial(t, options)})
 	})
 }
@@ -45,15 +47,16 @@ func withLags(t *testing.T, lags []time.Duration, injected faults, test func(lat
 func (c lateCluster) await(passes bool, least, most time.Duration) {
 	c.Helper()
 	began := time.Now()
-	if got, took := c.client.AwaitBarrier(c.Context(), time.Minute), time.Since(began); got != passes || took < least || took > most {
-		c.Errorf("got %t after %s, want %t after %s to %s", got, took, passes, least, most)
-	}
+	assert.Equal(c, passes, c.client.AwaitBarrier(c.Context(), time.Minute))
+	took := time.Since(began)
+	assert.GreaterOrEqual(c, took, least)
+	assert.LessOrEqual(c, took, most)
 }
 
 // read reports whether a snapshot shows the raise, and whether it says that it is behind.
 func (c lateCluster) read() (showsRaise, saysBehind bool) {
 	snap, err := c.client.Snapshot(c.Context())
-	must(c.T, err)
+	require.NoError(c.T, err)
 	return snap.Topic("a").Config[state.RetentionMs].Value == raisedRetention, snap.WhyBehind() != ""
 }
 
@@ -61,9 +64,9 @@ func (c lateCluster) read() (showsRaise, saysBehind bool) {
 func (c lateCluster) expectCurrentReads() {
 	c.Helper()
 	for range 20 {
-		if showsRaise, saysBehind := c.read(); !showsRaise || saysBehind {
-			c.Fatalf("the snapshot shows the raise: %t, and says that it is behind: %t", showsRaise, saysBehind)
-		}
+		showsRaise, saysBehind := c.read()
+		require.True(c, showsRaise)
+		require.False(c, saysBehind)
 	}
 }
 
@@ -89,10 +92,12 @@ func TestReadsAvoidBrokersThatAreBehind(t *testing.T) {
 		faults      faults
 		least, most time.Duration
 	}{
-		"none is late":          {},
-		"one is stuck":          {lags: []time.Duration{stuck}, most: time.Second},
-		"two are stuck":         {lags: []time.Duration{stuck, stuck}, most: time.Second},
-		"all are late":          {lags: []time.Duration{stuck, 20 * time.Second, 50 * time.Second}, least: 20 * time.Second, most: 25 * time.Second},
+		"none is late":  {},
+		"one is stuck":  {lags: []time.Duration{stuck}, most: time.Second},
+		"two are stuck": {lags: []time.Duration{stuck, stuck}, most: time.Second},
+		"all are late": {
+			lags: []time.Duration{stuck, 20 * time.Second, 50 * time.Second}, least: 20 * time.Second, most: 25 * time.Second,
+		},
 		"no right to describe":  {lags: []time.Duration{stuck, stuck}, faults: faults{denied}, most: time.Second},
 		"the log does not grow": {faults: faults{sendingEpoch(always(5000)), endingAt(always(5000))}, most: 2 * time.Second},
 	} {
@@ -110,16 +115,15 @@ func TestReadsAvoidBrokersThatAreBehind(t *testing.T) {
 func TestASnapshotSaysThatAllBrokersAreBehindUntilOneCatchesUp(t *testing.T) {
 	withLags(t, []time.Duration{2 * time.Minute, time.Hour, time.Hour}, nil, func(c lateCluster) {
 		c.await(false, time.Minute, time.Minute+time.Second)
-		if showsRaise, saysBehind := c.read(); showsRaise || !saysBehind {
-			c.Errorf("the snapshot shows the raise: %t, and says that it is behind: %t", showsRaise, saysBehind)
-		}
+		showsRaise, saysBehind := c.read()
+		assert.False(c, showsRaise)
+		assert.True(c, saysBehind)
 		time.Sleep(2 * time.Minute)
 		c.expectCurrentReads()
 
-		must(c.T, c.box.StopBroker(1))
-		if _, saysBehind := c.read(); !saysBehind {
-			c.Error("the only current broker has stopped, and the snapshot does not say that it is behind")
-		}
+		require.NoError(c.T, c.box.StopBroker(1))
+		_, saysBehind = c.read()
+		assert.True(c, saysBehind, "the only current broker has stopped, and the snapshot does not say that it is behind")
 	})
 }
 
@@ -162,8 +166,7 @@ func TestNoBrokerPassesWhileTheControllerDoesNotTellItsOffset(t *testing.T) {
 	noLeader := sandbox.Fault{Key: kmsg.DescribeQuorum.Int16(), Code: kerr.NotLeaderForPartition.Code}
 	withLags(t, nil, faults{noLeader}, func(c lateCluster) {
 		c.await(false, time.Minute, time.Minute+time.Second)
-		if _, saysBehind := c.read(); !saysBehind {
-			c.Error("the snapshot does not say that it can be behind")
-		}
+		_, saysBehind := c.read()
+		assert.True(c, saysBehind, "the snapshot does not say that it can be behind")
 	})
 }

@@ -2,13 +2,13 @@ package kafka_test
 
 import (
 	"fmt"
-	"maps"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	kafkago "github.com/segmentio/kafka-go"
-
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -26,7 +26,7 @@ func commit(t *testing.T, box *sandbox.Sandbox, offsets map[string]int64) {
 		_, err := client.OffsetCommit(t.Context(), &kafkago.OffsetCommitRequest{
 			GroupID: group, GenerationID: -1, Topics: map[string][]kafkago.OffsetCommit{"a": {{Offset: offset}}},
 		})
-		must(t, err)
+		require.NoError(t, err)
 	}
 }
 
@@ -59,14 +59,10 @@ func TestOffsetsOfGroupsAreReadInBatches(t *testing.T) {
 			}
 			client := dial(t, kafka.Options{Bootstrap: box.Bootstrap()[:1]})
 			snap, err := client.Snapshot(t.Context())
-			must(t, err)
-			must(t, client.AddOffsets(t.Context(), snap))
-			if got := snap.Topic("a").Partitions[0].Offsets.Committed; !maps.Equal(got, want) {
-				t.Errorf("committed offsets = %v, want %v; unread: %v", got, want, snap.Unread)
-			}
-			if got := len(box.Requests(kmsg.OffsetFetch.Int16())); got > c.maxRequests {
-				t.Errorf("%d requests, want at most %d", got, c.maxRequests)
-			}
+			require.NoError(t, err)
+			require.NoError(t, client.AddOffsets(t.Context(), snap))
+			assert.Equal(t, want, snap.Topic("a").Partitions[0].Offsets.Committed)
+			assert.LessOrEqual(t, len(box.Requests(kmsg.OffsetFetch.Int16())), c.maxRequests)
 		})
 	}
 }
@@ -74,18 +70,16 @@ func TestOffsetsOfGroupsAreReadInBatches(t *testing.T) {
 func TestOneSlowBrokerStartsNoProbesOfAll(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
 		_, err := c.Snapshot(t.Context())
-		must(t, err)
+		require.NoError(t, err)
 		synctest.Wait()
 		n.ForgetRequests()
 		for _, key := range []kmsg.Key{kmsg.DescribeLogDirs, kmsg.ApiVersions} {
 			n.InjectFault(sandbox.Fault{Key: key.Int16(), Brokers: []state.BrokerID{1}, Delay: 5 * time.Second})
 		}
 		_, errs, _ := c.LogDirs(t.Context(), []state.BrokerID{1})
-		must(t, errs[0])
+		require.NoError(t, errs[0])
 		for _, r := range n.Requests() {
-			if r.Broker > 2 { // Broker 2 shows that broker 1 is the only one.
-				t.Errorf("broker %d got %s, want no request", r.Broker, kmsg.NameForKey(r.Key))
-			}
+			assert.LessOrEqual(t, r.Broker, state.BrokerID(2)) // Broker 2 shows that broker 1 is the only one.
 		}
 	})
 }

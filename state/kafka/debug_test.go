@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state/kafka"
@@ -20,7 +22,7 @@ import (
 // debugLog turns the debug log on for a test, and returns a function that reads it.
 func debugLog(t *testing.T) func() string {
 	file, err := os.Create(filepath.Join(t.TempDir(), "debug.log"))
-	must(t, err)
+	require.NoError(t, err)
 	log.SetOutput(file)
 	level := slog.SetLogLoggerLevel(slog.LevelDebug)
 	t.Cleanup(func() {
@@ -30,7 +32,7 @@ func debugLog(t *testing.T) func() string {
 	})
 	return func() string {
 		text, err := os.ReadFile(file.Name())
-		must(t, err)
+		require.NoError(t, err)
 		return string(text)
 	}
 }
@@ -43,10 +45,10 @@ func TestTheDebugLogHasEveryRequest(t *testing.T) {
 		s.InjectFault(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), NoAnswer: true, Times: 1})
 		c := dial(t, options)
 		_, err := c.Snapshot(t.Context())
-		must(t, err)
+		require.NoError(t, err)
 		l := openLog(t, c)
 		take(t, l)
-		must(t, l.Checkpoint(t.Context(), make([]byte, 100_000)))
+		require.NoError(t, l.Checkpoint(t.Context(), make([]byte, 100_000)))
 		synctest.Wait()
 
 		text := read()
@@ -55,9 +57,7 @@ func TestTheDebugLogHasEveryRequest(t *testing.T) {
 				continue // The sandbox does not record a request whose version is too new.
 			}
 			name := kmsg.NameForKey(key)
-			if got, want := strings.Count(text, " api="+name+" "), len(s.Requests(key)); got != want {
-				t.Errorf("the log has %d of %d %s requests", got, want, name)
-			}
+			assert.Len(t, s.Requests(key), strings.Count(text, " api="+name+" "), name)
 		}
 	})
 }
@@ -71,11 +71,12 @@ func TestTheDebugLogHasNoCredentials(t *testing.T) {
 		{Mechanism: connection.Plain, Username: "me", Password: "wrong s3cret"},
 		{Mechanism: connection.OAuthBearer, Token: token},
 	} {
-		if c, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: addresses, TLS: config, SASL: credentials}); err == nil {
+		if c, err := kafka.Dial(t.Context(),
+			kafka.Options{Bootstrap: addresses, TLS: config, SASL: credentials}); err == nil {
 			c.Close()
 		}
 	}
-	if text := read(); strings.Contains(text, "s3cret") || !strings.Contains(text, "api=SASLAuthenticate") {
-		t.Errorf("got %v, want no %q in it and %q in it", text, "s3cret", "api=SASLAuthenticate")
-	}
+	text := read()
+	assert.NotContains(t, text, "s3cret")
+	assert.Contains(t, text, "api=SASLAuthenticate")
 }

@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
@@ -25,16 +27,15 @@ func TestDialNamesEveryAddressThatDoesNotAnswer(t *testing.T) {
 	silent := serve(t, func(c net.Conn) { io.Copy(io.Discard, c) })
 	web := serve(t, func(c net.Conn) { io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\n") })
 	began := time.Now()
-	_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: []string{closed, silent, web, "no-such-host.invalid:9092"}, Timeout: time.Second})
-	if err == nil || time.Since(began) > time.Minute {
-		t.Fatalf("after %v: %v", time.Since(began), err)
-	}
+	_, err := kafka.Dial(t.Context(), kafka.Options{
+		Bootstrap: []string{closed, silent, web, "no-such-host.invalid:9092"}, Timeout: time.Second,
+	})
+	require.Error(t, err)
+	require.LessOrEqual(t, time.Since(began), time.Minute)
 	for _, want := range []string{
 		closed + ": connect: connection refused", silent + ": ", web + ": it answers in HTTP", "no-such-host.invalid:9092: ",
 	} {
-		if !strings.Contains(err.Error(), want) {
-			t.Errorf("the error does not say %q:\n%v", want, err)
-		}
+		require.ErrorContains(t, err, want)
 	}
 }
 
@@ -42,38 +43,34 @@ func TestDialRefusesAnotherCluster(t *testing.T) {
 	s := start(t, nil)
 	_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.Bootstrap()[:1], ClusterID: "another"})
 	var other *kafka.OtherClusterError
-	if !errors.As(err, &other) || other.Want != "another" || other.Found != s.ClusterID() || !strings.Contains(err.Error(), `not "another"`) {
-		t.Fatalf("got %v, want an OtherClusterError with both ids", err)
-	}
+	require.ErrorAs(t, err, &other)
+	require.Equal(t, "another", other.Want)
+	require.Equal(t, s.ClusterID(), other.Found)
+	require.ErrorContains(t, err, `not "another"`)
 	c := dial(t, kafka.Options{Bootstrap: s.Bootstrap(), ClusterID: s.ClusterID()})
-	if c.ClusterID() != s.ClusterID() {
-		t.Errorf("got %+v, want %v", c.ClusterID(), s.ClusterID())
-	}
+	assert.Equal(t, s.ClusterID(), c.ClusterID())
 }
 
 func TestDialNeedsOneAddressThatAnswers(t *testing.T) {
 	s := start(t, nil)
 	c := dial(t, kafka.Options{Bootstrap: []string{closedPort(t), s.Bootstrap()[3]}})
-	if snap, err := c.Snapshot(t.Context()); err != nil || len(snap.Brokers) != 6 {
-		t.Fatalf("got %+v, %v, want no error and len(snap.Brokers) = 6", snap, err)
-	}
+	snap, err := c.Snapshot(t.Context())
+	require.NoError(t, err)
+	require.Len(t, snap.Brokers, 6)
 }
 
 func TestDialWithoutAddresses(t *testing.T) {
-	if _, err := kafka.Dial(t.Context(), kafka.Options{}); err == nil {
-		t.Fatal("no error")
-	}
+	_, err := kafka.Dial(t.Context(), kafka.Options{})
+	require.Error(t, err)
 }
 
 func TestAClosedClientSaysSo(t *testing.T) {
 	c := connect(t, start(t, nil))
 	c.Close()
-	if _, err := c.Snapshot(t.Context()); err == nil || !strings.Contains(err.Error(), "closed by ballast") {
-		t.Fatalf("got %v, want an error and %q in the error", err, "closed by ballast")
-	}
-	if _, err := c.ACLsFrom(t.Context(), 1); err == nil || !strings.Contains(err.Error(), "closed by ballast") {
-		t.Fatalf("got %v, want an error and %q in the error", err, "closed by ballast")
-	}
+	_, err := c.Snapshot(t.Context())
+	require.ErrorContains(t, err, "closed by ballast")
+	_, err = c.ACLsFrom(t.Context(), 1)
+	require.ErrorContains(t, err, "closed by ballast")
 }
 
 func TestABootstrapAddressOfAnotherClusterIsNotUsed(t *testing.T) {
@@ -83,14 +80,12 @@ func TestABootstrapAddressOfAnotherClusterIsNotUsed(t *testing.T) {
 	// The client chooses among the brokers and the bootstrap address, so it takes many requests.
 	for range 20 {
 		_, errs, err := c.Configs(t.Context(), []state.ConfigResource{{Type: state.TopicResource, Name: "a"}}, nil)
-		must(t, errors.Join(err, errs[0]))
+		require.NoError(t, errors.Join(err, errs[0]))
 	}
 	l := openLog(t, c)
 	take(t, l)
-	must(t, l.Checkpoint(t.Context(), []byte("a")))
-	if writes := other.Writes(); len(writes) > 0 {
-		t.Errorf("the other cluster got %+v", writes)
-	}
+	require.NoError(t, l.Checkpoint(t.Context(), []byte("a")))
+	assert.Empty(t, other.Writes())
 }
 
 func TestTheJournalWorksWithoutTheBootstrapBroker(t *testing.T) {
@@ -99,10 +94,10 @@ func TestTheJournalWorksWithoutTheBootstrapBroker(t *testing.T) {
 		options.Bootstrap = options.Bootstrap[3:]
 		l := openLog(t, dial(t, options))
 		_, err := l.Records(t.Context())
-		must(t, err)
-		must(t, s.StopBroker(4))
-		must(t, l.Lock(t.Context(), nil))
-		must(t, l.Checkpoint(t.Context(), []byte("a")))
+		require.NoError(t, err)
+		require.NoError(t, s.StopBroker(4))
+		require.NoError(t, l.Lock(t.Context(), nil))
+		require.NoError(t, l.Checkpoint(t.Context(), []byte("a")))
 	})
 }
 
@@ -113,14 +108,14 @@ func TestAListenerThatGivesNoMetadataIsExplained(t *testing.T) {
 		connection.ErrClosedAtOnce.Error():                            closeAt(kmsg.ApiVersions),
 		"no answer in time":                                           {Key: metadataKey, Delay: time.Hour},
 	} {
-		onNetwork(t, func(t *testing.T, n networked) {
-			n.InjectFault(fault)
-			_, err := kafka.Dial(t.Context(), n.options)
-			// The deadline of Dial and the timeout of the request end at the same moment.
-			got := strings.Replace(fmt.Sprint(err), "no answer to this request within 30s", "no answer in time", 1)
-			if got != "localhost:9092: "+want {
-				t.Errorf("got %q, want %q", got, want)
-			}
+		t.Run(want, func(t *testing.T) {
+			onNetwork(t, func(t *testing.T, n networked) {
+				n.InjectFault(fault)
+				_, err := kafka.Dial(t.Context(), n.options)
+				// The deadline of Dial and the timeout of the request end at the same moment.
+				got := strings.Replace(fmt.Sprint(err), "no answer to this request within 30s", "no answer in time", 1)
+				assert.Equal(t, "localhost:9092: "+want, got)
+			})
 		})
 	}
 }
@@ -144,10 +139,8 @@ func TestDialConnectsToEveryBrokerAndGivesUpTheOtherBootstrapAddresses(t *testin
 		for _, r := range n.Requests(apiVersionsKey) {
 			greeted[r.Broker] = true
 		}
-		if len(greeted) != 6 || attempts.Load() != 1 {
-			t.Errorf("it has connected to %v, and tried the silent address %d times, want 6 brokers and 1 try",
-				greeted, attempts.Load())
-		}
+		assert.Len(t, greeted, 6)
+		assert.Equal(t, int32(1), attempts.Load())
 	})
 }
 
@@ -157,11 +150,11 @@ func TestDialIsNotDeniedIfNothingAnswersAndKeepsTheOrderOfTheAddresses(t *testin
 		n.network.Fail(n.address(2), sandbox.Refused)
 		n.options.Bootstrap = n.Bootstrap()[:2]
 		_, err := kafka.Dial(t.Context(), n.options)
-		failure, ok := errors.AsType[*kafka.UnreachableError](err)
-		if !ok || failure.Denied || !strings.HasPrefix(failure.Reasons[0], n.address(1)) || !strings.HasPrefix(failure.Reasons[1], n.address(2)) {
-			t.Errorf("got %v, want ok = true, failure.Denied = false, %q at the start of failure.Reasons[0] and %q at the start of failure.Reasons[1]",
-				err, n.address(1), n.address(2))
-		}
+		var failure *kafka.UnreachableError
+		require.ErrorAs(t, err, &failure)
+		assert.False(t, failure.Denied)
+		assert.True(t, strings.HasPrefix(failure.Reasons[0], n.address(1)))
+		assert.True(t, strings.HasPrefix(failure.Reasons[1], n.address(2)))
 	})
 }
 
@@ -170,9 +163,9 @@ func TestTheBootstrapAddressServesReadsIfNoAdvertisedOneAnswers(t *testing.T) {
 		for _, address := range n.Bootstrap() {
 			n.network.Fail(address, sandbox.Refused)
 		}
-		if snap, err := dial(t, n.options).Metadata(t.Context(), nil); err != nil || snap.ClusterID != n.ClusterID() {
-			t.Errorf("got %+v, %v, want no error and snap.ClusterID = %v", snap, err, n.ClusterID())
-		}
+		snap, err := dial(t, n.options).Metadata(t.Context(), nil)
+		require.NoError(t, err)
+		assert.Equal(t, n.ClusterID(), snap.ClusterID)
 	})
 }
 
@@ -195,8 +188,8 @@ func TestAConnectionToAnAdvertisedAddressNamesItsCluster(t *testing.T) {
 			return client, nil
 		}
 		dial(t, n.options)
-		if sent := <-greeting; n.ClusterID() == "" || !strings.Contains(sent, n.ClusterID()) {
-			t.Errorf("it sends %q", sent)
-		}
+		sent := <-greeting
+		assert.NotEmpty(t, n.ClusterID())
+		assert.Contains(t, sent, n.ClusterID())
 	})
 }

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
@@ -34,28 +35,25 @@ func assigned(version int16) []byte {
 }
 
 func TestEveryVersionOfMemberMetadataIsRead(t *testing.T) {
-	want := []state.TopicPartition{{Topic: "a", Partition: 0}, {Topic: "a", Partition: 2}, {Topic: "b", Partition: 0}, {Topic: "b", Partition: 2}}
+	want := []state.TopicPartition{
+		{Topic: "a", Partition: 0}, {Topic: "a", Partition: 2}, {Topic: "b", Partition: 0}, {Topic: "b", Partition: 2},
+	}
 	// This includes one version that does not exist yet. A new version only adds fields at the end.
 	for version := range int16(5) {
 		var m state.GroupMember
 		decodeMember(&m, subscription(version), assigned(version))
-		if m.Malformed != "" || !slices.Equal(m.Topics, []string{"a", "b"}) {
-			t.Errorf("version %d: %+v", version, m)
-		}
-		if diff := cmp.Diff(want, m.Assigned); diff != "" {
-			t.Errorf("version %d: %s", version, diff)
-		}
-		if hasRack := version >= 3; (m.Rack == "r1") != hasRack {
-			t.Errorf("version %d: the rack is %q", version, m.Rack)
-		}
+		assert.Empty(t, m.Malformed, "version %d", version)
+		assert.Equal(t, []string{"a", "b"}, m.Topics, "version %d", version)
+		assert.Equal(t, want, m.Assigned, "version %d", version)
+		assert.Equal(t, version >= 3, m.Rack == "r1", "version %d: %q", version, m.Rack)
 	}
 }
 
 func TestAnEmptyAssignmentIsValid(t *testing.T) {
 	var m state.GroupMember
-	if decodeMember(&m, subscription(1), nil); m.Malformed != "" || m.Assigned != nil {
-		t.Errorf("got %+v, want an empty Malformed and Assigned = nil", m)
-	}
+	decodeMember(&m, subscription(1), nil)
+	assert.Empty(t, m.Malformed)
+	assert.Nil(t, m.Assigned)
 }
 
 func TestInvalidMemberMetadataIsMarkedAsMalformed(t *testing.T) {
@@ -66,10 +64,11 @@ func TestInvalidMemberMetadataIsMarkedAsMalformed(t *testing.T) {
 		"a count beyond the bytes": {[]byte("\x00\x00\x7f\xff\xff\xff"), nil},
 		"a cut assignment":         {subscription(3), assigned(1)[:8]},
 	} {
-		var m state.GroupMember
-		if decodeMember(&m, c[0], c[1]); m.Malformed == "" {
-			t.Errorf("%s: got %+v, want Malformed other than %q", name, m, "")
-		}
+		t.Run(name, func(t *testing.T) {
+			var m state.GroupMember
+			decodeMember(&m, c[0], c[1])
+			assert.NotEmpty(t, m.Malformed)
+		})
 	}
 }
 
@@ -83,9 +82,7 @@ func FuzzReadMember(f *testing.F) {
 	f.Fuzz(func(t *testing.T, subscription, assignment []byte) {
 		var m state.GroupMember
 		decodeMember(&m, subscription, assignment)
-		if !slices.IsSorted(m.Topics) {
-			t.Errorf("got %q, want sorted topics", m.Topics)
-		}
+		assert.True(t, slices.IsSorted(m.Topics), "%q", m.Topics)
 	})
 }
 
@@ -97,36 +94,52 @@ func answerWith(resp kmsg.Response) requester {
 func TestTheTasksOfAStreamsGroupReadTheirSourceTopics(t *testing.T) {
 	group := kmsg.StreamsGroupDescribeResponseGroup{Members: make([]kmsg.StreamsGroupDescribeResponseGroupMember, 1)}
 	group.Members[0].Assignment.ActiveTasks = []kmsg.TaskIDs{{SubtopologyID: "0", Partitions: []int32{2}}}
-	topology := &kmsg.StreamsGroupDescribeResponseGroupTopology{Subtopologies: []kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{
-		{SubtopologyID: "0", SourceTopics: []string{"a"}}, {SubtopologyID: "1", SourceTopics: []string{"b"}},
-	}}
-	for topology, want := range map[*kmsg.StreamsGroupDescribeResponseGroupTopology][]state.TopicPartition{nil: nil, topology: {{Topic: "a", Partition: 2}}} {
-		group.Topology = topology
-		from := answerWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
-		if g, err := describeStreamsGroup(t.Context(), from, state.GroupListing{}); err != nil || !slices.Equal(g.Members[0].Assigned, want) {
-			t.Errorf("got %+v, %v, want no error and Members[0].Assigned = %v", g, err, want)
-		}
+	topology := &kmsg.StreamsGroupDescribeResponseGroupTopology{
+		Subtopologies: []kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{
+			{SubtopologyID: "0", SourceTopics: []string{"a"}}, {SubtopologyID: "1", SourceTopics: []string{"b"}},
+		},
+	}
+	for name, c := range map[string]struct {
+		topology *kmsg.StreamsGroupDescribeResponseGroupTopology
+		want     []state.TopicPartition
+	}{
+		"without a topology": {},
+		"with a topology":    {topology, []state.TopicPartition{{Topic: "a", Partition: 2}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			group.Topology = c.topology
+			from := answerWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
+			g, err := describeStreamsGroup(t.Context(), from, state.GroupListing{})
+			require.NoError(t, err)
+			assert.Equal(t, c.want, g.Members[0].Assigned)
+		})
 	}
 }
 
 func TestAShareOrStreamsGroupThatTheAnswerLeavesOutIsAnError(t *testing.T) {
 	_, ofShare := describeShareGroup(t.Context(), answerWith(&kmsg.ShareGroupDescribeResponse{}), state.GroupListing{})
-	_, ofStreams := describeStreamsGroup(t.Context(), answerWith(&kmsg.StreamsGroupDescribeResponse{}), state.GroupListing{})
-	if ofShare == nil || ofStreams == nil {
-		t.Errorf("got %v, and %v, want ofShare other than nil and ofStreams other than nil", ofShare, ofStreams)
-	}
+	_, ofStreams := describeStreamsGroup(t.Context(), answerWith(&kmsg.StreamsGroupDescribeResponse{}),
+		state.GroupListing{})
+	require.Error(t, ofShare)
+	require.Error(t, ofStreams)
 }
 
 func TestAShareOrStreamsGroupHasTheStateThatItsCoordinatorReports(t *testing.T) {
 	listing := state.GroupListing{Name: "g", State: "Empty"}
-	share := &kmsg.ShareGroupDescribeResponse{Groups: []kmsg.ShareGroupDescribeResponseGroup{{GroupState: state.GroupStable}}}
-	if g, err := describeShareGroup(t.Context(), answerWith(share), listing); err != nil || g.Name != "g" || g.State != state.GroupStable {
-		t.Errorf("a share group: %+v, %v", g, err)
+	share := &kmsg.ShareGroupDescribeResponse{
+		Groups: []kmsg.ShareGroupDescribeResponseGroup{{GroupState: state.GroupStable}},
 	}
-	streams := &kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{{State: state.GroupStable}}}
-	if g, err := describeStreamsGroup(t.Context(), answerWith(streams), listing); err != nil || g.Name != "g" || g.State != state.GroupStable {
-		t.Errorf("a streams group: %+v, %v", g, err)
+	g, err := describeShareGroup(t.Context(), answerWith(share), listing)
+	require.NoError(t, err)
+	assert.Equal(t, "g", g.Name)
+	assert.Equal(t, state.GroupStable, g.State)
+	streams := &kmsg.StreamsGroupDescribeResponse{
+		Groups: []kmsg.StreamsGroupDescribeResponseGroup{{State: state.GroupStable}},
 	}
+	g, err = describeStreamsGroup(t.Context(), answerWith(streams), listing)
+	require.NoError(t, err)
+	assert.Equal(t, "g", g.Name)
+	assert.Equal(t, state.GroupStable, g.State)
 }
 
 func TestAMemberOfAShareOrConsumerGroupHasItsClientAndItsTopics(t *testing.T) {
@@ -139,9 +152,9 @@ func TestAMemberOfAShareOrConsumerGroupHasItsClientAndItsTopics(t *testing.T) {
 		},
 	}}}
 	g, err := describeShareGroup(t.Context(), answerWith(share), state.GroupListing{})
-	if err != nil || g.Assignor != "simple" || !cmp.Equal(g.Members, want) {
-		t.Errorf("the share group is %+v, %v; want the simple assignor and the members %+v", g, err, want)
-	}
+	require.NoError(t, err)
+	assert.Equal(t, "simple", g.Assignor)
+	assert.Equal(t, want, g.Members)
 	consumer := &kmsg.ConsumerGroupDescribeResponse{Groups: []kmsg.ConsumerGroupDescribeResponseGroup{{
 		AssignorName: "uniform",
 		Members: []kmsg.ConsumerGroupDescribeResponseGroupMember{
@@ -149,21 +162,25 @@ func TestAMemberOfAShareOrConsumerGroupHasItsClientAndItsTopics(t *testing.T) {
 		},
 	}}}
 	g, err = describeConsumerGroup(t.Context(), answerWith(consumer), "g")
-	if err != nil || g.Assignor != "uniform" || !cmp.Equal(g.Members, want) {
-		t.Errorf("the consumer group is %+v, %v; want the uniform assignor and the members %+v", g, err, want)
-	}
+	require.NoError(t, err)
+	assert.Equal(t, "uniform", g.Assignor)
+	assert.Equal(t, want, g.Members)
 }
 
 func TestAMemberOfAStreamsGroupSubscribesToAllSourceAndRepartitionTopics(t *testing.T) {
 	group := kmsg.StreamsGroupDescribeResponseGroup{Members: make([]kmsg.StreamsGroupDescribeResponseGroupMember, 1)}
 	group.Members[0].Assignment.ActiveTasks = []kmsg.TaskIDs{{SubtopologyID: "1", Partitions: []int32{2}}}
-	group.Topology = &kmsg.StreamsGroupDescribeResponseGroupTopology{Subtopologies: []kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{
-		{SubtopologyID: "0", SourceTopics: []string{"orders"}},
-		{SubtopologyID: "1", RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "by-customer"}}},
-	}}
-	from := answerWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
-	want := []state.GroupMember{{Topics: []string{"by-customer", "orders"}, Assigned: []state.TopicPartition{{Topic: "by-customer", Partition: 2}}}}
-	if g, err := describeStreamsGroup(t.Context(), from, state.GroupListing{}); err != nil || !cmp.Equal(g.Members, want) {
-		t.Errorf("got %+v, %v, want no error and Members = %v", g, err, want)
+	group.Topology = &kmsg.StreamsGroupDescribeResponseGroupTopology{
+		Subtopologies: []kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{
+			{SubtopologyID: "0", SourceTopics: []string{"orders"}},
+			{SubtopologyID: "1", RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "by-customer"}}},
+		},
 	}
+	from := answerWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
+	want := []state.GroupMember{
+		{Topics: []string{"by-customer", "orders"}, Assigned: []state.TopicPartition{{Topic: "by-customer", Partition: 2}}},
+	}
+	g, err := describeStreamsGroup(t.Context(), from, state.GroupListing{})
+	require.NoError(t, err)
+	assert.Equal(t, want, g.Members)
 }

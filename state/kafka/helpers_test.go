@@ -6,12 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 )
 
 // start runs a sandbox of six brokers with what fill puts into it.
@@ -22,9 +24,7 @@ func start(t testing.TB, fill func(*state.Snapshot)) *sandbox.Sandbox {
 		fill(snap)
 	}
 	s, err := sandbox.Start(sandbox.Options{Snapshot: snap, Speed: 1, SessionTimeout: time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s
 }
@@ -32,9 +32,7 @@ func start(t testing.TB, fill func(*state.Snapshot)) *sandbox.Sandbox {
 func dial(t testing.TB, o kafka.Options) *kafka.Client {
 	t.Helper()
 	c, err := kafka.Dial(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { c.Close() })
 	return c
 }
@@ -49,12 +47,11 @@ func connect(t testing.TB, s *sandbox.Sandbox) *kafka.Client {
 func topics(names []string, partitions int) func(*state.Snapshot) {
 	return func(s *state.Snapshot) {
 		for _, name := range names {
-			t := state.Topic{Name: name}
-			for i := range partitions {
-				r := []state.BrokerID{state.BrokerID(i%6 + 1), state.BrokerID((i+2)%6 + 1), state.BrokerID((i+4)%6 + 1)}
-				t.Partitions = append(t.Partitions, state.Partition{ID: int32(i), Replicas: r, ISR: r, Leader: r[0], Size: state.KnownSize(1000)})
+			var replicas [][]state.BrokerID
+			for i := range state.BrokerID(partitions) {
+				replicas = append(replicas, given.On(i%6+1, (i+2)%6+1, (i+4)%6+1))
 			}
-			s.Topics = append(s.Topics, t)
+			s.Topics = append(s.Topics, given.SizedTopic(name, 1000, replicas...))
 		}
 	}
 }
@@ -63,9 +60,7 @@ func topics(names []string, partitions int) func(*state.Snapshot) {
 func closedPort(t testing.TB) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	return l.Addr().String()
 }
@@ -74,9 +69,7 @@ func closedPort(t testing.TB) string {
 func serve(t testing.TB, handle func(net.Conn)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for {
@@ -97,7 +90,7 @@ func startInMemory(t *testing.T, from *state.Snapshot) (*sandbox.Sandbox, kafka.
 	t.Helper()
 	network := &sandbox.Network{}
 	s, err := sandbox.Start(sandbox.Options{Snapshot: from, Network: network})
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		s.Close()
 		// The clients' timers must end before the test does. The clock is fake, so this takes no
@@ -105,13 +98,6 @@ func startInMemory(t *testing.T, from *state.Snapshot) (*sandbox.Sandbox, kafka.
 		time.Sleep(time.Minute)
 	})
 	return s, kafka.Options{Bootstrap: s.Bootstrap(), Proxy: network.Dial}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 type faults = []sandbox.Fault

@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -22,14 +24,10 @@ func simulate(t *testing.T, behaviors []sandbox.Behavior, test func(*testing.T, 
 		o := sandbox.Options{Snapshot: sandbox.Empty(3, 0), Network: &sandbox.Network{}, Behaviors: behaviors}
 		o.Snapshot.Access = &state.Access{Authorizer: true}
 		box, err := sandbox.Start(o)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer box.Close()
 		client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: box.Bootstrap(), Proxy: o.Network.Dial})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer client.Close()
 		test(t, box, client)
 	})
@@ -45,31 +43,28 @@ func TestEachKindOfDenialIsUnknownUnlessTheClusterIsHosted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, nil, func(t *testing.T, box *sandbox.Sandbox, client *kafka.Client) {
-				if refusal, err := client.ReassignmentDenial(t.Context()); refusal != nil || err != nil {
-					t.Error("Kafka denies no reassignments:", err)
-				}
+				refusal, err := client.ReassignmentDenial(t.Context())
+				require.NoError(t, refusal)
+				require.NoError(t, err, "Kafka denies no reassignments")
 				for _, api := range state.OptionalAPIs {
 					denial.Key = api.Key
 					box.InjectFault(denial)
 				}
 				began := time.Now()
 				snap, err := client.Snapshot(t.Context())
-				if err != nil || len(snap.NotOffered.Requests) > 0 || len(snap.Unread) != 4 {
-					t.Fatalf("got %+v, %v, want no error, snap.NotOffered.Requests empty and len(snap.Unread) = 4", snap, err)
-				}
-				if view := snap.Hosted(); len(view.Unread) > 0 || !view.Lacks(state.DescribeLogDirsAPI) || !view.Lacks(state.ListReassignmentsAPI) {
-					t.Errorf("unread: %v; not offered: %v", view.Unread, view.NotOffered)
-				}
-				if _, err := client.Voters(t.Context()); !state.CauseOf(err).IsDenial() {
-					t.Errorf("got %v, want state.CauseOf(err).IsDenial() = true", err)
-				}
-				refusal, err := client.ReassignmentDenial(t.Context())
-				if lacksOnlyTheRight := name == "authorization"; (refusal == nil) != lacksOnlyTheRight || err != nil {
-					t.Errorf("the denial of reassignments: %v, %v", refusal, err)
-				}
-				if took := time.Since(began); took > time.Second {
-					t.Errorf("the denials took %s", took)
-				}
+				require.NoError(t, err)
+				require.Empty(t, snap.NotOffered.Requests)
+				require.Len(t, snap.Unread, 4)
+				view := snap.Hosted()
+				assert.Empty(t, view.Unread)
+				assert.True(t, view.Lacks(state.DescribeLogDirsAPI))
+				assert.True(t, view.Lacks(state.ListReassignmentsAPI))
+				_, err = client.Voters(t.Context())
+				assert.True(t, state.CauseOf(err).IsDenial(), "%v", err)
+				refusal, err = client.ReassignmentDenial(t.Context())
+				assert.Equal(t, name == "authorization", refusal == nil, "%v", refusal)
+				require.NoError(t, err)
+				assert.LessOrEqual(t, time.Since(began), time.Second)
 			})
 		})
 	}
@@ -80,13 +75,10 @@ func TestWithoutLogDirsASilentBrokerIsStillNoticed(t *testing.T) {
 		simulate(t, []sandbox.Behavior{behavior}, func(t *testing.T, box *sandbox.Sandbox, client *kafka.Client) {
 			box.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: []state.BrokerID{3}, NoRequest: true})
 			snap, err := client.Snapshot(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			silent := slices.DeleteFunc(snap.Hosted().Unread, func(u state.Unread) bool { return u.What != "log_dirs" })
-			if len(silent) != 1 || silent[0].Name != "3" {
-				t.Errorf("%s: got %v, want length = 1 and silent[0].Name = %q", behavior, silent, "3")
-			}
+			require.Len(t, silent, 1, "%s", behavior)
+			assert.Equal(t, "3", silent[0].Name, "%s", behavior)
 		})
 	}
 }
@@ -96,14 +88,15 @@ func TestPrincipalsAreReadAsTheyWereGranted(t *testing.T) {
 		simulate(t, behaviors, func(t *testing.T, _ *sandbox.Sandbox, client *kafka.Client) {
 			var acls []state.ACL
 			for _, principal := range []string{"User:*", "User:42", "User:app", "User:sa-1", "User:sa-2"} {
-				acls = append(acls, state.ACL{Principal: principal, Resource: state.WholeCluster, Operation: state.OpDescribe, Host: "*"})
+				acls = append(acls, state.ACL{
+					Principal: principal, Resource: state.WholeCluster, Operation: state.OpDescribe, Host: "*",
+				})
 			}
-			if _, err := client.CreateACLs(t.Context(), acls); err != nil {
-				t.Fatal(err)
-			}
-			if shown, err := client.ACLsFrom(t.Context(), 1); err != nil || !slices.Equal(shown, acls) {
-				t.Errorf("%v: got %#v, %v, want no error and shown = %v", behaviors, shown, err, acls)
-			}
+			_, err := client.CreateACLs(t.Context(), acls)
+			require.NoError(t, err)
+			shown, err := client.ACLsFrom(t.Context(), 1)
+			require.NoError(t, err, "%v", behaviors)
+			assert.Equal(t, acls, shown, "%v", behaviors)
 		})
 	}
 }
@@ -120,10 +113,12 @@ func TestReassignmentsAreDeniedToEverybodyOnlyIfTheRightDoesNotHelp(t *testing.T
 		"no answer about rights":  {faults: faults{unauthorized, hang(kmsg.DescribeCluster)}, unknown: true},
 		"no answer at all":        {faults: faults{hang(kmsg.AlterPartitionAssignments)}, unknown: true},
 	} {
-		withFaults(t, c.faults, func(t *testing.T, _ networked, client *kafka.Client) {
-			if denial, err := client.ReassignmentDenial(t.Context()); (denial != nil) != c.denied || (err != nil) != c.unknown {
-				t.Errorf("%s: got %v, %v, want a denial: %t, an error: %t", name, denial, err, c.denied, c.unknown)
-			}
+		t.Run(name, func(t *testing.T) {
+			withFaults(t, c.faults, func(t *testing.T, _ networked, client *kafka.Client) {
+				denial, err := client.ReassignmentDenial(t.Context())
+				assert.Equal(t, c.denied, denial != nil, "%v", denial)
+				assert.Equal(t, c.unknown, err != nil, "%v", err)
+			})
 		})
 	}
 }
@@ -137,20 +132,22 @@ func TestAnOverrideIsFixedIfItsRemovalIsRefusedUnlessKafkaMayRefuseItToo(t *test
 		"accepted":  {nil, nil, false},
 		"no answer": {faults{hang(kmsg.IncrementalAlterConfigs)}, nil, true},
 		"exception": {faults{refuse(kmsg.IncrementalAlterConfigs, kerr.UnknownServerError)}, nil, true},
-		"refused":   {faults{refuse(kmsg.IncrementalAlterConfigs, kerr.PolicyViolation)}, []string{"segment.bytes", "vendor.retention.ms"}, false},
+		"refused": {
+			faults{refuse(kmsg.IncrementalAlterConfigs, kerr.PolicyViolation)},
+			[]string{"segment.bytes", "vendor.retention.ms"},
+			false,
+		},
 	} {
-		withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {
-			snap := n.Snapshot()
-			for _, key := range append([]string{"retention.ms", "segment.bytes"}, c.want...) {
-				snap.Topics[0].Config[key] = state.ConfigValue{Value: "2000000", Source: state.SourceTopic}
-			}
-			if found := client.AddFixedOverrides(t.Context(), snap); found != (c.want != nil) || !slices.Equal(snap.NotOffered.ConfigResets, c.want) {
-				t.Errorf("%s: got %t, %v, want found = %v and snap.NotOffered.ConfigResets = %v",
-					name, found, snap.NotOffered.ConfigResets, (c.want != nil), c.want)
-			}
-			if snap.IsUnread(state.PartValidation) != c.unread {
-				t.Errorf("%s: unread: %v", name, snap.Unread)
-			}
+		t.Run(name, func(t *testing.T) {
+			withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {
+				snap := n.Snapshot()
+				for _, key := range append([]string{"retention.ms", "segment.bytes"}, c.want...) {
+					snap.Topics[0].Config[key] = state.ConfigValue{Value: "2000000", Source: state.SourceTopic}
+				}
+				assert.Equal(t, c.want != nil, client.AddFixedOverrides(t.Context(), snap))
+				assert.Equal(t, c.want, snap.NotOffered.ConfigResets)
+				assert.Equal(t, c.unread, snap.IsUnread(state.PartValidation))
+			})
 		})
 	}
 }
@@ -165,58 +162,69 @@ func TestACLsThatCannotBeReadAreNotAMissingAuthorizer(t *testing.T) {
 		authorizer, unread bool
 		acls               int
 	}{
-		"no authorizer":         {fault: refuse(kmsg.DescribeACLs, kerr.SecurityDisabled)},
-		"no such request":       {fault: refuse(kmsg.DescribeACLs, kerr.UnsupportedVersion)},
-		"no right":              {fault: refuse(kmsg.DescribeACLs, kerr.ClusterAuthorizationFailed), authorizer: true, unread: true},
+		"no authorizer":   {fault: refuse(kmsg.DescribeACLs, kerr.SecurityDisabled)},
+		"no such request": {fault: refuse(kmsg.DescribeACLs, kerr.UnsupportedVersion)},
+		"no right": {
+			fault: refuse(kmsg.DescribeACLs, kerr.ClusterAuthorizationFailed), authorizer: true, unread: true,
+		},
 		"names are not offered": {fault: byName(refuse(kmsg.DescribeACLs, kerr.InvalidRequest)), authorizer: true, acls: 1},
 		"names are not read":    {fault: byName(hang(kmsg.DescribeACLs)), authorizer: true, unread: true},
 	} {
-		simulate(t, nil, func(t *testing.T, box *sandbox.Sandbox, client *kafka.Client) {
-			_, err := client.CreateACLs(t.Context(), []state.ACL{{Principal: "User:42", Resource: state.WholeCluster, Operation: state.OpDescribe, Host: "*"}})
-			must(t, err)
-			box.InjectFault(c.fault)
-			var snap state.Snapshot
-			must(t, client.AddAccess(t.Context(), &snap))
-			if snap.Access.Authorizer != c.authorizer || snap.IsUnread(state.PartACLs) != c.unread || len(snap.Access.ACLs) != c.acls {
-				t.Errorf("%s: %+v, unread: %v", name, snap.Access, snap.Unread)
-			}
+		t.Run(name, func(t *testing.T) {
+			simulate(t, nil, func(t *testing.T, box *sandbox.Sandbox, client *kafka.Client) {
+				_, err := client.CreateACLs(t.Context(), []state.ACL{
+					{Principal: "User:42", Resource: state.WholeCluster, Operation: state.OpDescribe, Host: "*"},
+				})
+				require.NoError(t, err)
+				box.InjectFault(c.fault)
+				var snap state.Snapshot
+				require.NoError(t, client.AddAccess(t.Context(), &snap))
+				assert.Equal(t, c.authorizer, snap.Access.Authorizer)
+				assert.Equal(t, c.unread, snap.IsUnread(state.PartACLs))
+				assert.Len(t, snap.Access.ACLs, c.acls)
+			})
 		})
 	}
 }
 
 func TestRequestsThatOlderBrokersLackLeaveNothingUnread(t *testing.T) {
-	withFaults(t, faults{lack(kmsg.DescribeCluster), lack(kmsg.DescribeTopicPartitions), lack(kmsg.DescribeQuorum)}, func(t *testing.T, n networked, c *kafka.Client) {
-		must(t, n.StopBroker(6))
-		snap, err := c.Snapshot(t.Context())
-		must(t, err)
-		if voters, err := c.Voters(t.Context()); voters != nil || err != nil || len(snap.UnexpectedUnread()) > 0 || snap.Broker(6).Alive {
-			t.Errorf("voters: %v, %v; unread: %v", voters, err, snap.UnexpectedUnread())
-		}
-	})
+	withFaults(t, faults{lack(kmsg.DescribeCluster), lack(kmsg.DescribeTopicPartitions), lack(kmsg.DescribeQuorum)},
+		func(t *testing.T, n networked, c *kafka.Client) {
+			require.NoError(t, n.StopBroker(6))
+			snap, err := c.Snapshot(t.Context())
+			require.NoError(t, err)
+			voters, err := c.Voters(t.Context())
+			assert.Nil(t, voters)
+			require.NoError(t, err)
+			assert.Empty(t, snap.UnexpectedUnread())
+			assert.False(t, snap.Broker(6).Alive)
+		})
 }
 
 func TestAMoveIsInferredIfTheClusterDoesNotListIt(t *testing.T) {
-	simulate(t, []sandbox.Behavior{sandbox.DenyReassignments, sandbox.ListTargets}, func(t *testing.T, box *sandbox.Sandbox, client *kafka.Client) {
-		errs, err := client.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")})
-		box.StallMove("a", 0)
-		must(t, errors.Join(err, errs[0], box.Fill("a", 0, 1000), box.ForeignReassignment("a", 0, 1, 2)))
-		snap, err := client.Metadata(t.Context(), nil)
-		must(t, err)
-		if p := snap.Topics[0].Partitions[0]; !slices.Equal(p.Adding, []state.BrokerID{2}) || !slices.Equal(p.Removing, []state.BrokerID{3}) {
-			t.Errorf("got %+v, want Adding = [2] and Removing = [3]", p)
-		}
-	})
+	simulate(t, []sandbox.Behavior{sandbox.DenyReassignments, sandbox.ListTargets},
+		func(t *testing.T, box *sandbox.Sandbox, client *kafka.Client) {
+			errs, err := client.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")})
+			box.StallMove("a", 0)
+			require.NoError(t, errors.Join(err, errs[0], box.Fill("a", 0, 1000), box.ForeignReassignment("a", 0, 1, 2)))
+			snap, err := client.Metadata(t.Context(), nil)
+			require.NoError(t, err)
+			p := snap.Topics[0].Partitions[0]
+			assert.Equal(t, []state.BrokerID{2}, p.Adding)
+			assert.Equal(t, []state.BrokerID{3}, p.Removing)
+		})
 }
 
 func TestTheLeaderStandsInForReplicasThatAreHidden(t *testing.T) {
 	simulate(t, []sandbox.Behavior{sandbox.HideReplicas}, func(t *testing.T, _ *sandbox.Sandbox, client *kafka.Client) {
 		errs, err := client.CreateTopics(t.Context(), []state.NewTopic{{Name: "a", Assignments: [][]state.BrokerID{{3, 1}}}})
-		must(t, errors.Join(err, errs[0]))
+		require.NoError(t, errors.Join(err, errs[0]))
 		snap, err := client.Metadata(t.Context(), nil)
-		must(t, err)
+		require.NoError(t, err)
 		leader := []state.BrokerID{3}
-		if p := snap.Topics[0].Partitions[0]; !snap.NotOffered.Replicas || !slices.Equal(p.Replicas, leader) || !slices.Equal(p.ISR, leader) {
-			t.Errorf("%+v, not offered: %+v", p, snap.NotOffered)
-		}
+		p := snap.Topics[0].Partitions[0]
+		assert.True(t, snap.NotOffered.Replicas)
+		assert.Equal(t, leader, p.Replicas)
+		assert.Equal(t, leader, p.ISR)
 	})
 }

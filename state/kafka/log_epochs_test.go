@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // latestOf returns the records that result from messages such as "KEY=VALUE" and
@@ -37,15 +39,17 @@ func TestRecordsAreThoseThatTheHighestRunFollows(t *testing.T) {
 		"a late checkpoint after it":         {"1/a/1/0/1=x 3/b/2/0/1=y<1/a 2/a/1/0/1=?", "[x y]"},
 		"a copy that version 3 cut off":      {"1/a/1/0/1=x 1/a/2/0/1=y 2/b/3/0/1=z 2/b/2/0/1=y", "[x y]"},
 		"two epochs with one number":         {"1/a/1/0/1=x 2/c/1/0/1=y 2/b/2/0/1=?<1/a", "[y]"},
-		"two that take turns":                {"2/c/1/0/1=x 2/b/1/0/1=? 2/c/2/0/1=y 2/c/3/0/1=z 2/c/4/0/3=u 2/c/4/1/3=v 2/c/4/2/3=w", "[x y z uvw]"},
-		"twice the same":                     {"1/a/1/0/1=x 1/a/2/0/1=y 1/a/2/0/1=z", "[x y]"},
-		"an older epoch was deleted":         {"1/a/1/0/1=x 2/b/1/0/1=y 1/a/1/0/1", "[y]"},
-		"the only record was deleted":        {"1/a/1/0/1=x 1/a/1/0/1", "[]"},
-		"another's messages":                 {"=? 1/a/1=? 1/a/1/5/2=? 1/a/1/0/1=x -1/a/1/0/1=? 1/a/x/0/1=?", "[x]"},
+		"two that take turns": {
+			"2/c/1/0/1=x 2/b/1/0/1=? 2/c/2/0/1=y 2/c/3/0/1=z 2/c/4/0/3=u 2/c/4/1/3=v 2/c/4/2/3=w", "[x y z uvw]",
+		},
+		"twice the same":              {"1/a/1/0/1=x 1/a/2/0/1=y 1/a/2/0/1=z", "[x y]"},
+		"an older epoch was deleted":  {"1/a/1/0/1=x 2/b/1/0/1=y 1/a/1/0/1", "[y]"},
+		"the only record was deleted": {"1/a/1/0/1=x 1/a/1/0/1", "[]"},
+		"another's messages":          {"=? 1/a/1=? 1/a/1/5/2=? 1/a/1/0/1=x -1/a/1/0/1=? 1/a/x/0/1=?", "[x]"},
 	} {
-		if got := latestOf(c.messages); got != c.want {
-			t.Errorf("%s: the records are %s, not %s", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, c.want, latestOf(c.messages))
+		})
 	}
 }
 

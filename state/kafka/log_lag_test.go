@@ -5,6 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
@@ -14,17 +17,15 @@ func TestANewJournalWaitsForBrokersThatAreBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		box, options := startInMemory(t, sandbox.Empty(3, 0))
 		for id := range state.BrokerID(3) {
-			must(t, box.DelayMetadata(id+1, 90*time.Second))
+			require.NoError(t, box.DelayMetadata(id+1, 90*time.Second))
 		}
 		reports := 0
 		late := func([]state.BrokerID) { reports++ }
 		l, err := dial(t, options).OpenLog(t.Context(), kafka.LogOptions{Topic: "journal", Late: late})
-		must(t, err)
+		require.NoError(t, err)
 		defer l.Close()
-		must(t, l.Lock(t.Context(), []byte("us")))
-		must(t, l.Checkpoint(t.Context(), []byte("a record")))
-		if reports != 3 {
-			t.Errorf("the wait of 90 seconds was reported %d times, want 3", reports)
-		}
+		require.NoError(t, l.Lock(t.Context(), []byte("us")))
+		require.NoError(t, l.Checkpoint(t.Context(), []byte("a record")))
+		assert.Equal(t, 3, reports)
 	})
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/segmentio/kafka-go"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -37,7 +39,7 @@ func inLogLab(t *testing.T, test func(*logLab)) {
 		network := &sandbox.Network{}
 		var err error
 		lab.box, err = sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(3, 3), Network: network})
-		lab.must(err)
+		require.NoError(lab, err)
 		t.Cleanup(func() {
 			lab.box.Close()
 			// The clients' timers must end before the test does. The clock is fake, so this takes
@@ -49,7 +51,7 @@ func inLogLab(t *testing.T, test func(*logLab)) {
 			return slowConn{conn, &lab.timePerByte}, err
 		}
 		lab.client, err = Dial(t.Context(), Options{Bootstrap: lab.box.Bootstrap(), Proxy: dial})
-		lab.must(err)
+		require.NoError(lab, err)
 		t.Cleanup(func() { lab.client.Close() })
 		test(lab)
 	})
@@ -71,16 +73,9 @@ func (c slowConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func (lab *logLab) must(err error) {
-	lab.Helper()
-	if err != nil {
-		lab.Fatal(err)
-	}
-}
-
 func (lab *logLab) open() *Log {
 	l, err := lab.client.OpenLog(lab.Context(), LogOptions{Topic: "journal"})
-	lab.must(err)
+	require.NoError(lab, err)
 	lab.Cleanup(func() { l.Close() })
 	return l
 }
@@ -89,7 +84,7 @@ func (lab *logLab) open() *Log {
 func (lab *logLab) lock() *Log {
 	lab.Helper()
 	l := lab.open()
-	lab.must(l.Lock(lab.Context(), nil))
+	require.NoError(lab, l.Lock(lab.Context(), nil))
 	lab.records(l)
 	return l
 }
@@ -97,17 +92,15 @@ func (lab *logLab) lock() *Log {
 func (lab *logLab) records(l *Log) [][]byte {
 	lab.Helper()
 	records, err := l.Records(lab.Context())
-	lab.must(err)
+	require.NoError(lab, err)
 	return records
 }
 
-// want checks the records of a log, and returns how many bytes it has fetched for that.
-func (lab *logLab) want(l *Log, want string) (fetched int64) {
+// expectRecords checks the records of a log, and returns how many bytes it has fetched for that.
+func (lab *logLab) expectRecords(l *Log, want ...string) (fetched int64) {
 	lab.Helper()
 	lab.box.ForgetRequests()
-	if got := fmt.Sprintf("%s", lab.records(l)); got != want {
-		lab.Errorf("the records are %.100s, not %.100s", got, want)
-	}
+	assert.Equal(lab, want, lists.Map(lab.records(l), func(record []byte) string { return string(record) }))
 	return lab.box.Loads()[kmsg.Fetch.Int16()].Bytes
 }
 
@@ -117,9 +110,11 @@ func (lab *logLab) deliver(messages []message) {
 	lab.Helper()
 	for batch := range slices.Chunk(messages, maxItems) {
 		records := kafka.NewRecordReader(lists.Map(batch, message.record)...)
-		r, err := lab.open().topicClient.Produce(lab.Context(), &kafka.ProduceRequest{Topic: "journal", RequiredAcks: kafka.RequireAll, Records: records})
-		lab.must(err)
-		lab.must(r.Error)
+		r, err := lab.open().topicClient.Produce(lab.Context(), &kafka.ProduceRequest{
+			Topic: "journal", RequiredAcks: kafka.RequireAll, Records: records,
+		})
+		require.NoError(lab, err)
+		require.NoError(lab, r.Error)
 	}
 }
 
@@ -131,7 +126,7 @@ func (lab *logLab) compact() {
 		newest[m.key] = m
 		return true
 	})
-	lab.must(err)
+	require.NoError(lab, err)
 	isKept := func(b kmsg.RecordBatch) bool {
 		for _, m := range newest {
 			if m.value != nil && m.offset >= b.FirstOffset && m.offset <= b.FirstOffset+int64(b.LastOffsetDelta) {
@@ -160,10 +155,10 @@ func TestLateWritesOfAnEarlierHolderChangeNothing(t *testing.T) {
 		write        func(*Log, context.Context, []byte) error
 		record, want string
 	}{
-		{(*Log).Append, "c", "[a b c]"},
-		{(*Log).Append, "c", "[a b c c]"},
-		{(*Log).Checkpoint, "d", "[d]"},
-		{(*Log).Append, "e", "[d e]"},
+		{(*Log).Append, "c", "a b c"},
+		{(*Log).Append, "c", "a b c c"},
+		{(*Log).Checkpoint, "d", "d"},
+		{(*Log).Append, "e", "d e"},
 	}
 	for _, what := range []string{"record", "checkpoint", "tombstones"} {
 		for arrival := range len(steps) + 1 {
@@ -171,13 +166,13 @@ func TestLateWritesOfAnEarlierHolderChangeNothing(t *testing.T) {
 				inLogLab(t, func(lab *logLab) {
 					ctx := lab.Context()
 					paused := lab.lock()
-					lab.must(paused.Checkpoint(ctx, []byte("old")))
+					require.NoError(lab, paused.Checkpoint(ctx, []byte("old")))
 					paused.epochIsOpen = false
-					lab.must(paused.writeRecord(ctx, recordID{}, []byte("a")))
+					require.NoError(lab, paused.writeRecord(ctx, recordID{}, []byte("a")))
 					late := map[string][]message{"tombstones": paused.tombstones()}
-					lab.must(paused.Append(ctx, []byte("b")))
+					require.NoError(lab, paused.Append(ctx, []byte("b")))
 					late["record"] = paused.split(recordID{paused.epoch, 3}, paused.epoch, []byte("late"))
-					lab.must(paused.startEpoch(ctx, recordID{}))
+					require.NoError(lab, paused.startEpoch(ctx, recordID{}))
 					late["checkpoint"] = paused.split(recordID{paused.epoch, 1}, epochID{}, []byte("late"))
 					paused.Close()
 
@@ -188,18 +183,16 @@ func TestLateWritesOfAnEarlierHolderChangeNothing(t *testing.T) {
 						lab.records(watcher)
 					}
 					for i, step := range steps {
-						lab.must(step.write(next, ctx, []byte(step.record)))
+						require.NoError(lab, step.write(next, ctx, []byte(step.record)))
 						if i+1 == arrival {
 							lab.deliver(late[what])
 						}
-						lab.want(watcher, step.want)
-						lab.want(lab.open(), step.want)
+						lab.expectRecords(watcher, strings.Fields(step.want)...)
+						lab.expectRecords(lab.open(), strings.Fields(step.want)...)
 						lab.compact()
-						lab.want(lab.open(), step.want)
+						lab.expectRecords(lab.open(), strings.Fields(step.want)...)
 					}
-					if paused.writeBatch(ctx, late[what]) == nil {
-						lab.Error("the earlier holder does not notice the later one")
-					}
+					require.Error(lab, paused.writeBatch(ctx, late[what]), "the earlier holder does not notice the later one")
 				})
 			})
 		}
@@ -211,18 +204,18 @@ func TestAHolderThatGetsTheLockBackOutranksLateWrites(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		ctx := lab.Context()
 		first := lab.lock()
-		lab.must(first.Checkpoint(ctx, []byte("a")))
+		require.NoError(lab, first.Checkpoint(ctx, []byte("a")))
 		first.Close()
 		second := lab.lock()
-		lab.must(second.startEpoch(ctx, second.last))
+		require.NoError(lab, second.startEpoch(ctx, second.last))
 		late := second.split(recordID{second.epoch, 2}, second.last.epoch, []byte("late"))
 		second.Close()
 		var err error
 		// After an outage, kafka-go joins the group again by itself in the same way.
 		first.lock, _, err = first.takeLock(ctx, claim{}, holderReading{})
-		lab.must(errors.Join(err, first.Append(ctx, []byte("b"))))
+		require.NoError(lab, errors.Join(err, first.Append(ctx, []byte("b"))))
 		lab.deliver(late)
-		lab.want(lab.open(), "[a b]")
+		lab.expectRecords(lab.open(), "a", "b")
 	})
 }
 
@@ -230,16 +223,14 @@ func TestARecordThatFailedCanArriveLate(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		ctx := lab.Context()
 		l := lab.lock()
-		lab.must(l.Checkpoint(ctx, []byte("a")))
+		require.NoError(lab, l.Checkpoint(ctx, []byte("a")))
 		late := l.split(recordID{l.epoch, 2}, l.epoch, []byte("late"))
 		lab.box.InjectFault(sandbox.Fault{Key: kmsg.Produce.Int16(), Code: kerr.UnknownServerError.Code, Times: 1})
-		if l.Append(ctx, []byte("late")) == nil {
-			lab.Fatal("no error")
-		}
-		lab.want(l, "[a]")
+		require.Error(lab, l.Append(ctx, []byte("late")))
+		lab.expectRecords(l, "a")
 		lab.deliver(late)
-		lab.must(l.Append(ctx, []byte("b")))
-		lab.want(lab.open(), "[a b]")
+		require.NoError(lab, l.Append(ctx, []byte("b")))
+		lab.expectRecords(lab.open(), "a", "b")
 	})
 }
 
@@ -247,26 +238,22 @@ func TestARecordFollowsOnlyWhatWasReadUnderTheLock(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		ctx := lab.Context()
 		first, next := lab.lock(), lab.open()
-		lab.must(first.Checkpoint(ctx, []byte("a")))
-		lab.want(next, "[a]")
-		lab.must(errors.Join(first.Append(ctx, []byte("b")), first.Close(), next.Lock(ctx, nil)))
-		if next.Append(ctx, []byte("c")) == nil {
-			lab.Error("it has replaced a record that it has not read")
-		}
-		lab.want(next, "[a b]")
-		lab.must(errors.Join(lab.box.ForeignDelete("journal"), next.createTopic(ctx, []state.BrokerID{1})))
-		if next.Append(ctx, []byte("c")) == nil {
-			lab.Error("it has added to records that are deleted")
-		}
+		require.NoError(lab, first.Checkpoint(ctx, []byte("a")))
+		lab.expectRecords(next, "a")
+		require.NoError(lab, errors.Join(first.Append(ctx, []byte("b")), first.Close(), next.Lock(ctx, nil)))
+		require.Error(lab, next.Append(ctx, []byte("c")), "it has replaced a record that it has not read")
+		lab.expectRecords(next, "a", "b")
+		require.NoError(lab, errors.Join(lab.box.ForeignDelete("journal"), next.createTopic(ctx, []state.BrokerID{1})))
+		require.Error(lab, next.Append(ctx, []byte("c")), "it has added to records that are deleted")
 	})
 }
 
 func TestAMessageWithAWrongStartHidesNothing(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
-		lab.must(lab.lock().Checkpoint(lab.Context(), []byte("a")))
+		require.NoError(lab, lab.lock().Checkpoint(lab.Context(), []byte("a")))
 		for _, m := range []message{{key: "1/a/1/0/1", start: 1000}, {key: "of another program", start: 1}} {
 			lab.deliver([]message{m})
-			lab.want(lab.open(), "[a]")
+			lab.expectRecords(lab.open(), "a")
 		}
 	})
 }
@@ -275,24 +262,18 @@ func TestReadersStartAtTheCheckpointAndThenFetchOnlyWhatIsNew(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		ctx := lab.Context()
 		first := lab.lock()
-		lab.must(first.Checkpoint(ctx, make([]byte, 2<<20)))
+		require.NoError(lab, first.Checkpoint(ctx, make([]byte, 2<<20)))
 		checkpoint := strings.Repeat("a", 50_000)
-		lab.must(first.Checkpoint(ctx, []byte(checkpoint)))
+		require.NoError(lab, first.Checkpoint(ctx, []byte(checkpoint)))
 		first.Close()
 		reader := lab.open()
-		if fetched := lab.want(reader, "["+checkpoint+"]"); fetched > 55_000 {
-			lab.Errorf("the first read has fetched %d bytes", fetched)
-		}
-		lab.must(lab.lock().Append(ctx, []byte("b")))
-		if fetched := lab.want(reader, "["+checkpoint+" b]"); fetched > 1000 {
-			lab.Errorf("after a takeover it has fetched %d bytes, want at most 1000", fetched)
-		}
-		if fetched := lab.want(lab.open(), "["+checkpoint+" b]"); fetched > 55_000 {
-			lab.Errorf("another reader has fetched %d bytes", fetched)
-		}
-		if lab.want(reader, "["+checkpoint+" b]"); len(lab.box.Requests(kmsg.Fetch.Int16())) > 1 {
-			lab.Error("without new messages, it has fetched more than the topic's bounds")
-		}
+		assert.LessOrEqual(lab, lab.expectRecords(reader, checkpoint), int64(55_000))
+		require.NoError(lab, lab.lock().Append(ctx, []byte("b")))
+		assert.LessOrEqual(lab, lab.expectRecords(reader, checkpoint, "b"), int64(1000))
+		assert.LessOrEqual(lab, lab.expectRecords(lab.open(), checkpoint, "b"), int64(55_000))
+		lab.expectRecords(reader, checkpoint, "b")
+		assert.LessOrEqual(lab, len(lab.box.Requests(kmsg.Fetch.Int16())), 1,
+			"without new messages: it has fetched more than the topic's bounds")
 	})
 }
 
@@ -304,10 +285,8 @@ func TestReadersSkipTheTombstonesOfALongRun(t *testing.T) {
 			long = append(long, l.split(recordID{epochID{1, "old"}, seq + 1}, epochID{}, []byte("x"))...)
 		}
 		lab.deliver(long)
-		lab.must(l.Checkpoint(lab.Context(), []byte("a")))
-		if fetched := lab.want(lab.open(), "[a]"); fetched > 2000 {
-			lab.Errorf("it has fetched %d bytes, want at most 2000", fetched)
-		}
+		require.NoError(lab, l.Checkpoint(lab.Context(), []byte("a")))
+		assert.LessOrEqual(lab, lab.expectRecords(lab.open(), "a"), int64(2000))
 	})
 }
 
@@ -315,22 +294,21 @@ func TestTheNextCheckpointDeletesWhatAKilledHolderHasLeft(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		ctx := lab.Context()
 		killed := lab.lock()
-		lab.must(errors.Join(killed.Checkpoint(ctx, []byte("a")), killed.Append(ctx, []byte("b"))))
+		require.NoError(lab, errors.Join(killed.Checkpoint(ctx, []byte("a")), killed.Append(ctx, []byte("b"))))
 		lab.deliver([]message{{key: "of a newer version", value: []byte("kept")}})
 		killed.epochIsOpen = false
-		lab.must(killed.writeRecord(ctx, recordID{}, []byte("c")))
+		require.NoError(lab, killed.writeRecord(ctx, recordID{}, []byte("c")))
 		lab.deliver(killed.tombstones()[:1])
 		killed.Close()
-		lab.must(lab.lock().Checkpoint(ctx, []byte("d")))
+		require.NoError(lab, lab.lock().Checkpoint(ctx, []byte("d")))
 		lab.compact()
 		var left []string
 		_, err := lab.open().read(ctx, 0, func(m message) bool {
 			left = append(left, string(m.value))
 			return true
 		})
-		if err != nil || fmt.Sprint(left) != "[kept d]" {
-			lab.Errorf("the topic has %q: %v", left, err)
-		}
+		require.NoError(lab, err)
+		assert.Equal(lab, []string{"kept", "d"}, left)
 	})
 }
 
@@ -339,10 +317,10 @@ func TestReadsAndWritesThatMakeProgressGoOn(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		lab.timePerByte.Store(int64(time.Second) / 125_000)
 		record := bytes.Repeat([]byte("x"), 16<<20)
-		lab.must(lab.lock().Checkpoint(lab.Context(), record))
-		if got := lab.records(lab.open()); len(got) != 1 || !bytes.Equal(got[0], record) {
-			lab.Errorf("it has read %d records, want only the checkpoint, unchanged", len(got))
-		}
+		require.NoError(lab, lab.lock().Checkpoint(lab.Context(), record))
+		got := lab.records(lab.open())
+		require.Len(lab, got, 1)
+		assert.Equal(lab, string(record), string(got[0]), "want only the checkpoint, unchanged")
 	})
 }
 
@@ -350,24 +328,25 @@ func TestMessagesGetSmallerUntilTheTopicTakesThem(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		l := lab.lock()
 		setLimit := func(limit string) {
-			lab.must(lab.box.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "journal"}, "max.message.bytes", &limit))
+			require.NoError(lab, lab.box.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "journal"},
+				"max.message.bytes", &limit))
 		}
 		setLimit("5000")
 		large := strings.Repeat("x", 600_000)
-		lab.must(errors.Join(l.Checkpoint(lab.Context(), []byte("a")), l.Append(lab.Context(), []byte(large))))
-		lab.want(lab.open(), "[a "+large+"]")
+		require.NoError(lab, errors.Join(l.Checkpoint(lab.Context(), []byte("a")), l.Append(lab.Context(), []byte(large))))
+		lab.expectRecords(lab.open(), "a", large)
 		l.Close()
 		l = lab.lock()
 		// The checkpoint's tombstones need smaller batches, too.
-		lab.must(l.Checkpoint(lab.Context(), []byte("b")))
-		lab.want(lab.open(), "[b]")
+		require.NoError(lab, l.Checkpoint(lab.Context(), []byte("b")))
+		lab.expectRecords(lab.open(), "b")
 		setLimit("1500")
-		lab.must(l.Append(lab.Context(), []byte(large[:5000])))
-		lab.want(lab.open(), "[b "+large[:5000]+"]")
+		require.NoError(lab, l.Append(lab.Context(), []byte(large[:5000])))
+		lab.expectRecords(lab.open(), "b", large[:5000])
 		setLimit("1000")
-		if err := l.Append(lab.Context(), []byte(large)); !errors.Is(err, kerr.MessageTooLarge) || !strings.Contains(err.Error(), "Raise max.message.bytes") {
-			lab.Errorf("got %v, want the error %v and %q in the error", err, kerr.MessageTooLarge, "Raise max.message.bytes")
-		}
+		err := l.Append(lab.Context(), []byte(large))
+		require.ErrorIs(lab, err, kerr.MessageTooLarge)
+		require.ErrorContains(lab, err, "Raise max.message.bytes")
 	})
 }
 
@@ -377,19 +356,19 @@ func TestAReaderNoticesThatTheTopicWasCreatedAgain(t *testing.T) {
 		inLogLab(t, func(lab *logLab) {
 			ctx := lab.Context()
 			l, reader := lab.lock(), lab.open()
-			lab.must(errors.Join(l.Checkpoint(ctx, []byte("a")), l.Append(ctx, []byte("b"))))
-			lab.want(reader, "[a b]")
+			require.NoError(lab, errors.Join(l.Checkpoint(ctx, []byte("a")), l.Append(ctx, []byte("b"))))
+			lab.expectRecords(reader, "a", "b")
 			l.Close()
 			if records == 1 {
 				reader.topicID = "" // Some clusters have no topic ids.
 			}
-			lab.must(lab.box.ForeignDelete("journal"))
+			require.NoError(lab, lab.box.ForeignDelete("journal"))
 			l = lab.lock()
-			lab.must(l.Checkpoint(ctx, []byte("x")))
+			require.NoError(lab, l.Checkpoint(ctx, []byte("x")))
 			for range records - 1 {
-				lab.must(l.Append(ctx, []byte("x")))
+				require.NoError(lab, l.Append(ctx, []byte("x")))
 			}
-			lab.want(reader, fmt.Sprint(slices.Repeat([]string{"x"}, records)))
+			lab.expectRecords(reader, slices.Repeat([]string{"x"}, records)...)
 		})
 	}
 }
@@ -400,9 +379,7 @@ func TestTheTopicOfAnotherProgramIsNotAJournal(t *testing.T) {
 		lab.deliver([]message{{key: `{"keytype":"NOOP"}`}})
 		l.Close()
 		for range 2 {
-			if err := l.Lock(lab.Context(), nil); err == nil || !strings.Contains(err.Error(), "not a journal") {
-				lab.Errorf("got %v, want an error and %q in the error", err, "not a journal")
-			}
+			require.ErrorContains(lab, l.Lock(lab.Context(), nil), "not a journal")
 		}
 	})
 }
@@ -420,9 +397,9 @@ func TestAMessageHasArrivedOnlyIfTheTopicHasItsValue(t *testing.T) {
 		{message{key: "1/a/2/0/1", value: []byte{}}, false},
 		{message{key: "1/a/2/0/1"}, true},
 	} {
-		if got := contents.hasApplied(c.message); got != c.want {
-			t.Errorf("%s=%q: got %t, want %v", c.key, c.value, got, c.want)
-		}
+		t.Run(fmt.Sprintf("%s=%q", c.key, c.value), func(t *testing.T) {
+			assert.Equal(t, c.want, contents.hasApplied(c.message))
+		})
 	}
 }
 
@@ -430,14 +407,14 @@ func TestAReaderForgetsRecordsThatWereDeleted(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		ctx := lab.Context()
 		l, reader := lab.lock(), lab.open()
-		lab.must(l.Checkpoint(ctx, []byte("a")))
-		lab.want(reader, "[a]")
-		lab.must(l.Append(ctx, []byte("b")))
+		require.NoError(lab, l.Checkpoint(ctx, []byte("a")))
+		lab.expectRecords(reader, "a")
+		require.NoError(lab, l.Append(ctx, []byte("b")))
 		lab.box.InjectFault(sandbox.Fault{Key: kmsg.Fetch.Int16(), Rewrite: func(r kmsg.Response) {
 			p := &r.(*kmsg.FetchResponse).Topics[0].Partitions[0]
 			p.LogStartOffset, p.RecordBatches = p.HighWatermark, nil
 		}})
-		lab.want(reader, "[]")
+		lab.expectRecords(reader)
 	})
 }
 
@@ -445,12 +422,12 @@ func TestAHolderThatLocksAgainAddsToWhatAnotherHasWritten(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		ctx := lab.Context()
 		first := lab.lock()
-		lab.must(errors.Join(first.Checkpoint(ctx, []byte("a")), first.Close()))
+		require.NoError(lab, errors.Join(first.Checkpoint(ctx, []byte("a")), first.Close()))
 		second := lab.lock()
-		lab.must(errors.Join(second.Append(ctx, []byte("b")), second.Close(), first.Lock(ctx, nil)))
-		lab.want(first, "[a b]")
-		lab.must(first.Append(ctx, []byte("c")))
-		lab.want(lab.open(), "[a b c]")
+		require.NoError(lab, errors.Join(second.Append(ctx, []byte("b")), second.Close(), first.Lock(ctx, nil)))
+		lab.expectRecords(first, "a", "b")
+		require.NoError(lab, first.Append(ctx, []byte("c")))
+		lab.expectRecords(lab.open(), "a", "b", "c")
 	})
 }
 
@@ -463,16 +440,18 @@ func TestAfterAnErrorNothingIsAppendedUntilTheRecordsAreRead(t *testing.T) {
 			return err
 		},
 	} {
-		inLogLab(t, func(lab *logLab) {
-			ctx := lab.Context()
-			l := lab.lock()
-			lab.must(l.Checkpoint(ctx, []byte("a")))
-			lab.box.InjectFault(sandbox.Fault{Key: key.Int16(), Code: kerr.UnknownServerError.Code, Times: 1})
-			if first, next := fail(ctx, l), l.Append(ctx, []byte("too early")); first == nil || next == nil {
-				lab.Errorf("%s: %v, and then %v", key.Name(), first, next)
-			}
-			lab.want(l, "[a]")
-			lab.must(l.Append(ctx, []byte("b")))
+		t.Run(key.Name(), func(t *testing.T) {
+			inLogLab(t, func(lab *logLab) {
+				ctx := lab.Context()
+				l := lab.lock()
+				require.NoError(lab, l.Checkpoint(ctx, []byte("a")))
+				lab.box.InjectFault(sandbox.Fault{Key: key.Int16(), Code: kerr.UnknownServerError.Code, Times: 1})
+				first, next := fail(ctx, l), l.Append(ctx, []byte("too early"))
+				require.Error(lab, first)
+				require.Error(lab, next)
+				lab.expectRecords(l, "a")
+				require.NoError(lab, l.Append(ctx, []byte("b")))
+			})
 		})
 	}
 }
@@ -481,11 +460,9 @@ func TestAfterAnErrorNothingIsAppendedUntilTheRecordsAreRead(t *testing.T) {
 func TestAWriteFailsIfAnotherEpochHasTheSameNumber(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		l := lab.lock()
-		lab.must(l.Checkpoint(lab.Context(), []byte("a")))
+		require.NoError(lab, l.Checkpoint(lab.Context(), []byte("a")))
 		lab.deliver(l.split(recordID{epochID{l.epoch.number, "other"}, 1}, epochID{}, []byte("other")))
-		if err := l.Append(lab.Context(), []byte("b")); err == nil || !strings.Contains(err.Error(), "another run has written") {
-			lab.Errorf("got %v, want an error and %q in the error", err, "another run has written")
-		}
+		require.ErrorContains(lab, l.Append(lab.Context(), []byte("b")), "another run has written")
 	})
 }
 
@@ -493,15 +470,11 @@ func TestAppendsReadNothingAndKeepReadersAtTheCheckpoint(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		ctx := lab.Context()
 		l := lab.lock()
-		lab.must(errors.Join(l.Checkpoint(ctx, make([]byte, 50_000)), l.Checkpoint(ctx, []byte("a"))))
+		require.NoError(lab, errors.Join(l.Checkpoint(ctx, make([]byte, 50_000)), l.Checkpoint(ctx, []byte("a"))))
 		lab.box.ForgetRequests()
-		lab.must(errors.Join(l.Append(ctx, []byte("b")), l.Append(ctx, []byte("c"))))
-		if fetches := len(lab.box.Requests(kmsg.Fetch.Int16())); fetches > 0 {
-			lab.Errorf("the holder has fetched %d times", fetches)
-		}
-		if fetched := lab.want(lab.open(), "[a b c]"); fetched > 5000 {
-			lab.Errorf("a reader has fetched %d bytes, want at most 5000", fetched)
-		}
+		require.NoError(lab, errors.Join(l.Append(ctx, []byte("b")), l.Append(ctx, []byte("c"))))
+		assert.Empty(lab, lab.box.Requests(kmsg.Fetch.Int16()))
+		assert.LessOrEqual(lab, lab.expectRecords(lab.open(), "a", "b", "c"), int64(5000))
 	})
 }
 
@@ -510,31 +483,35 @@ func TestALaterHolderOutranksAnEpochThatItHasNotSeen(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		ctx := lab.Context()
 		first := lab.lock()
-		lab.must(first.startEpoch(ctx, recordID{}))
+		require.NoError(lab, first.startEpoch(ctx, recordID{}))
 		late := first.split(recordID{first.epoch, 1}, epochID{}, []byte("late"))
 		first.Close()
 		second := lab.lock()
-		lab.must(second.Checkpoint(ctx, []byte("a")))
+		require.NoError(lab, second.Checkpoint(ctx, []byte("a")))
 		lab.deliver(late)
-		lab.must(second.Append(ctx, []byte("b")))
-		lab.want(lab.open(), "[a b]")
+		require.NoError(lab, second.Append(ctx, []byte("b")))
+		lab.expectRecords(lab.open(), "a", "b")
 	})
 }
 
 func TestAReaderStartsNoEarlierThanTheTopic(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		l := lab.lock()
-		lab.must(l.Checkpoint(lab.Context(), []byte("a")))
+		require.NoError(lab, l.Checkpoint(lab.Context(), []byte("a")))
 		// Without its tombstones, the second checkpoint still sends readers to the first.
 		l.epochIsOpen = false
-		lab.must(l.writeRecord(lab.Context(), recordID{}, []byte("b")))
+		require.NoError(lab, l.writeRecord(lab.Context(), recordID{}, []byte("b")))
 		lab.box.InjectFault(sandbox.Fault{Key: kmsg.Fetch.Int16(), Rewrite: func(r kmsg.Response) {
 			r.(*kmsg.FetchResponse).Topics[0].Partitions[0].LogStartOffset = 1
 		}})
-		lab.box.InjectFault(sandbox.Fault{Key: kmsg.Fetch.Int16(), Code: kerr.OffsetOutOfRange.Code, Only: func(r kmsg.Request) bool {
-			return r.(*kmsg.FetchRequest).Topics[0].Partitions[0].FetchOffset < 1
-		}})
-		lab.want(lab.open(), "[b]")
+		lab.box.InjectFault(sandbox.Fault{
+			Key:  kmsg.Fetch.Int16(),
+			Code: kerr.OffsetOutOfRange.Code,
+			Only: func(r kmsg.Request) bool {
+				return r.(*kmsg.FetchRequest).Topics[0].Partitions[0].FetchOffset < 1
+			},
+		})
+		lab.expectRecords(lab.open(), "b")
 	})
 }
 
@@ -546,9 +523,10 @@ func TestManyTombstonesAreSplitToFitTheTopicsLimit(t *testing.T) {
 			old = append(old, l.split(recordID{epochID{1, "old"}, seq + 1}, epochID{}, []byte("x"))...)
 		}
 		lab.deliver(old)
-		lab.must(lab.box.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "journal"}, "max.message.bytes", new("1500")))
-		lab.must(l.Checkpoint(lab.Context(), []byte("a")))
-		lab.want(lab.open(), "[a]")
+		require.NoError(lab, lab.box.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "journal"},
+			"max.message.bytes", new("1500")))
+		require.NoError(lab, l.Checkpoint(lab.Context(), []byte("a")))
+		lab.expectRecords(lab.open(), "a")
 	})
 }
 
@@ -561,7 +539,7 @@ func TestACheckpointThatIsLargerThanItsTombstonesIsWrittenOnce(t *testing.T) {
 		}
 		lab.deliver(old)
 		large := bytes.Repeat([]byte("x"), 200*messageOverhead)
-		lab.must(l.Checkpoint(lab.Context(), large))
+		require.NoError(lab, l.Checkpoint(lab.Context(), large))
 		copies := 0
 		_, err := lab.open().read(lab.Context(), 0, func(m message) bool {
 			if bytes.Equal(m.value, large) {
@@ -569,16 +547,15 @@ func TestACheckpointThatIsLargerThanItsTombstonesIsWrittenOnce(t *testing.T) {
 			}
 			return true
 		})
-		if err != nil || copies != 1 {
-			lab.Errorf("the checkpoint was written %d times, want once: %v", copies, err)
-		}
+		require.NoError(lab, err)
+		assert.Equal(lab, 1, copies)
 	})
 }
 
 func TestAnAcceptedWriteThatCannotBeReadBackSaysSo(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		log := lab.lock()
-		lab.must(log.Checkpoint(lab.Context(), []byte("a")))
+		require.NoError(lab, log.Checkpoint(lab.Context(), []byte("a")))
 		hideRecords := func(r kmsg.Response) { r.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches = []byte{} }
 		shiftOffset := func(r kmsg.Response) { r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].BaseOffset++ }
 		lab.box.InjectFault(sandbox.Fault{Key: kmsg.Fetch.Int16(), Rewrite: hideRecords})
@@ -586,8 +563,6 @@ func TestAnAcceptedWriteThatCannotBeReadBackSaysSo(t *testing.T) {
 		ctx, cancel := context.WithTimeout(lab.Context(), 50*time.Millisecond)
 		defer cancel()
 		const want = "does not show a write that Kafka has accepted"
-		if err := log.Append(ctx, []byte("b")); !strings.Contains(fmt.Sprint(err), want) {
-			lab.Errorf("got %v, want %q", err, want)
-		}
+		require.ErrorContains(lab, log.Append(ctx, []byte("b")), want)
 	})
 }

@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,7 +34,7 @@ func newRotating(t *testing.T) *rotating {
 	var network kfake.VirtualNetwork
 	c, err := kfake.NewCluster(kfake.Ports(9092, 9093, 9094), kfake.ListenFn(network.Listen),
 		kfake.EnableSASL(), kfake.Superuser(connection.Plain, "me", "s3cret"))
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		c.Close()
 		time.Sleep(time.Minute) // The clock is fake, and the client's timers must end.
@@ -77,18 +78,19 @@ func TestALoginIsGivenUpOnlyIfNoBrokerAcceptsItForLong(t *testing.T) {
 		"all brokers, for a while": {3, 30 * time.Second, false},
 		"one broker":               {1, time.Hour, false},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			r := newRotating(t)
-			r.refuseAt(c.brokers)
-			defer time.AfterFunc(c.lasts, func() { r.refusing.Store(0) }).Stop()
-			r.ACLsFrom(t.Context(), 0)
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			var warning error
-			err := r.WatchLogin(ctx, func(failure error) { warning = failure })
-			if !connection.IsLoginFailure(warning) || connection.IsLoginFailure(err) != c.givesUp {
-				t.Errorf("%s: got the warning %v and the error %v", name, warning, err)
-			}
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRotating(t)
+				r.refuseAt(c.brokers)
+				defer time.AfterFunc(c.lasts, func() { r.refusing.Store(0) }).Stop()
+				r.ACLsFrom(t.Context(), 0)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				var warning error
+				err := r.WatchLogin(ctx, func(failure error) { warning = failure })
+				assert.True(t, connection.IsLoginFailure(warning), "%v", warning)
+				assert.Equal(t, c.givesUp, connection.IsLoginFailure(err), "%v", err)
+			})
 		})
 	}
 }
@@ -101,9 +103,9 @@ func TestTheJournalNamesARefusedLogin(t *testing.T) {
 		take(t, l)
 		r.refuseAt(3)
 		for _, err := range []error{l.Held(t.Context()), l.Checkpoint(t.Context(), []byte("a"))} {
-			if text := fmt.Sprint(err); !strings.Contains(text, `refuses user "me"`) || !strings.Contains(text, "Renew") {
-				t.Errorf("got %v, want the login and advice", err)
-			}
+			text := fmt.Sprint(err)
+			assert.Contains(t, text, `refuses user "me"`, "%v", err)
+			assert.Contains(t, text, "Renew", "%v", err)
 		}
 	})
 }
@@ -136,8 +138,7 @@ func TestTheLockBacksOffAtAConnectionLimitAndNamesIt(t *testing.T) {
 			return limitedConn{conn, sync.OnceFunc(func() { open.Add(-1) })}, nil
 		}
 		err := openLog(t, dial(t, options)).Lock(t.Context(), []byte("us"))
-		if !strings.Contains(fmt.Sprint(err), "max.connections.per.ip") || dials.Load() > 100 {
-			t.Errorf("got %v after %d connections", err, dials.Load())
-		}
+		require.ErrorContains(t, err, "max.connections.per.ip")
+		assert.LessOrEqual(t, dials.Load(), int32(100))
 	})
 }

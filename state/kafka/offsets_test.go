@@ -2,12 +2,13 @@ package kafka_test
 
 import (
 	"errors"
-	"reflect"
-	"strings"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -28,10 +29,12 @@ func TestTheOffsetsOfATopicAreCompleteOrAnError(t *testing.T) {
 		"hidden":           {faults{failNamedTopics(kerr.TopicAuthorizationFailed)}, kerr.TopicAuthorizationFailed},
 		"deleted":          {faults{failNamedTopics(kerr.UnknownTopicOrPartition)}, kerr.UnknownTopicOrPartition},
 	} {
-		withFaults(t, c.faults, func(t *testing.T, _ networked, client *kafka.Client) {
-			if offsets, err := client.Offsets(t.Context(), "a"); !errors.Is(err, c.want) || (len(offsets) == 6) != (err == nil) {
-				t.Errorf("%s: got %v, %v, want the error %v, and 6 offsets only without one", name, offsets, err, c.want)
-			}
+		t.Run(name, func(t *testing.T) {
+			withFaults(t, c.faults, func(t *testing.T, _ networked, client *kafka.Client) {
+				offsets, err := client.Offsets(t.Context(), "a")
+				require.ErrorIs(t, err, c.want)
+				assert.Equal(t, err == nil, len(offsets) == 6, "%v", offsets)
+			})
 		})
 	}
 }
@@ -42,44 +45,51 @@ func TestAFirstRecordWithoutATimestampIsUnknown(t *testing.T) {
 		want              state.FirstRecord
 		isKnown           bool
 	}{
-		"a record":     {7, 1000, state.FirstRecord{Offset: 7, At: time.UnixMilli(1000)}, true},
-		"no record":    {-1, -1, state.FirstRecord{}, true},
-		"no timestamp": {7, -1, state.FirstRecord{}, false},
+		"a record": {
+			offset: 7, timestamp: 1000, want: state.FirstRecord{Offset: 7, At: time.UnixMilli(1000)}, isKnown: true,
+		},
+		"no record":    {offset: -1, timestamp: -1, want: state.FirstRecord{}, isKnown: true},
+		"no timestamp": {offset: 7, timestamp: -1, want: state.FirstRecord{}, isKnown: false},
 	} {
-		answer := rewrite(func(r *kmsg.ListOffsetsResponse) {
-			p := &r.Topics[0].Partitions[0]
-			p.Offset, p.Timestamp = c.offset, c.timestamp
-		})
-		withFaults(t, faults{answer}, func(t *testing.T, n networked, client *kafka.Client) {
-			snap := n.Snapshot()
-			got, isKnown := client.FirstRecords(t.Context(), snap, snap.DayQueries(time.Now()))[state.TopicPartition{Topic: "a"}]
-			if got != c.want || isKnown != c.isKnown || snap.IsUnread(state.PartOffsets) == c.isKnown {
-				t.Errorf("%s: got %v, known: %t, unread: %v; want %v, known: %t, and unread offsets only if unknown",
-					name, got, isKnown, snap.Unread, c.want, c.isKnown)
-			}
+		t.Run(name, func(t *testing.T) {
+			answer := rewrite(func(r *kmsg.ListOffsetsResponse) {
+				p := &r.Topics[0].Partitions[0]
+				p.Offset, p.Timestamp = c.offset, c.timestamp
+			})
+			withFaults(t, faults{answer}, func(t *testing.T, n networked, client *kafka.Client) {
+				snap := n.Snapshot()
+				got, isKnown := client.FirstRecords(t.Context(), snap,
+					snap.DayQueries(time.Now()))[state.TopicPartition{Topic: "a"}]
+				assert.Equal(t, c.want, got)
+				assert.Equal(t, c.isKnown, isKnown)
+				assert.Equal(t, !c.isKnown, snap.IsUnread(state.PartOffsets))
+			})
 		})
 	}
 }
 
 func TestTheSizeOfALogIsNotThatOfItsCopyToAnotherDisk(t *testing.T) {
 	others := rewrite(func(r *kmsg.DescribeLogDirsResponse) {
-		r.Dirs = append(r.Dirs, kmsg.DescribeLogDirsResponseDir{Dir: "/other", Topics: []kmsg.DescribeLogDirsResponseDirTopic{{
-			Topic: "a", Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{{Size: 5, IsFuture: true}, {Partition: 2, Size: 5}},
-		}}})
+		r.Dirs = append(r.Dirs,
+			kmsg.DescribeLogDirsResponseDir{Dir: "/other", Topics: []kmsg.DescribeLogDirsResponseDirTopic{{
+				Topic:      "a",
+				Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{{Size: 5, IsFuture: true}, {Partition: 2, Size: 5}},
+			}}})
 	})
 	withFaults(t, faults{others}, func(t *testing.T, n networked, c *kafka.Client) {
 		snap := n.Snapshot()
 		logs := c.ReadLogs(t.Context(), snap, snap.OffsetQueries()[:1])
-		if len(logs) != 1 || logs[state.TopicPartition{Topic: "a"}].Size != state.KnownSize(1000) {
-			t.Errorf("got %+v, want length = 1 and logs[state.TopicPartition{Topic: a}].Size = %v", logs, state.KnownSize(1000))
-		}
+		require.Len(t, logs, 1)
+		assert.Equal(t, state.KnownSize(1000), logs[state.TopicPartition{Topic: "a"}].Size)
 	})
 }
 
 func TestCommittedOffsetsAreUnknownIfOneGroupFails(t *testing.T) {
 	committed := rewrite(func(r *kmsg.OffsetFetchResponse) {
 		r.Groups[0].ErrorCode = 0
-		r.Groups[0].Topics = []kmsg.OffsetFetchResponseGroupTopic{{Topic: "a", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: 1}}}}
+		r.Groups[0].Topics = []kmsg.OffsetFetchResponseGroupTopic{
+			{Topic: "a", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: 1}}},
+		}
 	})
 	for name, c := range map[string]struct {
 		fault sandbox.Fault
@@ -89,13 +99,14 @@ func TestCommittedOffsetsAreUnknownIfOneGroupFails(t *testing.T) {
 		"it was just deleted": {refuse(kmsg.OffsetFetch, kerr.GroupIDNotFound), map[string]int64{}},
 		"it is hidden":        {refuse(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed), nil},
 	} {
-		withFaults(t, faults{listGroup, c.fault}, func(t *testing.T, n networked, client *kafka.Client) {
-			snap := n.Snapshot()
-			must(t, client.AddOffsets(t.Context(), snap))
-			got := snap.Topics[0].Partitions[0].Offsets.Committed
-			if !reflect.DeepEqual(got, c.want) || snap.IsUnread(state.PartGroupOffsets) != (c.want == nil) {
-				t.Errorf("%s: got %#v, unread: %v; want %#v, and unread group offsets only if nil", name, got, snap.Unread, c.want)
-			}
+		t.Run(name, func(t *testing.T) {
+			withFaults(t, faults{listGroup, c.fault}, func(t *testing.T, n networked, client *kafka.Client) {
+				snap := n.Snapshot()
+				require.NoError(t, client.AddOffsets(t.Context(), snap))
+				got := snap.Topics[0].Partitions[0].Offsets.Committed
+				assert.Equal(t, c.want, got)
+				assert.Equal(t, c.want == nil, snap.IsUnread(state.PartGroupOffsets))
+			})
 		})
 	}
 }
@@ -105,10 +116,10 @@ func TestALeaderThatReturnsNoOffsetsIsListedAsUnread(t *testing.T) {
 	oneLeader.Brokers = []state.BrokerID{3}
 	withFaults(t, faults{oneLeader}, func(t *testing.T, n networked, c *kafka.Client) {
 		snap := n.Snapshot()
-		must(t, c.AddOffsets(t.Context(), snap))
-		if _, isUnread := snap.FindUnread(state.PartOffsets, "3"); !isUnread || len(snap.Unread) != 1 {
-			t.Errorf("the unread parts are %v, want only the offsets of broker 3", snap.Unread)
-		}
+		require.NoError(t, c.AddOffsets(t.Context(), snap))
+		_, isUnread := snap.FindUnread(state.PartOffsets, "3")
+		assert.True(t, isUnread)
+		assert.Len(t, snap.Unread, 1)
 	})
 }
 
@@ -117,14 +128,14 @@ func TestTheSizeOfALogIsReadOnlyFromALeaderThatHasReportedLogDirs(t *testing.T) 
 		"no log dirs":  func(s *state.Snapshot) { s.Broker(1).LogDirs = nil },
 		"a new broker": func(s *state.Snapshot) { s.Brokers = s.Brokers[1:] },
 	} {
-		withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
-			snap := n.Snapshot()
-			forget(snap)
-			logs := c.ReadLogs(t.Context(), snap, snap.OffsetQueries()[:1])
-			if len(logs) != 1 || len(n.Requests(logDirsKey)) > 0 {
-				t.Errorf("%s: got %+v after %d requests for log dirs, want one log and no such request",
-					name, logs, len(n.Requests(logDirsKey)))
-			}
+		t.Run(name, func(t *testing.T) {
+			withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+				snap := n.Snapshot()
+				forget(snap)
+				logs := c.ReadLogs(t.Context(), snap, snap.OffsetQueries()[:1])
+				assert.Len(t, logs, 1)
+				assert.Empty(t, n.Requests(logDirsKey))
+			})
 		})
 	}
 }
@@ -135,38 +146,44 @@ func TestTheGroupThatFailsIsNamedAndNotThoseThatAreGivenUp(t *testing.T) {
 	})
 	slow := hang(kmsg.OffsetFetch)
 	slow.Only = func(r kmsg.Request) bool { return r.(*kmsg.OffsetFetchRequest).Group == "slow" }
-	withFaults(t, faults{limitVersion(kmsg.OffsetFetch, 7), two, slow, refuse(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed)}, func(t *testing.T, n networked, c *kafka.Client) {
+	withFaults(t, faults{
+		limitVersion(kmsg.OffsetFetch, 7), two, slow, refuse(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed),
+	}, func(t *testing.T, n networked, c *kafka.Client) {
 		snap := n.Snapshot()
-		must(t, c.AddOffsets(t.Context(), snap))
-		if len(snap.Unread) != 1 || snap.Unread[0].Name != "hidden" || snap.Unread[0].Cause != state.CauseUnauthorized {
-			t.Errorf("the unread parts are %v, want only the group \"hidden\", as unauthorized", snap.Unread)
-		}
+		require.NoError(t, c.AddOffsets(t.Context(), snap))
+		require.Len(t, snap.Unread, 1)
+		assert.Equal(t, "hidden", snap.Unread[0].Name)
+		assert.Equal(t, state.CauseUnauthorized, snap.Unread[0].Cause)
 	})
 }
 
 func TestASnapshotHasTheTieredBytesThatACopySkipsOnlyIfAllBrokersSkipThem(t *testing.T) {
 	const earliestLocal, latest, pendingUpload = -4, -1, -6
 	for skipping, want := range map[int]int64{6: 750, 5: 0} {
-		synctest.Test(t, func(t *testing.T) {
-			cluster := sandbox.Empty(6, 3)
-			topics([]string{"a"}, 1)(cluster)
-			cluster.Topics[0].Config = map[string]state.ConfigValue{state.RemoteStorage: {Value: "true", Source: state.SourceTopic}}
-			for i := range skipping {
-				cluster.Brokers[i].Config = map[string]state.ConfigValue{state.SkipTieredConfig: {Value: "true", Source: state.SourceBroker}}
-			}
-			s, options := startInMemory(t, cluster)
-			for timestamp, offset := range map[int64]int64{earliestLocal: 100, pendingUpload: 175, latest: 200} {
-				answer := rewrite(func(r *kmsg.ListOffsetsResponse) { r.Topics[0].Partitions[0].Offset = offset })
-				answer.Only = func(r kmsg.Request) bool {
-					return r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp == timestamp
+		t.Run(fmt.Sprintf("skipping=%v", skipping), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := sandbox.Empty(6, 3)
+				topics([]string{"a"}, 1)(cluster)
+				cluster.Topics[0].Config = map[string]state.ConfigValue{
+					state.RemoteStorage: {Value: "true", Source: state.SourceTopic},
 				}
-				s.InjectFault(answer)
-			}
-			snap, err := dial(t, options).Snapshot(t.Context())
-			must(t, err)
-			if got := snap.Topics[0].Partitions[0].Skipped; got != want {
-				t.Errorf("if %d brokers skip, a copy skips %d bytes, not %d", skipping, got, want)
-			}
+				for i := range skipping {
+					cluster.Brokers[i].Config = map[string]state.ConfigValue{
+						state.SkipTieredConfig: {Value: "true", Source: state.SourceBroker},
+					}
+				}
+				s, options := startInMemory(t, cluster)
+				for timestamp, offset := range map[int64]int64{earliestLocal: 100, pendingUpload: 175, latest: 200} {
+					answer := rewrite(func(r *kmsg.ListOffsetsResponse) { r.Topics[0].Partitions[0].Offset = offset })
+					answer.Only = func(r kmsg.Request) bool {
+						return r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp == timestamp
+					}
+					s.InjectFault(answer)
+				}
+				snap, err := dial(t, options).Snapshot(t.Context())
+				require.NoError(t, err)
+				assert.Equal(t, want, snap.Topics[0].Partitions[0].Skipped)
+			})
 		})
 	}
 }
@@ -174,33 +191,32 @@ func TestASnapshotHasTheTieredBytesThatACopySkipsOnlyIfAllBrokersSkipThem(t *tes
 func TestANegativeOffsetIsUnknown(t *testing.T) {
 	negative := rewrite(func(r *kmsg.ListOffsetsResponse) { r.Topics[0].Partitions[0].Offset = -1 })
 	withFaults(t, faults{negative}, func(t *testing.T, _ networked, c *kafka.Client) {
-		if ends, err := c.HighWatermarks(t.Context(), 1, []state.TopicPartition{{Topic: "a"}}); err == nil {
-			t.Errorf("got %v, want an error", ends)
-		}
+		_, err := c.HighWatermarks(t.Context(), 1, []state.TopicPartition{{Topic: "a"}})
+		require.Error(t, err)
 	})
 }
 
 func TestALeaderThatLeavesOutPartitionsIsUnreadWithTheirNumber(t *testing.T) {
 	onlyFirst := rewrite(func(r *kmsg.ListOffsetsResponse) { r.Topics[0].Partitions = r.Topics[0].Partitions[:1] })
 	withFaults(t, faults{onlyFirst}, func(t *testing.T, _ networked, c *kafka.Client) {
-		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "b", Assignments: [][]state.BrokerID{{1}, {1}, {1}}}})
-		must(t, errors.Join(err, errs[0]))
+		errs, err := c.CreateTopics(t.Context(),
+			[]state.NewTopic{{Name: "b", Assignments: [][]state.BrokerID{{1}, {1}, {1}}}})
+		require.NoError(t, errors.Join(err, errs[0]))
 		snap, err := c.Metadata(t.Context(), []string{"b"})
-		must(t, err)
-		must(t, c.AddOffsets(t.Context(), snap))
-		if u, _ := snap.FindUnread(state.PartOffsets, "1"); !strings.Contains(u.Reason, "none for 2 of the 3 partitions") {
-			t.Errorf("unread: %v", snap.Unread)
-		}
+		require.NoError(t, err)
+		require.NoError(t, c.AddOffsets(t.Context(), snap))
+		u, _ := snap.FindUnread(state.PartOffsets, "1")
+		assert.Contains(t, u.Reason, "none for 2 of the 3 partitions")
 	})
 }
 
 func TestTheOffsetsOfATopicWithAnOfflinePartitionAreAnError(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
 		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "b", Assignments: [][]state.BrokerID{{1}, {6}}}})
-		must(t, errors.Join(err, errs[0], n.StopBroker(6)))
-		if _, err := c.Offsets(t.Context(), "b"); err == nil || !strings.HasSuffix(err.Error(), "a partition has no leader") {
-			t.Errorf("got %v, want an error and %q at the end of the error", err, "a partition has no leader")
-		}
+		require.NoError(t, errors.Join(err, errs[0], n.StopBroker(6)))
+		_, err = c.Offsets(t.Context(), "b")
+		require.Error(t, err)
+		assert.Regexp(t, "a partition has no leader$", err.Error())
 	})
 }
 
@@ -210,27 +226,27 @@ func TestCommittedOffsetsAreUnknownIfAPartitionReturnsAnError(t *testing.T) {
 		kerr.UnknownTopicOrPartition: false,
 		kerr.UnknownTopicID:          false,
 	} {
-		ofConsumers := rewrite(func(r *kmsg.OffsetFetchResponse) {
-			failed := []kmsg.OffsetFetchResponseGroupTopicPartition{{ErrorCode: code.Code}}
-			r.Groups[0].ErrorCode = 0
-			r.Groups[0].Topics = []kmsg.OffsetFetchResponseGroupTopic{{Topic: "a", Partitions: failed}}
-		})
-		ofShares := rewrite(func(r *kmsg.DescribeShareGroupOffsetsResponse) {
-			failed := []kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{{ErrorCode: code.Code}}
-			r.Groups[0].ErrorCode = 0
-			r.Groups[0].Topics = []kmsg.DescribeShareGroupOffsetsResponseGroupTopic{{Topic: "a", Partitions: failed}}
-		})
-		for _, kind := range []string{"consumer", "share"} {
-			listed := rewrite(func(r *kmsg.ListGroupsResponse) {
-				r.Groups = []kmsg.ListGroupsResponseGroup{{Group: "g", ProtocolType: kind, GroupType: kind}}
+		t.Run(fmt.Sprint(code), func(t *testing.T) {
+			ofConsumers := rewrite(func(r *kmsg.OffsetFetchResponse) {
+				failed := []kmsg.OffsetFetchResponseGroupTopicPartition{{ErrorCode: code.Code}}
+				r.Groups[0].ErrorCode = 0
+				r.Groups[0].Topics = []kmsg.OffsetFetchResponseGroupTopic{{Topic: "a", Partitions: failed}}
 			})
-			withFaults(t, faults{listed, ofConsumers, ofShares}, func(t *testing.T, n networked, c *kafka.Client) {
-				snap := n.Snapshot()
-				must(t, c.AddOffsets(t.Context(), snap))
-				if got := snap.IsUnread(state.PartGroupOffsets); got != wantUnread {
-					t.Errorf("%s in a %s group: offsets are unread: %t, want %t", code.Message, kind, got, wantUnread)
-				}
+			ofShares := rewrite(func(r *kmsg.DescribeShareGroupOffsetsResponse) {
+				failed := []kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{{ErrorCode: code.Code}}
+				r.Groups[0].ErrorCode = 0
+				r.Groups[0].Topics = []kmsg.DescribeShareGroupOffsetsResponseGroupTopic{{Topic: "a", Partitions: failed}}
 			})
-		}
+			for _, kind := range []string{"consumer", "share"} {
+				listed := rewrite(func(r *kmsg.ListGroupsResponse) {
+					r.Groups = []kmsg.ListGroupsResponseGroup{{Group: "g", ProtocolType: kind, GroupType: kind}}
+				})
+				withFaults(t, faults{listed, ofConsumers, ofShares}, func(t *testing.T, n networked, c *kafka.Client) {
+					snap := n.Snapshot()
+					require.NoError(t, c.AddOffsets(t.Context(), snap))
+					assert.Equal(t, wantUnread, snap.IsUnread(state.PartGroupOffsets), "%s in a %s group", code.Message, kind)
+				})
+			}
+		})
 	}
 }

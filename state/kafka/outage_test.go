@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -36,7 +37,7 @@ func onNetwork(t *testing.T, test func(*testing.T, networked)) {
 		topics([]string{"a"}, 6)(cluster)
 		var err error
 		n.Sandbox, err = sandbox.Start(sandbox.Options{Snapshot: cluster, Network: n.network})
-		must(t, err)
+		require.NoError(t, err)
 		t.Cleanup(func() { n.Close() })
 		n.network.Forward("localhost:9092", n.address(1))
 		n.options = kafka.Options{Bootstrap: []string{"localhost:9092"}, Proxy: n.network.Dial}
@@ -92,28 +93,26 @@ func TestASilentBrokerCostsItsTimeOnceAndKeepsItsCause(t *testing.T) {
 					}
 					for i := range 5 {
 						snap, err := c.Snapshot(t.Context())
-						must(t, err)
-						isOfOutage := func(u state.Unread) bool {
-							return u.Name == "3" && u.Cause == outage.cause && u.Address == n.address(3) && strings.Contains(u.Reason, outage.says)
-						}
-						if len(snap.Unread) != 2 || !isOfOutage(snap.Unread[0]) || !isOfOutage(snap.Unread[1]) {
-							t.Fatalf("the unread parts are %+v, want 2 of broker 3 at its address, with the cause %v and %q in the reason",
-								snap.Unread, outage.cause, outage.says)
+						require.NoError(t, err)
+						require.Len(t, snap.Unread, 2)
+						for _, u := range snap.Unread {
+							require.Equal(t, "3", u.Name)
+							require.Equal(t, outage.cause, u.Cause)
+							require.Equal(t, n.address(3), u.Address)
+							require.Contains(t, u.Reason, outage.says)
 						}
 						name := fmt.Sprint("new-", i)
 						errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic(name)})
-						must(t, errors.Join(err, errs[0]))
+						require.NoError(t, errors.Join(err, errs[0]))
 						c.AwaitAgreement(t.Context(), []string{name})
 					}
-					if took := time.Since(began); took > silenceCost {
-						t.Errorf("it took %s", took)
-					}
+					assert.LessOrEqual(t, time.Since(began), silenceCost)
 
 					end()
 					time.Sleep(silenceCost)
-					if snap, err := c.Snapshot(t.Context()); err != nil || len(snap.Unread) > 0 {
-						t.Errorf("after the outage: %v, %v", snap, err)
-					}
+					snap, err := c.Snapshot(t.Context())
+					require.NoError(t, err, "after the outage")
+					assert.Empty(t, snap.Unread, "after the outage")
 				})
 			})
 		}
@@ -131,9 +130,7 @@ func TestADeadlineDoesNotReplaceTheCause(t *testing.T) {
 			_, last = c.ACLsFrom(ctx, 3)
 			cancel()
 		}
-		if state.CauseOf(last) != state.CauseUnreachable {
-			t.Errorf("got %+v, want state.CauseOf(last) = %v", last, state.CauseUnreachable)
-		}
+		assert.Equal(t, state.CauseUnreachable, state.CauseOf(last))
 	})
 }
 
@@ -145,18 +142,15 @@ func TestAdvertisedAddressesThatCannotBeReachedAreAnError(t *testing.T) {
 			}
 			began := time.Now()
 			_, err := dial(t, n.options).Snapshot(t.Context())
-			failure, ok := errors.AsType[*kafka.AddressError](err)
-			if !ok || time.Since(began) > silenceCost {
-				t.Fatalf("%s, after %s: %v", name, time.Since(began), err)
-			}
+			var failure *kafka.AddressError
+			require.ErrorAs(t, err, &failure, name)
+			require.LessOrEqual(t, time.Since(began), silenceCost, name)
 			for _, want := range []string{"broker 6 at " + n.address(6), outages[name].says, "advertised.listeners", "SOCKS"} {
-				if !strings.Contains(err.Error(), want) {
-					t.Errorf("the error does not say %q:\n%v", want, err)
-				}
+				require.ErrorContains(t, err, want)
 			}
-			if seen := failure.Snapshot.Hosted(); seen.Topic("a") == nil || len(seen.NotOffered.Requests) > 0 {
-				t.Errorf("%s: the metadata shows %+v", name, seen)
-			}
+			seen := failure.Snapshot.Hosted()
+			assert.NotNil(t, seen.Topic("a"), name)
+			assert.Empty(t, seen.NotOffered.Requests, name)
 		})
 	}
 }
@@ -167,9 +161,9 @@ func TestBrokersThatAllStopAnsweringAreWaitedForTogether(t *testing.T) {
 		synctest.Wait()
 		n.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Delay: time.Hour})
 		began := time.Now()
-		if _, err := c.Snapshot(t.Context()); state.CauseOf(err) != state.CauseSilent || time.Since(began) > silenceCost {
-			t.Errorf("after %s: %v", time.Since(began), err)
-		}
+		_, err := c.Snapshot(t.Context())
+		assert.Equal(t, state.CauseSilent, state.CauseOf(err))
+		assert.LessOrEqual(t, time.Since(began), silenceCost)
 	})
 }
 
@@ -181,11 +175,13 @@ func TestASlowBrokerIsNotCutOff(t *testing.T) {
 		"the metadata of all":     {Key: metadataKey, Only: asksForAllTopics, Delay: time.Minute},
 		"the moves at the source": {Key: state.ListReassignmentsAPI.Key, Delay: time.Minute},
 	} {
-		onNetwork(t, func(t *testing.T, n networked) {
-			n.InjectFault(slow)
-			if snap, err := dial(t, n.options).Snapshot(t.Context()); err != nil || len(snap.Unread) > 0 {
-				t.Errorf("%s: got %v, %v, want no error and snap.Unread empty", name, snap, err)
-			}
+		t.Run(name, func(t *testing.T) {
+			onNetwork(t, func(t *testing.T, n networked) {
+				n.InjectFault(slow)
+				snap, err := dial(t, n.options).Snapshot(t.Context())
+				require.NoError(t, err)
+				assert.Empty(t, snap.Unread)
+			})
 		})
 	}
 }
@@ -213,15 +209,16 @@ func TestAddressesThatLeadToAnotherBrokerAreAnError(t *testing.T) {
 			n.InjectFault(sandbox.Fault{Key: apiVersionsKey, Brokers: []state.BrokerID{6}, Code: kerr.RebootstrapRequired.Code})
 		},
 	} {
-		onNetwork(t, func(t *testing.T, n networked) {
-			misroute(n)
-			_, err := dial(t, n.options).Snapshot(t.Context())
-			if failure, ok := errors.AsType[*kafka.AddressError](err); !ok || failure.Snapshot != nil || !strings.Contains(err.Error(), says) {
-				t.Fatalf("the error does not say %q: %v", says, err)
-			}
-			if !strings.HasPrefix(err.Error(), "advertised addresses lead to the wrong broker:") {
-				t.Errorf("got %v, want %q at the start of the error", err, "advertised addresses lead to the wrong broker:")
-			}
+		t.Run(says, func(t *testing.T) {
+			onNetwork(t, func(t *testing.T, n networked) {
+				misroute(n)
+				_, err := dial(t, n.options).Snapshot(t.Context())
+				var failure *kafka.AddressError
+				require.ErrorAs(t, err, &failure)
+				require.Nil(t, failure.Snapshot)
+				require.ErrorContains(t, err, says)
+				assert.Regexp(t, "^advertised addresses lead to the wrong broker:", err.Error())
+			})
 		})
 	}
 }
@@ -231,12 +228,13 @@ func TestAClosedConnectionRefusesOnlyItsOwnRequest(t *testing.T) {
 		n.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true})
 		began := time.Now()
 		snap, err := dial(t, n.options).Snapshot(t.Context())
-		must(t, err)
-		isOther := func(u state.Unread) bool { return u.What != state.PartLogDirs || u.Cause != state.CauseRejected }
-		if len(snap.Unread) != 6 || slices.ContainsFunc(snap.Unread, isOther) || time.Since(began) > time.Second {
-			t.Errorf("after %s, the unread parts are %+v; want the log dirs of 6 brokers, rejected within a second",
-				time.Since(began), snap.Unread)
+		require.NoError(t, err)
+		assert.Len(t, snap.Unread, 6)
+		for _, u := range snap.Unread {
+			assert.Equal(t, state.PartLogDirs, u.What)
+			assert.Equal(t, state.CauseRejected, u.Cause)
 		}
+		assert.LessOrEqual(t, time.Since(began), time.Second)
 	})
 }
 
@@ -246,16 +244,20 @@ func TestAConnectionThatBreaksIsNotARefusal(t *testing.T) {
 		fault sandbox.Fault
 		want  state.Cause
 	}{
-		"twice":                        {sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: 2}, ""},
-		"since the broker is gone":     {sandbox.Fault{Key: logDirsKey, Outage: sandbox.Refused}, state.CauseUnreachable},
-		"at all but the first request": {sandbox.Fault{Key: sandbox.AnyKey, Only: isLogDirsOrMetadata, NoRequest: true}, state.CauseSilent},
+		"twice":                    {sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: 2}, ""},
+		"since the broker is gone": {sandbox.Fault{Key: logDirsKey, Outage: sandbox.Refused}, state.CauseUnreachable},
+		"at all but the first request": {
+			sandbox.Fault{Key: sandbox.AnyKey, Only: isLogDirsOrMetadata, NoRequest: true},
+			state.CauseSilent,
+		},
 	} {
-		onNetwork(t, func(t *testing.T, n networked) {
-			c.fault.Brokers = []state.BrokerID{3}
-			n.InjectFault(c.fault)
-			if _, errs, _ := dial(t, n.options).LogDirs(t.Context(), c.fault.Brokers); state.CauseOf(errs[0]) != c.want {
-				t.Errorf("%s: got %v, want state.CauseOf(errs[0]) = %v", name, errs[0], c.want)
-			}
+		t.Run(name, func(t *testing.T) {
+			onNetwork(t, func(t *testing.T, n networked) {
+				c.fault.Brokers = []state.BrokerID{3}
+				n.InjectFault(c.fault)
+				_, errs, _ := dial(t, n.options).LogDirs(t.Context(), c.fault.Brokers)
+				assert.Equal(t, c.want, state.CauseOf(errs[0]))
+			})
 		})
 	}
 }
@@ -272,35 +274,38 @@ func TestAReadFollowsABrokerToItsNewAddress(t *testing.T) {
 		}()
 		synctest.Wait()
 		n.network.Forward("127.0.0.1:1", n.address(3))
-		n.InjectFault(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) { r.(*kmsg.MetadataResponse).Brokers[2].Port = 1 }})
+		n.InjectFault(sandbox.Fault{
+			Key: metadataKey, Rewrite: func(r kmsg.Response) { r.(*kmsg.MetadataResponse).Brokers[2].Port = 1 },
+		})
 		_, err := c.Metadata(t.Context(), nil)
-		must(t, errors.Join(err, <-read))
+		require.NoError(t, errors.Join(err, <-read))
 	})
 }
 
 // With ZooKeeper, only the controller lists the moves and takes most writes.
 func TestAControllerThatCannotBeReachedIsNamed(t *testing.T) {
 	onNetwork(t, func(t *testing.T, n networked) {
-		n.InjectFault(sandbox.Fault{Key: metadataKey, Rewrite: func(r kmsg.Response) { r.(*kmsg.MetadataResponse).ControllerID = 3 }})
+		n.InjectFault(sandbox.Fault{
+			Key: metadataKey, Rewrite: func(r kmsg.Response) { r.(*kmsg.MetadataResponse).ControllerID = 3 },
+		})
 		for _, key := range []int16{state.ListReassignmentsAPI.Key, createTopicsKey} {
 			n.InjectFault(sandbox.Fault{Key: key, Brokers: []state.BrokerID{1, 2, 4, 5, 6}, Code: kerr.NotController.Code})
 		}
-		if snap, err := dial(t, n.options).Snapshot(t.Context()); err != nil || len(snap.Unread) > 0 {
-			t.Fatalf("got %+v, %v, want no error and snap.Unread empty", snap, err)
-		}
+		snap, err := dial(t, n.options).Snapshot(t.Context())
+		require.NoError(t, err)
+		require.Empty(t, snap.Unread)
 
 		n.network.Fail(n.address(3), sandbox.Dropped)
 		began := time.Now()
 		c := dial(t, n.options)
-		snap, err := c.Snapshot(t.Context())
-		must(t, err)
-		if moves, _ := snap.FindUnread(state.PartReassignments, ""); !strings.Contains(moves.Reason, n.address(3)) || snap.RefusesToListMoves() {
-			t.Errorf("unread: %+v", snap.Unread)
-		}
+		snap, err = c.Snapshot(t.Context())
+		require.NoError(t, err)
+		moves, _ := snap.FindUnread(state.PartReassignments, "")
+		assert.Contains(t, moves.Reason, n.address(3))
+		assert.False(t, snap.RefusesToListMoves())
 		_, err = c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
-		if !strings.Contains(fmt.Sprint(err), "was not sent: broker 3 at") || time.Since(began) > silenceCost {
-			t.Errorf("after %s: %v", time.Since(began), err)
-		}
+		require.ErrorContains(t, err, "was not sent: broker 3 at")
+		assert.LessOrEqual(t, time.Since(began), silenceCost)
 	})
 }
 
@@ -315,24 +320,27 @@ func TestBrokersMayShareAnAddressOnlyWithoutLocalDisks(t *testing.T) {
 		"with disks":    {advertise: sameAddress, fails: true},
 		"without disks": {advertise: sameAddress, faults: faults{lack(kmsg.DescribeLogDirs)}},
 		"one host":      {advertise: func(*kmsg.MetadataResponseBroker) {}},
-		"one port":      {advertise: func(b *kmsg.MetadataResponseBroker) { b.Host, b.Port = fmt.Sprint("kafka-", b.NodeID), port }},
+		"one port": {
+			advertise: func(b *kmsg.MetadataResponseBroker) { b.Host, b.Port = fmt.Sprint("kafka-", b.NodeID), port },
+		},
 	} {
-		onNetwork(t, func(t *testing.T, n networked) {
-			for id := range state.BrokerID(6) {
-				n.network.Forward(fmt.Sprintf("kafka-%d:%d", id+1, port), n.address(id+1))
-			}
-			advertise := rewrite(func(r *kmsg.MetadataResponse) {
-				r.Brokers = slices.Clone(r.Brokers)
-				for i := range r.Brokers {
-					c.advertise(&r.Brokers[i])
+		t.Run(name, func(t *testing.T) {
+			onNetwork(t, func(t *testing.T, n networked) {
+				for id := range state.BrokerID(6) {
+					n.network.Forward(fmt.Sprintf("kafka-%d:%d", id+1, port), n.address(id+1))
 				}
+				advertise := rewrite(func(r *kmsg.MetadataResponse) {
+					r.Brokers = slices.Clone(r.Brokers)
+					for i := range r.Brokers {
+						c.advertise(&r.Brokers[i])
+					}
+				})
+				for _, f := range append(c.faults, advertise, refuse(kmsg.DescribeConfigs, kerr.ClusterAuthorizationFailed)) {
+					n.InjectFault(f)
+				}
+				_, err := dial(t, n.options).Snapshot(t.Context())
+				assert.Equal(t, c.fails, err != nil, "%v", err)
 			})
-			for _, f := range append(c.faults, advertise, refuse(kmsg.DescribeConfigs, kerr.ClusterAuthorizationFailed)) {
-				n.InjectFault(f)
-			}
-			if _, err := dial(t, n.options).Snapshot(t.Context()); (err != nil) != c.fails {
-				t.Errorf("%s: got %v, want an error: %v", name, err, c.fails)
-			}
 		})
 	}
 }
@@ -343,14 +351,13 @@ func TestAReadNoticesThatItsBrokerHasStoppedOrReturned(t *testing.T) {
 			_, errs, _ := c.LogDirs(t.Context(), []state.BrokerID{6})
 			return errs[0]
 		}
-		must(t, errors.Join(read(), n.StopBroker(6)))
+		require.NoError(t, errors.Join(read(), n.StopBroker(6)))
 		synctest.Wait()
-		if err := read(); state.CauseOf(err) != state.CauseDown {
-			t.Errorf("after the stop: %v", err)
-		}
-		must(t, n.RestartBroker(6))
+		err := read()
+		assert.Equal(t, state.CauseDown, state.CauseOf(err), "after the stop")
+		require.NoError(t, n.RestartBroker(6))
 		time.Sleep(time.Second) // The clock is fake.
-		must(t, read())
+		require.NoError(t, read())
 	})
 }
 
@@ -359,24 +366,25 @@ func TestASilentBrokerThatHasRestartedIsTriedAgainAtOnce(t *testing.T) {
 		end := outages["dropped"].begin(n, 3)
 		c := dial(t, n.options)
 		time.Sleep(silenceCost) // The clock is fake.
-		must(t, n.StopBroker(3))
+		require.NoError(t, n.StopBroker(3))
 		_, err := c.Metadata(t.Context(), nil)
-		must(t, errors.Join(err, n.RestartBroker(3)))
+		require.NoError(t, errors.Join(err, n.RestartBroker(3)))
 		end()
 		time.Sleep(time.Second)
 		_, errs, _ := c.LogDirs(t.Context(), []state.BrokerID{3})
-		must(t, errs[0])
+		require.NoError(t, errs[0])
 	})
 }
 
 func TestOneBrokerAloneDoesNotRefuseAReadForTheCluster(t *testing.T) {
 	for refusals, want := range map[int]state.Cause{1: "", 2: state.CauseRejected} {
-		withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
-			// A broker refuses by closing the connection three times.
-			n.InjectFault(sandbox.Fault{Key: state.DescribeQuorumAPI.Key, NoRequest: true, Times: 3 * refusals})
-			if _, err := c.Voters(t.Context()); state.CauseOf(err) != want {
-				t.Errorf("after %d refusals: got %v, want the cause %q", refusals, err, want)
-			}
+		t.Run(fmt.Sprintf("refusals=%v", refusals), func(t *testing.T) {
+			withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+				// A broker refuses by closing the connection three times.
+				n.InjectFault(sandbox.Fault{Key: state.DescribeQuorumAPI.Key, NoRequest: true, Times: 3 * refusals})
+				_, err := c.Voters(t.Context())
+				assert.Equal(t, want, state.CauseOf(err))
+			})
 		})
 	}
 }
@@ -385,9 +393,8 @@ func TestASnapshotThatIsCancelledIsAnError(t *testing.T) {
 	withFaults(t, faults{hang(kmsg.DescribeLogDirs)}, func(t *testing.T, _ networked, c *kafka.Client) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
-		if _, err := c.Snapshot(ctx); !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v, want the error %v", err, context.Canceled)
-		}
+		_, err := c.Snapshot(ctx)
+		require.ErrorIs(t, err, context.Canceled)
 	})
 }
 
@@ -399,14 +406,14 @@ func TestARequestThatHangsIsWaitedForOnce(t *testing.T) {
 		state.PartFencedBrokers: hang(kmsg.DescribeCluster),
 		state.PartBrokerConfig:  ownConfigs,
 	} {
-		withFaults(t, faults{fault}, func(t *testing.T, _ networked, c *kafka.Client) {
-			began := time.Now()
-			snap, err := c.Snapshot(t.Context())
-			must(t, err)
-			if !snap.IsUnread(part) || time.Since(began) > 3*kafka.DefaultTimeout+silenceCost {
-				t.Errorf("%s: after %s, the unread parts are %v; want this part among them within %s",
-					part, time.Since(began), snap.Unread, 3*kafka.DefaultTimeout+silenceCost)
-			}
+		t.Run(string(part), func(t *testing.T) {
+			withFaults(t, faults{fault}, func(t *testing.T, _ networked, c *kafka.Client) {
+				began := time.Now()
+				snap, err := c.Snapshot(t.Context())
+				require.NoError(t, err)
+				assert.True(t, snap.IsUnread(part))
+				assert.LessOrEqual(t, time.Since(began), 3*kafka.DefaultTimeout+silenceCost)
+			})
 		})
 	}
 }
@@ -419,9 +426,10 @@ func TestOnlyTheBrokerThatDoesNotAnswerAtASharedAddressIsMisrouted(t *testing.T)
 	onNetwork(t, func(t *testing.T, n networked) {
 		n.InjectFault(shared)
 		_, err := dial(t, n.options).Snapshot(t.Context())
-		if failure, ok := errors.AsType[*kafka.AddressError](err); !ok || len(failure.Failures) != 1 || failure.Failures[0].Name != "6" {
-			t.Errorf("got %v, want ok = true, len(failure.Failures) = 1 and failure.Failures[0].Name = %q", err, "6")
-		}
+		var failure *kafka.AddressError
+		require.ErrorAs(t, err, &failure)
+		require.Len(t, failure.Failures, 1)
+		assert.Equal(t, "6", failure.Failures[0].Name)
 	})
 }
 
@@ -429,13 +437,20 @@ func TestAReadGoesOnAfterOneRefusalAndOneFailure(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
 		// Two brokers close the connection three times each. Only the first still answers other requests.
 		closes := 0
-		n.InjectFault(sandbox.Fault{Key: state.DescribeQuorumAPI.Key, NoRequest: true, Times: 6, Only: func(kmsg.Request) bool {
-			closes++
-			return true
-		}})
-		n.InjectFault(sandbox.Fault{Key: metadataKey, NoRequest: true, Times: 3, Only: func(kmsg.Request) bool { return closes == 6 }})
+		n.InjectFault(sandbox.Fault{
+			Key:       state.DescribeQuorumAPI.Key,
+			NoRequest: true,
+			Times:     6,
+			Only: func(kmsg.Request) bool {
+				closes++
+				return true
+			},
+		})
+		n.InjectFault(sandbox.Fault{
+			Key: metadataKey, NoRequest: true, Times: 3, Only: func(kmsg.Request) bool { return closes == 6 },
+		})
 		_, err := c.Voters(t.Context())
-		must(t, err)
+		require.NoError(t, err)
 	})
 }
 
@@ -444,18 +459,19 @@ func TestARefusalIsReportedIfNoOtherBrokerAnswers(t *testing.T) {
 		"they hang": hang(kmsg.DescribeQuorum),
 		"they fail": {Key: sandbox.AnyKey, NoRequest: true},
 	} {
-		withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
-			// The first broker refuses by closing the connection three times. The others are asked after that.
-			reads := 0
-			n.InjectFault(sandbox.Fault{Key: state.DescribeQuorumAPI.Key, NoRequest: true, Only: func(kmsg.Request) bool {
-				reads++
-				return reads <= 3
-			}})
-			others.Only = func(kmsg.Request) bool { return reads > 3 }
-			n.InjectFault(others)
-			if _, err := c.Voters(t.Context()); state.CauseOf(err) != state.CauseRejected {
-				t.Errorf("%s: got %v, want state.CauseOf(err) = %v", name, err, state.CauseRejected)
-			}
+		t.Run(name, func(t *testing.T) {
+			withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+				// The first broker refuses by closing the connection three times. The others are asked after that.
+				reads := 0
+				n.InjectFault(sandbox.Fault{Key: state.DescribeQuorumAPI.Key, NoRequest: true, Only: func(kmsg.Request) bool {
+					reads++
+					return reads <= 3
+				}})
+				others.Only = func(kmsg.Request) bool { return reads > 3 }
+				n.InjectFault(others)
+				_, err := c.Voters(t.Context())
+				assert.Equal(t, state.CauseRejected, state.CauseOf(err))
+			})
 		})
 	}
 }
@@ -466,9 +482,7 @@ func TestLatenessIsSharedOnlyIfEveryBrokerIsLate(t *testing.T) {
 		synctest.Wait()
 		for i, want := range []time.Duration{0, 0, 0, 0, 0, time.Second} {
 			failRequests(sandbox.Fault{Delay: time.Second})(n, state.BrokerID(i+1))
-			if got := c.SharedLateness(t.Context()); got != want {
-				t.Errorf("with %d late brokers: got %s, want %s", i+1, got, want)
-			}
+			assert.Equal(t, want, c.SharedLateness(t.Context()), "with %d late brokers", i+1)
 		}
 	})
 }

@@ -9,6 +9,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state/kafka"
 	"ballast/state/kafka/connection"
 )
@@ -46,19 +49,19 @@ func TestEveryBrokerIsReachedThroughTheProxy(t *testing.T) {
 	t.Setenv("NO_PROXY", "other.invalid")
 	t.Setenv("ALL_PROXY", "socks5://"+serve(t, func(c net.Conn) { socks5(c, &reached) }))
 	proxy, err := connection.ProxyFromEnvironment()
-	must(t, err)
+	require.NoError(t, err)
 	behindProxy := strings.Replace(addrs[0], "127.0.0.1", "kafka.invalid", 1)
 	who := &connection.SASL{Mechanism: connection.Plain, Username: "me", Password: "s3cret"}
-	_, err = dial(t, kafka.Options{Bootstrap: []string{behindProxy}, TLS: config, SASL: who, Proxy: proxy}).Snapshot(t.Context())
-	must(t, err)
+	_, err = dial(t, kafka.Options{Bootstrap: []string{behindProxy}, TLS: config, SASL: who, Proxy: proxy}).Snapshot(
+		t.Context())
+	require.NoError(t, err)
 	for _, address := range addrs {
-		if _, ok := reached.Load(address); !ok {
-			t.Errorf("%s was not reached through the proxy", address)
-		}
+		_, ok := reached.Load(address)
+		assert.True(t, ok, "%s was not reached through the proxy", address)
 	}
 
 	t.Setenv("ALL_PROXY", "socks5://me:s3cret@a b")
-	if _, err := connection.ProxyFromEnvironment(); err == nil || strings.Contains(err.Error(), "s3cret") {
-		t.Errorf("got %v, want an error and no %q in the error", err, "s3cret")
-	}
+	_, err = connection.ProxyFromEnvironment()
+	require.Error(t, err)
+	assert.NotContains(t, err.Error(), "s3cret")
 }

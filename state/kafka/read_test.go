@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -36,15 +37,13 @@ func TestUnauthorizedConfigsAreListedAsUnread(t *testing.T) {
 	s.DenyConfigs("secret")
 	c := connect(t, s)
 	snap, err := c.Snapshot(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if snap.Topic("secret").Config != nil || snap.Topic("a").Config == nil {
-		t.Errorf("the configs are %v and %v", snap.Topic("secret").Config, snap.Topic("a").Config)
-	}
-	if len(snap.Unread) != 1 || snap.Unread[0].What != "topic_config" || snap.Unread[0].Name != "secret" || !strings.Contains(snap.Unread[0].Reason, "needs DescribeConfigs") {
-		t.Errorf("what was not read is said to be %v", snap.Unread)
-	}
+	require.NoError(t, err)
+	assert.Nil(t, snap.Topic("secret").Config)
+	assert.NotNil(t, snap.Topic("a").Config)
+	require.Len(t, snap.Unread, 1)
+	assert.Equal(t, state.PartTopicConfig, snap.Unread[0].What)
+	assert.Equal(t, "secret", snap.Unread[0].Name)
+	assert.Contains(t, snap.Unread[0].Reason, "needs DescribeConfigs")
 }
 
 func TestUnauthorizedLogDirsAndMovesAreListedAsUnread(t *testing.T) {
@@ -52,19 +51,18 @@ func TestUnauthorizedLogDirsAndMovesAreListedAsUnread(t *testing.T) {
 	s.InjectFault(sandbox.Fault{Key: logDirsKey, Code: kerr.ClusterAuthorizationFailed.Code})
 	s.InjectFault(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
 	snap, err := connect(t, s).Snapshot(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	reasons := map[state.Part]int{}
 	for _, u := range snap.Unread {
-		if strings.Contains(u.Reason, "CLUSTER_AUTHORIZATION_FAILED") && strings.Contains(u.Reason, "needs Describe on the cluster") {
+		if strings.Contains(u.Reason, "CLUSTER_AUTHORIZATION_FAILED") &&
+			strings.Contains(u.Reason, "needs Describe on the cluster") {
 			reasons[u.What]++
 		}
 	}
-	if reasons["log_dirs"] != 6 || reasons["reassignments"] != 1 || snap.Brokers[0].LogDirs != nil || snap.Topics[0].Partitions[0].Size.Known {
-		t.Errorf("got %v; %+v, want reasons[log_dirs] = 6, reasons[reassignments] = 1, snap.Brokers[0].LogDirs = nil and snap.Topics[0].Partitions[0].Size.Known = false",
-			snap.Unread, snap.Brokers[0])
-	}
+	assert.Equal(t, 6, reasons["log_dirs"])
+	assert.Equal(t, 1, reasons["reassignments"])
+	assert.Nil(t, snap.Brokers[0].LogDirs)
+	assert.False(t, snap.Topics[0].Partitions[0].Size.Known)
 }
 
 func TestASilentBrokerDelaysASnapshotOnlyUntilTheTimeout(t *testing.T) {
@@ -77,16 +75,17 @@ func TestASilentBrokerDelaysASnapshotOnlyUntilTheTimeout(t *testing.T) {
 		c := dial(t, options)
 		began := time.Now()
 		snap, err := c.Snapshot(t.Context())
-		if err != nil || time.Since(began) > time.Minute {
-			t.Fatalf("after %v: %v", time.Since(began), err)
-		}
-		if len(snap.Unread) == 0 || slices.ContainsFunc(snap.Unread, func(u state.Unread) bool { return u.Name != "3" || u.Cause != state.CauseTimeout }) {
-			t.Errorf("what was not read is said to be %v", snap.Unread)
+		require.NoError(t, err)
+		require.LessOrEqual(t, time.Since(began), time.Minute)
+		assert.NotEmpty(t, snap.Unread)
+		for _, u := range snap.Unread {
+			assert.Equal(t, "3", u.Name)
+			assert.Equal(t, state.CauseTimeout, u.Cause)
 		}
 		ps := snap.Topics[0].Partitions
-		if ps[2].Leader != 3 || ps[2].Size.Known || !ps[0].Size.Known {
-			t.Errorf("the partitions are %+v, want a size for partition 0, and none for partition 2, which broker 3 leads", ps)
-		}
+		assert.Equal(t, state.BrokerID(3), ps[2].Leader)
+		assert.False(t, ps[2].Size.Known)
+		assert.True(t, ps[0].Size.Known)
 	})
 }
 
@@ -99,13 +98,11 @@ func TestRequestsDoNotGrowWithTopics(t *testing.T) {
 		s := start(t, topics(names, 3))
 		c := connect(t, s)
 		// The first snapshot opens the connections.
-		if _, err := c.Snapshot(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Snapshot(t.Context())
+		require.NoError(t, err)
 		s.ForgetRequests()
-		if _, err := c.Snapshot(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		_, err = c.Snapshot(t.Context())
+		require.NoError(t, err)
 		n = 0
 		for _, r := range s.Requests() {
 			// If answers are slow, the client opens more connections, each with an ApiVersions
@@ -116,9 +113,8 @@ func TestRequestsDoNotGrowWithTopics(t *testing.T) {
 		}
 		return n
 	}
-	if few, many := count(1), count(200); few != many {
-		t.Errorf("1 topic takes %d requests, 200 topics take %d", few, many)
-	}
+	few, many := count(1), count(200)
+	assert.Equal(t, few, many)
 }
 
 func TestReadsFailOverToAnotherBroker(t *testing.T) {
@@ -126,38 +122,35 @@ func TestReadsFailOverToAnotherBroker(t *testing.T) {
 	c := connect(t, s)
 	for id := state.BrokerID(1); id <= 6; id++ {
 		s.DropConnections(id)
-		if _, err := c.Metadata(t.Context(), nil); err != nil {
-			t.Fatalf("with its connections to %d cut: %v", id, err)
-		}
+		_, err := c.Metadata(t.Context(), nil)
+		require.NoError(t, err, "with its connections to %d cut", id)
 	}
 	s.InjectFault(sandbox.Fault{Key: metadataKey, NoRequest: true, Times: 2})
-	if _, err := c.Metadata(t.Context(), nil); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.Metadata(t.Context(), nil)
+	require.NoError(t, err)
 	for id := state.BrokerID(1); id <= 5; id++ {
-		if err := s.KillBroker(id); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.KillBroker(id))
 	}
 	snap, err := c.Snapshot(t.Context())
-	if err != nil || snap.Broker(1) == nil {
-		t.Fatalf("got %+v, %v, want no error and snap.Broker(1) other than nil", snap, err)
-	}
+	require.NoError(t, err)
+	require.NotNil(t, snap.Broker(1))
 }
 
 func TestAnAnswerThatIsNotKafkasIsRefused(t *testing.T) {
 	for name, answer := range map[string]string{
-		"too long": "\xff\xff\xff\xff", "too short": "\x00\x00\x00\x00", "another correlation id": "\x00\x00\x00\x06\x7f\x00\x00\x00\x00\x00", "cut off": "\x00\x00\x00\x0a\x00\x00",
+		"too long": "\xff\xff\xff\xff", "too short": "\x00\x00\x00\x00",
+		"another correlation id": "\x00\x00\x00\x06\x7f\x00\x00\x00\x00\x00", "cut off": "\x00\x00\x00\x0a\x00\x00",
 		"nothing but an id": "\x00\x00\x00\x04\x00\x00\x00\x01",
 	} {
-		addr := serve(t, func(c net.Conn) {
-			c.Read(make([]byte, 100))
-			c.Write([]byte(answer))
-			c.Close()
+		t.Run(name, func(t *testing.T) {
+			addr := serve(t, func(c net.Conn) {
+				c.Read(make([]byte, 100))
+				c.Write([]byte(answer))
+				c.Close()
+			})
+			_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: []string{addr}, Timeout: 2 * time.Second})
+			require.Error(t, err)
 		})
-		if _, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: []string{addr}, Timeout: 2 * time.Second}); err == nil {
-			t.Errorf("%s: no error", name)
-		}
 	}
 }
 
@@ -171,21 +164,20 @@ func BenchmarkSnapshot(b *testing.B) {
 	c := dial(b, kafka.Options{Bootstrap: s.Bootstrap()})
 	for b.Loop() {
 		snap, err := c.Snapshot(b.Context())
-		if err != nil || len(snap.Topics) != 2000 || len(snap.Unread) > 0 {
-			b.Fatalf("got %v, want no error, len(snap.Topics) = 2000 and snap.Unread empty", err)
-		}
+		require.NoError(b, err)
+		require.Len(b, snap.Topics, 2000)
+		require.Empty(b, snap.Unread)
 	}
 }
 
 func TestEligibleLeadersThatCannotBeReadAreUnknown(t *testing.T) {
 	s := start(t, topics([]string{"a"}, 1))
-	must(t, s.StopBroker(1))
+	require.NoError(t, s.StopBroker(1))
 	s.InjectFault(sandbox.Fault{Key: kmsg.DescribeTopicPartitions.Int16(), Code: kerr.UnknownServerError.Code})
 	snap, err := connect(t, s).Snapshot(t.Context())
-	must(t, err)
-	if !slices.ContainsFunc(snap.Unread, func(u state.Unread) bool { return u.What == "elr" && u.Name == "a" }) {
-		t.Errorf("unread: %v", snap.Unread)
-	}
+	require.NoError(t, err)
+	assert.True(t, slices.ContainsFunc(snap.Unread, func(u state.Unread) bool { return u.What == "elr" && u.Name == "a" }),
+		"%v", snap.Unread)
 }
 
 // Without Describe on the cluster, ListGroups leaves out groups and returns no error.
@@ -194,32 +186,32 @@ func TestCommittedOffsetsAreUnknownIfGroupsCanBeHidden(t *testing.T) {
 	noRights := func(r kmsg.Response) { r.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations = 0 }
 	s.InjectFault(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Rewrite: noRights})
 	snap := s.Snapshot()
-	must(t, connect(t, s).AddOffsets(t.Context(), snap))
-	if committed := snap.Topics[0].Partitions[0].Offsets.Committed; committed != nil || !snap.IsUnread(state.PartGroups) {
-		t.Errorf("committed offsets: %#v, unread: %v", committed, snap.Unread)
-	}
+	require.NoError(t, connect(t, s).AddOffsets(t.Context(), snap))
+	assert.Nil(t, snap.Topics[0].Partitions[0].Offsets.Committed)
+	assert.True(t, snap.IsUnread(state.PartGroups))
 }
 
 func TestASnapshotKeepsABrokersOwnValuesAndThoseThatPlansNeed(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
-		must(t, n.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, "log.segment.bytes", new("2000000")))
+		require.NoError(t, n.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, "log.segment.bytes",
+			new("2000000")))
 		snap, err := c.Snapshot(t.Context())
-		must(t, err)
+		require.NoError(t, err)
 		own, other := snap.Broker(1).Config, snap.Broker(2).Config
-		if own["log.segment.bytes"].Value != "2000000" || other["log.segment.bytes"].Value != "" || other[state.MinISRConfig].Value == "" {
-			t.Errorf("broker 1 has %v, and broker 2 has %v", own, other)
-		}
+		assert.Equal(t, "2000000", own["log.segment.bytes"].Value)
+		assert.Empty(t, other["log.segment.bytes"].Value)
+		assert.NotEmpty(t, other[state.MinISRConfig].Value)
 	})
 }
 
 func TestTheMinISRIsCappedSinceKafka37(t *testing.T) {
 	for produce, want := range map[int16]bool{9: false, 10: true} {
-		withFaults(t, faults{limitVersion(kmsg.Produce, produce)}, func(t *testing.T, _ networked, c *kafka.Client) {
-			snap, err := c.Metadata(t.Context(), nil)
-			must(t, err)
-			if snap.CapsMinISR() != want {
-				t.Errorf("with version %d of Produce, the min ISR is capped: %t, want %t", produce, snap.CapsMinISR(), want)
-			}
+		t.Run(fmt.Sprintf("produce=%v", produce), func(t *testing.T) {
+			withFaults(t, faults{limitVersion(kmsg.Produce, produce)}, func(t *testing.T, _ networked, c *kafka.Client) {
+				snap, err := c.Metadata(t.Context(), nil)
+				require.NoError(t, err)
+				assert.Equal(t, want, snap.CapsMinISR())
+			})
 		})
 	}
 }
@@ -235,13 +227,16 @@ func TestADeadBrokerIsUnregisteredOnlyIfTheListOfFencedBrokersLacksIt(t *testing
 		"before Kafka 4.0":   {faults: faults{unlisted, limitVersion(kmsg.DescribeCluster, 1)}},
 		"an unreadable list": {faults: faults{refuse(kmsg.DescribeCluster, kerr.UnknownServerError)}, unread: true},
 	} {
-		withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {
-			must(t, n.StopBroker(6))
-			snap, err := client.Metadata(t.Context(), nil)
-			must(t, err)
-			if b := snap.Broker(6); b.Alive || b.Unregistered != c.unregistered || snap.IsUnread(state.PartFencedBrokers) != c.unread {
-				t.Errorf("%s: %+v, unread: %v", name, b, snap.Unread)
-			}
+		t.Run(name, func(t *testing.T) {
+			withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {
+				require.NoError(t, n.StopBroker(6))
+				snap, err := client.Metadata(t.Context(), nil)
+				require.NoError(t, err)
+				b := snap.Broker(6)
+				assert.False(t, b.Alive)
+				assert.Equal(t, c.unregistered, b.Unregistered)
+				assert.Equal(t, c.unread, snap.IsUnread(state.PartFencedBrokers))
+			})
 		})
 	}
 }
@@ -249,9 +244,9 @@ func TestADeadBrokerIsUnregisteredOnlyIfTheListOfFencedBrokersLacksIt(t *testing
 func TestEligibleLeadersAreNotRequestedWhileAllReplicasAreInSync(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
 		_, err := c.Snapshot(t.Context())
-		if sent := n.Requests(kmsg.DescribeTopicPartitions.Int16()); err != nil || len(sent) > 0 {
-			t.Errorf("%v, after %d requests", err, len(sent))
-		}
+		sent := n.Requests(kmsg.DescribeTopicPartitions.Int16())
+		require.NoError(t, err)
+		assert.Empty(t, sent)
 	})
 }
 
@@ -259,9 +254,9 @@ func TestAReadFromALiveBrokerNeedsNoMetadata(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
 		n.ForgetRequests()
 		_, errs, _ := c.LogDirs(t.Context(), []state.BrokerID{3})
-		if sent := n.Requests(metadataKey); errs[0] != nil || len(sent) > 0 {
-			t.Errorf("%v, after %d requests for metadata", errs[0], len(sent))
-		}
+		sent := n.Requests(metadataKey)
+		require.NoError(t, errs[0])
+		assert.Empty(t, sent)
 	})
 }
 
@@ -270,12 +265,12 @@ func TestAMoveThatBeginsWhileTheTopicsAreReadIsListed(t *testing.T) {
 	notYet.Times = 1
 	withFaults(t, faults{notYet}, func(t *testing.T, n networked, c *kafka.Client) {
 		n.StallMove("a", 0)
-		must(t, n.ForeignReassignment("a", 0, 1, 3, 6))
+		require.NoError(t, n.ForeignReassignment("a", 0, 1, 3, 6))
 		snap, err := c.Metadata(t.Context(), nil)
-		must(t, err)
-		if p := snap.Topics[0].Partitions[0]; !slices.Equal(p.Adding, []state.BrokerID{6}) || !slices.Equal(p.Removing, []state.BrokerID{5}) {
-			t.Errorf("got %+v, want Adding = [6] and Removing = [5]", p)
-		}
+		require.NoError(t, err)
+		p := snap.Topics[0].Partitions[0]
+		assert.Equal(t, []state.BrokerID{6}, p.Adding)
+		assert.Equal(t, []state.BrokerID{5}, p.Removing)
 	})
 }
 
@@ -283,7 +278,7 @@ func TestRefreshedMetadataEqualsAFreshReadAndLeavesThePreviousOneAlone(t *testin
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
 		n.StallMove("a", 0)
 		previous, err := c.RefreshMetadata(t.Context(), nil)
-		must(t, err)
+		require.NoError(t, err)
 		for i, change := range []func() error{
 			func() error { return nil },
 			func() error { return n.StopBroker(3) },
@@ -292,19 +287,16 @@ func TestRefreshedMetadataEqualsAFreshReadAndLeavesThePreviousOneAlone(t *testin
 			func() error { return n.ForeignReassignment("a", 0, 5, 3, 1) },
 		} {
 			was := fmt.Sprint(previous.Topics)
-			must(t, change())
+			require.NoError(t, change())
 			got, err := c.RefreshMetadata(t.Context(), previous)
-			must(t, err)
+			require.NoError(t, err)
 			want, err := c.Metadata(t.Context(), nil)
-			must(t, err)
-			if !reflect.DeepEqual(got.Topics, want.Topics) {
-				t.Errorf("after change %d: got %v, want %v", i, got.Topics, want.Topics)
-			}
-			if now := fmt.Sprint(previous.Topics); now != was {
-				t.Errorf("after change %d, the previous result is %s, want %s", i, now, was)
-			}
-			if i == 0 && &got.Topics[0].Partitions[0] != &previous.Topics[0].Partitions[0] {
-				t.Error("an unchanged topic has new partitions, want those of the previous result")
+			require.NoError(t, err)
+			assert.Equal(t, want.Topics, got.Topics, "after change %d", i)
+			assert.Equal(t, was, fmt.Sprint(previous.Topics), "after change %d", i)
+			if i == 0 {
+				assert.Same(t, &previous.Topics[0].Partitions[0], &got.Topics[0].Partitions[0],
+					"an unchanged topic has new partitions, want those of the previous result")
 			}
 			previous = got
 		}
@@ -314,7 +306,9 @@ func TestRefreshedMetadataEqualsAFreshReadAndLeavesThePreviousOneAlone(t *testin
 func TestOnlyTheTopicOfAMoveThatHasJustEndedIsReadAgain(t *testing.T) {
 	during := []int32{1, 3, 5, 6}
 	listed := rewrite(func(r *kmsg.ListPartitionReassignmentsResponse) {
-		moving := kmsg.ListPartitionReassignmentsResponseTopicPartition{Replicas: during, AddingReplicas: []int32{5}, RemovingReplicas: []int32{6}}
+		moving := kmsg.ListPartitionReassignmentsResponseTopicPartition{
+			Replicas: during, AddingReplicas: []int32{5}, RemovingReplicas: []int32{6},
+		}
 		r.Topics = append(r.Topics, kmsg.ListPartitionReassignmentsResponseTopic{Topic: "a"})
 		r.Topics[0].Partitions = append(r.Topics[0].Partitions, moving)
 	})
@@ -330,26 +324,24 @@ func TestOnlyTheTopicOfAMoveThatHasJustEndedIsReadAgain(t *testing.T) {
 	})
 	withFaults(t, faults{listed, lagging}, func(t *testing.T, _ networked, c *kafka.Client) {
 		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "b", Partitions: 1, ReplicationFactor: 1}})
-		must(t, errors.Join(append(errs, err)...))
+		require.NoError(t, errors.Join(append(errs, err)...))
 		snap, err := c.Metadata(t.Context(), nil)
-		must(t, err)
-		if p := snap.Topics[0].Partitions[0]; !p.IsOn([]state.BrokerID{1, 3, 5}) {
-			t.Errorf("got %+v, want the replicas [1 3 5] without a move", p)
-		}
-		if len(topicsRead) != 2 || topicsRead[0] == 1 || topicsRead[1] != 1 {
-			t.Errorf("the answers have %v topics, want all topics and then one", topicsRead)
-		}
+		require.NoError(t, err)
+		p := snap.Topics[0].Partitions[0]
+		assert.True(t, p.IsOn([]state.BrokerID{1, 3, 5}), "want the replicas [1 3 5] without a move: %+v", p)
+		require.Len(t, topicsRead, 2)
+		require.NotEqual(t, 1, topicsRead[0])
+		assert.Equal(t, 1, topicsRead[1], "want all topics and then one")
 	})
 }
 
 func TestEligibleLeadersAreUnknownIfTheirRequestIsRefused(t *testing.T) {
 	withFaults(t, faults{closeAt(kmsg.DescribeTopicPartitions)}, func(t *testing.T, n networked, c *kafka.Client) {
-		must(t, n.StopBroker(6))
+		require.NoError(t, n.StopBroker(6))
 		snap, err := c.Snapshot(t.Context())
-		must(t, err)
-		if _, isUnread := snap.FindUnread(state.PartELR, "a"); !isUnread {
-			t.Errorf("unread: %v", snap.Unread)
-		}
+		require.NoError(t, err)
+		_, isUnread := snap.FindUnread(state.PartELR, "a")
+		assert.True(t, isUnread)
 	})
 }
 
@@ -357,15 +349,17 @@ func TestMetadataFailsIfAPartGetsNoAnswerButNotIfItIsRefused(t *testing.T) {
 	for key, part := range map[kmsg.Key]state.Part{
 		kmsg.ListPartitionReassignments: state.PartReassignments, kmsg.DescribeCluster: state.PartFencedBrokers,
 	} {
-		withFaults(t, faults{hang(key)}, func(t *testing.T, _ networked, c *kafka.Client) {
-			if _, err := c.Metadata(t.Context(), nil); state.CauseOf(err) != state.CauseTimeout {
-				t.Errorf("%s gets no answer: %v", key.Name(), err)
-			}
-		})
-		withFaults(t, faults{refuse(key, kerr.ClusterAuthorizationFailed)}, func(t *testing.T, _ networked, c *kafka.Client) {
-			if snap, err := c.Metadata(t.Context(), nil); err != nil || !snap.IsUnread(part) {
-				t.Errorf("%s is refused: %v, %v", key.Name(), snap, err)
-			}
+		t.Run(key.Name(), func(t *testing.T) {
+			withFaults(t, faults{hang(key)}, func(t *testing.T, _ networked, c *kafka.Client) {
+				_, err := c.Metadata(t.Context(), nil)
+				assert.Equal(t, state.CauseTimeout, state.CauseOf(err))
+			})
+			withFaults(t, faults{refuse(key, kerr.ClusterAuthorizationFailed)},
+				func(t *testing.T, _ networked, c *kafka.Client) {
+					snap, err := c.Metadata(t.Context(), nil)
+					require.NoError(t, err)
+					assert.True(t, snap.IsUnread(part), "%v", snap)
+				})
 		})
 	}
 }
@@ -375,18 +369,16 @@ func TestMetadataThatIsCancelledDuringItsLastRequestIsAnError(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		time.AfterFunc(time.Second, cancel)
-		if _, err := c.Metadata(ctx, nil); !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v, want the error %v", err, context.Canceled)
-		}
+		_, err := c.Metadata(ctx, nil)
+		require.ErrorIs(t, err, context.Canceled)
 	})
 }
 
 func TestMetadataThatContradictsItselfIsAnError(t *testing.T) {
 	twice := rewrite(func(r *kmsg.MetadataResponse) { r.Topics = slices.Concat(r.Topics, r.Topics) })
 	withFaults(t, faults{twice}, func(t *testing.T, _ networked, c *kafka.Client) {
-		if _, err := c.Metadata(t.Context(), nil); err == nil || !strings.Contains(err.Error(), `contradict each other: topic "a" is listed twice`) {
-			t.Errorf("got %v, want an error and %q in the error", err, `contradict each other: topic "a" is listed twice`)
-		}
+		_, err := c.Metadata(t.Context(), nil)
+		require.ErrorContains(t, err, `contradict each other: topic "a" is listed twice`)
 	})
 }
 
@@ -400,9 +392,9 @@ func TestNoMoveIsInferredIfTheClusterListsItsMoves(t *testing.T) {
 	})
 	withFaults(t, faults{staleISR}, func(t *testing.T, _ networked, c *kafka.Client) {
 		snap, err := c.Metadata(t.Context(), nil)
-		must(t, err)
-		if p := snap.Topics[0].Partitions[0]; len(p.Removing) > 0 || !slices.Equal(p.Replicas, []state.BrokerID{1, 3, 5}) {
-			t.Errorf("got %+v, want Removing empty and Replicas = [1 3 5]", p)
-		}
+		require.NoError(t, err)
+		p := snap.Topics[0].Partitions[0]
+		assert.Empty(t, p.Removing)
+		assert.Equal(t, []state.BrokerID{1, 3, 5}, p.Replicas)
 	})
 }

@@ -1,11 +1,13 @@
 package kafka_test
 
 import (
+	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -42,32 +44,45 @@ func TestARightIsMissingOnlyIfTheClusterSaysSo(t *testing.T) {
 		missing []state.Right
 		fails   bool
 	}{
-		"all rights":              {faults: faults{allowOnCluster(kmsg.ACLOperationAlter), onTopics(1 << kmsg.ACLOperationDelete)}},
-		"no rights":               {faults: faults{allowOnCluster(), onTopics(0), noCreation}, missing: []state.Right{alter, create, remove}},
-		"Create on the cluster":   {faults: faults{allowOnCluster(kmsg.ACLOperationCreate), noCreation}, missing: []state.Right{alter}},
-		"rights are not reported": {faults: faults{closeAt(kmsg.DescribeCluster), onTopics(math.MinInt32), noCreation}, missing: []state.Right{create}},
+		"all rights": {
+			faults: faults{allowOnCluster(kmsg.ACLOperationAlter), onTopics(1 << kmsg.ACLOperationDelete)},
+		},
+		"no rights": {
+			faults: faults{allowOnCluster(), onTopics(0), noCreation}, missing: []state.Right{alter, create, remove},
+		},
+		"Create on the cluster": {
+			faults: faults{allowOnCluster(kmsg.ACLOperationCreate), noCreation}, missing: []state.Right{alter},
+		},
+		"rights are not reported": {
+			faults: faults{closeAt(kmsg.DescribeCluster), onTopics(math.MinInt32), noCreation}, missing: []state.Right{create},
+		},
 		"validation is refused":   {faults: faults{allowOnCluster(kmsg.ACLOperationAlter), closeAt(kmsg.CreateTopics)}},
 		"no answer about rights":  {faults: faults{hang(kmsg.DescribeCluster)}, fails: true},
 		"an error about rights":   {faults: faults{refuse(kmsg.DescribeCluster, kerr.UnknownServerError)}, fails: true},
 		"no answer to validation": {faults: faults{allowOnCluster(), hang(kmsg.CreateTopics)}, fails: true},
 	} {
-		withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {
-			missing, err := client.MissingRights(t.Context(), []state.Right{alter, create, remove})
-			if !slices.Equal(missing, c.missing) || (err != nil) != c.fails || len(n.Writes()) > 0 {
-				t.Errorf("%s: %v, %v, after %d writes", name, missing, err, len(n.Writes()))
-			}
+		t.Run(name, func(t *testing.T) {
+			withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {
+				missing, err := client.MissingRights(t.Context(), []state.Right{alter, create, remove})
+				assert.Equal(t, c.missing, missing)
+				assert.Equal(t, c.fails, err != nil, "%v", err)
+				assert.Empty(t, n.Writes())
+			})
 		})
 	}
 }
 
 func TestWithoutLogDirsTheListOfTopicsIsCompleteOnlyIfAnyTopicCanBeDescribed(t *testing.T) {
-	for code, want := range map[*kerr.Error]bool{kerr.UnknownTopicOrPartition: false, kerr.TopicAuthorizationFailed: true} {
-		withFaults(t, faults{refuse(kmsg.DescribeLogDirs, kerr.ClusterAuthorizationFailed), failNamedTopics(code)}, func(t *testing.T, _ networked, c *kafka.Client) {
-			snap, err := c.Snapshot(t.Context())
-			must(t, err)
-			if snap.IsUnread(state.PartTopicList) != want {
-				t.Errorf("%s: got %v, want snap.IsUnread(state.PartTopicList) = %v", code.Message, snap.Unread, want)
-			}
+	for code, want := range map[*kerr.Error]bool{
+		kerr.UnknownTopicOrPartition: false, kerr.TopicAuthorizationFailed: true,
+	} {
+		t.Run(fmt.Sprint(code), func(t *testing.T) {
+			withFaults(t, faults{refuse(kmsg.DescribeLogDirs, kerr.ClusterAuthorizationFailed), failNamedTopics(code)},
+				func(t *testing.T, _ networked, c *kafka.Client) {
+					snap, err := c.Snapshot(t.Context())
+					require.NoError(t, err)
+					assert.Equal(t, want, snap.IsUnread(state.PartTopicList))
+				})
 		})
 	}
 }
@@ -75,11 +90,9 @@ func TestWithoutLogDirsTheListOfTopicsIsCompleteOnlyIfAnyTopicCanBeDescribed(t *
 func TestARightOnTheClusterIsNotLookedUpAsATopic(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
 		_, err := c.MissingRights(t.Context(), []state.Right{{Operation: state.OpAlter}})
-		must(t, err)
+		require.NoError(t, err)
 		for _, r := range n.Requests(metadataKey) {
-			if asked := r.Message.(*kmsg.MetadataRequest).Topics; len(asked) > 0 {
-				t.Errorf("it asks for %d topics", len(asked))
-			}
+			assert.Empty(t, r.Message.(*kmsg.MetadataRequest).Topics)
 		}
 	})
 }
@@ -88,37 +101,40 @@ func TestAClusterThatLeavesOutAnUnknownTopicHidesNothing(t *testing.T) {
 	leftOut := rewrite(func(r *kmsg.MetadataResponse) { r.Topics = nil })
 	leftOut.Only = func(r kmsg.Request) bool { return !asksForAllTopics(r) }
 	withFaults(t, faults{lack(kmsg.DescribeLogDirs), leftOut}, func(t *testing.T, _ networked, c *kafka.Client) {
-		if snap, err := c.Snapshot(t.Context()); err != nil || snap.IsUnread(state.PartTopicList) {
-			t.Errorf("got %+v, %v, want no error and snap.IsUnread(state.PartTopicList) = false", snap, err)
-		}
+		snap, err := c.Snapshot(t.Context())
+		require.NoError(t, err)
+		assert.False(t, snap.IsUnread(state.PartTopicList), "%+v", snap)
 	})
 }
 
 func TestTheACLsComeWithThePrincipalThatHasReadThem(t *testing.T) {
 	simulate(t, nil, func(t *testing.T, _ *sandbox.Sandbox, c *kafka.Client) {
-		if access, err := c.Access(t.Context()); err != nil || !slices.Equal(access.Reader, []string{"User:ANONYMOUS"}) {
-			t.Errorf("got %+v, %v, want no error and access.Reader = %+v", access, err, []string{"User:ANONYMOUS"})
-		}
+		access, err := c.Access(t.Context())
+		require.NoError(t, err)
+		assert.Equal(t, []string{"User:ANONYMOUS"}, access.Reader)
 	})
 }
 
 func TestTheReplicasOfABrokerWithAHiddenTopicAreUnread(t *testing.T) {
 	leftOut := rewrite(func(r *kmsg.MetadataResponse) { r.Topics = nil })
 	leftOut.Only = asksForAllTopics
-	withFaults(t, faults{leftOut, failNamedTopics(kerr.TopicAuthorizationFailed)}, func(t *testing.T, _ networked, c *kafka.Client) {
-		snap, err := c.Snapshot(t.Context())
-		must(t, err)
-		if u, _ := snap.FindUnread(state.PartReplicas, "1"); u.Cause != state.CauseUnauthorized || !strings.HasSuffix(u.Reason, "describe: a") {
-			t.Errorf("unread: %+v", snap.Unread)
-		}
-	})
+	withFaults(t, faults{leftOut, failNamedTopics(kerr.TopicAuthorizationFailed)},
+		func(t *testing.T, _ networked, c *kafka.Client) {
+			snap, err := c.Snapshot(t.Context())
+			require.NoError(t, err)
+			u, _ := snap.FindUnread(state.PartReplicas, "1")
+			assert.Equal(t, state.CauseUnauthorized, u.Cause)
+			assert.Regexp(t, "describe: a$", u.Reason)
+		})
 }
 
 func TestWithoutDescribeOnTheClusterNoHiddenRightIsDemanded(t *testing.T) {
 	withFaults(t, faults{allowOnCluster()}, func(t *testing.T, _ networked, c *kafka.Client) {
-		missing, err := c.MissingRights(t.Context(), []state.Right{{Operation: state.OpAlterConfigs}, {Operation: state.OpDescribeConfigs}})
-		if want := []state.Right{{Operation: state.OpDescribe}}; err != nil || !slices.Equal(missing, want) {
-			t.Errorf("missing rights = %v, %v; want %v", missing, err, want)
-		}
+		missing, err := c.MissingRights(t.Context(), []state.Right{
+			{Operation: state.OpAlterConfigs},
+			{Operation: state.OpDescribeConfigs},
+		})
+		require.NoError(t, err)
+		assert.Equal(t, []state.Right{{Operation: state.OpDescribe}}, missing)
 	})
 }

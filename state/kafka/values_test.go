@@ -4,7 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,7 +15,9 @@ import (
 )
 
 func setValue(kind *state.ValueKind, name, key, value string) state.AlterValues {
-	return state.AlterValues{Entity: state.Entity{Block: kind.Block, Name: name}, Changes: []state.ConfigChange{{Name: key, Value: &value}}}
+	return state.AlterValues{
+		Entity: state.Entity{Block: kind.Block, Name: name}, Changes: []state.ConfigChange{{Name: key, Value: &value}},
+	}
 }
 
 func TestValuesAreReadAsTheyWereWrittenWithoutThoseOfVendors(t *testing.T) {
@@ -32,24 +35,26 @@ func TestValuesAreReadAsTheyWereWrittenWithoutThoseOfVendors(t *testing.T) {
 			setValue(state.BrokerDefaults, "", "log.retention.ms", "5000"),
 		})
 		var snap state.Snapshot
-		must(t, errors.Join(err, errors.Join(errs...), c.AddValues(t.Context(), &snap, state.ValueKinds)))
+		require.NoError(t, errors.Join(err, errors.Join(errs...), c.AddValues(t.Context(), &snap, state.ValueKinds)))
 		want := map[string]*state.ValueSet{
-			state.Quotas.Block:         {Entities: map[string]map[string]string{"User:app/client_id:*": {"producer_byte_rate": "1000"}}},
-			state.BrokerDefaults.Block: {Entities: map[string]map[string]string{"": {"log.retention.ms": "5000", state.MinISRConfig: "1"}}},
+			state.Quotas.Block: {
+				Entities: map[string]map[string]string{"User:app/client_id:*": {"producer_byte_rate": "1000"}},
+			},
+			state.BrokerDefaults.Block: {
+				Entities: map[string]map[string]string{"": {"log.retention.ms": "5000", state.MinISRConfig: "1"}},
+			},
 		}
-		if diff := cmp.Diff(want, snap.Values); diff != "" {
-			t.Error(diff)
-		}
+		assert.Equal(t, want, snap.Values)
 	})
 }
 
 func TestQuotasAreNotOfferedIfTheyCannotBeWritten(t *testing.T) {
 	withFaults(t, faults{lack(kmsg.AlterClientQuotas)}, func(t *testing.T, _ networked, c *kafka.Client) {
 		var snap state.Snapshot
-		must(t, c.AddValues(t.Context(), &snap, state.ValueKinds))
-		if quotas := snap.Values[state.Quotas.Block]; !quotas.NotOffered || !snap.Values[state.BrokerDefaults.Block].IsKnown() {
-			t.Errorf("got %+v, want no quotas on offer, but known broker defaults", quotas)
-		}
+		require.NoError(t, c.AddValues(t.Context(), &snap, state.ValueKinds))
+		quotas := snap.Values[state.Quotas.Block]
+		assert.True(t, quotas.NotOffered)
+		assert.True(t, snap.Values[state.BrokerDefaults.Block].IsKnown())
 	})
 }
 
@@ -63,18 +68,19 @@ func TestValidationTellsARefusalFromNoAnswerAndWritesNothing(t *testing.T) {
 		"no right":  {fault: func(key kmsg.Key) sandbox.Fault { return refuse(key, kerr.ClusterAuthorizationFailed) }},
 		"no answer": {fault: hang, noAnswer: true},
 	} {
-		withFaults(t, faults{c.fault(kmsg.CreateTopics), c.fault(kmsg.IncrementalAlterConfigs)}, func(t *testing.T, n networked, client *kafka.Client) {
-			ofTopics, err := client.Refusals(t.Context(), kafka.Trial{Topics: []state.NewTopic{newTopic("b")}})
-			if (len(ofTopics) > 0) != c.refused || (err != nil) != c.noAnswer {
-				t.Errorf("%s: a topic: %v, %v", name, ofTopics, err)
-			}
-			ofValues, err := client.ValueRefusals(t.Context(), []state.AlterValues{setValue(state.BrokerDefaults, "", "log.retention.ms", "5000")})
-			if (len(ofValues) > 0) != c.refused || (err != nil) != c.noAnswer {
-				t.Errorf("%s: a default: %v, %v", name, ofValues, err)
-			}
-			if writes := n.Writes(); len(writes) > 0 {
-				t.Errorf("%s: got %+v, want none", name, writes)
-			}
+		t.Run(name, func(t *testing.T) {
+			withFaults(t, faults{c.fault(kmsg.CreateTopics), c.fault(kmsg.IncrementalAlterConfigs)},
+				func(t *testing.T, n networked, client *kafka.Client) {
+					ofTopics, err := client.Refusals(t.Context(), kafka.Trial{Topics: []state.NewTopic{newTopic("b")}})
+					assert.Equal(t, c.refused, len(ofTopics) > 0, "%v", ofTopics)
+					assert.Equal(t, c.noAnswer, err != nil, "%v", err)
+					ofValues, err := client.ValueRefusals(t.Context(), []state.AlterValues{
+						setValue(state.BrokerDefaults, "", "log.retention.ms", "5000"),
+					})
+					assert.Equal(t, c.refused, len(ofValues) > 0, "%v", ofValues)
+					assert.Equal(t, c.noAnswer, err != nil, "%v", err)
+					assert.Empty(t, n.Writes())
+				})
 		})
 	}
 }
@@ -88,25 +94,34 @@ func TestAValidationWhoseAnswerIsLostIsRepeated(t *testing.T) {
 			Changes:  []state.ConfigChange{{Name: "retention.ms", Value: new("5000")}},
 		}}},
 	} {
-		withFaults(t, faults{{Key: key.Int16(), NoAnswer: true, Times: 1}}, func(t *testing.T, n networked, c *kafka.Client) {
-			if refusals, err := c.Refusals(t.Context(), trial); err != nil || len(refusals) > 0 || len(n.Writes()) > 0 {
-				t.Errorf("%s: %v, %v, after %d writes", key.Name(), refusals, err, len(n.Writes()))
-			}
+		t.Run(key.Name(), func(t *testing.T) {
+			withFaults(t, faults{{Key: key.Int16(), NoAnswer: true, Times: 1}},
+				func(t *testing.T, n networked, c *kafka.Client) {
+					refusals, err := c.Refusals(t.Context(), trial)
+					require.NoError(t, err)
+					assert.Empty(t, refusals)
+					assert.Empty(t, n.Writes())
+				})
 		})
 	}
-	withFaults(t, faults{{Key: kmsg.AlterClientQuotas.Int16(), NoAnswer: true, Times: 1}}, func(t *testing.T, _ networked, c *kafka.Client) {
-		_, err := c.ValueRefusals(t.Context(), []state.AlterValues{setValue(state.Quotas, "User:app", "producer_byte_rate", "1000")})
-		must(t, err)
-	})
+	withFaults(t, faults{{Key: kmsg.AlterClientQuotas.Int16(), NoAnswer: true, Times: 1}},
+		func(t *testing.T, _ networked, c *kafka.Client) {
+			_, err := c.ValueRefusals(t.Context(), []state.AlterValues{
+				setValue(state.Quotas, "User:app", "producer_byte_rate", "1000"),
+			})
+			require.NoError(t, err)
+		})
 }
 
 func TestAValueThatTheAnswerLeavesOutMayHaveBeenChanged(t *testing.T) {
 	leftOut := rewrite(func(r *kmsg.AlterClientQuotasResponse) { r.Entries = nil })
 	withFaults(t, faults{leftOut}, func(t *testing.T, _ networked, c *kafka.Client) {
-		errs, err := c.AlterValues(t.Context(), []state.AlterValues{setValue(state.Quotas, "User:app", "producer_byte_rate", "1000")})
-		want := "the answer to the change of " + state.Quotas.Noun + " does not mention User:app: it may have been carried out"
-		if err != nil || errs[0] == nil || errs[0].Error() != want {
-			t.Errorf("got %v, %v, want no error, errs[0] other than nil and errs[0] = %v", errs, err, want)
-		}
+		errs, err := c.AlterValues(t.Context(), []state.AlterValues{
+			setValue(state.Quotas, "User:app", "producer_byte_rate", "1000"),
+		})
+		want := "the answer to the change of " + state.Quotas.Noun +
+			" does not mention User:app: it may have been carried out"
+		require.NoError(t, err)
+		require.EqualError(t, errs[0], want)
 	})
 }

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -23,22 +25,24 @@ func newTopic(name string) state.NewTopic {
 
 func TestAWriteWithoutAnAnswerIsNotRepeated(t *testing.T) {
 	for name, order := range map[string]func(*sandbox.Sandbox){
-		"carried out": func(s *sandbox.Sandbox) { s.InjectFault(sandbox.Fault{Key: createTopicsKey, NoAnswer: true, Times: 1}) },
+		"carried out": func(s *sandbox.Sandbox) {
+			s.InjectFault(sandbox.Fault{Key: createTopicsKey, NoAnswer: true, Times: 1})
+		},
 		"not carried out": func(s *sandbox.Sandbox) {
 			s.InjectFault(sandbox.Fault{Key: createTopicsKey, NoRequest: true, Times: 1})
 		},
 	} {
-		s := start(t, nil)
-		c := connect(t, s)
-		order(s)
-		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")})
-		var uncertain *kafka.UncertainError
-		if !errors.As(err, &uncertain) || uncertain.Request != "CreateTopics" || errs[0] == nil {
-			t.Errorf("%s: got %v %v, want an uncertain CreateTopics, also for its item", name, errs, err)
-		}
-		if n := len(s.Requests(createTopicsKey)); n != 1 {
-			t.Errorf("%s: it was sent %d times, want once", name, n)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := start(t, nil)
+			c := connect(t, s)
+			order(s)
+			errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")})
+			var uncertain *kafka.UncertainError
+			require.ErrorAs(t, err, &uncertain)
+			assert.Equal(t, "CreateTopics", uncertain.Request)
+			require.Error(t, errs[0])
+			assert.Len(t, s.Requests(createTopicsKey), 1)
+		})
 	}
 }
 
@@ -46,26 +50,21 @@ func TestAWriteGoesToTheController(t *testing.T) {
 	s := start(t, nil)
 	c := connect(t, s)
 	s.InjectFault(sandbox.Fault{Key: createTopicsKey, Code: kerr.NotController.Code, Times: 2})
-	if errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")}); err != nil || errs[0] != nil {
-		t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
-	}
-	if n := len(s.Requests(createTopicsKey)); n != 3 {
-		t.Errorf("it was sent %d times, want 3", n)
-	}
+	errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")})
+	require.NoError(t, err)
+	require.NoError(t, errs[0])
+	assert.Len(t, s.Requests(createTopicsKey), 3)
 }
 
 func TestAWriteGoesToABrokerThatCanBeReached(t *testing.T) {
 	s := start(t, nil)
 	c := connect(t, s)
 	for id := state.BrokerID(1); id <= 5; id++ {
-		if err := s.KillBroker(id); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.KillBroker(id))
 	}
 	errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "a", Assignments: [][]state.BrokerID{{6}}}})
-	if err != nil || errs[0] != nil {
-		t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, errs[0])
 }
 
 func TestAQuotaIsWaitedFor(t *testing.T) {
@@ -74,13 +73,11 @@ func TestAQuotaIsWaitedFor(t *testing.T) {
 	s.InjectFault(sandbox.Fault{Key: createTopicsKey, Throttle: 300 * time.Millisecond, Times: 1})
 	began := time.Now()
 	for _, name := range []string{"a", "b"} {
-		if errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic(name)}); err != nil || errs[0] != nil {
-			t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
-		}
+		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic(name)})
+		require.NoError(t, err)
+		require.NoError(t, errs[0])
 	}
-	if took := time.Since(began); took < 300*time.Millisecond {
-		t.Errorf("a throttle of 300 ms was waited for %v", took)
-	}
+	assert.GreaterOrEqual(t, time.Since(began), 300*time.Millisecond)
 }
 
 func TestItemsHaveTheirOwnErrors(t *testing.T) {
@@ -91,10 +88,11 @@ func TestItemsHaveTheirOwnErrors(t *testing.T) {
 		{TopicPartition: tp(0), Replicas: []state.BrokerID{5, 3, 1}}, {TopicPartition: tp(9), Replicas: []state.BrokerID{1}},
 		{TopicPartition: tp(0), Replicas: []state.BrokerID{1, 3, 5}}, {TopicPartition: tp(1)},
 	})
-	if err != nil || errs[0] != nil || !errors.Is(errs[1], kerr.UnknownTopicOrPartition) || !errors.Is(errs[2], kerr.InvalidRequest) || !errors.Is(errs[3], kerr.NoReassignmentInProgress) {
-		t.Errorf("got %v %v, want no error, errs[0] = nil, the error %v, the error %v and the error %v",
-			errs, err, kerr.UnknownTopicOrPartition, kerr.InvalidRequest, kerr.NoReassignmentInProgress)
-	}
+	require.NoError(t, err)
+	require.NoError(t, errs[0])
+	require.ErrorIs(t, errs[1], kerr.UnknownTopicOrPartition)
+	require.ErrorIs(t, errs[2], kerr.InvalidRequest)
+	require.ErrorIs(t, errs[3], kerr.NoReassignmentInProgress)
 }
 
 func TestValuesThatKafkaWouldLoseAreNotSent(t *testing.T) {
@@ -102,18 +100,22 @@ func TestValuesThatKafkaWouldLoseAreNotSent(t *testing.T) {
 	c := connect(t, s)
 	res := state.ConfigResource{Type: state.TopicResource, Name: "a"}
 	for _, value := range []string{"", strings.Repeat("x", 32768)} {
-		errs, err := c.AlterConfigs(t.Context(), []state.AlterConfigs{{Resource: res, Changes: []state.ConfigChange{{Name: "follower.replication.throttled.replicas", Value: &value}}}})
-		if err != nil || !errors.Is(errs[0], kerr.InvalidRequest) {
-			t.Errorf("%d bytes: %v %v", len(value), errs, err)
-		}
+		errs, err := c.AlterConfigs(t.Context(), []state.AlterConfigs{
+			{Resource: res, Changes: []state.ConfigChange{{Name: "follower.replication.throttled.replicas", Value: &value}}},
+		})
+		require.NoError(t, err, "%d bytes", len(value))
+		require.ErrorIs(t, errs[0], kerr.InvalidRequest, "%d bytes", len(value))
 	}
-	errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "b", Assignments: [][]state.BrokerID{{1}}, Config: map[string]string{"cleanup.policy": strings.Repeat("x", 70000)}}})
-	if err != nil || errs[0] == nil {
-		t.Errorf("got %v %v, want no error and errs[0] other than nil", errs, err)
-	}
-	if n := len(s.Requests(createTopicsKey, alterConfigsKey)); n != 0 {
-		t.Errorf("%d requests were sent", n)
-	}
+	errs, err := c.CreateTopics(t.Context(), []state.NewTopic{
+		{
+			Name:        "b",
+			Assignments: [][]state.BrokerID{{1}},
+			Config:      map[string]string{"cleanup.policy": strings.Repeat("x", 70000)},
+		},
+	})
+	require.NoError(t, err)
+	require.Error(t, errs[0])
+	assert.Empty(t, s.Requests(createTopicsKey, alterConfigsKey))
 }
 
 func TestManyItemsGoInSeveralRequests(t *testing.T) {
@@ -121,21 +123,18 @@ func TestManyItemsGoInSeveralRequests(t *testing.T) {
 	c := connect(t, s)
 	var moves []state.Reassignment
 	for n := range int32(2500) {
-		moves = append(moves, state.Reassignment{TopicPartition: state.TopicPartition{Topic: "a", Partition: n}, Replicas: []state.BrokerID{1}})
+		moves = append(moves, state.Reassignment{
+			TopicPartition: state.TopicPartition{Topic: "a", Partition: n}, Replicas: []state.BrokerID{1},
+		})
 	}
 	moves[2499].Partition = 9999
 	errs, err := c.Reassign(t.Context(), moves)
-	if err != nil || !errors.Is(errs[2499], kerr.UnknownTopicOrPartition) {
-		t.Fatalf("got %v, %v, want no error and the error %v", err, errs[2499], kerr.UnknownTopicOrPartition)
-	}
+	require.NoError(t, err)
+	require.ErrorIs(t, errs[2499], kerr.UnknownTopicOrPartition)
 	for i, err := range errs[:2499] {
-		if err != nil {
-			t.Fatal(i, err)
-		}
+		require.NoError(t, err, "item %d", i)
 	}
-	if n := len(s.Requests(reassignKey)); n != 3 {
-		t.Errorf("it took %d requests, want 3", n)
-	}
+	assert.Len(t, s.Requests(reassignKey), 3)
 }
 
 func TestAfterARequestWithoutAnswerNothingMoreIsSent(t *testing.T) {
@@ -149,59 +148,60 @@ func TestAfterARequestWithoutAnswerNothingMoreIsSent(t *testing.T) {
 	}
 	errs, err := c.CreateTopics(t.Context(), many)
 	var uncertain *kafka.UncertainError
-	if !errors.As(err, &uncertain) || errs[999] != nil || !errors.As(errs[1000], &uncertain) || errs[2499] == nil {
-		t.Errorf("got %v; %v; %v; %v, want 1,000 items done, and the rest failed after an uncertain request",
-			err, errs[999], errs[1000], errs[2499])
-	}
-	if n := len(s.Requests(createTopicsKey)); n != 2 {
-		t.Errorf("%d requests were sent, want 2", n)
-	}
+	require.ErrorAs(t, err, &uncertain)
+	require.NoError(t, errs[999])
+	require.ErrorAs(t, errs[1000], &uncertain)
+	require.Error(t, errs[2499], "an item after the uncertain request")
+	assert.Len(t, s.Requests(createTopicsKey), 2)
 }
 
 func TestAWriteIsUncertainOnlyIfItWasSent(t *testing.T) {
 	withFaults(t, faults{lack(kmsg.CreateTopics)}, func(t *testing.T, _ networked, c *kafka.Client) {
 		_, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
-		if !errors.Is(err, kerr.UnsupportedVersion) || errors.As(err, new(*kafka.UncertainError)) {
-			t.Errorf("an unknown request: %v", err)
-		}
+		require.ErrorIs(t, err, kerr.UnsupportedVersion, "an unknown request")
+		require.NotErrorAs(t, err, new(*kafka.UncertainError), "an unknown request")
 	})
 	withFaults(t, faults{hang(kmsg.CreateTopics)}, func(t *testing.T, _ networked, c *kafka.Client) {
 		time.AfterFunc(time.Second, func() { c.Close() })
-		if _, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")}); !errors.As(err, new(*kafka.UncertainError)) {
-			t.Errorf("a client that is closed meanwhile: %v", err)
-		}
+		_, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
+		require.ErrorAs(t, err, new(*kafka.UncertainError), "a client that is closed meanwhile")
 	})
 }
 
 func TestAWriteIsRepeatedWhileTheMetadataNamesNoController(t *testing.T) {
 	once := refuse(kmsg.CreateTopics, kerr.NotController)
 	once.Times = 1
-	withFaults(t, faults{once, rewrite(func(r *kmsg.MetadataResponse) { r.ControllerID = -1 })}, func(t *testing.T, _ networked, c *kafka.Client) {
-		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
-		must(t, errors.Join(err, errs[0]))
-	})
+	withFaults(t, faults{once, rewrite(func(r *kmsg.MetadataResponse) { r.ControllerID = -1 })},
+		func(t *testing.T, _ networked, c *kafka.Client) {
+			errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
+			require.NoError(t, errors.Join(err, errs[0]))
+		})
 }
 
 func TestAWriteForOneBrokerGoesToNoOther(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
-		must(t, n.StopBroker(3))
+		require.NoError(t, n.StopBroker(3))
 		change := []state.ConfigChange{{Name: state.LeaderRate, Value: new("1000")}}
-		errs, _ := c.AlterConfigs(t.Context(), []state.AlterConfigs{{Resource: state.ConfigResource{Type: state.BrokerResource, Name: "3"}, Changes: change}})
-		if state.CauseOf(errs[0]) != state.CauseDown || len(n.Writes()) > 0 {
-			t.Errorf("%v, after %d writes", errs[0], len(n.Writes()))
-		}
+		errs, _ := c.AlterConfigs(t.Context(), []state.AlterConfigs{
+			{Resource: state.ConfigResource{Type: state.BrokerResource, Name: "3"}, Changes: change},
+		})
+		assert.Equal(t, state.CauseDown, state.CauseOf(errs[0]))
+		assert.Empty(t, n.Writes())
 	})
 }
 
 func TestAWriteGoesToTheNamedControllerUnlessItCannotBeReached(t *testing.T) {
 	for outage, toController := range map[sandbox.Outage]bool{sandbox.NoOutage: true, sandbox.Refused: false} {
-		withFaults(t, faults{rewrite(func(r *kmsg.MetadataResponse) { r.ControllerID = 3 })}, func(t *testing.T, n networked, c *kafka.Client) {
-			n.network.Fail(n.address(3), outage)
-			errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
-			must(t, errors.Join(err, errs[0]))
-			if writes := n.Writes(); len(writes) != 1 || (writes[0].Broker == 3) != toController {
-				t.Errorf("with outage %d, the writes are %+v; want one, sent to the controller: %t", outage, writes, toController)
-			}
+		t.Run(fmt.Sprintf("outage=%v", outage), func(t *testing.T) {
+			withFaults(t, faults{rewrite(func(r *kmsg.MetadataResponse) { r.ControllerID = 3 })},
+				func(t *testing.T, n networked, c *kafka.Client) {
+					n.network.Fail(n.address(3), outage)
+					errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
+					require.NoError(t, errors.Join(err, errs[0]))
+					writes := n.Writes()
+					require.Len(t, writes, 1)
+					assert.Equal(t, toController, writes[0].Broker == 3, "it went to broker %d", writes[0].Broker)
+				})
 		})
 	}
 }
@@ -220,7 +220,7 @@ func TestAWriteSurvivesMetadataThatBrieflyLeavesOutItsBroker(t *testing.T) {
 		_, without := c.Metadata(t.Context(), []string{})
 		undo()
 		_, with := c.Metadata(t.Context(), []string{})
-		must(t, errors.Join(without, with, <-written))
+		require.NoError(t, errors.Join(without, with, <-written))
 	})
 }
 
@@ -228,9 +228,8 @@ func TestADeadlineBetweenTwoAttemptsKeepsTheRefusal(t *testing.T) {
 	withFaults(t, faults{refuse(kmsg.CreateTopics, kerr.NotController)}, func(t *testing.T, _ networked, c *kafka.Client) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if errs, _ := c.CreateTopics(ctx, []state.NewTopic{newTopic("b")}); !errors.Is(errs[0], kerr.NotController) {
-			t.Errorf("got %v, want the error %v", errs[0], kerr.NotController)
-		}
+		errs, _ := c.CreateTopics(ctx, []state.NewTopic{newTopic("b")})
+		require.ErrorIs(t, errs[0], kerr.NotController)
 	})
 }
 
@@ -241,8 +240,7 @@ func TestAWriteThatReachesNoBrokerNamesTheFailureOfTheController(t *testing.T) {
 			n.network.Fail(address, sandbox.Refused)
 		}
 		_, err := dial(t, n.options).CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
-		if err == nil || !strings.HasPrefix(err.Error(), "CreateTopics was not sent: broker 4 at "+n.address(4)) {
-			t.Errorf("got %v, want an error and %q at the start of the error", err, "CreateTopics was not sent: broker 4 at "+n.address(4))
-		}
+		require.Error(t, err)
+		assert.True(t, strings.HasPrefix(err.Error(), "CreateTopics was not sent: broker 4 at "+n.address(4)), "%v", err)
 	})
 }

@@ -2,7 +2,6 @@ package sandbox_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,34 +29,30 @@ func (l *lab) produce(topic string, p int32, n, bytes int) {
 		value := fmt.Appendf(make([]byte, 0, bytes), "%d-%d ", p, i)
 		records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: value[:max(len(value), bytes)]})
 	}
-	if err := client.ProduceSync(l.Context(), records...).FirstErr(); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, client.ProduceSync(l.Context(), records...).FirstErr())
 }
 
 func TestProducedRecordsCanBeReadAndUseDiskSpace(t *testing.T) {
 	l := newLab(t)
-	if code, text := l.tryCreate("t", ids(1, 2), ids(3, 4)); code != 0 {
-		t.Fatalf("got %v, %v, want code = 0", code, text)
-	}
+	code, text := l.tryCreate("t", ids(1, 2), ids(3, 4))
+	require.Zero(t, code, text)
 	l.produce("t", 0, 100, 1000)
 	l.produce("t", 1, 50, 1000)
 	consumer := l.connect(kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	values := map[string]bool{}
 	for len(values) < 150 {
 		fetches := consumer.PollFetches(t.Context())
-		if err := fetches.Err(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) { values[string(slices.Clone(r.Value[:8]))+fmt.Sprint(r.Partition)] = true })
 	}
 	for broker := 1; broker <= 2; broker++ {
-		if got := l.size("t", 0, broker); got < 100_000 || got > 110_000 {
-			t.Errorf("broker %d holds %d bytes", broker, got)
-		}
+		got := l.size("t", 0, broker)
+		assert.GreaterOrEqual(t, got, int64(100_000), "broker %d", broker)
+		assert.LessOrEqual(t, got, int64(110_000), "broker %d", broker)
 	}
 	earliest, latest := l.offsets("t", 0)
-	same(t, "offsets", []int64{earliest, latest}, []int64{0, 100})
+	assert.Zero(t, earliest)
+	assert.Equal(t, int64(100), latest)
 }
 
 func (l *lab) offsets(topic string, p int32) (earliest, latest int64) {
@@ -69,9 +66,7 @@ func (l *lab) offsets(topic string, p int32) (earliest, latest int64) {
 		t.Partitions = append(t.Partitions, x)
 		req.Topics = append(req.Topics, t)
 		out := ask[*kmsg.ListOffsetsResponse](l, int(l.metadata(topic, p).Leader), req).Topics[0].Partitions[0]
-		if out.ErrorCode != 0 {
-			l.Fatalf("got %v, want out.ErrorCode = 0", kerr.ErrorForCode(out.ErrorCode))
-		}
+		require.Zero(l, out.ErrorCode)
 		*to = out.Offset
 	}
 	return earliest, latest
@@ -82,13 +77,11 @@ func TestBytesThatWereFilledInAreAGapInTheOffsets(t *testing.T) {
 	l.create("t", ids(1, 2))
 	l.produce("t", 0, 1, 10)
 	_, latest := l.offsets("t", 0)
-	same(t, "latest", latest, int64(10_001))
+	assert.Equal(t, int64(10_001), latest)
 	consumer := l.connect(kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	fetches := consumer.PollFetches(t.Context())
-	if err := fetches.Err(); err != nil {
-		t.Fatal(err)
-	}
-	same(t, "the record's offset", fetches.Records()[0].Offset, int64(10_000))
+	require.NoError(t, fetches.Err())
+	assert.Equal(t, int64(10_000), fetches.Records()[0].Offset, "the record's offset")
 }
 
 func TestDeletedRecordsMoveTheEarliestOffsetAndFreeRoom(t *testing.T) {
@@ -97,13 +90,17 @@ func TestDeletedRecordsMoveTheEarliestOffsetAndFreeRoom(t *testing.T) {
 	before := l.usable(2)
 	for _, c := range []struct{ until, earliest, bytes int64 }{{2_500, 2_500, 7_500_000}, {-1, 10_000, 0}} {
 		req := kmsg.NewPtrDeleteRecordsRequest()
-		req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: c.until}}}}
+		req.Topics = []kmsg.DeleteRecordsRequestTopic{
+			{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: c.until}}},
+		}
 		out := ask[*kmsg.DeleteRecordsResponse](l, 1, req).Topics[0].Partitions[0]
-		same(t, "code and low watermark", []int64{int64(out.ErrorCode), out.LowWatermark}, []int64{0, c.earliest})
+		assert.Zero(t, out.ErrorCode)
+		assert.Equal(t, c.earliest, out.LowWatermark)
 		earliest, latest := l.offsets("t", 0)
-		same(t, "offsets", []int64{earliest, latest}, []int64{c.earliest, 10_000})
-		same(t, "bytes", l.size("t", 0, 2), c.bytes)
-		same(t, "usable", l.usable(2), before+10_000_000-c.bytes)
+		assert.Equal(t, c.earliest, earliest)
+		assert.Equal(t, int64(10_000), latest)
+		assert.Equal(t, c.bytes, l.size("t", 0, 2))
+		assert.Equal(t, before+10_000_000-c.bytes, l.usable(2))
 	}
 }
 
@@ -118,12 +115,10 @@ func TestAConsumerCanStartInTieredStorage(t *testing.T) {
 	l := newLab(t, from(cluster))
 	l.produce("t", 0, 1, 10)
 	earliest, _ := l.offsets("t", 0)
-	same(t, "earliest", earliest, int64(40))
+	assert.Equal(t, int64(40), earliest)
 	start := map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(earliest)}}
 	consumer := l.connect(kgo.ConsumePartitions(start), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
-	if err := consumer.PollFetches(t.Context()).Err(); err != nil {
-		t.Errorf("fetching from the earliest offset: %v", err)
-	}
+	require.NoError(t, consumer.PollFetches(t.Context()).Err(), "fetching from the earliest offset")
 }
 
 func TestRecordsLostInAnUncleanElectionFreeTheirMemory(t *testing.T) {
@@ -135,7 +130,7 @@ func TestRecordsLostInAnUncleanElectionFreeTheirMemory(t *testing.T) {
 	l.kill(5)
 	code, text := l.elect(1, "t", 0)
 	l.refused("unclean", code, text, 0, "")
-	same(t, "stored bytes", l.StoredBytes(), int64(0))
+	assert.Zero(t, l.StoredBytes())
 }
 
 func TestAPartitionUnderMinISRRefusesAcksAll(t *testing.T) {
@@ -143,34 +138,31 @@ func TestAPartitionUnderMinISRRefusesAcksAll(t *testing.T) {
 	l.create("t", ids(1, 2))
 	l.mustSet(1, topicRes, "t", "min.insync.replicas", "2")
 	l.kill(2)
-	client := l.connect(kgo.RecordRetries(0), kgo.DisableIdempotentWrite(), kgo.RetryTimeout(time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client := l.connect(kgo.RecordRetries(0), kgo.DisableIdempotentWrite(), kgo.RetryTimeout(time.Millisecond),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("x")}).FirstErr()
-	if !errors.Is(err, kerr.NotEnoughReplicas) {
-		t.Errorf("got %v, want the error %v", err, kerr.NotEnoughReplicas)
-	}
+	require.ErrorIs(t, err, kerr.NotEnoughReplicas)
 }
 
 func TestAConsumerFollowsItsPartitionThroughAMove(t *testing.T) {
 	l := newLab(t)
-	if code, text := l.tryCreate("t", ids(1, 2)); code != 0 {
-		t.Fatalf("got %v, %v, want code = 0", code, text)
-	}
+	code, text := l.tryCreate("t", ids(1, 2))
+	require.Zero(t, code, text)
 	consumer := l.connect(kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	for i, to := range [][]int32{{1, 2}, {3, 4}, {5}} {
 		l.move("t", 0, to...)
 		l.pass(time.Second)
 		l.produce("t", 0, 1, 10)
 		fetches := consumer.PollFetches(t.Context())
-		if err := fetches.Err(); err != nil {
-			t.Fatal(err)
-		}
-		same(t, "offset", fetches.Records()[0].Offset, int64(i))
+		require.NoError(t, fetches.Err())
+		assert.Equal(t, int64(i), fetches.Records()[0].Offset)
 	}
 }
 
 // member returns a member of group g on topic t.
 func (l *lab) member(session time.Duration) *kgo.Client {
-	return l.connect(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.SessionTimeout(session), kgo.HeartbeatInterval(session/10), kgo.DisableAutoCommit())
+	return l.connect(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.SessionTimeout(session),
+		kgo.HeartbeatInterval(session/10), kgo.DisableAutoCommit())
 }
 
 func (l *lab) group() kmsg.DescribeGroupsResponseGroup {
@@ -203,9 +195,8 @@ func (l *lab) assigned() (members int, partitions []int32) {
 
 func TestTheMembersOfAGroupShareItsPartitions(t *testing.T) {
 	l := newLab(t)
-	if code, text := l.tryCreate("t", ids(1), ids(2), ids(3), ids(4)); code != 0 {
-		t.Fatalf("got %v, %v, want code = 0", code, text)
-	}
+	code, text := l.tryCreate("t", ids(1), ids(2), ids(3), ids(4))
+	require.Zero(t, code, text)
 	ctx, stop := context.WithCancel(t.Context())
 	var polling sync.WaitGroup
 	defer polling.Wait()
@@ -229,12 +220,12 @@ func TestTheMembersOfAGroupShareItsPartitions(t *testing.T) {
 	wait.Until(t, "an offset can be committed", func() bool {
 		return first.CommitRecords(ctx, &kgo.Record{Topic: "t", Partition: 2, Offset: 2}) == nil
 	})
-	same(t, "what was committed", l.committed("t", 2), int64(3))
+	assert.Equal(t, int64(3), l.committed("t", 2), "what was committed")
 	first.Close()
 	wait.Until(t, "one member has four partitions", stable(1))
 	second.Close()
 	wait.Until(t, "the group is empty", func() bool { return l.group().State == "Empty" })
-	same(t, "what is committed still", l.committed("t", 2), int64(3))
+	assert.Equal(t, int64(3), l.committed("t", 2), "what is committed still")
 }
 
 func (l *lab) committed(topic string, p int32) int64 {
@@ -264,36 +255,41 @@ func (l *lab) topicID(topic string) [16]byte {
 func TestAMemberThatFallsSilentIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, inMemory)
-		if code, text := l.tryCreate("t", ids(1)); code != 0 {
-			t.Fatalf("got %v, %v, want code = 0", code, text)
-		}
+		code, text := l.tryCreate("t", ids(1))
+		require.Zero(t, code, text)
 		join := kmsg.NewPtrJoinGroupRequest()
 		join.Group, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis, join.ProtocolType = "g", 50, 50, "consumer"
 		join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: []byte{1}}}
 		broker := int(coordinator(l))
 		out := ask[*kmsg.JoinGroupResponse](l, broker, join)
-		same(t, "an id is given first", out.ErrorCode, kerr.MemberIDRequired.Code)
+		assert.Equal(t, kerr.MemberIDRequired.Code, out.ErrorCode, "an id is given first")
 		join.MemberID = out.MemberID
 		out = ask[*kmsg.JoinGroupResponse](l, broker, join)
-		same(t, "then it joins and leads", []any{out.ErrorCode, out.Generation, out.LeaderID}, []any{int16(0), int32(1), out.MemberID})
+		assert.Zero(t, out.ErrorCode, "then it joins and leads")
+		assert.Equal(t, int32(1), out.Generation, "then it joins and leads")
+		assert.Equal(t, out.MemberID, out.LeaderID, "then it joins and leads")
 		sync := kmsg.NewPtrSyncGroupRequest()
 		sync.Group, sync.Generation, sync.MemberID = "g", 1, out.MemberID
-		sync.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberID: out.MemberID, MemberAssignment: []byte("mine")}}
-		same(t, "its assignment", string(ask[*kmsg.SyncGroupResponse](l, broker, sync).MemberAssignment), "mine")
+		sync.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{
+			{MemberID: out.MemberID, MemberAssignment: []byte("mine")},
+		}
+		assert.Equal(t, "mine", string(ask[*kmsg.SyncGroupResponse](l, broker, sync).MemberAssignment), "its assignment")
 		beat := kmsg.NewPtrHeartbeatRequest()
 		beat.Group, beat.Generation, beat.MemberID = "g", 0, out.MemberID
-		same(t, "an old generation", ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode, kerr.IllegalGeneration.Code)
+		assert.Equal(t, kerr.IllegalGeneration.Code, ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode,
+			"an old generation")
 		beat.Generation = 1
-		same(t, "a heartbeat", ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode, int16(0))
+		assert.Zero(t, ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode, "a heartbeat")
 		wait.Until(t, "its session is over", func() bool { return l.group().State == "Empty" })
-		same(t, "a heartbeat too late", ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode, kerr.UnknownMemberID.Code)
+		assert.Equal(t, kerr.UnknownMemberID.Code, ask[*kmsg.HeartbeatResponse](l, broker, beat).ErrorCode,
+			"a heartbeat too late")
 		commit := kmsg.NewPtrOffsetCommitRequest()
 		commit.Group, commit.Generation, commit.MemberID = "g", 1, out.MemberID
 		x := kmsg.NewOffsetCommitRequestTopic()
 		x.Topic, x.TopicID, x.Partitions = "t", l.topicID("t"), []kmsg.OffsetCommitRequestTopicPartition{{Offset: 1}}
 		commit.Topics = append(commit.Topics, x)
 		c := ask[*kmsg.OffsetCommitResponse](l, broker, commit)
-		same(t, "a commit too late", c.Topics[0].Partitions[0].ErrorCode, kerr.UnknownMemberID.Code)
+		assert.Equal(t, kerr.UnknownMemberID.Code, c.Topics[0].Partitions[0].ErrorCode, "a commit too late")
 	})
 }
 
@@ -314,10 +310,6 @@ func TestCloseEndsEverything(t *testing.T) {
 		ended <- err
 	}()
 	wait.Until(t, "the request is delayed", func() bool { return l.clock.Sleeping() > 0 })
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-ended; err == nil {
-		t.Error("the delayed request was answered")
-	}
+	require.NoError(t, l.Close())
+	require.Error(t, <-ended, "the delayed request was answered")
 }

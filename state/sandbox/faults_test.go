@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -25,9 +27,8 @@ func TestARequestThatFailsDoesNothing(t *testing.T) {
 	l.create("t", ids(1, 2))
 	l.InjectFault(sandbox.Fault{Key: keyReassign, Code: kerr.InvalidReplicaAssignment.Code, Times: 2})
 	for range 2 {
-		if code, _ := l.reassign("t", 0, ids(1, 3)); code != kerr.InvalidReplicaAssignment.Code {
-			t.Errorf("code %d", code)
-		}
+		code, _ := l.reassign("t", 0, ids(1, 3))
+		assert.Equal(t, kerr.InvalidReplicaAssignment.Code, code)
 	}
 	l.is("t", 0, ids(1, 2), ids(1, 2))
 	l.move("t", 0, 1, 3)
@@ -39,24 +40,24 @@ func TestEveryRequestCanBeMadeToFail(t *testing.T) {
 	del.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: new("t")}}
 	l.InjectFault(sandbox.Fault{Key: keyDelete, Code: kerr.NotController.Code, Times: 1})
 	out := ask[*kmsg.DeleteTopicsResponse](l, 1, del).Topics
-	if len(out) != 1 || out[0].ErrorCode != kerr.NotController.Code || *out[0].Topic != "t" {
-		t.Errorf("got %+v, want length = 1, out[0].ErrorCode = %v and out[0].Topic = %q", out, kerr.NotController.Code, "t")
-	}
+	require.Len(t, out, 1)
+	assert.Equal(t, kerr.NotController.Code, out[0].ErrorCode)
+	assert.Equal(t, "t", *out[0].Topic)
 	elect := kmsg.NewPtrElectLeadersRequest()
 	elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: ids(3, 4)}}
 	l.InjectFault(sandbox.Fault{Key: kmsg.ElectLeaders.Int16(), Code: kerr.ClusterAuthorizationFailed.Code, Times: 1})
 	e := ask[*kmsg.ElectLeadersResponse](l, 1, elect)
-	if e.ErrorCode != kerr.ClusterAuthorizationFailed.Code || len(e.Topics[0].Partitions) != 2 || e.Topics[0].Partitions[1].Partition != 4 || e.Topics[0].Partitions[1].ErrorCode != kerr.ClusterAuthorizationFailed.Code {
-		t.Errorf("got %+v, want ErrorCode = %v, len(Topics[0].Partitions) = 2, Topics[0].Partitions[1].Partition = 4 and Topics[0].Partitions[1].ErrorCode = %v",
-			e, kerr.ClusterAuthorizationFailed.Code, kerr.ClusterAuthorizationFailed.Code)
-	}
+	assert.Equal(t, kerr.ClusterAuthorizationFailed.Code, e.ErrorCode)
+	require.Len(t, e.Topics[0].Partitions, 2)
+	assert.Equal(t, int32(4), e.Topics[0].Partitions[1].Partition)
+	assert.Equal(t, kerr.ClusterAuthorizationFailed.Code, e.Topics[0].Partitions[1].ErrorCode)
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKeys = []string{"g"}
 	l.InjectFault(sandbox.Fault{Key: kmsg.FindCoordinator.Int16(), Code: kerr.CoordinatorNotAvailable.Code, Times: 1})
 	f := ask[*kmsg.FindCoordinatorResponse](l, 1, find).Coordinators
-	if len(f) != 1 || f[0].Key != "g" || f[0].ErrorCode != kerr.CoordinatorNotAvailable.Code {
-		t.Errorf("got %+v, want length = 1, f[0].Key = %q and f[0].ErrorCode = %v", f, "g", kerr.CoordinatorNotAvailable.Code)
-	}
+	require.Len(t, f, 1)
+	assert.Equal(t, "g", f[0].Key)
+	assert.Equal(t, kerr.CoordinatorNotAvailable.Code, f[0].ErrorCode)
 }
 
 func TestAFaultAffectsOnlyItsRequestsAndBrokers(t *testing.T) {
@@ -64,14 +65,15 @@ func TestAFaultAffectsOnlyItsRequestsAndBrokers(t *testing.T) {
 	l.create("a", ids(1, 2))
 	l.create("b", ids(1, 2))
 	ofB := func(r kmsg.Request) bool { return r.(*kmsg.AlterPartitionAssignmentsRequest).Topics[0].Topic == "b" }
-	remove := l.InjectFault(sandbox.Fault{Key: keyReassign, Only: ofB, Brokers: []state.BrokerID{2}, Code: kerr.ClusterAuthorizationFailed.Code})
+	remove := l.InjectFault(sandbox.Fault{
+		Key: keyReassign, Only: ofB, Brokers: []state.BrokerID{2}, Code: kerr.ClusterAuthorizationFailed.Code,
+	})
 	l.move("a", 0, 1, 3)
-	if code, _ := l.reassign("b", 0, ids(1, 3)); code != kerr.ClusterAuthorizationFailed.Code {
-		t.Errorf("code %d", code)
-	}
-	if resp, err := try(l, 4, reassignment("b", 0, ids(1, 3))); err != nil || resp.(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode != 0 {
-		t.Errorf("by broker 4: %v %v", resp, err)
-	}
+	code, _ := l.reassign("b", 0, ids(1, 3))
+	assert.Equal(t, kerr.ClusterAuthorizationFailed.Code, code)
+	resp, err := try(l, 4, reassignment("b", 0, ids(1, 3)))
+	require.NoError(t, err, "by broker 4")
+	assert.Zero(t, resp.(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode, "by broker 4")
 	remove()
 	l.move("b", 0, 1, 3)
 }
@@ -80,15 +82,13 @@ func TestAWriteTakesEffectIfOnlyItsAnswerIsLost(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
 	l.InjectFault(sandbox.Fault{Key: keyReassign, NoAnswer: true, Times: 1})
-	if resp, err := try(l, 2, reassignment("t", 0, ids(1, 3))); err == nil {
-		t.Fatalf("an answer came: %v", resp)
-	}
+	_, err := try(l, 2, reassignment("t", 0, ids(1, 3)))
+	require.Error(t, err, "an answer came")
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 3), ids(1, 3))
 	l.InjectFault(sandbox.Fault{Key: keyReassign, NoRequest: true, Times: 1})
-	if resp, err := try(l, 2, reassignment("t", 0, ids(1, 4))); err == nil {
-		t.Fatalf("an answer came: %v", resp)
-	}
+	_, err = try(l, 2, reassignment("t", 0, ids(1, 4)))
+	require.Error(t, err, "an answer came")
 	l.is("t", 0, ids(1, 3), ids(1, 3))
 }
 
@@ -105,9 +105,7 @@ func TestADelayFollowsTheClock(t *testing.T) {
 	l.pass(29 * time.Second)
 	l.is("t", 0, ids(1, 2), ids(1, 2))
 	l.pass(time.Second)
-	if err := <-answered; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-answered)
 	remove()
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 3), ids(1, 3))
@@ -116,24 +114,22 @@ func TestADelayFollowsTheClock(t *testing.T) {
 func TestAQuotaSetsTheThrottleTime(t *testing.T) {
 	l := newLab(t)
 	l.InjectFault(sandbox.Fault{Key: kmsg.DescribeCluster.Int16(), Throttle: 15 * time.Millisecond, Times: 1})
-	same(t, "throttle time", ask[*kmsg.DescribeClusterResponse](l, 1, kmsg.NewPtrDescribeClusterRequest()).ThrottleMillis, int32(15))
-	same(t, "throttle time", ask[*kmsg.DescribeClusterResponse](l, 1, kmsg.NewPtrDescribeClusterRequest()).ThrottleMillis, int32(0))
+	assert.Equal(t, int32(15),
+		ask[*kmsg.DescribeClusterResponse](l, 1, kmsg.NewPtrDescribeClusterRequest()).ThrottleMillis)
+	assert.Zero(t, ask[*kmsg.DescribeClusterResponse](l, 1, kmsg.NewPtrDescribeClusterRequest()).ThrottleMillis)
 }
 
 func TestAHiddenConfigShowsItsOldValueForAWhile(t *testing.T) {
 	l := newLab(t)
 	l.HideConfig(state.FollowerRate, time.Second, 2)
 	l.mustSet(3, brokerRes, "3", state.FollowerRate, "5")
-	if _, source := l.config(3, brokerRes, "3", state.FollowerRate); source != 0 {
-		t.Error("it shows before its time")
-	}
+	_, source := l.config(3, brokerRes, "3", state.FollowerRate)
+	assert.Zero(t, source, "it shows before its time")
 	l.pass(time.Second)
-	if _, source := l.config(3, brokerRes, "3", state.FollowerRate); source != 0 {
-		t.Error("it shows at the second read")
-	}
-	if value, _ := l.config(3, brokerRes, "3", state.FollowerRate); value != "5" {
-		t.Errorf("the third read shows %q", value)
-	}
+	_, source = l.config(3, brokerRes, "3", state.FollowerRate)
+	assert.Zero(t, source, "it shows at the second read")
+	value, _ := l.config(3, brokerRes, "3", state.FollowerRate)
+	assert.Equal(t, "5", value)
 }
 
 func TestConfigsThatMayNotBeRead(t *testing.T) {
@@ -145,10 +141,9 @@ func TestConfigsThatMayNotBeRead(t *testing.T) {
 	r.ResourceType, r.ResourceName = topicRes, "t"
 	req.Resources = append(req.Resources, r)
 	out := ask[*kmsg.DescribeConfigsResponse](l, 1, req).Resources[0]
-	same(t, "code and configs", []any{out.ErrorCode, len(out.Configs)}, []any{kerr.TopicAuthorizationFailed.Code, 0})
-	if l.Snapshot().Topic("t").Config != nil {
-		t.Error("the snapshot has its configs")
-	}
+	assert.Equal(t, kerr.TopicAuthorizationFailed.Code, out.ErrorCode)
+	assert.Empty(t, out.Configs)
+	assert.Nil(t, l.Snapshot().Topic("t").Config, "the snapshot has its configs")
 }
 
 func TestTheRequestLogListsWrites(t *testing.T) {
@@ -162,35 +157,30 @@ func TestTheRequestLogListsWrites(t *testing.T) {
 	dry.ValidateOnly = true
 	ask[*kmsg.CreatePartitionsResponse](l, 1, dry)
 	ask[*kmsg.AlterClientQuotasResponse](l, 1, &kmsg.AlterClientQuotasRequest{ValidateOnly: true})
-	if w := l.Writes(); len(w) != 0 {
-		t.Fatalf("got %+v, want none", w)
-	}
+	require.Empty(t, l.Writes())
 	l.move("a", 0, 1, 3)
-	if code, text := l.grow("b", 2); code != 0 {
-		t.Fatalf("got %v, %v, want code = 0", code, text)
-	}
+	code, text := l.grow("b", 2)
+	require.Zero(t, code, text)
 	w := l.Writes()
-	if len(w) != 2 || w[0].Key != keyReassign || w[0].Broker != 2 || len(w[0].InFlight) != 0 || w[1].Key != keyGrow {
-		t.Fatalf("got %+v, want length = 2, w[0].Key = %v, w[0].Broker = 2, w[0].InFlight empty and w[1].Key = %v",
-			w, keyReassign, keyGrow)
-	}
-	same(t, "topics in flight at the second", w[1].InFlight, []string{"a"})
-	same(t, "what was asked", w[0].Message.(*kmsg.AlterPartitionAssignmentsRequest).Topics[0].Partitions[0].Replicas, ids(1, 3))
-	same(t, "reads of configs", len(l.Requests(keyDescribeConfigs)), 1)
+	require.Len(t, w, 2)
+	require.Equal(t, keyReassign, w[0].Key)
+	require.Equal(t, state.BrokerID(2), w[0].Broker)
+	require.Empty(t, w[0].InFlight)
+	require.Equal(t, keyGrow, w[1].Key)
+	assert.Equal(t, []string{"a"}, w[1].InFlight, "topics in flight at the second")
+	assert.Equal(t, ids(1, 3), w[0].Message.(*kmsg.AlterPartitionAssignmentsRequest).Topics[0].Partitions[0].Replicas,
+		"what was asked")
+	assert.Len(t, l.Requests(keyDescribeConfigs), 1, "reads of configs")
 }
 
 func TestAForeignReassignmentIsNotLogged(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
 	l.ForgetRequests()
-	if err := l.ForeignReassignment("t", 0, 3, 4); err != nil {
-		t.Fatal(err)
-	}
-	if err := l.ForeignReassignment("t", 0, 99); err == nil {
-		t.Error("broker 99 was taken")
-	}
+	require.NoError(t, l.ForeignReassignment("t", 0, 3, 4))
+	require.Error(t, l.ForeignReassignment("t", 0, 99), "broker 99 was taken")
 	l.is("t", 0, ids(3, 4, 1, 2), ids(1, 2))
-	same(t, "requests that write", len(l.Writes()), 0)
+	assert.Empty(t, l.Writes(), "requests that write")
 }
 
 func TestDroppedConnectionsCanBeOpenedAgain(t *testing.T) {
@@ -207,36 +197,41 @@ func TestForeignChangesTakeEffectAndAreNotLogged(t *testing.T) {
 	l.ForgetRequests()
 	value := "7"
 	for what, err := range map[string]error{
-		"delete":             l.ForeignDelete("a"),
-		"grow":               l.ForeignPartitions("b", 4),
-		"a topic's config":   l.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "b"}, "retention.ms", &value),
-		"a broker's config":  l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "4"}, state.LeaderRate, &value),
+		"delete": l.ForeignDelete("a"),
+		"grow":   l.ForeignPartitions("b", 4),
+		"a topic's config": l.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "b"},
+			"retention.ms", &value),
+		"a broker's config": l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "4"},
+			state.LeaderRate, &value),
 		"everyone's config":  l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource}, state.FollowerRate, &value),
 		"start of a move":    l.ForeignReassignment("b", 0, 3, 4),
 		"cancel of the move": l.ForeignReassignment("b", 0),
 	} {
-		if err != nil {
-			t.Errorf("%s: %v", what, err)
-		}
+		t.Run(what, func(t *testing.T) {
+			require.NoError(t, err)
+		})
 	}
-	if l.ForeignDelete("a") == nil || l.ForeignPartitions("b", 1) == nil || l.ForeignReassignment("b", 0) == nil {
-		t.Error("what cannot be done was done")
-	}
-	same(t, "requests that write", len(l.Writes()), 0)
+	require.Error(t, l.ForeignDelete("a"))
+	require.Error(t, l.ForeignPartitions("b", 1))
+	require.Error(t, l.ForeignReassignment("b", 0))
+	assert.Empty(t, l.Writes(), "requests that write")
 	snap := l.Snapshot()
-	same(t, "topics and partitions", []int{len(snap.Topics), len(snap.Topics[0].Partitions)}, []int{1, 4})
-	same(t, "the topic's config", snap.Topics[0].Config["retention.ms"], state.ConfigValue{Value: "7", Source: state.SourceTopic})
-	same(t, "the broker's config", snap.Brokers[3].Config[state.LeaderRate], state.ConfigValue{Value: "7", Source: state.SourceBroker})
-	same(t, "everyone's config", snap.Brokers[3].Config[state.FollowerRate], state.ConfigValue{Value: "7", Source: state.SourceCluster})
+	require.Len(t, snap.Topics, 1)
+	require.Len(t, snap.Topics[0].Partitions, 4)
+	assert.Equal(t, state.ConfigValue{Value: "7", Source: state.SourceTopic}, snap.Topics[0].Config["retention.ms"],
+		"the topic's config")
+	assert.Equal(t, state.ConfigValue{Value: "7", Source: state.SourceBroker}, snap.Brokers[3].Config[state.LeaderRate],
+		"the broker's config")
+	assert.Equal(t, state.ConfigValue{Value: "7", Source: state.SourceCluster}, snap.Brokers[3].Config[state.FollowerRate],
+		"everyone's config")
 }
 
 func TestABrokerThatIsCutOffAnswersNothing(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
 	remove := l.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: []state.BrokerID{3}, NoRequest: true})
-	if _, err := try(l, 3, kmsg.NewPtrDescribeClusterRequest()); err == nil {
-		t.Error("it answers")
-	}
+	_, err := try(l, 3, kmsg.NewPtrDescribeClusterRequest())
+	require.Error(t, err, "it answers")
 	remove()
 	ask[*kmsg.DescribeClusterResponse](l, 3, kmsg.NewPtrDescribeClusterRequest())
 }
@@ -244,9 +239,7 @@ func TestABrokerThatIsCutOffAnswersNothing(t *testing.T) {
 func TestAnOrderlyShutdownIsKnownAtOnce(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(6, 1))
-	if err := l.StopBroker(6); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.StopBroker(6))
 	l.is("t", 0, ids(6, 1), ids(1))
 	l.leads("t", 0, 1)
 	l.restart(6)
@@ -255,10 +248,6 @@ func TestAnOrderlyShutdownIsKnownAtOnce(t *testing.T) {
 
 func TestOnlyAKnownBrokerCanBeReconnected(t *testing.T) {
 	l := newLab(t)
-	if err := l.Reconnect(1); err != nil {
-		t.Errorf("broker 1 exists, but Reconnect fails: %v", err)
-	}
-	if l.Reconnect(99) == nil {
-		t.Error("broker 99 does not exist, but Reconnect succeeds")
-	}
+	require.NoError(t, l.Reconnect(1), "broker 1 exists, but Reconnect fails")
+	require.Error(t, l.Reconnect(99), "broker 99 does not exist, but Reconnect succeeds")
 }

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -41,9 +42,7 @@ func newLab(t *testing.T, change ...func(*sandbox.Options)) *lab {
 		f(&o)
 	}
 	s, err := sandbox.Start(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	l := &lab{T: t, Sandbox: s, clock: clock, network: o.Network}
 	l.client = l.connect()
@@ -61,10 +60,9 @@ func (l *lab) connect(opts ...kgo.Opt) *kgo.Client {
 // connect makes a client of a sandbox.
 func connect(t testing.TB, s *sandbox.Sandbox, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(s.Bootstrap()...), kgo.RetryTimeout(5 * time.Second)}, opts...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(s.Bootstrap()...), kgo.RetryTimeout(5 * time.Second)},
+		opts...)...)
+	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	return client
 }
@@ -77,9 +75,7 @@ func ask[T kmsg.Response](l *lab, broker int, req kmsg.Request) T {
 		// If the broker was restarted, the first try used a stale connection.
 		resp, err = try(l, broker, req)
 	}
-	if err != nil {
-		l.Fatalf("%s: %v", kmsg.NameForKey(req.Key()), err)
-	}
+	require.NoError(l, err)
 	return resp.(T)
 }
 
@@ -94,9 +90,8 @@ func ids(list ...int32) []int32 { return list }
 // create creates a topic with these replicas; each partition gets 10 MB.
 func (l *lab) create(name string, lists ...[]int32) {
 	l.Helper()
-	if code, text := l.tryCreate(name, lists...); code != 0 {
-		l.Fatalf("creating %s: %d %s", name, code, text)
-	}
+	code, text := l.tryCreate(name, lists...)
+	require.Zero(l, code, "creating %s\n%s", name, text)
 	for p := range lists {
 		l.fill(name, int32(p), 10*MB)
 	}
@@ -119,9 +114,7 @@ func (l *lab) tryCreate(name string, lists ...[]int32) (int16, string) {
 
 func (l *lab) fill(topic string, p int32, bytes int64) {
 	l.Helper()
-	if err := l.Fill(topic, p, bytes); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, l.Fill(topic, p, bytes))
 }
 
 func text(s *string) string {
@@ -153,16 +146,14 @@ func reassignment(topic string, p int32, replicas []int32) *kmsg.AlterPartitionA
 // move is reassign, but fails the test on an error.
 func (l *lab) move(topic string, p int32, replicas ...int32) {
 	l.Helper()
-	if code, text := l.reassign(topic, p, replicas); code != 0 {
-		l.Fatalf("moving %s-%d to %v: %d %s", topic, p, replicas, code, text)
-	}
+	code, text := l.reassign(topic, p, replicas)
+	require.Zero(l, code, "moving %s-%d to %v\n%s", topic, p, replicas, text)
 }
 
 func (l *lab) cancel(topic string, p int32) {
 	l.Helper()
-	if code, text := l.reassign(topic, p, nil); code != 0 {
-		l.Fatalf("cancelling %s-%d: %d %s", topic, p, code, text)
-	}
+	code, text := l.reassign(topic, p, nil)
+	require.Zero(l, code, "cancelling %s-%d\n%s", topic, p, text)
 }
 
 // ongoing returns a move in flight as ListPartitionReassignments lists it.
@@ -187,9 +178,7 @@ func (l *lab) metadata(topic string, p int32) kmsg.MetadataResponseTopicPartitio
 	t.Topic = &topic
 	req.Topics = append(req.Topics, t)
 	out := ask[*kmsg.MetadataResponse](l, int(l.aBroker()), req).Topics[0]
-	if int(p) >= len(out.Partitions) {
-		l.Fatalf("%s-%d is not in the metadata (%d)", topic, p, out.ErrorCode)
-	}
+	require.Less(l, int(p), len(out.Partitions), topic)
 	return out.Partitions[p]
 }
 
@@ -208,16 +197,14 @@ func (l *lab) is(topic string, p int32, replicas, isr []int32) {
 	l.Helper()
 	m := l.metadata(topic, p)
 	got := slices.Sorted(slices.Values(m.ISR))
-	if !slices.Equal(m.Replicas, replicas) || !slices.Equal(got, isr) {
-		l.Fatalf("%s-%d has replicas %v, ISR %v; want %v, %v", topic, p, m.Replicas, got, replicas, isr)
-	}
+	require.Equal(l, replicas, m.Replicas, "%s-%d", topic, p)
+	require.Equal(l, isr, got, "%s-%d", topic, p)
 }
 
 func (l *lab) leads(topic string, p, leader int32) {
 	l.Helper()
-	if m := l.metadata(topic, p); m.Leader != leader {
-		l.Fatalf("%s-%d is led by %d, want %d", topic, p, m.Leader, leader)
-	}
+	m := l.metadata(topic, p)
+	require.Equal(l, leader, m.Leader, "%s-%d", topic, p)
 }
 
 // pass lets time pass.
@@ -226,17 +213,13 @@ func (l *lab) pass(d time.Duration) { l.clock.Advance(d) }
 // kill kills a broker and lets its session expire.
 func (l *lab) kill(id state.BrokerID) {
 	l.Helper()
-	if err := l.KillBroker(id); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, l.KillBroker(id))
 	l.pass(6 * time.Second)
 }
 
 func (l *lab) restart(id state.BrokerID) {
 	l.Helper()
-	if err := l.RestartBroker(id); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, l.RestartBroker(id))
 	l.pass(time.Second)
 }
 
@@ -263,7 +246,9 @@ func (l *lab) set(broker int, kind kmsg.ConfigResourceType, name string, pairs .
 	return l.alter(broker, kind, name, kmsg.IncrementalAlterConfigOpSet, pairs...)
 }
 
-func (l *lab) alter(broker int, kind kmsg.ConfigResourceType, name string, op kmsg.IncrementalAlterConfigOp, pairs ...string) (int16, string) {
+func (l *lab) alter(
+	broker int, kind kmsg.ConfigResourceType, name string, op kmsg.IncrementalAlterConfigOp, pairs ...string,
+) (int16, string) {
 	l.Helper()
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	r := kmsg.NewIncrementalAlterConfigsRequestResource()
@@ -286,13 +271,14 @@ const (
 // mustSet is set, but fails the test on an error.
 func (l *lab) mustSet(broker int, kind kmsg.ConfigResourceType, name string, pairs ...string) {
 	l.Helper()
-	if code, text := l.set(broker, kind, name, pairs...); code != 0 {
-		l.Fatalf("setting %v of %q: %d %s", pairs, name, code, text)
-	}
+	code, text := l.set(broker, kind, name, pairs...)
+	require.Zero(l, code, "setting %v of %q\n%s", pairs, name, text)
 }
 
 // config reads a config as a broker shows it. The source is 0 if the broker does not show it.
-func (l *lab) config(broker int, kind kmsg.ConfigResourceType, name, key string) (value string, source kmsg.ConfigSource) {
+func (l *lab) config(
+	broker int, kind kmsg.ConfigResourceType, name, key string,
+) (value string, source kmsg.ConfigSource) {
 	l.Helper()
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	r := kmsg.NewDescribeConfigsRequestResource()
@@ -304,19 +290,11 @@ func (l *lab) config(broker int, kind kmsg.ConfigResourceType, name, key string)
 	return "", 0
 }
 
-func same(t *testing.T, what string, got, want any) {
-	t.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("%s (-want +got):\n%s", what, diff)
-	}
-}
-
 // refused checks an error's code and text.
 func (l *lab) refused(what string, gotCode int16, gotText string, code int16, text string) {
 	l.Helper()
-	if gotCode != code || gotText != text {
-		l.Errorf("%s: got %d %q, Kafka answers %d %q", what, gotCode, gotText, code, text)
-	}
+	assert.Equal(l, code, gotCode, what)
+	assert.Equal(l, text, gotText, what)
 }
 
 func lagging(d time.Duration) func(*sandbox.Options) {

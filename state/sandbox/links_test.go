@@ -1,10 +1,13 @@
 package sandbox_test
 
 import (
+	"fmt"
 	"strconv"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -41,16 +44,15 @@ func (l *lab) latest(replicaID int32) kmsg.ListOffsetsResponseTopicPartition {
 func (l *lab) delayIs(least, most time.Duration) {
 	l.Helper()
 	delay := l.delay()
-	if delay < least || delay > most {
-		l.Fatalf("the write delay is %s, want %s to %s", delay, least, most)
-	}
+	require.GreaterOrEqual(l, delay, least)
+	require.LessOrEqual(l, delay, most)
 	end := l.latest(-2).Offset
 	l.pass(delay - time.Millisecond)
 	early := l.latest(-1).Offset
 	l.pass(time.Millisecond)
-	if late := l.latest(-1).Offset; early >= end || late < end {
-		l.Errorf("the high watermark went from %d to %d after %s, want it to reach %d then", early, late, delay, end)
-	}
+	late := l.latest(-1).Offset
+	assert.Less(l, early, end)
+	assert.GreaterOrEqual(l, late, end)
 }
 
 func (l *lab) delay() (d time.Duration) {
@@ -81,10 +83,12 @@ func TestWritesWaitLongerAsCopiesFillALink(t *testing.T) {
 
 func TestCopiesGetWhatClientsLeaveButAtLeastAQuarter(t *testing.T) {
 	for writeRate, want := range map[int64]int64{10 * MB: 400 * MB, 40 * MB: 150 * MB} {
-		l := newBusyLab(t, writeRate)
-		l.move("big", 0, 3)
-		l.pass(10 * time.Second)
-		l.copied("big", 0, 3, want)
+		t.Run(fmt.Sprint("writeRate=", writeRate), func(t *testing.T) {
+			l := newBusyLab(t, writeRate)
+			l.move("big", 0, 3)
+			l.pass(10 * time.Second)
+			l.copied("big", 0, 3, want)
+		})
 	}
 }
 
@@ -108,20 +112,21 @@ func TestAThrottleIsNotLimitedByTheRateOfUnthrottledCopies(t *testing.T) {
 
 func TestWritesWaitForARestartedFollowerThatAThrottleHoldsBack(t *testing.T) {
 	for _, listed := range []bool{true, false} {
-		l := newBusyLab(t, MB)
-		if listed {
-			l.throttleLeader("live", MB)
-		}
-		if err := l.StopBroker(2); err != nil {
-			t.Fatal(err)
-		}
-		l.pass(15 * time.Second)
-		l.restart(2)
-		end := l.latest(-2).Offset
-		l.pass(10 * time.Second)
-		same(t, "a write still waits after 10 s", l.latest(-1).Offset < end && l.delay() > 10*time.Second, listed)
-		l.pass(5 * time.Second)
-		same(t, "it waits 30 s after the follower was in sync", l.latest(-1).Offset < end, false)
+		t.Run(fmt.Sprintf("listed=%v", listed), func(t *testing.T) {
+			l := newBusyLab(t, MB)
+			if listed {
+				l.throttleLeader("live", MB)
+			}
+			require.NoError(t, l.StopBroker(2))
+			l.pass(15 * time.Second)
+			l.restart(2)
+			end := l.latest(-2).Offset
+			l.pass(10 * time.Second)
+			stillWaits := l.latest(-1).Offset < end && l.delay() > 10*time.Second
+			assert.Equal(t, listed, stillWaits, "after 10 s")
+			l.pass(5 * time.Second)
+			assert.GreaterOrEqual(t, l.latest(-1).Offset, end, "it waits 30 s after the follower was in sync")
+		})
 	}
 }
 
@@ -129,5 +134,6 @@ func TestLogEndsCanBeDenied(t *testing.T) {
 	l := newBusyLab(t, MB)
 	denied := kerr.TopicAuthorizationFailed.Code
 	l.InjectFault(sandbox.DenyLogEnds(denied))
-	same(t, "codes", []int16{l.latest(-2).ErrorCode, l.latest(-1).ErrorCode}, []int16{denied, 0})
+	assert.Equal(t, denied, l.latest(-2).ErrorCode)
+	assert.Zero(t, l.latest(-1).ErrorCode)
 }

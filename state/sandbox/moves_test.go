@@ -1,9 +1,12 @@
 package sandbox_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,24 +20,19 @@ func TestAMoveEndsWithItsTarget(t *testing.T) {
 	l.create("t", ids(1, 2))
 	l.move("t", 0, 3, 4)
 	replicas, adding, removing := l.ongoing("t", 0)
-	same(t, "replicas in flight", replicas, ids(3, 4, 1, 2))
-	same(t, "adding", adding, ids(3, 4))
-	same(t, "removing", removing, ids(1, 2))
+	assert.Equal(t, ids(3, 4, 1, 2), replicas, "replicas in flight")
+	assert.Equal(t, ids(3, 4), adding)
+	assert.Equal(t, ids(1, 2), removing)
 	l.is("t", 0, ids(3, 4, 1, 2), ids(1, 2))
 	l.leads("t", 0, 1)
 	epoch := l.metadata("t", 0).LeaderEpoch
 	l.pass(time.Second)
 	l.is("t", 0, ids(3, 4), ids(3, 4))
 	l.leads("t", 0, 3)
-	if got := l.metadata("t", 0).LeaderEpoch; got != epoch+1 {
-		t.Errorf("the leader epoch went from %d to %d", epoch, got)
-	}
-	if replicas, _, _ := l.ongoing("t", 0); replicas != nil {
-		t.Errorf("still listed: %v", replicas)
-	}
-	if got := l.size("t", 0, 1); got != -1 {
-		t.Errorf("the removed replica still has %d bytes", got)
-	}
+	assert.Equal(t, epoch+1, l.metadata("t", 0).LeaderEpoch)
+	replicas, _, _ = l.ongoing("t", 0)
+	assert.Nil(t, replicas)
+	assert.Equal(t, int64(-1), l.size("t", 0, 1))
 }
 
 func TestAPureAdditionKeepsTheLeaderEpoch(t *testing.T) {
@@ -44,7 +42,7 @@ func TestAPureAdditionKeepsTheLeaderEpoch(t *testing.T) {
 	l.move("t", 0, 1, 2, 3)
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 2, 3), ids(1, 2, 3))
-	same(t, "epoch", l.metadata("t", 0).LeaderEpoch, epoch)
+	assert.Equal(t, epoch, l.metadata("t", 0).LeaderEpoch)
 }
 
 func TestARetainedLeaderStaysAndARemovedOneIsReplacedByTheFirstTarget(t *testing.T) {
@@ -57,11 +55,13 @@ func TestARetainedLeaderStaysAndARemovedOneIsReplacedByTheFirstTarget(t *testing
 		{ids(1, 2, 3), ids(2, 3), 2},
 		{ids(6, 2, 5), ids(2, 6, 5), 6},
 	} {
-		l := newLab(t)
-		l.create("t", c.from)
-		l.move("t", 0, c.to...)
-		l.pass(time.Second)
-		l.leads("t", 0, c.leader)
+		t.Run(fmt.Sprint(c.from, " to ", c.to), func(t *testing.T) {
+			l := newLab(t)
+			l.create("t", c.from)
+			l.move("t", 0, c.to...)
+			l.pass(time.Second)
+			l.leads("t", 0, c.leader)
+		})
 	}
 }
 
@@ -71,9 +71,8 @@ func TestAReorderEndsAtOnceAndMovesNoLeader(t *testing.T) {
 	l.move("t", 0, 3, 1, 2)
 	l.is("t", 0, ids(3, 1, 2), ids(1, 2, 3))
 	l.leads("t", 0, 1)
-	if replicas, _, _ := l.ongoing("t", 0); replicas != nil {
-		t.Errorf("listed: %v", replicas)
-	}
+	replicas, _, _ := l.ongoing("t", 0)
+	assert.Nil(t, replicas)
 }
 
 func TestAShrinkEndsAtOnce(t *testing.T) {
@@ -91,9 +90,7 @@ func TestACancelRestoresTheSetAndNotTheOrder(t *testing.T) {
 	l.cancel("t", 0)
 	l.is("t", 0, ids(2, 1), ids(1, 2))
 	l.leads("t", 0, 1)
-	if got := l.size("t", 0, 3); got != -1 {
-		t.Errorf("the partial copy is still there: %d bytes", got)
-	}
+	assert.Equal(t, int64(-1), l.size("t", 0, 3), "the partial copy is still there")
 }
 
 func TestACancelTakesAnAddedReplicaOutThatIsInSync(t *testing.T) {
@@ -113,9 +110,9 @@ func TestARetargetMergesWithTheMoveInFlight(t *testing.T) {
 	l.move("run", 0, 1, 3)
 	l.move("run", 0, 1, 4)
 	replicas, adding, removing := l.ongoing("run", 0)
-	same(t, "replicas", replicas, ids(1, 4, 2, 3))
-	same(t, "adding", adding, ids(4))
-	same(t, "removing", removing, ids(2, 3))
+	assert.Equal(t, ids(1, 4, 2, 3), replicas)
+	assert.Equal(t, ids(4), adding)
+	assert.Equal(t, ids(2, 3), removing)
 	l.pass(time.Second)
 	l.is("run", 0, ids(1, 4), ids(1, 4))
 
@@ -132,9 +129,9 @@ func TestASupersetRetargetEndsWithTheOldTarget(t *testing.T) {
 	l.move("t", 0, 1, 3)
 	l.move("t", 0, 1, 2, 3)
 	replicas, adding, removing := l.ongoing("t", 0)
-	same(t, "replicas", replicas, ids(1, 2, 3))
-	same(t, "adding", adding, ids(3))
-	same(t, "removing", removing, ids(2))
+	assert.Equal(t, ids(1, 2, 3), replicas)
+	assert.Equal(t, ids(3), adding)
+	assert.Equal(t, ids(2), removing)
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 3), ids(1, 3))
 }
@@ -145,9 +142,9 @@ func TestTheOldListAsARollbackNeverEnds(t *testing.T) {
 	l.move("t", 0, 3, 4)
 	l.move("t", 0, 1, 2)
 	replicas, adding, removing := l.ongoing("t", 0)
-	same(t, "replicas", replicas, ids(1, 2, 3, 4))
-	same(t, "adding", adding, ids(3, 4))
-	same(t, "removing", removing, ids(3, 4))
+	assert.Equal(t, ids(1, 2, 3, 4), replicas)
+	assert.Equal(t, ids(3, 4), adding)
+	assert.Equal(t, ids(3, 4), removing)
 	l.pass(time.Hour)
 	l.is("t", 0, ids(1, 2, 3, 4), ids(1, 2, 3, 4))
 	l.cancel("t", 0)
@@ -165,21 +162,63 @@ func TestMovesThatAreRefused(t *testing.T) {
 		code     int16
 		text     string
 	}{
-		{"nothing to cancel", "m", 0, nil, kerr.NoReassignmentInProgress.Code, ""},
-		{"unknown partition", "m", 7, nil, kerr.UnknownTopicOrPartition.Code, "Unable to find partition m:7."},
-		{"negative partition", "m", -1, ids(1), kerr.UnknownTopicOrPartition.Code, "Unable to find partition m:-1."},
-		{"unknown topic", "nosuch", 0, ids(1), kerr.UnknownTopicOrPartition.Code, "Unable to find a topic named nosuch."},
-		{"unknown broker", "m", 0, ids(1, 99), kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes broker 99, but no such broker is registered."},
-		{"negative broker", "m", 0, ids(1, -5), kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes broker -5, but no such broker is registered."},
-		{"a broker twice", "m", 0, ids(1, 2, 1), kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes the broker 1 more than once."},
-		{"empty list", "m", 0, []int32{}, kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes an empty replica list."},
+		{what: "nothing to cancel", topic: "m", code: kerr.NoReassignmentInProgress.Code},
+		{
+			what:  "unknown partition",
+			topic: "m",
+			p:     7,
+			code:  kerr.UnknownTopicOrPartition.Code,
+			text:  "Unable to find partition m:7.",
+		},
+		{
+			what:     "negative partition",
+			topic:    "m",
+			p:        -1,
+			replicas: ids(1),
+			code:     kerr.UnknownTopicOrPartition.Code,
+			text:     "Unable to find partition m:-1.",
+		},
+		{
+			what:     "unknown topic",
+			topic:    "nosuch",
+			replicas: ids(1),
+			code:     kerr.UnknownTopicOrPartition.Code,
+			text:     "Unable to find a topic named nosuch.",
+		},
+		{
+			what:     "unknown broker",
+			topic:    "m",
+			replicas: ids(1, 99),
+			code:     kerr.InvalidReplicaAssignment.Code,
+			text:     "The manual partition assignment includes broker 99, but no such broker is registered.",
+		},
+		{
+			what:     "negative broker",
+			topic:    "m",
+			replicas: ids(1, -5),
+			code:     kerr.InvalidReplicaAssignment.Code,
+			text:     "The manual partition assignment includes broker -5, but no such broker is registered.",
+		},
+		{
+			what:     "a broker twice",
+			topic:    "m",
+			replicas: ids(1, 2, 1),
+			code:     kerr.InvalidReplicaAssignment.Code,
+			text:     "The manual partition assignment includes the broker 1 more than once.",
+		},
+		{
+			what:     "empty list",
+			topic:    "m",
+			replicas: []int32{},
+			code:     kerr.InvalidReplicaAssignment.Code,
+			text:     "The manual partition assignment includes an empty replica list.",
+		},
 	} {
 		code, text := l.reassign(c.topic, c.p, c.replicas)
 		l.refused(c.what, code, text, c.code, c.text)
 	}
-	if code, _ := l.reassign("m", 0, ids(1, 2)); code != 0 {
-		t.Errorf("the current list: %d", code)
-	}
+	code, _ := l.reassign("m", 0, ids(1, 2))
+	assert.Zero(t, code, "the current list")
 	l.is("m", 0, ids(1, 2), ids(1, 2))
 }
 
@@ -190,9 +229,12 @@ func TestACancelThatWouldStrandAPartitionIsRefused(t *testing.T) {
 	l.move("s", 0, 4)
 	l.kill(5)
 	m := l.metadata("s", 0)
-	same(t, "leader, error, ISR", []any{m.Leader, m.ErrorCode, len(m.ISR)}, []any{int32(-1), kerr.LeaderNotAvailable.Code, 0})
+	assert.Equal(t, int32(-1), m.Leader)
+	assert.Equal(t, kerr.LeaderNotAvailable.Code, m.ErrorCode)
+	assert.Empty(t, m.ISR)
 	code, text := l.reassign("s", 0, nil)
-	l.refused("cancel", code, text, kerr.InvalidReplicaAssignment.Code, "Unable to revert partition assignment for s:0 because it would require an unclean leader election.")
+	l.refused("cancel", code, text, kerr.InvalidReplicaAssignment.Code,
+		"Unable to revert partition assignment for s:0 because it would require an unclean leader election.")
 	l.restart(5)
 	l.leads("s", 0, 5)
 	l.ResumeMove("s", 0)
@@ -208,12 +250,14 @@ func TestADeadReplicaThatStaysDoesNotHoldAMoveUp(t *testing.T) {
 		{ids(1, 6, 3), ids(1, 4, 3), ids(1, 3, 4)},
 		{ids(1, 6, 3), ids(6, 3, 1), ids(1, 3)},
 	} {
-		l := newLab(t)
-		l.create("t", c.from)
-		l.kill(6)
-		l.move("t", 0, c.to...)
-		l.pass(time.Second)
-		l.is("t", 0, c.to, c.isr)
+		t.Run(fmt.Sprint(c.from, " to ", c.to), func(t *testing.T) {
+			l := newLab(t)
+			l.create("t", c.from)
+			l.kill(6)
+			l.move("t", 0, c.to...)
+			l.pass(time.Second)
+			l.is("t", 0, c.to, c.isr)
+		})
 	}
 }
 
@@ -223,9 +267,9 @@ func TestAShrinkThatKeepsADeadReplicaNeverEnds(t *testing.T) {
 	l.kill(6)
 	l.move("t", 0, 1, 6)
 	l.pass(time.Hour)
-	if replicas, _, removing := l.ongoing("t", 0); replicas == nil || len(removing) != 1 {
-		t.Errorf("in flight: %v, removing %v; want a move that is still removing one replica", replicas, removing)
-	}
+	replicas, _, removing := l.ongoing("t", 0)
+	assert.NotNil(t, replicas, "in flight")
+	assert.Len(t, removing, 1, "in flight")
 	l.cancel("t", 0)
 	l.is("t", 0, ids(1, 6, 3), ids(1, 3))
 }
@@ -239,13 +283,11 @@ func TestAKilledTargetHoldsTheMoveUpUntilItReturns(t *testing.T) {
 	copied := l.size("t", 0, 6)
 	l.kill(6)
 	l.is("t", 0, ids(1, 6, 2), ids(1, 2))
-	same(t, "offline", l.metadata("t", 0).OfflineReplicas, ids(6))
+	assert.Equal(t, ids(6), l.metadata("t", 0).OfflineReplicas)
 	l.pass(time.Hour)
 	l.is("t", 0, ids(1, 6, 2), ids(1, 2))
 	l.restart(6)
-	if again := l.size("t", 0, 6); again < copied {
-		t.Errorf("it began again at %d of %d bytes", again, copied)
-	}
+	assert.GreaterOrEqual(t, l.size("t", 0, 6), copied)
 	l.pass(time.Minute)
 	l.is("t", 0, ids(1, 6), ids(1, 6))
 }
@@ -256,14 +298,16 @@ func TestAKilledSourceIsReplacedAndTheMoveEnds(t *testing.T) {
 		{ids(5, 4), ids(3, 4), ids(3, 4)},
 		{ids(4, 5), ids(3, 2), ids(2, 3)},
 	} {
-		l := newLab(t)
-		l.create("s", c.from)
-		l.fill("s", 0, 990*MB)
-		l.move("s", 0, c.to...)
-		l.kill(5)
-		l.leads("s", 0, 4)
-		l.pass(time.Minute)
-		l.is("s", 0, c.to, c.isr)
+		t.Run(fmt.Sprint(c.from, " to ", c.to), func(t *testing.T) {
+			l := newLab(t)
+			l.create("s", c.from)
+			l.fill("s", 0, 990*MB)
+			l.move("s", 0, c.to...)
+			l.kill(5)
+			l.leads("s", 0, 4)
+			l.pass(time.Minute)
+			l.is("s", 0, c.to, c.isr)
+		})
 	}
 }
 
@@ -273,13 +317,11 @@ func TestMetadataLagsBehindTheListOfReassignments(t *testing.T) {
 	l.pass(time.Second)
 	l.move("t", 0, 1, 3)
 	l.is("t", 0, ids(1, 2), ids(1, 2))
-	if replicas, _, _ := l.ongoing("t", 0); replicas == nil {
-		t.Error("the move is not listed at once")
-	}
+	replicas, _, _ := l.ongoing("t", 0)
+	assert.NotNil(t, replicas, "the move is not listed at once")
 	l.pass(200 * time.Millisecond)
-	if replicas, _, _ := l.ongoing("t", 0); replicas != nil {
-		t.Error("the move has not ended")
-	}
+	replicas, _, _ = l.ongoing("t", 0)
+	assert.Nil(t, replicas, "the move has not ended")
 	l.is("t", 0, ids(1, 3, 2), ids(1, 2))
 	l.pass(200 * time.Millisecond)
 	l.is("t", 0, ids(1, 3), ids(1, 3))
@@ -290,9 +332,8 @@ func TestOfTwoEntriesForOnePartitionTheLastWins(t *testing.T) {
 	l.create("t", ids(1, 2))
 	req := reassignment("t", 0, ids(1, 3))
 	req.Topics[0].Partitions = append(req.Topics[0].Partitions, reassignment("t", 0, ids(1, 4)).Topics[0].Partitions...)
-	if _, err := try(l, 1, req); err != nil {
-		t.Fatal(err)
-	}
+	_, err := try(l, 1, req)
+	require.NoError(t, err)
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 4), ids(1, 4))
 }
@@ -303,7 +344,8 @@ func TestAnEntryIsJudgedByTheStateBeforeTheRequest(t *testing.T) {
 	req := reassignment("t", 0, ids(1, 3))
 	req.Topics[0].Partitions = append(req.Topics[0].Partitions, reassignment("t", 0, nil).Topics[0].Partitions...)
 	out := ask[*kmsg.AlterPartitionAssignmentsResponse](l, 1, req).Topics[0].Partitions
-	same(t, "codes of a start and a cancel", []int16{out[0].ErrorCode, out[1].ErrorCode}, []int16{0, 85})
+	assert.Zero(t, out[0].ErrorCode)
+	assert.Equal(t, kerr.NoReassignmentInProgress.Code, out[1].ErrorCode)
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 3), ids(1, 3))
 }
@@ -313,7 +355,7 @@ func TestACopyMayBeginLate(t *testing.T) {
 	l.create("t", ids(1, 2))
 	l.move("t", 0, 1, 3)
 	l.pass(20 * time.Second)
-	same(t, "bytes after 20 s", l.size("t", 0, 3), int64(0))
+	assert.Zero(t, l.size("t", 0, 3), "bytes after 20 s")
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 3), ids(1, 3))
 }
@@ -327,9 +369,8 @@ func TestBefore43ADeadReplicaThatStaysHoldsAMoveUp(t *testing.T) {
 	l.move("grow", 0, 1, 6, 4)
 	l.pass(time.Hour)
 	l.is("grow", 0, ids(1, 6, 4), ids(1, 4))
-	if _, adding, _ := l.ongoing("grow", 0); len(adding) != 1 {
-		t.Error("the move has ended")
-	}
+	_, adding, _ := l.ongoing("grow", 0)
+	assert.Len(t, adding, 1, "the move has ended")
 	l.move("rollback", 0, 3, 4)
 	l.move("rollback", 0, 1, 2)
 	l.is("rollback", 0, ids(1, 2), ids(1, 2))

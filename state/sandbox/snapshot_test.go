@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
@@ -18,9 +20,9 @@ func TestEmptyPutsNeighboursInOneRack(t *testing.T) {
 	for _, b := range sandbox.Empty(6, 3).Brokers {
 		got = append(got, b.Rack)
 	}
-	same(t, "racks", got, []string{"r1", "r1", "r2", "r2", "r3", "r3"})
-	same(t, "no racks", sandbox.Empty(2, 0).Brokers[0].Rack, "")
-	same(t, "more racks than brokers", sandbox.Empty(2, 5).Brokers[1].Rack, "r2")
+	assert.Equal(t, []string{"r1", "r1", "r2", "r2", "r3", "r3"}, got, "racks")
+	assert.Empty(t, sandbox.Empty(2, 0).Brokers[0].Rack, "no racks")
+	assert.Equal(t, "r2", sandbox.Empty(2, 5).Brokers[1].Rack, "more racks than brokers")
 }
 
 func TestInvalidOptionsAreRefused(t *testing.T) {
@@ -46,10 +48,12 @@ func TestInvalidOptionsAreRefused(t *testing.T) {
 		"no port":           {Snapshot: sandbox.Empty(1, 0), Listen: "127.0.0.1"},
 		"a stalled unknown": {Snapshot: sandbox.Empty(1, 0), Stalled: []state.TopicPartition{{Topic: "x"}}},
 	} {
-		if s, err := sandbox.Start(o); err == nil {
-			s.Close()
-			t.Errorf("%s: it started", name)
-		}
+		t.Run(name, func(t *testing.T) {
+			s, err := sandbox.Start(o)
+			if !assert.Error(t, err) {
+				s.Close()
+			}
+		})
 	}
 }
 
@@ -71,7 +75,15 @@ func mixed() *state.Snapshot {
 				"vendor.key":          {Value: "x", Source: state.SourceTopic},
 			},
 			Partitions: []state.Partition{
-				{ID: 0, Replicas: []state.BrokerID{1, 2, 3}, ISR: []state.BrokerID{1, 2}, Leader: 1, Adding: []state.BrokerID{3}, Removing: []state.BrokerID{2}, Size: state.KnownSize(10 * MB)},
+				{
+					ID:       0,
+					Replicas: []state.BrokerID{1, 2, 3},
+					ISR:      []state.BrokerID{1, 2},
+					Leader:   1,
+					Adding:   []state.BrokerID{3},
+					Removing: []state.BrokerID{2},
+					Size:     state.KnownSize(10 * MB),
+				},
 				{ID: 1, Replicas: []state.BrokerID{6, 1}, ISR: []state.BrokerID{1}, Leader: 1, Size: state.KnownSize(10 * MB)},
 				{ID: 2, Replicas: []state.BrokerID{6}, Leader: state.NoLeader, ELR: []state.BrokerID{6}},
 			},
@@ -85,24 +97,26 @@ func TestASnapshotIsWhatItWasStartedFrom(t *testing.T) {
 		o.Stalled = []state.TopicPartition{{Topic: "orders"}}
 	})
 	got := l.Snapshot()
-	same(t, "cluster id", []any{got.ClusterID, l.ClusterID()}, []any{"4L6g3nShT-eMCtK--X86sw", "4L6g3nShT-eMCtK--X86sw"})
-	same(t, "dead broker", []any{got.Brokers[5].Alive, got.Brokers[5].Rack, got.Brokers[5].LogDirs == nil}, []any{false, "r3", true})
-	same(t, "its rate", got.Brokers[0].Config[state.LeaderRate], state.ConfigValue{Value: "7", Source: state.SourceBroker})
+	assert.Equal(t, "4L6g3nShT-eMCtK--X86sw", got.ClusterID, "cluster id")
+	assert.Equal(t, "4L6g3nShT-eMCtK--X86sw", l.ClusterID(), "cluster id")
+	assert.False(t, got.Brokers[5].Alive, "dead broker")
+	assert.Equal(t, "r3", got.Brokers[5].Rack, "dead broker")
+	assert.Nil(t, got.Brokers[5].LogDirs, "dead broker")
+	assert.Equal(t, state.ConfigValue{Value: "7", Source: state.SourceBroker},
+		got.Brokers[0].Config[state.LeaderRate], "its rate")
 	orders := got.Topic("orders")
 	for key, want := range mixed().Topics[0].Config {
-		same(t, key, orders.Config[key], want)
+		assert.Equal(t, want, orders.Config[key], key)
 	}
 	want := mixed().Topics[0].Partitions
 	want[0].Offline, want[1].Offline, want[2].Offline = nil, []state.BrokerID{6}, []state.BrokerID{6}
 	for i := range want {
-		same(t, fmt.Sprintf("partition %d", i), orders.Partitions[i], want[i])
+		assert.Equal(t, want[i], orders.Partitions[i], "partition %d", i)
 	}
 	l.ResumeMove("orders", 0)
 	l.pass(time.Second)
 	l.is("orders", 0, ids(1, 3), ids(1, 3))
-	if err := l.RestartBroker(6); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.RestartBroker(6))
 	l.pass(time.Second)
 	l.is("orders", 1, ids(6, 1), ids(1, 6))
 	l.leads("orders", 2, 6)
@@ -113,15 +127,11 @@ func TestASnapshotCanBeWrittenAndStartedAgain(t *testing.T) {
 	l.pass(time.Second)
 	var file bytes.Buffer
 	first := l.Snapshot()
-	if err := state.Encode(&file, first); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, state.Encode(&file, first))
 	read, _, err := state.Decode(&file, "snapshot.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	again := newLab(t, from(read)).Snapshot()
-	same(t, "topics", again.Topics, first.Topics)
+	assert.Equal(t, first.Topics, again.Topics)
 }
 
 func TestBrokersListenOnNeighbouringPorts(t *testing.T) {
@@ -131,8 +141,12 @@ func TestBrokersListenOnNeighbouringPorts(t *testing.T) {
 			continue // Another process uses one of the ports.
 		}
 		defer s.Close()
-		same(t, "addresses", s.Bootstrap(), []string{fmt.Sprintf("127.0.0.1:%d", base), fmt.Sprintf("127.0.0.1:%d", base+1), fmt.Sprintf("127.0.0.1:%d", base+2)})
-		if other, err := sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(3, 0), Listen: fmt.Sprintf("127.0.0.1:%d", base)}); err == nil {
+		assert.Equal(t, []string{
+			fmt.Sprintf("127.0.0.1:%d", base), fmt.Sprintf("127.0.0.1:%d", base+1), fmt.Sprintf("127.0.0.1:%d", base+2),
+		}, s.Bootstrap(), "addresses")
+		if other, err := sandbox.Start(sandbox.Options{
+			Snapshot: sandbox.Empty(3, 0), Listen: fmt.Sprintf("127.0.0.1:%d", base),
+		}); err == nil {
 			other.Close()
 			t.Error("two clusters on one port")
 		}
@@ -149,7 +163,9 @@ func large() *state.Snapshot {
 		for p := range 50 {
 			n := (i*50 + p) % 60
 			list := []state.BrokerID{state.BrokerID(n + 1), state.BrokerID((n+20)%60 + 1), state.BrokerID((n+40)%60 + 1)}
-			t.Partitions = append(t.Partitions, state.Partition{ID: int32(p), Replicas: list, ISR: list, Leader: list[0], Size: state.KnownSize(1 << 30)})
+			t.Partitions = append(t.Partitions, state.Partition{
+				ID: int32(p), Replicas: list, ISR: list, Leader: list[0], Size: state.KnownSize(1 << 30),
+			})
 		}
 		s.Topics = append(s.Topics, t)
 	}
@@ -159,16 +175,13 @@ func large() *state.Snapshot {
 // BenchmarkMetadata reads all metadata of 100,000 partitions over the wire.
 func BenchmarkMetadata(b *testing.B) {
 	s, err := sandbox.Start(sandbox.Options{Snapshot: large()})
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	defer s.Close()
 	client := connect(b, s)
 	for b.Loop() {
 		resp, err := client.Broker(1).Request(context.Background(), kmsg.NewPtrMetadataRequest())
-		if err != nil || len(resp.(*kmsg.MetadataResponse).Topics) != 2000 {
-			b.Fatalf("got %v, want no error and len(resp.(*kmsg.MetadataResponse).Topics) = 2000", err)
-		}
+		require.NoError(b, err)
+		require.Len(b, resp.(*kmsg.MetadataResponse).Topics, 2000)
 	}
 }
 
@@ -176,9 +189,7 @@ func BenchmarkStart(b *testing.B) {
 	snap := large()
 	for b.Loop() {
 		s, err := sandbox.Start(sandbox.Options{Snapshot: snap})
-		if err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, err)
 		s.Close()
 	}
 }
@@ -189,23 +200,17 @@ func BenchmarkMoves(b *testing.B) {
 	for b.Loop() {
 		clock := sandbox.NewManual(time.Unix(0, 0))
 		s, err := sandbox.Start(sandbox.Options{Snapshot: snap, Clock: clock})
-		if err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, err)
 		for i := range 3000 {
 			p := snap.Topics[i%2000].Partitions[i%50]
 			list := []state.BrokerID{p.Replicas[0], p.Replicas[1], (p.Replicas[2]+state.BrokerID(i%17))%60 + 1}
 			if list[2] == list[0] || list[2] == list[1] {
 				continue
 			}
-			if err := s.ForeignReassignment(snap.Topics[i%2000].Name, p.ID, list...); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, s.ForeignReassignment(snap.Topics[i%2000].Name, p.ID, list...))
 		}
 		clock.Advance(24 * time.Hour)
-		if n := inFlight(s.Snapshot()); n != 0 {
-			b.Fatalf("%d are still in flight", n)
-		}
+		require.Zero(b, inFlight(s.Snapshot()))
 		s.Close()
 	}
 }
@@ -229,6 +234,6 @@ func TestNewTopicsInheritTheMinISROfTheBrokers(t *testing.T) {
 	l := newLab(t, from(s))
 	l.create("t", ids(1, 2, 3))
 	shown, _ := l.config(1, topicRes, "t", state.MinISRConfig)
-	same(t, "the value that clients see", shown, "2")
-	same(t, "the value in effect", l.Snapshot().Topic("t").Config[state.MinISRConfig].Value, "2")
+	assert.Equal(t, "2", shown, "the value that clients see")
+	assert.Equal(t, "2", l.Snapshot().Topic("t").Config[state.MinISRConfig].Value, "the value in effect")
 }

@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -13,9 +16,8 @@ import (
 // copied checks how many bytes a replica has, within 2 %.
 func (l *lab) copied(topic string, p int32, broker int, want int64) {
 	l.Helper()
-	if got := l.size(topic, p, broker); math.Abs(float64(got-want)) > 0.02*float64(want) {
-		l.Errorf("broker %d has %.1f MB of %s-%d, want %.1f MB", broker, float64(got)/MB, topic, p, float64(want)/MB)
-	}
+	got := l.size(topic, p, broker)
+	assert.LessOrEqual(l, math.Abs(float64(got-want)), 0.02*float64(want), "broker %d, %s-%d", broker, topic, p)
 }
 
 func TestAnUnthrottledCopyRunsAtTheNetworksRate(t *testing.T) {
@@ -33,10 +35,10 @@ func TestEitherSideAloneThrottles(t *testing.T) {
 		broker            int
 		rate              string
 	}{
-		{"leader", state.LeaderList, "0:1", 1, state.LeaderRate},
-		{"leader, all", state.LeaderList, "*", 1, state.LeaderRate},
-		{"follower", state.FollowerList, "0:3", 3, state.FollowerRate},
-		{"follower, all", state.FollowerList, "*", 3, state.FollowerRate},
+		{name: "leader", list: state.LeaderList, value: "0:1", broker: 1, rate: state.LeaderRate},
+		{name: "leader, all", list: state.LeaderList, value: "*", broker: 1, rate: state.LeaderRate},
+		{name: "follower", list: state.FollowerList, value: "0:3", broker: 3, rate: state.FollowerRate},
+		{name: "follower, all", list: state.FollowerList, value: "*", broker: 3, rate: state.FollowerRate},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := newLab(t)
@@ -68,7 +70,8 @@ func TestTheDefaultRateAppliesIfABrokerHasNone(t *testing.T) {
 	l.copied("t", 0, 3, 10*MB)
 	l.copied("t", 1, 4, 20*MB)
 	value, source := l.config(3, brokerRes, "3", state.FollowerRate)
-	same(t, "rate shown by broker 3", []any{value, int(source)}, []any{"1000000", 3})
+	assert.Equal(t, "1000000", value, "rate shown by broker 3")
+	assert.Equal(t, 3, int(source), "rate shown by broker 3")
 }
 
 func TestARateOrAListAloneThrottlesNothing(t *testing.T) {
@@ -134,9 +137,8 @@ func TestARateOfZeroStopsEverything(t *testing.T) {
 	l.move("t", 0, 1, 3)
 	l.pass(time.Hour)
 	l.copied("t", 0, 3, 0)
-	if code, _ := l.alter(3, brokerRes, "3", 1, state.FollowerRate, ""); code != 0 {
-		t.Fatalf("got %v, want 0", code)
-	}
+	code, _ := l.alter(3, brokerRes, "3", 1, state.FollowerRate, "")
+	require.Zero(t, code)
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 3), ids(1, 3))
 }
@@ -158,9 +160,7 @@ func TestProduceTrafficOfListedFollowersEatsTheLeadersRate(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
 	l.fill("t", 0, 50*MB)
-	if err := l.Traffic("t", 0, 3*MB); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Traffic("t", 0, 3*MB))
 	l.mustSet(1, brokerRes, "1", state.LeaderRate, "5000000")
 	l.mustSet(1, topicRes, "t", state.LeaderList, "0:1,0:2")
 	l.move("t", 0, 1, 2, 3)
@@ -181,8 +181,8 @@ func TestUsableBytesFollowTheReplicas(t *testing.T) {
 	source := l.usable(1)
 	l.move("t", 0, 3)
 	l.pass(time.Second)
-	same(t, "on the target", l.usable(3), before-10*MB)
-	same(t, "on the source", l.usable(1), source+10*MB)
+	assert.Equal(t, before-10*MB, l.usable(3), "on the target")
+	assert.Equal(t, source+10*MB, l.usable(1), "on the source")
 }
 
 func (l *lab) usable(id int) int64 { return l.Snapshot().Brokers[id-1].LogDirs[0].Usable.Bytes }
@@ -192,12 +192,10 @@ func TestACopyThatDoesNotFitTakesTheDiskOffline(t *testing.T) {
 	l.create("other", ids(3, 2))
 	l.create("t", ids(1))
 	l.fill("t", 0, 90*MB)
-	if err := l.SetDisk(3, 40*MB); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.SetDisk(3, 40*MB))
 	l.move("t", 0, 1, 3)
 	l.pass(time.Minute)
-	same(t, "offline", l.Snapshot().Brokers[2].LogDirs[0].Offline, true)
+	assert.True(t, l.Snapshot().Brokers[2].LogDirs[0].Offline)
 	l.is("other", 0, ids(3, 2), ids(2))
 }
 
@@ -212,7 +210,7 @@ func TestACopyMayShowItsBytesInSteps(t *testing.T) {
 		l.pass(time.Second)
 		shown = append(shown, l.size("t", 0, 3)/MB)
 	}
-	same(t, "MB shown each second", shown, []int64{0, 0, 0, 4, 4, 4, 4, 8, 8, 10})
+	assert.Equal(t, []int64{0, 0, 0, 4, 4, 4, 4, 8, 8, 10}, shown, "MB shown each second")
 }
 
 func TestAThrottleStallsWritesWhenACopyEnds(t *testing.T) {
@@ -224,17 +222,23 @@ func TestAThrottleStallsWritesWhenACopyEnds(t *testing.T) {
 		liftedAfter time.Duration
 		want        time.Duration
 	}{
-		"the leader's throttle":      {broker: leader, rate: "50000", target: ids(1, 2, 3), want: 11 * time.Second},
-		"at a higher rate":           {broker: leader, rate: "500000", target: ids(1, 2, 3), want: 2 * time.Second},
-		"until its entry is removed": {leader, "50000", ids(1, 2, 3), 3 * time.Second, 3 * time.Second},
-		"the follower's throttle":    {broker: receiver, rate: "50000", target: ids(1, 3), want: 11 * time.Second},
-		"until that is removed":      {receiver, "50000", ids(1, 3), 3 * time.Second, 3 * time.Second},
+		"the leader's throttle": {broker: leader, rate: "50000", target: ids(1, 2, 3), want: 11 * time.Second},
+		"at a higher rate":      {broker: leader, rate: "500000", target: ids(1, 2, 3), want: 2 * time.Second},
+		"until its entry is removed": {
+			broker: leader, rate: "50000", target: ids(1, 2, 3), liftedAfter: 3 * time.Second, want: 3 * time.Second,
+		},
+		"the follower's throttle": {broker: receiver, rate: "50000", target: ids(1, 3), want: 11 * time.Second},
+		"until that is removed": {
+			broker: receiver, rate: "50000", target: ids(1, 3), liftedAfter: 3 * time.Second, want: 3 * time.Second,
+		},
 		"without a new leader epoch": {broker: receiver, rate: "50000", target: ids(1, 2, 3)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			snapshot := sandbox.Empty(6, 3)
 			replicas := state.BrokerIDs(ids(1, 2))
-			p := state.Partition{Replicas: replicas, ISR: replicas, Leader: 1, Size: state.KnownSize(2 * MB), WriteRate: state.KnownRate(10)}
+			p := state.Partition{
+				Replicas: replicas, ISR: replicas, Leader: 1, Size: state.KnownSize(2 * MB), WriteRate: state.KnownRate(10),
+			}
 			snapshot.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{p}}}
 			l := newLab(t, from(snapshot))
 			rate, list := state.LeaderRate, state.LeaderList
@@ -256,9 +260,7 @@ func TestAThrottleStallsWritesWhenACopyEnds(t *testing.T) {
 				}
 			}
 			l.is("t", 0, c.target, c.target)
-			if longest.Round(time.Second) != c.want {
-				t.Errorf("writes waited for %s, want %s", longest, c.want)
-			}
+			assert.Equal(t, c.want, longest.Round(time.Second))
 		})
 	}
 }

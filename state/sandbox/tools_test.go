@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/state"
 	"ballast/test/realkafka"
 )
@@ -22,18 +25,14 @@ func newTools(t *testing.T) *tools {
 	t.Helper()
 	realkafka.Require(t)
 	jars, err := realkafka.Jars(t.Context(), realkafka.DefaultVersion)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return &tools{newLab(t), jars}
 }
 
 func (x *tools) run(class string, args ...string) string {
 	x.Helper()
 	out, err := realkafka.RunTool(x.jars, class, append([]string{"--bootstrap-server", x.Bootstrap()[0]}, args...)...)
-	if err != nil {
-		x.Fatalf("%v\n%s", err, out)
-	}
+	require.NoError(x, err, out)
 	return out
 }
 
@@ -41,25 +40,22 @@ func (x *tools) run(class string, args ...string) string {
 func (x *tools) shows(out string, want ...string) {
 	x.Helper()
 	for _, w := range want {
-		if !strings.Contains(out, w) {
-			x.Errorf("the tool does not show %q, but\n%s", w, out)
-		}
+		assert.Contains(x, out, w)
 	}
 }
 
 func (x *tools) file(name, content string) string {
 	x.Helper()
 	path := filepath.Join(x.TempDir(), name)
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		x.Fatal(err)
-	}
+	require.NoError(x, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
 // TestKafkasToolsReadTheSandbox looks for lines that the same tools printed for a real cluster.
 func TestKafkasToolsReadTheSandbox(t *testing.T) {
 	x := newTools(t)
-	x.shows(x.run(realkafka.TopicCommand, "--create", "--topic", "orders", "--replica-assignment", "1:3,2:4,5:1", "--config", "retention.ms=1000000"),
+	x.shows(x.run(realkafka.TopicCommand, "--create", "--topic", "orders", "--replica-assignment", "1:3,2:4,5:1",
+		"--config", "retention.ms=1000000"),
 		"Created topic orders.")
 	x.shows(x.run(realkafka.TopicCommand, "--describe"),
 		"PartitionCount: 3\tReplicationFactor: 2\tConfigs: min.insync.replicas=1,retention.ms=1000000",
@@ -76,21 +72,23 @@ func TestKafkasToolsReadTheSandbox(t *testing.T) {
 	x.shows(x.run(realkafka.ConfigCommand, "--entity-type", "brokers", "--entity-name", "6", "--describe"),
 		"  follower.replication.throttled.rate=1000000 sensitive=false synonyms={DYNAMIC_BROKER_CONFIG:follower.replication.throttled.rate=1000000}")
 	x.shows(x.run(realkafka.ReassignCommand, "--list"), "orders-0: replicas: 5,6,1,3. adding: 5,6. removing: 1,3.")
-	x.shows(x.run(realkafka.ReassignCommand, "--verify", "--reassignment-json-file", move), "Reassignment of partition orders-0 is still in progress.")
+	x.shows(x.run(realkafka.ReassignCommand, "--verify", "--reassignment-json-file", move),
+		"Reassignment of partition orders-0 is still in progress.")
 	// Two copies share the leader's 1 MB/s.
 	x.showsSize(5, 5*MB)
 
 	x.pass(time.Hour)
 	x.shows(x.run(realkafka.ReassignCommand, "--verify", "--reassignment-json-file", move),
-		"Reassignment of partition orders-0 is completed.", "Clearing broker-level throttles on brokers 1,2,3,4,5,6", "Clearing topic-level throttles on topic orders")
-	if _, source := x.config(6, brokerRes, "6", state.FollowerRate); source != 0 {
-		t.Error("the throttle is still there")
-	}
+		"Reassignment of partition orders-0 is completed.", "Clearing broker-level throttles on brokers 1,2,3,4,5,6",
+		"Clearing topic-level throttles on topic orders")
+	_, source := x.config(6, brokerRes, "6", state.FollowerRate)
+	assert.Zero(t, source, "the throttle is still there")
 	x.showsSize(6, 30*MB)
 	x.move("orders", 0, 6, 5)
 	x.run(realkafka.ElectionCommand, "--election-type", "preferred", "--topic", "orders", "--partition", "0")
 	x.leads("orders", 0, 6)
-	x.shows(x.run(realkafka.TopicCommand, "--describe", "--topic", "orders"), "Partition: 0\tLeader: 6\tReplicas: 6,5\tIsr: 5,6")
+	x.shows(x.run(realkafka.TopicCommand, "--describe", "--topic", "orders"),
+		"Partition: 0\tLeader: 6\tReplicas: 6,5\tIsr: 5,6")
 }
 
 // showsSize checks the size that kafka-log-dirs reports for partition 0 on a broker.
@@ -108,14 +106,12 @@ func (x *tools) showsSize(broker int, want int64) {
 			}
 		}
 	}
-	if err := json.Unmarshal([]byte(out[strings.Index(out, "{"):]), &doc); err != nil {
-		x.Fatalf("%v\n%s", err, out)
-	}
+	require.NoError(x, json.Unmarshal([]byte(out[strings.Index(out, "{"):]), &doc), out)
 	for _, b := range doc.Brokers {
 		for _, d := range b.LogDirs {
 			for _, p := range d.Partitions {
 				if b.Broker == broker && p.Partition == "orders-0" {
-					same(x.T, "size shown", p.Size, want)
+					assert.Equal(x.T, want, p.Size, "size shown")
 					return
 				}
 			}

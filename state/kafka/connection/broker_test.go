@@ -1,11 +1,11 @@
 package connection
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"sync"
@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,9 +59,8 @@ func inLab(t *testing.T, test func(*lab)) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &lab{T: t}
 		var err error
-		if l.box, err = sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(1, 1), Network: &l.network}); err != nil {
-			t.Fatal(err)
-		}
+		l.box, err = sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(1, 1), Network: &l.network})
+		require.NoError(t, err)
 		defer l.box.Close()
 		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 			l.dials.Add(1)
@@ -83,9 +84,7 @@ func (l *lab) read() error {
 
 func (l *lab) mustRead() {
 	l.Helper()
-	if err := l.read(); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, l.read())
 }
 
 // fillPool leaves the Broker with as many idle connections as it keeps.
@@ -98,9 +97,8 @@ func (l *lab) fillPool() {
 		reading.Go(func() { errs[i] = l.read() })
 	}
 	reading.Wait()
-	if err := errors.Join(errs...); err != nil || l.unclosed.Load() != maxConnections {
-		l.Fatalf("%d connections: %v", l.unclosed.Load(), err)
-	}
+	require.NoError(l, errors.Join(errs...))
+	require.Equal(l, int32(maxConnections), l.unclosed.Load())
 }
 
 // failNewConnections makes each further attempt to connect fail after a delay.
@@ -119,9 +117,10 @@ func TestHealthFollowsTheLastContact(t *testing.T) {
 		during := l.Health()
 		l.network.Fail(l.Address, sandbox.NoOutage)
 		l.mustRead()
-		if before != Untried || during != Failing || l.Health() != Answering || state.CauseOf(err) != state.CauseUnreachable {
-			l.Errorf("before, during and after an outage: %d, %d, %d; %v", before, during, l.Health(), err)
-		}
+		assert.Equal(l, Untried, before)
+		assert.Equal(l, Failing, during)
+		assert.Equal(l, Answering, l.Health())
+		assert.Equal(l, state.CauseUnreachable, state.CauseOf(err))
 	})
 }
 
@@ -141,9 +140,9 @@ func TestOnlyABrokerThatKeepsClosingRefusesARequest(t *testing.T) {
 			if step.closes > 0 {
 				l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: step.closes})
 			}
-			if err, sent := l.read(), len(l.box.Requests(logDirsKey)); !errors.Is(err, step.want) || sent != step.sent {
-				l.Errorf("step %d: got %v after %d requests, want %v after %d", i, err, sent, step.want, step.sent)
-			}
+			err, sent := l.read(), len(l.box.Requests(logDirsKey))
+			require.ErrorIs(l, err, step.want, "step %d", i)
+			assert.Equal(l, step.sent, sent, "step %d", i)
 		}
 	})
 }
@@ -164,20 +163,18 @@ func (c halfConn) Read(p []byte) (int, error) {
 
 func TestAnAnswerThatIsCutOffIsAskedForAgainAndIsNoRefusal(t *testing.T) {
 	for times, want := range map[int]error{2: nil, 3: errCutOff} {
-		inLab(t, func(l *lab) {
-			var cuts atomic.Int32
-			l.dialer.Proxy = func(ctx context.Context, network, address string) (net.Conn, error) {
-				conn, err := l.network.Dial(ctx, network, address)
-				return halfConn{conn, &cuts}, err
-			}
-			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: maxRequestTries})
-			if err := l.read(); !errors.Is(err, state.ErrClosedOnRequest) {
-				l.Fatalf("got %v, want the error %v", err, state.ErrClosedOnRequest)
-			}
-			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Times: times, Rewrite: func(kmsg.Response) { cuts.Store(1) }})
-			if err := l.read(); !errors.Is(err, want) {
-				l.Errorf("cut off %d times: got %v, want %v", times, err, want)
-			}
+		t.Run(fmt.Sprintf("times=%v", times), func(t *testing.T) {
+			inLab(t, func(l *lab) {
+				var cuts atomic.Int32
+				l.dialer.Proxy = func(ctx context.Context, network, address string) (net.Conn, error) {
+					conn, err := l.network.Dial(ctx, network, address)
+					return halfConn{conn, &cuts}, err
+				}
+				l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: maxRequestTries})
+				require.ErrorIs(l, l.read(), state.ErrClosedOnRequest)
+				l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Times: times, Rewrite: func(kmsg.Response) { cuts.Store(1) }})
+				require.ErrorIs(l, l.read(), want)
+			})
 		})
 	}
 }
@@ -189,30 +186,37 @@ func TestAWriteIsSentOnlyOnAConnectionThatHasJustAnswered(t *testing.T) {
 		sent, checks int
 		cause        state.Cause
 	}{
-		"a stale connection": {sandbox.Fault{NoRequest: true, Times: 1}, 1, 1, ""},
-		"each check closes":  {sandbox.Fault{NoRequest: true}, 0, maxRequestTries, state.CauseSilent},
-		"the check hangs":    {sandbox.Fault{Delay: time.Hour}, 0, 1, state.CauseTimeout},
+		"a stale connection": {fault: sandbox.Fault{NoRequest: true, Times: 1}, sent: 1, checks: 1, cause: ""},
+		"each check closes": {
+			fault: sandbox.Fault{NoRequest: true}, sent: 0, checks: maxRequestTries, cause: state.CauseSilent,
+		},
+		"the check hangs": {fault: sandbox.Fault{Delay: time.Hour}, sent: 0, checks: 1, cause: state.CauseTimeout},
 	} {
-		inLab(t, func(l *lab) {
-			l.mustRead()
-			// Each new connection begins with one ApiVersions request that is not a check.
-			opened, checks := l.dials.Load(), 0
-			c.fault.Key = apiVersionsKey
-			isCheck := func(kmsg.Request) bool {
-				if dials := l.dials.Load(); dials > opened {
-					opened = dials
-					return false
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(l *lab) {
+				l.mustRead()
+				// Each new connection begins with one ApiVersions request that is not a check.
+				opened, checks := l.dials.Load(), 0
+				c.fault.Key = apiVersionsKey
+				isCheck := func(kmsg.Request) bool {
+					if dials := l.dials.Load(); dials > opened {
+						opened = dials
+						return false
+					}
+					checks++
+					return true
 				}
-				checks++
-				return true
-			}
-			c.fault.Only = isCheck
-			l.box.InjectFault(c.fault)
-			_, err := l.Write(l.Context(), kmsg.NewPtrCreateTopicsRequest(), time.Minute)
-			noAnswer, _ := errors.AsType[*state.NoAnswerError](err)
-			if sent := len(l.box.Requests(createKey)); sent != c.sent || checks != c.checks || state.CauseOf(err) != c.cause || (noAnswer != nil && noAnswer.Sent) {
-				l.Errorf("%s: %d writes after %d checks: %+v", name, sent, checks, err)
-			}
+				c.fault.Only = isCheck
+				l.box.InjectFault(c.fault)
+				_, err := l.Write(l.Context(), kmsg.NewPtrCreateTopicsRequest(), time.Minute)
+				noAnswer, _ := errors.AsType[*state.NoAnswerError](err)
+				assert.Len(l, l.box.Requests(createKey), c.sent)
+				assert.Equal(l, c.checks, checks)
+				assert.Equal(l, c.cause, state.CauseOf(err))
+				if noAnswer != nil {
+					assert.False(l, noAnswer.Sent)
+				}
+			})
 		})
 	}
 }
@@ -227,16 +231,17 @@ func TestAConnectionIsReusedUnlessItIsOldOrMuted(t *testing.T) {
 		"briefly muted": {mute: maxMute, wait: maxMute, dials: 1},
 		"long muted":    {mute: time.Minute, dials: 2},
 	} {
-		inLab(t, func(l *lab) {
-			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Throttle: c.mute, Times: 1})
-			l.mustRead()
-			time.Sleep(c.pause) // The clock is fake.
-			began := time.Now()
-			l.mustRead()
-			if l.dials.Load() != c.dials || l.unclosed.Load() != 1 || time.Since(began) != c.wait {
-				l.Errorf("%s: %d connections, of which %d are open, and a wait of %s; want %d, 1 and %s",
-					name, l.dials.Load(), l.unclosed.Load(), time.Since(began), c.dials, c.wait)
-			}
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(l *lab) {
+				l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Throttle: c.mute, Times: 1})
+				l.mustRead()
+				time.Sleep(c.pause) // The clock is fake.
+				began := time.Now()
+				l.mustRead()
+				assert.Equal(l, c.dials, l.dials.Load())
+				assert.Equal(l, int32(1), l.unclosed.Load())
+				assert.Equal(l, c.wait, time.Since(began))
+			})
 		})
 	}
 }
@@ -250,12 +255,12 @@ func TestAFewRequestsPassAQuotaWithoutDelayAfterAWait(t *testing.T) {
 		for range maxConnections {
 			l.mustRead()
 		}
-		if time.Since(began) > 0 || !l.IsOverQuota() {
-			l.Errorf("they took %s", time.Since(began))
-		}
-		if lateness, err := l.Lateness(l.Context()); lateness != 0 || err != nil || time.Since(began) != maxMute {
-			l.Errorf("the next one took %s, and counts as %s late: %v", time.Since(began), lateness, err)
-		}
+		assert.LessOrEqual(l, time.Since(began), time.Duration(0))
+		assert.True(l, l.IsOverQuota())
+		lateness, err := l.Lateness(l.Context())
+		assert.Zero(l, lateness)
+		require.NoError(l, err)
+		assert.Equal(l, maxMute, time.Since(began))
 	})
 }
 
@@ -269,10 +274,9 @@ func TestManyRequestsShareAFewConnections(t *testing.T) {
 			reading.Go(func() { errs[i] = l.read() })
 		}
 		reading.Wait()
-		if err := errors.Join(errs...); err != nil || time.Since(began).Round(time.Second) != 3*time.Second || l.dials.Load() > 2*maxConnections {
-			l.Errorf("%d connections in %s: %v; want at most %d in 3s, and no error",
-				l.dials.Load(), time.Since(began), err, 2*maxConnections)
-		}
+		require.NoError(l, errors.Join(errs...))
+		assert.Equal(l, 3*time.Second, time.Since(began).Round(time.Second))
+		assert.LessOrEqual(l, l.dials.Load(), int32(2*maxConnections))
 	})
 }
 
@@ -284,9 +288,8 @@ func TestARequestWaitsForABusyConnectionIfNoNewOneOpens(t *testing.T) {
 		l.box.InjectFault(sandbox.Fault{Key: apiVersionsKey, NoRequest: true, Delay: time.Millisecond})
 		other := make(chan error)
 		go func() { other <- l.read() }()
-		if err := errors.Join(l.read(), <-other); err != nil || l.dials.Load() > 3 {
-			l.Errorf("after %d attempts to connect: %v; want at most 3 attempts and no error", l.dials.Load(), err)
-		}
+		require.NoError(l, errors.Join(l.read(), <-other))
+		assert.LessOrEqual(l, l.dials.Load(), int32(3))
 	})
 }
 
@@ -295,14 +298,14 @@ func TestASilentBrokerIsWaitedForOnceUntilItAnswersAgain(t *testing.T) {
 		l.mustRead()
 		l.network.Fail(l.Address, sandbox.Dropped)
 		began := time.Now()
-		if err := l.read(); state.CauseOf(err) != state.CauseUnreachable || time.Since(began) > 2*SilenceTimeout {
-			l.Errorf("after %s: %v; want an unreachable broker within %s", time.Since(began), err, 2*SilenceTimeout)
-		}
+		err := l.read()
+		assert.Equal(l, state.CauseUnreachable, state.CauseOf(err))
+		assert.LessOrEqual(l, time.Since(began), 2*SilenceTimeout)
 		began = time.Now()
 		_, dialErr := l.Dial(l.Context(), time.Minute)
-		if err := l.read(); err == nil || dialErr == nil || time.Since(began) > 0 {
-			l.Errorf("after %s: %v, and %v", time.Since(began), err, dialErr)
-		}
+		require.Error(l, l.read())
+		require.Error(l, dialErr)
+		assert.LessOrEqual(l, time.Since(began), time.Duration(0))
 		l.network.Fail(l.Address, sandbox.NoOutage)
 		time.Sleep(2 * SilenceTimeout) // The clock is fake.
 		l.mustRead()
@@ -313,26 +316,27 @@ func TestASlowRequestEndsAtItsTimeoutAndIsNotRepeated(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: time.Hour})
 		began := time.Now()
-		if err := l.read(); state.CauseOf(err) != state.CauseTimeout || time.Since(began) != time.Minute {
-			l.Errorf("after %s: %v", time.Since(began), err)
-		}
+		err := l.read()
+		assert.Equal(l, state.CauseTimeout, state.CauseOf(err))
+		assert.Equal(l, time.Minute, time.Since(began))
 	})
 }
 
 func TestARequestIsSentOnlyInAVersionThatBothSidesKnow(t *testing.T) {
 	for oldest, want := range map[int16]error{1: nil, 100: kerr.UnsupportedVersion} {
-		inLab(t, func(l *lab) {
-			l.box.InjectFault(sandbox.Fault{Key: apiVersionsKey, Rewrite: func(r kmsg.Response) {
-				r.(*kmsg.ApiVersionsResponse).ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: logDirsKey, MinVersion: oldest, MaxVersion: oldest + 1}}
-			}})
-			if err, sent := l.read(), l.box.Requests(logDirsKey); !errors.Is(err, want) || (len(sent) == 1) != (want == nil) {
-				l.Errorf("from version %d on: got %v after %d requests, want %v, and one request only on success",
-					oldest, err, len(sent), want)
-			}
-			if err := l.read(); !errors.Is(err, want) || l.dials.Load() != 1 {
-				l.Errorf("from version %d on, the second time: got %v with %d connections, want %v with 1",
-					oldest, err, l.dials.Load(), want)
-			}
+		t.Run(fmt.Sprintf("oldest=%v", oldest), func(t *testing.T) {
+			inLab(t, func(l *lab) {
+				l.box.InjectFault(sandbox.Fault{Key: apiVersionsKey, Rewrite: func(r kmsg.Response) {
+					r.(*kmsg.ApiVersionsResponse).ApiKeys = []kmsg.ApiVersionsResponseApiKey{
+						{ApiKey: logDirsKey, MinVersion: oldest, MaxVersion: oldest + 1},
+					}
+				}})
+				err, sent := l.read(), l.box.Requests(logDirsKey)
+				require.ErrorIs(l, err, want)
+				assert.Equal(l, want == nil, len(sent) == 1, "%d", len(sent))
+				require.ErrorIs(l, l.read(), want)
+				assert.Equal(l, int32(1), l.dials.Load())
+			})
 		})
 	}
 }
@@ -343,9 +347,9 @@ func TestABrokerThatRefusesEveryVersionIsGivenUpOn(t *testing.T) {
 			r.SetVersion(0)
 			r.(*kmsg.ApiVersionsResponse).ErrorCode = kerr.UnsupportedVersion.Code
 		}})
-		if err := l.read(); state.CauseOf(err) != state.CauseHandshake || !errors.Is(err, kerr.UnsupportedVersion) {
-			l.Errorf("got %v, want state.CauseOf(err) = %v and the error %v", err, state.CauseHandshake, kerr.UnsupportedVersion)
-		}
+		err := l.read()
+		assert.Equal(l, state.CauseHandshake, state.CauseOf(err))
+		require.ErrorIs(l, err, kerr.UnsupportedVersion)
 	})
 }
 
@@ -353,9 +357,8 @@ func TestABrokerThatClosesAtMetadataIsFailingAndRefusesNothing(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true})
 		l.box.InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), NoRequest: true, Times: maxRequestTries})
-		if err := l.read(); state.CauseOf(err) != state.CauseSilent {
-			l.Errorf("got %v, want state.CauseOf(err) = %v", err, state.CauseSilent)
-		}
+		err := l.read()
+		assert.Equal(l, state.CauseSilent, state.CauseOf(err))
 	})
 }
 
@@ -366,35 +369,37 @@ func TestNothingIsSentAfterADeadlineOrAfterClose(t *testing.T) {
 		ctx, cancel := context.WithTimeout(l.Context(), 0)
 		defer cancel()
 		_, err := l.Read(ctx, kmsg.NewPtrDescribeLogDirsRequest(), time.Minute)
-		if noAnswer, ok := errors.AsType[*state.NoAnswerError](err); !ok || noAnswer.Cause != state.CauseTimeout || noAnswer.Sent {
-			l.Errorf("after the deadline: %v", err)
-		}
+		var noAnswer *state.NoAnswerError
+		require.ErrorAs(l, err, &noAnswer, "after the deadline")
+		assert.Equal(l, state.CauseTimeout, noAnswer.Cause, "after the deadline")
+		assert.False(l, noAnswer.Sent, "after the deadline")
 		l.Close()
-		if err := l.read(); !errors.Is(err, ErrClientClosed) || len(l.box.Requests()) > 0 {
-			l.Errorf("after Close: %v", err)
-		}
-		if l.dials.Load() != 1 || l.unclosed.Load() != 0 {
-			l.Errorf("after %d attempts to connect, %d connections are open, want 1 attempt and none open",
-				l.dials.Load(), l.unclosed.Load())
-		}
+		require.ErrorIs(l, l.read(), ErrClientClosed, "after Close")
+		assert.Empty(l, l.box.Requests(), "after Close")
+		assert.Equal(l, int32(1), l.dials.Load())
+		assert.Zero(l, l.unclosed.Load())
 	})
 }
 
 func TestAnAnswerMustBeCompleteAndBelongToItsRequest(t *testing.T) {
-	for answer, want := range map[string]error{
-		"\x00\x00\x00\x0a\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00": nil,
-		"\x00\x00\x00\x0a\x00\x00\x00\x07\x00\x00\x00\x00\x00\x00": errNotKafka,
-		"\x00\x00\x00\x06\x00\x00\x00\x01\x00\x00":                 errNotKafka,
+	for name, c := range map[string]struct {
+		answer string
+		want   error
+	}{
+		"complete":           {"\x00\x00\x00\x0a\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00", nil},
+		"of another request": {"\x00\x00\x00\x0a\x00\x00\x00\x07\x00\x00\x00\x00\x00\x00", errNotKafka},
+		"too short":          {"\x00\x00\x00\x06\x00\x00\x00\x01\x00\x00", errNotKafka},
 	} {
-		client, server := net.Pipe()
-		go func() {
-			defer server.Close()
-			readFrame(server)
-			server.Write([]byte(answer))
-		}()
-		if _, err := (&conn{stream: client}).roundTrip(kmsg.NewPtrApiVersionsRequest()); !errors.Is(err, want) {
-			t.Errorf("%q: got %v, want the error %v", answer, err, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			client, server := net.Pipe()
+			go func() {
+				defer server.Close()
+				readFrame(server)
+				server.Write([]byte(c.answer))
+			}()
+			_, err := (&conn{stream: client}).roundTrip(kmsg.NewPtrApiVersionsRequest())
+			require.ErrorIs(t, err, c.want)
+		})
 	}
 }
 
@@ -402,15 +407,13 @@ func TestABrokerIsFailingSinceItsFirstFailedAttempt(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.network.Fail(l.Address, sandbox.Refused)
 		for _, want := range []time.Duration{0, time.Second, 2 * time.Second} {
-			if err := l.read(); err == nil || l.FailingFor() != want {
-				l.Errorf("failing for %s instead of %s: %v", l.FailingFor(), want, err)
-			}
+			require.Error(l, l.read())
+			assert.Equal(l, want, l.FailingFor())
 			time.Sleep(time.Second) // The clock is fake.
 		}
 		l.network.Fail(l.Address, sandbox.NoOutage)
-		if l.mustRead(); l.FailingFor() != 0 {
-			l.Errorf("it answers, and has been failing for %s", l.FailingFor())
-		}
+		l.mustRead()
+		assert.Zero(l, l.FailingFor())
 	})
 }
 
@@ -423,9 +426,8 @@ func TestAProbeConnectsUnlessTheBrokerHasJustAnswered(t *testing.T) {
 			time.Sleep(step.pause) // The clock is fake.
 			l.Probe()
 			synctest.Wait()
-			if l.dials.Load() != step.dials || l.Health() != Answering {
-				l.Errorf("step %d: %d connections, and the health is %d", i, l.dials.Load(), l.Health())
-			}
+			assert.Equal(l, step.dials, l.dials.Load(), "step %d", i)
+			assert.Equal(l, Answering, l.Health(), "step %d", i)
 		}
 	})
 }
@@ -435,9 +437,8 @@ func TestOneConnectionIsOpenedAtATime(t *testing.T) {
 		l.network.Fail(l.Address, sandbox.Dropped)
 		l.Probe()
 		l.Probe()
-		if err := l.read(); err == nil || l.dials.Load() != 1 {
-			l.Errorf("after %d attempts to connect: %v; want an error after 1", l.dials.Load(), err)
-		}
+		require.Error(l, l.read())
+		assert.Equal(l, int32(1), l.dials.Load())
 	})
 }
 
@@ -447,9 +448,8 @@ func TestAProbesConnectionIsNotKeptBeyondTheLimit(t *testing.T) {
 		time.Sleep(2 * probeAfter) // The clock is fake.
 		l.Probe()
 		synctest.Wait()
-		if l.dials.Load() != maxConnections+1 || l.unclosed.Load() != maxConnections {
-			l.Errorf("%d of %d connections are open", l.unclosed.Load(), l.dials.Load())
-		}
+		assert.Equal(l, int32(maxConnections+1), l.dials.Load())
+		assert.Equal(l, int32(maxConnections), l.unclosed.Load())
 	})
 }
 
@@ -459,9 +459,8 @@ func TestTheIdleConnectionsOfASilentBrokerAreGivenUp(t *testing.T) {
 		l.network.Fail(l.Address, sandbox.Dropped)
 		err := l.read()
 		time.Sleep(2 * time.Second) // The clock is fake.
-		if err == nil || l.unclosed.Load() != 0 {
-			l.Errorf("%d connections are open after: %v", l.unclosed.Load(), err)
-		}
+		require.Error(l, err)
+		assert.Zero(l, l.unclosed.Load())
 	})
 }
 
@@ -469,13 +468,15 @@ func TestARequestSucceedsAfterAllIdleConnectionsHaveBroken(t *testing.T) {
 	for name, send := range map[string]func(*Broker, context.Context, kmsg.Request, time.Duration) (kmsg.Response, error){
 		"a read": (*Broker).Read, "a write": (*Broker).Write,
 	} {
-		inLab(t, func(l *lab) {
-			l.fillPool()
-			l.box.DropConnections(1)
-			synctest.Wait()
-			if _, err := send(l.Broker, l.Context(), kmsg.NewPtrDescribeLogDirsRequest(), time.Minute); err != nil || l.unclosed.Load() != 1 {
-				l.Errorf("%s: got %v with %d open connections, want no error and 1", name, err, l.unclosed.Load())
-			}
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(l *lab) {
+				l.fillPool()
+				l.box.DropConnections(1)
+				synctest.Wait()
+				_, err := send(l.Broker, l.Context(), kmsg.NewPtrDescribeLogDirsRequest(), time.Minute)
+				require.NoError(l, err)
+				assert.Equal(l, int32(1), l.unclosed.Load())
+			})
 		})
 	}
 }
@@ -485,9 +486,9 @@ func TestTheCheckOfARefusalAsksForNoTopics(t *testing.T) {
 		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true})
 		err := l.read()
 		// A request without a list of topics asks for all of them.
-		if sent := l.box.Requests(kmsg.Metadata.Int16()); len(sent) != 1 || sent[0].Message.(*kmsg.MetadataRequest).Topics == nil {
-			l.Errorf("got %v after %+v, want one metadata request with an empty list of topics", err, sent)
-		}
+		sent := l.box.Requests(kmsg.Metadata.Int16())
+		require.Len(l, sent, 1, "%v", err)
+		assert.NotNil(l, sent[0].Message.(*kmsg.MetadataRequest).Topics)
 	})
 }
 
@@ -496,13 +497,14 @@ func TestASlowAnswerIsAwaitedAlthoughNoNewConnectionOpens(t *testing.T) {
 		"they fail at once": {time.Millisecond, 3*SilenceTimeout + 100*time.Millisecond},
 		"they fail slowly":  {probeAfter + time.Second, SilenceTimeout - 2*time.Second},
 	} {
-		inLab(t, func(l *lab) {
-			l.mustRead()
-			l.failNewConnections(c.failsAfter)
-			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: c.answersAfter})
-			if err := l.read(); err != nil || l.Health() != Answering {
-				l.Errorf("%s: %v, and the health is %d", name, err, l.Health())
-			}
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(l *lab) {
+				l.mustRead()
+				l.failNewConnections(c.failsAfter)
+				l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: c.answersAfter})
+				require.NoError(l, l.read())
+				assert.Equal(l, Answering, l.Health())
+			})
 		})
 	}
 }
@@ -537,23 +539,19 @@ func TestABrokerWhoseAnswerIsStillArrivingIsNotSilent(t *testing.T) {
 		l.mustRead()
 		l.failNewConnections(time.Hour)
 		began := time.Now()
-		if err := l.read(); err != nil || time.Since(began) < 2*SilenceTimeout {
-			l.Errorf("after %s: %v; want an answer after at least %s", time.Since(began), err, 2*SilenceTimeout)
-		}
+		require.NoError(l, l.read())
+		assert.GreaterOrEqual(l, time.Since(began), 2*SilenceTimeout)
 	})
 }
 
 func TestADialedConnectionHasOnlyTheDeadlinesOfItsCaller(t *testing.T) {
 	inLab(t, func(l *lab) {
 		conn, err := l.Dial(l.Context(), time.Second)
-		if err != nil {
-			l.Fatal(err)
-		}
+		require.NoError(l, err)
 		began := time.Now()
 		time.AfterFunc(time.Minute, func() { conn.Close() })
-		if _, err := conn.Read(make([]byte, 1)); time.Since(began) != time.Minute {
-			l.Errorf("after %s: %v", time.Since(began), err)
-		}
+		_, _ = conn.Read(make([]byte, 1))
+		assert.Equal(l, time.Minute, time.Since(began))
 	})
 }
 
@@ -561,13 +559,14 @@ func TestRequestsToTheNewestBrokersStillNameTheirTopicOrGroup(t *testing.T) {
 	const name = "payments"
 	for _, req := range []kmsg.Request{
 		&kmsg.FetchRequest{Topics: []kmsg.FetchRequestTopic{{Topic: name}}},
-		&kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{{Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: name}}}}},
+		&kmsg.OffsetFetchRequest{
+			Groups: []kmsg.OffsetFetchRequestGroup{{Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: name}}}},
+		},
 		&kmsg.DeleteTopicsRequest{TopicNames: []string{name}},
 	} {
 		sent, err := Versions{req.Key(): {MaxVersion: req.MaxVersion()}}.negotiate(req)
-		if err != nil || !bytes.Contains(sent.AppendTo(nil), []byte(name)) {
-			t.Errorf("%s: got %+v, %v, want no error and %v in sent.AppendTo(nil)", kmsg.NameForKey(req.Key()), sent, err, []byte(name))
-		}
+		require.NoError(t, err)
+		assert.Contains(t, string(sent.AppendTo(nil)), name)
 	}
 }
 
@@ -592,7 +591,9 @@ func answerVersions(server net.Conn, newest int16, closes bool, report func(*kms
 		if err != nil || (closes && req.Version > newest) {
 			return
 		}
-		resp := kmsg.ApiVersionsResponse{Version: req.Version, ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: apiVersionsKey, MaxVersion: newest}}}
+		resp := kmsg.ApiVersionsResponse{
+			Version: req.Version, ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: apiVersionsKey, MaxVersion: newest}},
+		}
 		if req.Version > newest {
 			resp.Version, resp.ErrorCode = 0, kerr.UnsupportedVersion.Code
 		}
@@ -613,31 +614,33 @@ func TestAConnectionBeginsInTheNewestVersionThatItsBrokerTakes(t *testing.T) {
 		"an older broker":  {2, false, []int16{ours, 2, 2}},
 		"a hosted service": {2, true, []int16{ours, 0, 2}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			var sent []int16
-			report := func(req *kmsg.ApiVersionsRequest) {
-				sent = append(sent, req.Version)
-				const namesItsBroker = 5 // See KIP-1242.
-				if req.Version >= namesItsBroker && (req.ClusterID == nil || *req.ClusterID != "ours" || req.NodeID != 7) {
-					t.Errorf("%s: it does not name its cluster and broker: %+v", name, req)
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var sent []int16
+				report := func(req *kmsg.ApiVersionsRequest) {
+					sent = append(sent, req.Version)
+					const namesItsBroker = 5 // See KIP-1242.
+					if req.Version >= namesItsBroker {
+						require.NotNil(t, req.ClusterID)
+						assert.Equal(t, "ours", *req.ClusterID, "it does not name its cluster and broker")
+						assert.Equal(t, int32(7), req.NodeID, "it does not name its cluster and broker")
+					}
 				}
-			}
-			dial := func(context.Context, string, string) (net.Conn, error) {
-				client, server := net.Pipe()
-				go answerVersions(server, c.newest, c.closes, report)
-				return client, nil
-			}
-			b := (&Dialer{Timeout: SilenceTimeout, Proxy: dial}).NewBroker(7, "kafka:9092", "ours")
-			defer b.Close()
-			for range 2 {
-				b.Probe()
-				time.Sleep(2 * probeAfter) // The clock is fake.
-			}
-			synctest.Wait()
-			if !slices.Equal(sent, c.want) || b.Health() != Answering {
-				t.Errorf("%s: it sends the versions %v, and the health is %d; want %v and an answering broker",
-					name, sent, b.Health(), c.want)
-			}
+				dial := func(context.Context, string, string) (net.Conn, error) {
+					client, server := net.Pipe()
+					go answerVersions(server, c.newest, c.closes, report)
+					return client, nil
+				}
+				b := (&Dialer{Timeout: SilenceTimeout, Proxy: dial}).NewBroker(7, "kafka:9092", "ours")
+				defer b.Close()
+				for range 2 {
+					b.Probe()
+					time.Sleep(2 * probeAfter) // The clock is fake.
+				}
+				synctest.Wait()
+				assert.Equal(t, c.want, sent)
+				assert.Equal(t, Answering, b.Health())
+			})
 		})
 	}
 }
@@ -645,30 +648,32 @@ func TestAConnectionBeginsInTheNewestVersionThatItsBrokerTakes(t *testing.T) {
 func TestAFailureNamesItsBroker(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.network.Fail(l.Address, sandbox.Refused)
-		if failure, ok := errors.AsType[*state.NoAnswerError](l.read()); !ok || failure.Broker != 1 || failure.Address != l.Address {
-			l.Errorf("got %+v, want ok = true, failure.Broker = 1 and failure.Address = %v", failure, l.Address)
-		}
+		failure, ok := errors.AsType[*state.NoAnswerError](l.read())
+		require.True(l, ok)
+		assert.Equal(l, state.BrokerID(1), failure.Broker)
+		assert.Equal(l, l.Address, failure.Address)
 	})
 }
 
 func TestAnUnsupportedRequestIsNamed(t *testing.T) {
 	_, err := Versions{}.negotiate(kmsg.NewPtrDescribeLogDirsRequest())
-	if err == nil || err.Error() != "UNSUPPORTED_VERSION (35): this cluster does not support DescribeLogDirs" {
-		t.Errorf("got %v, want UNSUPPORTED_VERSION for DescribeLogDirs", err)
-	}
+	require.EqualError(t, err, "UNSUPPORTED_VERSION (35): this cluster does not support DescribeLogDirs",
+		"want UNSUPPORTED_VERSION for DescribeLogDirs")
 }
 
 func TestAnOldVersionIsReadWithoutTagsAndLeavesTheCallersRequestUnchanged(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.box.InjectFault(sandbox.Fault{Key: apiVersionsKey, Rewrite: func(r kmsg.Response) {
-			r.(*kmsg.ApiVersionsResponse).ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: logDirsKey, MinVersion: 1, MaxVersion: 1}}
+			r.(*kmsg.ApiVersionsResponse).ApiKeys = []kmsg.ApiVersionsResponseApiKey{
+				{ApiKey: logDirsKey, MinVersion: 1, MaxVersion: 1},
+			}
 		}})
 		req := kmsg.NewPtrDescribeLogDirsRequest()
 		resp, err := l.Read(l.Context(), req, time.Minute)
-		if err != nil || resp.GetVersion() != 1 || len(resp.(*kmsg.DescribeLogDirsResponse).Dirs) != 1 || req.Version != 0 {
-			l.Errorf("got %+v, %v, and the request has version %d; want one log dir in version 1, and the request still at 0",
-				resp, err, req.Version)
-		}
+		require.NoError(l, err)
+		assert.Equal(l, int16(1), resp.GetVersion())
+		assert.Len(l, resp.(*kmsg.DescribeLogDirsResponse).Dirs, 1)
+		assert.Zero(l, req.Version)
 	})
 }
 
@@ -678,16 +683,13 @@ func TestBusyConnectionsCountTowardsTheLimit(t *testing.T) {
 		var reading sync.WaitGroup
 		for range maxConnections {
 			reading.Go(func() {
-				if err := l.read(); err != nil {
-					l.Error(err)
-				}
+				assert.NoError(l, l.read())
 			})
 		}
 		time.Sleep(2 * probeAfter) // The clock is fake.
 		synctest.Wait()
-		if l.dials.Load() <= maxConnections || l.unclosed.Load() != maxConnections {
-			l.Errorf("%d of %d connections are open", l.unclosed.Load(), l.dials.Load())
-		}
+		assert.Greater(l, l.dials.Load(), int32(maxConnections))
+		assert.Equal(l, int32(maxConnections), l.unclosed.Load())
 		reading.Wait()
 	})
 }
@@ -700,9 +702,9 @@ func TestAHandshakeThatGetsNoAnswerEndsAtTheDialersTimeout(t *testing.T) {
 		b := (&Dialer{Timeout: time.Second, TLS: &tls.Config{}, Proxy: dial}).NewBroker(1, "silent:9093", "")
 		defer b.Close()
 		began := time.Now()
-		if _, err := b.Read(t.Context(), kmsg.NewPtrDescribeLogDirsRequest(), time.Minute); err == nil || time.Since(began) != time.Second {
-			t.Errorf("after %s: %v", time.Since(began), err)
-		}
+		_, err := b.Read(t.Context(), kmsg.NewPtrDescribeLogDirsRequest(), time.Minute)
+		require.Error(t, err)
+		assert.Equal(t, time.Second, time.Since(began))
 	})
 }
 
@@ -715,8 +717,7 @@ func TestABrokerThatAnswersOtherRequestsIsNotProbedDuringASlowOne(t *testing.T) 
 			time.Sleep(probeAfter / 3) // The clock is fake.
 			l.mustRead()
 		}
-		if err := <-slow; err != nil || l.dials.Load() != 2 {
-			l.Errorf("got %v with %d connections, want no error and 2", err, l.dials.Load())
-		}
+		require.NoError(l, <-slow)
+		assert.Equal(l, int32(2), l.dials.Load())
 	})
 }

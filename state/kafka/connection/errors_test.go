@@ -9,11 +9,14 @@ import (
 	"io"
 	"net"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/iotest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
@@ -31,9 +34,15 @@ func TestNetworkErrorsSayWhatToChange(t *testing.T) {
 	first := func(d *Dialer, err error) string { return explained(d.explainFirstExchange(ctx, err, time.Second)) }
 	later := func(err error) string { return explained(explainExchange(ctx, err, time.Second)) }
 	for _, c := range []struct{ got, want string }{
-		{explained(plain.explainConnect(during("socks connect", "refused"))), "unreachable: no connection through the proxy in ALL_PROXY: refused"},
+		{
+			explained(plain.explainConnect(during("socks connect", "refused"))),
+			"unreachable: no connection through the proxy in ALL_PROXY: refused",
+		},
 		{explained(plain.explainConnect(during("dial", "refused"))), "unreachable: refused"},
-		{explained(plain.explainConnect(&net.DNSError{Name: "k", Err: "no such host"})), "dns: DNS lookup of k failed: no such host"},
+		{
+			explained(plain.explainConnect(&net.DNSError{Name: "k", Err: "no such host"})),
+			"dns: DNS lookup of k failed: no such host",
+		},
 		{explained(plain.explainConnect(timeout)), "unreachable: the connection timed out after 1s"},
 
 		{encrypting(timeout), "silent: it accepts the connection, but does not answer within 1s"},
@@ -41,9 +50,15 @@ func TestNetworkErrorsSayWhatToChange(t *testing.T) {
 		{encrypting(io.EOF), "handshake: it closes the connection during the TLS handshake"},
 		{encrypting(during("read", "reset")), "handshake: it closes the connection during the TLS handshake"},
 		{encrypting(during("remote error", "no cipher")), "handshake: the TLS handshake failed: no cipher"},
-		{explained(plain.explainSASL(ctx, fmt.Errorf("SASL: %w", &loginError{"a token", io.EOF}))), "handshake: getting a token: EOF"},
+		{
+			explained(plain.explainSASL(ctx, fmt.Errorf("SASL: %w", &loginError{"a token", io.EOF}))),
+			"handshake: getting a token: EOF",
+		},
 
-		{first(anonymous, during("remote error", "bad certificate")), "handshake: this listener asks for a client certificate"},
+		{
+			first(anonymous, during("remote error", "bad certificate")),
+			"handshake: this listener asks for a client certificate",
+		},
 		{first(certified, during("remote error", "bad certificate")), "handshake: bad certificate"},
 		{first(anonymous, during("read", "reset")), "silent: it closes the connection"},
 		{first(plain, kerr.RebootstrapRequired), "misrouted: this address leads to another broker"},
@@ -58,9 +73,9 @@ func TestNetworkErrorsSayWhatToChange(t *testing.T) {
 		{ExplainFailure(ctx, io.EOF).Error(), "the broker closed the connection"},
 		{ExplainFailure(ctx, during("dial", "refused")).Error(), "refused"},
 	} {
-		if !strings.HasPrefix(c.got, c.want) {
-			t.Errorf("got %q, want %q", c.got, c.want)
-		}
+		t.Run(c.want, func(t *testing.T) {
+			assert.Regexp(t, "^"+regexp.QuoteMeta(c.want), c.got)
+		})
 	}
 }
 
@@ -72,15 +87,15 @@ func TestAnAnswerInAnotherProtocolIsNamed(t *testing.T) {
 		"\x7f\x03\x00\x00":   "not in Kafka's protocol, or larger than 200 MiB",
 		"\x00\x00\x00\x02\a": "ended in the middle of the answer",
 	} {
-		if _, err := readFrame(bytes.NewBufferString(answer)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: got %v, want %q", answer, err, want)
-		}
+		t.Run(answer, func(t *testing.T) {
+			_, err := readFrame(bytes.NewBufferString(answer))
+			require.ErrorContains(t, err, want)
+		})
 	}
 }
 
 func TestAnAnswerThatStallsIsATimeoutAndNotCutOff(t *testing.T) {
 	stalled := iotest.ErrReader(&net.OpError{Op: "read", Err: os.ErrDeadlineExceeded})
-	if _, err := readFrame(io.MultiReader(strings.NewReader("\x00\x00\x00\x02\a"), stalled)); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("got %v, want the error %v", err, os.ErrDeadlineExceeded)
-	}
+	_, err := readFrame(io.MultiReader(strings.NewReader("\x00\x00\x00\x02\a"), stalled))
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 }

@@ -10,6 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestATokenOfIAMIsASignedRequestToConnect(t *testing.T) {
@@ -17,27 +20,22 @@ func TestATokenOfIAMIsASignedRequestToConnect(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "sesame-open")
 	t.Setenv("AWS_SESSION_TOKEN", "")
 	m, err := (&SASL{Mechanism: AWSMSKIAM, Region: "eu-west-1"}).mechanism()
-	if err != nil || m.Name() != "OAUTHBEARER" {
-		t.Fatalf("got %+v, %v, want no error and Name() = %q", m, err, "OAUTHBEARER")
-	}
+	require.NoError(t, err)
+	require.Equal(t, "OAUTHBEARER", m.Name())
 	_, first, err := m.Start(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	token := strings.TrimSuffix(strings.TrimPrefix(string(first), "n,,\x01auth=Bearer "), "\x01\x01")
 	text, err := base64.RawURLEncoding.DecodeString(token)
-	if err != nil || strings.Contains(string(text), "sesame-open") {
-		t.Fatalf("%q: got %v, want no error and no %q in text", text, err, "sesame-open")
-	}
+	require.NoError(t, err)
+	require.NotContains(t, string(text), "sesame-open")
 	request, err := url.Parse(string(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	q := request.Query()
-	if request.Host != "kafka.eu-west-1.amazonaws.com" || q.Get("Action") != "kafka-cluster:Connect" || q.Get("X-Amz-Signature") == "" ||
-		!strings.HasPrefix(q.Get("X-Amz-Credential"), "AKIDEXAMPLE/") || !strings.HasSuffix(q.Get("X-Amz-Credential"), "/eu-west-1/kafka-cluster/aws4_request") {
-		t.Errorf("the token is %s", request)
-	}
+	assert.Equal(t, "kafka.eu-west-1.amazonaws.com", request.Host)
+	assert.Equal(t, "kafka-cluster:Connect", q.Get("Action"))
+	assert.NotEmpty(t, q.Get("X-Amz-Signature"))
+	assert.Regexp(t, "^AKIDEXAMPLE/", q.Get("X-Amz-Credential"))
+	assert.Regexp(t, "/eu-west-1/kafka-cluster/aws4_request$", q.Get("X-Amz-Credential"))
 }
 
 func TestAProfileOrARoleSignsTheToken(t *testing.T) {
@@ -49,23 +47,28 @@ func TestAProfileOrARoleSignsTheToken(t *testing.T) {
 	}))
 	defer sts.Close()
 	file := filepath.Join(t.TempDir(), "credentials")
-	if err := os.WriteFile(file, []byte("[prod]\naws_access_key_id=OFPROFILE\naws_secret_access_key=s\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	err := os.WriteFile(file, []byte("[prod]\naws_access_key_id=OFPROFILE\naws_secret_access_key=s\n"), 0o600)
+	require.NoError(t, err)
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", file)
 	t.Setenv("AWS_ENDPOINT_URL_STS", sts.URL)
 	t.Setenv("AWS_ACCESS_KEY_ID", "DEFAULT")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "s")
-	for key, id := range map[string]AWSIdentity{"OFPROFILE": {Profile: "prod"}, "OFROLE": {RoleARN: "arn:aws:iam::1:role/a"}} {
-		token, err := mskToken("eu-west-1", id)(t.Context())
-		if request, _ := base64.RawURLEncoding.DecodeString(token); !strings.Contains(string(request), key) {
-			t.Errorf("%+v gives %s: %v", id, request, err)
-		}
+	for key, id := range map[string]AWSIdentity{
+		"OFPROFILE": {Profile: "prod"}, "OFROLE": {RoleARN: "arn:aws:iam::1:role/a"},
+	} {
+		t.Run(key, func(t *testing.T) {
+			token, err := mskToken("eu-west-1", id)(t.Context())
+			request, _ := base64.RawURLEncoding.DecodeString(token)
+			assert.Contains(t, string(request), key, "%v", err)
+		})
 	}
 }
 
 func TestMissingAWSCredentialsAreExplained(t *testing.T) {
-	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_PROFILE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"} {
+	for _, name := range []string{
+		"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_PROFILE", "AWS_WEB_IDENTITY_TOKEN_FILE",
+		"AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+	} {
 		t.Setenv(name, "")
 	}
 	nothing := filepath.Join(t.TempDir(), "none")
@@ -73,12 +76,9 @@ func TestMissingAWSCredentialsAreExplained(t *testing.T) {
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", nothing)
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	m, err := (&SASL{Mechanism: AWSMSKIAM, Region: "eu-west-1"}).mechanism()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, _, err := m.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "AWS_PROFILE") {
-		t.Errorf("got %v, want an error and %q in the error", err, "AWS_PROFILE")
-	}
+	require.NoError(t, err)
+	_, _, err = m.Start(t.Context())
+	require.ErrorContains(t, err, "AWS_PROFILE")
 }
 
 func TestTheRegionIsReadFromMSKAddresses(t *testing.T) {
@@ -89,14 +89,11 @@ func TestTheRegionIsReadFromMSKAddresses(t *testing.T) {
 		"b-2.prod.abc123.c3.kafka.cn-north-1.amazonaws.com.cn:9098":    "cn-north-1",
 		"kafka-1:9098": "", "10.0.0.1:9098": "", "kafka": "", "kafka.eu-west-1.amazonaws.com.example:9098": "",
 	} {
-		if got := MSKRegion([]string{addr}); got != want {
-			t.Errorf("%s: %q, want %q", addr, got, want)
-		}
+		t.Run(addr, func(t *testing.T) {
+			assert.Equal(t, want, MSKRegion([]string{addr}))
+		})
 	}
-	if got := MSKRegion([]string{"x:1", "b-1.p.a.c2.kafka.sa-east-1.amazonaws.com:9098"}); got != "sa-east-1" {
-		t.Errorf("got %+v, want %q", got, "sa-east-1")
-	}
-	if _, err := (&SASL{Mechanism: AWSMSKIAM}).mechanism(); err == nil {
-		t.Error("no error without a region")
-	}
+	assert.Equal(t, "sa-east-1", MSKRegion([]string{"x:1", "b-1.p.a.c2.kafka.sa-east-1.amazonaws.com:9098"}))
+	_, err := (&SASL{Mechanism: AWSMSKIAM}).mechanism()
+	require.Error(t, err, "no error without a region")
 }

@@ -24,19 +24,14 @@ import (
 	"time"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/youmark/pkcs8"
 	"software.sslmate.com/src/go-pkcs12"
 
 	"ballast/state/kafka"
 	"ballast/state/kafka/connection"
 )
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 func asPEM(kind string, der []byte) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
@@ -52,31 +47,50 @@ type stores struct {
 }
 
 func newStores(t *testing.T) *stores {
-	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "me"}, DNSNames: []string{"kafka.test"}, NotAfter: time.Now().Add(24 * time.Hour)}
-	der := must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))
-	leaf := must(x509.ParseCertificate(der))
-	s := &stores{t: t, dir: t.TempDir(), files: map[string]string{}, pair: tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	require.NoError(t, err)
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "me"}, DNSNames: []string{"kafka.test"}, NotAfter: time.Now().Add(24 * time.Hour),
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	require.NoError(t, err)
+	leaf, err := x509.ParseCertificate(der)
+	require.NoError(t, err)
+	s := &stores{
+		t:     t,
+		dir:   t.TempDir(),
+		files: map[string]string{},
+		pair:  tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf},
+	}
 
-	plainKey := must(x509.MarshalPKCS8PrivateKey(key))
+	plainKey, err := x509.MarshalPKCS8PrivateKey(key)
+	require.NoError(t, err)
 	s.put("cert.pem", asPEM("CERTIFICATE", der))
 	s.put("key.pem", asPEM("PRIVATE KEY", plainKey))
-	s.put("locked.pem", asPEM("ENCRYPTED PRIVATE KEY", must(pkcs8.MarshalPrivateKey(key, []byte("hunter-key"), nil)))+s.files["cert.pem"])
-	s.put("pkcs12.jks", string(must(pkcs12.Modern.Encode(key, leaf, nil, "hunter-store"))))
-	s.put("trust.p12", string(must(pkcs12.Modern.EncodeTrustStore([]*x509.Certificate{leaf}, "hunter-store"))))
+	lockedKey, err := pkcs8.MarshalPrivateKey(key, []byte("hunter-key"), nil)
+	require.NoError(t, err)
+	s.put("locked.pem", asPEM("ENCRYPTED PRIVATE KEY", lockedKey)+s.files["cert.pem"])
+	keyStore, err := pkcs12.Modern.Encode(key, leaf, nil, "hunter-store")
+	require.NoError(t, err)
+	s.put("pkcs12.jks", string(keyStore))
+	trustStore, err := pkcs12.Modern.EncodeTrustStore([]*x509.Certificate{leaf}, "hunter-store")
+	require.NoError(t, err)
+	s.put("trust.p12", string(trustStore))
 
 	var encoded bytes.Buffer
 	jks := keystore.New()
-	entry := keystore.PrivateKeyEntry{PrivateKey: plainKey, CertificateChain: []keystore.Certificate{{Type: "X.509", Content: der}}}
-	must(0, jks.SetPrivateKeyEntry("me", entry, []byte("hunter-key")))
-	must(0, jks.Store(&encoded, []byte("hunter-store")))
+	entry := keystore.PrivateKeyEntry{
+		PrivateKey: plainKey, CertificateChain: []keystore.Certificate{{Type: "X.509", Content: der}},
+	}
+	require.NoError(t, jks.SetPrivateKeyEntry("me", entry, []byte("hunter-key")))
+	require.NoError(t, jks.Store(&encoded, []byte("hunter-store")))
 	s.put("real.jks", encoded.String())
 	return s
 }
 
 func (s *stores) put(name, content string) {
 	s.files[name] = content
-	must(0, os.WriteFile(filepath.Join(s.dir, name), []byte(content), 0o600))
+	require.NoError(s.t, os.WriteFile(filepath.Join(s.dir, name), []byte(content), 0o600))
 }
 
 // read reads lines as a properties file, and checks that an error shows no password.
@@ -84,10 +98,18 @@ func (s *stores) read(lines ...string) (kafka.Options, error) {
 	s.t.Helper()
 	s.put("client.properties", strings.Join(lines, "\n"))
 	o, err := ReadProperties("-command-config", filepath.Join(s.dir, "client.properties"))
-	if err != nil && strings.Contains(err.Error(), "hunter") {
-		s.t.Errorf("a secret is shown: %v", err)
+	if err != nil {
+		assert.NotContains(s.t, err.Error(), "hunter", "a secret is shown")
 	}
 	return o, err
+}
+
+// login returns the SASL options of a properties file that must be valid.
+func (s *stores) login(lines ...string) *connection.SASL {
+	s.t.Helper()
+	o, err := s.read(lines...)
+	require.NoError(s.t, err)
+	return o.SASL
 }
 
 // visit connects to a server that presents the certificate, and also asks the client for it.
@@ -107,8 +129,10 @@ func (s *stores) visit(c *tls.Config) error {
 const (
 	ssl      = "security.protocol=SSL\nssl.endpoint.identification.algorithm=\n"
 	saslOnly = "security.protocol=SASL_PLAINTEXT\n"
-	plain    = saslOnly + "sasl.mechanism=PLAIN\nsasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
-	oauth    = saslOnly + "sasl.mechanism=OAUTHBEARER\nsasl.jaas.config=" + oauthClasses + "OAuthBearerLoginModule required "
+	plain    = saslOnly +
+		"sasl.mechanism=PLAIN\nsasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
+	oauth = saslOnly + "sasl.mechanism=OAUTHBEARER\nsasl.jaas.config=" + oauthClasses +
+		"OAuthBearerLoginModule required "
 )
 
 func TestEveryKindOfStoreConnects(t *testing.T) {
@@ -118,23 +142,39 @@ func TestEveryKindOfStoreConnects(t *testing.T) {
 	}
 	kinds := map[string][]string{
 		"PEM files": {"ssl.truststore.location=cert.pem", "ssl.keystore.location=locked.pem", "ssl.key.password=hunter-key "},
-		"PEM text":  {"ssl.truststore.certificates=" + inline("cert.pem"), "ssl.keystore.certificate.chain=" + inline("cert.pem"), "ssl.keystore.key=" + inline("key.pem")},
-		"PKCS12":    {"ssl.truststore.location=trust.p12", "ssl.truststore.password=hunter-store", "ssl.keystore.location=pkcs12.jks", "ssl.keystore.password=hunter-store"},
-		"JKS":       {"ssl.truststore.location=real.jks", "ssl.keystore.location=real.jks", "ssl.keystore.password=hunter-store", "ssl.key.password=hunter-key"},
+		"PEM text": {
+			"ssl.truststore.certificates=" + inline("cert.pem"),
+			"ssl.keystore.certificate.chain=" + inline("cert.pem"),
+			"ssl.keystore.key=" + inline("key.pem"),
+		},
+		"PKCS12": {
+			"ssl.truststore.location=trust.p12",
+			"ssl.truststore.password=hunter-store",
+			"ssl.keystore.location=pkcs12.jks",
+			"ssl.keystore.password=hunter-store",
+		},
+		"JKS": {
+			"ssl.truststore.location=real.jks",
+			"ssl.keystore.location=real.jks",
+			"ssl.keystore.password=hunter-store",
+			"ssl.key.password=hunter-key",
+		},
 	}
 	if _, err := exec.LookPath("openssl"); err == nil {
-		old := must(exec.Command("openssl", "pkcs8", "-topk8", "-v1", "PBE-SHA1-3DES", "-passout", "pass:hunter-key", "-in", filepath.Join(s.dir, "key.pem")).Output())
+		old, err := exec.Command("openssl", "pkcs8", "-topk8", "-v1", "PBE-SHA1-3DES", "-passout", "pass:hunter-key", "-in",
+			filepath.Join(s.dir, "key.pem")).Output()
+		require.NoError(t, err)
 		s.put("old.pem", string(old)+s.files["cert.pem"])
-		kinds["triple DES"] = []string{"ssl.truststore.location=cert.pem", "ssl.keystore.location=old.pem", "ssl.key.password=hunter-key"}
+		kinds["triple DES"] = []string{
+			"ssl.truststore.location=cert.pem", "ssl.keystore.location=old.pem", "ssl.key.password=hunter-key",
+		}
 	}
 	for kind, lines := range kinds {
 		o, err := s.read(append(lines, ssl)...)
 		if err == nil {
 			err = s.visit(o.TLS)
 		}
-		if err != nil {
-			t.Errorf("%s: %v", kind, err)
-		}
+		require.NoError(t, err, kind)
 	}
 }
 
@@ -142,31 +182,33 @@ func TestTheChainIsCheckedEvenIfTheNameIsNot(t *testing.T) {
 	s := newStores(t)
 	ours := Input{Text: s.files["cert.pem"]}
 	theirs := Input{Text: newStores(t).files["cert.pem"]}
-	for i, c := range []struct {
+	for name, c := range map[string]struct {
 		TLS
 		connects bool
 	}{
-		{TLS{Authorities: ours}, false},
-		{TLS{Authorities: ours, ServerName: "kafka.test"}, true},
-		{TLS{Authorities: ours, AnyName: true}, true},
-		{TLS{Authorities: theirs, AnyName: true}, false},
-		{TLS{AnyName: true}, false},
+		"another name":                {TLS{Authorities: ours}, false},
+		"the right name":              {TLS{Authorities: ours, ServerName: "kafka.test"}, true},
+		"any name":                    {TLS{Authorities: ours, AnyName: true}, true},
+		"any name, another authority": {TLS{Authorities: theirs, AnyName: true}, false},
+		"any name, no authority":      {TLS{AnyName: true}, false},
 	} {
-		c.Key = Input{Text: s.files["key.pem"] + s.files["cert.pem"]}
-		if err := s.visit(must(c.Config())); (err == nil) != c.connects {
-			t.Errorf("case %d: %v", i, err)
-		}
+		t.Run(name, func(t *testing.T) {
+			c.Key = Input{Text: s.files["key.pem"] + s.files["cert.pem"]}
+			config, err := c.Config()
+			require.NoError(t, err)
+			err = s.visit(config)
+			assert.Equal(t, c.connects, err == nil, "%v", err)
+		})
 	}
 }
 
 func TestPasswordsArriveUnchanged(t *testing.T) {
-	o, err := newStores(t).read("bootstrap.servers = SASL_SSL://a:1, b:2", "acks=all", plain+`\`, `  username='me' password="${a} =;\\"\\\\\u00e4";`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := fmt.Sprint(o.Bootstrap, o.SASL.Username, o.SASL.Password); got != `[a:1 b:2]me${a} =;"\ä` {
-		t.Errorf("got %+v, want %q", got, `[a:1 b:2]me${a} =;"\ä`)
-	}
+	o, err := newStores(t).read("bootstrap.servers = SASL_SSL://a:1, b:2", "acks=all", plain+`\`,
+		`  username='me' password="${a} =;\\"\\\\\u00e4";`)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"a:1", "b:2"}, o.Bootstrap)
+	assert.Equal(t, "me", o.SASL.Username)
+	assert.Equal(t, `${a} =;"\ä`, o.SASL.Password)
 }
 
 func TestErrorsNameTheSettingAndNoSecret(t *testing.T) {
@@ -197,9 +239,10 @@ func TestErrorsNameTheSettingAndNoSecret(t *testing.T) {
 		plain + `username="me" password="hunter" tokenauth=true;`:                 "tokenauth",
 		oauth + `clientId="me" clientSecret="hunter";`:                            oauthEndpoint,
 	} {
-		if _, err := s.read(text); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s\nwant %q, got: %v", text, want, err)
-		}
+		t.Run(text, func(t *testing.T) {
+			_, err := s.read(text)
+			require.ErrorContains(t, err, want)
+		})
 	}
 }
 
@@ -208,9 +251,9 @@ func TestStoresThatAreCutOffAreErrors(t *testing.T) {
 	for _, name := range []string{"real.jks", "pkcs12.jks", "locked.pem"} {
 		for size := 0; size < len(s.files[name])-30; size += 23 {
 			s.put("cut", s.files[name][:size])
-			if _, err := s.read(ssl, "ssl.keystore.location=cut", "ssl.keystore.password=hunter-store", "ssl.key.password=hunter-key"); err == nil {
-				t.Errorf("%d bytes of %s are accepted", size, name)
-			}
+			_, err := s.read(ssl, "ssl.keystore.location=cut", "ssl.keystore.password=hunter-store",
+				"ssl.key.password=hunter-key")
+			require.Error(t, err, "%d bytes of %s are accepted", size, name)
 		}
 	}
 }
@@ -229,65 +272,60 @@ func TestTokensComeFromClientCredentials(t *testing.T) {
 	s := newStores(t)
 	s.put("endpoint.pem", asPEM("CERTIFICATE", server.Certificate().Raw))
 	login := func(secret string) *connection.SASL {
-		options := `clientId="me" scope=kafka extension_pool="p" ssl.truststore.location="endpoint.pem" clientSecret="` + secret + `";`
-		return must(s.read(oauthEndpoint+"="+server.URL, oauth+options)).SASL
+		options := `clientId="me" scope=kafka extension_pool="p" ssl.truststore.location="endpoint.pem" clientSecret="` +
+			secret + `";`
+		return s.login(oauthEndpoint+"="+server.URL, oauth+options)
 	}
 	right := login("hunter+/")
 	for range 2 {
-		if token, err := right.Token(t.Context()); token != "token-1" || right.Extensions["pool"] != "p" {
-			t.Errorf("got %+v, %+v, %v, want token = %q and right.Extensions[pool] = %q", token, right.Extensions, err, "token-1", "p")
-		}
+		token, _ := right.Token(t.Context())
+		assert.Equal(t, "token-1", token)
+		assert.Equal(t, "p", right.Extensions["pool"])
 	}
-	strimzi := must(s.read(loginHandler+"="+strimziHandler, oauth+`oauth.token.endpoint.uri="`+server.URL+`" oauth.client.id=me `+
-		`oauth.client.secret="hunter+/" oauth.scope=kafka oauth.sasl.extension.pool=q oauth.ssl.truststore.location="endpoint.pem";`)).SASL
-	if token, err := strimzi.Token(t.Context()); token != "token-2" || strimzi.Extensions["pool"] != "q" {
-		t.Errorf("got %+v, %+v, %v, want token = %q and strimzi.Extensions[pool] = %q", token, strimzi.Extensions, err, "token-2", "q")
-	}
+	strimzi := s.login(loginHandler+"="+strimziHandler,
+		oauth+`oauth.token.endpoint.uri="`+server.URL+`" oauth.client.id=me `+
+			`oauth.client.secret="hunter+/" oauth.scope=kafka oauth.sasl.extension.pool=q oauth.ssl.truststore.location="endpoint.pem";`)
+	token, _ := strimzi.Token(t.Context())
+	assert.Equal(t, "token-2", token)
+	assert.Equal(t, "q", strimzi.Extensions["pool"])
 	s.put("token", "beside")
-	strimzi = must(s.read(loginHandler+"="+strimziHandler, oauth+`oauth.access.token.location="token";`)).SASL
-	if token, err := strimzi.Token(t.Context()); token != "beside" {
-		t.Errorf("got %q, %v, want the token from the file beside the properties", token, err)
-	}
-	if _, err := login("hunter").Token(t.Context()); err == nil || !strings.Contains(err.Error(), "401") || strings.Contains(err.Error(), "hunter") {
-		t.Errorf("got %v, want an error, %q in the error and no %q in the error", err, "401", "hunter")
-	}
+	strimzi = s.login(loginHandler+"="+strimziHandler, oauth+`oauth.access.token.location="token";`)
+	token, _ = strimzi.Token(t.Context())
+	assert.Equal(t, "beside", token, "want the token from the file beside the properties")
+	_, err := login("hunter").Token(t.Context())
+	require.ErrorContains(t, err, "401")
+	assert.NotContains(t, err.Error(), "hunter")
 }
 
 func TestARelativeTokenURLIsFoundNextToTheProperties(t *testing.T) {
 	s := newStores(t)
 	s.put("token", "from-file")
 	for _, url := range []string{"file:token", "file:" + filepath.ToSlash(filepath.Join(s.dir, "token"))} {
-		login := must(s.read(oauthEndpoint+"="+url, oauth+";")).SASL
-		if token, err := login.Token(t.Context()); token != "from-file" {
-			t.Errorf("%s: got %q, %v, want the token from the file", url, token, err)
-		}
+		login := s.login(oauthEndpoint+"="+url, oauth+";")
+		token, _ := login.Token(t.Context())
+		assert.Equal(t, "from-file", token, "%s: want the token from the file", url)
 	}
 }
 
 func TestATokenRequestThatTimesOutSaysSo(t *testing.T) {
 	s := newStores(t)
-	login := must(s.read(oauthEndpoint+"=http://127.0.0.1:1/hunter", oauth+`clientId="me" clientSecret="hunter";`)).SASL
+	login := s.login(oauthEndpoint+"=http://127.0.0.1:1/hunter", oauth+`clientId="me" clientSecret="hunter";`)
 	expired, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
 	_, err := login.Token(expired)
-	if err == nil || !strings.Contains(err.Error(), "did not answer in time") || strings.Contains(err.Error(), "hunter") {
-		t.Errorf("got %v, want an error that names the timeout, and shows neither the URL nor the secret", err)
-	}
+	require.ErrorContains(t, err, "did not answer in time")
+	assert.NotContains(t, err.Error(), "hunter")
 }
 
 func TestAnAWSRoleOrProfileIsRead(t *testing.T) {
 	const iam = "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM\nsasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required "
 	s := newStores(t)
-	got := must(s.read(iam + `awsRoleArn="arn:aws:iam::1:role/a" awsRoleSessionName="ci" awsStsRegion="eu-west-1";`)).SASL.AWS
-	if got != (connection.AWSIdentity{RoleARN: "arn:aws:iam::1:role/a", SessionName: "ci"}) {
-		t.Errorf("got %+v, want role a and session ci", got)
-	}
-	if got := must(s.read(iam + `awsProfileName="prod";`)).SASL.AWS; got.Profile != "prod" {
-		t.Errorf("got %+v, want Profile = %q", got, "prod")
-	}
-	if _, err := s.read(iam + `awsProfileName="prod" awsRoleArn="a";`); err == nil {
-		t.Error("both are accepted")
-	}
+	got := s.login(iam + `awsRoleArn="arn:aws:iam::1:role/a" awsRoleSessionName="ci" awsStsRegion="eu-west-1";`).AWS
+	assert.Equal(t, connection.AWSIdentity{RoleARN: "arn:aws:iam::1:role/a", SessionName: "ci"}, got,
+		"want role a and session ci")
+	assert.Equal(t, "prod", s.login(iam+`awsProfileName="prod";`).AWS.Profile)
+	_, err := s.read(iam + `awsProfileName="prod" awsRoleArn="a";`)
+	require.Error(t, err, "both are accepted")
 }
 
 func TestReferencesAreReplaced(t *testing.T) {
@@ -304,12 +342,11 @@ func TestReferencesAreReplaced(t *testing.T) {
 		"${dir:" + filepath.ToSlash(s.dir) + ":mounted}": "hunter2",
 		"${other:a}": "${other:a}",
 	} {
-		o, err := s.read(providers, "group.id=${vault:a:b}", plain+`username=me password="`+text+`";`)
-		if err != nil {
-			t.Errorf("%s: %v", text, err)
-		} else if o.SASL.Password != want {
-			t.Errorf("%s = %q, want %q", text, o.SASL.Password, want)
-		}
+		t.Run(text, func(t *testing.T) {
+			o, err := s.read(providers, "group.id=${vault:a:b}", plain+`username=me password="`+text+`";`)
+			require.NoError(t, err)
+			assert.Equal(t, want, o.SASL.Password)
+		})
 	}
 	for text, want := range map[string]string{
 		"${env:SECRET}":        "is a value, which ballast does not support",
@@ -318,18 +355,17 @@ func TestReferencesAreReplaced(t *testing.T) {
 		"${file:secrets:user}": `no value for "user"`,
 		"${file:missing:user}": "no such file",
 	} {
-		if _, err := s.read("security.protocol=" + text); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: error = %v, want %q", text, err, want)
-		}
+		t.Run(text, func(t *testing.T) {
+			_, err := s.read("security.protocol=" + text)
+			require.ErrorContains(t, err, want)
+		})
 	}
 }
 
 func TestSettingsOfOtherMechanismsAreIgnored(t *testing.T) {
 	_, err := newStores(t).read(plain+"username=me password=hunter;",
 		kerberosService+"=${env:NOT_SET}", "sasl.oauthbearer.jwks.endpoint.url=x", "ssl.cipher.suites=A")
-	if err != nil {
-		t.Errorf("error = %v, want none", err)
-	}
+	require.NoError(t, err)
 }
 
 func TestAnAssertionIsReadForEachToken(t *testing.T) {
@@ -344,22 +380,22 @@ func TestAnAssertionIsReadForEachToken(t *testing.T) {
 		"":                 "client_credentials,,%s,",
 		jwtBearerRetriever: "urn:ietf:params:oauth:grant-type:jwt-bearer,%s,,",
 	} {
-		login := must(s.read(oauthEndpoint+"="+server.URL, oauthAssertion+"=jwt", oauthRetriever+"="+retriever, oauth+";")).SASL
+		login := s.login(oauthEndpoint+"="+server.URL, oauthAssertion+"=jwt", oauthRetriever+"="+retriever, oauth+";")
 		for _, assertion := range []string{"first", "second"} {
 			s.put("jwt", assertion+"\n")
-			if got, err := login.Token(t.Context()); got != fmt.Sprintf(format, assertion) {
-				t.Errorf("request = %q (%v), want %q", got, err, fmt.Sprintf(format, assertion))
-			}
+			got, _ := login.Token(t.Context())
+			assert.Equal(t, fmt.Sprintf(format, assertion), got)
 		}
 	}
 }
 
 func TestARenewedCertificateIsUsedOnceItsKeyIsThereToo(t *testing.T) {
 	s, renewed := newStores(t), newStores(t)
-	c := must(TLS{
+	c, err := TLS{
 		Certificate: Input{File: filepath.Join(s.dir, "cert.pem")},
 		Key:         Input{File: filepath.Join(s.dir, "key.pem")},
-	}.Config())
+	}.Config()
+	require.NoError(t, err)
 	request := &tls.CertificateRequestInfo{
 		Version: tls.VersionTLS13, SignatureSchemes: []tls.SignatureScheme{tls.ECDSAWithP256AndSHA256},
 	}
@@ -368,8 +404,8 @@ func TestARenewedCertificateIsUsedOnceItsKeyIsThereToo(t *testing.T) {
 		want *stores
 	}{{"cert.pem", s}, {"key.pem", renewed}} {
 		s.put(step.file, renewed.files[step.file])
-		if !must(c.GetClientCertificate(request)).Leaf.Equal(step.want.pair.Leaf) {
-			t.Errorf("after a new %s, the wrong certificate is sent", step.file)
-		}
+		presented, err := c.GetClientCertificate(request)
+		require.NoError(t, err)
+		assert.True(t, presented.Leaf.Equal(step.want.pair.Leaf), "after a new %s: the wrong certificate is sent", step.file)
 	}
 }
