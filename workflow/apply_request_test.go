@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/apply"
 	"ballast/test/snapshotfile"
 )
@@ -19,12 +21,16 @@ func TestOnlyAnApprovedRequestChangesTheConfiguredCluster(t *testing.T) {
 		wantError string
 		wantWrite bool
 	}{
-		"approved":                    {request: approved, wantWrite: true},
-		"confirmed":                   {request: ApplyRequest{Confirm: func(string) error { return nil }}, wantWrite: true},
-		"declined":                    {request: ApplyRequest{Confirm: func(string) error { return errors.New("declined") }}, wantError: "declined"},
-		"not approved":                {wantError: "not approved"},
-		"a rehearsal":                 {options: Options{Sandbox: file}, request: approved},
-		"a rehearsal of a merge":      {options: Options{Sandbox: file}, request: ApplyRequest{Changed: true}, wantError: "cannot be used together"},
+		"approved":  {request: approved, wantWrite: true},
+		"confirmed": {request: ApplyRequest{Confirm: func(string) error { return nil }}, wantWrite: true},
+		"declined": {
+			request: ApplyRequest{Confirm: func(string) error { return errors.New("declined") }}, wantError: "declined",
+		},
+		"not approved": {wantError: "not approved"},
+		"a rehearsal":  {options: Options{Sandbox: file}, request: approved},
+		"a rehearsal of a merge": {
+			options: Options{Sandbox: file}, request: ApplyRequest{Changed: true}, wantError: "cannot be used together",
+		},
 		"a speed without a rehearsal": {request: ApplyRequest{AutoApprove: true, Speed: 2}, wantError: "needs -sandbox"},
 		"a snapshot file":             {options: Options{Snapshot: file}, request: approved, wantError: "cannot be changed"},
 		"brokers that do not exist":   {options: Options{WhatIf: true}, request: approved, wantError: "cannot be applied"},
@@ -35,18 +41,14 @@ func TestOnlyAnApprovedRequestChangesTheConfiguredCluster(t *testing.T) {
 			useCluster(t, ws, snapshotOf("a"))
 			test.options.Dir, test.options.Connect = ws.Options.Dir, ws.Options.Connect
 			applied, err := Apply(t.Context(), test.options, test.request)
-			expectError(t, "Apply", err, test.wantError)
-			if (applied.Exit == apply.ExitDone) != (err == nil) {
-				t.Errorf("exit = %d with the error %v, want 0 only without an error", applied.Exit, err)
-			}
-			if wrote := Plan(t.Context(), ws.Options).Plan.Empty(); wrote != test.wantWrite {
-				t.Errorf("the cluster has changed: %t, want %t", wrote, test.wantWrite)
-			}
+			expectRefusal(t, err, test.wantError)
+			assert.Equal(t, err == nil, applied.Exit == apply.ExitDone, "%d", applied.Exit)
+			assert.Equal(t, test.wantWrite, Plan(t.Context(), ws.Options).Plan.Empty())
 		})
 	}
 }
 
 func TestACallerWithoutAViewLearnsWhatIsWrongWithTheFiles(t *testing.T) {
 	_, err := Apply(t.Context(), Options{Dir: workspaceOf(t, "topic {").Options.Dir}, ApplyRequest{})
-	expectError(t, "Apply", err, "Unclosed configuration block")
+	expectRefusal(t, err, "Unclosed configuration block")
 }

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply/journal"
 	"ballast/config/diag"
 	"ballast/state"
@@ -31,13 +34,14 @@ func newRepository(t *testing.T) *repository {
 
 func (r *repository) git(args ...string) string {
 	r.Helper()
-	options := []string{"-C", r.root, "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "core.fsync=none", "-c", "maintenance.auto=false"}
+	options := []string{
+		"-C", r.root, "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "core.fsync=none", "-c",
+		"maintenance.auto=false",
+	}
 	cmd := exec.Command("git", append(options, args...)...)
 	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull)
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		r.Fatalf("git %v: %v\n%s", args, err, out)
-	}
+	require.NoError(r, err, "git %v\n%s", args, out)
 	return strings.TrimSpace(string(out))
 }
 
@@ -65,7 +69,7 @@ func (r *repository) merge() *mergeRun {
 	r.Helper()
 	ws := r.workspace()
 	h, _, err := loadHead(r.Context(), ws, "")
-	must(r.T, err)
+	require.NoError(r.T, err)
 	r.Cleanup(h.Close)
 	return &mergeRun{ws: ws, history: h}
 }
@@ -90,28 +94,38 @@ func TestWhichCursorAMergeContinuesFrom(t *testing.T) {
 		continues bool
 		want      string
 	}{
-		"its own":                           {cursor: prod("kafka", first, first), continues: true},
-		"that of its earlier directory":     {cursor: prod("moved", first, first), continues: true},
-		"that of another directory":         {cursor: prod("other", first, first), want: taken},
-		"that of another repository":        {cursor: prod("kafka", foreign, foreign), since: "HEAD", want: "belongs to another repository"},
-		"after a force push":                {cursor: prod("kafka", foreign, first), want: rewritten},
-		"the repository was not recorded":   {cursor: prod("kafka", foreign, ""), want: rewritten},
-		"after a force push, with -since":   {cursor: prod("kafka", foreign, first), since: "HEAD", continues: true},
-		"another directory's force push":    {cursor: prod("other", foreign, first), want: taken},
-		"an old job from before a move":     {cursor: prod("later", newer, first), want: "is newer than the checkout"},
-		"that of its earlier label":         {cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: first}, continues: true},
-		"that label in another directory":   {cursor: journal.Cursor{Cluster: "old", Dir: "other", Commit: first}},
-		"that label in another repository":  {cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: foreign}},
-		"that of a fork":                    {cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: foreign, FirstCommit: first}},
+		"its own":                       {cursor: prod("kafka", first, first), continues: true},
+		"that of its earlier directory": {cursor: prod("moved", first, first), continues: true},
+		"that of another directory":     {cursor: prod("other", first, first), want: taken},
+		"that of another repository": {
+			cursor: prod("kafka", foreign, foreign), since: "HEAD", want: "belongs to another repository",
+		},
+		"after a force push":              {cursor: prod("kafka", foreign, first), want: rewritten},
+		"the repository was not recorded": {cursor: prod("kafka", foreign, ""), want: rewritten},
+		"after a force push, with -since": {cursor: prod("kafka", foreign, first), since: "HEAD", continues: true},
+		"another directory's force push":  {cursor: prod("other", foreign, first), want: taken},
+		"an old job from before a move":   {cursor: prod("later", newer, first), want: "is newer than the checkout"},
+		"that of its earlier label": {
+			cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: first}, continues: true,
+		},
+		"that label in another directory":  {cursor: journal.Cursor{Cluster: "old", Dir: "other", Commit: first}},
+		"that label in another repository": {cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: foreign}},
+		"that of a fork": {
+			cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: foreign, FirstCommit: first},
+		},
 		"that of another label":             {cursor: journal.Cursor{Cluster: "dev", Dir: "kafka", Commit: head}},
 		"that of a label that it never had": {cursor: journal.Cursor{Cluster: "dev", Dir: "kafka", Commit: first}},
 	} {
-		m.options.Since = test.since
-		got, c, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"kafka": test.cursor})
-		expectError(t, name, err, test.want)
-		if err == nil && (got == "" || (got == "kafka") != test.continues || (c.Commit != "") != test.continues) {
-			t.Errorf("%s: got %q, %+v, want the old cursor to continue: %t", name, got, c, test.continues)
-		}
+		t.Run(name, func(t *testing.T) {
+			m.options.Since = test.since
+			got, c, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"kafka": test.cursor})
+			expectRefusal(t, err, test.want)
+			if err == nil {
+				assert.NotEmpty(t, got)
+				assert.Equal(t, test.continues, got == "kafka", got)
+				assert.Equal(t, test.continues, c.Commit != "", "%+v", c)
+			}
+		})
 	}
 }
 
@@ -120,22 +134,24 @@ func TestAMergeDoesNotGuessBetweenTwoEarlierLabels(t *testing.T) {
 	r := newRepository(t)
 	cursors := map[string]journal.Cursor{}
 	for _, label := range []string{"a", "b"} {
-		cursors[label] = journal.Cursor{Cluster: label, Dir: "kafka", Commit: r.commit(configs{"kafka": `cluster "` + label + `" {}`})}
+		cursors[label] = journal.Cursor{
+			Cluster: label, Dir: "kafka", Commit: r.commit(configs{"kafka": `cluster "` + label + `" {}`}),
+		}
 	}
 	r.commit(configs{"kafka": prodBlock})
 	m := r.merge()
 	_, _, err := m.chooseCursor(t.Context(), cursors)
-	expectError(t, "the merge", err, `earlier labels of the cluster block: "a", "b"`)
+	expectRefusal(t, err, `earlier labels of the cluster block: "a", "b"`)
 
 	orphan := journal.Cursor{Cluster: "a", Dir: "kafka", Commit: strings.Repeat("1", 40), FirstCommit: cursors["a"].Commit}
-	if name, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"a": orphan, "b": cursors["b"]}); name != "b" {
-		t.Errorf("beside a cursor whose commit is gone: got %q, %v, want the other one", name, err)
-	}
+	name, _, _ := m.chooseCursor(t.Context(), map[string]journal.Cursor{"a": orphan, "b": cursors["b"]})
+	assert.Equal(t, "b", name, "beside a cursor whose commit is gone: want the other one")
 
 	m.options.Since = "HEAD~1"
-	if name, c, err := m.chooseCursor(t.Context(), cursors); err != nil || name == "" || c.Commit != "" {
-		t.Errorf("with -since: got %q, %+v, %v, want a new cursor", name, c, err)
-	}
+	name, c, err := m.chooseCursor(t.Context(), cursors)
+	require.NoError(t, err, "with -since")
+	assert.NotEmpty(t, name, "with -since")
+	assert.Empty(t, c.Commit, "with -since")
 }
 
 func TestOtherCommandsFindTheCursorThatAMergeWouldFind(t *testing.T) {
@@ -147,12 +163,13 @@ func TestOtherCommandsFindTheCursorThatAMergeWouldFind(t *testing.T) {
 	snapshot := snapshotOf()
 	snapshot.ClusterID = "1"
 	useCluster(t, ws, snapshot)
-	must(t, ws.open(t.Context()))
-	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
-	must(t, ws.saveCursor(t.Context(), "old", journal.Cursor{Cluster: "old", Dir: "before", Commit: first, FirstCommit: first}))
-	if c, err := ws.readCursor(t.Context()); err != nil || c.Commit != first {
-		t.Errorf("got %+v, %v, want the cursor from before the move and the rename", c, err)
-	}
+	require.NoError(t, ws.open(t.Context()))
+	require.NoError(t, ws.Journal.Lock(t.Context(), Holder("apply")))
+	require.NoError(t,
+		ws.saveCursor(t.Context(), "old", journal.Cursor{Cluster: "old", Dir: "before", Commit: first, FirstCommit: first}))
+	c, err := ws.readCursor(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, first, c.Commit, "want the cursor from before the move and the rename")
 }
 
 func TestAMergeNeedsAUsableCommitToCompareWith(t *testing.T) {
@@ -168,12 +185,14 @@ func TestAMergeNeedsAUsableCommitToCompareWith(t *testing.T) {
 		"it lacks the configuration":       {lastApplied: empty, want: "does not have this cluster"},
 		"a first merge starts before that": {since: empty},
 	} {
-		m.options.Since, m.cursor = test.since, journal.Cursor{}
-		if test.lastApplied != "" {
-			m.cursor = journal.Cursor{Commit: test.lastApplied, Dir: "kafka"}
-		}
-		_, err := m.readBase(t.Context())
-		expectError(t, name, err, test.want)
+		t.Run(name, func(t *testing.T) {
+			m.options.Since, m.cursor = test.since, journal.Cursor{}
+			if test.lastApplied != "" {
+				m.cursor = journal.Cursor{Commit: test.lastApplied, Dir: "kafka"}
+			}
+			_, err := m.readBase(t.Context())
+			expectRefusal(t, err, test.want)
+		})
 	}
 }
 
@@ -195,10 +214,13 @@ func TestOnlyTheMergeThatAddsTheClusterBlockNeedsNoLastAppliedCommit(t *testing.
 		"a parent with errors":           {[]configs{in("{"), in(prodBlock)}, false},
 		"a new label":                    {[]configs{in(devBlock), in(prodBlock)}, false},
 		"a new label and a second block": {[]configs{in(`cluster "old" {}`), in(devBlock + prodBlock)}, false},
-		"a label that another block got": {[]configs{in(withID("dev", "A")), in(withID("prod", "A") + withID("dev", "B"))}, false},
-		"a new directory":                {[]configs{{"old": prodBlock}, in(prodBlock)}, false},
-		"a new directory and label":      {[]configs{{"old": devBlock}, in(prodBlock)}, false},
-		"a rebuilt cluster":              {[]configs{in(withID("prod", "A")), in(withID("prod", "B"))}, false},
+		"a label that another block got": {
+			[]configs{in(withID("dev", "A")), in(withID("prod", "A") + withID("dev", "B"))},
+			false,
+		},
+		"a new directory":           {[]configs{{"old": prodBlock}, in(prodBlock)}, false},
+		"a new directory and label": {[]configs{{"old": devBlock}, in(prodBlock)}, false},
+		"a rebuilt cluster":         {[]configs{in(withID("prod", "A")), in(withID("prod", "B"))}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -208,9 +230,11 @@ func TestOnlyTheMergeThatAddsTheClusterBlockNeedsNoLastAppliedCommit(t *testing.
 			}
 			base, err := r.merge().readBase(t.Context())
 			if !test.starts {
-				expectError(t, "the refusal", err, "-since COMMIT")
-			} else if parent := r.git("rev-parse", "HEAD^1"); err != nil || base[0].Commit != parent {
-				t.Errorf("got %+v, %v, want the job to start from commit %s", base, err, parent)
+				expectRefusal(t, err, "-since COMMIT")
+			} else {
+				parent := r.git("rev-parse", "HEAD^1")
+				require.NoError(t, err)
+				assert.Equal(t, parent, base[0].Commit)
 			}
 		})
 	}
@@ -222,28 +246,39 @@ func TestASnapshotNamesTheLastAppliedCommit(t *testing.T) {
 	head := r.commit(configs{"kafka": prodBlock})
 	ws := r.workspace()
 	useCluster(t, ws, snapshotOf())
-	must(t, ws.open(t.Context()))
-	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
-	must(t, ws.Journal.SaveCursor(t.Context(), "prod", journal.Cursor{Cluster: "prod", Dir: "kafka", Commit: head}, time.Now()))
+	require.NoError(t, ws.open(t.Context()))
+	require.NoError(t, ws.Journal.Lock(t.Context(), Holder("apply")))
+	require.NoError(t,
+		ws.Journal.SaveCursor(t.Context(), "prod", journal.Cursor{Cluster: "prod", Dir: "kafka", Commit: head}, time.Now()))
 	var snap state.Snapshot
-	must(t, ws.addLastApplied(t.Context(), &snap))
-	if len(snap.LastApplied) != 1 || snap.LastApplied[0].Commit != head || snap.LastApplied[0].Dir != "kafka" {
-		t.Errorf("got %+v, want length = 1, snap.LastApplied[0].Commit = %v and snap.LastApplied[0].Dir = %q",
-			snap.LastApplied, head, "kafka")
-	}
+	require.NoError(t, ws.addLastApplied(t.Context(), &snap))
+	require.Len(t, snap.LastApplied, 1)
+	assert.Equal(t, head, snap.LastApplied[0].Commit)
+	assert.Equal(t, "kafka", snap.LastApplied[0].Dir)
 }
 
 func TestAMergeSaysHowToContinueAfterADamagedJournal(t *testing.T) {
 	t.Parallel()
 	r := newRepository(t)
 	r.commit(configs{"kafka": prodBlock})
-	for failure, needsSince := range map[error]bool{&journal.DamagedError{}: true, diag.Fail("Locked", "Wait."): false} {
-		ws := r.workspace()
-		useCluster(t, ws, snapshotOf())
-		planned, m := planMerge(t.Context(), ws, mergeOptions{Lock: func(context.Context, string) (*journal.State, error) { return nil, failure }})
-		if p := planned.Plan; m != nil || !p.Errored || strings.Contains(errorsOf(p)[0].Detail, "needs -since") != needsSince {
-			t.Errorf("after %v: %+v", failure, p.Diagnostics)
-		}
+	for name, c := range map[string]struct {
+		failure    error
+		needsSince bool
+	}{
+		"damaged": {&journal.DamagedError{}, true},
+		"locked":  {diag.Fail("Locked", "Wait."), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ws := r.workspace()
+			useCluster(t, ws, snapshotOf())
+			planned, m := planMerge(t.Context(), ws, mergeOptions{
+				Lock: func(context.Context, string) (*journal.State, error) { return nil, c.failure },
+			})
+			p := planned.Plan
+			assert.Nil(t, m)
+			assert.True(t, p.Errored)
+			assert.Equal(t, c.needsSince, strings.Contains(errorsOf(p)[0].Detail, "needs -since"))
+		})
 	}
 }
 
@@ -254,17 +289,18 @@ func TestARunRecordsThatItsFilesWereNotCommitted(t *testing.T) {
 	ws := r.workspace()
 	clean := ws.commit(t.Context())
 	writeConfig(t, ws.Options.Dir, devBlock)
-	if edited := ws.commit(t.Context()); clean != head || edited != head+"-dirty" {
-		t.Errorf("got %q, and %q after an edit", clean, edited)
-	}
+	edited := ws.commit(t.Context())
+	assert.Equal(t, head, clean)
+	assert.Equal(t, head+"-dirty", edited)
 }
 
 func TestAReviewOutsideOfGitFailsWithAnEmptyConfiguration(t *testing.T) {
 	ws := workspaceIn(t, filepath.Join(t.TempDir(), "missing"))
 	ws.Options.Tool = "ballast 1.2.3"
-	if p := Review(t.Context(), ws.Options, "HEAD").Plan; !p.Errored || p.Tool != ws.Options.Tool || ws.Loaded == nil {
-		t.Errorf("got %+v, %+v, want errors, Tool = %v and ws.Loaded other than nil", p.Diagnostics, ws.Loaded, ws.Options.Tool)
-	}
+	p := Review(t.Context(), ws.Options, "HEAD").Plan
+	assert.True(t, p.Errored, "%+v", p.Diagnostics)
+	assert.Equal(t, ws.Options.Tool, p.Tool)
+	assert.NotNil(t, ws.Loaded)
 }
 
 func TestAfterAForcePushAMergeSuggestsTheLastAppliedCommitThatIsLeft(t *testing.T) {
@@ -272,22 +308,30 @@ func TestAfterAForcePushAMergeSuggestsTheLastAppliedCommitThatIsLeft(t *testing.
 	r := newRepository(t)
 	left, head := r.commit(configs{"kafka": prodBlock}), r.commit(configs{"kafka": prodBlock})
 	m, dropped := r.merge(), strings.Repeat("1", 40)
-	for want, earlier := range map[string][]string{left: {dropped, left}, head: {dropped}} {
-		c := journal.Cursor{Cluster: "prod", Dir: "kafka", Commit: dropped, Earlier: earlier}
-		_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"prod": c})
-		expectError(t, "the advice", err, "-since "+want[:12])
+	for name, test := range map[string]struct {
+		earlier []string
+		want    string
+	}{
+		"one is left":  {[]string{dropped, left}, left},
+		"none is left": {[]string{dropped}, head},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := journal.Cursor{Cluster: "prod", Dir: "kafka", Commit: dropped, Earlier: test.earlier}
+			_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"prod": c})
+			expectRefusal(t, err, "-since "+test.want[:12])
+		})
 	}
 }
 
 func TestOutsideOfGitTheCursorOfAnotherLabelIsIgnored(t *testing.T) {
 	ws := workspaceOf(t, prodBlock)
 	useCluster(t, ws, snapshotOf())
-	must(t, ws.open(t.Context()))
-	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
-	must(t, ws.saveCursor(t.Context(), "dev", journal.Cursor{Cluster: "dev", Dir: ".", Commit: "applied"}))
-	if c, err := ws.readCursor(t.Context()); err != nil || c.Commit != "" {
-		t.Errorf("got %+v, %v, want no error and an empty Commit", c, err)
-	}
+	require.NoError(t, ws.open(t.Context()))
+	require.NoError(t, ws.Journal.Lock(t.Context(), Holder("apply")))
+	require.NoError(t, ws.saveCursor(t.Context(), "dev", journal.Cursor{Cluster: "dev", Dir: ".", Commit: "applied"}))
+	c, err := ws.readCursor(t.Context())
+	require.NoError(t, err)
+	assert.Empty(t, c.Commit)
 }
 
 func TestUncommittedChangesAreAWarning(t *testing.T) {
@@ -297,25 +341,26 @@ func TestUncommittedChangesAreAWarning(t *testing.T) {
 	ws := r.workspace()
 	writeConfig(t, ws.Options.Dir, "{")
 	h, options, err := loadHead(t.Context(), ws, "")
-	must(t, err)
+	require.NoError(t, err)
 	defer h.Close()
-	if got := options.ConfigDiagnostics; len(got) != 1 || got[0].Code != "uncommitted_changes" || got[0].Severity != diag.SeverityWarning {
-		t.Errorf("got %+v, want length = 1, got[0].Code = %q and got[0].Severity = %v", got, "uncommitted_changes", diag.SeverityWarning)
-	}
+	got := options.ConfigDiagnostics
+	require.Len(t, got, 1)
+	assert.Equal(t, "uncommitted_changes", got[0].Code)
+	assert.Equal(t, diag.SeverityWarning, got[0].Severity)
 }
 
 // cutHistory turns the repository into a shallow clone whose history starts at commit.
 func (r *repository) cutHistory(commit string) {
-	must(r.T, os.WriteFile(filepath.Join(r.root, ".git", "shallow"), []byte(commit+"\n"), 0o600))
+	require.NoError(r.T, os.WriteFile(filepath.Join(r.root, ".git", "shallow"), []byte(commit+"\n"), 0o600))
 }
 
 // breakGit makes git fail if its arguments contain a text.
 func breakGit(t *testing.T, text string) {
 	program, err := exec.LookPath("git")
-	must(t, err)
+	require.NoError(t, err)
 	dir := t.TempDir()
 	script := "#!/bin/sh\ncase \"$*\" in *'" + text + "'*) exit 128;; esac\nexec '" + program + "' \"$@\"\n"
-	must(t, os.WriteFile(filepath.Join(dir, "git"), []byte(script), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "git"), []byte(script), 0o700))
 	t.Setenv("PATH", dir)
 }
 
@@ -330,8 +375,10 @@ func TestAFailureOfGitStopsAMerge(t *testing.T) {
 		"the first commit":  {Cluster: "prod", Dir: "kafka", Commit: dropped, FirstCommit: first},
 		"an earlier commit": {Cluster: "prod", Dir: "kafka", Commit: dropped, Earlier: []string{first}},
 	} {
-		_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"kafka": c})
-		expectError(t, name, err, "git merge-base has failed")
+		t.Run(name, func(t *testing.T) {
+			_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"kafka": c})
+			expectRefusal(t, err, "git merge-base has failed")
+		})
 	}
 }
 
@@ -342,7 +389,7 @@ func TestAShallowCloneDoesNotHideTheCursorOfAnEarlierLabel(t *testing.T) {
 	r.cutHistory(r.commit(configs{"kafka": prodBlock}))
 	old := journal.Cursor{Cluster: "old", Dir: "kafka", Commit: first, FirstCommit: first}
 	_, _, err := r.merge().chooseCursor(t.Context(), map[string]journal.Cursor{"old": old})
-	expectError(t, "the merge", err, "too shallow")
+	expectRefusal(t, err, "too shallow")
 }
 
 func TestAnOldJobInAShallowCloneCanBeIgnored(t *testing.T) {
@@ -353,7 +400,7 @@ func TestAnOldJobInAShallowCloneCanBeIgnored(t *testing.T) {
 	m := r.merge()
 	c := journal.Cursor{Cluster: "prod", Dir: "kafka", Commit: r.commit(nil), FirstCommit: first}
 	_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"prod": c})
-	expectError(t, "the old job", err, "If this is a rerun of an old job, you can ignore this error")
+	expectRefusal(t, err, "If this is a rerun of an old job, you can ignore this error")
 }
 
 func TestAMergeSaysThatItRefusesSince(t *testing.T) {
@@ -365,9 +412,11 @@ func TestAMergeSaysThatItRefusesSince(t *testing.T) {
 	m := r.merge()
 	m.options.Since = "HEAD"
 	for name, trees := range map[string]map[string]string{"a commit fits": {foreign: tree}, "none fits": nil} {
-		c := journal.Cursor{Cluster: "prod", Dir: "kafka", Commit: foreign, FirstCommit: foreign, Trees: trees}
-		_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"prod": c})
-		expectError(t, name, err, `-since "HEAD" was refused`)
+		t.Run(name, func(t *testing.T) {
+			c := journal.Cursor{Cluster: "prod", Dir: "kafka", Commit: foreign, FirstCommit: foreign, Trees: trees}
+			_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"prod": c})
+			expectRefusal(t, err, `-since "HEAD" was refused`)
+		})
 	}
 }
 
@@ -376,11 +425,11 @@ func TestAFailureOfGitIsNotTakenForALostJournal(t *testing.T) {
 	parent := r.commit(nil)
 	r.commit(configs{"kafka": prodBlock})
 	m := r.merge()
-	for _, arguments := range []string{m.history.Head, parent, "ls-tree"} {
-		t.Run(arguments, func(t *testing.T) {
+	for name, arguments := range map[string]string{"head": m.history.Head, "parent": parent, "files": "ls-tree"} {
+		t.Run(name, func(t *testing.T) {
 			breakGit(t, arguments)
 			_, err := m.readBase(t.Context())
-			expectError(t, "the first merge", err, "has failed")
+			expectRefusal(t, err, "has failed")
 		})
 	}
 }
@@ -399,7 +448,7 @@ func TestAFailureOfGitDoesNotLeadToAdviceThatRepeatsAMerge(t *testing.T) {
 	m := r.merge()
 	breakGit(t, a+" "+b)
 	_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"prod": c})
-	expectError(t, "the merge", err, "git merge-base has failed")
+	expectRefusal(t, err, "git merge-base has failed")
 }
 
 func TestAFailureOfGitDoesNotHideTheCursorOfAnEarlierLabel(t *testing.T) {
@@ -408,16 +457,16 @@ func TestAFailureOfGitDoesNotHideTheCursorOfAnEarlierLabel(t *testing.T) {
 	r.commit(configs{"kafka": prodBlock})
 	ws := r.workspace()
 	useCluster(t, ws, snapshotOf())
-	must(t, ws.open(t.Context()))
-	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
+	require.NoError(t, ws.open(t.Context()))
+	require.NoError(t, ws.Journal.Lock(t.Context(), Holder("apply")))
 	old := journal.Cursor{Cluster: "old", Dir: "kafka", Commit: first, FirstCommit: first}
-	must(t, ws.saveCursor(t.Context(), "old", old))
+	require.NoError(t, ws.saveCursor(t.Context(), "old", old))
 	for _, command := range []string{"rev-parse", "merge-base"} {
 		t.Run(command, func(t *testing.T) {
 			breakGit(t, command)
-			if c, err := ws.readCursor(t.Context()); err != nil || c.Commit != first {
-				t.Errorf("got %+v, %v, want the cursor at commit %s", c, err, first)
-			}
+			c, err := ws.readCursor(t.Context())
+			require.NoError(t, err)
+			assert.Equal(t, first, c.Commit)
 		})
 	}
 }

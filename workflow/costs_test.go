@@ -1,11 +1,12 @@
 package workflow
 
 import (
-	"bytes"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply"
@@ -15,13 +16,15 @@ import (
 	"ballast/workflow/report/topics"
 )
 
-const newTopic = "topic \"new\" {\n partitions = 1\n replication_factor = 1\n}\n"
+const newTopic = `topic "new" {
+	partitions = 1
+	replication_factor = 1
+}
+`
 
 func expectRequests(t *testing.T, box *sandbox.Sandbox, key kmsg.Key, most int) {
 	t.Helper()
-	if got := len(box.Requests(key.Int16())); got > most {
-		t.Errorf("%d requests of the kind %s, want at most %d", got, key.Name(), most)
-	}
+	assert.LessOrEqual(t, len(box.Requests(key.Int16())), most)
 }
 
 func TestAMergeReadsTheClusterOnceAndOnlyIfItHasWork(t *testing.T) {
@@ -35,9 +38,8 @@ func TestAMergeReadsTheClusterOnceAndOnlyIfItHasWork(t *testing.T) {
 			r.commit(configs{"kafka": prodBlock + text})
 			box.ForgetRequests()
 			applied, err := Apply(t.Context(), ws.Options, ApplyRequest{Changed: true, Since: since})
-			if err != nil || applied.Exit != apply.ExitDone {
-				t.Fatalf("the merge ends with %+v, %v, want it done", applied, err)
-			}
+			require.NoError(t, err)
+			require.Equal(t, apply.ExitDone, applied.Exit)
 		}
 		merge(newTopic, base)
 		expectRequests(t, box, kmsg.DescribeLogDirs, 1)
@@ -51,14 +53,15 @@ func TestTopicsAsksOnlyAboutTheSelectedTopics(t *testing.T) {
 	ws := workspaceIn(t, t.TempDir())
 	box := useCluster(t, ws, snapshotOf("selected", "unrelated"))
 	r, err := Topics(t.Context(), ws.Options, topics.Options{Globs: []string{"sel*"}})
-	if err != nil || len(r.Topics) != 1 || r.Topics[0].Bytes == nil {
-		t.Fatalf("got %+v, %v, want one topic with its size", r, err)
-	}
+	require.NoError(t, err)
+	require.Len(t, r.Topics, 1)
+	require.NotNil(t, r.Topics[0].Bytes, "want one topic with its size")
 	for _, request := range box.Requests() {
 		sizes, isSizes := request.Message.(*kmsg.DescribeLogDirsRequest)
-		if (isSizes && sizes.Topics == nil) || bytes.Contains(request.Message.AppendTo(nil), []byte("unrelated")) {
-			t.Errorf("%s asks about the unrelated topic", kmsg.NameForKey(request.Key))
+		if isSizes {
+			assert.NotNil(t, sizes.Topics)
 		}
+		assert.NotContains(t, string(request.Message.AppendTo(nil)), "unrelated")
 	}
 }
 
@@ -70,9 +73,8 @@ func TestACheckThatWaitsKeepsItsConnectionsAndPollsOnlyTheMetadata(t *testing.T)
 		ws := workspaceIn(t, t.TempDir())
 		box := useCluster(t, ws, snap)
 		r, err := Check(t.Context(), ws.Options, check.Options{}, 20*time.Second)
-		if err != nil || r.OK {
-			t.Fatalf("got %+v, %v, want a failed check", r, err)
-		}
+		require.NoError(t, err)
+		require.False(t, r.OK, "want a failed check")
 		expectRequests(t, box, kmsg.DescribeLogDirs, 2)
 		expectRequests(t, box, kmsg.ApiVersions, 8)
 	})
@@ -91,8 +93,8 @@ func TestALongerRetentionWaitsForNoSampleOfACompactedTopic(t *testing.T) {
 		ws.Options.SampleInterval = time.Minute
 		began := time.Now()
 		rate := Plan(t.Context(), ws.Options).Snapshot.Topic("a").Partitions[0].WriteRate
-		if took := time.Since(began); !rate.Known || took >= time.Minute {
-			t.Errorf("after %s the rate is %+v, want a known rate at once", took, rate)
-		}
+		took := time.Since(began)
+		assert.True(t, rate.Known)
+		assert.Less(t, took, time.Minute)
 	})
 }

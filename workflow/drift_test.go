@@ -1,9 +1,11 @@
 package workflow
 
 import (
-	"slices"
+	"fmt"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply/journal"
@@ -14,15 +16,15 @@ func TestAPendingChangeIsNoDrift(t *testing.T) {
 	pending := []journal.OpenChange{{Key: plans.TopicKey("a", plans.FieldPartitions, ""), Started: true}}
 	ws := workspaceOf(t, prodBlock+`topic "a" { partitions = 2 }`)
 	useCluster(t, ws, snapshotOf("a"))
-	if r, _ := Drift(t.Context(), ws.Options); !r.Drifted || len(r.Pending) > 0 {
-		t.Fatalf("before the merge: got %+v", r)
-	}
-	must(t, ws.open(t.Context()))
-	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
-	must(t, ws.saveCursor(t.Context(), "prod", journal.Cursor{Cluster: "prod", Dir: ".", Open: pending}))
-	if r, _ := Drift(t.Context(), ws.Options); r.Drifted || len(r.Pending) != 1 {
-		t.Errorf("got %+v, want Drifted = false and len(Pending) = 1", r)
-	}
+	r, _ := Drift(t.Context(), ws.Options)
+	require.True(t, r.Drifted, "before the merge")
+	require.Empty(t, r.Pending, "before the merge")
+	require.NoError(t, ws.open(t.Context()))
+	require.NoError(t, ws.Journal.Lock(t.Context(), Holder("apply")))
+	require.NoError(t, ws.saveCursor(t.Context(), "prod", journal.Cursor{Cluster: "prod", Dir: ".", Open: pending}))
+	r, _ = Drift(t.Context(), ws.Options)
+	assert.False(t, r.Drifted)
+	assert.Len(t, r.Pending, 1)
 }
 
 func TestATargetSelectsOnlyItsOwnOpenChanges(t *testing.T) {
@@ -36,24 +38,25 @@ func TestATargetSelectsOnlyItsOwnOpenChanges(t *testing.T) {
 		{"team.t.principal.User:app", "principal.User:other", false},
 		{"team.t.principal.User:app.topic.orders", "topic.orders", false},
 	} {
-		if got := hasInAnyTeam(plans.Only(c.target), c.change); got != c.want {
-			t.Errorf("change of %s with target %s: got %v, want %v", c.change, c.target, got, c.want)
-		}
+		t.Run(fmt.Sprintf("change of %s with target %s", c.change, c.target), func(t *testing.T) {
+			assert.Equal(t, c.want, hasInAnyTeam(plans.Only(c.target), c.change))
+		})
 	}
 }
 
 func TestDriftNamesTheTeamThatFailsAPolicyAboutThePlan(t *testing.T) {
-	ws := workspaceOf(t, teamsWithPolicy+"topic \"t1\" { partitions = 9 }\ntopic \"u1\" { partitions = 2 }")
+	ws := workspaceOf(t, teamsWithPolicy+`
+		topic "t1" { partitions = 9 }
+		topic "u1" { partitions = 2 }`)
 	useSnapshot(t, ws, snapshotOf("t1", "u1"))
-	if r, compared := Drift(t.Context(), ws.Options); !compared || !slices.Equal(r.BrokenTeams, []string{"t"}) {
-		t.Errorf("got %+v, want compared = true and BrokenTeams = %+v", r, []string{"t"})
-	}
+	r, compared := Drift(t.Context(), ws.Options)
+	assert.True(t, compared)
+	assert.Equal(t, []string{"t"}, r.BrokenTeams)
 }
 
 func TestDriftReadsTheACLsAlthoughNoneAreDeclared(t *testing.T) {
 	ws := workspaceOf(t, prodBlock)
 	box := useCluster(t, ws, snapshotOf())
-	if Drift(t.Context(), ws.Options); len(box.Requests(kmsg.DescribeACLs.Int16())) == 0 {
-		t.Error("the ACLs were not read")
-	}
+	Drift(t.Context(), ws.Options)
+	assert.NotEmpty(t, box.Requests(kmsg.DescribeACLs.Int16()), "the ACLs were not read")
 }

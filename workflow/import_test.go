@@ -1,10 +1,14 @@
 package workflow
 
 import (
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config"
 	"ballast/internal/lists"
@@ -30,54 +34,74 @@ func TestWhichImportsAreRefused(t *testing.T) {
 		snap *state.Snapshot
 		want string
 	}{
-		"a first import":                  {snap: snapshotOf("a")},
-		"it has no source":                {want: "No cluster is configured"},
-		"teams name no source":            {hcl: `team "t" { topics = ["t*"] }`, want: "No cluster is configured"},
-		"there is nothing to update":      {options: importer.Options{Update: true}, snap: snapshotOf("a"), want: "No configuration to update"},
-		"an update changes nothing":       {hcl: `topic "a" {}`, options: importer.Options{Update: true}, snap: snapshotOf("a")},
-		"all topics are declared":         {hcl: `topic "a" {}`, snap: snapshotOf("a"), want: "No topics to import"},
-		"the cluster is empty":            {snap: snapshotOf(), want: "has no topics yet"},
-		"-topic selects nothing":          {hcl: prod, options: importer.Options{Topics: []string{"b"}}, snap: snapshotOf("a"), want: "No topics to import"},
+		"a first import":       {snap: snapshotOf("a")},
+		"it has no source":     {want: "No cluster is configured"},
+		"teams name no source": {hcl: `team "t" { topics = ["t*"] }`, want: "No cluster is configured"},
+		"there is nothing to update": {
+			options: importer.Options{Update: true}, snap: snapshotOf("a"), want: "No configuration to update",
+		},
+		"an update changes nothing": {
+			hcl: `topic "a" {}`, options: importer.Options{Update: true}, snap: snapshotOf("a"),
+		},
+		"all topics are declared": {hcl: `topic "a" {}`, snap: snapshotOf("a"), want: "No topics to import"},
+		"the cluster is empty":    {snap: snapshotOf(), want: "has no topics yet"},
+		"-topic selects nothing": {
+			hcl: prod, options: importer.Options{Topics: []string{"b"}}, snap: snapshotOf("a"), want: "No topics to import",
+		},
 		"an empty cluster gets its label": {label: "prod", snap: snapshotOf()},
 
-		"the id is of another block":   {hcl: prod + devBlock, label: "dev", snap: snapshotOf("a"), want: `This is cluster "prod"`},
-		"the id is that of the block":  {hcl: prod, snap: snapshotOf("a")},
-		"the id is another":            {hcl: `cluster "prod" { cluster_id = "other" }`, snap: snapshotOf("a"), want: "This is the wrong cluster"},
-		"a new label has a known id":   {hcl: prod, label: "dev", snap: snapshotOf("a"), want: `This is cluster "prod"`},
-		"a new label has a new id":     {hcl: `cluster "prod" { cluster_id = "other" }`, label: "dev", snap: snapshotOf("a")},
-		"the other block has errors":   {hcl: `cluster "prod" { cluster_id = [] }`, label: "dev", snap: snapshotOf("a"), want: "would have errors"},
-		"neither label has an id":      {hcl: `cluster "prod" {}`, label: "dev", snap: withoutID},
-		"a new label has no source":    {hcl: prod, label: "dev", want: `Unknown cluster "dev"`},
-		"the files are for no label":   {hcl: `topic "b" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
-		"so is an absent topic":        {hcl: `absent_topic "b" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
-		"so is a principal":            {hcl: `principal "User:app" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
-		"so is an absent principal":    {hcl: `absent_principal "User:app" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
-		"so is a broker":               {hcl: `broker "1" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
-		"so is a quota":                {hcl: `quota "User:app" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
-		"teams are for any label":      {hcl: `team "t" { topics = ["t*"] }`, label: "dev", snap: snapshotOf("a")},
-		"a label is no source":         {hcl: `team "t" { topics = ["t*"] }`, label: "dev", want: "No cluster is configured"},
-		"the ACLs timed out":           {snap: with(snapshotOf("a"), state.PartACLs, state.CauseTimeout), want: "Cannot read the ACLs"},
-		"the quotas timed out":         {snap: with(snapshotOf("a"), state.Quotas.Part(), state.CauseTimeout), want: "Cannot read the quotas"},
+		"the id is of another block": {
+			hcl: prod + devBlock, label: "dev", snap: snapshotOf("a"), want: `This is cluster "prod"`,
+		},
+		"the id is that of the block": {hcl: prod, snap: snapshotOf("a")},
+		"the id is another": {
+			hcl: `cluster "prod" { cluster_id = "other" }`, snap: snapshotOf("a"), want: "This is the wrong cluster",
+		},
+		"a new label has a known id": {hcl: prod, label: "dev", snap: snapshotOf("a"), want: `This is cluster "prod"`},
+		"a new label has a new id":   {hcl: `cluster "prod" { cluster_id = "other" }`, label: "dev", snap: snapshotOf("a")},
+		"the other block has errors": {
+			hcl: `cluster "prod" { cluster_id = [] }`, label: "dev", snap: snapshotOf("a"), want: "would have errors",
+		},
+		"neither label has an id":    {hcl: `cluster "prod" {}`, label: "dev", snap: withoutID},
+		"a new label has no source":  {hcl: prod, label: "dev", want: `Unknown cluster "dev"`},
+		"the files are for no label": {hcl: `topic "b" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
+		"so is an absent topic":      {hcl: `absent_topic "b" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
+		"so is a principal":          {hcl: `principal "User:app" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
+		"so is an absent principal": {
+			hcl: `absent_principal "User:app" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel,
+		},
+		"so is a broker":          {hcl: `broker "1" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
+		"so is a quota":           {hcl: `quota "User:app" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
+		"teams are for any label": {hcl: `team "t" { topics = ["t*"] }`, label: "dev", snap: snapshotOf("a")},
+		"a label is no source":    {hcl: `team "t" { topics = ["t*"] }`, label: "dev", want: "No cluster is configured"},
+		"the ACLs timed out": {
+			snap: with(snapshotOf("a"), state.PartACLs, state.CauseTimeout), want: "Cannot read the ACLs",
+		},
+		"the quotas timed out": {
+			snap: with(snapshotOf("a"), state.Quotas.Part(), state.CauseTimeout), want: "Cannot read the quotas",
+		},
 		"the ACLs are denied":          {snap: with(snapshotOf("a"), state.PartACLs, state.CauseUnauthorized)},
 		"an old snapshot has no cause": {snap: with(snapshotOf("a"), state.PartACLs, "")},
 		"an unneeded part timed out":   {snap: with(snapshotOf("a"), state.PartQuorum, state.CauseTimeout)},
 		"a right hides some topics":    {snap: with(snapshotOf("a"), state.PartTopicList, state.CauseUnauthorized)},
-		"a right hides all of them":    {snap: with(snapshotOf(), state.PartTopicList, state.CauseUnauthorized), want: "cannot see any topic"},
+		"a right hides all of them": {
+			snap: with(snapshotOf(), state.PartTopicList, state.CauseUnauthorized), want: "cannot see any topic",
+		},
 	} {
-		ws := workspaceIn(t, t.TempDir())
-		ws.Options.Config.Cluster = test.label
-		if test.hcl != "" {
-			writeConfig(t, ws.Options.Dir, test.hcl)
-		}
-		if test.snap != nil {
-			useSnapshot(t, ws, test.snap)
-		}
-		_, err := Import(t.Context(), ws.Options, test.options, func(path string) {
-			if test.want != "" {
-				t.Errorf("%s: %s was written", name, path)
+		t.Run(name, func(t *testing.T) {
+			ws := workspaceIn(t, t.TempDir())
+			ws.Options.Config.Cluster = test.label
+			if test.hcl != "" {
+				writeConfig(t, ws.Options.Dir, test.hcl)
 			}
+			if test.snap != nil {
+				useSnapshot(t, ws, test.snap)
+			}
+			_, err := Import(t.Context(), ws.Options, test.options, func(path string) {
+				assert.Empty(t, test.want, "%s was written", path)
+			})
+			expectRefusal(t, err, test.want)
 		})
-		expectError(t, name, err, test.want)
 	}
 }
 
@@ -97,15 +121,16 @@ func TestAnImportMarksAClusterAsHostedOnlyIfItRefusesMoves(t *testing.T) {
 		"it rejects the request": {unreadMoves(state.CauseRejected), true},
 		"the cause is unknown":   {unreadMoves(""), false},
 	} {
-		ws, snap := workspaceIn(t, t.TempDir()), snapshotOf("a")
-		ws.Options.Config.Cluster = "prod"
-		test.change(snap)
-		useSnapshot(t, ws, snap)
-		r, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
-		must(t, err)
-		if got := r.Loaded.Desired.Cluster.Hosted; got != test.isHosted || r.AddedCluster != "" {
-			t.Errorf("%s: hosted: %t, added beside others: %q", name, got, r.AddedCluster)
-		}
+		t.Run(name, func(t *testing.T) {
+			ws, snap := workspaceIn(t, t.TempDir()), snapshotOf("a")
+			ws.Options.Config.Cluster = "prod"
+			test.change(snap)
+			useSnapshot(t, ws, snap)
+			r, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
+			require.NoError(t, err)
+			assert.Equal(t, test.isHosted, r.Loaded.Desired.Cluster.Hosted)
+			assert.Empty(t, r.AddedCluster)
+		})
 	}
 }
 
@@ -113,7 +138,7 @@ func TestAFirstImportOfAnEmptyClusterWritesNothing(t *testing.T) {
 	ws := workspaceIn(t, t.TempDir())
 	useCluster(t, ws, snapshotOf())
 	_, err := Import(t.Context(), ws.Options, importer.Options{}, func(path string) { t.Errorf("%s was written", path) })
-	expectError(t, "the import", err, "has no topics yet")
+	expectRefusal(t, err, "has no topics yet")
 }
 
 func TestWhichClusterBlockAnImportAdds(t *testing.T) {
@@ -129,38 +154,45 @@ func TestWhichClusterBlockAnImportAdds(t *testing.T) {
 		"one beside another":         {hcl: other, label: "dev", want: "dev prod", added: "dev"},
 		"none for one that is known": {hcl: other + devBlock, label: "dev", want: "dev prod"},
 	} {
-		ws := workspaceIn(t, filepath.Join(t.TempDir(), "shop"))
-		writeConfig(t, ws.Options.Dir, test.hcl)
-		ws.Options.Config.Cluster = test.label
-		useCluster(t, ws, snapshotOf("a"))
-		var written []string
-		r, err := Import(t.Context(), ws.Options, importer.Options{}, func(path string) { written = append(written, path) })
-		must(t, err)
-		if got := strings.Join(lists.SortedUnique(config.ClusterNames(ws.Options.Dir)), " "); got != test.want || r.AddedCluster != test.added {
-			t.Errorf("%s: got the labels %q, added: %q; want %q, added: %q", name, got, r.AddedCluster, test.want, test.added)
-		}
-		if !slices.Equal(written, lists.Map(r.Files, func(f importer.File) string { return filepath.Join(ws.Options.Dir, f.Name) })) {
-			t.Errorf("%s: got the files %q", name, written)
-		}
+		t.Run(name, func(t *testing.T) {
+			ws := workspaceIn(t, filepath.Join(t.TempDir(), "shop"))
+			writeConfig(t, ws.Options.Dir, test.hcl)
+			ws.Options.Config.Cluster = test.label
+			useCluster(t, ws, snapshotOf("a"))
+			var written []string
+			r, err := Import(t.Context(), ws.Options, importer.Options{}, func(path string) { written = append(written, path) })
+			require.NoError(t, err)
+			assert.Equal(t, test.want, strings.Join(lists.SortedUnique(config.ClusterNames(ws.Options.Dir)), " "))
+			assert.Equal(t, test.added, r.AddedCluster)
+			assert.Equal(t, lists.Map(r.Files, func(f importer.File) string { return filepath.Join(ws.Options.Dir, f.Name) }),
+				written)
+		})
 	}
 }
 
 func TestAFirstImportWritesWhatAClusterHasBesidesTopicsOfUsers(t *testing.T) {
 	withACL, withQuota := snapshotOf(), snapshotOf()
-	withACL.Access = &state.Access{Authorizer: true, ACLs: declaredBy(t, `principal "User:app" { reads = ["a"] }`).Principals[0].ACLs}
-	withQuota.Values = map[string]*state.ValueSet{state.Quotas.Block: {Entities: map[string]map[string]string{"User:app": {"request_percentage": "5"}}}}
+	withACL.Access = &state.Access{
+		Authorizer: true, ACLs: declaredBy(t, `principal "User:app" { reads = ["a"] }`).Principals[0].ACLs,
+	}
+	withQuota.Values = map[string]*state.ValueSet{
+		state.Quotas.Block: {Entities: map[string]map[string]string{"User:app": {"request_percentage": "5"}}},
+	}
+	useLive := func(t *testing.T, ws *workspace, s *state.Snapshot) { useCluster(t, ws, s) }
 	for name, test := range map[string]struct {
 		snap   *state.Snapshot
-		source func(*workspace, *state.Snapshot)
+		source func(*testing.T, *workspace, *state.Snapshot)
 	}{
-		"an internal topic": {snapshotOf("__consumer_offsets"), func(ws *workspace, s *state.Snapshot) { useCluster(t, ws, s) }},
-		"an ACL":            {withACL, func(ws *workspace, s *state.Snapshot) { useCluster(t, ws, s) }},
-		"a quota":           {withQuota, func(ws *workspace, s *state.Snapshot) { useSnapshot(t, ws, s) }},
+		"an internal topic": {snapshotOf("__consumer_offsets"), useLive},
+		"an ACL":            {withACL, useLive},
+		"a quota":           {withQuota, useSnapshot},
 	} {
-		ws := workspaceIn(t, t.TempDir())
-		test.source(ws, test.snap)
-		_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
-		expectError(t, name, err, "")
+		t.Run(name, func(t *testing.T) {
+			ws := workspaceIn(t, t.TempDir())
+			test.source(t, ws, test.snap)
+			_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
+			require.NoError(t, err)
+		})
 	}
 }
 
@@ -170,17 +202,25 @@ func TestAnImportWarnsOfWhatItCouldNotRead(t *testing.T) {
 	useSnapshot(t, ws, snap)
 	reporter := record(ws)
 	_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
-	must(t, err)
-	expectText(t, "shown", reporter.shown, "quorum")
+	require.NoError(t, err)
+	assert.Contains(t, reporter.shown, "quorum")
 }
 
 func TestAnImportComparesIDsWithoutTheSecretsAndBlocksOfOtherClusters(t *testing.T) {
-	const sasl = "sasl {\n mechanism = \"PLAIN\"\n username = \"u\"\n password = env(\"BALLAST_TEST_UNSET\")\n}\n"
-	ws := workspaceOf(t, "cluster \"prod\" {\n cluster_id = \"id\"\n"+sasl+"}\nbroker \"1\" { drain = 5 }")
+	const sasl = `sasl {
+ mechanism = "PLAIN"
+ username = "u"
+ password = env("BALLAST_TEST_UNSET")
+}
+`
+	ws := workspaceOf(t, `cluster "prod" {
+ cluster_id = "id"
+`+sasl+`}
+broker "1" { drain = 5 }`)
 	ws.Options.Config.Cluster = "dev"
 	useCluster(t, ws, snapshotOf("a"))
 	_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
-	expectError(t, "the import", err, `This is cluster "prod"`)
+	expectRefusal(t, err, `This is cluster "prod"`)
 }
 
 func TestAnImportOfAHostedClusterDoesNotWarnOfItsDeniedMoves(t *testing.T) {
@@ -190,26 +230,26 @@ func TestAnImportOfAHostedClusterDoesNotWarnOfItsDeniedMoves(t *testing.T) {
 	useSnapshot(t, ws, snap)
 	reporter := record(ws)
 	_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
-	must(t, err)
-	if !strings.Contains(reporter.shown, "place_replicas = false") || strings.Contains(reporter.shown, findings.Unread(snap.Unread)[0].Summary) {
-		t.Errorf("got %q, want %q in it and no %q in it", reporter.shown, "place_replicas = false", findings.Unread(snap.Unread)[0].Summary)
-	}
+	require.NoError(t, err)
+	assert.Contains(t, reporter.shown, "place_replicas = false")
+	assert.NotContains(t, reporter.shown, findings.Unread(snap.Unread)[0].Summary)
 }
 
 func TestANewClusterBlockGetsTheAddressesOnlyOfALiveImport(t *testing.T) {
 	for _, isLive := range []bool{true, false} {
-		ws := workspaceIn(t, t.TempDir())
-		ws.Options.Config.Cluster = "prod"
-		useCluster(t, ws, snapshotOf("a"))
-		ws.Options.Connect.Bootstrap = append(ws.Options.Connect.Bootstrap, "alias:9092")
-		if !isLive {
-			useSnapshot(t, ws, snapshotOf("a"))
-		}
-		r, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
-		must(t, err)
-		if got := r.Loaded.Desired.Cluster.Bootstrap; slices.Contains(got, "alias:9092") != isLive {
-			t.Errorf("live: %t: got %q", isLive, got)
-		}
+		t.Run(fmt.Sprintf("isLive=%v", isLive), func(t *testing.T) {
+			ws := workspaceIn(t, t.TempDir())
+			ws.Options.Config.Cluster = "prod"
+			useCluster(t, ws, snapshotOf("a"))
+			ws.Options.Connect.Bootstrap = append(ws.Options.Connect.Bootstrap, "alias:9092")
+			if !isLive {
+				useSnapshot(t, ws, snapshotOf("a"))
+			}
+			r, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
+			require.NoError(t, err)
+			got := r.Loaded.Desired.Cluster.Bootstrap
+			assert.Equal(t, isLive, slices.Contains(got, "alias:9092"), "%q", got)
+		})
 	}
 }
 
@@ -217,7 +257,7 @@ func TestAnImportNeedsNoCallback(t *testing.T) {
 	ws := workspaceIn(t, t.TempDir())
 	useSnapshot(t, ws, snapshotOf("a"))
 	_, err := Import(t.Context(), ws.Options, importer.Options{}, nil)
-	must(t, err)
+	require.NoError(t, err)
 }
 
 func TestWithoutAViewTheErrorHasTheFirstProblem(t *testing.T) {
@@ -227,8 +267,7 @@ func TestWithoutAViewTheErrorHasTheFirstProblem(t *testing.T) {
 	ws.Options.Config.Cluster = "dev"
 	_, ofNewCluster := Import(t.Context(), ws.Options, importer.Options{}, nil)
 	for _, err := range []error{ofImport, ofNewCluster} {
-		if err == nil || !strings.Contains(err.Error(), "topik") || strings.Contains(err.Error(), "above") {
-			t.Errorf("error = %v, want only the misspelt block", err)
-		}
+		require.ErrorContains(t, err, "topik")
+		assert.NotContains(t, err.Error(), "above")
 	}
 }

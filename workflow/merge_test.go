@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply"
 	"ballast/apply/journal"
 	"ballast/config/diag"
@@ -23,14 +26,13 @@ func (r *repository) planMerge(snap *state.Snapshot, cursor journal.Cursor) (Pla
 	ws.Options.LocalJournal = r.TempDir()
 	useCluster(r.T, ws, snap)
 	cursor.Cluster, cursor.Dir = "prod", "kafka"
-	planned, m := planMerge(r.Context(), ws, mergeOptions{Lock: func(ctx context.Context, _ string) (*journal.State, error) {
-		must(r.T, ws.Journal.Lock(ctx, Holder("apply")))
-		must(r.T, ws.saveCursor(ctx, "prod", cursor))
-		return ws.Journal.Read(ctx)
-	}})
-	if planned.Plan.Errored {
-		r.Fatalf("got %+v, want planned.Plan.Errored = false", planned.Plan.Diagnostics)
-	}
+	planned, m := planMerge(r.Context(), ws,
+		mergeOptions{Lock: func(ctx context.Context, _ string) (*journal.State, error) {
+			require.NoError(r.T, ws.Journal.Lock(ctx, Holder("apply")))
+			require.NoError(r.T, ws.saveCursor(ctx, "prod", cursor))
+			return ws.Journal.Read(ctx)
+		}})
+	require.False(r, planned.Plan.Errored, "%+v", planned.Plan.Diagnostics)
 	return planned, m
 }
 
@@ -40,10 +42,10 @@ func TestAMergeRecordsTheFirstCommitOfItsRepositoryOnce(t *testing.T) {
 	first, head := r.commit(nil), r.commit(configs{"kafka": prodBlock})
 	for recorded, want := range map[string]string{"": first, head: head} {
 		_, m := r.planMerge(snapshotOf(), journal.Cursor{Commit: head, FirstCommit: recorded})
-		must(t, m.saveCursor(t.Context()))
-		if c, err := m.ws.readCursor(t.Context()); err != nil || c.FirstCommit != want {
-			t.Errorf("after %q: got %+v, %v, want the first commit %q", recorded, c, err, want)
-		}
+		require.NoError(t, m.saveCursor(t.Context()))
+		c, err := m.ws.readCursor(t.Context())
+		require.NoError(t, err, "after %q", recorded)
+		assert.Equal(t, want, c.FirstCommit, "after %q", recorded)
 	}
 }
 
@@ -52,13 +54,17 @@ func TestAMergeReadsWhatOnlyItsPendingChangesNeed(t *testing.T) {
 	r := newRepository(t)
 	since := r.commit(configs{"kafka": prodBlock + `quota "User:app" { request_percentage = 5 }`})
 	head := r.commit(configs{"kafka": prodBlock})
-	removal := journal.OpenChange{Key: plans.ValueKey(state.Entity{Block: state.Quotas.Block, Name: "User:app"}, "request_percentage"), Since: since, SinceDir: "kafka"}
+	removal := journal.OpenChange{
+		Key:      plans.ValueKey(state.Entity{Block: state.Quotas.Block, Name: "User:app"}, "request_percentage"),
+		Since:    since,
+		SinceDir: "kafka",
+	}
 	for _, pending := range [][]journal.OpenChange{nil, {removal}} {
 		planned, _ := r.planMerge(snapshotOf(), journal.Cursor{Commit: head, Open: pending})
-		if snap, want := planned.Snapshot, pending != nil; (snap.Access != nil) != want || (snap.Values[state.Quotas.Block] != nil) != want {
-			t.Errorf("with %d pending changes: got %+v, %+v; want ACLs and quotas to be read: %t",
-				len(pending), snap.Access, snap.Values, want)
-		}
+		snap, want := planned.Snapshot, pending != nil
+		assert.Equal(t, want, snap.Access != nil, "with %d pending changes: %+v", len(pending), snap.Access)
+		assert.Equal(t, want, snap.Values[state.Quotas.Block] != nil, "with %d pending changes: %+v",
+			len(pending), snap.Values)
 	}
 }
 
@@ -71,9 +77,8 @@ func TestOnlyAChangeOfTheBalanceMakesAMergeOrItsReviewMeasureTraffic(t *testing.
 		useCluster(t, ws, snapshotOf("a"))
 		merged, _ := r.planMerge(snapshotOf("a"), journal.Cursor{Commit: base})
 		for name, planned := range map[string]Planned{"merge": merged, "review": Review(t.Context(), ws.Options, base)} {
-			if got := planned.Snapshot.Topics[0].Partitions[0].WriteRate.Known; got != want {
-				t.Errorf("the %s measures: %t, want %t", name, got, want)
-			}
+			assert.Equal(t, want, planned.Snapshot.Topics[0].Partitions[0].WriteRate.Known,
+				"the %s, with a changed balance: %v", name, want)
 		}
 	}
 }
@@ -81,32 +86,41 @@ func TestOnlyAChangeOfTheBalanceMakesAMergeOrItsReviewMeasureTraffic(t *testing.
 func TestAMergeAndItsReviewCountWhatTheyLeaveAlone(t *testing.T) {
 	t.Parallel()
 	r := newRepository(t)
-	const old = prodBlock + "topic \"a\" { partitions = 2 }\ntopic \"b\" { partitions = -1 }\n"
+	const old = prodBlock + `
+		topic "a" { partitions = 2 }
+		topic "b" { partitions = -1 }
+	`
 	base := r.commit(configs{"kafka": old})
 	r.commit(configs{"kafka": old + newTopic})
 	ws := r.workspace()
 	useSnapshot(t, ws, snapshotOf("a"))
 	merged, _ := r.planMerge(snapshotOf("a"), journal.Cursor{Commit: base})
-	for name, p := range map[string]*plans.Plan{"merge": merged.Plan, "review": Review(t.Context(), ws.Options, base).Plan} {
-		if p.Errored || p.Outside != (plans.Outside{Drifted: 1, Errors: 1}) {
-			t.Errorf("the %s: got %+v, %+v", name, p.Outside, p.Diagnostics)
-		}
+	for name, p := range map[string]*plans.Plan{
+		"merge": merged.Plan, "review": Review(t.Context(), ws.Options, base).Plan,
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.False(t, p.Errored, "%+v", p.Diagnostics)
+			assert.Equal(t, plans.Outside{Drifted: 1, Errors: 1}, p.Outside)
+		})
 	}
 }
 
 func TestAMergeAndItsReviewReadWhatOnlyTheBaseDeclares(t *testing.T) {
 	t.Parallel()
 	r := newRepository(t)
-	with := r.commit(configs{"kafka": prodBlock + "quota \"User:app\" { request_percentage = 5 }\nprincipal \"User:app\" {}"})
+	with := r.commit(configs{"kafka": prodBlock + `
+		quota "User:app" { request_percentage = 5 }
+		principal "User:app" {}`})
 	without := r.commit(configs{"kafka": prodBlock})
 	for base, want := range map[string]bool{with: true, without: false} {
 		ws := r.workspace()
 		useCluster(t, ws, snapshotOf())
 		merged, _ := r.planMerge(snapshotOf(), journal.Cursor{Commit: base})
-		for name, snap := range map[string]*state.Snapshot{"merge": merged.Snapshot, "review": Review(t.Context(), ws.Options, base).Snapshot} {
-			if (snap.Access != nil) != want || (snap.Values[state.Quotas.Block] != nil) != want {
-				t.Errorf("the %s has read %+v and %+v, want both: %t", name, snap.Access, snap.Values, want)
-			}
+		for name, snap := range map[string]*state.Snapshot{
+			"merge": merged.Snapshot, "review": Review(t.Context(), ws.Options, base).Snapshot,
+		} {
+			assert.Equal(t, want, snap.Access != nil, name)
+			assert.Equal(t, want, snap.Values[state.Quotas.Block] != nil, name)
 		}
 	}
 }
@@ -116,22 +130,26 @@ func TestAMergeDoesNotRepeatARequestThatWasSentLongAgo(t *testing.T) {
 	r := newRepository(t)
 	since := r.commit(configs{"kafka": prodBlock + `topic "a" {}`})
 	head := r.commit(configs{"kafka": prodBlock + `topic "a" { config = { "segment.ms" = "1d" } }`})
-	key := journal.OpenChange{Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Since: since, SinceDir: "kafka", Expected: []plans.OwnValue{plans.Absent}}
+	key := journal.OpenChange{
+		Key:      plans.TopicKey("a", plans.FieldConfig, "segment.ms"),
+		Since:    since,
+		SinceDir: "kafka",
+		Expected: []plans.OwnValue{plans.Absent},
+	}
 	for _, sent := range [][]journal.Sent{nil, {{At: time.Now().Add(-time.Hour)}}} {
 		key.Sent = sent
 		planned, m := r.planMerge(snapshotOf("a"), journal.Cursor{Commit: head, Open: []journal.OpenChange{key}})
-		if len(m.Notes.With(merge.Conflict)) != len(sent) || planned.Plan.Empty() != (sent != nil) {
-			t.Errorf("after %+v: got %+v, %+v", sent, m.Notes, planned.Plan.Changes)
-		}
+		assert.Len(t, m.Notes.With(merge.Conflict), len(sent), "after %+v", sent)
+		assert.Equal(t, sent != nil, planned.Plan.Empty(), "after %+v", sent)
 	}
 }
 
 func TestDriftThatWouldFailAPolicyIsNoErrorOutsideOfAMerge(t *testing.T) {
 	ws := workspaceOf(t, teamsWithPolicy+`topic "a" { partitions = 9 }`)
-	must(t, ws.loadValid())
-	if p := driftPlan(ws.Loaded, snapshotOf("a")); p.Errored || len(p.Changes) != 1 {
-		t.Errorf("got %+v, %+v, want no errors and len(Changes) = 1", p.Changes, p.Diagnostics)
-	}
+	require.NoError(t, ws.loadValid())
+	p := driftPlan(ws.Loaded, snapshotOf("a"))
+	require.False(t, p.Errored, "%+v", p.Diagnostics)
+	assert.Len(t, p.Changes, 1)
 }
 
 func TestWhatAMergeAdvisesForItsUnappliedChanges(t *testing.T) {
@@ -144,15 +162,25 @@ func TestWhatAMergeAdvisesForItsUnappliedChanges(t *testing.T) {
 	}{
 		"all are applied":      {result: apply.Result{Finished: true}},
 		"an earlier one waits": {merge.Notes{{Key: key, Label: merge.Pending}}, apply.Result{Finished: true}, ""},
-		"its own waits":        {merge.Notes{{Key: key, Label: merge.Pending, Own: true}}, apply.Result{Finished: true}, continues},
-		"its own conflicts":    {merge.Notes{{Key: key, Label: merge.Conflict, Own: true, Target: "topic.a"}}, apply.Result{Finished: true}, "overwrite it: ballast apply -target topic.a"},
-		"the run has stopped":  {result: apply.Result{Exit: apply.ExitStopped}, want: continues},
+		"its own waits": {
+			merge.Notes{{Key: key, Label: merge.Pending, Own: true}},
+			apply.Result{Finished: true},
+			continues,
+		},
+		"its own conflicts": {
+			merge.Notes{{Key: key, Label: merge.Conflict, Own: true, Target: "topic.a"}},
+			apply.Result{Finished: true},
+			"overwrite it: ballast apply -target topic.a",
+		},
+		"the run has stopped": {result: apply.Result{Exit: apply.ExitStopped}, want: continues},
 	} {
-		err := (&mergeRun{Notes: test.notes, ws: workspaceIn(t, ".")}).unappliedError(test.result)
-		expectError(t, name, err, test.want)
-		if err != nil && strings.Contains(diag.Text("", diag.RemediesOf(err)), continues) != (test.want == continues) {
-			t.Errorf("%s: got %v, want only the advice %q", name, err, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			err := (&mergeRun{Notes: test.notes, ws: workspaceIn(t, ".")}).unappliedError(test.result)
+			expectRefusal(t, err, test.want)
+			if err != nil {
+				assert.Equal(t, test.want == continues, strings.Contains(diag.Text("", diag.RemediesOf(err)), continues), "%v", err)
+			}
+		})
 	}
 }
 
@@ -170,7 +198,7 @@ func TestAJobThatReadsSkippedCommitsGivesItsLockToAPause(t *testing.T) {
 	m := r.merge()
 	m.cursor = journal.Cursor{Commit: applied, Dir: "kafka"}
 	base, err := m.readBase(t.Context())
-	must(t, err)
+	require.NoError(t, err)
 	_, err = readSkipped(t.Context(), m.history, journal.Open(preemptedLog{}, "id"), base)
-	expectError(t, "the job", err, "has given its lock to pause")
+	expectRefusal(t, err, "has given its lock to pause")
 }

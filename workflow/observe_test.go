@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -31,55 +33,58 @@ func TestWhichPlansMeasureTraffic(t *testing.T) {
 		`balance { by = ["disk"] }`:           false,
 		balanceByNetwork:                      true,
 	} {
-		ws, snap := workspaceOf(t, hcl), snapshotOf("a")
-		snap.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
-		useCluster(t, ws, snap)
-		if got := Plan(t.Context(), ws.Options).Snapshot.Topics[0].Partitions[0].WriteRate.Known; got != want {
-			t.Errorf("%s: got %t, want %v", hcl, got, want)
-		}
+		t.Run(hcl, func(t *testing.T) {
+			ws, snap := workspaceOf(t, hcl), snapshotOf("a")
+			snap.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
+			useCluster(t, ws, snap)
+			assert.Equal(t, want, Plan(t.Context(), ws.Options).Snapshot.Topics[0].Partitions[0].WriteRate.Known)
+		})
 	}
 }
 
 func TestAPlanReadsTheGroupsOfATopicOnceAndNotesAFailure(t *testing.T) {
 	reads := map[string]int{}
 	for _, traffic := range []string{NoTraffic, DayTraffic} {
-		ws := workspaceOf(t, `absent_topic "a" {}`)
-		ws.Options.Traffic = traffic
-		box := useCluster(t, ws, snapshotOf("a"))
-		box.InjectFault(sandbox.Fault{Key: kmsg.ListGroups.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
-		if snap := Plan(t.Context(), ws.Options).Snapshot; !snap.IsUnread(state.PartGroups) {
-			t.Errorf("with -traffic %s: got %+v", traffic, snap.Unread)
-		}
-		reads[traffic] = len(box.Requests(kmsg.ListGroups.Int16()))
+		t.Run(traffic, func(t *testing.T) {
+			ws := workspaceOf(t, `absent_topic "a" {}`)
+			ws.Options.Traffic = traffic
+			box := useCluster(t, ws, snapshotOf("a"))
+			box.InjectFault(sandbox.Fault{Key: kmsg.ListGroups.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+			snap := Plan(t.Context(), ws.Options).Snapshot
+			assert.True(t, snap.IsUnread(state.PartGroups))
+			reads[traffic] = len(box.Requests(kmsg.ListGroups.Int16()))
+		})
 	}
-	if reads[NoTraffic] != reads[DayTraffic] {
-		t.Errorf("rates must not cause another reading of the groups: %v", reads)
-	}
+	assert.Equal(t, reads[DayTraffic], reads[NoTraffic], "rates must not cause another reading of the groups")
 }
 
 func TestEvenAFailedPlanNamesTheJournalOfItsConfiguration(t *testing.T) {
-	ws := workspaceOf(t, "journal {\n backend = \"kafka\"\n topic = \"log\"\n}")
+	ws := workspaceOf(t, `
+		journal {
+			backend = "kafka"
+			topic = "log"
+		}`)
 	ws.Options.Snapshot = filepath.Join(t.TempDir(), "missing.json")
-	if got := Plan(t.Context(), ws.Options).Plan.Journal; got.Backend != config.KafkaJournal || got.Topic != "log" {
-		t.Errorf("got %+v, want Backend = %v and Topic = %q", got, config.KafkaJournal, "log")
-	}
+	got := Plan(t.Context(), ws.Options).Plan.Journal
+	assert.Equal(t, config.KafkaJournal, got.Backend)
+	assert.Equal(t, "log", got.Topic)
 }
 
 func TestAJournalThatCannotBeReadIsUnreadOnce(t *testing.T) {
 	ws := workspaceOf(t, prodBlock)
 	useCluster(t, ws, snapshotOf())
-	must(t, os.Mkdir(filepath.Join(ws.Options.Dir, journal.LocalDir), 0o755))
-	must(t, os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
+	require.NoError(t, os.Mkdir(filepath.Join(ws.Options.Dir, journal.LocalDir), 0o755))
+	require.NoError(t,
+		os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
 	planned := Plan(t.Context(), ws.Options)
-	warnings := lists.Filter(planned.Plan.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.JournalUnreadable })
-	if !planned.Snapshot.IsUnread(state.PartJournal) || len(warnings) != 1 {
-		t.Errorf("for a plan: got %+v, %+v, want an unread journal and one warning about it",
-			planned.Snapshot.Unread, planned.Plan.Diagnostics)
-	}
+	warnings := lists.Filter(planned.Plan.Diagnostics, func(d diag.Diagnostic) bool {
+		return d.Code == plans.JournalUnreadable
+	})
+	assert.True(t, planned.Snapshot.IsUnread(state.PartJournal), "for a plan")
+	assert.Len(t, warnings, 1, "for a plan")
 	r, _ := Drift(t.Context(), ws.Options)
-	if len(lists.Filter(r.Unread, func(u state.Unread) bool { return u.What == state.PartJournal })) != 1 {
-		t.Errorf("for drift, the unread parts are %+v, want the journal once", r.Unread)
-	}
+	assert.Len(t, lists.Filter(r.Unread, func(u state.Unread) bool { return u.What == state.PartJournal }), 1,
+		"for drift: want the journal once")
 }
 
 func TestAJournalThatCannotBeReadDoesNotLoosenConsent(t *testing.T) {
@@ -91,20 +96,21 @@ topic "a" {
 	snap := snapshotOf("a")
 	snap.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
 	useCluster(t, ws, snap)
-	must(t, os.Mkdir(filepath.Join(ws.Options.Dir, journal.LocalDir), 0o755))
-	must(t, os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
+	require.NoError(t, os.Mkdir(filepath.Join(ws.Options.Dir, journal.LocalDir), 0o755))
+	require.NoError(t,
+		os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
 	// The journal can answer again by the time that the run starts, so the refusal must come before that.
 	_, err := Apply(t.Context(), ws.Options, ApplyRequest{AutoApprove: true, Execute: executeNothing})
-	if refusal, isRefused := errors.AsType[*apply.Refusal](err); !isRefused || refusal.Code != "unattended_loss" {
-		t.Errorf("got %v, want a refusal of the loss", err)
-	}
+	refusal, isRefused := errors.AsType[*apply.Refusal](err)
+	assert.True(t, isRefused)
+	assert.Equal(t, "unattended_loss", refusal.Code)
 }
 
 func TestAPlanNamesTheProgramThatHasMadeIt(t *testing.T) {
 	ws := workspaceOf(t, prodBlock)
 	ws.Options.Tool = "ballast 1.2.3"
 	useSnapshot(t, ws, snapshotOf())
-	expectText(t, "the tool", Plan(t.Context(), ws.Options).Plan.Tool, ws.Options.Tool)
+	assert.Equal(t, "ballast 1.2.3", Plan(t.Context(), ws.Options).Plan.Tool)
 }
 
 func TestAMoveThatEndsWhileAPlanReadsTheClusterIsStillBallasts(t *testing.T) {
@@ -130,19 +136,17 @@ func TestAMoveThatEndsWhileAPlanReadsTheClusterIsStillBallasts(t *testing.T) {
 			snap.Brokers = append(snap.Brokers, state.Broker{ID: 2, Host: "kafka-2", Port: 9092, Alive: true})
 			box := useCluster(t, ws, snap)
 			box.StallMove("a", 0)
-			must(t, box.ForeignReassignment("a", 0, 2))
+			require.NoError(t, box.ForeignReassignment("a", 0, 2))
 
 			log, err := journal.OpenFile(ws.Options.Dir, snap.ClusterID)
-			must(t, err)
+			require.NoError(t, err)
 			run := journal.Open(log, snap.ClusterID)
 			defer run.Close()
-			must(t, run.Lock(t.Context(), Holder("apply")))
+			require.NoError(t, run.Lock(t.Context(), Holder("apply")))
 			write := func(records ...journal.Record) {
 				for _, r := range records {
 					r.At = time.Now()
-					if err := run.Append(t.Context(), r); err != nil {
-						t.Error(err)
-					}
+					require.NoError(t, run.Append(t.Context(), r))
 				}
 			}
 			write(submit(moves))
@@ -153,33 +157,33 @@ func TestAMoveThatEndsWhileAPlanReadsTheClusterIsStillBallasts(t *testing.T) {
 			}})
 
 			inFlight := Plan(t.Context(), ws.Options).Plan.InFlight
-			if len(inFlight) != 1 || inFlight[0].Ours != c.isOurs {
-				t.Errorf("the moves in progress are %+v, want one with Ours = %t", inFlight, c.isOurs)
-			}
+			require.Len(t, inFlight, 1)
+			assert.Equal(t, c.isOurs, inFlight[0].Ours)
 		})
 	}
 }
 
 func TestALocalJournalInPlaceOfTheTopicCannotTellWhoHasStartedAMove(t *testing.T) {
 	for backend, isUnknown := range map[string]bool{"kafka": true, "local": false} {
-		ws := workspaceOf(t, prodBlock+`journal { backend = "`+backend+`" }`+"\n"+`topic "a" { ignore_config = ["*"] }`)
-		ws.Options.LocalJournal = t.TempDir()
-		snap := snapshotOf("a")
-		snap.Brokers = append(snap.Brokers, state.Broker{ID: 2, Host: "kafka-2", Port: 9092, Alive: true})
-		box := useCluster(t, ws, snap)
-		box.StallMove("a", 0)
-		must(t, box.ForeignReassignment("a", 0, 2))
-		inFlight := Plan(t.Context(), ws.Options).Plan.InFlight
-		if len(inFlight) != 1 || inFlight[0].StarterUnknown != isUnknown {
-			t.Errorf("with a %s journal, the moves are %+v, want one with StarterUnknown = %t", backend, inFlight, isUnknown)
-		}
-		cluster, err := Open(t.Context(), ws.Options)
-		must(t, err)
-		report, err := status.Read(t.Context(), cluster.PrepareStatusRead(), nil)
-		cluster.Close()
-		must(t, err)
-		if (report.OwnerOfOthers == plans.UnknownOwner) != isUnknown {
-			t.Errorf("with a %s journal, status has OwnerOfOthers = %s", backend, report.OwnerOfOthers)
-		}
+		t.Run(backend, func(t *testing.T) {
+			ws := workspaceOf(t, prodBlock+`
+				journal { backend = "`+backend+`" }
+				topic "a" { ignore_config = ["*"] }`)
+			ws.Options.LocalJournal = t.TempDir()
+			snap := snapshotOf("a")
+			snap.Brokers = append(snap.Brokers, state.Broker{ID: 2, Host: "kafka-2", Port: 9092, Alive: true})
+			box := useCluster(t, ws, snap)
+			box.StallMove("a", 0)
+			require.NoError(t, box.ForeignReassignment("a", 0, 2))
+			inFlight := Plan(t.Context(), ws.Options).Plan.InFlight
+			require.Len(t, inFlight, 1)
+			assert.Equal(t, isUnknown, inFlight[0].StarterUnknown)
+			cluster, err := Open(t.Context(), ws.Options)
+			require.NoError(t, err)
+			report, err := status.Read(t.Context(), cluster.PrepareStatusRead(), nil)
+			cluster.Close()
+			require.NoError(t, err)
+			assert.Equal(t, isUnknown, report.OwnerOfOthers == plans.UnknownOwner, "%s", report.OwnerOfOthers)
+		})
 	}
 }

@@ -4,6 +4,9 @@ import (
 	"context"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply"
 	"ballast/state"
 	"ballast/workflow/merge"
@@ -27,11 +30,12 @@ func rehearse(t *testing.T, ws *workspace, snap *state.Snapshot, request ApplyRe
 
 func TestARehearsalRefusesTheSnapshotOfAnotherLabel(t *testing.T) {
 	for label, fails := range map[string]bool{"prod": false, "dev": true} {
-		ws, snap := workspaceOf(t, prodBlock+devBlock), snapshotOf()
-		ws.Options.Config.Cluster, snap.ClusterName = "prod", label
-		if _, err := rehearse(t, ws, snap, ApplyRequest{}); (err != nil) != fails {
-			t.Errorf("of %s: got %v, want an error: %t", label, err, fails)
-		}
+		t.Run(label, func(t *testing.T) {
+			ws, snap := workspaceOf(t, prodBlock+devBlock), snapshotOf()
+			ws.Options.Config.Cluster, snap.ClusterName = "prod", label
+			_, err := rehearse(t, ws, snap, ApplyRequest{})
+			assert.Equal(t, fails, err != nil, "%v", err)
+		})
 	}
 }
 
@@ -39,10 +43,8 @@ func TestARehearsalPlansWithTheRatesOfItsSnapshot(t *testing.T) {
 	snap := snapshotOf("a")
 	snap.Topics[0].Partitions[0].WriteRate = state.KnownRate(1e6)
 	planned, err := rehearse(t, workspaceOf(t, prodBlock), snap, ApplyRequest{})
-	must(t, err)
-	if got := planned.Snapshot.Topics[0].Partitions[0].WriteRate; got != state.KnownRate(1e6) {
-		t.Errorf("got %+v, want %v", got, state.KnownRate(1e6))
-	}
+	require.NoError(t, err)
+	assert.Equal(t, state.KnownRate(1e6), planned.Snapshot.Topics[0].Partitions[0].WriteRate)
 }
 
 func TestARehearsalSaysWhichSpeedsItAssumes(t *testing.T) {
@@ -50,10 +52,12 @@ func TestARehearsalSaysWhichSpeedsItAssumes(t *testing.T) {
 		"(set with -link).\nIt runs as fast as possible.":           {},
 		"links of 5.0 MB/s.\nIt runs 2 times as fast as real time.": {Link: 5e6, Speed: 2},
 	} {
-		ws := workspaceOf(t, prodBlock)
-		reporter := record(ws)
-		_, err := rehearse(t, ws, snapshotOf(), request)
-		must(t, err)
-		expectText(t, "the notice", reporter.shown, want)
+		t.Run(want, func(t *testing.T) {
+			ws := workspaceOf(t, prodBlock)
+			reporter := record(ws)
+			_, err := rehearse(t, ws, snapshotOf(), request)
+			require.NoError(t, err)
+			assert.Contains(t, reporter.shown, want)
+		})
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/config/diag"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -37,16 +39,17 @@ func TestWhichTeamsAPlanLeavesOut(t *testing.T) {
 		"such a topic has an error":       {[4]int{-1, 2, 2, 1}, nil},
 		"the other teams have no changes": {[4]int{1, 9, 1, 1}, nil},
 	} {
-		topics, hcl := []string{"a", "t1", "u1", "v1"}, teamsWithPolicy
-		for i, topic := range topics {
-			hcl += fmt.Sprintf("topic %q { partitions = %d }\n", topic, test.partitions[i])
-		}
-		ws := workspaceOf(t, hcl)
-		useSnapshot(t, ws, snapshotOf(topics...))
-		if p := Plan(t.Context(), ws.Options).Plan; !slices.Equal(p.LeftOut(), test.want) || p.Errored == (name == "nobody has errors") {
-			t.Errorf("%s: got %q, %+v, want LeftOut = %v and Errored other than %v",
-				name, p.LeftOut(), errorsOf(p), test.want, (name == "nobody has errors"))
-		}
+		t.Run(name, func(t *testing.T) {
+			topics, hcl := []string{"a", "t1", "u1", "v1"}, teamsWithPolicy
+			for i, topic := range topics {
+				hcl += fmt.Sprintf("topic %q { partitions = %d }\n", topic, test.partitions[i])
+			}
+			ws := workspaceOf(t, hcl)
+			useSnapshot(t, ws, snapshotOf(topics...))
+			p := Plan(t.Context(), ws.Options).Plan
+			assert.Equal(t, test.want, p.LeftOut())
+			assert.NotEqual(t, name == "nobody has errors", p.Errored)
+		})
 	}
 }
 
@@ -57,32 +60,46 @@ func TestNoTeamIsLeftOutIfAnObjectionOutlastsIt(t *testing.T) {
 	got := leaveOutTeams(t.Context(), seen, p, func(*plans.Plan) []diag.Diagnostic {
 		return []diag.Diagnostic{{Severity: diag.SeverityError, Address: "team.t"}}
 	})
-	if got.Plan != p.Plan {
-		t.Errorf("got %+v, want %v", got.Plan, p.Plan)
-	}
+	assert.Same(t, p.Plan, got.Plan)
 }
 
 func TestARevocationWaitsForTheOverlappingChangesOfATeamThatIsLeftOut(t *testing.T) {
 	rule := func(kind, operation, topic string) string {
-		return fmt.Sprintf("%s {\n resources = [\"topic:%s\"]\n operations = [%q]\n}\n", kind, topic, operation)
+		return fmt.Sprintf(`
+			%s {
+				resources = ["topic:%s"]
+				operations = [%q]
+			}
+		`, kind, topic, operation)
 	}
-	principal := func(rules string) string { return "principal \"User:app\" {\n" + rules + "}\n" }
+	principal := func(rules string) string {
+		return `
+			principal "User:app" {
+				` + rules + `}
+		`
+	}
 	for name, test := range map[string]struct {
 		live, declared string
 		waits          bool
 	}{
 		"a DENY limits an ALLOW that the team revokes": {rule("deny", "Write", "*") + rule("allow", "Write", "t1"), "", true},
-		"it is about another operation":                {rule("deny", "Delete", "*") + rule("allow", "Write", "t1"), "", false},
-		"the team's grant replaces an ALLOW":           {rule("allow", "Write", "*"), rule("allow", "Write", "t1"), true},
-		"it is for another topic":                      {rule("allow", "Write", "a"), rule("allow", "Write", "t1"), false},
+		"it is about another operation": {
+			rule("deny", "Delete", "*") + rule("allow", "Write", "t1"), "", false,
+		},
+		"the team's grant replaces an ALLOW": {rule("allow", "Write", "*"), rule("allow", "Write", "t1"), true},
+		"it is for another topic":            {rule("allow", "Write", "a"), rule("allow", "Write", "t1"), false},
 	} {
-		ws, snap := workspaceOf(t, teamsWithPolicy+principal(test.declared)+`topic "t1" { partitions = -1 }`), snapshotOf("t1")
-		snap.Access = &state.Access{Authorizer: true, ACLs: state.SortedACLs(declaredBy(t, principal(test.live)).Principals[0].ACLs)}
-		useSnapshot(t, ws, snap)
-		p := Plan(t.Context(), ws.Options).Plan
-		waits := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "revocation_waits" })
-		if waits != test.waits || (len(p.LeftOut()) == 0) != test.waits {
-			t.Errorf("%s: got %q, %+v, want the revocation to wait: %t", name, p.LeftOut(), errorsOf(p), test.waits)
-		}
+		t.Run(name, func(t *testing.T) {
+			ws := workspaceOf(t, teamsWithPolicy+principal(test.declared)+`topic "t1" { partitions = -1 }`)
+			snap := snapshotOf("t1")
+			snap.Access = &state.Access{
+				Authorizer: true, ACLs: state.SortedACLs(declaredBy(t, principal(test.live)).Principals[0].ACLs),
+			}
+			useSnapshot(t, ws, snap)
+			p := Plan(t.Context(), ws.Options).Plan
+			waits := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "revocation_waits" })
+			assert.Equal(t, test.waits, waits)
+			assert.Equal(t, test.waits, len(p.LeftOut()) == 0)
+		})
 	}
 }

@@ -2,12 +2,15 @@ package workflow
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/config"
@@ -15,6 +18,7 @@ import (
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 	"ballast/test/snapshotfile"
 )
 
@@ -46,26 +50,13 @@ func record(ws *workspace) *recordingReporter {
 	return v
 }
 
-// expectText checks that a text contains want. If want is "", the text must be empty.
-func expectText(t *testing.T, name, got, want string) {
+// expectRefusal checks that the user reads want in the error or in its remedies. If want is "", nothing is refused.
+func expectRefusal(t *testing.T, err error, want string) {
 	t.Helper()
-	if (got == "") != (want == "") || !strings.Contains(got, want) {
-		t.Errorf("%s: got %q, want %q", name, got, want)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// expectError checks that the text of an error contains want. If want is "", there must be no error.
-func expectError(t *testing.T, name string, err error, want string) {
-	t.Helper()
-	if (err == nil) != (want == "") || (err != nil && !strings.Contains(diag.Text(err.Error(), diag.RemediesOf(err)), want)) {
-		t.Errorf("%s: got the error %v, want %q", name, err, want)
+	if want == "" {
+		assert.NoError(t, err)
+	} else if assert.Error(t, err) {
+		assert.Contains(t, diag.Text(err.Error(), diag.RemediesOf(err)), want)
 	}
 }
 
@@ -79,8 +70,8 @@ func workspaceIn(t *testing.T, dir string) *workspace {
 // writeConfig writes main.hcl into a directory, which it creates if necessary.
 func writeConfig(t *testing.T, dir, hcl string) {
 	t.Helper()
-	must(t, os.MkdirAll(dir, 0o755))
-	must(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(hcl), 0o644))
+	require.NoError(t, os.MkdirAll(dir, 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(hcl), 0o644))
 }
 
 // workspaceOf returns a workspace for a new directory with the given main.hcl.
@@ -93,10 +84,11 @@ func workspaceOf(t *testing.T, hcl string) *workspace {
 
 // snapshotOf returns a cluster with the id "id" and one broker. Each of the topics has one partition.
 func snapshotOf(topics ...string) *state.Snapshot {
-	snap := &state.Snapshot{ClusterID: "id", TakenAt: time.Now(), Brokers: []state.Broker{{ID: 1, Host: "kafka-1", Port: 9092, Alive: true}}}
+	snap := &state.Snapshot{
+		ClusterID: "id", TakenAt: time.Now(), Brokers: []state.Broker{{ID: 1, Host: "kafka-1", Port: 9092, Alive: true}},
+	}
 	for _, name := range topics {
-		partition := state.Partition{Replicas: []state.BrokerID{1}, ISR: []state.BrokerID{1}, Leader: 1}
-		snap.Topics = append(snap.Topics, state.Topic{Name: name, Config: map[string]state.ConfigValue{}, Partitions: []state.Partition{partition}})
+		snap.Topics = append(snap.Topics, given.Topic(name, given.On(1)))
 	}
 	return snap
 }
@@ -113,7 +105,7 @@ func useCluster(t *testing.T, ws *workspace, snap *state.Snapshot) *sandbox.Sand
 	t.Helper()
 	network := &sandbox.Network{}
 	box, err := sandbox.Start(sandbox.Options{Snapshot: snap, Network: network})
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { box.Close() })
 	ws.Options.Connect = ConnectFlags{Bootstrap: box.Bootstrap(), Embedded: true, Dial: network.Dial}
 	return box
@@ -127,29 +119,29 @@ func TestOnlyAFailedConnectionCountsAsUnreachable(t *testing.T) {
 		noAnswer(state.CauseTimeout): "Cannot read the cluster",
 		diag.Fail("Explained", "no"): "Explained",
 	} {
-		summary, isTemporary := failureOfCheck(nil, ReadError(t.Context(), err))
-		if summary != want || isTemporary != strings.Contains(want, "connect") {
-			t.Errorf("%v: got %q, temporary: %t; want %q, and temporary only for a failed connection", err, summary, isTemporary, want)
-		}
+		t.Run(fmt.Sprint(err), func(t *testing.T) {
+			summary, isTemporary := failureOfCheck(nil, ReadError(t.Context(), err))
+			assert.Equal(t, want, summary)
+			assert.Equal(t, strings.Contains(want, "connect"), isTemporary)
+		})
 	}
 }
 
 func TestASnapshotHasTheLabelOfItsClusterAndItsOffsets(t *testing.T) {
 	reads := map[string]int{}
 	for _, traffic := range []string{NoTraffic, DayTraffic} {
-		ws := workspaceOf(t, prodBlock)
-		ws.Options.Traffic = traffic
-		box := useCluster(t, ws, snapshotOf("a"))
-		snap, err := ws.takeSnapshot(t.Context())
-		must(t, err)
-		if snap.ClusterName != "prod" || snap.Topics[0].Partitions[0].Offsets == nil {
-			t.Errorf("with -traffic %s: got %+v", traffic, snap)
-		}
-		reads[traffic] = len(box.Requests(kmsg.ListGroups.Int16()))
+		t.Run(traffic, func(t *testing.T) {
+			ws := workspaceOf(t, prodBlock)
+			ws.Options.Traffic = traffic
+			box := useCluster(t, ws, snapshotOf("a"))
+			snap, err := ws.takeSnapshot(t.Context())
+			require.NoError(t, err)
+			assert.Equal(t, "prod", snap.ClusterName)
+			assert.NotNil(t, snap.Topics[0].Partitions[0].Offsets)
+			reads[traffic] = len(box.Requests(kmsg.ListGroups.Int16()))
+		})
 	}
-	if reads[NoTraffic] != reads[DayTraffic] {
-		t.Errorf("rates must not cause another reading of the groups: %v", reads)
-	}
+	assert.Equal(t, reads[DayTraffic], reads[NoTraffic], "rates must not cause another reading of the groups")
 }
 
 func TestAClusterWithoutAnIDIsNotTakenForAnotherLabel(t *testing.T) {
@@ -158,5 +150,5 @@ func TestAClusterWithoutAnIDIsNotTakenForAnotherLabel(t *testing.T) {
 	useCluster(t, ws, snapshotOf()).InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), Rewrite: func(r kmsg.Response) {
 		r.(*kmsg.MetadataResponse).ClusterID = nil
 	}})
-	must(t, ws.connect(t.Context()))
+	require.NoError(t, ws.connect(t.Context()))
 }

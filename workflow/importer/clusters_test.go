@@ -10,7 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/config"
@@ -18,23 +19,20 @@ import (
 	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/state"
+	"ballast/test/given"
 	"ballast/test/slow"
 )
 
 // directory is a configuration directory into which the tests import several clusters.
 type directory struct {
-	t    fataler
+	t    rapid.TB
 	path string
 }
 
 func (d directory) write(name, text string) {
 	path := filepath.Join(d.path, name)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		d.t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		d.t.Fatal(err)
-	}
+	require.NoError(d.t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(d.t, os.WriteFile(path, []byte(text), 0o644))
 }
 
 // text returns all files, each after its name.
@@ -55,9 +53,8 @@ func (d directory) importAs(label string, s *state.Snapshot, o Options) Result {
 		o.NewCluster = &config.Cluster{Name: label, Hosted: s.NotOffered.Replicas}
 	}
 	r, err := Import(d.path, config.Options{Cluster: label}, s, o)
-	if err != nil || diag.HasErrors(r.Diagnostics) {
-		d.t.Fatalf("importing %s: %v %+v\n%s", label, err, r.Diagnostics, d.text())
-	}
+	require.NoError(d.t, err, "importing %s\n%s", label, d.text())
+	require.False(d.t, diag.HasErrors(r.Diagnostics), "importing %s: %+v", label, r.Diagnostics)
 	for _, f := range r.Files {
 		d.write(f.Name, string(f.Text))
 	}
@@ -69,16 +66,14 @@ func (d directory) importAs(label string, s *state.Snapshot, o Options) Result {
 func (d directory) checkPlanIsEmpty(label string, s *state.Snapshot) *config.Desired {
 	d.t.Helper()
 	l := config.Load(d.path, config.Options{Cluster: label})
-	if slices.ContainsFunc(l.Diagnostics, func(d diag.Diagnostic) bool { return d.Code != "vendor_config_key" }) {
-		d.t.Fatalf("%s has %+v\n%s", label, l.Diagnostics, d.text())
-	}
+	require.False(d.t, slices.ContainsFunc(l.Diagnostics, func(d diag.Diagnostic) bool {
+		return d.Code != "vendor_config_key"
+	}), "%s: %+v\n%s", label, l.Diagnostics, d.text())
 	p := planner.Make(l.Desired, s, planner.Options{})
 	for e := range p.Edits() {
 		d.t.Fatalf("%s: %s changes from %s to %s\n%s", label, e.Words(), e.Before, e.After, d.text())
 	}
-	if p.Errored {
-		d.t.Fatalf("%s has %+v\n%s", label, p.Diagnostics, d.text())
-	}
+	require.False(d.t, p.Errored, "%s: %+v\n%s", label, p.Diagnostics, d.text())
 	return l.Desired
 }
 
@@ -90,17 +85,17 @@ func TestOneSharedTopicLowersADefaultThatTheClusterIsTooSmallFor(t *testing.T) {
 		}
 		return s
 	}
-	all, first := []state.BrokerID{1, 2, 3}, []state.BrokerID{1}
+	all, first := given.On(1, 2, 3), given.On(1)
 	for brokers, want := range map[int]int{1: 1, 3: 3} {
-		d := directory{t: t, path: t.TempDir()}
-		prod := clusterOf("prod", 3, liveTopic("a", nil, all), liveTopic("b", nil, all))
-		dev := clusterOf("dev", brokers, liveTopic("a", nil, first))
-		d.importAs("prod", prod, Options{})
-		d.importAs("dev", dev, Options{})
-		d.checkPlanIsEmpty("prod", prod)
-		if got := d.checkPlanIsEmpty("dev", dev).Defaults.ReplicationFactor; got != want {
-			t.Errorf("with %d brokers, dev's default is %d, want %d:\n%s", brokers, got, want, d.text())
-		}
+		t.Run(fmt.Sprintf("brokers=%v", brokers), func(t *testing.T) {
+			d := directory{t: t, path: t.TempDir()}
+			prod := clusterOf("prod", 3, liveTopic("a", nil, all), liveTopic("b", nil, all))
+			dev := clusterOf("dev", brokers, liveTopic("a", nil, first))
+			d.importAs("prod", prod, Options{})
+			d.importAs("dev", dev, Options{})
+			d.checkPlanIsEmpty("prod", prod)
+			assert.Equal(t, want, d.checkPlanIsEmpty("dev", dev).Defaults.ReplicationFactor, d.text())
+		})
 	}
 }
 
@@ -164,12 +159,12 @@ func drawValues(t *rapid.T, s *state.Snapshot) {
 		set.Entities = map[string]map[string]string{}
 	}
 	for _, choice := range []struct{ block, name, key, first, second string }{
-		{"broker_defaults", "", "log.retention.ms", "3600000", "-1"},
-		{"broker_defaults", "", "log.cleaner.io.max.bytes.per.second", "1000000", "1.5"},
-		{"quota", "User:web", "producer_byte_rate", "5000000", "1001"},
-		{"quota", "User:web", "request_percentage", "50", "0.5"},
-		{"quota", "User:*/client_id:a%2Fb", "consumer_byte_rate", "1048576", "1"},
-		{"quota", "ip:*", "connection_creation_rate", "10", "20"},
+		{block: "broker_defaults", key: "log.retention.ms", first: "3600000", second: "-1"},
+		{block: "broker_defaults", key: "log.cleaner.io.max.bytes.per.second", first: "1000000", second: "1.5"},
+		{block: "quota", name: "User:web", key: "producer_byte_rate", first: "5000000", second: "1001"},
+		{block: "quota", name: "User:web", key: "request_percentage", first: "50", second: "0.5"},
+		{block: "quota", name: "User:*/client_id:a%2Fb", key: "consumer_byte_rate", first: "1048576", second: "1"},
+		{block: "quota", name: "ip:*", key: "connection_creation_rate", first: "10", second: "20"},
 	} {
 		set := s.Values[choice.block]
 		value := rapid.SampledFrom([]string{"", choice.first, choice.second}).Draw(t, choice.key)
@@ -186,7 +181,9 @@ func drawValues(t *rapid.T, s *state.Snapshot) {
 func drawACL(t *rapid.T) state.ACL {
 	return state.ACL{
 		Principal: rapid.SampledFrom([]string{"User:web", "User:batch", "User:*"}).Draw(t, "principal"),
-		Resource:  state.Resource{Kind: state.OnTopic, Name: rapid.SampledFrom([]string{"shop.orders", "audit"}).Draw(t, "resource")},
+		Resource: state.Resource{
+			Kind: state.OnTopic, Name: rapid.SampledFrom([]string{"shop.orders", "audit"}).Draw(t, "resource"),
+		},
 		Operation: rapid.SampledFrom([]state.Operation{state.OpRead, state.OpWrite, state.OpDescribe}).Draw(t, "operation"),
 		Host:      state.Wildcard,
 		Deny:      rapid.IntRange(0, 7).Draw(t, "deny") == 7,
@@ -204,9 +201,7 @@ func drawClusters(t *rapid.T) (labels []string, live map[string]*state.Snapshot)
 
 func newDirectory(t *rapid.T) directory {
 	path, err := os.MkdirTemp("", "ballast-import")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { os.RemoveAll(path) })
 	return directory{t: t, path: path}
 }
@@ -234,8 +229,9 @@ func TestThreeClustersImportInAnyOrder(t *testing.T) {
 			d := dir.checkPlanIsEmpty(label, live[label])
 			for _, topic := range live[label].Topics {
 				blocks := strings.Count(dir.text(), fmt.Sprintf("topic %q {", topic.Name))
-				if !strings.HasSuffix(topic.Name, "-changelog") && (blocks != 1 || d.Topic(topic.Name) == nil) {
-					t.Fatalf("%s of %s has %d blocks, or none for it\n%s", topic.Name, label, blocks, dir.text())
+				if !strings.HasSuffix(topic.Name, "-changelog") {
+					require.Equal(t, 1, blocks, "%s, %s\n%s", topic.Name, label, dir.text())
+					require.NotNil(t, d.Topic(topic.Name), "%s, %s", topic.Name, label)
 				}
 			}
 			managed := managedGrantees(d, live[label])
@@ -249,9 +245,8 @@ func TestThreeClustersImportInAnyOrder(t *testing.T) {
 					t.Fatalf("%s lacks %s\n%s", label, e.Words(), dir.text())
 				}
 			}
-			if again := dir.importAs(label, live[label], Options{}); len(again.Files) > 0 {
-				t.Fatalf("a second import of %s changes the files to\n%s", label, dir.text())
-			}
+			again := dir.importAs(label, live[label], Options{})
+			require.Empty(t, again.Files, "%s\n%s", label, dir.text())
 		}
 
 		changed := rapid.SampledFrom(labels).Draw(t, "changed")
@@ -289,18 +284,46 @@ func changeByHand(t *rapid.T, s *state.Snapshot) {
 var handWrittenBlocks = []string{
 	"defaults { # 1\n  replication_factor = 3 # 2\n  min_insync_replicas = 2\n  config = { \"retention.ms\" = \"7d\" } # 3\n" +
 		"  replicas { racks = [\"r1\", \"r2\", \"r3\"] }\n  leaders { balance = \"topic\" }\n} # 4",
-	"# 5\ntopic \"audit\" {\n  partitions = 1 + 1\n  config = merge({ \"confluent.x\" = \"2\" }, {})\n  replicas { brokers = [4, 5, 6] } /* 6 */\n}",
+	`# 5
+topic "audit" {
+  partitions = 1 + 1
+  config = merge({ "confluent.x" = "2" }, {})
+  replicas { brokers = [4, 5, 6] } /* 6 */
+}`,
 	"topic \"clicks\" { partitions = cluster.name == \"first\" ? 6 : 1 } # 7",
-	"topic \"shop\" {\n  for_each = [\"orders\", \"carts\"] # 8\n  name = \"shop.${each.key}\"\n  partitions = 2\n  replicas { balance = \"topic\" }\n}",
-	"topic \"shop.stock\" {\n  # 9\n  replicas { class = \"ssd\" }\n}\nbroker_class \"ssd\" { brokers = [1, 5, 6] }",
-	"defaults \"streams\" {\n  topics = [\"*-changelog\", \"clicks\"]\n  undeclared = true # 10\n  replication_factor = 3\n}",
-	"unmanaged {\n  replicas = \"place\"\n  expected = [\"*-changelog\"] # 11\n}",
+	`topic "shop" {
+  for_each = ["orders", "carts"] # 8
+  name = "shop.${each.key}"
+  partitions = 2
+  replicas { balance = "topic" }
+}`,
+	`topic "shop.stock" {
+  # 9
+  replicas { class = "ssd" }
+}
+broker_class "ssd" { brokers = [1, 5, 6] }`,
+	`defaults "streams" {
+  topics = ["*-changelog", "clicks"]
+  undeclared = true # 10
+  replication_factor = 3
+}`,
+	`unmanaged {
+  replicas = "place"
+  expected = ["*-changelog"] # 11
+}`,
 	"principal \"User:web\" { reads = [\"audit\"] } # 12\nprincipal \"User:batch\" {}",
-	"principal \"apps\" {\n  for_each = [\"web\", \"batch\"]\n  name = \"User:${each.key}\"\n  writes = [\"shop.orders\"]\n}",
+	`principal "apps" {
+  for_each = ["web", "batch"]
+  name = "User:${each.key}"
+  writes = ["shop.orders"]
+}`,
 	"broker \"2\" { drain = true } # 13",
 	"absent_topic \"shop.old\" {}",
 	"balance {}",
-	"policy \"copies\" {\n  condition = topic.replication_factor >= 2\n  error_message = \"too few\"\n}",
+	`policy "copies" {
+  condition = topic.replication_factor >= 2
+  error_message = "too few"
+}`,
 }
 
 func TestClustersJoinFilesThatPeopleWrote(t *testing.T) {
@@ -311,7 +334,11 @@ func TestClustersJoinFilesThatPeopleWrote(t *testing.T) {
 		dir := newDirectory(t)
 		text := "cluster \"first\" {}\n"
 		if rapid.IntRange(0, 3).Draw(t, "sites") == 3 {
-			text += "site \"east\" { racks = [\"r1\"] }\ndefaults {\n  leaders { sites = [\"east\"] }\n}\n"
+			text += `site "east" { racks = ["r1"] }
+defaults {
+  leaders { sites = ["east"] }
+}
+`
 		}
 		for _, block := range handWrittenBlocks {
 			if rapid.Bool().Draw(t, "has") && !(strings.HasPrefix(block, "defaults {") && strings.Contains(text, "defaults {")) {
@@ -329,31 +356,34 @@ func TestClustersJoinFilesThatPeopleWrote(t *testing.T) {
 		}
 		after := config.Load(dir.path, config.Options{Cluster: "first"}).Desired
 		// If the first cluster has no topics, the import can add defaults for it, which changes the digest.
-		if len(before.Topics) > 0 && after.Digest != before.Digest {
-			t.Fatalf("the first cluster has other declarations\n%s", dir.text())
+		if len(before.Topics) > 0 {
+			require.Equal(t, before.Digest, after.Digest, "the first cluster has other declarations\n%s", dir.text())
 		}
 		for _, comment := range regexp.MustCompile(`# \d+\n|/\* \d+ \*/`).FindAllString(text, -1) {
-			if !strings.Contains(dir.text(), comment) {
-				t.Fatalf("the comment %q is lost\n%s", comment, dir.text())
-			}
+			require.Contains(t, dir.text(), comment)
 		}
 	})
 }
 
 func TestOnlyTheRulesThatAClusterBreaksAreTurnedOff(t *testing.T) {
 	dir := directory{t: t, path: t.TempDir()}
-	const rules = " {\n  replicas { racks = [\"r1\", \"r2\"] }\n  leaders { brokers = [1] }\n}\n"
+	const rules = ` {
+  replicas { racks = ["r1", "r2"] }
+  leaders { brokers = [1] }
+}
+`
 	dir.write("main.hcl", "cluster \"prod\" {}\ntopic \"elsewhere\""+rules+"topic \"follows\""+rules+"topic \"led\""+rules)
 	dev := cluster(
-		liveTopic("elsewhere", nil, []state.BrokerID{1, 5}), liveTopic("follows", nil, []state.BrokerID{1, 3}), liveTopic("led", nil, []state.BrokerID{3, 1}))
+		liveTopic("elsewhere", nil, given.On(1, 5)), liveTopic("follows", nil, given.On(1, 3)),
+		liveTopic("led", nil, given.On(3, 1)))
 	r := dir.importAs("dev", dev, Options{})
-	got := lists.Map(dir.checkPlanIsEmpty("dev", dev).Topics, func(t config.Topic) string { return fmt.Sprint(t.Replicas.Racks, t.Leaders.Brokers) })
-	if want := []string{"[] []", "[r1 r2] [1]", "[r1 r2] []"}; !slices.Equal(got, want) {
-		t.Errorf("the rules are %q, want %q\n%s", got, want, dir.text())
-	}
-	if len(r.Diagnostics) != 1 || !strings.Contains(r.Diagnostics[0].Detail, `topics "elsewhere", "led"`) {
-		t.Errorf("got %+v, want one diagnostic that names the topics \"elsewhere\" and \"led\"", r.Diagnostics)
-	}
+	got := lists.Map(dir.checkPlanIsEmpty("dev", dev).Topics, func(t config.Topic) string {
+		return fmt.Sprint(t.Replicas.Racks, t.Leaders.Brokers)
+	})
+	assert.Equal(t, []string{"[] []", "[r1 r2] [1]", "[r1 r2] []"}, got, dir.text())
+	require.Len(t, r.Diagnostics, 1)
+	assert.Contains(t, r.Diagnostics[0].Detail, `topics "elsewhere", "led"`,
+		`want one diagnostic that names the topics "elsewhere" and "led"`)
 }
 
 func TestAPartialImportOfANewClusterLeavesItsOtherTopicsAlone(t *testing.T) {
@@ -363,11 +393,11 @@ topic "a" { partitions = 9 }
 topic "b" { partitions = 9 }
 principal "User:app" { reads = ["a"] }
 `)
-	dev := cluster(liveTopic("a", nil, []state.BrokerID{1}), liveTopic("b", nil, []state.BrokerID{1}))
+	dev := cluster(liveTopic("a", nil, given.On(1)), liveTopic("b", nil, given.On(1)))
 	dir.importAs("dev", dev, Options{Topics: []string{"a"}})
-	if d := dir.checkPlanIsEmpty("dev", dev); len(d.Topics) != 1 || len(d.Principals) > 0 {
-		t.Errorf("got %v, want len(Topics) = 1 and Principals empty", dir.text())
-	}
+	d := dir.checkPlanIsEmpty("dev", dev)
+	assert.Len(t, d.Topics, 1, dir.text())
+	assert.Empty(t, d.Principals)
 }
 
 func TestADeclaredClusterKeepsWhatTheImportCannotJudge(t *testing.T) {
@@ -384,12 +414,10 @@ balance {}
 `
 	dir := directory{t: t, path: t.TempDir()}
 	dir.write("main.hcl", text)
-	dev := cluster(liveTopic("new", nil, []state.BrokerID{1}))
+	dev := cluster(liveTopic("new", nil, given.On(1)))
 	dev.Unread = []state.Unread{{What: state.PartTopic, Name: "hidden"}}
-	if r := dir.importAs("dev", dev, Options{}); r.Matches {
-		t.Error("it promises an empty plan")
-	}
-	if got, _, _ := strings.Cut(dir.text(), "-- topics.hcl"); got != "-- main.hcl --\n"+text {
-		t.Error(cmp.Diff(text, got))
-	}
+	r := dir.importAs("dev", dev, Options{})
+	assert.False(t, r.Matches, "it promises an empty plan")
+	got, _, _ := strings.Cut(dir.text(), "-- topics.hcl")
+	assert.Equal(t, "-- main.hcl --\n"+text, got)
 }

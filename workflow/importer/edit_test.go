@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config/hclfile"
 	"ballast/state"
 )
@@ -13,10 +16,20 @@ func TestEditsKeepTheLayoutOfABlock(t *testing.T) {
 	partitions := edit{path: "partitions", value: number(1)}
 	override := edit{onCluster: "dev", path: "partitions", value: number(1)}
 	clusters := edit{path: "clusters", value: stringList([]string{"dev"})}
-	rule := []state.ACL{{Resource: state.Resource{Kind: state.OnTopic, Name: "b"}, Operation: state.OpAlter, Host: state.Wildcard}}
+	rule := []state.ACL{
+		{Resource: state.Resource{Kind: state.OnTopic, Name: "b"}, Operation: state.OpAlter, Host: state.Wildcard},
+	}
 	const (
-		oldRule = "  allow {\n    resources  = [\"topic:a\"]\n    operations = [\"Alter\"]\n  }\n"
-		newRule = "  allow {\n    resources  = [\"topic:b\"]\n    operations = [\"Alter\"]\n  }\n"
+		oldRule = `  allow {
+    resources  = ["topic:a"]
+    operations = ["Alter"]
+  }
+`
+		newRule = `  allow {
+    resources  = ["topic:b"]
+    operations = ["Alter"]
+  }
+`
 	)
 	for _, c := range []struct {
 		name string
@@ -24,45 +37,101 @@ func TestEditsKeepTheLayoutOfABlock(t *testing.T) {
 		// before and want are the lines inside of a block.
 		before, want string
 	}{
-		{"an attribute follows the others", partitions, "  keyed = true # why\n  leaders {}\n", "  keyed      = true # why\n  partitions = 1\n  leaders {}\n"},
-		{"an attribute precedes inner blocks", partitions, "  leaders {}\n", "  partitions = 1\n\n  leaders {}\n"},
-		{"an attribute does not follow a late one", partitions, "  leaders {}\n  keyed = true\n", "  partitions = 1\n  leaders {}\n  keyed = true\n"},
 		{
-			"an attribute follows the last of several", partitions, "  a = 1\n  b = 1\n  c = 1\n  d = 1\n  leaders {}\n",
-			"  a          = 1\n  b          = 1\n  c          = 1\n  d          = 1\n  partitions = 1\n  leaders {}\n",
-		},
-		{"clusters come first", clusters, "  keyed = true\n  leaders {}\n", "  clusters = [\"dev\"]\n  keyed    = true\n  leaders {}\n"},
-		{"clusters can be alone", clusters, "", "  clusters = [\"dev\"]\n"},
-		{"an override can be alone", override, "", "  on \"dev\" { partitions = 1 }\n"},
-		{"a blank line follows the attributes", override, "  keyed = true\n", "  keyed = true\n\n  on \"dev\" { partitions = 1 }\n"},
-		{"a blank line follows other blocks", override, "  keyed = true\n  leaders {}\n", "  keyed = true\n  leaders {}\n\n  on \"dev\" { partitions = 1 }\n"},
-		{
-			"the override of another cluster stays", override, "  keyed = true\n  on \"prod\" { partitions = 9 }\n",
-			"  keyed = true\n  on \"prod\" { partitions = 9 }\n  on \"dev\" { partitions = 1 }\n",
-		},
-		{"an override that repeats the block is removed", override, "  partitions = 1\n\n  on \"dev\" { partitions = 2 }\n", "  partitions = 1\n"},
-		{
-			"a rule goes into the block of its kind", edit{path: "leaders.racks", value: stringList([]string{"r1"})}, "  replicas {}\n",
-			"  replicas {}\n  leaders { racks = [\"r1\"] }\n",
+			name:   "an attribute follows the others",
+			edit:   partitions,
+			before: "  keyed = true # why\n  leaders {}\n",
+			want:   "  keyed      = true # why\n  partitions = 1\n  leaders {}\n",
 		},
 		{
-			"a list keeps its lines and comments", clusters, "  clusters = [\n    \"a\",\n    \"b\" # why\n  ]\n",
-			"  clusters = [\n    # why\n    \"dev\",\n  ]\n",
+			name:   "an attribute precedes inner blocks",
+			edit:   partitions,
+			before: "  leaders {}\n",
+			want:   "  partitions = 1\n\n  leaders {}\n",
 		},
-		{"a list stays on one line", clusters, "  clusters = [\"dev\" /* a, b */, \"a\"]\n", "  clusters = [\"dev\" /* a, b */]\n"},
 		{
-			"a rule keeps its comments", edit{path: replacedRules, rules: rule},
-			"  # why\n" + strings.Replace(oldRule, `"topic:a"`, `"topic:a", "topic:b" /* note */`, 1) + oldRule,
-			"  # why\n" + strings.Replace(newRule, `"topic:b"`, `"topic:b" /* note */`, 1),
+			name:   "an attribute does not follow a late one",
+			edit:   partitions,
+			before: "  leaders {}\n  keyed = true\n",
+			want:   "  partitions = 1\n  leaders {}\n  keyed = true\n",
 		},
-		{"added ACLs follow the others", edit{path: addedRules, rules: rule}, oldRule, oldRule + newRule},
-		{"replaced ACLs are removed", edit{path: replacedRules, rules: rule}, oldRule, newRule},
+		{
+			name:   "an attribute follows the last of several",
+			edit:   partitions,
+			before: "  a = 1\n  b = 1\n  c = 1\n  d = 1\n  leaders {}\n",
+			want:   "  a          = 1\n  b          = 1\n  c          = 1\n  d          = 1\n  partitions = 1\n  leaders {}\n",
+		},
+		{
+			name:   "clusters come first",
+			edit:   clusters,
+			before: "  keyed = true\n  leaders {}\n",
+			want:   "  clusters = [\"dev\"]\n  keyed    = true\n  leaders {}\n",
+		},
+		{name: "clusters can be alone", edit: clusters, want: "  clusters = [\"dev\"]\n"},
+		{name: "an override can be alone", edit: override, want: "  on \"dev\" { partitions = 1 }\n"},
+		{
+			name:   "a blank line follows the attributes",
+			edit:   override,
+			before: "  keyed = true\n",
+			want:   "  keyed = true\n\n  on \"dev\" { partitions = 1 }\n",
+		},
+		{
+			name:   "a blank line follows other blocks",
+			edit:   override,
+			before: "  keyed = true\n  leaders {}\n",
+			want:   "  keyed = true\n  leaders {}\n\n  on \"dev\" { partitions = 1 }\n",
+		},
+		{
+			name:   "the override of another cluster stays",
+			edit:   override,
+			before: "  keyed = true\n  on \"prod\" { partitions = 9 }\n",
+			want:   "  keyed = true\n  on \"prod\" { partitions = 9 }\n  on \"dev\" { partitions = 1 }\n",
+		},
+		{
+			name:   "an override that repeats the block is removed",
+			edit:   override,
+			before: "  partitions = 1\n\n  on \"dev\" { partitions = 2 }\n",
+			want:   "  partitions = 1\n",
+		},
+		{
+			name:   "a rule goes into the block of its kind",
+			edit:   edit{path: "leaders.racks", value: stringList([]string{"r1"})},
+			before: "  replicas {}\n",
+			want:   "  replicas {}\n  leaders { racks = [\"r1\"] }\n",
+		},
+		{
+			name:   "a list keeps its lines and comments",
+			edit:   clusters,
+			before: "  clusters = [\n    \"a\",\n    \"b\" # why\n  ]\n",
+			want:   "  clusters = [\n    # why\n    \"dev\",\n  ]\n",
+		},
+		{
+			name:   "a list stays on one line",
+			edit:   clusters,
+			before: "  clusters = [\"dev\" /* a, b */, \"a\"]\n",
+			want:   "  clusters = [\"dev\" /* a, b */]\n",
+		},
+		{
+			name:   "a rule keeps its comments",
+			edit:   edit{path: replacedRules, rules: rule},
+			before: "  # why\n" + strings.Replace(oldRule, `"topic:a"`, `"topic:a", "topic:b" /* note */`, 1) + oldRule,
+			want:   "  # why\n" + strings.Replace(newRule, `"topic:b"`, `"topic:b" /* note */`, 1),
+		},
+		{
+			name:   "added ACLs follow the others",
+			edit:   edit{path: addedRules, rules: rule},
+			before: oldRule,
+			want:   oldRule + newRule,
+		},
+		{name: "replaced ACLs are removed", edit: edit{path: replacedRules, rules: rule}, before: oldRule, want: newRule},
 	} {
-		edited, obstacle := c.edit.applyTo("block {\n" + c.before + "}")
-		got, _ := hclfile.Format("main.hcl", []byte(edited))
-		if want := "block {\n" + c.want + "}\n"; obstacle != nil || string(got) != want {
-			t.Errorf("%s: got\n%s\nwant\n%s", c.name, got, want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			edited, obstacle := c.edit.applyTo("block {\n" + c.before + "}")
+			got, _ := hclfile.Format("main.hcl", []byte(edited))
+			want := "block {\n" + c.want + "}\n"
+			assert.Nil(t, obstacle)
+			assert.Equal(t, want, string(got))
+		})
 	}
 }
 
@@ -80,9 +149,9 @@ func TestPlainValuesAreWrittenAsAPersonWould(t *testing.T) {
 		{"transaction.partition.verification.enable", "false", `false`},
 		{"errors.deadletterqueue.topic.name.prefix", "true", `"true"`},
 	} {
-		if got := hclfile.ValueText(valueLiteral(state.BrokerDefaults.Key(c.key), c.value)); got != c.want {
-			t.Errorf("%s = %s is written as %s, want %s", c.key, c.value, got, c.want)
-		}
+		t.Run(c.key+"="+c.value, func(t *testing.T) {
+			assert.Equal(t, c.want, hclfile.ValueText(valueLiteral(state.BrokerDefaults.Key(c.key), c.value)))
+		})
 	}
 }
 
@@ -91,7 +160,8 @@ func TestNoEditLosesAComment(t *testing.T) {
 	edits := []edit{{path: "leaders.racks", value: null, inherited: true}}
 	for _, path := range []string{"partitions", "keyed", "config.a", "config.b", "config.c", "leaders.racks"} {
 		for _, on := range []string{"", "dev", "prod"} {
-			edits = append(edits, edit{onCluster: on, path: path, value: null}, edit{onCluster: on, path: path, value: number(7)})
+			edits = append(edits, edit{onCluster: on, path: path, value: null},
+				edit{onCluster: on, path: path, value: number(7)})
 		}
 	}
 	for _, racks := range [][]string{nil, {"r1"}, {"r2"}, {"r2", "r3"}, {"r3", "r4"}} {
@@ -100,8 +170,11 @@ func TestNoEditLosesAComment(t *testing.T) {
 	checkCommentsStay(t, `{ ; partitions = 2 ; config = { "a" = - 1 , "b" = [ "x" , "y" ] } ; `+
 		`on "dev" { config = { "a" = 2 } } ; leaders { racks = [ "r1" , "r2" ] } ; }`, edits)
 
-	rule := []state.ACL{{Resource: state.Resource{Kind: state.OnTopic, Name: "b"}, Operation: state.OpAlter, Host: state.Wildcard}}
-	checkCommentsStay(t, `{ ; allow { ; resources = [ ; "topic:a" ; , "topic:b" ; ] ; operations = [ "Alter" ] ; hosts = [ "::1" ] ; } ; }`,
+	rule := []state.ACL{
+		{Resource: state.Resource{Kind: state.OnTopic, Name: "b"}, Operation: state.OpAlter, Host: state.Wildcard},
+	}
+	checkCommentsStay(t,
+		`{ ; allow { ; resources = [ ; "topic:a" ; , "topic:b" ; ] ; operations = [ "Alter" ] ; hosts = [ "::1" ] ; } ; }`,
 		[]edit{{path: replacedRules}, {path: replacedRules, rules: rule}})
 }
 
@@ -117,9 +190,10 @@ func checkCommentsStay(t *testing.T, body string, edits []edit) {
 				continue
 			}
 			for _, e := range edits {
-				if got, obstacle := e.applyTo(text); obstacle != nil || !isValid(got) || !strings.Contains(got, strings.TrimSpace(comment)) {
-					t.Fatalf("%s on %q turns\n%s\ninto\n%s\nwant a valid block with the comment", e.path, e.onCluster, text, got)
-				}
+				got, obstacle := e.applyTo(text)
+				require.Nil(t, obstacle, "%s, %q\n%s", e.path, e.onCluster, text)
+				require.True(t, isValid(got), "%s, %q: %s", e.path, e.onCluster, got)
+				require.Contains(t, got, strings.TrimSpace(comment), "%s, %q", e.path, e.onCluster)
 			}
 		}
 	}

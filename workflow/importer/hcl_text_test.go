@@ -3,11 +3,11 @@ package importer
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/config/hclfile"
 )
 
 func TestARatioThatIsNotANumberIsWrittenInQuotes(t *testing.T) {
-	if got := hclfile.ValueText(configLiteral("min.cleanable.dirty.ratio", "NaN")); got != `"NaN"` {
-		t.Errorf(`NaN is written as %s, want "NaN"`, got)
-	}
+	assert.Equal(t, `"NaN"`, hclfile.ValueText(configLiteral("min.cleanable.dirty.ratio", "NaN")))
 }

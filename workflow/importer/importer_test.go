@@ -8,7 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"ballast/config"
@@ -16,51 +17,41 @@ import (
 	"ballast/config/topicconfig"
 	"ballast/internal/wildcard"
 	"ballast/state"
+	"ballast/test/given"
 )
 
 // imported runs an import and returns the files that it would write. existing is the text of main.hcl before
 // the import, or "" for an empty directory.
-func imported(t fataler, existing string, s *state.Snapshot, o Options) []File {
+func imported(t rapid.TB, existing string, s *state.Snapshot, o Options) []File {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ballast-import")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer os.RemoveAll(dir)
 	if existing != "" {
-		if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(existing), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(existing), 0o644))
 	}
 	r, err := Import(dir, config.Options{}, s, o)
-	if err != nil || diag.HasErrors(r.Diagnostics) {
-		t.Fatalf("got %v, %+v, want no error and no errors", err, r.Diagnostics)
-	}
+	require.NoError(t, err)
+	require.False(t, diag.HasErrors(r.Diagnostics), "%+v", r.Diagnostics)
 	return r.Files
 }
 
 // cluster returns a snapshot of six brokers in three racks, with the given topics.
 func cluster(topics ...state.Topic) *state.Snapshot {
-	s := &state.Snapshot{ClusterID: "lab", Topics: topics}
-	for id := state.BrokerID(1); id <= 6; id++ {
-		s.Brokers = append(s.Brokers, state.Broker{ID: id, Rack: fmt.Sprintf("r%d", (id+1)/2), Alive: true})
-	}
-	return s
+	return given.ClusterInRacks("r1 r1 r2 r2 r3 r3", topics...)
 }
 
-func liveTopic(name string, config map[string]string, partitions ...[]state.BrokerID) state.Topic {
-	t := state.Topic{Name: name, Config: map[string]state.ConfigValue{"segment.bytes": {Value: "1073741824", Source: state.SourceDefault}}}
-	for key, value := range config {
-		t.Config[key] = state.ConfigValue{Value: value, Source: state.SourceTopic}
-	}
-	for i, replicas := range partitions {
-		t.Partitions = append(t.Partitions, state.Partition{ID: int32(i), Replicas: replicas, ISR: replicas, Leader: replicas[0]})
+// liveTopic returns a topic with overrides, and with an inherited config that an import must leave out.
+func liveTopic(name string, overrides map[string]string, partitions ...[]state.BrokerID) state.Topic {
+	t := given.WithDefaults(given.Topic(name, partitions...), "segment.bytes", "1073741824")
+	for key, value := range overrides {
+		t = given.WithOverrides(t, key, value)
 	}
 	return t
 }
 
 func TestOfTheConfigsOnlyTheMinISRBecomesADefault(t *testing.T) {
-	even, uneven := []state.BrokerID{1, 3, 5}, []state.BrokerID{1, 2, 3}
+	even, uneven := given.On(1, 3, 5), given.On(1, 2, 3)
 	zstd := func(more ...string) map[string]string {
 		m := map[string]string{"compression.type": "zstd", "min.insync.replicas": "2"}
 		for i := 0; i < len(more); i += 2 {
@@ -76,10 +67,12 @@ func TestOfTheConfigsOnlyTheMinISRBecomesADefault(t *testing.T) {
 		liveTopic("a", zstd("retention.ms", "604800000", "leader.replication.throttled.replicas", "*"), even, even),
 		liveTopic("b", zstd("cleanup.policy", "compact,delete", "preallocate", "TRUE", "confluent.x", "1"), even, uneven),
 		liveTopic("c", zstd("min.insync.replicas", "5", "segment.bytes", "13"), even),
-		liveTopic("d", map[string]string{"vendor.note": "say \"${hi}\""}, []state.BrokerID{1, 3}, even),
+		liveTopic("d", map[string]string{"vendor.note": "say \"${hi}\""}, given.On(1, 3), even),
 		unread, internal,
 	)
-	files := imported(t, "", s, Options{NewCluster: &config.Cluster{Name: "lab", Bootstrap: []string{"kafka-1:9092"}, ClusterID: "x"}})
+	files := imported(t, "", s, Options{
+		NewCluster: &config.Cluster{Name: "lab", Bootstrap: []string{"kafka-1:9092"}, ClusterID: "x"},
+	})
 	got := ""
 	for _, f := range files {
 		got += fmt.Sprintf("-- %s --\n%s", f.Name, f.Text)
@@ -145,20 +138,16 @@ topic "unread" {
   ignore_config = ["*"]
 }
 `
-	if got != want {
-		t.Error(cmp.Diff(want, got))
-	}
+	assert.Equal(t, want, got)
 	checkImported(t, s, files)
 }
 
 // checkImported checks that the files load without diagnostics, and declare each
 // topic as it is in the cluster.
-func checkImported(t fataler, s *state.Snapshot, files []File, more ...string) {
+func checkImported(t rapid.TB, s *state.Snapshot, files []File, more ...string) {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ballast-import")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer os.RemoveAll(dir)
 	text := ""
 	for _, f := range files {
@@ -166,34 +155,19 @@ func checkImported(t fataler, s *state.Snapshot, files []File, more ...string) {
 	}
 	for i := 0; i < len(more); i += 2 {
 		text += "-- " + more[i] + " --\n" + more[i+1]
-		if err := os.WriteFile(filepath.Join(dir, more[i]), []byte(more[i+1]), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, more[i]), []byte(more[i+1]), 0o644))
 	}
 	l := config.Load(dir, config.Options{})
-	if len(l.Diagnostics) > 0 {
-		t.Fatalf("%+v in\n%s", l.Diagnostics, text)
-	}
+	require.Empty(t, l.Diagnostics, text)
 	for i := range s.Topics {
 		live := &s.Topics[i]
 		if live.Internal {
 			continue
 		}
 		d := l.Desired.Topic(live.Name)
-		if d == nil {
-			t.Fatalf("%s is missing in\n%s", live.Name, text)
-		}
-		if wrong := difference(d, live, racksOf(s, nil)); wrong != "" {
-			t.Fatalf("the %s of %s changes with\n%s", wrong, live.Name, text)
-		}
+		require.NotNil(t, d, "%s\n%s", live.Name, text)
+		require.Empty(t, difference(d, live, racksOf(s, nil)), "%s\n%s", live.Name, text)
 	}
-}
-
-// fataler has the methods that *testing.T and *rapid.T have in common, so that helpers work with both.
-type fataler interface {
-	Helper()
-	Fatalf(format string, args ...any)
-	Fatal(args ...any)
 }
 
 // difference names the property of a live topic that a declaration would change. It returns "" if there is
@@ -222,7 +196,8 @@ func difference(d *config.Topic, live *state.Topic, racks racks) string {
 	for key, v := range live.Config {
 		_, declared := d.Config[key]
 		ignored := slices.ContainsFunc(d.IgnoreConfig, func(g string) bool { return wildcard.Match(g, key) })
-		if v.Source == state.SourceTopic && !declared && !ignored && !topicconfig.IsThrottleKey(key) && !topicconfig.IsVendorKey(key) {
+		if v.Source == state.SourceTopic && !declared && !ignored && !topicconfig.IsThrottleKey(key) &&
+			!topicconfig.IsVendorKey(key) {
 			return "override " + key
 		}
 	}
@@ -231,15 +206,14 @@ func difference(d *config.Topic, live *state.Topic, racks racks) string {
 
 func load(t *testing.T, text string) *config.Desired {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(text), 0o644))
 	return config.Load(dir, config.Options{}).Desired
 }
 
 func TestImportBesideAConfiguration(t *testing.T) {
-	even := []state.BrokerID{1, 3, 5}
-	s := cluster(liveTopic("declared", nil, even), liveTopic("new", map[string]string{"retention.ms": "1000"}, []state.BrokerID{1, 2}))
+	even := given.On(1, 3, 5)
+	s := cluster(liveTopic("declared", nil, even),
+		liveTopic("new", map[string]string{"retention.ms": "1000"}, given.On(1, 2)))
 	const existing = `
 defaults {
   replication_factor = 3
@@ -269,39 +243,43 @@ topic "declared" {
 }
 `
 	files := imported(t, existing, s, Options{})
-	if len(files) != 1 || strings.Count(string(files[0].Text), "topic ") != 1 || strings.Contains(string(files[0].Text), "defaults") {
-		t.Fatalf("got %s, want len(files) = 1, strings.Count(string(files[0].Text), topic ) = 1 and no %q in files[0].Text",
-			files[0].Text, "defaults")
-	}
+	require.Len(t, files, 1)
+	require.Equal(t, 1, strings.Count(string(files[0].Text), "topic "))
+	require.NotContains(t, string(files[0].Text), "defaults")
 	checkImported(t, s, files, "main.hcl", existing)
 }
 
 // Each replica has a rack of its own, but both are in one site.
 func TestATopicThatIsUnevenOverSitesKeepsItsReplicas(t *testing.T) {
-	s := cluster(liveTopic("t", nil, []state.BrokerID{1, 3}))
-	sites := fmt.Sprintf("site \"east\" { racks = [%q, %q] }\nsite \"west\" { racks = [%q] }\n", s.Broker(1).Rack, s.Broker(3).Rack, s.Broker(5).Rack)
-	for existing, keeps := range map[string]bool{sites: true, "defaults {}\n": false} {
-		text := string(imported(t, existing, s, Options{})[0].Text)
-		if strings.Contains(text, `rack_spread = "keep"`) != keeps || strings.Contains(text, "over the sites and their racks") != keeps {
-			t.Errorf("%s\ngives\n%s", existing, text)
-		}
+	s := cluster(liveTopic("t", nil, given.On(1, 3)))
+	sites := fmt.Sprintf("site \"east\" { racks = [%q, %q] }\nsite \"west\" { racks = [%q] }\n",
+		s.Broker(1).Rack, s.Broker(3).Rack, s.Broker(5).Rack)
+	for name, c := range map[string]struct {
+		existing string
+		keeps    bool
+	}{
+		"with sites":    {sites, true},
+		"without sites": {"defaults {}\n", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			text := string(imported(t, c.existing, s, Options{})[0].Text)
+			assert.Equal(t, c.keeps, strings.Contains(text, `rack_spread = "keep"`), text)
+			assert.Equal(t, c.keeps, strings.Contains(text, "over the sites and their racks"), text)
+		})
 	}
 }
 
 func TestImportIsSplitAndChosenByName(t *testing.T) {
-	even := []state.BrokerID{1, 3, 5}
-	s := cluster(liveTopic("shop.orders", nil, even), liveTopic("shop.carts", nil, even), liveTopic("billing.invoices", nil, even), liveTopic("plain", nil, even))
+	even := given.On(1, 3, 5)
+	s := cluster(liveTopic("shop.orders", nil, even), liveTopic("shop.carts", nil, even),
+		liveTopic("billing.invoices", nil, even), liveTopic("plain", nil, even))
 	files := imported(t, "", s, Options{Separator: ".", Topics: []string{"shop.*", "p*"}})
 	var names []string
 	for _, f := range files {
 		names = append(names, fmt.Sprint(f.Name, " ", strings.Count(string(f.Text), `topic "`)))
 	}
-	if want := []string{"defaults.hcl 0", "topics-shop.hcl 2", "topics.hcl 1"}; !cmp.Equal(names, want) {
-		t.Errorf("got %+v, want %v", names, want)
-	}
-	if r := imported(t, "", s, Options{Topics: []string{"none*"}}); len(r) > 0 {
-		t.Error("files, although there is nothing to import")
-	}
+	assert.Equal(t, []string{"defaults.hcl 0", "topics-shop.hcl 2", "topics.hcl 1"}, names)
+	assert.Empty(t, imported(t, "", s, Options{Topics: []string{"none*"}}), "files, although there is nothing to import")
 }
 
 // removeConflicts removes combinations of overrides that no topic can have, because Kafka refuses them.
@@ -319,7 +297,10 @@ func removeConflicts(overrides map[string]string) {
 // leave each topic as it is.
 func TestImportChangesNothing(t *testing.T) {
 	keys := append(topicconfig.KnownKeys(), "vendor.key", "vendor.other")
-	values := []string{"", "-1", "0", "1", "2", "3", "14", "1048576", "007", "1.50", "0.5", "true", "TRUE", "compact", "delete,compact", "zstd", "${x} %{y} \"\n\u202e", "9223372036854775807"}
+	values := []string{
+		"", "-1", "0", "1", "2", "3", "14", "1048576", "007", "1.50", "0.5", "true", "TRUE", "compact", "delete,compact",
+		"zstd", "${x} %{y} \"\n\u202e", "9223372036854775807",
+	}
 	rapid.Check(t, func(t *rapid.T) {
 		s := cluster()
 		for i := range s.Brokers {
@@ -337,7 +318,7 @@ func TestImportChangesNothing(t *testing.T) {
 			var partitions [][]state.BrokerID
 			size := rapid.IntRange(1, 4).Draw(t, "factor")
 			for range rapid.IntRange(1, 3).Draw(t, "partitions") {
-				ids := rapid.Permutation([]state.BrokerID{1, 2, 3, 4, 5, 6}).Draw(t, "brokers")
+				ids := rapid.Permutation(given.On(1, 2, 3, 4, 5, 6)).Draw(t, "brokers")
 				partitions = append(partitions, ids[:size])
 				if rapid.IntRange(0, 9).Draw(t, "mixed") == 0 {
 					size = 1
@@ -355,42 +336,40 @@ func TestImportChangesNothing(t *testing.T) {
 }
 
 func TestTheClusterBlockSurvivesADeadBroker(t *testing.T) {
-	s := cluster(liveTopic("t", nil, []state.BrokerID{1, 3, 5}))
+	s := cluster(liveTopic("t", nil, given.On(1, 3, 5)))
 	for i := range s.Brokers {
 		s.Brokers[i].Host, s.Brokers[i].Port = fmt.Sprint("kafka-", i+1), 9092
 	}
 	s.Brokers[2].Alive = false
 	files := imported(t, "", s, Options{NewCluster: &config.Cluster{Name: "lab", Bootstrap: []string{"kafka-1:9092"}}})
 	got := load(t, string(files[0].Text)).Cluster.Bootstrap
-	if want := []string{"kafka-1:9092", "kafka-4:9092", "kafka-5:9092"}; !cmp.Equal(got, want) {
-		t.Errorf("%v, want one address per rack: %v", got, want)
-	}
+	assert.Equal(t, []string{"kafka-1:9092", "kafka-4:9092", "kafka-5:9092"}, got, "want one address per rack")
 }
 
 func TestKafkasOwnTopicKeepsAConfigThatTheDefaultsAlsoHave(t *testing.T) {
 	const existing = `defaults { config = { "cleanup.policy" = "compact" } }`
-	s := cluster(liveTopic("__consumer_offsets", map[string]string{"cleanup.policy": "compact"}, []state.BrokerID{1, 3, 5}))
+	s := cluster(liveTopic("__consumer_offsets", map[string]string{"cleanup.policy": "compact"},
+		given.On(1, 3, 5)))
 	checkImported(t, s, imported(t, existing, s, Options{Internal: true}), "main.hcl", existing)
 }
 
 func TestVeryLargeLimitsAreImportedExactly(t *testing.T) {
 	for _, limit := range []string{"31536000000000", "9223372036854775000", "9223372036854000000"} {
-		s := cluster(liveTopic("a", map[string]string{"retention.ms": limit, "retention.bytes": limit}, []state.BrokerID{1, 3, 5}))
+		s := cluster(liveTopic("a", map[string]string{"retention.ms": limit, "retention.bytes": limit},
+			given.On(1, 3, 5)))
 		checkImported(t, s, imported(t, "", s, Options{}))
 	}
 }
 
 func TestAnImportWarnsIfItRunsOutOfRounds(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(`cluster "lab" {}`), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(`cluster "lab" {}`), 0o644))
 	for limit, wantWarnings := range map[int]int{1: 1, maxRounds: 0} {
-		s := cluster(liveTopic("a", nil, []state.BrokerID{1, 3, 5}))
-		im := &importer{draft: newDraft(dir, config.Options{}), snapshot: s}
-		im.runRounds(limit, nil)
-		if len(im.notices) != wantWarnings {
-			t.Errorf("with a limit of %d rounds: got %+v, want %d warnings", limit, im.notices, wantWarnings)
-		}
+		t.Run(fmt.Sprintf("limit=%v", limit), func(t *testing.T) {
+			s := cluster(liveTopic("a", nil, given.On(1, 3, 5)))
+			im := &importer{draft: newDraft(dir, config.Options{}), snapshot: s}
+			im.runRounds(limit, nil)
+			assert.Len(t, im.notices, wantWarnings)
+		})
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
@@ -57,20 +59,27 @@ func refuseBadConfigs(_ *config.Desired, scope plans.Scope) *plans.Plan {
 func TestWhichConfigsGovernRetention(t *testing.T) {
 	for name, want := range map[string]bool{
 		"cleanup.policy": true, "remote.storage.enable": true, "retention.ms": true, "local.retention.bytes": true,
-		"min.compaction.lag.ms": true, "remote.log.delete.on.disable": true, "retention.local.target.ms": true, "segment.ms": false,
+		"min.compaction.lag.ms": true, "remote.log.delete.on.disable": true, "retention.local.target.ms": true,
+		"segment.ms": false,
 	} {
-		expectEqual(t, name, state.IsRetentionKey(name), want)
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, want, state.IsRetentionKey(name))
+		})
 	}
 }
 
 func TestANewTopicIsCreatedWholeOrNotAtAll(t *testing.T) {
 	d := decide(t, "", withSegment(2), &state.Snapshot{}, plannerRefusing("topic.a", "segment.ms"))
-	expectEqual(t, "the outcome", outcome(d), `Pending: topic "a": No segment.ms.`)
+	assert.Equal(t, `Pending: topic "a": No segment.ms.`, outcome(d))
 }
 
 func TestTheKeysOfABrokerWaitOneByOne(t *testing.T) {
-	d := decide(t, "", "broker \"1\" {\n drain = true\n leaders = false\n}", cluster(""), plannerRefusing("broker.1", "drain"))
-	expectEqual(t, "the keys", formatKeys(d.Plan.Scope.Keys), "broker.1 leaders")
+	d := decide(t, "", `
+		broker "1" {
+			drain = true
+			leaders = false
+		}`, cluster(""), plannerRefusing("broker.1", "drain"))
+	assert.Equal(t, "broker.1 leaders", formatKeys(d.Plan.Scope.Keys))
 }
 
 func TestARetentionDoesNotWaitForThatOfAnotherMerge(t *testing.T) {
@@ -78,22 +87,26 @@ func TestARetentionDoesNotWaitForThatOfAnotherMerge(t *testing.T) {
 	const head = `topic "a" { config = { "retention.ms" = 1000, "retention.bytes" = 1000 } }`
 	earlier := journal.OpenChange{Key: plans.TopicKey("a", plans.FieldConfig, state.RetentionMs), Since: `topic "a" {}`}
 	d := decide(t, base, head, cluster(""), plannerRefusing("topic.a", "retention.ms"), earlier)
-	expectEqual(t, "the keys", formatKeys(d.Plan.Scope.Keys), "topic.a config retention.bytes")
+	assert.Equal(t, "topic.a config retention.bytes", formatKeys(d.Plan.Scope.Keys))
 }
 
 func TestARefusedGrantOfATeamStopsNoOtherRevocation(t *testing.T) {
 	const team = "team \"one\" { topics = [\"one*\"] }\n"
-	d := decide(t, team+`principal "User:app" { reads = ["a"] }`, team+`principal "User:app" { reads = ["one"] }`, clusterAllowing(t, "Read"), plannerRefusing("", "one"))
-	expectEqual(t, "the keys", formatKeys(d.Plan.Scope.Keys), `principal.User:app acl Read on topic "a"`)
+	d := decide(t, team+`principal "User:app" { reads = ["a"] }`, team+`principal "User:app" { reads = ["one"] }`,
+		clusterAllowing(t, "Read"), plannerRefusing("", "one"))
+	assert.Equal(t, `principal.User:app acl Read on topic "a"`, formatKeys(d.Plan.Scope.Keys))
 }
 
 func TestTheACLsOfEachTeamWaitAlone(t *testing.T) {
-	const teams = "team \"one\" { topics = [\"one*\"] }\nteam \"two\" { topics = [\"two*\"] }\n"
-	d := decide(t, teams, teams+`principal "User:app" { reads = ["a", "one", "two"] }`, clusterAllowing(t, "Read"), plannerRefusing("", "one"))
-	expectEqual(t, "the keys", formatKeys(d.Plan.Scope.Keys), `principal.User:app acl Read on topic "two"`)
-	if address := plans.AccessAddress(config.Grantee{Principal: "User:app", Team: "two"}); !d.Plan.Scope.Has(address) {
-		t.Errorf("the scope lacks %s: %v", address, d.Plan.Scope.Addresses)
-	}
+	const teams = `
+		team "one" { topics = ["one*"] }
+		team "two" { topics = ["two*"] }
+	`
+	d := decide(t, teams, teams+`principal "User:app" { reads = ["a", "one", "two"] }`, clusterAllowing(t, "Read"),
+		plannerRefusing("", "one"))
+	assert.Equal(t, `principal.User:app acl Read on topic "two"`, formatKeys(d.Plan.Scope.Keys))
+	address := plans.AccessAddress(config.Grantee{Principal: "User:app", Team: "two"})
+	assert.True(t, d.Plan.Scope.Has(address), "the scope lacks %s: %v", address, d.Plan.Scope.Addresses)
 }
 
 func TestKeysOfThisRunGetALimitFirst(t *testing.T) {
@@ -104,51 +117,70 @@ func TestKeysOfThisRunGetALimitFirst(t *testing.T) {
 		}
 		return &plans.Plan{Scope: scope}
 	}
-	d := decide(t, old, old+`broker "2" { drain = true }`, cluster(""), onlyOne, journal.OpenChange{Key: plans.BrokerKey(1, plans.FieldDrain, "")})
-	expectEqual(t, "the outcome", outcome(d), "broker.2 drain\nPending: broker 1: drain: Too much.")
+	d := decide(t, old, old+`broker "2" { drain = true }`, cluster(""), onlyOne,
+		journal.OpenChange{Key: plans.BrokerKey(1, plans.FieldDrain, "")})
+	assert.Equal(t, "broker.2 drain\nPending: broker 1: drain: Too much.", outcome(d))
 }
 
 func TestAStoppedDrainIsPlannedAsDrainFalse(t *testing.T) {
-	const others = "broker \"1\" { weight = 2 }\nbroker \"3\" { drain = true }\n"
+	const others = `
+		broker "1" { weight = 2 }
+		broker "3" { drain = true }
+	`
 	for head, weight := range map[string]int{"": 1, `broker "2" { weight = 5 }`: 5} {
-		var got []string
-		decide(t, `broker "2" { drain = true }`, others+head, cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
-			for _, b := range d.Brokers {
-				got = append(got, fmt.Sprint(b.ID, b.Weight, b.Undrain))
-			}
-			return acceptAll(d, scope)
+		t.Run(head, func(t *testing.T) {
+			var got []string
+			decide(t, `broker "2" { drain = true }`, others+head, cluster(""),
+				func(d *config.Desired, scope plans.Scope) *plans.Plan {
+					for _, b := range d.Brokers {
+						got = append(got, fmt.Sprint(b.ID, b.Weight, b.Undrain))
+					}
+					return acceptAll(d, scope)
+				})
+			assert.Equal(t, []string{"1 2 false", fmt.Sprint(2, weight, true), "3 1 false"}, got)
 		})
-		expectEqual(t, head, got, []string{"1 2 false", fmt.Sprint(2, weight, true), "3 1 false"})
 	}
 }
 
 func TestADrainThatReachesMoreTopicsIsNotStopped(t *testing.T) {
 	const drain = "broker \"1\" { drain = true }\n"
-	d := decide(t, drain+`unmanaged { replicas = "keep" }`, drain, cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
-		expectEqual(t, "stopped", d.Brokers[0].Undrain, false)
-		return acceptAll(d, scope)
-	})
-	expectEqual(t, "the keys", formatKeys(d.Plan.Scope.Keys), "broker.1 drain")
-	expectEqual(t, "expected", d.Cursor.Open[0].Expected, nil)
+	d := decide(t, drain+`unmanaged { replicas = "keep" }`, drain, cluster(""),
+		func(d *config.Desired, scope plans.Scope) *plans.Plan {
+			assert.False(t, d.Brokers[0].Undrain, "stopped")
+			return acceptAll(d, scope)
+		})
+	assert.Equal(t, "broker.1 drain", formatKeys(d.Plan.Scope.Keys))
+	assert.Nil(t, d.Cursor.Open[0].Expected)
 }
 
 func TestOnlyAPlanSeesTheBytesThatAreLeft(t *testing.T) {
 	head := load(t, `balance { max_copy = 100 }`)
-	changes := []*change{{OpenChange: journal.OpenChange{Key: plans.BalanceKey, CopiedBytes: 30}}, {OpenChange: journal.OpenChange{Key: segmentKey, CopiedBytes: 5}}}
-	expectEqual(t, "left", *desiredFor(changes, head).Balance.MaxCopy, 70)
-	expectEqual(t, "declared", *head.Balance.MaxCopy, 100)
+	changes := []*change{
+		{OpenChange: journal.OpenChange{Key: plans.BalanceKey, CopiedBytes: 30}},
+		{OpenChange: journal.OpenChange{Key: segmentKey, CopiedBytes: 5}},
+	}
+	assert.Equal(t, int64(70), *desiredFor(changes, head).Balance.MaxCopy, "left")
+	assert.Equal(t, int64(100), *head.Balance.MaxCopy, "declared")
 	for _, unlimited := range []*config.Desired{{}, {Balance: &config.ClusterBalance{}}} {
-		expectEqual(t, "without a limit", desiredFor(changes, unlimited), unlimited)
+		assert.Equal(t, unlimited, desiredFor(changes, unlimited), "without a limit")
 	}
 }
 
 func TestAnErrorOfNoKeyDecidesNothing(t *testing.T) {
-	for head, want := range map[string]int{"": 1, `broker "1" { drain = true }` + "\n" + `topic "b" {}`: 2} {
-		made := 0
-		d := decide(t, "", head, cluster(""), countingPlanner(&made, plannerRefusing("", "")))
-		if expectEqual(t, head, d, &Decision{Plan: d.Plan}); !d.Plan.Errored || made != want {
-			t.Errorf("%s: after %d plans: %+v; want a plan with errors after %d", head, made, d.Plan, want)
-		}
+	for name, c := range map[string]struct {
+		head      string
+		wantPlans int
+	}{
+		"no change":   {"", 1},
+		"two changes": {`broker "1" { drain = true }` + "\n" + `topic "b" {}`, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			made := 0
+			d := decide(t, "", c.head, cluster(""), countingPlanner(&made, plannerRefusing("", "")))
+			assert.Equal(t, &Decision{Plan: d.Plan}, d)
+			assert.True(t, d.Plan.Errored)
+			assert.Equal(t, c.wantPlans, made)
+		})
 	}
 }
 
@@ -167,34 +199,47 @@ func TestTheSearchForTheKeysThatFail(t *testing.T) {
 		reasons string
 		plans   int
 	}{
-		"none fails":                 {"/a/x /b/x", refuseBadConfigs, "-, -", 1},
-		"all are named":              {"/a/bad1 /b/bad2", refuseBadConfigs, "bad1, bad2", 2},
-		"some are named":             {"/a/bad1 /b/x /c/bad2 /d/x", refuseBadConfigs, "bad1, -, bad2, -", 4},
-		"a topic has a good key":     {"/a/bad /a/x", refuseBadConfigs, "bad, -", 5},
-		"a key needs a later one":    {"/a/first /a/bad /a/second", needsSecond, "-, bad, -", 9},
-		"none is named":              {"/a/x /b/x /c/x /d/bad", plannerRefusing("", "bad"), "-, -, -, No bad", 6},
-		"another address is named":   {"/a/x /b/bad", plannerRefusing("broker.1", "bad"), "-, No bad", 4},
-		"a good team takes one plan": {"1/a/x 1/b/x 1/c/x 2/d/bad", plannerRefusing("", "bad"), "-, -, -, No bad", 4},
-		"teams are searched as such": {"1/a/x 2/b/bad 1/c/x 3/d/x", plannerRefusing("", "bad"), "-, No bad, -, -", 6},
+		"none fails":    {units: "/a/x /b/x", makePlan: refuseBadConfigs, reasons: "-, -", plans: 1},
+		"all are named": {units: "/a/bad1 /b/bad2", makePlan: refuseBadConfigs, reasons: "bad1, bad2", plans: 2},
+		"some are named": {
+			units: "/a/bad1 /b/x /c/bad2 /d/x", makePlan: refuseBadConfigs, reasons: "bad1, -, bad2, -", plans: 4,
+		},
+		"a topic has a good key": {units: "/a/bad /a/x", makePlan: refuseBadConfigs, reasons: "bad, -", plans: 5},
+		"a key needs a later one": {
+			units: "/a/first /a/bad /a/second", makePlan: needsSecond, reasons: "-, bad, -", plans: 9,
+		},
+		"none is named": {
+			units: "/a/x /b/x /c/x /d/bad", makePlan: plannerRefusing("", "bad"), reasons: "-, -, -, No bad", plans: 6,
+		},
+		"another address is named": {
+			units: "/a/x /b/bad", makePlan: plannerRefusing("broker.1", "bad"), reasons: "-, No bad", plans: 4,
+		},
+		"a good team takes one plan": {
+			units: "1/a/x 1/b/x 1/c/x 2/d/bad", makePlan: plannerRefusing("", "bad"), reasons: "-, -, -, No bad", plans: 4,
+		},
+		"teams are searched as such": {
+			units: "1/a/x 2/b/bad 1/c/x 3/d/x", makePlan: plannerRefusing("", "bad"), reasons: "-, No bad, -, -", plans: 6,
+		},
 	} {
-		var units []*unit
-		for text := range strings.FieldsSeq(test.units) {
-			parts := strings.Split(text, "/")
-			units = append(units, unitOf(parts[0], parts[1], parts[2]))
-		}
-		made := 0
-		p := (&admission{makePlan: countingPlanner(&made, test.makePlan)}).admitAll(units)
-		var reasons []string
-		for _, u := range units {
-			if c := u.changes[0]; c.verdict == writes && p.Scope.HasKey(u.keys[0]) {
-				reasons = append(reasons, "-")
-			} else if c.verdict == waits && !p.Scope.HasKey(u.keys[0]) {
-				reasons = append(reasons, c.Reason)
+		t.Run(name, func(t *testing.T) {
+			var units []*unit
+			for text := range strings.FieldsSeq(test.units) {
+				parts := strings.Split(text, "/")
+				units = append(units, unitOf(parts[0], parts[1], parts[2]))
 			}
-		}
-		if got := strings.Join(reasons, ", "); got != test.reasons || made != test.plans {
-			t.Errorf("%s: got %q after %d plans, want %q after %d", name, got, made, test.reasons, test.plans)
-		}
+			made := 0
+			p := (&admission{makePlan: countingPlanner(&made, test.makePlan)}).admitAll(units)
+			var reasons []string
+			for _, u := range units {
+				if c := u.changes[0]; c.verdict == writes && p.Scope.HasKey(u.keys[0]) {
+					reasons = append(reasons, "-")
+				} else if c.verdict == waits && !p.Scope.HasKey(u.keys[0]) {
+					reasons = append(reasons, c.Reason)
+				}
+			}
+			assert.Equal(t, test.reasons, strings.Join(reasons, ", "))
+			assert.Equal(t, test.plans, made)
+		})
 	}
 }
 
@@ -205,11 +250,11 @@ func TestTheSearchEndsAfterSomeFailedPlans(t *testing.T) {
 	}
 	made := 0
 	p := (&admission{makePlan: countingPlanner(&made, refuseBadConfigs)}).admitAll(units)
-	expectEqual(t, "the keys", formatKeys(p.Scope.Keys), "topic.a config x, topic.b config x")
+	assert.Equal(t, "topic.a config x, topic.b config x", formatKeys(p.Scope.Keys))
 	// The three extra plans are one without keys and one for each of the two good keys.
-	expectEqual(t, "plans", made, maxPlans+3)
-	expectEqual(t, "the first reason", units[2].changes[0].Reason, "bad0")
-	expectEqual(t, "the last reason", units[len(units)-1].changes[0].Reason, "too many other changes have errors")
+	assert.Equal(t, maxPlans+3, made)
+	assert.Equal(t, "bad0", units[2].changes[0].Reason, "the first reason")
+	assert.Equal(t, "too many other changes have errors", units[len(units)-1].changes[0].Reason, "the last reason")
 }
 
 func TestTheFirstErrorOfAnAddressIsItsObjection(t *testing.T) {
@@ -218,7 +263,7 @@ func TestTheFirstErrorOfAnAddressIsItsObjection(t *testing.T) {
 		{Severity: diag.SeverityError, Address: "topic.a", Summary: "First.", Detail: "Mend it.\n"},
 		errorAt("topic.a", "Second"),
 	}}
-	expectEqual(t, "objections", (&admission{}).errorsOf(p), map[plans.Address]string{"topic.a": "First. Mend it"})
+	assert.Equal(t, map[plans.Address]string{"topic.a": "First. Mend it"}, (&admission{}).errorsOf(p), "objections")
 }
 
 func TestALossNeedsConsentAndTheDeclaredRetention(t *testing.T) {
@@ -230,38 +275,56 @@ func TestALossNeedsConsentAndTheDeclaredRetention(t *testing.T) {
 		noConsent bool
 		want      string
 	}{
-		"without consent":            {noConsent: true, want: `it deletes records, and the topic's block does not have allow_data_loss = { "retention.ms" = null }`},
-		"with consent":               {block: `config = { "retention.ms" = 1000 }`, live: "retention.ms"},
-		"another limit is the same":  {block: `config = { "retention.bytes" = 5 }`, live: "retention.bytes"},
-		"another limit differs":      {block: `config = { "retention.bytes" = 6 }`, live: "retention.bytes", want: fmt.Sprintf(byHand, "5 B")},
+		"without consent": {
+			noConsent: true,
+			want:      `it deletes records, and the topic's block does not have allow_data_loss = { "retention.ms" = null }`,
+		},
+		"with consent":              {block: `config = { "retention.ms" = 1000 }`, live: "retention.ms"},
+		"another limit is the same": {block: `config = { "retention.bytes" = 5 }`, live: "retention.bytes"},
+		"another limit differs": {
+			block: `config = { "retention.bytes" = 6 }`, live: "retention.bytes", want: fmt.Sprintf(byHand, "5 B"),
+		},
 		"another limit is missing":   {block: `config = { "retention.bytes" = 6 }`, want: fmt.Sprintf(byHand, "unset")},
 		"another limit is set":       {live: "retention.bytes", want: fmt.Sprintf(byHand, "5 B")},
 		"another limit is ignored":   {block: `ignore_config = ["retention.bytes"]`, live: "retention.bytes"},
 		"an unrelated config is set": {live: "segment.ms"},
 	} {
-		live := cluster("")
-		if test.live != "" {
-			live.Topics[0].Config[test.live] = state.ConfigValue{Value: "5", Source: state.SourceTopic}
-		}
-		a := &admission{desired: load(t, `topic "a" { `+test.block+` }`), live: live}
-		loss := plans.ConfigChange{Name: state.RetentionMs, Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}
-		got := a.errorsOf(&plans.Plan{Changes: []plans.Change{{Topic: "a", Config: []plans.ConfigChange{loss}, AllowDataLoss: !test.noConsent}, {Topic: "b"}}})
-		want := map[plans.Address]string{}
-		if test.want != "" {
-			want["topic.a"] = test.want
-		}
-		expectEqual(t, name, got, want)
+		t.Run(name, func(t *testing.T) {
+			live := cluster("")
+			if test.live != "" {
+				live.Topics[0].Config[test.live] = state.ConfigValue{Value: "5", Source: state.SourceTopic}
+			}
+			a := &admission{desired: load(t, `topic "a" { `+test.block+` }`), live: live}
+			loss := plans.ConfigChange{Name: state.RetentionMs, Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}
+			got := a.errorsOf(&plans.Plan{
+				Changes: []plans.Change{
+					{Topic: "a", Config: []plans.ConfigChange{loss}, AllowDataLoss: !test.noConsent},
+					{Topic: "b"},
+				},
+			})
+			want := map[plans.Address]string{}
+			if test.want != "" {
+				want["topic.a"] = test.want
+			}
+			assert.Equal(t, want, got)
+		})
 	}
 }
 
 func TestAMergeKeepsALossPendingIfAnotherRetentionWasSetByHand(t *testing.T) {
 	for byHand, want := range map[string]int{"segment.bytes": 0, state.RetentionBytes: 1} {
-		live := cluster("")
-		live.Topics[0].Config[byHand] = state.ConfigValue{Value: "5", Source: state.SourceTopic}
-		d := decide(t, `topic "a" {}`, withRetention(1), live, func(_ *config.Desired, scope plans.Scope) *plans.Plan {
-			change := plans.Change{Topic: "a", AllowDataLoss: true, Config: []plans.ConfigChange{{Name: state.RetentionMs, Loss: plans.RecordLoss{{}}}}}
-			return &plans.Plan{Scope: scope, Changes: slices.Repeat([]plans.Change{change}, len(scope.Keys))}
+		t.Run(byHand, func(t *testing.T) {
+			live := cluster("")
+			live.Topics[0].Config[byHand] = state.ConfigValue{Value: "5", Source: state.SourceTopic}
+			d := decide(t, `topic "a" {}`, withRetention(1), live, func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+				change := plans.Change{
+					Topic:         "a",
+					AllowDataLoss: true,
+					Config:        []plans.ConfigChange{{Name: state.RetentionMs, Loss: plans.RecordLoss{{}}}},
+				}
+				return &plans.Plan{Scope: scope, Changes: slices.Repeat([]plans.Change{change}, len(scope.Keys))}
+			})
+			assert.Len(t, d.Notes.With(Pending), want, "waiting beside "+byHand)
 		})
-		expectEqual(t, "waiting beside "+byHand, len(d.Notes.With(Pending)), want)
 	}
 }

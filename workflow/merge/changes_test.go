@@ -2,9 +2,11 @@ package merge
 
 import (
 	"errors"
-	"reflect"
+	"fmt"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/apply/journal"
 	"ballast/config"
@@ -13,37 +15,44 @@ import (
 	"ballast/state"
 )
 
-func expectEqual[T any](t *testing.T, name string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\n got %+v\nwant %+v", name, got, want)
-	}
-}
-
 func TestAnOpenKeyCountsOnlyIfGitConfirmsIt(t *testing.T) {
 	const dropped = `Dropped: topic "a": segment.ms: the journal has it as open, but git shows no change of it.`
 	const unknown = `Conflict: topic "a": segment.ms: it is not as declared, and no applied commit shows whether a merge or a person has caused that.`
-	for since, want := range map[string]string{withSegment(1): "topic.a config segment.ms", withSegment(2): dropped, "{": dropped, brokenTopic: unknown} {
-		key := journal.OpenChange{Key: segmentKey, Since: since, Expected: []plans.OwnValue{`"1"`}}
-		expectEqual(t, since, outcome(decide(t, withSegment(2), withSegment(2), cluster("1"), acceptAll, key)), want)
+	for name, c := range map[string]struct {
+		since, want string
+	}{
+		"another value":  {withSegment(1), "topic.a config segment.ms"},
+		"the same value": {withSegment(2), dropped},
+		"a syntax error": {"{", dropped},
+		"a broken topic": {brokenTopic, unknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			key := journal.OpenChange{Key: segmentKey, Since: c.since, Expected: []plans.OwnValue{`"1"`}}
+			assert.Equal(t, c.want, outcome(decide(t, withSegment(2), withSegment(2), cluster("1"), acceptAll, key)))
+		})
 	}
 }
 
 func TestACommitThatGitCannotDeliverFailsTheRun(t *testing.T) {
 	for failure, fails := range map[error]bool{errors.New("git has failed"): true, Unusable("not an ancestor"): false} {
-		m := mergeOf(t, "", journal.Cursor{Open: []journal.OpenChange{{Key: segmentKey, Since: "since"}}}, cluster(""))
-		m.Read = func(string, string, config.Part) (*Version, error) { return nil, failure }
-		_, err := m.Decide(acceptAll)
-		expectEqual(t, "for a key", err != nil, fails)
-		_, err = ReadBase(nil, []state.AppliedCommit{{}}, m.Read)
-		expectEqual(t, "for the base", err != nil, fails)
+		t.Run(fmt.Sprint(failure), func(t *testing.T) {
+			m := mergeOf(t, "", journal.Cursor{Open: []journal.OpenChange{{Key: segmentKey, Since: "since"}}}, cluster(""))
+			m.Read = func(string, string, config.Part) (*Version, error) { return nil, failure }
+			_, err := m.Decide(acceptAll)
+			assert.Equal(t, fails, err != nil, "for a key")
+			_, err = ReadBase(nil, []state.AppliedCommit{{}}, m.Read)
+			assert.Equal(t, fails, err != nil, "for the base")
+		})
 	}
 }
 
 func TestOpenKeysNeedOnlyTheFoldersOfTheirTeams(t *testing.T) {
 	since, head := commitOf("s: t: u: +u1"), commitOf("s: t: t1=1 u:")
 	revocation := plans.ACLKey(load(t, since).Principals[0].ACLs[0])
-	open := []journal.OpenChange{{Key: plans.TopicKey("t1", plans.FieldExists, ""), Since: since}, {Key: revocation, Since: since}}
+	open := []journal.OpenChange{
+		{Key: plans.TopicKey("t1", plans.FieldExists, ""), Since: since},
+		{Key: revocation, Since: since},
+	}
 	m := mergeOf(t, head, journal.Cursor{Commit: head, Open: open}, cluster(""))
 	var read []string
 	m.Read = func(commit, _ string, only config.Part) (*Version, error) {
@@ -51,12 +60,17 @@ func TestOpenKeysNeedOnlyTheFoldersOfTheirTeams(t *testing.T) {
 		read = append(read, v.Desired.Files...)
 		return v, nil
 	}
-	expectEqual(t, "unconfirmed", mustDecide(t, m, acceptAll).Notes.With(Dropped), nil)
-	expectEqual(t, "read", read, []string{"main.hcl", "teams/t/main.hcl", "teams/u/main.hcl"})
+	assert.Nil(t, mustDecide(t, m, acceptAll).Notes.With(Dropped), "unconfirmed")
+	assert.Equal(t, []string{"main.hcl", "teams/t/main.hcl", "teams/u/main.hcl"}, read)
 }
 
 func TestOpenKeysNeedOnlyTheirTopics(t *testing.T) {
-	const others = "topic \"other\" {\n for_each = [\"b\", \"c\"]\n name = each.value\n}\n"
+	const others = `
+		topic "other" {
+			for_each = ["b", "c"]
+			name = each.value
+		}
+	`
 	since, head := withSegment(1)+"\n"+others, withSegment(2)
 	open := []journal.OpenChange{{Key: segmentKey, Since: since, Expected: []plans.OwnValue{`"1"`}}}
 	m := mergeOf(t, head, journal.Cursor{Commit: head, Open: open}, cluster("1"))
@@ -66,8 +80,8 @@ func TestOpenKeysNeedOnlyTheirTopics(t *testing.T) {
 		topics += len(v.Desired.Topics)
 		return v, nil
 	}
-	expectEqual(t, "unconfirmed", mustDecide(t, m, acceptAll).Notes.With(Dropped), nil)
-	expectEqual(t, "topics read", topics, 1)
+	assert.Nil(t, mustDecide(t, m, acceptAll).Notes.With(Dropped), "unconfirmed")
+	assert.Equal(t, 1, topics, "topics read")
 }
 
 func TestAKeyIsAsOldAsItsFirstMerge(t *testing.T) {
@@ -79,25 +93,30 @@ func TestAKeyIsAsOldAsItsFirstMerge(t *testing.T) {
 		want journal.OpenChange
 	}{
 		{"1", nil, journal.OpenChange{Opened: now, Expected: []plans.OwnValue{`"1"`, `"2"`}}},
-		{"0", []journal.OpenChange{earlier}, journal.OpenChange{Opened: earlier.Opened, Expected: []plans.OwnValue{`"0"`, `"2"`}}},
+		{
+			"0",
+			[]journal.OpenChange{earlier},
+			journal.OpenChange{Opened: earlier.Opened, Expected: []plans.OwnValue{`"0"`, `"2"`}},
+		},
 	} {
-		m := mergeOf(t, withSegment(2), journal.Cursor{Commit: withSegment(1), Open: test.open}, cluster(test.live))
-		m.Now = now
-		d := mustDecide(t, m, func(*config.Desired, plans.Scope) *plans.Plan { return &plans.Plan{Digest: "plan"} })
-		test.want.Key, test.want.Since, test.want.SinceDir, test.want.Started = segmentKey, withSegment(1), ".", true
-		test.want.Value, test.want.Merge = `"2"`, withSegment(2)
-		expectEqual(t, "the cursor", d.Cursor,
-			journal.Cursor{Commit: withSegment(2), Dir: ".", Earlier: []string{withSegment(1)},
-				Trees: map[string]string{withSegment(2): ""}, Open: []journal.OpenChange{test.want}, Plan: "plan"})
+		t.Run(test.live, func(t *testing.T) {
+			m := mergeOf(t, withSegment(2), journal.Cursor{Commit: withSegment(1), Open: test.open}, cluster(test.live))
+			m.Now = now
+			d := mustDecide(t, m, func(*config.Desired, plans.Scope) *plans.Plan { return &plans.Plan{Digest: "plan"} })
+			test.want.Key, test.want.Since, test.want.SinceDir, test.want.Started = segmentKey, withSegment(1), ".", true
+			test.want.Value, test.want.Merge = `"2"`, withSegment(2)
+			assert.Equal(t, journal.Cursor{Commit: withSegment(2), Dir: ".", Earlier: []string{withSegment(1)},
+				Trees: map[string]string{withSegment(2): ""}, Open: []journal.OpenChange{test.want}, Plan: "plan"}, d.Cursor)
+		})
 	}
 }
 
 func TestTheLastMomentToRepeatARequest(t *testing.T) {
 	key := journal.OpenChange{Sent: []journal.Sent{{}}}
 	for after, want := range map[time.Duration]int{2 * time.Minute: 0, 2*time.Minute + time.Second: 1} {
-		if got := expiredRequestsOf(key, time.Time{}.Add(after)); len(got) != want {
-			t.Errorf("after %s, the expired requests are %+v, want %d", after, got, want)
-		}
+		t.Run(fmt.Sprintf("after=%v", after), func(t *testing.T) {
+			assert.Len(t, expiredRequestsOf(key, time.Time{}.Add(after)), want)
+		})
 	}
 }
 
@@ -105,25 +124,27 @@ func TestAKeyOfAnEarlierRunForgetsThatRunsPlan(t *testing.T) {
 	const drain = `broker "1" { drain = true }`
 	key := journal.OpenChange{Key: plans.BrokerKey(1, plans.FieldDrain, ""), Since: drain, SinceDir: "."}
 	earlier := key
-	earlier.Reason, earlier.Started, earlier.Partial, earlier.Awaits, earlier.UnsentCopies = "old", true, true, []journal.Request{{}}, []journal.Copy{{}}
-	expectEqual(t, "carried over", withoutPlanState(earlier), key)
+	earlier.Reason, earlier.Started, earlier.Partial = "old", true, true
+	earlier.Awaits, earlier.UnsentCopies = []journal.Request{{}}, []journal.Copy{{}}
+	assert.Equal(t, key, withoutPlanState(earlier), "carried over")
 
 	d := decide(t, "", "", cluster(""), plannerRefusing("", "drain"), earlier)
 	key.Reason = "No drain"
-	expectEqual(t, "the cursor", d.Cursor, journal.Cursor{Dir: ".", Trees: map[string]string{"": ""}, Open: []journal.OpenChange{key}})
-	expectEqual(t, "the notes", d.Notes, Notes{{Key: key.Key, Label: Pending, Reason: "No drain", Opened: key.Opened, Own: true}})
+	assert.Equal(t, journal.Cursor{Dir: ".", Trees: map[string]string{"": ""}, Open: []journal.OpenChange{key}}, d.Cursor)
+	assert.Equal(t, Notes{{Key: key.Key, Label: Pending, Reason: "No drain", Opened: key.Opened, Own: true}}, d.Notes)
 }
 
 func TestAPendingChangeIsLookedUpInTheDirectoryOfItsCommit(t *testing.T) {
 	key := journal.OpenChange{Key: segmentKey, Since: withSegment(1), SinceDir: "earlier"}
-	m := mergeOf(t, withSegment(2), journal.Cursor{Commit: withSegment(2), Dir: "applied", Open: []journal.OpenChange{key}}, cluster("1"))
+	m := mergeOf(t, withSegment(2),
+		journal.Cursor{Commit: withSegment(2), Dir: "applied", Open: []journal.OpenChange{key}}, cluster("1"))
 	var read []string
 	m.Read = func(commit, dir string, only config.Part) (*Version, error) {
 		read = append(read, dir)
 		return versionOf(t, commit, only), nil
 	}
 	mustDecide(t, m, acceptAll)
-	expectEqual(t, "the directories", read, []string{"earlier"})
+	assert.Equal(t, []string{"earlier"}, read, "the directories")
 }
 
 func TestAChangeNamesTheCommitThatDeclaresItsOldValue(t *testing.T) {
@@ -138,7 +159,9 @@ func TestAChangeNamesTheCommitThatDeclaresItsOldValue(t *testing.T) {
 		"a grant that the base has, too":   {[]string{"t: +t1", "+t1 t: !", "t:"}, 1},
 		"no commit can read the old value": {[]string{"t: !", "t: t3=1"}, 0},
 	} {
-		since := lists.Map(playRuns(t, test.commits).Cursor.Open, func(k journal.OpenChange) string { return k.Since })
-		expectEqual(t, name, lists.SortedUnique(since), []string{commitOf(test.commits[test.since])})
+		t.Run(name, func(t *testing.T) {
+			since := lists.Map(playRuns(t, test.commits).Cursor.Open, func(k journal.OpenChange) string { return k.Since })
+			assert.Equal(t, []string{commitOf(test.commits[test.since])}, lists.SortedUnique(since))
+		})
 	}
 }

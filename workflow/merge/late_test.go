@@ -4,11 +4,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/apply/journal"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 )
 
 func TestWhichWritesAJobWaitsFor(t *testing.T) {
@@ -20,56 +24,61 @@ func TestWhichWritesAJobWaitsFor(t *testing.T) {
 		live    string
 		want    bool
 	}{
-		"accepted":                {journal.Accepted, 0, 2, "1", true},
-		"shown":                   {journal.Accepted, 0, 1, "2", false},
-		"overwritten by hand":     {journal.Accepted, 0, 1, "3", false},
-		"overdue":                 {journal.Accepted, state.LagTimeout + 1, 1, "1", false},
-		"dated in the future":     {journal.Accepted, -time.Hour, 1, "1", false},
-		"unanswered":              {journal.Unanswered, 0, 2, "1", false},
-		"unanswered and reverted": {journal.Unanswered, 0, 1, "1", true},
+		"accepted":                {outcome: journal.Accepted, age: 0, head: 2, live: "1", want: true},
+		"shown":                   {outcome: journal.Accepted, age: 0, head: 1, live: "2", want: false},
+		"overwritten by hand":     {outcome: journal.Accepted, age: 0, head: 1, live: "3", want: false},
+		"overdue":                 {outcome: journal.Accepted, age: state.LagTimeout + 1, head: 1, live: "1", want: false},
+		"dated in the future":     {outcome: journal.Accepted, age: -time.Hour, head: 1, live: "1", want: false},
+		"unanswered":              {outcome: journal.Unanswered, age: 0, head: 2, live: "1", want: false},
+		"unanswered and reverted": {outcome: journal.Unanswered, age: 0, head: 1, live: "1", want: true},
 	} {
-		open := journal.OpenChange{
-			Key: segmentKey, Value: plans.SetTo("2"), Expected: []plans.OwnValue{plans.SetTo("1"), plans.SetTo("2")},
-			Sent: []journal.Sent{{At: time.Time{}.Add(-test.age), Outcome: test.outcome}},
-		}
-		cursor := journal.Cursor{Commit: withSegment(2), Open: []journal.OpenChange{open}}
-		_, got := mergeOf(t, withSegment(test.head), cursor, cluster(test.live)).LateWrite(journal.Empty())
-		expectEqual(t, name, got, test.want)
+		t.Run(name, func(t *testing.T) {
+			open := journal.OpenChange{
+				Key: segmentKey, Value: plans.SetTo("2"), Expected: []plans.OwnValue{plans.SetTo("1"), plans.SetTo("2")},
+				Sent: []journal.Sent{{At: time.Time{}.Add(-test.age), Outcome: test.outcome}},
+			}
+			cursor := journal.Cursor{Commit: withSegment(2), Open: []journal.OpenChange{open}}
+			_, got := mergeOf(t, withSegment(test.head), cursor, cluster(test.live)).LateWrite(journal.Empty())
+			assert.Equal(t, test.want, got)
+		})
 	}
 }
 
 func TestARevertWaitsForTheMovesAndCordonsOfTheLastJob(t *testing.T) {
 	const drain = `broker "1" { drain = true }`
 	live := sandbox.Empty(3, 1)
-	list := []state.BrokerID{1, 2}
-	live.Topics = cluster("").Topics
-	live.Topics[0].Partitions[0] = state.Partition{Replicas: list, ISR: list, Leader: 1, Size: state.KnownSize(1)}
+	live.Topics = []state.Topic{given.SizedTopic("a", 1, given.On(1, 2))}
 	for i := range live.Brokers {
 		live.Brokers[i].Config = map[string]state.ConfigValue{state.CordonConfig: {Source: state.SourceDefault}}
 	}
 	d := decide(t, "", drain, live, plannerFor(live, planner.Options{}))
 	encoded, err := journal.EncodePlan(d.Plan)
-	if err != nil || d.Plan.Steps[0].Kind != plans.Cordon {
-		t.Fatalf("got %+v and %v, want a cordon first", d.Plan.Steps, err)
-	}
-	for _, request := range []journal.Request{journal.StepRequest(&d.Plan.Steps[0]), journal.MoveRequest(plans.Reassign, "a", 0)} {
-		recorded := journal.Empty()
-		recorded.Begin = &journal.Begin{Plan: encoded}
-		waits := func(head string) bool {
-			_, found := mergeOf(t, head, d.Cursor, live).LateWrite(recorded)
-			return found
-		}
-		expectEqual(t, "before the request", waits(""), false)
-		recorded.Outcomes[request] = journal.Accepted
-		expectEqual(t, "a revert after "+string(request.Op), waits(""), true)
-		expectEqual(t, "another merge", waits(drain+"\n"), false)
+	require.NoError(t, err)
+	require.Equal(t, plans.Cordon, d.Plan.Steps[0].Kind, "want a cordon first")
+	for _, request := range []journal.Request{
+		journal.StepRequest(&d.Plan.Steps[0]), journal.MoveRequest(plans.Reassign, "a", 0),
+	} {
+		t.Run(string(request.Op), func(t *testing.T) {
+			recorded := journal.Empty()
+			recorded.Begin = &journal.Begin{Plan: encoded}
+			waits := func(head string) bool {
+				_, found := mergeOf(t, head, d.Cursor, live).LateWrite(recorded)
+				return found
+			}
+			assert.False(t, waits(""), "before the request")
+			recorded.Outcomes[request] = journal.Accepted
+			assert.True(t, waits(""), "a revert after the request")
+			assert.False(t, waits(drain+"\n"), "another merge")
+		})
 	}
 }
 
 func TestACordonMustShowInTheLogDirsAndInTheConfig(t *testing.T) {
 	for value, want := range map[string]bool{"": false, "/a": false, "/a, /b": true, "*": true} {
-		b := &state.Broker{Cordoned: true, LogDirs: []state.LogDir{{Path: "/a"}, {Path: "/b"}}}
-		b.Config = map[string]state.ConfigValue{state.CordonConfig: {Value: value}}
-		expectEqual(t, value, showsCordon(b, true), want)
+		t.Run(value, func(t *testing.T) {
+			b := &state.Broker{Cordoned: true, LogDirs: []state.LogDir{{Path: "/a"}, {Path: "/b"}}}
+			b.Config = map[string]state.ConfigValue{state.CordonConfig: {Value: value}}
+			assert.Equal(t, want, showsCordon(b, true))
+		})
 	}
 }

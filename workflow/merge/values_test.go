@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
@@ -21,7 +23,13 @@ var (
 
 const (
 	absentApp = "absent_principal \"User:app\" {}\n"
-	denyApp   = "principal \"User:app\" {\n deny {\n resources = [\"topic:t1\"]\n operations = [\"Write\"]\n }\n}\n"
+	denyApp   = `principal "User:app" {
+		deny {
+			resources = ["topic:t1"]
+			operations = ["Write"]
+		}
+	}
+	`
 )
 
 // withQuota returns HCL that limits the producers of User:app to a number of MB/s.
@@ -31,7 +39,11 @@ func withQuota(rate int) string {
 
 // withDefaults returns a broker_defaults block with the entries of a config map, and further attributes.
 func withDefaults(entries string, attributes ...string) string {
-	return "broker_defaults {\n config = { " + entries + " }\n" + strings.Join(attributes, "\n") + "\n}\n"
+	return `broker_defaults {
+		config = { ` + entries + ` }
+		` + strings.Join(attributes, "\n") + `
+	}
+	`
 }
 
 // clusterWithValues returns a snapshot in which one entity has the given values, and no other has any.
@@ -59,50 +71,103 @@ func TestTheVerdictOfAPlainValue(t *testing.T) {
 		live       *state.Snapshot
 		want       string
 	}{
-		"it is new":                    {"", withQuota(2), quotas(state.ValueSet{}), written},
-		"a new block keeps it":         {"", withQuota(2), clusterWithQuota(3), `Conflict: quota "User:app": producer_byte_rate: it is already set to 3.0 MB/s.`},
-		"it is as expected":            {withQuota(1), withQuota(2), clusterWithQuota(1), written},
-		"it is the target":             {withQuota(1), withQuota(2), clusterWithQuota(2), ""},
-		"it was changed by hand":       {withQuota(1), withQuota(2), clusterWithQuota(3), conflict},
-		"it was removed by hand":       {withQuota(1), withQuota(2), quotas(state.ValueSet{}), "Conflict: " + name + "it is unset, not 1.0 MB/s as expected."},
-		"it is new, but set by hand":   {empty, withQuota(2), clusterWithQuota(3), "Conflict: " + name + "it is 3.0 MB/s, not unset as expected."},
-		"it is removed from its block": {withQuota(1), empty, clusterWithQuota(1), written},
-		"it is removed with its block": {withQuota(1), "", clusterWithQuota(1), written},
-		"it is removed already":        {withQuota(1), "", quotas(state.ValueSet{}), ""},
+		"it is new": {head: withQuota(2), live: quotas(state.ValueSet{}), want: written},
+		"a new block keeps it": {
+			head: withQuota(2),
+			live: clusterWithQuota(3),
+			want: `Conflict: quota "User:app": producer_byte_rate: it is already set to 3.0 MB/s.`,
+		},
+		"it is as expected":      {base: withQuota(1), head: withQuota(2), live: clusterWithQuota(1), want: written},
+		"it is the target":       {base: withQuota(1), head: withQuota(2), live: clusterWithQuota(2), want: ""},
+		"it was changed by hand": {base: withQuota(1), head: withQuota(2), live: clusterWithQuota(3), want: conflict},
+		"it was removed by hand": {
+			base: withQuota(1),
+			head: withQuota(2),
+			live: quotas(state.ValueSet{}),
+			want: "Conflict: " + name + "it is unset, not 1.0 MB/s as expected.",
+		},
+		"it is new, but set by hand": {
+			base: empty,
+			head: withQuota(2),
+			live: clusterWithQuota(3),
+			want: "Conflict: " + name + "it is 3.0 MB/s, not unset as expected.",
+		},
+		"it is removed from its block": {base: withQuota(1), head: empty, live: clusterWithQuota(1), want: written},
+		"it is removed with its block": {base: withQuota(1), live: clusterWithQuota(1), want: written},
+		"it is removed already":        {base: withQuota(1), live: quotas(state.ValueSet{}), want: ""},
 		"its block is removed after a change by hand": {
-			withQuota(1), "", clusterWithQuota(3), conflict + " It stays, and is no longer managed. To overwrite it, first declare its block again, empty.",
+			base: withQuota(1),
+			live: clusterWithQuota(3),
+			want: conflict + " It stays, and is no longer managed. To overwrite it, first declare its block again, empty.",
 		},
 		"it is spelled differently": {
-			`quota "User:app" { request_percentage = 10 }`, `quota "User:app" { request_percentage = 20 }`,
-			clusterWithValues(appQuota, map[string]string{"request_percentage": "20.0"}), "",
+			base: `quota "User:app" { request_percentage = 10 }`,
+			head: `quota "User:app" { request_percentage = 20 }`,
+			live: clusterWithValues(appQuota, map[string]string{"request_percentage": "20.0"}),
+			want: "",
 		},
-		"quotas were not read":         {"", withQuota(2), cluster(""), "Pending: " + name + "the quotas cannot be read."},
-		"a removal waits for them":     {withQuota(1), "", quotas(state.ValueSet{Unreadable: "denied"}), "Pending: " + name + "the quotas cannot be read."},
-		"so it does without a read":    {withQuota(1), "", cluster(""), "Pending: " + name + "the quotas cannot be read."},
-		"quotas are not offered":       {"", withQuota(2), quotas(state.ValueSet{NotOffered: true}), "Pending: " + name + "the cluster does not offer quotas."},
-		"then a removal is done":       {withQuota(1), "", quotas(state.ValueSet{NotOffered: true}), ""},
-		"a default of topics is reset": {withDefaults(retention), withDefaults(""), defaults, "broker_defaults value log.retention.ms"},
-		"another default stays":        {withDefaults(threads), withDefaults(""), defaults, ""},
-		"defaults outlive their block": {withDefaults(retention), "", defaults, ""},
-		"consent writes nothing":       {withDefaults(retention), withDefaults(retention, "allow_data_loss = true"), defaults, ""},
+		"quotas were not read": {
+			head: withQuota(2), live: cluster(""), want: "Pending: " + name + "the quotas cannot be read.",
+		},
+		"a removal waits for them": {
+			base: withQuota(1),
+			live: quotas(state.ValueSet{Unreadable: "denied"}),
+			want: "Pending: " + name + "the quotas cannot be read.",
+		},
+		"so it does without a read": {
+			base: withQuota(1), live: cluster(""), want: "Pending: " + name + "the quotas cannot be read.",
+		},
+		"quotas are not offered": {
+			head: withQuota(2),
+			live: quotas(state.ValueSet{NotOffered: true}),
+			want: "Pending: " + name + "the cluster does not offer quotas.",
+		},
+		"then a removal is done": {base: withQuota(1), live: quotas(state.ValueSet{NotOffered: true}), want: ""},
+		"a default of topics is reset": {
+			base: withDefaults(retention),
+			head: withDefaults(""),
+			live: defaults,
+			want: "broker_defaults value log.retention.ms",
+		},
+		"another default stays":        {base: withDefaults(threads), head: withDefaults(""), live: defaults, want: ""},
+		"defaults outlive their block": {base: withDefaults(retention), live: defaults, want: ""},
+		"consent writes nothing": {
+			base: withDefaults(retention), head: withDefaults(retention, "allow_data_loss = true"), live: defaults, want: "",
+		},
 	} {
-		expectEqual(t, name, outcome(decide(t, test.base, test.head, test.live, acceptAll)), test.want)
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, test.want, outcome(decide(t, test.base, test.head, test.live, acceptAll)))
+		})
 	}
 }
 
 func TestARemovedQuotaIsPlannedAsAnEmptyBlock(t *testing.T) {
-	for head, want := range map[string]int{"": 0, withQuota(2): 1} {
-		decide(t, withQuota(1), head, clusterWithQuota(1), func(d *config.Desired, scope plans.Scope) *plans.Plan {
-			expectEqual(t, head, lists.Map(d.Values, func(b config.ValueBlock) int { return len(b.Values) }), []int{want})
-			return acceptAll(d, scope)
+	for name, c := range map[string]struct {
+		head string
+		want int
+	}{
+		"removed": {"", 0},
+		"changed": {withQuota(2), 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			decide(t, withQuota(1), c.head, clusterWithQuota(1), func(d *config.Desired, scope plans.Scope) *plans.Plan {
+				assert.Equal(t, []int{c.want}, lists.Map(d.Values, func(b config.ValueBlock) int { return len(b.Values) }))
+				return acceptAll(d, scope)
+			})
 		})
 	}
 }
 
 func TestTheValuesOfABlockChangeTogetherOrNotAtAll(t *testing.T) {
-	const head = "quota \"User:app\" {\n producer_byte_rate = \"1MB/s\"\n consumer_byte_rate = \"1MB/s\"\n}\n"
-	d := decide(t, "", head+`quota "User:other" { request_percentage = 5 }`, clusterWithQuota(2), plannerRefusing("", "consumer"))
-	expectEqual(t, "the keys", formatKeys(d.Plan.Scope.Keys), "quota.User:other value request_percentage")
+	const head = `
+		quota "User:app" {
+			producer_byte_rate = "1MB/s"
+			consumer_byte_rate = "1MB/s"
+		}
+	`
+	d := decide(t, "", head+`quota "User:other" { request_percentage = 5 }`, clusterWithQuota(2),
+		plannerRefusing("", "consumer"))
+	assert.Equal(t, "quota.User:other value request_percentage", formatKeys(d.Plan.Scope.Keys))
 }
 
 func TestADefaultThatDeletesRecordsWaitsForConsent(t *testing.T) {
@@ -110,26 +175,44 @@ func TestADefaultThatDeletesRecordsWaitsForConsent(t *testing.T) {
 		true:  "broker_defaults value log.retention.ms",
 		false: `Pending: broker_defaults: log.retention.ms: it deletes records, and its block does not have allow_data_loss = { "log.retention.ms" = null }.`,
 	} {
-		d := decide(t, "", withDefaults(`"log.retention.ms" = "1d"`), clusterWithValues(brokerDefaults, nil), func(_ *config.Desired, scope plans.Scope) *plans.Plan {
-			change := plans.ValueChange{Entity: brokerDefaults, AllowDataLoss: consent, Values: []plans.ValueEdit{{StepConfig: plans.StepConfig{Name: "log.retention.ms"}, Losses: []plans.InheritedLoss{{}}}}}
-			return &plans.Plan{Scope: scope, Values: slices.Repeat([]plans.ValueChange{change}, len(scope.Keys))}
+		t.Run(fmt.Sprintf("consent=%v", consent), func(t *testing.T) {
+			d := decide(t, "", withDefaults(`"log.retention.ms" = "1d"`), clusterWithValues(brokerDefaults, nil),
+				func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+					change := plans.ValueChange{
+						Entity:        brokerDefaults,
+						AllowDataLoss: consent,
+						Values: []plans.ValueEdit{
+							{StepConfig: plans.StepConfig{Name: "log.retention.ms"}, Losses: []plans.InheritedLoss{{}}},
+						},
+					}
+					return &plans.Plan{Scope: scope, Values: slices.Repeat([]plans.ValueChange{change}, len(scope.Keys))}
+				})
+			assert.Equal(t, want, outcome(d))
 		})
-		expectEqual(t, "the outcome", outcome(d), want)
 	}
 }
 
 func TestAValueThatThisVersionDoesNotKnowIsNotWritten(t *testing.T) {
 	unknown := journal.OpenChange{Key: plans.ValueKey(appQuota, "future_rate"), Expected: []plans.OwnValue{`"1"`}}
 	live := clusterWithValues(appQuota, map[string]string{"future_rate": "1"})
-	expectEqual(t, "open", decide(t, "", "", live, acceptAll, unknown).Cursor.Open, nil)
+	assert.Nil(t, decide(t, "", "", live, acceptAll, unknown).Cursor.Open)
 }
 
 func TestAnAbsentPrincipalWaitsOnlyForTheACLsToBeRead(t *testing.T) {
 	const waits = `Pending: principal "User:app": the ACLs cannot be read.`
-	for access, want := range map[*state.Access]string{{Authorizer: true}: "principal.User:app absent", nil: waits, {Unreadable: "denied"}: waits} {
-		live := &state.Snapshot{Access: access}
-		expectEqual(t, "added", outcome(decide(t, "", absentApp, live, acceptAll)), want)
-		expectEqual(t, "removed", outcome(decide(t, absentApp, "", live, acceptAll)), "")
+	for name, c := range map[string]struct {
+		access *state.Access
+		want   string
+	}{
+		"read":     {&state.Access{Authorizer: true}, "principal.User:app absent"},
+		"not read": {nil, waits},
+		"denied":   {&state.Access{Unreadable: "denied"}, waits},
+	} {
+		t.Run(name, func(t *testing.T) {
+			live := &state.Snapshot{Access: c.access}
+			assert.Equal(t, c.want, outcome(decide(t, "", absentApp, live, acceptAll)), "added")
+			assert.Empty(t, outcome(decide(t, absentApp, "", live, acceptAll)), "removed")
+		})
 	}
 }
 
@@ -145,11 +228,16 @@ func TestAnAbsentPrincipalLosesItsGrantsButNoDenial(t *testing.T) {
 		"its team's folder breaks":        {[]string{"---\n" + reads, absentApp + "---\n{"}, revoked},
 		"its block in that folder breaks": {[]string{"---\n" + reads, absentApp + "---\n" + wrong}, revoked},
 		"its top block has errors":        {[]string{reads, absentApp + wrong}, revoked},
-		"a DENY is added beside an error": {[]string{absentApp + "---\n", absentApp + denyApp + "---\n{"}, "app DENY Write t1"},
+		"a DENY is added beside an error": {
+			[]string{absentApp + "---\n", absentApp + denyApp + "---\n{"},
+			"app DENY Write t1",
+		},
 	} {
-		written, waiting := decideOver(t, acceptAll, test.commits...)
-		expectEqual(t, name+": written", written, test.want)
-		expectEqual(t, name+": waiting", waiting, "")
+		t.Run(name, func(t *testing.T) {
+			written, waiting := decideOver(t, acceptAll, test.commits...)
+			assert.Equal(t, test.want, written, "written")
+			assert.Empty(t, waiting, "waiting")
+		})
 	}
 }
 
@@ -165,41 +253,114 @@ func TestAReviewShowsWhatADefaultDeletes(t *testing.T) {
 		want           string
 		planned, fails bool
 	}{
-		"a shorter retention":      {withDefaults(days(7)), withDefaults(days(1)), 7, "log.retention.ms: " + day, true, true},
-		"with consent":             {withDefaults(days(7)), withDefaults(days(1), consent), 7, "log.retention.ms: " + day + "; allow_data_loss: ", true, false},
-		"a longer one":             {withDefaults(days(1)), withDefaults(days(7)), 1, "log.retention.ms: ", true, false},
-		"the snapshot is too old":  {withDefaults(days(7)), withDefaults(days(1)), 1, "log.retention.ms: " + day, false, true},
-		"it was raised by hand":    {withDefaults(days(1)), withDefaults(days(2)), 7, "log.retention.ms: ", false, false},
-		"a new block":              {"", withDefaults(days(1)), 7, "log.retention.ms: ", false, true},
-		"a new, longer one":        {"", withDefaults(days(7)), 1, "log.retention.ms: ", true, false},
-		"a removed block":          {withDefaults(days(7)), "", 7, "log.retention.ms: ", false, false},
-		"a reset":                  {withDefaults(days(7)), withDefaults(""), 7, `log.retention.ms: an unknown number of records in topic "a"`, true, true},
-		"consent to a pending one": {withDefaults(days(1)), withDefaults(days(1), consent), 7, "allow_data_loss: " + day, false, false},
-		"consent to none":          {withDefaults(days(7)), withDefaults(days(7), consent), 7, "allow_data_loss: ", false, false},
-		"consent beside a harmless pending one": {
-			withDefaults(days(1) + `, "num.io.threads" = 8`), withDefaults(days(1)+`, "num.io.threads" = 8`, consent), 7, "allow_data_loss: " + day, false, false,
+		"a shorter retention": {
+			base:     withDefaults(days(7)),
+			head:     withDefaults(days(1)),
+			liveDays: 7,
+			want:     "log.retention.ms: " + day,
+			planned:  true,
+			fails:    true,
 		},
-		"consent is withdrawn": {withDefaults(days(1), consent), withDefaults(days(1)), 7, "allow_data_loss: ", false, false},
+		"with consent": {
+			base:     withDefaults(days(7)),
+			head:     withDefaults(days(1), consent),
+			liveDays: 7,
+			want:     "log.retention.ms: " + day + "; allow_data_loss: ",
+			planned:  true,
+			fails:    false,
+		},
+		"a longer one": {
+			base:     withDefaults(days(1)),
+			head:     withDefaults(days(7)),
+			liveDays: 1,
+			want:     "log.retention.ms: ",
+			planned:  true,
+			fails:    false,
+		},
+		"the snapshot is too old": {
+			base: withDefaults(days(7)), head: withDefaults(days(1)), liveDays: 1, want: "log.retention.ms: " + day, fails: true,
+		},
+		"it was raised by hand": {
+			base: withDefaults(days(1)), head: withDefaults(days(2)), liveDays: 7, want: "log.retention.ms: ", fails: false,
+		},
+		"a new block": {head: withDefaults(days(1)), liveDays: 7, want: "log.retention.ms: ", fails: true},
+		"a new, longer one": {
+			head: withDefaults(days(7)), liveDays: 1, want: "log.retention.ms: ", planned: true, fails: false,
+		},
+		"a removed block": {base: withDefaults(days(7)), liveDays: 7, want: "log.retention.ms: ", fails: false},
+		"a reset": {
+			base:     withDefaults(days(7)),
+			head:     withDefaults(""),
+			liveDays: 7,
+			want:     `log.retention.ms: an unknown number of records in topic "a"`,
+			planned:  true,
+			fails:    true,
+		},
+		"consent to a pending one": {
+			base:     withDefaults(days(1)),
+			head:     withDefaults(days(1), consent),
+			liveDays: 7,
+			want:     "allow_data_loss: " + day,
+			fails:    false,
+		},
+		"consent to none": {
+			base:     withDefaults(days(7)),
+			head:     withDefaults(days(7), consent),
+			liveDays: 7,
+			want:     "allow_data_loss: ",
+			fails:    false,
+		},
+		"consent beside a harmless pending one": {
+			base:     withDefaults(days(1) + `, "num.io.threads" = 8`),
+			head:     withDefaults(days(1)+`, "num.io.threads" = 8`, consent),
+			liveDays: 7,
+			want:     "allow_data_loss: " + day,
+			fails:    false,
+		},
+		"consent is withdrawn": {
+			base:     withDefaults(days(1), consent),
+			head:     withDefaults(days(1)),
+			liveDays: 7,
+			want:     "allow_data_loss: ",
+			fails:    false,
+		},
 		"a harmless key beside a pending loss": {
-			withDefaults(days(1)), withDefaults(days(1) + `, "num.io.threads" = 8`), 7, "num.io.threads: ", true, false,
+			base:     withDefaults(days(1)),
+			head:     withDefaults(days(1) + `, "num.io.threads" = 8`),
+			liveDays: 7,
+			want:     "num.io.threads: ",
+			planned:  true,
+			fails:    false,
 		},
 		"a harmless key beside a new loss": {
-			withDefaults(days(7)), withDefaults(days(1) + `, "num.io.threads" = 8`), 7, "log.retention.ms: " + day + "; num.io.threads: ", true, true,
+			base:     withDefaults(days(7)),
+			head:     withDefaults(days(1) + `, "num.io.threads" = 8`),
+			liveDays: 7,
+			want:     "log.retention.ms: " + day + "; num.io.threads: ",
+			planned:  true,
+			fails:    true,
 		},
 		"a harmless key that conflicts": {
-			withDefaults(days(7) + `, "num.io.threads" = 4`), withDefaults(days(7) + `, "num.io.threads" = 8`), 7, "num.io.threads: ", true, false,
+			base:     withDefaults(days(7) + `, "num.io.threads" = 4`),
+			head:     withDefaults(days(7) + `, "num.io.threads" = 8`),
+			liveDays: 7,
+			want:     "num.io.threads: ",
+			planned:  true,
+			fails:    false,
 		},
 	} {
-		retention := fmt.Sprint(test.liveDays * 86_400_000)
-		live := clusterWithValues(brokerDefaults, map[string]string{"log.retention.ms": retention})
-		live.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: retention, Source: state.SourceCluster}
-		live.Topics[0].Config[state.CleanupPolicy] = state.ConfigValue{Value: "delete", Source: state.SourceDefault}
-		p := review(t, test.base, test.head, live)
-		listed := lists.Map(p.Review.Keys, func(k plans.KeyChange) string { return k.Item + ": " + k.Loss })
-		expectEqual(t, name, strings.Join(listed, "; "), test.want)
-		expectEqual(t, name+": planned", len(p.Scope.Keys) > 0, test.planned)
-		isLoss := func(d diag.Diagnostic) bool { return d.Code == "data_loss" && d.Address == "broker_defaults" }
-		expectEqual(t, name+": fails", slices.ContainsFunc(p.Diagnostics, isLoss), test.fails)
+		t.Run(name, func(t *testing.T) {
+			retention := fmt.Sprint(test.liveDays * 86_400_000)
+			live := clusterWithValues(brokerDefaults, map[string]string{"log.retention.ms": retention})
+			live.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: retention, Source: state.SourceCluster}
+			live.Topics[0].Config[state.CleanupPolicy] = state.ConfigValue{Value: "delete", Source: state.SourceDefault}
+			p := review(t, test.base, test.head, live)
+			listed := lists.Map(p.Review.Keys, func(k plans.KeyChange) string { return k.Item + ": " + k.Loss })
+			assert.Equal(t, test.want, strings.Join(listed, "; "))
+			assert.Equal(t, test.planned, len(p.Scope.Keys) > 0, "planned")
+			isLoss := func(d diag.Diagnostic) bool { return d.Code == "data_loss" && d.Address == "broker_defaults" }
+			assert.Equal(t, test.fails, slices.ContainsFunc(p.Diagnostics, isLoss), "fails")
+		})
 	}
 }
 
@@ -221,52 +382,55 @@ func TestAReviewShowsWhatEachAllowedDefaultDeletesInLaterTopics(t *testing.T) {
 			withDefaults(day), withDefaults(day, "allow_data_loss = {"+week+"}"), false,
 		},
 	} {
-		live := clusterWithValues(brokerDefaults, map[string]string{
-			"log.retention.ms": "604800000", "log.retention.bytes": "2000000000",
+		t.Run(name, func(t *testing.T) {
+			live := clusterWithValues(brokerDefaults, map[string]string{
+				"log.retention.ms": "604800000", "log.retention.bytes": "2000000000",
+			})
+			configs := live.Topics[0].Config // The topic inherits only the limit of its size.
+			configs[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
+			configs["retention.bytes"] = state.ConfigValue{Value: "2000000000", Source: state.SourceCluster}
+			configs[state.CleanupPolicy] = state.ConfigValue{Value: "delete", Source: state.SourceDefault}
+			keys := review(t, test.base, test.head, live).Review.Keys
+			losses := lists.Map(keys, func(k plans.KeyChange) string { return k.Loss })
+			assert.Equal(t, test.isShown, slices.Contains(losses, loss), "%q", losses)
 		})
-		configs := live.Topics[0].Config // The topic inherits only the limit of its size.
-		configs[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
-		configs["retention.bytes"] = state.ConfigValue{Value: "2000000000", Source: state.SourceCluster}
-		configs[state.CleanupPolicy] = state.ConfigValue{Value: "delete", Source: state.SourceDefault}
-		keys := review(t, test.base, test.head, live).Review.Keys
-		losses := lists.Map(keys, func(k plans.KeyChange) string { return k.Loss })
-		if slices.Contains(losses, loss) != test.isShown {
-			t.Errorf("%s: got the losses %q, want %q among them: %t", name, losses, loss, test.isShown)
-		}
 	}
 }
 
 func TestAReviewShowsThatAQuotaGoesWithItsBlock(t *testing.T) {
 	p := review(t, withQuota(1), "", cluster(""))
 	key := plans.ValueKey(appQuota, "producer_byte_rate")
-	expectEqual(t, "listed", p.Review.Keys, []plans.KeyChange{{Key: key, Before: "1.0 MB/s", After: "unset"}})
-	expectEqual(t, "planned", p.Scope.Keys, []plans.Key{key})
+	assert.Equal(t, []plans.KeyChange{{Key: key, Before: "1.0 MB/s", After: "unset"}}, p.Review.Keys, "listed")
+	assert.Equal(t, []plans.Key{key}, p.Scope.Keys, "planned")
 }
 
 func TestAReviewPlansADefaultRetentionThatCannotBeRead(t *testing.T) {
 	p := review(t, withDefaults(`"log.retention.ms" = "1d"`), withDefaults(`"log.retention.ms" = "7d"`), cluster(""))
-	expectEqual(t, "planned", formatKeys(p.Scope.Keys), "broker_defaults value log.retention.ms")
+	assert.Equal(t, "broker_defaults value log.retention.ms", formatKeys(p.Scope.Keys), "planned")
 }
 
 func TestAReviewShowsWithdrawnConsent(t *testing.T) {
 	pr := pullRequest(t, withDefaults("", "allow_data_loss = true"), withDefaults(""), cluster(""))
-	expectEqual(t, "listed", lists.Map(pr.Review(acceptAll).Review.Keys, func(k plans.KeyChange) string { return k.Item }), []string{allowDataLoss})
+	assert.Equal(t, []string{allowDataLoss},
+		lists.Map(pr.Review(acceptAll).Review.Keys, func(k plans.KeyChange) string { return k.Item }), "listed")
 }
 
 func TestThePlannerFindsARemovedQuotaAmongOthers(t *testing.T) {
 	const other = `quota "User:other" { request_percentage = 5 }`
 	decide(t, withQuota(1)+other, other, clusterWithQuota(1), func(d *config.Desired, scope plans.Scope) *plans.Plan {
-		expectEqual(t, "the block", d.ValueBlock(appQuota), &config.ValueBlock{Entity: appQuota})
+		assert.Equal(t, &config.ValueBlock{Entity: appQuota}, d.ValueBlock(appQuota))
 		return acceptAll(d, scope)
 	})
 }
 
 func TestANewDefaultIsComparedWithTheLiveOneForATopicWithUnknownConfigs(t *testing.T) {
 	for retention, loses := range map[string]bool{"1d": true, "7d": false} {
-		live := clusterWithValues(brokerDefaults, map[string]string{"log.retention.ms": "604800000"})
-		live.Topics[0].Config = nil
-		p := review(t, "", withDefaults(`"log.retention.ms" = "`+retention+`"`), live)
-		expectEqual(t, retention, p.Errored, loses)
+		t.Run(retention, func(t *testing.T) {
+			live := clusterWithValues(brokerDefaults, map[string]string{"log.retention.ms": "604800000"})
+			live.Topics[0].Config = nil
+			p := review(t, "", withDefaults(`"log.retention.ms" = "`+retention+`"`), live)
+			assert.Equal(t, loses, p.Errored)
+		})
 	}
 }
 
@@ -281,9 +445,11 @@ func TestAnAbsentPrincipalCanKeepQuotasThatAreUnreadable(t *testing.T) {
 		"a service denies them": {quotas: state.ValueSet{Unreadable: "no", Denied: true}, hosted: true},
 		"they are not offered":  {quotas: state.ValueSet{Unreadable: "no", NotOffered: true}},
 	} {
-		v := versionOf(t, `absent_principal "User:app" {}`, config.Part{})
-		v.Desired.Cluster.Hosted = test.hosted
-		live := &state.Snapshot{Access: &state.Access{}, Values: map[string]*state.ValueSet{"quota": &test.quotas}}
-		expectEqual(t, name, keepsAccess(plans.AbsentKey("User:app"), declare(Versions{v}), nil, live), test.keeps)
+		t.Run(name, func(t *testing.T) {
+			v := versionOf(t, `absent_principal "User:app" {}`, config.Part{})
+			v.Desired.Cluster.Hosted = test.hosted
+			live := &state.Snapshot{Access: &state.Access{}, Values: map[string]*state.ValueSet{"quota": &test.quotas}}
+			assert.Equal(t, test.keeps, keepsAccess(plans.AbsentKey("User:app"), declare(Versions{v}), nil, live))
+		})
 	}
 }

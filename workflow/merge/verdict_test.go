@@ -3,6 +3,8 @@ package merge
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/apply"
 	"ballast/apply/event"
 	"ballast/apply/journal"
@@ -32,25 +34,59 @@ func TestWhichUnfinishedRunsPass(t *testing.T) {
 		run           apply.Result
 		isRetry, want bool
 	}{
-		"an earlier drain waits":        {open{config, drain}, open{drain}, apply.Result{Deferred: moveOfA}, false, true},
-		"an earlier drain fails":        {open{config, drain}, open{drain}, apply.Result{Failed: moveOfA}, false, true},
-		"an earlier drain is undone":    {open{config, drain}, open{drain}, undoneBy(drain), false, true},
-		"a move by hand is stuck":       {open{config}, nil, apply.Result{InFlight: make([]state.OngoingReassignment, 1)}, false, true},
-		"its own change waits, too":     {open{config, drain}, open{config, drain}, apply.Result{}, false, false},
-		"its own change is undone":      {open{config, drain}, open{drain}, undoneBy(config), false, false},
-		"its own election is left":      {open{factor, drain}, open{drain}, apply.Result{Left: moveOfA}, false, false},
-		"its own throttle is left":      {open{factor, drain}, open{drain}, apply.Result{Throttles: make([]event.ThrottleChange, 1)}, false, false},
-		"harmful copies continue":       {open{config, drain}, open{drain}, apply.Result{GaveUpCopies: true, InFlight: make([]state.OngoingReassignment, 1)}, false, false},
-		"it has no earlier work":        {open{config}, nil, apply.Result{}, false, false},
-		"it has lost the journal":       {open{config, drain}, open{drain}, apply.Result{JournalLost: true}, false, false},
-		"hourly, the drain waits":       {open{drain}, open{drain}, apply.Result{OnlyPostponed: true}, true, false},
-		"hourly, in a pause":            {open{drain}, open{drain}, paused(event.PauseGate), true, true},
-		"hourly, stopped by a pause":    {open{drain}, open{drain}, apply.Result{StoppedBy: "pause"}, true, true},
-		"hourly, not only in the pause": {open{drain}, open{drain}, paused(event.PauseGate, "min_isr"), true, false},
+		"an earlier drain waits": {
+			before: open{config, drain}, after: open{drain}, run: apply.Result{Deferred: moveOfA}, want: true,
+		},
+		"an earlier drain fails": {
+			before: open{config, drain}, after: open{drain}, run: apply.Result{Failed: moveOfA}, want: true,
+		},
+		"an earlier drain is undone": {before: open{config, drain}, after: open{drain}, run: undoneBy(drain), want: true},
+		"a move by hand is stuck": {
+			before: open{config}, run: apply.Result{InFlight: make([]state.OngoingReassignment, 1)}, want: true,
+		},
+		"its own change waits, too": {
+			before: open{config, drain}, after: open{config, drain}, run: apply.Result{}, want: false,
+		},
+		"its own change is undone": {
+			before: open{config, drain}, after: open{drain}, run: undoneBy(config), want: false,
+		},
+		"its own election is left": {
+			before: open{factor, drain}, after: open{drain}, run: apply.Result{Left: moveOfA}, want: false,
+		},
+		"its own throttle is left": {
+			before: open{factor, drain},
+			after:  open{drain},
+			run:    apply.Result{Throttles: make([]event.ThrottleChange, 1)},
+			want:   false,
+		},
+		"harmful copies continue": {
+			before: open{config, drain},
+			after:  open{drain},
+			run:    apply.Result{GaveUpCopies: true, InFlight: make([]state.OngoingReassignment, 1)},
+			want:   false,
+		},
+		"it has no earlier work": {before: open{config}, run: apply.Result{}, want: false},
+		"it has lost the journal": {
+			before: open{config, drain}, after: open{drain}, run: apply.Result{JournalLost: true}, want: false,
+		},
+		"hourly, the drain waits": {
+			before: open{drain}, after: open{drain}, run: apply.Result{OnlyPostponed: true}, isRetry: true, want: false,
+		},
+		"hourly, in a pause": {
+			before: open{drain}, after: open{drain}, run: paused(event.PauseGate), isRetry: true, want: true,
+		},
+		"hourly, stopped by a pause": {
+			before: open{drain}, after: open{drain}, run: apply.Result{StoppedBy: "pause"}, isRetry: true, want: true,
+		},
+		"hourly, not only in the pause": {
+			before: open{drain}, after: open{drain}, run: paused(event.PauseGate, "min_isr"), isRetry: true, want: false,
+		},
 	} {
-		d := Decision{Cursor: journal.Cursor{Open: test.before}, isRetry: test.isRetry}
-		d.isNew = map[plans.Key]bool{test.before[0].Key: !test.isRetry}
-		test.run.Exit = apply.ExitStopped
-		expectEqual(t, name, d.Passes(&test.run, journal.Cursor{Open: test.after}), test.want)
+		t.Run(name, func(t *testing.T) {
+			d := Decision{Cursor: journal.Cursor{Open: test.before}, isRetry: test.isRetry}
+			d.isNew = map[plans.Key]bool{test.before[0].Key: !test.isRetry}
+			test.run.Exit = apply.ExitStopped
+			assert.Equal(t, test.want, d.Passes(&test.run, journal.Cursor{Open: test.after}))
+		})
 	}
 }

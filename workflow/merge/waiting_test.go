@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
@@ -46,62 +48,122 @@ func TestNoValueIsWrittenFromAnEarlierCommit(t *testing.T) {
 		commits          []string
 		written, waiting string
 	}{
-		"a deletion":                         {[]string{folder + t1, folder + `absent_topic "t1" {}`, unreadable}, "", "t1 exists"},
-		"one that can be read":               {[]string{folder + t1, folder + `absent_topic "t1" {}`}, "t1 exists", ""},
-		"a config":                           {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable}, "", "t1 config segment.ms"},
-		"only its topic is wrong":            {[]string{folder + t1, with(`"segment.ms" = 1`), with(`"segment.ms" = "x"`)}, "", "t1 config segment.ms"},
-		"after the fix":                      {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable, with(`"segment.ms" = 1`)}, "t1 config segment.ms", ""},
-		"a grant":                            {[]string{folder + t1, folder + t1 + reads, unreadable}, "", "app Read t1"},
-		"a revocation":                       {[]string{folder + t1 + reads, folder + t1, unreadable}, "", "app Read t1"},
-		"only its block is wrong":            {[]string{folder + reads, folder, folder + wrong}, "", "app Read t1"},
-		"a topic that is new":                {[]string{folder, folder + `topic "t2" {}`, unreadable}, "", "t2 exists"},
-		"a team has no veto":                 {[]string{readsAll + folder + t1, unreadable}, "app Read *", ""},
-		"not on its own topics":              {[]string{reads + folder + t1, unreadable}, "app Read t1", ""},
-		"nor by naming it before":            {[]string{reads + folder, reads + folder + wrong + "{", folder + wrong + "{"}, "app Read t1", ""},
-		"a grant of the top":                 {[]string{folder + t1, reads + unreadable}, "app Read t1", ""},
-		"a block that moves":                 {[]string{reads + folder, folder + reads + "{"}, "", "app Read t1"},
-		"one that moves up":                  {[]string{folder + reads, wrong + folder}, "", "app Read t1"},
-		"it was never readable":              {[]string{unreadable, reads + unreadable}, "", "app Read t1"},
-		"what that grant narrows":            {[]string{readsAll + unreadable, reads + unreadable}, "", "app Read *, app Read t1"},
-		"a top block was never readable":     {[]string{wrong + folder, wrong + folder + reads}, "", "app Read t1"},
-		"a team changes its grants":          {[]string{reads + folder, folder + `principal "User:app" { writes = ["t2"] }`}, "app Read t1, app Write t2", ""},
+		"a deletion": {
+			[]string{folder + t1, folder + `absent_topic "t1" {}`, unreadable}, "", "t1 exists",
+		},
+		"one that can be read": {[]string{folder + t1, folder + `absent_topic "t1" {}`}, "t1 exists", ""},
+		"a config": {
+			[]string{folder + t1, with(`"segment.ms" = 1`), unreadable},
+			"",
+			"t1 config segment.ms",
+		},
+		"only its topic is wrong": {
+			[]string{folder + t1, with(`"segment.ms" = 1`), with(`"segment.ms" = "x"`)},
+			"",
+			"t1 config segment.ms",
+		},
+		"after the fix": {
+			[]string{folder + t1, with(`"segment.ms" = 1`), unreadable, with(`"segment.ms" = 1`)},
+			"t1 config segment.ms",
+			"",
+		},
+		"a grant":                 {[]string{folder + t1, folder + t1 + reads, unreadable}, "", "app Read t1"},
+		"a revocation":            {[]string{folder + t1 + reads, folder + t1, unreadable}, "", "app Read t1"},
+		"only its block is wrong": {[]string{folder + reads, folder, folder + wrong}, "", "app Read t1"},
+		"a topic that is new":     {[]string{folder, folder + `topic "t2" {}`, unreadable}, "", "t2 exists"},
+		"a team has no veto":      {[]string{readsAll + folder + t1, unreadable}, "app Read *", ""},
+		"not on its own topics":   {[]string{reads + folder + t1, unreadable}, "app Read t1", ""},
+		"nor by naming it before": {
+			[]string{reads + folder, reads + folder + wrong + "{", folder + wrong + "{"},
+			"app Read t1",
+			"",
+		},
+		"a grant of the top":    {[]string{folder + t1, reads + unreadable}, "app Read t1", ""},
+		"a block that moves":    {[]string{reads + folder, folder + reads + "{"}, "", "app Read t1"},
+		"one that moves up":     {[]string{folder + reads, wrong + folder}, "", "app Read t1"},
+		"it was never readable": {[]string{unreadable, reads + unreadable}, "", "app Read t1"},
+		"what that grant narrows": {
+			[]string{readsAll + unreadable, reads + unreadable}, "", "app Read *, app Read t1",
+		},
+		"a top block was never readable": {[]string{wrong + folder, wrong + folder + reads}, "", "app Read t1"},
+		"a team changes its grants": {
+			[]string{reads + folder, folder + `principal "User:app" { writes = ["t2"] }`},
+			"app Read t1, app Write t2",
+			"",
+		},
 		"the name is in another folder":      {[]string{reads + folder, "# User:app\n" + unreadable}, "app Read t1", ""},
 		"a grant that a broken folder names": {[]string{folder, reads + folder + wrong + "{"}, "app Read t1", ""},
 	} {
-		written, waiting := decideOver(t, acceptAll, test.commits...)
-		expectEqual(t, name+": written", written, test.written)
-		expectEqual(t, name+": waiting", waiting, test.waiting)
+		t.Run(name, func(t *testing.T) {
+			written, waiting := decideOver(t, acceptAll, test.commits...)
+			assert.Equal(t, test.written, written, "written")
+			assert.Equal(t, test.waiting, waiting, "waiting")
+		})
 	}
 }
 
 func TestAGrantStaysIfABrokenFolderMayComputeItsPrincipal(t *testing.T) {
 	const (
-		folder  = "---\n" // begins the folder of team t
-		typo    = "{"
-		reads   = `principal "User:app" { reads = ["t1"] }` + "\n"
-		topics  = "topic \"each\" {\n for_each = [\"t2\"]\n name = each.key\n}\n"
+		folder = "---\n" // begins the folder of team t
+		typo   = "{"
+		reads  = `principal "User:app" { reads = ["t1"] }` + "\n"
+		topics = `
+			topic "each" {
+				for_each = ["t2"]
+				name = each.key
+			}
+		`
 		forEach = "for_each = [\"app\"]\n name = \"User:${each.key}\""
 		local   = `locals { app = format("User:%s", "app") }` + "\n"
 	)
-	block := func(naming string) string { return "principal \"p\" {\n " + naming + "\n reads = [\"t1\"]\n}\n" }
+	block := func(naming string) string {
+		return `
+			principal "p" {
+				` + naming + `
+				reads = ["t1"]
+			}
+		`
+	}
 	wrongBlock := strings.Replace(block(forEach), `["t1"]`, "1", 1)
 	for name, test := range map[string]struct {
 		commits          []string
 		written, waiting string
 	}{
 		"it moves into a for_each": {[]string{reads + folder, folder + block(forEach) + typo}, "", "app Read t1"},
-		"its name is a local":      {[]string{reads + folder, local + folder + block("name = local.app") + typo}, "", "app Read t1"},
-		"only its block is wrong":  {[]string{reads + folder, folder + wrongBlock}, "", "app Read t1"},
-		"the fix lacks the grant":  {[]string{reads + folder, folder + block(forEach) + typo, folder}, "app Read t1", ""},
+		"its name is a local": {
+			[]string{reads + folder, local + folder + block("name = local.app") + typo},
+			"",
+			"app Read t1",
+		},
+		"only its block is wrong": {[]string{reads + folder, folder + wrongBlock}, "", "app Read t1"},
+		"the fix lacks the grant": {[]string{reads + folder, folder + block(forEach) + typo, folder}, "app Read t1", ""},
 
-		"only topics are computed": {[]string{reads + folder, folder + topics + block("") + topics + typo}, "app Read t1", ""},
-		"the name is another":      {[]string{reads + folder, folder + block(`name = "User:other"`) + typo}, "app Read t1", ""},
-		"the folder is unchanged":  {[]string{reads + folder, reads + folder + wrongBlock + typo, folder + wrongBlock + typo}, "app Read t1", ""},
-		"the topic is not its own": {[]string{strings.Replace(reads, "t1", "a", 1) + folder, folder + block(forEach) + typo}, "app Read a", ""},
+		"only topics are computed": {
+			[]string{reads + folder, folder + topics + block("") + topics + typo},
+			"app Read t1",
+			"",
+		},
+		"the name is another": {
+			[]string{reads + folder, folder + block(`name = "User:other"`) + typo},
+			"app Read t1",
+			"",
+		},
+		"the folder is unchanged": {
+			[]string{reads + folder, reads + folder + wrongBlock + typo, folder + wrongBlock + typo},
+			"app Read t1",
+			"",
+		},
+		"the topic is not its own": {
+			[]string{strings.Replace(reads, "t1", "a", 1) + folder, folder + block(forEach) + typo},
+			"app Read a",
+			"",
+		},
 	} {
-		written, waiting := decideOver(t, acceptAll, test.commits...)
-		expectEqual(t, name+": written", written, test.written)
-		expectEqual(t, name+": waiting", waiting, test.waiting)
+		t.Run(name, func(t *testing.T) {
+			written, waiting := decideOver(t, acceptAll, test.commits...)
+			assert.Equal(t, test.written, written, "written")
+			assert.Equal(t, test.waiting, waiting, "waiting")
+		})
 	}
 }
 
@@ -118,14 +180,17 @@ func refusingUser(user string) Planner {
 }
 
 func TestOnlyARevocationThatHasWaitedWaitsForOtherMerges(t *testing.T) {
-	const all, guest, wider = `principal "User:*" { reads = ["a"] }` + "\n", `principal "User:guest" { reads = ["a"] }`, `principal "User:guest" { reads = ["a*"] }`
+	const all, guest, wider = `principal "User:*" { reads = ["a"] }` +
+		"\n", `principal "User:guest" { reads = ["a"] }`, `principal "User:guest" { reads = ["a*"] }`
 	live := cluster("")
 	live.Access.ACLs = load(t, all).Principals[0].ACLs
 	held := decide(t, all, guest, live, refusingUser("guest"))
-	expectEqual(t, "after a correction that fails", formatKeys(decide(t, guest, wider, live, refusingUser("guest"), held.Cursor.Open...).Plan.Scope.Keys), "")
+	assert.Empty(t, formatKeys(decide(t, guest, wider, live, refusingUser("guest"), held.Cursor.Open...).Plan.Scope.Keys),
+		"after a correction that fails")
 
 	planted := decide(t, all, all+guest, live, refusingUser("guest"))
-	expectEqual(t, "after an earlier grant", len(decide(t, all+guest, guest, live, refusingUser("guest"), planted.Cursor.Open...).Plan.Scope.Keys), 1)
+	assert.Len(t, decide(t, all+guest, guest, live, refusingUser("guest"), planted.Cursor.Open...).Plan.Scope.Keys, 1,
+		"after an earlier grant")
 }
 
 func TestAGrantGoesAlthoughOneThatImpliedItNeverCame(t *testing.T) {
@@ -133,8 +198,9 @@ func TestAGrantGoesAlthoughOneThatImpliedItNeverCame(t *testing.T) {
 	live := cluster("")
 	live.Access.ACLs = load(t, reads).Principals[0].ACLs
 	refused := decide(t, reads, owns, live, refusingUser("app"))
-	expectEqual(t, "written", formatKeys(decide(t, owns, "", live, acceptAll, refused.Cursor.Open...).Plan.Scope.Keys), `principal.User:app acl Read on topic "a"`)
-	expectEqual(t, "waiting, if it comes", len(decide(t, reads, owns, live, acceptAll).Notes.With(Pending)), 0)
+	assert.Equal(t, `principal.User:app acl Read on topic "a"`,
+		formatKeys(decide(t, owns, "", live, acceptAll, refused.Cursor.Open...).Plan.Scope.Keys), "written")
+	assert.Empty(t, decide(t, reads, owns, live, acceptAll).Notes.With(Pending), "waiting, if it comes")
 }
 
 func TestARevocationWaitsForWhatMustChangeFirst(t *testing.T) {
@@ -142,7 +208,14 @@ func TestARevocationWaitsForWhatMustChangeFirst(t *testing.T) {
 		return `principal "User:` + principal + `" { reads = ["` + topic + `"] }` + "\n"
 	}
 	denied := func(principal string) string {
-		return `principal "User:` + principal + `" {` + "\n deny {\n resources = [\"topic:a\"]\n operations = [\"Read\"]\n }\n}\n"
+		return `
+			principal "User:` + principal + `" {
+				deny {
+					resources = ["topic:a"]
+					operations = ["Read"]
+				}
+			}
+		`
 	}
 	for name, test := range map[string]struct {
 		base, head string
@@ -162,14 +235,17 @@ func TestARevocationWaitsForWhatMustChangeFirst(t *testing.T) {
 		"a grant, by one that implies it": {reads("guest", "a"), `principal "User:guest" { owns = ["a"] }`, false},
 		"a grant beside another one":      {reads("*", "a") + reads("guest", "a"), "", true},
 	} {
-		refused := "guest"
-		if !strings.Contains(test.base+test.head, refused) {
-			refused = "*"
-		}
-		written, waiting := decideOver(t, refusingUser(refused), test.base, test.head)
-		if (written != "") != test.goes || (!test.goes && !strings.Contains(waiting, ", ")) {
-			t.Errorf("%s: %q is written, and %q waits", name, written, waiting)
-		}
+		t.Run(name, func(t *testing.T) {
+			refused := "guest"
+			if !strings.Contains(test.base+test.head, refused) {
+				refused = "*"
+			}
+			written, waiting := decideOver(t, refusingUser(refused), test.base, test.head)
+			assert.Equal(t, test.goes, written != "", written)
+			if !test.goes {
+				assert.Contains(t, waiting, ", ")
+			}
+		})
 	}
 }
 
@@ -182,33 +258,40 @@ func TestAGrantWaitsForTheDenialThatLimitsIt(t *testing.T) {
     operations = ["All"]
   }
 }`
-	expectEqual(t, "without the DENY", formatKeys(decide(t, team, head, cluster(""), plannerRefusing("", "secret")).Plan.Scope.Keys), "")
-	expectEqual(t, "with it", len(decide(t, team, head, cluster(""), acceptAll).Plan.Scope.Keys), 2)
+	assert.Empty(t, formatKeys(decide(t, team, head, cluster(""), plannerRefusing("", "secret")).Plan.Scope.Keys),
+		"without the DENY")
+	assert.Len(t, decide(t, team, head, cluster(""), acceptAll).Plan.Scope.Keys, 2, "with it")
 }
 
 func TestAHiddenReplicationFactorIsNoConflict(t *testing.T) {
 	live := cluster("")
 	live.NotOffered.Replicas = true
 	d := decide(t, `topic "a" { replication_factor = 3 }`, `topic "a" { replication_factor = 4 }`, live, acceptAll)
-	expectEqual(t, "notes", d.Notes.Lines(), []string{`Pending: topic "a": replication_factor: the cluster does not show the replication factor.`})
+	assert.Equal(t, []string{`Pending: topic "a": replication_factor: the cluster does not show the replication factor.`},
+		d.Notes.Lines())
 }
 
 func TestWithoutAnOldValueOnlyWhatCanBeOverwrittenConflicts(t *testing.T) {
 	const unknown = `Repaired: topic "a": it has errors in all applied commits, so this run only creates its missing topics, and revokes nothing.`
-	expectEqual(t, "it is as declared", outcome(decide(t, brokenTopic, withSegment(2), cluster("2"), acceptAll)), unknown)
-	expectEqual(t, "it differs", len(decide(t, brokenTopic, withSegment(2), cluster("1"), acceptAll).Notes.With(Conflict)), 2)
+	assert.Equal(t, unknown, outcome(decide(t, brokenTopic, withSegment(2), cluster("2"), acceptAll)), "it is as declared")
+	assert.Len(t, decide(t, brokenTopic, withSegment(2), cluster("1"), acceptAll).Notes.With(Conflict), 2, "it differs")
 }
 
 func TestAnAppliedChangeClosesAlthoughItsTopicHasErrorsNow(t *testing.T) {
 	pending := journal.OpenChange{Key: segmentKey, Since: withSegment(1), Expected: []plans.OwnValue{`"1"`}}
 	for live, want := range map[string]int{"1": 1, "2": 0} {
-		expectEqual(t, "pending with "+live, len(decide(t, withSegment(2), brokenTopic, cluster(live), acceptAll, pending).Cursor.Open), want)
+		t.Run(live, func(t *testing.T) {
+			assert.Len(t, decide(t, withSegment(2), brokenTopic, cluster(live), acceptAll, pending).Cursor.Open, want,
+				"pending with "+live)
+		})
 	}
 }
 
 func TestAChangeThatWaitsForAFixIsNoConflictYet(t *testing.T) {
 	pending := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []plans.OwnValue{"2"}}
-	for head, want := range map[string]int{withFactor(3): 1, brokenTopic: 0} {
-		expectEqual(t, head, len(decide(t, withFactor(3), head, clusterWithFactors(2, 4), acceptAll, pending).Notes.With(Conflict)), want)
+	conflictsAt := func(head string) Notes {
+		return decide(t, withFactor(3), head, clusterWithFactors(2, 4), acceptAll, pending).Notes.With(Conflict)
 	}
+	assert.Len(t, conflictsAt(withFactor(3)), 1)
+	assert.Empty(t, conflictsAt(brokenTopic))
 }

@@ -3,17 +3,18 @@ package check_test
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/state"
+	"ballast/test/given"
 	"ballast/workflow/report/check"
 )
-
-type ids = []state.BrokerID
 
 // scenario is the input of one check. It starts with brokers 1 and 2 in rack a, and 3 and 4 in rack
 // b. Its only partition is on brokers 1, 2 and 3, with a min ISR of 2.
@@ -25,14 +26,9 @@ type scenario struct {
 
 func newScenario() *scenario {
 	s := &scenario{}
-	s.Snapshot = &state.Snapshot{Topics: []state.Topic{{
-		Name:       "orders",
-		Config:     map[string]state.ConfigValue{state.MinISRConfig: {Value: "2"}},
-		Partitions: []state.Partition{{Replicas: ids{1, 2, 3}, ISR: ids{1, 2, 3}, Leader: 1}},
-	}}}
-	for i, rack := range []string{"a", "a", "b", "b"} {
-		s.Snapshot.Brokers = append(s.Snapshot.Brokers, state.Broker{ID: state.BrokerID(i + 1), Rack: rack, Alive: true})
-	}
+	orders := given.Topic("orders", given.On(1, 2, 3))
+	orders.Config[state.MinISRConfig] = state.ConfigValue{Value: "2"}
+	s.Snapshot = given.ClusterInRacks("a a b b", orders)
 	s.partition = &s.Snapshot.Topics[0].Partitions[0]
 	return s
 }
@@ -85,16 +81,13 @@ func TestReasons(t *testing.T) {
 			change(s)
 		}
 		r, err := check.Make(s.Observation, s.Options)
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
+		require.NoError(t, err, name)
 		var codes []string
 		for _, f := range r.Reasons {
 			codes = append(codes, string(f.Code))
 		}
-		if got := strings.Join(codes, " "); got != want || r.OK != (want == "") {
-			t.Errorf("%s: ok is %t, with reasons %q, want %q", name, r.OK, got, want)
-		}
+		assert.Equal(t, want, strings.Join(codes, " "), name)
+		assert.Equal(t, want == "", r.OK, "%s: %q", name, want)
 	}
 	claim("healthy", "")
 	claim("one of three stops", "", stop(1))
@@ -102,11 +95,13 @@ func TestReasons(t *testing.T) {
 	claim("a replica lags", "lagging", isr(1, 2))
 	claim("a replica lags and another stops", "would_be_under_min_isr lagging", isr(1, 2), stop(1), accept("*"))
 	claim("too few in sync", "under_min_isr lagging", isr(1))
-	claim("a disk has failed", "lagging", func(s *scenario) { s.partition.Offline = ids{3} })
+	claim("a disk has failed", "lagging", func(s *scenario) { s.partition.Offline = given.On(3) })
 	claim("no leader", "offline", func(s *scenario) { s.partition.Leader = state.NoLeader })
 
 	claim("one replica is writable", "", on(1), isr(1), stop(2))
-	claim("but not before Kafka 3.7", "too_few_replicas", on(1), isr(1), func(s *scenario) { s.Snapshot.MinISRCapped = new(false) })
+	claim("but not before Kafka 3.7", "too_few_replicas", on(1), isr(1), func(s *scenario) {
+		s.Snapshot.MinISRCapped = new(false)
+	})
 	claim("the only replica stops", "cannot_survive", on(1), isr(1), stop(1), accept("other"))
 	claim("that is accepted", "", on(1), isr(1), stop(1), accept("ord*"))
 	claim("as many replicas as min ISR", "cannot_survive", on(1, 2), isr(1, 2), stop(2))
@@ -129,9 +124,12 @@ func TestReasons(t *testing.T) {
 	claim("it refuses, and so it runs", "unknown", unreadBecause(state.CauseUnauthorized, state.PartLogDirs, "3"))
 	claim("the silent broker stops", "", unread("log_dirs", "3"), stop(3))
 	claim("the refusing broker stops", "unknown", unreadBecause(state.CauseUnauthorized, state.PartLogDirs, "3"), stop(3))
-	claim("a silent broker stops with hidden topics", "unknown", unread("log_dirs", "3"), unreadBecause("", state.PartReplicas, "3"), stop(3))
-	claim("a silent broker disagrees", "broker_silent unknown", unread("log_dirs", "3"), unreadBecause("", state.PartMetadata, "3"))
-	claim("a topic is named like a silent broker", "broker_silent unknown", unread("log_dirs", "3"), unreadBecause("", state.PartTopic, "3"))
+	claim("a silent broker stops with hidden topics", "unknown", unread("log_dirs", "3"),
+		unreadBecause("", state.PartReplicas, "3"), stop(3))
+	claim("a silent broker disagrees", "broker_silent unknown", unread("log_dirs", "3"),
+		unreadBecause("", state.PartMetadata, "3"))
+	claim("a topic is named like a silent broker", "broker_silent unknown", unread("log_dirs", "3"),
+		unreadBecause("", state.PartTopic, "3"))
 	claim("a broker that answers is not dead", "", dead(3), stop(1))
 	claim("a dead broker is still listed in sync", "would_be_under_min_isr", unread("log_dirs", "3"), dead(3), stop(1))
 
@@ -167,51 +165,60 @@ func TestReasons(t *testing.T) {
 
 func TestTheNextReplicaInSyncTakesOver(t *testing.T) {
 	s := newScenario()
-	s.partition.ISR = ids{3, 1}
-	r, err := check.Make(s.Observation, check.Options{WithoutBrokers: ids{1}})
-	if want := []check.LeaderChange{{Broker: 3, Rack: "b", After: 1}}; err != nil || !slices.Equal(r.Leaders, want) {
-		t.Errorf("got %+v, %v, want no error and Leaders = %v", r, err, want)
-	}
+	s.partition.ISR = given.On(3, 1)
+	r, err := check.Make(s.Observation, check.Options{WithoutBrokers: given.On(1)})
+	require.NoError(t, err)
+	assert.Equal(t, []check.LeaderChange{{Broker: 3, Rack: "b", After: 1}}, r.Leaders)
 }
 
 func TestATypoIsNotSafeToStop(t *testing.T) {
 	for _, typo := range []edit{stop(9), stopRack("c"), stopRack("")} {
 		s := newScenario()
 		typo(s)
-		if _, err := check.Make(s.Observation, s.Options); err == nil {
-			t.Errorf("no error for %+v", s.Options)
-		}
+		_, err := check.Make(s.Observation, s.Options)
+		require.Error(t, err)
 	}
 }
 
 func TestASiteStopsOnlyIfItsBrokersAreKnown(t *testing.T) {
-	sites := config.Sites{{Name: "east", Racks: []string{"a"}}, {Name: "north", Racks: []string{"c"}}, {Name: "west", Racks: []string{"b"}}}
+	sites := config.Sites{
+		{Name: "east", Racks: []string{"a"}},
+		{Name: "north", Racks: []string{"c"}},
+		{Name: "west", Racks: []string{"b"}},
+	}
 	for site, want := range map[string]string{
 		"west": "[3 4]", "north": "no broker is known to be in site", "south": `Its sites: "east", "north", "west"`,
 	} {
-		r, err := check.Make(newScenario().Observation, check.Options{WithoutSites: []string{site}, Config: &config.Desired{Sites: sites}})
-		got := fmt.Sprint(err)
-		if err == nil {
-			got = fmt.Sprint(r.Without)
-		}
-		if !strings.Contains(got, want) {
-			t.Errorf("%s: got %s, want %s", site, got, want)
-		}
+		t.Run(site, func(t *testing.T) {
+			r, err := check.Make(newScenario().Observation, check.Options{
+				WithoutSites: []string{site}, Config: &config.Desired{Sites: sites},
+			})
+			got := fmt.Sprint(err)
+			if err == nil {
+				got = fmt.Sprint(r.Without)
+			}
+			assert.Contains(t, got, want)
+		})
 	}
 }
 
 func TestABrokerInNoSitePreventsTheCheckOfASiteOnlyWhileItIsUp(t *testing.T) {
 	sites := config.Sites{{Name: "east", Racks: []string{"a"}}, {Name: "west", Racks: []string{"b"}}}
 	for _, isUp := range []bool{true, false} {
-		s := newScenario()
-		s.Snapshot.Broker(1).Rack = ""
-		if !isUp {
-			down(1)(s)
-		}
-		_, err := check.Make(s.Observation, check.Options{WithoutSites: []string{"west"}, Config: &config.Desired{Sites: sites}})
-		if isUp != (err != nil) || (isUp && !strings.Contains(err.Error(), "broker 1 has no known site")) {
-			t.Errorf("up: %t, error: %v", isUp, err)
-		}
+		t.Run(fmt.Sprintf("isUp=%v", isUp), func(t *testing.T) {
+			s := newScenario()
+			s.Snapshot.Broker(1).Rack = ""
+			if !isUp {
+				down(1)(s)
+			}
+			_, err := check.Make(s.Observation, check.Options{
+				WithoutSites: []string{"west"}, Config: &config.Desired{Sites: sites},
+			})
+			assert.Equal(t, err != nil, isUp, "%v", err)
+			if isUp {
+				require.ErrorContains(t, err, "broker 1 has no known site")
+			}
+		})
 	}
 }
 
@@ -220,26 +227,28 @@ func TestWaitingCannotAddReplicas(t *testing.T) {
 	s.Snapshot.MinISRCapped = new(false)
 	on(1)(s)
 	isr(1)(s)
-	if r, _ := check.Make(s.Observation, s.Options); !r.FailsPermanently() || !strings.Contains(r.Reasons[0].Detail, "-accept") {
-		t.Errorf("got %+v, want FailsPermanently() = true and %q in Reasons[0].Detail", r.Reasons, "-accept")
-	}
+	r, _ := check.Make(s.Observation, s.Options)
+	assert.True(t, r.FailsPermanently())
+	assert.Contains(t, r.Reasons[0].Detail, "-accept")
 	accept("orders")(s)
-	if r, _ := check.Make(s.Observation, s.Options); !r.OK {
-		t.Errorf("accepted: %+v", r.Reasons)
-	}
+	r, _ = check.Make(s.Observation, s.Options)
+	assert.True(t, r.OK)
 }
 
 func TestAStoppedEmptyBrokerCanBeUnregistered(t *testing.T) {
 	s := newScenario()
 	down(4)(s)
-	if r, _ := check.Make(s.Observation, s.Options); !strings.Contains(r.Warnings[0].Detail, "kafka-cluster unregister") {
-		t.Errorf("got %+v, want %q in Warnings[0].Detail", r.Warnings, "kafka-cluster unregister")
-	}
+	r, _ := check.Make(s.Observation, s.Options)
+	assert.Contains(t, r.Warnings[0].Detail, "kafka-cluster unregister")
 	ignoring := &config.Desired{IgnoredWarnings: config.IgnoredWarnings{string(check.BrokerEmpty): nil}}
-	for _, o := range []check.Options{{Config: ignoring}, {WithoutBrokers: ids{4}}} {
-		if r, _ := check.Make(s.Observation, o); len(r.Warnings) > 0 {
-			t.Errorf("with %+v: %+v", o, r.Warnings)
-		}
+	for name, o := range map[string]check.Options{
+		"the warning is ignored":    {Config: ignoring},
+		"the broker is asked about": {WithoutBrokers: given.On(4)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, _ := check.Make(s.Observation, o)
+			assert.Empty(t, r.Warnings)
+		})
 	}
 }
 
@@ -249,25 +258,33 @@ func TestWhatDoesNotFailACheckIsAWarning(t *testing.T) {
 		code    check.Code
 		summary string
 	}{
-		"an empty broker":      {[]edit{down(4)}, check.BrokerEmpty, "Broker 4 is down"},
-		"a dead broker":        {[]edit{down(3), dead(3), stop(4)}, check.NotRebuilt, "dead broker 3"},
-		"an accepted outage":   {[]edit{on(1), isr(1), stop(1), accept("orders")}, check.Accepted, "1 accepted partition"},
-		"unread quotas":        {[]edit{unread(state.Quotas.Part(), "")}, check.Unknown, "Cannot read"},
-		"a snapshot":           {[]edit{func(s *scenario) { s.FromFile = true }}, check.Unknown, "does not show the KRaft quorum"},
-		"racks of controllers": {[]edit{voters(true, 7, 8, 9), stopRack("b")}, check.Unknown, "racks of these controllers: 7, 8, 9"},
+		"an empty broker":    {[]edit{down(4)}, check.BrokerEmpty, "Broker 4 is down"},
+		"a dead broker":      {[]edit{down(3), dead(3), stop(4)}, check.NotRebuilt, "dead broker 3"},
+		"an accepted outage": {[]edit{on(1), isr(1), stop(1), accept("orders")}, check.Accepted, "1 accepted partition"},
+		"unread quotas":      {[]edit{unread(state.Quotas.Part(), "")}, check.Unknown, "Cannot read"},
+		"a snapshot": {
+			[]edit{func(s *scenario) { s.FromFile = true }},
+			check.Unknown,
+			"does not show the KRaft quorum",
+		},
+		"racks of controllers": {
+			[]edit{voters(true, 7, 8, 9), stopRack("b")},
+			check.Unknown,
+			"racks of these controllers: 7, 8, 9",
+		},
 	} {
-		s := newScenario()
-		for _, change := range test.edits {
-			change(s)
-		}
-		r, err := check.Make(s.Observation, s.Options)
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		if !r.OK || len(r.Warnings) != 1 || r.Warnings[0].Code != test.code || !strings.Contains(r.Warnings[0].Summary, test.summary) {
-			t.Errorf("%s: ok is %t, with the warnings %+v; want ok, and one warning %s with %q",
-				name, r.OK, r.Warnings, test.code, test.summary)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := newScenario()
+			for _, change := range test.edits {
+				change(s)
+			}
+			r, err := check.Make(s.Observation, s.Options)
+			require.NoError(t, err)
+			assert.True(t, r.OK)
+			require.Len(t, r.Warnings, 1)
+			assert.Equal(t, test.code, r.Warnings[0].Code)
+			assert.Contains(t, r.Warnings[0].Summary, test.summary)
+		})
 	}
 }
 
@@ -275,29 +292,32 @@ func TestACheckSaysWhyItGotNoAnswer(t *testing.T) {
 	s := newScenario()
 	s.Snapshot.Unread = []state.Unread{{What: state.PartLogDirs, Name: "3", Reason: "no route"}}
 	silent, err := check.Make(s.Observation, s.Options)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	unreadable := check.Unreadable("abc", time.Time{}, s.Options, errors.New("no route"))
 	for code, r := range map[check.Code]*check.Report{check.BrokerSilent: silent, check.Unknown: unreadable} {
-		if r.OK || len(r.Reasons) != 1 || r.Reasons[0].Code != code || !strings.Contains(r.Reasons[0].Detail, "no route") {
-			t.Errorf("%s: ok is %t, with the reasons %+v; want a failure with only this code, and \"no route\" in its detail",
-				code, r.OK, r.Reasons)
-		}
+		t.Run(string(code), func(t *testing.T) {
+			assert.False(t, r.OK)
+			require.Len(t, r.Reasons, 1)
+			assert.Equal(t, code, r.Reasons[0].Code)
+			assert.Contains(t, r.Reasons[0].Detail, "no route")
+		})
 	}
 }
 
 func TestANodeIsRemovableOnlyIfTheSnapshotHasTheVoters(t *testing.T) {
 	for _, hasVoters := range []bool{true, false} {
-		s := newScenario()
-		s.FromFile = true
-		stop(4)(s)
-		if hasVoters {
-			voters(true, 7, 8, 9)(s)
-		}
-		if r, err := check.Make(s.Observation, s.Options); err != nil || !r.OK || r.Removable != hasVoters {
-			t.Errorf("got %+v, %v; want ok, and removable: %t", r, err, hasVoters)
-		}
+		t.Run(fmt.Sprintf("hasVoters=%v", hasVoters), func(t *testing.T) {
+			s := newScenario()
+			s.FromFile = true
+			stop(4)(s)
+			if hasVoters {
+				voters(true, 7, 8, 9)(s)
+			}
+			r, err := check.Make(s.Observation, s.Options)
+			require.NoError(t, err)
+			assert.True(t, r.OK)
+			assert.Equal(t, hasVoters, r.Removable)
+		})
 	}
 }
 
@@ -314,13 +334,16 @@ func TestANodeIsNotRemovableIfTheClusterMayHideItsQuorum(t *testing.T) {
 		"hosted, and shows its voters":    {[]edit{hosted, voters(true, 7, 8, 9)}, true},
 		"uses ZooKeeper":                  {[]edit{noQuorum}, true},
 	} {
-		s := newScenario()
-		stop(4)(s)
-		for _, change := range test.edits {
-			change(s)
-		}
-		if r, err := check.Make(s.Observation, s.Options); err != nil || !r.OK || r.Removable != test.removable {
-			t.Errorf("%s: got %+v, %v; want ok, and removable: %t", name, r, err, test.removable)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := newScenario()
+			stop(4)(s)
+			for _, change := range test.edits {
+				change(s)
+			}
+			r, err := check.Make(s.Observation, s.Options)
+			require.NoError(t, err)
+			assert.True(t, r.OK)
+			assert.Equal(t, test.removable, r.Removable)
+		})
 	}
 }

@@ -3,6 +3,8 @@ package drift
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"ballast/config"
 	"ballast/state"
 )
@@ -17,10 +19,10 @@ func TestAnACLExposesATeamOnlyIfTeamsCanOwnItsKindOfResource(t *testing.T) {
 		state.OnDelegationToken: false,
 		state.OnUser:            false,
 	} {
-		acl := state.ACL{Principal: "User:shop", Resource: state.Resource{Kind: kind, Name: state.Wildcard}}
-		teams := teamsExposedBy(d, acl, []string{"shop"})
-		if isExposed := len(teams) > 0; isExposed != want {
-			t.Errorf("an ACL on every %s exposes the teams %q, want team pay among them: %t", kind, teams, want)
-		}
+		t.Run(string(kind), func(t *testing.T) {
+			acl := state.ACL{Principal: "User:shop", Resource: state.Resource{Kind: kind, Name: state.Wildcard}}
+			teams := teamsExposedBy(d, acl, []string{"shop"})
+			assert.Equal(t, want, len(teams) > 0, "want team pay among them")
+		})
 	}
 }

@@ -1,7 +1,10 @@
 package drift
 
 import (
+	"fmt"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/planner/plans"
 	"ballast/state"
@@ -18,18 +21,37 @@ func TestDriftNamesTheBrokenRuleAndNotThePlannersChoice(t *testing.T) {
 		before, after ids
 		want          string
 	}{
-		{plans.ReasonPin, ids{1, 2}, ids{1, 3}, "is on [1 2], but your files say [1 3]"},
-		{plans.ReasonRack, ids{1, 2, 4}, ids{1, 3, 4}, `has 2 replicas in rack "r1" ([1 2 4])`},
-		{plans.ReasonSite, ids{1, 2, 3}, ids{1, 4, 3}, `has 3 replicas in site "east" ([1 2 3])`},
-		{plans.ReasonRack, ids{1, 3}, ids{1, 4}, "is on [1 3], which breaks its replicas rules"},
-		{plans.ReasonBrokerSet, ids{1, 2}, ids{1, 3}, "is on [1 2], which breaks its replicas rules"},
-		{plans.ReasonReplicationFactor, ids{1}, ids{1, 3}, "has 1 replica ([1]), but your files say 2"},
-		{plans.ReasonLeader, ids{1, 3}, ids{3, 1}, "is on [1 3], which breaks its leaders rules"},
-		{plans.ReasonBalance, ids{1, 3}, ids{2, 3}, "is on [1 3], so the topic is not spread evenly"},
+		{reason: plans.ReasonPin, before: ids{1, 2}, after: ids{1, 3}, want: "is on [1 2], but your files say [1 3]"},
+		{reason: plans.ReasonRack, before: ids{1, 2, 4}, after: ids{1, 3, 4}, want: `has 2 replicas in rack "r1" ([1 2 4])`},
+		{
+			reason: plans.ReasonSite, before: ids{1, 2, 3}, after: ids{1, 4, 3}, want: `has 3 replicas in site "east" ([1 2 3])`,
+		},
+		{reason: plans.ReasonRack, before: ids{1, 3}, after: ids{1, 4}, want: "is on [1 3], which breaks its replicas rules"},
+		{
+			reason: plans.ReasonBrokerSet,
+			before: ids{1, 2},
+			after:  ids{1, 3},
+			want:   "is on [1 2], which breaks its replicas rules",
+		},
+		{
+			reason: plans.ReasonReplicationFactor,
+			before: ids{1},
+			after:  ids{1, 3},
+			want:   "has 1 replica ([1]), but your files say 2",
+		},
+		{
+			reason: plans.ReasonLeader, before: ids{1, 3}, after: ids{3, 1}, want: "is on [1 3], which breaks its leaders rules",
+		},
+		{
+			reason: plans.ReasonBalance,
+			before: ids{1, 3},
+			after:  ids{2, 3},
+			want:   "is on [1 3], so the topic is not spread evenly",
+		},
 	} {
-		a := &plans.Assignment{Before: test.before, After: test.after, Reasons: []plans.Reason{test.reason}}
-		if got := moves.describe(a); got != test.want {
-			t.Errorf("for the reason %s, got %q, want %q", test.reason, got, test.want)
-		}
+		t.Run(fmt.Sprintf("reason=%v,before=%v,after=%v", test.reason, test.before, test.after), func(t *testing.T) {
+			a := &plans.Assignment{Before: test.before, After: test.after, Reasons: []plans.Reason{test.reason}}
+			assert.Equal(t, test.want, moves.describe(a))
+		})
 	}
 }

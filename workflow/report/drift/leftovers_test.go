@@ -1,7 +1,10 @@
 package drift
 
 import (
+	"fmt"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/config"
 	"ballast/planner/plans"
@@ -21,39 +24,42 @@ func TestWhichLeftoversAreDrift(t *testing.T) {
 		"of an application":     {config: state.MinISRConfig, value: "1", expected: true},
 		"the inherited min ISR": {config: state.MinISRConfig, value: "2"},
 	} {
-		s := &state.Snapshot{Topics: []state.Topic{
-			{Name: "orders", Config: map[string]state.ConfigValue{c.config: {Value: c.value, Source: state.SourceTopic}}},
-			{Name: "other", Config: map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceCluster}}},
-		}}
-		d := &config.Desired{}
-		if c.expected {
-			d.Unmanaged.Expected = []string{"orders"}
-		}
-		r := Make("test", &plans.Plan{}, s, d)
-		if c.applying {
-			r.MarkInProgress(&plans.Plan{})
-		}
-		if r.Drifted != c.drifted {
-			t.Errorf("%s: drifted is %t, with %+v", name, r.Drifted, r.Leftovers)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := &state.Snapshot{Topics: []state.Topic{
+				{Name: "orders", Config: map[string]state.ConfigValue{c.config: {Value: c.value, Source: state.SourceTopic}}},
+				{
+					Name: "other", Config: map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceCluster}},
+				},
+			}}
+			d := &config.Desired{}
+			if c.expected {
+				d.Unmanaged.Expected = []string{"orders"}
+			}
+			r := Make("test", &plans.Plan{}, s, d)
+			if c.applying {
+				r.MarkInProgress(&plans.Plan{})
+			}
+			assert.Equal(t, c.drifted, r.Drifted)
+		})
 	}
 }
 
 func TestAMoveOfAnotherTopicDoesNotHideAListThatSlowsABroker(t *testing.T) {
 	for moving, drifted := range map[int]bool{0: false, 1: true} {
-		rate := map[string]state.ConfigValue{state.LeaderRate: {Value: "5", Source: state.SourceBroker}}
-		list := map[string]state.ConfigValue{state.LeaderList: {Value: "0:1", Source: state.SourceTopic}}
-		lagging := state.Partition{Replicas: []state.BrokerID{1, 2, 3}, ISR: []state.BrokerID{1}, Leader: 1}
-		s := &state.Snapshot{
-			Brokers: []state.Broker{{ID: 1, Alive: true, Config: rate}, {ID: 2, Alive: true}, {ID: 3, Alive: true}},
-			Topics: []state.Topic{
-				{Name: "orders", Config: list, Partitions: []state.Partition{lagging}},
-				{Name: "other", Partitions: []state.Partition{lagging}},
-			},
-		}
-		s.Topics[moving].Partitions[0].Adding = []state.BrokerID{3}
-		if r := Make("test", &plans.Plan{}, s, &config.Desired{}); r.Drifted != drifted {
-			t.Errorf("%s moves: drifted is %t, with %+v", s.Topics[moving].Name, r.Drifted, r.Leftovers)
-		}
+		t.Run(fmt.Sprintf("moving=%v", moving), func(t *testing.T) {
+			rate := map[string]state.ConfigValue{state.LeaderRate: {Value: "5", Source: state.SourceBroker}}
+			list := map[string]state.ConfigValue{state.LeaderList: {Value: "0:1", Source: state.SourceTopic}}
+			lagging := state.Partition{Replicas: []state.BrokerID{1, 2, 3}, ISR: []state.BrokerID{1}, Leader: 1}
+			s := &state.Snapshot{
+				Brokers: []state.Broker{{ID: 1, Alive: true, Config: rate}, {ID: 2, Alive: true}, {ID: 3, Alive: true}},
+				Topics: []state.Topic{
+					{Name: "orders", Config: list, Partitions: []state.Partition{lagging}},
+					{Name: "other", Partitions: []state.Partition{lagging}},
+				},
+			}
+			s.Topics[moving].Partitions[0].Adding = []state.BrokerID{3}
+			r := Make("test", &plans.Plan{}, s, &config.Desired{})
+			assert.Equal(t, drifted, r.Drifted)
+		})
 	}
 }

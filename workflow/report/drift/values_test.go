@@ -1,9 +1,10 @@
 package drift
 
 import (
-	"slices"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 
 	"ballast/apply/journal"
 	"ballast/config"
@@ -15,7 +16,12 @@ import (
 
 var (
 	appQuota   = state.Entity{Block: "quota", Name: "User:app"}
-	surplusACL = state.ACL{Principal: "User:app", Resource: state.Resource{Kind: state.OnTopic, Name: "a"}, Operation: state.OpRead, Host: state.Wildcard}
+	surplusACL = state.ACL{
+		Principal: "User:app",
+		Resource:  state.Resource{Kind: state.OnTopic, Name: "a"},
+		Operation: state.OpRead,
+		Host:      state.Wildcard,
+	}
 )
 
 // planWithoutTopics returns a plan that removes the cordon from broker 1, and the ACL and the quota of an absent
@@ -45,12 +51,13 @@ func TestWhatCouldNotBeComparedIsAnErrorAndNoDifference(t *testing.T) {
 		{diag.Diagnostic{Code: plans.ValueRefused, Address: "quota.User:app", Severity: diag.SeverityError}, all, false},
 		{diag.Diagnostic{Code: plans.ValueUnsafe, Address: "quota.User:app", Severity: diag.SeverityError}, all, false},
 	} {
-		p := planWithoutTopics()
-		p.Diagnostics = []diag.Diagnostic{test.diagnostic}
-		if r := Make("", p, nil, &config.Desired{}); !slices.Equal(kinds(r.Durable), test.want) || r.Errored != test.errored {
-			t.Errorf("%s of %s: got %v, errored %t; want %v, errored %t",
-				test.diagnostic.Code, test.diagnostic.Address, kinds(r.Durable), r.Errored, test.want, test.errored)
-		}
+		t.Run(test.diagnostic.Code+" of "+test.diagnostic.Address, func(t *testing.T) {
+			p := planWithoutTopics()
+			p.Diagnostics = []diag.Diagnostic{test.diagnostic}
+			r := Make("", p, nil, &config.Desired{})
+			assert.Equal(t, test.want, kinds(r.Durable))
+			assert.Equal(t, test.errored, r.Errored)
+		})
 	}
 }
 
@@ -62,34 +69,53 @@ func TestAPendingChangeExcusesOnlyItsOwnDifferences(t *testing.T) {
 		plans.AbsentKey("User:app"):                    {Cordon},
 		plans.AbsentKey("User:other"):                  {Cordon, ACLSurplus, Value},
 	} {
-		r := Make("", planWithoutTopics(), nil, &config.Desired{})
-		if r.AddOpenChanges([]merge.Open{{OpenChange: journal.OpenChange{Key: key}}}, time.Time{}); !slices.Equal(kinds(r.Durable), want) {
-			t.Errorf("%+v leaves %v, want %v", key, kinds(r.Durable), want)
-		}
+		t.Run(key.Words(), func(t *testing.T) {
+			r := Make("", planWithoutTopics(), nil, &config.Desired{})
+			r.AddOpenChanges([]merge.Open{{OpenChange: journal.OpenChange{Key: key}}}, time.Time{})
+			assert.Equal(t, want, kinds(r.Durable))
+		})
 	}
 }
 
 func TestADefaultThatDiffersNamesTheTopicsThatInheritIt(t *testing.T) {
 	const differs = "log.retention.ms is unset, but your files say 1 day"
 	for want, topics := range map[string][]string{differs: nil, differs + `; inherited by topic "a"`: {"a"}} {
-		edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: "log.retention.ms", After: new("86400000")}, Topics: topics}
-		p := &plans.Plan{Values: []plans.ValueChange{{Entity: state.Entity{Block: "broker_defaults"}, Values: []plans.ValueEdit{edit}}}}
-		if r := Make("", p, nil, &config.Desired{}); !r.Drifted || r.Durable[0].Detail != want {
-			t.Errorf("got %+v, want %s", r.Durable, want)
-		}
+		t.Run(want, func(t *testing.T) {
+			edit := plans.ValueEdit{
+				StepConfig: plans.StepConfig{Name: "log.retention.ms", After: new("86400000")}, Topics: topics,
+			}
+			p := &plans.Plan{
+				Values: []plans.ValueChange{{Entity: state.Entity{Block: "broker_defaults"}, Values: []plans.ValueEdit{edit}}},
+			}
+			r := Make("", p, nil, &config.Desired{})
+			assert.True(t, r.Drifted)
+			assert.Equal(t, want, r.Durable[0].Detail)
+		})
 	}
 }
 
 func TestDeclaredValuesThatAreRefusedAreUnreadOnce(t *testing.T) {
-	d := &config.Desired{Values: []config.ValueBlock{{Entity: appQuota}, {Entity: state.Entity{Block: "quota", Name: "User:other"}}}}
-	for set, want := range map[*state.ValueSet][]state.Unread{
-		nil:                                  nil,
-		{}:                                   nil,
-		{Unreadable: "no"}:                   {{What: "quota", Reason: "no", Cause: state.CauseUnauthorized}},
-		{Unreadable: "no", NotOffered: true}: {{What: "quota", Reason: "no", Cause: state.CauseRejected}},
+	d := &config.Desired{
+		Values: []config.ValueBlock{{Entity: appQuota}, {Entity: state.Entity{Block: "quota", Name: "User:other"}}},
+	}
+	for name, c := range map[string]struct {
+		set  *state.ValueSet
+		want []state.Unread
+	}{
+		"not asked for": {nil, []state.Unread{}},
+		"read":          {&state.ValueSet{}, []state.Unread{}},
+		"denied": {
+			&state.ValueSet{Unreadable: "no"},
+			[]state.Unread{{What: "quota", Reason: "no", Cause: state.CauseUnauthorized}},
+		},
+		"not offered": {
+			&state.ValueSet{Unreadable: "no", NotOffered: true},
+			[]state.Unread{{What: "quota", Reason: "no", Cause: state.CauseRejected}},
+		},
 	} {
-		if r := Make("", &plans.Plan{}, &state.Snapshot{Values: map[string]*state.ValueSet{"quota": set}}, d); !slices.Equal(r.Unread, want) {
-			t.Errorf("%+v: got %+v, want %v", set, r.Unread, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			r := Make("", &plans.Plan{}, &state.Snapshot{Values: map[string]*state.ValueSet{"quota": c.set}}, d)
+			assert.Equal(t, c.want, r.Unread)
+		})
 	}
 }

@@ -4,6 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/config"
 	"ballast/state"
 	"ballast/workflow/report/topics"
@@ -16,9 +19,7 @@ func list(t *testing.T, o topics.Options, partitions ...state.Partition) *topics
 	s := &state.Snapshot{TrafficPeriod: time.Hour, Topics: []state.Topic{{Name: "a", Partitions: partitions}, busy}}
 	o.Globs = []string{"a"}
 	r, err := topics.Make(&config.Desired{}, s, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return r
 }
 
@@ -34,12 +35,13 @@ func TestATopicIsIdleOnlyIfItWasMeasuredForTheWholePeriod(t *testing.T) {
 		"unknown reads":  {state.Partition{WriteRate: none, TrafficPeriod: time.Hour}, 0, 1},
 		"a short period": {state.Partition{WriteRate: none, ReadRate: none, TrafficPeriod: time.Minute}, 0, 1},
 	} {
-		if r := list(t, topics.Options{Idle: true}, test.partition); len(r.Topics) != test.idle || r.Unmeasured != test.unmeasured {
-			t.Errorf("%s: got %+v, want len(Topics) = %v and Unmeasured = %v", name, r, test.idle, test.unmeasured)
-		}
-		if r := list(t, topics.Options{}, test.partition); len(r.Topics) != 1 {
-			t.Errorf("%s is missing from the list of all topics", name)
-		}
+		t.Run(name, func(t *testing.T) {
+			r := list(t, topics.Options{Idle: true}, test.partition)
+			assert.Len(t, r.Topics, test.idle)
+			assert.Equal(t, test.unmeasured, r.Unmeasured)
+			r = list(t, topics.Options{}, test.partition)
+			assert.Len(t, r.Topics, 1)
+		})
 	}
 }
 
@@ -56,18 +58,21 @@ func TestOnlyKnownRatesHaveAPeriodAndAPrecision(t *testing.T) {
 		"partly unknown": {[]state.Partition{rough, {TrafficPeriod: time.Hour}}, 0, false},
 		"no partitions":  {nil, 0, false},
 	} {
-		if got := list(t, topics.Options{}, test.partitions...).Topics[0]; got.TrafficSeconds != test.seconds || got.Approximate != test.approximate {
-			t.Errorf("%s: got %+v, want TrafficSeconds = %v and Approximate = %v", name, got, test.seconds, test.approximate)
-		}
+		t.Run(name, func(t *testing.T) {
+			got := list(t, topics.Options{}, test.partitions...).Topics[0]
+			assert.Equal(t, test.seconds, got.TrafficSeconds)
+			assert.Equal(t, test.approximate, got.Approximate)
+		})
 	}
 }
 
 func TestATopicNamesTheApplicationThatManagesIt(t *testing.T) {
 	for name, want := range map[string]string{"app-sums-changelog": "Kafka Streams", "orders": ""} {
-		r, err := topics.Make(&config.Desired{}, &state.Snapshot{Topics: []state.Topic{{Name: name}}}, topics.Options{})
-		if err != nil || r.Topics[0].ManagedBy != want {
-			t.Errorf("%s: got %+v, %v, want no error and Topics[0].ManagedBy = %v", name, r, err, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			r, err := topics.Make(&config.Desired{}, &state.Snapshot{Topics: []state.Topic{{Name: name}}}, topics.Options{})
+			require.NoError(t, err)
+			assert.Equal(t, want, r.Topics[0].ManagedBy)
+		})
 	}
 }
 
@@ -76,7 +81,8 @@ func TestUnknownWritesAreNotIdleInASnapshotWithoutAPeriod(t *testing.T) {
 		{Name: "a", Partitions: []state.Partition{{ReadRate: state.KnownRate(0)}}},
 		{Name: "busy", Partitions: []state.Partition{{WriteRate: state.KnownRate(1)}}},
 	}}
-	if r, err := topics.Make(&config.Desired{}, s, topics.Options{Idle: true}); err != nil || len(r.Topics) > 0 || r.Unmeasured != 1 {
-		t.Errorf("got %+v, %v, want no error, Topics empty and Unmeasured = 1", r, err)
-	}
+	r, err := topics.Make(&config.Desired{}, s, topics.Options{Idle: true})
+	require.NoError(t, err)
+	assert.Empty(t, r.Topics)
+	assert.Equal(t, 1, r.Unmeasured)
 }
