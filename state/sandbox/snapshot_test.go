@@ -50,9 +50,10 @@ func TestInvalidOptionsAreRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := sandbox.Start(o)
-			if !assert.Error(t, err) {
+			if err == nil {
 				s.Close()
 			}
+			require.Error(t, err)
 		})
 	}
 }

@@ -300,9 +300,9 @@ func TestWhichRedirectsAreFollowed(t *testing.T) {
 		first := httptest.NewRequest(http.MethodPost, "https://example.com/old", nil)
 		return checkRedirect(httptest.NewRequest(method, url, nil), []*http.Request{first})
 	}
-	assert.NoError(t, redirect("POST", "https://example.com/new"))
-	assert.Error(t, redirect("GET", "https://example.com/new"))
-	assert.Error(t, redirect("POST", "http://example.com/new"))
+	require.NoError(t, redirect("POST", "https://example.com/new"))
+	require.Error(t, redirect("GET", "https://example.com/new"))
+	require.Error(t, redirect("POST", "http://example.com/new"))
 	assert.Error(t, redirect("POST", "https://pages.example.com/new"))
 }
 
