@@ -15,6 +15,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // randomACLs returns ACLs of every kind, but none that makes a principal an admin.
@@ -64,6 +65,7 @@ func emptyPrincipals(t testing.TB, dir string) {
 }
 
 func TestEveryACLIsImportedAndGoesWithItsBlock(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	t.Parallel()
 	for seed, n := range []int{5, 40, 600} {
 		t.Run(fmt.Sprintf("%d ACLs", n), func(t *testing.T) {

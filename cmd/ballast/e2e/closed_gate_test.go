@@ -10,6 +10,7 @@ import (
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
+	"ballast/test/slow"
 	"ballast/test/wait"
 )
 
@@ -69,12 +70,14 @@ func TestNoJobOpensAClosedGate(t *testing.T) {
 }
 
 func TestAJobCanGoOnInSpiteOfAnOutage(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranchWithClosedGate(t)
 	b.job(exitPartWay, "To continue despite the outage: ballast apply -changed -ignore-outage")
 	b.job(exitDone, "Broker 1 is empty", "-ignore-outage")
 }
 
 func TestARevertAndANewMergeOpenAClosedGate(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranchWithClosedGate(t)
 	b.merge(exitDone, "", onBrokers1To4)
 	b.checkDrainIsHeld()
@@ -82,6 +85,7 @@ func TestARevertAndANewMergeOpenAClosedGate(t *testing.T) {
 }
 
 func TestAnotherEditOfTheSameBrokerOpensNoGate(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranchWithClosedGate(t)
 	b.commit(onBrokers1To4 + `
 		broker "1" {
@@ -96,6 +100,7 @@ func TestAnotherEditOfTheSameBrokerOpensNoGate(t *testing.T) {
 
 // While broker 2 is down, no plan has a move for the drain.
 func TestAGateStaysClosedWhileItsWorkWaitsForABroker(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	b := newBranchWithClosedGate(t)
 	require.NoError(t, b.box.StopBroker(2))
 	b.commit(onBrokers1To4 + drain1 + topicC)
@@ -107,6 +112,7 @@ func TestAGateStaysClosedWhileItsWorkWaitsForABroker(t *testing.T) {
 }
 
 func TestAnOutdatedCheckoutOpensNoGate(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranchWithClosedGate(t)
 	b.write("main.hcl", onBrokers1To4+`broker "1" {}`)
 	ballast("apply", "-auto-approve", "-target", "broker.1", b.dir)
@@ -115,6 +121,7 @@ func TestAnOutdatedCheckoutOpensNoGate(t *testing.T) {
 }
 
 func TestTheRevertOfHeldWorkIsNewWork(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	t.Parallel()
 	snap := sandbox.Empty(5, 1)
 	a := given.SizedTopic("a", 2e6, given.On(2, 1), given.On(2, 1))

@@ -11,6 +11,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // forwarded are the requests that a KRaft broker passes on to the controller.
@@ -50,6 +51,7 @@ func (r *remote) killZooKeeper() {
 }
 
 func TestAMissingControllerIsNamedFirstAndSoon(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	t.Parallel()
 	outages := map[string]func(*remote){
 		"KRaft":        func(r *remote) { r.failController(deadKRaftController) },

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ballast/apply/journal"
+	"ballast/test/slow"
 )
 
 // history returns the command and result of each run, newest first.
@@ -27,6 +28,7 @@ func (s *machine) history() string {
 }
 
 func TestHistoryAndStatusFollowARunThatDies(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	s := newQuickstart(t)
 	s.beforeSignal = func(int) {
 		assert.Equal(t, "apply running", s.history(), "during the run")

@@ -102,6 +102,7 @@ func (b *branch) followTheREADME(grants bool) {
 }
 
 func TestEverydayTasksPassOnHostedClusters(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	t.Parallel()
 	clusters := [][]sandbox.Behavior{
 		{sandbox.MoveReplicas, sandbox.ListTargets},
@@ -112,7 +113,7 @@ func TestEverydayTasksPassOnHostedClusters(t *testing.T) {
 	for _, behavior := range sandbox.Behaviors {
 		clusters = append(clusters, []sandbox.Behavior{behavior})
 	}
-	for _, behaviors := range slow.Size(clusters[2:4], clusters) {
+	for _, behaviors := range clusters {
 		t.Run(fmt.Sprint(behaviors[:min(len(behaviors), 3)]), func(t *testing.T) {
 			b := newHosted(t, behaviors...)
 			has := func(some ...sandbox.Behavior) bool {

@@ -19,6 +19,7 @@ import (
 	"ballast/state/sandbox"
 	"ballast/test/given"
 	"ballast/test/realkafka"
+	"ballast/test/slow"
 	"ballast/test/snapshotfile"
 )
 
@@ -86,6 +87,7 @@ func addRandomOverrides(random *rand.Rand, configs map[string]state.ConfigValue,
 
 // The import of 200 live topics is formatted, and its plan has no changes.
 func TestAnImportHasNoChanges(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	t.Parallel()
 	for _, racks := range []int{3, 0} {
 		box := startChecked(t, sandbox.Options{Snapshot: irregularCluster(9, racks, 12), Speed: 1000})

@@ -18,6 +18,7 @@ import (
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 	"ballast/workflow"
 )
 
@@ -39,6 +40,7 @@ func newLaggingBranch(t *testing.T) (*branch, *sandbox.Virtual) {
 }
 
 func TestAMergeWaitsForBrokersThatAreBehind(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	for name, hcl := range map[string]string{
 		"an ACL":           `principal "User:app" { reads = ["a"] }`,
 		"a quota":          quotaOf("1MB/s"),

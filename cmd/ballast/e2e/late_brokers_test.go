@@ -12,6 +12,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 const (
@@ -60,6 +61,7 @@ func TestOneStuckBrokerHidesNothingAndDelaysNothing(t *testing.T) {
 }
 
 func TestEveryCommandSeesWhatKafkaHadAccepted(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	t.Parallel()
 	for command, c := range map[string]struct {
 		code int
@@ -96,6 +98,7 @@ func TestEveryCommandSeesWhatKafkaHadAccepted(t *testing.T) {
 }
 
 func TestIfAllBrokersAreStuckNothingIsClearedOrDeleted(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	t.Parallel()
 	onRemote(t, keepingOneDay, func(r *remote) {
 		merging("")(r)
@@ -134,6 +137,7 @@ func TestAJobThatWaitsForStuckBrokersGivesItsLockToAPause(t *testing.T) {
 }
 
 func TestUrgentWorkDoesNotWaitForStuckBrokers(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	t.Parallel()
 	const soon = 10 * time.Second
 	onRemote(t, keepingOneDay, func(r *remote) {

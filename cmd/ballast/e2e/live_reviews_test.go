@@ -15,6 +15,7 @@ import (
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 const retentionIsLimited = `policy "limited" {
@@ -37,6 +38,7 @@ func (b *branch) reviewLive(code int, hcl string, texts ...string) {
 }
 
 func TestTheAdviceForAConflictWorks(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	t.Parallel()
 	const noKeep, noUndo = "!First merge", "!To undo"
 	a := func(lines ...string) string { return topicWith("a", lines...) }
@@ -136,6 +138,7 @@ func TestTheAdviceForAConflictWorks(t *testing.T) {
 }
 
 func TestEarlierMergesAndOtherDriftFailNoLiveReview(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA)
 	b.setByHand("a", "flush.ms", anHour)
 	b.commit(topicWith("a", segmentOf("1h")))
@@ -157,6 +160,7 @@ func TestEarlierMergesAndOtherDriftFailNoLiveReview(t *testing.T) {
 }
 
 func TestAMinISRWaitsForTheReplicasOfAnEarlierMerge(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicWith("a", "replication_factor = 2"))
 	b.commit(topicWith("a", "replication_factor = 4"))
 	b.stopJobAt(1, os.Interrupt, false)
@@ -165,6 +169,7 @@ func TestAMinISRWaitsForTheReplicasOfAnEarlierMerge(t *testing.T) {
 }
 
 func TestALiveReviewFailsIfOneJobWouldMissItsRevert(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA)
 	b.commit(topicWith("a", segmentOf("1h")) + appReadsA)
 	b.reviewLive(exitDone, topicA)
@@ -179,6 +184,7 @@ func TestALiveReviewFailsIfOneJobWouldMissItsRevert(t *testing.T) {
 }
 
 func TestConsentForAPendingChangeMeetsItsConflict(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA)
 	b.merge(exitPartWay, "Pending", topicWith("a", retentionOf("2d")))
 	b.setByHand("a", state.RetentionMs, thirtyDays)
@@ -189,6 +195,7 @@ func TestConsentForAPendingChangeMeetsItsConflict(t *testing.T) {
 }
 
 func TestTheUndoOfADefaultDoesNotCountOnAnotherUndo(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	files := func(ofTopic, ofCluster string) string {
 		return topicWith("a", retentionOf(ofTopic)) + topicWith("b", retentionOf("90d")) +
 			defaultsWith(`"log.retention.ms" = "`+ofCluster+`"`, withConsent)
@@ -219,6 +226,7 @@ func TestAReviewDoesNotAdviseRemovingTheConsentThatItDemands(t *testing.T) {
 }
 
 func TestALiveValueThatIsMergedNeedsItsJobBeforeTheNextEdit(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA)
 	b.setByHand("a", segment, anHour)
 	b.commit(topicWith("a", segmentOf("1h")))
@@ -270,6 +278,7 @@ func newBranchWithBrokenTeam(t *testing.T, broken string) *branch {
 }
 
 func TestALiveReviewPredictsTheRepairOfAFolderThatWasNeverApplied(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	t.Parallel()
 	for name, c := range map[string]struct {
 		repaired string
@@ -306,6 +315,7 @@ func TestALiveReviewPredictsTheRepairOfAFolderThatWasNeverApplied(t *testing.T) 
 }
 
 func TestARepairIsComparedWithTheClusterUnderItsNewOwner(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	t.Parallel()
 	const renamed, revoked = `team "u" { topics = ["a*"] }`, `principal "User:app" {}`
 	const brokenFolder, brokenBlock = "topic {", `principal "User:app" { reads = local.missing }`
@@ -335,6 +345,7 @@ func TestARepairThatOnlyRevokesIsNotIdle(t *testing.T) {
 }
 
 func TestAnEditWaitsForTheJobOfARepair(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicWith("a", "partitions = local.missing"))
 	b.commit(topicA)
 	edited := topicWith("a", "replicas { brokers = [4, 5] }")

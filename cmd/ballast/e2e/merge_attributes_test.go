@@ -230,7 +230,7 @@ func clientCases() map[string]attributeCase {
 }
 
 // TestEveryAttributeIsMergedAndReverted walks the language's schema. In the quick set, it still demands a case or a
-// reason for each attribute, but plays only one case per field.
+// reason for each attribute, but plays none.
 func TestEveryAttributeIsMergedAndReverted(t *testing.T) {
 	t.Parallel()
 	cases, isPlayed := attributeCases(), map[string]bool{}
@@ -242,9 +242,12 @@ func TestEveryAttributeIsMergedAndReverted(t *testing.T) {
 				assert.True(t, wildcard.MatchAny(slices.Collect(maps.Keys(unmerged)), path),
 					"%s has neither a case in attributeCases, nor a reason in unmerged", path)
 			}
-			if hasCase && (slow.Enabled() || !isPlayed[c.field]) {
+			if hasCase {
 				isPlayed[c.field] = true
-				t.Run(path, c.play)
+				t.Run(path, func(t *testing.T) {
+					slow.Test(t, "runs many jobs")
+					c.play(t)
+				})
 			}
 		}
 	}

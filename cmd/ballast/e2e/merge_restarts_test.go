@@ -12,6 +12,7 @@ import (
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
+	"ballast/test/slow"
 	"ballast/test/wait"
 )
 
@@ -79,6 +80,7 @@ func TestAFactorThatIsLoweredDuringACatchUpEndsEven(t *testing.T) {
 }
 
 func TestADrainGivesAStoppedBrokerItsShareOfLeaders(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newRingBranch(t, 4, topicA)
 	require.NoError(t, b.box.StopBroker(3))
 	b.merge(exitPartWay, "broker 3 is down", topicA+drain1)
@@ -92,6 +94,7 @@ func TestADrainGivesAStoppedBrokerItsShareOfLeaders(t *testing.T) {
 }
 
 func TestTheEndOfADrainGivesABrokerItsShareBack(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	const balanced = topicA + `
 		balance {
 			by = ["replicas"]

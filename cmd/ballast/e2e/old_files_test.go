@@ -16,6 +16,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 	"ballast/test/wait"
 )
 
@@ -30,6 +31,7 @@ import (
 //
 //	UPDATE_OLD_FILES=1 go test ./cmd/ballast/e2e -run TestOldFiles
 func TestOldFilesKeepWorking(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	forEachKind(t, func(k *kindTest) {
 		file := kindsDir + string(k.kind)
 		if os.Getenv("UPDATE_OLD_FILES") != "" {

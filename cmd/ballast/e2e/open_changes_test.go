@@ -16,6 +16,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 	"ballast/workflow"
 )
 
@@ -54,6 +55,7 @@ func TestAConflictStaysOpenUntilTheClusterAgrees(t *testing.T) {
 }
 
 func TestAConflictOfSomePartitionsOutlastsTheMovesOfTheOthers(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicWith("a", "replication_factor = 2"))
 	require.NoError(t, b.box.ForeignPartitions("a", 2))
 	b.moveByHand("a", 0, 1)
@@ -83,6 +85,7 @@ func TestWhatIsTakenBackDuringItsJobIsAConflict(t *testing.T) {
 }
 
 func TestACancelledDrainStaysOpenAndIsNotStartedAgain(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA+topicB)
 	b.box.StallMove("a", 0)
 	b.commit(topicA + topicB + drain1)
@@ -96,6 +99,7 @@ func TestACancelledDrainStaysOpenAndIsNotStartedAgain(t *testing.T) {
 }
 
 func TestASkippedRemovalOfAccessStaysOpen(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	const absent = `absent_principal "User:app" {}`
 	for name, test := range map[string]struct{ skipped, fix string }{
 		"a grant": {appReadsA, absent}, "a principal": {absent, appReadsA},
@@ -115,6 +119,7 @@ func TestASkippedRemovalOfAccessStaysOpen(t *testing.T) {
 }
 
 func TestAPendingChangeThatNeedsAPersonIsDrift(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	for name, hcl := range map[string]string{
 		"no consent":       topicWith("a", `config = { "retention.ms" = "1h" }`),
 		"too few brokers":  topicWith("c", "partitions = 1", "replication_factor = 6"),
@@ -140,6 +145,7 @@ func TestDriftKnowsWhatKafkaHasRefusedAJob(t *testing.T) {
 }
 
 func TestANewBlockMakesOnlyHarmlessChanges(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	for _, line := range []string{
 		"partitions = 2", "replication_factor = 1", `replicas { pin = { "0" = [1] } }`, "replicas { per_rack = { r1 = 1 } }",
 		segmentOf("1h"),
@@ -173,6 +179,7 @@ func TestANewBlockLowersNoMinISRAndReplacesNoQuota(t *testing.T) {
 }
 
 func TestABlockStaysNewWhileItsTopicWaitsToBeCreated(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, "")
 	pending := topicWith("c", "partitions = 1", "replication_factor = 6")
 	b.merge(exitPartWay, "Pending", pending)
@@ -202,6 +209,7 @@ func (b *branch) rewriteHistory(base string) {
 }
 
 func TestMergesContinueInARewrittenHistory(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	for name, from := range map[string]string{"a force push": "HEAD~3", "a new repository": "--root"} {
 		t.Run(name, func(t *testing.T) {
 			b := newBranch(t, topicA+topicB)
@@ -219,6 +227,7 @@ func TestMergesContinueInARewrittenHistory(t *testing.T) {
 }
 
 func TestADirectoryCanBecomeARepository(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA)
 	moved := newRepository(t)
 	moved.box, moved.journal, moved.dir = b.box, b.dir, moved.root
@@ -231,6 +240,7 @@ func TestADirectoryCanBecomeARepository(t *testing.T) {
 }
 
 func TestTheAdviceOfAnOldJobUndoesNoRevert(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, "")
 	b.merge(exitDone, "Granted", appReadsA)
 	b.merge(exitDone, "Revoked", "")
@@ -248,6 +258,7 @@ func TestAnAppliedCommitCanNameAWarningThatNoLongerExists(t *testing.T) {
 }
 
 func TestATypoCanBeRevertedBeforeItsJob(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	for right, typo := range map[string]string{
 		"partitions = 1": "partitions = 60", "": `config = { "retention.ms" = "700d" }`,
 	} {
@@ -295,6 +306,7 @@ func TestARebuiltClusterGetsAllThatItLacks(t *testing.T) {
 
 // The commands are those of "A rebuilt cluster" in docs/explanations/merges.md.
 func TestARebuiltClusterWhoseBlockHadNoIDNeedsAPlainApply(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, "")
 	b.declareLabels(nil, "lab")
 	b.commit(topicC)

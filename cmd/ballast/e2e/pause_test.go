@@ -9,6 +9,7 @@ import (
 
 	"ballast/state"
 	"ballast/test/given"
+	"ballast/test/slow"
 )
 
 // startJob starts a slow apply as a job of GitHub Actions, and waits for its moves. The returned function waits
@@ -29,6 +30,7 @@ func (s *machine) startJob() (stopped func() string) {
 }
 
 func TestAnotherMachinePausesAJob(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	ci := newQuickstart(t)
 	ci.declare("journal.hcl", kafkaJournalBlock)
 	stopped := ci.startJob()
@@ -85,6 +87,7 @@ func TestADemotionSucceedsBesidePausedCopies(t *testing.T) {
 }
 
 func TestNoLeaderReturnsToADemotedBrokerAfterACancel(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	t.Parallel()
 	const hcl = `
 		topic "audit" {

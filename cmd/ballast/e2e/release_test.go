@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"ballast/test/slow"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -99,6 +101,7 @@ func TestTheActionInstallsOnlyWhatMatchesTheChecksums(t *testing.T) {
 }
 
 func TestTheActionBuildsACommit(t *testing.T) {
+	slow.Test(t, "compiles a program")
 	t.Parallel()
 	f := newForge(t, nil, map[string]string{
 		"go.mod":              "module ballast\n",

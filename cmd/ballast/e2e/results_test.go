@@ -65,6 +65,7 @@ func newBranchWithPausedDrain(t *testing.T) (b *branch, drain string) {
 }
 
 func TestAWaitingDrainFailsNoOtherMergeAndGetsItsResultInTheEnd(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b, drain := newBranchWithPausedDrain(t)
 	other := b.commit(topicA + topicB + drainOf2 + topicC)
 	b.expectResults(b.reportingJob(exitDone), results{
@@ -79,6 +80,7 @@ func TestAWaitingDrainFailsNoOtherMergeAndGetsItsResultInTheEnd(t *testing.T) {
 }
 
 func TestACancelledDrainGetsThatResult(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	b, drain := newBranchWithPausedDrain(t)
 	b.ballast(exitDone, "", "cancel", "-auto-approve")
 	b.expectResults(b.reportingJob(exitDone), results{drain: `: cancelled\n.*broker 2`})
@@ -93,6 +95,7 @@ func TestTheReviewOfARevertedDrainShowsACancelAndNoCopy(t *testing.T) {
 }
 
 func TestDriftInAnOldCheckoutAdvisesNothingThatUndoesAMerge(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b, _ := newBranchWithPausedDrain(t)
 	b.merge(exitDone, "", topicWith("a", segmentOf("1h"))+topicB)
 	b.git("checkout", "HEAD~1")
@@ -143,6 +146,7 @@ func TestAJobThatFinishesAPersonsDrainLeavesNoUnfinishedApply(t *testing.T) {
 }
 
 func TestARevertedDrainGetsThatResult(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	b, drain := newBranchWithPausedDrain(t)
 	b.ballast(exitDone, "", "unpause")
 	revert := b.commit(topicA + topicB)
@@ -192,6 +196,7 @@ func TestATeamsErrorIsNotInTheResultOfAnotherTeam(t *testing.T) {
 }
 
 func TestAChangeThatALaterErrorHidesIsNotReportedAsApplied(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	for name, edit := range map[string]string{
 		"a new topic": topicA + topicC, "a config": topicWith("a", segmentOf("1h")),
 	} {
@@ -224,6 +229,7 @@ func TestASkippedCommitGetsTheResultOfItsRulesForUndeclaredTopics(t *testing.T) 
 }
 
 func TestADrainThatEndsDuringARestartBalancesOnceItsBrokerIsBack(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	files := topicWith("a", "partitions = 10", "replication_factor = 2") + topicB + "balance { by = [\"replicas\"] }\n"
 	b := newBranch(t, topicA+topicB)
 	b.commit(files + `broker "5" { drain = true }`)
@@ -288,6 +294,7 @@ func TestTheWorkflowsPostEachResultOnItsOwnRequest(t *testing.T) {
 }
 
 func TestEveryWorkflowReviewsTheMergeOfABranchThatIsBehind(t *testing.T) {
+	slow.Test(t, "runs many commands")
 	t.Parallel()
 	box := startChecked(t, sandbox.Options{Snapshot: sandbox.Empty(3, 1), Speed: 1})
 	for _, r := range []runner{(*forge).oneFileOnGitHub, (*forge).oneFileOnGitLab, (*forge).gitlab} {
@@ -318,6 +325,7 @@ func TestAReviewOfCommitsThatCancelEachOtherNeedsAComment(t *testing.T) {
 }
 
 func TestWhereLeadersEndAfterARevert(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA+topicB)
 	leaders := func() []state.BrokerID {
 		s := b.box.Snapshot()
