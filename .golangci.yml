@@ -11,11 +11,14 @@ linters:
     - errcheck      # an ignored error; write `_ =` if you mean it
     - exhaustive    # a switch that misses a new kind of step, event or record
     - durationcheck # a duration multiplied by a duration: a timeout of years
+    - testifylint   # an assertion that cannot fail, or whose failure says too little
     - lll           # a line with too many thoughts: name a condition, or split the function
   settings:
     lll:
       line-length: 120
       tab-width: 1
+    testifylint:
+      disable: [float-compare] # The tests compare floats that are exact.
     exhaustive:
       default-signifies-exhaustive: true
       ignore-types: # of libraries: ballast uses a few of their values
