@@ -207,7 +207,7 @@ func retargetKilledAt(t *testing.T, k killPoint, next string) bool {
 // Each seed interrupts three plans with random replicas, and stops brokers in between. The checker judges the runs.
 func TestRandomTakeoversEndAsPlanned(t *testing.T) {
 	t.Parallel()
-	for seed := range *soakRuns / 4 {
+	for seed := range slow.Size(2, *soakRuns/4) {
 		t.Run(fmt.Sprint(*soakSeed+seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(*soakSeed+seed, 0))
 			l := newLab(t, given.SizedTopic("orders", 10*mb, given.On(1, 2)))

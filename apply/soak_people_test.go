@@ -22,6 +22,7 @@ import (
 	"ballast/state/sandbox"
 	"ballast/test/checker/harness"
 	"ballast/test/given"
+	"ballast/test/slow"
 )
 
 // reactionTime is how long a run can take to react to a person.
@@ -347,6 +348,7 @@ func (p *person) cancelsMoves() {
 
 // Each of these seeds once found a bug.
 func TestSoakRegressionsWithPeople(t *testing.T) {
+	slow.Test(t, "plays many random runs")
 	t.Parallel()
 	for name, seed := range map[string]uint64{
 		"a run stops before the brokers show its throttle":       289,

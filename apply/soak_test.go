@@ -491,6 +491,7 @@ func (s *soak) anotherToolWrites() func() {
 
 // Each of these seeds once found a bug that shows only if several things go wrong at the same time.
 func TestSoakRegressions(t *testing.T) {
+	slow.Test(t, "plays many random runs")
 	t.Parallel()
 	for name, seed := range map[string]uint64{
 		"old metadata shows a repaired partition as unwritable":   62372,

@@ -160,6 +160,7 @@ func TestQuotingAnIDChangesNoOtherYAML(t *testing.T) {
 }
 
 func TestThousandsOfGeneratedTopicsFitTheBudget(t *testing.T) {
+	slow.Test(t, "evaluates thousands of topics")
 	l := load(t, `
 locals {
   sizes = { for p in setproduct(range(100), range(100)) : format("team-%03d.topic-%03d", p[0], p[1]) => 1 + p[1] % 6 }

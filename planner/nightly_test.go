@@ -15,6 +15,7 @@ import (
 	"ballast/planner/findings"
 	"ballast/state"
 	"ballast/test/given"
+	"ballast/test/slow"
 )
 
 // dailyLoad models the producer of a partition, whose rate follows a daily cycle. Each record has
@@ -114,6 +115,7 @@ func (c *dailyCluster) byMinute(hour float64) *state.Snapshot {
 }
 
 func TestOnlyTheFirstNightlyPlanMovesSomething(t *testing.T) {
+	slow.Test(t, "plans a week of nights")
 	t.Parallel()
 	const firstNight = 30*24 + 1.5
 	c, d := newDailyCluster()

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"ballast/test/slow"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -220,6 +222,7 @@ func TestALimitOfThePlansOwnBytesChangesNothing(t *testing.T) {
 }
 
 func TestAnObstacleIsNamedAndTheRestIsStillBalanced(t *testing.T) {
+	slow.Test(t, "balances large clusters")
 	for _, c := range []struct {
 		obstacle Obstacle
 		measure  int // This is an index into the measures of balanceAll.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"ballast/test/slow"
+
 	"github.com/stretchr/testify/assert"
 )
 
@@ -12,6 +14,7 @@ import (
 // brokers of a rack receive about equal bytes, and a second plan is empty. The cases cover the
 // racks of real clusters: equal racks, unequal racks, more racks than replicas, and a single rack.
 func TestNewBrokersGetTheirShareOnKafkasLayouts(t *testing.T) {
+	slow.Test(t, "balances large clusters")
 	for _, striped := range []bool{false, true} {
 		for _, racks := range [][]int{{10, 10, 10}, {12, 9, 6, 3}, {30}} {
 			for rf := 2; rf <= 3; rf++ {

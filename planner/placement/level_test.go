@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"ballast/test/slow"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -162,7 +164,7 @@ func TestNoOtherChoiceOfDroppedReplicasIsMoreEven(t *testing.T) {
 		}
 		return sum
 	}
-	for seed := range int32(200) {
+	for seed := range slow.Size[int32](20, 200) {
 		p := newTopicsProblem(brokers, 0, 1, 0)
 		topic := &p.Topics[0]
 		for i := range int32(partitions) {

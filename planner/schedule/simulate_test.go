@@ -72,6 +72,7 @@ func compareWithExact(t testing.TB, s shape, n int, meanBytes float64) float64 {
 }
 
 func TestALargePlanIsEstimatedCloseToTheExactSimulation(t *testing.T) {
+	slow.Test(t, "simulates large plans move by move")
 	for name, s := range shapes {
 		t.Run(name, func(t *testing.T) {
 			t.Log(compareWithExact(t, s, maxExactMoves+50, gb), compareWithExact(t, s, maxExactMoves+50, gb/50))

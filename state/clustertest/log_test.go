@@ -21,10 +21,12 @@ import (
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
 	"ballast/test/realkafka"
+	"ballast/test/slow"
 	"ballast/test/wait"
 )
 
 func TestALogInTheSandbox(t *testing.T) {
+	slow.Test(t, "waits for a session to expire")
 	s, err := sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(6, 3), Speed: 1, SessionTimeout: 2 * time.Second})
 	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })

@@ -122,6 +122,10 @@ func TestASnapshotSaysThatAllBrokersAreBehindUntilOneCatchesUp(t *testing.T) {
 		c.expectCurrentReads()
 
 		require.NoError(c.T, c.box.StopBroker(1))
+		// The read that finds the broker stopped can fail, since it has chosen no other broker.
+		if first, err := c.client.Snapshot(c.Context()); err == nil {
+			assert.NotEmpty(c, first.WhyBehind())
+		}
 		_, saysBehind = c.read()
 		assert.True(c, saysBehind, "the only current broker has stopped, and the snapshot does not say that it is behind")
 	})

@@ -23,6 +23,7 @@ import (
 	"ballast/state/kafka"
 	"ballast/state/kafka/connection"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 	"ballast/test/wait"
 )
 
@@ -111,6 +112,7 @@ func TestATopicThatABrokerShowsLateMustKeepItsRecordsToo(t *testing.T) {
 }
 
 func TestALockIsHeldWhileOthersTryForIt(t *testing.T) {
+	slow.Test(t, "waits for rebalances in real time")
 	s := start(t, nil)
 	c := connect(t, s)
 	holder := openLog(t, c)
