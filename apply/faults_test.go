@@ -330,8 +330,10 @@ func (f *fullDiskLog) Append(ctx context.Context, record []byte) error {
 
 func TestALostSuspendedPlanDoesNotDenyTheWritesOfTheRun(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1)))
-	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", given.On(2)))))
+	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1), given.On(1)))
+	interrupted := desiredState(5*mb, pinnedTopic("orders", given.On(2), given.On(2)))
+	interrupted.Apply.MaxBatchPartitions = 1 // The second move does not start, so the plan stays suspended.
+	l.applyInterrupted(l.plan(interrupted))
 	p := l.plan(desiredState(5*mb, declaredTopic("new", 1, 1)))
 	p.Scope.Limited = true
 	l.journalIn(&fullAfterEndLog{Log: l.log}, func(j *journal.Journal) {
