@@ -16,9 +16,14 @@ import (
 // The snapshot needs the same parts as for Remainder. The argument applied has the keys that a later run has applied in
 // full, and can be nil.
 func (p *Plan) HasWorkLeft(live *state.Snapshot, applied []Key) bool {
-	w := workCheck{live: live, drained: p.DrainedBrokers(), isApplied: lists.Set(applied)}
-	emptied := lists.Filter(w.drained, func(id state.BrokerID) bool { return isEmptyBroker(live, id) })
-	w.isEmptied = lists.Set(lists.Map(emptied, BrokerAddress))
+	w := workCheck{live: live, isDrainOver: map[Address]bool{}, isApplied: lists.Set(applied)}
+	for _, b := range lists.Filter(p.Brokers, func(b Broker) bool { return b.Drains }) {
+		if isEmptyBroker(live, b.ID) || w.isApplied[BrokerKey(b.ID, FieldDrain, "")] {
+			w.isDrainOver[BrokerAddress(b.ID)] = true
+		} else if len(partitionsStayingOn(live, b.ID)) > b.After.Replicas {
+			return true
+		}
+	}
 	for e := range p.Edits() {
 		if w.isEditLeft(&e) {
 			return true
@@ -30,10 +35,9 @@ func (p *Plan) HasWorkLeft(live *state.Snapshot, applied []Key) bool {
 // workCheck compares the parts of an interrupted plan with a cluster.
 type workCheck struct {
 	live *state.Snapshot
-	// drained has the brokers that the plan drains, and isEmptied marks those that have no replica left.
-	drained   []state.BrokerID
-	isEmptied map[Address]bool
-	isApplied map[Key]bool
+	// isDrainOver marks the plan's draining brokers that are empty, or whose drain a later run has finished or reverted.
+	isDrainOver map[Address]bool
+	isApplied   map[Key]bool
 }
 
 func (w workCheck) isEditLeft(e *Edit) bool {
@@ -41,12 +45,15 @@ func (w workCheck) isEditLeft(e *Edit) bool {
 	switch {
 	case w.isHidden(e.Topic()), isMove && w.mayBeMoving(tp):
 		return true
-	case e.Change != nil && e.Change.Action == Create:
-		return w.live.Topic(e.Topic()) == nil
+	case e.Change != nil && e.Change.Action == Create && e.Field == FieldExists:
+		t := w.live.Topic(e.Topic()) // A producer can have created a smaller topic of that name.
+		isSmaller := t == nil || len(t.Partitions) < e.Change.Partitions.After ||
+			t.UsualFactor() < e.Change.ReplicationFactor.After
+		return isSmaller && !w.isApplied[e.Key]
 	case e.Change != nil && e.Change.isGoneFrom(w.live):
 		return false
 	case e.Broker != nil:
-		return !w.isEmptied[e.Address] && !e.compareBroker(w.live).isNone()
+		return !w.isDrainOver[e.Address] && !e.compareBroker(w.live).isNone()
 	case e.LogDirMove != nil:
 		return !w.areSettled(e.Causes, FieldLogDir) && w.isInOldLogDir(e.LogDirMove)
 	case isMove:
@@ -76,7 +83,7 @@ func (w workCheck) areSettled(causes []Address, field Field) bool {
 		if cause == BalanceAddress {
 			return w.isApplied[BalanceKey]
 		}
-		return w.isEmptied[cause] || w.isApplied[Key{Address: cause, Field: field}]
+		return w.isDrainOver[cause] || w.isApplied[Key{Address: cause, Field: field}]
 	})
 }
 
@@ -114,14 +121,14 @@ func (w workCheck) isAssignmentLeft(tp state.TopicPartition, a *Assignment, caus
 	if len(a.StartsFrom()) != len(a.After) {
 		field = FieldReplicationFactor
 	}
-	return !w.areSettled(causes, field) && !w.hasEffectOf(a, p.Replicas)
+	return !w.areSettled(causes, field) && !hasEffectOf(a, p.Replicas)
 }
 
 // hasEffectOf reports whether a replica list serves the purpose of a move, even with other brokers. For example,
 // [2 3 5] does for [1 2 3] -> [2 3 4].
-func (w workCheck) hasEffectOf(a *Assignment, replicas []state.BrokerID) bool {
-	if len(a.After) < len(a.StartsFrom()) { // A lower factor can drop any replica, unless its broker must be emptied.
-		return len(replicas) <= len(a.After) && !state.Overlap(state.Without(replicas, a.After), w.drained)
+func hasEffectOf(a *Assignment, replicas []state.BrokerID) bool {
+	if len(a.After) < len(a.StartsFrom()) { // A lower factor can drop any replica.
+		return len(replicas) <= len(a.After)
 	}
 	dropped := state.Without(slices.Concat(a.Before, a.Origin), a.After)
 	return len(replicas) >= len(a.After) && !state.Overlap(replicas, dropped)

@@ -34,9 +34,18 @@ func TestWhichMovesAreLeft(t *testing.T) {
 		"another rule of its topic was met": {
 			after: given.On(3, 2), live: given.On(1, 2), applied: rule(FieldLeaders), isLeft: true,
 		},
+		"its drain was reverted": {
+			after: given.On(3, 2), live: given.On(1, 2), drains: true, applied: []Key{BrokerKey(1, FieldDrain, "")},
+		},
+		"its broker was only demoted": {
+			after: given.On(3, 2), live: given.On(1, 2), drains: true, applied: []Key{BrokerKey(1, FieldLeaders, "")}, isLeft: true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			move := Assignment{Before: given.On(1, 2), After: c.after, LeaderBefore: 1}
+			if c.drains {
+				move.Causes = []Address{BrokerAddress(1)}
+			}
 			p := &Plan{
 				Changes: []Change{{Topic: "t", Action: Update, Assignments: []Assignment{move}}},
 				Brokers: []Broker{{ID: 1, Drains: c.drains}},
@@ -59,4 +68,16 @@ func TestAConfigIsLeftWhileItMayHaveItsOldValue(t *testing.T) {
 	assert.True(t, isLeft(nil), "unreadable")
 	assert.False(t, isLeft(configs{"segment.ms": {Value: "2", Source: state.SourceTopic}}), "as planned")
 	assert.False(t, isLeft(configs{"segment.ms": {Value: "3", Source: state.SourceTopic}}), "superseded")
+}
+
+func TestASmallerTopicFinishesNoCreation(t *testing.T) {
+	p := &Plan{Changes: []Change{
+		{Topic: "t", Action: Create, Partitions: &BeforeAfter{After: 1}, ReplicationFactor: &BeforeAfter{After: 2}},
+	}}
+	on := func(replicas ...state.BrokerID) *state.Snapshot {
+		return &state.Snapshot{Topics: []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: replicas}}}}}
+	}
+	assert.True(t, p.HasWorkLeft(&state.Snapshot{}, nil))
+	assert.True(t, p.HasWorkLeft(on(1), nil))
+	assert.False(t, p.HasWorkLeft(on(1, 2), nil))
 }
