@@ -29,7 +29,7 @@ import (
 // If this test fails, users' files would fail, too. To change the format of plans on purpose,
 // raise plans.Revision, so that old plans get a clear error. Then run:
 //
-//	UPDATE_OLD_FILES=1 go test ./cmd/ballast/e2e -run TestOldFiles
+//	BALLAST_TEST_SLOW=1 UPDATE_OLD_FILES=1 go test ./cmd/ballast/e2e -run TestOldFiles
 func TestOldFilesKeepWorking(t *testing.T) {
 	slow.Test(t, "runs many commands")
 	forEachKind(t, func(k *kindTest) {
