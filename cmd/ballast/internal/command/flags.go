@@ -156,6 +156,12 @@ func writeFlags(flags ...cli.Flag) []cli.Flag {
 	return lockFlags(append(flags, boolFlag("auto-approve", "write to the cluster without asking for confirmation"))...)
 }
 
+// pauseFlags adds the flags of pause and unpause. Scripts pass -auto-approve to each command that writes, and a pause
+// must not fail over that during an incident.
+func pauseFlags(flags ...cli.Flag) []cli.Flag {
+	return lockFlags(append(flags, boolFlag("auto-approve", "run as without this flag: the command never asks"))...)
+}
+
 // lockFlags adds the flags of commands that take the journal's lock.
 func lockFlags(flags ...cli.Flag) []cli.Flag {
 	return clusterFlags(append(flags,

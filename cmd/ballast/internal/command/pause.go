@@ -36,7 +36,7 @@ func pauseCommand() *cli.Command {
 			"Examples:\n" +
 			"  ballast pause prod\n" +
 			"  ballast pause -for 8h -reason 'slow disks' prod",
-		Flags: lockFlags(
+		Flags: pauseFlags(
 			durationFlag("for", "end the pause after `TIME` (default: 4h)"),
 			stringFlag("reason", "record `TEXT` as the reason, which status and paused runs show"),
 		),
@@ -111,7 +111,7 @@ func unpauseCommand() *cli.Command {
 			"speed of the copies. If an apply is running, unpause waits up to 2 minutes for it to end.\n\n" +
 			"Examples:\n" +
 			"  ballast unpause prod",
-		Flags:  lockFlags(),
+		Flags:  pauseFlags(),
 		Action: runUnpause,
 	}
 }
