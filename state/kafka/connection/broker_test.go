@@ -333,7 +333,7 @@ func TestARequestIsSentOnlyInAVersionThatBothSidesKnow(t *testing.T) {
 				}})
 				err, sent := l.read(), l.box.Requests(logDirsKey)
 				require.ErrorIs(l, err, want)
-				assert.Equal(l, want == nil, len(sent) == 1, "%d", len(sent))
+				assert.Equal(l, want == nil, len(sent) == 1, "%d requests were sent", len(sent))
 				require.ErrorIs(l, l.read(), want)
 				assert.Equal(l, int32(1), l.dials.Load())
 			})
