@@ -13,6 +13,7 @@ import (
 	"ballast/config"
 	"ballast/state"
 	"ballast/test/given"
+	"ballast/test/slow"
 )
 
 // newSlowDrainLab returns a lab that drains broker 1, one partition at a time. The topic "audit" refuses writes without
@@ -148,6 +149,7 @@ func TestWithdrawnWorkForgetsItsClosedGate(t *testing.T) {
 }
 
 func TestARunThatEndsAnOutageFinishesTheHeldWork(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	t.Parallel()
 	for name, cure := range map[string]func(*config.Desired){
 		"a repair that outlasts gate_timeout": func(d *config.Desired) {

@@ -244,6 +244,7 @@ func TestAMoveOutOfACordonedDiskIsPausedUntilItCanBeCancelled(t *testing.T) {
 }
 
 func TestMovesBetweenDisksSurviveAKillAtAnyRecord(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	// The first two records are the checkpoint and the plan, so the kills start at the third.
 	for at, killed := 3, true; killed; at++ {
 		l, d := newEmptyDiskLab(t, 50*mb)
@@ -329,6 +330,7 @@ func TestACopyThatCannotBeMeasuredIsNotSaidToStandStill(t *testing.T) {
 // Broker 3 has already joined the ISR when the disk of broker 5 fails. Cancelling cannot save that
 // disk, so the move is cancelled only if the old replicas can still accept writes.
 func TestAMoveToAFailedDiskIsCancelledUnlessProducersNeedIt(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	for stopped, want := range map[state.BrokerID]string{
 		2: "Cannot cancel the move of orders-0",
 		6: "Cancelled 1 move: orders-0",

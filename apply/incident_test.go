@@ -92,6 +92,7 @@ func TestADemotionDoesNotWaitForADrain(t *testing.T) {
 }
 
 func TestLeadersLeaveADrainingBrokerFirst(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	t.Parallel()
 	for _, interruptions := range []int{0, 1, 2} {
 		t.Run(fmt.Sprintf("after %d interruptions", interruptions), func(t *testing.T) {
@@ -189,6 +190,7 @@ func TestADiscardedCopyIsCancelledBeforeItsReplacementCanStart(t *testing.T) {
 }
 
 func TestARepairIsCancelledOnlyIfItsReplacementCanStart(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	t.Parallel()
 	for name, c := range map[string]struct {
 		fault func(*lab)

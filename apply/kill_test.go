@@ -164,7 +164,7 @@ func (l *lab) inKillableProcess(k killPoint, do func(context.Context, apply.Env)
 }
 
 // killStride is the distance between two kill points that a sweep tries. The quick set takes a sample.
-func killStride() int { return slow.Size(5, 1) }
+func killStride() int { return slow.Size(7, 1) }
 
 // A run is killed at each journal record and at each cluster write in turn, and is then run again.
 // It must reach the same result, submit no move twice, remove its own throttles and restore those

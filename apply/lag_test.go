@@ -21,6 +21,7 @@ import (
 	"ballast/state/sandbox"
 	"ballast/test/checker/harness"
 	"ballast/test/given"
+	"ballast/test/slow"
 )
 
 const longLag = 50 * time.Second
@@ -52,6 +53,7 @@ func (l *lab) expectNoBlame() {
 }
 
 func TestEveryKindOfWriteIsWaitedFor(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	t.Parallel()
 	configured := pinnedTopic("orders", given.On(1, 3))
 	configured.Config["segment.ms"] = "3600000"

@@ -190,6 +190,7 @@ func missingTopic(name string, number int) sandbox.Fault {
 }
 
 func TestATopicThatOneAnswerLacksIsNotTakenForDeleted(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	for _, topic := range []string{"led", "old", "orders"} {
 		for number := range 12 {
 			simulate(t, fmt.Sprint(topic, " in answer ", number), func(l *lab) {
@@ -310,6 +311,7 @@ func TestACancelKeepsANewReplicaThatProducersNeed(t *testing.T) {
 // A broker that has lost its connection to the controller still shows a full ISR long after a
 // replica has died.
 func TestOldMetadataDoesNotRaiseTheMinISR(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	for _, stale := range given.On(1, 2, 4, 5, 6) {
 		simulate(t, fmt.Sprint("broker ", stale), func(l *lab) {
 			l.once(began, func() {

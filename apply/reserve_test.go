@@ -239,7 +239,7 @@ func TestARefusedRepairInPartKeepsTheSpaceForTheNextPlan(t *testing.T) {
 
 func TestAnAcceptedRepairFinishesOnTightDisks(t *testing.T) {
 	t.Parallel()
-	seeds := slow.Size(6, 60)
+	seeds := slow.Size(2, 60)
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 0))

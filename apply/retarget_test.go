@@ -58,6 +58,7 @@ func (l *lab) expectCancels(want int) {
 }
 
 func TestATakeoverKeepsTheCopiesThatItsPlanKeeps(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	t.Parallel()
 	for name, c := range map[string]struct {
 		before, first, dead, second []state.BrokerID
@@ -128,6 +129,7 @@ func TestCancelLeavesARetargetedMoveAlone(t *testing.T) {
 }
 
 func TestARetargetedMoveIsReplacedWithoutACancel(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	for _, after := range [][]state.BrokerID{{4, 6}, {1, 6}, {1, 2}} {
 		t.Run(fmt.Sprint(after), func(t *testing.T) {
 			l := retargetedOrders(t)

@@ -14,9 +14,11 @@ import (
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
+	"ballast/test/slow"
 )
 
 func TestACopyRunsAtTheThrottleBesideTheListsOfOthers(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	t.Parallel()
 	for name, c := range map[string]struct{ topic, leaders, followers string }{
 		"all replicas":    {"clicks", "*", "*"},

@@ -12,6 +12,7 @@ import (
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
+	"ballast/test/slow"
 )
 
 // expectNoStall checks that the copies have ended, and that no write has waited long for their end.
@@ -68,6 +69,7 @@ func TestNoWriteStallsWhenACopyEndsAfterTheRun(t *testing.T) {
 }
 
 func TestTheEndsOfSmallCopiesDoNotAddUpOnTheirSender(t *testing.T) {
+	slow.Test(t, "simulates long runs")
 	t.Parallel()
 	const rate, total = 10 * mb, 600 * mb
 	for _, size := range []int64{4 * mb, 8 * mb, 20 * mb} {

@@ -121,6 +121,7 @@ func TestFilesThatCouldExhaustTheParserAreRefused(t *testing.T) {
 }
 
 func TestOrdinaryDepthIsAllowed(t *testing.T) {
+	slow.Test(t, "parses large files")
 	var items strings.Builder
 	for i := range 5000 {
 		fmt.Fprintf(&items, "    \"vendor.key-%d\" = -%d,\n", i, i)

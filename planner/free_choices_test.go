@@ -16,6 +16,7 @@ import (
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/given"
+	"ballast/test/slow"
 )
 
 // everyday is a cluster that Kafka has placed, with a configuration that declares it as it is.
@@ -101,6 +102,7 @@ var everydayEdits = map[string]struct {
 }
 
 func TestNoExchangeOfFreeChoicesIsClearlyMoreEven(t *testing.T) {
+	slow.Test(t, "tries every exchange of replicas")
 	for name, test := range everydayEdits {
 		t.Run(name, func(t *testing.T) {
 			onEverydayClusters(t, test.rf, func(t *testing.T, e *everyday) {

@@ -271,6 +271,7 @@ func TestALockIsTakenWhileAnotherBrokerDoesNotAnswer(t *testing.T) {
 }
 
 func TestAnUnknownHolderIsNotAFreeLock(t *testing.T) {
+	slow.Test(t, "waits for retries in real time")
 	s := start(t, nil)
 	l := openLog(t, connect(t, s))
 	take(t, l)

@@ -10,6 +10,7 @@ import (
 
 	"ballast/config/hclfile"
 	"ballast/state"
+	"ballast/test/slow"
 )
 
 func TestEditsKeepTheLayoutOfABlock(t *testing.T) {
@@ -157,6 +158,7 @@ func TestPlainValuesAreWrittenAsAPersonWould(t *testing.T) {
 
 // A comment is tried before each token of a block, with each edit.
 func TestNoEditLosesAComment(t *testing.T) {
+	slow.Test(t, "tries a comment before each token")
 	edits := []edit{{path: "leaders.racks", value: null, inherited: true}}
 	for _, path := range []string{"partitions", "keyed", "config.a", "config.b", "config.c", "leaders.racks"} {
 		for _, on := range []string{"", "dev", "prod"} {

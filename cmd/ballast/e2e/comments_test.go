@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"ballast/test/slow"
+
 	"github.com/stretchr/testify/assert"
 )
 
@@ -18,6 +20,7 @@ func TestALiveReviewAdoptsOnlyWhatTheClusterHas(t *testing.T) {
 }
 
 func TestAResultNamesWhatAMergeHasApplied(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA+topicB)
 	report := filepath.Join(t.TempDir(), "report.md")
 	merge := func(hcl, title, done string) {

@@ -13,6 +13,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/slow"
 )
 
 // followDrift runs the commands that follow a purpose in the drift report, and returns the report.
@@ -82,6 +83,7 @@ func TestUndoingDriftLeavesOutAMoveThatMustWait(t *testing.T) {
 }
 
 func TestKeepingDriftForgetsADeletedTopic(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA+topicC+`principal "User:app" {}`, readACL("User:app", "a"))
 	b.setByHand("a", segment, anHour)
 	b.ballast(exitDone, "with -topic c", "import", "-update", "-topic", "c*")
@@ -91,6 +93,7 @@ func TestKeepingDriftForgetsADeletedTopic(t *testing.T) {
 }
 
 func TestDriftCanFailForWhatIsUndeclared(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA, readACL("User:ANONYMOUS", "a"))
 	b.ballast(exitDone, "No drift", "drift")
 	b.ballast(exitChanges, "Drift. 1 topic is not declared", "drift", "-include", "undeclared")

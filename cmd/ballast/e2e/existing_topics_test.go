@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"ballast/state"
+	"ballast/test/slow"
 )
 
 func houseRule(condition string) string {
@@ -28,6 +29,7 @@ func TestPullRequestsBringAnExistingTopicIntoLine(t *testing.T) {
 }
 
 func TestAnAdoptionExcusesOnlyLiveValues(t *testing.T) {
+	slow.Test(t, "reviews many pull requests")
 	t.Parallel()
 	large := houseRule("topic.partitions >= 3")
 	keyed := houseRule("topic.keyed")

@@ -209,6 +209,7 @@ func TestTheUndoOfADefaultDoesNotCountOnAnotherUndo(t *testing.T) {
 }
 
 func TestALiveReviewNamesADeletedTopicOnce(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA)
 	require.NoError(t, b.box.ForeignDelete("a"))
 	const rule, missing = "replicas { brokers = [3, 4] }", "but not on the cluster"
@@ -219,6 +220,7 @@ func TestALiveReviewNamesADeletedTopicOnce(t *testing.T) {
 }
 
 func TestAReviewDoesNotAdviseRemovingTheConsentThatItDemands(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, "")
 	b.merge(exitDone, "", topicWith("a", retentionOf("30d")))
 	b.setByHand("a", state.CleanupPolicy, "compact")
@@ -357,6 +359,7 @@ func TestAnEditWaitsForTheJobOfARepair(t *testing.T) {
 }
 
 func TestAPrincipalsNameAddsNoTargetToTheAdvice(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	const block = `principal "User:x,topic.b" { reads = %s }`
 	const advice = "principal.User:x?topic.b"
 	b := newBranch(t, fmt.Sprintf(block, "local.missing"))

@@ -69,6 +69,7 @@ func (b *branch) shares() (replicas, leaders []int) {
 }
 
 func TestAFactorThatIsLoweredDuringACatchUpEndsEven(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newRingBranch(t, 3, topicA)
 	catchUp := b.restartSlowly(3)
 	b.merge(exitPartWay, "out of sync", topicWith("a", "replication_factor = 2"))

@@ -5,11 +5,14 @@ import (
 	"path/filepath"
 	"testing"
 
+	"ballast/test/slow"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 func TestAReviewFailsOnlyIfBlocksMoveIntoAnUnreadFile(t *testing.T) {
+	slow.Test(t, "reviews many pull requests")
 	t.Parallel()
 	const (
 		shop    = `principal "User:shop" { writes = ["a", "b"] }` + "\n"

@@ -69,6 +69,7 @@ func TestAConflictOfSomePartitionsOutlastsTheMovesOfTheOthers(t *testing.T) {
 }
 
 func TestWhatIsTakenBackDuringItsJobIsAConflict(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA+topicB)
 	b.commit(topicWith("a", "replication_factor = 3") + topicWith("b", segmentOf("1h")))
 	applied, err := workflow.Apply(t.Context(), workflow.Options{Dir: b.dir},
@@ -136,6 +137,7 @@ func TestAPendingChangeThatNeedsAPersonIsDrift(t *testing.T) {
 }
 
 func TestDriftKnowsWhatKafkaHasRefusedAJob(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, "")
 	allow := b.box.InjectFault(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.PolicyViolation.Code})
 	b.merge(exitPartWay, "Pending", topicC)
@@ -168,6 +170,7 @@ func TestANewBlockMakesOnlyHarmlessChanges(t *testing.T) {
 }
 
 func TestANewBlockLowersNoMinISRAndReplacesNoQuota(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	const defaults = "broker_defaults { config = { \"min.insync.replicas\" = 2 } }\n"
 	b := newBranch(t, "")
 	b.merge(exitDone, "", defaults)
@@ -285,6 +288,7 @@ func TestAReviewSaysThatItsMergeStopsLaterOnes(t *testing.T) {
 }
 
 func TestARebuiltClusterGetsAllThatItLacks(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, "")
 	b.declareLabels(map[string]string{"lab": b.box.Snapshot().ClusterID}, "lab")
 	hcl := topicWith("a", "partitions = 2") + topicC
@@ -323,6 +327,7 @@ func TestARebuiltClusterWhoseBlockHadNoIDNeedsAPlainApply(t *testing.T) {
 }
 
 func TestConsentThatFollowsAVariableIsOlderConsent(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	keeps := func(time string) string {
 		return blockWith("locals", `keep = "`+time+`"`) +
 			topicWith("a", `config = { "retention.ms" = local.keep }`, `allow_data_loss = { "retention.ms" = local.keep }`)

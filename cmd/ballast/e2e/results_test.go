@@ -113,6 +113,7 @@ func TestABrokenHeadDoesNotHideTheLastAppliedCommitOfAnotherLabel(t *testing.T) 
 }
 
 func TestAConflictBehindTheBaseAdvisesAnUpdate(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA)
 	b.merge(exitDone, "", topicWith("a", segmentOf("2h")))
 	main := b.git("rev-parse", "HEAD")
@@ -123,6 +124,7 @@ func TestAConflictBehindTheBaseAdvisesAnUpdate(t *testing.T) {
 }
 
 func TestAConflictSaysWhetherItsOverwriteHasConsent(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	for consent, says := range map[string]string{
 		"": "needs allow_data_loss", "allow_data_loss = true": "already allows that",
 	} {
@@ -136,6 +138,7 @@ func TestAConflictSaysWhetherItsOverwriteHasConsent(t *testing.T) {
 }
 
 func TestAJobThatFinishesAPersonsDrainLeavesNoUnfinishedApply(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA+topicB)
 	b.box.StallMove("a", 0)
 	b.commit(topicA + topicB + drainOf2)
@@ -169,6 +172,7 @@ func TestMergesThatShareAJobGetTheirOwnResults(t *testing.T) {
 }
 
 func TestAMergeThatBreaksTheTopFolderGetsTheResultOfItsRepair(t *testing.T) {
+	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA+topicB)
 	b.setByHand("a", segment, "60000")
 	files := topicWith("a", segmentOf("1h")) + topicB + topicC
