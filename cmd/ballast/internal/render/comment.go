@@ -160,9 +160,22 @@ func noticeMarkdown(d diag.Diagnostic, o layout.Options) string {
 	}
 	text += layout.Prose(codeSuffix(d))
 	for _, r := range d.Remedies {
-		text += beforeRemedy + proseLines(o.Complete(r).Lines(0))
+		text += beforeRemedy + strings.Join(remedyMarkdown(o.Complete(r), layout.Prose), "<br>")
 	}
 	return text
+}
+
+// remedyMarkdown returns the instructions of a remedy. escape turns a sentence into Markdown. A declaration of several
+// lines stays with its sentence, and all its lines are code.
+func remedyMarkdown(r diag.Remedy, escape func(string) string) (instructions []string) {
+	for _, line := range r.Lines(0) {
+		if last := len(instructions) - 1; last >= 0 && strings.HasPrefix(line, "  ") {
+			instructions[last] += "<br>" + string(layout.Code(strings.TrimSpace(line)))
+		} else {
+			instructions = append(instructions, escape(line))
+		}
+	}
+	return instructions
 }
 
 // proseLines returns lines as one paragraph of Markdown.

@@ -287,6 +287,9 @@ func writePending(t *layout.Writer, open []drift.OpenChange) {
 
 func writeOpenChanges(t *layout.Writer, title string, open []drift.OpenChange) {
 	t.Line("%s", title)
+	if t.Width > 0 { // In a pipe, each change keeps its line, so that grep finds it.
+		open = joinOpenChanges(t.Options, open)
+	}
 	n := t.ShownCount(len(open), layout.FoldTopics)
 	for _, c := range open[:n] {
 		age := formatSeconds(max(1, c.AgeSeconds))

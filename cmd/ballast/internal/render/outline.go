@@ -110,7 +110,7 @@ func (m *markdown) outline(priority priority, o layout.Options, passages outline
 	var repairs layout.Repairs
 	remedyLines := func(remedies []diag.Remedy) (lines []string) {
 		for _, r := range repairs.WithoutRepeated(lists.Map(remedies, o.Complete)) {
-			lines = append(lines, r.Lines(0)...)
+			lines = append(lines, remedyMarkdown(r, asProse)...)
 		}
 		return lines
 	}
@@ -122,22 +122,23 @@ func (m *markdown) outline(priority priority, o layout.Options, passages outline
 			addParagraph("**" + asProse(p.heading) + ":**")
 		}
 		for _, item := range p.items {
-			lines = append(lines, "- "+asProse(append(NonEmpty(item.text, item.advice), remedyLines(item.remedies)...)...))
+			texts := lists.Map(NonEmpty(item.text, item.advice), asProse)
+			lines = append(lines, "- "+strings.Join(append(texts, remedyLines(item.remedies)...), "<br>"))
 		}
 		if p.folded > 0 {
 			lines = append(lines, "- "+asProse(layout.FoldedWords(p.folded, p.noun)))
 		}
 		for _, line := range remedyLines(p.remedies) {
-			addParagraph(asProse(line))
+			addParagraph(line)
 		}
 	}
 	m.paragraphs(priority, "\n", lines...)
 }
 
-// asProse escapes texts for Markdown, and puts a line break between their lines.
-func asProse(texts ...string) string {
+// asProse escapes a text for Markdown, and puts a line break between its lines.
+func asProse(text string) string {
 	var lines []string
-	for line := range strings.Lines(strings.Join(texts, "\n")) {
+	for line := range strings.Lines(text) {
 		lines = append(lines, layout.Prose(truncateTo(2*maxMessageLength, line)))
 	}
 	return strings.Join(lines, "<br>")

@@ -16,14 +16,19 @@ import (
 	"ballast/planner/plans"
 )
 
-// Markdown writes PlanComment as a document.
+// Markdown writes PlanComment as a document. Unlike a comment, it unfolds with o.Full.
 func Markdown(w io.Writer, p *plans.Plan, now time.Time, o layout.Options) error {
-	return writeDocument(w, strings.TrimSpace("ballast-plan "+p.Cluster.ID+" "+p.Cluster.Name), PlanComment(p, now, o))
+	return writeDocument(w, strings.TrimSpace("ballast-plan "+p.Cluster.ID+" "+p.Cluster.Name), planMarkdown(p, now, o))
 }
 
 // PlanComment returns a plan as a comment for a pull request: the verdict, the errors, the changes by object, and the
 // warnings. Only the last line, which has the age of the cluster's data, depends on the argument now.
 func PlanComment(p *plans.Plan, now time.Time, o layout.Options) string {
+	o.Full = false // With -comment, -full is for the job's log, which has what the comment leaves out.
+	return planMarkdown(p, now, o)
+}
+
+func planMarkdown(p *plans.Plan, now time.Time, o layout.Options) string {
 	o = forComment(o)
 	m := markdown{toSeeAll: "To see all, make this plan with -format text -full."}
 	all := allNotices(p)
@@ -87,8 +92,12 @@ func foldPlanDetails(m *markdown, p *plans.Plan, o layout.Options) {
 	m.fold(summary, "text", asText(o, func(t *layout.Writer) {
 		writeMovedPartitions(t, p)
 		writeInFlight(t, p.InFlight)
-		writeBrokers(t, p)
-		t.Tables(planLogDirs(p))
+		tables := *t
+		if o.Full {
+			tables.Width = 0 // Not all columns fit. The reader can scroll a code block, but cannot read wrapped rows.
+		}
+		writeBrokers(&tables, p)
+		tables.Tables(planLogDirs(p))
 		t.Facts(slices.DeleteFunc(costFacts(p, o.Full), func(f layout.Fact) bool { return f.Label == "Brokers" }))
 		if !isLiveReview(p) {
 			o.CompleteRemedy = nil // The reader does not have the job's snapshot file.

@@ -83,7 +83,7 @@ func addOwnState(m *markdown, run apply.Result, r merge.Result, o layout.Options
 	if r.IsHandedOver {
 		m.say(needsNoRestart)
 	}
-	missing := r.Open.Lines()
+	missing := joinNotes(o, r.Open).Lines()
 	if r.GivenUp != "" {
 		missing = slices.Insert(missing, 0, "Not applied: "+r.GivenUp+".")
 	}
@@ -162,6 +162,6 @@ func listItems(lines []string, noun string, o layout.Options) []string {
 		lines = append(lines[:n], "… and "+more(len(lines)-n, noun)+".")
 	}
 	return lists.Map(lines, func(line string) string {
-		return "- " + layout.Prose(truncateTo(maxMessageLength, phrase.OneLine(line)))
+		return "- " + layout.Prose(truncateTo(2*maxMessageLength, phrase.OneLine(line)))
 	})
 }
