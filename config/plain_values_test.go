@@ -227,25 +227,25 @@ func TestWhichLiveValuesABlockCanDeclare(t *testing.T) {
 	const rate, overrides = "producer_byte_rate", "max.connections.per.ip.overrides"
 	for _, c := range []struct {
 		block, name, key, value string
-		entity, all             bool
+		entityOK, valueOK       bool
 	}{
-		{block: "quota", name: "User:a", key: rate, value: "5000", entity: true, all: true},
-		{block: "quota", name: "User:*/client_id:batch", key: rate, value: "5000", entity: true, all: true},
-		{block: "quota", name: "User:a", key: rate, value: "0", entity: true, all: false},
-		{block: "quota", name: "User:a", key: "new_rate", value: "5000", entity: true, all: false},
-		{block: "quota", name: "client_id:batch-%2A", key: rate, value: "5000", all: false},
+		{block: "quota", name: "User:a", key: rate, value: "5000", entityOK: true, valueOK: true},
+		{block: "quota", name: "User:*/client_id:batch", key: rate, value: "5000", entityOK: true, valueOK: true},
+		{block: "quota", name: "User:a", key: rate, value: "0", entityOK: true, valueOK: false},
+		{block: "quota", name: "User:a", key: "new_rate", value: "5000", entityOK: true, valueOK: false},
+		{block: "quota", name: "client_id:batch-%2A", key: rate, value: "5000", valueOK: false},
 		// HCL would turn the letter and its accent into one character.
-		{block: "quota", name: "User:cafe\u0301", key: rate, value: "5000", all: false},
-		{block: "quota", name: "User:a/tenant:b", key: rate, value: "5000", all: false},
-		{block: "broker_defaults", key: overrides, value: "host:5", entity: true, all: true},
-		{block: "broker_defaults", key: overrides, value: "cafe\u0301:5", entity: true, all: false},
-		{block: "broker_defaults", name: "1", key: overrides, value: "host:5", all: false},
-		{block: "new_kind", name: "a", key: rate, value: "5000", all: false},
+		{block: "quota", name: "User:cafe\u0301", key: rate, value: "5000", valueOK: false},
+		{block: "quota", name: "User:a/tenant:b", key: rate, value: "5000", valueOK: false},
+		{block: "broker_defaults", key: overrides, value: "host:5", entityOK: true, valueOK: true},
+		{block: "broker_defaults", key: overrides, value: "cafe\u0301:5", entityOK: true, valueOK: false},
+		{block: "broker_defaults", name: "1", key: overrides, value: "host:5", valueOK: false},
+		{block: "new_kind", name: "a", key: rate, value: "5000", valueOK: false},
 	} {
 		t.Run(c.name+" "+c.key+"="+c.value, func(t *testing.T) {
 			e := state.Entity{Block: c.block, Name: c.name}
-			assert.Equal(t, c.entity, canDeclareEntity(e))
-			assert.Equal(t, c.all, CanDeclareValue(e, c.key, c.value))
+			assert.Equal(t, c.entityOK, canDeclareEntity(e))
+			assert.Equal(t, c.valueOK, CanDeclareValue(e, c.key, c.value))
 		})
 	}
 }

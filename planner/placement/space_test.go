@@ -1,7 +1,6 @@
 package placement
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -100,11 +99,18 @@ func TestAnEvenTopicPassesReplicasOnIfTheDirectMoveLacksSpace(t *testing.T) {
 	assert.Equal(t, []int{1, 1, 1}, replicasOn(3, s.Topics[0]))
 }
 
-// Broker 1 is dead. The copy fits on broker 2, but only in its reserve.
+// Broker 1 is dead, and its replica of 30 bytes is first assigned to broker 2. The copy fits into the 60 free bytes
+// there, but they are part of the reserve: the last 100 bytes of a disk of 1000. Broker 3 has plenty of space.
 func TestARepairLeavesAReserveThatItsWritesDoNotNeed(t *testing.T) {
-	for forWrites, want := range map[int]int16{0: 3, 1: 2} {
-		t.Run(fmt.Sprintf("forWrites=%v", forWrites), func(t *testing.T) {
-			repair := &Repair{Live: 1, Replaced: []int16{1}, ForWrites: forWrites}
+	for name, test := range map[string]struct {
+		copiesForWrites int
+		wantReceiver    int16
+	}{
+		"writes work, so the copy goes elsewhere":      {copiesForWrites: 0, wantReceiver: 3},
+		"writes need the copy, so it uses the reserve": {copiesForWrites: 1, wantReceiver: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			repair := &Repair{Live: 1, Replaced: []int16{1}, ForWrites: test.copiesForWrites}
 			lost := Partition{RF: 2, Replicas: []int16{0, 1}, Size: 30, Repair: repair}
 			p := withFreeBytes([]int64{500, 0, 60, 500}, Topic{Eligible: []int16{0, 2, 3}, Partitions: []Partition{lost}})
 			p.Brokers[1].Alive, p.Brokers[1].Drains, p.Headroom = false, true, 1.2
@@ -112,7 +118,7 @@ func TestARepairLeavesAReserveThatItsWritesDoNotNeed(t *testing.T) {
 			m.placeReplicas()
 			m.assignAll(&m.partitions[0], []int16{0, 2})
 			m, _ = m.rationRepairs()
-			assert.Equal(t, []int16{want}, m.partitions[0].receivers())
+			assert.Equal(t, []int16{test.wantReceiver}, m.partitions[0].receivers())
 		})
 	}
 }

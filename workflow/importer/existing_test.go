@@ -664,6 +664,8 @@ func TestWhereNewTopicsGo(t *testing.T) {
 	})
 }
 
+// Each case imports the cluster "dev", whose ACLs are in access, into the files in main and shop. want has the files
+// that change. A cluster joins a block, or withdraws from it, through the block's attribute clusters.
 func TestWhichACLsAreImported(t *testing.T) {
 	const (
 		readsA = `principal "User:app" { reads = ["a"] }`
@@ -704,7 +706,7 @@ func TestWhichACLsAreImported(t *testing.T) {
 			want: "main.hcl: " + shopTeam + readsA + ` principal "User:app" { clusters = ["dev"] reads = ["b"] }`,
 		},
 		{
-			name: "a block that cannot be left keeps its ACLs for the other cluster", clusters: devAndProd, access: readers(),
+			name: "a block that dev cannot withdraw from keeps its ACLs for prod", clusters: devAndProd, access: readers(),
 			main: `principal "User:app" {
  clusters = [cluster.name]
  reads = ["a"]
@@ -722,14 +724,14 @@ func TestWhichACLsAreImported(t *testing.T) {
 			options: update,
 		},
 		{
-			name:     "a cluster without an authorizer leaves the block",
+			name:     "a cluster without an authorizer withdraws from the block",
 			clusters: devAndProd,
 			main:     readsA,
 			access:   &state.Access{},
 			want:     "main.hcl: " + ofProd,
 		},
 		{
-			name: "a cluster without an authorizer leaves a block that grants nothing", clusters: devAndProd,
+			name: "a cluster without an authorizer withdraws from a block that grants nothing", clusters: devAndProd,
 			main:   `principal "User:app" {}`,
 			access: &state.Access{}, want: `main.hcl: principal "User:app" { clusters = ["prod"] }`,
 		},

@@ -187,16 +187,19 @@ func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
 	}
 }
 
+// Kafka has started the copy in "/a", and ballast redirects it to "/b". Until it has moved, it grows in "/a".
 func TestARedirectedCopyMustNotFillItsFirstLogDir(t *testing.T) {
+	const replicaBytes, unthrottled = 100, 0
 	f := newCopyFixture(t)
 	f.start()
-	f.Disks.Claim(newReplica, f.b, 100)
-	f.a.Usable = state.KnownSize(100)
-	assert.Empty(t, f.kind.space.whyCopyUnsafe(newReplica, 0), "just enough room")
-	f.a.Usable = state.KnownSize(99)
-	assert.Contains(t, f.kind.space.whyCopyUnsafe(newReplica, 0), "Kafka has put it")
-	f.a.Usable = state.Size{}
-	assert.Empty(t, f.kind.space.whyCopyUnsafe(newReplica, 0), "the free space is unknown")
+	firstDir, chosenDir := f.a, f.b
+	f.Disks.Claim(newReplica, chosenDir, replicaBytes)
+	firstDir.Usable = state.KnownSize(replicaBytes)
+	assert.Empty(t, f.kind.space.whyCopyUnsafe(newReplica, unthrottled), "just enough room")
+	firstDir.Usable = state.KnownSize(replicaBytes - 1)
+	assert.Contains(t, f.kind.space.whyCopyUnsafe(newReplica, unthrottled), "Kafka has put it")
+	firstDir.Usable = state.Size{}
+	assert.Empty(t, f.kind.space.whyCopyUnsafe(newReplica, unthrottled), "the free space is unknown")
 }
 
 func TestWhichMovesAreCancelled(t *testing.T) {
