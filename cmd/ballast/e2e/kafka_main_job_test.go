@@ -20,7 +20,7 @@ func TestMainJobOnRealKafka(t *testing.T) {
 	s.configure(`topic "orders" { replication_factor = 2 }`)
 
 	plan := s.ballast(exitChanges, "plan", "-detailed-exitcode")
-	assert.Contains(t, plan, "replication_factor = 1 -> 2")
+	assert.Contains(t, plan, "replication factor  1 -> 2")
 
 	applied := s.ballast(exitDone, "apply", "-auto-approve", "-throttle", "2MB/s")
 	assert.Regexp(t, `Throttle .* 2\.0 MB/s`, applied)
