@@ -229,7 +229,7 @@ func TestEncodeAndDecodeAreInverse(t *testing.T) {
 		require.Empty(t, cmp.Diff(s, got))
 		require.True(t, json.Valid(first.Bytes()))
 		require.NoError(t, Encode(&second, got))
-		require.Equal(t, string(second.Bytes()), string(first.Bytes()))
+		require.Equal(t, first.String(), second.String())
 	})
 }
 

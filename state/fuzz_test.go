@@ -27,6 +27,6 @@ func FuzzDecode(f *testing.F) {
 		again, warnings, err := Decode(bytes.NewReader(first.Bytes()), "s.json")
 		require.NoError(t, err, "%v", warnings)
 		require.NoError(t, Encode(&second, again))
-		require.Equal(t, string(second.Bytes()), string(first.Bytes()))
+		require.Equal(t, first.String(), second.String())
 	})
 }
