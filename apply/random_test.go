@@ -56,11 +56,15 @@ func TestRandomPlansAreCarriedOut(t *testing.T) {
 				id := state.BrokerID(1 + r.IntN(6))
 				l.after(time.Duration(r.IntN(20))*time.Second, func() { require.NoError(l, l.StopBroker(id)) })
 				l.after(time.Duration(20+r.IntN(20))*time.Second, func() { require.NoError(l, l.RestartBroker(id)) })
-				// only a throttle on the stopped broker may be left
+				// Only a throttle on the stopped broker may be left, or the deletion of a topic that it took offline.
 				if res := l.apply(p); res.Exit != apply.ExitDone {
-					assert.NotEmpty(t, res.Throttles, res.Reason)
+					if len(res.Failed) == 0 {
+						assert.NotEmpty(t, res.Throttles, res.Reason)
+					}
 					assert.Empty(t, res.Left)
-					assert.Empty(t, res.Failed)
+					for _, failed := range res.Failed {
+						assert.Regexp(t, `^not deleted, because partition \d+ has no leader`, failed.Why)
+					}
 					assert.Empty(t, res.Deferred)
 				}
 				l.passTime(time.Minute)
