@@ -88,7 +88,7 @@ func (p *packageResult) addTestEvent(e event) {
 		p.passed++
 		delete(p.output, e.Test)
 	case "skip":
-		p.skips = append(p.skips, skip{e.Test, skipReason(p.output[e.Test])})
+		p.skips = append(p.skips, skip{e.Test, p.output[e.Test]})
 		delete(p.output, e.Test)
 	}
 }

@@ -12,7 +12,10 @@ import (
 )
 
 // skip is a test or a subtest that did not run.
-type skip struct{ test, reason string }
+type skip struct {
+	test   string
+	output []string
+}
 
 // logLine matches the first line of what a test logs, and captures the text after its position.
 var logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.*)`)
@@ -38,7 +41,7 @@ func (all results) printSummary(out io.Writer) {
 			failed += max(1, len(p.failures)) // A build error or a timeout fails no single test.
 		}
 		for _, s := range p.skips {
-			if strings.Contains(s.reason, slow.Variable) {
+			if strings.Contains(strings.Join(s.output, ""), slow.Variable) {
 				slowTests++
 			} else {
 				others = append(others, s)
@@ -50,6 +53,6 @@ func (all results) printSummary(out io.Writer) {
 		fmt.Fprintf(out, "  Skipped as slow: %d. To run them: make test-long\n", slowTests)
 	}
 	for _, s := range others {
-		fmt.Fprintf(out, "  Skipped %s: %s\n", s.test, s.reason)
+		fmt.Fprintf(out, "  Skipped %s: %s\n", s.test, skipReason(s.output))
 	}
 }

@@ -13,6 +13,7 @@ func TestTheSummarySaysWhatRanAndWhatWasSkipped(t *testing.T) {
 	const events = `
 {"Package":"a","Test":"TestQuick","Action":"pass"}
 {"Package":"a","Test":"TestSlow","Action":"output","Output":"    a_test.go:9: To run it, set BALLAST_TEST_SLOW=1.\n"}
+{"Package":"a","Test":"TestSlow","Action":"output","Output":"    a_test.go:5: a log of the clean-up\n"}
 {"Package":"a","Test":"TestSlow","Action":"skip"}
 {"Package":"a","Test":"TestKafka","Action":"output","Output":"    a_test.go:12: java is not installed\n"}
 {"Package":"a","Test":"TestKafka","Action":"output","Output":"--- SKIP: TestKafka (0.00s)\n"}
