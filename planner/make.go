@@ -143,10 +143,13 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 // is blocked if no order of the moves gives it that space. leaveOutBlocked marks such moves in the topic models, and
 // the next try places the replicas without the marked moves. If a move is still blocked after the last try,
 // checkDiskSpace fails the plan later.
+//
+// Most plans need one try. A repair on nearly full log dirs can need more than ten, because each try offers the space
+// of the copies that were left out to other partitions.
 func planTopics(
 	c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics,
 ) (*placement.Solution, *diskPlan) {
-	const maxTries = 10
+	const maxTries = 50
 	for tries := 1; ; tries++ {
 		solution, balance, shortfall := place(c, topics)
 		p.Balance = balance
