@@ -91,12 +91,13 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 	})
 }
 
-// hasCaughtUpToLead reports whether a replica that lagged during a move in flight now leads. The
-// first plan cannot rely on that replica, so the second plan has more options and can differ.
+// hasCaughtUpToLead reports whether a replica now leads that was out of sync, in a partition that was moving or had no
+// leader. The first plan cannot rely on that replica, so the second plan has more options and can differ.
 func hasCaughtUpToLead(before, after *state.Snapshot, topic string) bool {
 	for name, was := range before.Partitions {
-		if p := after.Partition(name); name.Topic == topic && p != nil && was.InFlight() &&
-			slices.Contains(was.OutOfSync(), p.Leader) {
+		p := after.Partition(name)
+		wasUnsettled := was.InFlight() || was.Leader == state.NoLeader
+		if name.Topic == topic && p != nil && wasUnsettled && slices.Contains(was.OutOfSync(), p.Leader) {
 			return true
 		}
 	}
