@@ -95,6 +95,10 @@ func isNewFailure(inBase, inHead []diag.Diagnostic) bool {
 // block changes, or the topic exists and its declaration changes.
 func (r *reviewer) changedPolicyChecks() (checks []planner.PolicyCheck) {
 	isTopicEdited := lists.Set(lists.Map(r.plan.Review.Keys, func(k plans.KeyChange) string { return topicOf(k.Key) }))
+	isPolicyEdited := map[string]bool{}
+	for _, policy := range r.head.Policies {
+		isPolicyEdited[policy.Name] = r.changesPolicy(policy.Name)
+	}
 	for i := range r.head.Topics {
 		t := &r.head.Topics[i]
 		isRedeclared := isTopicEdited[t.Name] || r.changesPolicyInput(t)
@@ -103,7 +107,7 @@ func (r *reviewer) changedPolicyChecks() (checks []planner.PolicyCheck) {
 			if policy.OfPlan || !policy.Applies(t.Name) {
 				continue
 			}
-			if (exists && isRedeclared) || r.changesPolicy(policy.Name) {
+			if (exists && isRedeclared) || isPolicyEdited[policy.Name] {
 				checks = append(checks, planner.PolicyCheck{Policy: policy.Name, Topic: t.Name})
 			}
 		}
