@@ -181,7 +181,8 @@ func fitLeaders(topo *topology, t *topicModel, end *state.Partition) []state.Bro
 // brokenPlacement says which rule the placement of a partition breaks, or returns "".
 //
 // A replica can stay on an ineligible broker if the broker is down, or if Partition.Stays lists it. The rack rule is
-// not checked for a partition with such a replica.
+// not checked for a partition with such a replica. Nor is it checked for a part of a repair, because the rule's bounds
+// are those of the complete list.
 func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
 	p := &t.rules.Partitions[partition]
 	list := t.after[partition]
@@ -196,7 +197,7 @@ func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
 	case len(list) != int(p.RF):
 		return fmt.Sprintf("are not %s", phrase.Count(int(p.RF), "replica"))
 	}
-	skipsRackRule := false
+	skipsRackRule := t.awaitsSpace[partition]
 	for _, id := range list {
 		switch b := topo.broker(id); {
 		case slices.Contains(p.Stays, b.index), b.isDown():
