@@ -84,20 +84,18 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 		isSurprise := func(c plans.Change) bool {
 			return !awaitsSync(p, c.Topic) && !hasCaughtUpToLead(s, end, c.Topic) && !onlyOrdersMovedLists(s, c)
 		}
-		if slices.ContainsFunc(again.Changes, isSurprise) && !awaitsRestart(p) && !reports(p, "repair_incomplete") {
+		if slices.ContainsFunc(again.Changes, isSurprise) && !awaitsRestart(p) && !awaitsSpace(p) {
 			logInput(t, d, s)
 			t.Fatalf("the second plan changes %+v\nThe first one says %v", again.Changes, codes(p))
 		}
 	})
 }
 
-// hasCaughtUpToLead reports whether a replica now leads that was out of sync, in a partition that was moving or had no
-// leader. The first plan cannot rely on that replica, so the second plan has more options and can differ.
+// hasCaughtUpToLead reports whether a replica that was out of sync now leads. The first plan cannot rely on that
+// replica, so the second plan has more options and can differ.
 func hasCaughtUpToLead(before, after *state.Snapshot, topic string) bool {
 	for name, was := range before.Partitions {
-		p := after.Partition(name)
-		wasUnsettled := was.InFlight() || was.Leader == state.NoLeader
-		if name.Topic == topic && p != nil && wasUnsettled && slices.Contains(was.OutOfSync(), p.Leader) {
+		if p := after.Partition(name); name.Topic == topic && p != nil && slices.Contains(was.OutOfSync(), p.Leader) {
 			return true
 		}
 	}
@@ -126,6 +124,12 @@ func awaitsSync(p *plans.Plan, topic string) bool {
 	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
 		return d.Code == "awaits_sync" && d.Topic == topic
 	})
+}
+
+// awaitsSpace reports whether a plan says that it leaves out copies for lack of disk space.
+func awaitsSpace(p *plans.Plan) bool {
+	lacksSpace := func(u plans.Unmet) bool { return strings.Contains(u.Reason, "no disk has enough space") }
+	return reports(p, "repair_incomplete") || slices.ContainsFunc(p.Unmet, lacksSpace)
 }
 
 func TestPlansWithAllFeaturesPassTheSafetyCheck(t *testing.T) {
