@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"ballast/internal/lists"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/test/snapshotfile"
@@ -119,7 +121,12 @@ func (s *story) measures(workloads []*workload) (file string, snap *state.Snapsh
 	const window = 20 * time.Second
 	wait.Until(s, "all groups keep up, and retention has begun", func() bool { return s.isSteady(workloads) })
 	file = filepath.Join(s.TempDir(), "traffic.json")
+	// The last reading gets a log's size and its offsets in two requests, and divides one by the other. One segment is
+	// half of these small logs, so none must be deleted in between.
+	lifted := make(chan error, 1)
+	time.AfterFunc(window/2, func() { lifted <- s.liftSizeLimits(workloads) })
 	s.ballast(exitDone, "snapshot", "-traffic", window.String(), "-out", file)
+	require.NoError(s, <-lifted)
 	snap = snapshotfile.Read(s, file)
 	for _, w := range workloads {
 		var write, read float64
@@ -134,6 +141,18 @@ func (s *story) measures(workloads []*workload) (file string, snap *state.Snapsh
 		assert.InDelta(s, wantRead, read, wantRead/10, w.topic)
 	}
 	return file, snap
+}
+
+// liftSizeLimits removes retention.bytes from the topics.
+func (s *story) liftSizeLimits(workloads []*workload) error {
+	requests := lists.Map(workloads, func(w *workload) state.AlterConfigs {
+		return state.AlterConfigs{
+			Resource: state.ConfigResource{Type: state.TopicResource, Name: w.topic},
+			Changes:  []state.ConfigChange{{Name: "retention.bytes"}},
+		}
+	})
+	errs, err := s.client.AlterConfigs(s.Context(), requests)
+	return errors.Join(append(errs, err)...)
 }
 
 // isSteady reports whether all groups keep up, and retention has begun in the topics with a size limit.
