@@ -300,7 +300,7 @@ func TestADrainAndItsEndKeepSomebodyElsesCordon(t *testing.T) {
 		d.Brokers = []config.Broker{block}
 		l.mustApply(d)
 		dirs := l.Sandbox.Snapshot().Broker(2).LogDirs
-		assert.Equal(t, block.Drain, dirs[0].Cordoned)
+		assert.Equal(t, block.Drain, dirs[0].Cordoned, "with drain = %v", block.Drain)
 		assert.True(t, dirs[1].Cordoned, "with drain = %v", block.Drain)
 	}
 }

@@ -542,9 +542,9 @@ func TestATaskOverTheQuotaIsRetriedOftenAndReportedSeldom(t *testing.T) {
 		require.NoError(t, l.start())
 		assert.Equal(t, c.writes, f.Stub.Writes, "after another %v", c.after)
 		if c.report == "" {
-			assert.Empty(t, f.Said(event.Retry), "report")
+			assert.Empty(t, f.Said(event.Retry), "after another %v", c.after)
 		} else {
-			assert.Contains(t, f.Said(event.Retry), c.report)
+			assert.Contains(t, f.Said(event.Retry), c.report, "after another %v", c.after)
 		}
 	}
 }

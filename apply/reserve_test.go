@@ -186,7 +186,7 @@ func TestAPlanSaysThatAChangeWaitsForAnOpenRepair(t *testing.T) {
 	l.expectStopped(l.plan(d))
 	for _, orders := range []config.Topic{declaredTopic("orders", 3, 3), declaredTopic("orders", 2, 2)} {
 		d.Topics = []config.Topic{orders}
-		assert.Contains(t, fmt.Sprint(l.plan(d).Diagnostics), "must wait for the open repair")
+		assert.Contains(t, fmt.Sprint(l.plan(d).Diagnostics), "must wait for the open repair", "%+v", orders)
 	}
 	d.Apply.StallTimeout = 5
 	l.expectStopped(l.plan(d))

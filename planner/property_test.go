@@ -216,13 +216,14 @@ func TestMakingAPlanChangesNothingOfItsInput(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawCluster(t)
 		d := drawDesired(t, s)
-		was := fmt.Sprintf("%+v %+v", *s, *d)
+		snapshotBefore, desiredBefore := fmt.Sprintf("%+v", *s), fmt.Sprintf("%+v", *d)
 		planner.Make(d, s, planner.Options{Targets: []string{"topic.t1", "topic.*"}})
 		p := planner.Make(d, s, planner.Options{})
 		for at, i := s, 0; i < len(p.Steps); i++ {
 			at = planner.Replay(at, p.Steps[i])
 		}
-		require.Equal(t, was, fmt.Sprintf("%+v %+v", *s, *d))
+		require.Equal(t, snapshotBefore, fmt.Sprintf("%+v", *s))
+		require.Equal(t, desiredBefore, fmt.Sprintf("%+v", *d))
 	})
 }
 

@@ -82,10 +82,12 @@ func TestAnUnreadableSharedJournalIsRefused(t *testing.T) {
 		"another cluster": {encoded(1, checkpointOf("elsewhere")), "of cluster elsewhere"},
 		"a number":        {encoded(7, checkpointOf(c.client.ClusterID())), "it is record 7, but 1 should follow"},
 	} {
-		require.NoError(c, log.Checkpoint(t.Context(), []byte(x.record)))
-		_, err := c.open().Read(t.Context())
-		require.ErrorAs(t, err, new(*journal.DamagedError), name)
-		require.ErrorContains(t, err, x.why, name)
-		require.ErrorContains(t, err, `the topic "runs", record 1`, name)
+		t.Run(name, func(t *testing.T) {
+			require.NoError(t, log.Checkpoint(t.Context(), []byte(x.record)))
+			_, err := c.open().Read(t.Context())
+			require.ErrorAs(t, err, new(*journal.DamagedError))
+			require.ErrorContains(t, err, x.why)
+			require.ErrorContains(t, err, `the topic "runs", record 1`)
+		})
 	}
 }

@@ -206,6 +206,6 @@ func TestNoStepLeavesWiderAccessThanBeforeOrAfter(t *testing.T) {
 		{Kind: Revoke, ACLs: parseACLs("app Write topic *"), Needs: []int{1, 2}},
 		{Kind: Revoke, ACLs: parseACLs("app Write topic old deny"), Needs: []int{1, 2, 3}},
 	} {
-		assert.Equal(t, want, Step{Kind: steps[i].Kind, ACLs: steps[i].ACLs, Needs: steps[i].Needs})
+		assert.Equal(t, want, Step{Kind: steps[i].Kind, ACLs: steps[i].ACLs, Needs: steps[i].Needs}, "step %d", i)
 	}
 }

@@ -94,13 +94,13 @@ func TestDeletedRecordsMoveTheEarliestOffsetAndFreeRoom(t *testing.T) {
 			{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: c.until}}},
 		}
 		out := ask[*kmsg.DeleteRecordsResponse](l, 1, req).Topics[0].Partitions[0]
-		assert.Zero(t, out.ErrorCode)
-		assert.Equal(t, c.earliest, out.LowWatermark)
+		assert.Zero(t, out.ErrorCode, "until %d", c.until)
+		assert.Equal(t, c.earliest, out.LowWatermark, "until %d", c.until)
 		earliest, latest := l.offsets("t", 0)
-		assert.Equal(t, c.earliest, earliest)
-		assert.Equal(t, int64(10_000), latest)
-		assert.Equal(t, c.bytes, l.size("t", 0, 2))
-		assert.Equal(t, before+10_000_000-c.bytes, l.usable(2))
+		assert.Equal(t, c.earliest, earliest, "until %d", c.until)
+		assert.Equal(t, int64(10_000), latest, "until %d", c.until)
+		assert.Equal(t, c.bytes, l.size("t", 0, 2), "until %d", c.until)
+		assert.Equal(t, before+10_000_000-c.bytes, l.usable(2), "until %d", c.until)
 	}
 }
 

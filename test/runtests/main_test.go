@@ -4,6 +4,9 @@ import (
 	"os"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"ballast/test/slow"
 )
 
@@ -48,14 +51,20 @@ func TestOnlyFailuresOnRealKafkaGetASecondAttempt(t *testing.T) {
 	slow.Test(t, "builds test binaries")
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{"go.mod": "module flaky\ngo 1.26\n", "flaky_test.go": flakyTests} {
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
-	for pattern, passes := range map[string]bool{"Kafka$": true, "Kafka$|Plain": false, "Always": false, "Panics": false} {
-		t.Setenv("SEEN", t.TempDir())
-		if err := run([]string{"-vet=off", "-run", pattern, "."}); (err == nil) != passes {
-			t.Errorf("-run %s: %v", pattern, err)
-		}
+	for _, test := range []struct {
+		name, pattern string
+		want          assert.ErrorAssertionFunc
+	}{
+		{name: "one failure on Kafka", pattern: "Kafka$", want: assert.NoError},
+		{name: "also a failure without Kafka", pattern: "Kafka$|Plain", want: assert.Error},
+		{name: "two failures on Kafka", pattern: "Always", want: assert.Error},
+		{name: "a panic", pattern: "Panics", want: assert.Error},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Setenv("SEEN", t.TempDir())
+			test.want(t, run([]string{"-vet=off", "-run", test.pattern, "."}))
+		})
 	}
 }

@@ -212,9 +212,11 @@ func TestACommitBelongsOnlyToTheRequestThatHasMergedIt(t *testing.T) {
 		number := s.Open("other")
 		s.Merge(number, "rebased", "last")
 		for commit, want := range map[string]int{"last": number, "rebased": number, "pushed": 0} {
-			got, err := s.job().RequestOf(t.Context(), commit, number)
-			require.NoError(t, err)
-			assert.Equal(t, want, got, commit)
+			t.Run(commit, func(t *testing.T) {
+				got, err := s.job().RequestOf(t.Context(), commit, number)
+				require.NoError(t, err)
+				assert.Equal(t, want, got)
+			})
 		}
 		s.env["BALLAST_FORGE_REPOSITORY"] = "team/hidden"
 		_, err := s.job().RequestOf(t.Context(), "last", 0)

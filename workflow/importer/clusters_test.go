@@ -225,25 +225,22 @@ func TestThreeClustersImportInAnyOrder(t *testing.T) {
 				t.Fatalf("the import of %s does not say that its plan is empty", label)
 			}
 		}
+		text := dir.text()
 		for _, label := range labels {
 			d := dir.checkPlanIsEmpty(label, live[label])
 			for _, topic := range live[label].Topics {
-				blocks := strings.Count(dir.text(), fmt.Sprintf("topic %q {", topic.Name))
+				blocks := strings.Count(text, fmt.Sprintf("topic %q {", topic.Name))
 				if !strings.HasSuffix(topic.Name, "-changelog") {
-					require.Equal(t, 1, blocks, "%s, %s\n%s", topic.Name, label, dir.text())
+					require.Equal(t, 1, blocks, "%s, %s\n%s", topic.Name, label, text)
 					require.NotNil(t, d.Topic(topic.Name), "%s, %s", topic.Name, label)
 				}
 			}
 			managed := managedGrantees(d, live[label])
 			for _, acl := range live[label].ACLs() {
-				if !managed[d.GranteeOf(acl)] {
-					t.Fatalf("%s lacks %s\n%s", label, acl, dir.text())
-				}
+				require.True(t, managed[d.GranteeOf(acl)], "%s lacks %s\n%s", label, acl, text)
 			}
 			for _, e := range append(live[label].Entities(state.Quotas), state.Entity{Block: "broker_defaults"}) {
-				if d.ValueBlock(e) == nil {
-					t.Fatalf("%s lacks %s\n%s", label, e.Words(), dir.text())
-				}
+				require.NotNil(t, d.ValueBlock(e), "%s lacks %s\n%s", label, e.Words(), text)
 			}
 			again := dir.importAs(label, live[label], Options{})
 			require.Empty(t, again.Files, "%s\n%s", label, dir.text())
@@ -282,8 +279,13 @@ func changeByHand(t *rapid.T, s *state.Snapshot) {
 // handWrittenBlocks has blocks that people could write for the cluster "first". After an import, such a block
 // must apply to the new cluster only if that cluster already matches it. The numbered comments must survive.
 var handWrittenBlocks = []string{
-	"defaults { # 1\n  replication_factor = 3 # 2\n  min_insync_replicas = 2\n  config = { \"retention.ms\" = \"7d\" } # 3\n" +
-		"  replicas { racks = [\"r1\", \"r2\", \"r3\"] }\n  leaders { balance = \"topic\" }\n} # 4",
+	`defaults { # 1
+  replication_factor = 3 # 2
+  min_insync_replicas = 2
+  config = { "retention.ms" = "7d" } # 3
+  replicas { racks = ["r1", "r2", "r3"] }
+  leaders { balance = "topic" }
+} # 4`,
 	`# 5
 topic "audit" {
   partitions = 1 + 1

@@ -635,7 +635,7 @@ func TestTheCursorRemembersEachEarlierCommitOnce(t *testing.T) {
 func TestCancelKeepsAStartedChangeThatCopiesNothing(t *testing.T) {
 	for _, key := range []journal.OpenChange{{Key: factorKey, SinceDir: ".", Started: true}, {Key: factorKey}} {
 		_, closed := Cancelled(journal.Cursor{Open: []journal.OpenChange{key}})
-		assert.Nil(t, closed)
+		assert.Nil(t, closed, "%+v", key)
 	}
 	const drain = `broker "1" { drain = true }` + "\n"
 	waiting := decide(t, "", drain, cluster(""), acceptAll).Cursor
