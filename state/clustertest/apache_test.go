@@ -33,7 +33,7 @@ func TestKafkasToolsSeeWhatBallastCreates(t *testing.T) {
 	require.Equal(t, 3, strings.Count(out, `"seen-0"`))
 }
 
-func TestABrokerThatHangsHoldsUpNothing(t *testing.T) {
+func TestABrokerThatHangsHoldsUpNothingInApacheKafka(t *testing.T) {
 	c := realkafka.Shared(t)
 	k, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: c.Bootstrap(), Timeout: 5 * time.Second})
 	require.NoError(t, err)
