@@ -181,8 +181,7 @@ func fitLeaders(topo *topology, t *topicModel, end *state.Partition) []state.Bro
 // brokenPlacement says which rule the placement of a partition breaks, or returns "".
 //
 // A replica can stay on an ineligible broker if the broker is down, or if Partition.Stays lists it. The rack rule is
-// not checked for a partition with such a replica. Nor is it checked for a part of a repair, because the rule's bounds
-// are those of the complete list.
+// not checked for a partition with such a replica.
 func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
 	p := &t.rules.Partitions[partition]
 	list := t.after[partition]
@@ -197,7 +196,7 @@ func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
 	case len(list) != int(p.RF):
 		return fmt.Sprintf("are not %s", phrase.Count(int(p.RF), "replica"))
 	}
-	skipsRackRule := t.awaitsSpace[partition]
+	skipsRackRule := false
 	for _, id := range list {
 		switch b := topo.broker(id); {
 		case slices.Contains(p.Stays, b.index), b.isDown():
@@ -206,8 +205,12 @@ func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
 			return fmt.Sprintf("has the ineligible broker %d", id)
 		}
 	}
-	bounds := boundsOf(topo, t, p, len(list))
-	if d, isBroken := brokenBound(topo, bounds, list, len(list)); isBroken && !skipsRackRule {
+	factor := len(list)
+	if t.awaitsSpace[partition] && t.want != nil {
+		factor = max(factor, t.want.ReplicationFactor) // A repair can fit, although the higher factor does not.
+	}
+	bounds := boundsOf(topo, t, p, factor)
+	if d, isBroken := brokenBound(topo, bounds, list, factor); isBroken && !skipsRackRule {
 		return fmt.Sprintf("breaks the %s rule", d.kind)
 	}
 	return ""
