@@ -143,13 +143,9 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 // is blocked if no order of the moves gives it that space. leaveOutBlocked marks such moves in the topic models, and
 // the next try places the replicas without the marked moves. If a move is still blocked after the last try,
 // checkDiskSpace fails the plan later.
-//
-// Most plans need one try. A repair on nearly full log dirs can need more than ten, because each try offers the space
-// of the copies that were left out to other partitions.
 func planTopics(
 	c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics,
 ) (*placement.Solution, *diskPlan) {
-	const maxTries = 50
 	for tries := 1; ; tries++ {
 		solution, balance, shortfall := place(c, topics)
 		p.Balance = balance
@@ -159,7 +155,7 @@ func planTopics(
 		}
 		p.Changes = planChanges(c, topics)
 		disks := placeInLogDirs(c, topics, p, o.OursInLogDir)
-		if tries < maxTries {
+		if tries < maxTries(topics) {
 			if leftOutMoves := disks.leaveOutBlocked(c, topics); leftOutMoves {
 				for _, t := range topics {
 					t.after, t.change = nil, nil // Discard the result of this try, but keep the marks.
@@ -172,6 +168,16 @@ func planTopics(
 		}
 		return solution, disks
 	}
+}
+
+// maxTries returns how often planTopics can place the replicas. Most plans need one try. A repair on nearly full log
+// dirs can need many, because each try offers the space of the copies that were left out to other partitions.
+func maxTries(topics []*topicModel) int {
+	hasReducedRepair := func(t *topicModel) bool { return len(t.maxCopies) > 0 }
+	if slices.ContainsFunc(topics, hasReducedRepair) {
+		return 50
+	}
+	return 10
 }
 
 // planSettings adds the temporary min ISRs, the cordons, the quotas and the broker defaults. The plan then has all of
