@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -82,7 +83,7 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 		again := planner.Make(d, end, planner.Options{Tool: "test"})
 		expectVerified(t, again)
 		isSurprise := func(c plans.Change) bool {
-			return !awaitsSync(p, c.Topic) && !hasCaughtUpToLead(s, end, c.Topic) && !onlyOrdersMovedLists(s, c)
+			return !awaitsSync(p, c.Topic) && !hasCaughtUpToLead(s, end, c) && !onlyOrdersMovedLists(s, c)
 		}
 		if slices.ContainsFunc(again.Changes, isSurprise) && !awaitsRestart(p) && !awaitsSpace(p) {
 			logInput(t, d, s)
@@ -91,11 +92,15 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 	})
 }
 
-// hasCaughtUpToLead reports whether a replica that was out of sync now leads. The first plan cannot rely on that
-// replica, so the second plan has more options and can differ.
-func hasCaughtUpToLead(before, after *state.Snapshot, topic string) bool {
+// hasCaughtUpToLead reports whether a replica that was out of sync now leads, and so explains a change of the second
+// plan. The first plan cannot rely on that replica. Unless its partition was moving, it explains only a new order.
+func hasCaughtUpToLead(before, after *state.Snapshot, c plans.Change) bool {
+	keepsBrokers := func(a plans.Assignment) bool { return state.SameSet(a.Before, a.After) }
+	onlyReorders := len(c.Config) == 0 && lists.All(c.Assignments, keepsBrokers)
 	for name, was := range before.Partitions {
-		if p := after.Partition(name); name.Topic == topic && p != nil && slices.Contains(was.OutOfSync(), p.Leader) {
+		p := after.Partition(name)
+		hasCaughtUp := name.Topic == c.Topic && p != nil && slices.Contains(was.OutOfSync(), p.Leader)
+		if hasCaughtUp && (was.InFlight() || onlyReorders) {
 			return true
 		}
 	}
