@@ -25,9 +25,19 @@ func emptiedBrokers(plan *plans.Plan, live *state.Snapshot) []plans.Broker {
 	return lists.Filter(plan.Brokers, func(b plans.Broker) bool { return b.Drains && loads[b.ID].Replicas == 0 })
 }
 
-// reportDrained emits an event for each broker that the plan has emptied, and returns the messages of these events. It
+// DrainedBroker is a broker that a plan has emptied.
+type DrainedBroker struct {
+	ID state.BrokerID
+	// Message says whether the broker can be removed. It has no final full stop.
+	Message string
+}
+
+// MarshalText returns the message, which is all that a result in JSON has. Programs get the id from event.Drained.
+func (b DrainedBroker) MarshalText() ([]byte, error) { return []byte(b.Message), nil }
+
+// reportDrained emits an event for each broker that the plan has emptied, and returns these brokers. It
 // also warns if such a broker votes in the metadata quorum. Brokers that are not empty are listed in Result.Remainder.
-func reportDrained(s *session.Session, drained []plans.Broker) (messages []string) {
+func reportDrained(s *session.Session, drained []plans.Broker) (brokers []DrainedBroker) {
 	if len(drained) == 0 {
 		return nil
 	}
@@ -53,9 +63,9 @@ func reportDrained(s *session.Session, drained []plans.Broker) (messages []strin
 			kind = event.Warning // A script may remove every broker for which it sees event.Drained.
 		}
 		s.Emit(event.Event{Kind: kind, Brokers: thisBroker, Message: found.message})
-		messages = append(messages, found.message)
+		brokers = append(brokers, DrainedBroker{ID: id, Message: found.message})
 	}
-	return messages
+	return brokers
 }
 
 // drainedBroker says what ballast has found on a broker after moving all its replicas away.

@@ -18,13 +18,14 @@ func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options,
 	p.Changes = planChanges(c, topics)
 	planValues(c.config, c.snapshot, p, o, r)
 	checkLockouts(c.declared, c.snapshot, p, r)
+	checkDependentSettings(c, topics, p, r)
 	if !o.OnlyEdits {
 		p.Steps = plans.Order(p)
 		replayed := verify(c, topics, p.Steps, r)
 		after := replayed.complete(p)
 		p.Summary = summarize(p, topics)
 		p.Assumptions = assumptionsOf(c, topics)
-		p.Unmet = uncheckableFactors(c, topics)
+		p.Unmet = append(p.Unmet, uncheckableFactors(c, topics)...)
 		r.addPlanFindings(c, p, after)
 		checkCompletePlan(c, topics, p, after, o, r)
 	}
@@ -57,7 +58,7 @@ func (t *topicModel) hasFactorKeyInScope() bool {
 
 // hostedChangeOf is changeOf for a cluster that places replicas itself.
 func hostedChangeOf(c *clusterModel, t *topicModel) *plans.Change {
-	out := &plans.Change{Topic: t.name, Action: plans.Update, Config: c.configs.changes(t)}
+	out := &plans.Change{Topic: t.name, Action: plans.Update, Config: plannedConfigs(c, t)}
 	if t.grows() {
 		out.Partitions = &plans.BeforeAfter{Before: len(t.livePartitions()), After: t.partitionCount()}
 	}

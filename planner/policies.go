@@ -12,6 +12,7 @@ import (
 // configuration. It returns their diagnostics. Make already evaluates the policies for its own plan.
 func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.Diagnostic {
 	c := newClusterModel(d, s)
+	p = withWaitingMinISRs(c, p)
 	topics := append(changedTopicsToCheck(d, p, s), topicsThatOnlyInherit(d, p, s)...)
 	after := replayAfterMovesInFlight(c.snapshot, c.topology).snapshotAfter(p)
 	return evaluatePolicies(c, topics, p, p.FindingsForPolicies(), after)
@@ -76,7 +77,7 @@ func FailuresAsDeclared(d *config.Desired, s *state.Snapshot, checks []PolicyChe
 	}
 	p := planDeclarationsOf(d, s, checks)
 	c := newClusterModel(d, s)
-	after := replayAfterMovesInFlight(c.snapshot, c.topology).snapshotAfter(p)
+	after := replayAfterMovesInFlight(c.snapshot, c.topology).snapshotAfter(withWaitingMinISRs(c, p))
 	failures := map[PolicyCheck][]diag.Diagnostic{}
 	for _, check := range checks {
 		t := &topicModel{name: check.Topic, live: after.Topic(check.Topic), want: d.Topic(check.Topic)}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 )
 
@@ -20,6 +21,8 @@ import (
 //   - The leaders block lets them choose only the order, which decides the preferred leader.
 //   - The replication factor lets them choose only the brokers, because replicas must be added or removed.
 type topicKeys struct {
+	// all has the keys from which the other fields are derived.
+	all []plans.Key
 	// configs has the names of the configs in the scope.
 	configs map[string]bool
 	// factorPartitions has the partitions that get the declared replication factor.
@@ -37,12 +40,13 @@ func limitToKeys(scope plans.Scope, t *topicModel) {
 	// The item "" names the field for the whole topic. A replication factor can also have one partition as its item.
 	has := func(field plans.Field, item string) bool { return scope.HasKey(plans.TopicKey(t.name, field, item)) }
 	t.keys = &topicKeys{
+		all:              scope.KeysOf(plans.TopicAddress(t.name)),
 		configs:          map[string]bool{},
 		factorPartitions: map[int32]bool{},
 		replicas:         has(plans.FieldReplicas, ""),
 		leaders:          has(plans.FieldLeaders, ""),
 	}
-	for _, key := range scope.KeysOf(plans.TopicAddress(t.name)) {
+	for _, key := range t.keys.all {
 		if key.Field == plans.FieldConfig {
 			t.keys.configs[key.Item] = true
 		}
@@ -69,6 +73,16 @@ func limitToKeys(scope plans.Scope, t *topicModel) {
 		want.Replicas.Balance = config.BalanceKeep
 	}
 	t.want = &want
+}
+
+// excludeKey takes one setting of an existing topic out of the plan, as if it were outside of the scope.
+func excludeKey(t *topicModel, key plans.Key) {
+	inScope := settingsOf(t, "")
+	if t.keys != nil {
+		inScope = t.keys.all
+	}
+	isOther := func(k plans.Key) bool { return k.Setting() != key.Setting() }
+	limitToKeys(plans.OnlyKeys(lists.Filter(inScope, isOther)), t)
 }
 
 // onlyReorders reports whether the keys let the topic's rules choose the order of replicas, but no brokers.

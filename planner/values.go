@@ -37,7 +37,6 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 		if b := d.ValueBlock(c.Entity); b != nil {
 			c.AllowDataLoss = c.LosesData() && b.AllowDataLoss.Covers(c.NeededConsent())
 			checkValueRefusals(s, c, b, o.RefusedValues[c.Entity], r)
-			checkOverridesAppliedFirst(d, c, b, r)
 			checkJournalLimits(d.Journal, s, c, b, r)
 		}
 	}
@@ -225,34 +224,6 @@ func checkThreadCount(s *state.Snapshot, v plans.ValueEdit, b *config.ValueBlock
 	}
 }
 
-// checkOverridesAppliedFirst refuses a default that would delete records of a topic that is not meant to inherit it.
-//
-// For example, a topic's block declares a retention of 30 days, but is not applied yet. A new default of 1 day would
-// then still reach the topic. So the topic's block must be applied first, even if the default has allow_data_loss.
-func checkOverridesAppliedFirst(d *config.Desired, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics) {
-	for _, v := range c.Values {
-		topicKey := c.Kind().Key(v.Name).Topic
-		mayDeclareOwnValue := func(name string) bool {
-			if t := d.Topic(name); t != nil {
-				return t.Config[topicKey] != ""
-			}
-			// If the topic's block or its team's files have errors, its declared configs are unknown.
-			return slices.Contains(d.Broken, name) || d.IsOfBrokenTeam(name)
-		}
-		var stillInheriting []string
-		for _, lost := range v.Losses {
-			stillInheriting = append(stillInheriting, lists.Filter(lost.Topics, mayDeclareOwnValue)...)
-		}
-		if len(stillInheriting) == 0 {
-			continue
-		}
-		topics := phrase.NounAndList("topic", "%q", lists.SortedUnique(stillInheriting))
-		r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
-			fmt.Sprintf("%s would delete records of %s", v.Name, topics),
-			"Their blocks declare "+topicKey+", or have errors, but they still inherit it. Apply their blocks first.")
-	}
-}
-
 // journalLimits has the lowest values of topic configs with which the journal's topic accepts records. The journal
 // splits a record into pieces of at least 1 KiB, and stamps them with the clock of the machine that runs ballast.
 var journalLimits = map[string]int64{
@@ -378,7 +349,7 @@ func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot,
 			at := d.ValueBlock(c.Entity).At(v.Name)
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, at, summary, detail)
 		}
-		short := inheritorsWithFewerReplicas(after, v.NumberAfter())
+		short := inheritorsWithFewerReplicas(d, after, v.NumberAfter())
 		// v.Topics also names the topics that ballast cannot describe. The snapshot lacks those.
 		unreadable := lists.Filter(v.Topics, func(name string) bool { return after.Topic(name) == nil })
 		switch {
@@ -395,11 +366,13 @@ func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot,
 }
 
 // inheritorsWithFewerReplicas returns the topics that inherit their min ISR, and have a partition with fewer than
-// minISR replicas.
-func inheritorsWithFewerReplicas(s *state.Snapshot, minISR int) (names []string) {
-	hasFewer := func(p state.Partition) bool { return len(p.Target()) < minISR }
+// minISR replicas. Declared replicas count, because the default waits for them.
+func inheritorsWithFewerReplicas(d *config.Desired, s *state.Snapshot, minISR int) (names []string) {
 	for i := range s.Topics {
 		t := &s.Topics[i]
+		hasFewer := func(p state.Partition) bool {
+			return len(p.Target()) < minISR && declaredReplicas(declarationOf(d, t.Name), p.ID) < minISR
+		}
 		inherits := t.Config[state.MinISRConfig].Source != state.SourceTopic
 		if inherits && slices.ContainsFunc(t.Partitions, hasFewer) {
 			names = append(names, t.Name)

@@ -51,6 +51,13 @@ var ErrClosedOnRequest = errors.New("the broker closes the connection at this re
 // ErrNoController says that a request which only the controller can serve got no answer in time.
 var ErrNoController = errors.New("no answer from a controller")
 
+// LostControllerError is ErrNoController for a controller that cannot be reached. Why names its address.
+type LostControllerError struct{ Why string }
+
+func (e LostControllerError) Error() string { return ErrNoController.Error() + ": " + e.Why }
+
+func (LostControllerError) Unwrap() error { return ErrNoController }
+
 // Cause says why a read has no result.
 type Cause string
 
@@ -239,12 +246,19 @@ type Unread struct {
 	Cause  Cause  `json:"cause,omitempty"`
 	// Address is set if a broker did not answer. It is the address that ballast tried.
 	Address string `json:"address,omitempty"`
+	// NoController is true if the read has failed with ErrNoController. If the broker that is named as the controller
+	// cannot be reached, LastController says why. A snapshot file keeps neither, since its Reason says the same.
+	NoController   bool   `json:"-"`
+	LastController string `json:"-"`
 }
 
 // NewUnread records the error of a read.
 func NewUnread(what Part, name string, err error) Unread {
 	u := Unread{What: what, Name: name, Cause: CauseOf(err)}
-	u.Reason = u.reasonFor(err)
+	u.Reason, u.NoController = u.reasonFor(err), errors.Is(err, ErrNoController)
+	if lost, ok := errors.AsType[LostControllerError](err); ok {
+		u.LastController = lost.Why
+	}
 	if noAnswer, ok := errors.AsType[*NoAnswerError](err); ok {
 		u.Address = noAnswer.Address
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"ballast/config/diag"
-	"ballast/internal/lists"
 	"ballast/planner/findings"
 	"ballast/state"
 	"ballast/state/kafka"
@@ -23,11 +22,13 @@ type factReader struct {
 	askedRates map[string]bool
 	// askedGroups has the topics whose consumer groups were requested, which means their offsets and their members.
 	askedGroups map[string]bool
+	// observed is the cluster as it was read. A review can add the topics and partitions of earlier merges to a copy.
+	observed *state.Snapshot
 }
 
 // newFactReader returns the reader for a snapshot that was just read.
 func (ws *workspace) newFactReader(t *trafficMeter, snap *state.Snapshot) *factReader {
-	r := &factReader{client: ws.Client, askedRates: map[string]bool{}, askedGroups: map[string]bool{}}
+	r := &factReader{client: ws.Client, observed: snap, askedRates: map[string]bool{}, askedGroups: map[string]bool{}}
 	if ws.Options.Sandbox != "" {
 		// A rehearsal has a simulated clock, so it measures nothing. It takes its rates from the snapshot file.
 		return r
@@ -48,14 +49,18 @@ func (r *factReader) add(ctx context.Context, snap *state.Snapshot, needs findin
 		_ = r.client.AddAccess(ctx, snap)
 		hasRead = true
 	}
-	lacksFacts := func(t state.Topic) bool { return r.lacks(t.Name, needs.Of(t.Name)) }
 	// r.read reads every topic of the snapshot that it gets. So give it a copy with only the topics that lack facts.
 	part := &state.Snapshot{
 		Brokers:       snap.Brokers,
 		TakenAt:       snap.TakenAt,
 		TrafficPeriod: snap.TrafficPeriod,
 		Unread:        slices.Clone(snap.Unread),
-		Topics:        lists.Filter(snap.Topics, lacksFacts), // These topics share their partitions with snap.
+	}
+	for _, t := range snap.Topics {
+		if existing := r.observed.Topic(t.Name); existing != nil && r.lacks(t.Name, needs.Of(t.Name)) {
+			t.Partitions = t.Partitions[:min(len(t.Partitions), len(existing.Partitions))] // They are shared with snap.
+			part.Topics = append(part.Topics, t)
+		}
 	}
 	if len(part.Topics) == 0 {
 		return hasRead

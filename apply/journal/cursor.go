@@ -132,6 +132,8 @@ type OpenChange struct {
 	Expected []plans.OwnValue `json:"expected,omitempty"`
 	// Reason says why the last run did not apply the change.
 	Reason string `json:"reason,omitempty"`
+	// BlamesPause is true if Reason is outdated once the pause has ended.
+	BlamesPause bool `json:"blames_pause,omitempty"`
 
 	// TopicID is set for a deletion. The change deletes the topic only if it still has this id.
 	TopicID string `json:"topic_id,omitempty"`
@@ -141,8 +143,8 @@ type OpenChange struct {
 	// CopiedBytes is set for a rebalance. It is the total size of the copies that were started for the change, and
 	// counts against the balance block's max_copy.
 	CopiedBytes int64 `json:"copied,omitempty"`
-	// Copying is true if an unfinished plan copies replicas for the change. `ballast cancel` uses it to find the
-	// changes that it cancels.
+	// Copying is true if an unfinished plan copies replicas for the change, or if the change waits for such copies of
+	// its own topic. `ballast cancel` uses it to find the changes that it cancels.
 	Copying bool `json:"copying,omitempty"`
 	// Refused is true if Kafka refused the change in the last job. It is stored for commands without write
 	// access, which cannot ask Kafka themselves.

@@ -2,7 +2,6 @@ package journal
 
 import (
 	"fmt"
-	"regexp"
 	"time"
 
 	"ballast/internal/phrase"
@@ -54,10 +53,3 @@ func (s *State) WasPaused() bool { return s.pause != nil }
 
 // PauseAt is State.PauseAt for the state of the last Read. It reads nothing.
 func (j *Journal) PauseAt(now time.Time) *Pause { return j.state.PauseAt(now) }
-
-// pauseInReason matches the three ways in which a run blames a pause: at a gate, in its summary, and when it is asked
-// to stop. Journals store a reason only as text.
-var pauseInReason = regexp.MustCompile(`balancing are paused|a pause holds back|: pause .*has asked this run to stop`)
-
-// BlamesPause reports whether a recorded reason names a pause. Such a reason is outdated once the pause has ended.
-func BlamesPause(reason string) bool { return pauseInReason.MatchString(reason) }

@@ -2,7 +2,6 @@ package findings
 
 import (
 	"fmt"
-	"strings"
 
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -37,18 +36,12 @@ func MissingController(unread []state.Unread) (found []Finding, others []state.U
 			"Brokers that have failed since then still count as alive. " +
 			"Start a majority of the controllers or of ZooKeeper, or check their load and their network.",
 	}
-	// Only the controller lists the moves. If it was unreachable, the reason for that unread part has the form
-	// "no answer from a controller: DETAILS", and the details name its address.
-	moves, _ := s.FindUnread(state.PartReassignments, "")
-	if details, hasDetails := strings.CutPrefix(moves.Reason, state.ErrNoController.Error()+": "); hasDetails {
-		f.Detail += "\nThe last controller: " + phrase.Safe(details) + "."
+	if moves, _ := s.FindUnread(state.PartReassignments, ""); moves.LastController != "" {
+		f.Detail += "\nThe last controller: " + phrase.Safe(moves.LastController) + "."
 	}
 	// The finding explains the unread moves, whose failure is what LacksController has seen. It also explains the other
-	// parts that need the controller. These have the bare text of ErrNoController as their reason.
-	others = lists.Filter(unread, func(u state.Unread) bool {
-		isForLackOfController := u.What == state.PartReassignments || u.Reason == state.ErrNoController.Error()
-		return !isForLackOfController
-	})
+	// parts that need the controller.
+	others = lists.Filter(unread, func(u state.Unread) bool { return u.What != state.PartReassignments && !u.NoController })
 	return []Finding{f}, others
 }
 

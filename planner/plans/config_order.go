@@ -37,6 +37,12 @@ func minISRComesLate(c *ConfigChange) bool {
 	return topicconfig.IntValue(after) >= topicconfig.IntValue(before)
 }
 
+// keepsMinISR reports whether a change only adds or removes an override that equals the inherited min ISR.
+func keepsMinISR(c *ConfigChange) bool {
+	before, after := c.Values()
+	return topicconfig.IntValue(after) == topicconfig.IntValue(before)
+}
+
 // shortensRetention reports whether a change of retention frees disk space. A lower local retention does so without a
 // loss, because tiered storage keeps the records.
 func shortensRetention(c ConfigChange) bool {

@@ -49,10 +49,8 @@ func NewConfigTransition(topic *state.Topic, changes []ConfigChange, cluster *st
 // nothing.
 func (t ConfigTransition) Loss(key string) RecordLoss {
 	switch key {
-	case state.RetentionMs, state.RetentionBytes:
-		return t.lostToLowerLimit(key, "delete")
-	case state.MinCompactionLag, state.TombstoneRetention:
-		return t.lostToLowerLimit(key, "compact")
+	case state.RetentionMs, state.RetentionBytes, state.MinCompactionLag, state.TombstoneRetention:
+		return t.lostToLowerLimit(key, limitPolicies[key])
 	case state.CleanupPolicy:
 		return t.lostToNewPolicy()
 	case state.RemoteStorage:

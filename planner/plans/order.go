@@ -19,7 +19,10 @@ import (
 func Order(p *Plan) []Step {
 	changes := p.Changes
 	inFlight := p.InFlight
-	o := &stepBuilder{settings: p.Apply, steps: []Step{}, uncordons: map[state.BrokerID]int{}, demotions: map[string]int{}}
+	o := &stepBuilder{
+		settings: p.Apply, defaultMinISR: p.DefaultsChange().InheritedAs(state.MinISRConfig),
+		steps: []Step{}, uncordons: map[state.BrokerID]int{}, demotions: map[string]int{}, isLate: map[int]bool{},
+	}
 	o.addGrants(p.Access)
 	o.addCordonsAndDemotions(p.Brokers, demoteSteps(changes))
 	for i := range changes {
@@ -32,11 +35,20 @@ func Order(p *Plan) []Step {
 	for i := range inFlight {
 		moving[inFlight[i].Topic] = append(moving[inFlight[i].Topic], &inFlight[i])
 	}
+	var afterDefaults []update
 	for _, c := range topicUpdates(changes, inFlight) {
-		o.addUpdate(c, moving[c.Topic])
+		if u := o.beginUpdate(c); o.needsLowerDefault(c) {
+			afterDefaults = append(afterDefaults, u)
+		} else {
+			o.finishUpdate(u, moving[c.Topic])
+		}
+	}
+	defaultsID := o.addValues(p.Values)
+	for _, u := range afterDefaults {
+		u.defaultsID = defaultsID
+		o.finishUpdate(u, moving[u.change.Topic])
 	}
 	o.addLogDirMoves(p.LogDirMoves)
-	o.addValues(p.Values)
 	o.addRevocations(p.Access)
 	return o.steps
 }
@@ -44,7 +56,11 @@ func Order(p *Plan) []Step {
 // stepBuilder collects the steps of a plan, and remembers the ids that later steps must wait for.
 type stepBuilder struct {
 	settings config.Apply
-	steps    []Step
+	// defaultMinISR is the plan's edit of the default min ISR, or nil.
+	defaultMinISR *ValueEdit
+	steps         []Step
+	// isLate has the ids of the config steps that follow the moves of their topic.
+	isLate map[int]bool
 	// firstRevocation is the id of the first step that deletes ACLs. It is 0 until there is one.
 	firstRevocation int
 	// uncordons has the id of the step that removes each broker's cordon.
@@ -221,21 +237,60 @@ func (o *stepBuilder) addDeletions(changes []Change) {
 	}
 }
 
-// addUpdate adds the steps of an existing topic. The config changes that its moves may need come first. The moves and
-// a shorter retention follow, side by side. New partitions, elections and the remaining config changes wait for
-// the moves.
-func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
+// update is the change of an existing topic whose first steps are added. An id is 0 if there is no such step.
+type update struct {
+	change *Change
+	// earlyID and cutID are the steps of the groups of splitConfigs. pinID sets a min ISR that keeps its value.
+	earlyID, cutID, pinID int
+	// defaultsID is the step of the broker defaults, if the topic's moves need it.
+	defaultsID int
+	// late has the configs that wait for the moves.
+	late []StepConfig
+}
+
+// beginUpdate adds the config changes of an existing topic that wait for no move. Those that its moves may need come
+// first. A shorter retention follows, side by side with the moves.
+func (o *stepBuilder) beginUpdate(c *Change) update {
 	early, cut, late := splitConfigs(c.Config)
-	var earlyID, cutID int
+	u := update{change: c, late: late}
 	if len(early) > 0 {
-		earlyID = o.add(Step{Kind: SetConfig, Topic: c.Topic, Config: early})
+		u.earlyID = o.add(Step{Kind: SetConfig, Topic: c.Topic, Config: early})
 	}
 	if len(cut) > 0 {
 		setCut := Step{Kind: SetConfig, Topic: c.Topic, Config: cut}
-		setCut.need(earlyID) // The cut was validated only in combination with the early changes.
-		cutID = o.add(setCut)
+		setCut.need(u.earlyID) // The cut was validated only in combination with the early changes.
+		u.cutID = o.add(setCut)
 	}
-	reassignID := o.addReassign(c, moving, earlyID)
+	// An override that keeps the min ISR decides whether a lower default reaches the topic, so it cannot wait either.
+	// It gets its own step, because its gate must hold back neither other configs nor a repair.
+	if own := c.Changed(state.MinISRConfig); own != nil && o.lowersDefault() && keepsMinISR(own) {
+		u.pinID = o.add(Step{Kind: SetConfig, Topic: c.Topic, Config: []StepConfig{own.Step()}}, u.earlyID, u.cutID)
+		u.late = slices.DeleteFunc(late, func(k StepConfig) bool { return k.Name == own.Name })
+	}
+	return u
+}
+
+func (o *stepBuilder) lowersDefault() bool { return o.defaultMinISR != nil && o.defaultMinISR.Early }
+
+// needsLowerDefault reports whether a topic loses replicas, and must inherit a lower min ISR before that. A drain or
+// a repair does not wait for the defaults, whose gate any topic can close.
+func (o *stepBuilder) needsLowerDefault(c *Change) bool {
+	shrinks := func(a Assignment) bool { return len(a.After) < len(a.Before) }
+	return o.lowersDefault() && o.defaultMinISR.isInheritedBy(c.Topic) &&
+		slices.ContainsFunc(c.Assignments, shrinks) && !slices.ContainsFunc(c.Assignments, emptiesBroker)
+}
+
+// emptiesBroker reports whether an assignment takes a replica off a broker because of that broker's block.
+func emptiesBroker(a Assignment) bool {
+	isCause := func(id state.BrokerID) bool { return slices.Contains(a.Causes, BrokerAddress(id)) }
+	return slices.ContainsFunc(state.Without(a.Before, a.After), isCause)
+}
+
+// finishUpdate adds the moves of an existing topic. New partitions, elections and the remaining config changes wait
+// for them.
+func (o *stepBuilder) finishUpdate(u update, moving []*InFlight) {
+	c := u.change
+	reassignID := o.addReassign(u, moving)
 
 	var added, elections []Move
 	for i := range c.Assignments {
@@ -248,7 +303,11 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 		}
 	}
 	if len(added) > 0 {
-		o.add(Step{Kind: AddPartitions, Topic: c.Topic, Moves: added}, reassignID)
+		grow := Step{Kind: AddPartitions, Topic: c.Topic, Moves: added}
+		if first := c.Assignment(0); first != nil && len(first.Before) != len(first.After) {
+			grow.need(reassignID) // Kafka gives new partitions as many replicas as the existing ones have.
+		}
+		o.add(grow, reassignID)
 	}
 	// A hosted cluster places replicas itself. Its change has no assignments, so the step gets only the new count.
 	if c.Hosted && c.Partitions != nil {
@@ -259,14 +318,15 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 		elect.need(reassignID)
 		o.add(elect, o.demotions[c.Topic])
 	}
-	if len(late) > 0 {
-		setLate := Step{Kind: SetConfig, Topic: c.Topic, Config: late}
+	if len(u.late) > 0 {
+		setLate := Step{Kind: SetConfig, Topic: c.Topic, Config: u.late}
 		// The late changes were validated only in combination with the early ones.
-		setLate.need(earlyID)
+		setLate.need(u.earlyID)
 		if setLate.Changed(state.MinISRConfig) != nil {
 			setLate.need(reassignID) // A higher min.insync.replicas could stop producers if new replicas are missing.
 		}
-		o.add(setLate, reassignID, cutID) // Kafka refuses a request that names a topic twice.
+		lateID := o.add(setLate, reassignID, u.cutID, u.pinID) // Kafka refuses a request that names a topic twice.
+		o.isLate[lateID] = true
 	}
 }
 
@@ -276,9 +336,9 @@ func (c *Change) AwaitsMoves() bool {
 	return c.Partitions != nil || len(late) > 0
 }
 
-// addReassign adds the step that moves a topic's partitions. If configID is not 0, the new step waits for the
-// step with that id. The result is the id of the new step, or 0 if nothing moves.
-func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) int {
+// addReassign adds the step that moves a topic's partitions. The result is its id, or 0 if nothing moves.
+func (o *stepBuilder) addReassign(u update, moving []*InFlight) int {
+	c := u.change
 	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond}
 	s.Moves = make([]Move, 0, len(c.Assignments))
 	// The step lists the running moves that it only waits for, and the moves that it submits. If onlyWaitsFor is true,
@@ -306,11 +366,12 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 	}
 	slices.SortFunc(s.Moves, func(a, b Move) int { return cmp.Compare(a.Partition, b.Partition) })
 	s.Seconds = copySeconds(c, s.Throttle)
-	if configID > 0 && o.step(configID).Changed(state.MinISRConfig) != nil {
+	if u.earlyID > 0 && o.step(u.earlyID).Changed(state.MinISRConfig) != nil {
 		// A move to fewer replicas would stop producers if min.insync.replicas were not lowered first.
-		s.need(configID)
+		s.need(u.earlyID)
 	}
-	id := o.add(s, configID, o.demotions[c.Topic])
+	s.need(u.defaultsID)
+	id := o.add(s, u.earlyID, u.pinID, o.demotions[c.Topic])
 	o.reassigns = append(o.reassigns, id)
 	return id
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -123,7 +122,7 @@ func showsNoController(err error) bool {
 // reached, since the fault can then lie between this machine and that broker.
 func noController(err error) error {
 	if errors.As(err, new(deadControllerError)) {
-		return fmt.Errorf("%w: %s", state.ErrNoController, err.Error())
+		return state.LostControllerError{Why: err.Error()}
 	}
 	return state.ErrNoController
 }

@@ -203,7 +203,7 @@ func (c *change) expectedAfter(earlier journal.OpenChange) []plans.OwnValue {
 
 // withoutPlanState returns a pending change without the fields that refer to the last run's plan.
 func withoutPlanState(k journal.OpenChange) journal.OpenChange {
-	k.Reason = ""
+	k.Reason, k.BlamesPause = "", false
 	k.Started, k.Partial, k.Refused = false, false, false
 	k.Awaits, k.UnsentCopies = nil, nil
 	// CopiedBytes stays, because it is subtracted from the balance block's max_copy. A negative value from a forged

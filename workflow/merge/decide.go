@@ -103,6 +103,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 			d.Throttle = &head.Apply.BytesPerSecond
 		}
 	}
+	markBehindCopies(pending, m.Live)
 	m.recheck(held, pending, head)
 	skipped := m.Skipped.changes(changes, head, m.Live, m.Now)
 	all := slices.Concat(changes, skipped, m.abandoned(pending, head))

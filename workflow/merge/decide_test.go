@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ballast/apply"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
@@ -556,7 +557,7 @@ func TestTheCursorAfterARun(t *testing.T) {
 	assert.Equal(t, cursor("", copying), Done(cursor("plan", copying)), "done without a key that copies")
 	interrupted := whole
 	interrupted.Reason = "interrupted"
-	assert.Equal(t, cursor("plan", waiting, interrupted, partial), Stopped(before, "interrupted"))
+	assert.Equal(t, cursor("plan", waiting, interrupted, partial), Stopped(before, "interrupted", &apply.Result{}))
 	after, closed := Cancelled(before)
 	assert.Equal(t, cursor("", waiting, journal.OpenChange{Key: segmentKey, Reason: "its run was cancelled"},
 		journal.OpenChange{

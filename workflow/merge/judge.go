@@ -32,6 +32,11 @@ const (
 // isDue reports whether this run or a later one will write the change.
 func (c *change) isDue() bool { return c.verdict == waits || c.verdict == writes }
 
+// dueKeys returns the keys of the changes that are due.
+func dueKeys(changes []*change) []plans.Key {
+	return lists.Map(lists.Filter(changes, (*change).isDue), func(c *change) plans.Key { return c.Key })
+}
+
 // judge sets the verdict of each change. It judges the existence of topics first, because a topic that is
 // created gets all of its declared values without further checks. It also updates the fields Expected and Closed,
 // which the journal keeps for the next run.

@@ -3,8 +3,8 @@ package merge
 import (
 	"slices"
 
-	"ballast/config/topicconfig"
 	"ballast/internal/lists"
+	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -70,6 +70,7 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 		live:               live,
 		inheritance:        state.NewInheritance(live),
 		hasExistenceChange: map[plans.Address]bool{},
+		isDue:              lists.Set(dueKeys(changes)),
 	}
 	for _, c := range changes {
 		if c.Field == plans.FieldExists {
@@ -92,6 +93,8 @@ type lossCheck struct {
 	inheritance *state.Inheritance
 	// hasExistenceChange has the topics with an open change of plans.FieldExists, such as a pending creation.
 	hasExistenceChange map[plans.Address]bool
+	// isDue has the keys that this run or a later one will write.
+	isDue map[plans.Key]bool
 }
 
 // refuseTopicLimits is refuseUnexpectedLosses for the limits of one topic.
@@ -110,6 +113,7 @@ func (k *lossCheck) refuseTopicLimits(limits []*change) {
 		switch {
 		case c.isFirstDeclaration(), k.differsFromPendingTopic(c, liveOverride):
 			c.refuseLoss("the topic already exists, and the config is "+c.showLive(liveOverride), loss)
+		case c.removesOverride() && k.awaitsDefault(t, limits): // The planner refuses it, so it stays pending.
 		case c.dependsOnDefault(liveOverride) && k.hasDefaultDrifted(c.Item):
 			c.isCausedByDefault = true
 			c.refuseLoss("its default is not as broker_defaults declares", loss)
@@ -118,6 +122,14 @@ func (k *lossCheck) refuseTopicLimits(limits []*change) {
 			c.refuseLoss("the cluster has a default that broker_defaults does not declare", loss)
 		}
 	}
+}
+
+// awaitsDefault reports whether a topic's new limits delete more under the live defaults than under the declared ones.
+func (k *lossCheck) awaitsDefault(t *state.Topic, limits []*change) bool {
+	defaults := planner.UnappliedDefaults(&k.head.Desired, k.live, plans.Scope{})
+	own := lists.Map(limits, (*change).configChange)
+	return defaults != nil &&
+		plans.NewConfigTransition(t, own, k.inheritance).LosesMoreThan(defaults.TransitionOf(t, own, k.inheritance))
 }
 
 // isFirstDeclaration reports whether git has said nothing about the key before, as for the configs of a new topic
@@ -160,23 +172,17 @@ func (c *change) refuseLoss(found, loss string) {
 }
 
 // hasDefaultDrifted reports whether the base declares the default of a topic config, and the cluster's default
-// matches neither the base nor the head.
+// matches neither the base nor the head. A merged default that is still to be written has not drifted.
 //
 // For example, git declares a default retention of 7 days, and somebody has raised it to 30 days. A new override of
 // 2 days seems to delete the records of 5 days, but would delete those of 28 days.
 func (k *lossCheck) hasDefaultDrifted(name string) bool {
-	key := defaultKey(name)
+	key := plans.DefaultKey(name)
 	now := key.Read(k.live)
-	if now.IsUnknown() || !k.base.value(key).isDeclared() {
+	if now.IsUnknown() || !k.base.value(key).isDeclared() || k.isDue[key] {
 		return false
 	}
 	return !key.Same(now.Value, k.base.value(key).own) && !key.Same(now.Value, k.head.value(key).own)
-}
-
-// defaultKey returns the key of the broker default that a topic config inherits.
-func defaultKey(name string) plans.Key {
-	info, _ := topicconfig.KnownKey(name)
-	return plans.ValueKey(state.Entity{Block: state.BrokerDefaults.Block}, info.Broker)
 }
 
 // isDefaultSetByHand reports whether the cluster has a dynamic default for a topic config that the head does not
@@ -186,7 +192,7 @@ func (k *lossCheck) isDefaultSetByHand(name string) bool {
 	inherited, _ := k.inheritance.Inherited(name)
 	// On a hosted cluster, the service sets the defaults.
 	isSetByOperator := inherited.Source == state.SourceCluster && !k.head.Cluster.Hosted
-	return isSetByOperator && !k.head.value(defaultKey(name)).isDeclared()
+	return isSetByOperator && !k.head.value(plans.DefaultKey(name)).isDeclared()
 }
 
 // inheritorHasErrors is the Reason of the changes that deferUnreadableLosses makes wait.

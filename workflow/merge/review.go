@@ -64,6 +64,8 @@ type reviewer struct {
 	awaitsCreation map[plans.Address]bool
 	// pending has the changes that earlier merges have left for the same job. judgedChanges fills it.
 	pending []*change
+	// later is the plan of the changes once nothing makes them wait, or nil if none waits. leaveOutWaiting sets it.
+	later *plans.Plan
 	// losses lists, per address, the Key.Item of each change that deletes records. listKeys fills it.
 	losses map[plans.Address][]string
 }
@@ -118,8 +120,8 @@ func (r *reviewer) buildPlan(pr *PullRequest, changes []*change, makePlan Planne
 	})
 	desired := desiredFor(changes, &r.head.Desired)
 	r.plan = makePlan(desired, scopeOf(units))
-	if pr.Cursor != nil && r.plan.Errored {
-		r.leaveOutWaiting(units, desired, makePlan)
+	if r.plan.Errored {
+		r.leaveOutWaiting(pr, units, desired, makePlan)
 	}
 	comparedWith := cmp.Or(pr.Base.latest(), pr.Target)
 	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(comparedWith.Loaded, pr.Head.Loaded)}
@@ -238,6 +240,8 @@ func (r *reviewer) markMatches(changes []*change) {
 	matches := map[plans.Key]bool{}
 	for _, c := range changes {
 		switch {
+		case c.Field == plans.FieldReplicationFactor && c.verdict == done: // That is also so if pins change the factor.
+			matches[c.Key] = c.target.isDeclared() && liveValue(c.Key, r.live) == c.target.own
 		case c.CanConflict():
 			asksForValue := c.target.isDeclared() || c.revokes() || c.isRemovedWithBlock()
 			matches[c.Key] = c.verdict == done && asksForValue

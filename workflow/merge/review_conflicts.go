@@ -155,7 +155,7 @@ func (r *reviewer) explainTooFewReplicas() {
 // or the default that the topic inherits.
 func (r *reviewer) driftedKey(c *change) plans.Key {
 	if c.isCausedByDefault {
-		return defaultKey(c.Item)
+		return plans.DefaultKey(c.Item)
 	}
 	return shownKey(c.Key, r.live)
 }

@@ -9,6 +9,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/planner/plans"
@@ -135,24 +136,14 @@ func (pr *PullRequest) judgeJob(base, head *declarations, open []journal.OpenCha
 // leaveOutWaiting handles a plan that has errors only because brokers are down, or because an earlier merge is still
 // pending. For example, a higher min ISR can need the replicas that are being copied. Such changes only wait. So the
 // plan is made again without them, and their errors become warnings.
-func (r *reviewer) leaveOutWaiting(units []*unit, desired *config.Desired, makePlan Planner) {
-	healthy := recovered(r.live, desired)
-	down := state.Without(healthy.LiveBrokers(), r.live.LiveBrokers())
+func (r *reviewer) leaveOutWaiting(pr *PullRequest, units []*unit, desired *config.Desired, makePlan Planner) {
 	errs := lists.Filter(r.plan.Diagnostics, diag.IsError)
 	isRefusal := func(d diag.Diagnostic) bool { return d.Code == plans.RefusedByKafka || d.Code == plans.ValueRefused }
 	if slices.ContainsFunc(errs, isRefusal) {
 		return
 	}
 	mustWait := addressesWithErrors(r.plan)
-	earlier := lists.Filter(unitsOf(r.pending, r.head, r.live), func(u *unit) bool { return mustWait[u.address] })
-	later, outlook := r.plan, "The change stays pending until the brokers are back."
-	if len(down) > 0 {
-		later = planner.Make(desired, healthy, planner.Options{Scope: scopeOf(units)})
-	}
-	if later.Errored && len(earlier) > 0 {
-		later = planner.Make(desired, healthy, planner.Options{Scope: scopeOf(slices.Concat(units, earlier))})
-		outlook = "An earlier merge corrects that, but is still pending. This change waits for it."
-	}
+	later, outlook := r.planLater(pr, units, desired)
 	if later.Errored {
 		return
 	}
@@ -171,7 +162,45 @@ func (r *reviewer) leaveOutWaiting(units []*unit, desired *config.Desired, makeP
 			rest.Diagnostics = append(rest.Diagnostics, d)
 		}
 	}
-	r.plan = rest
+	r.plan, r.later = rest, later
+}
+
+// planLater plans the units as a later job would, and says what they wait for. The plan has errors if waiting does
+// not help. A review from a snapshot knows only of merged defaults.
+func (r *reviewer) planLater(pr *PullRequest, units []*unit, d *config.Desired) (later *plans.Plan, outlook string) {
+	later, cluster := r.plan, r.live
+	planAgain := func(ifItPasses string) {
+		if later.Errored {
+			later, outlook = planner.Make(d, cluster, planner.Options{Scope: scopeOf(units)}), ifItPasses
+		}
+	}
+	if slices.ContainsFunc(r.plan.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.DefaultNotSet }) {
+		cluster = planner.WithDefaults(d, cluster, r.mergedDefaults(pr))
+		planAgain("This change waits for the default, which an earlier merge has changed in broker_defaults.")
+	}
+	if pr.Cursor == nil {
+		return later, outlook
+	}
+	if cluster = recovered(cluster, d); len(cluster.LiveBrokers()) > len(r.live.LiveBrokers()) {
+		planAgain("The change stays pending until the brokers are back.")
+	}
+	mustWait := addressesWithErrors(r.plan)
+	earlier := lists.Filter(unitsOf(r.pending, r.head, r.live), func(u *unit) bool { return mustWait[u.address] })
+	if len(earlier) > 0 {
+		units = slices.Concat(units, earlier)
+		planAgain("An earlier merge corrects that, but is still pending. This change waits for it.")
+	}
+	return later, outlook
+}
+
+// mergedDefaults returns keys that include each default which an earlier merge has yet to set. Without the journal,
+// that can be any default that the pull request does not edit.
+func (r *reviewer) mergedDefaults(pr *PullRequest) []plans.Key {
+	if pr.knowsAppliedCommits() {
+		return dueKeys(r.pending)
+	}
+	all := lists.Map(topicconfig.KnownKeys(), plans.DefaultKey)
+	return slices.DeleteFunc(all, r.editsDefault)
 }
 
 // checkPendingCreations adds the errors that would keep a job from creating the topics in r.awaitsCreation, as the pull

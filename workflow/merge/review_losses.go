@@ -9,6 +9,7 @@ import (
 	"ballast/config"
 	"ballast/config/topicconfig"
 	"ballast/internal/lists"
+	"ballast/planner"
 	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -102,7 +103,10 @@ func (d *declarations) givesConsent(topic string) bool {
 // compares the declarations in the base and the head.
 func (r *reviewer) configLoss(c *change) string {
 	name := topicOf(c.Key)
-	if planned := r.plan.ChangeOf(name); planned != nil {
+	if slices.ContainsFunc(r.plan.Unmet, func(u plans.Unmet) bool { return u.Key == c.Key }) {
+		return "" // The review fails with plans.DefaultNotSet, and consent would not change that.
+	}
+	if planned := cmp.Or(r.later, r.plan).ChangeOf(name); planned != nil {
 		if configChange := planned.Changed(c.Item); configChange != nil && configChange.LosesData() {
 			return configChange.DataLoss
 		}
@@ -113,6 +117,13 @@ func (r *reviewer) configLoss(c *change) string {
 		return ""
 	}
 	transition := r.transition(before, after)
+	if defaults := planner.UnappliedDefaults(&r.base.Desired, r.live, plans.Scope{}); defaults != nil {
+		// No job makes a change before the merged defaults that limit its loss.
+		whole := defaults.TransitionOf(r.topicAsDeclared(before), r.changesBetween(before, after), r.inheritance)
+		if transition.LosesMoreThan(whole) {
+			transition = whole
+		}
+	}
 	loss := transition.Loss(c.Item).String()
 	mayElectUncleanly := c.Item == state.UncleanElection && !transition.After.Is(c.Item, false)
 	if mayElectUncleanly && c.hasConsent(r.head) {

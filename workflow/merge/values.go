@@ -76,7 +76,7 @@ const adviceForRemovedBlock = ". It stays, and is no longer managed. " +
 
 // loweredMinISR returns live.LoweredMinISR() for the key of the cluster's default min ISR, and nil for other keys.
 func loweredMinISR(key plans.Key, live *state.Snapshot) *state.LoweredMinISR {
-	if key != defaultKey(state.MinISRConfig) {
+	if key != plans.DefaultKey(state.MinISRConfig) {
 		return nil
 	}
 	return live.LoweredMinISR()

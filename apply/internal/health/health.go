@@ -27,7 +27,7 @@ type Health struct {
 	// MinISR has the min ISR of each topic whose configs are readable. While ballast has lowered a min ISR
 	// temporarily, the map has the original value. NoteCreated adds the topics that the run creates.
 	MinISR map[string]int
-	// defaultMinISR is what topics inherited before the first write, or 0 if that is unknown.
+	// defaultMinISR is what topics inherit, or 0 if that is unknown.
 	defaultMinISR int
 
 	// WasDead has the brokers that were down before the first write.
@@ -91,6 +91,17 @@ func (h *Health) NoteCreated(s *plans.Step) {
 	} else if h.defaultMinISR > 0 {
 		h.MinISR[s.Topic] = h.defaultMinISR
 	}
+}
+
+// NoteDefaultMinISR gives a new default min ISR to the topics that inherit it.
+func (h *Health) NoteDefaultMinISR(edit *plans.ValueEdit) {
+	h.defaultMinISR = edit.NumberAfter()
+	for _, topic := range edit.Topics {
+		if _, isKnown := h.MinISR[topic]; isKnown {
+			h.MinISR[topic] = h.defaultMinISR
+		}
+	}
+	h.Update(h.session.View) // A lower value can end an outage.
 }
 
 // Update recomputes the cluster's problems from a new view. After a problem has ended, its gate stays

@@ -219,6 +219,16 @@ func (k *SetValues) Gate(t *step.Task) *event.Blocker {
 	return k.health.DefaultMinISRGate(v.NumberAfter())
 }
 
+// Ended tells the health gates about a new default min ISR, because moves can run after it.
+func (k *SetValues) Ended(tasks []*step.Task) error {
+	for _, t := range tasks {
+		if v := k.change(t.Step).InheritedAs(state.MinISRConfig); v != nil && t.Status == step.Succeeded {
+			k.health.NoteDefaultMinISR(v)
+		}
+	}
+	return nil
+}
+
 func (k *SetValues) DependsOnAllISRs(s *plans.Step) bool {
 	return k.change(s).InheritedAs(state.MinISRConfig) != nil
 }

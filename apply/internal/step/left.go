@@ -3,7 +3,9 @@ package step
 import (
 	"ballast/apply/event"
 	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
+	"ballast/state"
 )
 
 // Left describes a part of the plan that was not carried out, for the result of a command. Step is the id
@@ -33,10 +35,30 @@ func (t *Task) Left() Left {
 	if t.Postponed && t.UnmetNeed == nil {
 		l.Blocker = t.Blocker
 	}
+	if t.Step.Kind == plans.SetValues && t.Failure == "" {
+		l.Remedies = retentionAlone(t.Step)
+	}
 	if t.hasPartition() {
 		l.Partitions = []int32{t.Partition().Partition}
 	}
 	return l
+}
+
+// retentionAlone returns the command for a default retention that waits in one step with the default min ISR, if any.
+// The min ISR can wait for copies that need the very space which a shorter retention frees.
+func retentionAlone(s *plans.Step) []diag.Remedy {
+	entity, _ := s.Address.Entity()
+	var targets []string
+	for _, c := range s.Config {
+		if state.IsRetentionKey(entity.Kind().Key(c.Name).Topic) {
+			targets = append(targets, plans.ValueKey(entity, c.Name).Target())
+		}
+	}
+	if len(targets) == 0 || s.Changed(state.MinISRConfig) == nil {
+		return nil
+	}
+	command := phrase.ApplyCommand.With(phrase.TargetFlags(targets)...)
+	return []diag.Remedy{{Purpose: "To apply the retention alone", Command: command}}
 }
 
 // whyLeft says why the task was not carried out. It returns "" if the task has recorded no reason.

@@ -12,7 +12,6 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
-	"ballast/state"
 	"ballast/workflow/merge"
 )
 
@@ -62,7 +61,11 @@ func ResultComment(a Outcome, r merge.Result, o layout.Options) string {
 		return m.text(a.Cluster, nothingToApply)
 	}
 	addOwnState(m, a.Result, r, o)
-	addDoneEdits(m, r.Done, !r.IsUnfinished(), o)
+	done := r.Done
+	if !r.IsNew { // Earlier jobs can have made some of the moves, so a count of this job's would mislead.
+		done = lists.Filter(done, func(e plans.Edit) bool { return e.Assignment == nil && e.LogDirMove == nil })
+	}
+	addDoneEdits(m, done, !r.IsUnfinished(), o)
 	m.paragraphs(vital, "\n\n", drainedSentences(ownDrains(a.Result, r))...)
 	for _, warning := range a.Result.FullDisks {
 		m.paragraphs(vital, "", "**Warning:** "+layout.Prose(warning))
@@ -110,14 +113,10 @@ func addOwnState(m *markdown, run apply.Result, r merge.Result, o layout.Options
 	}
 }
 
-// ownDrains returns the messages about the emptied brokers of a pull request. Each begins with its broker.
-func ownDrains(run apply.Result, r merge.Result) []string {
+// ownDrains returns the emptied brokers of a pull request.
+func ownDrains(run apply.Result, r merge.Result) []apply.DrainedBroker {
 	own := lists.Set(slices.Concat(r.Changed, lists.Map(r.Done, func(e plans.Edit) plans.Address { return e.Causes[0] })))
-	return lists.Filter(run.Drained, func(message string) bool {
-		var id state.BrokerID
-		_, err := fmt.Sscanf(message, "Broker %d", &id)
-		return err == nil && own[plans.BrokerAddress(id)]
-	})
+	return lists.Filter(run.Drained, func(b apply.DrainedBroker) bool { return own[plans.BrokerAddress(b.ID)] })
 }
 
 // say adds a paragraph of plain text.

@@ -1,0 +1,244 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// A topic's overrides and the broker defaults change in separate requests, so a cluster can rest with only one of them
+// changed. This file refuses the half that would take a topic outside of both its live and its declared state.
+//
+// For example, a retention of 30 days moves from a topic's block into broker_defaults, which had 7 days. If the topic
+// changed first, it would lose the records of 23 days.
+
+// UnappliedDefaults returns the declared defaults within a scope that the cluster does not have, or nil.
+func UnappliedDefaults(d *config.Desired, s *state.Snapshot, scope plans.Scope) *plans.ValueChange {
+	p := plans.Plan{Scope: scope}
+	if b := d.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block}); b != nil {
+		addValueChange(&p, s, b, "")
+	}
+	return p.DefaultsChange()
+}
+
+// WithDefaults returns the cluster once the given keys of broker_defaults are as d declares them. It ignores other
+// keys, and returns s itself if nothing changes.
+func WithDefaults(d *config.Desired, s *state.Snapshot, keys []plans.Key) *state.Snapshot {
+	if change := UnappliedDefaults(d, s, plans.OnlyKeys(keys)); change != nil {
+		return withValues(s, []plans.ValueChange{*change})
+	}
+	return s
+}
+
+// declarationOf returns a topic's block, or else the rules for undeclared topics, or nil. It ignores the scope.
+func declarationOf(d *config.Desired, topic string) *config.Topic {
+	if block := d.Topic(topic); block != nil {
+		return block
+	}
+	rules, _ := d.UndeclaredRules(topic)
+	return rules
+}
+
+// declaredConfigChanges returns all config changes that the files ask of an existing topic. It ignores the scope.
+func declaredConfigChanges(c *clusterModel, topic string) []plans.ConfigChange {
+	whole := &topicModel{name: topic, role: roleDeclared, live: c.snapshot.Topic(topic)}
+	if whole.want = declarationOf(c.declared, topic); whole.want == nil || whole.live == nil {
+		return nil
+	}
+	return c.configs.changes(whole)
+}
+
+// checkDefaultsAppliedFirst refuses the settings of existing topics that count on a default which the cluster does not
+// have yet. They become Unmet entries. The rest of such a topic is planned as usual.
+func checkDefaultsAppliedFirst(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagnostics) {
+	defaults := UnappliedDefaults(c.declared, c.snapshot, plans.Scope{})
+	if defaults == nil {
+		return
+	}
+	for _, t := range topics {
+		if !t.planned() || !t.followsDeclaration() || orEmpty(t.live).Config == nil {
+			continue
+		}
+		own := c.configs.changes(t)
+		now := plans.NewConfigTransition(t.live, own, c.configs.inheritance)
+		awaited := now.Detours(defaults.TransitionOf(t.live, own, c.configs.inheritance), defaults.TopicKeys())
+		awaitsRetention := slices.ContainsFunc(awaited, state.IsRetentionKey)
+		refuse := func(key plans.Key, difference string) {
+			excludeKey(t, key)
+			reason := difference + ". That waits for broker_defaults"
+			p.Unmet = append(p.Unmet, plans.Unmet{Key: key, State: plans.Blocked, Reason: reason})
+		}
+		for _, k := range own {
+			if slices.Contains(awaited, k.Name) || (awaitsRetention && state.IsRetentionKey(k.Name)) {
+				refuse(plans.ConfigKey(t.name, k.Name), "it"+strings.TrimPrefix(k.DescribeDrift(), k.Name))
+			}
+		}
+		if shrinksTooEarly(c, t, defaults) {
+			awaited = append(awaited, state.MinISRConfig)
+			refuse(plans.TopicKey(t.name, plans.FieldReplicationFactor, ""), "it has more replicas than declared")
+			if len(t.want.Replicas.Pin) > 0 {
+				excludeKey(t, plans.TopicKey(t.name, plans.FieldReplicas, ""))
+			}
+		}
+		if len(awaited) > 0 {
+			reportAwaitedDefaults(c, t, defaults, lists.SortedUnique(awaited), r)
+		}
+	}
+}
+
+// shrinksTooEarly reports whether fewer replicas would leave a topic without a spare one, until it inherits a lower
+// default min ISR. That is never so during a drain or a repair, which may be possible only with fewer replicas.
+func shrinksTooEarly(c *clusterModel, t *topicModel, defaults *plans.ValueChange) bool {
+	edit := defaults.InheritedAs(state.MinISRConfig)
+	if edit == nil || c.config.Cluster.Hosted || !t.startsMoves() || mustLeaveBroker(c, t) {
+		return false
+	}
+	inheritsAfter := func(changes []plans.ConfigChange) bool {
+		return c.configs.afterChanges(t, changes)[state.MinISRConfig].Source != state.SourceTopic
+	}
+	if !inheritsAfter(declaredConfigChanges(c, t.name)) {
+		return false
+	}
+	meanwhile, final := c.configs.declaredMinISR(t), edit.NumberAfter()
+	// If the same plan sets the default, plans.Order lets the moves wait for it.
+	followsDefault := c.scope.HasKey(plans.DefaultKey(state.MinISRConfig)) && inheritsAfter(c.configs.changes(t))
+	return slices.ContainsFunc(t.live.Partitions, func(p state.Partition) bool {
+		replicas := declaredReplicas(t.want, p.ID)
+		shrinks := t.choosesBrokers(p.ID) && max(1, final) <= replicas && replicas < len(p.Target())
+		losesSpare := replicas == meanwhile && replicas > final && !followsDefault
+		return shrinks && (replicas < meanwhile || losesSpare)
+	})
+}
+
+// mustLeaveBroker reports whether the plan drains or replaces a broker or a log dir with a replica of the topic.
+func mustLeaveBroker(c *clusterModel, t *topicModel) bool {
+	return slices.ContainsFunc(t.live.Partitions, func(p state.Partition) bool {
+		mustLeave := func(id state.BrokerID) bool { return c.broker(id).drains || c.broker(id).evicts(&p) }
+		return slices.ContainsFunc(p.Replicas, mustLeave)
+	})
+}
+
+// reportAwaitedDefaults adds the error for a topic that counts on the new defaults of some topic configs.
+func reportAwaitedDefaults(
+	c *clusterModel, t *topicModel, defaults *plans.ValueChange, topicKeys []string, r *diagnostics,
+) {
+	var sentences, overrides []string
+	for _, key := range topicKeys {
+		edit := defaults.InheritedAs(key)
+		live, declared := defaults.Words(edit)
+		sentences = append(sentences, fmt.Sprintf("%s is %s on the cluster, but %s in broker_defaults.",
+			edit.Name, live, declared))
+		override := key
+		if edit.After != nil {
+			override = fmt.Sprintf("`%q = %q`", key, topicconfig.WithUnit(key, *edit.After))
+		}
+		overrides = append(overrides, override)
+	}
+	inTopic := "declare " + strings.Join(overrides, " and ") + " in the topic's config"
+	advice := "Apply broker_defaults first, with -target broker_defaults. Or " + inTopic + "."
+	switch {
+	case overtakesBlock(c, defaults, t.name, nil):
+		advice = "That change waits for this topic, too. So " + inTopic + ", and keep that override until the default is set."
+	case c.scope.IsMerge:
+		advice = "A job applies this change once the default is set. So merge or apply broker_defaults first, or " +
+			inTopic + "."
+	}
+	r.fail(plans.DefaultNotSet, t.name, t.source(""),
+		fmt.Sprintf("Topic %q counts on a default that is not set yet", t.name), strings.Join(sentences, " ")+"\n"+advice)
+}
+
+// overtakesBlock reports whether new defaults would delete records of a topic only because a part of its block is not
+// applied. The argument applied has the topic's changes that come before the defaults.
+//
+// For example, the default cleanup.policy gains "delete", and the block's retention.ms = -1 is still pending.
+func overtakesBlock(c *clusterModel, defaults *plans.ValueChange, topic string, applied []plans.ConfigChange) bool {
+	block, live := c.declared.Topic(topic), c.snapshot.Topic(topic)
+	if block == nil {
+		// If the topic's block or its team's files have errors, its declared configs are unknown.
+		return slices.Contains(c.declared.Broken, topic) || c.declared.IsOfBrokenTeam(topic)
+	}
+	if orEmpty(live).Config == nil { // It is unknown whether the block is applied.
+		return slices.ContainsFunc(slices.Collect(maps.Keys(block.Config)), plans.CanDeleteRecords)
+	}
+	next := defaults.TransitionOf(live, applied, c.configs.inheritance)
+	configs := c.configs.afterChanges(&topicModel{live: live}, applied)
+	for _, key := range defaults.TopicKeys() {
+		// The consent in broker_defaults is only for the topics that are meant to inherit the value.
+		if block.Config[key] != "" && configs[key].Source != state.SourceTopic && len(next.Loss(key)) > 0 {
+			return true
+		}
+	}
+	return next.LosesMoreThan(defaults.TransitionOf(live, declaredConfigChanges(c, topic), c.configs.inheritance))
+}
+
+// checkOverridesAppliedFirst refuses the plan's defaults if they overtake a topic's block, even with allow_data_loss.
+func checkOverridesAppliedFirst(c *clusterModel, p *plans.Plan, r *diagnostics) {
+	defaults := p.DefaultsChange()
+	if defaults == nil {
+		return
+	}
+	isOvertaken := func(topic string) bool {
+		return overtakesBlock(c, defaults, topic, cmp.Or(p.ChangeOf(topic), &plans.Change{}).Config)
+	}
+	for _, v := range defaults.Values {
+		var overtaken []string
+		for _, lost := range v.Losses {
+			overtaken = append(overtaken, lists.Filter(lost.Topics, isOvertaken)...)
+		}
+		if len(overtaken) == 0 {
+			continue
+		}
+		topics := phrase.NounAndList("topic", "%q", lists.SortedUnique(overtaken))
+		r.failAbout(plans.EntityAddress(defaults.Entity), plans.OverrideNotSet,
+			c.declared.ValueBlock(defaults.Entity).At(v.Name), fmt.Sprintf("%s would delete records of %s", v.Name, topics),
+			"Their blocks have errors, or declare a retention that is not applied yet. Apply their blocks first. "+
+				"If a block waits for a default itself, keep its override until the default is set.")
+	}
+}
+
+// spareUrgentWork lets a drain, a repair, a demotion or a deletion run in spite of this file's errors. The plan then
+// leaves out the refused settings. A job needs no help: it plans again without each change that has an error.
+func spareUrgentWork(p *plans.Plan, r *diagnostics) {
+	if p.Scope.IsMerge || !slices.ContainsFunc(r.list, plans.IsOutOfOrder) {
+		return
+	}
+	deletes := slices.ContainsFunc(p.Changes, func(c plans.Change) bool { return c.Action == plans.Delete })
+	if !deletes && !hasBrokerWork(p) {
+		return
+	}
+	for i, d := range r.list {
+		if plans.IsOutOfOrder(d) {
+			r.list[i].LeftOut = d.Address
+		}
+		if d.Code == plans.OverrideNotSet {
+			isRetention := func(key string) bool { return state.IsRetentionKey(key) || plans.CanDeleteRecords(key) }
+			for _, key := range removeDefaults(p, isRetention) {
+				p.Unmet = append(p.Unmet, plans.Unmet{Key: key, State: plans.Blocked, Reason: d.Summary})
+			}
+		}
+	}
+}
+
+// removeDefaults takes the defaults of some topic configs out of a plan, and returns their keys.
+func removeDefaults(p *plans.Plan, matches func(topicKey string) bool) (removed []plans.Key) {
+	defaults := p.DefaultsChange()
+	if defaults == nil {
+		return nil
+	}
+	removed = lists.Map(lists.Filter(defaults.TopicKeys(), matches), plans.DefaultKey)
+	defaults.Values = slices.DeleteFunc(defaults.Values, func(v plans.ValueEdit) bool {
+		return slices.Contains(removed, plans.ValueKey(defaults.Entity, v.Name))
+	})
+	defaults.AllowDataLoss = defaults.AllowDataLoss && defaults.LosesData()
+	p.Values = lists.Filter(p.Values, func(c plans.ValueChange) bool { return len(c.Values) > 0 })
+	return removed
+}
