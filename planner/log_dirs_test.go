@@ -16,7 +16,7 @@ import (
 	"ballast/test/given"
 )
 
-// drawDisks gives each live broker the log dirs /a and /b. On some brokers /a has failed, and on
+// drawDisks gives each live broker the log dirs /a and /b, or eight of them. On some brokers /a has failed, and on
 // some the configuration drains /a or declares it dead.
 func drawDisks(t *rapid.T, s *state.Snapshot, d *config.Desired) {
 	for i := range s.Brokers {
@@ -25,7 +25,11 @@ func drawDisks(t *rapid.T, s *state.Snapshot, d *config.Desired) {
 			continue
 		}
 		b.LogDirs = nil
-		for _, path := range []string{"/a", "/b"} {
+		paths := []string{"/a", "/b"}
+		if len(s.Brokers)%2 == 0 && b.ID%2 == 0 {
+			paths = append(paths, "/c", "/d", "/e", "/f", "/g", "/h")
+		}
+		for _, path := range paths {
 			free := rapid.SampledFrom([]int64{900_000, 500_000, 2000}).Draw(t, "free")
 			b.LogDirs = append(b.LogDirs, state.LogDir{Path: path, Total: state.KnownSize(1e6), Usable: state.KnownSize(free)})
 		}

@@ -229,8 +229,8 @@ func fitsWithoutRackRule(c *clusterModel, layouts []*layout, t *topicModel, part
 //   - The headroom is a multiple of the copy's size. A copy cannot start with less free space.
 func (l *layout) hasComfortableRoom(size int64) bool {
 	return slices.ContainsFunc(l.OpenDirs(), func(d *logdirs.Dir) bool {
-		keepsReserve := d.FreeForCopies()-size >= state.DiskReserve(d.Total)
-		return keepsReserve && logdirs.Fits(size, d.FreeForCopies(), l.Headroom)
+		staysBelowNearlyFull := d.FreeForCopies()-size >= state.NearlyFullBelow(d.Total)
+		return staysBelowNearlyFull && logdirs.Fits(size, d.FreeForCopies(), l.Headroom)
 	})
 }
 

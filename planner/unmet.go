@@ -238,12 +238,31 @@ func whyLeaderWaits(c *clusterModel, t *topicModel, p *state.Partition) hindranc
 	switch {
 	case t.hasObservers:
 		return hindrance{plans.Exempt, whyUnchanged(c, t, p).why}
+	case hasFinalLeader(c, t, p):
+		return hindrance{}
 	case rules.Frozen, hasStoppedBroker(c, t.after[p.ID]):
 		return hindrance{plans.Temporary, whyUnchanged(c, t, p).why}
 	case slices.ContainsFunc(t.after[p.ID], isOutOfSync):
 		return hindrance{plans.Temporary, outOfSync.why}
 	}
 	return hindrance{}
+}
+
+// hasFinalLeader reports whether a partition's preferred leader stays right once all its replicas are in sync.
+func hasFinalLeader(c *clusterModel, t *topicModel, p *state.Partition) bool {
+	after, preference := t.after[p.ID], &t.want.Leaders
+	leader, isBalanced := c.broker(after[0]), preference.Balance == config.BalanceTopic
+	chosen := leaderRank(leader, preference)
+	if t.rules.Partitions[p.ID].Frozen { // Placement has neither compared nor balanced its replicas.
+		return waitsForBroker(c.topology, t, after) && leader.isFitToLead(p) && chosen == 0 && !isBalanced
+	}
+	mayLeadLater := func(id state.BrokerID) bool {
+		b := c.broker(id)
+		rank := leaderRank(b, preference)
+		isAwaitedLeader := b == leader && int(rank) < preference.Places()
+		return !b.ReplicaState(p).CanLead() && (rank < chosen || (rank == chosen && isBalanced) || isAwaitedLeader)
+	}
+	return !slices.ContainsFunc(after, mayLeadLater)
 }
 
 // judgeSuccessors keeps a merged change pending while the followers of a list cannot be reordered yet.

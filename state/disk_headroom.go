@@ -2,7 +2,7 @@ package state
 
 // This file defines three separate margins of free disk space:
 //   - The headroom depends on the copy. With a headroom of 1.2, a copy of 100 GB needs 120 GB of free space.
-//   - DiskReserve is 10 % of the disk. A disk with less free space counts as nearly full.
+//   - NearlyFullBelow is 10 % of the disk. A disk with less free space counts as nearly full.
 //   - MinFree is 5 % of the disk. Ordinary copies must leave that much free. The documents call this the reserve.
 
 // DiskNeeded returns the free bytes that a disk must have before a replica of the given size is
@@ -18,8 +18,8 @@ func LargestCopy(free int64, headroom float64) int64 {
 	return int64(float64(free) / max(1, headroom))
 }
 
-// DiskReserve returns the free bytes below which a disk is nearly full: a tenth of its capacity.
-func DiskReserve(capacity int64) int64 { return capacity / 10 }
+// NearlyFullBelow returns the free bytes below which a disk is nearly full: a tenth of its capacity.
+func NearlyFullBelow(capacity int64) int64 { return capacity / 10 }
 
 // MinFreePercent is the part of a log dir that copies must leave free, unless they are urgent or tiny.
 const MinFreePercent = 5

@@ -149,9 +149,9 @@ func (p *Partition) needsCopiedEntry(r ReplicaSize) bool {
 	return isOutOfSync
 }
 
-// NearlyFull reports whether the volume is known to have less free space than its DiskReserve.
+// NearlyFull reports whether the volume is known to have less free space than its NearlyFullBelow.
 func (d LogDir) NearlyFull() bool {
-	return d.Usable.Known && d.Total.Bytes > 0 && d.Usable.Bytes < DiskReserve(d.Total.Bytes)
+	return d.Usable.Known && d.Total.Bytes > 0 && d.Usable.Bytes < NearlyFullBelow(d.Total.Bytes)
 }
 
 // LogDirOf returns the path of the broker's replica of a partition, or "" if it is unknown.

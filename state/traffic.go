@@ -253,11 +253,11 @@ func (s *Snapshot) MeasureGrowth(earlier *Snapshot, period time.Duration) {
 	}
 }
 
-// BrokersLowOnSpace returns the brokers with a log dir that has less than twice its DiskReserve free. A surge can fill
+// BrokersLowOnSpace returns the brokers with a log dir that has less than twice its NearlyFullBelow free. A surge can fill
 // such a disk before the daily mean shows it, so these brokers' partitions get a CurrentWriteRate.
 func (s *Snapshot) BrokersLowOnSpace() (ids []BrokerID) {
 	isLow := func(d LogDir) bool {
-		return !d.Offline && d.Usable.Known && d.Usable.Bytes < 2*DiskReserve(d.Total.Bytes)
+		return !d.Offline && d.Usable.Known && d.Usable.Bytes < 2*NearlyFullBelow(d.Total.Bytes)
 	}
 	for i := range s.Brokers {
 		if slices.ContainsFunc(s.Brokers[i].LogDirs, isLow) {

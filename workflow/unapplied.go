@@ -143,6 +143,9 @@ func (ws *workspace) assessOpenChanges(
 		if isUnrecorded && len(merged) > 0 {
 			open[i].Opened = merged[0].At
 		}
+		if open[i].IsUnseen && len(merged) > 0 {
+			open[i].UnseenFor = seen.snapshot.TakenAt.Sub(merged[0].At) // A snapshot file shows no later job.
+		}
 	}
 	return open, err
 }

@@ -52,6 +52,7 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 	slices.SortStableFunc(causes, mostHarmfulFirst)
 	h.adviseLowerMinISR(d, s, causes)
 	adviseSpread(d, others)
+	adviseJournalReplicas(d, s, others)
 	missingController, _ := MissingController(s.Unread)
 	return slices.Concat(missingController, causes, MissingVoters(s)), others
 }

@@ -197,15 +197,15 @@ type tightDisk struct {
 	summary string
 }
 
-// tightDisks returns the brokers that get copies and are short of space. A broker is short of space if less than its
-// reserve is left at its peak, or if a copy to it must wait until another move has freed space.
+// tightDisks returns the brokers that get copies and are short of space. A broker is short of space if it is nearly
+// full at its peak, or if a copy to it must wait until another move has freed space.
 func tightDisks(p *placedPlan) (tight []tightDisk) {
 	for i, row := range p.plan.Brokers {
 		b := &p.Brokers[i] // p.Brokers has the same order as p.plan.Brokers.
 		written := p.Disks.Broker(row.ID).WrittenIn(p.plan.Estimate.Duration())
 		growth := row.Peak.Bytes - row.Before.Bytes + written
 		left := b.Free - growth
-		isTight := b.WaitsForSpace || left < state.DiskReserve(b.Capacity)
+		isTight := b.WaitsForSpace || left < state.NearlyFullBelow(b.Capacity)
 		if row.BytesIn == 0 || b.isFreeUnknown() || !isTight {
 			continue
 		}
@@ -323,19 +323,21 @@ func logDirsLikeFirst(dirs []state.LogDir, growth []int64) (paths []string, arri
 }
 
 // filledLogDirs names the log dirs that are nearly full after the plan's copies.
-func filledLogDirs(p *placedPlan) (found []Finding) {
+func filledLogDirs(p *placedPlan) []Finding {
+	var full []fullLogDir
 	for _, row := range p.plan.Brokers {
 		for _, d := range row.LogDirs {
 			written := p.Disks.LogDir(row.ID, d.Path).WrittenIn(p.plan.Estimate.Duration())
 			free := d.TotalBytes - d.UsedAfter - written
-			after := state.LogDir{Total: state.KnownSize(d.TotalBytes), Usable: state.KnownSize(free)}
+			after := state.LogDir{Path: d.Path, Total: state.KnownSize(d.TotalBytes), Usable: state.KnownSize(free)}
 			if d.UsedAfter > d.UsedBefore && after.NearlyFull() {
-				summary := fmt.Sprintf("Log dir %q of broker %d will be nearly full", d.Path, row.ID)
-				detail := fmt.Sprintf("It will have %s of %s free. Free some space, or allow other brokers.",
-					phrase.Bytes(after.Usable.Bytes), phrase.Bytes(d.TotalBytes))
-				found = append(found, aboutPlan("log_dir_nearly_full", summary, detail))
+				full = append(full, fullLogDir{after, row.ID})
 			}
 		}
 	}
-	return found
+	if len(full) == 0 {
+		return nil
+	}
+	return []Finding{aboutPlan("log_dir_nearly_full", phrase.Count(len(full), "log dir")+" will be nearly full",
+		listFullestFirst(full)+". Free some space, or allow other brokers.")}
 }

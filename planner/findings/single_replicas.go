@@ -88,19 +88,39 @@ func obstacleToFactor(d *config.Desired, topic string, factor int) string {
 	return ""
 }
 
-// ReplicateJournal returns the remedy for a journal with fewer than three replicas, as on a cluster that has grown from
-// one broker. A topic block is refused for the journal, so the remedy is a defaults block. The result is empty if the
-// journal has three replicas, or cannot get them.
+// ReplicateJournal returns the remedy for a journal with too few replicas. It needs three, or four to survive the
+// failure of one of two racks. A topic block is refused for the journal, so the remedy is a defaults block. The result
+// is empty if the journal has those replicas, or cannot get them.
 func ReplicateJournal(d *config.Desired, s *state.Snapshot) []diag.Remedy {
-	journal := s.Topic(d.Journal.Topic)
-	if journal == nil || journal.ReplicationFactor() >= safeFactor || len(s.Brokers) < safeFactor {
+	staying := lists.Filter(s.Brokers, func(b state.Broker) bool {
+		return b.Rack != "" && !d.DeclaredBroker(b.ID).Drain && !d.DeclaredBroker(b.ID).Dead
+	})
+	racks := lists.GroupBy(staying, func(b state.Broker) string { return b.Rack })
+	const survivors = safeFactor - 1
+	forRacks, _ := replicasToSurvive(lists.Map(racks, func(rack []state.Broker) int { return len(rack) }), survivors)
+	journal, factor := s.Topic(d.Journal.Topic), max(safeFactor, forRacks)
+	if journal == nil || journal.ReplicationFactor() >= factor || len(s.Brokers) < factor {
 		return nil
 	}
 	if d.Cluster.Hosted || wildcard.MatchAny(d.Unmanaged.Exclude, journal.Name) {
 		return nil
 	}
-	block, command := factorForUndeclared(d, "journal", []string{journal.Name}, safeFactor)
-	return []diag.Remedy{{Purpose: "To add replicas to ballast's journal", Declare: block, Command: command}}
+	remedy := diag.Remedy{Purpose: "To add replicas to ballast's journal"}
+	remedy.Declare, remedy.Command = factorForUndeclared(d, "journal", []string{journal.Name}, factor)
+	if factor > safeFactor && len(staying) == factor {
+		remedy.Notes = []string{"The journal then needs all four brokers, so lower that factor before you drain one."}
+	}
+	return []diag.Remedy{remedy}
+}
+
+// adviseJournalReplicas adds ReplicateJournal to the finding that a rack's failure would stop the journal.
+func adviseJournalReplicas(d *config.Desired, s *state.Snapshot, found []Finding) {
+	for i, f := range found {
+		if r := f.risk; r != nil && r.noun == "rack" && slices.Contains(exposedTopics(r.exposed[r.effect]), d.Journal.Topic) {
+			found[i].Remedies = append(f.Remedies, ReplicateJournal(d, s)...)
+			return
+		}
+	}
 }
 
 // factorForUndeclared returns a defaults block that gives undeclared topics a replication factor, and the command that

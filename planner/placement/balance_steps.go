@@ -400,7 +400,7 @@ func (b *balancer) overfillsLater(s step) bool {
 		return false
 	}
 	known := lists.Filter(s.topic.Eligible, func(broker int16) bool { return b.disks[broker].hasCapacity() })
-	isNearlyFull := to.usedWith(s.Growth+state.DiskReserve(to.Capacity)) > 1
+	isNearlyFull := to.usedWith(s.Growth+state.NearlyFullBelow(to.Capacity)) > 1
 	return s.Growth > 0 && (isNearlyFull || to.usedWith(s.Growth) > b.meanUsed(known)+MaxAboveMean)
 }
 

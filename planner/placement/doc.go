@@ -31,6 +31,7 @@
 //     level_disks.go then takes copies and added partitions away from a disk that would end much fuller than others.
 //  5. leaders.go keeps the preferred leader if it can. Here it cannot, so another min-cost flow
 //     chooses among the three replicas, for an even number of leaders. level.go breaks ties by traffic.
+//     added_leaders.go first brings the partitions that a topic gains to the brokers that lead the fewest.
 //  6. promotion.go gives leaders back to a broker that had to hand them over, and can now lead again.
 //
 // lower_bound.go computes a lower bound for the copies, independently of these steps. repairs.go chooses

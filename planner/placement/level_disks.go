@@ -92,7 +92,7 @@ func (l *leveler) emptierTarget(c *openChoice) int16 {
 // target ends nearly full. Otherwise it returns none. Real copies need no such rule, because pressure guides them.
 func (l *leveler) reliefForNearlyFull(c *openChoice) int16 {
 	d := &l.disks[*c.broker]
-	if d.usedWith(state.DiskReserve(d.Capacity)) <= 1 {
+	if d.usedWith(state.NearlyFullBelow(d.Capacity)) <= 1 {
 		return none
 	}
 	limit := d.usedWith(-state.TinyGrowth(d.Capacity))

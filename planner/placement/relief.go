@@ -28,7 +28,7 @@ func (m *model) relieveDisks(isPaused bool) {
 			return 0 // The usual balancing handles this disk.
 		}
 		// A disk is nearly full if it has less free space than its reserve. Relief aims for at least that much.
-		wantedFree := max(d.NeededSoon, state.DiskReserve(d.Capacity))
+		wantedFree := max(d.NeededSoon, state.NearlyFullBelow(d.Capacity))
 		return wantedFree - d.freeAtEnd
 	}
 	tooFull := lists.Filter(m.usable, func(broker int16) bool { return lacking(broker) > 0 })

@@ -172,7 +172,7 @@ type pressure int
 
 const (
 	plentyOfSpace pressure = iota
-	// lowSpace means that less than state.DiskReserve (10 %) is free once the plan is applied.
+	// lowSpace means that less than state.NearlyFullBelow (10 %) is free once the plan is applied.
 	lowSpace
 	// belowMinFree means that less than state.MinFree (5 %) is free once the plan is applied, either on the whole
 	// disk or on a log dir that must take a copy.
@@ -248,7 +248,7 @@ func (d *disk) pressureAtEnd(added int64) pressure {
 		return plentyOfSpace
 	}
 	free := d.freeAtEnd - added
-	if free >= state.DiskReserve(d.Capacity) {
+	if free >= state.NearlyFullBelow(d.Capacity) {
 		return plentyOfSpace
 	}
 	critical := d.Capacity / 100 * criticalPercent

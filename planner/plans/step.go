@@ -118,8 +118,11 @@ func (m Move) Key() state.TopicPartition {
 	return state.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 }
 
-// OnlyReordersFollowers reports whether a move changes only the order of the followers. Kafka completes such a move at
-// once, even if replicas are out of sync.
-func (m Move) OnlyReordersFollowers() bool {
-	return state.SameSet(m.Before, m.After) && !slices.Equal(m.Before, m.After) && m.Before[0] == m.After[0]
+// OnlyReorders reports whether a move changes only the order of the replicas. Kafka completes such a move at once, even
+// if replicas are out of sync. It is false if Before equals After, which stands for the wait for an earlier copy.
+func (m Move) OnlyReorders() bool {
+	return state.SameSet(m.Before, m.After) && !slices.Equal(m.Before, m.After)
 }
+
+// OnlyReordersFollowers is like OnlyReorders, for a move that also keeps the preferred leader.
+func (m Move) OnlyReordersFollowers() bool { return m.OnlyReorders() && m.Before[0] == m.After[0] }

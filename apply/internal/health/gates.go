@@ -24,7 +24,7 @@ import (
 // A move that raises the number of live replicas is a repair, and needs nothing else. The same holds for a move that
 // only reorders followers. Other moves also wait until the replicas that they keep are in sync, and until the cluster
 // is healthy. If they copy data, they also wait while their leader or a new broker is busy with a replica that is
-// catching up.
+// catching up. Like a demotion, a reorder for a new leader needs only that replica in sync.
 func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	tp := m.Key()
 	p := h.View.Partition(tp)
@@ -43,7 +43,11 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	if !h.NeedsSync(m) {
 		return nil
 	}
-	if blocker := h.keptReplicasGate(tp, p, state.Without(m.After, added)); blocker != nil {
+	mustBeInSync := state.Without(m.After, added)
+	if m.OnlyReorders() && !p.InFlight() {
+		mustBeInSync = m.After[:1]
+	}
+	if blocker := h.keptReplicasGate(tp, p, mustBeInSync); blocker != nil {
 		return blocker
 	}
 	outage := h.OutageGate(tp)

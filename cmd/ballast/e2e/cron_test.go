@@ -18,16 +18,18 @@ func TestCronWatchesTheLatestMerge(t *testing.T) {
 	f := newForge(t, nil, map[string]string{"kafka/cluster.hcl": cluster})
 	script, err := filepath.Abs("../../../examples/cron/ballast-drift")
 	require.NoError(t, err)
+	script = "'" + script + "'"
 	metrics := filepath.Join(t.TempDir(), "ballast.prom")
 	env := map[string]string{"BALLAST_REPOSITORY_URL": f.repo, "BALLAST_METRICS_FILE": metrics}
-	run := func(want int, script string) {
+	run := func(want int, script string) string {
 		t.Helper()
 		out, code := f.shell(f.repo, script, env)
 		require.Equal(t, want, code, out)
+		return out
 	}
 	run(exitDone, script)
 	f.commit("Add a topic", map[string]string{"kafka/main.hcl": topicC})
-	run(exitChanges, script)
+	assert.Contains(t, run(exitChanges, script), "ballast apply -target topic.c kafka\n", "it works in any checkout")
 	run(exitDone, "ballast apply -auto-approve kafka")
 	run(exitDone, script)
 	assert.Contains(t, read(metrics), `ballast_drift{cluster="prod"} 0`)

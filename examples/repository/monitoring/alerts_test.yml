@@ -101,3 +101,55 @@ tests:
           - exp_labels: { cluster: prod, severity: critical }
             exp_annotations:
               summary: prod had partitions offline or under min ISR at the last check. Run ballast status.
+
+  - name: each exit code 2 fires one alert
+    interval: 5m
+    input_series:
+      - { series: 'ballast_drift{cluster="quiet"}', values: 0+0x60 }
+      - { series: 'ballast_drift{cluster="leftover"}', values: 1+0x60 }
+      - { series: 'ballast_drift{cluster="included"}', values: 0+0x60 }
+      - { series: 'ballast_drift_included{cluster="included"}', values: 1+0x60 }
+      - { series: 'ballast_drift{cluster="edited"}', values: 1+0x60 }
+      - { series: 'ballast_drift_changes{cluster="edited",kind="config"}', values: 1+0x60 }
+      - { series: 'ballast_drift_errored{cluster="broken"}', values: 1+0x60 }
+    alert_rule_test:
+      - alertname: KafkaDriftNeedsAction
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: { cluster: leftover, severity: warning }
+            exp_annotations:
+              summary: The drift job of leftover fails. Its output says what to do.
+          - exp_labels: { cluster: included, severity: warning }
+            exp_annotations:
+              summary: The drift job of included fails. Its output says what to do.
+      - alertname: KafkaDrift
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: { cluster: edited, severity: warning }
+            exp_annotations:
+              summary: "edited  differs from its declaration. Declare the change, or revert it."
+      - alertname: KafkaConfigurationHasErrors
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: { cluster: broken, severity: warning }
+            exp_annotations:
+              summary: The configuration of broken has errors. See the drift job.
+
+  - name: replicas or preferred leaders are missing for a day
+    interval: 5m
+    input_series:
+      - { series: 'ballast_partitions_under_replicated{cluster="restarted"}', values: 3+0x12 0+0x300 }
+      - { series: 'ballast_partitions_under_replicated{cluster="short"}', values: 3+0x312 }
+      - { series: 'ballast_partitions_under_replicated{cluster="misled"}', values: 0+0x312 }
+      - { series: 'ballast_partitions_not_preferred_led{cluster="misled"}', values: 3+0x312 }
+    alert_rule_test:
+      - { alertname: KafkaDoesNotRecover, eval_time: 23h, exp_alerts: [] }
+      - alertname: KafkaDoesNotRecover
+        eval_time: 25h
+        exp_alerts:
+          - exp_labels: { cluster: short, severity: warning }
+            exp_annotations:
+              summary: short has lacked replicas or preferred leaders for a day. Run ballast status.
+          - exp_labels: { cluster: misled, severity: warning }
+            exp_annotations:
+              summary: misled has lacked replicas or preferred leaders for a day. Run ballast status.
