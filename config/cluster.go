@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -16,7 +14,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/diag"
-	"ballast/internal/phrase"
+	"ballast/internal/bootstrap"
 )
 
 // This file reads the cluster block, which says how to connect: addresses, TLS and SASL. secrets.go decides
@@ -227,25 +225,15 @@ func (l *loader) asPath(v cty.Value) (string, error) {
 	return filepath.Join(l.dir, p), nil
 }
 
-// asAddresses accepts a list of HOST:PORT.
+// asAddresses accepts a list of texts for bootstrap.Parse.
 func asAddresses(v cty.Value) ([]string, error) {
-	list, err := asNames(v)
-	for i, address := range list {
-		if CheckAddress(address) != nil {
-			return nil, fmt.Errorf("address %d is not HOST:PORT; credentials go into a sasl block", i+1)
-		}
+	texts, err := asNames(v)
+	if err != nil {
+		return nil, err
 	}
-	return list, err
-}
-
-// CheckAddress returns an error if an address is not HOST:PORT.
-func CheckAddress(address string) error {
-	host, port, err := net.SplitHostPort(address)
-	number, portErr := strconv.ParseUint(port, 10, 16)
-	isValidHost := host != "" && !strings.ContainsAny(host, "@/ ")
-	isValidPort := portErr == nil && number != 0
-	if err != nil || !isValidHost || !isValidPort {
-		return fmt.Errorf("%s is not HOST:PORT", phrase.Quote(address))
+	list, err := bootstrap.Parse(texts...)
+	if err == nil && len(list.Entries) == 0 {
+		err = errors.New("it has no address of the form HOST:PORT")
 	}
-	return nil
+	return list.Entries, err
 }

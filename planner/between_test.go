@@ -171,7 +171,7 @@ func checkStatesOnTheWay(t *rapid.T, live, declared restingState) {
 	} {
 		p := planner.Make(declared.files(), live.snapshot(), planner.Options{Targets: part.targets})
 		if p.Errored {
-			isRefusal := slices.ContainsFunc(p.Diagnostics, plans.IsOutOfOrder)
+			isRefusal := reports(p, plans.DefaultNotSet) || reports(p, plans.ValueUnsafe)
 			require.True(t, isRefusal || part.targets != nil, "%v -> %v: %v", live, declared, codes(p))
 			continue
 		}
@@ -194,11 +194,19 @@ func checkStatesOnTheWay(t *rapid.T, live, declared restingState) {
 	}
 }
 
-func minISROf(n int) settings { return settings{minISRKey: fmt.Sprint(n)} }
+func onlyMinISR(n int) settings { return settings{minISRKey: fmt.Sprint(n)} }
+
+// withThirdBrokerDown returns a cluster on which a third replica must wait for a broker.
+func withThirdBrokerDown() *state.Snapshot {
+	s := restingState{replicas: 2}.snapshot()
+	s.Brokers = s.Brokers[:3]
+	s.Topics = append(s.Topics, given.WithOverrides(given.Topic("other", given.On(2, 3)), minISRKey, "1"))
+	return given.Down(s, 3)
+}
 
 func TestAMinISRThatWaitsIsStillJudged(t *testing.T) {
 	for name, declared := range map[string]restingState{
-		"its own": {own: minISROf(2), replicas: 3}, "a default": {defaults: minISROf(2), replicas: 3},
+		"its own": {own: onlyMinISR(2), replicas: 3}, "a default": {defaults: onlyMinISR(2), replicas: 3},
 	} {
 		for condition, passes := range map[string]bool{
 			`topic.min_insync_replicas == 1`:                       false,
@@ -207,7 +215,7 @@ func TestAMinISRThatWaitsIsStillJudged(t *testing.T) {
 			`topic.min_insync_replicas < topic.replication_factor`: true,
 		} {
 			t.Run(name+"/"+condition, func(t *testing.T) {
-				d, s := declared.files(), given.Down(restingState{replicas: 2}.snapshot(), 3, 4, 5)
+				d, s := declared.files(), withThirdBrokerDown()
 				saved := planOf(d, s)
 				require.Empty(t, saved.Steps)
 				d.Policies = loadHCL(t, "policy \"p\" {\nerror_message = \"no\"\ncondition = "+condition+"\n}").Policies
@@ -219,16 +227,16 @@ func TestAMinISRThatWaitsIsStillJudged(t *testing.T) {
 }
 
 func TestADefaultMinISRThatWaitsMustFitAllTopics(t *testing.T) {
-	s := given.Down(restingState{replicas: 2}.snapshot(), 3, 4, 5)
+	s := withThirdBrokerDown()
 	s.Topics = append(s.Topics, given.WithDefaults(given.Topic("u", given.On(1)), minISRKey, "1"))
-	p := planOf(restingState{defaults: minISROf(2), replicas: 3}.files(), s)
+	p := planOf(restingState{defaults: onlyMinISR(2), replicas: 3}.files(), s)
 	mentions(t, diagnostic(t, p, plans.ValueUnsafe), `replicas of topic "u"`)
 }
 
 func TestAMinISRWaitsForCopiesThatItsRunDoesNotWatch(t *testing.T) {
 	s := restingState{replicas: 3}.snapshot()
 	s.Topics[0].Partitions[0].Adding, s.Topics[0].Partitions[0].ISR = given.On(3), given.On(1, 2)
-	p := merged(restingState{own: minISROf(2), replicas: 3}.files(), s, plans.ConfigKey("t", minISRKey))
+	p := merged(restingState{own: onlyMinISR(2), replicas: 3}.files(), s, plans.ConfigKey("t", minISRKey))
 	assert.Empty(t, p.Steps)
 	assert.True(t, p.IsIncomplete())
 }
@@ -236,17 +244,17 @@ func TestAMinISRWaitsForCopiesThatItsRunDoesNotWatch(t *testing.T) {
 func TestALowerDefaultMinISRWaitsForNoDrain(t *testing.T) {
 	for name, test := range map[string]struct{ before, after settings }{
 		"the topic inherits it":        {},
-		"the topic pins its value":     {after: minISROf(2)},
-		"the topic raises its value":   {after: minISROf(3)},
-		"the topic drops its override": {before: minISROf(2)},
+		"the topic pins its value":     {after: onlyMinISR(2)},
+		"the topic raises its value":   {after: onlyMinISR(3)},
+		"the topic drops its override": {before: onlyMinISR(2)},
 	} {
 		for _, isStatic := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, ", static ", isStatic), func(t *testing.T) {
-				s := restingState{minISROf(2), test.before, 4}.snapshot()
+				s := restingState{onlyMinISR(2), test.before, 4}.snapshot()
 				if isStatic {
 					delete(s.Values[brokerDefaults.Block].Entities[""], minISRKey)
 				}
-				p := planOf(drain(restingState{minISROf(1), test.after, 4}.files(), 1), s)
+				p := planOf(drain(restingState{onlyMinISR(1), test.after, 4}.files(), 1), s)
 				noErrors(t, p)
 				slow := map[int]bool{}
 				for _, step := range p.Steps {
@@ -267,7 +275,7 @@ func TestATopicAndADefaultThatWaitForEachOther(t *testing.T) {
 	}
 	p := planOf(declared.files(), live.snapshot())
 	assert.False(t, p.CanApply())
-	mentions(t, diagnostic(t, p, plans.OverrideNotSet), `would delete records of topic "t"`)
+	mentions(t, diagnostic(t, p, plans.ValueUnsafe), `would delete records of topic "t"`)
 	mentions(t, diagnostic(t, p, plans.DefaultNotSet), "keep that override", `"min.compaction.lag.ms" = "7s"`)
 
 	p = planOf(drain(declared.files(), 1), live.snapshot())
@@ -281,7 +289,7 @@ func TestATopicAndADefaultThatWaitForEachOther(t *testing.T) {
 }
 
 func TestFewerReplicasWaitWithARefusedMinISR(t *testing.T) {
-	live, declared := restingState{minISROf(1), minISROf(3), 4}, restingState{minISROf(2), nil, 3}
+	live, declared := restingState{onlyMinISR(1), onlyMinISR(3), 4}, restingState{onlyMinISR(2), nil, 3}
 	factor := plans.TopicKey("t", plans.FieldReplicationFactor, "")
 	p := merged(declared.files(), live.snapshot(), factor, plans.DefaultKey(minISRKey))
 	assert.True(t, reports(p, plans.DefaultNotSet))

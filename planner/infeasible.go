@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -194,7 +195,8 @@ func wordingFor(c *clusterModel, input *placement.Problem, t *topicModel, failur
 	if failure.Rule == placement.RuleDistinct && fitsEvenly(input, t) {
 		wording.relax = []diag.Remedy{spreadEvenly} // Without any rule, a partition could end up in a single rack.
 	}
-	if restrictions := brokerRestrictions(t.want); len(restrictions) > 0 && fitsWithoutRestrictions(c, failure) {
+	restrictions := cmp.Or(t.want, &config.Topic{}).Replicas.Restrictions()
+	if len(restrictions) > 0 && fitsWithoutRestrictions(c, failure) {
 		wording.attribute = restrictions[0] // An error can point to only one place in the configuration.
 		wording.fix = "lower replication_factor, or allow more brokers in " + strings.Join(restrictions, " and ")
 	}
@@ -300,21 +302,4 @@ func isFeasibleWith(c *clusterModel, input *placement.Problem, t *topicModel, mo
 		rules.LeaderRequired = false
 	}
 	return placement.Feasible(&placement.Problem{Brokers: brokers, Racks: input.Racks, Sites: input.Sites}, &rules)
-}
-
-// brokerRestrictions returns the attributes that keep a topic off brokers.
-func brokerRestrictions(want *config.Topic) (out []string) {
-	if want == nil {
-		return nil
-	}
-	if want.Replicas.Brokers != nil {
-		out = append(out, "replicas.brokers")
-	}
-	if want.Replicas.Class != "" {
-		out = append(out, "replicas.class")
-	}
-	if want.Replicas.Racks != nil {
-		out = append(out, "replicas.racks")
-	}
-	return out
 }

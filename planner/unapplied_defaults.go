@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -198,7 +199,7 @@ func checkOverridesAppliedFirst(c *clusterModel, p *plans.Plan, r *diagnostics) 
 			continue
 		}
 		topics := phrase.NounAndList("topic", "%q", lists.SortedUnique(overtaken))
-		r.failAbout(plans.EntityAddress(defaults.Entity), plans.OverrideNotSet,
+		r.failAbout(plans.EntityAddress(defaults.Entity), plans.ValueUnsafe,
 			c.declared.ValueBlock(defaults.Entity).At(v.Name), fmt.Sprintf("%s would delete records of %s", v.Name, topics),
 			"Their blocks have errors, or declare a retention that is not applied yet. Apply their blocks first. "+
 				"If a block waits for a default itself, keep its override until the default is set.")
@@ -207,23 +208,23 @@ func checkOverridesAppliedFirst(c *clusterModel, p *plans.Plan, r *diagnostics) 
 
 // spareUrgentWork lets a drain, a repair, a demotion or a deletion run in spite of this file's errors. The plan then
 // leaves out the refused settings. A job needs no help: it plans again without each change that has an error.
-func spareUrgentWork(p *plans.Plan, r *diagnostics) {
-	if p.Scope.IsMerge || !slices.ContainsFunc(r.list, plans.IsOutOfOrder) {
-		return
-	}
+//
+// The argument overtaking is the part of r.list that checkOverridesAppliedFirst has added.
+func spareUrgentWork(p *plans.Plan, r *diagnostics, overtaking []diag.Diagnostic) {
 	deletes := slices.ContainsFunc(p.Changes, func(c plans.Change) bool { return c.Action == plans.Delete })
-	if !deletes && !hasBrokerWork(p) {
+	if p.Scope.IsMerge || (!deletes && !hasBrokerWork(p)) {
 		return
 	}
 	for i, d := range r.list {
-		if plans.IsOutOfOrder(d) {
+		if d.Code == plans.DefaultNotSet {
 			r.list[i].LeftOut = d.Address
 		}
-		if d.Code == plans.OverrideNotSet {
-			isRetention := func(key string) bool { return state.IsRetentionKey(key) || plans.CanDeleteRecords(key) }
-			for _, key := range removeDefaults(p, isRetention) {
-				p.Unmet = append(p.Unmet, plans.Unmet{Key: key, State: plans.Blocked, Reason: d.Summary})
-			}
+	}
+	isRetention := func(key string) bool { return state.IsRetentionKey(key) || plans.CanDeleteRecords(key) }
+	for i, d := range overtaking {
+		overtaking[i].LeftOut = d.Address
+		for _, key := range removeDefaults(p, isRetention) {
+			p.Unmet = append(p.Unmet, plans.Unmet{Key: key, State: plans.Blocked, Reason: d.Summary})
 		}
 	}
 }

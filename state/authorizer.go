@@ -3,6 +3,7 @@ package state
 import (
 	"net/netip"
 	"slices"
+	"sync"
 
 	"ballast/internal/lists"
 )
@@ -11,14 +12,23 @@ import (
 // It ignores super users, because brokers do not report them.
 type Authorizer struct {
 	byResource map[Resource][]ACL
+	// byPrincipal returns the ACLs of each principal. Most callers never need that index.
+	byPrincipal func() map[string]*Authorizer
 }
 
-// NewAuthorizer indexes ACLs in any order.
+// NewAuthorizer indexes ACLs in any order. The caller must not change them afterwards.
 func NewAuthorizer(acls []ACL) *Authorizer {
 	a := &Authorizer{byResource: map[Resource][]ACL{}}
 	for _, acl := range acls {
 		a.byResource[acl.Resource] = append(a.byResource[acl.Resource], acl)
 	}
+	a.byPrincipal = sync.OnceValue(func() map[string]*Authorizer {
+		index := map[string]*Authorizer{}
+		for _, own := range lists.GroupBy(acls, func(acl ACL) string { return acl.Principal }) {
+			index[own[0].Principal] = NewAuthorizer(own)
+		}
+		return index
+	})
 	return a
 }
 
@@ -28,15 +38,36 @@ type ResourceACLs []ACL
 // On returns the ACLs that cover a whole resource. For the topic "pay", these are the ACLs on "*", on the name "pay",
 // and on the prefixes "p", "pa" and "pay". If r is a prefix or the wildcard, an ACL must cover all names that r
 // matches. So the prefix "pay" does not get the ACLs on the name "pay", and the wildcard gets only the ACLs on "*".
-func (a *Authorizer) On(r Resource) ResourceACLs {
-	acls := slices.Clone(a.byResource[Resource{Kind: r.Kind, Name: Wildcard}])
+func (a *Authorizer) On(r Resource) ResourceACLs { return slices.Concat(a.covering(r)...) }
+
+// Protects reports whether On(r) has an ACL.
+func (a *Authorizer) Protects(r Resource) bool { return len(a.covering(r)) > 0 }
+
+// covering returns the ACLs of On, in one list for each name or prefix that has some.
+func (a *Authorizer) covering(r Resource) (found [][]ACL) {
+	add := func(pattern Resource) {
+		if acls := a.byResource[pattern]; acls != nil {
+			found = append(found, acls)
+		}
+	}
+	add(Resource{Kind: r.Kind, Name: Wildcard})
 	name, isPrefix := r.Prefix()
 	if !isPrefix {
-		acls = append(acls, a.byResource[r]...)
+		add(r)
 	}
 	for length := 1; length <= len(name); length++ {
-		prefix := Resource{Kind: r.Kind, Name: name[:length], Prefixed: true}
-		acls = append(acls, a.byResource[prefix]...)
+		add(Resource{Kind: r.Kind, Name: name[:length], Prefixed: true})
+	}
+	return found
+}
+
+// For returns those of On(r) that apply to a principal: its own, and then those for AnyUser. Its cost does not grow with
+// the other principals. The result tells whether an attempt is Allowed, but not whether the resource is Unprotected.
+func (a *Authorizer) For(principal string, r Resource) (acls ResourceACLs) {
+	for _, name := range slices.Compact([]string{principal, AnyUser}) {
+		if own := a.byPrincipal()[name]; own != nil {
+			acls = append(acls, own.On(r)...)
+		}
 	}
 	return acls
 }
@@ -126,8 +157,14 @@ func (acls ResourceACLs) Allow(principal string, op Operation) bool {
 // Principals returns the principals that have an ALLOW rule for an operation, unless a DENY rule overrides that rule.
 // The result is sorted and never nil.
 func (acls ResourceACLs) Principals(op Operation) []string {
-	effective := lists.Filter(acls, func(acl ACL) bool { return acls.takesEffect(acl, acl.Principal, op) })
-	principals := lists.Map(effective, func(acl ACL) string { return acl.Principal })
+	ofEverybody := lists.Filter(acls, func(acl ACL) bool { return acl.Principal == AnyUser })
+	var principals []string
+	for _, own := range lists.GroupBy(acls, func(acl ACL) string { return acl.Principal }) {
+		deciding := ResourceACLs(slices.Concat(own, ofEverybody))
+		if slices.ContainsFunc(own, func(acl ACL) bool { return deciding.takesEffect(acl, acl.Principal, op) }) {
+			principals = append(principals, own[0].Principal)
+		}
+	}
 	return NotNil(lists.SortedUnique(principals))
 }
 

@@ -113,7 +113,10 @@ func Decode(r io.Reader, name string) (*Snapshot, []string, error) {
 	if _, err := text.ReadFrom(r); err != nil {
 		return nil, nil, fmt.Errorf("cannot read %s: %w", name, err)
 	}
-	s, warnings, err := decode(text.Bytes())
+	if bytes.HasPrefix(text.Bytes(), []byte("\xff\xfe")) || bytes.HasPrefix(text.Bytes(), []byte("\xfe\xff")) {
+		return nil, nil, fmt.Errorf("%s is in UTF-16, as PowerShell's > writes it; use `ballast snapshot -out FILE`", name)
+	}
+	s, warnings, err := decode(bytes.TrimPrefix(text.Bytes(), []byte("\ufeff"))) // Its Out-File adds this mark to UTF-8.
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w; create the snapshot again with `ballast snapshot`", name, err)
 	}

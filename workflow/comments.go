@@ -25,7 +25,12 @@ type Comments struct {
 	Render func(in Invocation, job Applied, own merge.Result) string
 	// LockWait is how long a job keeps its lock after the run, to record what the forge takes. 0 means four seconds.
 	LockWait time.Duration
+	// RequestWait is how long after its run a job keeps asking for the pull request of a new commit. With 0, it asks once.
+	RequestWait time.Duration
 }
+
+// MaxRequestWait is the longest Comments.RequestWait that leaves a job the time to post.
+const MaxRequestWait = waitWithLock + waitWithoutLock - postInterval
 
 // PostReview posts the plan of Review on the job's pull request. It posts nothing for a fork, a merge queue or an
 // outdated job, and reports the reason. It fails if a variable is missing, if the forge refuses, or if the plan
@@ -102,26 +107,35 @@ func (r *applyRun) finishComments(ctx context.Context, job Applied, refusal erro
 	defer waits.Begin(ctx, "the forge to take the results")()
 	if r.delivery != nil {
 		r.warnOfForge(r.delivery.close(ctx))
+		r.noteMissingRequests(r.delivery.missed.fresh, "Later jobs keep asking for an hour.")
+		r.noteMissingRequests(r.delivery.missed.givenUp, "No later job asks again.")
 		return
 	}
-	timeout := waitWithoutLock
-	if ctx.Err() != nil {
-		timeout = waitWithLock // CI kills a cancelled job within seconds.
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
-	defer cancel()
 	job.Unapplied = refusal
 	r.warnOfForge(r.postRefusal(ctx, job))
 }
 
 // postRefusal posts why a job could not take up its commits, on the pull request that has started it. The comment
 // replaces no result, because the job may only be a repetition of one that has succeeded.
-func (r *applyRun) postRefusal(ctx context.Context, job Applied) error {
+func (r *applyRun) postRefusal(interruptible context.Context, job Applied) error {
+	timeout, askUntil := waitWithoutLock, time.Now().Add(r.request.Comments.RequestWait-waitWithLock)
+	if interruptible.Err() != nil {
+		timeout = waitWithLock // CI kills a cancelled job within seconds.
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(interruptible), timeout)
+	defer cancel()
 	commit := r.pushedCommit(ctx)
 	if commit.ID == "" {
 		return nil
 	}
 	number, err := r.forge.RequestOf(ctx, commit.ID, 0)
+	for number == 0 && err == nil && commit.EditsFiles {
+		if !pauseBefore(interruptible, askUntil) {
+			r.noteMissingRequests([]string{commit.ID}, "The job that applies it asks again.")
+			return nil
+		}
+		number, err = r.forge.RequestOf(ctx, commit.ID, 0)
+	}
 	if number == 0 {
 		return err
 	}
@@ -145,6 +159,13 @@ func (r *applyRun) pushedCommit(ctx context.Context) merge.Commit {
 		return merge.Commit{}
 	}
 	return merge.Commit{ID: commit, EditsFiles: checkout.MayEdit(ctx, commit)}
+}
+
+func (r *applyRun) noteMissingRequests(commits []string, outlook string) {
+	if len(commits) > 0 {
+		r.ws.Options.Reporter.Notice("The forge names no pull request for " +
+			phrase.NounAndList("commit", "%.12s", commits) + ", so no result was posted. " + outlook)
+	}
 }
 
 func (r *applyRun) warnOfForge(err error) {

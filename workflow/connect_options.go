@@ -12,6 +12,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/bootstrap"
 	"ballast/internal/phrase"
 	"ballast/state/kafka"
 	"ballast/state/kafka/connection"
@@ -21,7 +22,7 @@ import (
 // ConnectFlags says how a command connects. Bootstrap and CommandConfig come from the command line, and override the
 // settings of the cluster block. The program sets the other fields.
 type ConnectFlags struct {
-	// Bootstrap has addresses of the form HOST:PORT.
+	// Bootstrap has addresses of the form HOST:PORT or SCHEME://HOST:PORT. One text can list several.
 	Bootstrap []string
 	// CommandConfig is the path of a file with Kafka's client properties.
 	CommandConfig string
@@ -47,8 +48,9 @@ var clusterName = regexp.MustCompile(`^\w[\w.-]*$`)
 // clusterBlock returns a cluster block with the same connection settings, for a new configuration in dir. The block
 // is named after the directory if possible, and id is its cluster_id.
 func (f ConnectFlags) clusterBlock(dir, id string) config.Cluster {
+	list, _ := bootstrap.Parse(f.Bootstrap...) // Connecting has reported any error.
 	block := config.Cluster{
-		Bootstrap:      f.Bootstrap,
+		Bootstrap:      list.Addresses,
 		ClusterID:      id,
 		PropertiesFile: f.CommandConfig,
 	}
@@ -88,13 +90,19 @@ func connectionOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, e
 	}
 	o.ClusterID = block.ClusterID
 	fromProperties := o.Bootstrap // securityOptions has set these addresses if it has read a properties file.
-	o.Bootstrap = bootstrapAddresses(f.Bootstrap, block.Bootstrap, fromProperties)
-	for _, a := range o.Bootstrap {
-		if err := config.CheckAddress(a); err != nil {
-			return o, diag.Fail("Invalid bootstrap address", "%v", err)
-		}
+	list, err := bootstrap.Parse(bootstrapAddresses(f.Bootstrap, block.Bootstrap, fromProperties)...)
+	if invalid, ok := errors.AsType[*bootstrap.Error](err); ok && !invalid.HasCredentials() {
+		err = errors.New(phrase.Quote(invalid.Entry) + " is not HOST:PORT")
 	}
-	if len(o.Bootstrap) == 0 {
+	o.Bootstrap = list.Addresses
+	switch {
+	case err != nil:
+		return o, diag.Fail("Invalid bootstrap address", "%v", err)
+	case list.NeedsTLS && o.TLS == nil:
+		return o, diag.Fail("The bootstrap address asks for TLS, but TLS is not configured",
+			"A scheme such as SSL:// does not turn TLS on. Add a tls block to the cluster block, "+
+				"or use -command-config with security.protocol=SSL or SASL_SSL.")
+	case len(o.Bootstrap) == 0:
 		return o, diag.Fail("No cluster is configured",
 			"Add a block `cluster \"NAME\" { bootstrap = [\"HOST:PORT\"] }`, or use -bootstrap HOST:PORT.")
 	}
@@ -121,7 +129,8 @@ func fillInRegion(o *kafka.Options, block config.Cluster) error {
 		return nil
 	}
 	// If -bootstrap gives an address without a region, such as localhost:9098, the block's addresses can still have one.
-	fromAddresses := connection.MSKRegion(slices.Concat(o.Bootstrap, block.Bootstrap))
+	declared, _ := bootstrap.Parse(block.Bootstrap...) // Loading has reported any error.
+	fromAddresses := connection.MSKRegion(slices.Concat(o.Bootstrap, declared.Addresses))
 	o.SASL.Region = cmp.Or(o.SASL.Region, fromAddresses, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
 	if o.SASL.Region != "" {
 		return nil

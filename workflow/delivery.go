@@ -27,6 +27,10 @@ const (
 	// After its run, a job waits for the forge for waitWithLock, and records what was delivered. It then releases the
 	// lock, and continues to post for waitWithoutLock. The next job finds those comments, and records them.
 	waitWithLock, waitWithoutLock = 4 * time.Second, 20 * time.Second
+	// A forge can name a commit's pull request only some time after the merge. So jobs ask until maxForgeLag has passed.
+	maxForgeLag = time.Hour
+	// maxAskedAgain limits the commits that one job asks about repeatedly. A push of many must not reach the rate limit.
+	maxAskedAgain = 5
 )
 
 // delivery posts the results of one job from a goroutine of its own, so that the forge cannot delay the run. The run
@@ -45,19 +49,31 @@ type delivery struct {
 	began time.Time
 
 	latest atomic.Pointer[progress]
-	// runEnded is closed once latest is final, and done once the goroutine has set err and returned.
-	runEnded, done chan struct{}
-	err            error
-	cancel         context.CancelFunc
+	// runEnded is closed once latest is final, at the time ended. triedOnce is closed once each final result has had
+	// one try, and done once the goroutine has set err and missed, and has returned.
+	runEnded, triedOnce, done chan struct{}
+	ended                     time.Time
+	missed                    misses
+	err                       error
+	cancel                    context.CancelFunc
 
 	// requestOf has the forge's answers. shown has the merge.Result.State that each pull request has got during the run.
-	// Only the goroutine uses them.
+	// isTried marks the ranges of merges whose final result was sent. Only the goroutine uses these three.
 	requestOf map[lookup]int
 	shown     map[int]string
+	isTried   map[[2]int]bool
 
 	mutex sync.Mutex
 	// isDelivered marks the commits that can leave the cursor.
 	isDelivered map[string]bool
+}
+
+// misses has the commits for which the forge names no pull request, the newest first.
+type misses struct {
+	// kept has those that later jobs ask about.
+	kept []string
+	// fresh has the new commits with changes, and givenUp the commits with changes that leave the cursor.
+	fresh, givenUp []string
 }
 
 // progress is what a job knows at one moment.
@@ -69,15 +85,46 @@ type progress struct {
 // start starts the goroutine. The caller must call finish, and then close.
 func (d *delivery) start(ctx context.Context) {
 	d.began = time.Now()
-	d.runEnded, d.done = make(chan struct{}), make(chan struct{})
+	d.runEnded, d.triedOnce, d.done = make(chan struct{}), make(chan struct{}), make(chan struct{})
 	d.requestOf, d.shown, d.isDelivered = map[lookup]int{}, map[int]string{}, map[string]bool{}
+	d.isTried = map[[2]int]bool{}
 	ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx)) // An interrupted job has results, too.
 	go func() {
 		defer close(d.done)
 		d.followRun(ctx)
 		d.forgetMisses()
-		d.err = d.post(ctx, d.latest.Load(), true)
+		d.missed, d.err = d.post(ctx, d.latest.Load(), true)
+		close(d.triedOnce)
+		d.awaitRequests(ctx)
 	}()
+}
+
+// awaitRequests asks again for the pull requests of new commits, and posts their results. It needs no lock.
+func (d *delivery) awaitRequests(ctx context.Context) {
+	for len(d.missed.fresh) > 0 && !forge.IsUnavailable(d.err) && pauseBefore(ctx, d.ended.Add(d.RequestWait)) {
+		for _, commit := range d.missed.kept[:min(len(d.missed.kept), maxAskedAgain)] {
+			delete(d.requestOf, lookup{commit: commit})
+		}
+		missed, err := d.post(ctx, d.latest.Load(), true)
+		if err != nil && ctx.Err() != nil {
+			return
+		}
+		d.missed = missed
+		if !errors.Is(err, forge.ErrNewerResult) { // The next job may already be running.
+			d.err = cmp.Or(d.err, err)
+		}
+	}
+}
+
+// pauseBefore waits between two questions to the forge. It returns false if the deadline has passed, or if ctx ends.
+func pauseBefore(ctx context.Context, deadline time.Time) bool {
+	left := time.Until(deadline)
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(min(postInterval, left)):
+		return left > 0
+	}
 }
 
 // update stores the progress of the run. It never waits.
@@ -88,9 +135,10 @@ func (d *delivery) update(job merge.Job, applied Applied) {
 // finish posts the results of the ended run, and returns the commits that were delivered within LockWait.
 func (d *delivery) finish(job merge.Job, applied Applied) (isDelivered map[string]bool) {
 	d.update(job, applied)
+	d.ended = time.Now()
 	close(d.runEnded)
 	select {
-	case <-d.done:
+	case <-d.triedOnce:
 	case <-time.After(cmp.Or(d.LockWait, waitWithLock)):
 	}
 	d.mutex.Lock()
@@ -98,12 +146,13 @@ func (d *delivery) finish(job merge.Job, applied Applied) (isDelivered map[strin
 	return maps.Clone(d.isDelivered)
 }
 
-// close ends the goroutine after waitWithoutLock, or as soon as ctx ends. It returns why a result was not posted.
+// close ends the goroutine once its time is over, or as soon as ctx ends. It returns why a result was not posted.
 func (d *delivery) close(ctx context.Context) error {
+	unused := max(0, waitWithLock-time.Since(d.ended))
 	select {
 	case <-d.done:
 	case <-ctx.Done():
-	case <-time.After(waitWithoutLock):
+	case <-time.After(unused + waitWithoutLock):
 	}
 	d.cancel()
 	<-d.done
@@ -123,11 +172,13 @@ func (d *delivery) followRun(ctx context.Context) {
 			d.forgetMisses()
 		case <-time.After(pause):
 		}
-		switch p := d.latest.Load(); {
-		case p == nil, p == posted, p.After != nil:
-		case d.post(ctx, p, isLong) == nil:
+		p := d.latest.Load()
+		if p == nil || p == posted || p.After != nil {
+			continue
+		}
+		if _, err := d.post(ctx, p, isLong); err == nil {
 			posted, pause = p, postInterval
-		default:
+		} else {
 			pause = min(max(2*pause, firstRetry), lastRetry)
 		}
 	}
@@ -135,7 +186,7 @@ func (d *delivery) followRun(ctx context.Context) {
 
 // post gives each pull request its result, the newest first. It returns the first error. The argument isLong says that
 // all work in progress is worth a comment.
-func (d *delivery) post(ctx context.Context, p *progress, isLong bool) (failure error) {
+func (d *delivery) post(ctx context.Context, p *progress, isLong bool) (missed misses, failure error) {
 	defer func() { // A panic would end the process, and leave the run's temporary settings behind.
 		if cause := recover(); cause != nil {
 			failure = fmt.Errorf("internal error: %v. Please report this bug", cause)
@@ -144,28 +195,58 @@ func (d *delivery) post(ctx context.Context, p *progress, isLong bool) (failure 
 	results := p.Results()
 	for end := len(d.merges); end > 0; {
 		if p.After == nil && d.latest.Load().After != nil {
-			return nil // The final results are waiting.
+			return missed, nil // The final results are waiting.
 		}
 		number, start, err := d.lastRequest(ctx, d.merges[:end])
 		var commits []string
 		for _, m := range d.merges[start:end] {
 			commits = append(commits, m.Commit)
 		}
+		span := [2]int{start, end}
 		end = start
 		result := results.Of(commits...)
 		endsSoon := len(result.Running) > 0 && !isLong && float64(result.Seconds) < longWork.Seconds()
-		if err == nil && number != 0 && !endsSoon {
+		isSettled := false
+		switch {
+		case err != nil:
+		case number == 0:
+			isSettled = !d.mayGetRequest(start, result)
+			missed.add(commits[0], result, isSettled)
+		case !endsSoon && !d.isTried[span]:
 			err = d.postResult(ctx, number, p, result)
+			isSettled, d.isTried[span] = err == nil, p.After != nil
 		}
-		mayGetRequest := number == 0 && result.IsNew && !result.IsEmpty() // The next job asks once more.
-		if err == nil && p.After != nil && result.IsFinal() && !mayGetRequest {
+		if isSettled && p.After != nil && result.IsFinal() {
 			d.markDelivered(commits)
 		}
 		if failure = cmp.Or(failure, err); forge.IsUnavailable(err) {
 			break
 		}
 	}
-	return failure
+	return missed, failure
+}
+
+// mayGetRequest reports whether later jobs must ask for the pull request of d.merges[i], which has the given result.
+func (d *delivery) mayGetRequest(i int, result merge.Result) bool {
+	m := d.merges[i]
+	// Gitea finds a rebased request only by its last commit, which need not be one with changes.
+	followsChanges := slices.ContainsFunc(d.merges[:i], func(earlier journal.Merge) bool {
+		return earlier.Job == m.Job && len(earlier.Changed) > 0
+	})
+	return (!result.IsEmpty() || followsChanges) && d.began.Sub(m.Seen).Abs() < maxForgeLag
+}
+
+func (m *misses) add(commit string, result merge.Result, isSettled bool) {
+	if !isSettled {
+		m.kept = append(m.kept, commit)
+	}
+	switch {
+	case result.IsEmpty():
+	case isSettled && result.IsFinal():
+		m.givenUp = append(m.givenUp, commit)
+	case result.IsNew:
+		m.fresh = append(m.fresh, commit)
+	}
 }
 
 func (d *delivery) postResult(ctx context.Context, number int, p *progress, result merge.Result) error {

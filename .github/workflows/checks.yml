@@ -36,22 +36,30 @@ jobs:
       - run: .ci/run ${{ matrix.stage }}
 
   systems:
-    name: short test on ${{ matrix.system }}
+    name: tests on ${{ matrix.system }}
     runs-on: ${{ matrix.system }}
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
         system: [macos-15, windows-2025]
+    defaults:
+      run:
+        shell: bash
+        working-directory: with space
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+          path: with space
 
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version: "1.26"
           check-latest: true
+          cache-dependency-path: with space/go.sum
 
       - run: test/smoke.sh
-        shell: bash
+
+      - run: go test ./...
+        if: runner.os == 'macOS'

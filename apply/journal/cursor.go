@@ -66,6 +66,8 @@ type Merge struct {
 	Commit string `json:"commit"`
 	// Job is the head of the job that first saw the commit.
 	Job string `json:"job,omitempty"`
+	// Seen is the time of that job. Older journals lack it.
+	Seen time.Time `json:"seen,omitzero"`
 	// TakenUpBy is set if no job could read the commit, for example because of an error in the top folder. It is the
 	// next commit that could be read. The changes of both count as those of that commit, so both have the same result.
 	TakenUpBy string `json:"taken_up_by,omitempty"`

@@ -24,7 +24,8 @@ const (
 // These patterns match the parts of a command.
 const (
 	// commandStart matches the first words of the commands that Wrap recognizes without backticks.
-	commandStart = `(ballast (apply|cancel|drift|elect|import|init|plan|show|snapshot|status)|kafka-\S+|git|mkdir)`
+	commandStart = `(ballast (apply|cancel|drift|elect|import|init|pause|plan|show|snapshot|status|throttle|unpause)` +
+		`|kafka-\S+|git|mkdir)`
 	// arguments matches the rest of the line, unless the line ends in a full stop. The rest can be empty.
 	arguments = `(.*(` + notPeriod + `|` + pathPeriod + `))?`
 )

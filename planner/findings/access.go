@@ -55,7 +55,7 @@ func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 //
 // r must be one of t.Resources, which are the resources whose ACLs change. So if r had no ACL, the plan adds one.
 func closesToClients(c *cluster, t *plans.AccessTransition, r state.Resource) bool {
-	hadACL := len(t.Before.On(r)) > 0
+	hadACL := t.Before.Protects(r)
 	existsAfterPlan := exists(c.snapshot, r)
 	wasClosed := c.live.Access.BrokersNeedACLs && r != state.WholeCluster
 	if hadACL || wasClosed || !existsAfterPlan {
@@ -85,7 +85,7 @@ func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
 //
 // r must be one of t.Resources, which are the resources whose ACLs change. So if r ends with no ACL, it had one before.
 func opensToEverybody(c *cluster, t *plans.AccessTransition, r state.Resource) bool {
-	keepsACL := len(t.After.On(r)) > 0
+	keepsACL := t.After.Protects(r)
 	existsAfterPlan := exists(c.snapshot, r)
 	if keepsACL || !existsAfterPlan {
 		return false
@@ -128,7 +128,7 @@ func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Fi
 		if revoked.Deny {
 			continue
 		}
-		before, after := t.Before.On(revoked.Resource), t.After.On(revoked.Resource)
+		before, after := t.Before.For(revoked.Principal, revoked.Resource), t.After.For(revoked.Principal, revoked.Resource)
 		i := slices.IndexFunc(after, func(other state.ACL) bool {
 			return stillGrants(t.After, other, revoked) && slices.Contains(before, other)
 		})
@@ -176,7 +176,7 @@ func withHost(rule state.ACL, host string) state.ACL {
 // isAllowed reports whether an authorizer lets the principal of a rule do the rule's operation on the rule's resource,
 // from the rule's host.
 func isAllowed(a *state.Authorizer, rule state.ACL) bool {
-	return a.On(rule.Resource).Decide(rule.Attempt()) == state.Allowed
+	return a.For(rule.Principal, rule.Resource).Decide(rule.Attempt()) == state.Allowed
 }
 
 // exists reports whether a snapshot has a resource. Only topics are looked up, since plans create and delete no other

@@ -437,8 +437,8 @@ func TestOnlyALogDirThatAPlanFillsIsNamed(t *testing.T) {
 		{Path: "/unknown", UsedAfter: 950},
 	}
 	got := message(only(t, "log_dir_nearly_full", p.diagnose()))
-	assert.Contains(t, got, `Log dir "/filled" of broker 2`)
-	assert.Contains(t, got, "99 B of 1.0 kB free")
+	assert.Contains(t, got, `1 log dir will be nearly full`)
+	assert.Contains(t, got, `"/filled" of broker 2 (99 B free)`)
 }
 
 func TestLowDiskSpaceIsAConsequenceOfTheTopicsThatAreCopiedThere(t *testing.T) {

@@ -46,16 +46,7 @@ func (r *failureRisk) adviceOnRackRules(t *state.Topic) string {
 // adviceOnAllowedRacks returns advice if replicas.racks, replicas.brokers and replicas.class leave a topic too few
 // racks. Otherwise it returns "".
 func (r *failureRisk) adviceOnAllowedRacks(t *state.Topic, rules *config.Replicas) string {
-	var attributes []string
-	if rules.Racks != nil {
-		attributes = append(attributes, "replicas.racks")
-	}
-	if rules.Brokers != nil {
-		attributes = append(attributes, "replicas.brokers")
-	}
-	if rules.Class != "" {
-		attributes = append(attributes, "replicas.class")
-	}
+	attributes := rules.Restrictions()
 	if len(attributes) == 0 {
 		return ""
 	}

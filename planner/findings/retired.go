@@ -20,9 +20,15 @@ import (
 // cannot declare, and its credentials. The credentials are mentioned only by the plan that removes the principal's
 // access.
 func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
+	if len(c.config.AbsentPrincipals) == 0 {
+		return nil
+	}
+	before, after, left := countAllowsAndSettings(c.live), countAllowsAndSettings(c.snapshot), map[string][]state.ACL{}
+	for _, acl := range c.snapshot.ACLs() {
+		left[acl.Principal] = append(left[acl.Principal], acl)
+	}
 	for _, absent := range c.config.AbsentPrincipals {
-		left := lists.Filter(c.snapshot.ACLs(), func(acl state.ACL) bool { return acl.Principal == absent.Name })
-		allowed, denied := plans.SplitDenials(left)
+		allowed, denied := plans.SplitDenials(left[absent.Name])
 		base := Finding{Address: plans.AbsentKey(absent.Name).Address, Source: absent.Source, subject: absent.Name}
 		undeclarable := lists.Filter(allowed, func(acl state.ACL) bool { return !config.CanDeclare(acl) })
 		if len(undeclarable) > 0 {
@@ -33,7 +39,7 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 			found = append(found, f)
 		}
 		// A plan gives nothing to an absent principal, so equal counts mean that nothing has changed.
-		if countAllowsAndSettings(c.snapshot, absent.Name) == countAllowsAndSettings(c.live, absent.Name) {
+		if after[absent.Name] == before[absent.Name] {
 			continue // This plan removes none of the principal's access.
 		}
 		f := base
@@ -49,18 +55,21 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 	return found
 }
 
-// countAllowsAndSettings returns the number of a principal's ALLOW rules and settings, such as quotas.
-func countAllowsAndSettings(s *state.Snapshot, principal string) int {
-	n := len(lists.Filter(s.ACLs(), func(acl state.ACL) bool { return acl.Principal == principal && !acl.Deny }))
-	for _, kind := range state.ValueKinds {
-		for _, e := range s.Entities(kind) {
-			if e.Principal() == principal {
-				values, _ := s.ValuesOf(e)
-				n += len(values)
-			}
+// countAllowsAndSettings returns the number of each principal's ALLOW rules and settings, such as quotas.
+func countAllowsAndSettings(s *state.Snapshot) map[string]int {
+	counts := map[string]int{}
+	for _, acl := range s.ACLs() {
+		if !acl.Deny {
+			counts[acl.Principal]++
 		}
 	}
-	return n
+	for _, kind := range state.ValueKinds {
+		for _, e := range s.Entities(kind) {
+			values, _ := s.ValuesOf(e)
+			counts[e.Principal()] += len(values)
+		}
+	}
+	return counts
 }
 
 // accessElsewhere warns if a plan seems to retire a principal, but the principal keeps some access. For example, the

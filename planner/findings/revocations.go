@@ -122,7 +122,7 @@ func lossesOfTransactions(principals []string, after *state.Authorizer, t *state
 	const why = "It loses its last transactional id, which transactional producers need."
 	topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
 	for _, principal := range principals {
-		if u.mayBeWritten(t) && slices.Contains(after.On(topic).NamedPrincipals(state.OpWrite), principal) {
+		if u.mayBeWritten(t) && slices.Contains(after.For(principal, topic).NamedPrincipals(state.OpWrite), principal) {
 			losses = append(losses, accessLoss{
 				principal: principal,
 				problem:   fmt.Sprintf("can no longer write topic %q in transactions", t.Name),
@@ -166,7 +166,7 @@ func transactionalPrincipals(acls []state.ACL) []string {
 func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, resources ...state.Resource) string {
 	fit := fitByPrincipal(before, op, resources)
 	hasRight := func(acls *state.Authorizer, principal string) bool {
-		return lists.All(resources, func(r state.Resource) bool { return acls.On(r).Allow(principal, op) })
+		return lists.All(resources, func(r state.Resource) bool { return acls.For(principal, r).Allow(principal, op) })
 	}
 	hadRight := func(principal string) bool { return hasRight(before, principal) }
 	candidates := lists.Filter(slices.Sorted(maps.Keys(fit)), hadRight)
@@ -189,10 +189,10 @@ func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, res
 func fitByPrincipal(acls *state.Authorizer, op state.Operation, resources []state.Resource) map[string]int {
 	fit := map[string]int{}
 	for i, r := range resources {
-		named := acls.On(r).NamedPrincipals(op)
+		isNamed := lists.Set(acls.On(r).NamedPrincipals(op))
 		for _, principal := range acls.On(r).Principals(op) {
 			points := 0
-			if slices.Contains(named, principal) {
+			if isNamed[principal] {
 				points = 1 << i // That is more than all earlier resources together.
 			}
 			fit[principal] += points

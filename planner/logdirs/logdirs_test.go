@@ -112,9 +112,21 @@ func TestACopyPrefersALogDirThatHasTheSpaceNow(t *testing.T) {
 	}
 }
 
+// In the emptiest log dir, the first copy would leave too little space for the other two.
+func TestCopiesArePackedIfSpreadingOverfills(t *testing.T) {
+	b := &Broker{Headroom: 1.2}
+	b.add(10_000, 8_700)
+	b.add(10_000, 9_000)
+	for _, size := range []int64{500, 400, 400} {
+		b.Replicas = append(b.Replicas, &Replica{Size: size})
+	}
+	assert.Empty(t, b.Place())
+	assert.False(t, slices.ContainsFunc(b.Dirs, b.Overfills))
+}
+
 func drawBroker(t *rapid.T, leastFree int64) *Broker {
 	b := &Broker{Headroom: 1.2, ByShare: true}
-	for range rapid.IntRange(1, 5).Draw(t, "dirs") {
+	for range rapid.IntRange(1, 8).Draw(t, "dirs") {
 		d := b.add(0, rapid.SliceOfN(rapid.Int64Range(0, 500), 0, 12).Draw(t, "sizes")...)
 		d.Total = d.Used + leastFree + rapid.Int64Range(0, 5000).Draw(t, "free")
 		d.Closed = rapid.IntRange(0, 4).Draw(t, "closed") == 4

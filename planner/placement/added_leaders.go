@@ -93,8 +93,9 @@ func (a addedPartitions) allows(p *partition, from, to int16) bool {
 // suitsTopic reports whether a move keeps a topic's replicas even, and takes no noticeable growth to a fuller disk.
 func (a addedPartitions) suitsTopic(p *partition, from, to int16) bool {
 	const diskTolerance = 0.02 // This is a fraction of the capacity.
-	target := &a.disks[to]
-	if p.Growth > 0 && target.Capacity > 0 && target.usedWith(p.Growth) > a.disks[from].usedWith(0)+diskTolerance {
+	source, target := &a.disks[from], &a.disks[to]
+	isNoticeable := source.growsNoticeably(&openChoice{partition: p}) && target.hasCapacity()
+	if isNoticeable && target.usedWith(p.Growth) > source.usedWith(0)+diskTolerance {
 		return false
 	}
 	totals, counts := p.topic.replicaTotals, a.countsOf(p.topic)

@@ -3,6 +3,7 @@ package plans
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"ballast/internal/lists"
 	"ballast/state"
@@ -61,8 +62,8 @@ func NewAccessTransition(p *Plan, live *state.Snapshot) *AccessTransition {
 		}
 	}
 	all := resourcesOf(p, live)
-	t.Resources = lists.Filter(all, func(r state.Resource) bool { return len(t.changed.On(r)) > 0 })
-	unprotected := lists.Filter(all, func(r state.Resource) bool { return len(t.Before.On(r)) == 0 })
+	t.Resources = lists.Filter(all, t.changed.Protects)
+	unprotected := lists.Filter(all, func(r state.Resource) bool { return !t.Before.Protects(r) })
 	t.showsUnprotected = slices.ContainsFunc(unprotected, func(r state.Resource) bool {
 		return r.Kind == state.OnTopic && live.Topic(r.Name) != nil
 	})
@@ -118,9 +119,9 @@ type lostRight struct {
 	cause state.ACL
 }
 
-// lostRights returns the rights that a principal loses on a resource. It tries each operation from each host that an
-// ACL names, and from the wildcard host. A lost right appears once for each changed ACL that causes the loss. isOpen
-// says whether to assume that everyone can use a resource without ACLs.
+// lostRights returns the rights that a principal loses on a resource. It tries each operation from each of hostsToTry.
+// A lost right appears once for each changed ACL that causes the loss. isOpen says whether to assume that everyone can
+// use a resource without ACLs.
 //
 // In doubt, a right counts as lost. Before the plan, an attempt may work unless the ACLs deny it. After the plan, it is
 // safe only if an ALLOW certainly covers it. So revoking the last ALLOW is a loss even with isOpen, because the
@@ -128,13 +129,12 @@ type lostRight struct {
 func (t *AccessTransition) lostRights(
 	principal string, r state.Resource, isOpen bool, operations ...state.Operation,
 ) (lost []lostRight) {
-	before, after := t.Before.On(r), t.After.On(r)
-	hosts := lists.Map(slices.Concat(before, after), func(acl state.ACL) string { return acl.Host })
-	for _, host := range lists.SortedUnique(append(hosts, state.Wildcard)) {
+	before, after, wasUnprotected := t.Before.For(principal, r), t.After.For(principal, r), !t.Before.Protects(r)
+	for _, host := range t.hostsToTry(principal, r) {
 		certainAfter := certainFor(host, after)
 		for _, op := range operations {
 			try := state.Attempt{Principal: principal, Host: host, Operation: op}
-			mayWorkBefore := before.Decide(try) != state.Denied
+			mayWorkBefore := wasUnprotected || before.Decide(try) == state.Allowed
 			isSafeAfter := certainAfter.Decide(try) == state.Allowed
 			if !mayWorkBefore || isSafeAfter {
 				continue
@@ -147,16 +147,26 @@ func (t *AccessTransition) lostRights(
 	return lost
 }
 
+// hostsToTry returns the wildcard, and each host in the ACLs from which a principal may get another verdict. The hosts
+// of other principals count only if one of its own rules has a range of addresses.
+func (t *AccessTransition) hostsToTry(principal string, r state.Resource) []string {
+	acls := slices.Concat(t.Before.For(principal, r), t.After.For(principal, r))
+	hasRange := func(acl state.ACL) bool { return strings.Contains(acl.Host, "/") }
+	if slices.ContainsFunc(acls, hasRange) {
+		acls = slices.Concat(t.Before.On(r), t.After.On(r))
+	}
+	return lists.SortedUnique(append(lists.Map(acls, func(acl state.ACL) string { return acl.Host }), state.Wildcard))
+}
+
 // causesOfLoss returns the changed ACLs that can make an attempt on a resource fail. There may be none.
 func (t *AccessTransition) causesOfLoss(try state.Attempt, r state.Resource, isOpen bool) state.ResourceACLs {
-	changed := t.changed.On(r)
-	wasOpenToEveryone := isOpen && len(t.Before.On(r)) == 0
+	wasOpenToEveryone := isOpen && !t.Before.Protects(r)
 	if wasOpenToEveryone {
 		// All changed ACLs are new, since there was none to revoke. Any one of them ends the open access, even if it is
 		// for another principal.
-		return changed
+		return t.changed.On(r)
 	}
-	after := t.After.On(r)
+	changed, after := t.changed.For(try.Principal, r), t.After.For(try.Principal, r)
 	return lists.Filter(changed, func(acl state.ACL) bool { return restrictsAttempt(acl, try, after) })
 }
 

@@ -201,8 +201,10 @@ func (t *AccessTransition) lostByBallast() (lost []lostRight) {
 func (t *AccessTransition) resourcesToCheck() []state.Resource {
 	resources := slices.Clone(t.Resources)
 	grants, revocations := ChangedACLs(t.plan.Access)
+	isListed := lists.Set(resources)
 	for _, acl := range slices.Concat(grants, revocations) {
-		if acl.Kind != state.OnCluster {
+		if acl.Kind != state.OnCluster && !isListed[acl.Resource] {
+			isListed[acl.Resource] = true
 			resources = append(resources, acl.Resource)
 		}
 	}

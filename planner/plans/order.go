@@ -303,11 +303,7 @@ func (o *stepBuilder) finishUpdate(u update, moving []*InFlight) {
 		}
 	}
 	if len(added) > 0 {
-		grow := Step{Kind: AddPartitions, Topic: c.Topic, Moves: added}
-		if first := c.Assignment(0); first != nil && len(first.Before) != len(first.After) {
-			grow.need(reassignID) // Kafka gives new partitions as many replicas as the existing ones have.
-		}
-		o.add(grow, reassignID)
+		o.add(Step{Kind: AddPartitions, Topic: c.Topic, Moves: added}, reassignID)
 	}
 	// A hosted cluster places replicas itself. Its change has no assignments, so the step gets only the new count.
 	if c.Hosted && c.Partitions != nil {

@@ -3,6 +3,7 @@ package forge
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -233,6 +234,63 @@ func TestACommitBelongsToTheRequestThatGitLabIsStillMerging(t *testing.T) {
 	assert.Equal(t, 1, number)
 }
 
+func TestARenamedRepositoryKeepsItsRequests(t *testing.T) {
+	onEachForge(t, func(t *testing.T, s *site) {
+		want := s.Open("other")
+		s.Merge(want, "merge")
+		s.replaceInAnswers(forgetest.Repository, "team/streams")
+		got, err := s.job().RequestOf(t.Context(), "merge", 0)
+		require.NoError(t, err)
+		assert.Equal(t, want, got)
+	})
+}
+
+// answer makes the forge give the same answer to all requests.
+func answer(status int, body string) forgetest.Fault {
+	return func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { http.Error(w, body, status) }
+}
+
+func TestACommitDoesNotBelongToARequestThatCarriesItToAnotherBranch(t *testing.T) {
+	request := func(number int, from, to string, day int) string {
+		const format = `{"iid": %d, "state": "merged", "source_branch": %q, "target_branch": %q, "merged_at": "%s"}`
+		return fmt.Sprintf(format, number, from, to, fmt.Sprintf("2026-01-%02dT00:00:00Z", day))
+	}
+	release, feature := request(1, "main", "release", 2), request(2, "feature", "main", 1)
+	for name, test := range map[string]struct {
+		branch, listed string
+		want           int
+	}{
+		"a job of main":         {"main", release + "," + feature, 2},
+		"any other CI":          {"", release + "," + feature, 2},
+		"a job of that branch":  {"release", feature + "," + release, 1},
+		"a direct push to main": {"main", release, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, "gitlab")
+			s.env["CI_COMMIT_BRANCH"] = test.branch
+			s.Fail(answer(http.StatusOK, "["+test.listed+"]"))
+			got, err := s.job().RequestOf(t.Context(), "merge", 0)
+			require.NoError(t, err)
+			assert.Equal(t, test.want, got)
+		})
+	}
+}
+
+func TestAnUntrustedCertificateNamesTheVariableToSet(t *testing.T) {
+	server := httptest.NewTLSServer(forgetest.New())
+	defer server.Close()
+	s := &site{t: t, env: forgetest.Env("github", server.URL)}
+	assert.ErrorContains(t, s.post(Comment{}), "SSL_CERT_FILE")
+}
+
+func TestAJobOnGiteaLinksOnlyARunThatAllVersionsFind(t *testing.T) {
+	env := variables(forgetest.Env("gitea", ""))
+	maps.Copy(env, variables{"GITHUB_SERVER_URL": "https://example.com", "GITHUB_RUN_ID": "7", "GITHUB_RUN_NUMBER": "7"})
+	assert.Equal(t, "https://example.com/team/kafka/actions/runs/7", Environment(env.get).JobURL())
+	env["GITHUB_RUN_ID"] = "8"
+	assert.Empty(t, Environment(env.get).JobURL())
+}
+
 func TestAFailureSaysWhatToDo(t *testing.T) {
 	for name, test := range map[string]struct {
 		fault forgetest.Fault
@@ -244,7 +302,9 @@ func TestAFailureSaysWhatToDo(t *testing.T) {
 		"GitHub's rate limit": {forgetest.Status(403, "X-RateLimit-Remaining: 0"), "rate limit"},
 		"500":                 {forgetest.Status(500, "Retry-After: 0"), "500 Internal Server Error"},
 		"a login page":        {forgetest.Status(200), "expected JSON"},
-		"endless redirects":   {forgetest.Status(307, "Location: /again"), "redirect"},
+		"endless redirects":   {forgetest.Status(307, "Location: /again"), "BALLAST_FORGE_REPOSITORY"},
+		"a locked request":    {answer(403, `{"message": "Issue is locked."}`), `"Issue is locked". Unlock`},
+		"a quoted token":      {answer(403, `{"message": "Bad `+forgetest.Token+`"}`), "403 Forbidden. Check"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, "github")

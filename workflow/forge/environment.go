@@ -45,8 +45,8 @@ func (env Environment) ownCI() string {
 // JobURL returns the web page of this job, or "". Besides the forges' own CI, it knows Jenkins.
 func (env Environment) JobURL() string {
 	server, repository, run := env("GITHUB_SERVER_URL"), env("GITHUB_REPOSITORY"), env("GITHUB_RUN_ID")
-	if env.ownCI() == "gitea" {
-		run = env("GITHUB_RUN_NUMBER")
+	if env.ownCI() == "gitea" && run != env("GITHUB_RUN_NUMBER") {
+		run = "" // Gitea links a run by its number before 1.26, and by its id since then. No variable has the version.
 	}
 	actions := ""
 	if server != "" && repository != "" && run != "" {
@@ -138,7 +138,7 @@ func (env Environment) reviewInEvent() (Review, error) {
 func differ(a, b string) bool { return a != "" && b != "" && !strings.EqualFold(a, b) }
 
 // settings say how to reach a repository.
-type settings struct{ kind, url, repository, token string }
+type settings struct{ kind, url, repository, branch, token string }
 
 // settings reads ballast's own variables, and completes them with those of the forge's own CI.
 func (env Environment) settings() (settings, error) {
@@ -156,6 +156,7 @@ func (env Environment) settings() (settings, error) {
 	case s.kind != env.ownCI():
 	case s.kind == "gitlab":
 		s.url, s.repository = cmp.Or(s.url, env("CI_API_V4_URL")), cmp.Or(s.repository, env("CI_PROJECT_ID"))
+		s.branch = cmp.Or(env("CI_COMMIT_BRANCH"), env("CI_DEFAULT_BRANCH"))
 	default:
 		s.url, s.repository = cmp.Or(s.url, env("GITHUB_API_URL")), cmp.Or(s.repository, env("GITHUB_REPOSITORY"))
 		s.token = cmp.Or(s.token, env("GITHUB_TOKEN"))

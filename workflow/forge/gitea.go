@@ -35,8 +35,11 @@ func (c giteaCommit) isCopyOf(other giteaCommit) bool {
 // Gitea knows only the last commit of a rebase merge. The others are found by comparing them with the request's own.
 func (g gitea) mergedRequests(ctx context.Context, commit string, later int) ([]int, error) {
 	pull, err := get[githubPull](ctx, g.server, g.path("/commits/%s/pull", commit))
+	if err == nil {
+		return g.mergedHere(ctx, pull)
+	}
 	if !hasStatus(err, http.StatusNotFound) {
-		return g.mergedHere(pull), err
+		return nil, err
 	}
 	// Reading the commit also proves that the 404 was not about a repository that the token cannot see.
 	const brief = "verification=false&files=false"

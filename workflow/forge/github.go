@@ -1,9 +1,11 @@
 package forge
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"ballast/internal/lists"
 )
@@ -44,10 +46,12 @@ type githubPull struct {
 }
 
 type githubBranch struct {
-	SHA  string `json:"sha"`
-	Repo struct {
-		FullName string `json:"full_name"`
-	} `json:"repo"`
+	SHA  string           `json:"sha"`
+	Repo githubRepository `json:"repo"`
+}
+
+type githubRepository struct {
+	FullName string `json:"full_name"`
 }
 
 func (g github) path(format string, args ...any) string {
@@ -66,17 +70,26 @@ func (g github) request(ctx context.Context, number int) (pullRequest, error) {
 
 func (g github) mergedRequests(ctx context.Context, commit string, _ int) ([]int, error) {
 	pulls, err := get[[]githubPull](ctx, g.server, g.path("/commits/%s/pulls?per_page=%d", commit, pageSize))
-	return g.mergedHere(pulls...), err
+	if err != nil {
+		return nil, err
+	}
+	return g.mergedHere(ctx, pulls...)
 }
 
 // mergedHere returns the numbers of this repository's merged requests. In a fork, GitHub can list those of the parent.
-func (g github) mergedHere(pulls ...githubPull) (numbers []int) {
-	for _, p := range pulls {
-		if (p.Merged || p.MergedAt != "") && !differ(p.Base.Repo.FullName, g.repository) {
-			numbers = append(numbers, p.Number)
+func (g github) mergedHere(ctx context.Context, pulls ...githubPull) ([]int, error) {
+	merged := lists.Filter(pulls, func(p githubPull) bool { return p.Merged || p.MergedAt != "" })
+	name := g.repository
+	isHere := func(p githubPull) bool { return !differ(p.Base.Repo.FullName, name) }
+	if len(merged) > 0 && !slices.ContainsFunc(merged, isHere) {
+		// A renamed repository still answers under its old name, but its requests have the new one.
+		now, err := get[githubRepository](ctx, g.server, g.path(""))
+		if err != nil {
+			return nil, err
 		}
+		name = cmp.Or(now.FullName, name)
 	}
-	return numbers
+	return lists.Map(lists.Filter(merged, isHere), func(p githubPull) int { return p.Number }), nil
 }
 
 func (g github) comments(ctx context.Context, number int) ([]posted, error) {

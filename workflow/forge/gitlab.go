@@ -1,10 +1,13 @@
 package forge
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"time"
 
 	"ballast/internal/lists"
 )
@@ -14,11 +17,13 @@ type gitlab struct {
 	server
 	// project is an id, or a path such as GROUP/NAME.
 	project string
+	// branch is the branch that the job applies, or "" if that is unknown.
+	branch string
 }
 
 func newGitLab(s settings) gitlab {
 	const rights = "the role Reporter and the scope api"
-	return gitlab{server{s.url, "Private-Token", s.token, rights}, s.repository}
+	return gitlab{server{s.url, "Private-Token", s.token, rights}, s.repository, s.branch}
 }
 
 type gitlabUser struct {
@@ -35,9 +40,15 @@ type gitlabNote struct {
 func (n gitlabNote) posted() posted { return posted{id: n.ID, text: n.Body, author: user(n.Author)} }
 
 type gitlabRequest struct {
-	IID   int    `json:"iid"`
-	State string `json:"state"`
-	SHA   string `json:"sha"`
+	IID    int    `json:"iid"`
+	State  string `json:"state"`
+	SHA    string `json:"sha"`
+	Source string `json:"source_branch"`
+	Target string `json:"target_branch"`
+	// A merge that only fast-forwards makes neither commit.
+	MergeCommit  string    `json:"merge_commit_sha"`
+	SquashCommit string    `json:"squash_commit_sha"`
+	MergedAt     time.Time `json:"merged_at"`
 }
 
 func (g gitlab) path(format string, args ...any) string {
@@ -55,15 +66,31 @@ func (g gitlab) request(ctx context.Context, number int) (pullRequest, error) {
 	return pullRequest{isOpen: !isOver, head: r.SHA}, err
 }
 
-// GitLab lists only the requests whose target is this project.
+// GitLab lists only the requests whose target is this project. Some of them may only have carried the commit on to
+// another branch. The one that has brought it was merged before those.
 func (g gitlab) mergedRequests(ctx context.Context, commit string, _ int) ([]int, error) {
 	path := g.path("/repository/commits/%s/merge_requests?per_page=%d", commit, pageSize)
 	all, err := get[[]gitlabRequest](ctx, g.server, path)
+	all = slices.DeleteFunc(all, func(r gitlabRequest) bool { return r.Source == g.branch && differ(r.Target, g.branch) })
+	slices.SortFunc(all, func(a, b gitlabRequest) int {
+		return cmp.Or(g.distance(a, commit)-g.distance(b, commit), a.MergedAt.Compare(b.MergedAt), a.IID-b.IID)
+	})
 	merged := lists.Filter(all, func(r gitlabRequest) bool { return r.State == "merged" })
 	if len(merged) == 0 { // GitLab pushes the commit before it unlocks the request.
 		merged = lists.Filter(all, func(r gitlabRequest) bool { return r.State == "locked" })
 	}
 	return lists.Map(merged, func(r gitlabRequest) int { return r.IID }), err
+}
+
+// distance is lower for a request that is more likely to have brought a commit to the job's branch.
+func (g gitlab) distance(r gitlabRequest, commit string) int {
+	switch {
+	case differ(r.Target, g.branch):
+		return 2
+	case r.MergeCommit != commit && r.SquashCommit != commit:
+		return 1
+	}
+	return 0
 }
 
 func (g gitlab) comments(ctx context.Context, number int) ([]posted, error) {

@@ -3,6 +3,7 @@ package forge
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,7 +42,7 @@ type server struct {
 	rights string
 }
 
-// requestError is a request that has failed. It quotes nothing of the answer, which could repeat the token.
+// requestError is a request that has failed. Of the answer, it quotes only what server.reason returns.
 type requestError struct {
 	message string
 	// status is 0 if no answer has arrived. It is 429 for any rate limit.
@@ -122,6 +124,10 @@ func (s server) unanswered(err error) error {
 	if withURL, ok := errors.AsType[*url.Error](err); ok {
 		err = withURL.Err
 	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return &requestError{message: fmt.Sprintf("the API at %s is not trusted (%v). For a private certificate authority, "+
+			"set SSL_CERT_FILE to its PEM file. On macOS and Windows, add it to the system's store", s.url, err)}
+	}
 	how := fmt.Sprintf("(%v)", err)
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		how = "in time"
@@ -139,20 +145,43 @@ func (s server) refused(request *http.Request, response *http.Response) error {
 	if e.status == http.StatusForbidden && (e.cause != nil || response.Header.Get("X-RateLimit-Remaining") == "0") {
 		e.status = http.StatusTooManyRequests
 	}
-	advice := "Check the repository's name, and that the token has " + s.rights
+	reason := s.reason(response)
+	advice := "Check the repository's name (BALLAST_FORGE_REPOSITORY), and that the token has " + s.rights
 	switch {
 	case e.status < http.StatusBadRequest:
-		advice = "The token does not follow this redirect. If the forge has moved, set BALLAST_FORGE_URL"
+		advice = "The token does not follow this redirect. " +
+			"If the repository has a new name, set BALLAST_FORGE_REPOSITORY. If the forge has moved, set BALLAST_FORGE_URL"
 	case e.status == http.StatusUnauthorized:
 		advice = "Check that the token is valid, and has not expired"
 	case e.status == http.StatusTooManyRequests:
 		advice = "The token has reached its rate limit"
 	case e.status >= http.StatusInternalServerError:
 		advice = "Check the state of that server"
+	case strings.Contains(reason, " locked"): // Its status is the same as for a token without rights.
+		advice = "Unlock the conversation"
 	}
-	e.message = fmt.Sprintf("%s %s returned %d %s. %s",
-		request.Method, request.URL, response.StatusCode, http.StatusText(response.StatusCode), advice)
+	status := fmt.Sprint(response.StatusCode, " ", http.StatusText(response.StatusCode))
+	if !strings.Contains(status, reason) {
+		status += ": " + strconv.Quote(reason)
+	}
+	e.message = fmt.Sprintf("%s %s returned %s. %s", request.Method, request.URL, status, advice)
 	return e
+}
+
+// shortSentence matches a text without a word that is as long as a forge's token, in any encoding.
+var shortSentence = regexp.MustCompile(`^(\S{1,19}( |$)){1,30}$`)
+
+// reason returns the forge's own words for a refusal. It returns "" if there are none, or if they may repeat the token.
+func (s server) reason(response *http.Response) string {
+	var answer struct {
+		Message string `json:"message"`
+	}
+	_ = json.NewDecoder(io.LimitReader(response.Body, maxAnswerBytes)).Decode(&answer) // The status is enough then.
+	token := strings.TrimPrefix(s.credentials, "Bearer ")
+	if !shortSentence.MatchString(answer.Message) || strings.Contains(answer.Message, token) {
+		return ""
+	}
+	return strings.TrimSuffix(answer.Message, ".")
 }
 
 func get[T any](ctx context.Context, s server, path string) (answer T, err error) {

@@ -15,6 +15,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/topicconfig"
+	"ballast/internal/bootstrap"
 	"ballast/state"
 )
 
@@ -57,7 +58,8 @@ func bootstrapAddresses(given []string, brokers []state.Broker) []string {
 	usedRacks := map[string]bool{}
 	add := func(b state.Broker) {
 		address := addressOf(b)
-		isUsable := b.Alive && config.CheckAddress(address) == nil
+		_, err := bootstrap.Parse(address)
+		isUsable := b.Alive && err == nil
 		if isUsable && len(addresses) < wanted && !slices.Contains(addresses, address) {
 			addresses = append(addresses, address)
 			usedRacks[b.Rack] = true

@@ -591,7 +591,7 @@ func TestCancelClosesOnlyTheKeysThatCopy(t *testing.T) {
 		want  string
 	}{
 		{all, "broker.1", "broker.1 drain"},
-		{all, "topic.a", "topic.a replication_factor"},
+		{all, "topic.a", "topic.a partitions, topic.a replication_factor"},
 		{block(`
 			leaders {
 				brokers = [3]

@@ -67,7 +67,7 @@ func (m *Merge) nextMerges(changes []*change, notes Notes, head *declarations) [
 	merges := slices.Clone(m.Cursor.Merges)
 	changed, hidden, waitedSince := m.changedAddresses(changes), m.hiddenChanges(head), m.repairs(changes)
 	for i, c := range m.Commits {
-		record := journal.Merge{Commit: c.ID, Job: m.Head.Commit, TakenUpBy: m.takenUpBy(i)}
+		record := journal.Merge{Commit: c.ID, Job: m.Head.Commit, Seen: m.Now.UTC(), TakenUpBy: m.takenUpBy(i)}
 		record.WaitedSince = waitedSince[record.ResultFrom()]
 		addresses := lists.SortedUnique(changed[record.ResultFrom()])
 		n := min(len(addresses), maxChanged)

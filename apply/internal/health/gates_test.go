@@ -18,13 +18,15 @@ import (
 
 func TestAMoveWaitsForItsOwnPartition(t *testing.T) {
 	for name, c := range map[string]struct{ live, after, down, want string }{
-		"healthy":                      {live: "1,2", after: "1,3", want: "open"},
-		"in flight":                    {live: "1,2,4 isr=1,2 adding=4", after: "1,3", want: "foreign_move"},
-		"no leader":                    {live: "1,2 isr=", after: "3,4,5", want: "offline, lasting"},
-		"target is down":               {live: "1,2", after: "1,3", down: "3", want: "targets_alive"},
-		"keeps a slow replica":         {live: "1,2 isr=1", after: "2,3", want: "in_sync"},
-		"keeps a failed replica":       {live: "1,2 isr=1 offline=2", after: "2,3", want: "in_sync, lasting"},
-		"grows despite a slow replica": {live: "1,2 isr=1", after: "1,2,3", want: "open"},
+		"healthy":                         {live: "1,2", after: "1,3", want: "open"},
+		"in flight":                       {live: "1,2,4 isr=1,2 adding=4", after: "1,3", want: "foreign_move"},
+		"no leader":                       {live: "1,2 isr=", after: "3,4,5", want: "offline, lasting"},
+		"target is down":                  {live: "1,2", after: "1,3", down: "3", want: "targets_alive"},
+		"keeps a slow replica":            {live: "1,2 isr=1", after: "2,3", want: "in_sync"},
+		"keeps a failed replica":          {live: "1,2 isr=1 offline=2", after: "2,3", want: "in_sync, lasting"},
+		"grows despite a slow replica":    {live: "1,2 isr=1", after: "1,2,3", want: "open"},
+		"reorders away from a failed one": {live: "1,2 isr=2 offline=1", after: "2,1", want: "open"},
+		"reorders towards a slow one":     {live: "1,2 isr=1", after: "2,1", want: "in_sync"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := NewFixture(t, c.live)

@@ -63,6 +63,9 @@ func SlowedByPause(s *session.Session, job *step.Job, t *step.Task) *event.Block
 // isHeldBack reports whether a pending task must not start during a pause. If the task has a Move, the view must
 // show its partition. That is the case once the task's precondition is met.
 func isHeldBack(s *session.Session, job *step.Job, t *step.Task) bool {
+	if t.Step.Kind == plans.AddPartitions {
+		return awaitsOwnCopies(s, job.Changes[t.Topic])
+	}
 	if t.Move == nil {
 		copiesBetweenLogDirs := t.DirMove != nil
 		return copiesBetweenLogDirs
@@ -75,6 +78,16 @@ func isHeldBack(s *session.Session, job *step.Job, t *step.Task) bool {
 	}
 	// The task needs no copy. For example, it reorders replicas or elects a leader.
 	return balancesLeader(job, t.Partition())
+}
+
+// awaitsOwnCopies reports whether a topic still lacks copies that its own block asks for. Its new partitions follow
+// those copies, so that a cancel leaves nothing that cannot be reverted.
+func awaitsOwnCopies(s *session.Session, c *plans.Change) bool {
+	return slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool {
+		p := s.View.Partition(state.TopicPartition{Topic: c.Topic, Partition: a.Partition})
+		isOwn := slices.Contains(a.ChargedTo(c.Topic), plans.TopicAddress(c.Topic))
+		return isOwn && p != nil && state.CountWithout(a.After, p.Replicas) > 0
+	})
 }
 
 // preparesCopy reports whether a task changes a partition's leader only to speed up a later copy. New replicas fetch

@@ -9,10 +9,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -334,15 +336,38 @@ func TestTheNextJobPostsWhatTheForgeHasRefused(t *testing.T) {
 	}
 }
 
-func TestTheNextJobAsksOnceMoreAboutACommitWithoutARequest(t *testing.T) {
-	h := newBranch(t, topicA).hosted("github")
-	late := h.commit(topicA + topicC)
-	h.commit(topicWith("a", segmentOf("1h")) + topicC)
-	h.commentingJob(exitDone)
-	number := h.merged(late)
+const noRequest = "The forge names no pull request"
+
+func TestJobsAskForAnHourAboutACommitWithoutARequest(t *testing.T) {
+	h := newBranch(t, topicA).hosted("gitea")
+	rebased := []string{h.commit(topicA + topicC), h.commit(topicA + topicC)}
+	pushed := h.commit(topicWith("a", segmentOf("1h")) + topicC)
+	assert.Contains(t, h.commentingJob(exitDone), noRequest)
+	assert.NotContains(t, h.commentingJob(exitDone), noRequest)
+	number := h.merged(rebased...)
 	h.commentingJob(exitDone)
 	assert.Contains(t, h.comment(number), ": applied\n")
+
+	require.Len(t, h.waitingCommits(), 1)
+	h.editCursor(func(c *journal.Cursor) {
+		c.Merges = slices.Clone(c.Merges)
+		c.Merges[0].Seen = c.Merges[0].Seen.Add(-time.Hour)
+	})
+	assert.Contains(t, h.commentingJob(exitDone), noRequest+" for commit "+pushed[:12])
 	assert.Empty(t, h.waitingCommits())
+}
+
+func TestAJobWaitsForItsRequestWithoutTheLock(t *testing.T) {
+	slow.Test(t, "waits for the forge")
+	h := newBranch(t, topicA).hosted("github")
+	h.env[awaitsRequestsVariable] = "1"
+	commit := h.commit(topicA + topicC)
+	_, end := h.start("apply", "-changed")
+	wait.Until(t, "the job has created its topic", func() bool { return h.box.Snapshot().Topic("c") != nil })
+	h.job(exitDone, "", "-lock-timeout", "1m")
+	number := h.merged(commit)
+	assert.NotContains(t, end(exitDone), noRequest)
+	assert.Contains(t, h.comment(number), "Created `c`")
 }
 
 func TestALongJobFindsARequestThatTheForgeShowsLate(t *testing.T) {

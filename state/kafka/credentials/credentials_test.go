@@ -203,7 +203,7 @@ func TestTheChainIsCheckedEvenIfTheNameIsNot(t *testing.T) {
 }
 
 func TestPasswordsArriveUnchanged(t *testing.T) {
-	o, err := newStores(t).read("bootstrap.servers = SASL_SSL://a:1, b:2", "acks=all", plain+`\`,
+	o, err := newStores(t).read("bootstrap.servers = SASL_PLAINTEXT://a:1, b:2", "acks=all", plain+`\`,
 		`  username='me' password="${a} =;\\"\\\\\u00e4";`)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"a:1", "b:2"}, o.Bootstrap)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/magiconair/properties"
 
+	"ballast/internal/bootstrap"
 	"ballast/state/kafka"
 	"ballast/state/kafka/connection"
 )
@@ -173,15 +174,14 @@ func (p *settings) options() (o kafka.Options, err error) {
 	if err := p.check(supported, p.isIgnored); err != nil {
 		return o, err
 	}
-	for _, address := range p.list("bootstrap.servers") {
-		if _, rest, hasProtocol := strings.Cut(address, "://"); hasProtocol {
-			address = rest
-		}
-		if !hostAndPort.MatchString(address) {
-			return o, invalid("bootstrap.servers", "must be a list of HOST:PORT")
-		}
-		o.Bootstrap = append(o.Bootstrap, address)
+	servers, err := bootstrap.Parse(p.values["bootstrap.servers"])
+	switch {
+	case err != nil:
+		return o, invalid("bootstrap.servers", "must be a list of HOST:PORT")
+	case servers.NeedsTLS && !p.usesTLS():
+		return o, invalid("bootstrap.servers", "asks for TLS, so set security.protocol to SSL or SASL_SSL")
 	}
+	o.Bootstrap = servers.Addresses
 	if p.usesTLS() {
 		o.CertificateFile = p.path(p.values["ssl.keystore.location"])
 		if o.TLS, err = p.tls(); err != nil {
@@ -194,12 +194,9 @@ func (p *settings) options() (o kafka.Options, err error) {
 	return o, err
 }
 
-var (
-	hostAndPort = regexp.MustCompile(`^[\w.%:\[\]-]+:\d+$`)
-	// plainWord matches a value that is safe to print. Any other value may contain a secret:
-	// a stray backslash at the end of a line adds the next line to the value.
-	plainWord = regexp.MustCompile(`^[\w.-]+$`)
-)
+// plainWord matches a value that is safe to print. Any other value may contain a secret:
+// a stray backslash at the end of a line adds the next line to the value.
+var plainWord = regexp.MustCompile(`^[\w.-]+$`)
 
 // check returns an error if a property has an unsupported value or an unsupported name. It skips empty and exempt
 // properties. The error is about the first unsupported value, or else lists all unsupported names.

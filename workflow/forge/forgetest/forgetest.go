@@ -72,6 +72,7 @@ func New() *Forge {
 	f := &Forge{mux: http.NewServeMux()}
 	const repository, project = "/repos/" + Repository, "/projects/{project}"
 	for _, kind := range []string{"github", "gitea"} {
+		f.handle(kind, "GET", repository, func(call) any { return object{"full_name": Repository} })
 		f.handle(kind, "GET", repository+"/pulls/{number}", call.getRequest)
 		f.handle(kind, "GET", repository+"/issues/{number}/comments", call.listComments)
 		f.handle(kind, "POST", repository+"/issues/{number}/comments", call.saveComment)

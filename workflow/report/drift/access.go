@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/internal/wildcard"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -48,6 +49,8 @@ type UnmanagedGrantee struct {
 	// Vital is true if the brokers, ballast or a declared application may depend on the principal. Such a principal
 	// must not be retired.
 	Vital bool `json:"-"`
+	// DeniesGrant is true if one of the ACLs is a DENY that overrides a declared grant.
+	DeniesGrant bool `json:"-"`
 }
 
 // AddUndeclaredAccess adds the ACLs of unmanaged grantees, as far as the targets select them. Call it before
@@ -71,11 +74,27 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 			}
 		}
 		r.Principals[i].ACLs = listedOnly
+		r.Principals[i].DeniesGrant = g.Vital && deniesGrant(d, listedOnly)
 	}
 	r.Principals = slices.DeleteFunc(r.Principals, func(g UnmanagedGrantee) bool {
 		return len(g.ACLs) == 0 || !isTargeted(plans.AccessAddress(g.Grantee))
 	})
 	r.Drifted = r.hasDrift()
+}
+
+// deniesGrant reports whether any of the ACLs overrides a declared grant.
+func deniesGrant(d *config.Desired, acls []state.ACL) bool {
+	for _, deny := range lists.Filter(acls, func(acl state.ACL) bool { return acl.Deny }) {
+		isOverridden := func(acl state.ACL) bool {
+			return !acl.Deny && deny.Covers(acl.Resource) && deny.Matches(acl.Attempt())
+		}
+		for _, p := range d.Principals {
+			if slices.ContainsFunc(p.ACLs, isOverridden) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // foldersOfPrincipals maps each declared principal to the folders that have a block for the principal. A folder is

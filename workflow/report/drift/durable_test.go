@@ -46,7 +46,7 @@ func TestDriftNamesTheBrokenRuleAndNotThePlannersChoice(t *testing.T) {
 			reason: plans.ReasonBalance,
 			before: ids{1, 3},
 			after:  ids{2, 3},
-			want:   "is on [1 3], so the topic is not spread evenly",
+			want:   `is on [1 3], so the topic is not spread evenly (replicas.balance = "topic")`,
 		},
 	} {
 		t.Run(fmt.Sprintf("reason=%v,before=%v,after=%v", test.reason, test.before, test.after), func(t *testing.T) {

@@ -29,8 +29,9 @@ func resultComments(c *cli.Context) *workflow.Comments {
 		return nil
 	}
 	return &workflow.Comments{
-		Env:      programOf(c).forgeEnv,
-		LockWait: programOf(c).ForgeLockWait,
+		Env:         programOf(c).forgeEnv,
+		LockWait:    programOf(c).ForgeLockWait,
+		RequestWait: programOf(c).ForgeRequestWait,
 		Render: func(in workflow.Invocation, job workflow.Applied, own merge.Result) string {
 			o := textOptions(c)
 			o.CompleteRemedy = in.Complete

@@ -238,7 +238,7 @@ func formatOf(c *cli.Context) string {
 	return formatText
 }
 
-// splitList splits a comma-separated list such as HOST:PORT,HOST:PORT.
+// splitList splits a comma-separated list such as topic.a,topic.b.
 func splitList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }

@@ -116,6 +116,7 @@ func objectsOf(p *plans.Plan) []*object {
 		o.keys = append(o.keys, k)
 	}
 	byTopic := noticesByTopic(p)
+	delete(byTopic, "") // Only a topic's notices describe deleted records.
 	objects := slices.Collect(maps.Values(byAddress))
 	for _, o := range objects {
 		o.chooseVerb()

@@ -1,0 +1,65 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestLineEndingsMeanNothingAndAreKept(t *testing.T) {
+	const files = `topic "a" {
+  partitions = 1
+}
+
+principal "User:app" {
+  writes = split("\n", trimspace(file("names.txt")))
+}
+`
+	b := newBranch(t, "")
+	b.write("names.txt", "a\nb\n")
+	b.write("main.hcl", files)
+	b.apply(exitDone, "")
+	b.ballast(exitDone, "", "fmt")
+
+	onWindows := strings.ReplaceAll(files, "\n", "\r\n")
+	b.write("names.txt", "a\r\nb\r\n")
+	b.write("main.hcl", onWindows)
+	b.ballast(exitDone, "", "fmt", "-check")
+	b.ballast(exitDone, "", "plan", "-detailed-exitcode")
+	for command, edited := range map[string]string{"fmt": "=1", "import -update": "= 5"} {
+		b.write("main.hcl", strings.Replace(onWindows, "= 1", edited, 1))
+		b.ballast(exitDone, "", strings.Fields(command)...)
+		assert.Equal(t, onWindows, b.read("main.hcl"), command)
+	}
+}
+
+func TestASnapshotInUTF16NamesTheFlagOut(t *testing.T) {
+	b := newBranch(t, topicA)
+	require.NoError(t, os.WriteFile(b.snapshotFile(), []byte("\xff\xfe{\x00}\x00"), 0o600))
+	b.ballast(exitError, "snapshot -out", "plan", "-snapshot", b.snapshotFile())
+}
+
+func TestBootstrapAddressesMeanTheSameEverywhere(t *testing.T) {
+	b := newBranch(t, topicA)
+	for scheme, want := range map[string]struct {
+		code int
+		says string
+	}{
+		"PLAINTEXT": {exitDone, "No changes"}, "SSL": {exitError, "asks for TLS"}, "SASL_SSL": {exitError, "asks for TLS"},
+	} {
+		list := scheme + "://" + strings.Join(b.box.Bootstrap(), ",")
+		b.write("cluster.hcl", `cluster "lab" {}`)
+		b.ballast(want.code, want.says, "plan", "-bootstrap", list)
+		b.write("cluster.hcl", fmt.Sprintf(`cluster "lab" { bootstrap = [%q] }`, list))
+		b.ballast(want.code, want.says, "plan")
+		b.write("client.properties", "bootstrap.servers="+list)
+		b.write("cluster.hcl", `cluster "lab" { properties_file = "client.properties" }`)
+		b.ballast(want.code, want.says, "plan")
+	}
+	b.write("cluster.hcl", "cluster \"lab\" {\ntls {}\n}")
+	b.ballast(exitError, "TLS", "plan", "-bootstrap", "PLAINTEXT://"+b.box.Bootstrap()[0])
+}
