@@ -10,6 +10,21 @@
 //     such as readApply in blocks.go,
 //  3. describe it in docs/reference/language.md, and use it in an example there. Tests compare the two.
 //
+// A rule of placement needs more. Follow replicas.class through these files:
+//
+//	topic_checks.go, hosted.go            refuse contradictions, and the rule on a hosted cluster
+//	defaults.go                           checks that it leaves the journal enough brokers
+//	desired.go                            Replicas.Restrictions names the rule in advice
+//	planner/plans/change.go               has its Reason, and ExcludedBy, which enforces it
+//	planner/placement_input.go            passes it to package placement
+//	planner/changes.go                    records it in the plan
+//	planner/unknown_names.go              reports racks and brokers that the cluster lacks
+//	workflow/merge/declarations.go        finds out whether a merge changes it
+//	cmd/ballast/internal/render/plan.go   has the words for its Reason
+//	docs/schemas/plan.schema.json         lists that Reason
+//
+// Then add it to cmd/ballast/e2e/merge_attributes_test.go, which merges and reverts each attribute.
+//
 // These are the other main files:
 //
 //	clusters.go          chooses one of several clusters

@@ -200,7 +200,7 @@ func onlyMinISR(n int) settings { return settings{minISRKey: fmt.Sprint(n)} }
 func withThirdBrokerDown() *state.Snapshot {
 	s := restingState{replicas: 2}.snapshot()
 	s.Brokers = s.Brokers[:3]
-	s.Topics = append(s.Topics, given.WithOverrides(given.Topic("other", given.On(2, 3)), minISRKey, "1"))
+	s.Topics = append(s.Topics, given.WithOverrides(given.Topic("t2", given.On(2, 3)), minISRKey, "1"))
 	return given.Down(s, 3)
 }
 

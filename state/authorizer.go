@@ -61,8 +61,8 @@ func (a *Authorizer) covering(r Resource) (found [][]ACL) {
 	return found
 }
 
-// For returns those of On(r) that apply to a principal: its own, and then those for AnyUser. Its cost does not grow with
-// the other principals. The result tells whether an attempt is Allowed, but not whether the resource is Unprotected.
+// For returns those of On(r) that apply to a principal: its own, and then those for AnyUser. Other principals cost no
+// time. The result shows whether an attempt is Allowed, but not whether the resource is Unprotected.
 func (a *Authorizer) For(principal string, r Resource) (acls ResourceACLs) {
 	for _, name := range slices.Compact([]string{principal, AnyUser}) {
 		if own := a.byPrincipal()[name]; own != nil {

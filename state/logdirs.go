@@ -149,7 +149,7 @@ func (p *Partition) needsCopiedEntry(r ReplicaSize) bool {
 	return isOutOfSync
 }
 
-// NearlyFull reports whether the volume is known to have less free space than its NearlyFullBelow.
+// NearlyFull reports whether the volume is known to have less free space than NearlyFullBelow.
 func (d LogDir) NearlyFull() bool {
 	return d.Usable.Known && d.Total.Bytes > 0 && d.Usable.Bytes < NearlyFullBelow(d.Total.Bytes)
 }

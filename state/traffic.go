@@ -253,7 +253,7 @@ func (s *Snapshot) MeasureGrowth(earlier *Snapshot, period time.Duration) {
 	}
 }
 
-// BrokersLowOnSpace returns the brokers with a log dir that has less than twice its NearlyFullBelow free. A surge can fill
+// BrokersLowOnSpace returns the brokers with a log dir that has less than twice NearlyFullBelow free. A surge can fill
 // such a disk before the daily mean shows it, so these brokers' partitions get a CurrentWriteRate.
 func (s *Snapshot) BrokersLowOnSpace() (ids []BrokerID) {
 	isLow := func(d LogDir) bool {

@@ -20,7 +20,7 @@ func TestEveryPromiseNamesItsTest(t *testing.T) {
 	for _, match := range named.FindAllStringSubmatch(string(page), -1) {
 		assert.True(t, exists[match[1]], "%s does not exist", match[1])
 	}
-	for _, heading := range []string{"Ten promises", "Promises in detail"} {
+	for _, heading := range []string{"Eleven promises", "Promises in detail"} {
 		t.Run(heading, func(t *testing.T) {
 			_, rest, found := strings.Cut(string(page), "\n## "+heading+"\n")
 			assert.True(t, found, "the section %q is missing", heading)
