@@ -294,3 +294,17 @@ func TestFewerReplicasWaitWithARefusedMinISR(t *testing.T) {
 	p := merged(declared.files(), live.snapshot(), factor, plans.DefaultKey(minISRKey))
 	assert.True(t, reports(p, plans.DefaultNotSet))
 }
+
+func TestADefaultMinISRLeavesASpareReplicaToATopicWhoseBlockIsNotApplied(t *testing.T) {
+	d := restingState{defaults: onlyMinISR(3), own: onlyMinISR(2), replicas: 3}.files()
+	steps := func() []plans.Step {
+		p := planner.Make(d, restingState{replicas: 3}.snapshot(), planner.Options{Scope: plans.Only("broker_defaults")})
+		require.False(t, p.Errored)
+		return p.Steps
+	}
+	assert.Empty(t, steps(), "it declares a lower value")
+	d.Topics, d.Broken = nil, []string{"t"}
+	assert.Empty(t, steps(), "its block has errors")
+	d.Broken = nil
+	assert.NotEmpty(t, steps(), "it has no block")
+}

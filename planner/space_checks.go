@@ -225,7 +225,7 @@ func fitsWithoutRackRule(c *clusterModel, layouts []*layout, t *topicModel, part
 }
 
 // hasComfortableRoom reports whether an open log dir can take one more copy of the given size, and keep two margins:
-//   - The reserve is a part of the log dir. A log dir with less free space counts as nearly full.
+//   - state.NearlyFullBelow is a part of the log dir. A log dir with less free space counts as nearly full.
 //   - The headroom is a multiple of the copy's size. A copy cannot start with less free space.
 func (l *layout) hasComfortableRoom(size int64) bool {
 	return slices.ContainsFunc(l.OpenDirs(), func(d *logdirs.Dir) bool {

@@ -49,6 +49,11 @@ func declarationOf(d *config.Desired, topic string) *config.Topic {
 	return rules
 }
 
+// hasBrokenBlock reports whether errors in a topic's block, or in its team's files, hide what is declared for it.
+func hasBrokenBlock(d *config.Desired, topic string) bool {
+	return d.Topic(topic) == nil && (slices.Contains(d.Broken, topic) || d.IsOfBrokenTeam(topic))
+}
+
 // declaredConfigChanges returns all config changes that the files ask of an existing topic. It ignores the scope.
 func declaredConfigChanges(c *clusterModel, topic string) []plans.ConfigChange {
 	whole := &topicModel{name: topic, role: roleDeclared, live: c.snapshot.Topic(topic)}
@@ -150,8 +155,8 @@ func reportAwaitedDefaults(
 	case overtakesBlock(c, defaults, t.name, nil):
 		advice = "That change waits for this topic, too. So " + inTopic + ", and keep that override until the default is set."
 	case c.scope.IsMerge:
-		advice = "A job applies this change once the default is set. So merge or apply broker_defaults first, or " +
-			inTopic + "."
+		advice = "If a job sets the default, the next job applies this change. " +
+			"To avoid that wait, merge or apply broker_defaults first, or " + inTopic + "."
 	}
 	r.fail(plans.DefaultNotSet, t.name, t.source(""),
 		fmt.Sprintf("Topic %q counts on a default that is not set yet", t.name), strings.Join(sentences, " ")+"\n"+advice)
@@ -164,8 +169,7 @@ func reportAwaitedDefaults(
 func overtakesBlock(c *clusterModel, defaults *plans.ValueChange, topic string, applied []plans.ConfigChange) bool {
 	block, live := c.declared.Topic(topic), c.snapshot.Topic(topic)
 	if block == nil {
-		// If the topic's block or its team's files have errors, its declared configs are unknown.
-		return slices.Contains(c.declared.Broken, topic) || c.declared.IsOfBrokenTeam(topic)
+		return hasBrokenBlock(c.declared, topic)
 	}
 	if orEmpty(live).Config == nil { // It is unknown whether the block is applied.
 		return slices.ContainsFunc(slices.Collect(maps.Keys(block.Config)), plans.CanDeleteRecords)

@@ -7,6 +7,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -20,7 +21,7 @@ import (
 // whyMinISRWaits returns a hindrance if a higher min ISR would leave a partition without a spare replica, while the
 // partition has fewer replicas than the files declare. It needs the result of placement.
 func whyMinISRWaits(c *clusterModel, t *topicModel, minISR int) hindrance {
-	if t.live == nil || c.snapshot.NotOffered.Replicas || minISR <= max(1, c.configs.minISR(t.live.Config)) {
+	if !raisesMinISR(c, t, minISR) {
 		return hindrance{}
 	}
 	block := declarationOf(c.declared, t.name)
@@ -45,6 +46,31 @@ func whyMinISRWaits(c *clusterModel, t *topicModel, minISR int) hindrance {
 	return hindrance{}
 }
 
+// whyDefaultMinISRWaits is like whyMinISRWaits, for a topic that would inherit the value. A default also leaves the
+// last spare replica to a topic whose block has errors, or has a lower value that is not applied.
+func whyDefaultMinISRWaits(c *clusterModel, t *topicModel, minISR int) hindrance {
+	if h := whyMinISRWaits(c, t, minISR); h.exists() || !raisesMinISR(c, t, minISR) {
+		return h
+	}
+	lacksSpare := func(p state.Partition) bool { return assuredReplicas(c, t, &p) <= minISR }
+	if !slices.ContainsFunc(t.live.Partitions, lacksSpare) {
+		return hindrance{}
+	}
+	if hasBrokenBlock(c.declared, t.name) {
+		return hindrance{plans.Blocked, fmt.Sprintf("it waits until the files of topic %q have no errors", t.name)}
+	}
+	own := cmp.Or(declarationOf(c.declared, t.name), &config.Topic{}).Config[state.MinISRConfig]
+	if own != "" && topicconfig.IntValue(own) < minISR {
+		return hindrance{plans.Blocked, fmt.Sprintf("it waits until topic %q has its declared min ISR of %s", t.name, own)}
+	}
+	return hindrance{}
+}
+
+// raisesMinISR reports whether a value is above the min ISR of an existing topic whose replicas are known.
+func raisesMinISR(c *clusterModel, t *topicModel, minISR int) bool {
+	return t.live != nil && !c.snapshot.NotOffered.Replicas && minISR > max(1, c.configs.minISR(t.live.Config))
+}
+
 // declaredReplicas returns how many replicas a block declares for a partition, or 0. The block can be nil.
 func declaredReplicas(block *config.Topic, partition int32) int {
 	if block == nil {
@@ -67,6 +93,30 @@ func assuredReplicas(c *clusterModel, t *topicModel, p *state.Partition) int {
 	return len(after)
 }
 
+// LosesSpareReplica returns a partition for which a higher min ISR in a saved plan would now have to wait, because
+// somebody has removed a declared replica since. The second result is false if there is none.
+func LosesSpareReplica(d *config.Desired, p *plans.Plan, s *state.Snapshot) (state.TopicPartition, bool) {
+	inheritance, defaults := state.NewInheritance(s), cmp.Or(p.DefaultsChange(), &plans.ValueChange{})
+	for i := range s.Topics {
+		t := &s.Topics[i]
+		change := cmp.Or(p.ChangeOf(t.Name), &plans.Change{})
+		before, isKnown := t.MinISR()
+		after, _ := defaults.TransitionOf(t, change.Config, inheritance).After(state.MinISRConfig)
+		minISR := topicconfig.IntValue(after)
+		if !isKnown || minISR <= before || s.NotOffered.Replicas {
+			continue
+		}
+		isPlaced := lists.Set(lists.Map(change.Assignments, func(a plans.Assignment) int32 { return a.Partition }))
+		for _, live := range t.Partitions {
+			replicas := len(live.Target())
+			if !isPlaced[live.ID] && replicas <= minISR && replicas < declaredReplicas(declarationOf(d, t.Name), live.ID) {
+				return state.TopicPartition{Topic: t.Name, Partition: live.ID}, true
+			}
+		}
+	}
+	return state.TopicPartition{}, false
+}
+
 // plannedConfigs returns the config changes of a topic, without a min ISR that waits.
 func plannedConfigs(c *clusterModel, t *topicModel) []plans.ConfigChange {
 	return lists.Filter(c.configs.changes(t), func(k plans.ConfigChange) bool {
@@ -82,7 +132,7 @@ func reportWaitingMinISRs(c *clusterModel, topics []*topicModel, p *plans.Plan, 
 		topic, _ := key.Address.Topic()
 		warning := newDiagnostic(diag.SeverityWarning, "may_stay_pending", topic, at,
 			"The min ISR of "+key.Address.Words()+" cannot rise yet",
-			phrase.Capitalize(h.why)+". Without them, one restart would stop producers with acks=all.")
+			phrase.Capitalize(h.why)+". Otherwise one restart would stop producers with acks=all.")
 		warning.Address = string(key.Address)
 		r.list = append(r.list, warning)
 	}
@@ -97,7 +147,7 @@ func reportWaitingMinISRs(c *clusterModel, topics []*topicModel, p *plans.Plan, 
 	}
 	inherits := lists.Set(edit.Topics)
 	for _, t := range lists.Filter(topics, func(t *topicModel) bool { return inherits[t.name] }) {
-		if h := whyMinISRWaits(c, t, edit.NumberAfter()); h.exists() {
+		if h := whyDefaultMinISRWaits(c, t, edit.NumberAfter()); h.exists() {
 			report(plans.DefaultKey(state.MinISRConfig), p.DefaultsChange().Source, h)
 			removeDefaults(p, func(topicKey string) bool { return topicKey == state.MinISRConfig })
 			return

@@ -104,7 +104,7 @@ func (r *applyRun) openForge(ctx context.Context) {
 // finishComments ends the posting of a job that has released its lock. The argument refusal is the error of Apply.
 func (r *applyRun) finishComments(ctx context.Context, job Applied, refusal error) {
 	defer r.ws.warnOfAuthor(r.forge)
-	defer waits.Begin(ctx, "the forge to take the results")()
+	defer waits.Begin(ctx, "the forge to name the pull requests and take their results")()
 	if r.delivery != nil {
 		r.warnOfForge(r.delivery.close(ctx))
 		r.noteMissingRequests(r.delivery.missed.fresh, "Later jobs keep asking for an hour.")

@@ -102,9 +102,11 @@ func (d *delivery) start(ctx context.Context) {
 // awaitRequests asks again for the pull requests of new commits, and posts their results. It needs no lock.
 func (d *delivery) awaitRequests(ctx context.Context) {
 	for len(d.missed.fresh) > 0 && !forge.IsUnavailable(d.err) && pauseBefore(ctx, d.ended.Add(d.RequestWait)) {
-		for _, commit := range d.missed.kept[:min(len(d.missed.kept), maxAskedAgain)] {
-			delete(d.requestOf, lookup{commit: commit})
-		}
+		newest := d.missed.kept[:min(len(d.missed.kept), maxAskedAgain)]
+		maps.DeleteFunc(d.requestOf, func(l lookup, number int) bool {
+			maySplitRequest := l.later != 0
+			return number == 0 && (maySplitRequest || slices.Contains(newest, l.commit))
+		})
 		missed, err := d.post(ctx, d.latest.Load(), true)
 		if err != nil && ctx.Err() != nil {
 			return

@@ -41,7 +41,9 @@ func MissingController(unread []state.Unread) (found []Finding, others []state.U
 	}
 	// The finding explains the unread moves, whose failure is what LacksController has seen. It also explains the other
 	// parts that need the controller.
-	others = lists.Filter(unread, func(u state.Unread) bool { return u.What != state.PartReassignments && !u.NoController })
+	others = lists.Filter(unread, func(u state.Unread) bool {
+		return u.What != state.PartReassignments && !u.NoController
+	})
 	return []Finding{f}, others
 }
 

@@ -27,7 +27,7 @@ func (m *model) relieveDisks(isPaused bool) {
 		if d.NeededSoon == 0 && !isPaused {
 			return 0 // The usual balancing handles this disk.
 		}
-		// A disk is nearly full if it has less free space than its reserve. Relief aims for at least that much.
+		// Relief frees at least so much that the disk is no longer nearly full.
 		wantedFree := max(d.NeededSoon, state.NearlyFullBelow(d.Capacity))
 		return wantedFree - d.freeAtEnd
 	}

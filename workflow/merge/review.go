@@ -123,6 +123,7 @@ func (r *reviewer) buildPlan(pr *PullRequest, changes []*change, makePlan Planne
 	if r.plan.Errored {
 		r.leaveOutWaiting(pr, units, desired, makePlan)
 	}
+	r.warnOfWaitingLeaders()
 	comparedWith := cmp.Or(pr.Base.latest(), pr.Target)
 	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(comparedWith.Loaded, pr.Head.Loaded)}
 	r.plan.Diagnostics = pr.withDiagnosticsOfFiles(r.plan)
@@ -475,7 +476,7 @@ func Outside(p, drift *plans.Plan) plans.Outside {
 	type message struct{ address, summary, detail string }
 	messageOf := func(d diag.Diagnostic) message { return message{d.Address, d.Summary, d.Detail} }
 	shown := lists.Set(lists.Map(p.Diagnostics, messageOf))
-	isOtherError := func(d diag.Diagnostic) bool { return diag.IsError(d) && !shown[messageOf(d)] }
+	isOtherError := func(d diag.Diagnostic) bool { return diag.IsError(d) && !shown[messageOf(d)] && !countsOnDefault(d) }
 	others := lists.Filter(drift.Diagnostics, isOtherError)
 	return plans.Outside{Drifted: len(drifted), Errors: len(others)}
 }

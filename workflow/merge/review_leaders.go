@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -76,4 +77,22 @@ func (r *reviewer) unknownRackAdvice(rack string, racks []string) string {
 		return "No broker has a rack. " + ifNew
 	}
 	return "The cluster's racks are " + phrase.List("%q", racks) + "." + phrase.DidYouMean(rack, racks) + " " + ifNew
+}
+
+// warnOfWaitingLeaders names the topics whose leader preference the job would leave pending.
+func (r *reviewer) warnOfWaitingLeaders() {
+	var topics []string
+	var firstReason string
+	for _, u := range r.plan.Unmet {
+		if topic, isTopic := u.Address.Topic(); isTopic && u.Field == plans.FieldLeaders && u.State == plans.Temporary {
+			topics, firstReason = append(topics, topic), cmp.Or(firstReason, u.Reason)
+		}
+	}
+	if len(topics) > 0 {
+		r.plan.Diagnostics = append(r.plan.Diagnostics, diag.Diagnostic{
+			Severity: diag.SeverityWarning, Code: "may_stay_pending",
+			Summary: "The new leaders of " + phrase.NounAndList("topic", "%q", lists.SortedUnique(topics)) + " must wait",
+			Detail:  phrase.Capitalize(firstReason) + ". The change stays pending, and each job retries it.",
+		})
+	}
 }

@@ -147,7 +147,17 @@ func (r *reviewer) leaveOutWaiting(pr *PullRequest, units []*unit, desired *conf
 	if later.Errored {
 		return
 	}
-	rest := makePlan(desired, scopeOf(lists.Filter(units, func(u *unit) bool { return !mustWait[u.address] })))
+	planWithout := func(waits func(*unit) bool) *plans.Plan {
+		return makePlan(desired, scopeOf(slices.DeleteFunc(slices.Clone(units), waits)))
+	}
+	rest := r.plan
+	if slices.ContainsFunc(errs, countsOnDefault) { // The job applies the other changes of such a topic at once.
+		isUnmet := lists.Set(lists.Map(r.plan.Unmet, func(u plans.Unmet) plans.Key { return u.Key }))
+		rest = planWithout(func(u *unit) bool { return mustWait[u.address] && isUnmet[u.changes[0].Key] })
+	}
+	if rest.Errored {
+		rest = planWithout(func(u *unit) bool { return mustWait[u.address] })
+	}
 	if rest.Errored {
 		return
 	}
@@ -157,13 +167,16 @@ func (r *reviewer) leaveOutWaiting(pr *PullRequest, units []*unit, desired *conf
 		rest.Diagnostics = append(rest.Diagnostics, d)
 	}
 	// The reviewer must still see what those changes do to clients and records.
+	isShown := lists.Set(lists.Map(rest.Diagnostics, failureOf))
 	for _, d := range later.Diagnostics {
-		if mustWait[addressOf(d)] {
+		if mustWait[addressOf(d)] && !isShown[failureOf(d)] {
 			rest.Diagnostics = append(rest.Diagnostics, d)
 		}
 	}
 	r.plan, r.later = rest, later
 }
+
+func countsOnDefault(d diag.Diagnostic) bool { return d.Code == plans.DefaultNotSet }
 
 // planLater plans the units as a later job would, and says what they wait for. The plan has errors if waiting does
 // not help. A review from a snapshot knows only of merged defaults.
@@ -174,7 +187,7 @@ func (r *reviewer) planLater(pr *PullRequest, units []*unit, d *config.Desired) 
 			later, outlook = planner.Make(d, cluster, planner.Options{Scope: scopeOf(units)}), ifItPasses
 		}
 	}
-	if slices.ContainsFunc(r.plan.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.DefaultNotSet }) {
+	if slices.ContainsFunc(r.plan.Diagnostics, countsOnDefault) {
 		cluster = planner.WithDefaults(d, cluster, r.mergedDefaults(pr))
 		planAgain("This change waits for the default, which an earlier merge has changed in broker_defaults.")
 	}

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -146,7 +147,8 @@ func TestARequestWaitsForAMergedDefault(t *testing.T) {
 	b.ballast(exitDone, "", "pause")
 	b.merge(exitPartWay, "-target broker_defaults:log.retention.ms", aWithFactor(3, retentionOf("30d"))+defaultsOf(2, "30d"))
 	b.takeSnapshot()
-	b.reviewLive(exitDone, aWithFactor(3)+defaultsOf(2, "30d"), "waits for the default", "!allow_data_loss")
+	b.reviewLive(exitDone, aWithFactor(3, "partitions = 2")+defaultsOf(2, "30d"),
+		"waits for the default", "!allow_data_loss", "1 -> 2 (cannot be undone)")
 	b.review(exitDone, "waits for the default")
 	b.job(exitPartWay, "counts on a default")
 	b.apply(exitDone, "", "broker_defaults:log.retention.ms")
@@ -184,4 +186,13 @@ func TestTheResultOfADrainInTwoJobsCountsNoMoves(t *testing.T) {
 	comment := b.reportingJob(exitDone)[drain]
 	assert.Regexp(t, "Broker 2 .*can be removed", comment)
 	assert.NotContains(t, comment, " moved")
+}
+
+func TestASavedMinISRNeedsTheReplicasThatItWasPlannedFor(t *testing.T) {
+	b := newAppliedBranch(t, aWithFactor(3))
+	saved := filepath.Join(t.TempDir(), "saved.plan")
+	b.commit(aWithFactor(3, "min_insync_replicas = 2"))
+	b.ballast(exitDone, "", "plan", "-out", saved)
+	b.moveByHand("a", 0, 1, 2)
+	b.ballast(exitError, "a-0 has fewer replicas than declared", "apply", saved, "-config")
 }

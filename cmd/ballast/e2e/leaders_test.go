@@ -37,7 +37,7 @@ func TestANewLeaderPreferenceNeedsOnlyItsLeader(t *testing.T) {
 func TestAReviewSaysThatALaggingLeaderMustWait(t *testing.T) {
 	b := newRingBranch(t, 3, topicA)
 	catchUp := b.restartSlowly(3)
-	b.reviewLive(exitDone, aLedBy(3), "wait")
+	b.reviewLive(exitDone, aLedBy(3), "may have to wait", `leaders of topic "a" must wait`)
 	catchUp()
 	b.job(exitDone, "")
 	b.checkLeaderOfA(3)

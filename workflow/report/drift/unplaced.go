@@ -59,7 +59,7 @@ func unplaced(d *config.Desired, s *state.Snapshot, p *plans.Plan) (items []Item
 		items = append(items, Item{Kind: Placement, Detail: f.Summary, Remedies: f.Remedies})
 	}
 	for _, summary := range lists.SortedUnique(ofRacks) {
-		items = append(items, Item{Kind: Placement, Detail: summary + ". Set broker.rack on them"})
+		items = append(items, Item{Kind: Placement, Detail: summary + ". Set broker.rack"})
 	}
 	if len(topics) == 0 {
 		return items

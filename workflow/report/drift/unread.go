@@ -71,10 +71,22 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 		// A failed log dir counts as drift, and takes its replicas offline. So unread log dirs matter only if their
 		// broker has offline replicas. The broker itself is up, because UnexpectedUnread leaves out the others.
 		id, _ := u.Broker()
-		return hasOfflineReplicaOn(s, id)
+		return hasOfflineReplicaOn(s, id) && !isShuttingDown(s, u)
 	default:
 		return false
 	}
+}
+
+// isShuttingDown reports whether a broker has left each ISR that it can, and has stopped answering. With ZooKeeper,
+// such a broker stays listed for a moment, and its replicas show as offline. That was seen on Kafka 3.9.1.
+func isShuttingDown(s *state.Snapshot, u state.Unread) bool {
+	id, _ := u.Broker()
+	for _, p := range s.Partitions {
+		if len(p.ISR) > 1 && slices.Contains(p.ISR, id) {
+			return false
+		}
+	}
+	return u.Cause == state.CauseUnreachable || u.Cause == state.CauseSilent
 }
 
 func hasOfflineReplicaOn(s *state.Snapshot, id state.BrokerID) bool {

@@ -95,10 +95,7 @@ func riskWords(p *plans.Plan, objects []*object) (words []string) {
 	addIf(p.LeavesClientsFailing(), "leaves clients failing")
 	isIncomplete := p.IsIncomplete() || warns("awaits_repair")
 	addIf(isIncomplete && !p.Errored && !p.LeavesLostReplicas(), "cannot make all changes now")
-	awaitsLeader := slices.ContainsFunc(p.Unmet, func(u plans.Unmet) bool {
-		return u.State == plans.Temporary && u.Field == plans.FieldLeaders && !u.Address.IsBroker()
-	})
-	addIf((warns("may_stay_pending") || awaitsLeader) && !isIncomplete && !p.Errored, "may have to wait")
+	addIf(warns("may_stay_pending") && !isIncomplete && !p.Errored, "may have to wait")
 	// Without these, a pull request that changes nothing in the cluster would get the title "no changes".
 	addIf(warns("stops_merges"), "stops later merges")
 	addIf(warns("needs_squash"), "do not merge by rebase")
