@@ -111,3 +111,14 @@ func TestDriftShowsWhatItDoesNotFailFor(t *testing.T) {
 	assert.Contains(t, out, `"User:app" is denied`)
 	assert.NotContains(t, out, "should keep")
 }
+
+// With ZooKeeper, a broker stays listed after its replicas have gone offline, and after it has closed its port.
+func TestDriftWaitsForTheEndOfAShutdown(t *testing.T) {
+	onRemote(t, scene{}, func(r *remote) {
+		require.NoError(r, r.FailLogDir(3, ""))
+		r.fail(sandbox.Refused, 3)
+		r.expect(exitError, "drift")
+		time.AfterFunc(5*time.Second, func() { assert.NoError(r, r.StopBroker(3)) })
+		r.expect(exitDone, "drift")
+	})
+}

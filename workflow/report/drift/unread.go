@@ -71,22 +71,22 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 		// A failed log dir counts as drift, and takes its replicas offline. So unread log dirs matter only if their
 		// broker has offline replicas. The broker itself is up, because UnexpectedUnread leaves out the others.
 		id, _ := u.Broker()
-		return hasOfflineReplicaOn(s, id) && !isShuttingDown(s, u)
+		return hasOfflineReplicaOn(s, id)
 	default:
 		return false
 	}
 }
 
-// isShuttingDown reports whether a broker has left each ISR that it can, and has stopped answering. With ZooKeeper,
-// such a broker stays listed for a moment, and its replicas show as offline. That was seen on Kafka 3.9.1.
-func isShuttingDown(s *state.Snapshot, u state.Unread) bool {
-	id, _ := u.Broker()
-	for _, p := range s.Partitions {
-		if len(p.ISR) > 1 && slices.Contains(p.ISR, id) {
-			return false
+// MayBeShuttingDown returns the live brokers that have offline replicas, and do not answer. With ZooKeeper, a broker
+// looks like that in the last seconds of its shutdown, as was seen on Kafka 3.9.1. It can also have a failed log dir.
+func MayBeShuttingDown(s *state.Snapshot) (ids []state.BrokerID) {
+	for _, u := range s.UnexpectedUnread() {
+		isClosed := u.Cause == state.CauseUnreachable || u.Cause == state.CauseSilent
+		if id, _ := u.Broker(); u.What == state.PartLogDirs && isClosed && hasOfflineReplicaOn(s, id) {
+			ids = append(ids, id)
 		}
 	}
-	return u.Cause == state.CauseUnreachable || u.Cause == state.CauseSilent
+	return ids
 }
 
 func hasOfflineReplicaOn(s *state.Snapshot, id state.BrokerID) bool {
