@@ -83,6 +83,11 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 		again := planner.Make(d, end, planner.Options{Tool: "test"})
 		expectVerified(t, again)
 		isSurprise := func(c plans.Change) bool {
+			// A topic is created on live brokers. The next plan can begin to spread it over a restarting one, too.
+			isOfTopic := func(u plans.Unmet) bool { return u.Address == plans.TopicAddress(c.Topic) }
+			if s.Topic(c.Topic) == nil && awaitsRestart(again) && slices.ContainsFunc(again.Unmet, isOfTopic) {
+				return false
+			}
 			return !awaitsSync(p, c.Topic) && !hasCaughtUpToLead(s, end, c) && !onlyOrdersMovedLists(s, c)
 		}
 		if slices.ContainsFunc(again.Changes, isSurprise) && !awaitsRestart(p) && !awaitsSpace(p) {

@@ -13,6 +13,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/state"
 	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 func TestChangesThatMustWaitOnRealKafka(t *testing.T) {
@@ -75,6 +76,8 @@ func (s *story) leadersLeaveAStoppedRack(b *branch) {
 	}
 	b.merge(exitDone, "", ledFrom("r1"))
 	stopProducer := produce(s.T, s.kafka.Bootstrap(), "payments")
+	hasRecords := func() bool { return s.bytesOnDisk("payments", 1) > 0 }
+	wait.Until(s, "the producer writes", hasRecords)
 	require.NoError(s, s.kafka.Stop(1))
 	b.ballast(exitDone, "broker 1 is down", "drift")
 	b.commit(ledFrom("r3"))

@@ -81,7 +81,7 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 // looks like that in the last seconds of its shutdown, as was seen on Kafka 3.9.1. It can also have a failed log dir.
 func MayBeShuttingDown(s *state.Snapshot) (ids []state.BrokerID) {
 	for _, u := range s.UnexpectedUnread() {
-		isClosed := u.Cause == state.CauseUnreachable || u.Cause == state.CauseSilent
+		isClosed := u.Cause == state.CauseDown || u.Cause == state.CauseUnreachable || u.Cause == state.CauseSilent
 		if id, _ := u.Broker(); u.What == state.PartLogDirs && isClosed && hasOfflineReplicaOn(s, id) {
 			ids = append(ids, id)
 		}
