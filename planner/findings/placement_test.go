@@ -441,6 +441,19 @@ func TestOnlyALogDirThatAPlanFillsIsNamed(t *testing.T) {
 	assert.Contains(t, got, `"/filled" of broker 2 (99 B free)`)
 }
 
+func TestOneWarningNamesAllFilledLogDirsFullestFirst(t *testing.T) {
+	p := newPlaced()
+	p.plan.Brokers, p.Brokers = nil, make([]findings.PlacedBroker, 30)
+	for id := state.BrokerID(1); id <= 30; id++ {
+		dir := plans.LogDir{Path: "/data", TotalBytes: 1000, UsedBefore: 500, UsedAfter: 900 + int64(id)}
+		p.plan.Brokers = append(p.plan.Brokers, plans.Broker{ID: id, LogDirs: []plans.LogDir{dir}})
+	}
+	got := only(t, "log_dir_nearly_full", p.diagnose())
+	assert.Equal(t, "30 log dirs will be nearly full", got.Summary)
+	assert.Regexp(t, `^"/data" of broker 30 \(70 B free\), "/data" of broker 29 `, got.Detail)
+	assert.Equal(t, 30, strings.Count(got.Detail, `"/data"`))
+}
+
 func TestLowDiskSpaceIsAConsequenceOfTheTopicsThatAreCopiedThere(t *testing.T) {
 	p := newPlaced(topic("a", "", given.On(1)), topic("b", "", given.On(1)))
 	p.plan.Changes = []plans.Change{
