@@ -75,8 +75,8 @@ func TestABrokerWithoutLeadersLeadsNothing(t *testing.T) {
 				}
 			}
 		}
-		if again := planner.Make(d, afterPlan(p, s), planner.Options{}); healthy && !awaitsRestart(p) {
-			require.Empty(t, again.Changes)
+		if healthy && !awaitsRestart(p) && !awaitsSpace(p) {
+			require.Empty(t, planner.Make(d, afterPlan(p, s), planner.Options{}).Changes)
 		}
 	})
 }
@@ -138,6 +138,10 @@ func TestADeadBrokerIsReplaced(t *testing.T) {
 					// The lower replication factor would leave this partition with only lagging
 					// replicas.
 					continue
+				}
+				isPinned := declared != nil && declared.Replicas.Pin[part.ID] != nil
+				if isPinned && reports(p, "awaits_space") && reports(p, "pin_outside_scope") {
+					continue // The pin waits for disk space with the rest of its topic's change, and the plan says so.
 				}
 				down := slices.ContainsFunc(others, func(b state.BrokerID) bool { return s.Broker(b) == nil || !s.Broker(b).Alive })
 				if len(others) < len(part.Replicas) && len(others) > 0 && !down {
