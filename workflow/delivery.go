@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ballast/apply/journal"
+	"ballast/internal/waits"
 	"ballast/workflow/forge"
 	"ballast/workflow/merge"
 )
@@ -121,12 +122,7 @@ func (d *delivery) awaitRequests(ctx context.Context) {
 // pauseBefore waits between two questions to the forge. It returns false if the deadline has passed, or if ctx ends.
 func pauseBefore(ctx context.Context, deadline time.Time) bool {
 	left := time.Until(deadline)
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(min(postInterval, left)):
-		return left > 0
-	}
+	return left > 0 && waits.Sleep(ctx, min(postInterval, left)) == nil
 }
 
 // update stores the progress of the run. It never waits.
