@@ -30,8 +30,8 @@ func (t ConfigTransition) Detours(whole ConfigTransition, keys []string) (causes
 		}
 		var isCause bool
 		switch before, _ := t.Before(key); {
-		case key == state.CleanupPolicy:
-			isCause = t.LosesMoreThan(whole)
+		case key == state.CleanupPolicy: // A consent names the final policy, so it covers no loss under another one.
+			isCause = t.LosesMoreThan(whole) || len(t.Loss(key)) > 0
 		case limitPolicies[key] != "":
 			isCause = t.fallsBelowBothEnds(whole, key)
 		case !state.IsRetentionKey(key):

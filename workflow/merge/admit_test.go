@@ -277,7 +277,7 @@ func TestALossNeedsConsentAndTheDeclaredRetention(t *testing.T) {
 	}{
 		"without consent": {
 			noConsent: true,
-			want:      `it deletes records, and the topic's block does not have allow_data_loss = { "retention.ms" = null }`,
+			want:      `it deletes records, and its block does not have allow_data_loss = { "retention.ms" = null }`,
 		},
 		"with consent":              {block: `config = { "retention.ms" = 1000 }`, live: "retention.ms"},
 		"another limit is the same": {block: `config = { "retention.bytes" = 5 }`, live: "retention.bytes"},
