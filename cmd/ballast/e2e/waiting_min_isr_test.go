@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -102,4 +103,14 @@ func TestAPolicyAcceptsASavedPlanWhoseMinISRWaits(t *testing.T) {
 	b.ballast(exitDone, "cannot rise yet", "plan", "-out", saved)
 	b.ballast(exitPartWay, "1 replica copied", "apply", saved, "-config")
 	b.checkConfig("a", state.MinISRConfig, "")
+}
+
+func TestAJobSaysOnlyTwiceWhyAChangeWaits(t *testing.T) {
+	b := newBranchWithPausedCopies(t, "")
+	out := b.merge(exitPartWay, "Stopped", aWithFactor(3, retentionOf("1h"))+defaultsOf(1, "7d"))
+	assert.Equal(t, 2, strings.Count(unwrapped(out), consentTo("1h")), out)
+
+	b.ballast(exitDone, "", "cancel", "-auto-approve")
+	out = b.merge(exitPartWay, "Incomplete", aWithFactor(3, "min_insync_replicas = 2")+defaultsOf(1, "7d"))
+	assert.Equal(t, 2, strings.Count(unwrapped(out), `until topic "a" has 3 replicas`), out)
 }
