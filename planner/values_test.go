@@ -533,3 +533,21 @@ func TestALimitThatHitsBallastIsNamed(t *testing.T) {
 		})
 	}
 }
+
+func TestTheThreadPoolsOfTieredStorageMustSurviveARestart(t *testing.T) {
+	for _, pool := range []string{
+		"remote.log.manager.copier.thread.pool.size", "remote.log.manager.expiration.thread.pool.size",
+		"remote.log.manager.follower.thread.pool.size", "remote.log.reader.threads",
+	} {
+		t.Run(pool, func(t *testing.T) {
+			s := given.Cluster(1, 0)
+			s.Values = map[string]*state.ValueSet{"broker_defaults": {Entities: map[string]map[string]string{"": {pool: "20"}}}}
+			hcl := fmt.Sprintf(`broker_defaults { config = { %q = 40 } }`, pool)
+			s.Brokers[0].Threads = map[string]state.Threads{pool: {Static: 10, Default: 20, Running: 20}}
+			assert.True(t, reports(planOfText(t, hcl, s), plans.ValueUnsafe))
+
+			s.Brokers[0].Threads = map[string]state.Threads{"num.io.threads": {Static: 8}}
+			assert.Empty(t, codes(planOfText(t, hcl, s)), "this version lacks the pool")
+		})
+	}
+}
