@@ -551,3 +551,13 @@ func TestTheThreadPoolsOfTieredStorageMustSurviveARestart(t *testing.T) {
 		})
 	}
 }
+
+func TestADefaultHasTheRangeOfItsTopicConfig(t *testing.T) {
+	const hcl = `broker_defaults { config = { "log.segment.bytes" = "1MB" } }`
+	s := given.Cluster(1, 0)
+	s.TopicConfigKeys = []string{state.SegmentBytes}
+	assert.Contains(t, diagnostic(t, planOfText(t, hcl, s), plans.ValueRefused).Detail, "1048576 or more")
+
+	s.TopicConfigKeys = append(s.TopicConfigKeys, "message.format.version")
+	assert.False(t, planOfText(t, hcl, s).Errored, "Kafka 3 accepts the value")
+}
