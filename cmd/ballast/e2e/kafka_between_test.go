@@ -32,6 +32,8 @@ func TestChangesThatMustWaitOnRealKafka(t *testing.T) {
 	b.job(exitDone, "", "-since", "HEAD")
 	s.aCancelLeavesASpareReplica(b)
 	s.aLongerDefaultLosesNoRecord(b)
+	s.aResetMeetsAShorterDefault(b)
+	s.aWaitingDefaultNamesItsVictim(b)
 	s.leadersLeaveAStoppedRack(b)
 }
 
@@ -47,8 +49,9 @@ func (s *story) aCancelLeavesASpareReplica(b *branch) {
 	b.merge(exitDone, "", old)
 }
 
+const ledgerRecords = 1000
+
 func (s *story) aLongerDefaultLosesNoRecord(b *branch) {
-	const records = 1000
 	ledger := func(factor int, config string) string {
 		return topicWith("ledger", "partitions = 1", fmt.Sprint("replication_factor = ", factor), config)
 	}
@@ -57,7 +60,7 @@ func (s *story) aLongerDefaultLosesNoRecord(b *branch) {
 	require.NoError(s, err)
 	defer client.Close()
 	var old []*kgo.Record
-	for i := range records {
+	for i := range ledgerRecords {
 		old = append(old, &kgo.Record{Topic: "ledger", Key: fmt.Append(nil, i), Timestamp: time.Now().AddDate(0, 0, -10)})
 	}
 	require.NoError(s, client.ProduceSync(s.Context(), old...).FirstErr())
@@ -66,7 +69,36 @@ func (s *story) aLongerDefaultLosesNoRecord(b *branch) {
 	b.merge(exitPartWay, "counts on a default", ledger(3, "")+defaultsOf(1, "30d"))
 	b.job(exitDone, "")
 	b.ballast(exitDone, "No drift", "drift")
-	readsBack(s.T, s.kafka.Bootstrap(), "ledger", records)
+	readsBack(s.T, s.kafka.Bootstrap(), "ledger", ledgerRecords)
+}
+
+// aResetMeetsAShorterDefault continues with the records of aLongerDefaultLosesNoRecord, which are ten days old.
+func (s *story) aResetMeetsAShorterDefault(b *branch) {
+	ledger := func(line string) string { return topicWith("ledger", "replication_factor = 3", line) }
+	b.merge(exitDone, "", ledger(retentionOf("90d"))+defaultsOf(1, "30d"))
+	b.reviewLive(exitDone, ledger(consentTo("30d"))+defaultsOf(1, "30d"), "older than 30 days")
+	b.write("main.hcl", ledger(retentionOf("90d"))+defaultsWith(`"log.retention.ms" = "1d"`, withConsent))
+	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", "broker_defaults:log.retention.ms")
+
+	// The next request adopts the default that was cut by hand.
+	b.commit(ledger(consentTo("30d")) + defaultsOf(1, "1d"))
+	b.job(exitPartWay, consentTo("1d"))
+	readsBack(s.T, s.kafka.Bootstrap(), "ledger", ledgerRecords)
+	b.merge(exitDone, "", ledger(retentionOf("90d"))+defaultsOf(1, "1d"))
+}
+
+func (s *story) aWaitingDefaultNamesItsVictim(b *branch) {
+	events := func(factor int) string {
+		return topicWith("events", "partitions = 1", fmt.Sprint("replication_factor = ", factor))
+	}
+	victim := topicWith("victim", "partitions = 1", "replication_factor = 2")
+	b.merge(exitDone, "", events(2)+victim+defaultsOf(1, "1d"))
+	b.ballast(exitDone, "", "pause")
+	b.merge(exitPartWay, "", events(3)+victim+defaultsOf(1, "1d"))
+	b.reviewLive(exitDone, events(3)+victim+defaultsOf(2, "1d"),
+		"cannot rise yet", `Topic "victim" has min.insync.replicas as high as the replication factor`)
+	b.ballast(exitDone, "", "unpause")
+	b.merge(exitDone, "", events(3)+victim+defaultsOf(1, "1d"))
 }
 
 func (s *story) leadersLeaveAStoppedRack(b *branch) {
