@@ -12,6 +12,8 @@ import (
 // once the run has its tasks.
 type Job struct {
 	Plan *plans.Plan
+	// Declared is the configuration. It is empty if the run has none.
+	Declared *config.Desired
 	// Limits are the plan's apply settings, with the throttle from -throttle if that flag is given.
 	Limits config.Apply
 	// ThrottleGiven is true if -throttle is given. That throttle also applies to moves of earlier runs.
@@ -32,6 +34,7 @@ func NewJob(s *session.Session, plan *plans.Plan, throttle *int64) *Job {
 	withOriginalMinISRs := temporary.WithoutHolds(s.View.Snapshot, s.Recorded.SortedSettings())
 	j := &Job{
 		Plan:          plan,
+		Declared:      &config.Desired{},
 		Limits:        plan.Apply,
 		ThrottleGiven: throttle != nil,
 		Changes:       map[string]*plans.Change{},
