@@ -85,7 +85,7 @@ func (l *loader) selectClusterBlock(blocks []*hcl.Block, wanted string) *hcl.Blo
 		return nil // The block could be in a file that could not be parsed. That file's error is already reported.
 	}
 	if wantsLabel {
-		l.reportUnknownCluster(wanted, hcl.Range{})
+		l.reportUnknownCluster(wanted, "", hcl.Range{})
 		return nil
 	}
 	flags := lists.Map(l.clusters, func(name string) string { return "-cluster " + phrase.ShellWord(name) })
@@ -103,13 +103,17 @@ func (l *loader) clusterName() string {
 }
 
 // reportUnknownCluster reports a name that no cluster block has. It reports nothing if a file could not be
-// parsed, because the block could be in that file.
-func (l *loader) reportUnknownCluster(name string, at hcl.Range) {
+// parsed, because the block could be in that file. The argument ifRemoved says what to do if the cluster no longer
+// exists. It is "" for the flag -cluster, for which any other cluster is a choice.
+func (l *loader) reportUnknownCluster(name, ifRemoved string, at hcl.Range) {
 	if l.isIncomplete {
 		return
 	}
 	detail := "The configuration has no cluster block. Declare one: cluster " + phrase.Quote(name) + " { … }"
-	if len(l.clusters) > 0 {
+	if len(l.clusters) > 0 && ifRemoved != "" {
+		detail = "No cluster block has that name." + phrase.DidYouMean(name, l.clusters) +
+			" If you have removed the cluster, " + ifRemoved + "."
+	} else if len(l.clusters) > 0 {
 		quoted := lists.Map(l.clusters, phrase.Quote)
 		detail = "Use " + english.WordSeries(quoted, "or") + "." + phrase.DidYouMean(name, l.clusters)
 	}
@@ -174,7 +178,8 @@ func (l *loader) readClustersAttribute(b *block, syntax *hcl.Block) (names []str
 	}
 	for _, name := range names {
 		if !slices.Contains(l.clusters, name) {
-			l.reportUnknownCluster(name, b.expression("clusters").Range())
+			const ifRemoved = "remove it from this list. If it is the only entry, remove the whole block"
+			l.reportUnknownCluster(name, ifRemoved, b.expression("clusters").Range())
 			return nil, false
 		}
 	}
@@ -223,7 +228,7 @@ func (b *block) override() *block {
 		switch {
 		case !slices.Contains(b.loader.clusters, name):
 			*b.failed = true
-			b.loader.reportUnknownCluster(name, syntax.LabelRanges[0])
+			b.loader.reportUnknownCluster(name, "remove this `on` block", syntax.LabelRanges[0])
 		case isRepeated:
 			*b.failed = true
 			b.loader.add(duplicateError("on "+phrase.Quote(name), "duplicate_block", earlier, syntax.DefRange()).About(b.topic))
