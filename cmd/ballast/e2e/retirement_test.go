@@ -1,0 +1,111 @@
+package e2e
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ballast/state"
+	"ballast/state/sandbox"
+	"ballast/test/given"
+	"ballast/test/wait"
+)
+
+const drain5 = "broker \"5\" { drain = true }\n"
+
+func TestAJobWaitsForAStoppedBrokerOnlyIfItCanHaveACordon(t *testing.T) {
+	t.Parallel()
+	withoutBlock := func(t *testing.T, version state.MetadataVersion) *branch {
+		t.Parallel()
+		snap := sandbox.Empty(5, 1)
+		snap.MetadataVersion = version
+		b := startBranch(t, snap)
+		b.commit("")
+		b.job(exitDone, "", "-since", "HEAD")
+		b.merge(exitDone, "", drain5)
+		require.NoError(t, b.box.StopBroker(5))
+		return b
+	}
+	t.Run("without cordons", func(t *testing.T) {
+		b := withoutBlock(t, state.VersionWithCordons-1)
+		b.reviewLive(exitDone, "", "!Jobs will fail")
+		b.job(exitDone, "")
+	})
+	t.Run("with cordons", func(t *testing.T) {
+		b := withoutBlock(t, state.VersionWithCordons)
+		b.reviewLive(exitDone, "", "Jobs will fail until broker 5 is back or unregistered", "kafka-cluster unregister")
+		b.job(exitPartWay, "its cordon is unknown")
+	})
+}
+
+func TestAReviewNamesTheListThatStillHasARetiredBroker(t *testing.T) {
+	t.Parallel()
+	const gone = "broker \"9\" {\ndrain = true\nrack = \"old\"\n}\n"
+	for list, rules := range map[string]string{
+		"replicas.brokers":   topicWith("a", "replicas { brokers = [1, 2, 9] }"),
+		"replicas.racks":     topicWith("a", `replicas { racks = ["r1", "old"] }`),
+		`broker_class "ssd"`: topicWith("a", `replicas { class = "ssd" }`) + "broker_class \"ssd\" { brokers = [1, 2, 9] }\n",
+	} {
+		t.Run(list, func(t *testing.T) {
+			b := newBranch(t, rules+gone)
+			b.reviewLive(exitError, rules, " in "+list, "drift would fail")
+			assert.Contains(t, unwrapped(b.ballast(exitError, "", "drift")), "If it is retired, remove it from the list")
+			b.git("reset", "--hard", "HEAD~1")
+			b.reviewLive(exitDone, strings.NewReplacer(", 9", "", `, "old"`, "").Replace(rules))
+		})
+	}
+}
+
+func TestBalancingNamesTheCordonThatKeepsABrokerEmpty(t *testing.T) {
+	t.Parallel()
+	snap := sandbox.Empty(3, 1)
+	snap.Topics = []state.Topic{given.SizedTopic("a", 1e6, slices.Repeat([][]state.BrokerID{given.On(1, 2)}, 6)...)}
+	b := startBranch(t, snap)
+	third := state.ConfigResource{Type: state.BrokerResource, Name: "3"}
+	require.NoError(t, b.box.ForeignConfig(third, state.CordonConfig, new("*")))
+	b.commit(topicA + `balance { by = ["replicas"] }`)
+	out := b.ballast(exitDone, "broker 3 is cordoned", "plan")
+	assert.Contains(t, unwrapped(out), `broker "3" { drain = false }`)
+}
+
+func TestADrainSaysThatTheJournalNeedsThreeBrokers(t *testing.T) {
+	t.Parallel()
+	b := startBranch(t, sandbox.Empty(3, 1))
+	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), `"local"`, `"kafka"`, 1))
+	b.commit("")
+	b.job(exitDone, "", "-since", "HEAD")
+	b.reviewLive(exitDone, drain1, "keep 3 brokers, because ballast's journal needs them", "!unmanaged.exclude")
+}
+
+func TestATopicIsDeletedDuringItsCopy(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		base, head string
+		code       int
+		says       string
+	}{
+		"a drain":            {"", drain1, exitDone, "Broker 1 is empty"},
+		"an edit of its own": {topicWith("a", "replication_factor = 2"), aWithFactor(3), exitPartWay, "not applied"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, c.base)
+			b.box.StallMove("a", 0)
+			b.commit(c.head)
+			var code int
+			printed := make(chan string)
+			go func() {
+				var out string
+				code, out = b.applyBesideOthers("-changed")
+				printed <- out
+			}()
+			wait.Until(b, "the copy runs", func() bool { return aMoves(b.box.Snapshot()) })
+			require.NoError(t, b.box.ForeignDelete("a"))
+			out := <-printed
+			assert.Equal(t, c.code, code, out)
+			assert.Contains(t, out, c.says)
+		})
+	}
+}
