@@ -55,6 +55,31 @@ func SingleReplicas(d *config.Desired, s *state.Snapshot) []Finding {
 	return []Finding{f}
 }
 
+// WeakJournal returns one finding if the journal has two replicas, or a min ISR of 1. That is so if MirrorMaker has
+// created its topic. SingleReplicas names a journal with one replica.
+func WeakJournal(d *config.Desired, s *state.Snapshot) []Finding {
+	const code = "few_replicas"
+	journal := s.Topic(d.Journal.Topic)
+	canBeStronger := len(s.Brokers) >= safeFactor && !d.Cluster.Hosted && !s.NotOffered.Replicas
+	if journal == nil || !canBeStronger || d.IgnoredWarnings.Has(code, journal.Name) {
+		return nil
+	}
+	f := Finding{Code: code, Address: plans.TopicAddress(journal.Name)}
+	switch minISR, _ := journal.MinISR(); {
+	case journal.ReplicationFactor() == 2:
+		f.Summary = "ballast's journal has only two replicas"
+		f.Detail = "One failed broker can then stop every run, or lose the journal's latest records."
+		f.Remedies = ReplicateJournal(d, s)
+	case journal.ReplicationFactor() > 2 && minISR == 1:
+		f.Summary = "ballast's journal has min.insync.replicas = 1"
+		f.Detail = fmt.Sprintf("A failed broker can then lose its latest records. Set 2 for topic %q with kafka-configs.",
+			journal.Name)
+	default:
+		return nil
+	}
+	return []Finding{f}
+}
+
 // skippedWithOneReplica returns the undeclared topics of Kafka, of ballast and of other tools in which a partition
 // has one replica.
 func skippedWithOneReplica(d *config.Desired, s *state.Snapshot) (names []string) {
