@@ -6,12 +6,15 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"ballast/test/realkafka"
 )
 
 var (
@@ -48,6 +51,10 @@ func TestChaos(t *testing.T) {
 		total.seeds++
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			tr := &trial{t: t, tally: total, stalls: stalls, deck: faults, outages: newOutages()}
+			// The second of every three seeds cuts brokers, so that even a short test has one.
+			if (seed-*firstSeed)%3 == 1 && (realkafka.Options{}).CanHaveLateBrokers() {
+				tr.deck = newCutDeck()
+			}
 			tr.keepFilesOnFailure(seed)
 			tr.playSeed(seed, deadline)
 		})
@@ -66,6 +73,7 @@ func TestChaos(t *testing.T) {
 func (tr *trial) playSeed(seed uint64, deadline time.Time) {
 	random := func(round, stream int) *rand.Rand { return rand.New(rand.NewPCG(seed, uint64(round*streams+stream))) }
 	tr.setup = drawSetup(random(0, setupStream))
+	tr.setup.kafkaJournal = tr.setup.kafkaJournal || tr.cutsBrokers()
 	tr.startCluster()
 	tr.note("Kafka %s, %+v", tr.cluster.Options.Version, tr.setup)
 	if tr.cluster.Options.ZooKeeper() {
@@ -183,7 +191,7 @@ func (t *tally) report(elapsed, stalled time.Duration) string {
 		stalled.Round(time.Second), t.silencesInStalls)
 	fmt.Fprintf(&b, "Brokers: %d needed a restart after a freeze\n", t.brokenBrokers)
 	fmt.Fprintf(&b, "Faults:  %d, of which %d hit a run with copies in flight\n", t.allFaults(), t.faultsOnCopies)
-	for _, kind := range allFaults {
+	for _, kind := range append(slices.Clone(allFaults), cutBroker) {
 		fmt.Fprintf(&b, "  %4d  %s\n", t.faults[kind], kind)
 	}
 	return b.String()

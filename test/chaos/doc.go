@@ -7,6 +7,9 @@
 // which FAULTS sets. They differ only if the cluster's state does not allow a fault, or its first choice of broker:
 // every partition must keep a replica in sync.
 //
+// On Kafka 4, every third seed has one controller instead of three, and only cuts a broker from it. With
+// FAULTS=cut-broker, all seeds do.
+//
 // The judge shares no code with the product: it sees ballast's output and exit codes, and reads the cluster
 // with franz-go.
 //

@@ -259,7 +259,7 @@ func drawRound(edits *editor, faults *deck, random *rand.Rand, before request) r
 		probe:      pick(random, []string{"status", "check", "drift", "plan"}),
 		leavesWork: chance(random, 0.3),
 	}
-	r.awaitsCopies = chance(random, 0.7) || len(r.faults) > 1 || r.has(faultsOfCopies...) || r.has(oldList)
+	r.awaitsCopies = chance(random, 0.7) || len(r.faults) > 1 || r.has(faultsOfCopies...) || r.has(oldList, cutBroker)
 	addEdit := func(choices []edit) {
 		var description string
 		r.request, description = edits.draw(choices, r.request)
@@ -289,16 +289,23 @@ type deck struct {
 }
 
 // newDeck returns a deck that first deals the kinds in a list such as "pause,cancel", and then all kinds.
+// For cutBroker alone, it returns newCutDeck.
 func newDeck(first string) (*deck, error) {
+	if faultKind(first) == cutBroker {
+		return newCutDeck(), nil
+	}
 	d := &deck{kinds: allFaults}
 	for name := range strings.FieldsFuncSeq(first, func(r rune) bool { return r == ',' }) {
 		if !slices.Contains(allFaults, faultKind(name)) {
-			return nil, fmt.Errorf("unknown fault %q: use some of %s", name, joinKinds(allFaults))
+			return nil, fmt.Errorf("unknown fault %q: use only %s, or some of %s", name, cutBroker, joinKinds(allFaults))
 		}
 		d.left = append(without(d.left, []faultKind{faultKind(name)}), faultKind(name))
 	}
 	return d, nil
 }
+
+// newCutDeck returns a deck that deals only cutBroker.
+func newCutDeck() *deck { return &deck{kinds: []faultKind{cutBroker}, left: []faultKind{cutBroker}} }
 
 // draw returns up to count kinds that can happen together.
 func (d *deck) draw(random *rand.Rand, count int) []faultKind {

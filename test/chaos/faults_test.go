@@ -41,6 +41,8 @@ const (
 	savedPlan        faultKind = "saved-plan"
 	oldList          faultKind = "old-list"
 	lowRate          faultKind = "low-rate"
+	// cutBroker needs a cluster with one controller. So it has seeds of its own, and is not in allFaults.
+	cutBroker faultKind = "cut-broker"
 )
 
 var (
@@ -75,13 +77,15 @@ type incident struct {
 
 	killed            []int32
 	frozen            []int32
+	cut               []int32
+	reconnect         func()
 	killedControllers []int32
 	busyLoops         []*exec.Cmd
 	paused            bool
 }
 
 // victims returns the brokers that are down because of the incident.
-func (in *incident) victims() []int32 { return slices.Concat(in.killed, in.frozen) }
+func (in *incident) victims() []int32 { return slices.Concat(in.killed, in.frozen, in.cut) }
 
 // isClusterHurt reports whether the incident has a fault that lasts until it is healed.
 func (in *incident) isClusterHurt() bool {
@@ -101,6 +105,8 @@ func (in *incident) inject(kind faultKind) string {
 		return in.freeze(in.drawVictims(1))
 	case freezeTwoBrokers:
 		return in.freeze(in.drawVictims(2))
+	case cutBroker:
+		return in.cutFromController()
 	case restartBroker:
 		return in.shutDown(in.drawVictims(1))
 	case failOver:
@@ -198,6 +204,38 @@ func (in *incident) freeze(brokers []int32) string {
 	in.onBrokers(brokers, in.cluster.Pause)
 	in.frozen = append(in.frozen, brokers...)
 	return fmt.Sprintf("froze brokers %v", brokers)
+}
+
+// cutFromController cuts a broker from the controller, while clients still reach it. It prefers the journal's leader.
+// Once the broker is fenced, it may interrupt the run, so that another one must take the lock during the fault.
+func (in *incident) cutFromController() string {
+	candidates := without(shuffled(in.random, allBrokers), in.request.deadBrokers())
+	if chance(in.random, 0.5) {
+		candidates = slices.Insert(candidates, 0, in.seen.partition(partitionID{"ballast-journal", 0}).leader)
+	}
+	if in.cut = chooseVictims(candidates, 1, in.canAlsoLose); len(in.cut) == 0 {
+		return ""
+	}
+	in.outages.noteDown(in.cut)
+	in.reconnect = in.cluster.CutFromController(state.BrokerID(in.cut[0]))
+	in.awaitListed(false)
+	description := fmt.Sprintf("cut brokers %v from the controller", in.cut)
+	if chance(in.random, 0.5) && in.signalBallast(syscall.SIGINT) != "" {
+		description += ", and then interrupted ballast"
+	}
+	return description
+}
+
+// awaitListed waits until another broker lists the broker that was cut as alive, or no longer does.
+func (in *incident) awaitListed(isAlive bool) {
+	witness := without(allBrokers, slices.Concat(in.cut, in.request.deadBrokers()))[0]
+	require.NoError(in, in.await(recoveryTime, func() error {
+		seen, err := in.observer.askBroker(in.t.Context(), witness)
+		if err == nil && slices.Contains(seen.liveBrokers, in.cut[0]) != isAlive {
+			return fmt.Errorf("the live brokers are still %v", seen.liveBrokers)
+		}
+		return err
+	}))
 }
 
 // killControllers kills count of the three KRaft controllers, including the active one. With ZooKeeper, it kills the
@@ -299,6 +337,10 @@ func (in *incident) heal() {
 	for _, loop := range in.busyLoops {
 		require.NoError(in, loop.Process.Kill())
 		_ = loop.Wait()
+	}
+	if len(in.cut) > 0 {
+		in.reconnect()
+		in.awaitListed(true)
 	}
 	in.onBrokers(in.frozen, in.cluster.Resume)
 	in.onBrokers(in.killedControllers, in.cluster.Restart)

@@ -25,6 +25,9 @@ func (in *incident) retryDuringOutage() {
 	if len(in.victims()) == 0 || !in.hasQuorum() || in.steppedIn || in.paused || len(in.request.deadBrokers()) > 0 {
 		return
 	}
+	if len(in.cut) > 0 { // The observer would believe that broker's old metadata.
+		return
+	}
 	var outages []partitionID
 	if in.await(noticeTime, func() error {
 		if outages = in.unwritable(in.observe()); len(outages) == 0 {

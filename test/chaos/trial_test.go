@@ -71,9 +71,16 @@ type trial struct {
 
 func (tr *trial) repository() string { return filepath.Join(tr.dir, "repository") }
 
+// cutsBrokers reports whether the seed is one of those that draw only cutBroker.
+func (tr *trial) cutsBrokers() bool { return slices.Contains(tr.deck.kinds, cutBroker) }
+
 // startCluster starts Kafka and the judge's client. If the seed fails, the logs of all nodes are kept.
 func (tr *trial) startCluster() {
-	tr.cluster = realkafka.Start(tr.t, realkafka.Options{Controllers: 3, KafkaDefaults: true, Heap: "768m"})
+	options := realkafka.Options{Controllers: 3, KafkaDefaults: true, Heap: "768m"}
+	if tr.cutsBrokers() {
+		options.Controllers, options.LateBrokers = 1, true
+	}
+	tr.cluster = realkafka.Start(tr.t, options)
 	tr.t.Cleanup(func() {
 		if !tr.t.Failed() {
 			return

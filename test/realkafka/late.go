@@ -15,23 +15,44 @@ import (
 	"ballast/state"
 )
 
-// controllerProxy stands between the brokers and the controller, and can keep a broker from fetching metadata.
+// controllerProxy stands between the brokers and the controller, and can drop a broker's requests.
 type controllerProxy struct {
 	listener net.Listener
-	// held has the client ids whose fetches fail, as keys.
+	// held has the client ids whose requests fail, as keys.
 	held sync.Map
 }
+
+// A broker fetches the metadata log with one client id. It sends heartbeats and forwarded requests with another.
+const (
+	metadataClient  = "raft-client-%d"
+	heartbeatClient = "%d"
+)
 
 // HoldMetadata keeps brokers from fetching the metadata log until release is called. Their heartbeats still pass, so
 // they stay alive, and answer from old metadata. It needs Options.LateBrokers.
 func (c *Cluster) HoldMetadata(ids ...state.BrokerID) (release func()) {
-	clientID := func(id state.BrokerID) string { return fmt.Sprintf("raft-client-%d", id) }
+	return c.proxy.hold(ids, metadataClient)
+}
+
+// CutFromController is like HoldMetadata, but drops the brokers' heartbeats and forwarded requests, too. The controller
+// then fences those brokers, while clients still reach them.
+func (c *Cluster) CutFromController(ids ...state.BrokerID) (release func()) {
+	return c.proxy.hold(ids, metadataClient, heartbeatClient)
+}
+
+func (p *controllerProxy) hold(ids []state.BrokerID, clientFormats ...string) (release func()) {
+	var clients []string
 	for _, id := range ids {
-		c.proxy.held.Store(clientID(id), true)
+		for _, format := range clientFormats {
+			clients = append(clients, fmt.Sprintf(format, id))
+		}
+	}
+	for _, client := range clients {
+		p.held.Store(client, true)
 	}
 	return func() {
-		for _, id := range ids {
-			c.proxy.held.Delete(clientID(id))
+		for _, client := range clients {
+			p.held.Delete(client)
 		}
 	}
 }
@@ -55,7 +76,7 @@ func startProxy(controller string) (*controllerProxy, error) {
 	return p, nil
 }
 
-// serve passes the requests of one connection on. It closes the connection at a fetch that is held.
+// serve passes the requests of one connection on. It closes the connection at a request that is held.
 func (p *controllerProxy) serve(broker net.Conn, address string) {
 	defer broker.Close()
 	controller, err := net.Dial("tcp", address)
@@ -84,9 +105,9 @@ func (p *controllerProxy) serve(broker net.Conn, address string) {
 
 func (p *controllerProxy) holds(request []byte) bool {
 	header := kbin.Reader{Src: request}
-	key, _, _, clientID := header.Int16(), header.Int16(), header.Int32(), header.String()
+	_, _, _, clientID := header.Int16(), header.Int16(), header.Int32(), header.String()
 	_, isHeld := p.held.Load(clientID)
-	return isHeld && key == kmsg.Fetch.Int16()
+	return isHeld
 }
 
 // AreBehind reports whether the controller has records that none of the brokers has fetched, and that a fetch in

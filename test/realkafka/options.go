@@ -47,7 +47,8 @@ type Options struct {
 	// Links puts each broker behind a link that LimitLinks can slow down. It cannot be combined
 	// with Secure.
 	Links bool
-	// LateBrokers enables HoldMetadata. It needs Kafka 4 and one controller, and cannot be combined with Links.
+	// LateBrokers enables HoldMetadata and CutFromController. It needs Kafka 4 and one controller, and cannot be
+	// combined with Links.
 	LateBrokers bool
 	// Secure adds a second listener to every broker, unless it is nil.
 	Secure *Secure
@@ -72,6 +73,9 @@ func (o Options) withDefaults() Options {
 	}
 	return o
 }
+
+// CanHaveLateBrokers reports whether the version of Kafka allows LateBrokers.
+func (o Options) CanHaveLateBrokers() bool { return o.withDefaults().Major() >= 4 }
 
 // ZooKeeper reports whether the cluster runs with ZooKeeper instead of KRaft.
 func (o Options) ZooKeeper() bool { return strings.HasSuffix(o.Version, withZooKeeper) }
