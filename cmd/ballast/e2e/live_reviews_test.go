@@ -369,3 +369,13 @@ func TestAPrincipalsNameAddsNoTargetToTheAdvice(t *testing.T) {
 	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", advice)
 	require.Len(t, b.box.Snapshot().ACLs(), 1)
 }
+
+func TestAReviewThatCopiesNamesAPause(t *testing.T) {
+	const drain = `broker "1" { drain = true }`
+	b := newBranch(t, "")
+	b.ballast(exitDone, "", "pause")
+	b.reviewLive(exitDone, topicC, "!paused")
+	b.reviewLive(exitDone, drain, "Copies are paused", "ballast unpause")
+	b.ballast(exitDone, "", "unpause")
+	b.reviewLive(exitDone, drain+"\n", "!paused")
+}
