@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -108,4 +110,13 @@ func TestATopicIsDeletedDuringItsCopy(t *testing.T) {
 			assert.Contains(t, out, c.says)
 		})
 	}
+}
+
+func TestARefusedDeletionSaysHowToFreeTheDrain(t *testing.T) {
+	const drain = `broker "1" { drain = true }` + "\n"
+	b := newBranch(t, "")
+	b.box.InjectFault(sandbox.Fault{Key: kmsg.DeleteTopics.Int16(), Code: kerr.TopicDeletionDisabled.Code})
+	b.merge(exitPartWay, "remove the absent_topic block", drain+`absent_topic "a" { max_bytes = "1TB" }`)
+	b.merge(exitDone, "", drain)
+	assert.NotContains(t, b.box.Snapshot().Topic("a").Partitions[0].Replicas, state.BrokerID(1))
 }
