@@ -121,3 +121,21 @@ func TestTheUsersOfTheGuideToCIAreNotMentionedInDrift(t *testing.T) {
 	out := b.ballast(exitDone, "No drift", "drift", "-full")
 	assert.NotContains(t, out, "User:ballast-", "drift mentions a user of the guide")
 }
+
+func TestDriftComparesATopicWhoseChangeKafkaRefuses(t *testing.T) {
+	for name, refuse := range map[string]func(b *branch){
+		"a policy of the brokers": func(b *branch) {
+			b.box.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
+		},
+		"tiered storage that cannot be turned off": func(b *branch) { b.setByHand("a", state.RemoteStorage, "true") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, "")
+			b.setByHand("a", segment, "60000")
+			b.commit(topicWith("a", segmentOf("1h")))
+			refuse(b)
+			b.ballast(exitChanges, segment, "drift")
+			b.ballast(exitError, "", "plan")
+		})
+	}
+}
