@@ -338,6 +338,10 @@ func filledLogDirs(p *placedPlan) []Finding {
 	if len(full) == 0 {
 		return nil
 	}
+	text, others := listFullest(full)
+	if len(others) > 0 { // Unlike the present state, no other command shows this forecast.
+		text += ". The others are on " + listByBroker(others)
+	}
 	return []Finding{aboutPlan("log_dir_nearly_full", phrase.Count(len(full), "log dir")+" will be nearly full",
-		listFullestFirst(full)+". Free some space, or allow other brokers.")}
+		text+". Free some space, or allow other brokers.")}
 }
