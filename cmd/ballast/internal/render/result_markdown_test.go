@@ -81,6 +81,14 @@ func TestAResultBeginsWithWhatIsLeftAndClaimsOnlyWhatIsDone(t *testing.T) {
 	assert.NotContains(t, unwrapped(got), "replication factor")
 }
 
+func TestTheListOfWhatIsDoneHasAHeadingOnlyAfterAnotherList(t *testing.T) {
+	r := apply.Result{Exit: apply.ExitDone, Finished: true, Plan: sample(), Counts: plans.Summary{TopicsCreate: 1}}
+	inOrder(t, reportOf(t, workflow.Applied{Result: r}), "- Created `audit`.")
+	assert.NotContains(t, reportOf(t, workflow.Applied{Result: r}), "Done:")
+	r.Remainder = []plans.Unmet{{Key: plans.ConfigKey("later", "segment.ms"), State: plans.Blocked, Reason: "it waits"}}
+	inOrder(t, reportOf(t, workflow.Applied{Result: r}), "it waits", "Done:", "- Created `audit`.")
+}
+
 func TestNothingInAResultIsMarkup(t *testing.T) {
 	r := apply.Result{
 		Exit: apply.ExitStopped, Reason: forgery, Plan: hostilePlan(), Counts: plans.Summary{TopicsCreate: 1},
