@@ -151,14 +151,22 @@ func TestNoStateOnTheWayIsWorseThanBothEnds(t *testing.T) {
 		{minISRKey}, {sizeKey}, {state.CleanupPolicy, state.RetentionMs}, {state.CleanupPolicy, state.MinCompactionLag},
 		slices.Sorted(maps.Keys(settingChoices)),
 	}
+	plansMade, refusals := 0, map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		for _, keys := range slices.Repeat(groups, 4) {
-			checkStatesOnTheWay(t, drawRestingState(t, keys), drawRestingState(t, keys))
+			plansMade++
+			for _, targets := range checkStatesOnTheWay(t, drawRestingState(t, keys), drawRestingState(t, keys)) {
+				refusals[targets]++
+			}
 		}
 	})
+	for targets, n := range refusals { // A refused plan keeps every promise, so it proves nothing.
+		assert.Less(t, n, plansMade*2/3, "most plans with the targets %s were refused", targets)
+	}
 }
 
-func checkStatesOnTheWay(t *rapid.T, live, declared restingState) {
+// checkStatesOnTheWay plans a change as a whole and in parts. It returns the targets of the plans that were refused.
+func checkStatesOnTheWay(t *rapid.T, live, declared restingState) (refused []string) {
 	for _, part := range []struct {
 		targets []string
 		// promises is the prefix of the guarantees that hold. Defaults can overtake a topic, but must delete nothing.
@@ -173,6 +181,7 @@ func checkStatesOnTheWay(t *rapid.T, live, declared restingState) {
 		if p.Errored {
 			isRefusal := reports(p, plans.DefaultNotSet) || reports(p, plans.ValueUnsafe)
 			require.True(t, isRefusal || part.targets != nil, "%v -> %v: %v", live, declared, codes(p))
+			refused = append(refused, fmt.Sprint(part.targets))
 			continue
 		}
 		states := statesOnTheWay(live, p.Steps)
@@ -192,6 +201,7 @@ func checkStatesOnTheWay(t *rapid.T, live, declared restingState) {
 			require.Equal(t, declared, states[len(states)-1])
 		}
 	}
+	return refused
 }
 
 func onlyMinISR(n int) settings { return settings{minISRKey: fmt.Sprint(n)} }
@@ -256,6 +266,8 @@ func TestALowerDefaultMinISRWaitsForNoDrain(t *testing.T) {
 				}
 				p := planOf(drain(restingState{onlyMinISR(1), test.after, 4}.files(), 1), s)
 				noErrors(t, p)
+				kinds := lists.Map(p.Steps, func(step plans.Step) plans.Kind { return step.Kind })
+				require.Subset(t, kinds, []plans.Kind{plans.SetValues, plans.Reassign})
 				slow := map[int]bool{}
 				for _, step := range p.Steps {
 					slow[step.ID] = step.Kind == plans.Reassign ||
