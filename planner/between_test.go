@@ -214,6 +214,16 @@ func withThirdBrokerDown() *state.Snapshot {
 	return given.Down(s, 3)
 }
 
+func TestANewTopicDoesNotShowADefaultThatWaits(t *testing.T) {
+	d := restingState{defaults: onlyMinISR(2), replicas: 3}.files()
+	added := d.Topics[0]
+	added.Name, added.ReplicationFactor = "u", 2
+	d.Topics = append(d.Topics, added)
+	p := planOf(d, withThirdBrokerDown())
+	require.Nil(t, p.DefaultsChange())
+	assert.NotEqual(t, 2, p.ChangeOf("u").InheritedMinISR)
+}
+
 func TestAMinISRThatWaitsIsStillJudged(t *testing.T) {
 	for name, declared := range map[string]restingState{
 		"its own": {own: onlyMinISR(2), replicas: 3}, "a default": {defaults: onlyMinISR(2), replicas: 3},

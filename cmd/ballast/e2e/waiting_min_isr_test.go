@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
@@ -47,7 +48,7 @@ func (b *branch) checkShape(replicas, minISR int) {
 func TestAReviewNamesTheTopicThatAWaitingDefaultHarms(t *testing.T) {
 	b := newBranchWithPausedCopies(t, "")
 	b.reviewLive(exitDone, aWithFactor(3)+defaultsOf(2, "7d"),
-		"cannot rise yet", `Topic "b" has min.insync.replicas as high`, `!Topic "a" has min.insync.replicas`)
+		"cannot rise yet", "broker_failure", `Topic "b" has min.insync.replicas as high`, `!Topic "a" has min.insync.replicas`)
 }
 
 func TestAReviewNamesTheMinISRThatARevertedFactorReleases(t *testing.T) {
@@ -103,6 +104,16 @@ func TestAPolicyAcceptsASavedPlanWhoseMinISRWaits(t *testing.T) {
 	b.ballast(exitDone, "cannot rise yet", "plan", "-out", saved)
 	b.ballast(exitPartWay, "1 replica copied", "apply", saved, "-config")
 	b.checkConfig("a", state.MinISRConfig, "")
+	assert.NotContains(t, b.ballast(exitPartWay, "", "apply", saved, "-config"), `Policy "p"`, "the same command again")
+}
+
+func TestADefaultMinISRIsCheckedAgainstAResetThatNoJobHasApplied(t *testing.T) {
+	b := newAppliedBranch(t, aWithFactor(2, "min_insync_replicas = 2")+defaultsOf(1, "7d"))
+	b.setByHand("b", state.MinISRConfig, "1")
+	b.commit(aWithFactor(2) + defaultsOf(1, "7d"))
+	b.reviewLive(exitError, aWithFactor(2)+defaultsOf(3, "7d"), `is above the replicas of topic "a"`)
+	b.job(exitPartWay, `is above the replicas of topic "a"`)
+	b.checkValue(plans.DefaultKey(state.MinISRConfig), "1")
 }
 
 func TestAJobSaysOnlyTwiceWhyAChangeWaits(t *testing.T) {
