@@ -35,6 +35,7 @@ func TestAUsedConsentGetsAReminder(t *testing.T) {
 func TestASharedConsentGetsNoReminderWhileOneTopicNeedsIt(t *testing.T) {
 	b := newBranchWith(t, topicA)
 	b.commit(topicWith("each", `for_each = ["a", "b"]`, "name = each.key", retentionOf("1h"), consentTo("1h")))
-	b.setByHand("a", "retention.ms", anHour)
+	assert.NotContains(t, b.apply(exitDone, "1 config changed", "topic.a"), "remove allow_data_loss")
 	assert.NotContains(t, b.ballast(exitDone, "", "plan"), "no longer needs")
+	b.apply(exitDone, "remove allow_data_loss", "topic.b:retention.ms")
 }
