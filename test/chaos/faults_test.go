@@ -339,8 +339,10 @@ func (in *incident) heal() {
 		_ = loop.Wait()
 	}
 	if len(in.cut) > 0 {
+		before := in.throttles()
 		in.reconnect()
 		in.awaitListed(true)
+		in.lateThrottles = append(in.lateThrottles, without(in.throttles(), before)...)
 	}
 	in.onBrokers(in.frozen, in.cluster.Resume)
 	in.onBrokers(in.killedControllers, in.cluster.Restart)

@@ -238,6 +238,7 @@ func (tr *trial) followAdvice(last *command) {
 			advice = tr.adviceOfDrift()
 		}
 		if advice == "" {
+			tr.lateThrottles = nil
 			tr.requireMatch("drift reported nothing", expectation{since: began, allElected: true})
 			tr.awaitRecovery()
 			tr.isSettled = true
@@ -340,6 +341,7 @@ func (tr *trial) requireNone(claim string, findProblems func(*observation) []str
 		if err != nil {
 			return err
 		}
+		seen.throttles = without(seen.throttles, tr.lateThrottles)
 		if found := findProblems(seen); len(found) > 0 {
 			return errors.New(firstLines(found))
 		}

@@ -65,6 +65,9 @@ type trial struct {
 	steppedIn bool
 	// hasOldLists is true from leaveOldLists until the test removes them.
 	hasOldLists bool
+	// lateThrottles have appeared while a cut was healed. A broker that is cut off holds back the writes that it should
+	// forward, so they can undo a restore. docs/safety.md names that. Drift must report them.
+	lateThrottles []throttle
 	// thawed has the brokers that the last incident froze, if the cluster has ZooKeeper. See brokenBroker.
 	thawed []int32
 }
@@ -232,6 +235,17 @@ func (tr *trial) observe() (seen *observation) {
 		return err
 	}))
 	return seen
+}
+
+func (tr *trial) throttles() (all []throttle) {
+	require.NoError(tr, tr.await(metadataLag, func() error {
+		seen, err := tr.observer.observeConfigs(tr.t.Context())
+		if err == nil {
+			all = seen.throttles
+		}
+		return err
+	}))
+	return all
 }
 
 // onBrokers calls a method of the cluster, such as Kill, for each broker.
