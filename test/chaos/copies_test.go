@@ -45,6 +45,14 @@ func (w *copyWatch) exempt(r replica) {
 	w.exempted = append(w.exempted, r)
 }
 
+// excuse is like exempt, but also drops the findings that the copy already has.
+func (w *copyWatch) excuse(r replica) {
+	w.exempt(r)
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	w.findings = slices.DeleteFunc(w.findings, func(f string) bool { return strings.HasSuffix(f, " "+r.String()) })
+}
+
 func (w *copyWatch) endExemptions() {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()

@@ -226,16 +226,32 @@ func (in *incident) cutFromController() string {
 	return description
 }
 
-// awaitListed waits until another broker lists the broker that was cut as alive, or no longer does.
-func (in *incident) awaitListed(isAlive bool) {
+// healCut reconnects the broker that was cut. It then forwards the requests that it has held back, even if their run
+// has ended. So a throttle can return, or a move can start without one. docs/safety.md names both.
+func (in *incident) healCut() {
+	throttles, before := in.throttles(), in.awaitListed(false)
+	in.reconnect()
+	require.NoError(in, in.await(recoveryTime, func() error { return in.observer.forward(in.t.Context(), in.cut[0]) }))
+	in.lateThrottles = append(in.lateThrottles, without(in.throttles(), throttles)...)
+	for _, p := range in.awaitListed(true).partitions {
+		for _, broker := range without(p.replicas, before.partition(p.partitionID).replicas) {
+			in.copies.excuse(replica{p.partitionID, broker})
+		}
+	}
+}
+
+// awaitListed waits until another broker lists the broker that was cut as alive, or no longer does. It returns that
+// other broker's view.
+func (in *incident) awaitListed(isAlive bool) (seen *observation) {
 	witness := without(allBrokers, slices.Concat(in.cut, in.request.deadBrokers()))[0]
-	require.NoError(in, in.await(recoveryTime, func() error {
-		seen, err := in.observer.askBroker(in.t.Context(), witness)
+	require.NoError(in, in.await(recoveryTime, func() (err error) {
+		seen, err = in.observer.askBroker(in.t.Context(), witness)
 		if err == nil && slices.Contains(seen.liveBrokers, in.cut[0]) != isAlive {
 			return fmt.Errorf("the live brokers are still %v", seen.liveBrokers)
 		}
 		return err
 	}))
+	return seen
 }
 
 // killControllers kills count of the three KRaft controllers, including the active one. With ZooKeeper, it kills the
@@ -339,10 +355,7 @@ func (in *incident) heal() {
 		_ = loop.Wait()
 	}
 	if len(in.cut) > 0 {
-		before := in.throttles()
-		in.reconnect()
-		in.awaitListed(true)
-		in.lateThrottles = append(in.lateThrottles, without(in.throttles(), before)...)
+		in.healCut()
 	}
 	in.onBrokers(in.frozen, in.cluster.Resume)
 	in.onBrokers(in.killedControllers, in.cluster.Restart)

@@ -183,6 +183,18 @@ func (o *observer) activeController(ctx context.Context) (int32, error) {
 	return quorum.LeaderID, kerr.ErrorForCode(quorum.ErrorCode)
 }
 
+// forward sends a read to the controller through one broker. A broker forwards its requests in order, so an answer
+// means that it holds back no earlier one.
+func (o *observer) forward(ctx context.Context, broker int32) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	response, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, o.client.SeedBrokers()[broker-1])
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(response.ErrorCode)
+}
+
 // askBroker returns one broker's view of some topics, or of all. It has no moves.
 func (o *observer) askBroker(ctx context.Context, broker int32, topics ...string) (*observation, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -65,8 +65,7 @@ type trial struct {
 	steppedIn bool
 	// hasOldLists is true from leaveOldLists until the test removes them.
 	hasOldLists bool
-	// lateThrottles have appeared while a cut was healed. A broker that is cut off holds back the writes that it should
-	// forward, so they can undo a restore. docs/safety.md names that. Drift must report them.
+	// lateThrottles have appeared while a cut was healed. Drift must report them. See healCut.
 	lateThrottles []throttle
 	// thawed has the brokers that the last incident froze, if the cluster has ZooKeeper. See brokenBroker.
 	thawed []int32
