@@ -293,7 +293,10 @@ func (tr *trial) adviceOfDrift() string {
 		}
 		return ""
 	}
-	if advice := adviceIn(tr.run("drift").output.String()); advice != "" {
+	advice := adviceIn(tr.run("drift").output.String())
+	// A killed run can still hold the lock. Drift then advises an election only for the time after that run's work.
+	isForLater := advice == "elect" && report.has("applying")
+	if advice != "" && !isForLater {
 		return advice
 	}
 	return "apply" // Drift names no command for ordinary differences.
