@@ -18,7 +18,7 @@ import (
 // Balance pauses while a broker is unavailable.
 func (m *model) orderFollowers() []int16 {
 	lists := m.orderChangedLists()
-	m.promote(secondPlace, lists)
+	m.promoteFollowers(lists)
 	if measure, ok := m.failoverMeasure(); ok && len(m.unavailableBrokers()) == 0 {
 		m.reorder(measure, lists)
 	}

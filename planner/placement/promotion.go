@@ -12,7 +12,7 @@ import (
 // A place is a position in a replica list, and its holder is the broker at that position. In [3 1 2], broker 3 holds
 // the first place, and broker 1 the second.
 
-// These are the places in a replica list that a promotion changes: the preferred leader and its successor.
+// A Promoted broker gets a share of these places in the replica lists: the preferred leader and its successor.
 const (
 	firstPlace = iota
 	secondPlace
@@ -39,11 +39,22 @@ func (m *model) promoteLeaders() {
 	m.promote(firstPlace, lists)
 }
 
+// promoteFollowers moves the Promoted brokers forward among the followers in the final lists.
+func (m *model) promoteFollowers(lists []int16) {
+	lastPlace := firstPlace
+	for i := range m.partitions {
+		lastPlace = max(lastPlace, len(m.partitions[i].brokers)-1)
+	}
+	for place := secondPlace; place < lastPlace; place++ {
+		m.promote(place, lists)
+	}
+}
+
 func (m *model) promotesAny() bool {
 	return slices.ContainsFunc(m.Brokers, func(b Broker) bool { return b.Promoted })
 }
 
-// promote gives the Promoted brokers their share of firstPlace or secondPlace in the replica lists.
+// promote gives the Promoted brokers their share of one place in the replica lists.
 // The argument lists has the replica lists of all partitions, one after another. slotsIn returns one of them.
 func (m *model) promote(place int, lists []int16) {
 	if !m.promotesAny() {
@@ -54,6 +65,9 @@ func (m *model) promote(place int, lists []int16) {
 	// First, each broker gets the places that the leader rules of the topics give it.
 	for b := range int16(len(m.Brokers)) {
 		r.handOver(candidates[b], b, r.leaderRulesFavor)
+	}
+	if place > secondPlace {
+		return // The later places matter only after two failures, so they need not be even.
 	}
 	// Then a broker that is still well below its share gets more.
 	for b := range int16(len(m.Brokers)) {
@@ -94,7 +108,7 @@ func (p *partition) canPromote() bool {
 	return p.Reorderable && !slices.ContainsFunc(p.brokers, isUnready)
 }
 
-// promoter moves Promoted brokers forward to one place in the replica lists: firstPlace or secondPlace.
+// promoter moves Promoted brokers forward to one place in the replica lists.
 type promoter struct {
 	*model
 	place int
@@ -181,13 +195,13 @@ func (r *promoter) gain(p *partition, b int16) int64 {
 }
 
 // leaderRulesFavor reports whether the topic's own leader rules give the place to broker b. They do if the topic has
-// EvenLeaders and its leaders get more even, or if Topic.LeaderRank prefers broker b to the holder.
+// EvenLeaders and its leaders get more even, or if broker b has a better leaderRank than the holder.
 //
 // This matters mainly for Passive topics. Their rules cause no changes by themselves, so the earlier steps have not
 // given broker b these places.
 func (r *promoter) leaderRulesFavor(p *partition, b int16) bool {
 	evensTopic := r.place == firstPlace && p.topic.EvenLeaders && r.gain(p, b) > 0
-	isPreferredToHolder := p.topic.rank(b) < p.topic.rank(r.holder(p))
+	isPreferredToHolder := r.leaderRank(p.topic, b) < r.leaderRank(p.topic, r.holder(p))
 	return evensTopic || isPreferredToHolder
 }
 

@@ -20,16 +20,13 @@ var undeclaredTopics = map[string]topicRequest{
 const internalFactor = 3
 
 // mismatches returns each way in which the cluster differs from the request, or has a throttle. The excused
-// brokers were down during the run. They can still have a throttle, and the run did not have to use them. The
-// partitions in keptLeaders can prefer a leader in any rack.
-func mismatches(seen *observation, want request, excused []int32, keptLeaders ...partitionID) []string {
+// brokers were down during the run. They can still have a throttle, and the run did not have to use them.
+func mismatches(seen *observation, want request, excused []int32) []string {
 	found := leftoverThrottles(seen, excused)
 	partitions := map[string]int{}
 	for _, p := range seen.partitions {
 		partitions[p.topic]++
-		problem := partitionMismatch(p, want, excused)
-		keepsLeader := strings.HasPrefix(problem, wrongLeaderRack) && slices.Contains(keptLeaders, p.partitionID)
-		if problem != "" && !keepsLeader {
+		if problem := partitionMismatch(p, want, excused); problem != "" {
 			found = append(found, fmt.Sprintf("%s on %v %s", p.partitionID, p.replicas, problem))
 		}
 	}
@@ -97,21 +94,6 @@ func leaderMismatches(seen *observation, want request, hurt []int32, allElected 
 	return found
 }
 
-const wrongLeaderRack = "should prefer a leader in rack "
-
-// leadersThatAJobKeeps returns the partitions that have no replica to meet their topic's unchanged leader preference.
-// A drain can give them one. Its job keeps their leaders anyway, as docs/explanations/merges.md says.
-func leadersThatAJobKeeps(seen *observation, earlier, want request) (kept []partitionID) {
-	for _, p := range seen.partitions {
-		rack := want.topics[p.topic].leaderRack
-		canLead := func(id int32) bool { return rackOf(id) == rack && !want.brokers[id].demoted }
-		if rack != "" && rack == earlier.topics[p.topic].leaderRack && !slices.ContainsFunc(p.replicas, canLead) {
-			kept = append(kept, p.partitionID)
-		}
-	}
-	return kept
-}
-
 // rackMismatch says how a partition breaks its topic's rules for racks, or returns "".
 func rackMismatch(p partition, topic topicRequest, want request, excused []int32) string {
 	replicasByRack := map[string]int{}
@@ -136,7 +118,7 @@ func rackMismatch(p partition, topic topicRequest, want request, excused []int32
 		return "is in too few racks"
 	}
 	if canLeadInPreferredRack && rackOf(p.replicas[0]) != topic.leaderRack {
-		return wrongLeaderRack + topic.leaderRack
+		return "should prefer a leader in rack " + topic.leaderRack
 	}
 	return ""
 }

@@ -41,10 +41,6 @@ func (tr *trial) play(r round, random *rand.Rand) {
 	if r.has(oldList) {
 		tr.leaveOldLists()
 	}
-	var keptLeaders []partitionID
-	if tr.setup.byMerge && wasSettled {
-		keptLeaders = leadersThatAJobKeeps(tr.observe(), tr.request, r.request)
-	}
 	tr.loseBrokers(without(r.request.deadBrokers(), tr.request.deadBrokers()))
 	earlierRequest := tr.request
 	tr.declare(r.request)
@@ -65,10 +61,9 @@ func (tr *trial) play(r round, random *rand.Rand) {
 	isRetryInPause := in.paused && run != first
 	coversRequest := (wasSettled && !isRetryInPause) || !tr.setup.byMerge
 	tr.judgeSuccess(run, coversRequest, expectation{
-		since:       since,
-		victims:     in.victims(),
-		allElected:  wasSettled && run == first && !tr.steppedIn,
-		keptLeaders: keptLeaders,
+		since:      since,
+		victims:    in.victims(),
+		allElected: wasSettled && run == first && !tr.steppedIn,
 	})
 	if run.exitCode != 0 && wasSettled && injected == 0 && !tr.steppedIn && tr.stayedCalm() {
 		tr.fail("ballast exited with %d, although there was no fault", run.exitCode)
@@ -310,8 +305,6 @@ type expectation struct {
 	victims []int32
 	// allElected is true if each partition must have its preferred leader.
 	allElected bool
-	// keptLeaders is the result of leadersThatAJobKeeps.
-	keptLeaders []partitionID
 }
 
 func (tr *trial) excusedBrokers(e expectation) []int32 {
@@ -340,7 +333,7 @@ func (tr *trial) requireMatch(claim string, e expectation) {
 	}
 	tr.requireNone(claim, func(seen *observation) []string {
 		excused := tr.excusedBrokers(e)
-		found := mismatches(seen, tr.request, excused, e.keptLeaders...)
+		found := mismatches(seen, tr.request, excused)
 		return append(found, leaderMismatches(seen, tr.request, excused, e.allElected)...)
 	})
 }

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -11,6 +12,7 @@ import (
 
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/given"
 )
 
 func aLedBy(id state.BrokerID) string {
@@ -66,6 +68,52 @@ func TestListedBrokersShareTheLeadersOnlyWithBalance(t *testing.T) {
 			_, leaders := b.shares()
 			assert.Equal(t, want, leaders)
 			b.ballast(exitDone, "No drift", "drift")
+		})
+	}
+}
+
+// newBranchInRacks is like newBranch, with one broker for each word of racks, and with the given topics.
+func newBranchInRacks(t *testing.T, racks, hcl string, topics ...state.Topic) *branch {
+	t.Parallel()
+	names := strings.Fields(racks)
+	snap := sandbox.Empty(len(names), 1)
+	for i, rack := range names {
+		snap.Brokers[i].Rack = rack
+	}
+	for _, topic := range topics {
+		snap.Topics = append(snap.Topics, given.WithSize(topic, 1000))
+	}
+	b := startBranch(t, snap)
+	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"),
+		"max_batch_partitions = 1", `elections = { count = 1000, every = "1s" }`, 1))
+	b.commit(hcl)
+	b.job(exitDone, "", "-since", "HEAD")
+	return b
+}
+
+func demoted(id state.BrokerID) string { return fmt.Sprintf("broker \"%d\" { leaders = false }\n", id) }
+
+func TestAJobKeepsListsInTheOrderOfTheRules(t *testing.T) {
+	t.Parallel()
+	ranked := topicWith("a", "leaders { brokers = [1, 2, 3] }")
+	for name, c := range map[string]struct {
+		base, head   string
+		before, want []state.BrokerID
+	}{
+		"a drain's copy is preferred": {aLedBy(4), aLedBy(4) + drain1, given.On(2, 1, 3), given.On(4, 2, 3)},
+		"a leader was chosen by hand": {aLedBy(3), aLedBy(3) + drain1, given.On(2, 1, 3), given.On(2, 3, 4)},
+		"one of two demotions ends":   {topicA + demoted(1) + demoted(2), topicA + demoted(1), given.On(1, 2), given.On(2, 1)},
+		"the third place":             {ranked + demoted(3), ranked, given.On(1, 2, 4, 3), given.On(1, 2, 3, 4)},
+		"only demoted replicas": {
+			topicA + demoted(1), topicWith("a", "replication_factor = 2", "replicas { brokers = [1, 2] }") + demoted(1),
+			given.On(1), given.On(2, 1),
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranchInRacks(t, "r r r r", c.base, given.Topic("a", c.before))
+			b.merge(exitDone, "", c.head)
+			assert.Equal(t, c.want, b.box.Snapshot().Topic("a").Partitions[0].Replicas)
+			b.checkLeaderOfA(c.want[0])
 		})
 	}
 }
