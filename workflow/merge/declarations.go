@@ -269,22 +269,38 @@ func (d *declarations) addLockoutConsent() {
 	}
 }
 
-// changesShares reports whether an edit of the broker blocks asks for balancing. It does if it changes a weight or a
-// disk size, or if it ends a demotion or a drain. A broker that drains or is dead has no share, so its block can be
-// edited freely. See also onlyTidiesUp.
-func changesShares(before, after []config.Broker) bool {
+// brokerEdits says how the broker blocks of two configurations differ. A broker that drains or is dead has no share of
+// the load, so edits of its block do not count.
+type brokerEdits struct {
+	// resizes is true for another weight or disk size.
+	resizes                          bool
+	endsDrain, demotes, endsDemotion bool
+}
+
+func editsOfBrokers(before, after []config.Broker) (e brokerEdits) {
 	base, head := config.Desired{Brokers: before}, config.Desired{Brokers: after}
-	return slices.ContainsFunc(slices.Concat(before, after), func(b config.Broker) bool {
+	for _, b := range slices.Concat(before, after) {
 		old, now := base.DeclaredBroker(b.ID), head.DeclaredBroker(b.ID)
-		hasBlock := slices.ContainsFunc(after, func(other config.Broker) bool { return other.ID == b.ID })
-		if now.Drain || now.Dead || (old.Dead && !hasBlock) {
-			return false
+		if now.Drain || now.Dead || (old.Dead && !hasBrokerBlock(after, b.ID)) {
+			continue
 		}
 		isUsedAgain := func(dir config.LogDir) bool { return dir.Drain && !now.LogDirs.At(dir.Path).Empties() }
-		endsDrain := old.Drain || slices.ContainsFunc(old.LogDirs, isUsedAgain)
-		endsDemotion := old.NoLeaders && !now.NoLeaders
-		return endsDrain || endsDemotion || old.Weight != now.Weight || old.Disk != now.Disk
-	})
+		e.resizes = e.resizes || old.Weight != now.Weight || old.Disk != now.Disk
+		e.endsDrain = e.endsDrain || old.Drain || slices.ContainsFunc(old.LogDirs, isUsedAgain)
+		e.demotes = e.demotes || (!old.NoLeaders && now.NoLeaders)
+		e.endsDemotion = e.endsDemotion || (old.NoLeaders && !now.NoLeaders)
+	}
+	return e
+}
+
+func hasBrokerBlock(blocks []config.Broker, id state.BrokerID) bool {
+	return slices.ContainsFunc(blocks, func(b config.Broker) bool { return b.ID == id })
+}
+
+// changesShares reports whether an edit of the broker blocks asks for balancing. See also onlyTidiesUp.
+func changesShares(before, after []config.Broker) bool {
+	e := editsOfBrokers(before, after)
+	return e.resizes || e.endsDrain || e.endsDemotion
 }
 
 // onlyTidiesUp reports whether the balance is declared alike in two configurations, apart from the ended drains of
@@ -391,22 +407,27 @@ func valuesDiffer(key plans.Key, before, after value) bool {
 // topics that have no block, because the rules for undeclared topics apply to them. The live brokers decide whether
 // the end of a drain changes the balance.
 func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
-	names := lists.Map(live.Topics, func(t state.Topic) string { return t.Name })
-	for _, d := range []*declarations{base, head} {
-		names = append(names, lists.Map(d.Topics, func(t config.Topic) string { return t.Name })...)
-		names = append(names, lists.Map(d.Absent, func(t config.AbsentTopic) string { return t.Name })...)
-	}
 	changed := changedKeys(base.values, head.values, base, head)
 	if onlyTidiesUp(base, head, live) {
 		changed = slices.DeleteFunc(changed, func(key plans.Key) bool { return key == plans.BalanceKey })
 	}
-	for _, name := range lists.SortedUnique(names) {
+	for _, name := range topicNames(live, base, head) {
 		if !hasSameBlock(name, base, head) {
 			changed = append(changed, changedKeys(base.topicValues(name), head.topicValues(name), base, head)...)
 		}
 	}
 	slices.SortFunc(changed, plans.Key.Compare)
 	return slices.Compact(changed)
+}
+
+// topicNames returns the sorted names of the topics that exist, or have a block in one of the configurations.
+func topicNames(live *state.Snapshot, configurations ...*declarations) []string {
+	names := lists.Map(live.Topics, func(t state.Topic) string { return t.Name })
+	for _, d := range configurations {
+		names = append(names, lists.Map(d.Topics, func(t config.Topic) string { return t.Name })...)
+		names = append(names, lists.Map(d.Absent, func(t config.AbsentTopic) string { return t.Name })...)
+	}
+	return lists.SortedUnique(names)
 }
 
 // changedKeys returns the keys in before and after that count as changes. before has values of base, and after has the

@@ -32,8 +32,8 @@ type Result struct {
 	HasMoreChanges bool
 	// Includes has the commits of other requests whose changes cannot be told apart from its own.
 	Includes []string
-	// WaitedSince, ReplacedBy and GivenUp are as in journal.Merge.
-	WaitedSince, ReplacedBy, GivenUp string
+	// WaitedSince, ReplacedBy, GivenUp and LeftOut are as in journal.Merge.
+	WaitedSince, ReplacedBy, GivenUp, LeftOut string
 	// Done has the edits that this job has made for the request.
 	Done []plans.Edit
 	// Open has its open changes, apart from those that the run is working on. Running has the addresses of those.
@@ -58,7 +58,7 @@ func (r Result) IsFinal() bool { return len(r.Open)+len(r.Running) == 0 }
 func (r Result) IsUnfinished() bool { return !r.IsFinal() || r.GivenUp != "" }
 
 // IsEmpty reports whether the request asks nothing of the cluster.
-func (r Result) IsEmpty() bool { return len(r.Changed) == 0 && !r.IsUnfinished() }
+func (r Result) IsEmpty() bool { return len(r.Changed) == 0 && r.LeftOut == "" && !r.IsUnfinished() }
 
 // State identifies the verdict. It ignores why changes are open, so that hourly jobs do not repeat a result.
 func (r Result) State() string {
@@ -216,6 +216,7 @@ func (rs *Results) Of(commits ...string) (r Result) {
 func (rs *Results) add(r *Result, m journal.Merge) {
 	r.Changed, r.HasMoreChanges = append(r.Changed, m.Changed...), r.HasMoreChanges || m.MoreChanged > 0
 	r.WaitedSince, r.GivenUp = cmp.Or(r.WaitedSince, m.WaitedSince), cmp.Or(r.GivenUp, m.GivenUp)
+	r.LeftOut = cmp.Or(r.LeftOut, m.LeftOut)
 	r.Done = append(r.Done, rs.done[m.ResultFrom()]...)
 	r.IsNew = r.IsNew || rs.job.Decision.isNewCommit[m.Commit]
 	for _, open := range rs.open[m.ResultFrom()] {
@@ -241,12 +242,13 @@ func (rs *Results) noteOf(open journal.OpenChange) Note {
 	return note
 }
 
-// isAlone reports whether no other commits have work in the run, or make the job fail.
+// isAlone reports whether no other commits have work in the run, or work that the job leaves undone.
 func (rs *Results) isAlone(isSource map[string]bool) bool {
 	d := rs.job.Decision
 	isOthersWork := func(open journal.OpenChange) bool { return open.Started && !isSource[open.Merge] }
 	isOthersFailure := func(m journal.Merge) bool {
-		return d.isNewCommit[m.Commit] && !isSource[m.ResultFrom()] && (m.GivenUp != "" || len(rs.open[m.Commit]) > 0)
+		leavesWork := m.GivenUp != "" || m.LeftOut != "" || len(rs.open[m.Commit]) > 0
+		return d.isNewCommit[m.Commit] && !isSource[m.ResultFrom()] && leavesWork
 	}
 	return !slices.ContainsFunc(d.Cursor.Open, isOthersWork) && !slices.ContainsFunc(rs.merges, isOthersFailure)
 }

@@ -38,7 +38,7 @@ func (m *Merge) commitOf(key plans.Key) string {
 	case key == plans.BalanceKey:
 		return m.commitOfFiles(cmp.Or(m.Skipped.lastToEditBalance, m.Head.Commit))
 	case topicOf(key) != "":
-		return m.commitOfFiles(cmp.Or(m.Skipped.lastToEditUndeclared, m.Head.Commit))
+		return m.commitOfFiles(cmp.Or(m.Skipped.lastToAffect[key], m.Skipped.lastToEditUndeclared, m.Head.Commit))
 	}
 	return m.commitOfHeadFiles()
 }
@@ -62,8 +62,8 @@ func (m *Merge) commitOfHeadFiles() string {
 }
 
 // nextMerges returns the merges for the new cursor: those of the old cursor, and the new commits. The arguments are the
-// judged changes, the notes of the run, and the declarations that the run applies.
-func (m *Merge) nextMerges(changes []*change, notes Notes, head *declarations) []journal.Merge {
+// judged changes, the notes of the run, the rules that it leaves out, and the declarations that it applies.
+func (m *Merge) nextMerges(changes []*change, notes Notes, left leftOutRules, head *declarations) []journal.Merge {
 	merges := slices.Clone(m.Cursor.Merges)
 	changed, hidden, waitedSince := m.changedAddresses(changes), m.hiddenChanges(head), m.repairs(changes)
 	for i, c := range m.Commits {
@@ -74,6 +74,9 @@ func (m *Merge) nextMerges(changes []*change, notes Notes, head *declarations) [
 		record.Changed, record.MoreChanged = addresses[:n], len(addresses)-n
 		if c.EditsFiles {
 			record.GivenUp = cmp.Or(m.failureOf(record.ResultFrom(), notes), hidden[record.ResultFrom()])
+		}
+		if slices.ContainsFunc(left.keys, func(key plans.Key) bool { return m.commitOf(key) == c.ID }) {
+			record.LeftOut = left.String()
 		}
 		merges = append(merges, record)
 	}
@@ -251,6 +254,6 @@ func (d *Decision) Contributors() []journal.Merge {
 		hasWork[open.Merge] = hasWork[open.Merge] || open.Started
 	}
 	return lists.Filter(d.Cursor.Merges, func(m journal.Merge) bool {
-		return len(m.Changed) > 0 && (d.isNewCommit[m.Commit] || hasWork[m.ResultFrom()])
+		return (len(m.Changed) > 0 || m.LeftOut != "") && (d.isNewCommit[m.Commit] || hasWork[m.ResultFrom()])
 	})
 }

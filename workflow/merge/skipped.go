@@ -44,6 +44,8 @@ type Skipped struct {
 	// lastToEditBalance and lastToEditUndeclared are the latest commits that change the balance, and the rules for
 	// undeclared topics. Such changes can lack a step, because they depend on the live cluster.
 	lastToEditBalance, lastToEditUndeclared string
+	// lastToAffect has, for each of the dependentRules, the latest commit with an edit that it depends on.
+	lastToAffect map[plans.Key]string
 }
 
 // breakage is an entry of Skipped.causedErrors.
@@ -101,7 +103,7 @@ func ReadSkipped(
 // skippedAfter returns a Skipped without steps, to which advanceTo can add the commits after base.
 func skippedAfter(base *declarations) Skipped {
 	return Skipped{
-		steps: map[plans.Key][]step{}, last: base,
+		steps: map[plans.Key][]step{}, last: base, lastToAffect: map[plans.Key]string{},
 		causedErrors: map[plans.Address][]string{}, fixedBy: map[breakage]string{},
 	}
 }
@@ -114,6 +116,9 @@ func (s *Skipped) advanceTo(v *Version) {
 		c := newChange(journal.OpenChange{Key: key}, s.last, next)
 		st := step{before: c.before, after: c.target, commit: v.Commit, record: c.OpenChange, waitedSince: c.waitedSince}
 		s.steps[key] = append(s.steps[key], st)
+	}
+	for _, key := range dependentRules(s.last, next, noLiveTopics) {
+		s.lastToAffect[key] = v.Commit
 	}
 	if differs(plans.BalanceKey, s.last, next) {
 		s.lastToEditBalance = v.Commit

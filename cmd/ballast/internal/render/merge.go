@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/apply"
+	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/internal/lists"
@@ -46,13 +47,23 @@ func noteList(o layout.Options, heading string, notes merge.Notes) outline {
 	return outline{list}
 }
 
-// EarlierWork writes one line about the earlier work that a passing job has not finished, if there is any.
-func EarlierWork(w io.Writer, a workflow.Applied, o layout.Options) error {
+// RemainingWork writes the work that a job has left without failing for it: that of earlier merges, and the moves that
+// it has left out.
+func RemainingWork(w io.Writer, a workflow.Applied, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		if words := earlierWorkWords(a.LeftOpen, a.Result, o); words != "" {
 			t.Wrapped("", words)
 		}
+		for _, words := range leftOutWords(a) {
+			t.Paragraph(layout.Yellow, words)
+		}
 	})
+}
+
+// leftOutWords returns what a job says about the moves that it has left out.
+func leftOutWords(a workflow.Applied) []string {
+	texts := lists.Map(a.Merges, func(m journal.Merge) string { return phrase.OneLine(m.LeftOut) })
+	return slices.Compact(NonEmpty(texts...))
 }
 
 // earlierWorkWords describes the open changes of earlier merges, or else what a passing run has left, or returns "".

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -33,7 +34,7 @@ func Report(w io.Writer, a Outcome, o layout.Options) error {
 	if len(a.Merges) > 1 {
 		m.say("This job has worked on several commits:")
 		lines := lists.Map(a.Merges, func(c journal.Merge) string {
-			return fmt.Sprintf("%.12s: %s.", c.Commit, addressWords(c.Changed, c.MoreChanged > 0))
+			return fmt.Sprintf("%.12s: %s.", c.Commit, cmp.Or(addressWords(c.Changed, c.MoreChanged > 0), nothingToApply))
 		})
 		m.paragraphs(normal, "\n", listItems(lines, "commit", o)...)
 	}
@@ -70,6 +71,9 @@ func ResultComment(a Outcome, r merge.Result, o layout.Options) string {
 	for _, warning := range a.Result.FullDisks {
 		m.paragraphs(vital, "", "**Warning:** "+layout.Prose(warning))
 	}
+	if r.LeftOut != "" {
+		m.say("%s", r.LeftOut)
+	}
 	if len(r.Earlier) > 0 {
 		m.say("At the time of this comment: %s", earlierWorkWords(r.Earlier, a.Result, o))
 	} else if stopped := a.Result; r.IsFinal() && stopped.Reason != "" && !stopped.Finished && !a.IsHandedOver {
@@ -104,7 +108,7 @@ func addOwnState(m *markdown, run apply.Result, r merge.Result, o layout.Options
 		m.outline(vital, o, outline{{remedies: remedies}})
 	case len(missing) > 0 && !r.IsHandedOver:
 		m.say("`ballast drift` shows what to do.")
-	case r.IsUnfinished():
+	case r.IsUnfinished(), r.LeftOut != "":
 	case r.ReplacedBy != "":
 		m.say("This pull request changes %s. Before that was finished, commit %.12s has changed some or all of it again. "+
 			"For those settings, see its result. The cluster has the others.", changed, r.ReplacedBy)
@@ -151,6 +155,8 @@ func mergeTitle(r merge.Result) string {
 		return "not applied in full" + conflicts
 	case r.ReplacedBy != "":
 		return "reverted or replaced by a later merge"
+	case r.LeftOut != "":
+		return "applied, but can leave drift"
 	}
 	return "applied"
 }
