@@ -30,7 +30,8 @@ func (c *clusterModel) ownerOf(t *topicModel, p *state.Partition) plans.Owner {
 
 // demotionList returns the replica list that a demotion submits for a partition (plans.Assignment.Interim).
 // The argument after is the partition's list at the end of the plan.
-// The result is nil unless a broker with leaders = false leads the partition, or is its preferred leader.
+// The result is nil unless a broker with leaders = false leads the partition, or is its preferred leader, or
+// reordersBesideDrain applies.
 //
 // It is also nil if the list cannot be reordered now:
 //   - the topic has observers,
@@ -38,7 +39,7 @@ func (c *clusterModel) ownerOf(t *topicModel, p *state.Partition) plans.Owner {
 //   - another tool is moving the partition, or
 //   - no replica that is allowed to lead is in sync.
 func demotionList(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) []state.BrokerID {
-	if !c.broker(p.Leader).demoted && !prefersDemoted(c.topology, p.Target()) {
+	if !c.broker(p.Leader).demoted && !prefersDemoted(c.topology, p.Target()) && !reordersBesideDrain(c, p, after) {
 		return nil
 	}
 	isMovedByOthers := p.InFlight() && !c.ownsMove(t, p)
@@ -46,6 +47,15 @@ func demotionList(c *clusterModel, t *topicModel, p *state.Partition, after []st
 		return nil
 	}
 	return interimOrder(c.topology, p, after)
+}
+
+// reordersBesideDrain reports whether the plan only reorders a list that names the broker of an unfinished drain. Kafka
+// refuses that list under the drain's cordon, and only the step of a demotion lifts the cordon. A broker without one
+// counts too, because a run first restores the cordon that a killed run has lifted.
+func reordersBesideDrain(c *clusterModel, p *state.Partition, after []state.BrokerID) bool {
+	drains := func(id state.BrokerID) bool { return c.declared.DeclaredBroker(id).Drain }
+	onlyReorders := !p.InFlight() && !slices.Equal(p.Replicas, after) && state.SameSet(p.Replicas, after)
+	return onlyReorders && slices.Contains(p.ISR, after[0]) && slices.ContainsFunc(after, drains)
 }
 
 // interimOrder reorders p.Target(), so that a replica that can be elected now comes first. It returns nil if there

@@ -34,7 +34,11 @@ func (ws *workspace) catchUp(ctx context.Context, isUrgent func() bool) {
 // isUrgent reports whether a plan demotes a broker, repairs a partition that refuses writes, or revokes access that
 // -target names.
 func isUrgent(p *plans.Plan) bool {
-	return p.Estimate.Unwritable > 0 || slices.ContainsFunc(p.Steps, func(s plans.Step) bool {
-		return s.Kind == plans.Demote || (s.Kind == plans.Revoke && len(p.Targets) > 0)
-	})
+	for e := range p.Edits() {
+		if e.Assignment != nil && e.Assignment.HasUrgentInterim() {
+			return true
+		}
+	}
+	revokes := slices.ContainsFunc(p.Steps, func(s plans.Step) bool { return s.Kind == plans.Revoke })
+	return p.Estimate.Unwritable > 0 || (revokes && len(p.Targets) > 0)
 }

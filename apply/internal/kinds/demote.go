@@ -144,12 +144,14 @@ func (k *Demote) hasSentReassignment(tp state.TopicPartition) bool {
 }
 
 // isHandover reports whether a task changes the leader only to shorten the run. New replicas copy from the leader, so
-// a leader on a less busy broker speeds them up. All other tasks are urgent demotions.
+// a leader on a less busy broker speeds them up.
 func (k *Demote) isHandover(t *step.Task) bool { return k.job.Assignment(t.Partition()).Handover }
 
 // IsUrgent implements step.Urgent. A demotion must not wait for a broker whose metadata is behind, because that is
 // often the very broker to demote.
-func (k *Demote) IsUrgent(t *step.Task) bool { return !k.isHandover(t) }
+func (k *Demote) IsUrgent(t *step.Task) bool {
+	return !k.isHandover(t) && k.job.Assignment(t.Partition()).HasUrgentInterim()
+}
 
 // handoverGate returns the blocker of a handover, or nil. A handover is not urgent, so it waits for a healthy cluster.
 //
@@ -185,10 +187,10 @@ func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	return admitted, nil
 }
 
-// urgentFirst returns the tasks with the urgent demotions before the handovers, so that handovers get only what is
+// urgentFirst returns the tasks with the urgent demotions before the others, so that those get only what is
 // left of the limit on leader changes.
 func (k *Demote) urgentFirst(tasks []*step.Task) []*step.Task {
-	return slices.Concat(lists.Filter(tasks, k.IsUrgent), lists.Filter(tasks, k.isHandover))
+	return slices.Concat(lists.Filter(tasks, k.IsUrgent), slices.DeleteFunc(slices.Clone(tasks), k.IsUrgent))
 }
 
 // needsReorder reports whether an election alone would not complete a task.

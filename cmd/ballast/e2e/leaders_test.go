@@ -117,3 +117,14 @@ func TestAJobKeepsListsInTheOrderOfTheRules(t *testing.T) {
 		})
 	}
 }
+
+func TestALeaderPreferenceWorksUnderTheCordonOfACancelledDrain(t *testing.T) {
+	b := newBranchInDrain(t)
+	b.reviewLive(exitDone, aLedBy(2)+topicWith("b", "leaders { brokers = [2] }")+drain1, "wait for the copies")
+	b.ballast(exitDone, "", "cancel", "-auto-approve")
+	b.job(exitDone, "")
+	now := b.box.Snapshot()
+	assert.Equal(t, given.On(2, 1), now.Topic("b").Partitions[0].Replicas)
+	assert.Equal(t, state.BrokerID(2), now.Topic("b").Partitions[0].Leader)
+	assert.True(t, now.Broker(1).Cordoned)
+}
