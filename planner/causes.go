@@ -223,12 +223,15 @@ func forcedReasons(c *clusterModel, t *topicModel, p *state.Partition, removed [
 func reasonToReplace(c *clusterModel, t *topicModel, p *state.Partition, before, after []state.BrokerID) plans.Reason {
 	bounds := boundsOf(c.topology, t, &t.rules.Partitions[p.ID], len(after))
 	broken, breaksSpread := brokenBound(c.topology, bounds, before, len(after))
+	bestRank := func(list []state.BrokerID) int16 {
+		return slices.Min(lists.Map(list, func(id state.BrokerID) int16 { return leaderRank(c.broker(id), &t.want.Leaders) }))
+	}
 	switch {
 	case breaksSpread && broken.isSite():
 		return plans.ReasonSite
 	case breaksSpread:
 		return plans.ReasonRack
-	case t.want != nil && t.want.Leaders.Required:
+	case t.want != nil && t.want.Leaders.Required && bestRank(after) < bestRank(before):
 		return plans.ReasonLeader
 	}
 	return plans.ReasonBalance

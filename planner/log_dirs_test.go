@@ -341,3 +341,12 @@ func TestARepairThatFitsInNoOrderIsLeftOut(t *testing.T) {
 	diagnostic(t, p, "repair_incomplete")
 	unchanged(t, p, "t")
 }
+
+func TestAMergedDrainOfALogDirMovesADeclaredTopicThatIsExcluded(t *testing.T) {
+	s := withLogDirs(given.Cluster(1, 0, storedOn("t", 1, 100)), 1, 500, 900)
+	d := declareBroker(desired(declaredTopic("t", 1, 1)), config.Broker{
+		ID: 1, LogDirs: config.LogDirs{{Path: "/a", Drain: true}},
+	})
+	d.Unmanaged.Exclude = []string{"t"}
+	assert.Len(t, merged(d, s, plans.BrokerKey(1, plans.FieldDrain, "/a")).LogDirMoves, 1)
+}

@@ -351,7 +351,7 @@ func (d *declarations) movableTopics() string {
 	if d.Unmanaged.Keeps() {
 		return ""
 	}
-	return fmt.Sprint(d.Unmanaged.Replicas, d.Unmanaged.Exclude)
+	return fmt.Sprint(d.Unmanaged.Replicas, lists.SortedUnique(d.Unmanaged.Exclude))
 }
 
 // asJSON returns the value of a rule.

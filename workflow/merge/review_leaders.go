@@ -79,12 +79,14 @@ func (r *reviewer) unknownRackAdvice(rack string, racks []string) string {
 	return "The cluster's racks are " + phrase.List("%q", racks) + "." + phrase.DidYouMean(rack, racks) + " " + ifNew
 }
 
-// warnOfWaitingLeaders names the topics whose leader preference the job would leave pending.
+// warnOfWaitingLeaders names the topics whose leader preference or pin the job would leave pending.
 func (r *reviewer) warnOfWaitingLeaders() {
 	var topics []string
 	var firstReason string
 	for _, u := range r.plan.Unmet {
-		if topic, isTopic := u.Address.Topic(); isTopic && u.Field == plans.FieldLeaders && u.State == plans.Temporary {
+		topic, isTopic := u.Address.Topic()
+		isOfPin := u.Field == plans.FieldReplicas && r.head.Topic(topic) != nil && len(r.head.Topic(topic).Replicas.Pin) > 0
+		if isTopic && (u.Field == plans.FieldLeaders || isOfPin) && u.State == plans.Temporary {
 			topics, firstReason = append(topics, topic), cmp.Or(firstReason, u.Reason)
 		}
 	}

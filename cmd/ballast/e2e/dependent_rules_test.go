@@ -145,3 +145,9 @@ func TestAJobSaysWhichMovesItLeavesOut(t *testing.T) {
 		b.ballast(exitChanges, "not spread evenly", "drift")
 	})
 }
+
+func TestReorderingTheExcludedTopicsStartsNoRebalance(t *testing.T) {
+	const balanced = topicA + topicB + "balance { by = [\"replicas\"] }\n"
+	b := newBranch(t, balanced+`unmanaged { exclude = ["x", "y"] }`)
+	b.merge(exitDone, "Nothing to do", balanced+`unmanaged { exclude = ["y", "x"] }`)
+}

@@ -128,3 +128,22 @@ func TestALeaderPreferenceWorksUnderTheCordonOfACancelledDrain(t *testing.T) {
 	assert.Equal(t, state.BrokerID(2), now.Topic("b").Partitions[0].Leader)
 	assert.True(t, now.Broker(1).Cordoned)
 }
+
+const pinsA = `replicas { pin = { "0" = [1, 2] } }`
+
+func TestANewPinElectsItsLeader(t *testing.T) {
+	b := newBranchInRacks(t, "r r", topicA, given.LedBy(given.Topic("a", given.On(1, 2)), 2))
+	b.merge(exitDone, "", topicWith("a", pinsA))
+	b.checkLeaderOfA(1)
+}
+
+func TestAReviewSaysThatADemotedPinMustWait(t *testing.T) {
+	b := newBranchInRacks(t, "r r", topicA+demoted(1), given.Topic("a", given.On(2, 1)))
+	b.reviewLive(exitDone, topicWith("a", pinsA)+demoted(1), "may have to wait", "broker 1, is demoted")
+}
+
+func TestDriftDoesNotBlameARequiredLeaderForAnUnevenTopic(t *testing.T) {
+	hcl := topicWith("a", `replicas { balance = "topic" }`, "leaders {", "brokers = [1]", "required = true", "}")
+	b := newBranchInRacks(t, "r r r", hcl, given.Topic("a", given.On(1, 2), given.On(1, 2)))
+	assert.Contains(t, unwrapped(b.ballast(exitChanges, "", "drift")), "not spread evenly")
+}
