@@ -61,6 +61,16 @@ func (p *Policy) Evaluate(budgets PolicyBudgets, in PolicyInput) []diag.Diagnost
 	return p.evaluate(budgets, in)
 }
 
+// CodeMixedPolicy is the code of the error for a policy that is about some topics, but tests the whole plan. Its
+// verdict would depend on which topics a plan happens to cover.
+const CodeMixedPolicy = "mixed_policy"
+
+const mixedPolicyAdvice = "A condition on plan.* cannot be combined with `topics`, topic.* or change.*, " +
+	"even in the message. To judge each topic, test only topic.* and change.*. " +
+	"To limit a part of the plan, use only plan.*, and select from its edits. This example counts all kinds of edits:\n" +
+	"`length([for e in plan.edits : e if startswith(e.address, \"topic.PREFIX\")]) <= LIMIT`\n" +
+	"`ballast help policy` shows how to count only deletions or grants."
+
 // readPolicies reads the policy blocks.
 func (l *loader) readPolicies() []Policy {
 	var out []Policy
@@ -84,6 +94,12 @@ func (l *loader) readPolicies() []Policy {
 		}
 		p.Condition = l.text(condition.Range())
 		p.OfPlan = !usesVariable(condition, "topic", "change") && !usesVariable(message, "topic", "change")
+		isMixed := usesVariable(condition, "plan") && (!p.OfPlan || !slices.Contains(p.Topics, "*"))
+		if isOldCommit := l.options.LaterVersion != nil; isMixed && !isOldCommit {
+			summary := "Policy " + phrase.Quote(p.Name) + " cannot be enforced"
+			l.add(diag.ErrorAt(CodeMixedPolicy, summary, mixedPolicyAdvice, condition.Range()))
+			continue
+		}
 		p.usesEdits = usesEdits(condition) || usesEdits(message)
 		p.reads = l.readsOf(condition)
 		p.evaluate = func(budgets PolicyBudgets, in PolicyInput) []diag.Diagnostic {

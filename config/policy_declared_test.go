@@ -10,9 +10,13 @@ import (
 )
 
 func policyWith(condition string) string {
+	message := "${change.action} is refused"
+	if strings.Contains(condition, "plan.") {
+		message = "refused"
+	}
 	return `policy "p" {
  condition = ` + condition + `
- error_message = "${change.action} is refused"
+ error_message = "` + message + `"
 }
 `
 }

@@ -34,10 +34,6 @@ func (p *Policy) ReadsTheSame(a, b PolicyInput) bool {
 		// A policy such as "condition = false" forbids every change of its topics. That failure must stay an error.
 		return false
 	}
-	if p.usesEdits {
-		// The method variables leaves plan.edits empty, so the comparison below would miss a difference there.
-		return false
-	}
 	first, second := &hcl.EvalContext{Variables: a.variables()}, &hcl.EvalContext{Variables: b.variables()}
 	return lists.All(p.reads, func(r policyRead) bool { return r.valueIn(first).RawEquals(r.valueIn(second)) })
 }

@@ -19,7 +19,7 @@ policy "copies" {
 }
 policy "small moves" {
   topics        = ["orders-*"]
-  condition     = change.bytes < 1000 && plan.bytes_to_copy < 5000
+  condition     = change.bytes < 1000
   error_message = "too much at once"
   severity      = "warning"
 }
@@ -181,7 +181,6 @@ func TestWhichValuesAConditionReads(t *testing.T) {
 		`false`:                                                false,
 		`change.action == "none"`:                              false,
 		`[for k in ["a"] : lookup(topic.config, k, "")] == []`: false,
-		`length(plan.edits) == topic.partitions`:               false,
 	} {
 		t.Run(condition, func(t *testing.T) {
 			p := loadValid(t, `

@@ -55,7 +55,7 @@ policy "three copies" {
   error_message = "${topic.name} has ${topic.replication_factor}"
 }
 policy "small" {
-  condition     = change.bytes <= 100 && plan.topics_delete == 0
+  condition     = change.bytes <= 100
   error_message = "${change.bytes} bytes, ${topic.replicas_per_rack["a"]} in a"
   severity      = "warning"
   topics        = ["r*"]
@@ -249,7 +249,6 @@ policy "of all" {
   error_message = "never"
 }
 policy "of the plan" {
-  topics        = ["none"]
   condition     = plan.topics_delete < 5
   error_message = "many"
 }
@@ -340,7 +339,7 @@ broker "1" { drain = true }
 topic "moved" {}
 topic "untouched" {}
 policy "no copies" {
-  condition     = plan.replicas_added == 0
+  condition     = change.replicas_added == 0
   error_message = topic.name
 }`)
 	s := given.Cluster(2, 0, topic("moved", given.On(1)), topic("untouched", given.On(2)))

@@ -34,7 +34,6 @@ func TestAnAdoptionExcusesOnlyLiveValues(t *testing.T) {
 	large := houseRule("topic.partitions >= 3")
 	keyed := houseRule("topic.keyed")
 	invalid := houseRule(`topic.config["missing"] == "1"`)
-	noGrants := houseRule("topic.partitions >= 3 && plan.acls_granted == 0")
 	for name, c := range map[string]struct{ base, head string }{
 		"a new policy":           {"", large + topicA},
 		"a stricter policy":      {houseRule("topic.partitions >= 2"), large + topicA},
@@ -42,7 +41,6 @@ func TestAnAdoptionExcusesOnlyLiveValues(t *testing.T) {
 		"a new topic":            {large, large + topicC},
 		"a declared value":       {keyed, keyed + topicWith("a", "keyed = false")},
 		"an error of evaluation": {invalid, invalid + topicA},
-		"a grant":                {noGrants, noGrants + topicA + appReadsA},
 	} {
 		t.Run(name, func(t *testing.T) { newBranch(t, c.base).reviewLive(exitError, c.head, "!already violates") })
 	}
