@@ -30,6 +30,15 @@ type Commit struct {
 	EditsFiles bool
 }
 
+// setCommits sets the field Merge of the new changes.
+func (m *Merge) setCommits(changes []*change) {
+	for _, c := range changes {
+		if c.isFromThisRun {
+			c.Merge = m.commitOf(c.Key)
+		}
+	}
+}
+
 // commitOf returns the new commit that has changed a key last.
 func (m *Merge) commitOf(key plans.Key) string {
 	switch {

@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestAMixedPolicyStopsAllButUrgentWork(t *testing.T) {
@@ -16,4 +18,27 @@ func TestAMixedPolicyStopsAllButUrgentWork(t *testing.T) {
 
 	b.reviewLive(exitDone, topicA+topicC+demoted(1)+policyOf("plan.acls_granted == 0"), "!errors")
 	b.job(exitDone, "1 topic created", "-since", "HEAD~1")
+}
+
+func TestJobsDoNotSplitTheDeletionsOfOneMerge(t *testing.T) {
+	limit := policyOf("plan.topics_delete <= 1")
+	b := newBranchWith(t, limit)
+	b.merge(exitPartWay, "Jobs do not split", limit+aIsAbsent+bIsAbsent)
+	b.job(exitPartWay, "Remove some")
+	b.merge(exitDone, "Broker 1 is empty", limit+aIsAbsent+bIsAbsent+topicC+drain1)
+	b.ballast(exitChanges, "Policy", "drift")
+	assert.Len(t, b.box.Snapshot().Topics, 3)
+
+	b.reviewLive(exitDone, limit+aIsAbsent+topicC+drain1, "deletes data")
+	b.job(exitDone, "1 topic deleted")
+}
+
+func TestTwoMergesWithinALimitCanShareAJob(t *testing.T) {
+	limit := policyOf("plan.topics_delete <= 1")
+	b := newBranch(t, limit)
+	b.commit(limit + aIsAbsent)
+	b.commit(limit + aIsAbsent + bIsAbsent)
+	b.ballast(exitDone, "", "drift")
+	b.job(exitPartWay, "1 topic deleted")
+	b.job(exitDone, "1 topic deleted")
 }
