@@ -42,3 +42,12 @@ func TestTwoMergesWithinALimitCanShareAJob(t *testing.T) {
 	b.job(exitPartWay, "1 topic deleted")
 	b.job(exitDone, "1 topic deleted")
 }
+
+func TestARefusedChangeDoesNotPartAFactorFromItsMinISR(t *testing.T) {
+	rule := policyOf(`topic.name != "a" || (topic.replication_factor >= 3 && topic.min_insync_replicas >= 2)`)
+	b := newBranch(t, rule+topicA+topicB)
+	lacksConsent := topicWith("b", shortRetention)
+	b.merge(exitPartWay, "", rule+topicA+lacksConsent)
+	b.merge(exitDone, "", rule+topicWith("a", "replication_factor = 3", "min_insync_replicas = 2")+lacksConsent)
+	b.checkShape(3, 2)
+}
