@@ -3,6 +3,7 @@ package config
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -44,6 +45,14 @@ func (p *Policy) ReadsLiveValue() bool {
 	return slices.ContainsFunc(p.reads, func(r policyRead) bool {
 		name := hclfile.ReferencedName(r.path)
 		return r.path.RootName() == "topic" && name != "keyed" && name != "team"
+	})
+}
+
+// ReadsConfig reports whether the condition can read the value that a topic's config has after the plan.
+func (p *Policy) ReadsConfig(key string) bool {
+	return slices.ContainsFunc(p.reads, func(r policyRead) bool {
+		path := strings.Join(namesIn(r.path), ".")
+		return path == "topic.config" || path == "topic.config."+key
 	})
 }
 

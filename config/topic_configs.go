@@ -153,7 +153,7 @@ func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, 
 		return text, true
 	}
 	if info.Type == state.TypeList {
-		return text, false // Canonical would sort the list.
+		return strings.Join(topicconfig.ListItems(text), ","), false // Canonical would sort the list.
 	}
 	// For instance, " 5" becomes "5", so that callers can parse numbers. An unknown key has no type, so its text stays.
 	text, _ = topicconfig.Canonical(info.Type, text)

@@ -56,7 +56,7 @@ func checkWords(info state.TopicConfig, value string) error {
 	}
 	items := []string{value}
 	if info.Type == state.TypeList {
-		items = listItems(value)
+		items = ListItems(value)
 	}
 	for i, item := range items {
 		isRepeated := slices.Contains(items[:i], item)
@@ -155,7 +155,7 @@ func Canonical(t state.ConfigType, value string) (string, error) {
 	case state.TypeString:
 		return text, nil
 	case state.TypeList:
-		items := listItems(value)
+		items := ListItems(value)
 		slices.Sort(items)
 		return strings.Join(items, ","), nil
 	}
@@ -181,8 +181,8 @@ var javaDouble = regexp.MustCompile(`^[+-]?(NaN|Infinity|([0-9]+\.?[0-9]*|\.[0-9
 // javaTrim removes spaces and control characters from both ends, as Java's String.trim does.
 func javaTrim(s string) string { return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' }) }
 
-// listItems splits a list as Kafka does: at commas with the space around them.
-func listItems(value string) []string {
+// ListItems splits a list as Kafka does: at commas with the space around them.
+func ListItems(value string) []string {
 	value = javaTrim(value)
 	if value == "" {
 		return nil

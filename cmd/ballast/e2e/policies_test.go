@@ -1,9 +1,12 @@
 package e2e
 
 import (
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"ballast/test/slow"
 )
 
 func TestAMixedPolicyStopsAllButUrgentWork(t *testing.T) {
@@ -50,4 +53,55 @@ func TestARefusedChangeDoesNotPartAFactorFromItsMinISR(t *testing.T) {
 	b.merge(exitPartWay, "", rule+topicA+lacksConsent)
 	b.merge(exitDone, "", rule+topicWith("a", "replication_factor = 3", "min_insync_replicas = 2")+lacksConsent)
 	b.checkShape(3, 2)
+}
+
+// keepsDays is a condition that cannot be evaluated for an unknown retention.
+func keepsDays(days string) string {
+	return `tonumber(topic.config["retention.ms"]) >= 86400000 * ` + days
+}
+
+func TestAPolicyGivesOneVerdictOnEveryRoute(t *testing.T) {
+	slow.Test(t, "runs many jobs")
+	t.Parallel()
+	const violation = `Policy "p"`
+	week := defaultsOf(1, "7d")
+	shorter := topicA + defaultsWith(`"log.retention.ms" = "1d"`, withConsent)
+	for name, c := range map[string]struct{ condition, head, says string }{
+		"a topic's value": {"topic.replication_factor <= 2", aWithFactor(3) + week, violation},
+		"a change":        {"change.partitions_added == 0", topicWith("a", "partitions = 2") + week, violation},
+		"a drain":         {"plan.replicas_added == 0", topicA + drain1 + week, violation},
+		"a total":         {"plan.topics_delete <= 1", aIsAbsent + bIsAbsent + week, violation},
+		"a grant":         {`alltrue([for e in plan.edits : e.field != "acl"])`, topicA + appReadsA + week, violation},
+		"spaces in a list": {
+			`topic.config["cleanup.policy"] != "compact"`,
+			topicWith("a", `config = { "cleanup.policy" = " compact " }`, withConsent) + week, violation,
+		},
+		"a default":              {keepsDays("7"), shorter, violation},
+		"an old violation":       {keepsDays("30"), shorter, violation},
+		"a reset default":        {keepsDays("7"), topicA + defaultsWith("", withConsent), "its new value is unknown"},
+		"an inherited loss":      {`!contains(change.risks, "retention_lowered")`, shorter, violation},
+		"that loss in the total": {`!contains(plan.risks, "retention_lowered")`, shorter, violation},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newAppliedBranch(t, topicA+week)
+			b.merge(exitDone, "", topicA+week+policyOf(c.condition))
+			b.takeSnapshot()
+			before, saved := b.box.Snapshot(), filepath.Join(t.TempDir(), "plan")
+			b.write("main.hcl", c.head)
+			b.ballast(exitDone, "", "plan", "-out", saved)
+
+			b.reviewLive(exitError, c.head+policyOf(c.condition), c.says)
+			assert.Contains(t, unwrapped(b.review(exitError, "")), c.says)
+			assert.Contains(t, unwrapped(b.ballast(exitError, "", "plan")), c.says)
+			assert.Contains(t, unwrapped(b.ballast(exitError, "", "apply", saved, "-config")), c.says)
+			assert.Contains(t, unwrapped(b.job(exitPartWay, "")), c.says)
+			assert.Equal(t, before.Topic("a"), b.box.Snapshot().Topic("a"))
+			assert.Empty(t, b.liveACLs())
+		})
+	}
+}
+
+func TestAnOldViolationBlocksNoTargetedDefault(t *testing.T) {
+	b := newBranch(t, topicA+policyOf(keepsDays("30"))+defaultRetention("1d"))
+	b.apply(exitDone, "", defaultKey.Target())
 }
