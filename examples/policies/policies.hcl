@@ -6,20 +6,26 @@ policy "three copies" {
 }
 
 policy "one broker can be down" {
-  condition     = topic.min_insync_replicas < topic.replication_factor || topic.replication_factor == 1
+  condition     = topic.min_insync_replicas < topic.replication_factor || (topic.replication_factor == 1 && startswith(topic.name, "tmp-"))
   error_message = "${topic.name} would refuse writes with acks=all while a broker is down."
 }
 
+# A policy sees only the totals per rack. The default rack_spread also spreads each partition.
 policy "a copy in each rack" {
   topics        = "orders-*"
-  condition     = length(topic.replicas_per_rack) == 3
-  error_message = "${topic.name} needs a copy in each rack, but is only in ${join(", ", keys(topic.replicas_per_rack))}."
+  condition     = length([for n in values(topic.replicas_per_rack) : n if n >= topic.partitions]) >= 3
+  error_message = "${topic.name} needs a copy of each partition in all three racks."
 }
 
 policy "temporary topics are small" {
-  topics        = "tmp-*"
-  condition     = topic.partitions <= 3 && tonumber(lookup(topic.config, "retention.ms", "-1")) <= 24 * 3600 * 1000
-  error_message = "${topic.name} is temporary: use at most 3 partitions and a retention of 1 day."
+  topics = "tmp-*"
+  condition = alltrue([
+    topic.partitions <= 3,
+    lookup(topic.config, "cleanup.policy", "delete") == "delete", # That is Kafka's default.
+    lookup(topic.config, "retention.ms", "-1") != "-1",           # -1 keeps records forever.
+    tonumber(lookup(topic.config, "retention.ms", "-1")) <= 24 * 3600 * 1000,
+  ])
+  error_message = "${topic.name} is temporary: use at most 3 partitions, a retention of 1 day and no compaction."
 }
 
 policy "orders grow at night" {

@@ -32,7 +32,8 @@ policy "partitions" {
 policy "anonymous" {
   condition = length([
     for e in plan.edits : e
-    if e.address == "principal.User:ANONYMOUS" && e.after == "present" && !startswith(e.item, "DENY")
+    if e.after == "present" && !startswith(e.item, "DENY") &&
+    contains(["principal.User:ANONYMOUS", "principal.User:*"], e.address)
   ]) == 0
   error_message = "Clients must log in. Grant the access to the application's own principal."
 }
