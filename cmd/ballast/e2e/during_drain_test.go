@@ -84,7 +84,7 @@ func TestAReviewSaysThatNewPartitionsWaitForMoves(t *testing.T) {
 func TestAnEndedPauseIsNotBlamed(t *testing.T) {
 	b := newBranchInDrain(t)
 	b.ballast(exitDone, "", "pause")
-	b.job(exitDone, "paused")
+	assert.NotContains(t, b.job(exitDone, "because copies are paused"), "Nothing to do")
 	b.ballast(exitDone, "", "unpause")
 	assert.NotContains(t, b.ballast(exitDone, "the next job continues it", "drift"), "pause")
 	assert.NotContains(t, b.ballast(exitDone, "2 moves left", "status"), "pause")
