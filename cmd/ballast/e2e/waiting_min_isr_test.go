@@ -125,3 +125,14 @@ func TestAJobSaysOnlyTwiceWhyAChangeWaits(t *testing.T) {
 	out = b.merge(exitPartWay, "Incomplete", aWithFactor(3, "min_insync_replicas = 2")+defaultsOf(1, "7d"))
 	assert.Equal(t, 2, strings.Count(unwrapped(out), `until topic "a" has 3 replicas`), out)
 }
+
+func TestAJobIsNotBlamedForAWaitingDefault(t *testing.T) {
+	slow.Test(t, "runs many jobs")
+	b := newAppliedBranch(t, aWithFactor(2)+topicB+defaultsOf(1, "7d"))
+	b.mergeAndCancel(aWithFactor(3) + topicB + defaultsOf(1, "7d"))
+	b.merge(exitPartWay, "", aWithFactor(3)+topicB+defaultsOf(2, "7d"))
+	require.NoError(t, b.box.StopBroker(2))
+	out := unwrapped(b.merge(exitDone, "", aWithFactor(3)+topicWith("b", retentionOf("30d"))+defaultsOf(2, "7d")))
+	assert.Contains(t, out, "With the waiting default min ISR: 1 partition is below min.insync.replicas")
+	assert.NotContains(t, out, "without this plan")
+}
