@@ -60,7 +60,8 @@ func TestAFailbackNeedsNoSince(t *testing.T) {
 	b.commit(`principal "User:app" {}`)
 
 	b.declareLabels(map[string]string{"lab": id}, "lab")
-	b.reviewLive(exitDone, `principal "User:app" {}`, "Its job applies all changes after commit", "!-since")
+	b.reviewLive(exitDone, `principal "User:app" {}`, "Its job applies all changes after commit", "!-since",
+		"!have errors", "!stops later merges")
 	b.job(exitDone, "1 ACL revoked")
 }
 
