@@ -7,6 +7,10 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"ballast/state"
+	"ballast/test/slow"
+	"ballast/workflow"
 )
 
 func TestAUsedConsentGetsAReminder(t *testing.T) {
@@ -38,4 +42,115 @@ func TestASharedConsentGetsNoReminderWhileOneTopicNeedsIt(t *testing.T) {
 	assert.NotContains(t, b.apply(exitDone, "1 config changed", "topic.a"), "remove allow_data_loss")
 	assert.NotContains(t, b.ballast(exitDone, "", "plan"), "no longer needs")
 	b.apply(exitDone, "remove allow_data_loss", "topic.b:retention.ms")
+}
+
+// confirm runs a plain apply, and answers its question with yes. A refusal must come before the question.
+func (b *branch) confirm(targets ...string) error {
+	b.Helper()
+	wasAsked := false
+	request := workflow.ApplyRequest{Confirm: func(string) error {
+		wasAsked = true
+		return nil
+	}}
+	_, err := workflow.Apply(b.Context(), workflow.Options{Dir: b.dir, Targets: targets}, request)
+	require.Equal(b, err == nil, wasAsked, err)
+	return err
+}
+
+func (b *branch) savePlan() (file string) {
+	file = filepath.Join(b.TempDir(), "plan")
+	b.ballast(exitDone, "", "plan", "-out", file)
+	return file
+}
+
+func (b *branch) recreateA() {
+	b.write("main.hcl", newTopic("a", 2))
+	b.apply(exitDone, "1 topic created")
+	b.git("checkout", "--", ".")
+}
+
+func (b *branch) restoreA() { b.setByHand("a", state.RetentionMs, thirtyDays) }
+
+func TestAUsedConsentDeletesNothingAgain(t *testing.T) {
+	t.Parallel()
+	for target, c := range map[string]struct {
+		hcl     string
+		restore func(*branch)
+	}{
+		"topic.a:retention.ms": {aKeepsAnHour, (*branch).restoreA},
+		"topic.a":              {aIsAbsent, (*branch).recreateA},
+		defaultKey.Target(): {
+			defaultsWith(`"log.retention.ms" = "1d"`, withConsent), func(b *branch) { b.setValueByHand(defaultKey, thirtyDays) },
+		},
+	} {
+		t.Run(target, func(t *testing.T) {
+			b := newBranch(t, topicA)
+			b.commit(c.hcl)
+			saved := b.savePlan()
+			b.ballast(exitDone, "Done", "apply", saved, "-config")
+			b.merge(exitDone, "", c.hcl+topicB)
+			b.ballast(exitDone, "Already as planned", "apply", saved, "-config")
+
+			c.restore(b)
+			require.ErrorContains(t, b.confirm(), "To keep the records")
+			b.ballast(exitError, "-target "+target, "apply", b.savePlan(), "-config")
+			b.git("reset", "--hard", "HEAD~1")
+			require.ErrorContains(t, b.confirm(), "git pull")
+			require.NoError(t, b.confirm(target))
+		})
+	}
+}
+
+func TestOnlyANewLossNeedsNoTarget(t *testing.T) {
+	slow.Test(t, "runs many jobs")
+	t.Parallel()
+	const isUsed = "already applied"
+	shorter := topicWith("a", retentionOf("30m"), consentTo("30m"))
+	editing := func(hcl string) func(*branch) {
+		return func(b *branch) {
+			b.restoreA()
+			b.write("main.hcl", hcl)
+		}
+	}
+	for name, c := range map[string]struct {
+		prepare func(*branch)
+		refusal string
+	}{
+		"an uncommitted value": {prepare: editing(shorter)},
+		"a committed value":    {prepare: func(b *branch) { b.commit(shorter) }},
+		"a blocked change": {prepare: func(b *branch) {
+			b.merge(exitPartWay, "", shorter+policyOf("!change.deletes_records"))
+			b.write("main.hcl", shorter)
+		}},
+		"no repository": {prepare: func(b *branch) {
+			b.restoreA()
+			require.NoError(b, os.RemoveAll(filepath.Join(b.root, ".git")))
+		}},
+		"a consent for another config": {
+			editing(topicWith("a", `config = { "retention.ms" = "1h", "retention.bytes" = "1GB" }`, withConsent)), isUsed,
+		},
+		"a broken commit": {func(b *branch) {
+			b.commit("topic {{")
+			editing(aKeepsAnHour)(b)
+		}, isUsed},
+		"a conflict": {func(b *branch) {
+			b.restoreA()
+			b.merge(exitPartWay, "Conflict", shorter)
+		}, "is a conflict"},
+		"a second deletion before any job": {func(b *branch) {
+			b.commit(aIsAbsent)
+			require.NoError(b, b.confirm())
+			b.recreateA()
+		}, "remove its absent_topic block"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranchWith(t, aKeepsAnHour)
+			c.prepare(b)
+			if c.refusal == "" {
+				require.NoError(t, b.confirm())
+			} else {
+				require.ErrorContains(t, b.confirm(), c.refusal)
+			}
+		})
+	}
 }

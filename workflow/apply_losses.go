@@ -1,0 +1,203 @@
+package workflow
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"ballast/apply"
+	"ballast/apply/journal"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+	"ballast/workflow/internal/git"
+	"ballast/workflow/merge"
+)
+
+// This file keeps a used consent from deleting records again. For example, a merge lowers a retention with
+// allow_data_loss, and somebody later raises the retention by hand. The old allow_data_loss must not let a plain apply
+// lower it again. Likewise, an old absent_topic block must not delete a topic that somebody has created again.
+
+// checkLosses refuses a plan with an unrequested loss of records. A loss is requested if -target names the setting or
+// the deleted topic, or if a merged change of it is still pending. If a person has read the plan, any loss that is new
+// in the files is requested, too.
+//
+// The check is only for clusters on which CI jobs apply merges with `apply -changed`. Such a job records the last
+// applied commit in the journal, as a cursor. So the check is skipped if the journal is known to have no cursor.
+func (r *applyRun) checkLosses(ctx context.Context, live *state.Snapshot) error {
+	losses := untargetedLosses(r.Plan)
+	if r.rehearsal != nil || len(losses) == 0 {
+		return nil
+	}
+	hasCursors := len(r.ws.Journal.LastRead().Cursors()) > 0
+	isJournalLocal := r.ws.Options.LocalJournal != ""
+	isJournalUnread := live.IsUnread(state.PartJournal)
+	mayHaveCursors := hasCursors || isJournalLocal || isJournalUnread // A local or unread journal can hide the cursors.
+	if !mayHaveCursors {
+		return nil
+	}
+	if r.request.PlanFile != "" { // Its run has not read the defaults yet, and an earlier run can have applied a part.
+		live = new(*live)
+		live.Unread = slices.Clip(live.Unread)
+		if err := r.ws.Client.AddValues(ctx, live, state.ValueKinds); err != nil {
+			return ReadError(ctx, err)
+		}
+		losses = slices.DeleteFunc(losses, func(e plans.Edit) bool {
+			_, after := e.Own()
+			return e.Same(e.Read(live).Value, after)
+		})
+	}
+	cursor := r.ws.cursorIn(ctx, r.ws.Journal.LastRead())
+	open, assessErr := r.ws.assessOpenChanges(ctx, cursor, observation{snapshot: live})
+	if err := r.checkRepeatedLosses(ctx, losses, cursor, open); err != nil {
+		return err
+	}
+	unrequested := withoutPendingMerges(losses, open)
+	if isUnattended := r.request.AutoApprove && r.request.PlanFile == ""; !isUnattended || len(unrequested) == 0 {
+		return nil
+	}
+	refusal := &apply.Refusal{
+		Code:    "unattended_loss",
+		Summary: unrequestedLoss,
+		Items:   lists.Map(unrequested, plans.Edit.Target),
+		Next: adviceToKeepRecords +
+			"\nTo delete them, name each setting or topic with -target, or leave out -auto-approve.",
+	}
+	switch {
+	case isJournalUnread:
+		refusal.Summary = "This plan deletes records, and the journal with the merges cannot be read"
+	case isJournalLocal && !hasCursors:
+		refusal.Summary = "This plan deletes records, and -local-journal hides the merges"
+	case assessErr != nil:
+		refusal.Summary = uncheckedLoss
+		refusal.Next = "The cause: " + assessErr.Error() + "\n" + refusal.Next
+	}
+	return refusal
+}
+
+const (
+	unrequestedLoss     = "This plan deletes records, but no merged commit asks for that"
+	uncheckedLoss       = "This plan deletes records, and ballast cannot check whether a merged commit asks for that"
+	adviceToKeepRecords = "Somebody may have changed or created these by hand. " +
+		"To keep the records, declare what the cluster has."
+)
+
+// untargetedLosses returns the edits that can delete records, unless -target names their setting or deleted topic.
+func untargetedLosses(p *plans.Plan) (losses []plans.Edit) {
+	for e := range p.Edits() {
+		canLoseData := e.LosesData() || (e.Change != nil && deletesWithRecords(e.Change))
+		if canLoseData && !slices.Contains(p.Targets, e.Target()) {
+			losses = append(losses, e)
+		}
+	}
+	return losses
+}
+
+// deletesWithRecords reports whether a change deletes its topic even if that has records.
+func deletesWithRecords(c *plans.Change) bool {
+	mustBeEmpty := c.MaxBytes != nil && *c.MaxBytes == 0 && !c.AllowUnknownSize
+	return c.Action == plans.Delete && !mustBeEmpty
+}
+
+// withoutPendingMerges returns the losses for which no job would apply a merged change.
+func withoutPendingMerges(losses []plans.Edit, open []merge.Open) []plans.Edit {
+	isDue := map[plans.Key]bool{}
+	for _, change := range open {
+		mayLackConsent := change.IsBlocked && change.Field == plans.FieldConfig // A job is stricter than this plan.
+		isDue[change.Key] = change.IsPending() && !mayLackConsent
+	}
+	return lists.Filter(losses, func(e plans.Edit) bool { return !isDue[e.Key] })
+}
+
+// checkRepeatedLosses refuses the losses that an applied commit has already declared and allowed, unless they are still
+// pending. It refuses none without a cursor or a repository. The argument assessed is the result of assessOpenChanges.
+func (r *applyRun) checkRepeatedLosses(
+	ctx context.Context, losses []plans.Edit, cursor journal.Cursor, assessed []merge.Open,
+) error {
+	checkout, err := git.Open(ctx, r.ws.Options.Dir)
+	if hasHistory := err == nil && cursor.Commit != "" && len(r.ws.Loaded.Desired.Files) > 0; !hasHistory {
+		return nil
+	}
+	defer checkout.Close()
+	ancestryErr := checkout.CheckAncestor(ctx, cursor.Commit)
+	open := map[plans.Key]journal.OpenChange{}
+	for _, change := range cursor.Open { // The journal has to do if the changes could not be assessed.
+		if len(change.Sent) == 0 && (ancestryErr == nil || checkout.CheckAncestor(ctx, change.Merge) == nil) {
+			open[change.Key] = change
+		}
+	}
+	for _, change := range assessed {
+		open[change.Key] = change.OpenChange
+	}
+	files := merge.NewVersion("", "", r.ws.Loaded, nil)
+	isOld := merge.ConsentedLosses(losses, r.appliedVersions(ctx, checkout, cursor, files), files)
+	begin := r.ws.Journal.LastRead().Begin
+	isSamePlan := begin != nil && begin.Outline != nil && begin.Outline.Digest == r.Plan.Digest
+	repeated := lists.Filter(losses, func(e plans.Edit) bool {
+		change, isOpen := open[e.Key]
+		// A person has applied this commit's deletion before any job. Only a run that ended early can have left the topic.
+		isDeletedAgain := isOpen && e.Field == plans.FieldExists && slices.Contains(cursor.Deleted, e.Address) && !isSamePlan
+		return (isOld[e.Key] || isDeletedAgain) && (!isOpen || !change.IsPending())
+	})
+	if len(repeated) == 0 {
+		return nil
+	}
+	refusal := r.refuseRepeated(repeated, open)
+	switch {
+	case errors.Is(ancestryErr, merge.ErrUnusableCommit):
+		refusal.Next = "This checkout lacks the last applied commit, so run `git pull` first.\n" + refusal.Next
+	case ancestryErr != nil:
+		refusal.Summary, refusal.Items = uncheckedLoss, lists.Map(repeated, plans.Edit.Target)
+		refusal.Next = "The cause: " + ancestryErr.Error() + "\n" + refusal.Next
+	}
+	return refusal
+}
+
+// appliedVersions returns the configuration of the last applied commits. If the checkout cannot show those, all of its
+// commits count as applied. The argument files is the working tree.
+func (r *applyRun) appliedVersions(
+	ctx context.Context, checkout *git.Checkout, cursor journal.Cursor, files *merge.Version,
+) merge.Versions {
+	h, err := checkout.ReadHead(ctx, r.ws.Options.Dir, r.ws.Options.Config)
+	if err != nil || h.Latest.Desired == nil {
+		h = &git.History{Checkout: checkout, Latest: files}
+	}
+	applied, _ := merge.ReadBase(nil, cursor.Applied(), readerOf(ctx, h))
+	if len(applied) == 0 || applied[0].Commit != cursor.Commit {
+		applied = slices.Insert(applied, 0, h.Latest)
+	}
+	return applied
+}
+
+// refuseRepeated returns the refusal of checkRepeatedLosses.
+func (r *applyRun) refuseRepeated(repeated []plans.Edit, open map[plans.Key]journal.OpenChange) *apply.Refusal {
+	refusal := &apply.Refusal{Code: "repeated_loss", Summary: unrequestedLoss + " now", Next: adviceToKeepRecords}
+	var targets []string
+	isConcerned := map[plans.Address]bool{}
+	for _, e := range repeated {
+		difference, why := e.DescribeDifference(e.Own()), "Its consent is from a commit that is already applied"
+		if e.Field == plans.FieldExists {
+			difference = "the topic exists"
+			refusal.Next = adviceToKeepRecords + " For a topic, remove its absent_topic block."
+		}
+		if open[e.Key].Cause == journal.CauseConflict {
+			why = "Its merged change is a conflict"
+		}
+		refusal.Items = append(refusal.Items, e.Target()+": "+difference+". "+why+".")
+		targets, isConcerned[e.Address] = append(targets, e.Target()), true
+	}
+	for e := range r.Plan.Edits() { // A run deletes records only if it targets all of a block's retention settings.
+		name := e.Item
+		if e.Value != nil {
+			name = e.Values.Kind().Key(name).Topic
+		}
+		if isConcerned[e.Address] && state.IsRetentionKey(name) {
+			targets = append(targets, e.Target())
+		}
+	}
+	command := phrase.ApplyCommand.With(phrase.TargetFlags(lists.SortedUnique(targets))...)
+	refusal.Remedies = []diag.Remedy{{Purpose: "To delete the records", Command: command}}
+	return refusal
+}
