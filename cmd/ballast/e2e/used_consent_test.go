@@ -154,3 +154,13 @@ func TestOnlyANewLossNeedsNoTarget(t *testing.T) {
 		})
 	}
 }
+
+func TestALeftoverConsentCoversNoDefaultThatWasSetByHand(t *testing.T) {
+	b := newBranchWith(t, topicWith("a", retentionOf("7d"), consentTo("1h")))
+	b.reviewLive(exitDone, topicWith("a", consentTo("1h")), "!deletes data")
+	b.setValueByHand(defaultKey, anHour)
+	review := unwrapped(b.ballast(exitError, "", "plan", "-base", "HEAD~1"))
+	assert.Contains(t, review, "declares its log.retention.ms in broker_defaults")
+	assert.Contains(t, unwrapped(b.job(exitPartWay, "Conflict")), "declare its log.retention.ms in broker_defaults")
+	b.checkConfig("a", state.RetentionMs, "604800000")
+}
