@@ -164,3 +164,22 @@ func TestALeftoverConsentCoversNoDefaultThatWasSetByHand(t *testing.T) {
 	assert.Contains(t, unwrapped(b.job(exitPartWay, "Conflict")), "declare its log.retention.ms in broker_defaults")
 	b.checkConfig("a", state.RetentionMs, "604800000")
 }
+
+func TestJobsRememberEveryDeletionOutsideOfCI(t *testing.T) {
+	slow.Test(t, "deletes many topics")
+	b := newBranchWithTopic(t)
+	many := func(block string) string {
+		return block + ` "many" {
+			for_each = [for i in range(230) : "t${1000 + i}"]
+			name     = each.key
+		}
+		`
+	}
+	for _, byHand := range []string{many("topic"), many("absent_topic"), topicWith("t1229")} {
+		b.write("main.hcl", byHand)
+		b.apply(exitDone, "")
+	}
+	b.merge(exitDone, "", topicC)
+	b.merge(exitPartWay, "created again", topicC+many("absent_topic"))
+	assert.NotNil(t, b.box.Snapshot().Topic("t1229"))
+}
