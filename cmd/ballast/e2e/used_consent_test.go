@@ -183,3 +183,13 @@ func TestJobsRememberEveryDeletionOutsideOfCI(t *testing.T) {
 	b.merge(exitPartWay, "created again", topicC+many("absent_topic"))
 	assert.NotNil(t, b.box.Snapshot().Topic("t1229"))
 }
+
+func TestALockoutConsentGetsAReminderOnceItsACLsAreApplied(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.commit(topicA + "principal \"User:app\" {\nreads = [\"a\"]\nallow_cluster_lockout = true\n}\n")
+	assert.NotContains(t, b.ballast(exitDone, "", "drift"), "no longer needs")
+	assert.Contains(t, unwrapped(b.job(exitDone, "")), `remove allow_cluster_lockout for "User:app"`)
+	b.declareLabels(map[string]string{"lab": b.box.Snapshot().ClusterID, "prod": "other"}, "lab", "prod")
+	assert.Contains(t, unwrapped(b.ballast(exitDone, "", "drift", "-cluster", "lab")),
+		`no longer needs allow_cluster_lockout for "User:app", but another cluster may`)
+}
