@@ -1,8 +1,6 @@
 package config
 
 import (
-	"slices"
-
 	"github.com/hashicorp/hcl/v2"
 
 	"ballast/config/diag"
@@ -51,12 +49,12 @@ func checkIgnoredCode(b *block, code string, at hcl.Range) {
 	switch {
 	case code == "copies_before_cut":
 		b.warnOfObsolete("ignore_warning "+phrase.Quote(code), at)
-	case !slices.Contains(diag.WarningCodes(), code):
+	case !diag.IsKnownWarning(code):
 		b.fail("unknown_warning", "Unknown warning "+phrase.Quote(code),
 			"docs/reference/warnings.md lists the codes."+phrase.DidYouMean(code, diag.WarningCodes()), at)
 	case diag.Lookup(code).Off == diag.Never:
 		b.fail("invalid_block", "Warning "+phrase.Quote(code)+" cannot be turned off",
-			"ballast always warns about lost records, failures, failed reads and incomplete plans. Remove the block.", at)
+			"It is too important to be ignored. Remove the block.", at)
 	case b.isSet("topics") && diag.Lookup(code).Off != diag.ByTopic:
 		b.fail("invalid_block", "Warning "+phrase.Quote(code)+" is not about one topic",
 			"To turn it off everywhere, remove topics.", at)

@@ -35,6 +35,9 @@ func loadHead(ctx context.Context, ws *workspace, base string) (h *git.History, 
 	if _, err := os.Stat(cmp.Or(ws.Options.Dir, ".")); errors.Is(err, os.ErrNotExist) {
 		return nil, options, diag.Fail("Cannot read the configuration", "%q does not exist.", ws.Options.Dir)
 	}
+	if err := refuseFile(ws.Options.Dir); err != nil {
+		return nil, options, err
+	}
 	checkout, err := git.Open(ctx, ws.Options.Dir)
 	if err != nil {
 		return nil, options, err

@@ -209,7 +209,8 @@ func (ws *workspace) adviseOnJournal(ctx context.Context, err error) error {
 			"Raise request_percentage and the byte rates for its principal or its client id, with kafka-configs", err)
 	}
 	if len(down) == 0 {
-		advice := "Check its brokers, and those of __consumer_offsets."
+		advice := "Try again in a minute, because Kafka takes a while to replace a failed leader. " +
+			"If that fails, check its brokers, and those of __consumer_offsets."
 		if errors.Is(err, connection.ErrClosedAtOnce) {
 			advice = "Check that broker's log, and allow this machine at least 12 connections per broker."
 		}

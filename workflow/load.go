@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 
@@ -39,15 +40,24 @@ func (ws *workspace) load() {
 }
 
 // loadDir is like config.Load, but fills in o.Submodules from git when it loads all blocks. It refuses a
-// team's folder.
+// file, and a team's folder.
 func loadDir(dir string, o config.Options) *config.Loaded {
-	if err := refuseTeamFolder(dir); err != nil {
+	if err := cmp.Or(refuseFile(dir), refuseTeamFolder(dir)); err != nil {
 		return &config.Loaded{Diagnostics: []diag.Diagnostic{diag.FromError(err, "")}}
 	}
 	if o.Blocks == nil {
 		o.Submodules = git.Submodules(context.Background(), dir)
 	}
 	return config.Load(dir, o)
+}
+
+// refuseFile returns an error if the path of a configuration names a file.
+func refuseFile(path string) error {
+	if info, err := os.Stat(path); err == nil && !info.IsDir() {
+		return diag.FailAt(diag.Source{}, "unreadable", strconv.Quote(path)+" is a file",
+			"ballast reads all *.hcl files of a directory. Pass the directory instead: %s", phrase.ShellWord(filepath.Dir(path)))
+	}
+	return nil
 }
 
 // needOnly limits loading to the cluster and journal blocks, and to blocks of the given kinds. Errors in other

@@ -3,6 +3,8 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -62,4 +64,21 @@ func TestBootstrapAddressesMeanTheSameEverywhere(t *testing.T) {
 	}
 	b.write("cluster.hcl", "cluster \"lab\" {\ntls {}\n}")
 	b.ballast(exitError, "TLS", "plan", "-bootstrap", "PLAINTEXT://"+b.box.Bootstrap()[0])
+}
+
+func TestAFileInPlaceOfItsDirectoryGetsAdvice(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.dir = filepath.Join(b.dir, "main.hcl")
+	for _, command := range []string{"validate", "plan", "plan -base HEAD", "apply -auto-approve", "apply -changed", "drift"} {
+		assert.Contains(t, unwrapped(b.ballast(exitError, "", strings.Fields(command)...)), "Pass the directory", command)
+	}
+}
+
+func TestNoDocumentedWarningIsCalledUnknown(t *testing.T) {
+	b := newRepository(t)
+	page := read("../../../docs/reference/warnings.md")
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)`").FindAllStringSubmatch(page, -1) {
+		b.write(row[1]+".hcl", fmt.Sprintf("ignore_warning %q {}", row[1]))
+	}
+	assert.NotContains(t, b.ballast(exitError, "cannot be turned off", "validate", "-json"), "Unknown warning")
 }

@@ -303,7 +303,7 @@ func planArgument(c *cli.Context) (dir, file string, err error) {
 			"Pass a directory that contains *.hcl files, or save a plan first: ballast plan -out PLAN_FILE")
 	case err != nil:
 		return "", "", fail("Cannot read "+strconv.Quote(path), "%v", err)
-	case !info.IsDir():
+	case !info.IsDir() && !strings.HasSuffix(path, ".hcl"):
 		return configDir, path, nil
 	case c.NArg() == 0:
 		return configDir, "", nil
