@@ -22,7 +22,18 @@ func TestChangesThatMustWaitOnRealKafka(t *testing.T) {
 		Brokers: 3, Racks: 3, KafkaDefaults: true,
 		Config: map[string]string{"log.retention.check.interval.ms": "500", "log.initial.task.delay.ms": "0"},
 	})
-	b := newRepository(t)
+	b := s.newBranch()
+	s.aCancelLeavesASpareReplica(b)
+	s.aLongerDefaultLosesNoRecord(b)
+	s.aResetMeetsAShorterDefault(b)
+	s.aWaitingDefaultNamesItsVictim(b)
+	s.aUsedConsentLosesNoRecord(b)
+	s.leadersLeaveAStoppedRack(b)
+}
+
+// newBranch returns a repository whose jobs apply merges to the story's cluster.
+func (s *story) newBranch() *branch {
+	b := newRepository(s.T)
 	b.write("cluster.hcl", fmt.Sprintf(`
 		cluster "real" { bootstrap = [%q] }
 		journal { backend = "kafka" }
@@ -30,11 +41,7 @@ func TestChangesThatMustWaitOnRealKafka(t *testing.T) {
 	`, strings.Join(s.kafka.Bootstrap(), ",")))
 	b.commit("")
 	b.job(exitDone, "", "-since", "HEAD")
-	s.aCancelLeavesASpareReplica(b)
-	s.aLongerDefaultLosesNoRecord(b)
-	s.aResetMeetsAShorterDefault(b)
-	s.aWaitingDefaultNamesItsVictim(b)
-	s.leadersLeaveAStoppedRack(b)
+	return b
 }
 
 func (s *story) aCancelLeavesASpareReplica(b *branch) {
@@ -51,19 +58,24 @@ func (s *story) aCancelLeavesASpareReplica(b *branch) {
 
 const ledgerRecords = 1000
 
-func (s *story) aLongerDefaultLosesNoRecord(b *branch) {
-	ledger := func(factor int, config string) string {
-		return topicWith("ledger", "partitions = 1", fmt.Sprint("replication_factor = ", factor), config)
-	}
-	b.merge(exitDone, "", ledger(2, retentionOf("30d"))+defaultsOf(1, "7d"))
+// writeOldRecords writes ledgerRecords records that are ten days old.
+func (s *story) writeOldRecords(topic string) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.kafka.Bootstrap()...))
 	require.NoError(s, err)
 	defer client.Close()
 	var old []*kgo.Record
 	for i := range ledgerRecords {
-		old = append(old, &kgo.Record{Topic: "ledger", Key: fmt.Append(nil, i), Timestamp: time.Now().AddDate(0, 0, -10)})
+		old = append(old, &kgo.Record{Topic: topic, Key: fmt.Append(nil, i), Timestamp: time.Now().AddDate(0, 0, -10)})
 	}
 	require.NoError(s, client.ProduceSync(s.Context(), old...).FirstErr())
+}
+
+func (s *story) aLongerDefaultLosesNoRecord(b *branch) {
+	ledger := func(factor int, config string) string {
+		return topicWith("ledger", "partitions = 1", fmt.Sprint("replication_factor = ", factor), config)
+	}
+	b.merge(exitDone, "", ledger(2, retentionOf("30d"))+defaultsOf(1, "7d"))
+	s.writeOldRecords("ledger")
 
 	b.commit(ledger(2, retentionOf("30d")) + defaultsOf(1, "30d"))
 	b.merge(exitPartWay, "counts on a default", ledger(3, "")+defaultsOf(1, "30d"))
@@ -99,6 +111,26 @@ func (s *story) aWaitingDefaultNamesItsVictim(b *branch) {
 		"cannot rise yet", `Topic "victim" has min.insync.replicas as high as the replication factor`)
 	b.ballast(exitDone, "", "unpause")
 	b.merge(exitDone, "", events(3)+victim+defaultsOf(1, "1d"))
+}
+
+func (s *story) aUsedConsentLosesNoRecord(b *branch) {
+	const target = "topic.audit:retention.ms"
+	audit := func(retention string) string {
+		return topicWith("audit", "partitions = 1", "replication_factor = 3", retentionOf(retention), consentTo("1h"))
+	}
+	b.merge(exitDone, "", audit("30d"))
+	b.merge(exitDone, "", audit("1h"))
+	b.write("main.hcl", audit("30d"))
+	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", target)
+	b.git("checkout", "--", ".")
+	s.writeOldRecords("audit")
+
+	require.ErrorContains(s, b.confirm(), "To keep the records")
+	b.ballast(exitError, "-target "+target, "apply", b.savePlan(), "-config")
+	readsBack(s.T, s.kafka.Bootstrap(), "audit", ledgerRecords)
+
+	require.NoError(s, b.confirm(target))
+	wait.Until(s, "the records are deleted", func() bool { return s.bytesOnDisk("audit", 1) == 0 })
 }
 
 func (s *story) leadersLeaveAStoppedRack(b *branch) {

@@ -8,8 +8,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ballast/internal/lists"
 	"ballast/state"
 	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 // TestADrainHoldsUpNothingOnRealKafka drains broker 2 twice. All copies go to broker 3.
@@ -88,4 +90,32 @@ func (s *diskStory) aFailedLogDirHoldsOnlyItsOwnCopy() {
 	s.awaitInSync()
 	s.show("apply", "-auto-approve")
 	s.checkNothingLeft()
+}
+
+// TestARackIsDrainedAndReturnsOnRealKafka drains broker 5, which is the only one in its rack.
+func TestARackIsDrainedAndReturnsOnRealKafka(t *testing.T) {
+	realkafka.Require(t)
+	s := newStoryOn(t, realkafka.Options{Brokers: 5, Racks: 3, KafkaDefaults: true})
+	b := s.newBranch()
+	payments := topicWith("payments", "partitions = 6", "replication_factor = 3", "min_insync_replicas = 2",
+		`leaders { racks = ["r3", "r2"] }`)
+	merge := func(brokers string, leaders ...state.BrokerID) {
+		b.reviewLive(exitDone, payments+brokers, "!can copy more", "!drift can fail")
+		s.Log(b.job(exitDone, ""))
+		b.ballast(exitDone, "", "drift")
+		isPreferred := func(p state.Partition) bool { return slices.Contains(leaders, p.Leader) }
+		s.awaitMetadata("the preferred rack leads", func(now *state.Snapshot) bool {
+			return lists.All(now.Topic("payments").Partitions, isPreferred)
+		})
+	}
+	merge("", 5)
+	stopProducer := produce(t, s.kafka.Bootstrap(), "payments")
+	wait.Until(s, "the producer writes", func() bool { return s.bytesOnDisk("payments", 5) > 0 })
+	merge(`broker "5" { drain = true }`, 3, 4)
+	merge(`broker "5" { drain = false }`, 5)
+
+	written, slowest, err := stopProducer()
+	require.NoError(t, err)
+	readsBack(t, s.kafka.Bootstrap(), "payments", written)
+	t.Logf("%d records are written and read back, the slowest write in %v", written, slowest)
 }
