@@ -27,7 +27,7 @@ func TestJobsDoNotSplitTheDeletionsOfOneMerge(t *testing.T) {
 	limit := policyOf("plan.topics_delete <= 1")
 	b := newBranchWith(t, limit)
 	b.merge(exitPartWay, "Jobs do not split", limit+aIsAbsent+bIsAbsent)
-	b.job(exitPartWay, "Remove some")
+	b.job(exitPartWay, "absent_topic")
 	b.merge(exitDone, "Broker 1 is empty", limit+aIsAbsent+bIsAbsent+topicC+drain1)
 	b.ballast(exitChanges, "Policy", "drift")
 	assert.Len(t, b.box.Snapshot().Topics, 3)
