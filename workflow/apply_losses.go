@@ -174,14 +174,18 @@ func (r *applyRun) appliedVersions(
 // refuseRepeated returns the refusal of checkRepeatedLosses.
 func (r *applyRun) refuseRepeated(repeated []plans.Edit, open map[plans.Key]journal.OpenChange) *apply.Refusal {
 	refusal := &apply.Refusal{Code: "repeated_loss", Summary: unrequestedLoss + " now", Next: adviceToKeepRecords}
+	keep := diag.Remedy{Purpose: "To declare the live values", Command: phrase.Ballast("import", "-update")}
 	var targets []string
 	isConcerned := map[plans.Address]bool{}
 	for _, e := range repeated {
-		difference, why := e.DescribeDifference(e.Own()), "Its consent is from a commit that is already applied"
+		difference, consent := e.DescribeDifference(e.Own()), "allow_data_loss"
 		if e.Field == plans.FieldExists {
-			difference = "the topic exists"
+			difference, consent = "the topic exists", "absent_topic block"
 			refusal.Next = adviceToKeepRecords + " For a topic, remove its absent_topic block."
+		} else {
+			refusal.Remedies = []diag.Remedy{keep}
 		}
+		why := "Its " + consent + " is from a commit that is already applied"
 		if open[e.Key].Cause == journal.CauseConflict {
 			why = "Its merged change is a conflict"
 		}
@@ -198,6 +202,6 @@ func (r *applyRun) refuseRepeated(repeated []plans.Edit, open map[plans.Key]jour
 		}
 	}
 	command := phrase.ApplyCommand.With(phrase.TargetFlags(lists.SortedUnique(targets))...)
-	refusal.Remedies = []diag.Remedy{{Purpose: "To delete the records", Command: command}}
+	refusal.Remedies = append(refusal.Remedies, diag.Remedy{Purpose: "To delete the records", Command: command})
 	return refusal
 }

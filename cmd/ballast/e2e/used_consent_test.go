@@ -101,6 +101,16 @@ func TestAUsedConsentDeletesNothingAgain(t *testing.T) {
 	}
 }
 
+func TestAnImportKeepsWhatAUsedConsentWouldDelete(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.merge(exitDone, "", aKeepsAnHour+defaultsWith(`"log.retention.ms" = "1d"`, withConsent))
+	b.restoreA()
+	b.setValueByHand(defaultKey, thirtyDays)
+	b.apply(exitError, "ballast import -update")
+	b.ballast(exitDone, "", "import", "-update")
+	b.ballast(exitDone, "", "plan", "-detailed-exitcode")
+}
+
 func TestOnlyANewLossNeedsNoTarget(t *testing.T) {
 	slow.Test(t, "runs many jobs")
 	t.Parallel()
