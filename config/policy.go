@@ -26,6 +26,8 @@ type Policy struct {
 	// OfPlan means that the policy uses neither of the variables "topic" and "change". It is then
 	// evaluated once per plan, and its diagnostic names no topic.
 	OfPlan bool
+	// IsMixed can be true only in an old commit. Anywhere else, such a policy is an error (see CodeMixedPolicy).
+	IsMixed bool `json:"-"`
 	// Condition is the source text of the expression.
 	Condition string
 	Source    diag.Source `json:"-"`
@@ -94,8 +96,8 @@ func (l *loader) readPolicies() []Policy {
 		}
 		p.Condition = l.text(condition.Range())
 		p.OfPlan = !usesVariable(condition, "topic", "change") && !usesVariable(message, "topic", "change")
-		isMixed := usesVariable(condition, "plan") && (!p.OfPlan || !slices.Contains(p.Topics, "*"))
-		if isOldCommit := l.options.LaterVersion != nil; isMixed && !isOldCommit {
+		p.IsMixed = usesVariable(condition, "plan") && (!p.OfPlan || !slices.Contains(p.Topics, "*"))
+		if isOldCommit := l.options.LaterVersion != nil; p.IsMixed && !isOldCommit {
 			summary := "Policy " + phrase.Quote(p.Name) + " cannot be enforced"
 			l.add(diag.ErrorAt(CodeMixedPolicy, summary, mixedPolicyAdvice, condition.Range()))
 			continue
