@@ -7,6 +7,7 @@ import (
 
 	"ballast/apply"
 	"ballast/apply/journal"
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -147,7 +148,8 @@ func (r *applyRun) checkRepeatedLosses(
 	refusal := r.refuseRepeated(repeated, open)
 	switch {
 	case errors.Is(ancestryErr, merge.ErrUnusableCommit):
-		refusal.Next = "This checkout lacks the last applied commit, so run `git pull` first.\n" + refusal.Next
+		refusal.Next = "This checkout lacks the last applied commit, so all of its commits count as applied. " +
+			"Run `git pull` first.\n" + refusal.Next
 	case ancestryErr != nil:
 		refusal.Summary, refusal.Items = uncheckedLoss, lists.Map(repeated, plans.Edit.Target)
 		refusal.Next = "The cause: " + ancestryErr.Error() + "\n" + refusal.Next
@@ -160,7 +162,8 @@ func (r *applyRun) checkRepeatedLosses(
 func (r *applyRun) appliedVersions(
 	ctx context.Context, checkout *git.Checkout, cursor journal.Cursor, files *merge.Version,
 ) merge.Versions {
-	h, err := checkout.ReadHead(ctx, r.ws.Options.Dir, r.ws.Options.Config)
+	// The head is read like an old commit. With this run's -var, a block could have errors, and so seem new.
+	h, err := checkout.ReadHead(ctx, r.ws.Options.Dir, config.Options{LaterVersion: files.Desired, Offline: true})
 	if err != nil || h.Latest.Desired == nil {
 		h = &git.History{Checkout: checkout, Latest: files}
 	}

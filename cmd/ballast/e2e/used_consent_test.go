@@ -111,6 +111,13 @@ func TestAnImportKeepsWhatAUsedConsentWouldDelete(t *testing.T) {
 	b.ballast(exitDone, "", "plan", "-detailed-exitcode")
 }
 
+func TestAVariableRevivesNoUsedConsent(t *testing.T) {
+	b := newBranchWith(t, "variable \"n\" { default = 1 }\n"+
+		topicWith("a", "partitions = var.n", retentionOf("1h"), consentTo("1h")))
+	b.restoreA()
+	b.ballast(exitError, "already applied", "apply", b.savePlan(), "-var", "n=1", "-config")
+}
+
 func TestOnlyANewLossNeedsNoTarget(t *testing.T) {
 	slow.Test(t, "runs many jobs")
 	t.Parallel()
