@@ -85,7 +85,7 @@ func (m *Merge) nextMerges(changes []*change, notes Notes, left leftOutRules, he
 			record.GivenUp = cmp.Or(m.failureOf(record.ResultFrom(), notes), hidden[record.ResultFrom()])
 		}
 		if slices.ContainsFunc(left.keys, func(key plans.Key) bool { return m.commitOf(key) == c.ID }) {
-			record.LeftOut = left.String()
+			record.LeftOut = "At the time of the merge: " + left.String() // Later jobs can print it, too.
 		}
 		merges = append(merges, record)
 	}
