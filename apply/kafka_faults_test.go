@@ -39,9 +39,11 @@ func TestKafkaTheSourcesLeaderDies(t *testing.T) {
 	require.NoError(r, r.cluster.Restart(1))
 	assert.Equal(t, 1, res.Moves.Done)
 	assert.Equal(t, 1, r.submitted())
-	r.awaitAlive(1, true)
+	r.await("broker 1 in sync", func(s *state.Snapshot) bool {
+		return s.Broker(1).ReplicaState(&s.Topic("sourced").Partitions[0]) == state.InSync
+	})
 	r.onEvent = nil
-	r.expectDone(r.plan(d)) // takes the throttle off broker 1
+	r.expectDone(r.plan(d)) // takes the throttle off broker 1, and elects it because of the pin
 	r.expectConverged(d, "")
 }
 
