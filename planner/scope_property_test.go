@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -148,7 +150,8 @@ func (in scopeOracle) checkChange(c plans.Change) {
 			continue
 		}
 		require.True(in, in.causesRemovals(live, a.After), "%s loses a replica without a cause: %+v", c.Topic, a)
-		require.True(in, in.causesLeader(live, a.After), "%s gets another leader without a cause: %+v", c.Topic, a)
+		hasCause := in.causesLeader(live, a.After) || in.gainsBetterLeader(c.Topic, live.Target(), a.After[0])
+		require.True(in, hasCause, "%s gets another leader without a cause: %+v", c.Topic, a)
 	}
 }
 
@@ -201,6 +204,34 @@ func (in scopeOracle) causesLeader(live *state.Partition, after []state.BrokerID
 		}
 	}
 	return moves
+}
+
+// gainsBetterLeader reports whether a partition's new leader is a new replica that the files prefer to the old
+// preferred leader. Keeping the old one would cause drift, so the scope does not matter.
+func (in scopeOracle) gainsBetterLeader(topic string, before []state.BrokerID, leader state.BrokerID) bool {
+	isDemoted := func(id state.BrokerID) bool { return in.desired.DeclaredBroker(id).NoLeaders }
+	if slices.Contains(before, leader) || isDemoted(leader) {
+		return false
+	}
+	if lists.All(before, isDemoted) {
+		return true
+	}
+	rules := in.desired.DeclarationOf(topic)
+	return rules != nil && in.placeOf(leader, rules.Leaders) < in.placeOf(before[0], rules.Leaders)
+}
+
+// placeOf returns the position of the first broker, rack or site of a leader preference that matches a broker.
+func (in scopeOracle) placeOf(id state.BrokerID, l config.Leaders) int {
+	rack := in.desired.DeclaredBroker(id).Rack
+	if b := in.snapshot.Broker(id); b != nil {
+		rack = cmp.Or(rack, b.Rack)
+	}
+	matches := slices.Concat(
+		lists.Map(l.Brokers, func(preferred state.BrokerID) bool { return preferred == id }),
+		lists.Map(l.Racks, func(preferred string) bool { return preferred == rack }),
+		lists.Map(l.Sites, func(preferred string) bool { return preferred == in.desired.Sites.Of(rack) }),
+	)
+	return slices.Index(append(matches, true), true)
 }
 
 // blockInScope returns the block of a broker, or an empty one if it is outside of the scope.
