@@ -139,7 +139,7 @@ func awaitsSync(p *plans.Plan, topic string) bool {
 // awaitsSpace reports whether a plan says that it leaves out copies for lack of disk space.
 func awaitsSpace(p *plans.Plan) bool {
 	lacksSpace := func(u plans.Unmet) bool { return strings.Contains(u.Reason, "no disk has enough space") }
-	return reports(p, "repair_incomplete") || slices.ContainsFunc(p.Unmet, lacksSpace)
+	return reports(p, "repair_incomplete") || reports(p, "awaits_space") || slices.ContainsFunc(p.Unmet, lacksSpace)
 }
 
 func TestPlansWithAllFeaturesPassTheSafetyCheck(t *testing.T) {
