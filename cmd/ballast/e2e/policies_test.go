@@ -36,6 +36,26 @@ func TestJobsDoNotSplitTheDeletionsOfOneMerge(t *testing.T) {
 	b.job(exitDone, "1 topic deleted")
 }
 
+func TestAReviewShowsTheDeletionsThatARevertOfAnotherEditReleases(t *testing.T) {
+	slow.Test(t, "runs many jobs")
+	t.Parallel()
+	deletions := aIsAbsent + bIsAbsent + policyOf("plan.replicas_added + plan.acls_granted == 0") + ownerOfA + "\n"
+	for name, edit := range map[string]string{
+		"a factor":       newTopic("c", 3),
+		"a grant":        newTopic("c", 2) + `principal "User:app" { reads = ["c"] }` + "\n",
+		"a team's grant": newTopic("c", 2) + appReadsA,
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, "")
+			b.merge(exitDone, "1 topic created", newTopic("c", 2))
+			b.merge(exitPartWay, "Jobs do not split", deletions+edit)
+			b.reviewLive(exitDone, deletions+edit+demoted(5), "!deletes data")
+			b.reviewLive(exitDone, deletions+newTopic("c", 2), "deletes data")
+			b.job(exitDone, "2 topics deleted")
+		})
+	}
+}
+
 func TestTwoMergesWithinALimitCanShareAJob(t *testing.T) {
 	limit := policyOf("plan.topics_delete <= 1")
 	b := newBranch(t, limit)
