@@ -73,6 +73,24 @@ func TestAnEditThatCannotCopyGetsNoWarning(t *testing.T) {
 	assert.NotContains(t, b.review(exitDone, ""), canCopyMore)
 }
 
+func TestADrainThatEndsRefillsOnlyARunningBroker(t *testing.T) {
+	t.Parallel()
+	t.Run("running", func(t *testing.T) {
+		b := newEvenBranch(t, evenA)
+		b.merge(exitDone, "Broker 1 is empty", evenA+drain1)
+		b.merge(exitDone, "2 replicas", evenA)
+		b.ballast(exitDone, "No drift", "drift")
+	})
+	t.Run("stopped", func(t *testing.T) {
+		b := newEvenBranch(t, evenA)
+		b.merge(exitDone, "Broker 4 is empty", evenA+`broker "4" { drain = true }`)
+		require.NoError(t, b.box.StopBroker(4))
+		before := b.listsOfA()
+		b.merge(exitPartWay, "cordon", evenA)
+		assert.Equal(t, before, b.listsOfA())
+	})
+}
+
 func TestDependentMovesOutlastTheirJob(t *testing.T) {
 	slow.Test(t, "runs many jobs")
 	t.Parallel()
@@ -128,6 +146,12 @@ func TestAJobSaysWhichMovesItLeavesOut(t *testing.T) {
 			assert.NotContains(t, b.mergeWithoutMoves(evenA+heavyBroker3+c.more), leavesMovesOut)
 		})
 	}
+	t.Run("a repair", func(t *testing.T) {
+		b := newEvenBranch(t, evenA)
+		require.NoError(t, b.box.StopBroker(4))
+		out := b.merge(exitDone, "", evenA+heavyBroker3+`broker "4" { dead = true }`)
+		assert.Contains(t, unwrapped(out), leavesMovesOut+"a repair of broker 4 is unfinished")
+	})
 	t.Run("the last moves of a drain", func(t *testing.T) {
 		b := newEvenBranch(t, evenA)
 		b.box.StallMove("a", 0)

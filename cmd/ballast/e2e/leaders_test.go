@@ -118,6 +118,14 @@ func TestAJobKeepsListsInTheOrderOfTheRules(t *testing.T) {
 	}
 }
 
+func TestANewBalanceOfLeadersLeavesNoDriftAmongDemotedBrokers(t *testing.T) {
+	demotions := demoted(1) + demoted(3)
+	b := newBranchInRacks(t, "r r r r", topicA+demotions,
+		given.Topic("a", given.On(3, 1), given.On(3, 1), given.On(3, 1), given.On(2, 4)))
+	b.merge(exitDone, "", topicWith("a", `leaders { balance = "topic" }`)+demotions)
+	b.ballast(exitDone, "No drift", "drift")
+}
+
 func TestALeaderPreferenceWorksUnderTheCordonOfACancelledDrain(t *testing.T) {
 	b := newBranchInDrain(t)
 	b.reviewLive(exitDone, aLedBy(2)+topicWith("b", "leaders { brokers = [2] }")+drain1, "wait for the copies")

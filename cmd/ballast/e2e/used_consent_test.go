@@ -172,6 +172,15 @@ func TestOnlyANewLossNeedsNoTarget(t *testing.T) {
 	}
 }
 
+func TestAUsedConsentStopsNoRunThatTargetsABroker(t *testing.T) {
+	b := newBranchWith(t, aKeepsAnHour)
+	b.restoreA()
+	b.write("main.hcl", aKeepsAnHour+demoted(1))
+	require.NoError(t, b.confirm("broker.1"))
+	b.checkLeaderOfA(2)
+	b.checkConfig("a", state.RetentionMs, thirtyDays)
+}
+
 func TestALeftoverConsentCoversNoDefaultThatWasSetByHand(t *testing.T) {
 	b := newBranchWith(t, topicWith("a", retentionOf("7d"), consentTo("1h")))
 	b.reviewLive(exitDone, topicWith("a", consentTo("1h")), "!deletes data")
