@@ -91,6 +91,12 @@ func TestADrainThatEndsRefillsOnlyARunningBroker(t *testing.T) {
 	})
 }
 
+func TestPendingDependentMovesAreNoErrorOfTheBaseBranch(t *testing.T) {
+	b := newEvenBranch(t, evenA)
+	b.mergeInPause(evenA + heavyBroker3)
+	b.reviewLive(exitDone, evenA+`broker "2" { weight = 3 }`, "!have errors")
+}
+
 func TestDependentMovesOutlastTheirJob(t *testing.T) {
 	slow.Test(t, "runs many jobs")
 	t.Parallel()
