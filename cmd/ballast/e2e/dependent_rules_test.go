@@ -73,6 +73,14 @@ func TestAnEditThatCannotCopyGetsNoWarning(t *testing.T) {
 	assert.NotContains(t, b.review(exitDone, ""), canCopyMore)
 }
 
+func TestAReviewWarnsOfABrokerThatCanHaveJoinedSinceItsSnapshot(t *testing.T) {
+	b := newEvenBranch(t, topicA)
+	b.takeSnapshot()
+	b.commit(topicA + `broker "9" { drain = true }`)
+	b.commit(topicA)
+	assert.Contains(t, unwrapped(b.review(exitDone, "")), canCopyMore)
+}
+
 func TestADrainThatEndsRefillsOnlyARunningBroker(t *testing.T) {
 	t.Parallel()
 	t.Run("running", func(t *testing.T) {
