@@ -100,6 +100,30 @@ func TestEveryACLOnRealKafka(t *testing.T) {
 	left, err := s.client.ACLsFrom(t.Context(), 1)
 	require.NoError(t, err)
 	assert.Empty(t, left)
+	s.judgesRangesOfHostsAsKafkaDoes()
+}
+
+// judgesRangesOfHostsAsKafkaDoes plans a grant for each range, and then sends that grant to Kafka.
+func (s *accessStory) judgesRangesOfHostsAsKafkaDoes() {
+	for host, exit := range map[string]int{
+		"10.0.0.0/8": exitDone, "10.0.0.1/8": exitDone, "0.0.0.0/0": exitDone, "2001:db8::/32": exitDone,
+		"10.0.0.0/255.0.0.0": exitError, "10.0.0.0/33": exitError, "10.0/8": exitError, "::ffff:10.0.0.0/104": exitError,
+	} {
+		require.NoError(s, os.WriteFile(filepath.Join(s.dir, "range.hcl"), fmt.Appendf(nil, `
+			principal "User:ranged" {
+				allow {
+					resources  = ["topic:a"]
+					operations = ["Read"]
+					hosts      = [%q]
+				}
+			}`, host), 0o644))
+		s.ballast(exit, "plan")
+		acl := readACL("User:probe", "a")
+		acl.Host = host
+		errs, err := s.client.CreateACLs(s.Context(), []state.ACL{acl})
+		require.NoError(s, err)
+		assert.Equal(s, exit == exitDone, errs[0] == nil, "Kafka accepts %s: %v", host, errs[0])
+	}
 }
 
 func newAccessStory(t *testing.T) *accessStory {
