@@ -119,7 +119,15 @@ func TestADrainWarnsIfItTakesAwayARequiredLeader(t *testing.T) {
 	a.Leaders = config.Leaders{Brokers: given.On(1), Required: true}
 	s := given.Cluster(3, 0, topic("a", given.On(2, 3), given.On(1, 2)))
 	p := planner.Make(drain(desired(a), 1), s, planner.Options{Scope: plans.Only("broker.1")})
-	mentions(t, diagnostic(t, p, "leaders_no_replica"), "moves a-1 away", "-target topic.a")
+	mentions(t, diagnostic(t, p, "leaders_no_replica"), "moves a-1 away", "No broker there can take a replica")
+
+	// Broker 4 could lead a-0, but it shares a rack with the replica that stays.
+	a = declaredTopic("a", 1, 2)
+	a.Leaders = config.Leaders{Brokers: given.On(1, 4), Required: true}
+	s = given.Cluster(4, 3, topic("a", given.On(1, 2)))
+	s.Broker(4).Rack = s.Broker(2).Rack
+	p = planner.Make(drain(desired(a), 1), s, planner.Options{Scope: plans.Only("broker.1")})
+	mentions(t, diagnostic(t, p, "leaders_no_replica"), "moves a-0 away", "-target topic.a")
 }
 
 func TestADrainNamesOnlyPartitionsThatLoseARequiredLeader(t *testing.T) {

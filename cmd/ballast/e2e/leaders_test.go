@@ -150,6 +150,17 @@ func TestAReviewSaysThatADemotedPinMustWait(t *testing.T) {
 	b.reviewLive(exitDone, topicWith("a", pinsA)+demoted(1), "may have to wait", "broker 1, is demoted")
 }
 
+func TestARequiredLeaderIsSuspendedForTheDrainOfItsOnlyBroker(t *testing.T) {
+	required := topicWith("a", "leaders {", "brokers = [1]", "required = true", "}")
+	suspended := topicWith("a", "leaders { brokers = [1] }")
+	b := newBranchInRacks(t, "r r r", required, given.Topic("a", given.On(1, 2)))
+	b.reviewLive(exitDone, required+drain1, "drift` will fail", "required = false", "!-target")
+	b.merge(exitDone, "Broker 1 is empty", suspended+drain1)
+	b.ballast(exitDone, "No drift", "drift")
+	b.merge(exitDone, "1 replica", required)
+	b.ballast(exitDone, "No drift", "drift")
+}
+
 func TestDriftDoesNotBlameARequiredLeaderForAnUnevenTopic(t *testing.T) {
 	hcl := topicWith("a", `replicas { balance = "topic" }`, "leaders {", "brokers = [1]", "required = true", "}")
 	b := newBranchInRacks(t, "r r r", hcl, given.Topic("a", given.On(1, 2), given.On(1, 2)))
