@@ -16,7 +16,7 @@ import (
 )
 
 // An edit can change what a topic's unedited placement rules ask for. For example, the only broker of a rack ends its
-// drain, so an even spread needs a replica there. Such a rule is called dependent. It becomes an ordinary change if the
+// drain, so an even spread needs a replica there. Such a rule is called dependent. It becomes an open change if the
 // topic has met its rules so far, and the job can finish the work. Otherwise it is left out, and no job tries it again.
 
 // dependentRules returns the placement rules that have the same text in two configurations, but can ask for other
@@ -47,6 +47,21 @@ func dependentRules(old, head *declarations, live *state.Snapshot) (keys []plans
 	return lists.Filter(keys, func(key plans.Key) bool {
 		return hasSameBlock(topicOf(key), old, head) || !differs(key, old, head)
 	})
+}
+
+// dependentKeys marks the dependentRules, and the rules for leaders that they cover.
+func dependentKeys(old, head *declarations, live *state.Snapshot) map[plans.Key]bool {
+	keys := map[plans.Key]bool{}
+	for _, key := range dependentRules(old, head, live) {
+		keys[key], keys[plans.Key{Address: key.Address, Field: plans.FieldLeaders}] = true, true
+	}
+	return keys
+}
+
+// isDependent reports whether a change is a dependent rule: it is open although nobody has edited its key. That follows
+// from git, so it also holds in later jobs.
+func (c *change) isDependent() bool {
+	return c.target.isDeclared() && !valuesDiffer(c.Key, c.before, c.target)
 }
 
 // leftOutRules has the dependent rules that a job does not apply, although their topics seem to need that.
@@ -91,7 +106,7 @@ func (m *Merge) withDependentRules(
 			if !isPending(key) {
 				byKey[key] = newChange(journal.OpenChange{Key: key, Opened: m.Now.UTC()}, base, head)
 			}
-			byKey[key].isFromThisRun, byKey[key].isDependent, byKey[key].verdict = true, true, writes
+			byKey[key].isFromThisRun, byKey[key].isIndirect, byKey[key].verdict = true, true, writes
 		case !isPlannedAnyway:
 			left.keys, left.why = append(left.keys, key), cmp.Or(left.why, why)
 		}
@@ -101,7 +116,7 @@ func (m *Merge) withDependentRules(
 
 // scopeWithRules returns the scope of the new changes and of some dependent rules.
 func scopeWithRules(changes []*change, rules []plans.Key) plans.Scope {
-	merged := lists.Filter(changes, func(c *change) bool { return c.isFromThisRun && !c.isDependent })
+	merged := lists.Filter(changes, func(c *change) bool { return c.isFromThisRun && !c.isIndirect })
 	return plans.OnlyKeys(append(lists.Map(merged, func(c *change) plans.Key { return c.Key }), rules...))
 }
 

@@ -30,11 +30,11 @@ type Commit struct {
 	EditsFiles bool
 }
 
-// setCommits sets the field Merge of the new changes.
+// setCommits sets the field Merge of the new changes. A pending change keeps its commit until another one edits it.
 func (m *Merge) setCommits(changes []*change) {
 	for _, c := range changes {
 		if c.isFromThisRun {
-			c.Merge = m.commitOf(c.Key)
+			c.Merge = cmp.Or(c.Merge, m.commitOf(c.Key))
 		}
 	}
 }
@@ -160,7 +160,8 @@ func (m *Merge) changedAddresses(changes []*change) map[string][]plans.Address {
 	changed := map[string][]plans.Address{}
 	for _, c := range changes {
 		if c.isFromThisRun {
-			changed[c.Merge] = append(changed[c.Merge], c.Address)
+			commit := m.commitOf(c.Key)
+			changed[commit] = append(changed[commit], c.Address)
 		}
 	}
 	for key, steps := range m.Skipped.steps {

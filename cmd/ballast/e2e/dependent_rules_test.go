@@ -189,3 +189,36 @@ func TestReorderingTheExcludedTopicsStartsNoRebalance(t *testing.T) {
 	b := newBranch(t, balanced+`unmanaged { exclude = ["x", "y"] }`)
 	b.merge(exitDone, "Nothing to do", balanced+`unmanaged { exclude = ["y", "x"] }`)
 }
+
+func TestCancellingDependentMovesCancelsNoOtherMerge(t *testing.T) {
+	slow.Test(t, "runs many jobs")
+	b := newEvenBranch(t, evenA)
+	for p := range int32(4) {
+		b.box.StallMove("a", p)
+	}
+	b.commit(evenA + heavyBroker3)
+	b.commit(topicWith("a", `replicas { balance = "topic" }`, "partitions = 5", "min_insync_replicas = 2") + heavyBroker3)
+	b.applyUntil(func(s *state.Snapshot) bool { return s.Topic("a").InFlight() }, "-changed")(os.Interrupt)
+	b.ballast(exitDone, "cancelled", "cancel", "-auto-approve")
+	b.job(exitDone, "1 partition added")
+	b.checkShape(2, 2)
+}
+
+func TestDependentMovesReplaceNoPendingRequest(t *testing.T) {
+	slow.Test(t, "runs many jobs")
+	t.Parallel()
+	for name, first := range map[string]string{
+		"an edited rule":   topicWith("a", "replicas {\nbalance = \"topic\"\nbrokers = [2, 3, 4]\n}"),
+		"a dependent rule": evenA + "broker \"4\" { weight = 3 }\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newEvenBranch(t, evenA)
+			b.ballast(exitDone, "", "pause")
+			earlier := b.commit(first)
+			b.reportingJob(exitPartWay)
+			b.ballast(exitDone, "", "unpause")
+			later := b.commit(first + heavyBroker3)
+			b.expectResults(b.reportingJob(exitDone), results{earlier: ": applied", later: ": applied"})
+		})
+	}
+}
