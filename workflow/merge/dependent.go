@@ -194,6 +194,49 @@ func (m *Merge) obstacleToRules(changes []*change, base, head *declarations) str
 	return ""
 }
 
+const awaitsRepairCopies = "a repair comes first, and a later job continues these moves"
+
+// deferDependentRules makes the dependent rules wait during an incident, and returns the other changes. In a plan,
+// those rules would also shape the replica lists of the other changes:
+//   - In a pause, they would give leaders back to a broker that somebody has demoted from another checkout.
+//   - A repair's moves would carry their copies, and so end later.
+func (m *Merge) deferDependentRules(pending []*change, base, head *declarations, makePlan Planner) []*change {
+	rules := lists.Filter(pending, (*change).isDependent)
+	var reason string
+	switch {
+	case m.IsPaused:
+		reason = "copies and balancing are paused"
+	case len(rules) > 0 && m.hasCopiesForRepair(pending, head, makePlan):
+		reason = awaitsRepairCopies
+	default:
+		return pending
+	}
+	demotes := editsOfBrokers(base.Brokers, head.Brokers).demotes
+	for _, c := range rules {
+		c.wait(reason)
+		c.isDeferred, c.BlamesPause = true, m.IsPaused
+		c.Copying = c.Copying || c.Field == plans.FieldReplicas // So `ballast cancel` also ends copies that have not begun.
+		c.isFromThisRun = c.isFromThisRun && !demotes           // The job of a demotion does not fail for them.
+	}
+	return lists.Filter(pending, func(c *change) bool { return !c.isDeferred })
+}
+
+// hasCopiesForRepair reports whether the repair of a dead broker or disk has copies that can start, or that are
+// running. A repair can stay pending without any, for example because of an offline partition.
+func (m *Merge) hasCopiesForRepair(pending []*change, head *declarations, makePlan Planner) bool {
+	repairs := lists.Filter(pending, func(c *change) bool { return c.Field == plans.FieldDead && c.target.own == on })
+	if len(repairs) == 0 {
+		return false
+	}
+	scope := plans.OnlyKeys(lists.Map(repairs, func(c *change) plans.Key { return c.Key }))
+	p := makePlan(&head.Desired, scope)
+	isCopying := func(move plans.InFlight) bool {
+		live := m.Live.Partition(state.TopicPartition{Topic: move.Topic, Partition: move.Partition})
+		return scope.Has(move.Cause) && live.Leader != state.NoLeader
+	}
+	return !p.Errored && (p.Summary.ReplicasAdded > 0 || slices.ContainsFunc(p.InFlight, isCopying))
+}
+
 // rulesMetBefore returns the rules whose topics are placed as the base declares, or that a job was still placing so.
 // Somebody may have moved the others by hand. The argument changes has the changes that git confirms.
 func (m *Merge) rulesMetBefore(rules []plans.Key, changes map[plans.Key]*change, base *declarations) []plans.Key {

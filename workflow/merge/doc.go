@@ -22,7 +22,7 @@
 //	errors.go        separates errors that block everything from those that block one part
 //	declarations.go  turns a configuration into keys and values, and compares two of them
 //	changes.go       collects the new and the open changes, and the old values that each one can overwrite
-//	dependent.go     adds the unedited placement rules whose meaning the merge changes
+//	dependent.go     adds the unedited placement rules whose meaning the merge changes, and defers them in incidents
 //	judge.go         decides whether a change is done, conflicts, waits or is written
 //	values.go        makes those decisions for quotas and broker defaults
 //	losses.go        keeps a merge from deleting a topic's records unless `plan -base` could show that loss

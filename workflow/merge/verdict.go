@@ -14,7 +14,7 @@ import (
 // that waits for a broker would fail the merges of all other teams.
 //
 // Waiting work must still fail some job. So a job without a new commit, such as the hourly one, is responsible for all
-// pending changes, unless they only wait for the end of a pause.
+// pending changes, unless they only wait for the end of a pause, or are deferred behind its repair.
 
 // Passes reports whether a job has done all that it is responsible for. The argument after is the cursor after the run.
 func (d *Decision) Passes(run *apply.Result, after journal.Cursor) bool {

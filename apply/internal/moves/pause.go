@@ -161,10 +161,9 @@ func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
 	if slices.Contains(a.Reasons, plans.ReasonPin) {
 		return false // The topic's block pins the replicas in this order.
 	}
-	if job.Plan.Scope.IsMerge {
-		return false // The plan has only what the user has just edited in the files, as with -changed.
-	}
-	return true
+	// During a pause, a job's plan has only the rules that somebody has edited.
+	isMergedPreference := job.Plan.Scope.IsMerge && job.Plan.Scope.HasKey(plans.TopicKey(tp.Topic, plans.FieldLeaders, ""))
+	return !isMergedPreference
 }
 
 // pauseSlows reports whether ballast is copying a partition, and the pause applies to that copy.

@@ -222,3 +222,99 @@ func TestDependentMovesReplaceNoPendingRequest(t *testing.T) {
 		})
 	}
 }
+
+const drain3 = "broker \"3\" { drain = true }\n"
+
+// newPausedRefill returns a branch whose topic "a" waits for replicas on broker 3, the only broker of its rack.
+func newPausedRefill(t *testing.T, hcl string, others ...state.Topic) *branch {
+	slow.Test(t, "runs many jobs")
+	a := given.Topic("a", given.On(1, 5, 4), given.On(1, 2, 5), given.On(1, 5, 4))
+	b := newBranchInRacks(t, "x y z x y", hcl+drain3, append([]state.Topic{a}, others...)...)
+	b.mergeInPause(hcl)
+	return b
+}
+
+// demoteFromLaptop applies a demotion that no commit has.
+func (b *branch) demoteFromLaptop(id state.BrokerID) {
+	b.write("slow.hcl", demoted(id))
+	b.apply(exitDone, "", string(plans.BrokerAddress(id)))
+	b.write("slow.hcl", "")
+}
+
+func (b *branch) leadersOn(id state.BrokerID) int { return b.box.Snapshot().Loads()[id].Leaders }
+
+func TestNoDependentRuleUndoesADemotionInAPause(t *testing.T) {
+	t.Parallel()
+	for name, rule := range map[string]string{
+		"a preference": "leaders { brokers = [1] }", "a pin": `replicas { pin = { "0" = [1, 5, 4] } }`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			hcl := topicWith("a", rule)
+			b := newPausedRefill(t, hcl)
+			b.moveByHand("a", 1, 1, 2, 3) // This part of the refill has ended.
+			b.demoteFromLaptop(1)
+			b.job(exitDone, "paused")
+			b.merge(exitDone, "1 config changed", topicWith("a", rule, segmentOf("1h")))
+			assert.Zero(t, b.leadersOn(1))
+			b.ballast(exitDone, "paused", "drift")
+			b.job(exitDone, "copied", "-ignore-pause")
+			b.checkNothingIsOpen()
+		})
+	}
+}
+
+func TestAnEditedPreferenceOvertakesAPausedRefill(t *testing.T) {
+	b := newPausedRefill(t, topicA)
+	b.merge(exitDone, "3 leaders moved", aLedBy(5))
+	b.checkLeaderOfA(5)
+}
+
+func TestAnEditedPinGoesAheadInAPause(t *testing.T) {
+	b := newEvenBranch(t, topicA)
+	b.ballast(exitDone, "", "pause")
+	b.merge(exitDone, "1 leader moved", topicWith("a", `replicas { pin = { "0" = [2, 1] } }`))
+}
+
+func TestADemotionInAPauseLeavesTheBalanceOfLeadersForLater(t *testing.T) {
+	slow.Test(t, "runs many jobs")
+	even := topicWith("a", `leaders { balance = "topic" }`)
+	b := newEvenBranch(t, even)
+	b.ballast(exitDone, "", "pause")
+	b.merge(exitDone, "paused", even+demoted(1))
+	assert.Zero(t, b.leadersOn(1))
+	b.ballast(exitDone, "", "unpause")
+	b.job(exitDone, "")
+	b.checkNothingIsOpen()
+}
+
+func TestARepairComesBeforeARefill(t *testing.T) {
+	const dead2 = `broker "2" { dead = true }`
+	t.Parallel()
+	t.Run("also in its second job", func(t *testing.T) {
+		b := newPausedRefill(t, topicA)
+		b.ballast(exitDone, "", "unpause")
+		require.NoError(t, b.box.StopBroker(2))
+		b.box.StallMove("a", 1)
+		b.commit(topicA + dead2)
+		b.applyUntil(func(s *state.Snapshot) bool { return s.Topic("a").InFlight() }, "-changed")(os.Interrupt)
+		b.job(exitPartWay, "a repair comes first", "-max-duration", "1s")
+		assert.Equal(t, given.On(1, 5, 4), b.listsOfA()[0])
+		b.box.ResumeMove("a", 1)
+	})
+	t.Run("without failing", func(t *testing.T) {
+		b := newPausedRefill(t, topicA)
+		b.ballast(exitDone, "", "unpause")
+		require.NoError(t, b.box.StopBroker(2))
+		b.merge(exitDone, "1 replica copied", topicA+dead2)
+		b.ballast(exitDone, "pending", "drift")
+		b.job(exitDone, "2 replicas copied")
+		b.checkNothingIsOpen()
+	})
+	t.Run("unless it can copy nothing", func(t *testing.T) {
+		b := newPausedRefill(t, topicA, given.Topic("solo", given.On(2)))
+		b.ballast(exitDone, "", "unpause")
+		require.NoError(t, b.box.StopBroker(2))
+		b.merge(exitPartWay, "1 replica copied", topicA+dead2)
+		b.job(exitPartWay, "2 replicas copied")
+	})
+}
