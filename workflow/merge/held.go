@@ -59,7 +59,7 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 			c.verdict = done
 		case c.CanConflict(): // The live value still differs, or cannot be read.
 			c.verdict = staysHeld
-			if c.Cause == journal.CauseConflict {
+			if c.Cause == journal.CauseConflict && !c.isRefusedDeletion() {
 				c.Reason = cmp.Or(rejudged.conflict, c.Reason) // The note should show the current live value.
 			}
 		default: // The key has no live value to compare with.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"ballast/apply/journal"
 	"ballast/test/slow"
 )
 
@@ -26,34 +27,58 @@ func TestAMixedPolicyStopsAllButUrgentWork(t *testing.T) {
 func TestJobsDoNotSplitTheDeletionsOfOneMerge(t *testing.T) {
 	limit := policyOf("plan.topics_delete <= 1")
 	b := newBranchWith(t, limit)
-	b.merge(exitPartWay, "Jobs do not split", limit+aIsAbsent+bIsAbsent)
-	b.job(exitPartWay, "absent_topic")
+	assert.NotContains(t, b.merge(exitPartWay, `Conflict: topic "a": Policy "p"`, limit+aIsAbsent+bIsAbsent), "-target")
+	b.job(exitDone, "absent_topic")
 	b.merge(exitDone, "Broker 1 is empty", limit+aIsAbsent+bIsAbsent+topicC+drain1)
-	b.ballast(exitChanges, "Policy", "drift")
+	assert.Contains(t, unwrapped(b.ballast(exitChanges, `Policy "p"`, "drift")), "wait for that job")
 	assert.Len(t, b.box.Snapshot().Topics, 3)
 
+	b.merge(exitDone, "", limit+topicC+drain1)
 	b.reviewLive(exitDone, limit+aIsAbsent+topicC+drain1, "deletes data")
 	b.job(exitDone, "1 topic deleted")
 }
 
-func TestAReviewShowsTheDeletionsThatARevertOfAnotherEditReleases(t *testing.T) {
+func TestNoLaterMergeReleasesRefusedDeletions(t *testing.T) {
 	slow.Test(t, "runs many jobs")
 	t.Parallel()
-	deletions := aIsAbsent + bIsAbsent + policyOf("plan.replicas_added + plan.acls_granted == 0") + ownerOfA + "\n"
-	for name, edit := range map[string]string{
-		"a factor":       newTopic("c", 3),
-		"a grant":        newTopic("c", 2) + `principal "User:app" { reads = ["c"] }` + "\n",
-		"a team's grant": newTopic("c", 2) + appReadsA,
+	limit := policyOf("plan.topics_delete + plan.acls_granted <= 2")
+	for name, next := range map[string]string{
+		"after the other edit": limit + aIsAbsent + bIsAbsent + appReadsA + topicC,
+		"without that edit":    limit + aIsAbsent + bIsAbsent,
+		"with one deletion":    limit + aIsAbsent + appReadsA,
+		"without the policy":   aIsAbsent + bIsAbsent + appReadsA,
+		"with more consent":    limit + aIsAbsent + appReadsA + `absent_topic "b" { max_bytes = "9TB" }`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBranch(t, "")
-			b.merge(exitDone, "1 topic created", newTopic("c", 2))
-			b.merge(exitPartWay, "Jobs do not split", deletions+edit)
-			b.reviewLive(exitDone, deletions+edit+demoted(5), "!deletes data")
-			b.reviewLive(exitDone, deletions+newTopic("c", 2), "deletes data")
-			b.job(exitDone, "2 topics deleted")
+			b := newBranch(t, limit)
+			b.merge(exitPartWay, "Conflict", limit+aIsAbsent+bIsAbsent+appReadsA)
+			b.reviewLive(exitDone, next, "!deletes data")
+			b.job(exitDone, `Policy "p"`)
+			assert.NotNil(t, b.box.Snapshot().Topic("a"))
+			assert.NotNil(t, b.box.Snapshot().Topic("b"))
 		})
 	}
+}
+
+func TestAnotherErrorDoesNotHideThatAPolicyRefusesDeletions(t *testing.T) {
+	limit := policyOf("plan.topics_delete <= 1")
+	b := newBranch(t, limit)
+	b.merge(exitPartWay, "Conflict", limit+aIsAbsent+bIsAbsent+newTopic("wide", 9))
+	assert.Len(t, b.box.Snapshot().Topics, 2)
+}
+
+func TestAnUpgradeReleasesNoRefusedDeletion(t *testing.T) {
+	limit := policyOf("plan.topics_delete <= 1")
+	b := newBranch(t, limit)
+	b.merge(exitPartWay, "", limit+aIsAbsent+bIsAbsent)
+	b.editCursor(func(c *journal.Cursor) {
+		for i := range c.Open {
+			c.Open[i].Cause = journal.CausePending
+			c.Open[i].Reason = `Policy "p" fails. Jobs do not split the deletions of one merge. If they exceed the limit`
+		}
+	})
+	b.merge(exitDone, `Conflict: topic "a": Policy "p"`, aIsAbsent+bIsAbsent)
+	assert.Len(t, b.box.Snapshot().Topics, 2)
 }
 
 func TestTwoMergesWithinALimitCanShareAJob(t *testing.T) {
