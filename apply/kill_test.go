@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -201,6 +202,30 @@ func killedAndRunAgain(t *testing.T, k killPoint) bool {
 		assert.LessOrEqual(t, times, 1, what)
 	}
 	return true
+}
+
+func TestAStoppedRunDeniesNoRequestThatItHasSent(t *testing.T) {
+	t.Parallel()
+	atEachKillPoint(t, func(t *testing.T, k killPoint) (more bool) {
+		l, d := newAllStepsLab(t)
+		plan := l.plan(d)
+		var res apply.Result
+		l.inKillableProcess(k, func(ctx context.Context, e apply.Env) {
+			res, _ = harness.Run(ctx, l.checker, apply.Options{Plan: plan, Env: e})
+			more = ctx.Err() != nil
+		})
+		isDeletion := func(left apply.Left) bool { return left.Kind == plans.DeleteTopic }
+		if l.Snapshot().Topic("old") == nil && res.Counts.TopicsDelete == 0 {
+			assert.True(t, slices.ContainsFunc(res.PossiblyDone, isDeletion))
+			assert.False(t, slices.ContainsFunc(res.Left, isDeletion))
+		}
+		for _, left := range res.Left {
+			if left.Kind == plans.Reassign {
+				assert.Len(t, l.partition(left.Topic, int(left.Partitions[0])).Replicas, 1, "%+v has started", left)
+			}
+		}
+		return more
+	})
 }
 
 // A cancel that was killed at any point finishes when it is run again.

@@ -165,7 +165,7 @@ func (rs *Results) openDuringRun(hasEditsLeft map[plans.Key]bool) (changes []jou
 		if open.Started && (hasEditsLeft[open.Key] || isMoving) {
 			task, isStuck := firstOwnTask(open, stuck, editedTopics[open.Address])
 			if isStuck {
-				_, canGoOn := firstOwnTask(open, run.Left, editedTopics[open.Address])
+				_, canGoOn := firstOwnTask(open, slices.Concat(run.Left, run.PossiblyDone), editedTopics[open.Address])
 				isStuck = !canGoOn && !isMoving
 			}
 			switch {

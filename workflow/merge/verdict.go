@@ -47,7 +47,7 @@ func (d *Decision) Passes(run *apply.Result, after journal.Cursor) bool {
 // removal of a throttle. The change itself is closed as soon as its moves have ended.
 func leavesFollowUp(open journal.OpenChange, run *apply.Result) bool {
 	isAtAddress := func(task apply.Left) bool { return task.Address == open.Address }
-	leavesTask := slices.ContainsFunc(slices.Concat(run.Left, run.Deferred, run.Failed), isAtAddress)
+	leavesTask := slices.ContainsFunc(slices.Concat(run.Left, run.PossiblyDone, run.Deferred, run.Failed), isAtAddress)
 	return (open.CanMove() && leavesTask) || (open.Copying && run.HasLeftovers())
 }
 

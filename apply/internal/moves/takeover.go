@@ -248,6 +248,11 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 		byPartition[tp].earlier.endAsReplaced()
 		byPartition[tp].Ours = true // The cancel counts as the first request of the planned move.
 	}
+	if err != nil { // Kafka may have received the other cancels, too.
+		for _, m := range safe {
+			byPartition[m.Key()].Ours = true
+		}
+	}
 	for _, failure := range slices.Concat(unsafe, refused) {
 		tp := state.TopicPartition{Topic: failure.Topic, Partition: failure.Partitions[0]}
 		blocker := event.PartitionBlocker(takeoverGate, tp, event.NoBroker, "Correct that, and apply again.",

@@ -136,22 +136,21 @@ func Admit(kind Kind, ready []*Task) ([]*Task, error) {
 // taskErrs[i] is nil if Kafka has accepted tasks[i]. If the request has failed as a whole, each affected task has that
 // error. Send marks all tasks as submitted, even those with an error. The caller decides which to retry or to fail.
 //
-// stopErr is set if the run must stop writing, for example because its lock is lost. Send then marks no task.
+// stopErr is set if the run must stop writing, for example because its lock is lost. Send then marks the tasks only
+// if it has sent the request.
 func Send(s *session.Session, kind Kind, tasks []*Task) (taskErrs []error, stopErr error) {
 	w := journal.Write{Op: journal.Op(kind.Info().Kind), Items: lists.Map(tasks, (*Task).Item)}
 	if annotator, ok := kind.(Annotator); ok {
 		annotator.Annotate(&w, tasks)
 	}
-	request := func(ctx context.Context) ([]error, error) { return kind.Request(ctx, tasks) }
-	taskErrs, stopErr = s.Write(w, len(tasks), request)
-	if stopErr != nil {
-		return nil, stopErr
-	}
-	for _, t := range tasks {
-		t.Ours = true
-		t.SetStatus(Submitted)
-	}
-	return taskErrs, nil
+	return s.Write(w, len(tasks), func(ctx context.Context) ([]error, error) {
+		errs, err := kind.Request(ctx, tasks)
+		for _, t := range tasks {
+			t.Ours = true
+			t.SetStatus(Submitted)
+		}
+		return errs, err
+	})
 }
 
 // Info has the constants of a kind of step.
