@@ -318,3 +318,12 @@ func TestARepairComesBeforeARefill(t *testing.T) {
 		b.job(exitPartWay, "2 replicas copied")
 	})
 }
+
+func TestTheAdviceForADrainOfARequiredLeaderWorks(t *testing.T) {
+	required := topicWith("a", "leaders {\nbrokers = [1, 3]\nrequired = true\n}")
+	b := newBranchInRacks(t, "x y y x", required, given.Topic("a", given.On(1, 2)))
+	b.reviewLive(exitDone, required+drain1, "ballast apply -target topic.a:replicas")
+	b.job(exitDone, "Broker 1 is empty")
+	b.apply(exitDone, "", "topic.a:replicas")
+	b.checkLeaderOfA(3)
+}
