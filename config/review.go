@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,6 +12,9 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/hclfile"
+	"ballast/config/units"
+	"ballast/internal/lists"
+	"ballast/state"
 )
 
 // Some edits in a pull request change no topic, but a reviewer must still see them: for instance, a
@@ -53,6 +57,29 @@ func ChangedBlocks(base, head *Loaded) []BlockChange {
 					After:  joinLines(after[name], before[name]),
 				})
 			}
+		}
+	}
+	return append(changes, changedShares(base.Desired, head.Desired)...)
+}
+
+// changedShares compares the weights and disk sizes of brokers. No value in the cluster shows them. Either argument can
+// be nil.
+func changedShares(base, head *Desired) (changes []BlockChange) {
+	if base == nil || head == nil || len(base.Files) == 0 {
+		return nil
+	}
+	ids := lists.Map(slices.Concat(base.Brokers, head.Brokers), func(b Broker) state.BrokerID { return b.ID })
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		header := fmt.Sprintf(`broker "%d"`, id)
+		describe := func(b Broker) string {
+			text := fmt.Sprintf("%s {\n  weight = %v\n", header, b.Weight)
+			if b.Disk > 0 {
+				text += fmt.Sprintf("  disk = %q\n", units.FormatBytes(b.Disk, 0))
+			}
+			return text + "}\n"
+		}
+		if before, after := describe(base.DeclaredBroker(id)), describe(head.DeclaredBroker(id)); before != after {
+			changes = append(changes, BlockChange{Block: header, Type: "broker", Before: before, After: after})
 		}
 	}
 	return changes

@@ -327,3 +327,10 @@ func TestTheAdviceForADrainOfARequiredLeaderWorks(t *testing.T) {
 	b.apply(exitDone, "", "topic.a:replicas")
 	b.checkLeaderOfA(3)
 }
+
+func TestAReviewListsAWeightThatMovesNothing(t *testing.T) {
+	b := newEvenBranch(t, topicA)
+	b.reviewLive(exitDone, topicA+`broker "3" { weight = 1 }`, "!weight")
+	b.reviewLive(exitDone, topicA+heavyBroker3, `changes broker "3"`, "weight = 1", "weight = 3")
+	b.reviewLive(exitDone, topicA+`broker "3" { disk = "900GB" }`, `disk = "900GB"`)
+}
