@@ -37,6 +37,11 @@ func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 		s.Access = &state.Access{Authorizer: false}
 	case err != nil:
 		unread := state.NewUnread(state.PartACLs, "", err)
+		if errors.Is(err, kerr.UnknownServerError) {
+			// An authorizer that keeps its rules outside of Kafka throws an exception at every such request.
+			unread.Cause = state.CauseRejected
+			unread.Reason += ". That is usual if the authorizer keeps no ACLs, as with Keycloak, Ranger or OPA"
+		}
 		s.Access = &state.Access{Authorizer: true, Unreadable: unread.Reason}
 		s.Unread = append(s.Unread, unread)
 	default:

@@ -77,3 +77,16 @@ func TestOnlyPrincipalBlocksNeedToReadACLs(t *testing.T) {
 	r.apply(exitDone, "old")
 	assert.Empty(t, r.box.Requests(kmsg.DescribeACLs.Int16()), "it asked for ACLs")
 }
+
+// Strimzi's KeycloakAuthorizer 0.18.1 answers like this.
+func TestAnAuthorizerWithoutACLsStopsOnlyDeclaredAccess(t *testing.T) {
+	const app = `principal "User:app" { reads = ["b"] }`
+	b := newAppliedBranch(t, topicB)
+	b.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeACLs.Int16(), Code: kerr.UnknownServerError.Code})
+	b.write("main.hcl", "")
+	b.ballast(exitDone, "The ACLs could not be read", "import")
+	assert.Contains(t, read(filepath.Join(b.dir, "topics.hcl")), `topic "b"`)
+
+	b.merge(exitPartWay, "the ACLs cannot be read", app)
+	b.ballast(exitError, "keeps no ACLs", "drift")
+}
