@@ -432,7 +432,7 @@ func (ws *workspace) checkUnreadForImport(ctx context.Context, snap *state.Snaps
 func (ws *workspace) noVisibleTopicError(ctx context.Context) error {
 	principal := ""
 	if ws.Client != nil {
-		principal = ws.principal(ctx)
+		principal = ws.Client.PrincipalForGrants(ctx)
 	}
 	advice := "Kafka hides the topics on which it lacks Describe. " +
 		"Nothing was written. To import all, grant it these rights:"

@@ -215,7 +215,8 @@ func refusalByApply(ctx context.Context, ws *workspace, snap *state.Snapshot, p 
 	if p.Empty() {
 		return nil
 	}
-	o := apply.Options{Env: apply.Env{Cluster: ws.Client, Journal: ws.Journal}, Plan: p, Principal: ws.principal(ctx)}
+	env := apply.Env{Cluster: ws.Client, Journal: ws.Journal}
+	o := apply.Options{Env: env, Plan: p, Principal: ws.Client.PrincipalForGrants(ctx)}
 	return asDiagnostics(apply.CheckCluster(ctx, o, snap))
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/state/kafka/connection"
 )
@@ -315,7 +316,7 @@ func (c *Client) Principals(ctx context.Context) []string {
 	switch s := c.opts.SASL; {
 	case s != nil && s.Mechanism == connection.OAuthBearer:
 		token, _ := s.Token(ctx) // Without a token, the name stays unknown.
-		names = []string{connection.TokenSubject(token)}
+		names = connection.TokenNames(token)
 	case s != nil && s.Mechanism == connection.GSSAPI:
 		// The default of sasl.kerberos.principal.to.local.rules shortens NAME/HOST@REALM to NAME.
 		full := s.Kerberos.Principal // It always ends in @REALM.
@@ -332,12 +333,25 @@ func (c *Client) Principals(ctx context.Context) []string {
 	}
 	var principals []string
 	for _, name := range names {
-		if name != "" {
+		if name != "" && !slices.Contains(principals, "User:"+name) {
 			principals = append(principals, "User:"+name)
 		}
 	}
 	return principals
 }
+
+// PrincipalForGrants returns the client's principal for a printed grant, quoted for a shell. It returns "" if the name
+// is unknown. That includes a token with several names, or only a UUID: a setting of the brokers chooses the claim.
+func (c *Client) PrincipalForGrants(ctx context.Context) string {
+	own := c.Principals(ctx)
+	isToken := c.opts.SASL != nil && c.opts.SASL.Mechanism == connection.OAuthBearer
+	if len(own) == 0 || isToken && (len(own) > 1 || uuidUser.MatchString(own[0])) {
+		return ""
+	}
+	return phrase.ShellWord(own[0])
+}
+
+var uuidUser = regexp.MustCompile(`^User:[[:xdigit:]-]{36}$`)
 
 // subjectNames returns a certificate's subject as in RFC 2253, and its common name, which is
 // what ssl.principal.mapping.rules usually keep.

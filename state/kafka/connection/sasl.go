@@ -174,13 +174,20 @@ func (s bearerSession) Next(_ context.Context, challenge []byte) (done bool, res
 
 // claims has the fields of a JSON Web Token that ballast uses. They are empty for other tokens.
 type claims struct {
-	Subject string `json:"sub"`
+	Subject         string `json:"sub"`
+	Username        string `json:"preferred_username"`
+	AuthorizedParty string `json:"azp"`
+	ClientID        string `json:"client_id"`
 	// Expires is in Unix seconds.
 	Expires float64 `json:"exp"`
 }
 
-// TokenSubject returns the subject ("sub") of a JSON Web Token, or "" if the token has none.
-func TokenSubject(token string) string { return claimsOf(token).Subject }
+// TokenNames returns the claims of a JSON Web Token from which brokers usually take the principal. Kafka's default,
+// "sub", comes first. A missing claim is "".
+func TokenNames(token string) []string {
+	c := claimsOf(token)
+	return []string{c.Subject, c.Username, c.AuthorizedParty, c.ClientID}
+}
 
 func claimsOf(token string) (c claims) {
 	if parts := strings.Split(token, "."); len(parts) == 3 {
