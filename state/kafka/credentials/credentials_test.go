@@ -409,3 +409,30 @@ func TestARenewedCertificateIsUsedOnceItsKeyIsThereToo(t *testing.T) {
 		assert.True(t, presented.Leaf.Equal(step.want.pair.Leaf), "after a new %s: the wrong certificate is sent", step.file)
 	}
 }
+
+func TestOnlyOptionsThatBallastDoesNotNeedAreIgnored(t *testing.T) {
+	const (
+		ofKafka   = oauthEndpoint + "=http://localhost\n" + oauth + "clientId=me clientSecret=hunter;\n"
+		ofStrimzi = loginHandler + "=" + strimziHandler + "\n" + oauth + "oauth.access.token=hunter "
+	)
+	s := newStores(t)
+	for _, text := range []string{
+		ofKafka + "sasl.oauthbearer.sub.claim.name=azp",
+		ofKafka + "sasl.oauthbearer.expected.audience=kafka",
+		ofKafka + "sasl.enabled.mechanisms=OAUTHBEARER",
+		ofStrimzi + "oauth.max.token.expiry.seconds=120 unsecuredLoginStringClaim_sub=me;",
+	} {
+		_, err := s.read(text)
+		require.NoError(t, err, text)
+	}
+	for _, text := range []string{
+		ofKafka + "sasl.oauthbearer.assertion.private.key.file=key.pem",
+		ofKafka + "sasl.oauthbearer.jwt.validator.class=StrictValidator",
+		ofStrimzi + "oauth.refresh.token=hunter;",
+		ofStrimzi + "oauth.password.grant.username=me;",
+		ofStrimzi + "oauth.client.credentials.grant.type=other;",
+	} {
+		_, err := s.read(text)
+		require.ErrorContains(t, err, "not support", text)
+	}
+}

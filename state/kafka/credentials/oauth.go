@@ -33,6 +33,7 @@ const (
 	oauthRetriever    = "sasl.oauthbearer.jwt.retriever.class"
 
 	jwtBearerRetriever = oauthClasses + "JwtBearerJwtRetriever"
+	jwtAssertionType   = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
 )
 
 // TokenSource returns the token for a new connection.
@@ -166,7 +167,7 @@ func (c *oauthClient) request(ctx context.Context) (clientcredentials.Config, er
 		params.Set("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer")
 		params.Set("assertion", assertion)
 	} else {
-		params.Set("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer")
+		params.Set("client_assertion_type", jwtAssertionType)
 		params.Set("client_assertion", assertion)
 	}
 	request.EndpointParams = params

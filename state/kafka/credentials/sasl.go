@@ -49,6 +49,11 @@ var supportedSASL = map[string][]string{
 	oauthClientSecret: nil,
 	oauthScope:        nil,
 	oauthURLEncode:    {"true", "false"},
+
+	// These only say how the Java client reads its own token.
+	"sasl.oauthbearer.sub.claim.name":      nil,
+	"sasl.oauthbearer.scope.claim.name":    nil,
+	"sasl.oauthbearer.jwt.validator.class": {oauthClasses + "DefaultJwtValidator", oauthClasses + "ClientJwtValidator"},
 }
 
 // extensionPrefix returns the prefix of the login options that OAUTHBEARER sends to the broker as
@@ -170,10 +175,13 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 		name, value := option[1], option[2]
 		login.values[name] = unquote(value)
 	}
-	isExtension := func(name string) bool {
-		return mechanism == connection.OAuthBearer && strings.HasPrefix(name, p.extensionPrefix())
+	isExempt := func(name string) bool {
+		isExtension := mechanism == connection.OAuthBearer && strings.HasPrefix(name, p.extensionPrefix())
+		// Only Kafka's handler for tests reads unsecuredLogin*, and only a broker reads user_*.
+		return isExtension || strings.HasPrefix(name, "unsecuredLogin") || strings.HasPrefix(name, "user_") ||
+			onlyForBrokers.MatchString(name)
 	}
-	if err := login.check(p.supportedOptions(mechanism), isExtension); err != nil {
+	if err := login.check(p.supportedOptions(mechanism), isExempt); err != nil {
 		return nil, invalid(jaasConfig, "option %v", err)
 	}
 	return login, nil

@@ -24,15 +24,19 @@ func (p *settings) usesStrimzi() bool {
 
 // supportedStrimzi returns the options of Strimzi's handler that ballast supports. Each maps to its supported values,
 // or to nil if any value is supported.
-//
-// The options for timeouts, retries and username.claim are accepted and ignored, since they only tune Strimzi's own
-// client.
 func supportedStrimzi() map[string][]string {
-	supported := map[string][]string{}
+	supported := map[string][]string{
+		"oauth.client.credentials.grant.type": {"client_credentials"},
+		"oauth.client.assertion.type":         {jwtAssertionType},
+	}
 	for _, name := range []string{
 		"token.endpoint.uri", "client.id", "client.secret", "scope", "audience", "access.token", "access.token.location",
-		"connect.timeout.seconds", "read.timeout.seconds", "http.retries", "http.retry.pause.millis", "username.claim",
 		"client.assertion.location",
+		// The rest is accepted and ignored. It only tunes Strimzi's client, or says how that reads its own token.
+		"connect.timeout.seconds", "read.timeout.seconds", "http.retries", "http.retry.pause.millis",
+		"max.token.expiry.seconds", "include.accept.header", "config.id", "enable.metrics",
+		"access.token.is.jwt", "tokens.not.jwt", "username.claim", "username.prefix", "fallback.username.claim",
+		"fallback.username.prefix", "force.jsonpath.username.extraction",
 	} {
 		supported[strimziPrefix+name] = nil
 	}
