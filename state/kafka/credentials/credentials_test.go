@@ -436,3 +436,28 @@ func TestOnlyOptionsThatBallastDoesNotNeedAreIgnored(t *testing.T) {
 		require.ErrorContains(t, err, "not support", text)
 	}
 }
+
+// tokenEndpoint returns the URL of a server that refuses a request if errorOf returns a code for it.
+func tokenEndpoint(t *testing.T, errorOf func(secret, scope string) string) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, secret, _ := r.BasicAuth()
+		if code := errorOf(secret, r.FormValue("scope")); code != "" {
+			w.WriteHeader(http.StatusBadRequest)
+			fmt.Fprintf(w, `{"error": %q, "error_description": %q}`, code, secret)
+			return
+		}
+		fmt.Fprint(w, `{"access_token": "token"}`)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestARefusedTokenRequestNamesOnlyAKnownCode(t *testing.T) {
+	for code, want := range map[string]string{"invalid_scope": "400 (invalid_scope).", "hunter": "400."} {
+		url := tokenEndpoint(t, func(_, _ string) string { return code })
+		_, err := newStores(t).login(oauthEndpoint+"="+url, oauth+"clientId=me clientSecret=hunter;").Token(t.Context())
+		require.ErrorContains(t, err, want)
+		assert.NotContains(t, err.Error(), "hunter")
+	}
+}

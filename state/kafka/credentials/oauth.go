@@ -10,6 +10,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 
@@ -198,12 +200,21 @@ func (a rawBasicAuth) RoundTrip(r *http.Request) (*http.Response, error) {
 	return a.next.RoundTrip(r)
 }
 
+// oauthErrorCodes are the codes of RFC 6749 and RFC 8707. Any other text in their place could be an echoed secret.
+var oauthErrorCodes = []string{
+	"invalid_request", "invalid_client", "invalid_grant", "unauthorized_client", "unsupported_grant_type",
+	"invalid_scope", "access_denied", "server_error", "temporarily_unavailable", "invalid_target",
+}
+
 // whyNoToken explains why a request for a token failed, in words that follow the name of the endpoint's setting.
 // It quotes neither the URL nor the answer, because both can contain secrets.
 func whyNoToken(err error) string {
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		return fmt.Sprintf("answers with HTTP status %d. Check the URL, the credentials and the scope",
-			refused.Response.StatusCode)
+		status := strconv.Itoa(refused.Response.StatusCode)
+		if slices.Contains(oauthErrorCodes, refused.ErrorCode) {
+			status += " (" + refused.ErrorCode + ")"
+		}
+		return "answers with HTTP status " + status + ". Check the URL, the credentials and the scope"
 	}
 	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Sprintf("is not trusted: %v. "+
