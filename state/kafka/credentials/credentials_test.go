@@ -461,3 +461,22 @@ func TestARefusedTokenRequestNamesOnlyAKnownCode(t *testing.T) {
 		assert.NotContains(t, err.Error(), "hunter")
 	}
 }
+
+func TestStrimzisSecretWorksWhetherOrNotTheEndpointDecodesIt(t *testing.T) {
+	for _, accepted := range []string{"hunter+%", "hunter%2B%25"} {
+		url := tokenEndpoint(t, func(secret, scope string) string {
+			if secret != accepted {
+				return "invalid_client"
+			}
+			return map[string]string{"wrong": "invalid_scope"}[scope]
+		})
+		logIn := func(options string) error {
+			_, err := newStores(t).login(loginHandler+"="+strimziHandler,
+				oauth+strimziEndpoint+`="`+url+`" oauth.client.id=me `+options).Token(t.Context())
+			return err
+		}
+		require.NoError(t, logIn(`oauth.client.secret="hunter+%";`))
+		require.ErrorContains(t, logIn(`oauth.client.secret="hunter+%" oauth.scope=wrong;`), "invalid_scope")
+		require.ErrorContains(t, logIn(`oauth.client.secret="other+%";`), "invalid_client")
+	}
+}

@@ -123,6 +123,8 @@ type oauthClient struct {
 	config  clientcredentials.Config
 	// urlEncode says whether the client id and the secret are URL-encoded in the Authorization header.
 	urlEncode bool
+	// retriesEncoded repeats a refused request once, with the id and the secret URL-encoded.
+	retriesEncoded bool
 	// assertion returns a signed JSON Web Token that replaces the secret. It can be nil.
 	assertion        TokenSource
 	assertionIsGrant bool
@@ -135,21 +137,30 @@ func (c *oauthClient) token(ctx context.Context) (string, error) {
 	if last := c.last.Load(); last.Valid() && !last.Expiry.IsZero() {
 		return last.AccessToken, nil
 	}
-	client := &http.Client{
-		Transport: c.roundTripper(),
-		// Redirects are not followed, because the secret must go only to the configured URL.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
 	request, err := c.request(ctx)
 	if err != nil {
 		return "", err
 	}
-	token, err := request.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
+	token, err := send(ctx, request, c.roundTripper())
+	// An endpoint that refuses the scope has accepted the secret.
+	refused, isRefused := errors.AsType[*oauth2.RetrieveError](err)
+	if isRefused && c.retriesEncoded && refused.ErrorCode != "invalid_scope" {
+		token, err = send(ctx, request, &c.transport)
+	}
 	if err != nil {
 		return "", invalid(c.setting, "%s", whyNoToken(err))
 	}
 	c.last.Store(token)
 	return token.AccessToken, nil
+}
+
+// send asks for a token once. It follows no redirect, because the secret must go only to the configured URL.
+func send(ctx context.Context, request clientcredentials.Config, transport http.RoundTripper) (*oauth2.Token, error) {
+	client := &http.Client{
+		Transport:     transport,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	return request.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 }
 
 // request returns the parameters of a request for a token. It reads the assertion again, since

@@ -81,6 +81,9 @@ func strimziTokenSource(login *settings) (TokenSource, error) {
 	} else if c.config.ClientID == "" || c.config.ClientSecret == "" {
 		return nil, invalid(jaasConfig, `needs oauth.client.id="…" and oauth.client.secret="…" for Strimzi's handler`)
 	}
+	// Strimzi's client URL-encodes these since version 0.18, and the file does not say which version it is for.
+	idAndSecret := c.config.ClientID + c.config.ClientSecret
+	c.retriesEncoded = c.assertion == nil && url.QueryEscape(idAndSecret) != idAndSecret
 	if audience := unprefixed.values["audience"]; audience != "" {
 		c.config.EndpointParams = url.Values{"audience": {audience}}
 	}
