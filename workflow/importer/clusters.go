@@ -180,7 +180,7 @@ func (im *importer) exclusionEdits(b *block) []edit {
 	if !isKnown {
 		detail := fmt.Sprintf("It does not match cluster %s. ballast does not change expressions. Edit it by hand.",
 			phrase.Quote(im.inputs.Cluster))
-		im.warn(b.source(), "Cannot update the clusters of "+b.header(), detail)
+		im.decline(b.source(), "the clusters of "+b.header(), detail)
 		return nil
 	}
 	names = without(names, im.inputs.Cluster)

@@ -34,6 +34,8 @@ type draft struct {
 	// changed maps each type of block to the labels of the blocks that were added or edited.
 	changed  map[string]map[string]bool
 	warnings diag.Set
+	// declined names what should have been edited, but has only got a warning. See Result.Declined.
+	declined []string
 }
 
 // block is a top-level block of a draft. It is valid until the draft changes. Blocks are identified by their pointers,
@@ -132,6 +134,18 @@ func (d *draft) warn(at diag.Source, summary, detail string) {
 	d.warnings.Add(diag.WarningAt("", summary, detail, at.Range()))
 }
 
+// decline warns that something keeps its text, although it may differ from the cluster.
+func (d *draft) decline(at diag.Source, what, detail string) {
+	d.declined = append(d.declined, what)
+	d.warn(at, "Cannot update "+what, detail)
+}
+
+// declineEdit leaves an edit of a computed block to a person.
+func (d *draft) declineEdit(at diag.Source, e edit) {
+	d.decline(at, strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
+		e.describeValue()+" ballast does not change expressions, or blocks with for_each. Edit it by hand.")
+}
+
 // blocksIn returns the top-level blocks of a file. It returns none if the imported cluster does not read the file.
 func (d *draft) blocksIn(file string) []*block {
 	if blocks, isParsed := d.parsed[file]; isParsed {
@@ -201,7 +215,7 @@ func (d *draft) copyForEdits() *draft {
 	trial := *d // This shares the map created too, which is safe because edits create no files.
 	trial.inputs.Edited = maps.Clone(d.inputs.Edited)
 	trial.changed = map[string]map[string]bool{}
-	trial.warnings = diag.Set{}
+	trial.warnings, trial.declined = diag.Set{}, nil
 	return &trial
 }
 
@@ -226,8 +240,7 @@ func (d *draft) editedText(b *block, edits []edit) string {
 			text = edited
 			continue
 		}
-		d.warn(d.warningSource(b, e, obstacle), "Cannot update "+strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
-			e.describeValue()+" ballast does not change expressions, or blocks with for_each. Edit it by hand.")
+		d.declineEdit(d.warningSource(b, e, obstacle), e)
 	}
 	if text != b.text {
 		text = emptyBody.ReplaceAllString(text, "$1{}")

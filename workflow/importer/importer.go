@@ -62,6 +62,8 @@ type Result struct {
 	ChangedDefaults []string
 	// Skipped lists the selected topics that got no block.
 	Skipped []Skipped
+	// Declined names what the import could not update, such as `partitions of topic "a"`, sorted.
+	Declined []string
 	// Matches is true if the next plan is known to have neither changes nor errors. Import does not check that if
 	// no file changes, or if there is a balance block.
 	Matches bool
@@ -179,7 +181,7 @@ func (im *importer) runRounds(limit int, others []*config.Desired) {
 // collected anew in each round, so the final ones have the line numbers of the final texts.
 func (im *importer) runSteps(others []*config.Desired) (needsAnotherRound bool) {
 	steps := im.stepsOfRound(others)
-	im.warnings = diag.Set{}
+	im.warnings, im.declined = diag.Set{}, nil
 	before := im.loaded
 	for _, step := range steps {
 		step()
@@ -255,6 +257,7 @@ func (im *importer) result(othersBefore []*config.Desired) (Result, error) {
 		Diagnostics: slices.Concat(im.notices, im.warnings.All),
 		Loaded:      loaded,
 		Skipped:     im.skipped,
+		Declined:    lists.SortedUnique(im.declined),
 	}
 	r.ChangedDefaults = changedDefaults(&im.defaultsBefore, &loaded.Desired.Defaults)
 	r.Values = map[string]int{}

@@ -238,11 +238,13 @@ func namesIn(activity config.Activity, acls []state.ACL) []string {
 // updatePrincipals edits the principal blocks that no other cluster shares, so that they grant the live ACLs.
 func (im *importer) updatePrincipals() {
 	d := im.desired()
-	if len(d.Principals) == 0 {
+	isSelected := func(a *config.Access) bool { return !a.IsAbsent && im.selectsAccess(a.Team) }
+	if !slices.ContainsFunc(d.Access(im.snapshot.ACLs()), isSelected) {
 		return
 	}
 	im.warnIfACLsAreUnreadable()
 	if !hasACLs(im.snapshot) {
+		im.declined = append(im.declined, "the principal blocks (no ACLs could be read)")
 		return
 	}
 	missing, gained := im.aclDifferences(d)

@@ -51,7 +51,9 @@ func (im *importer) removeDeletedTopics() {
 			im.warn(t.Source, summary, "ballast does not change expressions, or blocks with for_each. Remove it by hand.")
 		default:
 			removed[b] = ""
+			continue
 		}
+		im.declined = append(im.declined, fmt.Sprintf("topic %q", t.Name))
 	}
 	im.change(removed, nil)
 }
@@ -163,7 +165,7 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 		case !im.options.Update:
 			add("replication_factor", null)
 		case !d.Cluster.Hosted: // In a hosted cluster, the factor is only unknown, which needs no warning.
-			im.warn(want.At("replication_factor"), "Cannot update replication_factor of "+subject,
+			im.decline(want.At("replication_factor"), "replication_factor of "+subject,
 				"Its partitions have different numbers of replicas. Apply the declared one, or change it by hand.")
 		}
 	}
@@ -195,7 +197,7 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 		return edits
 	}
 	if im.options.Update {
-		im.warn(want.Source, "Cannot update all configs of "+subject,
+		im.decline(want.Source, "all configs of "+subject,
 			"These are unreadable, unknown or invalid: "+strings.Join(stillManaged, ", ")+". "+
 				"To keep them, add them to ignore_config.")
 	} else {

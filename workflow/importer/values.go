@@ -66,7 +66,7 @@ func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
 			e.path = "config." + key.Name
 		}
 		if value != nil && !config.CanDeclareValue(b.Entity, key.Name, *value) {
-			im.warn(b.Source, "Cannot update "+key.Name+" of "+b.Words(),
+			im.decline(b.Source, key.Name+" of "+b.Words(),
 				"No block can have its value, "+phrase.Quote(*value)+". Change it in the cluster.")
 			continue
 		}
@@ -114,7 +114,11 @@ func (im *importer) updateValues() {
 	for i := range d.Values {
 		declared := &d.Values[i]
 		b := im.blockAt(declared.Source)
-		if im.selectsValues() && im.snapshot.Values[declared.Block].IsKnown() && !im.isShared(b) {
+		switch {
+		case !im.selectsValues():
+		case !im.snapshot.Values[declared.Block].IsKnown():
+			im.declined = append(im.declined, "the "+declared.Kind().Noun+" (they could not be read)")
+		case !im.isShared(b):
 			edits[b] = append(edits[b], im.valueEdits(declared)...)
 		}
 	}

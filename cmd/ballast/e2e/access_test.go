@@ -89,4 +89,7 @@ func TestAnAuthorizerWithoutACLsStopsOnlyDeclaredAccess(t *testing.T) {
 
 	b.merge(exitPartWay, "the ACLs cannot be read", app)
 	b.ballast(exitError, "keeps no ACLs", "drift")
+	b.ballast(exitDone, "Updated", "import", "-update", "-topic", "b")
+	b.ballast(exitPartWay, "Not updated: the principal blocks", "import", "-update")
+	assert.Contains(t, read(filepath.Join(b.dir, "main.hcl")), app)
 }

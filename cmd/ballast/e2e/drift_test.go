@@ -86,7 +86,7 @@ func TestKeepingDriftForgetsADeletedTopic(t *testing.T) {
 	slow.Test(t, "runs many jobs")
 	b := newBranch(t, topicA+topicC+`principal "User:app" {}`, readACL("User:app", "a"))
 	b.setByHand("a", segment, anHour)
-	b.ballast(exitDone, "with -topic c", "import", "-update", "-topic", "c*")
+	b.ballast(exitPartWay, "with -topic c", "import", "-update", "-topic", "c*")
 	b.followDrift("To keep it")
 	b.merge(exitDone, "", read(filepath.Join(b.dir, "main.hcl")))
 	b.ballast(exitDone, "No drift.", "drift")
@@ -138,4 +138,12 @@ func TestDriftComparesATopicWhoseChangeKafkaRefuses(t *testing.T) {
 			b.ballast(exitError, "", "plan")
 		})
 	}
+}
+
+func TestAnUpdateThatDeclinesAnEditMakesTheOthersAndFails(t *testing.T) {
+	b := newBranch(t, "locals { none = {} }\n"+topicWith("a", "config = local.none")+topicB)
+	b.setByHand("a", segment, anHour)
+	b.setByHand("b", segment, anHour)
+	b.ballast(exitPartWay, "Updated 1 topic in 1 file.\nNot updated: segment.ms of topic \"a\".", "import", "-update")
+	b.ballast(exitDone, "No drift", "drift", "-target", "topic.b")
 }

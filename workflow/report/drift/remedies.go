@@ -46,11 +46,11 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 	keep := diag.Remedy{Purpose: "To keep it", Command: phrase.Ballast("import", "-update")}
 	// Import removes the block of a missing topic only if -topic names it. With -topic, it updates only topics.
 	if hasMissing {
-		if hasOthers {
-			keep.First = keep.Command
-		}
 		for _, topic := range lists.SortedUnique(topics) {
 			keep.Command = append(keep.Command, "-topic", topic)
+		}
+		if hasOthers { // The wide import comes second, since it exits with 3 while a missing topic is declared.
+			keep.First, keep.Command = keep.Command, phrase.Ballast("import", "-update")
 		}
 	}
 	if len(r.Pending) > 0 {

@@ -15,7 +15,7 @@ const (
 	exitDone    = 0 // The command is done, or had nothing to do.
 	exitError   = 1 // It failed, was refused or was declined. Nothing is partially applied.
 	exitChanges = 2 // It found changes, drift or problems.
-	exitPartWay = 3 // It stopped part way, and the journal says where.
+	exitPartWay = 3 // It stopped part way, and has said what is left.
 )
 
 // exit is an error that sets the exit code and prints nothing.

@@ -22,6 +22,7 @@ func importCommand() *cli.Command {
 			"If your files describe one cluster, import edits existing blocks only with -update. To add another\n" +
 			"cluster, pass a new name with -cluster. Import then records how the clusters differ, with `on`\n" +
 			"blocks and `clusters` attributes.\n\n" +
+			"If -update cannot make an edit, it makes the others, and exits with 3.\n\n" +
 			"Examples:\n" +
 			"  ballast import -bootstrap kafka-1:9092 prod\timport a cluster with all its topics\n" +
 			"  ballast import -cluster dev -bootstrap dev-1:9092\tadd a cluster to an existing configuration\n" +
@@ -69,6 +70,10 @@ func runImport(c *cli.Context) error {
 		done = fmt.Sprintf("Added cluster %s. Updated %s in %s.", phrase.Quote(r.AddedCluster), blocks, files)
 	default:
 		done = fmt.Sprintf("Imported %s into %s.", blocks, files)
+	}
+	if o.Update && len(r.Declined) > 0 {
+		printNotice(c, "%s\nNot updated: %s.", done, phrase.List("%s", r.Declined))
+		return exit(exitPartWay)
 	}
 	next := "shows the remaining differences"
 	if r.Matches {
