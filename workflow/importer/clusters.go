@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config"
@@ -153,11 +154,25 @@ func (im *importer) excludeBlocks() {
 	lineOfBlock := func(d declaration) diag.Source { return d.at }
 	for _, ofOneBlock := range lists.GroupBy(im.declarations(im.desired()), lineOfBlock) {
 		b := im.blockAt(ofOneBlock[0].at)
-		if im.mustExclude(ofOneBlock) {
+		// An update must not cut the cluster off from a block's source, such as a list of users. A later step declines.
+		// A single topic is excluded only if it is gone, so no copy replaces its block.
+		isSingleTopic := b.Type == "topic" && b.Body.Attributes["for_each"] == nil
+		keepsSource := im.options.Update && !isSingleTopic && isComputed(b.Body)
+		if im.mustExclude(ofOneBlock) && !keepsSource {
 			edits[b] = im.exclusionEdits(b)
 		}
 	}
 	im.edit(edits)
+}
+
+// isComputed reports whether a block has for_each, or uses a variable, a local or a function.
+func isComputed(body *hclsyntax.Body) bool {
+	for name, a := range body.Attributes {
+		if _, diags := a.Expr.Value(nil); name == "for_each" || diags.HasErrors() {
+			return true
+		}
+	}
+	return slices.ContainsFunc(body.Blocks, func(b *hclsyntax.Block) bool { return isComputed(b.Body) })
 }
 
 // mustExclude reports whether the imported cluster must be removed from the block with the given declarations.

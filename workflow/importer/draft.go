@@ -143,7 +143,8 @@ func (d *draft) decline(at diag.Source, what, detail string) {
 // declineEdit leaves an edit of a computed block to a person.
 func (d *draft) declineEdit(at diag.Source, e edit) {
 	d.decline(at, strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
-		e.describeValue()+" ballast does not change expressions, or blocks with for_each. Edit it by hand.")
+		e.describeValue()+" ballast does not change expressions, or blocks with for_each. Edit it by hand. "+
+			"If the line that you edit serves several topics, principals or clusters, the edit changes them all.")
 }
 
 // blocksIn returns the top-level blocks of a file. It returns none if the imported cluster does not read the file.

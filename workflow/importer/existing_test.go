@@ -1440,3 +1440,28 @@ func TestAnEditLeavesNothingNeedless(t *testing.T) {
 		},
 	})
 }
+
+func TestAnUpdateKeepsAClusterInAComputedBlock(t *testing.T) {
+	const loop = "topic \"all\" {\n for_each = [\"a\"]\n name = each.key\n partitions = 2\n}"
+	checkImports(t, []importCase{
+		{
+			name: "principals in a loop", clusters: devAndProd, options: update, access: readers("User:app a"),
+			main:     "principal \"all\" {\n for_each = [\"User:app\"]\n name = each.key\n reads = [\"a\", \"b\"]\n}",
+			warnings: []string{`reads of principal "User:app": The cluster has ["a"].`},
+		},
+		{
+			name: "a quota with a local", clusters: devAndProd, options: update,
+			main:     "locals { rate = \"1MB/s\" }\nquota \"User:app\" { producer_byte_rate = local.rate }",
+			values:   oneValue("quota", "User:app", "producer_byte_rate", "2000000"),
+			warnings: []string{`The cluster has "2MB/s".`},
+		},
+		{
+			name: "a changed topic in a loop", clusters: devAndProd, options: update, main: loop, topics: smallTopics("a"),
+			warnings: []string{"changes them all"},
+		},
+		{
+			name: "a deleted topic in a loop", clusters: devAndProd, main: loop,
+			options: Options{Update: true, Topics: []string{"a"}}, warnings: []string{"stays declared"},
+		},
+	})
+}

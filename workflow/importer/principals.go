@@ -149,7 +149,7 @@ func (im *importer) addUnmanagedACLs(blocks map[principalBlockKey][]state.ACL) (
 			inexpressible = append(inexpressible, line)
 		case managedNow[grantee]:
 			continue
-		case slices.Contains(ballastPrincipals, acl.Principal):
+		case slices.Contains(ballastPrincipals, acl.Principal) && !im.options.Update: // An update only replaces blocks.
 			ofBallast = append(ofBallast, line)
 		default:
 			blocks[blockKey] = append(blocks[blockKey], acl)
@@ -251,8 +251,14 @@ func (im *importer) updatePrincipals() {
 	edits := map[*block][]edit{}
 	for i := range d.Principals {
 		p := &d.Principals[i]
-		if b := im.blockAt(p.Source); !im.isShared(b) && d.AbsentPrincipal(p.Name) == nil {
+		switch b := im.blockAt(p.Source); {
+		case d.AbsentPrincipal(p.Name) != nil:
+		case !im.isShared(b):
 			edits[b] = append(edits[b], principalEdits(p, missing, gained[p])...)
+		case im.options.Update: // excludeBlocks has kept the cluster in this block.
+			for _, e := range principalEdits(p, missing, nil) {
+				im.declineEdit(e.at, e)
+			}
 		}
 	}
 	im.edit(edits)

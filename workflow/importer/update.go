@@ -78,14 +78,16 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 		needsSameEdits := func(t config.Topic) bool { return slices.EqualFunc(byTopic[t.Name], first, edit.equal) }
 		allNeedSameEdits := lists.All(topics, needsSameEdits)
 		allSelected := lists.All(topics, func(t config.Topic) bool { return im.selects(t.Name) })
+		// An "on" block in a loop would also hide the source's values for the topics that are added later.
+		updatesLoop := im.options.Update && b.Body.Attributes["for_each"] != nil
 		switch {
-		case allNeedSameEdits:
+		case allNeedSameEdits && !updatesLoop:
 			edits[b] = im.forCluster(b, first)
 		case im.isShared(b) && allSelected && !im.options.Update: // Options.Update only changes values.
 			// Leave the block to the other clusters. The next round gives each topic of this cluster its own block.
 			edits[b] = im.exclusionEdits(b)
 		default:
-			// The topics share a for_each block but need different values, so no edit can fit all of them. The edits
+			// The topics share a for_each block, and no edit can fit all of them. The edits
 			// are passed on only for their warnings: im.edit refuses each one, and tells the user to make it by hand.
 			for _, t := range topics {
 				edits[b] = append(edits[b], byTopic[t.Name]...)

@@ -120,6 +120,10 @@ func (im *importer) updateValues() {
 			im.declined = append(im.declined, "the "+declared.Kind().Noun+" (they could not be read)")
 		case !im.isShared(b):
 			edits[b] = append(edits[b], im.valueEdits(declared)...)
+		case im.options.Update: // excludeBlocks has kept the cluster in this block.
+			for _, e := range im.valueEdits(declared) {
+				im.declineEdit(e.at, e)
+			}
 		}
 	}
 	im.edit(edits)
