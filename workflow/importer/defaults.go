@@ -369,7 +369,7 @@ func (im *importer) mayEditDefaults() bool {
 	if !hasDefaultsBlock(im.desired()) || im.options.Update {
 		return false
 	}
-	if !im.hasOtherClusters() {
+	if !im.hasOtherClusters() || im.kept != nil {
 		return false // The defaults were chosen for this very cluster.
 	}
 	if im.isAddingCluster() {

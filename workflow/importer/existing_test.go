@@ -1465,3 +1465,35 @@ func TestAnUpdateKeepsAClusterInAComputedBlock(t *testing.T) {
 		},
 	})
 }
+
+func TestALaterImportOnlyAdds(t *testing.T) {
+	imported := fmt.Sprintf("cluster \"dev\" { cluster_id = %q }\n", cluster().ClusterID) + onlyProd
+	differs := []string{"remove its cluster_id"}
+	checkImports(t, []importCase{
+		{
+			name: "stray topics change no defaults", clusters: imported, topics: smallTopics("a", "b"),
+			main: "defaults {\n partitions = 1\n replication_factor = 3\n}",
+			want: `topics.hcl: topic "a" { clusters = ["dev"] replication_factor = 1 }
+				topic "b" { clusters = ["dev"] replication_factor = 1 }`,
+		},
+		{
+			name: "a changed and a deleted topic stay drift", clusters: imported, topics: topicWith("retention.ms", "1000"),
+			main: "topic \"a\" {}\ntopic \"b\" {}", warnings: differs,
+		},
+		{
+			name: "a grant by hand stays drift, even if another cluster declares it", clusters: imported,
+			main:   "principal \"User:app\" {}\nprincipal \"User:app\" {\n clusters = [\"prod\"]\n reads = [\"a\"]\n}",
+			access: readers("User:app a"), warnings: differs,
+		},
+		{
+			name: "so does a grant on another team's topic", clusters: imported, access: readers("User:app pay.a"),
+			main: shopTeam + `team "pay" { topics = ["pay.*"] }`, shop: `principal "User:app" {}`,
+			warnings: []string{"1 ACL of declared principals"},
+		},
+		{
+			name: "another cluster's topic is still shared", clusters: imported, topics: smallTopics("a"),
+			main: "topic \"a\" {\n clusters = [\"prod\"]\n partitions = 2\n}",
+			want: `main.hcl: topic "a" { partitions = 2 on "dev" { partitions = 1 } }`,
+		},
+	})
+}

@@ -32,7 +32,7 @@ type Options struct {
 	Team string
 	// Internal also imports the topics that Kafka and applications manage.
 	Internal bool
-	// Update writes live values into existing blocks, instead of adding blocks. With several clusters, an import
+	// Update writes live values into existing blocks, instead of adding blocks. With several clusters, a first import
 	// does both; see Import.
 	Update bool
 	// NewCluster is a cluster block to add. It is nil if the configuration already has the block, or needs none.
@@ -64,8 +64,8 @@ type Result struct {
 	Skipped []Skipped
 	// Declined names what the import could not update, such as `partitions of topic "a"`, sorted.
 	Declined []string
-	// Matches is true if the next plan is known to have neither changes nor errors. Import does not check that if
-	// no file changes, or if there is a balance block.
+	// Matches is true if the next plan is known to have neither changes nor errors. It can be false if no file
+	// changes, and is always false with a balance block.
 	Matches bool
 
 	// If Diagnostics has an error, Files is empty.
@@ -101,8 +101,8 @@ const maxRounds = 30
 // the cluster and has the values of variables.
 //
 // With one cluster, Import adds files, or edits existing blocks if Options.Update is set. With several clusters,
-// the existing blocks can describe another cluster, so Import always adds and edits. It never changes what
-// the files declare for the other clusters.
+// the existing blocks can describe another cluster, so a cluster's first import adds and edits. It never changes
+// what the files declare for the other clusters.
 //
 // Import returns an error for invalid options, such as an unknown team, and if its edits would change another cluster.
 // Errors of the configuration are in the result.
@@ -121,6 +121,9 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 		if im.team, err = im.desired().Team(o.Team); err != nil {
 			return Result{}, diag.Fail("Invalid -team", "This value cannot be used, because %v", err)
 		}
+	}
+	if !o.Update && o.NewCluster == nil && im.desired().Cluster.ClusterID != "" {
+		im.kept = im.desired()
 	}
 	im.addClusterID()
 	im.managedBefore = managedGrantees(im.desired(), s)
@@ -151,6 +154,9 @@ type importer struct {
 	// team is the team that Options.Team names, or nil.
 	team *config.Team
 
+	// kept has the declarations that an import must leave alone because it only adds. It is nil for an update, and for a
+	// cluster's first import, which writes the cluster_id.
+	kept *config.Desired
 	// managedBefore has the grantees whose ACLs were managed by principal blocks before the import.
 	managedBefore map[config.Grantee]bool
 	// declaredBefore has the entities that had a block of key-value settings, such as a quota, before the import.
@@ -197,6 +203,9 @@ func (im *importer) runSteps(others []*config.Desired) (needsAnotherRound bool) 
 // stepsOfRound returns the steps that this kind of import needs, in the order in which to try them.
 func (im *importer) stepsOfRound(others []*config.Desired) (steps []func()) {
 	switch {
+	case im.hasOtherClusters() && im.kept != nil:
+		// The only blocks to edit are those of other clusters' topics, which shareBlocksOf has added this cluster to.
+		steps = []func(){im.updateTopics, im.addBlocks, im.turnOffPlacement, func() { im.shortenOverrides(others) }}
 	case im.hasOtherClusters():
 		// First take the cluster out of the shared blocks that do not fit it. Then edit its remaining blocks, and add
 		// blocks for what is still undeclared.
@@ -223,6 +232,9 @@ func (im *importer) isAddingCluster() bool {
 
 // selects reports whether the options ask for a topic.
 func (im *importer) selects(topic string) bool {
+	if im.kept != nil && im.kept.Mentions(topic) {
+		return false
+	}
 	ofTeam := im.team == nil || im.team.OwnsTopic(topic)
 	return ofTeam && (im.options.Topics == nil || wildcard.MatchAny(im.options.Topics, topic))
 }
@@ -264,11 +276,21 @@ func (im *importer) result(othersBefore []*config.Desired) (Result, error) {
 	for _, kind := range state.ValueKinds {
 		r.Values[kind.Block] = len(im.changed[kind.Block])
 	}
-	// With a balance block, the plan depends on traffic, which an import does not measure. Matches then stays
-	// false.
-	if len(r.Files) > 0 && loaded.Desired.Balance == nil {
-		p := planner.Make(loaded.Desired, im.snapshot, planner.Options{})
-		r.Matches = p.Empty() && !p.Errored
+	keepsSharedBlocks := im.kept != nil && im.hasOtherClusters()
+	if len(r.Files) == 0 && !keepsSharedBlocks {
+		return r, nil
+	}
+	// The moves for a balance block depend on traffic, which an import does not measure.
+	unbalanced := *loaded.Desired
+	unbalanced.Balance = nil
+	p := planner.Make(&unbalanced, im.snapshot, planner.Options{})
+	differs := !p.Empty() || p.Errored
+	r.Matches = !differs && loaded.Desired.Balance == nil
+	if differs && keepsSharedBlocks {
+		r.Diagnostics = append(r.Diagnostics, diag.WarningAt("", "Existing blocks still differ from the cluster",
+			"Once a cluster has a cluster_id, import only adds. To keep changes by hand, repeat it with -update.\n"+
+				"If you are still importing this cluster, remove its cluster_id and import again. "+
+				"That records all of its differences, also in the defaults.", diag.Source{}.Range()))
 	}
 	return r, nil
 }

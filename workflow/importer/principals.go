@@ -22,14 +22,24 @@ import (
 //   - updatePrincipals writes the ACLs of a managed grantee into an existing block that no other cluster shares.
 //   - addSurplusACLs puts the ACLs of a managed grantee into a new block if all existing blocks are shared.
 //
-// With several clusters, an import runs all three. With one cluster, it either adds blocks or, with Options.Update,
-// edits blocks (see stepsOfRound). So a one-cluster import without Update imports no ACLs of a managed grantee.
+// With several clusters, a first import or an update runs all three. An update of the only cluster just edits blocks.
+// Any other import takes no ACLs of a grantee that is already managed. See stepsOfRound.
 
 // selectsAccess reports whether the options ask for the ACLs on a team's resources. The team ""
 // stands for the resources that no team owns. With Options.Topics, no ACLs are imported, because a
 // block with only some of a principal's ACLs would revoke the others.
 func (im *importer) selectsAccess(team string) bool {
 	return im.options.Topics == nil && (im.team == nil || im.team.Name == team)
+}
+
+// keepsAccessOf reports whether an import that only adds must leave a grantee alone. If its principal already has a
+// block, further ACLs can be grants by hand. Only the import of a team adopts those on that team's resources.
+func (im *importer) keepsAccessOf(g config.Grantee) bool {
+	if im.kept == nil {
+		return false
+	}
+	isOfPrincipal := func(p config.Principal) bool { return p.Name == g.Principal }
+	return im.managedBefore[g] || im.team == nil && slices.ContainsFunc(im.kept.Principals, isOfPrincipal)
 }
 
 // hasACLs reports whether the cluster has an authorizer, and its ACLs are known.
@@ -75,7 +85,7 @@ func (im *importer) principalDeclarations(d *config.Desired) (all []declaration)
 func (im *importer) principalFit(p *config.Principal, isLive map[state.ACL]bool) fit {
 	access := im.snapshot.Access
 	switch {
-	case !im.selectsAccess(p.Folder):
+	case !im.selectsAccess(p.Folder), im.keepsAccessOf(config.Grantee{Principal: p.Name, Team: p.Folder}):
 		return unknownFit
 	case access == nil || access.Unreadable != "":
 		return unknownFit
@@ -120,20 +130,18 @@ func (im *importer) principalBlocks() (added []newBlock) {
 		return nil
 	}
 	blocks := map[principalBlockKey][]state.ACL{}
-	inexpressible, ofBallast := im.addUnmanagedACLs(blocks)
+	im.addUnmanagedACLs(blocks)
 	im.addSurplusACLs(blocks)
 	for _, key := range slices.SortedFunc(maps.Keys(blocks), principalBlockKey.compare) {
 		write := func(body *hclwrite.Body) { writeACLs(body, withoutRedundant(blocks[key])) }
 		added = append(added, im.ownBlock(folderOf(key.team)+"principals.hcl", "principal", key.principal, nil, write))
 	}
-	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
-	im.warnNotImported(ofBallast, "that ballast itself may need")
 	return added
 }
 
-// addUnmanagedACLs adds the live ACLs of unmanaged grantees to the map of new blocks. It leaves out two kinds of ACLs,
-// and returns them as lines for a warning: those that no block can express, and those of ballast's own principals.
-func (im *importer) addUnmanagedACLs(blocks map[principalBlockKey][]state.ACL) (inexpressible, ofBallast []string) {
+// addUnmanagedACLs adds the live ACLs of unmanaged grantees to the map of new blocks. It warns of those left out.
+func (im *importer) addUnmanagedACLs(blocks map[principalBlockKey][]state.ACL) {
+	var inexpressible, ofBallast, ofDeclared []string
 	d, s := im.desired(), im.snapshot
 	managedNow := managedGrantees(d, s)
 	ballastPrincipals := s.Access.OwnPrincipals()
@@ -151,11 +159,15 @@ func (im *importer) addUnmanagedACLs(blocks map[principalBlockKey][]state.ACL) (
 			continue
 		case slices.Contains(ballastPrincipals, acl.Principal) && !im.options.Update: // An update only replaces blocks.
 			ofBallast = append(ofBallast, line)
+		case im.keepsAccessOf(grantee):
+			ofDeclared = append(ofDeclared, line)
 		default:
 			blocks[blockKey] = append(blocks[blockKey], acl)
 		}
 	}
-	return inexpressible, ofBallast
+	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
+	im.warnNotImported(ofBallast, "that ballast itself may need")
+	im.warnNotImported(ofDeclared, "of declared principals. Import them with -team, or declare them by hand")
 }
 
 // mayAddBlockFor reports whether the import may add a block for a grantee. An update must not start to manage more
@@ -184,7 +196,7 @@ func (im *importer) addSurplusACLs(blocks map[principalBlockKey][]state.ACL) {
 				"To import them, remove its block.")
 			continue
 		}
-		if im.selectsAccess(a.Team) && im.unsharedBlockOf(a) == nil {
+		if im.selectsAccess(a.Team) && !im.keepsAccessOf(a.Grantee) && im.unsharedBlockOf(a) == nil {
 			// The new block goes next to the shared one. That can be in the top folder, even for a team's resources.
 			blockKey := principalBlockKey{principal: a.Principal, team: a.Block.Folder}
 			blocks[blockKey] = state.SortedACLs(append(blocks[blockKey], surplus...))

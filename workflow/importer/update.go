@@ -17,7 +17,7 @@ import (
 )
 
 // This file edits existing topic blocks so that they have the live partitions, replication factors and
-// configs. It serves two kinds of import: one with Options.Update, and any import into a configuration that has
+// configs. It serves two kinds of import: one with Options.Update, and one that shares blocks between
 // several clusters.
 
 // updateTopics edits the topic blocks whose values differ from the cluster. It replaces only literal values,

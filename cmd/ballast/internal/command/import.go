@@ -19,7 +19,7 @@ func importCommand() *cli.Command {
 		Description: "The written files match the cluster, so the next plan has no changes. Import skips topics that are\n" +
 			"already declared. It also skips the internal topics of tools such as Kafka Streams and Kafka\n" +
 			"Connect.\n\n" +
-			"If your files describe one cluster, import edits existing blocks only with -update. To add another\n" +
+			"After a cluster's first import, import only adds, unless you pass -update. To add another\n" +
 			"cluster, pass a new name with -cluster. Import then records how the clusters differ, with `on`\n" +
 			"blocks and `clusters` attributes.\n\n" +
 			"If -update cannot make an edit, it makes the others, and exits with 3.\n\n" +
