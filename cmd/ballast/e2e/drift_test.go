@@ -147,3 +147,9 @@ func TestAnUpdateThatDeclinesAnEditMakesTheOthersAndFails(t *testing.T) {
 	b.ballast(exitPartWay, "Updated 1 topic in 1 file.\nNot updated: segment.ms of topic \"a\".", "import", "-update")
 	b.ballast(exitDone, "No drift", "drift", "-target", "topic.b")
 }
+
+func TestDriftKeepsOnlyTheTopicsThatItReports(t *testing.T) {
+	b := newBranch(t, topicA+topicB)
+	b.setByHand("a", segment, anHour)
+	b.ballast(exitChanges, "import -update -topic a ", "drift")
+}

@@ -45,7 +45,8 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 	}
 	keep := diag.Remedy{Purpose: "To keep it", Command: phrase.Ballast("import", "-update")}
 	// Import removes the block of a missing topic only if -topic names it. With -topic, it updates only topics.
-	if hasMissing {
+	namesAll := !hasOthers && len(topics) <= maxUndone
+	if hasMissing || namesAll {
 		for _, topic := range lists.SortedUnique(topics) {
 			keep.Command = append(keep.Command, "-topic", topic)
 		}
