@@ -153,3 +153,13 @@ func TestDriftKeepsOnlyTheTopicsThatItReports(t *testing.T) {
 	b.setByHand("a", segment, anHour)
 	b.ballast(exitChanges, "import -update -topic a ", "drift")
 }
+
+func TestAPolicyTakesAwayOnlyTheUndoThatItRefuses(t *testing.T) {
+	b := newBranch(t, aWithFactor(2)+topicB+policyOf("plan.bytes_to_copy == 0"))
+	b.moveByHand("a", 0, 1)
+	b.setByHand("a", segment, anHour)
+	b.setByHand("b", segment, anHour)
+	assert.Contains(t, b.followDrift("To undo it", "-auto-approve"), "leaves 1 difference")
+	b.checkConfig("a", segment, "")
+	b.checkConfig("b", segment, "")
+}

@@ -65,6 +65,8 @@ const (
 	maxUndone = 1000
 	// maxUndoPlans limits the time that SuggestUndo takes. It rarely needs more than two plans.
 	maxUndoPlans = 5
+	// maxSearchPlans limits the further plans that SuggestUndo makes if a policy refuses some differences.
+	maxSearchPlans = 16
 )
 
 // SuggestUndo adds the apply that undoes the lasting differences without deleting records. Call it once r.Durable is
@@ -74,24 +76,19 @@ const (
 // For example, a shorter retention is harmless only together with cleanup.policy=compact. So the command itself is
 // planned, and is suggested only once its plan has neither losses nor errors.
 func (r *Report) SuggestUndo(planOf func(targets []string) *plans.Plan) {
-	var undone []*Item
+	var items []*Item
 	for i := range r.Durable {
-		if item := &r.Durable[i]; len(item.targets) > 0 && item.Loss == "" && len(undone) < maxUndone {
-			undone = append(undone, item)
+		if item := &r.Durable[i]; len(item.targets) > 0 && item.Loss == "" && len(items) < maxUndone {
+			items = append(items, item)
 		}
 	}
-	for attempt := 0; attempt < maxUndoPlans && len(undone) > 0; attempt++ {
+	if undone := r.safeToUndo(items, planOf); len(undone) > 0 {
 		targets := targetsOf(undone)
-		var isSafe bool
-		if undone, isSafe = r.withoutObstacles(undone, planOf(targets)); !isSafe {
-			continue
-		}
 		undo := diag.Remedy{Purpose: "To undo it", Command: phrase.ApplyCommand.With(phrase.TargetFlags(targets)...)}
 		if left := len(r.Durable) - len(undone); left > 0 {
 			undo.Notes = []string{"That deletes no records, and leaves " + phrase.Count(left, "difference") + "."}
 		}
 		r.Remedies = append(r.Remedies, undo)
-		break
 	}
 	for i, change := range r.Blocked {
 		isLoss := func(item Item) bool { return item.Loss != "" && slices.Contains(item.targets, change.Target) }
@@ -99,6 +96,36 @@ func (r *Report) SuggestUndo(planOf func(targets []string) *plans.Plan) {
 			r.Blocked[i].Loss = r.Durable[at].Loss
 		}
 	}
+}
+
+// safeToUndo returns items whose common plan has neither losses nor errors.
+func (r *Report) safeToUndo(items []*Item, planOf func([]string) *plans.Plan) (safe []*Item) {
+	isRefusal := func(d diag.Diagnostic) bool { return diag.IsError(d) && d.Code == "policy" }
+	left, isSafe, wasRefused := items, false, false
+	for attempt := 0; attempt < maxUndoPlans && len(left) > 0 && !isSafe; attempt++ {
+		p := planOf(targetsOf(left))
+		wasRefused = wasRefused || slices.ContainsFunc(p.Diagnostics, isRefusal)
+		if left, isSafe = r.withoutObstacles(left, p); isSafe {
+			safe = left
+		}
+	}
+	if !wasRefused {
+		return safe
+	}
+	// A policy blames a whole topic or the whole plan. So try the dropped items kind by kind, and then in halves.
+	dropped := lists.Filter(items, func(item *Item) bool { return item.Loss == "" && !slices.Contains(safe, item) })
+	groups := lists.GroupBy(dropped, func(item *Item) Kind { return item.Kind })
+	for i := 0; i < min(len(groups), maxSearchPlans); i++ {
+		more := slices.Concat(safe, groups[i])
+		// A trial must not record its errors and losses, so it works on copies.
+		trial, copies := Report{Brokers: r.Brokers}, lists.Map(more, func(item *Item) *Item { return new(*item) })
+		if _, isSafe := trial.withoutObstacles(copies, planOf(targetsOf(more))); isSafe {
+			safe = more
+		} else if half := len(groups[i]) / 2; half > 0 {
+			groups = append(groups, groups[i][:half], groups[i][half:])
+		}
+	}
+	return safe
 }
 
 func targetsOf(items []*Item) (targets []string) {
