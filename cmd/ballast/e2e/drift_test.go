@@ -163,3 +163,16 @@ func TestAPolicyTakesAwayOnlyTheUndoThatItRefuses(t *testing.T) {
 	b.checkConfig("a", segment, "")
 	b.checkConfig("b", segment, "")
 }
+
+func TestTheUndoOfManyMovesIsShort(t *testing.T) {
+	slow.Test(t, "moves many topics")
+	inRange := func(brokers string) string {
+		return "topic \"many\" {\nfor_each = [for i in range(25) : \"t${i}\"]\nname = each.key\n" +
+			"partitions = 1\nreplication_factor = 1\nreplicas { brokers = " + brokers + " }\n}\n"
+	}
+	b := newAppliedBranch(t, inRange("[1]"))
+	b.commit(inRange("[2]"))
+	b.job(exitDone, "", "-since", "HEAD")
+	assert.Contains(t, b.followDrift("To undo it", "-auto-approve"), "'topic.*:replicas'")
+	b.ballast(exitDone, "No drift", "drift")
+}

@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"regexp"
 	"slices"
 
 	"ballast/config"
@@ -78,12 +79,17 @@ const (
 func (r *Report) SuggestUndo(planOf func(targets []string) *plans.Plan) {
 	var items []*Item
 	for i := range r.Durable {
-		if item := &r.Durable[i]; len(item.targets) > 0 && item.Loss == "" && len(items) < maxUndone {
+		if item := &r.Durable[i]; len(item.targets) > 0 && item.Loss == "" {
 			items = append(items, item)
 		}
 	}
-	if undone := r.safeToUndo(items, planOf); len(undone) > 0 {
-		targets := targetsOf(undone)
+	undone := r.safeToUndo(items, planOf)
+	targets := withGlobs(targetsOf(undone), planOf)
+	if min(len(undone), len(targets)) > maxUndone {
+		undone = r.safeToUndo(undone[:maxUndone], planOf)
+		targets = targetsOf(undone)
+	}
+	if len(undone) > 0 {
 		undo := diag.Remedy{Purpose: "To undo it", Command: phrase.ApplyCommand.With(phrase.TargetFlags(targets)...)}
 		if left := len(r.Durable) - len(undone); left > 0 {
 			undo.Notes = []string{"That deletes no records, and leaves " + phrase.Count(left, "difference") + "."}
@@ -126,6 +132,26 @@ func (r *Report) safeToUndo(items []*Item, planOf func([]string) *plans.Plan) (s
 		}
 	}
 	return safe
+}
+
+// placementTarget matches a target that only moves replicas or leaders. Its group 1 is the setting.
+var placementTarget = regexp.MustCompile(`^topic\..*:(replicas|leaders)$`)
+
+// withGlobs replaces a long list of targets for placement with globs, if the plan then makes the same edits.
+func withGlobs(targets []string, planOf func([]string) *plans.Plan) []string {
+	const minSaved = 20
+	asGlob := func(target string) string { return placementTarget.ReplaceAllString(target, "topic.*:$1") }
+	short := lists.SortedUnique(lists.Map(targets, asGlob))
+	if len(targets)-len(short) < minSaved {
+		return targets
+	}
+	editsOf := func(p *plans.Plan) []string {
+		return lists.Map(slices.Collect(p.Edits()), func(e plans.Edit) string { return e.Target() })
+	}
+	if p := planOf(short); p.Errored || !slices.Equal(editsOf(p), editsOf(planOf(targets))) {
+		return targets
+	}
+	return short
 }
 
 func targetsOf(items []*Item) (targets []string) {
