@@ -43,7 +43,9 @@ func (k *KeyChange) Revokes() bool {
 	isDeclared := k.After != ""
 	isDenyRule := k.Field == FieldACL && k.Deny
 	switch {
-	case k.Field == FieldAbsent, isDenyRule:
+	case k.Field == FieldAbsent:
+		return isDeclared && !k.Matches
+	case isDenyRule:
 		return isDeclared
 	case k.Field == FieldACL:
 		return !isDeclared

@@ -13,3 +13,11 @@ func TestAReviewWarnsOfABrokerDefaultThatStays(t *testing.T) {
 	b.job(exitDone, "")
 	b.reviewLive(exitDone, "", "min.insync.replicas"+stays, "!--delete-config")
 }
+
+func TestAMisspeltAbsentPrincipalIsNoRevocation(t *testing.T) {
+	const misspelt, doubt = "absent_principal \"User:App\" {}\n", "no access or quota to lose"
+	b := newBranch(t, "", readACL("User:app", "a"))
+	b.reviewLive(exitDone, misspelt, doubt, "!revoke", "!loses", "!adopt")
+	b.job(exitDone, "")
+	b.reviewLive(exitDone, misspelt+`absent_principal "User:app" {}`, "loses all", "!"+doubt)
+}

@@ -167,7 +167,7 @@ func (o *object) chooseVerb() {
 		})
 	}
 	isAdopted := func(k plans.KeyChange) bool {
-		return k.Matches && k.Before == "" && k.After != plans.Absent && k.Loss == ""
+		return k.Matches && k.Before == "" && k.After != plans.Absent && k.Field != plans.FieldAbsent && k.Loss == ""
 	}
 	isDue := func(k plans.KeyChange) bool {
 		staysInCluster := k.After == "" && k.Field != plans.FieldACL
@@ -299,6 +299,8 @@ func (o *object) describeKey(k *plans.KeyChange, isLive bool) {
 		o.add(s, k.Key, "", text)
 	case k.Field == plans.FieldAbsent && k.Revokes():
 		o.add(revoking, k.Key, "", "is declared absent: it loses all ALLOW rules and quotas, but keeps its password")
+	case k.Field == plans.FieldAbsent && k.Matches:
+		o.add(ordinary, k.Key, "", "is declared absent")
 	case k.Field == plans.FieldAbsent:
 		o.add(ordinary, k.Key, "", "is no longer declared absent")
 	case k.Field == plans.FieldExists:
