@@ -6,15 +6,17 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/specialtopics"
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 )
 
-// This file has the advice for declaring the live values of an existing topic. A later pull request can then change it.
+// This file has the advice for declaring the live values of an existing object, such as a topic.
 
 // adopts reports whether the pull request adds the block of a topic that already exists.
 func (r *reviewer) adopts(topic string) bool {
@@ -40,11 +42,52 @@ func (r *reviewer) warnOfOmittedConfigs(changes []*change) {
 		}
 		if lines := r.omittedLines(name); len(lines) > 0 {
 			d := topicWarning(name, "configs_omitted", fmt.Sprintf("Topic %q has configs that its new block omits", name),
-				"The merge keeps them, but they count as drift, and a plain apply resets them. To keep them, add:\n`"+
-					strings.Join(lines, "`\n`")+"`")
+				omittedAdvice("resets", lines))
 			r.report(c.Key, d)
 		}
 	}
+}
+
+// warnOfOmittedACLs warns of the live ACLs that a principal block begins to manage, but does not declare.
+func (r *reviewer) warnOfOmittedACLs() {
+	wasManaged := map[state.ACL]bool{}
+	for _, a := range r.base.Access(r.live.ACLs()) {
+		maps.Copy(wasManaged, lists.Set(a.Live))
+	}
+	for _, a := range r.head.Access(r.live.ACLs()) {
+		omitted := lists.Filter(a.Surplus(), func(acl state.ACL) bool { return !wasManaged[acl] })
+		if len(omitted) > 0 && !a.Broken && r.head.AbsentPrincipal(a.Principal) == nil {
+			r.warn("", "configs_omitted", fmt.Sprintf("Principal %q has ACLs that its new block omits", a.Principal),
+				omittedAdvice("revokes", lists.Map(config.WithoutImplied(omitted, omitted), state.ACL.String)))
+		}
+	}
+}
+
+// warnOfOmittedValues warns of the live values that a new quota or broker_defaults block does not declare.
+func (r *reviewer) warnOfOmittedValues() {
+	for _, b := range r.head.Values {
+		live, _ := r.live.ValuesOf(b.Entity)
+		var lines []string
+		for _, name := range slices.Sorted(maps.Keys(live)) {
+			_, isDeclared := b.Values[name]
+			if !isDeclared && b.Kind().Removes(name) && loweredMinISR(plans.ValueKey(b.Entity, name), r.live) == nil {
+				format := "%s = %q"
+				if b.Kind().InConfig {
+					format = "%q = %q"
+				}
+				lines = append(lines, fmt.Sprintf(format, name, live[name]))
+			}
+		}
+		if len(lines) > 0 && r.base.ValueBlock(b.Entity) == nil {
+			r.warn("", "configs_omitted", "The new block for "+b.Words()+" omits live values", omittedAdvice("resets", lines))
+		}
+	}
+}
+
+// omittedAdvice returns the detail of a warning about omitted lines. The verb says what a plain apply does to them.
+func omittedAdvice(verb string, lines []string) string {
+	return "The merge keeps them, but they count as drift, and a plain apply " + verb + " them. To keep them, add:\n`" +
+		strings.Join(lines, "`\n`") + "`"
 }
 
 // omittedLines returns the lines that a topic's block needs so that no plan resets an override.

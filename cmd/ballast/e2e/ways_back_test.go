@@ -2,6 +2,9 @@ package e2e
 
 import (
 	"testing"
+
+	"ballast/planner/plans"
+	"ballast/state"
 )
 
 // This file tests that the review of a revert, a revocation or an adoption says what its job leaves undone.
@@ -20,4 +23,16 @@ func TestAMisspeltAbsentPrincipalIsNoRevocation(t *testing.T) {
 	b.reviewLive(exitDone, misspelt, doubt, "!revoke", "!loses", "!adopt")
 	b.job(exitDone, "")
 	b.reviewLive(exitDone, misspelt+`absent_principal "User:app" {}`, "loses all", "!"+doubt)
+}
+
+func TestAFirstBlockWarnsOfTheLiveValuesThatItOmits(t *testing.T) {
+	b := newBranch(t, "", readACL("User:app", "a"))
+	b.setValueByHand(plans.ValueKey(state.Entity{Block: "quota", Name: "User:app"}, "consumer_byte_rate"), "5000")
+	b.setValueByHand(plans.DefaultKey("max.message.bytes"), "2000000")
+	b.setValueByHand(plans.ValueKey(state.Entity{Block: "broker_defaults"}, "max.connections"), "9000")
+	first := quotaOf("1MB/s") + defaultsWith("") + `principal "User:app" { reads = ["b"] }`
+	b.reviewLive(exitDone, first, readACL("User:app", "a").String(), "consumer_byte_rate = ", `"message.max.bytes" = `,
+		"!max.connections")
+	b.job(exitDone, "")
+	b.reviewLive(exitDone, topicA+first, "!omits")
 }
