@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -164,7 +165,22 @@ func transactionalPrincipals(acls []state.ACL) []string {
 // If another principal fits the client equally well and keeps the right, the client may be using that principal,
 // so the result is "".
 func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, resources ...state.Resource) string {
-	fit := fitByPrincipal(before, op, resources)
+	named := func(r state.Resource) []string { return before.On(r).NamedPrincipals(op) }
+	// A prefix can be the client's own or a tool's. So a second guess counts only the exact names.
+	exact := func(r state.Resource) []string {
+		isExact := func(acl state.ACL) bool { return acl.Resource == r }
+		return state.ResourceACLs(lists.Filter(before.On(r), isExact)).Principals(op)
+	}
+	return cmp.Or(
+		lockedOutByFit(fitByPrincipal(before, op, resources, named), before, after, op, resources),
+		lockedOutByFit(fitByPrincipal(before, op, resources, exact), before, after, op, resources),
+	)
+}
+
+// lockedOutByFit is lockedOutPrincipal for one result of fitByPrincipal.
+func lockedOutByFit(
+	fit map[string]int, before, after *state.Authorizer, op state.Operation, resources []state.Resource,
+) string {
 	hasRight := func(acls *state.Authorizer, principal string) bool {
 		return lists.All(resources, func(r state.Resource) bool { return acls.For(principal, r).Allow(principal, op) })
 	}
@@ -184,12 +200,14 @@ func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, res
 
 // fitByPrincipal scores how well each principal fits a client that needs an operation on the given resources.
 //
-// A principal gets points for each resource that its ACLs name. If they use only the wildcard, it is in the result
+// A principal gets points for each resource for which namedOn lists it. If it only has the right, it is in the result
 // with 0 points. Later resources weigh more: for a topic and a group, naming the group counts more.
-func fitByPrincipal(acls *state.Authorizer, op state.Operation, resources []state.Resource) map[string]int {
+func fitByPrincipal(
+	acls *state.Authorizer, op state.Operation, resources []state.Resource, namedOn func(state.Resource) []string,
+) map[string]int {
 	fit := map[string]int{}
 	for i, r := range resources {
-		isNamed := lists.Set(acls.On(r).NamedPrincipals(op))
+		isNamed := lists.Set(namedOn(r))
 		for _, principal := range acls.On(r).Principals(op) {
 			points := 0
 			if isNamed[principal] {

@@ -36,3 +36,10 @@ func TestAFirstBlockWarnsOfTheLiveValuesThatItOmits(t *testing.T) {
 	b.job(exitDone, "")
 	b.reviewLive(exitDone, topicA+first, "!omits")
 }
+
+func TestAToolsPrefixDoesNotHideTheLossOfANamedWriter(t *testing.T) {
+	const tool, app = "principal \"User:tool\" { writes = [\"a*\"] }\n", `principal "User:app" { writes = ["a"] }`
+	b := newAppliedBranch(t, tool+app)
+	b.write("main.hcl", tool+`principal "User:app" {}`)
+	b.ballast(exitDone, `"User:app" can no longer write topic "a"`, "plan", "-traffic", "none")
+}
