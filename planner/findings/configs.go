@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/specialtopics"
 	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -86,8 +87,11 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 			}
 			problem := fmt.Sprintf("ignores %s, because %s is %q",
 				strings.Join(keys, " and "), condition.dependsOn, c.value(t, condition.dependsOn))
-			f := c.aboutTopic("config_without_effect", t.Name, "config."+keys[0], problem,
-				condition.advice+" Otherwise remove the line.")
+			advice := condition.advice + " Otherwise remove the line."
+			if kind, _ := specialtopics.Of(t.Name); kind != nil && kind.Compacted && condition.keys[0] == state.RetentionMs {
+				advice = kind.Owner + " needs that policy, so remove the line."
+			}
+			f := c.aboutTopic("config_without_effect", t.Name, "config."+keys[0], problem, advice)
 			f.subject = t.Name + " " + strings.Join(keys, " ")
 			f.settings = lists.Map(keys, func(key string) plans.Key { return plans.TopicKey(t.Name, plans.FieldConfig, key) })
 			found = append(found, *f)

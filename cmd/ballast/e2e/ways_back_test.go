@@ -43,3 +43,11 @@ func TestAToolsPrefixDoesNotHideTheLossOfANamedWriter(t *testing.T) {
 	b.write("main.hcl", tool+`principal "User:app" {}`)
 	b.ballast(exitDone, `"User:app" can no longer write topic "a"`, "plan", "-traffic", "none")
 }
+
+func TestCompactingATopicOfConnectIsARepair(t *testing.T) {
+	const name, sizes = "connect-offsets", "partitions = 1\nreplication_factor = 3"
+	const compact = `config = { "cleanup.policy" = "compact", "retention.ms" = "30d" }`
+	b := newAppliedBranch(t, topicWith(name, sizes))
+	b.reviewLive(exitDone, topicWith(name, sizes, compact, withConsent),
+		"deletes", "!belongs to", "so remove the line", "!compact,delete")
+}
