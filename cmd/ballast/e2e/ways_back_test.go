@@ -51,3 +51,14 @@ func TestCompactingATopicOfConnectIsARepair(t *testing.T) {
 	b.reviewLive(exitDone, topicWith(name, sizes, compact, withConsent),
 		"deletes", "!belongs to", "so remove the line", "!compact,delete")
 }
+
+func TestAConsentForAChangeByHandNamesTheTargetThatUndoesIt(t *testing.T) {
+	const target, month = "topic.a:retention.ms", `config = { "retention.ms" = "30d" }`
+	b := newAppliedBranch(t, topicWith("a", month))
+	b.setByHand("a", "retention.ms", "-1")
+	b.reviewLive(exitDone, topicWith("a", month, withConsent), target, "!lets a pending change")
+	b.job(exitDone, "")
+	b.checkConfig("a", "retention.ms", "-1")
+	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", target)
+	b.ballast(exitDone, "No drift", "drift")
+}
