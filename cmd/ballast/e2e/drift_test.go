@@ -176,3 +176,11 @@ func TestTheUndoOfManyMovesIsShort(t *testing.T) {
 	assert.Contains(t, b.followDrift("To undo it", "-auto-approve"), "'topic.*:replicas'")
 	b.ballast(exitDone, "No drift", "drift")
 }
+
+func TestAPastedCommandMustBeForTheChosenCluster(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.setByHand("a", segment, anHour)
+	const pasted = "-target=ballast apply -target topic.a:segment.ms -cluster "
+	b.ballast(exitError, `is for cluster "prod"`, "apply", "-auto-approve", pasted+"prod kafka", "-cluster", "lab")
+	b.ballast(exitDone, "1 config changed", "apply", "-auto-approve", pasted+"lab kafka", "-cluster", "lab")
+}

@@ -198,8 +198,24 @@ func quietFlag() cli.Flag { return boolFlag("quiet", "show only warnings and the
 const targetUsage = "`ADDRESS`, such as topic.NAME[:SETTING], team.NAME, broker.ID or balance; " +
 	"* matches any text (repeatable)"
 
-func targetFlag() cli.Flag {
-	return listFlag("target", "plan only "+targetUsage)
+func targetFlag(verb string) cli.Flag {
+	f := listFlag("target", verb+" only "+targetUsage)
+	f.Action = checkPastedCluster
+	return f
+}
+
+// pastedCluster matches the -cluster flag of a pasted command. Its group 1 is the label.
+var pastedCluster = regexp.MustCompile(`(?:^|\s)--?cluster[\s=]+'?([^\s']+)`)
+
+// checkPastedCluster refuses a value of -target that is a command for another cluster. See withoutFlags.
+func checkPastedCluster(c *cli.Context, values []string) error {
+	for _, match := range pastedCluster.FindAllStringSubmatch(strings.Join(values, "\n"), -1) {
+		if match[1] != c.String("cluster") {
+			return fail("The command in -target is for cluster "+strconv.Quote(match[1]),
+				"Nothing was changed. Choose that cluster for this run, or paste only the targets.")
+		}
+	}
+	return nil
 }
 
 func snapshotFlag() cli.Flag {
