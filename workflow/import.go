@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/config/diag"
@@ -52,6 +54,11 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	}
 	if err := ws.checkImportedID(snap); err != nil {
 		return nil, err
+	}
+	if age := time.Since(snap.TakenAt); o.Update && ws.Options.Snapshot != "" && age > time.Hour {
+		ws.show(warning("", "The snapshot is old: it was taken "+humanize.Time(snap.TakenAt),
+			"The update also takes back what was merged since then, such as a revocation. "+
+				"Read the diff, or use a new snapshot."))
 	}
 	// Tell the importer which cluster block to add or to complete. The importer loads the configuration again, and
 	// configOptions selects the cluster for that load.

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -183,4 +184,13 @@ func TestAPastedCommandMustBeForTheChosenCluster(t *testing.T) {
 	const pasted = "-target=ballast apply -target topic.a:segment.ms -cluster "
 	b.ballast(exitError, `is for cluster "prod"`, "apply", "-auto-approve", pasted+"prod kafka", "-cluster", "lab")
 	b.ballast(exitDone, "1 config changed", "apply", "-auto-approve", pasted+"lab kafka", "-cluster", "lab")
+}
+
+func TestAnUpdateWarnsOfAnOldSnapshot(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.takeSnapshot()
+	assert.NotContains(t, b.ballast(exitDone, "", "import", "-update", "-snapshot", b.snapshotFile()), "is old")
+	old := regexp.MustCompile(`"taken_at": ?"\d{4}`).ReplaceAllString(read(b.snapshotFile()), `"taken_at": "2020`)
+	require.NoError(t, os.WriteFile(b.snapshotFile(), []byte(old), 0o600))
+	b.ballast(exitDone, "years ago", "import", "-update", "-snapshot", b.snapshotFile())
 }
