@@ -194,3 +194,10 @@ func TestAnUpdateWarnsOfAnOldSnapshot(t *testing.T) {
 	require.NoError(t, os.WriteFile(b.snapshotFile(), []byte(old), 0o600))
 	b.ballast(exitDone, "years ago", "import", "-update", "-snapshot", b.snapshotFile())
 }
+
+func TestDriftSaysHowToRevokeAllOnTheClusterFromATeamsUser(t *testing.T) {
+	all := state.ACL{Principal: "User:app", Resource: state.WholeCluster, Operation: state.OpAll, Host: "*"}
+	b := newBranch(t, `team "shop" { topics = ["a"] }`, all)
+	b.write("teams/shop/main.hcl", `principal "User:app" {}`)
+	b.ballast(exitChanges, "--remove --cluster --allow-principal User:app --allow-host '*' --operation All", "drift")
+}
