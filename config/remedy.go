@@ -16,7 +16,7 @@ import (
 //   - If the remedy has one block and the files already have that block, the result asks to add the lines there.
 //     For example, `broker "3" { drain = true }` becomes `drain = true`, and Remedy.In names the existing block.
 //   - If the remedy has several blocks, it keeps all of them. A note lists those that the files already have.
-//   - If the files describe several clusters, a new broker or defaults block is limited to the current cluster.
+//   - If the files describe several clusters, a new broker, defaults or principal block gets the current cluster.
 //
 // Any other remedy is returned unchanged.
 func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
@@ -57,7 +57,7 @@ func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 // broker 3 of prod. Without clusters = ["prod"], its block would also apply to broker 3 of every other cluster.
 func (d *Desired) needsClustersAttribute(block *hclsyntax.Block) bool {
 	hasSeveralClusters := len(d.Identities) > 1
-	return hasSeveralClusters && (block.Type == "broker" || block.Type == "defaults")
+	return hasSeveralClusters && (block.Type == "broker" || block.Type == "defaults" || block.Type == "principal")
 }
 
 // sourceOfExisting returns where the files already declare a block of a remedy, or the zero Source if they do not.

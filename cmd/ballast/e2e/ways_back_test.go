@@ -62,3 +62,11 @@ func TestAConsentForAChangeByHandNamesTheTargetThatUndoesIt(t *testing.T) {
 	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", target)
 	b.ballast(exitDone, "No drift", "drift")
 }
+
+func TestTheConsentForARemovedAdministratorIsAWholeBlock(t *testing.T) {
+	const consent = `principal "User:admin" { allow_cluster_lockout = true }`
+	alter := state.ACL{Principal: "User:admin", Resource: state.WholeCluster, Operation: state.OpAlter, Host: "*"}
+	b := newBranch(t, "principal \"User:admin\" {\nallow {\nresources = [\"cluster\"]\noperations = [\"Alter\"]\n}\n}", alter)
+	b.reviewLive(exitError, "", consent)
+	b.merge(exitDone, "revoked", consent)
+}
