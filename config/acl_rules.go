@@ -145,8 +145,8 @@ func checkUnusualNames(b *block, team *Team, principal string, hosts []string) {
 	isUnusual := func(text string) bool { return text == "" || strings.ContainsFunc(text, unicode.IsControl) }
 	const summary = "A name in this block is empty or has control characters"
 	const detail = `Such an ACL is unlikely to match a client. Correct the principal or the hosts. For any host, use "*".`
-	_, nameAfterType, _ := strings.Cut(principal, ":") // For "User:app", this is "app".
-	hasUnusualName := nameAfterType == "" || isUnusual(principal) || slices.ContainsFunc(hosts, isUnusual)
+	_, name, hasType := strings.Cut(principal, ":") // A missing type, such as "User:", has its own error.
+	hasUnusualName := hasType && name == "" || isUnusual(principal) || slices.ContainsFunc(hosts, isUnusual)
 	if !hasUnusualName {
 		return
 	}

@@ -93,3 +93,9 @@ func TestAnAuthorizerWithoutACLsStopsOnlyDeclaredAccess(t *testing.T) {
 	b.ballast(exitPartWay, "Not updated: the principal blocks", "import", "-update")
 	assert.Contains(t, read(filepath.Join(b.dir, "main.hcl")), app)
 }
+
+func TestAPrincipalWithoutATypeGetsOnlyItsError(t *testing.T) {
+	b := newBranch(t, "")
+	b.write("main.hcl", "principal \"app\" {\nallow {\nresources = [\"topic:a\"]\noperations = [\"Read\"]\n}\n}")
+	assert.NotContains(t, b.ballast(exitError, "User:", "validate"), "control characters")
+}
