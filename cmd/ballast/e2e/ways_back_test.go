@@ -58,6 +58,8 @@ func TestAConsentForAChangeByHandNamesTheTargetThatUndoesIt(t *testing.T) {
 	b.setByHand("a", "retention.ms", "-1")
 	b.reviewLive(exitDone, topicWith("a", month, withConsent), target, "!lets a pending change")
 	b.job(exitDone, "")
+	b.reviewLive(exitDone, topicWith("a", month, withConsent)+topicB, "!"+target)
+	b.job(exitDone, "")
 	b.checkConfig("a", "retention.ms", "-1")
 	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", target)
 	b.ballast(exitDone, "No drift", "drift")
