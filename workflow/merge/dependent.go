@@ -202,11 +202,12 @@ const awaitsRepairCopies = "a repair comes first, and a later job continues thes
 //   - A repair's moves would carry their copies, and so end later.
 func (m *Merge) deferDependentRules(pending []*change, base, head *declarations, makePlan Planner) []*change {
 	rules := lists.Filter(pending, (*change).isDependent)
+	comesFirst := func(c *change) bool { return m.isCopyingRepair(c, head, makePlan) }
 	var reason string
 	switch {
 	case m.IsPaused:
 		reason = "copies and balancing are paused"
-	case len(rules) > 0 && m.hasCopiesForRepair(pending, head, makePlan):
+	case len(rules) > 0 && slices.ContainsFunc(pending, comesFirst):
 		reason = awaitsRepairCopies
 	default:
 		return pending
@@ -221,14 +222,13 @@ func (m *Merge) deferDependentRules(pending []*change, base, head *declarations,
 	return lists.Filter(pending, func(c *change) bool { return !c.isDeferred })
 }
 
-// hasCopiesForRepair reports whether the repair of a dead broker or disk has copies that can start, or that are
-// running. A repair can stay pending without any, for example because of an offline partition.
-func (m *Merge) hasCopiesForRepair(pending []*change, head *declarations, makePlan Planner) bool {
-	repairs := lists.Filter(pending, func(c *change) bool { return c.Field == plans.FieldDead && c.target.own == on })
-	if len(repairs) == 0 {
+// isCopyingRepair reports whether a change repairs a dead broker or disk, with copies that can start or are running.
+// A repair can stay pending without any, for example because of an offline partition.
+func (m *Merge) isCopyingRepair(c *change, head *declarations, makePlan Planner) bool {
+	if c.Field != plans.FieldDead || c.target.own != on {
 		return false
 	}
-	scope := plans.OnlyKeys(lists.Map(repairs, func(c *change) plans.Key { return c.Key }))
+	scope := plans.OnlyKeys([]plans.Key{c.Key})
 	p := makePlan(&head.Desired, scope)
 	isCopying := func(move plans.InFlight) bool {
 		live := m.Live.Partition(state.TopicPartition{Topic: move.Topic, Partition: move.Partition})
