@@ -435,8 +435,8 @@ func isCordoned(key plans.Key, live *state.Snapshot) bool {
 // The argument pending has the pending changes of this run, both the new ones and those from the cursor.
 func (m *Merge) abandoned(pending []*change, head *declarations) (held []*change) {
 	leftByEarlierJob := map[plans.Key]bool{}
-	for _, open := range lists.Filter(m.Cursor.Open, journal.OpenChange.IsPending) {
-		leftByEarlierJob[open.Key] = true
+	for _, open := range m.Cursor.Open {
+		leftByEarlierJob[open.Key] = holdIfRefusedDeletion(open).IsPending()
 	}
 	for _, c := range pending {
 		if leftByEarlierJob[c.Key] && !c.target.isDeclared() && m.isRemovalOutstanding(c, head) {
