@@ -142,9 +142,8 @@ func (c *oauthClient) token(ctx context.Context) (string, error) {
 		return "", err
 	}
 	token, err := send(ctx, request, c.roundTripper())
-	// An endpoint that refuses the scope has accepted the secret.
 	refused, isRefused := errors.AsType[*oauth2.RetrieveError](err)
-	if isRefused && c.retriesEncoded && refused.ErrorCode != "invalid_scope" {
+	if isRefused && c.retriesEncoded && mayBlameSecret(refused) {
 		token, err = send(ctx, request, &c.transport)
 	}
 	if err != nil {
@@ -152,6 +151,14 @@ func (c *oauthClient) token(ctx context.Context) (string, error) {
 	}
 	c.last.Store(token)
 	return token.AccessToken, nil
+}
+
+// mayBlameSecret reports whether a wrong secret can have caused a refusal. Endpoints differ in their code for that.
+func mayBlameSecret(refused *oauth2.RetrieveError) bool {
+	otherCauses := []string{"invalid_scope", "invalid_target", "unsupported_grant_type", "temporarily_unavailable"}
+	status := refused.Response.StatusCode
+	isBusy := status == http.StatusTooManyRequests || status > http.StatusInternalServerError
+	return !isBusy && !slices.Contains(otherCauses, refused.ErrorCode)
 }
 
 // send asks for a token once. It follows no redirect, because the secret must go only to the configured URL.
