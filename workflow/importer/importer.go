@@ -178,6 +178,7 @@ func (im *importer) runRounds(limit int, others []*config.Desired) {
 			return
 		}
 	}
+	im.declined = append(im.declined, "the blocks that needed more rounds")
 	im.notice("The import may be incomplete",
 		fmt.Sprintf("It stopped after %d rounds of edits. To see what still differs, run `ballast plan`.", limit))
 }

@@ -143,6 +143,7 @@ func (im *importer) valueBlocks() (added []newBlock) {
 			live := im.valuesToImport(e)
 			isInvalid := func(key string) bool { return !config.CanDeclareValue(e, key, live[key]) }
 			if slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid) {
+				im.declined = append(im.declined, e.Words())
 				im.warn(diag.Source{}, "Not imported: "+e.Words(), "No block can have its name or its values.")
 				continue
 			}
