@@ -1487,8 +1487,15 @@ func TestALaterImportOnlyAdds(t *testing.T) {
 		},
 		{
 			name: "so does a grant on another team's topic", clusters: imported, access: readers("User:app pay.a"),
-			main: shopTeam + `team "pay" { topics = ["pay.*"] }`, shop: `principal "User:app" {}`,
-			warnings: []string{"1 ACL of declared principals"},
+			main: shopTeam + "team \"pay\" { topics = [\"pay.*\"] }\ntopic \"pay.a\" {}", shop: `principal "User:app" {}`,
+			topics: smallTopics("pay.a"), options: Options{Team: "pay"},
+			warnings: []string{"1 ACL of declared principals", "The top folder has"},
+		},
+		{
+			name: "so does a quota that was set to another cluster's", clusters: imported, warnings: differs,
+			main: "quota \"User:app\" { clusters = [\"dev\"] }\n" +
+				"quota \"User:app\" {\n clusters = [\"prod\"]\n producer_byte_rate = \"2MB/s\"\n}",
+			values: oneValue("quota", "User:app", "producer_byte_rate", "2000000"),
 		},
 		{
 			name: "another cluster's topic is still shared", clusters: imported, topics: smallTopics("a"),

@@ -33,13 +33,15 @@ func (im *importer) selectsAccess(team string) bool {
 }
 
 // keepsAccessOf reports whether an import that only adds must leave a grantee alone. If its principal already has a
-// block, further ACLs can be grants by hand. Only the import of a team adopts those on that team's resources.
+// block, further ACLs can be grants by hand. They are adopted only together with a team's first topics.
 func (im *importer) keepsAccessOf(g config.Grantee) bool {
 	if im.kept == nil {
 		return false
 	}
 	isOfPrincipal := func(p config.Principal) bool { return p.Name == g.Principal }
-	return im.managedBefore[g] || im.team == nil && slices.ContainsFunc(im.kept.Principals, isOfPrincipal)
+	isOfTeam := func(t config.Topic) bool { return im.kept.TeamOf(t.Name) == g.Team }
+	isNewTeam := g.Team != "" && !slices.ContainsFunc(im.kept.Topics, isOfTeam)
+	return im.managedBefore[g] || !isNewTeam && slices.ContainsFunc(im.kept.Principals, isOfPrincipal)
 }
 
 // hasACLs reports whether the cluster has an authorizer, and its ACLs are known.
@@ -167,7 +169,7 @@ func (im *importer) addUnmanagedACLs(blocks map[principalBlockKey][]state.ACL) {
 	}
 	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
 	im.warnNotImported(ofBallast, "that ballast itself may need")
-	im.warnNotImported(ofDeclared, "of declared principals. Import them with -team, or declare them by hand")
+	im.warnNotImported(ofDeclared, "of declared principals. If they are intended, declare them by hand")
 }
 
 // mayAddBlockFor reports whether the import may add a block for a grantee. An update must not start to manage more

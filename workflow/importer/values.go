@@ -91,7 +91,7 @@ func (im *importer) valueDeclarations(d *config.Desired) (all []declaration) {
 func (im *importer) valueFit(b *config.ValueBlock) fit {
 	set := im.snapshot.Values[b.Block]
 	switch {
-	case !im.selectsValues():
+	case !im.selectsValues(), im.kept != nil && im.declaredBefore[b.Entity]:
 		return unknownFit
 	case set == nil:
 		return unknownFit // The values were not read.

@@ -16,7 +16,7 @@ func importCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "import",
 		Usage: "write existing topics and ACLs into configuration files",
-		Description: "The written files match the cluster, so the next plan has no changes. Import skips topics that are\n" +
+		Description: "The new blocks match the cluster, so a plan has no changes for them. Import skips topics that are\n" +
 			"already declared. It also skips the internal topics of tools such as Kafka Streams and Kafka\n" +
 			"Connect.\n\n" +
 			"After a cluster's first import, import only adds, unless you pass -update. To add another\n" +
