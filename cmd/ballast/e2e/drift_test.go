@@ -183,7 +183,7 @@ func TestAPastedCommandMustBeForTheChosenCluster(t *testing.T) {
 	b.setByHand("a", segment, anHour)
 	const pasted = "-target=ballast apply -target topic.a:segment.ms -cluster "
 	b.ballast(exitError, `is for cluster "prod"`, "apply", "-auto-approve", pasted+"prod kafka", "-cluster", "lab")
-	b.ballast(exitDone, "1 config changed", "apply", "-auto-approve", pasted+"lab kafka", "-cluster", "lab")
+	b.ballast(exitDone, "1 config changed", "apply", "-auto-approve", pasted+"lab kafka")
 }
 
 func TestAnUpdateWarnsOfAnOldSnapshot(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
+	"ballast/config"
 	"ballast/config/units"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -210,7 +211,8 @@ var pastedCluster = regexp.MustCompile(`(?:^|\s)--?cluster[\s=]+'?([^\s']+)`)
 // checkPastedCluster refuses a value of -target that is a command for another cluster. See withoutFlags.
 func checkPastedCluster(c *cli.Context, values []string) error {
 	for _, match := range pastedCluster.FindAllStringSubmatch(strings.Join(values, "\n"), -1) {
-		if match[1] != c.String("cluster") {
+		isOnlyCluster := slices.Equal(config.ClusterNames(pathArgument(c)), match[1:])
+		if match[1] != c.String("cluster") && !isOnlyCluster {
 			return fail("The command in -target is for cluster "+strconv.Quote(match[1]),
 				"Nothing was changed. Choose that cluster for this run, or paste only the targets.")
 		}
