@@ -1450,6 +1450,12 @@ func TestAnUpdateKeepsAClusterInAComputedBlock(t *testing.T) {
 			warnings: []string{`reads of principal "User:app": The cluster has ["a"].`},
 		},
 		{
+			name: "a grant by hand in a loop", clusters: devAndProd, options: update,
+			access:   readers("User:app a", "User:app c"),
+			main:     "principal \"all\" {\n for_each = [\"User:app\"]\n name = each.key\n reads = [\"a\", \"b\"]\n}",
+			warnings: []string{`reads of principal "User:app": The cluster has ["a", "c"].`},
+		},
+		{
 			name: "a quota with a local", clusters: devAndProd, options: update,
 			main:     "locals { rate = \"1MB/s\" }\nquota \"User:app\" { producer_byte_rate = local.rate }",
 			values:   oneValue("quota", "User:app", "producer_byte_rate", "2000000"),

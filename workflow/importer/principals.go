@@ -198,7 +198,7 @@ func (im *importer) addSurplusACLs(blocks map[principalBlockKey][]state.ACL) {
 				"To import them, remove its block.")
 			continue
 		}
-		if im.selectsAccess(a.Team) && !im.keepsAccessOf(a.Grantee) && im.unsharedBlockOf(a) == nil {
+		if im.selectsAccess(a.Team) && !im.keepsAccessOf(a.Grantee) && im.blockToGain(a) == nil {
 			// The new block goes next to the shared one. That can be in the top folder, even for a team's resources.
 			blockKey := principalBlockKey{principal: a.Principal, team: a.Block.Folder}
 			blocks[blockKey] = state.SortedACLs(append(blocks[blockKey], surplus...))
@@ -206,9 +206,9 @@ func (im *importer) addSurplusACLs(blocks map[principalBlockKey][]state.ACL) {
 	}
 }
 
-// unsharedBlockOf returns a principal block that manages the access and exists only in the imported cluster.
-// It returns nil if there is none.
-func (im *importer) unsharedBlockOf(a *config.Access) *config.Principal {
+// blockToGain returns the principal block into which further ACLs of a grantee belong, or nil if they need a new one.
+// That is usually a block which no other cluster shares.
+func (im *importer) blockToGain(a *config.Access) *config.Principal {
 	if !im.hasOtherClusters() {
 		return a.Block
 	}
@@ -217,6 +217,9 @@ func (im *importer) unsharedBlockOf(a *config.Access) *config.Principal {
 		if p.Name == a.Principal && p.Folder == a.Block.Folder && !im.isShared(im.blockAt(p.Source)) {
 			return &all[i]
 		}
+	}
+	if im.options.Update && im.blockAt(a.Block.Source).Body.Attributes["for_each"] != nil {
+		return a.Block // A new block would keep granting after the principal has left the loop.
 	}
 	return nil
 }
@@ -270,7 +273,7 @@ func (im *importer) updatePrincipals() {
 		case !im.isShared(b):
 			edits[b] = append(edits[b], principalEdits(p, missing, gained[p])...)
 		case im.options.Update: // excludeBlocks has kept the cluster in this block.
-			for _, e := range principalEdits(p, missing, nil) {
+			for _, e := range principalEdits(p, missing, gained[p]) {
 				im.declineEdit(e.at, e)
 			}
 		}
@@ -294,7 +297,7 @@ func (im *importer) aclDifferences(d *config.Desired) (missing []state.ACL, gain
 			continue
 		}
 		// If all blocks of the principal are shared, addSurplusACLs puts the ACLs into a new block instead.
-		if p := im.unsharedBlockOf(a); p != nil {
+		if p := im.blockToGain(a); p != nil {
 			gained[p] = append(gained[p], acls...)
 		}
 	}
