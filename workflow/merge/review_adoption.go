@@ -42,7 +42,7 @@ func (r *reviewer) warnOfOmittedConfigs(changes []*change) {
 		}
 		if lines := r.omittedLines(name); len(lines) > 0 {
 			d := topicWarning(name, "configs_omitted", fmt.Sprintf("Topic %q has configs that its new block omits", name),
-				omittedAdvice("resets", lines))
+				omittedAdvice(lines))
 			r.report(c.Key, d)
 		}
 	}
@@ -57,8 +57,10 @@ func (r *reviewer) warnOfOmittedACLs() {
 	for _, a := range r.head.Access(r.live.ACLs()) {
 		omitted := lists.Filter(a.Surplus(), func(acl state.ACL) bool { return !wasManaged[acl] })
 		if len(omitted) > 0 && !a.Broken && r.head.AbsentPrincipal(a.Principal) == nil {
+			omitted = config.WithoutImplied(omitted, omitted)
 			r.warn("", "configs_omitted", fmt.Sprintf("Principal %q has ACLs that its new block omits", a.Principal),
-				omittedAdvice("revokes", lists.Map(config.WithoutImplied(omitted, omitted), state.ACL.String)))
+				"The merge keeps them, but they count as drift, and a plain apply revokes them. To keep them, "+
+					"declare them in the block. They are:\n"+strings.Join(lists.Map(omitted, state.ACL.String), "\n"))
 		}
 	}
 }
@@ -79,14 +81,14 @@ func (r *reviewer) warnOfOmittedValues() {
 			}
 		}
 		if len(lines) > 0 && r.base.ValueBlock(b.Entity) == nil {
-			r.warn("", "configs_omitted", "The new block for "+b.Words()+" omits live values", omittedAdvice("resets", lines))
+			r.warn("", "configs_omitted", "The new block for "+b.Words()+" omits live values", omittedAdvice(lines))
 		}
 	}
 }
 
-// omittedAdvice returns the detail of a warning about omitted lines. The verb says what a plain apply does to them.
-func omittedAdvice(verb string, lines []string) string {
-	return "The merge keeps them, but they count as drift, and a plain apply " + verb + " them. To keep them, add:\n`" +
+// omittedAdvice returns the detail of a warning about omitted lines.
+func omittedAdvice(lines []string) string {
+	return "The merge keeps them, but they count as drift, and a plain apply resets them. To keep them, add:\n`" +
 		strings.Join(lines, "`\n`") + "`"
 }
 

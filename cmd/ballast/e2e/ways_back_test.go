@@ -32,7 +32,7 @@ func TestAFirstBlockWarnsOfTheLiveValuesThatItOmits(t *testing.T) {
 	b.setValueByHand(plans.ValueKey(state.Entity{Block: "broker_defaults"}, "max.connections"), "9000")
 	first := quotaOf("1MB/s") + defaultsWith("") + `principal "User:app" { reads = ["b"] }`
 	b.reviewLive(exitDone, first, readACL("User:app", "a").String(), "consumer_byte_rate = ", `"message.max.bytes" = `,
-		"!max.connections")
+		"!max.connections", "!`Read")
 	b.job(exitDone, "")
 	b.reviewLive(exitDone, topicA+first, "!omits")
 }
