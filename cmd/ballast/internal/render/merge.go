@@ -21,7 +21,8 @@ import (
 //  1. all notes that are not in the second list, such as those about this merge
 //  2. the changes that earlier merges left open (merged, but not yet applied), the newest first
 //
-// The second list is shortened, so that one team cannot flood the CI logs of all others.
+// The second list is shortened, so that one team cannot flood the CI logs of all others. The first one is
+// shortened only if many changes are pending for the same reason, such as a pause.
 func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		writeOutline(t, "", noteList(o, "", notes))
@@ -38,7 +39,13 @@ func noteList(o layout.Options, heading string, notes merge.Notes) outline {
 	shown := o.ShownCount(len(earlier), layout.FoldTopics)
 	others := slices.DeleteFunc(slices.Clone(notes), merge.Note.IsOfEarlierMerge)
 	list := passage{heading: heading, style: oneLine, folded: len(earlier) - shown, noun: "open change"}
+	timesGiven := map[string]int{}
 	for _, note := range slices.Concat(others, earlier[:shown]) {
+		timesGiven[note.Reason]++
+		if note.Own && note.Label == merge.Pending && timesGiven[note.Reason] > layout.FoldTopics && !o.Full {
+			list.folded++
+			continue
+		}
 		list.items = append(list.items, listItem{text: phrase.OneLine(note.String())})
 	}
 	if len(earlier) > 0 {

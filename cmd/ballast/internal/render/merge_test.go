@@ -32,6 +32,19 @@ func TestAJobFoldsThePendingChangesOfEarlierMerges(t *testing.T) {
 	assert.Contains(t, text, "5 more open changes")
 }
 
+func TestAJobFoldsItsOwnChangesThatWaitForTheSameReason(t *testing.T) {
+	paused := merge.Note{Key: plans.TopicKey("a", plans.FieldReplicas, ""), Label: merge.Pending, Own: true}
+	other := paused
+	paused.Reason, other.Reason = "it is paused", "a broker is down"
+	notes := append(slices.Repeat(merge.Notes{paused}, layout.FoldTopics+5), other)
+	for _, full := range []bool{false, true} {
+		var out strings.Builder
+		require.NoError(t, MergeNotes(&out, notes, layout.Options{Full: full}))
+		assert.Contains(t, out.String(), other.Reason)
+		checkShownIf(t, !full, out.String(), "5 more open changes")
+	}
+}
+
 func TestManyCancelledChangesAreFolded(t *testing.T) {
 	keys := slices.Repeat([]plans.Key{plans.TopicKey("a", plans.FieldExists, "")}, layout.FoldTopics+2)
 	for _, full := range []bool{false, true} {
