@@ -67,6 +67,14 @@ func TestAnotherErrorDoesNotHideThatAPolicyRefusesDeletions(t *testing.T) {
 	assert.Len(t, b.box.Snapshot().Topics, 2)
 }
 
+func TestADeletionWithAnErrorCountsTowardsALimit(t *testing.T) {
+	limit := policyOf("min(plan.topics_delete, length(plan.edits)) <= 1")
+	b := newBranch(t, limit)
+	b.merge(exitPartWay, `Conflict: topic "b": Policy "p"`, limit+aIsAbsent+`absent_topic "b" {}`)
+	b.merge(exitDone, "", limit+aIsAbsent+bIsAbsent)
+	assert.Len(t, b.box.Snapshot().Topics, 2)
+}
+
 func TestAnUpgradeReleasesNoRefusedDeletion(t *testing.T) {
 	limit := policyOf("plan.topics_delete <= 1")
 	b := newBranch(t, limit)
