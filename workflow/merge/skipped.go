@@ -46,6 +46,14 @@ type Skipped struct {
 	lastToEditBalance, lastToEditUndeclared string
 	// lastToAffect has, for each of the dependentRules, the latest commit with an edit that it depends on.
 	lastToAffect map[plans.Key]string
+	// bulkDeletions has the commits that delete two or more topics.
+	bulkDeletions map[string]commitEdits
+}
+
+// commitEdits has the configuration of a commit, and the scope of its changes.
+type commitEdits struct {
+	desired *config.Desired
+	scope   plans.Scope
 }
 
 // breakage is an entry of Skipped.causedErrors.
@@ -105,6 +113,7 @@ func skippedAfter(base *declarations) Skipped {
 	return Skipped{
 		steps: map[plans.Key][]step{}, last: base, lastToAffect: map[plans.Key]string{},
 		causedErrors: map[plans.Address][]string{}, fixedBy: map[breakage]string{},
+		bulkDeletions: map[string]commitEdits{},
 	}
 }
 
@@ -112,10 +121,17 @@ func skippedAfter(base *declarations) Skipped {
 func (s *Skipped) advanceTo(v *Version) {
 	next := declare(slices.Concat(Versions{v}, s.versionsToKeep()))
 	noLiveTopics := &state.Snapshot{} // So a topic gets steps only if one of the two commits has a block for it.
-	for _, key := range diff(s.last, next, noLiveTopics) {
+	keys, deletions := diff(s.last, next, noLiveTopics), 0
+	for _, key := range keys {
 		c := newChange(journal.OpenChange{Key: key}, s.last, next)
 		st := step{before: c.before, after: c.target, commit: v.Commit, record: c.OpenChange, waitedSince: c.waitedSince}
 		s.steps[key] = append(s.steps[key], st)
+		if c.deletesTopic() {
+			deletions++
+		}
+	}
+	if deletions > 1 {
+		s.bulkDeletions[v.Commit] = commitEdits{&next.Desired, plans.OnlyKeys(keys)}
 	}
 	for _, key := range dependentRules(s.last, next, noLiveTopics) {
 		s.lastToAffect[key] = v.Commit

@@ -57,6 +57,14 @@ func TestNoLaterMergeReleasesRefusedDeletions(t *testing.T) {
 			assert.NotNil(t, b.box.Snapshot().Topic("a"))
 			assert.NotNil(t, b.box.Snapshot().Topic("b"))
 		})
+		t.Run(name+", in the same job", func(t *testing.T) {
+			b := newBranch(t, limit+ownerOfA+"\n")
+			b.commit(ownerOfA + "\n" + limit + aIsAbsent + bIsAbsent + appReadsA)
+			b.merge(exitPartWay, `Conflict: topic "a": Policy "p"`, ownerOfA+"\n"+next)
+			b.job(exitDone, `Policy "p"`)
+			assert.NotNil(t, b.box.Snapshot().Topic("a"))
+			assert.NotNil(t, b.box.Snapshot().Topic("b"))
+		})
 	}
 }
 
