@@ -148,7 +148,10 @@ func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
 		return true // Giving leaders back to a broker is balancing.
 	}
 	keepsBrokers := a.After != nil && state.SameSet(a.Before, a.After)
-	if !keepsBrokers {
+	// A merge that lowers the replication factor also sorts the remaining replicas by rules that nobody has edited.
+	onlyShrinks := job.Plan.Scope.IsMerge && len(a.After) < len(a.Before) && a.Copies() == 0
+	replacesLeader := onlyShrinks && slices.Index(a.After, a.Before[0]) > 0
+	if !keepsBrokers && !replacesLeader {
 		return false
 	}
 	if slices.ContainsFunc(a.Causes, plans.Address.IsBroker) {

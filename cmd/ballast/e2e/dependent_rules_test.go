@@ -263,6 +263,17 @@ func TestNoDependentRuleUndoesADemotionInAPause(t *testing.T) {
 	}
 }
 
+func TestALowerFactorUndoesNoDemotionInAPause(t *testing.T) {
+	const rule = "leaders { brokers = [1] }"
+	b := newBranchInRacks(t, "x y z", topicWith("a", rule, "replication_factor = 3"), given.Topic("a", given.On(1, 2, 3)))
+	b.ballast(exitDone, "", "pause")
+	b.demoteFromLaptop(1)
+	b.merge(exitPartWay, "paused", topicWith("a", rule, "replication_factor = 2"))
+	assert.Zero(t, b.leadersOn(1))
+	b.job(exitDone, "", "-ignore-pause")
+	b.checkNothingIsOpen()
+}
+
 func TestAnEditedPreferenceOvertakesAPausedRefill(t *testing.T) {
 	b := newPausedRefill(t, topicA)
 	b.merge(exitDone, "3 leaders moved", aLedBy(5))
