@@ -228,6 +228,21 @@ func TestAStoppedRunDeniesNoRequestThatItHasSent(t *testing.T) {
 	})
 }
 
+func TestAStoppedDemotionDeniesNoElection(t *testing.T) {
+	t.Parallel()
+	for at, more := 1, true; more; at++ {
+		l, d := newLab(t, given.SizedTopic("orders", mb, given.On(1, 3, 5))), desiredState(mb)
+		d.Brokers = []config.Broker{{ID: 1, NoLeaders: true}}
+		plan := l.plan(d)
+		l.inKillableProcess(killPoint{write: true, at: at}, func(ctx context.Context, e apply.Env) {
+			res, _ := harness.Run(ctx, l.checker, apply.Options{Plan: plan, Env: e})
+			more = ctx.Err() != nil
+			assert.Empty(t, res.Left, "after write %d", at)
+			assert.Equal(t, more, len(res.PossiblyDone) > 0, "after write %d", at)
+		})
+	}
+}
+
 // A cancel that was killed at any point finishes when it is run again.
 func TestACancelIsKilledAnywhereAndRunAgain(t *testing.T) {
 	t.Parallel()
