@@ -145,9 +145,20 @@ func (im *importer) tallyOf(path string, edits map[string][]edit, added []*impor
 	t := tally{current: voteToKeep(&d.Defaults, path)}
 	isAddable := slices.Contains(addablePaths, path)
 	for _, topic := range d.Topics {
-		if inheritsDefault(d, &topic, path) || (isAddable && couldInheritDefault(d, topic.Name, path)) {
-			t.votes = append(t.votes, voteOfDeclared(edits[topic.Name], path, t.current))
+		inherits := inheritsDefault(d, &topic, path)
+		if !inherits && (!isAddable || !couldInheritDefault(d, topic.Name, path)) {
+			continue
 		}
+		vote := voteOfDeclared(edits[topic.Name], path, t.current)
+		if live := im.snapshot.Topic(topic.Name); live != nil && !im.selects(topic.Name) { // Its block gets no edits.
+			if isAddable {
+				vote = liveValue(live, path)
+			}
+			if inherits && vote.RawEquals(t.current) {
+				return tally{current: t.current} // Any other default would change this topic.
+			}
+		}
+		t.votes = append(t.votes, vote)
 	}
 	if !isAddable {
 		return t
@@ -160,6 +171,12 @@ func (im *importer) tallyOf(path string, edits map[string][]edit, added []*impor
 		}
 	}
 	return t
+}
+
+// liveValue is declaredValue for a topic of the cluster.
+func liveValue(t *state.Topic, path string) cty.Value {
+	live := config.Topic{Partitions: len(t.Partitions), ReplicationFactor: t.UsualFactor(), Config: t.Overrides()}
+	return declaredValue(&live, path)
 }
 
 // defaultsToChange returns the defaults that should change for the imported cluster, by path. A null value removes
@@ -177,7 +194,9 @@ func (im *importer) defaultsToChange(edits map[string][]edit) map[string]cty.Val
 // chooseDefaults returns a value for every declared or addable default, by path. edits is as for tallyOf.
 // The topics vote first. The later steps can overrule the vote on the replication factor and on the min ISR.
 func (im *importer) chooseDefaults(edits map[string][]edit) map[string]cty.Value {
-	added, _ := im.undeclaredTopics()
+	whole := *im // A few selected topics must not decide the defaults of the whole cluster.
+	whole.options.Topics, whole.team = nil, nil
+	added, _ := whole.undeclaredTopics()
 	values, isDecided := map[string]cty.Value{}, map[string]bool{}
 	paths := slices.AppendSeq(slices.Clone(addablePaths), maps.Keys(im.desired().Defaults.Lines))
 	for _, path := range lists.SortedUnique(paths) {
@@ -198,7 +217,7 @@ func (im *importer) needsNewFactor() bool {
 		return true // Future topics need a replication factor.
 	}
 	// If prod is added to the configuration of a dev cluster with one broker, prod must not simply inherit the factor 1.
-	return im.isAddingCluster() && d.Defaults.ReplicationFactor == 1
+	return im.isNewToFiles && d.Defaults.ReplicationFactor == 1
 }
 
 // hasDefaultsBlock reports whether a configuration has an unnamed defaults block.
@@ -254,7 +273,7 @@ func (im *importer) correctRedundancy(values map[string]cty.Value, added []*impo
 
 // choosesFirstDefaults reports whether nobody has chosen defaults for the imported cluster yet.
 func (im *importer) choosesFirstDefaults() bool {
-	return !hasDefaultsBlock(im.desired()) || im.isAddingCluster()
+	return !hasDefaultsBlock(im.desired()) || im.isNewToFiles
 }
 
 // mayDropMinISR reports whether the import may remove a default min ISR that is above the new replication factor.
@@ -294,11 +313,7 @@ func (im *importer) usualRedundancy(added []*importedTopic) (usual map[string]ct
 	}
 	var surviving, topicsWithUsual int
 	for _, same := range lists.GroupBy(topics, pairOf) {
-		live := &config.Topic{Config: same[0].Overrides()}
-		values := map[string]cty.Value{
-			factorPath: number(same[0].UsualFactor()),
-			minISRPath: declaredValue(live, minISRPath),
-		}
+		values := map[string]cty.Value{factorPath: liveValue(same[0], factorPath), minISRPath: liveValue(same[0], minISRPath)}
 		if !im.survivesBrokerStop(values) {
 			continue
 		}
@@ -366,18 +381,40 @@ func (im *importer) editDefaults(byTopic map[string][]edit) (hasChanged bool) {
 
 // mayEditDefaults reports whether this import may change existing defaults for the imported cluster.
 func (im *importer) mayEditDefaults() bool {
-	if !hasDefaultsBlock(im.desired()) || im.options.Update {
+	if !hasDefaultsBlock(im.desired()) || im.options.Update || !im.hasOtherClusters() {
 		return false
 	}
-	if !im.hasOtherClusters() || im.kept != nil {
-		return false // The defaults were chosen for this very cluster.
+	return im.kept == nil || im.isNewToFiles
+}
+
+// seemsUnmanaged reports whether nothing shows that the imported cluster was adopted: it has no declared topic, no
+// replication factor of its own, and no journal. A cluster_id shows nothing, because somebody can have typed it.
+func (im *importer) seemsUnmanaged() bool {
+	d := im.desired()
+	return len(d.Topics) == 0 && !im.hasOwnDefaultFactor() && im.snapshot.Topic(d.Journal.Topic) == nil
+}
+
+// hasOwnDefaultFactor reports whether the defaults have a replication factor that no other cluster shares.
+func (im *importer) hasOwnDefaultFactor() bool {
+	d := im.desired()
+	if !hasDefaultsBlock(d) {
+		return false
 	}
-	if im.isAddingCluster() {
-		return true // The defaults were chosen for other clusters.
+	b := im.blockAt(d.Defaults.Source)
+	return !im.isShared(b) || hclfile.Overrides(b.Block)[d.Cluster.Name][factorPath] != nil
+}
+
+// warnOfWeakDefaults warns if the cluster keeps shared defaults with fewer replicas than most of its topics have.
+func (im *importer) warnOfWeakDefaults() {
+	defaults := &im.desired().Defaults
+	if defaults.ReplicationFactor == 0 || im.hasOwnDefaultFactor() {
+		return
 	}
-	// A few selected topics must not decide the defaults of the whole cluster.
-	selectsAllTopics := im.options.Topics == nil && im.team == nil
-	return selectsAllTopics
+	if usual := im.usualRedundancy(nil); usual != nil && intOf(usual[factorPath]) > defaults.ReplicationFactor {
+		im.warn(defaults.At(factorPath), "The shared defaults give new topics fewer replicas than this cluster usually has",
+			fmt.Sprintf("To change that, add: on %q { replication_factor = %d }. Check min_insync_replicas, too.",
+				im.inputs.Cluster, intOf(usual[factorPath])))
+	}
 }
 
 // turnOffInvalidDefaultRules returns the edits that turn off the placement rules of the defaults, whose block is b.

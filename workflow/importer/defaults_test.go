@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ballast/config"
 	"ballast/state"
@@ -131,4 +132,57 @@ func TestDefaultsSurviveTheStopOfABrokerWithAnInheritedMinISR(t *testing.T) {
 	dir.importAs("prod", s, Options{})
 	got := dir.checkPlanIsEmpty("prod", s).Defaults.ReplicationFactor
 	assert.Equal(t, 4, got, "want 4, the most common one above the min ISR of 2")
+}
+
+// devWithOneBroker returns a directory into which dev has been imported, and the snapshot of prod.
+func devWithOneBroker(t *testing.T, blocks string) (directory, *state.Snapshot) {
+	names := []string{"audit", "pay.events", "pay.failed", "shop.orders"}
+	dev := given.ClusterInRacks("r1", topicsOn(given.On(1), names...)...)
+	prod := cluster()
+	for _, name := range names {
+		prod.Topics = append(prod.Topics, liveTopic(name, map[string]string{state.MinISRConfig: "2"}, given.On(1, 3, 5)))
+	}
+	dev.ClusterID, prod.ClusterID = "dev", "prod"
+	d := directory{t: t, path: t.TempDir()}
+	d.write("main.hcl", shopTeam+blocks)
+	d.importAs("dev", dev, Options{ClusterID: "dev"})
+	return d, prod
+}
+
+const typedIDs = "cluster \"dev\" { cluster_id = \"dev\" }\ncluster \"prod\" { cluster_id = \"prod\" }\n"
+
+func TestASecondClusterGetsItsOwnDefaultsHoweverItIsImported(t *testing.T) {
+	for blocksName, blocks := range map[string]string{
+		"no blocks": "", "no ids": "cluster \"dev\" {}\ncluster \"prod\" {}\n", "typed ids": typedIDs,
+	} {
+		for name, first := range map[string]Options{
+			"whole": {}, "a topic": {Topics: []string{"audit"}}, "a team": {Team: "shop"},
+		} {
+			t.Run(blocksName+", "+name, func(t *testing.T) {
+				d, prod := devWithOneBroker(t, blocks)
+				first.ClusterID = "prod"
+				d.importAs("prod", prod, first)
+				defaults := d.checkPlanIsEmpty("prod", prod).Defaults
+				assert.Equal(t, 3, defaults.ReplicationFactor, d.text())
+				assert.Equal(t, "2", defaults.Config[state.MinISRConfig], d.text())
+			})
+		}
+	}
+}
+
+func TestAClusterWithAJournalKeepsItsDefaultsWithAWarning(t *testing.T) {
+	d, prod := devWithOneBroker(t, typedIDs+`journal { backend = "kafka" }`+"\n")
+	prod.Topics = append(prod.Topics, liveTopic(config.DefaultJournalTopic, nil, given.On(1, 3, 5)))
+	require.NoError(t, prod.Normalize())
+	r := d.importAs("prod", prod, Options{})
+	assert.Empty(t, r.ChangedDefaults)
+	assert.Contains(t, warningsOf(r), `on "prod" { replication_factor = 3 }`)
+}
+
+func TestAPartialImportChangesNoDefaultThatAnotherTopicNeeds(t *testing.T) {
+	s := cluster(slices.Concat(topicsOn(given.On(1, 3), "a", "b", "c"), topicsOn(given.On(1, 3, 5), "d"))...)
+	d := directory{t: t, path: t.TempDir()}
+	d.write("main.hcl", devAndProd+"\ndefaults {\n partitions = 1\n replication_factor = 3\n}\ntopic \"d\" {}\n")
+	d.importAs("dev", s, Options{Topics: []string{"a"}})
+	assert.Equal(t, 3, d.checkPlanIsEmpty("dev", s).Topic("d").ReplicationFactor)
 }

@@ -478,7 +478,7 @@ topic "a" {
 	})
 }
 
-func TestOnlyAnImportOfAWholeClusterOverridesTheDefaults(t *testing.T) {
+func TestAFirstImportOverridesTheDefaults(t *testing.T) {
 	const (
 		main       = shopTeam + "defaults { replication_factor = 3 }\ntopic \"shop.a\" {}\ntopic \"shop.b\" {}"
 		override   = ` on "dev" { replication_factor = 1 } `
@@ -501,7 +501,7 @@ func TestOnlyAnImportOfAWholeClusterOverridesTheDefaults(t *testing.T) {
 			options:  all,
 			want:     inDefaults,
 		},
-		{name: "some topics", clusters: devAndProd, main: main, shop: shop, topics: topics, options: all, want: inTopics},
+		{name: "some topics", clusters: devAndProd, main: main, shop: shop, topics: topics, options: all, want: inDefaults},
 		{
 			name:     "a team",
 			clusters: devAndProd,
@@ -509,7 +509,7 @@ func TestOnlyAnImportOfAWholeClusterOverridesTheDefaults(t *testing.T) {
 			shop:     shop,
 			topics:   topics,
 			options:  Options{Team: "shop"},
-			want:     inTopics,
+			want:     inDefaults,
 		},
 		{name: "an update", clusters: devAndProd, main: main, shop: shop, topics: topics, options: update, want: inTopics},
 	})
@@ -718,6 +718,7 @@ func TestWhichACLsAreImported(t *testing.T) {
 			clusters: onlyDev,
 			main:     readsA,
 			access:   readers("User:app a", "User:app b"),
+			warnings: []string{"repeat the import with -update"},
 		},
 		{
 			name: "an update adds no principal", clusters: devAndProd, main: readsA, access: readers("User:app a", "User:new a"),
@@ -791,6 +792,7 @@ principal "User:app" {
 			name:     "chosen topics update no ACLs",
 			clusters: onlyDev,
 			main:     readsA,
+			topics:   smallTopics("a"),
 			access:   readers("User:app b"),
 			options:  Options{Topics: []string{"*"}, Update: true},
 		},
@@ -1477,8 +1479,9 @@ func TestALaterImportOnlyAdds(t *testing.T) {
 	differs := []string{"remove its cluster_id"}
 	checkImports(t, []importCase{
 		{
-			name: "stray topics change no defaults", clusters: imported, topics: smallTopics("a", "b"),
-			main: "defaults {\n partitions = 1\n replication_factor = 3\n}",
+			name: "stray topics change no defaults", clusters: imported,
+			topics: append(smallTopics("a", "b"), topicsOn(given.On(1, 3, 5), "c")...),
+			main:   "defaults {\n partitions = 1\n replication_factor = 3\n}\ntopic \"c\" {}",
 			want: `topics.hcl: topic "a" { clusters = ["dev"] replication_factor = 1 }
 				topic "b" { clusters = ["dev"] replication_factor = 1 }`,
 		},
@@ -1489,7 +1492,7 @@ func TestALaterImportOnlyAdds(t *testing.T) {
 		{
 			name: "a grant by hand stays drift, even if another cluster declares it", clusters: imported,
 			main:   "principal \"User:app\" {}\nprincipal \"User:app\" {\n clusters = [\"prod\"]\n reads = [\"a\"]\n}",
-			access: readers("User:app a"), warnings: differs,
+			access: readers("User:app a"), warnings: []string{"1 ACL that a plan would revoke", differs[0]},
 		},
 		{
 			name: "so does a grant on another team's topic", clusters: imported, access: readers("User:app pay.a"),

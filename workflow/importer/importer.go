@@ -125,6 +125,11 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 	if !o.Update && o.NewCluster == nil && im.desired().Cluster.ClusterID != "" {
 		im.kept = im.desired()
 	}
+	if pattern, found := im.patternWithoutTopics(); found && o.Update {
+		return Result{}, diag.Fail("No topic matches -topic "+phrase.Quote(pattern),
+			"Neither the cluster nor your files have such a topic. No file was changed. Check the spelling.")
+	}
+	im.isNewToFiles = im.isAddingCluster() || im.seemsUnmanaged()
 	im.addClusterID()
 	im.managedBefore = managedGrantees(im.desired(), s)
 	entityOf := func(b config.ValueBlock) state.Entity { return b.Entity }
@@ -157,6 +162,8 @@ type importer struct {
 	// kept has the declarations that an import must leave alone because it only adds. It is nil for an update, and for a
 	// cluster's first import, which writes the cluster_id.
 	kept *config.Desired
+	// isNewToFiles is true if the defaults were not chosen for the imported cluster, even if it has a cluster_id.
+	isNewToFiles bool
 	// managedBefore has the grantees whose ACLs were managed by principal blocks before the import.
 	managedBefore map[config.Grantee]bool
 	// declaredBefore has the entities that had a block of key-value settings, such as a quota, before the import.
@@ -231,6 +238,20 @@ func (im *importer) isAddingCluster() bool {
 	return im.options.NewCluster != nil && im.hasOtherClusters()
 }
 
+// patternWithoutTopics returns a glob of Options.Topics that matches neither a live nor a declared topic.
+func (im *importer) patternWithoutTopics() (pattern string, found bool) {
+	d := im.desired()
+	names := slices.Concat(
+		lists.Map(im.snapshot.Topics, func(t state.Topic) string { return t.Name }),
+		lists.Map(d.Topics, func(t config.Topic) string { return t.Name }))
+	for _, glob := range im.options.Topics {
+		if !d.Mentions(glob) && !slices.ContainsFunc(names, func(name string) bool { return wildcard.Match(glob, name) }) {
+			return glob, true
+		}
+	}
+	return "", false
+}
+
 // selects reports whether the options ask for a topic.
 func (im *importer) selects(topic string) bool {
 	if im.kept != nil && im.kept.Mentions(topic) {
@@ -257,6 +278,8 @@ func (im *importer) result(othersBefore []*config.Desired) (Result, error) {
 	}
 	if !im.options.Update {
 		im.warnOfLateTeams()
+		im.warnOfStoppedBrokers()
+		im.warnOfWeakDefaults()
 	}
 	if names := lists.SortedUnique(im.withoutRules); len(names) > 0 {
 		im.notice(fmt.Sprintf("Rules for placement are turned off in cluster %q", im.inputs.Cluster),

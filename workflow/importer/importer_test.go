@@ -166,7 +166,7 @@ func checkImported(t rapid.TB, s *state.Snapshot, files []File, more ...string) 
 		}
 		d := l.Desired.Topic(live.Name)
 		require.NotNil(t, d, "%s\n%s", live.Name, text)
-		require.Empty(t, difference(d, live, racksOf(s, nil)), "%s\n%s", live.Name, text)
+		require.Empty(t, difference(d, live, racksOf(s, &config.Desired{})), "%s\n%s", live.Name, text)
 	}
 }
 

@@ -153,7 +153,7 @@ func (im *importer) addUnmanagedACLs(blocks map[principalBlockKey][]state.ACL) {
 		if !im.selectsAccess(blockKey.team) || !im.mayAddBlockFor(grantee) {
 			continue
 		}
-		line := fmt.Sprintf("%s: %s", acl.Principal, acl)
+		line := aclLine(acl)
 		switch {
 		case !config.CanDeclare(acl):
 			inexpressible = append(inexpressible, line)
@@ -167,9 +167,20 @@ func (im *importer) addUnmanagedACLs(blocks map[principalBlockKey][]state.ACL) {
 			blocks[blockKey] = append(blocks[blockKey], acl)
 		}
 	}
-	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
-	im.warnNotImported(ofBallast, "that ballast itself may need")
-	im.warnNotImported(ofDeclared, "of declared principals. If they are intended, declare them by hand")
+	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change", "")
+	im.warnNotImported(ofBallast, "that ballast itself may need", im.adviceOnEmptyBlock())
+	im.warnNotImported(ofDeclared, "of declared principals", im.adviceOnEmptyBlock())
+}
+
+// adviceOnEmptyBlock says how to import the ACLs of an unmanaged grantee. An empty block that other clusters share
+// would revoke the principal's ACLs in those clusters.
+func (im *importer) adviceOnEmptyBlock() string {
+	body := "{}"
+	if im.hasOtherClusters() {
+		body = fmt.Sprintf("{ clusters = [%q] }", im.inputs.Cluster)
+	}
+	return "If they are intended, add this block for each principal to the top folder: principal \"NAME\" " + body +
+		"\nThen repeat the import with -update. Do not apply or merge before that: an empty block revokes ACLs."
 }
 
 // mayAddBlockFor reports whether the import may add a block for a grantee. An update must not start to manage more
@@ -188,6 +199,7 @@ func (im *importer) mayAddBlockFor(grantee config.Grantee) bool {
 // block declares, so a plan would revoke it. It needs a new block if all blocks of the principal are shared, because
 // an edit of a shared block would grant the ACL in other clusters too.
 func (im *importer) addSurplusACLs(blocks map[principalBlockKey][]state.ACL) {
+	var leftOut []string
 	for _, a := range im.desired().Access(im.snapshot.ACLs()) {
 		surplus := a.Surplus()
 		if len(surplus) == 0 {
@@ -198,12 +210,17 @@ func (im *importer) addSurplusACLs(blocks map[principalBlockKey][]state.ACL) {
 				"To import them, remove its block.")
 			continue
 		}
-		if im.selectsAccess(a.Team) && !im.keepsAccessOf(a.Grantee) && im.blockToGain(a) == nil {
+		switch {
+		case !im.selectsAccess(a.Team):
+		case !im.keepsAccessOf(a.Grantee) && im.blockToGain(a) == nil:
 			// The new block goes next to the shared one. That can be in the top folder, even for a team's resources.
 			blockKey := principalBlockKey{principal: a.Principal, team: a.Block.Folder}
 			blocks[blockKey] = state.SortedACLs(append(blocks[blockKey], surplus...))
+		case !im.options.Update:
+			leftOut = append(leftOut, lists.Map(surplus, aclLine)...)
 		}
 	}
+	im.warnNotImported(leftOut, "that a plan would revoke", "If they are intended, repeat the import with -update.")
 }
 
 // blockToGain returns the principal block into which further ACLs of a grantee belong, or nil if they need a new one.
@@ -234,9 +251,12 @@ func writeACLs(body *hclwrite.Body, acls []state.ACL) {
 	writeRules(body, rulesOf(aclsNeedingRules(acls)))
 }
 
-func (im *importer) warnNotImported(lines []string, which string) {
+func aclLine(acl state.ACL) string { return fmt.Sprintf("%s: %s", acl.Principal, acl) }
+
+func (im *importer) warnNotImported(lines []string, which, advice string) {
 	if len(lines) > 0 {
-		im.warn(diag.Source{}, "Not imported: "+phrase.Count(len(lines), "ACL")+" "+which, strings.Join(lines, "\n"))
+		im.warn(diag.Source{}, "Not imported: "+phrase.Count(len(lines), "ACL")+" "+which,
+			strings.TrimSpace(strings.Join(lines, "\n")+"\n"+advice))
 	}
 }
 

@@ -49,7 +49,7 @@ func (t *importedTopic) note(format string, args ...any) {
 func (im *importer) topicDescriber() func(*state.Topic) *importedTopic {
 	cluster := &im.desired().Cluster
 	s := cluster.EffectiveSnapshot(im.snapshot)
-	racks := racksOf(s, im.desired().Sites)
+	racks := racksOf(s, im.desired())
 	return func(live *state.Topic) *importedTopic {
 		t := &importedTopic{name: live.Name, partitions: len(live.Partitions), config: map[string]string{}}
 		t.overrides = live.Overrides()
@@ -174,29 +174,32 @@ func (im *importer) topicFit(name string) fit {
 
 // racks describes the racks of a cluster.
 type racks struct {
-	// byBroker maps each broker to its rack, or to "" if it has none.
+	// byBroker maps each broker to its reported or declared rack. It has "" if the rack is unknown.
 	byBroker map[state.BrokerID]string
-	// live has the racks that have a live broker.
+	// live has the racks with a broker that can hold replicas, now or once it is back.
 	live map[string]bool
 	// hasBrokerWithoutRack is true if a live broker has no rack.
 	hasBrokerWithoutRack bool
 	sites                config.Sites
 }
 
-func racksOf(s *state.Snapshot, sites config.Sites) racks {
-	r := racks{byBroker: map[state.BrokerID]string{}, live: map[string]bool{}, sites: sites}
+func racksOf(s *state.Snapshot, d *config.Desired) racks {
+	r := racks{byBroker: map[state.BrokerID]string{}, live: map[string]bool{}, sites: d.Sites}
 	for _, b := range s.Brokers {
-		r.byBroker[b.ID] = b.Rack
-		if b.Alive {
-			r.live[b.Rack] = true
+		block := d.DeclaredBroker(b.ID)
+		rack := cmp.Or(b.Rack, block.Rack)
+		r.byBroker[b.ID] = rack
+		r.hasBrokerWithoutRack = r.hasBrokerWithoutRack || (b.Alive && rack == "")
+		isRetired := block.Drain || block.Dead || b.Unregistered || (!b.Alive && b.Cordoned)
+		if rack != "" && !isRetired {
+			r.live[rack] = true
 		}
 	}
-	r.hasBrokerWithoutRack = r.live[""]
-	delete(r.live, "")
 	return r
 }
 
-// uneven returns the partitions that rack_spread = "even" would move.
+// uneven returns the partitions that rack_spread = "even" is known to move. It leaves out those with a replica whose
+// rack is unknown: before Kafka 4.0, a broker that is down has no rack.
 func (r racks) uneven(t *state.Topic) []int32 {
 	if len(r.live) == 0 {
 		return nil
@@ -204,11 +207,41 @@ func (r racks) uneven(t *state.Topic) []int32 {
 	var out []int32
 	rackOf := func(id state.BrokerID) string { return r.byBroker[id] }
 	for i := range t.Partitions {
-		if !state.IsEvenSpread(lists.Map(t.Partitions[i].Target(), rackOf), r.live, r.sites.Of) {
+		replicaRacks := lists.Map(t.Partitions[i].Target(), rackOf)
+		if !slices.Contains(replicaRacks, "") && !state.IsEvenSpread(replicaRacks, r.live, r.sites.Of) {
 			out = append(out, t.Partitions[i].ID)
 		}
 	}
 	return out
+}
+
+// warnOfStoppedBrokers names each stopped broker that can affect the imported topics, and what is unknown without it.
+func (im *importer) warnOfStoppedBrokers() {
+	d := im.desired()
+	racks := racksOf(im.snapshot, d)
+	isStopped := func(b state.Broker) bool { return !b.Alive && !d.Cluster.Hosted }
+	for _, b := range lists.Filter(im.snapshot.Brokers, isStopped) {
+		topics := lists.Filter(im.snapshot.Topics, func(t state.Topic) bool {
+			return t.HasReplicasOn(b.ID) && d.Topic(t.Name) != nil && im.selects(t.Name)
+		})
+		names := phrase.NounAndList("topic", "%q", lists.Map(topics, func(t state.Topic) string { return t.Name }))
+		rack := racks.byBroker[b.ID]
+		runsInRack := func(other state.Broker) bool { return other.Alive && racks.byBroker[other.ID] == rack }
+		var detail string
+		switch {
+		case len(topics) > 0 && rack == "" && len(racks.live) > 0:
+			detail = "Its rack is unknown, so the import could not judge the rack spread of " + names + ". " +
+				"Their partitions on this broker count as even. When it is back, run `ballast drift`."
+		case len(topics) > 0:
+			detail = "It has replicas of " + names + ", which a plan may move once it is back. Then run `ballast drift`."
+		case racks.live[rack] && !slices.ContainsFunc(im.snapshot.Brokers, runsInRack):
+			detail = fmt.Sprintf("It may be restarting, so the import has counted its rack %q. "+
+				"If it is retired, unregister it or declare it drained. Then discard this import, and repeat it.", rack)
+		default:
+			continue
+		}
+		im.notice(fmt.Sprintf("Broker %d is down", b.ID), detail)
+	}
 }
 
 // null is the HCL value with which a block undoes a default.
