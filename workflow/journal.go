@@ -72,9 +72,19 @@ func (ws *workspace) openTopicJournal(ctx context.Context, p *plans.Plan) error 
 		}
 		ws.setJournal(log)
 	}
-	isHosted := d.Cluster.Hosted || (p != nil && p.Hosted())
-	avoid := slices.Concat(leavingBrokers(d, p), brokersDeclaredDead(d))
-	ws.topicLog.PlaceTopic(avoid, siteOf(d, p), isHosted)
+	placement := kafka.LogPlacement{
+		Avoid:  slices.Concat(leavingBrokers(d, p), brokersDeclaredDead(d)),
+		Racks:  map[state.BrokerID]string{},
+		SiteOf: siteOf(d, p),
+		Hosted: d.Cluster.Hosted || (p != nil && p.Hosted()),
+	}
+	for _, b := range d.Brokers {
+		placement.Racks[b.ID] = b.Rack
+		if b.NoLeaders {
+			placement.Demoted = append(placement.Demoted, b.ID)
+		}
+	}
+	ws.topicLog.PlaceTopic(placement)
 	return nil
 }
 

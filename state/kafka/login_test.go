@@ -99,7 +99,7 @@ func TestTheJournalNamesARefusedLogin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRotating(t)
 		l := openLog(t, r.Client)
-		l.PlaceTopic(nil, func(string) string { return "" }, true)
+		l.PlaceTopic(kafka.LogPlacement{Hosted: true})
 		take(t, l)
 		r.refuseAt(3)
 		for _, err := range []error{l.Held(t.Context()), l.Checkpoint(t.Context(), []byte("a"))} {
