@@ -16,6 +16,9 @@ const (
 	maxReplicas = 1000
 	// maxClusterBytes limits the size of all replicas together.
 	maxClusterBytes = 1 << 61
+	// MaxLogDirBytes limits the total and the usable size of a log dir. A larger size counts as unknown: Kafka reports
+	// up to 2^63 - 1 bytes for a file system without a limit, such as Amazon EFS.
+	MaxLogDirBytes = 1 << 55
 )
 
 // Normalize sorts a snapshot and checks that a cluster could look like this.
@@ -74,6 +77,12 @@ func (b *Broker) normalize() error {
 		}
 		if dir.Total.Bytes < 0 || dir.Usable.Bytes < 0 {
 			return fmt.Errorf("log dir %q has a negative size", dir.Path)
+		}
+		if dir.Total.Bytes > MaxLogDirBytes {
+			b.LogDirs[i].Total = Size{}
+		}
+		if dir.Usable.Bytes > MaxLogDirBytes {
+			b.LogDirs[i].Usable = Size{}
 		}
 	}
 	return checkConfig(b.Config)

@@ -69,3 +69,12 @@ func TestResourcesInJSON(t *testing.T) {
 		})
 	}
 }
+
+func TestALogDirWithoutALimitHasNoSize(t *testing.T) {
+	const endless = 1<<63 - 1
+	s := Snapshot{Brokers: []Broker{{LogDirs: []LogDir{
+		{Path: "/a", Total: KnownSize(endless), Usable: KnownSize(endless - 1e12)},
+	}}}}
+	require.NoError(t, s.Normalize())
+	assert.Equal(t, LogDir{Path: "/a"}, s.Brokers[0].LogDirs[0])
+}

@@ -118,7 +118,7 @@ func topicsWithData(dir *kmsg.DescribeLogDirsResponseDir) (topics []string) {
 
 // sizeOf converts a size from Kafka's protocol, in which -1 means unknown.
 func sizeOf(n int64) state.Size {
-	if n < 0 {
+	if n < 0 || n > state.MaxLogDirBytes {
 		return state.Size{}
 	}
 	return state.KnownSize(n)
