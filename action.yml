@@ -97,10 +97,12 @@ runs:
       run: |
         export GH_HOST=${GITHUB_SERVER_URL#*://}
         # A pull request can change that workflow and run it, also from a fork's main: that does not count.
-        runs=$(gh run list --workflow "$WORKFLOW" --branch "$BRANCH" --limit 30 --json databaseId,event \
-          --jq '.[] | select(.event | startswith("pull_request") | not) | .databaseId') || true
+        runs=$(gh run list --workflow "$WORKFLOW" --branch "$BRANCH" --limit 30 --json databaseId,event,headSha \
+          --jq '.[] | select(.event | startswith("pull_request") | not) | "\(.databaseId):\(.headSha)"') || true
         for run in $runs; do
-          if gh run download "$run" --name "ballast-snapshot-$NAME" --dir "$WORK"; then exit 0; fi
+          # The list also has the runs for a tag with the branch's name.
+          git merge-base --is-ancestor "${run#*:}" "refs/remotes/origin/$BRANCH" 2> /dev/null || continue
+          if gh run download "${run%:*}" --name "ballast-snapshot-$NAME" --dir "$WORK"; then exit 0; fi
         done
         echo "No snapshot was found. If the review needs one, run the workflow $WORKFLOW first." >&2
 

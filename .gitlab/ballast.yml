@@ -70,7 +70,7 @@ workflow:
     - mkdir -p "$BALLAST_JOURNAL_DIR" 2> /dev/null || true # Only a local journal needs it, and then ballast reports the error.
     - |
       if [ "$CI_COMMIT_BRANCH" = "$CI_DEFAULT_BRANCH" ]; then # with the merges since this job was created
-        git fetch --quiet origin "$CI_DEFAULT_BRANCH"
+        git fetch --quiet origin "refs/heads/$CI_DEFAULT_BRANCH" # a tag of that name would win over the short form
         git checkout --quiet --force --detach FETCH_HEAD
       fi
     - rm -rf .ballast-out # GitLab takes artifacts only from the checkout
@@ -103,8 +103,9 @@ review:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event" # also in a merge train
   script:
+    # Unlike other headers, curl drops Authorization when GitLab redirects to another host.
     - >-
-      curl --fail --silent --show-error --location --header "PRIVATE-TOKEN: $GITLAB_TOKEN"
+      curl --fail --silent --show-error --location --header "Authorization: Bearer $GITLAB_TOKEN"
       "$CI_API_V4_URL/projects/$CI_PROJECT_ID/jobs/artifacts/${CI_DEFAULT_BRANCH//\//%2F}/raw/.ballast-out/snapshot.json"
       --get --data-urlencode "job=drift: [$CLUSTER]" --output "$work/snapshot.json" ||
       echo "No snapshot was found. If the review needs one, run the drift job first." >&2

@@ -62,7 +62,7 @@ type request struct {
 // pipelineRun is one run of a GitHub workflow or a GitLab pipeline. artifacts maps the name of each artifact
 // to the directory with its files.
 type pipelineRun struct {
-	name, ref string
+	name, ref, commit string
 	// event is "push" or "pull_request".
 	event     string
 	ok        bool
@@ -228,6 +228,7 @@ func (f *forge) keep(run *pipelineRun, name, path string) {
 // begin records a run, which counts as failed until it has ended.
 func (f *forge) begin(name, ref string) *pipelineRun {
 	run := &pipelineRun{name: name, ref: ref, event: "push", artifacts: map[string]string{}}
+	run.commit = f.git("rev-parse", "refs/heads/main")
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.runs = append(f.runs, run)
@@ -296,7 +297,7 @@ func (f *forge) listRuns(w http.ResponseWriter, o map[string]string) {
 	for i, run := range slices.Backward(f.runs) {
 		most, _ := strconv.Atoi(cmp.Or(o["limit"], "20"))
 		if run.name == o["workflow"] && run.ref == o["branch"] && len(list) < most {
-			list = append(list, map[string]any{"databaseId": i + 1, "event": run.event})
+			list = append(list, map[string]any{"databaseId": i + 1, "event": run.event, "headSha": run.commit})
 		}
 	}
 	answer(w, list)
@@ -304,7 +305,7 @@ func (f *forge) listRuns(w http.ResponseWriter, o map[string]string) {
 
 // serveArtifact serves a file of the latest successful job with a name, as GitLab does.
 func (f *forge) serveArtifact(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("PRIVATE-TOKEN") != forgetest.Token {
+	if r.Header.Get("Authorization") != "Bearer "+forgetest.Token {
 		http.Error(w, "who are you?", http.StatusUnauthorized)
 		return
 	}
