@@ -138,6 +138,11 @@ type OpenChange struct {
 	Reason string `json:"reason,omitempty"`
 	// BlamesPause is true if Reason is outdated once the pause has ended.
 	BlamesPause bool `json:"blames_pause,omitempty"`
+	// AwaitsRepair is true if the last job has deferred the change's moves, because a repair comes first.
+	AwaitsRepair bool `json:"awaits_repair,omitempty"`
+	// ConflictsWithCluster is true for a creation or deletion that is held because of the cluster's state. A conflicting
+	// deletion without it counts as refused by a policy. So ballast never advises to force one from an older journal.
+	ConflictsWithCluster bool `json:"conflicts_with_cluster,omitempty"`
 
 	// TopicID is set for a deletion. The change deletes the topic only if it still has this id.
 	TopicID string `json:"topic_id,omitempty"`
@@ -185,6 +190,7 @@ func (k OpenChange) Held(cause Cause, reason string) OpenChange {
 	return OpenChange{
 		Key: k.Key, Cause: cause, Reason: reason, Merge: k.Merge,
 		Since: k.Since, SinceDir: k.SinceDir, SinceTree: k.SinceTree, Opened: k.Opened, TopicID: k.TopicID,
+		ConflictsWithCluster: cause == CauseConflict && k.Field == plans.FieldExists,
 	}
 }
 

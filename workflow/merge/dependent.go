@@ -194,8 +194,6 @@ func (m *Merge) obstacleToRules(changes []*change, base, head *declarations) str
 	return ""
 }
 
-const awaitsRepairCopies = "a repair comes first, and a later job continues these moves"
-
 // deferDependentRules makes the dependent rules wait during an incident, and returns the other changes. In a plan,
 // those rules would also shape the replica lists of the other changes:
 //   - In a pause, they would give leaders back to a broker that somebody has demoted from another checkout.
@@ -208,14 +206,14 @@ func (m *Merge) deferDependentRules(pending []*change, base, head *declarations,
 	case m.IsPaused:
 		reason = "copies and balancing are paused"
 	case len(rules) > 0 && slices.ContainsFunc(pending, comesFirst):
-		reason = awaitsRepairCopies
+		reason = "a repair comes first, and a later job continues these moves"
 	default:
 		return pending
 	}
 	demotes := editsOfBrokers(base.Brokers, head.Brokers).demotes
 	for _, c := range rules {
 		c.wait(reason)
-		c.isDeferred, c.BlamesPause = true, m.IsPaused
+		c.isDeferred, c.BlamesPause, c.AwaitsRepair = true, m.IsPaused, !m.IsPaused
 		c.Copying = c.Copying || c.Field == plans.FieldReplicas // So `ballast cancel` also ends copies that have not begun.
 		c.isFromThisRun = c.isFromThisRun && !demotes           // The job of a demotion does not fail for them.
 	}

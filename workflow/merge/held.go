@@ -18,6 +18,7 @@ func (c *change) holdConflict() {
 		return
 	}
 	c.OpenChange = c.Held(journal.CauseConflict, c.conflict)
+	c.ConflictsWithCluster = c.ConflictsWithCluster && !c.breaksPolicy
 	// A conflict usually stays in the journal until somebody resolves it. In two cases it is reported once and dropped:
 	//   - The old declaration has errors in every version, so git cannot show that the key has changed at all.
 	//   - The value's block was removed, as with a quota. The live value stays, and ballast no longer manages it.

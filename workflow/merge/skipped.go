@@ -452,7 +452,7 @@ func isCordoned(key plans.Key, live *state.Snapshot) bool {
 func (m *Merge) abandoned(pending []*change, head *declarations) (held []*change) {
 	leftByEarlierJob := map[plans.Key]bool{}
 	for _, open := range m.Cursor.Open {
-		leftByEarlierJob[open.Key] = holdIfRefusedDeletion(open).IsPending()
+		leftByEarlierJob[open.Key] = open.IsPending()
 	}
 	for _, c := range pending {
 		if leftByEarlierJob[c.Key] && !c.target.isDeclared() && m.isRemovalOutstanding(c, head) {

@@ -7,11 +7,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ballast/apply/journal"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/given"
 	"ballast/test/slow"
+	"ballast/workflow/merge"
 )
 
 const (
@@ -318,6 +320,10 @@ func TestARepairComesBeforeARefill(t *testing.T) {
 		require.NoError(t, b.box.StopBroker(2))
 		b.merge(exitDone, "1 replica copied", topicA+dead2)
 		b.ballast(exitDone, "pending", "drift")
+		b.editCursor(func(c *journal.Cursor) {
+			c.Open[0].Reason = "other words"
+			assert.False(t, merge.AsRecorded(*c, b.box.Snapshot())[0].IsBlocked, "without git")
+		})
 		b.job(exitDone, "2 replicas copied")
 		b.checkNothingIsOpen()
 	})

@@ -89,10 +89,10 @@ func TestAnUpgradeReleasesNoRefusedDeletion(t *testing.T) {
 	b.merge(exitPartWay, "", limit+aIsAbsent+bIsAbsent)
 	b.editCursor(func(c *journal.Cursor) {
 		for i := range c.Open {
-			c.Open[i].Cause = journal.CausePending
-			c.Open[i].Reason = `Policy "p" fails. Jobs do not split the deletions of one merge. If they exceed the limit`
+			c.Open[i].Reason = `Policy "p" fails, in the words of another version`
 		}
 	})
+	assert.NotContains(t, b.ballast(exitChanges, "another version", "drift"), "-target")
 	b.merge(exitDone, `Conflict: topic "a": Policy "p"`, aIsAbsent+bIsAbsent)
 	assert.Len(t, b.box.Snapshot().Topics, 2)
 }
