@@ -202,6 +202,10 @@ func (l *loader) checkActionsAndRisks(subject, words hclsyntax.Expression) {
 		}
 	case "change.risks", "plan.risks":
 		for _, word := range l.wordsOutside(words, diag.WarningCodes()) {
+			if word == formerWritesRefused {
+				l.warnOfFormerCode(words.Range())
+				continue
+			}
 			detail := "No plan has this code. docs/reference/warnings.md lists the codes." +
 				phrase.DidYouMean(word, diag.WarningCodes())
 			l.add(diag.ErrorAt("unknown_warning", "Unknown warning "+phrase.Quote(word), detail, words.Range()))

@@ -236,6 +236,14 @@ func (b *block) warnOfObsolete(name string, at hcl.Range) {
 		"Deletions and shorter retentions never wait for moves. Remove this setting.", at))
 }
 
+// formerWritesRefused is the code of a former warning. Old commits can name it, and must stay readable.
+const formerWritesRefused = "writes_refused"
+
+func (l *loader) warnOfFormerCode(at hcl.Range) {
+	l.add(diag.WarningAt("obsolete_setting", "No plan has the warning "+phrase.Quote(formerWritesRefused),
+		"A higher min ISR waits until enough replicas are in sync. Remove this code.", at))
+}
+
 // place returns the start of a range for messages: main.hcl:7.
 func place(at hcl.Range) string { return sourceOf(at).Place() }
 
@@ -298,6 +306,9 @@ func hintForUnknownName(name, path string) string {
 		return "Racks need no block, because each broker reports its broker.rack. In a topic, write:\n" +
 			`replicas { racks = ["…"] } to place its replicas, or` + "\n" +
 			`leaders { racks = ["…"] } to choose its leaders.`
+	case path == "" && slices.Contains([]string{"group", "groups", "consumer_group", "share_group", "group_config"}, name):
+		return "ballast does not manage groups. Set their configs with kafka-configs, and their offsets with " +
+			"kafka-consumer-groups. To grant access to a group, use a principal block."
 	case path == "broker" && (name == "config" || name == "configs"):
 		return "ballast does not manage the configs of single brokers. " +
 			"For all brokers, use a broker_defaults block. For one, use kafka-configs."

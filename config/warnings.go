@@ -47,6 +47,8 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 // checkIgnoredCode reports an ignore_warning block whose warning is unknown, or cannot be turned off as it asks.
 func checkIgnoredCode(b *block, code string, at hcl.Range) {
 	switch {
+	case code == formerWritesRefused:
+		b.loader.warnOfFormerCode(at)
 	case code == "copies_before_cut":
 		b.warnOfObsolete("ignore_warning "+phrase.Quote(code), at)
 	case !diag.IsKnownWarning(code):

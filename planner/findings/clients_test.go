@@ -94,10 +94,9 @@ func TestEveryTopicConfigIsJudgedForClients(t *testing.T) {
 		"min.compaction.lag.ms": {
 			"cleanup.policy compact min.compaction.lag.ms 86400000", "0", "unread_records_deleted",
 		},
-		"min.insync.replicas": {"", "3", "writes_refused"},
-		"retention.bytes":     {"", "1000000", "unread_records_deleted"},
-		"retention.ms":        {"", "1000", "unread_records_deleted"},
-		"segment.bytes":       {"max.message.bytes 9000000", "2000000", "segment_below_batch"},
+		"retention.bytes": {"", "1000000", "unread_records_deleted"},
+		"retention.ms":    {"", "1000", "unread_records_deleted"},
+		"segment.bytes":   {"max.message.bytes 9000000", "2000000", "segment_below_batch"},
 	}
 	harmless := map[string]string{
 		"it changes only the work of brokers": "compression.gzip.level compression.lz4.level compression.zstd.level " +
@@ -108,6 +107,7 @@ func TestEveryTopicConfigIsJudgedForClients(t *testing.T) {
 		"consumers read the records from tiered storage": "local.retention.bytes local.retention.ms " +
 			"remote.copy.lag.bytes remote.copy.lag.ms " +
 			"remote.log.copy.disable remote.log.delete.on.disable",
+		"apply waits for enough replicas":         "min.insync.replicas",
 		"it has its own test":                     "remote.storage.enable",
 		"the rule about weak topics judges it":    "unclean.leader.election.enable",
 		"it only lets share groups use the topic": "errors.deadletterqueue.group.enable",
@@ -217,13 +217,6 @@ func TestWhatAnotherTypeOfTimestampsDoes(t *testing.T) {
 			assert.Equal(t, test.want, each(findingsOfConfig(config.Topic{}, busy, key, test.after), summary))
 		})
 	}
-}
-
-func TestAHigherMinISRStopsAPartitionThatIsAtTheOldOne(t *testing.T) {
-	atMinISR := topicWith("min.insync.replicas 2",
-		state.Partition{Replicas: given.On(1, 2, 3), ISR: given.On(1, 2), Leader: 1})
-	found := findingsOfConfig(config.Topic{}, atMinISR, state.MinISRConfig, "3")
-	assert.Contains(t, only(t, "writes_refused", found).Summary, "to 1 partition")
 }
 
 func TestOnlyProducersOfOrdinaryTopicsCanLowerTheirBatches(t *testing.T) {

@@ -79,10 +79,14 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 		t := &c.snapshot.Topics[i]
 		minISR, _ := t.MinISR()
 		minISR = cmp.Or(t.TemporaryMinISR, minISR) // While apply has lowered the min ISR, the lower value counts.
+		liveMinISR, _ := cmp.Or(c.live.Topic(t.Name), t).MinISR()
 		for j := range t.Partitions {
-			p := &t.Partitions[j]
+			p, inEffect := &t.Partitions[j], minISR
+			if p.UnderMinISR(minISR) && liveMinISR > 0 {
+				inEffect = min(minISR, liveMinISR) // A plan raises the value only once enough replicas are in sync.
+			}
 			for r := range healthRules {
-				if healthRules[r].holds(c.snapshot, p, minISR) {
+				if healthRules[r].holds(c.snapshot, p, inEffect) {
 					affected[r] = append(affected[r], state.TopicPartition{Topic: t.Name, Partition: p.ID})
 				}
 			}

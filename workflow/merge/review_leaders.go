@@ -1,7 +1,6 @@
 package merge
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -77,24 +76,4 @@ func (r *reviewer) unknownRackAdvice(rack string, racks []string) string {
 		return "No broker has a rack. " + ifNew
 	}
 	return "The cluster's racks are " + phrase.List("%q", racks) + "." + phrase.DidYouMean(rack, racks) + " " + ifNew
-}
-
-// warnOfWaitingLeaders names the topics whose leader preference or pin the job would leave pending.
-func (r *reviewer) warnOfWaitingLeaders() {
-	var topics []string
-	var firstReason string
-	for _, u := range r.plan.Unmet {
-		topic, isTopic := u.Address.Topic()
-		isOfPin := u.Field == plans.FieldReplicas && r.head.Topic(topic) != nil && len(r.head.Topic(topic).Replicas.Pin) > 0
-		if isTopic && (u.Field == plans.FieldLeaders || isOfPin) && u.State == plans.Temporary {
-			topics, firstReason = append(topics, topic), cmp.Or(firstReason, u.Reason)
-		}
-	}
-	if len(topics) > 0 {
-		r.plan.Diagnostics = append(r.plan.Diagnostics, diag.Diagnostic{
-			Severity: diag.SeverityWarning, Code: "may_stay_pending",
-			Summary: "The new leaders of " + phrase.NounAndList("topic", "%q", lists.SortedUnique(topics)) + " must wait",
-			Detail:  phrase.Capitalize(firstReason) + ". The change stays pending, and each job retries it.",
-		})
-	}
 }

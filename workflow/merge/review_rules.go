@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -8,8 +9,11 @@ import (
 	"strconv"
 	"strings"
 
+	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
+	"ballast/state"
 )
 
 // This file lists a pull request's change of a topic's replicas or leaders block, attribute by attribute.
@@ -27,6 +31,37 @@ func (c *change) changedRules() (changed []plans.RuleChange) {
 		}
 	}
 	return changed
+}
+
+// warnOfLooserRules names the topics that lose their leader preference, or can use more brokers, and that stay as they
+// are. Neither edit moves anything by itself. Call markMatches first.
+func (r *reviewer) warnOfLooserRules() {
+	isMoved := map[string]bool{}
+	for _, c := range r.plan.Changes {
+		isMoved[c.Topic] = len(c.Assignments) > 0
+	}
+	for _, k := range r.plan.Review.Keys {
+		name := topicOf(k.Key)
+		old, now := r.base.Topic(name), r.head.Topic(name)
+		if !k.Matches || isMoved[name] || old == nil || now == nil {
+			continue
+		}
+		becomesAllowed := func(b state.Broker) bool {
+			rack := cmp.Or(b.Rack, r.head.DeclaredBroker(b.ID).Rack)
+			return plans.ExcludedBy(&r.base.Desired, &old.Replicas, b.ID, rack) != "" &&
+				plans.ExcludedBy(&r.head.Desired, &now.Replicas, b.ID, rack) == ""
+		}
+		losesPreference := old.Leaders.Places() > 0 && now.Leaders.Places() == 0
+		switch {
+		case k.Field == plans.FieldLeaders && now.Leaders.Balance != config.BalanceTopic && losesPreference:
+			r.warn(name, "moves_nothing", fmt.Sprintf("The leaders of topic %q stay where they are", name), "",
+				diag.Remedy{Purpose: "To even them out", In: "its block", Declare: `leaders { balance = "topic" }`})
+		case k.Field == plans.FieldReplicas && now.Replicas.Balance != config.BalanceTopic &&
+			slices.ContainsFunc(r.live.Brokers, becomesAllowed):
+			r.warn(name, "moves_nothing", fmt.Sprintf("The replicas of topic %q stay where they are", name), "",
+				diag.Remedy{Purpose: "To use the added brokers", In: "its block", Declare: `replicas { balance = "topic" }`})
+		}
+	}
 }
 
 // ruleAttributes returns the attributes that a replicas or leaders block sets, with their values as HCL. The members of

@@ -133,6 +133,7 @@ func TestAJobIsNotBlamedForAWaitingDefault(t *testing.T) {
 	b.merge(exitPartWay, "", aWithFactor(3)+topicB+defaultsOf(2, "7d"))
 	require.NoError(t, b.box.StopBroker(2))
 	out := unwrapped(b.merge(exitDone, "", aWithFactor(3)+topicWith("b", retentionOf("30d"))+defaultsOf(2, "7d")))
-	assert.Contains(t, out, "With the waiting default min ISR: 1 partition is below min.insync.replicas")
+	assert.Contains(t, out, `With the waiting default min ISR: Topic "b" has min.insync.replicas as high`)
+	assert.NotContains(t, out, "below min.insync.replicas")
 	assert.NotContains(t, out, "without this plan")
 }

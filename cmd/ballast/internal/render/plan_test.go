@@ -478,9 +478,9 @@ func TestErrorsAreLeftOutOnlyIfTheCallerPrintsThem(t *testing.T) {
 func TestNoticesAreLabelledAndOrderedBySeverity(t *testing.T) {
 	p := &plans.Plan{Diagnostics: []diag.Diagnostic{
 		{Severity: diag.SeverityWarning, Summary: "four"},
-		{Severity: diag.SeverityWarning, Code: "writes_refused", Summary: "three"},
+		{Severity: diag.SeverityWarning, Code: "timestamps_refused", Summary: "three"},
 		{Severity: diag.SeverityWarning, Code: "retention_lowered", Summary: "two"},
-		{Severity: diag.SeverityError, Code: "writes_refused", Summary: "one"},
+		{Severity: diag.SeverityError, Code: "timestamps_refused", Summary: "one"},
 	}}
 	inOrder(t, comment(t, p), "**Error:** one", "**Deletes data:** two", "**Affects clients:** three", "**Warning:** four")
 }
