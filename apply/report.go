@@ -132,7 +132,18 @@ func doneVerb(info step.Info, t *step.Task) string {
 	if t.Step != nil && t.Step.Cordon != nil && !*t.Step.Cordon {
 		return "Uncordoned"
 	}
-	return info.Done
+	if t.Step == nil {
+		return info.Done
+	}
+	switch allows, denials := plans.SplitDenials(t.Step.ACLs); {
+	case len(denials) == 0:
+		return info.Done
+	case len(allows) > 0:
+		return "Changed the access of"
+	case info.Kind == plans.Grant:
+		return "Added DENY rules for"
+	}
+	return "Removed DENY rules for"
 }
 
 // reportPostponed reports the tasks that the run no longer waits for, with one event per blocker.

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -49,7 +50,7 @@ func adviceOnUnknownKey(key string, allKeys []string) string {
 	if meant := topicconfig.SuggestKey(key); slices.Contains(allKeys, meant) {
 		return fmt.Sprintf("Did you mean %q?", meant)
 	}
-	return "Remove the line."
+	return cmp.Or(topicconfig.AdviceOnAttribute(key), "Remove the line.")
 }
 
 // seemsToLack guesses whether the cluster lacks a config that only some releases of Kafka have. It is for snapshots

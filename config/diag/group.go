@@ -19,15 +19,15 @@ const maxDifferentErrors = 10
 // Similar is a diagnostic to show, with the other topics that have the same problem.
 type Similar struct {
 	Diagnostic
-	// Others are the other topics, sorted. It is empty if the diagnostic is not grouped.
+	// Others are the other topics or principals, sorted. It is empty if the diagnostic is not grouped.
 	Others []string
 	// Plural describes all topics of the group with a plural verb, such as "will span fewer racks". It is "" if the
 	// diagnostics of the group differ only in the name of the topic.
 	Plural string
 }
 
-// Group joins diagnostics that differ only in the name of their topic. It also joins these, although their
-// texts differ:
+// Group joins diagnostics that differ only in the name of their topic or principal. It also joins these, although
+// their texts differ:
 //   - errors with the same code, if they have more than maxDifferentErrors different texts,
 //   - warnings whose Code has a Plural,
 //   - warnings about clients (the kind Clients) that come from the same source line, and can be turned off.
@@ -44,14 +44,14 @@ func Group(all []Diagnostic) (groups []Similar) {
 
 // joinAlike joins diagnostics that have the same key. It leaves them separate if they are about too few topics.
 func joinAlike(alike []Diagnostic, key groupKey) []Similar {
-	firstTopic := alike[0].Topic
-	topics := lists.SortedUnique(lists.Map(alike, func(d Diagnostic) string { return d.Topic }))
+	firstTopic := subjectOf(alike[0])
+	topics := lists.SortedUnique(lists.Map(alike, subjectOf))
 	if len(topics) < key.minTopics() {
 		return lists.Map(alike, ungrouped)
 	}
 	// One topic can have several diagnostics with this key. Show all those of the first topic. Only the last one gets
 	// the names of the other topics, so that these names are printed once, at the end.
-	shown := lists.Filter(alike, func(d Diagnostic) bool { return d.Topic == firstTopic })
+	shown := lists.Filter(alike, func(d Diagnostic) bool { return subjectOf(d) == firstTopic })
 	last := len(shown) - 1
 	group := Similar{
 		Diagnostic: shown[last],
@@ -63,21 +63,32 @@ func joinAlike(alike []Diagnostic, key groupKey) []Similar {
 	return append(lists.Map(shown[:last], ungrouped), group)
 }
 
+// subjectOf returns the topic of a diagnostic, or else the principal that a warning is about, or "".
+func subjectOf(d Diagnostic) string {
+	if principal, found := strings.CutPrefix(d.Address, "principal."); found && d.Topic == "" && !IsError(d) {
+		return principal
+	}
+	return d.Topic
+}
+
 func ungrouped(d Diagnostic) Similar { return Similar{Diagnostic: d} }
 
 // wording is what a diagnostic says, without the name of its topic.
 type wording struct {
 	severity               Severity
 	codes, summary, detail string
+	isOfPrincipal          bool
 }
 
 func wordingOf(d Diagnostic) wording {
-	name := strconv.Quote(d.Topic)
+	name := strconv.Quote(subjectOf(d))
 	return wording{
 		severity: d.Severity,
 		codes:    strings.Join(d.Codes(), " "),
 		summary:  strings.ReplaceAll(d.Summary, name, `""`),
 		detail:   strings.ReplaceAll(d.FullDetail(), name, `""`),
+
+		isOfPrincipal: subjectOf(d) != d.Topic,
 	}
 }
 

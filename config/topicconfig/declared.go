@@ -37,12 +37,25 @@ func Check(key, value string, at hcl.Range) diag.Diagnostic {
 	case IsVendorKey(key):
 		return diag.WarningAt("vendor_config_key", "Vendor "+name,
 			"This config is not part of Apache Kafka, so only the vendor's brokers can check it.", at)
+	case AdviceOnAttribute(key) != "":
+		return diag.WarningAt("unknown_config_key", "Unknown "+name, AdviceOnAttribute(key), at)
 	case !known && !IsRemovedKey(key):
 		detail := fmt.Sprintf("ballast knows the configs of Kafka up to %s, and this is not one of them.%s",
 			KafkaVersion, phrase.Suggestion(SuggestKey(key)))
 		return diag.WarningAt("unknown_config_key", "Unknown "+name, detail, at)
 	}
 	return diag.Diagnostic{}
+}
+
+// AdviceOnAttribute names the attribute that sets what a key such as num.partitions means, or returns "".
+func AdviceOnAttribute(key string) string {
+	switch strings.ReplaceAll(key, "_", ".") {
+	case "replication.factor", "default.replication.factor":
+		return "Set the attribute replication_factor instead, outside of config."
+	case "num.partitions", "partitions":
+		return "Set the attribute partitions instead, outside of config."
+	}
+	return ""
 }
 
 // IsClean reports whether Check accepts a config with neither an error nor a warning.

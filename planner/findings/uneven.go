@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// unevenLoad returns one finding if leaders or disks are far from even. It returns none while a broker is down,
-// because balancing is then paused. It also returns none for a hosted cluster, or if the warning is off.
+// unevenLoad returns one finding if leaders or disks are far from even. It returns none while a broker is down
+// or catches up, as after the loss of its disk. It also returns none for a hosted cluster, or if the warning is off.
 func unevenLoad(c *cluster) []Finding {
 	const code = "load_uneven"
 	brokers := lists.Filter(c.snapshot.Brokers, func(b state.Broker) bool {
@@ -26,7 +26,7 @@ func unevenLoad(c *cluster) []Finding {
 		return nil
 	}
 	facts := slices.Concat(unevenLeaders(c, brokers), unevenDisks(c, brokers))
-	if len(facts) == 0 {
+	if len(facts) == 0 || c.hasReplicaOutOfSync(brokers) {
 		return nil
 	}
 	words := lists.Map(facts, func(u unevenness) string { return u.words })
@@ -43,6 +43,19 @@ func unevenLoad(c *cluster) []Finding {
 		return []Finding{f}
 	}
 	return []Finding{f.with(diag.Remedy{Purpose: "To even out the load", Declare: strings.Join(missing, "\n")})}
+}
+
+// hasReplicaOutOfSync reports whether one of the brokers has a replica out of sync, other than a copy of a move.
+func (c *cluster) hasReplicaOutOfSync(brokers []state.Broker) bool {
+	isListed := lists.Set(lists.Map(brokers, func(b state.Broker) state.BrokerID { return b.ID }))
+	for _, p := range c.snapshot.Partitions {
+		for _, id := range state.Without(p.Replicas, p.ISR) {
+			if isListed[id] && !slices.Contains(p.Adding, id) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // unevenness is one way in which the load is far from even.

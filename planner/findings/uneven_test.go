@@ -19,6 +19,8 @@ func TestStatusNamesAnUnevenLoadOnce(t *testing.T) {
 		}
 		return s
 	}
+	refilling := ledByOne(3, 60, 0, 60, 60)
+	refilling.Topics[0].Partitions[0].ISR = given.On(1)
 	const uneven = "The load is out of balance: "
 	for name, test := range map[string]struct {
 		d    *config.Desired
@@ -32,6 +34,7 @@ func TestStatusNamesAnUnevenLoadOnce(t *testing.T) {
 		"nearly even":      {declaring(), ledByOne(3, 60, 60, 40, 40), ""},
 		"a drained broker": {declaring(config.Broker{ID: 4, Drain: true}), ledByOne(3, 60, 60, 60, 0), ""},
 		"a large broker":   {declaring(config.Broker{ID: 1, Weight: 10}), ledByOne(30), ""},
+		"a broker refills": {declaring(), refilling, ""},
 		"a broker is down": {declaring(), down(ledByOne(30), 4), ""},
 	} {
 		t.Run(name, func(t *testing.T) {

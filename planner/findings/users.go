@@ -18,7 +18,7 @@ import (
 type Users struct {
 	// Writes and Reads are the sums over all partitions. A sum is unknown if the rate of one partition is unknown.
 	Writes, Reads state.Rate
-	// period is the longest time over which the rates of a partition are averaged, or 0 if that is unknown.
+	// period is the longest time over which the writes to a partition were observed, or 0 if that is unknown.
 	period time.Duration
 	// Groups are the groups with offsets or members, the furthest behind first. If no group was found:
 	//   - Groups is empty, but not nil, if all offsets were read. The topic has no groups.
@@ -56,7 +56,11 @@ func UsersOf(t *state.Topic) Users {
 		p := &t.Partitions[i]
 		u.Writes = sumOf(u.Writes, p.WriteRate)
 		u.Reads = sumOf(u.Reads, p.ReadRate)
-		u.period = max(u.period, p.TrafficPeriod)
+		// The estimate for a log that is younger than a day can be spread over the whole day, which nobody has observed.
+		isObserved := !p.WriteRate.Approximate || p.TrafficPeriod < state.Day
+		if p.WriteRate.BytesPerSecond > 0 && isObserved {
+			u.period = max(u.period, p.TrafficPeriod)
+		}
 		if p.Offsets == nil || p.Offsets.Committed == nil {
 			groupsKnown = false
 			continue

@@ -109,7 +109,13 @@ func TestEachSignOfUseIsEnoughToWarnOfADeletion(t *testing.T) {
 		acls []state.ACL
 		want string
 	}{
-		"writes":  {p: state.Partition{WriteRate: state.KnownRate(1)}, want: "Producers wrote 1 B/s on average."},
+		"writes": {p: state.Partition{WriteRate: state.KnownRate(1)}, want: "Producers wrote 1 B/s on average."},
+		"a burst in a young log": {
+			p: state.Partition{
+				WriteRate: state.Rate{BytesPerSecond: 1, Known: true, Approximate: true}, TrafficPeriod: state.Day,
+			},
+			want: "Producers wrote 1 B/s on average.",
+		},
 		"reads":   {p: state.Partition{ReadRate: state.KnownRate(1)}, want: "Consumers read 1 B/s on average."},
 		"a group": {p: committed(0, 1, map[string]int64{"g": 1}), want: `Consumer groups: "g"` + behind + "."},
 		"many groups": {

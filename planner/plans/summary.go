@@ -61,6 +61,9 @@ type Summary struct {
 	BytesToCopy int64 `json:"bytes_to_copy"`
 	ACLsGranted int   `json:"acls_granted,omitempty"`
 	ACLsRevoked int   `json:"acls_revoked,omitempty"`
+	// DenialsAdded and DenialsRemoved count the DENY rules among ACLsGranted and ACLsRevoked. Only results have them.
+	DenialsAdded   int `json:"-"`
+	DenialsRemoved int `json:"-"`
 	// CordonsChanged counts the cordons that are set or removed.
 	CordonsChanged int `json:"cordons_changed,omitempty"`
 	// LogDirMoves counts the replicas that move to another log dir of their broker.

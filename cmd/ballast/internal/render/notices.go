@@ -9,6 +9,7 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/workflow/merge"
 )
@@ -108,6 +109,9 @@ func MergeSimilar(all []diag.Diagnostic) []diag.Diagnostic {
 func othersSentence(g diag.Similar) string {
 	if len(g.Others) == 0 {
 		return ""
+	}
+	if g.Topic == "" {
+		return "The same applies to " + phrase.NounAndList("principal", "%q", g.Others) + "."
 	}
 	moreTopics := more(len(g.Others), "topic") // such as "2 more topics"
 	names := otherTopicNames(g.Diagnostic, g.Others)

@@ -173,8 +173,9 @@ func (o *object) chooseVerb() {
 		staysInCluster := k.After == "" && k.Field != plans.FieldACL
 		return !k.Matches && k.Conflict == "" && k.Field != plans.FieldConsent && !staysInCluster
 	}
+	isOfNewEntity := func(e plans.Edit) bool { return e.Values != nil && e.Values.IsNew }
 	switch {
-	case o.change != nil && o.change.Action == plans.Create:
+	case o.change != nil && o.change.Action == plans.Create, slices.ContainsFunc(o.cost.edits, isOfNewEntity):
 		o.verb = creates
 	case o.change != nil && o.change.Action == plans.Delete:
 		o.verb = deletes

@@ -135,7 +135,9 @@ func valueChangePhrases(p *plans.Plan) (phrases []string) {
 		if kind := changes[0].Kind(); kind.IsSingle {
 			phrases = append(phrases, "changes the "+kind.Noun)
 		} else {
-			phrases = append(phrases, "changes "+phrase.Count(len(changes), kind.Block))
+			added := len(lists.Filter(changes, func(c plans.ValueChange) bool { return c.IsNew }))
+			phrases = append(phrases, NonEmpty(
+				CountIfAny("adds %s", added, kind.Block), CountIfAny("changes %s", len(changes)-added, kind.Block))...)
 		}
 	}
 	return phrases

@@ -55,6 +55,9 @@ func writeValues(t *layout.Writer, p *plans.Plan, destructive bool) {
 	for i := range list[:n] {
 		c := &list[i]
 		s := actionStyles[plans.Update]
+		if c.IsNew {
+			s = actionStyles[plans.Create]
+		}
 		t.Line("  %s %s %s%s", t.Paint(s.colour, s.sign), t.Paint(layout.Bold, c.Entity.Words()), s.verb,
 			t.Paint(layout.Dim, sourceSuffix(c.Source.File, c.Source.Line)))
 		for j := range c.Values {
