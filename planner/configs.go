@@ -35,20 +35,9 @@ func (r configResolver) value(configs map[string]state.ConfigValue, key string) 
 	return v.Value, known
 }
 
-// valueOrDefault is like value, but assumes Kafka's default for a key that no topic shows. That is a guess, so it
-// must never be used to prove that a change is safe.
-func (r configResolver) valueOrDefault(configs map[string]state.ConfigValue, key string) string {
-	v, known := r.value(configs, key)
-	if !known && configs != nil {
-		info, _ := topicconfig.KnownKey(key)
-		return info.Default
-	}
-	return v
-}
-
-// minISR returns min.insync.replicas, or 0 if the configs are unreadable.
+// minISR returns min.insync.replicas, or 0 if the configs are unreadable. If the brokers disagree, it is the highest.
 func (r configResolver) minISR(configs map[string]state.ConfigValue) int {
-	return topicconfig.IntValue(r.valueOrDefault(configs, state.MinISRConfig))
+	return topicconfig.IntValue(r.inheritance.Assumed(&state.Topic{Config: configs}, state.MinISRConfig))
 }
 
 // declaredMinISR returns the min.insync.replicas that a topic has once its configs are as declared.
@@ -83,6 +72,9 @@ func (r configResolver) overridesToSet(t *topicModel) (out []plans.ConfigChange)
 		if t.live != nil && known { // A new topic has no Before.
 			set.Before = &now.Value
 			set.BeforeSource = now.Source
+			if key == state.MinISRConfig && r.inheritance.LowestMinISR(t.live) < topicconfig.IntValue(value) {
+				set.Pins = false // It raises the value of some brokers.
+			}
 		}
 		out = append(out, set)
 	}

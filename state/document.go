@@ -49,7 +49,8 @@ type brokerDocument struct {
 	Unregistered bool `json:"unregistered,omitempty"`
 	StaticMinISR int  `json:"static_min_isr,omitempty"`
 
-	Threads map[string]Threads `json:"threads,omitempty"`
+	Threads   map[string]Threads     `json:"threads,omitempty"`
+	Fallbacks map[string]ConfigValue `json:"fallbacks,omitempty"`
 }
 
 type logDirDocument struct {
@@ -138,6 +139,7 @@ func (b *Broker) document() brokerDocument {
 		Unregistered: b.Unregistered,
 		StaticMinISR: b.StaticMinISR,
 		Threads:      b.Threads,
+		Fallbacks:    b.Fallbacks,
 		Cordoned:     b.Cordoned,
 		Config:       b.Config,
 	}
@@ -243,6 +245,7 @@ func (b *brokerDocument) broker() Broker {
 		Unregistered: b.Unregistered && !*b.Alive, // A live broker is always registered.
 		StaticMinISR: b.StaticMinISR,
 		Threads:      b.Threads,
+		Fallbacks:    b.Fallbacks,
 		Cordoned:     b.Cordoned,
 		Config:       b.Config,
 	}

@@ -73,8 +73,32 @@ func (in *Inheritance) Assumed(t *Topic, key string) string {
 	if v, known := in.Inherited(key); known {
 		return v.Value
 	}
+	if key == MinISRConfig && in.HighestMinISR() > 0 {
+		return strconv.Itoa(in.HighestMinISR())
+	}
 	info, _ := TopicConfigNamed(key)
 	return info.Default
+}
+
+// HighestMinISR returns the highest default min ISR that a live broker shows, or 0.
+func (in *Inheritance) HighestMinISR() (highest int) {
+	for _, v := range in.brokerValues(MinISRConfig) {
+		n, _ := strconv.Atoi(v.Value)
+		highest = max(highest, n)
+	}
+	return highest
+}
+
+// LowestMinISR returns the lowest min ISR that a live broker applies to a topic, or 0 if the topic does not show one.
+// Topic.MinISR has the highest. A change can stop writes on some broker as soon as it exceeds the lowest.
+func (in *Inheritance) LowestMinISR(t *Topic) int {
+	lowest, _ := t.MinISR()
+	for _, v := range in.brokerValues(MinISRConfig) {
+		if n, err := strconv.Atoi(v.Value); err == nil && t.Inherits(MinISRConfig) {
+			lowest = min(lowest, n)
+		}
+	}
+	return lowest
 }
 
 // cached returns the cached value of a key. It computes and stores the value if it is missing.

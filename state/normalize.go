@@ -44,6 +44,7 @@ func (s *Snapshot) Normalize() error {
 			return fmt.Errorf("topic %q: %w", s.Topics[i].Name, err)
 		}
 	}
+	s.AssumeHighestMinISR()
 	sortBy(s.Topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
 	for i := 1; i < len(s.Topics); i++ {
 		if s.Topics[i].Name == s.Topics[i-1].Name {

@@ -124,9 +124,11 @@ type Broker struct {
 	// LogDirs is nil if the log dirs could not be read.
 	LogDirs []LogDir
 	// Config is nil if it could not be read. It has only the configs that ballast uses: throttles,
-	// cordons, min ISR, RetentionDefaults, and the broker's own values for keys of BrokerDefaults.
-	// It has CordonConfig only if the broker can be cordoned.
+	// cordons, min ISR, RetentionDefaults, and the keys of BrokerDefaults that some broker has set for itself, or
+	// on which the brokers disagree. It has CordonConfig only if the broker can be cordoned.
 	Config map[string]ConfigValue
+	// Fallbacks has what the broker would use without each of its own values in Config. An unknown one is missing.
+	Fallbacks map[string]ConfigValue
 	// StaticMinISR is the min.insync.replicas in the broker's server.properties, even if a dynamic config overrides it.
 	// It is 0 if the file has none, or if that is unknown.
 	StaticMinISR int

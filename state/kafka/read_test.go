@@ -199,7 +199,9 @@ func TestASnapshotKeepsABrokersOwnValuesAndThoseThatPlansNeed(t *testing.T) {
 		require.NoError(t, err)
 		own, other := snap.Broker(1).Config, snap.Broker(2).Config
 		assert.Equal(t, "2000000", own["log.segment.bytes"].Value)
-		assert.Empty(t, other["log.segment.bytes"].Value)
+		assert.Equal(t, "1073741824", other["log.segment.bytes"].Value, "the other side of a disagreement")
+		assert.Equal(t, "1073741824", snap.Broker(1).Fallbacks["log.segment.bytes"].Value)
+		assert.NotContains(t, other, "log.index.interval.bytes", "the brokers agree on it")
 		assert.NotEmpty(t, other[state.MinISRConfig].Value)
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -121,7 +120,7 @@ var brokerConfigs = append(state.RetentionDefaults(),
 	state.MinISRConfig, state.LeaderRate, state.FollowerRate, state.LogDirRate, state.CordonConfig, state.SkipTieredConfig)
 
 // addBrokerConfigs reads the configs of all brokers. It asks for the keys in brokerConfigs, and for the keys that a
-// broker_defaults block can declare. keepsBrokerConfig says which of the answers go into the snapshot.
+// broker_defaults block can declare. Of the latter, it keeps those for which the brokers are not alike.
 func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []state.Unread {
 	resources := brokerResources(s.Brokers)
 	declarableKeys := lists.Map(state.BrokerDefaults.Keys, func(k state.ValueKey) string { return k.Name })
@@ -135,17 +134,29 @@ func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []stat
 			return
 		}
 		b.Config, b.StaticMinISR, errs[i] = results[0].values, results[0].staticMinISR, results[0].err
-		b.Threads = results[0].threads
-		maps.DeleteFunc(b.Config, func(key string, v state.ConfigValue) bool { return !keepsBrokerConfig(key, v) })
+		b.Threads, b.Fallbacks = results[0].threads, results[0].fallbacks
 	})
+	for _, key := range declarableKeys {
+		if !slices.Contains(brokerConfigs, key) && areAlike(s.Brokers, key) {
+			for i := range s.Brokers {
+				delete(s.Brokers[i].Config, key)
+			}
+		}
+	}
 	return unreadable(state.PartBrokerConfig, resources, errs)
 }
 
-// keepsBrokerConfig reports whether a snapshot keeps a config that a broker has shown. It always keeps the keys in
-// brokerConfigs. It keeps another key only if the value is set on the broker itself, because such a value hides the
-// cluster-wide default that a broker_defaults block declares.
-func keepsBrokerConfig(key string, v state.ConfigValue) bool {
-	return v.Source == state.SourceBroker || slices.Contains(brokerConfigs, key)
+// areAlike reports whether all brokers that have answered show the same value of a config, and none has its own.
+func areAlike(brokers []state.Broker, key string) bool {
+	values := map[string]bool{}
+	for i := range brokers { // Loop by index, as in brokerResources.
+		if v := brokers[i].Config[key]; v.Source == state.SourceBroker {
+			return false
+		} else if brokers[i].Config != nil {
+			values[v.Value] = true
+		}
+	}
+	return len(values) <= 1
 }
 
 func brokerResources(brokers []state.Broker) []state.ConfigResource {

@@ -112,15 +112,17 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 	for key, threads := range from.Threads {
 		b.static[key] = fmt.Sprint(threads.Static)
 	}
-	for key, v := range from.Config {
-		switch v.Source {
-		case state.SourceBroker:
-			b.dynamic[key] = v.Value
-		case state.SourceCluster:
-			c.defaults[key] = v.Value
-		case state.SourceStatic:
-			b.static[key] = v.Value
-		case state.SourceTopic, state.SourceDefault: // These are not set on the broker.
+	for _, configs := range []map[string]state.ConfigValue{from.Fallbacks, from.Config} {
+		for key, v := range configs {
+			switch v.Source {
+			case state.SourceBroker:
+				b.dynamic[key] = v.Value
+			case state.SourceCluster:
+				c.defaults[key] = v.Value
+			case state.SourceStatic:
+				b.static[key] = v.Value
+			case state.SourceTopic, state.SourceDefault: // These are not set on the broker.
+			}
 		}
 	}
 	c.brokers = append(c.brokers, b)
@@ -173,9 +175,17 @@ func (c *cluster) loadInherited(s *state.Snapshot) {
 	if minISR.Source == state.SourceStatic {
 		c.static[state.MinISRConfig] = minISR.Value
 	}
-	for i := range s.Topics {
-		for key, v := range s.Topics[i].Config {
-			c.loadBrokerDefault(key, v)
+	for _, k := range state.TopicConfigs {
+		// A topic can show a value that only some brokers have. Those brokers have loaded it.
+		isOfSomeBrokers := func(v state.ConfigValue) bool {
+			return slices.ContainsFunc(s.Brokers, func(b state.Broker) bool { return b.TopicDefault(k.Name) == v })
+		}
+		isDisputed := s.Disagreement(k.Name) != nil
+		for i := range s.Topics {
+			v, isShown := s.Topics[i].Config[k.Name]
+			if mayBeOfSome := isDisputed || v.Source == state.SourceBroker; isShown && !(mayBeOfSome && isOfSomeBrokers(v)) {
+				c.loadBrokerDefault(k.Name, v)
+			}
 		}
 	}
 	_, hasClusterDefault := c.defaults[state.MinISRConfig]

@@ -10,8 +10,10 @@ type Details struct {
 	// DeclaredAt is the place of its block, such as "topics.hcl:2", or "" if no block could be read.
 	DeclaredAt string `json:"declared_at,omitempty"`
 	// Config is nil if the configs could not be read.
-	Config     map[string]state.ConfigValue `json:"config,omitzero"`
-	Partitions []Partition                  `json:"partitions"`
+	Config map[string]state.ConfigValue `json:"config,omitzero"`
+	// BrokerValues has the inherited configs on which the brokers disagree. Config has the strictest value of each.
+	BrokerValues map[string][]state.BrokerValue `json:"broker_values,omitempty"`
+	Partitions   []Partition                    `json:"partitions"`
 }
 
 // Partition is the state of one partition. Its values come from state.Partition.
@@ -26,8 +28,13 @@ type Partition struct {
 	Bytes *int64 `json:"bytes,omitempty"`
 }
 
-func detailsOf(d *config.Desired, t *state.Topic) *Details {
-	details := &Details{Config: t.Config, Partitions: []Partition{}}
+func detailsOf(d *config.Desired, s *state.Snapshot, t *state.Topic) *Details {
+	details := &Details{Config: t.Config, BrokerValues: map[string][]state.BrokerValue{}, Partitions: []Partition{}}
+	for key := range t.Config {
+		if values := s.Disagreement(key); values != nil && t.Inherits(key) {
+			details.BrokerValues[key] = values
+		}
+	}
 	if block := d.Topic(t.Name); block != nil {
 		details.DeclaredAt = block.Source.Place()
 	}

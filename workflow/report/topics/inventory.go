@@ -96,6 +96,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 	if err := o.check(d, s); err != nil {
 		return nil, err
 	}
+	s = s.Settled(state.RetentionMs, state.RetentionBytes, state.SegmentBytes)
 	r := &Report{
 		Format:         "ballast-topics",
 		Version:        1,
@@ -119,7 +120,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 		row.ManagedBy = usage.ManagerOf(t.Name).Name
 		isAskedForByName := slices.Equal(o.Globs, []string{t.Name})
 		if isAskedForByName && !o.ByTeam {
-			row.Details = detailsOf(d, t)
+			row.Details = detailsOf(d, s, t)
 		}
 		switch {
 		case o.Idle && showsUse(row, t): // The topic is not idle, so it is left out.

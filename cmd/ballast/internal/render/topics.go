@@ -12,6 +12,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow/report/topics"
 )
@@ -91,7 +92,9 @@ func writeTopicDetails(t *layout.Writer, d *topics.Details) {
 		isBasic := name == state.MinISRConfig || name == state.RetentionMs || name == state.CleanupPolicy
 		v := d.Config[name]
 		isOverridden := v.Source != state.SourceDefault
-		if isOverridden || isBasic || t.Full {
+		if values := d.BrokerValues[name]; values != nil {
+			configs.Add(name, plans.DisagreementWords(name, values))
+		} else if isOverridden || isBasic || t.Full {
 			configs.Add(name, valueWithSource(name, &v.Value, v.Source))
 		}
 	}
