@@ -20,7 +20,7 @@ import (
 func Starter(c Cluster, brokers int, hasGroups bool) []byte {
 	id := "# cluster_id = \"…\" # refuse any other cluster"
 	if c.ClusterID != "" {
-		id = "cluster_id = " + quoteHCL(c.ClusterID) + " # refuse any other cluster"
+		id = "cluster_id = " + QuoteHCL(c.ClusterID) + " # refuse any other cluster"
 	}
 	journal := starterJournal
 	if !hasGroups {
@@ -28,7 +28,7 @@ func Starter(c Cluster, brokers int, hasGroups bool) []byte {
 			"journal {\nbackend = \"local\"\n}"
 	}
 	placeholders := strings.NewReplacer(
-		"NAME", quoteHCL(cmp.Or(c.Name, "main")),
+		"NAME", QuoteHCL(cmp.Or(c.Name, "main")),
 		"CONNECTION", starterConnection(c),
 		"CLUSTER_ID", id,
 		"JOURNAL", journal,
@@ -43,12 +43,12 @@ func starterConnection(c Cluster) string {
 	var lines []string
 	switch {
 	case len(c.Bootstrap) > 0:
-		lines = append(lines, "bootstrap = ["+strings.Join(lists.Map(c.Bootstrap, quoteHCL), ", ")+"]")
+		lines = append(lines, "bootstrap = ["+strings.Join(lists.Map(c.Bootstrap, QuoteHCL), ", ")+"]")
 	case c.PropertiesFile == "": // Neither an address nor a file with addresses is known, so write an example.
 		lines = append(lines, `bootstrap = ["localhost:9092"]`)
 	}
 	if c.PropertiesFile != "" {
-		lines = append(lines, "properties_file = "+quoteHCL(c.PropertiesFile))
+		lines = append(lines, "properties_file = "+QuoteHCL(c.PropertiesFile))
 	}
 	if c.Hosted {
 		lines = append(lines, "place_replicas = false")
@@ -56,8 +56,8 @@ func starterConnection(c Cluster) string {
 	return strings.Join(lines, "\n")
 }
 
-// quoteHCL returns a text as a string literal of HCL.
-func quoteHCL(s string) string { return hclfile.ValueText(cty.StringVal(s)) }
+// QuoteHCL returns a text as a string literal of HCL.
+func QuoteHCL(s string) string { return hclfile.ValueText(cty.StringVal(s)) }
 
 // StarterReplication returns a replication factor and a min ISR with which a cluster accepts new topics and
 // writes to them. The min ISR is 0 if topics should not set one. The number of brokers is 0 if it is unknown.

@@ -21,6 +21,7 @@ import (
 	"ballast/state"
 	"ballast/workflow/files"
 	"ballast/workflow/importer"
+	"ballast/workflow/report/drift"
 )
 
 // This file has the steps of `ballast import`: it loads the existing files, reads the cluster, and refuses
@@ -94,6 +95,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	}
 	ws.warnOfHosted(whyHosted)
 	ws.warnOfFragileTopics(r, snap)
+	ws.warnOfLeftOut(r.Loaded.Desired, snap, o)
 	if len(r.ChangedDefaults) > 0 {
 		const format = "Check the defaults in %s. New topics in this cluster will now default to: %s."
 		place := r.Loaded.Desired.Defaults.Source.Place()
@@ -127,6 +129,29 @@ func (ws *workspace) warnOfFragileTopics(r importer.Result, snap *state.Snapshot
 	found = append(found, findings.SingleReplicas(r.Loaded.Desired, snap)...)
 	ws.declared = r.Loaded.Desired // A remedy must fit the files as they are now, which can have another cluster.
 	ws.Options.Reporter.GroupedDiagnostics(r.Loaded, findings.Diagnostics(found))
+}
+
+// warnOfLeftOut names what no block manages and drift counts as a difference, since the next plan does not show it. An
+// import of the whole cluster also names the other values that it leaves out.
+func (ws *workspace) warnOfLeftOut(d *config.Desired, snap *state.Snapshot, o importer.Options) {
+	var left drift.Report
+	left.AddUndeclaredAccess(d, snap, nil)
+	left.AddUndeclaredValues(d, snap, nil)
+	describe := func(item drift.Item) string {
+		if item.Broker != nil {
+			return item.Detail
+		}
+		return item.Subject() + ": " + item.Detail
+	}
+	const maxLines = 20
+	if n := len(left.Durable); n > 0 {
+		ws.show(warning("", "The import leaves "+phrase.Count(n, "difference"), "%s\n`ballast drift` says what to do.",
+			phrase.Lines(lists.Map(left.Durable, describe), maxLines)))
+	}
+	if n := len(left.Values); n > 0 && !o.Update && o.Topics == nil && o.Team == "" {
+		ws.show(warning("", "Not imported: "+phrase.Count(n, "value"), "%s",
+			phrase.Lines(lists.Map(left.Values, describe), maxLines)))
+	}
 }
 
 // reportSkipped says which topics an import leaves undeclared, and why.

@@ -90,30 +90,6 @@ func overridingQuotas(e state.Entity) []state.Entity {
 	})
 }
 
-// hiddenDefaults names the declared broker defaults that have no effect on a broker, because that broker has its
-// own value. This precedence comes from Kafka's source, and was not tested.
-func hiddenDefaults(c *cluster) (found []Finding) {
-	b := c.config.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block})
-	if b == nil {
-		return nil
-	}
-	for _, key := range slices.Sorted(maps.Keys(b.Values)) {
-		hasOwnValue := func(broker state.Broker) bool { return broker.Config[key].Source == state.SourceBroker }
-		hiding := lists.Filter(c.snapshot.Brokers, hasOwnValue)
-		if len(hiding) == 0 {
-			continue
-		}
-		ids := lists.Map(hiding, func(broker state.Broker) state.BrokerID { return broker.ID })
-		ownValue := plans.ValueWords(b.Entity, key, new(hiding[0].Config[key].Value))
-		summary := fmt.Sprintf("The default of %s has no effect on %s", key, phrase.Brokers(ids))
-		command := fmt.Sprintf("kafka-configs --bootstrap-server HOST:PORT --alter --broker %d --delete-config %s",
-			ids[0], key)
-		detail := fmt.Sprintf("Broker %d has its own value, %s. To remove it: %s", ids[0], ownValue, command)
-		found = append(found, c.aboutValue("default_hidden", b.Entity, key, summary, detail))
-	}
-	return found
-}
-
 // MinISROverridden is the code of the finding about a state.LoweredMinISR. The finding has a Source if the files have
 // a broker_defaults block, and a remedy unless that block declares a min ISR.
 const MinISROverridden = "min_isr_overridden"

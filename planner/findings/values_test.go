@@ -78,7 +78,7 @@ func TestADefaultIsHiddenByABrokersOwnValue(t *testing.T) {
 	}
 	s := cluster()
 	for source, want := range map[state.ConfigSource]string{
-		state.SourceBroker: "no effect on broker 2. Broker 2 has its own value, 4.",
+		state.SourceBroker: "no effect on broker 2. Broker 2 has its own num.io.threads (4).",
 		state.SourceStatic: "",
 	} {
 		t.Run(string(source), func(t *testing.T) {

@@ -106,3 +106,30 @@ func ReplaceForeignMoves(moves []Move) diag.Remedy {
 		Input:   string(input),
 	}
 }
+
+// RemoveACLCommand returns the kafka-acls command that removes exactly one ACL.
+func RemoveACLCommand(acl state.ACL) phrase.Command {
+	flag, pattern, permission := "--"+strings.ReplaceAll(string(acl.Kind), "_", "-"), "literal", "--allow"
+	if acl.Kind == state.OnUser {
+		flag = "--user-principal"
+	}
+	if acl.Prefixed {
+		pattern = "prefixed"
+	}
+	if acl.Deny {
+		permission = "--deny"
+	}
+	command := phrase.KafkaTool("kafka-acls", "--force", "--remove", flag)
+	if acl.Kind != state.OnCluster {
+		command = command.With(acl.Name, "--resource-pattern-type", pattern)
+	}
+	return command.With(permission+"-principal", acl.Principal, permission+"-host", acl.Host,
+		"--operation", string(acl.Operation))
+}
+
+// RevokeClusterRight returns the remedy that takes a right on the cluster from a principal that may be a broker.
+func RevokeClusterRight(acl state.ACL) diag.Remedy {
+	remedy := diag.Remedy{Purpose: "To undo it if no broker or job logs in as this principal"}
+	remedy.Command = RemoveACLCommand(acl)
+	return remedy
+}

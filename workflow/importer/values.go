@@ -140,7 +140,8 @@ func (im *importer) valueBlocks() (added []newBlock) {
 			if !im.needsValueBlock(e) {
 				continue
 			}
-			live := im.valuesToImport(e)
+			live := maps.Clone(im.valuesToImport(e))
+			maps.DeleteFunc(live, func(key, value string) bool { return im.isTunedOnBroker(kind, key, value) })
 			isInvalid := func(key string) bool { return !config.CanDeclareValue(e, key, live[key]) }
 			if slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid) {
 				im.declined = append(im.declined, e.Words())
@@ -154,6 +155,15 @@ func (im *importer) valueBlocks() (added []newBlock) {
 		}
 	}
 	return added
+}
+
+// isTunedOnBroker reports whether a broker has its own, different value for a default that a block can leave out, such
+// as num.io.threads. Declaring that default would make the broker's value a difference.
+func (im *importer) isTunedOnBroker(kind *state.ValueKind, key, value string) bool {
+	return kind == state.BrokerDefaults && !kind.Removes(key) &&
+		slices.ContainsFunc(im.snapshot.Brokers, func(b state.Broker) bool {
+			return b.Config[key].Source == state.SourceBroker && b.Config[key].Value != value
+		})
 }
 
 // warnOfUnreadableValues warns if the cluster supports a kind of values, but reading them has failed. A hosted cluster

@@ -100,16 +100,12 @@ func TestReplicasOnAnUnregisteredBrokerAreDriftUntilAMergeReplacesThem(t *testin
 }
 
 func TestDriftShowsWhatItDoesNotFailFor(t *testing.T) {
-	grant, deny := readACL("User:app", "a"), readACL(state.AnyUser, "a")
-	deny.Deny = true
 	b := startBranchInRacks(t, func(s *state.Snapshot) {
-		given.WithACLs(s, grant, deny).Topics[1] = given.LedBy(s.Topics[1], 1)
+		given.WithACLs(s, readACL("User:app", "a")).Topics[1] = given.LedBy(s.Topics[1], 1)
 	})
 	b.commit(topicWith("a", `leaders { racks = ["renamed"] }`) + topicB + appReadsA)
 	out := b.ballast(exitDone, "ballast elect", "drift")
 	assert.Contains(t, out, `"renamed"`)
-	assert.Contains(t, out, `"User:app" is denied`)
-	assert.NotContains(t, out, "should keep")
 }
 
 // With ZooKeeper, a broker stays listed after its replicas have gone offline, and after it has closed its port.

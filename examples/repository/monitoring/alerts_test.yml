@@ -153,3 +153,24 @@ tests:
           - exp_labels: { cluster: misled, severity: warning }
             exp_annotations:
               summary: misled has lacked replicas or preferred leaders for a day. Run ballast status.
+
+  - name: somebody has changed prod by hand, and staging has only listed values
+    interval: 5m
+    input_series:
+      - { series: 'ballast_admins_undeclared{cluster="prod"}', values: 1+0x60 }
+      - { series: 'ballast_admins_undeclared{cluster="staging"}', values: 0+0x60 }
+      - { series: 'ballast_internal_topic_expires{cluster="prod",topic="__consumer_offsets"}', values: 1+0x60 }
+      - { series: 'ballast_values_undeclared{cluster="staging"}', values: 3+0x60 }
+    alert_rule_test:
+      - alertname: KafkaHasUndeclaredAdministrator
+        eval_time: 3h
+        exp_alerts:
+          - exp_labels: { cluster: prod, severity: warning }
+            exp_annotations:
+              summary: prod has an undeclared administrator. The drift job says how to declare or retire it.
+      - alertname: KafkaInternalTopicExpires
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { cluster: prod, topic: __consumer_offsets, severity: critical }
+            exp_annotations:
+              summary: Retention deletes records of __consumer_offsets in prod. Set cleanup.policy=compact again.

@@ -1,12 +1,13 @@
 package drift
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -46,55 +47,209 @@ type UnmanagedGrantee struct {
 	// Grantee has the principal, and the team that owns the resources. Its Team is "" if no single team owns them.
 	config.Grantee
 	ACLs []state.ACL `json:"acls"`
-	// Vital is true if the brokers, ballast or a declared application may depend on the principal. Such a principal
-	// must not be retired.
+	// Vital is true if the brokers, ballast or a declared application may depend on the principal.
 	Vital bool `json:"-"`
-	// DeniesGrant is true if one of the ACLs is a DENY that overrides a declared grant.
-	DeniesGrant bool `json:"-"`
+	// Power says what the ACLs allow on the whole cluster, such as "grant itself any right", or is "".
+	Power string `json:"power,omitempty"`
+	// Remedies declare or retire a principal that is Vital or has Power.
+	Remedies []diag.Remedy `json:"remedies,omitempty"`
+
+	// isBallast is true if the principal is known to be ballast's login.
+	isBallast bool
 }
 
 // AddUndeclaredAccess adds the ACLs of unmanaged grantees, as far as the targets select them. Call it before
 // AddOpenChanges, which drops the grantees that an open change covers.
 //
-// Most of these ACLs are only listed in r.Principals, and are not drift. The exception is a cross-team ACL, which
-// gives one team's principal access to another team's resources. For example, team shop declares User:shop, and
-// somebody lets that user read a topic of team pay. That ACL is drift of team pay. No plan revokes the ACL, because
-// shop's folder must not affect pay's resources.
+// Most of these ACLs are only listed in r.Principals. Those that affect something declared are drift: see affectedBy.
+// No plan revokes them, because a team's folder must not affect other teams' resources.
 func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targets []string) {
 	isTargeted := matcherOf(d, targets)
+	isGranteeTargeted := func(g config.Grantee) bool { return isTargeted(plans.AccessAddress(g)) }
 	declaredIn := foldersOfPrincipals(d)
+	own, _ := plans.OwnPrincipals(s.Access, d.Cluster)
 	r.Principals = unmanagedGrantees(d, s.Access, declaredIn)
-	for i, g := range r.Principals {
-		var listedOnly []state.ACL
+	// A block in the top folder manages all grantees of its principal, and its -target covers the teams' blocks, too.
+	// So count what such an apply could change.
+	changeable := map[string]int{}
+	for _, g := range r.Principals {
+		changeable[g.Principal]++
+	}
+	for _, item := range r.Durable {
+		changeable[item.Principal]++
+	}
+	for i := range r.Principals {
+		g := &r.Principals[i]
+		g.isBallast = slices.Contains(own, g.Principal)
+		var listed []state.ACL
+		var items []Item
 		for _, acl := range g.ACLs {
-			if exposed := teamsExposedBy(d, acl, declaredIn[g.Principal]); len(exposed) > 0 {
-				r.addCrossTeamDrift(d, acl, exposed, isTargeted)
-			} else {
-				listedOnly = append(listedOnly, acl)
+			affected := affectedBy(d, acl, declaredIn[g.Principal])
+			if len(affected) == 0 {
+				listed = append(listed, acl)
+			} else if first := slices.IndexFunc(affected, isGranteeTargeted); first >= 0 {
+				items = append(items, unmanagedDifference(acl, affected[first].Team))
 			}
 		}
-		r.Principals[i].ACLs = listedOnly
-		r.Principals[i].DeniesGrant = g.Vital && deniesGrant(d, listedOnly)
+		managesOthers := folderFor(g.Grantee) == topFolder && (changeable[g.Principal] > 1 || hasBrokenTeam(d))
+		for j := range items {
+			items[j].Remedies = g.remediesFor(d, items[j].acl, len(items) == len(g.ACLs) && !managesOthers)
+		}
+		r.Durable = append(r.Durable, items...)
+		g.ACLs, g.Power = listed, powerOf(listed...)
+		g.adviseOnListed(d, len(declaredIn[g.Principal]) > 0)
 	}
 	r.Principals = slices.DeleteFunc(r.Principals, func(g UnmanagedGrantee) bool {
-		return len(g.ACLs) == 0 || !isTargeted(plans.AccessAddress(g.Grantee))
+		return len(g.ACLs) == 0 || !isGranteeTargeted(g.Grantee)
 	})
+	r.protectBrokers(d)
 	r.Drifted = r.hasDrift()
 }
 
-// deniesGrant reports whether any of the ACLs overrides a declared grant.
-func deniesGrant(d *config.Desired, acls []state.ACL) bool {
-	for _, deny := range lists.Filter(acls, func(acl state.ACL) bool { return acl.Deny }) {
-		isOverridden := func(acl state.ACL) bool {
-			return !acl.Deny && deny.Covers(acl.Resource) && deny.Matches(acl.Attempt())
-		}
+func hasBrokenTeam(d *config.Desired) bool {
+	return slices.ContainsFunc(d.Teams, func(t config.Team) bool { return d.IsBrokenTeam(t.Name) })
+}
+
+// affectedBy returns the grantees for which an unmanaged ACL is a difference. The argument homeTeams lists the teams
+// that declare its principal. There are three cases:
+//   - A DENY blocks their declared grants.
+//   - A team's principal has power over the whole cluster.
+//   - A team's principal can reach the resources of other teams. For example, team shop declares User:shop, and
+//     somebody lets that user read a topic of team pay. That ACL is drift of team pay.
+func affectedBy(d *config.Desired, acl state.ACL, homeTeams []string) (affected []config.Grantee) {
+	if acl.Deny {
 		for _, p := range d.Principals {
-			if slices.ContainsFunc(p.ACLs, isOverridden) {
-				return true
+			if p.Name == state.AnyUser && len(homeTeams) == 0 && acl.Principal != state.AnyUser {
+				continue // The DENY only excepts an undeclared user from a grant to everybody.
+			}
+			for _, grant := range lists.Filter(p.ACLs, func(grant state.ACL) bool { return blocks(acl, grant) }) {
+				affected = append(affected, d.GranteeOf(grant), d.GranteeOf(acl))
 			}
 		}
+		return affected
 	}
-	return false
+	teams := homeTeams
+	if powerOf(acl) == "" {
+		teams = teamsExposedBy(d, acl, homeTeams)
+	}
+	return lists.Map(teams, func(team string) config.Grantee { return config.Grantee{Principal: acl.Principal, Team: team} })
+}
+
+// blocks reports whether a DENY overrides a grant for some of its users, resources, hosts or operations. A DENY for
+// everybody on one host only bans that host, unless the grant names it.
+func blocks(deny, grant state.ACL) bool {
+	if grant.Deny || !deny.Overlaps(grant) {
+		return false
+	}
+	try := deny.Attempt()
+	if deny.Principal == state.AnyUser {
+		try.Principal, try.Host = grant.Principal, grant.Host
+	} else if deny.Host == state.Wildcard {
+		try.Host = grant.Host
+	}
+	if deny.Operation == state.OpAll {
+		try.Operation = grant.Operation
+	}
+	return deny.Matches(grant.Attempt()) || (deny.Matches(try) && grant.Matches(try))
+}
+
+// powerOf names the most harmful thing that the ACLs allow on the cluster itself, or returns "".
+func powerOf(acls ...state.ACL) string {
+	allows := func(op state.Operation) bool {
+		return slices.ContainsFunc(acls, func(acl state.ACL) bool { return acl.Allows(op, state.WholeCluster) })
+	}
+	switch {
+	case allows(state.OpAlter):
+		return "grant itself any right"
+	case allows(state.OpClusterAction):
+		return "act as a broker, and so read every topic"
+	case allows(state.OpAlterConfigs):
+		return "change quotas and the configs of brokers"
+	}
+	return ""
+}
+
+func unmanagedDifference(acl state.ACL, team string) Item {
+	item := Item{Kind: ACLSurplus, Principal: acl.Principal, Team: team, acl: acl}
+	item.Detail = acl.String() + " is allowed, but not declared"
+	if acl.Deny {
+		item.Detail = acl.String() + " blocks a grant in your files, and is not declared"
+	} else if power := powerOf(acl); power != "" {
+		item.Detail += ". It can " + power
+	}
+	return item
+}
+
+// folderFor names the folder whose principal block would manage a grantee. A team cannot declare User:*.
+func folderFor(g config.Grantee) string {
+	if g.Team == "" || g.Principal == state.AnyUser {
+		return topFolder
+	}
+	return (&config.Team{Name: g.Team}).Folder()
+}
+
+// remediesFor returns the ways to keep and to undo one of g.ACLs that is a difference. An empty block revokes all that
+// it manages, so it is the way to undo only if managesOnlyDifferences is true.
+func (g *UnmanagedGrantee) remediesFor(d *config.Desired, acl state.ACL, managesOnlyDifferences bool) []diag.Remedy {
+	block, folder := newBlock(d, "principal", g.Principal), folderFor(g.Grantee)
+	keep := diag.Remedy{Purpose: "To keep it", In: folder, Declare: block, Command: phrase.Ballast("import", "-update")}
+	undo := throughEmptyBlock(block, folder, plans.AccessAddress(g.Grantee))
+	switch {
+	case powerOf(acl) != "" && g.isBallast:
+		return []diag.Remedy{keep}
+	case powerOf(acl) != "":
+		undo = plans.RevokeClusterRight(acl)
+	case !managesOnlyDifferences || !config.CanDeclare(acl):
+		undo = diag.Remedy{Purpose: undo.Purpose, Command: plans.RemoveACLCommand(acl)}
+	case len(g.ACLs) > 1:
+		undo.Notes = []string{"That revokes " + phrase.Fold(g.ACLs, len(g.ACLs), state.ACL.String) + "."}
+	}
+	return []diag.Remedy{keep, undo}
+}
+
+// adviseOnListed sets the Remedies of a grantee that a plain import can skip, or that is an administrator.
+func (g *UnmanagedGrantee) adviseOnListed(d *config.Desired, isDeclared bool) {
+	if !g.Vital && g.Power == "" {
+		return
+	}
+	folder := topFolder // A team cannot declare an administrator.
+	if isDeclared {
+		folder = folderFor(g.Grantee)
+	}
+	block, update := newBlock(d, "principal", g.Principal), phrase.Ballast("import", "-update")
+	g.Remedies = []diag.Remedy{{Purpose: "To declare it", In: folder, Declare: block, Command: update}}
+	if g.Power != "" && !g.isBallast && g.Principal != state.AnyUser {
+		g.Remedies = append(g.Remedies, diag.Remedy{
+			Purpose: "If no broker or job logs in as it", In: topFolder, Declare: newBlock(d, "absent_principal", g.Principal),
+			Command: phrase.ApplyCommand.With("-target", plans.AccessAddress(config.Grantee{Principal: g.Principal}).Target()),
+			Notes:   []string{"That revokes all its grants, and removes its quotas."},
+		})
+	}
+}
+
+func isLockout(d diag.Diagnostic) bool {
+	return d.Code == codeLocksOutBallast || d.Code == plans.ClusterLockout
+}
+
+// protectBrokers removes the advice to allow a lockout from the warnings, unless the files describe the principal as an
+// application: they grant it access to topics or groups, and nothing that a broker needs on the cluster.
+func (r *Report) protectBrokers(d *config.Desired) {
+	for i, warning := range r.Warnings {
+		if !isLockout(warning) {
+			continue
+		}
+		g, _ := plans.Address(warning.Address).Grantee()
+		var declared []state.ACL
+		for _, p := range lists.Filter(d.Principals, func(p config.Principal) bool { return p.Name == g.Principal }) {
+			declared = append(declared, p.ACLs...)
+		}
+		isNamedGrant := func(acl state.ACL) bool {
+			return !acl.Deny && acl.Kind != state.OnCluster && acl.Name != state.Wildcard
+		}
+		if powerOf(declared...) != "" || !slices.ContainsFunc(declared, isNamedGrant) {
+			r.Warnings[i].Remedies = nil
+		}
+	}
 }
 
 // foldersOfPrincipals maps each declared principal to the folders that have a block for the principal. A folder is
@@ -159,31 +314,4 @@ func teamsExposedBy(d *config.Desired, acl state.ACL, homeTeams []string) (teams
 		}
 	}
 	return teams
-}
-
-// addCrossTeamDrift reports a cross-team ACL once, as drift of the first exposed team that the targets select.
-// If the targets select none of the exposed teams, the ACL is not reported at all.
-func (r *Report) addCrossTeamDrift(
-	d *config.Desired, acl state.ACL, exposed []string, isTargeted func(plans.Address) bool,
-) {
-	first := slices.IndexFunc(exposed, func(team string) bool {
-		return isTargeted(plans.AccessAddress(config.Grantee{Principal: acl.Principal, Team: team}))
-	})
-	if first < 0 {
-		return
-	}
-	detail := fmt.Sprintf("%s is allowed, but not declared; "+
-		"apply leaves it, so declare it in %s, or revoke it with kafka-acls", acl, folderToDeclare(d, acl))
-	item := Item{Kind: ACLSurplus, Principal: acl.Principal, Team: exposed[first], Detail: detail, acl: acl}
-	r.Durable = append(r.Durable, item)
-}
-
-// folderToDeclare names the folder in which a user should declare an ACL. A team can declare an ACL only if the team
-// owns every resource that the ACL covers.
-func folderToDeclare(d *config.Desired, acl state.ACL) string {
-	owner := config.Team{Name: d.GranteeOf(acl).Team}
-	if owner.Name == "" {
-		return "the top folder"
-	}
-	return owner.Folder()
 }

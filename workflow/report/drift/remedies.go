@@ -3,6 +3,7 @@ package drift
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -16,6 +17,9 @@ import (
 
 // SuggestKeep adds the import that writes the lasting differences into the files. Call it once r.Durable is complete.
 func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
+	if len(r.Pending) > 0 {
+		r.warnOfImports()
+	}
 	isImported := map[config.Grantee]bool{}
 	for _, a := range d.Access(s.ACLs()) {
 		isImported[a.Grantee] = !a.IsAbsent
@@ -56,10 +60,47 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 		}
 	}
 	if len(r.Pending) > 0 {
-		keep.Notes = []string{"Read the diff afterwards: the import can also revert the pending changes."}
+		keep.Notes = []string{importRevertsPending}
 	}
 	r.Remedies = append(r.Remedies, keep)
 }
+
+const importRevertsPending = "Read the diff afterwards: the import can also revert the pending changes."
+
+// warnOfImports adds importRevertsPending to the remedies of single ACLs and principals that update the files.
+func (r *Report) warnOfImports() {
+	all := slices.Concat(
+		lists.Map(r.Durable, func(i Item) []diag.Remedy { return i.Remedies }),
+		lists.Map(r.Principals, func(p UnmanagedGrantee) []diag.Remedy { return p.Remedies }))
+	for _, remedies := range all {
+		for i := range remedies {
+			if slices.Contains(remedies[i].Command, "-update") {
+				remedies[i].Notes = []string{importRevertsPending}
+			}
+		}
+	}
+}
+
+const topFolder = "the top folder"
+
+// throughEmptyBlock returns the remedy that removes something undeclared. An empty block makes apply manage it.
+func throughEmptyBlock(block, folder string, address plans.Address) diag.Remedy {
+	apply := phrase.ApplyCommand.With("-target", address.Target())
+	return diag.Remedy{Purpose: "To undo it", In: folder, Declare: block, Command: apply}
+}
+
+// newBlock returns the HCL of a block that applies only to the current cluster.
+func newBlock(d *config.Desired, kind, label string, lines ...string) string {
+	if len(d.Identities) > 1 {
+		lines = slices.Concat([]string{"clusters = [" + config.QuoteHCL(d.Cluster.Name) + "]"}, lines)
+	}
+	header := kind + " " + config.QuoteHCL(label)
+	if len(lines) == 0 {
+		return header + " {}"
+	}
+	return header + " {\n  " + strings.Join(lines, "\n  ") + "\n}"
+}
+
 
 const (
 	// maxUndone limits the differences of one command, so that a shell and the input of a CI job accept it.
@@ -229,22 +270,13 @@ func lossOf(e *plans.Edit) string {
 	return e.Value.LossWords()
 }
 
-// CountUndeclared makes undeclared topics and principals fail the report, and adds the import that declares them.
+// CountUndeclared makes undeclared topics, principals and values fail the report. It adds the import that declares
+// those without Remedies of their own.
 func (r *Report) CountUndeclared() {
 	r.CountsUndeclared = true
-	var vital []string
-	for _, p := range r.Principals {
-		if p.Vital {
-			vital = append(vital, p.Principal)
-		}
+	needsImport := func(p UnmanagedGrantee) bool { return !p.Vital && p.Power == "" }
+	if len(r.Undeclared) > 0 || slices.ContainsFunc(r.Principals, needsImport) {
+		add := diag.Remedy{Purpose: "To add the missing blocks", Command: phrase.Ballast("import")}
+		r.Remedies = slices.Insert(r.Remedies, 0, add)
 	}
-	var remedies []diag.Remedy
-	if len(vital) > 0 {
-		note := "Declare the ACLs of " + phrase.List("%q", lists.SortedUnique(vital)) + " in principal blocks."
-		remedies = append(remedies, diag.Remedy{Notes: []string{note}}) // Import skips those that ballast may need.
-	}
-	if len(r.Undeclared) > 0 || len(r.Principals) > len(vital) {
-		remedies = append(remedies, diag.Remedy{Purpose: "To add the missing blocks", Command: phrase.Ballast("import")})
-	}
-	r.Remedies = append(remedies, r.Remedies...)
 }

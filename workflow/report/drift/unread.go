@@ -36,19 +36,20 @@ func (r *Report) addUnread(s *state.Snapshot) {
 // overwrites r.Unread.
 func (r *Report) addDeniedValues(d *config.Desired, s *state.Snapshot) {
 	for _, b := range d.Values {
-		set := s.Values[b.Block]
-		part := b.Kind().Part()
-		wasRefused := set != nil && set.Unreadable != ""
-		isAlreadyListed := r.isUnread(part)
-		if !wasRefused || isAlreadyListed {
-			continue
-		}
-		cause := state.CauseUnauthorized
-		if set.NotOffered {
-			cause = state.CauseRejected
-		}
-		r.Unread = append(r.Unread, state.Unread{What: part, Reason: set.Unreadable, Cause: cause})
+		r.addDenied(b.Kind(), s.Values[b.Block])
 	}
+}
+
+// addDenied adds the Unread entry of one kind of plain value, if the cluster refused to return it. set can be nil.
+func (r *Report) addDenied(kind *state.ValueKind, set *state.ValueSet) {
+	if set == nil || set.Unreadable == "" || r.isUnread(kind.Part()) {
+		return
+	}
+	cause := state.CauseUnauthorized
+	if set.NotOffered {
+		cause = state.CauseRejected
+	}
+	r.Unread = append(r.Unread, state.Unread{What: kind.Part(), Reason: set.Unreadable, Cause: cause})
 }
 
 // mayHideDrift reports whether an unread part can hide drift. It leaves out the cases for which the plan

@@ -1,0 +1,125 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// DefaultHidden is the code for a broker whose config contradicts broker_defaults, or differs from other brokers.
+const DefaultHidden = "default_hidden"
+
+var brokerDefaults = state.Entity{Block: state.BrokerDefaults.Block}
+
+// OwnValue is a dynamic config that is set on one broker, and hides the cluster's default. No block can declare it.
+type OwnValue struct {
+	Broker *state.Broker
+	Key    *state.ValueKey
+	Value  string
+	// Contradicts is the value in broker_defaults if that is another one, and otherwise nil.
+	Contradicts *string
+}
+
+// OwnValues returns the brokers' own values for a key of state.BrokerDefaults. A service tunes the brokers of a hosted
+// cluster, so their values count only if broker_defaults declares the key.
+func OwnValues(d *config.Desired, s *state.Snapshot, key *state.ValueKey) (all []OwnValue) {
+	var declared *string
+	if block := d.ValueBlock(brokerDefaults); block != nil {
+		declared = plans.ValueIn(block.Values, key.Name)
+	}
+	if d.Cluster.Hosted && declared == nil {
+		return nil
+	}
+	for i := range s.Brokers {
+		if own := s.Brokers[i].Config[key.Name]; own.Source == state.SourceBroker {
+			v := OwnValue{Broker: &s.Brokers[i], Key: key, Value: own.Value}
+			if !config.SameValue(key, declared, &own.Value) {
+				v.Contradicts = declared
+			}
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+// String returns words such as "broker 2 has its own log.retention.ms (2 hours)".
+func (v OwnValue) String() string {
+	value := plans.ValueWords(brokerDefaults, v.Key.Name, &v.Value)
+	return fmt.Sprintf("broker %d has its own %s (%s)", v.Broker.ID, v.Key.Name, value)
+}
+
+// Removal returns the command that removes the value. If that can delete records, it instead names them, and returns
+// the config that keeps them.
+func (v OwnValue) Removal(d *config.Desired, s *state.Snapshot) (remedy diag.Remedy, loss string) {
+	lost := plans.LossWithoutOwnValue(s, v.Broker, v.Key.Topic)
+	if lost.Topics == nil {
+		args := []string{"--alter", "--broker", fmt.Sprint(v.Broker.ID), "--delete-config", v.Key.Name}
+		return diag.Remedy{Purpose: "To undo it", Command: phrase.KafkaTool("kafka-configs", args...)}, ""
+	}
+	remedy = diag.Remedy{Purpose: "To keep these records on all brokers"}
+	remedy.In = "the config of " + phrase.NounAndList("topic", "%q", lost.Topics)
+	remedy.Declare = fmt.Sprintf("%q = %q", v.Key.Topic, v.Value)
+	if slices.ContainsFunc(lost.Topics, func(name string) bool { return d.Topic(name) == nil }) {
+		remedy.Notes = []string{"Import the undeclared ones first."}
+	}
+	return remedy, lost.String()
+}
+
+// Disagreement is like state.Snapshot.Disagreement for a key of state.BrokerDefaults, but ignores how a value is spelt.
+func Disagreement(s *state.Snapshot, key *state.ValueKey) []state.BrokerValue {
+	values := s.Disagreement(key.Topic)
+	if lists.All(values, func(v state.BrokerValue) bool { return config.SameValue(key, &v.Value, &values[0].Value) }) {
+		return nil
+	}
+	return values
+}
+
+func contradictions(c *cluster, key *state.ValueKey) []OwnValue {
+	return lists.Filter(OwnValues(c.config, c.snapshot, key), func(v OwnValue) bool { return v.Contradicts != nil })
+}
+
+// hiddenDefaults names the declared broker defaults that have no effect on a broker, because that broker has another
+// value of its own.
+func hiddenDefaults(c *cluster) (found []Finding) {
+	for _, key := range state.BrokerDefaults.Keys {
+		hiding := contradictions(c, &key)
+		if len(hiding) == 0 {
+			continue
+		}
+		ids := lists.Map(hiding, func(v OwnValue) state.BrokerID { return v.Broker.ID })
+		summary := fmt.Sprintf("The default of %s has no effect on %s", key.Name, phrase.Brokers(ids))
+		// The user can run the command before or after the plan, which can change the default.
+		remedy, loss := hiding[0].Removal(c.config, c.live)
+		if loss == "" && c.snapshot != c.live {
+			remedy, loss = hiding[0].Removal(c.config, c.snapshot)
+		}
+		detail := joinSentences(phrase.Capitalize(hiding[0].String())+".",
+			sentenceIf(loss != "", "Removing it deletes %s.", loss))
+		found = append(found, c.aboutValue(DefaultHidden, brokerDefaults, key.Name, summary, detail).with(remedy))
+	}
+	return found
+}
+
+// disagreeingBrokers names the brokers that disagree on a value which topics inherit, unless hiddenDefaults does so.
+func disagreeingBrokers(c *cluster) (found []Finding) {
+	for _, key := range state.BrokerDefaults.Keys {
+		values := Disagreement(c.snapshot, &key)
+		isInherited := func(t state.Topic) bool { return t.Inherits(key.Topic) }
+		if values == nil || len(contradictions(c, &key)) > 0 || !slices.ContainsFunc(c.snapshot.Topics, isInherited) {
+			continue
+		}
+		found = append(found, Finding{
+			Code:    DefaultHidden,
+			Summary: fmt.Sprintf("The brokers disagree on %s: %s", key.Name, plans.DisagreementWords(key.Topic, values)),
+			Detail:  fmt.Sprintf("A topic without its own %s behaves differently on each side.", key.Topic),
+			subject: key.Name,
+		})
+	}
+	return found
+}

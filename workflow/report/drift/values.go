@@ -1,0 +1,270 @@
+package drift
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file reports the values that no block manages. One that changes what happens to something declared is a
+// difference, and the others are listed in Report.Values. They have no targets, so the report's last commands leave
+// them alone. Each has its own remedies instead.
+
+// codeQuotaUndeclared is the code with which ignore_warning leaves the quotas without a block to another tool.
+const codeQuotaUndeclared = "quota_undeclared"
+
+// AddUndeclaredValues adds the brokers' own values and the plain values without a block, as far as the targets select
+// them or something that they affect. Call it before AddOpenChanges.
+func (r *Report) AddUndeclaredValues(d *config.Desired, s *state.Snapshot, targets []string) {
+	isTargeted := matcherOf(d, targets)
+	r.addOwnValues(d, s, isTargeted)
+	r.addUnmanagedDefaults(d, s, isTargeted)
+	r.addUndeclaredQuotas(d, s, isTargeted)
+	r.Drifted = r.hasDrift()
+}
+
+// addValue adds an undeclared value as a difference, or to the list. If ignore_warning turns off the code, the value
+// is only shown.
+func (r *Report) addValue(d *config.Desired, item Item, isDifference bool, code string) {
+	switch {
+	case d.IgnoredWarnings.Has(code, ""):
+		item.Remedies, item.Loss = nil, ""
+		r.Exempt = append(r.Exempt, item)
+	case isDifference:
+		r.Durable = append(r.Durable, item)
+	default:
+		r.Values = append(r.Values, item)
+	}
+}
+
+// canList reports whether the values of a kind are known. If the cluster has refused them, the report says so.
+func (r *Report) canList(s *state.Snapshot, kind *state.ValueKind) bool {
+	set := s.Values[kind.Block]
+	if !set.IsKnown() {
+		r.mayHideValues = true
+		if set != nil {
+			r.NotChecked = append(r.NotChecked, kind.Noun)
+			r.addDenied(kind, set)
+		}
+	}
+	return set.IsKnown()
+}
+
+// addOwnValues adds the dynamic configs of single brokers. A value that all brokers share is no difference unless it
+// contradicts broker_defaults, because operators such as Strimzi configure clusters in that way.
+func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted func(plans.Address) bool) {
+	if d.Cluster.Hosted || r.isUnread(state.PartBrokerConfig) {
+		r.NotChecked, r.mayHideValues = append(r.NotChecked, "values of single brokers"), true
+	}
+	defaults := state.Entity{Block: state.BrokerDefaults.Block}
+	accept := diag.Remedy{Purpose: "To keep it", Declare: fmt.Sprintf("ignore_warning %q {}", findings.DefaultHidden)}
+	accept.Notes = []string{"That accepts all values of single brokers, also later ones."}
+	isTopicTargeted := func(name string) bool { return isTargeted(plans.TopicAddress(name)) }
+	for _, key := range state.BrokerDefaults.Keys {
+		own := findings.OwnValues(d, s, &key)
+		if len(own) == 0 {
+			continue
+		}
+		sides, inheriting := findings.Disagreement(s, &key), inheritingTopics(d, s, key.Topic)
+		sidesWords := plans.DisagreementWords(key.Topic, sides)
+		for _, v := range own {
+			topics := inheriting.Get(v.Broker.ID)
+			isSelected := isTargeted(plans.BrokerAddress(v.Broker.ID)) || isTargeted(plans.EntityAddress(defaults))
+			if !isSelected && !slices.ContainsFunc(topics, isTopicTargeted) {
+				continue
+			}
+			item := Item{Kind: Value, Broker: &v.Broker.ID, Name: key.Name, Detail: v.String()}
+			isDifference := v.Contradicts != nil || (sides != nil && len(topics) > 0)
+			if v.Contradicts != nil {
+				item.Detail += ", but your files say " + plans.ValueWords(defaults, key.Name, v.Contradicts)
+			}
+			if isDifference && len(topics) > 0 {
+				item.Detail += "; inherited there by " + phrase.NounAndList("topic", "%q", topics)
+			}
+			if isDifference && sides != nil {
+				item.Detail += ". It is " + sidesWords
+			}
+			undo, loss := v.Removal(d, s)
+			item.Remedies, item.Loss = []diag.Remedy{undo, accept}, loss
+			r.addValue(d, item, isDifference, findings.DefaultHidden)
+		}
+	}
+}
+
+// inheritingTopics returns the declared topics that inherit a config, for each broker that has their replicas. If a
+// topic's block has the config, the missing override is the difference, or a pending change.
+func inheritingTopics(d *config.Desired, s *state.Snapshot, key string) (on state.ByBroker[[]string]) {
+	if key == "" {
+		return on
+	}
+	for i := range d.Topics {
+		t := s.Topic(d.Topics[i].Name)
+		if _, isDeclared := d.Topics[i].Config[key]; isDeclared || t == nil || !t.Inherits(key) {
+			continue
+		}
+		for j := range t.Partitions {
+			for _, id := range t.Partitions[j].Replicas {
+				if names := on.Get(id); len(names) == 0 || names[len(names)-1] != t.Name {
+					on.Set(id, append(names, t.Name))
+				}
+			}
+		}
+	}
+	return on
+}
+
+// addUnmanagedDefaults lists the cluster's defaults that apply leaves alone. Without a broker_defaults block, these are
+// all of them, unless they belong to the service of a hosted cluster.
+func (r *Report) addUnmanagedDefaults(d *config.Desired, s *state.Snapshot, isTargeted func(plans.Address) bool) {
+	e := state.Entity{Block: state.BrokerDefaults.Block}
+	block, address := d.ValueBlock(e), plans.EntityAddress(e)
+	if block == nil && d.Cluster.Hosted {
+		r.NotChecked = append(r.NotChecked, e.Kind().Noun)
+		return
+	}
+	if !isTargeted(address) || !r.canList(s, e.Kind()) {
+		return
+	}
+	live, _ := s.ValuesOf(e)
+	for _, key := range slices.Sorted(maps.Keys(live)) {
+		isManaged := block != nil && (plans.ValueIn(block.Values, key) != nil || e.Kind().Removes(key))
+		if isManaged || (key == state.MinISRConfig && mayBeKafkasMinISR(s, live[key])) {
+			continue
+		}
+		keep := diag.Remedy{Purpose: "To keep it"}
+		switch line := config.QuoteHCL(key) + " = " + config.QuoteHCL(live[key]); {
+		case block == nil: // A block with only this key would reset the other defaults of topics.
+			keep.Command = phrase.Ballast("import")
+		case len(block.Values) == 0:
+			keep.In, keep.Declare = e.Block, "config = { "+line+" }"
+		default:
+			keep.In, keep.Declare = "the config of "+e.Block, line
+		}
+		detail := valuesWords(e, live, key)
+		r.Values = append(r.Values, Item{Kind: Value, Address: address, Name: key, Detail: detail, Remedies: []diag.Remedy{keep}})
+	}
+}
+
+// mayBeKafkasMinISR reports whether a default min ISR raises that of no broker. Kafka sets such a default by itself.
+// It then either changes nothing, or is a state.LoweredMinISR, which has its own warning.
+func mayBeKafkasMinISR(s *state.Snapshot, value string) bool {
+	return lists.All(s.Brokers, func(b state.Broker) bool {
+		return b.Config == nil || topicconfig.IntValue(value) <= max(1, b.StaticMinISR)
+	})
+}
+
+// undeclaredEntities returns the entities of a kind that have values, and that no block manages.
+func (r *Report) undeclaredEntities(d *config.Desired, s *state.Snapshot, kind *state.ValueKind) []state.Entity {
+	if !r.canList(s, kind) {
+		return nil
+	}
+	return lists.Filter(s.Entities(kind), func(e state.Entity) bool {
+		return d.ValueBlock(e) == nil && d.AbsentPrincipal(e.Principal()) == nil
+	})
+}
+
+// addUndeclaredQuotas adds one item for each quota without a block.
+func (r *Report) addUndeclaredQuotas(d *config.Desired, s *state.Snapshot, isTargeted func(plans.Address) bool) {
+	if d.IgnoredWarnings.Has(codeQuotaUndeclared, "") && !s.Values[state.Quotas.Block].IsKnown() {
+		return
+	}
+	users, differencesBefore := declaredUsers(d), len(r.Durable)
+	isUserTargeted := func(user string) bool { return slices.ContainsFunc(users[user], isTargeted) }
+	for _, e := range r.undeclaredEntities(d, s, state.Quotas) {
+		live, _ := s.ValuesOf(e)
+		keys := slices.Sorted(maps.Keys(live))
+		if len(keys) == 0 {
+			continue
+		}
+		item := Item{Kind: Value, Address: plans.EntityAddress(e), Name: keys[0], Detail: valuesWords(e, live, keys...)}
+		var limited []string
+		if lists.All(keys, func(key string) bool { return config.CanDeclareValue(e, key, live[key]) }) {
+			item.Remedies, limited = quotaRemedies(d, e, live), limitedUsers(d, s, e, keys, users)
+		}
+		if len(limited) > 0 {
+			item.Detail += "; it has no block, but limits " + phrase.NounAndList("principal", "%q", limited)
+		}
+		if isTargeted(item.Address) || slices.ContainsFunc(limited, isUserTargeted) {
+			r.addValue(d, item, len(limited) > 0, codeQuotaUndeclared)
+		}
+	}
+	if len(r.Durable) > differencesBefore {
+		last := &r.Durable[len(r.Durable)-1]
+		last.Remedies = append(last.Remedies, diag.Remedy{
+			Purpose: "If another tool manages your quotas", Declare: fmt.Sprintf("ignore_warning %q {}", codeQuotaUndeclared),
+		})
+	}
+}
+
+// declaredUsers returns the addresses of the principal and quota blocks of each user, such as "User:app".
+func declaredUsers(d *config.Desired) map[string][]plans.Address {
+	users := map[string][]plans.Address{}
+	for _, p := range d.Principals {
+		users[p.Name] = append(users[p.Name], plans.AccessAddress(config.Grantee{Principal: p.Name, Team: p.Folder}))
+	}
+	for _, b := range d.Values {
+		users[b.Principal()] = append(users[b.Principal()], plans.EntityAddress(b.Entity))
+	}
+	maps.DeleteFunc(users, func(name string, _ []plans.Address) bool {
+		return !strings.HasPrefix(name, "User:") || name == state.AnyUser || d.AbsentPrincipal(name) != nil
+	})
+	return users
+}
+
+// limitedUsers returns those of the users for whom Kafka picks one of the keys of a quota, sorted. Nothing shows who
+// uses a client id or an IP address, so a quota that names one of these counts only if it names the user, too.
+func limitedUsers(
+	d *config.Desired, s *state.Snapshot, quota state.Entity, keys []string, users map[string][]plans.Address,
+) []string {
+	clients, candidates := state.ParseQuotaEntity(quota.Name), []string{quota.Principal()}
+	if quota.Principal() == "" {
+		if clients[state.QuotaClientID] != nil || clients[state.QuotaIP] != nil {
+			return nil
+		}
+		candidates = slices.Sorted(maps.Keys(users))
+	}
+	return lists.Filter(candidates, func(user string) bool {
+		name := new(strings.TrimPrefix(user, "User:"))
+		clients[state.QuotaPrincipal] = name
+		own := d.ValueBlock(state.Entity{Block: quota.Block, Name: state.QuotaEntity{state.QuotaPrincipal: name}.String()})
+		return users[user] != nil && slices.ContainsFunc(keys, func(key string) bool {
+			binding, _ := s.BindingQuota(state.Entity{Block: quota.Block, Name: clients.String()}, key)
+			willBeHidden := quota.Principal() == "" && own != nil && own.Values[key] != "" // That block can be pending.
+			return binding == quota && !willBeHidden
+		})
+	})
+}
+
+// quotaRemedies returns the block that keeps a quota, and the empty block with which apply removes it.
+func quotaRemedies(d *config.Desired, e state.Entity, live map[string]string) []diag.Remedy {
+	var lines []string
+	selectors := e.Kind().SelectorsOf(e.Name)
+	for _, name := range slices.Sorted(maps.Keys(selectors)) {
+		lines = append(lines, name+" = "+config.QuoteHCL(selectors[name]))
+	}
+	undo := throughEmptyBlock(newBlock(d, e.Block, e.Name, lines...), topFolder, plans.EntityAddress(e))
+	if e.Principal() == "" && slices.Contains(slices.Collect(maps.Values(selectors)), state.Wildcard) {
+		undo.Notes = []string{"This is a default quota, so that affects every user."}
+	}
+	for _, key := range slices.Sorted(maps.Keys(live)) {
+		lines = append(lines, key+" = "+live[key])
+	}
+	return []diag.Remedy{{Purpose: "To keep it", In: topFolder, Declare: newBlock(d, e.Block, e.Name, lines...)}, undo}
+}
+
+// valuesWords describes some values of an entity, such as "producer_byte_rate is 1.0 kB/s".
+func valuesWords(e state.Entity, values map[string]string, keys ...string) string {
+	return strings.Join(lists.Map(keys, func(key string) string {
+		return key + " is " + plans.ValueWords(e, key, new(values[key]))
+	}), ", ")
+}
