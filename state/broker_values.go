@@ -15,7 +15,7 @@ import (
 
 // BrokerValue is a default of a topic config, with the brokers on which it is in effect.
 type BrokerValue struct {
-	// Value is "" if the brokers do not show the config, as for log.roll.ms if only log.roll.hours is set.
+	// Value is "" if the brokers do not show the config, as for log.flush.interval.ms if it is not set.
 	Value   string     `json:"value"`
 	Brokers []BrokerID `json:"brokers"`
 }
@@ -62,18 +62,18 @@ func (t *Topic) Inherits(key string) bool {
 	return t.Config != nil && t.Config[key].Source != SourceTopic && !t.Config[key].Fixed
 }
 
-// Settled returns a snapshot whose topics show the same configs whichever broker has answered. If the brokers disagree
-// on an inherited value, a topic gets the highest, or the lowest for the given keys. The result can be s itself.
+// WithUniformDefaults returns a snapshot whose topics show the same configs whichever broker has answered. If the
+// brokers disagree, an inherited value is the highest, or the lowest for the given keys. The result can be s itself.
 //
 // It is for reports. To decide whether a change deletes records, use Inheritance.Effective.
-func (s *Snapshot) Settled(lowestFor ...string) *Snapshot {
-	settled := map[string]ConfigValue{}
+func (s *Snapshot) WithUniformDefaults(lowestFor ...string) *Snapshot {
+	uniform := map[string]ConfigValue{}
 	for _, k := range TopicConfigs {
 		if v, isDisputed := s.extremeDefault(k.Name, slices.Contains(lowestFor, k.Name)); isDisputed {
-			settled[k.Name] = v
+			uniform[k.Name] = v
 		}
 	}
-	if len(settled) == 0 {
+	if len(uniform) == 0 {
 		return s
 	}
 	out := *s
@@ -81,7 +81,7 @@ func (s *Snapshot) Settled(lowestFor ...string) *Snapshot {
 	for i := range out.Topics {
 		t := &out.Topics[i]
 		t.Config = maps.Clone(t.Config)
-		for key, v := range settled {
+		for key, v := range uniform {
 			if t.Inherits(key) {
 				t.Config[key] = v
 			}

@@ -176,12 +176,18 @@ func allHave(values []ConfigValue, value string) bool {
 	return lists.All(values, func(v ConfigValue) bool { return v.Value == value && v.Source != "" })
 }
 
-// retentionUnits are the broker configs that apply if log.retention.ms is not set, in this order
-// (KafkaConfig.logRetentionTimeMillis).
-var retentionUnits = []struct {
+// otherUnits has, for a topic config in milliseconds, the broker configs that apply if its own is not set, in this
+// order (KafkaConfig.logRetentionTimeMillis and logRollTimeMillis).
+var otherUnits = map[string][]struct {
 	key  string
 	unit time.Duration
-}{{"log.retention.minutes", time.Minute}, {"log.retention.hours", time.Hour}}
+}{
+	RetentionMs: {{"log.retention.minutes", time.Minute}, {"log.retention.hours", time.Hour}},
+	SegmentMs:   {{RollHoursConfig, time.Hour}},
+}
+
+// RollHoursConfig is the broker config that applies if log.roll.ms is not set.
+const RollHoursConfig = "log.roll.hours"
 
 // TopicDefault returns the broker's default for a topic config, in the topic config's
 // unit. It returns the zero value if the broker's configs do not show it.
@@ -190,11 +196,7 @@ func (b *Broker) TopicDefault(key string) ConfigValue {
 	if v, isShown := b.Config[k.Broker]; isShown {
 		return v
 	}
-	if key != RetentionMs {
-		return ConfigValue{}
-	}
-	// A broker can also set its retention in minutes or hours.
-	for _, other := range retentionUnits {
+	for _, other := range otherUnits[key] {
 		v := b.Config[other.key]
 		if n, err := strconv.ParseInt(v.Value, 10, 32); err == nil {
 			milliseconds := n * other.unit.Milliseconds()
@@ -214,7 +216,7 @@ func (b *Broker) TopicDefault(key string) ConfigValue {
 //   - UncleanElection, because an unclean election loses the records that the new leader lacks.
 func RetentionDefaults() []string {
 	keys := []string{TieredStorageConfig, UncleanElection}
-	for _, other := range retentionUnits {
+	for _, other := range otherUnits[RetentionMs] {
 		keys = append(keys, other.key)
 	}
 	for _, k := range TopicConfigs {

@@ -55,16 +55,18 @@ func (v OwnValue) String() string {
 }
 
 // Removal returns the command that removes the value. If that can delete records, it instead names them, and returns
-// the config that keeps them.
-func (v OwnValue) Removal(d *config.Desired, s *state.Snapshot) (remedy diag.Remedy, loss string) {
-	lost := plans.LossWithoutOwnValue(s, v.Broker, v.Key.Topic)
+// the config that keeps them. lost comes from plans.LossesWithoutOwnValue.
+func (v OwnValue) Removal(d *config.Desired, s *state.Snapshot, lost plans.InheritedLoss) (diag.Remedy, string) {
 	if lost.Topics == nil {
 		args := []string{"--alter", "--broker", fmt.Sprint(v.Broker.ID), "--delete-config", v.Key.Name}
 		return diag.Remedy{Purpose: "To undo it", Command: phrase.KafkaTool("kafka-configs", args...)}, ""
 	}
-	remedy = diag.Remedy{Purpose: "To keep these records on all brokers"}
+	remedy, value := diag.Remedy{Purpose: "To keep these records"}, v.Value
+	if sides := s.Disagreement(v.Key.Topic); sides != nil && v.Key.Type == state.TypeLong {
+		value = sides[len(sides)-1].Value // A lower limit would delete records on another broker.
+	}
 	remedy.In = "the config of " + phrase.NounAndList("topic", "%q", lost.Topics)
-	remedy.Declare = fmt.Sprintf("%q = %q", v.Key.Topic, v.Value)
+	remedy.Declare = fmt.Sprintf("%q = %q", v.Key.Topic, value)
 	if slices.ContainsFunc(lost.Topics, func(name string) bool { return d.Topic(name) == nil }) {
 		remedy.Notes = []string{"Import the undeclared ones first."}
 	}
@@ -95,10 +97,11 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 		ids := lists.Map(hiding, func(v OwnValue) state.BrokerID { return v.Broker.ID })
 		summary := fmt.Sprintf("The default of %s has no effect on %s", key.Name, phrase.Brokers(ids))
 		// The user can run the command before or after the plan, which can change the default.
-		remedy, loss := hiding[0].Removal(c.config, c.live)
-		if loss == "" && c.snapshot != c.live {
-			remedy, loss = hiding[0].Removal(c.config, c.snapshot)
+		lost := plans.LossesWithoutOwnValue(c.live, key.Topic)(c.live.Broker(ids[0]))
+		if lost.Topics == nil && c.snapshot != c.live {
+			lost = plans.LossesWithoutOwnValue(c.snapshot, key.Topic)(hiding[0].Broker)
 		}
+		remedy, loss := hiding[0].Removal(c.config, c.live, lost)
 		detail := joinSentences(phrase.Capitalize(hiding[0].String())+".",
 			sentenceIf(loss != "", "Removing it deletes %s.", loss))
 		found = append(found, c.aboutValue(DefaultHidden, brokerDefaults, key.Name, summary, detail).with(remedy))

@@ -20,48 +20,63 @@ func DisagreementWords(key string, values []state.BrokerValue) string {
 	}), "; ")
 }
 
-// LossWithoutOwnValue returns the records that a broker can delete if its own default for a topic config is removed.
-// It covers all topics on the broker, declared or not, and names the loss of the first. Topics is nil if none loses
-// records. If the broker's fallback is unknown, it assumes a loss.
+// LossesWithoutOwnValue returns a function that finds the records which a broker can delete if its own default for a
+// topic config is removed. That covers all topics on the broker, declared or not. If they lose different records, the
+// result has one of these losses. Its Topics is nil if there is none. An unknown fallback counts as a loss.
 //
 // Somebody can also remove the broker's other values. For example, a shorter retention is harmless only while the
 // broker has its own cleanup.policy=compact. So the removal must be harmless both with and without those values.
-func LossWithoutOwnValue(s *state.Snapshot, b *state.Broker, key string) (lost InheritedLoss) {
-	if !CanDeleteRecords(key) {
-		return lost
+func LossesWithoutOwnValue(s *state.Snapshot, key string) func(*state.Broker) InheritedLoss {
+	var groups [][]*state.Topic // The topics of a group lose the same records.
+	if CanDeleteRecords(key) {
+		mayInherit := func(t *state.Topic) bool { return t.Config[key].Source != state.SourceTopic }
+		groups = lists.GroupBy(lists.Filter(topicsWithPlaceholders(s), mayInherit), func(t *state.Topic) any {
+			c := t.Config
+			return [...]any{c == nil, c[state.CleanupPolicy], c[state.RetentionMs], c[state.RetentionBytes], t.FirstLeaderless()}
+		})
 	}
 	inheritance := state.NewInheritance(s)
-	var t *state.Topic
-	onBroker := func(isRemoved, areOthersRemoved bool) state.ConfigLookup {
-		return func(k string) (string, bool) {
-			v := b.TopicDefault(k)
-			switch {
-			case t.Config[k].Source == state.SourceTopic, v.Source == "", t.Config == nil && k != key:
-				return inheritance.Effective(t.Config, k)
-			case v.Source == state.SourceBroker && (k == key && isRemoved || k != key && areOthersRemoved):
-				return s.Fallback(b, DefaultKey(k).Item)
+	return func(b *state.Broker) (lost InheritedLoss) {
+		for _, group := range groups {
+			t := group[0]
+			without := func(isRemoved func(key string) bool) state.ConfigLookup {
+				return func(k string) (string, bool) {
+					switch v := b.TopicDefault(k); {
+					case t.Config[k].Source == state.SourceTopic, v.Source == "", t.Config == nil && k != key:
+						return inheritance.Effective(t.Config, k)
+					case v.Source == state.SourceBroker && isRemoved(k):
+						return s.Fallback(b, DefaultKey(k).Item)
+					default:
+						return v.Value, true
+					}
+				}
 			}
-			return v.Value, true
+			now, alone := without(func(string) bool { return false }), without(func(k string) bool { return k == key })
+			others, all := without(func(k string) bool { return k != key }), without(func(string) bool { return true })
+			loss := ConfigTransition{Before: now, After: alone, topic: t}.Loss(key)
+			if len(loss) == 0 {
+				loss = ConfigTransition{Before: others, After: all, topic: t}.Loss(key)
+			}
+			if len(loss) == 0 {
+				continue
+			}
+			for _, t := range group {
+				if t.Partitions == nil || hasReplicaOn(t, b.ID) { // A placeholder's replicas are unknown.
+					lost.Topics, lost.Loss = append(lost.Topics, t.Name), loss
+				}
+			}
+		}
+		slices.Sort(lost.Topics)
+		return lost
+	}
+}
+
+// hasReplicaOn is like Topic.HasReplicasOn, but includes a replica that a move is removing, which can still lead.
+func hasReplicaOn(t *state.Topic, id state.BrokerID) bool {
+	for i := range t.Partitions {
+		if slices.Contains(t.Partitions[i].Replicas, id) {
+			return true
 		}
 	}
-	alone := ConfigTransition{Before: onBroker(false, false), After: onBroker(true, false)}
-	last := ConfigTransition{Before: onBroker(false, true), After: onBroker(true, true)}
-	isOnBroker := func(p state.Partition) bool { return slices.Contains(p.Replicas, b.ID) }
-	for _, t = range topicsWithPlaceholders(s) {
-		isElsewhere := len(t.Partitions) > 0 && !slices.ContainsFunc(t.Partitions, isOnBroker)
-		if isElsewhere || t.Config[key].Source == state.SourceTopic {
-			continue
-		}
-		alone.topic, last.topic = t, t
-		loss := alone.Loss(key)
-		if len(loss) == 0 {
-			loss = last.Loss(key)
-		}
-		if len(loss) > 0 {
-			if lost.Topics = append(lost.Topics, t.Name); lost.Loss == nil {
-				lost.Loss = loss
-			}
-		}
-	}
-	return lost
+	return false
 }

@@ -124,7 +124,7 @@ var brokerConfigs = append(state.RetentionDefaults(),
 func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []state.Unread {
 	resources := brokerResources(s.Brokers)
 	declarableKeys := lists.Map(state.BrokerDefaults.Keys, func(k state.ValueKey) string { return k.Name })
-	keys := lists.SortedUnique(append(declarableKeys, brokerConfigs...))
+	keys := lists.SortedUnique(slices.Concat(declarableKeys, brokerConfigs, []string{state.RollHoursConfig}))
 	errs := make([]error, len(resources))
 	lists.InParallel(len(resources), maxParallel, func(i int) {
 		b := &s.Brokers[i]
@@ -137,9 +137,13 @@ func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []stat
 		b.Threads, b.Fallbacks = results[0].threads, results[0].fallbacks
 	})
 	for _, key := range declarableKeys {
-		if !slices.Contains(brokerConfigs, key) && areAlike(s.Brokers, key) {
-			for i := range s.Brokers {
-				delete(s.Brokers[i].Config, key)
+		if slices.Contains(brokerConfigs, key) || !areAlike(s.Brokers, key) {
+			continue
+		}
+		for i := range s.Brokers {
+			delete(s.Brokers[i].Config, key)
+			if key == "log.roll.ms" { // Alone, the hours would pass for the value in effect.
+				delete(s.Brokers[i].Config, state.RollHoursConfig)
 			}
 		}
 	}

@@ -17,9 +17,6 @@ import (
 
 // SuggestKeep adds the import that writes the lasting differences into the files. Call it once r.Durable is complete.
 func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
-	if len(r.Pending) > 0 {
-		r.warnOfImports()
-	}
 	isImported := map[config.Grantee]bool{}
 	for _, a := range d.Access(s.ACLs()) {
 		isImported[a.Grantee] = !a.IsAbsent
@@ -46,6 +43,10 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 		r.Remedies = append(r.Remedies, diag.Remedy{Notes: []string{note}})
 	}
 	if len(topics) == 0 && !hasOthers {
+		hasImport := func(item Item) bool { return item.Kind == ACLSurplus && len(item.Remedies) > 0 }
+		if len(r.Pending) > 0 && slices.ContainsFunc(r.Durable, hasImport) {
+			r.Remedies = append(r.Remedies, diag.Remedy{Notes: []string{importRevertsPending}})
+		}
 		return
 	}
 	keep := diag.Remedy{Purpose: "To keep it", Command: phrase.Ballast("import", "-update")}
@@ -67,20 +68,6 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 
 const importRevertsPending = "Read the diff afterwards: the import can also revert the pending changes."
 
-// warnOfImports adds importRevertsPending to the remedies of single ACLs and principals that update the files.
-func (r *Report) warnOfImports() {
-	all := slices.Concat(
-		lists.Map(r.Durable, func(i Item) []diag.Remedy { return i.Remedies }),
-		lists.Map(r.Principals, func(p UnmanagedGrantee) []diag.Remedy { return p.Remedies }))
-	for _, remedies := range all {
-		for i := range remedies {
-			if slices.Contains(remedies[i].Command, "-update") {
-				remedies[i].Notes = []string{importRevertsPending}
-			}
-		}
-	}
-}
-
 const topFolder = "the top folder"
 
 // throughEmptyBlock returns the remedy that removes something undeclared. An empty block makes apply manage it.
@@ -100,7 +87,6 @@ func newBlock(d *config.Desired, kind, label string, lines ...string) string {
 	}
 	return header + " {\n  " + strings.Join(lines, "\n  ") + "\n}"
 }
-
 
 const (
 	// maxUndone limits the differences of one command, so that a shell and the input of a CI job accept it.

@@ -76,7 +76,7 @@ func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted f
 			continue
 		}
 		sides, inheriting := findings.Disagreement(s, &key), inheritingTopics(d, s, key.Topic)
-		sidesWords := plans.DisagreementWords(key.Topic, sides)
+		sidesWords, lossOn := plans.DisagreementWords(key.Topic, sides), plans.LossesWithoutOwnValue(s, key.Topic)
 		for _, v := range own {
 			topics := inheriting.Get(v.Broker.ID)
 			isSelected := isTargeted(plans.BrokerAddress(v.Broker.ID)) || isTargeted(plans.EntityAddress(defaults))
@@ -94,7 +94,7 @@ func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted f
 			if isDifference && sides != nil {
 				item.Detail += ". It is " + sidesWords
 			}
-			undo, loss := v.Removal(d, s)
+			undo, loss := v.Removal(d, s, lossOn(v.Broker))
 			item.Remedies, item.Loss = []diag.Remedy{undo, accept}, loss
 			r.addValue(d, item, isDifference, findings.DefaultHidden)
 		}
@@ -102,19 +102,18 @@ func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted f
 }
 
 // inheritingTopics returns the declared topics that inherit a config, for each broker that has their replicas. If a
-// topic's block has the config, the missing override is the difference, or a pending change.
+// topic's block has the config, the missing override is the difference, or a pending change. The key can be "".
 func inheritingTopics(d *config.Desired, s *state.Snapshot, key string) (on state.ByBroker[[]string]) {
-	if key == "" {
-		return on
-	}
 	for i := range d.Topics {
 		t := s.Topic(d.Topics[i].Name)
-		if _, isDeclared := d.Topics[i].Config[key]; isDeclared || t == nil || !t.Inherits(key) {
+		if _, isDeclared := d.Topics[i].Config[key]; key == "" || isDeclared || t == nil || !t.Inherits(key) {
 			continue
 		}
 		for j := range t.Partitions {
 			for _, id := range t.Partitions[j].Replicas {
-				if names := on.Get(id); len(names) == 0 || names[len(names)-1] != t.Name {
+				if names := on.Get(id); names == nil {
+					on.Set(id, append(make([]string, 0, len(d.Topics)), t.Name))
+				} else if names[len(names)-1] != t.Name {
 					on.Set(id, append(names, t.Name))
 				}
 			}

@@ -96,7 +96,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 	if err := o.check(d, s); err != nil {
 		return nil, err
 	}
-	s = s.Settled(state.RetentionMs, state.RetentionBytes, state.SegmentBytes)
+	s = s.WithUniformDefaults(state.RetentionMs, state.RetentionBytes, state.SegmentBytes)
 	r := &Report{
 		Format:         "ballast-topics",
 		Version:        1,
