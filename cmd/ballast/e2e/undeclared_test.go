@@ -1,0 +1,298 @@
+package e2e
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ballast/state"
+	"ballast/state/sandbox"
+	"ballast/test/given"
+)
+
+// These tests change a freshly imported cluster by hand, in ways that no block manages.
+
+const (
+	brokerRetention = "log.retention.ms"
+	shopAndPay      = "team \"shop\" { topics = [\"shop.*\"] }\nteam \"pay\" { topics = [\"pay.*\"] }\n"
+)
+
+// importTeams imports three brokers with the teams shop and pay. Each has one topic, which its user reads. The edit
+// makes the cluster differ from the imported one.
+func importTeams(t *testing.T, edit func(*state.Snapshot)) *branch {
+	t.Parallel()
+	cluster := func() *state.Snapshot {
+		s := given.WithACLs(sandbox.Empty(3, 3), readACL("User:pay", "pay.events"), readACL("User:shop", "shop.events"))
+		s.Topics = []state.Topic{given.Topic("pay.events", given.On(1, 2, 3)), given.Topic("shop.events", given.On(2, 3, 1))}
+		return s
+	}
+	imported := startBranch(t, cluster())
+	imported.write("teams.hcl", shopAndPay)
+	imported.ballast(exitDone, "Imported", "import")
+	imported.ballast(exitDone, "No drift.", "drift", "-include", "undeclared")
+	changed, before := cluster(), imported.box.Bootstrap()[0]
+	edit(changed)
+	imported.box = startChecked(t, sandbox.Options{Snapshot: changed, Speed: 1000})
+	imported.write("cluster.hcl", strings.Replace(imported.read("cluster.hcl"), before, imported.box.Bootstrap()[0], 1))
+	return imported
+}
+
+// onBrokers returns the edit that gives some brokers a config.
+func onBrokers(source state.ConfigSource, key, value string, ids ...state.BrokerID) func(*state.Snapshot) {
+	return func(s *state.Snapshot) {
+		for _, id := range ids {
+			if s.Broker(id).Config == nil {
+				s.Broker(id).Config = map[string]state.ConfigValue{}
+			}
+			s.Broker(id).Config[key] = state.ConfigValue{Value: value, Source: source}
+		}
+	}
+}
+
+func ownValue(key, value string, ids ...state.BrokerID) func(*state.Snapshot) {
+	return onBrokers(state.SourceBroker, key, value, ids...)
+}
+
+func addingACLs(acls ...state.ACL) func(*state.Snapshot) {
+	return func(s *state.Snapshot) { s.Access.ACLs = append(s.Access.ACLs, acls...) }
+}
+
+func together(all ...func(*state.Snapshot)) func(*state.Snapshot) {
+	return func(s *state.Snapshot) {
+		for _, edit := range all {
+			edit(s)
+		}
+	}
+}
+
+// advice is a remedy as it is printed.
+type advice struct {
+	// file is a new file in the folder that the remedy names.
+	file, hcl string
+	command   []string
+}
+
+// adviceIn returns the first remedy with a purpose. It must declare whole blocks, if anything.
+func adviceIn(t *testing.T, report, purpose string) (a advice) {
+	t.Helper()
+	start := strings.ReplaceAll(regexp.QuoteMeta(purpose), " ", `\s+`)
+	const declaration = `(?:,\s+declare(?:\s+this\s+in\s+(?:(\S+/)|the\s+top\s+folder))?:( .+|(?s:\n.*?\n *\})))`
+	m := regexp.MustCompile(start + `(?:` + declaration + `(?:\s+Then run: (.+))?|: (.+))`).FindStringSubmatch(report)
+	require.NotNil(t, m, "no advice %q in:\n%s", purpose, report)
+	return advice{file: m[1] + "advice.hcl", hcl: m[2], command: strings.Fields(strings.ReplaceAll(m[3]+m[4], "'", ""))}
+}
+
+// followDeclaring follows a remedy of drift that needs none of Kafka's tools.
+func (b *branch) followDeclaring(purpose string) {
+	b.Helper()
+	a := adviceIn(b.T, b.ballast(exitChanges, purpose, "drift", "-include", "undeclared"), purpose)
+	b.write(a.file, a.hcl)
+	if len(a.command) > 0 {
+		require.Equal(b, "ballast", a.command[0])
+		args := a.command[1 : len(a.command)-1]
+		if args[0] == "apply" {
+			args = append(args, "-auto-approve")
+		}
+		b.ballast(exitDone, "", args...)
+	}
+}
+
+func TestWhichChangesByHandAreDifferences(t *testing.T) {
+	quota := func(names ...string) func(*state.Snapshot) {
+		return func(s *state.Snapshot) { limitProducers(s, names...) }
+	}
+	for name, c := range map[string]struct {
+		edit func(*state.Snapshot)
+		code int
+		says string
+	}{
+		"a retention on one broker": {
+			ownValue(brokerRetention, anHour, 2), exitChanges,
+			`inherited there by topics "pay.events", "shop.events". It is 1 hour on broker 2; 7 days on brokers 1, 3`,
+		},
+		"a retention on all brokers": {ownValue(brokerRetention, anHour, 1, 2, 3), exitDone, "3 values are not declared"},
+		"a retention that another broker has in its file": {
+			together(ownValue(brokerRetention, anHour, 1, 2), onBrokers(state.SourceStatic, "log.retention.hours", "1", 3)),
+			exitDone, "2 values are not declared",
+		},
+		"a key that no topic inherits": {ownValue("num.io.threads", "9", 2), exitDone, "its own num.io.threads (9)"},
+		"a default that the block omits": {
+			onBrokers(state.SourceCluster, "max.connections", "500", 1), exitDone, "max.connections is 500",
+		},
+		"a quota of a declared user":   {quota("User:pay"), exitChanges, `limits principal "User:pay"`},
+		"a quota of its client id":     {quota("User:pay/client_id:a"), exitChanges, `limits principal "User:pay"`},
+		"a default quota":              {quota("client_id:*"), exitChanges, "affects every user"},
+		"a quota of an unknown user":   {quota("User:eve"), exitDone, `quota "User:eve"`},
+		"a quota of somebody's client": {quota("User:*/client_id:a"), exitDone, "1 value is not declared"},
+		"a DENY of a declared grant":   {addingACLs(denied(readACL("User:pay", "*"))), exitChanges, "blocks a grant"},
+		"a DENY of something else":     {addingACLs(denied(readACL("User:pay", "shop.events"))), exitDone, "DENY Read"},
+		"an unknown administrator": {
+			addingACLs(onCluster("User:eve", state.OpAll)), exitDone, "It can grant itself any right",
+		},
+		"a team's user as an administrator": {
+			addingACLs(onCluster("User:ANONYMOUS", state.OpAll), onCluster("User:pay", state.OpAll)), exitChanges,
+			"--remove --cluster --allow-principal User:pay",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := importTeams(t, c.edit)
+			assert.NotContains(t, b.ballast(c.code, c.says, "drift"), "allow_cluster_lockout")
+			b.ballast(exitChanges, "Drift", "drift", "-include", "undeclared")
+			b.ballast(exitDone, "No changes", "plan")
+			b.ballast(exitDone, "", "check")
+			said := b.ballast(exitDone, "", "import", "-update", "-topic", "pay.events")
+			assert.Equal(t, c.code == exitChanges, strings.Contains(said, "The import leaves 1 difference"), said)
+		})
+	}
+}
+
+func TestTheAdviceEndsWhatIsUndeclared(t *testing.T) {
+	for name, edit := range map[string]func(*state.Snapshot){
+		"a default quota":       func(s *state.Snapshot) { limitProducers(s, "User:*") },
+		"grants across teams":   addingACLs(readACL("User:shop", "pay.events"), readACL("User:shop", "pay.other")),
+		"a grant on all topics": addingACLs(readACL("User:shop", "*")),
+		"a DENY":                addingACLs(denied(readACL(state.AnyUser, "pay.events"))),
+	} {
+		for _, purpose := range []string{"To keep it", "To undo it"} {
+			t.Run(name+"/"+purpose, func(t *testing.T) {
+				b := importTeams(t, edit)
+				b.followDeclaring(purpose)
+				b.ballast(exitDone, "No drift.", "drift", "-include", "undeclared")
+				live := b.box.Snapshot()
+				isUndone := len(live.ACLs()) == 2 && len(live.Entities(state.Quotas)) == 0
+				assert.Equal(t, purpose == "To undo it", isUndone)
+			})
+		}
+	}
+}
+
+func TestNoAdviceRevokesAnACLThatItDoesNotName(t *testing.T) {
+	b := importTeams(t, addingACLs(readACL("User:shop", "*"), readACL("User:shop", "of-no-team")))
+	undo := adviceIn(t, b.ballast(exitChanges, "1 difference", "drift"), "To undo it")
+	assert.Empty(t, undo.hcl)
+	assert.Contains(t, strings.Join(undo.command, " "), "--remove --topic * --resource-pattern-type literal")
+}
+
+func TestABrokersOwnValueIsRemovedOnlyWithoutALoss(t *testing.T) {
+	const aDay = "86400000"
+	for name, c := range map[string]struct {
+		edit func(*state.Snapshot)
+		loss string
+	}{
+		"a shorter retention": {edit: ownValue(brokerRetention, aDay, 2)},
+		"a longer retention":  {ownValue(brokerRetention, "-1", 2), "older than 7 days"},
+		"a shorter one in its file": {
+			together(ownValue(brokerRetention, aDay, 2), onBrokers(state.SourceStatic, "log.retention.hours", "2", 2)),
+			"older than 2 hours",
+		},
+		"a shorter default of the cluster": {
+			together(ownValue(brokerRetention, aDay, 2), onBrokers(state.SourceCluster, brokerRetention, anHour, 1)),
+			"older than 1 hour",
+		},
+		"two values that protect each other": {
+			together(ownValue(brokerRetention, "-1", 2), ownValue("log.cleanup.policy", "compact", 2)), "older than 7 days",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out := importTeams(t, c.edit).ballast(exitChanges, c.loss, "drift")
+			assert.Equal(t, c.loss == "", strings.Contains(out, "--delete-config"), out)
+		})
+	}
+}
+
+func TestTheConfigOnItsTopicsMakesABrokersValueRemovable(t *testing.T) {
+	b := importTeams(t, ownValue(brokerRetention, "-1", 2))
+	b.ballast(exitChanges, `"retention.ms" = "-1"`, "drift")
+	b.write("keep.hcl", "defaults \"all\" {\ntopics = [\"*\"]\nconfig = { \"retention.ms\" = \"-1\" }\n}\n")
+	b.ballast(exitDone, "2 configs changed", "apply", "-auto-approve")
+	b.ballast(exitDone, "--delete-config "+brokerRetention, "drift", "-full")
+}
+
+func TestTheAdvisedRetentionIsTheLongestOfAnyBroker(t *testing.T) {
+	inFile := onBrokers(state.SourceStatic, "log.retention.hours", "2", 2)
+	b := importTeams(t, together(ownValue(brokerRetention, "86400000", 2), inFile))
+	b.ballast(exitChanges, `"retention.ms" = "604800000"`, "drift")
+}
+
+func TestAReportOnATeamHasWhatAffectsThatTeam(t *testing.T) {
+	b := importTeams(t, together(ownValue(brokerRetention, anHour, 2), func(s *state.Snapshot) {
+		limitProducers(s, "User:pay")
+		s.Access.ACLs = append(s.Access.ACLs, denied(readACL(state.AnyUser, "pay.events")))
+	}))
+	b.ballast(exitChanges, "3 differences", "drift", "-target", "team.pay")
+	b.ballast(exitChanges, "1 difference", "drift", "-target", "team.shop")
+}
+
+func TestAcceptedValuesStayListed(t *testing.T) {
+	b := importTeams(t, together(ownValue(brokerRetention, anHour, 2), func(s *state.Snapshot) {
+		limitProducers(s, "User:pay")
+	}))
+	b.write("main.hcl", "ignore_warning \"default_hidden\" {}\nignore_warning \"quota_undeclared\" {}\n")
+	out := b.ballast(exitDone, "No drift", "drift", "-include", "undeclared")
+	assert.Contains(t, out, brokerRetention)
+	assert.Contains(t, out, state.ProducerRate)
+}
+
+func TestDefaultsWithoutABlockAreListedUntilTheyAreImported(t *testing.T) {
+	b := importTeams(t, onBrokers(state.SourceCluster, brokerRetention, anHour, 1))
+	b.write("broker-defaults.hcl", "")
+	b.ballast(exitDone, "log.retention.ms is 1 hour", "drift")
+	b.followDeclaring("To keep it")
+	b.ballast(exitDone, "No drift.", "drift", "-include", "undeclared")
+}
+
+func TestQuotasThatCannotBeReadAreNeitherAnErrorNorFine(t *testing.T) {
+	b := importTeams(t, func(s *state.Snapshot) {
+		s.Values = map[string]*state.ValueSet{state.Quotas.Block: {Unreadable: "denied", Denied: true}}
+	})
+	metrics := filepath.Join(t.TempDir(), "drift.prom")
+	b.ballast(exitDone, "Not checked: quotas", "drift", "-include", "undeclared", "-metrics", metrics)
+	assert.NotContains(t, read(metrics), "ballast_values_undeclared{")
+}
+
+func TestADeclaredAdministratorIsDriftAndNoError(t *testing.T) {
+	b := newBranch(t, `principal "User:app" { reads = ["a"] }`, readACL("User:app", "a"), onCluster("User:app", state.OpAll))
+	b.ballast(exitChanges, "allow_cluster_lockout", "drift")
+}
+
+func TestDriftAdvisesNoLockoutOfAPossibleBroker(t *testing.T) {
+	b := newBranch(t, `principal "User:node" {}`, onCluster("User:node", state.OpAll))
+	assert.NotContains(t, b.ballast(exitChanges, "All on the cluster", "drift", "-full"), "allow_cluster_lockout")
+}
+
+func TestRetentionOnAnInternalTopicGetsAWarning(t *testing.T) {
+	b := importTeams(t, func(s *state.Snapshot) {
+		offsets := given.Topic("__consumer_offsets", given.On(1, 2, 3))
+		s.Topics = append([]state.Topic{given.WithOverrides(offsets, state.CleanupPolicy, "compact,delete")}, s.Topics...)
+	})
+	metrics := filepath.Join(t.TempDir(), "drift.prom")
+	b.ballast(exitDone, "--add-config cleanup.policy=compact", "drift", "-metrics", metrics)
+	assert.Contains(t, read(metrics), `ballast_internal_topic_expires{cluster="lab",topic="__consumer_offsets"} 1`)
+	b.ballast(exitDone, "internal_topic_expires", "status")
+	assert.NotContains(t, b.ballast(exitDone, "", "plan"), "internal_topic_expires")
+}
+
+func TestReportsDoNotDependOnTheBrokerThatAnswers(t *testing.T) {
+	b := importTeams(t, together(ownValue(state.MinISRConfig, "3", 3), ownValue(state.UncleanElection, "true", 2)))
+	for range 6 {
+		b.ballast(exitChanges, "", "check", "-without-broker", "1")
+		b.ballast(exitDone, "1 on brokers 1, 2; 3 on broker 3", "topics", "-traffic", "none", "-topic", "pay.events")
+		assert.Contains(t, b.ballast(exitDone, "false on brokers 1, 3", "status", "-full"), "unclean_leader_election")
+	}
+}
+
+// Broker 3 already refuses writes to the partition, but its leader does not.
+func TestAHigherDefaultMinISRWaitsAlthoughOneBrokerHasIt(t *testing.T) {
+	b := importTeams(t, together(ownValue(state.MinISRConfig, "3", 3), func(s *state.Snapshot) { given.Down(s, 2) }))
+	b.write("broker-defaults.hcl", `broker_defaults { config = { "min.insync.replicas" = 3 } }`)
+	b.write("cluster.hcl", regexp.MustCompile(`(?s)apply \{.*`).ReplaceAllString(b.read("cluster.hcl"),
+		`apply { gate_timeout = "1s" }`))
+	_, out, errOut := ballast("apply", "-auto-approve", "-target", "broker_defaults", b.dir)
+	assert.Contains(t, out+errOut, "fewer than the new min.insync.replicas = 3")
+	live, _ := b.box.Snapshot().ValuesOf(state.Entity{Block: state.BrokerDefaults.Block})
+	assert.Equal(t, "1", live[state.MinISRConfig])
+}
