@@ -23,9 +23,7 @@ func TestUndeclaredSettingsOnRealKafka(t *testing.T) {
 		s.byHand("kafka-topics --create --replication-factor 3 --topic " + team + ".events")
 		s.byHand(fmt.Sprintf("kafka-acls --add --allow-principal User:%s --operation Write --topic %[1]s.events", team))
 	}
-	s.put("client.properties", fmt.Sprintf("security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n"+
-		"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"me\" password=%q;\n"+
-		"ssl.truststore.type=PEM\nssl.truststore.location=%s\n", realPassword, filepath.Join(s.dir, "ca.pem")))
+	s.clientProperties() // The printed commands name this file.
 	s.put("main.hcl", secureCluster(s)+shopAndPay)
 	s.ballast(exitDone, "import")
 	assert.NotContains(t, s.awaitDrift(exitChanges, "User:me"), "absent_principal")

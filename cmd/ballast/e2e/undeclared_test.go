@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -252,6 +254,12 @@ func TestQuotasThatCannotBeReadAreNeitherAnErrorNorFine(t *testing.T) {
 	metrics := filepath.Join(t.TempDir(), "drift.prom")
 	b.ballast(exitDone, "Not checked: quotas", "drift", "-include", "undeclared", "-metrics", metrics)
 	assert.NotContains(t, read(metrics), "ballast_values_undeclared{")
+}
+
+func TestAFailedReadOfQuotasHidesNoDrift(t *testing.T) {
+	b := importTeams(t, func(s *state.Snapshot) { limitProducers(s, "User:pay") })
+	b.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeClientQuotas.Int16(), Code: kerr.UnknownServerError.Code})
+	b.ballast(exitError, "Drift is unknown", "drift")
 }
 
 func TestADeclaredAdministratorIsDriftAndNoError(t *testing.T) {

@@ -132,7 +132,10 @@ func affectedBy(d *config.Desired, acl state.ACL, homeTeams []string) (affected 
 	if powerOf(acl) == "" {
 		teams = teamsExposedBy(d, acl, homeTeams)
 	}
-	return lists.Map(teams, func(team string) config.Grantee { return config.Grantee{Principal: acl.Principal, Team: team} })
+	for _, team := range teams {
+		affected = append(affected, config.Grantee{Principal: acl.Principal, Team: team})
+	}
+	return affected
 }
 
 // blocks reports whether a DENY overrides a grant for some of its users, resources, hosts or operations. A DENY for

@@ -12,19 +12,19 @@ import (
 // addUnread lists the parts of the cluster that could not be read. A part that can hide drift becomes an
 // error, and the others become warnings. The plan has its own errors for declarations that it could not
 // compare.
-func (r *Report) addUnread(s *state.Snapshot) {
+func (r *Report) addUnread(d *config.Desired, s *state.Snapshot) {
 	r.Unread = s.UnexpectedUnread()
 	var hidingDrift, others []state.Unread
 	for _, u := range r.Unread {
-		if mayHideDrift(s, u) {
+		if mayHideDrift(d, s, u) {
 			hidingDrift = append(hidingDrift, u)
 		} else {
 			others = append(others, u)
 		}
 	}
-	for _, d := range findings.Unread(hidingDrift) {
-		d.Severity = diag.SeverityError
-		r.Diagnostics = append(r.Diagnostics, d)
+	for _, failure := range findings.Unread(hidingDrift) {
+		failure.Severity = diag.SeverityError
+		r.Diagnostics = append(r.Diagnostics, failure)
 		r.Errored = true
 	}
 	r.UnreadWarnings = findings.Unread(others)
@@ -54,7 +54,7 @@ func (r *Report) addDenied(kind *state.ValueKind, set *state.ValueSet) {
 
 // mayHideDrift reports whether an unread part can hide drift. It leaves out the cases for which the plan
 // already has an error.
-func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
+func mayHideDrift(d *config.Desired, s *state.Snapshot, u state.Unread) bool {
 	switch u.What {
 	case state.PartMetadata:
 		return true
@@ -63,6 +63,10 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 		// An entry without a cause is treated like a denial.
 		mayBeDenial := u.Cause.IsDenial() || u.Cause == ""
 		return !mayBeDenial
+	case state.Quotas.Part():
+		// A quota without a block can limit a declared principal. The snapshot does not list a refusal as unread.
+		isWatched := len(d.Principals) > 0 && !d.Cluster.Hosted && !d.IgnoredWarnings.Has(codeQuotaUndeclared, "")
+		return isWatched && !slices.Contains(d.ValueKinds(), state.Quotas)
 	case state.PartReassignments:
 		// A throttled topic counts as drift only if nothing moves. So unread moves matter only if a topic is throttled.
 		return slices.ContainsFunc(s.Topics, func(t state.Topic) bool {

@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -47,17 +48,19 @@ func (r *Report) addValue(d *config.Desired, item Item, isDifference bool, code 
 	}
 }
 
-// canList reports whether the values of a kind are known. If the cluster has refused them, the report says so.
+// canList reports whether the values of a kind are known. If the cluster has not returned them, the report says why.
 func (r *Report) canList(s *state.Snapshot, kind *state.ValueKind) bool {
 	set := s.Values[kind.Block]
-	if !set.IsKnown() {
-		r.mayHideValues = true
-		if set != nil {
-			r.NotChecked = append(r.NotChecked, kind.Noun)
-			r.addDenied(kind, set)
-		}
+	if set.IsKnown() {
+		return true
 	}
-	return set.IsKnown()
+	r.mayHideValues = true
+	if set != nil {
+		why := strings.TrimSuffix(phrase.OneLine(cmp.Or(set.Unreadable, "not offered")), ".")
+		r.NotChecked = append(r.NotChecked, kind.Noun+" ("+why+")")
+		r.addDenied(kind, set)
+	}
+	return false
 }
 
 // addOwnValues adds the dynamic configs of single brokers. A value that all brokers share is no difference unless it
@@ -149,8 +152,9 @@ func (r *Report) addUnmanagedDefaults(d *config.Desired, s *state.Snapshot, isTa
 		default:
 			keep.In, keep.Declare = "the config of "+e.Block, line
 		}
-		detail := valuesWords(e, live, key)
-		r.Values = append(r.Values, Item{Kind: Value, Address: address, Name: key, Detail: detail, Remedies: []diag.Remedy{keep}})
+		r.Values = append(r.Values, Item{
+			Kind: Value, Address: address, Name: key, Detail: valuesWords(e, live, key), Remedies: []diag.Remedy{keep},
+		})
 	}
 }
 
