@@ -12,9 +12,11 @@ import (
 )
 
 // AbsentPrincipal is an absent_principal block, which retires a principal. The principal must have no ALLOW
-// rule and no quota. Its DENY rules stay.
+// rule, no quota, and no login that ballast has set. Its DENY rules stay.
 type AbsentPrincipal struct {
 	Name string
+	// DeletePassword also deletes a login whose password another tool has set.
+	DeletePassword bool `json:",omitempty"`
 	// AllowClusterLockout allows a plan to take ClusterAction away, although the brokers may depend on it.
 	AllowClusterLockout bool        `json:",omitempty"`
 	Source              diag.Source `json:"-"`
@@ -40,6 +42,7 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 	for _, in := range l.instances("absent_principal") {
 		b := l.openInstance(in)
 		p := AbsentPrincipal{Name: in.name, Source: sourceOf(in.syntax.DefRange)}
+		read(b, "delete_password", &p.DeletePassword, asBool)
 		read(b, "allow_cluster_lockout", &p.AllowClusterLockout, asBool)
 		earlier, isRepeated := accepted[in.name]
 		switch {
@@ -64,7 +67,7 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 	return absent
 }
 
-// ignoreAbsentPrincipals removes from d the grants and quotas that other blocks declare for an
+// ignoreAbsentPrincipals removes from d the grants, quotas and logins that other blocks declare for an
 // absent principal. The blocks that declare them get only a warning, because an error would let any
 // team prevent the removal of a principal.
 func (l *loader) ignoreAbsentPrincipals(d *Desired) {

@@ -30,7 +30,9 @@ type ValueBlock struct {
 	// Values maps each declared key to its value in Kafka's units.
 	Values        map[string]string
 	AllowDataLoss Consent
-	Source        diag.Source `json:"-"`
+	// AllowClusterLockout allows a plan to end the password of a login that the brokers may depend on.
+	AllowClusterLockout bool        `json:",omitempty"`
+	Source              diag.Source `json:"-"`
 	// Lines says where each key is declared.
 	Lines map[string]diag.Source `json:"-"`
 }
@@ -51,7 +53,7 @@ func (d *Desired) ValueBlock(e state.Entity) *ValueBlock {
 func (d *Desired) ValueKinds() []*state.ValueKind {
 	return lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool {
 		hasBlock := slices.ContainsFunc(d.Values, func(b ValueBlock) bool { return b.Block == kind.Block })
-		// An absent_principal block requires that its principal has no quota, even if no quota block exists.
+		// An absent_principal block removes its principal's quotas and login, even if they have no block.
 		mayBelongToAbsentPrincipal := kind.PrincipalOf != nil && len(d.AbsentPrincipals) > 0
 		return hasBlock || mayBelongToAbsentPrincipal
 	})
@@ -103,9 +105,12 @@ func (l *loader) readValues() (blocks []ValueBlock) {
 func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBlock {
 	kind := e.Kind()
 	v := ValueBlock{Entity: e, Values: map[string]string{}, Source: sourceOf(b.at), Lines: b.lines}
-	if kind.InConfig {
+	switch {
+	case e.IsLogin():
+		readLogin(b, &v)
+	case kind.InConfig:
 		read(b, "config", &v.Values, func(config cty.Value) (map[string]string, error) { return b.asValues(kind, config) })
-	} else {
+	default:
 		readValueAttributes(b, &v)
 	}
 	if kind.IsInherited() { // A default that topics inherit, such as the retention, can delete their records.
@@ -265,14 +270,16 @@ func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (strin
 	return canonical, topicconfig.CheckValue(key.Topic, canonical)
 }
 
-// checkValueRange checks the range of a quota, a number of threads or a limit of connections. It accepts all other
-// keys. The value must be canonical.
+// checkValueRange checks the range of a quota, a password's version, a number of threads or a limit of connections. It
+// accepts all other keys. The value must be canonical.
 func checkValueRange(kind *state.ValueKind, key *state.ValueKey, canonical string) error {
 	const largestExact = 1 << 53                   // Kafka stores a quota as a double.
 	number, _ := strconv.ParseFloat(canonical, 64) // All keys that are checked below have numeric values.
 	isValidQuota := number > 0 && number <= largestExact
 	limitsConnections := key.Name == "max.connections" || key.Name == "max.connection.creation.rate"
 	switch {
+	case kind == state.ScramCredentials && (number < 0 || number > state.MaxPasswordVersion):
+		return errors.New("it is not the version of a password")
 	case kind == state.Quotas && !isValidQuota:
 		return errors.New("use a number above 0 and below 9e15. For no limit, remove the line")
 	case slices.Contains(state.ThreadCounts, key.Name) && number < 1:
@@ -333,7 +340,7 @@ func canDeclareEntity(e state.Entity) bool {
 	case kind == state.Quotas:
 		return canDeclareQuota(e.Name)
 	}
-	return e.Name != "" && isRepresentable(e.Name)
+	return isName(e.Name, loginName)
 }
 
 // canDeclareQuota reports whether a quota block can select exactly the entity with the given name. It takes the

@@ -196,7 +196,7 @@ func TestOnlyTheKindsOfValuesThatMatterAreRead(t *testing.T) {
 		`topic "a" {}`:                 nil,
 		`quota "User:a" {}`:            {"quota"},
 		`broker_defaults {}`:           {"broker_defaults"},
-		`absent_principal "User:a" {}`: {"quota"},
+		`absent_principal "User:a" {}`: {"quota", "scram_credential"},
 	} {
 		t.Run(text, func(t *testing.T) {
 			got := lists.Map(loadValid(t, text).ValueKinds(), func(k *state.ValueKind) string { return k.Block })

@@ -318,7 +318,7 @@ func hintForUnknownName(name, path string) string {
 	case path == "cluster" && schema.HasName("cluster.sasl", name):
 		return fmt.Sprintf("Move it into a sasl block: sasl { %s = … }", name)
 	case strings.HasPrefix(path, "cluster."):
-		return "" // The general hints would mislead here. The one for "user" says that ballast does not manage users.
+		return "" // The general hints would mislead here. The one for "user" is about applications' logins.
 	}
 	if hint := habits.Hint(habits.Name, name); hint != "" {
 		return hint

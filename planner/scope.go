@@ -83,7 +83,8 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []di
 		if len(matching) == 0 {
 			r.failUnknownTarget(target,
 				suggestTarget(d, declared, target)+"A target must be declared in your files. "+
-					"Write it as topic.NAME, broker.ID, balance, principal.NAME, quota.NAME, broker_defaults or team.NAME. "+
+					"Write it as topic.NAME, broker.ID, balance, principal.NAME, quota.NAME, scram_credential.NAME, "+
+					"broker_defaults or team.NAME. "+
 					"For a topic, NAME is its Kafka name, which can differ from its block's label. A * matches any characters.")
 		}
 		addresses = append(addresses, matching...)

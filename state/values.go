@@ -146,6 +146,9 @@ type ValueSet struct {
 	Unreadable string `json:"unreadable,omitempty"`
 	// Denied means that the values are unreadable because a right is missing.
 	Denied bool `json:"denied,omitempty"`
+	// Reader is the credential with which the values were read. It is set only for ScramCredentials, and only if the
+	// client has logged in with SCRAM.
+	Reader *Login `json:"reader,omitempty"`
 	// Entities has the values by entity name and key, in Kafka's notation. An entity without values
 	// has no entry.
 	Entities map[string]map[string]string `json:"entities,omitempty"`

@@ -143,6 +143,9 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 		return err
 	}
 	ws.catchUp(ctx, func() bool { return extra.applies && seen.hasUrgentPlan(ctx, ws, extra) })
+	if extra.applies {
+		seen.options.CheckPassword = ws.Client.CheckPassword
+	}
 	return seen.readNow(ctx, ws, t, extra)
 }
 
@@ -229,6 +232,9 @@ func (ws *workspace) addNeededParts(ctx context.Context, snap *state.Snapshot, e
 		}
 	}
 	needed := lists.Set(slices.Concat(extra.values, d.ValueKinds()))
+	if ws.rehearsalLacksLogins { // The embedded cluster has none, but the real one's are unknown.
+		delete(needed, state.ScramCredentials)
+	}
 	kinds := lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool { return needed[kind] })
 	if err := ws.Client.AddValues(ctx, snap, kinds); err != nil {
 		return err

@@ -283,7 +283,7 @@ func (index spellingIndex) correct(written string) string {
 
 // misspeltQuotas reports the declared quotas that probably limit no client, because their principal is misspelt.
 func misspeltQuotas(c *cluster) (found []Finding) {
-	limitsPrincipal := func(b config.ValueBlock) bool { return b.Principal() != "" && len(b.Values) > 0 }
+	limitsPrincipal := func(b config.ValueBlock) bool { return !b.IsLogin() && b.Principal() != "" && len(b.Values) > 0 }
 	quotas := lists.Filter(c.config.Values, limitsPrincipal)
 	if len(quotas) == 0 {
 		return nil

@@ -17,8 +17,8 @@ import (
 // the cluster as it was read, and c.snapshot is the state to diagnose, such as the cluster after the plan.
 
 // remainsOfAbsentPrincipals names what a principal keeps despite its absent_principal block: ACLs that ballast
-// cannot declare, and its credentials. The credentials are mentioned only by the plan that removes the principal's
-// access.
+// cannot declare, and its credentials. Credentials that ballast cannot see are mentioned only by the plan that removes
+// the principal's access.
 func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 	if len(c.config.AbsentPrincipals) == 0 {
 		return nil
@@ -38,15 +38,31 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 			f.Detail = "ballast does not know such rules. Remove them with kafka-acls."
 			found = append(found, f)
 		}
-		// A plan gives nothing to an absent principal, so equal counts mean that nothing has changed.
-		if after[absent.Name] == before[absent.Name] {
-			continue // This plan removes none of the principal's access.
-		}
 		f := base
 		f.Code = "password_stays"
-		f.Summary = fmt.Sprintf("The password or certificate of principal %q stays, if it has one", absent.Name)
-		f.Detail = "It can still log in, and do what \"User:*\" is allowed. " +
-			"Remove its credentials, too: for SCRAM, use kafka-configs."
+		loginBefore, _ := c.live.ValuesOf(state.LoginOf(absent.Name))
+		loginAfter, isKnown := c.snapshot.ValuesOf(state.LoginOf(absent.Name))
+		switch {
+		case slices.Contains(slices.Collect(maps.Values(loginAfter)), state.ForeignPassword) && !absent.DeletePassword:
+			f.Summary = fmt.Sprintf("The password of principal %q stays, because another tool has set it", absent.Name)
+			f.Detail = "It can still log in, and do what \"User:*\" is allowed."
+			f.Remedies = []diag.Remedy{{Purpose: "To delete it for good", In: "its block", Declare: "delete_password = true"}}
+			if c.live.Access != nil && c.live.Access.Authorizer {
+				f.Remedies[0].Notes = []string{"Once its ACLs are gone, that also needs allow_cluster_lockout."}
+			}
+		case len(loginBefore) > 0, absent.DeletePassword && !isKnown:
+			continue // ballast deletes the login.
+		case after[absent.Name] == before[absent.Name]:
+			continue // A plan gives nothing to an absent principal, so this one removes none of its access.
+		default:
+			f.Summary = fmt.Sprintf("The password or certificate of principal %q stays, if it has one", absent.Name)
+			f.Detail = "It can still log in, and do what \"User:*\" is allowed. Remove its credentials, too"
+			if isKnown {
+				f.Detail += ". It has none for SCRAM."
+			} else {
+				f.Detail += ": for SCRAM, use kafka-configs."
+			}
+		}
 		if len(denied) > 0 {
 			f.Detail += " Its DENY rules stay, too: " + phrase.List("%s", denied) + "."
 		}

@@ -167,11 +167,12 @@ func (o *stepBuilder) addRevocation(s Step) {
 }
 
 // quickStepIDs returns the IDs of the grants, and of the topic changes that neither copy data nor wait for other steps.
+// Changes of logins count, too: once a user has lost all ACLs, LoginLockouts would refuse to finish such a change.
 func (o *stepBuilder) quickStepIDs() (ids []int) {
 	for _, s := range o.steps {
 		copiesNothing := slices.Contains([]Kind{CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind)
 		startsAtOnce := len(s.WaitsFor) == 0 // Otherwise the step could be waiting for a copy.
-		if s.Kind == Grant || (copiesNothing && startsAtOnce) {
+		if s.Kind == Grant || s.Address.IsLogin() || (copiesNothing && startsAtOnce) {
 			ids = append(ids, s.ID)
 		}
 	}

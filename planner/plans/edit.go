@@ -58,6 +58,8 @@ func (k Key) Words() string {
 		return k.Name()
 	case k == ThrottleKey:
 		return "the new throttle in " + k.Address.Words()
+	case k.Field == FieldAbsent && k.Item != "":
+		return k.Address.Words() + ": " + k.Item
 	case k.Field == FieldExists, k.Field == FieldAbsent, k.Field == "":
 		return k.Address.Words()
 	}

@@ -55,7 +55,7 @@ const (
 	// FieldConsent is an attribute that allows a destructive change of a topic or an entity. The item
 	// is its name, such as "max_bytes".
 	FieldConsent Field = "consent"
-	// FieldAbsent is an absent_principal block. AbsentKey returns its key.
+	// FieldAbsent is an absent_principal block. AbsentKey returns its key. See also DeletePasswordKey.
 	FieldAbsent Field = "absent"
 )
 
@@ -83,7 +83,7 @@ var Fields = map[Field]FieldInfo{
 	FieldConfig:            {Blocks: []string{"topic"}, canConflict: true, isNamedByItem: true},
 	FieldReplicas:          {Blocks: []string{"topic"}, canMove: true},
 	FieldLeaders:           {Blocks: []string{"topic", "broker"}, canMove: true},
-	FieldConsent:           {Blocks: []string{"topic", "principal", state.BrokerDefaults.Block}, isNamedByItem: true},
+	FieldConsent:           {Blocks: consentBlocks, isNamedByItem: true},
 	FieldDrain:             {Blocks: []string{"broker"}, canMove: true},
 	FieldDead:              {Blocks: []string{"broker"}, canMove: true},
 	FieldCordon:            {Blocks: []string{"broker"}},
@@ -96,6 +96,8 @@ var Fields = map[Field]FieldInfo{
 }
 
 var valueBlocks = lists.Map(state.ValueKinds, func(kind *state.ValueKind) string { return kind.Block })
+
+var consentBlocks = []string{"topic", "principal", state.BrokerDefaults.Block, state.ScramCredentials.Block}
 
 // TargetPrefixes returns the sorted prefixes that a -target can have. A prefix ends in a dot if a name follows,
 // as in "topic.". Otherwise it is the whole address, such as "balance".

@@ -64,6 +64,7 @@ var subjects = []struct {
 	{"a running move is reordered, and its leader elected", reorderInFlight},
 	{"a running move is cancelled and replaced", replaceInFlight},
 	{"the voters of the metadata quorum are listed", quorum},
+	{"a SCRAM credential shows its iterations, and changes once per request", credentials},
 	{"a broker dies and comes back", deaths},
 }
 

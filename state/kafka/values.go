@@ -16,7 +16,7 @@ import (
 )
 
 // entityValues maps the name of an entity, such as a user, to its settings by key. Such settings are
-// called plain values. They are the quotas and the cluster-wide defaults of brokers.
+// called plain values. They are the quotas, the logins and the cluster-wide defaults of brokers.
 type entityValues = map[string]map[string]string
 
 // valueRequests has the functions that read and write each kind of plain value; see
@@ -24,10 +24,11 @@ type entityValues = map[string]map[string]string
 var valueRequests = map[*state.ValueKind]struct {
 	read func(ctx context.Context, from requester) (entityValues, error)
 	// write returns a result for each entity in the response, by its name.
-	write func(ctx context.Context, to requester, alters []state.AlterValues, mode requestMode) (map[string]error, error)
+	write func(*Client, context.Context, requester, []state.AlterValues, requestMode) (map[string]error, error)
 }{
-	state.BrokerDefaults: {describeDefaults, sendDefaults},
-	state.Quotas:         {describeQuotas, sendQuotas},
+	state.BrokerDefaults:   {describeDefaults, (*Client).sendDefaults},
+	state.Quotas:           {describeQuotas, (*Client).sendQuotas},
+	state.ScramCredentials: {describeLogins, (*Client).sendLogins},
 }
 
 // AddValues reads the plain values of the given kinds into a snapshot. If a read fails, the kind's state.ValueSet says
@@ -40,6 +41,9 @@ func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*stat
 	for _, kind := range kinds {
 		set := &state.ValueSet{}
 		s.Values[kind.Block] = set
+		if kind == state.ScramCredentials {
+			set.Reader = c.ownLogin()
+		}
 		if slices.ContainsFunc(kind.APIs, func(api state.API) bool { return !c.Supports(api) }) {
 			set.NotOffered = true
 			continue
@@ -136,7 +140,7 @@ func (c *Client) alterKind(
 		key:    func(a state.AlterValues) string { return a.Name },
 		weight: func(a state.AlterValues) int { return len(a.Changes) },
 		send: func(ctx context.Context, to requester, batch []state.AlterValues) (map[string]error, error) {
-			return valueRequests[kind].write(ctx, to, batch, mode)
+			return valueRequests[kind].write(c, ctx, to, batch, mode)
 		},
 	}
 	errs, _ := w.write(ctx, c, anyBroker, alters) // If a whole request fails, errs repeats its error for each item.
@@ -147,7 +151,7 @@ func (c *Client) alterKind(
 		return errs
 	}
 	for _, b := range c.brokers.alive() {
-		trial, _ := sendDefaults(ctx, c.readFrom(b.ID), alters, validateOnly)
+		trial, _ := c.sendDefaults(ctx, c.readFrom(b.ID), alters, validateOnly)
 		if refusal, isAnswered := trial[defaultsEntity]; !isAnswered || refusal != nil {
 			continue
 		}
@@ -180,7 +184,7 @@ func describeDefaults(ctx context.Context, from requester) (entityValues, error)
 	return entityValues{defaultsEntity: values}, results[0].err
 }
 
-func sendDefaults(
+func (*Client) sendDefaults(
 	ctx context.Context, to requester, alters []state.AlterValues, mode requestMode,
 ) (map[string]error, error) {
 	// alters has exactly one item: the defaults are a single entity, and batchWriter never sends an entity twice.
@@ -224,7 +228,7 @@ func describeQuotas(ctx context.Context, from requester) (entityValues, error) {
 	return entities, kafkaError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-func sendQuotas(
+func (*Client) sendQuotas(
 	ctx context.Context, to requester, alters []state.AlterValues, mode requestMode,
 ) (map[string]error, error) {
 	req := kmsg.NewPtrAlterClientQuotasRequest()

@@ -80,7 +80,6 @@ func init() {
 		{key: kmsg.IncrementalAlterConfigs, min: 0, max: 1, handle: adapt(alterConfigs), writes: true},
 		{key: kmsg.AlterPartitionAssignments, min: 0, max: 1, handle: adapt(alterReassignments), writes: true},
 		{key: kmsg.ListPartitionReassignments, min: 0, max: 0, handle: adapt(listReassignments)},
-		{key: kmsg.DescribeUserSCRAMCredentials, min: 0, max: 0, handle: adapt(describeScram)},
 		{key: kmsg.DescribeQuorum, min: 0, max: 2, handle: adapt(describeQuorum)},
 		{key: kmsg.DescribeCluster, min: 0, max: 2, handle: adapt(describeCluster)},
 		{key: kmsg.ConsumerGroupDescribe, min: 0, max: 1, handle: adapt(describeConsumerGroups)},

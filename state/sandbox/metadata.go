@@ -298,17 +298,6 @@ func (c *cluster) neverCatchesUp(node state.BrokerID) bool {
 
 // ballast does not send the requests below, but Kafka's own tools do.
 
-func describeScram(
-	_ *call, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse,
-) {
-	for _, u := range req.Users {
-		r := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: u.Name}
-		r.ErrorCode, r.ErrorMessage = encodeError(refuse(kerr.ResourceNotFound,
-			"Attempt to describe a user credential that does not exist: %s", u.Name))
-		resp.Results = append(resp.Results, r)
-	}
-}
-
 func listConfigResources(c *call, req *kmsg.ListConfigResourcesRequest, resp *kmsg.ListConfigResourcesResponse) {
 	add := func(kind kmsg.ConfigResourceType, name string) {
 		isAsked := len(req.ResourceTypes) == 0 || slices.Contains(req.ResourceTypes, int8(kind))

@@ -90,7 +90,12 @@ func (v View) TopicNames() []string { return slices.Clone(v.cluster.names) }
 // if the value is not set.
 func (v View) Value(address, key string) string {
 	block, name, _ := strings.Cut(address, ".")
-	return v.cluster.values[state.Entity{Block: block, Name: name}][key]
+	entity := state.Entity{Block: block, Name: name}
+	value := v.cluster.values[entity][key]
+	if entity.IsLogin() && value != "" {
+		return state.PasswordVersionOf(iterationsIn(value))
+	}
+	return value
 }
 
 // HasACL reports whether the cluster has an ACL.

@@ -38,8 +38,11 @@ func encodeError(err error) (code int16, message *string) {
 func answerTo(r kmsg.Request, code int16) kmsg.Response {
 	resp := r.ResponseKind()
 	mirror(reflect.ValueOf(r).Elem(), reflect.ValueOf(resp).Elem(), code)
-	// mirror cannot match the items of CreateACLs, DeleteACLs and AlterReplicaLogDirs to those of their responses.
+	// mirror cannot match the items of the following requests to those of their responses.
 	fillACLResults(r, resp, code)
+	if req, ok := r.(*kmsg.AlterUserSCRAMCredentialsRequest); ok {
+		answerLogins(req, resp.(*kmsg.AlterUserSCRAMCredentialsResponse), code)
+	}
 	if req, ok := r.(*kmsg.AlterReplicaLogDirsRequest); ok {
 		answerLogDirs(req, resp.(*kmsg.AlterReplicaLogDirsResponse), func(state.TopicPartition, string) int16 { return code })
 	}

@@ -114,6 +114,7 @@ func parse(raw []byte) (received, error) {
 	if err := b.Complete(); err != nil {
 		return r, err
 	}
+	defer dropSaltedPasswords(r.request)
 	return r, r.request.ReadFrom(b.Src)
 }
 

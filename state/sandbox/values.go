@@ -15,17 +15,22 @@ import (
 
 // This file stores plain values, which are key-value settings such as quotas, and answers the
 // requests for quotas. The sandbox does not enforce these quotas. Broker defaults are configs, so
-// configs.go answers their requests.
+// configs.go answers their requests. scram.go answers those for logins.
 
 // valueAPIs are the requests for plain values.
 var valueAPIs = []api{
 	{key: kmsg.DescribeClientQuotas, min: 0, max: 1, handle: adapt(describeQuotas)},
 	{key: kmsg.AlterClientQuotas, min: 0, max: 1, handle: adapt(alterQuotas), writes: true},
+	{key: kmsg.DescribeUserSCRAMCredentials, min: 0, max: 0, handle: adapt(describeLogins)},
+	{key: kmsg.AlterUserSCRAMCredentials, min: 0, max: 0, handle: adapt(alterLogins), writes: true},
 }
 
 // ValueWrites returns the changes of plain values that a request asks for, one for each of its
 // items. It returns nil for all other requests, including those that change broker defaults.
 func ValueWrites(request kmsg.Request) (writes []state.AlterValues) {
+	if r, isScram := request.(*kmsg.AlterUserSCRAMCredentialsRequest); isScram {
+		return credentialWrites(r, state.PasswordVersionOf)
+	}
 	r, isQuotas := request.(*kmsg.AlterClientQuotasRequest)
 	if !isQuotas {
 		return nil
@@ -64,6 +69,9 @@ func (c *cluster) loadValues(s *state.Snapshot) {
 		for _, e := range s.Entities(kind) {
 			values, _ := s.ValuesOf(e)
 			for key, value := range values {
+				if e.IsLogin() {
+					value = strconv.Itoa(int(state.IterationsOf(value)))
+				}
 				c.setValue(e, key, &value)
 			}
 		}
@@ -98,6 +106,11 @@ func (c *cluster) valuesState() map[string]*state.ValueSet {
 		}
 		managed := maps.Clone(values)
 		maps.DeleteFunc(managed, func(key, _ string) bool { return e.Kind().Key(key) == nil })
+		if e.IsLogin() {
+			for mechanism, iterations := range managed {
+				managed[mechanism] = state.PasswordVersionOf(iterationsIn(iterations))
+			}
+		}
 		if len(managed) > 0 {
 			set.Entities[e.Name] = managed
 		}

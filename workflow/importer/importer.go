@@ -3,7 +3,7 @@
 //
 // Read Import, in importer.go, first. It changes a draft (draft.go) until nothing is left to do:
 //
-//	add_blocks.go      adds blocks for what is not declared, with topics.go, principals.go and values.go
+//	add_blocks.go      adds blocks for what is not declared, with topics.go, principals.go, values.go and logins.go
 //	defaults.go        writes the values that most topics have as defaults
 //	overrides.go       shortens the "on" blocks of edited topics
 //	update.go          gives existing blocks the live values; edit.go changes their text
@@ -217,13 +217,15 @@ func (im *importer) stepsOfRound(others []*config.Desired) (steps []func()) {
 	case im.hasOtherClusters():
 		// First take the cluster out of the shared blocks that do not fit it. Then edit its remaining blocks, and add
 		// blocks for what is still undeclared.
-		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks}
+		steps = []func(){
+			im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.removeDeletedLogins, im.updateValues, im.addBlocks,
+		}
 		if !im.options.Update {
 			// The shared blocks were written for other clusters, so this cluster may not follow their rules.
 			steps = append(steps, im.turnOffPlacement, im.turnOffPolicies, func() { im.shortenOverrides(others) })
 		}
 	case im.options.Update:
-		steps = []func(){im.updateTopics, im.updatePrincipals, im.updateValues}
+		steps = []func(){im.updateTopics, im.updatePrincipals, im.removeDeletedLogins, im.updateValues}
 	default:
 		steps = []func(){im.addBlocks}
 	}

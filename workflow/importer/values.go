@@ -58,6 +58,9 @@ func (im *importer) differingKeys(b *config.ValueBlock) (keys []*state.ValueKey)
 // valueEdits returns the edits after which a block has the live values of its entity.
 func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
 	live := im.valuesToImport(b.Entity)
+	if b.IsLogin() {
+		return im.loginEdits(b, live)
+	}
 	for _, key := range im.differingKeys(b) {
 		value := plans.ValueIn(live, key.Name)
 		// If the cluster has no value for the key, the edit keeps its null, which unsets the key in the block.
@@ -148,7 +151,12 @@ func (im *importer) valueBlocks() (added []newBlock) {
 				im.warn(diag.Source{}, "Not imported: "+e.Words(), "No block can have its name or its values.")
 				continue
 			}
-			file := strings.ReplaceAll(kind.Noun, " ", "-") + ".hcl"
+			if e.HasSeveralVersions(live) {
+				im.declined = append(im.declined, e.Words())
+				im.warn(diag.Source{}, "Not imported: "+e.Words(), severalVersionsAdvice)
+				continue
+			}
+			file := strings.ToLower(strings.ReplaceAll(kind.Noun, " ", "-")) + ".hcl"
 			write := func(body *hclwrite.Body) { writeValues(body, e, live) }
 			var noComments []string
 			added = append(added, im.ownBlock(file, kind.Block, e.Name, noComments, write))
@@ -167,11 +175,11 @@ func (im *importer) isTunedOnBroker(kind *state.ValueKind, key, value string) bo
 }
 
 // warnOfUnreadableValues warns if the cluster supports a kind of values, but reading them has failed. A hosted cluster
-// gets no warning, because its service may deny such reads on purpose.
+// gets no warning, because its service may deny such reads on purpose. Nor do logins, since many clusters have none.
 func (im *importer) warnOfUnreadableValues(kind *state.ValueKind) {
 	set := im.snapshot.Values[kind.Block]
 	hasReadFailed := set != nil && set.Unreadable != "" && !set.NotOffered
-	if hasReadFailed && !im.desired().Cluster.Hosted {
+	if hasReadFailed && !im.desired().Cluster.Hosted && kind != state.ScramCredentials {
 		im.warn(diag.Source{}, "The "+kind.Noun+" could not be read, and are left out", set.Unreadable)
 	}
 }
@@ -216,6 +224,10 @@ func (im *importer) needsValueBlock(e state.Entity) bool {
 
 // writeValues writes the attributes of a block of plain values.
 func writeValues(body *hclwrite.Body, e state.Entity, values map[string]string) {
+	if e.IsLogin() {
+		writeLogin(body, values)
+		return
+	}
 	kind := e.Kind()
 	for _, attribute := range kind.Selectors {
 		if name, has := kind.SelectorsOf(e.Name)[attribute]; has {

@@ -12,7 +12,7 @@ import (
 
 // A new topic or quota block adopts the object that the cluster already has under that name. The pull request's plan
 // may have shown "create", so nobody has agreed to change that object. The merge therefore refuses to:
-//   - overwrite a quota or a config override that the old configuration did not declare;
+//   - overwrite a quota, a login or a config override that the old configuration did not declare;
 //   - change the number of partitions;
 //   - reduce the number of replicas of a partition;
 //   - lower the min ISR.
@@ -33,6 +33,8 @@ func refuseHarmfulAdoptions(changes []*change, head *declarations, live *state.S
 		if c.startsManagingValue() {
 			if now := c.Read(live).Value; now != plans.Absent {
 				c.refuseAdoption("it is already set to " + c.showLive(now))
+			} else if c.Address.IsLogin() && c.undeclaredCredential(head, live) != "" {
+				c.refuseAdoption(c.undeclaredCredential(head, live))
 			}
 			continue
 		}

@@ -252,20 +252,22 @@ func (d *declarations) addBroker(b config.Broker) {
 	}
 }
 
-// addLockoutConsent adds a key for each allow_cluster_lockout, since a pending revocation can be waiting for it.
+// addLockoutConsent adds a key for each allow_cluster_lockout, since a pending change can be waiting for it.
 func (d *declarations) addLockoutConsent() {
-	addIf := func(allows bool, principal string) {
+	addIf := func(allows bool, address plans.Address) {
 		if allows {
-			address := plans.AccessAddress(config.Grantee{Principal: principal})
 			key := plans.Key{Address: address, Field: plans.FieldConsent, Item: "allow_cluster_lockout"}
 			d.values[key] = value{own: on}
 		}
 	}
 	for _, p := range d.Principals {
-		addIf(p.AllowClusterLockout, p.Name)
+		addIf(p.AllowClusterLockout, plans.AccessAddress(config.Grantee{Principal: p.Name}))
 	}
 	for _, p := range d.AbsentPrincipals {
-		addIf(p.AllowClusterLockout, p.Name)
+		addIf(p.AllowClusterLockout, plans.AccessAddress(config.Grantee{Principal: p.Name}))
+	}
+	for _, b := range d.Values {
+		addIf(b.AllowClusterLockout, plans.EntityAddress(b.Entity))
 	}
 }
 

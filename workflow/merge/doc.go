@@ -25,6 +25,7 @@
 //	dependent.go     adds the unedited placement rules whose meaning the merge changes, and defers them in incidents
 //	judge.go         decides whether a change is done, conflicts, waits or is written
 //	values.go        makes those decisions for quotas and broker defaults
+//	logins.go        keeps a merge from losing a password, or from leaving a user without one
 //	losses.go        keeps a merge from deleting a topic's records unless `plan -base` could show that loss
 //	adoption.go      keeps a new block from harming a topic or a quota that already exists
 //	waiting.go       makes changes wait for other changes, or for errors to be corrected

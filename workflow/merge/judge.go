@@ -61,6 +61,7 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 			c.judge(head, live)
 		}
 	}
+	refuseRevivals(changes, head, live)
 }
 
 // judge sets the verdict of one change.

@@ -68,6 +68,10 @@ func (r *reviewer) warnOfOmittedACLs() {
 // warnOfOmittedValues warns of the live values that a new quota or broker_defaults block does not declare.
 func (r *reviewer) warnOfOmittedValues() {
 	for _, b := range r.head.Values {
+		if b.IsLogin() {
+			r.checkOmittedPasswords(&b)
+			continue
+		}
 		live, _ := r.live.ValuesOf(b.Entity)
 		var lines []string
 		for _, name := range slices.Sorted(maps.Keys(live)) {

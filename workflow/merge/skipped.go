@@ -401,20 +401,21 @@ func (st step) isBrokerFlagOutstanding(id state.BrokerID, live *state.Snapshot) 
 	return st.after.own == on && slices.ContainsFunc(live.Topics, isOnBroker)
 }
 
-// keepsAccess reports whether the principal of a key can have ALLOW rules or quotas that are not
+// keepsAccess reports whether the principal of a key can have ALLOW rules, quotas or a login that are not
 // declared, and that this run neither changes nor reports. If they cannot be read, it assumes that there are some.
 func keepsAccess(key plans.Key, declared *declarations, covered map[plans.Key]bool, live *state.Snapshot) bool {
 	if live.Access == nil || live.Access.Unreadable != "" || mayHideQuotas(live, declared.Cluster.Hosted) {
 		return true
 	}
 	g, _ := key.Address.Grantee()
-	for _, e := range live.Entities(state.Quotas) {
+	for _, e := range slices.Concat(live.Entities(state.Quotas), []state.Entity{state.LoginOf(g.Principal)}) {
 		if e.Principal() != g.Principal || declared.ValueBlock(e) != nil {
 			continue
 		}
 		values, _ := live.ValuesOf(e)
-		for name := range values {
-			if !covered[plans.ValueKey(e, name)] {
+		for name, value := range values {
+			mayStay := e.IsLogin() && value == state.ForeignPassword && key.Item != plans.DeletePassword
+			if !covered[plans.ValueKey(e, name)] && !mayStay {
 				return true
 			}
 		}

@@ -27,6 +27,9 @@ func (d *declarations) addValues() {
 	}
 	for _, absent := range d.AbsentPrincipals {
 		d.values[plans.AbsentKey(absent.Name)] = value{own: on}
+		if absent.DeletePassword {
+			d.values[plans.DeletePasswordKey(absent.Name)] = value{own: on}
+		}
 	}
 }
 
@@ -49,7 +52,7 @@ func (d *declarations) removesIfUnset(key plans.Key) bool {
 // isRemovedWithBlock reports whether the change removes a plain value from the cluster because its whole block was
 // removed. That is how a quota is removed.
 func (c *change) isRemovedWithBlock() bool {
-	if !isKnownValue(c.Key) {
+	if !isKnownValue(c.Key) || c.leavesPassword {
 		return false
 	}
 	if entityOf(c.Key).Kind().IsSingle {
@@ -71,8 +74,13 @@ func (c *change) keepsLiveValue() bool {
 // For example, a merge removes a quota block with a rate of 1 MB/s, but somebody has set 3 MB/s by hand. The merge
 // leaves that rate in the cluster. The usual way to resolve a conflict is `apply -target`, but that command needs a
 // block. Applying an empty quota block removes the rate.
-const adviceForRemovedBlock = ". It stays, and is no longer managed. " +
-	"To overwrite it, first declare its block again, empty"
+func (c *change) adviceForRemovedBlock() string {
+	const stays = ". It stays, and is no longer managed. "
+	if c.Address.IsLogin() {
+		return stays + "To delete it, use an absent_principal block"
+	}
+	return stays + "To overwrite it, first declare its block again, empty"
+}
 
 // loweredMinISR returns live.LoweredMinISR() for the key of the cluster's default min ISR, and nil for other keys.
 func loweredMinISR(key plans.Key, live *state.Snapshot) *state.LoweredMinISR {
@@ -92,6 +100,7 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	inCluster := c.Read(live)
 	lowered := loweredMinISR(c.Key, live)
 	switch {
+	case c.Address.IsLogin() && c.judgeForeignPassword(inCluster):
 	case inCluster.NotOffered && target == plans.Absent: // A cluster without such values has none to remove.
 		c.verdict = done
 	case inCluster.IsUnknown():
@@ -108,7 +117,7 @@ func (c *change) judgeValue(live *state.Snapshot) {
 		c.compare(inCluster.Value, target)
 	}
 	if c.conflict != "" && c.isRemovedWithBlock() {
-		c.conflict += adviceForRemovedBlock
+		c.conflict += c.adviceForRemovedBlock()
 	}
 }
 

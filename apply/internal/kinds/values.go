@@ -92,7 +92,7 @@ func (k *SetValues) withValues(s *state.Snapshot) (*state.Snapshot, error) {
 }
 
 // Precondition refuses the plan if its values cannot be read, have changed since it was made, or would now
-// delete records without consent.
+// delete records without consent. It also checks the plan's logins.
 func (k *SetValues) Precondition() error {
 	live, err := k.withValues(k.job.Initial.Snapshot)
 	if err != nil {
@@ -112,6 +112,35 @@ func (k *SetValues) Precondition() error {
 			"This plan changes values that cannot be read", "", session.PlanAgain),
 		session.RefuseIfStale(plans.StaleValues(k.job.Plan, live)),
 		session.RefuseIfLosses(losses),
+		k.checkLogins(live),
+	)
+}
+
+// checkLogins refuses a plan whose logins would lock somebody out, or that sets a password which the run lacks. The
+// planner has checked that too, but a saved plan was made without passwords, and maybe with another login.
+func (k *SetValues) checkLogins(live *state.Snapshot) (err error) {
+	rest := plans.Plan{Access: k.job.Plan.Access}
+	var missing []string
+	for _, c := range lists.Filter(k.job.Plan.Values, plans.ValueChange.IsLogin) {
+		if values, _ := live.ValuesOf(c.Entity); len(c.Pending(values)) == 0 {
+			continue // An earlier run has made this change.
+		}
+		rest.Values = append(rest.Values, c)
+		if version := c.NewPasswordVersion(); version != "" {
+			if why := k.session.Cluster.CheckPassword(c.PasswordKey(version)); why != nil {
+				missing = append(missing, plans.MissingPasswordWords(c.PasswordKey(version), why))
+			}
+		}
+	}
+	if len(rest.Values) == 0 {
+		return nil
+	}
+	if live.Access, err = k.session.Cluster.Access(k.session.ReadCtx); err != nil {
+		return cmp.Or(k.session.StopReason(), err)
+	}
+	return cmp.Or(
+		refuseLockouts(plans.LoginLockouts(&rest, live, k.job.Declared.Cluster)),
+		session.RefuseIfAny(missing, plans.PasswordMissing, "This plan sets passwords that are missing", ""),
 	)
 }
 

@@ -65,6 +65,8 @@ type Cluster interface {
 	// ValuesFrom reads the plain values of a kind as one broker shows them, by entity and key. The map is
 	// nil only if there is an error.
 	ValuesFrom(ctx context.Context, broker state.BrokerID, kind *state.ValueKind) (map[string]map[string]string, error)
+	// CheckPassword returns an error if AlterValues lacks the password for a state.Entity.PasswordKey.
+	CheckPassword(key string) error
 	// Voters lists the nodes that vote in the KRaft metadata quorum. It returns none if the cluster has no
 	// such quorum.
 	Voters(ctx context.Context) ([]state.Voter, error)

@@ -194,6 +194,17 @@ func clientCases() map[string]attributeCase {
 		"broker_defaults.allow_data_loss": {
 			field: "broker_defaults consent", after: defaultsWith("", withConsent), writesNothing: true,
 		},
+		"absent_principal.delete_password": {
+			field: "principal absent", before: `absent_principal "User:old" {}`,
+			after: `absent_principal "User:old" { delete_password = true }`, writesNothing: true,
+		},
+		"scram_credential.password_version": {field: "scram_credential value", after: loginOf("app", "1")},
+		"scram_credential.mechanisms": {
+			field: "scram_credential value", after: loginOf("app", "1", bothMechanisms),
+		},
+		"scram_credential.allow_cluster_lockout": {
+			field: "scram_credential consent", after: loginOf("app", "1", "allow_cluster_lockout = true"),
+		},
 		"quota.principal":                quota(`principal = "*"`, rate),
 		"quota.client_id":                quota(`client_id = "batch"`, rate),
 		"quota.ip":                       quota(`ip = "*"`, "connection_creation_rate = 5000"),
@@ -274,6 +285,7 @@ func (c attributeCase) play(t *testing.T) {
 	b := startBranch(t, attributeCluster())
 	withoutApplyBlock, _, _ := strings.Cut(b.read("cluster.hcl"), "apply {")
 	b.write("cluster.hcl", withoutApplyBlock)
+	b.keepPasswords("app.1")
 	if c.fault != nil {
 		require.NoError(b, c.fault(b.box))
 	}

@@ -30,6 +30,8 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 			topics = append(topics, item.Topic)
 			hasMissing = hasMissing || item.Kind == Missing
 		case item.Kind == Value && item.Name == state.MinISRConfig && s.LoweredMinISR() != nil: // Import leaves it out.
+		case item.isOfLoginBlock() && !item.canImport(s):
+			byHand = append(byHand, item.Subject())
 		case item.Kind == Value && slices.Contains(item.causes, item.Address),
 			item.Principal != "" && isImported[d.GranteeOf(item.acl)]:
 			hasOthers = true
@@ -104,9 +106,10 @@ const (
 // For example, a shorter retention is harmless only together with cleanup.policy=compact. So the command itself is
 // planned, and is suggested only once its plan has neither losses nor errors.
 func (r *Report) SuggestUndo(planOf func(targets []string) *plans.Plan) {
+	r.suggestLoginUndos(planOf)
 	var items []*Item
 	for i := range r.Durable {
-		if item := &r.Durable[i]; len(item.targets) > 0 && item.Loss == "" {
+		if item := &r.Durable[i]; len(item.targets) > 0 && item.Loss == "" && !item.isOfLoginBlock() {
 			items = append(items, item)
 		}
 	}

@@ -31,6 +31,7 @@ func (r *Report) AddUndeclaredValues(d *config.Desired, s *state.Snapshot, targe
 	r.addOwnValues(d, s, isTargeted)
 	r.addUnmanagedDefaults(d, s, isTargeted)
 	r.addUndeclaredQuotas(d, s, isTargeted)
+	r.addUndeclaredLogins(d, s, isTargeted)
 	r.Drifted = r.hasDrift()
 }
 

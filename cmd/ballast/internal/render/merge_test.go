@@ -79,7 +79,7 @@ func TestAReviewSaysWhichSettingsDeleteDataOrRevokeAccess(t *testing.T) {
 		},
 		{
 			plans.KeyChange{Key: absent, After: plans.Present}, "revokes access",
-			`-     is declared absent: it loses all ALLOW rules and quotas, but keeps its password`,
+			`-     is declared absent: it loses all ALLOW rules and quotas`,
 		},
 		{
 			plans.KeyChange{Key: absent, Before: plans.Present},

@@ -174,10 +174,11 @@ func (o *object) chooseVerb() {
 		return !k.Matches && k.Conflict == "" && k.Field != plans.FieldConsent && !staysInCluster
 	}
 	isOfNewEntity := func(e plans.Edit) bool { return e.Values != nil && e.Values.IsNew }
+	isOfDeletedLogin := func(e plans.Edit) bool { return o.address.IsLogin() && e.Values.IsDeleted }
 	switch {
 	case o.change != nil && o.change.Action == plans.Create, slices.ContainsFunc(o.cost.edits, isOfNewEntity):
 		o.verb = creates
-	case o.change != nil && o.change.Action == plans.Delete:
+	case o.change != nil && o.change.Action == plans.Delete, slices.ContainsFunc(o.cost.edits, isOfDeletedLogin):
 		o.verb = deletes
 	case o.verb == updates: // The plan has work for it.
 	case lists.All(o.keys, isAdopted) && (o.topic() == "" || declaresTopicAs(plans.Present)):
@@ -260,6 +261,10 @@ func (o *object) describeEdit(e *plans.Edit, loss string) {
 	case e.ACL != nil:
 		s, text := aclWords(e.Item, e.ACL.Deny, e.After == plans.Present)
 		o.add(s, e.Key, "", text)
+	case e.Address.IsLogin() && e.Value.After == nil:
+		o.add(revoking, e.Key, e.Item, valueEditWords(e.Values, e.Value))
+	case e.Address.IsLogin(): // Whoever has the new password gets the user's access.
+		o.add(granting, e.Key, e.Item, valueEditWords(e.Values, e.Value))
 	case e.Value != nil:
 		o.add(ordinary, e.Key, e.Item, valueEditWords(e.Values, e.Value))
 		if len(e.Value.Losses) > 0 {
@@ -298,8 +303,12 @@ func (o *object) describeKey(k *plans.KeyChange, isLive bool) {
 	case k.Field == plans.FieldACL:
 		s, text := aclWords(k.Item, k.Deny, k.After != "")
 		o.add(s, k.Key, "", text)
+	case k.Item == plans.DeletePassword && k.Revokes():
+		o.add(revoking, k.Key, "", "delete_password = true: it loses any SCRAM password")
+	case k.Item == plans.DeletePassword && k.Field == plans.FieldAbsent:
+		o.add(ordinary, k.Key, "", "delete_password = "+cmp.Or(k.After, "false"))
 	case k.Field == plans.FieldAbsent && k.Revokes():
-		o.add(revoking, k.Key, "", "is declared absent: it loses all ALLOW rules and quotas, but keeps its password")
+		o.add(revoking, k.Key, "", "is declared absent: it loses all ALLOW rules and quotas")
 	case k.Field == plans.FieldAbsent && k.Matches:
 		o.add(ordinary, k.Key, "", "is declared absent")
 	case k.Field == plans.FieldAbsent:
@@ -308,6 +317,8 @@ func (o *object) describeKey(k *plans.KeyChange, isLive bool) {
 		if words := o.existenceWords(k, isLive); words != "" {
 			o.add(ordinary, k.Key, "", words)
 		}
+	case k.Address.IsLogin() && k.After == k.Show(plans.Absent) && !k.Matches:
+		o.add(revoking, k.Key, name, k.Before+" is deleted, and opens no new connection")
 	case k.After == "":
 		o.add(ordinary, k.Key, "", name+" is no longer declared")
 	case allowsLockout(*k): // Like a conflict, this is marked and never folded.

@@ -135,9 +135,12 @@ func valueChangePhrases(p *plans.Plan) (phrases []string) {
 		if kind := changes[0].Kind(); kind.IsSingle {
 			phrases = append(phrases, "changes the "+kind.Noun)
 		} else {
-			added := len(lists.Filter(changes, func(c plans.ValueChange) bool { return c.IsNew }))
+			count := func(format string, action plans.Action) string {
+				n := len(lists.Filter(changes, func(c plans.ValueChange) bool { return valueAction(&c) == action }))
+				return CountIfAny(format, n, blockNoun(kind.Block))
+			}
 			phrases = append(phrases, NonEmpty(
-				CountIfAny("adds %s", added, kind.Block), CountIfAny("changes %s", len(changes)-added, kind.Block))...)
+				count("adds %s", plans.Create), count("changes %s", plans.Update), count("deletes %s", plans.Delete))...)
 		}
 	}
 	return phrases

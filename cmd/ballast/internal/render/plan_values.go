@@ -7,6 +7,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
+	"ballast/state"
 )
 
 // This file shows the changes of plain values in all formats. A plain value is a setting that is only a key
@@ -22,7 +23,39 @@ func valuesLoseData(p *plans.Plan) bool {
 // valueEditWords returns the old and new value, such as "7 days -> 1 day".
 func valueEditWords(c *plans.ValueChange, v *plans.ValueEdit) string {
 	before, after := c.Words(v)
-	return before + " -> " + after
+	switch {
+	case !c.IsLogin():
+		return before + " -> " + after
+	case v.Before == nil:
+		return after + " is set"
+	}
+	words := after + " replaces " + before
+	if v.After == nil {
+		words = before + " is deleted"
+	}
+	if plans.IsForeignPassword(v.Before) {
+		words += irreversible
+	}
+	return words
+}
+
+// valueAction returns what happens to the entity of a change.
+func valueAction(c *plans.ValueChange) plans.Action {
+	switch {
+	case c.IsDeleted:
+		return plans.Delete
+	case c.IsNew:
+		return plans.Create
+	}
+	return plans.Update
+}
+
+// blockNoun returns the word with which summaries count the blocks of a type.
+func blockNoun(block string) string {
+	if block == state.ScramCredentials.Block {
+		return "login"
+	}
+	return block
 }
 
 // valueEffectWords says which quota takes effect, or how a changed default affects the topics that inherit it. It
@@ -54,10 +87,7 @@ func writeValues(t *layout.Writer, p *plans.Plan, destructive bool) {
 	n := t.ShownCount(len(list), layout.FoldTopics)
 	for i := range list[:n] {
 		c := &list[i]
-		s := actionStyles[plans.Update]
-		if c.IsNew {
-			s = actionStyles[plans.Create]
-		}
+		s := actionStyles[valueAction(c)]
 		t.Line("  %s %s %s%s", t.Paint(s.colour, s.sign), t.Paint(layout.Bold, c.Entity.Words()), s.verb,
 			t.Paint(layout.Dim, sourceSuffix(c.Source.File, c.Source.Line)))
 		for j := range c.Values {

@@ -1,0 +1,130 @@
+package planner
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/wildcard"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file plans logins. They are plain values (see state/scram.go), with two more rules:
+//   - A password that another tool has set cannot be restored. So no plan writes one, or deletes one by the way.
+//   - A login changes as a whole. If a part of its change is impossible, the plan leaves out that login.
+
+// addLoginChange is addValueChange for a scram_credential block. If a merge has removed the block, b has no values.
+func addLoginChange(d *config.Desired, s *state.Snapshot, b *config.ValueBlock, p *plans.Plan, o Options) {
+	live, isKnown := s.ValuesOf(b.Entity)
+	if len(b.Values) == 0 {
+		rest := &config.ValueBlock{Entity: b.Entity, Values: foreignPasswords(live)}
+		addLogin(p, valueChangeOf(p.Scope, s, rest, ""), d.AllowsClusterLockout(b.Name))
+		return
+	}
+	version := b.PasswordVersion()
+	if version == state.ForeignPassword && !isKnown {
+		return
+	}
+	c := valueChangeOf(p.Scope, s, b, "")
+	if len(c.Values) == 0 {
+		return
+	}
+	leaveOut := func(mechanism, reason, code, summary, detail string, remedies ...diag.Remedy) {
+		err := newDiagnostic(diag.SeverityError, code, "", b.Source, summary, detail, remedies...)
+		err.Address = b.Address()
+		p.LeaveOut(plans.ValueKey(b.Entity, mechanism), reason, err)
+	}
+	firstSet := slices.IndexFunc(c.Values, func(v plans.ValueEdit) bool { return v.After != nil })
+	omitted := OmittedPasswords(s, b)
+	switch {
+	case firstSet >= 0 && version == state.ForeignPassword:
+		v := &c.Values[firstSet]
+		before, _ := c.Words(v)
+		leaveOut(v.Name, "it is "+before+", but your files say that another tool has set it", plans.ValueRefused,
+			fmt.Sprintf("ballast cannot set password version 0 of %q", b.Name),
+			"That version stands for a password that only another tool has. "+
+				"Declare a new password_version, or set the password with that tool.")
+	case len(omitted) > 0 && !namesLogin(d, p.Targets, b.Entity):
+		summary, detail := plans.OmittedPasswordWords(b.Entity, omitted[0])
+		leaveOut(omitted[0], "another tool has set a password for it, but it is not declared", plans.ValueUnsafe,
+			summary, detail)
+	case firstSet >= 0 && o.CheckPassword != nil && o.CheckPassword(b.PasswordKey(version)) != nil:
+		key := b.PasswordKey(version)
+		leaveOut(c.Values[firstSet].Name, "its password is missing", plans.PasswordMissing,
+			fmt.Sprintf("Password version %s of %q is missing", version, b.Name),
+			plans.MissingPasswordWords(key, o.CheckPassword(key))+".")
+	default:
+		addLogin(p, c, b.AllowClusterLockout)
+	}
+}
+
+// removeLoginOf adds the deletion of an absent principal's login to a plan.
+func removeLoginOf(d *config.Desired, s *state.Snapshot, absent config.AbsentPrincipal, p *plans.Plan, r *diagnostics) {
+	key := plans.DeletePasswordKey(absent.Name)
+	deletesForeign := absent.DeletePassword && p.Scope.HasKey(key)
+	b := &config.ValueBlock{Entity: state.LoginOf(absent.Name), Source: absent.Source}
+	live, isKnown := s.ValuesOf(b.Entity)
+	switch set := s.Values[b.Block]; {
+	case isKnown:
+		if !deletesForeign {
+			b.Values = foreignPasswords(live)
+		}
+		addLogin(p, valueChangeOf(p.Scope, s, b, key.Address), d.AllowsClusterLockout(absent.Name))
+	case deletesForeign && set != nil:
+		failForUnknownLogins(set, absent, p.Scope, r)
+	case deletesForeign:
+		r.warnAbout(key.Address, plans.ValuesUnknown, absent.Source,
+			fmt.Sprintf("The snapshot does not show whether %q has a SCRAM password", absent.Name),
+			"Apply deletes any that it has, and that cannot be undone.")
+	case s.IsUnread(b.Kind().Part()), set == nil && d.HasLogins():
+		warnOfUnknownValues(b.Kind(), absent, r)
+	}
+}
+
+// failForUnknownLogins refuses a delete_password on a cluster that does not show its logins. As in
+// plannableValueBlocks, only a merge repeats that error for each block.
+func failForUnknownLogins(set *state.ValueSet, absent config.AbsentPrincipal, scope plans.Scope, r *diagnostics) {
+	code, summary, detail := unknownValuesError(state.ScramCredentials, set, "the delete_password attributes")
+	isSame := func(other diag.Diagnostic) bool { return other.Summary == summary }
+	if scope.IsMerge || !slices.ContainsFunc(r.list, isSame) {
+		r.failAbout(plans.AbsentKey(absent.Name).Address, code, absent.Source, summary, detail)
+	}
+}
+
+// addLogin adds the change of a login to a plan, unless it has no edits.
+func addLogin(p *plans.Plan, c plans.ValueChange, allowsLockout bool) {
+	if len(c.Values) > 0 {
+		c.AllowClusterLockout = allowsLockout
+		p.Values = append(p.Values, c)
+	}
+}
+
+// foreignPasswords returns those of a login's live values that another tool has set.
+func foreignPasswords(live map[string]string) map[string]string {
+	foreign := maps.Clone(live)
+	maps.DeleteFunc(foreign, func(_, version string) bool { return version != state.ForeignPassword })
+	return foreign
+}
+
+// OmittedPasswords returns the sorted mechanisms that a scram_credential block omits, and for which another tool has
+// set a password.
+func OmittedPasswords(s *state.Snapshot, b *config.ValueBlock) []string {
+	live, _ := s.ValuesOf(b.Entity)
+	isOmitted := func(mechanism string) bool { return b.Values[mechanism] == "" }
+	return lists.Filter(slices.Sorted(maps.Keys(foreignPasswords(live))), isOmitted)
+}
+
+// namesLogin reports whether one of the targets is the address of a login. A glob does not count, except for the
+// one that ballast prints for an unusual name, if it matches no other block.
+func namesLogin(d *config.Desired, targets []string, login state.Entity) bool {
+	address := plans.EntityAddress(login)
+	matchesToo := func(b config.ValueBlock) bool {
+		return b.Entity != login && wildcard.Match(address.Target(), b.Address())
+	}
+	return slices.Contains(targets, string(address)) ||
+		(slices.Contains(targets, address.Target()) && !slices.ContainsFunc(d.Values, matchesToo))
+}

@@ -1,0 +1,89 @@
+package drift
+
+import (
+	"maps"
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file has what differs for logins. Somebody may have reset or deleted one because its password has leaked, so the
+// report's last command never undoes that.
+
+// addUndeclaredLogins lists the logins that apply leaves alone. If they are unknown, it says nothing, because many
+// clusters have no SCRAM.
+func (r *Report) addUndeclaredLogins(d *config.Desired, s *state.Snapshot, isTargeted func(plans.Address) bool) {
+	for _, e := range s.Entities(state.ScramCredentials) {
+		live, _ := s.ValuesOf(e)
+		mechanisms := slices.Sorted(maps.Keys(live))
+		if len(live) == 0 || d.ValueBlock(e) != nil || d.AbsentPrincipal(e.Name) != nil {
+			continue
+		}
+		item := Item{Kind: Value, Address: plans.EntityAddress(e), Name: mechanisms[0]}
+		item.Detail = valuesWords(e, live, mechanisms...)
+		if !e.HasSeveralVersions(live) && config.CanDeclareValue(e, item.Name, live[item.Name]) {
+			item.Remedies = []diag.Remedy{{Purpose: "To keep it", Command: phrase.Ballast("import")}}
+		}
+		if isTargeted(item.Address) {
+			r.Values = append(r.Values, item)
+		}
+	}
+}
+
+// isOfLoginBlock reports whether the item is a difference from a scram_credential block.
+func (i *Item) isOfLoginBlock() bool {
+	return i.Address.IsLogin() && slices.Contains(i.causes, i.Address)
+}
+
+// canImport reports whether import -update can keep the difference of a login.
+func (i *Item) canImport(s *state.Snapshot) bool {
+	e, _ := i.Address.Entity()
+	live, _ := s.ValuesOf(e)
+	return !e.HasSeveralVersions(live)
+}
+
+// suggestLoginUndos gives each login that differs its own command, if that works. A login with a blocked change gets
+// none, because that change has the command which sets its new version.
+func (r *Report) suggestLoginUndos(planOf func(targets []string) *plans.Plan) {
+	var items []*Item
+	for i := range r.Durable {
+		item := &r.Durable[i]
+		isBlocked := slices.ContainsFunc(r.Blocked, func(c OpenChange) bool { return c.Address == item.Address })
+		target := item.Address.Target() // It has a wildcard for each unusual character.
+		matchesToo := func(other Item) bool {
+			return other.Address != item.Address && wildcard.Match(target, string(other.Address))
+		}
+		isAmbiguous := target != string(item.Address) && slices.ContainsFunc(r.Durable, matchesToo)
+		if item.isOfLoginBlock() && !isBlocked && !isAmbiguous {
+			item.targets = []string{target}
+			items = append(items, item)
+		}
+	}
+	if items = r.safeToUndo(items, planOf); len(items) == 0 {
+		return
+	}
+	lastItem := map[plans.Address]*Item{}
+	for _, item := range items {
+		lastItem[item.Address] = item
+	}
+	for _, c := range planOf(targetsOf(items)).Values {
+		item := lastItem[plans.EntityAddress(c.Entity)]
+		if item == nil { // A wildcard also matches a pending change.
+			continue
+		}
+		undo := diag.Remedy{Purpose: "If no password has leaked, undo it"}
+		undo.Command = phrase.ApplyCommand.With(phrase.TargetFlags(item.targets)...)
+		if c.NewPasswordVersion() != "" {
+			undo.Notes = []string{"That brings back the old password. If it may have leaked, merge a new version instead."}
+		}
+		if c.EndsForeignPassword() {
+			undo.Notes = append(undo.Notes, "The password that another tool has set is then gone for good.")
+		}
+		item.Remedies = append(item.Remedies, undo)
+	}
+}
