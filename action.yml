@@ -18,6 +18,10 @@ inputs:
     description: >-
       With apply, the addresses to apply instead of the merged changes, such as "balance" or
       "topic.orders, team.payments". The same holds as for since.
+  scram-passwords:
+    description: >-
+      With apply, the passwords of scram_credential blocks, as a JSON object such as {"shipping.2": "…"}.
+      Take it from a secret of this cluster.
   include:
     description: With drift, what else fails the job. It is undeclared, transient, or both with a comma.
   duration:
@@ -138,6 +142,14 @@ runs:
         path: ${{ steps.review.outputs.page }}
         overwrite: true
 
+    - name: Write the passwords # A step of its own keeps them out of ballast's environment.
+      if: inputs.command == 'apply'
+      shell: bash
+      env:
+        PASSWORDS: ${{ inputs.scram-passwords }}
+        WORK: ${{ steps.setup.outputs.work }}
+      run: umask 077 && printf %s "$PASSWORDS" > "$WORK/passwords.json"
+
     - name: Apply
       if: inputs.command == 'apply'
       shell: bash
@@ -152,7 +164,15 @@ runs:
       run: |
         if [ -n "$TARGETS" ]; then set -- -auto-approve "-target=$TARGETS"; else set -- -changed -comment; fi
         # With exec, ballast gets the signal if the job is cancelled.
-        exec "$WORK/bin/ballast" apply "$@" ${SINCE:+"-since=$SINCE"} -lock-timeout 5m -report "$WORK/summary.md" "$DIR"
+        exec "$WORK/bin/ballast" apply "$@" ${SINCE:+"-since=$SINCE"} -scram-passwords "$WORK/passwords.json" \
+          -lock-timeout 5m -report "$WORK/summary.md" "$DIR"
+
+    - name: Delete the passwords
+      if: ${{ always() && inputs.command == 'apply' && steps.setup.outputs.work != '' }}
+      shell: bash
+      env:
+        WORK: ${{ steps.setup.outputs.work }}
+      run: rm -f "$WORK/passwords.json"
 
     - name: Pause
       if: inputs.command == 'pause'

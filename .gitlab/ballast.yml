@@ -1,6 +1,7 @@
 # Jobs that review, apply and watch the Kafka configuration in a directory. Reviews and comments need the
 # variable GITLAB_TOKEN: a token with the role Reporter and the scope api. Do not protect that variable.
 # If the variable PUSHGATEWAY has the URL of a Prometheus Pushgateway, the drift job sends its metrics there.
+# The optional variable SCRAM_PASSWORDS, of the type File, has the passwords of scram_credential blocks.
 #
 # These jobs take inputs, not variables. Allow no one to use pipeline variables: they can replace
 # any other variable, such as PATH, and so choose the program that gets Kafka's credentials.
@@ -65,6 +66,10 @@ workflow:
       dir='$[[ inputs.dir ]]'
       # The files that ballast trusts are outside of the checkout, where a merge request cannot put them.
       work=$(mktemp -d)
+      passwords=$SCRAM_PASSWORDS
+      unset SCRAM_PASSWORDS
+      if [ ! -f "$passwords" ]; then passwords=""; fi # A variable of another type has the passwords themselves.
+      case "$CI_JOB_NAME" in apply:* | manual:*) ;; *) rm -f "$passwords" ;; esac # All jobs of an environment get it.
       ballast() { command ballast "$@" -cluster "$CLUSTER" "$dir"; }
     - export BALLAST_JOURNAL_DIR="$HOME/.local/state/ballast/$CI_PROJECT_ID/${dir//[^A-Za-z0-9_]/-}"
     - mkdir -p "$BALLAST_JOURNAL_DIR" 2> /dev/null || true # Only a local journal needs it, and then ballast reports the error.
@@ -125,7 +130,7 @@ apply:
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && ($CI_PIPELINE_SOURCE == "push" || "$[[ inputs.schedule ]]" == "apply")
   script:
-    - ballast apply -changed -comment -lock-timeout 5m
+    - ballast apply -changed -comment ${passwords:+"-scram-passwords=$passwords"} -lock-timeout 5m
 
 # Evens out the load, up to max_copy.
 balance:
@@ -160,8 +165,9 @@ manual:
   interruptible: true
   script:
     - targets="$[[ inputs.targets ]]" since='$[[ inputs.since ]]'
-    - if [ -n "$targets" ]; then ballast apply -auto-approve "-target=$targets" -lock-timeout 5m -report .ballast-out/targets.md; fi
-    - ballast apply -changed ${since:+-since "$since"} -comment -lock-timeout 5m
+    - set -- ${passwords:+"-scram-passwords=$passwords"} -lock-timeout 5m
+    - if [ -n "$targets" ]; then ballast apply -auto-approve "-target=$targets" "$@" -report .ballast-out/targets.md; fi
+    - ballast apply -changed ${since:+-since "$since"} -comment "$@"
 
 # Takes the snapshot for reviews, and warns if the cluster differs from its configuration.
 drift:

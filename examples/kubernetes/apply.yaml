@@ -18,13 +18,15 @@ spec:
           securityContext:
             runAsNonRoot: true
             seccompProfile: { type: RuntimeDefault }
-          volumes: [{ name: work, emptyDir: {} }]
+          volumes:
+            - { name: work, emptyDir: {} }
+            - { name: passwords, secret: { secretName: scram-passwords, optional: true } }
           initContainers:
             - name: checkout
               image: &image REGISTRY/ballast:v0.1.0
               command: [git, clone, --quiet, --single-branch, --branch=main, $(REPOSITORY_URL), repo]
               envFrom: [{ secretRef: { name: git } }]
-              volumeMounts: &work [{ name: work, mountPath: /work }]
+              volumeMounts: [{ name: work, mountPath: /work }]
               securityContext: &restricted
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true
@@ -32,7 +34,7 @@ spec:
           containers:
             - name: apply
               image: *image
-              args: [apply, -changed, -comment, -lock-timeout, 5m, repo/kafka]
+              args: [apply, -changed, -comment, -scram-passwords, /scram/passwords.json, -lock-timeout, 5m, repo/kafka]
               envFrom: [{ secretRef: { name: kafka } }, { secretRef: { name: forge } }]
-              volumeMounts: *work
+              volumeMounts: [{ name: work, mountPath: /work }, { name: passwords, mountPath: /scram, readOnly: true }]
               securityContext: *restricted

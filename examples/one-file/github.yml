@@ -40,9 +40,15 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         id: checkout
         with: { ref: main, fetch-depth: 0, persist-credentials: false }
+      - env: { PASSWORDS: "${{ secrets.SCRAM_PASSWORDS }}" } # Optional. Only this step has them in a variable.
+        run: umask 077 && printf %s "$PASSWORDS" > "$RUNNER_TEMP/passwords.json"
       - if: inputs.targets != '' # Undoes drift. With exec, ballast gets the signal if the job is cancelled.
         env: { TARGETS: "${{ inputs.targets }}" }
-        run: exec ballast apply -auto-approve "-target=$TARGETS" -lock-timeout 5m kafka
+        run: exec ballast apply -auto-approve "-target=$TARGETS" -lock-timeout 5m
+          -scram-passwords "$RUNNER_TEMP/passwords.json" kafka
       - if: ${{ !cancelled() && steps.checkout.outcome == 'success' }} # A wrong target must not stop a drain.
         env: { GITHUB_TOKEN: "${{ github.token }}", SINCE: "${{ inputs.since }}" }
-        run: exec ballast apply -changed ${SINCE:+"-since=$SINCE"} -comment -lock-timeout 5m kafka
+        run: exec ballast apply -changed ${SINCE:+"-since=$SINCE"} -comment -lock-timeout 5m
+          -scram-passwords "$RUNNER_TEMP/passwords.json" kafka
+      - if: always()
+        run: rm -f "$RUNNER_TEMP/passwords.json"

@@ -21,17 +21,23 @@ undo: # Undoes drift. GitLab interrupts a job only for a new commit, so the shor
   stage: build # before apply, which continues the interrupted work
   timeout: 3 days
   variables: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: $KAFKA_WRITER_PASSWORD, TARGETS: "$[[ inputs.targets ]]" }
+  environment: &writer { name: kafka, action: access } # Only these jobs get the optional file SCRAM_PASSWORDS.
+  before_script: &passwords # If that variable is not of the type File, its content must not reach ballast.
+    - if [ -f "$SCRAM_PASSWORDS" ]; then set -- -scram-passwords "$SCRAM_PASSWORDS"; else set --; fi
+    - unset SCRAM_PASSWORDS
   script:
     - ballast pause -for 1ms -lock-timeout 5m kafka
-    - ballast apply -auto-approve "-target=$TARGETS" -lock-timeout 5m kafka
+    - ballast apply -auto-approve "-target=$TARGETS" "$@" -lock-timeout 5m kafka
 
 apply: # Applies what was merged, and retries pending changes.
   rules: [{ if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH, when: always }]
   resource_group: kafka
   timeout: 3 days # for a long drain
   variables: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: $KAFKA_WRITER_PASSWORD, SINCE: "$[[ inputs.since ]]" }
+  environment: *writer
+  before_script: *passwords
   script:
-    - ballast apply -changed ${SINCE:+-since "$SINCE"} -comment -lock-timeout 5m kafka
+    - ballast apply -changed ${SINCE:+-since "$SINCE"} -comment "$@" -lock-timeout 5m kafka
 
 drift: # Fails if the cluster differs from its configuration.
   rules: [{ if: $CI_PIPELINE_SOURCE == "schedule" }]

@@ -12,7 +12,7 @@ import (
 )
 
 func TestTheOneFileWorkflowsAreShort(t *testing.T) {
-	const maxLines, maxColumns = 48, 120
+	const maxLines, maxColumns = 54, 120
 	for _, file := range []string{"github.yml", "gitlab.yml"} {
 		t.Run(file, func(t *testing.T) {
 			text, err := os.ReadFile("../../examples/one-file/" + file)

@@ -47,6 +47,8 @@ type forge struct {
 	dispatched []string
 	// metrics has what the Pushgateway holds, by cluster.
 	metrics map[string]string
+	// passwords is the secret SCRAM_PASSWORDS, or "" if the repository lacks it.
+	passwords string
 	// refusesUploads makes GitHub refuse all artifacts.
 	refusesUploads bool
 	// gitlabVariables replace the variables that GitLab's jobs get otherwise.

@@ -41,6 +41,7 @@ jobs:
           command: apply
           dir: kafka
           cluster: ${{ matrix.cluster }}
+          scram-passwords: ${{ secrets.SCRAM_PASSWORDS }}
 
       - name: Balance, up to max_copy
         if: github.event.schedule == '30 1 * * *'

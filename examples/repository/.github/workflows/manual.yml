@@ -94,6 +94,7 @@ jobs:
           dir: kafka
           cluster: ${{ inputs.cluster }}
           targets: ${{ inputs.targets }}
+          scram-passwords: ${{ secrets.SCRAM_PASSWORDS }}
 
       - name: Apply what was merged
         if: ${{ !cancelled() && inputs.command == 'apply' }} # this job can have interrupted a drain
@@ -103,3 +104,4 @@ jobs:
           dir: kafka
           cluster: ${{ inputs.cluster }}
           since: ${{ inputs.since }}
+          scram-passwords: ${{ secrets.SCRAM_PASSWORDS }}
