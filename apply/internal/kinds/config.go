@@ -1,6 +1,7 @@
 package kinds
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -185,6 +186,10 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 		return nil // The task still does not start, because Admit holds it back.
 	}
 	before := k.shown[temporary.MinISRKey(t.Topic)].Number()
+	if topic := k.job.Initial.Topic(t.Topic); topic != nil && topic.Inherits(state.MinISRConfig) {
+		// The brokers can disagree, and the one that has answered can have the highest value.
+		before = min(before, cmp.Or(state.NewInheritance(k.job.Initial.Snapshot).LowestMinISR(topic), before))
+	}
 	after := k.minISRAfter(t.Topic, change)
 	isDenied := func(u state.Unread) bool { return u.What == state.PartBrokerConfig && u.Cause.IsDenial() }
 	isAfterUnknown := after == 0
