@@ -6,6 +6,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -55,14 +56,25 @@ func (v OwnValue) String() string {
 }
 
 // Removal returns the command that removes the value. If that can delete records, it instead names them, and returns
-// the config that keeps them. lost comes from plans.LossesWithoutOwnValue.
+// the config that keeps them. If no command or config is safe, the remedy has only a note. lost comes from
+// plans.LossesWithoutOwnValue.
 func (v OwnValue) Removal(d *config.Desired, s *state.Snapshot, lost plans.InheritedLoss) (diag.Remedy, string) {
-	if lost.Topics == nil {
+	note := func(text string) diag.Remedy { return diag.Remedy{Notes: []string{text}} }
+	sides := Disagreement(s, v.Key)
+	switch {
+	case v.keepsWritesWorking(s):
+		return note("Leave it until more replicas are in sync. Without it, producers with acks=all fail."), ""
+	case lost.Topics == nil:
 		args := []string{"--alter", "--broker", fmt.Sprint(v.Broker.ID), "--delete-config", v.Key.Name}
 		return diag.Remedy{Purpose: "To undo it", Command: phrase.KafkaTool("kafka-configs", args...)}, ""
+	case sides != nil && v.Key.Type != state.TypeLong:
+		return note("Any common value for all brokers can delete records. " +
+			"Declare the intended one on the topics, and read the plan."), lost.String()
+	case len(s.LiveBrokers()) < len(s.Brokers):
+		return note("A broker that is down may keep even more. Once it is back, this says how to keep them."), lost.String()
 	}
 	remedy, value := diag.Remedy{Purpose: "To keep these records"}, v.Value
-	if sides := s.Disagreement(v.Key.Topic); sides != nil && v.Key.Type == state.TypeLong {
+	if sides != nil {
 		value = sides[len(sides)-1].Value // A lower limit would delete records on another broker.
 	}
 	remedy.In = "the config of " + phrase.NounAndList("topic", "%q", lost.Topics)
@@ -71,6 +83,22 @@ func (v OwnValue) Removal(d *config.Desired, s *state.Snapshot, lost plans.Inher
 		remedy.Notes = []string{"Import the undeclared ones first."}
 	}
 	return remedy, lost.String()
+}
+
+// keepsWritesWorking reports whether the value is a min ISR without which one of its partitions would refuse writes.
+func (v OwnValue) keepsWritesWorking(s *state.Snapshot) bool {
+	if v.Key.Name != state.MinISRConfig {
+		return false
+	}
+	fallback, _ := s.Fallback(v.Broker, v.Key.Name)
+	own, without := topicconfig.IntValue(v.Value), topicconfig.IntValue(fallback)
+	for tp, p := range s.Partitions {
+		isAffected := slices.Contains(p.ISR, v.Broker.ID) && s.Topic(tp.Topic).Inherits(state.MinISRConfig)
+		if isAffected && s.RequiredISR(p, own) <= len(p.ISR) && len(p.ISR) < s.RequiredISR(p, without) {
+			return true
+		}
+	}
+	return false
 }
 
 // Disagreement is like state.Snapshot.Disagreement for a key of state.BrokerDefaults, but ignores how a value is spelt.

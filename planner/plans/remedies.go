@@ -131,5 +131,8 @@ func RemoveACLCommand(acl state.ACL) phrase.Command {
 func RevokeClusterRight(acl state.ACL) diag.Remedy {
 	remedy := diag.Remedy{Purpose: "To undo it if no broker or job logs in as this principal"}
 	remedy.Command = RemoveACLCommand(acl)
+	if acl.Principal == state.AnyUser {
+		remedy.Notes = []string{"They may all depend on this rule. First give them their own, or make them super users."}
+	}
 	return remedy
 }

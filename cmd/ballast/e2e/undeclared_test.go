@@ -220,6 +220,25 @@ func TestTheAdvisedRetentionIsTheLongestOfAnyBroker(t *testing.T) {
 	b.ballast(exitChanges, `"retention.ms" = "604800000"`, "drift")
 }
 
+func TestABrokersValueGetsNoAdviceThatCanDoHarm(t *testing.T) {
+	down := func(ids ...state.BrokerID) func(*state.Snapshot) {
+		return func(s *state.Snapshot) { given.Down(s, ids...) }
+	}
+	for says, edit := range map[string]func(*state.Snapshot){
+		"Any common value":   ownValue("log.cleanup.policy", "compact", 2),
+		"may keep even more": together(ownValue(brokerRetention, "2592000000", 2), down(3)),
+		"Leave it until more": together(
+			onBrokers(state.SourceCluster, state.MinISRConfig, "2", 2, 3), ownValue(state.MinISRConfig, "1", 1), down(2, 3)),
+	} {
+		t.Run(says, func(t *testing.T) {
+			_, out, _ := ballast("drift", "-full", importTeams(t, edit).dir)
+			assert.Contains(t, unwrapped(out), says)
+			assert.NotContains(t, out, "--delete-config")
+			assert.NotContains(t, out, "To keep these records")
+		})
+	}
+}
+
 func TestAReportOnATeamHasWhatAffectsThatTeam(t *testing.T) {
 	b := importTeams(t, together(ownValue(brokerRetention, anHour, 2), func(s *state.Snapshot) {
 		limitProducers(s, "User:pay")
@@ -303,4 +322,13 @@ func TestAHigherDefaultMinISRWaitsAlthoughOneBrokerHasIt(t *testing.T) {
 	assert.Contains(t, out+errOut, "fewer than the new min.insync.replicas = 3")
 	live, _ := b.box.Snapshot().ValuesOf(state.Entity{Block: state.BrokerDefaults.Block})
 	assert.Equal(t, "1", live[state.MinISRConfig])
+}
+
+func TestATopicsHigherMinISRWaitsAlthoughOneBrokerHasIt(t *testing.T) {
+	b := importTeams(t, together(ownValue(state.MinISRConfig, "3", 3), func(s *state.Snapshot) { given.Down(s, 2) }))
+	b.write("higher.hcl", blockWith(`defaults "all"`, `topics = ["*"]`, "min_insync_replicas = 3"))
+	b.write("cluster.hcl", regexp.MustCompile(`(?s)apply \{.*`).ReplaceAllString(b.read("cluster.hcl"),
+		`apply { gate_timeout = "1s" }`))
+	b.ballast(exitPartWay, "fewer than the new min.insync.replicas = 3", "apply", "-auto-approve")
+	b.checkConfig("shop.events", state.MinISRConfig, "")
 }

@@ -200,6 +200,8 @@ func (g *UnmanagedGrantee) remediesFor(d *config.Desired, acl state.ACL, manages
 	switch {
 	case powerOf(acl) != "" && g.isBallast:
 		return []diag.Remedy{keep}
+	case acl.Allows(state.OpAlter, state.WholeCluster): // A team cannot declare an administrator.
+		return []diag.Remedy{plans.RevokeClusterRight(acl)}
 	case powerOf(acl) != "":
 		undo = plans.RevokeClusterRight(acl)
 	case !managesOnlyDifferences || !config.CanDeclare(acl):
@@ -221,7 +223,11 @@ func (g *UnmanagedGrantee) adviseOnListed(d *config.Desired, isDeclared bool) {
 	}
 	block, update := newBlock(d, "principal", g.Principal), phrase.Ballast("import", "-update")
 	g.Remedies = []diag.Remedy{{Purpose: "To declare it", In: folder, Declare: block, Command: update}}
-	if g.Power != "" && !g.isBallast && g.Principal != state.AnyUser {
+	switch {
+	case g.Principal == state.AnyUser: // An absent_principal block would also revoke everybody's other grants.
+		hasPower := func(acl state.ACL) bool { return powerOf(acl) != "" }
+		g.Remedies = append(g.Remedies, lists.Map(lists.Filter(g.ACLs, hasPower), plans.RevokeClusterRight)...)
+	case g.Power != "" && !g.isBallast:
 		g.Remedies = append(g.Remedies, diag.Remedy{
 			Purpose: "If no broker or job logs in as it", In: topFolder, Declare: newBlock(d, "absent_principal", g.Principal),
 			Command: phrase.ApplyCommand.With("-target", plans.AccessAddress(config.Grantee{Principal: g.Principal}).Target()),

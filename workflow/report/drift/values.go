@@ -191,9 +191,9 @@ func (r *Report) addUndeclaredQuotas(d *config.Desired, s *state.Snapshot, isTar
 			continue
 		}
 		item := Item{Kind: Value, Address: plans.EntityAddress(e), Name: keys[0], Detail: valuesWords(e, live, keys...)}
-		var limited []string
+		limited := limitedUsers(d, s, e, keys, users)
 		if lists.All(keys, func(key string) bool { return config.CanDeclareValue(e, key, live[key]) }) {
-			item.Remedies, limited = quotaRemedies(d, e, live), limitedUsers(d, s, e, keys, users)
+			item.Remedies = quotaRemedies(d, e, live)
 		}
 		if len(limited) > 0 {
 			item.Detail += "; it has no block, but limits " + phrase.NounAndList("principal", "%q", limited)
