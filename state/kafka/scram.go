@@ -24,8 +24,9 @@ import (
 var scramHashes = map[string]func() hash.Hash{state.ScramSHA256: sha256.New, state.ScramSHA512: sha512.New}
 
 func describeLogins(ctx context.Context, from requester) (entityValues, error) {
-	// A request without users returns all of them.
-	resp, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, from)
+	// An empty list returns all users. So does null, but Kafka 4.4 never answers that if it denies the request.
+	req := kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{}}
+	resp, err := req.RequestWith(ctx, from)
 	if err != nil {
 		return nil, err
 	}
