@@ -31,8 +31,10 @@ func credentials(s *suite) {
 	write(new("1"), new("999"))
 	s.awaitLogin(map[string]string{state.ScramSHA256: "1", state.ScramSHA512: "999"})
 
-	require.ErrorIs(s, s.alterCredentials(nil, upsertion(1, 4096), upsertion(2, 4096)), kerr.DuplicateResource)
-	require.ErrorIs(s, s.alterCredentials([]int8{1}, upsertion(2, 4096)), kerr.DuplicateResource)
+	if !s.ZooKeeper { // With ZooKeeper, one request can change both mechanisms.
+		require.ErrorIs(s, s.alterCredentials(nil, upsertion(1, 4096), upsertion(2, 4096)), kerr.DuplicateResource)
+		require.ErrorIs(s, s.alterCredentials([]int8{1}, upsertion(2, 4096)), kerr.DuplicateResource)
+	}
 	require.ErrorIs(s, s.alterCredentials(nil, upsertion(2, 4095)), kerr.UnacceptableCredential)
 	require.ErrorIs(s, s.alterCredentials(nil, upsertion(2, 16385)), kerr.UnacceptableCredential)
 	require.NoError(s, s.alterCredentials(nil, upsertion(2, 4096)))

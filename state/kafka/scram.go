@@ -84,7 +84,7 @@ type credentialChange struct {
 	version *string
 }
 
-// sendLogins changes logins. Kafka refuses two changes of one user in a request, so each user's changes go into
+// sendLogins changes logins. KRaft refuses two changes of one user in a request, so each user's changes go into
 // consecutive requests. Deletions come last, and a user's changes end at the first error. So no user loses the old
 // mechanism without getting the new one. The request has no dry run, so a validation accepts everything.
 func (c *Client) sendLogins(
