@@ -33,8 +33,8 @@ func refuseHarmfulAdoptions(changes []*change, head *declarations, live *state.S
 		if c.startsManagingValue() {
 			if now := c.Read(live).Value; now != plans.Absent {
 				c.refuseAdoption("it is already set to " + c.showLive(now))
-			} else if c.Address.IsLogin() && c.undeclaredCredential(head, live) != "" {
-				c.refuseAdoption(c.undeclaredCredential(head, live))
+			} else if other := c.undeclaredCredential(head, live); other != "" {
+				c.refuseAdoption(other)
 			}
 			continue
 		}

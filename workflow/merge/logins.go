@@ -38,6 +38,9 @@ func (c *change) judgeForeignPassword(live plans.Reading) bool {
 
 // undeclaredCredential describes a live credential that a new block would replace or omit, or returns "".
 func (c *change) undeclaredCredential(head *declarations, live *state.Snapshot) string {
+	if !c.Address.IsLogin() {
+		return ""
+	}
 	login := entityOf(c.Key)
 	versions, _ := live.ValuesOf(login)
 	for _, mechanism := range slices.Sorted(maps.Keys(versions)) {
@@ -49,15 +52,19 @@ func (c *change) undeclaredCredential(head *declarations, live *state.Snapshot) 
 	return ""
 }
 
+func changesOfLogins(changes []*change) []*change {
+	return lists.Filter(changes, func(c *change) bool { return c.Address.IsLogin() })
+}
+
 // refuseRevivals keeps a merge that only edits a login's mechanisms from setting its password again, after somebody has
 // reset or deleted that. The password may have leaked.
 func refuseRevivals(changes []*change, head *declarations, live *state.Snapshot) {
-	byKey := map[plans.Key]*change{}
-	for _, c := range changes {
+	ofLogins, byKey := changesOfLogins(changes), map[plans.Key]*change{}
+	for _, c := range ofLogins {
 		byKey[c.Key] = c
 	}
-	for _, c := range changes {
-		if !c.Address.IsLogin() || c.verdict != writes || !c.target.isDeclared() {
+	for _, c := range ofLogins {
+		if c.verdict != writes || !c.target.isDeclared() {
 			continue
 		}
 		for _, mechanism := range state.ScramCredentials.Keys {
@@ -77,7 +84,7 @@ func refuseRevivals(changes []*change, head *declarations, live *state.Snapshot)
 // deferLogins keeps the change of a login from being written while a change that it needs waits or conflicts. It then
 // shares that verdict. deferLogins reports whether it has changed any verdict.
 func deferLogins(changes []*change, head *declarations, live *state.Snapshot) (deferred bool) {
-	ofLogins := lists.Filter(changes, func(c *change) bool { return c.Address.IsLogin() })
+	ofLogins := changesOfLogins(changes)
 	stuck := lists.Filter(ofLogins, func(c *change) bool { return c.verdict == waits || c.verdict == conflicts })
 	for _, c := range lists.Filter(ofLogins, func(c *change) bool { return c.verdict == writes }) {
 		i := slices.IndexFunc(stuck, func(other *change) bool { return c.needsLogin(other, head, live) })

@@ -53,13 +53,16 @@ func (r *Report) suggestLoginUndos(planOf func(targets []string) *plans.Plan) {
 	var items []*Item
 	for i := range r.Durable {
 		item := &r.Durable[i]
+		if !item.isOfLoginBlock() {
+			continue
+		}
 		isBlocked := slices.ContainsFunc(r.Blocked, func(c OpenChange) bool { return c.Address == item.Address })
 		target := item.Address.Target() // It has a wildcard for each unusual character.
 		matchesToo := func(other Item) bool {
 			return other.Address != item.Address && wildcard.Match(target, string(other.Address))
 		}
 		isAmbiguous := target != string(item.Address) && slices.ContainsFunc(r.Durable, matchesToo)
-		if item.isOfLoginBlock() && !isBlocked && !isAmbiguous {
+		if !isBlocked && !isAmbiguous {
 			item.targets = []string{target}
 			items = append(items, item)
 		}
