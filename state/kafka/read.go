@@ -74,74 +74,82 @@ func (c *Client) read(ctx context.Context, b *connection.Broker, req kmsg.Reques
 	return b.Read(ctx, req, c.readTimeout())
 }
 
-// hedgeAfter is the time after which an answer counts as late. readFromAny then also asks a second broker. Its wait
+// hedgeAfter is the time after which an answer counts as late. readFromFirst then also asks a second broker. Its wait
 // before each further broker is four times as long as the one before.
 const hedgeAfter = 3 * time.Second
 
-// readFromAny returns a requester for reads that any broker can serve. It asks one broker after another, and takes the
-// first answer. The outcome of each request decides how it goes on:
+// readFromAny returns a requester for reads that any broker can serve.
+func (c *Client) readFromAny() requester {
+	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		resp, _, err := c.readFromFirst(ctx, c.brokers.readable(), req)
+		return resp, err
+	}
+}
+
+// readFromFirst asks one broker after another, and returns the first answer and the broker that gave it. The outcome of
+// each request decides how it goes on:
 //   - The answer is late: it also asks the next broker, and keeps waiting for both.
 //   - The broker denies the request (see state.Cause.IsDenial): it asks the next broker. A second denial is final.
 //   - The request times out: it gives up on all brokers, because the caller has already waited as long as a read can.
 //   - The request fails in another way, as when the broker is unreachable: it asks the next broker.
 //
 // If no broker answers, a denial takes priority over the other errors.
-func (c *Client) readFromAny() requester {
+func (c *Client) readFromFirst(
+	ctx context.Context, unasked []*connection.Broker, req kmsg.Request,
+) (kmsg.Response, *connection.Broker, error) {
 	type result struct {
 		resp kmsg.Response
+		from *connection.Broker
 		err  error
 	}
-	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		var reading sync.WaitGroup
-		ctx, cancel := context.WithCancel(ctx)
-		defer func() {
-			// Stop the reads that still run, and wait for their end. They use req, which the caller can change next.
-			cancel()
-			reading.Wait()
-		}()
-		unasked := c.brokers.readable()
-		results := make(chan result, len(unasked))
-		pending := 0
-		askNext := func() {
-			if len(unasked) > 0 {
-				b := unasked[0]
-				unasked = unasked[1:]
-				pending++
-				reading.Go(func() {
-					resp, err := c.read(ctx, b, req)
-					results <- result{resp, err}
-				})
-			}
+	var reading sync.WaitGroup
+	ctx, cancel := context.WithCancel(ctx)
+	defer func() {
+		// Stop the reads that still run, and wait for their end. They use req, which the caller can change next.
+		cancel()
+		reading.Wait()
+	}()
+	results := make(chan result, len(unasked))
+	pending := 0
+	askNext := func() {
+		if len(unasked) > 0 {
+			b := unasked[0]
+			unasked = unasked[1:]
+			pending++
+			reading.Go(func() {
+				resp, err := c.read(ctx, b, req)
+				results <- result{resp, b, err}
+			})
 		}
-		askNext()
-		var firstDenial, firstFailure error
-		wait := hedgeAfter
-		slow := time.After(wait)
-		for pending > 0 {
-			select {
-			case <-slow:
-				askNext()
-				wait *= 4
-				slow = time.After(wait)
-			case r := <-results:
-				pending--
-				switch cause := state.CauseOf(r.err); {
-				case r.err == nil:
-					return r.resp, nil
-				case cause.IsDenial() && firstDenial != nil:
-					return r.resp, r.err
-				case cause.IsDenial():
-					firstDenial = r.err
-				case cause == state.CauseTimeout:
-					return nil, cmp.Or(firstDenial, r.err)
-				default:
-					firstFailure = cmp.Or(firstFailure, r.err)
-				}
-				askNext()
-			}
-		}
-		return nil, cmp.Or(firstDenial, firstFailure)
 	}
+	askNext()
+	var firstDenial, firstFailure error
+	wait := hedgeAfter
+	slow := time.After(wait)
+	for pending > 0 {
+		select {
+		case <-slow:
+			askNext()
+			wait *= 4
+			slow = time.After(wait)
+		case r := <-results:
+			pending--
+			switch cause := state.CauseOf(r.err); {
+			case r.err == nil:
+				return r.resp, r.from, nil
+			case cause.IsDenial() && firstDenial != nil:
+				return r.resp, nil, r.err
+			case cause.IsDenial():
+				firstDenial = r.err
+			case cause == state.CauseTimeout:
+				return nil, nil, cmp.Or(firstDenial, r.err)
+			default:
+				firstFailure = cmp.Or(firstFailure, r.err)
+			}
+			askNext()
+		}
+	}
+	return nil, nil, cmp.Or(firstDenial, firstFailure)
 }
 
 // coordinatorChanges are the errors of a group's coordinator that is starting or has moved.

@@ -87,14 +87,18 @@ func (c *Client) controllerTargets(id state.BrokerID, afterNotController bool) (
 }
 
 // writeToFirst returns a requester that sends a request at most once, to the first of the targets
-// that can be reached.
+// that can be reached, and that can forward it.
 func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		ctx, cancel := context.WithTimeout(ctx, c.writeTimeout())
 		defer cancel()
 		name := kmsg.NameForKey(req.Key())
+		forwarders, err := c.checkForwarding(ctx, targets, req)
+		if err != nil {
+			return nil, fmt.Errorf("%s was not sent: %w", name, err)
+		}
 		var firstErr error
-		for _, b := range targets {
+		for _, b := range forwarders {
 			resp, err := b.Write(ctx, req, c.writeTimeout())
 			switch {
 			case err == nil || isRefusedWrite(err):
@@ -107,6 +111,32 @@ func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 		}
 		return nil, fmt.Errorf("%s was not sent: %w", name, firstErr)
 	}
+}
+
+// checkForwarding narrows the targets of a write to one broker that has just reached the KRaft controller. It fails if
+// none does. It returns all targets if the write is not forwarded, or if the cluster does not allow the check.
+//
+// A broker that is cut off from the controller still accepts writes, and forwards them once it is back. By then, such a
+// write can undo a later one. So the broker must first forward a read, which can do no harm.
+func (c *Client) checkForwarding(
+	ctx context.Context, targets []*connection.Broker, write kmsg.Request,
+) ([]*connection.Broker, error) {
+	isForwarded := !c.usesZooKeeper() && write.Key() != kmsg.AlterReplicaLogDirs.Int16()
+	if !isForwarded || !c.Supports(state.ListReassignmentsAPI) {
+		return targets, nil
+	}
+	req := kmsg.NewPtrListPartitionReassignmentsRequest()
+	req.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{} // An empty list asks for no topics.
+	resp, b, err := c.readFromFirst(ctx, targets, req)
+	switch {
+	case isUnanswered(err):
+		return nil, err
+	case err != nil:
+		return targets, nil
+	case resp.(*kmsg.ListPartitionReassignmentsResponse).ErrorCode == kerr.RequestTimedOut.Code:
+		return nil, state.ErrNoController
+	}
+	return []*connection.Broker{b}, nil // A denial will do, because it comes from the controller.
 }
 
 // isRefusedWrite reports whether a write has failed with an error of Kafka's, so that its outcome is known.

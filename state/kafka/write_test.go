@@ -67,6 +67,48 @@ func TestAWriteGoesToABrokerThatCanBeReached(t *testing.T) {
 	require.NoError(t, errs[0])
 }
 
+func TestAWriteAvoidsABrokerThatIsCutOffFromTheController(t *testing.T) {
+	cutOff := faults{hang(kmsg.ListPartitionReassignments), hang(kmsg.CreateTopics)}
+	for i := range cutOff {
+		cutOff[i].Brokers = []state.BrokerID{2}
+	}
+	preferred := rewrite(func(r *kmsg.MetadataResponse) { r.ControllerID = 2 })
+	withFaults(t, append(cutOff, preferred), func(t *testing.T, n networked, c *kafka.Client) {
+		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
+		require.NoError(t, errors.Join(append(errs, err)...))
+		assert.Len(t, n.Requests(createTopicsKey), 1)
+	})
+}
+
+func TestAWriteIsHeldBackOnlyIfTheControllerDoesNotAnswer(t *testing.T) {
+	const check = kmsg.ListPartitionReassignments
+	for name, test := range map[string]struct {
+		fault  sandbox.Fault
+		isSent bool
+	}{
+		"no answer":                {fault: hang(check)},
+		"the broker gives up":      {fault: refuse(check, kerr.RequestTimedOut)},
+		"the check is denied":      {fault: refuse(check, kerr.ClusterAuthorizationFailed), isSent: true},
+		"the check is not offered": {fault: lack(check), isSent: true},
+		"a proxy refuses it":       {fault: closeAt(check), isSent: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFaults(t, faults{test.fault}, func(t *testing.T, n networked, c *kafka.Client) {
+				errs, _ := c.AlterConfigs(t.Context(), []state.AlterConfigs{{
+					Resource: state.ConfigResource{Type: state.BrokerResource, Name: "2"},
+					Changes:  []state.ConfigChange{{Name: state.LeaderRate, Value: new("1000")}},
+				}})
+				if test.isSent {
+					require.NoError(t, errs[0])
+					return
+				}
+				require.ErrorContains(t, errs[0], "IncrementalAlterConfigs was not sent")
+				assert.Empty(t, n.Requests(alterConfigsKey))
+			})
+		})
+	}
+}
+
 func TestAQuotaIsWaitedFor(t *testing.T) {
 	s := start(t, nil)
 	c := connect(t, s)

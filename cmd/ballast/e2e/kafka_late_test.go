@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -21,6 +22,7 @@ func TestLateBrokersOnRealKafka(t *testing.T) {
 	s := newStoryOn(t, realkafka.Options{Brokers: 3, Racks: 1, Version: realkafka.DefaultVersion, LateBrokers: true})
 	s.run("metadata is held back", heldMetadataHidesNothing)
 	s.run("thread counts", anUnsafeThreadCountIsUndone)
+	s.run("a broker is cut off", noWriteWaitsInABrokerThatIsCutOff)
 }
 
 // declareVia writes a configuration whose only bootstrap address is that of one broker.
@@ -82,6 +84,31 @@ func heldMetadataHidesNothing(t *testing.T, s *story) {
 	defer releaseOthers()
 	declare("45d")
 	assert.Contains(t, s.ballast(exitError, "apply", "-auto-approve"), "60 days", "apply does not see the raise")
+}
+
+// noWriteWaitsInABrokerThatIsCutOff gives up on a write, as an interrupted run does. The broker must not deliver that
+// write once it is back.
+func noWriteWaitsInABrokerThatIsCutOff(t *testing.T, s *story) {
+	broker := state.ConfigResource{Type: state.BrokerResource, Name: "2"}
+	set := func(ctx context.Context, key string) error {
+		changes := []state.ConfigChange{{Name: key, Value: new("1000")}}
+		errs, err := s.client.AlterConfigs(ctx, []state.AlterConfigs{{Resource: broker, Changes: changes}})
+		return errors.Join(append(errs, err)...)
+	}
+	isSet := func(key string) bool {
+		values, _ := s.client.ConfigsFrom(t.Context(), 2, []state.ConfigResource{broker}, []string{key})
+		return values[0][key].Value == "1000"
+	}
+	reconnect := s.kafka.CutFromController(2)
+	impatient, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	defer cancel()
+	require.Error(t, set(impatient, state.LeaderRate))
+	reconnect()
+
+	// A broker forwards requests in order, so the first write would arrive before this one.
+	wait.Until(t, "a later write", func() bool { return set(t.Context(), state.FollowerRate) == nil })
+	wait.Until(t, "broker 2 to show it", func() bool { return isSet(state.FollowerRate) })
+	assert.False(t, isSet(state.LeaderRate), "the abandoned write has arrived")
 }
 
 // anUnsafeThreadCountIsUndone starts from a cluster in which one broker has restarted and ignores all defaults. That
