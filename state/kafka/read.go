@@ -87,10 +87,10 @@ func (c *Client) readFromAny() requester {
 }
 
 // readFromFirst asks one broker after another, and returns the first answer and the broker that gave it. The outcome of
-// each request decides how it goes on:
+// each request decides the next step:
 //   - The answer is late: it also asks the next broker, and keeps waiting for both.
 //   - The broker denies the request (see state.Cause.IsDenial): it asks the next broker. A second denial is final.
-//   - The request times out: it gives up on all brokers, because the caller has already waited as long as a read can.
+//   - The request times out: it stops asking all brokers, because the caller has already waited as long as a read can.
 //   - The request fails in another way, as when the broker is unreachable: it asks the next broker.
 //
 // If no broker answers, a denial takes priority over the other errors.

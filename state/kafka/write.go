@@ -28,7 +28,7 @@ const minWriteTimeout = 60 * time.Second
 func (c *Client) writeTimeout() time.Duration { return max(c.opts.Timeout, minWriteTimeout) }
 
 // brokerTimeoutMillis returns the timeout to put into a request. It is shorter than writeTimeout,
-// so that Kafka answers before the client gives up.
+// so that Kafka answers before the client times out.
 func (c *Client) brokerTimeoutMillis() int32 {
 	return int32((c.writeTimeout() - 5*time.Second) / time.Millisecond)
 }
@@ -235,7 +235,7 @@ func (w batchWriter[Item, Key]) writeByBroker(
 }
 
 // writeBatch sends one batch, which can take several attempts. It returns the results of the last attempt.
-// A batch that only validates goes to the controller, whatever broker is given.
+// A batch that only validates always goes to the controller, and ignores the argument broker.
 func (w batchWriter[Item, Key]) writeBatch(
 	ctx context.Context, c *Client, broker state.BrokerID, batch []Item,
 ) (map[Key]error, error) {
