@@ -72,8 +72,8 @@ func (b *Batches) add(batch event.Batch) *event.Batch {
 }
 
 // reportDone reports the ended tasks that have succeeded. It distinguishes between tasks that ballast
-// carried out and tasks that were already done. The argument steps is the number of steps in the plan.
-func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Task) {
+// carried out and tasks that were already done.
+func reportDone(s *session.Session, p *plans.Plan, info step.Info, ended []*step.Task) {
 	// Both maps group the tasks by the verb of their event, such as "Created".
 	ours := map[string][]*step.Task{}
 	already := map[string][]*step.Task{}
@@ -82,7 +82,7 @@ func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Tas
 		if t.Status != step.Succeeded || !isInPlan {
 			continue
 		}
-		verb := doneVerb(info, t)
+		verb := doneVerb(p, info, t)
 		if t.Ours { // A run of this plan has sent the task's request.
 			ours[verb] = append(ours[verb], t)
 		} else if !isExpectedSideEffect(t) {
@@ -93,7 +93,7 @@ func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Tas
 		e := event.Event{
 			Kind:       kind,
 			Step:       tasks[0].Step.ID,
-			Steps:      steps,
+			Steps:      len(p.Steps),
 			StepKind:   info.Kind,
 			Partitions: step.PartitionsOf(tasks),
 			Message:    words + " " + phrase.List("%s", lists.Map(tasks, (*step.Task).Name)),
@@ -127,13 +127,15 @@ func isExpectedSideEffect(t *step.Task) bool {
 	return needsOtherStep || isWaitingMove
 }
 
-// doneVerb returns the word for what a task has done, such as "Created".
-func doneVerb(info step.Info, t *step.Task) string {
-	if t.Step != nil && t.Step.Cordon != nil && !*t.Step.Cordon {
+// doneVerb returns the word for what a task has done, such as "Created". The task must have a step.
+func doneVerb(p *plans.Plan, info step.Info, t *step.Task) string {
+	switch values := p.ValueChangeAt(t.Step.Address); {
+	case t.Step.Cordon != nil && !*t.Step.Cordon:
 		return "Uncordoned"
-	}
-	if t.Step == nil {
-		return info.Done
+	case values != nil && values.IsDeleted:
+		return "Deleted"
+	case values != nil && values.IsNew:
+		return "Created"
 	}
 	switch allows, denials := plans.SplitDenials(t.Step.ACLs); {
 	case len(denials) == 0:

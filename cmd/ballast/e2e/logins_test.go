@@ -82,7 +82,7 @@ func newBranchWithLogin(t *testing.T) *branch {
 	slow.Test(t, "runs many jobs")
 	b := newBranch(t, "", readACL("User:app", "a"))
 	b.keepPasswords("app.1", "app.2")
-	b.merge(exitDone, "", loginOf("app", "1"))
+	b.merge(exitDone, `Created scram_credential "User:app"`, loginOf("app", "1"))
 	return b
 }
 
@@ -114,7 +114,7 @@ func TestMergesCreateRotateRevertAndDeleteALogin(t *testing.T) {
 	b.ballast(exitDone, "No drift", "drift")
 
 	b.reviewOf(exitDone, "The deleted login", "")
-	b.job(exitDone, "")
+	b.job(exitDone, `Deleted scram_credential "User:app"`)
 	b.checkLogin("app", "-/-")
 }
 
