@@ -23,7 +23,7 @@ func (c *Client) Voters(ctx context.Context) (voters []state.Voter, err error) {
 }
 
 func (c *Client) readVoters(ctx context.Context) ([]state.Voter, error) {
-	log, err := c.readQuorum(ctx)
+	log, err := c.readQuorum(ctx, c.readFromAny())
 	if log == nil {
 		return nil, err
 	}
@@ -31,7 +31,7 @@ func (c *Client) readVoters(ctx context.Context) ([]state.Voter, error) {
 }
 
 // readQuorum describes the metadata log. It returns nil after an error, and if the brokers lack DescribeQuorum.
-func (c *Client) readQuorum(ctx context.Context) (*kmsg.DescribeQuorumResponseTopicPartition, error) {
+func (c *Client) readQuorum(ctx context.Context, from requester) (*kmsg.DescribeQuorumResponseTopicPartition, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	if !c.supports(req.Key()) {
 		return nil, nil
@@ -40,7 +40,7 @@ func (c *Client) readQuorum(ctx context.Context) (*kmsg.DescribeQuorumResponseTo
 	t.Topic = "__cluster_metadata"
 	t.Partitions = append(t.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition()) // This is partition 0.
 	req.Topics = append(req.Topics, t)
-	r, err := req.RequestWith(ctx, c.readFromAny())
+	r, err := req.RequestWith(ctx, from)
 	if err == nil {
 		err = kafkaError(r.ErrorCode, r.ErrorMessage)
 	}

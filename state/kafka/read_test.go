@@ -324,10 +324,9 @@ func TestOnlyTheTopicOfAMoveThatHasJustEndedIsReadAgain(t *testing.T) {
 			r.Topics[0].Partitions[0].Replicas = during
 		}
 	})
-	withFaults(t, faults{lagging}, func(t *testing.T, n networked, c *kafka.Client) {
+	withFaults(t, faults{listed, lagging}, func(t *testing.T, _ networked, c *kafka.Client) {
 		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "b", Partitions: 1, ReplicationFactor: 1}})
 		require.NoError(t, errors.Join(append(errs, err)...))
-		n.InjectFault(listed)
 		snap, err := c.Metadata(t.Context(), nil)
 		require.NoError(t, err)
 		p := snap.Topics[0].Partitions[0]

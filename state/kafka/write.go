@@ -87,19 +87,22 @@ func (c *Client) controllerTargets(id state.BrokerID, afterNotController bool) (
 }
 
 // writeToFirst returns a requester that sends a request at most once, to the first of the targets
-// that can be reached, and that can forward it.
+// that can be reached, and that can forward it. The search for that broker and the write each get a writeTimeout.
 func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		ctx, cancel := context.WithTimeout(ctx, c.writeTimeout())
+		search, cancel := context.WithTimeout(ctx, c.writeTimeout())
 		defer cancel()
 		name := kmsg.NameForKey(req.Key())
-		forwarders, err := c.checkForwarding(ctx, targets, req)
-		if err != nil {
-			return nil, fmt.Errorf("%s was not sent: %w", name, err)
-		}
 		var firstErr error
-		for _, b := range forwarders {
-			resp, err := b.Write(ctx, req, c.writeTimeout())
+		for untried := targets; len(untried) > 0; {
+			b, err := c.findForwarder(search, untried, req)
+			if err = cmp.Or(err, search.Err()); err != nil {
+				firstErr = cmp.Or(firstErr, err)
+				break
+			}
+			writing, cancel := context.WithTimeout(ctx, c.writeTimeout())
+			resp, err := b.Write(writing, req, c.writeTimeout())
+			cancel()
 			switch {
 			case err == nil || isRefusedWrite(err):
 				return resp, err
@@ -108,35 +111,35 @@ func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 			default:
 				return nil, &UncertainError{Request: name, Err: err}
 			}
+			untried = lists.Filter(untried, func(other *connection.Broker) bool { return other != b })
 		}
 		return nil, fmt.Errorf("%s was not sent: %w", name, firstErr)
 	}
 }
 
-// checkForwarding narrows the targets of a write to one broker that has just reached the KRaft controller. It fails if
-// none does. It returns all targets if the write is not forwarded, or if the cluster does not allow the check.
+// findForwarder returns a target that has just reached the active KRaft controller. It fails if none does. It returns
+// the first target if the write is not forwarded, or if the cluster does not offer the check.
 //
 // A broker that is cut off from the controller still accepts writes, and forwards them once it is back. By then, such a
-// write can undo a later one. So the broker must first forward a read, which can do no harm.
-func (c *Client) checkForwarding(
+// write can undo a later one. So the broker must first forward a read, which can do no harm. That read is
+// DescribeQuorum, because a controller that has lost its majority still answers other reads.
+func (c *Client) findForwarder(
 	ctx context.Context, targets []*connection.Broker, write kmsg.Request,
-) ([]*connection.Broker, error) {
-	isForwarded := !c.usesZooKeeper() && write.Key() != kmsg.AlterReplicaLogDirs.Int16()
-	if !isForwarded || !c.Supports(state.ListReassignmentsAPI) {
-		return targets, nil
+) (forwarder *connection.Broker, err error) {
+	if c.usesZooKeeper() || !connection.NeedsController(write) {
+		return targets[0], nil
 	}
-	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{} // An empty list asks for no topics.
-	resp, b, err := c.readFromFirst(ctx, targets, req)
+	_, err = c.readQuorum(ctx, func(ctx context.Context, req kmsg.Request) (resp kmsg.Response, err error) {
+		resp, forwarder, err = c.readFromFirst(ctx, targets, req)
+		return resp, err
+	})
 	switch {
 	case isUnanswered(err):
 		return nil, err
-	case err != nil:
-		return targets, nil
-	case resp.(*kmsg.ListPartitionReassignmentsResponse).ErrorCode == kerr.RequestTimedOut.Code:
+	case errors.Is(err, kerr.RequestTimedOut):
 		return nil, state.ErrNoController
 	}
-	return []*connection.Broker{b}, nil // A denial will do, because it comes from the controller.
+	return cmp.Or(forwarder, targets[0]), nil // A denial will do, because it comes from a controller.
 }
 
 // isRefusedWrite reports whether a write has failed with an error of Kafka's, so that its outcome is known.

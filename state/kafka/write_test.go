@@ -68,7 +68,7 @@ func TestAWriteGoesToABrokerThatCanBeReached(t *testing.T) {
 }
 
 func TestAWriteAvoidsABrokerThatIsCutOffFromTheController(t *testing.T) {
-	cutOff := faults{hang(kmsg.ListPartitionReassignments), hang(kmsg.CreateTopics)}
+	cutOff := faults{hang(kmsg.DescribeQuorum), hang(kmsg.CreateTopics)}
 	for i := range cutOff {
 		cutOff[i].Brokers = []state.BrokerID{2}
 	}
@@ -81,7 +81,7 @@ func TestAWriteAvoidsABrokerThatIsCutOffFromTheController(t *testing.T) {
 }
 
 func TestAWriteIsHeldBackOnlyIfTheControllerDoesNotAnswer(t *testing.T) {
-	const check = kmsg.ListPartitionReassignments
+	const check = kmsg.DescribeQuorum
 	for name, test := range map[string]struct {
 		fault  sandbox.Fault
 		isSent bool
@@ -107,6 +107,38 @@ func TestAWriteIsHeldBackOnlyIfTheControllerDoesNotAnswer(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAWriteGoesOnIfItsBrokerFailsAfterTheCheck(t *testing.T) {
+	preferred := rewrite(func(r *kmsg.MetadataResponse) { r.ControllerID = 2 })
+	withFaults(t, faults{preferred}, func(t *testing.T, n networked, c *kafka.Client) {
+		_, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")}) // This opens a connection.
+		require.NoError(t, err)
+		n.InjectFault(sandbox.Fault{Key: kmsg.ApiVersions.Int16(), Brokers: []state.BrokerID{2}, NoRequest: true})
+		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("c")})
+		require.NoError(t, errors.Join(append(errs, err)...))
+	})
+}
+
+func TestASlowCheckLeavesAWriteAllItsTime(t *testing.T) {
+	slow := faults{
+		{Key: kmsg.DescribeQuorum.Int16(), Delay: 40 * time.Second},
+		{Key: createTopicsKey, Delay: 25 * time.Second},
+	}
+	withFaults(t, slow, func(t *testing.T, _ networked, c *kafka.Client) {
+		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
+		require.NoError(t, errors.Join(append(errs, err)...))
+	})
+}
+
+func TestAnInterruptDuringTheCheckSendsNoWrite(t *testing.T) {
+	withFaults(t, faults{hang(kmsg.DescribeQuorum)}, func(t *testing.T, n networked, c *kafka.Client) {
+		ctx, interrupt := context.WithCancel(t.Context())
+		time.AfterFunc(5*time.Second, interrupt)
+		_, err := c.CreateTopics(ctx, []state.NewTopic{newTopic("b")})
+		require.ErrorContains(t, err, "CreateTopics was not sent")
+		assert.Empty(t, n.Requests(createTopicsKey))
+	})
 }
 
 func TestAQuotaIsWaitedFor(t *testing.T) {

@@ -113,16 +113,11 @@ func (p *controllerProxy) holds(request []byte) bool {
 // AreBehind reports whether the controller has records that none of the brokers has fetched, and that a fetch in
 // progress would have returned by now.
 func (c *Cluster) AreBehind(ctx context.Context, ids ...state.BrokerID) bool {
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{
-		{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)},
-	}
-	resp, err := req.RequestWith(ctx, c.client.SeedBrokers()[0])
-	if err != nil || len(resp.Topics) == 0 {
+	log := c.metadataLog(ctx)
+	if log == nil {
 		return false
 	}
 	const records = 4 // The controller writes two no-op records per second.
-	log := resp.Topics[0].Partitions[0]
 	behind := 0
 	for _, broker := range log.Observers {
 		if slices.Contains(ids, state.BrokerID(broker.ReplicaID)) && broker.LogEndOffset+records < log.HighWatermark {
@@ -130,4 +125,26 @@ func (c *Cluster) AreBehind(ctx context.Context, ids ...state.BrokerID) bool {
 		}
 	}
 	return behind == len(ids)
+}
+
+// Followers returns the controllers that do not lead the quorum, or nil if it has no leader.
+func (c *Cluster) Followers(ctx context.Context) []state.BrokerID {
+	log := c.metadataLog(ctx)
+	if log == nil || log.ErrorCode != 0 {
+		return nil
+	}
+	return slices.DeleteFunc(c.Controllers(), func(id state.BrokerID) bool { return id == state.BrokerID(log.LeaderID) })
+}
+
+// metadataLog describes the quorum's log, or returns nil after an error.
+func (c *Cluster) metadataLog(ctx context.Context) *kmsg.DescribeQuorumResponseTopicPartition {
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{
+		{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)},
+	}
+	resp, err := req.RequestWith(ctx, c.client.SeedBrokers()[0])
+	if err != nil || len(resp.Topics) == 0 {
+		return nil
+	}
+	return &resp.Topics[0].Partitions[0]
 }

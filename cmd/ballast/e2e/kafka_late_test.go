@@ -86,24 +86,53 @@ func heldMetadataHidesNothing(t *testing.T, s *story) {
 	assert.Contains(t, s.ballast(exitError, "apply", "-auto-approve"), "60 days", "apply does not see the raise")
 }
 
-// noWriteWaitsInABrokerThatIsCutOff gives up on a write, as an interrupted run does. The broker must not deliver that
-// write once it is back.
 func noWriteWaitsInABrokerThatIsCutOff(t *testing.T, s *story) {
-	broker := state.ConfigResource{Type: state.BrokerResource, Name: "2"}
-	set := func(ctx context.Context, key string) error {
-		changes := []state.ConfigChange{{Name: key, Value: new("1000")}}
-		errs, err := s.client.AlterConfigs(ctx, []state.AlterConfigs{{Resource: broker, Changes: changes}})
-		return errors.Join(append(errs, err)...)
+	abandonWrite(t, s, s.kafka.CutFromController(2))
+}
+
+// The broker still reaches the former leader of the quorum, which answers reads, but cannot accept writes.
+func TestAQuorumWithoutAMajorityOnRealKafka(t *testing.T) {
+	realkafka.Require(t)
+	s := newStoryOn(t, realkafka.Options{Brokers: 2, Racks: 1, Controllers: 3, Version: realkafka.DefaultVersion})
+	wait.Until(t, "a first write", func() bool { return s.setRate(t.Context(), state.FollowerRate, "1") == nil })
+	followers := s.kafka.Followers(t.Context())
+	require.Len(t, followers, 2)
+	for _, id := range followers {
+		require.NoError(t, s.kafka.Pause(id))
 	}
+	wait.Until(t, "the leader to resign", func() bool {
+		impatient, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		return s.kafka.Followers(impatient) == nil
+	})
+	abandonWrite(t, s, func() {
+		for _, id := range followers {
+			require.NoError(t, s.kafka.Resume(id))
+		}
+	})
+}
+
+var secondBroker = state.ConfigResource{Type: state.BrokerResource, Name: "2"}
+
+// setRate sets a throttle rate of broker 2, through that broker.
+func (s *story) setRate(ctx context.Context, key, rate string) error {
+	changes := []state.ConfigChange{{Name: key, Value: &rate}}
+	errs, err := s.client.AlterConfigs(ctx, []state.AlterConfigs{{Resource: secondBroker, Changes: changes}})
+	return errors.Join(append(errs, err)...)
+}
+
+// abandonWrite gives up on a write during a fault, as an interrupted run does. Broker 2 must not deliver that write
+// once heal has ended the fault.
+func abandonWrite(t *testing.T, s *story, heal func()) {
+	set := func(ctx context.Context, key string) error { return s.setRate(ctx, key, "1000") }
 	isSet := func(key string) bool {
-		values, _ := s.client.ConfigsFrom(t.Context(), 2, []state.ConfigResource{broker}, []string{key})
+		values, _ := s.client.ConfigsFrom(t.Context(), 2, []state.ConfigResource{secondBroker}, []string{key})
 		return values[0][key].Value == "1000"
 	}
-	reconnect := s.kafka.CutFromController(2)
 	impatient, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	require.Error(t, set(impatient, state.LeaderRate))
-	reconnect()
+	heal()
 
 	// A broker forwards requests in order, so the first write would arrive before this one.
 	wait.Until(t, "a later write", func() bool { return set(t.Context(), state.FollowerRate) == nil })

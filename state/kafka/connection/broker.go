@@ -175,15 +175,15 @@ func (b *Broker) describeWait(req kmsg.Request) string {
 	if b.ID == state.Bootstrap {
 		who = b.Address
 	}
-	if needsController(req) {
+	if NeedsController(req) {
 		who += " or the controller"
 	}
 	return who + " to answer " + kmsg.NameForKey(req.Key())
 }
 
-// needsController reports whether a broker cannot answer a request without the controller. Package kmsg marks
+// NeedsController reports whether a broker cannot answer a request without the controller. Package kmsg marks
 // most such requests as AdminRequest. A broker forwards the other four to the controller.
-func needsController(req kmsg.Request) bool {
+func NeedsController(req kmsg.Request) bool {
 	switch req.(type) {
 	case kmsg.AdminRequest, *kmsg.IncrementalAlterConfigsRequest, *kmsg.AlterClientQuotasRequest,
 		*kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest:
