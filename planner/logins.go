@@ -40,6 +40,11 @@ func addLoginChange(d *config.Desired, s *state.Snapshot, b *config.ValueBlock, 
 	}
 	firstSet := slices.IndexFunc(c.Values, func(v plans.ValueEdit) bool { return v.After != nil })
 	omitted := OmittedPasswords(s, b)
+	key := b.PasswordKey(version)
+	var whyMissing error
+	if firstSet >= 0 && o.CheckPassword != nil {
+		whyMissing = o.CheckPassword(key)
+	}
 	switch {
 	case firstSet >= 0 && version == state.ForeignPassword:
 		v := &c.Values[firstSet]
@@ -52,11 +57,10 @@ func addLoginChange(d *config.Desired, s *state.Snapshot, b *config.ValueBlock, 
 		summary, detail := plans.OmittedPasswordWords(b.Entity, omitted[0])
 		leaveOut(omitted[0], "another tool has set a password for it, but it is not declared", plans.ValueUnsafe,
 			summary, detail)
-	case firstSet >= 0 && o.CheckPassword != nil && o.CheckPassword(b.PasswordKey(version)) != nil:
-		key := b.PasswordKey(version)
-		leaveOut(c.Values[firstSet].Name, "its password is missing", plans.PasswordMissing,
-			fmt.Sprintf("Password version %s of %q is missing", version, b.Name),
-			plans.MissingPasswordWords(key, o.CheckPassword(key))+".")
+	case whyMissing != nil:
+		leaveOut(c.Values[firstSet].Name, fmt.Sprintf("it needs the password %q in the file of -scram-passwords", key),
+			plans.PasswordMissing, fmt.Sprintf("Password version %s of %q is missing", version, b.Name),
+			plans.MissingPasswordWords(key, whyMissing)+".")
 	default:
 		addLogin(p, c, b.AllowClusterLockout)
 	}

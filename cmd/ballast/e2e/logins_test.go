@@ -200,7 +200,8 @@ func TestWithoutAPasswordAPlainApplyDoesTheRestAndASavedPlanNothing(t *testing.T
 
 	b.takeSnapshot()
 	b.ballast(exitDone, "", "apply", "-sandbox", b.snapshotFile(), "-auto-approve")
-	b.ballast(exitPartWay, `"app.1"`, "apply", "-auto-approve")
+	out := b.ballast(exitPartWay, `"app.1"`, "apply", "-auto-approve")
+	assert.NotContains(t, out, "ballast plan", "a plan does not know that a password is missing")
 	assert.NotNil(t, b.box.Snapshot().Topic("c"))
 }
 
