@@ -382,6 +382,17 @@ func TestARotationAfterAResetIsNotToldToUndoIt(t *testing.T) {
 	b.ballast(exitDone, "No drift", "drift")
 }
 
+func TestDriftsAdviceForALeakedPasswordEndsInANewOne(t *testing.T) {
+	b := newBranchWithLogin(t)
+	b.setPasswordByHand("app", state.ScramSHA512)
+	assert.Contains(t, unwrapped(b.followDrift("To keep it")), "merge the result of import -update instead")
+	b.reviewOf(exitDone, "", loginOf("app", "0"))
+	b.job(exitDone, "")
+	b.reviewOf(exitDone, "", loginOf("app", "2"))
+	b.job(exitDone, "")
+	b.checkLogin("app", "-/2")
+}
+
 func TestDriftUndoesALoginOnlyByItsOwnCommand(t *testing.T) {
 	b := newBranchWithLogin(t)
 	b.merge(exitDone, "", loginOf("app", "1")+topicA)

@@ -82,7 +82,8 @@ func (r *Report) suggestLoginUndos(planOf func(targets []string) *plans.Plan) {
 		undo := diag.Remedy{Purpose: "If no password has leaked, undo it"}
 		undo.Command = phrase.ApplyCommand.With(phrase.TargetFlags(item.targets)...)
 		if c.NewPasswordVersion() != "" {
-			undo.Notes = []string{"That brings back the old password. If it may have leaked, merge a new version instead."}
+			undo.Notes = []string{"That brings back the old password. " +
+				"If it may have leaked, merge the result of import -update instead, and then a new password_version."}
 		}
 		if c.EndsForeignPassword() {
 			undo.Notes = append(undo.Notes, "The password that another tool has set is then gone for good.")
