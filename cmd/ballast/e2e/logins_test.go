@@ -393,6 +393,21 @@ func TestDriftsAdviceForALeakedPasswordEndsInANewOne(t *testing.T) {
 	b.checkLogin("app", "-/2")
 }
 
+func TestDriftDoesNotAdviseToEndARotationThatAwaitsItsPassword(t *testing.T) {
+	b := newBranchWithLogin(t)
+	b.merge(exitPartWay, `"app.3"`, loginOf("app", "3")+topicA)
+	report := b.ballast(exitChanges, "Drift: 1 blocked change", "drift")
+	assert.Contains(t, report, `"app.3"`)
+	assert.NotContains(t, report, "import -update")
+
+	b.setByHand("a", segment, anHour)
+	b.ballast(exitChanges, "can also revert the pending changes", "drift")
+
+	b.letAnHourPass()
+	b.setPasswordByHand("app", state.ScramSHA512)
+	b.ballast(exitChanges, "another tool's password", "drift")
+}
+
 func TestDriftUndoesALoginOnlyByItsOwnCommand(t *testing.T) {
 	b := newBranchWithLogin(t)
 	b.merge(exitDone, "", loginOf("app", "1")+topicA)

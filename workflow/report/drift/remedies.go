@@ -44,9 +44,11 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 			". To keep those, edit your files by hand."
 		r.Remedies = append(r.Remedies, diag.Remedy{Notes: []string{note}})
 	}
+	hasPending := len(r.Pending) > 0 ||
+		slices.ContainsFunc(r.Blocked, func(c OpenChange) bool { return c.Cause == causePending })
 	if len(topics) == 0 && !hasOthers {
 		hasImport := func(item Item) bool { return item.Kind == ACLSurplus && len(item.Remedies) > 0 }
-		if len(r.Pending) > 0 && slices.ContainsFunc(r.Durable, hasImport) {
+		if hasPending && slices.ContainsFunc(r.Durable, hasImport) {
 			r.Remedies = append(r.Remedies, diag.Remedy{Notes: []string{importRevertsPending}})
 		}
 		return
@@ -62,7 +64,7 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 			keep.First, keep.Command = keep.Command, phrase.Ballast("import", "-update")
 		}
 	}
-	if len(r.Pending) > 0 {
+	if hasPending {
 		keep.Notes = []string{importRevertsPending}
 	}
 	r.Remedies = append(r.Remedies, keep)
