@@ -87,10 +87,11 @@ func (c *Client) controllerTargets(id state.BrokerID, afterNotController bool) (
 }
 
 // writeToFirst returns a requester that sends a request at most once, to the first of the targets
-// that can be reached, and that can forward it. The search for that broker and the write each get a writeTimeout.
+// that can be reached, and that can forward it. The search for that broker and the answer each get a writeTimeout.
 func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		search, cancel := context.WithTimeout(ctx, c.writeTimeout())
+		sendBy := time.Now().Add(c.writeTimeout())
+		search, cancel := context.WithDeadline(ctx, sendBy)
 		defer cancel()
 		name := kmsg.NameForKey(req.Key())
 		var firstErr error
@@ -100,9 +101,7 @@ func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 				firstErr = cmp.Or(firstErr, err)
 				break
 			}
-			writing, cancel := context.WithTimeout(ctx, c.writeTimeout())
-			resp, err := b.Write(writing, req, c.writeTimeout())
-			cancel()
+			resp, err := b.Write(ctx, req, sendBy, c.writeTimeout())
 			switch {
 			case err == nil || isRefusedWrite(err):
 				return resp, err

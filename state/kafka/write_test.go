@@ -131,6 +131,18 @@ func TestASlowCheckLeavesAWriteAllItsTime(t *testing.T) {
 	})
 }
 
+func TestAWriteIsNotSentAfterItsTimeout(t *testing.T) {
+	check := sandbox.Fault{Key: kmsg.DescribeQuorum.Int16(), Delay: 58 * time.Second}
+	withFaults(t, faults{check}, func(t *testing.T, n networked, c *kafka.Client) {
+		time.AfterFunc(57*time.Second, func() {
+			n.InjectFault(sandbox.Fault{Key: kmsg.ApiVersions.Int16(), Delay: 4 * time.Second})
+		})
+		_, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
+		require.ErrorContains(t, err, "CreateTopics was not sent")
+		assert.Empty(t, n.Requests(createTopicsKey))
+	})
+}
+
 func TestAnInterruptDuringTheCheckSendsNoWrite(t *testing.T) {
 	withFaults(t, faults{hang(kmsg.DescribeQuorum)}, func(t *testing.T, n networked, c *kafka.Client) {
 		ctx, interrupt := context.WithCancel(t.Context())

@@ -220,12 +220,16 @@ func (b *Broker) setRefuses(req kmsg.Request, refuses bool) {
 	b.refuses[req.Key()] = refuses
 }
 
-// Write sends a request at most once. After sending, it waits for the whole timeout, since a broker that hangs can
-// still carry out the write. The errors are those of Read. NoAnswerError.Sent says whether the request may have
-// arrived.
-func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+// Write sends a request at most once, and only if a connection is ready by sendBy. After sending, it waits for the
+// whole timeout, since a broker that hangs can still carry out the write. The errors are those of Read.
+// NoAnswerError.Sent says whether the request may have arrived.
+func (b *Broker) Write(
+	ctx context.Context, req kmsg.Request, sendBy time.Time, timeout time.Duration,
+) (kmsg.Response, error) {
 	defer waits.Begin(ctx, b.describeWait(req))()
-	c, err := b.acquireChecked(ctx, timeout)
+	connecting, cancel := context.WithDeadline(ctx, sendBy)
+	defer cancel()
+	c, err := b.acquireChecked(connecting, timeout)
 	if err != nil {
 		return nil, err
 	}

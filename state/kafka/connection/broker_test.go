@@ -208,7 +208,7 @@ func TestAWriteIsSentOnlyOnAConnectionThatHasJustAnswered(t *testing.T) {
 				}
 				c.fault.Only = isCheck
 				l.box.InjectFault(c.fault)
-				_, err := l.Write(l.Context(), kmsg.NewPtrCreateTopicsRequest(), time.Minute)
+				_, err := l.Write(l.Context(), kmsg.NewPtrCreateTopicsRequest(), time.Now().Add(time.Minute), time.Minute)
 				noAnswer, _ := errors.AsType[*state.NoAnswerError](err)
 				assert.Len(l, l.box.Requests(createKey), c.sent)
 				assert.Equal(l, c.checks, checks)
@@ -465,8 +465,11 @@ func TestTheIdleConnectionsOfASilentBrokerAreGivenUp(t *testing.T) {
 }
 
 func TestARequestSucceedsAfterAllIdleConnectionsHaveBroken(t *testing.T) {
+	write := func(b *Broker, ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+		return b.Write(ctx, req, time.Now().Add(timeout), timeout)
+	}
 	for name, send := range map[string]func(*Broker, context.Context, kmsg.Request, time.Duration) (kmsg.Response, error){
-		"a read": (*Broker).Read, "a write": (*Broker).Write,
+		"a read": (*Broker).Read, "a write": write,
 	} {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(l *lab) {
