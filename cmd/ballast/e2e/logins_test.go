@@ -384,13 +384,17 @@ func TestARotationAfterAResetIsNotToldToUndoIt(t *testing.T) {
 
 func TestDriftsAdviceForALeakedPasswordEndsInANewOne(t *testing.T) {
 	b := newBranchWithLogin(t)
+	b.merge(exitDone, "", loginOf("app", "1", bothMechanisms))
+	b.letAnHourPass()
 	b.setPasswordByHand("app", state.ScramSHA512)
-	assert.Contains(t, unwrapped(b.followDrift("To keep it")), "merge the result of import -update instead")
-	b.reviewOf(exitDone, "", loginOf("app", "0"))
+	assert.Contains(t, unwrapped(b.ballast(exitChanges, "", "drift")), "raise password_version before you run that")
+
+	b.commit(loginOf("app", "2", bothMechanisms))
+	b.apply(exitDone, "", "scram_credential.User:app")
+	b.checkLogin("app", "2/2")
+	b.ballast(exitDone, "", "plan", "-base", "HEAD~1")
 	b.job(exitDone, "")
-	b.reviewOf(exitDone, "", loginOf("app", "2"))
-	b.job(exitDone, "")
-	b.checkLogin("app", "-/2")
+	b.ballast(exitDone, "No drift", "drift")
 }
 
 func TestDriftDoesNotAdviseToEndARotationThatAwaitsItsPassword(t *testing.T) {
