@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -208,6 +209,42 @@ func (b *Broker) TopicDefault(key string) ConfigValue {
 		}
 	}
 	return ConfigValue{}
+}
+
+// RetentionMsDefault is the broker config from which topics inherit RetentionMs.
+const RetentionMsDefault = "log.retention.ms"
+
+// WeekMs is Kafka's built-in value of RetentionMs.
+const WeekMs = "604800000"
+
+// MayForgetRetention reports whether the brokers may have the bug KAFKA-17584: each dynamic change of a default for
+// topics makes them forget the configs in otherUnits, although they still report them. The fix is in 3.7.2, 3.8.1 and
+// 3.9. Kafka hides its patch version, so only signs of 3.9 count, such as its new config RemoteCopyDisable.
+func (s *Snapshot) MayForgetRetention() bool {
+	return s.MetadataVersion < VersionWithKeptRetention && !slices.Contains(s.TopicConfigKeys, RemoteCopyDisable)
+}
+
+// RetentionAtRisk reports whether a change of a default for topics can change a broker's retention: see
+// MayForgetRetention. A running broker that has not answered counts, too. highest is the highest retention that a
+// broker shows, in milliseconds, or "".
+func (s *Snapshot) RetentionAtRisk() (highest string, isAtRisk bool) {
+	defaults, _ := s.ValuesOf(Entity{Block: BrokerDefaults.Block})
+	if !s.MayForgetRetention() || defaults[RetentionMsDefault] != "" {
+		return "", false
+	}
+	isAtRisk = slices.ContainsFunc(s.Unread, func(u Unread) bool {
+		return u.What == PartBrokerConfig && u.Cause != CauseDown && !u.Cause.IsDenial()
+	})
+	for i := range s.Brokers {
+		b := &s.Brokers[i]
+		value := b.TopicDefault(RetentionMs).Value
+		isInOtherUnit := value != "" && b.Config[RetentionMsDefault].Value == ""
+		isAtRisk = isAtRisk || (isInOtherUnit && value != WeekMs)
+		if magnitude(value) > magnitude(highest) {
+			highest = value
+		}
+	}
+	return highest, isAtRisk
 }
 
 // RetentionDefaults returns the names of the broker configs that decide which records a topic without overrides keeps.

@@ -10,6 +10,8 @@ const MetadataVersionFeature = "metadata.version"
 
 // These are the first levels of the features that ballast plans with. They come from Kafka's class MetadataVersion.
 const (
+	// VersionWithKeptRetention (3.9-IV0) rules out the bug that Snapshot.MayForgetRetention describes.
+	VersionWithKeptRetention MetadataVersion = 21
 	// VersionWithTieredSkip (4.2-IV1) lets followers send the version of ListOffsets that SkipTieredConfig needs.
 	VersionWithTieredSkip MetadataVersion = 29
 	// VersionWithCordons (4.3-IV0) accepts CordonConfig.

@@ -84,7 +84,7 @@ var TopicConfigs = []TopicConfig{
 	{"remote.log.delete.on.disable", TypeBoolean, "false", "", ValidValues{}},
 	{"remote.storage.enable", TypeBoolean, "false", "", ValidValues{}},
 	{"retention.bytes", TypeLong, "-1", "log.retention.bytes", ValidValues{}},
-	{"retention.ms", TypeLong, "604800000", "log.retention.ms", atLeast(-1)},
+	{"retention.ms", TypeLong, WeekMs, RetentionMsDefault, atLeast(-1)},
 	{"segment.bytes", TypeInt, "1073741824", "log.segment.bytes",
 		ValidValues{Min: 1048576, Max: math.Inf(1), MinBefore4: 14}},
 	{"segment.index.bytes", TypeInt, "10485760", "log.index.size.max.bytes", atLeast(4)},

@@ -66,7 +66,11 @@ func (v OwnValue) Removal(d *config.Desired, s *state.Snapshot, lost plans.Inher
 		return note("Leave it until more replicas are in sync. Without it, producers with acks=all fail."), ""
 	case lost.Topics == nil:
 		args := []string{"--alter", "--broker", fmt.Sprint(v.Broker.ID), "--delete-config", v.Key.Name}
-		return diag.Remedy{Purpose: "To undo it", Command: phrase.KafkaTool("kafka-configs", args...)}, ""
+		undo := diag.Remedy{Purpose: "To undo it", Command: phrase.KafkaTool("kafka-configs", args...)}
+		if warning := plans.WarningBeforeReset(s, v.Broker, v.Key); warning != "" {
+			undo.Purpose = warning + " Afterwards, to undo it" // JSON has no notes, and a note follows its command.
+		}
+		return undo, ""
 	case sides != nil && v.Key.Type != state.TypeLong:
 		return note("Any common value for all brokers can delete records. " +
 			"Declare the intended one on the topics, and read the plan."), lost.String()

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
@@ -18,6 +19,21 @@ func DisagreementWords(key string, values []state.BrokerValue) string {
 		}
 		return ConfigWords(key, v.Value) + " on " + phrase.Brokers(v.Brokers)
 	}), "; ")
+}
+
+// WarningBeforeReset returns what a person must read before resetting a key of state.BrokerDefaults with kafka-configs,
+// or "". The argument broker is nil for the cluster's default. See state.Snapshot.MayForgetRetention.
+func WarningBeforeReset(s *state.Snapshot, broker *state.Broker, key *state.ValueKey) string {
+	_, isAtRisk := s.RetentionAtRisk()
+	if broker != nil && key.Topic == state.RetentionMs && s.MayForgetRetention() {
+		fallback := broker.Fallbacks[key.Name] // The broker's own value hides whether its file has hours.
+		isAtRisk = isAtRisk || (fallback.Source != state.SourceCluster && fallback.Value != state.WeekMs)
+	}
+	if !isAtRisk || topicconfig.InheritedAs(key) == "" {
+		return ""
+	}
+	return "First declare log.retention.ms in broker_defaults, and apply it. " +
+		"Otherwise that command can set the retention to 7 days, and delete records (KAFKA-17584)."
 }
 
 // LossesWithoutOwnValue returns a function that finds the records which a broker can delete if its own default for a
