@@ -13,7 +13,8 @@ import (
 	"ballast/state/kafka"
 )
 
-const scramUser = "ct-user"
+// scramUser has characters that ZooKeeper stores encoded.
+const scramUser = "ct user+1@example.com"
 
 // credentials checks the facts about SCRAM that make a login a plain value.
 func credentials(s *suite) {

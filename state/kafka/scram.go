@@ -8,6 +8,7 @@ import (
 	"crypto/sha512"
 	"errors"
 	"hash"
+	"net/url"
 	"runtime"
 	"slices"
 
@@ -42,6 +43,19 @@ func describeLogins(ctx context.Context, from requester) (entityValues, error) {
 		entities["User:"+user.User] = versions
 	}
 	return entities, kafkaError(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// withDecodedNames turns "User:a%40b" into "User:a@b". Before Kafka 3.5.2, brokers list logins by the names of their
+// nodes in ZooKeeper, but expect the real names in a change (KAFKA-15243).
+func withDecodedNames(logins entityValues) entityValues {
+	decoded := entityValues{}
+	for name, versions := range logins {
+		if realName, err := url.PathUnescape(name); err == nil {
+			name = realName
+		}
+		decoded[name] = versions
+	}
+	return decoded
 }
 
 // credentialError is like kafkaError, but a credential that does not exist is no error.

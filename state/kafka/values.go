@@ -76,6 +76,9 @@ func (c *Client) ValuesFrom(
 	if err != nil {
 		return nil, err
 	}
+	if kind == state.ScramCredentials && c.usesZooKeeper() {
+		entities = withDecodedNames(entities)
+	}
 	for name, values := range entities {
 		maps.DeleteFunc(values, func(key, _ string) bool { return kind.Key(key) == nil })
 		if len(values) == 0 {
