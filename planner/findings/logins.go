@@ -19,7 +19,7 @@ func changedLogins(c *cluster, p *plans.Plan) (found []Finding) {
 	var effects []loginEffect
 	changesWith := map[loginEffect][]plans.ValueChange{}
 	for _, change := range lists.Filter(p.Values, plans.ValueChange.IsLogin) {
-		for _, e := range effectsOfLogin(c, &change, p.Scope.IsMerge) {
+		for _, e := range effectsOfLogin(c, &change) {
 			if changesWith[e] == nil {
 				effects = append(effects, e)
 			}
@@ -37,7 +37,7 @@ func changedLogins(c *cluster, p *plans.Plan) (found []Finding) {
 }
 
 // effectsOfLogin returns the effects of one change. c is the cluster after the plan.
-func effectsOfLogin(c *cluster, change *plans.ValueChange, isMerge bool) (effects []loginEffect) {
+func effectsOfLogin(c *cluster, change *plans.ValueChange) (effects []loginEffect) {
 	before, _ := c.live.ValuesOf(change.Entity)
 	after, isKnown := c.snapshot.ValuesOf(change.Entity)
 	isReplaced := func(v plans.ValueEdit) bool { return v.Before != nil && v.After != nil }
@@ -47,8 +47,8 @@ func effectsOfLogin(c *cluster, change *plans.ValueChange, isMerge bool) (effect
 	if change.EndsForeignPassword() {
 		undo = "This cannot be undone, because another tool has set the old password."
 	}
-	if change.EndsForeignPassword() && replaces && !isMerge { // A merge never overwrites a reset.
-		undo += " If that was a reset, this plan brings back a password that may have leaked."
+	if change.EndsForeignPassword() && replaces {
+		undo += " If the new version was in use before, it brings back a password that may have leaked."
 	}
 	detail := "Open connections and delegation tokens keep working. " + undo
 	switch {

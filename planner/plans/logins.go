@@ -146,5 +146,5 @@ func MissingPasswordWords(key string, why error) string {
 func OmittedPasswordWords(login state.Entity, mechanism string) (summary, detail string) {
 	summary = fmt.Sprintf("The block %s omits %s, for which another tool has set a password", login.Words(), mechanism)
 	return summary, "ballast could not restore that password. Add the mechanism to the block's mechanisms. " +
-		"Or delete that password for good, with apply -target " + EntityAddress(login).Target() + "."
+		"Or delete that password for good, with kafka-configs."
 }

@@ -3,8 +3,11 @@ package files
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -16,7 +19,8 @@ import (
 const maxPasswordFile = 64 << 20
 
 // Passwords returns a function that looks up a key in a JSON object such as {"shipping.2": "…"}. The function reads the
-// file once, at its first call, so the file can be a pipe. name is "" if there is no file.
+// file once, at its first call, so the file can be a pipe. name is "" if there is no file. A password that
+// a lower version of its user has, too, is an error: the rotation would end nothing.
 //
 // An error completes the sentence "The file needs the key, but …". It repeats neither the content nor the name of the
 // file, because somebody may have put the passwords in place of the name.
@@ -36,8 +40,28 @@ func Passwords(name string) func(key string) (string, error) {
 		case password == "" || strings.ContainsAny(password, "\r\n"):
 			return "", errors.New("its value is empty, or has a line break")
 		}
+		if lower := lowerKeyWith(password, key, values); lower != "" {
+			return "", fmt.Errorf("its password is also that of %q, which may have leaked. "+
+				"Use a new password, or remove the older key if it has not", lower)
+		}
 		return password, nil
 	}
+}
+
+// lowerKeyWith returns a key of the same user with a lower version and the given password, or "".
+func lowerKeyWith(password, key string, values map[string][]jsontext.Value) string {
+	prefix := key[:strings.LastIndex(key, ".")+1]
+	version, _ := strconv.Atoi(key[len(prefix):])
+	isSame := func(value jsontext.Value) bool {
+		var other string
+		return jsonv2.Unmarshal(value, &other) == nil && other == password
+	}
+	for n := range version {
+		if lower := prefix + strconv.Itoa(n); slices.ContainsFunc(values[lower], isSame) {
+			return lower
+		}
+	}
+	return ""
 }
 
 // readPasswords returns all values of each key, so that one invalid password does not spoil the others.

@@ -62,3 +62,16 @@ func TestTheFileOfPasswordsIsReadOnce(t *testing.T) {
 	_, err = lookUp("b.1")
 	assert.NoError(t, err)
 }
+
+func TestOnlyALowerVersionOfTheSameUserSpoilsAPassword(t *testing.T) {
+	lookUp := Passwords(passwordFile(t,
+		`{"a.1": "secret", "a.2": "new", "a.10": "secre\u0074", "a.1.2": "secret", "b.2": "secret"}`))
+	password, err := lookUp("a.10")
+	require.ErrorContains(t, err, `"a.1"`)
+	assert.NotContains(t, err.Error(), "secret")
+	assert.Empty(t, password)
+	for _, key := range []string{"a.1", "a.2", "a.1.2", "b.2"} {
+		_, err := lookUp(key)
+		assert.NoError(t, err, key)
+	}
+}

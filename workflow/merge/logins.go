@@ -7,6 +7,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner"
@@ -50,6 +51,57 @@ func (c *change) undeclaredCredential(head *declarations, live *state.Snapshot) 
 		}
 	}
 	return ""
+}
+
+// passwordVersionIn returns the version in a login's block. It returns -1 if d lacks the block.
+func passwordVersionIn(d *config.Desired, login state.Entity) int {
+	if b := d.ValueBlock(login); b != nil {
+		return topicconfig.IntValue(b.PasswordVersion())
+	}
+	return -1
+}
+
+// rotatedFrom reports whether the change of a login raises its password_version above the old and the live ones. It
+// also returns the old one.
+func (c *change) rotatedFrom(head *declarations, live *state.Snapshot) (old int, isRotation bool) {
+	if c.oldVersion == nil {
+		return 0, false
+	}
+	login := entityOf(c.Key)
+	old = passwordVersionIn(c.oldVersion.Desired, login)
+	highest := old
+	versions, _ := live.ValuesOf(login)
+	for _, version := range versions {
+		highest = max(highest, topicconfig.IntValue(version))
+	}
+	return old, old >= 0 && passwordVersionIn(&head.Desired, login) > highest
+}
+
+// mayRestorePassword reports whether overwriting a login can set a password that was in use before. The versions
+// before a version 0 are unknown.
+func (c *change) mayRestorePassword(head *declarations, live *state.Snapshot) bool {
+	if !c.Address.IsLogin() {
+		return false
+	}
+	old, isRotation := c.rotatedFrom(head, live)
+	return !isRotation || old == 0
+}
+
+// adviseOnLogin completes the diagnostic of a login's conflict. It names no target, because CI would apply that to the
+// base branch, whose password may have leaked. A rotation is the way out of such a leak, so it gets only a warning.
+func (r *reviewer) adviseOnLogin(c *change, d *diag.Diagnostic) {
+	_, isRotation := c.rotatedFrom(r.head, r.live)
+	switch {
+	case r.isInNewBlock(c.Key), r.head.ValueBlock(entityOf(c.Key)) == nil:
+		d.Detail += "\nFirst merge its block with the live values. Use password_version = 0 for another tool's password. " +
+			"The next pull request can change it."
+	case isRotation:
+		d.Severity, d.Code = diag.SeverityWarning, "may_stay_pending"
+		d.Detail += "\nThe merge's job keeps the live value, and prints the target that sets the new version. " +
+			"Apply no target before the merge: that can bring back a password that has leaked."
+	default:
+		d.Detail += "\nRaise its password_version to one that was never used, because the old password may have leaked."
+	}
 }
 
 func changesOfLogins(changes []*change) []*change {

@@ -311,19 +311,13 @@ func TestAFirstBlockDoesNotReplaceAnExistingLogin(t *testing.T) {
 
 func TestANewMechanismDoesNotBringBackAPasswordThatWasEndedByHand(t *testing.T) {
 	for _, mechanisms := range []string{bothMechanisms, `mechanisms = ["SCRAM-SHA-256"]`} {
-		for live, end := range map[string]func(*branch){
-			"-/0": func(b *branch) { b.setPasswordByHand("app", state.ScramSHA512) },
-			"-/-": func(b *branch) {
-				b.write("main.hcl", `absent_principal "User:app" {}`)
-				b.ballast(exitDone, "", "apply", "-auto-approve")
-			},
-		} {
+		for live, end := range endsOfAPassword {
 			t.Run(mechanisms+live, func(t *testing.T) {
 				b := newBranchWithLogin(t)
 				end(b)
 				b.letAnHourPass()
-				b.reviewOf(exitError, "", loginOf("app", "1", mechanisms))
-				b.job(exitPartWay, "Conflict")
+				b.reviewLive(exitError, loginOf("app", "1", mechanisms), "Raise its password_version", "!-target")
+				assert.Contains(t, b.job(exitPartWay, "Conflict"), "leaked")
 				b.job(exitDone, "")
 				b.checkLogin("app", live)
 			})
@@ -368,33 +362,75 @@ func TestPasswordsOnTheCommandLineAreNotRepeated(t *testing.T) {
 	assert.NotContains(t, out+errOut, "secret")
 }
 
-func TestARotationAfterAResetIsNotToldToUndoIt(t *testing.T) {
-	b := newBranchWithLogin(t)
-	b.letAnHourPass()
-	b.setPasswordByHand("app", state.ScramSHA512)
-	review := b.reviewOf(exitError, "-scram-passwords FILE", loginOf("app", "2"))
-	assert.NotContains(t, review, "undo the drift")
-	b.job(exitPartWay, "-target scram_credential.User:app")
-	b.checkLogin("app", "-/0")
-	assert.NotContains(t, b.ballast(exitChanges, "-target scram_credential.User:app", "drift"), "undo it")
-	b.apply(exitDone, "", "scram_credential.User:app")
-	b.checkLogin("app", "-/2")
-	b.ballast(exitDone, "No drift", "drift")
+// endsOfAPassword has the ways in which somebody ends the password of "app" by hand, by the versions that they leave.
+var endsOfAPassword = map[string]func(*branch){
+	"-/0": func(b *branch) { b.setPasswordByHand("app", state.ScramSHA512) },
+	"-/-": func(b *branch) {
+		b.write("main.hcl", `absent_principal "User:app" {}`)
+		b.ballast(exitDone, "", "apply", "-auto-approve")
+		b.git("checkout", "--", ".")
+	},
 }
 
-func TestDriftsAdviceForALeakedPasswordEndsInANewOne(t *testing.T) {
-	b := newBranchWithLogin(t)
-	b.merge(exitDone, "", loginOf("app", "1", bothMechanisms))
-	b.letAnHourPass()
-	b.setPasswordByHand("app", state.ScramSHA512)
-	assert.Contains(t, unwrapped(b.ballast(exitChanges, "", "drift")), "raise password_version before you run that")
+const loginTarget = "-target scram_credential.User:app"
 
-	b.commit(loginOf("app", "2", bothMechanisms))
-	b.apply(exitDone, "", "scram_credential.User:app")
-	b.checkLogin("app", "2/2")
-	b.ballast(exitDone, "", "plan", "-base", "HEAD~1")
+func TestDriftsAdviceForALeakedPasswordEndsInANewOne(t *testing.T) {
+	for live, end := range endsOfAPassword {
+		for _, mechanisms := range []string{"", bothMechanisms} {
+			t.Run(mechanisms+live, func(t *testing.T) {
+				b := newBranchWithLogin(t)
+				end(b)
+				b.letAnHourPass()
+				assert.Contains(t, unwrapped(b.ballast(exitChanges, "", "drift")), "first merge a higher password_version")
+
+				b.reviewLive(exitDone, loginOf("app", "2", mechanisms), "Warning: The login", "!-target", "!do not merge")
+				assert.NotContains(t, b.job(exitPartWay, loginTarget), "leaked")
+				b.checkLogin("app", live)
+				assert.NotContains(t, b.ballast(exitChanges, loginTarget, "drift"), "undo it")
+				b.apply(exitDone, "", "scram_credential.User:app")
+				b.checkValue(loginKey, "2")
+				b.ballast(exitDone, "No drift", "drift")
+			})
+		}
+	}
+}
+
+func TestEachWayBackToAnEarlierPasswordNamesTheLeak(t *testing.T) {
+	t.Run("the revert of a rotation", func(t *testing.T) {
+		b := newBranchWithLogin(t)
+		b.letAnHourPass()
+		b.setPasswordByHand("app", state.ScramSHA512)
+		b.merge(exitPartWay, loginTarget, loginOf("app", "2"))
+		b.reviewLive(exitError, loginOf("app", "1"), "Raise its password_version", "!-target")
+		assert.Contains(t, b.job(exitPartWay, loginTarget), "leaked")
+		assert.Contains(t, b.ballast(exitChanges, loginTarget, "drift"), "leaked")
+		b.checkLogin("app", "-/0")
+	})
+	t.Run("a change from version 0", func(t *testing.T) {
+		b := newBranchWithForeignLogin(t)
+		b.reviewLive(exitDone, loginOf("app", "1"), "may have leaked")
+	})
+	t.Run("a change from a version 0 that was deleted", func(t *testing.T) {
+		b := newBranchWithForeignLogin(t)
+		b.write("main.hcl", `absent_principal "User:app" { delete_password = true }`)
+		b.ballast(exitDone, "", "apply", "-auto-approve")
+		assert.Contains(t, b.merge(exitPartWay, loginTarget, loginOf("app", "1")), "leaked")
+	})
+}
+
+func TestARotationToTheSamePasswordIsNotSet(t *testing.T) {
+	b := newBranchWithLogin(t)
+	keep := func(text string) { require.NoError(t, os.WriteFile(b.applyFlags[1], []byte(text), 0o600)) }
+	keep(`{"app.1": "never-say-it", "app.2": "never-say-it"}`)
+	b.commit(loginOf("app", "2"))
+	for _, out := range []string{b.job(exitPartWay, `"app.1"`), b.apply(exitPartWay, `"app.1"`)} {
+		assert.Contains(t, out, `"app.2"`)
+		assert.NotContains(t, out, "never-say-it")
+	}
+	b.checkLogin("app", "-/1")
+	keep(`{"app.2": "never-say-it"}`)
 	b.job(exitDone, "")
-	b.ballast(exitDone, "No drift", "drift")
+	b.checkLogin("app", "-/2")
 }
 
 func TestDriftDoesNotAdviseToEndARotationThatAwaitsItsPassword(t *testing.T) {

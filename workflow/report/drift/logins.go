@@ -83,7 +83,7 @@ func (r *Report) suggestLoginUndos(planOf func(targets []string) *plans.Plan) {
 		undo.Command = phrase.ApplyCommand.With(phrase.TargetFlags(item.targets)...)
 		if c.NewPasswordVersion() != "" {
 			undo.Notes = []string{"That brings back the old password. " +
-				"If it may have leaked, raise password_version before you run that, and then merge it."}
+				"If it may have leaked, first merge a higher password_version."}
 		}
 		if c.EndsForeignPassword() {
 			undo.Notes = append(undo.Notes, "The password that another tool has set is then gone for good.")
