@@ -2,11 +2,15 @@ package findings
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
+	"unicode"
 
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
+	"ballast/state"
 )
 
 // This file says what clients feel when a login changes. Logins with the same effect share a warning.
@@ -18,8 +22,9 @@ type loginEffect struct{ code, summary, detail string }
 func changedLogins(c *cluster, p *plans.Plan) (found []Finding) {
 	var effects []loginEffect
 	changesWith := map[loginEffect][]plans.ValueChange{}
+	usual := usualMechanism(c.live)
 	for _, change := range lists.Filter(p.Values, plans.ValueChange.IsLogin) {
-		for _, e := range effectsOfLogin(c, &change) {
+		for _, e := range effectsOfLogin(c, &change, usual) {
 			if changesWith[e] == nil {
 				effects = append(effects, e)
 			}
@@ -36,8 +41,8 @@ func changedLogins(c *cluster, p *plans.Plan) (found []Finding) {
 	return found
 }
 
-// effectsOfLogin returns the effects of one change. c is the cluster after the plan.
-func effectsOfLogin(c *cluster, change *plans.ValueChange) (effects []loginEffect) {
+// effectsOfLogin returns the effects of one change. c is the cluster after the plan. usual is the usualMechanism.
+func effectsOfLogin(c *cluster, change *plans.ValueChange, usual string) (effects []loginEffect) {
 	before, _ := c.live.ValuesOf(change.Entity)
 	after, isKnown := c.snapshot.ValuesOf(change.Entity)
 	isReplaced := func(v plans.ValueEdit) bool { return v.Before != nil && v.After != nil }
@@ -45,12 +50,14 @@ func effectsOfLogin(c *cluster, change *plans.ValueChange) (effects []loginEffec
 	drops := slices.ContainsFunc(change.Values, func(v plans.ValueEdit) bool { return v.After == nil })
 	undo := "To undo this, you need the old version's password in the file of -scram-passwords."
 	if change.EndsForeignPassword() {
-		undo = "This cannot be undone, because another tool has set the old password."
+		undo = "This cannot be undone, because another tool has set the old password. " +
+			"Check that the brokers do not log in with it: Kafka does not say."
 	}
 	if change.EndsForeignPassword() && replaces {
 		undo += " If the new version was in use before, it brings back a password that may have leaked."
 	}
-	detail := "Open connections and delegation tokens keep working. " + undo
+	detail := "Open connections stay, unless connections.max.reauth.ms makes them log in again. " +
+		"Delegation tokens keep working. " + undo
 	switch {
 	case replaces:
 		effects = append(effects, loginEffect{"password_ends", "The old password of %s opens no new connection", detail})
@@ -65,10 +72,30 @@ func effectsOfLogin(c *cluster, change *plans.ValueChange) (effects []loginEffec
 		effects = append(effects, loginEffect{"password_version_lowered", "An older password of %s works again",
 			"Its password_version is lower than the live one. If that password has leaked, use a new version instead."})
 	}
-	if own := c.live.OwnLogin(); own != nil && isKnown && len(before) == 0 && after[own.Mechanism] == "" {
-		effects = append(effects, loginEffect{"mechanism_differs", "The new login of %s lacks " + own.Mechanism,
-			"ballast logs in with that mechanism, and the brokers may accept no other. " +
+	if isKnown && len(before) == 0 && usual != "" && after[usual] == "" {
+		effects = append(effects, loginEffect{"mechanism_differs", "The new login of %s lacks " + usual,
+			"Other logins use that mechanism, and the brokers may accept no other. " +
 				"Check their sasl.enabled.mechanisms, or add it to the block's mechanisms."})
 	}
+	if change.IsNew && strings.ContainsFunc(change.Name, func(r rune) bool { return r > unicode.MaxASCII }) {
+		effects = append(effects, loginEffect{"principal_misspelt", "No client can log in as %s",
+			"Kafka stores the password of a name outside of ASCII, but refuses each login with it. Choose another name."})
+	}
 	return effects
+}
+
+// usualMechanism returns the mechanism of ballast's own login, or else the only one that any login has, or "".
+func usualMechanism(s *state.Snapshot) string {
+	if own := s.OwnLogin(); own != nil {
+		return own.Mechanism
+	}
+	var used []string
+	for _, login := range s.Entities(state.ScramCredentials) {
+		versions, _ := s.ValuesOf(login)
+		used = slices.AppendSeq(used, maps.Keys(versions))
+	}
+	if used = lists.SortedUnique(used); len(used) == 1 {
+		return used[0]
+	}
+	return ""
 }

@@ -75,6 +75,7 @@ func passwordWords(version string) string {
 //   - Any change of ballast's own login is an error.
 //   - It is also an error to end the password of a user who may be a broker or an administrator, unless the change has
 //     AllowClusterLockout. It then gets a warning. That check needs live.Access, and is skipped if that is nil.
+//   - The first password of such a user gets a warning.
 func LoginLockouts(p *Plan, live *state.Snapshot, login config.Cluster) (found []diag.Diagnostic) {
 	changes := lists.Filter(p.Values, ValueChange.IsLogin)
 	if len(changes) == 0 {
@@ -90,12 +91,18 @@ func LoginLockouts(p *Plan, live *state.Snapshot, login config.Cluster) (found [
 	for _, acl := range live.ACLs() {
 		isAllowedAnything[acl.Principal] = isAllowedAnything[acl.Principal] || !acl.Deny
 	}
+	powers := []state.Operation{state.OpClusterAction, state.OpAlter, state.OpAlterConfigs}
 	for _, c := range changes {
 		switch {
 		case slices.Contains(own, c.Name):
 			found = append(found, c.lockout(diag.SeverityError, fmt.Sprintf("The login of %q is ballast's own", c.Name),
 				"ballast never changes or deletes it. Use kafka-configs for that, and keep its password_version at 0."))
-		case !c.EndsPassword(), live.Access == nil, !live.Access.Authorizer:
+		case live.Access == nil, !live.Access.Authorizer:
+		case c.IsNew && slices.ContainsFunc(powers, func(op state.Operation) bool { return onCluster.Allow(c.Name, op) }):
+			found = append(found, c.lockout(diag.SeverityWarning,
+				fmt.Sprintf("The first password of %q has the rights of a broker or an administrator", c.Name),
+				"Whoever has that password can change the whole cluster. Check that this user needs one."))
+		case !c.EndsPassword():
 		case live.Access.Unreadable != "":
 			found = append(found, c.mayLockOut("The ACLs cannot be read, so the brokers may log in as it."))
 		case onCluster.Allow(c.Name, state.OpClusterAction):

@@ -101,7 +101,8 @@ func TestMergesCreateRotateRevertAndDeleteALogin(t *testing.T) {
 
 	review := unwrapped(b.reviewOf(exitDone, "password version 2 replaces password version 1", loginOf("app", "2")))
 	assert.Contains(t, review, "opens no new connection")
-	assert.Contains(t, review, "delegation tokens")
+	assert.Contains(t, review, "Delegation tokens")
+	assert.Contains(t, review, "connections.max.reauth.ms")
 	b.job(exitDone, "without encryption")
 	b.checkLogin("app", "-/2")
 
@@ -271,7 +272,7 @@ func TestAnotherToolsPasswordEndsIfTheFilesSaySo(t *testing.T) {
 	t.Run("a rotation", func(t *testing.T) {
 		b := newBranchWithForeignLogin(t)
 		b.keepPasswords("app.1")
-		assert.Contains(t, unwrapped(b.reviewOf(exitDone, "", loginOf("app", "1"))), "cannot be undone")
+		b.reviewLive(exitDone, loginOf("app", "1"), "cannot be undone", "the brokers do not log in with it")
 		b.job(exitDone, "")
 		b.checkLogin("app", "-/1")
 		b.reviewOf(exitError, "cannot set password version 0", loginOf("app", "0"))
@@ -486,7 +487,8 @@ func TestTheLoginOfAnAdministratorNeedsConsent(t *testing.T) {
 			other := state.ACL{Principal: "User:ci", Resource: state.WholeCluster, Operation: state.OpAll, Host: "*"}
 			b := newBranch(t, "", right, other)
 			b.keepPasswords("app.1", "app.2")
-			b.merge(exitDone, "", loginOf("app", "1"))
+			b.reviewLive(exitDone, loginOf("app", "1"), "the rights of a broker or an administrator")
+			b.job(exitDone, "")
 			b.reviewOf(exitError, "can lock out", loginOf("app", "2"))
 			b.job(exitPartWay, "")
 			b.checkLogin("app", "-/1")
@@ -494,6 +496,16 @@ func TestTheLoginOfAnAdministratorNeedsConsent(t *testing.T) {
 			b.checkLogin("app", "-/2")
 		})
 	}
+}
+
+func TestAReviewWarnsOfANewLoginThatClientsCannotUse(t *testing.T) {
+	b := newBranch(t, "")
+	b.setPasswordByHand("old", state.ScramSHA256)
+	b.reviewLive(exitDone, loginOf("new", "1"), "lacks SCRAM-SHA-256")
+	b.git("reset", "--hard", "HEAD~1")
+	b.setPasswordByHand("other", state.ScramSHA512)
+	b.reviewLive(exitDone, loginOf("new", "1"), "!Warning")
+	b.reviewLive(exitDone, loginOf("café", "1"), "outside of ASCII")
 }
 
 func TestAClusterWithoutSCRAMMattersOnlyIfALoginIsDeclared(t *testing.T) {
