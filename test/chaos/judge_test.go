@@ -103,7 +103,7 @@ func rackMismatch(p partition, topic topicRequest, want request, excused []int32
 			return fmt.Sprintf("should be in racks %v", topic.racks)
 		}
 		replicasByRack[rackOf(id)]++
-		if rackOf(id) == topic.leaderRack && !want.brokers[id].demoted && !slices.Contains(excused, id) {
+		if rackOf(id) == topic.leaderRack && !want.brokers[id].demoted {
 			canLeadInPreferredRack = true
 		}
 	}
@@ -204,13 +204,6 @@ func TestTheJudgeFindsEachMismatch(t *testing.T) {
 			assert.Contains(t, found[0], expected)
 		})
 	}
-}
-
-func TestALeaderNeedNotMoveToABrokerThatIsDown(t *testing.T) {
-	topic := topicRequest{factor: 3, racks: allRacks, leaderRack: "r3"}
-	p := partition{replicas: []int32{1, 5, 4}}
-	assert.Empty(t, rackMismatch(p, topic, request{}, []int32{5}))
-	assert.Contains(t, rackMismatch(p, topic, request{}, []int32{4}), "should prefer a leader in rack r3")
 }
 
 func TestTheJudgeChecksTheActualLeaders(t *testing.T) {

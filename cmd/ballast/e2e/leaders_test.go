@@ -13,6 +13,7 @@ import (
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/given"
+	"ballast/test/slow"
 )
 
 func aLedBy(id state.BrokerID) string {
@@ -43,6 +44,48 @@ func TestAReviewSaysThatALaggingLeaderMustWait(t *testing.T) {
 	catchUp()
 	b.job(exitDone, "")
 	b.checkLeaderOfA(3)
+}
+
+const pinnedTo3 = `replicas { pin = { "0" = [3, 1, 2] } }`
+
+func TestAPlainApplyFailsWhileANewLeaderIsDown(t *testing.T) {
+	for name, hcl := range map[string]string{
+		"a preference":             aLedBy(3),
+		"a pin":                    topicWith("a", pinnedTo3),
+		"a pin of other followers": topicWith("a", `replicas { pin = { "2" = [3, 2, 1] } }`),
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newRingBranch(t, 3, topicA)
+			require.NoError(t, b.box.StopBroker(3))
+			b.write("main.hcl", hcl)
+			b.apply(exitPartWay, "")
+			assert.NotContains(t, b.ballast(exitDone, "", "plan"), "matches its declaration")
+		})
+	}
+}
+
+func TestNoRunWaitsForAnEarlierOrADemotedLeader(t *testing.T) {
+	const demoted = `broker "3" { leaders = false }`
+	for name, hcl := range map[string]string{
+		"a preference":         aLedBy(3),
+		"a pin":                topicWith("a", pinnedTo3),
+		"a demoted preference": aLedBy(3) + demoted,
+		"a demoted pin":        topicWith("a", pinnedTo3) + demoted,
+	} {
+		t.Run(name, func(t *testing.T) {
+			slow.Test(t, "restarts a broker")
+			b := newRingBranch(t, 3, topicA)
+			b.write("main.hcl", hcl)
+			b.apply(exitDone, "")
+			require.NoError(t, b.box.StopBroker(3))
+			b.apply(exitDone, "")
+			b.ballast(exitDone, "No drift", "drift")
+			require.NoError(t, b.box.RestartBroker(3))
+			b.restartSlowly(3)
+			b.apply(exitDone, "")
+			b.ballast(exitDone, "No drift", "drift")
+		})
+	}
 }
 
 // A cluster with ZooKeeper can refuse a list that names a stopped broker.
