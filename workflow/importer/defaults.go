@@ -207,7 +207,22 @@ func (im *importer) chooseDefaults(edits map[string][]edit) map[string]cty.Value
 	}
 	im.capFactor(values, edits, added)
 	im.correctRedundancy(values, added)
+	im.keepSaferDefaults(values)
 	return values
+}
+
+// keepSaferDefaults keeps values from lowering the declared replication factor or min ISR of a cluster that has an id,
+// and enough brokers. Somebody can have typed these as the standard for new topics.
+func (im *importer) keepSaferDefaults(values map[string]cty.Value) {
+	d := im.desired()
+	if im.kept == nil || d.Cluster.Hosted || im.isDeclaredFactorTooHigh() {
+		return
+	}
+	for _, path := range []string{factorPath, minISRPath} {
+		if declared := declaredValue(&d.Defaults, path); intOf(values[path]) < intOf(declared) {
+			values[path] = declared
+		}
+	}
 }
 
 // needsNewFactor reports whether the import must choose a default replication factor, even if the vote decides none.

@@ -170,6 +170,27 @@ func TestASecondClusterGetsItsOwnDefaultsHoweverItIsImported(t *testing.T) {
 	}
 }
 
+func TestOldTopicsDoNotLowerTheDefaultsOfAClusterWithAnID(t *testing.T) {
+	for name, c := range map[string]struct {
+		live           *state.Snapshot
+		factor, minISR string
+	}{
+		"no min ISR":      {cluster(topicsOn(given.On(1, 3, 5), "a", "b", "c")...), "3", "2"},
+		"fewer replicas":  {cluster(topicsOn(given.On(1), "a", "b", "c")...), "3", "2"},
+		"too few brokers": {given.ClusterInRacks("r1", topicsOn(given.On(1), "a", "b", "c")...), "1", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := directory{t: t, path: t.TempDir()}
+			d.write("main.hcl", typedIDs+"defaults {\nreplication_factor = 3\nmin_insync_replicas = 2\n}\n")
+			c.live.ClusterID = "prod"
+			d.importAs("prod", c.live, Options{})
+			defaults := d.checkPlanIsEmpty("prod", c.live).Defaults
+			assert.Equal(t, c.factor, fmt.Sprint(defaults.ReplicationFactor), d.text())
+			assert.Equal(t, c.minISR, defaults.Config[state.MinISRConfig], d.text())
+		})
+	}
+}
+
 func TestAClusterWithAJournalKeepsItsDefaultsWithAWarning(t *testing.T) {
 	d, prod := devWithOneBroker(t, typedIDs+`journal { backend = "kafka" }`+"\n")
 	prod.Topics = append(prod.Topics, liveTopic(config.DefaultJournalTopic, nil, given.On(1, 3, 5)))
