@@ -104,7 +104,7 @@ func TestAJobWordsADenyRuleAsSuch(t *testing.T) {
 func TestOnlyANewQuotaIsShownAsNew(t *testing.T) {
 	b := newBranch(t, topicA)
 	b.reviewLive(exitDone, topicA+quotaOf("1MB/s"), `+ quota "User:app"`, "adds 1 quota")
-	b.job(exitDone, `+ quota "User:app" will be created`)
+	b.job(exitDone, `+ quota "User:app"`)
 	b.reviewLive(exitDone, topicA+`quota "User:app" {
 		producer_byte_rate = "1MB/s"
 		consumer_byte_rate = "1MB/s"

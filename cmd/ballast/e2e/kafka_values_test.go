@@ -46,12 +46,12 @@ func TestQuotasAndDefaultsOnRealKafka(t *testing.T) {
 				connection_creation_rate = 1000
 			}
 		`
-	b.merge(exitDone, "3 values changed", topic+quotas)
+	b.merge(exitDone, "3 quotas changed", topic+quotas)
 	b.ballast(exitDone, "No drift", "drift")
 	limited := producedPerSecond(t, live.Bootstrap(), "orders")
 	t.Logf("with a quota of %d bytes per second, the producer writes %.0f", rate, limited)
 	assert.LessOrEqual(t, limited, 1.5*rate, "the quota does not slow the producer")
-	b.merge(exitDone, "3 values changed", topic)
+	b.merge(exitDone, "3 quotas changed", topic)
 	left, err := client.ValuesFrom(t.Context(), 1, state.Quotas)
 	require.NoError(t, err)
 	require.Empty(t, left)
@@ -59,7 +59,7 @@ func TestQuotasAndDefaultsOnRealKafka(t *testing.T) {
 	b.reviewOf(exitError, `would delete records older than 1 day in topic "orders"`, topic+defaultsWith(defaultOfOneDay))
 	b.ballast(exitError, "the configuration does not allow it", "apply", "-auto-approve")
 	b.job(exitPartWay, "does not have allow_data_loss")
-	b.merge(exitDone, "value", topic+defaultsWith(defaultOfOneDay, withConsent))
+	b.merge(exitDone, "broker default", topic+defaultsWith(defaultOfOneDay, withConsent))
 	b.ballast(exitDone, "No drift", "drift")
 
 	b.write("main.hcl", topic+defaultsWith(defaultOfOneDay+"\n\"num.io.threads\" = 1000"))
@@ -84,8 +84,8 @@ func TestQuotasAndDefaultsOnRealKafka(t *testing.T) {
 	require.NoError(t, errors.Join(append(errs, err)...))
 	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), `"local"`, `"kafka"`, 1))
 	b.commit(topic + defaultsWith(defaultOfOneDay+"\n\"message.max.bytes\" = \"4KiB\""))
-	b.job(exitDone, "1 value changed", "-since", "HEAD~1")
-	b.merge(exitDone, "values changed",
+	b.job(exitDone, "1 broker default changed", "-since", "HEAD~1")
+	b.merge(exitDone, "quotas changed",
 		topicWith("orders", retentionOf("1h"), consentTo("1h"))+quotas+defaultsWith(defaultOfOneDay))
 }
 

@@ -254,8 +254,8 @@ func TestShareGroupsAndActiveMembersAreUsers(t *testing.T) {
 func TestADeletionCountsRemoteRecords(t *testing.T) {
 	t.Parallel()
 	for localRecords, want := range map[int64]string{
-		30: "(300 kB on the brokers, and about 39 MB in tiered storage)",
-		0:  "(0 B on the brokers, and 3,900 records of unknown size in tiered storage)",
+		30: "size 300 kB on the brokers, and about 39 MB in tiered storage",
+		0:  "size 0 B on the brokers, and 3,900 records of unknown size in tiered storage",
 	} {
 		t.Run(fmt.Sprintf("localRecords=%v", localRecords), func(t *testing.T) {
 			onRemote(t, withJobs(func(_ *state.Snapshot, jobs *state.Topic, p *state.Partition) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -66,6 +67,10 @@ type row struct {
 	name, text string
 	// isFigure is true for a measurement. It differs between topics that get the same change.
 	isFigure bool
+	// isReplacement is true for a new password in place of an old one. It grants access, but is no addition.
+	isReplacement bool
+	// allTopics has the whole list for -full, if the text names only a part of it.
+	allTopics []string
 }
 
 // cost is the part of a plan that is charged to an object.
@@ -243,9 +248,9 @@ func (o *object) describe(p *plans.Plan, notices []diag.Diagnostic) {
 	}
 	isRefused := slices.ContainsFunc(notices, func(d diag.Diagnostic) bool { return d.Code == "data_loss" })
 	for _, d := range lists.Filter(notices, describesDeletedRecords) {
-		if o.verb == deletes {
-			size := valueOr(o.change, plans.Change{}).HeldSize
-			o.rows = append(o.rows, row{section: ordinary, name: "size", text: cmp.Or(size, "unknown"), isFigure: true})
+		if o.verb == deletes && o.change != nil {
+			size := strings.Join(append([]string{"size " + cmp.Or(o.change.HeldSize, "unknown")}, valueWords(*o.change)...), ", ")
+			o.rows = append(o.rows, row{section: ordinary, text: size, isFigure: true})
 		}
 		if !isRefused { // That error has the same advice.
 			o.explain(ordinary, phrase.JoinLines(d.FullDetail()))
@@ -261,17 +266,9 @@ func (o *object) describeEdit(e *plans.Edit, loss string) {
 	case e.ACL != nil:
 		s, text := aclWords(e.Item, e.ACL.Deny, e.After == plans.Present)
 		o.add(s, e.Key, "", text)
-	case e.Address.IsLogin() && e.Value.After == nil:
-		o.add(revoking, e.Key, e.Item, valueEditWords(e.Values, e.Value))
-	case e.Address.IsLogin(): // Whoever has the new password gets the user's access.
-		o.add(granting, e.Key, e.Item, valueEditWords(e.Values, e.Value))
 	case e.Value != nil:
-		o.add(ordinary, e.Key, e.Item, valueEditWords(e.Values, e.Value))
-		if len(e.Value.Losses) > 0 {
-			loss = cmp.Or(loss, e.Value.LossWords())
-		} else {
-			o.explain(ordinary, valueEffectWords(e.Value))
-		}
+		o.describeValue(e, loss)
+		return
 	case o.verb == creates && e.Field == plans.FieldExists:
 		o.add(ordinary, e.Key, "", strings.Join(newTopicWords(e.Change), ", "))
 	case o.verb == creates:
@@ -282,11 +279,40 @@ func (o *object) describeEdit(e *plans.Edit, loss string) {
 	case e.Field == plans.FieldReplicationFactor:
 		o.add(ordinary, e.Key, "replication factor", arrow(e.Before, e.After))
 	case e.Config != nil:
-		o.add(ordinary, e.Key, quoteIfNeeded(e.Item), briefConfigWords(e.Config))
+		o.add(ordinary, e.Key, quoteIfNeeded(e.Item), configWords(plans.Update, e.Config))
 		loss = cmp.Or(loss, e.Config.DataLoss)
 	}
 	if loss != "" {
 		o.explain(losing, "deletes "+loss+irreversible)
+	}
+}
+
+// describeValue is describeEdit for a plain value.
+func (o *object) describeValue(e *plans.Edit, loss string) {
+	v := e.Value
+	r := row{section: ordinary, key: e.Key, name: e.Item, text: valueEditWords(e.Values, v)}
+	if e.Address != o.address { // An absent principal can have several quotas.
+		r.name = e.Words()
+	}
+	if e.Address.IsLogin() && v.After == nil {
+		r.section = revoking
+	} else if e.Address.IsLogin() { // Whoever has the new password gets the user's access.
+		r.section, r.isReplacement = granting, v.Before != nil
+	}
+	o.rows = append(o.rows, r)
+	if loss = cmp.Or(loss, v.LossWords()); loss != "" {
+		o.explain(losing, "deletes "+loss+irreversible)
+	}
+	if v.InEffect != "" {
+		o.explain(ordinary, inEffectWords(v.InEffect))
+	}
+	inherited := row{section: ordinary, text: inheritedWords(v)}
+	if len(v.Topics) > layout.FoldNames {
+		inherited.allTopics = v.Topics
+	}
+	areAllNamed := len(v.Losses) == 1 && slices.Equal(v.Losses[0].Topics, v.Topics) && inherited.allTopics == nil
+	if len(v.Topics) > 0 && !areAllNamed {
+		o.rows = append(o.rows, inherited)
 	}
 }
 
@@ -393,12 +419,7 @@ func aclWords(acl string, denies, isAdded bool) (section, string) {
 
 // newTopicWords describes each setting of a new topic, such as "partitions 6".
 func newTopicWords(c *plans.Change) []string {
-	withoutConfigs := *c
-	withoutConfigs.Config = nil
-	words := valueWords(withoutConfigs)
-	for _, k := range c.Config {
-		words = append(words, newConfigWords(&k))
-	}
+	words := valueWords(*c)
 	if c.InheritedMinISR > 0 {
 		words = append(words, fmt.Sprintf("%s %d (default)", state.MinISRConfig, c.InheritedMinISR))
 	}
@@ -410,30 +431,5 @@ func newTopicWords(c *plans.Change) []string {
 
 // newConfigWords returns a config with its new value, such as "retention.ms 14 days".
 func newConfigWords(k *plans.ConfigChange) string {
-	value := plans.ConfigKey("", k.Name).Show(plans.SetOrAbsent(k.After))
-	return quoteIfNeeded(k.Name) + " " + withSource(value, k.AfterSource)
-}
-
-// briefConfigWords is like configWords, but has only the readable units: "7 days (default) -> 14 days".
-func briefConfigWords(k *plans.ConfigChange) string {
-	if showsAsDiff(*k) {
-		return configWords(*k)
-	}
-	values := plans.ConfigKey("", k.Name).ShowApart(plans.SetOrAbsent(k.Before), plans.SetOrAbsent(k.After))
-	if k.Before == nil && k.BeforeSource == state.SourceTopic {
-		values[0] = plans.Unknown
-	}
-	words := withSource(values[0], k.BeforeSource) + " -> " + withSource(values[1], k.AfterSource)
-	if k.Pins {
-		words += " (now set on the topic)"
-	}
-	return words
-}
-
-// withSource adds the source of an inherited value.
-func withSource(value string, source state.ConfigSource) string {
-	if source == "" || source == state.SourceTopic {
-		return value
-	}
-	return fmt.Sprintf("%s (%s)", value, source)
+	return quoteIfNeeded(k.Name) + " " + readableValue(k.Name, k.After, k.AfterSource)
 }

@@ -109,7 +109,7 @@ func sample() *plans.Plan {
 					},
 				},
 			},
-			{Topic: "old", Action: plans.Delete, Partitions: &plans.BeforeAfter{Before: 4}},
+			{Topic: "old", Action: plans.Delete, Partitions: &plans.BeforeAfter{Before: 4}, HeldSize: "5 GB"},
 			{
 				Topic: "users", Action: plans.Update,
 				Config: []plans.ConfigChange{
@@ -178,22 +178,27 @@ const sampleText = `Plan for cluster prod as of 2026-01-01T00:00:00Z
 
 This plan deletes data:
 
-  - topic "old" will be deleted
-      Deletes all records (5 GB). This cannot be undone.
-      partitions 4
+  ~ topic "users"
+        cleanup.policy  compact -> delete (default)
+  -     deletes records older than 7 days (cannot be undone)
 
-  ~ topic "users" will be changed
-      Deletes records older than 7 days. This cannot be undone.
-      cleanup.policy  compact -> delete (default)
+  - topic "old"
+  -     deletes all of its records (cannot be undone)
+        size 5 GB, partitions 4
 
-  ~ topic "orders" will be changed (topics.hcl:3)
-      replication factor   2 -> 3
-      min.insync.replicas  1 (default) -> 2
-      partition 9   [1 2]   -> [1 2 5]  copies 1.2 GB to broker 5
-      partition 10  [1 2 3] -> [2 1]    leader 1 -> 2, reason: drain
+This plan changes:
 
-  + topic "audit" will be created (topics.hcl:12)
-      partitions 1, replication factor 3, retention.ms 1000 (1 second)
+  ~ topic "orders" (topics.hcl:3)
+        replication factor   2 -> 3, copies 1 replica (1.2 GB)
+        min.insync.replicas  1 (default) -> 2
+        moves 1 leader
+
+  + topic "audit" (topics.hcl:12)
+        partitions 1, replication factor 3, retention.ms 1 second
+
+Partitions of topic "orders":
+  partition 9   [1 2]   -> [1 2 5]  copies 1.2 GB to broker 5
+  partition 10  [1 2 3] -> [2 1]    leader 1 -> 2, reason: drain
 
 Copies:   1 replica (1.2 GB), the fewest possible
 Brokers:  load rises most on broker 5: 0 B -> 1.2 GB
@@ -207,7 +212,7 @@ Warning: Topic "orders": One broker down stops producers (topics.hcl:3) [min_isr
 Warning: Broker 4 is dead (cluster.hcl:7) [x]
   Its replicas stay where they are.
 
-Plan: 1 to create, 2 to change, 1 to delete. It deletes data from 2 topics. Without allow_data_loss, apply will refuse.
+Plan: deletes data; 1 to create, 2 to change, 1 to delete; copies 1.2 GB in about 24s. Without allow_data_loss, apply will refuse.
 `
 
 func TestPlanShowsDataLossThenChangesThenWarnings(t *testing.T) {
@@ -217,7 +222,7 @@ func TestPlanShowsDataLossThenChangesThenWarnings(t *testing.T) {
 func TestColourAddsNothingElse(t *testing.T) {
 	coloured := draw(t, sample(), layout.Options{Color: true})
 	for _, want := range []string{
-		"\x1b[32m5\x1b[0m", "\x1b[1;31mDeletes all records (5 GB). This cannot be undone.\x1b[0m",
+		"\x1b[32m5\x1b[0m", "\x1b[1;31mThis plan deletes data:", "\x1b[31m-     deletes all", "\x1b[33m~ topic", "\x1b[32m+ topic",
 	} {
 		assert.Contains(t, coloured, want)
 	}
@@ -226,7 +231,7 @@ func TestColourAddsNothingElse(t *testing.T) {
 
 func TestQuietShowsWarningsAndSummary(t *testing.T) {
 	got := draw(t, sample(), layout.Options{Quiet: true})
-	assert.Contains(t, got, "This cannot be undone.")
+	assert.Contains(t, got, "(cannot be undone)")
 	assert.Contains(t, got, "Warning: Broker 4")
 	assert.NotContains(t, got, "audit")
 	assert.NotContains(t, got, "Brokers:")
@@ -298,9 +303,9 @@ func TestLongPlansAreFoldedAndFullShowsAll(t *testing.T) {
 	p.Diagnostics = slices.Delete(p.Diagnostics, 900, 901)
 	got := unwrapped(draw(t, p, layout.Options{}))
 	for _, want := range []string{
-		`topic "topic-0900" will be deleted`, `Error: Topic "topic-0700"`, `Warning: Topic "topic-0000"`,
+		`- topic "topic-0900"`, `Error: Topic "topic-0700"`, `Warning: Topic "topic-0000"`,
 		"The same applies to 1,497 more topics: topic-0001 … topic-0699 (699), topic-0701 … topic-0899 (199), topic-0901 … topic-1499 (599)",
-		`topic "topic-0002" will be changed`, "~ 1,496 more topics will be changed partitions 8 -> 12",
+		"~ 1,499 topics partitions 8 -> 12 (cannot be undone) topic-0000 … topic-0899 (900), topic-0901",
 	} {
 		assert.Contains(t, got, want)
 	}
@@ -318,8 +323,46 @@ func TestNewTopicsAreFoldedAndRisksNever(t *testing.T) {
 		})
 	}
 	got := draw(t, p, layout.Options{})
-	assert.Contains(t, got, "+ 30 topics will be created\n      partitions 6\n      new-00 … new-29 (30)\n")
+	assert.Contains(t, got, "+ 30 topics\n        partitions 6\n        new-00 … new-29 (30)\n")
 	assert.Contains(t, got, "cleanup.policy  compact")
+}
+
+// planDeleting returns a plan that deletes n topics. The first has an unknown size, and the others are tiered.
+func planDeleting(n int) *plans.Plan {
+	p := &plans.Plan{}
+	for i := range n {
+		c := plans.Change{Topic: fmt.Sprintf("old-%02d", i), Action: plans.Delete}
+		if i > 0 {
+			c.HeldSize = fmt.Sprintf("about %d TB in tiered storage", i)
+		}
+		p.Changes = append(p.Changes, c)
+		p.Diagnostics = append(p.Diagnostics, effect(c.Topic, "topic_deleted", "Deletes all records", ""))
+	}
+	return p
+}
+
+func TestEachDeletedTopicKeepsItsSize(t *testing.T) {
+	for _, n := range []int{5, 60} {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			text := draw(t, planDeleting(n), layout.Options{})
+			assert.Equal(t, n, strings.Count(text, `- topic "old-`))
+			for _, output := range []string{text, comment(t, planDeleting(n))} {
+				assert.Contains(t, output, "unknown")
+				assert.Equal(t, n-1, strings.Count(unwrapped(output), "TB in tiered storage"))
+			}
+		})
+	}
+}
+
+func TestARoundedValueIsAlsoShownExactly(t *testing.T) {
+	for value, want := range map[[2]string]string{
+		{"retention.ms", "604800000"}:    "7 days",
+		{"retention.ms", "604800001"}:    "about 7 days (604800001)",
+		{"max.message.bytes", "2000000"}: "2.0 MB",
+		{"max.message.bytes", "1048588"}: "1.0 MB (1048588)",
+	} {
+		assert.Equal(t, want, readableValue(value[0], &value[1], state.SourceTopic))
+	}
 }
 
 // Diagnostics are merged only if they say the same about several topics.
@@ -374,13 +417,13 @@ func TestALongValueThatStaysTheSameShowsItsNewSource(t *testing.T) {
 	pin := plans.ConfigChange{
 		Name: "k", Before: long, BeforeSource: state.SourceDefault, After: long, AfterSource: state.SourceTopic, Pins: true,
 	}
-	assert.Contains(t, unwrapped(configWords(pin)), "(default) -> ")
-	assert.Contains(t, unwrapped(configWords(pin)), "(now set on the topic)")
+	assert.Contains(t, unwrapped(configWords(plans.Update, &pin)), "(default) -> ")
+	assert.Contains(t, unwrapped(configWords(plans.Update, &pin)), "(now set on the topic)")
 	reset := plans.ConfigChange{
 		Name: "k", Before: long, BeforeSource: state.SourceTopic, After: long, AfterSource: state.SourceDefault,
 	}
-	assert.Contains(t, unwrapped(configWords(reset)), " -> ")
-	assert.Contains(t, unwrapped(configWords(reset)), "(default)")
+	assert.Contains(t, unwrapped(configWords(plans.Update, &reset)), " -> ")
+	assert.Contains(t, unwrapped(configWords(plans.Update, &reset)), "(default)")
 }
 
 func TestNarrowTerminalsLoseTheLeastImportantColumns(t *testing.T) {
@@ -443,7 +486,7 @@ func TestEveryKindOfStepHasAVerb(t *testing.T) {
 
 func TestAPlanThatWaitsDoesNotClaimThatAllMatches(t *testing.T) {
 	p := &plans.Plan{Unmet: []plans.Unmet{{Key: plans.Key{Address: "topic.a"}, State: plans.Waiting}}}
-	assert.Regexp(t, "^No changes are possible now", summary(p, false))
+	assert.Regexp(t, "^No changes are possible now", summary(p, objectsOf(p)))
 }
 
 func TestTheSummaryOfAnEmptyPlanSaysWhatWasCompared(t *testing.T) {
@@ -458,7 +501,7 @@ func TestTheSummaryOfAnEmptyPlanSaysWhatWasCompared(t *testing.T) {
 		"Plan: 1 to change.":                           {Review: review},
 	} {
 		t.Run(want, func(t *testing.T) {
-			assert.Equal(t, want, summary(p, false))
+			assert.Equal(t, want, summary(p, objectsOf(p)))
 		})
 	}
 }

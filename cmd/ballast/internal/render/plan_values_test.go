@@ -2,7 +2,7 @@ package render
 
 import (
 	"fmt"
-	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -34,10 +34,9 @@ func TestEveryFormatWarnsOfADefaultThatDeletesRecords(t *testing.T) {
 		t.Run(fmt.Sprintf("losesData=%v", losesData), func(t *testing.T) {
 			p := planChangingRetention(losesData)
 			text, markdown, page := draw(t, p, layout.Options{}), comment(t, p), pageOf(t, p)
-			checkShownIf(t, losesData, text, "This plan deletes data:", "Deletes "+lost, "To allow this",
-				"deletes data from 1 topic")
-			assert.Contains(t, unwrapped(text), "inherited by 1 topic: orders")
-			assert.Contains(t, unwrapped(text), "changes the broker defaults.")
+			checkShownIf(t, losesData, text, "This plan deletes data:", "deletes "+lost, "To allow this")
+			checkShownIf(t, !losesData, text, `inherited by topic "orders"`)
+			assert.Contains(t, unwrapped(text), "changes broker_defaults.")
 			checkShownIf(t, losesData, markdown, ": deletes data; change", "To allow this", "deletes "+lost)
 			checkShownIf(t, !losesData, markdown, "inherited by topic")
 			checkShownIf(t, losesData, page, `<h1 class="loss">`, "deletes "+lost)
@@ -49,7 +48,7 @@ func TestALossThatIsAllowedIsNotCalledRefused(t *testing.T) {
 	p := planChangingRetention(true)
 	p.Values[0].AllowDataLoss = true
 	text := draw(t, p, layout.Options{Quiet: true})
-	assert.Contains(t, unwrapped(text), "This cannot be undone.")
+	assert.Contains(t, unwrapped(text), "(cannot be undone)")
 	assert.NotContains(t, unwrapped(text), "To allow this")
 }
 
@@ -63,15 +62,38 @@ func TestValuesAreShownBesideOtherChanges(t *testing.T) {
 }
 
 func TestManyQuotasAreCountedAndFolded(t *testing.T) {
-	quota := plans.ValueChange{
-		Entity: state.Entity{Block: "quota", Name: "User:app"},
-		Values: []plans.ValueEdit{{StepConfig: plans.StepConfig{Name: "request_percentage", After: new("50")}}},
+	p := planChangingRetention(false)
+	for i := range layout.FoldKinds + 1 {
+		p.Values = append(p.Values, plans.ValueChange{
+			Entity: state.Entity{Block: "quota", Name: fmt.Sprint("User:", i)},
+			Values: []plans.ValueEdit{{StepConfig: plans.StepConfig{Name: "request_percentage", After: new("50")}}},
+		})
 	}
-	p := &plans.Plan{Values: slices.Repeat([]plans.ValueChange{quota}, layout.FoldTopics+2)}
 	shown := unwrapped(draw(t, p, layout.Options{}))
-	assert.Contains(t, shown, "2 more blocks")
-	assert.Contains(t, shown, "quotas.")
-	assert.NotContains(t, unwrapped(comment(t, p)), "inherited by")
+	assert.Contains(t, shown, "2 more changes")
+	assert.Contains(t, shown, "Plan: changes broker_defaults, changes 51 quotas.")
+}
+
+func TestFullOutputNamesEachTopicThatInheritsADefault(t *testing.T) {
+	p := planChangingRetention(false)
+	p.Values[0].Values[0].Topics = strings.Fields("a b c d e f g h i j k last")
+	assert.Contains(t, draw(t, p, layout.Options{}), "and 2 more")
+	assert.Contains(t, draw(t, p, layout.Options{Full: true}), "k, last")
+}
+
+func TestANewPasswordOfAnExistingLoginIsAChange(t *testing.T) {
+	edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: state.ScramSHA512, Before: new("1"), After: new("2")}}
+	p := &plans.Plan{Values: []plans.ValueChange{{Entity: state.LoginOf("User:app"), Values: []plans.ValueEdit{edit}}}}
+	assert.Contains(t, draw(t, p, layout.Options{}), "~ scram_credential \"User:app\"\n        SCRAM-SHA-512")
+	assert.Contains(t, comment(t, p), "! scram_credential \"User:app\"\n      SCRAM-SHA-512")
+}
+
+func TestThePlanOfAnAbsentPrincipalNamesItsQuota(t *testing.T) {
+	p := &plans.Plan{Values: []plans.ValueChange{{
+		Entity: state.Entity{Block: "quota", Name: "User:app/client_id:a"}, Cause: "principal.User:app",
+		Values: []plans.ValueEdit{{StepConfig: plans.StepConfig{Name: "request_percentage", Before: new("50")}}},
+	}}}
+	inOrder(t, draw(t, p, layout.Options{}), `quota "User:app/client_id:a"`, "Plan: deletes 1 quota.")
 }
 
 func TestStepsCountQuotasButNotTheBrokerDefaults(t *testing.T) {
@@ -80,12 +102,4 @@ func TestStepsCountQuotasButNotTheBrokerDefaults(t *testing.T) {
 		{Kind: plans.SetValues, Address: "quota.User:app"},
 	}
 	assert.Equal(t, "change broker_defaults, change 1 quota", stepsWords(steps))
-}
-
-func TestTheSummaryCountsQuotasButNotTheDefaults(t *testing.T) {
-	p := planChangingRetention(false)
-	for _, name := range []string{"User:a", "User:b"} {
-		p.Values = append(p.Values, plans.ValueChange{Entity: state.Entity{Block: "quota", Name: name}})
-	}
-	assert.Contains(t, unwrapped(Changes(p)), "changes the broker defaults and changes 2 quotas.")
 }

@@ -95,7 +95,7 @@ func writeTopicDetails(t *layout.Writer, d *topics.Details) {
 		if values := d.BrokerValues[name]; values != nil {
 			configs.Add(name, plans.DisagreementWords(name, values))
 		} else if isOverridden || isBasic || t.Full {
-			configs.Add(name, valueWithSource(name, &v.Value, v.Source))
+			configs.Add(name, exactValue(name, v.Value, v.Source))
 		}
 	}
 	if len(configs.Rows) > 0 {

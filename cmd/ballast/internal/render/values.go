@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/mattn/go-runewidth"
 	"github.com/sergi/go-diff/diffmatchpatch"
 
@@ -16,18 +17,19 @@ import (
 // longValue is the length above which two values are shown as a diff instead of in full.
 const longValue = 60
 
-// configWords returns "OLD -> NEW" for a config, or only the new value if there is no old one. If both
-// values are long and they differ, it returns their diff.
-func configWords(k plans.ConfigChange) string {
-	after := valueWithSource(k.Name, k.After, k.AfterSource)
-	// If there is a source but no value, the old value exists. It is shown below as "unknown".
-	if hasOldValue := k.Before != nil || k.BeforeSource != ""; !hasOldValue {
+// configWords returns a config's change, such as "7 days (default) -> 14 days". A new topic has only the new value.
+// If both values are long and they differ, it returns their diff.
+func configWords(action plans.Action, k *plans.ConfigChange) string {
+	after := readableValue(k.Name, k.After, k.AfterSource)
+	switch {
+	case action == plans.Create:
 		return after
-	}
-	if showsAsDiff(k) {
+	case showsAsDiff(k):
 		return inlineDiff(*k.Before, *k.After)
+	case k.Before == nil && k.BeforeSource == "":
+		return "unset -> " + after
 	}
-	words := valueWithSource(k.Name, k.Before, k.BeforeSource) + " -> " + after
+	words := readableValue(k.Name, k.Before, k.BeforeSource) + " -> " + after
 	if k.Pins && k.Before != nil { // Both sides show the same value, so say what changes.
 		return words + " (now set on the topic)"
 	}
@@ -35,28 +37,45 @@ func configWords(k plans.ConfigChange) string {
 }
 
 // showsAsDiff reports whether the old and the new value are both known and long, and differ from each other.
-func showsAsDiff(k plans.ConfigChange) bool {
+func showsAsDiff(k *plans.ConfigChange) bool {
 	isLong := func(value *string) bool { return value != nil && len(*value) > longValue }
 	keepsValue := k.Pins || state.SameOverride(k.Before, k.After) // Only the source changes, which a diff would hide.
 	return isLong(k.Before) && isLong(k.After) && !keepsValue
 }
 
-// valueWithSource formats a value with readable units and its source, such as "604800000 (7 days, default)".
-// The source is left out if it is the topic itself.
-func valueWithSource(name string, v *string, source state.ConfigSource) string {
-	var notes []string
-	if v != nil {
-		if words := plans.ConfigWords(name, *v); words != *v {
-			notes = append(notes, words)
-		}
+// readableValue formats a value with readable units and its source, such as "7 days (default)". If the units round the
+// value, the exact one follows: "1.0 MB (1048588, default)".
+func readableValue(name string, v *string, source state.ConfigSource) string {
+	if v == nil || plans.ConfigWords(name, *v) == *v {
+		return withNotes(configValue(v), "", source)
 	}
+	words, exact := plans.ConfigWords(name, *v), ""
+	bytes, err := humanize.ParseBytes(words)
+	if strings.HasPrefix(words, "about ") || (err == nil && fmt.Sprint(bytes) != *v) {
+		exact = *v
+	}
+	return withNotes(words, exact, source)
+}
+
+// exactValue is like readableValue, but begins with the value as Kafka has it: "604800000 (7 days, default)".
+func exactValue(name, value string, source state.ConfigSource) string {
+	words := plans.ConfigWords(name, value)
+	if words == value {
+		words = ""
+	}
+	return withNotes(configValue(&value), words, source)
+}
+
+// withNotes adds another spelling of a value, unless that is "", and its source, unless that is the topic itself.
+func withNotes(value, spelling string, source state.ConfigSource) string {
+	notes := NonEmpty(spelling)
 	if source != state.SourceTopic && source != "" {
 		notes = append(notes, quoteIfNeeded(string(source)))
 	}
 	if len(notes) == 0 {
-		return configValue(v)
+		return value
 	}
-	return configValue(v) + " (" + strings.Join(notes, ", ") + ")"
+	return value + " (" + strings.Join(notes, ", ") + ")"
 }
 
 // configValue formats a value, and cuts off a very long one. A nil value is unknown.
