@@ -213,6 +213,10 @@ func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error
 		b.loader.add(invalid.About(b.topic))
 		return
 	}
+	if consent, isConsent := any(&out).(*Consent); isConsent {
+		_, isInForEach := b.ctx.Variables["each"]
+		consent.Varies = isInForEach || len(b.loader.inputsOf(a.Expr)) > 0
+	}
 	*to = out
 }
 

@@ -131,7 +131,7 @@ func (seen *observation) useSavedSnapshot(ws *workspace) error {
 	if err := checkSnapshotAge(saved.snapshot, ws.Options.MaxSnapshotAge); err != nil {
 		return err
 	}
-	seen.snapshot = saved.snapshot
+	seen.snapshot, seen.options.HasJobs = saved.snapshot, len(saved.snapshot.LastApplied) > 0
 	seen.options.ConfigDiagnostics = append(seen.options.ConfigDiagnostics, saved.warnings...)
 	return nil
 }
@@ -183,6 +183,7 @@ func (seen *observation) readNow(ctx context.Context, ws *workspace, t *trafficM
 		seen.noteUnreadJournal(snap, journalErr)
 	}
 	seen.client, seen.live, seen.recorded = ws.Client, snap, recorded
+	seen.options.HasJobs = ws.cursorIn(ctx, recorded).Commit != ""
 	ws.noteJournalHealth(snap)
 	if !extra.hidesFindings {
 		if journalErr == nil {

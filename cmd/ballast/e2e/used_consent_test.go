@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -13,27 +15,73 @@ import (
 	"ballast/workflow"
 )
 
-func TestAUsedConsentGetsAReminder(t *testing.T) {
-	const used = `allow_data_loss in topic "a", allow_data_loss in broker_defaults, absent_topic "b"`
-	b := newBranchWith(t, topicA)
-	b.commit(topicWith("a", retentionOf("1h"), consentTo("1h")) +
-		defaultsWith(`"log.retention.ms" = "1d"`, `allow_data_loss = { "log.retention.ms" = "1d" }`) +
-		"absent_topic \"b\" { max_bytes = \"1GB\" }\nabsent_topic \"empty\" {}\n")
-	assert.NotContains(t, b.ballast(exitDone, "", "plan", "-target", "topic.a:segment.ms"), "no longer needs")
-	assert.NotContains(t, b.ballast(exitDone, "3 pending changes", "drift"), "no longer needs")
+// usedConsents shortens the retention of topic a and of the defaults, and deletes topic b.
+var usedConsents = topicWith("a", retentionOf("1h"), consentTo("1h")) +
+	defaultsWith(`"log.retention.ms" = "1d"`, `allow_data_loss = { "log.retention.ms" = "1d" }`) +
+	"absent_topic \"b\" { max_bytes = \"1GB\" }\nabsent_topic \"empty\" {}\n"
 
-	report := filepath.Join(t.TempDir(), "result.md")
-	assert.Contains(t, unwrapped(b.job(exitDone, "", "-report", report)), `remove allow_data_loss in topic "a"`)
-	result, err := os.ReadFile(report)
-	require.NoError(t, err)
-	assert.Contains(t, string(result), "Once all clusters have this change, remove")
+func TestWithoutJobsAUsedConsentGetsAReminder(t *testing.T) {
+	const used = `allow_data_loss in topic "a", allow_data_loss in broker_defaults, absent_topic "b"`
+	b := newBranch(t, topicA+topicB)
+	require.NoError(t, os.RemoveAll(filepath.Join(b.dir, ".ballast"))) // The new journal shows no job.
+	b.commit(topicC)
+	b.apply(exitDone, "1 topic created") // It inherits the default.
+	b.commit(usedConsents)
+	assert.NotContains(t, b.ballast(exitDone, "", "plan", "-target", "topic.a:segment.ms"), "no longer needs")
+	_, reminder, _ := strings.Cut(unwrapped(b.apply(exitDone, "")), "Once all clusters have this change, remove")
+	for consent := range strings.SplitSeq(used, ", ") {
+		assert.Contains(t, reminder, consent)
+	}
 	for _, command := range [][]string{{"plan", "-detailed-exitcode"}, {"drift"}} {
 		assert.Contains(t, unwrapped(b.ballast(exitDone, "", command...)), "no longer needs "+used+" [consent_used]")
 	}
+}
 
-	// A purge leaves a consent that differs from the live value.
+func TestWithJobsASpentConsentCanStay(t *testing.T) {
+	b := newBranchWith(t, topicA+topicB+topicC)
+	assert.NotContains(t, b.merge(exitDone, "1 topic deleted", usedConsents), "Once all clusters")
+	snapshot := filepath.Join(t.TempDir(), "snapshot.json")
+	b.ballast(exitDone, "", "snapshot", "-out", snapshot)
+	for _, command := range [][]string{{"plan"}, {"drift"}, {"plan", "-snapshot", snapshot}} {
+		assert.NotContains(t, b.ballast(exitDone, "", command...), "no longer needs")
+	}
+
+	// A purge leaves a consent that differs from the live value, and that a revert could use.
 	b.merge(exitDone, "", topicWith("a", retentionOf("30d"), consentTo("1h")))
 	b.ballast(exitDone, `no longer needs allow_data_loss in topic "a"`, "drift")
+}
+
+func TestAConsentThatCanActAgainGetsAReminderDespiteJobs(t *testing.T) {
+	const fromInput = `allow_data_loss = { "retention.ms" = %s.keep }`
+	for name, hcl := range map[string]string{
+		"a for_each": topicWith("each", `for_each = ["a"]`, "name = each.key", retentionOf("1h"), consentTo("1h")),
+		"a local":    `locals { keep = "1h" }` + "\n" + topicWith("a", retentionOf("1h"), fmt.Sprintf(fromInput, "local")),
+		"a variable": `variable "keep" { default = "1h" }` + "\n" +
+			topicWith("a", retentionOf("1h"), fmt.Sprintf(fromInput, "var")),
+		"a value that is not in effect": topicWith("a", retentionOf("1h"),
+			`allow_data_loss = { "retention.ms" = "1h", "retention.bytes" = "1GB" }`),
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranchWith(t, topicA)
+			b.commit(hcl)
+			report := filepath.Join(t.TempDir(), "result.md")
+			assert.Contains(t, unwrapped(b.job(exitDone, "", "-report", report)), `remove allow_data_loss in topic "a"`)
+			result, err := os.ReadFile(report)
+			require.NoError(t, err)
+			assert.Contains(t, string(result), "Once all clusters have this change, remove")
+			b.ballast(exitDone, `no longer needs allow_data_loss in topic "a"`, "drift")
+		})
+	}
+}
+
+func TestMoreConsentForATopicThatIsLongGoneIsNoLoss(t *testing.T) {
+	gone := func(names, size string) string {
+		return fmt.Sprintf("absent_topic \"gone\" {\nfor_each = [%s]\nname = each.key\nmax_bytes = %q\n}\n", names, size)
+	}
+	b := newBranchWith(t, topicA+topicB)
+	b.merge(exitDone, "1 topic deleted", topicB+gone(`"a"`, "1GB"))
+	review := b.reviewOf(exitDone, "", gone(`"a", "b"`, "2GB"))
+	assert.Equal(t, 1, strings.Count(review, "all of its records"), review)
 }
 
 func TestASharedConsentGetsNoReminderWhileOneTopicNeedsIt(t *testing.T) {
