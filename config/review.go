@@ -208,13 +208,13 @@ func hide(lines []reviewLine) reviewLine {
 
 // describeExpression returns the lines that describe an expression. Usually that is one line with its value.
 //
-// If quietValue does not know the value, or if the expression uses env, the first line has the source text instead.
-// One comment follows for each input of the expression, so that a changed input also changes the lines:
+// If quietValue does not know the value, the first line has the source text instead. One comment follows for each input
+// of the expression, so that a changed input also changes the lines:
 //
 //	env(var.name)
 //	# var.name = "KAFKA_USER"
 func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
-	if v := l.quietValue(e); v.IsWhollyKnown() && len(callsOf(e, "env")) == 0 {
+	if v := l.quietValue(e); v.IsWhollyKnown() {
 		return []reviewLine{{shown: hclfile.ValueText(v)}}
 	}
 	inputs := l.inputsOf(e)
@@ -249,10 +249,15 @@ func (l *loader) inputsOf(e hclsyntax.Expression) map[string]hclsyntax.Expressio
 // quietValue evaluates an expression without reporting its errors. After an error, the value is unknown.
 //
 // It evaluates in l.ctx, which has no env() and no sensitive variables, and whose file() refuses files that look like
-// credentials. So the use of such a secret is an error, and gives an unknown value.
+// credentials. Nor does it have a policy's topic or plan. An expression that names what is missing is unknown even
+// without an error, because try, can and conditions hide errors. For example, can(topic.name) would seem to be false.
 func (l *loader) quietValue(e hclsyntax.Expression) cty.Value {
+	isMissing := func(reference hcl.Traversal) bool {
+		_, diags := reference[:min(len(reference), 2)].TraverseAbs(l.ctx) // The first two names are those of an input.
+		return diags.HasErrors()
+	}
 	v, diags := l.budget.Evaluate(e, l.ctx)
-	if diags.HasErrors() {
+	if diags.HasErrors() || slices.ContainsFunc(e.Variables(), isMissing) || len(callsOf(e, "env")) > 0 {
 		return cty.DynamicVal
 	}
 	return v

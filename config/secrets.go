@@ -254,8 +254,7 @@ func failedInputCall(d *hcl.Diagnostic) (*hclsyntax.FunctionCallExpr, bool) {
 
 // isFreeOfSecrets reports whether the text that an expression has in the context withSecrets owes nothing to a secret.
 //
-// It evaluates the expression with and without access to secrets, and compares the results. It is not enough that the
-// evaluation without secrets succeeds: try(var.password, "x") then gives "x", but gives the password in withSecrets.
+// It evaluates the expression with and without access to secrets, and compares the results.
 func (l *loader) isFreeOfSecrets(e hclsyntax.Expression, withSecrets *hcl.EvalContext) bool {
 	// The comparison can miss a secret in a file. A file with nothing but a password does not match credentialText, so
 	// both evaluations can read that file.
