@@ -8,7 +8,6 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
-	"ballast/internal/wildcard"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -53,7 +52,7 @@ func addLoginChange(d *config.Desired, s *state.Snapshot, b *config.ValueBlock, 
 			fmt.Sprintf("ballast cannot set password version 0 of %q", b.Name),
 			"That version stands for a password that only another tool has. "+
 				"Declare a new password_version, or set the password with that tool.")
-	case len(omitted) > 0 && !namesLogin(d, p.Targets, b.Entity):
+	case len(omitted) > 0 && !namesLogin(p.Targets, b.Entity):
 		summary, detail := plans.OmittedPasswordWords(b.Entity, omitted[0])
 		leaveOut(omitted[0], "another tool has set a password for it, but it is not declared", plans.ValueUnsafe,
 			summary, detail)
@@ -122,13 +121,8 @@ func OmittedPasswords(s *state.Snapshot, b *config.ValueBlock) []string {
 	return lists.Filter(slices.Sorted(maps.Keys(foreignPasswords(live))), isOmitted)
 }
 
-// namesLogin reports whether one of the targets is the address of a login. A glob does not count, except for the
-// one that ballast prints for an unusual name, if it matches no other block.
-func namesLogin(d *config.Desired, targets []string, login state.Entity) bool {
+// namesLogin reports whether one of the targets is the address of a login. A glob does not count.
+func namesLogin(targets []string, login state.Entity) bool {
 	address := plans.EntityAddress(login)
-	matchesToo := func(b config.ValueBlock) bool {
-		return b.Entity != login && wildcard.Match(address.Target(), b.Address())
-	}
-	return slices.Contains(targets, string(address)) ||
-		(slices.Contains(targets, address.Target()) && !slices.ContainsFunc(d.Values, matchesToo))
+	return slices.Contains(targets, string(address)) || slices.Contains(targets, address.Target())
 }

@@ -9,7 +9,6 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/internal/wildcard"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -99,7 +98,7 @@ func (r *diagnostics) failUnknownTarget(target, advice string) {
 }
 
 func addressesMatching(declared []plans.Address, globs []string) []plans.Address {
-	return lists.Filter(declared, func(address plans.Address) bool { return wildcard.MatchAny(globs, string(address)) })
+	return lists.Filter(declared, func(address plans.Address) bool { return address.IsAmong(globs) })
 }
 
 // suggestTarget returns a question such as "Did you mean topic.orders? ", or "". It first tries the target with

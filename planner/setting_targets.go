@@ -36,7 +36,7 @@ func settingsMatching(d *config.Desired, topics []*topicModel, address, setting 
 			keys = append(keys, settingsOf(t, setting)...)
 		}
 	}
-	return lists.Filter(keys, func(k plans.Key) bool { return wildcard.Match(setting, k.Setting()) })
+	return lists.Filter(keys, func(k plans.Key) bool { return plans.Selects(setting, k.Setting()) })
 }
 
 // settingsOf returns the keys of a topic's attributes, and of its live and declared configs. If targetSetting is one of

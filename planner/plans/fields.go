@@ -1,11 +1,13 @@
 package plans
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"ballast/internal/lists"
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -160,15 +162,32 @@ func (k Key) Target() string {
 	return k.Address.Target()
 }
 
-// Target returns the -target that covers the address. Like Key.Target, it has the wildcard "?" in place of each
-// unusual character, so it is safe in a suggested command.
+// Target returns the -target that covers the address, and no other. Like Key.Target, it writes each unusual character
+// as in a URL, such as %2A for "*". So it is safe in a suggested command.
 func (a Address) Target() string { return safeTarget(string(a)) }
 
-var unsafeInTarget = regexp.MustCompile(`[^\w.:=@/-]`)
+var unsafeInTarget = regexp.MustCompile(`[^\w.:=@/+-]`)
 
-// safeTarget keeps a name from adding a target. Commas and spaces separate targets, so a team could otherwise add one
-// with principal "User:a topic.orders:retention.ms".
-func safeTarget(target string) string { return unsafeInTarget.ReplaceAllString(target, "?") }
+// safeTarget keeps a name from selecting more than itself. Commas and spaces separate targets, so a team could
+// otherwise add one with principal "User:a topic.orders:retention.ms".
+func safeTarget(target string) string {
+	return unsafeInTarget.ReplaceAllStringFunc(target, func(character string) (escaped string) {
+		for _, b := range []byte(character) {
+			escaped += fmt.Sprintf("%%%02X", b)
+		}
+		return escaped
+	})
+}
+
+// Selects reports whether a part of a -target matches an address or a setting, as a glob or in its printed form.
+func Selects(target, name string) bool {
+	return wildcard.Match(target, name) || (strings.Contains(target, "%") && wildcard.Match(target, safeTarget(name)))
+}
+
+// IsAmong reports whether one of the targets selects the address.
+func (a Address) IsAmong(targets []string) bool {
+	return slices.ContainsFunc(targets, func(target string) bool { return Selects(target, string(a)) })
+}
 
 // IsKnown reports whether this version of ballast understands the key. A journal that a newer
 // version wrote can have keys that it does not understand.

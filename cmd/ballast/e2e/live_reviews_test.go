@@ -361,7 +361,7 @@ func TestAnEditWaitsForTheJobOfARepair(t *testing.T) {
 func TestAPrincipalsNameAddsNoTargetToTheAdvice(t *testing.T) {
 	slow.Test(t, "runs many jobs")
 	const block = `principal "User:x,topic.b" { reads = %s }`
-	const advice = "principal.User:x?topic.b"
+	const advice = "principal.User:x%20topic.b"
 	b := newBranch(t, fmt.Sprintf(block, "local.missing"))
 	b.reviewLive(exitError, fmt.Sprintf(block, `["a"]`), "-target '"+advice)
 	b.job(exitPartWay, "-target '"+advice)

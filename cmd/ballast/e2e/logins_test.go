@@ -326,16 +326,17 @@ func TestANewMechanismDoesNotBringBackAPasswordThatWasEndedByHand(t *testing.T) 
 	}
 }
 
-func TestATargetThatMatchesTwoLoginsIsNeitherAdvisedNorNamesOne(t *testing.T) {
+func TestAPrintedTargetSelectsOnlyItsLogin(t *testing.T) {
 	b := newBranchWithLogin(t)
 	const consent = "allow_cluster_lockout = true"
-	b.keepPasswords("a+b.1", "a.b.1")
-	b.merge(exitDone, "", loginOf("a+b", "1", consent)+loginOf("a.b", "1", consent))
-	b.setPasswordByHand("a+b", state.ScramSHA256)
+	b.keepPasswords("a*b.1", "a.b.1")
+	b.merge(exitDone, "", loginOf("a*b", "1", consent)+loginOf("a.b", "1", consent))
+	b.setPasswordByHand("a*b", state.ScramSHA256)
 	b.setPasswordByHand("a.b", state.ScramSHA256)
 	report := b.ballast(exitChanges, "-target scram_credential.User:a.b", "drift")
-	assert.NotContains(t, report, "-target 'scram_credential.User:a?b'")
+	assert.Contains(t, report, "-target scram_credential.User:a%2Ab")
 	assert.NotContains(t, report, `topic "scram_credential`)
+	assert.NotContains(t, b.ballast(exitDone, "User:a*b", "plan", "-target", "scram_credential.User:a%2Ab"), "User:a.b")
 	b.ballast(exitError, "omits", "plan", "-target", "scram_credential.User:a?b")
 }
 

@@ -7,7 +7,6 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/internal/wildcard"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -57,13 +56,8 @@ func (r *Report) suggestLoginUndos(planOf func(targets []string) *plans.Plan) {
 			continue
 		}
 		isBlocked := slices.ContainsFunc(r.Blocked, func(c OpenChange) bool { return c.Address == item.Address })
-		target := item.Address.Target() // It has a wildcard for each unusual character.
-		matchesToo := func(other Item) bool {
-			return other.Address != item.Address && wildcard.Match(target, string(other.Address))
-		}
-		isAmbiguous := target != string(item.Address) && slices.ContainsFunc(r.Durable, matchesToo)
-		if !isBlocked && !isAmbiguous {
-			item.targets = []string{target}
+		if !isBlocked {
+			item.targets = []string{item.Address.Target()}
 			items = append(items, item)
 		}
 	}

@@ -3,7 +3,6 @@ package drift
 import (
 	"ballast/config"
 	"ballast/internal/lists"
-	"ballast/internal/wildcard"
 	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -67,7 +66,7 @@ func (r *Report) addUndeclaredTopics(d *config.Desired, s *state.Snapshot, targe
 // address is selected.
 func matcherOf(d *config.Desired, targets []string) func(plans.Address) bool {
 	globs, _ := d.ExpandTargets(targets) // The plan already reports an invalid target.
-	return func(a plans.Address) bool { return len(targets) == 0 || wildcard.MatchAny(globs, string(a)) }
+	return func(a plans.Address) bool { return len(targets) == 0 || a.IsAmong(globs) }
 }
 
 // Failed reports whether the report has an error that does not belong to a team. With targets, any error
