@@ -361,10 +361,10 @@ func TestAnEditWaitsForTheJobOfARepair(t *testing.T) {
 func TestAPrincipalsNameAddsNoTargetToTheAdvice(t *testing.T) {
 	slow.Test(t, "runs many jobs")
 	const block = `principal "User:x,topic.b" { reads = %s }`
-	const advice = "principal.User:x%20topic.b"
+	const advice = "principal.User:x%2Ctopic.b"
 	b := newBranch(t, fmt.Sprintf(block, "local.missing"))
-	b.reviewLive(exitError, fmt.Sprintf(block, `["a"]`), "-target '"+advice)
-	b.job(exitPartWay, "-target '"+advice)
+	b.reviewLive(exitError, fmt.Sprintf(block, `["a"]`), "-target "+advice)
+	b.job(exitPartWay, "-target "+advice)
 	b.ballast(exitChanges, "-target '"+advice, "drift")
 	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", advice)
 	require.Len(t, b.box.Snapshot().ACLs(), 1)
