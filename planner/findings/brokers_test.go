@@ -42,7 +42,9 @@ func TestWhichBrokersAreDown(t *testing.T) {
 func TestTheAdviceForABrokerThatIsDown(t *testing.T) {
 	d := declaring(config.Broker{ID: 4, Source: line(3)})
 	found := findings.Diagnose(d, down(cluster(), 4))
-	assert.Contains(t, only(t, findings.BrokerDown, found).Detail, "It gets no new replicas.")
+	empty := only(t, findings.BrokerDown, found)
+	assert.Contains(t, empty.Detail, "kafka-cluster unregister")
+	assert.Empty(t, empty.Remedies, "dead = true would rebuild nothing")
 
 	s := down(cluster(topic("a", "", given.On(1, 2), given.On(1, 4))), 4)
 	f := only(t, findings.BrokerDown, findings.Diagnose(d, s))
