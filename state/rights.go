@@ -79,10 +79,15 @@ func (r Right) OnAll() Right {
 }
 
 // GrantCommand returns the kafka-acls command that grants the right. The principal must already be
-// quoted for a shell. If it is "", the command has a placeholder.
+// quoted for a shell. If it is "", the command has a placeholder. Its login is a placeholder too, because ballast's own
+// may not grant rights.
 func (r Right) GrantCommand(principal string) string {
-	const command = "kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %s --operation %s %s"
-	return fmt.Sprintf(command, cmp.Or(principal, "User:NAME"), r.Operation, r.resourceFlag())
+	command := "kafka-acls --bootstrap-server HOST:PORT"
+	if principal != "User:ANONYMOUS" {
+		command += " --command-config admin.properties"
+	}
+	return fmt.Sprintf("%s --add --allow-principal %s --operation %s %s",
+		command, cmp.Or(principal, "User:NAME"), r.Operation, r.resourceFlag())
 }
 
 // plainName matches the names that need no quotes in a shell.
