@@ -125,9 +125,10 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 	if !o.Update && o.NewCluster == nil && im.desired().Cluster.ClusterID != "" {
 		im.kept = im.desired()
 	}
-	if pattern, found := im.patternWithoutTopics(); found && o.Update {
+	if pattern, found := im.patternWithoutTopics(); found {
 		return Result{}, diag.Fail("No topic matches -topic "+phrase.Quote(pattern),
-			"Neither the cluster nor your files have such a topic. No file was changed. Check the spelling.")
+			"Neither the cluster nor your files have such a topic. No file was changed. "+
+				"Check the spelling. For several patterns, repeat -topic.")
 	}
 	im.isNewToFiles = im.isAddingCluster() || im.seemsUnmanaged()
 	im.addClusterID()

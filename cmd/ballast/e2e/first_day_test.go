@@ -145,8 +145,9 @@ func TestAdviceNamesWhatTakesThePlaceOfAKeyOrABlock(t *testing.T) {
 	b.ballast(exitError, "ballast does not manage groups", "validate")
 }
 
-func TestAnUpdateRefusesAPatternWithoutTopics(t *testing.T) {
+func TestAnImportRefusesAPatternWithoutTopics(t *testing.T) {
 	b := newBranch(t, topicA+topicC)
+	b.ballast(exitError, `No topic matches -topic "a,b"`, "import", "-topic", "a,b", "-topic", "b")
 	b.ballast(exitError, `No topic matches -topic "odrers"`, "import", "-update", "-topic", "a", "-topic", "odrers")
 	b.ballast(exitDone, "", "import", "-update", "-topic", "b*")
 	b.ballast(exitDone, "", "import", "-update", "-topic", "c")
