@@ -168,6 +168,7 @@ func TestAMissingPasswordLeavesOutOnlyItsLogin(t *testing.T) {
 	b.keepPasswords("other.1")
 	out := b.merge(exitPartWay, `"new.1"`, topicC+loginOf("new", "1")+loginOf("other", "1"))
 	assert.Contains(t, out, "-scram-passwords")
+	assert.NotContains(t, out, "Outside the scope")
 	assert.NotNil(t, b.box.Snapshot().Topic("c"))
 	b.checkLogin("other", "-/1")
 	b.checkLogin("new", "-/-")
