@@ -281,18 +281,23 @@ func (index spellingIndex) correct(written string) string {
 	return respelt
 }
 
-// misspeltQuotas reports the declared quotas that probably limit no client, because their principal is misspelt.
-func misspeltQuotas(c *cluster) (found []Finding) {
-	limitsPrincipal := func(b config.ValueBlock) bool { return !b.IsLogin() && b.Principal() != "" && len(b.Values) > 0 }
-	quotas := lists.Filter(c.config.Values, limitsPrincipal)
-	if len(quotas) == 0 {
+// misspeltQuotasAndLogins reports the declared quotas that probably limit no client, and the logins that probably lack
+// their rights, because their principal is misspelt.
+func misspeltQuotasAndLogins(c *cluster) (found []Finding) {
+	namesPrincipal := func(b config.ValueBlock) bool { return b.Principal() != "" && len(b.Values) > 0 }
+	blocks := lists.Filter(c.config.Values, namesPrincipal)
+	if len(blocks) == 0 {
 		return nil
 	}
 	spellings := newSpellingIndex(c)
-	for _, b := range quotas {
-		if meant := spellings.correct(b.Principal()); meant != b.Principal() {
-			summary := fmt.Sprintf("The %s probably limits no client", b.Words())
-			found = append(found, c.aboutValue("principal_misspelt", b.Entity, "", summary,
+	for _, b := range blocks {
+		meant, summary := spellings.correct(b.Principal()), "The %s probably limits no client"
+		if b.IsLogin() {
+			summary = "The %s probably lacks its rights"
+		}
+		// A login can share its name with the CN of a certificate, so only its case counts.
+		if meant != b.Principal() && (!b.IsLogin() || strings.EqualFold(meant, b.Principal())) {
+			found = append(found, c.aboutValue("principal_misspelt", b.Entity, "", fmt.Sprintf(summary, b.Words()),
 				fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant)))
 		}
 	}

@@ -508,6 +508,7 @@ func TestAReviewWarnsOfANewLoginThatClientsCannotUse(t *testing.T) {
 	b.setPasswordByHand("other", state.ScramSHA512)
 	b.reviewLive(exitDone, loginOf("new", "1"), "!Warning")
 	b.reviewLive(exitDone, loginOf("café", "1"), "outside of ASCII")
+	b.reviewLive(exitDone, loginOf("Shop", "1")+`principal "User:shop" { reads = ["a"] }`, `Did you mean "User:shop"?`)
 }
 
 func TestAClusterWithoutSCRAMMattersOnlyIfALoginIsDeclared(t *testing.T) {
