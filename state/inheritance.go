@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"sync"
@@ -79,6 +80,18 @@ func (in *Inheritance) Assumed(t *Topic, key string) string {
 	}
 	info, _ := TopicConfigNamed(key)
 	return info.Default
+}
+
+// HighestLimit returns the highest default of a limit such as retention.ms, where a negative one is the highest of all.
+// It returns "" unless every broker is up, and shows its default.
+func (in *Inheritance) HighestLimit(key string) string {
+	values := in.brokerValues(key)
+	isUnknown := func(v ConfigValue) bool { return v.Source == "" }
+	if len(values) == 0 || len(values) < len(in.snapshot.Brokers) || slices.ContainsFunc(values, isUnknown) {
+		return ""
+	}
+	byMagnitude := func(a, b ConfigValue) int { return cmp.Compare(magnitude(a.Value), magnitude(b.Value)) }
+	return slices.MaxFunc(values, byMagnitude).Value
 }
 
 // HighestMinISR returns the highest default min ISR that a live broker shows, or 0.

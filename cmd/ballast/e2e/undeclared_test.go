@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -218,6 +219,26 @@ func TestTheAdvisedRetentionIsTheLongestOfAnyBroker(t *testing.T) {
 	inFile := onBrokers(state.SourceStatic, "log.retention.hours", "2", 2)
 	b := importTeams(t, together(ownValue(brokerRetention, "86400000", 2), inFile))
 	b.ballast(exitChanges, `"retention.ms" = "604800000"`, "drift")
+}
+
+func TestTheLongestRetentionOfAnyBrokerNeedsNoConsent(t *testing.T) {
+	for where, hcl := range map[string]string{
+		"on the topics":      "defaults \"all\" {\ntopics = [\"*\"]\nconfig = { \"retention.ms\" = %q }\n}\n",
+		"in broker_defaults": "broker_defaults {\nconfig = { \"min.insync.replicas\" = 1, \"log.retention.ms\" = %q }\n}\n",
+	} {
+		t.Run(where, func(t *testing.T) {
+			b := importTeams(t, ownValue(brokerRetention, thirtyDays, 2))
+			declare := func(value string) { b.write("broker-defaults.hcl", fmt.Sprintf(hcl, value)) }
+			declare("29d")
+			b.ballast(exitError, "allow_data_loss", "apply", "-auto-approve")
+			declare("30d")
+			require.NoError(t, b.box.StopBroker(3))
+			b.ballast(exitError, "allow_data_loss", "apply", "-auto-approve") // That broker may keep more.
+			require.NoError(t, b.box.RestartBroker(3))
+			b.ballast(exitDone, "Done", "apply", "-auto-approve")
+			b.ballast(exitDone, "No drift", "drift")
+		})
+	}
 }
 
 func TestABrokersValueGetsNoAdviceThatCanDoHarm(t *testing.T) {
