@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"ballast/internal/wildcard"
 	"ballast/state"
 )
 
@@ -213,4 +214,24 @@ func WithoutImplied(list, others []state.ACL) (left []state.ACL) {
 		}
 	}
 	return left
+}
+
+// PrincipalsLeftToTool marks the principals without a block that the files leave to another tool, by turning off
+// CodeACLUndeclared. If that is limited to some topics, a principal needs an ACL on one of them. "User:*" never counts.
+func (d *Desired) PrincipalsLeftToTool(live []state.ACL) map[string]bool {
+	globs, isIgnored := d.IgnoredWarnings[CodeACLUndeclared]
+	if !isIgnored {
+		return nil
+	}
+	isLeft := map[string]bool{}
+	for _, acl := range live {
+		overlaps := func(glob string) bool { return acl.Kind == state.OnTopic && wildcard.Overlap(glob, acl.Glob()) }
+		if acl.Principal != state.AnyUser && (globs == nil || slices.ContainsFunc(globs, overlaps)) {
+			isLeft[acl.Principal] = true
+		}
+	}
+	for i := range d.Principals {
+		delete(isLeft, d.Principals[i].Name)
+	}
+	return isLeft
 }

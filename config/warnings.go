@@ -12,6 +12,12 @@ import (
 // which the warning is turned off. A code without globs is turned off everywhere.
 type IgnoredWarnings map[string][]string
 
+// These codes leave something without a block to another tool. drift then only lists it, and import skips it.
+const (
+	CodeACLUndeclared   = "acl_undeclared"
+	CodeQuotaUndeclared = "quota_undeclared"
+)
+
 // Has reports whether a warning is turned off. The topic is "" if the warning is not about one.
 func (ignored IgnoredWarnings) Has(code, topic string) bool {
 	globs, isListed := ignored[code]

@@ -143,10 +143,14 @@ func (im *importer) principalBlocks() (added []newBlock) {
 
 // addUnmanagedACLs adds the live ACLs of unmanaged grantees to the map of new blocks. It warns of those left out.
 func (im *importer) addUnmanagedACLs(blocks map[principalBlockKey][]state.ACL) {
-	var inexpressible, ofBallast, ofDeclared []string
+	var inexpressible, ofBallast, ofDeclared, ofTool []string
 	d, s := im.desired(), im.snapshot
 	managedNow := managedGrantees(d, s)
 	ballastPrincipals := s.Access.OwnPrincipals()
+	isLeftToTool := d.PrincipalsLeftToTool(s.ACLs())
+	for grantee := range im.managedBefore { // The import can have taken its only block from this cluster.
+		delete(isLeftToTool, grantee.Principal)
+	}
 	for _, acl := range s.ACLs() {
 		grantee := d.GranteeOf(acl)
 		blockKey := blockKeyOf(grantee)
@@ -155,6 +159,8 @@ func (im *importer) addUnmanagedACLs(blocks map[principalBlockKey][]state.ACL) {
 		}
 		line := aclLine(acl)
 		switch {
+		case isLeftToTool[acl.Principal]:
+			ofTool = append(ofTool, acl.Principal)
 		case !config.CanDeclare(acl):
 			inexpressible = append(inexpressible, line)
 		case managedNow[grantee]:
@@ -170,6 +176,15 @@ func (im *importer) addUnmanagedACLs(blocks map[principalBlockKey][]state.ACL) {
 	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change", "")
 	im.warnNotImported(ofBallast, "that ballast itself may need", im.adviceOnEmptyBlock())
 	im.warnNotImported(ofDeclared, "of declared principals", im.adviceOnEmptyBlock())
+	im.warnOfLeftToTool("principal", lists.SortedUnique(ofTool), config.CodeACLUndeclared)
+}
+
+// warnOfLeftToTool names the principals or quotas that get no block, because ignore_warning turns off the code.
+func (im *importer) warnOfLeftToTool(noun string, names []string, code string) {
+	if len(names) > 0 {
+		im.warn(diag.Source{}, "Not imported: "+phrase.NounAndList(noun, "%q", names),
+			fmt.Sprintf("Your files leave that to another tool, with ignore_warning %q.", code))
+	}
 }
 
 // adviceOnEmptyBlock says how to import the ACLs of an unmanaged grantee. An empty block that other clusters share

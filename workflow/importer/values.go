@@ -13,6 +13,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/units"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -137,10 +138,13 @@ func (im *importer) valueBlocks() (added []newBlock) {
 	if !im.selectsValues() {
 		return nil
 	}
+	var ofTool []string
 	for _, kind := range state.ValueKinds {
 		im.warnOfUnreadableValues(kind)
-		for _, e := range im.importableEntities(kind) {
-			if !im.needsValueBlock(e) {
+		isLeftToTool := kind == state.Quotas && im.desired().IgnoredWarnings.Has(config.CodeQuotaUndeclared, "")
+		for _, e := range lists.Filter(im.importableEntities(kind), im.needsValueBlock) {
+			if isLeftToTool && !im.declaredBefore[e] {
+				ofTool = append(ofTool, e.Name)
 				continue
 			}
 			live := maps.Clone(im.valuesToImport(e))
@@ -162,6 +166,7 @@ func (im *importer) valueBlocks() (added []newBlock) {
 			added = append(added, im.ownBlock(file, kind.Block, e.Name, noComments, write))
 		}
 	}
+	im.warnOfLeftToTool("quota", ofTool, config.CodeQuotaUndeclared)
 	return added
 }
 

@@ -158,6 +158,8 @@ func TestTheAdviceEndsWhatIsUndeclared(t *testing.T) {
 		"a default quota":       func(s *state.Snapshot) { limitProducers(s, "User:*") },
 		"grants across teams":   addingACLs(readACL("User:shop", "pay.events"), readACL("User:shop", "pay.other")),
 		"a grant on all topics": addingACLs(readACL("User:shop", "*")),
+		"a stranger":            addingACLs(readACL("User:eve", "pay.events")),
+		"everybody":             addingACLs(readACL(state.AnyUser, "*")),
 		"a DENY":                addingACLs(denied(readACL(state.AnyUser, "pay.events"))),
 	} {
 		for _, purpose := range []string{"To keep it", "To undo it"} {

@@ -23,7 +23,7 @@ import (
 const (
 	// ACLMissing means that a declared ACL does not exist.
 	ACLMissing Kind = "acl_missing"
-	// ACLSurplus means that a declared principal has an ACL that no block declares. Apply revokes the ACL only if
+	// ACLSurplus means that no block declares an ACL that affects something declared. Apply revokes the ACL only if
 	// its grantee is managed.
 	ACLSurplus Kind = "acl_surplus"
 )
@@ -49,6 +49,8 @@ type UnmanagedGrantee struct {
 	ACLs []state.ACL `json:"acls"`
 	// Vital is true if the brokers, ballast or a declared application may depend on the principal.
 	Vital bool `json:"-"`
+	// IsLeftToTool is true if the files leave the principal to another tool, so that its ACLs never fail the report.
+	IsLeftToTool bool `json:"-"`
 	// Power says what the ACLs allow on the whole cluster, such as "grant itself any right", or is "".
 	Power string `json:"power,omitempty"`
 	// Remedies declare or retire a principal that is Vital or has Power.
@@ -61,8 +63,8 @@ type UnmanagedGrantee struct {
 // AddUndeclaredAccess adds the ACLs of unmanaged grantees, as far as the targets select them. Call it before
 // AddOpenChanges, which drops the grantees that an open change covers.
 //
-// Most of these ACLs are only listed in r.Principals. Those that affect something declared are drift: see affectedBy.
-// No plan revokes them, because a team's folder must not affect other teams' resources.
+// Most of these ACLs are only listed in r.Principals. Those that affect something declared are drift: see affectedBy
+// and openings. No plan revokes them, because a team's folder must not affect other teams' resources.
 func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targets []string) {
 	isTargeted := matcherOf(d, targets)
 	isGranteeTargeted := func(g config.Grantee) bool { return isTargeted(plans.AccessAddress(g)) }
@@ -78,6 +80,8 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 	for _, item := range r.Durable {
 		changeable[item.Principal]++
 	}
+	opened, isLeftToTool := newOpenings(d, s), d.PrincipalsLeftToTool(s.ACLs())
+	r.AcceptStrangers = leaveToAnotherTool(d)
 	for i := range r.Principals {
 		g := &r.Principals[i]
 		g.isBallast = slices.Contains(own, g.Principal)
@@ -85,10 +89,16 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 		var items []Item
 		for _, acl := range g.ACLs {
 			affected := affectedBy(d, acl, declaredIn[g.Principal])
+			isOfStranger := len(affected) == 0 && !g.isBallast
+			if isOfStranger {
+				affected = granteesIn(opened.teamsOf(acl), acl.Principal)
+			}
 			if len(affected) == 0 {
 				listed = append(listed, acl)
 			} else if first := slices.IndexFunc(affected, isGranteeTargeted); first >= 0 {
-				items = append(items, unmanagedDifference(acl, affected[first].Team))
+				item := unmanagedDifference(acl, affected[first].Team)
+				item.IsOfStranger = isOfStranger && acl.Principal != state.AnyUser
+				items = append(items, item)
 			}
 		}
 		managesOthers := folderFor(g.Grantee) == topFolder && (changeable[g.Principal] > 1 || hasBrokenTeam(d))
@@ -97,6 +107,7 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 		}
 		r.Durable = append(r.Durable, items...)
 		g.ACLs, g.Power = listed, powerOf(listed...)
+		g.IsLeftToTool = isLeftToTool[g.Principal] && !opened.isAdmin[g.Principal]
 		g.adviseOnListed(d, len(declaredIn[g.Principal]) > 0)
 	}
 	r.Principals = slices.DeleteFunc(r.Principals, func(g UnmanagedGrantee) bool {
@@ -132,10 +143,11 @@ func affectedBy(d *config.Desired, acl state.ACL, homeTeams []string) (affected 
 	if powerOf(acl) == "" {
 		teams = teamsExposedBy(d, acl, homeTeams)
 	}
-	for _, team := range teams {
-		affected = append(affected, config.Grantee{Principal: acl.Principal, Team: team})
-	}
-	return affected
+	return granteesIn(teams, acl.Principal)
+}
+
+func granteesIn(teams []string, principal string) []config.Grantee {
+	return lists.Map(teams, func(team string) config.Grantee { return config.Grantee{Principal: principal, Team: team} })
 }
 
 // blocks reports whether a DENY overrides a grant for some of its users, resources, hosts or operations. A DENY for
@@ -200,7 +212,8 @@ func (g *UnmanagedGrantee) remediesFor(d *config.Desired, acl state.ACL, manages
 	switch {
 	case powerOf(acl) != "" && g.isBallast:
 		return []diag.Remedy{keep}
-	case acl.Allows(state.OpAlter, state.WholeCluster): // A team cannot declare an administrator.
+	case acl.Allows(state.OpAlter, state.WholeCluster) && g.Principal != state.AnyUser:
+		// It is a team's principal, and a team cannot declare an administrator.
 		return []diag.Remedy{plans.RevokeClusterRight(acl)}
 	case powerOf(acl) != "":
 		undo = plans.RevokeClusterRight(acl)
@@ -223,11 +236,7 @@ func (g *UnmanagedGrantee) adviseOnListed(d *config.Desired, isDeclared bool) {
 	}
 	block, update := newBlock(d, "principal", g.Principal), phrase.Ballast("import", "-update")
 	g.Remedies = []diag.Remedy{{Purpose: "To declare it", In: folder, Declare: block, Command: update}}
-	switch {
-	case g.Principal == state.AnyUser: // An absent_principal block would also revoke everybody's other grants.
-		hasPower := func(acl state.ACL) bool { return powerOf(acl) != "" }
-		g.Remedies = append(g.Remedies, lists.Map(lists.Filter(g.ACLs, hasPower), plans.RevokeClusterRight)...)
-	case g.Power != "" && !g.isBallast:
+	if g.Power != "" && !g.isBallast {
 		g.Remedies = append(g.Remedies, diag.Remedy{
 			Purpose: "If no broker or job logs in as it", In: topFolder, Declare: newBlock(d, "absent_principal", g.Principal),
 			Command: phrase.ApplyCommand.With("-target", plans.AccessAddress(config.Grantee{Principal: g.Principal}).Target()),

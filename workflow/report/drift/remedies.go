@@ -265,7 +265,7 @@ func lossOf(e *plans.Edit) string {
 // those without Remedies of their own.
 func (r *Report) CountUndeclared() {
 	r.CountsUndeclared = true
-	needsImport := func(p UnmanagedGrantee) bool { return !p.Vital && p.Power == "" }
+	needsImport := func(p UnmanagedGrantee) bool { return !p.Vital && p.Power == "" && !p.IsLeftToTool }
 	if len(r.Undeclared) > 0 || slices.ContainsFunc(r.Principals, needsImport) {
 		add := diag.Remedy{Purpose: "To add the missing blocks", Command: phrase.Ballast("import")}
 		r.Remedies = slices.Insert(r.Remedies, 0, add)

@@ -65,7 +65,7 @@ func mayHideDrift(d *config.Desired, s *state.Snapshot, u state.Unread) bool {
 		return !mayBeDenial
 	case state.Quotas.Part():
 		// A quota without a block can limit a declared principal. The snapshot does not list a refusal as unread.
-		isWatched := len(d.Principals) > 0 && !d.Cluster.Hosted && !d.IgnoredWarnings.Has(codeQuotaUndeclared, "")
+		isWatched := len(d.Principals) > 0 && !d.Cluster.Hosted && !d.IgnoredWarnings.Has(config.CodeQuotaUndeclared, "")
 		return isWatched && !slices.Contains(d.ValueKinds(), state.Quotas)
 	case state.PartReassignments:
 		// A throttled topic counts as drift only if nothing moves. So unread moves matter only if a topic is throttled.

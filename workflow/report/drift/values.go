@@ -2,7 +2,6 @@ package drift
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -20,9 +19,6 @@ import (
 // This file reports the values that no block manages. One that changes what happens to something declared is a
 // difference, and the others are listed in Report.Values. They have no targets, so the report's last commands leave
 // them alone. Each has its own remedies instead.
-
-// codeQuotaUndeclared is the code with which ignore_warning leaves the quotas without a block to another tool.
-const codeQuotaUndeclared = "quota_undeclared"
 
 // AddUndeclaredValues adds the brokers' own values and the plain values without a block, as far as the targets select
 // them or something that they affect. Call it before AddOpenChanges.
@@ -71,7 +67,7 @@ func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted f
 		r.NotChecked, r.mayHideValues = append(r.NotChecked, "values of single brokers"), true
 	}
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
-	accept := diag.Remedy{Purpose: "To keep it", Declare: fmt.Sprintf("ignore_warning %q {}", findings.DefaultHidden)}
+	accept := diag.Remedy{Purpose: "To keep it", Declare: newBlock(d, "ignore_warning", findings.DefaultHidden)}
 	accept.Notes = []string{"That accepts all values of single brokers, also later ones."}
 	isTopicTargeted := func(name string) bool { return isTargeted(plans.TopicAddress(name)) }
 	for _, key := range state.BrokerDefaults.Keys {
@@ -179,7 +175,7 @@ func (r *Report) undeclaredEntities(d *config.Desired, s *state.Snapshot, kind *
 
 // addUndeclaredQuotas adds one item for each quota without a block.
 func (r *Report) addUndeclaredQuotas(d *config.Desired, s *state.Snapshot, isTargeted func(plans.Address) bool) {
-	if d.IgnoredWarnings.Has(codeQuotaUndeclared, "") && !s.Values[state.Quotas.Block].IsKnown() {
+	if d.IgnoredWarnings.Has(config.CodeQuotaUndeclared, "") && !s.Values[state.Quotas.Block].IsKnown() {
 		return
 	}
 	users, differencesBefore := declaredUsers(d), len(r.Durable)
@@ -199,13 +195,13 @@ func (r *Report) addUndeclaredQuotas(d *config.Desired, s *state.Snapshot, isTar
 			item.Detail += "; it has no block, but limits " + phrase.NounAndList("principal", "%q", limited)
 		}
 		if isTargeted(item.Address) || slices.ContainsFunc(limited, isUserTargeted) {
-			r.addValue(d, item, len(limited) > 0, codeQuotaUndeclared)
+			r.addValue(d, item, len(limited) > 0, config.CodeQuotaUndeclared)
 		}
 	}
 	if len(r.Durable) > differencesBefore {
 		last := &r.Durable[len(r.Durable)-1]
 		last.Remedies = append(last.Remedies, diag.Remedy{
-			Purpose: "If another tool manages your quotas", Declare: fmt.Sprintf("ignore_warning %q {}", codeQuotaUndeclared),
+			Purpose: "If another tool manages your quotas", Declare: newBlock(d, "ignore_warning", config.CodeQuotaUndeclared),
 		})
 	}
 }
