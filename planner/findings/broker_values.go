@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
@@ -49,10 +51,12 @@ func OwnValues(d *config.Desired, s *state.Snapshot, key *state.ValueKey) (all [
 	return all
 }
 
-// String returns words such as "broker 2 has its own log.retention.ms (2 hours)".
-func (v OwnValue) String() string {
+// WordsFor returns words such as "broker 2 has its own log.retention.ms (2 hours)", for brokers that share the value.
+func (v OwnValue) WordsFor(ids ...state.BrokerID) string {
 	value := plans.ValueWords(brokerDefaults, v.Key.Name, &v.Value)
-	return fmt.Sprintf("broker %d has its own %s (%s)", v.Broker.ID, v.Key.Name, value)
+	format := english.PluralWord(len(ids), "broker %s has its own %s (%s)", "brokers %s have their own %s (%s)")
+	all := phrase.Fold(ids, len(ids), func(id state.BrokerID) string { return fmt.Sprint(id) })
+	return fmt.Sprintf(format, all, v.Key.Name, value)
 }
 
 // Removal returns the command that removes the value. If that can delete records, it instead names them, and returns
@@ -134,7 +138,7 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 			lost = plans.LossesWithoutOwnValue(c.snapshot, key.Topic)(hiding[0].Broker)
 		}
 		remedy, loss := hiding[0].Removal(c.config, c.live, lost)
-		detail := joinSentences(phrase.Capitalize(hiding[0].String())+".",
+		detail := joinSentences(phrase.Capitalize(hiding[0].WordsFor(ids[0]))+".",
 			sentenceIf(loss != "", "Removing it deletes %s.", loss))
 		found = append(found, c.aboutValue(DefaultHidden, brokerDefaults, key.Name, summary, detail).with(remedy))
 	}

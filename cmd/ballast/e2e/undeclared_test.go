@@ -117,10 +117,10 @@ func TestWhichChangesByHandAreDifferences(t *testing.T) {
 			ownValue(brokerRetention, anHour, 2), exitChanges,
 			`inherited there by topics "pay.events", "shop.events". It is 1 hour on broker 2; 7 days on brokers 1, 3`,
 		},
-		"a retention on all brokers": {ownValue(brokerRetention, anHour, 1, 2, 3), exitDone, "3 values are not declared"},
+		"a retention on all brokers": {ownValue(brokerRetention, anHour, 1, 2, 3), exitDone, "brokers 1, 2, 3 have their own"},
 		"a retention that another broker has in its file": {
 			together(ownValue(brokerRetention, anHour, 1, 2), onBrokers(state.SourceStatic, "log.retention.hours", "1", 3)),
-			exitDone, "2 values are not declared",
+			exitDone, "1 value is not declared",
 		},
 		"a key that no topic inherits": {ownValue("num.io.threads", "9", 2), exitDone, "its own num.io.threads (9)"},
 		"a default that the block omits": {
@@ -241,6 +241,38 @@ func TestTheLongestRetentionOfAnyBrokerNeedsNoConsent(t *testing.T) {
 			b.ballast(exitDone, "No drift", "drift")
 		})
 	}
+}
+
+func TestAValueOfMostBrokersIsGivenToTheRest(t *testing.T) {
+	const size = "message.max.bytes"
+	for name, c := range map[string]struct {
+		edit func(*state.Snapshot)
+		// removals counts the printed commands that remove the value.
+		removals int
+		says     string
+	}{
+		"a higher size":       {edit: ownValue(size, "9000000", 1, 2), says: `"message.max.bytes" = "9000000"`},
+		"a longer retention":  {edit: ownValue(brokerRetention, thirtyDays, 1, 2), says: "To give it to all brokers"},
+		"another policy":      {edit: ownValue("log.cleanup.policy", "compact", 1, 2), says: "That can delete records"},
+		"a lower size":        {ownValue(size, "1000", 1, 2), 2, "brokers 1, 2 have their own"},
+		"a shorter retention": {ownValue(brokerRetention, anHour, 1, 2), 2, "1 difference"},
+		"a minority":          {ownValue(size, "9000000", 1), 1, "broker 1 has its own"},
+		"a contradiction":     {ownValue(state.MinISRConfig, "2", 1, 2), 2, "but your files say 1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := importTeams(t, c.edit)
+			b.write("broker-defaults.hcl", `broker_defaults { config = { "min.insync.replicas" = 1 } }`)
+			out := b.ballast(exitChanges, c.says, "drift", "-full")
+			assert.Equal(t, c.removals, strings.Count(out, "--delete-config"), out)
+			assert.Equal(t, c.removals == 0, strings.Contains(out, "To give it to all brokers"), out)
+		})
+	}
+}
+
+func TestTheJSONNamesAllBrokersThatShareAValue(t *testing.T) {
+	b := importTeams(t, ownValue(brokerRetention, anHour, 1, 3))
+	out := b.ballast(exitChanges, "", "drift", "-json")
+	assert.Contains(t, strings.Join(strings.Fields(out), ""), `"brokers":[1,3]`)
 }
 
 func TestABrokersValueGetsNoAdviceThatCanDoHarm(t *testing.T) {

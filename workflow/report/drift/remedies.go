@@ -85,7 +85,10 @@ func newBlock(d *config.Desired, kind, label string, lines ...string) string {
 	if len(d.Identities) > 1 {
 		lines = slices.Concat([]string{"clusters = [" + config.QuoteHCL(d.Cluster.Name) + "]"}, lines)
 	}
-	header := kind + " " + config.QuoteHCL(label)
+	header := kind
+	if label != "" {
+		header += " " + config.QuoteHCL(label)
+	}
 	if len(lines) == 0 {
 		return header + " {}"
 	}

@@ -3,6 +3,7 @@ package drift
 import (
 	"cmp"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -19,6 +20,8 @@ import (
 // This file reports the values that no block manages. One that changes what happens to something declared is a
 // difference, and the others are listed in Report.Values. They have no targets, so the report's last commands leave
 // them alone. Each has its own remedies instead.
+
+var brokerDefaults = state.Entity{Block: state.BrokerDefaults.Block}
 
 // AddUndeclaredValues adds the brokers' own values and the plain values without a block, as far as the targets select
 // them or something that they affect. Call it before AddOpenChanges.
@@ -66,10 +69,10 @@ func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted f
 	if d.Cluster.Hosted || r.isUnread(state.PartBrokerConfig) {
 		r.NotChecked, r.mayHideValues = append(r.NotChecked, "values of single brokers"), true
 	}
-	defaults := state.Entity{Block: state.BrokerDefaults.Block}
 	accept := diag.Remedy{Purpose: "To keep it", Declare: newBlock(d, "ignore_warning", findings.DefaultHidden)}
 	accept.Notes = []string{"That accepts all values of single brokers, also later ones."}
 	isTopicTargeted := func(name string) bool { return isTargeted(plans.TopicAddress(name)) }
+	isBrokerTargeted := func(id state.BrokerID) bool { return isTargeted(plans.BrokerAddress(id)) }
 	for _, key := range state.BrokerDefaults.Keys {
 		own := findings.OwnValues(d, s, &key)
 		if len(own) == 0 {
@@ -77,16 +80,17 @@ func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted f
 		}
 		sides, inheriting := findings.Disagreement(s, &key), inheritingTopics(d, s, key.Topic)
 		sidesWords, lossOn := plans.DisagreementWords(key.Topic, sides), plans.LossesWithoutOwnValue(s, key.Topic)
-		for _, v := range own {
-			topics := inheriting.Get(v.Broker.ID)
-			isSelected := isTargeted(plans.BrokerAddress(v.Broker.ID)) || isTargeted(plans.EntityAddress(defaults))
+		for _, alike := range lists.GroupBy(own, func(v findings.OwnValue) string { return v.Value }) {
+			v, ids := alike[0], lists.Map(alike, func(v findings.OwnValue) state.BrokerID { return v.Broker.ID })
+			topics := union(lists.Map(ids, inheriting.Get))
+			isSelected := slices.ContainsFunc(ids, isBrokerTargeted) || isTargeted(plans.EntityAddress(brokerDefaults))
 			if !isSelected && !slices.ContainsFunc(topics, isTopicTargeted) {
 				continue
 			}
-			item := Item{Kind: Value, Broker: &v.Broker.ID, Name: key.Name, Detail: v.String()}
+			item := Item{Kind: Value, Broker: &ids[0], Brokers: ids, Name: key.Name, Detail: v.WordsFor(ids...)}
 			isDifference := v.Contradicts != nil || (sides != nil && len(topics) > 0)
 			if v.Contradicts != nil {
-				item.Detail += ", but your files say " + plans.ValueWords(defaults, key.Name, v.Contradicts)
+				item.Detail += ", but your files say " + plans.ValueWords(brokerDefaults, key.Name, v.Contradicts)
 			}
 			if isDifference && len(topics) > 0 {
 				item.Detail += "; inherited there by " + phrase.NounAndList("topic", "%q", topics)
@@ -94,11 +98,111 @@ func (r *Report) addOwnValues(d *config.Desired, s *state.Snapshot, isTargeted f
 			if isDifference && sides != nil {
 				item.Detail += ". It is " + sidesWords
 			}
-			undo, loss := v.Removal(d, s, lossOn(v.Broker))
-			item.Remedies, item.Loss = []diag.Remedy{undo, accept}, loss
+			if mayBeIntended(s, alike, sides) {
+				item.Remedies = giveToAll(d, s, alike)
+			} else {
+				item.Remedies, item.Loss = removals(d, s, alike, lossOn)
+			}
+			item.Remedies = append(item.Remedies, accept)
 			r.addValue(d, item, isDifference, findings.DefaultHidden)
 		}
 	}
+}
+
+// union merges sorted lists of names.
+func union(sorted [][]string) []string {
+	if sorted = slices.CompactFunc(sorted, slices.Equal); len(sorted) == 1 { // Most brokers have the same topics.
+		return sorted[0]
+	}
+	return lists.SortedUnique(slices.Concat(sorted...))
+}
+
+// mayBeIntended reports whether more than half of the brokers may share a value that is worth keeping. The others are
+// then probably new. A value is not worth keeping if it contradicts the files, if it is a lower limit than other brokers
+// have, or if its removal changes nothing. The argument sides comes from findings.Disagreement.
+func mayBeIntended(s *state.Snapshot, alike []findings.OwnValue, sides []state.BrokerValue) bool {
+	v := alike[0]
+	isLimit := v.Key.Name == "message.max.bytes" || deletesBeyondLimit(v.Key)
+	isLower := isLimit && sides != nil && v.Value != sides[len(sides)-1].Value
+	isRedundant := lists.All(alike, func(v findings.OwnValue) bool {
+		fallback, isKnown := s.Fallback(v.Broker, v.Key.Name)
+		return isKnown && fallback == v.Value
+	})
+	isOfMost := len(alike) > 1 && 2*(len(alike)+countUnreadBrokers(s)) > len(s.Brokers)
+	return isOfMost && v.Contradicts == nil && !isLower && !isRedundant
+}
+
+// deletesBeyondLimit reports whether a default is a limit such as log.retention.ms.
+func deletesBeyondLimit(key *state.ValueKey) bool {
+	return plans.CanDeleteRecords(key.Topic) && key.Type == state.TypeLong
+}
+
+// countUnreadBrokers counts the brokers whose configs are unknown, such as those that are down.
+func countUnreadBrokers(s *state.Snapshot) int {
+	return len(lists.Filter(s.Brokers, func(b state.Broker) bool { return !b.Alive || b.Config == nil }))
+}
+
+// giveToAll returns the remedy that makes a value of most brokers the cluster's default, so that later brokers get it
+// too. It returns none if the files already have that default, or cannot have it.
+func giveToAll(d *config.Desired, s *state.Snapshot, alike []findings.OwnValue) []diag.Remedy {
+	v, block := alike[0], d.ValueBlock(brokerDefaults)
+	switch {
+	case 2*len(alike) <= len(s.Brokers):
+		const note = "Brokers that are down or unread may have it, too. Once they are back, this says what to do."
+		return []diag.Remedy{{Notes: []string{note}}}
+	case block != nil && block.Values[v.Key.Name] != "", !config.CanDeclareValue(brokerDefaults, v.Key.Name, v.Value):
+		return nil
+	}
+	give := withDefault(diag.Remedy{Purpose: "To give it to all brokers"}, d, s, v.Key.Name, v.Value)
+	mayBeLower := !deletesBeyondLimit(v.Key) || countUnreadBrokers(s) > 0
+	if plans.CanDeleteRecords(v.Key.Topic) && mayBeLower && len(alike) < len(s.Brokers) {
+		give.Notes = append(give.Notes, "That can delete records on the other brokers.")
+	}
+	if block != nil && len(d.Identities) > 1 {
+		give.Notes = append(give.Notes, "If other clusters share that block, give this one its own.")
+	}
+	return []diag.Remedy{give}
+}
+
+// removals returns the remedies that remove a value from the brokers that share it. If that can delete records on any
+// of them, it names the loss, and no remedy has a command. The function lossOn comes from plans.LossesWithoutOwnValue.
+func removals(
+	d *config.Desired, s *state.Snapshot, alike []findings.OwnValue, lossOn func(*state.Broker) plans.InheritedLoss,
+) (remedies []diag.Remedy, loss string) {
+	var lost plans.InheritedLoss
+	for _, v := range alike {
+		if here := lossOn(v.Broker); here.Topics != nil {
+			lost.Loss, lost.Topics = here.Loss, union([][]string{here.Topics, lost.Topics})
+		}
+	}
+	for _, v := range alike { // kafka-configs takes only one broker.
+		remedy, words := v.Removal(d, s, lost)
+		if !slices.ContainsFunc(remedies, func(other diag.Remedy) bool { return reflect.DeepEqual(other, remedy) }) {
+			remedies, loss = append(remedies, remedy), cmp.Or(loss, words)
+		}
+	}
+	return remedies, loss
+}
+
+// withDefault completes a remedy with the declaration of one more default.
+func withDefault(r diag.Remedy, d *config.Desired, s *state.Snapshot, key, value string) diag.Remedy {
+	line := func(key, value string) string { return config.QuoteHCL(key) + " = " + config.QuoteHCL(value) }
+	switch block := d.ValueBlock(brokerDefaults); {
+	case block == nil: // A block with only this key would reset the other defaults of topics.
+		live, _ := s.ValuesOf(brokerDefaults)
+		lines := []string{"config = {", "  " + line(key, value)}
+		for _, other := range slices.Sorted(maps.Keys(live)) {
+			if other != key && brokerDefaults.Kind().Removes(other) {
+				lines = append(lines, "  "+line(other, live[other]))
+			}
+		}
+		r.Declare = newBlock(d, brokerDefaults.Block, "", append(lines, "}")...)
+	case len(block.Values) == 0:
+		r.In, r.Declare = brokerDefaults.Block, "config = { "+line(key, value)+" }"
+	default:
+		r.In, r.Declare = "the config of "+brokerDefaults.Block, line(key, value)
+	}
+	return r
 }
 
 // inheritingTopics returns the declared topics that inherit a config, for each broker that has their replicas. If a
@@ -125,7 +229,7 @@ func inheritingTopics(d *config.Desired, s *state.Snapshot, key string) (on stat
 // addUnmanagedDefaults lists the cluster's defaults that apply leaves alone. Without a broker_defaults block, these are
 // all of them, unless they belong to the service of a hosted cluster.
 func (r *Report) addUnmanagedDefaults(d *config.Desired, s *state.Snapshot, isTargeted func(plans.Address) bool) {
-	e := state.Entity{Block: state.BrokerDefaults.Block}
+	e := brokerDefaults
 	block, address := d.ValueBlock(e), plans.EntityAddress(e)
 	if block == nil && d.Cluster.Hosted {
 		r.NotChecked = append(r.NotChecked, e.Kind().Noun)
@@ -141,13 +245,10 @@ func (r *Report) addUnmanagedDefaults(d *config.Desired, s *state.Snapshot, isTa
 			continue
 		}
 		keep := diag.Remedy{Purpose: "To keep it"}
-		switch line := config.QuoteHCL(key) + " = " + config.QuoteHCL(live[key]); {
-		case block == nil: // A block with only this key would reset the other defaults of topics.
+		if block == nil { // One command keeps all defaults.
 			keep.Command = phrase.Ballast("import")
-		case len(block.Values) == 0:
-			keep.In, keep.Declare = e.Block, "config = { "+line+" }"
-		default:
-			keep.In, keep.Declare = "the config of "+e.Block, line
+		} else {
+			keep = withDefault(keep, d, s, key, live[key])
 		}
 		r.Values = append(r.Values, Item{
 			Kind: Value, Address: address, Name: key, Detail: valuesWords(e, live, key), Remedies: []diag.Remedy{keep},
