@@ -32,10 +32,12 @@ func TestUndeclaredSettingsOnRealKafka(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(s.dir, "advice.hcl"), filepath.Join(s.dir, "ballast.hcl")))
 
 	const (
-		broker2  = "kafka-configs --alter --broker 2 --add-config "
-		limit    = "kafka-configs --alter --add-config producer_byte_rate=1024 "
-		acl      = "kafka-acls --add "
-		noBroker = "To undo it if no broker or job logs in as this principal"
+		broker2     = "kafka-configs --alter --broker 2 --add-config "
+		limit       = "kafka-configs --alter --add-config producer_byte_rate=1024 "
+		acl         = "kafka-acls --add "
+		noBroker    = "To undo it if no broker or job logs in as this principal"
+		withoutEdit = "To undo it without an edit"
+		anotherTool = "If another tool manages some principals"
 	)
 	// The files are put back after the advice to keep a setting, so that the advice to undo it can follow.
 	for _, c := range []struct{ change, says, keep, undo string }{
@@ -44,6 +46,13 @@ func TestUndeclaredSettingsOnRealKafka(t *testing.T) {
 		{broker2 + "num.replica.fetchers=2", "1 value is not declared", "", "To undo it"},
 		{limit + "--user pay", `limits principal "User:pay"`, "To keep it", "To undo it"},
 		{limit + "--user-defaults", "affects every user", "If another tool manages your quotas", "To undo it"},
+		{limit + "--user pay --client-defaults", `limits principal "User:pay"`, "", withoutEdit},
+		{limit + "--user-defaults --client batch", "1 value is not declared", "", withoutEdit},
+		{"kafka-configs --alter --add-config connection_creation_rate=5 --ip 192.0.2.1", "1 value is", "", withoutEdit},
+		{acl + "--allow-principal User:bob --operation Read --topic pay.events", "(team pay)", "To keep it", "To undo it"},
+		{acl + "--allow-principal User:bob --operation Write --topic *", "1 difference", anotherTool, "To undo it"},
+		{acl + "--allow-principal User:* --operation All --topic *", "1 difference", "To keep it", "To undo it"},
+		{acl + "--allow-principal User:* --operation All --cluster", "1 difference", "To keep it", noBroker},
 		{acl + "--allow-principal User:shop --operation Read --topic pay.events", "(team pay)", "To keep it", "To undo it"},
 		{acl + "--deny-principal User:* --operation Write --topic pay.events", "blocks a grant", "To keep it", "To undo it"},
 		{
@@ -74,15 +83,34 @@ func TestUndeclaredSettingsOnRealKafka(t *testing.T) {
 		}
 	}
 
-	s.byHand(broker2 + "log.retention.ms=-1")
+	aNewBrokerGetsTheValueOfTheOthers(s)
+
+	s.byHand(broker2 + "log.retention.ms=2592000000")
 	assert.NotContains(t, s.awaitDrift(exitChanges, "deletes records older than 7 days"), "--delete-config")
-	s.put("keep.hcl", "defaults \"all\" {\ntopics = [\"*\"]\nconfig = { \"retention.ms\" = \"-1\" }\n}\n")
+	s.put("keep.hcl", "defaults \"all\" {\ntopics = [\"*\"]\nconfig = { \"retention.ms\" = \"2592000000\" }\n}\n")
 	s.ballast(exitDone, "apply", "-auto-approve")
 	s.followAdvice("To undo it", "1 value is not declared")
 	s.awaitDrift(exitDone, "No drift.")
 
 	s.byHand("kafka-configs --alter --topic ballast-journal --add-config cleanup.policy=[compact,delete]")
 	s.runPrinted(adviceIn(t, s.awaitDrift(exitDone, "internal_topic_expires"), "To stop that").command)
+	s.awaitDrift(exitDone, "No drift.")
+}
+
+// aNewBrokerGetsTheValueOfTheOthers follows the advice for a value that only broker 3 lacks, and then removes the
+// brokers' own values, which have become redundant.
+func aNewBrokerGetsTheValueOfTheOthers(s *story) {
+	for _, id := range []string{"1", "2"} {
+		s.byHand("kafka-configs --alter --add-config message.max.bytes=9000000 --broker " + id)
+	}
+	require.NoError(s, os.Remove(filepath.Join(s.dir, "broker-defaults.hcl")))
+	const shared = "brokers 1, 2 have their own"
+	assert.NotContains(s, s.awaitDrift(exitChanges, shared), "--delete-config")
+	s.followAdvice("To give it to all brokers", shared)
+	require.NoError(s, os.Rename(filepath.Join(s.dir, "advice.hcl"), filepath.Join(s.dir, "broker-defaults.hcl")))
+	s.ballast(exitDone, "apply", "-auto-approve")
+	s.followAdvice("To undo it", "1 value is not declared")
+	s.followAdvice("To undo it", "broker 2 has its own")
 	s.awaitDrift(exitDone, "No drift.")
 }
 

@@ -148,8 +148,10 @@ func TestAdviceIsARemedy(t *testing.T) {
 func isOfImport(path string) bool { return strings.Contains(filepath.ToSlash(path), "workflow/import") }
 
 func TestEveryRemedyHasACase(t *testing.T) {
-	// The embedded cluster cannot be old enough for this one. kafka_retention_test.go follows it.
-	tested := map[string]int{"To keep the retention": 1}
+	tested := map[string]int{
+		"To keep the retention":      1, // It needs old Kafka. kafka_retention_test.go follows it.
+		"To undo it without an edit": 1, // It needs Kafka's tools. kafka_undeclared_test.go follows it.
+	}
 	for _, c := range remedyCases {
 		tested[c.purpose]++
 	}

@@ -83,7 +83,7 @@ type advice struct {
 func adviceIn(t *testing.T, report, purpose string) (a advice) {
 	t.Helper()
 	start := strings.ReplaceAll(regexp.QuoteMeta(purpose), " ", `\s+`)
-	const declaration = `(?:,\s+declare(?:\s+this\s+in\s+(?:(\S+/)|the\s+top\s+folder))?:( .+|(?s:\n.*?\n *\})))`
+	const declaration = `(?:,\s+declare(?:\s+this\s+in\s+(?:(\S+/)|the\s+top\s+folder))?:( .+|(?:\n +(?:[a-z_]+ +[="{]|"|\}).*)+))`
 	m := regexp.MustCompile(start + `(?:` + declaration + `(?:\s+Then run: (.+))?|: (.+))`).FindStringSubmatch(report)
 	require.NotNil(t, m, "no advice %q in:\n%s", purpose, report)
 	return advice{file: m[1] + "advice.hcl", hcl: m[2], command: strings.Fields(strings.ReplaceAll(m[3]+m[4], "'", ""))}
@@ -126,9 +126,12 @@ func TestWhichChangesByHandAreDifferences(t *testing.T) {
 		"a default that the block omits": {
 			onBrokers(state.SourceCluster, "max.connections", "500", 1), exitDone, "max.connections is 500",
 		},
-		"a quota of a declared user":   {quota("User:pay"), exitChanges, `limits principal "User:pay"`},
-		"a quota of its client id":     {quota("User:pay/client_id:a"), exitChanges, `limits principal "User:pay"`},
-		"a default quota":              {quota("client_id:*"), exitChanges, "affects every user"},
+		"a quota of a declared user": {quota("User:pay"), exitChanges, `limits principal "User:pay"`},
+		"a quota of its client id":   {quota("User:pay/client_id:a"), exitChanges, `limits principal "User:pay"`},
+		"a default quota":            {quota("client_id:*"), exitChanges, "affects every user"},
+		"a quota to lift": {
+			quota("User:pay/client_id:*"), exitChanges, "--alter --user pay --client-defaults --delete-config producer_byte_rate",
+		},
 		"a quota of an unknown user":   {quota("User:eve"), exitDone, `quota "User:eve"`},
 		"a quota of somebody's client": {quota("User:*/client_id:a"), exitDone, "1 value is not declared"},
 		"a DENY of a declared grant":   {addingACLs(denied(readACL("User:pay", "*"))), exitChanges, "blocks a grant"},

@@ -289,9 +289,7 @@ func (r *Report) addUndeclaredQuotas(d *config.Desired, s *state.Snapshot, isTar
 		}
 		item := Item{Kind: Value, Address: plans.EntityAddress(e), Name: keys[0], Detail: valuesWords(e, live, keys...)}
 		limited := limitedUsers(d, s, e, keys, users)
-		if lists.All(keys, func(key string) bool { return config.CanDeclareValue(e, key, live[key]) }) {
-			item.Remedies = quotaRemedies(d, e, live)
-		}
+		item.Remedies = quotaRemedies(d, e, live)
 		if len(limited) > 0 {
 			item.Detail += "; it has no block, but limits " + phrase.NounAndList("principal", "%q", limited)
 		}
@@ -346,21 +344,42 @@ func limitedUsers(
 	})
 }
 
-// quotaRemedies returns the block that keeps a quota, and the empty block with which apply removes it.
+// quotaRemedies returns the block that keeps a quota, and two ways to remove it: an empty block for apply, and a command
+// of Kafka that needs no edit. A quota that no block can have gets only the command.
 func quotaRemedies(d *config.Desired, e state.Entity, live map[string]string) []diag.Remedy {
+	keys, selectors := slices.Sorted(maps.Keys(live)), e.Kind().SelectorsOf(e.Name)
+	lift := diag.Remedy{Purpose: "To undo it without an edit", Command: liftQuotaCommand(e, keys)}
+	if e.Principal() == "" && slices.Contains(slices.Collect(maps.Values(selectors)), state.Wildcard) {
+		lift.Notes = []string{"This is a default quota, so removing it affects every user."}
+	}
+	if !lists.All(keys, func(key string) bool { return config.CanDeclareValue(e, key, live[key]) }) {
+		return []diag.Remedy{lift}
+	}
 	var lines []string
-	selectors := e.Kind().SelectorsOf(e.Name)
 	for _, name := range slices.Sorted(maps.Keys(selectors)) {
 		lines = append(lines, name+" = "+config.QuoteHCL(selectors[name]))
 	}
 	undo := throughEmptyBlock(newBlock(d, e.Block, e.Name, lines...), topFolder, plans.EntityAddress(e))
-	if e.Principal() == "" && slices.Contains(slices.Collect(maps.Values(selectors)), state.Wildcard) {
-		undo.Notes = []string{"This is a default quota, so that affects every user."}
-	}
-	for _, key := range slices.Sorted(maps.Keys(live)) {
+	for _, key := range keys {
 		lines = append(lines, key+" = "+live[key])
 	}
-	return []diag.Remedy{{Purpose: "To keep it", In: topFolder, Declare: newBlock(d, e.Block, e.Name, lines...)}, undo}
+	keep := diag.Remedy{Purpose: "To keep it", In: topFolder, Declare: newBlock(d, e.Block, e.Name, lines...)}
+	return []diag.Remedy{keep, undo, lift}
+}
+
+// quotaFlags has the flag of kafka-configs for each part of a quota's entity. The suffix "-defaults" selects the default.
+var quotaFlags = map[string]string{state.QuotaPrincipal: "--user", state.QuotaClientID: "--client", state.QuotaIP: "--ip"}
+
+func liftQuotaCommand(e state.Entity, keys []string) phrase.Command {
+	command, parts := phrase.KafkaTool("kafka-configs", "--alter"), state.ParseQuotaEntity(e.Name)
+	for _, part := range e.Kind().Selectors {
+		if name, hasPart := parts[part]; name != nil {
+			command = command.With(quotaFlags[part], *name)
+		} else if hasPart {
+			command = command.With(quotaFlags[part] + "-defaults")
+		}
+	}
+	return command.With("--delete-config", strings.Join(keys, ","))
 }
 
 // valuesWords describes some values of an entity, such as "producer_byte_rate is 1.0 kB/s".
