@@ -65,7 +65,7 @@ type teamRepository struct {
 	files         map[string]*strings.Builder
 }
 
-func newTeamRepository(b *testing.B, topics, teams int) *teamRepository {
+func newTeamRepository(b *testing.B, topics, teams int, edits ...func(*state.Snapshot)) *teamRepository {
 	r := &teamRepository{B: b, dir: b.TempDir(), teams: teams, files: map[string]*strings.Builder{}}
 	snapshot, err := Cluster{Racks: []int{10, 10, 10}, Topics: topics, Partitions: 10, RF: 3, Striped: true}.Snapshot()
 	require.NoError(r, err)
@@ -74,6 +74,9 @@ func newTeamRepository(b *testing.B, topics, teams int) *teamRepository {
 		if teams > 0 {
 			snapshot.Topics[i].Config[state.RetentionMs] = state.ConfigValue{Value: "86400000", Source: state.SourceTopic}
 		}
+	}
+	for _, edit := range edits {
+		edit(snapshot)
 	}
 	snapshotfile.Write(b, filepath.Join(r.dir, SnapshotFile), snapshot)
 	r.box, err = sandbox.Start(sandbox.Options{Snapshot: snapshot})

@@ -102,9 +102,7 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 			}
 		}
 		managesOthers := folderFor(g.Grantee) == topFolder && (changeable[g.Principal] > 1 || hasBrokenTeam(d))
-		for j := range items {
-			items[j].Remedies = g.remediesFor(d, items[j].acl, len(items) == len(g.ACLs) && !managesOthers)
-		}
+		g.addRemedies(d, items, len(items) == len(g.ACLs) && !managesOthers)
 		r.Durable = append(r.Durable, items...)
 		g.ACLs, g.Power = listed, powerOf(listed...)
 		g.IsLeftToTool = isLeftToTool[g.Principal] && !opened.isAdmin[g.Principal]
@@ -203,26 +201,30 @@ func folderFor(g config.Grantee) string {
 	return (&config.Team{Name: g.Team}).Folder()
 }
 
-// remediesFor returns the ways to keep and to undo one of g.ACLs that is a difference. An empty block revokes all that
-// it manages, so it is the way to undo only if managesOnlyDifferences is true.
-func (g *UnmanagedGrantee) remediesFor(d *config.Desired, acl state.ACL, managesOnlyDifferences bool) []diag.Remedy {
+// addRemedies gives the ways to keep and to undo it to each difference among g.ACLs. An empty block revokes all that it
+// manages, so it is the way to undo only if managesOnlyDifferences is true.
+func (g *UnmanagedGrantee) addRemedies(d *config.Desired, items []Item, managesOnlyDifferences bool) {
 	block, folder := newBlock(d, "principal", g.Principal), folderFor(g.Grantee)
 	keep := diag.Remedy{Purpose: "To keep it", In: folder, Declare: block, Command: phrase.Ballast("import", "-update")}
 	undo := throughEmptyBlock(block, folder, plans.AccessAddress(g.Grantee))
-	switch {
-	case powerOf(acl) != "" && g.isBallast:
-		return []diag.Remedy{keep}
-	case acl.Allows(state.OpAlter, state.WholeCluster) && g.Principal != state.AnyUser:
-		// It is a team's principal, and a team cannot declare an administrator.
-		return []diag.Remedy{plans.RevokeClusterRight(acl)}
-	case powerOf(acl) != "":
-		undo = plans.RevokeClusterRight(acl)
-	case !managesOnlyDifferences || !config.CanDeclare(acl):
-		undo = diag.Remedy{Purpose: undo.Purpose, Command: plans.RemoveACLCommand(acl)}
-	case len(g.ACLs) > 1:
+	if managesOnlyDifferences && len(g.ACLs) > 1 {
 		undo.Notes = []string{"That revokes " + phrase.Fold(g.ACLs, len(g.ACLs), state.ACL.String) + "."}
 	}
-	return []diag.Remedy{keep, undo}
+	for i := range items {
+		switch acl := items[i].acl; {
+		case powerOf(acl) != "" && g.isBallast:
+			items[i].Remedies = []diag.Remedy{keep}
+		case acl.Allows(state.OpAlter, state.WholeCluster) && g.Principal != state.AnyUser:
+			// It is a team's principal, and a team cannot declare an administrator.
+			items[i].Remedies = []diag.Remedy{plans.RevokeClusterRight(acl)}
+		case powerOf(acl) != "":
+			items[i].Remedies = []diag.Remedy{keep, plans.RevokeClusterRight(acl)}
+		case !managesOnlyDifferences || !config.CanDeclare(acl):
+			items[i].Remedies = []diag.Remedy{keep, {Purpose: undo.Purpose, Command: plans.RemoveACLCommand(acl)}}
+		default:
+			items[i].Remedies = []diag.Remedy{keep, undo}
+		}
+	}
 }
 
 // adviseOnListed sets the Remedies of a grantee that a plain import can skip, or that is an administrator.
