@@ -79,8 +79,8 @@ const CodePolicyUnused = "policy_unused"
 const voidGlobAdvice = "Use topic names with * and ?. " +
 	"To exempt a topic, add `|| topic.name == \"NAME\"` to the condition."
 
-// warnOfVoidGlobs warns of each glob of a policy that no topic name can match, such as "!logs". The review that adds one
-// fails. An error here would stop every repair and job once it is merged.
+// warnOfVoidGlobs warns of each glob of a policy that no topic name can match, such as "!logs". The review that adds
+// one fails. An error here would stop every repair and job once it is merged.
 func (l *loader) warnOfVoidGlobs(p Policy, b *block) {
 	for _, glob := range p.Topics {
 		if !topicGlob.MatchString(glob) {

@@ -85,7 +85,7 @@ func isOldUnreadFile(d diag.Diagnostic, base, head *Version) bool {
 	return d.Code == CodeFileNotRead && isUntouched && slices.ContainsFunc(base.Diagnostics, isSame)
 }
 
-// isNewVoidGlob reports whether a warning is about a policy's glob that no topic name can match, and that the head adds.
+// isNewVoidGlob reports whether a warning is about a policy's new glob that no topic name can match.
 func isNewVoidGlob(d diag.Diagnostic, base, head *Version) bool {
 	isSame := func(other diag.Diagnostic) bool { return other.Summary == d.Summary }
 	return d.Code == config.CodePolicyUnused &&

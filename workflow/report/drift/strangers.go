@@ -46,7 +46,9 @@ type managedTopic struct {
 }
 
 func managedTopics(d *config.Desired) (managed []managedTopic) {
-	isNamedGrant := func(acl state.ACL) bool { return !acl.Deny && acl.Kind == state.OnTopic && acl.Name != state.Wildcard }
+	isNamedGrant := func(acl state.ACL) bool {
+		return !acl.Deny && acl.Kind == state.OnTopic && acl.Name != state.Wildcard
+	}
 	var grants []state.ACL
 	for i := range d.Principals {
 		grants = append(grants, lists.Filter(d.Principals[i].ACLs, isNamedGrant)...)

@@ -118,8 +118,8 @@ func union(sorted [][]string) []string {
 }
 
 // mayBeIntended reports whether more than half of the brokers may share a value that is worth keeping. The others are
-// then probably new. A value is not worth keeping if it contradicts the files, if it is a lower limit than other brokers
-// have, or if its removal changes nothing. The argument sides comes from findings.Disagreement.
+// then probably new. A value is not worth keeping if it contradicts the files, if it is a lower limit than other
+// brokers have, or if its removal changes nothing. The argument sides comes from findings.Disagreement.
 func mayBeIntended(s *state.Snapshot, alike []findings.OwnValue, sides []state.BrokerValue) bool {
 	v := alike[0]
 	isLimit := v.Key.Name == "message.max.bytes" || deletesBeyondLimit(v.Key)
@@ -344,8 +344,8 @@ func limitedUsers(
 	})
 }
 
-// quotaRemedies returns the block that keeps a quota, and two ways to remove it: an empty block for apply, and a command
-// of Kafka that needs no edit. A quota that no block can have gets only the command.
+// quotaRemedies returns the block that keeps a quota, and two ways to remove it: an empty block for apply, and a
+// command of Kafka that needs no edit. A quota that no block can have gets only the command.
 func quotaRemedies(d *config.Desired, e state.Entity, live map[string]string) []diag.Remedy {
 	keys, selectors := slices.Sorted(maps.Keys(live)), e.Kind().SelectorsOf(e.Name)
 	lift := diag.Remedy{Purpose: "To undo it without an edit", Command: liftQuotaCommand(e, keys)}
@@ -367,8 +367,10 @@ func quotaRemedies(d *config.Desired, e state.Entity, live map[string]string) []
 	return []diag.Remedy{keep, undo, lift}
 }
 
-// quotaFlags has the flag of kafka-configs for each part of a quota's entity. The suffix "-defaults" selects the default.
-var quotaFlags = map[string]string{state.QuotaPrincipal: "--user", state.QuotaClientID: "--client", state.QuotaIP: "--ip"}
+// quotaFlags has the flag of kafka-configs for each part of a quota's entity. With "-defaults", it has no name.
+var quotaFlags = map[string]string{
+	state.QuotaPrincipal: "--user", state.QuotaClientID: "--client", state.QuotaIP: "--ip",
+}
 
 func liftQuotaCommand(e state.Entity, keys []string) phrase.Command {
 	command, parts := phrase.KafkaTool("kafka-configs", "--alter"), state.ParseQuotaEntity(e.Name)

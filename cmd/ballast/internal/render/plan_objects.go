@@ -249,7 +249,8 @@ func (o *object) describe(p *plans.Plan, notices []diag.Diagnostic) {
 	isRefused := slices.ContainsFunc(notices, func(d diag.Diagnostic) bool { return d.Code == "data_loss" })
 	for _, d := range lists.Filter(notices, describesDeletedRecords) {
 		if o.verb == deletes && o.change != nil {
-			size := strings.Join(append([]string{"size " + cmp.Or(o.change.HeldSize, "unknown")}, valueWords(*o.change)...), ", ")
+			held := "size " + cmp.Or(o.change.HeldSize, "unknown")
+			size := strings.Join(append([]string{held}, valueWords(*o.change)...), ", ")
 			o.rows = append(o.rows, row{section: ordinary, text: size, isFigure: true})
 		}
 		if !isRefused { // That error has the same advice.
