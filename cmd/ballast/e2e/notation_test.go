@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -39,4 +41,18 @@ func TestAPlanAReviewAndAJobShowAChangeAlike(t *testing.T) {
 	job := b.job(exitDone, "")
 	assert.Equal(t, want, notationOf(job))
 	assert.Contains(t, unwrapped(job), "1 login changed, 1 quota changed")
+}
+
+func TestRetiringAServiceShowsEachOfItsPartsOnce(t *testing.T) {
+	b := newBranchWithLogin(t)
+	b.merge(exitDone, "", loginOf("app", "1")+quotaOf("5MB/s"))
+	review := b.reviewOf(exitDone, `- quota "User:app"`, `absent_principal "User:app" {}`)
+	report := filepath.Join(t.TempDir(), "result.md")
+	for _, out := range []string{review, b.job(exitDone, "", "-report", report)} {
+		assert.Contains(t, out, "Plan: revokes access; deletes 1 login, deletes 1 quota.")
+		assert.Equal(t, 1, strings.Count(out, "producer_byte_rate"), out)
+	}
+	result, err := os.ReadFile(report)
+	require.NoError(t, err)
+	assert.Contains(t, string(result), `**Deleted** scram`)
 }

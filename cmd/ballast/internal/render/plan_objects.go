@@ -108,13 +108,15 @@ func objectsOf(p *plans.Plan) []*object {
 		}
 		return byAddress[address]
 	}
-	for address, work := range p.Work() {
-		o := at(address)
-		o.verb, o.change, o.cost.copies, o.cost.bytes = updates, work.Change, work.Copies, work.Bytes
-	}
 	for e := range p.Edits() {
-		o := at(e.Causes[0])
-		o.cost.edits = append(o.cost.edits, e)
+		o := at(shownAt(e))
+		o.verb, o.cost.edits = updates, append(o.cost.edits, e)
+	}
+	for address, work := range p.Work() {
+		if _, isPrincipal := address.Grantee(); !isPrincipal { // Its edits have made its object, unless they are values.
+			o := at(address)
+			o.verb, o.change, o.cost.copies, o.cost.bytes = updates, work.Change, work.Copies, work.Bytes
+		}
 	}
 	for _, k := range shownKeys(p) {
 		o := at(k.Address)
@@ -132,6 +134,20 @@ func objectsOf(p *plans.Plan) []*object {
 			cmp.Compare(a.verb, b.verb), cmp.Compare(a.address, b.address))
 	})
 	return objects
+}
+
+// shownAt returns the address of the object that has an edit. That is its first cause. But a quota or a login is an
+// object of its own, even if an absent_principal block removes it.
+func shownAt(e plans.Edit) plans.Address {
+	if e.Values != nil {
+		return e.Address
+	}
+	return e.Causes[0]
+}
+
+// removesEntity reports whether an edit is part of the deletion of a login, or of an absent principal's quota.
+func removesEntity(e plans.Edit) bool {
+	return e.Values != nil && (e.Values.IsDeleted || e.Values.Cause != "")
 }
 
 // shownKeys returns the keys of a pull request, except for edits of the throttle and of the balance block, which the
@@ -179,11 +195,10 @@ func (o *object) chooseVerb() {
 		return !k.Matches && k.Conflict == "" && k.Field != plans.FieldConsent && !staysInCluster
 	}
 	isOfNewEntity := func(e plans.Edit) bool { return e.Values != nil && e.Values.IsNew }
-	isOfDeletedLogin := func(e plans.Edit) bool { return o.address.IsLogin() && e.Values.IsDeleted }
 	switch {
 	case o.change != nil && o.change.Action == plans.Create, slices.ContainsFunc(o.cost.edits, isOfNewEntity):
 		o.verb = creates
-	case o.change != nil && o.change.Action == plans.Delete, slices.ContainsFunc(o.cost.edits, isOfDeletedLogin):
+	case o.change != nil && o.change.Action == plans.Delete, slices.ContainsFunc(o.cost.edits, removesEntity):
 		o.verb = deletes
 	case o.verb == updates: // The plan has work for it.
 	case lists.All(o.keys, isAdopted) && (o.topic() == "" || declaresTopicAs(plans.Present)):
@@ -292,9 +307,6 @@ func (o *object) describeEdit(e *plans.Edit, loss string) {
 func (o *object) describeValue(e *plans.Edit, loss string) {
 	v := e.Value
 	r := row{section: ordinary, key: e.Key, name: e.Item, text: valueEditWords(e.Values, v)}
-	if e.Address != o.address { // An absent principal can have several quotas.
-		r.name = e.Words()
-	}
 	if e.Address.IsLogin() && v.After == nil {
 		r.section = revoking
 	} else if e.Address.IsLogin() { // Whoever has the new password gets the user's access.
