@@ -39,7 +39,7 @@ spec:
     targets:
       description: For the manual job, the addresses to apply without a review.
       default: ""
-      regex: ^[\w.*?:=@/,'+ -]*$ # nothing that the shell expands between double quotes
+      regex: ^[\w.*?%:=@/,'+ -]*$ # nothing that the shell expands between double quotes
     duration:
       description: For the pause job, for how long.
       default: 4h

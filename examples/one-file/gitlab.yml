@@ -1,6 +1,6 @@
 spec:
   inputs:
-    targets: { default: "", regex: '^[\w.*?:=@/,''+ -]*$', description: "To undo drift: the targets from its report" }
+    targets: { default: "", regex: '^[\w.*?%:=@/,''+ -]*$', description: "To undo drift: the targets from its report" }
     since: { default: "", regex: '^[\w~^]*$', description: "Only if a job asks for -since: the last applied commit" }
 ---
 workflow: { auto_cancel: { on_new_commit: interruptible } }

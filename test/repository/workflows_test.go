@@ -3,9 +3,12 @@ package repository
 import (
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"ballast/planner/plans"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -32,4 +35,14 @@ func TestTheAlertsFire(t *testing.T) {
 	out, err := exec.Command("promtool", "test", "rules",
 		"../../examples/repository/monitoring/alerts_test.yml").CombinedOutput()
 	require.NoError(t, err, "%s", out)
+}
+
+func TestGitLabAcceptsEveryPrintedTarget(t *testing.T) {
+	target := plans.Address(`principal.User:CN=a b,O="$é*"`).Target()
+	ofTargets := regexp.MustCompile(`(?s)\btargets:.*?regex: '?(\^.*?\]\*\$)`)
+	for _, file := range []string{"../../.gitlab/ballast.yml", "../../examples/one-file/gitlab.yml"} {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		assert.Regexp(t, ofTargets.FindStringSubmatch(string(text))[1], target, file)
+	}
 }

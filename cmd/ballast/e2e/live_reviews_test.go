@@ -365,7 +365,7 @@ func TestAPrincipalsNameAddsNoTargetToTheAdvice(t *testing.T) {
 	b := newBranch(t, fmt.Sprintf(block, "local.missing"))
 	b.reviewLive(exitError, fmt.Sprintf(block, `["a"]`), "-target "+advice)
 	b.job(exitPartWay, "-target "+advice)
-	b.ballast(exitChanges, "-target '"+advice, "drift")
+	b.ballast(exitChanges, "-target "+advice, "drift")
 	b.ballast(exitDone, "", "apply", "-auto-approve", "-target", advice)
 	require.Len(t, b.box.Snapshot().ACLs(), 1)
 }
