@@ -9,6 +9,7 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -98,6 +99,14 @@ func (r *diagnostics) failUnknownTarget(target, advice string) {
 }
 
 func addressesMatching(declared []plans.Address, globs []string) []plans.Address {
+	// "User:a%20b" is the printed form of "User:a b", but can also be a name. The printed form wins.
+	escaped := lists.Filter(globs, func(glob string) bool { return strings.Contains(glob, "%") })
+	isPrinted := func(address plans.Address) bool {
+		return len(escaped) > 0 && wildcard.MatchAny(escaped, address.Target())
+	}
+	if printed := lists.Filter(declared, isPrinted); len(printed) > 0 {
+		return printed
+	}
 	return lists.Filter(declared, func(address plans.Address) bool { return address.IsAmong(globs) })
 }
 

@@ -70,7 +70,7 @@ func (r *Report) suggestLoginUndos(planOf func(targets []string) *plans.Plan) {
 	}
 	for _, c := range planOf(targetsOf(items)).Values {
 		item := lastItem[plans.EntityAddress(c.Entity)]
-		if item == nil { // A wildcard also matches a pending change.
+		if item == nil {
 			continue
 		}
 		undo := diag.Remedy{Purpose: "If no password has leaked, undo it"}
