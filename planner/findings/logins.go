@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -67,8 +68,9 @@ func effectsOfLogin(c *cluster, change *plans.ValueChange, usual string) (effect
 		summary := "Clients of %s that use the removed mechanism open no new connection"
 		effects = append(effects, loginEffect{"password_ends", summary, detail})
 	}
-	lowers := func(v plans.ValueEdit) bool { return v.After != nil && v.NumberAfter() < v.NumberBefore() }
-	if slices.ContainsFunc(change.Values, lowers) {
+	newVersion := change.NewPasswordVersion()
+	isHigher := func(live string) bool { return topicconfig.IntValue(live) > topicconfig.IntValue(newVersion) }
+	if newVersion != "" && slices.ContainsFunc(slices.Collect(maps.Values(before)), isHigher) { // Any mechanism counts.
 		effects = append(effects, loginEffect{"password_version_lowered", "An older password of %s works again",
 			"Its password_version is lower than the live one. If that password has leaked, use a new version instead."})
 	}

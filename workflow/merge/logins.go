@@ -108,8 +108,8 @@ func changesOfLogins(changes []*change) []*change {
 	return lists.Filter(changes, func(c *change) bool { return c.Address.IsLogin() })
 }
 
-// refuseRevivals keeps a merge that only edits a login's mechanisms from setting its password again, after somebody has
-// reset or deleted that. The password may have leaked.
+// refuseRevivals keeps a merge that edits a login's mechanisms from setting its present or an older password, after
+// somebody has reset or deleted the login. That password may have leaked.
 func refuseRevivals(changes []*change, head *declarations, live *state.Snapshot) {
 	ofLogins, byKey := changesOfLogins(changes), map[plans.Key]*change{}
 	for _, c := range ofLogins {
@@ -126,7 +126,8 @@ func refuseRevivals(changes []*change, head *declarations, live *state.Snapshot)
 				before, expected = other.before.own, other.Expected
 			}
 			now := key.Read(live)
-			if before == c.target.own && !now.IsUnknown() && !slices.Contains(expected, now.Value) {
+			isLowered := c.target.own.Int() > 0 && c.target.own.Int() < before.Int()
+			if (before == c.target.own || isLowered) && !now.IsUnknown() && !slices.Contains(expected, now.Value) {
 				c.refuse(fmt.Sprintf("its %s is %s, not %s as expected", key.Item, key.Show(now.Value), key.Show(before)))
 			}
 		}

@@ -339,6 +339,9 @@ func TestAPrintedTargetSelectsOnlyItsLogin(t *testing.T) {
 	assert.NotContains(t, report, `topic "scram_credential`)
 	assert.NotContains(t, b.ballast(exitDone, "User:a*b", "plan", "-target", "scram_credential.User:a%2Ab"), "User:a.b")
 	b.ballast(exitError, "omits", "plan", "-target", "scram_credential.User:a?b")
+
+	b.commit(loginOf("a b", "1") + loginOf("a%20b", "1"))
+	assert.NotContains(t, b.ballast(exitDone, `"User:a b"`, "plan", "-target", "scram_credential.User:a%20b"), `"User:a%20b"`)
 }
 
 func TestASnapshotWithoutLoginsPromisesNoPassword(t *testing.T) {
@@ -419,6 +422,17 @@ func TestEachWayBackToAnEarlierPasswordNamesTheLeak(t *testing.T) {
 		b.ballast(exitDone, "", "apply", "-auto-approve")
 		assert.Contains(t, b.merge(exitPartWay, loginTarget, loginOf("app", "1")), "leaked")
 	})
+}
+
+func TestAnotherMechanismHidesNoOlderPassword(t *testing.T) {
+	const other = `mechanisms = ["SCRAM-SHA-256"]`
+	b := newBranchWithLogin(t)
+	b.merge(exitDone, "", loginOf("app", "2", other))
+	b.reviewOf(exitDone, "password_version_lowered", loginOf("app", "1"))
+	b.git("reset", "--hard", "HEAD~1")
+	b.setPasswordByHand("app", state.ScramSHA256)
+	b.merge(exitPartWay, "leaked", loginOf("app", "1"))
+	b.checkLogin("app", "0/-")
 }
 
 func TestARotationToTheSamePasswordIsNotSet(t *testing.T) {
