@@ -82,6 +82,9 @@ func TestMoreConsentForATopicThatIsLongGoneIsNoLoss(t *testing.T) {
 	b.merge(exitDone, "1 topic deleted", topicB+gone(`"a"`, "1GB"))
 	review := b.reviewOf(exitDone, "", gone(`"a", "b"`, "2GB"))
 	assert.Equal(t, 1, strings.Count(review, "all of its records"), review)
+	b.job(exitDone, "1 topic deleted")
+	b.recreateA()
+	b.reviewLive(exitDone, gone(`"a", "b"`, "3GB"), "!all of its records")
 }
 
 func TestASharedConsentGetsNoReminderWhileOneTopicNeedsIt(t *testing.T) {
