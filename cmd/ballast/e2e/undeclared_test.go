@@ -259,15 +259,19 @@ func TestAValueOfMostBrokersIsGivenToTheRest(t *testing.T) {
 		"another policy":      {edit: ownValue("log.cleanup.policy", "compact", 1, 2), says: "That can delete records"},
 		"a lower size":        {ownValue(size, "1000", 1, 2), 2, "brokers 1, 2 have their own"},
 		"a shorter retention": {ownValue(brokerRetention, anHour, 1, 2), 2, "1 difference"},
-		"a minority":          {ownValue(size, "9000000", 1), 1, "broker 1 has its own"},
-		"a contradiction":     {ownValue(state.MinISRConfig, "2", 1, 2), 2, "but your files say 1"},
+		"a size in the middle": {
+			edit: together(ownValue(size, "9000000", 1, 2), ownValue(size, "20000000", 3)), removals: 1, says: "To give it",
+		},
+		"a shorter local retention": {ownValue("log.local.retention.ms", "1000", 1, 2), 2, ""},
+		"a minority":                {ownValue(size, "9000000", 1), 1, "broker 1 has its own"},
+		"a contradiction":           {ownValue(state.MinISRConfig, "2", 1, 2), 2, "but your files say 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := importTeams(t, c.edit)
 			b.write("broker-defaults.hcl", `broker_defaults { config = { "min.insync.replicas" = 1 } }`)
 			out := b.ballast(exitChanges, c.says, "drift", "-full")
 			assert.Equal(t, c.removals, strings.Count(out, "--delete-config"), out)
-			assert.Equal(t, c.removals == 0, strings.Contains(out, "To give it to all brokers"), out)
+			assert.NotEqual(t, strings.Contains(out, "--broker 1"), strings.Contains(out, "To give it to all brokers"), out)
 		})
 	}
 }

@@ -122,8 +122,11 @@ func union(sorted [][]string) []string {
 // brokers have, or if its removal changes nothing. The argument sides comes from findings.Disagreement.
 func mayBeIntended(s *state.Snapshot, alike []findings.OwnValue, sides []state.BrokerValue) bool {
 	v := alike[0]
-	isLimit := v.Key.Name == "message.max.bytes" || deletesBeyondLimit(v.Key)
-	isLower := isLimit && sides != nil && v.Value != sides[len(sides)-1].Value
+	fallback, _ := s.Fallback(v.Broker, v.Key.Name)
+	// If most brokers would fall back to an even lower size, its removal would make their large writes fail.
+	isLowSize := v.Key.Name == "message.max.bytes" && plans.ParseLimit(v.Value) < plans.ParseLimit(fallback)
+	isRetention := deletesBeyondLimit(v.Key) || strings.HasPrefix(v.Key.Name, "log.local.retention.")
+	isLower := (isLowSize || isRetention) && sides != nil && v.Value != sides[len(sides)-1].Value
 	isRedundant := lists.All(alike, func(v findings.OwnValue) bool {
 		fallback, isKnown := s.Fallback(v.Broker, v.Key.Name)
 		return isKnown && fallback == v.Value
