@@ -110,3 +110,25 @@ func TestTheAdviceAcceptsSomethingOnlyOnItsCluster(t *testing.T) {
 		assert.Contains(t, report, fmt.Sprintf(`ignore_warning %q { clusters = ["lab"] }`, code))
 	}
 }
+
+func TestEverybodysGrantIsUndoneWithoutItsPowerOverTheCluster(t *testing.T) {
+	b := importTeams(t, addingACLs(readACL(state.AnyUser, "*"), onCluster(state.AnyUser, state.OpAll)))
+	assert.NotContains(t, b.ballast(exitChanges, "--remove --topic '*'", "drift"), "ballast apply")
+}
+
+func TestAPendingRevocationIsNoDriftOfATeam(t *testing.T) {
+	b := importTeams(t, addingACLs(readACL("User:mirror", "*")))
+	b.commit(`principal "User:mirror" { reads = ["*"] }`)
+	b.job(exitDone, "", "-since", "HEAD")
+	b.commit("")
+	b.ballast(exitDone, "1 pending change", "drift", "-target", "team.pay")
+}
+
+func TestAnotherTeamsErrorsHideNoStranger(t *testing.T) {
+	b := importTeams(t, func(s *state.Snapshot) {
+		s.Access.ACLs = append(s.Access.ACLs, readACL("User:eve", "*"))
+		s.Topics = append(s.Topics, given.Topic("x", given.On(1, 2, 3)))
+	})
+	b.write("teams/pay/broken.hcl", "topic {")
+	b.ballast(exitChanges, "User:eve", "drift", "-target", "team.shop")
+}

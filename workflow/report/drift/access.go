@@ -102,7 +102,8 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 			}
 		}
 		managesOthers := folderFor(g.Grantee) == topFolder && (changeable[g.Principal] > 1 || hasBrokenTeam(d))
-		g.addRemedies(d, items, len(items) == len(g.ACLs) && !managesOthers)
+		mayLockOut := powerOf(g.ACLs...) != "" // Apply would refuse an empty block.
+		g.addRemedies(d, items, len(items) == len(g.ACLs) && !managesOthers && !mayLockOut)
 		r.Durable = append(r.Durable, items...)
 		g.ACLs, g.Power = listed, powerOf(listed...)
 		g.IsLeftToTool = isLeftToTool[g.Principal] && !opened.isAdmin[g.Principal]
@@ -220,7 +221,11 @@ func (g *UnmanagedGrantee) addRemedies(d *config.Desired, items []Item, managesO
 		case powerOf(acl) != "":
 			items[i].Remedies = []diag.Remedy{keep, plans.RevokeClusterRight(acl)}
 		case !managesOnlyDifferences || !config.CanDeclare(acl):
-			items[i].Remedies = []diag.Remedy{keep, {Purpose: undo.Purpose, Command: plans.RemoveACLCommand(acl)}}
+			remove := diag.Remedy{Purpose: undo.Purpose, Command: plans.RemoveACLCommand(acl)}
+			if g.Principal == state.AnyUser && !acl.Deny { // Unlike apply, that command checks nothing.
+				remove.Notes = []string{"Applications or ballast may depend on this rule. First give them their own."}
+			}
+			items[i].Remedies = []diag.Remedy{keep, remove}
 		default:
 			items[i].Remedies = []diag.Remedy{keep, undo}
 		}

@@ -26,16 +26,19 @@ type openings struct {
 
 func newOpenings(d *config.Desired, s *state.Snapshot) openings {
 	powers := lists.Filter(s.ACLs(), func(acl state.ACL) bool { return powerOf(acl) != "" })
-	undeclared := 0
+	declared, undeclared := 0, 0
 	for i := range s.Topics {
-		if t := &s.Topics[i]; !d.Mentions(t.Name) && !d.Expects(t) {
+		switch t := &s.Topics[i]; {
+		case d.Mentions(t.Name), d.IsBrokenTeam(d.TeamOf(t.Name)):
+			declared++
+		case !d.Expects(t):
 			undeclared++
 		}
 	}
 	return openings{
 		managed:   sync.OnceValue(func() []managedTopic { return managedTopics(d) }),
 		isAdmin:   lists.Set(lists.Map(powers, func(acl state.ACL) string { return acl.Principal })),
-		isPartial: undeclared >= len(d.Topics),
+		isPartial: undeclared >= declared,
 	}
 }
 
@@ -103,11 +106,12 @@ func (o openings) coveredBy(r state.Resource) []managedTopic {
 	return all[first:end]
 }
 
-// leaveToAnotherTool returns the remedy that accepts the differences with IsOfStranger. It returns none if the files
-// already do so for some topics.
+// leaveToAnotherTool returns the remedy that accepts the differences with IsOfStranger. The files may already have
+// its block for some topics.
 func leaveToAnotherTool(d *config.Desired) []diag.Remedy {
 	if d.IgnoredWarnings[config.CodeACLUndeclared] != nil {
-		return nil
+		const note = "If another tool manages these principals, add the topics to ignore_warning \"acl_undeclared\"."
+		return []diag.Remedy{{Notes: []string{note}}}
 	}
 	block := newBlock(d, "ignore_warning", config.CodeACLUndeclared)
 	return []diag.Remedy{{Purpose: "If another tool manages some principals", Declare: block}}
