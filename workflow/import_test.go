@@ -46,7 +46,7 @@ func TestWhichImportsAreRefused(t *testing.T) {
 		"all topics are declared": {hcl: `topic "a" {}`, snap: snapshotOf("a"), want: "No topics to import"},
 		"the cluster is empty":    {snap: snapshotOf(), want: "has no topics yet"},
 		"-topic selects nothing": {
-			hcl: prod, options: importer.Options{Topics: []string{"b"}}, snap: snapshotOf("a"), want: "No topics to import",
+			hcl: prod, options: importer.Options{Topics: []string{"b"}}, snap: snapshotOf("a"), want: "No topic matches",
 		},
 		"an empty cluster gets its label": {label: "prod", snap: snapshotOf()},
 

@@ -169,7 +169,7 @@ topic "a" {
 			clusters: devAndProd,
 			main:     ofProd,
 			topics:   smallTopics("a"),
-			options:  Options{Topics: []string{"b"}},
+			options:  Options{Topics: []string{}},
 		},
 		{
 			name:     "a topic that has its own block joins no other",
@@ -786,7 +786,7 @@ principal "User:app" {
 			clusters: devAndProd,
 			main:     readsA,
 			access:   readers("User:app b", "User:new b"),
-			options:  Options{Topics: []string{"*"}},
+			options:  Options{Topics: []string{}},
 		},
 		{
 			name:     "chosen topics update no ACLs",
@@ -926,7 +926,7 @@ quota "User:app" {
 			name:     "chosen topics import no values",
 			clusters: onlyDev,
 			values:   percent("7"),
-			options:  Options{Topics: []string{"*"}},
+			options:  Options{Topics: []string{}},
 		},
 		{
 			name:     "a team leaves no shared block",
@@ -1035,7 +1035,7 @@ unmanaged { expected = ["*-changelog"] }`
 			clusters: devAndProd,
 			main:     inR2,
 			topics:   smallTopics("a"),
-			options:  Options{Topics: []string{"b"}},
+			options:  Options{Topics: []string{}},
 		},
 		{name: "a drain is no rule of a topic", clusters: devAndProd, topics: smallTopics("a"),
 			main: `topic "a" {
@@ -1147,7 +1147,7 @@ topic "a" { replication_factor = 1 on "dev" { replication_factor = 3 replicas { 
 		{name: "a declared cluster keeps the pattern", clusters: devAndProd, main: streams, topics: changelogs},
 		{
 			name: "a declared topic is no reason to copy a pattern", clusters: onlyProd, topics: changelogs[:1],
-			options:  Options{Topics: []string{"b"}},
+			options:  Options{Topics: []string{}},
 			main:     streams + "\ntopic \"app-one-changelog\" { clusters = [cluster.name] }",
 			warnings: []string{"Cannot update the clusters of topic"},
 		},

@@ -279,7 +279,7 @@ func TestImportIsSplitAndChosenByName(t *testing.T) {
 		names = append(names, fmt.Sprint(f.Name, " ", strings.Count(string(f.Text), `topic "`)))
 	}
 	assert.Equal(t, []string{"defaults.hcl 0", "topics-shop.hcl 2", "topics.hcl 1"}, names)
-	assert.Empty(t, imported(t, "", s, Options{Topics: []string{"none*"}}), "files, although there is nothing to import")
+	assert.Empty(t, imported(t, "", s, Options{Topics: []string{}}), "files, although there is nothing to import")
 }
 
 // removeConflicts removes combinations of overrides that no topic can have, because Kafka refuses them.
