@@ -67,7 +67,7 @@ type row struct {
 	name, text string
 	// isFigure is true for a measurement. It differs between topics that get the same change.
 	isFigure bool
-	// isReplacement is true for a new password in place of an old one. It grants access, but is no addition.
+	// isReplacement is true for a new password in place of an old one. It grants access, but adds nothing.
 	isReplacement bool
 	// allTopics has the whole list for -full, if the text names only a part of it.
 	allTopics []string
