@@ -276,6 +276,11 @@ func TestAValueOfMostBrokersIsGivenToTheRest(t *testing.T) {
 	}
 }
 
+func TestALowLimitOfAllBrokersCanBeUndone(t *testing.T) {
+	b := importTeams(t, ownValue("message.max.bytes", "1000", 1, 2, 3))
+	assert.Equal(t, 3, strings.Count(b.ballast(exitDone, "", "drift", "-full"), "--delete-config"))
+}
+
 func TestTheJSONNamesAllBrokersThatShareAValue(t *testing.T) {
 	b := importTeams(t, ownValue(brokerRetention, anHour, 1, 3))
 	out := b.ballast(exitChanges, "", "drift", "-json")

@@ -118,21 +118,31 @@ func union(sorted [][]string) []string {
 }
 
 // mayBeIntended reports whether more than half of the brokers may share a value that is worth keeping. The others are
-// then probably new. A value is not worth keeping if it contradicts the files, if it is a lower limit than other
-// brokers have, or if its removal changes nothing. The argument sides comes from findings.Disagreement.
+// then probably new. A value is not worth keeping if it contradicts the files, if it is a low limit, or if its
+// removal changes nothing. The argument sides comes from findings.Disagreement.
 func mayBeIntended(s *state.Snapshot, alike []findings.OwnValue, sides []state.BrokerValue) bool {
 	v := alike[0]
-	fallback, _ := s.Fallback(v.Broker, v.Key.Name)
-	// If most brokers would fall back to an even lower size, its removal would make their large writes fail.
-	isLowSize := v.Key.Name == "message.max.bytes" && plans.ParseLimit(v.Value) < plans.ParseLimit(fallback)
-	isRetention := deletesBeyondLimit(v.Key) || strings.HasPrefix(v.Key.Name, "log.local.retention.")
-	isLower := (isLowSize || isRetention) && sides != nil && v.Value != sides[len(sides)-1].Value
 	isRedundant := lists.All(alike, func(v findings.OwnValue) bool {
 		fallback, isKnown := s.Fallback(v.Broker, v.Key.Name)
 		return isKnown && fallback == v.Value
 	})
 	isOfMost := len(alike) > 1 && 2*(len(alike)+countUnreadBrokers(s)) > len(s.Brokers)
-	return isOfMost && v.Contradicts == nil && !isLower && !isRedundant
+	return isOfMost && v.Contradicts == nil && !isLowLimit(s, v, sides) && !isRedundant
+}
+
+// isLowLimit reports whether a value is a retention or a message size below what would apply without it. A retention
+// also counts if another broker keeps more. A size does not, because its removal could lower it even further.
+func isLowLimit(s *state.Snapshot, v findings.OwnValue, sides []state.BrokerValue) bool {
+	isRetention := deletesBeyondLimit(v.Key) || strings.HasPrefix(v.Key.Name, "log.local.retention.")
+	if !isRetention && v.Key.Name != "message.max.bytes" {
+		return false
+	}
+	isBelowOthers := sides != nil && v.Value != sides[len(sides)-1].Value
+	fallback, isKnown := s.Fallback(v.Broker, v.Key.Name)
+	if !isKnown {
+		return isBelowOthers
+	}
+	return plans.ParseLimit(v.Value) < plans.ParseLimit(fallback) || (isRetention && isBelowOthers)
 }
 
 // deletesBeyondLimit reports whether a default is a limit such as log.retention.ms.
