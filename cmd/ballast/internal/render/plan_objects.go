@@ -25,7 +25,11 @@ import (
 type object struct {
 	address plans.Address
 	keys    []plans.KeyChange
-	cost    cost
+	// edits omits the edits of partitions. A plan can have a million of them, so they are only counted in cost.
+	edits []plans.Edit
+	cost  cost
+	// bytesByTopic has what a broker or the balance copies of each topic. It is empty for a topic.
+	bytesByTopic map[string]int64
 	// change is set for a topic whose own block causes an edit.
 	change *plans.Change
 
@@ -81,19 +85,47 @@ type cost struct {
 	// copies counts the replicas that are copied, also between log dirs, and bytes is their known size.
 	copies int
 	bytes  int64
-	edits  []plans.Edit
+	// These count the replicas that are removed, the leaders that move, and the running moves that are cancelled.
+	removals, leaders, cancels int
+	changesPartitions          bool
+}
+
+func (c *cost) add(other cost) {
+	c.copies += other.copies
+	c.bytes += other.bytes
+	c.removals += other.removals
+	c.leaders += other.leaders
+	c.cancels += other.cancels
+	c.changesPartitions = c.changesPartitions || other.changesPartitions
 }
 
 // words describes the work on replicas and on leaders. Each text can be "".
-func (c cost) words() (replicas, leaders string) {
-	var counts plans.Summary
-	others := lists.Filter(c.edits, func(e plans.Edit) bool { return !e.OnlyCancels() })
-	counts.Add(slices.Values(others))
+func (c *cost) words() (replicas, leaders string) {
 	// A copy usually replaces a replica, so the removals would count the same moves again.
 	replicas = cmp.Or(CountIfAny("copies %s"+sizeSuffix(c.bytes), c.copies, "replica"),
-		CountIfAny("removes %s", counts.ReplicasRemoved, "replica"))
-	cancels := CountIfAny("cancels %s", len(c.edits)-len(others), "move")
-	return strings.Join(NonEmpty(replicas, cancels), ", "), CountIfAny("moves %s", counts.LeadersMoved, "leader")
+		CountIfAny("removes %s", c.removals, "replica"))
+	cancels := CountIfAny("cancels %s", c.cancels, "move")
+	return strings.Join(NonEmpty(replicas, cancels), ", "), CountIfAny("moves %s", c.leaders, "leader")
+}
+
+// charge records an edit that is shown at the object. It leaves cost.copies and cost.bytes to [plans.Plan.Work].
+func (o *object) charge(e plans.Edit) {
+	o.verb = updates
+	switch {
+	case e.Assignment == nil:
+		o.edits = append(o.edits, e)
+	case e.OnlyCancels():
+		o.cost.add(cost{cancels: 1, changesPartitions: true})
+	default:
+		var n plans.Summary
+		n.Add(slices.Values([]plans.Edit{e}))
+		o.cost.add(cost{removals: n.ReplicasRemoved, leaders: n.LeadersMoved, changesPartitions: true})
+	}
+	for _, cause := range e.Causes[:e.Copies] {
+		if cause == o.address && o.topic() == "" {
+			o.bytesByTopic[e.Topic()] += e.CopySize.Bytes
+		}
+	}
 }
 
 // objectsOf returns the objects of a plan, with the riskiest and the costliest first.
@@ -104,13 +136,12 @@ func objectsOf(p *plans.Plan) []*object {
 			address = plans.AbsentKey(g.Principal).Address // Keys name a principal without its team.
 		}
 		if byAddress[address] == nil {
-			byAddress[address] = &object{address: address}
+			byAddress[address] = &object{address: address, bytesByTopic: map[string]int64{}}
 		}
 		return byAddress[address]
 	}
 	for e := range p.Edits() {
-		o := at(shownAt(e))
-		o.verb, o.cost.edits = updates, append(o.cost.edits, e)
+		at(shownAt(e)).charge(e)
 	}
 	for address, work := range p.Work() {
 		if _, isPrincipal := address.Grantee(); !isPrincipal { // Its edits have made its object, unless they are values.
@@ -196,9 +227,9 @@ func (o *object) chooseVerb() {
 	}
 	isOfNewEntity := func(e plans.Edit) bool { return e.Values != nil && e.Values.IsNew }
 	switch {
-	case o.change != nil && o.change.Action == plans.Create, slices.ContainsFunc(o.cost.edits, isOfNewEntity):
+	case o.change != nil && o.change.Action == plans.Create, slices.ContainsFunc(o.edits, isOfNewEntity):
 		o.verb = creates
-	case o.change != nil && o.change.Action == plans.Delete, slices.ContainsFunc(o.cost.edits, removesEntity):
+	case o.change != nil && o.change.Action == plans.Delete, slices.ContainsFunc(o.edits, removesEntity):
 		o.verb = deletes
 	case o.verb == updates: // The plan has work for it.
 	case lists.All(o.keys, isAdopted) && (o.topic() == "" || declaresTopicAs(plans.Present)):
@@ -233,8 +264,8 @@ func (o *object) describe(p *plans.Plan, notices []diag.Diagnostic) {
 	for _, k := range o.keys {
 		unshown[k.Key] = k
 	}
-	for i := range o.cost.edits {
-		e := &o.cost.edits[i]
+	for i := range o.edits {
+		e := &o.edits[i]
 		// The plan of a review can overwrite a conflicting value to show the cost. The merge will not, so the key is shown.
 		if k := unshown[e.Key]; k.Conflict == "" {
 			o.describeEdit(e, k.Loss)
@@ -246,8 +277,8 @@ func (o *object) describe(p *plans.Plan, notices []diag.Diagnostic) {
 			o.describeKey(&k, isLiveReview(p))
 		}
 	}
-	for i := range o.cost.edits { // A cordon follows the drain that causes it.
-		if b := o.cost.edits[i].Broker; b != nil && *b.Cordons {
+	for i := range o.edits { // A cordon follows the drain that causes it.
+		if b := o.edits[i].Broker; b != nil && *b.Cordons {
 			o.explain(ordinary, "is cordoned, so that it gets no new replicas")
 		} else if b != nil {
 			o.explain(ordinary, "is no longer cordoned")
@@ -256,8 +287,8 @@ func (o *object) describe(p *plans.Plan, notices []diag.Diagnostic) {
 	if o.change != nil && o.change.InEffect != "" {
 		o.rows = append(o.rows, row{section: ordinary, text: inEffectWords(o.change.InEffect), isFigure: true})
 	}
-	if p.Review == nil && len(o.cost.edits) > 0 { // A review has an error instead.
-		if c := o.cost.edits[0].Values; c != nil && c.LosesData() && !c.AllowDataLoss {
+	if p.Review == nil && len(o.edits) > 0 { // A review has an error instead.
+		if c := o.edits[0].Values; c != nil && c.LosesData() && !c.AllowDataLoss {
 			o.explain(ordinary, "To allow this, add this line to the block: "+c.NeededConsent().Line())
 		}
 	}
