@@ -153,6 +153,9 @@ func rebalancing(t *testing.T, c *kafka.Client, bootstrap []string) {
 		resp, err := req.RequestWith(t.Context(), m)
 		require.NoError(t, err)
 		req.MemberID = resp.MemberID
+		if resp.ErrorCode == kerr.UnknownMemberID.Code { // The coordinator has forgotten the id, so ask for a new one.
+			req.MemberID = ""
+		}
 		return kerr.ErrorForCode(resp.ErrorCode)
 	})
 	g := awaitGroup(t, c, "half", func(g *state.Group) bool { return g.State != state.GroupEmpty })
