@@ -87,7 +87,8 @@ type cost struct {
 	bytes  int64
 	// These count the replicas that are removed, the leaders that move, and the running moves that are cancelled.
 	removals, leaders, cancels int
-	changesPartitions          bool
+	// changesPartitions is true if an edit of a partition does more than cancel a move.
+	changesPartitions bool
 }
 
 func (c *cost) add(other cost) {
@@ -115,14 +116,19 @@ func (o *object) charge(e plans.Edit) {
 	case e.Assignment == nil:
 		o.edits = append(o.edits, e)
 	case e.OnlyCancels():
-		o.cost.add(cost{cancels: 1, changesPartitions: true})
+		o.cost.cancels++
 	default:
 		var n plans.Summary
 		n.Add(slices.Values([]plans.Edit{e}))
-		o.cost.add(cost{removals: n.ReplicasRemoved, leaders: n.LeadersMoved, changesPartitions: true})
+		o.cost.removals += n.ReplicasRemoved
+		o.cost.leaders += n.LeadersMoved
+		o.cost.changesPartitions = true
+	}
+	if o.topic() != "" {
+		return
 	}
 	for _, cause := range e.Causes[:e.Copies] {
-		if cause == o.address && o.topic() == "" {
+		if cause == o.address {
 			o.bytesByTopic[e.Topic()] += e.CopySize.Bytes
 		}
 	}
