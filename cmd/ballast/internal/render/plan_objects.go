@@ -59,7 +59,7 @@ const (
 	granting
 	conflicting
 	ordinary
-	existing // Only an object can be here: it is adopted as it is.
+	existing // This section has objects that are adopted unchanged, and never a row.
 )
 
 // row is a line below the name of an object.
@@ -173,8 +173,8 @@ func objectsOf(p *plans.Plan) []*object {
 	return objects
 }
 
-// shownAt returns the address of the object that has an edit. That is its first cause. But a quota or a login is an
-// object of its own, even if an absent_principal block removes it.
+// shownAt returns the address of the object that has an edit. That is its first cause. But a quota or a login is a
+// separate object, even if an absent_principal block removes it.
 func shownAt(e plans.Edit) plans.Address {
 	if e.Values != nil {
 		return e.Address
