@@ -221,6 +221,7 @@ func TestAMoveBetweenDisksIsCancelledBeforeItFillsOne(t *testing.T) {
 			l.once(copying, func() { require.NoError(l, l.SetLogDir(2, path, 50*mb)) })
 			l.expectStopped(p)
 			l.expectMessage(`log dir "` + path + `" of broker 2 has only`)
+			l.expectMessage("Restart broker 2, unless you run Kafka 4.2 or later")
 			l.expectLogDirs("orders", "/a /a /a /a")
 		})
 	}

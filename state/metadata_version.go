@@ -14,6 +14,9 @@ const (
 	VersionWithKeptRetention MetadataVersion = 21
 	// VersionWithTieredSkip (4.2-IV1) lets followers send the version of ListOffsets that SkipTieredConfig needs.
 	VersionWithTieredSkip MetadataVersion = 29
+	// VersionWithResumedRetention (4.2-IV1) rules out KAFKA-19458: after a move between log dirs is cancelled, the
+	// replica's retention and compaction stay off.
+	VersionWithResumedRetention MetadataVersion = 29
 	// VersionWithCordons (4.3-IV0) accepts CordonConfig.
 	VersionWithCordons MetadataVersion = 30
 	// VersionWithHostRanges (4.4-IV1) accepts a range of addresses as the host of an ACL.

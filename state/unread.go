@@ -51,6 +51,10 @@ var ErrClosedOnRequest = errors.New("the broker closes the connection at this re
 // ErrNoController says that a request which only the controller can serve got no answer in time.
 var ErrNoController = errors.New("no answer from a controller")
 
+// ErrLeftoverConfig marks the refusal of a config change because of a config that Kafka 4 no longer knows. From 4.0.0
+// to 4.2.0, such a config blocks every change of its topic's configs, and is listed without a value.
+var ErrLeftoverConfig = errors.New("a config left from Kafka 3 blocks every change of this topic (KAFKA-19851)")
+
 // LostControllerError is ErrNoController for a controller that cannot be reached. Why names its address.
 type LostControllerError struct{ Why string }
 

@@ -123,6 +123,9 @@ func refusalAdvice(refusal error, change *plans.Change, onlyAssignmentRefused bo
 	if errors.Is(refusal, kerr.TopicAlreadyExists) {
 		return invisibleTopicAdvice, nil
 	}
+	if errors.Is(refusal, state.ErrLeftoverConfig) {
+		return "Your files need no change.", nil // The error itself says what to do.
+	}
 	hasPolicy := change.Action == plans.Create || len(change.Config) > 0 // Kafka has none for added partitions.
 	if errors.Is(refusal, kerr.UnknownServerError) && hasPolicy {
 		if change.Action == plans.Create && onlyAssignmentRefused {

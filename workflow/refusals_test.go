@@ -109,6 +109,23 @@ func TestAQuotaThatTheBrokersRefuseFailsAPlan(t *testing.T) {
 	assert.Equal(t, plans.ValueRefused, errs[0].Code)
 }
 
+func TestALeftoverConfigIsNotBlamedOnTheBlock(t *testing.T) {
+	for key, isLeftover := range map[string]bool{"message.format.version": true, "segment.ms": false} {
+		t.Run(key, func(t *testing.T) {
+			ws := workspaceOf(t, `topic "a" { config = { "segment.ms" = "1d" } }`)
+			box := useCluster(t, ws, snapshotOf("a"))
+			box.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Rewrite: func(r kmsg.Response) {
+				item := &r.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]
+				item.ErrorCode, item.ErrorMessage = kerr.InvalidConfig.Code, new("Unknown topic config name: "+key)
+			}})
+			errs := errorsOf(Plan(t.Context(), ws.Options).Plan)
+			require.Len(t, errs, 1)
+			assert.Equal(t, isLeftover, strings.Contains(errs[0].Detail, "--topic a --delete-config "+key))
+			assert.Equal(t, !isLeftover, strings.Contains(errs[0].Detail, "Correct the topic's block"))
+		})
+	}
+}
+
 func TestASecondTrialWithoutAnAnswerDoesNotCountAsAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ws := workspaceOf(t, `topic "a" { partitions = 2 }`)

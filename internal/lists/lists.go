@@ -2,6 +2,7 @@
 package lists
 
 import (
+	"cmp"
 	"slices"
 )
 
@@ -45,7 +46,7 @@ func Set[T comparable](list []T) map[T]bool {
 }
 
 // SortedUnique returns a sorted copy of a list, without duplicates.
-func SortedUnique[S ~string](names []S) []S {
+func SortedUnique[S cmp.Ordered](names []S) []S {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 

@@ -43,6 +43,7 @@ func CancelLogDirMoves(
 	s *session.Session, moves []plans.LogDirMove,
 ) (cancelled []plans.LogDirMove, refused []step.Left, err error) {
 	c := dirCanceller{session: s}
+	defer func() { warnOfPausedRetention(s, c.cancelled) }()
 	for _, m := range moves {
 		c.open = append(c.open, &dirCancel{move: m, waitingSince: s.Clock.Now()})
 	}
@@ -58,6 +59,16 @@ func CancelLogDirMoves(
 	}
 	// This record tells the journal that the moves no longer run. A refused move may still run, so it is left out.
 	return c.cancelled, c.refused, recordLogDirMoves(s, journal.KindLost, slices.Concat(c.cancelled, c.over))
+}
+
+// warnOfPausedRetention names the brokers to restart after a cancel, unless the cluster is known not to need that.
+func warnOfPausedRetention(s *session.Session, cancelled []plans.LogDirMove) {
+	if len(cancelled) == 0 || s.View.MetadataVersion >= state.VersionWithResumedRetention {
+		return
+	}
+	brokers := lists.SortedUnique(lists.Map(cancelled, func(m plans.LogDirMove) state.BrokerID { return m.Broker }))
+	s.Warn("Restart %s, unless you run Kafka 4.2 or later. Until then, retention and compaction stay off for the "+
+		"replicas whose moves were cancelled, so their disks can fill (KAFKA-19458)", phrase.Brokers(brokers))
 }
 
 // dirCanceller is the state of one call of CancelLogDirMoves. Each move begins in open, and ends in one of the
