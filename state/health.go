@@ -2,6 +2,8 @@ package state
 
 import (
 	"slices"
+
+	"ballast/internal/lists"
 )
 
 // LiveBrokers returns the ids of the brokers that are alive.
@@ -33,6 +35,26 @@ func (s *Snapshot) Writable(p *Partition, minISR int) bool {
 // OutOfSync returns the replicas that are not in the ISR, except those that a move is adding.
 func (p *Partition) OutOfSync() []BrokerID {
 	return Without(Without(p.Replicas, p.Adding), p.ISR)
+}
+
+// UnderReplicatedTopics returns the names of the topics that have a replica outside of an ISR.
+func (s *Snapshot) UnderReplicatedTopics() (names []string) {
+	for tp, p := range s.Partitions {
+		if len(p.ISR) < len(p.Replicas) {
+			names = append(names, tp.Topic)
+		}
+	}
+	return slices.Compact(names)
+}
+
+// FormerReplicas returns the brokers in the ELR that are no longer replicas. Kafka leaves a replica there if a move
+// removes it while the partition is below its min ISR. If that broker gets the partition again, Kafka can elect the
+// unfinished copy, and the other replicas then delete what it lacks. This was seen on Kafka 4.4.
+func (p *Partition) FormerReplicas() []BrokerID { return Without(p.ELR, p.Replicas) }
+
+// OnlineReplicas returns the replicas of a partition whose broker runs, and whose log dir has not failed.
+func (s *Snapshot) OnlineReplicas(p *Partition) []BrokerID {
+	return lists.Filter(p.Replicas, func(id BrokerID) bool { return s.Broker(id).ReplicaState(p).Online() })
 }
 
 // NeedsElection reports whether the partition is not moving, and is led by a replica other than

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"encoding/base64"
 	"maps"
 	"slices"
@@ -188,8 +189,12 @@ type Partition struct {
 	Removing []BrokerID
 	// Offline lists the replicas that the cluster reports on a broker that is down or in an offline log dir.
 	Offline []BrokerID
-	// ELR lists the eligible leader replicas (KIP-966).
+	// ELR lists the eligible leader replicas (KIP-966): those outside the ISR that have every acknowledged record. If
+	// Kafka's ISR and ELR are both empty, it has the last known leader, which Kafka then waits for.
 	ELR []BrokerID
+	// Survivors has the logs of the online replicas, if the partition has no leader and several such replicas. They are in
+	// the order of Replicas. The list is nil unless all of them were read. It is not saved in snapshot files.
+	Survivors []Survivor
 	// Size is the size of the leader's replica.
 	Size Size
 	// Skipped is the part of Size that a new replica skips, because it is in tiered storage; see SkipTieredConfig.
@@ -215,6 +220,23 @@ type Partition struct {
 	// CurrentWriteRate is what producers wrote in the last seconds. It is measured only for the
 	// partitions of Snapshot.BrokersLowOnSpace.
 	CurrentWriteRate Rate
+}
+
+// Survivor describes the log of an online replica of a partition that has no leader.
+type Survivor struct {
+	Broker BrokerID
+	// LeaderEpoch is that of the record with the highest timestamp, or -1 if the log has no record.
+	LeaderEpoch int32
+	EndOffset   int64
+}
+
+// Compare is positive if s is likely to have more acknowledged records than other. The epoch comes first, because the
+// longest log can be a former leader's, whose last records were never acknowledged.
+func (s Survivor) Compare(other Survivor) int {
+	if s.LeaderEpoch != other.LeaderEpoch && min(s.LeaderEpoch, other.LeaderEpoch) >= 0 {
+		return cmp.Compare(s.LeaderEpoch, other.LeaderEpoch)
+	}
+	return cmp.Compare(s.EndOffset, other.EndOffset)
 }
 
 // Size is a number of bytes that may be unknown. The zero value is unknown.

@@ -21,6 +21,8 @@ func deaths(s *suite) {
 	}
 	name := s.create(given.On(6, 1), given.On(1, 2), given.On(1, 2))
 	require.NoError(s, s.Fill(s.ctx, name, 0, 200_000))
+	strict := s.create(given.On(6, 1))
+	s.set(topicRes(strict), state.MinISRConfig, "2")
 	finishTakeover := s.moveToDyingBroker()
 	require.NoError(s, s.Kill(6))
 	dead := true
@@ -32,6 +34,9 @@ func deaths(s *suite) {
 	s.await("the broker is known to be dead", func() error { return s.checkReportedDead(name) })
 	s.readWithout(6)
 	finishTakeover()
+	if !s.Before44 {
+		s.removedReplicaStaysEligible(strict)
+	}
 	// With ZooKeeper, Kafka refuses moves onto a dead broker.
 	if !s.ZooKeeper {
 		s.moveOntoDeadBroker(name)
@@ -51,6 +56,19 @@ func deaths(s *suite) {
 	s.await("the preferred leader leads", func() error {
 		if p := s.partition(name, 0); p.Leader != 6 {
 			return fmt.Errorf("%d leads", p.Leader)
+		}
+		return nil
+	})
+}
+
+// removedReplicaStaysEligible moves a partition that is below its min ISR from [6 1] to [6 3], while broker 6 is dead.
+func (s *suite) removedReplicaStaysEligible(name string) {
+	s.move(name, 0, given.On(6, 3))
+	s.await("broker 1 is eligible without a replica", func() error {
+		partitions, _ := s.Cluster.EligibleLeaders(s.ctx, []string{name})
+		p := partitions[state.TopicPartition{Topic: name}]
+		if p == nil || !state.SameSet(p.ELR, given.On(1, 6)) || slices.Contains(p.Replicas, 1) {
+			return fmt.Errorf("the partition is %+v", p)
 		}
 		return nil
 	})

@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/internal/lists"
 	"ballast/state"
@@ -43,7 +42,7 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	// topics and partitions, but each reader writes different fields of them. So a reader must never copy a whole
 	// Broker, Topic or Partition, as a range over values does. That would read fields that another reader is writing.
 	readers := []func(context.Context, *state.Snapshot) []state.Unread{
-		c.addTopicConfigs, c.addBrokerConfigs, addLogDirs, c.addELR,
+		c.addTopicConfigs, c.addBrokerConfigs, addLogDirs, c.addELR, c.addSurvivors,
 	}
 	unread := make([][]state.Unread, len(readers))
 	lists.InParallel(len(readers), maxParallel, func(i int) { unread[i] = readers[i](ctx, s) })
@@ -250,61 +249,4 @@ func partitionsOf(s *state.Snapshot) (list []state.TopicPartition) {
 		}
 	}
 	return list
-}
-
-// partitionsPerPage is how many partitions one DescribeTopicPartitions returns at most;
-// brokers have the same limit by default (max.request.partition.size.limit).
-const partitionsPerPage = 2000
-
-// addELR reads the eligible leader replicas (KIP-966). Only a replica outside of the ISR can be eligible, so addELR
-// sends no request if all replicas are in sync.
-func (c *Client) addELR(ctx context.Context, s *state.Snapshot) []state.Unread {
-	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
-	req.ResponsePartitionLimit = partitionsPerPage
-	// Loop by index: copying a whole Topic would race with the goroutines that fill in its other fields.
-	for i := range s.Topics {
-		if anyOutOfSync(s.Topics[i].Partitions) {
-			req.Topics = append(req.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: s.Topics[i].Name})
-		}
-	}
-	var unread []state.Unread
-	// Each round reads one page of partitions. Brokers that lack this request have no eligible leader replicas.
-	for len(req.Topics) > 0 && c.supports(req.Key()) {
-		r, err := req.RequestWith(ctx, c.readFromAny())
-		if err != nil {
-			for _, t := range req.Topics {
-				unread = append(unread, state.NewUnread(state.PartELR, t.Topic, err))
-			}
-			break
-		}
-		for _, t := range r.Topics {
-			if err := kafkaError(t.ErrorCode, nil); err != nil {
-				unread = append(unread, state.NewUnread(state.PartELR, orEmpty(t.Topic), err))
-			}
-			for _, described := range t.Partitions {
-				if p := s.Partition(state.TopicPartition{Topic: orEmpty(t.Topic), Partition: described.Partition}); p != nil {
-					p.ELR = state.BrokerIDs(described.EligibleLeaderReplicas)
-				}
-			}
-		}
-		next := r.NextCursor
-		if next == nil {
-			break
-		}
-		req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: next.Topic, Partition: next.Partition}
-		// Kafka returns topics in the order of their names, so the topics before the cursor are complete.
-		isDone := func(t kmsg.DescribeTopicPartitionsRequestTopic) bool { return t.Topic < next.Topic }
-		req.Topics = slices.DeleteFunc(req.Topics, isDone)
-	}
-	return unread
-}
-
-// anyOutOfSync reports whether any partition has a replica out of sync.
-func anyOutOfSync(partitions []state.Partition) bool {
-	for i := range partitions {
-		if len(partitions[i].ISR) < len(partitions[i].Replicas) {
-			return true
-		}
-	}
-	return false
 }

@@ -52,7 +52,7 @@ func init() {
 	for _, a := range append([]api{
 		{key: kmsg.Produce, min: 3, max: 12, handle: adapt(produce), writes: true},
 		{key: kmsg.Fetch, min: 4, max: 12, handle: adapt(fetch), waits: true},
-		{key: kmsg.ListOffsets, min: 1, max: 6, handle: adapt(listOffsets)},
+		{key: kmsg.ListOffsets, min: 1, max: 7, handle: adapt(listOffsets)},
 		{key: kmsg.Metadata, min: 0, max: 13, handle: adapt(metadata)},
 		{key: kmsg.OffsetCommit, min: 2, max: 9, handle: adapt(commitOffsets), writes: true},
 		{key: kmsg.OffsetFetch, min: 1, max: 8, handle: adapt(fetchOffsets)},

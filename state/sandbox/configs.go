@@ -261,9 +261,7 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 			target.overrides[name] = *value
 		}
 	}
-	if target.topic != nil {
-		target.topic.configsChanged(changed)
-	}
+	c.configsChanged(target, changed)
 	c.ratesStale = true // A throttle may have changed, so the rates of the copies must be computed again.
 	return nil
 }
@@ -299,16 +297,17 @@ func (c *call) typeAndBase(target configTarget, key string) (kind state.ConfigTy
 }
 
 // configsChanged applies the side effects of new configs.
-func (t *topic) configsChanged(changed map[string]*string) {
-	t.readThrottles()
-	if _, ok := changed[state.MinISRConfig]; !ok {
-		return
+func (c *cluster) configsChanged(target configTarget, changed map[string]*string) {
+	_, writesMinISR := changed[state.MinISRConfig]
+	if target.topic != nil {
+		target.topic.readThrottles()
 	}
-	for _, p := range t.partitions {
-		// A new min ISR clears the eligible leader replicas (KIP-966). If the ISR is empty, they stay,
-		// since only they can lead.
-		if len(p.isr) > 0 {
-			p.elr = nil
+	switch {
+	case writesMinISR && target.topic != nil:
+		c.clearELRs(target.topic)
+	case writesMinISR && target.isBrokerDefaults:
+		for _, name := range c.names {
+			c.clearELRs(c.topics[name])
 		}
 	}
 }

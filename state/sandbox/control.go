@@ -25,6 +25,7 @@ import (
 // cluster lists it as alive until its session expires. It fails if the broker is unknown or not running.
 func (s *Sandbox) KillBroker(id state.BrokerID) error {
 	return s.endProcess(id, func(c *cluster, b *broker) {
+		b.crashed = true
 		if !b.fenced {
 			b.fenceAt = c.now.Add(c.SessionTimeout)
 		}
@@ -79,6 +80,7 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 	b.stranded = nil
 	c.reportDisturbance(Disturbance{Liveness: true})
 	c.fence(b) // A killed broker's session may not have expired yet. The broker stays fenced until joinAt.
+	c.register(b)
 	b.running = true
 	b.joinAt = c.now.Add(restartTime)
 	b.outdated = nil // The new process does not serve stale metadata.

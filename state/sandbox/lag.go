@@ -72,16 +72,18 @@ func (h history[T]) replacedAfter(moment time.Time) history[T] {
 
 // partitionMetadata is a partition as a broker's metadata shows it.
 type partitionMetadata struct {
-	leader, epoch      int32
-	replicas, isr, elr []int32
+	leader, epoch                    int32
+	replicas, isr, elr, lastKnownELR []int32
 }
 
 func (p *partition) metadata() partitionMetadata {
-	return partitionMetadata{leader: p.leader, epoch: p.epoch, replicas: p.replicas, isr: p.isr, elr: p.elr}
+	return partitionMetadata{
+		leader: p.leader, epoch: p.epoch, replicas: p.replicas, isr: p.isr, elr: p.elr, lastKnownELR: p.lastKnownELR,
+	}
 }
 
-// saveMetadata must be called before a partition's metadata changes. The saved state shares the lists replicas, isr
-// and elr with the partition. So a change must replace those lists, and never modify them in place.
+// saveMetadata must be called before a partition's metadata changes. The saved state shares its lists with the
+// partition. So a change must replace those lists, and never modify them in place.
 func (c *cluster) saveMetadata(p *partition) {
 	p.past.save(c, p.metadata)
 	c.logChange()

@@ -53,10 +53,10 @@ func (c *cluster) joinISR(f *follower) {
 		return
 	}
 	p.isr = with(p.isr, f.broker)
-	c.trimELR(p)
 	c.updateFollowers(p, 0)
 	epoch := p.epoch
 	c.completeMove(p)
+	c.trimELR(p) // Kafka ends the move in the same change, so only the ISR after the move counts.
 	if p.epoch != epoch {
 		c.stallAfterNewEpoch(f)
 	}
@@ -117,14 +117,52 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 		p.leftISRAt = map[int32]time.Time{}
 	}
 	p.leftISRAt[id] = c.now
+	if len(p.isr) == 0 && p.leader >= 0 {
+		p.lastKnownELR = []int32{p.leader}
+	}
 	c.trimELR(p)
 	c.updateFollowers(p, float64(p.size))
-	p.follower(id).leftISRAt = c.now
+	p.follower(id).leftISRAt, p.follower(id).epoch = c.now, p.epoch
+}
+
+// register handles the start of a broker. After a crash, the broker may lack records, so it leaves every ELR.
+func (c *cluster) register(b *broker) {
+	if !b.crashed {
+		return
+	}
+	b.crashed = false
+	for _, name := range c.names {
+		for _, p := range c.topics[name].partitions {
+			if slices.Contains(p.elr, b.id) {
+				c.saveMetadata(p)
+				p.elr = without(p.elr, []int32{b.id})
+				c.ensureLeader(p)
+			}
+		}
+	}
+}
+
+// eligibleLeaders returns the replicas that can be elected once the ISR is empty. See state.Partition.ELR.
+func (p *partition) eligibleLeaders() []int32 {
+	if len(p.elr) == 0 {
+		return p.lastKnownELR
+	}
+	return p.elr
+}
+
+// clearELRs erases the ELR and the last known leader of a topic's partitions, as any write of its min ISR does.
+func (c *cluster) clearELRs(t *topic) {
+	for _, p := range t.partitions {
+		if len(p.eligibleLeaders()) > 0 {
+			c.saveMetadata(p)
+			p.elr, p.lastKnownELR = nil, nil
+		}
+	}
 }
 
 // ensureLeader elects a leader unless the current one is still valid. It takes the first replica
 // that is alive and in sync. If the ISR is empty, it takes the first eligible leader replica that is alive.
-// Without either, the partition has no leader.
+// If the ELR is empty too, it takes the last known leader. Otherwise the partition has no leader.
 func (c *cluster) ensureLeader(p *partition) {
 	if p.leader >= 0 && slices.Contains(p.isr, p.leader) && c.usable(p, p.leader) {
 		return
@@ -138,7 +176,7 @@ func (c *cluster) ensureLeader(p *partition) {
 	}
 	if leader < 0 && len(p.isr) == 0 {
 		for _, id := range p.replicas {
-			if slices.Contains(p.elr, id) && c.usable(p, id) {
+			if slices.Contains(p.eligibleLeaders(), id) && c.usable(p, id) {
 				leader = id
 				c.electOutsideISR(p, id)
 				break
@@ -158,7 +196,10 @@ func (c *cluster) electOutsideISR(p *partition, id int32) {
 		c.storedBytes -= p.log.truncate(size, p.size)
 	}
 	p.size = size
-	p.isr = []int32{id}
+	if isUnclean := !slices.Contains(p.elr, id); isUnclean {
+		p.elr = nil
+	}
+	p.isr, p.lastKnownELR = []int32{id}, nil
 	c.trimELR(p)
 	c.updateFollowers(p, float64(size))
 }

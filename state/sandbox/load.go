@@ -278,7 +278,6 @@ func (c *cluster) loadPartition(t *topic, fromTopic *state.Topic, from *state.Pa
 		return fmt.Errorf("sandbox: %s-%d: its replicas %v are not distinct brokers", t.name, p.id, p.replicas)
 	}
 	p.isr = intersect(p.isr, p.replicas)
-	p.elr = intersect(p.elr, p.replicas)
 	t.partitions = append(t.partitions, p)
 	p.loadLogStart(from, fromTopic)
 	p.loadLogEnd(from)

@@ -233,7 +233,7 @@ func (c *call) describePartition(p *partition) kmsg.DescribeTopicPartitionsRespo
 		ISR:                    shown.isr,
 		OfflineReplicas:        c.offline(p, shown.replicas),
 		EligibleLeaderReplicas: state.NotNil(shown.elr),
-		LastKnownELR:           []int32{},
+		LastKnownELR:           state.NotNil(shown.lastKnownELR),
 	}
 	if shown.leader < 0 {
 		out.ErrorCode = kerr.LeaderNotAvailable.Code

@@ -31,6 +31,8 @@ type broker struct {
 	fenced  bool
 	// wasUnregistered means that the controller did not know the broker in the initial snapshot. It never changes.
 	wasUnregistered bool
+	// crashed means that the broker's process was killed, and has not started again.
+	crashed bool
 	// fenceAt is when the session of a killed broker expires.
 	fenceAt time.Time
 	// joinAt is when a restarted broker is unfenced.
@@ -98,6 +100,8 @@ type partition struct {
 	removing []int32
 	leader   int32 // It is -1 if the partition has no leader.
 	epoch    int32 // This is the leader epoch.
+	// lastKnownELR has the last leader while the partition has none. Kafka elects it once the ISR and the ELR are empty.
+	lastKnownELR []int32
 	// dirs has the log dirs of the replicas, in any order.
 	dirs []*logDir
 	// followers has the replicas that are out of sync, including those on brokers that are down.
@@ -159,6 +163,8 @@ type follower struct {
 	visibleAt time.Time
 	// leftISRAt is when the replica left the ISR. It is zero if the replica was never in sync in the sandbox.
 	leftISRAt time.Time
+	// epoch is the leader epoch of the replica's last record.
+	epoch int32
 	// removed means that the replica has joined the ISR or was deleted.
 	removed bool
 }

@@ -112,6 +112,8 @@ type Replication struct {
 	ShownInSync int
 	// OutOfSyncFor says for each replica that has dropped out of the ISR how long ago that was.
 	OutOfSyncFor []time.Duration
+	// Eligible has the ELR, or else the last known leader.
+	Eligible []state.BrokerID
 	// Required is how many replicas must be in sync for a write with acks=all.
 	Required int
 	// InFlight means that the partition is being reassigned.
@@ -138,6 +140,7 @@ func (v View) Replication(tp state.TopicPartition) (Replication, bool) {
 		InSync:      len(p.isr),
 		ShownInSync: len(v.cluster.laggingMetadata(p, v.cluster.longestLag()).isr),
 		Required:    v.cluster.effectiveMinISR(p),
+		Eligible:    state.BrokerIDs(p.eligibleLeaders()),
 		InFlight:    p.inFlight(),
 		Bytes:       p.size,
 		Copying:     map[state.BrokerID]int64{},

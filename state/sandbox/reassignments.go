@@ -179,11 +179,12 @@ func (c *cluster) setAssignment(p *partition, replicas, isr []int32) {
 	for _, id := range without(p.replicas, replicas) {
 		c.dropLog(p, id)
 	}
+	// A replica in sync that is removed counts as having left the ISR. So it can stay eligible, although its log is gone.
+	p.elr = slices.Concat(p.elr, without(p.isr, isr))
 	p.replicas = replicas
 	p.isr = isr
 	p.adding = nil
 	p.removing = nil
-	p.elr = intersect(p.elr, replicas)
 	c.trimELR(p)
 	c.updateFollowers(p, 0)
 	c.ensureLeader(p)

@@ -182,8 +182,11 @@ func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsRe
 			item.Offset = -1
 			item.Timestamp = -1
 			part, code := c.leaderPartition(t.Topic, p.Partition)
+			if code == kerr.NotLeaderForPartition.Code && req.ReplicaID == debuggingReplica {
+				code = c.listOffsetOfSurvivor(c.partition(t.Topic, p.Partition), p.Timestamp, item)
+			}
 			item.ErrorCode = code
-			if code != 0 {
+			if part == nil {
 				continue
 			}
 			item.LeaderEpoch = part.epoch
@@ -203,6 +206,23 @@ func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsRe
 			}
 		}
 	}
+}
+
+// listOffsetOfSurvivor fills item with the end or the newest record of the broker's own replica of an offline
+// partition, and returns an error code. A replica with half of the bytes counts as having half of the records.
+func (c *call) listOffsetOfSurvivor(p *partition, timestamp int64, item *kmsg.ListOffsetsResponseTopicPartition) int16 {
+	f := p.follower(c.broker.id)
+	if p.leader >= 0 || f == nil || !c.usable(p, f.broker) {
+		return kerr.NotLeaderForPartition.Code
+	}
+	records := int64(float64(p.log.end-p.log.start) * float64(p.bytesAt(f.broker)) / float64(max(p.size, 1)))
+	switch {
+	case timestamp == latestOffset:
+		item.Offset, item.LeaderEpoch = p.log.start+records, p.epoch
+	case timestamp == maxTimestampOffset && records > 0:
+		item.Offset, item.LeaderEpoch, item.Timestamp = p.log.start+records-1, f.epoch, 1
+	}
+	return 0
 }
 
 func deleteRecords(c *call, req *kmsg.DeleteRecordsRequest, resp *kmsg.DeleteRecordsResponse) {

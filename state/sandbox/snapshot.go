@@ -105,7 +105,7 @@ func (c *cluster) topicState(t *topic) state.Topic {
 			Adding:   state.BrokerIDs(p.adding),
 			Removing: state.BrokerIDs(p.removing),
 			Offline:  state.BrokerIDs(c.offline(p, p.replicas)),
-			ELR:      state.BrokerIDs(p.elr),
+			ELR:      state.BrokerIDs(p.eligibleLeaders()),
 		}
 		if p.leader >= 0 {
 			v.Size = state.KnownSize(p.size)
