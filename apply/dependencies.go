@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"ballast/apply/event"
 	"ballast/apply/internal/step"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
@@ -13,6 +14,7 @@ import (
 //
 // A task waits while the steps in its Step.WaitsFor are active, and can start even if they then fail. Step.Needs names
 // those of the steps that must also succeed. An urgent task can start sooner in both cases: see holdsBack.
+// A repair does not wait for a min ISR whose gate is closed.
 type dependencies []stepTasks
 
 // stepTasks has the tasks of one step, and what they wait for.
@@ -92,6 +94,11 @@ func newDependencies(steps []plans.Step, tasks []*step.Task) dependencies {
 
 func (s *stepTasks) isPerPartition() bool { return len(s.tasks) > 0 && s.tasks[0].Move != nil }
 
+// awaitsMinISRGate reports whether the step changes a min ISR, and cannot do so yet. Such a step has a single task.
+func (s *stepTasks) awaitsMinISRGate() bool {
+	return len(s.tasks) == 1 && s.tasks[0].Blocker != nil && s.tasks[0].Blocker.Gate == event.MinISRChangeGate
+}
+
 // waitFor adds an earlier step to the prerequisites of s. The tasks of both steps must be in their final order.
 func (s *stepTasks) waitFor(earlier *stepTasks, mustSucceed bool) {
 	p := prerequisite{earlier: earlier, mustSucceed: mustSucceed}
@@ -136,6 +143,9 @@ func (s *stepTasks) updateTask(i int) {
 	}
 	awaitsActiveTask := false
 	for _, p := range s.prerequisites {
+		if t.Repairs && p.earlier.awaitsMinISRGate() {
+			continue // That gate may open only after the repair. Only a move to fewer replicas needs the new value.
+		}
 		earlierState := p.stateFor(i)
 		if p.mustSucceed && earlierState.unsuccessful != nil {
 			t.UnmetNeed = earlierState.unsuccessful

@@ -52,7 +52,7 @@ func TestMinISRStaysWhileAPartitionDependsOnEligibleLeaders(t *testing.T) {
 	p := l.plan(desiredState(0, withMinISR(pinnedTopic("orders", given.On(3, 5)), "1")))
 	require.NoError(l, l.StopBroker(3))
 	require.NoError(l, l.StopBroker(5))
-	l.expectBlocker(l.expectStopped(p), "min_isr_change", "would rule out brokers [3 5]")
+	l.expectBlocker(l.expectStopped(p), "min_isr_change", "forget the complete copy on brokers 3, 5")
 	l.InjectFault(sandbox.Fault{Key: kmsg.DescribeTopicPartitions.Int16(), Code: kerr.UnknownServerError.Code})
 	l.expectBlocker(l.expectStopped(p), "min_isr_change", "eligible leader replicas are unknown")
 	l.wantNoWrites()

@@ -371,9 +371,10 @@ func TestAReplicaThatReturnsDuringACopyMakesItsPartitionWritable(t *testing.T) {
 	l.inheritMinISR("3")
 	l.once(began, func() { require.NoError(l, l.StopBroker(2)) })
 	l.after(5*time.Second, func() {
-		l.wantMinISR("orders", "2")
+		l.wantMinISR("orders", "") // Broker 2 is an eligible leader, so the hold waits for it.
 		require.NoError(l, l.RestartBroker(2))
 	})
+	l.after(10*time.Second, func() { l.wantMinISR("orders", "2") })
 	l.mustApply(desiredState(5*mb, pinnedTopic("orders", given.On(1, 2, 3))))
 }
 

@@ -78,7 +78,9 @@ func firstStageOf(
 
 	// In [1 2 3] -> [1 4 3] -> [1 4 5], the second stage adds broker 5 and removes broker 3.
 	slices.SortStableFunc(added, func(x, y state.BrokerID) int { return cmp.Compare(received[x], received[y]) })
-	addedLater := slices.Concat(inReserve, state.Without(added, inReserve))[copyCount:]
+	added = slices.Concat(inReserve, state.Without(added, inReserve))
+	withoutFormer := state.Without(added, p.FormerReplicas()) // A former replica must wait until writes work again.
+	addedLater := slices.Concat(withoutFormer, state.Without(added, withoutFormer))[copyCount:]
 	lostByUrgency := slices.Concat(mustReplaceNow, state.Without(lost, mustReplaceNow))
 	removedButOnline := state.Without(removed, lost)
 	removedLater := slices.Concat(removedButOnline, lostByUrgency[copyCount:])

@@ -20,7 +20,7 @@ func isLost(topo *topology, p *state.Partition) bool {
 	if hasLiveLeader(topo, p) {
 		return false
 	}
-	return slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool { return hasDeadReplica(topo.broker(id), p) })
+	return slices.ContainsFunc(p.Replicas, func(id state.BrokerID) bool { return hasDeadReplica(topo.broker(id), p) })
 }
 
 // hasDeadReplica reports whether the configuration gives up a broker's replica of p. Either the broker is declared

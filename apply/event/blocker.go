@@ -50,6 +50,9 @@ const NoBroker state.BrokerID = -1
 // PauseGate is the gate of the tasks that `ballast pause` holds back.
 const PauseGate = "pause"
 
+// MinISRChangeGate is the gate of a write of min.insync.replicas that would stop producers, or put records at risk.
+const MinISRChangeGate = "min_isr_change"
+
 // MetadataGate is the gate at which tasks wait for brokers to show a write. Its time limit is state.LagTimeout, not
 // gate_timeout.
 const MetadataGate = "metadata"

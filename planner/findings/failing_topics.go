@@ -69,24 +69,8 @@ func failsClients(s *state.Snapshot, tp state.TopicPartition, p *state.Partition
 	return isKnown && !s.Writable(p, minISR) && len(p.OutOfSync()) > 0
 }
 
-// isGivenUp reports whether the configuration says that a partition's replica on a broker will not come back. That is
-// so in two cases:
-//   - The broker is down and declared dead.
-//   - The broker is up, but the replica is offline. Each failed log dir that may hold it is declared dead or draining.
 func (c *cluster) isGivenUp(p *state.Partition, id state.BrokerID) bool {
-	block := c.config.DeclaredBroker(id)
-	if !c.alive.Get(id) {
-		return block.Dead
-	}
-	if !slices.Contains(p.Offline, id) {
-		return false
-	}
-	path := p.LogDirs.On(id) // It is "" if the replica's log dir is unknown.
-	failed := lists.Filter(c.snapshot.Broker(id).LogDirs, func(d state.LogDir) bool {
-		return d.Offline && (path == "" || d.Path == path)
-	})
-	isDirGivenUp := func(d state.LogDir) bool { return block.LogDirs.At(d.Path).Empties() }
-	return len(failed) > 0 && lists.All(failed, isDirGivenUp)
+	return c.config.GivesUpReplica(c.snapshot, p, id)
 }
 
 // describeFailing returns the finding for partitions that keep refusing writes. The argument toRebuild lists the

@@ -69,9 +69,13 @@ func lowerMinISRAdvice(d *config.Desired, s *state.Snapshot, minISRs map[string]
 	if lowest > 1 {
 		disks = "only " + phrase.Count(lowest, "disk")
 	}
-	return fmt.Sprintf("To accept writes at once, lower min.insync.replicas %s. "+
+	advice := fmt.Sprintf("To accept writes at once, lower min.insync.replicas %s. "+
 		"Acknowledged writes then rest on %s, so raise it again once the replicas are in sync.",
 		strings.Join(edits, ", and "), disks)
+	hasELR := func(name string) bool {
+		return slices.ContainsFunc(s.Topic(name).Partitions, func(p state.Partition) bool { return len(p.ELR) > 0 })
+	}
+	return joinSentences(advice, sentenceIf(slices.ContainsFunc(topics, hasELR), plans.ErasedELRAdvice))
 }
 
 // writableMinISR returns the highest min ISR that lets a topic accept writes again. That is the smallest ISR among the

@@ -61,6 +61,19 @@ var HostedAdvice = diag.Remedy{
 	Declare: "place_replicas = false",
 }
 
+// FormerReplicaReason and FormerReplicaAdvice explain a copy that waits because of state.Partition.FormerReplicas. The
+// reason is a format for the broker's id.
+const (
+	FormerReplicaReason = "broker %d is still an eligible leader, so Kafka could elect an unfinished copy there"
+	FormerReplicaAdvice = "Start or add another broker that the topic can use, and plan again. " +
+		"Or lower min.insync.replicas to the number of replicas in sync. " + ErasedELRAdvice
+)
+
+// ErasedELRAdvice follows the advice to lower a min ISR, if that erases eligible leader replicas. Kafka's controller
+// keeps them in an index, and fails on it once their topic is deleted. This was seen on Kafka 4.1 and 4.4.
+const ErasedELRAdvice = "If you ever delete such a topic, a broker can fail to start, " +
+	"unless you first restart all controllers, an hour or more after this change."
+
 // UseReserve is the remedy for copies that fit only into the space that disks keep free.
 var UseReserve = diag.Remedy{Purpose: "To fill the disks anyway", Declare: "apply { disk_headroom = 1 }"}
 
@@ -93,6 +106,11 @@ func CancelForeignMoves(s *state.Snapshot, moves ...state.TopicPartition) []diag
 // That keeps the data which is already copied. The command has no --throttle, because Kafka's tool fails with that flag
 // if a replica's broker is down.
 func ReplaceForeignMoves(moves []Move) diag.Remedy {
+	return WithReassignment(diag.Remedy{Purpose: "To replace those moves, without a throttle"}, moves)
+}
+
+// WithReassignment gives a remedy the command with which Kafka's tool submits moves, beside any that are running.
+func WithReassignment(r diag.Remedy, moves []Move) diag.Remedy {
 	file := ReassignmentFile{Version: 1}
 	for _, m := range moves {
 		moved := ReassignedPartition{Topic: m.Topic, Partition: m.Partition, Replicas: m.After}
@@ -100,11 +118,8 @@ func ReplaceForeignMoves(moves []Move) diag.Remedy {
 	}
 	input, _ := json.Marshal(file) // Strings and numbers always encode.
 	args := []string{"--execute", "--additional", "--reassignment-json-file", "/dev/stdin"}
-	return diag.Remedy{
-		Purpose: "To replace those moves, without a throttle",
-		Command: phrase.KafkaTool("kafka-reassign-partitions", args...),
-		Input:   string(input),
-	}
+	r.Command, r.Input = phrase.KafkaTool("kafka-reassign-partitions", args...), string(input)
+	return r
 }
 
 // RemoveACLCommand returns the kafka-acls command that removes exactly one ACL.

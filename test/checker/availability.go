@@ -90,12 +90,15 @@ func (c *Checker) hidesMinISR(v sandbox.View, topic string) bool {
 }
 
 // mayLackTemporaryMinISR reports whether the plan sets a temporary min ISR for a topic, and a fault since the approval
-// may have prevented that. So does a partition without a leader, whose eligible leader replicas Kafka would forget.
+// may have prevented that. So does a partition that would still refuse writes, whose eligible leader replicas Kafka
+// would forget.
 func (r *Run) mayLackTemporaryMinISR(v sandbox.View, topic string) bool {
-	isOffline := func(p sandbox.Replication) bool { return p.Leader == state.NoLeader }
 	for _, temporary := range r.plan.TemporaryMinISRs {
 		if temporary.Topic == topic {
-			return !v.LastFault().Before(r.approved) || slices.ContainsFunc(readTopic(v, topic).partitions, isOffline)
+			needsELR := func(p sandbox.Replication) bool {
+				return p.Leader == state.NoLeader || (len(p.Eligible) > 0 && p.InSync < min(temporary.Value, p.Replicas))
+			}
+			return !v.LastFault().Before(r.approved) || slices.ContainsFunc(readTopic(v, topic).partitions, needsELR)
 		}
 	}
 	return false

@@ -28,6 +28,7 @@ const (
 	Estimate  Promise = "runs keep to their estimate"
 	Takeover  Promise = "a takeover keeps the replicas that its plan keeps"
 	Gates     Promise = "a closed gate stays closed"
+	ELR       Promise = "Kafka remembers the complete copies"
 )
 
 // Violation is a broken promise.
@@ -172,6 +173,7 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 			if writes[0].kind != reassign || !c.hidesMinISR(v, name) {
 				c.verify(v, Writable, checkWrite(name, was, now, run.mayLackTemporaryMinISR(v, name)))
 			}
+			c.verify(v, ELR, run.checkELR(v, name, was, now))
 			approved := run.plan.change(name)
 			if changesDefaults {
 				approved.AllowDataLoss = run.plan.allowsInheritedLoss(name)

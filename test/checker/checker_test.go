@@ -121,6 +121,27 @@ func (r *rogue) moveAfterPostponing() {
 	r.move()
 }
 
+// loseReplica gives "t" a second replica on broker 2 and a min ISR of 2, as another client. It then stops broker 2,
+// which becomes an eligible leader.
+func (r *rogue) loseReplica() {
+	require.NoError(r, r.box.ForeignReassignment("t", 0, 1, 2))
+	r.clock.Advance(time.Minute)
+	require.NoError(r, r.box.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "t"}, state.MinISRConfig, new("2")))
+	require.NoError(r, r.box.StopBroker(2))
+	r.clock.Advance(time.Minute)
+}
+
+// copyToFormerReplica lets another client move "t" from [1 2] to [3 2] while broker 2 is down. Broker 1 stays an
+// eligible leader, and then gets a copy.
+func (r *rogue) copyToFormerReplica() {
+	r.loseReplica()
+	require.NoError(r, r.box.ForeignReassignment("t", 0, 3, 2))
+	r.clock.Advance(time.Minute)
+	r.expectAccepted(r.client.Reassign(r.Context(), []state.Reassignment{
+		{TopicPartition: state.TopicPartition{Topic: "t"}, Replicas: []state.BrokerID{1, 2, 3}},
+	}))
+}
+
 func TestEachPromiseCanFail(t *testing.T) {
 	const steps = `"steps": [
 		{"kind": "reassign", "topic": "t", "moves": [{"after": [2]}, {"after": [1, 2, 3]}]},
@@ -200,7 +221,11 @@ func TestEachPromiseCanFail(t *testing.T) {
 		"a move through a gate": {
 			plan: steps + "," + moved, act: (*rogue).moveAfterPostponing, exit: 3, broken: checker.Gates,
 		},
-		"an endless wait": {act: func(r *rogue) { r.clock.Advance(time.Hour) }, exit: 3, broken: checker.Timely},
+		"an erased ELR": {
+			plan: steps, act: func(r *rogue) { r.loseReplica(); r.set(state.MinISRConfig, "2") }, exit: 3, broken: checker.ELR,
+		},
+		"a copy to a former replica": {plan: steps, act: (*rogue).copyToFormerReplica, exit: 3, broken: checker.ELR},
+		"an endless wait":            {act: func(r *rogue) { r.clock.Advance(time.Hour) }, exit: 3, broken: checker.Timely},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRogue(t, c.plan)

@@ -10,6 +10,7 @@
 //  7. ballast's throttle slows no partition that is not moving (speed.go).
 //  8. A run that nothing has slowed ends within 1.3 times its estimate, plus a minute (speed.go).
 //  9. A takeover drops no replica in sync that its plan keeps (takeover.go).
+//  10. No write erases the ELR of a partition that still refuses writes, or copies to a broker in it (elr.go).
 //
 // It imports nothing of the planner or apply, and reads plans and events as JSON. A wrong rule in those
 // packages is therefore not repeated in the check. Read checker.go first.

@@ -19,6 +19,7 @@ type plan struct {
 	}
 	Brokers []struct {
 		ID          state.BrokerID
+		Dead        bool
 		Cordons     *bool
 		KeepsCordon bool `json:"keeps_cordon"`
 		LiftsCordon bool `json:"lifts_cordon"`

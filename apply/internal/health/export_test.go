@@ -8,8 +8,4 @@ import (
 
 func (h *Health) TargetsGate(brokers []state.BrokerID) *event.Blocker { return h.targetsGate(brokers) }
 
-func (h *Health) EligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
-	return h.eligibleLeadersGate(tp)
-}
-
-func (h *Health) SetSnapshotWithELR(v *session.View) { h.fullView = v }
+func (h *Health) SetWholeCluster(v *session.View) { h.fullView = v }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 
 	"ballast/apply/event"
@@ -19,7 +20,7 @@ import (
 // assume this of a failed log dir, and of an outage that began before the run's first write.
 
 // MoveGate returns what the move of a partition must wait for, or nil. Every move needs a leader to copy
-// from, live target brokers, and no other tool's move of the same partition.
+// from, live target brokers that are not in the ELR, and no other tool's move of the same partition.
 //
 // A move that raises the number of live replicas is a repair, and needs nothing else. The same holds for a move that
 // only reorders followers. Other moves also wait until the replicas that they keep are in sync, and until the cluster
@@ -37,7 +38,7 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 			"it has no leader to copy from").LastingIf(h.ofRun.wasOffline(tp))
 	}
 	added := state.Without(m.After, m.Before)
-	if blocker := h.targetsGate(added); blocker != nil {
+	if blocker := cmp.Or(h.targetsGate(added), h.formerReplicaGate(tp, p, m.After)); blocker != nil {
 		return blocker
 	}
 	if !h.NeedsSync(m) {
@@ -81,10 +82,12 @@ func (h *Health) keptReplicasGate(tp state.TopicPartition, p *state.Partition, k
 }
 
 // NeedsSync reports whether a move must wait until the replicas that it keeps are in sync.
-func (h *Health) NeedsSync(m plans.Move) bool {
+func (h *Health) NeedsSync(m plans.Move) bool { return !h.IsRepair(m) && !m.OnlyReordersFollowers() }
+
+// IsRepair reports whether a move gives its partition more online replicas. The partition must exist.
+func (h *Health) IsRepair(m plans.Move) bool {
 	p := h.View.Partition(m.Key())
-	isRepair := len(h.View.Online(p, m.After)) > len(h.View.Online(p, m.Before))
-	return !isRepair && !m.OnlyReordersFollowers()
+	return len(h.View.Online(p, m.After)) > len(h.View.Online(p, m.Before))
 }
 
 // targetsGate closes if a broker that should get a replica is down. Kafka would accept such a move, but

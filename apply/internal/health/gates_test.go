@@ -115,6 +115,15 @@ func TestTheGatesOfAMinISR(t *testing.T) {
 		"eligible leaders": {
 			live: "1,2 isr= elr=1", before: 2, after: 1, change: "min_isr_change, lasting", hold: "min_isr_change, lasting",
 		},
+		"a spare copy": {live: "1,2,3 isr=1 elr=2", before: 2, after: 2, change: "min_isr_change", hold: "min_isr_change"},
+		"a spare copy that is lost": {
+			live: "1,2 isr=1 offline=2 elr=2", before: 2, after: 2, change: "min_isr_change, lasting", hold: "min_isr_change, lasting",
+		},
+		"a spare copy, but writes return": {live: "1,2 isr=1 elr=2", before: 2, after: 1, change: "open", hold: "min_isr_hold"},
+		"a former replica":                {live: "1,2 isr=1 elr=3", before: 2, after: 2, change: "open", hold: "open"},
+		"a former replica, but no leader": {
+			live: "1,2 isr= elr=3", before: 2, after: 2, change: "min_isr_change, lasting", hold: "min_isr_change, lasting",
+		},
 		"no eligible leaders": {live: "1,2 isr=", before: 2, after: 1, change: "open", hold: "open"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -125,7 +134,7 @@ func TestTheGatesOfAMinISR(t *testing.T) {
 	}
 
 	f := NewFixture(t, "1,2 isr=")
-	f.Health.SetSnapshotWithELR(NewFixture(t, "1,2").View)
+	f.Cluster = NewFixture(t, "1,2").Stub
 	assert.Equal(t, "min_isr_change", GateOf(f.Health.MinISRGate("orders", 2, 1)),
 		"eligible leaders from before the failure")
 	f.View.Unconfirmed["orders"] = true
@@ -164,14 +173,18 @@ func TestTheGateOfAMinISRLooksAtEveryPartition(t *testing.T) {
 	assert.Contains(t, fmt.Sprint(f.Health.MinISRGate("orders", 1, 2)), "orders-1", "after one without a leader")
 }
 
-func TestEligibleLeadersAreUnknownWithoutASnapshot(t *testing.T) {
+func TestEligibleLeadersAreUnknownIfTheirReadFails(t *testing.T) {
 	f := NewFixture(t, "1,2 isr=")
 	f.Cluster = noSnapshots{f.Stub}
 	assert.Contains(t, fmt.Sprint(f.Health.MinISRGate("orders", 1, 2)), "are unknown")
 }
 
-// noSnapshots is a cluster on which every request for a full snapshot fails.
+// noSnapshots is a cluster on which every request for a full snapshot, or for the ELR, fails.
 type noSnapshots struct{ session.Cluster }
+
+func (noSnapshots) EligibleLeaders(context.Context, []string) (map[state.TopicPartition]*state.Partition, []state.Unread) {
+	return map[state.TopicPartition]*state.Partition{}, []state.Unread{{What: state.PartELR}}
+}
 
 func (noSnapshots) Snapshot(context.Context) (*state.Snapshot, error) {
 	return nil, errors.New("timeout")
@@ -209,7 +222,6 @@ func TestGatesCopeWithMissingTopicsAndBrokers(t *testing.T) {
 	f.Advance(0)
 	assert.Zero(t, f.Health.InheritedMinISR("orders"), "inherited without brokers")
 	assert.Equal(t, "unknown", GateOf(f.Health.MinISRGate("orders", 1, 2)))
-	assert.Equal(t, "min_isr_change", GateOf(f.Health.EligibleLeadersGate(Orders0)))
 }
 
 func TestTheGateOfTheDefaultMinISR(t *testing.T) {
@@ -252,7 +264,7 @@ func TestTheGateOfTheDefaultMinISRUsesTheISRsOfThisRound(t *testing.T) {
 			earlier.Orders.Config[state.MinISRConfig] = state.ConfigValue{Value: "1", Source: state.SourceCluster}
 			f := NewFixture(t, c.now)
 			f.Orders.Name = c.topicNow
-			f.Health.SetSnapshotWithELR(earlier.View)
+			f.Health.SetWholeCluster(earlier.View)
 			f.Advance(time.Second)
 			assert.Equal(t, c.want, GateOf(f.Health.DefaultMinISRGate(2)))
 		})

@@ -36,6 +36,8 @@ type writeGuard struct {
 
 	// holding marks the topics whose hold this run has requested.
 	holding map[string]bool
+	// overdue marks the topics with a move that has started without its hold, because the hold was blocked.
+	overdue map[string]bool
 	// unsafe has the moves whose leader has reported too high a min ISR, or has not answered.
 	unsafe map[*move]*event.Blocker
 
@@ -55,6 +57,7 @@ func newWriteGuard(s *session.Session, job *step.Job, temp *settings.Settings) *
 		job:      job,
 		settings: temp,
 		holding:  map[string]bool{},
+		overdue:  map[string]bool{},
 		unsafe:   map[*move]*event.Blocker{},
 
 		gaveUp:        map[string]bool{},
@@ -80,6 +83,7 @@ func (g *writeGuard) needsMinISRHold(m *move) bool {
 // for the copy to broker 3. A hold of 2 avoids that wait.
 //
 // The result is false while the hold is blocked. The move has no writes to stop, so it then starts without the hold.
+// The hold follows as soon as it can: see awaitsHold.
 func (g *writeGuard) holdShortensOutage(m *move, minISR int) bool {
 	return raisesEffectiveMinISR(m, minISR) && g.holdGate(m) == nil
 }
@@ -128,14 +132,29 @@ func (g *writeGuard) prepare(moves []*move) {
 // confirm returns the moves that can start: their hold is in place if they need one, and their leader
 // reports a min ISR with which writes continue.
 func (g *writeGuard) confirm(moves []*move) ([]*move, error) {
-	moves = lists.Filter(moves, func(m *move) bool {
-		return !g.needsMinISRHold(m) || g.settings.InPlace(temporary.MinISRKey(m.Topic), g.heldValue(m.Topic), m.sources...)
-	})
+	moves = lists.Filter(moves, func(m *move) bool { return !g.needsMinISRHold(m) || g.isHeld(m) })
 	changesReplicas := func(m *move) bool { return !state.SameSet(m.sources, m.Move.After) }
 	if err := g.askLeaders(lists.Filter(moves, changesReplicas)); err != nil {
 		return nil, err
 	}
-	return lists.Filter(moves, func(m *move) bool { return g.unsafe[m] == nil }), nil
+	moves = lists.Filter(moves, func(m *move) bool { return g.unsafe[m] == nil })
+	for _, m := range moves {
+		if hold := g.job.MinISRHolds[m.Topic]; hold != nil && raisesEffectiveMinISR(m, hold.Before) {
+			g.overdue[m.Topic] = !g.isHeld(m)
+		}
+	}
+	return moves, nil
+}
+
+// isHeld reports whether the brokers of a move's old replicas show the hold. The topic must have one.
+func (g *writeGuard) isHeld(m *move) bool {
+	return g.settings.InPlace(temporary.MinISRKey(m.Topic), g.heldValue(m.Topic), m.sources...)
+}
+
+// awaitsHold reports whether a move in flight has started without its hold, and should still get it.
+func (g *writeGuard) awaitsHold(m *move) bool {
+	return g.overdue[m.Topic] && !slices.Contains(g.session.Recorded.GaveUp, m.Topic) &&
+		raisesEffectiveMinISR(m, g.job.MinISRHolds[m.Topic].Before)
 }
 
 // refresh asks the leaders again about the pending moves that were unsafe.
@@ -181,7 +200,8 @@ func (g *writeGuard) heldValue(topic string) string {
 
 // addWanted adds the holds that are needed in this round to wanted. The run restores the usual min ISR of every topic
 // that wanted lacks. A topic is added in two cases:
-//   - One of its moves is in flight. Any existing hold then stays, including one from an earlier run.
+//   - One of its moves is in flight. Any existing hold then stays, including one from an earlier run. If the
+//     move has started without its hold, the hold is requested now.
 //   - Its hold was begun by prepare or by an earlier run, and a pending move needs the hold; see justifiesHold.
 func (g *writeGuard) addWanted(wanted temporary.Wanted, q *queue) {
 	moves := q.all()
@@ -191,12 +211,18 @@ func (g *writeGuard) addWanted(wanted temporary.Wanted, q *queue) {
 	}
 	for m := range moves {
 		key := temporary.MinISRKey(m.Topic)
+		var needsHold bool
 		if m.inFlight(g.session.View) {
 			wanted.Keep(key)
-			continue
+			if g.awaitsHold(m) && g.isHeld(m) {
+				delete(g.overdue, m.Topic)
+			}
+			needsHold = g.awaitsHold(m)
+		} else {
+			hasHoldBegun := g.holding[m.Topic] || g.session.Recorded.Setting(key) != nil
+			needsHold = hasHoldBegun && g.justifiesHold(m) && g.needsMinISRHold(m)
 		}
-		hasHoldBegun := g.holding[m.Topic] || g.session.Recorded.Setting(key) != nil
-		if hasHoldBegun && g.justifiesHold(m) && g.needsMinISRHold(m) {
+		if needsHold {
 			wanted[key] = temporary.Want{Value: g.heldValue(m.Topic), Brokers: state.Union(wanted[key].Brokers, m.sources...)}
 		}
 	}

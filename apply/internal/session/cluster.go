@@ -34,6 +34,9 @@ type Cluster interface {
 	// the method asks two of the given brokers, and returns both snapshots. If only one broker is given, it returns
 	// one snapshot. It returns nil if too few brokers answer.
 	MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, topics []string) []*state.Snapshot
+	// EligibleLeaders reads the ELR, the ISR and the leader of each partition of the named topics. It also returns the
+	// topics that cannot be read. Both results are nil if the cluster is too old to have eligible leader replicas.
+	EligibleLeaders(ctx context.Context, topics []string) (map[state.TopicPartition]*state.Partition, []state.Unread)
 	// ConfigsFrom reads the named configs of resources as one broker shows them. If a request fails as a whole, each
 	// resource that is still unread gets the error of that request.
 	ConfigsFrom(

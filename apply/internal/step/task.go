@@ -28,6 +28,9 @@ type Task struct {
 	Move *plans.Move
 	// DirMove is set if the task moves a replica between log dirs.
 	DirMove *plans.LogDirMove
+	// Repairs is true if Move gives the partition more online replicas, and does not lower its replication factor.
+	// It is updated only while the task waits for another task.
+	Repairs bool
 	// Unrelated is true for a move of an earlier run that is outside of this run's -target.
 	Unrelated bool
 
