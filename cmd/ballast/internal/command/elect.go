@@ -81,6 +81,7 @@ func runElect(c *cli.Context) error {
 // It returns how many preferred leaders can be elected. In two cases it asks nothing and returns 0:
 //   - No partition needs an election. It prints that.
 //   - Some partitions need an election, but all of their preferred leaders are down or out of sync. That is an error.
+//     A partition without a leader counts as one of these.
 func confirmElections(
 	c *cli.Context, cluster *workflow.Cluster, snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID,
 ) (int, error) {
@@ -104,7 +105,7 @@ func confirmElections(
 		return 0, err
 	case len(electable) == 0:
 		return 0, diag.WithRemedies(fail("No preferred leader can be elected now",
-			"Nothing was written. Start the brokers that are down, and wait until their replicas are in sync."),
+			"Nothing was written. %s", render.ElectAdvice),
 			diag.Remedy{Purpose: "Then retry the election", Command: phrase.ElectCommand})
 	case c.Bool("auto-approve"):
 		return len(electable), nil

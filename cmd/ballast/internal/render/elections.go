@@ -22,10 +22,13 @@ func Elections(
 			continue
 		}
 		for _, p := range t.Partitions {
+			name := fmt.Sprintf("  %s-%d: ", phrase.Safe(t.Name), p.ID)
+			if p.Leader == state.NoLeader {
+				blocked = append(blocked, name+"has no leader")
+			}
 			if !p.NeedsElection() {
 				continue
 			}
-			name := fmt.Sprintf("  %s-%d: ", phrase.Safe(t.Name), p.ID)
 			preferred := p.Replicas[0]
 			b := snap.Broker(preferred)
 			switch {
@@ -43,3 +46,7 @@ func Elections(
 	}
 	return electable, blocked, kept
 }
+
+// ElectAdvice says what to do about preferred leaders that cannot be elected.
+const ElectAdvice = "Start the brokers that are down, and wait until their replicas are in sync. " +
+	"If a partition has no leader, `ballast status` says how to bring it back."
