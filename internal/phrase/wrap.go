@@ -62,13 +62,23 @@ func CutCode(line string) (sentence, code string) {
 
 // Wrap breaks text at spaces into lines of at most width columns. It never breaks a word, a command, HCL or text in
 // backticks, so a line with one of these can be longer. The text must already be escaped, as by Safe.
-func Wrap(text string, width int) []string {
+func Wrap(text string, width int) (lines []string) {
 	// Escaped text has no NUL, so NUL can stand in for the spaces that must not break.
 	const keptSpace = "\x00"
 	keepSpaces := func(code string) string { return strings.ReplaceAll(code, " ", keptSpace) }
 	for _, pattern := range unbreakable {
 		text = pattern.ReplaceAllStringFunc(text, keepSpaces)
 	}
-	text = wordwrap.WrapString(strings.TrimRight(text, "\n"), uint(max(width, 1)))
-	return strings.Split(strings.ReplaceAll(text, keptSpace, " "), "\n")
+	for paragraph := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n") {
+		prefix := stepNumber.FindString(paragraph)
+		wrapped := wordwrap.WrapString(paragraph[len(prefix):], uint(max(width-len(prefix), 1)))
+		for line := range strings.SplitSeq(wrapped, "\n") {
+			lines = append(lines, prefix+strings.ReplaceAll(line, keptSpace, " "))
+			prefix = strings.Repeat(" ", len(prefix))
+		}
+	}
+	return lines
 }
+
+// stepNumber begins an item of a numbered list. Wrap indents the item's further lines as far.
+var stepNumber = regexp.MustCompile(`^  \d\. `)

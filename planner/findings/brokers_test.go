@@ -113,18 +113,25 @@ func TestWhichPartitionsAreLost(t *testing.T) {
 		"led by a dead broker": {dead, state.Partition{Replicas: given.On(3), Leader: 3}, true},
 		"with a live leader":   {dead, state.Partition{Replicas: given.On(1, 3), Leader: 1}, false},
 		"leaving a dead broker": {
-			dead, state.Partition{Replicas: given.On(1, 3), Removing: given.On(3), Leader: none}, false,
+			dead, state.Partition{Replicas: given.On(1, 3), Removing: given.On(3), Leader: none}, true,
 		},
 		"its broker can return": {config.Broker{ID: 3}, state.Partition{Replicas: given.On(3), Leader: none}, false},
 		"dead, but it runs": {
 			config.Broker{ID: 1, Dead: true},
-			state.Partition{Replicas: given.On(1), Leader: none},
+			state.Partition{Replicas: given.On(1), ISR: given.On(1), Leader: none},
 			false,
 		},
 		"on a dead disk": {
 			deadDir("/failed"), state.Partition{Replicas: given.On(4), Offline: given.On(4), Leader: none}, true,
 		},
-		"beside a dead disk": {deadDir("/failed"), state.Partition{Replicas: given.On(4), Leader: none}, false},
+		"beside a dead disk": {deadDir("/failed"), state.Partition{Replicas: given.On(4), ISR: given.On(4), Leader: none}, false},
+		"all brokers run":    {config.Broker{}, state.Partition{Replicas: given.On(1, 2), Leader: none}, true},
+		"about to be elected": {
+			config.Broker{}, state.Partition{Replicas: given.On(1, 2), ELR: given.On(2), Leader: none}, false,
+		},
+		"only a former replica is eligible": {
+			config.Broker{}, state.Partition{Replicas: given.On(1, 2), ELR: given.On(3), Leader: none}, true,
+		},
 		"its disk can be repaired": {
 			deadDir("/data"), state.Partition{Replicas: given.On(4), Offline: given.On(4), Leader: none}, false,
 		},
@@ -173,8 +180,8 @@ func TestLostPartitionsOfASpecialTopicAreNamedApart(t *testing.T) {
 	require.Equal(t, "[a-0 b-0]; [__consumer_offsets-0]", each(found, partitions))
 	expectLocation(t, found[0], diag.Broken, "", diag.Source{})
 	assert.Contains(t, found[0].Summary+found[0].Detail, "2 partitions cannot be recovered: a-0, b-0")
-	assert.Contains(t, found[0].Summary+found[0].Detail, "comes back. To bring these")
-	assert.Contains(t, found[1].Detail, "Keep the topic: Kafka needs its other partitions. To bring these")
+	assert.Contains(t, found[0].Summary+found[0].Detail, "comes back. These steps")
+	assert.Contains(t, found[1].Detail, "Keep the topic: Kafka needs its other partitions. These steps")
 }
 
 // repeatedPartitions returns a cluster whose topic "a" has n partitions on each replica list.

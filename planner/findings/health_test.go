@@ -30,15 +30,15 @@ func TestTheHealthOfAPartition(t *testing.T) {
 		"no leader": {
 			configs: two,
 			p:       state.Partition{Replicas: three, Leader: state.NoLeader},
-			want:    "offline; under_min_isr; under_replicated",
+			want:    "partitions_lost; offline; under_min_isr; under_replicated",
 		},
 		"no leader, no min ISR": {
-			p: state.Partition{Replicas: three, Leader: state.NoLeader}, want: "offline; under_replicated",
+			p: state.Partition{Replicas: three, Leader: state.NoLeader}, want: "partitions_lost; offline; under_replicated",
 		},
 		"no leader, min ISR 1": {
 			configs: "min.insync.replicas 1",
 			p:       state.Partition{Replicas: three, Leader: state.NoLeader},
-			want:    "offline; under_min_isr; under_replicated",
+			want:    "partitions_lost; offline; under_min_isr; under_replicated",
 		},
 		"no leader, a last ISR": {
 			configs: "min.insync.replicas 1",
@@ -85,6 +85,8 @@ func TestTheHealthOfAPartition(t *testing.T) {
 				want := diag.Degraded
 				if f.Code == findings.Offline || f.Code == findings.UnderMinISR {
 					want = diag.Outage
+				} else if f.Code == "partitions_lost" {
+					want = diag.Broken
 				}
 				assert.Equal(t, want, f.Kind())
 			}

@@ -46,9 +46,9 @@ func adviceForLostPartitionsWorks(t *testing.T, s *story) {
 		cmd, out := s.command("plan")
 		_ = cmd.Run()
 		advice = out.String()
-		return strings.Contains(advice, "For step 1") && strings.Contains(advice, "For step 3")
+		return strings.Contains(advice, "To run the election") && strings.Contains(advice, "To elect the empty replica")
 	})
-	require.NoError(t, s.followWithTool(realkafka.ElectionCommand, "For step 1", advice))
+	require.NoError(t, s.followWithTool(realkafka.ElectionCommand, "To run the election", advice))
 	require.NoError(t, s.followWithTool(realkafka.ReassignCommand, "To cancel only that", advice))
 	s.awaitMetadata("the move to broker 2 is cancelled", func(now *state.Snapshot) bool {
 		return !now.Topic("moved").Partitions[0].InFlight()
@@ -62,7 +62,7 @@ func adviceForLostPartitionsWorks(t *testing.T, s *story) {
 		if now.Topic("orders").Partitions[1].Leader == 2 {
 			return true
 		}
-		t.Log(s.followWithTool(realkafka.ElectionCommand, "For step 3", advice))
+		t.Log(s.followWithTool(realkafka.ElectionCommand, "To elect the empty replica", advice))
 		return false
 	})
 	s.awaitInSync()
@@ -72,6 +72,61 @@ func adviceForLostPartitionsWorks(t *testing.T, s *story) {
 		return len(orders) == 2 && orders[0].Latest == records && orders[1].Latest == 0 && payments[0].Latest == records
 	})
 	s.fill("orders", 2, bytes)
+}
+
+// recoveryKeepsTheBestCopy stops three replicas one by one, with writes in between, and loses the last one for good.
+// It follows the advice of status, which begins while the best survivor is still stopped.
+func recoveryKeepsTheBestCopy(t *testing.T, s *story) {
+	const records, bytes = 10, 100_000
+	const stale, dead, best = 1, 2, 3
+	s.createTopic(state.NewTopic{
+		Name: "ledger", Assignments: [][]state.BrokerID{{stale, dead, best}}, Config: map[string]string{state.MinISRConfig: "2"},
+	})
+	stop := func(id state.BrokerID) {
+		require.NoError(t, s.kafka.Stop(id))
+		s.awaitDown(id)
+	}
+	s.fill("ledger", 1, bytes)
+	stop(stale)
+	s.fill("ledger", 1, bytes)
+	require.NoError(t, s.kafka.Kill(best))
+	s.awaitDown(best)
+	require.NoError(t, s.kafka.Kill(dead))
+	s.awaitDown(dead)
+	require.NoError(t, s.kafka.Restart(stale))
+	require.NoError(t, s.kafka.Restart(best)) // After its crash, Kafka no longer counts its copy as complete.
+	stop(best)
+	s.declare("", `
+		broker "2" { dead = true }
+		topic "ledger" {
+			replication_factor  = 3
+			min_insync_replicas = 2
+		}`)
+	awaitAdvice := func(says string) (advice string) {
+		wait.Until(t, "status says "+says, func() bool {
+			cmd, out := s.command("status")
+			_ = cmd.Run()
+			advice = out.String()
+			return strings.Contains(strings.Join(strings.Fields(advice), " "), says)
+		})
+		t.Log(advice)
+		return advice
+	}
+	assert.NotContains(t, awaitAdvice("Bring back the replicas on broker 3"), "--election-type")
+	require.NoError(t, s.kafka.Restart(best))
+
+	advice := awaitAdvice("For ledger-0, that is probably broker 3")
+	require.NoError(t, s.followWithTool(realkafka.ReassignCommand, "To put the best replica first", advice))
+	advice = awaitAdvice("The best replica is already first")
+	require.NoError(t, s.followWithTool(realkafka.ElectionCommand, "To run the election", advice))
+	awaitAdvice("ballast apply -target topic.ledger:replication_factor")
+	s.ballast(exitDone, "apply", "-auto-approve", "-target", "topic.ledger:replication_factor")
+	s.checkShape("ledger", 1, 3)
+	offsets, err := s.client.Offsets(t.Context(), "ledger")
+	require.NoError(t, err)
+	assert.EqualValues(t, 2*records, offsets[0].Latest)
+	require.NoError(t, s.kafka.ReplaceDisk(dead))
+	require.NoError(t, s.kafka.Restart(dead))
 }
 
 // followWithTool runs the command of Kafka's tool that follows a purpose in some output. A file replaces its input.
