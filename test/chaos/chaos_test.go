@@ -52,8 +52,8 @@ func TestChaos(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			tr := &trial{t: t, tally: total, stalls: stalls, deck: faults, outages: newOutages()}
 			// The second of every three seeds cuts brokers, so that even a short test has one.
-			if (seed-*firstSeed)%3 == 1 && (realkafka.Options{}).CanHaveLateBrokers() {
-				tr.deck = newCutDeck()
+			if (seed-*firstSeed)%3 == 1 && (realkafka.Options{}).CanHaveLateBrokers() && len(faults.kinds) > 1 {
+				tr.deck = newDeckOf(cutBroker)
 			}
 			tr.keepFilesOnFailure(seed)
 			tr.playSeed(seed, deadline)
@@ -130,6 +130,9 @@ func (tr *trial) keepFilesOnFailure(seed uint64) {
 	}
 	require.NoError(tr.t, err)
 	again := fmt.Sprintf("make chaos SEED=%d TIME=20m FAULTS=%s", seed, joinKinds(tr.deck.left))
+	if len(tr.deck.kinds) > 1 && len(tr.deck.left) == 1 {
+		again += "," // Without the comma, a single kind could mean that no other is drawn.
+	}
 	tr.t.Cleanup(func() {
 		tr.transcript.Close()
 		if !tr.t.Failed() {
@@ -160,6 +163,8 @@ type tally struct {
 	throttleChecks int
 	// silencesInStalls counts the commands that were silent for too long only because the machine stalled.
 	silencesInStalls int
+	// emptiedDisks counts the blackouts in which the last leader also lost its disk.
+	emptiedDisks int
 	// brokenBrokers counts the restarts by restartBrokenBrokers.
 	brokenBrokers int
 }
@@ -190,6 +195,7 @@ func (t *tally) report(elapsed, stalled time.Duration) string {
 	fmt.Fprintf(&b, "Stalls:  the machine stalled for %s, which explains %d long silences\n",
 		stalled.Round(time.Second), t.silencesInStalls)
 	fmt.Fprintf(&b, "Brokers: %d needed a restart after a freeze\n", t.brokenBrokers)
+	fmt.Fprintf(&b, "Disks:   %d were emptied in a blackout\n", t.emptiedDisks)
 	fmt.Fprintf(&b, "Faults:  %d, of which %d hit a run with copies in flight\n", t.allFaults(), t.faultsOnCopies)
 	for _, kind := range append(slices.Clone(allFaults), cutBroker) {
 		fmt.Fprintf(&b, "  %4d  %s\n", t.faults[kind], kind)

@@ -5,10 +5,10 @@
 // heals them, and then follows ballast's advice until nothing is left to do. Every kind of fault happens
 // once before any is repeated, across seeds. So the draws follow from the seed and from the kinds that are left,
 // which FAULTS sets. They differ only if the cluster's state does not allow a fault, or its first choice of broker:
-// every partition must keep a replica in sync.
+// every partition must keep a replica in sync. Only a blackout spares none: see blackout_test.go.
 //
 // On Kafka 4, every third seed has one controller instead of three, and only cuts a broker from it. With
-// FAULTS=cut-broker, all seeds do.
+// FAULTS=cut-broker, all seeds do. With FAULTS=blackout, all seeds draw only that.
 //
 // The judge shares no code with the product: it sees ballast's output and exit codes, and reads the cluster
 // with franz-go.

@@ -269,6 +269,9 @@ func drawRound(edits *editor, faults *deck, random *rand.Rand, before request) r
 		addEdit([]edit{(*editor).moveSingle})
 		return r
 	}
+	if r.has(blackout) {
+		return r // It makes its own edits.
+	}
 	if r.has(lowRate) {
 		addEdit([]edit{(*editor).raiseFactor})
 		return r
@@ -289,10 +292,10 @@ type deck struct {
 }
 
 // newDeck returns a deck that first deals the kinds in a list such as "pause,cancel", and then all kinds.
-// For cutBroker alone, it returns newCutDeck.
+// For cutBroker or blackout alone, the deck deals nothing else.
 func newDeck(first string) (*deck, error) {
-	if faultKind(first) == cutBroker {
-		return newCutDeck(), nil
+	if kind := faultKind(first); kind == cutBroker || kind == blackout {
+		return newDeckOf(kind), nil
 	}
 	d := &deck{kinds: allFaults}
 	for name := range strings.FieldsFuncSeq(first, func(r rune) bool { return r == ',' }) {
@@ -304,8 +307,8 @@ func newDeck(first string) (*deck, error) {
 	return d, nil
 }
 
-// newCutDeck returns a deck that deals only cutBroker.
-func newCutDeck() *deck { return &deck{kinds: []faultKind{cutBroker}, left: []faultKind{cutBroker}} }
+// newDeckOf returns a deck that deals only one kind.
+func newDeckOf(kind faultKind) *deck { return &deck{kinds: []faultKind{kind}, left: []faultKind{kind}} }
 
 // draw returns up to count kinds that can happen together.
 func (d *deck) draw(random *rand.Rand, count int) []faultKind {
@@ -410,7 +413,7 @@ func TestTheKindsThatAreLeftRepeatTheDraws(t *testing.T) {
 	}
 	original, _ := newDeck("")
 	for seed := range uint64(10) {
-		again, err := newDeck(joinKinds(original.left))
+		again, err := newDeck(joinKinds(original.left) + ",")
 		require.NoError(t, err)
 		assert.Equal(t, deal(original, seed), deal(again, seed), "seed %d", seed)
 	}

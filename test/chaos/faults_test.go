@@ -41,6 +41,7 @@ const (
 	savedPlan        faultKind = "saved-plan"
 	oldList          faultKind = "old-list"
 	lowRate          faultKind = "low-rate"
+	blackout         faultKind = "blackout"
 	// cutBroker needs a cluster with one controller. So it has seeds of its own, and is not in allFaults.
 	cutBroker faultKind = "cut-broker"
 )
@@ -50,13 +51,14 @@ var (
 	// excuse a wrong reaction. Their rounds have one copy, which outlasts reactionTime.
 	loneFaults = []faultKind{lowerRate, raiseRate, removeThrottle, restoreMinISR}
 	// unpairedFaults also has lowRate, whose copies end under lowThrottle. Another fault would excuse their slow writes.
-	unpairedFaults = slices.Concat(loneFaults, []faultKind{lowRate})
+	// And it has blackout, beside which Kafka itself would lose records.
+	unpairedFaults = slices.Concat(loneFaults, []faultKind{lowRate, blackout})
 	// faultsOfCopies mean nothing without a running copy.
 	faultsOfCopies = slices.Concat(loneFaults, []faultKind{extendList, foreignCancel, pauseRun, cancelRun, secondRun})
 
 	allFaults = slices.Concat(faultsOfCopies, []faultKind{
 		savedPlan, oldList, lowRate, foreignMove, killBallast, interruptBallast, busyProcessors,
-		killBroker, killTwoBrokers, restartBroker, freezeBroker, freezeTwoBrokers, failOver, loseQuorum,
+		killBroker, killTwoBrokers, restartBroker, freezeBroker, freezeTwoBrokers, failOver, loseQuorum, blackout,
 	})
 )
 
@@ -139,6 +141,8 @@ func (in *incident) inject(kind faultKind) string {
 		return in.runTwice()
 	case savedPlan, oldList, lowRate:
 		return "" // See startRun.
+	case blackout:
+		return "" // See playBlackout.
 	}
 	panic("unknown fault: " + kind)
 }

@@ -23,6 +23,8 @@ func rackOf(broker int32) string { return allRacks[(broker-1)/2] }
 type request struct {
 	topics  map[string]topicRequest
 	brokers map[int32]brokerRequest
+	// defaultMinISR is 0 until a blackout declares it.
+	defaultMinISR int
 }
 
 type topicRequest struct {
@@ -44,7 +46,7 @@ type brokerRequest struct {
 func (b brokerRequest) mustBeEmpty() bool { return b.drained || b.dead }
 
 func (r request) clone() request {
-	return request{topics: maps.Clone(r.topics), brokers: maps.Clone(r.brokers)}
+	return request{topics: maps.Clone(r.topics), brokers: maps.Clone(r.brokers), defaultMinISR: r.defaultMinISR}
 }
 
 func (r request) topicNames() []string { return slices.Sorted(maps.Keys(r.topics)) }
@@ -81,9 +83,12 @@ func (r request) isPossible() bool {
 	return len(r.brokersWhere(func(b brokerRequest) bool { return b.demoted })) <= 1
 }
 
-// hcl returns the topic and broker blocks of the request.
+// hcl returns the blocks of the request.
 func (r request) hcl() string {
 	var b strings.Builder
+	if r.defaultMinISR > 0 {
+		fmt.Fprintf(&b, "broker_defaults {\n  config = { %q = %d }\n}\n\n", minISRConfig, r.defaultMinISR)
+	}
 	for _, name := range r.topicNames() {
 		topic := r.topics[name]
 		fmt.Fprintf(&b, "topic %q {\n", name)

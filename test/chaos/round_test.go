@@ -27,6 +27,10 @@ const (
 
 // play edits the files, runs ballast under the round's faults, and judges the outcome.
 func (tr *trial) play(r round, random *rand.Rand) {
+	if r.has(blackout) {
+		tr.playBlackout(random)
+		return
+	}
 	if r.has(unpairedFaults...) || r.has(oldList) {
 		tr.settle()
 	}
