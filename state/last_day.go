@@ -48,10 +48,10 @@ type FirstRecord struct {
 // looked up, or whose leader did not answer.
 type FirstRecords map[TopicPartition]FirstRecord
 
-// allowsTimeLookup reports whether a lookup by time is known to read only the leader's disk. With
-// tiered storage, a broker first searches the remote segments. That cannot be avoided, because no
-// request shows at which time the local log begins.
-func (t *Topic) allowsTimeLookup() bool {
+// IsKnownUntiered reports whether all records of a topic are known to be on the brokers' disks. Only such a topic
+// allows a lookup by time. With tiered storage, a broker first searches the remote segments. That cannot be avoided,
+// because no request shows at which time the local log begins.
+func (t *Topic) IsKnownUntiered() bool {
 	return t.Config != nil && !t.HasRemoteData() && !isTrue(t.Config["confluent.tier.enable"])
 }
 
@@ -60,7 +60,7 @@ func (t *Topic) allowsTimeLookup() bool {
 func (s *Snapshot) DayQueries(now time.Time) []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, _ *Partition, q *OffsetQuery) bool {
 		q.Since = now.Add(-Day)
-		return t.allowsTimeLookup()
+		return t.IsKnownUntiered()
 	})
 }
 
@@ -171,7 +171,7 @@ func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 	switch {
 	case l.Latest == 0:
 		l.coverage = wholeDay // Nothing was ever written, so the day has 0 records, whatever the lookup says.
-	case !t.allowsTimeLookup():
+	case !t.IsKnownUntiered():
 		l.coverage = notLookedUp
 	case !isAnswered || first.Offset > l.Latest: // An offset past the end means that the log was truncated.
 		l.coverage = unanswered

@@ -95,6 +95,10 @@ type Positions struct {
 	Start *int64 `json:"start,omitempty"`
 	// Uploaded is the offset up to which a tiered log is in remote storage, or nil if that is unknown.
 	Uploaded *int64 `json:"-"`
+	// FirstTimestamp is the timestamp of the record at Earliest, in Unix milliseconds, or 0 if that is unknown.
+	FirstTimestamp int64 `json:"first_timestamp,omitempty"`
+	// FirstKept is the result of the log's query in Snapshot.AgeQueries. It is zero if there is none.
+	FirstKept FirstKept `json:"-"`
 	// Committed has the committed offset of each group. For a share group, that is the first offset that it has not
 	// acknowledged. The map is nil if the offsets are unknown.
 	Committed map[string]int64 `json:"committed,omitzero"`

@@ -18,6 +18,8 @@ type factReader struct {
 	traffic *trafficMeter
 	// hasOffsets means that the snapshot came with the offsets of all topics and groups.
 	hasOffsets bool
+	// looksUpAges is false in a rehearsal, where the timestamps of records are made up.
+	looksUpAges bool
 	// askedRates has the topics whose traffic rates must not be requested again. It matters only if traffic is set.
 	askedRates map[string]bool
 	// askedGroups has the topics whose consumer groups were requested, which means their offsets and their members.
@@ -33,6 +35,7 @@ func (ws *workspace) newFactReader(t *trafficMeter, snap *state.Snapshot) *factR
 		// A rehearsal has a simulated clock, so it measures nothing. It takes its rates from the snapshot file.
 		return r
 	}
+	r.looksUpAges = true
 	isMeasured := snap.TrafficPeriod > 0
 	r.hasOffsets = isMeasured                    // Measuring the traffic reads the offsets, too.
 	userChoseTraffic := ws.Options.Traffic != "" // Any value of -traffic turns off the measuring on demand.
@@ -49,6 +52,13 @@ func (r *factReader) add(ctx context.Context, snap *state.Snapshot, needs findin
 		_ = r.client.AddAccess(ctx, snap)
 		hasRead = true
 	}
+	hasRead = r.addToTopics(ctx, snap, needs) || hasRead
+	// The ages of records need the offsets, so they come last.
+	return r.looksUpAges && r.client.AddAges(ctx, snap, needs.AgeLimits) || hasRead
+}
+
+// addToTopics is add for the rates and the groups of topics.
+func (r *factReader) addToTopics(ctx context.Context, snap *state.Snapshot, needs findings.Needs) (hasRead bool) {
 	// r.read reads every topic of the snapshot that it gets. So give it a copy with only the topics that lack facts.
 	part := &state.Snapshot{
 		Brokers:       snap.Brokers,
@@ -63,7 +73,7 @@ func (r *factReader) add(ctx context.Context, snap *state.Snapshot, needs findin
 		}
 	}
 	if len(part.Topics) == 0 {
-		return hasRead
+		return false
 	}
 	withGroups := includes(needs.All(), diag.Groups)
 	r.read(ctx, part, withGroups)

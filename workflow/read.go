@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"context"
+	"math"
 	"strings"
 
 	"ballast/config"
@@ -28,6 +29,13 @@ func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A review from the snapshot cannot look up the ages of records. It needs the first timestamp of each log, which is
+	// what a lookup without a limit finds.
+	noLimits := map[string]int64{}
+	for i := range snap.Topics {
+		noLimits[snap.Topics[i].Name] = math.MaxInt64
+	}
+	ws.Client.AddAges(ctx, snap, noLimits)
 	ws.warnOfUnread(snap)
 	if err := ws.addLastApplied(ctx, snap); err != nil {
 		reasonOnOneLine := strings.Join(strings.Fields(err.Error()), " ")

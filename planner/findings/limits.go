@@ -15,13 +15,13 @@ import (
 // This file says which of a topic's limits decides its retention. quotas.go does the same for clients.
 
 // AddLimitsInEffect sets the field InEffect of a plan's changes of retention and quotas. The snapshots are the
-// cluster before and after the plan.
+// cluster before and after the plan. Call AddStakes first.
 func AddLimitsInEffect(d *config.Desired, live, after *state.Snapshot, p *plans.Plan) {
 	c := newCluster(d, live, after)
 	for i := range p.Changes {
 		change := &p.Changes[i]
 		if change.Changed(state.RetentionMs) != nil || change.Changed(state.RetentionBytes) != nil {
-			change.InEffect = retentionInEffect(c, live.Topic(change.Topic), after.Topic(change.Topic))
+			change.InEffect = retentionInEffect(c, change, live.Topic(change.Topic), after.Topic(change.Topic))
 		}
 	}
 	for _, change := range quotaChanges(c, p) {
@@ -66,6 +66,14 @@ func (r retained) age() string {
 	return phrase.Roughly(time.Duration(min(r.seconds, longestAge.Seconds())) * time.Second)
 }
 
+// period is like String, but has no size.
+func (r retained) period() string {
+	if r.seconds >= longestAge.Seconds() {
+		return "no limit"
+	}
+	return r.age() + sentenceIf(r.bySize, " (by %s)", state.RetentionBytes)
+}
+
 func (r retained) String() string {
 	if r.seconds >= longestAge.Seconds() {
 		return "no limit"
@@ -92,7 +100,10 @@ func retentionLimits(c *cluster, before, after *state.Topic) (oldLimit, newLimit
 
 // retentionInEffect describes how much data a topic keeps before and after a plan, for plans.Change.InEffect. It
 // returns "" if retentionLimits has no result, if the limits do not change, or if the topic has no measured traffic.
-func retentionInEffect(c *cluster, before, after *state.Topic) string {
+//
+// These sizes are projections, and would seem to contradict a stake. So beside one, the text has only the periods, and
+// only if retention.bytes decides one of them.
+func retentionInEffect(c *cluster, change *plans.Change, before, after *state.Topic) string {
 	oldLimit, newLimit, ok := retentionLimits(c, before, after)
 	if !ok || oldLimit == newLimit {
 		return ""
@@ -102,7 +113,14 @@ func retentionInEffect(c *cluster, before, after *state.Topic) string {
 		return ""
 	}
 	rate := sentenceIf(writes.Approximate, "~") + phrase.Bytes(writes.BytesPerSecond)
-	return fmt.Sprintf("%s -> %s at %s/s", retainedBy(oldLimit, before), retainedBy(newLimit, before), rate)
+	from, to := retainedBy(oldLimit, before), retainedBy(newLimit, before)
+	switch {
+	case !slices.ContainsFunc(change.Config, func(k plans.ConfigChange) bool { return k.Stake.Kind != "" }):
+		return fmt.Sprintf("%s -> %s at %s/s", from, to, rate)
+	case from.bySize || to.bySize:
+		return fmt.Sprintf("%s -> %s at %s/s", from.period(), to.period(), rate)
+	}
+	return ""
 }
 
 // switchesToSizeLimit reports whether a change makes retention.ms unlimited, and also changes retention.bytes. For

@@ -249,13 +249,14 @@ func partInDigest(c Change) Change {
 	c.Source = nil
 	c.Risks = nil
 	c.Rules = nil
-	c.HeldBytes, c.HeldSize = 0, ""
+	c.HeldBytes, c.HeldSize, c.Stake = 0, "", Stake{}
 	c.InEffect, c.InheritedMinISR = "", 0
 	c.Config = slices.Clone(c.Config)
 	for i := range c.Config {
 		k := &c.Config[i]
 		k.Pins = false  // It only says that the new override equals the inherited value.
 		k.DataLoss = "" // It is only the wording of the field Loss, which stays in the digest.
+		k.Stake = Stake{}
 	}
 	c.Assignments = slices.Clone(c.Assignments)
 	for i := range c.Assignments {

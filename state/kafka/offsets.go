@@ -168,6 +168,19 @@ func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []
 	return found
 }
 
+// AddAges looks up which records the given values of retention.ms keep, by topic: see state.Snapshot.AgeQueries. It
+// reports whether it has learned anything. No decision depends on the results, so it ignores failures.
+func (c *Client) AddAges(ctx context.Context, s *state.Snapshot, limits map[string]int64) bool {
+	queries := s.AgeQueries(limits)
+	found := c.FirstRecords(ctx, &state.Snapshot{}, queries)
+	// The records before the one that was found may have been deleted since the offsets were read.
+	later, _ := c.partitionOffsets(ctx, lists.Filter(queries, func(q state.OffsetQuery) bool {
+		return found[q.TopicPartition].Offset > s.Partition(q.TopicPartition).Offsets.Earliest
+	}))
+	s.AddAges(limits, found, later)
+	return len(found) > 0
+}
+
 // firstRecordsIn converts the answers to a lookup by time. It leaves out an answer that has an offset but no timestamp,
 // which some clusters other than Apache Kafka return.
 func firstRecordsIn(answers offsetAnswers) state.FirstRecords {

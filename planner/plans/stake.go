@@ -1,0 +1,39 @@
+package plans
+
+import "time"
+
+// Stake measures a loss of records, as of the plan's reading of the cluster. It is only for display: it is not part of
+// the digest, and no consent depends on it. The zero value means that nothing is known, as for a tiered topic.
+//
+// All figures count one replica of each partition. Bytes and HeldBytes are 0 if the cluster reports no sizes.
+type Stake struct {
+	Kind StakeKind `json:"kind"`
+	// Records and Bytes are what can be deleted. Kind says which of the two is an upper bound.
+	Records int64 `json:"records,omitempty"`
+	Bytes   int64 `json:"bytes,omitempty"`
+	// HeldRecords and HeldBytes are what the topics hold. HeldRecords counts offsets, so it includes the markers of
+	// transactions, and the records that compaction has removed.
+	HeldRecords int64 `json:"held_records,omitempty"`
+	HeldBytes   int64 `json:"held_bytes,omitempty"`
+	// NotBefore is the time until which a cut by age deletes nothing. It is set only for StakeNone, and is zero if all
+	// logs are empty, or if a limit on size can apply earlier.
+	NotBefore time.Time `json:"not_before,omitzero"`
+}
+
+// StakeKind says how a Stake was measured.
+type StakeKind string
+
+// These are the kinds of stakes. Kafka does not report the sizes of records, so one figure of a cut is an estimate that
+// assumes records of equal size.
+const (
+	// StakeNone means that no record can be deleted within a day of the reading, unless old records arrive.
+	StakeNone StakeKind = "none"
+	// StakeByAge means that at most Records can be deleted within a day of the reading. Bytes is an estimate.
+	StakeByAge StakeKind = "by_age"
+	// StakeBySize means that the logs exceed their new limit by Bytes. Records is an estimate.
+	StakeBySize StakeKind = "by_size"
+	// StakeAll means that a topic is deleted with all that it holds.
+	StakeAll StakeKind = "all"
+	// StakeUnknownPart means that a cut deletes an unknown part of what the topics hold. Records and Bytes are 0.
+	StakeUnknownPart StakeKind = "unknown_part"
+)
