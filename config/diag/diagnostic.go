@@ -60,6 +60,9 @@ type Diagnostic struct {
 	Remedies []Remedy `json:"remedies,omitempty"`
 	// Topic is the name in Kafka of the topic that the diagnostic is about, or "".
 	Topic string `json:"topic,omitempty"`
+	// TopicIdle is set for a warning about clients, if the topic has had no traffic for a day, and no group has members
+	// or unread records. The warning then rests only on grants or old offsets.
+	TopicIdle bool `json:"topic_idle,omitempty"`
 	// Address is what the diagnostic is about, such as "topic.orders" or "broker.4". It is "" for
 	// the whole configuration or cluster.
 	Address string `json:"address,omitempty"`
@@ -91,6 +94,12 @@ func (d Diagnostic) IsFinding() bool { return d.Kind() != 0 }
 
 // Codes returns Code, followed by OtherCodes.
 func (d Diagnostic) Codes() []string { return append([]string{d.Code}, d.OtherCodes...) }
+
+// AffectsClients reports whether the diagnostic warns of harm to clients that may be running.
+func (d Diagnostic) AffectsClients() bool {
+	isAboutClients := func(code string) bool { return Lookup(code).Kind == Clients }
+	return d.Severity == SeverityWarning && slices.ContainsFunc(d.Codes(), isAboutClients) && !d.TopicIdle
+}
 
 // FullDetail returns the Detail, followed by the Remedies as text.
 func (d Diagnostic) FullDetail() string { return Text(d.Detail, d.Remedies) }

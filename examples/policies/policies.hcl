@@ -40,5 +40,11 @@ policy "small plans" {
   error_message = "The plan copies ${plan.bytes_to_copy} bytes and deletes ${plan.topics_delete} topics. Use -target to split it."
 }
 
+# To delete a topic in spite of this, add its name to the empty list.
+policy "delete only unused topics" {
+  condition     = !contains(change.risks, "deleted_topic_in_use") || contains([], topic.name)
+  error_message = "${topic.name} may be in use. Stop its clients and wait a day. If it is still refused, check who uses it, and exempt it in this policy."
+}
+
 # The policy "three copies" replaces this warning.
 ignore_warning "few_replicas" {}

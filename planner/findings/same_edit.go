@@ -80,6 +80,8 @@ func joinFindings(group []Finding) diag.Diagnostic {
 	slices.SortStableFunc(group, func(a, b Finding) int { return cmp.Compare(a.Kind(), b.Kind()) })
 	mostSerious, others := group[0], group[1:]
 	warning := mostSerious.Warning()
+	aboutClients := lists.Filter(group, func(f Finding) bool { return f.Kind() == diag.Clients })
+	warning.TopicIdle = len(aboutClients) > 0 && lists.All(aboutClients, func(f Finding) bool { return f.isTopicIdle })
 	// The warning has the full text of mostSerious, so the sentences of its short form count as said.
 	said := slices.Clone(mostSerious.shortForm())
 	for _, f := range others {

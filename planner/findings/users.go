@@ -47,6 +47,9 @@ type Group struct {
 	Share bool `json:"share,omitempty"`
 }
 
+// isActive reports whether the group has members or unread records.
+func (g Group) isActive() bool { return g.Members > 0 || g.Lag > 0 }
+
 // UsersOf returns the traffic and the consumer groups of a topic.
 func UsersOf(t *state.Topic) Users {
 	u := Users{Writes: state.KnownRate(0), Reads: state.KnownRate(0)}
@@ -101,6 +104,20 @@ func (u Users) mayBeWritten(t *state.Topic) bool {
 	isKnownEmpty := t.Size() == state.KnownSize(0) && !t.HasRemoteData()
 	isRateUnknown := !u.Writes.Known || u.Writes.Approximate
 	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || (isRateUnknown && !isKnownEmpty)
+}
+
+// wasNeverWritten reports whether all partitions of a topic are known to end at offset 0.
+func wasNeverWritten(t *state.Topic) bool {
+	return lists.All(t.Partitions, func(p state.Partition) bool { return p.Offsets != nil && p.Offsets.Latest == 0 })
+}
+
+// hasNoWritesForADay reports whether a topic is known to have had no writes for a day. A rate that does not say which
+// period it covers counts as that of a day.
+func hasNoWritesForADay(t *state.Topic) bool {
+	return wasNeverWritten(t) || lists.All(t.Partitions, func(p state.Partition) bool {
+		coversDay := p.TrafficPeriod == 0 || p.TrafficPeriod >= state.Day
+		return p.WriteRate == state.KnownRate(0) && coversDay
+	})
 }
 
 // describeClients returns a sentence for each sign that a topic is used, or "" if there is no such sign.

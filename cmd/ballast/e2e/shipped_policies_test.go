@@ -36,13 +36,14 @@ func shippedPolicyCases() map[string]policyCases {
 				topic("tmp-x", 1, `config = { "retention.ms" = "1h", "cleanup.policy" = "compact" }`)),
 			of(topic("tmp-x", 1, retentionOf("1d"))),
 		},
-		"orders grow at night": {of(topicWith("orders-eu", "partitions = 2")), of(topicWith("orders-eu"))},
-		"small plans":          {of(topic("orders-eu", 3)), of(topic("orders-eu", 2))},
-		"partitions":           {of(topicWith("pay.cards", "partitions = 121")), of(topicWith("pay.cards", "partitions = 120"))},
-		"anonymous":            anonymous,
-		"nothing anonymous":    anonymous,
-		"archives":             {of(absent("orders-eu"), topic("orders-x", 3, compacted)), of(topic("orders-x", 3))},
-		"few deletions":        {of(absent("pay.cards") + absent("pay.old")), of(absent("pay.old") + absent("orders-eu"))},
+		"orders grow at night":      {of(topicWith("orders-eu", "partitions = 2")), of(topicWith("orders-eu"))},
+		"small plans":               {of(topic("orders-eu", 3)), of(topic("orders-eu", 2))},
+		"partitions":                {of(topicWith("pay.cards", "partitions = 121")), of(topicWith("pay.cards", "partitions = 120"))},
+		"anonymous":                 anonymous,
+		"nothing anonymous":         anonymous,
+		"archives":                  {of(absent("orders-eu"), topic("orders-x", 3, compacted)), of(topic("orders-x", 3))},
+		"delete only unused topics": {of(absent("pay.cards")), of(absent("pay.old"))},
+		"few deletions":             {of(absent("pay.cards") + absent("pay.old")), of(absent("pay.old") + absent("orders-eu"))},
 		"cards": {
 			of(grant("app", "pay.cards"), grant("app", "pay.cards*"), grant("app", "pay.*"), grant("app", "*")),
 			of(grant("billing", "pay.*"), grant("app", "pay"), grant("app", "pay.cards.v2"), grant("app", "shop.*")),
@@ -58,6 +59,7 @@ func TestShippedPoliciesDoWhatTheirNamesSay(t *testing.T) {
 		given.SizedTopic("pay.cards", 1, given.On(1)),
 		given.SizedTopic("pay.old", 1, given.On(1)),
 	}
+	snap.Topics[1].Members = map[string]int{"billing": 1}
 	b := startBranch(t, snap)
 	b.takeSnapshot()
 	shipped := strings.Join([]string{

@@ -59,6 +59,12 @@ var schemaExceptions = map[string]string{
 	"drift.diagnostics[].left_out":      "only a plan leaves parts out",
 	"drift.warnings[].left_out":         "only a plan leaves parts out",
 	"status.findings[].left_out":        "only a plan leaves parts out",
+
+	"allocation.diagnostics[].topic_idle": "only the title of a plan depends on it",
+	"check.findings[].topic_idle":         "only the title of a plan depends on it",
+	"drift.diagnostics[].topic_idle":      "only the title of a plan depends on it",
+	"drift.warnings[].topic_idle":         "only the title of a plan depends on it",
+	"status.findings[].topic_idle":        "only the title of a plan depends on it",
 }
 
 // typesWithOwnEncoding lists the types whose JSON does not follow from their fields.
