@@ -3,6 +3,7 @@ package findings
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -31,7 +32,7 @@ func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
 	for i := range p.Access {
 		found = append(found, remainingAccess(t, &p.Access[i])...)
 		if !slices.Contains(own, p.Access[i].Principal) {
-			found = append(found, wideGrants(t, &p.Access[i])...)
+			found = slices.Concat(found, wideGrants(t, &p.Access[i]), widePrefixes(c, t, &p.Access[i]))
 		}
 	}
 	return found
@@ -99,9 +100,8 @@ func opensToEverybody(c *cluster, t *plans.AccessTransition, r state.Resource) b
 func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding {
 	allTopics := state.Resource{Kind: state.OnTopic, Name: state.Wildcard}
 	wide := lists.Filter(change.Grants, func(acl state.ACL) bool {
-		onlyDescribes := acl.Operation == state.OpDescribe || acl.Operation == state.OpDescribeConfigs
 		isWide := acl.Principal == state.AnyUser || acl.Resource == allTopics
-		if !isWide || onlyDescribes {
+		if !isWide || onlyDescribes(acl) {
 			return false
 		}
 		return !isAllowed(t.Before, acl) && isAllowed(t.After, acl)
@@ -117,6 +117,43 @@ func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding
 	summary := fmt.Sprintf("Principal %q gets %s on every topic", change.Principal, phrase.List("%s", operations))
 	return aboutAccess("wide_access", change, summary,
 		"That includes Kafka's internal topics and ballast's journal. To limit the access, put a prefix before the *.")
+}
+
+// widePrefixes names the declared topics that a new prefix opens, if that is easy to overlook: the prefix ends within a
+// word, as "pay*" does for "payroll", or it grants All. Each prefix gets one finding.
+func widePrefixes(c *cluster, t *plans.AccessTransition, change *plans.AccessChange) (found []Finding) {
+	onPrefixes := lists.Filter(change.Grants, func(acl state.ACL) bool {
+		return acl.Kind == state.OnTopic && acl.Prefixed && !acl.Deny && !onlyDescribes(acl)
+	})
+	for _, grants := range lists.GroupBy(onPrefixes, state.ACL.Glob) {
+		var operations []string
+		var opened []state.Resource
+		for _, r := range lists.Filter(t.Resources, grants[0].Covers) {
+			for _, grant := range grants {
+				isEasyToOverlook := grant.Operation == state.OpAll || splitsWord(r.Name, len(grant.Name))
+				grant.Resource = r
+				if isEasyToOverlook && c.config.Mentions(r.Name) && !isAllowed(t.Before, grant) && isAllowed(t.After, grant) {
+					operations, opened = append(operations, string(grant.Operation)), append(opened, r)
+				}
+			}
+		}
+		if len(opened) > 0 {
+			summary := fmt.Sprintf("Principal %q gets %s on %s", change.Principal,
+				phrase.List("%s", lists.SortedUnique(operations)), resourceList(slices.Compact(opened)))
+			found = append(found, aboutAccess("wide_prefix", change, summary,
+				fmt.Sprintf("The prefix %q covers that. To limit the access, use a longer prefix.", grants[0].Glob()))...)
+		}
+	}
+	return found
+}
+
+// splitsWord reports whether a topic's name has no separator on either side of an index, which must be positive.
+func splitsWord(name string, index int) bool {
+	return index < len(name) && !strings.ContainsAny(name[index-1:index+1], "._-")
+}
+
+func onlyDescribes(acl state.ACL) bool {
+	return acl.Operation == state.OpDescribe || acl.Operation == state.OpDescribeConfigs
 }
 
 // remainingAccess warns of the revocations that have no effect, because an existing ACL allows the same access.
