@@ -226,6 +226,11 @@ func (a ACL) Allows(op Operation, r Resource) bool {
 	return !a.Deny && a.Covers(r) && a.Operation.includes(op)
 }
 
+// IsPartOf reports whether both rules are ALLOW rules, and the other one allows all that a does.
+func (a ACL) IsPartOf(other ACL) bool {
+	return !a.Deny && other.Allows(a.Operation, a.Resource) && other.Matches(a.Attempt())
+}
+
 // admins returns the principals that an ACL allows to change ACLs. It ignores the rules that deny that right.
 func (a *Access) admins() []string {
 	var admins []string

@@ -201,3 +201,9 @@ func aclStep(kind Kind, g config.Grantee, acls []state.ACL, earlier []Step) Step
 	}
 	return s
 }
+
+// Widens reports whether one of the change's grants allows all that an ALLOW rule does. Revoking that rule then takes
+// no access away, because apply grants before it revokes.
+func (c *AccessChange) Widens(rule state.ACL) bool {
+	return slices.ContainsFunc(c.Grants, rule.IsPartOf)
+}

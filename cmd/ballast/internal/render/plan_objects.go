@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
@@ -33,8 +34,13 @@ type object struct {
 	// change is set for a topic whose own block causes an edit.
 	change *plans.Change
 
+	// readAt is the result of recentReading.
+	readAt time.Time
+
 	verb verb
 	rows []row
+	// stakes has the measures that the rows show.
+	stakes []plans.Stake
 }
 
 // verb is what happens to an object.
@@ -162,7 +168,9 @@ func objectsOf(p *plans.Plan) []*object {
 	byTopic := noticesByTopic(p)
 	delete(byTopic, "") // Only a topic's notices describe deleted records.
 	objects := slices.Collect(maps.Values(byAddress))
+	readAt := recentReading(p)
 	for _, o := range objects {
+		o.readAt = readAt
 		o.chooseVerb()
 		o.describe(p, byTopic[o.topic()])
 	}
@@ -301,9 +309,11 @@ func (o *object) describe(p *plans.Plan, notices []diag.Diagnostic) {
 	isRefused := slices.ContainsFunc(notices, func(d diag.Diagnostic) bool { return d.Code == "data_loss" })
 	for _, d := range lists.Filter(notices, describesDeletedRecords) {
 		if o.verb == deletes && o.change != nil {
-			held := "size " + cmp.Or(o.change.HeldSize, "unknown")
-			size := strings.Join(append([]string{held}, valueWords(*o.change)...), ", ")
-			o.rows = append(o.rows, row{section: ordinary, text: size, isFigure: true})
+			words := valueWords(*o.change)
+			if len(o.stakes) == 0 {
+				words = slices.Insert(words, 0, "size "+cmp.Or(o.change.HeldSize, "unknown"))
+			}
+			o.rows = append(o.rows, row{section: ordinary, text: strings.Join(words, ", "), isFigure: true})
 		}
 		if !isRefused { // That error has the same advice.
 			o.explain(ordinary, phrase.JoinLines(d.FullDetail()))
@@ -317,7 +327,7 @@ const irreversible = " (cannot be undone)"
 func (o *object) describeEdit(e *plans.Edit, loss string) {
 	switch {
 	case e.ACL != nil:
-		s, text := aclWords(e.Item, e.ACL.Deny, e.After == plans.Present)
+		s, text := aclEditWords(e)
 		o.add(s, e.Key, "", text)
 	case e.Value != nil:
 		o.describeValue(e, loss)
@@ -326,17 +336,27 @@ func (o *object) describeEdit(e *plans.Edit, loss string) {
 		o.add(ordinary, e.Key, "", strings.Join(newTopicWords(e.Change), ", "))
 	case o.verb == creates:
 	case o.verb == deletes:
-		loss = "all of its records"
+		o.addLoss("all of its records", e.Change.Stake)
+		return
 	case e.Field == plans.FieldPartitions:
 		o.add(ordinary, e.Key, "partitions", arrow(e.Before, e.After)+irreversible)
 	case e.Field == plans.FieldReplicationFactor:
 		o.add(ordinary, e.Key, "replication factor", arrow(e.Before, e.After))
 	case e.Config != nil:
 		o.add(ordinary, e.Key, quoteIfNeeded(e.Item), configWords(plans.Update, e.Config))
-		loss = cmp.Or(loss, e.Config.DataLoss)
+		o.describeLoss(loss, e.Config.DataLoss, e.Config.Stake)
+		return
 	}
-	if loss != "" {
-		o.explain(losing, "deletes "+loss+irreversible)
+	o.describeLoss(loss, "", plans.Stake{})
+}
+
+// describeLoss adds the rows of an edit's loss, if it has one. A review can foresee a larger loss than its plan has,
+// and that one has no stake.
+func (o *object) describeLoss(reviewed, planned string, stake plans.Stake) {
+	if reviewed != "" && reviewed != planned {
+		o.addLoss(reviewed, plans.Stake{})
+	} else if planned != "" {
+		o.addLoss(planned, stake)
 	}
 }
 
@@ -350,9 +370,7 @@ func (o *object) describeValue(e *plans.Edit, loss string) {
 		r.section, r.isReplacement = granting, v.Before != nil
 	}
 	o.rows = append(o.rows, r)
-	if loss = cmp.Or(loss, v.LossWords()); loss != "" {
-		o.explain(losing, "deletes "+loss+irreversible)
-	}
+	o.describeLoss(loss, v.LossWords(), v.Stake)
 	if v.InEffect != "" {
 		o.explain(ordinary, inEffectWords(v.InEffect))
 	}
@@ -427,7 +445,7 @@ func (o *object) describeKey(k *plans.KeyChange, isLive bool) {
 	if k.Loss != "" && k.Field == plans.FieldConsent {
 		o.explain(losing, "lets a pending change delete "+k.Loss)
 	} else if k.Loss != "" {
-		o.explain(losing, "deletes "+k.Loss+irreversible)
+		o.addLoss(k.Loss, plans.Stake{})
 	}
 }
 
@@ -451,6 +469,14 @@ func (o *object) existenceWords(k *plans.KeyChange, isLive bool) string {
 		return "is declared absent"
 	}
 	return "is no longer declared"
+}
+
+// aclEditWords is aclWords for an edit. A grant that gives way to a wider one is no revocation.
+func aclEditWords(e *plans.Edit) (section, string) {
+	if e.After != plans.Present && e.Access.Widens(*e.ACL) {
+		return ordinary, e.Item + " is replaced by a wider grant"
+	}
+	return aclWords(e.Item, e.ACL.Deny, e.After == plans.Present)
 }
 
 // aclWords describes an ACL that is added or removed. Its section shows the effect on access, so that of a new DENY
