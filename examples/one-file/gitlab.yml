@@ -25,9 +25,11 @@ undo: # Undoes drift. GitLab interrupts a job only for a new commit, so the shor
   before_script: &passwords # If that variable is not of the type File, its content must not reach ballast.
     - if [ -f "$SCRAM_PASSWORDS" ]; then set -- -scram-passwords "$SCRAM_PASSWORDS"; else set --; fi
     - unset SCRAM_PASSWORDS
+    # A shell executor cancels only the outer shell. This line passes that on to the command that follows `exec`.
+    - job=$BASHPID; (while kill -0 $$ && kill -0 $job; do sleep 1; done; kill $job) > /dev/null 2>&1 &
   script:
     - ballast pause -for 1ms -lock-timeout 5m kafka
-    - ballast apply -auto-approve "-target=$TARGETS" "$@" -lock-timeout 5m kafka
+    - exec ballast apply -auto-approve "-target=$TARGETS" "$@" -lock-timeout 5m kafka
 
 apply: # Applies what was merged, and retries pending changes.
   rules: [{ if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH, when: always }]
@@ -36,8 +38,8 @@ apply: # Applies what was merged, and retries pending changes.
   variables: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: $KAFKA_WRITER_PASSWORD, SINCE: "$[[ inputs.since ]]" }
   environment: *writer
   before_script: *passwords
-  script:
-    - ballast apply -changed ${SINCE:+-since "$SINCE"} -comment "$@" -lock-timeout 5m kafka
+  script: # Nothing runs after `exec`, so put your own lines before it.
+    - exec ballast apply -changed ${SINCE:+-since "$SINCE"} -comment "$@" -lock-timeout 5m kafka
 
 drift: # Fails if the cluster differs from its configuration.
   rules: [{ if: $CI_PIPELINE_SOURCE == "schedule" }]
