@@ -6,7 +6,7 @@ on:
     branches: [main]
   schedule:
     - cron: "47 * * * *"
-    - cron: "30 1 * * *"
+    - cron: "30 1 * * *" # needs the balance block
 
 permissions: {}
 

@@ -33,12 +33,11 @@ jobs:
     environment: ${{ inputs.cluster }}
     permissions:
       contents: read
-    env: &secrets
+    env:
       KAFKA_USER: ${{ secrets.KAFKA_USER }}
       KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}
     steps:
-      - &checkout
-        uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           ref: main
           fetch-depth: 0
@@ -74,9 +73,15 @@ jobs:
     permissions:
       contents: read
       pull-requests: write # the results
-    env: *secrets
+    env:
+      KAFKA_USER: ${{ secrets.KAFKA_USER }}
+      KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}
     steps:
-      - *checkout
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          ref: main
+          fetch-depth: 0
+          persist-credentials: false
 
       - name: Cancel the moves
         if: inputs.command == 'cancel'

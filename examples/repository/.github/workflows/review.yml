@@ -14,9 +14,8 @@ jobs:
       fail-fast: false
       matrix:
         cluster: [staging, prod]
-    concurrency:
-      group: review-${{ matrix.cluster }}-${{ github.ref }}
-      cancel-in-progress: true
+    # An edit starts a second job for the same commit. A cancelled one could block the merge, so the second waits.
+    concurrency: review-${{ matrix.cluster }}-${{ github.ref }}
     runs-on: ubuntu-24.04
     permissions:
       actions: read # the snapshot
