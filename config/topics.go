@@ -32,6 +32,8 @@ type declaration struct {
 	broken bool
 }
 
+func (t *declaration) hasPins() bool { return t.topic != nil && len(t.topic.Replicas.Pin) > 0 }
+
 // readDeclarations reads the topic and absent_topic blocks of the loader's files. If the budget runs out while it
 // reads a topic, it reports that and returns nil.
 func (l *loader) readDeclarations(d *Desired) []*declaration {
@@ -198,7 +200,12 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 		}
 		if first := byName[t.name]; first != nil {
 			first.broken = true
-			report("duplicate_topic", "Duplicate topic "+phrase.Quote(t.name), t.duplicateAdvice(first.instance))
+			advice := t.duplicateAdvice(first.instance)
+			if t.syntax != first.syntax && (t.hasPins() || first.hasPins()) { // `ballast reassignment -pins` prints such blocks.
+				advice = fmt.Sprintf("It is already declared at %s. Add the pins to the topic's own block, and remove the other.",
+					place(first.syntax.DefRange))
+			}
+			report("duplicate_topic", "Duplicate topic "+phrase.Quote(t.name), advice)
 			continue
 		}
 		byName[t.name] = t

@@ -81,13 +81,19 @@ func (d ReassignmentFile) Encode(w io.Writer) error {
 	return e.Encode(d)
 }
 
+// proposalHeading is the line after which kafka-reassign-partitions --generate prints the new replicas.
+const proposalHeading = "Proposed partition reassignment configuration"
+
 // DecodeReassignment reads a file. It returns an error if the file has unknown fields, lists a
 // partition twice, or has an invalid replica list.
 func DecodeReassignment(r io.Reader) (ReassignmentFile, error) {
-	var d ReassignmentFile
+	d := ReassignmentFile{Version: 1} // As in Kafka, the version is optional.
 	text, err := io.ReadAll(r)
 	if err != nil {
 		return d, err
+	}
+	if bytes.Contains(text, []byte(proposalHeading)) {
+		return d, fmt.Errorf("this is the whole output of --generate. Keep only the JSON after %q", proposalHeading)
 	}
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.DisallowUnknownFields()
@@ -150,13 +156,35 @@ func (d ReassignmentFile) check() error {
 	return nil
 }
 
+// pinsHeading comes before the blocks of WritePins.
+const pinsHeading = `# These blocks move only the pinned partitions. The other lines turn off your defaults.
+# If a topic already has a block, add only the pins to that block.
+`
+
 // pinnedTopicFormat is the format of a topic block. Its arguments are the topic's name and the lines of its pins.
-const pinnedTopicFormat = `topic %q {
-  ignore_config = ["*"] # keeps the configs that the topic has
+const pinnedTopicFormat = `
+topic %q {
+  ignore_config      = ["*"]
+  partitions         = null
+  replication_factor = null
 
   replicas {
     pin = {
 %s    }
+    racks       = null
+    brokers     = null
+    class       = null
+    per_rack    = null
+    rack_spread = "keep"
+    balance     = "keep"
+  }
+
+  leaders {
+    racks    = null
+    brokers  = null
+    sites    = null
+    required = null
+    balance  = "keep"
   }
 }
 `
@@ -170,6 +198,7 @@ func (d ReassignmentFile) WritePins(w io.Writer) error {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	var b strings.Builder
+	b.WriteString(pinsHeading)
 	for _, ofTopic := range lists.GroupBy(rows, func(p ReassignedPartition) string { return p.Topic }) {
 		var pins strings.Builder
 		for _, p := range ofTopic {
