@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/hashicorp/hcl/v2"
@@ -174,6 +175,9 @@ func (l *loader) readClustersAttribute(b *block, syntax *hcl.Block) (names []str
 	if !b.isSet("clusters") && len(l.clusters) > 1 && schema.NeedsClusters(syntax.Type) {
 		detail := fmt.Sprintf("With several clusters, each %s block must say which ones it is for. "+
 			`Add: clusters = ["NAME"]`, syntax.Type)
+		if strings.HasPrefix(syntax.Type, "absent_") {
+			detail += "\nIf the block has been applied already, you can just remove it."
+		}
 		b.fail("missing_attribute", "Missing attribute clusters", detail, syntax.DefRange)
 	}
 	for _, name := range names {

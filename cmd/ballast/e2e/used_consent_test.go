@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -269,4 +270,25 @@ func TestALockoutConsentGetsAReminderOnceItsACLsAreApplied(t *testing.T) {
 	b.declareLabels(map[string]string{"lab": b.box.Snapshot().ClusterID, "prod": "other"}, "lab", "prod")
 	assert.Contains(t, unwrapped(b.ballast(exitDone, "", "drift", "-cluster", "lab")),
 		`no longer needs allow_cluster_lockout for "User:app", but another cluster may`)
+}
+
+func TestDriftNamesTheLeftoverBlockThatMakesItRed(t *testing.T) {
+	b := newBranch(t, "")
+	b.write("gone.hcl", "absent_topic \"a\" { max_bytes = \"1GB\" }\nabsent_principal \"User:old\" {}\n")
+	b.merge(exitDone, "1 topic deleted", "")
+	b.write("gone.hcl", `principal "User:old" { reads = ["b"] }`)
+	b.write("main.hcl", newTopic("a", 2))
+	b.apply(exitDone, "1 topic created")
+	b.git("checkout", "--", ".")
+	assert.Contains(t, unwrapped(b.ballast(exitChanges, "", "drift")),
+		`remove absent_principal "User:old" (gone.hcl:2), absent_topic "a" (gone.hcl:1)`)
+}
+
+func TestThePrintedMaxBytesLeavesRoom(t *testing.T) {
+	b := newBranch(t, topicA)
+	line := regexp.MustCompile(`max_bytes = ".*"`).FindString(b.reviewOf(exitError, "", `absent_topic "a" {}`))
+	require.Equal(t, `max_bytes = "2MB"`, line)
+	b.reviewOf(exitDone, "", `absent_topic "a" { `+line+` }`)
+	require.NoError(t, b.box.Fill("a", 0, 100_000))
+	b.job(exitDone, "1 topic deleted")
 }

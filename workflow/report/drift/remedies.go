@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,11 +22,13 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 	for _, a := range d.Access(s.ACLs()) {
 		isImported[a.Grantee] = !a.IsAbsent
 	}
-	var topics, byHand []string
+	var topics, byHand, absentBlocks []string
 	var hasMissing, hasOthers bool
 	for _, item := range r.Durable {
 		isSetting := slices.Contains([]Kind{Missing, Config, Partitions, ReplicationFactor}, item.Kind)
-		switch {
+		switch block := absentBlockOf(item, d); {
+		case block != "":
+			absentBlocks = append(absentBlocks, block)
 		case isSetting && d.Topic(item.Topic) != nil:
 			topics = append(topics, item.Topic)
 			hasMissing = hasMissing || item.Kind == Missing
@@ -38,6 +41,10 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 		case len(item.targets) > 0:
 			byHand = append(byHand, item.Subject())
 		}
+	}
+	if len(absentBlocks) > 0 {
+		note := "To keep what your files declare absent, remove " + phrase.List("%s", lists.SortedUnique(absentBlocks)) + "."
+		r.Remedies = append(r.Remedies, diag.Remedy{Notes: []string{note}})
 	}
 	if len(byHand) > 0 {
 		note := "Import cannot keep all differences of " + phrase.List("%s", lists.SortedUnique(byHand)) +
@@ -68,6 +75,24 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 		keep.Notes = []string{importRevertsPending}
 	}
 	r.Remedies = append(r.Remedies, keep)
+}
+
+// absentBlockOf names the absent_topic or absent_principal block that causes a difference, with its place. It returns
+// "" if there is none. Such a block can have stayed for years, so that nobody remembers it.
+func absentBlockOf(item Item, d *config.Desired) string {
+	for _, t := range d.Absent {
+		if item.Kind == Present && t.Name == item.Topic {
+			return fmt.Sprintf("absent_topic %q (%s)", t.Name, t.Source.Place())
+		}
+	}
+	principal := item.Principal
+	if entity, isValue := item.Address.Entity(); isValue {
+		principal = entity.Principal()
+	}
+	if p := d.AbsentPrincipal(principal); p != nil {
+		return fmt.Sprintf("absent_principal %s (%s)", phrase.Quote(p.Name), p.Source.Place())
+	}
+	return ""
 }
 
 const importRevertsPending = "Read the diff afterwards: the import can also revert the pending changes."
