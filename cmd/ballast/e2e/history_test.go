@@ -42,3 +42,22 @@ func TestHistoryAndStatusFollowARunThatDies(t *testing.T) {
 	s.ballast(exitDone, "apply", "-auto-approve", "-throttle", "none")
 	assert.Equal(t, "apply done, apply stopped, cancel cancelled, apply aborted", s.history())
 }
+
+func TestHistoryNamesTheAuthorsOfAJobsCommits(t *testing.T) {
+	b := newBranch(t, topicA)
+	commitAs := func(author, subject, hcl string) {
+		b.write("main.hcl", hcl)
+		b.git("commit", "-qam", subject, "--author", author+" <a@example.com>")
+	}
+	commitAs("first", "Add c", topicA+topicC)
+	b.job(exitDone, "1 topic created")
+	commitAs("second", "Roll a \x1b[31mhourly", topicWith("a", segmentOf("1h"))+topicC)
+	b.job(exitDone, "1 config changed")
+	runs := strings.Split(b.ballast(exitDone, "", "history"), "\n\n")
+	assert.Contains(t, runs[0], `by second: Roll a \x1b[31mhourly`)
+	assert.NotContains(t, runs[0], "by first")
+	assert.Contains(t, runs[1], "by first: Add c")
+	checkSchema(t, schemaOf(t, "history"), "history", b.ballast(exitDone, "", "history", "-json"))
+	require.NoError(t, os.RemoveAll(b.root+"/.git"))
+	assert.NotContains(t, b.ballast(exitDone, "2 runs", "history"), "by first")
+}

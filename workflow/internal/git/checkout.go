@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/workflow/merge"
@@ -490,6 +491,27 @@ func meansNo(err error) bool {
 	// and runWith has put that message into err. The message is in English in every locale.
 	isDamaged := strings.Contains(err.Error(), "Could not read")
 	return !isDamaged
+}
+
+// LastCommits returns up to limit commits that change the directory, the newest first, without merge commits. They are
+// in the history of newest, but not in that of since, which can be "". Both ids can be untrusted input. The result is
+// nil if the checkout lacks newest, or if git fails.
+func (c *Checkout) LastCommits(ctx context.Context, newest, since string, limit int) (commits []journal.CommitSummary) {
+	if !objectID.MatchString(newest) {
+		return nil
+	}
+	args := []string{"log", "--ignore-missing", "--no-merges", "--no-show-signature", "--format=%H%x00%an%x00%s",
+		fmt.Sprint("--max-count=", limit), newest}
+	if objectID.MatchString(since) {
+		args = append(args, "^"+since)
+	}
+	text, _ := c.text(ctx, append(args, "--", c.Dir)...)
+	for line := range strings.SplitSeq(text, "\n") {
+		if fields := strings.Split(line, "\x00"); len(fields) == 3 {
+			commits = append(commits, journal.CommitSummary{ID: fields[0], Author: fields[1], Subject: fields[2]})
+		}
+	}
+	return commits
 }
 
 // HeadAndMerged returns Head, and also its parents if it is a merge commit.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"fmt"
 	"io"
 	"regexp"
 	"strings"
@@ -58,6 +59,9 @@ func writeRun(t *layout.Writer, r journal.Run) {
 		source = longHash.ReplaceAllString(source, "$1")
 	}
 	t.Wrapped("  from:    ", source)
+	for _, c := range r.Commits {
+		t.Wrapped("  commit:  ", phrase.OneLine(fmt.Sprintf("%.12s by %.60s: %.200s", c.ID, c.Author, c.Subject)))
+	}
 	if n := len(r.Plan.Addresses); n > 0 {
 		shown := r.Plan.Addresses[:t.ShownCount(n, layout.FoldNames)]
 		names := lists.Map(shown, func(a plans.Address) string { return string(a) })
