@@ -81,7 +81,7 @@ type Merge struct {
 	ReplacedBy string `json:"replaced_by,omitempty"`
 	// GivenUp says why one of its changes was closed without being applied, or is "".
 	GivenUp string `json:"given_up,omitempty"`
-	// LeftOut has sentences about the moves that the commit calls for and that no job makes, or is "".
+	// LeftOut has sentences about the changes that the commit calls for and that no job makes, or is "".
 	LeftOut string `json:"left_out,omitempty"`
 	// IsPromised is true if a job with -comment has seen the commit. It then stays until the forge has its result.
 	IsPromised bool `json:"promised,omitempty"`

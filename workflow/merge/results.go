@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"ballast/apply/journal"
+	"ballast/config"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 )
 
@@ -71,8 +74,10 @@ func (m *Merge) commitOfHeadFiles() string {
 }
 
 // nextMerges returns the merges for the new cursor: those of the old cursor, and the new commits. The arguments are the
-// judged changes, the notes of the run, the rules that it leaves out, and the declarations that it applies.
-func (m *Merge) nextMerges(changes []*change, notes Notes, left leftOutRules, head *declarations) []journal.Merge {
+// judged changes, the notes of the run, the rules that it leaves out, and the declarations that it compares.
+func (m *Merge) nextMerges(
+	changes []*change, notes Notes, left leftOutRules, base, head *declarations,
+) []journal.Merge {
 	merges := slices.Clone(m.Cursor.Merges)
 	changed, hidden, waitedSince := m.changedAddresses(changes), m.hiddenChanges(head), m.repairs(changes)
 	for i, c := range m.Commits {
@@ -86,6 +91,9 @@ func (m *Merge) nextMerges(changes []*change, notes Notes, left leftOutRules, he
 		}
 		if slices.ContainsFunc(left.keys, func(key plans.Key) bool { return m.commitOf(key) == c.ID }) {
 			record.LeftOut = "At the time of the merge: " + left.String() // Later jobs can print it, too.
+		}
+		if c.ID == m.commitOfHeadFiles() {
+			record.LeftOut = strings.TrimSpace(record.LeftOut + " " + emptyBlocksNote(base, head))
 		}
 		merges = append(merges, record)
 	}
@@ -109,6 +117,23 @@ func (m *Merge) nextMerges(changes []*change, notes Notes, left leftOutRules, he
 		}
 	}
 	return merges
+}
+
+// emptyBlocksNote says that new, empty principal blocks revoke nothing, or returns "" if there are none. Such a block
+// is the first step to revoke a stranger's grant, so its author may believe that the access has ended.
+func emptyBlocksNote(base, head *declarations) string {
+	var names []string
+	for _, p := range head.Principals {
+		isSame := func(old config.Principal) bool { return old.Name == p.Name && old.Folder == p.Folder }
+		if len(p.ACLs) == 0 && !slices.ContainsFunc(base.Principals, isSame) {
+			names = append(names, p.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "A new, empty block revokes nothing, so any grant of " + phrase.NounAndList("principal", "%q", names) +
+		" stays. The drift report shows how to revoke it."
 }
 
 // takenUpBy returns journal.Merge.TakenUpBy for m.Commits[i].

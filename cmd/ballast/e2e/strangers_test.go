@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ballast/state"
+	"ballast/state/sandbox"
 	"ballast/test/given"
 )
 
@@ -131,4 +132,32 @@ func TestAnotherTeamsErrorsHideNoStranger(t *testing.T) {
 	})
 	b.write("teams/pay/broken.hcl", "topic {")
 	b.ballast(exitChanges, "User:eve", "drift", "-target", "team.shop")
+}
+
+func TestTheResultOfAnEmptyBlockSaysThatTheGrantStays(t *testing.T) {
+	b := newBranch(t, topicA+`principal "User:app" { reads = ["a"] }`, readACL("User:app", "a"), readACL("User:bob", "a"))
+	b.reportingJob(exitDone)
+	assert.Equal(t, 2, strings.Count(b.ballast(exitChanges, "", "drift"), "only a first step"))
+	b.write("bob.hcl", `principal "User:bob" {}`)
+	merge := b.commit(topicA + `principal "User:app" { reads = ["a"] }`)
+	b.expectResults(b.reportingJob(exitDone), results{merge: `can leave drift.*grant of principal .*User:bob.* stays`})
+	b.expectResults(b.reportingJob(exitDone), results{})
+}
+
+func TestDriftSeesATopicThatATenantHasMadeByHand(t *testing.T) {
+	t.Parallel()
+	owner := func(name string) state.ACL {
+		acl := allowed("User:"+name, state.OpAll, state.OnTopic, name+".")
+		acl.Prefixed = true
+		return acl
+	}
+	snap := given.WithACLs(sandbox.Empty(3, 1), owner("app"), owner("tenant"))
+	for _, name := range []string{"app.cache", "tenant.byhand", "tenant.calls", "tenant.sum-store-changelog"} {
+		snap.Topics = append(snap.Topics, given.Topic(name, given.On(1, 2, 3)))
+	}
+	b := startBranch(t, snap)
+	b.commit(topicWith("tenant.calls"))
+	out := b.ballast(exitChanges, "tenant.byhand", "drift", "-include", "undeclared")
+	assert.NotContains(t, out, "app.cache")
+	assert.NotContains(t, out, "changelog")
 }

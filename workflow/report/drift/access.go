@@ -208,8 +208,10 @@ func (g *UnmanagedGrantee) addRemedies(d *config.Desired, items []Item, managesO
 	block, folder := newBlock(d, "principal", g.Principal), folderFor(g.Grantee)
 	keep := diag.Remedy{Purpose: "To keep it", In: folder, Declare: block, Command: phrase.Ballast("import", "-update")}
 	undo := throughEmptyBlock(block, folder, plans.AccessAddress(g.Grantee))
+	keep.Notes = []string{"The empty block is only a first step. The import writes the ACLs into it."}
+	undo.Notes = []string{"The empty block is only a first step. Its merge keeps the ACLs, and that command revokes them."}
 	if managesOnlyDifferences && len(g.ACLs) > 1 {
-		undo.Notes = []string{"That revokes " + phrase.Fold(g.ACLs, len(g.ACLs), state.ACL.String) + "."}
+		undo.Notes = append(undo.Notes, "That revokes "+phrase.Fold(g.ACLs, len(g.ACLs), state.ACL.String)+".")
 	}
 	for i := range items {
 		switch acl := items[i].acl; {
