@@ -39,7 +39,7 @@ func PostReview(ctx context.Context, o Options, env forge.Environment, plan forg
 	ws := newWorkspace(o)
 	defer waits.Begin(ctx, "the forge to take the comment")()
 	review, err := env.Review()
-	if review.ChoosesCheckout && !ws.hasCommit(ctx, review.Head) && ctx.Err() == nil {
+	if review.ChoosesCheckout && ws.lacksCommit(ctx, review.Head) && ctx.Err() == nil {
 		return diag.Fail("The checkout lacks the pull request's last commit",
 			"This plan is not that of the pull request. Check it out without a ref, and with fetch-depth: 0.")
 	}
@@ -70,10 +70,11 @@ func PostReview(ctx context.Context, o Options, env forge.Environment, plan forg
 	return nil
 }
 
-// hasCommit reports whether a commit is known to be HEAD, or one of its ancestors.
-func (ws *workspace) hasCommit(ctx context.Context, commit string) bool {
+// lacksCommit reports whether the checkout is not known to have a commit as HEAD, or among its ancestors. It is false
+// if no checkout can be opened, for example because the directory is missing. The plan then has that error.
+func (ws *workspace) lacksCommit(ctx context.Context, commit string) bool {
 	checkout, err := git.Open(ctx, ws.Options.Dir)
-	return err == nil && checkout.CheckAncestor(ctx, commit) == nil
+	return err == nil && checkout.CheckAncestor(ctx, commit) != nil
 }
 
 // checkedOut returns git.Checkout.HeadAndMerged, or nil if git fails. The plan then has that error.

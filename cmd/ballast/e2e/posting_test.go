@@ -478,6 +478,9 @@ func TestAReviewOfAnotherBranchFailsEvenForAFork(t *testing.T) {
 	h.git("checkout", "HEAD~1")
 	_, end = h.start("plan", "-base", "HEAD")
 	assert.Contains(t, end(exitError), "The checkout lacks the pull request's last commit")
+	h.dir += "-missing"
+	_, end = h.start("plan", "-base", "HEAD")
+	assert.NotContains(t, end(exitError), "fetch-depth", "a missing directory is the only cause")
 }
 
 func TestAJobThatCannotKnowItsLoginAsksForIt(t *testing.T) {
