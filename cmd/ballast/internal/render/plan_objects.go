@@ -115,7 +115,7 @@ func (c *cost) words() (replicas, leaders string) {
 	return strings.Join(NonEmpty(replicas, cancels), ", "), CountIfAny("moves %s", c.leaders, "leader")
 }
 
-// charge records an edit that is shown at the object. It leaves cost.copies and cost.bytes to [plans.Plan.Work].
+// charge records an edit that is shown at the object. It leaves the copies and their bytes to [plans.Plan.Work].
 func (o *object) charge(e plans.Edit) {
 	o.verb = updates
 	switch {
@@ -130,14 +130,6 @@ func (o *object) charge(e plans.Edit) {
 		o.cost.leaders += n.LeadersMoved
 		o.cost.changesPartitions = true
 	}
-	if o.topic() != "" {
-		return
-	}
-	for _, cause := range e.Causes[:e.Copies] {
-		if cause == o.address {
-			o.bytesByTopic[e.Topic()] += e.CopySize.Bytes
-		}
-	}
 }
 
 // objectsOf returns the objects of a plan, with the riskiest and the costliest first.
@@ -148,7 +140,7 @@ func objectsOf(p *plans.Plan) []*object {
 			address = plans.AbsentKey(g.Principal).Address // Keys name a principal without its team.
 		}
 		if byAddress[address] == nil {
-			byAddress[address] = &object{address: address, bytesByTopic: map[string]int64{}}
+			byAddress[address] = &object{address: address}
 		}
 		return byAddress[address]
 	}
@@ -159,6 +151,9 @@ func objectsOf(p *plans.Plan) []*object {
 		if _, isPrincipal := address.Grantee(); !isPrincipal { // Its edits have made its object, unless they are values.
 			o := at(address)
 			o.verb, o.change, o.cost.copies, o.cost.bytes = updates, work.Change, work.Copies, work.Bytes
+			if o.topic() == "" {
+				o.bytesByTopic = work.BytesByTopic
+			}
 		}
 	}
 	for _, k := range shownKeys(p) {
