@@ -73,6 +73,24 @@ const (
 // ResourceKinds are all kinds that ballast knows.
 var ResourceKinds = []ResourceKind{OnTopic, OnGroup, OnTransactionalID, OnCluster, OnDelegationToken, OnUser}
 
+// operationsOn has the operations that Kafka checks on each kind of resource, as in its class AclEntry. The controller
+// also accepts Delete on the cluster, for deleting topics.
+var operationsOn = map[ResourceKind][]Operation{
+	OnTopic: {OpRead, OpWrite, OpCreate, OpDelete, OpAlter, OpDescribe, OpDescribeConfigs, OpAlterConfigs},
+	OnGroup: {OpRead, OpDelete, OpDescribe, OpDescribeConfigs, OpAlterConfigs},
+	OnCluster: {
+		OpCreate, OpDelete, OpAlter, OpDescribe, OpClusterAction, OpDescribeConfigs, OpAlterConfigs, "IdempotentWrite",
+	},
+	OnTransactionalID: {OpWrite, OpDescribe},
+	OnDelegationToken: {OpDescribe},
+	OnUser:            {"CreateTokens", "DescribeTokens"},
+}
+
+// HasOperation reports whether Kafka ever checks an operation on this kind of resource.
+func (k ResourceKind) HasOperation(op Operation) bool {
+	return op == OpAll || slices.Contains(operationsOn[k], op)
+}
+
 // The wildcards of ACLs.
 const (
 	Wildcard = "*"

@@ -186,7 +186,7 @@ func TestWhichSignsSuggestProducers(t *testing.T) {
 			topic: topicWith("remote.storage.enable true", empty), want: "Its traffic was not measured",
 		},
 		"the right to write": {
-			topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a")}, `Allowed to write: "User:w". If producers`,
+			topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a")}, `Allowed to write by its name or a prefix: "User:w". If producers`,
 		},
 		"that right and a wildcard": {
 			topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a"), acl("User:w", state.OpWrite, "*")}, `"User:w"`,

@@ -246,7 +246,7 @@ func TestUsersOfADeletedTopic(t *testing.T) {
 	f := only(t, "deleted_topic_in_use", findingsOfChanges(d, cluster(fares), cluster(), deletion))
 	assert.Contains(t, f.Detail, "2.0 kB/s")
 	assert.Contains(t, f.Detail, `"billing" (80 records behind), "audit"`)
-	assert.Contains(t, f.Detail, `Allowed to write: "User:meter"`)
+	assert.Contains(t, f.Detail, `Allowed to write by its name or a prefix: "User:meter"`)
 	found := findingsOfChanges(&config.Desired{}, cluster(given.WithWriteRate(topic("fares", "", given.On(1, 2, 3)), 0)),
 		cluster(), deletion)
 	assert.Equal(t, "topic_deleted", each(found, code))

@@ -78,8 +78,8 @@ func misspellings(principal, meant string, acl state.ACL) (found []Finding) {
 	return found
 }
 
-// uselessGrant names an ALLOW rule if its topic is missing, or if one of the denials overrides it. The findings
-// have no address yet.
+// uselessGrant names an ALLOW rule if its topic is missing, if it is new and Kafka never checks it, or if one of the
+// denials overrides it. The findings have no address yet.
 func (c *cluster) uselessGrant(acl state.ACL, denials []state.ACL) (found []Finding) {
 	if acl.Deny {
 		return nil
@@ -96,6 +96,14 @@ func (c *cluster) uselessGrant(acl state.ACL, denials []state.ACL) (found []Find
 			Detail:  advice,
 			subject: acl.Principal + " " + acl.Name,
 			topic:   acl.Name,
+		})
+	}
+	if !acl.Kind.HasOperation(acl.Operation) && !slices.Contains(c.live.ACLs(), acl) { // An import must stay quiet.
+		found = append(found, Finding{
+			Code:    "grant_without_effect",
+			Summary: fmt.Sprintf("Principal %q gets %s, which Kafka never checks", acl.Principal, acl),
+			Detail:  "This kind of resource has no such operation. Correct the operation or the resource.",
+			subject: acl.Principal + " " + acl.String(),
 		})
 	}
 	overrides := func(deny state.ACL) bool { return deny.Covers(acl.Resource) && deny.Matches(acl.Attempt()) }

@@ -115,11 +115,15 @@ func accessElsewhere(c *cluster) (found []Finding) {
 		f := Finding{Code: "principal_keeps_access", Address: plans.AccessAddress(g), subject: g.Address()}
 		f.Summary = fmt.Sprintf("Principal %q keeps %s", g.Principal, phrase.List("%s", kept[g.Principal]))
 		f.Detail = "This plan revokes its access only to some resources."
-		f.Remedies = append(f.Remedies, diag.Remedy{
-			Purpose: "To retire it",
-			In:      "the top folder",
-			Declare: fmt.Sprintf("absent_principal %q {}", g.Principal),
-		})
+		// A user that some block still grants access is in use, perhaps by another team.
+		grantsAccess := func(p config.Principal) bool { return p.Name == g.Principal && len(p.ACLs) > 0 }
+		if !slices.ContainsFunc(c.config.Principals, grantsAccess) {
+			f.Remedies = append(f.Remedies, diag.Remedy{
+				Purpose: "To retire it",
+				In:      "the top folder",
+				Declare: fmt.Sprintf("absent_principal %q {}", g.Principal),
+			})
+		}
 		isBlock := func(p config.Principal) bool { return p.Name == g.Principal && p.Folder == g.Team }
 		if i := slices.IndexFunc(c.config.Principals, isBlock); i >= 0 {
 			f.Source = c.config.Principals[i].Source

@@ -137,7 +137,7 @@ func (u Users) average(rate state.Rate) string {
 func (u Users) describeProducers() string {
 	return joinSentences(
 		sentenceIf(u.Writes.BytesPerSecond > 0, "Producers wrote %s.", u.average(u.Writes)),
-		sentenceIf(len(u.Writers) > 0, "Allowed to write: %s.", phrase.List("%q", u.Writers)))
+		sentenceIf(len(u.Writers) > 0, "Allowed to write by its name or a prefix: %s.", phrase.List("%q", u.Writers)))
 }
 
 func (u Users) describeConsumers() string {
@@ -154,7 +154,7 @@ func (u Users) describeConsumers() string {
 		groupSentence(u.Groups),
 		sentenceIf(len(streams) > 0, "Kafka Streams applications, guessed from names: %s.", phrase.List("%q", streams)),
 		sentenceIf(len(connectors) > 0, "Sink connectors, guessed from names: %s.", phrase.List("%q", connectors)),
-		sentenceIf(len(u.Readers) > 0, "Allowed to read: %s.", phrase.List("%q", u.Readers)))
+		sentenceIf(len(u.Readers) > 0, "Allowed to read by its name or a prefix: %s.", phrase.List("%q", u.Readers)))
 }
 
 // groupSentence names the first groups with their lags. It returns "" if there are none.
