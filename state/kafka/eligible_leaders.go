@@ -87,37 +87,36 @@ func partitionWithELR(p *kmsg.DescribeTopicPartitionsResponseTopicPartition) *st
 }
 
 // addSurvivors sets Partition.Survivors. Only advice depends on them, so a failure is not listed as unread.
-func (c *Client) addSurvivors(ctx context.Context, s *state.Snapshot) []state.Unread {
+func (c *Client) addSurvivors(ctx context.Context, s *state.Snapshot) {
 	var queries []state.OffsetQuery
-	online := map[state.TopicPartition][]state.BrokerID{}
 	for tp, p := range s.Partitions {
 		if p.Leader == state.NoLeader && len(s.OnlineReplicas(p)) > 1 {
-			online[tp] = s.OnlineReplicas(p)
-			for _, id := range online[tp] {
+			for _, id := range s.OnlineReplicas(p) {
 				queries = append(queries, state.OffsetQuery{TopicPartition: tp, Leader: id})
 			}
 		}
 	}
-	survivors := map[state.TopicPartition][]state.Survivor{}
+	logs := map[state.BrokerID]map[state.TopicPartition]state.Survivor{}
 	var mu sync.Mutex
 	askLeaders(queries, func(ofBroker []state.OffsetQuery) error {
-		logs := c.readSurvivors(ctx, ofBroker)
+		found := c.readSurvivors(ctx, ofBroker)
 		mu.Lock()
 		defer mu.Unlock()
-		for tp, log := range logs {
-			survivors[tp] = append(survivors[tp], log)
-		}
+		logs[ofBroker[0].Leader] = found
 		return nil
 	})
-	for tp, logs := range survivors {
-		if len(logs) == len(online[tp]) {
-			slices.SortFunc(logs, func(a, b state.Survivor) int {
-				return slices.Index(online[tp], a.Broker) - slices.Index(online[tp], b.Broker)
-			})
-			s.Partition(tp).Survivors = logs
+	partitionOf := func(q state.OffsetQuery) state.TopicPartition { return q.TopicPartition }
+	for _, ofPartition := range lists.GroupBy(queries, partitionOf) {
+		var survivors []state.Survivor
+		for _, q := range ofPartition {
+			if log, isRead := logs[q.Leader][q.TopicPartition]; isRead {
+				survivors = append(survivors, log)
+			}
+		}
+		if len(survivors) == len(ofPartition) {
+			s.Partition(ofPartition[0].TopicPartition).Survivors = survivors
 		}
 	}
-	return nil
 }
 
 // readSurvivors reads one broker's logs of offline partitions. With debugReplica, a broker responds although it is not

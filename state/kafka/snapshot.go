@@ -42,7 +42,7 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	// topics and partitions, but each reader writes different fields of them. So a reader must never copy a whole
 	// Broker, Topic or Partition, as a range over values does. That would read fields that another reader is writing.
 	readers := []func(context.Context, *state.Snapshot) []state.Unread{
-		c.addTopicConfigs, c.addBrokerConfigs, addLogDirs, c.addELR, c.addSurvivors,
+		c.addTopicConfigs, c.addBrokerConfigs, addLogDirs, c.addELR,
 	}
 	unread := make([][]state.Unread, len(readers))
 	lists.InParallel(len(readers), maxParallel, func(i int) { unread[i] = readers[i](ctx, s) })
@@ -55,6 +55,7 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	// addSkipped finds the bytes in tiered storage that a new replica does not copy. It runs after the readers,
 	// because it needs their configs and sizes.
 	c.addSkipped(ctx, s)
+	c.addSurvivors(ctx, s)
 	// A cancelled ctx fails the snapshot. A timeout does not, and Unread then lists the parts that are missing.
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, ctx.Err()
