@@ -67,6 +67,20 @@ func TestARepairDoesNotWaitForAMinISR(t *testing.T) {
 	l.wantMinISR("orders", "2")
 }
 
+func TestARepairPassesAMinISRThatWaitsForAnotherPartition(t *testing.T) {
+	t.Parallel()
+	orders := given.SizedTopic("orders", mb, given.On(1, 2), given.On(5, 6))
+	l := newLab(t, given.WithOverrides(orders, state.MinISRConfig, "3"))
+	for _, id := range given.On(2, 5, 6) {
+		require.NoError(t, l.StopBroker(id))
+	}
+	l.passTime(time.Minute)
+	_, err := l.tryApply(l.plan(withDead(desiredState(0, withMinISR(declaredTopic("orders", 2, 2), "2")), 2)))
+	require.NoError(t, err)
+	assert.Len(t, l.partition("orders", 0).ISR, 2)
+	l.wantMinISR("orders", "3")
+}
+
 // formerReplicaLab returns a cluster on which a move of "orders" from [1 2] to [1 3] has ended while broker 1 was down.
 // Broker 2 is still an eligible leader.
 func formerReplicaLab(t *testing.T, brokers int) *lab {

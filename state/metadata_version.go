@@ -12,6 +12,8 @@ const MetadataVersionFeature = "metadata.version"
 const (
 	// VersionWithKeptRetention (3.9-IV0) rules out the bug that Snapshot.MayForgetRetention describes.
 	VersionWithKeptRetention MetadataVersion = 21
+	// VersionWithELR is 4.0-IV1, which eligible leader replicas need.
+	VersionWithELR MetadataVersion = 23
 	// VersionWithTieredSkip (4.2-IV1) lets followers send the version of ListOffsets that SkipTieredConfig needs.
 	VersionWithTieredSkip MetadataVersion = 29
 	// VersionWithResumedRetention (4.2-IV1) rules out KAFKA-19458: after a move between log dirs is cancelled, the

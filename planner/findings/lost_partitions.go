@@ -183,7 +183,8 @@ func (r *recovery) steps() (steps []string) {
 			"Give kafka-reassign-partitions all live replicas, the best one first.", phrase.List("%s", r.unranked)))
 	add(mustReorder || len(r.electable)+len(r.moving) > 0, "Run an unclean election.",
 		sentenceIf(!mustReorder && rankings != "", "The best replica is already first. %s", rankings),
-		sentenceIf(len(r.moving) > 0, "Kafka could elect an unfinished copy of %s, so no command is shown for that.",
+		sentenceIf(len(r.moving) > 0, "Kafka could elect an unfinished copy of %s, so no command is shown for that. "+
+			"If that copy is all that is left, elect it with kafka-leader-election.",
 			phrase.List("%s", r.moving)))
 	add(r.dropsReplicas, "Restore the replication factor, since the new lists lack the dead replicas.",
 		"For that, an undeclared topic needs a block.")
@@ -198,7 +199,11 @@ func (r *recovery) remedies() (remedies []diag.Remedy) {
 		remedies = append(remedies, plans.WithReassignment(diag.Remedy{Purpose: "To put the best replica first"}, r.reorders))
 	}
 	if len(r.electable) > 0 {
-		remedies = append(remedies, withUncleanElection(diag.Remedy{Purpose: "To run the election"}, r.electable))
+		elect := diag.Remedy{Purpose: "To run the election"}
+		if len(r.unranked) > 0 { // No command above puts their best replica first.
+			elect = diag.Remedy{Purpose: "Only after you have put the best replica of each partition first"}
+		}
+		remedies = append(remedies, withUncleanElection(elect, r.electable))
 	}
 	if len(r.empty) > 0 {
 		remedies = append(remedies, withUncleanElection(diag.Remedy{Purpose: "To elect the empty replica"}, r.empty))

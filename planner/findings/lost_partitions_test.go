@@ -10,6 +10,7 @@ import (
 	"ballast/config/diag"
 	"ballast/planner/findings"
 	"ballast/state"
+	"ballast/state/sandbox"
 	"ballast/test/given"
 )
 
@@ -73,4 +74,18 @@ func TestTheAdviceToLowerAMinISRNamesTheTrapOnlyWithELR(t *testing.T) {
 	}
 	assert.Contains(t, advice(2), "restart all controllers")
 	assert.NotContains(t, advice(), "restart all controllers")
+}
+
+func TestNoLowerMinISRIsAdvisedBesideAnOfflinePartition(t *testing.T) {
+	orders := given.WithOverrides(given.Topic("orders", given.On(1, 2, 5), given.On(3, 4)), state.MinISRConfig, "3")
+	orders.Partitions[0].Adding, orders.Partitions[0].ISR = given.On(5), given.On(1, 2)
+	s := sandbox.Empty(5, 1)
+	s.Topics = []state.Topic{orders}
+	advice := func() string {
+		return findings.MovesThatStopWrites(s, []state.TopicPartition{{Topic: "orders"}}, nil)[0].Detail
+	}
+	assert.Contains(t, advice(), "lower min.insync.replicas to 2")
+	offline := &s.Topics[0].Partitions[1]
+	offline.Leader, offline.ISR, offline.ELR = state.NoLeader, nil, given.On(3, 4)
+	assert.NotContains(t, advice(), "lower")
 }

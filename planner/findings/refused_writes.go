@@ -116,11 +116,14 @@ func MovesThatStopWrites(
 		return nil
 	}
 	inSync := slices.Min(lists.Map(refusing, func(tp state.TopicPartition) int { return len(s.Partition(tp).ISR) }))
+	orLower := fmt.Sprintf(", or you lower min.insync.replicas to %d", inSync)
+	needsELR := func(tp state.TopicPartition) bool { return mayNeedEligibleLeaders(s, s.Topic(tp.Topic)) }
 	f := Finding{
 		Code:    "move_stops_writes",
 		Summary: "ballast's copies make writes fail on " + phrase.List("%s", refusing),
-		Detail: fmt.Sprintf("Since the copies began, min.insync.replicas also requires the new replicas to be in sync. "+
-			"Producers with acks=all fail until the copies end, or you lower min.insync.replicas to %d.", inSync),
+		Detail: "Since the copies began, min.insync.replicas also requires the new replicas to be in sync. " +
+			"Producers with acks=all fail until the copies end" +
+			sentenceIf(!slices.ContainsFunc(refusing, needsELR), "%s", orLower) + ".",
 		Partitions: refusing,
 	}
 	if slices.ContainsFunc(refusing, func(tp state.TopicPartition) bool { return inherited[tp] == nil }) {

@@ -65,9 +65,13 @@ var HostedAdvice = diag.Remedy{
 // reason is a format for the broker's id.
 const (
 	FormerReplicaReason = "broker %d is still an eligible leader, so Kafka could elect an unfinished copy there"
-	FormerReplicaAdvice = "Start or add another broker that the topic can use, and plan again. " +
-		"Or lower min.insync.replicas to the number of replicas in sync. " + ErasedELRAdvice
+	FormerReplicaAdvice = "Start or add another broker that the topic can use, and plan again. " + LowerMinISRAdvice
 )
+
+// LowerMinISRAdvice is the other way to start a copy that waits for eligible leader replicas. It names the files, since
+// only apply checks that the change erases none that are needed.
+const LowerMinISRAdvice = "If all of the topic's partitions have a leader, you can also lower min.insync.replicas " +
+	"in your files, to the number of replicas in sync. " + ErasedELRAdvice
 
 // ErasedELRAdvice follows the advice to lower a min ISR, if that erases eligible leader replicas. Kafka's controller
 // keeps them in an index, and fails on it once their topic is deleted. This was seen on Kafka 4.1 and 4.4.

@@ -101,6 +101,13 @@ func (r *Run) mayLackTemporaryMinISR(v sandbox.View, topic string) bool {
 			return !v.LastFault().Before(r.approved) || slices.ContainsFunc(readTopic(v, topic).partitions, needsELR)
 		}
 	}
+	// A plan that lowers the min ISR for good has no temporary one. A repair does not wait for that change.
+	isOffline := func(p sandbox.Replication) bool { return p.Leader == state.NoLeader }
+	for _, config := range r.plan.change(topic).Config {
+		if config.Name == state.MinISRConfig {
+			return slices.ContainsFunc(readTopic(v, topic).partitions, isOffline)
+		}
+	}
 	return false
 }
 

@@ -36,14 +36,15 @@ func (h *Health) elrOf(tp state.TopicPartition, p *state.Partition) (elr []state
 	}
 	read := h.elr.partitions[tp]
 	if read == nil || read.Leader != p.Leader || !state.SameSet(read.ISR, p.ISR) {
-		return nil, false
+		return nil, h.job.Initial.MetadataVersion.IsBefore(state.VersionWithELR)
 	}
 	return lists.SortedUnique(read.ELR), true
 }
 
-func elrUnknown(gate string, tp state.TopicPartition) *event.Blocker {
-	return event.PartitionBlocker(gate, tp, event.NoBroker, "Check that the brokers respond.",
-		"its eligible leader replicas are unknown")
+const whyELRIsUnknown = "`ballast status` says why."
+
+func elrUnknown(gate string, tp state.TopicPartition, advice string) *event.Blocker {
+	return event.PartitionBlocker(gate, tp, event.NoBroker, advice, "its eligible leader replicas are unknown")
 }
 
 // eligibleLeadersGate closes if a write of the min ISR would erase an ELR that a partition may need. The partition must
@@ -51,7 +52,7 @@ func elrUnknown(gate string, tp state.TopicPartition) *event.Blocker {
 func (h *Health) eligibleLeadersGate(tp state.TopicPartition, p *state.Partition) *event.Blocker {
 	needed, isKnown := h.elrOf(tp, p)
 	if !isKnown {
-		return elrUnknown(event.MinISRChangeGate, tp)
+		return elrUnknown(event.MinISRChangeGate, tp, whyELRIsUnknown)
 	}
 	problem, isPermanent := "it has no leader", h.ofRun.wasOffline(tp)
 	if p.Leader != state.NoLeader {
@@ -66,7 +67,9 @@ func (h *Health) eligibleLeadersGate(tp state.TopicPartition, p *state.Partition
 	blocker := event.PartitionBlocker(event.MinISRChangeGate, tp, needed[0], "`ballast status` says how to repair it.",
 		"%s. Writing min.insync.replicas now would make Kafka forget the complete copy on %s",
 		problem, phrase.Brokers(needed)).LastingIf(isPermanent)
-	mayStart := func(id state.BrokerID) bool { return !h.session.View.Alive[id] && !h.isGivenUp(tp, id) }
+	mayStart := func(id state.BrokerID) bool {
+		return slices.Contains(p.Replicas, id) && !h.session.View.Alive[id] && !h.isGivenUp(tp, id)
+	}
 	if i := slices.IndexFunc(needed, mayStart); i >= 0 {
 		blocker.Broker, blocker.Do = needed[i], fmt.Sprintf("Start broker %d.", needed[i])
 		blocker.With(plans.ReplaceBroker(needed[i]))
@@ -95,7 +98,7 @@ func (h *Health) formerReplicaGate(tp state.TopicPartition, p *state.Partition, 
 	}
 	elr, isKnown := h.elrOf(tp, p)
 	if !isKnown {
-		return elrUnknown(plans.GateInSync, tp)
+		return elrUnknown(plans.GateInSync, tp, whyELRIsUnknown+" "+plans.LowerMinISRAdvice)
 	}
 	i := slices.IndexFunc(receivers, func(id state.BrokerID) bool { return slices.Contains(elr, id) })
 	if i < 0 {
