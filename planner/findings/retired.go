@@ -115,9 +115,11 @@ func accessElsewhere(c *cluster) (found []Finding) {
 		f := Finding{Code: "principal_keeps_access", Address: plans.AccessAddress(g), subject: g.Address()}
 		f.Summary = fmt.Sprintf("Principal %q keeps %s", g.Principal, phrase.List("%s", kept[g.Principal]))
 		f.Detail = "This plan revokes its access only to some resources."
-		// A user that some block still grants access is in use, perhaps by another team.
-		grantsAccess := func(p config.Principal) bool { return p.Name == g.Principal && len(p.ACLs) > 0 }
-		if !slices.ContainsFunc(c.config.Principals, grantsAccess) {
+		// A user that is still declared is in use, perhaps by another team. The emptied block does not count.
+		declaresIt := func(p config.Principal) bool {
+			return p.Name == g.Principal && (len(p.ACLs) > 0 || p.Folder != g.Team)
+		}
+		if !slices.ContainsFunc(c.config.Principals, declaresIt) {
 			f.Remedies = append(f.Remedies, diag.Remedy{
 				Purpose: "To retire it",
 				In:      "the top folder",

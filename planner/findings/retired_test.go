@@ -104,7 +104,7 @@ func TestLeavingOneTeamDoesNotRetireAPrincipal(t *testing.T) {
 			f := only(t, "principal_keeps_access", found)
 			expectLocation(t, f, diag.Ineffective, "team.shop.principal.User:a", line(3))
 			assert.Equal(t, `Principal "User:a" keeps Write on topic "fares"`, f.Summary)
-			assert.Contains(t, f.Warning().FullDetail(), `absent_principal "User:a" {}`)
+			assert.Empty(t, f.Remedies, "the top folder still declares the user")
 		})
 	}
 }

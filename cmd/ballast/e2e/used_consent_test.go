@@ -281,7 +281,7 @@ func TestDriftNamesTheLeftoverBlockThatMakesItRed(t *testing.T) {
 	b.apply(exitDone, "1 topic created")
 	b.git("checkout", "--", ".")
 	assert.Contains(t, unwrapped(b.ballast(exitChanges, "", "drift")),
-		`remove absent_principal "User:old" (gone.hcl:2), absent_topic "a" (gone.hcl:1)`)
+		`remove the block absent_principal "User:old" (gone.hcl:2), absent_topic "a" (gone.hcl:1)`)
 }
 
 func TestThePrintedMaxBytesLeavesRoom(t *testing.T) {

@@ -43,7 +43,7 @@ func (r *Report) SuggestKeep(d *config.Desired, s *state.Snapshot) {
 		}
 	}
 	if len(absentBlocks) > 0 {
-		note := "To keep what your files declare absent, remove " + phrase.List("%s", lists.SortedUnique(absentBlocks)) + "."
+		note := "If it should exist again, remove the block " + phrase.List("%s", lists.SortedUnique(absentBlocks)) + "."
 		r.Remedies = append(r.Remedies, diag.Remedy{Notes: []string{note}})
 	}
 	if len(byHand) > 0 {
