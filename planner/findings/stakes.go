@@ -68,7 +68,7 @@ func stakeOfDeletion(t *state.Topic, deletion *plans.Change) plans.Stake {
 	switch {
 	case s.Records > 0:
 		return s
-	case UsersOf(t).Writes.BytesPerSecond > 0: // It is empty only for the moment.
+	case !hasNoWritesForADay(t): // It may be empty only for the moment.
 		return plans.Stake{}
 	}
 	return plans.Stake{Kind: plans.StakeNone}
@@ -115,7 +115,7 @@ func (m *stakeMeter) add(t *state.Topic, p *state.Partition, loss plans.RecordLo
 		}
 		switch {
 		case recordCount(t, p) == 0:
-			m.mayLoseNewRecords = m.mayLoseNewRecords || p.WriteRate.BytesPerSecond > 0
+			m.mayLoseNewRecords = m.mayLoseNewRecords || (p.Offsets.Latest > 0 && p.WriteRate != state.KnownRate(0))
 		case lost.Rule == plans.LossByAge:
 			m.addCutByAge(t, p, lost.To)
 		case lost.Rule == plans.LossBySize:
@@ -144,13 +144,18 @@ func (m *stakeMeter) addCutByAge(t *state.Topic, p *state.Partition, limitMs int
 }
 
 func (m *stakeMeter) addCutBySize(t *state.Topic, p *state.Partition, limit int64) {
-	switch excess := p.Size.Bytes - limit; {
+	excess := p.Size.Bytes - limit
+	writtenInADay := wholeBytes(float64(p.WriteRate.BytesPerSecond) * state.Day.Seconds())
+	if excess+writtenInADay > 0 {
+		m.sum.BytesPerDay += writtenInADay
+	}
+	switch {
 	case !p.Size.Known, excess > 0 && t.Compacted():
 		m.hasUnknownPart = true
 	case excess > 0:
 		m.sum.Bytes += excess
 		m.sum.Records += int64(math.Ceil(float64(recordCount(t, p)) * float64(excess) / float64(p.Size.Bytes)))
-	case !p.WriteRate.Known, float64(p.WriteRate.BytesPerSecond)*state.Day.Seconds() > float64(-excess):
+	case !p.WriteRate.Known, excess+writtenInADay > 0:
 		m.mayLoseNewRecords = true
 	}
 }

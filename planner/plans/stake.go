@@ -15,6 +15,8 @@ type Stake struct {
 	// transactions, and the records that compaction has removed.
 	HeldRecords int64 `json:"held_records,omitempty"`
 	HeldBytes   int64 `json:"held_bytes,omitempty"`
+	// BytesPerDay is set for StakeBySize. It is what producers write to the full logs, and so push out of them.
+	BytesPerDay int64 `json:"bytes_per_day,omitempty"`
 	// NotBefore is the time until which a cut by age deletes nothing. It is set only for StakeNone, and is zero if all
 	// logs are empty, or if a limit on size can apply earlier.
 	NotBefore time.Time `json:"not_before,omitzero"`

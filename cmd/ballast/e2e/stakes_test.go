@@ -73,8 +73,16 @@ func TestATitleSaysHowMuchIsDeleted(t *testing.T) {
 		},
 		"no records": {writtenFor(0), byAge, today, today, "no record on TODAY"},
 		"a large log": {
-			writtenFor(10), bySize, "deletes data (up to 5.6 GB)", "deletes data (up to 5.6 GB)",
-			"up to 5.6 GB of 8.6 GB (about 5.64 million records)",
+			writtenFor(10), bySize, "deletes data (up to 5.64 GB)", "deletes data (up to 5.64 GB)",
+			"up to 5.64 GB of 8.6 GB (about 5.64 million records), then 864 MB a day",
+		},
+		"a log just above the limit": {
+			writtenFor(3.5), bySize, "deletes data (up to 24 MB, then 864 MB a day)",
+			"deletes data (up to 24 MB, then 864 MB a day)", "up to 24 MB of 3.0 GB",
+		},
+		"a small deletion beside a cut that is due soon": {
+			writtenFor(2), byAge + `absent_topic "orders" { max_bytes = "1GB" }`, "deletes data (about 4.0 MB, more from LATER)",
+			"deletes data (about 4.0 MB, more from LATER)", "no record before LATER",
 		},
 		"a small log":                   {writtenFor(1), bySize, today, today, "no record on TODAY"},
 		"a log that soon has the limit": {writtenFor(3), bySize, plain, plain, "an unknown part of 2.6 GB"},

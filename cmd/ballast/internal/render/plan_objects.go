@@ -170,8 +170,8 @@ func objectsOf(p *plans.Plan) []*object {
 		o.describe(p, byTopic[o.topic()])
 	}
 	slices.SortFunc(objects, func(a, b *object) int {
-		return cmp.Or(cmp.Compare(a.section(), b.section()), cmp.Compare(b.cost.bytes, a.cost.bytes),
-			cmp.Compare(a.verb, b.verb), cmp.Compare(a.address, b.address))
+		return cmp.Or(cmp.Compare(a.section(), b.section()), cmp.Compare(b.bytesAtStake(), a.bytesAtStake()),
+			cmp.Compare(b.cost.bytes, a.cost.bytes), cmp.Compare(a.verb, b.verb), cmp.Compare(a.address, b.address))
 	})
 	return objects
 }

@@ -1,13 +1,14 @@
 package render
 
 import (
-	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/dustin/go-humanize"
 
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -47,14 +48,15 @@ func stakeWords(s plans.Stake, readAt time.Time) string {
 	case plans.StakeNone:
 		return "no record " + dateWords(s.NotBefore, readAt)
 	case plans.StakeBySize:
-		return fmt.Sprintf("up to %s of %s (about %s)", phrase.Bytes(s.Bytes), phrase.Bytes(s.HeldBytes), records(s.Records))
+		return fmt.Sprintf("%s of %s (about %s)%s",
+			bytesUpTo(s.Bytes), phrase.Bytes(s.HeldBytes), records(s.Records), dailySuffix(s.BytesPerDay, 0))
 	case plans.StakeUnknownPart:
 		return "an unknown part of " + phrase.Bytes(s.HeldBytes)
 	case plans.StakeAll:
 		return "up to " + records(s.Records) + sizeSuffix(s.Bytes)
 	case plans.StakeByAge:
 	}
-	words := "up to " + roundedUp(s.Records) + " of " + records(s.HeldRecords)
+	words := "up to " + formatCount(s.Records) + " of " + records(s.HeldRecords)
 	if s.Bytes > 0 {
 		words += " (about " + phrase.Bytes(s.Bytes) + ")"
 	}
@@ -73,53 +75,82 @@ func records(n int64) string {
 	if n == 1 {
 		return "1 record"
 	}
-	return roundedUp(n) + " records"
+	return formatCount(n) + " records"
 }
 
-// roundedUp formats a count, from a million on with three digits: "298 million". An upper bound remains one.
-func roundedUp(n int64) string {
-	if n < 1e6 {
+// formatCount returns a number in full, and from a million on with three digits: "298 million".
+func formatCount(n int64) string {
+	switch rounded := roundUp(n); {
+	case n < 1e6:
 		return humanize.Comma(n)
+	case rounded < 1e9:
+		return humanize.Ftoa(rounded/1e6) + " million"
+	default:
+		return humanize.Commaf(rounded/1e9) + " billion"
 	}
-	step := math.Pow10(len(fmt.Sprint(n)) - 3)
-	millions := math.Ceil(float64(n)/step) * step / 1e6
-	if millions < 1000 {
-		return humanize.Ftoa(millions) + " million"
+}
+
+func bytesUpTo(n int64) string { return "up to " + humanize.SI(roundUp(n), "B") }
+
+// roundUp keeps three digits, so that an upper bound remains one.
+func roundUp(n int64) float64 {
+	step := math.Pow10(max(0, len(fmt.Sprint(n))-3))
+	return math.Ceil(float64(n)/step) * step
+}
+
+// dailySuffix names what a cut by size deletes each day, if that exceeds the given bytes.
+func dailySuffix(bytesPerDay, moreThan int64) string {
+	if bytesPerDay <= moreThan {
+		return ""
 	}
-	return humanize.Commaf(millions/1000) + " billion"
+	return ", then " + phrase.Bytes(bytesPerDay) + " a day"
 }
 
 // lossTitle names a plan's loss of records. It adds the amount only if every part of the loss is measured.
 func lossTitle(p *plans.Plan, objects []*object) string {
-	const unmeasured = "deletes data"
-	var bytes int64
-	var notBefore time.Time
-	isUpperBound, hasDates := true, true
+	var stakes []plans.Stake
+	var bytes, bytesPerDay int64
+	var dates []time.Time
 	for _, o := range objects {
-		if len(o.stakes) < countRows([]*object{o}, losing) {
-			return unmeasured
-		}
-		var most int64 // Two limits of a topic delete the same records.
-		for _, s := range o.stakes {
-			if s.Kind != plans.StakeNone && s.Bytes == 0 {
-				return unmeasured
-			}
-			most = max(most, s.Bytes)
-			isUpperBound = isUpperBound && (s.Kind == plans.StakeBySize || s.Kind == plans.StakeNone)
-			hasDates = hasDates && !s.NotBefore.IsZero()
-			if notBefore = cmp.Or(notBefore, s.NotBefore); s.NotBefore.Before(notBefore) {
-				notBefore = s.NotBefore
-			}
-		}
-		bytes += most
+		stakes, bytes = append(stakes, o.stakes...), bytes+o.bytesAtStake()
 	}
+	for _, s := range stakes {
+		bytesPerDay += s.BytesPerDay
+		if !s.NotBefore.IsZero() {
+			dates = append(dates, s.NotBefore)
+		}
+	}
+	isMeasured := func(s plans.Stake) bool { return s.Kind == plans.StakeNone || s.Bytes > 0 }
+	isUpperBound := func(s plans.Stake) bool { return s.Kind == plans.StakeNone || s.Kind == plans.StakeBySize }
 	switch {
-	case bytes > 0 && isUpperBound:
-		return "deletes data (up to " + phrase.Bytes(bytes) + ")"
-	case bytes > 0:
-		return "deletes data (about " + phrase.Bytes(bytes) + ")"
-	case !hasDates:
-		notBefore = time.Time{}
+	case len(stakes) < countRows(objects, losing), !lists.All(stakes, isMeasured):
+		return "deletes data"
+	case bytes == 0 && len(dates) > 0 && len(dates) == len(stakes):
+		return "can delete data (none " + dateWords(slices.MinFunc(dates, time.Time.Compare), time.Time{}) + ")"
+	case bytes == 0:
+		return "can delete data (none " + dateWords(time.Time{}, recentReading(p)) + ")"
 	}
-	return "can delete data (none " + dateWords(notBefore, recentReading(p)) + ")"
+	amount := "about " + phrase.Bytes(bytes)
+	if lists.All(stakes, isUpperBound) {
+		amount = bytesUpTo(bytes)
+	}
+	// A small amount must not hide a large one that follows.
+	amount += dailySuffix(bytesPerDay, bytes)
+	if len(dates) > 0 {
+		amount += ", more from " + slices.MinFunc(dates, time.Time.Compare).UTC().Format(time.DateOnly)
+	}
+	return "deletes data (" + amount + ")"
+}
+
+// bytesAtStake sums up the stakes of an object. Two limits of a topic delete the same records, but two defaults can
+// reach different topics.
+func (o *object) bytesAtStake() (bytes int64) {
+	for _, s := range o.stakes {
+		if o.topic() == "" {
+			bytes += s.Bytes
+		} else {
+			bytes = max(bytes, s.Bytes)
+		}
+	}
+	return bytes
 }
