@@ -27,7 +27,7 @@ func withShortRetention(t config.Topic) config.Topic {
 }
 
 func TestACutHoldsNoRepairOfItsTopic(t *testing.T) {
-	for name, answer := range map[string]*kerr.Error{"refused": kerr.PolicyViolation, "retried": kerr.RequestTimedOut} {
+	for name, response := range map[string]*kerr.Error{"refused": kerr.PolicyViolation, "retried": kerr.RequestTimedOut} {
 		t.Run(name, func(t *testing.T) {
 			l := newLab(t, given.SizedTopic("orders", 10*mb, given.On(1, 3), given.On(1, 3)))
 			require.NoError(t, l.StopBroker(3))
@@ -35,7 +35,7 @@ func TestACutHoldsNoRepairOfItsTopic(t *testing.T) {
 			d.Brokers = []config.Broker{{ID: 3, Dead: true, Drain: true}}
 			d.Apply.MaxBatchPartitions = 1
 			l.InjectFault(sandbox.Fault{
-				Key: kmsg.IncrementalAlterConfigs.Int16(), Code: answer.Code,
+				Key: kmsg.IncrementalAlterConfigs.Int16(), Code: response.Code,
 				Only: func(r kmsg.Request) bool { return strings.Contains(string(r.AppendTo(nil)), state.RetentionMs) },
 			})
 			l.after(time.Minute, func() { assert.False(t, l.Snapshot().Topic("orders").HasReplicasOn(3)) })

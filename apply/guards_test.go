@@ -59,8 +59,8 @@ func TestMinISRStaysWhileAPartitionDependsOnEligibleLeaders(t *testing.T) {
 }
 
 func TestATopicIsNotDeletedUnlessItIsKnownToBeSmall(t *testing.T) {
-	zeroSizes := func(answer kmsg.Response) {
-		for _, topic := range answer.(*kmsg.DescribeLogDirsResponse).Dirs[0].Topics {
+	zeroSizes := func(response kmsg.Response) {
+		for _, topic := range response.(*kmsg.DescribeLogDirsResponse).Dirs[0].Topics {
 			topic.Partitions[0].Size = 0
 		}
 	}

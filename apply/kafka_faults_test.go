@@ -69,7 +69,7 @@ func TestKafkaTheTargetDies(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// A paused broker keeps its connections open but answers no request. Once it continues, the same
+// A paused broker keeps its connections open but does not respond to any request. Once it continues, the same
 // run succeeds.
 func TestKafkaTheTargetIsSilent(t *testing.T) {
 	r := newRealLab(t)
@@ -110,7 +110,7 @@ func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// Without a controller, requests about moves get no answer. The run continues once the controller
+// Without a controller, requests about moves get no response. The run continues once the controller
 // is back or another one is elected.
 func TestKafkaTheControllerRestarts(t *testing.T) {
 	r := newRealLab(t)
@@ -144,7 +144,7 @@ func (r *realLab) restartOnceMissed(id state.BrokerID) (restarted func()) {
 	return func() { require.NoError(r, restart()) }
 }
 
-// controller returns the node that answers requests about moves. In ZooKeeper mode, this is one of
+// controller returns the node that responds to requests about moves. In ZooKeeper mode, this is one of
 // the brokers.
 func (r *realLab) controller() state.BrokerID {
 	r.Helper()
@@ -257,7 +257,7 @@ func (l *killingLog) Append(ctx context.Context, record []byte) error {
 		l.op = r.Write.Op
 		place = fmt.Sprintf("the %s's record", l.op)
 	case r.Answer != nil:
-		place = fmt.Sprintf("the %s's answer", l.op)
+		place = fmt.Sprintf("the %s's response", l.op)
 	}
 	l.dieAt("before " + place)
 	err = l.Log.Append(ctx, record)
@@ -280,9 +280,9 @@ func TestKafkaKilledAndRunAgain(t *testing.T) {
 		at        string
 		submitted bool // The killed process has submitted the move.
 	}{
-		{"after the reassign's record", false}, // The record is written, but the request is not sent.
-		{"before the reassign's answer", true}, // The request is sent, but its answer is not recorded.
-		{"after the restore's record", true},   // Only the throttles are left to restore.
+		{"after the reassign's record", false},   // The record is written, but the request is not sent.
+		{"before the reassign's response", true}, // The request is sent, but its response is not recorded.
+		{"after the restore's record", true},     // Only the throttles are left to restore.
 	} {
 		t.Run(c.at, func(t *testing.T) {
 			r := newRealLab(t)

@@ -53,7 +53,7 @@ func producersKeepWriting(t *testing.T, topic string, d *config.Desired, kill bo
 	plan := r.plan(d)
 	stop := r.writeNumbers(topic, 2)
 	if kill {
-		r.applyInKilledChild("after the reassign's answer", plan)
+		r.applyInKilledChild("after the reassign's response", plan)
 		plan = r.plan(d)
 	}
 	r.expectDone(plan)

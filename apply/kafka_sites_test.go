@@ -59,7 +59,7 @@ func TestKafkaASiteStopsAfterADrain(t *testing.T) {
 	for _, topic := range []string{"stretched", "ignoring"} {
 		for _, partition := range s.Topic(topic).Partitions {
 			tp := state.TopicPartition{Topic: topic, Partition: partition.ID}
-			wait.UntilNil(r, "a leader answers for "+tp.String(), func() error {
+			wait.UntilNil(r, "a leader responds for "+tp.String(), func() error {
 				err := producer.Write(t.Context(), tp, []byte("without the east"))
 				if !errors.Is(err, kerr.NotEnoughReplicas) {
 					return err

@@ -31,7 +31,7 @@ func TestACordonKeepsTheLogDirsThatOthersHaveCordoned(t *testing.T) {
 		},
 		"one log dir":        {drain: true, oneDir: true, own: new("/a"), stage: step.StageNotStarted, written: new("*")},
 		"already cordoned":   {drain: true, own: new("*"), stage: step.StageCompleted},
-		"no answer":          {silent: "1", stage: step.StageUnknown},
+		"no response":        {silent: "1", stage: step.StageUnknown},
 		"the end of a drain": {own: new("*"), stage: step.StageNotStarted},
 		"back to the list": {
 			own: new("/b,/a"), earlier: "/b", stage: step.StageNotStarted, written: new("/b"), recorded: "/b",
@@ -126,7 +126,7 @@ func TestACLsAreSentAndTheirErrorsReported(t *testing.T) {
 			require.ErrorContains(t, checks.preconditions(), "no authorizer", "without an authorizer")
 			f.Stub.Authorization = state.Access{Authorizer: true, ACLs: acls[:1]}
 			require.NoError(t, checks.preconditions())
-			f.Stub.Answer = KafkaError(kerr.PolicyViolation)
+			f.Stub.Response = KafkaError(kerr.PolicyViolation)
 			require.NoError(t, l.runRounds())
 			assert.Equal(t, want, f.Stub.Last)
 			assert.Contains(t, l.tasks[0].Failure, "POLICY")

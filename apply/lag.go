@@ -41,7 +41,7 @@ type lagWatch struct {
 	watched     map[*step.Task]*sightings
 	// lastCatchUp is when a broker last showed a write that was late. The loop also sets it when a late task completes.
 	lastCatchUp time.Time
-	// askAgain is the earliest time to ask a broker that gave no answer. One that hangs must not slow every round.
+	// askAgain is the earliest time to ask a broker that gave no response. One that hangs must not slow every round.
 	askAgain map[state.BrokerID]time.Time
 
 	// allBehind lists the brokers that are behind with any task for which isDelayed is true.
@@ -56,7 +56,7 @@ type sightings struct {
 	since time.Time
 	// shownBy lists the brokers that have ever shown the write. It only grows.
 	shownBy []state.BrokerID
-	// behind lists the brokers that lacked the write in the latest set of answers. Each new set replaces the list.
+	// behind lists the brokers that lacked the write in the latest set of responses. Each new set replaces the list.
 	behind []state.BrokerID
 	// behindAsOf is when behind was last replaced.
 	behindAsOf time.Time
@@ -73,28 +73,28 @@ func newLagWatch(s *session.Session, job *step.Job) *lagWatch {
 	}
 }
 
-// watch starts or continues to watch a task. Pass answers if Kind.Check has asked single brokers, and otherwise nil.
-func (w *lagWatch) watch(t *step.Task, answers *step.Answers) *sightings {
+// watch starts or continues to watch a task. Pass responses if Kind.Check has asked single brokers, and otherwise nil.
+func (w *lagWatch) watch(t *step.Task, responses *step.Propagation) *sightings {
 	sighted := w.watched[t]
 	if sighted == nil {
 		sighted = &sightings{since: w.session.View.At}
 		w.watched[t] = sighted
 	}
-	if answers != nil {
-		w.note(t, answers)
+	if responses != nil {
+		w.note(t, responses)
 	}
 	return sighted
 }
 
-// note adds the answers of single brokers to the sightings of a watched task.
-func (w *lagWatch) note(t *step.Task, answers *step.Answers) {
+// note adds the responses of single brokers to the sightings of a watched task.
+func (w *lagWatch) note(t *step.Task, responses *step.Propagation) {
 	sighted := w.watched[t]
-	someCaughtUp := t.Late && state.CountWithout(answers.ShownBy, sighted.shownBy) > 0
+	someCaughtUp := t.Late && state.CountWithout(responses.ShownBy, sighted.shownBy) > 0
 	if someCaughtUp {
 		w.lastCatchUp = w.session.View.At
 	}
-	sighted.shownBy = state.Union(sighted.shownBy, answers.ShownBy...)
-	sighted.behind = answers.Behind
+	sighted.shownBy = state.Union(sighted.shownBy, responses.ShownBy...)
+	sighted.behind = responses.Behind
 	sighted.behindAsOf = w.session.View.At
 }
 
@@ -181,8 +181,8 @@ func (w *lagWatch) isDelayed(t *step.Task) bool {
 
 // someStayBehind reports whether a broker still lacked the write after it had session.LateAfter to catch up.
 //
-// The time of the answer counts, and not the current time. For example, a broker lacks the write 100 ms after the watch
-// began. That is normal, and the answer does not become a sign of lag just because the next round is 5 s later.
+// The time of the response counts, and not the current time. For example, a broker lacks the write 100 ms after the
+// watch began. That is normal, and the response does not become a sign of lag just because the next round is 5 s later.
 func (s *sightings) someStayBehind() bool {
 	return len(s.behind) > 0 && s.behindAsOf.Sub(s.since) >= session.LateAfter
 }
@@ -206,7 +206,7 @@ func (w *lagWatch) gate(t *step.Task) *event.Blocker {
 	return nil
 }
 
-// askBrokers asks single brokers about the watched tasks, and records their answers for the next round.
+// askBrokers asks single brokers about the watched tasks, and records their responses for the next round.
 func (w *lagWatch) askBrokers() {
 	if len(w.watched) == 0 {
 		return
@@ -222,47 +222,47 @@ func (w *lagWatch) askBrokers() {
 	metadata := w.readUnlessSilent(topicsByBroker)
 	for t, brokers := range brokersByTask {
 		w.watched[t].dissenters = w.dissentersOf(t, brokers, metadata)
-		// Only a Placer can find its write in the metadata. Other kinds can pass their answers to watch, from Kind.Check.
+		// Only a Placer can find its write in the metadata. Other kinds can pass their responses to watch, from Kind.Check.
 		if kind, isPlacer := t.Kind.(step.Placer); isPlacer && t.Status == step.Submitted {
-			w.note(t, w.answersOf(t, kind, brokers, metadata))
+			w.note(t, w.responsesOf(t, kind, brokers, metadata))
 		}
 	}
 }
 
 // dissentersOf returns the asked brokers that contradict both the view and another broker about a task. metadata has
-// an entry for each broker that has answered. An asked dissenter stays one while it gives no answer.
+// an entry for each broker that has responded. An asked dissenter stays one while it gives no response.
 func (w *lagWatch) dissentersOf(
 	t *step.Task, asked []state.BrokerID, metadata map[state.BrokerID]*state.Snapshot,
 ) []state.BrokerID {
-	answering := lists.Filter(asked, func(id state.BrokerID) bool { return metadata[id] != nil })
-	answersDiffer := slices.ContainsFunc(answering, func(id state.BrokerID) bool {
-		return !showSame(t, metadata[id], metadata[answering[0]])
+	responding := lists.Filter(asked, func(id state.BrokerID) bool { return metadata[id] != nil })
+	responsesDiffer := slices.ContainsFunc(responding, func(id state.BrokerID) bool {
+		return !showSame(t, metadata[id], metadata[responding[0]])
 	})
 	return lists.Filter(asked, func(id state.BrokerID) bool {
 		if metadata[id] == nil {
 			return slices.Contains(w.watched[t].dissenters, id)
 		}
-		return answersDiffer && !showSame(t, metadata[id], w.session.View.Snapshot)
+		return responsesDiffer && !showSame(t, metadata[id], w.session.View.Snapshot)
 	})
 }
 
-// answersOf returns which of the asked brokers show the write of a task. metadata has an entry for each broker that
-// has answered. An asked broker that was behind stays behind while it gives no answer.
-func (w *lagWatch) answersOf(
+// responsesOf returns which of the asked brokers show the write of a task. metadata has an entry for each broker that
+// has responded. An asked broker that was behind stays behind while it gives no response.
+func (w *lagWatch) responsesOf(
 	t *step.Task, kind step.Placer, asked []state.BrokerID, metadata map[state.BrokerID]*state.Snapshot,
-) *step.Answers {
-	answering := lists.Filter(asked, func(id state.BrokerID) bool { return metadata[id] != nil })
-	var answers step.Answers
-	for _, id := range answering {
+) *step.Propagation {
+	responding := lists.Filter(asked, func(id state.BrokerID) bool { return metadata[id] != nil })
+	var responses step.Propagation
+	for _, id := range responding {
 		topic := metadata[id].Topic(t.Topic)
-		answers.Add(id, topic != nil && kind.IsShown(t, topic))
+		responses.Add(id, topic != nil && kind.IsShown(t, topic))
 	}
-	for _, id := range state.Without(asked, answering) {
+	for _, id := range state.Without(asked, responding) {
 		if slices.Contains(w.watched[t].behind, id) {
-			answers.Behind = append(answers.Behind, id)
+			responses.Behind = append(responses.Behind, id)
 		}
 	}
-	return &answers
+	return &responses
 }
 
 // brokersToAsk returns the brokers whose metadata can tell more about a task.
@@ -311,7 +311,7 @@ func (w *lagWatch) brokersToAskAboutCopy(t *step.Task, receivers []state.BrokerI
 	return brokers
 }
 
-// readUnlessSilent is like metadataOfEach, but skips the brokers that have recently given no answer. It removes those
+// readUnlessSilent is like metadataOfEach, but skips the brokers that have recently given no response. It removes those
 // brokers from topics.
 func (w *lagWatch) readUnlessSilent(topics map[state.BrokerID][]string) map[state.BrokerID]*state.Snapshot {
 	now := w.session.Clock.Now()
@@ -326,7 +326,7 @@ func (w *lagWatch) readUnlessSilent(topics map[state.BrokerID][]string) map[stat
 }
 
 // metadataOfEach asks each broker for its own metadata of the given topics, or of all topics for nil. A broker that
-// does not answer is missing from the result.
+// does not respond is missing from the result.
 func metadataOfEach(s *session.Session, topics map[state.BrokerID][]string) map[state.BrokerID]*state.Snapshot {
 	metadata := map[state.BrokerID]*state.Snapshot{}
 	var mu sync.Mutex
@@ -335,12 +335,12 @@ func metadataOfEach(s *session.Session, topics map[state.BrokerID][]string) map[
 	for id, names := range topics {
 		readers.Go(func() error {
 			unique := slices.Compact(slices.Sorted(slices.Values(names))) // If names is nil, so is unique.
-			// With a single broker to choose from, MetadataFromTwo returns at most one answer.
-			answers := s.Cluster.MetadataFromTwo(s.ReadCtx, []state.BrokerID{id}, unique)
+			// With a single broker to choose from, MetadataFromTwo returns at most one response.
+			responses := s.Cluster.MetadataFromTwo(s.ReadCtx, []state.BrokerID{id}, unique)
 			mu.Lock()
 			defer mu.Unlock()
-			if len(answers) > 0 {
-				metadata[id] = answers[0]
+			if len(responses) > 0 {
+				metadata[id] = responses[0]
 			}
 			return nil
 		})

@@ -298,7 +298,7 @@ func TestNoPlanFromStaleReplicasUndoesAMove(t *testing.T) {
 }
 
 // moveUnseen finishes a move of orders-0 that no broker shows for longLag. The journal is left as by a killed run.
-// If isSeenToFinish is true, that run has read the end of the move from a broker that has stopped answering since.
+// If isSeenToFinish is true, that run has read the end of the move from a broker that has stopped responding since.
 func (l *lab) moveUnseen(after []state.BrokerID, isSeenToFinish bool) {
 	for _, id := range given.On(1, 2, 3, 4, 5, 6) {
 		require.NoError(l, l.DelayMetadata(id, longLag))
@@ -404,12 +404,12 @@ func withDispute(t *testing.T, test func(l *lab, p *plans.Plan, endDispute func(
 }
 
 func showSecondOnTwoBrokers(r kmsg.Response) {
-	answer := r.(*kmsg.MetadataResponse)
-	answer.Topics = slices.Clone(answer.Topics)
-	for i, topic := range answer.Topics {
+	response := r.(*kmsg.MetadataResponse)
+	response.Topics = slices.Clone(response.Topics)
+	for i, topic := range response.Topics {
 		if *topic.Topic == "second" {
-			answer.Topics[i].Partitions = slices.Clone(topic.Partitions)
-			answer.Topics[i].Partitions[0].Replicas = []int32{2, 3}
+			response.Topics[i].Partitions = slices.Clone(topic.Partitions)
+			response.Topics[i].Partitions[0].Replicas = []int32{2, 3}
 		}
 	}
 }
@@ -419,7 +419,7 @@ func asksAboutSecond(r kmsg.Request) bool {
 	return len(topics) == 1 && *topics[0].Topic == "second"
 }
 
-// hangAboutSecond makes a broker leave all questions about the topic "second" unanswered.
+// hangAboutSecond makes a broker leave all questions about the topic "second" without a response.
 func (l *lab) hangAboutSecond(id state.BrokerID) {
 	l.InjectFault(sandbox.Fault{
 		Key: kmsg.Metadata.Int16(), Only: asksAboutSecond, Brokers: given.On(id), Delay: time.Hour,

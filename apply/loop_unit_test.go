@@ -64,26 +64,26 @@ func TestWhenTwoBrokersAgreeOnATask(t *testing.T) {
 	}
 }
 
-func TestWhatAnAnswerMeansForATask(t *testing.T) {
+func TestWhatAResponseMeansForATask(t *testing.T) {
 	for name, c := range map[string]struct {
-		answer         error
+		response       error
 		now            step.Status
 		accepted       bool
 		failure, retry string
 	}{
 		"accepted":     {now: step.Submitted, accepted: true, retry: ""},
-		"already done": {answer: KafkaError(kerr.ElectionNotNeeded), now: step.Submitted, accepted: true, retry: ""},
-		"no answer":    {answer: errors.New("timeout"), now: step.Submitted, retry: "timeout"},
-		"transient":    {answer: KafkaError(kerr.NotController), now: step.Pending, retry: "NOT_CONTROLLER"},
-		"too early":    {answer: KafkaError(kerr.PreferredLeaderNotAvailable), now: step.Pending, retry: "PREFERRED"},
+		"already done": {response: KafkaError(kerr.ElectionNotNeeded), now: step.Submitted, accepted: true, retry: ""},
+		"no response":  {response: errors.New("timeout"), now: step.Submitted, retry: "timeout"},
+		"transient":    {response: KafkaError(kerr.NotController), now: step.Pending, retry: "NOT_CONTROLLER"},
+		"too early":    {response: KafkaError(kerr.PreferredLeaderNotAvailable), now: step.Pending, retry: "PREFERRED"},
 		"deleted": {
-			answer: KafkaError(kerr.UnknownTopicOrPartition), now: step.Outdated, failure: "no longer exists", retry: "",
+			response: KafkaError(kerr.UnknownTopicOrPartition), now: step.Outdated, failure: "no longer exists", retry: "",
 		},
-		"refused": {answer: KafkaError(kerr.PolicyViolation), now: step.Failed, failure: "POLICY", retry: ""},
+		"refused": {response: KafkaError(kerr.PolicyViolation), now: step.Failed, failure: "POLICY", retry: ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := NewFixture(t, "1,2 isr=2,1")
-			f.Stub.Answer = c.answer
+			f.Stub.Response = c.response
 			l := loopOf(f, StepOf(plans.ElectLeaders))
 			f.Advance(time.Second)
 			require.NoError(t, l.finish())
@@ -112,7 +112,7 @@ func TestWhatAnAnswerMeansForATask(t *testing.T) {
 
 func TestARefusalForACordonIsRetriedOnlyBriefly(t *testing.T) {
 	f := NewFixture(t, "1,2 isr=2,1")
-	f.Stub.Answer = &state.Error{
+	f.Stub.Response = &state.Error{
 		Code: kerr.InvalidReplicaAssignment.Code, Message: "all its log directories are cordoned.",
 	}
 	l := loopOf(f, StepOf(plans.ElectLeaders))
@@ -212,19 +212,19 @@ func TestSlowReadsDoNotKeepTasksFromStarting(t *testing.T) {
 func TestOnlyALastingMismatchFailsATask(t *testing.T) {
 	moving := step.InProgress(nil)
 	onlyOn := func(shows, lacks state.BrokerID) step.Observation {
-		answers := &step.Answers{ShownBy: []state.BrokerID{shows}, Behind: []state.BrokerID{lacks}}
-		return step.Observation{Stage: step.StageLate, Answers: answers}
+		responses := &step.Propagation{ShownBy: []state.BrokerID{shows}, Behind: []state.BrokerID{lacks}}
+		return step.Observation{Stage: step.StageLate, Propagation: responses}
 	}
 	for name, c := range map[string]struct {
 		observations []step.Observation
 		want         step.Status
 		gate         string
 	}{
-		"one stale answer": {[]step.Observation{moving, step.NotStarted}, step.Submitted, "open"},
-		"late":             {[]step.Observation{moving, step.NotStarted, step.NotStarted}, step.Submitted, "metadata"},
-		"late on another":  {[]step.Observation{onlyOn(1, 2), onlyOn(1, 2)}, step.Submitted, "metadata"},
-		"undone":           {[]step.Observation{onlyOn(1, 2), onlyOn(2, 1)}, step.Outdated, "open"},
-		"stale twice":      {[]step.Observation{moving, step.NotStarted, moving, step.NotStarted}, step.Submitted, "open"},
+		"one stale response": {[]step.Observation{moving, step.NotStarted}, step.Submitted, "open"},
+		"late":               {[]step.Observation{moving, step.NotStarted, step.NotStarted}, step.Submitted, "metadata"},
+		"late on another":    {[]step.Observation{onlyOn(1, 2), onlyOn(1, 2)}, step.Submitted, "metadata"},
+		"undone":             {[]step.Observation{onlyOn(1, 2), onlyOn(2, 1)}, step.Outdated, "open"},
+		"stale twice":        {[]step.Observation{moving, step.NotStarted, moving, step.NotStarted}, step.Submitted, "open"},
 		"two brief conflicts": {
 			[]step.Observation{step.TopicMissing, step.NotStarted, step.TopicMissing},
 			step.Pending,
@@ -460,7 +460,7 @@ func TestATaskStartsOnlyOnWhatThePlanAssumes(t *testing.T) {
 			c.change(f, m)
 			l.updateStatus(m, l.check(m))
 			assert.Len(t, l.ready(&queue{m.Kind, []*step.Task{m}}), c.ready, "ready")
-			assert.False(t, m.Finished(), "ended by one answer")
+			assert.False(t, m.Finished(), "ended by one response")
 			f.Advance(session.MetadataGracePeriod)
 			l.updateStatus(m, l.check(m))
 			assert.Equal(t, c.later, m.Status, "later")
@@ -495,7 +495,7 @@ func TestATaskWaitsForEarlierOnes(t *testing.T) {
 
 func TestWhichRefusalsGetTheAdviceForHostedClusters(t *testing.T) {
 	for name, c := range map[string]struct {
-		answer      *kerr.Error
+		response    *kerr.Error
 		hasReplicas bool
 		advised     bool
 	}{
@@ -506,17 +506,17 @@ func TestWhichRefusalsGetTheAdviceForHostedClusters(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := NewFixture(t, "1,2")
-			f.Stub.Answer = KafkaError(c.answer)
+			f.Stub.Response = KafkaError(c.response)
 			s := StepOf(plans.DeleteTopic)
 			if !c.hasReplicas {
 				s.Moves = nil
 			}
 			l := loopOf(f, s)
 			require.NoError(t, l.send(l.tasks[0].Kind, l.tasks))
-			if c.answer.Message == "" {
+			if c.response.Message == "" {
 				assert.Empty(t, l.tasks[0].Failure)
 			} else {
-				assert.Contains(t, l.tasks[0].Failure, c.answer.Message)
+				assert.Contains(t, l.tasks[0].Failure, c.response.Message)
 			}
 			assert.Equal(t, c.advised, strings.Contains(diag.Text("", l.tasks[0].Remedies), plans.HostedAdvice.Declare))
 		})
@@ -525,7 +525,7 @@ func TestWhichRefusalsGetTheAdviceForHostedClusters(t *testing.T) {
 
 func TestATaskOverTheQuotaIsRetriedOftenAndReportedSeldom(t *testing.T) {
 	f := NewFixture(t, "1,2")
-	f.Stub.Answer = KafkaError(kerr.ThrottlingQuotaExceeded)
+	f.Stub.Response = KafkaError(kerr.ThrottlingQuotaExceeded)
 	l := loopOf(f, StepOf(plans.DeleteTopic))
 	for _, c := range []struct {
 		after  time.Duration

@@ -140,8 +140,8 @@ func TestAPartitionThatFillsBeforeItsMoveIsThrottled(t *testing.T) {
 // staleConfigs returns a fault that makes the brokers report each list of throttled replicas as
 // unset.
 func staleConfigs(brokers ...state.BrokerID) sandbox.Fault {
-	return sandbox.Fault{Key: kmsg.DescribeConfigs.Int16(), Brokers: brokers, Rewrite: func(answer kmsg.Response) {
-		for _, resource := range answer.(*kmsg.DescribeConfigsResponse).Resources {
+	return sandbox.Fault{Key: kmsg.DescribeConfigs.Int16(), Brokers: brokers, Rewrite: func(response kmsg.Response) {
+		for _, resource := range response.(*kmsg.DescribeConfigsResponse).Resources {
 			for i, c := range resource.Configs {
 				if c.Name == state.LeaderList || c.Name == state.FollowerList {
 					resource.Configs[i].Value = new("")
@@ -180,8 +180,8 @@ func missingTopic(name string, number int) sandbox.Fault {
 			number--
 			return number == -1
 		},
-		Rewrite: func(answer kmsg.Response) {
-			m := answer.(*kmsg.MetadataResponse)
+		Rewrite: func(response kmsg.Response) {
+			m := response.(*kmsg.MetadataResponse)
 			m.Topics = slices.DeleteFunc(slices.Clone(m.Topics), func(t kmsg.MetadataResponseTopic) bool {
 				return *t.Topic == name
 			})
@@ -189,11 +189,11 @@ func missingTopic(name string, number int) sandbox.Fault {
 	}
 }
 
-func TestATopicThatOneAnswerLacksIsNotTakenForDeleted(t *testing.T) {
+func TestATopicThatOneResponseLacksIsNotTakenForDeleted(t *testing.T) {
 	slow.Test(t, "simulates long runs")
 	for _, topic := range []string{"led", "old", "orders"} {
 		for number := range 12 {
-			simulate(t, fmt.Sprint(topic, " in answer ", number), func(l *lab) {
+			simulate(t, fmt.Sprint(topic, " in response ", number), func(l *lab) {
 				led := pinnedTopic("led", given.On(1, 3))
 				led.Leaders.Balance = config.BalanceTopic
 				d := desiredState(5*mb, led, pinnedTopic("orders", given.On(2, 1)))

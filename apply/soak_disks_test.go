@@ -98,7 +98,7 @@ func (s *soak) diskFails() func() {
 func (s *soak) logDirRequestsFail() func() {
 	f := pick(s.random,
 		sandbox.Fault{NoRequest: true},
-		sandbox.Fault{NoAnswer: true},
+		sandbox.Fault{NoResponse: true},
 		sandbox.Fault{Code: kerr.ReplicaNotAvailable.Code}, // as if the broker had forgotten
 		sandbox.Fault{Code: kerr.ClusterAuthorizationFailed.Code},
 	)

@@ -117,7 +117,7 @@ func TestARunThatHasLostItsLockStops(t *testing.T) {
 	l.expectConverged(d, "")
 }
 
-// A run sends only the requests of its own plan, even if the journal has another one without an answer.
+// A run sends only the requests of its own plan, even if the journal has another one without a response.
 func TestAForgedMoveInTheJournalIsNotSubmitted(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, given.SizedTopic("orders", 100*mb, given.On(1)), given.SizedTopic("users", mb, given.On(1, 3)))

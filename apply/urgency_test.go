@@ -92,11 +92,11 @@ func (c frozenTopic) AlterConfigs(ctx context.Context, alters []state.AlterConfi
 			errs = append(errs, &state.Error{Code: kerr.PolicyViolation.Code})
 			continue
 		}
-		answers, err := c.Cluster.AlterConfigs(ctx, []state.AlterConfigs{alter})
+		responses, err := c.Cluster.AlterConfigs(ctx, []state.AlterConfigs{alter})
 		if err != nil {
 			return nil, err
 		}
-		errs = append(errs, answers...)
+		errs = append(errs, responses...)
 	}
 	return errs, nil
 }

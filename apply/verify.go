@@ -213,10 +213,10 @@ func addLogDirs(s *session.Session, plan *plans.Plan, live *state.Snapshot) {
 	if len(ask) == 0 {
 		return
 	}
-	for _, answer := range s.Cluster.ReplicaSizes(s.ReadCtx, ask) {
-		for _, r := range answer.Replicas {
+	for _, response := range s.Cluster.ReplicaSizes(s.ReadCtx, ask) {
+		for _, r := range response.Replicas {
 			if p := live.Partition(r.TopicPartition); p != nil {
-				p.AddReplica(r, len(answer.Dirs))
+				p.AddReplica(r, len(response.Dirs))
 			}
 		}
 	}

@@ -17,7 +17,7 @@ import (
 // A step succeeds only after a broker has shown its result. So if no broker shows the result now, somebody has undone
 // the step. But if the brokers disagree, some of them may only be behind.
 
-// brokersDisagree reports whether the brokers that answer differ in what they show of the missing results.
+// brokersDisagree reports whether the brokers that respond differ in what they show of the missing results.
 func brokersDisagree(s *session.Session, plan *plans.Plan, missing []plans.Unmet) bool {
 	ask := questionsAbout(plan, missing)
 	return disagreeOnTopics(s, ask) ||
@@ -79,13 +79,13 @@ func disagreeOnReplicas(s *session.Session, topics []string) bool {
 		return a.Name == b.Name && !a.HasDifferentID(&b) && slices.EqualFunc(a.Partitions, b.Partitions, samePartition)
 	}
 	read := func(id state.BrokerID) ([]state.Topic, bool) {
-		answer := metadataOfEach(s, map[state.BrokerID][]string{id: topics})[id]
-		if answer == nil {
+		response := metadataOfEach(s, map[state.BrokerID][]string{id: topics})[id]
+		if response == nil {
 			return nil, false
 		}
-		return answer.Topics, true
+		return response.Topics, true
 	}
-	return answersDiffer(s, read, func(a, b []state.Topic) bool { return slices.EqualFunc(a, b, sameTopic) })
+	return responsesDiffer(s, read, func(a, b []state.Topic) bool { return slices.EqualFunc(a, b, sameTopic) })
 }
 
 func disagreeOnConfigs(s *session.Session, keys []temporary.Key) bool {
@@ -104,7 +104,7 @@ func disagreeOnACLs(s *session.Session, acls []state.ACL) bool {
 		live, err := s.Cluster.ACLsFrom(s.ReadCtx, id)
 		return state.ACLsWithout(acls, live), err == nil
 	}
-	return len(acls) > 0 && answersDiffer(s, readAbsent, slices.Equal)
+	return len(acls) > 0 && responsesDiffer(s, readAbsent, slices.Equal)
 }
 
 func disagreeOnValues(s *session.Session, changes []*plans.ValueChange) bool {
@@ -113,21 +113,21 @@ func disagreeOnValues(s *session.Session, changes []*plans.ValueChange) bool {
 			entities, err := s.Cluster.ValuesFrom(s.ReadCtx, id, c.Kind())
 			return entities[c.Name], err == nil
 		}
-		return answersDiffer(s, read, maps.Equal)
+		return responsesDiffer(s, read, maps.Equal)
 	})
 }
 
-// answersDiffer asks one live broker after another, until two answers differ. The function read returns false if a
-// broker gives no answer.
-func answersDiffer[T any](s *session.Session, read func(state.BrokerID) (T, bool), same func(a, b T) bool) bool {
+// responsesDiffer asks one live broker after another, until two responses differ. The function read returns false if a
+// broker gives no response.
+func responsesDiffer[T any](s *session.Session, read func(state.BrokerID) (T, bool), same func(a, b T) bool) bool {
 	var first *T
 	for _, id := range s.View.LiveBrokers() {
-		answer, ok := read(id)
+		response, ok := read(id)
 		switch {
 		case !ok: // A silent broker contradicts nobody.
 		case first == nil:
-			first = &answer
-		case !same(*first, answer):
+			first = &response
+		case !same(*first, response):
 			return true
 		}
 	}

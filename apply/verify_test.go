@@ -42,8 +42,8 @@ func TestARunEndsByVerifyingItsRequest(t *testing.T) {
 		state   plans.UnmetState
 		says    string
 	}{
-		"nothing":                    {happens: func(*lab) {}},
-		"one answer lacks the topic": {happens: func(l *lab) { l.InjectFault(missingTopic("orders", 0)) }},
+		"nothing":                      {happens: func(*lab) {}},
+		"one response lacks the topic": {happens: func(l *lab) { l.InjectFault(missingTopic("orders", 0)) }},
 		"a move is undone": {
 			func(l *lab) { require.NoError(l, l.ForeignReassignment("orders", 0, 1, 3)) }, plans.Conflict,
 			"orders-0 is now assigned to [1 3]"},
@@ -60,7 +60,7 @@ func TestARunEndsByVerifyingItsRequest(t *testing.T) {
 		"the configs are denied": {
 			failing(kmsg.DescribeConfigs, sandbox.Fault{Code: kerr.TopicAuthorizationFailed.Code}), plans.Unverified,
 			"segment.ms"},
-		"no metadata": {failing(kmsg.Metadata, sandbox.Fault{NoAnswer: true}), plans.Unverified, "cannot be read"},
+		"no metadata": {failing(kmsg.Metadata, sandbox.Fault{NoResponse: true}), plans.Unverified, "cannot be read"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

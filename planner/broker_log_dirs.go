@@ -22,7 +22,7 @@ func (b *brokerModel) uncordon() {
 }
 
 // surelyPredatesDrain reports whether a log dir was certainly cordoned before a drain cordoned the whole broker. Only
-// the journal knows for sure, and the planner does not read it. So the answer is inferred from cordonedPaths, the
+// the journal knows for sure, and the planner does not read it. So the response is inferred from cordonedPaths, the
 // present value of cordoned.log.dirs:
 //   - "*", or the path of the broker's only log dir: no single log dir was cordoned before.
 //   - "/a,/b,/c": the drain has appended to an existing list, so "/a" was cordoned before. "/b" may have been too, but

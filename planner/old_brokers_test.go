@@ -74,7 +74,7 @@ func TestBrokersThatKeepTheirRetentionGetAnyDefault(t *testing.T) {
 	noErrors(t, planOf(loadHCL(t, defaultsBlock(`"max.connections" = 9`, false)), oldBrokers(720)))
 }
 
-func TestAnOldBrokerThatDoesNotAnswerMayHaveHours(t *testing.T) {
+func TestAnOldBrokerThatDoesNotRespondMayHaveHours(t *testing.T) {
 	s := oldBrokers(168, 720)
 	s.Brokers[1].Config = nil
 	s.AddUnread(state.Unread{What: state.PartBrokerConfig, Name: "2", Cause: state.CauseTimeout})

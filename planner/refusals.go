@@ -115,7 +115,7 @@ func checkKafka4Minimum(c *clusterModel, t *topicModel, key string) {
 func checkRefusal(t *topicModel, refusal error) {
 	if refusal != nil {
 		t.reject(plans.RefusedByKafka, t.source(""), fmt.Sprintf("Kafka would refuse the change to topic %q", t.name),
-			"The brokers answered a validate-only request with "+refusal.Error(), diag.RemediesOf(refusal)...)
+			"The brokers responded to a validate-only request with "+refusal.Error(), diag.RemediesOf(refusal)...)
 	}
 }
 

@@ -557,12 +557,12 @@ func TestOnlyAMissingRightIsBlamedOnRights(t *testing.T) {
 			for part, name := range map[state.Part]string{
 				state.PartTopic: "hidden", state.PartTopicConfig: "t", state.PartReplicas: "2",
 			} {
-				s.AddUnread(state.Unread{What: part, Name: name, Cause: cause, Reason: "the answer"})
+				s.AddUnread(state.Unread{What: part, Name: name, Cause: cause, Reason: "the response"})
 			}
 			d := desired(declaredTopic("hidden", 1, 1), declaredTopic("t", 1, 1, "flush.ms", "5"))
 			p := planOf(declareBroker(d, config.Broker{ID: 2}), s)
 			mentions(t, diagnostic(t, p, "topic_hidden"), want.topic)
-			mentions(t, diagnostic(t, p, plans.ConfigUnreadable), "the answer", want.configs)
+			mentions(t, diagnostic(t, p, plans.ConfigUnreadable), "the response", want.configs)
 			assert.False(t, reports(p, "drain_hidden"), "hidden replicas matter only for a broker that drains")
 		})
 	}

@@ -162,7 +162,7 @@ func TestDefaultsThatKafkaWouldRefuseFailThePlan(t *testing.T) {
 	const minISR = `"min.insync.replicas" = 2, `
 	for _, test := range []struct {
 		entries string
-		// trial is the answer of the brokers to a trial, and refusal is a part of the one expected error.
+		// trial is the response of the brokers to a trial, and refusal is a part of the one expected error.
 		trial, refusal string
 	}{
 		{entries: `"min.insync.replicas" = 1`},

@@ -11,7 +11,7 @@ import (
 )
 
 // Brokers can disagree on the default of a topic config, because of a dynamic value of their own or because of their
-// files. A topic without an override then shows the value of whichever broker has answered.
+// files. A topic without an override then shows the value of whichever broker has responded.
 
 // BrokerValue is a default of a topic config, with the brokers on which it is in effect.
 type BrokerValue struct {
@@ -62,7 +62,7 @@ func (t *Topic) Inherits(key string) bool {
 	return t.Config != nil && t.Config[key].Source != SourceTopic && !t.Config[key].Fixed
 }
 
-// WithUniformDefaults returns a snapshot whose topics show the same configs whichever broker has answered. If the
+// WithUniformDefaults returns a snapshot whose topics show the same configs whichever broker has responded. If the
 // brokers disagree, an inherited value is the highest, or the lowest for the given keys. The result can be s itself.
 //
 // It is for reports. To decide whether a change deletes records, use Inheritance.Effective.

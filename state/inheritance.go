@@ -37,7 +37,7 @@ func (in *Inheritance) Inherited(key string) (value ConfigValue, known bool) {
 }
 
 // Effective returns the value of a key for a topic with the given configs. If the topic inherits
-// the value, its configs show the default of whichever broker answered the request. Such a value is
+// the value, its configs show the default of whichever broker responded to the request. Such a value is
 // therefore unknown if the live brokers have different defaults. If configs is nil, every value is
 // unknown.
 func (in *Inheritance) Effective(configs map[string]ConfigValue, key string) (value string, known bool) {
@@ -238,7 +238,7 @@ func (s *Snapshot) MayForgetRetention() bool {
 }
 
 // RetentionAtRisk reports whether a change of a default for topics can change a broker's retention: see
-// MayForgetRetention. A running broker that has not answered counts, too. highest is the highest retention that a
+// MayForgetRetention. A running broker that has not responded counts, too. highest is the highest retention that a
 // broker shows, in milliseconds, or "".
 func (s *Snapshot) RetentionAtRisk() (highest string, isAtRisk bool) {
 	defaults, _ := s.ValuesOf(Entity{Block: BrokerDefaults.Block})

@@ -45,7 +45,7 @@ type FirstRecord struct {
 }
 
 // FirstRecords holds the results of a lookup by time. It has no entry for a partition that was not
-// looked up, or whose leader did not answer.
+// looked up, or whose leader did not respond.
 type FirstRecords map[TopicPartition]FirstRecord
 
 // IsKnownUntiered reports whether all records of a topic are known to be on the brokers' disks. Only such a topic
@@ -95,9 +95,9 @@ func (s *Snapshot) DaySampleQueries(day FirstRecords) []OffsetQuery {
 }
 
 // MeasureLastDay sets the rates of all partitions to their mean over the last day. The first two
-// arguments are the answers to DayQueries and RecentQueries. If a log covers less than a day, its
+// arguments are the responses to DayQueries and RecentQueries. If a log covers less than a day, its
 // rates are approximate, and Partition.TrafficPeriod says how much they cover. If a required
-// answer is missing, the rates are unknown. Each consumer group that keeps up counts as reading all
+// response is missing, the rates are unknown. Each consumer group that keeps up counts as reading all
 // that is written.
 //
 // A partition on a broker that is low on disk space also gets a CurrentWriteRate, from its sample.
@@ -125,8 +125,8 @@ func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 type coverage int
 
 const (
-	// unanswered means that the log's offsets are unknown, or that a required lookup gave no usable answer.
-	unanswered coverage = iota
+	// noResponse means that the log's offsets are unknown, or that a required lookup gave no usable response.
+	noResponse coverage = iota
 	// wholeDay means that the log has all records of the day.
 	wholeDay
 	// partOfDay means that the log is younger than a day, or that retention, compaction or an
@@ -160,21 +160,21 @@ type dayLog struct {
 	topicGrowth logGrowth
 }
 
-// dayLog returns what the offsets and the answers to DayQueries show about a partition. The first case that applies
+// dayLog returns what the offsets and the responses to DayQueries show about a partition. The first case that applies
 // decides the coverage.
 func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 	if p.Offsets == nil {
-		return dayLog{topic: t, coverage: unanswered}
+		return dayLog{topic: t, coverage: noResponse}
 	}
-	first, isAnswered := day[TopicPartition{Topic: t.Name, Partition: p.ID}]
+	first, hasResponse := day[TopicPartition{Topic: t.Name, Partition: p.ID}]
 	l := dayLog{topic: t, LogReading: s.logOf(p), first: first, age: s.TakenAt.Sub(first.At), uploaded: p.Offsets.Uploaded}
 	switch {
 	case l.Latest == 0:
 		l.coverage = wholeDay // Nothing was ever written, so the day has 0 records, whatever the lookup says.
 	case !t.IsKnownUntiered():
 		l.coverage = notLookedUp
-	case !isAnswered || first.Offset > l.Latest: // An offset past the end means that the log was truncated.
-		l.coverage = unanswered
+	case !hasResponse || first.Offset > l.Latest: // An offset past the end means that the log was truncated.
+		l.coverage = noResponse
 	case first.At.IsZero():
 		l.coverage = noneOfDay
 	case l.age < -maxClockSkew:
@@ -187,14 +187,14 @@ func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 	return l
 }
 
-// addRecent adds the answer to the log's query in Snapshot.RecentQueries.
+// addRecent adds the response to the log's query in Snapshot.RecentQueries.
 func (l *dayLog) addRecent(recent FirstRecords, tp TopicPartition) {
-	record, isAnswered := recent[tp]
+	record, hasResponse := recent[tp]
 	switch {
-	case l.coverage == partOfDay && isAnswered:
+	case l.coverage == partOfDay && hasResponse:
 		l.burstHasEnded = record.At.IsZero()
 	case l.coverage == partOfDay:
-		l.coverage = unanswered // Without the answer, a burst cannot be told from steady writes.
+		l.coverage = noResponse // Without the response, a burst cannot be told from steady writes.
 	case l.coverage == noneOfDay:
 		l.newest = record
 	}
@@ -203,12 +203,12 @@ func (l *dayLog) addRecent(recent FirstRecords, tp TopicPartition) {
 func (l dayLog) hasRecords() bool { return l.Earliest < l.Latest }
 
 // needsSample reports whether the log's timestamps and size are not enough to compute its rate. A log without a usable
-// answer needs no sample, because its rate stays unknown anyway.
+// response needs no sample, because its rate stays unknown anyway.
 func (l dayLog) needsSample() bool {
 	if l.coverage == partOfDay {
 		return l.hasRemovedRecords() || l.age < minSteadyPeriod
 	}
-	return l.coverage != unanswered && l.coverage != wholeDay
+	return l.coverage != noResponse && l.coverage != wholeDay
 }
 
 // hasRemovedRecords reports whether compaction or a purge has made a log's size a poor guide to the
@@ -264,7 +264,7 @@ func (l dayLog) writes() writes {
 		if sampleHasWrites { // A sample without writes does not prove that the whole day had none.
 			return l.sampledWrites()
 		}
-	case unanswered:
+	case noResponse:
 	}
 	return writes{}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// dayScene is a partition, and what its leader answers. Records have 100 bytes.
+// dayScene is a partition, and what its leader responds. Records have 100 bytes.
 type dayScene struct {
 	// config lists the topic's config keys and values.
 	config                  string
@@ -22,7 +22,7 @@ type dayScene struct {
 	hasEnded bool
 	// seconds has the records and bytes that the log gains in each second of a sample.
 	seconds [][2]int64
-	// silentAt names the request that gets no answer: "day", "recent" or "sample".
+	// silentAt names the request that gets no response: "day", "recent" or "sample".
 	silentAt  string
 	committed commits
 }
@@ -39,7 +39,7 @@ func (c dayScene) measure() (*Partition, string) {
 	}
 	tp := TopicPartition{Topic: "t"}
 	var asked []string
-	answers := func(request string, queries []OffsetQuery) bool {
+	responses := func(request string, queries []OffsetQuery) bool {
 		if len(queries) > 0 {
 			asked = append(asked, request)
 		}
@@ -47,7 +47,7 @@ func (c dayScene) measure() (*Partition, string) {
 	}
 	lookUp := func(request string, queries []OffsetQuery, isFound bool) FirstRecords {
 		switch {
-		case !answers(request, queries):
+		case !responses(request, queries):
 			return nil
 		case !isFound:
 			return FirstRecords{tp: {}}
@@ -57,7 +57,7 @@ func (c dayScene) measure() (*Partition, string) {
 	day := lookUp("day", s.DayQueries(s.TakenAt), c.age != 0)
 	recent := lookUp("recent", s.RecentQueries(day), !c.hasEnded)
 	samples := s.NewSamples(s.DaySampleQueries(day))
-	if answers("sample", s.DaySampleQueries(day)) {
+	if responses("sample", s.DaySampleQueries(day)) {
 		log := s.logOf(s.Partition(tp))
 		if c.seconds == nil {
 			c.seconds = [][2]int64{{0, 0}}
@@ -338,10 +338,10 @@ func TestTheLastDayOfEachKindOfLog(t *testing.T) {
 			asked:    "sample",
 		},
 
-		"no answer": {
+		"no response": {
 			dayScene: dayScene{latest: day, bytes: 100 * day, silentAt: "day"}, want: Rate{}, period: 0, asked: "day",
 		},
-		"no second answer": {
+		"no second response": {
 			dayScene: dayScene{latest: hour, bytes: 100 * hour, age: time.Hour, silentAt: "recent"},
 			want:     Rate{},
 			period:   0,

@@ -52,7 +52,7 @@ const MinISRConfig = "min.insync.replicas"
 const CordonConfig = "cordoned.log.dirs"
 
 // Snapshot is a cluster at one moment. Anything that could not be read is nil, or a Size that is not Known. So a size
-// of 0 or an empty map is a real answer.
+// of 0 or an empty map is a real response.
 type Snapshot struct {
 	ClusterID string
 	// ClusterName is the label of the cluster block that a saved snapshot was taken with, or "".

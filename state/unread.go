@@ -13,13 +13,14 @@ import (
 // This file classifies the failures of reads, and records them in a snapshot as Unread entries. A read can fail in
 // two ways:
 //   - A refusal means that a broker has responded, but without a usable result. The error is usually an *Error.
-//   - A missing answer means that the broker or controller has not responded. The error is usually a *NoAnswerError.
+//   - A missing response means that the broker or controller has not responded. The error is usually a
+//     *NoResponseError.
 //
 // Each way has several causes. Two causes of a refusal are final, and are called denials: see Cause.IsDenial.
 
-// NoAnswerError says that a broker has neither answered nor refused a request. It says nothing
+// NoResponseError says that a broker has neither responded nor refused a request. It says nothing
 // about what the cluster has or offers.
-type NoAnswerError struct {
+type NoResponseError struct {
 	// Broker is the broker's id, or Bootstrap if the id is unknown.
 	Broker BrokerID
 	// Address is the HOST:PORT that the broker advertises.
@@ -34,7 +35,7 @@ type NoAnswerError struct {
 // Bootstrap is the id of the unknown broker behind a bootstrap address.
 const Bootstrap BrokerID = -1
 
-func (e *NoAnswerError) Error() string {
+func (e *NoResponseError) Error() string {
 	if e.Broker == Bootstrap {
 		return fmt.Sprintf("%s: %v", e.Address, e.Err)
 	}
@@ -42,14 +43,14 @@ func (e *NoAnswerError) Error() string {
 }
 
 // Unwrap returns the underlying error.
-func (e *NoAnswerError) Unwrap() error { return e.Err }
+func (e *NoResponseError) Unwrap() error { return e.Err }
 
 // ErrClosedOnRequest is how some proxies and hosted clusters refuse a request: they close the
 // connection instead of returning an error code.
-var ErrClosedOnRequest = errors.New("the broker closes the connection at this request, but answers others")
+var ErrClosedOnRequest = errors.New("the broker closes the connection at this request, but responds to others")
 
-// ErrNoController says that a request which only the controller can serve got no answer in time.
-var ErrNoController = errors.New("no answer from a controller")
+// ErrNoController says that a request which only the controller can serve got no response in time.
+var ErrNoController = errors.New("no response from a controller")
 
 // ErrLeftoverConfig marks the refusal of a config change because of a config that Kafka 4 no longer knows. From 4.0.0
 // to 4.2.0, such a config blocks every change of its topic's configs, and is listed without a value.
@@ -71,11 +72,11 @@ const (
 	CauseUnauthorized Cause = "unauthorized"
 	// CauseRejected means that the cluster does not accept this kind of request.
 	CauseRejected Cause = "rejected"
-	// CauseError stands for any other error code, and for an answer that cannot be used.
+	// CauseError stands for any other error code, and for a response that cannot be used.
 	CauseError Cause = "error"
 )
 
-// The causes of a missing answer.
+// The causes of a missing response.
 const (
 	// CauseDown means that the cluster does not list the broker as alive.
 	CauseDown Cause = "down"
@@ -89,7 +90,7 @@ const (
 	CauseMisrouted Cause = "misrouted"
 	// CauseSilent means that the broker accepts connections, and then hangs or closes them.
 	CauseSilent Cause = "silent"
-	// CauseTimeout means that this request took too long. The broker may still answer others.
+	// CauseTimeout means that this request took too long. The broker may still respond to others.
 	CauseTimeout Cause = "timeout"
 )
 
@@ -98,12 +99,12 @@ func CauseOf(err error) Cause {
 	isAny := func(kinds ...error) bool {
 		return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 	}
-	noAnswer, isUnanswered := errors.AsType[*NoAnswerError](err)
+	noResponse, lacksResponse := errors.AsType[*NoResponseError](err)
 	switch {
 	case err == nil:
 		return ""
-	case isUnanswered:
-		return noAnswer.Cause
+	case lacksResponse:
+		return noResponse.Cause
 	case isAny(kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed),
 		errors.As(err, new(*MissingRightError)):
 		return CauseUnauthorized
@@ -121,12 +122,12 @@ func CauseOf(err error) Cause {
 // Asking again does not help. Only after a denial can a caller conclude that the cluster does not offer the request.
 func (c Cause) IsDenial() bool { return c == CauseUnauthorized || c == CauseRejected }
 
-// IsConnectionFailure reports whether a broker that is listed as alive answers no request at all.
+// IsConnectionFailure reports whether a broker that is listed as alive does not respond to any request at all.
 func (c Cause) IsConnectionFailure() bool {
 	return slices.Contains([]Cause{CauseDNS, CauseUnreachable, CauseHandshake, CauseMisrouted, CauseSilent}, c)
 }
 
-// Advice says what to try if a broker does not answer. It is "" for other causes.
+// Advice says what to try if a broker does not respond. It is "" for other causes.
 func (c Cause) Advice() string {
 	const proxy = "or connect through a SOCKS proxy with ALL_PROXY."
 	switch c {
@@ -248,7 +249,7 @@ type Unread struct {
 	// topic". Programs must check the field Cause instead of this text.
 	Reason string `json:"reason"`
 	Cause  Cause  `json:"cause,omitempty"`
-	// Address is set if a broker did not answer. It is the address that ballast tried.
+	// Address is set if a broker did not respond. It is the address that ballast tried.
 	Address string `json:"address,omitempty"`
 	// NoController is true if the read has failed with ErrNoController. If the broker that is named as the controller
 	// cannot be reached, LastController says why. A snapshot file keeps neither, since its Reason says the same.
@@ -263,8 +264,8 @@ func NewUnread(what Part, name string, err error) Unread {
 	if lost, ok := errors.AsType[LostControllerError](err); ok {
 		u.LastController = lost.Why
 	}
-	if noAnswer, ok := errors.AsType[*NoAnswerError](err); ok {
-		u.Address = noAnswer.Address
+	if noResponse, ok := errors.AsType[*NoResponseError](err); ok {
+		u.Address = noResponse.Address
 	}
 	return u
 }
@@ -280,8 +281,8 @@ func (u Unread) reasonFor(err error) string {
 			return kafkaErr.Message // The message is enough, such as "broker 3 is not alive".
 		}
 	}
-	if noAnswer, ok := errors.AsType[*NoAnswerError](err); ok {
-		return noAnswer.Error() // This leaves out the text of any errors that wrap noAnswer.
+	if noResponse, ok := errors.AsType[*NoResponseError](err); ok {
+		return noResponse.Error() // This leaves out the text of any errors that wrap noResponse.
 	}
 	return err.Error()
 }
@@ -315,9 +316,9 @@ func (s *Snapshot) UnexpectedUnread() []Unread {
 	})
 }
 
-// NoBrokerAnswers reports whether all live brokers have failed to answer at their advertised
+// NoBrokerResponds reports whether all live brokers have failed to respond at their advertised
 // addresses. The snapshot then has only what a bootstrap address has returned.
-func (s *Snapshot) NoBrokerAnswers() bool {
+func (s *Snapshot) NoBrokerResponds() bool {
 	live := s.LiveBrokers()
 	failures := 0
 	for _, id := range live {

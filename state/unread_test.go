@@ -15,7 +15,7 @@ func refusal(kind *kerr.Error, message string) error {
 
 func TestAFailedReadKeepsItsCauseAndSaysWhatIsMissing(t *testing.T) {
 	noRight := &MissingRightError{Subject: "the journal", Right: Right{Operation: OpRead, Group: "g"}}
-	silence := errors.New("no answer")
+	silence := errors.New("no response")
 	for _, c := range []struct {
 		what   Part
 		err    error
@@ -76,15 +76,15 @@ func TestAFailedReadKeepsItsCauseAndSaysWhatIsMissing(t *testing.T) {
 		{what: PartLogDirs, err: kerr.BrokerNotAvailable, cause: CauseDown, reason: kerr.BrokerNotAvailable.Error()},
 		{
 			what:   PartLogDirs,
-			err:    &NoAnswerError{Broker: 1, Address: "a:1", Cause: CauseSilent, Err: silence},
+			err:    &NoResponseError{Broker: 1, Address: "a:1", Cause: CauseSilent, Err: silence},
 			cause:  CauseSilent,
-			reason: "broker 1 at a:1: no answer",
+			reason: "broker 1 at a:1: no response",
 		},
 		{
 			what:   PartACLs,
-			err:    &NoAnswerError{Broker: Bootstrap, Address: "a:1", Cause: CauseTimeout, Err: silence},
+			err:    &NoResponseError{Broker: Bootstrap, Address: "a:1", Cause: CauseTimeout, Err: silence},
 			cause:  CauseTimeout,
-			reason: "a:1: no answer",
+			reason: "a:1: no response",
 		},
 	} {
 		t.Run(string(c.what), func(t *testing.T) {
@@ -108,7 +108,7 @@ func TestOnlyTheReadsOfDeadBrokersAreExpectedToFail(t *testing.T) {
 	assert.Equal(t, unexpected, s.UnexpectedUnread())
 }
 
-func TestNoBrokerAnswersOnlyIfAllLiveOnesCannotBeReached(t *testing.T) {
+func TestNoBrokerRespondsOnlyIfAllLiveOnesCannotBeReached(t *testing.T) {
 	for name, c := range map[string]struct {
 		causes []Cause
 		want   bool
@@ -123,7 +123,7 @@ func TestNoBrokerAnswersOnlyIfAllLiveOnesCannotBeReached(t *testing.T) {
 				s.Brokers = append(s.Brokers, Broker{ID: BrokerID(i), Alive: cause != CauseDown})
 				s.AddUnread(Unread{What: PartLogDirs, Name: fmt.Sprint(i), Cause: cause})
 			}
-			assert.Equal(t, c.want, s.NoBrokerAnswers())
+			assert.Equal(t, c.want, s.NoBrokerResponds())
 		})
 	}
 }
@@ -140,13 +140,13 @@ func TestAHostedClusterDoesNotOfferWhatItDeniesToEverybody(t *testing.T) {
 			notOffered:   []string{ListReassignmentsAPI.Name},
 			movesUnknown: true,
 		},
-		"unanswered moves": {unread: Unread{What: PartReassignments, Cause: CauseTimeout}, movesUnknown: true},
+		"no response about moves": {unread: Unread{What: PartReassignments, Cause: CauseTimeout}, movesUnknown: true},
 		"denied log dirs": {
 			unread:       Unread{What: PartLogDirs, Cause: CauseRejected},
 			notOffered:   []string{DescribeLogDirsAPI.Name},
 			movesUnknown: false,
 		},
-		"unanswered log dirs": {unread: Unread{What: PartLogDirs, Cause: CauseSilent}, movesUnknown: false},
+		"no response about log dirs": {unread: Unread{What: PartLogDirs, Cause: CauseSilent}, movesUnknown: false},
 		"one broker's log dirs": {
 			unread: Unread{What: PartLogDirs, Cause: CauseRejected}, otherDirs: []LogDir{{Path: "/a"}}, movesUnknown: false,
 		},

@@ -86,7 +86,7 @@ func connectError(ctx context.Context, f ConnectFlags, d *config.Desired, bootst
 	return diag.Fail("Cannot use the cluster", "%v", err)
 }
 
-// connectAdvice says what to do if no bootstrap address answers.
+// connectAdvice says what to do if no bootstrap address responds.
 func connectAdvice(f ConnectFlags, block config.Cluster, err error) string {
 	needsTLS, needsSASL := errors.Is(err, connection.ErrNeedsTLS), errors.Is(err, connection.ErrNeedsSASL)
 	hasBlock := block.Source.File != ""

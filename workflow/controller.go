@@ -9,7 +9,7 @@ import (
 	"ballast/state"
 )
 
-// This file makes commands fail if the cluster has no controller. The brokers still answer, but from metadata that no
+// This file makes commands fail if the cluster has no controller. The brokers still respond, but from metadata that no
 // longer changes, so a plan or a drift report would be a false all-clear.
 
 // These timeouts limit how long a command waits for the controller. Once an apply has begun to run its steps, it waits
@@ -22,7 +22,7 @@ const (
 )
 
 // RequireController is for commands that must stop without a controller, such as cancel. It returns an error if no
-// controller answers in time. It returns nil if the cluster denies or does not support the request that checks the
+// controller responds in time. It returns nil if the cluster denies or does not support the request that checks the
 // controller. It can also return nil if ctx ends first.
 //
 // The time limit is that of c.Client. The workspace sets it to controllerTimeout when it connects to a real cluster.
@@ -36,7 +36,7 @@ func (ws *workspace) requireController(ctx context.Context) error {
 }
 
 // ProbeControllerUrgently is for pause, which goes on without a controller. It shows an error and returns false if no
-// controller answers within urgentControllerTimeout. It returns true if ctx ends first, because an interruption says
+// controller responds within urgentControllerTimeout. It returns true if ctx ends first, because an interruption says
 // nothing about the controller.
 //
 // It also changes c.Client: all later reads wait at most urgentControllerTimeout for the controller.

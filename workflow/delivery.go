@@ -58,7 +58,7 @@ type delivery struct {
 	err                       error
 	cancel                    context.CancelFunc
 
-	// requestOf has the forge's answers. shown has the merge.Result.State that each pull request has got during the run.
+	// requestOf has the forge's responses. shown has the merge.Result.State that each pull request has got during the run.
 	// isTried marks the ranges of merges whose final result was sent. Only the goroutine uses these three.
 	requestOf map[lookup]int
 	shown     map[int]string
@@ -324,7 +324,7 @@ func (d *delivery) lookUp(ctx context.Context, commit string, later int) (int, e
 		return 0, err
 	}
 	if number != 0 {
-		later = 0 // Only the answer "none" depends on it.
+		later = 0 // Only the response "none" depends on it.
 	}
 	d.requestOf[lookup{commit, later}] = number
 	return number, nil

@@ -16,10 +16,10 @@ import (
 
 func TestAStuckDeliveryDelaysNoRoundAndKeepsTheLockOnlyForSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		isStuck, answer := make(chan bool, 2), make(chan error)
+		isStuck, response := make(chan bool, 2), make(chan error)
 		d := &delivery{merges: []journal.Merge{{Commit: "a"}}, checkAncestor: func(context.Context, string) error {
 			isStuck <- true
-			<-answer
+			<-response
 			return assert.AnError
 		}}
 		job := merge.Job{Decision: &merge.Decision{}, Run: apply.Result{Plan: &plans.Plan{}}}
@@ -34,7 +34,7 @@ func TestAStuckDeliveryDelaysNoRoundAndKeepsTheLockOnlyForSeconds(t *testing.T) 
 		assert.Empty(t, d.finish(job, Applied{}))
 		assert.Equal(t, 4*time.Second, time.Since(began))
 
-		close(answer)
+		close(response)
 		assert.ErrorIs(t, d.close(t.Context()), assert.AnError)
 	})
 }

@@ -57,7 +57,7 @@ func (c *Cluster) History(ctx context.Context) ([]journal.Run, error) {
 // commit returns the commit that the configuration comes from, or "" if it is unknown. The result can end in
 // "-dirty", as gitCommit describes.
 //
-// The variables of GitHub Actions and GitLab CI are used only if git has no answer. They name the commit that started
+// The variables of GitHub Actions and GitLab CI are used only if git has no response. They name the commit that started
 // the job, but the job may have checked out a later commit.
 func (ws *workspace) commit(ctx context.Context) string {
 	return cmp.Or(gitCommit(ctx, ws.Options.Dir), os.Getenv("GITHUB_SHA"), os.Getenv("CI_COMMIT_SHA"))

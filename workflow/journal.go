@@ -123,7 +123,7 @@ func (ws *workspace) setJournal(log journal.Log) {
 	ws.Journal.LimitRestores(ws.declaredMinISR, ws.inheritedMinISR())
 }
 
-// declaredMinISR says what the configuration wants as the min ISR of a topic. There are three answers:
+// declaredMinISR says what the configuration wants as the min ISR of a topic. There are three responses:
 //   - (value, true): the topic must have this override.
 //   - (nil, true): the topic must have no override, and so inherit the cluster's value.
 //   - (nil, false): the configuration does not say.
@@ -257,7 +257,7 @@ func (ws *workspace) adviseOnDownBrokers(err error, down []state.BrokerID, isLos
 }
 
 // downJournalBrokers returns the brokers that are down, and have a replica of the journal or of __consumer_offsets.
-// The lock is a consumer group, so it needs __consumer_offsets. The list is empty if the cluster does not answer
+// The lock is a consumer group, so it needs __consumer_offsets. The list is empty if the cluster does not respond
 // within 3 seconds. isLost means that all replicas of the journal are down.
 func (ws *workspace) downJournalBrokers(ctx context.Context) (down []state.BrokerID, isLost bool) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)

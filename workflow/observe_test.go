@@ -99,7 +99,7 @@ topic "a" {
 	require.NoError(t, os.Mkdir(filepath.Join(ws.Options.Dir, journal.LocalDir), 0o755))
 	require.NoError(t,
 		os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
-	// The journal can answer again by the time that the run starts, so the refusal must come before that.
+	// The journal can respond again by the time that the run starts, so the refusal must come before that.
 	_, err := Apply(t.Context(), ws.Options, ApplyRequest{AutoApprove: true, Execute: executeNothing})
 	refusal, isRefused := errors.AsType[*apply.Refusal](err)
 	assert.True(t, isRefused)

@@ -26,7 +26,7 @@ import (
 // refusalsOf returns, for each topic, why the brokers would refuse to create it, add its partitions or change
 // its configs. Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
 //
-// validationErr is set if a request got no answer. The map then still has the refusals from the other requests.
+// validationErr is set if a request got no response. The map then still has the refusals from the other requests.
 func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[string]error, validationErr error) {
 	// A plan with -what-if uses brokers that do not exist, so the cluster would always refuse it.
 	if seen.client == nil || seen.options.WhatIf {
@@ -51,7 +51,7 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 
 // acceptedWithoutAssignments repeats the trial of a plan, but lets the cluster choose the brokers of new partitions.
 // It reports for each refused topic whether the refusal is then gone. If so, the cluster probably places replicas
-// itself, and refuses only ballast's choice of brokers. It fails if a request gets no answer.
+// itself, and refuses only ballast's choice of brokers. It fails if a request gets no response.
 func (seen observation) acceptedWithoutAssignments(
 	ctx context.Context, p *plans.Plan, refusals map[string]error,
 ) (map[string]bool, error) {
@@ -86,7 +86,7 @@ func (seen observation) refusedPlaceholders(ctx context.Context, p *plans.Plan) 
 	refusals, _ := seen.client.Refusals(ctx, kafka.Trial{Topics: lists.Map(dead, func(id state.BrokerID) state.NewTopic {
 		list := []state.BrokerID{seen.snapshot.Brokers[i].ID, id} // Kafka refuses a list without a live broker.
 		return state.NewTopic{Name: nameFor(id), Assignments: [][]state.BrokerID{list}}
-	})}) // Without an answer, the run meets the refusal, and asks for a new plan.
+	})}) // Without a response, the run meets the refusal, and asks for a new plan.
 	return lists.Filter(dead, func(id state.BrokerID) bool {
 		return errors.Is(refusals[nameFor(id)], kerr.InvalidReplicaAssignment)
 	})
@@ -103,7 +103,7 @@ const nullFactorAdvice = "The likely cause is the brokers' policy for new topics
 	"Change the policy to read replicasAssignments() in that case."
 
 // valueRefusalsOf returns why the brokers would refuse the plan's changes of values such as quotas and broker
-// defaults. The error is set if a request got no answer.
+// defaults. The error is set if a request got no response.
 func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (map[state.Entity]string, error) {
 	if seen.client == nil {
 		return nil, nil

@@ -126,7 +126,7 @@ func TestALeftoverConfigIsNotBlamedOnTheBlock(t *testing.T) {
 	}
 }
 
-func TestASecondTrialWithoutAnAnswerDoesNotCountAsAccepted(t *testing.T) {
+func TestASecondTrialWithoutAResponseDoesNotCountAsAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ws := workspaceOf(t, `topic "a" { partitions = 2 }`)
 		box, key := useCluster(t, ws, snapshotOf("a")), kmsg.CreatePartitions.Int16()
@@ -225,7 +225,7 @@ func TestAPolicyThatThrowsFailsThePlan(t *testing.T) {
 	}
 }
 
-func TestAPlanWarnsOfAValidationWithoutAnAnswer(t *testing.T) {
+func TestAPlanWarnsOfAValidationWithoutAResponse(t *testing.T) {
 	for key, want := range map[kmsg.Key]bool{
 		kmsg.AlterClientQuotas: true, kmsg.CreatePartitions: true, kmsg.CreateTopics: false,
 	} {
@@ -237,11 +237,11 @@ func TestAPlanWarnsOfAValidationWithoutAnAnswer(t *testing.T) {
 				useCluster(t, ws, snapshotOf("a")).InjectFault(sandbox.Fault{Key: key.Int16(), Delay: time.Hour})
 				defer ws.close()
 				p := Plan(t.Context(), ws.Options).Plan
-				isUnanswered := func(d diag.Diagnostic) bool {
+				lacksResponse := func(d diag.Diagnostic) bool {
 					return strings.Contains(d.Summary, "which changes the brokers accept")
 				}
 				require.False(t, p.Errored, "%+v", p.Diagnostics)
-				assert.Equal(t, want, slices.ContainsFunc(p.Diagnostics, isUnanswered), "%+v", p.Diagnostics)
+				assert.Equal(t, want, slices.ContainsFunc(p.Diagnostics, lacksResponse), "%+v", p.Diagnostics)
 			})
 		})
 	}

@@ -253,8 +253,8 @@ type measuredCluster struct {
 	ws      *workspace
 }
 
-// Snapshot reads the cluster, with its rates and voters. If no broker answers at its advertised address, it
-// returns what the bootstrap address shows: see state.Snapshot.NoBrokerAnswers.
+// Snapshot reads the cluster, with its rates and voters. If no broker responds at its advertised address, it
+// returns what the bootstrap address shows: see state.Snapshot.NoBrokerResponds.
 func (m measuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) {
 	snap, err := m.Traffic.read(ctx, m.Client)
 	if failure, ok := errors.AsType[*kafka.AddressError](err); ok && failure.Snapshot != nil {

@@ -112,12 +112,12 @@ func useCluster(t *testing.T, ws *workspace, snap *state.Snapshot) *sandbox.Sand
 }
 
 func TestOnlyAFailedConnectionCountsAsUnreachable(t *testing.T) {
-	noAnswer := func(cause state.Cause) error { return &state.NoAnswerError{Cause: cause, Err: errors.New("no")} }
+	noResponse := func(cause state.Cause) error { return &state.NoResponseError{Cause: cause, Err: errors.New("no")} }
 	for err, want := range map[error]string{
-		noAnswer(state.CauseDNS): "Cannot connect to the brokers",
+		noResponse(state.CauseDNS): "Cannot connect to the brokers",
 		&kafka.AddressError{Failures: []state.Unread{{Cause: state.CauseDNS}}}: "Cannot connect to the brokers",
-		noAnswer(state.CauseTimeout): "Cannot read the cluster",
-		diag.Fail("Explained", "no"): "Explained",
+		noResponse(state.CauseTimeout):                                         "Cannot read the cluster",
+		diag.Fail("Explained", "no"):                                           "Explained",
 	} {
 		t.Run(fmt.Sprint(err), func(t *testing.T) {
 			summary, isTemporary := failureOfCheck(nil, ReadError(t.Context(), err))

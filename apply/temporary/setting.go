@@ -120,7 +120,7 @@ type Setting struct {
 	// that value, which can still appear on a broker that is behind.
 	UnshownSince time.Time `json:"unshown_since,omitzero"`
 	// Restored is true once Kafka has accepted the restore of Prior. Brokers may not show it yet.
-	// The journal does not store this field with the setting. It derives the field from its record of Kafka's answer.
+	// The journal does not store this field with the setting. It derives the field from its record of Kafka's response.
 	Restored bool `json:"-"`
 }
 

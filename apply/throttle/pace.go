@@ -102,7 +102,7 @@ var awaitedAtGate = map[string]string{
 	"throttle":         "the throttle to take effect",
 	"topic_still":      "a running move",
 	"under_replicated": "replicas to catch up",
-	"unknown":          "brokers to answer",
+	"unknown":          "brokers to respond",
 	"writable":         "a new plan",
 }
 

@@ -15,14 +15,14 @@ import (
 
 func TestAPaceSaysWhatLimitsIt(t *testing.T) {
 	for want, p := range map[string]Pace{
-		"":                                         {},
-		", write delay 31 ms":                      {WriteDelay: new(0.031)},
-		", limited by the throttle":                {LimitedBy: ByThrottle},
-		", speeding up":                            {LimitedBy: BySlowStart},
-		", slowed for the producers of broker 4":   {LimitedBy: ByProducers, Slowed: []state.BrokerID{4}},
-		", other moves wait for disk space":        {LimitedBy: ByGate, Gate: "disk"},
-		", other moves wait for brokers to answer": {LimitedBy: ByGate, Gate: "unknown"},
-		", other moves wait for the gate newer":    {LimitedBy: ByGate, Gate: "newer"},
+		"":                                       {},
+		", write delay 31 ms":                    {WriteDelay: new(0.031)},
+		", limited by the throttle":              {LimitedBy: ByThrottle},
+		", speeding up":                          {LimitedBy: BySlowStart},
+		", slowed for the producers of broker 4": {LimitedBy: ByProducers, Slowed: []state.BrokerID{4}},
+		", other moves wait for disk space":      {LimitedBy: ByGate, Gate: "disk"},
+		", other moves wait for brokers to respond": {LimitedBy: ByGate, Gate: "unknown"},
+		", other moves wait for the gate newer":     {LimitedBy: ByGate, Gate: "newer"},
 	} {
 		t.Run("42 MB/s"+want, func(t *testing.T) {
 			p.Rate = 42 * mb

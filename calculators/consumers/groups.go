@@ -102,18 +102,18 @@ func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupList
 
 // explainGroupError adds advice to the common errors of DescribeGroups. It returns any other error, or nil, unchanged.
 func explainGroupError(name string, err error, listed []state.GroupListing) error {
-	var answer *state.Error
+	var response *state.Error
 	switch {
-	case !errors.As(err, &answer):
+	case !errors.As(err, &response):
 		return err
-	case answer.Code == kerr.GroupIDNotFound.Code:
+	case response.Code == kerr.GroupIDNotFound.Code:
 		names := make([]string, len(listed))
 		for i, l := range listed {
 			names[i] = l.Name
 		}
 		suggestion := phrase.DidYouMeanAs("%q", name, names)
 		return fmt.Errorf("the group does not exist. %sTo list all groups: ballast consumers -group '*'", suggestion)
-	case answer.Code == kerr.GroupAuthorizationFailed.Code:
+	case response.Code == kerr.GroupAuthorizationFailed.Code:
 		return errors.New("GROUP_AUTHORIZATION_FAILED: reading it needs Describe on the group")
 	}
 	return err

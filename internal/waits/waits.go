@@ -12,7 +12,7 @@ import (
 
 // Wait is one thing that a command is waiting for.
 type Wait struct {
-	// What is the text that follows "Waiting for", such as "broker 3 to answer Metadata".
+	// What is the text that follows "Waiting for", such as "broker 3 to respond Metadata".
 	What  string
 	Since time.Time
 }

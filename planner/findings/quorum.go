@@ -9,7 +9,7 @@ import (
 	"ballast/state"
 )
 
-// This file has the findings about controllers: that none answers, and that voters of the KRaft quorum are missing or
+// This file has the findings about controllers: that none responds, and that voters of the KRaft quorum are missing or
 // about to be retired. Neither a drain nor unregistering a broker removes its vote (KIP-853).
 
 // VoterDown is the code of the finding about voters that are down or lag.
@@ -19,10 +19,10 @@ const VoterDown = "voter_down"
 const replaceVote = "add another voter and remove this one, " +
 	"with kafka-metadata-quorum add-controller and remove-controller"
 
-// NoController is the code of the finding about a cluster whose brokers answer, but whose controller does not.
+// NoController is the code of the finding about a cluster whose brokers respond, but whose controller does not.
 const NoController = "no_controller"
 
-// MissingController returns the finding NoController if the unread parts of a cluster show that no controller answers.
+// MissingController returns the finding NoController if the unread parts of a cluster show that no controller responds.
 // The second result has the parts that are unread for other reasons.
 func MissingController(unread []state.Unread) (found []Finding, others []state.Unread) {
 	s := state.Snapshot{Unread: unread} // LacksController and FindUnread need only this field.
@@ -31,8 +31,8 @@ func MissingController(unread []state.Unread) (found []Finding, others []state.U
 	}
 	f := Finding{
 		Code:    NoController,
-		Summary: "No controller answers",
-		Detail: "The brokers get no answer from it, so no partition gets a new leader, and ballast can change nothing. " +
+		Summary: "No controller responds",
+		Detail: "The brokers get no response from it, so no partition gets a new leader, and ballast can change nothing. " +
 			"Brokers that have failed since then still count as alive. " +
 			"Start a majority of the controllers or of ZooKeeper, or check their load and their network.",
 	}

@@ -90,9 +90,9 @@ func unreadParts(list []state.Unread) []Finding {
 		reason string
 	}
 	groups := lists.GroupBy(list, func(u state.Unread) group {
-		// A broker that does not answer makes several parts unreadable, and they share one warning.
+		// A broker that does not respond makes several parts unreadable, and they share one warning.
 		// Only such parts have an Address.
-		if isUnanswered := u.Address != ""; isUnanswered {
+		if lacksResponse := u.Address != ""; lacksResponse {
 			return group{cause: u.Cause}
 		}
 		return group{cause: u.Cause, what: u.What, reason: u.Reason}

@@ -19,7 +19,7 @@ func TestUnreadPartsWithTheSameCauseShareAWarning(t *testing.T) {
 	type parts = []state.Unread
 	silent := func(what state.Part, broker string) state.Unread {
 		return state.Unread{
-			What: what, Name: broker, Reason: "no answer from " + broker, Cause: state.CauseSilent, Address: "kafka:9092",
+			What: what, Name: broker, Reason: "no response from " + broker, Cause: state.CauseSilent, Address: "kafka:9092",
 		}
 	}
 	denied := func(what state.Part, name string) state.Unread {
@@ -37,7 +37,7 @@ func TestUnreadPartsWithTheSameCauseShareAWarning(t *testing.T) {
 		{
 			parts{silent(state.PartBrokerConfig, "2"), silent(state.PartLogDirs, "3")},
 			"the configs of broker 2, and the log dirs of broker 3",
-			"from 2\nno answer from 3",
+			"from 2\nno response from 3",
 		},
 		{parts{denied(state.PartTopicConfig, "a")}, `the configs of topic "a"`, "Grant it:"},
 		{parts{denied(state.PartGroups, "")}, "the consumer groups", "Grant it:"},

@@ -1,6 +1,6 @@
 // Package placement decides which broker holds which replica, and which replica is the
 // preferred leader: the first in a partition's replica list. The package works on indexes, not
-// on Kafka's names and ids. It always gives the same answer to the same problem.
+// on Kafka's names and ids. It always gives the same response to the same problem.
 // A copy is a replica whose data must be copied to a new broker. docs/explanations/placement.md has examples.
 //
 // Read problem.go for the input and the output, then solve.go. The solver meets the rules, then

@@ -248,7 +248,7 @@ func (r *promoter) evensTraffic(p *partition, b int16) bool {
 	return isBusy && receiverAfter < limit
 }
 
-// handOver gives broker b the place in each partition for which isWanted is true. The answer can turn false once b
+// handOver gives broker b the place in each partition for which isWanted is true. The response can turn false once b
 // has enough places, so the best partitions must come first: those with the highest gain.
 //
 // Each place that b gets changes the gain of other partitions. Looking for the highest gain after every place would
@@ -296,7 +296,7 @@ type promotionRound struct {
 }
 
 // accepts reports whether the receiver should get the place in a partition now. Every call of give changes the counts
-// that the answer depends on. So ask right before each call of give.
+// that the response depends on. So ask right before each call of give.
 func (r *promotionRound) accepts(p *partition) bool {
 	return r.holder(p) != r.receiver && r.gain(p, r.receiver) >= r.minGain && r.isWanted(p, r.receiver)
 }

@@ -43,7 +43,7 @@ func (p *Plan) Gates() (gates []string) {
 
 // waitsForSync reports whether any move must pass GateInSync. A move skips that gate if it only reorders followers,
 // or if its partition gains live replicas and so gets safer. During the run, NeedsSync in package health decides.
-// Its answer can differ, because it knows which brokers are down by then.
+// Its response can differ, because it knows which brokers are down by then.
 func (p *Plan) waitsForSync() bool {
 	for _, c := range p.Changes {
 		for _, a := range c.Assignments {

@@ -82,7 +82,7 @@ func (e *Edit) Own() (before, after OwnValue) {
 
 // Reading is what a cluster shows for a key.
 type Reading struct {
-	// Value is the key's own value, which can be Absent. It is "" if there is no answer:
+	// Value is the key's own value, which can be Absent. It is "" if there is no response:
 	//   - The value could not be read. See WhyUnknown.
 	//   - The key is a setting of a topic that does not exist.
 	//   - The key has no single value in the cluster, such as a replication factor or a placement rule.

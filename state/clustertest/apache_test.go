@@ -48,7 +48,7 @@ func TestABrokerThatHangsHoldsUpNothingInApacheKafka(t *testing.T) {
 	}
 	t.Cleanup(resume)
 	s, took := snapshot(t, k)
-	// A few requests may each wait 5 s for the broker that does not answer.
+	// A few requests may each wait 5 s for the broker that does not respond.
 	assert.LessOrEqual(t, took, 40*time.Second, "with a broker that hangs")
 	b := s.Broker(4)
 	if b == nil {

@@ -57,7 +57,7 @@ func cordon(s *suite) {
 		s.await(fmt.Sprintf("the controller refuses broker 5: %t", want), func() error {
 			errs, err := s.Cluster.Reassign(s.ctx, asItIs)
 			if err != nil || state.IsCordonRefusal(errs[0]) != want {
-				return fmt.Errorf("it answers %v, %v", errs, err)
+				return fmt.Errorf("it responds with %v, %v", errs, err)
 			}
 			return nil
 		})

@@ -54,7 +54,7 @@ func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 			s.Access.Groups = append(s.Access.Groups, g.Name)
 		}
 		protectsCluster := slices.ContainsFunc(acls, func(acl state.ACL) bool { return acl.Kind == state.OnCluster })
-		if !protectsCluster && len(unread) == 0 { // Do not wait again for a broker that has just failed to answer.
+		if !protectsCluster && len(unread) == 0 { // Do not wait again for a broker that has just failed to respond.
 			s.Access.BrokersNeedACLs, s.Access.ControllersNeedACLs = c.needACLs(ctx)
 		}
 	}
@@ -96,7 +96,7 @@ func (c *Client) needACLs(ctx context.Context) (brokers, controllers bool) {
 }
 
 // ACLsFrom reads the ACLs that one broker enforces, sorted. It fails if the request is refused or not
-// answered.
+// responded.
 func (c *Client) ACLsFrom(ctx context.Context, broker state.BrokerID) ([]state.ACL, error) {
 	return describeACLs(ctx, c.readFrom(broker))
 }
@@ -125,11 +125,11 @@ var numberedUser = regexp.MustCompile(`^User:[0-9]+$`)
 
 func isNumbered(acl state.ACL) bool { return numberedUser.MatchString(acl.Principal) }
 
-// asPlainUsers converts the answer to the filter namedUsers to ordinary principals: "UserV2:sa-x1" becomes
+// asPlainUsers converts the response to the filter namedUsers to ordinary principals: "UserV2:sa-x1" becomes
 // "User:sa-x1". The result is sorted.
-func asPlainUsers(answer []state.ACL) []state.ACL {
+func asPlainUsers(response []state.ACL) []state.ACL {
 	var plain []state.ACL
-	for _, acl := range answer {
+	for _, acl := range response {
 		acl.Principal = strings.Replace(acl.Principal, "UserV2:", "User:", 1)
 		// On Apache Kafka, "UserV2:*" is an ordinary principal. Its ACLs must not turn into ACLs for "User:*", all users.
 		if acl.Principal != state.AnyUser {

@@ -26,7 +26,7 @@ func TestOnlyEvidenceShowsThatNodesNeedACLs(t *testing.T) {
 		"set, with its value": {
 			ofBroker2: []entry{standard, supers, {Name: open.Name, Value: new("true")}}, voter: 1, controllers: false,
 		},
-		"a filtered answer": {ofBroker2: []entry{standard}, voter: 1, controllers: false},
+		"a filtered response": {ofBroker2: []entry{standard}, voter: 1, controllers: false},
 		"another authorizer": {
 			ofBroker2: []entry{{Name: standard.Name, Value: new("Custom")}, supers}, voter: 1, controllers: false,
 		},

@@ -13,7 +13,7 @@ import (
 )
 
 // AddressError says that the addresses which the brokers advertise do not work from this machine.
-// Either no broker answers at its address, or some addresses lead to the wrong broker.
+// Either no broker responds at its address, or some addresses lead to the wrong broker.
 type AddressError struct {
 	// Failures has one entry for each broker whose address does not work.
 	Failures []state.Unread
@@ -29,7 +29,7 @@ func (e *AddressError) isMisrouted() bool { return e.Snapshot == nil }
 // Error returns a summary, one line for each of the first six brokers, and advice.
 func (e *AddressError) Error() string {
 	const shownBrokers = 6
-	summary := "no broker answers at its advertised address"
+	summary := "no broker responds at its advertised address"
 	if e.isMisrouted() {
 		summary = "advertised addresses lead to the wrong broker"
 	}
@@ -54,16 +54,16 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 	if len(misrouted) > 0 {
 		return &AddressError{Failures: misrouted}
 	}
-	if s.NoBrokerAnswers() {
+	if s.NoBrokerResponds() {
 		// Every live broker has failed, so failures has no zero value.
 		return &AddressError{Failures: failures, Snapshot: s}
 	}
 	return nil
 }
 
-// checkIdentity returns an error if another broker answers at the address of b.
+// checkIdentity returns an error if another broker responds at the address of b.
 //
-// Before Kafka 4.4, only DescribeConfigs reveals which broker answers: a broker rejects a request to describe any
+// Before Kafka 4.4, only DescribeConfigs reveals which broker responds: a broker rejects a request to describe any
 // broker but itself. So if the snapshot has the configs of b, the address is right. Otherwise, either of these shows
 // that the address is wrong:
 //   - The address has rejected the request for b, but describes another broker. If it describes broker 2, it leads to
@@ -76,7 +76,7 @@ func (c *Client) checkIdentity(ctx context.Context, s *state.Snapshot, live []st
 	}
 	misrouted := func(format string, other state.BrokerID) error {
 		address := net.JoinHostPort(b.Host, strconv.Itoa(b.Port))
-		return &state.NoAnswerError{
+		return &state.NoResponseError{
 			Broker:  b.ID,
 			Address: address,
 			Cause:   state.CauseMisrouted,

@@ -14,33 +14,33 @@ import (
 )
 
 // Each broker has its own copy of the cluster's metadata, and that copy can be stale. This file
-// compares the answers of several brokers, so that one stale broker cannot mislead a plan.
+// compares the responses of several brokers, so that one stale broker cannot mislead a plan.
 
 const (
 	// agreementTimeout is how long ballast waits for brokers to show the same metadata.
 	agreementTimeout = 10 * time.Second
-	// slowBrokerTimeout is how long ballast waits for a broker whose answer it can do without.
+	// slowBrokerTimeout is how long ballast waits for a broker whose response it can do without.
 	slowBrokerTimeout = 5 * time.Second
 )
 
 // agreedTopics reads all topics from two brokers, and repeats that until both show the same. A busy
 // broker can show a change a second late, and a broker that is cut off from the controller never
-// shows it. Each attempt picks the brokers at random, to get past a stale one. If the answers still
+// shows it. Each attempt picks the brokers at random, to get past a stale one. If the responses still
 // differ after agreementTimeout, the result lists the metadata as unread.
 func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassignment) (*state.Snapshot, error) {
 	placesThatDiffered := map[string]bool{}
 	began := time.Now()
 	for backoff := 50 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		s, from, other, err := c.topicsFromTwo(ctx)
-		if err != nil || other == nil { // If only one broker answers, there is nothing to compare.
+		if err != nil || other == nil { // If only one broker responds, there is nothing to compare.
 			return s, err
 		}
 		place := firstDifference(s, other, moves, sameReplicasAndLeader)
 		if place == "" {
 			return s, nil
 		}
-		// If leaders change all the time, no two answers are ever equal. A stale broker usually
-		// differs in the same place each time, so accept the answer once the brokers have differed
+		// If leaders change all the time, no two responses are ever equal. A stale broker usually
+		// differs in the same place each time, so accept the response once the brokers have differed
 		// in three different places. That can miss a stale leader, but all else must be equal.
 		placesThatDiffered[place] = true
 		if beyondLeaders := firstDifference(s, other, moves, sameReplicas); beyondLeaders != "" {
@@ -67,8 +67,8 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 }
 
 // topicsFromTwo reads all topics from two brokers at once, and from a third if one fails or is much
-// slower. It returns the first answer, the broker that gave it, and the second answer, which is nil
-// if only one broker answers. While it asks a third broker, it keeps the slow request open, since
+// slower. It returns the first response, the broker that gave it, and the second response, which is nil
+// if only one broker responds. While it asks a third broker, it keeps the slow request open, since
 // reading all topics of a large cluster can take a long time.
 func (c *Client) topicsFromTwo(
 	ctx context.Context,
@@ -78,13 +78,13 @@ func (c *Client) topicsFromTwo(
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	type answer struct {
+	type response struct {
 		id       state.BrokerID
 		snapshot *state.Snapshot
 		err      error
 	}
-	unasked := c.brokers.withoutBootstrap(c.brokers.readable()) // Brokers that answer come first, in random order.
-	answers := make(chan answer, len(unasked))
+	unasked := c.brokers.withoutBootstrap(c.brokers.readable()) // Brokers that respond come first, in random order.
+	responses := make(chan response, len(unasked))
 	pending := 0
 	askNext := func() {
 		if len(unasked) == 0 {
@@ -95,17 +95,17 @@ func (c *Client) topicsFromTwo(
 		pending++
 		go func() {
 			s, err := c.topicsFrom(ctx, id, nil)
-			answers <- answer{id: id, snapshot: s, err: err}
+			responses <- response{id: id, snapshot: s, err: err}
 		}()
 	}
 	askNext()
 	askNext()
 	began := time.Now()
-	// tooSlow is nil until the first successful answer. It then ticks each time that the second answer is overdue.
+	// tooSlow is nil until the first successful response. It then ticks each time that the second response is overdue.
 	var tooSlow <-chan time.Time
 	for pending > 0 {
 		select {
-		case a := <-answers:
+		case a := <-responses:
 			pending--
 			switch {
 			case first == nil && state.CauseOf(a.err) == state.CauseTimeout:
@@ -116,20 +116,20 @@ func (c *Client) topicsFromTwo(
 			case first == nil:
 				first = a.snapshot
 				from = a.id
-				// A large cluster makes every broker slow, so allow twice the time of this answer as a rough margin.
+				// A large cluster makes every broker slow, so allow twice the time of this response as a rough margin.
 				tooSlow = time.Tick(max(slowBrokerTimeout, 2*time.Since(began)))
 			default:
 				return first, from, a.snapshot, nil
 			}
 		case <-tooSlow:
-			hasAskedSubstitute := pending > 1 // Both the slow broker and its substitute have yet to answer.
+			hasAskedSubstitute := pending > 1 // Both the slow broker and its substitute have yet to respond.
 			if hasAskedSubstitute || len(unasked) == 0 {
-				return first, from, nil, nil // Do without a second answer.
+				return first, from, nil, nil // Do without a second response.
 			}
 			askNext()
 		}
 	}
-	if first == nil { // All brokers have failed, but the bootstrap address may still answer.
+	if first == nil { // All brokers have failed, but the bootstrap address may still respond.
 		first, err = c.topicsFrom(ctx, anyBroker, nil)
 	}
 	return first, from, nil, err
@@ -137,7 +137,7 @@ func (c *Client) topicsFromTwo(
 
 // MetadataFromTwo returns two snapshots of the named topics, from two of the given brokers. If only one broker is
 // given, it returns one snapshot. The snapshots do not have the moves in flight. For each broker that fails or is slow,
-// it asks another. It returns nil if too few brokers answer.
+// it asks another. It returns nil if too few brokers respond.
 func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, topics []string) []*state.Snapshot {
 	unasked := make(chan state.BrokerID, len(brokers))
 	for _, i := range rand.Perm(len(brokers)) {
@@ -146,27 +146,27 @@ func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, 
 	close(unasked)
 	ctx, cancel := context.WithTimeout(ctx, 3*c.opts.Timeout) // This rough limit leaves time to try a few brokers.
 	defer cancel()
-	answers := make([]*state.Snapshot, min(2, len(brokers)))
-	// Each goroutine takes brokers from the shared channel until one answers, so no broker is asked twice.
-	lists.InParallel(len(answers), maxParallel, func(i int) {
+	responses := make([]*state.Snapshot, min(2, len(brokers)))
+	// Each goroutine takes brokers from the shared channel until one responds, so no broker is asked twice.
+	lists.InParallel(len(responses), maxParallel, func(i int) {
 		timeout := slowBrokerTimeout
 		for id := range unasked {
 			requestCtx, cancelRequest := context.WithTimeout(ctx, timeout)
-			answers[i], _ = c.topicsFrom(requestCtx, id, topics)
+			responses[i], _ = c.topicsFrom(requestCtx, id, topics)
 			cancelRequest()
-			if answers[i] != nil {
+			if responses[i] != nil {
 				return
 			}
 			timeout = c.opts.Timeout // All brokers may be slow, so the next one gets more time.
 		}
 	})
-	if slices.Contains(answers, nil) {
+	if slices.Contains(responses, nil) {
 		return nil
 	}
-	return answers
+	return responses
 }
 
-// AwaitAgreement waits until all brokers that answer show the same partitions and configs of the
+// AwaitAgreement waits until all brokers that respond show the same partitions and configs of the
 // named topics. Brokers learn of a change one after another. With ZooKeeper, that can take seconds.
 // After agreementTimeout, it gives up without an error.
 func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
@@ -210,7 +210,7 @@ func (c *Client) partitionsAgree(ctx context.Context, topics []string) bool {
 	})
 }
 
-// overridesAgree reports whether all brokers that answer show the same config overrides for the
+// overridesAgree reports whether all brokers that respond show the same config overrides for the
 // topics. It ignores inherited values, because those can differ between brokers permanently.
 func (c *Client) overridesAgree(ctx context.Context, brokers []state.BrokerID, topics []string) bool {
 	resources := make([]state.ConfigResource, len(topics))
@@ -236,7 +236,7 @@ func sameOverrides(a, b configResult) bool {
 	return maps.Equal(first.Overrides(), second.Overrides())
 }
 
-// partitionComparer reports whether two answers about a partition count as equal.
+// partitionComparer reports whether two responses about a partition count as equal.
 type partitionComparer func(a, b *state.Partition) bool
 
 func sameReplicas(a, b *state.Partition) bool { return slices.Equal(a.Replicas, b.Replicas) }
@@ -245,7 +245,7 @@ func sameReplicasAndLeader(a, b *state.Partition) bool {
 	return sameReplicas(a, b) && a.Leader == b.Leader
 }
 
-// firstDifference names the first place where two answers differ in brokers, topics or partitions,
+// firstDifference names the first place where two responses differ in brokers, topics or partitions,
 // or returns "". It skips moving partitions, because their replicas are taken from the
 // controller's list of moves anyway.
 func firstDifference(a, b *state.Snapshot, moves []state.OngoingReassignment, same partitionComparer) string {
@@ -263,7 +263,7 @@ func firstDifference(a, b *state.Snapshot, moves []state.OngoingReassignment, sa
 			return place
 		}
 	}
-	// At most one of the answers has more topics.
+	// At most one of the responses has more topics.
 	if extra := slices.Concat(a.Topics[common:], b.Topics[common:]); len(extra) > 0 {
 		return fmt.Sprintf("topic %q", extra[0].Name)
 	}

@@ -37,7 +37,7 @@ func TestASnapshotWaitsForABrokerThatIsBehind(t *testing.T) {
 	s, err := sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(2, 2)})
 	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
-	// Connecting uses up some of the four stale answers.
+	// Connecting uses up some of the four stale responses.
 	require.NoError(t, s.CutOff(1, 4))
 	writer := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[1:]})
 	errs, err := writer.CreateTopics(t.Context(),
@@ -132,7 +132,7 @@ func TestAStaleBrokerIsNotBelievedBecauseAnotherFails(t *testing.T) {
 	}
 }
 
-func TestAgreementIsAwaitedFromABrokerThatAnswersWithAnError(t *testing.T) {
+func TestAgreementIsAwaitedFromABrokerThatRespondsWithAnError(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
 		behind := failNamedTopics(kerr.LeaderNotAvailable)
 		behind.Brokers = []state.BrokerID{3}
@@ -165,7 +165,7 @@ func TestASnapshotDoesNotWaitLongForASecondOpinion(t *testing.T) {
 	}
 }
 
-func TestASlowAnswerIsKeptIfTheSecondOpinionTimesOut(t *testing.T) {
+func TestASlowResponseIsKeptIfTheSecondOpinionTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, options := startInMemory(t, sandbox.Empty(2, 2))
 		s.InjectFault(sandbox.Fault{
@@ -179,11 +179,11 @@ func TestASlowAnswerIsKeptIfTheSecondOpinionTimesOut(t *testing.T) {
 
 // churnLeaders makes two brokers always differ in a leader of the first topic, each time in another partition.
 func churnLeaders() sandbox.Fault {
-	var answers atomic.Int64
+	var responses atomic.Int64
 	f := rewrite(func(r *kmsg.MetadataResponse) {
 		r.Topics = slices.Clone(r.Topics)
 		partitions := slices.Clone(r.Topics[0].Partitions)
-		p := &partitions[int(answers.Add(1))%len(partitions)]
+		p := &partitions[int(responses.Add(1))%len(partitions)]
 		p.Leader = p.Replicas[1]
 		r.Topics[0].Partitions = partitions
 	})

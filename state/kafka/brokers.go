@@ -22,7 +22,7 @@ import (
 type directory struct {
 	dialer    *connection.Dialer
 	clusterID string
-	// bootstrap connects to the bootstrap address that answered first. It is separate from the brokers in byID.
+	// bootstrap connects to the bootstrap address that responded first. It is separate from the brokers in byID.
 	bootstrap *connection.Broker
 	// barrier is nil unless Client.SetBarrier has set one.
 	barrier atomic.Pointer[barrier]
@@ -34,7 +34,7 @@ type directory struct {
 	closed bool
 }
 
-// update replaces the list of live brokers with the one in a metadata answer. It starts to connect
+// update replaces the list of live brokers with the one in a metadata response. It starts to connect
 // to each new broker at once. If several brokers are silent, a command then waits for all of them
 // at the same time instead of one after another.
 func (d *directory) update(m *kmsg.MetadataResponse) {
@@ -102,8 +102,8 @@ func (d *directory) withID(id state.BrokerID) *connection.Broker {
 }
 
 // ranked returns the live brokers and the bootstrap address in the order in which to ask them:
-// first those that are known to answer, then untried ones, then failing ones. Within each class the
-// brokers are in random order, so that one stale broker does not answer every read.
+// first those that are known to respond, then untried ones, then failing ones. Within each class the
+// brokers are in random order, so that one stale broker does not respond to every read.
 func (d *directory) ranked() []*connection.Broker {
 	live := d.alive()
 	byHealth := map[connection.Health][]*connection.Broker{}
@@ -112,7 +112,7 @@ func (d *directory) ranked() []*connection.Broker {
 		health := b.Health()
 		byHealth[health] = append(byHealth[health], b)
 	}
-	return slices.Concat(byHealth[connection.Answering], byHealth[connection.Untried], byHealth[connection.Failing])
+	return slices.Concat(byHealth[connection.Responding], byHealth[connection.Untried], byHealth[connection.Failing])
 }
 
 // withoutBootstrap removes the bootstrap address from a result of the methods ranked or readable.
@@ -120,20 +120,20 @@ func (d *directory) withoutBootstrap(brokers []*connection.Broker) []*connection
 	return slices.DeleteFunc(brokers, func(b *connection.Broker) bool { return b == d.bootstrap })
 }
 
-// sampleProbeWait is how long checkOutage gives a healthy broker to answer a probe. It is a rough choice.
+// sampleProbeWait is how long checkOutage gives a healthy broker to respond to a probe. It is a rough choice.
 const sampleProbeWait = time.Second
 
 // checkOutage finds out whether a slow broker is part of a wider outage.
 //
 // If that broker hangs, others may hang too. But a broker that nobody contacts shows no sign of that. So checkOutage
-// probes one other broker as a sample. If the sample does not answer either, two brokers hang, and probeIfSeveralHang
+// probes one other broker as a sample. If the sample does not respond either, two brokers hang, and probeIfSeveralHang
 // probes all the rest.
 func (d *directory) checkOutage(slow *connection.Broker) {
 	if !slow.Hangs() {
 		return
 	}
-	isOtherAndAnswers := func(b *connection.Broker) bool { return b != slow && b.Health() == connection.Answering }
-	if sample := d.find(isOtherAndAnswers); sample != nil {
+	isOtherAndResponds := func(b *connection.Broker) bool { return b != slow && b.Health() == connection.Responding }
+	if sample := d.find(isOtherAndResponds); sample != nil {
 		sample.Probe()
 	}
 	time.AfterFunc(sampleProbeWait, d.probeIfSeveralHang)

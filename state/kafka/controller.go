@@ -14,12 +14,12 @@ import (
 	"ballast/state"
 )
 
-// This file reads from the controller, and decides when a cluster has none. Brokers keep answering without one, from
+// This file reads from the controller, and decides when a cluster has none. Brokers keep responding without one, from
 // metadata that no longer changes.
 //
-// With KRaft, a broker holds a request for the controller for a minute, and then answers REQUEST_TIMED_OUT. With
-// ZooKeeper, brokers answer NOT_CONTROLLER until one of them has taken over. If ZooKeeper itself is down, the last
-// controller still lists the moves, but every request for a topic's configs hangs.
+// With KRaft, a broker holds a request for the controller for a minute, and then responds with REQUEST_TIMED_OUT. With
+// ZooKeeper, brokers respond with NOT_CONTROLLER until one of them has taken over. If ZooKeeper itself is down, the
+// last controller still lists the moves, but every request for a topic's configs hangs.
 
 // LimitWaitForController sets how long reads wait for the controller before they fail with state.ErrNoController.
 // Within that time they try again, so that a restart or a failover is no error.
@@ -29,7 +29,7 @@ import (
 func (c *Client) LimitWaitForController(limit time.Duration) { c.controllerLimit.Store(int64(limit)) }
 
 // CheckController returns state.ErrNoController if the cluster has no working controller. First it asks the controller
-// for the moves in flight. A controller that has lost ZooKeeper still answers that request, so CheckController also
+// for the moves in flight. A controller that has lost ZooKeeper still responds to that request, so CheckController also
 // tests ZooKeeper. A test that the cluster denies or does not offer counts as passed.
 func (c *Client) CheckController(ctx context.Context) error {
 	if _, err := c.movesIfOffered(ctx); errors.Is(err, state.ErrNoController) {
@@ -46,7 +46,7 @@ func (c *Client) CheckController(ctx context.Context) error {
 }
 
 // readFromController runs a read that only the controller can serve. It asks any broker first,
-// since with KRaft every broker forwards such a read. With ZooKeeper, the other brokers answer
+// since with KRaft every broker forwards such a read. With ZooKeeper, the other brokers respond with
 // NotController, and the retry goes to the controller itself.
 func (c *Client) readFromController(ctx context.Context, read func(requester) error) error {
 	return retryOn(ctx, []error{kerr.NotController}, func(isRetry bool) error {
@@ -112,8 +112,8 @@ func retryDuringFailover(ctx context.Context, limit time.Duration, read func(con
 }
 
 // showsNoController reports whether the last error of a limited wait means that the cluster has no controller. A
-// timeout counts: with a limit of 25 seconds, a read times out long before a KRaft broker answers REQUEST_TIMED_OUT.
-// state.ErrNoController counts too, since its cause is state.CauseTimeout.
+// timeout counts: with a limit of 25 seconds, a read times out long before a KRaft broker responds with
+// REQUEST_TIMED_OUT. state.ErrNoController counts too, since its cause is state.CauseTimeout.
 func showsNoController(err error) bool {
 	return isAny(err, failoverErrors) || state.CauseOf(err) == state.CauseTimeout
 }
@@ -153,8 +153,8 @@ func (c *Client) awaitControllerOrFailFast(ctx context.Context, read func(contex
 // usesZooKeeper reports whether the cluster runs with ZooKeeper. Only then do brokers offer LeaderAndIsr.
 func (c *Client) usesZooKeeper() bool { return c.supports(kmsg.LeaderAndISR.Int16()) }
 
-// checkZooKeeper returns state.ErrNoController if the cluster runs with ZooKeeper, and ZooKeeper does not answer the
-// controller. It can also return the error of ctx. It needs the DescribeConfigs permission on one of the first few
+// checkZooKeeper returns state.ErrNoController if the cluster runs with ZooKeeper, and ZooKeeper does not respond to
+// the controller. It can also return the error of ctx. It needs the DescribeConfigs permission on one of the first few
 // topics.
 //
 // The test is a probe: a request for topic configs, which the controller must read from ZooKeeper. While ZooKeeper is
@@ -194,8 +194,8 @@ func (c *Client) probeWaitLimit() time.Duration {
 	return cmp.Or(time.Duration(c.controllerLimit.Load()), c.readTimeout())
 }
 
-// probeZooKeeper makes the controller read topic configs from ZooKeeper, and blocks until the controller answers. It
-// returns a deadControllerError if the controller stops answering altogether, as it does once all of its threads wait
+// probeZooKeeper makes the controller read topic configs from ZooKeeper, and blocks until the controller responds. It
+// returns a deadControllerError if the controller stops responding altogether, as it does once all of its threads wait
 // for ZooKeeper. Other failures say nothing about ZooKeeper, and give nil.
 func (c *Client) probeZooKeeper(ctx context.Context, topics []state.ConfigResource) error {
 	// Once a probe has timed out, the next one can start and block another thread. So this timeout is very long.

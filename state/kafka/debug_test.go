@@ -42,7 +42,7 @@ func TestTheDebugLogHasEveryRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, options := startInMemory(t, sandbox.Empty(3, 3))
 		// This request is sent alone, so no other is lost with its connection.
-		s.InjectFault(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), NoAnswer: true, Times: 1})
+		s.InjectFault(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), NoResponse: true, Times: 1})
 		c := dial(t, options)
 		_, err := c.Snapshot(t.Context())
 		require.NoError(t, err)

@@ -22,7 +22,7 @@ import (
 	"ballast/state/sandbox"
 )
 
-func TestDialNamesEveryAddressThatDoesNotAnswer(t *testing.T) {
+func TestDialNamesEveryAddressThatDoesNotRespond(t *testing.T) {
 	closed := closedPort(t)
 	silent := serve(t, func(c net.Conn) { io.Copy(io.Discard, c) })
 	web := serve(t, func(c net.Conn) { io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\n") })
@@ -33,7 +33,7 @@ func TestDialNamesEveryAddressThatDoesNotAnswer(t *testing.T) {
 	require.Error(t, err)
 	require.LessOrEqual(t, time.Since(began), time.Minute)
 	for _, want := range []string{
-		closed + ": connect: connection refused", silent + ": ", web + ": it answers in HTTP", "no-such-host.invalid:9092: ",
+		closed + ": connect: connection refused", silent + ": ", web + ": it responds in HTTP", "no-such-host.invalid:9092: ",
 	} {
 		require.ErrorContains(t, err, want)
 	}
@@ -51,7 +51,7 @@ func TestDialRefusesAnotherCluster(t *testing.T) {
 	assert.Equal(t, s.ClusterID(), c.ClusterID())
 }
 
-func TestDialNeedsOneAddressThatAnswers(t *testing.T) {
+func TestDialNeedsOneAddressThatResponds(t *testing.T) {
 	s := start(t, nil)
 	c := dial(t, kafka.Options{Bootstrap: []string{closedPort(t), s.Bootstrap()[3]}})
 	snap, err := c.Snapshot(t.Context())
@@ -106,14 +106,14 @@ func TestAListenerThatGivesNoMetadataIsExplained(t *testing.T) {
 		"this is the port of a KRaft controller; use a broker's":      lack(kmsg.Metadata),
 		"it closes the connection: this listener probably needs SASL": closeAt(kmsg.Metadata),
 		connection.ErrClosedAtOnce.Error():                            closeAt(kmsg.ApiVersions),
-		"no answer in time":                                           {Key: metadataKey, Delay: time.Hour},
+		"no response in time":                                         {Key: metadataKey, Delay: time.Hour},
 	} {
 		t.Run(want, func(t *testing.T) {
 			onNetwork(t, func(t *testing.T, n networked) {
 				n.InjectFault(fault)
 				_, err := kafka.Dial(t.Context(), n.options)
 				// The deadline of Dial and the timeout of the request end at the same moment.
-				got := strings.Replace(fmt.Sprint(err), "no answer to this request within 30s", "no answer in time", 1)
+				got := strings.Replace(fmt.Sprint(err), "no response to this request within 30s", "no response in time", 1)
 				assert.Equal(t, "localhost:9092: "+want, got)
 			})
 		})
@@ -144,7 +144,7 @@ func TestDialConnectsToEveryBrokerAndGivesUpTheOtherBootstrapAddresses(t *testin
 	})
 }
 
-func TestDialIsNotDeniedIfNothingAnswersAndKeepsTheOrderOfTheAddresses(t *testing.T) {
+func TestDialIsNotDeniedIfNothingRespondsAndKeepsTheOrderOfTheAddresses(t *testing.T) {
 	onNetwork(t, func(t *testing.T, n networked) {
 		n.network.Fail(n.address(1), sandbox.Dropped)
 		n.network.Fail(n.address(2), sandbox.Refused)
@@ -158,7 +158,7 @@ func TestDialIsNotDeniedIfNothingAnswersAndKeepsTheOrderOfTheAddresses(t *testin
 	})
 }
 
-func TestTheBootstrapAddressServesReadsIfNoAdvertisedOneAnswers(t *testing.T) {
+func TestTheBootstrapAddressServesReadsIfNoAdvertisedOneResponds(t *testing.T) {
 	onNetwork(t, func(t *testing.T, n networked) {
 		for _, address := range n.Bootstrap() {
 			n.network.Fail(address, sandbox.Refused)

@@ -12,7 +12,7 @@ import (
 	"ballast/state"
 )
 
-// UncertainError says that a write got no answer. The cluster may have carried it out in full, in
+// UncertainError says that a write got no response. The cluster may have carried it out in full, in
 // part or not at all. The caller must read the cluster before it repeats the write.
 type UncertainError struct {
 	// Request is Kafka's name of the request, such as "CreateTopics".
@@ -21,7 +21,7 @@ type UncertainError struct {
 }
 
 func (e *UncertainError) Error() string {
-	return fmt.Sprintf("%s got no answer (%v): it may have been carried out", e.Request, e.Err)
+	return fmt.Sprintf("%s got no response (%v): it may have been carried out", e.Request, e.Err)
 }
 
 // Unwrap returns the failure of the exchange.

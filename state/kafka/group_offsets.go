@@ -45,7 +45,7 @@ func (c *Client) committedOffsets(
 		defer mu.Unlock()
 		if offsets.err != nil && firstFailure == nil {
 			firstFailure = []state.Unread{state.NewUnread(state.PartGroupOffsets, group, offsets.err)}
-			stop() // One unread group makes the other answers useless.
+			stop() // One unread group makes the other responses useless.
 		}
 		for tp, offset := range offsets.committed {
 			if committed[tp] == nil {
@@ -66,7 +66,7 @@ func (c *Client) committedOffsets(
 const (
 	// batchedOffsetFetch is the first version of OffsetFetch that takes several groups (KIP-709, Kafka 3.0).
 	batchedOffsetFetch = 8
-	// groupsPerRequest keeps an answer to a few megabytes, even if each group reads a thousand partitions.
+	// groupsPerRequest keeps a response to a few megabytes, even if each group reads a thousand partitions.
 	groupsPerRequest = 200
 )
 
@@ -99,36 +99,36 @@ type groupOffsets struct {
 func (c *Client) readGroupBatch(ctx context.Context, groups []string, add func(group string, offsets groupOffsets)) {
 	for len(groups) > 0 {
 		first := groups[0]
-		var answers map[string]groupOffsets
+		var responses map[string]groupOffsets
 		err := c.readFromCoordinator(ctx, first, func(from requester) (err error) {
-			answers, err = fetchGroupOffsets(ctx, from, groups)
+			responses, err = fetchGroupOffsets(ctx, from, groups)
 			if err != nil {
 				return err
 			}
-			if _, isMentioned := answers[first]; !isMentioned {
+			if _, isMentioned := responses[first]; !isMentioned {
 				return errGroupNotMentioned
 			}
-			return answers[first].err // The loop below handles the errors of the other groups.
+			return responses[first].err // The loop below handles the errors of the other groups.
 		})
 		if err != nil {
 			add(first, groupOffsets{err: err})
 			return
 		}
-		// The first group has its answer now, so each pass shortens the list.
-		var unanswered []string
+		// The first group has its response now, so each pass shortens the list.
+		var withoutResponse []string
 		for _, group := range groups {
-			answer, isMentioned := answers[group]
-			if isMentioned && !isAny(answer.err, coordinatorChanges) {
-				add(group, answer)
+			response, isMentioned := responses[group]
+			if isMentioned && !isAny(response.err, coordinatorChanges) {
+				add(group, response)
 			} else {
-				unanswered = append(unanswered, group)
+				withoutResponse = append(withoutResponse, group)
 			}
 		}
-		groups = unanswered
+		groups = withoutResponse
 	}
 }
 
-// fetchGroupOffsets sends one OffsetFetch request. Brokers before Kafka 3.0 answer only for the first group.
+// fetchGroupOffsets sends one OffsetFetch request. Brokers before Kafka 3.0 respond only for the first group.
 func fetchGroupOffsets(ctx context.Context, from requester, groups []string) (map[string]groupOffsets, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Group = groups[0] // Old versions of the request send Group, and newer ones send Groups.
@@ -144,14 +144,14 @@ func fetchGroupOffsets(ctx context.Context, from requester, groups []string) (ma
 	if resp.Version < batchedOffsetFetch {
 		resp.Groups = []kmsg.OffsetFetchResponseGroup{onlyGroup(req.Group, resp)}
 	}
-	answers := make(map[string]groupOffsets, len(resp.Groups))
+	responses := make(map[string]groupOffsets, len(resp.Groups))
 	for i := range resp.Groups {
-		answers[resp.Groups[i].Group] = decodeGroupOffsets(&resp.Groups[i])
+		responses[resp.Groups[i].Group] = decodeGroupOffsets(&resp.Groups[i])
 	}
-	return answers, nil
+	return responses, nil
 }
 
-// onlyGroup converts the answer of an old broker to the form of newer ones.
+// onlyGroup converts the response of an old broker to the form of newer ones.
 func onlyGroup(name string, resp *kmsg.OffsetFetchResponse) kmsg.OffsetFetchResponseGroup {
 	group := kmsg.OffsetFetchResponseGroup{Group: name, ErrorCode: resp.ErrorCode}
 	for _, t := range resp.Topics {
@@ -164,7 +164,7 @@ func onlyGroup(name string, resp *kmsg.OffsetFetchResponse) kmsg.OffsetFetchResp
 	return group
 }
 
-// decodeGroupOffsets converts the answer for one group. A group that was just deleted has no offsets.
+// decodeGroupOffsets converts the response for one group. A group that was just deleted has no offsets.
 func decodeGroupOffsets(g *kmsg.OffsetFetchResponseGroup) groupOffsets {
 	if g.ErrorCode == kerr.GroupIDNotFound.Code {
 		return groupOffsets{}
@@ -201,11 +201,11 @@ func (c *Client) shareGroupOffsets(ctx context.Context, group string) (out group
 		if err != nil || len(resp.Groups) == 0 {
 			return cmp.Or(err, errGroupNotMentioned)
 		}
-		answer := &resp.Groups[0]
-		if answer.ErrorCode == kerr.GroupIDNotFound.Code {
+		response := &resp.Groups[0]
+		if response.ErrorCode == kerr.GroupIDNotFound.Code {
 			return nil
 		}
-		for _, t := range answer.Topics {
+		for _, t := range response.Topics {
 			topics = append(topics, t.Topic)
 			for _, p := range t.Partitions {
 				if isOffsetUnreadable(p.ErrorCode) {
@@ -216,7 +216,7 @@ func (c *Client) shareGroupOffsets(ctx context.Context, group string) (out group
 				}
 			}
 		}
-		return kafkaError(answer.ErrorCode, answer.ErrorMessage)
+		return kafkaError(response.ErrorCode, response.ErrorMessage)
 	})
 	return out, topics
 }

@@ -47,7 +47,7 @@ func (c *Client) ListGroups(ctx context.Context) ([]state.GroupListing, []state.
 }
 
 // groupsOf lists the groups that one broker coordinates, and records the broker as their coordinator in
-// c.coordinators. If the broker's answer has both groups and an error code, groupsOf returns both.
+// c.coordinators. If the broker's response has both groups and an error code, groupsOf returns both.
 func (c *Client) groupsOf(ctx context.Context, id state.BrokerID) (list []state.GroupListing, _ error) {
 	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.readFrom(id))
 	if err != nil {
@@ -120,7 +120,7 @@ func (c *Client) describeUntypedGroup(ctx context.Context, from requester, name 
 		return classic, classicErr
 	}
 	consumer, consumerErr := describeConsumerGroup(ctx, from, name)
-	isRefused := consumerErr != nil && !isUnanswered(consumerErr)
+	isRefused := consumerErr != nil && !lacksResponse(consumerErr)
 	if isRefused {
 		// Brokers that have KIP-848 turned off refuse the second request. The first request's "group not found" is
 		// more useful to the caller than that refusal.
@@ -130,14 +130,14 @@ func (c *Client) describeUntypedGroup(ctx context.Context, from requester, name 
 }
 
 func describeClassicGroup(ctx context.Context, from requester, name string) (state.Group, error) {
-	answer, err := readClassicGroup(ctx, from, name)
+	response, err := readClassicGroup(ctx, from, name)
 	if err != nil {
 		return state.Group{}, err
 	}
-	return classicGroup(answer), nil
+	return classicGroup(response), nil
 }
 
-var errGroupNotMentioned = errors.New("the coordinator's answer does not mention this group")
+var errGroupNotMentioned = errors.New("the coordinator's response does not mention this group")
 
 func readClassicGroup(ctx context.Context, from requester, name string) (*kmsg.DescribeGroupsResponseGroup, error) {
 	resp, err := (&kmsg.DescribeGroupsRequest{Groups: []string{name}}).RequestWith(ctx, from)
@@ -170,11 +170,11 @@ func describeShareGroup(ctx context.Context, from requester, listing state.Group
 	if err != nil || len(resp.Groups) == 0 {
 		return state.Group{}, cmp.Or(err, errGroupNotMentioned)
 	}
-	answer := &resp.Groups[0]
-	g := state.Group{GroupListing: listing, Assignor: answer.Assignor}
-	g.State = answer.GroupState
-	for i := range answer.Members {
-		m := &answer.Members[i]
+	response := &resp.Groups[0]
+	g := state.Group{GroupListing: listing, Assignor: response.Assignor}
+	g.State = response.GroupState
+	for i := range response.Members {
+		m := &response.Members[i]
 		member := state.GroupMember{
 			ID:       m.MemberID,
 			ClientID: m.ClientID,
@@ -188,7 +188,7 @@ func describeShareGroup(ctx context.Context, from requester, listing state.Group
 		g.Members = append(g.Members, member)
 	}
 	sortMembers(g.Members)
-	return g, kafkaError(answer.ErrorCode, answer.ErrorMessage)
+	return g, kafkaError(response.ErrorCode, response.ErrorMessage)
 }
 
 // describeStreamsGroup reads a group whose coordinator assigns the tasks of Kafka Streams
@@ -199,21 +199,21 @@ func describeStreamsGroup(ctx context.Context, from requester, listing state.Gro
 	if err != nil || len(resp.Groups) == 0 {
 		return state.Group{}, cmp.Or(err, errGroupNotMentioned)
 	}
-	answer := &resp.Groups[0]
+	response := &resp.Groups[0]
 	g := state.Group{GroupListing: listing}
-	g.State = answer.State
+	g.State = response.State
 	// sources lists the source topics of each subtopology.
 	sources := map[string][]string{}
 	var topics []string
-	if answer.Topology != nil {
-		for _, part := range answer.Topology.Subtopologies {
+	if response.Topology != nil {
+		for _, part := range response.Topology.Subtopologies {
 			repartitioned := lists.Map(part.RepartitionSourceTopics, func(t kmsg.TopicInfo) string { return t.Topic })
 			sources[part.SubtopologyID] = slices.Concat(part.SourceTopics, repartitioned)
 			topics = append(topics, sources[part.SubtopologyID]...)
 		}
 	}
-	for i := range answer.Members {
-		m := &answer.Members[i]
+	for i := range response.Members {
+		m := &response.Members[i]
 		member := state.GroupMember{
 			ID:         m.MemberID,
 			InstanceID: orEmpty(m.InstanceID),
@@ -230,7 +230,7 @@ func describeStreamsGroup(ctx context.Context, from requester, listing state.Gro
 		g.Members = append(g.Members, member)
 	}
 	sortMembers(g.Members)
-	return g, kafkaError(answer.ErrorCode, answer.ErrorMessage)
+	return g, kafkaError(response.ErrorCode, response.ErrorMessage)
 }
 
 // mayHaveGroups returns false if the cluster is known never to have had a group. Callers must then
@@ -243,13 +243,13 @@ func (c *Client) mayHaveGroups(ctx context.Context) bool {
 	return !neverHadGroups
 }
 
-// lacksOffsetsTopic reports whether a broker answers that the topic __consumer_offsets does not exist.
+// lacksOffsetsTopic reports whether a broker responds that the topic __consumer_offsets does not exist.
 func (c *Client) lacksOffsetsTopic(ctx context.Context) bool {
 	m, err := c.metadata(ctx, anyBroker, []string{"__consumer_offsets"})
 	return err == nil && len(m.Topics) == 1 && m.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code
 }
 
-// listsNoGroups reports whether all live brokers answer with an empty list of groups. It asks for no coordinator.
+// listsNoGroups reports whether all live brokers respond with an empty list of groups. It asks for no coordinator.
 func (c *Client) listsNoGroups(ctx context.Context) bool {
 	list, unread, err := c.ListGroups(ctx)
 	return err == nil && len(unread) == 0 && len(list) == 0

@@ -86,8 +86,8 @@ func FuzzReadMember(f *testing.F) {
 	})
 }
 
-// answerWith returns a requester that gives the same answer to every request.
-func answerWith(resp kmsg.Response) requester {
+// respondWith returns a requester that gives the same response to every request.
+func respondWith(resp kmsg.Response) requester {
 	return func(context.Context, kmsg.Request) (kmsg.Response, error) { return resp, nil }
 }
 
@@ -108,7 +108,7 @@ func TestTheTasksOfAStreamsGroupReadTheirSourceTopics(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			group.Topology = c.topology
-			from := answerWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
+			from := respondWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
 			g, err := describeStreamsGroup(t.Context(), from, state.GroupListing{})
 			require.NoError(t, err)
 			assert.Equal(t, c.want, g.Members[0].Assigned)
@@ -116,9 +116,9 @@ func TestTheTasksOfAStreamsGroupReadTheirSourceTopics(t *testing.T) {
 	}
 }
 
-func TestAShareOrStreamsGroupThatTheAnswerLeavesOutIsAnError(t *testing.T) {
-	_, ofShare := describeShareGroup(t.Context(), answerWith(&kmsg.ShareGroupDescribeResponse{}), state.GroupListing{})
-	_, ofStreams := describeStreamsGroup(t.Context(), answerWith(&kmsg.StreamsGroupDescribeResponse{}),
+func TestAShareOrStreamsGroupThatTheResponseLeavesOutIsAnError(t *testing.T) {
+	_, ofShare := describeShareGroup(t.Context(), respondWith(&kmsg.ShareGroupDescribeResponse{}), state.GroupListing{})
+	_, ofStreams := describeStreamsGroup(t.Context(), respondWith(&kmsg.StreamsGroupDescribeResponse{}),
 		state.GroupListing{})
 	require.Error(t, ofShare)
 	require.Error(t, ofStreams)
@@ -129,14 +129,14 @@ func TestAShareOrStreamsGroupHasTheStateThatItsCoordinatorReports(t *testing.T) 
 	share := &kmsg.ShareGroupDescribeResponse{
 		Groups: []kmsg.ShareGroupDescribeResponseGroup{{GroupState: state.GroupStable}},
 	}
-	g, err := describeShareGroup(t.Context(), answerWith(share), listing)
+	g, err := describeShareGroup(t.Context(), respondWith(share), listing)
 	require.NoError(t, err)
 	assert.Equal(t, "g", g.Name)
 	assert.Equal(t, state.GroupStable, g.State)
 	streams := &kmsg.StreamsGroupDescribeResponse{
 		Groups: []kmsg.StreamsGroupDescribeResponseGroup{{State: state.GroupStable}},
 	}
-	g, err = describeStreamsGroup(t.Context(), answerWith(streams), listing)
+	g, err = describeStreamsGroup(t.Context(), respondWith(streams), listing)
 	require.NoError(t, err)
 	assert.Equal(t, "g", g.Name)
 	assert.Equal(t, state.GroupStable, g.State)
@@ -151,7 +151,7 @@ func TestAMemberOfAShareOrConsumerGroupHasItsClientAndItsTopics(t *testing.T) {
 			{MemberID: "m", ClientID: "app", ClientHost: "/10.0.0.1", RackID: new("r1"), SubscribedTopicNames: subscribed},
 		},
 	}}}
-	g, err := describeShareGroup(t.Context(), answerWith(share), state.GroupListing{})
+	g, err := describeShareGroup(t.Context(), respondWith(share), state.GroupListing{})
 	require.NoError(t, err)
 	assert.Equal(t, "simple", g.Assignor)
 	assert.Equal(t, want, g.Members)
@@ -161,7 +161,7 @@ func TestAMemberOfAShareOrConsumerGroupHasItsClientAndItsTopics(t *testing.T) {
 			{MemberID: "m", ClientID: "app", ClientHost: "/10.0.0.1", RackID: new("r1"), SubscribedTopics: subscribed},
 		},
 	}}}
-	g, err = describeConsumerGroup(t.Context(), answerWith(consumer), "g")
+	g, err = describeConsumerGroup(t.Context(), respondWith(consumer), "g")
 	require.NoError(t, err)
 	assert.Equal(t, "uniform", g.Assignor)
 	assert.Equal(t, want, g.Members)
@@ -176,7 +176,7 @@ func TestAMemberOfAStreamsGroupSubscribesToAllSourceAndRepartitionTopics(t *test
 			{SubtopologyID: "1", RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "by-customer"}}},
 		},
 	}
-	from := answerWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
+	from := respondWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
 	want := []state.GroupMember{
 		{Topics: []string{"by-customer", "orders"}, Assigned: []state.TopicPartition{{Topic: "by-customer", Partition: 2}}},
 	}

@@ -145,7 +145,7 @@ func TestAGroupIsMissingOnlyIfBothProtocolsSaySo(t *testing.T) {
 			"",
 			"GROUP_ID_NOT_FOUND",
 		},
-		"no second answer": {faults{dead, hang(kmsg.ConsumerGroupDescribe)}, "", "no answer"},
+		"no second response": {faults{dead, hang(kmsg.ConsumerGroupDescribe)}, "", "no response"},
 		"hidden": {
 			faults{
 				classic(kmsg.DescribeGroupsResponseGroup{State: "Dead", ErrorCode: kerr.GroupAuthorizationFailed.Code}), exists,

@@ -65,7 +65,7 @@ func closedPort(t testing.TB) string {
 	return l.Addr().String()
 }
 
-// serve answers every connection on loopback with handle, until the test ends.
+// serve responds to every connection on loopback with handle, until the test ends.
 func serve(t testing.TB, handle func(net.Conn)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -112,7 +112,7 @@ func withFaults(t *testing.T, list faults, test func(*testing.T, networked, *kaf
 	})
 }
 
-// refuse makes the brokers answer a request with an error code.
+// refuse makes the brokers respond to a request with an error code.
 func refuse(key kmsg.Key, err *kerr.Error) sandbox.Fault {
 	return sandbox.Fault{Key: key.Int16(), Code: err.Code}
 }
@@ -123,10 +123,10 @@ func closeAt(key kmsg.Key) sandbox.Fault { return sandbox.Fault{Key: key.Int16()
 // lack makes the brokers not know a request.
 func lack(key kmsg.Key) sandbox.Fault { return sandbox.Fault{Key: key.Int16(), Unknown: true} }
 
-// hang makes the brokers leave a request unanswered.
+// hang makes the brokers give no response to a request.
 func hang(key kmsg.Key) sandbox.Fault { return sandbox.Fault{Key: key.Int16(), Delay: time.Hour} }
 
-// rewrite changes all answers of one type.
+// rewrite changes all responses of one type.
 func rewrite[R kmsg.Response](change func(R)) sandbox.Fault {
 	var none R
 	return sandbox.Fault{Key: none.Key(), Rewrite: func(r kmsg.Response) { change(r.(R)) }}

@@ -107,11 +107,11 @@ func TestReassignmentsAreDeniedToEverybodyOnlyIfTheRightDoesNotHelp(t *testing.T
 		faults          faults
 		denied, unknown bool
 	}{
-		"with the right":          {faults: faults{unauthorized, allowOnCluster(kmsg.ACLOperationAlter)}, denied: true},
-		"without the right":       {faults: faults{unauthorized, allowOnCluster(kmsg.ACLOperationDescribe)}},
-		"rights are not reported": {faults: faults{unauthorized, closeAt(kmsg.DescribeCluster)}},
-		"no answer about rights":  {faults: faults{unauthorized, hang(kmsg.DescribeCluster)}, unknown: true},
-		"no answer at all":        {faults: faults{hang(kmsg.AlterPartitionAssignments)}, unknown: true},
+		"with the right":           {faults: faults{unauthorized, allowOnCluster(kmsg.ACLOperationAlter)}, denied: true},
+		"without the right":        {faults: faults{unauthorized, allowOnCluster(kmsg.ACLOperationDescribe)}},
+		"rights are not reported":  {faults: faults{unauthorized, closeAt(kmsg.DescribeCluster)}},
+		"no response about rights": {faults: faults{unauthorized, hang(kmsg.DescribeCluster)}, unknown: true},
+		"no response at all":       {faults: faults{hang(kmsg.AlterPartitionAssignments)}, unknown: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFaults(t, c.faults, func(t *testing.T, _ networked, client *kafka.Client) {
@@ -129,9 +129,9 @@ func TestAnOverrideIsFixedIfItsRemovalIsRefusedUnlessKafkaMayRefuseItToo(t *test
 		want   []string
 		unread bool
 	}{
-		"accepted":  {nil, nil, false},
-		"no answer": {faults{hang(kmsg.IncrementalAlterConfigs)}, nil, true},
-		"exception": {faults{refuse(kmsg.IncrementalAlterConfigs, kerr.UnknownServerError)}, nil, true},
+		"accepted":    {nil, nil, false},
+		"no response": {faults{hang(kmsg.IncrementalAlterConfigs)}, nil, true},
+		"exception":   {faults{refuse(kmsg.IncrementalAlterConfigs, kerr.UnknownServerError)}, nil, true},
 		"refused": {
 			faults{refuse(kmsg.IncrementalAlterConfigs, kerr.PolicyViolation)},
 			[]string{"segment.bytes", "vendor.retention.ms"},

@@ -74,13 +74,13 @@ func (l *Log) retryAtLeader(
 }
 
 // isPermanent reports whether an error is likely to outlast a wait for a failover. Kafka replaces a broker only if
-// the broker has died. So a missing answer is worth the wait only if the broker looks as if it has just died.
+// the broker has died. So a missing response is worth the wait only if the broker looks as if it has just died.
 func (l *Log) isPermanent(err error) bool {
-	noAnswer, ok := errors.AsType[*state.NoAnswerError](err)
+	noResponse, ok := errors.AsType[*state.NoResponseError](err)
 	if !ok {
 		return errors.Is(err, state.ErrClosedOnRequest) // A proxy or a hosted cluster refuses this kind of request.
 	}
-	b := l.client.brokers.withID(noAnswer.Broker)
+	b := l.client.brokers.withID(noResponse.Broker)
 	if b == nil {
 		return true // This is the bootstrap address, or a broker that the cluster no longer lists as alive.
 	}
@@ -126,7 +126,7 @@ func (l *Log) fetchBoundsFrom(ctx context.Context, leader state.BrokerID) (*kafk
 	if hasReadBefore && l.contents.end == end {
 		return &kafka.FetchResponse{HighWatermark: end}, nil
 	}
-	// The answer to any Fetch has both bounds. Fetching at the end avoids transferring old messages.
+	// The response to any Fetch has both bounds. Fetching at the end avoids transferring old messages.
 	return l.fetchFrom(ctx, leader, end)
 }
 
@@ -144,10 +144,10 @@ func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64
 	if err != nil {
 		return nil, err
 	}
-	// Kafka sends an empty answer while the client exceeds a quota.
+	// Kafka sends an empty response while the client exceeds a quota.
 	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
 		_ = waits.Sleep(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond) // retryAtLeader notices if ctx ends.
-		return nil, errors.New("the answer to Fetch is empty")
+		return nil, errors.New("the response to Fetch is empty")
 	}
 	p := &resp.Topics[0].Partitions[0]
 	if err := kafkaError(p.ErrorCode, nil); err != nil {

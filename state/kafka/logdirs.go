@@ -25,7 +25,7 @@ func (c *Client) LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state
 
 // ReplicaSizes reads the log dirs of each broker in the given map, with the sizes of only the
 // partitions that are listed for it. An empty list asks for all partitions. A broker that fails, or does not
-// answer within Options.Timeout, is missing from the result.
+// respond within Options.Timeout, is missing from the result.
 func (c *Client) ReplicaSizes(
 	ctx context.Context,
 	partitions map[state.BrokerID][]state.TopicPartition,
@@ -49,7 +49,7 @@ func (c *Client) ReplicaSizes(
 //
 // Some clusters do not offer DescribeLogDirs. The error is then UnsupportedVersion if the broker is reachable, and
 // the error of a Metadata request if it is not. So a snapshot can ignore UnsupportedVersion, and still notices a
-// broker that does not answer.
+// broker that does not respond.
 func (c *Client) logDirsOf(
 	ctx context.Context, id state.BrokerID, only ...state.TopicPartition,
 ) (out state.BrokerLogDirs, err error) {

@@ -22,7 +22,7 @@ const anyBroker state.BrokerID = -1
 
 // Metadata reads all brokers, including those that are down, and the partitions of the named topics with their moves in
 // flight. If topics is nil, it reads all topics. Topics that do not exist are left out. A part that the brokers refuse
-// is listed in Unread. If a part gets no answer, Metadata returns an error instead, so that a caller who polls tries
+// is listed in Unread. If a part gets no response, Metadata returns an error instead, so that a caller who polls tries
 // again.
 func (c *Client) Metadata(ctx context.Context, topics []string) (*state.Snapshot, error) {
 	return c.poll(ctx, func(ctx context.Context, _ []state.OngoingReassignment) (*state.Snapshot, error) {
@@ -53,14 +53,14 @@ func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) 
 	})
 }
 
-// poll is like withMoves, but fails if any part of the snapshot got no answer.
+// poll is like withMoves, but fails if any part of the snapshot got no response.
 func (c *Client) poll(ctx context.Context, read topicReader) (*state.Snapshot, error) {
 	s, partErrs, err := c.withMoves(ctx, read, c.rereadEnded)
 	if err != nil {
 		return nil, err
 	}
 	for _, err := range partErrs {
-		if isUnanswered(err) || errors.Is(err, state.ErrNoController) {
+		if lacksResponse(err) || errors.Is(err, state.ErrNoController) {
 			return nil, err
 		}
 	}
@@ -139,7 +139,7 @@ func (c *Client) listMovesAgain(
 		return nil, previousErr
 	}
 	moves, err := c.movesIfOffered(ctx)
-	// A controller that has lost ZooKeeper may still list moves, so its answer does not prove that it works.
+	// A controller that has lost ZooKeeper may still list moves, so its response does not prove that it works.
 	if zooKeeperErr := c.checkZooKeeper(ctx, topics); zooKeeperErr != nil {
 		return moves, zooKeeperErr
 	}
@@ -264,7 +264,7 @@ func (c *Client) liveBrokers(ctx context.Context) (live []state.BrokerID, contro
 	return live, state.BrokerID(m.ControllerID), nil
 }
 
-// addTopic adds one topic of a metadata answer to a snapshot. It leaves out a topic that does not
+// addTopic adds one topic of a metadata response to a snapshot. It leaves out a topic that does not
 // exist. A topic that the client has no right to describe is listed as unread.
 //
 // known has the partitions of an earlier snapshot, by topic. If they are unchanged, both snapshots share them.
@@ -295,8 +295,8 @@ func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic, known map[string
 	return nil
 }
 
-// showsSame reports whether an answer has exactly the known partitions, and none of them was moving.
-// It sorts the answer's ISRs and offline replicas in place.
+// showsSame reports whether a response has exactly the known partitions, and none of them was moving.
+// It sorts the response's ISRs and offline replicas in place.
 func showsSame(t *kmsg.MetadataResponseTopic, known []state.Partition) bool {
 	same := func(shown []int32, ids []state.BrokerID) bool {
 		return slices.EqualFunc(shown, ids, func(a int32, b state.BrokerID) bool { return state.BrokerID(a) == b })
@@ -363,8 +363,8 @@ func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 	for _, b := range registered.Brokers { // The live brokers are already known, so add skips them.
 		add(state.Broker{ID: state.BrokerID(b.NodeID), Rack: orEmpty(b.Rack), Host: b.Host, Port: int(b.Port)})
 	}
-	// If the answer includes fenced brokers, a broker that appears only in replica lists is not registered at all.
-	// That depends on the protocol version of the answer. The version is 0 if there is no answer.
+	// If the response includes fenced brokers, a broker that appears only in replica lists is not registered at all.
+	// That depends on the protocol version of the response. The version is 0 if there is no response.
 	const firstVersionWithFenced = 2
 	listsFenced := registered.Version >= firstVersionWithFenced
 	for _, p := range s.Partitions {
@@ -375,7 +375,7 @@ func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 	return err
 }
 
-// registeredBrokers returns the answer to DescribeCluster. It is empty after an error, and if the
+// registeredBrokers returns the response to DescribeCluster. It is empty after an error, and if the
 // brokers do not know that request.
 func (c *Client) registeredBrokers(ctx context.Context) (kmsg.DescribeClusterResponse, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()

@@ -14,7 +14,7 @@ import (
 )
 
 // Reassignments lists the moves in flight, sorted by topic and partition (KIP-455). It needs
-// Describe on the cluster. It fails if the request is refused or not answered.
+// Describe on the cluster. It fails if the request is refused or not responded.
 func (c *Client) Reassignments(ctx context.Context) (moves []state.OngoingReassignment, err error) {
 	err = c.awaitControllerOrFailFast(ctx, func(ctx context.Context) (err error) {
 		moves, err = c.readReassignments(ctx)

@@ -72,8 +72,8 @@ func (c *Client) partitionOffsets(
 				offsets[tp] = state.Offsets{Earliest: first, Latest: last, CopyFrom: copyFrom[tp]}
 			}
 		}
-		answered := min(len(firstOnDisk), len(latest)) // At most this many partitions have both offsets.
-		return missingOffsets(err, answered, len(ofLeader))
+		responded := min(len(firstOnDisk), len(latest)) // At most this many partitions have both offsets.
+		return missingOffsets(err, responded, len(ofLeader))
 	})
 	return offsets, errs
 }
@@ -83,13 +83,13 @@ func (c *Client) partitionOffsets(
 func (c *Client) firstOffsetsOnDisk(
 	ctx context.Context, ofLeader []state.OffsetQuery,
 ) (map[state.TopicPartition]int64, error) {
-	answers, err := c.requestOffsets(ctx, ofLeader, consumerReplica, func(q state.OffsetQuery) int64 {
+	responses, err := c.requestOffsets(ctx, ofLeader, consumerReplica, func(q state.OffsetQuery) int64 {
 		if q.Tiered {
 			return earliestLocalOffset
 		}
 		return earliestOffset
 	})
-	return foundOffsets(ofLeader[0].Leader, answers, err)
+	return foundOffsets(ofLeader[0].Leader, responses, err)
 }
 
 // copyStartOffsets returns the offset at which a new replica would start to copy each partition from one leader.
@@ -101,7 +101,7 @@ func (c *Client) copyStartOffsets(
 	ctx context.Context, ofLeader []state.OffsetQuery, firstOnDisk map[state.TopicPartition]int64,
 ) map[state.TopicPartition]int64 {
 	skipping := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
-		// A new replica first fetches offset 0. It skips ahead only if the leader answers that this offset is no
+		// A new replica first fetches offset 0. It skips ahead only if the leader responds that this offset is no
 		// longer on its disk. Otherwise the replica copies everything.
 		return q.Tiered && q.SkipsTiered && firstOnDisk[q.TopicPartition] > 0
 	})
@@ -128,13 +128,13 @@ func askLeaders(queries []state.OffsetQuery, ask func([]state.OffsetQuery) error
 	return errs
 }
 
-// missingOffsets returns nil if a leader has answered for all partitions that it was asked for. Otherwise it returns
+// missingOffsets returns nil if a leader has responded for all partitions that it was asked for. Otherwise it returns
 // err, which is the error of the request. If err is nil, it returns an error that counts the missing partitions.
-func missingOffsets(err error, answered, asked int) error {
-	if answered >= asked {
+func missingOffsets(err error, responded, asked int) error {
+	if responded >= asked {
 		return nil
 	}
-	return cmp.Or(err, fmt.Errorf("it returns none for %d of the %d partitions that it leads", asked-answered, asked))
+	return cmp.Or(err, fmt.Errorf("it returns none for %d of the %d partitions that it leads", asked-responded, asked))
 }
 
 // addUnreadOffsets adds an entry to the snapshot's Unread for each leader that has an error.
@@ -145,21 +145,21 @@ func addUnreadOffsets(s *state.Snapshot, errs map[state.BrokerID]error) {
 }
 
 // FirstRecords looks up the first record at or after each query's Since, with one request per
-// leader. A query with Newest asks for the newest record instead. Leaders that do not answer for
+// leader. A query with Newest asks for the newest record instead. Leaders that do not respond for
 // all of their partitions are listed in the snapshot's Unread.
 //
-// A partition without such a record gets a zero FirstRecord. A partition without an answer gets no entry.
+// A partition without such a record gets a zero FirstRecord. A partition without a response gets no entry.
 func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []state.OffsetQuery) state.FirstRecords {
 	found := make(state.FirstRecords, len(queries))
 	var mu sync.Mutex
 	addUnreadOffsets(s, askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
-		answers, err := c.requestOffsets(ctx, ofLeader, consumerReplica, func(q state.OffsetQuery) int64 {
+		responses, err := c.requestOffsets(ctx, ofLeader, consumerReplica, func(q state.OffsetQuery) int64 {
 			if q.Newest {
 				return newestRecord
 			}
 			return q.Since.UnixMilli()
 		})
-		records := firstRecordsIn(answers)
+		records := firstRecordsIn(responses)
 		mu.Lock()
 		defer mu.Unlock()
 		maps.Copy(found, records)
@@ -181,11 +181,11 @@ func (c *Client) AddAges(ctx context.Context, s *state.Snapshot, limits map[stri
 	return len(found) > 0
 }
 
-// firstRecordsIn converts the answers to a lookup by time. It leaves out an answer that has an offset but no timestamp,
-// which some clusters other than Apache Kafka return.
-func firstRecordsIn(answers offsetAnswers) state.FirstRecords {
-	records := make(state.FirstRecords, len(answers))
-	for tp, a := range answers {
+// firstRecordsIn converts the responses to a lookup by time. It leaves out a response that has an offset but no
+// timestamp, which some clusters other than Apache Kafka return.
+func firstRecordsIn(responses offsetResponses) state.FirstRecords {
+	records := make(state.FirstRecords, len(responses))
+	for tp, a := range responses {
 		switch {
 		case a.Offset < 0: // The partition has no such record.
 			records[tp] = state.FirstRecord{}
@@ -200,7 +200,7 @@ func firstRecordsIn(answers offsetAnswers) state.FirstRecords {
 // every cluster can look up the newest record. Without that record, the partition's measured traffic is approximate.
 func countFailedLookups(queries []state.OffsetQuery, records state.FirstRecords) (failed int) {
 	for _, q := range queries {
-		if _, isAnswered := records[q.TopicPartition]; !isAnswered && !q.Newest {
+		if _, hasResponse := records[q.TopicPartition]; !hasResponse && !q.Newest {
 			failed++
 		}
 	}
@@ -274,15 +274,15 @@ func (c *Client) listOffsets(
 	if len(queries) == 0 {
 		return map[state.TopicPartition]int64{}, nil
 	}
-	answers, err := c.requestOffsets(ctx, queries, replica, func(state.OffsetQuery) int64 { return timestamp })
-	return foundOffsets(queries[0].Leader, answers, err)
+	responses, err := c.requestOffsets(ctx, queries, replica, func(state.OffsetQuery) int64 { return timestamp })
+	return foundOffsets(queries[0].Leader, responses, err)
 }
 
 // foundOffsets returns the offsets in a result of requestOffsets. If there is at least one offset, it drops err, so
 // that one failed partition does not fail the others. Without any offset, it always returns an error.
-func foundOffsets(leader state.BrokerID, answers offsetAnswers, err error) (map[state.TopicPartition]int64, error) {
-	offsets := make(map[state.TopicPartition]int64, len(answers))
-	for tp, a := range answers {
+func foundOffsets(leader state.BrokerID, responses offsetResponses, err error) (map[state.TopicPartition]int64, error) {
+	offsets := make(map[state.TopicPartition]int64, len(responses))
+	for tp, a := range responses {
 		if a.Offset >= 0 {
 			offsets[tp] = a.Offset
 		}
@@ -293,15 +293,15 @@ func foundOffsets(leader state.BrokerID, answers offsetAnswers, err error) (map[
 	return offsets, nil
 }
 
-// offsetAnswers holds the answers to a ListOffsets request for the partitions without an error.
-type offsetAnswers map[state.TopicPartition]*kmsg.ListOffsetsResponseTopicPartition
+// offsetResponses holds the responses to a ListOffsets request for the partitions without an error.
+type offsetResponses map[state.TopicPartition]*kmsg.ListOffsetsResponseTopicPartition
 
-// requestOffsets sends one ListOffsets request. It returns the answers for the partitions that
+// requestOffsets sends one ListOffsets request. It returns the responses for the partitions that
 // succeeded, together with the error of the first partition that failed. There must be at least one query. All queries
 // must have the same leader, and be sorted by topic.
 func (c *Client) requestOffsets(
 	ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp func(state.OffsetQuery) int64,
-) (offsetAnswers, error) {
+) (offsetResponses, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = replica
 	for i, q := range queries {
@@ -318,16 +318,16 @@ func (c *Client) requestOffsets(
 	if err != nil {
 		return nil, err
 	}
-	answers := make(offsetAnswers, len(queries))
+	responses := make(offsetResponses, len(queries))
 	for _, t := range resp.Topics {
 		for i, p := range t.Partitions {
 			err = cmp.Or(err, kafkaError(p.ErrorCode, nil))
 			if p.ErrorCode == 0 {
-				answers[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = &t.Partitions[i]
+				responses[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = &t.Partitions[i]
 			}
 		}
 	}
-	return answers, err
+	return responses, err
 }
 
 // addSkipped sets Partition.Skipped: the bytes of each tiered partition that a new replica does not copy. It also sets
@@ -399,7 +399,7 @@ func (c *Client) AddLogOffsets(ctx context.Context, s *state.Snapshot) error {
 }
 
 // addRemoteOffsets sets Positions.Start and Positions.Uploaded of the tiered partitions that have
-// offsets. Leaders answer both from memory, without asking remote storage.
+// offsets. Leaders return both from memory, without asking remote storage.
 func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
 	queries := lists.Filter(s.OffsetQueries(), func(q state.OffsetQuery) bool {
 		return q.Tiered && s.Partition(q.TopicPartition).Offsets != nil
@@ -411,12 +411,12 @@ func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
 }
 
 // addRemoteOffsetsOfLeader is addRemoteOffsets for the partitions of one leader. It writes only to these partitions, so
-// the calls for several leaders need no lock. It returns an error if the leader does not answer for every start.
+// the calls for several leaders need no lock. It returns an error if the leader does not respond for every start.
 func (c *Client) addRemoteOffsetsOfLeader(ctx context.Context, s *state.Snapshot, ofLeader []state.OffsetQuery) error {
 	logStart := func(state.OffsetQuery) int64 { return earliestOffset }
 	lastUpload := func(state.OffsetQuery) int64 { return lastUploadedOffset }
 	starts, err := c.requestOffsets(ctx, ofLeader, consumerReplica, logStart)
-	var uploads offsetAnswers
+	var uploads offsetResponses
 	if err == nil {
 		uploads, _ = c.requestOffsets(ctx, ofLeader, consumerReplica, lastUpload)
 	}
@@ -424,10 +424,10 @@ func (c *Client) addRemoteOffsetsOfLeader(ctx context.Context, s *state.Snapshot
 		positions := s.Partition(q.TopicPartition).Offsets
 		if a := starts[q.TopicPartition]; a != nil && a.Offset >= 0 {
 			// Start is where the whole log begins, and Earliest is where its local part begins. So Start must not
-			// exceed Earliest. The answer can, if retention has deleted records since Earliest was read.
+			// exceed Earliest. The response can, if retention has deleted records since Earliest was read.
 			positions.Start = new(min(a.Offset, positions.Earliest))
 		}
-		// Before Kafka 3.9, a broker can mistake lastUploadedOffset for a lookup by time. Such an answer has a
+		// Before Kafka 3.9, a broker can mistake lastUploadedOffset for a lookup by time. Such a response has a
 		// timestamp, and is ignored.
 		if a := uploads[q.TopicPartition]; a != nil && a.Timestamp < 0 {
 			positions.Uploaded = new(a.Offset + 1) // If nothing is uploaded yet, a.Offset is -1, and Uploaded is 0.

@@ -24,7 +24,7 @@ func TestTheOffsetsOfATopicAreCompleteOrAnError(t *testing.T) {
 		faults faults
 		want   error
 	}{
-		"all answer":       {nil, nil},
+		"all respond":      {nil, nil},
 		"one leader fails": {faults{oneLeader}, kerr.NotLeaderForPartition},
 		"hidden":           {faults{failNamedTopics(kerr.TopicAuthorizationFailed)}, kerr.TopicAuthorizationFailed},
 		"deleted":          {faults{failNamedTopics(kerr.UnknownTopicOrPartition)}, kerr.UnknownTopicOrPartition},
@@ -52,11 +52,11 @@ func TestAFirstRecordWithoutATimestampIsUnknown(t *testing.T) {
 		"no timestamp": {offset: 7, timestamp: -1, want: state.FirstRecord{}, isKnown: false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			answer := rewrite(func(r *kmsg.ListOffsetsResponse) {
+			response := rewrite(func(r *kmsg.ListOffsetsResponse) {
 				p := &r.Topics[0].Partitions[0]
 				p.Offset, p.Timestamp = c.offset, c.timestamp
 			})
-			withFaults(t, faults{answer}, func(t *testing.T, n networked, client *kafka.Client) {
+			withFaults(t, faults{response}, func(t *testing.T, n networked, client *kafka.Client) {
 				snap := n.Snapshot()
 				got, isKnown := client.FirstRecords(t.Context(), snap,
 					snap.DayQueries(time.Now()))[state.TopicPartition{Topic: "a"}]
@@ -174,11 +174,11 @@ func TestASnapshotHasTheTieredBytesThatACopySkipsOnlyIfAllBrokersSkipThem(t *tes
 				}
 				s, options := startInMemory(t, cluster)
 				for timestamp, offset := range map[int64]int64{earliestLocal: 100, pendingUpload: 175, latest: 200} {
-					answer := rewrite(func(r *kmsg.ListOffsetsResponse) { r.Topics[0].Partitions[0].Offset = offset })
-					answer.Only = func(r kmsg.Request) bool {
+					response := rewrite(func(r *kmsg.ListOffsetsResponse) { r.Topics[0].Partitions[0].Offset = offset })
+					response.Only = func(r kmsg.Request) bool {
 						return r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp == timestamp
 					}
-					s.InjectFault(answer)
+					s.InjectFault(response)
 				}
 				snap, err := dial(t, options).Snapshot(t.Context())
 				require.NoError(t, err)

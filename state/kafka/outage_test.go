@@ -47,7 +47,7 @@ func onNetwork(t *testing.T, test func(*testing.T, networked)) {
 
 func (n networked) address(id state.BrokerID) string { return n.Bootstrap()[id-1] }
 
-// outages are the ways in which a broker can fail to answer, each with its expected cause and
+// outages are the ways in which a broker can fail to respond, each with its expected cause and
 // message.
 var outages = map[string]struct {
 	begin func(networked, state.BrokerID) (end func())
@@ -58,7 +58,7 @@ var outages = map[string]struct {
 	"dropped": {failAddress(sandbox.Dropped), state.CauseUnreachable, "timed out after 10s"},
 	"no DNS":  {failAddress(sandbox.NoDNS), state.CauseDNS, "no such host"},
 	"closed":  {failRequests(sandbox.Fault{NoRequest: true}), state.CauseSilent, "closes the connection"},
-	"hung":    {failRequests(sandbox.Fault{Delay: time.Hour}), state.CauseSilent, "does not answer within 10s"},
+	"hung":    {failRequests(sandbox.Fault{Delay: time.Hour}), state.CauseSilent, "does not respond within 10s"},
 }
 
 func failAddress(o sandbox.Outage) func(networked, state.BrokerID) func() {
@@ -155,7 +155,7 @@ func TestAdvertisedAddressesThatCannotBeReachedAreAnError(t *testing.T) {
 	}
 }
 
-func TestBrokersThatAllStopAnsweringAreWaitedForTogether(t *testing.T) {
+func TestBrokersThatAllStopRespondingAreWaitedForTogether(t *testing.T) {
 	onNetwork(t, func(t *testing.T, n networked) {
 		c := dial(t, n.options)
 		synctest.Wait()
@@ -171,7 +171,7 @@ func TestASlowBrokerIsNotCutOff(t *testing.T) {
 	for name, slow := range map[string]sandbox.Fault{
 		"its log dirs":            {Key: logDirsKey, Brokers: []state.BrokerID{3}, Delay: time.Minute},
 		"the configs of all":      {Key: configsKey, Delay: time.Minute},
-		"each of its answers":     {Key: sandbox.AnyKey, Brokers: []state.BrokerID{3}, Delay: 8 * time.Second},
+		"each of its responses":   {Key: sandbox.AnyKey, Brokers: []state.BrokerID{3}, Delay: 8 * time.Second},
 		"the metadata of all":     {Key: metadataKey, Only: asksForAllTopics, Delay: time.Minute},
 		"the moves at the source": {Key: state.ListReassignmentsAPI.Key, Delay: time.Minute},
 	} {
@@ -418,7 +418,7 @@ func TestARequestThatHangsIsWaitedForOnce(t *testing.T) {
 	}
 }
 
-func TestOnlyTheBrokerThatDoesNotAnswerAtASharedAddressIsMisrouted(t *testing.T) {
+func TestOnlyTheBrokerThatDoesNotRespondAtASharedAddressIsMisrouted(t *testing.T) {
 	shared := rewrite(func(r *kmsg.MetadataResponse) {
 		r.Brokers = slices.Clone(r.Brokers)
 		r.Brokers[5].Port = r.Brokers[4].Port
@@ -435,7 +435,7 @@ func TestOnlyTheBrokerThatDoesNotAnswerAtASharedAddressIsMisrouted(t *testing.T)
 
 func TestAReadGoesOnAfterOneRefusalAndOneFailure(t *testing.T) {
 	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
-		// Two brokers close the connection three times each. Only the first still answers other requests.
+		// Two brokers close the connection three times each. Only the first still responds to other requests.
 		closes := 0
 		n.InjectFault(sandbox.Fault{
 			Key:       state.DescribeQuorumAPI.Key,
@@ -454,7 +454,7 @@ func TestAReadGoesOnAfterOneRefusalAndOneFailure(t *testing.T) {
 	})
 }
 
-func TestARefusalIsReportedIfNoOtherBrokerAnswers(t *testing.T) {
+func TestARefusalIsReportedIfNoOtherBrokerResponds(t *testing.T) {
 	for name, others := range map[string]sandbox.Fault{
 		"they hang": hang(kmsg.DescribeQuorum),
 		"they fail": {Key: sandbox.AnyKey, NoRequest: true},

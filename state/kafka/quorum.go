@@ -13,7 +13,7 @@ import (
 )
 
 // Voters returns the voters of the KRaft metadata quorum, sorted by id, or none if the cluster has no such quorum. It
-// needs Describe on the cluster. It fails if the request is refused or not answered.
+// needs Describe on the cluster. It fails if the request is refused or not responded.
 func (c *Client) Voters(ctx context.Context) (voters []state.Voter, err error) {
 	err = c.awaitController(ctx, func(ctx context.Context) (err error) {
 		voters, err = c.readVoters(ctx)
@@ -48,7 +48,7 @@ func (c *Client) readQuorum(ctx context.Context, from requester) (*kmsg.Describe
 		return nil, err
 	}
 	if len(r.Topics) == 0 || len(r.Topics[0].Partitions) == 0 {
-		return nil, errors.New("the answer to DescribeQuorum is empty")
+		return nil, errors.New("the response to DescribeQuorum is empty")
 	}
 	log := &r.Topics[0].Partitions[0]
 	if err := kafkaError(log.ErrorCode, log.ErrorMessage); err != nil {
@@ -61,7 +61,7 @@ func (c *Client) readQuorum(ctx context.Context, from requester) (*kmsg.Describe
 func (c *Client) AddVoters(ctx context.Context, s *state.Snapshot) {
 	// With ZooKeeper there is no quorum to read, so a missing controller hides no voters.
 	isKRaftControllerSilent := s.LacksController() && !c.usesZooKeeper()
-	if isKRaftControllerSilent { // It has just failed to answer, so do not wait for it again.
+	if isKRaftControllerSilent { // It has just failed to respond, so do not wait for it again.
 		s.AddUnread(state.NewUnread(state.PartQuorum, "", state.ErrNoController))
 		return
 	}

@@ -16,8 +16,8 @@ import (
 )
 
 // This file chooses the broker for each read. Most reads go through readFrom, readFromAny,
-// readFromController (in controller.go) or readFromCoordinator. If a live broker gives no answer, their error
-// is a *state.NoAnswerError.
+// readFromController (in controller.go) or readFromCoordinator. If a live broker gives no response, their error
+// is a *state.NoResponseError.
 
 // requester sends a request. It decides which broker gets it, and whether to retry.
 type requester func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
@@ -27,7 +27,7 @@ func (send requester) Request(ctx context.Context, req kmsg.Request) (kmsg.Respo
 	return send(ctx, req)
 }
 
-// readTimeout returns how long a read waits for a slow broker that still answers other requests.
+// readTimeout returns how long a read waits for a slow broker that still responds to other requests.
 func (c *Client) readTimeout() time.Duration { return 3 * c.opts.Timeout }
 
 // readFrom returns a requester that reads from one broker, or from any broker if id is anyBroker.
@@ -53,8 +53,8 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		if errors.Is(err, connection.ErrClientClosed) && c.brokers.withID(id) != b {
 			return c.readFrom(id)(ctx, req)
 		}
-		// Fresh metadata can show that the broker is down, which says more than a missing answer.
-		if isUnanswered(err) && ctx.Err() == nil {
+		// Fresh metadata can show that the broker is down, which says more than a missing response.
+		if lacksResponse(err) && ctx.Err() == nil {
 			_, _, refreshErr := c.liveBrokers(ctx)
 			if refreshErr == nil && c.brokers.withID(id) == nil {
 				return nil, notAlive(id)
@@ -64,9 +64,9 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 	}
 }
 
-// read sends a request to a broker, and waits up to readTimeout for the answer.
+// read sends a request to a broker, and waits up to readTimeout for the response.
 //
-// A late answer can be the first sign that several brokers hang. So after hedgeAfter, read starts checkOutage in the
+// A late response can be the first sign that several brokers hang. So after hedgeAfter, read starts checkOutage in the
 // background. Later reads then need not find the hanging brokers one timeout after another.
 func (c *Client) read(ctx context.Context, b *connection.Broker, req kmsg.Request) (kmsg.Response, error) {
 	lateTimer := time.AfterFunc(hedgeAfter, func() { c.brokers.checkOutage(b) })
@@ -74,7 +74,7 @@ func (c *Client) read(ctx context.Context, b *connection.Broker, req kmsg.Reques
 	return b.Read(ctx, req, c.readTimeout())
 }
 
-// hedgeAfter is the time after which an answer counts as late. readFromFirst then also asks a second broker. Its wait
+// hedgeAfter is the time after which a response counts as late. readFromFirst then also asks a second broker. Its wait
 // before each further broker is four times as long as the one before.
 const hedgeAfter = 3 * time.Second
 
@@ -86,14 +86,14 @@ func (c *Client) readFromAny() requester {
 	}
 }
 
-// readFromFirst asks one broker after another, and returns the first answer and the broker that gave it. The outcome of
-// each request decides the next step:
-//   - The answer is late: it also asks the next broker, and keeps waiting for both.
+// readFromFirst asks one broker after another, and returns the first response and the broker that gave it. The outcome
+// of each request decides the next step:
+//   - The response is late: it also asks the next broker, and keeps waiting for both.
 //   - The broker denies the request (see state.Cause.IsDenial): it asks the next broker. A second denial is final.
 //   - The request times out: it stops asking all brokers, because the caller has already waited as long as a read can.
 //   - The request fails in another way, as when the broker is unreachable: it asks the next broker.
 //
-// If no broker answers, a denial takes priority over the other errors.
+// If no broker responds, a denial takes priority over the other errors.
 func (c *Client) readFromFirst(
 	ctx context.Context, unasked []*connection.Broker, req kmsg.Request,
 ) (kmsg.Response, *connection.Broker, error) {
@@ -214,8 +214,8 @@ func retryOn(ctx context.Context, temporary []error, send func(isRetry bool) err
 	}
 }
 
-// isUnanswered reports whether a broker has neither answered nor refused a request.
-func isUnanswered(err error) bool { return errors.As(err, new(*state.NoAnswerError)) }
+// lacksResponse reports whether a broker has neither responded nor refused a request.
+func lacksResponse(err error) bool { return errors.As(err, new(*state.NoResponseError)) }
 
 // maxParallel is how many requests are sent at the same time.
 const maxParallel = 32

@@ -105,7 +105,7 @@ func TestRequestsDoNotGrowWithTopics(t *testing.T) {
 		require.NoError(t, err)
 		n = 0
 		for _, r := range s.Requests() {
-			// If answers are slow, the client opens more connections, each with an ApiVersions
+			// If responses are slow, the client opens more connections, each with an ApiVersions
 			// request.
 			if r.Key != apiVersionsKey {
 				n++
@@ -136,8 +136,8 @@ func TestReadsFailOverToAnotherBroker(t *testing.T) {
 	require.NotNil(t, snap.Broker(1))
 }
 
-func TestAnAnswerThatIsNotKafkasIsRefused(t *testing.T) {
-	for name, answer := range map[string]string{
+func TestAResponseThatIsNotKafkasIsRefused(t *testing.T) {
+	for name, response := range map[string]string{
 		"too long": "\xff\xff\xff\xff", "too short": "\x00\x00\x00\x00",
 		"another correlation id": "\x00\x00\x00\x06\x7f\x00\x00\x00\x00\x00", "cut off": "\x00\x00\x00\x0a\x00\x00",
 		"nothing but an id": "\x00\x00\x00\x04\x00\x00\x00\x01",
@@ -145,7 +145,7 @@ func TestAnAnswerThatIsNotKafkasIsRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			addr := serve(t, func(c net.Conn) {
 				c.Read(make([]byte, 100))
-				c.Write([]byte(answer))
+				c.Write([]byte(response))
 				c.Close()
 			})
 			_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: []string{addr}, Timeout: 2 * time.Second})
@@ -347,7 +347,7 @@ func TestEligibleLeadersAreUnknownIfTheirRequestIsRefused(t *testing.T) {
 	})
 }
 
-func TestMetadataFailsIfAPartGetsNoAnswerButNotIfItIsRefused(t *testing.T) {
+func TestMetadataFailsIfAPartGetsNoResponseButNotIfItIsRefused(t *testing.T) {
 	for key, part := range map[kmsg.Key]state.Part{
 		kmsg.ListPartitionReassignments: state.PartReassignments, kmsg.DescribeCluster: state.PartFencedBrokers,
 	} {

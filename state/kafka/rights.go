@@ -72,7 +72,7 @@ func (k knownRights) denies(r state.Right) bool {
 
 // rightToReport returns the right that the user must grant. That is usually the denied right itself.
 //
-// Kafka 4.4 tells a client without Describe on the cluster that no operation on the cluster is allowed. That answer
+// Kafka 4.4 tells a client without Describe on the cluster that no operation on the cluster is allowed. That response
 // can be false: the client may have AlterConfigs, for example. So rightToReport reports Describe instead, which is
 // certainly missing.
 func rightToReport(denied state.Right, onCluster *operationSet) state.Right {
@@ -129,7 +129,7 @@ func (c *Client) deniedCreations(ctx context.Context, names []string) (map[strin
 // operationSet has a bit for each operation that is allowed on a resource (KIP-430).
 type operationSet int32
 
-// reportedOperations returns the operations in an answer, or nil if Kafka does not report them.
+// reportedOperations returns the operations in a response, or nil if Kafka does not report them.
 func reportedOperations(bits int32) *operationSet {
 	const notReported = math.MinInt32
 	if bits == notReported {

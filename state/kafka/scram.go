@@ -25,7 +25,7 @@ import (
 var scramHashes = map[string]func() hash.Hash{state.ScramSHA256: sha256.New, state.ScramSHA512: sha512.New}
 
 func describeLogins(ctx context.Context, from requester) (entityValues, error) {
-	// An empty list returns all users. So does null, but Kafka 4.4 never answers that if it denies the request.
+	// An empty list returns all users. So does null, but Kafka 4.4 never responds like that if it denies the request.
 	req := kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{}}
 	resp, err := req.RequestWith(ctx, from)
 	if err != nil {
@@ -139,7 +139,7 @@ func (c *Client) sendCredentials(
 	})
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	for i, change := range changes {
-		result := errors.New("the answer to the change of its login does not mention it: it may have been carried out")
+		result := errors.New("the response to the change of its login does not mention it: it may have been carried out")
 		switch {
 		case errs[i] != nil:
 			result = invalidRequest("its password cannot be set: %v", errs[i])

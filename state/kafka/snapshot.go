@@ -81,7 +81,7 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 // normalized sorts a snapshot and checks it.
 func normalized(s *state.Snapshot) (*state.Snapshot, error) {
 	if err := s.Normalize(); err != nil {
-		return nil, fmt.Errorf("the cluster's answers contradict each other: %w", err)
+		return nil, fmt.Errorf("the cluster's responses contradict each other: %w", err)
 	}
 	return s, nil
 }
@@ -150,7 +150,7 @@ func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []stat
 	return unreadable(state.PartBrokerConfig, resources, errs)
 }
 
-// areAlike reports whether all brokers that have answered show the same value of a config, and none has its own.
+// areAlike reports whether all brokers that have responded show the same value of a config, and none has its own.
 func areAlike(brokers []state.Broker, key string) bool {
 	values := map[string]bool{}
 	for i := range brokers { // Loop by index, as in brokerResources.
@@ -181,58 +181,58 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bo
 	if isPartial {
 		only = partitionsOf(s)
 	}
-	answers, errs := c.readLogDirs(ctx, s, only)
-	onlyOnDisk := addReplicaSizes(s, answers)
+	responses, errs := c.readLogDirs(ctx, s, only)
+	onlyOnDisk := addReplicaSizes(s, responses)
 	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
 
-	// An answer shows hidden topics only if the broker was asked about all partitions. An empty list asks about all, even
+	// A response shows hidden topics only if the broker was asked about all partitions. An empty list asks about all, even
 	// if it comes from a partial snapshot without topics.
 	askedAboutAll := len(only) == 0
-	anyAnswered := slices.ContainsFunc(answers, func(a state.BrokerLogDirs) bool { return a.Dirs != nil })
-	if anyAnswered && askedAboutAll {
+	anyResponded := slices.ContainsFunc(responses, func(a state.BrokerLogDirs) bool { return a.Dirs != nil })
+	if anyResponded && askedAboutAll {
 		return append(unread, c.findHiddenTopics(ctx, s, onlyOnDisk)...)
 	}
-	// Without such an answer, test whether the client has the right to describe every topic.
+	// Without such a response, test whether the client has the right to describe every topic.
 	return append(unread, c.unreadTopicList(ctx)...)
 }
 
 // readLogDirs asks every broker about the given partitions, or about all if the list is empty. It sets the LogDirs and
-// Cordoned of each broker. The answers and errors are in the order of s.Brokers.
+// Cordoned of each broker. The responses and errors are in the order of s.Brokers.
 func (c *Client) readLogDirs(
 	ctx context.Context, s *state.Snapshot, only []state.TopicPartition,
-) (answers []state.BrokerLogDirs, errs []error) {
-	answers = make([]state.BrokerLogDirs, len(s.Brokers))
+) (responses []state.BrokerLogDirs, errs []error) {
+	responses = make([]state.BrokerLogDirs, len(s.Brokers))
 	errs = make([]error, len(s.Brokers))
 	lists.InParallel(len(s.Brokers), maxParallel, func(i int) {
 		b := &s.Brokers[i]
 		dirs, err := c.logDirsOf(ctx, b.ID, only...)
 		b.LogDirs = dirs.Dirs
 		b.Cordoned = state.AllCordoned(dirs.Dirs)
-		answers[i] = dirs
-		// If the cluster does not offer the request, UnsupportedVersion is the expected answer and not a failed read. Any
-		// other error still counts, because it can show that the broker does not answer.
+		responses[i] = dirs
+		// If the cluster does not offer the request, UnsupportedVersion is the expected response and not a failed read. Any
+		// other error still counts, because it can show that the broker does not respond.
 		isExpected := errors.Is(err, kerr.UnsupportedVersion) && s.Lacks(state.DescribeLogDirsAPI)
 		if !isExpected {
 			errs[i] = err
 		}
 	})
-	return answers, errs
+	return responses, errs
 }
 
-// addReplicaSizes adds the answers of readLogDirs to the snapshot's partitions, and marks the topics that have data in
-// a remote log dir. The size of a partition is that of its leader's replica.
+// addReplicaSizes adds the responses of readLogDirs to the snapshot's partitions, and marks the topics that have data
+// in a remote log dir. The size of a partition is that of its leader's replica.
 //
 // The result lists, by topic, the brokers that store a partition which the snapshot lacks. Such a topic may be hidden.
-func addReplicaSizes(s *state.Snapshot, answers []state.BrokerLogDirs) (onlyOnDisk map[string][]state.BrokerID) {
+func addReplicaSizes(s *state.Snapshot, responses []state.BrokerLogDirs) (onlyOnDisk map[string][]state.BrokerID) {
 	onlyOnDisk = map[string][]state.BrokerID{}
 	for i := range s.Brokers {
 		id := s.Brokers[i].ID
-		for _, name := range answers[i].Remote {
+		for _, name := range responses[i].Remote {
 			if t := s.Topic(name); t != nil {
 				t.RemoteLogDir = true
 			}
 		}
-		for _, r := range answers[i].Replicas {
+		for _, r := range responses[i].Replicas {
 			if p := s.Partition(r.TopicPartition); p != nil {
 				p.AddReplica(r, len(s.Brokers[i].LogDirs))
 			} else if !slices.Contains(onlyOnDisk[r.Topic], id) {

@@ -101,8 +101,8 @@ func (c *Client) sendCreateTopics(
 }
 
 // checkFactor returns an error if the cluster would give a new topic a replication factor other than the requested
-// one. A hosted cluster can accept a request for 2 replicas without an error, and create 3. Only the broker's answer
-// reveals that. The argument reported is the factor in that answer.
+// one. A hosted cluster can accept a request for 2 replicas without an error, and create 3. Only the broker's response
+// reveals that. The argument reported is the factor in that response.
 func checkFactor(t state.NewTopic, reported int16) error {
 	wanted := t.ReplicationFactor
 	if len(t.Assignments) > 0 {

@@ -30,9 +30,9 @@ type Trial struct {
 // cluster's policy, and for each new topic that the controller already has.
 //
 // A topic that is missing from the result is not proven valid, because validation needs the same
-// rights as the change itself. noAnswer is set if a request got no answer in time. All
+// rights as the change itself. noResponse is set if a request got no response in time. All
 // requests together must end within Options.Timeout.
-func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string]error, noAnswer error) {
+func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string]error, noResponse error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	refusals = map[string]error{}
@@ -42,8 +42,8 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string
 		if isRefusal(err) || topicExists {
 			refusals[topic] = err
 		}
-		if isUnanswered(err) && noAnswer == nil {
-			noAnswer = err
+		if lacksResponse(err) && noResponse == nil {
+			noResponse = err
 		}
 	}
 	// The calls below ignore the error of the whole request, because errs repeats that error for each item.
@@ -59,11 +59,11 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string
 	for i, err := range errs {
 		noteOutcome(trial.Configs[i].Resource.Name, err)
 	}
-	return refusals, noAnswer
+	return refusals, noResponse
 }
 
 // isRefusal reports whether the cluster refused an item because of its content, and not because of
-// a missing right or a temporary problem. UNKNOWN_SERVER_ERROR counts, because that is Kafka's answer
+// a missing right or a temporary problem. UNKNOWN_SERVER_ERROR counts, because that is Kafka's response
 // if a policy throws anything but a PolicyViolationException.
 func isRefusal(err error) bool {
 	return isAny(err, []error{

@@ -68,7 +68,7 @@ func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*stat
 
 // ValuesFrom reads the plain values of a kind as one broker shows them, by entity and key. It leaves out
 // the keys that the kind does not have, and entities without values. It fails if the request is refused or
-// not answered.
+// not responded.
 func (c *Client) ValuesFrom(
 	ctx context.Context, broker state.BrokerID, kind *state.ValueKind,
 ) (map[string]map[string]string, error) {
@@ -95,23 +95,23 @@ func (c *Client) AlterValues(ctx context.Context, alters []state.AlterValues) ([
 }
 
 // ValueRefusals lets Kafka validate changes without making them. It returns Kafka's error for each change that is
-// invalid or against the cluster's policy. noAnswer is set if a validation got no answer.
+// invalid or against the cluster's policy. noResponse is set if a validation got no response.
 //
 // All other errors, such as a missing right, are dropped. So a change without a refusal is not proven valid.
 func (c *Client) ValueRefusals(
 	ctx context.Context, alters []state.AlterValues,
-) (refusals map[state.Entity]error, noAnswer error) {
+) (refusals map[state.Entity]error, noResponse error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	refusals = map[state.Entity]error{}
 	for i, err := range c.alterValues(ctx, alters, validateOnly) {
 		if isRefusal(err) {
 			refusals[alters[i].Entity] = err
-		} else if isUnanswered(err) {
-			noAnswer = cmp.Or(noAnswer, err)
+		} else if lacksResponse(err) {
+			noResponse = cmp.Or(noResponse, err)
 		}
 	}
-	return refusals, noAnswer
+	return refusals, noResponse
 }
 
 // alterValues sends the changes of each kind in separate requests. If a whole request fails, each
@@ -155,7 +155,7 @@ func (c *Client) alterKind(
 	}
 	for _, b := range c.brokers.alive() {
 		trial, _ := c.sendDefaults(ctx, c.readFrom(b.ID), alters, validateOnly)
-		if refusal, isAnswered := trial[defaultsEntity]; !isAnswered || refusal != nil {
+		if refusal, hasResponse := trial[defaultsEntity]; !hasResponse || refusal != nil {
 			continue
 		}
 		if mode == validateOnly {

@@ -59,34 +59,34 @@ func TestQuotasAreNotOfferedIfTheyCannotBeWritten(t *testing.T) {
 	})
 }
 
-func TestValidationTellsARefusalFromNoAnswerAndWritesNothing(t *testing.T) {
+func TestValidationTellsARefusalFromNoResponseAndWritesNothing(t *testing.T) {
 	for name, c := range map[string]struct {
-		fault             func(kmsg.Key) sandbox.Fault
-		refused, noAnswer bool
+		fault               func(kmsg.Key) sandbox.Fault
+		refused, noResponse bool
 	}{
-		"valid":     {fault: func(key kmsg.Key) sandbox.Fault { return sandbox.Fault{Key: key.Int16()} }},
-		"invalid":   {fault: func(key kmsg.Key) sandbox.Fault { return refuse(key, kerr.PolicyViolation) }, refused: true},
-		"no right":  {fault: func(key kmsg.Key) sandbox.Fault { return refuse(key, kerr.ClusterAuthorizationFailed) }},
-		"no answer": {fault: hang, noAnswer: true},
+		"valid":       {fault: func(key kmsg.Key) sandbox.Fault { return sandbox.Fault{Key: key.Int16()} }},
+		"invalid":     {fault: func(key kmsg.Key) sandbox.Fault { return refuse(key, kerr.PolicyViolation) }, refused: true},
+		"no right":    {fault: func(key kmsg.Key) sandbox.Fault { return refuse(key, kerr.ClusterAuthorizationFailed) }},
+		"no response": {fault: hang, noResponse: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFaults(t, faults{c.fault(kmsg.CreateTopics), c.fault(kmsg.IncrementalAlterConfigs)},
 				func(t *testing.T, n networked, client *kafka.Client) {
 					ofTopics, err := client.Refusals(t.Context(), kafka.Trial{Topics: []state.NewTopic{newTopic("b")}})
 					assert.Equal(t, c.refused, len(ofTopics) > 0, "%v", ofTopics)
-					assert.Equal(t, c.noAnswer, err != nil, "%v", err)
+					assert.Equal(t, c.noResponse, err != nil, "%v", err)
 					ofValues, err := client.ValueRefusals(t.Context(), []state.AlterValues{
 						setValue(state.BrokerDefaults, "", "log.retention.ms", "5000"),
 					})
 					assert.Equal(t, c.refused, len(ofValues) > 0, "%v", ofValues)
-					assert.Equal(t, c.noAnswer, err != nil, "%v", err)
+					assert.Equal(t, c.noResponse, err != nil, "%v", err)
 					assert.Empty(t, n.Writes())
 				})
 		})
 	}
 }
 
-func TestAValidationWhoseAnswerIsLostIsRepeated(t *testing.T) {
+func TestAValidationWhoseResponseIsLostIsRepeated(t *testing.T) {
 	for key, trial := range map[kmsg.Key]kafka.Trial{
 		kmsg.CreateTopics:     {Topics: []state.NewTopic{newTopic("b")}},
 		kmsg.CreatePartitions: {Partitions: []state.NewPartitions{{Topic: "a", Count: 7}}},
@@ -96,7 +96,7 @@ func TestAValidationWhoseAnswerIsLostIsRepeated(t *testing.T) {
 		}}},
 	} {
 		t.Run(key.Name(), func(t *testing.T) {
-			withFaults(t, faults{{Key: key.Int16(), NoAnswer: true, Times: 1}},
+			withFaults(t, faults{{Key: key.Int16(), NoResponse: true, Times: 1}},
 				func(t *testing.T, n networked, c *kafka.Client) {
 					refusals, err := c.Refusals(t.Context(), trial)
 					require.NoError(t, err)
@@ -105,7 +105,7 @@ func TestAValidationWhoseAnswerIsLostIsRepeated(t *testing.T) {
 				})
 		})
 	}
-	withFaults(t, faults{{Key: kmsg.AlterClientQuotas.Int16(), NoAnswer: true, Times: 1}},
+	withFaults(t, faults{{Key: kmsg.AlterClientQuotas.Int16(), NoResponse: true, Times: 1}},
 		func(t *testing.T, _ networked, c *kafka.Client) {
 			_, err := c.ValueRefusals(t.Context(), []state.AlterValues{
 				setValue(state.Quotas, "User:app", "producer_byte_rate", "1000"),
@@ -114,13 +114,13 @@ func TestAValidationWhoseAnswerIsLostIsRepeated(t *testing.T) {
 		})
 }
 
-func TestAValueThatTheAnswerLeavesOutMayHaveBeenChanged(t *testing.T) {
+func TestAValueThatTheResponseLeavesOutMayHaveBeenChanged(t *testing.T) {
 	leftOut := rewrite(func(r *kmsg.AlterClientQuotasResponse) { r.Entries = nil })
 	withFaults(t, faults{leftOut}, func(t *testing.T, _ networked, c *kafka.Client) {
 		errs, err := c.AlterValues(t.Context(), []state.AlterValues{
 			setValue(state.Quotas, "User:app", "producer_byte_rate", "1000"),
 		})
-		want := "the answer to the change of " + state.Quotas.Noun +
+		want := "the response to the change of " + state.Quotas.Noun +
 			" does not mention User:app: it may have been carried out"
 		require.NoError(t, err)
 		require.EqualError(t, errs[0], want)

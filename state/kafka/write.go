@@ -20,15 +20,15 @@ import (
 // This file sends writes. It chooses the broker, splits long lists of items into requests, and
 // makes sure that a write is repeated only if it is known to have changed nothing.
 
-// minWriteTimeout is the shortest time that a write waits for its answer. Kafka 4.3 takes 25 s to
-// answer CreateTopics if its only controller has just restarted.
+// minWriteTimeout is the shortest time that a write waits for its response. Kafka 4.3 takes 25 s to
+// respond to CreateTopics if its only controller has just restarted.
 const minWriteTimeout = 60 * time.Second
 
-// writeTimeout returns how long a write waits for its answer.
+// writeTimeout returns how long a write waits for its response.
 func (c *Client) writeTimeout() time.Duration { return max(c.opts.Timeout, minWriteTimeout) }
 
 // brokerTimeoutMillis returns the timeout to put into a request. It is shorter than writeTimeout,
-// so that Kafka answers before the client times out.
+// so that Kafka responds before the client times out.
 func (c *Client) brokerTimeoutMillis() int32 {
 	return int32((c.writeTimeout() - 5*time.Second) / time.Millisecond)
 }
@@ -68,7 +68,8 @@ func (c *Client) writeTargets(
 // names as the controller, and then the other live brokers.
 //
 // With KRaft, the other brokers are just as good, because every broker forwards writes to the real controller.
-// With ZooKeeper, they answer NotController. After such an answer they are left out, provided the controller is alive.
+// With ZooKeeper, they respond with NotController. After such a response they are left out, provided the controller is
+// alive.
 func (c *Client) controllerTargets(id state.BrokerID, afterNotController bool) ([]*connection.Broker, error) {
 	var targets []*connection.Broker
 	if controller := c.brokers.withID(id); controller != nil {
@@ -87,7 +88,7 @@ func (c *Client) controllerTargets(id state.BrokerID, afterNotController bool) (
 }
 
 // writeToFirst returns a requester that sends a request at most once, to the first of the targets
-// that can be reached, and that can forward it. The search for that broker and the answer each get a writeTimeout.
+// that can be reached, and that can forward it. The search for that broker and the response each get a writeTimeout.
 func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		sendBy := time.Now().Add(c.writeTimeout())
@@ -121,7 +122,7 @@ func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 //
 // A broker that is cut off from the controller still accepts writes, and forwards them once it is back. By then, such a
 // write can undo a later one. So the broker must first forward a read, which can do no harm. That read is
-// DescribeQuorum, because a controller that has lost its majority still answers other reads.
+// DescribeQuorum, because a controller that has lost its majority still responds to other reads.
 func (c *Client) findForwarder(
 	ctx context.Context, targets []*connection.Broker, write kmsg.Request,
 ) (forwarder *connection.Broker, err error) {
@@ -133,7 +134,7 @@ func (c *Client) findForwarder(
 		return resp, err
 	})
 	switch {
-	case isUnanswered(err):
+	case lacksResponse(err):
 		return nil, err
 	case errors.Is(err, kerr.RequestTimedOut):
 		return nil, state.ErrNoController
@@ -146,8 +147,8 @@ func isRefusedWrite(err error) bool { return errors.As(err, new(*state.Error)) }
 
 // isKnownUnsent reports whether a write has failed before the request was sent.
 func isKnownUnsent(err error) bool {
-	noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
-	return isNoAnswer && !noAnswer.Sent
+	noResponse, isNoResponse := errors.AsType[*state.NoResponseError](err)
+	return isNoResponse && !noResponse.Sent
 }
 
 // These constants limit the size of one request. Kafka's controller writes at most 10,000 metadata
@@ -207,7 +208,7 @@ func (w batchWriter[Item, Key]) resultOf(item Item, results map[Key]error) error
 	if result, found := results[key]; found {
 		return result
 	}
-	return fmt.Errorf("the answer to %s does not mention %v: it may have been carried out", w.name, key)
+	return fmt.Errorf("the response to %s does not mention %v: it may have been carried out", w.name, key)
 }
 
 // writeByBroker is like write, for items that go to different brokers. If the request to a

@@ -23,10 +23,10 @@ func newTopic(name string) state.NewTopic {
 	return state.NewTopic{Name: name, Assignments: [][]state.BrokerID{{1, 3}}}
 }
 
-func TestAWriteWithoutAnAnswerIsNotRepeated(t *testing.T) {
+func TestAWriteWithoutAResponseIsNotRepeated(t *testing.T) {
 	for name, order := range map[string]func(*sandbox.Sandbox){
 		"carried out": func(s *sandbox.Sandbox) {
-			s.InjectFault(sandbox.Fault{Key: createTopicsKey, NoAnswer: true, Times: 1})
+			s.InjectFault(sandbox.Fault{Key: createTopicsKey, NoResponse: true, Times: 1})
 		},
 		"not carried out": func(s *sandbox.Sandbox) {
 			s.InjectFault(sandbox.Fault{Key: createTopicsKey, NoRequest: true, Times: 1})
@@ -80,13 +80,13 @@ func TestAWriteAvoidsABrokerThatIsCutOffFromTheController(t *testing.T) {
 	})
 }
 
-func TestAWriteIsHeldBackOnlyIfTheControllerDoesNotAnswer(t *testing.T) {
+func TestAWriteIsHeldBackOnlyIfTheControllerDoesNotRespond(t *testing.T) {
 	const check = kmsg.DescribeQuorum
 	for name, test := range map[string]struct {
 		fault  sandbox.Fault
 		isSent bool
 	}{
-		"no answer":                {fault: hang(check)},
+		"no response":              {fault: hang(check)},
 		"the broker gives up":      {fault: refuse(check, kerr.RequestTimedOut)},
 		"the check is denied":      {fault: refuse(check, kerr.ClusterAuthorizationFailed), isSent: true},
 		"the check is not offered": {fault: lack(check), isSent: true},
@@ -223,11 +223,11 @@ func TestManyItemsGoInSeveralRequests(t *testing.T) {
 	assert.Len(t, s.Requests(reassignKey), 3)
 }
 
-func TestAfterARequestWithoutAnswerNothingMoreIsSent(t *testing.T) {
+func TestAfterARequestWithoutResponseNothingMoreIsSent(t *testing.T) {
 	s := start(t, nil)
 	c := connect(t, s)
 	second := func(r kmsg.Request) bool { return r.(*kmsg.CreateTopicsRequest).Topics[0].Topic == "t1000" }
-	s.InjectFault(sandbox.Fault{Key: createTopicsKey, Only: second, NoAnswer: true})
+	s.InjectFault(sandbox.Fault{Key: createTopicsKey, Only: second, NoResponse: true})
 	var many []state.NewTopic
 	for i := range 2500 {
 		many = append(many, newTopic(fmt.Sprintf("t%d", i)))

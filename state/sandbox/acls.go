@@ -10,7 +10,7 @@ import (
 	"ballast/state"
 )
 
-// This file answers the requests about ACLs. The sandbox has an authorizer if its snapshot has one.
+// This file responds to the requests about ACLs. The sandbox has an authorizer if its snapshot has one.
 // It stores ACLs, but does not enforce them: its clients do not authenticate, and count as super
 // users.
 
@@ -194,7 +194,7 @@ func deleteACLs(c *call, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsRespo
 }
 
 // fillACLResults fills the response to CreateAcls or DeleteAcls with one result per item, each with the
-// given error code. It does nothing for other requests. answerTo calls it before the request's handler runs.
+// given error code. It does nothing for other requests. responseTo calls it before the request's handler runs.
 func fillACLResults(req kmsg.Request, resp kmsg.Response, code int16) {
 	switch req := req.(type) {
 	case *kmsg.CreateACLsRequest:

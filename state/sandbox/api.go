@@ -22,8 +22,8 @@ type call struct {
 	host   string
 }
 
-// api describes a kind of request that the sandbox answers. Its handler receives a response that
-// answerTo has prepared, with one item for each item of the request, and completes it.
+// api describes a kind of request that the sandbox responds. Its handler receives a response that
+// responseTo has prepared, with one item for each item of the request, and completes it.
 type api struct {
 	key kmsg.Key
 	// min and max are the supported versions.
@@ -42,7 +42,7 @@ func adapt[Request kmsg.Request, Response kmsg.Response](
 	return func(c *call, req kmsg.Request, resp kmsg.Response) { f(c, req.(Request), resp.(Response)) }
 }
 
-// apiOf has every request that the sandbox answers, by API key.
+// apiOf has every request that the sandbox responds, by API key.
 var apiOf = map[int16]*api{}
 
 // init fills apiOf. The versions are those of Apache Kafka 4.3.0, as far as kmsg supports them. Some requests for
@@ -120,7 +120,7 @@ func apiVersions(c *call, _ *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResp
 	}
 }
 
-// unsupportedVersion answers an ApiVersions request that is too new. The response has version
+// unsupportedVersion responds to an ApiVersions request that is too new. The response has version
 // 0, which every client can read, and lists the supported versions (KIP-511).
 func unsupportedVersion() kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()

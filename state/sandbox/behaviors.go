@@ -29,7 +29,7 @@ const (
 	ReplaceFactor Behavior = "replace-factor"
 	// LackReassignments does not support the requests for reassignments and elections.
 	LackReassignments Behavior = "lack-reassignments"
-	// DenyReassignments answers reassignment and election requests with an authorization error.
+	// DenyReassignments responds reassignment and election requests with an authorization error.
 	DenyReassignments Behavior = "deny-reassignments"
 	// MoveReplicas starts a move every two minutes, unless one is in flight.
 	MoveReplicas Behavior = "move-replicas"
@@ -39,7 +39,7 @@ const (
 	HideReplicas Behavior = "hide-replicas"
 	// LackLogDirs does not support DescribeLogDirs and DescribeQuorum.
 	LackLogDirs Behavior = "lack-log-dirs"
-	// DenyLogDirs answers DescribeLogDirs and DescribeQuorum with an authorization error.
+	// DenyLogDirs responds to DescribeLogDirs and DescribeQuorum with an authorization error.
 	DenyLogDirs Behavior = "deny-log-dirs"
 	// LackConfigs accepts min ISR and throttle lists, but neither stores nor shows these configs.
 	LackConfigs Behavior = "lack-configs"
@@ -161,7 +161,7 @@ func (c *cluster) refusesConfig(key string, value *string) bool {
 // listedReplicas returns the replicas of a partition as a response lists them. With ListTargets, the response leaves
 // out the replicas that a move removes.
 //
-// known is the replica list that the answering broker knows. If that broker lags, the list is older than p.replicas.
+// known is the replica list that the responding broker knows. If that broker lags, the list is older than p.replicas.
 // An older list stays as it is, because p.removing describes only the current list.
 func (c *cluster) listedReplicas(p *partition, known []int32) []int32 {
 	if c.behaves(ListTargets) && len(p.removing) > 0 && slices.Equal(known, p.replicas) {

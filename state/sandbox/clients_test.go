@@ -311,5 +311,5 @@ func TestCloseEndsEverything(t *testing.T) {
 	}()
 	wait.Until(t, "the request is delayed", func() bool { return l.clock.Sleeping() > 0 })
 	require.NoError(t, l.Close())
-	require.Error(t, <-ended, "the delayed request was answered")
+	require.Error(t, <-ended, "the delayed request was responded")
 }

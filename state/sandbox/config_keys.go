@@ -12,7 +12,7 @@ import (
 )
 
 // This file has the configs that the sandbox knows, the rules for their values, and the order in
-// which a topic inherits them. configs.go answers the requests.
+// which a topic inherits them. configs.go responds to the requests.
 
 // brokerConfig describes a config that brokers have and topics do not inherit.
 type brokerConfig struct {

@@ -13,7 +13,7 @@ import (
 	"ballast/state"
 )
 
-// This file answers DescribeConfigs and IncrementalAlterConfigs. config_keys.go has the known
+// This file responds to DescribeConfigs and IncrementalAlterConfigs. config_keys.go has the known
 // configs and the rules for their values.
 
 type (

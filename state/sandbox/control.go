@@ -150,7 +150,7 @@ func (p *partition) setRates(now time.Time, growth, turnover float64) {
 // appear in the log of requests.
 
 // ForeignReassignment submits a reassignment. Without replicas, it cancels one. It returns the error that
-// Kafka would answer with.
+// Kafka would respond with.
 func (s *Sandbox) ForeignReassignment(topic string, partition int32, replicas ...state.BrokerID) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -165,7 +165,7 @@ func (s *Sandbox) ForeignReassignment(topic string, partition int32, replicas ..
 	return c.reassign(p, state.Int32s(replicas))
 }
 
-// ForeignDelete deletes a topic. It returns the error that Kafka would answer with.
+// ForeignDelete deletes a topic. It returns the error that Kafka would respond with.
 func (s *Sandbox) ForeignDelete(topic string) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -179,7 +179,7 @@ func (s *Sandbox) ForeignDelete(topic string) error {
 }
 
 // ForeignPartitions adds partitions to a topic until it has the given number. It returns the error that Kafka
-// would answer with.
+// would respond with.
 func (s *Sandbox) ForeignPartitions(topic string, count int32) error {
 	c, unlock := s.lock()
 	defer unlock()

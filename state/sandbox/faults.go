@@ -30,22 +30,22 @@ type Fault struct {
 
 	// Delay postpones the handling of the request, by the cluster's clock.
 	Delay time.Duration
-	// Code is an error code for every item of the answer. The request is not carried out.
+	// Code is an error code for every item of the response. The request is not carried out.
 	Code int16
 	// NoRequest cuts the connection before the request is carried out.
 	NoRequest bool
-	// NoAnswer cuts the connection after the request is carried out.
-	NoAnswer bool
+	// NoResponse cuts the connection after the request is carried out.
+	NoResponse bool
 	// Unknown makes the brokers not support the request, as with some hosted services.
 	Unknown bool
-	// Throttle is the throttle time in the answer, as if a quota were exceeded.
+	// Throttle is the throttle time in the response, as if a quota were exceeded.
 	Throttle time.Duration
 	// Outage is a network failure that starts when a request matches. It affects all brokers that
 	// the field Brokers selects. It needs Options.Network.
 	Outage Outage
 
-	// Rewrite changes the answer, as a broker with a stale or partial view would. It must not
-	// change the lists in a metadata answer in place, because the cluster shares them.
+	// Rewrite changes the response, as a broker with a stale or partial view would. It must not
+	// change the lists in a metadata response in place, because the cluster shares them.
 	Rewrite func(kmsg.Response)
 
 	// hits counts the requests that the fault has affected.
@@ -114,7 +114,7 @@ func (f *Fault) addEffect(later *Fault) {
 	f.Code = cmp.Or(later.Code, f.Code)
 	// A broker cuts the connection if it gets a request that it does not support.
 	f.NoRequest = f.NoRequest || later.NoRequest || later.Unknown
-	f.NoAnswer = f.NoAnswer || later.NoAnswer
+	f.NoResponse = f.NoResponse || later.NoResponse
 	if later.Rewrite != nil {
 		f.Rewrite = later.Rewrite
 	}
@@ -134,8 +134,8 @@ func (f *Fault) selectsBroker(id state.BrokerID) bool {
 	return f.Brokers == nil || slices.Contains(f.Brokers, id)
 }
 
-// isUnsupported reports whether a fault removes an API key from the answers to ApiVersions. Only the fields Key and
-// Unknown count, so all brokers give the same answer. s.mu must be locked.
+// isUnsupported reports whether a fault removes an API key from the responses to ApiVersions. Only the fields Key and
+// Unknown count, so all brokers give the same response. s.mu must be locked.
 func (s *Sandbox) isUnsupported(key int16) bool {
 	return slices.ContainsFunc(s.faults, func(f *Fault) bool { return f.Key == key && f.Unknown })
 }

@@ -78,17 +78,17 @@ func TestAFaultAffectsOnlyItsRequestsAndBrokers(t *testing.T) {
 	l.move("b", 0, 1, 3)
 }
 
-func TestAWriteTakesEffectIfOnlyItsAnswerIsLost(t *testing.T) {
+func TestAWriteTakesEffectIfOnlyItsResponseIsLost(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
-	l.InjectFault(sandbox.Fault{Key: keyReassign, NoAnswer: true, Times: 1})
+	l.InjectFault(sandbox.Fault{Key: keyReassign, NoResponse: true, Times: 1})
 	_, err := try(l, 2, reassignment("t", 0, ids(1, 3)))
-	require.Error(t, err, "an answer came")
+	require.Error(t, err, "a response came")
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 3), ids(1, 3))
 	l.InjectFault(sandbox.Fault{Key: keyReassign, NoRequest: true, Times: 1})
 	_, err = try(l, 2, reassignment("t", 0, ids(1, 4)))
-	require.Error(t, err, "an answer came")
+	require.Error(t, err, "a response came")
 	l.is("t", 0, ids(1, 3), ids(1, 3))
 }
 
@@ -96,16 +96,16 @@ func TestADelayFollowsTheClock(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
 	remove := l.InjectFault(sandbox.Fault{Key: keyReassign, Delay: 30 * time.Second})
-	answered := make(chan error)
+	responded := make(chan error)
 	go func() {
 		_, err := try(l, 2, reassignment("t", 0, ids(1, 3)))
-		answered <- err
+		responded <- err
 	}()
 	wait.Until(t, "the request is delayed", func() bool { return l.clock.Sleeping() > 0 })
 	l.pass(29 * time.Second)
 	l.is("t", 0, ids(1, 2), ids(1, 2))
 	l.pass(time.Second)
-	require.NoError(t, <-answered)
+	require.NoError(t, <-responded)
 	remove()
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 3), ids(1, 3))
@@ -226,12 +226,12 @@ func TestForeignChangesTakeEffectAndAreNotLogged(t *testing.T) {
 		"everyone's config")
 }
 
-func TestABrokerThatIsCutOffAnswersNothing(t *testing.T) {
+func TestABrokerThatIsCutOffRespondsToNothing(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1, 2))
 	remove := l.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: []state.BrokerID{3}, NoRequest: true})
 	_, err := try(l, 3, kmsg.NewPtrDescribeClusterRequest())
-	require.Error(t, err, "it answers")
+	require.Error(t, err, "it responds")
 	remove()
 	ask[*kmsg.DescribeClusterResponse](l, 3, kmsg.NewPtrDescribeClusterRequest())
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// FuzzRequest sends arbitrary bytes to a broker. The broker must answer or cut the connection, and
+// FuzzRequest sends arbitrary bytes to a broker. The broker must respond or cut the connection, and
 // never panic.
 func FuzzRequest(f *testing.F) {
 	clock := NewManual(time.Unix(0, 0))
@@ -26,7 +26,7 @@ func FuzzRequest(f *testing.F) {
 		defer s.Close()
 		s.cluster.addPartition(s.cluster.addTopic("t"), []int32{1, 2})
 		s.stop() // In a stopped sandbox, no request waits.
-		s.answer(1, "127.0.0.1", raw)
+		s.respond(1, "127.0.0.1", raw)
 		s.Snapshot()
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"ballast/internal/lists"
 )
 
-// This file answers the requests with which members join, stay in and leave a classic consumer
+// This file responds to the requests with which members join, stay in and leave a classic consumer
 // group. groups.go has the group's state.
 //
 // joinGroup and syncGroup can block, so they lock the sandbox themselves (see api.waits). The other
@@ -229,7 +229,7 @@ func heartbeat(c *call, req *kmsg.HeartbeatRequest, resp *kmsg.HeartbeatResponse
 	_, _, resp.ErrorCode = c.currentMember(req.Group, req.MemberID, req.Generation)
 }
 
-// leaveGroup answers LeaveGroup up to version 2, in which a request names a single member.
+// leaveGroup responds to LeaveGroup up to version 2, in which a request names a single member.
 func leaveGroup(c *call, req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) {
 	g, code := c.coordinatedGroup(req.Group)
 	resp.ErrorCode = code

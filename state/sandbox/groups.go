@@ -244,7 +244,7 @@ func (m *member) metadata(protocol string) []byte {
 	return nil
 }
 
-// describeGroups answers DescribeGroups. The response already has an entry with the name of each requested group.
+// describeGroups responds to DescribeGroups. The response already has an entry with the name of each requested group.
 func describeGroups(c *call, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
 	for i := range resp.Groups {
 		out := &resp.Groups[i]

@@ -67,7 +67,7 @@ func connect(t testing.TB, s *sandbox.Sandbox, opts ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// ask sends one request to a broker and returns its answer.
+// ask sends one request to a broker and returns its response.
 func ask[T kmsg.Response](l *lab, broker int, req kmsg.Request) T {
 	l.Helper()
 	resp, err := try(l, broker, req)

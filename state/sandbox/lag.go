@@ -10,8 +10,8 @@ import (
 )
 
 // This file makes brokers show changes late, as busy ones do. The cluster remembers its earlier states, and a broker
-// answers from the state of a moment ago. That covers topics, partitions, leaders, ISRs, configs, ACLs and quotas.
-// The controller's answers, the list of live brokers, log dirs and records are always current.
+// responds from the state of a moment ago. That covers topics, partitions, leaders, ISRs, configs, ACLs and quotas.
+// The controller's responses, the list of live brokers, log dirs and records are always current.
 //
 // As with KRaft, each change is a record in a metadata log, and a broker tells how far it has applied that log.
 

@@ -297,15 +297,15 @@ const (
 
 func isElectionType(kind int8) bool { return kind == preferredElection || kind == uncleanElection }
 
-// electLeaders answers an ElectLeaders request. resp arrives with one item for each partition that the request names,
-// and electLeaders fills in each item's error. A request whose Topics is nil means all partitions.
+// electLeaders responds to an ElectLeaders request. resp arrives with one item for each partition that the request
+// names, and electLeaders fills in each item's error. A request whose Topics is nil means all partitions.
 func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
 	isForAllTopics := req.Topics == nil
 	if isForAllTopics {
 		// The request names no partitions, so resp has no items yet. Name them all, and build resp again.
 		req.Topics = c.allTopicsToElect()
 		const noError = 0
-		rebuilt := answerTo(req, noError).(*kmsg.ElectLeadersResponse)
+		rebuilt := responseTo(req, noError).(*kmsg.ElectLeadersResponse)
 		*resp = *rebuilt
 	}
 	if !isElectionType(req.ElectionType) {

@@ -9,7 +9,7 @@ import (
 	"ballast/state"
 )
 
-// This file answers DescribeLogDirs and AlterReplicaLogDirs. disks.go simulates the directories. A future
+// This file responds to DescribeLogDirs and AlterReplicaLogDirs. disks.go simulates the directories. A future
 // replica is the copy that a broker makes while it moves a replica to another of its directories.
 
 func describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest, resp *kmsg.DescribeLogDirsResponse) {
@@ -105,13 +105,13 @@ func (c *call) describeReplica(p *partition, d *logDir) (out kmsg.DescribeLogDir
 }
 
 func alterLogDirs(c *call, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplicaLogDirsResponse) {
-	answerLogDirs(req, resp, c.alterLogDir)
+	fillLogDirsResponse(req, resp, c.alterLogDir)
 }
 
-// answerLogDirs fills the response to AlterReplicaLogDirs with the error code that codeFor
+// fillLogDirsResponse fills the response to AlterReplicaLogDirs with the error code that codeFor
 // returns for each item. It replaces any items that the response already has. The response has no log directories,
 // so a topic appears in it once for each directory of the request that names the topic.
-func answerLogDirs(
+func fillLogDirsResponse(
 	req *kmsg.AlterReplicaLogDirsRequest,
 	resp *kmsg.AlterReplicaLogDirsResponse,
 	codeFor func(tp state.TopicPartition, dir string) int16,
@@ -146,7 +146,7 @@ func (c *call) alterLogDir(tp state.TopicPartition, path string) int16 {
 	case to.cordoned():
 		return kerr.InvalidReplicaAssignment.Code // Kafka refuses this even if it would cancel a move.
 	case p == nil:
-		// In this case and the next, the broker has no such replica yet. It answers with an error, but remembers
+		// In this case and the next, the broker has no such replica yet. It responds with an error, but remembers
 		// the directory, to create the replica there later.
 		b.chosenDirs[tp] = to
 		return kerr.UnknownTopicOrPartition.Code

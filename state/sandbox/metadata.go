@@ -10,20 +10,20 @@ import (
 	"ballast/state"
 )
 
-// This file answers the requests that describe the cluster's brokers, partitions and quorum. It also answers two
-// requests that only Kafka's own tools send.
+// This file responds to the requests that describe the cluster's brokers, partitions and quorum. It also responds to
+// two requests that only Kafka's own tools send.
 //
 // A broker can show old information in two ways:
 //   - A broker that lags shows the state of a moment ago; see lag.go. The method asShown gives the topics of that
 //     moment, but with the present state of their partitions. laggingMetadata then gives the earlier leader, replicas
 //     and ISR of each partition.
-//   - A broker that is cut off repeats one frozen answer to Metadata requests; see Sandbox.CutOff.
+//   - A broker that is cut off repeats one frozen response to Metadata requests; see Sandbox.CutOff.
 
 func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	// A null list asks for all topics. Version 0 has no null, and uses the empty list instead.
 	all := req.Topics == nil || (req.Version == 0 && len(req.Topics) == 0)
 	if isCutOff := c.broker.outdated != nil; isCutOff {
-		c.giveOutdatedAnswer(all, resp)
+		c.giveOutdatedResponse(all, resp)
 		return
 	}
 	c = c.asShown()
@@ -64,11 +64,12 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	}
 }
 
-// giveOutdatedAnswer fills the response of a broker that is cut off. The broker reconnects after its last such answer.
-func (c *call) giveOutdatedAnswer(allTopics bool, resp *kmsg.MetadataResponse) {
+// giveOutdatedResponse fills the response of a broker that is cut off. The broker reconnects after its last such
+// response.
+func (c *call) giveOutdatedResponse(allTopics bool, resp *kmsg.MetadataResponse) {
 	old := c.broker.outdated
-	old.answerTo(allTopics, resp)
-	c.lastFault = c.now // For View.LastFault, an outdated answer counts as a fault.
+	old.responseTo(allTopics, resp)
+	c.lastFault = c.now // For View.LastFault, an outdated response counts as a fault.
 	if hasLimit := old.left > 0; hasLimit {
 		old.left--
 		if old.left == 0 {
@@ -147,10 +148,10 @@ func describeCluster(c *call, req *kmsg.DescribeClusterRequest, resp *kmsg.Descr
 	}
 }
 
-// pageLimit is the largest number of partitions in one answer. Kafka calls it max.request.partition.size.limit.
+// pageLimit is the largest number of partitions in one response. Kafka calls it max.request.partition.size.limit.
 const pageLimit = 2000
 
-// describeTopicPartitions answers with one page of partitions, in the order of topic names and partition ids. If more
+// describeTopicPartitions responds with one page of partitions, in the order of topic names and partition ids. If more
 // partitions remain, NextCursor names the first of them. The client sends that cursor to get the next page.
 func describeTopicPartitions(
 	c *call, req *kmsg.DescribeTopicPartitionsRequest, resp *kmsg.DescribeTopicPartitionsResponse,
@@ -188,7 +189,7 @@ func describeTopicPartitions(
 	}
 }
 
-// pageSize returns how many partitions the answer to a request can hold.
+// pageSize returns how many partitions the response to a request can hold.
 func pageSize(req *kmsg.DescribeTopicPartitionsRequest) int {
 	if req.ResponsePartitionLimit > 0 {
 		return min(pageLimit, int(req.ResponsePartitionLimit))

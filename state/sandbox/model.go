@@ -89,7 +89,7 @@ type topic struct {
 }
 
 // partition holds the controller's state of a partition, and its log. The slices of broker ids must
-// never be changed in place, because answers that are still being encoded share them.
+// never be changed in place, because responses that are still being encoded share them.
 type partition struct {
 	topic    *topic
 	id       int32
@@ -261,7 +261,7 @@ type cluster struct {
 	// metadataOffset is the last offset of the metadata log. pastOffsets has its value before each recent change.
 	metadataOffset int64
 	pastOffsets    history[int64]
-	// lastFault is when a fault last changed an answer.
+	// lastFault is when a fault last changed a response.
 	lastFault time.Time
 	// automationRuns counts how often runAutomation has acted. nextAutomation is when it acts next.
 	automationRuns int

@@ -19,16 +19,16 @@ type Network struct {
 }
 
 // Outage is a way in which clients fail to reach an address. The cluster does not notice it. On a connection
-// that is already open, requests still reach the broker. Only the answers are affected.
+// that is already open, requests still reach the broker. Only the responses are affected.
 type Outage int
 
 const (
 	NoOutage Outage = iota
-	// Refused refuses new connections. An open connection is reset when the broker answers.
+	// Refused refuses new connections. An open connection is reset when the broker responds.
 	Refused
-	// Dropped makes new connections hang, as a firewall does. On an open connection, the answers are lost.
+	// Dropped makes new connections hang, as a firewall does. On an open connection, the responses are lost.
 	Dropped
-	// NoDNS makes the lookup of the name fail. An open connection is reset when the broker answers.
+	// NoDNS makes the lookup of the name fail. An open connection is reset when the broker responds.
 	NoDNS
 )
 
@@ -81,7 +81,7 @@ func (n *Network) Dial(ctx context.Context, network, address string) (net.Conn, 
 	}
 }
 
-// brokerConn is a broker's end of a connection in memory. During an outage, no answer arrives.
+// brokerConn is a broker's end of a connection in memory. During an outage, no response arrives.
 type brokerConn struct {
 	net.Conn
 	network *Network

@@ -209,7 +209,7 @@ func (c *cluster) describeFollower(f *follower) Follower {
 	return out
 }
 
-// LastFault returns when a Fault, HideConfig or CutOff last changed an answer, or the zero time.
+// LastFault returns when a Fault, HideConfig or CutOff last changed a response, or the zero time.
 func (v View) LastFault() time.Time { return v.cluster.lastFault }
 
 // MetadataLag returns how late the broker that is furthest behind shows changes.

@@ -11,9 +11,9 @@ import (
 	"ballast/state"
 )
 
-// This file answers the requests for a group's coordinator and its committed offsets.
+// This file responds to the requests for a group's coordinator and its committed offsets.
 
-// findCoordinator answers for one group, and from version 4 on for several (KIP-699). For those versions, resp
+// findCoordinator responds for one group, and from version 4 on for several (KIP-699). For those versions, resp
 // already has an item with the key of each group.
 func findCoordinator(c *call, req *kmsg.FindCoordinatorRequest, resp *kmsg.FindCoordinatorResponse) {
 	if req.Version < 4 {
@@ -87,7 +87,7 @@ func (c *call) groupForCommit(req *kmsg.OffsetCommitRequest) (*group, int16) {
 	return g, code
 }
 
-// fetchOffsets answers for one group, and from version 8 on for several (KIP-709).
+// fetchOffsets responds for one group, and from version 8 on for several (KIP-709).
 func fetchOffsets(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
 	if req.Version < 8 {
 		resp.Topics, resp.ErrorCode = c.offsetsOfGroup(req.Group, req.Topics)
@@ -97,7 +97,7 @@ func fetchOffsets(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchR
 	}
 }
 
-// fetchOffsetsOfGroup answers for one group of a request in version 8. kmsg has separate types for that version, so
+// fetchOffsetsOfGroup responds for one group of a request in version 8. kmsg has separate types for that version, so
 // this function converts the topics to the older types that offsetsOfGroup uses, and converts the result back.
 func (c *call) fetchOffsetsOfGroup(req kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
 	var asked []kmsg.OffsetFetchRequestTopic

@@ -79,7 +79,7 @@ func (c *call) checkReassignment(
 func listReassignments(
 	c *call, req *kmsg.ListPartitionReassignmentsRequest, resp *kmsg.ListPartitionReassignmentsResponse,
 ) {
-	resp.Topics = nil // answerTo has added every requested topic, but only those with a move are listed.
+	resp.Topics = nil // responseTo has added every requested topic, but only those with a move are listed.
 	for _, p := range c.movesInFlight() {
 		namesPartition := func(t kmsg.ListPartitionReassignmentsRequestTopic) bool {
 			return t.Topic == p.topic.name && slices.Contains(t.Partitions, p.id)

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// This file answers the requests that write, read and delete records, and holds a partition's log.
+// This file responds to the requests that write, read and delete records, and holds a partition's log.
 
 // maxStoredBytes limits the produced records that are kept in memory. Later ones count only as
 // bytes and offsets.
@@ -92,7 +92,7 @@ func (c *call) appendBatch(p *partition, records []byte, acks int16) (int64, int
 		p.log.batches = append(p.log.batches, batch{first: first, last: first + n - 1, data: records})
 	}
 	p.log.end += n
-	p.committed = p.log.end // The answer is sent at once, so the records count as committed.
+	p.committed = p.log.end // The response is sent at once, so the records count as committed.
 	c.grow(p, int64(len(records)))
 	return first, 0
 }
@@ -114,7 +114,7 @@ func initProducer(c *call, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProdu
 	resp.ProducerEpoch = 0
 }
 
-// fetch answers as soon as there are enough bytes, there is an error, or the request's wait is
+// fetch responds as soon as there are enough bytes, there is an error, or the request's wait is
 // over. It keeps no fetch sessions, so every request must name all of its partitions.
 //
 // Because fetch can wait, it is called without the sandbox's lock, and takes the lock itself. See api.waits.
@@ -129,7 +129,7 @@ func fetch(c *call, req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
 // without waiting for more.
 func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 	size := 0
-	answerAtOnce := len(req.Topics) == 0
+	respondAtOnce := len(req.Topics) == 0
 	for i, t := range req.Topics {
 		for j, want := range t.Partitions {
 			item := &resp.Topics[i].Partitions[j]
@@ -148,7 +148,7 @@ func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 			}
 			item.ErrorCode = code
 			if code != 0 {
-				answerAtOnce = true
+				respondAtOnce = true
 				continue
 			}
 			for _, b := range p.log.batches[p.log.batchIndex(want.FetchOffset):] {
@@ -163,7 +163,7 @@ func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 			}
 		}
 	}
-	return answerAtOnce || size >= int(req.MinBytes)
+	return respondAtOnce || size >= int(req.MinBytes)
 }
 
 // With these special timestamps, ListOffsets asks for a place in the log instead of a time. tiered.go has three more.

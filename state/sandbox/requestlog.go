@@ -13,7 +13,7 @@ import (
 // The sandbox keeps a log of the requests that it receives, so that tests can check what a client
 // has sent.
 
-// Request is one request that a broker has received, answered or not.
+// Request is one request that a broker has received, responded or not.
 type Request struct {
 	// At is the time on the cluster's clock.
 	At     time.Time
@@ -87,17 +87,17 @@ func (s *Sandbox) ForgetRequests() {
 	clear(s.loads)
 }
 
-// Load counts answered requests, and the bytes of the answers.
+// Load counts responded to requests, and the bytes of the responses.
 type Load struct{ Requests, Bytes int64 }
 
-// Loads returns the number of answered requests and the size of the answers, by API key.
+// Loads returns the number of responded to requests and the size of the responses, by API key.
 func (s *Sandbox) Loads() map[int16]Load {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.loads)
 }
 
-func (s *Sandbox) countAnswer(key int16, bytes int) {
+func (s *Sandbox) countResponse(key int16, bytes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	load := s.loads[key]

@@ -542,10 +542,10 @@ func (l *lab) tcp(raw []byte) []byte {
 
 func TestAnotherProtocolEndsTheConnection(t *testing.T) {
 	l := newLab(t)
-	assert.Empty(t, l.tcp([]byte("GET / HTTP/1.1\r\n\r\n")), "answer to HTTP")
-	assert.Empty(t, l.tcp([]byte{0, 0, 0, 3, 1, 2, 3}), "answer to a short frame")
+	assert.Empty(t, l.tcp([]byte("GET / HTTP/1.1\r\n\r\n")), "response to HTTP")
+	assert.Empty(t, l.tcp([]byte{0, 0, 0, 3, 1, 2, 3}), "response to a short frame")
 	assert.Empty(t, l.tcp([]byte{0, 0, 0, 10, 0, 3, 0, 99, 0, 0, 0, 1, 255, 255}),
-		"answer to a request of a version that is not served")
+		"response to a request of a version that is not served")
 	newer := l.tcp([]byte{0, 0, 0, 10, 0, 18, 0, 99, 0, 0, 0, 7, 255, 255})
 	assert.Equal(t, []byte{0, 0, 0, 7, 0, 35}, newer[4:10], "correlation and error of an ApiVersions that is too new")
 }

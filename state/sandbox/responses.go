@@ -33,18 +33,19 @@ func encodeError(err error) (code int16, message *string) {
 	return e.Code, &e.Message
 }
 
-// answerTo returns a response with an item for each item of the request, like Kafka's getErrorResponse. It sets every
+// responseTo returns a response with an item for each item of the request, like Kafka's getErrorResponse. It sets every
 // error field to the given code. It uses reflection, so that a Fault works for every request.
-func answerTo(r kmsg.Request, code int16) kmsg.Response {
+func responseTo(r kmsg.Request, code int16) kmsg.Response {
 	resp := r.ResponseKind()
 	mirror(reflect.ValueOf(r).Elem(), reflect.ValueOf(resp).Elem(), code)
 	// mirror cannot match the items of the following requests to those of their responses.
 	fillACLResults(r, resp, code)
 	if req, ok := r.(*kmsg.AlterUserSCRAMCredentialsRequest); ok {
-		answerLogins(req, resp.(*kmsg.AlterUserSCRAMCredentialsResponse), code)
+		fillLoginsResponse(req, resp.(*kmsg.AlterUserSCRAMCredentialsResponse), code)
 	}
 	if req, ok := r.(*kmsg.AlterReplicaLogDirsRequest); ok {
-		answerLogDirs(req, resp.(*kmsg.AlterReplicaLogDirsResponse), func(state.TopicPartition, string) int16 { return code })
+		sameCode := func(state.TopicPartition, string) int16 { return code }
+		fillLogDirsResponse(req, resp.(*kmsg.AlterReplicaLogDirsResponse), sameCode)
 	}
 	return resp
 }
@@ -92,7 +93,7 @@ func mirror(req, resp reflect.Value, code int16) {
 	}
 }
 
-// mirroredField says which field of a request fills a field of its answer, by index.
+// mirroredField says which field of a request fills a field of its response, by index.
 type mirroredField struct {
 	from, to    int
 	isErrorCode bool

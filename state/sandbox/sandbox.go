@@ -57,7 +57,7 @@ type Options struct {
 	SizeStep int64
 
 	// MetadataLag is how late all brokers show a change of topics, partitions, configs, ACLs or quotas. The
-	// controller's answers, such as ListPartitionReassignments, are always current. See also DelayMetadata.
+	// controller's responses, such as ListPartitionReassignments, are always current. See also DelayMetadata.
 	MetadataLag time.Duration
 
 	// MutationRate is the quota controller_mutation_rate for new topics, in partitions per second. 0 means no limit.

@@ -13,7 +13,7 @@ import (
 	"ballast/state"
 )
 
-// This file answers the requests for SCRAM credentials. The sandbox checks no login, so it keeps only the iteration
+// This file responds to the requests for SCRAM credentials. The sandbox checks no login, so it keeps only the iteration
 // count of a credential. In cluster.values, that count takes the place of the password's version.
 
 // dropSaltedPasswords removes the secrets from a request, before the log of requests or an observer gets it.
@@ -53,7 +53,7 @@ func describeLogins(
 	if resp.ErrorCode != 0 {
 		return
 	}
-	c = c.asShown() // A lagging broker answers from an older state.
+	c = c.asShown() // A lagging broker responds from an older state.
 	logins := lists.Map(req.Users, func(u kmsg.DescribeUserSCRAMCredentialsRequestUser) state.Entity {
 		return state.LoginOf("User:" + u.Name)
 	})
@@ -76,8 +76,8 @@ func describeLogins(
 	}
 }
 
-// answerLogins gives a response one result for each user of the request, with the given error code.
-func answerLogins(
+// fillLoginsResponse gives a response one result for each user of the request, with the given error code.
+func fillLoginsResponse(
 	req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse, code int16,
 ) {
 	for _, user := range lists.SortedUnique(lists.Map(ValueWrites(req), state.AlterValues.UserName)) {

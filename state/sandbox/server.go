@@ -49,7 +49,7 @@ func (s *Sandbox) serveUntilCut(ctx context.Context, broker int32, conn net.Conn
 	s.serveConnection(broker, conn)
 }
 
-// serveConnection answers the requests of one connection one after another, as Kafka does. It stops
+// serveConnection responds to the requests of one connection one after another, as Kafka does. It stops
 // when the connection is cut or a request cannot be parsed.
 func (s *Sandbox) serveConnection(broker int32, conn net.Conn) {
 	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
@@ -58,11 +58,11 @@ func (s *Sandbox) serveConnection(broker int32, conn net.Conn) {
 		if err != nil {
 			return
 		}
-		answer, keepOpen := s.answer(broker, host, raw)
+		response, keepOpen := s.respond(broker, host, raw)
 		if !keepOpen {
 			return
 		}
-		if _, err := conn.Write(answer); err != nil {
+		if _, err := conn.Write(response); err != nil {
 			return
 		}
 	}
@@ -118,7 +118,7 @@ func parse(raw []byte) (received, error) {
 	return r, r.request.ReadFrom(b.Src)
 }
 
-// frame encodes an answer with its header.
+// frame encodes a response with its header.
 func frame(correlation int32, resp kmsg.Response) []byte {
 	const sizeBytes, correlationBytes = 4, 4
 	out := make([]byte, sizeBytes+correlationBytes, 512)
@@ -132,18 +132,18 @@ func frame(correlation int32, resp kmsg.Response) []byte {
 	return out
 }
 
-// answer handles one request, and returns the bytes to send back. If keepOpen is false, the caller must close the
-// connection without sending them. The answer is empty if the client expects none.
+// respond handles one request, and returns the bytes to send back. If keepOpen is false, the caller must close the
+// connection without sending them. The response is empty if the client expects none.
 //
-// A fault can cut the connection at two points. NoRequest cuts it before the request is carried out. NoAnswer cuts it
+// A fault can cut the connection at two points. NoRequest cuts it before the request is carried out. NoResponse cuts it
 // afterwards, so that the client cannot know whether the request has had an effect.
-func (s *Sandbox) answer(broker int32, host string, raw []byte) (answer []byte, keepOpen bool) {
+func (s *Sandbox) respond(broker int32, host string, raw []byte) (response []byte, keepOpen bool) {
 	r, err := parse(raw)
 	if err != nil {
 		return nil, false
 	}
 	if r.request == nil {
-		// Only ApiVersions has an answer for an unsupported version. Any other request ends the connection.
+		// Only ApiVersions has a response for an unsupported version. Any other request ends the connection.
 		if r.key != kmsg.ApiVersions.Int16() {
 			return nil, false
 		}
@@ -158,7 +158,7 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) (answer []byte, 
 	}
 	// The response starts with one item for each item of the request. If the fault has an error code, every item gets
 	// that code. Otherwise the handler fills in the items.
-	resp := answerTo(r.request, fault.Code)
+	resp := responseTo(r.request, fault.Code)
 	if fault.Code == 0 {
 		c := &call{cluster: s.cluster, sandbox: s, broker: s.cluster.byID[broker], client: r.client, host: host}
 		s.handle(c, r.request, resp)
@@ -167,14 +167,14 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) (answer []byte, 
 		fault.Rewrite(resp)
 	}
 	if p, ok := r.request.(*kmsg.ProduceRequest); ok && p.Acks == 0 {
-		return nil, !fault.NoAnswer // With acks=0, the producer expects no answer.
+		return nil, !fault.NoResponse // With acks=0, the producer expects no response.
 	}
 	if t, ok := resp.(kmsg.SetThrottleResponse); ok {
 		t.SetThrottle(int32(fault.Throttle.Milliseconds()))
 	}
-	answer = frame(r.correlation, resp)
-	s.countAnswer(r.key, len(answer))
-	return answer, !fault.NoAnswer
+	response = frame(r.correlation, resp)
+	s.countResponse(r.key, len(response))
+	return response, !fault.NoResponse
 }
 
 // handle carries out a request, and fills in resp. It calls the observer before and after a write. Both calls happen

@@ -13,32 +13,33 @@ import (
 
 // outdatedMetadata is the frozen metadata of a broker that is cut off.
 type outdatedMetadata struct {
-	// The field answer is the frozen response, with all topics.
-	answer kmsg.MetadataResponse
+	// The field response is the frozen response, with all topics.
+	response kmsg.MetadataResponse
 	// The field offset is the last offset of the metadata log that the broker has applied.
 	offset int64
-	// The field left is how many more times the broker gives this answer. If it is not positive,
-	// there is no limit. giveOutdatedAnswer counts it down.
+	// The field left is how many more times the broker gives this response. If it is not positive,
+	// there is no limit. giveOutdatedResponse counts it down.
 	left int
 }
 
-// answerTo replaces resp with the frozen metadata. On entry, resp has the version of the request, and an item with the
-// name or id of each requested topic. The answer keeps that version. Unless all is true, it has only those topics.
-func (old *outdatedMetadata) answerTo(all bool, resp *kmsg.MetadataResponse) {
-	answer := old.answer
-	answer.Version = resp.Version
+// responseTo replaces resp with the frozen metadata. On entry, resp has the version of the request, and an item with
+// the name or id of each requested topic. The response keeps that version. Unless all is true, it has only those
+// topics.
+func (old *outdatedMetadata) responseTo(all bool, resp *kmsg.MetadataResponse) {
+	response := old.response
+	response.Version = resp.Version
 	if !all {
 		old.fillTopics(resp.Topics)
-		answer.Topics = resp.Topics
+		response.Topics = resp.Topics
 	}
-	*resp = answer
+	*resp = response
 }
 
 // fillTopics replaces each wanted topic with its frozen metadata. An unknown topic gets an error code instead.
 func (old *outdatedMetadata) fillTopics(wanted []kmsg.MetadataResponseTopic) {
 	for i := range wanted {
 		wanted[i].ErrorCode = kerr.UnknownTopicOrPartition.Code // A matching topic overwrites this error.
-		for _, t := range old.answer.Topics {
+		for _, t := range old.response.Topics {
 			sameName := wanted[i].Topic != nil && *t.Topic == *wanted[i].Topic
 			sameID := wanted[i].Topic == nil && t.TopicID == wanted[i].TopicID
 			if sameName || sameID {
@@ -49,7 +50,7 @@ func (old *outdatedMetadata) fillTopics(wanted []kmsg.MetadataResponseTopic) {
 }
 
 // CutOff freezes the metadata that a broker returns, as if it had lost its connection to the
-// controller. This lasts for the broker's next n answers, or until Reconnect if n is 0. It fails if the
+// controller. This lasts for the broker's next n responses, or until Reconnect if n is 0. It fails if the
 // broker is unknown.
 func (s *Sandbox) CutOff(id state.BrokerID, n int) error {
 	c, unlock := s.lock()
@@ -58,9 +59,9 @@ func (s *Sandbox) CutOff(id state.BrokerID, n int) error {
 	if b == nil {
 		return fmt.Errorf("sandbox: unknown broker %d", id)
 	}
-	old := &outdatedMetadata{answer: kmsg.NewMetadataResponse(), offset: c.metadataOffset, left: n}
+	old := &outdatedMetadata{response: kmsg.NewMetadataResponse(), offset: c.metadataOffset, left: n}
 	allTopics := &kmsg.MetadataRequest{Version: 1} // A nil list of topics asks for all of them.
-	metadata(&call{cluster: c, sandbox: s, broker: b}, allTopics, &old.answer)
+	metadata(&call{cluster: c, sandbox: s, broker: b}, allTopics, &old.response)
 	b.outdated = old
 	return nil
 }

@@ -15,20 +15,20 @@ import (
 	"ballast/state"
 )
 
-// This file answers the requests that create and delete topics and add partitions, with the checks
+// This file responds to the requests that create and delete topics and add partitions, with the checks
 // and error messages of Kafka's controller.
 
 // notSpecified is the protocol's value for a number of partitions or a replication factor that is left out.
 const notSpecified = -1
 
-// createTopics creates each topic that passes its checks. Like every handler, it gets a response that answerTo has
+// createTopics creates each topic that passes its checks. Like every handler, it gets a response that responseTo has
 // filled from the request: resp.Topics[i] belongs to req.Topics[i].
 func createTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) {
 	partitionsInRequest := 0
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		out := &resp.Topics[i]
-		// answerTo has filled these fields from the request. A refused topic must not report them.
+		// responseTo has filled these fields from the request. A refused topic must not report them.
 		out.NumPartitions = notSpecified
 		out.ReplicationFactor = notSpecified
 		out.Configs = nil

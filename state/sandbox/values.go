@@ -13,9 +13,9 @@ import (
 	"ballast/state"
 )
 
-// This file stores plain values, which are key-value settings such as quotas, and answers the
+// This file stores plain values, which are key-value settings such as quotas, and responds to the
 // requests for quotas. The sandbox does not enforce these quotas. Broker defaults are configs, so
-// configs.go answers their requests. scram.go answers those for logins.
+// configs.go responds to their requests. scram.go responds to those for logins.
 
 // valueAPIs are the requests for plain values.
 var valueAPIs = []api{
@@ -138,7 +138,7 @@ func describeQuotas(c *call, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.D
 	if resp.ErrorCode != 0 {
 		return
 	}
-	c = c.asShown() // A lagging broker answers from an older state.
+	c = c.asShown() // A lagging broker responds from an older state.
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
 	for _, e := range slices.SortedFunc(maps.Keys(c.values), state.Entity.Compare) {
 		entity := state.ParseQuotaEntity(e.Name)

@@ -100,7 +100,7 @@ func (c *cluster) delayOfProducers(p *partition) time.Duration {
 	return c.writeDelay(p)
 }
 
-// advanceLogEnd answers a client's request for the log end. If the partition has producers, it first appends a
+// advanceLogEnd responds to a client's request for the log end. If the partition has producers, it first appends a
 // pendingWrite.
 //
 // Without that record, slow producers would hide the delay. If their last write was 10 s ago and the delay is 2 s, the
@@ -132,7 +132,7 @@ func (v View) WorstWriteDelay() (worst time.Duration) {
 	return worst
 }
 
-// DenyLogEnds returns a fault that answers requests for log ends with an error code. Requests for
+// DenyLogEnds returns a fault that responds to requests for log ends with an error code. Requests for
 // high watermarks still work.
 func DenyLogEnds(code int16) Fault {
 	return Fault{Key: kmsg.ListOffsets.Int16(), Code: code, Only: func(r kmsg.Request) bool {

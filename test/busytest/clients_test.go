@@ -27,7 +27,7 @@ type span struct{ from, to time.Time }
 // clients runs producers and a consumer on the test's topic, and records the delay of every write. It also
 // records when each partition moves.
 type clients struct {
-	// stop ends the clients, and returns when every write has been answered.
+	// stop ends the clients, and returns when every write has been responded.
 	stop func()
 
 	mu sync.Mutex
@@ -40,7 +40,7 @@ type clients struct {
 	copy span
 }
 
-// startClients starts the producers and the consumer. Kafka answers the requests of a connection in order, so
+// startClients starts the producers and the consumer. Kafka responds to the requests of a connection in order, so
 // a stalled partition delays the other partitions of its producer. If producerCount equals the number of
 // partitions, each partition gets its own producer.
 func (c *cluster) startClients(bytesPerSecond float64, producerCount int) *clients {
@@ -73,11 +73,11 @@ func (c *cluster) startClients(bytesPerSecond float64, producerCount int) *clien
 	return cs
 }
 
-// produce writes to each partition in turn at a steady pace, however long the answers take.
+// produce writes to each partition in turn at a steady pace, however long the responses take.
 func (cs *clients) produce(ctx context.Context, producers []*kgo.Client, partitions int) {
 	value := make([]byte, recordBytes)
-	var unanswered sync.WaitGroup
-	defer unanswered.Wait()
+	var withoutResponse sync.WaitGroup
+	defer withoutResponse.Wait()
 	due := time.Now()
 	for i := 0; ctx.Err() == nil; i++ {
 		cs.mu.Lock()
@@ -86,13 +86,13 @@ func (cs *clients) produce(ctx context.Context, producers []*kgo.Client, partiti
 		time.Sleep(time.Until(due))
 		w := write{partition: int32(i % partitions), due: due}
 		record := &kgo.Record{Topic: topic, Partition: w.partition, Value: value}
-		unanswered.Add(1)
+		withoutResponse.Add(1)
 		producer := producers[(i+i/partitions)%len(producers)]
 		if len(producers) == partitions {
 			producer = producers[w.partition]
 		}
 		producer.Produce(context.WithoutCancel(ctx), record, func(_ *kgo.Record, err error) {
-			defer unanswered.Done()
+			defer withoutResponse.Done()
 			w.took = time.Since(w.due)
 			w.err = err
 			cs.mu.Lock()
@@ -120,7 +120,7 @@ func (cs *clients) noteMoves(ctx context.Context, client *kgo.Client) {
 }
 
 // movingPartitions returns the partitions that have more than factor replicas, which means that they are
-// moving. It returns nil if no broker answers.
+// moving. It returns nil if no broker responds.
 func movingPartitions(ctx context.Context, client *kgo.Client, factor int) (moving []int32) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: new(topic)}}

@@ -12,7 +12,7 @@ import (
 )
 
 // Broker 1 leads the journal and coordinates the lock. It hangs from the first move until the run has
-// ended: it accepts connections, and answers nothing. Kafka gives both roles to other brokers.
+// ended: it accepts connections, and responds to nothing. Kafka gives both roles to other brokers.
 func TestKafkaARunEndsWhileTheBrokerOfItsJournalHangs(t *testing.T) {
 	realkafka.Require(t)
 	c := newCluster(t, realkafka.Options{Config: map[string]string{"offsets.topic.num.partitions": "1"}})

@@ -59,7 +59,7 @@ func (w *copyWatch) endExemptions() {
 	w.exempted = nil
 }
 
-// check reads the throttles of all running copies once. It skips brokers that do not answer.
+// check reads the throttles of all running copies once. It skips brokers that do not respond.
 func (w *copyWatch) check(ctx context.Context) {
 	moves, _ := w.observer.moves(ctx)
 	received := map[int32][]partitionID{}

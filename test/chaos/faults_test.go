@@ -189,7 +189,7 @@ func (in *incident) kill(brokers []int32) string {
 	return fmt.Sprintf("killed brokers %v", brokers)
 }
 
-// shutDown stops brokers gracefully, which needs a controller that answers.
+// shutDown stops brokers gracefully, which needs a controller that responds.
 func (in *incident) shutDown(brokers []int32) string {
 	if len(brokers) == 0 || !in.hasQuorum() || len(in.frozen) > 0 {
 		return ""

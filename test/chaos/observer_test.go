@@ -88,7 +88,7 @@ type throttle struct {
 type observer struct {
 	client *kgo.Client
 	admin  *kadm.Client
-	// watcher sends only requests that a broker answers by itself, so none of them waits behind one for the controller.
+	// watcher sends only requests that a broker responds by itself, so none of them waits behind one for the controller.
 	watcher *kgo.Client
 }
 
@@ -106,7 +106,7 @@ func newObserver(bootstrap []string) (*observer, error) {
 	return &observer{client: client, admin: kadm.NewClient(client), watcher: watcher}, nil
 }
 
-// metadata returns the metadata of all topics. Unlike kadm, it never answers from a cache.
+// metadata returns the metadata of all topics. Unlike kadm, it never responds from a cache.
 func (o *observer) metadata(ctx context.Context) (*kmsg.MetadataResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -183,7 +183,7 @@ func (o *observer) activeController(ctx context.Context) (int32, error) {
 	return quorum.LeaderID, kerr.ErrorForCode(quorum.ErrorCode)
 }
 
-// forward sends a read to the controller through one broker. A broker forwards its requests in order, so an answer
+// forward sends a read to the controller through one broker. A broker forwards its requests in order, so a response
 // means that it holds back no earlier one.
 func (o *observer) forward(ctx context.Context, broker int32) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

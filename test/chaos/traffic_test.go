@@ -56,7 +56,7 @@ type position struct {
 	offset int64
 }
 
-// start begins to write. The function that it returns ends the writing, and waits for the last answers.
+// start begins to write. The function that it returns ends the writing, and waits for the last responses.
 func (tr *traffic) start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var writers sync.WaitGroup
@@ -108,7 +108,7 @@ func (tr *traffic) refreshMetadata(ctx context.Context) error {
 	return err
 }
 
-// write sends one record to each chosen partition that the broker leads, and notes the answers.
+// write sends one record to each chosen partition that the broker leads, and notes the responses.
 func (tr *traffic) write(ctx context.Context, broker int32, size int, isChosen func(partitionID) bool) {
 	request, numbers := tr.produceRequest(broker, size, isChosen)
 	if len(numbers) == 0 {

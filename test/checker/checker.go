@@ -154,7 +154,7 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 		writes[i].previous = v.Override(w.setting.resource, w.setting.key)
 		ofStoppedRun := run.approved.IsZero() && v.Now().Sub(c.runStopped) < inTransit
 		if ofStoppedRun && isThrottle(w.setting.key) && c.temporary.isRestore(writes[i]) {
-			continue // This is the last request of the stopped run, which did not wait for the answer.
+			continue // This is the last request of the stopped run, which did not wait for the response.
 		}
 		if r, _ := v.Replication(w.TopicPartition); w.kind == reassign && !r.InFlight {
 			c.unwritable[w.TopicPartition] = !acceptsWritesWithoutFaults(r)

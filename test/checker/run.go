@@ -250,7 +250,7 @@ func (r *Run) checkChange(c change, t *state.Topic) error {
 	return nil
 }
 
-// cleanupTime is how long a run can take beyond its timeouts, to wait for unanswered requests and to restore
+// cleanupTime is how long a run can take beyond its timeouts, to wait for outstanding requests and to restore
 // temporary settings.
 const cleanupTime = 5 * time.Minute
 

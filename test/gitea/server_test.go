@@ -90,7 +90,7 @@ func startServer(t *testing.T, dir string) *server {
 	s.run(gitea("admin", "user", "create", "--admin", "--username", owner, "--password", password,
 		"--email", owner+"@localhost.localdomain", "--must-change-password=false"))
 	s.start(gitea("web"), "gitea.log")
-	wait.UntilNil(t, "Gitea answers", func() error {
+	wait.UntilNil(t, "Gitea responds", func() error {
 		_, err := s.request("GET", "version", nil)
 		return err
 	})
@@ -150,7 +150,7 @@ func (s *server) write(file, text string) {
 // fields is the body of a request.
 type fields map[string]any
 
-// request calls Gitea's API, and returns the body of a successful answer.
+// request calls Gitea's API, and returns the body of a successful responseBody.
 func (s *server) request(method, path string, body fields) ([]byte, error) {
 	text, err := json.Marshal(body)
 	require.NoError(s, err)
@@ -163,19 +163,19 @@ func (s *server) request(method, path string, body fields) ([]byte, error) {
 		return nil, err
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(response.Body)
+	responseBody, err := io.ReadAll(response.Body)
 	if response.StatusCode >= 300 {
-		return nil, fmt.Errorf("%s %s: %s: %s", method, path, response.Status, answer)
+		return nil, fmt.Errorf("%s %s: %s: %s", method, path, response.Status, responseBody)
 	}
-	return answer, err
+	return responseBody, err
 }
 
-// call makes a request that must succeed. It decodes the answer, unless into is nil.
+// call makes a request that must succeed. It decodes the responseBody, unless into is nil.
 func (s *server) call(method, path string, body fields, into any) {
 	s.Helper()
-	answer, err := s.request(method, path, body)
+	responseBody, err := s.request(method, path, body)
 	require.NoError(s, err)
 	if into != nil {
-		require.NoError(s, json.Unmarshal(answer, into))
+		require.NoError(s, json.Unmarshal(responseBody, into))
 	}
 }

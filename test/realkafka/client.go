@@ -103,7 +103,7 @@ func (c *Cluster) Reset(ctx context.Context) error {
 	})
 }
 
-// listTopics returns all topics but Kafka's own. Unlike kadm, it never answers from a cache.
+// listTopics returns all topics but Kafka's own. Unlike kadm, it never responds from a cache.
 func (c *Cluster) listTopics(ctx context.Context) (names []string, err error) {
 	m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.client)
 	if err != nil {

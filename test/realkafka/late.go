@@ -29,7 +29,7 @@ const (
 )
 
 // HoldMetadata keeps brokers from fetching the metadata log until release is called. Their heartbeats still pass, so
-// they stay alive, and answer from old metadata. It needs Options.LateBrokers.
+// they stay alive, and respond from old metadata. It needs Options.LateBrokers.
 func (c *Cluster) HoldMetadata(ids ...state.BrokerID) (release func()) {
 	return c.proxy.hold(ids, metadataClient)
 }

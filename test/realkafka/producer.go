@@ -14,7 +14,7 @@ import (
 )
 
 // Producer writes single records with acks=all. An ordinary producer retries, which hides
-// refusals from a test. This one returns every answer.
+// refusals from a test. This one returns every response.
 type Producer struct{ client *kgo.Client }
 
 // NewProducer returns a producer for the cluster at these addresses. Close it after use.

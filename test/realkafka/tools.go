@@ -44,7 +44,7 @@ var toolFlags = []string{
 //	c.Tool(realkafka.TopicCommand, "--bootstrap-server", c.Address(1), "--describe")
 //
 // It returns the tool's standard output and standard error. On a busy machine, a tool can time out
-// before the brokers answer, so Tool runs it up to three times.
+// before the brokers respond, so Tool runs it up to three times.
 func (c *Cluster) Tool(class string, args ...string) (string, error) {
 	if old := oldTools[class]; c.Options.Version < old.before {
 		class = old.class

@@ -224,7 +224,7 @@ func (c *Client) post(ctx context.Context, number int, marker string, comment Co
 	return err
 }
 
-// findAuthor asks the forge once whose token it is. It does not answer that for the token of a job or an app.
+// findAuthor asks the forge once whose token it is. It does not respond to that for the token of a job or an app.
 func (c *Client) findAuthor(ctx context.Context) error {
 	if c.knowsAuthor || c.hasAsked {
 		return nil

@@ -164,19 +164,19 @@ func TestAnUnknownAuthorEditsNothing(t *testing.T) {
 	assert.Contains(t, s.Comments(1)[1], "applied")
 }
 
-// replaceInAnswers makes the forge say one text in place of another.
-func (s *site) replaceInAnswers(old, replacement string) {
+// replaceInResponses makes the forge say one text in place of another.
+func (s *site) replaceInResponses(old, replacement string) {
 	s.Fail(func(w http.ResponseWriter, r *http.Request, healthy http.Handler) {
-		answer := httptest.NewRecorder()
-		healthy.ServeHTTP(answer, r)
-		w.WriteHeader(answer.Code)
-		_, _ = w.Write([]byte(strings.ReplaceAll(answer.Body.String(), old, replacement)))
+		response := httptest.NewRecorder()
+		healthy.ServeHTTP(response, r)
+		w.WriteHeader(response.Code)
+		_, _ = w.Write([]byte(strings.ReplaceAll(response.Body.String(), old, replacement)))
 	})
 }
 
 func TestAnAppInGitHubsOwnCIRepeatsNoResult(t *testing.T) {
 	s := newSite(t, "github")
-	s.replaceInAnswers("github-actions[bot]", "app[bot]")
+	s.replaceInResponses("github-actions[bot]", "app[bot]")
 	first, pending := s.job(), Comment{State: "pending", IsRepeat: true}
 	require.NoError(t, first.PostResult(t.Context(), 1, pending))
 	assert.Equal(t, "app[bot]", first.UnexpectedAuthor)
@@ -228,7 +228,7 @@ func TestACommitBelongsOnlyToTheRequestThatHasMergedIt(t *testing.T) {
 func TestACommitBelongsToTheRequestThatGitLabIsStillMerging(t *testing.T) {
 	s := newSite(t, "gitlab")
 	s.Merge(1, "merge")
-	s.replaceInAnswers(`"merged"`, `"locked"`)
+	s.replaceInResponses(`"merged"`, `"locked"`)
 	number, err := s.job().RequestOf(t.Context(), "merge", 0)
 	require.NoError(t, err)
 	assert.Equal(t, 1, number)
@@ -238,15 +238,15 @@ func TestARenamedRepositoryKeepsItsRequests(t *testing.T) {
 	onEachForge(t, func(t *testing.T, s *site) {
 		want := s.Open("other")
 		s.Merge(want, "merge")
-		s.replaceInAnswers(forgetest.Repository, "team/streams")
+		s.replaceInResponses(forgetest.Repository, "team/streams")
 		got, err := s.job().RequestOf(t.Context(), "merge", 0)
 		require.NoError(t, err)
 		assert.Equal(t, want, got)
 	})
 }
 
-// answer makes the forge give the same answer to all requests.
-func answer(status int, body string) forgetest.Fault {
+// respond makes the forge give the same response to all requests.
+func respond(status int, body string) forgetest.Fault {
 	return func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { http.Error(w, body, status) }
 }
 
@@ -268,7 +268,7 @@ func TestACommitDoesNotBelongToARequestThatCarriesItToAnotherBranch(t *testing.T
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, "gitlab")
 			s.env["CI_COMMIT_BRANCH"] = test.branch
-			s.Fail(answer(http.StatusOK, "["+test.listed+"]"))
+			s.Fail(respond(http.StatusOK, "["+test.listed+"]"))
 			got, err := s.job().RequestOf(t.Context(), "merge", 0)
 			require.NoError(t, err)
 			assert.Equal(t, test.want, got)
@@ -303,8 +303,8 @@ func TestAFailureSaysWhatToDo(t *testing.T) {
 		"500":                 {forgetest.Status(500, "Retry-After: 0"), "500 Internal Server Error"},
 		"a login page":        {forgetest.Status(200), "expected JSON"},
 		"endless redirects":   {forgetest.Status(307, "Location: /again"), "BALLAST_FORGE_REPOSITORY"},
-		"a locked request":    {answer(403, `{"message": "Issue is locked."}`), `"Issue is locked". Unlock`},
-		"a quoted token":      {answer(403, `{"message": "Bad `+forgetest.Token+`"}`), "403 Forbidden. Check"},
+		"a locked request":    {respond(403, `{"message": "Issue is locked."}`), `"Issue is locked". Unlock`},
+		"a quoted token":      {respond(403, `{"message": "Bad `+forgetest.Token+`"}`), "403 Forbidden. Check"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, "github")
@@ -322,7 +322,7 @@ func TestAForgeThatHangsIsUnavailable(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	err := s.job().PostResult(ctx, 1, Comment{})
-	require.ErrorContains(t, err, "did not answer in time")
+	require.ErrorContains(t, err, "did not respond in time")
 	assert.True(t, IsUnavailable(err))
 }
 

@@ -82,7 +82,7 @@ func (g github) mergedHere(ctx context.Context, pulls ...githubPull) ([]int, err
 	name := g.repository
 	isHere := func(p githubPull) bool { return !differ(p.Base.Repo.FullName, name) }
 	if len(merged) > 0 && !slices.ContainsFunc(merged, isHere) {
-		// A renamed repository still answers under its old name, but its requests have the new one.
+		// A renamed repository still responds under its old name, but its requests have the new one.
 		now, err := get[githubRepository](ctx, g.server, g.path(""))
 		if err != nil {
 			return nil, err

@@ -28,8 +28,8 @@ const (
 	// pageSize is the most that GitHub and GitLab allow.
 	pageSize = 100
 	maxPages = 100
-	// maxAnswerBytes fits a page of GitHub's longest comments.
-	maxAnswerBytes = 32 << 20
+	// maxResponseBytes fits a page of GitHub's longest comments.
+	maxResponseBytes = 32 << 20
 )
 
 // server sends requests to the REST API of a forge.
@@ -42,10 +42,10 @@ type server struct {
 	rights string
 }
 
-// requestError is a request that has failed. Of the answer, it quotes only what server.reason returns.
+// requestError is a request that has failed. Of the response, it quotes only what server.reason returns.
 type requestError struct {
 	message string
-	// status is 0 if no answer has arrived. It is 429 for any rate limit.
+	// status is 0 if no response has arrived. It is 429 for any rate limit.
 	status int
 	// cause is the error of the network, a *backoff.RetryAfterError, or nil.
 	cause error
@@ -90,8 +90,8 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// send sends one request, and decodes its answer. It returns the answer's header.
-func (s server) send(ctx context.Context, method, path string, body []byte, answer any) (http.Header, error) {
+// send sends one request, and decodes its response. It returns the response's header.
+func (s server) send(ctx context.Context, method, path string, body []byte, into any) (http.Header, error) {
 	request, err := http.NewRequestWithContext(ctx, method, s.url+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -103,24 +103,24 @@ func (s server) send(ctx context.Context, method, path string, body []byte, answ
 	client := http.Client{Timeout: requestTimeout, CheckRedirect: checkRedirect}
 	response, err := client.Do(request)
 	if err != nil {
-		return nil, s.unanswered(err)
+		return nil, s.noResponse(err)
 	}
 	defer response.Body.Close()
 	slog.Debug("forge", "method", method, "path", path, "status", response.StatusCode)
 	if response.StatusCode >= http.StatusMultipleChoices {
 		return nil, s.refused(request, response)
 	}
-	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	if err != nil {
-		return nil, s.unanswered(err)
+		return nil, s.noResponse(err)
 	}
-	if json.Unmarshal(text, answer) != nil {
+	if json.Unmarshal(text, into) != nil {
 		return nil, fmt.Errorf("%s %s did not return the expected JSON. Check the address of the API", method, request.URL)
 	}
 	return response.Header, nil
 }
 
-func (s server) unanswered(err error) error {
+func (s server) noResponse(err error) error {
 	if withURL, ok := errors.AsType[*url.Error](err); ok {
 		err = withURL.Err
 	}
@@ -132,7 +132,7 @@ func (s server) unanswered(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		how = "in time"
 	}
-	message := fmt.Sprintf("the API at %s did not answer %s. Check that this machine can reach it", s.url, how)
+	message := fmt.Sprintf("the API at %s did not respond %s. Check that this machine can reach it", s.url, how)
 	return &requestError{message: message, cause: err}
 }
 
@@ -173,20 +173,20 @@ var shortSentence = regexp.MustCompile(`^(\S{1,19}( |$)){1,30}$`)
 
 // reason returns the forge's own words for a refusal. It returns "" if there are none, or if they may repeat the token.
 func (s server) reason(response *http.Response) string {
-	var answer struct {
+	var body struct {
 		Message string `json:"message"`
 	}
-	_ = json.NewDecoder(io.LimitReader(response.Body, maxAnswerBytes)).Decode(&answer) // The status is enough then.
+	_ = json.NewDecoder(io.LimitReader(response.Body, maxResponseBytes)).Decode(&body) // The status is enough then.
 	token := strings.TrimPrefix(s.credentials, "Bearer ")
-	if !shortSentence.MatchString(answer.Message) || strings.Contains(answer.Message, token) {
+	if !shortSentence.MatchString(body.Message) || strings.Contains(body.Message, token) {
 		return ""
 	}
-	return strings.TrimSuffix(answer.Message, ".")
+	return strings.TrimSuffix(body.Message, ".")
 }
 
-func get[T any](ctx context.Context, s server, path string) (answer T, err error) {
-	_, err = s.send(ctx, http.MethodGet, path, nil, &answer)
-	return answer, err
+func get[T any](ctx context.Context, s server, path string) (response T, err error) {
+	_, err = s.send(ctx, http.MethodGet, path, nil, &response)
+	return response, err
 }
 
 // getPages reads all pages of a list. The path must have a query that asks for pageSize items.
@@ -207,10 +207,10 @@ func getPages[T any](ctx context.Context, s server, path string) (all []T, err e
 }
 
 // write sends the text of a comment. All forges take it in the same form.
-func write[T any](ctx context.Context, s server, method, path, text string) (answer T, err error) {
+func write[T any](ctx context.Context, s server, method, path, text string) (response T, err error) {
 	body, err := json.Marshal(map[string]string{"body": text})
 	if err == nil {
-		_, err = s.send(ctx, method, path, body, &answer)
+		_, err = s.send(ctx, method, path, body, &response)
 	}
-	return answer, err
+	return response, err
 }

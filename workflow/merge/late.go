@@ -17,8 +17,8 @@ import (
 // LateWrite returns the key of an open change whose write may still appear in m.Live. If there is one, the caller must
 // read the cluster again before it calls Decide. No write counts as late for longer than state.LagTimeout.
 //
-// A request that got no answer may never appear. It counts only if the head replaces its change, because otherwise the
-// job just sends it again.
+// A request that got no response may never appear. It counts only if the head replaces its change, because otherwise
+// the job just sends it again.
 func (m *Merge) LateWrite(recorded *journal.State) (key plans.Key, found bool) {
 	declared := sync.OnceValues(m.declarations)
 	isReplaced := func(key plans.Key) bool {

@@ -24,13 +24,13 @@ func TestWhichWritesAJobWaitsFor(t *testing.T) {
 		live    string
 		want    bool
 	}{
-		"accepted":                {outcome: journal.Accepted, age: 0, head: 2, live: "1", want: true},
-		"shown":                   {outcome: journal.Accepted, age: 0, head: 1, live: "2", want: false},
-		"overwritten by hand":     {outcome: journal.Accepted, age: 0, head: 1, live: "3", want: false},
-		"overdue":                 {outcome: journal.Accepted, age: state.LagTimeout + 1, head: 1, live: "1", want: false},
-		"dated in the future":     {outcome: journal.Accepted, age: -time.Hour, head: 1, live: "1", want: false},
-		"unanswered":              {outcome: journal.Unanswered, age: 0, head: 2, live: "1", want: false},
-		"unanswered and reverted": {outcome: journal.Unanswered, age: 0, head: 1, live: "1", want: true},
+		"accepted":               {outcome: journal.Accepted, age: 0, head: 2, live: "1", want: true},
+		"shown":                  {outcome: journal.Accepted, age: 0, head: 1, live: "2", want: false},
+		"overwritten by hand":    {outcome: journal.Accepted, age: 0, head: 1, live: "3", want: false},
+		"overdue":                {outcome: journal.Accepted, age: state.LagTimeout + 1, head: 1, live: "1", want: false},
+		"dated in the future":    {outcome: journal.Accepted, age: -time.Hour, head: 1, live: "1", want: false},
+		"unanswered":             {outcome: journal.Unanswered, age: 0, head: 2, live: "1", want: false},
+		"timed out and reverted": {outcome: journal.Unanswered, age: 0, head: 1, live: "1", want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			open := journal.OpenChange{

@@ -4,7 +4,7 @@
 // reach that offset. It reads and writes no records, so it needs only the ACL Describe on the topics.
 //
 //	monitor.go  the delay of each broker over time, and how far it may rise; read it first
-//	link.go     whether late answers come from the brokers, or from ballast's own link
+//	link.go     whether late responses come from the brokers, or from ballast's own link
 //	probe.go    one measurement of some partitions
 //	sample.go   which partitions are measured, and which broker causes a delay
 //

@@ -8,12 +8,12 @@ import (
 	"ballast/state"
 )
 
-// link tells a slow link of ballast's own from brokers that answer late. Lateness is put down to the link only if all
+// link tells a slow link of ballast's own from brokers that respond late. Lateness is put down to the link only if all
 // brokers share it, and if it stays while the copies run at the lowest rate. The baselines never change.
 type link struct {
 	// before is the shared lateness at the time of the baseline, which the leaders' round trips already include.
 	before time.Duration
-	// lateness is how late each leader has answered the last probe.
+	// lateness is how late each leader has responded to the last probe.
 	lateness map[state.BrokerID]time.Duration
 	// discounts has the part of each leader's lateness that does not count as a delay.
 	discounts map[state.BrokerID]time.Duration
@@ -27,7 +27,7 @@ type link struct {
 }
 
 const (
-	// askAllAfter is how long a leader must answer late before all brokers are asked.
+	// askAllAfter is how long a leader must respond late before all brokers are asked.
 	askAllAfter = 3 * time.Second
 	// suspectAfter is how long lateness must last before it is worth slowing the copies to find its cause.
 	suspectAfter = 10 * time.Second
@@ -37,10 +37,10 @@ const (
 	askAllTimeout = 3 * time.Second
 )
 
-// CheckLink examines the late answers of the last measurement. Call it before each Measure. atLowestRate says whether
+// CheckLink examines the late responses of the last measurement. Call it before each Measure. atLowestRate says whether
 // all copies run at the lowest rate.
 //
-// isSuspect means that all brokers keep answering late, and that only copying at the lowest rate can show why. Once
+// isSuspect means that all brokers keep responding late, and that only copying at the lowest rate can show why. Once
 // that has shown the link to be the cause, one call returns the lateness that Measure leaves out from then on.
 func (m *Monitor) CheckLink(ctx context.Context, atLowestRate bool) (discounted time.Duration, isSuspect bool) {
 	l, now := &m.link, m.clock.Now()
@@ -84,7 +84,7 @@ func (m *Monitor) isWorthDiscounting(shared time.Duration) bool {
 	return false
 }
 
-// sharedLateness returns how much later than at the baseline all brokers answer.
+// sharedLateness returns how much later than at the baseline all brokers respond.
 func (m *Monitor) sharedLateness(ctx context.Context) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, askAllTimeout)
 	defer cancel()

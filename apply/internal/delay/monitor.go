@@ -248,7 +248,7 @@ func (m *Monitor) probe(
 	// A delay counts as harmless if it uses at most a quarter of max_write_delay. See attribution.
 	harmless := m.medianBaseline + m.allowed/4
 	delays := m.causes.addProbe(measured.delays, partitions, harmless)
-	m.addLateAnswers(delays, measured.roundTrips)
+	m.addLateResponses(delays, measured.roundTrips)
 	readings := map[state.BrokerID]Reading{}
 	for _, id := range brokers {
 		if delay, isMeasured := delays[id]; isMeasured {
@@ -269,17 +269,17 @@ func (m *Monitor) probeTimeout(brokers []state.BrokerID) time.Duration {
 	return timeout
 }
 
-// addLateAnswers counts a leader's slow answer as a delay, because its producers get slow answers too. If a leader
-// has answered in 5 ms before and now takes 80 ms, its delay is at least 75 ms. Without producers, nothing is counted.
-// Neither is the part that CheckLink has put down to ballast's own link.
-func (m *Monitor) addLateAnswers(delays, roundTrips map[state.BrokerID]time.Duration) {
+// addLateResponses counts a leader's slow response as a delay, because its producers get slow responses too. If a
+// leader has responded in 5 ms before and now takes 80 ms, its delay is at least 75 ms. Without producers, nothing is
+// counted. Neither is the part that CheckLink has put down to ballast's own link.
+func (m *Monitor) addLateResponses(delays, roundTrips map[state.BrokerID]time.Duration) {
 	m.link.lateness = map[state.BrokerID]time.Duration{}
 	for id, roundTrip := range roundTrips {
 		if shortest, known := m.shortestRoundTrips[id]; !known || roundTrip < shortest {
 			m.shortestRoundTrips[id] = roundTrip
 		}
 		lateness := roundTrip - m.shortestRoundTrips[id]
-		m.link.discounts[id] = min(m.link.discounts[id], lateness) // A quicker answer shows that the link has recovered.
+		m.link.discounts[id] = min(m.link.discounts[id], lateness) // A quicker response shows that the link has recovered.
 		if m.SeesProducers() {
 			m.link.lateness[id] = lateness
 			delays[id] = max(delays[id], lateness-m.link.discounts[id])

@@ -172,11 +172,11 @@ func TestEachOfSeveralSlowBrokersIsFound(t *testing.T) {
 	assert.NotContains(t, got, "3")
 }
 
-// latentCluster is a cluster whose leaders take answerTime to respond. It uses the time package as
+// latentCluster is a cluster whose leaders take responseTime to respond. It uses the time package as
 // its clock, so tests run it inside synctest.Test.
 type latentCluster struct {
 	*fakeCluster
-	answerTime func(state.BrokerID) time.Duration
+	responseTime func(state.BrokerID) time.Duration
 }
 
 func (latentCluster) Now() time.Time { return time.Now() }
@@ -186,10 +186,10 @@ func (latentCluster) Sleep(_ context.Context, d time.Duration) error {
 	return nil
 }
 
-func (w latentCluster) answer(
+func (w latentCluster) response(
 	leader state.BrokerID, partitions []state.TopicPartition, behind time.Duration,
 ) (map[state.TopicPartition]int64, error) {
-	time.Sleep(w.answerTime(leader))
+	time.Sleep(w.responseTime(leader))
 	offsets := map[state.TopicPartition]int64{}
 	for _, tp := range partitions {
 		offsets[tp] = time.Now().Add(-behind).UnixMilli()
@@ -200,16 +200,16 @@ func (w latentCluster) answer(
 func (w latentCluster) LogEnds(
 	_ context.Context, leader state.BrokerID, partitions []state.TopicPartition,
 ) (map[state.TopicPartition]int64, error) {
-	return w.answer(leader, partitions, 0)
+	return w.response(leader, partitions, 0)
 }
 
 func (w latentCluster) HighWatermarks(
 	_ context.Context, leader state.BrokerID, partitions []state.TopicPartition,
 ) (map[state.TopicPartition]int64, error) {
-	return w.answer(leader, partitions, 5*ms)
+	return w.response(leader, partitions, 5*ms)
 }
 
-func TestALeaderThatAnswersLateRaisesOnlyItsOwnDelay(t *testing.T) {
+func TestALeaderThatRespondsLateRaisesOnlyItsOwnDelay(t *testing.T) {
 	for _, distance := range []time.Duration{ms, 150 * ms} {
 		synctest.Test(t, func(t *testing.T) {
 			var late time.Duration
@@ -496,14 +496,14 @@ func TestAReadingHasTheLatestDelayAboveTheLimit(t *testing.T) {
 	})
 }
 
-func TestAnAnswerIsLateComparedWithTheQuickestOneSoFar(t *testing.T) {
+func TestAResponseIsLateComparedWithTheQuickestOneSoFar(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		answerTime := 90 * ms
-		w := latentCluster{newFakeCluster(12), func(state.BrokerID) time.Duration { return answerTime }}
+		responseTime := 90 * ms
+		w := latentCluster{newFakeCluster(12), func(state.BrokerID) time.Duration { return responseTime }}
 		m := NewMonitor(w, w, true, 100*ms)
 		require.NoError(t, m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers))
 		for _, late := range []time.Duration{0, 60 * ms} {
-			answerTime = 10*ms + late
+			responseTime = 10*ms + late
 			readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers)
 			require.NoError(t, err)
 			assert.Equal(t, late, readings[3].Delay)
@@ -554,7 +554,7 @@ func (c *mutingCluster) HighWatermarks(
 	if c.unmuted--; c.unmuted < 1 { // The log ends have used one connection.
 		time.Sleep(time.Second)
 	}
-	return c.answer(leader, partitions, c.writeDelay)
+	return c.response(leader, partitions, c.writeDelay)
 }
 
 func TestAQuotaIsNoDelayAndHidesNone(t *testing.T) {

@@ -24,7 +24,7 @@ type Cluster interface {
 	// AwaitQuota reports whether a quota has lately delayed ballast's requests to a broker (KIP-219). If so, it first
 	// waits until four requests can be sent without delay.
 	AwaitQuota(ctx context.Context, broker state.BrokerID) bool
-	// SharedLateness returns how much later than at its quickest the least late of all live brokers answers. It
+	// SharedLateness returns how much later than at its quickest the least late of all live brokers responds. It
 	// returns 0 if that is unknown.
 	SharedLateness(ctx context.Context) time.Duration
 }
@@ -65,7 +65,7 @@ type leaderProbe struct {
 type measurement struct {
 	ends        map[state.TopicPartition]int64
 	delays      map[state.TopicPartition]time.Duration
-	roundTrips  map[state.BrokerID]time.Duration // has only the leaders that have answered
+	roundTrips  map[state.BrokerID]time.Duration // has only the leaders that have responded
 	isOverQuota bool                             // a quota has limited the requests to some leader
 }
 
@@ -123,7 +123,7 @@ func (p probe) run(ctx context.Context, partitions map[state.BrokerID][]state.To
 }
 
 // follow reads the log ends of some leaders, and then their high watermarks until these have caught up.
-// It polls in rounds, and a round ends when all of these leaders have answered.
+// It polls in rounds, and a round ends when all of these leaders have responded.
 func (p probe) follow(ctx context.Context, leaders ...*leaderProbe) {
 	began := p.clock.Now()
 	leaders = p.askAll(ctx, leaders, p.takeFirstReading)
@@ -139,7 +139,7 @@ func (p probe) follow(ctx context.Context, leaders ...*leaderProbe) {
 }
 
 // followSparingly is like follow, for a leader that limits ballast with a quota. Only three readings of the high
-// watermarks get a prompt answer, so they are spread over the range that matters. With a baseline of 0 and a limit of
+// watermarks get a prompt response, so they are spread over the range that matters. With a baseline of 0 and a limit of
 // 100 ms, they are taken after 15, 50 and 85 ms. A partition that still waits then counts as above the limit.
 func (p probe) followSparingly(ctx context.Context, l *leaderProbe) {
 	limited, cancel := context.WithTimeout(ctx, quotaTimeout+2*p.longest)
@@ -156,7 +156,7 @@ func (p probe) followSparingly(ctx context.Context, l *leaderProbe) {
 		}
 		sentAt := p.clock.Now()
 		p.recordDelays(limited, l, 0) // See takeFirstReading.
-		// If the quota has held back even this reading, it proves nothing. To be safe, it counts as a late answer.
+		// If the quota has held back even this reading, it proves nothing. To be safe, it counts as a late response.
 		l.roundTrip = max(l.roundTrip, p.clock.Now().Sub(sentAt))
 	}
 }
@@ -193,7 +193,7 @@ func (p probe) readLogEnds(ctx context.Context, l *leaderProbe) {
 		return
 	}
 	// A quick failure says nothing about the delay, and neither does a refused login. But a leader that hangs does not
-	// answer its producers either.
+	// respond to its producers either.
 	if l.roundTrip >= p.longest && state.CauseOf(l.err) != state.CauseHandshake {
 		for _, tp := range l.asked {
 			l.delays[tp] = p.longest
@@ -208,7 +208,7 @@ func (p probe) readWatermarks(ctx context.Context, l *leaderProbe) {
 // recordDelays reads a leader's high watermarks once. The argument waited is how long the partitions have waited
 // before this request. A partition leaves l.waiting in the first of these cases that applies:
 //   - Its high watermark has reached the noted log end. Its delay is waited, but at most p.longest.
-//   - The time p.longest has passed when the request ends, even without an answer. Its delay is p.longest.
+//   - The time p.longest has passed when the request ends, even without a response. Its delay is p.longest.
 //   - The leader does not report it. Its delay stays unknown.
 func (p probe) recordDelays(ctx context.Context, l *leaderProbe, waited time.Duration) {
 	var marks map[state.TopicPartition]int64

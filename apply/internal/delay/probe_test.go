@@ -147,7 +147,7 @@ func TestAProbeEndsAtOnceIfItsWaitIsInterrupted(t *testing.T) {
 }
 
 func TestASlowRefusalOfTheLoginIsNoDelay(t *testing.T) {
-	refused := &state.NoAnswerError{Cause: state.CauseHandshake, Err: errDenied}
+	refused := &state.NoResponseError{Cause: state.CauseHandshake, Err: errDenied}
 	f := failingCluster{fakeCluster: newFakeCluster(12), ends: refused, hangs: time.Second}
 	_, err := (probe{cluster: f, clock: f, longest: time.Second}).run(t.Context(), firstOnly)
 	require.ErrorIs(t, err, errDenied)

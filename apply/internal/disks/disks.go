@@ -130,25 +130,25 @@ func (d *Disks) Dir(id state.BrokerID, path string) *LogDir {
 	return nil
 }
 
-// Store updates a broker's log dirs, replicas and claims from its answer. The argument asked lists the
-// partitions in the request, and is nil if the answer only has log dirs.
-func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) {
-	d.storeDirs(answer)
-	d.storeReplicas(asked, answer)
+// Store updates a broker's log dirs, replicas and claims from its response. The argument asked lists the
+// partitions in the request, and is nil if the response only has log dirs.
+func (d *Disks) Store(asked []state.TopicPartition, response state.BrokerLogDirs) {
+	d.storeDirs(response)
+	d.storeReplicas(asked, response)
 	for _, tp := range asked {
-		if c := d.Claims[Replica{tp, answer.Broker}]; c != nil {
+		if c := d.Claims[Replica{tp, response.Broker}]; c != nil {
 			d.Claim(c.Replica, c.Dir, c.Size) // Claiming again updates Left from the new reading.
 		}
 	}
 }
 
 // storeDirs updates a broker's log dirs. A log dir that the broker no longer lists counts as offline.
-func (d *Disks) storeDirs(answer state.BrokerLogDirs) {
-	id := answer.Broker
+func (d *Disks) storeDirs(response state.BrokerLogDirs) {
+	id := response.Broker
 	for _, dir := range d.Dirs[id] {
 		dir.Offline = true // The next loop resets this for each log dir that the broker still lists.
 	}
-	for _, shown := range answer.Dirs {
+	for _, shown := range response.Dirs {
 		dir := d.Dir(id, shown.Path)
 		if dir == nil {
 			dir = &LogDir{Broker: id, Closed: d.job.Plan.ClosesLogDir(id, shown.Path)}
@@ -158,15 +158,15 @@ func (d *Disks) storeDirs(answer state.BrokerLogDirs) {
 	}
 }
 
-// storeReplicas replaces the entries of d.Logs for the partitions in a request. If the answer lacks one of these
-// partitions, the broker does not have that replica. A replica that is moving between log dirs is in the answer twice:
-// once with its current log dir, and once with its future one.
-func (d *Disks) storeReplicas(asked []state.TopicPartition, answer state.BrokerLogDirs) {
-	id := answer.Broker
+// storeReplicas replaces the entries of d.Logs for the partitions in a request. If the response lacks one of these
+// partitions, the broker does not have that replica. A replica that is moving between log dirs is in the response
+// twice: once with its current log dir, and once with its future one.
+func (d *Disks) storeReplicas(asked []state.TopicPartition, response state.BrokerLogDirs) {
+	id := response.Broker
 	for _, tp := range asked {
 		delete(d.Logs, Replica{tp, id})
 	}
-	for _, r := range answer.Replicas {
+	for _, r := range response.Replicas {
 		key := Replica{r.TopicPartition, id}
 		log := d.Logs[key]
 		if r.Future {
@@ -181,9 +181,9 @@ func (d *Disks) storeReplicas(asked []state.TopicPartition, answer state.BrokerL
 }
 
 // Read asks each broker in the map for its log dirs and the sizes of the listed partitions, and stores the
-// answers. A broker that does not answer is missing from the result.
+// responses. A broker that does not respond is missing from the result.
 //
-// An answer has the broker's new free space. The bytes that its replicas still need must be from the same moment, or
+// A response has the broker's new free space. The bytes that its replicas still need must be from the same moment, or
 // the bytes that have arrived meanwhile would count twice. So Read first extends the map's lists:
 //   - Every list gets the partitions whose replica on that broker is out of sync.
 //   - Every list that is not nil gets the partitions with a claim on that broker.
@@ -199,12 +199,12 @@ func (d *Disks) Read(ask map[state.BrokerID][]state.TopicPartition) map[state.Br
 		slices.SortFunc(partitions, state.TopicPartition.Compare)
 		ask[id] = slices.Compact(partitions)
 	}
-	answers := d.session.Cluster.ReplicaSizes(d.session.ReadCtx, ask)
-	for id, answer := range answers {
-		d.Store(ask[id], answer)
+	responses := d.session.Cluster.ReplicaSizes(d.session.ReadCtx, ask)
+	for id, response := range responses {
+		d.Store(ask[id], response)
 		d.countRefill(id, lagging[id])
 	}
-	return answers
+	return responses
 }
 
 // Claim reserves space in a log dir for a copy, and replaces the replica's earlier claim. The size is that
@@ -363,21 +363,21 @@ func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 	errs, err := AlterLogDirs(d.session, journal.OpChooseLogDir, choices)
 	refused := map[state.TopicPartition]bool{}
 	isCounted := map[state.BrokerID]bool{} // Several refusals of a broker in this call count as one.
-	for i, answer := range errs {
+	for i, response := range errs {
 		id := choices[i].Broker
-		if isChoiceTaken(answer) {
+		if isChoiceTaken(response) {
 			d.refusals[id] = 0
 			continue
 		}
 		refused[choices[i].TopicPartition] = true
 		switch {
-		case errors.Is(answer, kerr.KafkaStorageError) && d.failedDir(id) != nil:
+		case errors.Is(response, kerr.KafkaStorageError) && d.failedDir(id) != nil:
 			d.stranded[choices[i]] = true // If the chosen log dir has failed too, the next reading shows that.
-		case isDirUnusable(answer):
+		case isDirUnusable(response):
 			d.Dir(id, choices[i].Path).Closed = true
 		case !isCounted[id]:
 			isCounted[id] = true
-			d.countRefusal(id, answer)
+			d.countRefusal(id, response)
 		}
 	}
 	return refused, err
@@ -405,23 +405,24 @@ func (d *Disks) StrandedGate(dir *LogDir, tp state.TopicPartition) *event.Blocke
 		LastingIf(true)
 }
 
-// isChoiceTaken reports whether a broker's answer means that it will use the chosen log dir. If the replica does not
-// exist yet, the broker answers with an error, but remembers the choice.
-func isChoiceTaken(answer error) bool {
-	return answer == nil || errors.Is(answer, kerr.ReplicaNotAvailable) || errors.Is(answer, kerr.UnknownTopicOrPartition)
+// isChoiceTaken reports whether a broker's response means that it will use the chosen log dir. If the replica does not
+// exist yet, the broker responds with an error, but remembers the choice.
+func isChoiceTaken(response error) bool {
+	return response == nil || errors.Is(response, kerr.ReplicaNotAvailable) ||
+		errors.Is(response, kerr.UnknownTopicOrPartition)
 }
 
-// isDirUnusable reports whether a broker's answer means that the chosen log dir is offline or cordoned.
-func isDirUnusable(answer error) bool {
-	return errors.Is(answer, kerr.KafkaStorageError) || errors.Is(answer, kerr.InvalidReplicaAssignment)
+// isDirUnusable reports whether a broker's response means that the chosen log dir is offline or cordoned.
+func isDirUnusable(response error) bool {
+	return errors.Is(response, kerr.KafkaStorageError) || errors.Is(response, kerr.InvalidReplicaAssignment)
 }
 
 // countRefusal counts a refusal against a broker. It warns if ballast now leaves the choice of log dirs to Kafka.
-func (d *Disks) countRefusal(id state.BrokerID, answer error) {
+func (d *Disks) countRefusal(id state.BrokerID, response error) {
 	d.refusals[id]++
 	if !d.CanChoose(id) {
 		d.session.Warn("Broker %d does not let ballast choose log dirs: %v. "+
-			"A copy to this broker now starts only if every log dir has space for it", id, answer)
+			"A copy to this broker now starts only if every log dir has space for it", id, response)
 	}
 }
 

@@ -145,9 +145,9 @@ func TestTheInheritedMinISRIsTheHighestOfAllLeaders(t *testing.T) {
 	f := NewFixture(t, "1", "2")
 	f.View.Broker(2).Config[state.MinISRConfig] = state.ConfigValue{Value: "3"}
 	f.Stub.Silent = ParseBrokers("2")
-	assert.Zero(t, f.Health.InheritedMinISR("orders"), "one does not answer")
+	assert.Zero(t, f.Health.InheritedMinISR("orders"), "one does not respond")
 	f.Stub.Silent = nil
-	assert.Equal(t, 3, f.Health.InheritedMinISR("orders"), "all answer")
+	assert.Equal(t, 3, f.Health.InheritedMinISR("orders"), "all respond")
 }
 
 func TestNobodyWaitsForABrokerThatWasDownBefore(t *testing.T) {

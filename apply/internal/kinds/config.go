@@ -98,8 +98,8 @@ func showOverride(key plans.Key, own, planned *string) string {
 func configsUnknown(t *step.Task, shown session.Reading) step.Observation {
 	// It does not matter whether this task's request or an earlier one has made the change.
 	kafkaHasChange := t.Reply == step.CarriedOut || t.Reply == step.Confirmed
-	someBrokerAnswered := len(shown.Brokers) > 0
-	if t.Status == step.Submitted && kafkaHasChange && someBrokerAnswered {
+	someBrokerResponded := len(shown.Brokers) > 0
+	if t.Status == step.Submitted && kafkaHasChange && someBrokerResponded {
 		return step.Late // Kafka has accepted the change, but it may not have reached every broker yet.
 	}
 	return step.Unreadable("the brokers do not show the same configs of topic %q", t.Topic)
@@ -128,7 +128,7 @@ func explainMissingChange(c plans.StepConfig, firstCause string) string {
 // wasSkipped reports whether this round's Read has left out a task, because the task was still blocked. Check and Gate
 // cannot judge such a task, so Admit keeps it from starting in this round.
 func (k *SetConfig) wasSkipped(t *step.Task) bool {
-	// Read asks for all configs of a task or for none. k.shown has an entry even if no broker has answered.
+	// Read asks for all configs of a task or for none. k.shown has an entry even if no broker has responded.
 	_, asked := k.shown[temporary.TopicKey(t.Topic, t.Step.Config[0].Name)]
 	return !asked
 }
@@ -187,7 +187,7 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 	}
 	before := k.shown[temporary.MinISRKey(t.Topic)].Number()
 	if topic := k.job.Initial.Topic(t.Topic); topic != nil && topic.Inherits(state.MinISRConfig) {
-		// The brokers can disagree, and the one that has answered can have the highest value.
+		// The brokers can disagree, and the one that has responded can have the highest value.
 		before = min(before, cmp.Or(state.NewInheritance(k.job.Initial.Snapshot).LowestMinISR(topic), before))
 	}
 	after := k.minISRAfter(t.Topic, change)

@@ -133,8 +133,8 @@ func TestAMinISRThatBallastCannotReadIsNotWaitedFor(t *testing.T) {
 			state.Unread{What: state.PartBrokerConfig, Cause: state.CauseUnauthorized},
 			"unknown, lasting",
 		},
-		"broker configs get no answer": {state.Unread{What: state.PartBrokerConfig, Cause: state.CauseTimeout}, "unknown"},
-		"something else is denied":     {state.Unread{What: state.PartELR, Cause: state.CauseUnauthorized}, "unknown"},
+		"broker configs get no response": {state.Unread{What: state.PartBrokerConfig, Cause: state.CauseTimeout}, "unknown"},
+		"something else is denied":       {state.Unread{What: state.PartELR, Cause: state.CauseUnauthorized}, "unknown"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := NewFixture(t, "1,2")

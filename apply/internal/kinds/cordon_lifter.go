@@ -97,7 +97,7 @@ func (c *cordonLifter) liftOne(id state.BrokerID) error {
 	}
 	cordonedDirs := shown[key].Own
 	if cordonedDirs == nil {
-		return nil // The broker shows no cordon of its own, or did not answer.
+		return nil // The broker shows no cordon of its own, or did not respond.
 	}
 	// If an earlier attempt has recorded the cordon, keep that value. The broker may now show only what that attempt
 	// has left cordoned.

@@ -124,7 +124,7 @@ func (k *DeleteTopic) whyNotEmpty(t *state.Topic, whyMustBeEmpty string) string 
 	var offsets map[int32]state.Offsets
 	readOffsets := func(ctx context.Context) (err error) {
 		offsets, err = k.session.Cluster.Offsets(ctx, t.Name)
-		if errors.Is(err, kerr.UnknownTopicOrPartition) { // One stale answer can lack the topic.
+		if errors.Is(err, kerr.UnknownTopicOrPartition) { // One stale response can lack the topic.
 			offsets, err = k.session.Cluster.Offsets(ctx, t.Name)
 		}
 		return err

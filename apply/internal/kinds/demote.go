@@ -136,7 +136,7 @@ func (k *Demote) Gate(t *step.Task) *event.Blocker {
 // before the reorder if the run has postponed the task. It is then too late to reorder: submitting [2 3 1] would undo
 // the reassignment to [2 3 4].
 //
-// The answer comes from the journal, because the metadata may not show the reassignment yet. An earlier move does not
+// The response comes from the journal, because the metadata may not show the reassignment yet. An earlier move does not
 // count, since Outcomes has only the requests of the current plan.
 func (k *Demote) hasSentReassignment(tp state.TopicPartition) bool {
 	_, wasSent := k.session.Recorded.Outcomes[journal.MoveRequest(plans.Reassign, tp.Topic, tp.Partition)]

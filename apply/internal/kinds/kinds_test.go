@@ -29,7 +29,7 @@ func TestTheStageOfAConfig(t *testing.T) {
 		"old value":   {live: "1", change: step.StageNotStarted, creation: step.StageConflict},
 		"new value":   {live: "2", change: step.StageCompleted, creation: step.StageCompleted},
 		"third value": {live: "3", change: step.StageConflict, creation: step.StageConflict},
-		"no answer":   {live: "2", silent: "1,2,3,4,5", change: step.StageUnknown, creation: step.StageUnknown},
+		"no response": {live: "2", silent: "1,2,3,4,5", change: step.StageUnknown, creation: step.StageUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := NewFixture(t, "1,2")
@@ -104,7 +104,7 @@ func TestTheStageOfACLs(t *testing.T) {
 		"some":            {[]brokerACLs{{acls: acls[:1]}}, step.StageNotStarted, step.StageNotStarted},
 		"none":            {[]brokerACLs{{}}, step.StageNotStarted, step.StageCompleted},
 		"one broker lags": {[]brokerACLs{{acls: acls}, {}}, step.StageNotStarted, step.StageNotStarted},
-		"no answer":       {[]brokerACLs{{err: errors.New("timeout")}}, step.StageUnknown, step.StageUnknown},
+		"no response":     {[]brokerACLs{{err: errors.New("timeout")}}, step.StageUnknown, step.StageUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := &ChangeACLs{shown: c.shown}

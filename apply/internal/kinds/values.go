@@ -20,15 +20,15 @@ import (
 
 // SetValues is the kind of step that sets and removes plain values, such as quotas and broker defaults.
 // Its requests are safe to repeat. Each broker uses its own copy of the values, so a step is done only
-// when every broker that answers shows the change.
+// when every broker that responds shows the change.
 type SetValues struct {
 	step.Basic
 	session *session.Session
 	job     *step.Job
 	health  *health.Health
 
-	// answers has, for each kind of values, the answers that brokers gave in this round.
-	answers map[*state.ValueKind][]brokerValues
+	// responds has, for each kind of values, the responses that brokers gave in this round.
+	responses map[*state.ValueKind][]brokerValues
 }
 
 var (
@@ -37,7 +37,7 @@ var (
 	_ step.ClusterWide = (*SetValues)(nil)
 )
 
-// brokerValues is one broker's answer about one kind of values. Its map is indexed by entity, then by key.
+// brokerValues is one broker's response about one kind of values. Its map is indexed by entity, then by key.
 type brokerValues struct {
 	broker   state.BrokerID
 	entities map[string]map[string]string
@@ -185,47 +185,47 @@ func (k *SetValues) Unconsented(s *plans.Step, snapshot *state.Snapshot) string 
 }
 
 func (k *SetValues) Read(tasks []*step.Task) error {
-	k.answers = map[*state.ValueKind][]brokerValues{}
+	k.responses = map[*state.ValueKind][]brokerValues{}
 	for _, t := range tasks {
 		kind := k.change(t.Step).Kind()
-		if _, wasRead := k.answers[kind]; !wasRead && !t.Blocked() {
-			k.answers[kind] = k.readFromAll(kind)
+		if _, wasRead := k.responses[kind]; !wasRead && !t.Blocked() {
+			k.responses[kind] = k.readFromAll(kind)
 		}
 	}
 	return k.session.StopReason()
 }
 
-// readFromAll asks every live broker for its values of a kind, and returns the answers of those that
+// readFromAll asks every live broker for its values of a kind, and returns the responses of those that
 // responded.
 func (k *SetValues) readFromAll(kind *state.ValueKind) []brokerValues {
 	alive := k.session.View.LiveBrokers()
-	answers := make([]brokerValues, len(alive))
+	responses := make([]brokerValues, len(alive))
 	var readers errgroup.Group
 	readers.SetLimit(session.ParallelReads)
 	for i, id := range alive {
 		readers.Go(func() (err error) {
-			answers[i].broker = id
-			answers[i].entities, err = k.session.Cluster.ValuesFrom(k.session.ReadCtx, id, kind)
+			responses[i].broker = id
+			responses[i].entities, err = k.session.Cluster.ValuesFrom(k.session.ReadCtx, id, kind)
 			return err
 		})
 	}
 	// The error can be ignored: ValuesFrom returns a nil map exactly if it fails, so the filter drops those brokers.
 	_ = readers.Wait()
-	return lists.Filter(answers, func(b brokerValues) bool { return b.entities != nil })
+	return lists.Filter(responses, func(b brokerValues) bool { return b.entities != nil })
 }
 
-// Check completes a task once all answering brokers show the task's new values.
+// Check completes a task once all responding brokers show the task's new values.
 func (k *SetValues) Check(t *step.Task) step.Observation {
 	if t.Blocked() {
 		return step.NotStarted // Read does not ask the brokers for a blocked task.
 	}
 	c := k.change(t.Step)
-	answers := k.answers[c.Kind()]
-	if len(answers) == 0 {
+	responses := k.responses[c.Kind()]
+	if len(responses) == 0 {
 		return step.Unreadable("no broker returns its %s", c.Kind().Noun)
 	}
-	var tally step.Answers
-	for _, b := range answers {
+	var tally step.Propagation
+	for _, b := range responses {
 		values := b.entities[c.Name]
 		isShown := len(c.Pending(values)) == 0
 		if !isShown {

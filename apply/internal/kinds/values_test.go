@@ -28,12 +28,12 @@ func retentionOf(value string) map[string]map[string]string {
 	return map[string]map[string]string{"": {defaultRetention: value}}
 }
 
-// withDefaults is a cluster that answers requests for its broker defaults.
+// withDefaults is a cluster that responds to requests for its broker defaults.
 type withDefaults struct {
 	session.Cluster
 	// reads has the results of successive calls of AddValues. The last one repeats.
 	reads []state.ValueSet
-	// shown has the default retention on brokers 1, 2 and so on. The remaining brokers do not answer.
+	// shown has the default retention on brokers 1, 2 and so on. The remaining brokers do not respond.
 	shown []string
 	// asked counts the calls of ValuesFrom.
 	asked atomic.Int32
@@ -52,7 +52,7 @@ func (c *withDefaults) ValuesFrom(
 ) (map[string]map[string]string, error) {
 	c.asked.Add(1)
 	if int(id) > len(c.shown) {
-		return nil, errors.New("no answer")
+		return nil, errors.New("no response")
 	}
 	return retentionOf(c.shown[id-1]), nil
 }
@@ -78,12 +78,12 @@ func TestTheStageOfAPlainValue(t *testing.T) {
 		"no broker shows it": {
 			shown: []string{oneWeek, oneWeek}, atFirst: step.StageNotStarted, later: step.StageNotStarted,
 		},
-		"all that answer show it": {
+		"all that respond show it": {
 			shown: []string{oneDay, oneDay}, atFirst: step.StageCompleted, later: step.StageCompleted,
 		},
 		"one broker lags": {shown: []string{oneDay, oneWeek}, atFirst: step.StageLate, later: step.StageLate},
 		"a third value":   {shown: []string{oneDay, "1000"}, atFirst: step.StageConflict, later: step.StageConflict},
-		"no answer":       {atFirst: step.StageUnknown, later: step.StageUnknown},
+		"no response":     {atFirst: step.StageUnknown, later: step.StageUnknown},
 		"before its turn": {
 			shown: []string{oneDay, oneDay}, blocked: true, atFirst: step.StageNotStarted, later: step.StageNotStarted,
 		},
@@ -189,7 +189,7 @@ func TestARunNamesTheBrokerThatLacksAValue(t *testing.T) {
 	k, change := lowerRetention(f, &withDefaults{shown: []string{oneDay, oneWeek, oneDay}})
 	change.Status = step.Submitted
 	require.NoError(t, k.Read([]*step.Task{change}))
-	assert.Equal(t, given.On(2), k.Check(change).Answers.Behind)
+	assert.Equal(t, given.On(2), k.Check(change).Propagation.Behind)
 }
 
 func TestEachBrokerIsAskedOnceForTheValuesThatAreDue(t *testing.T) {

@@ -242,17 +242,17 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 }
 
 // noteRejected handles the error with which Kafka has rejected a request for a move.
-func (c *cancellation) noteRejected(stage cancelStage, m plans.Move, answer error) {
+func (c *cancellation) noteRejected(stage cancelStage, m plans.Move, response error) {
 	switch {
-	case errors.Is(answer, kerr.NoReassignmentInProgress), errors.Is(answer, kerr.UnknownTopicOrPartition):
+	case errors.Is(response, kerr.NoReassignmentInProgress), errors.Is(response, kerr.UnknownTopicOrPartition):
 		// The move is over. It stays pending until the view shows how it ended.
-	case stage == sendReorder && state.IsCordonRefusal(answer):
+	case stage == sendReorder && state.IsCordonRefusal(response):
 		// The cancel itself has worked. Only the order stays wrong.
 		c.cancelled = append(c.cancelled, m)
 		c.reorderRefused = append(c.reorderRefused, m.Key())
 		c.removeFromPending(m)
 	default:
-		c.refused = append(c.refused, refusedCancel(m, answer.Error()))
+		c.refused = append(c.refused, refusedCancel(m, response.Error()))
 		c.removeFromPending(m)
 	}
 }

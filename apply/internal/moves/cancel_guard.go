@@ -32,7 +32,7 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 	if err != nil {
 		return nil, nil, err
 	}
-	answers := metadataAnswers(s, topics)
+	responses := metadataResponses(s, topics)
 	for _, m := range moves {
 		if s.View.Inherited[m.Key()] != nil {
 			const why = "its move was given a new target, so Kafka's cancel would leave too many replicas. Let it finish"
@@ -40,10 +40,10 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 			continue
 		}
 		minISR := minISRs[m.Topic]
-		stopsWrites := func(answer *state.Snapshot) bool {
-			return cancelStopsWrites(s.View, m, answer.Partition(m.Key()), minISR)
+		stopsWrites := func(response *state.Snapshot) bool {
+			return cancelStopsWrites(s.View, m, response.Partition(m.Key()), minISR)
 		}
-		firstUnsafe := slices.IndexFunc(answers, stopsWrites)
+		firstUnsafe := slices.IndexFunc(responses, stopsWrites)
 		if firstUnsafe < 0 {
 			safe = append(safe, m)
 			continue
@@ -53,7 +53,7 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 			refused = append(refused, refusedCancel(m, why))
 			continue
 		}
-		stillInSync := len(afterCancel(m, answers[firstUnsafe].Partition(m.Key())).ISR)
+		stillInSync := len(afterCancel(m, responses[firstUnsafe].Partition(m.Key())).ISR)
 		refused = append(refused, refusedCancel(m, fmt.Sprintf(
 			"it would keep only %s in sync, and could refuse writes with acks=all. "+
 				"Start its brokers, or lower the topic's min.insync.replicas to %d",
@@ -75,12 +75,13 @@ func readMinISRs(s *session.Session, topics []string) (map[string]int, error) {
 	return minISRs, nil
 }
 
-// metadataAnswers asks two brokers for the metadata of the topics. It returns their answers, followed by the metadata
-// that the session's view already has. Any one of these can show a stale ISR, so a cancel must be safe in all of them.
+// metadataResponses asks two brokers for the metadata of the topics. It returns their responses, followed by the
+// metadata that the session's view already has. Any one of these can show a stale ISR, so a cancel must be safe in all
+// of them.
 //
-// If too few brokers answer, MetadataFromTwo returns nil, and the result is only the view's metadata. That is no
+// If too few brokers respond, MetadataFromTwo returns nil, and the result is only the view's metadata. That is no
 // error, because a cancel must stay possible while brokers are down.
-func metadataAnswers(s *session.Session, topics []string) []*state.Snapshot {
+func metadataResponses(s *session.Session, topics []string) []*state.Snapshot {
 	fresh := s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), topics)
 	return append(fresh, s.View.Snapshot)
 }

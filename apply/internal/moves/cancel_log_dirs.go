@@ -99,27 +99,27 @@ type dirCancel struct {
 func (c *dirCanceller) round() error {
 	s := c.session
 	openMoves := lists.Map(c.open, func(d *dirCancel) plans.LogDirMove { return d.move })
-	answers := s.Cluster.ReplicaSizes(s.ReadCtx, partitionsByBroker(openMoves))
+	responses := s.Cluster.ReplicaSizes(s.ReadCtx, partitionsByBroker(openMoves))
 
-	var unanswered, running []*dirCancel
+	var withoutResponse, running []*dirCancel
 	var requests []state.AlterLogDir // requests[i] cancels running[i].
 	for _, d := range c.open {
 		m := d.move
-		answer, answered := answers[m.Broker]
-		currentDir, futureDir := answer.Find(m.TopicPartition) // Both are "" without an answer.
-		// One hanging broker delays all answers. That must not keep the other brokers from getting their cancels.
-		needsFirstCancel := answered && !d.wasSent
+		response, responded := responses[m.Broker]
+		currentDir, futureDir := response.Find(m.TopicPartition) // Both are "" without a response.
+		// One hanging broker delays all responses. That must not keep the other brokers from getting their cancels.
+		needsFirstCancel := responded && !d.wasSent
 		overdue := !needsFirstCancel && s.Clock.Now().Sub(d.waitingSince) > session.MetadataGracePeriod
 		switch {
-		case answered && !d.stillCopies(futureDir):
+		case responded && !d.stillCopies(futureDir):
 			c.noteStopped(d, currentDir)
 		case overdue || c.isHopeless(d):
 			c.refused = append(c.refused, refusedDirCancel(m, d.lastErr))
-		case answered:
+		case responded:
 			running = append(running, d)
 			requests = append(requests, state.AlterLogDir{TopicPartition: m.TopicPartition, Broker: m.Broker, Path: currentDir})
 		default:
-			unanswered = append(unanswered, d)
+			withoutResponse = append(withoutResponse, d)
 		}
 	}
 
@@ -134,7 +134,7 @@ func (c *dirCanceller) round() error {
 		}
 		d.wasSent, d.lastErr = true, requestErr
 	}
-	c.open = append(unanswered, running...)
+	c.open = append(withoutResponse, running...)
 	if len(c.open) == 0 {
 		return nil
 	}

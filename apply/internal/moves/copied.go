@@ -75,7 +75,7 @@ func (m *meter) totalsByThrottle() map[temporary.Key]int64 {
 	return totals
 }
 
-// brokersWithUnknownTotals returns the receiver and the leader of each running copy whose receiver does not answer.
+// brokersWithUnknownTotals returns the receiver and the leader of each running copy whose receiver does not respond.
 // Only the receiver reports the size of a copy, so the leader's total lacks the same bytes as the receiver's.
 func (m *meter) brokersWithUnknownTotals() (unknown []state.BrokerID) {
 	for _, mv := range m.queue.front {

@@ -25,7 +25,7 @@ func TestLeadersConfirmThatAMoveStopsNoWrites(t *testing.T) {
 		"after the move":      {before: "1,2,3", isr: "1,2", after: "1,3", minISR: "2", want: "writable"},
 		"refuses them anyway": {before: "1,2", isr: "1", after: "1,3", minISR: "2", want: "open"},
 		"no value":            {before: "1,2", isr: "1,2", after: "1,3", want: "unknown"},
-		"no answer":           {before: "1,2", isr: "1,2", after: "1,3", minISR: "2", silent: "1", want: "unknown"},
+		"no response":         {before: "1,2", isr: "1,2", after: "1,3", minISR: "2", silent: "1", want: "unknown"},
 		"only the order":      {before: "1,2", isr: "1,2", after: "2,1", minISR: "2", silent: "1", want: "open"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -99,7 +99,7 @@ func TestSpaceIsTrackedWhileAnotherToolMovesANewPartition(t *testing.T) {
 func TestOnlyALeaderConfirmsItsMinISR(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	k, m := planMove(f, "1,2", "1,3")
-	f.View.Alive[1] = false // Other brokers then answer instead of the leader.
+	f.View.Alive[1] = false // Other brokers then respond instead of the leader.
 	require.NoError(t, k.writes.askLeaders(k.queue.front))
 	assert.Equal(t, "unknown", GateOf(k.writes.gate(m)))
 }

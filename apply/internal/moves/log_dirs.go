@@ -79,10 +79,10 @@ type dirMove struct {
 // dirBroker is the state of all log dir moves on one broker. They share one throttle, so one move can
 // stand still while another advances.
 type dirBroker struct {
-	// answered is true if the last read of the log dirs has data from the broker. It is false if the broker gave no
-	// answer, and also if it was not asked (see partitionsToRead).
-	answered bool
-	// askAgain is the earliest time to ask the broker again after it gave no answer.
+	// responded is true if the last read of the log dirs has data from the broker. It is false if the broker gave no
+	// response, and also if it was not asked (see partitionsToRead).
+	responded bool
+	// askAgain is the earliest time to ask the broker again after it gave no response.
 	askAgain time.Time
 	// advanced is when one of the moves last started or got closer to its end.
 	advanced time.Time
@@ -163,23 +163,23 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 	}
 	k.measured = now
 	for _, b := range k.brokers {
-		b.answered = false
+		b.responded = false
 		b.blocker = nil
 	}
 	ask := k.partitionsToRead(tasks, now)
-	answers := k.disks.Read(ask)
+	responses := k.disks.Read(ask)
 	took := k.session.Clock.Now().Sub(now)
 	for id := range ask {
 		b := k.brokers[id]
-		_, b.answered = answers[id]
-		if !b.answered {
+		_, b.responded = responses[id]
+		if !b.responded {
 			// A broker that hangs must not slow down every round. For example, if this read began at 0 s and gave up
 			// at 10 s, the rounds until 20 s run without asking the broker.
 			b.askAgain = now.Add(2 * took)
 		}
 	}
 	for _, t := range tasks {
-		if k.brokers[t.DirMove.Broker].answered {
+		if k.brokers[t.DirMove.Broker].responded {
 			k.measure(k.byTask[t])
 		}
 	}
@@ -188,7 +188,7 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 }
 
 // partitionsToRead returns the partitions of the tasks by broker. It leaves out the tasks that wait for another task,
-// the brokers that are down, and the brokers that have recently given no answer.
+// the brokers that are down, and the brokers that have recently given no response.
 func (k *MoveLogDir) partitionsToRead(tasks []*step.Task, now time.Time) map[state.BrokerID][]state.TopicPartition {
 	ask := map[state.BrokerID][]state.TopicPartition{}
 	for _, t := range tasks {
@@ -207,7 +207,7 @@ func (k *MoveLogDir) noteCopied() {
 	copied := map[temporary.Key]int64{}
 	for id, b := range k.brokers {
 		key := temporary.LogDirRateKey(id)
-		if b.answered {
+		if b.responded {
 			copied[key] = b.copied
 		} else {
 			copied[key] = unknownBytes
@@ -272,7 +272,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	case isOfEarlierRun && !k.session.View.Alive[id]:
 		down := event.ClusterBlocker(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)
 		return step.InProgress(down.LastingIf(k.health.WasDead[id]))
-	case !k.brokers[id].answered:
+	case !k.brokers[id].responded:
 		return step.Unreadable("broker %d does not report its log dirs", id)
 	}
 	return k.checkLogDirs(m)
@@ -357,8 +357,8 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 	to := k.disks.Dir(id, t.DirMove.To)
 	p := k.session.View.Partition(t.Partition())
 	switch {
-	case to == nil || !k.brokers[id].answered:
-		return event.ClusterBlocker("unknown", id, "Check that it answers.", "broker %d does not report its log dirs", id)
+	case to == nil || !k.brokers[id].responded:
+		return event.ClusterBlocker("unknown", id, "Check that it responds.", "broker %d does not report its log dirs", id)
 	case p.InFlight():
 		return k.health.RunningMove(t.Partition())
 	case to.Cordoned:
@@ -488,7 +488,7 @@ func (k *MoveLogDir) whySourceFills(m *dirMove) string {
 // move is throttled to almost nothing, and the run stops waiting for it.
 func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 	for _, m := range k.moves {
-		canCancel := k.isOursInFlight(m) && m.cancelRefused == nil && k.brokers[m.replica.Broker].answered
+		canCancel := k.isOursInFlight(m) && m.cancelRefused == nil && k.brokers[m.replica.Broker].responded
 		if !canCancel {
 			continue
 		}

@@ -43,7 +43,7 @@ type pacer struct {
 	// warnedOfFailures is true if the run has warned that the measurements are failing.
 	warnedOfFailures bool
 	warnedOfQuota    bool
-	// testsLink is true while the copies are slowed to find out why all brokers answer late. No such test begins before
+	// testsLink is true while the copies are slowed to find out why all brokers respond late. No such test begins before
 	// nextLinkTest. startsAgain is true from the moment that the link has proved slow, until the next measurement.
 	testsLink, startsAgain bool
 	nextLinkTest           time.Time
@@ -58,7 +58,7 @@ const (
 	unmeasuredAfter = 30 * time.Second
 	// lowestRateFor is how long a broker can copy at the lowest rate before the run warns of it.
 	lowestRateFor = time.Minute
-	// linkTestEvery limits how often copies are slowed in vain, if they themselves make all brokers answer late.
+	// linkTestEvery limits how often copies are slowed in vain, if they themselves make all brokers respond late.
 	linkTestEvery = 10 * time.Minute
 	// paceEvery is how often the pace is written to the journal, where `ballast status` reads it.
 	paceEvery = 15 * time.Second
@@ -177,7 +177,7 @@ func (p *pacer) checkLink(rates *throttle.Rates) {
 	switch limit, _ := rates.Limit(now); {
 	case discounted > 0:
 		p.testsLink, p.startsAgain, p.nextLinkTest = false, true, now
-		p.session.Warn("All brokers answer %d ms later than before, even at the lowest rate. "+
+		p.session.Warn("All brokers respond %d ms later than before, even at the lowest rate. "+
 			"That is probably this machine's link, so the copies speed up again. "+
 			"To notice write delays shorter than that, run ballast closer to the brokers", discounted.Milliseconds())
 	case !isSuspect:

@@ -31,7 +31,7 @@ type producingCluster struct {
 	delay time.Duration
 	idle  bool
 	err   error
-	// Each answer takes shared, as at all brokers, plus overload.
+	// Each response takes shared, as at all brokers, plus overload.
 	shared, overload time.Duration
 }
 

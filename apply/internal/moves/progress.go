@@ -44,7 +44,7 @@ type progressReporter struct {
 	// lastSampleIncomplete is true if the last sample was taken while there were unmeasured moves.
 	lastSampleIncomplete bool
 	// unsteadyAt is the last time at which the rate was still rising, or a copy needed a broker that was down or did not
-	// answer. A rate that includes that time says nothing about the time left. Reassign.reportProgress sets this field.
+	// respond. A rate that includes that time says nothing about the time left. Reassign.reportProgress sets this field.
 	unsteadyAt time.Time
 }
 

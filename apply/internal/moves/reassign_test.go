@@ -62,7 +62,7 @@ func TestAMoveStartsOnlyIfItIsKnownToFit(t *testing.T) {
 		"fits":          {change: func(*copyFixture) {}, gate: "open", starts: 1, choices: 1},
 		"Kafka chooses": {change: func(f *copyFixture) { f.Stub.Old = true }, gate: "open", starts: 1, choices: 0},
 		"the choice fails": {
-			change: func(f *copyFixture) { f.Stub.Answer = errors.New("timeout") }, gate: "open", starts: 0, choices: 1,
+			change: func(f *copyFixture) { f.Stub.Response = errors.New("timeout") }, gate: "open", starts: 0, choices: 1,
 		},
 		"no log dirs at all": {change: func(f *copyFixture) { clear(f.Disks.Dirs) }, gate: "open", starts: 1, choices: 0},
 		"none of the receiver": {
@@ -131,7 +131,7 @@ func TestAMoveStartsOnlyUnderItsThrottleAndItsHold(t *testing.T) {
 	assert.Equal(t, 1, f.Admitted(k, m.Task), "once they show")
 	assert.Equal(t, 1, f.LeaderChanges.Used)
 
-	// Broker 1 stops answering, so the temporary min ISR cannot be confirmed after it changes.
+	// Broker 1 stops responding, so the temporary min ISR cannot be confirmed after it changes.
 	f.Stub.Silent = ParseBrokers("1")
 	wanted := temporary.Wanted{}
 	k.Temporary(wanted)
@@ -207,7 +207,7 @@ func TestWhichMovesAreCancelled(t *testing.T) {
 	for name, c := range map[string]struct {
 		hold                                  *event.Blocker
 		full, onFailedGate, postponed, needed bool
-		answer                                error
+		response                              error
 		failure, warning                      string
 	}{
 		"advances":             {onFailedGate: true},
@@ -216,7 +216,7 @@ func TestWhichMovesAreCancelled(t *testing.T) {
 		"already postponed":    {hold: stalled, onFailedGate: true, postponed: true},
 		"writes need the copy": {hold: stalled, onFailedGate: true, needed: true, warning: "Cannot cancel"},
 		"a full disk":          {full: true, failure: "still need", warning: "Cancelling"},
-		"Kafka refuses":        {full: true, answer: KafkaError(kerr.PolicyViolation), warning: "Cannot cancel"},
+		"Kafka refuses":        {full: true, response: KafkaError(kerr.PolicyViolation), warning: "Cannot cancel"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newCopyFixture(t)
@@ -233,7 +233,7 @@ func TestWhichMovesAreCancelled(t *testing.T) {
 			}
 			f.move.Blocker = c.hold
 			f.move.Postponed = c.postponed
-			f.Stub.Answer = c.answer
+			f.Stub.Response = c.response
 			f.Stub.Effect = func() { f.SetPartitions("1,2") }
 			tried, err := f.kind.CancelUnsafe()
 			require.NoError(t, err)
@@ -447,11 +447,11 @@ func TestAConflictBlamesAnotherToolOnlyIfTheJournalKnowsOwnMoves(t *testing.T) {
 }
 
 func TestARefusedRepairInPartKeepsTheSpaceThatWritesNeed(t *testing.T) {
-	for answer, want := range map[*kerr.Error]string{
+	for response, want := range map[*kerr.Error]string{
 		kerr.InvalidReplicaAssignment: plans.GateDiskSpace + ", lasting",
 		kerr.NotController:            "open",
 	} {
-		t.Run(fmt.Sprint(answer), func(t *testing.T) {
+		t.Run(fmt.Sprint(response), func(t *testing.T) {
 			f := NewFixture(t, "1,2,3 isr=1", "1,4")
 			f.View.Broker(2).Alive, f.View.Broker(3).Alive = false, false
 			f.Advance(0)
@@ -461,7 +461,7 @@ func TestARefusedRepairInPartKeepsTheSpaceThatWritesNeed(t *testing.T) {
 			ordinary.Moves[0].Partition = 1
 			tasks := TasksOf(k, StepTo("1,2,3", "1,4,3"), ordinary)
 			k.byTask[tasks[0]].remaining.Unwritable = true
-			f.Stub.Answer = KafkaError(answer)
+			f.Stub.Response = KafkaError(response)
 			_, err := k.Request(t.Context(), tasks[:1])
 			require.NoError(t, err)
 			assert.Equal(t, want, GateOf(k.placeholderGate(k.byTask[tasks[1]])))

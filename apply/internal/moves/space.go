@@ -206,12 +206,12 @@ func (g *spaceGuard) chooseLogDirs(m *move) (dirs []*disks.LogDir, canStart bool
 	size, isSizeKnown := g.meter.sizes[m.Partition()]
 	for _, id := range m.newReceivers() {
 		if len(g.disks.Dirs[id]) == 0 || g.meter.isUnresponsive(id) {
-			return nil, false, event.ClusterBlocker("unknown", id, "Check that it answers.",
+			return nil, false, event.ClusterBlocker("unknown", id, "Check that it responds.",
 				"broker %d does not report its free space", id)
 		}
 		if !isSizeKnown {
 			leader := g.session.View.Leader(m.Partition())
-			return nil, false, event.PartitionBlocker("unknown", m.Partition(), leader, "Check that it answers.",
+			return nil, false, event.PartitionBlocker("unknown", m.Partition(), leader, "Check that it responds.",
 				"its leader does not report its size")
 		}
 		dir, fitsBesideWaitingCopies := g.disks.Choose(g.copyOf(m, id))

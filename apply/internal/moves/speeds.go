@@ -41,8 +41,8 @@ func (m *meter) backlogs() map[disks.Replica]runningCopy {
 		for _, to := range mv.remaining.To {
 			id := m.brokers[to]
 			backlog := mv.remaining.Bytes - mv.onDisk[id]
-			isAliveAndAnswers := m.session.View.Alive[id] && !m.isUnresponsive(id)
-			if backlog > 0 && isAliveAndAnswers {
+			isAliveAndResponds := m.session.View.Alive[id] && !m.isUnresponsive(id)
+			if backlog > 0 && isAliveAndResponds {
 				copies[disks.ReplicaOf(mv.Partition(), id)] = runningCopy{from: mv.remaining.Source, to: to, backlog: backlog}
 			}
 		}

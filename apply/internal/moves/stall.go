@@ -127,7 +127,7 @@ func (m *meter) explainStall(mv *move, p *state.Partition) *event.Blocker {
 			"its copies are in sync, but Kafka waits for the replica on broker %d", lost)
 	}
 	if silent := lists.Filter(added, m.isUnresponsive); len(silent) > 0 {
-		return event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
+		return event.ClusterBlocker(stallGate, silent[0], "Check that it responds, or raise stall_timeout.",
 			"broker %d does not report the progress of its copies", silent[0])
 	}
 	for _, id := range added {

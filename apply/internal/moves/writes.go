@@ -38,7 +38,7 @@ type writeGuard struct {
 	holding map[string]bool
 	// overdue marks the topics with a move that has started without its hold, because the hold was blocked.
 	overdue map[string]bool
-	// unsafe has the moves whose leader has reported too high a min ISR, or has not answered.
+	// unsafe has the moves whose leader has reported too high a min ISR, or has not responded.
 	unsafe map[*move]*event.Blocker
 
 	// The other fields belong to lost_hold.go.
@@ -165,7 +165,7 @@ func (g *writeGuard) refresh() error {
 
 // askLeaders reads the min ISR from the leader of each move's partition, and updates g.unsafe.
 //
-// The answers for one topic are combined into one reading. If the leaders disagree on whether the topic exists, or on
+// The responses for one topic are combined into one reading. If the leaders disagree on whether the topic exists, or on
 // the value set on the topic itself, all given moves of that topic are unsafe. If only the brokers' defaults differ,
 // the highest default counts. An error means that the run must stop; g.unsafe is updated even then.
 func (g *writeGuard) askLeaders(moves []*move) error {
@@ -177,11 +177,11 @@ func (g *writeGuard) askLeaders(moves []*move) error {
 	shown, err := g.session.ReadConfigs(slices.Collect(maps.Keys(leaders)), leaders)
 	for _, m := range moves {
 		reading := shown[temporary.MinISRKey(m.Topic)]
-		hasLeaderAnswered := slices.Contains(reading.Brokers, g.session.View.Leader(m.Partition()))
+		hasLeaderResponded := slices.Contains(reading.Brokers, g.session.View.Leader(m.Partition()))
 		minISR := reading.Number()
 		isKnown := minISR != 0
 		switch {
-		case !isKnown, !hasLeaderAnswered:
+		case !isKnown, !hasLeaderResponded:
 			g.unsafe[m] = health.MinISRUnknown(m.Topic)
 		case g.stopsWrites(m, minISR):
 			const advice = "Plan again: the cluster has changed."

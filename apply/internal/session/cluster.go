@@ -8,12 +8,12 @@ import (
 )
 
 // Cluster is the interface through which apply reads and changes a Kafka cluster. Package state/kafka
-// implements it. Every answer is fresh, and never comes from a client's cache.
+// implements it. Every response is fresh, and never comes from a client's cache.
 //
 // A result of type []error has one error per item of the request, in the same order. That error is nil on
-// success. Otherwise it is a *state.Error with Kafka's answer, or the error of a request that has failed.
+// success. Otherwise it is a *state.Error with Kafka's response, or the error of a request that has failed.
 // In a method that returns ([]error, error), the last error is set only if a request has failed as a whole.
-// A write that got no answer may still have been carried out.
+// A write that got no response may still have been carried out.
 type Cluster interface {
 	delay.Cluster // These methods read log ends and high watermarks, to measure how long writes take.
 
@@ -32,7 +32,7 @@ type Cluster interface {
 	RefreshMetadata(ctx context.Context, previous *state.Snapshot) (*state.Snapshot, error)
 	// MetadataFromTwo reads the named topics, without the moves in progress. One broker's metadata can be stale, so
 	// the method asks two of the given brokers, and returns both snapshots. If only one broker is given, it returns
-	// one snapshot. It returns nil if too few brokers answer.
+	// one snapshot. It returns nil if too few brokers respond.
 	MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, topics []string) []*state.Snapshot
 	// EligibleLeaders reads the ELR, the ISR and the leader of each partition of the named topics. It also returns the
 	// topics that cannot be read. Both results are nil if the cluster is too old to have eligible leader replicas.
@@ -43,7 +43,7 @@ type Cluster interface {
 		ctx context.Context, broker state.BrokerID, resources []state.ConfigResource, keys []string,
 	) ([]map[string]state.ConfigValue, []error)
 	// ReplicaSizes reads the log dirs of each given broker, with the sizes of the given partitions in
-	// them. A broker that does not answer is missing from the result.
+	// them. A broker that does not respond is missing from the result.
 	ReplicaSizes(
 		ctx context.Context, partitions map[state.BrokerID][]state.TopicPartition,
 	) map[state.BrokerID]state.BrokerLogDirs
@@ -87,7 +87,7 @@ type Cluster interface {
 	Reassign(ctx context.Context, moves []state.Reassignment) ([]error, error)
 	// AlterLogDirs sets the log dirs of replicas. A replica that already exists moves to its new log dir.
 	AlterLogDirs(ctx context.Context, alters []state.AlterLogDir) ([]error, error)
-	// ElectPreferred elects the preferred leaders. Kafka's answer ELECTION_NOT_NEEDED counts as success.
+	// ElectPreferred elects the preferred leaders. Kafka's response ELECTION_NOT_NEEDED counts as success.
 	ElectPreferred(ctx context.Context, partitions []state.TopicPartition) ([]error, error)
 	// CreateACLs creates ACLs. One that already exists is not an error.
 	CreateACLs(ctx context.Context, acls []state.ACL) ([]error, error)

@@ -11,10 +11,10 @@ import (
 	"ballast/state"
 )
 
-func TestWhichAnswersContradictTheView(t *testing.T) {
+func TestWhichResponsesContradictTheView(t *testing.T) {
 	for name, c := range map[string]struct {
-		view, answer string
-		contradicts  bool
+		view, response string
+		contradicts    bool
 	}{
 		"the same":                 {"1,2 isr=1", "1,2 isr=1", false},
 		"all have caught up":       {"1,2 isr=1", "1,2", false},
@@ -27,7 +27,7 @@ func TestWhichAnswersContradictTheView(t *testing.T) {
 			topic := func(text string) *state.Topic {
 				return &state.Topic{Partitions: []state.Partition{ParsePartition(text)}}
 			}
-			assert.Equal(t, c.contradicts, session.ContradictsISRs(topic(c.view), topic(c.answer)))
+			assert.Equal(t, c.contradicts, session.ContradictsISRs(topic(c.view), topic(c.response)))
 		})
 	}
 }

@@ -18,7 +18,7 @@ const (
 	// LateAfter is how long brokers can take to show a write before they count as behind.
 	LateAfter = 2 * time.Second
 	// MetadataGracePeriod is how long the cluster must contradict a plan before a run acts on that. A single stale
-	// answer therefore never fails a task.
+	// response therefore never fails a task.
 	MetadataGracePeriod = 10 * time.Second
 )
 
@@ -91,7 +91,7 @@ func (s *Session) noteSubmittedMoves(w journal.Write, errs []error) {
 		return
 	}
 	for i, m := range w.Moves {
-		if outcome := OutcomeOf(errs[i]); outcome == Accepted || outcome == Unanswered {
+		if outcome := OutcomeOf(errs[i]); outcome == Accepted || outcome == NoResponse {
 			s.noteMove(m, state.LagTimeout)
 		}
 	}
@@ -199,7 +199,7 @@ func (s *Session) mayUndoPlacement(tp state.TopicPartition, p *state.Partition, 
 	case !placed.IsRecent(s.View.At):
 		return false // All brokers have had time to show the placement. Another tool may have changed it since.
 	case placed.Unanswered && s.View.At.Sub(placed.At) >= MetadataGracePeriod:
-		// Ballast's request got no answer, and the view still shows no move. So the request was most likely lost.
+		// Ballast's request got no response, and the view still shows no move. So the request was most likely lost.
 		// A lost request must not hold up a demotion or a repair for minutes.
 		return false
 	case state.SameSet(p.Replicas, placed.Replicas):

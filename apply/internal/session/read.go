@@ -115,19 +115,19 @@ func checkTopicsAreComplete(snap *state.Snapshot, topics []string) error {
 	return nil
 }
 
-// Reading is the value of one config, combined from the answers of several brokers. It has three states:
-//   - Unanswered: Brokers is empty, and Known is false.
-//   - Agreed: Known is true. All answers agree on whether the resource exists, and on the value that is set on it.
-//   - Disputed: Brokers is not empty, but Known is false, because two answers differ.
+// Reading is the value of one config, combined from the responses of several brokers. It has three states:
+//   - No response: Brokers is empty, and Known is false.
+//   - Agreed: Known is true. All responses agree on whether the resource exists, and on the value that is set on it.
+//   - Disputed: Brokers is not empty, but Known is false, because two responses differ.
 //
 // A disputed reading has no value, because ballast cannot tell which broker is right. For example, a restarted
 // broker of Kafka 4.4 can report the value of a deleted topic that had the same name.
 type Reading struct {
 	temporary.Observed
-	Brokers []state.BrokerID // These brokers have answered.
+	Brokers []state.BrokerID // These brokers have responded.
 }
 
-// IsDisputed reports whether the brokers that have answered disagree.
+// IsDisputed reports whether the brokers that have responded disagree.
 func (r Reading) IsDisputed() bool { return !r.Known && len(r.Brokers) > 0 }
 
 // ProvesRaised reports whether somebody has raised a min ISR that ballast had lowered. Only a broker that has shown the
@@ -139,7 +139,7 @@ func (r Reading) ProvesRaised(hold temporary.Setting) bool {
 // Number returns the effective value as a whole number, or 0 if it is unknown.
 func (r Reading) Number() int { return topicconfig.IntValue(r.Effective.Value) }
 
-// add returns the reading with one more broker's answer. A failed read leaves it unchanged.
+// add returns the reading with one more broker's response. A failed read leaves it unchanged.
 func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]state.ConfigValue, err error) Reading {
 	deleted := errors.Is(err, kerr.UnknownTopicOrPartition)
 	if err != nil && !deleted {
@@ -147,21 +147,21 @@ func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]
 	}
 	seen := temporary.Observed{Known: true, Deleted: deleted, Own: key.OwnValue(configs), Effective: configs[key.Name]}
 	switch {
-	case len(r.Brokers) == 0: // This is the first answer.
+	case len(r.Brokers) == 0: // This is the first response.
 		r.Observed = seen
 	case r.Known && r.agreesWith(seen):
 		r.Effective = higherValue(r.Effective, seen.Effective)
-	default: // The reading is disputed, and no later answer changes that.
+	default: // The reading is disputed, and no later response changes that.
 		r.Observed = temporary.Observed{Known: false}
 	}
 	r.Brokers = append(r.Brokers, from)
 	return r
 }
 
-// agreesWith reports whether an answer matches the reading in whether the resource exists, and in the value that is
+// agreesWith reports whether a response matches the reading in whether the resource exists, and in the value that is
 // set on the resource itself. Inherited values can differ, because brokers can have different defaults.
-func (r Reading) agreesWith(answer temporary.Observed) bool {
-	return r.Deleted == answer.Deleted && state.SameOverride(r.Own, answer.Own)
+func (r Reading) agreesWith(response temporary.Observed) bool {
+	return r.Deleted == response.Deleted && state.SameOverride(r.Own, response.Own)
 }
 
 // higherValue chooses between the values that two brokers show for a config. The choice matters for the min ISR: if
@@ -256,7 +256,7 @@ func (s *Session) SomeBrokers() []state.BrokerID {
 const RepeatEvery = 30 * time.Second
 
 // RetryRead calls the function read until it succeeds or the timeout has passed. It gives up at once if
-// Kafka answers with a permanent error. The first argument names the data for messages, such as "the
+// Kafka responds with a permanent error. The first argument names the data for messages, such as "the
 // cluster's metadata".
 func (s *Session) RetryRead(what string, timeout time.Duration, read func(ctx context.Context) error) error {
 	began := s.Clock.Now()

@@ -174,7 +174,7 @@ func (s *Session) Elapsed() time.Duration { return s.Clock.Now().Sub(s.Began) }
 
 var (
 	errInterrupted   = errors.New("interrupted")
-	errJournalCutOff = errors.New("the journal did not answer before the run had to stop")
+	errJournalCutOff = errors.New("the journal did not respond before the run had to stop")
 )
 
 // StopReason returns an error once the run must stop. The comment on Session lists the reasons.
@@ -344,7 +344,7 @@ func (s *Session) append(r journal.Record) error {
 type SendFunc = func(ctx context.Context) (itemErrs []error, requestErr error)
 
 // Write sends a write with n items to the cluster, by calling send. Before the call, it checks the lock and records w
-// in the journal. Afterwards, it records the answer. The function send must not write to the journal itself.
+// in the journal. Afterwards, it records the response. The function send must not write to the journal itself.
 //
 // itemErrs has one entry per item, which OutcomeOf classifies. A request that has failed shows up only there.
 // stopErr is set if the run must stop writing: the lock is lost, the journal has failed, or the second signal has
@@ -361,9 +361,9 @@ func (s *Session) Write(w journal.Write, n int, send SendFunc) (itemErrs []error
 		return nil, err
 	}
 	writeSeq := s.Recorded.Last.Seq // The last record is the one that was written above.
-	answer := answerTo(writeSeq, errs)
+	response := answerTo(writeSeq, errs)
 	s.noteSubmittedMoves(w, errs)
-	return errs, s.Record(journal.Record{Kind: journal.KindAnswer, Answer: answer})
+	return errs, s.Record(journal.Record{Kind: journal.KindAnswer, Answer: response})
 }
 
 // WriteUnrecorded is like Write, but adds no records to the journal. Use it only if earlier records
@@ -406,8 +406,9 @@ func (s *Session) sendItems(n int, send SendFunc) (itemErrs []error, stopErr err
 // itemErrs and requestErr are the results of the SendFunc.
 func errorsOfItems(n int, itemErrs []error, requestErr error) []error {
 	allFailed := slices.Repeat([]error{requestErr}, n)
-	if OutcomeOf(requestErr) == Unanswered {
-		// Every item counts as unanswered. That is never wrong, because it leaves open whether the item was carried out.
+	if OutcomeOf(requestErr) == NoResponse {
+		// Every item counts as having no response. That is never wrong, because it leaves open whether the item was carried
+		// out.
 		return allFailed
 	}
 	// Kafka has refused the request. Other requests of the same write may have succeeded.
@@ -425,7 +426,7 @@ func answerTo(seq int64, errs []error) *journal.Answer {
 		switch OutcomeOf(e) {
 		case Rejected, Retriable:
 			a.Refused[i] = e.Error()
-		case Unanswered:
+		case NoResponse:
 			a.Unanswered[i] = e.Error()
 		case Accepted:
 		}
@@ -441,7 +442,7 @@ const (
 	Accepted   Outcome = iota
 	Retriable          // It was not carried out, but the same request may succeed later.
 	Rejected           // It was not carried out, and a retry would not help.
-	Unanswered         // There was no answer, so it may have been carried out.
+	NoResponse         // There was no response, so it may have been carried out.
 )
 
 // transientErrors are the errors of Kafka that usually go away if the request is repeated.
@@ -452,13 +453,13 @@ var transientErrors = []error{
 
 // OutcomeOf classifies the error of one item of a write, or of a whole request.
 func OutcomeOf(err error) Outcome {
-	var answer *state.Error
+	var response *state.Error
 	switch {
 	case err == nil:
 		return Accepted
-	case !errors.As(err, &answer) || answer.Is(kerr.RequestTimedOut) || answer.Is(kerr.NetworkException):
-		return Unanswered
-	case slices.ContainsFunc(transientErrors, answer.Is):
+	case !errors.As(err, &response) || response.Is(kerr.RequestTimedOut) || response.Is(kerr.NetworkException):
+		return NoResponse
+	case slices.ContainsFunc(transientErrors, response.Is):
 		return Retriable
 	}
 	return Rejected

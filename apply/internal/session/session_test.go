@@ -11,7 +11,7 @@ import (
 
 func TestAWriteMayHaveHappenedAfterATimeoutOrADisconnect(t *testing.T) {
 	for _, e := range []*kerr.Error{kerr.RequestTimedOut, kerr.NetworkException} {
-		answer := answerTo(1, []error{&state.Error{Code: e.Code, Name: e.Message}})
-		assert.Len(t, answer.Unanswered, 1, "%s: want it to be unanswered", e.Message)
+		response := answerTo(1, []error{&state.Error{Code: e.Code, Name: e.Message}})
+		assert.Len(t, response.Unanswered, 1, "%s: want it to have no response", e.Message)
 	}
 }

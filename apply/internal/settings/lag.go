@@ -9,8 +9,8 @@ import (
 	"ballast/state"
 )
 
-// Kafka accepts a write at once, but a busy broker shows the write only later. Until then, the broker answers with an
-// older value. This file keeps such an answer from being mistaken for a lost write, or for somebody else's change.
+// Kafka accepts a write at once, but a busy broker shows the write only later. Until then, the broker responds with an
+// older value. This file keeps such a response from being mistaken for a lost write, or for somebody else's change.
 //
 // It speaks of three values of a setting:
 //   - The wanted value (v.Value) is what tasks need now.
@@ -53,20 +53,20 @@ func (s *Settings) IsOnlyLate(key temporary.Key, value string, brokers ...state.
 	if v.blocker != nil || v.lost {
 		return false // Lag is not the only problem: the value cannot be written, or somebody has changed it.
 	}
-	return s.isInLagWindow(v) && v.hasAnswersFrom(s.session.View.Live(brokers))
+	return s.isInLagWindow(v) && v.hasResponsesFrom(s.session.View.Live(brokers))
 }
 
 // canLagExplain reports whether lag can explain why the given brokers have not confirmed v. That includes the normal
-// delay. Lag does not explain a broker that gives no answer at all.
+// delay. Lag does not explain a broker that gives no response at all.
 //
 // Lag can also delay the write itself, because ballast writes no value while brokers disagree about the present one.
 func (s *Settings) canLagExplain(v *wantedValue, unconfirmed []state.BrokerID) bool {
 	awaitsAgreement := v.reading.IsDisputed() && s.session.View.At.Sub(v.since) < state.LagTimeout
-	return v.hasAnswersFrom(unconfirmed) && (s.isWithinLongestLag(v) || awaitsAgreement)
+	return v.hasResponsesFrom(unconfirmed) && (s.isWithinLongestLag(v) || awaitsAgreement)
 }
 
-// hasAnswersFrom reports whether all given brokers have answered in the last reading.
-func (v *wantedValue) hasAnswersFrom(brokers []state.BrokerID) bool {
+// hasResponsesFrom reports whether all given brokers have responded in the last reading.
+func (v *wantedValue) hasResponsesFrom(brokers []state.BrokerID) bool {
 	return state.CountWithout(brokers, v.reading.Brokers) == 0
 }
 
@@ -195,6 +195,6 @@ func (s *Settings) mustWaitUntilShown(record temporary.Setting) bool {
 func (s *Settings) isRestoreLate(key temporary.Key, seen session.Reading) bool {
 	// If Kafka has accepted no restore, restoredAt is the zero time. That is too long ago, so the result is false.
 	restoredAt := s.restoredAt[key]
-	hasAnswers := len(seen.Brokers) > 0
-	return hasAnswers && s.session.Clock.Now().Sub(restoredAt) < state.LagTimeout
+	hasResponses := len(seen.Brokers) > 0
+	return hasResponses && s.session.Clock.Now().Sub(restoredAt) < state.LagTimeout
 }

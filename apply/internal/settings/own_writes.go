@@ -105,7 +105,7 @@ func (w *ownWrites) noteSending(d decision, record *temporary.Setting) {
 	}
 }
 
-// noteSent notes that the latest value of a record was sent, whatever Kafka has answered.
+// noteSent notes that the latest value of a record was sent, whatever Kafka has responded.
 func (w *ownWrites) noteSent(record temporary.Setting) { w.history.Add(record) }
 
 // noteAccepted notes when Kafka first accepted a new value.

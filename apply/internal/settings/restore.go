@@ -102,7 +102,7 @@ func (s *Settings) stillLowered(holds []temporary.Setting) []temporary.Setting {
 // ReleaseAll restores all settings except the wanted ones, and waits until the brokers show that.
 //
 // It gives up after restoreTimeout, but not while a restore is late. A restore is late if Kafka has accepted it less
-// than state.LagTimeout ago, and brokers answer but do not show it yet. Giving up is not an error. The settings that
+// than state.LagTimeout ago, and brokers respond but do not show it yet. Giving up is not an error. The settings that
 // are left stay in the journal for a later run.
 func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 	began := s.session.Clock.Now()
@@ -150,7 +150,7 @@ func (s *Settings) needsFreshView(wait time.Duration) bool {
 // view can be old, or can come from a broker that has lost contact with the controller. The correction lasts only until
 // the next Observe replaces the view.
 //
-// A broker has returned if fresh metadata shows it as alive, and it also answers a request itself.
+// A broker has returned if fresh metadata shows it as alive, and it also responds to a request itself.
 func (s *Settings) markReturnedBrokers() {
 	down := map[state.BrokerID]temporary.Key{} // For each broker, this has one throttle to ask the broker about.
 	for key, record := range s.session.Recorded.Settings {
@@ -162,14 +162,14 @@ func (s *Settings) markReturnedBrokers() {
 		return
 	}
 	noTopics := []string{} // nil would ask for all topics.
-	answers := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), noTopics)
+	responses := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), noTopics)
 	for id, key := range down {
-		showsAlive := func(answer *state.Snapshot) bool { return answer.Broker(id) != nil && answer.Broker(id).Alive }
-		if slices.ContainsFunc(answers, showsAlive) {
+		showsAlive := func(response *state.Snapshot) bool { return response.Broker(id) != nil && response.Broker(id).Alive }
+		if slices.ContainsFunc(responses, showsAlive) {
 			resources := []state.ConfigResource{key.Resource()}
 			_, errs := s.session.Cluster.ConfigsFrom(s.session.ReadCtx, id, resources, []string{key.Name})
-			hasAnswered := errs[0] == nil
-			s.session.View.Alive[id] = hasAnswered
+			hasResponded := errs[0] == nil
+			s.session.View.Alive[id] = hasResponded
 		}
 	}
 }
@@ -241,7 +241,7 @@ func (s *Settings) release(records []temporary.Setting) (lateRestores []temporar
 // readRecorded reads the present values of settings. It fails as Session.ReadConfigs does.
 //
 // A broker that is behind can show a min ISR from long before its hold, which looks like somebody's change. So if a
-// hold seems to be gone, the brokers that have shown it decide, provided that they answer.
+// hold seems to be gone, the brokers that have shown it decide, provided that they respond.
 func (s *Settings) readRecorded(records []temporary.Setting) (map[temporary.Key]session.Reading, error) {
 	shown, err := s.session.ReadConfigs(KeysOf(records), nil)
 	if err != nil {
@@ -268,10 +268,10 @@ func (s *Settings) writePriorValues(records []temporary.Setting) error {
 	// Raise a topic's min ISR only if two brokers confirm the topic's ISRs in the view. Throttles always pass.
 	records = session.ConfirmedByOthers(s.session, records, topicOfMinISR)
 	errs, err := s.Alter(journal.OpRestore, records, PriorValue)
-	for i, answer := range errs {
+	for i, response := range errs {
 		key := records[i].Key
-		s.resendRestoreAt[key] = s.session.Clock.Now().Add(ResendAfter(answer))
-		if answer == nil && s.restoredAt[key].IsZero() {
+		s.resendRestoreAt[key] = s.session.Clock.Now().Add(ResendAfter(response))
+		if response == nil && s.restoredAt[key].IsZero() {
 			s.restoredAt[key] = s.session.Clock.Now()
 		}
 	}
@@ -294,7 +294,7 @@ func (s *Settings) reportKept(record temporary.Setting, seen session.Reading) {
 //   - The setting is a min ISR, and health.MinISRGate blocks its restore.
 //   - The restore was sent recently, and can still take effect.
 //
-// It stores the gate's answer in s.blockers, so that Remaining can say why a min ISR is still lowered.
+// It stores the gate's response in s.blockers, so that Remaining can say why a min ISR is still lowered.
 func (s *Settings) decideRelease(record temporary.Setting, seen session.Reading) temporary.Action {
 	if s.mustWaitUntilShown(record) {
 		return temporary.Wait
@@ -325,7 +325,8 @@ func (s *Settings) inheritedAfterRestore(record temporary.Setting) int {
 	if !record.IsMinISR() || record.Prior != nil {
 		return 0
 	}
-	// InheritedMinISR returns 0 if a broker does not answer. Then use what the topic inherited before this run lowered it.
+	// InheritedMinISR returns 0 if a broker does not respond. Then use what the topic inherited before this run lowered
+	// it.
 	return cmp.Or(s.health.InheritedMinISR(record.Of), s.inherited[record.Of])
 }
 

@@ -58,7 +58,7 @@ func TestAHoldIsWrittenOnlyIfItIsSafe(t *testing.T) {
 			f.Stub.Live = NewFixture(t, "1,2 isr=1").Stub.Live
 		}, 0, "open"},
 		"refused": {func(f *Fixture) {
-			f.Stub.Answer = &state.Error{Code: kerr.PolicyViolation.Code}
+			f.Stub.Response = &state.Error{Code: kerr.PolicyViolation.Code}
 		}, 1, "min_isr_hold, lasting"},
 		"changed by somebody": {func(f *Fixture) {
 			f.Recorded.Settings[OrdersMinISR] = temporary.Setting{Key: OrdersMinISR, Ours: []string{"1"}}
@@ -78,7 +78,7 @@ func TestAHoldIsWrittenOnlyIfItIsSafe(t *testing.T) {
 
 func TestARefusedThrottleEndsTheRun(t *testing.T) {
 	f := NewFixture(t, "1,2")
-	f.Stub.Answer = &state.Error{Code: kerr.PolicyViolation.Code}
+	f.Stub.Response = &state.Error{Code: kerr.PolicyViolation.Code}
 	err := f.Settings.Reconcile(wanting(temporary.BrokerKey(1, state.LeaderRate), "5"))
 	require.Error(t, err, "it fails")
 }
@@ -104,7 +104,7 @@ func TestARefusedListEndsTheRunIfCopiesCanRunWithoutIt(t *testing.T) {
 			} else {
 				want.Value = "0:1,0:2"
 			}
-			f.Stub.Answer = KafkaError(kerr.PolicyViolation)
+			f.Stub.Response = KafkaError(kerr.PolicyViolation)
 			var err error
 			for round := 0; round < 3 && err == nil; round++ {
 				f.Advance(time.Minute)
@@ -189,7 +189,7 @@ func TestEachResourceGetsItsOwnSettings(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	f.View.Alive[3] = false
 	// The task reports a missing topic, so Reconcile must not fail because of it.
-	f.Stub.Answer = KafkaError(kerr.UnknownTopicOrPartition)
+	f.Stub.Response = KafkaError(kerr.UnknownTopicOrPartition)
 	wanted := wanting(temporary.TopicKey("orders", state.LeaderList), "0:1")
 	wanted[leaderRate] = temporary.Want{Value: "5"}
 	wanted[temporary.BrokerKey(1, state.FollowerRate)] = temporary.Want{Value: "5"}
@@ -266,7 +266,7 @@ func TestThrottlesAreRestoredOnLiveBrokers(t *testing.T) {
 
 func TestALostWriteIsRepeatedAndClosesItsGate(t *testing.T) {
 	f := NewFixture(t, "1,2")
-	f.Stub.Answer = errors.New("timeout")
+	f.Stub.Response = errors.New("timeout")
 	for i, want := range []string{"open", "open", "late"} {
 		require.NoError(t, f.Settings.Reconcile(wanting(leaderRate, "5")))
 		assert.Equal(t, i+1, f.Stub.Writes)
@@ -314,7 +314,7 @@ func TestTheGateOfAHoldOpensOnceTheValueShows(t *testing.T) {
 }
 
 // The run's view shows broker 1 as down, but other brokers show it as alive.
-func TestABrokerThatAnswersDoesNotKeepItsThrottle(t *testing.T) {
+func TestABrokerThatRespondsDoesNotKeepItsThrottle(t *testing.T) {
 	for silent, records := range map[string]int{"": 0, "1": 1} {
 		t.Run(silent, func(t *testing.T) {
 			f := NewFixture(t, "1,2")

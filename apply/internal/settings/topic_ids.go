@@ -41,16 +41,16 @@ func (s *Settings) recordOf(key temporary.Key) *temporary.Setting {
 // The view can be too old to show the id of the new topic. The new topic lacks ballast's values, so it looks as if
 // somebody had changed a setting. Ballast must not react by writing to the new topic. So two brokers are asked for
 // the id of each topic that looks changed. The topic's decisions are dropped if either broker shows a different id.
-// They are kept if too few brokers answer.
+// They are kept if too few brokers respond.
 func (s *Settings) withoutRecreated(decisions []decision) []decision {
 	suspects := s.topicsChangedByOthers(decisions)
 	if len(suspects) == 0 {
 		return decisions
 	}
-	answers := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), suspects)
+	responses := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), suspects)
 	return lists.Filter(decisions, func(d decision) bool {
 		viewed := s.topicOf(d.key)
-		return viewed == nil || !showsOtherTopicID(answers, viewed)
+		return viewed == nil || !showsOtherTopicID(responses, viewed)
 	})
 }
 
@@ -65,11 +65,11 @@ func (s *Settings) topicsChangedByOthers(decisions []decision) []string {
 	return lists.SortedUnique(topics)
 }
 
-// showsOtherTopicID reports whether an answer has a topic with the name of the viewed topic, but with another id. It
+// showsOtherTopicID reports whether a response has a topic with the name of the viewed topic, but with another id. It
 // returns false for a topic that the brokers were not asked about.
-func showsOtherTopicID(answers []*state.Snapshot, viewed *state.Topic) bool {
-	return slices.ContainsFunc(answers, func(answer *state.Snapshot) bool {
-		t := answer.Topic(viewed.Name)
+func showsOtherTopicID(responses []*state.Snapshot, viewed *state.Topic) bool {
+	return slices.ContainsFunc(responses, func(response *state.Snapshot) bool {
+		t := response.Topic(viewed.Name)
 		return t != nil && t.HasDifferentID(viewed)
 	})
 }

@@ -32,12 +32,13 @@ type Kind interface {
 	//
 	// If the cluster lacks a write that Kafka has accepted, either a broker is behind, or somebody has undone the
 	// write. The loop counts the write as undone once the same broker has first shown it and then lacks it. So the
-	// loop needs the answers of single brokers. A kind can supply them in two ways:
-	//   - Check asks the brokers itself, and returns their answers in Observation.Answers. ACLs are checked this way.
+	// loop needs the responses of single brokers. A kind can supply them in two ways:
+	//   - Check asks the brokers itself, and returns their responses in Observation.Propagation. ACLs are checked this
+	//     way.
 	//   - The kind implements Placer, if its write puts replicas on brokers. The loop then asks the brokers.
 	//
-	// Without such answers, a task whose write stays missing times out, and fails as "not verified".
-	// A kind with Info.BypassesMetadata needs no answers, because lag never hides the writes of such a kind.
+	// Without such responses, a task whose write stays missing times out, and fails as "not verified".
+	// A kind with Info.BypassesMetadata needs no responses, because lag never hides the writes of such a kind.
 	Check(t *Task) Observation
 	// Ended is called with the tasks that have succeeded or failed since its last call.
 	Ended(tasks []*Task) error
@@ -172,7 +173,7 @@ type Info struct {
 	WhyReverted string
 
 	// AlreadyErr is the error with which Kafka says that there is nothing left to do, such as TOPIC_ALREADY_EXISTS.
-	// The cause can be an earlier try whose answer was lost, or somebody else's request.
+	// The cause can be an earlier try whose response was lost, or somebody else's request.
 	AlreadyErr error
 	// RetryErr is an error after which this kind's request can succeed later, in addition to the errors
 	// that are retried for all kinds.

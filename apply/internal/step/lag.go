@@ -9,11 +9,12 @@ import (
 // This file has the types with which a Kind of task reports brokers that are behind. A broker is behind if its
 // metadata lacks recent writes. The loop reacts to such brokers in lag.go of package apply.
 
-// Answers says which brokers show a task's write, and which do not. Brokers that gave no answer are in neither list.
-type Answers struct{ ShownBy, Behind []state.BrokerID }
+// Propagation says which brokers show a task's write, and which do not. Brokers that gave no response are in neither
+// list.
+type Propagation struct{ ShownBy, Behind []state.BrokerID }
 
-// Add notes the answer of one broker.
-func (a *Answers) Add(id state.BrokerID, isShown bool) {
+// Add notes the response of one broker.
+func (a *Propagation) Add(id state.BrokerID, isShown bool) {
 	if isShown {
 		a.ShownBy = append(a.ShownBy, id)
 	} else {
@@ -21,24 +22,24 @@ func (a *Answers) Add(id state.BrokerID, isShown bool) {
 	}
 }
 
-// Observation sums up the answers, of which there must be at least one:
-//   - If all answers show the write, the task is completed.
-//   - If some answers show the write and the task is submitted, the task is late.
-//   - Otherwise the stage is StageNotStarted, even for a submitted task. If no broker shows the write, the answers do
+// Observation sums up the responses, of which there must be at least one:
+//   - If all responses show the write, the task is completed.
+//   - If some responses show the write and the task is submitted, the task is late.
+//   - Otherwise the stage is StageNotStarted, even for a submitted task. If no broker shows the write, the responses do
 //     not prove that it was carried out. The loop then waits if Kafka has accepted the request, and retries if the
-//     request got no answer.
-func (a *Answers) Observation(t *Task) Observation {
+//     request got no response.
+func (a *Propagation) Observation(t *Task) Observation {
 	switch {
 	case len(a.Behind) == 0:
 		return Completed
 	case len(a.ShownBy) > 0 && t.Status == Submitted:
-		return Observation{Stage: StageLate, Answers: a}
+		return Observation{Stage: StageLate, Propagation: a}
 	}
-	return Observation{Stage: StageNotStarted, Answers: a}
+	return Observation{Stage: StageNotStarted, Propagation: a}
 }
 
 // Late is the observation for a task whose write was carried out, but is not shown by the brokers yet. It has no
-// answers of single brokers.
+// responses of single brokers.
 var Late = Observation{Stage: StageLate}
 
 // LateOr is like Late, but also names a second possible reason why the write is missing, besides lag. The user sees

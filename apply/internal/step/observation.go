@@ -17,8 +17,8 @@ type Observation struct {
 	Remedy *diag.Remedy
 	// Blocker is what a task in StageInProgress waits for. It is nil if the task is advancing.
 	Blocker *event.Blocker
-	// Answers says which brokers show the task's write. It is nil unless brokers were asked individually.
-	Answers *Answers
+	// Propagation says which brokers show the task's write. It is nil unless brokers were asked individually.
+	Propagation *Propagation
 }
 
 // With returns a copy of the observation with the given remedy.

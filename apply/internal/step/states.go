@@ -44,7 +44,7 @@ type Reply int8
 // For example, a task asks Kafka to create a topic. A timeout leaves the task Unconfirmed. The error "topic already
 // exists" makes it Confirmed: the topic is there, but another client may have created it. Success makes it CarriedOut.
 const (
-	Unconfirmed Reply = iota // No request was sent, or it was refused, or it got no answer.
+	Unconfirmed Reply = iota // No request was sent, or it was refused, or it got no response.
 	Confirmed                // Kafka is doing the work or has done it, but another request may be the cause.
 	CarriedOut               // Kafka has accepted this very request, so the cluster's state is its result.
 )

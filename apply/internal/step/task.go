@@ -145,7 +145,7 @@ func (t *Task) Active() bool {
 // awaitsProofOfEnd reports whether an Unrelated move seems to have ended, but the run is not yet sure of that.
 //
 // A run does not wait for such a move to copy its data. But suppose that somebody cancels the move. The run then notes
-// a mismatch, which could also come from one stale answer. The run stays until the mismatch is confirmed or gone,
+// a mismatch, which could also come from one stale response. The run stays until the mismatch is confirmed or gone,
 // because it can restore the move's throttles only once the move has certainly ended.
 func (t *Task) awaitsProofOfEnd() bool { return !t.MismatchSince.IsZero() }
 
@@ -179,7 +179,7 @@ func (t *Task) startsNewWait(next *event.Blocker) bool {
 }
 
 // NoteMismatch notes that the cluster shows something unexpected for the task. It reports whether the
-// mismatch has lasted for session.MetadataGracePeriod, so that a single stale answer never fails a task.
+// mismatch has lasted for session.MetadataGracePeriod, so that a single stale response never fails a task.
 func (t *Task) NoteMismatch(now time.Time) (isPastGracePeriod bool) {
 	if t.MismatchSince.IsZero() {
 		t.MismatchSince = now

@@ -60,9 +60,9 @@ func TestNothingIsRevokedIfAGrantFails(t *testing.T) {
 	t.Log(r.apply(exitDone, "new"))
 }
 
-func TestACLsChangeAlthoughAnswersAreLost(t *testing.T) {
+func TestACLsChangeAlthoughResponsesAreLost(t *testing.T) {
 	r := newReplacement(t)
-	r.box.InjectFault(sandbox.Fault{Key: kmsg.CreateACLs.Int16(), NoAnswer: true, Times: 1})
+	r.box.InjectFault(sandbox.Fault{Key: kmsg.CreateACLs.Int16(), NoResponse: true, Times: 1})
 	r.box.InjectFault(sandbox.Fault{Key: kmsg.DeleteACLs.Int16(), Code: kerr.NotController.Code, Times: 1})
 	r.apply(exitDone, "new")
 }
@@ -78,7 +78,7 @@ func TestOnlyPrincipalBlocksNeedToReadACLs(t *testing.T) {
 	assert.Empty(t, r.box.Requests(kmsg.DescribeACLs.Int16()), "it asked for ACLs")
 }
 
-// Strimzi's KeycloakAuthorizer 0.18.1 answers like this.
+// Strimzi's KeycloakAuthorizer 0.18.1 responds like this.
 func TestAnAuthorizerWithoutACLsStopsOnlyDeclaredAccess(t *testing.T) {
 	const app = `principal "User:app" { reads = ["b"] }`
 	b := newAppliedBranch(t, topicB)

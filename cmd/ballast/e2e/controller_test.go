@@ -34,10 +34,10 @@ func (r *remote) failController(fault sandbox.Fault) (restart func()) {
 	}
 }
 
-// deadKRaftController is how brokers answer without a KRaft controller.
+// deadKRaftController is how brokers respond without a KRaft controller.
 var deadKRaftController = sandbox.Fault{Delay: time.Minute, Code: kerr.RequestTimedOut.Code}
 
-// killZooKeeper makes the brokers look like those of a cluster with ZooKeeper, which no longer answers.
+// killZooKeeper makes the brokers look like those of a cluster with ZooKeeper, which no longer responds.
 func (r *remote) killZooKeeper() {
 	r.InjectFault(sandbox.Fault{Key: kmsg.ApiVersions.Int16(), Rewrite: func(resp kmsg.Response) {
 		versions := resp.(*kmsg.ApiVersionsResponse)
@@ -93,7 +93,7 @@ func TestAMissingControllerIsNamedFirstAndSoon(t *testing.T) {
 					}
 					assert.Equal(t, code, o.code, "%s", o)
 					assert.LessOrEqual(t, o.took, 30*time.Second)
-					assert.Contains(t, first, "No controller answers")
+					assert.Contains(t, first, "No controller responds")
 				})
 			})
 		}
@@ -114,7 +114,7 @@ func TestASlowOrRestartingControllerIsNoOutage(t *testing.T) {
 					disturb(r)
 					o := r.run(command)
 					assert.Equal(t, exitDone, o.code, "%s\n%s", command, o)
-					assert.NotContains(t, o.String(), "controller answers", command)
+					assert.NotContains(t, o.String(), "controller responds", command)
 				})
 			}
 		})
@@ -130,7 +130,7 @@ func TestARunThatHasBegunWaitsForTheController(t *testing.T) {
 		o := r.run("apply -auto-approve")
 		assert.Equal(t, exitDone, o.code, "%s", o)
 		assert.GreaterOrEqual(t, o.took, 5*time.Minute)
-		assert.Contains(t, o.errOut, "no answer from a controller")
+		assert.Contains(t, o.errOut, "no response from a controller")
 	})
 }
 
@@ -161,6 +161,6 @@ func TestAControllerThatHangsWhileItWaitsForZooKeeperIsNamed(t *testing.T) {
 		o := r.run("drift")
 		assert.Equal(t, exitError, o.code, "%s", o)
 		assert.LessOrEqual(t, o.took, 30*time.Second)
-		assert.Contains(t, o.errOut, "No controller answers")
+		assert.Contains(t, o.errOut, "No controller responds")
 	})
 }

@@ -39,7 +39,7 @@ type forge struct {
 	server  *httptest.Server
 	mu      sync.Mutex
 	runs    []*pipelineRun
-	// api answers ballast's calls, and keeps the comments.
+	// api responds to ballast's calls, and keeps the comments.
 	api *forgetest.Forge
 	// requests has pull request n at index n-1.
 	requests []*request
@@ -249,7 +249,7 @@ func (f *forge) secretOf(environment string) string {
 	return map[string]string{"prod": f.kafka, "staging": f.staging}[strings.TrimSuffix(environment, "-manual")]
 }
 
-func answer(w http.ResponseWriter, document any) { _ = json.NewEncoder(w).Encode(document) }
+func response(w http.ResponseWriter, document any) { _ = json.NewEncoder(w).Encode(document) }
 
 // options returns the value of each --option of a command line.
 func options(args []string) map[string]string {
@@ -262,7 +262,7 @@ func options(args []string) map[string]string {
 	return out
 }
 
-// gh answers the calls of gh, GitHub's command line tool.
+// gh responds to the calls of gh, GitHub's command line tool.
 func (f *forge) gh(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	args := strings.Split(strings.TrimSuffix(string(body), "\x00"), "\x00")
@@ -302,7 +302,7 @@ func (f *forge) listRuns(w http.ResponseWriter, o map[string]string) {
 			list = append(list, map[string]any{"databaseId": i + 1, "event": run.event, "headSha": run.commit})
 		}
 	}
-	answer(w, list)
+	response(w, list)
 }
 
 // serveArtifact serves a file of the latest successful job with a name, as GitLab does.

@@ -90,7 +90,7 @@ func noWriteWaitsInABrokerThatIsCutOff(t *testing.T, s *story) {
 	abandonWrite(t, s, s.kafka.CutFromController(2))
 }
 
-// The broker still reaches the former leader of the quorum, which answers reads, but cannot accept writes.
+// The broker still reaches the former leader of the quorum, which responds to reads, but cannot accept writes.
 func TestAQuorumWithoutAMajorityOnRealKafka(t *testing.T) {
 	realkafka.Require(t)
 	s := newStoryOn(t, realkafka.Options{Brokers: 2, Racks: 1, Controllers: 3, Version: realkafka.DefaultVersion})

@@ -164,6 +164,6 @@ func pauseOutlastsFailures(t *testing.T, s *story) {
 		_ = cmd.Run()
 		t.Logf("%s took %s:\n%s", command, time.Since(began), out)
 		first, _, _ := strings.Cut(strings.TrimSpace(out.String()), "\n")
-		assert.Contains(t, first, "No controller answers", command)
+		assert.Contains(t, first, "No controller responds", command)
 	}
 }

@@ -221,5 +221,5 @@ func (s *story) waitsForTheQuota(admin *kadm.Client) {
 	out := s.ballast(exitDone, "apply", "-auto-approve")
 	s.Log(out)
 	assert.Contains(s, out, "Waiting for the quota controller_mutation_rate")
-	assert.NotContains(s, out, "to answer CreateTopics")
+	assert.NotContains(s, out, "to respond to CreateTopics")
 }

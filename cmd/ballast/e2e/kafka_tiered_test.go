@@ -182,8 +182,8 @@ func (s *story) createTieredTopic(name string, bytes int64) {
 // bytesOnDisk returns the local size of partition 0 on a broker, or math.MaxInt64 if the broker does not
 // report it.
 func (s *story) bytesOnDisk(topic string, broker state.BrokerID) int64 {
-	answer := s.client.ReplicaSizes(s.Context(), map[state.BrokerID][]state.TopicPartition{broker: {{Topic: topic}}})
-	if replicas := answer[broker].Replicas; len(replicas) == 1 {
+	response := s.client.ReplicaSizes(s.Context(), map[state.BrokerID][]state.TopicPartition{broker: {{Topic: topic}}})
+	if replicas := response[broker].Replicas; len(replicas) == 1 {
 		return replicas[0].Bytes
 	}
 	return math.MaxInt64

@@ -86,7 +86,7 @@ func TestARestartIsSafeWithoutTheBarrierOnlyIfTheClusterRefusesIt(t *testing.T) 
 		isSafe bool
 	}{
 		"not offered": {sandbox.Fault{Key: quorum, Unknown: true}, true},
-		"no answer":   {sandbox.Fault{Key: quorum, Delay: stuck}, false},
+		"no response": {sandbox.Fault{Key: quorum, Delay: stuck}, false},
 		"no leader":   {sandbox.Fault{Key: quorum, Code: kerr.NotLeaderForPartition.Code}, false},
 	} {
 		t.Run(name, func(t *testing.T) {

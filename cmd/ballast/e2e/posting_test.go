@@ -410,7 +410,7 @@ func TestAForgeThatHangsStopsNoJob(t *testing.T) {
 	h.forge.Fail(forgetest.Hang)
 	out := h.commentingJob(exitDone)
 	assert.Contains(t, out, "Broker 2 is empty")
-	assert.Equal(t, 1, strings.Count(out, "did not answer in time"), out)
+	assert.Equal(t, 1, strings.Count(out, "did not respond in time"), out)
 	assert.Len(t, h.waitingCommits(), 1)
 }
 

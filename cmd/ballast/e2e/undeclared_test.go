@@ -370,7 +370,7 @@ func TestRetentionOnAnInternalTopicGetsAWarning(t *testing.T) {
 	assert.NotContains(t, b.ballast(exitDone, "", "plan"), "internal_topic_expires")
 }
 
-func TestReportsDoNotDependOnTheBrokerThatAnswers(t *testing.T) {
+func TestReportsDoNotDependOnTheBrokerThatResponds(t *testing.T) {
 	b := importTeams(t, together(ownValue(state.MinISRConfig, "3", 3), ownValue(state.UncleanElection, "true", 2)))
 	for range 6 {
 		b.ballast(exitChanges, "", "check", "-without-broker", "1")

@@ -44,9 +44,9 @@ var ErrClientClosed = errors.New("the connection to the cluster was closed by ba
 // Broker sends requests to one address. Several goroutines can use it at once.
 //
 // A broker counts as silent if a new connection fails only after a long wait, and the broker
-// answers nothing else during that time. From then on, new requests fail at once with the same
+// responds to nothing else during that time. From then on, new requests fail at once with the same
 // error, so a command waits for a silent broker only once. In the background, Broker keeps trying
-// to connect until the broker answers again.
+// to connect until the broker responds again.
 type Broker struct {
 	// ID can be state.Bootstrap.
 	ID      state.BrokerID
@@ -64,7 +64,7 @@ type Broker struct {
 	idle []*conn
 	// busy counts the connections in use.
 	busy int
-	// versions is nil until the broker has answered.
+	// versions is nil until the broker has responded.
 	versions        Versions
 	metadataVersion state.MetadataVersion
 
@@ -72,15 +72,15 @@ type Broker struct {
 	connectLoopRuns bool
 	// attempts counts the attempts to connect that have ended.
 	attempts int
-	// failure is the error of the last attempt. It is nil if the broker has answered since.
+	// failure is the error of the last attempt. It is nil if the broker has responded since.
 	failure error
 	// failingSince is when the first of the current series of failed attempts began.
 	failingSince time.Time
-	// silent is set by connect, and cleared by any answer. While it is true, failure is not nil.
+	// silent is set by connect, and cleared by any response. While it is true, failure is not nil.
 	silent bool
-	// lastAnswerAt is when bytes of an answer last arrived.
-	lastAnswerAt time.Time
-	// shortestRoundTrip is that of the quickest answer so far.
+	// lastResponseAt is when bytes of a response last arrived.
+	lastResponseAt time.Time
+	// shortestRoundTrip is that of the quickest response so far.
 	shortestRoundTrip time.Duration
 
 	// turnedAway is the error with which the broker last turned Dial away. Dial repeats it until nextDial.
@@ -115,7 +115,7 @@ func (b *Broker) Close() {
 	b.closeIdle()
 }
 
-// Versions returns the requests that the broker supports, or nil if it has never answered.
+// Versions returns the requests that the broker supports, or nil if it has never responded.
 func (b *Broker) Versions() Versions {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -130,14 +130,14 @@ func (b *Broker) MetadataVersion() state.MetadataVersion {
 }
 
 // Read sends a request that changes nothing, and repeats it if the connection breaks. It gives up
-// if no byte of the answer arrives within the timeout, or earlier if the broker turns out to be
+// if no byte of the response arrives within the timeout, or earlier if the broker turns out to be
 // silent.
 //
 // Some proxies and hosted clusters refuse a kind of request by closing the connection, instead of returning an
-// error code. If a broker keeps doing that but answers other requests, Read returns state.ErrClosedOnRequest.
+// error code. If a broker keeps doing that but responds to other requests, Read returns state.ErrClosedOnRequest.
 //
-// The other errors are a *state.Error, a *state.NoAnswerError, ErrClientClosed, and the error of a cancelled ctx.
-// The caller checks the error codes in the answer.
+// The other errors are a *state.Error, a *state.NoResponseError, ErrClientClosed, and the error of a cancelled ctx.
+// The caller checks the error codes in the response.
 func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	defer waits.Begin(ctx, b.describeWait(req))()
 	for try := 1; ; try++ {
@@ -151,17 +151,17 @@ func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Durati
 			b.setRefuses(req, false)
 			return resp, nil
 		}
-		closedBeforeAnswer := errors.Is(err, ErrClosed) // Only this can be a refusal.
-		closedDuringAnswer := errors.Is(err, errCutOff)
-		connectionBroke := closedBeforeAnswer || closedDuringAnswer
+		closedBeforeResponse := errors.Is(err, ErrClosed) // Only this can be a refusal.
+		closedDuringResponse := errors.Is(err, errCutOff)
+		connectionBroke := closedBeforeResponse || closedDuringResponse
 		switch {
 		case !connectionBroke:
 			return nil, err
-		case closedBeforeAnswer && b.hasRefused(req): // An earlier Read has confirmed the refusal.
+		case closedBeforeResponse && b.hasRefused(req): // An earlier Read has confirmed the refusal.
 			return nil, state.ErrClosedOnRequest
 		case try < maxRequestTries:
 			b.closeIdle() // Try again on a new connection. After a restart of the broker, the idle ones are broken, too.
-		case closedBeforeAnswer && canConfirmRefusal(req):
+		case closedBeforeResponse && canConfirmRefusal(req):
 			return nil, b.confirmRefusal(ctx, req, timeout)
 		default:
 			return nil, err
@@ -169,7 +169,7 @@ func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Durati
 	}
 }
 
-// describeWait says who must answer a request.
+// describeWait says who must respond to a request.
 func (b *Broker) describeWait(req kmsg.Request) string {
 	who := fmt.Sprintf("broker %d", b.ID)
 	if b.ID == state.Bootstrap {
@@ -178,10 +178,10 @@ func (b *Broker) describeWait(req kmsg.Request) string {
 	if NeedsController(req) {
 		who += " or the controller"
 	}
-	return who + " to answer " + kmsg.NameForKey(req.Key())
+	return who + " to respond " + kmsg.NameForKey(req.Key())
 }
 
-// NeedsController reports whether a broker cannot answer a request without the controller. Package kmsg marks
+// NeedsController reports whether a broker cannot respond to a request without the controller. Package kmsg marks
 // most such requests as AdminRequest. A broker forwards the other four to the controller.
 func NeedsController(req kmsg.Request) bool {
 	switch req.(type) {
@@ -196,8 +196,8 @@ func NeedsController(req kmsg.Request) bool {
 func canConfirmRefusal(req kmsg.Request) bool { return req.Key() != kmsg.Metadata.Int16() }
 
 // confirmRefusal decides whether a broker that keeps closing the connection refuses one request or
-// is failing. It returns state.ErrClosedOnRequest if the broker answers a Metadata request.
-// ApiVersions would prove nothing, since proxies and SASL listeners answer it for any client.
+// is failing. It returns state.ErrClosedOnRequest if the broker responds to a Metadata request.
+// ApiVersions would prove nothing, since proxies and SASL listeners respond to it for any client.
 func (b *Broker) confirmRefusal(ctx context.Context, refused kmsg.Request, timeout time.Duration) error {
 	other := kmsg.NewPtrMetadataRequest()
 	other.Topics = []kmsg.MetadataRequestTopic{} // An empty list asks for no topics. Nil would ask for all.
@@ -222,7 +222,7 @@ func (b *Broker) setRefuses(req kmsg.Request, refuses bool) {
 
 // Write sends a request at most once, and only if a connection is ready by sendBy. After sending, it waits for the
 // whole timeout, since a broker that hangs can still carry out the write. The errors are those of Read.
-// NoAnswerError.Sent says whether the request may have arrived.
+// NoResponseError.Sent says whether the request may have arrived.
 func (b *Broker) Write(
 	ctx context.Context, req kmsg.Request, sendBy time.Time, timeout time.Duration,
 ) (kmsg.Response, error) {
@@ -238,7 +238,7 @@ func (b *Broker) Write(
 	return resp, err
 }
 
-// acquireChecked returns a connection that has just answered an ApiVersions request. Without this check, a write
+// acquireChecked returns a connection that has just responded to an ApiVersions request. Without this check, a write
 // could fail on a stale connection, and its outcome would be unknown. The caller must release the connection.
 func (b *Broker) acquireChecked(ctx context.Context, timeout time.Duration) (*conn, error) {
 	for try := 1; ; try++ {
@@ -259,18 +259,18 @@ func (b *Broker) acquireChecked(ctx context.Context, timeout time.Duration) (*co
 }
 
 // asUnsent turns the error of the ApiVersions check into an error of the write. The check was sent, but the write
-// was not. So a NoAnswerError is replaced by one whose Sent is false.
+// was not. So a NoResponseError is replaced by one whose Sent is false.
 func (b *Broker) asUnsent(err error) error {
-	if ofCheck, ok := errors.AsType[*state.NoAnswerError](err); ok {
-		return b.noAnswer(ofCheck.Cause, ofCheck.Err)
+	if ofCheck, ok := errors.AsType[*state.NoResponseError](err); ok {
+		return b.noResponse(ofCheck.Cause, ofCheck.Err)
 	}
 	return err
 }
 
-// exchange sends a request on a connection, and reads the answer. It gives up if no byte arrives
+// exchange sends a request on a connection, and reads the response. It gives up if no byte arrives
 // within the timeout.
 //
-// If ctx ends first, exchange closes the connection and returns an error. It does so even if the answer arrives at
+// If ctx ends first, exchange closes the connection and returns an error. It does so even if the response arrives at
 // the same moment, because release would put the closed connection back into the pool after a success.
 func (b *Broker) exchange(
 	ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration,
@@ -290,9 +290,9 @@ func (b *Broker) exchange(
 	if err == nil && !closedByCtx {
 		return resp, nil
 	}
-	noAnswer := b.noAnswer(explainExchange(ctx, err, timeout)) // If ctx has ended, err is ignored and can be nil.
-	noAnswer.Sent = true
-	return nil, b.unlessStopped(ctx, noAnswer)
+	noResponse := b.noResponse(explainExchange(ctx, err, timeout)) // If ctx has ended, err is ignored and can be nil.
+	noResponse.Sent = true
+	return nil, b.unlessStopped(ctx, noResponse)
 }
 
 // exchangeUnlessSilent is like exchange, but gives up as soon as the broker turns out to be silent.
@@ -305,8 +305,8 @@ func (b *Broker) exchangeUnlessSilent(
 	return b.exchange(ctx, c, req, timeout)
 }
 
-// cancelIfSilent watches a request that waits for its answer on c, until ctx ends. If the broker turns out to be
-// silent, it cancels ctx with the broker's *state.NoAnswerError as the cause. unlessStopped then returns that error.
+// cancelIfSilent watches a request that waits for its response on c, until ctx ends. If the broker turns out to be
+// silent, it cancels ctx with the broker's *state.NoResponseError as the cause. unlessStopped then returns that error.
 func (b *Broker) cancelIfSilent(ctx context.Context, cancel context.CancelCauseFunc, c *conn, sent time.Time) {
 	for waits.Sleep(ctx, silenceCheckInterval) == nil {
 		if err := b.probeIfQuiet(c, sent); err != nil {
@@ -315,7 +315,7 @@ func (b *Broker) cancelIfSilent(ctx context.Context, cancel context.CancelCauseF
 	}
 }
 
-// Lateness sends a request that needs next to no work, and returns how much longer its answer takes than the broker's
+// Lateness sends a request that needs next to no work, and returns how much longer its response takes than the broker's
 // quickest one so far. Connecting and waiting for a quota do not count. The errors are those of Read.
 func (b *Broker) Lateness(ctx context.Context) (time.Duration, error) {
 	c, err := b.acquire(ctx)
@@ -365,19 +365,19 @@ func (b *Broker) Dial(ctx context.Context, timeout time.Duration) (net.Conn, err
 	return c.stream, c.socket.SetDeadline(time.Time{})
 }
 
-func (b *Broker) noAnswer(cause state.Cause, why error) *state.NoAnswerError {
-	return &state.NoAnswerError{Broker: b.ID, Address: b.Address, Cause: cause, Err: why}
+func (b *Broker) noResponse(cause state.Cause, why error) *state.NoResponseError {
+	return &state.NoResponseError{Broker: b.ID, Address: b.Address, Cause: cause, Err: why}
 }
 
 // unlessStopped returns the error to report for a failed request. If ballast itself has stopped the request, err is
 // only a consequence, so the result is the reason for stopping. Otherwise the result is err. An expired deadline
-// of ctx does not count as stopping, because it means that the broker has not answered in time.
+// of ctx does not count as stopping, because it means that the broker has not responded in time.
 func (b *Broker) unlessStopped(ctx context.Context, err error) error {
 	if b.lifetime.Err() != nil {
 		return ErrClientClosed
 	}
 	cause := context.Cause(ctx)
-	if _, isSilent := errors.AsType[*state.NoAnswerError](cause); isSilent { // cancelIfSilent has cancelled ctx.
+	if _, isSilent := errors.AsType[*state.NoResponseError](cause); isSilent { // cancelIfSilent has cancelled ctx.
 		return cause
 	}
 	if errors.Is(ctx.Err(), context.Canceled) { // The caller has cancelled ctx.

@@ -119,7 +119,7 @@ func TestHealthFollowsTheLastContact(t *testing.T) {
 		l.mustRead()
 		assert.Equal(l, Untried, before)
 		assert.Equal(l, Failing, during)
-		assert.Equal(l, Answering, l.Health())
+		assert.Equal(l, Responding, l.Health())
 		assert.Equal(l, state.CauseUnreachable, state.CauseOf(err))
 	})
 }
@@ -132,7 +132,7 @@ func TestOnlyABrokerThatKeepsClosingRefusesARequest(t *testing.T) {
 		}{
 			{2, 3, nil},
 			{3, 3, state.ErrClosedOnRequest},
-			{1, 1, state.ErrClosedOnRequest}, // The refusal is remembered until the broker answers.
+			{1, 1, state.ErrClosedOnRequest}, // The refusal is remembered until the broker responds.
 			{0, 1, nil},
 			{1, 2, nil},
 		} {
@@ -147,7 +147,7 @@ func TestOnlyABrokerThatKeepsClosingRefusesARequest(t *testing.T) {
 	})
 }
 
-// halfConn ends after the first bytes of an answer while cuts is above 0.
+// halfConn ends after the first bytes of a response while cuts is above 0.
 type halfConn struct {
 	net.Conn
 	cuts *atomic.Int32
@@ -161,7 +161,7 @@ func (c halfConn) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
-func TestAnAnswerThatIsCutOffIsAskedForAgainAndIsNoRefusal(t *testing.T) {
+func TestAResponseThatIsCutOffIsAskedForAgainAndIsNoRefusal(t *testing.T) {
 	for times, want := range map[int]error{2: nil, 3: errCutOff} {
 		t.Run(fmt.Sprintf("times=%v", times), func(t *testing.T) {
 			inLab(t, func(l *lab) {
@@ -179,7 +179,7 @@ func TestAnAnswerThatIsCutOffIsAskedForAgainAndIsNoRefusal(t *testing.T) {
 	}
 }
 
-func TestAWriteIsSentOnlyOnAConnectionThatHasJustAnswered(t *testing.T) {
+func TestAWriteIsSentOnlyOnAConnectionThatHasJustResponded(t *testing.T) {
 	for name, c := range map[string]struct {
 		fault sandbox.Fault
 		// sent is how many writes arrive, and checks is how many checks of a connection fail.
@@ -209,12 +209,12 @@ func TestAWriteIsSentOnlyOnAConnectionThatHasJustAnswered(t *testing.T) {
 				c.fault.Only = isCheck
 				l.box.InjectFault(c.fault)
 				_, err := l.Write(l.Context(), kmsg.NewPtrCreateTopicsRequest(), time.Now().Add(time.Minute), time.Minute)
-				noAnswer, _ := errors.AsType[*state.NoAnswerError](err)
+				noResponse, _ := errors.AsType[*state.NoResponseError](err)
 				assert.Len(l, l.box.Requests(createKey), c.sent)
 				assert.Equal(l, c.checks, checks)
 				assert.Equal(l, c.cause, state.CauseOf(err))
-				if noAnswer != nil {
-					assert.False(l, noAnswer.Sent)
+				if noResponse != nil {
+					assert.False(l, noResponse.Sent)
 				}
 			})
 		})
@@ -293,7 +293,7 @@ func TestARequestWaitsForABusyConnectionIfNoNewOneOpens(t *testing.T) {
 	})
 }
 
-func TestASilentBrokerIsWaitedForOnceUntilItAnswersAgain(t *testing.T) {
+func TestASilentBrokerIsWaitedForOnceUntilItRespondsAgain(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.mustRead()
 		l.network.Fail(l.Address, sandbox.Dropped)
@@ -369,10 +369,10 @@ func TestNothingIsSentAfterADeadlineOrAfterClose(t *testing.T) {
 		ctx, cancel := context.WithTimeout(l.Context(), 0)
 		defer cancel()
 		_, err := l.Read(ctx, kmsg.NewPtrDescribeLogDirsRequest(), time.Minute)
-		var noAnswer *state.NoAnswerError
-		require.ErrorAs(l, err, &noAnswer, "after the deadline")
-		assert.Equal(l, state.CauseTimeout, noAnswer.Cause, "after the deadline")
-		assert.False(l, noAnswer.Sent, "after the deadline")
+		var noResponse *state.NoResponseError
+		require.ErrorAs(l, err, &noResponse, "after the deadline")
+		assert.Equal(l, state.CauseTimeout, noResponse.Cause, "after the deadline")
+		assert.False(l, noResponse.Sent, "after the deadline")
 		l.Close()
 		require.ErrorIs(l, l.read(), ErrClientClosed, "after Close")
 		assert.Empty(l, l.box.Requests(), "after Close")
@@ -381,10 +381,10 @@ func TestNothingIsSentAfterADeadlineOrAfterClose(t *testing.T) {
 	})
 }
 
-func TestAnAnswerMustBeCompleteAndBelongToItsRequest(t *testing.T) {
+func TestAResponseMustBeCompleteAndBelongToItsRequest(t *testing.T) {
 	for name, c := range map[string]struct {
-		answer string
-		want   error
+		response string
+		want     error
 	}{
 		"complete":           {"\x00\x00\x00\x0a\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00", nil},
 		"of another request": {"\x00\x00\x00\x0a\x00\x00\x00\x07\x00\x00\x00\x00\x00\x00", errNotKafka},
@@ -395,7 +395,7 @@ func TestAnAnswerMustBeCompleteAndBelongToItsRequest(t *testing.T) {
 			go func() {
 				defer server.Close()
 				readFrame(server)
-				server.Write([]byte(c.answer))
+				server.Write([]byte(c.response))
 			}()
 			_, err := (&conn{stream: client}).roundTrip(kmsg.NewPtrApiVersionsRequest())
 			require.ErrorIs(t, err, c.want)
@@ -417,7 +417,7 @@ func TestABrokerIsFailingSinceItsFirstFailedAttempt(t *testing.T) {
 	})
 }
 
-func TestAProbeConnectsUnlessTheBrokerHasJustAnswered(t *testing.T) {
+func TestAProbeConnectsUnlessTheBrokerHasJustResponded(t *testing.T) {
 	inLab(t, func(l *lab) {
 		for i, step := range []struct {
 			pause time.Duration
@@ -427,7 +427,7 @@ func TestAProbeConnectsUnlessTheBrokerHasJustAnswered(t *testing.T) {
 			l.Probe()
 			synctest.Wait()
 			assert.Equal(l, step.dials, l.dials.Load(), "step %d", i)
-			assert.Equal(l, Answering, l.Health(), "step %d", i)
+			assert.Equal(l, Responding, l.Health(), "step %d", i)
 		}
 	})
 }
@@ -495,8 +495,8 @@ func TestTheCheckOfARefusalAsksForNoTopics(t *testing.T) {
 	})
 }
 
-func TestASlowAnswerIsAwaitedAlthoughNoNewConnectionOpens(t *testing.T) {
-	for name, c := range map[string]struct{ failsAfter, answersAfter time.Duration }{
+func TestASlowResponseIsAwaitedAlthoughNoNewConnectionOpens(t *testing.T) {
+	for name, c := range map[string]struct{ failsAfter, respondsAfter time.Duration }{
 		"they fail at once": {time.Millisecond, 3*SilenceTimeout + 100*time.Millisecond},
 		"they fail slowly":  {probeAfter + time.Second, SilenceTimeout - 2*time.Second},
 	} {
@@ -504,15 +504,15 @@ func TestASlowAnswerIsAwaitedAlthoughNoNewConnectionOpens(t *testing.T) {
 			inLab(t, func(l *lab) {
 				l.mustRead()
 				l.failNewConnections(c.failsAfter)
-				l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: c.answersAfter})
+				l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: c.respondsAfter})
 				require.NoError(l, l.read())
-				assert.Equal(l, Answering, l.Health())
+				assert.Equal(l, Responding, l.Health())
 			})
 		})
 	}
 }
 
-func TestABrokerThatAnswersWhileANewConnectionHangsIsNotSilent(t *testing.T) {
+func TestABrokerThatRespondsWhileANewConnectionHangsIsNotSilent(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.mustRead()
 		l.failNewConnections(time.Hour)
@@ -533,7 +533,7 @@ func (c tricklingConn) Read(p []byte) (int, error) {
 	return c.Conn.Read(p[:1])
 }
 
-func TestABrokerWhoseAnswerIsStillArrivingIsNotSilent(t *testing.T) {
+func TestABrokerWhoseResponseIsStillArrivingIsNotSilent(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.dialer.Proxy = func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := l.network.Dial(ctx, network, address)
@@ -573,9 +573,9 @@ func TestRequestsToTheNewestBrokersStillNameTheirTopicOrGroup(t *testing.T) {
 	}
 }
 
-// answerVersions serves ApiVersions up to a version, and reports each request. At a newer one, it
+// respondToVersions serves ApiVersions up to a version, and reports each request. At a newer one, it
 // either closes the connection or refuses as Kafka does (KIP-511).
-func answerVersions(server net.Conn, newest int16, closes bool, report func(*kmsg.ApiVersionsRequest)) {
+func respondToVersions(server net.Conn, newest int16, closes bool, report func(*kmsg.ApiVersionsRequest)) {
 	defer server.Close()
 	for {
 		frame, err := readFrame(server)
@@ -600,8 +600,8 @@ func answerVersions(server net.Conn, newest int16, closes bool, report func(*kms
 		if req.Version > newest {
 			resp.Version, resp.ErrorCode = 0, kerr.UnsupportedVersion.Code
 		}
-		answer := resp.AppendTo(slices.Clone(correlation))
-		server.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(answer))), answer...))
+		response := resp.AppendTo(slices.Clone(correlation))
+		server.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(response))), response...))
 	}
 }
 
@@ -631,7 +631,7 @@ func TestAConnectionBeginsInTheNewestVersionThatItsBrokerTakes(t *testing.T) {
 				}
 				dial := func(context.Context, string, string) (net.Conn, error) {
 					client, server := net.Pipe()
-					go answerVersions(server, c.newest, c.closes, report)
+					go respondToVersions(server, c.newest, c.closes, report)
 					return client, nil
 				}
 				b := (&Dialer{Timeout: SilenceTimeout, Proxy: dial}).NewBroker(7, "kafka:9092", "ours")
@@ -642,7 +642,7 @@ func TestAConnectionBeginsInTheNewestVersionThatItsBrokerTakes(t *testing.T) {
 				}
 				synctest.Wait()
 				assert.Equal(t, c.want, sent)
-				assert.Equal(t, Answering, b.Health())
+				assert.Equal(t, Responding, b.Health())
 			})
 		})
 	}
@@ -651,7 +651,7 @@ func TestAConnectionBeginsInTheNewestVersionThatItsBrokerTakes(t *testing.T) {
 func TestAFailureNamesItsBroker(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.network.Fail(l.Address, sandbox.Refused)
-		failure, ok := errors.AsType[*state.NoAnswerError](l.read())
+		failure, ok := errors.AsType[*state.NoResponseError](l.read())
 		require.True(l, ok)
 		assert.Equal(l, state.BrokerID(1), failure.Broker)
 		assert.Equal(l, l.Address, failure.Address)
@@ -697,7 +697,7 @@ func TestBusyConnectionsCountTowardsTheLimit(t *testing.T) {
 	})
 }
 
-func TestAHandshakeThatGetsNoAnswerEndsAtTheDialersTimeout(t *testing.T) {
+func TestAHandshakeThatGetsNoResponseEndsAtTheDialersTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, server := net.Pipe()
 		defer server.Close()
@@ -711,7 +711,7 @@ func TestAHandshakeThatGetsNoAnswerEndsAtTheDialersTimeout(t *testing.T) {
 	})
 }
 
-func TestABrokerThatAnswersOtherRequestsIsNotProbedDuringASlowOne(t *testing.T) {
+func TestABrokerThatRespondsToOtherRequestsIsNotProbedDuringASlowOne(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: 4 * probeAfter, Times: 1})
 		slow := make(chan error)

@@ -19,7 +19,7 @@ import (
 )
 
 // socket is a TCP connection whose time limit starts again with each read and write, so that a
-// large answer on a slow link is not cut off.
+// large response on a slow link is not cut off.
 type socket struct {
 	net.Conn
 	// If timeout is 0, the caller sets the deadlines.
@@ -60,7 +60,7 @@ type conn struct {
 	// usableAt is the earliest time for the next request. It is the end of the last request, plus the throttle time
 	// that the broker imposes after a quota violation (KIP-219). The pool also counts the idle time from usableAt on.
 	usableAt time.Time
-	// lastRoundTrip is how long the last answered request took, without the wait for usableAt.
+	// lastRoundTrip is how long the last responded request took, without the wait for usableAt.
 	lastRoundTrip time.Duration
 }
 
@@ -116,11 +116,11 @@ func versionsRequest() *kmsg.ApiVersionsRequest {
 // readVersions asks the broker which requests it supports. If the version of req is too new for the broker,
 // readVersions asks again in the version that the broker names (KIP-511).
 func (c *conn) readVersions(req *kmsg.ApiVersionsRequest) error {
-	answer, err := c.roundTrip(req)
+	response, err := c.roundTrip(req)
 	if err != nil {
 		return err
 	}
-	resp := answer.(*kmsg.ApiVersionsResponse)
+	resp := response.(*kmsg.ApiVersionsResponse)
 	versions := Versions{}
 	for _, key := range resp.ApiKeys {
 		versions[key.ApiKey] = key
@@ -143,7 +143,7 @@ func (c *conn) readVersions(req *kmsg.ApiVersionsRequest) error {
 
 var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID(ClientID))
 
-// roundTrip sends a request in the version that is set on it, and reads the answer. After an error,
+// roundTrip sends a request in the version that is set on it, and reads the response. After an error,
 // the connection cannot be used again.
 func (c *conn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
 	c.correlation++
@@ -162,8 +162,8 @@ func (c *conn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
 	}
 	resp := req.ResponseKind()
 	if req.Key() == kmsg.ApiVersions.Int16() {
-		// The header of an ApiVersions answer never has tagged fields. If the broker refuses the
-		// request's version, it encodes the answer in version 0.
+		// The header of an ApiVersions response never has tagged fields. If the broker refuses the
+		// request's version, it encodes the response in version 0.
 		peek := body // Reading the error code from a copy leaves it in body.
 		if peek.Int16() == kerr.UnsupportedVersion.Code {
 			resp.SetVersion(0)
@@ -181,24 +181,24 @@ func (c *conn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
 const maxResponseBytes = 200 << 20
 
 var (
-	errNotKafka = errors.New("its answer is not in Kafka's protocol")
-	errCutOff   = errors.New("the connection ended in the middle of the answer")
+	errNotKafka = errors.New("its response is not in Kafka's protocol")
+	errCutOff   = errors.New("the connection ended in the middle of the response")
 )
 
-// readFrame reads one answer, and returns it without its length prefix.
+// readFrame reads one response, and returns it without its length prefix.
 func readFrame(r io.Reader) ([]byte, error) {
 	const tlsAlert, tlsMajorVersion = 21, 3
 	var header [4]byte
 	if _, err := io.ReadFull(r, header[:]); err != nil {
 		return nil, err
 	}
-	// In Kafka's protocol, the first four bytes are the answer's size. They also reveal an answer in TLS or HTTP.
+	// In Kafka's protocol, the first four bytes are the response's size. They also reveal a response in TLS or HTTP.
 	size := binary.BigEndian.Uint32(header[:])
 	switch {
 	case header[0] == tlsAlert && header[1] == tlsMajorVersion:
 		return nil, ErrNeedsTLS
 	case string(header[:]) == "HTTP":
-		return nil, errors.New("it answers in HTTP: use the port of a Kafka listener")
+		return nil, errors.New("it responds in HTTP: use the port of a Kafka listener")
 	case size > maxResponseBytes:
 		return nil, fmt.Errorf("%w, or larger than %d MiB", errNotKafka, maxResponseBytes>>20)
 	}

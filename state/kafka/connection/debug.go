@@ -20,7 +20,7 @@ type loggedConn struct {
 	mu        sync.Mutex
 	requests  frameScanner
 	responses frameScanner
-	// pending has the unanswered requests, oldest first. Kafka answers in that order.
+	// pending has the requests that await a response, oldest first. Kafka responds in that order.
 	pending []pendingRequest
 }
 
@@ -44,19 +44,19 @@ func (c *loggedConn) Read(p []byte) (int, error) {
 	defer c.mu.Unlock()
 	c.responses.scan(p[:n], func(h frameHeader) { c.logOldest(h.frameSize(), nil) })
 	if err != nil {
-		c.logUnanswered(err)
+		c.logPending(err)
 	}
 	return n, err
 }
 
 func (c *loggedConn) Close() error {
 	c.mu.Lock()
-	c.logUnanswered(net.ErrClosed)
+	c.logPending(net.ErrClosed)
 	c.mu.Unlock()
 	return c.Conn.Close()
 }
 
-func (c *loggedConn) logUnanswered(err error) {
+func (c *loggedConn) logPending(err error) {
 	for len(c.pending) > 0 {
 		c.logOldest(0, err)
 	}
@@ -64,7 +64,7 @@ func (c *loggedConn) logUnanswered(err error) {
 
 func (c *loggedConn) logOldest(bytesRead int64, err error) {
 	if len(c.pending) == 0 {
-		return // An answer without a request means that the other side is not Kafka.
+		return // A response without a request means that the other side is not Kafka.
 	}
 	request := c.pending[0]
 	c.pending = c.pending[1:]

@@ -46,7 +46,7 @@ func (d *Dialer) Check() error {
 }
 
 // open opens a connection, with TLS and SASL if they are configured, and reads the broker's API
-// versions. Every connection is opened here. The error is a *state.NoAnswerError.
+// versions. Every connection is opened here. The error is a *state.NoResponseError.
 //
 // Dialer.Timeout applies until SASL has ended. After that, versionsTimeout limits each read and write. It stays the
 // timeout of the returned connection's socket until the caller sets another.
@@ -94,7 +94,7 @@ func (b *Broker) openWith(
 	defer func() { logDebug("connect", began, err, "address", b.Address) }()
 	tcp, err := b.dialer.connect(ctx, b.Address)
 	if err != nil {
-		return nil, b.noAnswer(b.dialer.explainConnect(err))
+		return nil, b.noResponse(b.dialer.explainConnect(err))
 	}
 	c := &conn{socket: &socket{Conn: tcp, timeout: b.dialer.Timeout}}
 	// Reads and writes on a socket ignore ctx. If ctx ends, closing the socket interrupts them.
@@ -111,11 +111,11 @@ func (b *Broker) openWith(
 		switch denied := b.dialer.explainCertificate(certificate, err); {
 		case ctx.Err() != nil: // ballast has closed the socket itself.
 		case denied != nil:
-			return b.noAnswer(state.CauseHandshake, denied)
+			return b.noResponse(state.CauseHandshake, denied)
 		case isClosed(err) && b.Versions() != nil: // The same TLS and SASL settings have worked before.
-			return b.noAnswer(state.CauseSilent, ErrClosedAtOnce)
+			return b.noResponse(state.CauseSilent, ErrClosedAtOnce)
 		}
-		return b.noAnswer(cause, why)
+		return b.noResponse(cause, why)
 	}
 	if c.stream, certificate, err = b.dialer.encrypt(c.socket, b.Address); err != nil {
 		return nil, failed(b.dialer.explainTLS(ctx, err))

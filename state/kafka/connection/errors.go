@@ -24,7 +24,7 @@ import (
 // explainFirstExchange, and explainExchange for all later requests. Each returns a state.Cause and an error for the
 // user. Two causes are easy to confuse:
 //   - CauseSilent blames the broker: it accepts connections, and then hangs or closes them.
-//   - CauseTimeout blames only one request. The broker may still answer others.
+//   - CauseTimeout blames only one request. The broker may still respond to others.
 
 // DeniedError says that a broker refuses the client's credentials or its SASL mechanism.
 type DeniedError struct{ why string }
@@ -40,7 +40,7 @@ func IsLoginFailure(err error) bool {
 // closed the connection at once. Each such attempt costs the broker work and lines in its log, so callers back off.
 func IsTurnedAway(err error) bool { return IsLoginFailure(err) || errors.Is(err, ErrClosedAtOnce) }
 
-// ErrClosed says that a connection ended before the answer began.
+// ErrClosed says that a connection ended before the response began.
 var ErrClosed = errors.New("it closes the connection")
 
 // ErrClosedAtOnce is ErrClosed for a new connection. Kafka enforces its connection limits in this way.
@@ -53,8 +53,8 @@ var (
 )
 
 var (
-	errNoAnswerInTime = errors.New("no answer in time")
-	errNoCertificate  = errors.New("this listener asks for a client certificate: " +
+	errNoResponseInTime = errors.New("no response in time")
+	errNoCertificate    = errors.New("this listener asks for a client certificate: " +
 		"set cert_file and key_file in the tls block")
 )
 
@@ -122,8 +122,8 @@ func (d *Dialer) explainCertificate(sent *x509.Certificate, err error) error {
 
 // explainSASL returns why authentication failed, and what to do.
 func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error) {
-	// kafka-go returns io.ErrNoProgress if an answer has the wrong correlation id.
-	gotNoValidAnswer := errors.Is(err, io.EOF) || errors.Is(err, io.ErrNoProgress)
+	// kafka-go returns io.ErrNoProgress if a response has the wrong correlation id.
+	gotNoValidResponse := errors.Is(err, io.EOF) || errors.Is(err, io.ErrNoProgress)
 	hasKafkaCode := errors.As(err, new(kafka.Error))
 	var denied *DeniedError
 	var loginFailed *loginError
@@ -132,7 +132,7 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 		return state.CauseHandshake, denied
 	case errors.As(err, &loginFailed): // Getting a token or a ticket failed, which is not the broker's fault.
 		return state.CauseHandshake, loginFailed
-	case d.TLS == nil && gotNoValidAnswer:
+	case d.TLS == nil && gotNoValidResponse:
 		return state.CauseHandshake, ErrNeedsTLS
 	case hasKafkaCode:
 		return state.CauseHandshake, d.SASL.describeErrorCode(err)
@@ -144,7 +144,7 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 // It returns err itself for a code that it has no advice for.
 func (s *SASL) describeErrorCode(err error) error {
 	switch {
-	case errors.Is(err, kafka.IllegalSASLState): // A listener without SASL answers a SASL request with this code.
+	case errors.Is(err, kafka.IllegalSASLState): // A listener without SASL responds to a SASL request with this code.
 		return errors.New("this listener does not use SASL: remove the sasl block, or use the port with SASL")
 	case errors.Is(err, kafka.SASLAuthenticationFailed):
 		return s.credentialsRefused()
@@ -175,9 +175,9 @@ func (s *SASL) credentialsRefused() error {
 func (d *Dialer) explainFirstExchange(ctx context.Context, err error, timeout time.Duration) (state.Cause, error) {
 	switch {
 	case ctx.Err() != nil:
-		return state.CauseTimeout, errNoAnswerInTime
+		return state.CauseTimeout, errNoResponseInTime
 	case isTimeout(err):
-		return state.CauseSilent, fmt.Errorf("it accepts the connection, but does not answer within %s", timeout)
+		return state.CauseSilent, fmt.Errorf("it accepts the connection, but does not respond within %s", timeout)
 	case isTLSAlert(err) && d.TLS != nil && len(d.TLS.Certificates) == 0:
 		// With TLS 1.3, a client learns only after the handshake that the broker needs a client certificate.
 		return state.CauseHandshake, errNoCertificate
@@ -190,13 +190,13 @@ func (d *Dialer) explainFirstExchange(ctx context.Context, err error, timeout ti
 	return state.CauseHandshake, socketError(err)
 }
 
-// explainExchange returns why a request on an open connection got no answer.
+// explainExchange returns why a request on an open connection got no response.
 func explainExchange(ctx context.Context, err error, timeout time.Duration) (state.Cause, error) {
 	switch {
 	case ctx.Err() != nil:
-		return state.CauseTimeout, errNoAnswerInTime
+		return state.CauseTimeout, errNoResponseInTime
 	case isTimeout(err):
-		return state.CauseTimeout, fmt.Errorf("no answer to this request within %s", timeout)
+		return state.CauseTimeout, fmt.Errorf("no response to this request within %s", timeout)
 	case isClosed(err):
 		return state.CauseSilent, ErrClosed
 	}
@@ -205,16 +205,16 @@ func explainExchange(ctx context.Context, err error, timeout time.Duration) (sta
 
 // ExplainFailure turns an error of kafka-go into a short one for the user. Nil stays nil.
 func ExplainFailure(ctx context.Context, err error) error {
-	noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
+	noResponse, isNoResponse := errors.AsType[*state.NoResponseError](err)
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(ctx.Err(), context.Canceled):
 		return ctx.Err()
-	case isNoAnswer:
-		return noAnswer
+	case isNoResponse:
+		return noResponse
 	case isTimeout(err):
-		return errNoAnswerInTime
+		return errNoResponseInTime
 	case isClosed(err):
 		return errors.New("the broker closed the connection")
 	}

@@ -45,7 +45,7 @@ func TestNetworkErrorsSayWhatToChange(t *testing.T) {
 		},
 		{explained(plain.explainConnect(timeout)), "unreachable: the connection timed out after 1s"},
 
-		{encrypting(timeout), "silent: it accepts the connection, but does not answer within 1s"},
+		{encrypting(timeout), "silent: it accepts the connection, but does not respond within 1s"},
 		{encrypting(tls.RecordHeaderError{}), "handshake: this listener does not use TLS"},
 		{encrypting(io.EOF), "handshake: it closes the connection during the TLS handshake"},
 		{encrypting(during("read", "reset")), "handshake: it closes the connection during the TLS handshake"},
@@ -63,13 +63,13 @@ func TestNetworkErrorsSayWhatToChange(t *testing.T) {
 		{first(anonymous, during("read", "reset")), "silent: it closes the connection"},
 		{first(plain, kerr.RebootstrapRequired), "misrouted: this address leads to another broker"},
 
-		{later(timeout), "timeout: no answer to this request within 1s"},
+		{later(timeout), "timeout: no response to this request within 1s"},
 		{later(during("write", "broken pipe")), "silent: it closes the connection"},
 		{later(io.ErrUnexpectedEOF), "silent: it closes the connection"},
 		{later(io.ErrClosedPipe), "silent: it closes the connection"},
 		{later(during("remote error", "bad record")), "silent: bad record"},
 
-		{ExplainFailure(ctx, context.DeadlineExceeded).Error(), "no answer in time"},
+		{ExplainFailure(ctx, context.DeadlineExceeded).Error(), "no response in time"},
 		{ExplainFailure(ctx, io.EOF).Error(), "the broker closed the connection"},
 		{ExplainFailure(ctx, during("dial", "refused")).Error(), "refused"},
 	} {
@@ -79,22 +79,22 @@ func TestNetworkErrorsSayWhatToChange(t *testing.T) {
 	}
 }
 
-func TestAnAnswerInAnotherProtocolIsNamed(t *testing.T) {
-	for answer, want := range map[string]string{
+func TestAResponseInAnotherProtocolIsNamed(t *testing.T) {
+	for response, want := range map[string]string{
 		"\x15\x03\x03\x00":   "needs TLS",
-		"HTTP/1.1 400":       "answers in HTTP",
+		"HTTP/1.1 400":       "responds in HTTP",
 		"\x15\x00\x00\x00":   "not in Kafka's protocol, or larger than 200 MiB",
 		"\x7f\x03\x00\x00":   "not in Kafka's protocol, or larger than 200 MiB",
-		"\x00\x00\x00\x02\a": "ended in the middle of the answer",
+		"\x00\x00\x00\x02\a": "ended in the middle of the response",
 	} {
-		t.Run(answer, func(t *testing.T) {
-			_, err := readFrame(bytes.NewBufferString(answer))
+		t.Run(response, func(t *testing.T) {
+			_, err := readFrame(bytes.NewBufferString(response))
 			require.ErrorContains(t, err, want)
 		})
 	}
 }
 
-func TestAnAnswerThatStallsIsATimeoutAndNotCutOff(t *testing.T) {
+func TestAResponseThatStallsIsATimeoutAndNotCutOff(t *testing.T) {
 	stalled := iotest.ErrReader(&net.OpError{Op: "read", Err: os.ErrDeadlineExceeded})
 	_, err := readFrame(io.MultiReader(strings.NewReader("\x00\x00\x00\x02\a"), stalled))
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)

@@ -6,18 +6,18 @@ import (
 	"ballast/internal/waits"
 )
 
-// This file opens a Broker's connections in the background, and tracks whether the broker answers.
+// This file opens a Broker's connections in the background, and tracks whether the broker responds.
 //
 // A broker that has sent nothing for probeAfter is quiet. A new connection, called a probe, then finds out why:
-//   - While the probe waits for an answer, the broker hangs.
+//   - While the probe waits for a response, the broker hangs.
 //   - If the probe succeeds, the broker is only slow.
-//   - If the probe fails after a long wait, and no other answer has arrived, the broker is silent. See [Broker].
+//   - If the probe fails after a long wait, and no other response has arrived, the broker is silent. See [Broker].
 
 // Health says how the last contact with a broker went. Smaller values are better.
 type Health int
 
 const (
-	Answering Health = iota
+	Responding Health = iota
 	// Untried means that the first connection is not open yet.
 	Untried
 	Failing
@@ -33,22 +33,22 @@ func (b *Broker) Health() Health {
 	case b.versions == nil:
 		return Untried
 	}
-	return Answering
+	return Responding
 }
 
-// probeIfQuiet tells a slow broker from a silent one. It is called repeatedly while a request waits for its answer
+// probeIfQuiet tells a slow broker from a silent one. It is called repeatedly while a request waits for its response
 // on c, and returns an error if the request should give up.
 //
-// After probeAfter without an answer, it opens a new connection in the background. The waiting request gives up
+// After probeAfter without a response, it opens a new connection in the background. The waiting request gives up
 // once the broker is marked as silent and has sent nothing for Dialer.Timeout.
 func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	// A large answer that is still arriving on c shows that the broker is alive.
-	if at := time.Unix(0, c.socket.lastRead.Load()); at.After(b.lastAnswerAt) {
-		b.lastAnswerAt = at
+	// A large response that is still arriving on c shows that the broker is alive.
+	if at := time.Unix(0, c.socket.lastRead.Load()); at.After(b.lastResponseAt) {
+		b.lastResponseAt = at
 	}
-	quiet := time.Since(b.lastAnswerAt)
+	quiet := time.Since(b.lastResponseAt)
 	if b.silent && quiet >= b.dialer.Timeout {
 		return b.failure
 	}
@@ -59,20 +59,20 @@ func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
 	return nil
 }
 
-// Hangs reports whether the broker has sent nothing for probeAfter, and has not yet answered a new connection
+// Hangs reports whether the broker has sent nothing for probeAfter, and has not yet responded to a new connection
 // either. A broker that is already known to be silent does not count.
 func (b *Broker) Hangs() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.connectLoopRuns && !b.silent && time.Since(b.lastAnswerAt) >= probeAfter
+	return b.connectLoopRuns && !b.silent && time.Since(b.lastResponseAt) >= probeAfter
 }
 
-// Probe opens a connection in the background, unless the broker has just answered. If several brokers are probed at
+// Probe opens a connection in the background, unless the broker has just responded. If several brokers are probed at
 // once, their timeouts run in parallel.
 func (b *Broker) Probe() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if time.Since(b.lastAnswerAt) >= probeAfter {
+	if time.Since(b.lastResponseAt) >= probeAfter {
 		b.startConnecting()
 	}
 }
@@ -114,8 +114,8 @@ func (b *Broker) connect() (silent bool) {
 	// A quick failure, such as a refused connection, is no silence. An attempt that has used up Dialer.Timeout always
 	// counts as long, even if that timeout is shorter than probeAfter.
 	tookLong := time.Since(began) >= min(probeAfter, b.dialer.Timeout)
-	answeredMeanwhile := b.lastAnswerAt.After(began)
-	b.silent = err != nil && tookLong && !answeredMeanwhile
+	respondedMeanwhile := b.lastResponseAt.After(began)
+	b.silent = err != nil && tookLong && !respondedMeanwhile
 	if !b.silent {
 		// The loop in startConnecting ends after this attempt. Clear its flag before b.mu is unlocked, so that whoever
 		// sees this result can start the next attempt.
@@ -123,13 +123,13 @@ func (b *Broker) connect() (silent bool) {
 	}
 	if err == nil {
 		mute := max(time.Until(c.usableAt), 0)
-		b.markAnswered(c, mute)
+		b.markResponded(c, mute)
 		b.keepOrClose(c, mute)
 	}
 	return b.silent
 }
 
-// FailingFor returns for how long no connection could be opened, or 0 if the broker answers.
+// FailingFor returns for how long no connection could be opened, or 0 if the broker responds.
 func (b *Broker) FailingFor() time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()

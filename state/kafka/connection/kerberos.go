@@ -46,7 +46,7 @@ type Kerberos struct {
 func (*Kerberos) Name() string { return GSSAPI }
 
 // Start gets a ticket for the broker, and returns the message that presents it. It fails if the KDC refuses
-// the login, or does not answer.
+// the login, or does not respond.
 func (k *Kerberos) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
 	type result struct {
 		session *kerberosSession
@@ -61,7 +61,7 @@ func (k *Kerberos) Start(ctx context.Context) (sasl.StateMachine, []byte, error)
 	const credential = "a Kerberos ticket"
 	select {
 	case <-ctx.Done():
-		return nil, nil, &loginError{credential: credential, cause: errors.New("the KDC did not answer in time")}
+		return nil, nil, &loginError{credential: credential, cause: errors.New("the KDC did not respond in time")}
 	case r := <-done:
 		if denied, ok := errors.AsType[*DeniedError](r.err); ok {
 			return nil, nil, denied
@@ -165,7 +165,7 @@ func (k *Kerberos) explain(err error, service string) error {
 	case name == "KRB_AP_ERR_SKEW", strings.Contains(text, "clock skew"):
 		return errors.New("the clocks of this machine and the KDC differ too much: set the time")
 	case name != "":
-		return fmt.Errorf("the KDC answers %s for %q: see the KDC's log", name, k.Principal)
+		return fmt.Errorf("the KDC responds with %s for %q: see the KDC's log", name, k.Principal)
 	case strings.Contains(text, "Networking_Error"):
 		return fmt.Errorf("cannot reach a KDC for %q: check the kdc lines in krb5.conf", service)
 	}
@@ -179,18 +179,18 @@ type kerberosSession struct {
 	isDone       bool
 }
 
-// Next answers the broker's challenge. franz-go returns done together with its last message, but kafka-go sends nothing
-// once done is true. So Next returns done one step later.
-func (s *kerberosSession) Next(_ context.Context, challenge []byte) (done bool, answer []byte, err error) {
+// Next responds to the broker's challenge. franz-go returns done together with its last message, but kafka-go sends
+// nothing once done is true. So Next returns done one step later.
+func (s *kerberosSession) Next(_ context.Context, challenge []byte) (done bool, response []byte, err error) {
 	defer recoverFromLibrary(&err)
 	if s.isDone {
 		return true, nil, nil
 	}
-	s.isDone, answer, err = s.exchange.Challenge(challenge)
+	s.isDone, response, err = s.exchange.Challenge(challenge)
 	if err != nil {
 		// The error is shown after the broker's address, so "its" means the broker's.
-		return false, nil, errors.New("its Kerberos answer cannot be verified: " +
+		return false, nil, errors.New("its Kerberos response cannot be verified: " +
 			"check that the broker's principal has an AES key")
 	}
-	return false, answer, nil
+	return false, response, nil
 }

@@ -62,7 +62,7 @@ func (b *Broker) reasonToGiveUp(ctx context.Context, failedDuringCall bool) erro
 	case waitHasEnded && b.failure != nil: // The last failure says more than a timeout.
 		return b.failure
 	case waitHasEnded:
-		return b.noAnswer(state.CauseTimeout, errNoAnswerInTime)
+		return b.noResponse(state.CauseTimeout, errNoResponseInTime)
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func (b *Broker) release(c *conn, resp kmsg.Response, err error) {
 	switch {
 	case err == nil:
 		mute := muteOf(resp)
-		b.markAnswered(c, mute)
+		b.markResponded(c, mute)
 		b.keepOrClose(c, mute)
 	case errors.Is(err, kerr.UnsupportedVersion): // Nothing was sent, so the connection is still usable.
 		b.idle = append(b.idle, c)
@@ -107,25 +107,25 @@ func (b *Broker) release(c *conn, resp kmsg.Response, err error) {
 	}
 }
 
-// muteOf returns how long the broker will not read from the connection after an answer (KIP-219).
+// muteOf returns how long the broker will not read from the connection after a response (KIP-219).
 func muteOf(resp kmsg.Response) time.Duration {
 	if throttled, ok := resp.(kmsg.ThrottleResponse); ok {
-		if millis, afterAnswer := throttled.Throttle(); afterAnswer {
+		if millis, afterResponse := throttled.Throttle(); afterResponse {
 			return time.Duration(millis) * time.Millisecond
 		}
 	}
 	return 0
 }
 
-// markAnswered records that the broker has answered on c, which ends any failure or silence. mute is the result
-// of muteOf for that answer. b.mu must be locked.
-func (b *Broker) markAnswered(c *conn, mute time.Duration) {
+// markResponded records that the broker has responded on c, which ends any failure or silence. mute is the result
+// of muteOf for that response. b.mu must be locked.
+func (b *Broker) markResponded(c *conn, mute time.Duration) {
 	if b.versions == nil || c.lastRoundTrip < b.shortestRoundTrip {
 		b.shortestRoundTrip = c.lastRoundTrip
 	}
 	b.versions = c.versions
 	b.metadataVersion = max(b.metadataVersion, c.metadataVersion)
-	b.lastAnswerAt = time.Now()
+	b.lastResponseAt = time.Now()
 	b.failure, b.silent = nil, false
 	if mute > 0 {
 		b.mutedAt = time.Now()

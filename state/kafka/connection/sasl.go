@@ -159,7 +159,7 @@ func (e *loginError) Error() string { return "getting " + e.credential + ": " + 
 // bearerSession is an OAUTHBEARER exchange in which the token has been sent.
 type bearerSession struct{ token string }
 
-// Next reads the broker's answer, which is empty if the broker accepts the token. Any other answer is a refusal.
+// Next reads the broker's response, which is empty if the broker accepts the token. Any other response is a refusal.
 func (s bearerSession) Next(_ context.Context, challenge []byte) (done bool, response []byte, err error) {
 	if len(challenge) == 0 {
 		return true, nil, nil

@@ -119,11 +119,11 @@ func (s *stores) visit(c *tls.Config) error {
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{s.pair}, ClientAuth: tls.RequireAnyClientCert}
 	server.StartTLS()
 	defer server.Close()
-	answer, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: c}}).Get(server.URL)
+	response, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: c}}).Get(server.URL)
 	if err != nil {
 		return err
 	}
-	return answer.Body.Close()
+	return response.Body.Close()
 }
 
 const (
@@ -313,7 +313,7 @@ func TestATokenRequestThatTimesOutSaysSo(t *testing.T) {
 	expired, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
 	_, err := login.Token(expired)
-	require.ErrorContains(t, err, "did not answer in time")
+	require.ErrorContains(t, err, "did not respond in time")
 	assert.NotContains(t, err.Error(), "hunter")
 }
 

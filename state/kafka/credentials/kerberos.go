@@ -96,11 +96,11 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 		return nil, invalid(setting, "has no AES key for this principal. "+
 			"Compare the principal with the output of `klist -ke`")
 	}
-	// The KDC encrypts its answer with the first listed key type that it supports. List the keytab's types first,
-	// so that the keytab can decrypt the answer. The KDC may need the other types for the session key.
+	// The KDC encrypts its response with the first listed key type that it supports. List the keytab's types first,
+	// so that the keytab can decrypt the response. The KDC may need the other types for the session key.
 	others := lists.Filter(aesKeyTypes, func(t int32) bool { return !slices.Contains(keyTypes, t) })
 	conf.LibDefaults.DefaultTktEnctypeIDs = slices.Concat(usable, others)
-	// Turn off the Kerberos extension FAST (RFC 6113). With it, gokrb5 refuses the answers of Active Directory,
+	// Turn off the Kerberos extension FAST (RFC 6113). With it, gokrb5 refuses the responses of Active Directory,
 	// which does not negotiate FAST.
 	return client.NewWithKeytab(name, realm, keys, conf.Config, client.DisablePAFXFAST(true)), nil
 }

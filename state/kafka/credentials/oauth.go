@@ -225,14 +225,14 @@ var oauthErrorCodes = []string{
 }
 
 // whyNoToken explains why a request for a token failed, in words that follow the name of the endpoint's setting.
-// It quotes neither the URL nor the answer, because both can contain secrets.
+// It quotes neither the URL nor the response, because both can contain secrets.
 func whyNoToken(err error) string {
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		status := strconv.Itoa(refused.Response.StatusCode)
 		if slices.Contains(oauthErrorCodes, refused.ErrorCode) {
 			status += " (" + refused.ErrorCode + ")"
 		}
-		return "answers with HTTP status " + status + ". Check the URL, the credentials and the scope"
+		return "responds with HTTP status " + status + ". Check the URL, the credentials and the scope"
 	}
 	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Sprintf("is not trusted: %v. "+
@@ -242,7 +242,7 @@ func whyNoToken(err error) string {
 		return fmt.Sprintf("cannot be reached: %v", unreachable)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return "did not answer in time. Check that the endpoint is running, and that this machine can reach it"
+		return "did not respond in time. Check that the endpoint is running, and that this machine can reach it"
 	}
 	return "did not return a token. Check the URL"
 }

@@ -134,17 +134,17 @@ func (f *Forge) Comments(number int) (texts []string) {
 	return texts
 }
 
-// Fault answers a request in place of the forge. It can pass the request on to healthy.
+// Fault responds to a request in place of the forge. It can pass the request on to healthy.
 type Fault func(w http.ResponseWriter, r *http.Request, healthy http.Handler)
 
-// Fail makes a fault answer all requests from now on. nil ends that.
+// Fail makes a fault respond to all requests from now on. nil ends that.
 func (f *Forge) Fail(fault Fault) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	f.fault = fault
 }
 
-// Status answers with a status, and with headers such as "Retry-After: 1". Its body quotes the token.
+// Status responds with a status, and with headers such as "Retry-After: 1". Its body quotes the token.
 func Status(code int, headers ...string) Fault {
 	return func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
 		for _, header := range headers {
@@ -155,7 +155,7 @@ func Status(code int, headers ...string) Fault {
 	}
 }
 
-// Hang is a Fault that never answers.
+// Hang is a Fault that never responds.
 func Hang(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
 	_, _ = io.Copy(io.Discard, r.Body) // Only then does the server notice that the client has left.
 	<-r.Context().Done()
@@ -172,7 +172,7 @@ func (f *Forge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// call is one request to one of the APIs. Its methods return the answer, or else an HTTP status as an int.
+// call is one request to one of the APIs. Its methods return the response, or else an HTTP status as an int.
 type call struct {
 	*http.Request
 	forge *Forge
@@ -184,20 +184,20 @@ func (f *Forge) handle(kind, method, path string, serve func(call) any) {
 		f.mutex.Lock()
 		defer f.mutex.Unlock()
 		c := call{r, f, kind}
-		var answer any
+		var response any
 		switch {
 		case r.Header.Get("Authorization") != "Bearer "+Token && (kind != "gitlab" || r.Header.Get("Private-Token") != Token):
-			answer = http.StatusUnauthorized
+			response = http.StatusUnauthorized
 		case c.number("number") > len(f.requests), !slices.Contains([]string{"", "1", Repository}, r.PathValue("project")):
-			answer = http.StatusNotFound
+			response = http.StatusNotFound
 		default:
-			answer = serve(c)
+			response = serve(c)
 		}
-		if status, isError := answer.(int); isError {
+		if status, isError := response.(int); isError {
 			w.WriteHeader(status)
-			answer = object{"message": http.StatusText(status)}
+			response = object{"message": http.StatusText(status)}
 		}
-		_ = json.NewEncoder(w).Encode(answer)
+		_ = json.NewEncoder(w).Encode(response)
 	})
 }
 
@@ -238,14 +238,14 @@ func (c call) request(r *request, repository string) object {
 	case c.kind == "gitlab":
 		return object{"iid": r.number, "sha": r.head, "state": "opened"}
 	}
-	answer := object{
+	response := object{
 		"number": r.number, "state": "open", "merged_at": nil,
 		"head": object{"sha": r.head}, "base": object{"repo": object{"full_name": repository}},
 	}
 	if isMerged {
-		answer["state"], answer["merged_at"] = "closed", "2026-01-01T00:00:00Z"
+		response["state"], response["merged_at"] = "closed", "2026-01-01T00:00:00Z"
 	}
-	return answer
+	return response
 }
 
 // listRequests also lists what a real forge can: the open requests, and on GitHub a request of a fork's parent.

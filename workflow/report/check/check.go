@@ -121,7 +121,7 @@ func (c checker) judge(d *config.Desired, o Options, unread []state.Unread) (rea
 
 // generalDiagnostics returns the problems that package findings sees in the cluster, as warnings for Report.Findings.
 // It leaves out brokers that are down and the health of partitions. The check judges these two itself and more
-// strictly, since it also knows which brokers do not answer.
+// strictly, since it also knows which brokers do not respond.
 func generalDiagnostics(d *config.Desired, s *state.Snapshot) (warnings []diag.Diagnostic) {
 	for _, f := range findings.Diagnose(d, s) {
 		isAboutPartitionHealth := f.Kind() == diag.Outage || f.Kind() == diag.Degraded
@@ -170,8 +170,8 @@ func (c checker) stops(id state.BrokerID) bool { return slices.Contains(c.stoppi
 type brokers map[state.BrokerID]broker
 
 // broker is what the check knows about one broker. A broker is in one of four states:
-//   - Running: alive is true, and noAnswer is nil.
-//   - Silent: Kafka lists the broker as alive, but it does not answer. alive is true, and noAnswer is set.
+//   - Running: alive is true, and noResponse is nil.
+//   - Silent: Kafka lists the broker as alive, but it does not respond. alive is true, and noResponse is set.
 //   - Down: Kafka does not list the broker as alive. alive is false.
 //   - Lost: the broker would be silent or down, and the configuration declares it dead. isLost is true, and alive
 //     is false.
@@ -179,16 +179,17 @@ type broker struct {
 	rack   string
 	alive  bool
 	isLost bool
-	// noAnswer is the read that the broker did not answer, or nil.
-	noAnswer *state.Unread
+	// noResponse is the read that the broker did not respond, or nil.
+	noResponse *state.Unread
 }
 
-// unansweredRead returns the read of a broker's log dirs if the broker did not answer it. Otherwise it returns nil.
+// readWithoutResponse returns the read of a broker's log dirs if the broker did not respond to it. Otherwise it returns
+// nil.
 //
 // Kafka lists a broker that was killed as alive and in sync until its session expires, so the metadata does not prove
 // that a broker runs. Only the broker itself reports its log dirs. So any reply about them, even a refusal, proves
 // that the broker runs.
-func unansweredRead(s *state.Snapshot, id state.BrokerID) *state.Unread {
+func readWithoutResponse(s *state.Snapshot, id state.BrokerID) *state.Unread {
 	u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(id)))
 	if !isUnread {
 		return nil
@@ -204,7 +205,7 @@ func unansweredRead(s *state.Snapshot, id state.BrokerID) *state.Unread {
 func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 	all := brokers{}
 	for _, b := range s.Brokers {
-		all[b.ID] = broker{rack: b.Rack, alive: b.Alive, noAnswer: unansweredRead(s, b.ID)}
+		all[b.ID] = broker{rack: b.Rack, alive: b.Alive, noResponse: readWithoutResponse(s, b.ID)}
 	}
 	for _, block := range declared {
 		b, known := all[block.ID]
@@ -212,8 +213,8 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 			continue
 		}
 		b.rack = cmp.Or(b.rack, block.Rack)
-		answers := b.alive && b.noAnswer == nil
-		if block.Dead && !answers {
+		responses := b.alive && b.noResponse == nil
+		if block.Dead && !responses {
 			b.isLost = true
 			b.alive = false
 		}
@@ -345,11 +346,11 @@ func (c checker) missingBrokers() (found []Finding) {
 				Remedies: []diag.Remedy{plans.ReplaceLostBrokers(id, c.Snapshot)},
 				Brokers:  []state.BrokerID{id},
 			})
-		case b.noAnswer != nil:
+		case b.noResponse != nil:
 			found = append(found, Finding{
 				Code:    BrokerSilent,
-				Summary: fmt.Sprintf("Broker %d does not answer", id),
-				Detail:  findings.WhyUnread(*b.noAnswer),
+				Summary: fmt.Sprintf("Broker %d does not respond", id),
+				Detail:  findings.WhyUnread(*b.noResponse),
 				Brokers: []state.BrokerID{id},
 			})
 		}
@@ -457,16 +458,16 @@ func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Find
 	return describe(neededParts), describe(otherParts)
 }
 
-// isOfSilentBrokerThatStays reports whether an unread part belongs to a broker that does not answer and is not about
-// to stop. For example, broker 3 does not answer, so its configs and log dirs are unread. missingBrokers then reports
-// "Broker 3 does not answer". If broker 3 is declared dead, deadBrokerFindings reports its replicas instead.
+// isOfSilentBrokerThatStays reports whether an unread part belongs to a broker that does not respond and is not about
+// to stop. For example, broker 3 does not respond, so its configs and log dirs are unread. missingBrokers then reports
+// "Broker 3 does not respond". If broker 3 is declared dead, deadBrokerFindings reports its replicas instead.
 func (c checker) isOfSilentBrokerThatStays(u state.Unread) bool {
 	if u.What == state.PartMetadata {
 		// This part names a broker, but it means that two brokers disagree. That puts the whole verdict in doubt.
 		return false
 	}
 	id, ofBroker := u.Broker()
-	return ofBroker && c.brokers[id].noAnswer != nil && !c.stops(id)
+	return ofBroker && c.brokers[id].noResponse != nil && !c.stops(id)
 }
 
 // needs reports whether an unread part can hide a reason to fail the check. A new kind of part counts as needed
@@ -480,7 +481,7 @@ func (c checker) needs(u state.Unread) bool {
 		// A restart depends on the thread counts. If they are denied, the check only warns, since it could never pass.
 		id, _ := u.Broker()
 		knowsThreads := slices.ContainsFunc(state.ThreadCounts, c.Snapshot.KnowsThreads)
-		return c.stops(id) && c.brokers[id].noAnswer == nil && !knowsThreads && u.Cause != "" && !u.Cause.IsDenial()
+		return c.stops(id) && c.brokers[id].noResponse == nil && !knowsThreads && u.Cause != "" && !u.Cause.IsDenial()
 	case state.PartELR, state.PartACLs, state.PartValidation,
 		state.PartGroups, state.PartGroupOffsets, state.PartGroupMembers, state.PartOffsets:
 		return false // The verdict rests on brokers, voters, ISRs and each topic's min ISR, and not on these parts.
@@ -488,9 +489,9 @@ func (c checker) needs(u state.Unread) bool {
 		return false // checker.outage already fails the check for each partition whose min ISR is unknown.
 	case state.PartLogDirs:
 		// Log dirs prove that a broker runs, and reveal topics that the metadata hides. Neither can be expected
-		// from a broker that does not answer and is about to stop anyway.
+		// from a broker that does not respond and is about to stop anyway.
 		id, _ := u.Broker()
-		isSilentAndStops := c.brokers[id].noAnswer != nil && c.stops(id)
+		isSilentAndStops := c.brokers[id].noResponse != nil && c.stops(id)
 		return !isSilentAndStops
 	default:
 		return true

@@ -130,7 +130,7 @@ func TestReasons(t *testing.T) {
 		unreadBecause("", state.PartMetadata, "3"))
 	claim("a topic is named like a silent broker", "broker_silent unknown", unread("log_dirs", "3"),
 		unreadBecause("", state.PartTopic, "3"))
-	claim("a broker that answers is not dead", "", dead(3), stop(1))
+	claim("a broker that responds is not dead", "", dead(3), stop(1))
 	claim("a dead broker is still listed in sync", "would_be_under_min_isr", unread("log_dirs", "3"), dead(3), stop(1))
 
 	unsafeThreads := func(s *scenario) {
@@ -147,11 +147,11 @@ func TestReasons(t *testing.T) {
 	claim("configs are unknown", "unknown", func(s *scenario) { s.Snapshot.Topics[0].Config = nil })
 	claim("topics are hidden", "unknown", unread("replicas", "1"))
 	claim("brokers disagree", "unknown", unread("metadata", "1"))
-	claim("the quorum is unknown", "unknown", votersFail(errors.New("no answer")))
+	claim("the quorum is unknown", "unknown", votersFail(errors.New("no response")))
 	claim("the quorum is refused", "unknown", votersFail(state.ErrClosedOnRequest))
 	claim("a hosted cluster hides its quorum", "", hosted, votersFail(state.ErrClosedOnRequest))
-	claim("a hosted cluster does not answer", "unknown", hosted, votersFail(errors.New("no answer")))
-	claim("an unknown id can be a controller", "unknown", votersFail(errors.New("no answer")), stop(9))
+	claim("a hosted cluster does not respond", "unknown", hosted, votersFail(errors.New("no response")))
+	claim("an unknown id can be a controller", "unknown", votersFail(errors.New("no response")), stop(9))
 	claim("or a broker that is down", "unknown", unread(state.PartFencedBrokers, ""), stop(9))
 	claim("quotas decide nothing", "", unread(state.Quotas.Part(), ""))
 
@@ -288,7 +288,7 @@ func TestWhatDoesNotFailACheckIsAWarning(t *testing.T) {
 	}
 }
 
-func TestACheckSaysWhyItGotNoAnswer(t *testing.T) {
+func TestACheckSaysWhyItGotNoResponse(t *testing.T) {
 	s := newScenario()
 	s.Snapshot.Unread = []state.Unread{{What: state.PartLogDirs, Name: "3", Reason: "no route"}}
 	silent, err := check.Make(s.Observation, s.Options)

@@ -82,7 +82,7 @@ func mayHideDrift(d *config.Desired, s *state.Snapshot, u state.Unread) bool {
 	}
 }
 
-// MayBeShuttingDown returns the live brokers that have offline replicas, and do not answer. With ZooKeeper, a broker
+// MayBeShuttingDown returns the live brokers that have offline replicas, and do not respond. With ZooKeeper, a broker
 // looks like that in the last seconds of its shutdown, as was seen on Kafka 3.9.1. It can also have a failed log dir.
 func MayBeShuttingDown(s *state.Snapshot) (ids []state.BrokerID) {
 	for _, u := range s.UnexpectedUnread() {

@@ -19,7 +19,7 @@ const (
 	// stopTimeout is the default of -lock-timeout for pause, unpause and cancel. It is long enough for the lock of
 	// a dead process to expire, or for a running process to finish planning.
 	stopTimeout = 2 * time.Minute
-	// timeoutWithoutController limits the attempt to pause if no controller answers. The command still tries,
+	// timeoutWithoutController limits the attempt to pause if no controller responds. The command still tries,
 	// because an existing journal can record the pause without a controller.
 	timeoutWithoutController = 10 * time.Second
 )
@@ -65,7 +65,7 @@ func runPause(c *cli.Context) error {
 	})
 	if err != nil && lacksController {
 		return fail("The pause is not recorded",
-			"Repeat this command when a controller answers. The attempt ended with: %v", err)
+			"Repeat this command when a controller responds. The attempt ended with: %v", err)
 	}
 	if err != nil {
 		return err

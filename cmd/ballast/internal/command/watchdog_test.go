@@ -68,13 +68,13 @@ func TestNoCommandIsSilentForAMinute(t *testing.T) {
 		work        func(*cli.Context)
 		want        string
 	}{
-		"one slow answer":          {"ballast plan", hang, reportsHang},
-		"before any output":        {"ballast plan", hangAtStart, "Waiting for broker 3 (40s so far)\n"},
-		"many slow answers":        {"ballast plan", crawl, "Still working after 40s\nStill working after 1m20s\n"},
-		"other output":             {"ballast plan", hangButPrint, ""},
-		"a progress bar":           {"ballast apply", hangAfterBar, "50%\n" + reportsHang},
-		"quiet, one slow answer":   {"ballast apply -quiet", hang, reportsHang},
-		"quiet, many slow answers": {"ballast apply -quiet", crawl, ""},
+		"one slow response":          {"ballast plan", hang, reportsHang},
+		"before any output":          {"ballast plan", hangAtStart, "Waiting for broker 3 (40s so far)\n"},
+		"many slow responses":        {"ballast plan", crawl, "Still working after 40s\nStill working after 1m20s\n"},
+		"other output":               {"ballast plan", hangButPrint, ""},
+		"a progress bar":             {"ballast apply", hangAfterBar, "50%\n" + reportsHang},
+		"quiet, one slow response":   {"ballast apply -quiet", hang, reportsHang},
+		"quiet, many slow responses": {"ballast apply -quiet", crawl, ""},
 		"a JSON log": {"ballast apply -log-format json", crawl,
 			`{"at":"2000-01-01T00:00:40Z","event":"waiting","message":"Still working after 40s"}` + "\n" +
 				`{"at":"2000-01-01T00:01:20Z","event":"waiting","message":"Still working after 1m20s"}` + "\n"},

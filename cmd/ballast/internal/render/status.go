@@ -117,7 +117,7 @@ func writeProgress(t *layout.Writer, d *status.Report) {
 
 // statusNotices returns the errors and warnings of a status report, except its causes.
 func statusNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
-	// Some reads fail because no controller answers. d.Findings already has that as a cause, so only the other failed
+	// Some reads fail because no controller responds. d.Findings already has that as a cause, so only the other failed
 	// reads get a notice here.
 	_, otherUnread := findings.MissingController(d.UnexpectedUnread())
 	return slices.Concat(
